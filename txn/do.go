@@ -17,12 +17,14 @@ const tries = 10
 // error or panics, all is rolled back. It returns the error of the function, or else that of
 // Commit; one that comes from a database names it.
 //
-// It runs the function again, with a new transaction, if a database has refused because of a
-// deadlock, a lock time-out or a serialization failure: ten times at the most, and as long as ctx
-// allows. So the function must not change anything but the databases. It may return an error of its
-// own in place of a deadlock or a serialization failure, but not of a lock time-out: what answers
-// "busy" after a statement with nowait gets no second run. After an *UnknownError or a *LostError
-// Do runs nothing again.
+// Do runs the function again, with a new transaction, if a database has refused because of a
+// deadlock, a lock time-out or a serialization failure. It runs the function ten times at the most,
+// and only as long as ctx allows. So the function must not change anything but the databases. After
+// an *UnknownError or a *LostError Do runs nothing again.
+//
+// Do notices a deadlock or a serialization failure even if the function returns an error of its own
+// instead. It notices a lock time-out only if the function returns or wraps that error. So a
+// function that turns a failed NOWAIT into its own "busy" error is not run again.
 func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
 	for wait, try := 5*time.Millisecond, 1; ; wait, try = 2*wait, try+1 {
 		err := c.once(ctx, databases, f)

@@ -35,8 +35,9 @@ type Doubt struct {
 // of the others.
 func (c *Client) Doubts(ctx context.Context) ([]Doubt, error) { return doubts(ctx, c.config) }
 
-// Doubts is that of Client for a program that has none, because a database or the servers are away.
-// If it finds nothing, it returns an error if the configuration lacks a database that takes part.
+// Doubts is like Client.Doubts, but needs no Client, so it works when Open fails because a database
+// or the servers are down. An empty list comes with an error if the cluster uses a database that
+// config does not name.
 func Doubts(ctx context.Context, config Config) ([]Doubt, error) {
 	if _, err := config.check(); err != nil {
 		return nil, err
@@ -53,8 +54,8 @@ func Doubts(ctx context.Context, config Config) ([]Doubt, error) {
 	return list, err
 }
 
-// lacks returns an error if a database is not named that takes part, as servers or the decisions of
-// other databases show: it may hold what a service has prepared and told no server.
+// lacks returns an error if the servers, or the source table of a database, know a database that
+// config does not name. That database may hold a prepared transaction of which no server has heard.
 func lacks(ctx context.Context, config Config) error {
 	v, err := newView(ctx, config)
 	if err != nil {

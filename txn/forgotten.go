@@ -27,9 +27,10 @@ func (t *Tx) watch() {
 	})
 }
 
-// tellOthers tells the resource managers that had no part in a transaction that it is over. The
-// servers tell them when no earlier one is open. While one is, each resource manager would remember
-// the gaps between its own transactions, which are as many.
+// tellOthers tells the resource managers that are not members of a transaction that it is finished.
+// The servers tell them only when all earlier transactions are finished. Without tellOthers, one
+// transaction that stays open would make each resource manager remember a gap for every later
+// transaction that it had no part in.
 func (c *served) tellOthers(tx core.TxID, members core.Set) {
 	for rm := range c.databases {
 		if !members.Has(rm) {

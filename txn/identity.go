@@ -197,7 +197,8 @@ func (c *Client) register(ctx context.Context, rm uint8) error {
 	return nil
 }
 
-// explainTwin has a better error than that of a wrong number if a service gives one database two.
+// explainTwin replaces a wrongNumberError with a clearer error if this service has given two
+// numbers to the same database.
 func (c *Client) explainTwin(rm uint8, bits string, err error) error {
 	var wrong *wrongNumberError
 	for other := range c.databases {

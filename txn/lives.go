@@ -16,8 +16,8 @@ import (
 // that hears of this takes a new source for its next transactions. So the new server helps within
 // seconds, and nothing has to be restarted.
 
-// life is that of a source of ids, with connections of its own: by these a server knows whether a
-// source is in use.
+// A life is the time in which this service uses one source of ids. Each life has its own
+// connections to the servers, so a server can tell from them which sources are still in use.
 type life struct {
 	source uint32 // 0 until a server has named one
 	peers  []link.Peer
@@ -31,12 +31,14 @@ type life struct {
 	outlived int // for so many seconds most servers have been silent
 }
 
-// lease is how long a life goes on after most of its connections have broken. Suppose that server
-// 1 was replaced, a service was cut off before it heard of this, and now server 2 is replaced.
-// Nothing of the old life can be decided then, so nothing of it may be prepared any more. The new
-// server 2 has other services look into the databases for that, but not before the one that is cut
-// off was away for 10 seconds: server.Config.Quiet. That one notices it after 3 seconds, and a
-// database may need as long to prepare, or longer if Config.Grace is longer.
+// lease is how long a life may still prepare after most of its connections have broken. Suppose
+// that server 1 was replaced, a service was cut off before it heard of this, and now server 2 is
+// replaced. No transaction of the old life can be decided then, so none may be prepared any more.
+//
+// Before the other servers accept the new server 2, they wait 10 seconds (server.Config.Quiet), and
+// then have services search the databases for transactions of the old life. The service that is cut
+// off must have stopped preparing by then. It needs 3 seconds to notice the cut, 4 for the lease,
+// and 3 for a last PREPARE, or more if Config.Grace is longer.
 const (
 	lease  = 4 * time.Second
 	notice = 3 * time.Second

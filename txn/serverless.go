@@ -223,8 +223,9 @@ func (c *serverless) known(tx core.TxID) core.Value {
 	return core.NoValue
 }
 
-// An id of this way begins with the bits 00001. Those of servers begin with the number of a server,
-// which has four bits. Then come 43 random bits, the source, and 16 that number its transactions.
+// Without servers, an id has the five bits 00001, then 43 random bits (the source), then 16 bits
+// that number the transactions. Ids from servers begin otherwise: with five zero bits or, if one
+// server has made the source alone as older versions do, with that server's number in four bits.
 const (
 	serverlessMark = 1 << 59
 	sourceBits     = 16

@@ -41,8 +41,9 @@ func (p *postgres) query(ctx context.Context, statement string) ([][]string, err
 	return a.rows, err
 }
 
-// shows also asks InnoDB, because XA RECOVER tells no time. InnoDB knows no names: each transaction
-// is at least as old as the youngest. One whose session still lives has the number of that.
+// shows also asks InnoDB, because XA RECOVER tells no time. InnoDB does not know the XA names, so
+// shows gives each transaction the age of the youngest. It counts only transactions without a
+// session (trx_mysql_thread_id = 0), and gives no age unless that count equals the number of names.
 func (m *MariaSQL) shows(ctx context.Context) (all []held, err error) {
 	err = m.alone(ctx, func(own *sql.Conn) error {
 		names, err := list(ctx, own)

@@ -213,9 +213,10 @@ func cutMember(member string) (rm uint8, bits string) {
 	return uint8(n), strings.TrimLeft(member[i:], "=:")
 }
 
-// isNeeded tells whether another database may still ask for decisions of a source. A copy of it has
-// the same bits and nothing prepared, but it lacks the twins of sources that are newer than itself.
-// A twin goes after its source.
+// isNeeded tells whether db may still ask for decisions of a source. It is not enough that db holds
+// nothing prepared, because db may be an old copy with the same bits. Such a copy lacks the twin
+// rows of newer sources, so a source whose twin is missing counts as needed. A twin (id < 0) is
+// needed as long as its source exists.
 func (c *serverless) isNeeded(
 	ctx context.Context, db Database, decider uint8, id int64, hasTwin bool,
 ) (bool, error) {

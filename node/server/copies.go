@@ -37,9 +37,10 @@ func (s *server) measure(isNew bool) error {
 	return log.Close()
 }
 
-// comeBack has a server take part again when another one has answered and knows of no later
-// position. Alone it could do nothing anyway. Until then it writes nothing: a copy that is started
-// again and again would come as far as the latest folder was.
+// comeBack lets this server take part again when another server has answered and knows of no later
+// position. Alone this server could do nothing anyway. Until then it writes nothing. Otherwise each
+// start would advance the position of an old copy, and after enough starts the copy would pass for
+// the latest folder.
 func (s *server) comeBack(ctx context.Context) error {
 	if s.Replace {
 		s.Log.Info("--replace changes nothing, because this folder is not empty", "data", s.Data)

@@ -97,8 +97,9 @@ func (r *replica) oldest() []link.Open {
 	return list
 }
 
-// open describes a transaction by what is said again when there is no answer: an outcome goes to
-// the databases that have not applied it, and all messages name the members.
+// open describes a transaction. It fires the retry timers in the copy, and reads the messages that
+// the copy would send again. Each message names the members, and those with an outcome go to the
+// databases that have not applied it.
 func (r *replica) open(tx core.TxID) link.Open {
 	t := link.Open{Seconds: seconds(r.since[tx])}
 	var missing core.Set
@@ -120,7 +121,8 @@ func (r *replica) open(tx core.TxID) link.Open {
 func (r *replica) became(tx core.TxID, members core.Set) link.Became {
 	isOpen := false
 	r.Machine.(*core.Process).Open(func(_ core.Role, t core.TxID) { isOpen = isOpen || t == tx })
-	// Of what is not open, a leader has only that whose outcome it looks for again.
+	// If the transaction is not open and the leader still reacts to its take-over timer, then the
+	// transaction is finished, and the leader is asking the acceptors for its outcome.
 	isSought := !isOpen && len(r.says(&core.Input{Type: core.InputTimer, Timer: core.Timer{
 		Kind: core.TimerTakeOver, Role: core.Role{Kind: core.Leader, ID: r.id}, Tx: tx,
 	}})) > 0

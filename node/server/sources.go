@@ -151,9 +151,12 @@ var errDrawAgain = errors.New("refused")
 
 // register writes down sources that a server has drawn.
 //
-// Without the folders two services could get the same one: 1. Server 1 writes it down for the first
-// service. 2. Server 1 is replaced. 3. Server 2 writes it down for the first service too, so that
-// has a majority. 4. The new server 1 and server 3 write it down for the second service.
+// It refuses them if it knows one already, or if a server in h.Folders has a new folder by now.
+// Without the check of the folders two services could get the same source:
+//  1. Server 1 writes the source down for service A.
+//  2. Server 1 is replaced, and loses the source.
+//  3. Server 2 writes it down for A, which makes a majority.
+//  4. The new server 1 and server 3 write it down for service B.
 func (f *folders) register(h *link.Hello) error {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()

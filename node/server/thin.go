@@ -107,8 +107,9 @@ func (s *server) databases() map[uint8]bool {
 	return all
 }
 
-// inspect takes what a service has found in its databases. It returns a mark if the service shall
-// look, which comes back with what that has found.
+// inspect notes what a service has found in its databases. If the service must search them first,
+// inspect returns a mark. The service sends that mark back with its findings, which shows that they
+// are recent enough.
 func (s *server) inspect(h *link.Hello) (mark string) {
 	o := &s.handover
 	if !o.isAsked() || time.Since(o.since) < s.Quiet {
