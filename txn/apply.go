@@ -11,8 +11,8 @@ import (
 
 // tell has a database do what its resource manager says, and gives the resource manager the answer.
 func (c *Client) tell(m core.Message) {
-	t, db, p := c.txs[m.Tx], c.databases[m.To.ID], part{m.Tx, m.To.ID}
-	var own *member
+	t, db, p := c.txs[m.Tx], c.databases[m.To.ID], branchID{m.Tx, m.To.ID}
+	var own *branchState
 	if t != nil {
 		own = t.branches[p.rm]
 	}
@@ -41,7 +41,7 @@ func (c *Client) tell(m core.Message) {
 type job struct {
 	t   *Tx
 	db  Database
-	own *member
+	own *branchState
 	m   core.Message
 }
 
@@ -53,7 +53,7 @@ func (c *Client) work(j *job) (next *job) {
 	err := c.wayOf(m.Tx).do(j.db, j.own, m, &answer)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.busy, part{m.Tx, m.To.ID})
+	delete(c.busy, branchID{m.Tx, m.To.ID})
 	if c.hasEnded() {
 		if t != nil {
 			t.leave(m.To.ID)
@@ -70,7 +70,7 @@ func (c *Client) work(j *job) (next *job) {
 }
 
 // do has a database prepare, or apply the outcome.
-func (c *Client) do(db Database, own *member, m, answer *core.Message) (err error) {
+func (c *Client) do(db Database, own *branchState, m, answer *core.Message) (err error) {
 	switch m.Type {
 	case core.MsgPrepare:
 		answer.Type, answer.Val = core.MsgVote, core.Prepared
@@ -92,7 +92,7 @@ func (c *Client) do(db Database, own *member, m, answer *core.Message) (err erro
 // session that has prepared is lost, and its rows stay locked.
 func (c *Client) drop(tx core.TxID, t *Tx) {
 	for s := t.members; s != 0; s &= s - 1 {
-		if c.busy[part{tx, s.First()}] {
+		if c.busy[branchID{tx, s.First()}] {
 			return
 		}
 	}
@@ -145,7 +145,7 @@ func (c *Client) told(t *Tx, m, answer *core.Message, err error) {
 
 // prepare gives up when others may have found what the faster databases have prepared: they do not
 // wait for the slow one.
-func (c *Client) prepare(own *member) error {
+func (c *Client) prepare(own *branchState) error {
 	if own.refused {
 		return refused(errors.New("given up"))
 	}
@@ -161,7 +161,7 @@ func (c *Client) prepare(own *member) error {
 }
 
 // finish has a database apply what its resource manager says.
-func (c *Client) finish(db Database, own *member, m *core.Message, commit bool) error {
+func (c *Client) finish(db Database, own *branchState, m *core.Message, commit bool) error {
 	if own != nil && own.refused {
 		return nil
 	}

@@ -382,7 +382,7 @@ func TestOldDecisionsWhileADatabaseHangs(t *testing.T) {
 	dropped := make(chan error, 1)
 	go func() { dropped <- client.serverless.dropSources(ctx, 2) }()
 	wait(t, "the question", hangs.asked)
-	require.NoError(t, last.settle(limited(t)))
+	require.NoError(t, last.makeDurable(limited(t)))
 	cancel()
 	require.ErrorIs(t, wait(t, "the end", dropped), context.Canceled)
 }

@@ -29,7 +29,7 @@ func (m *MariaSQL) register(
 		no = change(r)
 		return no
 	}
-	err := m.alone(ctx, func(own *sql.Conn) error {
+	err := m.withSpare(ctx, func(own *sql.Conn) error {
 		r, err := mariaLoad(ctx, own, cluster, saying)
 		if isNumber(err, noDatabase, noTable) || err == nil && r.write {
 			r, err = mariaWrite(ctx, own, cluster, saying)

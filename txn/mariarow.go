@@ -72,7 +72,7 @@ func (m *MariaSQL) decided(
 
 // inTx runs a transaction in the session that finishes what others have left.
 func (m *MariaSQL) inTx(ctx context.Context, f func(t *sql.Tx) error) error {
-	return m.alone(ctx, func(own *sql.Conn) error {
+	return m.withSpare(ctx, func(own *sql.Conn) error {
 		t, err := own.BeginTx(ctx, nil)
 		if err != nil {
 			return err
@@ -85,13 +85,13 @@ func (m *MariaSQL) inTx(ctx context.Context, f func(t *sql.Tx) error) error {
 	})
 }
 
-func (m *MariaSQL) settle(ctx context.Context) error {
-	return m.alone(ctx, func(own *sql.Conn) error { return m.confirm(ctx, own) })
+func (m *MariaSQL) makeDurable(ctx context.Context) error {
+	return m.withSpare(ctx, func(own *sql.Conn) error { return m.confirm(ctx, own) })
 }
 
 func (m *MariaSQL) addSource(ctx context.Context, s sourceRow) (err error) {
 	var missing error
-	err = m.alone(ctx, func(own *sql.Conn) error {
+	err = m.withSpare(ctx, func(own *sql.Conn) error {
 		add := func() error {
 			_, err := own.ExecContext(ctx, "insert into paxoscommit.source (id, cluster, members) "+
 				"values (?, ?, ?)", s.id, s.cluster, s.members)
@@ -119,7 +119,7 @@ func (m *MariaSQL) addSource(ctx context.Context, s sourceRow) (err error) {
 func (m *MariaSQL) oldSources(
 	ctx context.Context, cluster string, age time.Duration,
 ) (old []sourceRow, err error) {
-	err = m.alone(ctx, func(own *sql.Conn) error {
+	err = m.withSpare(ctx, func(own *sql.Conn) error {
 		rows, err := own.QueryContext(ctx, "select id, cluster, members from paxoscommit.source "+
 			"where cluster = ? and begun < current_timestamp - interval ? second", cluster,
 			int(age.Seconds()))
@@ -143,7 +143,7 @@ func (m *MariaSQL) oldSources(
 }
 
 func (m *MariaSQL) knows(ctx context.Context, id int64) (isKnown bool, err error) {
-	err = m.alone(ctx, func(own *sql.Conn) error {
+	err = m.withSpare(ctx, func(own *sql.Conn) error {
 		return own.QueryRowContext(ctx, "select exists (select * from paxoscommit.source where id = ?)",
 			id).Scan(&isKnown)
 	})

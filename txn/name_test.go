@@ -17,7 +17,7 @@ func TestNamesInDatabasesStay(t *testing.T) {
 	require.Equal(t, stored, c.name(tx, members, 2))
 	p, got, ok := c.parseName(stored)
 	require.True(t, ok)
-	require.Equal(t, part{tx: tx, rm: 2}, p)
+	require.Equal(t, branchID{tx: tx, rm: 2}, p)
 	require.Equal(t, members, got)
 }
 
@@ -41,5 +41,5 @@ func TestLongestName(t *testing.T) {
 	require.Len(t, name, 64)
 	p, _, ok := c.parseName(name)
 	require.True(t, ok)
-	require.Equal(t, part{tx, core.MaxRMs}, p)
+	require.Equal(t, branchID{tx, core.MaxRMs}, p)
 }

@@ -75,7 +75,7 @@ func (p *postgres) decided(ctx context.Context, tx core.TxID, must bool) (core.V
 	return core.Aborted, nil
 }
 
-func (p *postgres) settle(ctx context.Context) error {
+func (p *postgres) makeDurable(ctx context.Context) error {
 	return p.spare(ctx, func(s pgSession) error {
 		_, _, err := p.confirm(ctx, s, "")
 		return err

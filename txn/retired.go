@@ -57,7 +57,7 @@ func (r retired) knows(context.Context, int64) (bool, error) { return false, nil
 
 func (r retired) dropSource(context.Context, int64, func() error) error { return nil }
 
-func (r retired) settle(context.Context) error { return nil }
+func (r retired) makeDurable(context.Context) error { return nil }
 
 // decided knows nothing: what it had decided is gone.
 func (r retired) decided(context.Context, core.TxID, bool) (core.Value, error) {

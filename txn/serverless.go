@@ -85,7 +85,7 @@ func (c *serverless) step(in *core.Input) {
 
 func (c *serverless) isAtWork(tx core.TxID) bool {
 	for rm := range c.databases {
-		if c.busy[part{tx, rm}] {
+		if c.busy[branchID{tx, rm}] {
 			return true
 		}
 	}
@@ -132,7 +132,7 @@ func (c *serverless) giveUp(tx core.TxID) {
 }
 
 // do commits at the database that decides, and asks it for the row if that has no clear answer.
-func (c *serverless) do(db Database, own *member, m, answer *core.Message) error {
+func (c *serverless) do(db Database, own *branchState, m, answer *core.Message) error {
 	if !decides(m.Members, m.To.ID) {
 		return c.Client.do(db, own, m, answer)
 	}
@@ -164,7 +164,7 @@ func (c *serverless) do(db Database, own *member, m, answer *core.Message) error
 
 // decide returns a refusedError if the database has surely rolled back. After any other error only
 // the row can tell.
-func (c *serverless) decide(ctx context.Context, own *member, m, answer *core.Message) error {
+func (c *serverless) decide(ctx context.Context, own *branchState, m, answer *core.Message) error {
 	c.stage("decide")
 	defer c.stage("decided")
 	err := own.decide(ctx, m.Tx)

@@ -45,7 +45,7 @@ func (p *postgres) query(ctx context.Context, statement string) ([][]string, err
 // shows gives each transaction the age of the youngest. It counts only transactions without a
 // session (trx_mysql_thread_id = 0), and gives no age unless that count equals the number of names.
 func (m *MariaSQL) shows(ctx context.Context) (all []held, err error) {
-	err = m.alone(ctx, func(own *sql.Conn) error {
+	err = m.withSpare(ctx, func(own *sql.Conn) error {
 		names, err := list(ctx, own)
 		for _, name := range names {
 			all = append(all, held{name: name})
@@ -71,7 +71,7 @@ func parseNumber(text string) int {
 }
 
 func (m *MariaSQL) query(ctx context.Context, statement string) (all [][]string, err error) {
-	err = m.alone(ctx, func(own *sql.Conn) error {
+	err = m.withSpare(ctx, func(own *sql.Conn) error {
 		rows, err := own.QueryContext(ctx, statement)
 		if err != nil {
 			return err

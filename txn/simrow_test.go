@@ -70,7 +70,7 @@ func (p *simPool) decided(
 	return *later, nil
 }
 
-func (p *simPool) settle(ctx context.Context) error {
+func (p *simPool) makeDurable(ctx context.Context) error {
 	return p.safely(ctx, func(*simDB) error { return nil })
 }
 

@@ -40,8 +40,8 @@ type keeper interface {
 	// decided returns what is decided. If that is nothing and must is true, the transaction is aborted
 	// from then on, because a late commit violates the key of the row. Otherwise it returns NoValue.
 	decided(ctx context.Context, tx core.TxID, must bool) (core.Value, error)
-	// settle returns when all that this database has shown is durable.
-	settle(ctx context.Context) error
+	// makeDurable returns when all that this database has shown is durable.
+	makeDurable(ctx context.Context) error
 }
 
 type sourceRow struct {
@@ -228,7 +228,7 @@ func (c *serverless) isNeeded(
 	}
 	names, err := db.prepared(ctx, c.decidedNames(), 0)
 	if err == nil {
-		err = db.settle(ctx)
+		err = db.makeDurable(ctx)
 	}
 	for _, name := range names {
 		p, members, ok := c.parseName(name)
