@@ -12,13 +12,14 @@ import (
 	"time"
 )
 
-// certificate is read again for each connection, because people replace it before it ends.
+// certificate is read again for each connection, because operators replace it before it expires.
 type certificate struct {
 	cert, key string
 	last      atomic.Pointer[tls.Certificate]
 }
 
-// read returns the certificate. While its files do not fit together, that is the one before.
+// read returns the certificate. While its files cannot be read or do not match, read returns the
+// last good certificate.
 func (c *certificate) read() (*tls.Certificate, error) {
 	pair, err := tls.LoadX509KeyPair(c.cert, c.key)
 	if err == nil {
@@ -31,8 +32,8 @@ func (c *certificate) read() (*tls.Certificate, error) {
 	return nil, fmt.Errorf("certificate %s with key %s: %w", c.cert, c.key, err)
 }
 
-// TLS returns the configuration for both ends of a link. Each side shows its certificate and wants
-// one of the other side that the same authority has signed. The files are PEM.
+// TLS returns the configuration for both ends of a link. Each side shows its certificate, and
+// requires that the same authority has signed the other side's. The files are PEM.
 func TLS(cert, key, authority string) (*tls.Config, error) {
 	if cert == "" && key == "" && authority == "" {
 		return nil, nil
@@ -65,7 +66,8 @@ func TLS(cert, key, authority string) (*tls.Config, error) {
 // early is how long before the end of a certificate the log begins to warn, each day.
 const early = 14 * 24 * time.Hour
 
-// WatchCertificate warns in time that the certificate of this side ends, until the context ends.
+// WatchCertificate logs a warning each day if this side's certificate expires soon. It runs until
+// the context ends.
 func WatchCertificate(ctx context.Context, config *tls.Config, log *slog.Logger) {
 	for config != nil {
 		if c := shown(config); c != nil && time.Until(c.NotAfter) < early {
@@ -98,7 +100,7 @@ func shown(config *tls.Config) *x509.Certificate {
 	return c
 }
 
-// Ends returns when the certificate ends that a configuration shows, or nil if there is none.
+// Ends returns when the certificate of a configuration expires, or nil if there is none.
 func Ends(config *tls.Config) *time.Time {
 	if config == nil {
 		return nil

@@ -32,6 +32,6 @@ func TxOf(w uint64) core.TxID {
 	return core.TxID{Origin: uint16(w >> 48), Epoch: uint16(w >> 32), Seq: uint32(w)}
 }
 
-// Source is what all transactions share that one client begins in its life. No other client ever
-// gets the same.
+// Source returns the upper half of an id, which the transactions of one client share until it takes
+// a new source. No other client ever gets the same source.
 func Source(tx core.TxID) uint32 { return uint32(tx.Word() >> 32) }

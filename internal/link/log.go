@@ -5,32 +5,33 @@ import (
 	"log/slog"
 )
 
-// latest is a handler that writes where slog.Default does at that moment. It is a function that
-// adds what With has been given.
+// latest is a handler that passes each record to the current slog.Default. The function applies the
+// attributes and groups that With has added.
 type latest func(slog.Handler) slog.Handler
 
-// DefaultLog returns a log for those that name none. A service may call slog.SetDefault after it
-// has opened a client. A handler from before would then write all warnings as information.
+// DefaultLog returns the log for a configuration that names none. It follows slog.Default, because
+// a service may call slog.SetDefault after it has opened a client. The earlier default handler
+// would then write all warnings at level Info.
 func DefaultLog() *slog.Logger {
 	return slog.New(latest(func(h slog.Handler) slog.Handler { return h }))
 }
 
-// Enabled is that of slog.Handler.
+// Enabled implements slog.Handler.
 func (latest) Enabled(ctx context.Context, level slog.Level) bool {
 	return slog.Default().Enabled(ctx, level)
 }
 
-// Handle is that of slog.Handler.
+// Handle implements slog.Handler.
 func (l latest) Handle(ctx context.Context, r slog.Record) error {
 	return l(slog.Default().Handler()).Handle(ctx, r)
 }
 
-// WithAttrs is that of slog.Handler.
+// WithAttrs implements slog.Handler.
 func (l latest) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return latest(func(h slog.Handler) slog.Handler { return l(h).WithAttrs(attrs) })
 }
 
-// WithGroup is that of slog.Handler.
+// WithGroup implements slog.Handler.
 func (l latest) WithGroup(name string) slog.Handler {
 	return latest(func(h slog.Handler) slog.Handler { return l(h).WithGroup(name) })
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// repeats tells which troubles are news: each is said once, and then each minute with a count.
+// repeats limits repeated messages: each is logged once, and then once a minute with a count.
 type repeats struct {
 	mu   sync.Mutex // held for no longer than a look into the map
 	last map[string]*said
@@ -22,8 +22,8 @@ type said struct {
 // varies is what differs each time in the text of one trouble: a time, or the port of a connection.
 var varies = regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d\S*|:\d+`)
 
-// news returns how often there was a trouble since it was said last, or 0 if it is too early to say
-// it again.
+// news counts a message. It returns how often the message has come since it was last logged, or 0
+// if it is too early to log it again.
 func (r *repeats) news(text string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -45,7 +45,7 @@ func (r *repeats) news(text string) int {
 	return times
 }
 
-// forget makes every trouble news.
+// forget lets every message be logged again at once.
 func (r *repeats) forget() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,8 +62,8 @@ type quiet struct {
 }
 
 // Quiet returns a log in which a warning or an error that comes again and again is one line a
-// minute, with the number of times. Any information in between, such as that a server is connected
-// again, makes all of them news.
+// minute, with the number of times. Any line at level Info, such as that a server is connected
+// again, lets all of them through again at once.
 func Quiet(log *slog.Logger) *slog.Logger {
 	return slog.New(&quiet{log.Handler(), "", &repeats{}})
 }
@@ -92,7 +92,7 @@ func (q *quiet) Handle(ctx context.Context, r slog.Record) error {
 	return q.Handler.Handle(ctx, r)
 }
 
-// WithAttrs is that of slog.Handler.
+// WithAttrs implements slog.Handler.
 func (q *quiet) WithAttrs(attrs []slog.Attr) slog.Handler {
 	about := q.about
 	for _, a := range attrs {
@@ -101,7 +101,7 @@ func (q *quiet) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return &quiet{q.Handler.WithAttrs(attrs), about, q.repeats}
 }
 
-// WithGroup is that of slog.Handler.
+// WithGroup implements slog.Handler.
 func (q *quiet) WithGroup(name string) slog.Handler {
 	return &quiet{q.Handler.WithGroup(name), q.about + " " + name, q.repeats}
 }
