@@ -9,12 +9,12 @@ import (
 	"paxoscommit/node/internal/wal"
 )
 
-// Suppose that the folder of server 1 comes back as it was an hour ago, with a snapshot of its
-// disk. The server has then promised what it does not know. So each server tells the others every
-// second how far its logs have come, and asks them when it starts.
+// Suppose that the folder of server 1 is restored from a snapshot that is an hour old. The server
+// has then made promises that it does not remember. So each server tells the others every second
+// how far its logs have come, and asks them for that position when it starts.
 
-// position is how far this server has come: it only grows. It counts what the server has promised,
-// and the sources that it has written down.
+// position is how far the logs of this server have come, and only grows. It counts the frames of
+// the transaction log, and the sources that the server has written down.
 func (s *server) position() uint64 {
 	n := s.folders.count()
 	if log := s.log.Load(); log != nil {
@@ -59,9 +59,9 @@ func (s *server) comeBack(ctx context.Context) error {
 	return s.process.Start() // each start uses up ids: see makeSource
 }
 
-// tell tells another server the position of this one whenever that has changed. It also asks for
-// sources that were written down while this server was away: at first, and when a message is about
-// one that it does not know.
+// tell sends this server's position to another server whenever it has changed. It also asks for
+// sources that were written down while this server was away: at the start, and whenever a message
+// names an unknown source.
 func (s *server) tell(ctx context.Context, number int) {
 	told, isAsked, next := uint64(0), false, 1
 	for {
@@ -89,7 +89,8 @@ func (s *server) tell(ctx context.Context, number int) {
 	}
 }
 
-// checkCopy ends this server if another one knows a later position of it.
+// checkCopy stops this server if another server has seen it at a later position than the one with
+// which it started.
 func (s *server) checkCopy(h *link.Hello) error {
 	if h.KnowsPosition <= s.opened {
 		return nil
@@ -101,10 +102,10 @@ func (s *server) checkCopy(h *link.Hello) error {
 	return err
 }
 
-// keepEvery is how long a server may know a position of another one without writing it down.
+// keepEvery is how long a server may know the position of another server without writing it down.
 const keepEvery = 10 * time.Minute
 
-// hear takes the position of another server, and returns the latest one that this server knew.
+// hear notes the position of another server, and returns the latest position that it knew before.
 func (f *folders) hear(h *link.Hello) (known uint64, err error) {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()
@@ -120,7 +121,8 @@ func (f *folders) hear(h *link.Hello) (known uint64, err error) {
 	return known, err
 }
 
-// keepPosition writes down that of another server when one of the two ends.
+// keepPosition writes down the position of another server. It is called when the connection breaks,
+// and when this server stops.
 func (f *folders) keepPosition(number int) error {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()
@@ -135,8 +137,8 @@ func (f *folders) keep(number int) error {
 	return f.write(folderNote{Server: number, Position: p.latest})
 }
 
-// position is that of another server.
+// position is how far the logs of another server have come.
 type position struct {
 	latest, kept uint64    // kept is written down
-	at           time.Time // when it was
+	at           time.Time // when keep last ran
 }

@@ -8,9 +8,9 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// checkDatabases refuses a service that means another database by a number than the services that
-// are here. Without this it would look for prepared transactions in the wrong place, find none, and
-// take them for done.
+// checkDatabases refuses a service if one of its numbers means another database than in the
+// connected services. Otherwise that service would look for prepared transactions in the wrong
+// database, find none, and take them for finished.
 func (s *server) checkDatabases(h *link.Hello) error {
 	for l := range s.services.links {
 		if l.Hello.Source == h.Source {
@@ -41,7 +41,7 @@ func drawn(bits string) string {
 	return own
 }
 
-// database is what tells one from another.
+// database is what tells one database from another.
 type database struct {
 	Name    string `json:"name,omitempty"`
 	Bits    string `json:"bits,omitempty"`
@@ -62,9 +62,9 @@ func (f *folders) inUse() map[uint8]bool {
 	return all
 }
 
-// meet notes the databases of a service that have drawn bits, and refuses one whose number belongs
-// to another. So a new, empty database cannot take the number of one that is away while no other
-// service is here.
+// meet writes down the bits of a service's databases. It refuses the service if a number belongs to
+// a database with other bits. So a new, empty database cannot take the number of a database that is
+// away, even while no other service is connected.
 func (f *folders) meet(h *link.Hello) error {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()

@@ -14,7 +14,7 @@ import (
 type Disk interface {
 	// Has tells whether there is a log in a folder.
 	Has(dir string) bool
-	// Open gives the entries of a log to each, and returns the log. The identity says whose it is.
+	// Open passes the entries of a log to each, and returns the log. identity names the log's owner.
 	Open(dir, identity string, each func(entry []byte) error) (Log, error)
 }
 
@@ -26,7 +26,7 @@ type Log interface {
 	Frames() uint64
 }
 
-// realDisk is that of this machine.
+// realDisk is the file system of this machine.
 type realDisk struct{}
 
 func (realDisk) Has(dir string) bool {
@@ -37,12 +37,12 @@ func (realDisk) Has(dir string) bool {
 func (realDisk) Open(dir, identity string, each func([]byte) error) (Log, error) {
 	l, err := wal.Open(dir, identity, each)
 	if err != nil {
-		return nil, err // and no Log that holds a nil
+		return nil, err // not l, because a Log that holds a nil pointer is not nil
 	}
 	return l, nil
 }
 
-// checkLog returns an ErrLog if a log was deleted or moved. Those in simulated time never are.
+// checkLog returns an ErrLog if a log was deleted or moved. It skips simulated logs.
 func checkLog(log Log) error {
 	if l, ok := log.(*wal.Log); ok {
 		if err := l.Check(); err != nil {

@@ -13,9 +13,9 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// A server that has replaced a lost one is silent about what began before, but not about what has
-// ended: it asks the others what became of that. It does so before it takes part, and then again
-// and again, ever more rarely, because services need some seconds until they use newer ids.
+// A server that has replaced a lost one takes no part in older transactions. But it answers for
+// those that have ended, so it asks the other servers for their outcomes. It asks before it takes
+// part, and then at growing intervals, because services need some seconds to move to newer ids.
 
 const (
 	pageOfEnded = 2000
@@ -28,7 +28,7 @@ var errOld = errors.New("its version is too old to tell")
 // acceptor is the role that remembers what is finished.
 func (s *server) acceptor() core.Role { return core.Role{Kind: core.Acceptor, ID: uint8(s.ID)} }
 
-// tellEnded answers another server.
+// tellEnded answers a link.Ended of another server.
 func (s *server) tellEnded(ctx context.Context, asks *link.Ended) (answer link.Ended) {
 	s.do(ctx, func() {
 		if len(asks.List) == 0 {
@@ -68,8 +68,8 @@ func (s *server) endedAfter(after uint32) (list []uint64, last uint32) {
 	return list, last
 }
 
-// hearEnded hears again and again what has ended: heard has the number of the last transaction that
-// each other server has told.
+// hearEnded calls hearNewlyEnded at growing intervals. heard has, for each other server, the number
+// of the last transaction that it has reported.
 func (s *server) hearEnded(ctx context.Context, heard []uint32) {
 	told := ""
 	for wait := time.Second; ; {
@@ -91,14 +91,15 @@ func (s *server) hearEnded(ctx context.Context, heard []uint32) {
 	}
 }
 
-// hearNewlyEnded asks all others what became of transactions that they have finished since then.
+// hearNewlyEnded asks all other servers for the outcomes of the transactions that they have
+// finished after the numbers in heard, and advances heard.
 func (s *server) hearNewlyEnded(ctx context.Context, heard []uint32) error {
 	last := slices.Clone(heard)
 	list, err := s.listEnded(ctx, last)
 	if err != nil {
 		return err
 	}
-	if s.takesPart() { // otherwise it knows nothing yet
+	if s.takesPart() { // otherwise this server knows no outcome yet
 		s.do(ctx, func() {
 			list = slices.DeleteFunc(list, func(tx uint64) bool {
 				_, ok := paxoscommit.Recall(s.process.Machine(), s.acceptor(), link.TxOf(tx))
@@ -144,9 +145,10 @@ func (s *server) others(do func(number int) error) error {
 	return nil
 }
 
-// askEnded asks another server.
+// askEnded sends a link.Ended to another server, and returns the answer.
 func (s *server) askEnded(ctx context.Context, number int, asks link.Ended) (*link.Ended, error) {
-	// It must not hear here for the first time how far this server has come: see dial.
+	// Wait for dial to connect, because dial's hello must be the first to tell the other server this
+	// server's position.
 	for tries := 0; !s.peers[number-1].Up(); tries++ {
 		if tries == 100 || ctx.Err() != nil {
 			return nil, errors.New("it is away")
@@ -165,15 +167,15 @@ func (s *server) askEnded(ctx context.Context, number int, asks link.Ended) (*li
 	return answer.Ended, nil
 }
 
-// listEnded returns what others have finished, as far as this server is silent about it. It moves
-// the numbers in last.
+// listEnded returns the transactions that other servers have finished and this server takes no part
+// in. It advances the numbers in last.
 func (s *server) listEnded(ctx context.Context, last []uint32) (list []uint64, err error) {
 	silent, seen := map[uint32]bool{}, map[uint64]bool{}
 	for _, source := range s.folders.strangers() {
 		silent[source] = true
 	}
 	err = s.others(func(number int) error {
-		// A short page is the last one. Under load none is ever empty.
+		// Stop at a short page, because under load no page is ever empty.
 		for isShort := false; !isShort; {
 			page, err := s.askEnded(ctx, number, link.Ended{After: last[number-1]})
 			if err != nil {

@@ -15,7 +15,7 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// Monitor shows by HTTP how the servers of this process are, each of which has it in its Config:
+// Monitor reports by HTTP on the servers of this process that have it in their Config:
 //
 //	/healthz  200: the process lives
 //	/readyz   200 if all of them take part, or else 503 and the reason
@@ -39,8 +39,8 @@ func (m *Monitor) add(ctx context.Context, s *server) {
 	}
 }
 
-// Listen answers at an address until the context ends. One that other machines can reach needs TLS.
-// There /metrics is only for those that show a certificate, because the probes of Kubernetes show
+// Listen answers at an address until the context ends. An address that other machines can reach
+// needs TLS. There only /metrics needs a client certificate, because the probes of Kubernetes show
 // none.
 func (m *Monitor) Listen(
 	ctx context.Context, address string, secure *tls.Config, log *slog.Logger,

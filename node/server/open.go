@@ -10,9 +10,10 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// watch looks every second, so that the age of a transaction is known when a question comes. It
-// ends this server if its folder is gone. Suppose that the other two decide alone: then this one
-// writes nothing, and would seem ready until one of them ends.
+// watch calls look every second, so that the age of a transaction is known when a question comes.
+// It also stops this server if its folder is gone. A failed write would not reveal that: while the
+// other two servers decide alone, this one writes nothing, and would seem ready until one of them
+// stops.
 func (s *server) watch(ctx context.Context) {
 	for {
 		select {
@@ -26,8 +27,8 @@ func (s *server) watch(ctx context.Context) {
 	}
 }
 
-// look notes when each open transaction was first seen. It makes a new map, because a copy may
-// still have the one before.
+// look notes when each open transaction was first seen. It makes a new map, because a replica may
+// still read the old one.
 func (s *server) look() {
 	since, now := make(map[core.TxID]time.Time, len(s.since)), time.Now()
 	s.process.Machine().(*core.Process).Open(func(_ core.Role, tx core.TxID) {
@@ -40,8 +41,8 @@ func (s *server) look() {
 	s.since = since
 }
 
-// replica is a copy of this server's machine. A question to the machine itself could change
-// something: a leader that hears of a transaction for the first time ends it, although its service
+// replica is a copy of this server's machine, for questions. Asking the machine itself could change
+// an outcome: a leader that hears of a transaction for the first time ends it, although its service
 // may still be preparing it.
 type replica struct {
 	core.Machine
@@ -117,7 +118,7 @@ func (r *replica) open(tx core.TxID) link.Open {
 	return t
 }
 
-// became tells what this server knows of a transaction, by the question that any client may ask.
+// became tells what this server knows of a transaction. It sends the copy a client's MsgQuery.
 func (r *replica) became(tx core.TxID, members core.Set) link.Became {
 	isOpen := false
 	r.Machine.(*core.Process).Open(func(_ core.Role, t core.TxID) { isOpen = isOpen || t == tx })

@@ -13,13 +13,13 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// The ids of a service begin with its source, which no other service ever gets. A source has five
-// zero bits, and then 27 random ones. One that an older server has made begins with the number of
-// that server in four bits, and one that needs no server with 00001.
+// The ids of a service begin with its source, which no other service ever gets. A drawn source has
+// five zero bits, and then 27 random bits. A source that one server has made alone begins with that
+// server's number in four bits. An id that needs no server begins with 00001.
 const sourceBits = 27
 
-// sources are those that were drawn, in the order in which this server has heard of them. It never
-// forgets one.
+// sources holds the drawn sources, in the order in which this server has heard of them. The server
+// never forgets one.
 type sources struct {
 	list  []uint32
 	known sync.Map // read without the turn
@@ -39,7 +39,7 @@ var errMajority = errors.New("too few servers run: a new service gets its ids fr
 
 // newSource returns a source for a service that has none, or 0 if this server has to make one.
 func (s *server) newSource(ctx context.Context) (uint32, error) {
-	for late := time.After(2 * time.Second); ; { // the service waits for three
+	for late := time.After(2 * time.Second); ; { // the service gives up after 3 seconds
 		select {
 		case source := <-s.stock:
 			if !s.folders.isOld(source) {
@@ -55,7 +55,7 @@ func (s *server) newSource(ctx context.Context) (uint32, error) {
 	}
 }
 
-// inStock is for how many new services a server has sources when it is suddenly alone.
+// inStock is how many new services a server can still give a source when it is suddenly alone.
 const inStock = 8
 
 // fillStock draws sources for newSource.
@@ -88,8 +88,9 @@ func (s *server) fillStock(ctx context.Context) {
 	}
 }
 
-// draw returns random numbers that a majority has written down as new, this server last. Without
-// any it tells whether that is because some servers are older.
+// draw returns random sources that a majority has written down as new, this server last. If it
+// returns none, isOld tells whether a server has ignored the request because its version is too
+// old.
 func (s *server) draw(ctx context.Context) (drawn []uint32, isOld bool, err error) {
 	h := s.hello()
 	h.Folders = s.folders.known()
@@ -103,8 +104,8 @@ func (s *server) draw(ctx context.Context) (drawn []uint32, isOld bool, err erro
 	if len(up) < missing {
 		return nil, false, nil
 	}
-	// Only those that may write the sources down count. Others may know different folders of a server
-	// that has lost its disk while the cluster was made, and would refuse all sources for ever.
+	// Name only the folders of the servers that are asked. If a server lost its disk while the cluster
+	// was made, the others may know different folders for it, and would refuse all sources for ever.
 	maps.DeleteFunc(h.Folders, func(n int, _ string) bool {
 		return n != s.ID && !slices.Contains(up, n)
 	})
@@ -146,7 +147,7 @@ func (s *server) draw(ctx context.Context) (drawn []uint32, isOld bool, err erro
 	return nil, isOld, nil
 }
 
-// errDrawAgain refuses sources. Others may be drawn.
+// errDrawAgain refuses these sources. The sender may draw others.
 var errDrawAgain = errors.New("refused")
 
 // register writes down sources that a server has drawn.
@@ -187,10 +188,10 @@ func (f *folders) known() map[int]string {
 	return maps.Clone(f.names)
 }
 
-// pageOfSources is how many fit into a hello.
+// pageOfSources is how many sources fit into a hello.
 const pageOfSources = 4000
 
-// since returns the next sources after so many first ones.
+// since returns a page of sources, starting at the index first.
 func (f *folders) since(first int) []uint32 {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()
@@ -198,8 +199,8 @@ func (f *folders) since(first int) []uint32 {
 	return list[:min(pageOfSources, len(list))]
 }
 
-// copySources writes down the folder of another server, and all sources that it knows. An older one
-// tells none.
+// copySources writes down the folder of another server, and all sources that it knows. A server of
+// an older version sends no sources.
 func (s *server) copySources(ctx context.Context, number int) error {
 	h := s.hello()
 	for h.From = 1; ctx.Err() == nil; {
@@ -211,7 +212,8 @@ func (s *server) copySources(ctx context.Context, number int) error {
 			}
 			continue
 		}
-		// Otherwise it would know the next folder of that server first, and not see that it is new.
+		// Note the folder now. Otherwise this server could meet that server's next folder first, and not
+		// see that it is a replacement.
 		if _, err := s.folders.greet(answer); err != nil || len(answer.Sources) == 0 {
 			return err
 		}

@@ -9,14 +9,17 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// Suppose that server 1 was replaced, and now server 2 has lost its disk. Of what began before
-// server 1 was replaced, only server 3 knows what was promised. So its sources are thin: nothing of
-// them can be decided any more, and what a database holds of them would keep its locks. Before an
-// empty folder takes the place of server 2, the others have to know that this is over: no service
-// uses a thin source, and no database holds a transaction of one. Services take new sources within
-// seconds after a server was replaced, and look into their databases when a server wants to know.
+// Suppose that server 1 was replaced, and now server 2 has lost its disk. Only server 3 knows the
+// promises for sources from before the replacement of server 1. We call such sources thin. No
+// transaction of a thin source can be decided any more, so a prepared one would keep its locks.
+//
+// Before an empty folder takes the place of server 2, the other servers therefore check two things:
+// no service uses a thin source, and no database holds a transaction of one. Services take new
+// sources within seconds after a server was replaced, and search their databases when a server
+// asks.
 
-// handover is an empty folder that wants to take the place of a lost one. Only the host uses it.
+// handover is the request of an empty folder to take the place of a lost one. Only events of the
+// host use it.
 type handover struct {
 	number int    // of the server
 	folder string // "" if there is none
@@ -25,7 +28,8 @@ type handover struct {
 	held   map[uint8]string // by database: a transaction of a thin source, or ""
 }
 
-// isThin tells whether too few servers know what was promised to a source when one of them is lost.
+// isThin tells whether, without the server lost, fewer than a majority know the promises for a
+// source.
 func (f *folders) isThin(source uint32, lost int) bool {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()
@@ -38,9 +42,9 @@ func (f *folders) isThin(source uint32, lost int) bool {
 	return know <= (len(f.positions)-1)/2
 }
 
-// isOver returns why something of thin sources may be left.
+// isOver returns nil if no transaction of a thin source can be left, and otherwise the reason.
 func (s *server) isOver(ctx context.Context, h *link.Hello) error {
-	if !s.folders.isThin(1<<sourceBits, int(h.Server)) { // which counts as older than each replacement
+	if !s.folders.isThin(1<<sourceBits, int(h.Server)) { // this source is older than every replacement
 		return nil
 	}
 	why := make(chan error, 1)
@@ -96,7 +100,7 @@ func (o *handover) use() {
 	clear(o.held)
 }
 
-// databases returns the numbers of all that services use.
+// databases returns the numbers of all databases that services use.
 func (s *server) databases() map[uint8]bool {
 	all := s.folders.inUse()
 	for l := range s.services.links {
