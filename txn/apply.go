@@ -9,7 +9,8 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// tell has a database do what its resource manager says, and gives the resource manager the answer.
+// tell starts a job in which a database does what its resource manager says in m. The job gives the
+// database's answer to the resource manager.
 func (c *Client) tell(m core.Message) {
 	t, db, p := c.txs[m.Tx], c.databases[m.To.ID], branchID{m.Tx, m.To.ID}
 	var own *branchState
@@ -19,7 +20,7 @@ func (c *Client) tell(m core.Message) {
 	switch {
 	case db == nil || !c.joined || c.away[p.rm] != nil || c.busy[p]:
 		return
-	case own == nil && m.Type == core.MsgPrepare: // absence is no vote: there is no session to prepare
+	case own == nil && m.Type == core.MsgPrepare: // no vote, because the session is in another service
 		return
 	case own == nil && c.closed: // Close would wait for what other services can finish
 		return
@@ -37,7 +38,7 @@ func (c *Client) tell(m core.Message) {
 	})
 }
 
-// job is what a database has to do; t and own are nil in a transaction of another service.
+// job is one request to a database. t and own are nil if another service began the transaction.
 type job struct {
 	t   *Tx
 	db  Database
@@ -45,8 +46,8 @@ type job struct {
 	m   core.Message
 }
 
-// work does a job, and returns the next one if the answer has led to one: to go on costs less than
-// to start another goroutine.
+// work runs a job. If the answer leads to another job, work returns that job, because going on in
+// this goroutine costs less than starting a new one.
 func (c *Client) work(j *job) (next *job) {
 	t, m := j.t, &j.m
 	answer := core.Message{From: m.To, To: m.From, Tx: m.Tx, Members: m.Members}
@@ -69,7 +70,7 @@ func (c *Client) work(j *job) (next *job) {
 	return next
 }
 
-// do has a database prepare, or apply the outcome.
+// do makes a database prepare or apply the outcome, and fills in the answer.
 func (c *Client) do(db Database, own *branchState, m, answer *core.Message) (err error) {
 	switch m.Type {
 	case core.MsgPrepare:
@@ -87,9 +88,10 @@ func (c *Client) do(db Database, own *branchState, m, answer *core.Message) (err
 	return err
 }
 
-// drop forgets a transaction when its resource managers have forgotten it, and no database is at
-// work for it. An aborted one may be forgotten while a database still prepares. Without this the
-// session that has prepared is lost, and its rows stay locked.
+// drop forgets a transaction when its resource managers have forgotten it, and no job runs for it.
+// The resource managers may forget an aborted transaction while a database still prepares. If drop
+// did not wait for that job, the session that has prepared would be lost, and its rows would stay
+// locked.
 func (c *Client) drop(tx core.TxID, t *Tx) {
 	for s := t.members; s != 0; s &= s - 1 {
 		if c.busy[branchID{tx, s.First()}] {
@@ -99,12 +101,12 @@ func (c *Client) drop(tx core.TxID, t *Tx) {
 	if t.known == 0 {
 		delete(c.txs, tx)
 		for s := t.members; s != 0; s &= s - 1 {
-			t.leave(s.First()) // what no server knows the outcome of stays prepared
+			t.leave(s.First()) // a branch whose outcome no server knows stays prepared
 		}
 	}
 }
 
-// told takes the answer of a database.
+// told records how a job ended, and gives the database's answer to the resource manager.
 func (c *Client) told(t *Tx, m, answer *core.Message, err error) {
 	rm := m.To.ID
 	if t != nil && (m.Type == core.MsgPrepare || m.Type == core.MsgDecide) {
@@ -143,8 +145,9 @@ func (c *Client) told(t *Tx, m, answer *core.Message, err error) {
 	}
 }
 
-// prepare gives up when others may have found what the faster databases have prepared: they do not
-// wait for the slow one.
+// prepare prepares a branch, and gives up after Config.Grace at the latest. By then other services
+// may have found the branches that faster databases have prepared, and they do not wait for a slow
+// database.
 func (c *Client) prepare(own *branchState) error {
 	if own.refused {
 		return refused(errors.New("given up"))
@@ -160,7 +163,7 @@ func (c *Client) prepare(own *branchState) error {
 	return err
 }
 
-// finish has a database apply what its resource manager says.
+// finish commits or rolls back a prepared branch.
 func (c *Client) finish(db Database, own *branchState, m *core.Message, commit bool) error {
 	if own != nil && own.refused {
 		return nil

@@ -16,11 +16,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A service starts although a database is down, so that it works with the others, and finishes what
-// dead services have left there. Client.away has such databases until they have come back.
+// A service starts even if a database is down, so that it can work with the other databases and
+// finish what dead services have left in them. Client.away holds the databases that were down,
+// until they are back.
 
-// admit checks a database, and notes there that this cluster uses it. It returns an error that
-// isDown if it cannot be reached.
+// admit checks a database, and records in it that this cluster uses it. If the database cannot be
+// reached, isDown is true for the error.
 func (c *Client) admit(ctx context.Context, rm uint8) error {
 	err := c.check(ctx, rm)
 	if err == nil {
@@ -41,9 +42,10 @@ func (c *Client) check(ctx context.Context, rm uint8) error {
 	return err
 }
 
-// admitAll returns an error if a database cannot take part, or none can be reached. It names all of
-// them, so that a person mends them at once. Only then does it write their numbers down: perhaps
-// the person changes these.
+// admitAll returns an error if a database cannot take part, or none can be reached. The error names
+// all such databases, so that an operator can mend them in one go. admitAll writes the numbers into
+// the databases only after the checks have passed, because the operator may still change the
+// numbers.
 func (c *Client) admitAll(ctx context.Context) error {
 	var down []error
 	for _, step := range []func(context.Context, uint8) error{c.check, c.register} {
@@ -111,12 +113,12 @@ func (c *Client) whyAway(members core.Set) error {
 	return nil
 }
 
-// isDown tells whether nothing answers at the address of a database, or not yet. One that refuses
-// the service is not down.
+// isDown tells whether nothing answers at the address of a database, or the database is still
+// starting. A database that refuses the service is not down.
 func isDown(err error) bool {
 	var broken net.Error
 	switch stateOf(err) {
-	case "57P03": // PostgreSQL starts, or recovers
+	case "57P03": // PostgreSQL is starting or recovering
 		return true
 	case "":
 		return errors.As(err, &broken) || errors.As(err, new(*pgconn.ConnectError)) ||

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// What PostgreSQL shows is not yet what its standbys have. It writes first, and waits for them
-// afterwards. A statement_timeout, an administrator or a broken connection can cut that wait. Then
-// COMMIT PREPARED answers with success and a warning, or another session sees the effect. So the
-// adapter believes only an answer without a warning, in the session that has asked. In all other
-// cases it writes a small record of its own, and believes what it saw before when that record has
-// been replicated.
+// PostgreSQL can show a change that its standbys do not have yet, because it writes first and waits
+// for them afterwards. A statement_timeout, an administrator or a broken connection can cut that
+// wait short. Then COMMIT PREPARED answers with success and a warning, or another session sees the
+// effect. So the adapter believes only an answer without a warning, in the session that ran the
+// statement. In all other cases it writes a small record of its own, and waits until the standbys
+// have that record. Then they also have everything that the adapter saw before.
 
 // answer is what PostgreSQL says to simple queries.
 type answer struct {
@@ -22,7 +22,7 @@ type answer struct {
 	warned bool
 }
 
-// row returns the last one, or nil.
+// row returns the last row, or nil.
 func (a answer) row() []string {
 	if len(a.rows) == 0 {
 		return nil
@@ -32,14 +32,14 @@ func (a answer) row() []string {
 
 var errStandbyAway = errors.New("a synchronous standby is away")
 
-// moment is a place in the log of a PostgreSQL. A failover begins a new timeline. A disk that comes
-// back from a snapshot is on the same one, at an earlier position.
+// moment is a place in the log of a PostgreSQL. A failover begins a new timeline. A disk that is
+// restored from a snapshot is on the same timeline, at an earlier position.
 type moment struct {
-	timeline string // "" is not known
+	timeline string // "" if unknown
 	position int64
 
-	// Where the log was right after a PREPARE for which standbys had to answer, and when that was.
-	prepared int64 // 0 is not known
+	// If a PREPARE had to wait for standbys: the log position right after it, and the time.
+	prepared int64 // 0 if unknown
 	since    time.Time
 }
 
@@ -49,16 +49,16 @@ func (m moment) wentBack(now moment) bool {
 		(m.timeline != now.timeline || now.position < m.position)
 }
 
-// isNext tells whether one failover lies between m and now, and no other. Behind two of them, a
-// position says nothing of m: the first standby may have lacked what was written then.
+// isNext tells whether exactly one failover lies between m and now. After two failovers a position
+// proves nothing about m, because the first standby may have lacked what was written at m.
 func (m moment) isNext(now moment) bool {
 	before, _ := strconv.ParseUint(m.timeline, 16, 32) // 0 if it is not known
 	after, _ := strconv.ParseUint(now.timeline, 16, 32)
 	return before > 0 && after == before+1
 }
 
-// isIn tells whether a standby that has taken over had the PREPARE of this moment. Its log as a
-// standby ends at pg_last_wal_replay_lsn, unless it has been started again since.
+// isIn tells whether a standby that has taken over had received the PREPARE of this moment.
+// pg_last_wal_replay_lsn is the end of what it received, unless it has been restarted since.
 func (m moment) isIn(ctx context.Context, s pgSession) (bool, error) {
 	if m.prepared == 0 {
 		return false, nil
@@ -69,7 +69,7 @@ func (m moment) isIn(ctx context.Context, s pgSession) (bool, error) {
 	return err == nil && a.row()[0] == "t", err
 }
 
-// The expression that tells a moment. Aurora has no such functions, so there nothing is known.
+// SQL expressions that return a moment. pgNoMoment is for Aurora, which lacks these functions.
 const (
 	pgMoment = `case when pg_is_in_recovery() then 'standby' else
 		left(pg_walfile_name(pg_current_wal_flush_lsn()), 8) || ' ' ||
@@ -77,7 +77,7 @@ const (
 	pgNoMoment = "case when pg_is_in_recovery() then 'standby' else '' end"
 )
 
-// errStandby is that of a server that does not write. It shows nothing that is prepared.
+// errStandby says that a PostgreSQL is a standby, which does not list prepared transactions.
 var errStandby = errors.New("this PostgreSQL is a standby")
 
 func parseMoment(text string) (m moment, err error) {
@@ -91,14 +91,15 @@ func parseMoment(text string) (m moment, err error) {
 	return m, err
 }
 
-// confirm returns when the standbys that PostgreSQL waits for have all that was written before. It
-// tells where the database is now, and what became of a transaction that was found there. It uses
-// the session that has the doubt: with a pool of two, two callers would wait for each other.
+// confirm returns when the synchronous standbys have everything that was written before the call.
+// It returns the current moment and, if xid is not empty, the status of that transaction. It uses
+// the caller's session, because two callers that each needed a second session from a pool of two
+// would wait for each other.
 func (p *postgres) confirm(
 	ctx context.Context, s pgSession, xid string,
 ) (now moment, status string, err error) {
 	status = "''"
-	if xid != "" { // after a failover the number may be that of a transaction to come
+	if xid != "" { // after a failover the xid may not be assigned yet
 		status = fmt.Sprintf("case when '%s'::xid8 < pg_snapshot_xmax(pg_current_snapshot()) "+
 			"then pg_xact_status('%[1]s'::xid8) end", xid)
 	}
@@ -117,7 +118,7 @@ func (p *postgres) confirm(
 		return now, "", err
 	case a.warned:
 		return now, "", errStandbyAway
-	case a.row()[2] != bits: // its address leads elsewhere for a while
+	case a.row()[2] != bits: // the address leads to another database for now
 		s.hangUp()
 		return now, "", errors.New("this is another database")
 	}
@@ -125,10 +126,10 @@ func (p *postgres) confirm(
 	return now, a.row()[1], err
 }
 
-// witness is a session of a PostgreSQL, which tells what became of something prepared.
+// witness is a session of a PostgreSQL that can tell what became of a prepared transaction.
 type witness interface {
-	// finish commits or rolls back. If the transaction is not there, or standbys may not have the
-	// effect, isSure is false.
+	// finish commits or rolls back. isSure is false if the transaction is not there, or if the
+	// standbys may lack the effect.
 	finish(ctx context.Context, name string, commit bool) (isGone, isSure bool, err error)
 	confirm(ctx context.Context, xid string) (now moment, status string, err error)
 	// had tells whether a standby that has taken over had the PREPARE of a moment.
@@ -156,7 +157,7 @@ func (w pgWitness) confirm(ctx context.Context, xid string) (now moment, status 
 
 func (w pgWitness) had(ctx context.Context, m moment) (bool, error) { return m.isIn(ctx, w.s) }
 
-// pgFinish begins the statement.
+// pgFinish returns the statement up to the name of the transaction.
 func pgFinish(commit bool) string {
 	if commit {
 		return "COMMIT PREPARED '"

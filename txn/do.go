@@ -13,9 +13,9 @@ import (
 // tries is how often Do runs a function whose transactions conflict with others.
 const tries = 10
 
-// Do runs a function in a transaction of these databases, and commits. If the function returns an
-// error or panics, all is rolled back. It returns the error of the function, or else that of
-// Commit; one that comes from a database names it.
+// Do runs a function in a transaction over these databases, and commits. If the function returns an
+// error or panics, Do rolls everything back. It returns the error of the function, or else the
+// error of Commit. An error that comes from a database names that database.
 //
 // Do runs the function again, with a new transaction, if a database has refused because of a
 // deadlock, a lock time-out or a serialization failure. It runs the function ten times at the most,
@@ -60,9 +60,9 @@ func (c *Client) once(ctx context.Context, databases []Database, f func(tx *Tx) 
 	return tx.reveal(ctx, err)
 }
 
-// endedBySQL returns an error if a statement has ended the part of a PostgreSQL, as COMMIT and
-// ROLLBACK do. Then only the data there can tell what has committed. MariaDB and MySQL refuse such
-// statements.
+// endedBySQL returns an error if a statement of the caller, such as COMMIT or ROLLBACK, has ended a
+// branch in a PostgreSQL. Then only the data there can tell what has committed. MariaDB and MySQL
+// refuse such statements.
 func (t *Tx) endedBySQL(ctx context.Context) error {
 	for s := t.members; s != 0; s &= s - 1 {
 		b, ok := t.branches[s.First()].branch.(interface{ isOutside(context.Context) bool })
@@ -73,8 +73,8 @@ func (t *Tx) endedBySQL(ctx context.Context) error {
 	return nil
 }
 
-// isOutside tells whether the session is in no transaction any more, not even in one that has
-// failed. lib/pq does not tell, so PostgreSQL is asked.
+// isOutside tells whether the session has left its transaction. A failed transaction still counts
+// as one. lib/pq does not expose this state, so there isOutside asks PostgreSQL.
 func (t *pgBranch) isOutside(ctx context.Context) bool {
 	if !t.begun || t.s == nil {
 		return false
@@ -88,7 +88,7 @@ func (t *pgBranch) isOutside(ctx context.Context) bool {
 	return isCode(err, "25P01")
 }
 
-// explain says which database an error comes from: the one whose statement has failed.
+// explain adds to an SQL error the number of the database in which a statement has failed.
 func (t *Tx) explain(ctx context.Context, err error) error {
 	var maria *mysql.MySQLError
 	if stateOf(err) == "" && !errors.As(err, &maria) {
@@ -103,8 +103,8 @@ func (t *Tx) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// reveal adds the deadlock or the serialization failure that has ended the transaction to the error
-// that the function returns in its place, such as "not found".
+// reveal adds the real cause to the function's error, if a deadlock or a serialization failure has
+// ended the transaction. For example, the function may have returned "not found" instead.
 func (t *Tx) reveal(ctx context.Context, err error) error {
 	for s := t.members; s != 0; s &= s - 1 {
 		b, ok := t.branches[s.First()].branch.(interface{ endedBy(context.Context) error })
@@ -121,7 +121,7 @@ func (t *Tx) reveal(ctx context.Context, err error) error {
 // endedBy returns the error that has ended the transaction, if it is known.
 func (t *MariaTx) endedBy(context.Context) error { return t.failed }
 
-// endedBy leaves out an error after which the function has gone back to a savepoint.
+// endedBy ignores an error that the function has undone by going back to a savepoint.
 func (t *pgBranch) endedBy(ctx context.Context) error {
 	if t.failed == nil || t.s != nil && t.s.isOpen(ctx) {
 		return nil
@@ -131,8 +131,9 @@ func (t *pgBranch) endedBy(ctx context.Context) error {
 
 func (t *MariaTx) hasFailed(context.Context) bool { return t.failed != nil }
 
-// hasFailed also knows statements whose errors came with their rows, unless ctx has ended or the
-// function has rolled back itself.
+// hasFailed also detects errors that came while the caller read rows, because the transaction is no
+// longer open then. That test is skipped if ctx has ended, and misses a failure that the function
+// has rolled back itself.
 func (t *pgBranch) hasFailed(ctx context.Context) bool {
 	return t.failed != nil || t.begun && t.s != nil && !t.s.isOpen(ctx) && ctx.Err() == nil
 }
@@ -148,7 +149,7 @@ func isConflict(err error) bool {
 	return isDeadlock(err) || isCode(err, "55P03") || isNumber(err, lockTimeout)
 }
 
-// isDeadlock also knows serialization failures.
+// isDeadlock tells whether err is a deadlock or a serialization failure.
 func isDeadlock(err error) bool {
 	return isCode(err, "40P01") || isCode(err, "40001") || isNumber(err, deadlock, checkRead)
 }
@@ -157,8 +158,8 @@ func isDeadlock(err error) bool {
 //
 //	client.Do(ctx, []txn.Database{stock, txn.Isolated(orders, sql.LevelSerializable)}, ...)
 //
-// The level is that of read uncommitted, read committed, repeatable read or serializable. Without
-// it a transaction has the level of the session.
+// The level is read uncommitted, read committed, repeatable read or serializable. Without Isolated
+// a transaction has the level of the session.
 func Isolated(db Database, level sql.IsolationLevel) Database { return isolated{bare(db), level} }
 
 type isolated struct {
@@ -166,7 +167,7 @@ type isolated struct {
 	level sql.IsolationLevel
 }
 
-// bare returns the database of Config.Databases.
+// bare removes the wrapper of Isolated, and returns the database as Config.Databases has it.
 func bare(db Database) Database {
 	if i, ok := db.(isolated); ok {
 		return i.Database

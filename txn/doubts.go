@@ -20,19 +20,19 @@ import (
 type Doubt struct {
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"` // of the services that have begun it
-	// Seconds is its age. It may be older: MariaDB does not always tell.
+	// Seconds is the least age of the transaction. MariaDB does not always tell the true age.
 	Seconds   int   `json:"seconds"`
 	Databases []int `json:"databases"` // that take part
 	Prepared  []int `json:"prepared"`  // those of them that hold it prepared
-	// Outcome is committed, aborted, open, forgotten or unknown. It is unknown if those that may know
-	// it have not answered.
+	// Outcome is committed, aborted, open, forgotten or unknown. It is unknown if the servers or the
+	// database that may know it have not answered.
 	Outcome string `json:"outcome"`
 	Next    string `json:"next"` // what happens next, or what a person must do
 }
 
-// Doubts lists what is in doubt for longer than Config.Grace, the oldest first. It changes nothing.
-// The error names the databases that have not answered, and says if no server has. The list is that
-// of the others.
+// Doubts lists the transactions that have been in doubt for longer than Config.Grace, the oldest
+// first. It changes nothing. The error names the databases that have not answered, and says if too
+// few servers have. With an error, the list still has what the others have reported.
 func (c *Client) Doubts(ctx context.Context) ([]Doubt, error) { return doubts(ctx, c.config) }
 
 // Doubts is like Client.Doubts, but needs no Client, so it works when Open fails because a database
@@ -42,7 +42,7 @@ func Doubts(ctx context.Context, config Config) ([]Doubt, error) {
 	if _, err := config.check(); err != nil {
 		return nil, err
 	}
-	defer func() { // or a program that calls this each minute, with new pools, uses up the sessions
+	defer func() { // otherwise each call with new pools would leak sessions
 		for _, db := range config.Databases {
 			db.close()
 		}
@@ -98,7 +98,7 @@ func doubts(ctx context.Context, config Config) ([]Doubt, error) {
 	err = errors.Join(err, v.silence())
 	list := []Doubt{}
 	var asking sync.WaitGroup
-	turns := make(chan bool, 8) // servers look for two seconds for what they have forgotten
+	turns := make(chan bool, 8) // a server needs 2 seconds for a forgotten transaction
 	for _, s := range all {
 		if s.isOver() {
 			continue
@@ -165,7 +165,8 @@ func newView(ctx context.Context, config Config) (*view, error) {
 	return v, nil
 }
 
-// ask asks all servers that have answered before, at the same time. The errors say why one has not.
+// ask asks, at the same time, all servers that have answered before. silent has the error of each
+// server that does not answer.
 func (v *view) ask(ctx context.Context, question string) (all []*link.Status, silent []error) {
 	all, silent = make([]*link.Status, len(v.servers)), make([]error, len(v.servers))
 	copy(silent, v.silent)
@@ -210,8 +211,8 @@ func (v *view) silence() error {
 	return fmt.Errorf("txn: too few servers take part: %w", errors.Join(errs...))
 }
 
-// look returns what is old enough. What is younger than Config.Grace is seen a second time after
-// that, because services commit all the time.
+// look returns the transactions that are older than Config.Grace. If it finds a younger one, it
+// waits for Config.Grace and looks again, because most young transactions are simply committing.
 func (v *view) look(ctx context.Context) (map[string]*suspect, error) {
 	err := v.lookOnce(ctx)
 	first, isYoung := v.all, false
@@ -304,7 +305,7 @@ func (v *view) lookInto(ctx context.Context, rm uint8) error {
 	for _, h := range list {
 		cluster, p, members, ok := splitName(h.name)
 		if !ok {
-			continue // it is of another program
+			continue // another program has prepared it
 		}
 		isOurs := v.isOurs(cluster, uses, h.name)
 		if isOurs {
@@ -319,8 +320,9 @@ func (v *view) lookInto(ctx context.Context, rm uint8) error {
 	return nil
 }
 
-// uses returns how a database knows clusters of this name: see identity.go. Without this a person
-// that mixes two numbers up would see that a database holds nothing, and take it for committed.
+// uses returns the rows that a database has for clusters of this name: see identity.go. It returns
+// an error if the database has another number there. Otherwise an operator who mixes up two numbers
+// would see that a database holds nothing, and take the transaction for committed.
 func (v *view) uses(ctx context.Context, rm uint8) (uses []use, err error) {
 	rows, err := v.read(ctx, rm, "select mark, number, servers from paxoscommit.clusters "+
 		"where cluster = '"+v.config.Cluster+"'")
@@ -333,8 +335,8 @@ func (v *view) uses(ctx context.Context, rm uint8) (uses []use, err error) {
 	return uses, err
 }
 
-// isServedBy tells whether the servers that have answered belong to a cluster. If there are none,
-// each cluster of the name may be meant.
+// isServedBy tells whether the servers that have answered belong to the cluster of row u. If no
+// server has answered, every row matches.
 func (v *view) isServedBy(u use) bool {
 	isKnown := u.servers == ""
 	isAsked := false
@@ -347,7 +349,7 @@ func (v *view) isServedBy(u use) bool {
 	return isKnown || !isAsked
 }
 
-// isOurs tells whether the cluster of a name is that of the configuration.
+// isOurs tells whether a prepared transaction with this name belongs to the configured cluster.
 func (v *view) isOurs(cluster string, uses []use, name string) bool {
 	cluster, mark, _ := strings.Cut(cluster, ".")
 	if cluster != v.config.Cluster || strings.HasPrefix(name, decidedPrefix) {

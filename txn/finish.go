@@ -10,15 +10,16 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// Finish waits until no database holds a transaction any more, and returns what Outcome does. This
-// client finishes it as it finishes all that others have left.
+// Finish waits until no database holds a transaction any more, and returns what Outcome returns.
+// The client finishes the transaction in the background, like any that a dead service has left.
 //
 // If neither servers nor databases remember the outcome, Finish asks choose whether to commit or to
-// roll back. The databases write that down before any of them does it. So all end alike, also if
-// this process dies or a second person chooses otherwise: type the same again. All databases of the
-// transaction must answer; Retired stands for one that never comes back.
+// roll back. Every database records the choice before any of them applies it. So all end alike,
+// even if this process dies or a second person chooses otherwise. After a failure, call Finish
+// again. All databases of the transaction must answer; use Retired for one that never comes back.
 //
-// A client without Config.Servers takes the servers of a transaction for gone, and asks choose.
+// A client without Config.Servers assumes that the servers of a transaction are gone for good, and
+// asks choose.
 func (c *Client) Finish(
 	ctx context.Context, id string, choose func(Doubt) (commit bool, err error),
 ) error {
@@ -57,7 +58,7 @@ func (c *Client) Finish(
 	}
 }
 
-// reaches tells whether one of these databases is that of this client.
+// reaches tells whether this client has any of these databases.
 func (c *Client) reaches(set core.Set) bool {
 	for rm := range c.databases {
 		if set.Has(rm) {
@@ -67,7 +68,8 @@ func (c *Client) reaches(set core.Set) bool {
 	return false
 }
 
-// holders returns what databases show of a transaction. Only what is ours may be finished.
+// holders returns what the databases and servers show of a transaction. It returns an error if
+// another cluster has prepared it, because this client must not finish it then.
 func (c *Client) holders(
 	ctx context.Context, tx core.TxID, members core.Set,
 ) (*view, *suspect, error) {
@@ -105,7 +107,7 @@ func (c *Client) finishByHand(
 	default:
 		commit, err = choose(v.doubt(ctx, s))
 	}
-	// The last database is the first one to know. Its answer is that of all.
+	// The last database records the choice first. If it has one already, the others get that one.
 	for rm := uint8(core.MaxRMs); rm > 0 && err == nil; rm-- {
 		if s.members.Has(rm) && !isRetired(c.databases[rm]) {
 			commit, err = c.record(ctx, rm, s.tx, commit)
@@ -127,8 +129,8 @@ func (c *Client) finishByHand(
 	return nil
 }
 
-// record has a database write down what a person has decided, and returns what it knows then: a
-// second person may have been faster.
+// record writes a person's decision into a database, and returns the decision that the database
+// holds afterwards. The two differ if a second person was faster.
 func (c *Client) record(
 	ctx context.Context, rm uint8, tx core.TxID, commit bool,
 ) (isCommitted bool, err error) {

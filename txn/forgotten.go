@@ -10,9 +10,9 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// watch has the transaction rolled back if the service has dropped the Tx without ending it.
-// Otherwise its databases keep its locks until the process ends, and the pools miss its sessions.
-// The garbage collector notices, which can take two minutes in a service that does little.
+// watch sets a finalizer that rolls the transaction back if the service drops the Tx without ending
+// it. Otherwise the databases would keep its locks until the process ends, and the pools would lose
+// its sessions. In a quiet service the garbage collector can need two minutes to notice.
 func (t *Tx) watch() {
 	var caller [1]uintptr
 	runtime.Callers(3, caller[:]) // of Begin
@@ -42,10 +42,10 @@ func (c *served) tellOthers(tx core.TxID, members core.Set) {
 	}
 }
 
-// noteForgotten notes that a server has forgotten a transaction. If a database holds it, recall
-// follows.
+// noteForgotten notes that a server has forgotten a transaction. If a database turns out to hold
+// that transaction, step calls recall.
 func (c *served) noteForgotten(tx core.TxID) {
-	if len(c.forgotten) > 10_000 { // most are nowhere prepared
+	if len(c.forgotten) > 10_000 { // no database holds most of them
 		clear(c.forgotten)
 	}
 	if _, ok := c.forgotten[tx]; !ok {
@@ -53,10 +53,10 @@ func (c *served) noteForgotten(tx core.TxID) {
 	}
 }
 
-// recall asks all servers for the outcome of what a database holds, after one of them has said that
-// it is forgotten. Servers of versions before link.Remembers forget soon, but know what they have
-// decided since their start. If none knows the outcome the transaction stays prepared, because a
-// guess could lose half of it.
+// recall asks all servers for the outcome of a transaction that a database holds and one server has
+// forgotten. Servers older than link.Remembers forget soon, but still answer for what they have
+// decided since their start. If no server knows the outcome, the transaction stays prepared,
+// because a wrong guess would lose half of it.
 func (c *served) recall(found core.Message) {
 	if c.forgotten[found.Tx] {
 		return

@@ -12,20 +12,20 @@ import (
 // Each database has a schema "paxoscommit" with two small tables. They go wherever its data goes:
 // through an upgrade, a dump, a backup and a failover.
 //
-//	identity   one row: what the database was called when the row was made, and random bits. Behind
-//	           them may stand those of a database that this one has replaced
-//	clusters   a row for each cluster that uses the database: the number that it has there, the
-//	           servers of the cluster, and the mark in the names of what the cluster prepares
+//	identity   one row: what the database was called when the row was made, and random bits. The
+//	           bits of a database that this one has replaced may follow
+//	clusters   a row for each cluster that uses the database: the database's number in the cluster,
+//	           the cluster's servers, and the mark in the names of its prepared transactions
 //
-// The first cluster of a name has no mark, so most names are px1_shop_... for ever. Another cluster
-// of that name, with servers of its own, gets a mark, such as px1_shop.k3_..., and neither touches
-// what the other one has prepared.
+// The first cluster of a name has no mark, so most transactions are called px1_shop_... A second
+// cluster of that name, with servers of its own, gets a mark, as in px1_shop.k3_... So neither
+// cluster touches what the other has prepared.
 
-// registry is what these tables say.
+// registry is the contents of these tables, in memory.
 type registry struct {
 	name, bits string
-	uses       []use // by clusters of one name
-	write      bool  // what differs from the tables: the row of the database, or use
+	uses       []use // the rows of all clusters with this name
+	write      bool  // name, bits or use has changed, and must be written
 	use        use   // of this cluster; number 0 if it is not known yet
 	random     func(n time.Duration) time.Duration
 }
@@ -37,15 +37,15 @@ type use struct {
 	servers string // the names of their folders, as far as they are known
 }
 
-// add takes a row; number 0 stands for none.
+// add adds a row. It skips number 0, which the outer join returns if there is no row.
 func (r *registry) add(u use) {
 	if u.number > 0 {
 		r.uses = append(r.uses, u)
 	}
 }
 
-// unregisteredError says that a database has no such schema, and that the service may not make it.
-// A MariaDB says the same if there is one that the service may not use.
+// unregisteredError says that a database has no schema paxoscommit, and that the service may not
+// make it. With MariaDB it can also mean that the schema exists, and the service may not use it.
 type unregisteredError struct{ cure string }
 
 func (e *unregisteredError) Error() string {
@@ -71,16 +71,16 @@ func (r *registry) identify(name, bits string) error {
 	return nil
 }
 
-// join finds the row of a cluster among those of its name, or makes it. Two clusters never share
-// the folder of a server. A new cluster gets the mark that the service already uses, if no other
-// one has it.
+// join finds this cluster's row among the rows with its name, or makes it. It recognises the row by
+// the folder of a server, because two clusters never share a folder. A new row gets the mark that
+// the service already uses, unless another cluster has that mark.
 func (r *registry) join(cluster string, want use, isMajority bool) error {
 	folders := strings.Fields(want.servers)
 	for _, u := range r.uses {
 		known := strings.Fields(u.servers)
 		isKnown := func(folder string) bool { return slices.Contains(known, folder) }
 		switch {
-		case len(known) == 0 && !isMajority: // or the next service may not know the one that is written
+		case len(known) == 0 && !isMajority: // the next service may reach only other servers
 			return errFewServers
 		case len(known) > 0 && !slices.ContainsFunc(folders, isKnown):
 			continue
@@ -103,8 +103,8 @@ func (r *registry) join(cluster string, want use, isMajority bool) error {
 	return r.mark(cluster)
 }
 
-// joinWithoutServers makes a row that names none, if there is none of this name yet. The first
-// servers of that name take it over.
+// joinWithoutServers makes a row without servers, unless a row of this name exists. The first
+// servers of that name take the row over later.
 func (r *registry) joinWithoutServers(cluster string, number int) error {
 	if len(r.uses) == 0 {
 		r.use, r.write = use{number: number}, true
@@ -128,8 +128,8 @@ func wrongNumber(cluster string, u use, number int) error {
 		"cluster = '%[2]s' and mark = '%[4]s'", u.number, cluster, number, u.mark)}
 }
 
-// mark gives the new row a mark that is free. The first one is a random one: a database that comes
-// back from a backup may have lost the rows of clusters that still run.
+// mark gives the new row a free mark. The search starts at a random mark, because a database that
+// was restored from a backup may have lost the rows of clusters that still run.
 func (r *registry) mark(cluster string) error {
 	const digits = "0123456789abcdefghijklmnopqrstuvwxyz"
 	const all = len(digits) * len(digits)
@@ -146,8 +146,9 @@ func (r *registry) mark(cluster string) error {
 		"paxoscommit.clusters, by their column since", cluster)
 }
 
-// register has a database say who it is, and by which mark it knows this cluster. Before a server
-// has answered only the first is known. A service that may not make a schema does without.
+// register reads the identity of a database and this cluster's mark there, and writes them if they
+// are missing. Until a server has answered it can learn only the identity. A service that may not
+// make the schema goes on without both.
 func (c *Client) register(ctx context.Context, rm uint8) error {
 	c.mu.Lock()
 	isBare := c.bare.Has(rm)
@@ -192,7 +193,7 @@ func (c *Client) register(ctx context.Context, rm uint8) error {
 	}
 	c.who[rm], c.bits[rm] = now.name, now.bits
 	if (!c.joined || c.away[rm] != nil) && !known && now.use.number > 0 {
-		c.marks.Store(rm, now.use.mark) // not later, because transactions have names with it by then
+		c.marks.Store(rm, now.use.mark) // never later, because transactions use the mark by then
 	}
 	return nil
 }

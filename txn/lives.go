@@ -11,10 +11,10 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// Suppose that server 3 has lost its disk, and an empty folder takes its place. It cannot know what
-// was promised before, so it takes part only in transactions of sources that are younger. A service
-// that hears of this takes a new source for its next transactions. So the new server helps within
-// seconds, and nothing has to be restarted.
+// Suppose that server 3 has lost its disk, and an empty folder takes its place. The new server
+// cannot know what the old one promised, so it takes part only in transactions of newer sources. A
+// service that hears of this takes a new source for its next transactions. So the new server helps
+// within seconds, and no service has to be restarted.
 
 // A life is the time in which this service uses one source of ids. Each life has its own
 // connections to the servers, so a server can tell from them which sources are still in use.
@@ -22,13 +22,13 @@ type life struct {
 	source uint32 // 0 until a server has named one
 	peers  []link.Peer
 	silent core.Set // servers that take no part in its transactions
-	// lost tells when the connection to each server broke, or when that would have been noticed if
-	// there was none yet. It is zero while there is one.
+	// lost tells when the connection to each server broke, and is zero while the connection is up. For
+	// a server that was never connected, it is when a broken connection would have been noticed.
 	lost []time.Time
-	open int // transactions that have an id and do not commit yet
+	open int // transactions that have an id and have not begun to commit
 	end  context.CancelFunc
 
-	outlived int // for so many seconds most servers have been silent
+	outlived int // seconds for which isOutlived has been true
 }
 
 // lease is how long a life may still prepare after most of its connections have broken. Suppose
@@ -44,7 +44,8 @@ const (
 	notice = 3 * time.Second
 )
 
-// name notes the source of a life. The server that has named it knows that most servers take part.
+// name sets the source of a life. All servers count as connected at first, because the server that
+// gave out the source knows that a majority takes part.
 func (l *life) name(source uint32) {
 	l.source = source
 	for i := range l.lost {
@@ -52,15 +53,15 @@ func (l *life) name(source uint32) {
 	}
 }
 
-// isOutlived tells whether most servers were replaced since the life began. Nothing of it can be
-// decided any more.
+// isOutlived tells whether most servers were replaced since the life began. Then none of its
+// transactions can be decided any more.
 func (l *life) isOutlived(majority int) bool { return len(l.peers)-l.silent.Len() < majority }
 
 var errFewReached = errors.New("no majority of the servers can be reached")
 
-// whyLeft returns why a transaction of this life could not be decided. It is errFewReached if it
-// helps to wait. In an old life it does not: the server that is missing may be lost, and the one
-// that replaces it waits for the end of that life.
+// whyLeft returns why a transaction of this life could not be decided, or nil. It returns
+// errFewReached if waiting may help. In an old life waiting does not help, because the missing
+// server may be lost, and its replacement waits for that life to end.
 func (l *life) whyLeft(majority int, isOld bool) error {
 	here := 0
 	for i, lost := range l.lost {
@@ -77,14 +78,15 @@ func (l *life) whyLeft(majority int, isOld bool) error {
 	return errFewReached
 }
 
-// connection is the latest one to a server.
+// connection leads to a server through the life in which new transactions begin.
 type connection struct{ peer atomic.Pointer[link.Peer] }
 
 func (c *connection) Up() bool { return c.peer.Load().Up() }
 
 func (c *connection) Put(m *core.Message, canWait bool) { c.peer.Load().Put(m, canWait) }
 
-// lifeOf returns the life with a source. For one of another service it is that of new transactions.
+// lifeOf returns the life that has this source. For a source of another service it returns the
+// current life.
 func (c *served) lifeOf(source uint32) *life {
 	for _, l := range c.lives {
 		if l.source == source {
@@ -102,7 +104,7 @@ func (c *served) begin(source uint32) *life {
 	return l
 }
 
-// dial connects a life to all servers, until it ends.
+// dial keeps a life connected to all servers until the life ends.
 func (c *served) dial(ctx context.Context, l *life) {
 	ctx, l.end = context.WithCancel(ctx)
 	for i := range l.peers {
@@ -110,7 +112,7 @@ func (c *served) dial(ctx context.Context, l *life) {
 	}
 }
 
-// use has new transactions begin in a life.
+// use makes l the current life, in which new transactions begin.
 func (c *served) use(l *life) {
 	c.life, c.seq, c.unused = l, 0, nil
 	for i := range l.peers {
@@ -118,7 +120,7 @@ func (c *served) use(l *life) {
 	}
 }
 
-// follow looks every second whether a server was replaced, and ends old lives.
+// follow checks every second whether a server was replaced, and ends old lives.
 func (c *served) follow(ctx context.Context) {
 	for second := 1; ; second++ {
 		select {
@@ -131,7 +133,7 @@ func (c *served) follow(ctx context.Context) {
 		l, silent, wasReplaced := c.life, c.life.silent, len(c.gone) > 0
 		c.mu.Unlock()
 		pause := 10
-		if !l.isConnected() { // that server may be lost, and a new one may want to take its place
+		if !l.isConnected() { // a missing server may be lost, and its replacement may be waiting
 			pause = 2
 		}
 		if wasReplaced && second%pause == 0 {
@@ -146,20 +148,20 @@ func (c *served) follow(ctx context.Context) {
 	}
 }
 
-// lookForServers tells the servers what the databases hold, if they want to know that before
-// another one is replaced.
+// lookForServers searches the databases for the servers. A server wants to know what they hold
+// prepared before it agrees to a second replacement.
 func (c *served) lookForServers(ctx context.Context) {
 	for i := range c.peers {
 		if c.peers[i].Up() {
 			_ = c.dialer(i+1).Look(ctx, c.config.Cluster, len(c.peers), func() map[uint8][]string {
 				return c.held(ctx)
-			}) // or it asks again
+			}) // after an error the server asks again in the next round
 		}
 	}
 }
 
-// renew begins another life, in which a server takes part that was replaced. The old one ends with
-// its last transaction.
+// renew begins a new life, in which the replaced server takes part. The old life ends with its last
+// transaction.
 func (c *served) renew(ctx context.Context, number uint8) error {
 	source, err := c.newSource(ctx, number)
 	if err != nil {
@@ -188,13 +190,13 @@ func (l *life) isConnected() bool {
 	return true
 }
 
-// ends ends an old life that has no transactions any more.
+// ends ends l if it is an old life without transactions, and tells whether it did.
 func (c *served) ends(l *life) bool {
 	if l == c.life {
 		return false
 	}
 	if l.isOutlived(c.layout.Majority()) {
-		if l.outlived++; l.outlived > 10 { // a new server may have heard meanwhile what has ended
+		if l.outlived++; l.outlived > 10 { // gives a new server time to learn the outcomes
 			c.giveUp(l)
 		}
 	}
@@ -210,9 +212,9 @@ func (c *served) ends(l *life) bool {
 	return true
 }
 
-// giveUp forgets the transactions of an old life whose outcome no majority of the servers can tell.
-// Without this no other server could be replaced before this service is restarted. What a database
-// still holds stays prepared.
+// giveUp forgets the transactions of an old life, because no majority of the servers can tell their
+// outcome. Otherwise no other server could be replaced until this service is restarted. What a
+// database still holds stays prepared.
 func (c *served) giveUp(l *life) {
 	for tx, t := range c.txs {
 		for set := t.known; set != 0 && link.Source(tx) == l.source; set &= set - 1 {
@@ -224,11 +226,11 @@ func (c *served) giveUp(l *life) {
 	}
 }
 
-// newSource asks a server for a source. One that was replaced knows no other than those in which it
-// takes part.
+// newSource asks a server for a source. A server that was replaced gives out only sources in whose
+// transactions it takes part.
 func (c *served) newSource(ctx context.Context, number uint8) (uint32, error) {
 	h := c.hello()
-	h.Source, h.Reaches = 0, 0 // so it is told nothing on this connection
+	h.Source, h.Reaches = 0, 0 // so that the server sends no messages on this connection
 	answer, err := c.dialer(int(number)).Exchange(ctx, &h)
 	if err == nil && answer.Silent {
 		err = errors.New("it is silent about the ids that it gives")
@@ -246,7 +248,7 @@ func (c *served) dialer(number int) *link.Dialer {
 }
 
 // held returns what the databases hold prepared: one transaction of each source. It has no entry
-// for a database that does not answer. Servers want this before a second one is replaced.
+// for a database that does not answer. Servers need this before a second server is replaced.
 func (c *served) held(ctx context.Context) map[uint8][]string {
 	all := map[uint8][]string{}
 	for _, rm := range c.numbers() {
@@ -264,7 +266,7 @@ func (c *served) heldBy(ctx context.Context, rm uint8) (ids []string, err error)
 	err = c.away[rm]
 	c.mu.Unlock()
 	if err == nil {
-		err = c.register(ctx, rm) // it may be another one by now
+		err = c.register(ctx, rm) // the address may lead to another database by now
 	}
 	if err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ var mariaTables = []string{
 func (m *MariaSQL) register(
 	ctx context.Context, cluster string, change func(*registry) error,
 ) error {
-	var no error // of change: the session is well
+	var no error // an error of change, after which the session is still good
 	saying := func(r *registry) error {
 		no = change(r)
 		return no
@@ -52,7 +52,8 @@ func (m *MariaSQL) register(
 	return err
 }
 
-// mariaWrite has a lock for services that start at the same time with a new database.
+// mariaWrite makes the tables and writes the rows. It takes a lock, because several services may
+// start at the same time with a new database.
 func mariaWrite(
 	ctx context.Context, own *sql.Conn, cluster string, change func(*registry) error,
 ) (r registry, err error) {
@@ -64,7 +65,7 @@ func mariaWrite(
 	if err != nil {
 		return r, err
 	}
-	defer func() { // or it ends with the session
+	defer func() { // if this fails, the lock ends with the session
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		_, _ = own.ExecContext(ending, "do release_lock('paxoscommit')")
@@ -110,7 +111,8 @@ func mariaLoad(
 	return r, err
 }
 
-// mariaMayNot says which right is missing. MariaDB does not tell whether the database is there.
+// mariaMayNot returns an error that names the missing right. MariaDB does not tell this user
+// whether the database paxoscommit exists.
 func mariaMayNot(ctx context.Context, own *sql.Conn) (missing, err error) {
 	var user string
 	if err := own.QueryRowContext(ctx, "select current_user()").Scan(&user); err != nil {

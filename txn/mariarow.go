@@ -23,8 +23,8 @@ var mariaDecisions = []string{
 		"engine = InnoDB",
 }
 
-// mariaRow writes a decision. The source stays locked, so that it is not dropped before the
-// decision has committed.
+// mariaRow returns the statement that writes a decision. The statement locks the source, so that
+// the source is not dropped before the decision has committed.
 func mariaRow(tx core.TxID, committed int, condition string) string {
 	source, seq := rowOf(tx)
 	return fmt.Sprintf("insert into paxoscommit.decision (source, seq, committed) select id, %d, %d "+
@@ -70,7 +70,7 @@ func (m *MariaSQL) decided(
 	return v, nil
 }
 
-// inTx runs a transaction in the session that finishes what others have left.
+// inTx runs f in a transaction of the spare session.
 func (m *MariaSQL) inTx(ctx context.Context, f func(t *sql.Tx) error) error {
 	return m.withSpare(ctx, func(own *sql.Conn) error {
 		t, err := own.BeginTx(ctx, nil)
@@ -136,7 +136,7 @@ func (m *MariaSQL) oldSources(
 		}
 		return rows.Err()
 	})
-	if isNumber(err, noDatabase, noTable) { // no service has been here without servers
+	if isNumber(err, noDatabase, noTable) { // no service has used this database without servers
 		err = nil
 	}
 	return old, err
@@ -166,11 +166,12 @@ func (m *MariaSQL) dropSource(ctx context.Context, id int64, isOver func() error
 	})
 }
 
-// decide commits with the row. The transaction stays one of XA until then: that refuses what would
-// commit a part of it earlier, and what follows a deadlock.
+// decide commits together with the decision row. The branch is an XA transaction although it never
+// prepares, because XA refuses statements that would commit a part of it early, and statements
+// after a deadlock.
 func (t *MariaTx) decide(ctx context.Context, tx core.TxID) error {
 	if err := t.endRows(ctx); err != nil {
-		_ = t.rollback(ctx) // or its session ends, and rolls back too
+		_ = t.rollback(ctx) // on an error the session ends, which rolls back too
 		return refused(err)
 	}
 	err := t.sendDecision(ctx, tx)
@@ -189,8 +190,8 @@ func (t *MariaTx) decide(ctx context.Context, tx core.TxID) error {
 	return err
 }
 
-// sendDecision sends one message to a MariaDB. A proxy may send it again in a fresh session: then
-// it writes nothing.
+// sendDecision writes the row and commits, with MariaDB in one message. If a proxy repeats that
+// message in a fresh session, the condition @@in_transaction keeps it from writing the row.
 func (t *MariaTx) sendDecision(ctx context.Context, tx core.TxID) error {
 	if !t.db.isMySQL {
 		_, err := t.conn.ExecContext(ctx, "begin not atomic "+mariaRow(tx, 1, "@@in_transaction")+"; "+
@@ -250,7 +251,8 @@ func mariaSyncs(set map[string]string) (cure string) {
 	case flush != "1" && flush != "3":
 		return "innodb_flush_log_at_trx_commit = 1"
 	case set["log_bin"] == "on" && set["sync_binlog"] != "1" && flush != "3":
-		// InnoDB then leaves the last sync to the binary log, and rolls back what that lacks.
+		// InnoDB then leaves the last sync to the binary log, and after a crash rolls back what the
+		// binary log lacks.
 		return "sync_binlog = 1"
 	case set["innodb_flush_method"] == "nosync", set["innodb_flush_method"] == "littlesync":
 		return "innodb_flush_method = fsync"

@@ -70,7 +70,7 @@ func (s *suspect) waits() core.Set {
 	return set
 }
 
-// where names these databases, and says if one is down.
+// where lists the databases that have not applied the outcome, and says if one of them is down.
 func (v *view) where(s *suspect) string {
 	text := joined(s.waits())
 	for set := s.waits(); set != 0; set &= set - 1 {
@@ -91,8 +91,9 @@ func (v *view) hasMajority() bool {
 	return ready > len(v.servers)/2
 }
 
-// row looks for a decision in the databases. Without servers the last one has it. In any other case
-// a person has decided: see Client.Finish.
+// row looks for a decision row in the databases. A service writes such a row only without servers,
+// in the last database, and under a known source. Any other row means that a person has decided:
+// see Client.Finish.
 func (v *view) row(
 	ctx context.Context, s *suspect,
 ) (outcome link.Became, isByHand bool, err error) {
@@ -123,7 +124,7 @@ func (v *view) row(
 	return "", false, nil
 }
 
-// read returns nothing if a database has no such table.
+// read runs a query. It returns no rows and no error if the table is missing or may not be read.
 func (v *view) read(ctx context.Context, rm uint8, query string) ([][]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, v.config.AnswerTime)
 	defer cancel()
@@ -144,7 +145,8 @@ func (v *view) knows(ctx context.Context, rm uint8, source int64) (bool, error) 
 	return len(rows) > 0, err
 }
 
-// source is for a transaction without servers that has no row yet.
+// source tells whether a transaction without servers and without a decision row is open or
+// forgotten. It is open if the last database still has its source.
 func (v *view) source(ctx context.Context, s *suspect) (link.Became, error) {
 	decider := lastresource.Decider(s.members).ID
 	if v.databases[decider] == nil || v.down[decider] != nil {
@@ -161,7 +163,7 @@ func (v *view) source(ctx context.Context, s *suspect) (link.Became, error) {
 	return link.BecameForgotten, nil
 }
 
-// served asks the servers.
+// served asks the servers what became of a transaction.
 func (v *view) served(ctx context.Context, s *suspect) (link.Became, error) {
 	if s.open != nil && s.open.Outcome != "" {
 		return link.Became(s.open.Outcome), nil

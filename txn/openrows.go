@@ -6,10 +6,10 @@ import (
 )
 
 // openRows closes the rows that a service has left open in a session of database/sql, as the end of
-// a sql.Tx does. Before that the session can do nothing else. It knows the latest ones only, and
-// none of a prepared statement.
+// a sql.Tx does. Until they are closed the session can do nothing else. openRows knows only the
+// rows of the latest query, and none of a prepared statement.
 type openRows struct {
-	rows    func() // closes the latest ones
+	rows    func() // closes the rows of the latest query
 	reading context.Context
 	cut     context.CancelFunc // ends reading, and with it a session that still has rows to send
 }
@@ -19,8 +19,8 @@ func newOpenRows() (r openRows) {
 	return r
 }
 
-// read returns a context for rows. It ends with that of the caller, or if the end of the
-// transaction cannot wait for them.
+// read returns the context for a query. It ends with ctx, or when closeRows cannot wait for the
+// rows any longer.
 func (r *openRows) read(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(r.reading, cancel)
@@ -41,11 +41,11 @@ func (r *openRows) queryRow(
 	ctx context.Context, conn *sql.Conn, query string, args []any,
 ) *sql.Row {
 	row := conn.QueryRowContext(r.read(ctx), query, args...)
-	r.rows = func() { _ = row.Scan() } // which closes them, and is an error
+	r.rows = func() { _ = row.Scan() } // Scan fails, but closes the rows
 	return row
 }
 
-// closeRows is for the end of the transaction.
+// closeRows closes the rows at the end of the transaction. If ctx ends first, it cancels the query.
 func (r *openRows) closeRows(ctx context.Context) {
 	stop := context.AfterFunc(ctx, r.cut)
 	if r.rows != nil {

@@ -22,7 +22,7 @@ func (s pgxSession) release() { s.done() }
 
 func (s pgxSession) memory() map[string]any { return s.conn.PgConn().CustomData() }
 
-// isOpen is also true if rows are not closed: the next statement says so.
+// isOpen is also true while rows are open. The next statement then reports that as an error.
 func (s pgxSession) isOpen(context.Context) bool {
 	pg := s.conn.PgConn()
 	return pg.IsBusy() || pg.TxStatus() == 'T'
@@ -44,14 +44,14 @@ func (s pgxSession) ask(ctx context.Context, queries ...string) (answer, error) 
 }
 
 // exchange sends messages, which end with a simple query or a Sync. It reads the answer itself,
-// because pgx gives warnings only to a callback in the configuration of the pool, which is the
-// service's.
+// because pgx gives warnings only to a callback in the configuration of the pool, and the service
+// owns that configuration.
 func (s pgxSession) exchange(
 	ctx context.Context, send func(to *pgproto3.Frontend),
 ) (a answer, err error) {
 	pg := s.conn.PgConn()
 	if ctx.Err() != nil || pg.IsBusy() || pg.IsClosed() {
-		_, err = s.conn.Exec(ctx, "select") // which says so, and sends nothing
+		_, err = s.conn.Exec(ctx, "select") // returns the error of pgx, and sends nothing
 		return a, err
 	}
 	inTime := context.AfterFunc(ctx, func() { pg.Conn().SetDeadline(time.Unix(1, 0)) })
@@ -76,7 +76,7 @@ func (s pgxSession) exchange(
 		case *pgproto3.ErrorResponse:
 			err = pgconn.ErrorResponseToPgError(m)
 		case *pgproto3.ReadyForQuery:
-			if !inTime() { // only just, and its connection has the deadline
+			if !inTime() { // ctx has just ended, and left a deadline on the connection
 				s.hangUp()
 			}
 			return a, err
@@ -89,29 +89,30 @@ func (s pgxSession) exchange(
 	return a, err
 }
 
-// hangUp also cancels, because PostgreSQL would not notice a closed session before the statement
-// ends.
+// hangUp also sends a cancel request, because PostgreSQL would not notice a closed session before
+// the statement ends.
 func (s pgxSession) hangUp() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	s.conn.Close(ctx) //nolint:errcheck // it is broken already
 	go func() {
 		defer cancel()
-		_ = s.conn.PgConn().CancelRequest(ctx) // or the server is gone
+		_ = s.conn.PgConn().CancelRequest(ctx) // fails if PostgreSQL is gone
 	}()
 }
 
-// What the session remembers of the plan of askPlanned.
+// planKey is the key of a session's planState in its memory: see askPlanned.
 const planKey = "paxoscommit plan"
 
 type planState int
 
 const (
-	noPlan planState = iota + 1 // yet
+	noPlan planState = iota + 1 // not planned yet
 	hasPlan
-	forgetsPlans // a pooler, or the service, has it forget them
+	forgetsPlans // a pooler, or the service, makes the session forget plans
 )
 
-// keepsPlans tells whether pgx has the session keep plans too: some poolers cannot.
+// keepsPlans tells whether askPlanned may be used. It follows the setting for pgx's own statement
+// cache, because some poolers cannot keep plans.
 func (s pgxSession) keepsPlans() bool {
 	state, ok := s.memory()[planKey].(planState)
 	if !ok {
@@ -124,8 +125,8 @@ func (s pgxSession) keepsPlans() bool {
 	return state != forgetsPlans
 }
 
-// askPlanned runs one statement, which is always the same, and a second one, in one round trip. The
-// session keeps the plan of the first.
+// askPlanned runs query and second in one round trip. The session keeps the plan of query, so query
+// must be the same in every call.
 func (s pgxSession) askPlanned(
 	ctx context.Context, query string, numbers []int64, second string,
 ) (answer, error) {

@@ -7,8 +7,8 @@ import (
 )
 
 // The two tables of identity.go in a PostgreSQL. The lock is for services that start at the same
-// time with a new database. Open does not wait for a standby that is away. If a failover loses
-// these rows, services write them again.
+// time with a new database. The commit is local, so that Open does not wait for a standby that is
+// away. If a failover loses these rows, services write them again.
 const pgTables = `do $$ begin
 	set local synchronous_commit = local;
 	perform pg_advisory_xact_lock(5710293846);
@@ -24,7 +24,7 @@ const pgTables = `do $$ begin
 	end if;
 end $$`
 
-// registryColumns are those that registry.add takes, in both kinds of databases.
+// registryColumns begins the query that reads a registry, in PostgreSQL and in MariaDB.
 const registryColumns = `select coalesce(i.name, ''), coalesce(i.bits, ''), coalesce(c.mark, ''),
 		coalesce(c.number, 0), coalesce(c.servers, '')
 	from (select 1 as one) x left join paxoscommit.identity i on i.one = x.one
@@ -86,8 +86,9 @@ func pgLoad(
 	return r, change(&r)
 }
 
-// mayNot says which right is missing. Where there is no schema yet a service can do without. If
-// there is one, a service that does not know it could finish what another cluster has prepared.
+// mayNot returns an error that names the missing right. If there is no schema yet, the service can
+// do without it. If there is one, the service must be able to read it, because it could otherwise
+// finish what another cluster has prepared.
 func (p *postgres) mayNot(ctx context.Context, err error) error {
 	a, late := p.askSpare(ctx, "select to_regnamespace('paxoscommit') is null, "+
 		"quote_ident(session_user)")

@@ -21,9 +21,9 @@ type Postgres struct {
 	own   *pgxpool.Pool // see healers
 }
 
-// PostgreSQL gives a database its number for Config.Databases. The pool stays that of the service.
-// A service with a *sql.DB calls PostgreSQLDB. All services of a cluster must use the same user,
-// because no other may finish what it has prepared.
+// PostgreSQL gives a database its number for Config.Databases. The service still owns the pool. A
+// service with a *sql.DB calls PostgreSQLDB. All services of a cluster must use the same database
+// user, because PostgreSQL does not let one ordinary user finish what another has prepared.
 func PostgreSQL(number int, pool *pgxpool.Pool) *Postgres {
 	p := &Postgres{postgres: postgres{n: number, moment: pgMoment}, pool: pool}
 	p.sessions = p
@@ -85,16 +85,16 @@ func (p *Postgres) beginAt(
 	return &postgresTx{pgBranch: b, conn: conn.Conn()}, nil
 }
 
-// postgresTx is a branch for statements through pgx. BEGIN leaves together with the first of them,
-// if that is an Exec: it saves a round trip.
+// postgresTx is a branch for statements through pgx. If the first statement is an Exec, BEGIN is
+// sent together with it, which saves a round trip.
 type postgresTx struct {
 	pgBranch
 	conn *pgx.Conn
 	in   pgx.Tx // nil before the first statement
 }
 
-// tx returns the transaction, and begins it if need be. One that cannot begin, or is over, is
-// closed.
+// tx returns the transaction, and begins it if need be. If the transaction cannot begin, or is
+// over, tx returns a closed one.
 func (t *postgresTx) tx(ctx context.Context) pgx.Tx {
 	if t.s == nil {
 		return closedTx(pgx.ErrTxClosed)
@@ -118,13 +118,13 @@ func closedTx(why error) pgx.Tx {
 	return pgx.FailedBatchResults(batch, why).Tx()
 }
 
-// Commit is not for one database.
+// Commit always returns an error: call Tx.Commit.
 func (t *postgresTx) Commit(context.Context) error { return errCommitAll }
 
-// Rollback is not for one database.
+// Rollback always returns an error: call Tx.Rollback.
 func (t *postgresTx) Rollback(context.Context) error { return errCommitAll }
 
-// The others are those of pgx.Tx.
+// The other methods implement pgx.Tx.
 
 func (t *postgresTx) Begin(ctx context.Context) (pgx.Tx, error) {
 	t.unseen()
@@ -167,8 +167,9 @@ func (t *postgresTx) Query(ctx context.Context, sql string, args ...any) (pgx.Ro
 	return pgxRows{rows, t}, t.noteAnswer(err)
 }
 
-// noteAnswer notes an error of PostgreSQL that came with rows. Others leave the transaction open. A
-// transaction that could not begin is closed, and the caller gets the reason too.
+// noteAnswer notes err if it comes from PostgreSQL. Other errors, such as pgx.ErrNoRows, leave the
+// transaction open. If the transaction is closed because it could not begin, noteAnswer adds the
+// reason to the error.
 func (t *postgresTx) noteAnswer(err error) error {
 	switch {
 	case stateOf(err) != "":
@@ -179,7 +180,7 @@ func (t *postgresTx) noteAnswer(err error) error {
 	return err
 }
 
-// pgxRows, pgxRow and pgxBatch note the error that their caller sees, and may hide.
+// pgxRows, pgxRow and pgxBatch note each error that they return, because the caller may hide it.
 type pgxRows struct {
 	pgx.Rows
 	t *postgresTx
@@ -232,8 +233,8 @@ func (t *postgresTx) Exec(
 	return tag, err
 }
 
-// canBatch tells whether a batch takes a statement as Exec does. Without arguments it may be
-// several statements, which a batch refuses, and it ignores options.
+// canBatch tells whether a batch would run a statement as Exec does. A text without arguments may
+// hold several statements, which a batch refuses. A batch also ignores options among the arguments.
 func canBatch(args []any) bool {
 	if len(args) == 0 {
 		return false

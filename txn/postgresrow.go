@@ -22,8 +22,8 @@ end $$`
 
 func isNoTable(err error) bool { return isCode(err, "42P01") || isCode(err, "3F000") }
 
-// pgSafely begins what must be durable when it is answered. The service may have told its session
-// not to wait for standbys, or to hide warnings.
+// pgSafely goes before statements that must be durable when PostgreSQL answers. It is needed
+// because the service may have told its session not to wait for standbys, or to hide warnings.
 const pgSafely = "set local synchronous_commit = on; set local client_min_messages = warning; "
 
 // pgInsert writes a decision: its number, its value and its source. The source stays locked, so
@@ -36,7 +36,7 @@ func pgRow(tx core.TxID, committed int) string {
 	return fmt.Sprintf(pgInsert, seq, committed, source)
 }
 
-// run runs statements in one transaction, and returns the last row when that is durable.
+// run runs statements in one transaction, and returns the last row once the commit is durable.
 func (p *postgres) run(ctx context.Context, query string) (row []string, err error) {
 	err = p.spare(ctx, func(s pgSession) error {
 		if _, err := p.now(ctx, s); err != nil {
@@ -95,7 +95,7 @@ func (p *postgres) addSource(ctx context.Context, s sourceRow) error {
 	}
 	err := add()
 	if isNoTable(err) {
-		if err = write(pgTables); err == nil { // a backup may have neither
+		if err = write(pgTables); err == nil { // a restored database may lack these tables too
 			err = write(pgDecisions)
 		}
 		if err == nil {
@@ -121,7 +121,7 @@ func (p *postgres) oldSources(
 		}
 		old = append(old, sourceRow{id, row[1], row[2]})
 	}
-	if isNoTable(err) { // no service has been here without servers
+	if isNoTable(err) { // no service has used this database without servers
 		err = nil
 	}
 	return old, err
@@ -148,8 +148,9 @@ func (p *postgres) dropSource(ctx context.Context, id int64, isOver func() error
 	})
 }
 
-// pgCommitted writes the row "committed". It divides by the number of rows that were written,
-// because a transaction without its row must not commit. It also does what pgSafely does.
+// pgCommitted writes the row "committed". It divides by the number of rows written, so it fails if
+// the source is missing: a transaction must not commit without its row. It also does what pgSafely
+// does.
 const pgCommitted = "with kept as (" + pgInsert + " returning 1) select 1 / count(*), " +
 	"set_config('synchronous_commit', 'on', true), " +
 	"set_config('client_min_messages', 'warning', true) from kept"
@@ -171,8 +172,8 @@ func (t *pgBranch) decide(ctx context.Context, tx core.TxID) error {
 	})
 }
 
-// sendDecision has the session keep the plan of the row if it can: to plan costs as much as to
-// write.
+// sendDecision writes the row and commits. It reuses the plan of the insert if it can, because
+// planning costs as much as writing.
 func (t *pgBranch) sendDecision(ctx context.Context, tx core.TxID) (answer, error) {
 	source, seq := rowOf(tx)
 	if s, ok := t.s.(pgxSession); ok && !t.hasRole && s.keepsPlans() {
@@ -185,8 +186,9 @@ func (t *pgBranch) sendDecision(ctx context.Context, tx core.TxID) (answer, erro
 	return t.s.ask(ctx, row+"COMMIT")
 }
 
-// asBefore runs a statement in the role that the session had before. That of the transaction may
-// have no right to our tables, and what is deferred until COMMIT needs it again.
+// asBefore wraps a query so that it runs in the session's original role, because the transaction's
+// role may have no right to our tables. Afterwards it restores the transaction's role, which checks
+// and triggers that are deferred until COMMIT need.
 func (t *pgBranch) asBefore(query string) string {
 	s, _ := known(t.s)
 	return "select set_config('paxoscommit.role', current_setting('role'), true); " +

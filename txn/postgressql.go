@@ -18,7 +18,7 @@ type PostgresDB struct {
 	db  *sql.DB
 	own spare
 
-	// With lib/pq: has a session call heard for each warning.
+	// listen makes a session of lib/pq call heard for each warning. It is nil with pgx.
 	listen func(c driver.Conn, heard func())
 
 	memoryMu sync.Mutex
@@ -42,7 +42,7 @@ func PostgreSQLDB(number int, db *sql.DB) *PostgresDB {
 //
 //	orders := txn.LibPQ(2, db, pq.SetNoticeHandler)
 //
-// It replaces the handler that the sessions have.
+// LibPQ replaces any notice handler that the sessions already have.
 func LibPQ[E error](
 	number int, db *sql.DB, setNoticeHandler func(driver.Conn, func(E)),
 ) *PostgresDB {
@@ -86,8 +86,8 @@ func (p *PostgresDB) spare(ctx context.Context) (pgSession, error) {
 	return s, err
 }
 
-// session finds the session of the driver. A driver that traces another one hides it behind Raw, as
-// that of otelsql does.
+// session returns the driver's own session behind conn. A tracing driver, such as otelsql, wraps
+// that session, and returns it from a method Raw.
 func (p *PostgresDB) session(conn *sql.Conn, done func(isClosed bool)) (s pgSession, err error) {
 	err = conn.Raw(func(c any) error {
 		for {
@@ -129,7 +129,7 @@ func (p *PostgresDB) beginAt(
 	}
 	s, err := p.session(conn, func(isClosed bool) {
 		if isClosed {
-			go conn.Close() // after the rows of the caller
+			go conn.Close() // Close waits until the caller has closed its rows
 		} else {
 			conn.Close()
 		}
@@ -154,11 +154,11 @@ type PostgresTx struct {
 	conn *sql.Conn
 }
 
-// Commit is not for one database. With it and Rollback gorm takes this for a transaction, in which
-// its Transaction makes a savepoint.
+// Commit always returns an error: call Tx.Commit. Commit and Rollback exist so that gorm takes this
+// value for a transaction, in which gorm's Transaction makes a savepoint.
 func (t *PostgresTx) Commit() error { return errCommitAll }
 
-// Rollback is not for one database.
+// Rollback always returns an error: call Tx.Rollback.
 func (t *PostgresTx) Rollback() error { return errCommitAll }
 
 // start begins the transaction with its first statement.
@@ -172,7 +172,7 @@ func (t *PostgresTx) start(ctx context.Context, query string) error {
 	return err
 }
 
-// ExecContext is that of sql.Conn.
+// ExecContext is like sql.Conn.ExecContext.
 func (t *PostgresTx) ExecContext(
 	ctx context.Context, query string, args ...any,
 ) (sql.Result, error) {
@@ -181,21 +181,21 @@ func (t *PostgresTx) ExecContext(
 	}
 	result, err := t.conn.ExecContext(ctx, query, args...)
 	if t.noteError(err); err == nil && !t.changed {
-		n, _ := result.RowsAffected() // an error counts as none, and the database is asked
+		n, _ := result.RowsAffected() // after an error n is 0, and wrote asks the database
 		t.changed = n > 0 && changes(query)
 	}
 	return result, err
 }
 
-// changes tells whether the rows that a statement counts are changed ones.
+// changes tells whether RowsAffected counts changed rows for this statement.
 func changes(query string) bool {
 	word, _, _ := strings.Cut(strings.TrimSpace(query), " ")
 	return strings.EqualFold(word, "insert") || strings.EqualFold(word, "update") ||
 		strings.EqualFold(word, "delete")
 }
 
-// QueryContext is that of sql.Conn. The end of the transaction closes the rows, as that of a sql.Tx
-// does.
+// QueryContext is like sql.Conn.QueryContext. The end of the transaction closes the rows, as with a
+// sql.Tx.
 func (t *PostgresTx) QueryContext(
 	ctx context.Context, query string, args ...any,
 ) (*sql.Rows, error) {
@@ -207,9 +207,9 @@ func (t *PostgresTx) QueryContext(
 	return rows, err
 }
 
-// QueryRowContext is that of sql.Conn.
+// QueryRowContext is like sql.Conn.QueryRowContext.
 func (t *PostgresTx) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
-	if err := t.start(ctx, query); err != nil { // only a query can make a row that has an error
+	if err := t.start(ctx, query); err != nil { // only a failed query yields a Row with an error
 		var stop context.CancelFunc
 		ctx, stop = context.WithCancel(ctx)
 		stop()
@@ -219,7 +219,7 @@ func (t *PostgresTx) QueryRowContext(ctx context.Context, query string, args ...
 	return row
 }
 
-// PrepareContext is that of sql.Conn.
+// PrepareContext is like sql.Conn.PrepareContext.
 func (t *PostgresTx) PrepareContext(ctx context.Context, query string) (*sql.Stmt, error) {
 	if err := t.start(ctx, query); err != nil {
 		return nil, err

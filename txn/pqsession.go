@@ -21,7 +21,7 @@ type pqSession struct {
 
 func (s *pqSession) release() { s.done(s.isClosed) }
 
-func (s *pqSession) hangUp() { // a context that ends has canceled the statement
+func (s *pqSession) hangUp() { // lib/pq has canceled the statement when its context ended
 	s.isClosed = true
 	discard(s.conn)
 }
@@ -38,7 +38,8 @@ func (s *pqSession) isOpen(ctx context.Context) bool {
 	return err == nil
 }
 
-// memory forgets all if the pool has closed many sessions, and they are asked again.
+// memory clears the memories of all sessions when most belong to closed ones. greet then asks the
+// live sessions again.
 func (s *pqSession) memory() map[string]any {
 	s.pool.memoryMu.Lock()
 	defer s.pool.memoryMu.Unlock()
@@ -52,7 +53,7 @@ func (s *pqSession) memory() map[string]any {
 	return all[s.driver]
 }
 
-// notSentError is that of a statement that no server has seen. isError knows it by its method.
+// notSentError says that a statement never reached PostgreSQL. isError detects it by SafeToRetry.
 type notSentError struct{ error }
 
 func (e notSentError) Unwrap() error     { return e.error }

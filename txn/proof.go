@@ -7,20 +7,21 @@ import (
 	"time"
 )
 
-// proof is what tells later what became of something that was found prepared.
+// proof is what this service needs to find out later what became of a transaction that it found
+// prepared.
 type proof struct {
 	xid    string // the number of the transaction
 	at     moment
 	noted  time.Time
-	missed time.Time // since when it is gone, without word that it is committed
+	missed time.Time // when miss first saw that it is gone
 }
 
-// proofs are those of a database, by name.
+// proofs holds the proofs of one database, by the name of the transaction.
 type proofs struct {
 	mu     sync.Mutex
 	all    map[string]proof
 	latest moment    // where the database was when this service has last looked
-	back   time.Time // when it had gone back by then
+	back   time.Time // when this service last saw that the database had gone back
 }
 
 // proofTime is how long proofs are kept, and how long a transaction may wait for its end after its
@@ -67,8 +68,9 @@ func (p *proofs) note(name string, known proof) {
 	p.all[name] = known
 }
 
-// finish commits or rolls back what was prepared at a moment. If it is gone, another service has
-// finished it, a failover has lost it, or a person has rolled it back.
+// finish commits or rolls back a transaction that was prepared at the moment then. If the
+// transaction is gone, finish works out why: another service has finished it, a failover has lost
+// it, or a person has finished it by hand.
 func (p *proofs) finish(
 	ctx context.Context, w witness, name string, commit bool, then moment,
 ) error {
@@ -91,11 +93,12 @@ func (p *proofs) finish(
 	case !isGone:
 		return nil
 	case then == (moment{}) && p.hasGoneBack(now):
-		// Only the service that has prepared it can know. This one must not say in its place that all is
-		// well.
+		// Only the service that prepared the transaction can know whether it was lost. This service must
+		// not report success in its place.
 		return p.miss(name, known, time.Minute)
 	case then.wentBack(now):
-		// It is committed if the answer to an earlier COMMIT PREPARED was lost with the old primary.
+		// If the standby had the PREPARE, an earlier COMMIT PREPARED has succeeded, and only its answer
+		// was lost with the old primary.
 		if has, err := w.had(ctx, then); has && then.isNext(now) || err != nil {
 			return err
 		}
@@ -106,12 +109,13 @@ func (p *proofs) finish(
 	return nil
 }
 
-// othersTime is how long the service that has prepared something waits for another one to say that
-// it has committed what is gone here.
+// othersTime is how long the service that prepared a transaction waits, when the transaction is
+// gone, for another service to report that it has committed it.
 const othersTime = 3 * time.Second
 
-// miss returns errFailover if no other service says in time what has become of the transaction.
-// After an ordinary failover the standby has it, and another service may have been faster.
+// miss returns errFailover once the transaction has been gone for patience, and until then an error
+// that leads to a retry. It waits because after an ordinary failover the standby had the
+// transaction, and another service may have committed it there.
 func (p *proofs) miss(name string, known proof, patience time.Duration) error {
 	if known.missed.IsZero() {
 		known.missed = time.Now()

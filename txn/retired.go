@@ -15,10 +15,10 @@ import (
 // nothing.
 type retired struct{ n int }
 
-// Retired takes the place of a database that never comes back, in Config.Databases. Without it
-// servers keep the transactions that this database has not finished, and other databases the
-// decisions that it may ask for. Open it only when no service has the database itself any more. Its
-// number must never be given to another one.
+// Retired takes the place of a database that never comes back, in Config.Databases. Without
+// Retired, servers keep the transactions that this database has not finished, and other databases
+// keep the decisions that it may ask for. Use Retired only when no service uses the real database
+// any more. Never give its number to another database.
 func Retired(number int) Database { return retired{number} }
 
 func isRetired(db Database) bool {
@@ -59,12 +59,13 @@ func (r retired) dropSource(context.Context, int64, func() error) error { return
 
 func (r retired) makeDurable(context.Context) error { return nil }
 
-// decided knows nothing: what it had decided is gone.
+// decided always returns errNoSource, because the decisions are gone with the database.
 func (r retired) decided(context.Context, core.TxID, bool) (core.Value, error) {
 	return core.NoValue, errNoSource
 }
 
-// retire has the other databases keep no decision for one that is retired.
+// retire removes the retired databases from the source rows of the others, so that these keep no
+// decisions for them.
 func (c *Client) retire(ctx context.Context) error {
 	for _, gone := range c.numbers() {
 		if !isRetired(c.databases[gone]) {

@@ -16,7 +16,8 @@ import (
 )
 
 // served is the way with servers, which decide with Paxos Commit. The client plays the resource
-// managers. It is one node without a log: what they must remember, their databases remember.
+// managers, as one node. That node needs no log, because the databases remember what the resource
+// managers must.
 type served struct {
 	*Client
 	layout    *core.Layout
@@ -29,9 +30,9 @@ type served struct {
 	gone      []string // folders that were replaced
 	named     chan struct{}
 	seq       uint32
-	unused    []core.TxID // given back: ids leave no gap
+	unused    []core.TxID // given back and used again, because ids must leave no gap
 	questions map[*question]core.TxID
-	forgotten map[core.TxID]bool // a server has said so; true while recall runs
+	forgotten map[core.TxID]bool // forgotten by a server; true while recall runs
 }
 
 func newServed(c *Client) *served {
@@ -50,8 +51,8 @@ func newServed(c *Client) *served {
 // startUp is how long a service waits for servers that were started at the same time.
 const startUp = time.Second
 
-// start waits until a server has answered, or ctx ends. Connections to the servers last as long as
-// run.
+// start waits until a server has answered, no server will answer soon, or ctx ends. Connections to
+// the servers last as long as run.
 func (c *served) start(ctx, run context.Context) error {
 	c.dial(run, c.life)
 	c.running.Go(func() { link.WatchCertificate(run, c.config.TLS, c.log) })
@@ -73,8 +74,8 @@ func (c *served) servers() (folders []string, isMajority bool) {
 	return append(folders, c.gone...), len(folders) > len(c.peers)/2
 }
 
-// isHopeless tells whether no server will answer soon: each refuses, or cannot be connected to. One
-// that is only silent may be busy.
+// isHopeless tells whether no server will answer soon, because each refuses the service or the
+// connection. A server that merely does not answer may be busy.
 func (c *served) isHopeless() bool {
 	for i := range c.peers {
 		var op *net.OpError
@@ -103,13 +104,13 @@ func (c *served) unreachable(err error) error {
 	return fmt.Errorf("no server answers: %w", err)
 }
 
-// connect keeps a connection to a server. The first one that answers names the source of ids, and
-// the others are greeted with it.
+// connect keeps a connection to a server. The first server that answers gives out the source of
+// ids, and the hello to the others carries that source.
 func (c *served) connect(ctx context.Context, l *life, i int) {
 	if i > 0 {
 		select {
 		case <-c.named:
-		case <-time.After(time.Duration(i) * 300 * time.Millisecond): // the ones before are slow
+		case <-time.After(time.Duration(i) * 300 * time.Millisecond): // earlier servers are slow
 		case <-ctx.Done():
 		}
 	}
@@ -143,7 +144,7 @@ func (c *served) lose(l *life, i int) {
 
 func (c *served) hello() link.Hello { return c.greet(nil) }
 
-// greet returns the hello of a life; nil stands for that of new transactions.
+// greet returns the hello of a life, or of the current life if l is nil.
 func (c *served) greet(l *life) link.Hello {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -199,7 +200,7 @@ func (c *served) take(context.Context, core.Set) (core.TxID, error) {
 		return id, nil
 	}
 	if c.seq++; c.seq == 0 {
-		c.seq-- // for ever
+		c.seq-- // so that every later call fails too
 		return core.TxID{}, errors.New("txn: this client has no ids left: open a new one")
 	}
 	c.life.open++
@@ -208,13 +209,14 @@ func (c *served) take(context.Context, core.Set) (core.TxID, error) {
 
 func (c *served) giveBack(id core.TxID) {
 	l := c.lifeOf(link.Source(id))
-	if l.open--; l == c.life { // an older one has no use for it
+	if l.open--; l == c.life { // an old life begins no more transactions
 		c.unused = append(c.unused, id)
 	}
 }
 
-// leaveOpen lets an old life end: a server that is to be replaced may wait for that. There a gap in
-// the ids does no harm, and a service that asks for the outcome still hears "aborted".
+// leaveOpen leaves an id of an old life without an outcome, so that the life can end. The
+// replacement of a server may be waiting for that. In an old life a gap in the ids does no harm,
+// and a service that asks for the outcome still hears "aborted".
 func (c *served) leaveOpen(id core.TxID) bool {
 	l := c.lifeOf(link.Source(id))
 	if l == c.life {
@@ -241,7 +243,7 @@ func (c *served) commit(t *Tx) {
 	}
 }
 
-// receive takes what a server says.
+// receive handles the messages of a server.
 func (c *served) receive(list []core.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -265,7 +267,7 @@ func (c *served) receive(list []core.Message) {
 	}
 }
 
-// forget passes on what one message says of all transactions of its source up to a mark.
+// forget applies m to its own transaction, and to all of the same source up to m.Low.
 func (c *served) forget(m *core.Message) {
 	for tx, t := range c.txs {
 		if tx == m.Tx || tx.Seq <= m.Low && link.Source(tx) == link.Source(m.Tx) {
@@ -285,13 +287,13 @@ func (c *served) forgetOne(tx core.TxID, t *Tx, m core.Message) {
 	if t.known == 0 && m.Low < tx.Seq {
 		c.tellOthers(tx, t.members)
 	}
-	if t.open != 0 { // others have finished it
+	if t.open != 0 { // other services have finished it
 		t.open = 0
 		close(t.finished)
 	}
 }
 
-// step gives the node an input and does what it wants.
+// step gives the node an input, and carries out the node's output.
 func (c *served) step(in *core.Input) {
 	if _, ok := c.forgotten[in.Msg.Tx]; ok && in.Msg.Type == core.MsgFound {
 		c.recall(in.Msg)
@@ -327,17 +329,19 @@ func (c *served) step(in *core.Input) {
 	}
 }
 
-// waits tells whether a database of a transaction of this service is still preparing, and none has
-// refused. Then the servers hear nothing of it yet: they would soon take the missing vote for a no.
-// If this service dies or hangs, others find the transaction after Config.Grace.
+// waits tells whether this service began a transaction, a database is still preparing it, and none
+// has refused. Until that ends, step sends no retries to the servers, because they would soon take
+// the missing vote for a no. If this service dies or hangs, other services find the transaction
+// after Config.Grace.
 func (c *served) waits(tx core.TxID) bool {
 	t := c.txs[tx]
 	return t != nil && t.outcome == core.NoValue && t.asked != 0 && t.why == nil
 }
 
-// ask sends a vote, together with those that the transaction still waits for: before it has all, a
-// server does nothing. The resource manager asks the first acceptors. In place of one that is not
-// there another is asked at once, as the retry timer would do later.
+// ask sends a vote to a server. It holds votes back until all databases have answered or one has
+// refused, because the server does nothing with fewer. The resource manager addresses the first
+// majority of the acceptors. If one of those is away, ask picks another at once, as the retry timer
+// would do later.
 func (c *served) ask(m *core.Message) {
 	l := c.lifeOf(link.Source(m.Tx))
 	isAway := func(id uint8) bool { return !l.peers[id-1].Up() || l.silent.Has(id) }
@@ -345,7 +349,7 @@ func (c *served) ask(m *core.Message) {
 		m.To.ID = uint8(i + 1)
 	}
 	p, t := &l.peers[m.To.ID-1], c.txs[m.Tx]
-	if t == nil { // of another service: if that lives, the server does not answer this one
+	if t == nil { // not Ask, because the answer may go to the service that began it
 		p.Put(m, false)
 		return
 	}

@@ -11,9 +11,9 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// serverless is the way without servers. Of the databases of a transaction the one with the highest
-// number decides: it commits last, with a row that says so. The others prepare. All resource
-// managers are here, also those of transactions that dead services have left.
+// serverless is the way without servers. The member with the highest number decides: it commits
+// last, with a row that says so. The other members prepare. This client plays all resource
+// managers, also for transactions that dead services have left.
 type serverless struct {
 	*Client
 	machine core.Machine
@@ -34,11 +34,11 @@ func newServerless(c *Client) *serverless {
 	return a
 }
 
-// start has each database know this service, since each can be the last one of a transaction.
+// start adds a source to each database, because each can be the last one of a transaction.
 func (c *serverless) start(ctx, _ context.Context) (err error) {
 	c.log.Info("no servers are named: the last database of each transaction decides")
 	for rm := range c.databases {
-		if c.away[rm] != nil { // its first transaction does this
+		if c.away[rm] != nil { // its first transaction adds the source
 			continue
 		}
 		_, why := c.take(ctx, core.SetOf(rm))
@@ -47,7 +47,7 @@ func (c *serverless) start(ctx, _ context.Context) (err error) {
 	return err
 }
 
-// servers are none, and that is known.
+// servers reports a majority, because there is no server to wait for.
 func (c *serverless) servers() (folders []string, isMajority bool) { return nil, true }
 
 func decides(members core.Set, rm uint8) bool { return lastresource.Decider(members).ID == rm }
@@ -63,15 +63,16 @@ func (c *serverless) commit(t *Tx) {
 	}})
 }
 
-// step also passes on what one resource manager tells another. Nothing gets lost between them. So a
-// timer matters only if no database is at work for the transaction, because one has not answered.
+// step also delivers the messages between resource managers, so none of them gets lost. A retry is
+// therefore needed only after a job has failed. While a job runs for the transaction, step just
+// arms the timer again.
 func (c *serverless) step(in *core.Input) {
 	switch {
 	case in.Type == core.InputTimer && c.isAtWork(in.Timer.Tx):
 		c.arm(in.Timer)
 		return
 	case in.Msg.Type == core.MsgFound && c.databases[lastresource.Decider(in.Msg.Members).ID] == nil:
-		return // a service that reaches the one that decides must finish it
+		return // only a service that has the last database can finish it
 	}
 	c.stepOne(in)
 	for i := 0; i < len(c.inside); i++ {
@@ -131,7 +132,9 @@ func (c *serverless) giveUp(tx core.TxID) {
 	}
 }
 
-// do commits at the database that decides, and asks it for the row if that has no clear answer.
+// do handles the jobs of the last database, and leaves the others to Client.do. It commits with the
+// decision row. If that gave no clear answer, or another service began the transaction, it reads
+// the row instead.
 func (c *serverless) do(db Database, own *branchState, m, answer *core.Message) error {
 	if !decides(m.Members, m.To.ID) {
 		return c.Client.do(db, own, m, answer)
@@ -179,7 +182,8 @@ func (c *serverless) decide(ctx context.Context, own *branchState, m, answer *co
 	return err
 }
 
-// outcome asks the row. It gives a service that is about to commit the grace time.
+// outcome reads the decision row. It waits for Config.Grace before it aborts a transaction without
+// a row, because a service may be about to commit it.
 func (c *serverless) outcome(ctx context.Context, id string, tx core.TxID, members core.Set) error {
 	decider := lastresource.Decider(members).ID
 	db := c.databases[decider]

@@ -15,7 +15,7 @@ type shower interface {
 	query(ctx context.Context, statement string) ([][]string, error)
 }
 
-// held is something prepared, and for how many seconds it has been so; 0 is not known.
+// held is a prepared transaction and its age in seconds, or 0 if the age is unknown.
 type held struct {
 	name    string
 	seconds int
@@ -57,7 +57,7 @@ func (m *MariaSQL) shows(ctx context.Context) (all []held, err error) {
 	}
 	rows, err := m.query(ctx, `select count(*), timestampdiff(second, max(trx_started), now())
 		from information_schema.innodb_trx where trx_mysql_thread_id = 0`)
-	if err == nil && parseNumber(rows[0][0]) == len(all) { // or this user has no right to see them
+	if err == nil && parseNumber(rows[0][0]) == len(all) { // reading innodb_trx needs a right
 		for i := range all {
 			all[i].seconds = parseNumber(rows[0][1])
 		}
@@ -66,7 +66,7 @@ func (m *MariaSQL) shows(ctx context.Context) (all []held, err error) {
 }
 
 func parseNumber(text string) int {
-	n, _ := strconv.Atoi(text) // or it is not known
+	n, _ := strconv.Atoi(text) // 0 stands for unknown
 	return n
 }
 

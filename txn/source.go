@@ -17,28 +17,28 @@ import (
 // tables:
 //
 //	source     a row for each client and minute: random bits that begin the ids of its transactions,
-//	           and the databases that may wait for decisions on them. Each of those has its twin, a
-//	           row with the negative number that names the database which decides
+//	           and the databases that may wait for decisions on them. Each of those databases holds
+//	           a twin: a row with the negated id, which names the database that decides
 //	decision   a row for each transaction that this database has decided
 //
-// A decision is only written if its source is there. So a database that does not know a service
-// decides nothing for it, and answers nothing: one that has the address of another one for a while,
-// or has come back from an old backup. And when a source is dropped with all its decisions, no late
-// commit can bring one back.
+// A database writes a decision only if it has the source. So a database that lacks the source
+// decides nothing and gives no answer. For example, it may have taken the address of another
+// database for a while, or have been restored from an old backup. And once a source is dropped with
+// all its decisions, no late commit can bring a decision back.
 
-// keeper keeps decisions. Only a decision that is durable is an answer.
+// keeper stores decisions in a database. It reports a decision only when that is durable.
 type keeper interface {
-	// addSource makes the tables if they are not there.
+	// addSource writes a source row, and makes the tables if they are missing.
 	addSource(ctx context.Context, s sourceRow) error
-	// oldSources returns those of a cluster that are older than age, by the clock of the database.
+	// oldSources returns a cluster's sources that are older than age, by the database's clock.
 	oldSources(ctx context.Context, cluster string, age time.Duration) ([]sourceRow, error)
 	// dropSource drops a source and its decisions if isOver returns nil. Meanwhile no other decision
 	// of that source can commit.
 	dropSource(ctx context.Context, id int64, isOver func() error) error
 	// knows tells whether there is a source of that number.
 	knows(ctx context.Context, id int64) (bool, error)
-	// decided returns what is decided. If that is nothing and must is true, the transaction is aborted
-	// from then on, because a late commit violates the key of the row. Otherwise it returns NoValue.
+	// decided returns the decision. If there is none and must is true, it writes the row "aborted",
+	// whose key makes a late commit fail. If there is none and must is false, it returns NoValue.
 	decided(ctx context.Context, tx core.TxID, must bool) (core.Value, error)
 	// makeDurable returns when all that this database has shown is durable.
 	makeDurable(ctx context.Context) error
@@ -47,21 +47,21 @@ type keeper interface {
 type sourceRow struct {
 	id      int64
 	cluster string
-	members string // such as "1=bits 2=bits"; those of earlier versions have : and no twins
+	members string // such as "1=bits 2=bits"; older versions write ":", and no twins
 }
 
-// errNoSource says that a database has no row for a decision, and takes none.
+// errNoSource says that a database lacks the source, so it has no decision and can write none.
 var errNoSource = errors.New("the database does not know the service that began the transaction")
 
-// errBarred is why a database does not commit.
+// errBarred says that a commit came too late: another service has written the row "aborted".
 var errBarred = errors.New("others have waited for long enough")
 
-// A client takes a new source after a minute, and after a day it may be dropped. So a database that
-// comes back from a backup does not know what began a minute later, and does not take it for
-// aborted. A source that is dropped too early, because a clock was wrong, costs aborted
-// transactions and no money.
+// A client takes a new source every minute, and a source may be dropped after a day. So a database
+// that is restored from a backup lacks the sources of transactions that began more than a minute
+// after the backup, and does not report those as aborted. If a wrong clock drops a source too
+// early, transactions abort, but no data is lost.
 
-// source is that of this client for transactions with the same databases.
+// source gives out this client's ids for the transactions over one set of databases.
 type source struct {
 	turn   chan struct{} // has an element while a transaction takes its id
 	id     int64
@@ -102,9 +102,9 @@ func (c *serverless) giveBack(core.TxID) {}
 
 func (c *serverless) leaveOpen(core.TxID) bool { return false }
 
-// renew takes a new source. It is drawn and not counted, because a database that comes back from a
-// backup would count the same again. The twins come first: a source without them would never be
-// dropped.
+// renew takes a new source. The id is random, because a database that is restored from a backup
+// would repeat the values of a counter. renew writes the twins first, because a source without them
+// would never be dropped.
 func (c *serverless) renew(ctx context.Context, s *source, members core.Set) error {
 	id := (serverlessMark + int64(c.config.random(serverlessMark))) >> sourceBits
 	decider := lastresource.Decider(members).ID
@@ -138,8 +138,9 @@ func (c *Client) bitsOf(rm uint8) string {
 	return bits
 }
 
-// clean drops from time to time what no database can ask for any more. One goroutine does that for
-// all databases, because it uses the only spare session of one while it looks into another.
+// clean drops, from time to time, the decisions that no database can ask for any more. One
+// goroutine cleans all databases, because it holds the only spare session of one database while it
+// looks into another. Two such goroutines could wait for each other.
 func (c *serverless) clean(ctx context.Context) {
 	for {
 		select {
@@ -161,7 +162,7 @@ func (c *serverless) dropSources(ctx context.Context, rm uint8) error {
 	db := c.databases[rm]
 	old, err := db.oldSources(ctx, c.config.Cluster, 24*c.config.hour)
 	for _, s := range old {
-		e := c.isOver(ctx, rm, s) // first while db is free: another database may hang
+		e := c.isOver(ctx, rm, s) // check before holding db's session, because another database may hang
 		if e == nil {
 			e = db.dropSource(ctx, s.id, func() error { return c.isOver(ctx, rm, s) })
 		}
@@ -183,15 +184,15 @@ func (c *serverless) dropSources(ctx context.Context, rm uint8) error {
 
 var errNeeded = errors.New("a database may still ask for decisions of this source")
 
-// isOver returns nil if nothing of a source is prepared in any other database. Without that, a
-// database that comes back after days would never hear that it must commit.
+// isOver returns nil if no other database holds a prepared transaction of a source. Without this
+// check, a database that comes back after days would never hear that it must commit.
 func (c *serverless) isOver(ctx context.Context, decider uint8, s sourceRow) error {
 	for _, member := range strings.Fields(s.members) {
 		rm, bits := cutMember(member)
 		c.mu.Lock()
 		isHere := c.databases[rm] != nil && bits != "" && c.bitsOf(rm) == bits
 		c.mu.Unlock()
-		if !isHere { // a service that reaches it drops the source
+		if !isHere { // leave the source to a service that has this database
 			return errNeeded
 		}
 		isNeeded, err := c.isNeeded(ctx, c.databases[rm], decider, s.id,

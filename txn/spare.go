@@ -7,8 +7,8 @@ import (
 	"errors"
 )
 
-// spare is the session of a sql.DB that finishes what others have prepared. When it is needed,
-// transactions that wait for just that may have taken all others of the pool.
+// spare is a session of a sql.DB that is set aside to finish what other services have prepared.
+// Without it, transactions that wait for those locks could take all sessions of the pool.
 type spare struct {
 	db  *sql.DB
 	own chan *sql.Conn // nil if it must be opened
@@ -28,7 +28,7 @@ func (s spare) check() error {
 	return nil
 }
 
-// take waits for the session. The caller gives it back, or nil if it is broken.
+// take waits for the session. The caller must pass it to give, or pass nil if it is broken.
 func (s spare) take(ctx context.Context) (own *sql.Conn, isNew bool, err error) {
 	select {
 	case own = <-s.own:
@@ -55,6 +55,7 @@ func (s spare) close() {
 
 // discard closes a session, which then does not go back to the pool.
 func discard(conn *sql.Conn) {
-	_ = conn.Raw(func(c any) error { return c.(driver.Conn).Close() }) // or it is closed already
-	go conn.Raw(func(any) error { return driver.ErrBadConn })          // after the rows of the caller
+	_ = conn.Raw(func(c any) error { return c.(driver.Conn).Close() }) // fails if already closed
+	// In a goroutine, because this waits for the caller's open rows.
+	go conn.Raw(func(any) error { return driver.ErrBadConn })
 }

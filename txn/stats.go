@@ -11,19 +11,19 @@ type Stats struct {
 	Committed, Aborted, Unknown, Lost uint64
 	// CommitTime is how long all these calls of Commit took together.
 	CommitTime time.Duration
-	// ByHand counts what a person has finished in a database with SQL, against the outcome. The log
-	// has the ids. Some of it stays unnoticed, above all in MariaDB.
+	// ByHand counts the branches that a person has finished with SQL, against the outcome. The log has
+	// the ids. Some cases stay unnoticed, above all in MariaDB.
 	ByHand uint64
-	// Prepared is how many parts of transactions databases held prepared for longer than Config.Grace
-	// when this client last looked, and Oldest how long it has seen the oldest. Client.Doubts lists
-	// them.
+	// Prepared is how many parts of transactions had been prepared for longer than Config.Grace when
+	// this client last looked. Oldest is for how long the client has seen the oldest of them.
+	// Client.Doubts lists them.
 	Prepared int
 	Oldest   time.Duration
-	// Servers is to how many servers the client is connected.
+	// Servers is the number of servers to which the client is connected.
 	Servers int
 }
 
-// Stats returns the figures. It asks nothing, so it is quick.
+// Stats returns the figures. It asks no database and no server, so it is quick.
 func (c *Client) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -44,7 +44,7 @@ func (c *Client) Stats() Stats {
 	return s
 }
 
-// count takes what Commit returns.
+// count adds a result of Commit to the figures.
 func (c *Client) count(err error, begun time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,13 +59,13 @@ func (c *Client) count(err error, begun time.Time) {
 		c.stats.Unknown++
 	case errors.As(err, &lost):
 		c.stats.Lost++
-	default: // it was over before
+	default: // Commit was called on a transaction that was over
 		return
 	}
 	c.stats.CommitTime += time.Since(begun)
 }
 
-// note takes what a database has held prepared for longer than Config.Grace.
+// note records, for Stats, what a database has held prepared for longer than Config.Grace.
 func (c *Client) note(rm uint8, names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
