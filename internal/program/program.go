@@ -5,6 +5,7 @@ package program
 import (
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"time"
 )
@@ -16,12 +17,18 @@ type Program struct {
 	cmd    *exec.Cmd
 }
 
-// Start starts a command in a folder, in a process group of its own: a Ctrl-C is for us, and the
-// processes that it has started end with it.
-func Start(command []string, dir string, stderr io.Writer) (*Program, error) {
-	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Dir, cmd.Stderr, cmd.WaitDelay = dir, stderr, time.Second
+// Command is exec.Command for a process in a group of its own. Ctrl-C in the terminal then reaches
+// only the caller, which has the time to end the process.
+func Command(name string, args ...string) *exec.Cmd {
+	cmd := exec.Command(name, args...)
 	ownGroup(cmd)
+	return cmd
+}
+
+// Start starts a Command in a folder.
+func Start(command []string, dir string, stderr io.Writer) (*Program, error) {
+	cmd := Command(command[0], command[1:]...)
+	cmd.Dir, cmd.Stderr, cmd.WaitDelay = dir, stderr, time.Second
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -38,6 +45,9 @@ func Start(command []string, dir string, stderr io.Writer) (*Program, error) {
 
 // Kill ends the program at once, and what it has started. After Wait its number may be another's.
 func (p *Program) Kill() { killGroup(p.cmd) }
+
+// Signal sends a signal to the program, but not to what it has started.
+func (p *Program) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 
 // Wait waits for the end of the program, once Stdout has been read, and returns how it ended.
 func (p *Program) Wait() error { return p.cmd.Wait() }

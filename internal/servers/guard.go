@@ -4,9 +4,8 @@ package servers
 
 import (
 	"fmt"
-	"io"
-	"os/exec"
-	"syscall"
+
+	"paxoscommit/internal/program"
 )
 
 // script reads the numbers of processes, a line each, until this program ends. Then it ends the
@@ -26,27 +25,21 @@ exit 1`
 // into its limit, it does not call Stop, and the shell ends the server.
 type guard struct {
 	folder string
-	shell  *exec.Cmd
-	lines  io.WriteCloser
+	shell  *program.Program
 }
 
 // newGuard starts a guard. It removes the folder too, unless that is "".
 func newGuard(folder string) (*guard, error) {
-	g := &guard{folder: folder, shell: exec.Command("sh", "-c", script, "sh", folder)}
-	g.shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for this program only
-	var err error
-	if g.lines, err = g.shell.StdinPipe(); err == nil {
-		err = g.shell.Start()
-	}
+	shell, err := program.Start([]string{"sh", "-c", script, "sh", folder}, "", nil)
 	if err != nil {
 		return nil, fmt.Errorf("servers: %w", err)
 	}
-	return g, nil
+	return &guard{folder, shell}, nil
 }
 
 // watch names the process that must not outlive this program; 0 is none.
 func (g *guard) watch(process int) error {
-	if _, err := fmt.Fprintln(g.lines, process); err != nil {
+	if _, err := fmt.Fprintln(g.shell.Stdin, process); err != nil {
 		return fmt.Errorf("servers: the shell that ends the server has ended: %w", err)
 	}
 	return nil
@@ -54,7 +47,7 @@ func (g *guard) watch(process int) error {
 
 // end lets the guard do its work now, and waits for it.
 func (g *guard) end() error {
-	if err := g.lines.Close(); err != nil {
+	if err := g.shell.Stdin.Close(); err != nil {
 		return fmt.Errorf("servers: %w", err)
 	}
 	if err := g.shell.Wait(); err != nil {

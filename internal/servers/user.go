@@ -9,15 +9,17 @@ import (
 	"os/user"
 	"strconv"
 	"syscall"
+
+	"paxoscommit/internal/program"
 )
 
 // run runs a program of the server until it ends.
 func (s *Server) run(name string, args ...string) error {
-	program, err := s.command(name, args...)
+	cmd, err := s.command(name, args...)
 	if err != nil {
 		return err
 	}
-	if out, err := program.CombinedOutput(); err != nil {
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("servers: %s: %w\n%s", name, err, out)
 	}
 	return nil
@@ -30,13 +32,10 @@ func (s *Server) command(name string, args ...string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(path, args...)
+	cmd := program.Command(path, args...)
 	cmd.Dir = s.dir
 	// A MariaDB that starts removes the temporary tables of every other one with the same TMPDIR.
 	cmd.Env = append(os.Environ(), "HOME="+s.dir, "TMPDIR="+s.dir)
-	// A group of its own: Ctrl-C in the terminal ends the program that started the server, and
-	// leaves it the time to stop the server.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if os.Getuid() == 0 {
 		uid, gid, err := ids(s.user())
 		if err != nil {

@@ -81,11 +81,11 @@ func (s *system) killDatabase() error {
 // stopProcess has a process hang, and then go on.
 func (s *system) stopProcess() error {
 	p := oneOf(slices.Concat(s.services, s.servers))
-	if err := p.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
 	pause(5 * time.Second)
-	return p.cmd.Process.Signal(syscall.SIGCONT)
+	return p.Signal(syscall.SIGCONT)
 }
 
 // some returns one cable, or all of one process or database.

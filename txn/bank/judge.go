@@ -25,7 +25,7 @@ const steps = 50_000_000
 func (s *system) judge(keep string, prompt bool) int {
 	waited, wrong := s.settle()
 	for _, p := range s.services {
-		p.stdin.Close() // it ends what it has begun
+		p.Stdin.Close() // it ends what it has begun
 		p.read.Wait()
 	}
 	if wrong == "" {

@@ -9,10 +9,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +18,7 @@ import (
 	"time"
 
 	"paxoscommit/core"
+	"paxoscommit/internal/program"
 	"paxoscommit/internal/servers"
 
 	_ "github.com/go-sql-driver/mysql"
@@ -66,11 +65,10 @@ type system struct {
 
 // process is a server or a service, which can be started again.
 type process struct {
-	role  string
-	setup setup
-	cmd   *exec.Cmd
-	stdin io.Closer
-	read  sync.WaitGroup // until its output has ended
+	*program.Program // nil while it is dead
+	role             string
+	setup            setup
+	read             sync.WaitGroup // until its output has ended
 }
 
 func newSystem(program string, o *options) (*system, error) {
@@ -203,20 +201,12 @@ func (s *system) start(p *process) error {
 	if err != nil {
 		return err
 	}
-	p.cmd = exec.Command(s.program, p.role, string(text))
-	p.cmd.Stderr = s.log
-	out, err := p.cmd.StdoutPipe()
+	p.Program, err = program.Start([]string{s.program, p.role, string(text)}, "", s.log)
 	if err != nil {
 		return err
 	}
-	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
-		return err
-	}
-	if err := p.cmd.Start(); err != nil {
-		return err
-	}
 	p.read.Go(func() {
-		for lines := bufio.NewScanner(out); lines.Scan(); {
+		for lines := bufio.NewScanner(p.Stdout); lines.Scan(); {
 			s.take(lines.Bytes())
 		}
 	})
@@ -241,10 +231,11 @@ func answers(address string) error {
 
 // kill ends a process as kill -9 does.
 func (p *process) kill() {
-	if p.cmd != nil && p.cmd.ProcessState == nil {
-		_ = p.cmd.Process.Kill() // it may have ended by itself
+	if p.Program != nil {
+		p.Kill()
 		p.read.Wait()
-		_ = p.cmd.Wait() // it was killed
+		_ = p.Wait() // it was killed
+		p.Program = nil
 	}
 }
 
