@@ -19,10 +19,12 @@ func newMergeCommand(known protocols) *cobra.Command {
 	var asJSON bool
 	var save string
 	cmd := &cobra.Command{
-		Use:     "merge FILE...",
-		Short:   "Add up the parts of a campaign that ran on many machines",
-		Example: "  paxoscommit merge part-*.json",
-		Args:    takes("a FILE or more", 1, math.MaxInt),
+		Use:   "merge FILE...",
+		Short: "Add up the parts of a campaign that ran on many machines",
+		Example: "  paxoscommit fuzz --runs 1000 --part 0/2 > part-0.json\n" +
+			"  paxoscommit fuzz --runs 1000 --part 1/2 > part-1.json\n" +
+			"  paxoscommit merge part-0.json part-1.json",
+		Args: takes("a FILE or more", 1, math.MaxInt),
 		RunE: mutant.withMutant(func(cmd *cobra.Command, files []string) error {
 			if err := canSave(save); err != nil {
 				return err

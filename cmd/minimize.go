@@ -33,7 +33,7 @@ func newMinimizeCommand(known protocols) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "minimize FILE",
 		Short:   "Make the schedule of a violation short, or a Go test of it",
-		Example: "  paxoscommit minimize --test --name TestVote run42.schedule > vote_test.go",
+		Example: "  paxoscommit minimize --test --name TestDisk harness/testdata/lying-disk.schedule",
 		Args:    takes("one FILE", 1, 1),
 		RunE: flags.mutant.withMutant(func(cmd *cobra.Command, args []string) error {
 			if err := flags.check(args[0], cmd.Flags().Changed("max-states")); err != nil {

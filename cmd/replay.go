@@ -20,7 +20,7 @@ func newReplayCommand(known protocols) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "replay FILE",
 		Short:   "Make the actions of a schedule happen again",
-		Example: "  paxoscommit replay --step paxoscommit-agreement-seed1-run42.schedule",
+		Example: "  paxoscommit replay --step harness/testdata/lying-disk.schedule",
 		Args:    takes("one FILE", 1, 1),
 		RunE: mutant.withMutant(func(cmd *cobra.Command, args []string) error {
 			if err := notDash(dir); err != nil {

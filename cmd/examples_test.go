@@ -1,0 +1,56 @@
+package cmd
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestHelpHasThreeGroups(t *testing.T) {
+	help := outputOf("--help")
+	require.Equal(t, []string{
+		"Usage:", "Examples:", "Test and compare commit protocols:", "Run or check a real system:",
+		"About this program:", "Flags:",
+	}, regexp.MustCompile(`(?m)^\S.*:$`).FindAllString(help, -1))
+}
+
+// TestExamplesWorkAsTyped: each example of paxoscommit --help stands in the README, or gives a
+// verdict in a checkout. So do those of the subcommands that read files. The other subcommands run
+// for long or need servers, so the test only reads their flags and arguments.
+func TestExamplesWorkAsTyped(t *testing.T) {
+	checkout, err := filepath.Abs("..")
+	require.NoError(t, err)
+	readme := read(t, "../README.md")
+	t.Chdir(t.TempDir()) // examples write files
+	for _, folder := range []string{"checker", "harness"} {
+		require.NoError(t, os.Symlink(filepath.Join(checkout, folder), folder))
+	}
+	root := newRootCommand()
+	for _, cmd := range append(root.Commands(), root) {
+		for line := range strings.Lines(strings.ReplaceAll(cmd.Example, "\\\n", "")) {
+			if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") {
+				continue
+			}
+			command, _, _ := strings.Cut(line, " > ")
+			sub, rest, err := newRootCommand().Find(strings.Fields(command)[1:])
+			require.NoError(t, err, line)
+			require.NoError(t, sub.ParseFlags(rest), line)
+			args, readsFiles := sub.Flags().Args(), strings.Contains(cmd.Use, "FILE")
+			require.NoError(t, sub.ValidateArgs(args), line)
+			switch {
+			case sub.Name() == "show" && !slices.Contains(rest, "--svg"): // it serves until Ctrl-C
+				require.True(t, len(args) > 0 || strings.Contains(readme, "`"+line+"`"), line)
+				for _, file := range args {
+					require.FileExists(t, file, line)
+				}
+			case readsFiles || cmd == root && !strings.Contains(readme, "$ "+line+"\n"):
+				require.NotRegexp(t, `(?m)^exit [23]`, answerTo(t, line), line)
+			}
+		}
+	}
+}
