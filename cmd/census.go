@@ -56,14 +56,8 @@ func (f *censusFlags) chosen() ([]ruleSet, []harness.Timing, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	rules := slices.DeleteFunc(f.known.ruleSets(), func(r ruleSet) bool {
-		return f.protocol != "" && r.protocol.Name() != f.protocol
-	})
-	if len(rules) == 0 {
-		_, err := f.known.find(f.protocol)
-		return nil, nil, err
-	}
-	return rules, timings, cmp.Or(within("rms", f.rms, 1, core.MaxRMs),
+	list, err := f.known.only(f.protocol)
+	return list.ruleSets(), timings, cmp.Or(err, within("rms", f.rms, 1, core.MaxRMs),
 		within("takeovers", f.takeovers, 0, maxBudget), f.limits.check())
 }
 

@@ -75,6 +75,17 @@ func newClusterCommand(known protocols) *cobra.Command {
 	return cmd
 }
 
+// clusterRuns returns an error if nodes, or those of the course, cannot run a protocol.
+func clusterRuns(p core.Protocol, course bool) error {
+	if least, _ := p.Limits(); least.Replicas > 0 {
+		return fmt.Errorf("cluster cannot run %s: nodes are not replicated", p.Name())
+	}
+	if course && !slices.Contains([]string{"paxos-commit", "2pc", "3pc"}, p.Name()) {
+		return fmt.Errorf("the course has no %s: want paxos-commit, 2pc or 3pc", p.Name())
+	}
+	return nil
+}
+
 func (f *clusterFlags) complete(cmd *cobra.Command) (err error) {
 	c := &f.config
 	if c.Protocol, err = f.known.find(f.protocol); err != nil {
@@ -83,10 +94,10 @@ func (f *clusterFlags) complete(cmd *cobra.Command) (err error) {
 	if err := f.mutant.check(c.Protocol); err != nil {
 		return err
 	}
-	least, most := c.Protocol.Limits()
-	if least.Replicas > 0 {
-		return fmt.Errorf("cluster cannot run %s: nodes are not replicated", f.protocol)
+	if err := clusterRuns(c.Protocol, f.course); err != nil {
+		return err
 	}
+	least, most := c.Protocol.Limits()
 	c.Sizes.TMs, c.Sizes.Registrars = least.TMs, least.Registrars
 	for _, role := range []struct {
 		flag  string
@@ -121,8 +132,6 @@ func (f *clusterFlags) complete(cmd *cobra.Command) (err error) {
 		return errors.New("--role needs --bin")
 	case cmd.Flags().Changed("kills") && !f.course:
 		return errors.New("--kills needs --course")
-	case f.course && !slices.Contains([]string{"paxos-commit", "2pc", "3pc"}, f.protocol):
-		return fmt.Errorf("the course has no %s: want paxos-commit, 2pc or 3pc", f.protocol)
 	case c.Kills < 1:
 		return errors.New("--kills must be above 0")
 	case f.disk < 0:

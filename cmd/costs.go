@@ -63,11 +63,11 @@ func newCostsCommand(known protocols) *cobra.Command {
 func (f *costsFlags) chosen() ([]core.Protocol, []costs.Placement, error) {
 	placements, err := called("placement", f.placement, costs.Placements())
 	err = cmp.Or(within("rms", f.rms, 1, core.MaxRMs), within("faults", f.faults, 0, maxFaults), err)
-	if err != nil || f.protocol == "" {
-		return f.known, placements, err
+	if err != nil {
+		return nil, nil, err
 	}
-	p, err := f.known.find(f.protocol)
-	return protocols{p}, placements, err
+	list, err := f.known.only(f.protocol)
+	return list, placements, err
 }
 
 // limit brings the number of resource managers within the limits of each protocol.

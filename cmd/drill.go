@@ -50,8 +50,10 @@ type drillFlags struct {
 func newDrillCommand(known protocols) *cobra.Command {
 	f := drillFlags{known: known}
 	var list strings.Builder
+	names := []string{"matrix"}
 	for i, s := range drill.Scenarios() {
 		fmt.Fprintf(&list, "  %d  %s\n", i+1, s.Title)
+		names = append(names, strconv.Itoa(i+1)+"\t"+s.Title)
 	}
 	cmd := &cobra.Command{
 		Use:     "drill [1|2|3|4|5|matrix]",
@@ -65,6 +67,7 @@ func newDrillCommand(known protocols) *cobra.Command {
 			return cmp.Or(err, out.Flush())
 		},
 	}
+	cmd.ValidArgsFunction = oneOf(names...).offerOnce
 	set := cmd.Flags()
 	set.StringVar(&f.protocol, "protocol", "", "of the matrix, only this: "+
 		known.names(", "))
@@ -77,10 +80,9 @@ func newDrillCommand(known protocols) *cobra.Command {
 }
 
 func (f *drillFlags) run(out, notes io.Writer, args []string) error {
-	if f.protocol != "" {
-		if _, err := f.known.find(f.protocol); err != nil {
-			return err
-		}
+	chosen, err := f.known.only(f.protocol)
+	if err != nil {
+		return err
 	}
 	if err := makeDir(f.save); err != nil {
 		return err
@@ -102,7 +104,7 @@ func (f *drillFlags) run(out, notes io.Writer, args []string) error {
 		w.text = io.Discard
 	}
 	if len(args) == 0 && f.protocol != "" { // only the matrix is of one protocol
-		return w.matrix()
+		return w.matrix(chosen)
 	}
 	all := len(args) == 0
 	for i := range drill.Scenarios() {
@@ -113,7 +115,7 @@ func (f *drillFlags) run(out, notes io.Writer, args []string) error {
 		}
 	}
 	if all || args[0] == "matrix" {
-		return w.matrix()
+		return w.matrix(chosen)
 	}
 	return fmt.Errorf("no drill is called %q: want 1 to %d, or matrix", args[0],
 		len(drill.Scenarios()))
@@ -267,11 +269,8 @@ func side(r *drill.Result, far bool) string {
 }
 
 // matrix takes every rule set through every step of a commit of two resource managers.
-func (w *drillWriter) matrix() error {
-	for _, rules := range w.flags.known.ruleSets() {
-		if w.flags.protocol != "" && rules.protocol.Name() != w.flags.protocol {
-			continue
-		}
+func (w *drillWriter) matrix(of protocols) error {
+	for _, rules := range of.ruleSets() {
 		dies, all, err := rules.moments()
 		if err != nil {
 			return err

@@ -108,9 +108,10 @@ func takes(what string, least, most int) cobra.PositionalArgs {
 // newHelpCommand returns the command help. Unlike cobra's, it refuses a name that has no help.
 func newHelpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
-		Use:     "help [COMMAND]",
-		Short:   "Tell more about a command",
-		GroupID: aboutItself,
+		Use:               "help [COMMAND]",
+		Short:             "Tell more about a command",
+		GroupID:           aboutItself,
+		ValidArgsFunction: completer(commandNames).offerOnce,
 		RunE: func(_ *cobra.Command, args []string) error {
 			about, rest, err := root.Find(args)
 			switch {

@@ -26,3 +26,15 @@ func (known protocols) find(name string) (core.Protocol, error) {
 	}
 	return nil, fmt.Errorf("no protocol is called %q; there are %s", name, known.names(", "))
 }
+
+// only returns the protocol of that name as a list. Without a name it returns all.
+func (known protocols) only(name string) (protocols, error) {
+	if name == "" {
+		return known, nil
+	}
+	p, err := known.find(name)
+	if err != nil {
+		return nil, err
+	}
+	return protocols{p}, nil
+}
