@@ -63,11 +63,11 @@ func newPlayer(t *testing.T) (*player, error) {
 	if err != nil {
 		return nil, err
 	}
-	parts := strings.Split(t.Name(), "/")
-	for i := range parts {
-		parts[i] = "^" + regexp.QuoteMeta(parts[i]) + "$"
+	names := strings.Split(t.Name(), "/")
+	for i := range names {
+		names[i] = "^" + regexp.QuoteMeta(names[i]) + "$"
 	}
-	args := []string{"-test.run=" + strings.Join(parts, "/"), "-test.timeout=5m"}
+	args := []string{"-test.run=" + strings.Join(names, "/"), "-test.timeout=5m"}
 	for _, a := range os.Args[1:] {
 		if !strings.HasPrefix(a, "-test.") {
 			args = append(args, a)

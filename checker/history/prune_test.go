@@ -15,8 +15,8 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// settling is a loader that looks for operations to leave out after each one.
-func settling(t testing.TB) *models.Loader {
+// pruning is a loader that looks for operations to leave out after each one.
+func pruning(t testing.TB) *models.Loader {
 	t.Helper()
 	l, err := models.NewLoader(ModelRegister)
 	require.NoError(t, err)
@@ -50,7 +50,7 @@ func registerEvents(ops []registerOp) []Event {
 // operations are left out on the way, at any moments. left is the number of operations left out.
 func judgePruned(t *testing.T, rng *rand.Rand, all []Event) (v checker.Verdict, left int) {
 	t.Helper()
-	l := settling(t)
+	l := pruning(t)
 	for i := range all {
 		if rng.IntN(3) == 0 {
 			l.PruneAt = 0
@@ -125,7 +125,7 @@ func TestOperationsOfManyKeysThatAreOverDoNotMatter(t *testing.T) {
 
 // However long the history is, what is kept of it stays small.
 func TestLongHistoriesNeedLittleMemory(t *testing.T) {
-	l := settling(t)
+	l := pruning(t)
 	l.Batch = 1000
 	all := registerEvents(workload{clients: 64, ops: 50_000}.generate(1))
 	for i := range all {

@@ -27,7 +27,7 @@ func (e entry) describe(f core.Fields, name, of string) core.Fields {
 	return f.Value(name, e.val).Set(of, e.joined)
 }
 
-// outcome returns the outcome that these chosen values settle, or NoValue. A transaction is
+// outcome returns the outcome that these chosen values decide, or NoValue. A transaction is
 // committed when the registrar's instance chose a set and every resource manager in it is prepared.
 // It is aborted when any instance chose aborted (section 6). Only a resource manager that has
 // joined votes, so an abort need not wait for the set. Without a registrar the members are the set.
@@ -41,6 +41,6 @@ func outcome(v core.Votes, e entry, members core.Set, l *core.Layout) core.Value
 	case e.val == core.Aborted || v.Aborted&members != 0:
 		return core.Aborted
 	}
-	// Without the set, votes prepared settle nothing: the set may be aborted. Without this: G03.
+	// Without the set, votes prepared decide nothing: the set may be aborted. Without this: G03.
 	return core.NoValue
 }

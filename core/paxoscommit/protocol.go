@@ -14,7 +14,7 @@ const (
 	// is on the leader's node (section 5).
 	OptMergeBegin = iota
 	// OptShortCircuit lets a resource manager that votes aborted say so directly, since that
-	// settles the outcome (section 4.2).
+	// decides the outcome (section 4.2).
 	OptShortCircuit
 	// OptRelayed has resource managers tell the leader their votes, and the leader propose them in
 	// a ballot of its own with both phases: the algorithm before its optimisations (section 4.2).

@@ -41,7 +41,7 @@ func TestLeaderRunsBothPhasesWithRelayedVotes(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			p := newPlay(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), ldrRole(1))
-			require.Empty(t, p.get(relay(1, 1, core.Prepared)).Gated, "not settled by one vote")
+			require.Empty(t, p.get(relay(1, 1, core.Prepared)).Gated, "not decided by one vote")
 			out := p.get(relay(2, 1, tc.second))
 			require.Equal(t, []string{"ldr1 ballot tx=c1.1 bal=1"}, texts(out.Records))
 			require.Len(t, out.Gated, 3, "its phase 1a")

@@ -8,7 +8,7 @@ type rules struct{}
 // NewPart returns a part of a process.
 func (*rules) NewPart(k core.RoleKind, _ *core.Process) core.Part {
 	if k == core.RM {
-		return &participant{}
+		return &rm{}
 	}
 	return &manager{}
 }

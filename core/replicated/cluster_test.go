@@ -204,7 +204,7 @@ func (c *cluster) open() int {
 	for _, n := range c.nodes {
 		for _, id := range c.layout.AppendRoles(nil) {
 			switch r := n.Part(id).(type) {
-			case *participant:
+			case *rm:
 				open += r.txs.Len()
 			case *manager:
 				open += r.txs.Len()

@@ -39,13 +39,13 @@ func (p *play) takes(m core.Message) []string {
 	return texts(p.sent)
 }
 
-func (p *play) participant() *participant {
-	return p.nodes[p.layout.NodeOf(p.me)-1].Part(p.me).(*participant)
+func (p *play) rm() *rm {
+	return p.nodes[p.layout.NodeOf(p.me)-1].Part(p.me).(*rm)
 }
 
 // state returns what the replica knows of the transaction.
 func (p *play) state() *rmTx {
-	return p.participant().txs.Get(txID())
+	return p.rm().txs.Get(txID())
 }
 
 func phase1a(from uint8, bal core.Ballot) core.Message {
@@ -163,7 +163,7 @@ func TestALeaderGoesOnInItsBallotAfterARestart(t *testing.T) {
 	p := newPlay(t, 1)
 	p.takes(core.Message{Type: core.MsgFound, From: database(), Val: core.Prepared})
 	p.restart(t, p.me)
-	require.True(t, p.participant().leads(&p.state().log))
+	require.True(t, p.rm().leads(&p.state().log))
 	require.Equal(t, []string{
 		"rm1.1->rm1.2 phase2a tx=c1.1 bal=0 ins=1 val=prepared entry=aborted",
 	}, p.takes(core.Message{Type: core.MsgAbort, From: coordinator(1)}))
@@ -180,7 +180,7 @@ func TestAReplicaThatRestartsStillPromisesToItself(t *testing.T) {
 	p.fire(t, p.me, core.TimerTakeOver)
 	p.restart(t, p.me)
 	p.takes(phase1b(1, 5, 0, core.NoValue, core.NoValue))
-	require.True(t, p.participant().leads(&p.state().log), "two of three promise")
+	require.True(t, p.rm().leads(&p.state().log), "two of three promise")
 }
 
 // TestAHigherBallotLeavesNothingOfALowerOne, for states that behave alike should be equal.

@@ -13,7 +13,7 @@ func TestKeyAndWordsHoldEverything(t *testing.T) {
 	for account, tells := range keytest.Accounts() {
 		require.Equal(t, []string{".client.Kind", ".client.Replica"},
 			keytest.Silent(func(st *rmTx) string {
-				p := participant{replica: with}
+				p := rm{replica: with}
 				*p.txs.Put(txID()) = *st
 				return tells(&p)
 			}, &rmTx{}), "%s: of a client the number says all", account)

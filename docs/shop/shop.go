@@ -1,6 +1,6 @@
-// Package shop is a two-phase commit as a shop might write it: one coordinator, and a participant
-// in front of every database. A participant logs its vote before it sends it, and the coordinator
-// logs its decision before it tells anyone.
+// Package shop is a two-phase commit as a shop might write it: one coordinator, and a resource
+// manager in front of every database. A resource manager logs its vote before it sends it, and the
+// coordinator logs its decision before it tells any other process.
 package shop
 
 import (
@@ -10,7 +10,7 @@ import (
 	"paxoscommit/core"
 )
 
-// Protocol is what you give to fuzz.Check. Participants are resource managers (rm1, rm2, ...), the
+// Protocol is what you give to fuzz.Check. The resource managers are rm1, rm2, ..., and the
 // coordinator is a transaction manager (tm1).
 type Protocol struct{}
 
@@ -36,7 +36,7 @@ func (Protocol) Validate(l *core.Layout) error {
 // New returns a process before it knows which role it has.
 func (Protocol) New() core.Machine { return &process{} }
 
-// process is a participant or the coordinator.
+// process is a resource manager or the coordinator.
 type process struct {
 	me  core.Role
 	txs core.Table[state]
@@ -44,9 +44,9 @@ type process struct {
 
 // state is what a process knows about one transaction.
 type state struct {
-	members core.Set   // the participants
-	client  core.Role  // participant: the client that asked here
-	vote    core.Value // participant: its own vote
+	members core.Set   // the resource managers that take part
+	client  core.Role  // resource manager: the client that asked here
+	vote    core.Value // resource manager: its own vote
 	votes   core.Votes // coordinator: the votes that have arrived
 	outcome core.Value
 }
@@ -100,7 +100,7 @@ func (p *process) Step(in *core.Input, out *core.Output) error {
 		if p.me == coordinator {
 			p.coordinate(m, t, out)
 		} else {
-			p.participate(m, t, out)
+			p.handleAsRM(m, t, out)
 		}
 	case core.InputTimer:
 		if t := p.txs.Get(in.Timer.Tx); t != nil && t.outcome == core.NoValue {
@@ -126,8 +126,8 @@ func (p *process) Step(in *core.Input, out *core.Output) error {
 	return nil
 }
 
-// participate handles a message to a participant.
-func (p *process) participate(m *core.Message, t *state, out *core.Output) {
+// handleAsRM handles a message to a resource manager.
+func (p *process) handleAsRM(m *core.Message, t *state, out *core.Output) {
 	switch m.Type {
 	case core.MsgRequest: // a client wants this transaction to commit
 		t.client = m.From
@@ -198,7 +198,7 @@ func (p *process) coordinate(m *core.Message, t *state, out *core.Output) {
 	p.askForVotes(m.Tx, t, out)
 }
 
-// askForVotes asks every participant whose vote is missing, and waits.
+// askForVotes asks every member whose vote is missing, and waits.
 func (p *process) askForVotes(tx core.TxID, t *state, out *core.Output) {
 	missing := t.members &^ t.votes.Instances()
 	for s := missing; s != 0; s &= s - 1 {
@@ -209,7 +209,7 @@ func (p *process) askForVotes(tx core.TxID, t *state, out *core.Output) {
 	core.PutTimer(&out.Arm, core.TimerTakeOver, p.me, tx, await)
 }
 
-// decide logs the decision, and then tells every participant.
+// decide logs the decision, and then tells every member.
 func (p *process) decide(v core.Value, tx core.TxID, t *state, out *core.Output) {
 	t.outcome = v
 	out.Write(core.RecordOutcome, p.me, tx, t.members).Val = v
@@ -230,7 +230,7 @@ func (p *process) timeOut(timer core.Timer, t *state, out *core.Output) {
 	}
 }
 
-// database is the database behind this participant.
+// database is the database behind this resource manager.
 func (p *process) database() core.Role { return core.Role{Kind: core.Resource, ID: p.me.ID} }
 
 // tell sends the outcome, once everything in the log is durable.

@@ -84,7 +84,7 @@ func Start(kind Kind, dir string, settings ...string) (*Server, error) {
 			return nil, err
 		}
 	}
-	err := s.settle()
+	err := s.reserve()
 	if err == nil {
 		err = s.prepare()
 	}
@@ -97,8 +97,8 @@ func Start(kind Kind, dir string, settings ...string) (*Server, error) {
 	return s, nil
 }
 
-// settle chooses a port and makes the folder.
-func (s *Server) settle() error {
+// reserve chooses a port and makes the folder.
+func (s *Server) reserve() error {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("servers: %w", err)

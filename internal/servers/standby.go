@@ -13,7 +13,7 @@ import (
 // it a primary.
 func (s *Server) Standby() (*Server, error) {
 	b := &Server{kind: s.kind, settings: s.settings, path: s.path}
-	if err := b.settle(); err != nil {
+	if err := b.reserve(); err != nil {
 		return nil, err
 	}
 	host, port, _ := net.SplitHostPort(s.Address())

@@ -57,7 +57,7 @@ func oneOf[T any](list []T) T { return list[rand.IntN(len(list))] }
 func (s *system) killService() error {
 	p := oneOf(s.services)
 	p.kill()
-	waited, _ := s.settle() // what stays prepared is found again at the end
+	waited, _ := s.awaitHealed() // what stays prepared is found again at the end
 	s.healed = append(s.healed, waited)
 	return s.start(p)
 }
@@ -94,9 +94,9 @@ func (s *system) some() []*cable {
 	if rand.IntN(2) == 0 {
 		return []*cable{one}
 	}
-	alone, all := oneOf([]string{one.from, one.to}), []*cable(nil)
+	end, all := oneOf([]string{one.from, one.to}), []*cable(nil)
 	for _, w := range s.cables {
-		if w.from == alone || w.to == alone {
+		if w.from == end || w.to == end {
 			all = append(all, w)
 		}
 	}

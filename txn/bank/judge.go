@@ -23,7 +23,7 @@ const steps = 50_000_000
 
 // judge lets the services come to an end, and returns the exit code.
 func (s *system) judge(keep string, prompt bool) int {
-	waited, wrong := s.settle()
+	waited, wrong := s.awaitHealed()
 	for _, p := range s.services {
 		p.Stdin.Close() // it ends what it has begun
 		p.read.Wait()
@@ -69,9 +69,9 @@ func (s *system) judge(keep string, prompt bool) int {
 	return 0
 }
 
-// settle waits until nothing is left of what is prepared now, and returns how long that took, and
-// what is wrong after a minute. Services go on: what they prepare meanwhile does not count.
-func (s *system) settle() (took time.Duration, wrong string) {
+// awaitHealed waits until nothing is left of what is prepared now. It returns how long that took,
+// and what is wrong after a minute. Services go on: what they prepare meanwhile does not count.
+func (s *system) awaitHealed() (took time.Duration, wrong string) {
 	var old []string
 	known := false
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
@@ -122,7 +122,7 @@ func (s *system) prepared() (names []string, err error) {
 // count reads all accounts, when the services have ended, and returns what is wrong. The history
 // gets a last read of each pair, so that no committed transfer can be missing at the end.
 func (s *system) count() string {
-	if _, wrong := s.settle(); wrong != "" {
+	if _, wrong := s.awaitHealed(); wrong != "" {
 		return wrong
 	}
 	sum, versions := 0, [2][pairs + 1]int{}

@@ -39,7 +39,7 @@ func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 // head is the name of a lane above the picture, and what its process does if there is room.
 var head = regexp.MustCompile(
-	`( x="[\d.]+" y=)"16">(\w+)</text>(<text class="sub m" x="[\d.]+" y="30">\w+</text>)?`)
+	`( x="[\d.]+" y=)"16">(\w+)</text>(<text class="sub m" x="[\d.]+" y="30">[\w ]+</text>)?`)
 
 // heads returns the names of the lanes, drawn. Below them it puts those of the lesson.
 func (r *run) heads() string {
@@ -49,17 +49,17 @@ func (r *run) heads() string {
 	const letter, tight = 6, 45 // in pixels
 	lane := r.size.Lane
 	svg := head.ReplaceAllStringFunc(r.drawing.Header(), func(text string) string {
-		part, fit := head.FindStringSubmatch(text), ""
-		role, _ := core.ParseRole(part[2])
+		found, fit := head.FindStringSubmatch(text), ""
+		role, _ := core.ParseRole(found[2])
 		short := strings.TrimPrefix(name(role), "the ")
 		switch width := len(short) * letter; {
-		case !renamed.MatchString(part[2]) || short == "" || width > lane*3/2:
+		case !renamed.MatchString(found[2]) || short == "" || width > lane*3/2:
 			return text
 		case width > lane:
 			fit = fmt.Sprintf(` textLength="%d" lengthAdjust="spacingAndGlyphs"`, lane-letter)
 		}
 		return fmt.Sprintf(`%s"16">%v</text><text class="sub m"%s"30"%s>%s</text>`,
-			part[1], role, part[1], fit, short)
+			found[1], role, found[1], fit, short)
 	})
 	if lane < tight { // there is no room for the word beside the name
 		svg = strings.ReplaceAll(svg, ">db<", "><")

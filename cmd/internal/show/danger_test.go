@@ -39,7 +39,7 @@ func TestDangerIsWhatDrillsFind(t *testing.T) {
 					switch {
 					case s != drill.Blocked:
 					case failure == CutOff && uint8(i+1) == role.ID:
-						want = max(want, Alone)
+						want = max(want, Stranded)
 					default:
 						want = Doubt
 					}
@@ -60,8 +60,8 @@ func TestDangerIsWhatDrillsFind(t *testing.T) {
 	require.Len(t, found, 4, "some of each: %v", found)
 }
 
-// In two-phase commit the first participant votes before the coordinator knows of the transaction.
-// So its crash does harm until it has told both participants the outcome. docs/teaching.md asks for
+// In two-phase commit the first member votes before the coordinator knows of the transaction.
+// So its crash does harm until it has told both members the outcome. docs/teaching.md asks for
 // that moment.
 func TestCoordinatorMayDieOnlyWhenItHasToldBoth(t *testing.T) {
 	cfg, err := drill.NewConfig(twophase.Protocol{}, core.Sizes{RMs: 2})

@@ -44,11 +44,11 @@ func benchmarkProposal(b *testing.B, async bool, inFlight int) {
 	for b.Loop() {
 		check(b, c.nodes[0].Propose([]byte(payload)))
 		if proposed++; proposed%inFlight == 0 {
-			c.settle(b)
+			c.drain(b)
 		}
 	}
 
-	c.settle(b)
+	c.drain(b)
 	for i := range c.nodes {
 		if got := c.nodes[i].applied; got != proposed {
 			b.Fatalf("node %d applied %d proposals of %d", i+1, got, proposed)
@@ -103,15 +103,15 @@ func newCluster(b *testing.B, async bool) *cluster {
 // elect makes node 1 the leader; no tick follows, so it stays the leader.
 func (c *cluster) elect(b *testing.B) {
 	check(b, c.nodes[0].Campaign())
-	c.settle(b)
+	c.drain(b)
 	if state := c.nodes[0].BasicStatus().RaftState; state != raft.StateLeader {
 		b.Fatalf("node 1 is %v, not the leader", state)
 	}
 }
 
-// settle handles what the nodes are ready to do and delivers what is in flight, until neither
+// drain handles what the nodes are ready to do and delivers what is in flight, until neither
 // is left.
-func (c *cluster) settle(b *testing.B) {
+func (c *cluster) drain(b *testing.B) {
 	for busy := true; busy; {
 		busy = false
 		for i := range c.nodes {

@@ -176,7 +176,7 @@ func (p *parser) cells(cells []string) error {
 				return err
 			}
 		}
-		if name.is.part && text != "" {
+		if name.is.maybeKey && text != "" {
 			name.is.note(string(Marshal(text)))
 			if err := p.apart(name.is); err != nil {
 				return err

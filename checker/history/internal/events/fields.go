@@ -39,7 +39,7 @@ type FieldName struct {
 	hint         hint            // What it seems to be about if it is not known.
 	bad          int             // How many operations seem to have failed, by a word or a code there.
 	heard        map[string]bool // By operation and value: whether that seems to have failed.
-	part         bool            // It is not known, and could be a part of the key.
+	maybeKey     bool            // It is not known, and could be a part of the key.
 	first, other string          // Then: the first value, and another one.
 }
 
@@ -103,7 +103,7 @@ func (p *parser) named(text string, edn bool) name {
 		row, unit = spelledTime(text)
 	}
 	known := name{field: field(row), own: first, is: &FieldName{
-		Text: text, part: row < 0 && !edn && couldBeKey(text),
+		Text: text, maybeKey: row < 0 && !edn && couldBeKey(text),
 	}}
 	if row < 0 && !edn {
 		known.is.hint = hintOf(text)

@@ -19,7 +19,7 @@ type rest struct {
 func (of *fields) couldBeKeys() []rest {
 	var all []rest
 	for _, x := range of.rest {
-		if of.of[fieldKey] != nil && !x.is.part {
+		if of.of[fieldKey] != nil && !x.is.maybeKey {
 			continue
 		}
 		if _, ok := KeyName(x.value); ok && len(x.value) <= LongText {
@@ -65,14 +65,14 @@ func (p *parser) pathKey(of *fields, text string) (string, error) {
 		path = "/" + path
 	}
 	path = strings.TrimSuffix(path, "/")
-	for _, part := range strings.Split(query, "&") {
-		if strings.HasPrefix(part, "key=") {
-			return path + "?" + part, nil
+	for _, segment := range strings.Split(query, "&") {
+		if strings.HasPrefix(segment, "key=") {
+			return path + "?" + segment, nil
 		}
 	}
-	does, parts := operationName(Unquoted(of.of[fieldF])), strings.Split(path, "/")
-	if asks || slices.ContainsFunc(parts[:len(parts)-1], func(part string) bool {
-		return operationName(part) == does
+	does, segments := operationName(Unquoted(of.of[fieldF])), strings.Split(path, "/")
+	if asks || slices.ContainsFunc(segments[:len(segments)-1], func(segment string) bool {
+		return operationName(segment) == does
 	}) {
 		return "", p.errorf("field %q is %s, which tells more than the key: add a field %q",
 			of.from[fieldPath].Text, Quoted(text), "key")

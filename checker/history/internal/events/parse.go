@@ -326,7 +326,7 @@ func (p *parser) object(text []byte) (end int, err error) {
 func (p *parser) spans(all []json.RawMessage) error {
 	for _, name := range p.file.Names {
 		if strings.EqualFold(name.Text, "name") { // That of the span, and no part of a key.
-			name.part, name.other = false, ""
+			name.maybeKey, name.other = false, ""
 		}
 	}
 	for _, span := range all {

@@ -186,7 +186,7 @@ func (p *parser) findKey(of *fields) error {
 		of.of[fieldKey], of.from[fieldKey] = Marshal(key), of.from[fieldPath]
 	}
 	for _, x := range of.rest {
-		if x.is.part {
+		if x.is.maybeKey {
 			x.is.note(string(x.value))
 		}
 	}
@@ -220,10 +220,10 @@ func (p *parser) flatten(of *fields) error {
 	if of.of[fieldInput] == nil && of.of[fieldResult] == nil {
 		of.of[fieldResult], of.from[fieldResult] = of.of[fieldValue], of.from[fieldValue]
 	}
-	for _, part := range [...]field{fieldInput, fieldOutput} {
-		object := of.of[part]
-		if part == fieldInput && len(object) > 0 && object[0] == '[' && of.of[fieldValue] == nil {
-			of.of[fieldValue], of.from[fieldValue] = object, of.from[part]
+	for _, side := range [...]field{fieldInput, fieldOutput} {
+		object := of.of[side]
+		if side == fieldInput && len(object) > 0 && object[0] == '[' && of.of[fieldValue] == nil {
+			of.of[fieldValue], of.from[fieldValue] = object, of.from[side]
 		}
 		if len(object) == 0 || object[0] != '{' {
 			continue
@@ -232,9 +232,9 @@ func (p *parser) flatten(of *fields) error {
 		if _, err := p.fields(&inner, append(bytes.Clone(object), '\n'), false); err != nil {
 			return err
 		}
-		if part == fieldInput && inner.of[fieldF] == nil {
+		if side == fieldInput && inner.of[fieldF] == nil {
 			inner.of[fieldF] = inner.of[fieldType]
-		} else if part == fieldOutput {
+		} else if side == fieldOutput {
 			inner.of[fieldResult], inner.of[fieldValue] = inner.of[fieldValue], nil
 		}
 		clear(inner.of[fieldCall : fieldDuration+1]) // A server measures less than its client.

@@ -30,8 +30,8 @@ func IsMicroOps(value json.RawMessage) bool {
 	if len(ops) == 0 {
 		return false
 	}
-	parts, _ := Items(nil, ops[0])
-	return len(parts) == 3 && WordOf(parts[0]) != "" || len(parts) == 2 && WordOf(parts[0]) == "r"
+	items, _ := Items(nil, ops[0])
+	return len(items) == 3 && WordOf(items[0]) != "" || len(items) == 2 && WordOf(items[0]) == "r"
 }
 
 // KeyName returns the name of a register, key or account: a string, or the digits of an integer.

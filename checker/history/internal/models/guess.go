@@ -81,20 +81,20 @@ func guess(e *events.Event) (found Model) {
 func guessTxn(e *events.Event, value json.RawMessage) Model {
 	ops, _ := events.Items(nil, value)
 	for _, op := range ops {
-		parts, _ := events.Items(nil, op)
-		if len(parts) > 0 {
-			if word, _ := events.Unquote(parts[0]); strings.TrimPrefix(word, ":") == "send" ||
+		items, _ := events.Items(nil, op)
+		if len(items) > 0 {
+			if word, _ := events.Unquote(items[0]); strings.TrimPrefix(word, ":") == "send" ||
 				strings.TrimPrefix(word, ":") == "poll" {
 				return ModelKafka
 			}
 		}
-		if len(parts) != 3 {
+		if len(items) != 3 {
 			continue // A short read tells nothing.
 		}
-		switch does := events.WordOf(parts[0]); {
-		case does == "append", e.Type == events.OK && parts[2][0] == '[':
+		switch does := events.WordOf(items[0]); {
+		case does == "append", e.Type == events.OK && items[2][0] == '[':
 			return ModelAppend
-		case does == "w", e.Type == events.OK && !events.IsNull(parts[2]):
+		case does == "w", e.Type == events.OK && !events.IsNull(items[2]):
 			return ModelKV
 		}
 	}

@@ -175,13 +175,13 @@ type argument []any
 // quickResult is the answer of a checker without a search, with why the history is violated.
 func quickResult(h *search.History, why argument) search.Result {
 	r := search.Result{Verdict: mc.Holds, Steps: len(h.Ops), Stuck: -1}
-	for _, part := range why {
+	for _, reason := range why {
 		r.Verdict = mc.Violated
-		if o, ok := part.(*search.Operation); ok {
+		if o, ok := reason.(*search.Operation); ok {
 			r.About = append(r.About, o.ID)
-			part = "  " + Describe(h, o.ID)
+			reason = "  " + Describe(h, o.ID)
 		}
-		r.Why = append(r.Why, part.(string))
+		r.Why = append(r.Why, reason.(string))
 	}
 	return r
 }

@@ -65,20 +65,20 @@ func (l *Loader) split(e *events.Event) (key, value json.RawMessage) {
 	if len(e.Value) < 2 || e.Value[0] != '[' || e.Value[1] == '[' {
 		return nil, nil
 	}
-	parts, _ := events.Items(nil, e.Value)
+	items, _ := events.Items(nil, e.Value)
 	switch {
-	case len(parts) == 3 && e.F == "cas":
-		return parts[0], events.Listed(parts[1:]...)
-	case len(parts) != 2 || events.IsNull(parts[0]):
+	case len(items) == 3 && e.F == "cas":
+		return items[0], events.Listed(items[1:]...)
+	case len(items) != 2 || events.IsNull(items[0]):
 		return nil, nil
 	case e.Type != events.Invoke:
-		return parts[0], parts[1]
-	case e.F == "cas" && parts[1][0] != '[', // [old new]
-		l.Model == ModelBank && e.F == "read" && !events.IsNull(parts[1]), // Two accounts.
-		l.Model.txns() && !events.IsMicroOps(parts[1]):
+		return items[0], items[1]
+	case e.F == "cas" && items[1][0] != '[', // [old new]
+		l.Model == ModelBank && e.F == "read" && !events.IsNull(items[1]), // Two accounts.
+		l.Model.txns() && !events.IsMicroOps(items[1]):
 		return nil, nil
 	default:
-		return parts[0], parts[1]
+		return items[0], items[1]
 	}
 }
 
@@ -99,7 +99,7 @@ func (l *Loader) drain(c *Call, end *events.Event) error {
 	if !ok && !events.IsNull(end.Value) {
 		return events.Errorf(end.Line, "ok of drain needs the list of values that it took")
 	}
-	alone := l.at == c.At+1 && len(l.running) == 0
+	overlapsNone := l.at == c.At+1 && len(l.running) == 0
 	call, from := c, c.At
 	for i, value := range append(taken, events.Null()) { // The last one finds the queue empty.
 		if i > 0 {
@@ -107,7 +107,7 @@ func (l *Loader) drain(c *Call, end *events.Event) error {
 			l.Counts[events.OK]++
 			next := *c
 			call, next.ID = &next, l.Counts[events.Invoke]-1
-			if alone {
+			if overlapsNone {
 				from = l.at + 1
 				l.at += 2
 			}

@@ -114,7 +114,7 @@ func (h *History) confirm(r Result) (Result, error) {
 		if budget < 2*len(j.Part.Ops) {
 			return r, nil // It would not come to the end.
 		}
-		again := j.Part.EachPart(budget, second.Alone)
+		again := j.Part.EachPart(budget, second.Check)
 		r.Steps += again.Steps
 		switch again.Verdict {
 		case mc.Unknown:

@@ -46,8 +46,8 @@ type Judge struct {
 	run  func(*History, *Meter) Result
 }
 
-// Alone lets one checker judge a part within budget steps.
-func (j Judge) Alone(p *History, budget int) (Result, string) {
+// Check lets one checker judge a part within budget steps.
+func (j Judge) Check(p *History, budget int) (Result, string) {
 	m := p.meter(budget)
 	r := j.run(p, m)
 	r.Steps = m.spent()
@@ -83,7 +83,7 @@ func (h *History) inTurn(budget int) (r Result, by string) {
 			if j.Name == PorcupineJudge().Name {
 				steps /= porcupineShare
 			}
-			if r, by = j.Alone(h, steps); r.Verdict != mc.Unknown {
+			if r, by = j.Check(h, steps); r.Verdict != mc.Unknown {
 				return r, by
 			}
 			spent = max(spent, r.Steps)

@@ -87,7 +87,7 @@ func (a *arrivals) read(op *Op) error {
 	if op.Output[0] != '[' {
 		return inputErrorf(op.Ended, "ok of read must be a list of the values")
 	}
-	for member := range parts(op.Output) {
+	for member := range itemsOf(op.Output) {
 		n, added := a.values.number(member)
 		if added {
 			a.of = append(a.of, arrival{})

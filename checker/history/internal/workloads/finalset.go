@@ -44,7 +44,7 @@ func (s *finalSet) Add(op *Op) error {
 		return inputErrorf(op.Ended, "ok of read must be a list of the values")
 	default:
 		s.last = readOf(op)
-		for member := range parts(op.Output) {
+		for member := range itemsOf(op.Output) {
 			s.element(s.values.number(member)).in = op.Return
 		}
 	}

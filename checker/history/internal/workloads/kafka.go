@@ -128,10 +128,10 @@ func (k *kafka) steps(c *client, op *Op) error {
 		if i < len(answers) {
 			answer, _ = events.Items(nil, answers[i])
 		}
-		switch parts, _ := events.Items(nil, step); {
-		case len(parts) == 3 && isWord(parts[0], "send"):
-			sent = append(sent, k.send(c, op, parts, answer))
-		case len(parts) == 0 || !isWord(parts[0], "poll"):
+		switch fields, _ := events.Items(nil, step); {
+		case len(fields) == 3 && isWord(fields[0], "send"):
+			sent = append(sent, k.send(c, op, fields, answer))
+		case len(fields) == 0 || !isWord(fields[0], "poll"):
 			return inputErrorf(op.Line, `unknown step %s: want ["send",key,message] or ["poll"]`,
 				shown(step))
 		case len(answer) == 2:
@@ -194,12 +194,12 @@ func (k *kafka) poll(c *client, op *Op, logs json.RawMessage, fresh map[int32]bo
 		c.polled = op.Call
 	}
 	var l *log
-	for part := range parts(logs) { // A key and its messages in turn.
+	for item := range itemsOf(logs) { // A key and its messages in turn.
 		if l == nil {
-			l = k.log(part)
+			l = k.log(item)
 			continue
 		}
-		for message := range parts(part) {
+		for message := range itemsOf(item) {
 			pair, _ := events.Items(nil, message)
 			if len(pair) != 2 {
 				continue

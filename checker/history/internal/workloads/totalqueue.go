@@ -48,7 +48,7 @@ func (q *totalQueue) Add(op *Op) error {
 	case op.End == OK && op.F == "dequeue":
 		q.take(op, op.Output)
 	case op.End == OK && op.Output[0] == '[':
-		for value := range parts(op.Output) {
+		for value := range itemsOf(op.Output) {
 			q.take(op, value)
 		}
 	case op.End == OK:

@@ -105,9 +105,9 @@ func shown(value json.RawMessage) string {
 	return strings.ToValidUTF8(string(value[:most]), "") + "..."
 }
 
-// parts yields the items of a JSON array, or the names and the values of an object in turn. It
+// itemsOf yields the items of a JSON array, or the names and the values of an object in turn. It
 // yields nothing of other values.
-func parts(value json.RawMessage) iter.Seq[json.RawMessage] {
+func itemsOf(value json.RawMessage) iter.Seq[json.RawMessage] {
 	return func(yield func(json.RawMessage) bool) {
 		if len(value) == 0 || value[0] != '[' && value[0] != '{' {
 			return
@@ -124,7 +124,7 @@ func parts(value json.RawMessage) iter.Seq[json.RawMessage] {
 				continue
 			}
 			if depth == 0 && (c == ',' || c == ':' || c == ']' || c == '}') {
-				if part := bytes.TrimSpace(value[from:at]); len(part) > 0 && !yield(part) {
+				if item := bytes.TrimSpace(value[from:at]); len(item) > 0 && !yield(item) {
 					return
 				}
 				from = at + 1
@@ -146,11 +146,11 @@ func field(object json.RawMessage, name string) json.RawMessage {
 		return nil
 	}
 	isName, found := false, false
-	for part := range parts(object) {
+	for item := range itemsOf(object) {
 		if isName = !isName; !isName && found {
-			return part
+			return item
 		}
-		found = isName && strings.TrimPrefix(events.Unquoted(part), ":") == name
+		found = isName && strings.TrimPrefix(events.Unquoted(item), ":") == name
 	}
 	return nil
 }

@@ -4,9 +4,9 @@ import (
 	"paxoscommit/core"
 )
 
-// participant is one replica of a resource manager. The log of its group holds the vote and the
+// rm is one replica of a resource manager. The log of its group holds the vote and the
 // outcome. All replicas have the same database, and only the one that leads asks it.
-type participant struct {
+type rm struct {
 	replica
 	txs core.Table[rmTx]
 }
@@ -22,18 +22,18 @@ type rmTx struct {
 	client core.Role  // the client that waits for the outcome here
 }
 
-func (p *participant) Reset(l *core.Layout, id core.Role) {
+func (p *rm) Reset(l *core.Layout, id core.Role) {
 	p.reset(l, id)
 	p.txs.Clear()
 }
 
-func (p *participant) CopyFrom(src core.Part) {
-	s := src.(*participant)
+func (p *rm) CopyFrom(src core.Part) {
+	s := src.(*rm)
 	p.copyFrom(&s.replica)
 	p.txs.CopyFrom(&s.txs)
 }
 
-func (p *participant) Describe(f core.Fields) core.Fields {
+func (p *rm) Describe(f core.Fields) core.Fields {
 	f = f.Finished(&p.finished)
 	return core.EachTx(f, &p.txs, func(f core.Fields, _ core.TxID, st *rmTx) core.Fields {
 		return st.log.describe(f).Value("has been told", st.told).Flag("has asked", st.asked).
@@ -42,7 +42,7 @@ func (p *participant) Describe(f core.Fields) core.Fields {
 	})
 }
 
-func (p *participant) Message(m *core.Message, out *core.Output) error {
+func (p *rm) Message(m *core.Message, out *core.Output) error {
 	st := p.txs.Get(m.Tx)
 	switch {
 	case st == nil && p.finished.Has(m.Tx):
@@ -94,7 +94,7 @@ func (p *participant) Message(m *core.Message, out *core.Output) error {
 
 // begins tells whether a replica that knows nothing of a transaction takes part in it from this
 // message on. A refusal begins nothing, because the database has forgotten the transaction too.
-func (p *participant) begins(m *core.Message) bool {
+func (p *rm) begins(m *core.Message) bool {
 	switch m.Type {
 	case core.MsgPhase1b, core.MsgPhase2b, core.MsgRejected, core.MsgDone:
 		return false
@@ -107,7 +107,7 @@ func (p *participant) begins(m *core.Message) bool {
 
 // handleRequest passes a client's request on to the coordinator, which begins. If the outcome is
 // known, it tells the client.
-func (p *participant) handleRequest(st *rmTx, m *core.Message, out *core.Output) {
+func (p *rm) handleRequest(st *rmTx, m *core.Message, out *core.Output) {
 	st.client = m.From
 	if st.chosen.val != core.NoValue {
 		p.answerClient(m.Tx, st, out)
@@ -119,7 +119,7 @@ func (p *participant) handleRequest(st *rmTx, m *core.Message, out *core.Output)
 
 // handlePrepare makes the leader ask the database, or repeats the vote that the group has chosen.
 // That vote never changes.
-func (p *participant) handlePrepare(st *rmTx, m *core.Message, out *core.Output) {
+func (p *rm) handlePrepare(st *rmTx, m *core.Message, out *core.Output) {
 	st.tm = m.From.Replica
 	switch {
 	case st.done:
@@ -135,7 +135,7 @@ func (p *participant) handlePrepare(st *rmTx, m *core.Message, out *core.Output)
 	}
 }
 
-func (p *participant) askResource(tx core.TxID, st *rmTx, out *core.Output) {
+func (p *rm) askResource(tx core.TxID, st *rmTx, out *core.Output) {
 	st.asked = true
 	p.send(&out.Send, p.resource(), core.MsgPrepare, tx, st.members)
 	p.armRetry(tx, st, out)
@@ -143,7 +143,7 @@ func (p *participant) askResource(tx core.TxID, st *rmTx, out *core.Output) {
 
 // handleVote takes the database's answer, which becomes the group's vote once the group has chosen
 // it. A database that holds a prepared transaction and has heard no outcome repeats its answer.
-func (p *participant) handleVote(st *rmTx, m *core.Message, out *core.Output) {
+func (p *rm) handleVote(st *rmTx, m *core.Message, out *core.Output) {
 	switch {
 	case st.chosen.val != core.NoValue && m.Val == core.Prepared:
 		p.tellResource(m.Tx, st, out)
@@ -157,7 +157,7 @@ func (p *participant) handleVote(st *rmTx, m *core.Message, out *core.Output) {
 // handleOutcome takes the coordinator's decision into the log. The leader proposes it. If this
 // replica leads and its log has no vote *prepared* for a commit, another replica has taken over
 // without its knowledge. Then it only waits.
-func (p *participant) handleOutcome(
+func (p *rm) handleOutcome(
 	st *rmTx, v core.Value, m *core.Message, out *core.Output,
 ) error {
 	known := max(st.told, st.accepted.val)
@@ -191,7 +191,7 @@ func fits(e entries, v core.Value) bool {
 
 // handleDone handles the message by which the database says that it has applied the outcome for
 // good.
-func (p *participant) handleDone(st *rmTx, m *core.Message, out *core.Output) error {
+func (p *rm) handleDone(st *rmTx, m *core.Message, out *core.Output) error {
 	switch {
 	case st.accepted.val != m.Val:
 		return core.Contradiction(m, "the database was not told so")
@@ -205,7 +205,7 @@ func (p *participant) handleDone(st *rmTx, m *core.Message, out *core.Output) er
 }
 
 // takeOver begins a ballot of this replica's own.
-func (p *participant) takeOver(tx core.TxID, out *core.Output) {
+func (p *rm) takeOver(tx core.TxID, out *core.Output) {
 	st := p.txs.Get(tx)
 	if st == nil || st.chosen.val != core.NoValue {
 		p.drop(core.DropStale, tx, out)
@@ -221,7 +221,7 @@ func (p *participant) takeOver(tx core.TxID, out *core.Output) {
 // found, together with an outcome that was told meanwhile. If phase 1 has found nothing, it asks
 // the database to prepare. A vote that it has found stays in doubt until the coordinator says its
 // outcome, however long that takes. Without this: S12.
-func (p *participant) lead(tx core.TxID, st *rmTx, out *core.Output) {
+func (p *rm) lead(tx core.TxID, st *rmTx, out *core.Output) {
 	p.stopWatching(tx, out)
 	e := st.found
 	if fits(e, st.told) {
@@ -235,7 +235,7 @@ func (p *participant) lead(tx core.TxID, st *rmTx, out *core.Output) {
 }
 
 // add proposes entries, and goes on at once if this replica alone is a majority.
-func (p *participant) add(tx core.TxID, st *rmTx, e entries, out *core.Output) {
+func (p *rm) add(tx core.TxID, st *rmTx, e entries, out *core.Output) {
 	before := st.chosen
 	p.propose(tx, &st.log, e, out)
 	p.armRetry(tx, st, out)
@@ -244,7 +244,7 @@ func (p *participant) add(tx core.TxID, st *rmTx, e entries, out *core.Output) {
 
 // chose acts on entries that are newly known to be chosen. It sends the vote to the coordinator,
 // and the outcome to the database and to the client.
-func (p *participant) chose(tx core.TxID, st *rmTx, before entries, out *core.Output) {
+func (p *rm) chose(tx core.TxID, st *rmTx, before entries, out *core.Output) {
 	switch {
 	case st.chosen.val != before.val:
 		out.Decide(st.chosen.val, p.id, tx, st.members)
@@ -259,14 +259,14 @@ func (p *participant) chose(tx core.TxID, st *rmTx, before entries, out *core.Ou
 }
 
 // finish forgets a transaction that every member has applied for good.
-func (p *participant) finish(m *core.Message, out *core.Output) {
+func (p *rm) finish(m *core.Message, out *core.Output) {
 	p.forget(m.Tx, m.Members, m.Low, out)
 	p.send(&out.Gated, p.resource(), core.MsgForget, m.Tx, m.Members).Low = m.Low
 	core.Forget(&p.finished, &p.txs, m.Tx, m.Low)
 }
 
 // Timer repeats messages that have had no answer, or takes over.
-func (p *participant) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
+func (p *rm) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
 	switch k {
 	case core.TimerRetry:
 		p.retry(tx, out)
@@ -279,7 +279,7 @@ func (p *participant) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bo
 }
 
 // retry repeats the messages that have had no answer.
-func (p *participant) retry(tx core.TxID, out *core.Output) {
+func (p *rm) retry(tx core.TxID, out *core.Output) {
 	st := p.txs.Get(tx)
 	if st == nil {
 		p.drop(core.DropStale, tx, out)
@@ -310,13 +310,13 @@ func (p *participant) retry(tx core.TxID, out *core.Output) {
 	p.armRetry(tx, st, out)
 }
 
-func (p *participant) toCoordinators(send func(tm uint8)) {
+func (p *rm) toCoordinators(send func(tm uint8)) {
 	for i := range p.layout.Replicas {
 		send(uint8(i + 1))
 	}
 }
 
-func (p *participant) Restore(rec *core.Record) {
+func (p *rm) Restore(rec *core.Record) {
 	if rec.Type == core.RecordForget {
 		core.Forget(&p.finished, &p.txs, rec.Tx, rec.Low)
 		return
@@ -327,7 +327,7 @@ func (p *participant) Restore(rec *core.Record) {
 }
 
 // Restart goes on with every open transaction in the log.
-func (p *participant) Restart(out *core.Output) {
+func (p *rm) Restart(out *core.Output) {
 	for _, i := range p.txs.Sorted(nil) {
 		tx, st := p.txs.At(int(i))
 		p.restart(&st.log)
@@ -339,22 +339,22 @@ func (p *participant) Restart(out *core.Output) {
 	}
 }
 
-func (p *participant) resource() core.Role { return core.Role{Kind: core.Resource, ID: p.id.ID} }
+func (p *rm) resource() core.Role { return core.Role{Kind: core.Resource, ID: p.id.ID} }
 
-func (p *participant) tellResource(tx core.TxID, st *rmTx, out *core.Output) {
+func (p *rm) tellResource(tx core.TxID, st *rmTx, out *core.Output) {
 	p.send(&out.Gated, p.resource(), core.OutcomeMsg(st.chosen.val), tx, st.members)
 }
 
-func (p *participant) sendVote(tx core.TxID, st *rmTx, tm uint8, out *core.Output) {
+func (p *rm) sendVote(tx core.TxID, st *rmTx, tm uint8, out *core.Output) {
 	p.send(&out.Gated, coordinator(tm), core.MsgVote, tx, st.members).Val = st.chosen.vote
 }
 
-func (p *participant) sendDone(tx core.TxID, st *rmTx, tm uint8, out *core.Output) {
+func (p *rm) sendDone(tx core.TxID, st *rmTx, tm uint8, out *core.Output) {
 	p.send(&out.Gated, coordinator(tm), core.MsgDone, tx, st.members).Val = st.chosen.val
 }
 
 // answerClient tells the client that asked here, once there is an outcome.
-func (p *participant) answerClient(tx core.TxID, st *rmTx, out *core.Output) {
+func (p *rm) answerClient(tx core.TxID, st *rmTx, out *core.Output) {
 	if st.client.Kind == core.NoRole {
 		return
 	}
@@ -363,7 +363,7 @@ func (p *participant) answerClient(tx core.TxID, st *rmTx, out *core.Output) {
 }
 
 // armRetry arms the timer that waits for the role that has to answer next.
-func (p *participant) armRetry(tx core.TxID, st *rmTx, out *core.Output) {
+func (p *rm) armRetry(tx core.TxID, st *rmTx, out *core.Output) {
 	await := core.Await{
 		Kind: core.TM, IDs: core.SetOf(1), Replicas: core.FullSet(p.layout.Replicas),
 	}
