@@ -251,9 +251,12 @@ func (k *marks) wrote(r core.Role, tx core.TxID) {
 	}
 }
 
-// judgeLog demands that a log keeps, when it is compacted, nothing of a finished transaction but
-// that it is finished. Of all transactions that the writer of its last entry knew to be over it
-// keeps one entry, because that entry could say it of all of them.
+// judgeLog compacts the log of a node, and demands two things of what is left:
+//
+//   - Of a finished transaction the log says only that it is finished.
+//   - Finished transactions share one entry. For example, a role hears that transactions 1 to 7 are
+//     finished, and then writes an entry. That entry can cover all seven, so no second one may
+//     stay. If the role has written nothing since it heard so, it may keep several.
 func (f *fair) judgeLog(n int) {
 	x := &f.nodes.list[n]
 	s := &f.nodes.summary

@@ -26,7 +26,9 @@ const maxWords = 1 << 21
 //   - An open write waits until an operation sees it. A lost "write 4" that no read needs never
 //     takes effect.
 //   - Of two configurations with the same cells, one is enough if it has used fewer open operations
-//     and has more reads behind it.
+//     and has more reads behind it. Say that the register holds 3 in both, and that only one has
+//     used a lost "write 4" on its way. The other one is enough, because it can still use that
+//     write.
 //
 // It begins with a narrow search, which keeps only the most promising configuration after each
 // return, and so is fast with any number of clients. If none is left, it goes back a little and
