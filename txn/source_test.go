@@ -1,0 +1,106 @@
+package txn
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/servers"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The tests of this file are the rules for sources and decisions, which source.go explains.
+
+// TestToAskIsToWrite: MariaDB shows a commit before it is durable, and PostgreSQL before its
+// standby has it. So a service believes a decision only after it has written to its row.
+func TestToAskIsToWrite(t *testing.T) {
+	for _, kind := range deciders {
+		t.Run(kind.String(), func(t *testing.T) {
+			a, b := pair(t, kind)
+			tx := begin(t, withoutServers(t).open(patient, a.Database, b.Database), 1, 1, a, b)
+			require.NoError(t, tx.Commit(limited(t)))
+			source, seq := rowOf(tx.id)
+			for i, must := range []bool{false, true} {
+				v, err := b.decided(limited(t), tx.id, must)
+				require.NoError(t, err)
+				require.Equal(t, core.Committed, v)
+				var writes int
+				require.NoError(t, b.direct.QueryRow(fmt.Sprintf("select asked from paxoscommit.decision "+
+					"where source = %d and seq = %d", source, seq)).Scan(&writes))
+				require.Equal(t, i+1, writes)
+			}
+		})
+	}
+}
+
+// TestOutcomeAbortsNothingYoung: a service asks about a transaction that another one is about to
+// commit. The question does not abort it.
+func TestOutcomeAbortsNothingYoung(t *testing.T) {
+	a, b := pair(t, servers.PostgreSQL)
+	client := withoutServers(t).open(patient, a.Database, b.Database)
+	tx := begin(t, client, 1, 1, a, b)
+	defer tx.Rollback()
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	var unknown *UnknownError
+	require.ErrorAs(t, client.Outcome(ctx, tx.ID()), &unknown)
+	require.NoError(t, tx.Commit(limited(t)))
+}
+
+// TestSourceStaysWhileItIsNeeded: a source is old, and the first database still holds one of its
+// transactions. The decision stays until that database has heard it.
+func TestSourceStaysWhileItIsNeeded(t *testing.T) {
+	a, b := pair(t, servers.PostgreSQL)
+	c := withoutServers(t)
+	c.serviceDies(t, "decided", 1, a, b)
+	cleaner := c.open(func(c *Config) { c.Grace = time.Hour }, a.Database, b.Database)
+	_, err := b.direct.Exec("update paxoscommit.source set begun = begun - interval '2 days' "+
+		"where cluster = $1", c.name)
+	require.NoError(t, err)
+	require.NoError(t, cleaner.serverless.dropSources(limited(t), 2))
+	names, err := c.prepared(a)
+	require.NoError(t, err)
+	require.Len(t, names, 1)
+	found, _, _ := cleaner.parseName(names[0])
+	v, err := b.decided(limited(t), found.tx, false)
+	require.NoError(t, err)
+	require.Equal(t, core.Committed, v)
+	c.open(nil, PostgreSQL(1, pool(t, a.server)), PostgreSQL(2, pool(t, b.server)))
+	require.Equal(t, 1, settled(t, c, a, b))
+}
+
+// TestNoCommitWhileItsSourceIsDropped: a service has seen that nothing of a source is prepared, and
+// drops it. A commit in this moment would lose its decision at once, so it waits, and then aborts.
+func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
+	for _, kind := range deciders {
+		t.Run(kind.String(), func(t *testing.T) {
+			a, b := pair(t, kind)
+			c := withoutServers(t)
+			client := c.open(patient, a.Database, b.Database)
+			tx := begin(t, client, 1, 1, a, b)
+			done := make(chan error, 1)
+			require.NoError(t, b.dropSource(limited(t), sourceOf(client), func() error {
+				go func() { done <- tx.Commit(limited(t)) }()
+				time.Sleep(500 * time.Millisecond) // enough for a commit that does not wait
+				return nil
+			}))
+			require.ErrorIs(t, wait(t, "the commit", done), ErrAborted)
+			require.Zero(t, settled(t, c, a, b))
+		})
+	}
+}
+
+// TestFullSource: a source has numbers for 65,535 transactions. The next one gets a new source,
+// because its id would otherwise belong to a source that no database knows.
+func TestFullSource(t *testing.T) {
+	a, b := pair(t, servers.PostgreSQL)
+	client := withoutServers(t).open(patient, a.Database, b.Database)
+	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
+	client.serverless.sourceOf(core.FullSet(2)).seq = 1<<sourceBits - 2
+	for range 2 {
+		require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
+	}
+}
