@@ -34,7 +34,7 @@ func (c *cluster) replace(i int, isLost bool) {
 	go func() {
 		ended <- server.Run(ctx, server.Config{
 			Cluster: c.name, ID: i + 1, Servers: c.addrs, Listener: socket, Log: c.logger, Data: data,
-			Replace: isLost, Quiet: time.Second,
+			Replace: isLost, Quiet: time.Second, Keep: c.keep,
 		})
 	}()
 	c.stops[i] = sync.OnceFunc(func() {
@@ -97,15 +97,8 @@ func TestReplaceAllUnderLoad(t *testing.T) {
 	}
 	for i := range cluster.stops {
 		before, begun := committed.Load(), time.Now()
-		cluster.replace(i, true)
-		replaced := time.Since(begun).Round(time.Millisecond)
-		require.Eventually(t, func() bool {
-			client.mu.Lock()
-			defer client.mu.Unlock()
-			s := client.way.(*served)
-			return s.peers[i].Up() && s.life.silent == 0 && len(s.lives) == 1
-		}, time.Minute, 10*time.Millisecond, "the service takes no new ids")
-		t.Logf("server %d: replaced after %v, helps after %v, %d commits meanwhile", i+1, replaced,
+		cluster.replaceFor(client, i)
+		t.Logf("server %d helps after %v, %d commits meanwhile", i+1,
 			time.Since(begun).Round(time.Millisecond), committed.Load()-before)
 	}
 	close(stop)
@@ -226,6 +219,116 @@ func TestCommitsInVain(t *testing.T) {
 		short, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		require.ErrorIs(t, tx.Commit(short), ErrAborted)
+	}
+	client.mu.Lock()
+	defer client.mu.Unlock()
+	require.Empty(t, client.txs)
+}
+
+// keepingTen returns a cluster whose servers keep ten finished transactions.
+func keepingTen(t *testing.T) *cluster {
+	if testing.Short() {
+		t.Skip("waits for replaced servers: make test-all runs it")
+	}
+	c := newCluster(t)
+	c.keep = 10
+	for i := range c.stops {
+		c.replace(i, false)
+	}
+	return c
+}
+
+// replaceFor replaces a server, and waits until a service works with the new one.
+func (c *cluster) replaceFor(client *Client, i int) {
+	c.replace(i, true)
+	require.Eventually(c.t, func() bool {
+		client.mu.Lock()
+		defer client.mu.Unlock()
+		s := client.way.(*served)
+		return s.peers[i].Up() && s.life.silent == 0 && len(s.lives) == 1
+	}, time.Minute, 10*time.Millisecond, "the service takes no new ids")
+}
+
+// finishMany commits transactions, waits until the servers have finished them, and returns the id
+// of the last one.
+func finishMany(t *testing.T, client *Client, many int, databases ...Database) (id string) {
+	for range many {
+		tx, err := client.Begin(limited(t), databases...)
+		require.NoError(t, err)
+		id = tx.ID()
+		require.NoError(t, tx.Commit(limited(t)))
+	}
+	require.Eventually(t, func() bool { return client.way.(*served).openAtServers() == "" },
+		time.Minute, 10*time.Millisecond, "they are not finished")
+	return id
+}
+
+// TestOldOutcomesPushOutNoNewOnes: server 3 is mostly idle, so it still keeps what it was told when
+// it was replaced. The others ask for that again when they start.
+func TestOldOutcomesPushOutNoNewOnes(t *testing.T) {
+	a, b := &quick{n: 1}, &quick{n: 2}
+	cluster := keepingTen(t)
+	client := cluster.open(patient, a, b)
+	finishMany(t, client, 10, a, b)
+	cluster.replaceFor(client, 2)
+	between := finishMany(t, client, 12, a, b)
+	cluster.replaceFor(client, 0)
+	cluster.replaceFor(client, 1)
+	require.NoError(t, client.Outcome(limited(t), between), "after three replacements")
+	last := finishMany(t, client, 12, a, b)
+	for i := range cluster.stops {
+		cluster.replace(i, false)
+	}
+	time.Sleep(3 * time.Second) // in which each server asks the others
+	require.NoError(t, client.Outcome(limited(t), last), "after all have started again")
+}
+
+// TestForgottenAfterAReplacement: a replaced server takes no part in the search for an old outcome.
+// Outcome must still come to an end.
+func TestForgottenAfterAReplacement(t *testing.T) {
+	a, b := &quick{n: 1}, &quick{n: 2}
+	cluster := keepingTen(t)
+	client := cluster.open(patient, a, b)
+	old := finishMany(t, client, 1, a, b)
+	unused, err := client.Begin(limited(t), a, b)
+	require.NoError(t, err)
+	never := unused.ID()
+	cluster.replace(0, true)
+	require.Eventually(t, func() bool {
+		client.mu.Lock()
+		defer client.mu.Unlock()
+		return link.Source(unused.id) != client.way.(*served).life.source
+	}, time.Minute, 10*time.Millisecond)
+	unused.Rollback() // the servers never hear of it
+	finishMany(t, client, 30, a, b)
+	for i := range cluster.stops { // they forget what only their memory has
+		cluster.replace(i, false)
+	}
+	require.ErrorIs(t, client.Outcome(limited(t), old), ErrForgotten)
+	cluster.replaceFor(client, 1)
+	require.ErrorIs(t, client.Outcome(limited(t), never), ErrForgotten)
+	finishMany(t, client, 0) // the question has opened nothing
+}
+
+// crowded is a database whose pool has no free session.
+type crowded struct{ *quick }
+
+func (crowded) begin(ctx context.Context, _ string) (branch, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+// TestBeginsInVain leave nothing to end either.
+func TestBeginsInVain(t *testing.T) {
+	a, b := &quick{n: 1}, crowded{&quick{n: 2}}
+	cluster := newCluster(t)
+	client := cluster.open(nil, a, b)
+	cluster.stopAll()
+	for range 10 {
+		short, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		_, err := client.Begin(short, a, b)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
 	}
 	client.mu.Lock()
 	defer client.mu.Unlock()

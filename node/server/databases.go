@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/link"
 )
 
@@ -48,18 +49,18 @@ type database struct {
 	Retired bool   `json:"retired,omitempty"` // it never comes back
 }
 
-// inUse returns the numbers of the databases that services have named, without those that are
-// retired.
-func (f *folders) inUse() map[uint8]bool {
-	f.turn <- struct{}{}
-	defer func() { <-f.turn }()
-	all := map[uint8]bool{}
-	for n, db := range f.databases {
-		if !db.Retired {
-			all[n] = true
-		}
+// inUse returns the databases that services have named, without those that are retired. It takes no
+// turn, so it also answers while the disk hangs.
+func (f *folders) inUse() core.Set { return core.Set(f.used.Load()) }
+
+// takeDatabase takes a note about a database.
+func (f *folders) takeDatabase(number uint8, db database) {
+	f.databases[number] = db
+	used := f.inUse().With(number)
+	if db.Retired {
+		used = used.Without(number)
 	}
-	return all
+	f.used.Store(uint64(used))
 }
 
 // meet writes down the bits of a service's databases. It refuses the service if a number belongs to

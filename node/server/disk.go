@@ -45,7 +45,8 @@ func (realDisk) Open(dir, identity string, each func([]byte) error) (Log, error)
 // checkLog returns an ErrLog if a log was deleted or moved. It skips simulated logs.
 func checkLog(log Log) error {
 	if l, ok := log.(*wal.Log); ok {
-		if err := l.Check(); err != nil {
+		// makeSource closes the log for a moment.
+		if err := l.Check(); err != nil && !errors.Is(err, os.ErrClosed) {
 			return fmt.Errorf("%w: %w", ErrLog, err)
 		}
 	}

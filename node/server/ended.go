@@ -80,7 +80,7 @@ func (s *server) hearEnded(ctx context.Context, heard []uint32) {
 		}
 		err := s.hearNewlyEnded(ctx, heard)
 		if err == nil {
-			wait *= 2
+			wait = min(2*wait, 30*time.Second)
 			continue
 		}
 		wait = min(wait, 10*time.Second)
@@ -99,37 +99,74 @@ func (s *server) hearNewlyEnded(ctx context.Context, heard []uint32) error {
 	if err != nil {
 		return err
 	}
-	if s.takesPart() { // otherwise this server knows no outcome yet
+	room := s.Keep
+	if s.takesPart() { // otherwise it knows nothing yet
 		s.do(ctx, func() {
+			paxoscommit.Ended(s.process.Machine(), s.acceptor(), func(core.TxID, uint32) { room-- })
 			list = slices.DeleteFunc(list, func(tx uint64) bool {
 				_, ok := paxoscommit.Recall(s.process.Machine(), s.acceptor(), link.TxOf(tx))
 				return ok
 			})
 		})
 	}
-	known := 0
-	for page := range slices.Chunk(list, pageOfEnded) {
-		said, err := s.askAbout(ctx, page)
-		if err != nil {
-			return err
-		}
-		var outcomes []core.Message
-		for i := range said {
-			if m, ok := paxoscommit.Conclude(s.layout, s.acceptor(), said[i]); ok {
-				outcomes = append(outcomes, m)
-			}
-		}
-		known += len(outcomes)
+	byAge, err := s.conclude(ctx, list)
+	if err != nil {
+		return err
+	}
+	// The acceptor drops first what it was told first. So the oldest outcomes go first, and they only
+	// fill the room that is free. Otherwise each start would bring back what an idle server still
+	// keeps, and push out the latest transactions.
+	outcomes := slices.Concat(byAge[:]...)
+	outcomes = outcomes[max(0, len(outcomes)-max(room, len(byAge[recent]))):]
+	for page := range slices.Chunk(outcomes, pageOfEnded) {
 		s.host.Do(func() {
-			for i := range outcomes {
-				s.process.Deliver(&outcomes[i])
+			for i := range page {
+				s.process.Deliver(&page[i])
 			}
 		})
 	}
-	if copy(heard, last); known > 0 {
-		s.Log.Info("the others have told how older transactions have ended", "transactions", known)
+	if copy(heard, last); len(outcomes) > 0 {
+		s.Log.Info("the others have told how older transactions have ended",
+			"transactions", len(outcomes))
 	}
 	return nil
+}
+
+// An age says roughly how long ago a transaction has ended. The oldest comes first.
+type age int
+
+const (
+	dropped   age = iota // another server has dropped it already
+	inherited            // another server was told it too, so it is older than that server's folder
+	recent               // all others have taken part in it
+	ages
+)
+
+// conclude asks the others about transactions, and returns the outcomes that their answers show.
+func (s *server) conclude(ctx context.Context, list []uint64) (byAge [ages][]core.Message, _ error) {
+	for page := range slices.Chunk(list, pageOfEnded) {
+		answers, err := s.askAbout(ctx, page)
+		if err != nil {
+			return byAge, err
+		}
+		for _, said := range answers {
+			if m, ok := paxoscommit.Conclude(s.layout, s.acceptor(), said); ok {
+				a := s.ageOf(said)
+				byAge[a] = append(byAge[a], m)
+			}
+		}
+	}
+	return byAge, nil
+}
+
+func (s *server) ageOf(said []core.Message) age {
+	switch {
+	case len(said) < len(s.Servers)-1:
+		return dropped
+	case slices.ContainsFunc(said, func(m core.Message) bool { return m.Type != core.MsgPhase1b }):
+		return inherited
+	}
+	return recent
 }
 
 // others calls do for each other server until there is an error.

@@ -42,7 +42,7 @@ func (s *server) newSource(ctx context.Context) (uint32, error) {
 	for late := time.After(2 * time.Second); ; { // the service gives up after 3 seconds
 		select {
 		case source := <-s.stock:
-			if !s.folders.isOld(source) {
+			if s.folders.silentAbout(source) == 0 {
 				return source, nil
 			}
 		case <-s.older:

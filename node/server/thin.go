@@ -31,15 +31,8 @@ type handover struct {
 // isThin tells whether, without the server lost, fewer than a majority know the promises for a
 // source.
 func (f *folders) isThin(source uint32, lost int) bool {
-	f.turn <- struct{}{}
-	defer func() { <-f.turn }()
-	know := 0
-	for n := 1; n < len(f.positions); n++ {
-		if n != lost && !f.isOlder(source, n) {
-			know++
-		}
-	}
-	return know <= (len(f.positions)-1)/2
+	servers := len(f.positions) - 1
+	return servers-f.silentAbout(source).With(uint8(lost)).Len() <= servers/2
 }
 
 // isOver returns nil if no transaction of a thin source can be left, and otherwise the reason.
@@ -76,8 +69,8 @@ func (s *server) left(h *link.Hello) error {
 		return fmt.Errorf("another server was replaced before: it waits for %v, in which no service may "+
 			"use what is older", s.Quiet)
 	}
-	for n := range s.databases() {
-		switch held, isKnown := o.held[n]; {
+	for _, n := range s.databases() {
+		switch held, isKnown := o.held[uint8(n)]; {
 		case !isKnown:
 			return fmt.Errorf("another server was replaced before, and no service has looked yet whether "+
 				"database %d holds something older: start that database, and a service that uses it", n)
@@ -101,14 +94,12 @@ func (o *handover) use() {
 }
 
 // databases returns the numbers of all databases that services use.
-func (s *server) databases() map[uint8]bool {
+func (s *server) databases() []int {
 	all := s.folders.inUse()
 	for l := range s.services.links {
-		for set := l.Hello.Reaches &^ l.Hello.Retired; set != 0; set &= set - 1 {
-			all[set.First()] = true
-		}
+		all |= l.Hello.Reaches &^ l.Hello.Retired
 	}
-	return all
+	return numbers(all)
 }
 
 // inspect notes what a service has found in its databases. If the service must search them first,
