@@ -48,7 +48,7 @@ func (c *Client) check(ctx context.Context, rm uint8) error {
 // numbers.
 func (c *Client) admitAll(ctx context.Context) error {
 	var down []error
-	for _, step := range []func(context.Context, uint8) error{c.check, c.register} {
+	for _, step := range []func(context.Context, uint8) error{c.check, c.checkNumber, c.register} {
 		var refused []error
 		for _, rm := range c.numbers() {
 			if c.away[rm] != nil {

@@ -310,7 +310,7 @@ var contract = map[string]func(t *testing.T, s tested){
 		require.Equal(t, 1, s.sum(t))
 	},
 	"a decision commits with its row, or not at all": func(t *testing.T, s tested) {
-		source := (serverlessMark + rand.Int64N(serverlessMark)) >> sourceBits
+		source := (serverlessMark + rand.Int64N(serverlessMark)) >> seqBits
 		require.NoError(t, s.addSource(limited(t), sourceRow{id: source, cluster: "conform"}))
 		decides := func(name string, tx core.TxID) error {
 			b := opened(t, s, name)

@@ -24,7 +24,8 @@ const tries = 10
 //
 // Do notices a deadlock or a serialization failure even if the function returns an error of its own
 // instead. It notices a lock time-out only if the function returns or wraps that error. So a
-// function that turns a failed NOWAIT into its own "busy" error is not run again.
+// function that turns a failed NOWAIT into its own "busy" error is not run again. In PostgreSQL Do
+// does not see the errors of prepared statements, or of a session from Conn: return or wrap these.
 func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
 	for wait, try := 5*time.Millisecond, 1; ; wait, try = 2*wait, try+1 {
 		err := c.once(ctx, databases, f)
@@ -42,13 +43,22 @@ func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) er
 	}
 }
 
+// errCommitInDo keeps Do from returning an error for a transaction that its function has committed.
+var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and Do commits")
+
 func (c *Client) once(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
 	tx, err := c.Begin(ctx, databases...)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	if err = f(tx); err == nil {
+	tx.inDo = true
+	err = f(tx)
+	tx.inDo = false
+	switch {
+	case err == nil && tx.over:
+		return aborted(errors.New("the function has called Rollback"))
+	case err == nil:
 		return tx.Commit(ctx)
 	}
 	if own := tx.endedBySQL(ctx); own != nil {
@@ -91,7 +101,7 @@ func (t *pgBranch) isOutside(ctx context.Context) bool {
 // explain adds to an SQL error the number of the database in which a statement has failed.
 func (t *Tx) explain(ctx context.Context, err error) error {
 	var maria *mysql.MySQLError
-	if stateOf(err) == "" && !errors.As(err, &maria) {
+	if stateOf(err) == "" && !errors.As(err, &maria) && !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
 	for s := t.members; s != 0; s &= s - 1 {
@@ -118,8 +128,14 @@ func (t *Tx) reveal(ctx context.Context, err error) error {
 	return err
 }
 
-// endedBy returns the error that has ended the transaction, if it is known.
-func (t *MariaTx) endedBy(context.Context) error { return t.failed }
+// endedBy returns the error that has ended the transaction, if it is known. An error that came with
+// the rows of a query is not noted, so endedBy ends the work, which fails after a deadlock.
+func (t *MariaTx) endedBy(ctx context.Context) error {
+	if t.failed != nil {
+		return t.failed
+	}
+	return t.end(ctx)
+}
 
 // endedBy ignores an error that the function has undone by going back to a savepoint.
 func (t *pgBranch) endedBy(ctx context.Context) error {
@@ -151,7 +167,8 @@ func isConflict(err error) bool {
 
 // isDeadlock tells whether err is a deadlock or a serialization failure.
 func isDeadlock(err error) bool {
-	return isCode(err, "40P01") || isCode(err, "40001") || isNumber(err, deadlock, checkRead)
+	return isCode(err, "40P01") || isCode(err, "40001") || isNumber(err, deadlock, checkRead) ||
+		isRolledBack(err)
 }
 
 // Isolated is a database with an isolation level, for Begin and Do:

@@ -338,3 +338,97 @@ func TestOnlyConflictsAreRepeated(t *testing.T) {
 	require.False(t, isConflict(&LostError{Err: deadlock}))
 	require.False(t, isConflict(ErrAborted))
 }
+
+// TestDoRepeatsADeadlockInRows: MariaDB sends the error of a locking read with its rows, where only
+// the function sees it.
+func TestDoRepeatsADeadlockInRows(t *testing.T) {
+	a := newSubject(t, servers.MariaDB, "2")
+	db, client := a.Database.(*MariaSQL), withoutServers(t).open(patient, a.Database)
+	for _, instead := range []error{errors.New("not found"), nil} {
+		other, err := a.direct.BeginTx(limited(t), nil)
+		require.NoError(t, err)
+		defer other.Rollback()      //nolint:errcheck // a test
+		for _, q := range []string{ // it has done more, so it survives
+			"set innodb_lock_wait_timeout = 50",
+			"insert into things select seq + 10, 0 from seq_1_to_100",
+			"update things set n = n + 1 where id = 2",
+		} {
+			_, err = other.Exec(q)
+			require.NoError(t, err)
+		}
+		runs, done := 0, make(chan error, 1)
+		require.NoError(t, client.Do(limited(t), []Database{db}, func(tx *Tx) error {
+			read := func(where string) error {
+				return db.In(tx).QueryRowContext(limited(t),
+					"select n from things where "+where+" order by id limit 1 for update").Scan(new(int))
+			}
+			if err := read("id = 1"); err != nil {
+				return err
+			}
+			if runs++; runs == 1 {
+				go func() {
+					_, err := other.Exec("update things set n = n + 1 where id = 1")
+					done <- errors.Join(err, other.Rollback())
+				}()
+			}
+			if read("id >= 2") != nil {
+				return instead
+			}
+			return nil
+		}))
+		require.NoError(t, wait(t, "the other transaction", done))
+		require.Equal(t, 2, runs)
+	}
+}
+
+// TestDoEndsItsTransaction: what Do returns is true, also if its function calls Commit or Rollback.
+func TestDoEndsItsTransaction(t *testing.T) {
+	a, b := pair(t, servers.MariaDB)
+	client := withoutServers(t).open(patient, a.Database, b.Database)
+	for want, end := range map[error]func(tx *Tx) error{
+		errCommitInDo: func(tx *Tx) error { return tx.Commit(limited(t)) },
+		ErrAborted: func(tx *Tx) error {
+			tx.Rollback()
+			return nil
+		},
+	} {
+		require.ErrorIs(t, client.Do(limited(t), []Database{a.Database, b.Database}, func(tx *Tx) error {
+			require.NoError(t, a.run(tx.in(a.Database), add))
+			require.NoError(t, b.run(tx.in(b.Database), add))
+			return end(tx)
+		}), want)
+		a.holds(t, 0)
+		b.holds(t, 0)
+	}
+}
+
+// TestDoNamesWhereItHasWaited when its context ends.
+func TestDoNamesWhereItHasWaited(t *testing.T) {
+	a := newSubject(t, servers.PostgreSQL, "1")
+	db, client := a.Database.(*Postgres), withoutServers(t).open(patient, a.Database)
+	err := client.Do(limited(t), []Database{db}, func(tx *Tx) error {
+		short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		_, err := db.In(tx).Exec(short, "select pg_sleep(1)")
+		return err
+	})
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.ErrorContains(t, err, "database 1: ")
+}
+
+// TestStatementOfThePool runs in the transaction, and fails after its end.
+func TestStatementOfThePool(t *testing.T) {
+	a := newSubject(t, servers.MariaDB, "2")
+	db, client := a.Database.(*MariaSQL), withoutServers(t).open(patient, a.Database)
+	stmt, err := a.direct.Prepare(add)
+	require.NoError(t, err)
+	defer stmt.Close()
+	tx, err := client.Begin(limited(t), db)
+	require.NoError(t, err)
+	_, err = db.In(tx).StmtContext(limited(t), stmt).Exec()
+	require.NoError(t, err)
+	tx.Rollback()
+	_, err = db.In(tx).StmtContext(limited(t), stmt).Exec()
+	require.ErrorIs(t, err, sql.ErrConnDone)
+	a.holds(t, 0)
+}

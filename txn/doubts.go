@@ -82,7 +82,7 @@ func lacks(ctx context.Context, config Config) error {
 			}
 		}
 	}
-	return err
+	return errors.Join(err, v.silence())
 }
 
 func lacking(number int) error {

@@ -689,7 +689,7 @@ func TestRole(t *testing.T) {
 		tx, err := client.Begin(limited(t), a.Database, y.Database)
 		require.NoError(t, err)
 		require.NoError(t, a.run(tx.in(a.Database), add))
-		require.NoError(t, b.run(tx.in(y.Database), "set local role tenant"))
+		require.NoError(t, b.run(tx.in(y.Database), "Set Local Role tenant"))
 		require.NoError(t, b.run(tx.in(y.Database), add))
 		require.NoError(t, tx.Commit(limited(t)))
 		a.holds(t, i+1)

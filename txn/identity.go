@@ -198,6 +198,25 @@ func (c *Client) register(ctx context.Context, rm uint8) error {
 	return nil
 }
 
+// checkNumber returns an error if a service without servers calls a database by another number than
+// the cluster does. It writes no number down. Servers refuse such a service by themselves.
+func (c *Client) checkNumber(ctx context.Context, rm uint8) (wrong error) {
+	if len(c.config.Servers) > 0 {
+		return nil
+	}
+	for other, name := range c.who {
+		if other != rm && name == c.who[rm] { // explainTwin has the better error
+			return nil
+		}
+	}
+	// Client.register meets any other error again, and explains it.
+	_ = c.databases[rm].register(ctx, c.config.Cluster, func(r *registry) error {
+		wrong = r.joinWithoutServers(c.config.Cluster, int(rm))
+		return errors.New("write nothing")
+	})
+	return wrong
+}
+
 // explainTwin replaces a wrongNumberError with a clearer error if this service has given two
 // numbers to the same database.
 func (c *Client) explainTwin(rm uint8, bits string, err error) error {

@@ -439,3 +439,17 @@ func TestFirstServersNeedAMajority(t *testing.T) {
 	require.NoError(t, r.join("dev", use{number: 1, servers: "a b"}, true))
 	require.Equal(t, use{number: 1, servers: "a b"}, r.use)
 }
+
+// TestRefusedServiceLeavesNoNumber: a service swaps a known database with a new one. The operator
+// corrects that, and the new database takes its right number.
+func TestRefusedServiceLeavesNoNumber(t *testing.T) {
+	a, b := pair(t, servers.PostgreSQL)
+	c := withoutServers(t)
+	c.open(nil, a.Database)
+	_, err := Open(limited(t), Config{
+		Cluster: c.name, Log: c.logger, mayLose: true,
+		Databases: []Database{PostgreSQL(1, pool(t, b.server)), PostgreSQL(2, pool(t, a.server))},
+	})
+	require.ErrorContains(t, err, "it is database 1 of cluster")
+	c.open(nil, PostgreSQL(1, pool(t, a.server)), b.Database)
+}

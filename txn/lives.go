@@ -59,10 +59,10 @@ func (l *life) isOutlived(majority int) bool { return len(l.peers)-l.silent.Len(
 
 var errFewReached = errors.New("no majority of the servers can be reached")
 
-// whyLeft returns why a transaction of this life could not be decided, or nil. It returns
+// whyUndecidable returns why a transaction of this life could not be decided, or nil. It returns
 // errFewReached if waiting may help. In an old life waiting does not help, because the missing
 // server may be lost, and its replacement waits for that life to end.
-func (l *life) whyLeft(majority int, isOld bool) error {
+func (l *life) whyUndecidable(majority int, isOld bool) error {
 	here := 0
 	for i, lost := range l.lost {
 		if !l.silent.Has(uint8(i+1)) && (lost.IsZero() || time.Since(lost) < lease) {
@@ -129,7 +129,7 @@ func (c *served) follow(ctx context.Context) {
 			return
 		}
 		c.mu.Lock()
-		c.lives = slices.DeleteFunc(c.lives, c.ends)
+		c.lives = slices.DeleteFunc(c.lives, c.endIfIdle)
 		l, silent, wasReplaced := c.life, c.life.silent, len(c.gone) > 0
 		c.mu.Unlock()
 		pause := 10
@@ -190,8 +190,8 @@ func (l *life) isConnected() bool {
 	return true
 }
 
-// ends ends l if it is an old life without transactions, and tells whether it did.
-func (c *served) ends(l *life) bool {
+// endIfIdle ends l if it is an old life without transactions, and tells whether it did.
+func (c *served) endIfIdle(l *life) bool {
 	if l == c.life {
 		return false
 	}

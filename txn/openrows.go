@@ -9,9 +9,10 @@ import (
 // a sql.Tx does. Until they are closed the session can do nothing else. openRows knows only the
 // rows of the latest query, and none of a prepared statement.
 type openRows struct {
-	rows    func() // closes the rows of the latest query
-	reading context.Context
-	cut     context.CancelFunc // ends reading, and with it a session that still has rows to send
+	rows       func()      // closes the rows of the latest query
+	statements []*sql.Stmt // that were prepared in the transaction
+	reading    context.Context
+	cut        context.CancelFunc // ends reading, and with it a session that still has rows to send
 }
 
 func newOpenRows() (r openRows) {
@@ -45,12 +46,24 @@ func (r *openRows) queryRow(
 	return row
 }
 
+func (r *openRows) prepareIn(ctx context.Context, conn *sql.Conn, query string) (*sql.Stmt, error) {
+	stmt, err := conn.PrepareContext(ctx, query)
+	if err == nil {
+		r.statements = append(r.statements, stmt)
+	}
+	return stmt, err
+}
+
 // closeRows closes the rows at the end of the transaction. If ctx ends first, it cancels the query.
 func (r *openRows) closeRows(ctx context.Context) {
 	stop := context.AfterFunc(ctx, r.cut)
 	if r.rows != nil {
 		r.rows()
 	}
+	for _, stmt := range r.statements {
+		stmt.Close()
+	}
+	r.statements = nil
 	stop()
 	r.cut()
 }

@@ -76,7 +76,7 @@ func (p *Postgres) beginAt(
 ) (branch, error) {
 	conn, err := p.pool.Acquire(ctx)
 	if err != nil {
-		return nil, err
+		return nil, noSession(err)
 	}
 	b, err := p.branch(ctx, pgxSession{conn.Conn(), conn.Release}, name, level)
 	if err != nil {

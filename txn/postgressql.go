@@ -125,7 +125,7 @@ func (p *PostgresDB) beginAt(
 ) (branch, error) {
 	conn, err := p.db.Conn(ctx)
 	if err != nil {
-		return nil, err
+		return nil, noSession(err)
 	}
 	s, err := p.session(conn, func(isClosed bool) {
 		if isClosed {
@@ -219,12 +219,12 @@ func (t *PostgresTx) QueryRowContext(ctx context.Context, query string, args ...
 	return row
 }
 
-// PrepareContext is like sql.Conn.PrepareContext.
+// PrepareContext is like sql.Tx.PrepareContext: the end of the transaction closes the statement.
 func (t *PostgresTx) PrepareContext(ctx context.Context, query string) (*sql.Stmt, error) {
 	if err := t.start(ctx, query); err != nil {
 		return nil, err
 	}
-	stmt, err := t.conn.PrepareContext(ctx, query)
+	stmt, err := t.prepareIn(ctx, t.conn, query)
 	t.noteError(err)
 	return stmt, err
 }

@@ -215,8 +215,8 @@ func (c *served) giveBack(id core.TxID) {
 }
 
 // leaveOpen leaves an id of an old life without an outcome, so that the life can end. The
-// replacement of a server may be waiting for that. In an old life a gap in the ids does no harm,
-// and a service that asks for the outcome still hears "aborted".
+// replacement of a server may be waiting for that. In an old life a gap in the ids does no harm.
+// Outcome calls such an id aborted, or forgotten once most servers have been replaced.
 func (c *served) leaveOpen(id core.TxID) bool {
 	l := c.lifeOf(link.Source(id))
 	if l == c.life {
@@ -229,7 +229,7 @@ func (c *served) leaveOpen(id core.TxID) bool {
 // mayCommit refuses to prepare what no majority of the servers could decide.
 func (c *served) mayCommit(tx core.TxID) error {
 	l := c.lifeOf(link.Source(tx))
-	return l.whyLeft(c.layout.Majority(), l != c.life)
+	return l.whyUndecidable(c.layout.Majority(), l != c.life)
 }
 
 // commit asks every resource manager to prepare.

@@ -232,14 +232,14 @@ func (c *serverless) known(tx core.TxID) core.Value {
 // server has made the source alone as older versions do, with that server's number in four bits.
 const (
 	serverlessMark = 1 << 59
-	sourceBits     = 16
+	seqBits        = 16
 )
 
 func isServerless(tx core.TxID) bool { return tx.Word()/serverlessMark == 1 }
 
 // rowOf returns the key of the row that decides a transaction.
 func rowOf(tx core.TxID) (source, seq int64) {
-	return int64(tx.Word() >> sourceBits), int64(tx.Word() & (1<<sourceBits - 1))
+	return int64(tx.Word() >> seqBits), int64(tx.Word() & (1<<seqBits - 1))
 }
 
-func txOf(source, seq int64) core.TxID { return link.TxOf(uint64(source<<sourceBits | seq)) }
+func txOf(source, seq int64) core.TxID { return link.TxOf(uint64(source<<seqBits | seq)) }

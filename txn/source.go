@@ -88,7 +88,7 @@ func (c *serverless) take(ctx context.Context, members core.Set) (core.TxID, err
 	case <-ctx.Done():
 		return core.TxID{}, ctx.Err()
 	}
-	if s.seq == 1<<sourceBits-1 || s.isGone.Load() || time.Since(s.begun) > c.config.hour/60 {
+	if s.seq == 1<<seqBits-1 || s.isGone.Load() || time.Since(s.begun) > c.config.hour/60 {
 		if err := c.renew(ctx, s, members); err != nil {
 			return core.TxID{}, err
 		}
@@ -106,7 +106,7 @@ func (c *serverless) leaveOpen(core.TxID) bool { return false }
 // would repeat the values of a counter. renew writes the twins first, because a source without them
 // would never be dropped.
 func (c *serverless) renew(ctx context.Context, s *source, members core.Set) error {
-	id := (serverlessMark + int64(c.config.random(serverlessMark))) >> sourceBits
+	id := (serverlessMark + int64(c.config.random(serverlessMark))) >> seqBits
 	decider := lastresource.Decider(members).ID
 	add := func(rm uint8, id int64, others core.Set) error {
 		row := sourceRow{id: id, cluster: c.config.Cluster}

@@ -99,7 +99,7 @@ func TestFullSource(t *testing.T) {
 	a, b := pair(t, servers.PostgreSQL)
 	client := withoutServers(t).open(patient, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
-	client.serverless.sourceOf(core.FullSet(2)).seq = 1<<sourceBits - 2
+	client.serverless.sourceOf(core.FullSet(2)).seq = 1<<seqBits - 2
 	for range 2 {
 		require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	}

@@ -147,6 +147,20 @@ func TestGormTransaction(t *testing.T) {
 				return nil
 			}))
 			require.Equal(t, []string{"book", "pen"}, items(db))
+
+			// gorm keeps prepared statements from one transaction to the next.
+			for _, want := range []error{context.Canceled, context.Canceled, nil} {
+				require.ErrorIs(t, client.Do(t.Context(), []txn.Database{old, orders}, func(tx *txn.Tx) error {
+					in := db.WithContext(t.Context())
+					in.Statement.ConnPool = c.in(tx)
+					in = in.Session(&gorm.Session{PrepareStmt: true})
+					require.NoError(t, in.Create(&GormOrder{Item: "ruler"}).Error)
+					require.Equal(t, []string{"book", "pen", "ruler"}, items(in))
+					require.Equal(t, []string{"book", "pen"}, items(db), "it has left the transaction")
+					return want
+				}), want)
+			}
+			require.Equal(t, []string{"book", "pen", "ruler"}, items(db))
 		})
 	}
 }
