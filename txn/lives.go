@@ -244,6 +244,7 @@ func (c *served) newSource(ctx context.Context, number uint8) (uint32, error) {
 func (c *served) dialer(number int) *link.Dialer {
 	return &link.Dialer{
 		Number: number, Address: c.config.Servers[number-1], TLS: c.config.TLS, Net: c.config.dial,
+		Moved: &c.moved[number-1],
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -308,6 +309,35 @@ func TestForgottenAfterAReplacement(t *testing.T) {
 	cluster.replaceFor(client, 1)
 	require.ErrorIs(t, client.Outcome(limited(t), never), ErrForgotten)
 	finishMany(t, client, 0) // the question has opened nothing
+}
+
+// TestServersMove: each server is replaced at another address. No running process gets a new list,
+// and each new server gets only its own address.
+func TestServersMove(t *testing.T) {
+	a, b, said := newShelf(1), newShelf(2), &logs{}
+	cluster := keepingTen(t)
+	first := cluster.addrs
+	client := cluster.open(func(c *Config) {
+		patient(c)
+		said.use(c)
+	}, a, b)
+	for i := range cluster.stops {
+		socket, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		cluster.addrs = slices.Clone(first)
+		cluster.addrs[i] = socket.Addr().String()
+		require.NoError(t, socket.Close())
+		cluster.replaceFor(client, i)
+		require.True(t, said.says("put that into the list of servers", cluster.addrs[i]))
+		finishMany(t, client, 1, a, b)
+		if i == 0 { // the others have written the address down
+			cluster.addrs = first
+			cluster.replace(1, false)
+			cluster.stops[2]()
+			finishMany(t, cluster.open(patient, a, b), 1, a, b)
+			cluster.replace(2, false)
+		}
+	}
 }
 
 // crowded is a database whose pool has no free session.

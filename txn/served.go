@@ -25,9 +25,10 @@ type served struct {
 	node      driver.Node
 	out       driver.Output
 	lives     []*life
-	life      *life    // of new transactions
-	folders   []string // of the servers that have answered
-	gone      []string // folders that were replaced
+	life      *life        // of new transactions
+	folders   []string     // of the servers that have answered
+	gone      []string     // folders that were replaced
+	moved     []link.Moved // by server
 	named     chan struct{}
 	seq       uint32
 	unused    []core.TxID // given back and used again, because ids must leave no gap
@@ -40,7 +41,7 @@ func newServed(c *Client) *served {
 	s := &served{
 		Client: c, layout: link.NewLayout(n), peers: make([]connection, n), folders: make([]string, n),
 		named: make(chan struct{}), questions: map[*question]core.TxID{},
-		forgotten: map[core.TxID]bool{},
+		forgotten: map[core.TxID]bool{}, moved: make([]link.Moved, n),
 	}
 	s.use(s.begin(0))
 	s.node.Machine = link.Protocol().New()
@@ -114,23 +115,22 @@ func (c *served) connect(ctx context.Context, l *life, i int) {
 		case <-ctx.Done():
 		}
 	}
-	l.peers[i].Dial(ctx, &link.Dialer{
-		Address: c.config.Servers[i], TLS: c.config.TLS, Net: c.config.dial,
-		Greet: func() link.Hello { return c.greet(l) },
-		Take: func(list []core.Message) {
-			if slices.ContainsFunc(list, func(m core.Message) bool { return m.Type == core.MsgPhase2b }) {
-				l.peers[i].Answered()
-			}
-			c.receive(list)
-		},
-		Welcome: func(h *link.Hello) error { return c.welcome(h, i+1) },
-		Changed: func(err error) {
-			if err != nil {
-				c.lose(l, i)
-			}
-			link.Report(c.log, i+1, err)
-		},
-	})
+	d := c.dialer(i + 1)
+	d.Greet = func() link.Hello { return c.greet(l) }
+	d.Take = func(list []core.Message) {
+		if slices.ContainsFunc(list, func(m core.Message) bool { return m.Type == core.MsgPhase2b }) {
+			l.peers[i].Answered()
+		}
+		c.receive(list)
+	}
+	d.Welcome = func(h *link.Hello) error { return c.welcome(h, i+1) }
+	d.Changed = func(err error) {
+		if err != nil {
+			c.lose(l, i)
+		}
+		d.Report(c.log, err)
+	}
+	l.peers[i].Dial(ctx, d)
 }
 
 // lose notes that the connection to a server has broken.
@@ -166,12 +166,13 @@ func (c *served) welcome(h *link.Hello, number int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	l := c.lifeOf(h.Source)
-	switch {
-	case int(h.Server) != number:
-		return fmt.Errorf("%w: server %d answers there, not %d: want the addresses in the order that "+
-			"the servers have", link.ErrRefused, h.Server, number)
-	case l.source != 0 && h.Source != l.source:
+	if l.source != 0 && h.Source != l.source {
 		return errors.New("two servers have named a source of ids at the same time")
+	}
+	for i := range c.moved {
+		if address := h.Addresses[i+1]; address != "" {
+			c.moved[i].Set(address)
+		}
 	}
 	c.folders[number-1] = h.Folder
 	if len(h.Gone) > len(c.gone) { // a database may know the cluster only by these
