@@ -21,8 +21,8 @@ func newOutcomeCommand() *cobra.Command {
 				return err
 			}
 			if link.Source(tx)>>27 == 1 { // as package txn makes them without servers
-				return fmt.Errorf("no server knows %s: it was begun without servers, so its databases know",
-					args[0])
+				return fmt.Errorf("no server knows %s: it was begun without servers, so its databases know. "+
+					"Call Client.Outcome in a service; doubts shows it while it is in doubt", args[0])
 			}
 			if err := f.check(cmd.Flags()); err != nil {
 				return err

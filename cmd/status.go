@@ -53,13 +53,30 @@ func readiness(all []answered) error {
 			ready++
 		}
 	}
-	switch len(all) {
-	case ready:
+	switch {
+	case ready == len(all) && len(weaknesses(all)) == 0:
 		return nil
-	case silent:
+	case silent == len(all):
 		return &exitError{code: exitUnknown}
 	}
 	return &exitError{code: exitViolated}
+}
+
+// weaknesses says why commits would stop if one server ended, although all are ready.
+func weaknesses(all []answered) (list []string) {
+	allReady := !slices.ContainsFunc(all, func(a answered) bool { return a.State != "ready" })
+	for _, a := range all {
+		switch {
+		case a.State != "ready":
+		case a.Unserved > 0:
+			list = append(list, fmt.Sprintf("server %d: %d of its services do not use it yet, and need all "+
+				"other servers. If this stays for a minute, restart the services", a.Server, a.Unserved))
+		case allReady && a.Connected < len(all)-1:
+			list = append(list, fmt.Sprintf("server %d: it does not reach all others. If this stays, its log "+
+				"says why", a.Server))
+		}
+	}
+	return list
 }
 
 // openOf returns the open transactions of all servers, the oldest first. If one server knows the
@@ -110,6 +127,9 @@ func writeStatus(out io.Writer, all []answered, open []link.Open) error {
 	}
 	w.Flush()
 	writeWhy(&text, all)
+	for _, line := range weaknesses(all) {
+		fmt.Fprintln(&text, line)
+	}
 	if len(open) > 0 {
 		fmt.Fprintln(&text)
 		fmt.Fprintln(w, "open transaction\tage\toutcome\tdatabases\twaits for")

@@ -162,3 +162,22 @@ b                 1m30s  none yet   1,2        a majority of the servers, or vot
 a                 1m10s  committed  1,2        databases 2
 `)
 }
+
+// TestReadyIsNotEnough: a script that waits for exit code 0 may then stop a server.
+func TestReadyIsNotEnough(t *testing.T) {
+	for want, third := range map[string]link.Status{
+		"":                     {Connected: 2},
+		"do not use it yet":    {Connected: 2, Unserved: 1},
+		"not reach all others": {Connected: 1},
+	} {
+		all := []answered{
+			{Server: 1, State: "ready", Status: &link.Status{Connected: 2}},
+			{Server: 2, State: "ready", Status: &link.Status{Connected: 2}},
+			{Server: 3, State: "ready", Status: &third},
+		}
+		var text strings.Builder
+		require.NoError(t, writeStatus(&text, all, nil))
+		require.Contains(t, text.String(), want)
+		require.Equal(t, want == "", readiness(all) == nil, want)
+	}
+}

@@ -107,7 +107,10 @@ func doubts(ctx context.Context, config Config) ([]Doubt, error) {
 		asking.Go(func() {
 			d := v.doubt(ctx, s)
 			v.mu.Lock()
-			list = append(list, d)
+			if d.Outcome != string(link.BecameCommitted) && d.Outcome != string(link.BecameAborted) ||
+				v.mayWait(s) != 0 {
+				list = append(list, d)
+			}
 			v.mu.Unlock()
 			<-turns
 		})
@@ -199,16 +202,16 @@ func (v *view) silence() error {
 	case !slices.ContainsFunc(v.servers, hasAnswered):
 		return fmt.Errorf("txn: no server has answered: %w", v.silent[0])
 	}
-	var errs []error
+	err := errors.New("txn: too few servers take part")
 	for i, st := range v.servers {
 		switch {
 		case st == nil:
-			errs = append(errs, fmt.Errorf("server %d: %w", i+1, v.silent[i]))
+			err = fmt.Errorf("%w; server %d: %w", err, i+1, v.silent[i])
 		case !st.Ready:
-			errs = append(errs, fmt.Errorf("server %d: %s", i+1, st.Why))
+			err = fmt.Errorf("%w; server %d: %s", err, i+1, st.Why)
 		}
 	}
-	return fmt.Errorf("txn: too few servers take part: %w", errors.Join(errs...))
+	return err
 }
 
 // look returns the transactions that are older than Config.Grace. If it finds a younger one, it

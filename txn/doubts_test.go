@@ -214,8 +214,8 @@ func TestTooFewServersProveNothing(t *testing.T) {
 	ready, waits := &link.Status{Ready: true}, &link.Status{Why: "it waits for others"}
 	gone := errors.New("connection refused")
 	v := view{servers: []*link.Status{ready, nil, waits}, silent: []error{nil, gone, nil}}
-	require.EqualError(t, v.silence(), "txn: too few servers take part: "+
-		"server 2: connection refused\nserver 3: it waits for others")
+	require.EqualError(t, v.silence(), "txn: too few servers take part; "+
+		"server 2: connection refused; server 3: it waits for others")
 	v.servers[2] = ready
 	require.NoError(t, v.silence())
 }
@@ -260,5 +260,33 @@ func TestRetiredWithoutServers(t *testing.T) {
 			cluster.open(nil, Retired(1), b.Database)
 			require.Zero(t, waits())
 		})
+	}
+}
+
+// TestAnswersOfServers: two of three servers can decide what they have not heard of, unless one of
+// them is younger than the transaction.
+func TestAnswersOfServers(t *testing.T) {
+	unheard := &link.Status{Became: link.BecameUnheard}
+	replaced := &link.Status{Became: link.BecameUnheard, Silent: true}
+	open, forgotten := &link.Status{Became: link.BecameOpen}, &link.Status{Became: link.BecameForgotten}
+	for _, c := range []struct {
+		all  []*link.Status
+		want link.Became
+		why  string
+	}{
+		{[]*link.Status{unheard, unheard, unheard}, link.BecameOpen, ""},
+		{[]*link.Status{nil, unheard, unheard}, link.BecameOpen, ""},
+		{[]*link.Status{nil, nil, open}, link.BecameOpen, ""},
+		{[]*link.Status{nil, nil, unheard}, "", "too few of them answer"},
+		{[]*link.Status{nil, forgotten, unheard}, "", "too few of them answer"},
+		{[]*link.Status{forgotten, unheard, replaced}, link.BecameForgotten, ""},
+		{[]*link.Status{open, open, replaced}, link.BecameOpen, ""},
+		{[]*link.Status{open, nil, replaced}, "", "before server 3 was replaced"},
+	} {
+		got, err := together(c.all)
+		require.Equal(t, c.want, got)
+		if c.why != "" {
+			require.ErrorContains(t, err, c.why)
+		}
 	}
 }

@@ -1,9 +1,11 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"paxoscommit/core"
@@ -42,7 +44,7 @@ func (v *view) became(ctx context.Context, s *suspect) (outcome link.Became, nex
 	case link.BecameAborted:
 		next = "a running service rolls it back in database " + v.where(s)
 	case link.BecameOpen:
-		if next = "a running service has it decided"; !isServerless(s.tx) && !v.hasMajority() {
+		if next = "a running service ends it"; !isServerless(s.tx) && !v.hasMajority() {
 			next = "it is decided when a majority of the servers runs"
 		}
 	case link.BecameForgotten:
@@ -70,15 +72,27 @@ func (s *suspect) waits() core.Set {
 	return set
 }
 
-// where lists the databases that have not applied the outcome, and says if one of them is down.
-func (v *view) where(s *suspect) string {
-	text := joined(s.waits())
-	for set := s.waits(); set != 0; set &= set - 1 {
-		if v.down[set.First()] != nil {
-			return text + ", when that answers again"
+// mayWait returns the databases that have not applied an outcome. If none is known to wait, it
+// returns those that cannot be seen.
+func (v *view) mayWait(s *suspect) core.Set {
+	unseen := core.Set(0)
+	for set := s.members; set != 0; set &= set - 1 {
+		if rm := set.First(); v.databases[rm] == nil || v.down[rm] != nil {
+			unseen = unseen.With(rm)
 		}
 	}
-	return text
+	return cmp.Or(s.waits(), unseen)
+}
+
+// where lists the databases that have not applied the outcome, and says if one of them is down.
+func (v *view) where(s *suspect) string {
+	waits := v.mayWait(s)
+	for set := waits; set != 0; set &= set - 1 {
+		if v.down[set.First()] != nil {
+			return joined(waits) + ", when that answers again"
+		}
+	}
+	return joined(waits)
 }
 
 func (v *view) hasMajority() bool {
@@ -171,21 +185,35 @@ func (v *view) served(ctx context.Context, s *suspect) (link.Became, error) {
 	if len(v.servers) == 0 {
 		return "", errors.New("servers decide it: name them")
 	}
-	var said []link.Became
 	all, _ := v.ask(ctx, link.ID(s.tx, s.members))
-	for _, st := range all {
+	return together(all)
+}
+
+// together returns what became of a transaction, by the answers of the servers. nil is no answer.
+func together(all []*link.Status) (link.Became, error) {
+	var said []link.Became
+	var replaced core.Set
+	for i, st := range all {
 		if st != nil && st.Became != "" {
 			said = append(said, st.Became)
 		}
+		if st != nil && st.Silent {
+			replaced = replaced.With(uint8(i + 1))
+		}
 	}
-	switch outcome := link.Together(len(v.servers), said); outcome {
-	case link.BecameUnknown:
-		return "", errors.New("the servers decide it, and too few of them answer")
-	case link.BecameUnheard:
-		return link.BecameOpen, nil
-	default:
+	outcome, canDecide := link.Together(len(all), said), len(said)-replaced.Len() > len(all)/2
+	switch {
+	case outcome == link.BecameCommitted, outcome == link.BecameAborted,
+		outcome == link.BecameForgotten:
 		return outcome, nil
+	case !canDecide && replaced != 0:
+		return "", fmt.Errorf("it began before server %s was replaced, and too few of the others answer: "+
+			"read \"A disk is lost\" in docs/runbook.md", joined(replaced))
+	// A majority that has not heard of a transaction decides it as soon as a service asks.
+	case outcome != link.BecameUnknown, canDecide && !slices.Contains(said, link.BecameForgotten):
+		return link.BecameOpen, nil
 	}
+	return "", errors.New("the servers decide it, and too few of them answer")
 }
 
 func numbers(set core.Set) []int {

@@ -311,8 +311,8 @@ func TestForgottenAfterAReplacement(t *testing.T) {
 	finishMany(t, client, 0) // the question has opened nothing
 }
 
-// TestServersMove: each server is replaced at another address. No running process gets a new list,
-// and each new server gets only its own address.
+// TestServersMove: each server is replaced at another address, and no running process gets a new
+// list. Even the list of a new server has the old address of server 1.
 func TestServersMove(t *testing.T) {
 	a, b, said := newShelf(1), newShelf(2), &logs{}
 	cluster := keepingTen(t)
@@ -324,19 +324,23 @@ func TestServersMove(t *testing.T) {
 	for i := range cluster.stops {
 		socket, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
-		cluster.addrs = slices.Clone(first)
+		cluster.addrs = slices.Clone(cluster.addrs)
 		cluster.addrs[i] = socket.Addr().String()
 		require.NoError(t, socket.Close())
 		cluster.replaceFor(client, i)
 		require.True(t, said.says("put that into the list of servers", cluster.addrs[i]))
 		finishMany(t, client, 1, a, b)
-		if i == 0 { // the others have written the address down
-			cluster.addrs = first
-			cluster.replace(1, false)
-			cluster.stops[2]()
-			finishMany(t, cluster.open(patient, a, b), 1, a, b)
-			cluster.replace(2, false)
+		if cluster.addrs = slices.Concat(first[:1], cluster.addrs[1:]); i > 0 {
+			continue
 		}
+		cluster.replace(1, false) // it has written the address down, and tells it to a new service
+		cluster.stops[2]()
+		later := cluster.open(patient, a, b)
+		tx, err := later.Begin(limited(t), a, b)
+		require.NoError(t, err)
+		require.NoError(t, tx.Commit(limited(t)))
+		require.NoError(t, later.Close(limited(t)))
+		cluster.replace(2, false)
 	}
 }
 

@@ -96,7 +96,7 @@ func (s *server) checkCopy(h *link.Hello) error {
 		return nil
 	}
 	err := fmt.Errorf("%w: server %d knows that %s has come further than it is, so that is an older "+
-		"copy. Start it with the latest folder, or leave it stopped: the others go on without it",
+		"copy. Start it with the latest folder, or with --replace and an empty one",
 		ErrLost, h.Server, s.Data)
 	s.fail(err)
 	return err

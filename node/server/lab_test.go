@@ -35,6 +35,7 @@ type setup struct {
 	Servers                     []string
 	Data                        string
 	New, Replace                bool
+	RivalTime                   time.Duration
 	Numbers                     int // the server draws sources from so many; 0: from all
 	Certificate, Key, Authority string
 }
@@ -53,7 +54,7 @@ func (s *setup) run() error {
 	defer stop()
 	c := Config{
 		Cluster: "shop", ID: s.ID, Servers: s.Servers, Data: s.Data, New: s.New, Replace: s.Replace,
-		TLS:      secure,
+		TLS: secure, rivalTime: s.RivalTime,
 		Listener: socket, Log: slog.New(slog.NewTextHandler(os.Stderr, nil)), Quiet: time.Second,
 	}
 	if s.Numbers > 0 {

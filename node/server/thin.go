@@ -52,6 +52,9 @@ func (s *server) isOver(ctx context.Context, h *link.Hello) error {
 
 func (s *server) left(h *link.Hello) error {
 	o := &s.handover
+	if o.number == int(h.Server) && o.folder != h.Folder && time.Since(o.asked) < 3*time.Second {
+		return fmt.Errorf("another process is replacing server %d too: stop one of the two", o.number)
+	}
 	if o.folder != h.Folder || !o.isAsked() {
 		*o = handover{
 			number: int(h.Server), folder: h.Folder, since: time.Now(), held: map[uint8]string{},
@@ -73,7 +76,8 @@ func (s *server) left(h *link.Hello) error {
 		switch held, isKnown := o.held[uint8(n)]; {
 		case !isKnown:
 			return fmt.Errorf("another server was replaced before, and no service has looked yet whether "+
-				"database %d holds something older: start that database, and a service that uses it", n)
+				"database %d holds something older. If this stays, start that database, and a service that "+
+				"uses it", n)
 		case held != "":
 			return fmt.Errorf("database %d holds %s, which began before another server was replaced. If "+
 				"this stays for a minute, two servers were lost too soon one after the other", n, held)
