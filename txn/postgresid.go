@@ -9,10 +9,12 @@ import (
 // The two tables of identity.go in a PostgreSQL. The lock is for services that start at the same
 // time with a new database. The commit is local, so that Open does not wait for a standby that is
 // away. If a failover loses these rows, services write them again.
+//
+// It reads pg_namespace, because to_regnamespace may answer from a cache older than the lock.
 const pgTables = `do $$ begin
 	set local synchronous_commit = local;
 	perform pg_advisory_xact_lock(5710293846);
-	if to_regnamespace('paxoscommit') is null then
+	if not exists (select from pg_namespace where nspname = 'paxoscommit') then
 		create schema paxoscommit;
 	end if;
 	if to_regclass('paxoscommit.clusters') is null then
