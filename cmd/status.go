@@ -72,8 +72,8 @@ func weaknesses(all []answered) (list []string) {
 			list = append(list, fmt.Sprintf("server %d: %d of its services do not use it yet, and need all "+
 				"other servers. If this stays for a minute, restart the services", a.Server, a.Unserved))
 		case allReady && a.Connected < len(all)-1:
-			list = append(list, fmt.Sprintf("server %d: it does not reach all others. If this stays, its log "+
-				"says why", a.Server))
+			list = append(list, fmt.Sprintf("server %d: it does not reach all others. If this stays, "+
+				"its log says why", a.Server))
 		}
 	}
 	return list

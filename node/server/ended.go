@@ -143,7 +143,8 @@ const (
 )
 
 // conclude asks the others about transactions, and returns the outcomes that their answers show.
-func (s *server) conclude(ctx context.Context, list []uint64) (byAge [ages][]core.Message, _ error) {
+func (s *server) conclude(ctx context.Context, list []uint64) ([ages][]core.Message, error) {
+	var byAge [ages][]core.Message
 	for page := range slices.Chunk(list, pageOfEnded) {
 		answers, err := s.askAbout(ctx, page)
 		if err != nil {
