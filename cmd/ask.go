@@ -98,23 +98,19 @@ const answerTime = 4 * time.Second
 
 // ask asks all servers at the same time.
 func (f *askFlags) ask(ctx context.Context, question string) []answered {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	all := make([]answered, len(f.servers))
-	done := make(chan struct{})
+	var dialers []*link.Dialer
 	for i, address := range f.servers {
-		go func() {
-			d := link.Dialer{Number: i + 1, Address: address, TLS: f.secure}
-			st, err := d.Ask(ctx, f.cluster, len(f.servers), question)
-			all[i] = answered{Server: i + 1, Address: address, State: stateOf(st, err), Status: st}
-			if err != nil {
-				all[i].Error = err.Error()
-			}
-			done <- struct{}{}
-		}()
+		dialers = append(dialers, &link.Dialer{Number: i + 1, Address: address, TLS: f.secure})
 	}
-	for range all {
-		<-done
+	said, errs := link.AskAll(ctx, dialers, f.cluster, question, answerTime)
+	all := make([]answered, len(dialers))
+	for i, d := range dialers {
+		all[i] = answered{
+			Server: d.Number, Address: d.Address, State: stateOf(said[i], errs[i]), Status: said[i],
+		}
+		if errs[i] != nil {
+			all[i].Error = errs[i].Error()
+		}
 	}
 	return all
 }

@@ -14,8 +14,9 @@ import (
 func TestHelpHasThreeGroups(t *testing.T) {
 	help := outputOf("--help")
 	require.Equal(t, []string{
-		"Usage:", "Examples:", "Test and compare commit protocols:", "Run or check a real system:",
-		"About this program:", "Flags:",
+		"Usage:", "Examples:", "Available Commands:", // by which scripts find the commands
+		"Test and compare commit protocols:", "Run or check a real system:", "About this program:",
+		"Flags:",
 	}, regexp.MustCompile(`(?m)^\S.*:$`).FindAllString(help, -1))
 }
 

@@ -64,13 +64,21 @@ func readiness(all []answered) error {
 
 // weaknesses says why commits would stop if one server ended, although all are ready.
 func weaknesses(all []answered) (list []string) {
-	allReady := !slices.ContainsFunc(all, func(a answered) bool { return a.State != "ready" })
+	allReady, most := true, 0
+	for _, a := range all {
+		if allReady = allReady && a.State == "ready"; allReady {
+			most = max(most, a.Services)
+		}
+	}
 	for _, a := range all {
 		switch {
 		case a.State != "ready":
 		case a.Unserved > 0:
 			list = append(list, fmt.Sprintf("server %d: %d of its services do not use it yet, and need all "+
 				"other servers. If this stays for a minute, restart the services", a.Server, a.Unserved))
+		case allReady && a.Services < most:
+			list = append(list, fmt.Sprintf("server %d: some services do not reach it. If this stays, "+
+				"restart them with its address", a.Server))
 		case allReady && a.Connected < len(all)-1:
 			list = append(list, fmt.Sprintf("server %d: it does not reach all others. If this stays, "+
 				"its log says why", a.Server))

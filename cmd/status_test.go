@@ -169,6 +169,7 @@ func TestReadyIsNotEnough(t *testing.T) {
 		"":                     {Connected: 2},
 		"do not use it yet":    {Connected: 2, Unserved: 1},
 		"not reach all others": {Connected: 1},
+		"server 1: some services do not reach it": {Connected: 2, Services: 1},
 	} {
 		all := []answered{
 			{Server: 1, State: "ready", Status: &link.Status{Connected: 2}},

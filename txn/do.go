@@ -43,7 +43,7 @@ func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) er
 	}
 }
 
-// errCommitInDo keeps Do from returning an error for a transaction that its function has committed.
+// errCommitInDo is what Commit returns inside Do. Otherwise Do could not say how it has ended.
 var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and Do commits")
 
 func (c *Client) once(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
@@ -117,28 +117,28 @@ func (t *Tx) explain(ctx context.Context, err error) error {
 // ended the transaction. For example, the function may have returned "not found" instead.
 func (t *Tx) reveal(ctx context.Context, err error) error {
 	for s := t.members; s != 0; s &= s - 1 {
-		b, ok := t.branches[s.First()].branch.(interface{ endedBy(context.Context) error })
+		b, ok := t.branches[s.First()].branch.(interface{ failure(context.Context) error })
 		if !ok {
 			continue
 		}
-		if why := b.endedBy(ctx); isDeadlock(why) {
+		if why := b.failure(ctx); isDeadlock(why) {
 			return fmt.Errorf("database %d: %w: %w", s.First(), why, err)
 		}
 	}
 	return err
 }
 
-// endedBy returns the error that has ended the transaction, if it is known. An error that came with
-// the rows of a query is not noted, so endedBy ends the work, which fails after a deadlock.
-func (t *MariaTx) endedBy(ctx context.Context) error {
+// failure returns the error that has ended the transaction, if it is known. Call it only before the
+// rollback: to find an error that came with rows it sends XA END, which fails after a deadlock.
+func (t *MariaTx) failure(ctx context.Context) error {
 	if t.failed != nil {
 		return t.failed
 	}
 	return t.end(ctx)
 }
 
-// endedBy ignores an error that the function has undone by going back to a savepoint.
-func (t *pgBranch) endedBy(ctx context.Context) error {
+// failure ignores an error that the function has undone by going back to a savepoint.
+func (t *pgBranch) failure(ctx context.Context) error {
 	if t.failed == nil || t.s != nil && t.s.isOpen(ctx) {
 		return nil
 	}

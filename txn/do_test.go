@@ -344,7 +344,7 @@ func TestOnlyConflictsAreRepeated(t *testing.T) {
 func TestDoRepeatsADeadlockInRows(t *testing.T) {
 	a := newSubject(t, servers.MariaDB, "2")
 	db, client := a.Database.(*MariaSQL), withoutServers(t).open(patient, a.Database)
-	for _, instead := range []error{errors.New("not found"), nil} {
+	for i, instead := range []error{errors.New("not found"), nil, errors.New("with a session")} {
 		other, err := a.direct.BeginTx(limited(t), nil)
 		require.NoError(t, err)
 		defer other.Rollback()      //nolint:errcheck // a test
@@ -361,6 +361,10 @@ func TestDoRepeatsADeadlockInRows(t *testing.T) {
 			read := func(where string) error {
 				return db.In(tx).QueryRowContext(limited(t),
 					"select n from things where "+where+" order by id limit 1 for update").Scan(new(int))
+			}
+			if i == 2 { // as sqlx does
+				_, err := db.In(tx).Conn(limited(t))
+				require.NoError(t, err)
 			}
 			if err := read("id = 1"); err != nil {
 				return err
@@ -425,6 +429,9 @@ func TestStatementOfThePool(t *testing.T) {
 	defer stmt.Close()
 	tx, err := client.Begin(limited(t), db)
 	require.NoError(t, err)
+	first := db.In(tx).StmtContext(limited(t), stmt)
+	require.Same(t, first, db.In(tx).StmtContext(limited(t), stmt), "it is prepared once")
+	require.NoError(t, first.Close())
 	_, err = db.In(tx).StmtContext(limited(t), stmt).Exec()
 	require.NoError(t, err)
 	tx.Rollback()

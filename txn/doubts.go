@@ -171,24 +171,20 @@ func newView(ctx context.Context, config Config) (*view, error) {
 // ask asks, at the same time, all servers that have answered before. silent has the error of each
 // server that does not answer.
 func (v *view) ask(ctx context.Context, question string) (all []*link.Status, silent []error) {
-	all, silent = make([]*link.Status, len(v.servers)), make([]error, len(v.servers))
-	copy(silent, v.silent)
-	var asking sync.WaitGroup
+	dialers := make([]*link.Dialer, len(v.servers))
 	for i, before := range v.servers {
-		if before == nil {
-			continue
-		}
-		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, v.config.AnswerTime)
-			defer cancel()
-			d := link.Dialer{
+		if before != nil {
+			dialers[i] = &link.Dialer{
 				Number: i + 1, Address: v.config.Servers[i], TLS: v.config.TLS, Net: v.config.dial,
 			}
-			st, err := d.Ask(ctx, v.config.Cluster, len(v.servers), question)
-			all[i], silent[i] = st, err
-		})
+		}
 	}
-	asking.Wait()
+	all, silent = link.AskAll(ctx, dialers, v.config.Cluster, question, v.config.AnswerTime)
+	for i, d := range dialers {
+		if d == nil {
+			silent[i] = v.silent[i]
+		}
+	}
 	return all, silent
 }
 

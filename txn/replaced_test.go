@@ -280,7 +280,7 @@ func TestOldOutcomesPushOutNoNewOnes(t *testing.T) {
 	for i := range cluster.stops {
 		cluster.replace(i, false)
 	}
-	time.Sleep(3 * time.Second) // in which each server asks the others
+	time.Sleep(3 * time.Second) // each server asks the others, and says nothing if it takes nothing
 	require.NoError(t, client.Outcome(limited(t), last), "after all have started again")
 }
 
@@ -311,6 +311,25 @@ func TestForgottenAfterAReplacement(t *testing.T) {
 	finishMany(t, client, 0) // the question has opened nothing
 }
 
+// TestLateOutcomeIsHeard: a transaction with an old id commits long after a replacement. The new
+// server hears its outcome at once, and not at its next turn to ask.
+func TestLateOutcomeIsHeard(t *testing.T) {
+	t.Parallel() // it mostly sleeps
+	a, b := &quick{n: 1}, &quick{n: 2}
+	cluster := keepingTen(t)
+	client := cluster.open(patient, a, b)
+	tx, err := client.Begin(t.Context(), a, b)
+	require.NoError(t, err)
+	id := tx.ID()
+	cluster.replace(0, true)
+	time.Sleep(16 * time.Second) // its next turn comes 15 seconds later
+	require.NoError(t, tx.Commit(limited(t)))
+	require.Eventually(t, func() bool {
+		st, err := client.way.(*served).dialer(1).Ask(t.Context(), cluster.name, 3, id)
+		return err == nil && st.Became == link.BecameCommitted
+	}, 12*time.Second, 50*time.Millisecond)
+}
+
 // TestServersMove: each server is replaced at another address, and no running process gets a new
 // list. Even the list of a new server has the old address of server 1.
 func TestServersMove(t *testing.T) {
@@ -333,6 +352,9 @@ func TestServersMove(t *testing.T) {
 		if cluster.addrs = slices.Concat(first[:1], cluster.addrs[1:]); i > 0 {
 			continue
 		}
+		v, err := newView(limited(t), client.config)
+		require.NoError(t, err)
+		require.NotNil(t, v.servers[0], "doubts and status find it too: %v", v.silent)
 		cluster.replace(1, false) // it has written the address down, and tells it to a new service
 		cluster.stops[2]()
 		later := cluster.open(patient, a, b)

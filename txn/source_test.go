@@ -100,7 +100,7 @@ func TestFullSource(t *testing.T) {
 	client := withoutServers(t).open(patient, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	client.serverless.sourceOf(core.FullSet(2)).seq = 1<<seqBits - 2
-	for range 2 {
+	for range 3 {
 		require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	}
 }

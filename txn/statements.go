@@ -5,35 +5,53 @@ import (
 	"database/sql"
 	"errors"
 	"reflect"
+	"slices"
 )
 
-// StmtContext is like sql.Tx.StmtContext: it prepares a statement again, in this transaction.
+// StmtContext is like sql.Tx.StmtContext: it returns the statement for this transaction.
 func (t *MariaTx) StmtContext(ctx context.Context, stmt *sql.Stmt) *sql.Stmt {
-	return prepareAgain(ctx, stmt, t.PrepareContext)
+	return t.prepareAgain(ctx, stmt, t.PrepareContext)
 }
 
-// StmtContext is like sql.Tx.StmtContext: it prepares a statement again, in this transaction.
+// StmtContext is like sql.Tx.StmtContext: it returns the statement for this transaction.
 func (t *PostgresTx) StmtContext(ctx context.Context, stmt *sql.Stmt) *sql.Stmt {
-	return prepareAgain(ctx, stmt, t.PrepareContext)
+	return t.prepareAgain(ctx, stmt, t.PrepareContext)
 }
 
 // prepareAgain is StmtContext. Without that method a gorm session with PrepareStmt does not see a
-// transaction. It then runs its statements in the pool, where they commit at once.
-//
-// database/sql has no method that returns the text of a statement, so prepareAgain reads its field.
-// If a later Go renames that field, the statement fails.
-func prepareAgain(
+// transaction. It then runs its statements in the pool, where they commit at once. gorm calls it
+// for each run of a statement, and MariaDB limits their number, so it prepares each text once.
+func (r *openRows) prepareAgain(
 	ctx context.Context, stmt *sql.Stmt, prepare func(context.Context, string) (*sql.Stmt, error),
 ) *sql.Stmt {
-	query := reflect.ValueOf(stmt).Elem().FieldByName("query")
-	if query.Kind() != reflect.String {
-		return failing(errors.New("txn: cannot read a prepared statement: use PrepareContext"))
-	}
-	again, err := prepare(ctx, query.String())
+	query, _, err := inspect(stmt)
 	if err != nil {
 		return failing(err)
 	}
-	return again
+	r.statements = slices.DeleteFunc(r.statements, func(own *sql.Stmt) bool {
+		_, isClosed, _ := inspect(own)
+		return isClosed
+	})
+	for _, own := range r.statements {
+		if text, _, _ := inspect(own); text == query {
+			return own
+		}
+	}
+	if stmt, err = prepare(ctx, query); err != nil {
+		return failing(err)
+	}
+	return stmt
+}
+
+// inspect reads two fields of a statement, for which database/sql has no method. If a later Go
+// renames them, it returns an error.
+func inspect(stmt *sql.Stmt) (query string, isClosed bool, err error) {
+	fields := reflect.ValueOf(stmt).Elem()
+	text, closed := fields.FieldByName("query"), fields.FieldByName("closed")
+	if text.Kind() != reflect.String || closed.Kind() != reflect.Bool {
+		return "", false, errors.New("txn: cannot read a prepared statement: use PrepareContext")
+	}
+	return text.String(), closed.Bool(), nil
 }
 
 // failing returns a statement that returns err whenever it runs. Only a sql.Tx can make such a

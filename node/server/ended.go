@@ -15,7 +15,8 @@ import (
 
 // A server that has replaced a lost one takes no part in older transactions. But it answers for
 // those that have ended, so it asks the other servers for their outcomes. It asks before it takes
-// part, and then at growing intervals, because services need some seconds to move to newer ids.
+// part, and again whenever it hears that one more of them has ended. In case it misses that
+// message, it also asks at growing intervals.
 
 const (
 	pageOfEnded = 2000
@@ -68,19 +69,36 @@ func (s *server) endedAfter(after uint32) (list []uint64, last uint32) {
 	return list, last
 }
 
-// hearEnded calls hearNewlyEnded at growing intervals. heard has, for each other server, the number
-// of the last transaction that it has reported.
+// noteEnded wakes hearEnded if a leader says that a transaction has ended in which this server
+// took no part. Otherwise the next disk could be lost before this server knows the outcome.
+func (s *server) noteEnded(m *core.Message) {
+	if !s.folders.replaces || m.Type != core.MsgForget {
+		return
+	}
+	if _, knows := paxoscommit.Recall(s.process.Machine(), s.acceptor(), m.Tx); !knows {
+		select {
+		case s.hasEnded <- struct{}{}:
+		default: // it wakes already
+		}
+	}
+}
+
+// hearEnded calls hearNewlyEnded again and again. heard has, for each other server, the number of
+// the last transaction that it has reported.
 func (s *server) hearEnded(ctx context.Context, heard []uint32) {
 	told := ""
 	for wait := time.Second; ; {
 		select {
 		case <-time.After(wait):
+		case <-s.hasEnded:
+			wait = time.Second
+			time.Sleep(time.Second / 4) // the others must have heard it too, and more may follow
 		case <-ctx.Done():
 			return
 		}
 		err := s.hearNewlyEnded(ctx, heard)
 		if err == nil {
-			wait = min(2*wait, 30*time.Second)
+			wait *= 2
 			continue
 		}
 		wait = min(wait, 10*time.Second)
@@ -136,9 +154,9 @@ func (s *server) hearNewlyEnded(ctx context.Context, heard []uint32) error {
 type age int
 
 const (
-	dropped   age = iota // another server has dropped it already
+	oldest    age = iota // another server has dropped it already
 	inherited            // another server was told it too, so it is older than that server's folder
-	recent               // all others have taken part in it
+	recent               // all others know first-hand what they have accepted in it
 	ages
 )
 
@@ -163,7 +181,7 @@ func (s *server) conclude(ctx context.Context, list []uint64) ([ages][]core.Mess
 func (s *server) ageOf(said []core.Message) age {
 	switch {
 	case len(said) < len(s.Servers)-1:
-		return dropped
+		return oldest
 	case slices.ContainsFunc(said, func(m core.Message) bool { return m.Type != core.MsgPhase1b }):
 		return inherited
 	}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 
 	"paxoscommit/internal/link"
@@ -21,7 +20,8 @@ func (f *folders) addresses() map[int]string {
 	return all
 }
 
-// noteAddress writes down where another server runs, and tells whether that is news.
+// noteAddress writes down where another server runs, and tells whether that is news. It does so
+// even if its own list has that address, because a service may have an older list.
 func (s *server) noteAddress(number int, address string) (isNew bool, err error) {
 	if number < 1 || number > len(s.Servers) || number == s.ID || address == "" {
 		return false, nil
@@ -29,7 +29,7 @@ func (s *server) noteAddress(number int, address string) (isNew bool, err error)
 	f := s.folders
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()
-	if address == cmp.Or(f.moved[number].Address(), s.Servers[number-1]) {
+	if address == f.moved[number].Address() {
 		return false, nil
 	}
 	return true, f.write(folderNote{Server: number, Address: address})
@@ -40,6 +40,8 @@ func (s *server) noteAddress(number int, address string) (isNew bool, err error)
 func (s *server) followNewServer(ctx context.Context, h *link.Hello) error {
 	isNew, err := s.noteAddress(int(h.Server), h.Addresses[int(h.Server)])
 	if isNew && s.takesPart() {
+		s.Log.Info("closes the connections of services, to tell them the address of a new server",
+			"number", h.Server, "address", h.Addresses[int(h.Server)])
 		s.do(ctx, func() {
 			for l := range s.services.links {
 				l.Close()

@@ -22,12 +22,12 @@ const sourceBits = 27
 // never forgets one.
 type sources struct {
 	list  []uint32
-	known sync.Map // read without the turn
+	known sync.Map // the place of each in list; read without the turn
 }
 
 func (s *sources) add(list []uint32) {
 	for _, source := range list {
-		if _, known := s.known.LoadOrStore(source, true); !known {
+		if _, known := s.known.LoadOrStore(source, len(s.list)); !known {
 			s.list = append(s.list, source)
 		}
 	}
