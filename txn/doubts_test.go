@@ -268,7 +268,8 @@ func TestRetiredWithoutServers(t *testing.T) {
 func TestAnswersOfServers(t *testing.T) {
 	unheard := &link.Status{Became: link.BecameUnheard}
 	replaced := &link.Status{Became: link.BecameUnheard, Silent: true}
-	open, forgotten := &link.Status{Became: link.BecameOpen}, &link.Status{Became: link.BecameForgotten}
+	open := &link.Status{Became: link.BecameOpen}
+	forgotten := &link.Status{Became: link.BecameForgotten}
 	for _, c := range []struct {
 		all  []*link.Status
 		want link.Became

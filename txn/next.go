@@ -207,7 +207,7 @@ func together(all []*link.Status) (link.Became, error) {
 		outcome == link.BecameForgotten:
 		return outcome, nil
 	case !canDecide && replaced != 0:
-		return "", fmt.Errorf("it began before server %s was replaced, and too few of the others answer: "+
+		return "", fmt.Errorf("it began before server %s was replaced, and too few others answer: "+
 			"read \"A disk is lost\" in docs/runbook.md", joined(replaced))
 	// A majority that has not heard of a transaction decides it as soon as a service asks.
 	case outcome != link.BecameUnknown, canDecide && !slices.Contains(said, link.BecameForgotten):
