@@ -19,9 +19,10 @@ type simLog struct {
 	replayed int // how many records that one had, unless it has been started again
 	alive    context.Context
 
-	isOld bool                // an older copy has taken over once
-	lost  map[int]bool        // rows that may have missed a transaction since then
-	from  map[string]*simPool // which service has prepared a transaction, by its id
+	isOld    bool                // an older copy has taken over once
+	lost     map[int]bool        // rows that may have missed a transaction since then
+	reopened map[string]bool     // transactions whose end it has lost, by name
+	from     map[string]*simPool // which service has prepared a transaction, by its id
 }
 
 // simRecord says that something was prepared, or has ended, or was committed at once.
@@ -82,6 +83,7 @@ func (d *simDB) comeBack(ctx context.Context, h *simtime.Host) {
 	defer d.mu.Unlock()
 	d.alive, d.replayed = ctx, 0
 	if h.Life == 1 {
+		d.reopened = map[string]bool{}
 		return
 	}
 	switch choice := h.Random(4); {
@@ -103,7 +105,7 @@ func (d *simDB) comeBack(ctx context.Context, h *simtime.Host) {
 // old returns how many records an older copy has. It lacks only what services can notice: not a
 // whole transaction, and nothing prepared in MariaDB, which has no timelines. Callers hold mu.
 func (d *simDB) old(h *simtime.Host) int {
-	open := map[string]bool{} // again
+	open := maps.Clone(d.reopened) // two older copies must not lose a whole transaction either
 	for n := len(d.log); n > 0; n-- {
 		r := &d.log[n-1]
 		if r.name == "" || !r.isEnd && (d.maria || open[r.name]) || h.Random(8) == 0 {
@@ -124,7 +126,7 @@ func (d *simDB) takeOver(n int) {
 		switch {
 		case r.name == "":
 		case r.isEnd:
-			d.held[r.name], d.used[r.name] = r.held, "prepared"
+			d.held[r.name], d.used[r.name], d.reopened[r.name] = r.held, "prepared", true
 		default:
 			delete(d.held, r.name)
 			d.used[r.name] = "rolled back"
