@@ -19,6 +19,7 @@ func (s *server) watch(ctx context.Context) {
 		select {
 		case <-time.After(time.Second):
 			s.host.Do(s.look)
+			s.host.Do(s.finishOutlived)
 			s.failed(checkLog(s.folders.log))
 			s.failed(checkLog(*s.log.Load()))
 		case <-ctx.Done():

@@ -1,11 +1,16 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
+	"paxoscommit/core"
+	"paxoscommit/core/paxoscommit"
 	"paxoscommit/internal/link"
 )
 
@@ -128,4 +133,21 @@ func (s *server) inspect(h *link.Hello) (mark string) {
 		}
 	}
 	return ""
+}
+
+// finishOutlived finishes the open transactions about which most servers are silent. No ballot can
+// decide them, and no database held one when the last of these servers was replaced. They are open
+// here because this server has missed their end, and would keep an alert on for ever.
+func (s *server) finishOutlived() {
+	for _, tx := range slices.SortedFunc(maps.Keys(s.since), core.TxID.Compare) {
+		if len(s.Servers)-s.folders.silentAbout(link.Source(tx)).Len() >= s.layout.Majority() ||
+			time.Since(s.since[tx]) < s.Quiet || s.outcomes.values[tx] != core.NoValue {
+			continue
+		}
+		said, _ := paxoscommit.Recall(s.process.Machine(), s.acceptor(), tx)
+		s.process.Deliver(&core.Message{
+			Type: core.MsgForget, From: core.Role{Kind: core.Leader, ID: uint8(s.ID)}, To: s.acceptor(),
+			Tx: tx, Members: cmp.Or(said.Members, core.FullSet(s.layout.RMs)),
+		})
+	}
 }
