@@ -44,7 +44,7 @@ func TestEveryState(t *testing.T) {
 
 // remembering is the protocol with resource managers that keep each outcome for ever. A late
 // message then gets its answer at once, and does not begin the transaction again. So this protocol
-// has far fewer states than the one that ships, and larger worlds of it can be explored.
+// is explored in seconds where the one that ships needs minutes.
 type remembering struct {
 	Protocol
 	rules
