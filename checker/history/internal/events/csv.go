@@ -120,7 +120,7 @@ func (p *parser) tableRow(text []byte) (end int, err error) {
 		return 0, p.errorf("this row has %d values, and the table has %d names", len(cells),
 			len(p.table.names))
 	}
-	if len(cells) < p.table.fewest && p.in.open && end+1 == len(text) { // No line break ends it.
+	if len(cells) < p.table.fewest && len(bytes.TrimSpace(text[end:])) == 0 { // Perhaps the last row.
 		return 0, fmt.Errorf("this row has %s, and the others have more: %w",
 			Counted(len(cells), "value"), errCut)
 	}
