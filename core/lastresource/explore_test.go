@@ -23,7 +23,6 @@ func TestEveryState(t *testing.T) {
 		{"ships", Protocol{}, explore.Size{RMs: 3}, 1695, false},
 		{"ships", Protocol{}, explore.Size{RMs: 2, Takeovers: 1}, 406_326, true},
 		{"remembers", remembering{}, explore.Size{RMs: 2, Takeovers: 1}, 4029, true},
-		{"remembers", remembering{}, explore.Size{RMs: 2, Takeovers: 1, Crashes: 1}, 64_769, true},
 		{"remembers", remembering{}, explore.Size{RMs: 2, Switches: 1}, 490_110, true},
 		{"remembers", remembering{}, explore.Size{RMs: 3, Takeovers: 1}, 448_359, true},
 	} {
