@@ -110,8 +110,7 @@ func (p *postgres) confirm(
 		read = "(select bits from paxoscommit.identity)"
 	}
 	a, err := s.ask(ctx, "select "+p.moment+", "+status+", "+read+", "+
-		"set_config('synchronous_commit', 'on', true), "+
-		"set_config('client_min_messages', 'warning', true), "+
+		pgRaiseSync+", set_config('client_min_messages', 'warning', true), "+
 		"pg_logical_emit_message(true, 'paxoscommit', '')")
 	switch {
 	case err != nil:
@@ -137,14 +136,20 @@ type witness interface {
 }
 
 type pgWitness struct {
-	db *postgres
-	s  pgSession
+	db   *postgres
+	s    pgSession
+	role roleSwitch // to the owner of the transaction, or zero
 }
 
 func (w pgWitness) finish(
 	ctx context.Context, name string, commit bool,
 ) (isGone, isSure bool, err error) {
-	a, err := w.s.ask(ctx, pgFinish(commit)+name+"'")
+	var a answer
+	if query := pgFinish(commit) + name + "'"; w.role == (roleSwitch{}) {
+		a, err = w.s.ask(ctx, query)
+	} else {
+		a, err = w.s.askAs(ctx, w.role, query)
+	}
 	if isCode(err, "42704") {
 		return true, false, nil
 	}

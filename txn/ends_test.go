@@ -53,6 +53,8 @@ type deafBranch struct {
 	wakes chan struct{}
 }
 
+func (d *deafBranch) seal(context.Context) error { return nil }
+
 func (d *deafBranch) wrote(context.Context) bool { return true }
 
 func (d *deafBranch) leave() {}

@@ -45,6 +45,7 @@ type quickBranch struct {
 	db *quick
 }
 
+func (b *quickBranch) seal(context.Context) error    { return nil }
 func (b *quickBranch) wrote(context.Context) bool    { return true }
 func (b *quickBranch) prepare(context.Context) error { return nil }
 func (b *quickBranch) leave()                        {}

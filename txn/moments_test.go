@@ -204,17 +204,17 @@ func TestBadMoments(t *testing.T) {
 	}
 }
 
-// TestReaderThatCannotCommit: a database that was only read does not say whether the reads still
+// TestReaderThatCannotCommit: a serializable branch that only read does not say whether the reads
 // hold. What was written because of them must not be committed.
 func TestReaderThatCannotCommit(t *testing.T) {
 	a, b := pair(t, servers.PostgreSQL)
 	p := newTap(t, a)
 	client := newCluster(t).open(nil, a.Database, b.Database)
-	tx, err := client.Begin(limited(t), a.Database, b.Database)
+	tx, err := client.Begin(limited(t), Isolated(a.Database, sql.LevelSerializable), b.Database)
 	require.NoError(t, err)
 	require.NoError(t, a.run(tx.in(a.Database), "select n from things"))
 	require.NoError(t, b.run(tx.in(b.Database), add))
-	p.arm("commit", lost)
+	p.arm("commit\x00", lost) // the whole statement
 	require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted)
 	b.holds(t, 0)
 }

@@ -1,0 +1,108 @@
+package sqlconn
+
+import (
+	"database/sql/driver"
+	"io"
+	"reflect"
+	"slices"
+)
+
+// rows passes the driver's rows, and their optional interfaces, through the gate.
+type rows struct {
+	conn    *conn
+	inner   driver.Rows
+	stop    func() // ends the context of the query
+	columns []string
+	buffer  []byte // holds the []byte values of the current row
+}
+
+func (r *rows) Columns() []string { return r.columns }
+
+// Next copies []byte values, because Seal lets the driver reuse its buffer while the caller may
+// still hold a sql.RawBytes.
+func (r *rows) Next(values []driver.Value) error {
+	return r.conn.gate.use(func(driver.Conn) error {
+		if err := r.inner.Next(values); err != nil {
+			return r.conn.report(err)
+		}
+		r.buffer = r.buffer[:0]
+		for i, v := range values {
+			if b, ok := v.([]byte); ok && b != nil {
+				from := len(r.buffer)
+				r.buffer = append(r.buffer, b...)
+				values[i] = slices.Clip(r.buffer[from:])
+			}
+		}
+		return nil
+	})
+}
+
+func (r *rows) Close() error {
+	return ignoreSealed(r.conn.gate.use(func(driver.Conn) error { return r.close() }))
+}
+
+func (r *rows) close() error {
+	g := r.conn.gate
+	g.rows = slices.DeleteFunc(g.rows, func(other *rows) bool { return other == r })
+	defer r.stop()
+	return r.conn.report(r.inner.Close())
+}
+
+// optional calls f if the driver's rows implement T.
+func optional[T any](r *rows, f func(T)) error {
+	return r.conn.gate.use(func(driver.Conn) error {
+		if inner, ok := r.inner.(T); ok {
+			f(inner)
+		}
+		return nil
+	})
+}
+
+// HasNextResultSet is true after Seal, so that NextResultSet reports why the rows have ended.
+func (r *rows) HasNextResultSet() (has bool) {
+	err := optional(r, func(i driver.RowsNextResultSet) { has = i.HasNextResultSet() })
+	return has || err != nil
+}
+
+func (r *rows) NextResultSet() error {
+	result := io.EOF
+	err := optional(r, func(i driver.RowsNextResultSet) {
+		if result = r.conn.report(i.NextResultSet()); result == nil {
+			r.columns = i.Columns()
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return result
+}
+
+func (r *rows) ColumnTypeScanType(n int) reflect.Type {
+	t := reflect.TypeFor[any]()
+	_ = optional(r, func(i driver.RowsColumnTypeScanType) { t = i.ColumnTypeScanType(n) })
+	return t
+}
+
+func (r *rows) ColumnTypeDatabaseTypeName(n int) (name string) {
+	_ = optional(r, func(i driver.RowsColumnTypeDatabaseTypeName) {
+		name = i.ColumnTypeDatabaseTypeName(n)
+	})
+	return name
+}
+
+func (r *rows) ColumnTypeLength(n int) (length int64, ok bool) {
+	_ = optional(r, func(i driver.RowsColumnTypeLength) { length, ok = i.ColumnTypeLength(n) })
+	return length, ok
+}
+
+func (r *rows) ColumnTypeNullable(n int) (nullable, ok bool) {
+	_ = optional(r, func(i driver.RowsColumnTypeNullable) { nullable, ok = i.ColumnTypeNullable(n) })
+	return nullable, ok
+}
+
+func (r *rows) ColumnTypePrecisionScale(n int) (precision, scale int64, ok bool) {
+	_ = optional(r, func(i driver.RowsColumnTypePrecisionScale) {
+		precision, scale, ok = i.ColumnTypePrecisionScale(n)
+	})
+	return precision, scale, ok
+}

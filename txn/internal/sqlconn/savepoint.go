@@ -1,0 +1,85 @@
+package sqlconn
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+)
+
+// BeginTx starts the branch's own *sql.Tx, or else a savepoint.
+func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
+	if c.isRoot {
+		return rootTx{c.gate}, nil
+	}
+	if options != (driver.TxOptions{}) {
+		return nil, errors.New("txn: a transaction of DB(tx) is a savepoint, which has no options: " +
+			"pass nil, and set the isolation level with txn.Isolated")
+	}
+	g, s := c.gate, &savepoint{conn: c}
+	// admit accepts the handle that has the savepoint, but a second one would replace the first.
+	err := g.Guard(func() error {
+		if g.savepoint != nil {
+			return ErrSavepoint
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s, s.send(ctx, "savepoint", func() { g.savepoint, s.restore = c, g.observer.OnSavepoint() })
+}
+
+// rootTx ends nothing in the database. Either method vetoes the commit, and Commit fails: its
+// caller would otherwise act on work that may still abort.
+type rootTx struct{ gate *Gate }
+
+func (r rootTx) Rollback() error { return r.veto(ErrRollback) }
+
+func (r rootTx) Commit() error {
+	if err := r.veto(ErrCommit); err != nil {
+		return err
+	}
+	return ErrCommit
+}
+
+func (r rootTx) veto(why error) error {
+	return r.gate.Guard(func() error { r.gate.veto = why; return nil })
+}
+
+// savepoint is a transaction of Gate.DB. If it cannot be ended it stays open, so that Seal vetoes
+// the commit.
+type savepoint struct {
+	conn    *conn
+	restore func()
+}
+
+// send runs a command on the savepoint. After success it calls done, still inside the gate.
+func (s *savepoint) send(ctx context.Context, command string, done func()) error {
+	query := command + " paxoscommit_nested"
+	return s.conn.run(ctx, query, func(ctx context.Context, inner driver.Conn) (*rows, error) {
+		_, err := exec(ctx, inner, query)
+		if err == nil {
+			done()
+		}
+		return nil, err
+	})
+}
+
+func (s *savepoint) release() error {
+	return s.send(context.Background(), "release savepoint", func() { s.conn.gate.savepoint = nil })
+}
+
+func (s *savepoint) Commit() error {
+	err := s.release()
+	if err != nil { // as after a failed COMMIT, the work is undone
+		_ = s.Rollback()
+	}
+	return err
+}
+
+func (s *savepoint) Rollback() error {
+	if err := s.send(context.Background(), "rollback to savepoint", s.restore); err != nil {
+		return err
+	}
+	return s.release()
+}

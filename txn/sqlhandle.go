@@ -1,0 +1,122 @@
+package txn
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"reflect"
+	"slices"
+
+	"paxoscommit/txn/internal/sqlconn"
+)
+
+// sqlHandle has the methods of MariaTx and PostgresTx. They forward to the branch's *sql.Tx, and
+// also report errors that never reach the driver, such as an ended context.
+type sqlHandle struct {
+	gate     *sqlconn.Gate
+	prepared []*sql.Stmt // for StmtContext; guarded by the gate
+}
+
+// ExecContext is like sql.Tx.ExecContext.
+func (h *sqlHandle) ExecContext(
+	ctx context.Context, query string, args ...any,
+) (sql.Result, error) {
+	result, err := h.gate.Tx().ExecContext(ctx, query, args...)
+	return result, h.gate.Report(err)
+}
+
+// QueryContext is like sql.Tx.QueryContext: the end of the transaction closes the rows.
+func (h *sqlHandle) QueryContext(
+	ctx context.Context, query string, args ...any,
+) (*sql.Rows, error) {
+	rows, err := h.gate.Tx().QueryContext(ctx, query, args...)
+	return rows, h.gate.Report(err)
+}
+
+// QueryRowContext is like sql.Tx.QueryRowContext.
+func (h *sqlHandle) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
+	row := h.gate.Tx().QueryRowContext(ctx, query, args...)
+	_ = h.gate.Report(row.Err()) // the caller gets it from Scan
+	return row
+}
+
+// PrepareContext is like sql.Tx.PrepareContext: the end of the transaction closes the statement.
+func (h *sqlHandle) PrepareContext(ctx context.Context, query string) (*sql.Stmt, error) {
+	stmt, err := h.gate.Tx().PrepareContext(ctx, query)
+	if err != nil {
+		return nil, h.gate.Report(err)
+	}
+	_ = h.gate.Guard(func() error { h.prepared = append(h.prepared, stmt); return nil })
+	return stmt, nil
+}
+
+// Conn returns the pool's own connection, whose Raw yields the driver's connection, for example for
+// CopyFrom of pgx. Unlike the other handles it is not guarded. Do not begin, commit or close
+// anything on it, and finish all calls on it before the transaction ends: a statement that races
+// with the end can commit on its own. DB(tx).Conn returns a guarded *sql.Conn.
+func (h *sqlHandle) Conn(ctx context.Context) (*sql.Conn, error) { return h.gate.Expose(ctx) }
+
+// Commit always returns an error: call Tx.Commit. Commit and Rollback exist so that gorm takes this
+// value for a transaction, in which gorm's Transaction makes a savepoint.
+func (h *sqlHandle) Commit() error { return errCommitAll }
+
+// Rollback always returns an error: call Tx.Rollback.
+func (h *sqlHandle) Rollback() error { return errCommitAll }
+
+// StmtContext is like sql.Tx.StmtContext: it returns a statement of the pool for this transaction.
+// It prepares each text once, because gorm calls it for every execution, and MariaDB limits the
+// number of prepared statements.
+func (h *sqlHandle) StmtContext(ctx context.Context, stmt *sql.Stmt) *sql.Stmt {
+	var query string
+	var own *sql.Stmt
+	err := h.gate.Guard(func() (err error) {
+		if query, err = stmtText(stmt); err != nil {
+			return err
+		}
+		h.prepared = slices.DeleteFunc(h.prepared, isStmtClosed)
+		for _, candidate := range h.prepared {
+			if text, _ := stmtText(candidate); text == query {
+				own = candidate
+			}
+		}
+		return nil
+	})
+	if err == nil && own == nil {
+		own, err = h.PrepareContext(ctx, query)
+	}
+	if err != nil {
+		return failingStmt(err)
+	}
+	return own
+}
+
+// stmtText reads a field for which database/sql has no method. If a later Go renames it, or the
+// field of isStmtClosed, stmtText returns an error.
+func stmtText(stmt *sql.Stmt) (string, error) {
+	fields := reflect.ValueOf(stmt).Elem()
+	text, closed := fields.FieldByName("query"), fields.FieldByName("closed")
+	if text.Kind() != reflect.String || closed.Kind() != reflect.Bool {
+		return "", errors.New("txn: cannot read a prepared statement: use PrepareContext")
+	}
+	return text.String(), nil
+}
+
+func isStmtClosed(stmt *sql.Stmt) bool {
+	return reflect.ValueOf(stmt).Elem().FieldByName("closed").Bool()
+}
+
+// failingStmt returns a statement that returns err whenever it runs. Only a sql.Tx can make such a
+// statement, and does so if its context has ended.
+func failingStmt(err error) *sql.Stmt {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	return new(sql.Tx).StmtContext(endedWith{ended, err}, nil)
+}
+
+// endedWith is a context that has ended with an error of our choice.
+type endedWith struct {
+	context.Context
+	err error
+}
+
+func (c endedWith) Err() error { return c.err }
