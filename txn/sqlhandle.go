@@ -21,7 +21,7 @@ type sqlHandle struct {
 func (h *sqlHandle) ExecContext(
 	ctx context.Context, query string, args ...any,
 ) (sql.Result, error) {
-	result, err := h.gate.Tx().ExecContext(ctx, query, args...)
+	result, err := h.gate.ExecContext(ctx, query, args...)
 	return result, h.gate.Report(err)
 }
 

@@ -113,6 +113,38 @@ func (g *Gate) DB() *sql.DB {
 	return g.db
 }
 
+// ExecContext is Tx().ExecContext. While no handle exists it uses the pinned connection, because a
+// *sql.Tx starts two goroutines, which cost a short transaction about a tenth of its processor time.
+func (g *Gate) ExecContext(
+	ctx context.Context, query string, args ...any,
+) (result sql.Result, err error) {
+	isDirect := false
+	err = g.Guard(func() error {
+		if isDirect = !g.hasTx.Load() && !g.hasDB.Load() && g.exposed == nil; !isDirect {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		ctx, stop := g.watch(ctx)
+		defer stop()
+		err := g.observer.BeforeStatement(ctx, query)
+		if err == nil {
+			result, err = g.conn.ExecContext(ctx, query, args...)
+		}
+		if err = explainInterrupt(ctx, err); err != nil {
+			g.observer.OnError(err)
+			return err
+		}
+		g.observer.AfterExec(query, result)
+		return nil
+	})
+	if err != nil || isDirect {
+		return result, err
+	}
+	return g.Tx().ExecContext(ctx, query, args...)
+}
+
 // Expose returns the pinned connection itself. The gate does not guard it.
 func (g *Gate) Expose(ctx context.Context) (*sql.Conn, error) {
 	err := g.Guard(func() error {

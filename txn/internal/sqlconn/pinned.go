@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
+	"net"
 	"time"
 )
 
@@ -85,6 +87,14 @@ func WatchContext(ctx context.Context, closeSocket func()) (stop func()) {
 			<-returned
 		}
 	}
+}
+
+// explainInterrupt adds the context's error if WatchContext has closed the socket.
+func explainInterrupt(ctx context.Context, err error) error {
+	if errors.Is(err, net.ErrClosed) && ctx.Err() != nil {
+		return errors.Join(ctx.Err(), err)
+	}
+	return err
 }
 
 // The functions below fall back to the methods without a context, as database/sql does. COPY in

@@ -1,0 +1,196 @@
+package txn
+
+import (
+	"context"
+	"database/sql"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func withRecoveryPool(db Database, pool *sql.DB) Database {
+	if m, ok := db.(*MariaSQL); ok {
+		return m.WithRecoveryPool(pool)
+	}
+	return db.(*PostgresDB).WithRecoveryPool(pool)
+}
+
+// scans reports whether a recovery scan succeeds.
+func scans(t *testing.T, db Database) func() bool {
+	return func() bool {
+		_, err := db.prepared(within(t, 2*time.Second), namePrefix, 0)
+		return err == nil
+	}
+}
+
+// TestRecoveryFollowsMariaDBSwitchover: the old primary becomes read-only and keeps its sessions.
+// Scans there would succeed, and miss what is prepared on the new one.
+func TestRecoveryFollowsMariaDBSwitchover(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	old, next := newAccount(t, 1, "mysql"), newAccount(t, 2, "mysql")
+	name := newWire(t, old.server.Address())
+	db := old.connect(t, 1, old.urlVia(name.address))
+	defer db.close()
+	require.Empty(t, listed(t, db))
+	old.admin(t, "set global read_only = 1")
+	defer old.admin(t, "set global read_only = 0")
+	name.lead(next.server.Address())
+	b := next.prepareAdd(t, "moved")
+	defer func() { require.NoError(t, b.finish(limited(t), false)) }()
+	require.Eventually(t, func() bool {
+		names, _ := db.prepared(limited(t), "px1_conform_", 0)
+		return len(names) == 1
+	}, patience, 100*time.Millisecond)
+}
+
+// TestRecoveryLeavesStandby: for a moment the address leads to a standby.
+func TestRecoveryLeavesStandby(t *testing.T) {
+	t.Parallel()
+	primary := second(t)
+	standby, err := primary.server.Standby()
+	require.NoError(t, err)
+	defer func() { require.NoError(t, standby.Stop()) }()
+	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
+		name, a := newWire(t, standby.Address()), &account{subject: primary, driver: driver}
+		db := a.connect(t, 1, a.urlVia(name.address))
+		defer db.close()
+		for range 2 {
+			_, err := db.prepared(limited(t), namePrefix, 0)
+			require.ErrorIs(t, err, errStandby)
+		}
+		name.lead(primary.server.Address())
+		require.Eventually(t, scans(t, db.Database), patience, 100*time.Millisecond)
+	})
+}
+
+// TestRecoveryReplacesFrozenConnection: the old connections lead to a machine that has vanished.
+func TestRecoveryReplacesFrozenConnection(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+		a := newAccount(t, 1, driver)
+		proxy := newBlackHole(t, a.server.Address())
+		db := a.connect(t, 1, a.urlVia(proxy.address))
+		defer db.close()
+		defer proxy.cut()
+		require.Empty(t, listed(t, db))
+		proxy.freeze()
+		require.Eventually(t, scans(t, db.Database), patience, 10*time.Millisecond)
+	})
+}
+
+// TestLibPQReturnsWhenServerVanishes, in a statement and in the commit.
+func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	for _, trigger := range []string{"update things", "select n", "PREPARE TRANSACTION", pgProbe} {
+		t.Run(trigger, func(t *testing.T) {
+			c, a, b := newAccounts(t, "postgres", prepares)
+			proxy := newBlackHole(t, a.server.Address())
+			d := openDuo(c, a.connect(t, 1, a.urlVia(proxy.address)), b)
+			defer proxy.cut()
+			proxy.trigger.Store(&trigger)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			result := make(chan error, 1)
+			go func() {
+				result <- d.Do(ctx, d.both, func(tx *Tx) error {
+					err := d.a.change(ctx, tx, 1, 1)
+					if err == nil {
+						err = d.a.scan(ctx, tx, "select n from things", new(int))
+					}
+					return err
+				})
+			}()
+			if strings.HasPrefix(trigger, "PREPARE") {
+				wait(t, "the one-phase commit", result)
+				go func() { result <- d.transfer(ctx, 1) }()
+			}
+			require.Eventually(t, func() bool { return proxy.trigger.Load() == nil }, patience,
+				time.Millisecond)
+			cancel()
+			require.Error(t, wait(t, "Do", result))
+		})
+	}
+}
+
+// TestRecoveryReconnectsWhilePoolIsFull: requests fill the pool while they wait for the locks of an
+// in-doubt transaction, and then all connections break once.
+func TestRecoveryReconnectsWhilePoolIsFull(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	forDrivers(t, stdDrivers, func(t *testing.T, driver string) {
+		for _, dedicated := range []bool{false, true} {
+			a := newAccount(t, 1, driver)
+			proxy := newBlackHole(t, a.server.Address())
+			url := a.urlVia(proxy.address)
+			if driver == "mysql" {
+				url += "&innodb_lock_wait_timeout=100"
+			}
+			db := a.connect(t, 1, url)
+			db.pool.SetMaxOpenConns(4)
+			if dedicated {
+				withRecoveryPool(db.Database, openSQL(t, driver, url))
+			}
+			a.prepareAdd(t, "full").leave()
+			require.Len(t, listed(t, db), 1)
+			ctx, stop := context.WithCancel(t.Context())
+			var requests sync.WaitGroup
+			for range 16 {
+				requests.Go(func() {
+					for ctx.Err() == nil {
+						_, _ = db.pool.ExecContext(ctx, "update things set n = n where id = 1")
+					}
+				})
+			}
+			isFull := func() bool { return db.pool.Stats().InUse >= 4 }
+			require.Eventually(t, isFull, patience, time.Millisecond)
+			proxy.cut()
+			require.Eventually(t, func() bool {
+				require.True(t, !dedicated || db.pool.Stats().MaxOpenConnections == 4)
+				return db.finish(within(t, 2*time.Second), "px1_conform_full", true) == nil
+			}, 30*time.Second, 100*time.Millisecond)
+			stop()
+			requests.Wait()
+			db.close()
+			a.holds(t, 1)
+			require.Eventually(t, func() bool { return db.pool.Stats().MaxOpenConnections == 4 },
+				patience, time.Millisecond)
+		}
+	})
+}
+
+// TestRecoveryPoolMustLeadToSameDatabase. With it, the main pool may have one connection.
+func TestRecoveryPoolMustLeadToSameDatabase(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, stdDrivers, func(t *testing.T, driver string) {
+		c, a, b := newAccounts(t, driver, prepares)
+		a.pool.SetMaxOpenConns(1)
+		withRecoveryPool(a.Database, openSQL(t, driver, a.url()))
+		d := openDuo(c, a, b)
+		require.NoError(t, d.transfer(limited(t), 1))
+		require.Zero(t, a.pool.Stats().InUse)
+		if driver == "mysql" {
+			skipShort(t) // it needs a second MariaDB
+		}
+		wrong := withRecoveryPool(a.connect(t, 1, a.url()).Database, newAccount(t, 2, driver).pool)
+		_, err := Open(limited(t), Config{Cluster: c.name, Databases: []Database{wrong}, mayLose: true})
+		require.ErrorContains(t, err, "give WithRecoveryPool the same database")
+	})
+}
+
+// TestRecoveryReturnsNoModifiedConnection: it turns autocommit on, which the pool has turned off.
+func TestRecoveryReturnsNoModifiedConnection(t *testing.T) {
+	t.Parallel()
+	a := newAccount(t, 1, "mysql")
+	db := a.connect(t, 1, a.url("autocommit=0"))
+	require.Empty(t, listed(t, db))
+	db.close()
+	var autocommit bool
+	require.NoError(t, db.pool.QueryRow("select @@autocommit").Scan(&autocommit))
+	require.False(t, autocommit)
+}
