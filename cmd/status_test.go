@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/link"
+	"paxoscommit/internal/loopback"
 	"paxoscommit/node/server"
 
 	"github.com/stretchr/testify/require"
@@ -21,7 +22,10 @@ import (
 func sockets(t *testing.T) (all [3]net.Listener, addresses string) {
 	var list []string
 	for i := range all {
-		socket, err := net.Listen("tcp", "127.0.0.1:0")
+		port, err := loopback.Reserve()
+		require.NoError(t, err)
+		t.Cleanup(port.Release)
+		socket, err := net.Listen("tcp", port.Address())
 		require.NoError(t, err)
 		t.Cleanup(func() { socket.Close() })
 		all[i], list = socket, append(list, socket.Addr().String())
@@ -56,9 +60,7 @@ func TestStatusOfServers(t *testing.T) {
 	require.Contains(t, text, "connection refused")
 
 	socket, err := net.Listen("tcp", all[2].Addr().String())
-	if err != nil {
-		t.Skip("another program has taken the port: ", err)
-	}
+	require.NoError(t, err)
 	all[2] = socket
 	run(2)
 	begin := time.Now()

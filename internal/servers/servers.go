@@ -25,6 +25,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"paxoscommit/internal/loopback"
 )
 
 // ErrMissing says which program is not installed, and which package has it.
@@ -35,6 +37,9 @@ const patience = 2 * time.Minute
 
 // inUse is what PostgreSQL says as long as a process of its killed predecessor lives.
 const inUse = "is still in use"
+
+// mariaLogSize shrinks the redo log, which every new server would fill with 96 MB of zeros.
+const mariaLogSize = "--innodb-log-file-size=16M"
 
 // Kind is a kind of database server.
 type Kind int
@@ -58,7 +63,7 @@ type Server struct {
 	kind      Kind
 	dir       string // data, log and socket
 	temporary bool   // Stop removes dir
-	port      int
+	port      *loopback.Port
 	settings  []string // name=value
 	path      string   // SERVERS_PATH when it was made
 	process   *exec.Cmd
@@ -98,14 +103,9 @@ func Start(kind Kind, dir string, settings ...string) (*Server, error) {
 }
 
 // reserve chooses a port and makes the folder.
-func (s *Server) reserve() error {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return fmt.Errorf("servers: %w", err)
-	}
-	s.port = free.Addr().(*net.TCPAddr).Port
+func (s *Server) reserve() (err error) {
 	folder := "" // to remove
-	if err = free.Close(); err == nil && s.dir == "" {
+	if s.port, err = loopback.Reserve(); err == nil && s.dir == "" {
 		s.dir, err = os.MkdirTemp("", "db")
 		s.temporary, folder = err == nil, s.dir
 	}
@@ -133,7 +133,7 @@ func (s *Server) prepare() error {
 		name = "mariadb-install-db"
 		args = []string{
 			"--no-defaults", "--datadir=" + s.data(), "--auth-root-authentication-method=normal",
-			"--skip-test-db", "--skip-name-resolve",
+			"--skip-test-db", "--skip-name-resolve", mariaLogSize,
 		}
 	}
 	return s.run(name, args...)
@@ -156,19 +156,21 @@ func (s *Server) Restart() error {
 // time.
 func (s *Server) launch(deadline time.Time) error {
 	name, args := "postgres", []string{
-		"-D", s.data(), "-p", fmt.Sprint(s.port), "-k", s.dir,
+		"-D", s.data(), "-p", fmt.Sprint(s.port.Number), "-k", s.dir,
 		"-c", "listen_addresses=127.0.0.1",
 	}
 	if s.kind == MariaDB {
 		name = "mariadbd"
 		args = []string{
 			"--no-defaults", "--datadir=" + s.data(), "--bind-address=127.0.0.1",
-			fmt.Sprintf("--port=%d", s.port), "--socket=" + filepath.Join(s.dir, "socket"),
+			fmt.Sprintf("--port=%d", s.port.Number), "--socket=" + filepath.Join(s.dir, "socket"),
 			"--pid-file=" + filepath.Join(s.dir, "pid"), "--skip-name-resolve",
 		}
 	}
 	if s.isMySQL() {
 		name, args = "mysqld", append(args, "--loose-mysqlx=OFF") // it would listen on a port of its own
+	} else if s.kind == MariaDB {
+		args = append(args, mariaLogSize)
 	}
 	for _, setting := range s.settings {
 		if s.kind == MariaDB {
@@ -218,7 +220,7 @@ func (s *Server) launch(deadline time.Time) error {
 // answers tells whether the server takes connections.
 func (s *Server) answers() bool {
 	if s.kind == PostgreSQL {
-		ready, err := s.command("pg_isready", "-q", "-h", "127.0.0.1", "-p", fmt.Sprint(s.port))
+		ready, err := s.command("pg_isready", "--quiet", "--dbname", s.URL())
 		return err == nil && ready.Run() == nil
 	}
 	conn, err := net.DialTimeout("tcp", s.Address(), time.Second)
@@ -233,7 +235,7 @@ func (s *Server) answers() bool {
 }
 
 // Address is host and port.
-func (s *Server) Address() string { return fmt.Sprintf("127.0.0.1:%d", s.port) }
+func (s *Server) Address() string { return s.port.Address() }
 
 // URL is what database/sql takes to connect as the administrator: with pgx for PostgreSQL, and
 // with go-sql-driver/mysql for MariaDB.
@@ -256,6 +258,9 @@ func (s *Server) Kill() {
 // ends with this program, however that ends, and its folder goes too.
 func (s *Server) Stop() error {
 	s.Kill()
+	if s.port != nil {
+		s.port.Release()
+	}
 	if s.guard == nil { // it has never got a folder, or was stopped before
 		return nil
 	}

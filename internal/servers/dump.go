@@ -1,0 +1,54 @@
+//go:build unix
+
+package servers
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strconv"
+)
+
+// clientSpecific matches lines of a dump that only clients as new as the dumping tool understand.
+var clientSpecific = regexp.MustCompile(`(?m)^(\\(un)?restrict |/\*M?!999999).*\n`)
+
+// Dump returns a script that creates a schema with its rows, from pg_dump or mariadb-dump.
+func (s *Server) Dump(schema string) ([]byte, error) {
+	name, args := "pg_dump", []string{"--inserts", "--no-owner", "--schema", schema}
+	if s.kind == MariaDB {
+		name = "mariadb-dump"
+		args = []string{"--compact", "--single-transaction", "--databases", schema}
+	}
+	script, err := s.client(nil, name, args...)
+	return clientSpecific.ReplaceAll(script, nil), err
+}
+
+// RunScript runs SQL with psql or mariadb, and stops at the first error.
+func (s *Server) RunScript(script []byte) error {
+	name, args := "psql", []string{"--no-psqlrc", "--set", "ON_ERROR_STOP=1"}
+	if s.kind == MariaDB {
+		name, args = "mariadb", nil
+	}
+	_, err := s.client(script, name, args...)
+	return err
+}
+
+// client runs a client program against this server as the administrator, and returns its output.
+func (s *Server) client(input []byte, name string, args ...string) ([]byte, error) {
+	target := []string{"--dbname", s.URL()}
+	if s.kind == MariaDB {
+		port := strconv.Itoa(s.port.Number)
+		target = []string{"--no-defaults", "--host", "127.0.0.1", "--port", port, "--user", "root"}
+	}
+	cmd, err := s.command(name, append(target, args...)...)
+	if err != nil {
+		return nil, err
+	}
+	var stderr bytes.Buffer
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("servers: %s: %w\n%s", name, err, tail(stderr.Bytes()))
+	}
+	return out, nil
+}
