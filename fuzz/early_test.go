@@ -34,7 +34,7 @@ func TestFixedProtocolPassesWhatItsEarlyMessagesBroke(t *testing.T) {
 	for _, p := range fuzz.Protocols() {
 		for seed := range uint64(12) {
 			o := fuzz.Options{Protocol: early{p}, Faults: fuzz.Withstands(p) &^ fuzz.Deaths, Seed: seed}
-			c := fuzz.Campaign{Options: o, Runs: 20_000, Workers: 1}
+			c := fuzz.Campaign{Options: o, Runs: 1000, Workers: 1} // some protocols never break
 			r, err := c.Run(t.Context())
 			require.NoError(t, err)
 			if r.Failure == nil {

@@ -20,6 +20,7 @@ import (
 // TestMariaDBCommitsNothingEarly: DDL, and a procedure with a COMMIT of its own, would commit what
 // the service then gives up. XA refuses both.
 func TestMariaDBCommitsNothingEarly(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	_, err := b.direct.Exec("create or replace procedure reserve() begin " +
 		"start transaction; update things set n = n where id = 2; commit; end")
@@ -37,6 +38,7 @@ func TestMariaDBCommitsNothingEarly(t *testing.T) {
 // TestMariaDBAfterADeadlock has rolled back all. What the service does next must not commit, even
 // if the service does not see that a statement has failed.
 func TestMariaDBAfterADeadlock(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	_, err := b.direct.Exec("create or replace procedure reserve() begin " +
 		"declare continue handler for 1213 begin end; update things set n = n where id = 2; end")
@@ -97,6 +99,7 @@ func TestMariaDBAfterADeadlock(t *testing.T) {
 
 // TestPostgreSQLOutsideOfATransaction would commit the decision alone.
 func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	for _, driver := range []string{"", "pgx", "postgres"} {
 		y := &subject{Database: reach(t, b.server, driver, nil), kind: b.kind}
@@ -116,6 +119,7 @@ func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
 
 // TestLateRefusal: the last database refuses its COMMIT, when the other one has prepared.
 func TestLateRefusal(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	c := withoutServers(t)
 	client := c.open(patient, a.Database, b.Database)
@@ -133,6 +137,7 @@ func TestLateRefusal(t *testing.T) {
 // TestNoRowIsNoAbort: a trigger keeps no decisions, for example to freeze a schema. Then nothing
 // commits, and nothing that is prepared is rolled back.
 func TestNoRowIsNoAbort(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	c := withoutServers(t)
 	client := c.open(nil, a.Database, b.Database)
@@ -151,10 +156,12 @@ func TestNoRowIsNoAbort(t *testing.T) {
 // TestWrongDecider: a service means another database by number 2. It leaves alone what it finds,
 // until one comes that means the right one.
 func TestWrongDecider(t *testing.T) {
+	t.Parallel()
 	for kind, options := range map[servers.Kind]string{
 		servers.PostgreSQL: "", servers.MariaDB: "?foreign_key_checks=0&default_storage_engine=MyISAM",
 	} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			wrong := newSubject(t, kind, "wrong")
 			var db Database
@@ -180,6 +187,7 @@ func TestWrongDecider(t *testing.T) {
 // TestSecondClusterOfThatName shares the last database. Although its days pass, it does not drop
 // what the first one needs.
 func TestSecondClusterOfThatName(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	c := withoutServers(t)
 	c.serviceDies(t, "decided", 1, a, b)
@@ -194,8 +202,10 @@ func TestSecondClusterOfThatName(t *testing.T) {
 
 // TestOutcomeIsNotTooEarly: a decision is written, but its COMMIT is still to come, and may fail.
 func TestOutcomeIsNotTooEarly(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			c := withoutServers(t)
 			one, two := c.open(patient, a.Database, b.Database), c.open(nil, a.Database, b.Database)
@@ -222,6 +232,7 @@ func TestOutcomeIsNotTooEarly(t *testing.T) {
 
 // TestFirstServices start at once, and no database has the tables.
 func TestFirstServices(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	for _, s := range []*subject{a, b} {
 		_, err := s.direct.Exec(strings.TrimSuffix("drop schema if exists paxoscommit cascade",
@@ -253,7 +264,8 @@ func TestFirstServices(t *testing.T) {
 // TestDecisionThatMayBeLost: the decider has committed, and a person or a time-out has cut its wait
 // for its standby. Only a warning says so, and the outcome is unknown until the standby is back.
 func TestDecisionThatMayBeLost(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	_, cut, back := standby(t, b)
 	c := withoutServers(t)
 	client := c.open(func(c *Config) {
@@ -277,6 +289,7 @@ func TestDecisionThatMayBeLost(t *testing.T) {
 
 // TestSettingsThatLoseDecisions: a database that does not sync may decide nothing.
 func TestSettingsThatLoseDecisions(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		s := newSubject(t, kind, "1")
 		_, err := Open(limited(t), Config{Cluster: "unsafe", Databases: []Database{s.Database}})
@@ -290,6 +303,7 @@ func TestSettingsThatLoseDecisions(t *testing.T) {
 // TestSyncsOfMariaDB: a binary log that is not synced loses commits too, because InnoDB relies on
 // it.
 func TestSyncsOfMariaDB(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ set, cure string }{
 		{"", ""},
 		{"innodb_flush_log_at_trx_commit=3", ""},
@@ -320,15 +334,12 @@ func TestSyncsOfMariaDB(t *testing.T) {
 
 // TestLastDatabaseNeedNotPrepare: a PostgreSQL as it comes decides. As the first one it is refused.
 func TestLastDatabaseNeedNotPrepare(t *testing.T) {
-	s, err := servers.Start(servers.PostgreSQL, "")
-	if testing.Short() && err != nil {
-		t.Skip(err)
-	}
-	require.NoError(t, err)
+	t.Parallel()
+	s := startServer(t, servers.PostgreSQL)
 	defer func() { require.NoError(t, s.Stop()) }()
 	a := newSubject(t, servers.MariaDB, "1")
 	c := withoutServers(t)
-	_, err = Open(limited(t), Config{
+	_, err := Open(limited(t), Config{
 		Cluster: c.name, Databases: []Database{PostgreSQL(1, pool(t, s)), MariaDB(2, a.direct)},
 		mayLose: true,
 	})
@@ -369,6 +380,7 @@ func (h *hanging) prepared(ctx context.Context, _ string, age time.Duration) ([]
 // TestOldDecisionsWhileADatabaseHangs: the one that keeps them has one session to finish what
 // others have left, and that stays free.
 func TestOldDecisionsWhileADatabaseHangs(t *testing.T) {
+	t.Parallel()
 	last := newSubject(t, servers.MariaDB, "2")
 	last.Database.(*MariaSQL).n = 2
 	hangs := &hanging{quick: quick{n: 1}, asked: make(chan struct{})}

@@ -15,11 +15,13 @@ import (
 // TestRestoredDecider: the last database comes back from a backup that is older than a decision. It
 // does not take for aborted what it has forgotten.
 func TestRestoredDecider(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("copies databases: make test-all runs it")
 	}
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			c := withoutServers(t)
 			client := c.open(func(c *Config) {
@@ -59,6 +61,7 @@ func TestRestoredDecider(t *testing.T) {
 // mistake, the real last one. Nothing is prepared in the copy, and its days pass. It must not drop
 // what the real first database needs.
 func TestCopyOfAMember(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	wrong := newSubject(t, servers.PostgreSQL, "wrong")
 	c := withoutServers(t)
@@ -80,8 +83,10 @@ func TestCopyOfAMember(t *testing.T) {
 // TestDatabaseGoneForGood: the last database keeps what the first one may need, and says so when
 // that has taken a week.
 func TestDatabaseGoneForGood(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			c := withoutServers(t)
 			client := c.open(patient, a.Database, b.Database)
@@ -102,7 +107,8 @@ func TestDatabaseGoneForGood(t *testing.T) {
 // TestFirstDatabaseWithoutSchema: the last database could not tell it from another one, and would
 // drop decisions that it needs.
 func TestFirstDatabaseWithoutSchema(t *testing.T) {
-	a, b := cleared(t)
+	t.Parallel()
+	a, b := pair(t, servers.MariaDB)
 	for _, q := range []string{"drop owned by porter", "drop role porter"} {
 		_, _ = a.direct.Exec(q) // the first time there is no such role
 	}
@@ -123,8 +129,10 @@ func TestFirstDatabaseWithoutSchema(t *testing.T) {
 // TestDeciderWithoutTables: it comes back from a backup that is older than our tables. Services
 // make them again, and go on.
 func TestDeciderWithoutTables(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			c := withoutServers(t)
 			client := c.open(nil, a.Database, b.Database)
@@ -143,6 +151,7 @@ func TestDeciderWithoutTables(t *testing.T) {
 // TestSessionOfWhatIsForgotten: the last database gives no answer, and then does not know the
 // service. What the other one has prepared stays, and its session goes back to its pool.
 func TestSessionOfWhatIsForgotten(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	c := withoutServers(t)
 	var client *Client
@@ -175,6 +184,7 @@ func TestSessionOfWhatIsForgotten(t *testing.T) {
 // TestSessionForgetsPlans: a pooler, or the service, has a session forget its prepared statements.
 // That aborts one transaction, and later ones do without.
 func TestSessionForgetsPlans(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	config := b.Database.(*Postgres).pool.Config()
 	config.MaxConns = 1

@@ -38,8 +38,10 @@ func never(Doubt) (bool, error) { return false, errors.New("nobody should be ask
 
 // TestDoubtsWithoutServers: a service dies before and after the last database has decided.
 func TestDoubtsWithoutServers(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
 			for i, want := range []string{"open", "committed"} {
@@ -73,6 +75,7 @@ func TestDoubtsWithoutServers(t *testing.T) {
 // TestMigration: a change of a table waits for what a dead service has left prepared. The client of
 // the next service finishes that, so it must be opened before.
 func TestMigration(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := withoutServers(t)
 	cluster.serviceDies(t, "decided", 1, a, b)
@@ -89,6 +92,7 @@ func TestMigration(t *testing.T) {
 // TestDoubtsOfOthers: what another cluster has prepared is shown, and left alone. Numbers that are
 // mixed up are refused, because a database would seem to hold nothing.
 func TestDoubtsOfOthers(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := withoutServers(t)
 	cluster.serviceDies(t, "decide", 1, a, b)
@@ -116,6 +120,7 @@ func TestDoubtsOfOthers(t *testing.T) {
 // TestDoubtsWithoutAll: servers know which databases take part, also when no service runs. The one
 // that is not named may hold something of which no server has heard.
 func TestDoubtsWithoutAll(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := newCluster(t)
 	require.NoError(t, cluster.open(nil, a.Database, b.Database).Close(limited(t)))
@@ -130,6 +135,7 @@ func TestDoubtsWithoutAll(t *testing.T) {
 
 // TestDoubtsOfSilent: a database takes the connection, and says nothing.
 func TestDoubtsOfSilent(t *testing.T) {
+	t.Parallel()
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer socket.Close()
@@ -145,8 +151,10 @@ func TestDoubtsOfSilent(t *testing.T) {
 // TestForgottenWithoutServers: the last database has come back without its decisions. A person
 // decides once, and a second one hears what the first has said.
 func TestForgottenWithoutServers(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
 			cluster.serviceDies(t, "decide", 1, a, b)
@@ -178,6 +186,7 @@ func TestForgottenWithoutServers(t *testing.T) {
 
 // TestLostServers: all servers have lost their folders, and both databases hold a transaction.
 func TestLostServers(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "prepared", 2, a, b)
@@ -202,6 +211,7 @@ func TestLostServers(t *testing.T) {
 
 // TestAppliedEverywhere is not in doubt, though a server may still wait to hear so.
 func TestAppliedEverywhere(t *testing.T) {
+	t.Parallel()
 	s := suspect{open: &link.Open{Databases: []int{1, 2}}}
 	require.False(t, s.isOver(), "it has no outcome")
 	s.open.Outcome = "aborted"
@@ -211,6 +221,7 @@ func TestAppliedEverywhere(t *testing.T) {
 }
 
 func TestTooFewServersProveNothing(t *testing.T) {
+	t.Parallel()
 	ready, waits := &link.Status{Ready: true}, &link.Status{Why: "it waits for others"}
 	gone := errors.New("connection refused")
 	v := view{servers: []*link.Status{ready, nil, waits}, silent: []error{nil, gone, nil}}
@@ -222,6 +233,7 @@ func TestTooFewServersProveNothing(t *testing.T) {
 
 // TestRetired: a database never comes back, and the servers forget what they had kept for it.
 func TestRetired(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "finish", 1, a, b)
@@ -244,8 +256,10 @@ func TestRetired(t *testing.T) {
 
 // TestRetiredWithoutServers: no database keeps decisions for one that never comes back.
 func TestRetiredWithoutServers(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
 			_, err := cluster.open(nil, a.Database, b.Database).take(limited(t), core.FullSet(2))
@@ -266,6 +280,7 @@ func TestRetiredWithoutServers(t *testing.T) {
 // TestAnswersOfServers: two of three servers can decide what they have not heard of, unless one of
 // them is younger than the transaction.
 func TestAnswersOfServers(t *testing.T) {
+	t.Parallel()
 	unheard := &link.Status{Became: link.BecameUnheard}
 	replaced := &link.Status{Became: link.BecameUnheard, Silent: true}
 	open := &link.Status{Became: link.BecameOpen}

@@ -66,6 +66,7 @@ func (d *deafBranch) rollback(ctx context.Context) error { return d.prepare(ctx)
 
 // TestContextsEnd: each call returns when its context ends, whatever the databases do.
 func TestContextsEnd(t *testing.T) {
+	t.Parallel()
 	wakes := make(chan struct{})
 	defer close(wakes)
 	a, b := &deaf{n: 1, begins: true, wakes: wakes}, &deaf{n: 2, wakes: wakes}
@@ -131,6 +132,7 @@ func TestContextsEnd(t *testing.T) {
 // TestOpenSaysWhy no server answers, for each of them, and does not wait for its context if none
 // runs or all refuse. One that refuses is not in the way of the others.
 func TestOpenSaysWhy(t *testing.T) {
+	t.Parallel()
 	awake := make(chan struct{})
 	close(awake)
 	cluster := newCluster(t)
@@ -182,8 +184,10 @@ func TestOpenSaysWhy(t *testing.T) {
 
 // TestClosed: after Close each method answers at once, and a second Close is none.
 func TestClosed(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			client, ctx := newCluster(t).open(patient, a.Database, b.Database), t.Context()
 			begin := func() *Tx {
@@ -215,6 +219,7 @@ func TestClosed(t *testing.T) {
 // TestCloseDuringCommit: the client ends just before it asks the databases to prepare. They roll
 // back, and their sessions go back to the pools.
 func TestCloseDuringCommit(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	var client *Client
 	client = newCluster(t).open(func(c *Config) {
@@ -247,6 +252,7 @@ func (s *stuck) finish(ctx context.Context, _ string, _ bool) error {
 // TestCloseWaitsForNoOthers: what dead services have left, and cannot be finished now, is for the
 // services that stay.
 func TestCloseWaitsForNoOthers(t *testing.T) {
+	t.Parallel()
 	c, db := newCluster(t), &stuck{quick: quick{n: 1}}
 	for i := range 20 {
 		id := link.ID(link.TxOf(0x1000100900000001+uint64(i)), core.SetOf(1))
@@ -277,6 +283,7 @@ func (s *strange) register(
 
 // TestOpenWantsAMajority where the cluster may be a new one, and says so when its context ends.
 func TestOpenWantsAMajority(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.open(nil, &quick{n: 1}) // the servers work
 	c.stops[1]()

@@ -28,6 +28,7 @@ import (
 // TestSynchronousStandbyIsAway from some moment on, and takes over later. It has all of what Commit
 // has called committed, and nothing of what is aborted, whatever cuts the wait for it.
 func TestSynchronousStandbyIsAway(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, stage     string            // when it goes away
 		driver          string            // of database/sql, or none
@@ -60,7 +61,8 @@ func TestSynchronousStandbyIsAway(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+			t.Parallel()
+			a, b := failoverPair(t)
 			other, cut, _ := standby(t, b)
 			cluster := newCluster(t)
 			ctx, decided := decision(t)
@@ -100,7 +102,8 @@ func TestSynchronousStandbyIsAway(t *testing.T) {
 
 // TestStandbyComesBack after it was away for a while, with many transactions in doubt.
 func TestStandbyComesBack(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	for _, db := range []*subject{a, b} {
 		_, err := db.direct.Exec("insert into things select i, 0 from generate_series(3, 30) i")
 		require.NoError(t, err)
@@ -145,7 +148,8 @@ func TestStandbyComesBack(t *testing.T) {
 // TestStandbyMissesPrepare: the standby is cut off before the PREPARE, and the service dies while
 // that waits. Another service finds the transaction prepared, and must not vote for it.
 func TestStandbyMissesPrepare(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	other, cut, _ := standby(t, b)
 	c := newCluster(t)
 	name, err := b.check(limited(t), c.logger, task{})
@@ -165,7 +169,8 @@ func TestStandbyMissesPrepare(t *testing.T) {
 // TestPgBouncerAndFailover: the sessions of a service with a pooler outlive a failover that loses a
 // PREPARE. So the session that has prepared is no proof of anything.
 func TestPgBouncerAndFailover(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
 	defer behind.Stop() //nolint:errcheck // a folder may be left
@@ -200,6 +205,7 @@ func rollBackByHand(t *testing.T, db *subject) {
 
 // TestRollbackByHand while a commit is under way, and takes long enough for a person to see it.
 func TestRollbackByHand(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := newCluster(t)
 	client := cluster.open(atFinish(func() { rollBackByHand(t, b) }), a.Database, b.Database)
@@ -213,6 +219,7 @@ func TestRollbackByHand(t *testing.T) {
 
 // TestCommitByHand: a person commits what is aborted everywhere else.
 func TestCommitByHand(t *testing.T) {
+	t.Parallel()
 	a := newSubject(t, servers.PostgreSQL, "1")
 	const name = "px1_byhand_a"
 	b, err := a.begin(limited(t), name)
@@ -230,6 +237,7 @@ func TestCommitByHand(t *testing.T) {
 // TestRollbackByHandWhileServersAreDown: nobody can finish what a dead service has left, so a
 // person does it by hand. Only the log can say that this was wrong.
 func TestRollbackByHandWhileServersAreDown(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := newCluster(t)
 	client := cluster.open(nil, a.Database, b.Database)
@@ -252,15 +260,16 @@ func TestRollbackByHandWhileServersAreDown(t *testing.T) {
 	require.Len(t, names, 1)
 	_, err = b.direct.Exec("rollback prepared '" + names[0] + "'")
 	require.NoError(t, err)
-	cluster.start(0, nil)
-	cluster.start(1, nil)
+	cluster.start(0)
+	cluster.start(1)
 	require.Eventually(t, log.has("rolled it back by hand"), time.Minute, 10*time.Millisecond)
 }
 
 // TestOrdinaryFailover: a synchronous standby takes over, and has everything. Another service is
 // faster to commit there. A LostError would make people pay a second time.
 func TestOrdinaryFailover(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	for _, db := range []*subject{a, b} {
 		_, err := db.direct.Exec("insert into things select i, 0 from generate_series(3, 30) i")
 		require.NoError(t, err)
@@ -338,7 +347,8 @@ func TestOrdinaryFailover(t *testing.T) {
 // TestFailoverDuringCommit: a synchronous standby has the commit, and takes over before the service
 // has heard of it. Nothing is lost.
 func TestFailoverDuringCommit(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	other, _, _ := standby(t, b)
 	wire := newWire(t, b.server.Address())
 	client := newCluster(t).forsaken(atFinish(wire.lose), a.Database,
@@ -364,7 +374,8 @@ func TestFailoverDuringCommit(t *testing.T) {
 
 // TestFailoverToTheWrongStandby: a synchronous standby has all, and another one takes over.
 func TestFailoverToTheWrongStandby(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	standby(t, b)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
@@ -390,7 +401,8 @@ func TestFailoverToTheWrongStandby(t *testing.T) {
 // TestOldPrimaryLivesOn: a standby takes over, and the old primary lives for some seconds more.
 // The service has seen the new timeline in one session, and prepares in another one, on the old.
 func TestOldPrimaryLivesOn(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
 	defer behind.Stop() //nolint:errcheck // a folder may be left
@@ -428,6 +440,7 @@ func TestOldPrimaryLivesOn(t *testing.T) {
 // TestOldPrimaryIsNotTheLatest: the client has a session to the new primary, and another one still
 // leads to the old primary. What that one says does not count.
 func TestOldPrimaryIsNotTheLatest(t *testing.T) {
+	t.Parallel()
 	b := second(t)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
@@ -450,7 +463,8 @@ func TestOldPrimaryIsNotTheLatest(t *testing.T) {
 
 // TestPostgreSQLFromSnapshot: a snapshot of its disk brings it back, on the same timeline.
 func TestPostgreSQLFromSnapshot(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	c := newCluster(t)
 	require.NoError(t, b.server.Save())
 	b.Database.(*Postgres).pool.Reset()
@@ -478,7 +492,8 @@ func TestPostgreSQLFromSnapshot(t *testing.T) {
 // TestRollbackByHandLater: after 4 billion transactions pg_prepared_xacts shows only half of their
 // numbers.
 func TestRollbackByHandLater(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	var dir string
 	require.NoError(t, b.direct.QueryRow("show data_directory").Scan(&dir))
 	_, err := b.direct.Exec("checkpoint")
@@ -508,7 +523,8 @@ func TestRollbackByHandLater(t *testing.T) {
 // TestNobodyGuesses: a standby that was behind takes over, and no server remembers how the
 // transaction ended. It stays prepared, and the log says so.
 func TestNobodyGuesses(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	cluster := newCluster(t)
 	cluster.keep = 1
 	cluster.restart()
@@ -547,6 +563,7 @@ func TestNobodyGuesses(t *testing.T) {
 
 // TestRestoredMariaDB is the same with a copy of its folder.
 func TestRestoredMariaDB(t *testing.T) {
+	t.Parallel()
 	a := newSubject(t, servers.PostgreSQL, "1")
 	b := newSubject(t, servers.MariaDB, "2")
 	b.Database.(*MariaSQL).n = 2
@@ -563,7 +580,8 @@ func TestRestoredMariaDB(t *testing.T) {
 // TestStandbyWithoutTheCommit: the new primary still has prepared what was committed. So does a
 // database that was restored from a backup.
 func TestStandbyWithoutTheCommit(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	cluster := newCluster(t)
 	var behind *servers.Server
 	client := cluster.forsaken(atFinish(func() {
@@ -583,7 +601,8 @@ func TestStandbyWithoutTheCommit(t *testing.T) {
 // TestAbortedWhileAway: a database has prepared and dies, and the transaction is aborted. When the
 // database is back, no server remembers it. Its locks must not stay.
 func TestAbortedWhileAway(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	cluster := newCluster(t)
 	ctx, decided := decision(t)
 	client := cluster.forsaken(atFinish(func() {
@@ -602,7 +621,8 @@ func TestAbortedWhileAway(t *testing.T) {
 // TestSlowPrepare: a deferred constraint, a disk or a standby takes longer than the others. The
 // limits are settings, and the error names the database.
 func TestSlowPrepare(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	for _, c := range []struct {
 		seconds float64
 		limit   time.Duration // 0: the default
@@ -643,6 +663,7 @@ func TestSlowPrepare(t *testing.T) {
 
 // TestServersThatAreUsable, by what they say of themselves.
 func TestServersThatAreUsable(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ version, readOnly, binLog, err string }{
 		{"10.11.19-MariaDB-0+deb12u1", "0", "1", ""},
 		{"12.3.2-MariaDB", "OFF", "ON", ""},
@@ -665,6 +686,7 @@ func TestServersThatAreUsable(t *testing.T) {
 // TestRole: a transaction takes another role, as services with row security do. Only that role may
 // finish what it has prepared.
 func TestRole(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	for _, q := range []string{
 		"drop role if exists tenant", "create role tenant", "grant all on things to tenant",
@@ -701,6 +723,7 @@ func TestRole(t *testing.T) {
 // TestForeignTable: what is written through one gives the transaction no number. It must not count
 // as read, because then it would commit before the other database has agreed.
 func TestForeignTable(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	host, port, _ := net.SplitHostPort(a.server.Address())
 	_, err := a.direct.Exec(fmt.Sprintf(`create extension if not exists postgres_fdw;
@@ -742,6 +765,7 @@ func TestForeignTable(t *testing.T) {
 // TestOutcomeOfOne: a transaction has written to one database only, and the answer to its COMMIT is
 // lost. It has no id, because no server knows of it.
 func TestOutcomeOfOne(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	_, err := b.direct.Exec(`create or replace function slow() returns trigger language plpgsql as
 		'begin perform pg_sleep(3); return null; end'; create constraint trigger slow after update

@@ -3,8 +3,6 @@ package txn
 import (
 	"bytes"
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/internal/loopback"
 	"paxoscommit/internal/servers"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -52,37 +51,22 @@ func (l *logs) has(text string) func() bool {
 
 func (l *logs) use(c *Config) { c.Log = slog.New(slog.NewTextHandler(l, nil)) }
 
-// second returns database 2, a PostgreSQL that only these tests use. They kill it, have its
-// standbys take over, and change its settings.
+// second returns database 2, a PostgreSQL for tests that fail it over to a standby.
 func second(t *testing.T) *subject {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("waits for databases that fail over: make test-all runs it")
 	}
-	s := database(t, servers.PostgreSQL, "events")
-	db, err := sql.Open("pgx", s.URL())
-	require.NoError(t, err)
-	defer db.Close()
-	_, err = db.Exec("alter system reset all")
-	if err != nil { // the test before has killed it
-		s.Kill()
-		require.NoError(t, s.Restart())
-		_, err = db.Exec("alter system reset all")
-	}
-	require.NoError(t, err)
-	_, err = db.Exec("select pg_reload_conf()")
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { // what the test before has left, and a standby has finished
-		var name string
-		err := db.QueryRow("select gid from pg_prepared_xacts").Scan(&name)
-		if err == nil {
-			_, _ = db.Exec("rollback prepared '" + name + "'")
-		}
-		return errors.Is(err, sql.ErrNoRows)
-	}, time.Minute, 10*time.Millisecond)
 	b := newSubject(t, servers.PostgreSQL, "events")
 	b.Database.(*Postgres).n = 2
 	return b
+}
+
+// failoverPair returns databases 1 and 2, of which the second will fail over.
+func failoverPair(t *testing.T) (a, b *subject) {
+	t.Helper()
+	b = second(t) // first, so that a short test skips before it leases a server
+	return newSubject(t, servers.PostgreSQL, "1"), b
 }
 
 // atFinish calls f once, when all databases have prepared and none has committed.
@@ -193,10 +177,10 @@ func bouncer(
 	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	require.NoError(t, os.Chmod(dir, 0o777)) //nolint:gosec // for another user
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	reserved, err := loopback.Reserve()
 	require.NoError(t, err)
-	port := free.Addr().(*net.TCPAddr).Port
-	require.NoError(t, free.Close())
+	t.Cleanup(reserved.Release)
+	port := reserved.Number
 	file := filepath.Join(dir, "ini")
 	lead := func(s *servers.Server) {
 		_, to, _ := net.SplitHostPort(s.Address())

@@ -59,6 +59,7 @@ func (b *quickBranch) rollback(context.Context) error {
 // TestForgottenRollback: what was begun and no database holds is rolled back and reported, and its
 // id is used again. What is held, or has ended, is left alone.
 func TestForgottenRollback(t *testing.T) {
+	t.Parallel()
 	a, b, said := &quick{n: 1}, &quick{n: 2}, &logs{}
 	client := newCluster(t).open(func(c *Config) {
 		patient(c)
@@ -99,6 +100,7 @@ func TestForgottenRollback(t *testing.T) {
 // TestLongTransactionCostsNothing: the memory of the client does not grow with the transactions
 // that end while it is open. Each has two of three databases, so no resource manager hears of all.
 func TestLongTransactionCostsNothing(t *testing.T) {
+	t.Parallel()
 	all := [...]Database{&quick{n: 1}, &quick{n: 2}, &quick{n: 3}}
 	client := newCluster(t).open(patient, all[:]...)
 	long, err := client.Begin(t.Context(), all[:]...)
@@ -155,6 +157,7 @@ func (b *slowBranch) prepare(context.Context) error {
 // TestForgottenWhileADatabasePrepares: servers of older versions forget an aborted transaction at
 // once. A session must not go back to its pool in the middle of a statement.
 func TestForgottenWhileADatabasePrepares(t *testing.T) {
+	t.Parallel()
 	a, b := &quick{n: 1}, &slow{quick: &quick{n: 2}, prepares: make(chan bool)}
 	client := newCluster(t).open(patient, a, b)
 	tx, err := client.Begin(t.Context(), a, b)

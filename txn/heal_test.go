@@ -65,6 +65,7 @@ func settled(t *testing.T, c *cluster, a, b *subject) int {
 // TestServiceDies: a service kills itself in the middle of a commit, and another one, which knows
 // nothing of it, finishes what it left.
 func TestServiceDies(t *testing.T) {
+	t.Parallel()
 	either := []int{0, 1}
 	for _, c := range []struct {
 		name, stage string
@@ -79,6 +80,7 @@ func TestServiceDies(t *testing.T) {
 	} {
 		for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 			t.Run(c.name+"/"+kind.String(), func(t *testing.T) {
+				t.Parallel()
 				a, b := pair(t, kind)
 				cluster := newCluster(t)
 				cluster.open(nil, a.Database, b.Database)
@@ -94,6 +96,7 @@ func TestServiceDies(t *testing.T) {
 // TestFullPoolHeals: what a dead service left is finished although transactions have taken all
 // sessions of the pool, perhaps to wait for just that.
 func TestFullPoolHeals(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := newCluster(t)
 	cluster.open(nil, a.Database, b.Database)
@@ -113,8 +116,10 @@ func TestFullPoolHeals(t *testing.T) {
 // TestServiceHangs: a service stops when both databases have prepared. Others finish its
 // transaction. When it goes on it may hear that the outcome is unknown, but nothing wrong.
 func TestServiceHangs(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := newCluster(t)
 			cluster.open(nil, a.Database, b.Database)
@@ -142,6 +147,7 @@ func TestServiceHangs(t *testing.T) {
 // TestHealerEnds: a service is slow, but lives. Another one has found its transaction, and asks no
 // more once it is over.
 func TestHealerEnds(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := newCluster(t)
 	healer := cluster.open(nil, a.Database, b.Database)
@@ -170,6 +176,7 @@ func TestHealerEnds(t *testing.T) {
 // TestServerDies: with one server dead transactions go on. With two, what is being committed waits
 // until one is back, and soon nothing more is prepared until then.
 func TestServerDies(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := newCluster(t)
 	var twoDie atomic.Bool
@@ -191,7 +198,7 @@ func TestServerDies(t *testing.T) {
 	for i := range 3 {
 		cluster.stops[i]()
 		require.NoError(t, wait(t, "Commit", commit()), "server %d is dead", i+1)
-		cluster.start(i, nil)
+		cluster.start(i)
 		require.NoError(t, wait(t, "Commit", commit()), "server %d is back", i+1)
 	}
 	twoDie.Store(true)
@@ -215,7 +222,7 @@ func TestServerDies(t *testing.T) {
 		require.Fail(t, "one server has decided alone", "%v", err)
 	default:
 	}
-	cluster.start(2, nil)
+	cluster.start(2)
 	if err := wait(t, "Commit", waiting); err != nil {
 		require.ErrorIs(t, err, ErrAborted)
 	}
@@ -225,8 +232,10 @@ func TestServerDies(t *testing.T) {
 
 // TestDatabaseDies when it has prepared: the transaction commits there as soon as it is back.
 func TestDatabaseDies(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := newCluster(t)
 			var killed atomic.Bool

@@ -15,24 +15,14 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// cleared returns two databases without the schema of identity.go.
-func cleared(t *testing.T) (a, b *subject) {
-	t.Helper()
-	a, b = newSubject(t, servers.PostgreSQL, "1"), newSubject(t, servers.MariaDB, "2")
-	b.Database.(*MariaSQL).n = 2
-	_, err := a.direct.Exec("drop schema if exists paxoscommit cascade")
-	require.NoError(t, err)
-	_, err = b.direct.Exec("drop database if exists paxoscommit")
-	require.NoError(t, err)
-	return a, b
-}
-
 // TestServicesStartAtOnce with databases that know nothing yet. Their pool has repeatable read, as
 // those of money often have. All services of a cluster get the same mark.
 func TestServicesStartAtOnce(t *testing.T) {
+	t.Parallel()
 	for _, mark := range []string{"none", "another cluster has the name"} {
 		t.Run(mark, func(t *testing.T) {
-			a, b := cleared(t)
+			t.Parallel()
+			a, b := pair(t, servers.MariaDB)
 			if mark != "none" {
 				newCluster(t).open(nil, a.Database, b.Database)
 			}
@@ -67,8 +57,10 @@ func TestServicesStartAtOnce(t *testing.T) {
 // TestSwappedNumbers: a service calls databases by other numbers than those that ran before it. It
 // would ask the wrong one for what is prepared, and take "does not exist" for done.
 func TestSwappedNumbers(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			c := newCluster(t)
 			c.serviceDies(t, "finish", 1, a, b) // the outcome is known: it is committed
@@ -89,6 +81,7 @@ func TestSwappedNumbers(t *testing.T) {
 // TestNumberInTheDatabase: it refuses another number than the one that it has in this cluster. Any
 // of its servers is enough to know the cluster.
 func TestNumberInTheDatabase(t *testing.T) {
+	t.Parallel()
 	row := use{"", 1, "f1 f2"}
 	for _, c := range []struct {
 		name       string
@@ -128,8 +121,10 @@ func TestNumberInTheDatabase(t *testing.T) {
 // TestSecondClusterOfTheSameName, such as two developers with "serve --dev" and one test database.
 // Neither touches what the other one has prepared.
 func TestSecondClusterOfTheSameName(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			c, other := newCluster(t), newCluster(t)
 			quick := func(c *Config) { c.Grace = 200 * time.Millisecond }
@@ -149,7 +144,8 @@ func TestSecondClusterOfTheSameName(t *testing.T) {
 // TestCopyForStaging: a clone of a database, with something prepared in it, is used by a cluster of
 // the same name that has servers of its own. What production has prepared stays as it is in both.
 func TestCopyForStaging(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	production, staging := newCluster(t), newCluster(t)
 	production.serviceDies(t, "finish", 1, a, b)
 	clone, err := b.server.Standby()
@@ -176,6 +172,7 @@ func TestCopyForStaging(t *testing.T) {
 // TestTwoDatabasesOfOneSnapshot have the same identifier of PostgreSQL, and bits of their own. One
 // number cannot mean both.
 func TestTwoDatabasesOfOneSnapshot(t *testing.T) {
+	t.Parallel()
 	image := second(t)
 	_, err := image.direct.Exec("drop schema if exists paxoscommit cascade")
 	require.NoError(t, err)
@@ -196,6 +193,7 @@ func TestTwoDatabasesOfOneSnapshot(t *testing.T) {
 // TestRestoredWithoutItsRows: the databases come back from a backup that is older than the tables,
 // or than a row. A service that runs writes the same again, and goes on.
 func TestRestoredWithoutItsRows(t *testing.T) {
+	t.Parallel()
 	for name, queries := range map[string][2]string{
 		"rows": {
 			"delete from paxoscommit.clusters; delete from paxoscommit.identity",
@@ -204,7 +202,8 @@ func TestRestoredWithoutItsRows(t *testing.T) {
 		"tables": {"drop schema paxoscommit cascade", "drop database paxoscommit"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a, b := cleared(t)
+			t.Parallel()
+			a, b := pair(t, servers.MariaDB)
 			first, c := newCluster(t), newCluster(t)
 			require.NoError(t, first.open(nil, a.Database, b.Database).Close(limited(t)))
 			client := c.open(nil, PostgreSQL(1, pool(t, a.server)), MariaDB(2, b.direct))
@@ -232,6 +231,7 @@ func hello(c *Client) link.Hello { return c.way.(*served).hello() }
 
 // TestOneDatabaseTwice: it has one number, and keeps the first one.
 func TestOneDatabaseTwice(t *testing.T) {
+	t.Parallel()
 	a := newSubject(t, servers.PostgreSQL, "1")
 	for _, c := range []*cluster{newCluster(t), withoutServers(t)} {
 		_, err := Open(limited(t), Config{
@@ -246,6 +246,7 @@ func TestOneDatabaseTwice(t *testing.T) {
 // TestClusterIsForgotten by a database, for example one that comes back from a backup. The row is
 // written again, while transactions read the marks without a lock.
 func TestClusterIsForgotten(t *testing.T) {
+	t.Parallel()
 	a, c := newSubject(t, servers.PostgreSQL, "1"), withoutServers(t)
 	c.open(nil, a.Database)
 	client := c.open(nil, a.Database)
@@ -260,12 +261,14 @@ func TestClusterIsForgotten(t *testing.T) {
 // TestRightsForDecisions: a service without a right hears what an administrator has to type. That
 // lets it make the tables, if only services with servers were there, and drop old decisions.
 func TestRightsForDecisions(t *testing.T) {
+	t.Parallel()
 	for name, before := range map[string]string{
 		"others decide there": "",
 		"without the tables":  "drop table paxoscommit.source, paxoscommit.decision",
 	} {
 		t.Run(name, func(t *testing.T) {
-			a, _ := cleared(t)
+			t.Parallel()
+			a, _ := pair(t, servers.MariaDB)
 			c := withoutServers(t)
 			require.NoError(t, c.open(nil, a.Database).Close(limited(t)))
 			for _, q := range []string{"drop owned by clerk", "drop role clerk"} {
@@ -299,7 +302,8 @@ func TestRightsForDecisions(t *testing.T) {
 // type. If there are tables that it may not read, it could finish what another cluster has
 // prepared.
 func TestNoRightToMakeTables(t *testing.T) {
-	a, b := cleared(t)
+	t.Parallel()
+	a, b := pair(t, servers.MariaDB)
 	for _, q := range []string{
 		"drop owned by app", "drop role app", "create role app login",
 		"grant select, update on things to app", // the first time there is no such role
@@ -363,7 +367,8 @@ func TestNoRightToMakeTables(t *testing.T) {
 // TestWrongAddress: two databases restart, and for a while the name of one leads to the other one,
 // as with pods. Nothing is prepared there, which must not pass for done.
 func TestWrongAddress(t *testing.T) {
-	a, b := newSubject(t, servers.PostgreSQL, "1"), second(t)
+	t.Parallel()
+	a, b := failoverPair(t)
 	addr, lead := door(t, b.server.Address())
 	p := through(t, addr)
 	c := newCluster(t)
@@ -386,6 +391,7 @@ func TestWrongAddress(t *testing.T) {
 
 // TestMariaDBWithoutItsRow: what it shows is not yet durable, and there is nothing to write to.
 func TestMariaDBWithoutItsRow(t *testing.T) {
+	t.Parallel()
 	s := newSubject(t, servers.MariaDB, "1")
 	identify := func(r *registry) error {
 		r.random = rand.N[time.Duration]
@@ -400,6 +406,7 @@ func TestMariaDBWithoutItsRow(t *testing.T) {
 
 // TestMarks: each cluster has one that is free, until there are too many.
 func TestMarks(t *testing.T) {
+	t.Parallel()
 	r := registry{random: rand.N[time.Duration]}
 	for range 36*36 + 1 {
 		r.use = use{}
@@ -416,6 +423,7 @@ func TestMarks(t *testing.T) {
 // TestDumpOfADatabase: a dump is loaded into another database. It has the same rows, so it is taken
 // for the original by services that reach it.
 func TestDumpOfADatabase(t *testing.T) {
+	t.Parallel()
 	a, c := newSubject(t, servers.PostgreSQL, "1"), newCluster(t)
 	client := c.open(nil, a.Database)
 	for _, q := range []string{"drop database if exists moved", "create database moved"} {
@@ -434,6 +442,7 @@ func TestDumpOfADatabase(t *testing.T) {
 // TestFirstServersNeedAMajority to take over the row of services that had none. Otherwise two
 // services that each know another server would take their own cluster for two.
 func TestFirstServersNeedAMajority(t *testing.T) {
+	t.Parallel()
 	r := registry{uses: []use{{number: 1}}}
 	require.ErrorIs(t, r.join("dev", use{number: 1, servers: "a"}, false), errFewServers)
 	require.NoError(t, r.join("dev", use{number: 1, servers: "a b"}, true))
@@ -443,6 +452,7 @@ func TestFirstServersNeedAMajority(t *testing.T) {
 // TestRefusedServiceLeavesNoNumber: a service swaps a known database with a new one. The operator
 // corrects that, and the new database takes its right number.
 func TestRefusedServiceLeavesNoNumber(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	c := withoutServers(t)
 	c.open(nil, a.Database)

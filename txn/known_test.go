@@ -18,6 +18,7 @@ import (
 // (https://github.com/pgdogdev/pgdog/issues/1175). Here all servers and the service die when the
 // outcome is known and no database has applied it.
 func TestPgDog1175(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "finish", 1, a, b)
@@ -30,6 +31,7 @@ func TestPgDog1175(t *testing.T) {
 // "does not exist" for done (https://github.com/pgdogdev/pgdog/pull/1271). Here another service
 // finds the transaction by its name in each database, although nothing but the servers knows of it.
 func TestPgDog1271(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "finish", 1, a, b)
@@ -47,6 +49,7 @@ func TestPgDog1271(t *testing.T) {
 // (https://github.com/pgdogdev/pgdog/issues/1535). Here the logs are compacted many times while one
 // transaction is in doubt, and then all servers restart.
 func TestPgDog1535(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := newCluster(t)
 	cluster.logSize = 1000
@@ -69,6 +72,7 @@ func TestPgDog1535(t *testing.T) {
 // took that for done (https://github.com/vitessio/vitess/pull/16576). Here the service that has
 // begun the transaction still has the session, so that MariaDB tells all others "unknown".
 func TestVitess16576(t *testing.T) {
+	t.Parallel()
 	s := newSubject(t, servers.MariaDB, "1")
 	b := s.prepareAdd(t, "v")
 	err := s.finish(limited(t), "px1_conform_v", true)
@@ -82,6 +86,7 @@ func TestVitess16576(t *testing.T) {
 // (https://github.com/vitessio/vitess/pull/2320). Here servers and services restart, and the
 // prepared one of an earlier life stays as it is.
 func TestVitess2320(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "prepared", 2, a, b)
@@ -107,8 +112,10 @@ func TestVitess2320(t *testing.T) {
 // have other names. Later the foreign one is rolled back, because all names with this prefix belong
 // to the cluster.
 func TestAtomikos168(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := newCluster(t)
 			client := cluster.open(func(c *Config) { c.Grace = time.Hour }, a.Database, b.Database)
@@ -145,6 +152,7 @@ func TestAtomikos168(t *testing.T) {
 // (https://github.com/apache/incubator-seata/issues/4073). Here one database has prepared and the
 // other one never did. What is not there is no vote, so the first one rolls back.
 func TestSeata4073(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := newCluster(t)
 	client := cluster.open(nil, a.Database, b.Database)
@@ -162,6 +170,7 @@ func TestSeata4073(t *testing.T) {
 // TestGreenplum10393: a slow PREPARE came after recovery had rolled everything back, and stayed for
 // ever (https://github.com/greenplum-db/gpdb/pull/10393).
 func TestGreenplum10393(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	cluster := newCluster(t)
 	client := cluster.open(nil, a.Database, b.Database)

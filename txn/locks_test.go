@@ -15,6 +15,7 @@ import (
 // TestEachCallTakesTheLock: all transactions of a service share what its client knows. Two that
 // take an id at the same moment would otherwise get the same one now and then.
 func TestEachCallTakesTheLock(t *testing.T) {
+	t.Parallel()
 	ended := make(chan struct{})
 	close(ended)
 	c := &Client{closed: true, ended: ended, config: Config{Servers: []string{"server.invalid:1"}}}

@@ -142,6 +142,7 @@ func (p *tap) serve(near net.Conn) {
 // effect later. An adapter must not say more than it knows: refused means that nothing has happened
 // and nothing will, and nil that it has. Others can finish whatever it leaves.
 func TestBadMoments(t *testing.T) {
+	t.Parallel()
 	const name = "px1_conform_moment"
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		prepare, commit, alone := "PREPARE TRANSACTION", "COMMIT PREPARED", "commit"
@@ -158,6 +159,7 @@ func TestBadMoments(t *testing.T) {
 		} {
 			for when, f := range map[string]fault{"lost": lost, "unanswered": unanswered, "late": late} {
 				t.Run(kind.String()+"/"+c.call+"/"+when, func(t *testing.T) {
+					t.Parallel()
 					p := newTap(t, newSubject(t, kind, "1"))
 					b, err := p.begin(limited(t), name)
 					require.NoError(t, err)
@@ -207,6 +209,7 @@ func TestBadMoments(t *testing.T) {
 // TestReaderThatCannotCommit: a database that was only read does not say whether the reads still
 // hold. What was written because of them must not be committed.
 func TestReaderThatCannotCommit(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	p := newTap(t, a)
 	client := newCluster(t).open(nil, a.Database, b.Database)
@@ -222,6 +225,7 @@ func TestReaderThatCannotCommit(t *testing.T) {
 // TestHealsWithAFullPool: what a dead service has left is finished although all sessions of the
 // pool wait for just that.
 func TestHealsWithAFullPool(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	c := newCluster(t)
 	c.serviceDies(t, "prepared", 2, a, b)
@@ -256,6 +260,7 @@ func TestHealsWithAFullPool(t *testing.T) {
 // one can finish it, and by default a MariaDB ends no session that does nothing. So it must not go
 // back to its pool.
 func TestMariaDBLetsGoOfWhatItHasPrepared(t *testing.T) {
+	t.Parallel()
 	const name = "px1_conform_left"
 	s := newSubject(t, servers.MariaDB, "1")
 	db, err := sql.Open("mysql", s.server.URL()+"?idle_transaction_timeout=0")

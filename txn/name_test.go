@@ -11,6 +11,7 @@ import (
 
 // Databases keep these names while services are replaced by those of a later version.
 func TestNamesInDatabasesStay(t *testing.T) {
+	t.Parallel()
 	const stored = "px1_shop_10002000003e9_3_2"
 	c := &Client{config: Config{Cluster: "shop"}}
 	tx, members := core.TxID{Origin: 1, Epoch: 2, Seq: 1001}, core.Set(3)
@@ -23,6 +24,7 @@ func TestNamesInDatabasesStay(t *testing.T) {
 
 // Services keep these texts in their own rows, and ask about them years later.
 func TestTextsOfIDsStay(t *testing.T) {
+	t.Parallel()
 	const stored = "10002000003e9_3"
 	tx, members := core.TxID{Origin: 1, Epoch: 2, Seq: 1001}, core.Set(3)
 	require.Equal(t, stored, (&Tx{id: tx, members: members}).ID())
@@ -34,6 +36,7 @@ func TestTextsOfIDsStay(t *testing.T) {
 
 // MariaDB takes no longer name.
 func TestLongestName(t *testing.T) {
+	t.Parallel()
 	c := &Client{config: Config{Cluster: "cluster-of-20-bytes-"}}
 	c.marks.Store(uint8(core.MaxRMs), "k3")
 	tx := core.TxID{Origin: 1<<16 - 1, Epoch: 1<<16 - 1, Seq: 1<<32 - 1}

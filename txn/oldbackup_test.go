@@ -25,11 +25,13 @@ import (
 //
 //	OLD=50000 go test -run TestOldBackup/PostgreSQL -timeout 1h -v .
 func TestOldBackup(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("copies databases: make test-all runs it")
 	}
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			if old := int(envInt("OLD", 0)); old > 0 {
 				comeBackAfter(t, kind, old, 100_000)
 				return

@@ -20,6 +20,7 @@ import (
 // TestPgBouncerWithFewSessions: transactions that wait for a row hold all sessions of the pooler,
 // and the one that has the row needs a session to commit. A lock_timeout ends that.
 func TestPgBouncerWithFewSessions(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	p, _ := bouncer(t, b.server, "default_pool_size = 2")
 	y := &subject{Database: PostgreSQL(2, p), kind: b.kind}
@@ -60,6 +61,7 @@ func (l *logs) patient(c *Config) {
 // TestPostgreSQLThatHidesItsLog stands in for Aurora, whose functions for the log fail. It commits,
 // and the log says what nobody will notice.
 func TestPostgreSQLThatHidesItsLog(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	const hidden = "function pg_current_wal_flush_lsn(), pg_walfile_name(pg_lsn)"
 	for _, q := range []string{
@@ -88,6 +90,7 @@ func TestPostgreSQLThatHidesItsLog(t *testing.T) {
 
 // TestTableWithoutTransactions keeps what is rolled back, and the log names it.
 func TestTableWithoutTransactions(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	_, err := b.direct.Exec("create or replace table words (word text) engine = MyISAM")
 	if err != nil { // MySQL has no "or replace"
@@ -130,9 +133,11 @@ func hangsUp(t *testing.T) string {
 // TestDatabaseIsDownAtTheStart of a service, which works with the other one, and with both as soon
 // as the second one is back.
 func TestDatabaseIsDownAtTheStart(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		for _, hasServers := range []bool{false, true} {
 			t.Run(fmt.Sprint(kind, " servers ", hasServers), func(t *testing.T) {
+				t.Parallel()
 				a, b := pair(t, kind)
 				addr, lead := door(t, hangsUp(t))
 				y := &subject{Database: PostgreSQL(2, through(t, addr)), kind: kind}
@@ -179,6 +184,7 @@ func TestDatabaseIsDownAtTheStart(t *testing.T) {
 
 // TestMariaDB12 has a server of an earlier version answer as 12.3 does, whose read_only is a word.
 func TestMariaDB12(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	const asked, answer = "version(), @@global.read_only", "'12.3.2-MariaDB', 'OFF'      "
 	require.Len(t, answer, len(asked))
@@ -226,6 +232,7 @@ func TestMariaDB12(t *testing.T) {
 // TestNewUser finishes what the one before has prepared, if an administrator has granted it that
 // one. Otherwise it stays prepared, and does not pass for done.
 func TestNewUser(t *testing.T) {
+	t.Parallel()
 	s := newSubject(t, servers.PostgreSQL, "1")
 	for _, q := range []string{
 		"drop owned by old, new", "drop role old, new", "create role old login",

@@ -105,6 +105,7 @@ func (b *shelfBranch) rollback(context.Context) error { return nil }
 // all servers have restarted. What they still know ends as it did before. The rest stays prepared,
 // and the log names each.
 func TestRestoredUnderLoad(t *testing.T) {
+	t.Parallel()
 	later := 50_000
 	if testing.Short() {
 		later = 1000
@@ -113,7 +114,10 @@ func TestRestoredUnderLoad(t *testing.T) {
 		name        string
 		later, keep int
 	}{{"which the servers remember", later, 0}, {"older than what they remember", 1000, 100}} {
-		t.Run(c.name, func(t *testing.T) { restoreUnderLoad(t, c.later, c.keep) })
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			restoreUnderLoad(t, c.later, c.keep)
+		})
 	}
 }
 

@@ -52,6 +52,7 @@ func (c *cluster) replace(i int, isLost bool) {
 // TestReplaceAllUnderLoad: one server after the other loses its folder while a service goes on. It
 // works with each new one without a restart, and at the end nothing is prepared.
 func TestReplaceAllUnderLoad(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for 15 seconds")
 	}
@@ -111,6 +112,7 @@ func TestReplaceAllUnderLoad(t *testing.T) {
 // TestMostServersAreNew: they know nothing of what began before, and could not decide it. So the
 // service prepares none of it, and goes on with new ids.
 func TestMostServersAreNew(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	client := newCluster(t).open(nil, a.Database, b.Database)
 	run := func(meanwhile func()) error {
@@ -135,6 +137,7 @@ func TestMostServersAreNew(t *testing.T) {
 // TestReplacedServersKnowWhatHasEnded: each server is replaced once, and then a database comes back
 // from a backup that is older. What it holds prepared ends as it did before.
 func TestReplacedServersKnowWhatHasEnded(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for 15 seconds")
 	}
@@ -177,6 +180,7 @@ func TestReplacedServersKnowWhatHasEnded(t *testing.T) {
 
 // TestOldIdsDoNotWait for a server that is away: the one that replaces it waits for their end.
 func TestOldIdsDoNotWait(t *testing.T) {
+	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	client := newCluster(t).open(nil, a, b)
 	tx, err := client.Begin(t.Context(), a, b)
@@ -205,6 +209,7 @@ func TestOldIdsDoNotWait(t *testing.T) {
 
 // TestCommitsInVain leave nothing to end, however many there are while the servers are away.
 func TestCommitsInVain(t *testing.T) {
+	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := newCluster(t)
 	client := cluster.open(nil, a, b)
@@ -267,6 +272,7 @@ func finishMany(t *testing.T, client *Client, many int, databases ...Database) (
 // TestOldOutcomesPushOutNoNewOnes: server 3 is mostly idle, so it still keeps what it was told when
 // it was replaced. The others ask for that again when they start.
 func TestOldOutcomesPushOutNoNewOnes(t *testing.T) {
+	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
 	client := cluster.open(patient, a, b)
@@ -287,6 +293,7 @@ func TestOldOutcomesPushOutNoNewOnes(t *testing.T) {
 // TestForgottenAfterAReplacement: a replaced server takes no part in the search for an old outcome.
 // Outcome must still come to an end.
 func TestForgottenAfterAReplacement(t *testing.T) {
+	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
 	client := cluster.open(patient, a, b)
@@ -333,6 +340,7 @@ func TestLateOutcomeIsHeard(t *testing.T) {
 // TestServersMove: each server is replaced at another address, and no running process gets a new
 // list. Even the list of a new server has the old address of server 1.
 func TestServersMove(t *testing.T) {
+	t.Parallel()
 	a, b, said := newShelf(1), newShelf(2), &logs{}
 	cluster := keepingTen(t)
 	first := cluster.addrs
@@ -341,11 +349,8 @@ func TestServersMove(t *testing.T) {
 		said.use(c)
 	}, a, b)
 	for i := range cluster.stops {
-		socket, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
 		cluster.addrs = slices.Clone(cluster.addrs)
-		cluster.addrs[i] = socket.Addr().String()
-		require.NoError(t, socket.Close())
+		cluster.addrs[i] = reserveAddress(t)
 		cluster.replaceFor(client, i)
 		require.True(t, said.says("put that into the list of servers", cluster.addrs[i]))
 		finishMany(t, client, 1, a, b)
@@ -376,6 +381,7 @@ func (crowded) begin(ctx context.Context, _ string) (branch, error) {
 
 // TestBeginsInVain leave nothing to end either.
 func TestBeginsInVain(t *testing.T) {
+	t.Parallel()
 	a, b := &quick{n: 1}, crowded{&quick{n: 2}}
 	cluster := newCluster(t)
 	client := cluster.open(nil, a, b)

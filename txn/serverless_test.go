@@ -21,6 +21,7 @@ var deciders = []servers.Kind{servers.PostgreSQL, servers.MariaDB}
 
 // TestServiceWithoutServersDies, and another one, which knows nothing of it, finishes what it left.
 func TestServiceWithoutServersDies(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, stage string
 		want        int // what the first account has come to
@@ -33,6 +34,7 @@ func TestServiceWithoutServersDies(t *testing.T) {
 	} {
 		for _, kind := range deciders {
 			t.Run(c.name+"/"+kind.String(), func(t *testing.T) {
+				t.Parallel()
 				a, b := pair(t, kind)
 				cluster := withoutServers(t)
 				cluster.open(nil, a.Database, b.Database)
@@ -45,8 +47,10 @@ func TestServiceWithoutServersDies(t *testing.T) {
 
 // TestServiceWithoutServersHangs between the prepare and the decision, longer than others wait.
 func TestServiceWithoutServersHangs(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
 			cluster.open(nil, a.Database, b.Database)
@@ -70,6 +74,7 @@ func TestServiceWithoutServersHangs(t *testing.T) {
 
 // TestThreeDatabasesWithoutServers: the last one of each transaction decides it.
 func TestThreeDatabasesWithoutServers(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	c := newSubject(t, servers.PostgreSQL, "2")
 	c.Database.(*Postgres).n = 3
@@ -97,8 +102,10 @@ func TestThreeDatabasesWithoutServers(t *testing.T) {
 // TestServersCome: a service with servers finishes what one without them has left, and knows what
 // became of it.
 func TestServersCome(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			before := withoutServers(t)
 			tx := begin(t, before.open(patient, a.Database, b.Database), 2, 5, a, b)
@@ -116,8 +123,10 @@ func TestServersCome(t *testing.T) {
 // TestOldSource: a service hangs for a day with an open transaction. The row "aborted" is gone
 // with its source, and it cannot commit. Then it takes a new source.
 func TestOldSource(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
 			hangs := true
@@ -151,8 +160,10 @@ func sourceOf(c *Client) int64 { return c.serverless.sourceOf(core.FullSet(2)).i
 
 // TestDaysPass while transfers go on: sources are dropped as soon as nothing needs them.
 func TestDaysPass(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
 			quick := func(c *Config) { c.hour = 20 * time.Millisecond }
@@ -179,6 +190,7 @@ func TestDaysPass(t *testing.T) {
 
 // TestPreparedDatabaseDies when the other one has decided. It commits when it is back.
 func TestPreparedDatabaseDies(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := withoutServers(t)
 	client := cluster.open(func(c *Config) {
@@ -199,6 +211,7 @@ func TestPreparedDatabaseDies(t *testing.T) {
 // TestDeciderIsDown: eight transactions are just being committed when the last database dies. This
 // is what servers are for.
 func TestDeciderIsDown(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, stage string
 		cluster     func(testing.TB) *cluster
@@ -209,6 +222,7 @@ func TestDeciderIsDown(t *testing.T) {
 		{"three servers decide", "prepared", newCluster, 16, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, servers.PostgreSQL)
 			for _, s := range []*subject{a, b} {
 				_, err := s.direct.Exec("insert into things select i, 0 from generate_series(3, 8) i")

@@ -15,6 +15,7 @@ import (
 // TestSettingsOfPools: a pool has settings that change what its sessions do. A transfer works, and
 // so does the healing of what a dead service has left.
 func TestSettingsOfPools(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name     string
 		postgres map[string]string
@@ -45,6 +46,7 @@ func TestSettingsOfPools(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, servers.MariaDB)
 			config := a.Database.(*Postgres).pool.Config()
 			maps.Copy(config.ConnConfig.RuntimeParams, c.postgres)
@@ -77,6 +79,7 @@ func TestSettingsOfPools(t *testing.T) {
 
 // TestWrongPools: a pool is nil, or is one of another kind of database.
 func TestWrongPools(t *testing.T) {
+	t.Parallel()
 	maria, pg := newSubject(t, servers.MariaDB, "2"), newSubject(t, servers.PostgreSQL, "1")
 	libPQ, err := sql.Open("postgres", pg.server.URL())
 	require.NoError(t, err)

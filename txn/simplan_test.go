@@ -226,6 +226,7 @@ func (p simPlan) shorten(fails func(simPlan) bool) simPlan {
 }
 
 func TestSimPlanText(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(100) {
 		p := drawSimPlan(seed)
 		again, err := parseSimPlan(strings.ReplaceAll(p.String(), "\n", "; "))

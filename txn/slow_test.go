@@ -23,8 +23,10 @@ func (s *subject) inUse() int {
 // still prepare. When their answers come, everything is rolled back, and the sessions go
 // back to their pools. No other session may help: in MariaDB none can.
 func TestPrepareSlowerThanTheAbort(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			if kind == servers.MariaDB { // by default it never ends a session that does nothing
 				db, err := sql.Open("mysql", b.server.URL()+"?idle_transaction_timeout=0")

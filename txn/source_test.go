@@ -17,8 +17,10 @@ import (
 // TestToAskIsToWrite: MariaDB shows a commit before it is durable, and PostgreSQL before its
 // standby has it. So a service believes a decision only after it has written to its row.
 func TestToAskIsToWrite(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			tx := begin(t, withoutServers(t).open(patient, a.Database, b.Database), 1, 1, a, b)
 			require.NoError(t, tx.Commit(limited(t)))
@@ -39,6 +41,7 @@ func TestToAskIsToWrite(t *testing.T) {
 // TestOutcomeAbortsNothingYoung: a service asks about a transaction that another one is about to
 // commit. The question does not abort it.
 func TestOutcomeAbortsNothingYoung(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	client := withoutServers(t).open(patient, a.Database, b.Database)
 	tx := begin(t, client, 1, 1, a, b)
@@ -53,6 +56,7 @@ func TestOutcomeAbortsNothingYoung(t *testing.T) {
 // TestSourceStaysWhileItIsNeeded: a source is old, and the first database still holds one of its
 // transactions. The decision stays until that database has heard it.
 func TestSourceStaysWhileItIsNeeded(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	c := withoutServers(t)
 	c.serviceDies(t, "decided", 1, a, b)
@@ -75,8 +79,10 @@ func TestSourceStaysWhileItIsNeeded(t *testing.T) {
 // TestNoCommitWhileItsSourceIsDropped: a service has seen that nothing of a source is prepared, and
 // drops it. A commit in this moment would lose its decision at once, so it waits, and then aborts.
 func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
+	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
 			a, b := pair(t, kind)
 			c := withoutServers(t)
 			client := c.open(patient, a.Database, b.Database)
@@ -96,6 +102,7 @@ func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
 // TestFullSource: a source has numbers for 65,535 transactions. The next one gets a new source,
 // because its id would otherwise belong to a source that no database knows.
 func TestFullSource(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	client := withoutServers(t).open(patient, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))

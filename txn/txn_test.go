@@ -15,11 +15,14 @@ import (
 
 // TestTransfer moves things from one database to another: committed, rolled back, refused.
 func TestTransfer(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
 		t.Run("PostgreSQL to "+kind.String(), func(t *testing.T) {
+			t.Parallel()
 			transfer(t, newCluster(t), kind)
 		})
 		t.Run("PostgreSQL to "+kind.String()+" without servers", func(t *testing.T) {
+			t.Parallel()
 			transfer(t, withoutServers(t), kind)
 		})
 	}
@@ -73,6 +76,7 @@ func transfer(t *testing.T, c *cluster, kind servers.Kind) {
 // TestSmallPools: more transactions at once than there are sessions wait for each other, and not
 // for themselves.
 func TestSmallPools(t *testing.T) {
+	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	for _, db := range []*subject{a, b} {
 		config := db.Database.(*Postgres).pool.Config()

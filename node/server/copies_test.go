@@ -18,6 +18,7 @@ import (
 // TestOlderCopyStaysOut: a folder that comes back from a snapshot lacks promises. The others know
 // it, also if they were restarted while the server was away.
 func TestOlderCopyStaysOut(t *testing.T) {
+	t.Parallel()
 	all := start(t)
 	s, third := connect(t, all, nil), all[2]
 	ask := func(m *machine, h link.Hello) *link.Hello {

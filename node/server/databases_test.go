@@ -18,6 +18,7 @@ import (
 // TestNumbersOfDatabasesStay while a server is restarted and no service is there. The error has the
 // command with which another database takes a number over.
 func TestNumbersOfDatabasesStay(t *testing.T) {
+	t.Parallel()
 	all := start(t)
 	connect(t, all, nil)
 	greet := func(name, bits string) error { // each time as the only service

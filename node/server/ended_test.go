@@ -53,6 +53,7 @@ func (s *service) finish(t *testing.T, all [3]*machine, n int) {
 // TestReplacedServerHearsWhatHasEnded: it asks for more than fits into a page, and so does the next
 // one, which hears what the first one was told. MANY says of how many transactions.
 func TestReplacedServerHearsWhatHasEnded(t *testing.T) {
+	t.Parallel()
 	many := 3 * pageOfEnded
 	if text := os.Getenv("MANY"); text != "" {
 		var err error

@@ -16,6 +16,7 @@ import (
 
 // TestHearingEnds although the others finish another transaction before each question.
 func TestHearingEnds(t *testing.T) {
+	t.Parallel()
 	c := Config{
 		Cluster: "shop", ID: 3, Data: t.TempDir(), Disk: realDisk{}, Log: slog.New(slog.DiscardHandler),
 	}
@@ -64,6 +65,7 @@ func TestHearingEnds(t *testing.T) {
 
 // TestDoIsOverWhenItReturns: what an event changes can be read then, also if ctx has ended.
 func TestDoIsOverWhenItReturns(t *testing.T) {
+	t.Parallel()
 	s := &server{host: process.NewHost()}
 	ctx, cancel := context.WithCancel(t.Context())
 	host, stop := context.WithCancel(t.Context())

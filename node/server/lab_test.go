@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -69,6 +70,9 @@ const variable = "PAXOSCOMMIT_TEST_SERVER"
 func TestMain(m *testing.M) {
 	text := os.Getenv(variable)
 	if text == "" {
+		if err := flag.Set("test.parallel", "8"); err != nil { // the tests mostly wait for timers
+			panic(err)
+		}
 		os.Exit(m.Run())
 	}
 	go func() { // until the test ends, however it does

@@ -52,6 +52,7 @@ func eventually(t *testing.T, is func() bool) {
 }
 
 func TestMonitor(t *testing.T) {
+	t.Parallel()
 	m, all := &Monitor{}, newMachines(t)
 	code, text := get(m, "/readyz")
 	require.Equal(t, http.StatusServiceUnavailable, code, text)
@@ -120,6 +121,7 @@ func checkMetrics(t *testing.T, text string) {
 
 // TestMonitorNeedsTLS where other machines reach it, and a certificate for more than a probe.
 func TestMonitorNeedsTLS(t *testing.T) {
+	t.Parallel()
 	m, log := &Monitor{}, slog.New(slog.DiscardHandler)
 	require.ErrorContains(t, m.Listen(t.Context(), ":0", nil, log), "without TLS")
 	a := newAuthority(t)

@@ -153,6 +153,7 @@ func (m sourceRules) AppendKey(dst []byte, s sourceState) []byte {
 // TestSourcesAreUnique explores every order of events. Each simpler rule fails, and the shortest
 // way to two services with the same number has so many steps.
 func TestSourcesAreUnique(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		rules  sourceRules

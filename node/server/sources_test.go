@@ -27,6 +27,7 @@ func openOwn(t *testing.T, m *machine) *folders {
 
 // TestSourceIsWrittenDownOnce, and only if no server was replaced since it was drawn.
 func TestSourceIsWrittenDownOnce(t *testing.T) {
+	t.Parallel()
 	m := newMachines(t)[0]
 	f := openOwn(t, m)
 	_, err := f.greet(&link.Hello{Server: 2, Folder: "TWO"})
@@ -51,6 +52,7 @@ func TestSourceIsWrittenDownOnce(t *testing.T) {
 // TestSourcesNeverComeAgain, although servers draw the same numbers at the same time, and one after
 // the other is away: a transaction of one service would be taken for that of another.
 func TestSourcesNeverComeAgain(t *testing.T) {
+	t.Parallel()
 	const each, numbers = 4, 1000
 	all := newMachines(t)
 	for _, m := range all {
@@ -86,6 +88,7 @@ func TestSourcesNeverComeAgain(t *testing.T) {
 
 // TestNoSourceWithoutMajority, and the service is told why.
 func TestNoSourceWithoutMajority(t *testing.T) {
+	t.Parallel()
 	all := start(t)
 	for _, m := range all {
 		m.says("msg=ready")
@@ -107,6 +110,7 @@ func TestNoSourceWithoutMajority(t *testing.T) {
 
 // TestEmptyServerCopiesSources of both others before it takes part, however many there are.
 func TestEmptyServerCopiesSources(t *testing.T) {
+	t.Parallel()
 	all := newMachines(t)
 	var want []uint32
 	for _, m := range all[:2] {
@@ -168,6 +172,7 @@ func playOlder(t *testing.T, m *machine, others ...*machine) {
 
 // TestServerMakesSources until a majority of the servers can write down one that was drawn.
 func TestServerMakesSources(t *testing.T) {
+	t.Parallel()
 	all := newMachines(t)
 	playOlder(t, all[0], all[2])
 	playOlder(t, all[1], all[2])

@@ -27,6 +27,7 @@ func (m *machine) told(question string) *link.Status {
 }
 
 func TestStatus(t *testing.T) {
+	t.Parallel()
 	all := newMachines(t)
 	all[0].here(nil)
 	eventually(t, func() bool {
@@ -71,6 +72,7 @@ func TestStatus(t *testing.T) {
 
 // TestOutcomeOfAnUndecidedTransaction: a question does not decide it.
 func TestOutcomeOfAnUndecidedTransaction(t *testing.T) {
+	t.Parallel()
 	s := newServer(Config{Cluster: "shop", ID: 1, Servers: make([]string, 3)})
 	acceptor := s.process.Machine()
 	acceptor.Reset(s.layout, 1)
@@ -92,6 +94,7 @@ func TestOutcomeOfAnUndecidedTransaction(t *testing.T) {
 // TestOutcomeAfterARestart: acceptors still know it. The question of an operator finds it out, as
 // that of a client does.
 func TestOutcomeAfterARestart(t *testing.T) {
+	t.Parallel()
 	all, s := newMachines(t), newService()
 	for _, m := range all {
 		m.start()

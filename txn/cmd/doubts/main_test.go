@@ -55,6 +55,7 @@ func postgres(t *testing.T) (s *servers.Server, do func(statements ...string)) {
 // TestFinishAndRetire: a person finishes what nothing remembers, and retires the database that had
 // decided another transaction.
 func TestFinishAndRetire(t *testing.T) {
+	t.Parallel()
 	s, do := postgres(t)
 	do("create database second")
 	file := filepath.Join(t.TempDir(), "databases")
@@ -94,6 +95,7 @@ func TestFinishAndRetire(t *testing.T) {
 
 // TestFinishNamesWhatTheFileLacks: a database that is not in the file has not applied the outcome.
 func TestFinishNamesWhatTheFileLacks(t *testing.T) {
+	t.Parallel()
 	s, do := postgres(t)
 	do("create database last")
 	last := strings.Replace(s.URL(), "/postgres?", "/last?", 1)
@@ -122,6 +124,7 @@ func TestFinishNamesWhatTheFileLacks(t *testing.T) {
 }
 
 func TestBadUsage(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "databases")
 	down := "1 secret@tcp(" + hangsUp(t) + ")/"
 	for _, c := range []struct{ file, args, want string }{
@@ -181,6 +184,7 @@ func hangsUp(t *testing.T) string {
 
 // TestReadPlaces: editors of Windows and a copied line of a shell are understood.
 func TestReadPlaces(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "databases")
 	down := hangsUp(t)
 	text := "\ufeff1\t'root:p@s/s@tcp(" + down + ")/mysql'\r\n\r\n" +
@@ -201,6 +205,7 @@ func TestReadPlaces(t *testing.T) {
 
 // TestRunbook: the page for the person on call shows flags that exist.
 func TestRunbook(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../../../docs/runbook.md")
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "databases")
