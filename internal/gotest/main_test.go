@@ -1,0 +1,53 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestExitCodeAndOutput runs the real go test on the packages in testdata.
+func TestExitCodeAndOutput(t *testing.T) {
+	if testing.Short() {
+		t.Skip("links a test binary for each case")
+	}
+	for _, c := range []struct {
+		name, args   string
+		code         int
+		want, absent string
+	}{
+		{"pass", "sample -run Passes/first", 0, "2 passed, 0 failed, 0 skipped\n", "log of"},
+		{"verbose", "sample -v -run Passes", 0, "log of a passing test", "==="},
+		{"failure", "sample -run Passes|Fails", 1, "log of a failing test", "log of a passing"},
+		{"exit during a test", "sample -run Exits", 1, "last words", "no test ran"},
+		{"build failure", "broken", 1, "undefined: undeclared", "no test ran"},
+		{"renamed test", "sample -run=Passes|Renamed", 1, "Renamed matches no test", "Passes matches"},
+		{"renamed subtest", "sample -run Passes/(first|second)", 1, "Passes/second matches no", "first"},
+		{"skipped test", "sample -run Passes|IsSlow", 1, "IsSlow matches no test", "missing"},
+		{"renamed fuzz target", "sample -run Passes -fuzz Renamed", 1, "-fuzz: Renamed matches", "-run"},
+		{"module without tests", "sample,testdata/empty -run Passes", 1, "empty: no test ran", "sample:"},
+		{"missing program", "sample -run NeedsServer", 0, "(apt-get install postgresql):\n", "FAIL"},
+		{"last lines", "sample -run NeedsServer", 0, "sample: TestNeedsServer\n0 passed, ", "FAIL"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			var out strings.Builder
+			code := run(strings.Fields("testdata/"+c.args+" -vet=off"), &out)
+			text := out.String()
+			require.Equal(t, c.code, code, text)
+			require.Contains(t, text, c.want)
+			require.NotContains(t, text, c.absent)
+		})
+	}
+}
+
+func TestAlternatives(t *testing.T) {
+	for pattern, want := range map[string][]string{
+		"TestA$":          {"TestA$"},
+		"A|B/(c|d)":       {"A", "B/c", "B/d"},
+		"^T(a|b(c|d))/e$": {"^Ta/e$", "^Tbc/e$", "^Tbd/e$"},
+	} {
+		require.Equal(t, want, alternatives(pattern), pattern)
+	}
+}
