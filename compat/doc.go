@@ -1,10 +1,12 @@
 // Package compat holds this version against what earlier versions promised to their users.
 //
-//   - promised/api.txt lists the names of the packages that README.md offers, promised/command.txt
-//     the commands with their flags, exit codes and fields of JSON.
+//   - promised lists the public interface: api.txt the exported names, command.txt and doubts.txt
+//     the flags, exit codes and JSON fields of the commands, and server.txt what a running server
+//     reports, metrics included.
 //   - guides is a module of its own, as a user writes it after the guides, with tests that older
 //     versions have generated.
-//   - testdata holds what older versions have stored.
+//   - testdata holds what older versions have stored. What they have stored in databases is in
+//     txn/testdata/stored, because only that module has the drivers.
 //
 // The tests of this package name each line that is broken. docs/promises.md tells users what they
 // may rely on.

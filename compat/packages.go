@@ -23,6 +23,7 @@ func Offered() []Module {
 		{Path: "harness/explore"},
 		{Path: "checker/history"},
 		{Path: "isolation"},
+		{Path: "simtest"},
 		// Guides, generated tests and the signatures of the packages above use these names.
 		{
 			Path: "checker", Bare: []string{"Monitor"},
