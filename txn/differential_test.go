@@ -123,18 +123,22 @@ func (p *sqlInterpreter) step(ctx context.Context, c call, amount int) {
 		p.readAll(ctx, c, "select id, '' as e, null as z, 1.50 as d, cast('ab' as char(3)) as c "+
 			"from things order by id")
 	case "result sets":
-		p.readAll(ctx, c, map[string]string{"?": "call two_sets()", "$1": "select 1; select 'a', 2"}[p.db.mark()])
+		if p.db.driver == "mysql" {
+			p.readAll(ctx, c, "call two_sets()")
+		} else {
+			p.readAll(ctx, c, "select 1; select 'a', 2")
+		}
 	case "failing rows": // at the second row
 		p.readAll(ctx, c, "select (select 1 from things b where b.id <= a.id) from things a")
 	case "row":
 		var n int
-		err := p.in.QueryRowContext(ctx, "select n from things where id = "+p.db.mark(), c.Target).Scan(&n)
+		err := p.in.QueryRowContext(ctx, "select n from things where id = "+p.db.mark(), c.Target).
+			Scan(&n)
 		p.add(c.Op, err, n)
-	case "prepare update", "prepare select":
-		stmt, err := p.in.PrepareContext(ctx, map[bool]string{true: update, false: read}[c.Op == "prepare update"])
-		if p.add(c.Op, err); err == nil {
-			p.stmts = append(p.stmts, stmt)
-		}
+	case "prepare update":
+		p.prepare(ctx, c, update)
+	case "prepare select":
+		p.prepare(ctx, c, read)
 	case "open rows":
 		if p.rows == nil {
 			var err error
@@ -151,6 +155,13 @@ func (p *sqlInterpreter) step(ctx context.Context, c call, amount int) {
 		if len(p.stmts) > 0 && p.rows == nil {
 			p.useStmt(c, p.stmts[c.Target%len(p.stmts)], amount)
 		}
+	}
+}
+
+func (p *sqlInterpreter) prepare(ctx context.Context, c call, query string) {
+	stmt, err := p.in.PrepareContext(ctx, query)
+	if p.add(c.Op, err); err == nil {
+		p.stmts = append(p.stmts, stmt)
 	}
 }
 

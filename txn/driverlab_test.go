@@ -81,8 +81,8 @@ func (a *account) isMySQL() bool {
 }
 
 // urlVia is url with another address.
-func (a *account) urlVia(address string, parameters ...string) string {
-	return strings.Replace(a.url(parameters...), a.server.Address(), address, 1)
+func (a *account) urlVia(address string) string {
+	return strings.Replace(a.url(), a.server.Address(), address, 1)
 }
 
 // connect returns the same database with a new pool.

@@ -15,10 +15,11 @@ func TestFailureBeforeBeginIsOrdinary(t *testing.T) {
 	t.Parallel()
 	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
 		d, ctx := newDuo(t, driver, lastResource), limited(t)
+		absent := "update absent set n = " + d.a.mark()
 		for name, first := range map[string]func(tx *Tx) error{
 			"deadline": func(tx *Tx) error { return d.a.change(within(t, 0), tx, 1, 1) },
 			"query":    func(tx *Tx) error { return d.a.scan(within(t, 0), tx, "select 1", new(int)) },
-			"no table": func(tx *Tx) error { return d.a.exec(ctx, tx, "update absent set n = "+d.a.mark(), 1) },
+			"no table": func(tx *Tx) error { return d.a.exec(ctx, tx, absent, 1) },
 		} {
 			// With one database there is no lock timeout, and pgxpool sends BEGIN in a batch.
 			for _, databases := range [][]Database{d.both, d.both[:1]} {
@@ -28,7 +29,7 @@ func TestFailureBeforeBeginIsOrdinary(t *testing.T) {
 			}
 		}
 		require.ErrorIs(t, d.Do(ctx, d.both[:1], func(tx *Tx) error {
-			_ = d.a.exec(ctx, tx, "update absent set n = "+d.a.mark(), 1)
+			_ = d.a.exec(ctx, tx, absent, 1)
 			return nil
 		}), ErrAborted)
 	})

@@ -16,11 +16,11 @@ const shortLockTimeout = 40 * time.Millisecond
 func lockTimeoutIs(d time.Duration) func(*Config) { return func(c *Config) { c.LockTimeout = d } }
 
 // crossDeadlock runs two transactions that lock the databases in opposite order.
-func crossDeadlock(t *testing.T, d *duo, lock func(ctx context.Context, db *account, tx *Tx) error) {
+func crossDeadlock(t *testing.T, d *duo, lock func(context.Context, *account, *Tx) error) {
 	t.Helper()
 	var locked sync.WaitGroup
 	locked.Add(2)
-	ctx, results := limited(t), make(chan error, 2)
+	ctx, results := within(t, patience/2), make(chan error, 2)
 	for _, order := range [][2]*account{{d.a, d.b}, {d.b, d.a}} {
 		meet := sync.OnceFunc(func() { locked.Done(); locked.Wait() })
 		go func() {
@@ -38,7 +38,6 @@ func crossDeadlock(t *testing.T, d *duo, lock func(ctx context.Context, db *acco
 
 func lockRow(ctx context.Context, db *account, tx *Tx) error { return db.change(ctx, tx, 1, 1) }
 
-// TestCrossDatabaseDeadlockEndsByDefault.
 func TestCrossDatabaseDeadlockEndsByDefault(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
@@ -68,11 +67,9 @@ func TestCrossDatabaseDeadlockEnds(t *testing.T) {
 func TestCrossDatabaseDeadlockOnTablesEnds(t *testing.T) {
 	t.Parallel()
 	d := newDuo(t, "pgxpool", prepares, lockTimeoutIs(shortLockTimeout))
-	begun := time.Now()
 	crossDeadlock(t, d, func(ctx context.Context, db *account, tx *Tx) error {
 		return db.exec(ctx, tx, "lock table things")
 	})
-	require.Less(t, time.Since(begun), patience/2)
 	d.holds(t, 1, 1)
 }
 
@@ -194,7 +191,8 @@ func TestWhereLockTimeoutApplies(t *testing.T) {
 		require.Zero(t, inDo+inBegin)
 		own := openDuo(c, a.connect(t, 1, a.url("lock_timeout=77s")), b, lockTimeoutIs(time.Minute))
 		inDo, inBegin = limits(own, own.both)
-		require.Equal(t, []time.Duration{77 * time.Second, 77 * time.Second}, []time.Duration{inDo, inBegin})
+		require.Equal(t, 77*time.Second, inDo)
+		require.Equal(t, 77*time.Second, inBegin)
 	})
 }
 

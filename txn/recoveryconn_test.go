@@ -83,6 +83,21 @@ func TestRecoveryReplacesFrozenConnection(t *testing.T) {
 	})
 }
 
+// TestRecoveryReplacesBrokenConnection after one failed use.
+func TestRecoveryReplacesBrokenConnection(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+		a := newAccount(t, 1, driver)
+		proxy := newBlackHole(t, a.server.Address())
+		db := a.connect(t, 1, a.urlVia(proxy.address))
+		defer db.close()
+		require.Empty(t, listed(t, db))
+		proxy.cut()
+		_, _ = db.prepared(limited(t), namePrefix, 0) // fails, unless the pool has noticed
+		require.Empty(t, listed(t, db))
+	})
+}
+
 // TestLibPQReturnsWhenServerVanishes, in a statement and in the commit.
 func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 	t.Parallel()

@@ -17,10 +17,8 @@ import (
 // addTenants creates ordinary roles that may change things, and a function that takes one.
 func addTenants(t *testing.T, a *account) {
 	t.Helper()
-	for _, role := range []string{"tenant_app login", "tenant_1 role tenant_app", "tenant_2 role tenant_app"} {
-		_, _ = a.direct.Exec("create role " + role) // it may exist
-	}
-	a.admin(t, "grant all on things to tenant_1, tenant_2", "drop schema if exists paxoscommit cascade",
+	a.admin(t, "create role tenant_app login", "create role tenant_1 role tenant_app",
+		"create role tenant_2 role tenant_app", "grant all on things to tenant_1, tenant_2",
 		"create schema paxoscommit authorization tenant_app",
 		"create or replace function enter() returns text language sql as "+
 			"$$ select set_config('role', 'tenant_1', true) $$")
@@ -117,20 +115,20 @@ func TestRecoveryLeaksNoRoleThroughPgBouncer(t *testing.T) {
 		older, err := pgx.Connect(ctx, asTenantApp(a.url()))
 		require.NoError(t, err)
 		defer older.Close(context.Background())
-		for range 20 {
+		for i := range 20 {
 			_, err = older.Exec(ctx, "begin; set local role tenant_1; "+add+"; prepare transaction 'old'")
 			require.NoError(t, err)
-			if err = db.finish(ctx, "old", true); driver == "postgres" {
+			if err = db.finish(ctx, "old", i%2 == 0); driver == "postgres" {
 				require.ErrorContains(t, err, "WithRecoveryPool")
 				direct := a.connect(t, 1, url).Database.(*PostgresDB).
 					WithRecoveryPool(openSQL(t, driver, asTenantApp(a.url())))
-				err = direct.finish(ctx, "old", true)
+				err = direct.finish(ctx, "old", i%2 == 0)
 				direct.close()
 			}
 			require.NoError(t, err)
 			time.Sleep(time.Millisecond)
 		}
 		require.Zero(t, leaks.Load())
-		a.holds(t, 20)
+		a.holds(t, 10)
 	})
 }

@@ -16,7 +16,9 @@ import (
 )
 
 // racers returns, by name, functions that each add 1 through one kind of handle.
-func racers(ctx context.Context, t require.TestingT, a *account, tx *Tx) map[string]func() func() error {
+func racers(
+	ctx context.Context, t require.TestingT, a *account, tx *Tx,
+) map[string]func() func() error {
 	if pg, ok := a.Database.(*Postgres); ok {
 		exec := func(h pgx.Tx) func() error {
 			return func() error { _, err := h.Exec(ctx, add); return err }

@@ -16,7 +16,8 @@ type BunOrder struct {
 	Item string
 }
 
-// Bun names the transaction in each query.
+// Bun names the transaction in each query, which keeps the hooks and the cached models of db. For
+// code that takes a bun.IDB or calls RunInTx, use bun.NewDB(orders.DB(tx), pgdialect.New()).
 func Bun(ctx context.Context, db *bun.DB, orders *txn.PostgresDB, tx *txn.Tx) error {
 	_, err := db.NewInsert().Model(&BunOrder{Item: "book"}).Conn(orders.In(tx)).Exec(ctx)
 	return err

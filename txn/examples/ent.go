@@ -9,20 +9,10 @@ import (
 	entsql "entgo.io/ent/dialect/sql"
 )
 
-// entDriver is for the client that ent has generated:
-//
-//	client := ent.NewClient(ent.Driver(entDriver{entsql.NewDriver(...)}))
-//
-// It begins no transaction of its own, because it is in one.
-type entDriver struct{ *entsql.Driver }
-
-func (d entDriver) Tx(context.Context) (dialect.Tx, error) { return dialect.NopTx(d), nil }
-
-// Ent inserts what the generated client.Order.Create() would.
+// Ent inserts what the generated client.Order.Create() would. A service passes the driver to
+// ent.NewClient(ent.Driver(driver)). The client's transactions are then savepoints.
 func Ent(ctx context.Context, orders *txn.PostgresDB, tx *txn.Tx) error {
-	driver := entDriver{
-		entsql.NewDriver(dialect.Postgres, entsql.Conn{ExecQuerier: orders.In(tx)}),
-	}
+	driver := entsql.OpenDB(dialect.Postgres, orders.DB(tx))
 	query, args := entsql.Dialect(dialect.Postgres).Insert("orders").Columns("item").Values("book").
 		Query()
 	return driver.Exec(ctx, query, args, nil)

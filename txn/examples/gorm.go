@@ -17,10 +17,18 @@ type GormOrder struct {
 // TableName is for gorm.
 func (GormOrder) TableName() string { return "orders" }
 
-// Gorm uses the *gorm.DB of the service, which has the settings and the hooks. WithContext copies
-// it, so that only the copy gets another ConnPool.
-func Gorm(ctx context.Context, db *gorm.DB, orders *txn.PostgresDB, tx *txn.Tx) error {
+// GormIn returns a copy of the service's *gorm.DB, with its settings and hooks, that runs in a
+// branch. Pass In(tx).
+//
+// The type of branch keeps DB(tx) out at compile time. With PrepareStmt gorm silently replaces any
+// ConnPool that is not a gorm.Tx by its own pool, where statements commit at once.
+func GormIn(ctx context.Context, db *gorm.DB, branch gorm.Tx) *gorm.DB {
 	in := db.WithContext(ctx)
-	in.Statement.ConnPool = orders.In(tx)
-	return in.Create(&GormOrder{Item: "book"}).Error
+	in.Statement.ConnPool = branch
+	return in
+}
+
+// Gorm inserts an order.
+func Gorm(ctx context.Context, db *gorm.DB, orders *txn.PostgresDB, tx *txn.Tx) error {
+	return GormIn(ctx, db, orders.In(tx)).Create(&GormOrder{Item: "book"}).Error
 }

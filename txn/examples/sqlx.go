@@ -8,20 +8,11 @@ import (
 	"github.com/jmoiron/sqlx"
 )
 
-// Sqlx uses the session of the transaction, with the mapper of the service.
+// Sqlx makes a *sqlx.DB for the transaction, with the mapper of the service.
 func Sqlx(ctx context.Context, db *sqlx.DB, orders *txn.PostgresDB, tx *txn.Tx) error {
-	session, err := orders.In(tx).Conn(ctx)
-	if err != nil {
-		return err
-	}
-	in := sqlx.Conn{Conn: session, Mapper: db.Mapper}
-	order := struct {
-		ID   int64
-		Item string
-	}{Item: "book"}
-	query, args, err := db.BindNamed("insert into orders (item) values (:item) returning *", order)
-	if err != nil {
-		return err
-	}
-	return in.GetContext(ctx, &order, query, args...)
+	in := sqlx.NewDb(orders.DB(tx), db.DriverName())
+	in.Mapper = db.Mapper
+	order := struct{ Item string }{"book"}
+	_, err := in.NamedExecContext(ctx, "insert into orders (item) values (:item)", order)
+	return err
 }

@@ -114,7 +114,7 @@ func (g *Gate) DB() *sql.DB {
 }
 
 // ExecContext is Tx().ExecContext. While no handle exists it uses the pinned connection, because a
-// *sql.Tx starts two goroutines, which cost a short transaction about a tenth of its processor time.
+// *sql.Tx starts two goroutines, which add about 10% to the processor time of a transfer.
 func (g *Gate) ExecContext(
 	ctx context.Context, query string, args ...any,
 ) (result sql.Result, err error) {
@@ -240,6 +240,9 @@ func (g *Gate) closeDriverObjects() {
 		// The application has returned the connection to its pool inside the transaction. Closing it
 		// keeps the pool's next user from committing the branch.
 		_ = g.exposed.Close()
+		if pinger, ok := g.exposed.(driver.Pinger); ok {
+			_ = pinger.Ping(g.interrupted) // fails, so that lib/pq tells the pool that it is closed
+		}
 		g.veto = ErrConnDone
 	}
 }

@@ -1,0 +1,131 @@
+package sqlconn
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// fakeServer is a connector whose connections know which primary they lead to.
+type fakeServer struct {
+	primary atomic.Int64
+	hang    chan struct{} // if not nil, Connect waits for it and ignores its context
+}
+
+type fakeConn struct {
+	driver.Conn
+	primary int64
+}
+
+func (s *fakeServer) Driver() driver.Driver { return nil }
+func (c *fakeConn) Close() error            { return nil }
+
+func (s *fakeServer) Connect(context.Context) (driver.Conn, error) {
+	if s.hang != nil {
+		<-s.hang
+	}
+	return &fakeConn{primary: s.primary.Load()}, nil
+}
+
+// usePrimary uses the recovery connection once, and returns where it leads.
+func usePrimary(t *testing.T, r Recovery) (primary int64) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	l, err := r.Acquire(ctx)
+	require.NoError(t, err)
+	defer r.Release(l, false)
+	require.NoError(t, l.Raw(func(c any) error { primary = c.(*fakeConn).primary; return nil }))
+	return primary
+}
+
+// fill takes n connections, and queues as many requests again. They last until the test ends.
+func fill(t *testing.T, pool *sql.DB, n int) {
+	for range 2 * n {
+		go func() {
+			if c, err := pool.Conn(t.Context()); err == nil {
+				<-t.Context().Done()
+				c.Close()
+			}
+		}()
+	}
+	synctest.Wait()
+}
+
+// These tests are not parallel, because they share limitMu, and time stands still while a goroutine
+// waits for a mutex.
+
+func TestRecoveryConnectionObeysLifetimeOfPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &fakeServer{}
+		pool := sql.OpenDB(server)
+		defer pool.Close()
+		pool.SetConnMaxLifetime(time.Second)
+		r := NewRecovery(pool, nil)
+		defer r.Close()
+		require.Zero(t, usePrimary(t, r))
+		server.primary.Store(1)
+		time.Sleep(leaseTime - time.Millisecond)
+		require.Zero(t, usePrimary(t, r))
+		time.Sleep(time.Millisecond)
+		require.EqualValues(t, 1, usePrimary(t, r))
+	})
+}
+
+func TestRecoveryKeepsItsConnectionWhilePoolIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := sql.OpenDB(&fakeServer{})
+		defer pool.Close()
+		pool.SetMaxOpenConns(4)
+		r := NewRecovery(pool, nil)
+		defer r.Close()
+		usePrimary(t, r)
+		fill(t, pool, 3)
+		time.Sleep(2 * leaseTime)
+		begun := time.Now()
+		usePrimary(t, r)
+		require.Zero(t, time.Since(begun))
+		require.Equal(t, 4, pool.Stats().OpenConnections)
+	})
+}
+
+func TestRecoveryExceedsLimitOfFullPoolBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := sql.OpenDB(&fakeServer{})
+		defer pool.Close()
+		pool.SetMaxOpenConns(2)
+		fill(t, pool, 2)
+		for range maxExcess { // clients that share the pool
+			r := NewRecovery(pool, nil)
+			defer r.Close()
+			usePrimary(t, r)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := NewRecovery(pool, nil).Acquire(ctx)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, 2, pool.Stats().MaxOpenConnections)
+		require.Equal(t, 2+maxExcess, pool.Stats().OpenConnections)
+	})
+}
+
+func TestRecoveryDoesNotWaitForDriverThatIgnoresContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &fakeServer{hang: make(chan struct{})}
+		pool := sql.OpenDB(server)
+		defer pool.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := NewRecovery(pool, nil).Acquire(ctx)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		close(server.hang)
+		synctest.Wait()
+		require.Zero(t, pool.Stats().InUse, "the late connection goes back to the pool")
+	})
+}
