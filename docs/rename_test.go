@@ -46,6 +46,9 @@ func checkout(t *testing.T) string {
 // TestRename gives a copy of the module another path. Then every import is found under that path,
 // and none under the old one.
 func TestRename(t *testing.T) {
+	if testing.Short() {
+		t.Skip("copies the repository")
+	}
 	dir := checkout(t)
 	const path = "example.org/you/commit"
 	bash(t, dir, "make rename MODULE="+path)

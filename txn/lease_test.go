@@ -19,22 +19,26 @@ import (
 
 // A test leases whole database servers, so it may run in parallel with others although it kills
 // a server, changes its settings or lists all of its prepared transactions. Starting a server costs
-// far more than resetting one, so the next test reuses it.
+// far more than resetting one, so the next test reuses it. A new one is a copy of a template.
 var leases = serverPool{
 	idle: map[serverType][]*servers.Server{}, held: map[leaseKey]*servers.Server{},
+	templates: map[serverType]func() (*servers.Server, error){},
 }
 
 type serverPool struct {
-	mu   sync.Mutex
-	idle map[serverType][]*servers.Server
-	held map[leaseKey]*servers.Server
+	mu        sync.Mutex
+	idle      map[serverType][]*servers.Server
+	held      map[leaseKey]*servers.Server
+	templates map[serverType]func() (*servers.Server, error) // each creates one, once
 }
 
 // Servers of one type are interchangeable.
 type serverType struct {
-	kind  servers.Kind
-	path  string // SERVERS_PATH, which selects the version
-	syncs bool   // for benchmarks
+	kind servers.Kind
+	path string // SERVERS_PATH, which selects the version
+	// name is set for PostgreSQL: copies share a system identifier, and the servers of one test
+	// must not.
+	name string
 }
 
 type leaseKey struct {
@@ -47,13 +51,19 @@ type leaseKey struct {
 func database(t testing.TB, kind servers.Kind, name string) *servers.Server {
 	t.Helper()
 	key := leaseKey{t.Name(), name, kind}
-	typ := serverType{kind, os.Getenv("SERVERS_PATH"), strings.HasPrefix(name, "bench")}
+	typ := serverType{kind: kind, path: os.Getenv("SERVERS_PATH")}
+	if kind == servers.PostgreSQL {
+		typ.name = name
+	}
 	s, isHeld := leases.take(key, typ)
 	if isHeld {
 		return s
 	}
 	if s == nil {
-		s = startServer(t, kind, typ.settings()...)
+		template, err := leases.template(typ)
+		requireInstalled(t, err)
+		s, err = template.Copy()
+		require.NoError(t, err)
 	}
 	leases.hold(key, s)
 	t.Cleanup(func() {
@@ -63,15 +73,21 @@ func database(t testing.TB, kind servers.Kind, name string) *servers.Server {
 	return s
 }
 
-// startServer starts a server that the caller stops. Short tests skip if it is not installed.
+// startServer starts a server with its own settings, which the caller stops.
 func startServer(t testing.TB, kind servers.Kind, settings ...string) *servers.Server {
 	t.Helper()
 	s, err := servers.Start(kind, "", settings...)
+	requireInstalled(t, err)
+	return s
+}
+
+// requireInstalled is require.NoError, but skips a short test if the database is not installed.
+func requireInstalled(t testing.TB, err error) {
+	t.Helper()
 	if errors.Is(err, servers.ErrMissing) && testing.Short() {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
-	return s
 }
 
 func (typ serverType) settings() []string {
@@ -84,7 +100,7 @@ func (typ serverType) settings() []string {
 		}
 	}
 	settings := []string{"max_prepared_transactions=50", "statement_timeout=60s"}
-	if !typ.syncs {
+	if !strings.HasPrefix(typ.name, "bench") {
 		settings = append(settings, "fsync=off") // no machine fails here
 	}
 	return settings
@@ -103,6 +119,18 @@ func (p *serverPool) take(key leaseKey, typ serverType) (s *servers.Server, isHe
 		s, p.idle[typ] = idle[len(idle)-1], idle[:len(idle)-1]
 	}
 	return s, false
+}
+
+func (p *serverPool) template(typ serverType) (*servers.Server, error) {
+	p.mu.Lock()
+	if p.templates[typ] == nil {
+		p.templates[typ] = sync.OnceValues(func() (*servers.Server, error) {
+			return servers.Create(typ.kind, "", typ.settings()...)
+		})
+	}
+	create := p.templates[typ]
+	p.mu.Unlock()
+	return create()
 }
 
 func (p *serverPool) hold(key leaseKey, s *servers.Server) {
@@ -125,7 +153,13 @@ func (p *serverPool) release(key leaseKey, typ serverType, isReusable bool) erro
 	return s.Stop()
 }
 
-func (p *serverPool) stopIdle() (err error) {
+// close stops the idle servers, and removes their files and those of the templates.
+func (p *serverPool) close() (err error) {
+	for _, create := range p.templates {
+		if template, failed := create(); failed == nil {
+			err = errors.Join(err, template.Stop())
+		}
+	}
 	for _, idle := range p.idle {
 		for _, s := range idle {
 			err = errors.Join(err, s.Stop())

@@ -38,11 +38,14 @@ func TestHunt(t *testing.T) {
 	require.NoError(t, err)
 	list, err := List()
 	require.NoError(t, err)
+	selected := 0
+	defer func() { require.NotZero(t, selected, "-run, -hunt and -which select no mutant") }()
 	for i, m := range list {
 		if i%*hunt != *which%*hunt {
 			continue
 		}
 		t.Run(m.ID, func(t *testing.T) {
+			selected++
 			t.Parallel()
 			h := hunter{t, &m, root, t.TempDir(), mostRuns}
 			if m.Control {

@@ -1,8 +1,8 @@
 // Package loopback reserves TCP ports for test servers that stop and restart on one address.
 //
 // A port from listening on ":0" is unsafe for that: while the server is down, the kernel may give
-// it to another listener or to an outgoing connection. The ports here are below the ephemeral range,
-// and a UDP socket with the same number marks each as taken, for other processes too.
+// it to another listener or to an outgoing connection. The ports here are below the ephemeral
+// range, and a UDP socket with the same number marks each as taken, for other processes too.
 package loopback
 
 import (

@@ -2,7 +2,27 @@
 
 package servers
 
-import "os/exec"
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+// Copy starts a new server on a copy of the data of s, which must not run. That takes a tenth of
+// the time of Start. Copies of one PostgreSQL share its system identifier.
+func (s *Server) Copy() (*Server, error) {
+	c := &Server{kind: s.kind, settings: s.settings, path: s.path}
+	if err := c.reserve(); err != nil {
+		return nil, errors.Join(err, c.Stop())
+	}
+	if out, err := exec.Command("cp", "-a", s.data(), c.data()).CombinedOutput(); err != nil {
+		return nil, errors.Join(fmt.Errorf("servers: cp: %w\n%s", err, out), c.Stop())
+	}
+	_ = os.Remove(filepath.Join(c.data(), "auto.cnf")) // only MySQL has it, with its server_uuid
+	return c.startOrStop()
+}
 
 // Save kills the server, copies its data as a backup, and starts it again.
 func (s *Server) Save() error {

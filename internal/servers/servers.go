@@ -76,6 +76,15 @@ type Server struct {
 // configuration. If the caller is root, the server runs as its own user (postgres or mysql), which
 // must be able to reach dir.
 func Start(kind Kind, dir string, settings ...string) (*Server, error) {
+	s, err := Create(kind, dir, settings...)
+	if err != nil {
+		return nil, err
+	}
+	return s.startOrStop()
+}
+
+// Create is Start, but only initializes the data directory: Restart or Copy starts a server.
+func Create(kind Kind, dir string, settings ...string) (*Server, error) {
 	s := &Server{kind: kind, dir: dir, settings: settings, path: os.Getenv("SERVERS_PATH")}
 	programs := []string{"initdb", "postgres", "pg_isready"}
 	switch {
@@ -93,10 +102,15 @@ func Start(kind Kind, dir string, settings ...string) (*Server, error) {
 	if err == nil {
 		err = s.prepare()
 	}
-	if err == nil {
-		err = s.Restart()
-	}
 	if err != nil {
+		return nil, errors.Join(err, s.Stop())
+	}
+	return s, nil
+}
+
+// startOrStop starts a new server, and cleans up if that fails.
+func (s *Server) startOrStop() (*Server, error) {
+	if err := s.Restart(); err != nil {
 		return nil, errors.Join(err, s.Stop())
 	}
 	return s, nil

@@ -171,7 +171,11 @@ func (c *simCluster) service(ctx context.Context, h *simtime.Host) {
 
 // TestSourcesWhileServersAreReplaced, and die, and the network is bad: none comes twice.
 func TestSourcesWhileServersAreReplaced(t *testing.T) {
-	for seed := range uint64(4) {
+	seeds := uint64(4)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		c := &simCluster{t: t, names: []string{"s1", "s2", "s3"}, seen: map[uint32]bool{}}
 		err := simtime.Run(t, func(*testing.T) {
 			choice := simtime.Choice{

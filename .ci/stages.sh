@@ -1,0 +1,149 @@
+# shellcheck shell=bash
+# The stages of .ci/run. Each runs in a shell of its own, with set -euo pipefail.
+
+# Installs the Debian packages that are missing. The tests start their own database servers.
+stage_install() {
+	local missing=() as_root=()
+	want() { command -v "$1" >/dev/null || missing+=("${@:2}"); }
+	want make make
+	want gcc gcc libc6-dev # the race detector
+	want python3 python3   # the course's sample programs
+	want z3 z3
+	want chromium chromium
+	want npm npm # axe-core, for the browser tests
+	want shellcheck shellcheck
+	want /usr/sbin/slurmctld slurm-wlm munge
+	want /usr/sbin/mariadbd mariadb-server
+	want /usr/sbin/pgbouncer pgbouncer
+	compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || missing+=(postgresql)
+	if ((${#missing[@]})); then
+		((EUID == 0)) || as_root=(sudo)
+		"${as_root[@]}" apt-get update -qq
+		"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
+			apt-get install -qq --no-install-recommends "${missing[@]}"
+	fi
+	go version
+	go mod download
+}
+
+# from_conda_forge SPEC installs a package into bin/conda, and prints the directory of its programs.
+from_conda_forge() {
+	needs micromamba
+	local prefix=$PWD/bin/conda/$1
+	[[ -d $prefix/bin ]] || micromamba create -qy -p "$prefix" -c conda-forge "$1" >/dev/null ||
+		cannot_run "micromamba cannot install $1"
+	printf '%s/bin' "$prefix"
+}
+
+# Static checks.
+
+stage_tidy() {
+	local file unformatted
+	while read -r file; do
+		go -C "$(dirname "$file")" mod tidy -diff
+	done < <(git ls-files '*go.mod')
+	unformatted=$(git ls-files -z '*.go' | xargs -0 gofmt -l)
+	if [[ -n $unformatted ]]; then
+		printf 'not formatted by gofmt:\n%s\n' "$unformatted"
+		return 1
+	fi
+}
+
+stage_lint() { make lint; }
+
+stage_vet() { make vet; }
+
+stage_workflows() {
+	shellcheck .ci/run .ci/runner.sh .ci/stages.sh
+	local bin
+	bin=$(from_conda_forge actionlint)
+	"$bin/actionlint" .github/workflows/*.yml
+}
+
+stage_api() { go run ./internal/gotest . -run 'TestExportedNamesAreKept' ./compat; }
+
+# All mutants apply, and the tests that they and other files name exist.
+stage_selections() {
+	go run ./internal/gotest . ./fuzz/mutants/... ./docs \
+		-run 'TestEveryDiffApplies|TestEveryMistakeApplies|TestPatternsNameExistingTests'
+}
+
+# The rest of the gate.
+
+stage_test() { make test; }
+
+stage_test_all() { make test-all; }
+
+stage_examples() { make examples; }
+
+stage_mistakes() { make mistakes; }
+
+# Mutants of each property and protocol, and a control. The nightly run has all of them.
+stage_canary_sample() {
+	make canary FUZZED= MUTANTS='A02|A03|A12|B01|B05|C05|F01|F02|F12|K02|K12|N12|P04|P11|R18|S13|T14'
+}
+
+stage_prove() { make prove; }
+
+stage_race() { make race; }
+
+stage_cross() { make systems; }
+
+# The oldest and the newest supported databases, which Debian does not have.
+stage_versions() {
+	local spec list=
+	for spec in postgresql=14 postgresql=18 mysql-server=8.0.30 mysql-server=9.6; do
+		list+=:$(from_conda_forge "$spec")
+	done
+	VERSIONS=${list:1} go run ./internal/gotest txn -count=1 -run TestVersions .
+}
+
+# A campaign in parts on a real Slurm cluster, which loses a node.
+stage_fleet() {
+	((EUID == 0)) || cannot_run 'the Slurm daemons need root'
+	go build -o bin/fleet/ ./cmd/paxoscommit
+	RUNS=40000 .ci/slurm bin/fleet/paxoscommit
+}
+
+stage_browser() { make browser; }
+
+# Nightly. SEED and RAPID_SEED are random.
+
+stage_test_long() { make test-all TAGS=explorelong; }
+
+stage_canary() { make canary; }
+
+# TLC on the smaller models, and on traces of runs.
+stage_tlc() {
+	local status=0
+	go build -o bin/ ./specs/tlc
+	{ bin/tlc -most 500000 && TRACES=4 specs/trace.sh; } || status=$?
+	((status != 3)) || cannot_run 'TLC needs java, and mvn or TLA2TOOLS'
+	return "$status"
+}
+
+# The digest depends on the seed and the runs alone: not on the cores, nor on the word size.
+stage_campaign() {
+	local wide narrow
+	digest() { "$1" fuzz --runs 20000 --seed "${SEED-1}" --json | grep -o '"digest":[^,}]*'; }
+	make run
+	GOARCH=386 CGO_ENABLED=0 go build -o bin/paxoscommit-386 ./cmd/paxoscommit
+	wide=$(digest bin/paxoscommit)
+	narrow=$(GOMAXPROCS=1 digest bin/paxoscommit-386)
+	printf 'amd64 %s, 386 on one core %s\n' "$wide" "$narrow"
+	[[ $wide == "$narrow" ]]
+}
+
+stage_fuzz() { make fuzz fuzz-readers FUZZTIME=500000x; }
+
+stage_simulate() { make simulate; }
+
+stage_bank() { make bank BANKTIME=10m; }
+
+stage_levels() { make levels; }
+
+stage_test_386() { make 386; }
+
+stage_portability() { make wasm arm64; }
+
+stage_peers() { make bench-peers; }

@@ -1,0 +1,55 @@
+package docs_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	testFunction = regexp.MustCompile(`(?m)^\s*func ((?:Test|Fuzz|Example)\w*)\(`)
+	// selection matches the top level of a pattern, unless a variable or a format verb supplies it.
+	selection = regexp.MustCompile(`\s-(?:run|fuzz)[ =]'?\^?([A-Z][\w|]*)`)
+)
+
+// TestPatternsNameExistingTests: each -run and -fuzz in a page, a comment, the Makefile or a CI
+// script matches a test. Without this, a rename is noticed only when the command next runs, and
+// plain go test passes even then.
+func TestPatternsNameExistingTests(t *testing.T) {
+	var tests []string
+	patterns := map[string]string{} // a file that has each
+	files := bash(t, "..", "git ls-files '*.go' '*.md' Makefile .ci .github ':!internal/gotest'")
+	for file := range strings.FieldsSeq(files) {
+		text, err := os.ReadFile(filepath.Join("..", file))
+		if os.IsNotExist(err) {
+			continue // deleted, and not yet committed
+		}
+		require.NoError(t, err)
+		for _, m := range testFunction.FindAllSubmatch(text, -1) { // pages show tests to paste, too
+			tests = append(tests, string(m[1]))
+		}
+		text = block.ReplaceAll(text, nil) // TestPages runs these commands, and compares their output
+		for line := range strings.Lines(string(text)) {
+			if strings.HasSuffix(file, ".go") && !strings.Contains(line, "//") {
+				continue
+			}
+			for _, m := range selection.FindAllStringSubmatch(line, -1) {
+				for pattern := range strings.SplitSeq(m[1], "|") {
+					patterns[pattern] = file
+				}
+			}
+		}
+	}
+	require.Contains(t, patterns, "TestHunt", "the search for patterns is broken")
+	for pattern, file := range patterns {
+		matches := func(name string) bool { return strings.Contains(name, pattern) }
+		if !slices.ContainsFunc(tests, matches) {
+			t.Errorf("%s: the pattern %s matches no test: was the test renamed?", file, pattern)
+		}
+	}
+}
