@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"strings"
 	"testing"
@@ -19,7 +20,7 @@ import (
 // The tests that use rapid are seeded and small. RAPID_SEED and RAPID_CHECKS, or rapid's flags,
 // change that.
 var _ = func() bool {
-	for name, value := range map[string]string{"seed": "1", "checks": "20"} {
+	for name, value := range map[string]string{"seed": "1", "checks": "40"} {
 		if os.Getenv("RAPID_"+strings.ToUpper(name)) == "" {
 			must(flag.Set("rapid."+name, value))
 		}
@@ -39,10 +40,11 @@ type program struct {
 	Commit        bool
 }
 
-func programs(ops []string) *rapid.Generator[program] {
+// programs draws other programs for each salt, although all tests have the same seed.
+func programs(ops []string, salt uint32) *rapid.Generator[program] {
 	calls := rapid.Custom(func(t *rapid.T) call {
 		// rapid prefers small numbers, so a multiplier spreads them over all operations.
-		op := ops[rapid.Uint32().Draw(t, "op")*2654435761>>8%uint32(len(ops))]
+		op := ops[(rapid.Uint32().Draw(t, "op")+salt)*2654435761>>8%uint32(len(ops))]
 		return call{op, rapid.IntRange(0, 3).Draw(t, "target")}
 	})
 	return rapid.Custom(func(t *rapid.T) program {
@@ -388,7 +390,8 @@ func TestHandlesMatchPlainTransactions(t *testing.T) {
 			}
 		}
 		rapid.Check(t, func(rt *rapid.T) {
-			p, ctx := programs(ops).Draw(rt, "program"), limited(t)
+			p := programs(ops, crc32.ChecksumIEEE([]byte(t.Name()))).Draw(rt, "program")
+			ctx := limited(t)
 			useIn := driver == "pgxpool" || rapid.Bool().Draw(rt, "In instead of SQL")
 			reset()
 			want, _ := observe(ctx, p, d.a, beginPlain(ctx, rt, d.a), useIn)

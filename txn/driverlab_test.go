@@ -28,7 +28,8 @@ var (
 	stdDrivers      = allDrivers[1:]
 )
 
-// forDrivers runs a subtest for each driver. They run in turn, so that they can reuse servers.
+// forDrivers runs a subtest for each driver. Unless they wait for timers, they run in turn, so that
+// they can reuse servers.
 func forDrivers(t *testing.T, drivers []string, test func(t *testing.T, driver string)) {
 	t.Helper()
 	for _, driver := range drivers {
@@ -206,6 +207,8 @@ func openDuo(c *cluster, a, b *account, changes ...func(*Config)) *duo {
 	}, d.both...)
 	return d
 }
+
+func defaultAnswerTime(c *Config) { c.AnswerTime = 0 }
 
 // Roles of the database under test.
 const (

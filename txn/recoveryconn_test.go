@@ -3,7 +3,7 @@ package txn
 import (
 	"context"
 	"database/sql"
-	"strings"
+	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -104,9 +104,10 @@ func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 	skipShort(t)
 	for _, trigger := range []string{"update things", "select n", "PREPARE TRANSACTION", pgProbe} {
 		t.Run(trigger, func(t *testing.T) {
+			t.Parallel()
 			c, a, b := newAccounts(t, "postgres", prepares)
 			proxy := newBlackHole(t, a.server.Address())
-			d := openDuo(c, a.connect(t, 1, a.urlVia(proxy.address)), b)
+			d := openDuo(c, a.connect(t, 1, a.urlVia(proxy.address)), b, defaultAnswerTime)
 			defer proxy.cut()
 			proxy.trigger.Store(&trigger)
 			ctx, cancel := context.WithCancel(t.Context())
@@ -114,21 +115,19 @@ func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 			result := make(chan error, 1)
 			go func() {
 				result <- d.Do(ctx, d.both, func(tx *Tx) error {
-					err := d.a.change(ctx, tx, 1, 1)
-					if err == nil {
-						err = d.a.scan(ctx, tx, "select n from things", new(int))
+					if err := d.a.change(ctx, tx, 1, 1); err != nil {
+						return err
 					}
-					return err
+					return errors.Join(d.a.scan(ctx, tx, "select n from things", new(int)),
+						d.b.change(ctx, tx, 1, -1))
 				})
 			}()
-			if strings.HasPrefix(trigger, "PREPARE") {
-				wait(t, "the one-phase commit", result)
-				go func() { result <- d.transfer(ctx, 1) }()
-			}
 			require.Eventually(t, func() bool { return proxy.trigger.Load() == nil }, patience,
 				time.Millisecond)
 			cancel()
 			require.Error(t, wait(t, "Do", result))
+			require.Eventually(t, func() bool { return d.a.pool.Stats().InUse <= 1 }, patience,
+				10*time.Millisecond, "only recovery keeps a connection")
 		})
 	}
 }
@@ -189,11 +188,17 @@ func TestRecoveryPoolMustLeadToSameDatabase(t *testing.T) {
 		d := openDuo(c, a, b)
 		require.NoError(t, d.transfer(limited(t), 1))
 		require.Zero(t, a.pool.Stats().InUse)
+		busy, err := a.pool.Conn(limited(t))
+		require.NoError(t, err)
+		defer busy.Close()
+		require.NoError(t, d.check(within(t, patience/2), 1), "a full main pool does not hold recovery up")
 		if driver == "mysql" {
 			skipShort(t) // it needs a second MariaDB
 		}
 		wrong := withRecoveryPool(a.connect(t, 1, a.url()).Database, newAccount(t, 2, driver).pool)
-		_, err := Open(limited(t), Config{Cluster: c.name, Databases: []Database{wrong}, mayLose: true})
+		_, err = Open(limited(t), Config{
+			Cluster: c.name, Databases: []Database{wrong}, Log: c.logger, mayLose: true,
+		})
 		require.ErrorContains(t, err, "give WithRecoveryPool the same database")
 	})
 }

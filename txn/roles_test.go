@@ -58,8 +58,8 @@ func TestPreparedBranchBelongsToSessionRole(t *testing.T) {
 	})
 }
 
-// TestSessionRolesStillCommit: the application changes the role of whole sessions. Recovery gives
-// its connection back with the role that it had.
+// TestSessionRolesStillCommit: the application changes the role of whole sessions, and
+// returns them to the pool like that. Recovery may then borrow one.
 func TestSessionRolesStillCommit(t *testing.T) {
 	t.Parallel()
 	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
@@ -73,6 +73,17 @@ func TestSessionRolesStillCommit(t *testing.T) {
 			}))
 		}
 		d.holds(t, 4, -4)
+		if driver == "pgxpool" { // its recovery has connections of its own
+			return
+		}
+		require.NoError(t, d.Close(ctx)) // returns the recovery connection
+		defer d.a.close()
+		d.a.pool.SetMaxIdleConns(0)
+		d.a.pool.SetMaxIdleConns(1)
+		require.NoError(t, execOn(t, d.a.pool, "set role tenant_1"))
+		rows, err := d.a.query(ctx, "select current_user")
+		require.NoError(t, err)
+		require.Equal(t, [][]string{{"tenant_app"}}, rows)
 	})
 }
 

@@ -206,8 +206,8 @@ func TestEndInterruptsRunningStatement(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
 	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
-		d := newDuo(t, driver, prepares)
-		d.config.AnswerTime = 200 * time.Millisecond // nothing reads it concurrently
+		t.Parallel()
+		d := newDuo(t, driver, prepares, defaultAnswerTime)
 		sleep, running := "select pg_sleep(55)", "pg_stat_activity where query"
 		if driver == "mysql" {
 			sleep, running = "select sleep(55)", "information_schema.processlist where info"
