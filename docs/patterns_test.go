@@ -21,7 +21,7 @@ var (
 // script matches a test. Without this, a rename is noticed only when the command next runs, and
 // plain go test passes even then.
 func TestPatternsNameExistingTests(t *testing.T) {
-	var tests []string
+	tests := []string{"TestHistoryStaleRead"} // history --go-test generates it in docs/histories.md
 	patterns := map[string]string{} // a file that has each
 	files := bash(t, "..", "git ls-files '*.go' '*.md' Makefile .ci .github ':!internal/gotest'")
 	for file := range strings.FieldsSeq(files) {
@@ -33,7 +33,6 @@ func TestPatternsNameExistingTests(t *testing.T) {
 		for _, m := range testFunction.FindAllSubmatch(text, -1) { // pages show tests to paste, too
 			tests = append(tests, string(m[1]))
 		}
-		text = block.ReplaceAll(text, nil) // TestPages runs these commands, and compares their output
 		for line := range strings.Lines(string(text)) {
 			if strings.HasSuffix(file, ".go") && !strings.Contains(line, "//") {
 				continue

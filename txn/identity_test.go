@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"math/rand/v2"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -411,9 +412,7 @@ func TestMarks(t *testing.T) {
 	for range 36*36 + 1 {
 		r.use = use{}
 		require.NoError(t, r.mark("dev"))
-		for _, u := range r.uses {
-			require.NotEqual(t, u.mark, r.use.mark)
-		}
+		require.False(t, slices.ContainsFunc(r.uses, func(u use) bool { return u.mark == r.use.mark }))
 		r.uses = append(r.uses, r.use)
 	}
 	require.Empty(t, r.uses[0].mark)

@@ -101,7 +101,8 @@ func (typ serverType) settings() []string {
 	}
 	settings := []string{"max_prepared_transactions=50", "statement_timeout=60s"}
 	if !strings.HasPrefix(typ.name, "bench") {
-		settings = append(settings, "fsync=off") // no machine fails here
+		// No machine fails here. A new connection takes a page fault for each shared page it touches.
+		settings = append(settings, "fsync=off", "wal_init_zero=off", "shared_buffers=8MB", "jit=off")
 	}
 	return settings
 }
