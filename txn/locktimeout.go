@@ -21,16 +21,22 @@ const (
 	longLockWait = 10
 )
 
-// errLockTimeout marks an expiry of the client's own lock timeout.
-var errLockTimeout = errors.New("lock wait exceeded Config.LockTimeout")
+var (
+	// errLockTimeout marks an expiry of the client's own lock timeout.
+	errLockTimeout = errors.New("lock wait exceeded Config.LockTimeout")
+	// errMaybeLockTimeout marks a hidden error that has bypassed the gate, and may be such an expiry.
+	errMaybeLockTimeout = errors.New("a statement on In(tx).Conn failed, perhaps because of " +
+		"Config.LockTimeout")
+)
 
 // lockLimiter is a branch whose lock waits the client can limit.
 type lockLimiter interface {
 	// limitLockWaits is called before the first statement.
 	limitLockWaits(limit time.Duration)
 	// lockTimeoutError returns an error if that limit has expired, even if the application has hidden
-	// the error or rolled back to a savepoint. Call it after seal.
-	lockTimeoutError(ctx context.Context) error
+	// the error or rolled back to a savepoint. returned is the application's error. Call it after
+	// seal.
+	lockTimeoutError(ctx context.Context, returned error) error
 }
 
 // lockTimeoutOf returns the limit for an attempt of Do that follows this many expiries, or 0 for
@@ -48,10 +54,10 @@ func (c *Config) lockTimeoutOf(attempt, expiries int) time.Duration {
 }
 
 // lockTimeoutError returns an error if the client's lock timeout has expired in a branch.
-func (t *Tx) lockTimeoutError(ctx context.Context) error {
+func (t *Tx) lockTimeoutError(ctx context.Context, returned error) error {
 	for s := t.members; s != 0; s &= s - 1 {
 		if b, ok := t.branches[s.First()].branch.(lockLimiter); ok {
-			if err := b.lockTimeoutError(ctx); err != nil {
+			if err := b.lockTimeoutError(ctx, returned); err != nil {
 				return fmt.Errorf("database %d: %w", s.First(), err)
 			}
 		}
@@ -63,9 +69,12 @@ func (t *Tx) lockTimeoutError(ctx context.Context) error {
 // same SQLSTATE, and messages are translated, so it looks at the routine that raised the error. The
 // errors of pgx and lib/pq both have that field.
 func isLockTimeout(err error) bool {
+	if errors.Is(err, errLockTimeout) {
+		return true
+	}
 	var e interface{ SQLState() string }
 	if !errors.As(err, &e) || e.SQLState() != "55P03" {
-		return errors.Is(err, errLockTimeout)
+		return false
 	}
 	fields := reflect.Indirect(reflect.ValueOf(e))
 	return fields.Kind() == reflect.Struct &&
@@ -92,12 +101,16 @@ func (t *pgBranch) limitLockWaits(limit time.Duration) {
 	}
 }
 
-func (t *pgBranch) lockTimeoutError(ctx context.Context) error {
+func (t *pgBranch) lockTimeoutError(ctx context.Context, returned error) error {
 	switch {
 	case t.lockLimit.expired != nil:
 		return fmt.Errorf("%w: %w", errLockTimeout, t.lockLimit.expired)
-	case t.exposed.Load() && t.failed == nil && t.lockLimit.canExpire() && t.hasFailed(ctx):
-		return errLockTimeout // or another error that bypassed the gate; a retry does no harm
+	case t.exposed.Load() && t.lockLimit.canExpire() && hidesCause(t.failed) &&
+		hidesCause(returned) && t.hasFailed(ctx):
+		return errMaybeLockTimeout
 	}
 	return nil
 }
+
+// hidesCause reports whether err leaves open why a PostgreSQL transaction has failed.
+func hidesCause(err error) bool { return stateOf(err) == "" || isCode(err, "25P02") }

@@ -117,17 +117,6 @@ func TestLongLockWaitSucceeds(t *testing.T) {
 				}
 				return nil
 			},
-			"hidden on Conn": func(tx *Tx) (err error) {
-				if pg, ok := d.a.Database.(*Postgres); ok {
-					_, err = pg.In(tx).Conn().Exec(ctx, add)
-				} else if conn, _ := d.a.in(tx).Conn(ctx); conn != nil {
-					err = execOn(t, conn, add)
-				}
-				if err != nil {
-					return errGaveUp
-				}
-				return nil
-			},
 		} {
 			release, before := holdRow(t, d.a), d.a.sum(t)
 			var limits []time.Duration
@@ -143,6 +132,44 @@ func TestLongLockWaitSucceeds(t *testing.T) {
 				require.True(t, got >= limit<<i && got <= limit<<i*5/4, "%s: %v", name, limits)
 			}
 		}
+	})
+}
+
+// TestErrorOnConnIsRetriedAtMostOnce: the gate does not see it, so if the function hides it too, it
+// may have been the lock timeout.
+func TestErrorOnConnIsRetriedAtMostOnce(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
+		d, ctx := newDuo(t, driver, prepares, lockTimeoutIs(time.Millisecond)), limited(t)
+		release := holdRow(t, d.a)
+		do := func(statement string, hide bool) (runs int, err error) {
+			err = d.Do(ctx, d.both, func(tx *Tx) (err error) {
+				if runs++; runs == 2 {
+					require.Zero(t, lockTimeoutIn(t, d.a, tx))
+					release()
+				}
+				time.Sleep(2 * time.Millisecond)
+				if pg, ok := d.a.Database.(*Postgres); ok {
+					_, err = pg.In(tx).Conn().Exec(ctx, statement)
+				} else if conn, _ := d.a.in(tx).Conn(ctx); conn != nil {
+					err = execOn(t, conn, statement)
+				}
+				if err != nil && hide {
+					return errGaveUp
+				}
+				return err
+			})
+			return runs, err
+		}
+		runs, err := do(add, true)
+		require.NoError(t, err)
+		require.Equal(t, 2, runs)
+		runs, err = do(duplicate, true)
+		require.Equal(t, errGaveUp, err)
+		require.Equal(t, 2, runs)
+		runs, err = do(duplicate, false)
+		require.Equal(t, "23505", stateOf(err))
+		require.Equal(t, 1, runs)
 	})
 }
 

@@ -148,6 +148,9 @@ func TestNestedTransactionEndsWithItsParent(t *testing.T) {
 	require.NoError(t, err)
 	object, err := objects.Open(ctx, oid, pgx.LargeObjectModeWrite)
 	require.NoError(t, err)
+	rows, err := stale.Query(ctx, "select 1")
+	require.NoError(t, err)
+	rows.Close()
 	first.Rollback()
 
 	require.NoError(t, d.Do(ctx, d.both, func(tx *Tx) error {
@@ -158,6 +161,7 @@ func TestNestedTransactionEndsWithItsParent(t *testing.T) {
 		require.ErrorIs(t, stale.Rollback(ctx), pgx.ErrTxClosed)
 		require.ErrorIs(t, object.Close(), pgx.ErrTxClosed)
 		require.Nil(t, stale.Conn())
+		require.Nil(t, rows.Conn())
 		return errors.Join(nested.Commit(ctx), d.b.change(ctx, tx, 1, 100))
 	}))
 	d.holds(t, -100, 100)

@@ -173,10 +173,6 @@ func TestConnOfInIsTheDriversOwn(t *testing.T) {
 				require.NoError(t, err)
 				t.Cleanup(func() { rows.Close() })
 			}},
-			{"closed", 0, sqlconn.ErrConnDone, func(t *testing.T, a *account, tx *Tx) {
-				require.NoError(t, conn(t, a, tx).Close())
-			}},
-			{"next transaction", 1, nil, func(t *testing.T, a *account, tx *Tx) { conn(t, a, tx) }},
 		}
 		switch driver {
 		case "pgx":
@@ -198,6 +194,36 @@ func TestConnOfInIsTheDriversOwn(t *testing.T) {
 			}})
 		}
 		runHandleCases(t, newDuo(t, driver, lastResource), cases)
+	})
+}
+
+// TestClosingConnOfInIsReportedTruthfully: it returns the open branch to the pool, whose next user
+// can commit it with lib/pq. Do must then neither report an abort nor retry.
+func TestClosingConnOfInIsReportedTruthfully(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, stdDrivers, func(t *testing.T, driver string) {
+		d, ctx := newDuo(t, driver, lastResource), limited(t)
+		for _, returned := range []error{nil, errLockTimeout} {
+			runs := 0
+			err := d.Do(ctx, d.both, func(tx *Tx) error {
+				if runs++; runs > 1 {
+					return errGaveUp
+				}
+				conn, err := d.a.in(tx).Conn(ctx)
+				require.NoError(t, err)
+				require.NoError(t, errors.Join(execOn(t, conn, add), conn.Close()))
+				return errors.Join(returned, d.b.change(ctx, tx, 1, 1))
+			})
+			require.Equal(t, driver == "postgres", errors.As(err, new(*UnknownError)), err)
+			if returned == nil {
+				require.ErrorIs(t, err, sqlconn.ErrConnClosed)
+			} else if driver == "postgres" {
+				require.Equal(t, 1, runs)
+			}
+			d.holds(t, 0, 0)
+		}
+		require.NoError(t, d.transfer(ctx, 1), "the pool does not keep the branch")
+		d.holds(t, 1, -1)
 	})
 }
 

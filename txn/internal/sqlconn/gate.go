@@ -28,11 +28,11 @@ import (
 var (
 	ErrCommit = errors.New("txn: Commit was called on one branch: commit the whole transaction, " +
 		"or give DB(tx) to code that commits by itself")
-	ErrRollback  = errors.New("txn: Rollback was called on one branch")
-	ErrSavepoint = errors.New("txn: a nested transaction of DB(tx) is open: use it, or end it first")
-	ErrRowsOpen  = errors.New("txn: rows are open, and a branch has one connection: close them first")
-	ErrConnDone  = errors.New("txn: the connection from In(tx).Conn is closed: leave it open, or " +
-		"use DB(tx).Conn")
+	ErrRollback   = errors.New("txn: Rollback was called on one branch")
+	ErrSavepoint  = errors.New("txn: a nested transaction of DB(tx) is open: use it, or end it first")
+	ErrRowsOpen   = errors.New("txn: rows are open, and a branch has one connection: close them first")
+	ErrConnClosed = errors.New("txn: the connection from In(tx).Conn was closed or has broken: do " +
+		"not close it, or use DB(tx).Conn")
 )
 
 // Observer is the dialect's view of what passes a Gate. Its methods are called one at a time, and
@@ -49,6 +49,10 @@ type Observer interface {
 	// BeforeExpose is called before the application gets the connection itself, whose statements
 	// the observer does not see. An error cancels that.
 	BeforeExpose(ctx context.Context) error
+	// OnConnClosed is called by Seal if that connection is no longer pinned. It may be back in its
+	// pool, inside the transaction, and another request may be using it. The observer must end the
+	// transaction, and return why it cannot commit.
+	OnConnClosed(c driver.Conn) error
 }
 
 // Gate lets an application use a connection until Seal.
@@ -237,13 +241,7 @@ func (g *Gate) closeDriverObjects() {
 		return nil
 	})
 	if err != nil && g.exposed != nil {
-		// The application has returned the connection to its pool inside the transaction. Closing it
-		// keeps the pool's next user from committing the branch.
-		_ = g.exposed.Close()
-		if pinger, ok := g.exposed.(driver.Pinger); ok {
-			_ = pinger.Ping(g.interrupted) // fails, so that lib/pq tells the pool that it is closed
-		}
-		g.veto = ErrConnDone
+		g.veto = g.observer.OnConnClosed(g.exposed)
 	}
 }
 

@@ -62,6 +62,20 @@ func Discard(c *sql.Conn) {
 	go c.Raw(func(any) error { return driver.ErrBadConn })
 }
 
+// Evict closes a driver connection that went back to its pool inside a transaction. It cannot take
+// the lock of database/sql. A request that has the connection fails, which is better than letting
+// its statements join that transaction. Evict reports whether the connection was still usable.
+func Evict(c driver.Conn) (wasUsable bool) {
+	if v, ok := c.(driver.Validator); ok && !v.IsValid() {
+		return false
+	}
+	_ = c.Close()
+	if pinger, ok := c.(driver.Pinger); ok {
+		_ = pinger.Ping(context.Background()) // fails, so that lib/pq tells the pool that it is closed
+	}
+	return true
+}
+
 // cancelTime is how long a driver gets to return after its context has ended.
 const cancelTime = time.Second
 
