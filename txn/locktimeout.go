@@ -101,6 +101,18 @@ func (t *pgBranch) limitLockWaits(limit time.Duration) {
 	}
 }
 
+// restoreOwnLockTimeout is for a limit that the application has given the session since its first
+// use. It costs a round trip once.
+func (t *pgBranch) restoreOwnLockTimeout(ctx context.Context, own string) error {
+	t.lockLimit = pgLockLimit{}
+	if s, ok := known(t.s); ok {
+		s.hasLockTimeout = true
+		t.s.memory()[sessionKey] = s
+	}
+	_, err := t.s.ask(ctx, "set local lock_timeout = "+quoted(own))
+	return err
+}
+
 func (t *pgBranch) lockTimeoutError(ctx context.Context, returned error) error {
 	switch {
 	case t.lockLimit.expired != nil:

@@ -220,6 +220,13 @@ func TestWhereLockTimeoutApplies(t *testing.T) {
 		inDo, inBegin = limits(own, own.both)
 		require.Equal(t, 77*time.Second, inDo)
 		require.Equal(t, 77*time.Second, inBegin)
+		if driver != "pgxpool" { // a limit that is set after the connection's first use
+			require.NoError(t, execOn(t, d.a.pool, "set lock_timeout = '66s'"))
+			require.NoError(t, d.Do(limited(t), d.both, func(tx *Tx) error {
+				require.Equal(t, 66*time.Second, lockTimeoutIn(t, d.a, tx))
+				return nil
+			}))
+		}
 	})
 }
 

@@ -51,9 +51,11 @@ func (h *sqlHandle) PrepareContext(ctx context.Context, query string) (*sql.Stmt
 }
 
 // Conn returns the pool's own connection, whose Raw yields the driver's connection, for example for
-// CopyFrom of pgx. Unlike the other handles it is not guarded. Do not begin, commit or close
-// anything on it, and finish all calls on it before the transaction ends: a statement that races
-// with the end can commit on its own. DB(tx).Conn returns a guarded *sql.Conn.
+// CopyFrom of pgx. Unlike the other handles it is not guarded, so prefer DB(tx).Conn.
+//
+// Never close it: that hands the open branch to the pool, and the writes of its next user are lost
+// when the transaction aborts. Do not begin or commit on it. Close its rows, and finish all calls,
+// before the transaction ends: a statement that races with the end can commit on its own.
 func (h *sqlHandle) Conn(ctx context.Context) (*sql.Conn, error) { return h.gate.Expose(ctx) }
 
 // Commit always returns an error: call Tx.Commit. Commit and Rollback exist so that gorm takes this

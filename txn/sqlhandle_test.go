@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -91,6 +92,18 @@ func TestStandardHandlesCannotSplitTransaction(t *testing.T) {
 			_, err = a.in(tx).Conn(limited(t))
 			require.ErrorIs(t, err, sqlconn.ErrSavepoint)
 			require.NoError(t, errors.Join(nested.Commit(), conn.Close()))
+		}},
+		{"canceled savepoints", 10, nil, func(t *testing.T, a *account, tx *Tx) {
+			for i := range 20 { // database/sql rolls each back in a goroutine
+				if i%2 == 0 {
+					require.NoError(t, execOn(t, a.std().SQL(tx), add))
+				}
+				ctx, cancel := context.WithCancel(t.Context())
+				nested, err := a.std().DB(tx).BeginTx(ctx, nil)
+				require.NoError(t, err)
+				require.NoError(t, execOn(t, nested, add))
+				cancel()
+			}
 		}},
 		{"options", 0, nil, func(t *testing.T, a *account, tx *Tx) {
 			_, err := a.std().DB(tx).BeginTx(t.Context(), &sql.TxOptions{ReadOnly: true})

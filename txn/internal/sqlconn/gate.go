@@ -65,6 +65,7 @@ type Gate struct {
 	observer    Observer
 	closeSocket func() // see WatchContext
 
+	latest      atomic.Pointer[savepoint] // open or not
 	sealed      atomic.Bool
 	interrupted context.Context // ends when Seal cannot wait any longer
 	interrupt   context.CancelFunc
@@ -151,6 +152,7 @@ func (g *Gate) ExecContext(
 
 // Expose returns the pinned connection itself. The gate does not guard it.
 func (g *Gate) Expose(ctx context.Context) (*sql.Conn, error) {
+	g.awaitCanceledSavepoint(ctx)
 	err := g.Guard(func() error {
 		switch {
 		case g.savepoint != nil:
@@ -207,6 +209,7 @@ func (g *Gate) watch(ctx context.Context) (_ context.Context, stop func()) {
 // return the same.
 func (g *Gate) Seal(ctx context.Context) error {
 	g.sealOnce.Do(func() {
+		g.awaitCanceledSavepoint(ctx)
 		g.sealed.Store(true)
 		defer context.AfterFunc(ctx, g.interrupt)()
 		g.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql/driver"
 	"errors"
+	"time"
 )
 
 // BeginTx starts the branch's own *sql.Tx, or else a savepoint.
@@ -15,7 +16,8 @@ func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx
 		return nil, errors.New("txn: a transaction of DB(tx) is a savepoint, which has no options: " +
 			"pass nil, and set the isolation level with txn.Isolated")
 	}
-	g, s := c.gate, &savepoint{conn: c}
+	g, s := c.gate, &savepoint{conn: c, ctx: ctx, ended: make(chan struct{})}
+	g.awaitCanceledSavepoint(ctx)
 	// admit accepts the handle that has the savepoint, but a second one would replace the first.
 	err := g.Guard(func() error {
 		if g.savepoint != nil {
@@ -26,7 +28,26 @@ func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx
 	if err != nil {
 		return nil, err
 	}
-	return s, s.send(ctx, "savepoint", func() { g.savepoint, s.restore = c, g.observer.OnSavepoint() })
+	return s, s.send(ctx, "savepoint", func() {
+		g.savepoint, s.restore = c, g.observer.OnSavepoint()
+		g.latest.Store(s)
+	})
+}
+
+// rollbackTime limits the wait for a rollback by database/sql, which a caller that still holds a
+// sql.RawBytes would block.
+const rollbackTime = 5 * time.Second
+
+// awaitCanceledSavepoint waits for the rollback of a savepoint whose context has ended. database/sql
+// does that in a goroutine, while the application already regards the savepoint as ended.
+func (g *Gate) awaitCanceledSavepoint(ctx context.Context) {
+	if s := g.latest.Load(); s != nil && s.ctx.Err() != nil {
+		select {
+		case <-s.ended:
+		case <-ctx.Done():
+		case <-time.After(rollbackTime):
+		}
+	}
 }
 
 // rootTx ends nothing in the database. Either method vetoes the commit, and Commit fails: its
@@ -51,6 +72,8 @@ func (r rootTx) veto(why error) error {
 type savepoint struct {
 	conn    *conn
 	restore func()
+	ctx     context.Context // of BeginTx
+	ended   chan struct{}   // closed when Commit or Rollback returns
 }
 
 // send runs a command on the savepoint. After success it calls done, still inside the gate.
@@ -70,14 +93,20 @@ func (s *savepoint) release() error {
 }
 
 func (s *savepoint) Commit() error {
+	defer close(s.ended)
 	err := s.release()
 	if err != nil { // as after a failed COMMIT, the work is undone
-		_ = s.Rollback()
+		_ = s.undo()
 	}
 	return err
 }
 
 func (s *savepoint) Rollback() error {
+	defer close(s.ended)
+	return s.undo()
+}
+
+func (s *savepoint) undo() error {
 	if err := s.send(context.Background(), "rollback to savepoint", s.restore); err != nil {
 		return err
 	}
