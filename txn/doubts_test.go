@@ -24,13 +24,7 @@ func (c *cluster) doubts(servers []string, databases ...Database) []Doubt {
 		Cluster: c.name, Servers: servers, Databases: databases, Grace: time.Second,
 	})
 	require.NoError(c.t, err)
-	ours := []Doubt{}
-	for _, d := range list { // other tests leave some
-		if d.Cluster == c.name {
-			ours = append(ours, d)
-		}
-	}
-	return ours
+	return list
 }
 
 // never is for what needs no person.
@@ -54,11 +48,13 @@ func TestDoubtsWithoutServers(t *testing.T) {
 				require.Equal(t, []int{1}, d.Prepared)
 				require.Positive(t, d.Seconds)
 				require.Equal(t, "unknown", cluster.doubts(nil, a.Database)[0].Outcome)
-				err := cluster.open(nil, a.Database, b.Database).Finish(limited(t), d.ID, never)
+				client := cluster.open(nil, a.Database, b.Database)
+				err := client.Finish(limited(t), d.ID, never)
 				require.Equal(t, want == "committed", err == nil, "%v", err)
 				names, err := cluster.prepared(a)
 				require.NoError(t, err)
 				require.Empty(t, names, "it is not finished yet")
+				require.NoError(t, client.Close(limited(t)), "or it recovers the next one too early")
 				require.Equal(t, i, settled(t, cluster, a, b))
 			}
 			require.Empty(t, cluster.doubts(nil, a.Database, b.Database))
