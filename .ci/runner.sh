@@ -4,6 +4,7 @@
 require_all= # if set, a stage that cannot run fails the whole run
 summary=()
 failures=0
+not_run=0
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
@@ -38,7 +39,10 @@ run_stages() {
 		# A new shell, because bash ignores set -e in everything that a condition calls.
 		if ! scratch=$scratch "$BASH" -euo pipefail -c "$(declare -f); stage_${name//-/_}"; then
 			result=FAILED
-			[[ ! -e $scratch/reason ]] || result="NOT RUN: $(<"$scratch/reason")"
+			if [[ -e $scratch/reason ]]; then
+				result="NOT RUN: $(<"$scratch/reason")"
+				not_run=$((not_run + 1))
+			fi
 			[[ -e $scratch/reason && -z $require_all ]] || failures=$((failures + 1))
 		fi
 		read_cpu
@@ -48,12 +52,13 @@ run_stages() {
 	((failures == 0))
 }
 
-summary_line() { printf '%-14s %5d s wall %5d s cpu  %s' "$@"; }
+summary_line() { printf '%-16s %5d s wall %5d s cpu  %s' "$@"; }
 
 # finish prints the summary and exits: with 1 if a stage has failed.
 finish() {
 	local result=passed
 	((failures == 0)) || result=FAILED
+	((not_run == 0)) || result+=", $not_run not run"
 	read_cpu
 	printf '\nci: summary\n'
 	printf '%s\n' "${summary[@]}" "$(summary_line total "$SECONDS" "$cpu" "$result")"

@@ -1,13 +1,14 @@
 # shellcheck shell=bash
 # The stages of .ci/run. Each runs in a shell of its own, with set -euo pipefail.
 
-# Installs the Debian packages that are missing. The tests start their own database servers.
+# Installs the Debian packages that are missing; Go and git must be there. The tests start their own database servers.
 stage_install() {
 	local missing=() as_root=()
 	want() { command -v "$1" >/dev/null || missing+=("${@:2}"); }
 	want make make
 	want gcc gcc libc6-dev # the race detector
 	want python3 python3   # the course's sample programs
+	want ps procps
 	want z3 z3
 	want chromium chromium
 	want npm npm # axe-core, for the browser tests
@@ -56,7 +57,7 @@ stage_vet() { make vet; }
 stage_workflows() {
 	shellcheck .ci/run .ci/runner.sh .ci/stages.sh
 	local bin
-	bin=$(from_conda_forge actionlint)
+	bin=$(from_conda_forge actionlint=1.7)
 	"$bin/actionlint" .github/workflows/*.yml
 }
 
@@ -76,10 +77,10 @@ stage_test_all() { make test-all; }
 
 stage_examples() { make examples; }
 
-stage_mistakes() { make mistakes; }
+stage_mutants() { make mistakes; }
 
 # Mutants of each property and protocol, and a control. The nightly run has all of them.
-stage_canary_sample() {
+stage_protocol_sample() {
 	make canary FUZZED= MUTANTS='A02|A03|A12|B01|B05|C05|F01|F02|F12|K02|K12|N12|P04|P11|R18|S13|T14'
 }
 
@@ -87,7 +88,7 @@ stage_prove() { make prove; }
 
 stage_race() { make race; }
 
-stage_cross() { make systems; }
+stage_cross_compile() { make systems; }
 
 # The oldest and the newest supported databases, which Debian does not have.
 stage_versions() {
@@ -95,7 +96,7 @@ stage_versions() {
 	for spec in postgresql=14 postgresql=18 mysql-server=8.0.30 mysql-server=9.6; do
 		list+=:$(from_conda_forge "$spec")
 	done
-	VERSIONS=${list:1} go run ./internal/gotest txn -count=1 -run TestVersions .
+	VERSIONS=${list:1} go run ./internal/gotest txn -run TestVersions .
 }
 
 # A campaign in parts on a real Slurm cluster, which loses a node.
@@ -111,7 +112,7 @@ stage_browser() { make browser; }
 
 stage_test_long() { make test-all TAGS=explorelong; }
 
-stage_canary() { make canary; }
+stage_protocol_mutants() { make canary; }
 
 # TLC on the smaller models, and on traces of runs.
 stage_tlc() {

@@ -1,7 +1,9 @@
 package docs_test
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -9,55 +11,84 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// runStages runs sample stages with the runner of .ci/run, and returns the output and exit code.
-func runStages(t *testing.T, script string) string {
+// column returns the first group of each match of a pattern, between two markers in a file.
+func column(t *testing.T, file, from, to, pattern string) (list []string) {
 	t.Helper()
-	return bash(t, "..", `bash -c '
-		source .ci/runner.sh
-		stage_good() { echo output of good; }
-		stage_bad_pipe() { false | true; echo after the failure; }
-		stage_absent() { needs no-such-program; echo after the check; }
-		`+script+`; finish' 2>&1 && echo exit 0 || echo exit $?`)
+	all, err := os.ReadFile(file)
+	require.NoError(t, err)
+	_, text, _ := strings.Cut(string(all), from)
+	text, _, _ = strings.Cut(text, to)
+	for _, m := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(text, -1) {
+		list = append(list, m[1])
+	}
+	require.NotEmpty(t, list, "%s after %q", file, from)
+	return list
+}
+
+func definedStages(t *testing.T) []string {
+	return column(t, "../.ci/stages.sh", "", "\x00", `^stage_(\w+)\(\)`)
+}
+
+// documentedStages returns the rows of a table in CONTRIBUTING.md, without its head.
+func documentedStages(t *testing.T, run string) []string {
+	return column(t, "../CONTRIBUTING.md", "### Stages of the "+run, "\n#", `^\| (\w[\w-]*) \|`)[1:]
+}
+
+// runCI runs the real .ci/run with stages that only say that they ran, except those that are
+// redefined. It returns the stages that ran to their end, and the summary with the exit code.
+func runCI(t *testing.T, args, redefined string) (ran []string, summary string) {
+	t.Helper()
+	dir, stages := t.TempDir(), ""
+	for _, name := range definedStages(t) {
+		stages += fmt.Sprintf("stage_%s() { echo ran %s; }\n", name, strings.ReplaceAll(name, "_", "-"))
+	}
+	bash(t, "..", "cp -R .ci "+dir)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, ".ci/stages.sh"), []byte(stages+redefined), 0))
+	out := bash(t, dir, ".ci/run "+args+" 2>&1 && echo exit 0 || echo exit $?", "HUNT=10")
+	for _, m := range regexp.MustCompile(`(?m)^ran (.*)$`).FindAllStringSubmatch(out, -1) {
+		ran = append(ran, m[1])
+	}
+	_, summary, _ = strings.Cut(out, "ci: summary\n")
+	return ran, summary
+}
+
+func TestCIRunsTheDocumentedStages(t *testing.T) {
+	t.Parallel()
+	gate, summary := runCI(t, "", `stage_mutants() { echo "ran mutants${HUNT-}"; }`)
+	require.Equal(t, documentedStages(t, "gate"), gate)
+	require.Regexp(t, `total .* passed\nexit 0\n$`, summary)
+
+	nightly, summary := runCI(t, "nightly", "")
+	require.Equal(t, []string{"install", "workflows", "versions", "fleet"}, nightly[:4])
+	require.Equal(t, documentedStages(t, "nightly run"), nightly[4:])
+	require.Regexp(t, `total .* passed\nexit 0\n$`, summary)
+	require.Len(t, definedStages(t), len(gate)+len(nightly[4:]), "a stage never runs")
 }
 
 func TestFailedStageDoesNotStopLaterStages(t *testing.T) {
-	out := runStages(t, "run_stages bad-pipe good || echo reported")
-	require.NotContains(t, out, "after the failure")
-	require.Contains(t, out, "output of good\n")
-	require.Contains(t, out, "reported\n")
-	require.Regexp(t, `summary\nbad-pipe .* FAILED\ngood .* passed\ntotal .* FAILED\nexit 1\n$`, out)
+	t.Parallel()
+	ran, summary := runCI(t, "", "stage_test() { false | true; echo ran test; }")
+	require.NotContains(t, ran, "test")
+	require.Len(t, ran, len(documentedStages(t, "gate"))-1)
+	require.Regexp(t, `(?s)\ntest [^\n]* FAILED\n.*total [^\n]* FAILED\nexit 1\n$`, summary)
+}
+
+func TestFailedStaticCheckEndsTheGateAfterTheOthers(t *testing.T) {
+	t.Parallel()
+	ran, summary := runCI(t, "", "stage_tidy() { false; }")
+	require.Equal(t, "selections", ran[len(ran)-1])
+	require.Regexp(t, `total .* FAILED\nexit 1\n$`, summary)
 }
 
 func TestStageThatCannotRunFailsOnlyTheNightlyRun(t *testing.T) {
-	const notRun = `summary\nabsent .* NOT RUN: no-such-program is not installed\n`
-	out := runStages(t, "run_stages absent")
-	require.NotContains(t, out, "after the check")
-	require.Regexp(t, notRun+`total .* passed\nexit 0\n$`, out)
-	require.Regexp(t, notRun+`total .* FAILED\nexit 1\n$`,
-		runStages(t, "require_all=1; run_stages absent"))
-	require.Regexp(t, `bad-pipe .* FAILED\ntotal .* FAILED\nexit 1\n$`,
-		runStages(t, "run_stages absent bad-pipe"))
-}
-
-// TestEveryStageIsRunAndDocumented: a stage that no list names would never run.
-func TestEveryStageIsRunAndDocumented(t *testing.T) {
-	read := func(file string) string {
-		text, err := os.ReadFile(file)
-		require.NoError(t, err)
-		return string(text)
-	}
-	listed := []string{"install"}
-	lists := regexp.MustCompile(`(?m)^\w+=\((.*)\)$`)
-	for _, list := range lists.FindAllStringSubmatch(read("../.ci/run"), -1) {
-		listed = append(listed, strings.Fields(list[1])...)
-	}
-	var defined []string
-	functions := regexp.MustCompile(`(?m)^stage_(\w+)\(\)`)
-	for _, f := range functions.FindAllStringSubmatch(read("../.ci/stages.sh"), -1) {
-		defined = append(defined, strings.ReplaceAll(f[1], "_", "-"))
-	}
-	require.ElementsMatch(t, defined, listed)
-	for _, stage := range listed {
-		require.Contains(t, read("../CONTRIBUTING.md"), "\n| "+stage+" |")
+	t.Parallel()
+	const absent = "stage_versions() { needs no-such-program; echo ran versions; }"
+	for args, end := range map[string]string{
+		"gate": "passed, 1 not run\nexit 0\n", "nightly": "FAILED, 1 not run\nexit 1\n",
+	} {
+		ran, summary := runCI(t, args, absent)
+		require.NotContains(t, ran, "versions")
+		require.Regexp(t, `versions .* NOT RUN: no-such-program is not installed\n`, summary)
+		require.True(t, strings.HasSuffix(summary, end), summary)
 	}
 }

@@ -12,14 +12,14 @@ import (
 )
 
 var (
-	testFunction = regexp.MustCompile(`(?m)^\s*func ((?:Test|Fuzz|Example)\w*)\(`)
+	testFunction = regexp.MustCompile(`(?m)^\s*func ((?:Test|Fuzz|Example|Benchmark)\w*)\(`)
 	// selection matches the top level of a pattern, unless a variable or a format verb supplies it.
-	selection = regexp.MustCompile(`\s-(?:run|fuzz)[ =]'?\^?([A-Z][\w|]*)`)
+	selection = regexp.MustCompile(`\s-(?:run|fuzz|bench)[ =]'?\^?([A-Z][\w|]*)`)
 )
 
-// TestPatternsNameExistingTests: each -run and -fuzz in a page, a comment, the Makefile or a CI
-// script matches a test. Without this, a rename is noticed only when the command next runs, and
-// plain go test passes even then.
+// TestPatternsNameExistingTests: each -run, -fuzz and -bench in a page, a comment, the Makefile or
+// a CI script matches a test. Without this, a rename is noticed only when the command next runs,
+// and plain go test passes even then.
 func TestPatternsNameExistingTests(t *testing.T) {
 	tests := []string{"TestHistoryStaleRead"} // history --go-test generates it in docs/histories.md
 	patterns := map[string]string{} // a file that has each

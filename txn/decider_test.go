@@ -217,8 +217,6 @@ func TestOutcomeIsNotTooEarly(t *testing.T) {
 			row := pgRow(tx.id, 1)
 			if kind == servers.MariaDB {
 				row = mariaRow(tx.id, 1, "true")
-				_, err = held.Exec("set session idle_transaction_timeout = 0")
-				require.NoError(t, err)
 			}
 			_, err = held.Exec(row)
 			require.NoError(t, err)

@@ -14,8 +14,8 @@ import (
 
 // TestEachCallTakesTheLock: all transactions of a service share what its client knows. Two that
 // take an id at the same moment would otherwise get the same one now and then.
+// It reads the stacks of all goroutines, so it must not run in parallel with other tests.
 func TestEachCallTakesTheLock(t *testing.T) {
-	t.Parallel()
 	ended := make(chan struct{})
 	close(ended)
 	c := &Client{closed: true, ended: ended, config: Config{Servers: []string{"server.invalid:1"}}}
@@ -58,7 +58,7 @@ func TestEachCallTakesTheLock(t *testing.T) {
 
 // isLocked tells whether a goroutine waits for a lock in this method.
 func isLocked(method string) bool {
-	all := make([]byte, 1<<20)
+	all := make([]byte, 1<<24)
 	for g := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
 		state, stack, _ := strings.Cut(g, "\n")
 		if strings.Contains(state, "sync.Mutex.Lock") && strings.Contains(stack, method+"(") {

@@ -263,7 +263,7 @@ func TestMariaDBLetsGoOfWhatItHasPrepared(t *testing.T) {
 	t.Parallel()
 	const name = "px1_conform_left"
 	s := newSubject(t, servers.MariaDB, "1")
-	db, err := sql.Open("mysql", s.server.URL()+"?idle_transaction_timeout=0")
+	db, err := sql.Open("mysql", s.server.URL())
 	require.NoError(t, err)
 	t.Cleanup(func() { db.Close() })
 	b, err := MariaDB(1, db).begin(limited(t), name) // the healer has sessions of another pool

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -53,7 +52,6 @@ func TestServiceWithoutServersHangs(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
-			cluster.open(nil, a.Database, b.Database)
 			hanging := (&service{Stage: "decide", Pass: 1, Signal: syscall.SIGSTOP}).start(t, cluster, a, b)
 			var out bytes.Buffer
 			hanging.Stdout = &out
@@ -63,6 +61,7 @@ func TestServiceWithoutServersHangs(t *testing.T) {
 				names, err := cluster.prepared(a)
 				return err == nil && len(names) > 0
 			}, time.Minute, 10*time.Millisecond)
+			cluster.open(nil, a.Database, b.Database)
 			require.Zero(t, settled(t, cluster, a, b))
 			require.NoError(t, hanging.Process.Signal(syscall.SIGCONT))
 			require.NoError(t, hanging.Wait())
@@ -193,15 +192,16 @@ func TestPreparedDatabaseDies(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, servers.MariaDB)
 	cluster := withoutServers(t)
+	ctx, decided := decision(t)
 	client := cluster.open(func(c *Config) {
+		patient(c)
 		c.stage = func(name string) {
 			if name == "decided" {
 				a.server.Kill()
+				decided()
 			}
 		}
 	}, a.Database, b.Database)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-	defer cancel()
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(ctx))
 	b.holds(t, -1)
 	require.NoError(t, a.server.Restart())
@@ -235,6 +235,7 @@ func TestDeciderIsDown(t *testing.T) {
 			cluster := c.cluster(t)
 			var calls atomic.Int32
 			dead := make(chan struct{})
+			ctx, killed := decision(t)
 			client := cluster.open(func(config *Config) {
 				patient(config)
 				config.stage = func(name string) {
@@ -244,12 +245,11 @@ func TestDeciderIsDown(t *testing.T) {
 					if calls.Add(1) == c.calls {
 						b.server.Kill()
 						close(dead)
+						killed()
 					}
 					<-dead
 				}
 			}, a.Database, b.Database)
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-			defer cancel()
 			var group sync.WaitGroup
 			for id := range 8 {
 				tx := begin(t, client, id+1, 1, a, b)

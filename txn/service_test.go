@@ -28,6 +28,7 @@ type service struct {
 	Servers []string
 	Kinds   []servers.Kind
 	URLs    []string
+	Numbers []int
 	Stage   string
 	Pass    int // how many times the stage has come
 	Signal  syscall.Signal
@@ -38,7 +39,12 @@ func (s *service) start(t *testing.T, c *cluster, dbs ...*subject) *exec.Cmd {
 	t.Helper()
 	s.Cluster, s.Servers = c.name, c.addrs
 	for _, db := range dbs {
-		s.Kinds, s.URLs = append(s.Kinds, db.kind), append(s.URLs, db.server.URL())
+		url := db.server.URL()
+		if db.kind == servers.MariaDB && s.Signal == syscall.SIGSTOP {
+			url += "?idle_transaction_timeout=2" // its session holds the branch until then
+		}
+		s.Kinds, s.URLs = append(s.Kinds, db.kind), append(s.URLs, url)
+		s.Numbers = append(s.Numbers, db.number())
 	}
 	text, err := json.Marshal(s)
 	require.NoError(t, err)
@@ -52,7 +58,9 @@ func (c *cluster) serviceDies(t *testing.T, stage string, pass int, dbs ...*subj
 	t.Helper()
 	dying := &service{Stage: stage, Pass: pass, Signal: syscall.SIGKILL}
 	out, err := dying.start(t, c, dbs...).Output()
-	require.Error(t, err, "it has not died: %s", out)
+	var exit *exec.ExitError
+	require.ErrorAs(t, err, &exit, "it has not died: %s", out)
+	require.False(t, exit.Exited(), "it has failed before that stage: %s", exit.Stderr)
 }
 
 // runService is the whole process. It writes what Commit has told it.
@@ -63,16 +71,17 @@ func runService(text string) {
 	config := Config{
 		Cluster: s.Cluster, Servers: s.Servers, Log: slog.New(slog.DiscardHandler), mayLose: true,
 	}
+	patient(&config)
 	for i, url := range s.URLs {
 		if s.Kinds[i] == servers.MariaDB {
 			db, err := sql.Open("mysql", url)
 			must(err)
-			config.Databases = append(config.Databases, MariaDB(i+1, db))
+			config.Databases = append(config.Databases, MariaDB(s.Numbers[i], db))
 			continue
 		}
 		pool, err := pgxpool.New(ctx, url)
 		must(err)
-		config.Databases = append(config.Databases, PostgreSQL(i+1, pool))
+		config.Databases = append(config.Databases, PostgreSQL(s.Numbers[i], pool))
 	}
 	var passed atomic.Int64
 	config.stage = func(name string) {
@@ -88,7 +97,7 @@ func runService(text string) {
 	for i, db := range config.Databases {
 		must((&subject{}).run(tx.in(db), fmt.Sprintf("update things set n = %d where id = 1", 1-2*i)))
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var unknown *UnknownError
 	switch err := tx.Commit(ctx); {

@@ -29,7 +29,7 @@ func TestPrepareSlowerThanTheAbort(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			if kind == servers.MariaDB { // by default it never ends a session that does nothing
-				db, err := sql.Open("mysql", b.server.URL()+"?idle_transaction_timeout=0")
+				db, err := sql.Open("mysql", b.server.URL())
 				require.NoError(t, err)
 				t.Cleanup(func() { require.NoError(t, db.Close()) })
 				b.Database = MariaDB(2, db)

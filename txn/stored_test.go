@@ -63,6 +63,10 @@ func TestRecoversBranchesOfEarlierVersions(t *testing.T) {
 func storedCluster(t *testing.T, kinds [2]servers.Kind) (*cluster, []*subject) {
 	a, b := newSubject(t, kinds[0], "1"), newSubject(t, kinds[1], "2")
 	b.call(2)
+	if kinds[0] == servers.MariaDB { // XIDs have the numbers in hexadecimal
+		a.call(10)
+		b.call(17)
+	}
 	c := withoutServers(t)
 	c.name = "shop"
 	return c, []*subject{a, b}
@@ -78,7 +82,7 @@ func (c crash) recover(t *testing.T, kinds [2]servers.Kind, dir string) {
 		xids = append(xids, preparedXIDs(t, db)...)
 	}
 	require.Len(t, xids, c.prepared)
-	require.Contains(t, xids[0], c.prefix+"shop_")
+	require.Contains(t, xids[0], c.prefix+"shop")
 	if c.hasServers {
 		require.NoError(t, os.CopyFS(cluster.data, os.DirFS(filepath.Join(dir, "servers"))))
 		cluster.startAll()
@@ -103,6 +107,12 @@ func (c crash) store(t *testing.T, kinds [2]servers.Kind, dir string) {
 	cluster, dbs := storedCluster(t, kinds)
 	if c.hasServers {
 		cluster.startAll()
+	}
+	if c.hasServers && kinds[0] == servers.MariaDB { // an earlier namesake puts a mark into the XIDs
+		earlier := withoutServers(t)
+		earlier.name = cluster.name
+		earlier.startAll()
+		require.NoError(t, earlier.open(nil, dbs[0].Database, dbs[1].Database).Close(limited(t)))
 	}
 	cluster.serviceDies(t, c.stage, 1, dbs...)
 	require.NoDirExists(t, dir, "stored data is never replaced")

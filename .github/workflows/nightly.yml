@@ -22,6 +22,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the rolling upgrade test builds an earlier commit
+      - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$PWD"
       - name: Install Java and Maven, for TLC
         run: apt-get update -qq && apt-get install -qq --no-install-recommends default-jre-headless maven

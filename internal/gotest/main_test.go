@@ -27,8 +27,8 @@ func TestExitCodeAndOutput(t *testing.T) {
 		{"skipped test", "sample -run Passes|IsSlow", 1, "IsSlow matches no test", "missing"},
 		{"renamed fuzz target", "sample -run Passes -fuzz Renamed", 1, "-fuzz: Renamed matches", "-run"},
 		{"module without tests", "sample,testdata/empty -run Passes", 1, "empty: no test ran", "sample:"},
-		{"missing program", "sample -run NeedsServer", 0, "(apt-get install postgresql):\n", "FAIL"},
-		{"last lines", "sample -run NeedsServer", 0, "sample: TestNeedsServer\n0 passed, ", "FAIL"},
+		{"missing program", "sample -run NeedsServer", 1, "(apt-get install postgresql):\n", "no test"},
+		{"short", "sample -short -run NeedsServer", 0, "sample: TestNeedsServer\n0 passed, ", "FAIL"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -39,6 +39,14 @@ func TestExitCodeAndOutput(t *testing.T) {
 			require.Contains(t, text, c.want)
 			require.NotContains(t, text, c.absent)
 		})
+	}
+}
+
+func TestResultsAreNeverCached(t *testing.T) {
+	for range 2 {
+		var out strings.Builder
+		require.Zero(t, run(strings.Fields("testdata/sample -run Passes -vet=off ."), &out), "%s", &out)
+		require.NotContains(t, out.String(), "(cached)")
 	}
 }
 

@@ -119,7 +119,8 @@ func (r *report) summarize() {
 		for _, pkg := range slices.Sorted(maps.Keys(r.missing[install])) {
 			tests := slices.Compact(slices.Sorted(slices.Values(r.missing[install][pkg])))
 			if shown := 3; len(tests) > shown && !r.verbose {
-				tests = append(tests[:shown], fmt.Sprintf("%d more", len(tests)-shown))
+				more := fmt.Sprintf("and %d more (make test TESTFLAGS=-v lists them)", len(tests)-shown)
+				tests = append(tests[:shown], more)
 			}
 			fmt.Fprintf(r.out, "\t%s: %s\n", pkg, strings.Join(tests, ", "))
 		}

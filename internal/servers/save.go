@@ -27,7 +27,8 @@ func (s *Server) Copy() (*Server, error) {
 // Save kills the server, copies its data as a backup, and starts it again.
 func (s *Server) Save() error {
 	s.Kill()
-	if out, err := exec.Command("cp", "-a", s.data(), s.data()+".saved").CombinedOutput(); err != nil {
+	if out, err := exec.Command("sh", "-c", `rm -rf "$1.saved" && cp -a "$1" "$1.saved"`, "sh",
+		s.data()).CombinedOutput(); err != nil {
 		return s.failed(string(out))
 	}
 	return s.Restart()

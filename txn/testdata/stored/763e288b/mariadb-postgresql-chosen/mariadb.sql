@@ -14,7 +14,8 @@ CREATE TABLE `clusters` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `clusters` VALUES
-('shop','',1,'PPEEWLV6D5GDUEW2Z6MZOAS4FL ZUKOSZ6D5R4RKCUFCLGQ77KYTF LOMGKV2EK6EPKVY74KIOUSVOBV','2026-12-26 01:17:46');
+('shop','',10,'PYEDQKGIPDPLO67WQSZ6DHBD5G ZNUJCDPH4VZDLJ2FAFKBIRMRI7 PST4Z2DDN33VM7P5ZME3TQUYQ4','2026-12-26 02:25:28'),
+('shop','4i',10,'KSWB2JX7FQYAT4GFXSFNRVYRCQ N5Q7VJVSNMR6RITBCALHFHD2W6 6ITRFU23ACANTRTYGCTPDS5GG5','2026-12-26 02:25:28');
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `identity` (
@@ -26,9 +27,9 @@ CREATE TABLE `identity` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `identity` VALUES
-(1,'MariaDB eznDzebdMUbeNySFoN28rsdXnQQ=','139c2a7cfe300557',0);
+(1,'MariaDB xSogatHg0qEZmKfVBasWnrJ2S88=','bda2ae7ae91fecd',0);
 update mysql.things set n = 0 where id = 1;
-xa start 'px1_shop_63d941000000001_3_1';
+xa start 'px1_shop.4i_422408a00000001_10200_a';
 update mysql.things set n = 1 where id = 1;
-xa end 'px1_shop_63d941000000001_3_1';
-xa prepare 'px1_shop_63d941000000001_3_1';
+xa end 'px1_shop.4i_422408a00000001_10200_a';
+xa prepare 'px1_shop.4i_422408a00000001_10200_a';

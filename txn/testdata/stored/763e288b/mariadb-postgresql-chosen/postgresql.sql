@@ -57,14 +57,15 @@ CREATE TABLE paxoscommit.identity (
 -- Data for Name: clusters; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.clusters VALUES ('shop', '', 2, 'PPEEWLV6D5GDUEW2Z6MZOAS4FL ZUKOSZ6D5R4RKCUFCLGQ77KYTF LOMGKV2EK6EPKVY74KIOUSVOBV', '2026-12-26 01:17:46.88877+00');
+INSERT INTO paxoscommit.clusters VALUES ('shop', '', 17, 'PYEDQKGIPDPLO67WQSZ6DHBD5G ZNUJCDPH4VZDLJ2FAFKBIRMRI7 PST4Z2DDN33VM7P5ZME3TQUYQ4', '2026-12-26 02:25:28.014698+00');
+INSERT INTO paxoscommit.clusters VALUES ('shop', 'dl', 17, 'KSWB2JX7FQYAT4GFXSFNRVYRCQ N5Q7VJVSNMR6RITBCALHFHD2W6 6ITRFU23ACANTRTYGCTPDS5GG5', '2026-12-26 02:25:28.134202+00');
 
 
 --
 -- Data for Name: identity; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723415738118195531/postgres', '243d6b32ec5ea76a');
+INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723433193747610115/postgres', '2f2dc0dab9baeeaf');
 
 
 --
@@ -91,4 +92,4 @@ ALTER TABLE ONLY paxoscommit.identity
 update public.things set n = 0 where id = 1;
 begin;
 update public.things set n = -1 where id = 1;
-prepare transaction 'px1_shop_63d941000000001_3_2';
+prepare transaction 'px1_shop.dl_422408a00000001_10200_11';

@@ -14,7 +14,7 @@ CREATE TABLE `clusters` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `clusters` VALUES
-('shop','',1,'','2026-12-26 01:17:45');
+('shop','',10,'','2026-12-26 02:25:25');
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `decision` (
@@ -36,7 +36,7 @@ CREATE TABLE `identity` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `identity` VALUES
-(1,'MariaDB eznDzebdMUbeNySFoN28rsdXnQQ=','20df9d68d0c36b18',0);
+(1,'MariaDB xSogatHg0qEZmKfVBasWnrJ2S88=','2fc13de2b5f795ff',0);
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `source` (
@@ -48,10 +48,10 @@ CREATE TABLE `source` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `source` VALUES
-(-10078141241589,'shop','2=35bbae21da2a4415 ','2026-12-26 01:17:45'),
-(16659570219747,'shop','','2026-12-26 01:17:45');
+(-12833416134335,'shop','17=d63b79c0eaf6b01 ','2026-12-26 02:25:25'),
+(11058326349185,'shop','','2026-12-26 02:25:25');
 update mysql.things set n = 0 where id = 1;
-xa start 'pd1_shop_92a800758f50001_3_1';
+xa start 'pd1_shop_bac0335bebf0001_10200_a';
 update mysql.things set n = 1 where id = 1;
-xa end 'pd1_shop_92a800758f50001_3_1';
-xa prepare 'pd1_shop_92a800758f50001_3_1';
+xa end 'pd1_shop_bac0335bebf0001_10200_a';
+xa prepare 'pd1_shop_bac0335bebf0001_10200_a';

@@ -81,29 +81,29 @@ CREATE TABLE paxoscommit.source (
 -- Data for Name: clusters; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.clusters VALUES ('shop', '', 2, '', '2026-12-26 01:17:45.366205+00');
+INSERT INTO paxoscommit.clusters VALUES ('shop', '', 17, '', '2026-12-26 02:25:25.585495+00');
 
 
 --
 -- Data for Name: decision; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.decision VALUES (10078141241589, 1, 1, 0);
+INSERT INTO paxoscommit.decision VALUES (12833416134335, 1, 1, 0);
 
 
 --
 -- Data for Name: identity; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723415738118195531/postgres', '35bbae21da2a4415');
+INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723433193747610115/postgres', 'd63b79c0eaf6b01');
 
 
 --
 -- Data for Name: source; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.source VALUES (12224871348096, 'shop', '', '2026-12-26 01:17:45.384614+00');
-INSERT INTO paxoscommit.source VALUES (10078141241589, 'shop', '1=20df9d68d0c36b18 ', '2026-12-26 01:17:45.38778+00');
+INSERT INTO paxoscommit.source VALUES (12048934859683, 'shop', '', '2026-12-26 02:25:25.595426+00');
+INSERT INTO paxoscommit.source VALUES (12833416134335, 'shop', '10=2fc13de2b5f795ff ', '2026-12-26 02:25:25.630986+00');
 
 
 --

@@ -14,7 +14,7 @@ CREATE TABLE `clusters` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `clusters` VALUES
-('shop','',1,'','2026-12-26 01:17:43');
+('shop','',10,'','2026-12-26 02:25:23');
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `decision` (
@@ -36,7 +36,7 @@ CREATE TABLE `identity` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `identity` VALUES
-(1,'MariaDB eznDzebdMUbeNySFoN28rsdXnQQ=','3eb1aebe927c050c',0);
+(1,'MariaDB xSogatHg0qEZmKfVBasWnrJ2S88=','3afa817705c0f178',0);
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `source` (
@@ -48,10 +48,10 @@ CREATE TABLE `source` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `source` VALUES
-(-9743553025505,'shop','2=37cb2774ac486502 ','2026-12-26 01:17:43'),
-(13321635494904,'shop','','2026-12-26 01:17:43');
+(-16131837051682,'shop','17=37f713156f3096d1 ','2026-12-26 02:25:23'),
+(17079938543313,'shop','','2026-12-26 02:25:23');
 update mysql.things set n = 0 where id = 1;
-xa start 'pd1_shop_8dc990455e10001_3_1';
+xa start 'pd1_shop_eabfc6ac3220001_10200_a';
 update mysql.things set n = 1 where id = 1;
-xa end 'pd1_shop_8dc990455e10001_3_1';
-xa prepare 'pd1_shop_8dc990455e10001_3_1';
+xa end 'pd1_shop_eabfc6ac3220001_10200_a';
+xa prepare 'pd1_shop_eabfc6ac3220001_10200_a';

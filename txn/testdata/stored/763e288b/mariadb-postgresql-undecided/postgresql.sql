@@ -81,7 +81,7 @@ CREATE TABLE paxoscommit.source (
 -- Data for Name: clusters; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.clusters VALUES ('shop', '', 2, '', '2026-12-26 01:17:43.937449+00');
+INSERT INTO paxoscommit.clusters VALUES ('shop', '', 17, '', '2026-12-26 02:25:23.545373+00');
 
 
 --
@@ -94,15 +94,15 @@ INSERT INTO paxoscommit.clusters VALUES ('shop', '', 2, '', '2026-12-26 01:17:43
 -- Data for Name: identity; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723415738118195531/postgres', '37cb2774ac486502');
+INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723433193747610115/postgres', '37f713156f3096d1');
 
 
 --
 -- Data for Name: source; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.source VALUES (10967061235008, 'shop', '', '2026-12-26 01:17:43.952167+00');
-INSERT INTO paxoscommit.source VALUES (9743553025505, 'shop', '1=3eb1aebe927c050c ', '2026-12-26 01:17:43.955166+00');
+INSERT INTO paxoscommit.source VALUES (16952170430670, 'shop', '', '2026-12-26 02:25:23.670605+00');
+INSERT INTO paxoscommit.source VALUES (16131837051682, 'shop', '10=3afa817705c0f178 ', '2026-12-26 02:25:23.674143+00');
 
 
 --

@@ -14,7 +14,7 @@ CREATE TABLE `clusters` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `clusters` VALUES
-('shop','',2,'HBX4V4LZFIAQ3FSZEVJWFV4DLL S4VZMSSOZJDO5JYXI5XNDFV6H6 WCQBUULYUYQ2LOOSUNDE2IEHCM','2026-12-26 01:17:43');
+('shop','',2,'YF3QZ4QJZUUHZ74SZ3CSRWCEUL YEZZZ624IXFYJDBYBQZ4KVYT5F CCKEQEHYA5NG2R7OXTAGBNRB2T','2026-12-26 02:25:20');
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `identity` (
@@ -26,9 +26,9 @@ CREATE TABLE `identity` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `identity` VALUES
-(1,'MariaDB eznDzebdMUbeNySFoN28rsdXnQQ=','21aa31dc9ce94191',0);
+(1,'MariaDB xSogatHg0qEZmKfVBasWnrJ2S88=','300e9b4cba98980d',0);
 update mysql.things set n = 0 where id = 1;
-xa start 'px1_shop_4aca7a500000001_3_2';
+xa start 'px1_shop_1cc2eb600000001_3_2';
 update mysql.things set n = -1 where id = 1;
-xa end 'px1_shop_4aca7a500000001_3_2';
-xa prepare 'px1_shop_4aca7a500000001_3_2';
+xa end 'px1_shop_1cc2eb600000001_3_2';
+xa prepare 'px1_shop_1cc2eb600000001_3_2';

@@ -57,14 +57,14 @@ CREATE TABLE paxoscommit.identity (
 -- Data for Name: clusters; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.clusters VALUES ('shop', '', 1, 'HBX4V4LZFIAQ3FSZEVJWFV4DLL S4VZMSSOZJDO5JYXI5XNDFV6H6 WCQBUULYUYQ2LOOSUNDE2IEHCM', '2026-12-26 01:17:43.02685+00');
+INSERT INTO paxoscommit.clusters VALUES ('shop', '', 1, 'YF3QZ4QJZUUHZ74SZ3CSRWCEUL YEZZZ624IXFYJDBYBQZ4KVYT5F CCKEQEHYA5NG2R7OXTAGBNRB2T', '2026-12-26 02:25:20.207406+00');
 
 
 --
 -- Data for Name: identity; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723415738118195531/postgres', '163a0ddfb8ae8b19');
+INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723433120567986194/postgres', '202f9a5f2fee0f8c');
 
 
 --
@@ -91,4 +91,4 @@ ALTER TABLE ONLY paxoscommit.identity
 update public.things set n = 0 where id = 1;
 begin;
 update public.things set n = 1 where id = 1;
-prepare transaction 'px1_shop_4aca7a500000001_3_1';
+prepare transaction 'px1_shop_1cc2eb600000001_3_1';

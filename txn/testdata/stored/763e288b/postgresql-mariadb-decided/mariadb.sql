@@ -14,7 +14,7 @@ CREATE TABLE `clusters` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `clusters` VALUES
-('shop','',2,'','2026-12-26 01:17:41');
+('shop','',2,'','2026-12-26 02:25:17');
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `decision` (
@@ -26,7 +26,7 @@ CREATE TABLE `decision` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `decision` VALUES
-(16505521090746,1,1,0);
+(14444988493963,1,1,0);
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `identity` (
@@ -38,7 +38,7 @@ CREATE TABLE `identity` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `identity` VALUES
-(1,'MariaDB eznDzebdMUbeNySFoN28rsdXnQQ=','4cf61203e243d99',0);
+(1,'MariaDB xSogatHg0qEZmKfVBasWnrJ2S88=','3014bfd741f00583',0);
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `source` (
@@ -50,6 +50,6 @@ CREATE TABLE `source` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `source` VALUES
-(15895905805489,'shop','','2026-12-26 01:17:41'),
-(16505521090746,'shop','1=378ea5b471cf9a77 ','2026-12-26 01:17:41');
+(14444988493963,'shop','1=9514ed3bd056c72 ','2026-12-26 02:25:17'),
+(14679197712230,'shop','','2026-12-26 02:25:17');
 update mysql.things set n = -1 where id = 1;

@@ -81,7 +81,7 @@ CREATE TABLE paxoscommit.source (
 -- Data for Name: clusters; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.clusters VALUES ('shop', '', 1, '', '2026-12-26 01:17:41.506167+00');
+INSERT INTO paxoscommit.clusters VALUES ('shop', '', 1, '', '2026-12-26 02:25:17.745473+00');
 
 
 --
@@ -94,15 +94,15 @@ INSERT INTO paxoscommit.clusters VALUES ('shop', '', 1, '', '2026-12-26 01:17:41
 -- Data for Name: identity; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723415738118195531/postgres', '378ea5b471cf9a77');
+INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723433120567986194/postgres', '9514ed3bd056c72');
 
 
 --
 -- Data for Name: source; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.source VALUES (16185822987385, 'shop', '', '2026-12-26 01:17:41.519416+00');
-INSERT INTO paxoscommit.source VALUES (-16505521090746, 'shop', '2=4cf61203e243d99 ', '2026-12-26 01:17:41.528025+00');
+INSERT INTO paxoscommit.source VALUES (12982294870525, 'shop', '', '2026-12-26 02:25:17.809124+00');
+INSERT INTO paxoscommit.source VALUES (-14444988493963, 'shop', '2=3014bfd741f00583 ', '2026-12-26 02:25:17.851484+00');
 
 
 --
@@ -145,4 +145,4 @@ ALTER TABLE ONLY paxoscommit.source
 update public.things set n = 0 where id = 1;
 begin;
 update public.things set n = 1 where id = 1;
-prepare transaction 'pd1_shop_f02fdb8b0ba0001_3_1';
+prepare transaction 'pd1_shop_d233c68708b0001_3_1';

@@ -14,7 +14,7 @@ CREATE TABLE `clusters` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `clusters` VALUES
-('shop','',2,'','2026-12-26 01:17:40');
+('shop','',2,'','2026-12-26 02:25:15');
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `decision` (
@@ -36,7 +36,7 @@ CREATE TABLE `identity` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `identity` VALUES
-(1,'MariaDB eznDzebdMUbeNySFoN28rsdXnQQ=','2a97954025cf675f',0);
+(1,'MariaDB xSogatHg0qEZmKfVBasWnrJ2S88=','232a3c83f26ca25b',0);
 /*!40101 SET @saved_cs_client     = @@character_set_client */;
 /*!40101 SET character_set_client = utf8mb4 */;
 CREATE TABLE `source` (
@@ -48,6 +48,6 @@ CREATE TABLE `source` (
 ) ENGINE=InnoDB DEFAULT CHARSET=latin1 COLLATE=latin1_swedish_ci;
 /*!40101 SET character_set_client = @saved_cs_client */;
 INSERT INTO `source` VALUES
-(9975900984132,'shop','1=17f408487f8d78e6 ','2026-12-26 01:17:40'),
-(10798265655964,'shop','','2026-12-26 01:17:40');
+(14517107755573,'shop','1=1f23433697e62da2 ','2026-12-26 02:25:15'),
+(17353668429101,'shop','','2026-12-26 02:25:15');
 update mysql.things set n = 0 where id = 1;

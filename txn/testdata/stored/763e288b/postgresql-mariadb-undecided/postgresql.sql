@@ -81,7 +81,7 @@ CREATE TABLE paxoscommit.source (
 -- Data for Name: clusters; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.clusters VALUES ('shop', '', 1, '', '2026-12-26 01:17:40.200169+00');
+INSERT INTO paxoscommit.clusters VALUES ('shop', '', 1, '', '2026-12-26 02:25:15.524248+00');
 
 
 --
@@ -94,15 +94,15 @@ INSERT INTO paxoscommit.clusters VALUES ('shop', '', 1, '', '2026-12-26 01:17:40
 -- Data for Name: identity; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723415738118195531/postgres', '17f408487f8d78e6');
+INSERT INTO paxoscommit.identity VALUES (1, 'PostgreSQL 7723433120567986194/postgres', '1f23433697e62da2');
 
 
 --
 -- Data for Name: source; Type: TABLE DATA; Schema: paxoscommit; Owner: -
 --
 
-INSERT INTO paxoscommit.source VALUES (12957469699270, 'shop', '', '2026-12-26 01:17:40.212748+00');
-INSERT INTO paxoscommit.source VALUES (-9975900984132, 'shop', '2=2a97954025cf675f ', '2026-12-26 01:17:40.221355+00');
+INSERT INTO paxoscommit.source VALUES (16891895800030, 'shop', '', '2026-12-26 02:25:15.54655+00');
+INSERT INTO paxoscommit.source VALUES (-14517107755573, 'shop', '2=232a3c83f26ca25b ', '2026-12-26 02:25:15.630222+00');
 
 
 --
@@ -145,4 +145,4 @@ ALTER TABLE ONLY paxoscommit.source
 update public.things set n = 0 where id = 1;
 begin;
 update public.things set n = 1 where id = 1;
-prepare transaction 'pd1_shop_912b208d3440001_3_1';
+prepare transaction 'pd1_shop_d34070d0a350001_3_1';

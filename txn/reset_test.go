@@ -1,0 +1,205 @@
+package txn
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/servers"
+
+	"github.com/stretchr/testify/require"
+)
+
+// resetSteps has, for each kind, queries whose rows are statements to run. The first step ends all
+// other sessions; the rest run when no prepared transaction holds locks any more.
+var resetSteps = map[servers.Kind][]string{
+	servers.PostgreSQL: {
+		`select 'select pg_terminate_backend(' || pid || ')' from pg_stat_activity
+			where backend_type = 'client backend' and pid <> pg_backend_pid()`,
+		`select unnest(array['alter system reset all', 'select pg_reload_conf()']) where exists
+			(select from pg_file_settings where sourcefile like '%postgresql.auto.conf')`,
+		`select format('drop database %I with (force)', datname) from pg_database
+			where not datistemplate and datname <> 'postgres'`,
+		`select format('drop schema %I cascade', nspname) from pg_namespace
+			where nspname !~ '^(pg_|information_schema$)'
+			union all select 'create schema public; grant usage on schema public to public'`,
+		`select format('drop owned by %I; drop role %1$I', rolname) from pg_roles
+			where rolname !~ '^(pg_|postgres$)'`,
+	},
+	servers.MariaDB: {
+		`select concat('kill ', id) from information_schema.processlist
+			where id <> connection_id() and user not in ('system user', 'event_scheduler')`,
+		"select concat('drop database `', schema_name, '`') from information_schema.schemata " +
+			"where schema_name not in ('mysql', 'sys', 'information_schema', 'performance_schema')",
+	},
+}
+
+// fingerprints has, for each kind, queries for the state that reset does not restore.
+var fingerprints = map[servers.Kind][]string{
+	servers.PostgreSQL: {"select proacl::text from pg_proc where proacl is not null order by oid"},
+	servers.MariaDB: {
+		"select user from mysql.user order by 1",
+		"select routine_name from information_schema.routines where routine_schema = 'mysql' order by 1",
+		"show tables from mysql where tables_in_mysql <> 'things'",
+		"show global variables where variable_name not like 'gtid%'",
+	},
+}
+
+// A reusableServer can be returned to the state in which it started.
+type reusableServer struct {
+	*servers.Server
+	kind    servers.Kind
+	initial []string // the result of fingerprint
+}
+
+func copyServer(kind servers.Kind, template *servers.Server) (*reusableServer, error) {
+	server, err := template.Copy()
+	if err != nil {
+		return nil, err
+	}
+	s := &reusableServer{Server: server, kind: kind}
+	return s, s.administer(func(ctx context.Context, db *sql.DB) (err error) {
+		s.initial, err = s.fingerprint(ctx, db)
+		return err
+	})
+}
+
+// reset removes the sessions, prepared transactions and schemas that a test has left. After an
+// error the server must not be reused: the test has killed it, or changed it in another way.
+func (s *reusableServer) reset() error {
+	rollback, steps := "rollback prepared '%s'", resetSteps[s.kind]
+	if s.kind == servers.MariaDB {
+		rollback = "xa rollback '%s'"
+	}
+	return s.administer(func(ctx context.Context, db *sql.DB) error {
+		_ = runGenerated(ctx, db, steps[0]) // a session may have ended by itself
+		xids, err := preparedIn(ctx, s.kind, db)
+		for _, xid := range xids {
+			_, failed := db.ExecContext(ctx, fmt.Sprintf(rollback, xid))
+			err = errors.Join(err, failed)
+		}
+		for _, step := range steps[1:] {
+			if err == nil {
+				err = runGenerated(ctx, db, step)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		now, err := s.fingerprint(ctx, db)
+		if err == nil && !slices.Equal(now, s.initial) {
+			return errors.New("the test has changed users, privileges, tables or global settings")
+		}
+		return err
+	})
+}
+
+func (s *reusableServer) fingerprint(ctx context.Context, db *sql.DB) (all []string, err error) {
+	for _, query := range fingerprints[s.kind] {
+		values, err := lastColumn(ctx, db, query)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, values...)
+	}
+	return all, nil
+}
+
+// administer calls f with one connection of the administrator.
+func (s *reusableServer) administer(f func(context.Context, *sql.DB) error) error {
+	driver := "pgx"
+	if s.kind == servers.MariaDB {
+		driver = "mysql"
+	}
+	db, err := sql.Open(driver, s.URL())
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	db.SetMaxOpenConns(1)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	return f(ctx, db)
+}
+
+// runGenerated runs each row of a query as a statement.
+func runGenerated(ctx context.Context, db *sql.DB, query string) error {
+	statements, err := lastColumn(ctx, db, query)
+	for _, statement := range statements {
+		_, failed := db.ExecContext(ctx, statement)
+		err = errors.Join(err, failed)
+	}
+	return err
+}
+
+// preparedIn lists the prepared transactions of a server without the help of the adapters.
+func preparedIn(ctx context.Context, kind servers.Kind, db *sql.DB) ([]string, error) {
+	if kind == servers.MariaDB {
+		return lastColumn(ctx, db, "xa recover")
+	}
+	return lastColumn(ctx, db, "select gid from pg_prepared_xacts")
+}
+
+// lastColumn returns the last column of each row of a query.
+func lastColumn(ctx context.Context, db *sql.DB, query string) (values []string, err error) {
+	rows, err := db.QueryContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	columns, err := rows.Columns()
+	if err != nil {
+		return nil, err
+	}
+	var value sql.NullString // each column overwrites the one before
+	for rows.Next() {
+		if err := rows.Scan(slices.Repeat([]any{&value}, len(columns))...); err != nil {
+			return nil, err
+		}
+		values = append(values, value.String)
+	}
+	return values, rows.Err()
+}
+
+func TestResetLeavesNothingForTheNextTest(t *testing.T) {
+	t.Parallel()
+	for kind, c := range map[servers.Kind]struct{ restored, lasting string }{
+		servers.PostgreSQL: {
+			"create role r; create schema s; begin; create table t (); prepare transaction 'x'",
+			"revoke execute on function pg_sleep from public",
+		},
+		servers.MariaDB: {
+			"create database s; create table s.t (n int); " +
+				"xa start 'x'; insert into s.t values (1); xa end 'x'; xa prepare 'x'",
+			"set global max_connections = 99",
+		},
+	} {
+		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
+			server := database(t, kind, "1")
+			s, _ := leases.take(leaseKey{t.Name(), "1", kind}, serverType{})
+			run := func(script string) error {
+				return s.administer(func(ctx context.Context, db *sql.DB) (err error) {
+					for statement := range strings.SplitSeq(script, "; ") {
+						_, failed := db.ExecContext(ctx, statement)
+						err = errors.Join(err, failed)
+					}
+					return err
+				})
+			}
+			require.Same(t, server, s.Server)
+			for range 2 { // the second time, any leftover makes a statement fail
+				require.NoError(t, run(c.restored))
+				// MariaDB lets go of a branch a moment after its session has ended.
+				require.Eventually(t, func() bool { return s.reset() == nil }, patience, time.Millisecond)
+			}
+			require.NoError(t, run(c.lasting))
+			require.ErrorContains(t, s.reset(), "has changed")
+		})
+	}
+}
