@@ -66,11 +66,8 @@ func newAccount(t *testing.T, number int, driver string) *account {
 // url returns the URL of the server, with more parameters.
 func (a *account) url(parameters ...string) string {
 	url := a.server.URL()
-	if a.kind == servers.MariaDB { // a busy machine must not end its transactions
-		url += "?timeout=1m"
-		if !a.isMySQL() {
-			url += "&idle_transaction_timeout=0"
-		}
+	if a.kind == servers.MariaDB {
+		url += "?timeout=1m" // so that parameters can follow
 	}
 	return strings.Join(append([]string{url}, parameters...), "&")
 }

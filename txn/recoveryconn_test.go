@@ -191,7 +191,7 @@ func TestRecoveryPoolMustLeadToSameDatabase(t *testing.T) {
 		busy, err := a.pool.Conn(limited(t))
 		require.NoError(t, err)
 		defer busy.Close()
-		require.NoError(t, d.check(within(t, patience/2), 1), "a full main pool does not hold recovery up")
+		require.NoError(t, d.check(within(t, patience/2), 1), "with a full main pool")
 		if driver == "mysql" {
 			skipShort(t) // it needs a second MariaDB
 		}

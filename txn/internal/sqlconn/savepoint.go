@@ -38,8 +38,8 @@ func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx
 // sql.RawBytes would block.
 const rollbackTime = 5 * time.Second
 
-// awaitCanceledSavepoint waits for the rollback of a savepoint whose context has ended. database/sql
-// does that in a goroutine, while the application already regards the savepoint as ended.
+// awaitCanceledSavepoint waits for the rollback of a savepoint whose context has ended.
+// database/sql does that in a goroutine, while the application regards the savepoint as ended.
 func (g *Gate) awaitCanceledSavepoint(ctx context.Context) {
 	if s := g.latest.Load(); s != nil && s.ctx.Err() != nil {
 		select {
