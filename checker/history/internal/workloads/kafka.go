@@ -3,6 +3,7 @@ package workloads
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/mc"
@@ -28,7 +29,8 @@ type kafka struct {
 	chosen  bool  // Some client has chosen its keys. Then one that has not polls nothing.
 	polled  int32 // The latest call of a poll by a client that never chose its keys.
 	wrong   findings
-	twice   string // Why messages cannot be told apart, if they cannot.
+	batches [][]place // The operations without an answer that sent several messages.
+	twice   string    // Why messages cannot be told apart, if they cannot.
 }
 
 func newKafka() *kafka { return &kafka{keys: map[string]int32{}, clients: map[int]*client{}} }
@@ -141,6 +143,9 @@ func (k *kafka) steps(c *client, op *Op) error {
 			seen = append(seen, k.poll(c, op, answer[1], fresh)...)
 		}
 	}
+	if op.End == Open && len(sent) > 1 {
+		k.batches = append(k.batches, sent)
+	}
 	if op.End == OK && len(sent) > 0 && len(seen) > 0 {
 		k.txn(op, sent, seen)
 	}
@@ -167,15 +172,16 @@ func (k *kafka) send(c *client, op *Op, step, answer []json.RawMessage) place {
 	default:
 		m.end, m.call, m.returned, m.asked = op.End, op.Call, op.Return, op.Line
 	}
-	if op.End != OK {
-		return place{l.key, n}
+	if op.End == OK {
+		k.acked++
 	}
-	k.acked++
-	if len(answer) < 3 {
+	if op.End == Failed || len(answer) < 3 {
 		return place{l.key, n}
 	}
 	if pair, _ := events.Items(nil, answer[2]); len(pair) == 2 && same(pair[1], step[2]) {
-		if offset, ok := integer(pair[0]); ok {
+		if offset, ok := integer(pair[0]); ok && op.End == Open {
+			m.tentative, m.tentativeBy = offset, op.Ended
+		} else if ok {
 			l.place(n, offset, op.Ended)
 			if last, sent := c.sends[l.key]; sent && last.offset >= offset {
 				k.wrong.add("Line %d sent to offset %d of key %s, but the same client had got offset %d "+
@@ -250,6 +256,34 @@ func (k *kafka) move(c *client, op *Op, l *log, offset int64, within bool) {
 	}
 }
 
+// commitObserved applies atomicity to transactions without an answer. If a client polled one of
+// their messages, they committed, so the others are in their logs too, at their offsets.
+func (k *kafka) commitObserved() {
+	for _, sent := range k.batches {
+		if !slices.ContainsFunc(sent, func(p place) bool { return k.at(p).polled > 0 }) {
+			continue
+		}
+		passed := map[int32]Line{} // By key: the poll of a message that the transaction sent later.
+		for _, p := range slices.Backward(sent) {
+			m, l := k.at(p), k.logs[p.key]
+			if m.polled > 0 {
+				passed[p.key] = m.polledBy
+				continue
+			}
+			if m.placed == 0 && m.tentativeBy > 0 {
+				l.place(p.message, m.tentative, m.tentativeBy)
+			}
+			if m.placed > 0 && m.offset < l.top.offset {
+				passed[p.key] = l.top.line
+			}
+			if m.end == Open && passed[p.key] > 0 {
+				k.wrong.add("The transaction of line %d was polled in part: no client polled %s of key %s, "+
+					"though line %d polled a later message.", m.asked, k.text(p), l.name, passed[p.key])
+			}
+		}
+	}
+}
+
 // Answer implements Judge.
 func (k *kafka) Answer() Answer {
 	for _, c := range k.clients {
@@ -257,6 +291,7 @@ func (k *kafka) Answer() Answer {
 	}
 	late, seen := 0, 0
 	if k.twice == "" {
+		k.commitObserved()
 		for _, l := range k.logs {
 			if !k.chosen {
 				l.polled = max(l.polled, k.polled)

@@ -221,6 +221,36 @@ func TestKafkaTransactions(t *testing.T) {
 			2 poll [["poll"]]
 			2 ok [["poll",{"a":[[0,1],[1,2]],"b":[[0,1]]}]]`, mc.Holds, ""},
 		{
+			"polled in part, by its offsets", `
+			0 txn [["send","a",1],["send","a",2]]
+			0 info [["send","a",[0,1]],["send","a",[1,2]]]
+			1 send [["send","a",3]]
+			1 ok [["send","a",[2,3]]]
+			2 poll [["poll"]]
+			2 ok [["poll",{"a":[[0,1],[2,3]]}]]`, mc.Violated,
+			"The transaction of line 1 was polled in part",
+		},
+		{
+			"polled in part, by its order", `
+			0 txn [["send","a",1],["send","a",2],["send","a",3]]
+			0 info
+			2 poll [["poll"]]
+			2 ok [["poll",{"a":[[0,1],[2,3]]}]]`, mc.Violated,
+			"The transaction of line 1 was polled in part",
+		},
+		{"its rest is not polled yet", `
+			0 txn [["send","a",1],["send","a",2]]
+			0 info [["send","a",[0,1]],["send","a",[1,2]]]
+			2 poll [["poll"]]
+			2 ok [["poll",{"a":[[0,1]]}]]`, mc.Holds, ""},
+		{"aborted after it got offsets", `
+			0 txn [["send","a",1],["send","a",2]]
+			0 info [["send","a",[0,1]],["send","a",[1,2]]]
+			1 send [["send","a",3]]
+			1 ok [["send","a",[2,3]]]
+			2 poll [["poll"]]
+			2 ok [["poll",{"a":[[2,3]]}]]`, mc.Holds, ""},
+		{
 			"its own message", `
 			0 txn [["send","a",1],["poll"]]
 			0 ok [["send","a",[0,1]],["poll",{"a":[[0,1]]}]]`, mc.Violated,

@@ -28,6 +28,10 @@ type message struct {
 	polled         int32 // When the first poll that has it returned; 0 if none has.
 	polledBy       Line  // The line of its return.
 	txn            int32 // The operation that sent it, from 1, if it polled too.
+
+	// Of a send without an answer: the offset that it got before, and the line that tells it or 0.
+	tentative   int64
+	tentativeBy Line
 }
 
 // A place is where to find a message.
