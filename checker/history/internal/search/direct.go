@@ -39,7 +39,9 @@ const maxWords = 1 << 21
 // bounds the steps: one application of an operation to a configuration, or one comparison of two.
 // The verdict is Unknown if they are spent, or if the configurations outgrow 16 MiB. Search fills
 // in Prefix and Stuck.
-func (h *History) direct(m *Meter) Result { return h.DirectWithin(m, MaxWidth, false) }
+func (h *History) direct(m *Meter) Result {
+	return h.withSharedCells().DirectWithin(m, MaxWidth, false)
+}
 
 // DirectWithin gives up the narrow search at a certain width. If traced, the result has an order.
 func (h *History) DirectWithin(m *Meter, widest int, traced bool) Result {
