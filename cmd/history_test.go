@@ -103,11 +103,11 @@ func writesAndReads(n int) string {
 // A history of 100,000 events gets a verdict. How fast that is belongs to the benchmarks of the
 // checkers.
 func TestHistoryOfAHundredThousandEvents(t *testing.T) {
-	code, stdout, _ := execute(writesAndReads(50_000), "history", "-")
+	text := writesAndReads(50_000)
+	code, stdout, _ := execute(text, "history", "-")
 	require.Equal(t, 0, code)
 	require.Contains(t, stdout, "by zones")
-	stale := strings.TrimSuffix(writesAndReads(50_000), "\n")
-	stale = stale[:strings.LastIndex(stale, `"value":`)] + `"value":0,"time":100000}`
+	stale := text[:strings.LastIndex(text, `"value":`)] + `"value":0,"time":100000}`
 	code, stdout, _ = execute(stale, "history", "-")
 	require.Equal(t, 1, code)
 	require.Contains(t, stdout, `longest linearizable prefix, 4 operations:
@@ -123,7 +123,7 @@ then register=2, and this operation has no place:
 // A read sees a value whose write the checker dropped long before. A file is read a second time to
 // find the write. Standard input cannot be read again.
 func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
-	text := writesAndReads(150_000)
+	text := writesAndReads(68_000) // Just enough for pruning to begin.
 	text += `{"process":1,"type":"invoke","f":"read","value":null,"time":300000}` + "\n" +
 		`{"process":1,"type":"ok","f":"read","value":2,"time":300001}` + "\n"
 	code, stdout, _ := execute(text, "history", "-")
@@ -134,7 +134,7 @@ func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
 	code, stdout, _ = execute("", "history", file)
 	require.Equal(t, exitViolated, code)
 	require.Contains(t, stdout, "line 5: process 0: write 2\n")
-	require.Contains(t, stdout, "line 300001: process 1: read -> 2\n")
+	require.Contains(t, stdout, "line 136001: process 1: read -> 2\n")
 	require.NotContains(t, stdout, "left out")
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
 
 	"paxoscommit/checker"
 )
@@ -50,14 +51,24 @@ func bruteOps(all []Event) (ops []*bruteOp, opening map[string]any) {
 
 func bruteJudge(model Model, all []Event) checker.Verdict {
 	ops, opening := bruteOps(all)
+	vacuous := slices.ContainsFunc(all, isRead) && !slices.ContainsFunc(all, func(e Event) bool {
+		return e.Type == OK && (isRead(e) || e.F == "cas" || e.F == "remove" || e.F == "transfer" ||
+			e.F == "propose" || e.F == "decide")
+	})
 	ops = slices.DeleteFunc(ops, func(op *bruteOp) bool { return op.failed })
-	if !slices.ContainsFunc(ops, func(op *bruteOp) bool { return !op.open }) {
+	if vacuous || !slices.ContainsFunc(ops, func(op *bruteOp) bool { return !op.open }) {
 		return checker.Unknown
 	}
 	if bruteSearch(model, opening, ops) {
 		return checker.Holds
 	}
 	return checker.Violated
+}
+
+// isRead reports whether an event is of an operation that reads.
+func isRead(e Event) bool {
+	return e.F == "read" || e.F == "contains" || e.F == "dequeue" ||
+		strings.Contains(string(e.Value), `["r",`)
 }
 
 func decode(raw json.RawMessage) (v any) {

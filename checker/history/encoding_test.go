@@ -95,19 +95,17 @@ func TestTableInNoEncodingIsRefused(t *testing.T) {
 	}
 }
 
-// If the last row of a table has fewer cells than each other row, the rest of the file is missing.
+// A writer that is cut off adds no line break. With one, a short last row is like any other.
 func TestTableThatWasCutOffIsRefused(t *testing.T) {
 	const whole = "client;op;key;value;start;end;status\nw1;put;x;1;1;5;ok\n"
-	const cut = "was the file cut off?"
-	for _, end := range []string{"", "\n", "\r\n\n"} {
-		for _, row := range []string{"w2;get;x;1;11", "w2;get;x;1;11;15", "w2;ge", "w"} {
-			_, err := models.Read(0, strings.NewReader(whole+row+end))
-			require.ErrorContains(t, err, "line 3: this row has ", row)
-			require.ErrorContains(t, err, cut, row)
-		}
-		const short = "w2;get;x;1;11;15" // Some programs leave out empty cells.
-		read(t, 0, whole+short+"\n"+short+end)
-		read(t, 0, whole+short+"\n"+whole+end)
+	const short = "w2;get;x;1;11;15" // Some programs leave out empty cells.
+	for _, row := range []string{"w2;get;x;1;11", short, "w2;ge", "w"} {
+		_, err := models.Read(0, strings.NewReader(whole+row))
+		require.ErrorContains(t, err, "line 3: this row has ", row)
+		require.ErrorContains(t, err, "was the file cut off?", row)
+	}
+	for _, rest := range []string{short + "\n", short + "\r\n\n", short + "\n" + short} {
+		require.Equal(t, checker.Holds, check(t, read(t, 0, whole+rest)).Verdict, rest)
 	}
 }
 

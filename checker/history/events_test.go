@@ -4,15 +4,15 @@ import (
 	"bytes"
 	"io"
 
-	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/reader"
 	"paxoscommit/checker/history/internal/search"
 )
 
 // Parse reads the events of a history, as Read does, and keeps them.
 func Parse(r io.Reader) ([]Event, error) {
 	var all collected
-	if err := events.Scan(r, &all, false); err != nil {
+	if err := reader.Scan(r, &all, reader.Options{}); err != nil {
 		return nil, err
 	}
 	return all.events, nil
@@ -20,11 +20,11 @@ func Parse(r io.Reader) ([]Event, error) {
 
 // collected are the events of a file.
 type collected struct {
-	form   events.Form
+	form   reader.Form
 	events []Event
 }
 
-func (c *collected) Begin(f *events.File) { c.form = f.Form }
+func (c *collected) Begin(f *reader.File) { c.form = f.Form }
 
 func (c *collected) Event(e *Event) error {
 	c.events = append(c.events, *e)

@@ -10,6 +10,7 @@ import (
 	"paxoscommit/checker/history/internal/explain"
 	"paxoscommit/checker/history/internal/isolation"
 	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/reader"
 	"paxoscommit/checker/history/internal/search"
 )
 
@@ -51,6 +52,29 @@ func ReadOpened(model Model, initial string, r io.Reader) (*History, error) {
 	return wrap(models.ReadOpened(model, initial, r))
 }
 
+// ReadOptions say how [ReadWith] reads a file. The zero value is what [Read] does without a model.
+type ReadOptions struct {
+	// Model is 0 if the operations tell it.
+	Model Model
+	// Initial is the initial state as JSON, as for [ReadOpened].
+	Initial string
+	// Fields gives columns their roles, like the flag --field: a list of ROLE=COLUMN, and of COLUMN=-
+	// for a column to ignore, such as "end=response_time,status=result,node=-". docs/histories.md has
+	// the roles. A column that is not listed gets its role from its name.
+	Fields string
+	// Nil is what a register read of nil or null means: "absent" or "unknown". If it is empty, null in
+	// JSON is absent, and a file of Jepsen is checked with both meanings.
+	Nil string
+}
+
+// ReadWith is [Read] with options. It returns an error if they are invalid, or if Fields names a
+// column that the file does not have.
+func ReadWith(r io.Reader, o ReadOptions) (*History, error) {
+	return wrap(models.ReadWith(r, models.Options{
+		Model: o.Model, Initial: o.Initial, Fields: o.Fields, Nil: o.Nil,
+	}))
+}
+
 // ReadAgain reads the file of a history from its beginning, and keeps only what is about the values
 // that are left.
 func (h *History) ReadAgain(r io.Reader) (*History, error) {
@@ -88,7 +112,9 @@ func (h *History) Check(budget int) (Result, error) { return models.Check(h.ops,
 // the other. Each may take budget steps, and budget more for every 20,000 operations.
 //
 // The verdict is Unknown if no operation of the clients succeeded: even a system that is down would
-// pass then. A Bank is judged all the same, because a simulation knows what ran.
+// pass then. So it is if reads were invoked and none succeeded, and if another plausible reading
+// of the file has another verdict. A Bank is judged all the same, because a
+// simulation knows what ran.
 func (h *History) Judge(budget int) Result { return models.Judge(h.ops, budget) }
 
 // Confirm lets another checker judge what Judge has judged, within as many steps as that took, or a
@@ -168,7 +194,7 @@ const (
 	// Nemesis is the process of events that tell of faults. They are shown, and not judged.
 	Nemesis = events.Nemesis
 	// MaxLineBytes is the longest event, so that a wrong file cannot take all memory.
-	MaxLineBytes = events.MaxLineBytes
+	MaxLineBytes = reader.MaxLineBytes
 	// MaxMoney is the most that all accounts of a bank may open with together.
 	MaxMoney = models.MaxMoney
 )

@@ -241,7 +241,7 @@ func TestWrongReadOfABankIsBlamed(t *testing.T) {
 	}, r.Why)
 }
 
-// In Jepsen's registers nil is an answer that is not known. In JSON null says that nothing was
+// In Jepsen's registers nil may be an unknown result. In JSON null says that nothing was
 // there.
 func TestReadsOfNilAreLeftOut(t *testing.T) {
 	write := `{:process 0, :type :invoke, :f :write, :value 1}
@@ -249,12 +249,12 @@ func TestReadsOfNilAreLeftOut(t *testing.T) {
 		`
 	read := `{:process 0, :type :invoke, :f :read, :value nil}
 		{:process 0, :type :ok, :f :read, :value nil}`
-	edn := write + read
-	h, err := models.Read(ModelRegister, strings.NewReader(edn))
+	edn := write + strings.TrimSuffix(read, "nil}") + "1}" + read
+	h, err := models.ReadWith(strings.NewReader(edn), models.Options{Nil: "unknown"})
 	require.NoError(t, err)
 	r := check(t, h)
 	require.Equal(t, checker.Holds, r.Verdict)
-	require.Equal(t, `Left out 1 read of nil, which means "not known" in this format.`,
+	require.Equal(t, `Left out 1 read of nil, whose result counts as unknown.`,
 		explain.ReportOf(h, r).Note)
 
 	json := `{"process":0,"type":"invoke","f":"write","value":1}

@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
-	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/explain"
 	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/reader"
 	"paxoscommit/checker/history/internal/search"
 )
 
@@ -41,8 +41,8 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		text  string
 		want  string
 	}{
-		{"empty", ModelRegister, "", "line 1: empty history: " + events.WantEvents},
-		{"blank", ModelRegister, "\n \n", "line 3: empty history: " + events.WantEvents},
+		{"empty", ModelRegister, "", "line 1: empty history: " + reader.WantEvents},
+		{"blank", ModelRegister, "\n \n", "line 3: empty history: " + reader.WantEvents},
 		{
 			"only open", ModelBank, lines(`"process":0,"type":"ok","f":"open","value":{"a":1}`),
 			"line 1: history without operations",
@@ -61,8 +61,8 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			`line 1: field "process" twice`,
 		},
 		{"truncated", ModelRegister, `{"process":0`, "line 1: unexpected end: was the file cut off?"},
-		{"array", ModelRegister, "[1]", `line 1: not JSON and not EDN: "1]"; ` + events.WantEvents},
-		{"null", ModelRegister, "null", `line 1: not JSON and not EDN: "null"; ` + events.WantEvents},
+		{"array", ModelRegister, "[1]", `line 1: not JSON and not EDN: "1]"; ` + reader.WantEvents},
+		{"null", ModelRegister, "null", `line 1: not JSON and not EDN: "null"; ` + reader.WantEvents},
 		{
 			"not UTF-8", ModelRegister,
 			lines(`"process":0,"type":"invoke","f":"write","value":"` + "\xff\""),
@@ -87,7 +87,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{
 			"no type", ModelRegister, lines(`"process":0,"f":"read"`),
 			`line 1: missing field "type": want invoke, ok, fail or info; or "start" and "end", ` +
-				`if each line is a whole operation`,
+				`if each line is a whole operation; or pass --field`,
 		},
 		{"no f", ModelRegister, lines(`"process":0,"type":"invoke"`), `line 1: missing field "f"`},
 		{
@@ -150,15 +150,18 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"read answer", ModelRegister, lines(invoke, `"process":0,"type":"ok","f":"read"`),
-			`line 2: this read has no "value": what it saw, or null`,
+			`line 2: this read has no "value": add what it saw, or null, or pass --field result=COLUMN`,
 		},
 		{
-			"read list", ModelRegister, lines(invoke, `"process":0,"type":"ok","f":"read","value":[1]`),
-			"line 2: ok of read needs the value it saw, or null",
+			"read list", ModelRegister, lines(`"process":0,"type":"invoke","f":"write","value":[1,2]`,
+				`"process":0,"type":"ok","f":"write"`, invoke,
+				`"process":0,"type":"ok","f":"read","value":[1,2]`),
+			`line 4: this read returned a list, but the value of line 1 was taken for [key value]: ` +
+				`give each event a "key"`,
 		},
 		{
 			"write without a value", ModelRegister, lines(`"process":0,"type":"invoke","f":"write"`),
-			`line 1: this write has no "value": what it wrote`,
+			`line 1: this write has no "value": add what it wrote, or pass --field value=COLUMN`,
 		},
 		{
 			"append a number", ModelRegister, lines(`"process":0,"type":"invoke","f":"append","value":1`),

@@ -130,6 +130,8 @@ func TestLongHistoriesNeedLittleMemory(t *testing.T) {
 	all := registerEvents(workload{clients: 64, ops: 50_000}.generate(1))
 	for i := range all {
 		require.NoError(t, l.Event(&all[i]))
-		require.LessOrEqual(t, len(l.Calls), 2000, fmt.Sprint(i))
+		if len(l.Calls) > 2000 {
+			t.Fatalf("%d operations are kept after event %d", len(l.Calls), i)
+		}
 	}
 }

@@ -26,7 +26,7 @@ func TestQuickCheckersKnowMostAnswers(t *testing.T) {
 		for range runs {
 			randomise(rng, data)
 			all := generate(model, data, 3, 6)
-			r := models.Table[model].Quick(load(t, model, all))
+			r := models.Table[model].Quick(load(t, model, all), testBudget)
 			known[r.Verdict]++
 			if want := bruteJudge(model, all); min(want, r.Verdict) != checker.Unknown {
 				require.Equal(t, want, r.Verdict)
@@ -117,7 +117,7 @@ func BenchmarkQuick(b *testing.B) {
 				h := load(b, model, busyHistory(model, ops, 64))
 				b.ReportAllocs()
 				for b.Loop() {
-					require.Equal(b, checker.Holds, models.Table[model].Quick(h).Verdict)
+					require.Equal(b, checker.Holds, models.Table[model].Quick(h, testBudget).Verdict)
 				}
 			})
 		}
@@ -137,7 +137,7 @@ func TestLostDequeueTakesWhatIsMissing(t *testing.T) {
 		"1}": checker.Holds, "2}": checker.Holds, "3}": checker.Violated,
 	} {
 		h := read(t, ModelQueue, text+value)
-		require.Equal(t, want, models.Table[ModelQueue].Quick(h).Verdict, value)
+		require.Equal(t, want, models.Table[ModelQueue].Quick(h, testBudget).Verdict, value)
 		require.Equal(t, want, check(t, h).Verdict, value)
 	}
 }

@@ -18,15 +18,12 @@ const (
 	Info
 )
 
-// nemesis is the name of that process in a file. In EDN, faults may come from others too.
-const nemesis = "nemesis"
-
 // String returns the word of the file format.
 func (t EventType) String() string {
 	if t < Invoke || t > Info {
 		return "none"
 	}
-	return firstWord(eventTypes[t])
+	return [...]string{Invoke: "invoke", OK: "ok", Fail: "fail", Info: "info"}[t]
 }
 
 // Nemesis is the process of events that tell of faults. They are shown, and not judged.
@@ -42,8 +39,13 @@ type Event struct {
 	Time    int64           // Nanoseconds since any moment; does not decrease.
 	Line    int             // Where it was read, from 1; not written.
 	Marks   Marks           // What only some workloads need.
+}
 
-	late int64 // How far its clock was behind. Then Time is that of the event before.
+// Marks are the parts of an event that only some of Jepsen's workloads need.
+type Marks struct {
+	Final      bool     // A read ran after the system had time to converge.
+	Rewinds    bool     // An assign seeks to the beginning of its logs.
+	Rebalanced []string // The keys that were reassigned to another consumer during a poll.
 }
 
 // A Span says which process ran an operation, and when.

@@ -3,7 +3,6 @@ package events
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -43,22 +42,19 @@ func KeyName(raw json.RawMessage) (text string, ok bool) {
 	return strconv.FormatInt(n, 10), err == nil
 }
 
-// errCut is the error of a value that goes on behind the text at hand.
-var errCut = errors.New("unexpected end: was the file cut off?")
-
-// separates reports whether a character may stand between values.
-func separates(c byte) bool { return c <= ' ' || c == ',' }
+// Separates reports whether a character may stand between values.
+func Separates(c byte) bool { return c <= ' ' || c == ',' }
 
 // Blank returns where what separates values ends.
 func Blank(text []byte, at int) int {
-	for at < len(text) && separates(text[at]) {
+	for at < len(text) && Separates(text[at]) {
 		at++
 	}
 	return at
 }
 
-// wordEnd returns where a number or a word ends, or a keyword or symbol of EDN.
-func wordEnd(text []byte, at int) int {
+// WordEnd returns where a number or a word ends, or a keyword or symbol of EDN.
+func WordEnd(text []byte, at int) int {
 	for ; at < len(text); at++ {
 		switch text[at] {
 		case ' ', ',', '\n', '\t', '\r', '\f', '{', '}', '[', ']', '(', ')', '"', ';':
@@ -100,21 +96,21 @@ func ValueEnd(text []byte, at int) int {
 			depth--
 			at++
 		case '\\': // A character.
-			at = wordEnd(text, at+2)
+			at = WordEnd(text, at+2)
 		case ';':
-			at = lineEnd(text, at)
+			at = LineEnd(text, at)
 			continue
 		case '#': // A tag, or a set: the value itself follows. But ##Inf and #'a are values.
 			next := text[min(at+1, len(text)-1)]
-			if at = wordEnd(text, at+1); next != '#' && next != '\'' {
+			if at = WordEnd(text, at+1); next != '#' && next != '\'' {
 				continue
 			}
 		default:
-			if separates(text[at]) {
+			if Separates(text[at]) {
 				at++
 				continue
 			}
-			at = wordEnd(text, at)
+			at = WordEnd(text, at)
 		}
 		if depth == 0 {
 			return min(at, len(text))
@@ -123,8 +119,8 @@ func ValueEnd(text []byte, at int) int {
 	return len(text)
 }
 
-// lineEnd returns where a line ends, before its line feed.
-func lineEnd(text []byte, at int) int {
+// LineEnd returns where a line ends, before its line feed.
+func LineEnd(text []byte, at int) int {
 	if end := bytes.IndexByte(text[at:], '\n'); end >= 0 {
 		return at + end
 	}
@@ -154,42 +150,6 @@ func Listed(items ...json.RawMessage) json.RawMessage {
 		text = append(text, item...)
 	}
 	return append(text, ']')
-}
-
-// checked returns a value if it is JSON. It takes NaN for null, because Python writes NaN where a
-// table has nothing.
-func checked(value []byte) ([]byte, error) {
-	switch c := value[0]; {
-	case c >= '0' && c <= '9' && len(value) < 19 && (c != '0' || len(value) == 1) && digits(value):
-		return value, nil
-	case c == '"' && isPlain(value[1:len(value)-1]):
-		return value, nil
-	case string(value) == "NaN":
-		return Null(), nil
-	case json.Valid(value):
-		return value, nil
-	}
-	var parsed json.RawMessage
-	return nil, fmt.Errorf("not JSON: %w", json.Unmarshal(value, &parsed))
-}
-
-func digits(text []byte) bool {
-	for _, c := range text {
-		if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return true
-}
-
-// isPlain reports whether a string has no escapes and no control characters.
-func isPlain(text []byte) bool {
-	for _, c := range text {
-		if c < ' ' || c == '\\' {
-			return false
-		}
-	}
-	return true
 }
 
 // Unquote returns the text of a JSON string.
@@ -234,4 +194,9 @@ func SameJSON(a, b json.RawMessage) bool {
 	}
 	var x, y any
 	return json.Unmarshal(a, &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
+}
+
+// IsZero reports whether a value is what a struct holds in a field that was never set.
+func IsZero(value json.RawMessage) bool {
+	return IsNull(value) || string(value) == `""` || string(value) == "false" || string(value) == "0"
 }

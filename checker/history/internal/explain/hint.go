@@ -21,7 +21,7 @@ func hint(h *search.History, stuck int) string {
 	if old, _ := models.CasPair(&c.Event); old != nil {
 		saw = old
 	}
-	if events.IsNull(saw) {
+	if events.IsNull(saw) || c.F == "cas" && string(c.Answer) == "false" {
 		return ""
 	}
 	hint := ""

@@ -178,7 +178,8 @@ func faults(h *search.History, during []bar) []bar {
 		if !events.IsNull(f.Value) {
 			b.text += " " + string(f.Value)
 		}
-		b.title, b.text = b.text, events.Clip(b.text, events.LongText)
+		b.text = events.Clip(b.text, events.LongText)
+		b.title = b.text
 		if slices.ContainsFunc(during, func(o bar) bool {
 			return b.from < o.to && o.from < b.to && (o.to < math.MaxInt64 || b.from <= o.from)
 		}) {

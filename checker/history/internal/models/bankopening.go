@@ -148,7 +148,7 @@ func around(h *search.History, read *search.Operation) *search.History {
 
 // quickBank looks for a read of all accounts that saw too much money, or too little. No transfer
 // changes how much there is.
-func quickBank(h *search.History) search.Result {
+func quickBank(h *search.History, _ int) search.Result {
 	for _, p := range h.Parts() {
 		money := int64(0)
 		for _, balance := range p.Opening {

@@ -9,6 +9,7 @@
 //	how the system began                  | opening.go, firstreads.go, bankopening.go
 //	long files in little memory           | prune.go
 //	transactions, by isolation level      | levels.go, retries.go, anomalies.go
+//	other readings of the same file       | ambiguity.go
 //	a verdict, and what it is about       | judge.go, describe.go
 //
 // # A new model
@@ -17,7 +18,7 @@
 // into instructions, and examples in checker/history/testdata whose names begin with that of the
 // model. The tests of checker/history then ask for its operations in generate_test.go and
 // brute_test.go, and for an example in the help of the command; docs/histories.md has a table of
-// all models. If other tools call its operations by other names, these are in events/names.go, and
+// all models. If other tools call its operations by other names, these are in reader/role.go, and
 // other forms of their values in shape.go. If the model has a checker of its own that needs no
 // search, the row names it as Quick: [Judge] runs it first, and then the exact checkers must agree
 // with it.

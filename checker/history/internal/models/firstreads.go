@@ -45,7 +45,7 @@ func (l *Loader) assumeValues(h *search.History) {
 			c := in.Content()
 			first, before := tried[c]
 			switch {
-			case l.known[in.Cell]:
+			case l.known[in.Cell], in.Code == search.Differ:
 			case in.Code == search.Propose: // An append, after which no read shows the opening value.
 				l.known[in.Cell] = l.Model == ModelRegister
 			case in.Code == search.Assign && m.IsReturn:
@@ -112,14 +112,24 @@ func (s *Source) doubt() string {
 	switch {
 	case !differ:
 		return fmt.Sprintf("%s: say by --initial %s that it held this at first, or else by --initial "+
-			"null", seen, events.Clip(value, events.ShortText))
+			"null", seen, s.initialFlag(first))
 	case len(each) <= shownAssumptions:
-		return fmt.Sprintf("%s, and other keys began differently: say by --initial '%s' that they held "+
-			"this at first, or else by --initial null", seen, events.Marshal(each))
+		return fmt.Sprintf("%s, and other keys began differently: say by --initial %s that they held "+
+			"this at first, or else by --initial null", seen, events.ShellWord(string(events.Marshal(each))))
 	default:
 		return seen + ", and other keys began differently: say by --initial null that they were empty, " +
 			"or else in open lines what they held"
 	}
+}
+
+// initialFlag returns the argument of --initial for an assumption, quoted for a shell. An object
+// needs its key, because --initial takes an object for a value for each key.
+func (s *Source) initialFlag(a assumption) string {
+	value := s.firstText(a.value)
+	if value[0] == '{' {
+		value = events.Marshal(map[string]json.RawMessage{s.Cells[a.cell]: value})
+	}
+	return events.ShellWord(string(value))
 }
 
 // wrote reports whether an operation wrote the cell of an instruction before that.

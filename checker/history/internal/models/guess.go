@@ -13,6 +13,7 @@ type clues struct {
 	adds    bool // There was an add.
 	numbers bool // A read returned a number.
 	lists   bool // A read returned a list.
+	objects bool // A read returned an object.
 	members bool // A read returned a list that was not empty.
 }
 
@@ -25,6 +26,9 @@ func (c *clues) guess(e *events.Event) Model {
 	}
 	if value := e.Value; e.F == "read" && e.Type == events.OK && len(value) > 0 {
 		c.lists = c.lists || value[0] == '['
+		pair, _ := events.Items(nil, value)
+		c.objects = c.objects || value[0] == '{' ||
+			len(pair) == 2 && pair[0][0] != '{' && pair[1][0] == '{'
 		c.members = c.members || value[0] == '[' && string(value) != "[]"
 		c.numbers = c.numbers || value[0] == '-' || value[0] >= '0' && value[0] <= '9'
 	}
@@ -43,6 +47,8 @@ func (c *clues) guess(e *events.Event) Model {
 // rest returns the model of events that did not tell it.
 func (c *clues) rest() Model {
 	switch {
+	case c.objects:
+		return ModelBank
 	case c.members:
 		return ModelSet
 	case c.adds || c.lists:
@@ -63,8 +69,6 @@ func guess(e *events.Event) (found Model) {
 		return 0
 	case e.F == "" || e.F == "txn" || events.IsMicroOps(value):
 		return guessTxn(e, value)
-	case e.F == "read" && e.Type == events.OK && len(value) > 0:
-		return map[byte]Model{'{': ModelBank}[value[0]]
 	}
 	for _, m := range Models() {
 		if !Table[m].asked && slices.Contains(Table[m].operations, e.F) {

@@ -24,61 +24,7 @@ func Check(h *search.History, budget int) (search.Result, error) {
 
 // Judge returns the first verdict that a checker comes to, as history.History.Judge says.
 func Judge(h *search.History, budget int) search.Result {
-	return h.InTime(func() search.Result { return judgeMeanings(h, budget) })
-}
-
-// judgeMeanings answers Unknown if a violation depends on what a log does not say clearly. For
-// example, an unknown field may be the key.
-func judgeMeanings(h *search.History, budget int) search.Result {
-	r, s := judgeTimes(h, budget), SourceOf(h)
-	if r.Verdict != mc.Violated || s == nil || s.file == nil {
-		return r
-	}
-	for _, meaning := range s.file.Meanings(s.Model.txns()) {
-		l := Loader{Source: Source{initial: s.initial}}
-		l.Assume = s.Assume
-		if l.become(s.Model) != nil || s.file.Mean(meaning, &l) != nil {
-			continue
-		}
-		other, err := l.History()
-		if err == nil && judgeKnown(other.InTimeOf(h), budget).Verdict == mc.Holds {
-			levels := search.LevelsOf(r)
-			if levels != nil { // What holds does so with both meanings.
-				levels = &isolation.Result{Holds: levels.Holds, Doubt: meaning.Doubt}
-			}
-			return search.WithLevels(search.Result{Steps: r.Steps, Stuck: -1, Reason: meaning.Doubt}, levels)
-		}
-	}
-	return r
-}
-
-// judgeTimes answers Unknown if the file does not say when each operation ran, and the verdict
-// depends on it.
-func judgeTimes(h *search.History, budget int) search.Result {
-	r := judgeKnown(h, budget)
-	s := SourceOf(h)
-	if s == nil || s.other == nil || r.Verdict == mc.Unknown ||
-		r.Verdict == mc.Violated && s.file.Widest() {
-		return r
-	}
-	other := judgeKnown(s.other.InTimeOf(h), budget)
-	if other.Verdict == r.Verdict {
-		return r
-	}
-	if r.Verdict == mc.Violated {
-		r = other
-	}
-	reason := other.Reason
-	if other.Verdict != mc.Unknown {
-		reason = s.file.Doubt()
-	}
-	levels := search.LevelsOf(r)
-	if levels != nil { // All but the strongest one have nothing to do with time.
-		all := *levels
-		all.Holds = min(all.Holds, isolation.Serializable)
-		levels = &all
-	}
-	return search.WithLevels(search.Result{Steps: r.Steps, Stuck: -1, Reason: reason}, levels)
+	return h.InTime(func() search.Result { return judgeReadings(h, budget) })
 }
 
 // judgeKnown answers Unknown if the verdict depends on how the system began, and the history does
@@ -87,7 +33,9 @@ func judgeKnown(h *search.History, budget int) search.Result {
 	if s := SourceOf(h); s != nil && s.Model.HasRule() {
 		return byRule(s)
 	}
-	if !Succeeded(h) {
+	if s := SourceOf(h); !Succeeded(h) && s != nil && s.unknownReads > 0 {
+		return search.Result{Stuck: -1, Reason: s.unchecked()}
+	} else if !Succeeded(h) {
 		return search.Result{Stuck: -1, Reason: "no operation succeeded, so nothing was judged"}
 	}
 	r := judge(h, budget)
@@ -116,9 +64,18 @@ func judgeKnown(h *search.History, budget int) search.Result {
 	if other, ok := openedOtherwise(h, r, budget); ok {
 		return search.Result{Steps: r.Steps, Stuck: -1, Reason: fmt.Sprintf(
 			"it depends on what there was at first, which line %d may have read: say it by --initial %s, "+
-				"or null", other.line, events.Clip(SourceOf(h).text(other.value), events.ShortText))}
+				"or null", other.line, SourceOf(h).initialFlag(other))}
 	}
 	return r
+}
+
+// unchecked says why a history whose reads were all left out shows nothing.
+func (s *Source) unchecked() string {
+	if s.unknownReads > 0 {
+		return "every read returned nil or no result, so nothing was checked: pass --nil absent if nil " +
+			"means that the register was empty"
+	}
+	return "no read succeeded, so nothing was checked"
 }
 
 // doubted returns the result if the assumed first values may be a mistake of the system. Then
@@ -144,7 +101,27 @@ func judge(h *search.History, budget int) search.Result {
 		}
 		return r
 	}
-	r := Table[SourceOf(h).Model].Quick(h)
+	r := quickThenSearch(h, budget)
+	// Most histories need little of the search for an order of the writes, or are easier for the exact
+	// checkers. So that search gets the larger budget of a long history only now.
+	levels := search.LevelsOf(r)
+	if levels != nil && levels.Doubt == "" && h.Budget(budget) > budget &&
+		levels.Verdict(min(levels.Holds+1, isolation.StrictSerializable)) == mc.Unknown {
+		again := Table[SourceOf(h).Model].Quick(h, h.Budget(budget))
+		if r.Verdict == mc.Unknown && again.Verdict != mc.Unknown {
+			return h.JudgedBy(again.Checked, again)
+		}
+		r = search.WithLevels(r, withStrongest(search.LevelsOf(again), r.Verdict))
+	}
+	if r.Verdict == mc.Unknown && levels != nil && levels.Doubt == "" {
+		r.Reason = search.OutOfOrders
+	}
+	return r
+}
+
+// quickThenSearch asks the checker of the model, and the exact checkers if it does not know.
+func quickThenSearch(h *search.History, budget int) search.Result {
+	r := Table[SourceOf(h).Model].Quick(h, budget)
 	if r.Verdict == mc.Unknown {
 		levels := search.LevelsOf(r)
 		if r = h.Search(budget); r.Verdict == mc.Unknown && SourceOf(h).Model == ModelBank &&

@@ -26,7 +26,7 @@ func (l *Loader) mutex(invoke, answer *events.Event) (search.Program, error) {
 // quickMutex looks for two processes that hold a lock at the same time. A process surely holds it
 // from the return of its acquire to the call of its release. If a client has gone on without an
 // answer, no client knows what it holds, and only a search tells.
-func quickMutex(h *search.History) search.Result {
+func quickMutex(h *search.History, _ int) search.Result {
 	if SourceOf(h).renumbered {
 		return search.Result{Stuck: -1}
 	}

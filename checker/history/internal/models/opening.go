@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/reader"
 	"paxoscommit/checker/history/internal/search"
 	"paxoscommit/checker/history/internal/workloads"
 )
@@ -46,6 +47,10 @@ func (l *Loader) opens(e *events.Event) error {
 	l.told, l.openLine = true, e.Line
 	isObject := len(e.Value) > 0 && e.Value[0] == '{'
 	v, ok := l.value(e.Value)
+	if l.Model == ModelRegister && (!isObject || e.Key != "") {
+		isObject = false
+		v, ok = l.document(e.Value)
+	}
 	switch {
 	case isObject && Table[l.Model].keyed && e.Line > 0:
 		return unknownF(l.Model, e) // With balances it is that of a bank.
@@ -71,6 +76,9 @@ func (l *Loader) opensEach(e *events.Event) error {
 	l.opensBy = map[string]int64{} // Also those of other copies.
 	for _, name := range slices.Sorted(maps.Keys(first)) {
 		v, ok := l.value(first[name])
+		if l.Model == ModelRegister {
+			v, ok = l.document(first[name])
+		}
 		if l.Model == ModelBank {
 			v, ok = money(first[name])
 			if ok && (v < 0 || v > MaxMoney-total) {
@@ -131,8 +139,8 @@ func (s *Source) Remarks(violated bool) string {
 		}
 		all = append(all, "Opening state, taken from the first reads: "+strings.Join(cells, ", ")+".")
 	}
-	if s.unknownReads > 0 {
-		all = append(all, fmt.Sprintf("Left out %s of nil, which means \"not known\" in this format.",
+	if s.unknownReads > 0 && (violated || s.options.Nil == nilUnknown) {
+		all = append(all, fmt.Sprintf("Left out %s of nil, whose result counts as unknown.",
 			events.Counted(s.unknownReads, "read")))
 	}
 	if s.byTime {
@@ -143,16 +151,16 @@ func (s *Source) Remarks(violated bool) string {
 			"If this file was put together from several, it needs times.")
 	}
 	if s.file != nil {
-		all = append(all, s.file.Fields()...)
-		if line := s.file.Windows; line > 0 {
-			all = append(all, fmt.Sprintf("Read as Windows-1252, as line %d is not UTF-8.", line))
-		}
+		all = append(all, s.file.Notes()...)
 	}
-	if s.Form == events.FormRecords && s.Counts[events.OK] == 0 {
+	if s.Form == reader.FormRecords && s.Counts[events.OK] == 0 {
 		all = append(all, `An operation without "end" and "duration" counts as one without an answer.`)
 	}
-	if s.Form == events.FormSessions {
+	if s.Form == reader.FormSessions {
 		all = append(all, "The file has no times, so at most serializable was judged.")
+	}
+	for i := range all {
+		all[i] = events.Printable(all[i])
 	}
 	return strings.Join(all, "\n")
 }
@@ -160,7 +168,7 @@ func (s *Source) Remarks(violated bool) string {
 // takeTurns reports whether a file without times has all operations of a process, then all of the
 // next one, and so on.
 func (s *Source) takeTurns() bool {
-	if s.Form == events.FormSessions || len(s.Calls) == 0 {
+	if s.Form == reader.FormSessions || len(s.Calls) == 0 {
 		return false
 	}
 	done, last := map[int]bool{}, s.Calls[0]

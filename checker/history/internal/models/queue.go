@@ -237,7 +237,7 @@ func (w *passages) giveLost(h *search.History) argument {
 //
 // If values go in again, an order for one choice of passages is an order of the history. If that
 // choice has none, another one may have.
-func quickQueue(h *search.History) search.Result {
+func quickQueue(h *search.History, _ int) search.Result {
 	q := SourceOf(h).notes.(*queued)
 	w := passagesOf(h, q)
 	repeated := false

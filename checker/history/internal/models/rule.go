@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/reader"
 	"paxoscommit/checker/history/internal/search"
 	"paxoscommit/checker/history/internal/workloads"
 	"paxoscommit/checker/mc"
@@ -50,7 +51,7 @@ func (l *Loader) follow(c *Call, end *events.Event) error {
 // JSON, it may be the text alone.
 func (l *Loader) message(c *Call, end *events.Event) json.RawMessage {
 	value := end.Value
-	if l.Model != ModelEcho || l.Form == events.FormJepsen || events.IsNull(value) ||
+	if l.Model != ModelEcho || l.Form == reader.FormJepsen || events.IsNull(value) ||
 		value[0] == '{' && !events.SameJSON(c.Value, value) {
 		return value
 	}

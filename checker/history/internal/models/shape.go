@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/reader"
 )
 
 // The models read one form of each operation. This file first turns the forms that other tools
@@ -17,9 +18,14 @@ func (l *Loader) shapeCall(c *Call) {
 	if l.Model.HasRule() {
 		return
 	}
-	if key, value := l.split(&c.Event); key != nil {
+	// A register may hold a list. It is [key value] only in an event that has no key of its own.
+	isList := l.Model == ModelRegister &&
+		(c.Key != "" && l.Form != reader.FormJepsen || l.Form == reader.FormRecords)
+	if key, value := l.split(&c.Event); key != nil && !isList {
 		if name, ok := events.KeyName(key); ok {
-			c.Key, c.Value, c.keyed = name, value, true
+			if c.Key, c.Value, c.keyed = name, value, true; c.F == "write" {
+				l.splitWrite = c.Line
+			}
 		}
 	}
 	switch {
@@ -27,7 +33,7 @@ func (l *Loader) shapeCall(c *Call) {
 		if c.F == "" || c.F != "txn" && events.IsMicroOps(c.Value) { // It may tell whether they write.
 			c.F = "txn"
 		}
-	case l.Form != events.FormJepsen:
+	case l.Form != reader.FormJepsen:
 	case l.Model == ModelMutex: // Some tests give each call a number.
 		c.Value = nil
 	case c.F == "read" && l.Model != ModelBank && len(c.Value) > 0 && c.Value[0] != '[':
@@ -54,8 +60,8 @@ func (l *Loader) shapeAnswer(c *Call, e *events.Event) {
 		e.Type = events.Fail
 	}
 	if l.Model == ModelMutex && len(e.Value) > 0 &&
-		(l.Form == events.FormJepsen || e.Value[0] == '{') {
-		e.Value = nil // A fence.
+		(l.Form == reader.FormJepsen || e.Value[0] == '{' || string(e.Value) == "true") {
+		e.Value = nil // A fencing token, or the answer of a try-lock.
 	}
 }
 

@@ -3,6 +3,7 @@ package search
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -76,9 +77,16 @@ func WithLevels(r Result, levels *isolation.Result) Result {
 	return r
 }
 
+// Budget returns how many steps a checker may take: budget, and as many for every 20,000
+// operations.
+func (h *History) Budget(budget int) int {
+	shares := 1 + len(h.Ops)/20_000
+	return min(budget, math.MaxInt/shares) * shares
+}
+
 // Search lets the exact checkers judge each part.
 func (h *History) Search(budget int) Result {
-	r := h.EachPart(budget+budget*(len(h.Ops)/20_000), (*History).inTurn)
+	r := h.EachPart(h.Budget(budget), (*History).inTurn)
 	if r.Verdict == mc.Violated && r.Stuck < 0 {
 		r = r.Judged[0].Part.withOrder(r)
 	}

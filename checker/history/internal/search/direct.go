@@ -299,7 +299,7 @@ func (d *Direct) expand(i int, target int32) {
 
 // wanted reports whether the k-th kind of open operation has to be tried in the i-th configuration:
 // no running operation does the same, and if all it does is to write one cell, there is an
-// operation to see it.
+// operation to see it. A Differ that still waits is one: any other value lets it take effect.
 func (d *Direct) wanted(i, k int) bool {
 	program := d.h.Ops[d.kinds[k][0]].Program
 	seen := Expect.On(program[0].Cell, program[0].Arg)
@@ -310,7 +310,7 @@ func (d *Direct) wanted(i, k int) bool {
 			if slices.Equal(other, program) {
 				return false
 			}
-			needed = needed || slices.Contains(other, seen)
+			needed = needed || slices.Contains(other, seen) || other[0].Code == Differ
 		}
 	}
 	return needed

@@ -33,6 +33,7 @@ const (
 	Step                      // The cell, a state of a porcupine.Model, takes its operation arg.
 	Shift                     // The cell, a text, makes room at its end. See AppendText.
 	Attach                    // The cell gets the text with the sum arg in that room.
+	Differ                    // The cell must not hold arg: the comparison of a cas failed.
 )
 
 // Values that no client writes. Registers, outcomes and keys hold numbers of values from 1, and
@@ -62,6 +63,9 @@ func (c Opcode) On(cell int32, arg int64) Instruction { return Instruction{c, ce
 // Content is what the cell holds after an Assign, or must hold for an Expect.
 func (in *Instruction) Content() Content { return Content{in.Cell, in.Arg} }
 
+// Observes reports whether an instruction only tests its cell.
+func (in *Instruction) Observes() bool { return in.Code == Expect || in.Code == Differ }
+
 // apply runs program on cells and reports whether all its tests passed; if not, cells are spoilt.
 // Only Step needs states.
 func apply(states *numbering, cells []int64, program []Instruction) bool {
@@ -77,6 +81,10 @@ func apply(states *numbering, cells []int64, program []Instruction) bool {
 				return false
 			}
 			*cell = in.Arg
+		case Differ:
+			if *cell == in.Arg {
+				return false
+			}
 		case Assign:
 			*cell = in.Arg
 		case Add:
@@ -115,7 +123,7 @@ func apply(states *numbering, cells []int64, program []Instruction) bool {
 // fits reports whether program passes on cells and changes nothing: it only expects what is there.
 func fits(cells []int64, program []Instruction) bool {
 	for i := range program {
-		if in := &program[i]; in.Code != Expect || cells[in.Cell] != in.Arg {
+		if in := &program[i]; !in.Observes() || (cells[in.Cell] == in.Arg) != (in.Code == Expect) {
 			return false
 		}
 	}
@@ -132,7 +140,7 @@ type Operation struct {
 // IsRead reports whether the operation only expects.
 func (o *Operation) IsRead() bool {
 	for i := range o.Program {
-		if o.Program[i].Code != Expect {
+		if !o.Program[i].Observes() {
 			return false
 		}
 	}
@@ -195,9 +203,10 @@ func NewHistory(opening []int64, ops []Operation) *History {
 // effect no other operation can have seen: they change nothing, or write only values that no
 // operation expects. A valid order stays valid without such an operation, because no operation
 // reads the cell until it changes again. So the verdict is the same, and a history with many lost
-// requests stays small.
+// requests stays small. But a Differ observes every value that its cell may hold.
 func dropUnobserved(ops []Operation) []Operation {
 	var expected map[Content]bool
+	compared := map[int32]bool{}
 	if slices.ContainsFunc(ops, func(o Operation) bool { return o.Open }) {
 		expected = map[Content]bool{}
 		for i := range ops {
@@ -205,16 +214,19 @@ func dropUnobserved(ops []Operation) []Operation {
 				if in.Code == Expect {
 					expected[in.Content()] = true
 				}
+				if in.Code == Differ {
+					compared[in.Cell] = true
+				}
 			}
 		}
 	}
 	return slices.DeleteFunc(ops, func(o Operation) bool {
 		return !slices.ContainsFunc(o.Program, func(in Instruction) bool {
 			switch in.Code {
-			case Expect:
+			case Expect, Differ:
 				return !o.Open
 			case Assign, Propose:
-				return !o.Open || in.Arg == Hidden || expected[in.Content()]
+				return !o.Open || in.Arg == Hidden || expected[in.Content()] || compared[in.Cell]
 			default:
 				return true
 			}
@@ -330,7 +342,7 @@ func Written(ops []Operation) map[Content]bool {
 	all := map[Content]bool{}
 	for _, o := range ops {
 		for _, in := range o.Program {
-			all[in.Content()] = all[in.Content()] || in.Code != Expect
+			all[in.Content()] = all[in.Content()] || !in.Observes()
 		}
 	}
 	return all

@@ -1,0 +1,486 @@
+package history
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/reader"
+)
+
+// textReport returns the text of the report about a history, or of the error that refuses it.
+func textReport(t *testing.T, text string, o ReadOptions) string {
+	t.Helper()
+	h, err := ReadWith(strings.NewReader(text), o)
+	if err != nil {
+		return "refused: " + err.Error()
+	}
+	r, err := h.Check(testBudget)
+	require.NoError(t, err)
+	var out strings.Builder
+	require.NoError(t, h.Report(r).WriteText(&out))
+	return out.String()
+}
+
+func TestLogsOfOtherTools(t *testing.T) {
+	for _, tt := range []struct{ file, fields, want string }{
+		{"logs/cas-refused-though-equal.jsonl", "", `(?s)^Illegal.*cas a \[1,2\] -> false`},
+		{"logs/document-values.jsonl", "", "^Illegal"},
+		{"logs/empty-for-missing.jsonl", "", "^Ok"},
+		{"logs/escape-in-op.jsonl", "", `^refused[^\x1b]*$`},
+		{"logs/event-return-error.jsonl", "", "^Ok.* 1 open"},
+		{"logs/event-return-error.jsonl", "error=-", "^Illegal"},
+		{"logs/failed-timed-out.jsonl", "", "^Ok.* 1 open"},
+		{"logs/jmeter-timeout.csv", "", "^Ok.* 1 open"},
+		{"logs/nil-after-write.edn", "", "^Unknown.*--nil absent or --nil unknown"},
+		{"logs/numbered.txt", "", "^Illegal"},
+		{"logs/observed.csv", "", "^Unknown.*--field result=observed"},
+		{"logs/observed.csv", "result=observed", "(?s)^Ok.*observed as result"},
+		{"logs/observed.csv", "observed=-", "^Illegal"},
+		{"logs/response-time-epoch.csv", "", "^Unknown.*--field end=response_time"},
+		{"logs/response-time-epoch.csv", "end=response_time", "(?s)^Illegal.*response_time as end"},
+		{"logs/response-time-epoch.csv", "duration=response_time", "^Ok"},
+		{"logs/result-fail-then-read.jsonl", "", "(?s)^Illegal.*result as status"},
+		{"logs/result-ok-null-read.jsonl", "", "^Ok"},
+		{"logs/revision-field.jsonl", "", "^Illegal"},
+		{"logs/short-last-row.csv", "", "^Ok"},
+		{"logs/span-client-and-server.json", "", "^Ok: register history of 3 op"},
+		{"logs/span-exception.json", "", "^Ok.* 1 open"},
+		{"logs/span-grpc.json", "", "^Ok.* 1 open"},
+		{"logs/span-http.json", "", "^Ok"},
+		{"logs/stray-quote.csv", "", "^refused: line 2: .*quote"},
+		{"logs/swapped-false-event.jsonl", "", "^Ok"},
+		{"logs/trylock-true.jsonl", "", "^Ok"},
+		{"logs/whole-second-first.csv", "", "^Illegal"},
+
+		// The OpenTelemetry SDK wrote these. See testdata/spans/generate.
+		{"spans/healthy.otlp.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 open`},
+		{"spans/healthy.stdout.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 op`},
+		{"spans/lost-write.otlp.json", "", "(?s)^Illegal.*no place:.*read x -> null"},
+		{"spans/lost-write.stdout.json", "", "(?s)^Illegal.*no place:.*read x -> null"},
+		{"spans/wrong-mismatch.otlp.json", "", "(?s)^Illegal.*no place:.* -> false"},
+		{"spans/wrong-mismatch.stdout.json", "", "(?s)^Illegal.*no place:.* -> false"},
+	} {
+		text, err := os.ReadFile(filepath.Join("testdata", tt.file))
+		require.NoError(t, err)
+		require.Regexp(t, tt.want, textReport(t, string(text), ReadOptions{Fields: tt.fields}), tt.file)
+	}
+}
+
+// Rows are separated by spaces here.
+func TestRolesOfColumns(t *testing.T) {
+	const (
+		german  = "wer,was,wert,von,bis a,put,1,1,2 a,put,2,3,4 b,get,1,5,6"
+		tenants = "client,op,tenant,key,value,start,end 1,put,a,x,1,1,2 1,put,b,x,2,3,4 2,get,a,x,"
+		header  = "client,op,value,start,"
+	)
+	for _, tt := range []struct{ table, fields, want string }{
+		{german, "", "^refused.*--field"},
+		{german, "client=wer,op=was,value=wert,start=von,end=bis", "(?s)^Illegal.*wer as process"},
+		{german, "op=was,value=wert,start=von,end=ende", `^refused: --field names "ende", but .* bis`},
+		{german, "was", "^refused: --field \"was\": want ROLE=COLUMN"},
+		{german, "verbum=was", "^refused: --field \"verbum=was\": want ROLE=COLUMN"},
+		{german, "op=was,key=was", "^refused.*twice"},
+
+		// A column that may be part of the key puts a pass in doubt as well as a violation.
+		{tenants + "1,5,6", "", "^Unknown.*--field key=tenant --field key=key"},
+		{tenants + "2,5,6", "", "^Unknown.*--field tenant=-"},
+		{tenants + "1,5,6", "key=tenant,key=key", "^Ok"},
+		{tenants + "2,5,6", "key=tenant,key=key", "(?s)^Illegal.*read a/x"},
+		{tenants + "1,5,6", "tenant=-", "^Illegal"},
+		{tenants + "2,5,6", "tenant=-", "^Ok"},
+		{tenants + "3,5,6", "", "^Illegal"},
+		{
+			"process,type,f,value,register 0,invoke,write,1,a 0,ok,write,1,a 0,invoke,read,,b 0,ok,read,,b",
+			"", "^Unknown.*--field key=register",
+		},
+
+		// So does one that may be the status.
+		{
+			header + "end,state 1,put,1,1,2,done 1,put,2,3,4,failed 2,get,2,5,6,done", "",
+			"^Unknown.*--field status=state",
+		},
+		{
+			header + "end,state 1,put,1,1,2,done 1,put,2,3,4,failed 2,get,2,5,6,done", "status=state",
+			"^Illegal",
+		},
+		{header + "end,ok 1,put,1,1,2 2,get,1,3,4,true 2,get,,5,6,false", "", "^Unknown.*found=ok"},
+		{header + "end,ok 1,put,1,1,2 2,get,1,3,4,true 2,get,,5,6,false", "found=ok", "^Illegal"},
+		{header + "end,ok 1,put,1,1,2,true 2,get,1,3,4,true 2,get,,5,6,false", "", "^Ok"},
+
+		// A result is a status for all reads, or for none.
+		{header + "end,result 1,put,a,1,2,ok 1,put,b,3,4,ok 2,get,,5,6,a", "", "^Illegal"},
+		{header + "end,result 1,put,ok,1,2,ok 2,get,,5,6,ok", "", "^Ok"},
+		{header + "end,result 1,put,a,1,2,ok 2,get,,3,4,a 2,get,,5,6,timeout", "", "^Unknown.*result"},
+		{header + "end,result 1,put,a,1,2,ok 2,get,a,3,4,b", "", "^refused.*--field result=result"},
+
+		// Durations.
+		{header + "latency 1,put,1,10,2000 1,put,2,20,2000 2,get,1,30,2000", "", "^Unknown.*overlap"},
+		{
+			header + "latency 1,put,1,10,2000 1,put,2,20,2000 2,get,1,30,2000",
+			"start_ms=start,duration_us=latency", "^Illegal",
+		},
+		{
+			header + "end,latency 1,put,1,10,99,1 1,put,2,20,99,1 2,get,1,30,99,1", "duration=latency",
+			"^Illegal",
+		},
+		{
+			"op,value,client,request_time,end put,1,a,101,102 put,2,b,103,104 get,1,c,105,106", "",
+			"^Unknown.*--field start=request_time",
+		},
+		{"client,op,value,ts,took 1,put,1,1,1 2,put,2,20,15 3,get,1,30,1", "", "^Unknown.*start=ts"},
+		{"client,op,value,ts,took 1,put,1,1,1 2,put,2,20,15 3,get,1,30,1", "start=ts", "^Ok"},
+		{"client,op,value,ts,took 1,put,1,1,1 2,put,2,20,15 3,get,1,30,1", "end=ts", "^Illegal"},
+	} {
+		text := strings.ReplaceAll(tt.table, " ", "\n") + "\n"
+		require.Regexp(t, tt.want, textReport(t, text, ReadOptions{Fields: tt.fields}), "%v", tt)
+	}
+}
+
+func TestUnusedFieldsMayHaveAnyNameAndValue(t *testing.T) {
+	for _, field := range []string{
+		`"revision":7`, `"label":"x"`, `"thread":9`, `"type":"string","kind":"kv"`, `"time":"noon"`,
+		`"tags":[{"key":"a","value":1}]`, `"data":{"key":"y"}`, `"path":"/a?b"`, `"latency":"n/a"`,
+		`"name":"run"`, `"x":` + strings.Repeat(`{"a":`, 9000) + "1" + strings.Repeat("}", 9000),
+	} {
+		text := strings.ReplaceAll(`{"client":1,"op":"put","key":"x","value":1,"start":1,"end":2,F}
+			{"client":1,"op":"put","key":"x","value":2,"start":3,"end":4,F}
+			{"client":2,"op":"get","key":"x","value":1,"start":5,"end":6,F}`, "F", field)
+		require.Regexp(t, "^Illegal", textReport(t, text, ReadOptions{}), events.Clip(field, 40))
+	}
+}
+
+// Each list has the times of a write, a second write, and a read of the first value.
+func TestNoFractionOfATimeIsDropped(t *testing.T) {
+	for _, times := range []string{
+		"100 100.1 100.2 100.3 100.4 100.5",
+		"1 2 3 4 4.0000000000001 5",
+		"1e-12 2e-12 3e-12 4e-12 5e-12 6e-12",
+		"1700000000 1700000000.000000001 1700000000.000000002 1700000000.000000003 " +
+			"1700000000.000000004 1700000001",
+		"1700000000000000000 1700000000000000000.1 1700000000000000000.2 1700000000000000000.3 " +
+			"1700000000000000000.4 1700000000000000001",
+		"50000000000 50000000000.1 50000000000.2 50000000000.3 50000000000.4 50000000001",
+	} {
+		var at []any
+		for field := range strings.FieldsSeq(times) {
+			at = append(at, field)
+		}
+		table := fmt.Sprintf("client,op,value,start,end\n0,put,1,%s,%s\n0,put,2,%s,%s\n1,get,1,%s,%s\n",
+			at...)
+		require.Regexp(t, "^Illegal", textReport(t, table, ReadOptions{}), table)
+	}
+	const unsorted = "process,type,f,value,time\n1,invoke,read,,100\n1,ok,read,,100\n" +
+		"1,invoke,read,,100.5\n1,ok,read,1,100.6\n" +
+		"0,invoke,write,1,100.1\n0,ok,write,1,100.2\n0,invoke,write,2,100.3\n0,ok,write,2,100.4\n"
+	require.Regexp(t, "(?s)^Illegal.*sorted by time", textReport(t, unsorted, ReadOptions{}))
+}
+
+// The second write completes with more fields. Its client goes on, and reads the first value.
+func TestCompletionsHonorOutcomeFields(t *testing.T) {
+	for completion, want := range map[string]string{
+		`"type":"return"`: "^Illegal", `"type":"ok","status":200,"error":null`: "^Illegal",
+		`"type":"ok","status":"leader"`: "^Illegal", `"type":"return","result":"ok"`: "^Illegal",
+		`"type":"return","status":"leader"`: "^refused.*--field status=-",
+		`"type":"return","error":"reset"`:   "^Ok.* 1 open", `"type":"ok","status":503`: "^Ok.* 1 open",
+		`"type":"response","ok":false`:       "^Ok.* 1 open",
+		`"type":"return","status":"timeout"`: "^Ok.* 1 open",
+		`"type":"fail","error":"timed out"`:  "^Ok.* 1 open",
+		`"type":"fail","error":"no"`:         "^Ok.* 1 failed",
+		`"type":"return","result":"fail"`:    "^Ok.* 1 failed",
+	} {
+		require.Regexp(t, want, textReport(t, lines(
+			`"process":0,"type":"invoke","f":"write","value":1`, `"process":0,"type":"ok"`,
+			`"process":0,"type":"invoke","f":"write","value":2`, `"process":0,`+completion,
+			`"process":0,"type":"invoke","f":"read"`, `"process":0,"type":"ok","value":1`,
+		), ReadOptions{}), completion)
+	}
+	for completion, want := range map[string]string{
+		`"value":1,"found":true`: "^Ok", `"value":1,"found":false`: "^Illegal",
+		`"status":404`: "^Illegal",
+		`"value":1,"request":{"method":"POST"},"response":"body","rtt":1,"latency":2`: "^Ok",
+		`"value":1,"result":true`: "^Ok",
+		`"value":null,"result":1`: "^Ok", `"value":1,"result":"ok"`: "^Ok",
+		`"value":null,"ok":false`: "^Illegal", `"value":2,"error":"timeout"`: "^Unknown.*no read",
+	} {
+		require.Regexp(t, want, textReport(t, lines(
+			`"process":0,"type":"invoke","f":"write","value":1`, `"process":0,"type":"ok"`,
+			`"process":0,"type":"invoke","f":"read"`, `"process":0,"type":"ok",`+completion,
+		), ReadOptions{}), completion)
+	}
+}
+
+// jepsenText returns sequential operations as Jepsen prints them. Each is "f argument type result".
+func jepsenText(ops ...string) string {
+	var b strings.Builder
+	for _, op := range ops {
+		w := strings.Fields(op)
+		fmt.Fprintf(&b, "0 :invoke :%s %s\n0 :%s :%s %s\n", w[0], w[1], w[2], w[0], w[3])
+	}
+	return b.String()
+}
+
+func TestMeaningsOfNil(t *testing.T) {
+	const write, seen, none = "write 1 ok 1", "read nil ok 1", "read nil ok nil"
+	for _, tt := range []struct{ text, both, absent, unknown string }{
+		{jepsenText(none, write, seen), "^Ok", "^Ok", "^Ok"},
+		{jepsenText(write, seen, none), "^Unknown.*--nil unknown", "^Illegal", "^Ok"},
+		{jepsenText(none, write), "^Unknown.*nothing was checked", "^Ok", "^Unknown"},
+		{jepsenText(write, none, "read nil ok 2"), "^Illegal", "^Illegal", "^Illegal"},
+		{jepsenText(write, "cas [1,2] fail [1,2]", seen), "^Ok", "^Ok", "^Ok"},
+	} {
+		require.Regexp(t, tt.both, textReport(t, tt.text, ReadOptions{}), tt.text)
+		require.Regexp(t, tt.absent, textReport(t, tt.text, ReadOptions{Nil: "absent"}), tt.text)
+		require.Regexp(t, tt.unknown, textReport(t, tt.text, ReadOptions{Nil: "unknown"}), tt.text)
+	}
+	require.Regexp(t, "^refused: --nil", textReport(t, jepsenText(write), ReadOptions{Nil: "maybe"}))
+}
+
+// pruningEarly is a loader that prunes after a few operations.
+type pruningEarly struct{ *models.Loader }
+
+func (l pruningEarly) Begin(f *reader.File) {
+	l.Loader.Begin(f)
+	l.Batch, l.PruneAt = 4, 4
+}
+
+func TestReadOfNilIsCheckedBeforeItsWritesArePruned(t *testing.T) {
+	for at, want := range map[int]string{0: "holds", 3: "unknown", 40: "unknown"} {
+		var ops []string
+		for i := range 41 {
+			if i == at {
+				ops = append(ops, "read nil ok nil")
+			}
+			ops = append(ops, fmt.Sprintf("write %d ok %[1]d", i), fmt.Sprintf("read nil ok %d", i))
+		}
+		l, err := models.NewLoader(ModelRegister)
+		require.NoError(t, err)
+		require.NoError(t, reader.Scan(strings.NewReader(jepsenText(ops...)), pruningEarly{l},
+			reader.Options{}))
+		h, err := l.History()
+		require.NoError(t, err)
+		require.Positive(t, l.Pruned)
+		require.Equal(t, want, check(t, h).Verdict.String(), at)
+	}
+}
+
+func TestRegistersHoldListsAndObjects(t *testing.T) {
+	for _, tt := range []struct{ wrote, saw, want string }{
+		{`{"a":1,"b":[2,"x"]}`, `{"b": [2.0, "\u0078"], "a": 1}`, "^Ok"},
+		{`{"a":9007199254740993}`, `{"a":9007199254740992}`, "^Illegal"},
+		{`[1,2]`, `[1,2]`, "^Ok"},
+		{`[1,2]`, `[2,1]`, "^Illegal"},
+		{`[]`, `{}`, "^Illegal"},
+	} {
+		records := fmt.Sprintf(`{"client":0,"op":"put","value":%s,"start":1,"end":2}
+			{"client":0,"op":"get","value":%s,"start":3,"end":4}`, tt.wrote, tt.saw)
+		require.Regexp(t, tt.want, textReport(t, records, ReadOptions{}), records)
+		stream := lines(`"process":1,"type":"invoke","f":"read","key":"x"`,
+			`"process":0,"type":"invoke","f":"write","key":"x","value":`+tt.wrote,
+			`"process":0,"type":"ok"`, `"process":1,"type":"ok","f":"read","value":`+tt.saw)
+		require.Regexp(t, tt.want, textReport(t, stream, ReadOptions{Initial: "null"}), stream)
+	}
+}
+
+func TestEmptyTextAfterADelete(t *testing.T) {
+	const text = `{"client":0,"op":"put","value":"a","start":1,"end":2}
+		{"client":0,"op":"delete","start":3,"end":4} {"client":0,"op":"get","value":"","start":5,"end":6}`
+	for initial, want := range map[string]string{
+		"": "^Unknown.*--initial", `""`: "^Ok", "null": "^Illegal",
+	} {
+		require.Regexp(t, want, textReport(t, text, ReadOptions{Initial: initial}), initial)
+	}
+}
+
+func TestSpansThatAreOneOperation(t *testing.T) {
+	span := func(id, parent, kind int, name, attributes string, start int) string {
+		return fmt.Sprintf(`{"spanId":"%d","parentSpanId":"%d","kind":%d,"name":%q,"attributes":[%s],`+
+			`"startTimeUnixNano":"%d","endTimeUnixNano":"%d"}`+"\n", id, parent, kind, name, attributes,
+			start, start+5)
+	}
+	const one, two = `{"key":"x"},{"value":1}`, `{"key":"x"},{"value":2}`
+	writes := span(1, 0, 3, "put", one, 10) + span(2, 0, 3, "put", two, 20)
+	for rest, want := range map[string]string{
+		// Only the server knows the value.
+		span(3, 0, 3, "get", `{"key":"x"}`, 30) + span(4, 3, 2, "get", one, 31): "^Illegal.* of 3 op",
+		// The server's own steps are no operations.
+		span(3, 2, 2, "handle", "", 21) + span(4, 3, 1, "get", one, 30): "^Ok.* of 2 op",
+		// A span that is left out may have changed the key.
+		span(3, 0, 3, "undo", `{"key":"x"}`, 28) + span(4, 0, 3, "get", one, 40): `^Unknown.*"undo"`,
+		span(3, 0, 3, "undo", `{"key":"y"}`, 28) + span(4, 0, 3, "get", one, 40): "^Illegal",
+		// A client has passed on the context of its last operation by mistake.
+		span(3, 2, 3, "get", one, 30):                                     "^Illegal.* of 3 op",
+		span(3, 0, 3, "kv.KV/Get", one+`,{"rpc.method":"Get"}`, 30):       "^Illegal",
+		span(3, 0, 3, "get", one+`,{"http.request.method":"POST"}`, 30):   "^Illegal",
+		span(3, 0, 3, "store", one, 30):                                   `^refused.*unknown f "store"`,
+		`{"client":1,"op":"get","key":"x","value":1,"start":30,"end":31}`: "^refused.*one form",
+	} {
+		require.Regexp(t, want, textReport(t, writes+rest, ReadOptions{}), rest)
+	}
+}
+
+// hostile has an escape sequence, a line break, a right-to-left override, and shell syntax.
+const hostile = `a\u001b[7m\n\u202e' $(x) \"b`
+
+func TestTextOfAHistoryStaysText(t *testing.T) {
+	record := func(op, fields string, start int) string {
+		return fmt.Sprintf(`{"client":"T","op":"%s",%s,"start":%d,"end":%d}`, op, fields, start, start+1)
+	}
+	put := record("put", `"key":"T","value":"T","T":"T"`, 1)
+	for _, text := range []string{
+		put + record("get", `"key":"T","value":"TT"`, 3),
+		put + record("T", `"status":"T"`, 3),
+		put + `{"op":"T"}`,
+		record("get", `"key":"T","value":"T"`, 1) + record("get", `"key":"y","value":1`, 3),
+		record("txn", `"value":[["r","T",["T"]]],"result":[["r","T",{"T":1}]]`, 1),
+		record("txn", `"value":[["w","T","T"]]`, 1) + record("txn", `"value":[["r","T","TT"]]`, 3),
+		record("generate", `"value":"T"`, 1) + record("generate", `"value":"T"`, 3),
+		record("send", `"value":[["send","T","T"]]`, 1) + record("send", `"value":[["send","T","T"]]`, 3),
+		lines(`"process":"nemesis","type":"info","f":"T","value":"T"`,
+			`"process":0,"type":"invoke","f":"add","value":"T"`, `"process":0,"type":"ok"`,
+			`"process":0,"type":"invoke","f":"read"`, `"process":0,"type":"ok","value":[]`),
+	} {
+		for _, spelling := range []string{hostile, "\u202e\u009b\u2066"} {
+			text := strings.ReplaceAll(text, "T", spelling)
+			out := strings.Builder{}
+			out.WriteString(textReport(t, text, ReadOptions{}))
+			if h, err := Read(0, strings.NewReader(text)); err == nil {
+				r := h.Judge(testBudget)
+				require.NoError(t, h.Draw(&out, r))
+				if h.Model() == ModelRegister {
+					require.NoError(t, h.WriteTest(&out))
+				}
+			}
+			require.NotRegexp(t, `[\x1b\x{9b}\x{202e}\x{2066}]`, out.String(), text)
+		}
+	}
+}
+
+func TestSuggestedFlagsSurviveAShell(t *testing.T) {
+	bash, err := exec.LookPath("bash")
+	if err != nil {
+		t.Skip("needs bash")
+	}
+	pasted := func(pattern, report string) string {
+		word := regexp.MustCompile(pattern).FindStringSubmatch(report)
+		require.NotNil(t, word, report)
+		out, err := exec.Command(bash, "-c", "printf %s "+word[1]).Output()
+		require.NoError(t, err)
+		return string(out)
+	}
+	for _, value := range []string{`"ok"`, `"it's"`, `"` + hostile + `"`, "\"\u202e\"", `{"n":"'"}`} {
+		text := `{"op":"get","value":` + value + `,"start":1,"end":2}
+			{"op":"put","value":1,"start":3,"end":4}`
+		initial := pasted(`say by --initial (.*) that it held`, textReport(t, text, ReadOptions{}))
+		require.Regexp(t, "^Ok", textReport(t, text, ReadOptions{Initial: initial}), value)
+	}
+	text := `{"op":"put","value":1,"start":1,"end":2}
+		{"op":"get","value":null,"` + hostile + `, c":1,"start":3,"end":4}`
+	fields := pasted(`pass --field (.*) if it is`, textReport(t, text, ReadOptions{}))
+	require.Regexp(t, "^Ok", textReport(t, text, ReadOptions{Fields: fields}), fields)
+}
+
+func TestReportBeginsWithTheShortExplanation(t *testing.T) {
+	var ops []string
+	for i := range 30 {
+		ops = append(ops, fmt.Sprintf("write %d ok %[1]d", i))
+	}
+	report := textReport(t, jepsenText(append(ops, "read nil ok 28")...), ReadOptions{})
+	_, explanation, _ := strings.Cut(report, "\n")
+	require.Equal(t, `the violation in 3 operations:
+  line 57: process 0: write 28
+  line 59: process 0: write 29
+  line 61: process 0: read -> 28
+longest linearizable prefix, 30 operations:
+  ... 25 earlier operations
+  line 51: process 0: write 25
+  line 53: process 0: write 26
+  line 55: process 0: write 27
+  line 57: process 0: write 28
+  line 59: process 0: write 29
+then register=29, and this operation has no place:
+  line 61: process 0: read -> 28
+`, explanation)
+}
+
+// endless repeats a text forever.
+type endless struct {
+	text string
+	at   int
+}
+
+func (e *endless) Read(p []byte) (int, error) {
+	n := copy(p, e.text[e.at:])
+	e.at = (e.at + n) % len(e.text)
+	return n, nil
+}
+
+func TestInputPastALimitIsRefused(t *testing.T) {
+	const table = "client,op,value,start,end\n"
+	var names strings.Builder
+	for i := range 100_001 {
+		fmt.Fprintf(&names, `"%d":1,`, i)
+	}
+	for _, tt := range []struct {
+		first, repeated, want string
+		slow                  bool
+	}{
+		{table + `0,put,5" disk,1,2` + "\n", "0,put,1,1,2\n", `line 2: not CSV: bare "`, false},
+		{table + `0,put,"5 disk,1,2` + "\n", strings.Repeat("x", 999) + "\n", "line 2: this row", false},
+		{"{" + names.String() + `"op":"get"}`, "\n", "more than 100000 different field names", true},
+		{"", `{"process":"nemesis","type":"info"}` + "\n", "more than 1000000 fault events", true},
+		{"0 :invoke :write 1\n", ":nemesis :info :kill nil\n", "more than 1000000 fault events", true},
+	} {
+		if !tt.slow || !testing.Short() {
+			_, err := Read(0, io.MultiReader(strings.NewReader(tt.first), &endless{text: tt.repeated}))
+			require.ErrorContains(t, err, tt.want)
+		}
+	}
+}
+
+// Allocated bytes stand for cost here, because they do not depend on how busy the machine is.
+func TestCostIsLinear(t *testing.T) {
+	allocated := func(text string) float64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		require.Regexp(t, "^Illegal", textReport(t, text, ReadOptions{}))
+		runtime.ReadMemStats(&after)
+		return float64(after.TotalAlloc - before.TotalAlloc)
+	}
+	for name, fields := range map[string]func(n int) string{
+		"nesting": func(n int) string {
+			return `"x":` + strings.Repeat(`{"a":`, n) + "1" + strings.Repeat("}", n)
+		},
+		"fields": func(n int) string {
+			var b strings.Builder
+			for i := range n {
+				fmt.Fprintf(&b, `"c%d":%d,`, i, i)
+			}
+			return b.String() + `"x":1`
+		},
+	} {
+		text := func(n int) string {
+			return `{"op":"put","value":1,"start":1,"end":2,` + fields(n) + `}
+				{"op":"get","value":2,"start":3,"end":4}`
+		}
+		require.Less(t, allocated(text(4000)), 6*allocated(text(1000)), name)
+	}
+}
+
+// No read returns the lost write, but only it can have made the comparison fail.
+func TestFailedComparisonMayObserveALostWrite(t *testing.T) {
+	for start, want := range map[string]string{"3": "^Ok", "9": "^Illegal"} {
+		require.Regexp(t, want, textReport(t, "client,op,value,old,start,end,status\n"+
+			"0,put,1,,1,2,200\n1,put,2,,"+start+",,timeout\n0,cas,3,1,5,6,412\n", ReadOptions{}))
+	}
+}

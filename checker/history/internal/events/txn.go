@@ -1,0 +1,31 @@
+package events
+
+import (
+	"database/sql/driver"
+	"encoding/json"
+	"errors"
+)
+
+// A TxnText is a transaction as its events have it.
+type TxnText struct{ Asked, Answer []json.RawMessage }
+
+// Add adds a read or a write of a key.
+func (t *TxnText) Add(f string, key, asked, saw any) error {
+	asked, err1 := plain(asked)
+	saw, err2 := plain(saw)
+	a, err3 := json.Marshal([]any{f, key, asked})
+	b, err4 := json.Marshal([]any{f, key, saw})
+	t.Asked, t.Answer = append(t.Asked, a), append(t.Answer, b)
+	return errors.Join(err1, err2, err3, err4)
+}
+
+// plain returns what JSON should hold for a value that came from database/sql.
+func plain(value any) (any, error) {
+	if v, ok := value.(driver.Valuer); ok { // Such as sql.NullInt64.
+		return v.Value()
+	}
+	if text, ok := value.([]byte); ok {
+		return string(text), nil
+	}
+	return value, nil
+}

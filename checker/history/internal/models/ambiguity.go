@@ -1,0 +1,182 @@
+package models
+
+import (
+	"slices"
+
+	"paxoscommit/checker/history/internal/isolation"
+	"paxoscommit/checker/history/internal/reader"
+	"paxoscommit/checker/history/internal/search"
+	"paxoscommit/checker/mc"
+)
+
+// The meanings of a register read that returns nil.
+const (
+	nilAbsent  = "absent"  // The register was empty. This is the default, except in Jepsen's files.
+	nilUnknown = "unknown" // The result is not known, as in Knossos.
+)
+
+const (
+	nilQuestion = "whether a read of nil found the register empty or has no known result: pass " +
+		"--nil absent or --nil unknown"
+	emptyQuestion = `whether a read of "" after a delete found the key missing: pass --initial '""' ` +
+		"if it did, or else --initial null"
+)
+
+// An alternative is the same file under another reading.
+type alternative struct {
+	question    string
+	speculative bool                   // It counts only if it passes.
+	history     func() *search.History // nil if the file is no valid history under it.
+}
+
+// judgeReadings answers Unknown if another reading of the file has another verdict, or if
+// all reads were left out.
+func judgeReadings(h *search.History, budget int) search.Result {
+	r, s := judgeKnown(h, budget), SourceOf(h)
+	if s == nil {
+		return r
+	} else if s.file != nil {
+		r = s.compareReadings(h, r, budget)
+	}
+	if r.Verdict == mc.Holds && !s.Model.HasRule() && !s.saw && s.reads > 0 { // A vacuous pass.
+		levels := commonLevels(search.LevelsOf(r), nil, s.unchecked())
+		r = search.WithLevels(search.Result{Steps: r.Steps, Stuck: -1, Reason: s.unchecked()}, levels)
+	}
+	return r
+}
+
+// compareReadings returns as much of a result as all other readings confirm.
+func (s *Source) compareReadings(h *search.History, r search.Result, budget int) search.Result {
+	for _, a := range s.alternatives(r) {
+		other := search.Result{}
+		if a.history != nil {
+			history := a.history()
+			if history == nil {
+				continue
+			}
+			other = judgeKnown(history.InTimeOf(h), budget)
+		}
+		if a.speculative && !holdsMore(other, r) {
+			continue
+		}
+		reason := "it depends on " + a.question
+		levels := commonLevels(search.LevelsOf(r), search.LevelsOf(other), reason)
+		if other.Verdict != r.Verdict && r.Verdict != mc.Unknown {
+			r = search.Result{Steps: r.Steps, Stuck: -1, Reason: reason}
+		}
+		if r = search.WithLevels(r, levels); r.Verdict == mc.Unknown && levels == nil {
+			break
+		}
+	}
+	return r
+}
+
+// holdsMore reports whether a passes, or reaches an isolation level that b violates.
+func holdsMore(a, b search.Result) bool {
+	x, y := search.LevelsOf(a), search.LevelsOf(b)
+	return a.Verdict == mc.Holds || x != nil && y != nil && y.Verdict(x.Holds) == mc.Violated
+}
+
+// commonLevels returns what two readings agree on: a level holds or fails only if it does in both.
+func commonLevels(a, b *isolation.Result, doubt string) *isolation.Result {
+	if a == nil {
+		return nil
+	}
+	common := isolation.Result{Doubt: doubt}
+	if b != nil {
+		if common.Holds = min(a.Holds, b.Holds); a.Fails != 0 && b.Fails != 0 {
+			common.Fails = max(a.Fails, b.Fails)
+		}
+	}
+	if common.Holds == a.Holds && common.Fails == a.Fails {
+		return a
+	}
+	return &common
+}
+
+// alternatives returns the readings that could overturn a result.
+func (s *Source) alternatives(r search.Result) (all []alternative) {
+	levels := search.LevelsOf(r)
+	passes := r.Verdict == mc.Holds || levels != nil && levels.Holds != 0
+	for _, violated := range [...]bool{true, false} {
+		if violated && r.Verdict != mc.Violated || !violated && !passes {
+			continue
+		}
+		for _, a := range s.file.Ambiguities(violated, s.Model.txns()) {
+			alt := alternative{question: a.Question, speculative: a.Speculative}
+			if a.Replay != nil {
+				alt.history = func() *search.History {
+					o := s.options
+					o.Model = s.Model
+					h, _ := load(o, func(l *Loader) error { return a.Replay(l) })
+					return h
+				}
+			}
+			all = append(all, alt)
+		}
+	}
+	switch {
+	case passes && s.nilViolates:
+		all = append(all, alternative{question: nilQuestion})
+	case passes && s.withNilReads != nil:
+		all = append(all, alternative{nilQuestion, false, func() *search.History {
+			return s.withNilReads
+		}})
+	case r.Verdict == mc.Violated && s.withEmptyDeletes != nil:
+		all = append(all, alternative{emptyQuestion, true, func() *search.History {
+			return s.withEmptyDeletes
+		}})
+	}
+	return all
+}
+
+// readNil notes a register read that returned nil, and reports whether to leave it out. Unless the
+// options choose a meaning, such reads of Jepsen are kept for a second check.
+func (l *Loader) readNil(cell int32) bool {
+	if l.options.Nil != nilUnknown && (l.options.Nil != "" || l.Form != reader.FormJepsen) {
+		l.sawNull = true
+		return false
+	}
+	if l.unknownReads++; l.options.Nil == "" && !l.nilViolates && !l.broken {
+		l.nilReads = append(l.nilReads, search.Operation{
+			Span: l.current.Span(), ID: l.current.ID,
+			Program: search.Program{search.Expect.On(cell, search.Unset)},
+		})
+	}
+	return true
+}
+
+// emptyMayBeMissing reports whether "" may stand for a missing key, as it does in a Go struct.
+func (l *Loader) emptyMayBeMissing() bool { return l.sawDelete && l.sawEmpty && !l.sawNull }
+
+// otherReadings prepares the readings of a register history that the reader cannot see. If the
+// registers began with "", a delete restores that. It must run before the history drops the
+// operations that no read observes.
+func (l *Loader) otherReadings() {
+	if l.nilReads == nil && !l.emptyMayBeMissing() {
+		return
+	}
+	l.assumeFirst(l.ops)
+	variant := func(opening []int64, ops []search.Operation) *search.History {
+		h := search.NewHistory(opening, ops)
+		h.From = &l.Source
+		return h
+	}
+	if l.emptyMayBeMissing() {
+		ops := slices.Clone(l.ops)
+		for i := range ops {
+			if in := ops[i].Program[0]; in == search.Assign.On(in.Cell, search.Unset) {
+				ops[i].Program = slices.Concat(search.Program{search.Assign.On(in.Cell, search.EmptyText)},
+					ops[i].Program[1:])
+			}
+		}
+		if slices.Contains(l.opening, search.EmptyText) {
+			l.ops = ops
+		} else if !l.told {
+			l.withEmptyDeletes = variant(l.opening, ops)
+		}
+	}
+	if l.nilReads != nil {
+		l.withNilReads = variant(l.opening, slices.Concat(l.ops, l.nilReads))
+	}
+}

@@ -1,0 +1,286 @@
+package reader
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+	"time" //nolint:depguard // To parse dates and durations, not to read a clock.
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// maxLate is how far the times of a stream may run backwards.
+const maxLate = int64(time.Second)
+
+// An instant is an exact time. No digit of a time is dropped: two operations that follow each other
+// would become concurrent, and a stale read would pass.
+type instant struct {
+	ns       int64
+	fraction float64 // Of a nanosecond.
+}
+
+// never is the end of an operation without a response.
+var never = instant{ns: math.MaxInt64}
+
+func (t instant) compare(u instant) int {
+	return cmp.Or(cmp.Compare(t.ns, u.ns), cmp.Compare(t.fraction, u.fraction))
+}
+
+// A clock reads the times of a file.
+type clock struct {
+	unit    int64   // Of numbers in a column that names none, in nanoseconds. 0 if all are integers.
+	seconds bool    // They are seconds since 1970, with fractions.
+	latest  float64 // The number that was read last.
+	zone    string  // Whether dates have "a" zone or "no" zone; empty before the first.
+	now     int64   // In a stream, the time of the latest event.
+	ticking bool    // There was a time.
+	isDate  bool    // The last one was a date.
+
+	timeDigit, durationDigit float64 // The finest last digit so far, in nanoseconds; 0 for none.
+}
+
+// calibrate chooses the unit for all rows. If any number has a fraction, the unit is the largest
+// one in which the times fit: seconds for 1.7e9, milliseconds for 1.7e12, and so on.
+func (c *clock) calibrate(rows []row) {
+	largest, fractions, timeFractions := 0.0, false, false
+	for i := range rows {
+		for _, cell := range rows[i].cells {
+			if !cell.role.isTime() {
+				continue
+			}
+			text := events.Unquoted(cell.value)
+			n, err := strconv.ParseFloat(text, 64)
+			if err != nil || math.IsNaN(n) || cell.role == roleEnd && n >= math.MaxInt64/2 {
+				continue
+			}
+			fraction := strings.ContainsAny(text, ".eE")
+			if fractions = fractions || fraction; cell.role != roleDuration {
+				largest, timeFractions = max(largest, math.Abs(n)), timeFractions || fraction
+			}
+		}
+	}
+	if fractions {
+		for c.unit = 1e9; c.unit > 1 && largest*float64(c.unit) >= math.MaxInt64/2; {
+			c.unit /= 1000
+		}
+		c.seconds = timeFractions && c.unit == 1e9 && largest >= 1e9
+	}
+}
+
+// advance reads the time of an event in a stream, and returns how far it lies before now.
+func (c *clock) advance(r *row) (late int64, err error) {
+	cell := r.find(roleTime)
+	if cell.value == nil {
+		return 0, nil
+	}
+	if c.unit == 0 && !digits(cell.value) && cell.unit == 0 { // The first fraction rescales.
+		if c.calibrate([]row{*r}); c.unit > 0 && c.now < math.MaxInt64/c.unit {
+			c.now *= c.unit
+		}
+	}
+	first := !c.ticking
+	t, err := c.read(r, cell)
+	switch {
+	case err != nil:
+		return 0, err
+	case first || t.ns >= c.now:
+		c.now = t.ns
+	case c.now-t.ns >= maxLate:
+		return 0, events.Backwards(r.line, c.now-t.ns)
+	}
+	return c.now - t.ns, nil
+}
+
+// read returns the time in a cell: a number or a date.
+func (c *clock) read(r *row, cell cell) (instant, error) {
+	unit := cmp.Or(cell.unit, c.unit, 1)
+	c.ticking, c.isDate = true, false
+	if len(cell.value) <= 19 && digits(cell.value) {
+		if n, err := strconv.ParseInt(string(cell.value), 10, 64); err == nil && n <= math.MaxInt64/unit {
+			c.timeDigit = finer(c.timeDigit, float64(unit))
+			return instant{ns: n * unit}, c.sameUnit(r, cell, float64(n))
+		}
+	}
+	text := events.Unquoted(cell.value)
+	if date, zone, ok := parseDate(text); ok {
+		if c.zone = cmp.Or(c.zone, zone); c.zone != zone {
+			return instant{}, r.errorf("the time %s has %s zone, unlike those before: give all times in one",
+				events.Quoted(text), zone)
+		}
+		c.timeDigit, c.isDate = finer(c.timeDigit, lastDigit(text)*1e9), true
+		return instant{ns: date.UnixNano()}, nil
+	}
+	t, number, ok := parseDecimal(text, unit)
+	if !ok {
+		return t, r.errorf("the time cannot be %s: want nanoseconds, for example Python's "+
+			"time.monotonic_ns(), or a date such as 2026-03-01T10:00:00.123Z", kindOf(cell.value))
+	}
+	c.timeDigit = finer(c.timeDigit, lastDigit(text)*float64(unit))
+	return t, c.sameUnit(r, cell, number)
+}
+
+// sameUnit returns an error if a time since 1970 is about 1000^k times the one before.
+func (c *clock) sameUnit(r *row, cell cell, number float64) error {
+	small, large := min(number, c.latest), max(number, c.latest)
+	for c.latest = number; small > 1e9 && large > 2*small && cell.unit == 0; {
+		if large /= 1000; math.Abs(large-small) < small/100 {
+			return r.errorf("the time %s is in another unit than the one before: give all in one",
+				events.Clip(string(cell.value), events.ShortText))
+		}
+	}
+	return nil
+}
+
+// interval reads when the operation of a record ran.
+func (c *clock) interval(r *row, op *operation) (err error) {
+	start, end, duration := r.find(roleStart), r.find(roleEnd), r.find(roleDuration)
+	if text := events.Unquoted(duration.value); outcomeOfWord(text) == blank || text == "NaN" ||
+		text == "false" {
+		duration = cell{}
+	}
+	known := start
+	if start.value == nil {
+		if known, op.timing = end, endOnly; end.value == nil {
+			known, op.timing = r.find(roleTime), sometime
+		}
+	}
+	if events.IsNull(known.value) {
+		return r.errorf(`missing field "start" or "end": say when this %s ran, or pass `+
+			`--field start=COLUMN,end=COLUMN`, events.Clip(op.invoke.F, events.ShortText))
+	}
+	if op.start, err = c.read(r, known); err != nil {
+		return err
+	}
+	var took instant
+	if duration.value != nil {
+		if took, err = c.duration(r, duration, known); err != nil {
+			return err
+		}
+		op.took = took.ns + int64(math.Ceil(took.fraction))
+	}
+	until := op.start
+	switch {
+	case op.timing == endOnly && duration.value != nil:
+		op.timing, op.start = exact, instant{ns: until.ns - op.took}
+	case op.timing == sometime && duration.value != nil:
+		op.timing = startOrEnd
+	case op.timing != exact:
+	case end.value != nil:
+		until, err = c.end(r, start, end, op.start)
+	case duration.value != nil && op.start.ns < math.MaxInt64/2-op.took:
+		until.ns += op.took
+	default:
+		until = never
+	}
+	op.finish(until)
+	return err
+}
+
+// end reads when the response came. Null, 0, a negative number and the end of time mean never.
+func (c *clock) end(r *row, start, end cell, began instant) (instant, error) {
+	number, err := strconv.ParseFloat(events.Unquoted(end.value), 64)
+	if events.IsNull(end.value) || err == nil && !(number > 0 && number < math.MaxInt64/2) {
+		return never, nil
+	}
+	if min(start.unit, end.unit) == 0 && start.unit != end.unit &&
+		max(start.unit, end.unit, c.unit) > 1 {
+		return never, r.errorf("only one of the fields %v and %v names its unit: name both, as in %s %s",
+			start.column, end.column, start.as("start_ms"), end.as("end_ms"))
+	}
+	t, err := c.read(r, end)
+	if err == nil && t.compare(began) < 0 {
+		err = r.errorf("returns at %s, before its call at %s", events.Unquoted(end.value),
+			events.Unquoted(start.value))
+	}
+	return t, err
+}
+
+// duration reads how long an operation took. beside is its time, whose unit it shares by default.
+func (c *clock) duration(r *row, d, beside cell) (instant, error) {
+	text, unit := events.Unquoted(d.value), d.unit
+	if _, err := strconv.ParseFloat(text, 64); err != nil {
+		if exact, err := time.ParseDuration(text); err == nil { // Go writes 20ms.
+			text, unit = formatInt(int64(exact)), 1
+		}
+	}
+	scale := cmp.Or(unit, beside.unit, c.unit, 1)
+	t, number, ok := parseDecimal(text, scale)
+	switch {
+	case !ok || number < 0:
+		return t, r.errorf("field %v cannot be %s: want how long the operation took, or pass %s if it "+
+			"is a time", d.column, kindOf(d.value), d.as("end"))
+	case unit == 0 && (c.isDate || c.seconds && beside.unit == 0 && number >= 1):
+		return t, r.errorf("field %v has no unit: pass %s, %s or the like, or %s if it is a time",
+			d.column, d.as("duration_s"), d.as("duration_ms"), d.as("end"))
+	case unit != 0 && !c.isDate && !c.seconds && beside.unit == 0:
+		return t, r.errorf("field %v has a unit, but %v has none: pass %s or the like", d.column,
+			beside.column, beside.as(beside.role.String()+"_ms"))
+	}
+	c.durationDigit = finer(c.durationDigit, lastDigit(text)*float64(scale))
+	t.ns = min(t.ns, math.MaxInt64/4)
+	return t, nil
+}
+
+// rounding returns how much later than start plus duration an operation may have ended, because
+// both were rounded.
+func (c *clock) rounding() int64 {
+	if c.durationDigit == 0 {
+		return 0
+	}
+	return int64(min(math.Ceil(c.timeDigit+c.durationDigit), 1e18)) - 1
+}
+
+// parseDecimal returns a decimal number times a power of ten, exactly, and the number as a float.
+func parseDecimal(text string, unit int64) (t instant, number float64, ok bool) {
+	number, err := strconv.ParseFloat(text, 64)
+	mantissa, exponent, _ := strings.Cut(strings.ToLower(strings.TrimLeft(text, "+-")), "e")
+	whole, fraction, _ := strings.Cut(mantissa, ".")
+	shift, _ := strconv.Atoi(exponent)
+	if err != nil || !digits([]byte(whole+fraction)) || shift < -400 || shift > 400 {
+		return t, 0, false
+	}
+	point := len(whole) + shift + len(formatInt(unit)) - 1
+	all := strings.Repeat("0", max(-point, 0)) + whole + fraction
+	all += strings.Repeat("0", max(point-len(all), 0))
+	t.ns, err = strconv.ParseInt("0"+all[:max(point, 0)], 10, 64)
+	t.fraction, _ = strconv.ParseFloat("0."+all[max(point, 0):], 64)
+	if number < 0 {
+		t = instant{-t.ns, -t.fraction}
+	}
+	return t, number, err == nil
+}
+
+// parseDate reads a date as RFC 3339, Python's isoformat and PostgreSQL write it.
+func parseDate(text string) (date time.Time, zone string, ok bool) {
+	const minutes = len("2006-01-02 15:04")
+	if len(text) < minutes || text[4] != '-' || len(text) == minutes && text[10] == ' ' {
+		return date, "", false // In the last case a spreadsheet has cut off the seconds.
+	}
+	text = strings.Replace(text, " ", "T", 1)
+	for _, layout := range [...]string{
+		time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02T15:04:05Z07", "2006-01-02T15:04:05Z0700",
+		"2006-01-02T15:04Z07:00", "2006-01-02T15:04",
+	} {
+		if date, err := time.Parse(layout, text); err == nil && strings.Contains(layout, "Z") {
+			return date, "a", true
+		} else if err == nil {
+			return date, "no", true
+		}
+	}
+	return date, "", false
+}
+
+// lastDigit returns what the last digit of a number or a date stands for: 0.01 in 0.25.
+func lastDigit(text string) float64 {
+	number, exponent, _ := strings.Cut(strings.ToLower(text), "e")
+	shift, _ := strconv.Atoi(exponent)
+	_, fraction, _ := strings.Cut(number, ".")
+	n := len(fraction) - len(strings.TrimLeft(fraction, "0123456789"))
+	return math.Pow10(shift - len(strings.TrimRight(fraction[:n], "0")))
+}
+
+// finer returns the smaller of two digits, of which the first is 0 if there is none yet.
+func finer(known, digit float64) float64 { return min(cmp.Or(known, digit), digit) }
+
+func formatInt(n int64) string { return strconv.FormatInt(n, 10) }

@@ -1,0 +1,211 @@
+package reader
+
+import (
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// headerRows is how many lines are searched for the header. A title may stand above it.
+const headerRows = 10
+
+// A table is a CSV file: a header, and then a row for each event or operation.
+type table struct {
+	columns []*column
+	comma   rune
+	fewest  int  // How many cells the shortest row has.
+	widest  int  // How long the longest last cell of a row is.
+	isUTF8  bool // Some cells have multi-byte characters of UTF-8.
+}
+
+func newCSVReader(in io.Reader, comma rune) *csv.Reader {
+	r := csv.NewReader(in)
+	r.Comma, r.TrimLeadingSpace, r.FieldsPerRecord, r.ReuseRecord = comma, comma != '\t', -1, true
+	return r
+}
+
+// findHeader reports whether the file is a table, and if so consumes its header.
+func (p *parser) findHeader() bool {
+	for {
+		if bytes.HasPrefix(p.in.rest(), []byte(byteOrderMark)) {
+			p.in.skip(len(byteOrderMark))
+			continue
+		}
+		text := p.in.rest()
+		if first := events.Blank(text, 0); first < len(text) && isOpen(text[first]) {
+			return false
+		}
+		if bytes.Count(text, []byte{'\n'}) >= headerRows && len(bytes.TrimSpace(text)) > 0 ||
+			!p.in.more() {
+			break
+		}
+	}
+	end, lines := 0, 0
+	for line := range bytes.Lines(p.in.rest()) {
+		if end, lines = end+len(line), lines+1; lines > headerRows || line[len(line)-1] != '\n' {
+			break
+		}
+		for _, comma := range ",;\t|" {
+			if n := bytes.Count(line, []byte{byte(comma)}); n == 0 || n >= maxColumns {
+				continue
+			}
+			names, err := newCSVReader(bytes.NewReader(line), comma).Read()
+			if err != nil || !p.schema.isHeader(names) {
+				continue
+			}
+			p.table = &table{comma: comma, fewest: len(names)}
+			for _, name := range names {
+				p.table.columns = append(p.table.columns, p.schema.column(&p.schema.json, cellText(name)))
+			}
+			p.in.skip(end)
+			return true
+		}
+	}
+	return false
+}
+
+// isHeader reports whether names include the operation, and also the client, the type or the start.
+func (s *schema) isHeader(names []string) bool {
+	var has [numRoles]bool
+	for _, name := range names {
+		role, _ := roleOf(name)
+		if i := s.assigned(cellText(name)); i >= 0 {
+			return true
+		}
+		has[role] = true
+	}
+	return has[roleF] && (has[roleProcess] || has[roleType] || has[roleStart])
+}
+
+// tableRows reads the rows of a table.
+func (p *parser) tableRows() error {
+	rows, above := newCSVReader(&p.in, p.table.comma), p.in.line-1
+	for {
+		next := p.in.line
+		p.in.inRow = 0
+		cells, err := rows.Read()
+		var syntax *csv.ParseError
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case errors.Is(err, errLongRow):
+			return events.Errorf(next, "this row is longer than %d bytes: is a quote not closed?",
+				MaxLineBytes)
+		case errors.As(err, &syntax):
+			return events.Errorf(above+syntax.StartLine, "not CSV: %v; put the cell in quotes, and "+
+				"double each quote in it", syntax.Err)
+		case err != nil:
+			return err
+		}
+		line, _ := rows.FieldPos(0)
+		if err := p.tableRow(above+line, cells); err != nil {
+			return err
+		}
+	}
+}
+
+// tableRow reads one row. Only a last row without a line break can have been cut off.
+func (p *parser) tableRow(line int, cells []string) error {
+	t := p.table
+	isName := func(cell string, c *column) bool { return cellText(cell) == c.name }
+	if isEmpty(cells) || strings.TrimSpace(cells[0]) == "```" ||
+		slices.EqualFunc(cells, t.columns, isName) {
+		return nil // Spreadsheets end with empty rows, reports with a fence; joined tables repeat names.
+	}
+	if len(cells) > len(t.columns) && !isEmpty(cells[len(t.columns):]) {
+		return events.Errorf(line, "this row has %d values, and the table has %d names", len(cells),
+			len(t.columns))
+	}
+	unterminated := p.in.last != 0 && len(p.in.rest()) == 0
+	if unterminated && len(cells) < t.fewest {
+		return events.Errorf(line, "this row has %s, and the others have more: %v",
+			events.Counted(len(cells), "value"), errCut)
+	}
+	cells = cells[:min(len(cells), len(t.columns))]
+	last := len(cells) - 1
+	if c := t.columns[last]; unterminated && p.in.last != '"' && len(cells[last]) < t.widest &&
+		c.role != roleNone && c.role <= roleResult {
+		p.file.truncated = c
+	}
+	t.fewest, t.widest = min(t.fewest, len(cells)), max(t.widest, len(cells[last]))
+	p.cells, p.json = p.cells[:0], p.json[:0]
+	for i, cell := range cells {
+		if err := p.tableCell(line, t.columns[i], cell); err != nil {
+			return err
+		}
+	}
+	return p.row(line, FormJSON)
+}
+
+func isEmpty(cells []string) bool {
+	return !slices.ContainsFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
+}
+
+// tableCell adds a cell to the current row, as the JSON value that it stands for.
+func (p *parser) tableCell(line int, c *column, cell string) error {
+	text := cellText(cell)
+	if c.role != roleNone && c.role <= roleResult {
+		if err := p.encoded(line, cell); err != nil {
+			return err
+		}
+	}
+	if c.role != roleNone && strings.ContainsAny(text, "#+:") && spreadsheetDamage.MatchString(text) {
+		return damaged(line, c, events.Quoted(text))
+	}
+	if c.role.isTime() && p.table.comma != ',' && strings.Contains(text, ",") {
+		if parts := decimalComma.FindStringSubmatch(text); parts != nil {
+			text = nonDigits.ReplaceAllString(parts[1], "") + "." + parts[3]
+		}
+	}
+	from := len(p.json)
+	isValue := c.role == roleValue || c.role == roleResult || c.role == roleOld
+	switch {
+	case text == "" && !isValue && c.role != roleStatus && c.role != roleOK:
+		return nil
+	case text == "" || isValue && slices.Contains(nullCells, text):
+		p.json = append(p.json, "null"...)
+	case digits([]byte(text)) && (text[0] != '0' || len(text) == 1):
+		p.json = append(p.json, text...)
+	case booleans.of(text) > 0:
+		p.json = append(p.json, [...]string{1: "true", 2: "false"}[booleans.of(text)]...)
+	case (isOpen(text[0]) || text[0] > '"' && text[0] <= '9' && !strings.ContainsAny(text, "eE")) &&
+		json.Valid([]byte(text)): // But 5e10 may be a name.
+		p.json = append(p.json, text...)
+	case isPlain([]byte(text)) && !strings.Contains(text, `"`):
+		p.json = append(append(append(p.json, '"'), text...), '"')
+	default:
+		p.json = append(p.json, events.Marshal(text)...)
+	}
+	return p.add(c, p.json[from:], 0)
+}
+
+// damaged is the error of a value that a spreadsheet has destroyed.
+func damaged(line int, c *column, value string) error {
+	return events.Errorf(line, "field %v is %s, which a spreadsheet writes in place of a value: "+
+		"fix that cell", c, value)
+}
+
+var (
+	// booleans has true and false in the languages of spreadsheets.
+	booleans = newVocabulary[int]("",
+		"true wahr vrai vero verdadero verdadeiro waar sant sand prawda истина",
+		"false falsch faux falso onwaar falskt falsk fałsz ложь")
+	// nullCells is what MySQL, Python, Go, JavaScript and R print for no value.
+	nullCells = []string{
+		"NULL", "null", `\N`, "NaN", "nan", "None", "nil", "<nil>", "undefined", "NA", "N/A", "n/a",
+		"<NA>",
+	}
+	// decimalComma is a number such as 1 000,5 or 1.000,5.
+	decimalComma = regexp.MustCompile(`^([+-]?\d+|[+-]?\d{1,3}([. '’\x{a0}\x{202f}]\d{3})+),(\d+)$`)
+	nonDigits    = regexp.MustCompile(`[^\d-]`)
+	// spreadsheetDamage is a failed formula, a column too narrow, or a rounded number like 1.76E+12.
+	spreadsheetDamage = regexp.MustCompile(
+		`^(#(#+|.*[!?]|\p{Lu}/\p{Lu}.*|NV)|Err:\d+|[+-]?\d([.,]\d{1,5})?E\+\d+)$`)
+)

@@ -1,0 +1,141 @@
+package reader
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// These readings are for defects that logs often have. Each can only excuse a violation.
+
+// status returns the column in which a row says that it got a response, or nil.
+func (op *operation) status() *column {
+	for _, c := range op.row.cells {
+		if (c.role == roleStatus || c.role == roleOK || c.role == roleSwapped || c.isStatus) &&
+			!events.IsNull(c.value) || c.role == roleOutput && c.value[0] == '{' {
+			return c.column
+		}
+	}
+	return nil
+}
+
+// missingStatus is for a row without the status that others of its operation have when they
+// succeed. A client that got no response may have left it out.
+func (f *File) missingStatus() *reading {
+	usual := map[string]*column{} // By operation.
+	for i := range f.ops {
+		if op := &f.ops[i]; op.done.Type == events.OK && usual[op.invoke.F] == nil {
+			usual[op.invoke.F] = op.status()
+		}
+	}
+	lacks := func(op *operation) bool {
+		return op.done.Type == events.OK && usual[op.invoke.F] != nil && op.status() == nil
+	}
+	op := f.first(lacks)
+	if op == nil {
+		return nil
+	}
+	return loseIf(fmt.Sprintf("whether line %d got a response, as it has no %v: give it one",
+		op.invoke.Line, usual[op.invoke.F]), lacks)
+}
+
+// duplicates is for identical rows: a log collector may deliver a line twice.
+func (f *File) duplicates() *reading {
+	lines, repeated, question := map[string]int{}, map[*row]bool{}, ""
+	var text []byte
+	for i := range f.ops {
+		r := f.ops[i].row
+		text = text[:0]
+		for _, c := range r.cells {
+			text = append(append(text, c.value...), 0)
+		}
+		if line, seen := lines[string(text)]; !seen {
+			lines[string(text)] = r.line
+		} else if repeated[r] = true; question == "" {
+			question = fmt.Sprintf("whether line %d is line %d logged twice: remove it, or give each "+
+				"operation an id", r.line, line)
+		}
+	}
+	if question == "" {
+		return nil
+	}
+	return loseIf(question, func(op *operation) bool { return repeated[op.row] })
+}
+
+// Redis answers "7" where 7 was stored, Go prints <nil>, and a response may end with a line break.
+var (
+	lineBreaks   = regexp.MustCompile(`(\\r|\\n)+"`)
+	quotedNull   = regexp.MustCompile(`"(<nil>|\(nil\)|None|null)"`)
+	quotedScalar = regexp.MustCompile(`"(-?(0|[1-9]\d*)(\.\d+)?|true|false)"`)
+)
+
+// plainly returns a value in its plainest spelling, such as 7 for "7".
+func plainly(value []byte) []byte {
+	if bytes.IndexByte(value, '"') < 0 {
+		return value
+	}
+	value = quotedNull.ReplaceAll(lineBreaks.ReplaceAll(value, []byte{'"'}), events.Null())
+	return quotedScalar.ReplaceAll(value, []byte("$1"))
+}
+
+// spellings is for a file that may spell one value in two ways.
+func (f *File) spellings() *reading {
+	var odd []byte
+	mixed := false
+	for i := range f.ops {
+		for _, value := range [...][]byte{f.ops[i].invoke.Value, f.ops[i].done.Value} {
+			if odd == nil && len(plainly(value)) < len(value) {
+				odd, mixed = value, mixed || isText(plainly(value)) || events.IsNull(plainly(value))
+			}
+			mixed = mixed || !events.IsNull(value) && !isText(value)
+		}
+	}
+	if odd == nil || !mixed {
+		return nil
+	}
+	return each(fmt.Sprintf("whether %s and %s are the same value: write each value in one way",
+		events.Clip(string(odd), events.ShortText), events.Clip(string(plainly(odd)), events.ShortText)),
+		func(op *operation) {
+			op.invoke.Value, op.done.Value = plainly(op.invoke.Value), plainly(op.done.Value)
+		})
+}
+
+// truncation is for a table whose last cell may be cut off. A time may have been later, and a
+// written value may be the beginning of one that a read returned.
+func (f *File) truncation() *reading {
+	if f.truncated == nil {
+		return nil
+	}
+	return &reading{
+		fmt.Sprintf("whether line %d is whole, as it does not end with a line break: was "+
+			"the file cut off? If not, add the line break", f.ops[len(f.ops)-1].invoke.Line),
+		func(ops []operation) {
+			last := &ops[len(ops)-1]
+			if f.truncated.role.isTime() && last.timing == exact {
+				last.end.ns = max(last.end.ns, math.MaxInt64/2)
+				return
+			}
+			written := f.written()
+			for i := range ops {
+				if saw := ops[i].done.Value; last.invoke.Value != nil && !written[string(saw)] &&
+					strings.HasPrefix(events.Unquoted(saw), events.Unquoted(last.invoke.Value)) {
+					last.invoke.Value = saw
+				}
+			}
+			last.lose()
+		},
+	}
+}
+
+// written returns the arguments of all operations.
+func (f *File) written() map[string]bool {
+	all := map[string]bool{}
+	for i := range f.ops {
+		all[string(f.ops[i].invoke.Value)], all[string(f.ops[i].row.get(roleNew))] = true, true
+	}
+	return all
+}

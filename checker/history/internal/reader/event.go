@@ -1,0 +1,355 @@
+package reader
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// Process numbers that the reader makes up.
+const (
+	firstNamed       = 1 << 30 // For clients that have a name instead of a number.
+	firstReplacement = 3 << 29 // In a stream, for clients whose last operation may still run.
+)
+
+// A decoder has the state for turning rows into events.
+type decoder struct {
+	clock   clock
+	types   map[string]events.EventType // These three are caches, by the text in the file.
+	names   map[string]string
+	keys    map[string]string
+	clients map[int]*client
+
+	started        bool // There was an event of a client.
+	completionOnly bool // The first one was a completion, so the file has no invocations.
+	event          events.Event
+}
+
+// A client is the state of one process of a file of events.
+type client struct {
+	process int    // Its current number.
+	f       string // Of its last invocation.
+	invoked int64
+}
+
+func newDecoder() decoder {
+	return decoder{
+		types: map[string]events.EventType{}, names: map[string]string{}, keys: map[string]string{},
+		clients: map[int]*client{},
+	}
+}
+
+// lacksInvocations reports whether the first event of a client is a completion.
+func (p *parser) lacksInvocations(r *row) bool {
+	if !p.started && operationName(events.Unquoted(r.get(roleF))) != "open" {
+		t, err := p.eventType(r)
+		p.started = err == nil && t != events.Info
+		p.completionOnly = p.started && t != events.Invoke
+	}
+	return p.completionOnly
+}
+
+// stream gives the event of a row to the sink. The order of the file counts, but times may run
+// backwards a little: a client reads the clock, and then waits for its turn to write.
+func (p *parser) stream(r *row) error {
+	e := &p.event
+	stated, err := p.decodeEvent(r, e)
+	if err != nil {
+		return err
+	}
+	c := p.clients[e.Process]
+	late, err := p.clock.advance(r)
+	if err != nil {
+		return err
+	}
+	if e.Time = p.clock.now; c != nil {
+		if e.Type == events.Invoke {
+			c.invoked = e.Time
+		} else if e.Time-late < c.invoked {
+			return events.Backwards(r.line, late)
+		}
+		number := e.Process
+		if e.Process = c.process; e.Type == events.Info && stated != events.Info {
+			c.process = firstReplacement + len(p.file.original)
+			p.file.original[c.process] = number
+		}
+	}
+	for _, c := range r.cells {
+		if c.role == roleNone && c.hint == hintKey && e.Type == events.Invoke && e.Key == "" {
+			c.sample = cmp.Or(c.sample, string(c.value))
+			c.varies = c.varies || c.sample != string(c.value)
+		}
+	}
+	return p.to.Event(e)
+}
+
+// decodeEvent reads an event, except for its time. It returns the type that the row states, which
+// the other fields of a completion may overrule.
+func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, err error) {
+	if stated, err = p.eventType(r); err != nil {
+		return 0, err
+	}
+	if err = p.decodeHead(r, stated, e); err != nil {
+		return 0, err
+	}
+	c := p.clients[e.Process]
+	if stated == events.Invoke && e.Process != events.Nemesis {
+		if c == nil {
+			c = &client{process: e.Process}
+			p.clients[e.Process] = c
+		}
+		c.f = e.F
+	}
+	f := e.F
+	if c != nil {
+		f = cmp.Or(f, c.f)
+	}
+	e.Value = p.argument(r, f)
+	ends := (stated == events.OK || stated == events.Fail) && f != "open" && c != nil ||
+		p.completionOnly && stated != events.Info
+	if !ends || !slices.ContainsFunc(r.cells, func(c cell) bool { return c.role >= roleOutput }) {
+		if e.Value == nil {
+			e.Value = r.get(roleResult)
+		}
+		return stated, nil
+	}
+	return stated, p.complete(r, f, e)
+}
+
+// complete applies the result and the outcome columns of a completion to its event.
+func (p *parser) complete(r *row, f string, e *events.Event) error {
+	for _, c := range r.cells {
+		if c.role == roleResult && (isRead(f) || f == "txn") && !c.explicit {
+			// Beside a value, a word such as "ok" is no value. A stream cannot look further ahead.
+			c.isStatus = c.isStatus || isOutcome(c.value) && !events.SameJSON(c.value, e.Value) &&
+				(isText(c.value) && e.Value != nil || !events.IsZero(e.Value))
+		}
+	}
+	o, err := r.outcome(f, e.Type)
+	if err != nil {
+		return err
+	}
+	if e.Type = o.eventType(f); e.Type != events.OK {
+		return nil
+	}
+	if value, err := r.returned(f, o, e.Value); value != nil || err != nil {
+		e.Value = value
+		return err
+	}
+	return nil
+}
+
+// pairs turns held events into operations.
+func (p *parser) pairs() (ops []operation, err error) {
+	p.clock.calibrate(p.rows)
+	running := map[int]int{} // By process: the index of its open operation.
+	var at instant
+	for i := range p.rows {
+		r, e := &p.rows[i], events.Event{}
+		if _, err := p.decodeEvent(r, &e); err != nil {
+			return nil, err
+		}
+		if c := r.find(roleTime); c.value != nil {
+			if at, err = p.clock.read(r, c); err != nil {
+				return nil, err
+			}
+		} else if !p.clock.ticking {
+			at.ns = int64(i) // Without times, the order of the file counts.
+		}
+		op := operation{invoke: e, done: e, start: at, end: never, row: r}
+		j, open := running[e.Process]
+		switch {
+		case e.Process == events.Nemesis,
+			!open && (e.F == "open" || e.Type == events.Info && !p.completionOnly):
+			op.single = true
+		case p.completionOnly && e.Type == events.Invoke:
+			first := slices.IndexFunc(ops, func(op operation) bool { return !op.single })
+			return nil, events.NotCalled(&ops[first].done)
+		case p.completionOnly && (!isQuery(e.F) || e.F == "txn"): // A query lacks its argument.
+			op.invoke.Type, op.timing, op.anonymous = events.Invoke, endOnly, r.get(roleProcess) == nil
+			if op.invoke.Value = p.argument(r, e.F); isRead(e.F) {
+				op.invoke.Value = nil
+			}
+			op.finish(at)
+		case e.Type == events.Invoke && open:
+			return nil, events.StillRuns(&e, ops[j].invoke.Line)
+		case e.Type == events.Invoke:
+			running[e.Process] = len(ops)
+		case !open:
+			return nil, events.NotCalled(&e)
+		case at.compare(ops[j].start) < 0:
+			return nil, r.errorf("this operation ends before its call of line %d", ops[j].invoke.Line)
+		default:
+			delete(running, e.Process)
+			ops[j].done = e
+			ops[j].finish(at)
+			continue
+		}
+		ops = append(ops, op)
+	}
+	return ops, nil
+}
+
+// eventType returns the type that an event states. A status stands in for a missing type.
+func (p *parser) eventType(r *row) (events.EventType, error) {
+	c := r.find(roleType)
+	if status := r.find(roleStatus); c.value == nil && isText(status.value) {
+		c = status
+	}
+	if t, known := p.types[string(c.value)]; known {
+		return t, nil
+	}
+	if events.IsNull(c.value) {
+		return 0, r.errorf(`missing field "type": want invoke, ok, fail or info; or "start" and "end", ` +
+			`if each line is a whole operation; or pass --field`)
+	}
+	if !isText(c.value) {
+		return 0, r.errorf("field %v cannot be %s", c.column, kindOf(c.value))
+	}
+	t := eventTypes.of(events.Unquoted(c.value))
+	if t == 0 {
+		return 0, r.errorf("unknown type %s: want invoke, ok, fail or info",
+			events.Quoted(events.Unquoted(c.value)))
+	}
+	p.types[string(c.value)] = t
+	return t, nil
+}
+
+// decodeHead reads what events and records have in common: process, operation, key and marks.
+func (p *parser) decodeHead(r *row, t events.EventType, e *events.Event) (err error) {
+	*e = events.Event{Type: t, Line: r.line}
+	var process json.RawMessage
+	for _, c := range r.cells {
+		switch c.role {
+		case roleProcess:
+			process = c.value
+		case roleF:
+			e.F, err = p.operation(r, c)
+		case roleKey:
+			e.Key, err = p.key(r, c.value)
+		case roleFinal:
+			e.Marks.Final = string(c.value) == "true"
+		case roleSeek:
+			e.Marks.Rewinds = string(c.value) == "true"
+		case roleRebalance:
+			e.Marks.Rebalanced = rebalanced(c.value)
+		default:
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if events.IsNull(process) && (p.form == FormRecords || p.completionOnly) {
+		p.file.anonymous = true
+		return nil
+	}
+	e.Process, err = p.process(r, process, t)
+	return err
+}
+
+// argument returns the value of a row. In a table, an empty cell is null only for a read: what a
+// write wrote may have been null or "".
+func (p *parser) argument(r *row, f string) json.RawMessage {
+	value := r.get(roleValue)
+	if p.table != nil && events.IsNull(value) && f != "read" && f != "dequeue" {
+		return nil
+	}
+	return value
+}
+
+// operation returns the name of an operation. A transaction may have none.
+func (p *parser) operation(r *row, c cell) (string, error) {
+	name, known := p.names[string(c.value)]
+	if known || events.IsNull(c.value) {
+		return name, nil
+	}
+	if !isText(c.value) && p.form != FormRecords {
+		return "", r.errorf("field %v cannot be %s", c.column, kindOf(c.value))
+	}
+	if isText(c.value) {
+		name = operationName(events.Unquoted(c.value))
+	}
+	p.names[string(c.value)] = name
+	return name, nil
+}
+
+// keyEscaper keeps the parts of a key apart.
+var keyEscaper = strings.NewReplacer("/", "%2F", "%", "%25")
+
+// key returns the key of a row, of which raw is the only part unless --field names several.
+func (p *parser) key(r *row, raw json.RawMessage) (string, error) {
+	if p.schema.keyParts > 1 {
+		parts := make([]string, len(p.schema.explicit))
+		for _, c := range r.cells {
+			if c.role == roleKey {
+				parts[p.schema.assigned(c.name)] = keyEscaper.Replace(events.Unquoted(c.value)) + "/"
+			}
+		}
+		return strings.TrimSuffix(strings.Join(parts, ""), "/"), nil
+	}
+	key, ok := p.keys[string(raw)]
+	if !ok && !events.IsNull(raw) {
+		if key, ok = events.KeyName(raw); !ok {
+			return "", r.errorf("key must be a string or an integer")
+		}
+		p.keys[string(raw)] = key
+	}
+	return key, nil
+}
+
+// process returns the number of a client, or Nemesis. A name that first appears in an info is that
+// of a fault injector.
+func (p *parser) process(r *row, raw json.RawMessage, t events.EventType) (int, error) {
+	if len(raw) > 0 && raw[0] != '"' {
+		if n, err := strconv.Atoi(string(raw)); err == nil && n >= 0 && n <= math.MaxInt32 {
+			return n, nil
+		}
+	}
+	if events.IsNull(raw) {
+		return 0, r.errorf(`missing field "process": number your clients from 0`)
+	}
+	text := strings.TrimPrefix(events.Unquoted(raw), ":")
+	if n, known := p.file.clients[text]; known {
+		return n, nil
+	}
+	number, err := strconv.ParseFloat(text, 64)
+	switch {
+	case err == nil && number == math.Trunc(number) && number >= 0 && number <= math.MaxInt32:
+		return int(number), nil
+	case err == nil:
+		return 0, r.errorf("process %s is no integer from 0 to %d: number your clients from 0",
+			events.Clip(text, events.ShortText), math.MaxInt32)
+	case !isText(raw):
+		return 0, r.errorf(`field "process" cannot be %s: number your clients from 0`, kindOf(raw))
+	case text == "nemesis" || t == events.Info:
+		return events.Nemesis, nil
+	}
+	p.file.clients[text] = firstNamed + len(p.file.clients)
+	return p.file.clients[text], nil
+}
+
+// rebalanced returns the keys in the rebalance log of a Kafka poll.
+func rebalanced(raw json.RawMessage) (names []string) {
+	var log []map[string]json.RawMessage
+	if json.Unmarshal(raw, &log) != nil {
+		return nil
+	}
+	for _, entry := range log {
+		keys, _ := events.Items(nil, entry["keys"])
+		keys, _ = events.Items(keys, entry[":keys"])
+		for _, key := range keys {
+			if name, ok := events.KeyName(key); ok {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+func isText(value json.RawMessage) bool { return bytes.HasPrefix(value, []byte{'"'}) }

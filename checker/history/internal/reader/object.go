@@ -1,0 +1,210 @@
+package reader
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// An unused object is searched for more columns only so deep, and only while the file has so few.
+// The cost stays linear, and a map with a key for each request does not fill the schema.
+const (
+	maxNesting       = 3
+	maxNestedColumns = 1000
+)
+
+// A fieldName is the text of an object from a name up to its value.
+type fieldName struct {
+	text string
+	*column
+}
+
+// object reads an event, a record or a trace, and returns its length.
+func (p *parser) object(text []byte) (end int, err error) {
+	form, parent := FormJSON, &p.schema.json
+	if p.form == FormJepsen || p.form == 0 && beginsEDN(text) {
+		form, parent = FormJepsen, &p.schema.edn
+	}
+	if form == FormJSON && p.form != FormJSON && len(p.rows) == 0 {
+		if end, err = p.spans(text); end > 0 || err != nil {
+			return end, err
+		}
+	}
+	p.cells, p.json = p.cells[:0], p.json[:0]
+	if end, err = p.members(parent, text, 0); err != nil {
+		return 0, p.syntaxError(form == FormJepsen, err)
+	}
+	hasRole := slices.ContainsFunc(p.cells, func(c cell) bool { return c.role != roleNone })
+	switch {
+	case !hasRole && form == FormJepsen:
+		p.maps = true
+		return end, nil
+	case !hasRole && p.form == 0:
+		return 0, p.errorf("no field of this object is that of an operation: %s; or name the fields "+
+			"with --field", WantEvents)
+	default:
+		return end, p.row(p.in.line, form)
+	}
+}
+
+// members adds the fields of the object at the beginning of text to the current row, and returns
+// the length of the object.
+func (p *parser) members(parent *column, text []byte, depth int) (end int, err error) {
+	r, edn := lexer{text: text[1:]}, parent == &p.schema.edn
+	for n := 0; ; n++ {
+		if err := r.skip(); err != nil || r.text[0] == '}' {
+			return len(text) - len(r.text) + 1, err
+		}
+		col, err := p.name(&r, parent, n)
+		var value []byte
+		switch {
+		case err != nil:
+		case edn && col.role != roleNone:
+			r.json = p.json
+			err = r.value(0)
+			value, p.json = r.json[len(p.json):], r.json
+			p.cells = append(p.cells, cell{col, value})
+		default:
+			if value, err = r.next(); err == nil && !edn && col != nil {
+				err = p.add(col, value, depth)
+			}
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// name reads the n-th name of an object, up to its value. Most rows have the same names in the same
+// order as the row before. The column is nil if it is not worth tracking.
+func (p *parser) name(r *lexer, parent *column, n int) (*column, error) {
+	top, edn := parent.parent == nil, parent == &p.schema.edn
+	if top && n < len(p.previous) && bytes.HasPrefix(r.text, []byte(p.previous[n].text)) {
+		r.text = r.text[len(p.previous[n].text):]
+		return p.previous[n].column, r.skip()
+	}
+	from := r.text
+	key, err := r.key(edn)
+	if err != nil {
+		return nil, err
+	}
+	name := events.Unquoted(key)
+	switch known := len(p.schema.columns); {
+	case parent.children[name] != nil:
+	case !top && parent.role == roleNone && known >= maxNestedColumns:
+		return nil, nil
+	case known >= maxColumns:
+		return nil, p.errorf("more than %d different field names: remove the unused ones", maxColumns)
+	}
+	col := p.schema.column(parent, name)
+	if end := len(from) - len(r.text); top && n <= len(p.previous) &&
+		(!edn || events.Separates(from[end-1])) {
+		p.previous = append(p.previous[:n], fieldName{string(from[:end]), col})
+	}
+	return col, nil
+}
+
+// add adds a JSON value to the current row. The fields of an input, an output or an unused object
+// become columns of their own. A value without a role need not be valid.
+func (p *parser) add(col *column, value []byte, depth int) (err error) {
+	container := col.role == roleInput || col.role == roleOutput
+	switch {
+	case value[0] == '{' && (container || col.role == roleNone && !col.explicit):
+		if depth < maxNesting {
+			_, err = p.members(col, append(slices.Clip(value), "  "...), depth+1)
+		}
+		if !container {
+			return nil
+		}
+		value = []byte("{}")
+	case col.role == roleNone && len(value) > events.LongText: // Only its first words can matter.
+		value = append(value[:events.LongText:events.LongText], '"')
+	case col.role == roleNone:
+	case col.role <= roleResult && !utf8.Valid(value): // Different values would become equal.
+		return p.errorf("not UTF-8")
+	case value[0] == '"' && value[1] == '#' && formulaError.Match(value):
+		return damaged(p.in.line, col, string(value))
+	case col.role <= roleNew || col.role == roleResult:
+		if value, err = checked(value); err != nil {
+			return p.errorf("field %v: %v", col, err)
+		}
+	}
+	p.cells = append(p.cells, cell{col, value})
+	if errors.Is(err, errCut) { // The object is complete, so it is malformed.
+		return p.errorf("field %v: not JSON", col)
+	}
+	return err
+}
+
+// formulaError is what a spreadsheet writes for a failed formula, after a conversion to JSON.
+var formulaError = regexp.MustCompile(`^"#(N/A|NV|REF!|VALUE!|DIV/0!|NAME\?|NUM!|NULL!)"$`)
+
+// syntaxError returns the input error for an error of the lexer.
+func (p *parser) syntaxError(edn bool, err error) error {
+	if err == nil || errors.Is(err, errCut) || errors.As(err, new(*events.InputError)) {
+		return err
+	}
+	if edn {
+		return p.errorf("not EDN: %v", err)
+	}
+	return p.errorf("not JSON: %v", err)
+}
+
+// kindOf describes a JSON value of the wrong kind.
+func kindOf(raw json.RawMessage) string {
+	switch {
+	case raw[0] == '"':
+		return "the text " + events.Quoted(events.Unquoted(raw))
+	case raw[0] == '[':
+		return "an array"
+	case raw[0] == '{':
+		return "an object"
+	case strings.Contains("tfn", string(raw[:1])):
+		return events.Clip(string(raw), events.ShortText)
+	default:
+		return "the number " + events.Clip(string(raw), events.ShortText)
+	}
+}
+
+// checked returns a value if it is JSON. It takes NaN for null, because Python writes NaN where a
+// table has nothing.
+func checked(value []byte) ([]byte, error) {
+	switch c := value[0]; {
+	case c >= '0' && c <= '9' && len(value) < 19 && (c != '0' || len(value) == 1) && digits(value):
+		return value, nil
+	case c == '"' && isPlain(value[1:len(value)-1]):
+		return value, nil
+	case string(value) == "NaN":
+		return events.Null(), nil
+	case json.Valid(value):
+		return value, nil
+	}
+	var parsed json.RawMessage
+	return nil, fmt.Errorf("not JSON: %w", json.Unmarshal(value, &parsed))
+}
+
+func digits(text []byte) bool {
+	for _, c := range text {
+		if c < '0' || c > '9' {
+			return false
+		}
+	}
+	return true
+}
+
+// isPlain reports whether a string has no escapes and no control characters.
+func isPlain(text []byte) bool {
+	for _, c := range text {
+		if c < ' ' || c == '\\' {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,195 @@
+package reader
+
+import (
+	"encoding/json"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// An outcome is what a cell says about how its operation ended. The greatest one of a row counts.
+type outcome uint8
+
+const (
+	unrecognized  outcome = iota
+	blank                 // The cell says nothing.
+	succeeded             // The operation took effect.
+	denied                // The answer was false. For a cas, the comparison failed.
+	rejected              // A cas did nothing. Another operation may have taken effect.
+	notFound              // A read returned null.
+	indeterminate         // The operation may or may not have taken effect.
+	mismatch              // The comparison of a cas failed. Otherwise like aborted.
+	aborted               // A cas, a transaction or a transfer did nothing.
+	failed                // The operation did nothing.
+)
+
+var outcomes = newVocabulary[outcome]([]string{
+	blank: "null nil none n/a na undefined nothing []",
+	succeeded: "ok true yes y success succeeded successful done complete completed committed " +
+		"acknowledged acked ack accepted created applied passed return response res noerror noerrors",
+	denied:   "false no n",
+	rejected: "failure rejected refused",
+	notFound: "notfound keynotfound nosuchkey nokey errnokey",
+	indeterminate: "info timeout timedout unknown lost error ko unavailable indeterminate pending " +
+		"cancelled canceled deadlineexceeded internal",
+	mismatch: "mismatch preconditionfailed",
+	aborted:  "aborted abort rolledback conflict",
+	failed:   "fail failed",
+}...)
+
+var (
+	// statusLine is an HTTP status with words, such as "HTTP/1.1 500 Internal Server Error".
+	statusLine = regexp.MustCompile(`^(?:HTTP(?:/[\d.]+)? )?([1-5]\d\d)(?: [A-Z][A-Za-z' -]*)?$`)
+	yes        = regexp.MustCompile(`(?i)^"?(1|1\.0|true|yes|y)"?$`)
+	// noResponse is a text that reports a timeout, or what JMeter writes if no response came.
+	noResponse = regexp.MustCompile(`(?i)time[d _-]*out|deadline[ _-]*exceeded|^"?Non HTTP response`)
+)
+
+// eventType returns the type of the completion of an operation with this outcome.
+func (o outcome) eventType(f string) events.EventType {
+	switch {
+	case o <= succeeded, o == notFound && (f == "read" || f == "dequeue"),
+		f == "cas" && (o == denied || o == mismatch):
+		return events.OK
+	case o == failed, f == "cas" && (o == rejected || o == aborted),
+		o >= mismatch && (f == "txn" || f == "transfer"):
+		return events.Fail
+	default:
+		return events.Info
+	}
+}
+
+// outcomeOfWord returns what a word means. Web servers write "-" for nothing, Go writes <nil>, and
+// Redis (nil).
+func outcomeOfWord(word string) outcome {
+	if word == "" || word == "-" {
+		return blank
+	}
+	return outcomes.of(strings.Trim(strings.ReplaceAll(word, " ", ""), "<>()"))
+}
+
+// outcomeOfFlag is outcomeOfWord for a column in which 1 and 0 stand for true and false.
+func outcomeOfFlag(value json.RawMessage) outcome {
+	switch text := strings.TrimSuffix(events.Unquoted(value), ".0"); text {
+	case "1":
+		return succeeded
+	case "0":
+		return denied
+	default:
+		return outcomeOfWord(text)
+	}
+}
+
+// outcomeOfStatus returns what a word or an HTTP status code means for an operation.
+func outcomeOfStatus(value json.RawMessage, f string) outcome {
+	text := strings.TrimSuffix(events.Unquoted(value), ".0") // As pandas writes a column with gaps.
+	if o := outcomeOfWord(text); o != unrecognized {
+		return o
+	}
+	if strings.Contains(text, " ") {
+		text = statusLine.ReplaceAllString(text, "$1")
+	}
+	switch code, _ := strconv.Atoi(text); {
+	case code >= 200 && code < 300 && code != 202, code == 404 && f == "delete":
+		return succeeded
+	case code == 404 && (f == "read" || f == "dequeue"):
+		return notFound
+	case code == 412 && f == "cas":
+		return mismatch
+	case code == 409 && f == "cas":
+		return aborted
+	case code == 202, code >= 400 && code < 600, code == 0 && noResponse.MatchString(text):
+		return indeterminate
+	default:
+		return unrecognized
+	}
+}
+
+// isOutcome reports whether a value is a word or a code that says how an operation ended.
+func isOutcome(value json.RawMessage) bool { return outcomeOfStatus(value, "") > blank }
+
+// outcomeAs returns what a value says about an operation in a column with a role.
+func outcomeAs(role role, value json.RawMessage, f string) outcome {
+	flag := outcomeOfFlag(value)
+	switch {
+	case role == roleOK && flag != unrecognized, role == roleSwapped:
+		return flag
+	case role == roleOK, role == roleStatus:
+		return outcomeOfStatus(value, f)
+	case flag == blank, flag == denied: // From here on, the role is one in which true is bad.
+		return blank
+	case role == roleError && flag == succeeded && !yes.Match(value): // Such as "OK".
+		return blank
+	case role == roleError && (flag == notFound || flag == mismatch && f == "cas"):
+		return flag
+	case role == roleError:
+		return indeterminate
+	case role == roleFailed && flag == succeeded:
+		return rejected
+	case flag == succeeded:
+		return indeterminate
+	case flag == indeterminate, flag == failed:
+		return flag
+	default:
+		return blank
+	}
+}
+
+// says returns the outcome in a cell, and false if the cell is not about the outcome of f.
+func (r *row) says(c cell, f string) (outcome, bool) {
+	switch {
+	case c.role == roleSwapped && f != "cas", c.role == roleFound,
+		c.role == roleOK && f != "cas" && r.get(roleFound) != nil: // Then ok is the answer of a cas.
+		return 0, false
+	case c.role == roleTimeout && string(c.value) == "1" && !c.explicit: // A flag, or one second?
+		return unrecognized, true
+	case c.role > roleResult:
+		return outcomeAs(c.role, c.value, f), true
+	case !c.isResult(), !c.isStatus && (isRead(f) || isQuery(f)):
+		return 0, false
+	}
+	// The result of a write may acknowledge it, but it may also be what the write replaced.
+	o := outcomeOfStatus(c.value, f)
+	if o == denied {
+		return o, c.role == roleOutput || f != "write" && f != "delete" && f != "append" && f != "enqueue"
+	}
+	return o, o > blank && (c.isStatus || c.role == roleOutput ||
+		isText(c.value) && !events.SameJSON(c.value, r.get(roleValue)))
+}
+
+// outcome returns how the operation f of a row ended. stated is the type of an event, and 0 for a
+// record. An unrecognized word is an error, because a guess could decide the verdict.
+func (r *row) outcome(f string, stated events.EventType) (outcome, error) {
+	worst, timedOut, noStatus := blank, false, false
+	if stated == events.Fail {
+		worst = failed
+	}
+	// Unlike "return", the types "ok" and "fail" say by themselves how the operation ended.
+	certain := stated == events.Fail ||
+		stated != 0 && normalize(events.Unquoted(r.get(roleType))) == "ok"
+	for _, c := range r.cells {
+		o, relevant := r.says(c, f)
+		switch {
+		case !relevant, certain && (o == unrecognized || o == denied && (isRead(f) || isQuery(f))):
+			continue
+		case o == unrecognized:
+			return 0, r.errorf("field %v is %s, which does not say how a %s ended: want ok, fail, "+
+				"timeout or an HTTP status; pass %s if it names an error, or %s to ignore it", c.column,
+				events.Clip(string(c.value), events.ShortText), events.Clip(f, events.ShortText),
+				c.as("error"), c.as(""))
+		}
+		worst = max(worst, o)
+		noStatus = noStatus || o == blank && (c.role == roleStatus || c.role == roleOK)
+		timedOut = timedOut || o == indeterminate && (c.role == roleTimeout ||
+			outcomeOfFlag(c.value) == indeterminate || noResponse.Match(c.value))
+		c.onWrites = c.onWrites || !isRead(f) && f != "cas"
+		c.deniesReads = c.deniesReads || o == denied && f == "read" && events.IsZero(r.get(roleError))
+	}
+	// Many clients say "failed" after a timeout, and one without a response has no status to write.
+	if timedOut && (stated != events.Fail || !isRead(f)) || noStatus && worst == blank && stated == 0 {
+		return indeterminate, nil
+	}
+	return worst, nil
+}

@@ -1,0 +1,193 @@
+package reader
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// isRecord reports whether the first row of a file is a whole operation, as in a request log or in
+// porcupine.Operation:
+//
+//	{"ClientId":0,"Input":{"Op":"put","Key":"x","Value":3},"Call":10,"Output":{},"Return":20}
+func isRecord(r *row) bool {
+	has := func(role role) bool { return r.get(role) != nil }
+	ends := has(roleEnd) || has(roleDuration)
+	typed := slices.ContainsFunc(r.cells, func(c cell) bool { return c.role == roleType })
+	switch {
+	case eventTypes.of(events.Unquoted(r.get(roleType))) == events.Invoke:
+		return false
+	case has(roleStart):
+		return !typed || ends || has(roleInput)
+	default: // A status that is no event type marks a line of an access log.
+		return !typed && (ends || has(roleTime) && slices.ContainsFunc(r.cells, func(c cell) bool {
+			return (c.role == roleStatus || c.role == roleOK) && eventTypes.of(events.Unquoted(c.value)) == 0
+		}))
+	}
+}
+
+// records decodes the rows of a file of whole operations.
+func (p *parser) records() (ops []operation, err error) {
+	if p.trace.spans != nil && p.rows != nil {
+		return nil, p.rows[0].errorf(mixedForms)
+	} else if p.trace.spans != nil {
+		if p.rows, err = p.trace.operations(p.file); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.schema.inferFromValues(p.rows); err != nil {
+		return nil, err
+	}
+	p.clock.calibrate(p.rows)
+	ops = make([]operation, len(p.rows))
+	for i := range ops {
+		r := &p.rows[i]
+		err := p.record(r, &ops[i])
+		if err == nil && p.table != nil && (r.get(roleKey) == nil) != (p.rows[0].get(roleKey) == nil) {
+			err = r.errorf("only one of this row and that of line %d has a key", p.rows[0].line)
+		}
+		if wrong := new(events.InputError); p.file.truncated != nil && i == len(ops)-1 &&
+			errors.As(err, &wrong) {
+			wrong.Msg += ": was the file cut off?"
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	p.file.rounding = p.clock.rounding()
+	successive(ops, func(op, next *operation) {
+		if op.timing == exact && op.end != never && op.end.compare(next.start) > 0 {
+			p.file.overlaps++
+		}
+	})
+	return ops, nil
+}
+
+// record decodes one whole operation.
+func (p *parser) record(r *row, op *operation) (err error) {
+	e := &op.invoke
+	if err := p.decodeHead(r, events.Invoke, e); err != nil {
+		return err
+	}
+	if e.F == "" {
+		return r.errorf(`this row has no operation: want a word such as write or read in the field ` +
+			`"op", or pass --field op=COLUMN; history.FromPorcupine checks any model in Go`)
+	}
+	if path := r.find(rolePath); path.value != nil && r.get(roleKey) == nil {
+		if e.Key, err = pathKey(r, path, e.F); err != nil {
+			return err
+		}
+	}
+	op.row, op.done, op.anonymous = r, *e, events.IsNull(r.get(roleProcess))
+	value := p.argument(r, e.F)
+	if !isRead(e.F) {
+		e.Value = r.request(e.F, value)
+	}
+	o, err := r.outcome(e.F, 0)
+	if err != nil {
+		return err
+	}
+	if op.done.Type = o.eventType(e.F); op.done.Type == events.OK {
+		if c := r.find(roleValue); c.value != nil && c.parent.role == roleInput {
+			value = nil // An input does not say what was returned.
+		}
+		if op.done.Value, err = r.returned(e.F, o, value); err != nil {
+			return err
+		}
+	}
+	if op.done.Type == events.OK && op.done.Value == nil && (isRead(e.F) || isQuery(e.F)) {
+		if e.F == "echo" || e.F == "propose" && p.table != nil || e.F == "generate" && value == nil {
+			return r.errorf("this %s has no result: add one, or pass --field result=COLUMN", e.F)
+		}
+		op.done.Value = value
+	}
+	return p.clock.interval(r, op)
+}
+
+// request returns the argument of an operation. Its parts may have columns of their own.
+func (r *row) request(f string, value json.RawMessage) json.RawMessage {
+	if input := r.get(roleInput); value == nil && len(input) > 0 && input[0] == '[' &&
+		json.Valid(input) {
+		value = input
+	}
+	old, next := r.get(roleOld), r.get(roleNew)
+	switch {
+	case f == "cas" && old != nil && next != nil:
+		return events.Listed(old, next)
+	case f == "cas" && old != nil && value != nil:
+		return events.Listed(old, value)
+	case f == "transfer" && value == nil && r.get(roleAmount) != nil:
+		return events.Marshal(map[string]json.RawMessage{
+			"from": old, "to": next, "amount": r.get(roleAmount),
+		})
+	default:
+		return value
+	}
+}
+
+// returned returns what a successful operation returned according to its result and its outcome,
+// or nil if they do not say. A cas whose comparison failed returns false.
+func (r *row) returned(f string, o outcome, value json.RawMessage) (json.RawMessage, error) {
+	found := outcomeOfFlag(r.get(roleFound))
+	switch {
+	case f == "cas" && o > succeeded:
+		return json.RawMessage("false"), nil
+	case isRead(f) && (o == notFound || found == denied):
+		return events.Null(), nil
+	case !isRead(f) && !isQuery(f):
+		return nil, nil
+	}
+	var result cell
+	if isRead(f) && !events.IsZero(value) { // Go and Java write 0 or "" for no argument.
+		result = r.find(roleValue)
+	}
+	for _, c := range r.cells {
+		switch {
+		case !c.isResult() || c.isStatus:
+		case !json.Valid(c.value):
+			return nil, r.errorf("field %v: not JSON", c.column)
+		case events.IsNull(result.value):
+			result = c
+		case !events.IsNull(c.value) && !events.SameJSON(result.value, c.value):
+			if c.explicit || c.parent.role == roleOutput && result.role == roleValue {
+				result = c
+				continue
+			}
+			return nil, r.errorf("fields %v and %v could both be what the %s returned: pass %s, %s or %s",
+				result.column, c.column, f, c.as("result"), c.as("error"), c.as(""))
+		}
+	}
+	return result.value, nil
+}
+
+// isResult reports whether a cell has what its operation returned.
+func (c cell) isResult() bool {
+	return c.role == roleResult || c.role == roleOutput && c.value[0] != '{'
+}
+
+// pathKey returns the key in the URL of a request. It omits the host, because all servers have the
+// same keys. A path with more than the key is an error: one key would look like several.
+func pathKey(r *row, c cell, f string) (string, error) {
+	path, query, hasQuery := strings.Cut(events.Unquoted(c.value), "?")
+	if _, behind, found := strings.Cut(path, "://"); found {
+		_, path, _ = strings.Cut(behind, "/")
+		path = "/" + path
+	}
+	path = strings.TrimSuffix(path, "/")
+	for parameter := range strings.SplitSeq(query, "&") {
+		if strings.HasPrefix(parameter, "key=") {
+			return path + "?" + parameter, nil
+		}
+	}
+	segments := strings.Split(path, "/")
+	if hasQuery || slices.ContainsFunc(segments[:len(segments)-1], func(segment string) bool {
+		return operationName(segment) == f
+	}) {
+		return "", r.errorf("field %v is %s, which has more than the key: pass --field key=COLUMN",
+			c.column, events.Quoted(events.Unquoted(c.value)))
+	}
+	return path, nil
+}

@@ -1,0 +1,176 @@
+package reader
+
+import (
+	"strings"
+	"unicode"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// A role is what a column means.
+type role uint8
+
+const (
+	roleNone role = iota
+	roleProcess
+	roleType
+	roleF
+	roleKey
+	roleValue // The argument. For a read, the value returned, unless a result has it.
+	roleTime
+	roleFinal // This one and the next two are the events.Marks.
+	roleSeek
+	roleRebalance
+	roleAmount // Of a transfer, whose accounts are in old and new.
+	roleOld
+	roleNew
+	rolePath // The URL of a request, which is its key if it has no other.
+	roleStart
+	roleEnd
+	roleDuration
+	roleInput  // An object with more columns, or the list of a transaction's steps.
+	roleOutput // An object with more columns, or else a result.
+
+	// Several columns may share each of the following roles.
+	roleResult // What the operation returned.
+	roleStatus
+	roleOK
+	roleFailed
+	roleTimeout
+	roleError
+	roleSwapped
+	roleFound
+	numRoles
+)
+
+// roleNames has the column names that imply each role. The first is the role's own name. The list
+// is closed: any other name needs --field.
+var roleNames = [numRoles]string{
+	roleProcess: "process client clientid processid worker workerid thread threadid threadname proc p",
+	roleType:    "type kind event eventtype phase",
+	roleF: "f op operation func function fn action method command cmd " +
+		"requestmethod requesttype httpmethod verb label",
+	roleKey:       "key k",
+	roleValue:     "value val v arg argument",
+	roleTime:      "time timestamp @timestamp ts t timens timestampns msec timeiso8601",
+	roleFinal:     "final? final",
+	roleSeek:      "seektobeginning? seektobeginning",
+	roleRebalance: "rebalancelog",
+	roleAmount:    "amount",
+	roleOld:       "old expected from oldvalue expect",
+	roleNew:       "new to newvalue desired",
+	rolePath:      "path uri url requesturi requestpath",
+	roleStart:     "start call invoke begin calltime starttime invoketime begintime",
+	roleEnd: "end return complete finish returntime endtime completetime finishtime " +
+		"completiontime stop",
+	roleDuration: "duration latency elapsed took elapsedtime responsetime requesttime rtt",
+	roleInput:    "input request req",
+	roleOutput:   "output response resp reply",
+	roleResult:   "result",
+	roleStatus:   "status outcome code statuscode responsecode httpstatus httpcode",
+	roleOK:       "ok success succeeded",
+	roleFailed:   "failed",
+	roleTimeout:  "timeout timedout unknown lost",
+	roleError:    "error err exception",
+	roleSwapped:  "swapped",
+	roleFound:    "found exists",
+}
+
+// unitNames has the suffixes of a time column, as in start_ms. Each unit is 1000 times the last.
+var unitNames = [...]string{
+	"ns nanos nanoseconds unixnano",
+	"us micros microseconds", "ms millis milliseconds", "_s sec secs seconds",
+}
+
+var (
+	roles      = newVocabulary[role](roleNames[:]...)
+	eventTypes = newVocabulary[events.EventType]("", "invoke call invocation inv",
+		"ok return response res complete completed", "fail failed", "info timeout unknown")
+	operationNames = [...]string{
+		"", "read get r", "write put w set", "cas compareandset compareandswap", "propose", "decide",
+		"open", "transfer", "txn transaction", "add", "remove", "contains", "enqueue enq",
+		"dequeue deq", "drain", "acquire lock trylock", "release unlock", "delete del", "append",
+		"echo", "generate", "broadcast", "send", "poll", "assign", "subscribe",
+	}
+	operations = newVocabulary[int](operationNames[:]...)
+)
+
+// String returns the name of the role in reports and in --field.
+func (r role) String() string {
+	if r == roleF {
+		return "operation"
+	}
+	return firstWord(roleNames[r])
+}
+
+func (r role) isTime() bool { return r == roleTime || r >= roleStart && r <= roleDuration }
+
+// roleOf returns the role that a name implies, and its unit in nanoseconds if it names one.
+func roleOf(name string) (r role, unit int64) {
+	if r = roles.of(name); r != roleNone {
+		return r, 0
+	}
+	name, unit = strings.ToLower(name), 1
+	for _, suffixes := range unitNames {
+		for suffix := range strings.FieldsSeq(suffixes) {
+			if stem, found := strings.CutSuffix(name, suffix); found && roles.of(stem).isTime() {
+				return roles.of(stem), unit
+			}
+		}
+		unit *= 1000
+	}
+	return roleNone, 0
+}
+
+// operationName returns the name that the models have for an operation.
+func operationName(text string) string {
+	if i := operations.of(text); i > 0 {
+		return firstWord(operationNames[i])
+	}
+	return strings.TrimPrefix(text, ":")
+}
+
+// isRead reports whether an operation has no argument, so that its value is what it returned.
+func isRead(f string) bool {
+	return f == "read" || f == "dequeue" || f == "drain" || f == "generate"
+}
+
+// isQuery reports whether an operation has an argument and also returns a value.
+func isQuery(f string) bool {
+	switch f {
+	case "contains", "propose", "decide", "txn", "echo", "send", "poll":
+		return true
+	}
+	return false
+}
+
+// A vocabulary maps normalized words to the index of the list that has them.
+type vocabulary[T ~uint8 | ~int] map[string]T
+
+func newVocabulary[T ~uint8 | ~int](lists ...string) vocabulary[T] {
+	v := vocabulary[T]{}
+	for i, list := range lists {
+		for word := range strings.FieldsSeq(list) {
+			v[word] = T(i)
+		}
+	}
+	return v
+}
+
+// of returns the entry for a word in any spelling, or 0.
+func (v vocabulary[T]) of(word string) T { return v[normalize(word)] }
+
+// normalize returns a word in lower case, without separators.
+func normalize(word string) string {
+	return strings.Map(func(c rune) rune {
+		if c == '-' || c == '_' {
+			return -1
+		}
+		return unicode.ToLower(c)
+	}, strings.Trim(word, ": "))
+}
+
+func firstWord(list string) string {
+	word, _, _ := strings.Cut(list, " ")
+	return word
+}

@@ -1,0 +1,336 @@
+package reader
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/internal/textfile"
+)
+
+// A Form is a kind of file.
+type Form uint8
+
+const (
+	// FormJSON has an event in each JSON object or table row.
+	FormJSON Form = iota + 1
+	// FormJepsen has events as EDN, or as the text that Jepsen prints.
+	FormJepsen
+	// FormRecords has a whole operation in each JSON object, table row or span.
+	FormRecords
+	// FormSessions has transactions by session, and no times. Each gets a process of its own, and all
+	// are concurrent. So serializability is the most that can be shown.
+	FormSessions
+)
+
+// WantEvents says what a history has.
+const WantEvents = `want one event a line, ` +
+	`such as {"process":0,"type":"invoke","f":"read","value":null,"time":10}`
+
+const mixedForms = "not in the form of the events before: want one form in a file"
+
+// MaxFaults bounds the fault events of a file, which are all kept for the picture.
+const MaxFaults = 1_000_000
+
+// TooManyFaults is the error of a file that exceeds MaxFaults.
+func TooManyFaults(line int) error {
+	return events.Errorf(line, "more than %d fault events: remove them, as they do not affect the "+
+		"verdict", MaxFaults)
+}
+
+// A File is what is known about a file besides its events. It is complete when Scan returns.
+type File struct {
+	Form Form
+
+	schema   *schema
+	clients  map[string]int // The process of each client that has a name instead of a number.
+	original map[int]int    // The client of each process that replaced one with an open operation.
+	ops      []operation    // Those that were held.
+
+	anonymous   bool    // Some operations do not name their client.
+	rounding    int64   // How much later than start plus duration an operation may have ended.
+	overlaps    int     // How many operations ended after their client began the next.
+	unknownSpan string  // The name of a span that was left out, though it has an operation's key.
+	truncated   *column // That of the last cell of a table, if the cell may be cut off.
+	windows1252 int     // The first line of a table that is not UTF-8, or 0.
+	leftOut     int     // How many spans are no operation of their own.
+}
+
+// First returns the process that a client had before it went on while an operation may still run.
+// It still holds its locks.
+func (f *File) First(process int) int {
+	if f == nil {
+		return process
+	}
+	if client, replaced := f.original[process]; replaced {
+		return client
+	}
+	return process
+}
+
+// Client returns the name of the client that a process stands for. In most files that is a number.
+func (f *File) Client(process int) string {
+	process = f.First(process)
+	for name, number := range f.clients {
+		if number == process {
+			return name
+		}
+	}
+	return strconv.Itoa(process)
+}
+
+// Anonymous reports whether some operations do not name their client.
+func (f *File) Anonymous() bool { return f != nil && f.anonymous }
+
+// Notes says how the file was read, a sentence each.
+func (f *File) Notes() (notes []string) {
+	if roles := f.schema.describe(f.Form); roles != "" {
+		notes = append(notes, roles)
+	}
+	if f.windows1252 > 0 {
+		notes = append(notes,
+			fmt.Sprintf("Read as Windows-1252, as line %d is not UTF-8.", f.windows1252))
+	}
+	if f.overlaps > 0 {
+		notes = append(notes, events.Counted(f.overlaps, "operation")+
+			" ended after the same client began its next one.")
+	}
+	if f.leftOut > 0 {
+		notes = append(notes, "Left out "+events.Counted(f.leftOut, "span")+
+			": unrelated, or part of another operation.")
+	}
+	return notes
+}
+
+// A Sink takes the events of a file.
+type Sink interface {
+	// Begin is called once, before the first event.
+	Begin(*File)
+	// Event takes the next event. Its Value is valid until Event returns.
+	Event(*events.Event) error
+}
+
+// Options say how to read a file.
+type Options struct {
+	Fields string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
+	ByTime bool   // Sort events by time, instead of trusting the order of the file.
+}
+
+// A parser reads a file, value after value.
+type parser struct {
+	in     window
+	to     Sink
+	file   *File
+	schema *schema
+	form   Form      // Of the first row.
+	open   []bracket // Those around the rows at hand.
+	log    bool      // The events stand in a log, among other lines.
+	text   bool      // Each event is a line of text.
+	maps   bool      // There were EDN maps that are no events.
+
+	cells    []cell      // Those of the current row.
+	json     []byte      // The values of the current row, if they are not in the window.
+	previous []fieldName // The names in the object before.
+	table    *table      // If the file is one.
+	sessions sessions
+	trace    trace
+
+	hold   bool // Rows are decoded only at the end of the file.
+	rows   []row
+	arena  []byte // The values of rows.
+	faults int    // How many of rows are fault events.
+
+	decoder
+}
+
+// A bracket around rows has no meaning, but it must be closed.
+type bracket struct {
+	bracket byte
+	line    int
+}
+
+// Scan gives each event of a file to a sink.
+func Scan(r io.Reader, to Sink, o Options) error {
+	schema, err := newSchema(o.Fields)
+	if err != nil {
+		return err
+	}
+	text, err := textfile.Decoded(r)
+	if err != nil {
+		return events.Errorf(0, "%v", err)
+	}
+	p := parser{
+		in: window{in: text, line: 1}, to: to, schema: schema, hold: o.ByTime, decoder: newDecoder(),
+		file: &File{schema: schema, clients: map[string]int{}, original: map[int]int{}},
+	}
+	if p.findHeader() {
+		err = p.tableRows()
+	} else {
+		err = p.values()
+	}
+	if err != nil {
+		return err
+	}
+	return p.end()
+}
+
+func (p *parser) errorf(format string, args ...any) error {
+	return events.Errorf(p.in.line, format, args...)
+}
+
+// values reads a file that is no table.
+func (p *parser) values() error {
+	for len(p.in.rest()) > 0 || p.in.more() {
+		text := p.in.rest()
+		used, err := events.Blank(text, 0), error(nil)
+		if bytes.HasPrefix(text, []byte(byteOrderMark)) { // Of a file that was appended.
+			used = len(byteOrderMark)
+		} else if used == 0 {
+			used, err = p.value(text)
+		}
+		switch {
+		case err == nil:
+			p.in.skip(used)
+		case !errors.Is(err, errCut):
+			return err
+		case !p.in.more():
+			return cmp.Or(p.in.failed(), p.errorf("%v", err))
+		}
+	}
+	return p.in.failed()
+}
+
+// value reads the value with which text begins, and returns its length. The error is errCut if the
+// value goes on after text.
+func (p *parser) value(text []byte) (used int, err error) {
+	c := text[0]
+	if p.log || p.text {
+		c = 0 // Only its lines count.
+	}
+	switch {
+	case c == '{':
+		return p.object(text)
+	case c == '[' || c == '(':
+		if len(p.open) > maxDepth {
+			return 0, p.errorf("nested too deeply")
+		}
+		p.open = append(p.open, bracket{c, p.in.line})
+		return 1, nil
+	case c == ']' || c == ')':
+		if len(p.open) == 0 {
+			return 0, p.errorf("unexpected %q", c)
+		}
+		p.open = p.open[:len(p.open)-1]
+		return 1, nil
+	case c == '#' && bytes.HasPrefix(text, []byte("#_")): // The next value is left out.
+		r := lexer{text: text[2:]}
+		if err = r.skip(); err == nil {
+			_, err = r.next()
+		}
+		return len(text) - len(r.text), p.syntaxError(true, err)
+	}
+	line := events.LineEnd(text, 0)
+	switch {
+	case line == len(text):
+		return 0, errCut
+	case c == '#': // A tag of an event, or a comment.
+		tag := events.WordEnd(text, 1)
+		if at := events.Blank(text[:line], tag); text[1] != ' ' && at < line && isOpen(text[at]) {
+			return tag, nil
+		}
+		return line, nil
+	case c == ';' || c == '/' || c == '`': // The last one is around a block of code in a report.
+		return line, nil
+	default:
+		return line, p.line(bytes.TrimSpace(text[:line]))
+	}
+}
+
+func isOpen(c byte) bool { return c == '{' || c == '[' || c == '(' }
+
+// begin sets the form of the file at its first row. All other rows must have the same.
+func (p *parser) begin(f Form) error {
+	if p.form == 0 {
+		p.form, p.file.Form = f, f
+		p.to.Begin(p.file)
+	}
+	if p.form != f {
+		return p.errorf(mixedForms)
+	}
+	return nil
+}
+
+// row takes the current cells as a row of a form. It streams an event, and holds a record.
+func (p *parser) row(line int, form Form) error {
+	r := row{line, p.cells}
+	if form == FormJSON && (p.form == FormRecords || p.form == 0 && isRecord(&r)) {
+		form = FormRecords
+	}
+	if err := p.begin(form); err != nil {
+		return err
+	}
+	if form != FormRecords {
+		dropRecordRoles(&r)
+		if err := p.schema.resolve(&r); err != nil {
+			return err
+		}
+		if p.hold = p.hold || p.lacksInvocations(&r); !p.hold {
+			return p.stream(&r)
+		}
+	}
+	if bytes.HasSuffix(r.get(roleProcess), []byte(`nemesis"`)) {
+		if p.faults++; p.faults > MaxFaults {
+			return TooManyFaults(line)
+		}
+	}
+	p.rows = append(p.rows, p.keep(r))
+	return nil
+}
+
+// keep copies a row out of the window.
+func (p *parser) keep(r row) row {
+	r.cells = append(make([]cell, 0, len(r.cells)), r.cells...)
+	for i := range r.cells {
+		c := &r.cells[i]
+		if len(c.value) > cap(p.arena)-len(p.arena) {
+			p.arena = make([]byte, 0, max(len(c.value), min(2*cap(p.arena)+256, 1<<16)))
+		}
+		from := len(p.arena)
+		p.arena = append(p.arena, c.value...)
+		c.value = p.arena[from:len(p.arena):len(p.arena)]
+	}
+	return r
+}
+
+// end decodes the rows that were held.
+func (p *parser) end() (err error) {
+	switch {
+	case len(p.open) > 0:
+		return events.Errorf(p.open[0].line, "this %q has no end: was the file cut off?",
+			p.open[0].bracket)
+	case p.form == 0 && p.maps:
+		return events.Errorf(1, "maps without events: Jepsen's results.edn says what was found, "+
+			"and history.edn beside it has the events")
+	case p.form == 0:
+		return events.Errorf(max(p.in.line-1, 1), "empty history: %s", WantEvents)
+	}
+	if err := p.schema.missing(); err != nil {
+		return err
+	}
+	switch p.form {
+	case FormSessions:
+		p.file.ops = p.sessions.operations()
+	case FormRecords:
+		p.file.ops, err = p.records()
+	default:
+		p.file.ops, err = p.pairs()
+	}
+	if err != nil || p.file.ops == nil {
+		return err
+	}
+	return p.file.emit(p.file.ops, p.to)
+}

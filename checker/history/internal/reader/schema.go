@@ -1,0 +1,221 @@
+package reader
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// maxColumns bounds the number of distinct field names in a file.
+const maxColumns = 100_000
+
+// A column is a field name of the file, with the role that it has in every row.
+type column struct {
+	name     string // With the names of the objects around it, as in Input.Key.
+	parent   *column
+	children map[string]*column
+
+	role     role
+	unit     int64 // Of a time, in nanoseconds; 0 if its name does not say.
+	rank     int   // Of two columns with one role in one row, the higher rank keeps the role.
+	explicit bool  // --field gave it its role, or none.
+	isStatus bool  // A result that says how a read ended, and not what it returned.
+	hint     hint  // What its name suggests if it has no role.
+
+	deniesReads, onWrites bool   // It is false for a read, and it has the outcome of a write.
+	sample                string // In a stream without a key, its first value if it may be the key.
+	varies                bool   // Then: there was another value too.
+}
+
+// A cell is the value of a column in one row.
+type cell struct {
+	*column
+	value json.RawMessage
+}
+
+// A row is one object, line or span of the file.
+type row struct {
+	line  int
+	cells []cell
+}
+
+// find returns the first cell with a role, or the zero cell.
+func (r *row) find(role role) cell {
+	for _, c := range r.cells {
+		if c.role == role {
+			return c
+		}
+	}
+	return cell{}
+}
+
+// get returns the value of the first cell with a role, or nil.
+func (r *row) get(role role) json.RawMessage { return r.find(role).value }
+
+// in returns the value of a column, or nil.
+func (r *row) in(col *column) json.RawMessage {
+	for _, c := range r.cells {
+		if c.column == col {
+			return c.value
+		}
+	}
+	return nil
+}
+
+func (r *row) errorf(format string, args ...any) error {
+	return events.Errorf(r.line, format, args...)
+}
+
+// An assignment is one item of --field.
+type assignment struct {
+	column string
+	role   role // roleNone for COLUMN=-.
+	unit   int64
+}
+
+// A schema has the columns of a file.
+type schema struct {
+	json, edn, attributes column // The parents of the top-level columns of each syntax.
+
+	columns  []*column // In order of appearance.
+	explicit []assignment
+	keyParts int // How many columns --field joins into the key.
+}
+
+// newSchema parses a list of ROLE=COLUMN and COLUMN=-.
+func newSchema(list string) (*schema, error) {
+	s := &schema{}
+	var items []string
+	for item := range strings.SplitSeq(list, ",") {
+		if n := len(items); n > 0 && item != "" && !strings.Contains(item, "=") {
+			items[n-1] += "," + item // The name of a column may have a comma.
+		} else if item != "" {
+			items = append(items, item)
+		}
+	}
+	for _, item := range items {
+		name, ignored := strings.CutSuffix(strings.TrimSpace(item), "=-")
+		a := assignment{column: name}
+		if !ignored {
+			name, a.column, _ = strings.Cut(name, "=")
+			a.role, a.unit = roleOf(name)
+		}
+		a.column = strings.Trim(a.column, ": ")
+		if !ignored && (a.role == roleNone || a.column == "") {
+			return nil, fmt.Errorf("--field %s: want ROLE=COLUMN or COLUMN=-; the roles are process, "+
+				"type, operation, key, value, result, old, new, amount, path, time, start, end, duration, "+
+				"status, ok, failed, timeout, error, swapped, found, input, output, final",
+				events.Quoted(item))
+		}
+		if s.assigned(a.column) >= 0 {
+			return nil, fmt.Errorf("--field names %s twice: a column has one role", events.Quoted(a.column))
+		}
+		if s.explicit = append(s.explicit, a); a.role == roleKey {
+			s.keyParts++
+		}
+	}
+	return s, nil
+}
+
+// assigned returns the index of the assignment for a column, or -1.
+func (s *schema) assigned(name string) int {
+	return slices.IndexFunc(s.explicit, func(a assignment) bool {
+		return strings.EqualFold(a.column, name)
+	})
+}
+
+// column returns the column of a name, which gets its role when it first appears.
+func (s *schema) column(parent *column, name string) *column {
+	if c := parent.children[name]; c != nil {
+		return c
+	}
+	c := &column{name: strings.TrimPrefix(name, ":"), parent: parent}
+	if parent.parent != nil {
+		c.name = parent.name + "." + name
+	}
+	if i := s.assigned(c.name); i >= 0 {
+		c.role, c.unit, c.explicit = s.explicit[i].role, s.explicit[i].unit, true
+	} else if s.inferRole(c, name); c.role != roleNone && c.role <= roleResult {
+		if slices.ContainsFunc(s.explicit, func(a assignment) bool { return a.role == c.role }) {
+			c.role, c.explicit = roleNone, true // The user has given its role to another column.
+		}
+	}
+	if parent.children == nil {
+		parent.children = map[string]*column{}
+	}
+	parent.children[name], s.columns = c, append(s.columns, c)
+	return c
+}
+
+// missing returns an error if --field names a column that the file does not have.
+func (s *schema) missing() error {
+	var names []string
+	for _, c := range s.columns {
+		names = append(names, c.name)
+	}
+	for _, a := range s.explicit {
+		if !slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, a.column) }) {
+			return events.Errorf(0, "--field names %s, but the file has only these fields: %s",
+				events.Quoted(a.column), list(names))
+		}
+	}
+	return nil
+}
+
+// describe says which role each column has. It is empty for events with the standard names.
+func (s *schema) describe(form Form) string {
+	var used, unused []string
+	standard := form != FormRecords && len(s.explicit) == 0
+	for _, c := range s.columns {
+		name, role := events.Clip(c.name, events.ShortText), c.role
+		if c.isStatus {
+			role = roleStatus
+		} else if role == roleOutput {
+			role = roleResult
+		}
+		switch {
+		case c.name == "", c.parent.parent != nil && c.parent.role == roleNone && role == roleNone:
+		case c.children != nil && c.role != roleNone: // Its children stand for it.
+		case role == roleNone:
+			unused, standard = append(unused, name), standard && form == FormJepsen
+		case strings.EqualFold(name, firstWord(roleNames[role])) || name == role.String():
+			used, standard = append(used, name), standard && (role < roleResult || form == FormJepsen)
+		default:
+			used = append(used, name+" as "+role.String())
+			standard = standard && role >= roleFinal && role <= roleRebalance
+		}
+	}
+	switch {
+	case standard || used == nil:
+		return ""
+	case unused == nil:
+		return "Read: " + list(used) + "."
+	default:
+		return "Read: " + list(used) + ". Not used: " + list(unused) + "."
+	}
+}
+
+// list joins the first names of a list.
+func list(names []string) string {
+	const shown = 20
+	text := events.Clip(strings.Join(names[:min(len(names), shown)], ", "), 4*events.LongText)
+	if len(names) > shown {
+		text += fmt.Sprintf(", and %d more", len(names)-shown)
+	}
+	return text
+}
+
+// String returns the name of the column in quotes, for a message.
+func (c *column) String() string { return events.Quoted(c.name) }
+
+// as returns the flag that gives the column a role. With an empty role, it ignores the column.
+func (c *column) as(role string) string {
+	if role == "" {
+		return "--field " + events.ShellWord(cmp.Or(c.name, " ")+"=-")
+	}
+	return "--field " + events.ShellWord(role+"="+c.name)
+}

@@ -1,0 +1,260 @@
+package reader
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// A hint is what the name of an unused column suggests. It never decides a verdict, but a verdict
+// that depends on the column is not known.
+type hint uint8
+
+const (
+	hintNone hint = iota
+	hintError
+	hintOK
+	hintStatus
+	hintLevel     // The level of a log line.
+	hintCondition // The operation does nothing unless a condition holds.
+	hintExpiry
+	hintTimeout
+	hintKey
+)
+
+var (
+	hints = newVocabulary[hint]([]string{
+		hintError: "sqlstate err error errors errno errmsg exception fail failed failure reason " +
+			"abort aborted reject rejected rolled cancelled canceled rc ret retcode exit exitcode " +
+			"returncode",
+		hintOK: "ok success succeeded successful accepted ack acked acknowledged acquired affected " +
+			"applied changed committed completed delivered done durable granted matched modified " +
+			"persisted replicated saved stored swapped updated written",
+		hintStatus:    "status state code outcome message msg",
+		hintLevel:     "level severity",
+		hintCondition: "if nx xx condition conditional",
+		hintExpiry:    "ttl expiry expire expires expiration lease",
+		hintTimeout:   "timeout timed timedout lost dropped exhausted unanswered",
+	}...)
+	hintedRoles = [hintKey + 1]role{
+		hintError: roleError, hintOK: roleOK, hintStatus: roleStatus, hintTimeout: roleTimeout,
+	}
+
+	keyName = regexp.MustCompile(`^key|key\d*$|^(name|table|tenant|bucket|namespace|collection|item|` +
+		`object|account|register|db|database|schema|column|field)[ _-]?(name)?(id)?$`)
+	codeName   = regexp.MustCompile(`(?i)(code|status)$`) // Such as grpc_status, but not message_id.
+	errorLevel = regexp.MustCompile(`(?i)^"?(error|err|critical|crit|fatal|panic|50|60)"?$`)
+	word       = regexp.MustCompile(`\p{Lu}*\p{Ll}+|\p{Lu}+`) // Also a part of camelCase.
+)
+
+// hintOf returns what a name such as http_status_code or errorMessage suggests.
+func hintOf(name string) (least hint) {
+	if keyName.MatchString(strings.ToLower(name)) {
+		return hintKey
+	}
+	for _, w := range word.FindAllString(name, -1) {
+		if h := hints.of(w); h != hintNone && (least == hintNone || h < least) {
+			least = h
+		}
+	}
+	return least
+}
+
+// mentionsFailure reports whether a text has a word for a failure. In a text about an outcome more
+// words count: elsewhere "unknown" may be a place.
+func mentionsFailure(value []byte, aboutOutcome bool) bool {
+	if !isText(value) {
+		return false
+	}
+	return slices.ContainsFunc(word.FindAllString(string(value), -1), func(w string) bool {
+		w = strings.ToLower(w)
+		return hints[w] == hintError || hints[w] == hintTimeout || w == "unavailable" || w == "refused" ||
+			w == "denied" || aboutOutcome && outcomes[w] >= indeterminate && w != "info"
+	})
+}
+
+// claim returns the outcome that a cell suggests without deciding it, or 0: the cell is unused, or
+// it is a result that may be an error in disguise. written has the values that operations wrote.
+func (op *operation) claim(c cell, written map[string]bool) outcome {
+	f, role, suspect := op.invoke.F, hintedRoles[c.hint], false
+	switch {
+	case c.explicit:
+	case c.role == roleNone && role != roleNone && outcomeAs(role, c.value, f) != unrecognized:
+		return outcomeAs(role, c.value, f)
+	case c.role == roleNone && c.hint != hintCondition:
+		isCode := role == roleStatus && digits(c.value) && codeName.MatchString(c.name)
+		suspect = isCode && string(c.value) != "0" || c.hint == hintLevel && errorLevel.Match(c.value) ||
+			mentionsFailure(c.value, role != roleNone)
+	case op.status() != nil && op.status().role > roleResult: // It confirms the outcome.
+	case c.role == roleNone:
+		suspect = f != "read" && !events.IsZero(c.value)
+	case c.isResult() && f == "cas": // It may be the value that the cas found.
+		suspect = outcomeOfStatus(c.value, f) <= blank
+	case isQuery(f), written[string(c.value)]:
+	case isRead(f) && !c.isStatus: // Such as "ERR timeout". In a value, one word may be a value.
+		suspect = c.isResult() && isText(c.value) && outcomeOfWord(events.Unquoted(c.value)) > blank ||
+			(c.isResult() || c.role == roleValue) && slices.Contains(c.value, ' ') &&
+				mentionsFailure(c.value, true)
+	case c.isResult():
+		_, understood := op.row.says(c, f)
+		suspect = !understood && (string(c.value) == "false" || mentionsFailure(c.value, true) ||
+			c.isStatus && isText(c.value))
+	}
+	if suspect {
+		return indeterminate
+	}
+	return 0
+}
+
+// suspectedFailure is for cells that suggest that their operations did not succeed. Against a
+// violation, these operations become indeterminate. Against a pass, a definite outcome is believed.
+// A column that suggests it of every row is about something else, such as the name of a test.
+func (f *File) suspectedFailure(violated bool) *reading {
+	var written map[string]bool
+	if violated {
+		written = f.written()
+	}
+	claims := func(op *operation, c cell) bool {
+		if violated {
+			return op.claim(c, written) > succeeded
+		}
+		return c.role == roleNone && hintedRoles[c.hint] != roleNone && op.done.Type == events.OK &&
+			op.claim(c, nil) > succeeded && op.claim(c, nil).eventType(op.invoke.F) != events.Info
+	}
+	count := map[*column]int{}
+	for i := range f.ops {
+		for _, c := range f.ops[i].row.cells {
+			if claims(&f.ops[i], c) {
+				count[c.column]++
+			}
+		}
+	}
+	find := func(op *operation) int {
+		return slices.IndexFunc(op.row.cells, func(c cell) bool {
+			return count[c.column] > 0 && count[c.column] < len(f.ops) && claims(op, c)
+		})
+	}
+	op := f.first(func(op *operation) bool { return find(op) >= 0 })
+	if op == nil {
+		return nil
+	}
+	c := op.row.cells[find(op)]
+	ifSo, ifNot := `add a "status"`, c.as("")
+	if c.role != roleNone {
+		ifNot = c.as(c.role.String())
+	} else if role := hintedRoles[c.hint]; role != roleNone {
+		ifSo = "pass " + c.as(role.String())
+	}
+	return each(fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if it "+
+		"does, or else pass %s", c.column, op.invoke.Line, ifSo, ifNot), func(op *operation) {
+		if i := find(op); i >= 0 && violated {
+			op.lose()
+		} else if i >= 0 {
+			o := op.claim(op.row.cells[i], nil)
+			op.done.Type = o.eventType(op.invoke.F)
+			op.done.Value, _ = op.row.returned(op.invoke.F, o, nil)
+		}
+	})
+}
+
+// expiry is for a column such as ttl: a value or a lock may be gone, which no model knows.
+func (f *File) expiry() *reading {
+	var col *column
+	f.first(func(op *operation) bool {
+		for _, c := range op.row.cells {
+			if c.role == roleNone && c.hint == hintExpiry && !events.IsZero(c.value) {
+				col = c.column
+			}
+		}
+		return col != nil
+	})
+	if col == nil {
+		return nil
+	}
+	return each(fmt.Sprintf("what had expired according to %v, which no model knows: pass %s if "+
+		"nothing had", col, col.as("")), func(op *operation) {
+		switch f := op.invoke.F; {
+		case f == "acquire": // As if each had a lock of its own.
+			op.invoke.Key, op.done.Key = fmt.Sprint(op.invoke.Line, op.start), ""
+		case f == "release", f == "read" && events.IsNull(op.done.Value):
+			op.lose()
+		}
+	})
+}
+
+// keyCandidates returns a reading for each unused column that could be the key or a part of it:
+// those whose name suggests it, or else, if there is no key, any whose values repeat.
+func (f *File) keyCandidates(hinted bool) (all []*reading) {
+	if f.Form == FormSessions || f.ops == nil {
+		return nil
+	}
+	key := f.ops[0].row.find(roleKey).column
+	keyless := f.ops[0].invoke.Key == ""
+	values, count := map[*column]map[string]bool{}, map[*column]int{}
+	for i := range f.ops {
+		for _, c := range f.ops[i].row.cells {
+			if c.role != roleNone || c.explicit || (c.hint == hintKey) != hinted || !hinted && !keyless {
+				continue
+			}
+			if count[c.column]++; values[c.column] == nil {
+				values[c.column] = map[string]bool{}
+			}
+			values[c.column][string(c.value)] = true
+		}
+	}
+	for _, c := range f.schema.columns {
+		n := len(values[c])
+		if n > 1 && (hinted || count[c] == len(f.ops)) && (hinted && keyless || n < len(f.ops)) &&
+			len(all) < maxKeyCandidates {
+			all = append(all, each(keyQuestion(c, key), func(op *operation) {
+				op.invoke.Key += "\x00" + events.Unquoted(op.row.in(c))
+				op.done.Key = ""
+			}))
+		}
+	}
+	return all
+}
+
+func keyQuestion(c, key *column) string {
+	flag := c.as("key")
+	if key != nil {
+		flag += " " + key.as("key")
+	}
+	return fmt.Sprintf("whether %v is part of the key: pass %s if it is, or else %s", c, flag,
+		c.as(""))
+}
+
+// resultElsewhere is for a file in which every read returned null, while an unused column is
+// filled only for reads.
+func (f *File) resultElsewhere() *reading {
+	isAnswered := func(op *operation) bool { return isRead(op.invoke.F) && op.done.Type == events.OK }
+	hasResult := func(op *operation) bool { return isAnswered(op) && !events.IsNull(op.done.Value) }
+	if f.first(hasResult) != nil {
+		return nil
+	}
+	onlyReads := map[*column]bool{}
+	for i := range f.ops {
+		for _, c := range f.ops[i].row.cells {
+			if c.role == roleNone && !c.explicit && !events.IsNull(c.value) {
+				only, seen := onlyReads[c.column]
+				onlyReads[c.column] = isRead(f.ops[i].invoke.F) && (only || !seen)
+			}
+		}
+	}
+	at := slices.IndexFunc(f.schema.columns, func(c *column) bool { return onlyReads[c] })
+	if at < 0 {
+		return nil
+	}
+	c := f.schema.columns[at]
+	return each(fmt.Sprintf("whether %v is what the reads returned: pass %s if it is, or else %s", c,
+		c.as("result"), c.as("")), func(op *operation) {
+		if value := op.row.in(c); value != nil && isAnswered(op) {
+			if value, err := checked(value); err == nil {
+				op.done.Value = value
+			}
+		}
+	})
+}

@@ -1,0 +1,162 @@
+package reader
+
+import (
+	"math"
+	"slices"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// A timing is what a file says about when an operation ran.
+type timing uint8
+
+const (
+	exact      timing = iota
+	endOnly           // Its end, which start holds too.
+	sometime          // Some instant between its invocation and its response, which start holds.
+	startOrEnd        // Its duration, and an instant that is its start or its end.
+)
+
+// An operation is an invocation and its completion, held until all times are known.
+type operation struct {
+	invoke, done events.Event
+	start, end   instant
+	took         int64 // Its duration, if a column has it.
+	row          *row
+	timing       timing
+	anonymous    bool // It does not name its client.
+	single       bool // It is only its invoke event: a fault, or the initial state.
+}
+
+// finish sets the end of an operation. One that is indeterminate never ends, and vice versa.
+func (op *operation) finish(end instant) {
+	if op.end = end; op.done.Type == events.Info || end == never {
+		op.lose()
+	}
+}
+
+// isVague reports whether the file does not say how long an operation took.
+func (op *operation) isVague() bool { return op.timing == endOnly || op.timing == sometime }
+
+// lose makes an operation indeterminate.
+func (op *operation) lose() { op.done.Type, op.end = events.Info, never }
+
+// byStart returns the operations in the order of their starts.
+func byStart(ops []operation) []*operation {
+	sorted := make([]*operation, len(ops))
+	for i := range ops {
+		sorted[i] = &ops[i]
+	}
+	slices.SortStableFunc(sorted, func(a, b *operation) int { return a.start.compare(b.start) })
+	return sorted
+}
+
+// successive calls visit for each operation of a named client, and for the client's next one.
+func successive(ops []operation, visit func(op, next *operation)) {
+	latest := map[int]*operation{}
+	for _, op := range byStart(ops) {
+		if op.anonymous || op.single {
+			continue
+		}
+		if before := latest[op.invoke.Process]; before != nil {
+			visit(before, op)
+		}
+		latest[op.invoke.Process] = op
+	}
+}
+
+// place gives an interval to each operation whose timing is not exact: the widest that the file
+// allows, or else the narrowest. If each has a duration, the two readings are instead that its
+// time is its start, and that it is its end.
+func place(ops []operation, narrow bool) {
+	first, last, vague := int64(math.MaxInt64), int64(math.MinInt64), false
+	for i := range ops {
+		first, last = min(first, ops[i].start.ns), max(last, ops[i].start.ns)
+		vague = vague || ops[i].isVague()
+	}
+	latest := map[int]*operation{}
+	previous := map[int]int64{} // By client: the time in its latest row.
+	for _, op := range byStart(ops) {
+		at, open, client := op.start.ns, op.end == never, op.invoke.Process
+		switch {
+		case op.timing == exact:
+			continue
+		case op.timing == startOrEnd && !vague && narrow:
+			op.start.ns -= op.took
+		case op.timing == startOrEnd && !vague:
+			op.end.ns = at + op.took
+		case narrow:
+		case op.timing == startOrEnd:
+			op.start.ns, op.end.ns = at-op.took, at+op.took
+		default:
+			if op.start.ns = first - 1; op.timing == sometime {
+				op.end.ns = last + 1
+			}
+			if before := latest[client]; before != nil && !op.anonymous { // A client is sequential.
+				op.start.ns = min(previous[client]+1, at)
+				if before.end.ns > at && before.end != never {
+					before.end.ns = max(previous[client], at-1)
+				}
+			}
+			latest[client], previous[client] = op, at
+		}
+		if op.timing = exact; open {
+			op.end = never
+		}
+	}
+}
+
+// emit gives the events of operations to a sink in the order of their times. At equal times
+// invocations come first, because such operations are concurrent. A client that invokes while its
+// last operation may still run continues as a new process.
+func (f *File) emit(ops []operation, to Sink) error {
+	if slices.ContainsFunc(ops, func(op operation) bool { return op.timing != exact }) {
+		ops = slices.Clone(ops)
+		place(ops, false)
+	}
+	highest := 0
+	for i := range ops {
+		highest = max(highest, ops[i].invoke.Process)
+	}
+	type turn struct {
+		*operation
+		process int
+	}
+	latest := map[int]turn{} // By client.
+	invocations, completions := make([]turn, 0, len(ops)), make([]turn, 0, len(ops))
+	for _, op := range byStart(ops) {
+		client := op.invoke.Process
+		before, known := latest[client]
+		t := turn{op, client}
+		if !op.single {
+			if known && before.end.compare(op.start) >= 0 {
+				highest++
+				t.process, f.original[highest] = highest, client
+			} else if known {
+				t.process = before.process
+			}
+			latest[client] = t
+		}
+		if invocations = append(invocations, t); op.end != never {
+			completions = append(completions, t)
+		}
+	}
+	slices.SortStableFunc(completions, func(a, b turn) int { return a.end.compare(b.end) })
+	var e events.Event
+	for len(invocations)+len(completions) > 0 {
+		if len(completions) == 0 ||
+			len(invocations) > 0 && invocations[0].start.compare(completions[0].end) <= 0 {
+			t := invocations[0]
+			e, invocations = t.invoke, invocations[1:]
+			e.Process, e.Time = t.process, t.start.ns
+		} else {
+			t := completions[0]
+			e, completions = t.done, completions[1:]
+			e.Process, e.Time = t.process, t.end.ns
+		}
+		if err := to.Event(&e); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,114 @@
+package reader
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"errors"
+	"io"
+
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/internal/textfile"
+)
+
+// MaxLineBytes is the longest event, so that a wrong file cannot take all memory.
+const MaxLineBytes = 1 << 24
+
+const byteOrderMark = "\ufeff"
+
+var (
+	errCut     = errors.New("unexpected end: was the file cut off?") // A value ends past the window.
+	errLongRow = errors.New("row too long")
+)
+
+// A window is the part of a text at hand.
+type window struct {
+	in   io.Reader
+	buf  []byte
+	from int   // Where the part of buf begins that was not used yet.
+	line int   // Of buf[from], from 1.
+	err  error // Why there is no more.
+
+	tail  byte // The last byte that was read so far.
+	last  byte // The last byte of the input, if the last line has no line break; else 0.
+	inRow int  // How many bytes of the current CSV row were read.
+}
+
+// rest returns what was read and not used yet. It is overwritten by more.
+func (w *window) rest() []byte { return w.buf[w.from:] }
+
+// skip uses up n bytes.
+func (w *window) skip(n int) {
+	w.line += bytes.Count(w.buf[w.from:w.from+n], []byte("\n"))
+	w.from += n
+}
+
+// more reads on, and reports whether there was more. Each time the text at hand becomes about twice
+// as long. So a long value can be read again from its beginning each time, at little cost.
+func (w *window) more() bool {
+	rest := w.rest()
+	if w.err != nil {
+		return false
+	}
+	if len(rest) > MaxLineBytes {
+		w.err = events.Errorf(w.line, "longer than %d bytes: want one event after the other",
+			MaxLineBytes)
+		return false
+	}
+	if len(rest) > cap(w.buf)/2 || cap(w.buf) < 1<<16 { // A short file needs only a small window.
+		w.buf = make([]byte, len(rest), max(2*cap(w.buf), 1<<11))
+	}
+	w.buf = w.buf[:copy(w.buf[:cap(w.buf)], rest)]
+	w.from = 0
+	for begun := len(w.buf); w.err == nil && (len(w.buf) == begun || len(w.buf) < 2*begun); {
+		n, err := w.in.Read(w.buf[len(w.buf):cap(w.buf)])
+		w.buf, w.err = w.buf[:len(w.buf)+n], err
+		if n > 0 {
+			w.tail = w.buf[len(w.buf)-1]
+		}
+	}
+	if errors.Is(w.err, io.EOF) {
+		if w.tail > ' ' {
+			w.last = w.tail
+		}
+		w.buf = append(w.buf, '\n') // So that each word has an end.
+	}
+	return len(w.buf) > len(rest)
+}
+
+// Read implements io.Reader for encoding/csv. It never reads past the end of a line, so that line
+// stays exact, and it drops the byte-order mark of a file that was appended to another.
+func (w *window) Read(p []byte) (int, error) {
+	if len(w.rest()) == 0 && !w.more() {
+		return 0, cmp.Or(w.failed(), io.EOF)
+	}
+	if w.inRow > MaxLineBytes {
+		return 0, errLongRow
+	}
+	if w.inRow == 0 && bytes.HasPrefix(w.rest(), []byte(byteOrderMark)) {
+		w.skip(len(byteOrderMark))
+	}
+	text := w.rest()[:min(len(w.rest()), len(p))]
+	n := copy(p, text[:min(events.LineEnd(text, 0)+1, len(text))])
+	w.skip(n)
+	if w.inRow > 0 || len(bytes.TrimSpace(text[:n])) > 0 {
+		w.inRow += n
+	}
+	return n, nil
+}
+
+// failed returns the error that the text ended with, if it was not its end.
+func (w *window) failed() error {
+	switch {
+	case w.err == nil || errors.Is(w.err, io.EOF):
+		return nil
+	case errors.Is(w.err, io.ErrUnexpectedEOF): // Of what was compressed.
+		return events.Errorf(w.line, "%v", errCut)
+	case errors.Is(w.err, gzip.ErrChecksum):
+		return events.Errorf(w.line, "damaged gzip: %v", w.err)
+	case errors.Is(w.err, textfile.ErrCut):
+		return events.Errorf(0, "%v", w.err)
+	default:
+		return w.err
+	}
+}

@@ -1,0 +1,73 @@
+package history
+
+import (
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/search"
+)
+
+// retiringKeys returns transactions with blind writes on four live keys. A key is replaced after
+// a few writes. If stale is not 0, the read of that number returns an overwritten value.
+func retiringKeys(r *rand.Rand, n, stale int) []*simOp {
+	ops, live, values, reads := simSchedule(r, n), []int{0, 1, 2, 3}, map[int][]int{}, 0
+	for i, o := range ops {
+		o.f, o.end = "txn", "ok"
+		if o.at < float64(o.call) || o.at > float64(o.ret) {
+			o.end = "fail"
+		}
+		for j, slot := range r.Perm(len(live))[:2] {
+			s := simStep{f: pick(r, "r", "w"), key: live[slot], value: 2*i + j}
+			held := values[s.key]
+			if s.f == "r" && held != nil && o.end == "ok" {
+				if reads, s.saw = reads+1, held[len(held)-1:]; reads == stale {
+					s.saw = held[:len(held)-1]
+					s.saw = append([]int(nil), s.saw[:min(1, len(s.saw))]...)
+				}
+			} else if s.f == "w" && o.end == "ok" {
+				if values[s.key] = append(held, s.value); len(held) == 2 {
+					live[slot] += len(live)
+				}
+			}
+			o.steps = append(o.steps, s)
+		}
+	}
+	return ops
+}
+
+// The direct checker lets keys whose lifetimes do not overlap share a cell.
+func TestSharedCellsKeepTheVerdict(t *testing.T) {
+	verdicts := map[checker.Verdict]int{}
+	for seed := range short(80) {
+		r := rand.New(rand.NewPCG(uint64(seed), 2))
+		text, _ := simFile("kv", 0, retiringKeys(r, 400, seed%2*seed*2))
+		h := read(t, ModelKV, text)
+		require.Greater(t, len(h.Opening), 64)
+		got, _ := search.DirectJudge().Check(h, testBudget)
+		want := models.Table[ModelKV].Quick(h, testBudget).Verdict
+		require.Equal(t, want, got.Verdict, "seed "+strconv.Itoa(seed))
+		verdicts[want]++
+	}
+	require.Positive(t, verdicts[checker.Holds])
+	require.Positive(t, verdicts[checker.Violated])
+	require.Zero(t, verdicts[checker.Unknown])
+}
+
+// The search for an order of the writes stops with the budget, and goes on with a larger one.
+func TestBudgetBoundsTheSearchForAnOrderOfWrites(t *testing.T) {
+	for seed := uint64(0); seed < 50; seed++ {
+		text, _ := simFile("kv", 0, retiringKeys(rand.New(rand.NewPCG(seed, 3)), 400, 0))
+		h := read(t, ModelKV, text)
+		if r := models.Judge(h, 1); r.Verdict == checker.Unknown {
+			require.Contains(t, r.Reason, "raise --budget")
+			require.Equal(t, checker.Holds, models.Table[ModelKV].Quick(h, testBudget).Verdict)
+			return
+		}
+	}
+	t.Fatal("no history needed the search")
+}

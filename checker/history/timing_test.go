@@ -1,0 +1,147 @@
+package history
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/models"
+)
+
+// answersOf writes a line for each answer of a history, with what told says of when it ran.
+func answersOf(all []Event, told func(call, end int64) string) string {
+	var text strings.Builder
+	calls := map[int]Event{}
+	for _, e := range all {
+		call, answered := calls[e.Process]
+		if e.Type == Invoke {
+			calls[e.Process] = e
+		}
+		if !answered || e.Type == Invoke {
+			continue
+		}
+		delete(calls, e.Process)
+		value, how := call.Value, map[EventType]string{OK: "success", Fail: "failed", Info: "timeout"}
+		if e.F == "read" && e.Type == OK {
+			value = e.Value
+		}
+		if value == nil {
+			value = events.Null()
+		}
+		fmt.Fprintf(&text, `{"client":"c%d","op":%q,"key":%q,"value":%s,"outcome":%q,%s}`+"\n", e.Process,
+			e.F, call.Key, value, how[e.Type], told(call.Time+1, e.Time+1))
+	}
+	return text.String()
+}
+
+// A log without the calls gets the verdict that it has with them, or Unknown.
+func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
+	var samples [][]Event
+	var verdicts []checker.Verdict
+	rng, data := rand.New(rand.NewPCG(5, 5)), make([]byte, 40)
+	for range 700 {
+		randomise(rng, data)
+		all := generate(ModelRegister, data, 3, 8)
+		exact, err := models.ReadOpened(ModelRegister, "null", strings.NewReader(answersOf(all,
+			func(a, b int64) string { return fmt.Sprintf(`"start":%d,"end":%d`, a, b) })))
+		if err == nil { // Else it has no answers.
+			samples = append(samples, all)
+			verdicts = append(verdicts, models.Judge(exact, testBudget).Verdict)
+		}
+	}
+	for name, told := range map[string]func(call, end int64) string{
+		"an end": func(_, end int64) string { return fmt.Sprintf(`"end":%d`, end) },
+		"an end and how long": func(a, b int64) string {
+			return fmt.Sprintf(`"end":%d,"took":%d`, b, b-a)
+		},
+		"a moment": func(a, b int64) string {
+			return fmt.Sprintf(`"time":%d,"code":200`, (a+b)/2)
+		},
+		"its start and how long": func(a, b int64) string {
+			return fmt.Sprintf(`"time":%d,"took":%d`, a, b-a)
+		},
+		"how long, but not of all": func(a, b int64) string {
+			if a%3 > 0 {
+				return fmt.Sprintf(`"time":%d,"code":200`, b)
+			}
+			return fmt.Sprintf(`"time":%d,"took":%d`, a, b-a)
+		},
+		"its end and how long, called time": func(a, b int64) string {
+			return fmt.Sprintf(`"time":%d,"took":%d`, b, b-a)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			known := map[checker.Verdict]int{}
+			for i, all := range samples {
+				want := verdicts[i]
+				text := answersOf(all, told)
+				h, err := models.ReadOpened(ModelRegister, "null", strings.NewReader(text))
+				require.NoError(t, err, text)
+				got := models.Judge(h, testBudget).Verdict
+				if known[got]++; got != checker.Unknown {
+					require.Equal(t, want, got, text)
+				}
+			}
+			require.Greater(t, known[checker.Holds], 50, known)
+			require.Greater(t, known[checker.Violated], 50, known)
+		})
+	}
+}
+
+// Tables of a load tester, and of spreadsheets in other languages.
+func TestTablesOfOthersAreJudged(t *testing.T) {
+	for name, table := range map[string]string{
+		"JMeter": "timeStamp,elapsed,label,responseCode,threadName,success,URL,Latency," +
+			"\"key\",\"value\"\n" +
+			"1700000000100,5,put,200,Users 1-1,true,http://localhost/x,4,\"x\",\"1\"\n" +
+			"1700000000120,5,put,200,Users 1-1,true,http://localhost/x,4,\"x\",\"2\"\n" +
+			"1700000000140,5,get,200,Users 1-2,true,http://localhost/x,4,\"x\",\"SAW\"\n",
+		"German": "client;op;key;value;start;end;ok\r\nw1;put;x;1;1.000,10;1.000,11;WAHR\r\n" +
+			"w1;put;x;2;1.000,12;1.000,13;WAHR\r\nw2;get;x;SAW;1.000,14;1.000,15;WAHR\r\n",
+		"French": "client;op;key;value;start;end;ok\nw1;put;x;1;0,10;0,11;VRAI\n" +
+			"w1;put;x;2;0,12;0,13;VRAI\nw2;get;x;SAW;1\u202f000,14;1\u202f000,15;VRAI\n",
+	} {
+		for saw, want := range map[string]checker.Verdict{"2": checker.Holds, "1": checker.Violated} {
+			_, got := judgedAs(t, strings.ReplaceAll(table, "SAW", saw))
+			require.Equal(t, want, got, name)
+		}
+	}
+}
+
+func TestLogThatCouldMeanTwoThingsIsRefused(t *testing.T) {
+	const (
+		put   = `{"client":1,"op":"put",`
+		whole = put + `"value":1,"start":1,"end":2}`
+	)
+	for text, want := range map[string]string{
+		put + `"value":1,"start_time":1700000000.5,"response_time":5.0}`: "has no unit",
+		put + `"value":"#N/A","start":1,"end":2}`:                        "fix that cell",
+		whole + put + `"value":1}`:                                       `missing field "start"`,
+		whole + put + `"type":"invoke","value":1,"time":3}`:              "one form",
+	} {
+		_, err := models.Read(0, strings.NewReader(text))
+		require.ErrorContains(t, err, want)
+	}
+}
+
+// An unknown field may be the key. Then what looks like a violation may be none.
+func TestViolationDoesNotDependOnAFieldThatIsNotKnown(t *testing.T) {
+	for keys, want := range map[string]checker.Verdict{
+		"aba": checker.Unknown, // Each key has an order.
+		"aab": checker.Violated, "aaa": checker.Violated, "abc": checker.Violated,
+	} {
+		line := func(i int, f string, value int) string {
+			return fmt.Sprintf(`{"client":%d,"op":%q,"sku":%q,"value":%d,"start":%d,"end":%d}`, i, f,
+				keys[i:i+1], value, 10*i+1, 10*i+5)
+		}
+		h := read(t, 0, line(0, "put", 1)+line(1, "put", 2)+line(2, "get", 1))
+		r := models.Judge(h, testBudget)
+		require.Equal(t, want, r.Verdict, keys)
+		require.Equal(t, want == checker.Unknown, strings.Contains(r.Reason, "--field key=sku"))
+	}
+}
