@@ -282,7 +282,8 @@ func TestPathsOfOneKey(t *testing.T) {
 			{"client":2,"method":"GET","url":"`+tt.get+`","start":10,"end":15,"status":404}`))
 		if tt.wrong != "" {
 			require.EqualError(t, err, `line 1: field "url" is `+tt.wrong+
-				`, which has more than the key: pass --field key=COLUMN`)
+				`, which has more than the key: add a field with only the key, or name one with `+
+				"--field key=COLUMN")
 			continue
 		}
 		require.NoError(t, err)

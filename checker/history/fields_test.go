@@ -77,12 +77,15 @@ func TestLogsOfOtherTools(t *testing.T) {
 	}
 }
 
-// Rows are separated by spaces here.
+// Here a space separates rows, and a tab stands for a space.
 func TestRolesOfColumns(t *testing.T) {
 	const (
 		german  = "wer,was,wert,von,bis a,put,1,1,2 a,put,2,3,4 b,get,1,5,6"
 		tenants = "client,op,tenant,key,value,start,end 1,put,a,x,1,1,2 1,put,b,x,2,3,4 2,get,a,x,"
 		header  = "client,op,value,start,"
+		wrapped = `{"op":"put","value":1,"start":1,"end":2} ` +
+			`{"op":"get","result":{"value":1},"start":3,"end":4}`
+		anyFailure = header + "end,old,success 1,put,1,1,2,,true 1,cas,2,3,4,1,false 2,get,1,5,6,,true"
 	)
 	for _, tt := range []struct{ table, fields, want string }{
 		{german, "", "^refused.*--field"},
@@ -124,7 +127,36 @@ func TestRolesOfColumns(t *testing.T) {
 		{header + "end,result 1,put,a,1,2,ok 2,get,,3,4,a 2,get,,5,6,timeout", "", "^Unknown.*result"},
 		{header + "end,result 1,put,a,1,2,ok 2,get,a,3,4,b", "", "^refused.*--field result=result"},
 
+		{header + "end,output,response 1,put,a,1,2,,OK 1,put,b,3,4,,ERROR 2,get,,5,6,a,OK", "", "^Ok"},
+
+		{header + "end,response 1,put,a,1,2,OK 1,put,b,3,4,READONLY 2,get,,5,6,a", "", "^Unknown.*says"},
+		{header + "end,response 1,put,a,1,2,OK 1,put,b,3,4, 2,get,,5,6,a", "", "^Unknown.*line 3"},
+		{header + "end,response 1,put,a,1,2,OK 1,del,,3,4,1 2,get,,5,6,(nil)", "", "^Ok"},
+		{header + "end,got 1,put,a,1,2, 1,put,b,3,4, 2,get,b,5,6,a", "", "^Unknown.*result=got"},
+		{header + "end,got 1,put,a,1,2, 1,put,b,3,4, 2,get,b,5,6,a", "result=got", "^Illegal"},
+		{header + "end,via 1,put,a,1,2, 1,put,b,3,4, 2,get,b,5,6,n1", "", "^Ok"},
+		{wrapped, "", "^Unknown.*--field output=result"},
+		{wrapped, "output=result", "^Ok"},
+		{wrapped, "result=result.value", "^Ok"},
+
+		// Outcomes.
+		{anyFailure, "", "^Unknown.*--field swapped=success"},
+		{anyFailure, "swapped=success", "^Illegal"},
+		{anyFailure, "ok=success", "^Ok"},
+		{strings.Replace(anyFailure, "success", "ok", 1), "", "^Illegal"},
+		{header + "end,err 1,put,a,1,2,E0 1,put,b,3,4,E0 2,get,a,5,6,", "", "^Unknown.*no write succ"},
+		{
+			header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,,5,6,miss", "",
+			`(?s)^Ok.*Indeterminate by "err": 1 operation, the first with "miss"`,
+		},
+		{
+			header + "end,code 1,put,a,1,2,200 1,put,b,3,4,307 2,get,a,5,6,200", "error=code",
+			"^Ok.* 1 open",
+		},
+
 		// Durations.
+		{header + "end 1,put,a,2026-01-01T10:00:00Z,0001-01-01T00:00:00Z", "", "^Unknown.* 1 open"},
+		{"Client\tID,Op,Value,Start\tTime,End\tTime 1,put,a,1,2 2,get,b,3,4", "", "^Illegal"},
 		{header + "latency 1,put,1,10,2000 1,put,2,20,2000 2,get,1,30,2000", "", "^Unknown.*overlap"},
 		{
 			header + "latency 1,put,1,10,2000 1,put,2,20,2000 2,get,1,30,2000",
@@ -142,7 +174,7 @@ func TestRolesOfColumns(t *testing.T) {
 		{"client,op,value,ts,took 1,put,1,1,1 2,put,2,20,15 3,get,1,30,1", "start=ts", "^Ok"},
 		{"client,op,value,ts,took 1,put,1,1,1 2,put,2,20,15 3,get,1,30,1", "end=ts", "^Illegal"},
 	} {
-		text := strings.ReplaceAll(tt.table, " ", "\n") + "\n"
+		text := strings.NewReplacer(" ", "\n", "\t", " ").Replace(tt.table) + "\n"
 		require.Regexp(t, tt.want, textReport(t, text, ReadOptions{Fields: tt.fields}), "%v", tt)
 	}
 }
@@ -197,6 +229,8 @@ func TestCompletionsHonorOutcomeFields(t *testing.T) {
 		`"type":"return","status":"timeout"`: "^Ok.* 1 open",
 		`"type":"fail","error":"timed out"`:  "^Ok.* 1 open",
 		`"type":"fail","error":"no"`:         "^Ok.* 1 failed",
+		`"type":"ok","error":"retried"`:      "^Unknown.*--field error=-",
+		`"type":"return","response":"ERROR"`: "^Ok.* 1 open",
 		`"type":"return","result":"fail"`:    "^Ok.* 1 failed",
 	} {
 		require.Regexp(t, want, textReport(t, lines(
@@ -206,8 +240,9 @@ func TestCompletionsHonorOutcomeFields(t *testing.T) {
 		), ReadOptions{}), completion)
 	}
 	for completion, want := range map[string]string{
-		`"value":1,"found":true`: "^Ok", `"value":1,"found":false`: "^Illegal",
-		`"status":404`: "^Illegal",
+		`"value":1,"found":true`: "^Ok", `"value":0,"found":false`: "^Illegal",
+		`"value":1,"found":false`: "^Unknown.*found=-",
+		`"status":404`:            "^Illegal",
 		`"value":1,"request":{"method":"POST"},"response":"body","rtt":1,"latency":2`: "^Ok",
 		`"value":1,"result":true`: "^Ok",
 		`"value":null,"result":1`: "^Ok", `"value":1,"result":"ok"`: "^Ok",
@@ -322,6 +357,7 @@ func TestSpansThatAreOneOperation(t *testing.T) {
 		span(3, 2, 3, "get", one, 30):                                     "^Illegal.* of 3 op",
 		span(3, 0, 3, "kv.KV/Get", one+`,{"rpc.method":"Get"}`, 30):       "^Illegal",
 		span(3, 0, 3, "get", one+`,{"http.request.method":"POST"}`, 30):   "^Illegal",
+		span(3, 0, 3, "kv.get", one, 30):                                  "^Illegal",
 		span(3, 0, 3, "store", one, 30):                                   `^refused.*unknown f "store"`,
 		`{"client":1,"op":"get","key":"x","value":1,"start":30,"end":31}`: "^refused.*one form",
 	} {
@@ -438,8 +474,10 @@ func TestInputPastALimitIsRefused(t *testing.T) {
 		{table + `0,put,5" disk,1,2` + "\n", "0,put,1,1,2\n", `line 2: not CSV: bare "`, false},
 		{table + `0,put,"5 disk,1,2` + "\n", strings.Repeat("x", 999) + "\n", "line 2: this row", false},
 		{"{" + names.String() + `"op":"get"}`, "\n", "more than 100000 different field names", true},
-		{"", `{"process":"nemesis","type":"info"}` + "\n", "more than 1000000 fault events", true},
-		{"0 :invoke :write 1\n", ":nemesis :info :kill nil\n", "more than 1000000 fault events", true},
+		{`{"process":0,` + strings.Repeat(`"ok":true,`, 100) + "}", "\n", "more than 100 fields", false},
+		{`{"type":"ok","f":"read"}`, `{"process":"chaos","type":"info"}`, "100000 fault events", true},
+		{"", `{"process":"nemesis","type":"info"}` + "\n", "more than 100000 fault events", true},
+		{"0 :invoke :write 1\n", ":nemesis :info :kill nil\n", "more than 100000 fault events", true},
 	} {
 		if !tt.slow || !testing.Short() {
 			_, err := Read(0, io.MultiReader(strings.NewReader(tt.first), &endless{text: tt.repeated}))

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,14 +57,9 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 			}
 		}
 	}
-	for _, c := range f.schema.columns { // These need no replay, so they work for streams.
-		switch {
-		case c.explicit:
-		case !violated && c.deniesReads && !c.onWrites:
-			all = append(all, Ambiguity{Question: fmt.Sprintf("whether false in %v means that a read "+
-				"failed or that it found nothing: pass %s or %s", c, c.as("ok"), c.as("found"))})
-		case violated && c.varies && !txns:
-			all = append(all, Ambiguity{Question: keyQuestion(c, nil)})
+	for _, c := range f.schema.columns {
+		if question := f.doubtAbout(c, violated, txns); question != "" {
+			all = append(all, Ambiguity{Question: question})
 		}
 	}
 	if violated && f.unknownSpan != "" {
@@ -82,17 +78,85 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 		add(false, f.suspectedFailure(false))
 		return all
 	}
+	if question := f.wrappedResults(); question != "" {
+		all = append(all, Ambiguity{Question: question})
+	}
 	if !txns {
 		add(true, f.keyCandidates(false)...)
 	}
 	lenient := slices.DeleteFunc([]*reading{
 		f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(), f.spellings(),
-		f.truncation(), f.rounded(),
+		f.truncation(), f.rounded(), f.failedRequests(),
 	}, func(r *reading) bool { return r == nil })
 	if add(true, lenient...); len(lenient) > 1 {
 		add(true, together(lenient))
 	}
 	return all
+}
+
+// doubtAbout returns a question about a column that its usage alone raises, or "". It needs no
+// replay, so it works for a stream too.
+func (f *File) doubtAbout(c *column, violated, txns bool) string {
+	ask := func(whether, ifSo, ifNot string) string {
+		return fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo),
+			c.as(ifNot))
+	}
+	switch {
+	case c.explicit:
+	case violated && c.varies && !txns:
+		return keyQuestion(c, nil)
+	case violated && c.deniesCAS && f.Form != FormRecords && c.reportsFailures():
+		return casQuestion(c)
+	case violated && c.erases:
+		return ask("overrules the value of a read", "found", "")
+	case violated:
+	case c.deniesRead && !c.onWrites:
+		return ask("is false for a read that found nothing", "found", "ok")
+	case c.overrules:
+		return ask("overrules the type ok", "error", "")
+	case c.lostWrites > 1 && c.lostWrites == f.writes:
+		return ask("is right that no write succeeded", c.role.String(), "")
+	}
+	return ""
+}
+
+// reportsFailures reports whether false in an ok column may stand for any failure.
+func (c *column) reportsFailures() bool {
+	return c.deniesWrite || c.deniesRead || c.onWrites && c.rank <= 0
+}
+
+func casQuestion(c *column) string {
+	return fmt.Sprintf("whether false in %v means that the comparison of a cas failed: pass %s if "+
+		"so, or %s if it stands for any failure", c, c.as("swapped"), c.as("ok"))
+}
+
+// failedRequests is for a cas whose false may not be the answer of its comparison.
+func (f *File) failedRequests() *reading {
+	at := slices.IndexFunc(f.schema.columns, func(c *column) bool {
+		return c.deniesCAS && c.reportsFailures()
+	})
+	if at < 0 {
+		return nil
+	}
+	c := f.schema.columns[at]
+	return loseIf(casQuestion(c), func(op *operation) bool {
+		return op.invoke.F == "cas" && outcomeOfFlag(op.row.in(c)) == denied
+	})
+}
+
+// wrappedResults returns a question if reads returned objects, though no operation wrote one.
+func (f *File) wrappedResults() string {
+	isObject := func(value []byte) bool { return bytes.HasPrefix(value, []byte("{")) }
+	op := f.first(func(op *operation) bool {
+		c := op.row.find(roleResult)
+		return op.invoke.F == "read" && isObject(c.value) && !c.explicit
+	})
+	if op == nil || f.first(func(op *operation) bool { return isObject(op.invoke.Value) }) != nil {
+		return ""
+	}
+	c := op.row.find(roleResult)
+	return fmt.Sprintf("whether the objects in %v only wrap what was read: pass %s if so, or else %s",
+		c.column, c.as("output"), c.as("result"))
 }
 
 func (f *File) replay(r *reading) func(Sink) error {

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"strconv"
@@ -177,10 +178,12 @@ func (c *clock) interval(r *row, op *operation) (err error) {
 	return err
 }
 
-// end reads when the response came. Null, 0, a negative number and the end of time mean never.
+// end reads when the response came. Null, 0, a negative number, Go's zero time and the end of time
+// mean never.
 func (c *clock) end(r *row, start, end cell, began instant) (instant, error) {
 	number, err := strconv.ParseFloat(events.Unquoted(end.value), 64)
-	if events.IsNull(end.value) || err == nil && !(number > 0 && number < math.MaxInt64/2) {
+	if events.IsNull(end.value) || bytes.HasPrefix(end.value, []byte(`"0001-01-01`)) ||
+		err == nil && !(number > 0 && number < math.MaxInt64/2) {
 		return never, nil
 	}
 	if min(start.unit, end.unit) == 0 && start.unit != end.unit &&

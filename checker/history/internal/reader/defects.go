@@ -12,28 +12,17 @@ import (
 
 // These readings are for defects that logs often have. Each can only excuse a violation.
 
-// status returns the column in which a row says that it got a response, or nil.
-func (op *operation) status() *column {
-	for _, c := range op.row.cells {
-		if (c.role == roleStatus || c.role == roleOK || c.role == roleSwapped || c.isStatus) &&
-			!events.IsNull(c.value) || c.role == roleOutput && c.value[0] == '{' {
-			return c.column
-		}
-	}
-	return nil
-}
-
 // missingStatus is for a row without the status that others of its operation have when they
 // succeed. A client that got no response may have left it out.
 func (f *File) missingStatus() *reading {
 	usual := map[string]*column{} // By operation.
 	for i := range f.ops {
 		if op := &f.ops[i]; op.done.Type == events.OK && usual[op.invoke.F] == nil {
-			usual[op.invoke.F] = op.status()
+			usual[op.invoke.F] = op.status
 		}
 	}
 	lacks := func(op *operation) bool {
-		return op.done.Type == events.OK && usual[op.invoke.F] != nil && op.status() == nil
+		return op.done.Type == events.OK && usual[op.invoke.F] != nil && op.status == nil
 	}
 	op := f.first(lacks)
 	if op == nil {

@@ -104,7 +104,9 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 			c = &client{process: e.Process}
 			p.clients[e.Process] = c
 		}
-		c.f = e.F
+		if c.f = e.F; isWrite(e.F) {
+			p.file.writes++
+		}
 	}
 	f := e.F
 	if c != nil {
@@ -125,10 +127,13 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 // complete applies the result and the outcome columns of a completion to its event.
 func (p *parser) complete(r *row, f string, e *events.Event) error {
 	for _, c := range r.cells {
-		if c.role == roleResult && (isRead(f) || f == "txn") && !c.explicit {
-			// Beside a value, a word such as "ok" is no value. A stream cannot look further ahead.
-			c.isStatus = c.isStatus || isOutcome(c.value) && !events.SameJSON(c.value, e.Value) &&
-				(isText(c.value) && e.Value != nil || !events.IsZero(e.Value))
+		// A stream cannot look ahead. A result is no value from the first read on that has an outcome
+		// in it and its value elsewhere, or that has an outcome in it as writes had.
+		if c.isResult() && !c.explicit && (isRead(f) || f == "txn") &&
+			!events.SameJSON(c.value, e.Value) {
+			c.isStatus = c.isStatus ||
+				isText(c.value) && isOutcome(c.value) && (e.Value != nil || c.onWrites) ||
+				!events.IsZero(e.Value) && isRead(f) && (isOutcome(c.value) || c.role == roleOutput)
 		}
 	}
 	o, err := r.outcome(f, e.Type)

@@ -50,14 +50,19 @@ func (s *schema) inferRole(c *column, name string) {
 // resolve leaves each role with one column of a row. The loser has no role in any row.
 func (s *schema) resolve(r *row) error {
 	var holder [numRoles]*column
+	used := 0
 	for _, c := range r.cells {
 		if c.role == roleTimeout && !c.explicit && outcomeOfFlag(c.value) == unrecognized { // A setting.
 			c.role = roleNone
 		}
+		if c.role == roleNone {
+			continue
+		}
 		rival := holder[c.role]
-		switch {
-		case c.role == roleNone:
-		case rival == nil, c.role >= roleResult, c.role == roleKey && s.keyParts > 1:
+		switch used++; {
+		case used > maxUsedCells:
+			return r.errorf("more than %d fields of this row have a role: remove some", maxUsedCells)
+		case rival == nil, c.role >= roleInput, c.role == roleKey && s.keyParts > 1:
 			holder[c.role] = c.column
 		case strings.EqualFold(rival.name, c.name):
 			return r.errorf("field %q twice", firstWord(roleNames[c.role]))
@@ -85,7 +90,7 @@ func outranks(a, b *column) bool {
 // dropRecordRoles takes the role from columns of an event that only a record has a use for.
 func dropRecordRoles(r *row) {
 	for _, c := range r.cells {
-		if !c.explicit && (c.role >= roleAmount && c.role <= roleOutput || c.parent.parent != nil) {
+		if !c.explicit && (c.role >= roleAmount && c.role <= roleInput || c.parent.parent != nil) {
 			c.role = roleNone
 		}
 	}

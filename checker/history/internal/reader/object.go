@@ -47,8 +47,8 @@ func (p *parser) object(text []byte) (end int, err error) {
 		p.maps = true
 		return end, nil
 	case !hasRole && p.form == 0:
-		return 0, p.errorf("no field of this object is that of an operation: %s; or name the fields "+
-			"with --field", WantEvents)
+		return 0, p.errorf("no field of this object is that of an operation: %s; remove the object, or "+
+			"name its fields with --field", WantEvents)
 	default:
 		return end, p.row(p.in.line, form)
 	}

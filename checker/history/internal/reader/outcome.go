@@ -67,7 +67,7 @@ func outcomeOfWord(word string) outcome {
 	if word == "" || word == "-" {
 		return blank
 	}
-	return outcomes.of(strings.Trim(strings.ReplaceAll(word, " ", ""), "<>()"))
+	return outcomes.of(strings.Trim(word, "<>()"))
 }
 
 // outcomeOfFlag is outcomeOfWord for a column in which 1 and 0 stand for true and false.
@@ -145,8 +145,20 @@ func (r *row) says(c cell, f string) (outcome, bool) {
 		return 0, false
 	case c.role == roleTimeout && string(c.value) == "1" && !c.explicit: // A flag, or one second?
 		return unrecognized, true
+	case c.role == roleOK && c.explicit && f == "cas" && outcomeOfFlag(c.value) == denied:
+		return indeterminate, true // The role swapped is for the answer of the comparison.
+	case c.role == roleError && c.explicit && outcomeOfStatus(c.value, f) > denied,
+		c.role == roleError && c.explicit && digits(c.value) && outcomeOfStatus(c.value, f) == succeeded:
+		return outcomeOfStatus(c.value, f), true // A status, in which anything unknown is an error.
 	case c.role > roleResult:
 		return outcomeAs(c.role, c.value, f), true
+	case c.role == roleOutput && isRead(f) && r.get(roleValue) != nil && len(c.value) > 2 &&
+		isText(c.value) && !c.isStatus && !c.explicit: // Beside a value, it may be "(nil)" or "timeout".
+		o := outcomeOfStatus(c.value, f)
+		if o == blank {
+			o = notFound
+		}
+		return o, o >= notFound
 	case !c.isResult(), !c.isStatus && (isRead(f) || isQuery(f)):
 		return 0, false
 	}
@@ -163,12 +175,16 @@ func (r *row) says(c cell, f string) (outcome, bool) {
 // record. An unrecognized word is an error, because a guess could decide the verdict.
 func (r *row) outcome(f string, stated events.EventType) (outcome, error) {
 	worst, timedOut, noStatus := blank, false, false
+	var cause cell
 	if stated == events.Fail {
 		worst = failed
 	}
 	// Unlike "return", the types "ok" and "fail" say by themselves how the operation ended.
 	certain := stated == events.Fail ||
 		stated != 0 && normalize(events.Unquoted(r.get(roleType))) == "ok"
+	if c := r.find(roleFound); isRead(f) && outcomeOfFlag(c.value) == denied {
+		c.erases = c.erases || stated != 0 && !events.IsZero(r.get(roleValue))
+	}
 	for _, c := range r.cells {
 		o, relevant := r.says(c, f)
 		switch {
@@ -180,16 +196,43 @@ func (r *row) outcome(f string, stated events.EventType) (outcome, error) {
 				events.Clip(string(c.value), events.ShortText), events.Clip(f, events.ShortText),
 				c.as("error"), c.as(""))
 		}
-		worst = max(worst, o)
+		if o > worst || cause.column == nil {
+			worst, cause = max(worst, o), c
+		}
 		noStatus = noStatus || o == blank && (c.role == roleStatus || c.role == roleOK)
-		timedOut = timedOut || o == indeterminate && (c.role == roleTimeout ||
+		timeout := o == indeterminate && (c.role == roleTimeout ||
 			outcomeOfFlag(c.value) == indeterminate || noResponse.Match(c.value))
-		c.onWrites = c.onWrites || !isRead(f) && f != "cas"
-		c.deniesReads = c.deniesReads || o == denied && f == "read" && events.IsZero(r.get(roleError))
+		timedOut = timedOut || timeout
+		c.overrules = c.overrules || certain && stated == events.OK && c.role == roleError &&
+			o == indeterminate && !timeout
+		c.onWrites = c.onWrites || isWrite(f)
+		c.deniesRead = c.deniesRead || o == denied && f == "read" && events.IsZero(r.get(roleError))
+		c.deniesWrite = c.deniesWrite || o == denied && isWrite(f)
+		c.deniesCAS = c.deniesCAS || o == denied && f == "cas" && c.role == roleOK
 	}
 	// Many clients say "failed" after a timeout, and one without a response has no status to write.
 	if timedOut && (stated != events.Fail || !isRead(f)) || noStatus && worst == blank && stated == 0 {
-		return indeterminate, nil
+		worst = indeterminate
+	}
+	if worst.eventType(f) == events.Info {
+		if cause.lost++; cause.lost == 1 {
+			cause.sample = events.Clip(string(cause.value), events.ShortText)
+		}
+		if isWrite(f) && !timedOut {
+			cause.lostWrites++
+		}
 	}
 	return worst, nil
+}
+
+// status returns the column in which a row says that it got a response, or nil.
+func (r *row) status() *column {
+	for _, c := range r.cells {
+		if (c.role == roleStatus || c.role == roleOK || c.role == roleSwapped || c.isStatus) &&
+			!events.IsNull(c.value) || c.isResult() && isText(c.value) && isOutcome(c.value) ||
+			c.role == roleOutput && c.value[0] == '{' {
+			return c.column
+		}
+	}
+	return nil
 }

@@ -121,8 +121,11 @@ func TestReadThatFoundNothingSawNull(t *testing.T) {
 func TestFileSaysWhichFieldsWereUsed(t *testing.T) {
 	all := scanned(t, `{"client":1,"op":"put","name":"a","value":1,"start":1,"response_time":5,
 		"result":"ok","timeout":5000,"meta":{"host":"h"}}`)
-	require.Equal(t, []string{"Read: client as process, op as operation, value, start, " +
-		"response_time as duration, result as status. Not used: name, timeout, meta."}, all.file.Notes())
+	require.Equal(t, []string{
+		"Read: client as process, op as operation, value, start, " +
+			"response_time as duration, result as status. Not used: name, timeout, meta.",
+		`A bare number in "response_time" has the unit of the times.`,
+	}, all.file.Notes())
 	all = scanned(t, "client,op,value,start,end\n1,put,1,1,5\n1,put,2,3,7\n")
 	require.Contains(t, all.file.Notes(), "1 operation ended after the same client began its "+
 		"next one.")

@@ -72,9 +72,12 @@ func (p *parser) record(r *row, op *operation) (err error) {
 	if err := p.decodeHead(r, events.Invoke, e); err != nil {
 		return err
 	}
-	if e.F == "" {
+	if c := r.find(roleF); e.F == "" && !events.IsZero(c.value) || string(c.value) == "0" {
+		return r.errorf("field %v is %s: want a word such as write or read, or check your own model in "+
+			"Go with history.FromPorcupine", c.column, kindOf(c.value))
+	} else if e.F == "" {
 		return r.errorf(`this row has no operation: want a word such as write or read in the field ` +
-			`"op", or pass --field op=COLUMN; history.FromPorcupine checks any model in Go`)
+			`"op", or pass --field op=COLUMN; or remove the row`)
 	}
 	if path := r.find(rolePath); path.value != nil && r.get(roleKey) == nil {
 		if e.Key, err = pathKey(r, path, e.F); err != nil {
@@ -82,6 +85,9 @@ func (p *parser) record(r *row, op *operation) (err error) {
 		}
 	}
 	op.row, op.done, op.anonymous = r, *e, events.IsNull(r.get(roleProcess))
+	if op.status = r.status(); isWrite(e.F) {
+		p.file.writes++
+	}
 	value := p.argument(r, e.F)
 	if !isRead(e.F) {
 		e.Value = r.request(e.F, value)
@@ -186,7 +192,8 @@ func pathKey(r *row, c cell, f string) (string, error) {
 	if hasQuery || slices.ContainsFunc(segments[:len(segments)-1], func(segment string) bool {
 		return operationName(segment) == f
 	}) {
-		return "", r.errorf("field %v is %s, which has more than the key: pass --field key=COLUMN",
+		return "", r.errorf("field %v is %s, which has more than the key: add a field with only the "+
+			"key, or name one with --field key=COLUMN",
 			c.column, events.Quoted(events.Unquoted(c.value)))
 	}
 	return path, nil

@@ -28,10 +28,10 @@ const (
 	roleStart
 	roleEnd
 	roleDuration
-	roleInput  // An object with more columns, or the list of a transaction's steps.
-	roleOutput // An object with more columns, or else a result.
 
 	// Several columns may share each of the following roles.
+	roleInput  // An object with more columns, or the list of a transaction's steps.
+	roleOutput // An object with more columns, or else a result.
 	roleResult // What the operation returned.
 	roleStatus
 	roleOK
@@ -135,6 +135,9 @@ func isRead(f string) bool {
 	return f == "read" || f == "dequeue" || f == "drain" || f == "generate"
 }
 
+// isWrite reports whether an operation returns nothing, and cannot fail a comparison.
+func isWrite(f string) bool { return !isRead(f) && !isQuery(f) && f != "cas" }
+
 // isQuery reports whether an operation has an argument and also returns a value.
 func isQuery(f string) bool {
 	switch f {
@@ -163,7 +166,7 @@ func (v vocabulary[T]) of(word string) T { return v[normalize(word)] }
 // normalize returns a word in lower case, without separators.
 func normalize(word string) string {
 	return strings.Map(func(c rune) rune {
-		if c == '-' || c == '_' {
+		if c == '-' || c == '_' || c == ' ' {
 			return -1
 		}
 		return unicode.ToLower(c)

@@ -34,7 +34,7 @@ const WantEvents = `want one event a line, ` +
 const mixedForms = "not in the form of the events before: want one form in a file"
 
 // MaxFaults bounds the fault events of a file, which are all kept for the picture.
-const MaxFaults = 1_000_000
+const MaxFaults = 100_000
 
 // TooManyFaults is the error of a file that exceeds MaxFaults.
 func TooManyFaults(line int) error {
@@ -53,6 +53,7 @@ type File struct {
 
 	anonymous   bool    // Some operations do not name their client.
 	rounding    int64   // How much later than start plus duration an operation may have ended.
+	writes      int     // How many writes were invoked.
 	overlaps    int     // How many operations ended after their client began the next.
 	unknownSpan string  // The name of a span that was left out, though it has an operation's key.
 	truncated   *column // That of the last cell of a table, if the cell may be cut off.
@@ -94,6 +95,15 @@ func (f *File) Notes() (notes []string) {
 	if f.windows1252 > 0 {
 		notes = append(notes,
 			fmt.Sprintf("Read as Windows-1252, as line %d is not UTF-8.", f.windows1252))
+	}
+	for _, c := range f.schema.columns {
+		if c.lost > 0 {
+			notes = append(notes, fmt.Sprintf("Indeterminate by %v: %s, the first with %s.", c,
+				events.Counted(c.lost, "operation"), c.sample))
+		}
+		if c.role == roleDuration && c.unit == 0 {
+			notes = append(notes, fmt.Sprintf("A bare number in %v has the unit of the times.", c))
+		}
 	}
 	if f.overlaps > 0 {
 		notes = append(notes, events.Counted(f.overlaps, "operation")+
@@ -282,7 +292,8 @@ func (p *parser) row(line int, form Form) error {
 			return p.stream(&r)
 		}
 	}
-	if bytes.HasSuffix(r.get(roleProcess), []byte(`nemesis"`)) {
+	if process := r.get(roleProcess); bytes.HasSuffix(process, []byte(`nemesis"`)) ||
+		isText(process) && bytes.HasSuffix(r.get(roleType), []byte(`info"`)) {
 		if p.faults++; p.faults > MaxFaults {
 			return TooManyFaults(line)
 		}

@@ -10,8 +10,10 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// maxColumns bounds the number of distinct field names in a file.
-const maxColumns = 100_000
+const (
+	maxColumns   = 100_000 // Distinct field names in a file.
+	maxUsedCells = 100     // Cells with a role in a row.
+)
 
 // A column is a field name of the file, with the role that it has in every row.
 type column struct {
@@ -26,9 +28,21 @@ type column struct {
 	isStatus bool  // A result that says how a read ended, and not what it returned.
 	hint     hint  // What its name suggests if it has no role.
 
-	deniesReads, onWrites bool   // It is false for a read, and it has the outcome of a write.
-	sample                string // In a stream without a key, its first value if it may be the key.
-	varies                bool   // Then: there was another value too.
+	usage
+}
+
+// usage is what the rows so far have shown of a column. It raises doubts, and decides nothing.
+type usage struct {
+	onWrites  bool // It has the outcome of a write.
+	overrules bool // It has an error other than a timeout, in an event of type ok.
+	erases    bool // It says that a read with a value found nothing.
+
+	deniesRead, deniesWrite, deniesCAS bool // It is false for such an operation.
+
+	lost       int    // How many operations it has made indeterminate.
+	lostWrites int    // How many of them are writes that did not time out.
+	sample     string // The first value that did. If it may be the key of a stream, its first value.
+	varies     bool   // In the latter case, it had another value too.
 }
 
 // A cell is the value of a column in one row.
@@ -137,12 +151,16 @@ func (s *schema) column(parent *column, name string) *column {
 	if parent.parent != nil {
 		c.name = parent.name + "." + name
 	}
+	inside := func(a assignment) bool { return strings.HasPrefix(a.column, c.name+".") }
 	if i := s.assigned(c.name); i >= 0 {
 		c.role, c.unit, c.explicit = s.explicit[i].role, s.explicit[i].unit, true
 	} else if s.inferRole(c, name); c.role != roleNone && c.role <= roleResult {
 		if slices.ContainsFunc(s.explicit, func(a assignment) bool { return a.role == c.role }) {
 			c.role, c.explicit = roleNone, true // The user has given its role to another column.
 		}
+	}
+	if c.role != roleInput && c.role != roleOutput && slices.ContainsFunc(s.explicit, inside) {
+		c.role, c.explicit = roleNone, false // An object whose fields --field names.
 	}
 	if parent.children == nil {
 		parent.children = map[string]*column{}
@@ -208,6 +226,9 @@ func list(names []string) string {
 	}
 	return text
 }
+
+// isUnused reports whether a column has no role, although the user has not dismissed it.
+func (c *column) isUnused() bool { return c.role == roleNone && !c.explicit }
 
 // String returns the name of the column in quotes, for a message.
 func (c *column) String() string { return events.Quoted(c.name) }

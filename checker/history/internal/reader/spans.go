@@ -151,7 +151,8 @@ func (p *parser) span(text []byte) (err error) {
 		}
 	}
 	own := &p.schema.json
-	names, failed, coded := []string{firstWord(e.Name + e.OperationName)}, e.failed(), false
+	var names, methods []string
+	failed, coded := e.failed(), false
 	for _, a := range slices.Concat(e.Attributes, e.Tags) {
 		value, role := a.value, roles.of(attributeName(a.key))
 		text := events.Unquoted(value)
@@ -159,10 +160,10 @@ func (p *parser) span(text []byte) (err error) {
 		switch {
 		case p.schema.assigned(a.key) >= 0:
 		case role == roleF && strings.HasPrefix(a.key, "http."):
-			names = append(names, text)
+			methods = append(methods, text)
 			continue
 		case role == roleF:
-			names = slices.Insert(names, 0, text[strings.LastIndexByte(text, '/')+1:])
+			names = append(names, text)
 			continue
 		case a.key == "error.type" || a.key == "otel.status_code" || a.key == "error" && text == "true":
 			failed = failed || text != "OK"
@@ -172,6 +173,10 @@ func (p *parser) span(text []byte) (err error) {
 		}
 		coded = coded || role == roleStatus && outcomeOfStatus(value, "cas") > succeeded
 		add(&p.schema.attributes, a.key, value)
+	}
+	names = slices.Concat(names, []string{firstWord(e.Name + e.OperationName)}, methods)
+	for i, name := range names { // Such as kv.put, or kv.Store/Put.
+		names[i] = name[strings.LastIndexAny(name, "./")+1:]
 	}
 	known := slices.IndexFunc(names, func(name string) bool { return operations.of(name) > 0 })
 	add(own, "operation", events.Marshal(names[max(known, 0)]))

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"paxoscommit/checker/history/internal/events"
 )
@@ -88,7 +89,7 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 		isCode := role == roleStatus && digits(c.value) && codeName.MatchString(c.name)
 		suspect = isCode && string(c.value) != "0" || c.hint == hintLevel && errorLevel.Match(c.value) ||
 			mentionsFailure(c.value, role != roleNone)
-	case op.status() != nil && op.status().role > roleResult: // It confirms the outcome.
+	case op.status != nil && op.status.role > roleResult: // It confirms the outcome.
 	case c.role == roleNone:
 		suspect = f != "read" && !events.IsZero(c.value)
 	case c.isResult() && f == "cas": // It may be the value that the cas found.
@@ -101,7 +102,7 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 	case c.isResult():
 		_, understood := op.row.says(c, f)
 		suspect = !understood && (string(c.value) == "false" || mentionsFailure(c.value, true) ||
-			c.isStatus && isText(c.value))
+			(c.isStatus || c.onWrites) && isText(c.value))
 	}
 	if suspect {
 		return indeterminate
@@ -196,7 +197,7 @@ func (f *File) keyCandidates(hinted bool) (all []*reading) {
 	values, count := map[*column]map[string]bool{}, map[*column]int{}
 	for i := range f.ops {
 		for _, c := range f.ops[i].row.cells {
-			if c.role != roleNone || c.explicit || (c.hint == hintKey) != hinted || !hinted && !keyless {
+			if !c.isUnused() || (c.hint == hintKey) != hinted || !hinted && !keyless {
 				continue
 			}
 			if count[c.column]++; values[c.column] == nil {
@@ -227,24 +228,21 @@ func keyQuestion(c, key *column) string {
 		c.as(""))
 }
 
-// resultElsewhere is for a file in which every read returned null, while an unused column is
-// filled only for reads.
+// resultElsewhere is for an unused column that is filled only for reads. It may be their result if
+// they all returned null, or if it holds nothing but values that were written.
 func (f *File) resultElsewhere() *reading {
 	isAnswered := func(op *operation) bool { return isRead(op.invoke.F) && op.done.Type == events.OK }
 	hasResult := func(op *operation) bool { return isAnswered(op) && !events.IsNull(op.done.Value) }
-	if f.first(hasResult) != nil {
-		return nil
-	}
-	onlyReads := map[*column]bool{}
+	allNull, written := f.first(hasResult) == nil, sync.OnceValue(f.written)
+	fits := map[*column]bool{}
 	for i := range f.ops {
 		for _, c := range f.ops[i].row.cells {
-			if c.role == roleNone && !c.explicit && !events.IsNull(c.value) {
-				only, seen := onlyReads[c.column]
-				onlyReads[c.column] = isRead(f.ops[i].invoke.F) && (only || !seen)
+			if fit, seen := fits[c.column]; (fit || !seen) && c.isUnused() && !events.IsNull(c.value) {
+				fits[c.column] = isRead(f.ops[i].invoke.F) && (allNull || written()[string(c.value)])
 			}
 		}
 	}
-	at := slices.IndexFunc(f.schema.columns, func(c *column) bool { return onlyReads[c] })
+	at := slices.IndexFunc(f.schema.columns, func(c *column) bool { return fits[c] })
 	if at < 0 {
 		return nil
 	}

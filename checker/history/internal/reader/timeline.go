@@ -23,6 +23,7 @@ type operation struct {
 	start, end   instant
 	took         int64 // Its duration, if a column has it.
 	row          *row
+	status       *column // That in which its row says that it got a response, or nil.
 	timing       timing
 	anonymous    bool // It does not name its client.
 	single       bool // It is only its invoke event: a fault, or the initial state.
