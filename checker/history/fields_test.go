@@ -85,6 +85,9 @@ func TestRolesOfColumns(t *testing.T) {
 		header  = "client,op,value,start,"
 		wrapped = `{"op":"put","value":1,"start":1,"end":2} ` +
 			`{"op":"get","result":{"value":1},"start":3,"end":4}`
+		besideFound = header + "end,ok,found 1,put,1,1,2,true,false 1,put,2,3,4,false,false " +
+			"2,get,1,5,6,true,true"
+		stream     = "process,type,f,key,value,tenant,errmsg 0,invoke,put,x,1,a 0,ok,,x "
 		anyFailure = header + "end,old,success 1,put,1,1,2,,true 1,cas,2,3,4,1,false 2,get,1,5,6,,true"
 	)
 	for _, tt := range []struct{ table, fields, want string }{
@@ -107,6 +110,15 @@ func TestRolesOfColumns(t *testing.T) {
 			"process,type,f,value,register 0,invoke,write,1,a 0,ok,write,1,a 0,invoke,read,,b 0,ok,read,,b",
 			"", "^Unknown.*--field key=register",
 		},
+
+		{stream + "0,invoke,get,x,,b 0,ok,,x,1 0,invoke,get,x,,a 0,ok,,x,1", "", "^Unknown.*key=tenant"},
+		{stream + "0,invoke,put,x,2,b 0,ok,,x 0,invoke,get,x,,a 0,ok,,x,1", "", "^Unknown.*key=tenant"},
+		{stream + "0,invoke,put,x,2,b 0,ok,,x 0,invoke,get,x,,a 0,ok,,x,3", "", "^Illegal"},
+		{
+			stream + "0,invoke,put,x,2,a 0,ok,,x,,,reset 0,invoke,get,x,,a 0,ok,,x,1", "",
+			"^Unknown.*error=errmsg",
+		},
+		{"op,key,k,value,start,end put,x,x,1,1,2 get,,y,1,3,4", "", `^refused: line 3: field "k"`},
 
 		// So does one that may be the status.
 		{
@@ -140,6 +152,8 @@ func TestRolesOfColumns(t *testing.T) {
 		{wrapped, "result=result.value", "^Ok"},
 
 		// Outcomes.
+		{besideFound, "", "^Unknown.*--field ok=ok"},
+		{besideFound, "ok=ok", "^Ok"},
 		{anyFailure, "", "^Unknown.*--field swapped=success"},
 		{anyFailure, "swapped=success", "^Illegal"},
 		{anyFailure, "ok=success", "^Ok"},
@@ -155,6 +169,8 @@ func TestRolesOfColumns(t *testing.T) {
 		},
 
 		// Durations.
+		{header + "end,latency 1,put,1,10,12,2 1,put,2,20,,2 2,get,1,30,32,2", "", "^Illegal"},
+		{header + "end 1,put,1,-9,-8 1,put,2,-7,0 2,get,1,3,4", "", "^Illegal"},
 		{header + "end 1,put,a,2026-01-01T10:00:00Z,0001-01-01T00:00:00Z", "", "^Unknown.* 1 open"},
 		{"Client\tID,Op,Value,Start\tTime,End\tTime 1,put,a,1,2 2,get,b,3,4", "", "^Illegal"},
 		{header + "latency 1,put,1,10,2000 1,put,2,20,2000 2,get,1,30,2000", "", "^Unknown.*overlap"},
@@ -353,6 +369,10 @@ func TestSpansThatAreOneOperation(t *testing.T) {
 		// A span that is left out may have changed the key.
 		span(3, 0, 3, "undo", `{"key":"x"}`, 28) + span(4, 0, 3, "get", one, 40): `^Unknown.*"undo"`,
 		span(3, 0, 3, "undo", `{"key":"y"}`, 28) + span(4, 0, 3, "get", one, 40): "^Illegal",
+		// Spans below an operation are operations too on another key, or as writes below a read.
+		span(3, 2, 2, "get", `{"key":"y"},{"value":7}`, 21) + span(4, 0, 3, "get", two, 40): "of 4 op",
+		span(3, 0, 3, "get", two, 30) + span(4, 3, 2, "put", one, 31) +
+			span(5, 0, 3, "get", one, 40): "^Ok.* of 5 op",
 		// A client has passed on the context of its last operation by mistake.
 		span(3, 2, 3, "get", one, 30):                                     "^Illegal.* of 3 op",
 		span(3, 0, 3, "kv.KV/Get", one+`,{"rpc.method":"Get"}`, 30):       "^Illegal",
@@ -521,4 +541,30 @@ func TestFailedComparisonMayObserveALostWrite(t *testing.T) {
 		require.Regexp(t, want, textReport(t, "client,op,value,old,start,end,status\n"+
 			"0,put,1,,1,2,200\n1,put,2,,"+start+",,timeout\n0,cas,3,1,5,6,412\n", ReadOptions{}))
 	}
+}
+
+func TestCompletionsThatContradictThemselves(t *testing.T) {
+	const write = `"process":0,"type":"invoke","f":"write","value":true`
+	const call = `"process":1,"type":"invoke",`
+	for _, tt := range []struct{ completion, next, answer, want string }{
+		{`"fail","error":"lock timeout"`, `"f":"read"`, `"value":true`, "^Unknown.*--field error=-"},
+		{`"fail","error":"lock timeout"`, `"f":"read"`, `"value":null`, "^Ok"},
+		{`"ok","error":"retried"`, `"f":"read"`, `"value":true`, "^Ok"},
+		{`"ok"`, `"f":"cas","value":[true,false]`, `"value":false`, `^refused.*add "swapped"`},
+		{`"ok"`, `"f":"cas","value":[true,false]`, `"value":false,"swapped":true`, "^Ok"},
+		{`"ok"`, `"f":"cas","value":[true,false]`, `"swapped":false`, "^Illegal"},
+	} {
+		text := lines(write, `"process":0,"type":`+tt.completion, call+tt.next,
+			`"process":1,"type":"ok",`+tt.answer)
+		require.Regexp(t, tt.want, textReport(t, text, ReadOptions{}), text)
+	}
+}
+
+func TestReadAgainKeepsTheFields(t *testing.T) {
+	text := "client,op,value,a,b\n0,put,1,1,2\n0,get,2,3,4\n"
+	h, err := ReadWith(strings.NewReader(text), ReadOptions{Fields: "start=a,end=b"})
+	require.NoError(t, err)
+	again, err := h.ReadAgain(strings.NewReader(text))
+	require.NoError(t, err)
+	require.Equal(t, "violated", again.Judge(testBudget).Verdict.String())
 }

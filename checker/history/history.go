@@ -112,8 +112,8 @@ func (h *History) Check(budget int) (Result, error) { return models.Check(h.ops,
 // the other. Each may take budget steps, and budget more for every 20,000 operations.
 //
 // The verdict is Unknown if no operation of the clients succeeded: even a system that is down would
-// pass then. So it is if reads were invoked and none succeeded, and if another plausible reading
-// of the file has another verdict. A Bank is judged all the same, because a
+// pass then. So it is if reads were invoked and none succeeded, and if the reader sees a second
+// reading of the file with another verdict. A Bank is judged all the same, because a
 // simulation knows what ran.
 func (h *History) Judge(budget int) Result { return models.Judge(h.ops, budget) }
 

@@ -1,8 +1,10 @@
 package history
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -70,4 +72,20 @@ func TestBudgetBoundsTheSearchForAnOrderOfWrites(t *testing.T) {
 		}
 	}
 	t.Fatal("no history needed the search")
+}
+
+// A key that takes over a cell begins with its own initial value.
+func TestSharedCellIsResetToTheNextInitialValue(t *testing.T) {
+	var text strings.Builder
+	initial := map[int]int{}
+	for key := range 100 { // Each transaction overlaps the next in one key.
+		initial[key], initial[key+1] = key, key+1
+		steps := fmt.Sprintf(`[["r",%d,%[1]d],["r",%d,%[2]d]]`, key, key+1)
+		text.WriteString(`{"process":0,"type":"invoke","f":"txn","value":` + steps + "}\n" +
+			`{"process":0,"type":"ok","f":"txn","value":` + steps + "}\n")
+	}
+	h, err := models.ReadOpened(ModelKV, jsonOf(initial), strings.NewReader(text.String()))
+	require.NoError(t, err)
+	got, _ := search.DirectJudge().Check(h, testBudget)
+	require.Equal(t, checker.Holds, got.Verdict)
 }

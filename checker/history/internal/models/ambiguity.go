@@ -48,13 +48,11 @@ func judgeReadings(h *search.History, budget int) search.Result {
 // compareReadings returns as much of a result as all other readings confirm.
 func (s *Source) compareReadings(h *search.History, r search.Result, budget int) search.Result {
 	for _, a := range s.alternatives(r) {
-		other := search.Result{}
+		other := search.Result{} // Unknown, if there is no history to check.
 		if a.history != nil {
-			history := a.history()
-			if history == nil {
-				continue
+			if history := a.history(); history != nil {
+				other = judgeKnown(history.InTimeOf(h), budget)
 			}
-			other = judgeKnown(history.InTimeOf(h), budget)
 		}
 		if a.speculative && !holdsMore(other, r) {
 			continue

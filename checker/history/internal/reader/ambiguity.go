@@ -9,7 +9,7 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// maxKeyCandidates bounds the unused columns that are tried as the key. Each costs a whole check.
+// maxKeyCandidates bounds the columns that are tried in another role. Each costs a whole check.
 const maxKeyCandidates = 16
 
 // An Ambiguity is a second way to read a file. A verdict that differs under it is not known.
@@ -38,11 +38,11 @@ func each(question string, change func(*operation)) *reading {
 	}}
 }
 
-// loseIf returns the reading in which some operations are indeterminate.
-func loseIf(question string, is func(*operation) bool) *reading {
+// indeterminateIf returns the reading in which some operations are indeterminate.
+func indeterminateIf(question string, is func(*operation) bool) *reading {
 	return each(question, func(op *operation) {
 		if is(op) {
-			op.lose()
+			op.markIndeterminate()
 		}
 	})
 }
@@ -58,8 +58,8 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 		}
 	}
 	for _, c := range f.schema.columns {
-		if question := f.doubtAbout(c, violated, txns); question != "" {
-			all = append(all, Ambiguity{Question: question})
+		if a, raised := f.doubtAbout(c, violated, txns); raised && len(all) < maxKeyCandidates {
+			all = append(all, a)
 		}
 	}
 	if violated && f.unknownSpan != "" {
@@ -86,7 +86,7 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 	}
 	lenient := slices.DeleteFunc([]*reading{
 		f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(), f.spellings(),
-		f.truncation(), f.rounded(), f.failedRequests(),
+		f.truncation(), f.rounded(),
 	}, func(r *reading) bool { return r == nil })
 	if add(true, lenient...); len(lenient) > 1 {
 		add(true, together(lenient))
@@ -94,54 +94,72 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 	return all
 }
 
-// doubtAbout returns a question about a column that its usage alone raises, or "". It needs no
-// replay, so it works for a stream too.
-func (f *File) doubtAbout(c *column, violated, txns bool) string {
-	ask := func(whether, ifSo, ifNot string) string {
-		return fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo),
-			c.as(ifNot))
+// doubtAbout returns the ambiguity that the usage of a column raises, if any. Its second reading is
+// the file under another --field, so it works for a stream too.
+func (f *File) doubtAbout(c *column, violated, txns bool) (a Ambiguity, raised bool) {
+	// ask takes the role if the answer is yes, if it is no, and in the second reading.
+	ask := func(whether, ifSo, ifNot, other string) (Ambiguity, bool) {
+		return Ambiguity{
+			Question: fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo),
+				c.as(ifNot)),
+			Speculative: violated && !f.text.dropped, Replay: f.rescan(c.assignment(other)),
+		}, true
 	}
-	switch {
+	switch hinted := hintedRoles[c.hint].String(); {
 	case c.explicit:
-	case violated && c.varies && !txns:
-		return keyQuestion(c, nil)
-	case violated && c.deniesCAS && f.Form != FormRecords && c.reportsFailures():
-		return casQuestion(c)
+	case c.varies && c.repeats && !txns:
+		key, fields := f.schema.find(roleKey), c.assignment("key")
+		if key != nil && !key.explicit {
+			fields += "," + key.assignment("key")
+		}
+		return Ambiguity{Question: keyQuestion(c, key), Replay: f.rescan(fields)}, true
+	case violated && c.deniesCAS && (c.deniesWrite || c.deniesRead || c.onWrites && c.rank <= 0):
+		return ask("is false only if the comparison of a cas failed", "swapped", "ok", "ok")
+	case violated && c.affirms && c.ignored:
+		return ask("is only the answer of a cas", "swapped", "ok", "ok")
 	case violated && c.erases:
-		return ask("overrules the value of a read", "found", "")
+		return ask("overrules the value of a read", "found", "", "")
+	case violated && c.suspect:
+		return ask("says that an operation did not succeed", hinted, "", hinted)
 	case violated:
 	case c.deniesRead && !c.onWrites:
-		return ask("is false for a read that found nothing", "found", "ok")
+		return ask("is false for a read that found nothing", "found", "ok", "found")
 	case c.overrules:
-		return ask("overrules the type ok", "error", "")
+		return ask("overrules the type of an event", "error", "", "")
 	case c.lostWrites > 1 && c.lostWrites == f.writes:
-		return ask("is right that no write succeeded", c.role.String(), "")
+		return ask("is right that no write succeeded", c.role.String(), "", "")
 	}
-	return ""
+	return a, false
 }
 
-// reportsFailures reports whether false in an ok column may stand for any failure.
-func (c *column) reportsFailures() bool {
-	return c.deniesWrite || c.deniesRead || c.onWrites && c.rank <= 0
-}
-
-func casQuestion(c *column) string {
-	return fmt.Sprintf("whether false in %v means that the comparison of a cas failed: pass %s if "+
-		"so, or %s if it stands for any failure", c, c.as("swapped"), c.as("ok"))
-}
-
-// failedRequests is for a cas whose false may not be the answer of its comparison.
-func (f *File) failedRequests() *reading {
-	at := slices.IndexFunc(f.schema.columns, func(c *column) bool {
-		return c.deniesCAS && c.reportsFailures()
-	})
-	if at < 0 {
+// rescan returns a replay that reads the file again with more fields, or nil if it was too long to
+// keep.
+func (f *File) rescan(fields string) func(Sink) error {
+	if f.text.dropped {
 		return nil
 	}
-	c := f.schema.columns[at]
-	return loseIf(casQuestion(c), func(op *operation) bool {
-		return op.invoke.F == "cas" && outcomeOfFlag(op.row.in(c)) == denied
-	})
+	o := Options{f.options.Fields + "," + fields, f.options.ByTime}
+	return func(to Sink) error {
+		return Scan(bytes.NewReader(f.text.kept), to, o)
+	}
+}
+
+// maxRescanBytes bounds the text that is kept for rescan.
+const maxRescanBytes = 16 << 20
+
+// A recording keeps what is written to it, unless that is too much.
+type recording struct {
+	kept    []byte
+	dropped bool
+}
+
+func (r *recording) Write(p []byte) (int, error) {
+	if r.dropped = r.dropped || len(r.kept)+len(p) > maxRescanBytes; r.dropped {
+		r.kept = nil
+	} else {
+		r.kept = append(r.kept, p...)
+	}
+	return len(p), nil
 }
 
 // wrappedResults returns a question if reads returned objects, though no operation wrote one.
@@ -232,7 +250,7 @@ func (f *File) otherDuration() *reading {
 			c.column, role, c.as("duration"), c.as(role)), func(op *operation) {
 			switch op.timing = exact; {
 			case !lasts(op):
-				op.lose()
+				op.markIndeterminate()
 			case role == "end":
 				op.end = instant{ns: op.took}
 			default:

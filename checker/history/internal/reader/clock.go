@@ -15,7 +15,7 @@ import (
 const maxLate = int64(time.Second)
 
 // An instant is an exact time. No digit of a time is dropped: two operations that follow each other
-// would become concurrent, and a stale read would pass.
+// would become concurrent, and a stale read would pass (mutant history-drops-fractions).
 type instant struct {
 	ns       int64
 	fraction float64 // Of a nanosecond.
@@ -137,7 +137,7 @@ func (c *clock) sameUnit(r *row, cell cell, number float64) error {
 func (c *clock) interval(r *row, op *operation) (err error) {
 	start, end, duration := r.find(roleStart), r.find(roleEnd), r.find(roleDuration)
 	if text := events.Unquoted(duration.value); outcomeOfWord(text) == blank || text == "NaN" ||
-		text == "false" {
+		text == "false" || start.value != nil && end.value != nil {
 		duration = cell{}
 	}
 	known := start
@@ -183,7 +183,7 @@ func (c *clock) interval(r *row, op *operation) (err error) {
 func (c *clock) end(r *row, start, end cell, began instant) (instant, error) {
 	number, err := strconv.ParseFloat(events.Unquoted(end.value), 64)
 	if events.IsNull(end.value) || bytes.HasPrefix(end.value, []byte(`"0001-01-01`)) ||
-		err == nil && !(number > 0 && number < math.MaxInt64/2) {
+		err == nil && (number <= 0 && began.ns >= 0 || !(number < math.MaxInt64/2)) {
 		return never, nil
 	}
 	if min(start.unit, end.unit) == 0 && start.unit != end.unit &&

@@ -131,7 +131,7 @@ func (p *parser) tableRow(line int, cells []string) error {
 	cells = cells[:min(len(cells), len(t.columns))]
 	last := len(cells) - 1
 	if c := t.columns[last]; unterminated && p.in.last != '"' && len(cells[last]) < t.widest &&
-		c.role != roleNone && c.role <= roleResult {
+		c.role.isData() {
 		p.file.truncated = c
 	}
 	t.fewest, t.widest = min(t.fewest, len(cells)), max(t.widest, len(cells[last]))
@@ -151,7 +151,7 @@ func isEmpty(cells []string) bool {
 // tableCell adds a cell to the current row, as the JSON value that it stands for.
 func (p *parser) tableCell(line int, c *column, cell string) error {
 	text := cellText(cell)
-	if c.role != roleNone && c.role <= roleResult {
+	if c.role.isData() {
 		if err := p.encoded(line, cell); err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ func (f *File) missingStatus() *reading {
 	if op == nil {
 		return nil
 	}
-	return loseIf(fmt.Sprintf("whether line %d got a response, as it has no %v: give it one",
+	return indeterminateIf(fmt.Sprintf("whether line %d got a response, as it has no %v: give it one",
 		op.invoke.Line, usual[op.invoke.F]), lacks)
 }
 
@@ -52,7 +52,7 @@ func (f *File) duplicates() *reading {
 	if question == "" {
 		return nil
 	}
-	return loseIf(question, func(op *operation) bool { return repeated[op.row] })
+	return indeterminateIf(question, func(op *operation) bool { return repeated[op.row] })
 }
 
 // Redis answers "7" where 7 was stored, Go prints <nil>, and a response may end with a line break.
@@ -62,8 +62,8 @@ var (
 	quotedScalar = regexp.MustCompile(`"(-?(0|[1-9]\d*)(\.\d+)?|true|false)"`)
 )
 
-// plainly returns a value in its plainest spelling, such as 7 for "7".
-func plainly(value []byte) []byte {
+// canonicalSpelling returns a value in its plainest spelling, such as 7 for "7".
+func canonicalSpelling(value []byte) []byte {
 	if bytes.IndexByte(value, '"') < 0 {
 		return value
 	}
@@ -73,12 +73,13 @@ func plainly(value []byte) []byte {
 
 // spellings is for a file that may spell one value in two ways.
 func (f *File) spellings() *reading {
-	var odd []byte
+	var odd, plain []byte
 	mixed := false
 	for i := range f.ops {
 		for _, value := range [...][]byte{f.ops[i].invoke.Value, f.ops[i].done.Value} {
-			if odd == nil && len(plainly(value)) < len(value) {
-				odd, mixed = value, mixed || isText(plainly(value)) || events.IsNull(plainly(value))
+			if odd == nil && len(canonicalSpelling(value)) < len(value) {
+				plain = canonicalSpelling(value)
+				odd, mixed = value, mixed || isText(plain) || events.IsNull(plain)
 			}
 			mixed = mixed || !events.IsNull(value) && !isText(value)
 		}
@@ -87,9 +88,10 @@ func (f *File) spellings() *reading {
 		return nil
 	}
 	return each(fmt.Sprintf("whether %s and %s are the same value: write each value in one way",
-		events.Clip(string(odd), events.ShortText), events.Clip(string(plainly(odd)), events.ShortText)),
+		events.Clip(string(odd), events.ShortText), events.Clip(string(plain), events.ShortText)),
 		func(op *operation) {
-			op.invoke.Value, op.done.Value = plainly(op.invoke.Value), plainly(op.done.Value)
+			op.invoke.Value = canonicalSpelling(op.invoke.Value)
+			op.done.Value = canonicalSpelling(op.done.Value)
 		})
 }
 
@@ -115,7 +117,7 @@ func (f *File) truncation() *reading {
 					last.invoke.Value = saw
 				}
 			}
-			last.lose()
+			last.markIndeterminate()
 		},
 	}
 }

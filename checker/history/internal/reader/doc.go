@@ -11,6 +11,8 @@
 //	operations to events     timeline.go, sessions.go
 //	other possible readings  ambiguity.go, suspect.go
 //
-// The reader never settles a doubt by itself. It refuses the file and names the --field that
-// resolves the doubt, or it returns an [Ambiguity], and the caller checks both readings.
+// Where the reader sees two plausible roles, it refuses the file and names the --field that
+// decides, or it returns an [Ambiguity], and the caller checks both readings. docs/histories.md
+// lists the doubts that it sees, and some that it does not. A stream cannot look ahead, so there a
+// role that depends on other columns or on values is decided at the first row that shows it.
 package reader

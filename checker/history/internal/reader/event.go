@@ -36,6 +36,7 @@ type client struct {
 	process int    // Its current number.
 	f       string // Of its last invocation.
 	invoked int64
+	toFalse bool // That is a cas whose new value is false.
 }
 
 func newDecoder() decoder {
@@ -81,7 +82,10 @@ func (p *parser) stream(r *row) error {
 		}
 	}
 	for _, c := range r.cells {
-		if c.role == roleNone && c.hint == hintKey && e.Type == events.Invoke && e.Key == "" {
+		if role := hintedRoles[c.hint]; c.isUnused() && role != roleNone && e.Type == events.OK {
+			c.suspect = c.suspect || outcomeAs(role, c.value, e.F) > succeeded
+		} else if c.isUnused() && c.hint == hintKey && e.Type == events.Invoke {
+			c.repeats = c.repeats || e.Key == "" || c.sample == string(c.value)
 			c.sample = cmp.Or(c.sample, string(c.value))
 			c.varies = c.varies || c.sample != string(c.value)
 		}
@@ -104,6 +108,7 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 			c = &client{process: e.Process}
 			p.clients[e.Process] = c
 		}
+		c.toFalse = e.F == "cas" && bytes.HasSuffix(r.get(roleValue), []byte("false]"))
 		if c.f = e.F; isWrite(e.F) {
 			p.file.writes++
 		}
@@ -113,6 +118,15 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 		f = cmp.Or(f, c.f)
 	}
 	e.Value = p.argument(r, f)
+	if stated != events.Invoke && p.schema.keyParts > 1 {
+		e.Key = "" // A completion may have only some parts of its key.
+	}
+	if stated == events.OK && c != nil && c.toFalse && string(e.Value) == "false" &&
+		r.get(roleSwapped) == nil {
+		return 0, r.errorf(`false may be the new value of this cas, or its answer: add "swapped"`)
+	} else if r.get(roleSwapped) != nil && stated == events.OK && f == "cas" {
+		e.Value = nil
+	}
 	ends := (stated == events.OK || stated == events.Fail) && f != "open" && c != nil ||
 		p.completionOnly && stated != events.Info
 	if !ends || !slices.ContainsFunc(r.cells, func(c cell) bool { return c.role >= roleOutput }) {
@@ -136,7 +150,7 @@ func (p *parser) complete(r *row, f string, e *events.Event) error {
 				!events.IsZero(e.Value) && isRead(f) && (isOutcome(c.value) || c.role == roleOutput)
 		}
 	}
-	o, err := r.outcome(f, e.Type)
+	o, err := r.decideOutcome(f, e.Type)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,14 @@ import (
 // inferRole looks at its name, inferFromValues at its values if the name fits two roles, and
 // resolve at the other columns of its rows.
 
+// Of two columns with one role in one row, the higher rank keeps the role.
+const (
+	rankOwnName    = 2   // Such as "process".
+	rankUsualName  = 1   // "client" and "op", which the documentation uses.
+	rankLastResort = -10 // A thread's name beside its ID, or an input's type beside its operation.
+	rankNested     = 20  // Added in an input, and subtracted in an output, which may only echo it.
+)
+
 // inferRole sets the role of a new column from its name and from the object around it.
 func (s *schema) inferRole(c *column, name string) {
 	if c.parent == &s.attributes {
@@ -20,30 +28,31 @@ func (s *schema) inferRole(c *column, name string) {
 	c.hint = hintOf(name)
 	switch word := normalize(name); {
 	case word == firstWord(roleNames[c.role]):
-		c.rank = 2
+		c.rank = rankOwnName
 	case word == "op" || word == "client":
-		c.rank = 1
+		c.rank = rankUsualName
 	case word == "threadname":
-		c.rank = -1
+		c.rank = rankLastResort
 	case c.unit > 0: // The finer unit wins.
 		c.rank = -len(formatInt(c.unit))
 	}
 	nested := c.parent != &s.json && c.parent != &s.edn
 	switch {
-	case c.parent == &s.edn && (c.rank < 2 || c.role > roleRebalance): // Jepsen's names are fixed.
+	case c.parent == &s.edn && (c.rank < rankOwnName || c.role > roleRebalance):
+		// Jepsen's names are fixed.
 		c.role, c.hint = roleNone, hintNone
 	case c.role == roleTime && c.unit > 0, // Only --field gives a time a unit.
 		nested && c.role.isTime(), // What a server measured is shorter than what its client saw.
 		nested && c.parent != &s.attributes && c.parent.role == roleNone:
 		c.role = roleNone
 	case c.parent.role == roleInput && c.role == roleType:
-		c.role, c.rank = roleF, -10
+		c.role, c.rank = roleF, rankLastResort
 	case c.parent.role == roleInput:
-		c.rank += 20
+		c.rank += rankNested
 	case c.parent.role == roleOutput && c.role == roleValue:
 		c.role = roleResult
 	case c.parent.role == roleOutput:
-		c.rank -= 20
+		c.rank -= rankNested
 	}
 }
 
@@ -62,17 +71,24 @@ func (s *schema) resolve(r *row) error {
 		switch used++; {
 		case used > maxUsedCells:
 			return r.errorf("more than %d fields of this row have a role: remove some", maxUsedCells)
-		case rival == nil, c.role >= roleInput, c.role == roleKey && s.keyParts > 1:
+		case rival == nil, c.role.isShared(), c.role == roleKey && s.keyParts > 1:
 			holder[c.role] = c.column
 		case strings.EqualFold(rival.name, c.name):
 			return r.errorf("field %q twice", firstWord(roleNames[c.role]))
 		case outranks(c.column, rival):
-			rival.role, holder[c.role] = roleNone, c.column
+			rival.role, rival.lostRole, holder[c.role] = roleNone, c.role, c.column
 		case outranks(rival, c.column), c.role == rolePath:
-			c.role = roleNone
+			c.role, c.lostRole = roleNone, c.role
 		default:
 			return r.errorf("fields %v and %v could both be the %v: pass %s or %s", rival, c.column, c.role,
 				rival.as(c.role.String()), c.as(c.role.String()))
+		}
+	}
+	for _, c := range r.cells {
+		if c.lostRole != roleNone && holder[c.lostRole] == nil && c.parent.parent == nil &&
+			c.lostRole != roleOld && c.lostRole != roleNew && !events.IsZero(c.value) {
+			return r.errorf("field %v could be the %v here, but in other rows another field is: pass %s "+
+				"or %s", c.column, c.lostRole, c.as(c.lostRole.String()), c.as(""))
 		}
 	}
 	return nil
@@ -90,23 +106,32 @@ func outranks(a, b *column) bool {
 // dropRecordRoles takes the role from columns of an event that only a record has a use for.
 func dropRecordRoles(r *row) {
 	for _, c := range r.cells {
-		if !c.explicit && (c.role >= roleAmount && c.role <= roleInput || c.parent.parent != nil) {
+		if !c.explicit && (c.role.isForRecords() || c.parent.parent != nil) {
 			c.role = roleNone
 		}
 	}
 }
 
-// dropRedundant takes the role from columns of a record that others make unnecessary.
-func dropRedundant(r *row) {
-	start, end := r.find(roleStart).column != nil, r.find(roleEnd).column
-	key := r.find(roleKey).column != nil
-	for _, c := range r.cells {
-		redundant := c.role == roleTime && (start || end != nil) || c.role == rolePath && key ||
-			c.role == roleDuration && start && end != nil
-		if redundant && !c.explicit {
+// dropRedundant takes the role from columns that others make unnecessary in every row.
+func dropRedundant(rows []row) {
+	needed := map[*column]bool{}
+	for i := range rows {
+		r := &rows[i]
+		start, end, key := r.get(roleStart) != nil, r.find(roleEnd).column, r.get(roleKey) != nil
+		for _, c := range r.cells {
+			redundant := c.role == roleTime && (start || end != nil) || c.role == rolePath && key ||
+				c.role == roleDuration && start && end != nil
+			if redundant && c.explicit && c.role == roleDuration && !end.explicit {
+				end.role = roleNone
+			}
+			if c.role == roleTime || c.role == rolePath || c.role == roleDuration {
+				needed[c.column] = needed[c.column] || c.explicit || !redundant
+			}
+		}
+	}
+	for c, is := range needed {
+		if !is {
 			c.role = roleNone
-		} else if redundant && c.role == roleDuration && !end.explicit {
-			end.role = roleNone
 		}
 	}
 }
@@ -114,8 +139,8 @@ func dropRedundant(r *row) {
 // inferFromValues decides the roles of a file of records.
 func (s *schema) inferFromValues(rows []row) error {
 	hasOutcome := map[*column]bool{} // By column with the role type.
+	dropRedundant(rows)
 	for i := range rows {
-		dropRedundant(&rows[i])
 		for _, c := range rows[i].cells {
 			if c.role != roleType {
 				continue
@@ -126,7 +151,7 @@ func (s *schema) inferFromValues(rows []row) error {
 			hasOutcome[c.column] = hasOutcome[c.column] || c.value[0] == '"' && isOutcome(c.value)
 		}
 	}
-	hasF := slices.ContainsFunc(s.columns, func(c *column) bool { return c.role == roleF })
+	hasF := s.find(roleF) != nil
 	for c, isStatus := range hasOutcome { // The type of a record is its status or its operation.
 		switch {
 		case isStatus:
@@ -137,8 +162,8 @@ func (s *schema) inferFromValues(rows []row) error {
 			c.role = roleF
 		}
 	}
-	for i := range rows {
-		if err := s.resolve(&rows[i]); err != nil {
+	for i := range 2 * len(rows) { // The second pass sees the columns that lost in the first.
+		if err := s.resolve(&rows[i%len(rows)]); err != nil {
 			return err
 		}
 	}

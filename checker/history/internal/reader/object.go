@@ -127,7 +127,7 @@ func (p *parser) add(col *column, value []byte, depth int) (err error) {
 	case col.role == roleNone && len(value) > events.LongText: // Only its first words can matter.
 		value = append(value[:events.LongText:events.LongText], '"')
 	case col.role == roleNone:
-	case col.role <= roleResult && !utf8.Valid(value): // Different values would become equal.
+	case col.role.isData() && !utf8.Valid(value): // Different values would become equal.
 		return p.errorf("not UTF-8")
 	case value[0] == '"' && value[1] == '#' && formulaError.Match(value):
 		return damaged(p.in.line, col, string(value))

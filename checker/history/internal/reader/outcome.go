@@ -137,11 +137,11 @@ func outcomeAs(role role, value json.RawMessage, f string) outcome {
 	}
 }
 
-// says returns the outcome in a cell, and false if the cell is not about the outcome of f.
-func (r *row) says(c cell, f string) (outcome, bool) {
+// outcomeIn returns the outcome in a cell, and false if the cell is not about the outcome of f.
+func (r *row) outcomeIn(c cell, f string) (outcome, bool) {
 	switch {
 	case c.role == roleSwapped && f != "cas", c.role == roleFound,
-		c.role == roleOK && f != "cas" && r.get(roleFound) != nil: // Then ok is the answer of a cas.
+		c.role == roleOK && f != "cas" && r.get(roleFound) != nil && !c.explicit: // It is for a cas.
 		return 0, false
 	case c.role == roleTimeout && string(c.value) == "1" && !c.explicit: // A flag, or one second?
 		return unrecognized, true
@@ -150,7 +150,7 @@ func (r *row) says(c cell, f string) (outcome, bool) {
 	case c.role == roleError && c.explicit && outcomeOfStatus(c.value, f) > denied,
 		c.role == roleError && c.explicit && digits(c.value) && outcomeOfStatus(c.value, f) == succeeded:
 		return outcomeOfStatus(c.value, f), true // A status, in which anything unknown is an error.
-	case c.role > roleResult:
+	case c.role.isOutcome():
 		return outcomeAs(c.role, c.value, f), true
 	case c.role == roleOutput && isRead(f) && r.get(roleValue) != nil && len(c.value) > 2 &&
 		isText(c.value) && !c.isStatus && !c.explicit: // Beside a value, it may be "(nil)" or "timeout".
@@ -171,9 +171,10 @@ func (r *row) says(c cell, f string) (outcome, bool) {
 		isText(c.value) && !events.SameJSON(c.value, r.get(roleValue)))
 }
 
-// outcome returns how the operation f of a row ended. stated is the type of an event, and 0 for a
-// record. An unrecognized word is an error, because a guess could decide the verdict.
-func (r *row) outcome(f string, stated events.EventType) (outcome, error) {
+// decideOutcome returns how the operation f of a row ended, and updates the usage of its columns.
+// stated is the type of an event, and 0 for a record. An unrecognized word is an error, because a
+// guess could decide the verdict.
+func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) {
 	worst, timedOut, noStatus := blank, false, false
 	var cause cell
 	if stated == events.Fail {
@@ -186,7 +187,11 @@ func (r *row) outcome(f string, stated events.EventType) (outcome, error) {
 		c.erases = c.erases || stated != 0 && !events.IsZero(r.get(roleValue))
 	}
 	for _, c := range r.cells {
-		o, relevant := r.says(c, f)
+		o, relevant := r.outcomeIn(c, f)
+		if !relevant && c.role == roleOK {
+			c.affirms = c.affirms || outcomeOfFlag(c.value) == succeeded
+			c.ignored = c.ignored || outcomeOfFlag(c.value) == denied
+		}
 		switch {
 		case !relevant, certain && (o == unrecognized || o == denied && (isRead(f) || isQuery(f))):
 			continue
@@ -203,8 +208,8 @@ func (r *row) outcome(f string, stated events.EventType) (outcome, error) {
 		timeout := o == indeterminate && (c.role == roleTimeout ||
 			outcomeOfFlag(c.value) == indeterminate || noResponse.Match(c.value))
 		timedOut = timedOut || timeout
-		c.overrules = c.overrules || certain && stated == events.OK && c.role == roleError &&
-			o == indeterminate && !timeout
+		c.overrules = c.overrules || certain && c.role == roleError && o == indeterminate &&
+			timeout == (stated == events.Fail)
 		c.onWrites = c.onWrites || isWrite(f)
 		c.deniesRead = c.deniesRead || o == denied && f == "read" && events.IsZero(r.get(roleError))
 		c.deniesWrite = c.deniesWrite || o == denied && isWrite(f)

@@ -92,7 +92,7 @@ func (p *parser) record(r *row, op *operation) (err error) {
 	if !isRead(e.F) {
 		e.Value = r.request(e.F, value)
 	}
-	o, err := r.outcome(e.F, 0)
+	o, err := r.decideOutcome(e.F, 0)
 	if err != nil {
 		return err
 	}

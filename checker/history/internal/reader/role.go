@@ -103,7 +103,11 @@ func (r role) String() string {
 	return firstWord(roleNames[r])
 }
 
-func (r role) isTime() bool { return r == roleTime || r >= roleStart && r <= roleDuration }
+func (r role) isShared() bool     { return r >= roleInput }
+func (r role) isOutcome() bool    { return r > roleResult }
+func (r role) isData() bool       { return r != roleNone && !r.isOutcome() }
+func (r role) isForRecords() bool { return r >= roleAmount && r <= roleInput }
+func (r role) isTime() bool       { return r == roleTime || r >= roleStart && r <= roleDuration }
 
 // roleOf returns the role that a name implies, and its unit in nanoseconds if it names one.
 func roleOf(name string) (r role, unit int64) {

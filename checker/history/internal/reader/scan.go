@@ -46,6 +46,8 @@ func TooManyFaults(line int) error {
 type File struct {
 	Form Form
 
+	options  Options
+	text     recording
 	schema   *schema
 	clients  map[string]int // The process of each client that has a name instead of a number.
 	original map[int]int    // The client of each process that replaced one with an open operation.
@@ -173,9 +175,10 @@ func Scan(r io.Reader, to Sink, o Options) error {
 	if err != nil {
 		return events.Errorf(0, "%v", err)
 	}
+	f := &File{options: o, schema: schema, clients: map[string]int{}, original: map[int]int{}}
 	p := parser{
-		in: window{in: text, line: 1}, to: to, schema: schema, hold: o.ByTime, decoder: newDecoder(),
-		file: &File{schema: schema, clients: map[string]int{}, original: map[int]int{}},
+		in: window{in: io.TeeReader(text, &f.text), line: 1}, to: to, file: f, schema: schema,
+		hold: o.ByTime, decoder: newDecoder(),
 	}
 	if p.findHeader() {
 		err = p.tableRows()
@@ -266,6 +269,7 @@ func isOpen(c byte) bool { return c == '{' || c == '[' || c == '(' }
 func (p *parser) begin(f Form) error {
 	if p.form == 0 {
 		p.form, p.file.Form = f, f
+		p.file.text.dropped = p.file.text.dropped || f == FormJepsen || f == FormSessions
 		p.to.Begin(p.file)
 	}
 	if p.form != f {

@@ -1,7 +1,6 @@
 package reader
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -22,6 +21,7 @@ type column struct {
 	children map[string]*column
 
 	role     role
+	lostRole role  // The role that it had until another column outranked it.
 	unit     int64 // Of a time, in nanoseconds; 0 if its name does not say.
 	rank     int   // Of two columns with one role in one row, the higher rank keeps the role.
 	explicit bool  // --field gave it its role, or none.
@@ -33,16 +33,18 @@ type column struct {
 
 // usage is what the rows so far have shown of a column. It raises doubts, and decides nothing.
 type usage struct {
-	onWrites  bool // It has the outcome of a write.
-	overrules bool // It has an error other than a timeout, in an event of type ok.
-	erases    bool // It says that a read with a value found nothing.
+	onWrites         bool // It has the outcome of a write.
+	overrules        bool // It makes an event of type ok or fail indeterminate.
+	suspect          bool // It is unused, and suggests that an event is no success.
+	affirms, ignored bool // Beside found, it is true, and false, for a read or a write.
+	erases           bool // It says that a read with a value found nothing.
 
 	deniesRead, deniesWrite, deniesCAS bool // It is false for such an operation.
 
-	lost       int    // How many operations it has made indeterminate.
-	lostWrites int    // How many of them are writes that did not time out.
-	sample     string // The first value that did. If it may be the key of a stream, its first value.
-	varies     bool   // In the latter case, it had another value too.
+	lost            int    // How many operations it has made indeterminate.
+	lostWrites      int    // How many of them are writes that did not time out.
+	sample          string // The first value that did, or the first of a possible key in a stream.
+	varies, repeats bool   // In the latter case, it had another value, and that one again.
 }
 
 // A cell is the value of a column in one row.
@@ -154,7 +156,7 @@ func (s *schema) column(parent *column, name string) *column {
 	inside := func(a assignment) bool { return strings.HasPrefix(a.column, c.name+".") }
 	if i := s.assigned(c.name); i >= 0 {
 		c.role, c.unit, c.explicit = s.explicit[i].role, s.explicit[i].unit, true
-	} else if s.inferRole(c, name); c.role != roleNone && c.role <= roleResult {
+	} else if s.inferRole(c, name); c.role.isData() {
 		if slices.ContainsFunc(s.explicit, func(a assignment) bool { return a.role == c.role }) {
 			c.role, c.explicit = roleNone, true // The user has given its role to another column.
 		}
@@ -233,10 +235,21 @@ func (c *column) isUnused() bool { return c.role == roleNone && !c.explicit }
 // String returns the name of the column in quotes, for a message.
 func (c *column) String() string { return events.Quoted(c.name) }
 
-// as returns the flag that gives the column a role. With an empty role, it ignores the column.
-func (c *column) as(role string) string {
+// assignment returns the item of --field that gives the column a role, or none if role is empty.
+func (c *column) assignment(role string) string {
 	if role == "" {
-		return "--field " + events.ShellWord(cmp.Or(c.name, " ")+"=-")
+		return c.name + "=-"
 	}
-	return "--field " + events.ShellWord(role+"="+c.name)
+	return role + "=" + c.name
+}
+
+// as returns the flag with that assignment, quoted for a shell.
+func (c *column) as(role string) string { return "--field " + events.ShellWord(c.assignment(role)) }
+
+// find returns the first column with a role, or nil.
+func (s *schema) find(role role) *column {
+	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.role == role }); i >= 0 {
+		return s.columns[i]
+	}
+	return nil
 }

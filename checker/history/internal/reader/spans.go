@@ -215,7 +215,9 @@ func (t *trace) operations(f *File) (rows []row, err error) {
 	byID, related := map[string]*span{}, map[*span]bool{}
 	for i := range t.spans {
 		s := &t.spans[i]
-		dropRedundant(&s.row)
+		if path := s.find(rolePath); keyed && path.value != nil {
+			path.role = roleNone
+		}
 		// A span with a value may be a write, so it is never dropped silently.
 		related[s] = s.get(roleValue) != nil || operations.of(s.operation()) > 0 && hasKey(*s) == keyed
 		if s.id != "" {
@@ -256,15 +258,18 @@ func (t *trace) operations(f *File) (rows []row, err error) {
 }
 
 // partOf returns the outermost operation that a span is part of, or nil. A span is part of an
-// ancestor if a server span lies between them, or if both describe the same request.
+// ancestor on the same key if both describe the same request, or if a server span lies between
+// them. But a write is never part of a read.
 func (s *span) partOf(byID map[string]*span, related map[*span]bool) (whole *span) {
 	remote := s.server
 	for a, n := byID[s.parent], 0; a != nil && a != s && n < maxAncestors; a, n = byID[a.parent], n+1 {
 		same := func(r role) bool {
 			return a.get(r) == nil || s.get(r) == nil || events.SameJSON(a.get(r), s.get(r))
 		}
-		if related[a] && same(roleKey) && (remote || a.operation() == s.operation() && same(roleValue) &&
-			same(roleResult) && same(roleOld) && same(roleNew)) {
+		repeats := a.operation() == s.operation() && same(roleValue) && same(roleResult) &&
+			same(roleOld) && same(roleNew)
+		implements := remote && (isRead(s.operation()) || !isRead(a.operation()))
+		if related[a] && same(roleKey) && (repeats || implements) {
 			whole = a
 		}
 		remote = remote || a.server

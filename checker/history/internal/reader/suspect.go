@@ -89,7 +89,7 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 		isCode := role == roleStatus && digits(c.value) && codeName.MatchString(c.name)
 		suspect = isCode && string(c.value) != "0" || c.hint == hintLevel && errorLevel.Match(c.value) ||
 			mentionsFailure(c.value, role != roleNone)
-	case op.status != nil && op.status.role > roleResult: // It confirms the outcome.
+	case op.status != nil && op.status.role.isOutcome(): // It confirms the outcome.
 	case c.role == roleNone:
 		suspect = f != "read" && !events.IsZero(c.value)
 	case c.isResult() && f == "cas": // It may be the value that the cas found.
@@ -100,7 +100,7 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 			(c.isResult() || c.role == roleValue) && slices.Contains(c.value, ' ') &&
 				mentionsFailure(c.value, true)
 	case c.isResult():
-		_, understood := op.row.says(c, f)
+		_, understood := op.row.outcomeIn(c, f)
 		suspect = !understood && (string(c.value) == "false" || mentionsFailure(c.value, true) ||
 			(c.isStatus || c.onWrites) && isText(c.value))
 	}
@@ -152,7 +152,7 @@ func (f *File) suspectedFailure(violated bool) *reading {
 	return each(fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if it "+
 		"does, or else pass %s", c.column, op.invoke.Line, ifSo, ifNot), func(op *operation) {
 		if i := find(op); i >= 0 && violated {
-			op.lose()
+			op.markIndeterminate()
 		} else if i >= 0 {
 			o := op.claim(op.row.cells[i], nil)
 			op.done.Type = o.eventType(op.invoke.F)
@@ -181,7 +181,7 @@ func (f *File) expiry() *reading {
 		case f == "acquire": // As if each had a lock of its own.
 			op.invoke.Key, op.done.Key = fmt.Sprint(op.invoke.Line, op.start), ""
 		case f == "release", f == "read" && events.IsNull(op.done.Value):
-			op.lose()
+			op.markIndeterminate()
 		}
 	})
 }

@@ -32,15 +32,14 @@ type operation struct {
 // finish sets the end of an operation. One that is indeterminate never ends, and vice versa.
 func (op *operation) finish(end instant) {
 	if op.end = end; op.done.Type == events.Info || end == never {
-		op.lose()
+		op.markIndeterminate()
 	}
 }
 
 // isVague reports whether the file does not say how long an operation took.
 func (op *operation) isVague() bool { return op.timing == endOnly || op.timing == sometime }
 
-// lose makes an operation indeterminate.
-func (op *operation) lose() { op.done.Type, op.end = events.Info, never }
+func (op *operation) markIndeterminate() { op.done.Type, op.end = events.Info, never }
 
 // byStart returns the operations in the order of their starts.
 func byStart(ops []operation) []*operation {

@@ -14,9 +14,10 @@ const manyCells = 64
 // carry them all, and two that differ only in a retired key would both be kept. So cells whose
 // lifetimes do not overlap share a slot, as variables share a register. Between two cells, an
 // extra operation resets the slot. Real time orders it after all operations on the first cell, and
-// before all on the second.
+// before all on the second. That doubles the times, so they must be a file's, which count events.
+// Mutant history-cell-shared-early frees a slot too soon.
 func (h *History) withSharedCells() *History {
-	if len(h.Opening) < manyCells || h.User != nil || h.From == nil { // Only a file has small times.
+	if len(h.Opening) < manyCells || h.User != nil || h.From == nil {
 		return h
 	}
 	ends := slices.Repeat([]int64{math.MinInt64}, len(h.Opening)) // By cell: its last return.
