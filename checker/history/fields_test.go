@@ -568,3 +568,13 @@ func TestReadAgainKeepsTheFields(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "violated", again.Judge(testBudget).Verdict.String())
 }
+
+// A long stream cannot be read again, so a doubt about one of its columns stands.
+func TestDoubtAboutALongStreamIsUnknown(t *testing.T) {
+	text := lines(`"process":0,"type":"invoke","f":"write","value":1`,
+		`"process":0,"type":"ok","error":"retried"`, `"process":1,"type":"invoke","f":"read"`,
+		`"process":1,"type":"ok","value":1`)
+	require.Regexp(t, "^Ok", textReport(t, text, ReadOptions{}))
+	text += strings.Repeat(" ", 17<<20)
+	require.Regexp(t, "^Unknown.*--field error=-", textReport(t, text, ReadOptions{}))
+}

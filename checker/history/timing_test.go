@@ -44,7 +44,7 @@ func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
 	var samples [][]Event
 	var verdicts []checker.Verdict
 	rng, data := rand.New(rand.NewPCG(5, 5)), make([]byte, 40)
-	for range 700 {
+	for range max(350, short(700)) {
 		randomise(rng, data)
 		all := generate(ModelRegister, data, 3, 8)
 		exact, err := models.ReadOpened(ModelRegister, "null", strings.NewReader(answersOf(all,
@@ -87,8 +87,8 @@ func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
 					require.Equal(t, want, got, text)
 				}
 			}
-			require.Greater(t, known[checker.Holds], 50, known)
-			require.Greater(t, known[checker.Violated], 50, known)
+			require.Greater(t, known[checker.Holds], len(samples)/14, known)
+			require.Greater(t, known[checker.Violated], len(samples)/14, known)
 		})
 	}
 }

@@ -31,22 +31,6 @@ type column struct {
 	usage
 }
 
-// usage is what the rows so far have shown of a column. It raises doubts, and decides nothing.
-type usage struct {
-	onWrites         bool // It has the outcome of a write.
-	overrules        bool // It makes an event of type ok or fail indeterminate.
-	suspect          bool // It is unused, and suggests that an event is no success.
-	affirms, ignored bool // Beside found, it is true, and false, for a read or a write.
-	erases           bool // It says that a read with a value found nothing.
-
-	deniesRead, deniesWrite, deniesCAS bool // It is false for such an operation.
-
-	lost            int    // How many operations it has made indeterminate.
-	lostWrites      int    // How many of them are writes that did not time out.
-	sample          string // The first value that did, or the first of a possible key in a stream.
-	varies, repeats bool   // In the latter case, it had another value, and that one again.
-}
-
 // A cell is the value of a column in one row.
 type cell struct {
 	*column
