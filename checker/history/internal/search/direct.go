@@ -39,7 +39,9 @@ const maxWords = 1 << 21
 // bounds the steps: one application of an operation to a configuration, or one comparison of two.
 // The verdict is Unknown if they are spent, or if the configurations outgrow 16 MiB. Search fills
 // in Prefix and Stuck.
-func (h *History) direct(m *Meter) Result { return h.DirectWithin(m, MaxWidth, false) }
+func (h *History) direct(m *Meter) Result {
+	return h.withSharedCells().DirectWithin(m, MaxWidth, false)
+}
 
 // DirectWithin gives up the narrow search at a certain width. If traced, the result has an order.
 func (h *History) DirectWithin(m *Meter, widest int, traced bool) Result {
@@ -297,7 +299,7 @@ func (d *Direct) expand(i int, target int32) {
 
 // wanted reports whether the k-th kind of open operation has to be tried in the i-th configuration:
 // no running operation does the same, and if all it does is to write one cell, there is an
-// operation to see it.
+// operation to see it. A Differ that still waits is one: any other value lets it take effect.
 func (d *Direct) wanted(i, k int) bool {
 	program := d.h.Ops[d.kinds[k][0]].Program
 	seen := Expect.On(program[0].Cell, program[0].Arg)
@@ -308,7 +310,7 @@ func (d *Direct) wanted(i, k int) bool {
 			if slices.Equal(other, program) {
 				return false
 			}
-			needed = needed || slices.Contains(other, seen)
+			needed = needed || slices.Contains(other, seen) || other[0].Code == Differ
 		}
 	}
 	return needed

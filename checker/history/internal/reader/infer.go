@@ -1,0 +1,207 @@
+package reader
+
+import (
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// A column that --field does not name gets its role in three steps, each for the whole file:
+// inferRole looks at its name, inferFromValues at its values if the name fits two roles, and
+// resolve at the other columns of its rows.
+
+// Of two columns with one role in one row, the higher rank keeps the role.
+const (
+	rankOwnName    = 2   // Such as "process".
+	rankUsualName  = 1   // "client" and "op", which the documentation uses.
+	rankLastResort = -10 // A thread's name beside its ID, or an input's type beside its operation.
+	rankNested     = 20  // Added in an input, and subtracted in an output, which may only echo it.
+)
+
+// inferRole sets the role of a new column from its name and from the object around it.
+func (s *schema) inferRole(c *column, name string) {
+	if c.parent == &s.attributes {
+		name = attributeName(name)
+	}
+	c.role, c.unit = roleOf(name)
+	c.hint = hintOf(name)
+	switch word := normalize(name); {
+	case word == firstWord(roleNames[c.role]):
+		c.rank = rankOwnName
+	case word == "op" || word == "client":
+		c.rank = rankUsualName
+	case word == "threadname":
+		c.rank = rankLastResort
+	case c.unit > 0: // The finer unit wins.
+		c.rank = -len(formatInt(c.unit))
+	}
+	nested := c.parent != &s.json && c.parent != &s.edn
+	switch {
+	case c.parent == &s.edn && (c.rank < rankOwnName || c.role > roleRebalance):
+		// Jepsen's names are fixed.
+		c.role, c.hint = roleNone, hintNone
+	case c.role == roleTime && c.unit > 0, // Only --field gives a time a unit.
+		nested && c.role.isTime(), // What a server measured is shorter than what its client saw.
+		nested && c.parent != &s.attributes && c.parent.role == roleNone:
+		c.role = roleNone
+	case c.parent.role == roleInput && c.role == roleType:
+		c.role, c.rank = roleF, rankLastResort
+	case c.parent.role == roleInput:
+		c.rank += rankNested
+	case c.parent.role == roleOutput && c.role == roleValue:
+		c.role = roleResult
+	case c.parent.role == roleOutput:
+		c.rank -= rankNested
+	}
+}
+
+// resolve leaves each role with one column of a row. The loser has no role in any row.
+func (s *schema) resolve(r *row) error {
+	var holder [numRoles]*column
+	used := 0
+	for _, c := range r.cells {
+		if c.role == roleTimeout && !c.explicit && outcomeOfFlag(c.value) == unrecognized { // A setting.
+			c.role = roleNone
+		}
+		if c.role == roleNone {
+			continue
+		}
+		rival := holder[c.role]
+		switch used++; {
+		case used > maxUsedCells:
+			return r.errorf("more than %d fields of this row have a role: remove some", maxUsedCells)
+		case rival == nil, c.role.isShared(), c.role == roleKey && s.keyParts > 1:
+			holder[c.role] = c.column
+		case strings.EqualFold(rival.name, c.name):
+			return r.errorf("field %q twice", firstWord(roleNames[c.role]))
+		case outranks(c.column, rival):
+			rival.role, rival.lostRole, holder[c.role] = roleNone, c.role, c.column
+		case outranks(rival, c.column), c.role == rolePath:
+			c.role, c.lostRole = roleNone, c.role
+		default:
+			return r.errorf("fields %v and %v could both be the %v: pass %s or %s", rival, c.column, c.role,
+				rival.as(c.role.String()), c.as(c.role.String()))
+		}
+	}
+	for _, c := range r.cells {
+		if c.lostRole != roleNone && holder[c.lostRole] == nil && c.parent.parent == nil &&
+			c.lostRole != roleOld && c.lostRole != roleNew && !events.IsZero(c.value) {
+			return r.errorf("field %v could be the %v here, but in other rows another field is: pass %s "+
+				"or %s", c.column, c.lostRole, c.as(c.lostRole.String()), c.as(""))
+		}
+	}
+	return nil
+}
+
+// outranks reports whether a keeps a role that b also has. Two durations may measure different
+// things, so only JMeter's pair is decided: its latency is the time to the first byte.
+func outranks(a, b *column) bool {
+	if a.role == roleDuration {
+		return strings.EqualFold(a.name, "elapsed") && strings.EqualFold(b.name, "latency")
+	}
+	return a.rank > b.rank
+}
+
+// dropRecordRoles takes the role from columns of an event that only a record has a use for.
+func dropRecordRoles(r *row) {
+	for _, c := range r.cells {
+		if !c.explicit && (c.role.isForRecords() || c.parent.parent != nil) {
+			c.role = roleNone
+		}
+	}
+}
+
+// dropRedundant takes the role from columns that others make unnecessary in every row.
+func dropRedundant(rows []row) {
+	needed := map[*column]bool{}
+	for i := range rows {
+		r := &rows[i]
+		start, end, key := r.get(roleStart) != nil, r.find(roleEnd).column, r.get(roleKey) != nil
+		for _, c := range r.cells {
+			redundant := c.role == roleTime && (start || end != nil) || c.role == rolePath && key ||
+				c.role == roleDuration && start && end != nil
+			if redundant && c.explicit && c.role == roleDuration && !end.explicit {
+				end.role = roleNone
+			}
+			if c.role == roleTime || c.role == rolePath || c.role == roleDuration {
+				needed[c.column] = needed[c.column] || c.explicit || !redundant
+			}
+		}
+	}
+	for c, is := range needed {
+		if !is {
+			c.role = roleNone
+		}
+	}
+}
+
+// inferFromValues decides the roles of a file of records.
+func (s *schema) inferFromValues(rows []row) error {
+	hasOutcome := map[*column]bool{} // By column with the role type.
+	dropRedundant(rows)
+	for i := range rows {
+		for _, c := range rows[i].cells {
+			if c.role != roleType {
+				continue
+			}
+			if eventTypes.of(events.Unquoted(c.value)) == events.Invoke {
+				return rows[i].errorf(mixedForms)
+			}
+			hasOutcome[c.column] = hasOutcome[c.column] || c.value[0] == '"' && isOutcome(c.value)
+		}
+	}
+	hasF := s.find(roleF) != nil
+	for c, isStatus := range hasOutcome { // The type of a record is its status or its operation.
+		switch {
+		case isStatus:
+			c.role = roleStatus
+		case hasF:
+			c.role = roleNone
+		default:
+			c.role = roleF
+		}
+	}
+	for i := range 2 * len(rows) { // The second pass sees the columns that lost in the first.
+		if err := s.resolve(&rows[i%len(rows)]); err != nil {
+			return err
+		}
+	}
+	inferResults(rows)
+	return nil
+}
+
+// inferResults decides whether a result column has what reads returned, or how they ended. It is a
+// status if no read has anything but an outcome in it, and if writes have outcomes in it too or
+// reads have their values in another column. An outcome that some operation wrote is a value.
+func inferResults(rows []row) {
+	evidence, returned := map[*column]bool{}, map[*column]map[string]bool{}
+	for i := range rows {
+		r := &rows[i]
+		for _, c := range r.cells {
+			if c.role != roleResult && c.role != roleOutput || c.explicit {
+				continue
+			}
+			f := operationName(events.Unquoted(r.get(roleF)))
+			returnsValue, said := isRead(f) || isQuery(f), isOutcome(c.value)
+			if !returnsValue && said || isRead(f) && !events.IsZero(r.get(roleValue)) || f == "txn" && said {
+				evidence[c.column] = true
+			}
+			if (returnsValue || !said && digits(c.value)) && !events.IsNull(c.value) {
+				if returned[c.column] == nil {
+					returned[c.column] = map[string]bool{}
+				}
+				if !said || isQuery(f) && f != "txn" {
+					c.value = nil // Stands for any value that is no outcome.
+				}
+				returned[c.column][string(c.value)] = true
+			}
+		}
+	}
+	for c := range evidence {
+		c.isStatus = !returned[c][""] && !slices.ContainsFunc(rows, func(r row) bool {
+			value := r.get(roleValue)
+			return returned[c][string(value)] && !isRead(operationName(events.Unquoted(r.get(roleF))))
+		})
+	}
+}
