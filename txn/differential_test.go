@@ -18,9 +18,10 @@ import (
 )
 
 // The tests that use rapid are seeded and small. RAPID_SEED and RAPID_CHECKS, or rapid's flags,
-// change that.
+// change that. The seed reproduces a failure, so they write no files.
 var _ = func() bool {
-	for name, value := range map[string]string{"seed": "1", "checks": "40"} {
+	defaults := map[string]string{"seed": "1", "checks": "40", "nofailfile": "true"}
+	for name, value := range defaults {
 		if os.Getenv("RAPID_"+strings.ToUpper(name)) == "" {
 			must(flag.Set("rapid."+name, value))
 		}
