@@ -29,12 +29,19 @@ var (
 )
 
 // forDrivers runs a subtest for each driver. Unless they wait for timers, they run in turn, so that
-// they can reuse servers.
+// they can reuse servers. Short tests use only the first driver.
 func forDrivers(t *testing.T, drivers []string, test func(t *testing.T, driver string)) {
 	t.Helper()
-	for _, driver := range drivers {
+	for _, driver := range firstIfShort(drivers) {
 		t.Run(driver, func(t *testing.T) { test(t, driver) })
 	}
+}
+
+func firstIfShort(drivers []string) []string {
+	if testing.Short() {
+		return drivers[:1]
+	}
+	return drivers
 }
 
 // skipShort is for tests that wait for timers, or repeat what a short test covers.

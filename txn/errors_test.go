@@ -75,7 +75,7 @@ func TestConflictBeforeBeginIsRetried(t *testing.T) {
 // a missing ID range, and must not be explained as these.
 func TestDeferredErrorsAreTheApplications(t *testing.T) {
 	t.Parallel()
-	forRoles(t, postgresDrivers, func(t *testing.T, driver, role string) {
+	forRoles(t, firstIfShort(postgresDrivers), func(t *testing.T, driver, role string) {
 		if role != lastResource {
 			skipShort(t)
 		}
@@ -102,7 +102,7 @@ func TestDeferredErrorsAreTheApplications(t *testing.T) {
 // TestSynchronousCommitIsOnlyRaised: a deferred trigger sees the value at PREPARE or COMMIT.
 func TestSynchronousCommitIsOnlyRaised(t *testing.T) {
 	t.Parallel()
-	forRoles(t, postgresDrivers, func(t *testing.T, driver, role string) {
+	forRoles(t, firstIfShort(postgresDrivers), func(t *testing.T, driver, role string) {
 		if role == withServers || driver != "pgxpool" {
 			skipShort(t)
 		}

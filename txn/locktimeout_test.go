@@ -48,7 +48,7 @@ func TestCrossDatabaseDeadlockEndsByDefault(t *testing.T) {
 
 func TestCrossDatabaseDeadlockEnds(t *testing.T) {
 	t.Parallel()
-	forRoles(t, allDrivers, func(t *testing.T, driver, role string) {
+	forRoles(t, firstIfShort(allDrivers), func(t *testing.T, driver, role string) {
 		if role != prepares {
 			skipShort(t)
 		}

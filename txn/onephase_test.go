@@ -55,7 +55,7 @@ func TestForeignTableWriteCountsAsWrite(t *testing.T) {
 // TestNotifyFollowsOutcomeOfWriter: it is delivered only if the writer commits.
 func TestNotifyFollowsOutcomeOfWriter(t *testing.T) {
 	t.Parallel()
-	forRoles(t, postgresDrivers, func(t *testing.T, driver, role string) {
+	forRoles(t, firstIfShort(postgresDrivers), func(t *testing.T, driver, role string) {
 		if role != prepares {
 			skipShort(t)
 		}

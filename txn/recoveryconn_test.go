@@ -86,7 +86,8 @@ func TestRecoveryReplacesFrozenConnection(t *testing.T) {
 // TestRecoveryReplacesBrokenConnection after one failed use.
 func TestRecoveryReplacesBrokenConnection(t *testing.T) {
 	t.Parallel()
-	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+	drivers := []string{"mysql", "pgxpool", "pgx", "postgres"}
+	forDrivers(t, drivers, func(t *testing.T, driver string) {
 		a := newAccount(t, 1, driver)
 		proxy := newBlackHole(t, a.server.Address())
 		db := a.connect(t, 1, a.urlVia(proxy.address))

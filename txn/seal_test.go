@@ -241,7 +241,8 @@ func TestEndInterruptsRunningStatement(t *testing.T) {
 // the other database to prepare. The pool's next user must not commit the abandoned branch.
 func TestCloseReturnsNoOpenTransactionToPool(t *testing.T) {
 	t.Parallel()
-	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+	drivers := []string{"postgres", "pgxpool", "pgx", "mysql"}
+	forDrivers(t, drivers, func(t *testing.T, driver string) {
 		prepared, resume := make(chan struct{}), make(chan struct{})
 		d := newDuo(t, driver, lastResource, func(c *Config) {
 			c.stage = func(name string) {

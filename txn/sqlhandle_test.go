@@ -150,7 +150,7 @@ func TestStandardHandlesCannotSplitTransaction(t *testing.T) {
 			require.NoError(t, err)
 		}},
 	}
-	forRoles(t, stdDrivers, func(t *testing.T, driver, role string) {
+	forRoles(t, firstIfShort(stdDrivers), func(t *testing.T, driver, role string) {
 		if role != prepares {
 			skipShort(t)
 		}
