@@ -27,6 +27,7 @@ const (
 type exploreFlags struct {
 	known                                protocols
 	protocol, spec, save, write, worldOf string
+	mayDie                               string
 
 	size            explore.Size
 	named           func(flag string) bool // whether the command line has it
@@ -74,6 +75,7 @@ func newExploreCommand(known protocols) *cobra.Command {
 	set.IntVar(&f.size.Timeouts, "timeouts", 0, "other time-outs")
 	set.IntVar(&f.size.Crashes, "crashes", 0, "crashes")
 	set.IntVar(&f.size.Deaths, "deaths", 0, "crashes for good")
+	set.StringVar(&f.mayDie, "may-die", "", mayDieUsage)
 	set.BoolVar(&f.size.LoseMajority, "lose-majority", false,
 		"deaths may leave no majority of acceptors")
 	set.IntVar(&f.size.Refusals, "refusals", 0, "databases that cannot prepare")
@@ -102,7 +104,7 @@ func (f *exploreFlags) check(cmd *cobra.Command) error {
 	world := []string{
 		"protocol", "leaders", "registrars", "optional", "replicas", "takeovers", "timeouts", "crashes",
 		"deaths", "lose-majority", "refusals", "switches", "rewinds", "replacements", "non-blocking",
-		"write",
+		"write", "may-die",
 	}
 	var other []string
 	instead := "--spec " + f.spec
@@ -209,6 +211,9 @@ func (r *exploreResult) config() (*explore.Config, error) {
 		return nil, err
 	}
 	f.fit(p)
+	if f.size.MayDie, err = parseMayDie(f.mayDie, p, f.size.Deaths > 0); err != nil {
+		return nil, err
+	}
 	c, err := explore.NewConfig(p, f.size)
 	if err != nil {
 		return nil, err
@@ -243,7 +248,8 @@ func (r *exploreResult) exploreCore(o mc.Options) error {
 	if err := f.mutant.check(c.Protocol); err != nil {
 		return err
 	}
-	c.Unreduced = f.unreduced
+	c.Unreduced, r.protocol = f.unreduced, c.Protocol
+	r.immortal = c.CheckDeaths() != nil
 	found, err := guard(&c.Alive, func() (found *explore.Report, err error) {
 		if f.write == "" {
 			return explore.Explore(c, o)

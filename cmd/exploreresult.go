@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"paxoscommit/checker/mc"
+	"paxoscommit/core"
 	"paxoscommit/fuzz"
+	"paxoscommit/harness"
 	"paxoscommit/harness/explore"
 )
 
@@ -16,6 +18,8 @@ import (
 type exploreResult struct {
 	flags     *exploreFlags
 	world     string
+	protocol  core.Protocol
+	immortal  bool // there are deaths, and none can hit a coordinator
 	reduction string
 	stats     mc.Stats
 	findings  []mc.Finding
@@ -51,12 +55,38 @@ func (r *exploreResult) limit() string {
 	switch {
 	case r.stats.Limit == mc.Stopped:
 		return "interrupted"
+	case r.isVacuous():
+		return withRemedy(r.core.Vacuous, r.protocol, "leave out --deaths").Error()
 	case flag == "":
 		return "not everything was visited"
 	case r.core != nil && r.core.Growing != "":
 		return "the limit by " + flag + " came first; " + r.core.Growing
 	}
 	return "the limit by " + flag + " came first"
+}
+
+// isVacuous tells whether everything was visited, and yet non-blocking was not tested.
+func (r *exploreResult) isVacuous() bool {
+	return r.core != nil && r.core.Vacuous != nil && r.stats.Limit == mc.NoLimit
+}
+
+// notes returns the faults that were requested, and did not test what a reader would expect.
+func (r *exploreResult) notes() (notes report) {
+	if r.core == nil {
+		return nil
+	}
+	if z := &r.flags.size; z.Timeouts > 0 && z.Takeovers == 0 {
+		notes = append(notes, figure{"", "", "warning", "no process has taken over or given up: " +
+			"see --takeovers"})
+	}
+	if never := r.core.NotInjected; never != nil {
+		notes = append(notes, figure{"not_injected", never, "note", "requested but never injected: " +
+			strings.Join(never, ", ")})
+	}
+	if r.immortal && r.core.Vacuous == nil {
+		notes = append(notes, figure{"", "", "note", "no coordinator can die in this world"})
+	}
+	return notes
 }
 
 // broken returns the first property that is violated, or nil.
@@ -104,6 +134,8 @@ func (r *exploreResult) write(w io.Writer) error {
 		property, detail := r.describe(violated)
 		headline = "Violated: " + property
 		figures = report{{"detail", detail, "how", ""}, {key: "property", value: property}}
+	case r.isVacuous():
+		headline = "Unknown: no violation in any state, but " + harness.ErrVacuous.Error()
 	case s.Verdict == mc.Unknown:
 		headline = "Unknown: no violation in what was visited; " + r.limit()
 	}
@@ -129,10 +161,7 @@ func (r *exploreResult) write(w io.Writer) error {
 		{key: "file", value: some(r.saved.file)},
 		{key: "earlier_file", value: some(r.saved.earlier)},
 	}...)
-	if z := &r.flags.size; r.core != nil && z.Timeouts > 0 && z.Takeovers == 0 {
-		figures = append(figures, figure{"", "", "warning", "no process has taken over or given up: " +
-			"see --takeovers"})
-	}
+	figures = append(figures, r.notes()...)
 	if r.space != nil {
 		figures = append(figures, figure{"", "", "written", r.flags.write})
 	}

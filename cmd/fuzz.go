@@ -27,6 +27,7 @@ const (
 type fuzzFlags struct {
 	known                    protocols
 	protocol, faults, timing string
+	mayDie                   string
 	campaign                 fuzz.Campaign
 	json                     bool
 	save, exportHistory      string
@@ -71,6 +72,7 @@ func (f *fuzzFlags) command() *cobra.Command {
 	set.IntVar(&c.Accounts, "accounts", 0, "accounts; 0 draws 1 to 4, and more for more RMs")
 	set.BoolVar(&c.Apart, "apart", false, "every role on a node of its own, in every run")
 	set.StringVar(&f.faults, "faults", allFaults, "some of the faults above, all, or none")
+	set.StringVar(&f.mayDie, "may-die", "", mayDieUsage)
 	set.StringVar(&f.timing, "timing", "asynchronous", "asynchronous or synchronous")
 	set.IntVar(&c.Workers, "workers", runtime.GOMAXPROCS(0), "runs at a time")
 	set.BoolVar(&c.KeepGoing, "keep-going", false, "count violations; do not stop at the first")
@@ -96,6 +98,9 @@ func (f *fuzzFlags) complete(cmd *cobra.Command) (err error) {
 		return err
 	}
 	if c.Faults, err = parseFaults(f.faults); err != nil {
+		return err
+	}
+	if c.MayDie, err = parseMayDie(f.mayDie, c.Protocol, c.Faults&fuzz.Deaths != 0); err != nil {
 		return err
 	}
 	switch f.timing {
@@ -155,7 +160,7 @@ func (f *fuzzFlags) readSpace(cmd *cobra.Command) error {
 		return nil
 	}
 	if err := exclude(cmd, "coverage-of", "rms", "acceptors", "leaders", "registrars", "replicas",
-		"clients", "txns", "accounts", "apart", "faults", "timing"); err != nil {
+		"clients", "txns", "accounts", "apart", "faults", "may-die", "timing"); err != nil {
 		return err
 	}
 	file, err := openInput(f.coverageOf, cmd.InOrStdin())

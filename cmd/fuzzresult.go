@@ -15,14 +15,12 @@ import (
 	"paxoscommit/harness/explore"
 )
 
-// enoughRuns is how many runs a campaign has before an unreached milestone is worth a warning.
-const enoughRuns = 10_000
-
 // fuzzResult is all that the command tells of a campaign that has ended.
 type fuzzResult struct {
 	flags      *fuzzFlags
 	report     *fuzz.Report
 	unfinished error // why runs are missing; nil if none are
+	uncounted  bool  // a part is of a version that did not count the injected faults
 
 	// Of a violation.
 	minimal   *harness.Schedule
@@ -83,6 +81,8 @@ func (r *fuzzResult) exit(err error) error {
 	case why != nil:
 	case r.report.Runs == 0:
 		why = errors.New("there was no time for a run")
+	case r.report.Vacuous != nil:
+		why = withRemedy(r.report.Vacuous, r.flags.campaign.Protocol, "leave deaths out of --faults")
 	default:
 		why = fmt.Errorf("%s could not be judged within the budget", counted(r.report.Unknown, "run"))
 	}
@@ -93,7 +93,7 @@ func (r *fuzzResult) exit(err error) error {
 func (r *fuzzResult) write(w io.Writer) error {
 	p, verdict := r.report, r.verdict()
 	headline := "Holds: no violation in " + counted(p.Runs, "run")
-	rest := []func(*bytes.Buffer){r.writeMilestones}
+	rest := []func(*bytes.Buffer){r.writeChecked}
 	switch verdict {
 	case checker.Violated:
 		headline = fmt.Sprintf("Violated: %v, in run %s of seed %d", r.violation.Property,
@@ -105,6 +105,10 @@ func (r *fuzzResult) write(w io.Writer) error {
 	case checker.Unknown:
 		headline = fmt.Sprintf("Unknown: no violation in the %s that could be judged",
 			counted(p.Runs-p.Unknown, "run"))
+		if p.Vacuous != nil && p.Unknown == 0 && r.unfinished == nil {
+			headline = fmt.Sprintf("Unknown: no violation in %s, but %v", counted(p.Runs, "run"),
+				harness.ErrVacuous)
+		}
 	default:
 	}
 	figures := append(report{{key: "verdict", value: verdict}}, r.failure()...)
@@ -122,7 +126,7 @@ func (r *fuzzResult) failure() report {
 		{"", r.violation.Detail, "how", ""},
 		{key: "run", value: f.Run},
 		{"", "", "configuration", describeConfig(&f.Schedule.Config)},
-		{"actions_found", found, "actions", fmt.Sprintf("%d, minimised to %d with %s in %.1f s", found,
+		{"actions_found", found, "actions", fmt.Sprintf("%d, minimized to %d with %s in %.1f s", found,
 			actions, counted(r.replays, "replay"), r.took.Seconds())},
 		{key: "actions", value: actions},
 		{key: "replays", value: r.replays},
@@ -155,13 +159,14 @@ func (r *fuzzResult) figures() report {
 		{"violations", p.Violations, "violations", ""},
 		{key: "histories", value: histories},
 		{"", some(p.Histories), "histories", grouped(p.Histories) +
-			" different, judged by porcupine"},
+			" distinct, checked by porcupine"},
 		{"", some(p.Unknown), "unknown", ""},
 		{key: "unknown", value: p.Unknown},
 		{"seconds", p.Elapsed.Seconds(), "seconds", fmt.Sprintf("%.1f %s", p.Elapsed.Seconds(), by)},
 		{"runs_per_second", speed, "runs/s", ""},
 		{"", perSecond(p.Steps, p.Elapsed), "steps/s", ""},
 		{key: "milestones", value: milestones},
+		{key: "injected", value: r.injected()},
 	}
 	if p.HasDigest {
 		digest := fmt.Sprintf("%016x", p.Digest)
@@ -198,6 +203,7 @@ func coverage(c *explore.Coverage) report {
 type fuzzDrawn struct {
 	fuzz.Drawn
 	Apart   bool     `json:"apart"`
+	MayDie  string   `json:"may_die,omitempty"`
 	Timing  string   `json:"timing"`
 	Faults  []string `json:"faults"`
 	Options []string `json:"options"`
@@ -205,28 +211,8 @@ type fuzzDrawn struct {
 
 func newFuzzDrawn(f *fuzzFlags) fuzzDrawn {
 	o := &f.campaign.Options
-	return fuzzDrawn{o.Drawn(), o.Apart, f.timing, faultNames(o.Possible()), o.Protocol.Options()}
-}
-
-// writeMilestones writes how many runs reached each milestone, so that a campaign in which nothing
-// happened is not taken for a pass.
-func (r *fuzzResult) writeMilestones(b *bytes.Buffer) {
-	p := r.report
-	if p.Runs == 0 {
-		return
-	}
-	fmt.Fprintf(b, "\n  %-14s %12s\n", "milestone", "runs")
-	for m := checker.SawCommit; int(m) < checker.NumMilestones; m++ {
-		fmt.Fprintf(b, "  %-14s %12s %6.2f %%\n", m, grouped(p.Reached[m]),
-			100*float64(p.Reached[m])/float64(p.Runs))
-	}
-	if p.Runs < enoughRuns || r.flags.coverageOf != "" {
-		return
-	}
-	for _, m := range r.flags.campaign.Expected() {
-		if p.Reached[m] == 0 {
-			fmt.Fprintf(b, "\nWarning: no run reached %v, which these options allow.\n", m)
-		}
+	return fuzzDrawn{
+		o.Drawn(), o.Apart, o.MayDie.String(), f.timing, faultNames(o.Possible()), o.Protocol.Options(),
 	}
 }
 

@@ -104,7 +104,7 @@ func (f *fuzzFlags) addUp(lines []*partReport) (*fuzzResult, error) {
 		}
 	}
 	c, missing := &f.campaign, []string(nil)
-	sum := &fuzz.Report{Seed: c.Seed, First: c.First}
+	sum := &fuzz.Report{Seed: c.Seed, First: c.First, Vacuous: c.CheckDeaths()}
 	var failed *uint64
 	for k := uint64(0); k < f.part.n && (c.KeepGoing || failed == nil); k++ {
 		p := parts[k]
@@ -116,7 +116,7 @@ func (f *fuzzFlags) addUp(lines []*partReport) (*fuzzResult, error) {
 			failed = cmp.Or(failed, p.Failed)
 		}
 	}
-	result := &fuzzResult{flags: f, report: sum}
+	result := &fuzzResult{flags: f, report: sum, uncounted: !lines[0].CountsFaults}
 	if sum.HasDigest = missing == nil; !sum.HasDigest {
 		sum.Digest = 0
 		result.unfinished = fmt.Errorf("of %d parts these are missing or were interrupted: %s",

@@ -59,6 +59,8 @@ type partReport struct {
 	Failed  *uint64     `json:"failed"`  // the lowest run that broke a property
 	Report  fuzz.Report `json:"report"`
 	place   string      // where merge has read it
+
+	CountsFaults bool `json:"counts_faults"` // false in versions without fuzz.Report.Injected
 }
 
 // program names this version of the program, because runs of two versions do not add up. Its name
@@ -85,7 +87,7 @@ func (r *fuzzResult) writePart(w io.Writer) error {
 	}
 	p := partReport{
 		Part: r.flags.part.String(), Version: partVersion, Program: name, Flags: r.flags.given,
-		Ended: r.report.HasDigest, Report: *r.report,
+		Ended: r.report.HasDigest, Report: *r.report, CountsFaults: true,
 	}
 	if f := r.report.Failure; f != nil {
 		p.Failed, p.Report.Failure = &f.Run, nil

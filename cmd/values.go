@@ -27,6 +27,7 @@ func completeValues(root *cobra.Command, known protocols) {
 		"options":   byCommas(known.options),
 		"role":      byCommas(oneOf(coursetest.RoleNames()...)),
 		"faults":    faultValues,
+		"may-die":   byCommas(oneOf(mortalRoles()...)),
 		"model":     oneOf(texts(history.Models()...)...),
 		"level":     oneOf(levelNames()...),
 		"timing":    oneOf(texts(harness.Asynchronous, harness.Synchronous)...),

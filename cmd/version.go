@@ -26,7 +26,7 @@ func version() string {
 	text := own + " " + info.Main.Version
 	for _, dep := range info.Deps { // in the program of another module
 		if dep.Path == own {
-			text = fmt.Sprintf("%s %s in %s %s", own, dep.Version, info.Main.Path, info.Main.Version)
+			text = fmt.Sprintf("%s %s in %s %s", own, versionOf(dep), info.Main.Path, info.Main.Version)
 		}
 	}
 	for _, s := range info.Settings {
@@ -35,4 +35,17 @@ func version() string {
 		}
 	}
 	return text + ", " + info.GoVersion
+}
+
+// versionOf returns the version of a dependency that is really linked. If go.mod replaces it, the
+// required version is only a placeholder.
+func versionOf(dep *debug.Module) string {
+	switch r := dep.Replace; {
+	case r == nil:
+		return dep.Version
+	case r.Version == "" || r.Version == "(devel)": // a directory
+		return "from " + r.Path
+	default:
+		return r.Version
+	}
 }

@@ -51,6 +51,31 @@ func RoleNames() [NumRoleKinds]string {
 	return [NumRoleKinds]string{"none", "rm", "acc", "ldr", "res", "cl", "tm", "reg"}
 }
 
+// RoleKinds is a set of kinds of role.
+type RoleKinds uint8
+
+// KindsOf returns the set of these kinds.
+func KindsOf(kinds ...RoleKind) (s RoleKinds) {
+	for _, k := range kinds {
+		s |= 1 << k
+	}
+	return s
+}
+
+// Has tells whether k is in the set.
+func (s RoleKinds) Has(k RoleKind) bool { return s>>k&1 == 1 }
+
+// String gives the kinds as schedules name them: "rm,ldr".
+func (s RoleKinds) String() string {
+	var names []string
+	for k, name := range RoleNames() {
+		if s.Has(RoleKind(k)) {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ",")
+}
+
 // Role addresses one role: rm1, acc2, ldr1, or one replica of a replicated role: rm1.3. Numbers
 // start at 1; Replica is 0 for a role that is not replicated.
 type Role struct {

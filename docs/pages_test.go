@@ -36,7 +36,7 @@ var masks = []struct {
 
 // counts are numbers that change whenever runs are drawn in another way. Pages show them, and the
 // test does not compare them.
-var counts = regexp.MustCompile(`\d+ steps|\brun [\d,]+|of its \d+ actions`)
+var counts = regexp.MustCompile(`\d+ steps|\brun [\d,]+|minimized from \d+`)
 
 // slow finds pages that make campaigns, or build programs with planted bugs or in other modules.
 var slow = regexp.MustCompile(`(?m)^\$ .*(--runs \d{5}|--mutant|--protocol replicated|go test)`)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,18 +55,22 @@ type Report struct {
 	Digest     uint64 // sum over runs of a hash of index and World.Hash: parts add up; 0 under For
 	HasDigest  bool
 	Elapsed    time.Duration
-	Reached    [checker.NumMilestones]uint64 // in how many runs
-	Histories  int                           // different ones that porcupine judged, up to 262,144
-	Failure    *Failure                      // the violation of the lowest index
+	Reached    [checker.NumMilestones]uint64  // in how many runs
+	Injected   [harness.NumActionTypes]uint64 // in how many runs each type of fault happened
+	Histories  int                            // different ones that porcupine judged, up to 262,144
+	Failure    *Failure                       // the violation of the lowest index
+
+	// Vacuous is harness.ErrVacuous if the options have Deaths and no coordinator can die, or nil.
+	Vacuous error `json:"-"`
 }
 
-// Verdict is Violated if a run was, else Unknown if a run could not be judged or there was no run,
-// else Holds.
+// Verdict is Violated if a run was. Otherwise it is Unknown if a run could not be checked, if there
+// was no run, or if the campaign is Vacuous. Otherwise it is Holds.
 func (r *Report) Verdict() checker.Verdict {
 	switch {
 	case r.Violations > 0:
 		return checker.Violated
-	case r.Unknown > 0 || r.Runs == 0:
+	case r.Unknown > 0 || r.Runs == 0 || r.Vacuous != nil:
 		return checker.Unknown
 	default:
 		return checker.Holds
@@ -84,6 +89,10 @@ func (r *Report) Add(p *Report) {
 	for m := range p.Reached {
 		r.Reached[m] += p.Reached[m]
 	}
+	for t := range p.Injected {
+		r.Injected[t] += p.Injected[t]
+	}
+	r.Vacuous = cmp.Or(r.Vacuous, p.Vacuous)
 }
 
 // Failure is a run that broke a property, with the schedule that breaks it again.
@@ -239,12 +248,7 @@ func (s *campaign) runBlock(r *runner, from, count uint64) (b block, err error) 
 		b.Runs++
 		b.Steps += uint64(r.world.Steps())
 		b.Digest += digest(i, r.world.Hash())
-		reached := r.world.Monitor().Reached()
-		for m := range b.Reached {
-			if reached.Has(checker.Milestone(m)) {
-				b.Reached[m]++
-			}
-		}
+		b.count(&r.world)
 		switch verdict {
 		case checker.Holds:
 		case checker.Violated:
@@ -258,6 +262,18 @@ func (s *campaign) runBlock(r *runner, from, count uint64) (b block, err error) 
 		}
 	}
 	return b, nil
+}
+
+// count adds the milestones and the faults of a run that has ended.
+func (b *block) count(w *harness.World) {
+	for m := uint32(w.Monitor().Reached()); m != 0; m &= m - 1 {
+		b.Reached[bits.TrailingZeros32(m)]++
+	}
+	for t := range harness.ActionType(harness.NumActionTypes) {
+		if w.Injected(t) {
+			b.Injected[t]++
+		}
+	}
 }
 
 func digest(i, hash uint64) uint64 {
@@ -306,6 +322,7 @@ func (s *campaign) report(start time.Time) (stop func()) {
 func (s *campaign) finish(start time.Time) (*Report, error) {
 	failed, r := s.failed.Load(), &s.total
 	r.Seed, r.First, r.Elapsed = s.Seed, s.First, time.Since(start)
+	r.Vacuous = s.CheckDeaths()
 	if r.HasDigest = s.For <= 0 && s.ctx.Err() == nil; !r.HasDigest {
 		r.Digest = 0
 	}

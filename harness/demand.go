@@ -110,6 +110,8 @@ func (w *World) concernsFinished(a *Action) bool {
 // arrives early, and would fail when the bug is fixed.
 type durableFirst struct{ core.Protocol }
 
+func (p durableFirst) Unwrap() core.Protocol { return p.Protocol }
+
 func (p durableFirst) New() core.Machine { return durableFirstMachine{p.Protocol.New()} }
 
 type durableFirstMachine struct{ core.Machine }

@@ -94,7 +94,7 @@ var kinds = [NumActionTypes]Kind{
 	},
 	Fire: {
 		Name: "fire", Says: "runs out", Odds: 16, Budget: Fire, Fault: "timeouts",
-		Means: "a timer runs out", Most: 12, of: aTimer, outside: true,
+		Means: "a timer fires", Most: 12, of: aTimer, outside: true,
 		can: func(w *World, i int) bool { return w.canFire(&w.timers[i]) },
 		do:  (*World).fire,
 	},
@@ -118,7 +118,7 @@ var kinds = [NumActionTypes]Kind{
 	},
 	Die: {
 		Name: "die", Says: "dies", Odds: 2, Budget: Die, Fault: "deaths",
-		Means: "a node crashes for good", Most: 2, of: aNode, outside: true, useless: true,
+		Means: "a node crashes permanently", Most: 2, of: aNode, outside: true, useless: true,
 		can: func(w *World, i int) bool { return w.canDie(nodeAt(i)) },
 		do:  func(w *World, i int) { w.nodes.crash(nodeAt(i), false, true) },
 	},
@@ -129,7 +129,7 @@ var kinds = [NumActionTypes]Kind{
 	},
 	Cut: {
 		Name: "cut", Says: "changes sides", Odds: 3, Budget: Cut, Fault: "partitions",
-		Means: "some nodes are cut off from the others", Most: 3, of: aNode, outside: true, useless: true,
+		Means: "the network is partitioned", Most: 3, of: aNode, outside: true, useless: true,
 		can: func(w *World, _ int) bool { return len(w.nodes.list) > 1 },
 		do: func(w *World, i int) {
 			w.net.cut(nodeAt(i))
@@ -163,7 +163,7 @@ var kinds = [NumActionTypes]Kind{
 	},
 	Switch: {
 		Name: "switch", Says: "switches process", Budget: Switch, Fault: "switches",
-		Means: "two processes play one resource manager, and take turns", Most: 4, Slow: true,
+		Means: "a resource manager fails over without fencing", Most: 4, Slow: true,
 		of: aNode, outside: true, useless: true,
 		can: func(w *World, i int) bool { return w.canSwitch(nodeAt(i)) },
 		do:  func(w *World, i int) { w.switchTo(nodeAt(i)) },

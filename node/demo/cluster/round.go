@@ -88,6 +88,7 @@ func newRound(c *Config, rng *rand.Rand, dir string, report *Report) (*round, er
 		return nil, err
 	}
 	r.monitor.Reset(&r.world.Layout, r.world.Txns, r.world.Accounts, opening)
+	r.monitor.Assumptions = core.AssumptionsOf(c.Protocol)
 	for i := range layout.Nodes {
 		m := &node{
 			id: core.NodeID(i + 1), banks: map[uint8]*bank.Bank{},

@@ -1,0 +1,107 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+
+	"paxoscommit/core"
+)
+
+// ErrVacuous means that permanent crashes were requested, and the coordinator cannot suffer one.
+// Then two-phase commit never blocks either, so it is unknown whether a protocol is non-blocking.
+var ErrVacuous = errors.New("non-blocking was not tested")
+
+// mortalKinds are the kinds that Config.MayDie can name.
+const mortalKinds core.RoleKinds = 1<<core.RM | 1<<core.Acceptor | 1<<core.Leader | 1<<core.TM |
+	1<<core.Registrar
+
+func (c *Config) mayDie(k core.RoleKind) bool {
+	if k == core.Resource {
+		k = core.RM
+	}
+	return c.MayDie == 0 || c.MayDie.Has(k)
+}
+
+// CanLose tells whether the protocol tolerates the loss of all these nodes for good. It needs a
+// majority of the acceptors, of the replicas of each role, and of the roles that a core.Quorate
+// protocol names. With LoseMajority it need not keep these majorities. It always needs one leader,
+// if it has any, and every role that MayDie leaves out.
+func (c *Config) CanLose(gone *core.NodeSet) bool {
+	l := &c.Layout
+	var lost [core.NumRoleKinds]int
+	replicas := 0 // of one role
+	var buf [64]core.Role
+	for _, r := range l.AppendRoles(buf[:0]) {
+		if r.Replica == 1 {
+			replicas = 0
+		}
+		switch {
+		case !gone.Has(l.NodeOf(r)):
+		case !c.mayDie(r.Kind):
+			return false
+		case r.Replica == 0:
+			lost[r.Kind]++
+		default:
+			replicas++
+			if 2*replicas >= l.Replicas && !c.LoseMajority {
+				return false
+			}
+		}
+	}
+	if l.Leaders > 0 && lost[core.Leader] == l.Leaders {
+		return false
+	}
+	if c.LoseMajority {
+		return true
+	}
+	if p, ok := c.Protocol.(core.Quorate); ok {
+		for _, k := range p.Quorate() {
+			if n := l.Count(k); n > 0 && 2*lost[k] >= n {
+				return false
+			}
+		}
+	}
+	return l.Acceptors == 0 || l.Acceptors-lost[core.Acceptor] >= l.Majority()
+}
+
+// CheckDeaths returns ErrVacuous if the budget has permanent crashes and no coordinator can suffer
+// one. If MayDie leaves the coordinators out, that is a stated assumption, and it is enough that
+// any node can die.
+//
+// Not for users: only this module needs it, and it may change.
+func (c *Config) CheckDeaths() error {
+	if c.Budget[Die] == 0 {
+		return nil
+	}
+	l := &c.Layout
+	kind := coordinatorKind(l)
+	for _, r := range l.AppendRoles(nil) {
+		var gone core.NodeSet
+		gone.Add(l.NodeOf(r))
+		if (r.Kind == kind || !c.mayDie(kind)) && c.CanLose(&gone) {
+			return nil
+		}
+	}
+	why := fmt.Sprintf("the coordinator can never die: a majority of the role %v always survives",
+		core.KindsOf(kind))
+	switch {
+	case !c.mayDie(kind):
+		why = fmt.Sprintf("no node with only the roles %v can die: there is none, or a majority of "+
+			"them must survive", c.MayDie)
+	case kind == core.Leader && l.Leaders == 1:
+		why = "the coordinator can never die: the last leader always survives, and there is only one"
+	case l.Replicas > 0:
+		why = "the coordinator can never die: a majority of its replicas always survives"
+	}
+	return fmt.Errorf("%w: permanent crashes are requested, but %s", ErrVacuous, why)
+}
+
+// coordinatorKind returns the kind of role that drives a commit.
+func coordinatorKind(l *core.Layout) core.RoleKind {
+	for _, k := range [...]core.RoleKind{core.Leader, core.TM, core.Acceptor} {
+		if l.Count(k) > 0 {
+			return k
+		}
+	}
+	return core.RM
+}
