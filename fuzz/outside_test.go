@@ -21,6 +21,7 @@ func TestProtocolsOfOtherModulesAreChecked(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, text, "cornus: 20000 runs")
 	require.Contains(t, text, "deaths=1: ")
+	require.Contains(t, text, "parallel-commits: 20000 runs")
 
 	text, err = test("../docs/shop")
 	require.NoError(t, err)

@@ -14,23 +14,24 @@ import (
 // If the schedule breaks nothing, the core is fixed already, and the actions that it takes are
 // required.
 //
-// If the schedule breaks a property, Demand cannot know what a fixed core does. But until the bug
-// shows, a fixed core does the same as this one, except that it may send a message later, when the
-// log is durable. So two kinds of actions are required:
-//   - Those of clients and faults, which happen whatever the machines do.
-//   - Those before the bug shows, if they also happen when every message waits for the log (see
-//     durableFirst). The bug shows at the first action after which one of a few short ways to go on
-//     breaks a property (see ways).
+// If the schedule breaks a property, Demand cannot know what a fixed core does. It requires what a
+// fix is unlikely to change:
+//   - The actions of clients and the faults, which happen whatever the machines do.
+//   - The deliveries of the failure-free path before the bug shows, if they also happen when every
+//     message waits for the log (see durableFirst). The bug shows at the first action after which
+//     one of a few short ways to go on breaks a property (see ways).
 //
-// Of the second kind, these stay optional:
+// These stay optional, because the bug is often in them, long before it shows:
+//   - All that follows causally from a timeout or a fault (see taint), and all that happens to a
+//     transaction once it has an outcome.
+//   - The loss of a message, and a timeout: the bug may be that the message was sent, or that the
+//     timer was still armed.
 //   - Syncs, and what databases answer: a fixed core may have written nothing by then, or something
 //     that the answer waits for.
+//   - A switch: a fixed core may have written a record, and a log belongs to one process.
 //   - Messages about a branch with a name of its own: a fixed core may give it another one.
-//   - What a machine does about a finished transaction: a fixed core may have forgotten it.
-//   - The loss of a message, and a time-out: often the bug is that the message was sent, or that
-//     the timer was still armed.
 //
-// An abort is not required either, because a fixed core may abort later, or not at all.
+// No outcome is required, because the fix may change it.
 func Demand(s *Schedule) *Schedule {
 	d := *s
 	d.Actions = slices.Clone(s.Actions)
@@ -64,8 +65,8 @@ func requireTaken(c *Config, lines []Line) checker.Milestones {
 	return w.monitor.Reached()
 }
 
-// requireUnsuspected requires the actions before the one that shows the bug, and all those of
-// clients and faults. It returns the milestones that they reach.
+// requireUnsuspected requires the actions of clients and faults, and the failure-free path before
+// the action that shows the bug. It returns the milestones that the former reach.
 func requireUnsuspected(c *Config, lines []Line) checker.Milestones {
 	var w World
 	n := 0
@@ -77,32 +78,70 @@ func requireUnsuspected(c *Config, lines []Line) checker.Milestones {
 		a := lines[i].Action
 		lines[i].Optional = !isOutside(&a) || !w.try(&a)
 	}
-	reached, early := w.monitor.Reached(), checker.Milestones(0)
+	reached := w.monitor.Reached()
 	waits := *c
 	waits.Protocol = durableFirst{c.Protocol}
 	w.Reset(&waits)
+	var tainted taint
 	for i := range lines[:min(n+1, len(lines))] {
 		a := lines[i].Action
-		unsure := a.Type == Sync || a.Type == Drop || a.Type == Fire || w.concernsFinished(&a) ||
-			a.Type.of() == aMessage && (a.Msg.From.Kind == core.Resource || a.Msg.Branch != 0)
-		if w.try(&a) && !unsure {
+		routine := w.isRoutine(&a) && !tainted.has(&a.Msg)
+		if !w.try(&a) {
+			continue
+		}
+		tainted.spread(&w, &a)
+		if routine {
 			lines[i].Optional = false
 		}
-		if i < n {
-			early = w.monitor.Reached()
-		}
 	}
-	return (reached | early) &^ (1 << checker.SawAbort)
+	return reached &^ (1<<checker.SawCommit | 1<<checker.SawAbort)
 }
 
-// concernsFinished tells whether an action is about a transaction that a role has called finished.
-func (w *World) concernsFinished(a *Action) bool {
-	tx := a.Timer.Tx
-	if a.Type.of() == aMessage {
-		tx = a.Msg.Tx
+// isRoutine tells whether an action happens to a message of a machine, and every correct version of
+// the protocol is likely to send that message too.
+func (w *World) isRoutine(a *Action) bool {
+	m := &a.Msg
+	if a.Type.of() != aMessage || a.Type == Drop || m.From.Kind == core.Resource || m.Branch != 0 ||
+		m.Type == core.MsgCommit || m.Type == core.MsgAbort {
+		return false
 	}
-	i := w.cfg.txn(tx)
-	return i >= 0 && w.monitor.IsOver(i)
+	i := w.cfg.txn(m.Tx)
+	return i < 0 || w.monitor.Outcome(i) == core.NoValue && !w.monitor.IsOver(i)
+}
+
+// taint is the part of a run that follows causally from a timeout or a fault. Node 0 stands for the
+// clients.
+type taint struct {
+	nodes    core.NodeSet
+	messages []core.Message
+}
+
+func (t *taint) has(m *core.Message) bool {
+	return slices.ContainsFunc(t.messages, func(x core.Message) bool { return sameContent(&x, m) })
+}
+
+// spread follows an action that has just happened in w.
+func (t *taint) spread(w *World, a *Action) {
+	n, l := a.Node, &w.cfg.Layout
+	switch a.Type.of() {
+	case aMessage:
+		n = l.NodeOf(a.Msg.To)
+	case aTimer:
+		n = l.NodeOf(a.Timer.Role)
+	default:
+	}
+	switch {
+	case a.Type == Duplicate:
+		t.messages = append(t.messages, a.Msg)
+		return
+	case a.Type == Drop, a.Type == Cut, a.Type == Heal:
+		return
+	case a.Type.IsFault(), a.Type == Deliver && t.has(&a.Msg):
+		t.nodes.Add(n)
+	}
+	if t.nodes.Has(n) {
+		t.messages = append(t.messages, w.New()...)
+	}
 }
 
 // durableFirst is a protocol whose machines send nothing before the log is durable. Suppose that

@@ -164,7 +164,7 @@ var kinds = [NumActionTypes]Kind{
 	Switch: {
 		Name: "switch", Says: "switches process", Budget: Switch, Fault: "switches",
 		Means: "a resource manager fails over without fencing", Most: 4, Slow: true,
-		of: aNode, outside: true, useless: true,
+		of: aNode, useless: true,
 		can: func(w *World, i int) bool { return w.canSwitch(nodeAt(i)) },
 		do:  func(w *World, i int) { w.switchTo(nodeAt(i)) },
 	},

@@ -145,7 +145,9 @@ var (
 	targets = map[string]string{
 		"paxos-commit": "FuzzPaxosCommit", "faster-paxos-commit": "FuzzFasterPaxosCommit",
 		"replicated-2pc": "FuzzReplicated", "2pc": "FuzzTwoPhase", "3pc": "FuzzThreePhase",
-		"3pc-course": "FuzzThreePhaseCourse",
+		"3pc-course": "FuzzThreePhaseCourse", "last-resource": "FuzzLastResource",
+		"faster-paxos-commit-keep1": "FuzzServerEviction", "paxos-commit-keep1": "FuzzServerEviction",
+		"faster-paxos-commit-keep3": "FuzzServerProtocol", "paxos-commit-keep3": "FuzzServerProtocol",
 	}
 	brokenProperty = regexp.MustCompile(`(?m)^ *\S+\.go:\d+: (\w+) at step \d+: `)
 )

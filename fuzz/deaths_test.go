@@ -1,0 +1,101 @@
+package fuzz
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"paxoscommit/checker"
+	"paxoscommit/core"
+	"paxoscommit/core/lastresource"
+	"paxoscommit/core/paxoscommit"
+	"paxoscommit/core/replicated"
+	"paxoscommit/core/twophase"
+	"paxoscommit/fuzz/internal/require"
+	"paxoscommit/harness"
+)
+
+// electing is a protocol that needs a majority of its leaders.
+type electing struct{ paxoscommit.Protocol }
+
+func (electing) Quorate() []core.RoleKind { return []core.RoleKind{core.Leader} }
+
+func TestDeathsThatCannotHitTheCoordinatorAreVacuous(t *testing.T) {
+	paxos, acceptors := paxoscommit.Protocol{}, core.KindsOf(core.Acceptor)
+	for name, c := range map[string]struct {
+		Options
+		vacuous bool
+	}{
+		"drawn leaders":       {Options{Protocol: paxos}, false},
+		"one leader":          {Options{Protocol: paxos, Leaders: 1}, true},
+		"two leaders":         {Options{Protocol: paxos, Leaders: 2}, false},
+		"two that elect":      {Options{Protocol: electing{}, Leaders: 2}, true},
+		"three that elect":    {Options{Protocol: electing{}, Leaders: 3}, false},
+		"two replicas":        {Options{Protocol: replicated.Protocol{}, Replicas: 2}, true},
+		"three replicas":      {Options{Protocol: replicated.Protocol{}, Replicas: 3}, false},
+		"transaction manager": {Options{Protocol: twophase.Protocol{}}, false},
+		"no coordinator":      {Options{Protocol: lastresource.Protocol{}}, false},
+		"leader exempt":       {Options{Protocol: paxos, Leaders: 1, MayDie: acceptors}, false},
+		"no node can die":     {Options{Protocol: paxos, Acceptors: 2, MayDie: acceptors}, true},
+	} {
+		require.NoError(t, c.CheckDeaths(), "%s, without Deaths", name)
+		c.Faults = Deaths
+		require.Equal(t, c.vacuous, errors.Is(c.CheckDeaths(), harness.ErrVacuous), name)
+	}
+}
+
+func TestCheckFailsIfNoCoordinatorCanDie(t *testing.T) {
+	o := Options{
+		Protocol: paxoscommit.Protocol{}, Leaders: 1, Faults: AllFaults, CheckRuns: 20,
+		Alive: &atomic.Uint64{},
+	}
+	require.Equal(t, checker.Unknown, o.run(t, 20).Verdict())
+	wrong, _, _ := check(t.Context(), &o)
+	require.Contains(t, wrong, "unknown: non-blocking was not tested")
+	require.Contains(t, wrong, "Options.MayDie")
+}
+
+func TestOnlyTheRolesOfMayDieDie(t *testing.T) {
+	o := Options{
+		Protocol: paxoscommit.Protocol{}, Faults: Deaths, MayDie: core.KindsOf(core.Leader), Seed: 1,
+	}
+	deaths := uint64(0)
+	for run := range uint64(300) {
+		s, err := o.Schedule(run)
+		require.NoError(t, err)
+		died := false
+		for _, l := range s.Actions {
+			if l.Action.Type != harness.Die {
+				continue
+			}
+			died = true
+			for _, r := range s.Config.Layout.RolesOf(l.Action.Node) {
+				require.Equal(t, core.Leader, r.Kind, "run %d", run)
+			}
+		}
+		if died {
+			deaths++
+		}
+	}
+	require.True(t, deaths > 0, "no leader died")
+	require.Equal(t, deaths, o.run(t, 300).Injected[harness.Die])
+}
+
+func TestMayDieThatWouldBeIgnoredIsRejected(t *testing.T) {
+	for _, o := range []Options{
+		{Faults: Crashes, MayDie: core.KindsOf(core.Leader)},
+		{Faults: Deaths, MayDie: core.KindsOf(core.Leader, core.TM)},
+		{Faults: Deaths, MayDie: core.KindsOf(core.Client)},
+	} {
+		o.Protocol = paxoscommit.Protocol{}
+		require.True(t, errors.Is(o.validate(), ErrUsage), "%v", o.MayDie)
+	}
+}
+
+// Replicas have logs, so no second process can take their place.
+func TestCheckNotesAFaultThatWasNeverInjected(t *testing.T) {
+	o := Options{Protocol: replicated.Protocol{}, Faults: Drops | Switches}
+	r := o.run(t, 100)
+	require.Equal(t, checker.Holds, r.Verdict())
+	require.Contains(t, missed(&o, r)+";", "; requested but never injected: switches;")
+}
