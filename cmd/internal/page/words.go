@@ -164,6 +164,9 @@ func (t *teller) decision() string {
 		r := t.run.Lanes[m.Lane].Role
 		if m.Kind == show.Decided && m.Row == t.row && t.actor(r) >= 0 && !t.heard[r] &&
 			(r.Kind == core.RM || len(t.heard) == 0) {
+			if r.Kind == core.Leader { // the outcome follows from the votes, and no process decides
+				return fmt.Sprintf("%s learns the outcome: %s.", name(r), verb(m.State))
+			}
 			return fmt.Sprintf("%s decides: %s.", name(r), verb(m.State))
 		}
 	}

@@ -126,8 +126,8 @@ function question(i) {
       const asks = 'What will the shop and the bank do?';
       hear(b.says, asks);
       refill(words, make('h1', {}, b.says), make('p', {}, asks),
-        make('div', { className: 'answers' }, ...Object.entries(answers).map(([a, [sign, text]]) =>
-          make('button', { onclick: () => { said[i] = a; held = false; me.go(to + 1); } }, make('b', { ariaHidden: true }, sign), text))));
+        make('div', { className: 'answers' }, ...Object.entries(answers).map(([a, [, text]], k) => // the number is its key
+          make('button', { onclick: () => { said[i] = a; held = false; me.go(to + 1); } }, make('b', { ariaHidden: true }, k + 1), text))));
     } else if (to === n) {
       const next = [['Now in three protocols', 'dies'], ['Next question', i + 2], ['What to remember', 'end']][i ? i < 4 ? 1 : 2 : 0];
       const judged = said[i] === s.end ? 'You were right.' : `You said: ${answers[said[i]][1].toLowerCase()}.`;
