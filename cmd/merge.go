@@ -116,7 +116,7 @@ func (f *fuzzFlags) addUp(lines []*partReport) (*fuzzResult, error) {
 			failed = cmp.Or(failed, p.Failed)
 		}
 	}
-	result := &fuzzResult{flags: f, report: sum, uncounted: !lines[0].CountsFaults}
+	result := &fuzzResult{flags: f, report: sum, uncounted: !lines[0].HasInjected}
 	if sum.HasDigest = missing == nil; !sum.HasDigest {
 		sum.Digest = 0
 		result.unfinished = fmt.Errorf("of %d parts these are missing or were interrupted: %s",

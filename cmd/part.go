@@ -60,7 +60,7 @@ type partReport struct {
 	Report  fuzz.Report `json:"report"`
 	place   string      // where merge has read it
 
-	CountsFaults bool `json:"counts_faults"` // false in versions without fuzz.Report.Injected
+	HasInjected bool `json:"has_injected"` // false in versions without fuzz.Report.Injected
 }
 
 // program names this version of the program, because runs of two versions do not add up. Its name
@@ -87,7 +87,7 @@ func (r *fuzzResult) writePart(w io.Writer) error {
 	}
 	p := partReport{
 		Part: r.flags.part.String(), Version: partVersion, Program: name, Flags: r.flags.given,
-		Ended: r.report.HasDigest, Report: *r.report, CountsFaults: true,
+		Ended: r.report.HasDigest, Report: *r.report, HasInjected: true,
 	}
 	if f := r.report.Failure; f != nil {
 		p.Failed, p.Report.Failure = &f.Run, nil

@@ -103,7 +103,8 @@ func runReplay(
 	case verdict == checker.Holds:
 		fmt.Fprintln(out, "Holds: the schedule was replayed and nothing was broken")
 	default:
-		fmt.Fprintf(out, "Unknown: the replay did not do what the schedule says\n%v\n", r)
+		fmt.Fprintf(out, "Unknown: the replay did not do what the schedule says\n%v%s\n", r,
+			r.Remedy())
 	}
 	fmt.Fprintf(out, "\n  %-14s %d taken, %d skipped\n", "actions", len(r.Taken), len(r.Skipped))
 	fmt.Fprintf(out, "  %-14s %s\n", "milestones", listMilestones(r.Reached))

@@ -235,11 +235,17 @@ begin cl1
 crash n1
 end
 `
+	const diverged = "\nNo property is violated, but the replay diverged from the schedule.\n" +
+		"If your fix is meant to prevent this, edit the schedule:\n  "
 	for _, c := range []struct{ old, replacement, want string }{
 		{"begin cl1", "begin cl1", ""},
 		{"begin cl1", "", ""},
-		{"begin cl1", "sync n1", "line 9 was skipped, it is not enabled: sync n1"},
-		{"crash n1", "", "milestone crash was not reached"},
+		{
+			"begin cl1", "sync n1",
+			"line 9 was skipped, it is not enabled: sync n1" + diverged + `put "? " before line 9: ? sync n1`,
+		},
+		{"begin cl1", "? sync n1", ""},
+		{"crash n1", "", "milestone crash was not reached" + diverged + `delete the line "reach crash"`},
 		{"end\n", "", "schedule:10: truncated: no end line"},
 	} {
 		r := &listener{TB: t}

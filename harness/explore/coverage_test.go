@@ -192,8 +192,8 @@ func TestSpaceSurvivesItsFile(t *testing.T) {
 			func([]byte) []byte { return []byte("paxoscommit states 1\nprotocol paxos-commit\n") },
 		},
 		{
-			"newer", "the states were written by a newer version: format 3, and this one reads up to 2",
-			func([]byte) []byte { return packed(t, `{"Version":3,"States":{}}`) },
+			"newer", "the states were written by a newer version: format 4, and this one reads up to 3",
+			func([]byte) []byte { return packed(t, `{"Version":4,"States":{}}`) },
 		},
 		{"truncated", "unexpected EOF", func(b []byte) []byte { return b[:len(b)-1] }},
 		{

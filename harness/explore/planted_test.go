@@ -135,7 +135,7 @@ func TestWhatIsForgottenIsNotWrittenAgain(t *testing.T) {
 // If a resource manager is gone for good, the others can still decide, whatever else is lost. If
 // acceptors never promise, they cannot, and the fair end of the World agrees.
 func TestNonBlocking(t *testing.T) {
-	size := Size{RMs: 2, Acceptors: 1, Leaders: 1, Deaths: 1}
+	size := Size{RMs: 2, Acceptors: 1, Leaders: 1, Deaths: 1, MayDie: core.KindsOf(core.RM)}
 	c := newConfig(t, paxoscommit.Protocol{}, size)
 	c.NonBlocking = true
 	r := visit(t, c)
@@ -152,17 +152,37 @@ func TestNonBlocking(t *testing.T) {
 	require.Len(t, r.Schedule.Actions, 2)
 }
 
+func TestNonBlockingIsUnknownIfTheOnlyLeaderCannotDie(t *testing.T) {
+	c := newConfig(t, paxoscommit.Protocol{}, Size{RMs: 1, Acceptors: 1, Leaders: 1, Deaths: 1})
+	require.Equal(t, mc.Holds, visit(t, c).Verdict, "safety alone")
+	c.NonBlocking = true
+	r := visit(t, c)
+	require.Equal(t, mc.Unknown, r.Verdict)
+	require.ErrorIs(t, r.Vacuous, harness.ErrVacuous)
+	require.Equal(t, mc.Unknown, r.Results[len(r.Results)-1].Verdict)
+	require.Empty(t, r.NotInjected, "the resource manager dies")
+}
+
+func TestFaultThatHappensInNoStateIsNoted(t *testing.T) {
+	r := visit(t, newConfig(t, paxoscommit.Protocol{}, Size{
+		RMs: 1, Acceptors: 1, Leaders: 1, Refusals: 1, Deaths: 1, MayDie: core.KindsOf(core.Acceptor),
+	}))
+	require.Equal(t, mc.Holds, r.Verdict)
+	require.Equal(t, []string{"deaths"}, r.NotInjected)
+}
+
 // After F deaths all live resource managers can still decide. After F+1 they cannot, and the
 // schedule shows why.
 func TestNonBlockingEndsWithTheMajority(t *testing.T) {
+	others := core.KindsOf(core.RM, core.Acceptor) // than the only leader
 	for _, w := range []struct {
 		size     Size
 		distinct uint64
 		actions  []string // to the violation; nil if there is none
 	}{
-		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 1}, 1422, nil},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 1, MayDie: others}, 1422, nil},
 		{Size{RMs: 1, Acceptors: 1, Leaders: 2, Deaths: 1}, 153, nil},
-		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 2}, 1812, nil},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 2, MayDie: others}, 1812, nil},
 		{
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 2, LoseMajority: true},
 			27,

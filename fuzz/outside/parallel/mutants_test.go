@@ -3,10 +3,12 @@ package parallel_test
 import (
 	"encoding/json"
 	"flag"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,7 +41,7 @@ func TestMutants(t *testing.T) {
 				return // the diff still applies
 			}
 			t.Parallel()
-			out, passed := goTest(t, bug, "-run", "^TestParallelCommits$")
+			out, passed := goTest(t, bug, "-test.run=^TestParallelCommits$")
 			found := checkFound.FindStringSubmatch(out)
 			if passed || found == nil {
 				t.Fatalf("Check misses the bug:\n%s", out)
@@ -90,11 +92,8 @@ func goTest(t *testing.T, o overlay, args ...string) (out string, passed bool) {
 	must(t, err)
 	must(t, os.WriteFile(file, text, 0o600))
 	build := []string{"test", "-c", "-vet=off", "-ldflags=-s", "-overlay", file, "-o", program}
-	for i := 0; i < len(args); i += 2 {
-		if args[i] == "-fuzz" {
-			build = append(build, args[i:i+2]...)
-		}
-		args[i] = "-test." + args[i][1:]
+	if slices.Contains(args, "-test.fuzz=.") {
+		build = append(build, "-fuzz=.") // instruments the code for coverage
 	}
 	if text, err = exec.CommandContext(t.Context(), "go", build...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
@@ -112,14 +111,12 @@ func paste(t *testing.T, bug overlay, test, property string) {
 	must(t, os.WriteFile(file, []byte(test), 0o600))
 	pasted, err := filepath.Abs("pasted_test.go")
 	must(t, err)
-	name, o := "Test"+property, overlay{map[string]string{pasted: file}}
-	if out, passed := goTest(t, o, "-run", name); !passed || !strings.Contains(out, "PASS: "+name) {
+	run, o := "-test.run=Test"+property, overlay{map[string]string{pasted: file}}
+	if out, passed := goTest(t, o, run); !passed || !strings.Contains(out, "--- PASS") {
 		t.Fatalf("the printed test does not pass after the fix:\n%s\n%s", test, out)
 	}
-	for source, mutated := range bug.Replace {
-		o.Replace[source] = mutated
-	}
-	if out, passed := goTest(t, o, "-run", name); passed || !strings.Contains(out, property+" at") {
+	maps.Copy(o.Replace, bug.Replace)
+	if out, passed := goTest(t, o, run); passed || !strings.Contains(out, property+" at") {
 		t.Fatalf("the printed test does not fail with the bug:\n%s\n%s", test, out)
 	}
 }
@@ -127,8 +124,8 @@ func paste(t *testing.T, bug overlay, test, property string) {
 // nativeFuzz requires that go test -fuzz finds the bug, and says when.
 func nativeFuzz(t *testing.T, bug overlay) string {
 	t.Helper()
-	out, _ := goTest(t, bug, "-run", "^$", "-fuzz", "FuzzParallelCommits", "-fuzztime", "10000x",
-		"-fuzzcachedir", "cache")
+	out, _ := goTest(t, bug, "-test.run=^$", "-test.fuzz=.", "-test.fuzztime=10000x",
+		"-test.fuzzcachedir=cache")
 	if !fuzzFound.MatchString(out) {
 		t.Fatalf("go test -fuzz misses the bug:\n%s", out)
 	}
@@ -142,7 +139,7 @@ func nativeFuzz(t *testing.T, bug overlay) string {
 // transaction, so it need not find a bug that takes two.
 func modelCheck(t *testing.T, bug overlay) string {
 	t.Helper()
-	out, passed := goTest(t, bug, "-run", "TestEveryState")
+	out, passed := goTest(t, bug, "-test.run=TestEveryState", "-hunt")
 	if found := stateFound.FindStringSubmatch(out); found != nil {
 		return found[1]
 	}

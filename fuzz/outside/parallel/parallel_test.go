@@ -23,13 +23,17 @@ func FuzzParallelCommits(f *testing.F) { fuzz.Target(f, options) }
 
 // TestEveryState model-checks three small configurations with one range.
 func TestEveryState(t *testing.T) {
+	takeovers := 1
+	if *hunt {
+		takeovers = 2 // over a million states
+	}
 	for _, c := range []struct {
 		size     explore.Size
 		onePhase bool
 	}{
 		{size: explore.Size{Takeovers: 1, Deaths: 1, MayDie: options.MayDie}},
 		{size: explore.Size{Takeovers: 1, Crashes: 1}, onePhase: true},
-		{size: explore.Size{Takeovers: 2, Crashes: 1}},
+		{size: explore.Size{Takeovers: takeovers, Crashes: 1}},
 	} {
 		c.size.RMs, c.size.Acceptors = 1, 1
 		config, err := explore.NewConfig(parallel.Protocol{}, c.size)
