@@ -22,7 +22,8 @@ func parseMayDie(list string, p core.Protocol, hasDeaths bool) (kinds core.RoleK
 	_, most := p.Limits()
 	all := core.RoleNames()
 	kindOf := func(name string) core.RoleKind { return core.RoleKind(slices.Index(all[:], name)) }
-	names := slices.DeleteFunc(mortalRoles(), func(n string) bool { return most.Count(kindOf(n)) == 0 })
+	absent := func(name string) bool { return most.Count(kindOf(name)) == 0 }
+	names := slices.DeleteFunc(mortalRoles(), absent)
 	for name := range strings.SplitSeq(list, ",") {
 		if name = strings.TrimSpace(name); !slices.Contains(names, name) {
 			return 0, fmt.Errorf("--may-die: %s has no role %q: want some of %s", p.Name(), name,

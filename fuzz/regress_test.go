@@ -242,7 +242,8 @@ end
 		{"begin cl1", "", ""},
 		{
 			"begin cl1", "sync n1",
-			"line 9 was skipped, it is not enabled: sync n1" + diverged + `put "? " before line 9: ? sync n1`,
+			"line 9 was skipped, it is not enabled: sync n1" + diverged +
+				`put "? " before line 9: ? sync n1`,
 		},
 		{"begin cl1", "? sync n1", ""},
 		{"crash n1", "", "milestone crash was not reached" + diverged + `delete the line "reach crash"`},
