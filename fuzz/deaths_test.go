@@ -2,6 +2,8 @@ package fuzz
 
 import (
 	"errors"
+	"os"
+	"os/exec"
 	"sync/atomic"
 	"testing"
 
@@ -98,4 +100,20 @@ func TestCheckNotesAFaultThatWasNeverInjected(t *testing.T) {
 	r := o.run(t, 100)
 	require.Equal(t, checker.Holds, r.Verdict())
 	require.Contains(t, missed(&o, r)+";", "; requested but never injected: switches;")
+}
+
+// FuzzVacuous is a target that must fail: see TestTargetFailsIfNoCoordinatorCanDie.
+func FuzzVacuous(f *testing.F) {
+	if os.Getenv("FUZZ_VACUOUS") == "" {
+		f.Skip("only for a test of Target")
+	}
+	Target(f, Options{Protocol: paxoscommit.Protocol{}, Leaders: 1, Faults: AllFaults})
+}
+
+func TestTargetFailsIfNoCoordinatorCanDie(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^FuzzVacuous$")
+	cmd.Env = append(os.Environ(), "FUZZ_VACUOUS=1")
+	out, err := cmd.CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "unknown: non-blocking was not tested")
 }

@@ -1,10 +1,12 @@
 package harness_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"paxoscommit/core"
 	"paxoscommit/core/paxoscommit"
 	"paxoscommit/harness"
 )
@@ -27,4 +29,49 @@ func TestDemandPassesOnTheFixedCoreAndFailsOnTheBug(t *testing.T) {
 			require.False(t, harness.Replay(d).Passed(), "%s: it passes by skipping\n%v", p.name, d)
 		}
 	}
+}
+
+// The bug shows only in the third ballot, yet a fix may change all that follows from the first
+// timeout, and may write a record that rules out the switch.
+func TestDemandRequiresOnlyClientsFaultsAndTheFailureFreePath(t *testing.T) {
+	p := &planted{name: "late", spoil: func(in *core.Input, _ *core.Output) {
+		if in.Type == core.InputMessage && in.Msg.Type == core.MsgPhase1a && in.Msg.Bal == 3 {
+			panic("third ballot")
+		}
+	}}
+	const want = `paxoscommit schedule 2
+protocol late
+timing asynchronous
+node n1 rm1
+node n2 acc1
+node n3 ldr1
+accounts 1 opening 100
+txn c1.1 rm1 {"transfer":1,"from":"a","to":"a"}
+expect Contract
+reach partition
+begin cl1
+deliver cl1->rm1 request tx=c1.1
+deliver rm1->res1 prepare tx=c1.1
+? deliver res1->rm1 vote tx=c1.1 val=prepared
+deliver rm1->ldr1 begin-commit tx=c1.1
+? switch n1
+cut n1
+? fire ldr1 takeover tx=c1.1
+? sync n3
+? deliver ldr1->acc1 phase1a tx=c1.1 bal=1
+? sync n2
+? deliver acc1->ldr1 phase1b tx=c1.1 mbal=1 bal=0
+? fire ldr1 takeover tx=c1.1
+? sync n3
+? fire ldr1 takeover tx=c1.1
+? sync n3
+? deliver ldr1->acc1 phase1a tx=c1.1 bal=3
+settle
+end
+`
+	found := strings.NewReader(strings.NewReplacer("? ", "", "settle\n", "").Replace(want))
+	s, err := harness.ParseSchedule("found", found, []core.Protocol{p})
+	require.NoError(t, err)
+	require.Empty(t, harness.Replay(s).Skipped)
+	require.Equal(t, want, harness.Demand(s).String())
 }
