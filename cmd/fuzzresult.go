@@ -81,6 +81,9 @@ func (r *fuzzResult) exit(err error) error {
 	case why != nil:
 	case r.report.Runs == 0:
 		why = errors.New("there was no time for a run")
+	case r.report.Vacuous != nil && r.flags.coverageOf != "":
+		why = fmt.Errorf("%w. To fix this, write %s again with explore: with more coordinators, with "+
+			"--may-die, or without --deaths", r.report.Vacuous, r.flags.coverageOf)
 	case r.report.Vacuous != nil:
 		why = withRemedy(r.report.Vacuous, r.flags.campaign.Protocol, "leave deaths out of --faults")
 	default:

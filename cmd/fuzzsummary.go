@@ -34,6 +34,15 @@ func (r *fuzzResult) writeProperties(b *bytes.Buffer) {
 	if r.report.Vacuous != nil {
 		liveness = "unknown: no coordinator could die"
 	}
+	validity := "commit only if all prepared; abort only with a cause"
+	durability := "what a process has announced survives its crash"
+	assumed := core.AssumptionsOf(p)
+	if assumed.OwnCommitRule {
+		validity = "commit only if all prepared; no abort without a fault (OwnCommitRule)"
+	}
+	if assumed.StatelessCoordinator {
+		durability += ", except at the coordinator (StatelessCoordinator)"
+	}
 	b.WriteString("\n  properties checked\n")
 	for _, row := range []struct {
 		applies       bool
@@ -45,8 +54,8 @@ func (r *fuzzResult) writeProperties(b *bytes.Buffer) {
 			"a consensus instance chooses at most one value", checker.Agreement,
 		},
 		{true, "atomicity", "no two processes learn different outcomes", checker.Consistency},
-		{true, "validity", "commit only if all prepared; abort only with a cause", checker.Validity},
-		{true, "durability", "what a process has announced survives its crash", checker.Durability},
+		{true, "validity", validity, checker.Validity},
+		{true, "durability", durability, checker.Durability},
 		{true, "per-participant consistency", "each applies one outcome, exactly once", checker.History},
 		{true, "linearizability", "clients see one order of all transactions", checker.Linearizability},
 		{true, "liveness", liveness, checker.NonBlocking},

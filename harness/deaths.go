@@ -90,6 +90,8 @@ func (c *Config) CheckDeaths() error {
 			"them must survive", c.MayDie)
 	case kind == core.Leader && l.Leaders == 1:
 		why = "the coordinator can never die: the last leader always survives, and there is only one"
+	case kind == core.Acceptor:
+		why = "no acceptor can die, and without leaders the acceptors count as the coordinators"
 	case l.Replicas > 0:
 		why = "the coordinator can never die: a majority of its replicas always survives"
 	}

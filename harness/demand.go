@@ -16,22 +16,23 @@ import (
 //
 // If the schedule breaks a property, Demand cannot know what a fixed core does. It requires what a
 // fix is unlikely to change:
-//   - The actions of clients and the faults, which happen whatever the machines do.
-//   - The deliveries of the failure-free path before the bug shows, if they also happen when every
-//     message waits for the log (see durableFirst). The bug shows at the first action after which
-//     one of a few short ways to go on breaks a property (see ways).
+//   - The actions of clients, and crashes, restarts and partitions. They happen whatever the machines
+//     do.
+//   - The deliveries up to the first messages of recovery (see taint), if they come before the bug
+//     shows and also happen when every message waits for the log (see durableFirst). The bug shows
+//     at the first action after which one of a few short ways to go on breaks a property (see ways).
 //
 // These stay optional, because the bug is often in them, long before it shows:
-//   - All that follows causally from a timeout or a fault (see taint), and all that happens to a
-//     transaction once it has an outcome.
-//   - The loss of a message, and a timeout: the bug may be that the message was sent, or that the
-//     timer was still armed.
+//   - The rest of recovery, and all that happens to a transaction once it has an outcome.
+//   - The loss of a machine's message, and its timeouts: the bug may be that the message was sent,
+//     or that the timer was still armed.
 //   - Syncs, and what databases answer: a fixed core may have written nothing by then, or something
 //     that the answer waits for.
 //   - A switch: a fixed core may have written a record, and a log belongs to one process.
 //   - Messages about a branch with a name of its own: a fixed core may give it another one.
 //
-// No outcome is required, because the fix may change it.
+// No outcome is required, because the fix may change it. So a later change to the optional part can
+// disarm the test. Demand on the fixed core gives one that notices that.
 func Demand(s *Schedule) *Schedule {
 	d := *s
 	d.Actions = slices.Clone(s.Actions)
@@ -65,8 +66,8 @@ func requireTaken(c *Config, lines []Line) checker.Milestones {
 	return w.monitor.Reached()
 }
 
-// requireUnsuspected requires the actions of clients and faults, and the failure-free path before
-// the action that shows the bug. It returns the milestones that the former reach.
+// requireUnsuspected marks the actions that Demand requires of a schedule that breaks a property.
+// It returns the milestones that those of clients and faults reach.
 func requireUnsuspected(c *Config, lines []Line) checker.Milestones {
 	var w World
 	n := 0
@@ -85,21 +86,21 @@ func requireUnsuspected(c *Config, lines []Line) checker.Milestones {
 	var tainted taint
 	for i := range lines[:min(n+1, len(lines))] {
 		a := lines[i].Action
-		routine := w.isRoutine(&a) && !tainted.has(&a.Msg)
+		required := w.isPredictable(&a) && !tainted.has(&a.Msg)
 		if !w.try(&a) {
 			continue
 		}
 		tainted.spread(&w, &a)
-		if routine {
+		if required {
 			lines[i].Optional = false
 		}
 	}
 	return reached &^ (1<<checker.SawCommit | 1<<checker.SawAbort)
 }
 
-// isRoutine tells whether an action happens to a message of a machine, and every correct version of
-// the protocol is likely to send that message too.
-func (w *World) isRoutine(a *Action) bool {
+// isPredictable tells whether an action happens to a message that a fixed protocol is likely to
+// send too.
+func (w *World) isPredictable(a *Action) bool {
 	m := &a.Msg
 	if a.Type.of() != aMessage || a.Type == Drop || m.From.Kind == core.Resource || m.Branch != 0 ||
 		m.Type == core.MsgCommit || m.Type == core.MsgAbort {
@@ -109,16 +110,22 @@ func (w *World) isRoutine(a *Action) bool {
 	return i < 0 || w.monitor.Outcome(i) == core.NoValue && !w.monitor.IsOver(i)
 }
 
-// taint is the part of a run that follows causally from a timeout or a fault. Node 0 stands for the
+// taint is the part of a run that a fix may change because it is recovery: all that follows causally
+// from a crash, a repeated message or a timeout. Only the first reaction to a node's first timeout is
+// exempt, so that a test notices if recovery no longer begins as it did. Node 0 stands for the
 // clients.
 type taint struct {
 	nodes    core.NodeSet
 	messages []core.Message
+	timedOut core.NodeSet   // nodes that are not tainted, except that one timer has fired
+	triggers []core.Message // sent by these: not tainted themselves, but they taint their receivers
 }
 
-func (t *taint) has(m *core.Message) bool {
-	return slices.ContainsFunc(t.messages, func(x core.Message) bool { return sameContent(&x, m) })
+func containsMessage(list []core.Message, m *core.Message) bool {
+	return slices.ContainsFunc(list, func(x core.Message) bool { return sameContent(&x, m) })
 }
+
+func (t *taint) has(m *core.Message) bool { return containsMessage(t.messages, m) }
 
 // spread follows an action that has just happened in w.
 func (t *taint) spread(w *World, a *Action) {
@@ -134,13 +141,17 @@ func (t *taint) spread(w *World, a *Action) {
 	case a.Type == Duplicate:
 		t.messages = append(t.messages, a.Msg)
 		return
-	case a.Type == Drop, a.Type == Cut, a.Type == Heal:
+	case a.Type == Drop, a.Type == Cut, a.Type == Heal: // no machine notices these
 		return
-	case a.Type.IsFault(), a.Type == Deliver && t.has(&a.Msg):
+	case a.Type == Fire && !t.timedOut.Has(n):
+		t.timedOut.Add(n)
+	case a.Type.IsFault(), a.Type == Deliver && (t.has(&a.Msg) || containsMessage(t.triggers, &a.Msg)):
 		t.nodes.Add(n)
 	}
 	if t.nodes.Has(n) {
 		t.messages = append(t.messages, w.New()...)
+	} else if t.timedOut.Has(n) {
+		t.triggers = append(t.triggers, w.New()...)
 	}
 }
 

@@ -31,9 +31,9 @@ func TestDemandPassesOnTheFixedCoreAndFailsOnTheBug(t *testing.T) {
 	}
 }
 
-// The bug shows only in the third ballot, yet a fix may change all that follows from the first
-// timeout, and may write a record that rules out the switch.
-func TestDemandRequiresOnlyClientsFaultsAndTheFailureFreePath(t *testing.T) {
+// The bug shows only in the third ballot, yet a fix may change all of recovery after its first
+// message, and may write a record that rules out the switch.
+func TestDemandRequiresOnlyTheStartOfRecovery(t *testing.T) {
 	p := &planted{name: "late", spoil: func(in *core.Input, _ *core.Output) {
 		if in.Type == core.InputMessage && in.Msg.Type == core.MsgPhase1a && in.Msg.Bal == 3 {
 			panic("third ballot")
@@ -58,7 +58,7 @@ deliver rm1->ldr1 begin-commit tx=c1.1
 cut n1
 ? fire ldr1 takeover tx=c1.1
 ? sync n3
-? deliver ldr1->acc1 phase1a tx=c1.1 bal=1
+deliver ldr1->acc1 phase1a tx=c1.1 bal=1
 ? sync n2
 ? deliver acc1->ldr1 phase1b tx=c1.1 mbal=1 bal=0
 ? fire ldr1 takeover tx=c1.1
@@ -74,4 +74,47 @@ end
 	require.NoError(t, err)
 	require.Empty(t, harness.Replay(s).Skipped)
 	require.Equal(t, want, harness.Demand(s).String())
+}
+
+// A fix may change what follows the outcome, also if that is no commit or abort. Here it is the
+// acknowledgment. The bug shows only when the second client begins.
+func TestDemandRequiresNothingAfterTheOutcome(t *testing.T) {
+	p := &planted{name: "late", spoil: func(in *core.Input, _ *core.Output) {
+		if in.Type == core.InputMessage && in.Msg.Type == core.MsgRequest && in.Msg.Tx.Origin == 2 {
+			panic("second client")
+		}
+	}}
+	s, err := harness.ParseSchedule("found", strings.NewReader(`paxoscommit schedule 2
+protocol late
+timing asynchronous
+node n1 rm1
+node n2 acc1
+node n3 ldr1
+accounts 1 opening 100
+txn c1.1 rm1 {"read":["a"]}
+txn c2.1 rm1 {"read":["a"]}
+expect Contract
+begin cl1
+deliver cl1->rm1 request tx=c1.1
+deliver rm1->res1 prepare tx=c1.1
+deliver res1->rm1 vote tx=c1.1 val=prepared
+deliver rm1->ldr1 begin-commit tx=c1.1
+deliver rm1->acc1 phase2a tx=c1.1 bal=0 ins=1 val=prepared
+sync n2
+deliver acc1->ldr1 phase2b tx=c1.1 bal=0 ins=1 val=prepared
+deliver ldr1->rm1 commit tx=c1.1
+deliver rm1->res1 commit tx=c1.1
+deliver res1->rm1 done tx=c1.1 val=committed
+deliver rm1->ldr1 done tx=c1.1 val=committed
+begin cl2
+deliver cl2->rm1 request tx=c2.1
+end
+`), []core.Protocol{p})
+	require.NoError(t, err)
+	require.Empty(t, harness.Replay(s).Skipped)
+	text := harness.Demand(s).String()
+	require.Contains(t, text, "\ndeliver acc1->ldr1 phase2b")
+	require.Contains(t, text, "\n? deliver ldr1->rm1 commit")
+	require.Contains(t, text, "\n? deliver rm1->ldr1 done")
+	require.NotContains(t, text, "reach commit")
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"time"
 
@@ -16,6 +17,7 @@ const (
 	retryAfter    = 10 * time.Millisecond  // a few round trips
 	takeOverAfter = 100 * time.Millisecond // several retries, and longer than a prepare takes
 	scanEvery     = 200 * time.Millisecond // the recovery scan of the database
+	queryLasts    = time.Second            // a client that still waits has asked again by then
 	tick          = time.Millisecond       // the resolution of timers, and the interval of fsync
 )
 
@@ -32,9 +34,15 @@ type node struct {
 	driver  driver.Node
 	out     driver.Output
 	timers  map[core.Timer]time.Time
-	answers []core.Message          // of the database, still to be stepped
-	waiting map[core.TxID]core.Role // clients that have asked a leader here for an outcome
+	answers []core.Message      // of the database, still to be stepped
+	waiting map[core.TxID]query // clients that have asked a leader here for an outcome
 	scanAt  time.Time
+}
+
+// query is a client's question for an outcome. It expires, because there may never be an answer.
+type query struct {
+	client  core.Role
+	expires time.Time
 }
 
 func newNode(l *core.Layout, id core.NodeID, net *network) *node {
@@ -82,7 +90,7 @@ func (n *node) run(ctx context.Context) error {
 
 // start compacts the log and replays it. The first start is the same, with an empty log.
 func (n *node) start() error {
-	n.timers, n.waiting = map[core.Timer]time.Time{}, map[core.TxID]core.Role{}
+	n.timers, n.waiting = map[core.Timer]time.Time{}, map[core.TxID]query{}
 	n.answers, n.scanAt = nil, time.Now()
 	take, give := n.driver.Compact()
 	for _, entry := range n.log.entries {
@@ -116,7 +124,7 @@ func (n *node) receive(bytes []byte) error {
 		return err
 	}
 	if m.Type == core.MsgQuery && m.From.Kind == core.Client {
-		n.waiting[m.Tx] = m.From
+		n.waiting[m.Tx] = query{m.From, time.Now().Add(queryLasts)}
 	}
 	return n.step(&core.Input{Type: core.InputMessage, Msg: m})
 }
@@ -132,6 +140,7 @@ func (n *node) tick(now time.Time) (err error) {
 	if n.db != nil && !now.Before(n.scanAt) {
 		n.answers, n.scanAt = append(n.answers, n.db.scan()...), now.Add(scanEvery)
 	}
+	maps.DeleteFunc(n.waiting, func(_ core.TxID, q query) bool { return now.After(q.expires) })
 	n.sync()
 	return err
 }
@@ -164,9 +173,9 @@ func (n *node) carryOut() {
 	}
 	// A leader that has looked up a finished transaction reports the outcome only here.
 	for _, d := range n.out.Decided {
-		if client, ok := n.waiting[d.Tx]; ok {
+		if q, ok := n.waiting[d.Tx]; ok {
 			n.send(&core.Message{
-				Type: core.OutcomeMsg(d.Val), From: d.Role, To: client, Tx: d.Tx, Members: d.Members,
+				Type: core.OutcomeMsg(d.Val), From: d.Role, To: q.client, Tx: d.Tx, Members: d.Members,
 			})
 		}
 	}

@@ -64,7 +64,7 @@ type undeclared struct {
 
 func (p undeclared) Assumptions() core.Assumptions { return p.assumptions }
 
-// Each declaration is needed, and the violation that its absence causes names it.
+// Each declaration is needed, and without it the report says so.
 func TestViolationNamesTheMissingAssumption(t *testing.T) {
 	for missing, rest := range map[string]core.Assumptions{
 		"OwnCommitRule":        {StatelessCoordinator: true},
@@ -76,8 +76,13 @@ func TestViolationNamesTheMissingAssumption(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.Failure == nil || !strings.Contains(r.Failure.Violation.Detail, missing) {
-			t.Errorf("without %s: %+v", missing, r.Failure)
+		if r.Failure == nil {
+			t.Fatalf("%s is not needed", missing)
+		}
+		var report strings.Builder
+		fuzz.Explain(&report, r.Failure.Schedule, &r.Failure.Violation)
+		if !strings.Contains(report.String(), "declare "+missing) {
+			t.Errorf("the report does not name %s:\n%s", missing, &report)
 		}
 	}
 }

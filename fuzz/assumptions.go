@@ -1,0 +1,40 @@
+package fuzz
+
+import (
+	"fmt"
+	"io"
+
+	"paxoscommit/core"
+	"paxoscommit/harness"
+)
+
+// assuming is a protocol with other assumptions than it declares.
+type assuming struct {
+	core.Protocol
+	assumptions core.Assumptions
+}
+
+func (p assuming) Assumptions() core.Assumptions { return p.assumptions }
+func (p assuming) Unwrap() core.Protocol         { return p.Protocol }
+
+// suggestAssumption names the declaration, if there is one, under which a failing schedule of a
+// user's protocol violates nothing. Only its author knows whether that is the design or the bug.
+func suggestAssumption(w io.Writer, s *harness.Schedule) {
+	p := s.Config.Protocol
+	fails := func(a core.Assumptions) bool {
+		other := *s
+		other.Config.Protocol = assuming{p, a}
+		return harness.Replay(&other).Violation != nil
+	}
+	declared := core.AssumptionsOf(p)
+	own, stateless := declared, declared
+	own.OwnCommitRule, stateless.StatelessCoordinator = true, true
+	const text = "\nIf %s by design, declare %s in core.Assumptions.\n"
+	switch {
+	case isRegistered(p) || !fails(declared):
+	case !fails(own):
+		fmt.Fprintf(w, text, "the acceptors' majority does not decide this", "OwnCommitRule")
+	case !fails(stateless):
+		fmt.Fprintf(w, text, "the decision is durable in another process", "StatelessCoordinator")
+	}
+}
