@@ -212,10 +212,12 @@ func (w *overlays) test(spoiled, tests map[string]string) (string, error) {
 // listener is a test that says what failed and goes on.
 type listener struct {
 	testing.TB
-	failed string
+	failed, logged string
 }
 
 func (r *listener) Helper() {}
+
+func (r *listener) Logf(format string, args ...any) { r.logged += fmt.Sprintf(format, args...) }
 
 func (r *listener) Fatal(args ...any) {
 	r.failed = fmt.Sprint(args...)
@@ -260,6 +262,28 @@ end
 		require.NoError(t, err)
 		require.True(t, strings.Contains(string(text), "begin cl1"))
 	}
+}
+
+func TestRegressThatPassesPrintsAStricterSchedule(t *testing.T) {
+	r := &listener{TB: t}
+	fuzz.Regress(r, `
+paxoscommit schedule 2
+protocol paxos-commit
+timing asynchronous
+node n1 rm1 acc1 ldr1
+accounts 1 opening 0
+txn c1.1 rm1 {"read":["a"]}
+begin cl1
+? sync n1
+? deliver cl1->rm1 request tx=c1.1
+end
+`)
+	require.Contains(t, r.logged, "1 of 3 actions did not happen")
+	require.Contains(t, r.logged, "\n? sync n1\ndeliver cl1->rm1 request")
+	_, strict, _ := strings.Cut(r.logged, ":\n")
+	r.logged = ""
+	fuzz.Regress(r, strict)
+	require.Equal(t, "", r.logged)
 }
 
 // The tests of two failures can be in one package, also if only the work of a transaction differs.
