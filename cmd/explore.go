@@ -248,8 +248,7 @@ func (r *exploreResult) exploreCore(o mc.Options) error {
 	if err := f.mutant.check(c.Protocol); err != nil {
 		return err
 	}
-	c.Unreduced, r.protocol = f.unreduced, c.Protocol
-	r.immortal = c.CheckDeaths() != nil
+	c.Unreduced, r.explored = f.unreduced, c
 	found, err := guard(&c.Alive, func() (found *explore.Report, err error) {
 		if f.write == "" {
 			return explore.Explore(c, o)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"paxoscommit/checker/mc"
-	"paxoscommit/core"
 	"paxoscommit/fuzz"
 	"paxoscommit/harness"
 	"paxoscommit/harness/explore"
@@ -18,8 +17,7 @@ import (
 type exploreResult struct {
 	flags     *exploreFlags
 	world     string
-	protocol  core.Protocol
-	immortal  bool // there are deaths, and none can hit a coordinator
+	explored  *explore.Config // nil if a specification was explored
 	reduction string
 	stats     mc.Stats
 	findings  []mc.Finding
@@ -56,7 +54,7 @@ func (r *exploreResult) limit() string {
 	case r.stats.Limit == mc.Stopped:
 		return "interrupted"
 	case r.isVacuous():
-		return withRemedy(r.core.Vacuous, r.protocol, "leave out --deaths").Error()
+		return withRemedy(r.core.Vacuous, r.explored.Protocol, "leave out --deaths").Error()
 	case flag == "":
 		return "not everything was visited"
 	case r.core != nil && r.core.Growing != "":
@@ -83,8 +81,15 @@ func (r *exploreResult) notes() (notes report) {
 		notes = append(notes, figure{"not_injected", never, "note", "requested but never injected: " +
 			strings.Join(never, ", ")})
 	}
-	if r.immortal && r.core.Vacuous == nil {
-		notes = append(notes, figure{"", "", "note", "no coordinator can die in this world"})
+	note := func(text string) { notes = append(notes, figure{"", "", "note", text}) }
+	switch c := r.explored; {
+	case c.MayDie != 0:
+		note(fmt.Sprintf("only %v can die; nothing is known about the death of other roles", c.MayDie))
+	case r.core.Vacuous == nil && c.CheckDeaths() != nil:
+		note("no coordinator can die in this world")
+	}
+	if c := r.explored; c.Budget[harness.Die] > 0 && !c.NonBlocking {
+		note("non-blocking was not checked: add --non-blocking")
 	}
 	return notes
 }

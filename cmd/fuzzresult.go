@@ -128,7 +128,7 @@ func (r *fuzzResult) failure() report {
 	return append(broken(r.violation), report{
 		{"", r.violation.Detail, "how", ""},
 		{key: "run", value: f.Run},
-		{"", "", "configuration", describeConfig(&f.Schedule.Config)},
+		{"", "", "configuration", describeConfig(&f.Schedule.Config) + " (before minimizing)"},
 		{"actions_found", found, "actions", fmt.Sprintf("%d, minimized to %d with %s in %.1f s", found,
 			actions, counted(r.replays, "replay"), r.took.Seconds())},
 		{key: "actions", value: actions},

@@ -48,6 +48,6 @@ func withRemedy(vacuous error, p core.Protocol, without string) error {
 	case most.Leaders+most.TMs == 0 && most.Acceptors > 2:
 		more = "raise --acceptors to 3"
 	}
-	return fmt.Errorf("%w. To fix this, %s, name the roles that may die with --may-die, or %s",
-		vacuous, more, without)
+	return fmt.Errorf("%w. To fix this, %s, or %s. If your design assumes that it never dies, name "+
+		"the roles that may with --may-die", vacuous, more, without)
 }

@@ -3,7 +3,9 @@ package fuzz
 import (
 	"fmt"
 	"io"
+	"slices"
 
+	"paxoscommit/checker"
 	"paxoscommit/core"
 	"paxoscommit/harness"
 )
@@ -19,8 +21,9 @@ func (p assuming) Unwrap() core.Protocol         { return p.Protocol }
 
 // suggestAssumption names the declaration, if there is one, under which a failing schedule of a
 // user's protocol violates nothing. Only its author knows whether that is the design or the bug.
-func suggestAssumption(w io.Writer, s *harness.Schedule) {
+func suggestAssumption(w io.Writer, s *harness.Schedule, v *checker.Violation) {
 	p := s.Config.Protocol
+	dies := func(l harness.Line) bool { return l.Action.Type == harness.Die }
 	fails := func(a core.Assumptions) bool {
 		other := *s
 		other.Config.Protocol = assuming{p, a}
@@ -31,7 +34,10 @@ func suggestAssumption(w io.Writer, s *harness.Schedule) {
 	own.OwnCommitRule, stateless.StatelessCoordinator = true, true
 	const text = "\nIf %s by design, declare %s in core.Assumptions.\n"
 	switch {
-	case isRegistered(p) || !fails(declared):
+	case isRegistered(p) || v == nil || !fails(declared):
+	case v.Property == checker.NonBlocking && slices.ContainsFunc(s.Actions, dies):
+		fmt.Fprint(w, "\nIf the protocol blocks by design when this node dies, as two-phase commit does, "+
+			"leave out fuzz.Deaths, or restrict them with MayDie.\n")
 	case !fails(own):
 		fmt.Fprintf(w, text, "the acceptors' majority does not decide this", "OwnCommitRule")
 	case !fails(stateless):

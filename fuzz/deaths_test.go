@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -116,4 +117,21 @@ func TestTargetFailsIfNoCoordinatorCanDie(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "unknown: non-blocking was not tested")
+}
+
+func TestCheckFailsIfNoNodeDied(t *testing.T) {
+	o := Options{Protocol: twophase.Protocol{}, Faults: AllFaults, Seed: 1, Alive: &atomic.Uint64{}}
+	for o.CheckRuns = 1; ; o.CheckRuns++ { // until both outcomes have occurred
+		if wrong, _, _ := check(t.Context(), &o); !strings.Contains(wrong, "nothing was shown") {
+			require.Contains(t, wrong, "unknown: non-blocking was not tested: no node died")
+			return
+		}
+	}
+}
+
+func TestReportSuggestsLeavingOutDeaths(t *testing.T) {
+	type mine struct{ twophase.Protocol }
+	o := Options{Protocol: mine{}, Faults: Deaths, CheckRuns: 100, Alive: &atomic.Uint64{}}
+	wrong, _, _ := check(t.Context(), &o)
+	require.Contains(t, wrong, "leave out fuzz.Deaths")
 }
