@@ -141,8 +141,13 @@ func (h *hunter) prove(program, saved, head, property, actions string) {
 	test, _, _ = strings.Cut(test, "`")
 	_, code := h.command(test, h.dir, program, "replay", "-")
 	require.Equal(h, 1, code, "the printed test passes with the bug:\n%s", printed)
-	fuzz.Regress(h, test)
+	fuzz.Regress(quiet{h}, test)
 }
+
+// quiet is a test without a log, so that a hunt prints one line for each mutant.
+type quiet struct{ testing.TB }
+
+func (quiet) Logf(string, ...any) {}
 
 var (
 	targets = map[string]string{
