@@ -16,11 +16,11 @@ import (
 //
 // If the schedule breaks a property, Demand cannot know what a fixed core does. It requires what a
 // fix is unlikely to change:
-//   - The actions of clients, and crashes, restarts and partitions. They happen whatever the machines
-//     do.
+//   - The actions of clients, and crashes, restarts and partitions. They happen whatever the
+//     machines do.
 //   - The deliveries up to the first messages of recovery (see taint), if they come before the bug
 //     shows and also happen when every message waits for the log (see durableFirst). The bug shows
-//     at the first action after which one of a few short ways to go on breaks a property (see ways).
+//     at the first action after which one of a few continuations breaks a property (see ways).
 //
 // These stay optional, because the bug is often in them, long before it shows:
 //   - The rest of recovery, and all that happens to a transaction once it has an outcome.
@@ -110,10 +110,10 @@ func (w *World) isPredictable(a *Action) bool {
 	return i < 0 || w.monitor.Outcome(i) == core.NoValue && !w.monitor.IsOver(i)
 }
 
-// taint is the part of a run that a fix may change because it is recovery: all that follows causally
-// from a crash, a repeated message or a timeout. Only the first reaction to a node's first timeout is
-// exempt, so that a test notices if recovery no longer begins as it did. Node 0 stands for the
-// clients.
+// taint is the part of a run that a fix may change because it is recovery: all that follows
+// causally from a crash, a repeated message or a timeout. Only the first reaction to a node's first
+// timeout is exempt, so that a test notices if recovery no longer begins as it did. Node 0 stands
+// for the clients.
 type taint struct {
 	nodes    core.NodeSet
 	messages []core.Message
