@@ -70,7 +70,7 @@ func (r *exploreResult) isVacuous() bool {
 
 // notes returns the faults that were requested, and did not test what a reader would expect.
 func (r *exploreResult) notes() (notes report) {
-	if r.core == nil {
+	if r.explored == nil {
 		return nil
 	}
 	if z := &r.flags.size; z.Timeouts > 0 && z.Takeovers == 0 {
