@@ -141,14 +141,21 @@ func (h *hunter) prove(program, saved, head, property, actions string) {
 	test, _, _ = strings.Cut(test, "`")
 	_, code := h.command(test, h.dir, program, "replay", "-")
 	require.Equal(h, 1, code, "the printed test passes with the bug:\n%s", printed)
-	fuzz.Regress(h, test)
+	fuzz.Regress(quiet{h}, test)
 }
+
+// quiet is a test without a log, so that a hunt prints one line for each mutant.
+type quiet struct{ testing.TB }
+
+func (quiet) Logf(string, ...any) {}
 
 var (
 	targets = map[string]string{
 		"paxos-commit": "FuzzPaxosCommit", "faster-paxos-commit": "FuzzFasterPaxosCommit",
 		"replicated-2pc": "FuzzReplicated", "2pc": "FuzzTwoPhase", "3pc": "FuzzThreePhase",
-		"3pc-course": "FuzzThreePhaseCourse",
+		"3pc-course": "FuzzThreePhaseCourse", "last-resource": "FuzzLastResource",
+		"faster-paxos-commit-keep1": "FuzzServerEviction",
+		"faster-paxos-commit-keep3": "FuzzServerProtocol",
 	}
 	brokenProperty = regexp.MustCompile(`(?m)^ *\S+\.go:\d+: (\w+) at step \d+: `)
 )
