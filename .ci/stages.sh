@@ -112,7 +112,10 @@ stage_browser() { make browser; }
 
 stage_test_long() { make test-all TAGS=explorelong; }
 
-stage_protocol_mutants() { make canary; }
+stage_protocol_mutants() {
+	make canary
+	go run ./internal/gotest fuzz/outside -timeout 60m -v -run TestMutants ./parallel -hunt
+}
 
 # TLC on the smaller models, and on traces of runs.
 stage_tlc() {
@@ -135,7 +138,11 @@ stage_campaign() {
 	[[ $wide == "$narrow" ]]
 }
 
-stage_fuzz() { make fuzz fuzz-readers FUZZTIME=500000x; }
+stage_fuzz() {
+	make fuzz fuzz-readers FUZZTIME=500000x
+	go run ./internal/gotest . -timeout 60m -run TestVerdictsOnFilesAgreeWithAnOracle \
+		./checker/history -histories 40000
+}
 
 stage_simulate() { make simulate; }
 
