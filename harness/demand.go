@@ -14,23 +14,25 @@ import (
 // If the schedule breaks nothing, the core is fixed already, and the actions that it takes are
 // required.
 //
-// If the schedule breaks a property, Demand cannot know what a fixed core does. But until the bug
-// shows, a fixed core does the same as this one, except that it may send a message later, when the
-// log is durable. So two kinds of actions are required:
-//   - Those of clients and faults, which happen whatever the machines do.
-//   - Those before the bug shows, if they also happen when every message waits for the log (see
-//     durableFirst). The bug shows at the first action after which one of a few short ways to go on
-//     breaks a property (see ways).
+// If the schedule breaks a property, Demand cannot know what a fixed core does. It requires what a
+// fix is unlikely to change:
+//   - The actions of clients, and crashes, restarts and partitions. They happen whatever the
+//     machines do.
+//   - The deliveries up to the first messages of recovery (see taint), if they come before the bug
+//     shows and also happen when every message waits for the log (see durableFirst). The bug shows
+//     at the first action after which one of a few continuations breaks a property (see ways).
 //
-// Of the second kind, these stay optional:
+// These stay optional, because the bug is often in them, long before it shows:
+//   - The rest of recovery, and all that happens to a transaction once it has an outcome.
+//   - The loss of a machine's message, and its timeouts: the bug may be that the message was sent,
+//     or that the timer was still armed.
 //   - Syncs, and what databases answer: a fixed core may have written nothing by then, or something
 //     that the answer waits for.
+//   - A switch: a fixed core may have written a record, and a log belongs to one process.
 //   - Messages about a branch with a name of its own: a fixed core may give it another one.
-//   - What a machine does about a finished transaction: a fixed core may have forgotten it.
-//   - The loss of a message, and a time-out: often the bug is that the message was sent, or that
-//     the timer was still armed.
 //
-// An abort is not required either, because a fixed core may abort later, or not at all.
+// No outcome is required, because the fix may change it. So a later change to the optional part can
+// disarm the test. Demand on the fixed core gives one that notices that.
 func Demand(s *Schedule) *Schedule {
 	d := *s
 	d.Actions = slices.Clone(s.Actions)
@@ -64,8 +66,8 @@ func requireTaken(c *Config, lines []Line) checker.Milestones {
 	return w.monitor.Reached()
 }
 
-// requireUnsuspected requires the actions before the one that shows the bug, and all those of
-// clients and faults. It returns the milestones that they reach.
+// requireUnsuspected marks the actions that Demand requires of a schedule that breaks a property.
+// It returns the milestones that those of clients and faults reach.
 func requireUnsuspected(c *Config, lines []Line) checker.Milestones {
 	var w World
 	n := 0
@@ -77,38 +79,88 @@ func requireUnsuspected(c *Config, lines []Line) checker.Milestones {
 		a := lines[i].Action
 		lines[i].Optional = !isOutside(&a) || !w.try(&a)
 	}
-	reached, early := w.monitor.Reached(), checker.Milestones(0)
+	reached := w.monitor.Reached()
 	waits := *c
 	waits.Protocol = durableFirst{c.Protocol}
 	w.Reset(&waits)
+	var tainted taint
 	for i := range lines[:min(n+1, len(lines))] {
 		a := lines[i].Action
-		unsure := a.Type == Sync || a.Type == Drop || a.Type == Fire || w.concernsFinished(&a) ||
-			a.Type.of() == aMessage && (a.Msg.From.Kind == core.Resource || a.Msg.Branch != 0)
-		if w.try(&a) && !unsure {
+		required := w.isPredictable(&a) && !tainted.has(&a.Msg)
+		if !w.try(&a) {
+			continue
+		}
+		tainted.spread(&w, &a)
+		if required {
 			lines[i].Optional = false
 		}
-		if i < n {
-			early = w.monitor.Reached()
-		}
 	}
-	return (reached | early) &^ (1 << checker.SawAbort)
+	return reached &^ (1<<checker.SawCommit | 1<<checker.SawAbort)
 }
 
-// concernsFinished tells whether an action is about a transaction that a role has called finished.
-func (w *World) concernsFinished(a *Action) bool {
-	tx := a.Timer.Tx
-	if a.Type.of() == aMessage {
-		tx = a.Msg.Tx
+// isPredictable tells whether an action happens to a message that a fixed protocol is likely to
+// send too.
+func (w *World) isPredictable(a *Action) bool {
+	m := &a.Msg
+	if a.Type.of() != aMessage || a.Type == Drop || m.From.Kind == core.Resource || m.Branch != 0 ||
+		m.Type == core.MsgCommit || m.Type == core.MsgAbort {
+		return false
 	}
-	i := w.cfg.txn(tx)
-	return i >= 0 && w.monitor.IsOver(i)
+	i := w.cfg.txn(m.Tx)
+	return i < 0 || w.monitor.Outcome(i) == core.NoValue && !w.monitor.IsOver(i)
+}
+
+// taint is the part of a run that a fix may change because it is recovery: all that follows
+// causally from a crash, a repeated message or a timeout. Only the first reaction to a node's first
+// timeout is exempt, so that a test notices if recovery no longer begins as it did. Node 0 stands
+// for the clients.
+type taint struct {
+	nodes    core.NodeSet
+	messages []core.Message
+	timedOut core.NodeSet   // nodes that are not tainted, except that one timer has fired
+	triggers []core.Message // sent by these: not tainted themselves, but they taint their receivers
+}
+
+func containsMessage(list []core.Message, m *core.Message) bool {
+	return slices.ContainsFunc(list, func(x core.Message) bool { return sameContent(&x, m) })
+}
+
+func (t *taint) has(m *core.Message) bool { return containsMessage(t.messages, m) }
+
+// spread follows an action that has just happened in w.
+func (t *taint) spread(w *World, a *Action) {
+	n, l := a.Node, &w.cfg.Layout
+	switch a.Type.of() {
+	case aMessage:
+		n = l.NodeOf(a.Msg.To)
+	case aTimer:
+		n = l.NodeOf(a.Timer.Role)
+	default:
+	}
+	switch {
+	case a.Type == Duplicate:
+		t.messages = append(t.messages, a.Msg)
+		return
+	case a.Type == Drop, a.Type == Cut, a.Type == Heal: // no machine notices these
+		return
+	case a.Type == Fire && !t.timedOut.Has(n):
+		t.timedOut.Add(n)
+	case a.Type.IsFault(), a.Type == Deliver && (t.has(&a.Msg) || containsMessage(t.triggers, &a.Msg)):
+		t.nodes.Add(n)
+	}
+	if t.nodes.Has(n) {
+		t.messages = append(t.messages, w.New()...)
+	} else if t.timedOut.Has(n) {
+		t.triggers = append(t.triggers, w.New()...)
+	}
 }
 
 // durableFirst is a protocol whose machines send nothing before the log is durable. Suppose that
 // the bug is a vote that leaves too early. Without durableFirst the test would demand that the vote
 // arrives early, and would fail when the bug is fixed.
 type durableFirst struct{ core.Protocol }
+
+func (p durableFirst) Unwrap() core.Protocol { return p.Protocol }
 
 func (p durableFirst) New() core.Machine { return durableFirstMachine{p.Protocol.New()} }
 

@@ -1,0 +1,46 @@
+package fuzz
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"paxoscommit/checker"
+	"paxoscommit/core"
+	"paxoscommit/harness"
+)
+
+// assuming is a protocol with other assumptions than it declares.
+type assuming struct {
+	core.Protocol
+	assumptions core.Assumptions
+}
+
+func (p assuming) Assumptions() core.Assumptions { return p.assumptions }
+func (p assuming) Unwrap() core.Protocol         { return p.Protocol }
+
+// suggestAssumption names the declaration, if there is one, under which a failing schedule of a
+// user's protocol violates nothing. Only its author knows whether that is the design or the bug.
+func suggestAssumption(w io.Writer, s *harness.Schedule, v *checker.Violation) {
+	p := s.Config.Protocol
+	dies := func(l harness.Line) bool { return l.Action.Type == harness.Die }
+	fails := func(a core.Assumptions) bool {
+		other := *s
+		other.Config.Protocol = assuming{p, a}
+		return harness.Replay(&other).Violation != nil
+	}
+	declared := core.AssumptionsOf(p)
+	own, stateless := declared, declared
+	own.OwnCommitRule, stateless.StatelessCoordinator = true, true
+	const text = "\nIf %s by design, declare %s in core.Assumptions.\n"
+	switch {
+	case isRegistered(p) || v == nil || !fails(declared):
+	case v.Property == checker.NonBlocking && slices.ContainsFunc(s.Actions, dies):
+		fmt.Fprint(w, "\nIf the protocol blocks by design when this node dies, as two-phase commit "+
+			"does, leave out fuzz.Deaths, or restrict them with MayDie.\n")
+	case !fails(own):
+		fmt.Fprintf(w, text, "the acceptors' majority does not decide this", "OwnCommitRule")
+	case !fails(stateless):
+		fmt.Fprintf(w, text, "the decision is durable in another process", "StatelessCoordinator")
+	}
+}
