@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,8 +27,7 @@ func (c *cluster) replace(i int, isLost bool) {
 	if isLost {
 		require.NoError(c.t, os.RemoveAll(data))
 	}
-	socket, err := net.Listen("tcp", c.addrs[i])
-	require.NoError(c.t, err)
+	socket := c.listen(i)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() {

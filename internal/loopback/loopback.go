@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"syscall"
 )
 
 const firstPort, ports = 10_000, 20_000
@@ -35,6 +36,9 @@ func (p *Port) take() (err error) {
 	if p.lock, err = net.ListenPacket("udp", p.Address()); err != nil {
 		return err
 	}
+	// A child forked now would keep the probe listening until its exec, and block the port.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	probe, err := net.Listen("tcp", p.Address())
 	if err != nil {
 		p.Release()
