@@ -110,7 +110,7 @@ stage_browser() { make browser; }
 
 # Nightly. SEED and RAPID_SEED are random.
 
-stage_test_long() { make test-all TAGS=explorelong; }
+stage_test_long() { RAPID_CHECKS=300 make test-all TAGS=explorelong; }
 
 stage_protocol_mutants() {
 	make canary

@@ -22,7 +22,7 @@ var (
 // and plain go test passes even then.
 func TestPatternsNameExistingTests(t *testing.T) {
 	tests := []string{"TestHistoryStaleRead"} // history --go-test generates it in docs/histories.md
-	patterns := map[string]string{} // a file that has each
+	patterns := map[string]string{}           // a file that has each
 	files := bash(t, "..", "git ls-files '*.go' '*.md' Makefile .ci .github ':!internal/gotest'")
 	for file := range strings.FieldsSeq(files) {
 		text, err := os.ReadFile(filepath.Join("..", file))
