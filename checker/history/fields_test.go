@@ -83,6 +83,11 @@ func TestRolesOfColumns(t *testing.T) {
 		german  = "wer,was,wert,von,bis a,put,1,1,2 a,put,2,3,4 b,get,1,5,6"
 		tenants = "client,op,tenant,key,value,start,end 1,put,a,x,1,1,2 1,put,b,x,2,3,4 2,get,a,x,"
 		header  = "client,op,value,start,"
+		runs    = "client,op,run,key,value,start,end 1,put,a,x,9,1,1 1,put,a,x,1,2,2 " +
+			"1,put,b,x,2,3,4 2,get,a,x,"
+		missed  = header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,,5,6,"
+		refused = header + "end,code 1,put,a,1,2,200 1,put,b,3,4,412 2,get,"
+		short   = header + "latency 1,put,1,100,0.005 1,put,2,110,0.055 2,get,1,120,0.004"
 		wrapped = `{"op":"put","value":1,"start":1,"end":2} ` +
 			`{"op":"get","result":{"value":1},"start":3,"end":4}`
 		besideFound = header + "end,ok,found 1,put,1,1,2,true,false 1,put,2,3,4,false,false " +
@@ -161,14 +166,60 @@ func TestRolesOfColumns(t *testing.T) {
 		{header + "end,err 1,put,a,1,2,E0 1,put,b,3,4,E0 2,get,a,5,6,", "", "^Unknown.*no write succ"},
 		{
 			header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,,5,6,miss", "",
-			`(?s)^Ok.*Indeterminate by "err": 1 operation, the first with "miss"`,
+			`(?s)^Unknown.*Indeterminate by "err": 1 operation, the first with "miss"`,
 		},
 		{
 			header + "end,code 1,put,a,1,2,200 1,put,b,3,4,307 2,get,a,5,6,200", "error=code",
 			"^Ok.* 1 open",
 		},
 
+		// An outcome that may be definite.
+		{missed + "redis:\tnil", "", `^Unknown.*"redis: nil" in "err".*found nothing.*--field error=err`},
+		{missed + "KeyError", "", "^Unknown.*found nothing"},
+		{missed + "KeyError", "error=err", "^Ok"},
+		{missed + "not\tfound", "", "^Illegal"},
+		{missed + "connection\trefused", "", "^Ok"},
+		{missed + "i/o\ttimeout", "", "^Ok"},
+		{missed + "EOF 1,put,b,7,8,EOF", "", "^Ok"},
+		{header + "end,err 2,get,,1,2,miss 1,put,a,3,4, 2,get,a,5,6,", "", "^Ok"},
+		{
+			"process,type,f,value,err 0,invoke,put,1 0,return 0,invoke,get 0,return,,1 0,invoke,get " +
+				"0,return,,,miss", "", "^Unknown.*found nothing",
+		},
+		{header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,a,5,6,retried", "", "^Ok"},
+		{refused + "b,5,6,200", "", "^Unknown.*412.*did nothing.*--field status=code"},
+		{refused + "b,5,6,200", "status=code", "^Ok"},
+		{refused + "a,5,6,200", "", "^Ok"},
+
+		// Any column may be part of the key, and a dash may be no value.
+		{runs + "1,5,6", "", "^Unknown.*--field key=run --field key=key"},
+		{runs + "1,5,6", "run=-", "^Illegal"},
+		{runs + "1,5,6", "key=run,key=key", "^Ok"},
+		{runs + "2,5,6", "", "^Ok"},
+		{"op,node,key,value,start,end put,a,x,1,1,2 put,a,x,2,3,4 get,b,x,,5,6", "", "^Illegal"},
+		{
+			strings.Replace(stream, "tenant", "run", 1) + "0,invoke,put,x,3,a 0,ok,,x " +
+				"0,invoke,put,x,2,b 0,ok,,x 0,invoke,get,x,,a 0,ok,,x,3", "", "^Unknown.*key=run",
+		},
+		{header + "end 1,put,1,1,2 1,del,-,3,4 2,get,-,5,6", "", `^Unknown.*"-" and null`},
+		{header + "end 1,put,1,1,2 2,get,-,5,6", "", "^Illegal"},
+
+		// Equal times. The order of one client says nothing about another.
+		{header + "end 1,put,1,1,1 1,put,2,1,1 1,get,1,1,1", "", "^Unknown.*--field client=-"},
+		{header + "end 1,put,1,1,1 1,put,2,1,1 1,get,1,1,1", "client=-", "^Ok"},
+		{header + "end 1,put,1,1,1 1,put,2,1,1 1,get,2,1,1", "", "^Ok"},
+		{header + "end 1,put,1,1,2 1,put,2,2,3 1,get,1,3,4", "", "^Unknown.*equal times"},
+		{header + "end 1,put,1,1,2 1,put,2,3,5 2,get,1,3,5 1,get,2,5,6 2,get,1,5,6", "", "^Ok"},
+		{header + "end 1,put,1,1,2 1,put,2,2,3 2,get,2,1,2", "", "^Ok"},
+
 		// Durations.
+		{header + "latency 1,put,1,10,900 2,put,2,20,900 3,get,1,30,900", "", "^Unknown.*overlap"},
+		{header + "latency 1,put,1,10,900 2,put,2,20,900 3,get,1,30,900", "duration=latency", "^Ok"},
+		{header + "latency 1,put,1,10,900 2,put,2,20,900 3,get,2,30,900", "", "^Ok"},
+		{header + "latency 1,put,1,10,5 2,put,2,20,5 3,get,1,30,5", "", "^Illegal"},
+		{short, "", "^Unknown.*very short.*--field duration_s=latency"},
+		{short, "start_ms=start,duration_s=latency", "^Ok"},
+		{short, "duration=latency", "^Illegal"},
 		{header + "end,latency 1,put,1,10,12,2 1,put,2,20,,2 2,get,1,30,32,2", "", "^Illegal"},
 		{header + "end 1,put,1,-9,-8 1,put,2,-7,0 2,get,1,3,4", "", "^Illegal"},
 		{header + "end 1,put,a,2026-01-01T10:00:00Z,0001-01-01T00:00:00Z", "", "^Unknown.* 1 open"},

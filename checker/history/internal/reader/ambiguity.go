@@ -9,8 +9,8 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// maxKeyCandidates bounds the columns that are tried in another role. Each costs a whole check.
-const maxKeyCandidates = 16
+// maxCandidates bounds the columns that are tried in another role. Each costs a whole check.
+const maxCandidates = 16
 
 // An Ambiguity is a second way to read a file. A verdict that differs under it is not known.
 type Ambiguity struct {
@@ -58,8 +58,11 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 		}
 	}
 	for _, c := range f.schema.columns {
-		if a, raised := f.doubtAbout(c, violated, txns); raised && len(all) < maxKeyCandidates {
+		if a, raised := f.doubtAbout(c, violated); raised && len(all) < maxCandidates {
 			all = append(all, a)
+		}
+		if !violated && c.unclear != "" && len(all) < maxCandidates {
+			all = append(all, f.asDefinite(c))
 		}
 	}
 	if violated && f.unknownSpan != "" {
@@ -67,22 +70,25 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 			"remove them if they do not, or else name their operation", events.Quoted(f.unknownSpan))})
 	}
 	if !txns {
-		add(false, f.keyCandidates(true)...)
+		all = append(all, f.keyCandidates(true)...)
+	}
+	if violated && !txns {
+		all = append(all, f.keyCandidates(false)...)
 	}
 	add(false, f.otherTimes(violated))
+	if !violated {
+		add(false, f.programOrder())
+	}
 	if f.Form != FormRecords {
 		return all
 	}
-	add(false, f.otherDuration(), f.resultElsewhere())
+	add(false, f.otherDuration(violated), f.resultElsewhere())
 	if !violated {
 		add(false, f.suspectedFailure(false))
 		return all
 	}
 	if question := f.wrappedResults(); question != "" {
 		all = append(all, Ambiguity{Question: question})
-	}
-	if !txns {
-		add(true, f.keyCandidates(false)...)
 	}
 	lenient := slices.DeleteFunc([]*reading{
 		f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(), f.spellings(),
@@ -140,88 +146,4 @@ func (f *File) first(is func(*operation) bool) *operation {
 		}
 	}
 	return nil
-}
-
-// otherTimes is for operations whose timing is not exact. A violation under the widest intervals
-// is one under all others.
-func (f *File) otherTimes(violated bool) *reading {
-	question := `when the operations began and ended: add a "start" and an "end", or name them with ` +
-		"--field start=COLUMN,end=COLUMN"
-	if f.first((*operation).isVague) == nil {
-		op := f.first(func(op *operation) bool { return op.timing == startOrEnd })
-		if op == nil {
-			return nil
-		}
-		c := op.row.find(roleTime)
-		question = fmt.Sprintf("whether %v is the start or the end of an operation: pass %s or %s",
-			c.column, c.as("start"), c.as("end"))
-	} else if violated {
-		return nil
-	}
-	return &reading{question, func(ops []operation) { place(ops, true) }}
-}
-
-// otherDuration is for a duration that makes operations too long, so that nearly any history would
-// pass. A column such as response_time that is never less than the start may be the end. One that
-// makes a client overlap itself may be in a finer unit than the start.
-func (f *File) otherDuration() *reading {
-	lasts := func(op *operation) bool { return op.took > 0 && op.end != never }
-	op := f.first(lasts)
-	if op == nil || op.row.find(roleDuration).explicit {
-		return nil
-	}
-	c := op.row.find(roleDuration)
-	switch {
-	case strings.Contains(normalize(c.name), "time") &&
-		f.first(func(op *operation) bool { return lasts(op) && op.took < op.start.ns }) == nil:
-		role := "end"
-		if op.row.get(roleEnd) != nil {
-			role = "start"
-		}
-		return each(fmt.Sprintf("whether %v is a duration or the %s of an operation: pass %s or %s",
-			c.column, role, c.as("duration"), c.as(role)), func(op *operation) {
-			switch op.timing = exact; {
-			case !lasts(op):
-				op.markIndeterminate()
-			case role == "end":
-				op.end = instant{ns: op.took}
-			default:
-				op.start = instant{ns: min(op.took, op.end.ns)}
-			}
-		})
-	case c.unit == 0 && f.overlaps > 0:
-		return each(fmt.Sprintf("whether %v is in the unit of the start, as a client's operations "+
-			"overlap: pass %s if it is, or else name both units, as in --field start_ms=COLUMN %s",
-			c.column, c.as("duration"), c.as("duration_us")), func(op *operation) {
-			if lasts(op) && op.row.get(roleStart) != nil {
-				op.end.ns = op.start.ns + op.took/1000
-			} else if lasts(op) {
-				op.start.ns = op.end.ns - op.took/1000
-			}
-		})
-	default:
-		return nil
-	}
-}
-
-// rounded lets operations end as late as the rounding of start and duration allows, but before
-// their client's next operation.
-func (f *File) rounded() *reading {
-	if f.rounding == 0 {
-		return nil
-	}
-	return &reading{`how the times were rounded: give each operation an "end"`, func(ops []operation) {
-		place(ops, false)
-		limit := map[*operation]int64{}
-		successive(ops, func(op, next *operation) { limit[op] = next.start.ns - 1 })
-		for i := range ops {
-			if op := &ops[i]; op.end != never {
-				end := op.end.ns + f.rounding
-				if next, has := limit[op]; has {
-					end = min(end, next)
-				}
-				op.end.ns = max(op.end.ns, end)
-			}
-		}
-	}}
 }

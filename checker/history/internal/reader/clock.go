@@ -39,6 +39,7 @@ type clock struct {
 	isDate  bool    // The last one was a date.
 
 	timeDigit, durationDigit float64 // The finest last digit so far, in nanoseconds; 0 for none.
+	bareDurations            bool    // Some duration has no unit, in its column's name or in its cell.
 }
 
 // calibrate chooses the unit for all rows. If any number has a fraction, the unit is the largest
@@ -153,24 +154,22 @@ func (c *clock) interval(r *row, op *operation) (err error) {
 	if op.start, err = c.read(r, known); err != nil {
 		return err
 	}
-	var took instant
 	if duration.value != nil {
-		if took, err = c.duration(r, duration, known); err != nil {
+		if op.took, err = c.duration(r, duration, known); err != nil {
 			return err
 		}
-		op.took = took.ns + int64(math.Ceil(took.fraction))
 	}
 	until := op.start
 	switch {
 	case op.timing == endOnly && duration.value != nil:
-		op.timing, op.start = exact, instant{ns: until.ns - op.took}
+		op.timing, op.start = exact, instant{ns: until.ns - op.length()}
 	case op.timing == sometime && duration.value != nil:
 		op.timing = startOrEnd
 	case op.timing != exact:
 	case end.value != nil:
 		until, err = c.end(r, start, end, op.start)
-	case duration.value != nil && op.start.ns < math.MaxInt64/2-op.took:
-		until.ns += op.took
+	case duration.value != nil && op.start.ns < math.MaxInt64/2-op.length():
+		until.ns += op.length()
 	default:
 		until = never
 	}
@@ -220,6 +219,7 @@ func (c *clock) duration(r *row, d, beside cell) (instant, error) {
 		return t, r.errorf("field %v has a unit, but %v has none: pass %s or the like", d.column,
 			beside.column, beside.as(beside.role.String()+"_ms"))
 	}
+	c.bareDurations = c.bareDurations || unit == 0
 	c.durationDigit = finer(c.durationDigit, lastDigit(text)*float64(scale))
 	t.ns = min(t.ns, math.MaxInt64/4)
 	return t, nil

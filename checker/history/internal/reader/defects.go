@@ -55,10 +55,11 @@ func (f *File) duplicates() *reading {
 	return indeterminateIf(question, func(op *operation) bool { return repeated[op.row] })
 }
 
-// Redis answers "7" where 7 was stored, Go prints <nil>, and a response may end with a line break.
+// Redis answers "7" where 7 was stored, Go prints <nil> and a web server "-", and a response may
+// end with a line break.
 var (
 	lineBreaks   = regexp.MustCompile(`(\\r|\\n)+"`)
-	quotedNull   = regexp.MustCompile(`"(<nil>|\(nil\)|None|null)"`)
+	quotedNull   = regexp.MustCompile(`"(<nil>|\(nil\)|None|null|-)"`)
 	quotedScalar = regexp.MustCompile(`"(-?(0|[1-9]\d*)(\.\d+)?|true|false)"`)
 )
 
@@ -77,7 +78,7 @@ func (f *File) spellings() *reading {
 	mixed := false
 	for i := range f.ops {
 		for _, value := range [...][]byte{f.ops[i].invoke.Value, f.ops[i].done.Value} {
-			if odd == nil && len(canonicalSpelling(value)) < len(value) {
+			if odd == nil && !bytes.Equal(canonicalSpelling(value), value) {
 				plain = canonicalSpelling(value)
 				odd, mixed = value, mixed || isText(plain) || events.IsNull(plain)
 			}

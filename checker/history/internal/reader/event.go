@@ -84,11 +84,12 @@ func (p *parser) stream(r *row) error {
 	for _, c := range r.cells {
 		if role := hintedRoles[c.hint]; c.isUnused() && role != roleNone && e.Type == events.OK {
 			c.suspect = c.suspect || outcomeAs(role, c.value, e.F) > succeeded
-		} else if c.isUnused() && c.hint == hintKey && e.Type == events.Invoke {
-			c.repeats = c.repeats || e.Key == "" || c.sample == string(c.value)
-			c.sample = cmp.Or(c.sample, string(c.value))
-			c.varies = c.varies || c.sample != string(c.value)
 		}
+	}
+	if e.Type == events.Invoke {
+		r.noteKeys(e, nil)
+	} else if c != nil {
+		p.file.noteResult(c.f, e)
 	}
 	return p.to.Event(e)
 }

@@ -171,6 +171,21 @@ func (r *row) outcomeIn(c cell, f string) (outcome, bool) {
 		isText(c.value) && !events.SameJSON(c.value, r.get(roleValue)))
 }
 
+// definiteOutcome returns what a cell that leaves its operation indeterminate may mean instead, or
+// 0. A read's error may say that the key is missing, unless it reports a known failure or a write
+// had it too. A write whose precondition failed did nothing, unless its client retried it.
+func (c cell) definiteOutcome(f string) outcome {
+	switch {
+	case c.explicit:
+	case isWrite(f) && outcomeOfStatus(c.value, "cas") == mismatch:
+		return failed
+	case f != "read", c.role != roleError, c.writeErrors[string(c.value)], yes.Match(c.value):
+	case outcomeOfStatus(c.value, f) <= notFound && !mentionsOutage(c.value):
+		return notFound
+	}
+	return 0
+}
+
 // decideOutcome returns how the operation f of a row ended, and updates the usage of its columns.
 // stated is the type of an event, and 0 for a record. An unrecognized word is an error, because a
 // guess could decide the verdict.
@@ -183,8 +198,9 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 	// Unlike "return", the types "ok" and "fail" say by themselves how the operation ended.
 	certain := stated == events.Fail ||
 		stated != 0 && normalize(events.Unquoted(r.get(roleType))) == "ok"
-	if c := r.find(roleFound); isRead(f) && outcomeOfFlag(c.value) == denied {
-		c.erases = c.erases || stated != 0 && !events.IsZero(r.get(roleValue))
+	answered := isRead(f) && !events.IsZero(r.get(roleValue))
+	if c := r.find(roleFound); answered && stated != 0 && outcomeOfFlag(c.value) == denied {
+		c.erases = true
 	}
 	for _, c := range r.cells {
 		o, relevant := r.outcomeIn(c, f)
@@ -200,6 +216,9 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 				"timeout or an HTTP status; pass %s if it names an error, or %s to ignore it", c.column,
 				events.Clip(string(c.value), events.ShortText), events.Clip(f, events.ShortText),
 				c.as("error"), c.as(""))
+		}
+		if o.eventType(f) == events.Info && stated != events.Fail && !answered {
+			o = c.noteIndeterminate(f, o)
 		}
 		if o > worst || cause.column == nil {
 			worst, cause = max(worst, o), c

@@ -57,7 +57,7 @@ func (p *parser) records() (ops []operation, err error) {
 			return nil, err
 		}
 	}
-	p.file.rounding = p.clock.rounding()
+	p.file.rounding, p.file.bareDurations = p.clock.rounding(), p.clock.bareDurations
 	successive(ops, func(op, next *operation) {
 		if op.timing == exact && op.end != never && op.end.compare(next.start) > 0 {
 			p.file.overlaps++

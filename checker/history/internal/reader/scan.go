@@ -53,14 +53,16 @@ type File struct {
 	original map[int]int    // The client of each process that replaced one with an open operation.
 	ops      []operation    // Those that were held.
 
-	anonymous   bool    // Some operations do not name their client.
-	rounding    int64   // How much later than start plus duration an operation may have ended.
-	writes      int     // How many writes were invoked.
-	overlaps    int     // How many operations ended after their client began the next.
-	unknownSpan string  // The name of a span that was left out, though it has an operation's key.
-	truncated   *column // That of the last cell of a table, if the cell may be cut off.
-	windows1252 int     // The first line of a table that is not UTF-8, or 0.
-	leftOut     int     // How many spans are no operation of their own.
+	anonymous     bool    // Some operations do not name their client.
+	sawValue      bool    // Some read returned more than null.
+	bareDurations bool    // Some duration has no unit.
+	rounding      int64   // How much later than start plus duration an operation may have ended.
+	writes        int     // How many writes were invoked.
+	overlaps      int     // How many operations ended after their client began the next.
+	unknownSpan   string  // The name of a span that was left out, though it has an operation's key.
+	truncated     *column // That of the last cell of a table, if the cell may be cut off.
+	windows1252   int     // The first line of a table that is not UTF-8, or 0.
+	leftOut       int     // How many spans are no operation of their own.
 }
 
 // First returns the process that a client had before it went on while an operation may still run.
@@ -130,6 +132,8 @@ type Sink interface {
 type Options struct {
 	Fields string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
 	ByTime bool   // Sort events by time, instead of trusting the order of the file.
+
+	definite *column // In a second reading, the column of the first that gets definite outcomes.
 }
 
 // A parser reads a file, value after value.
@@ -171,6 +175,7 @@ func Scan(r io.Reader, to Sink, o Options) error {
 	if err != nil {
 		return err
 	}
+	schema.definite = o.definite
 	text, err := textfile.Decoded(r)
 	if err != nil {
 		return events.Errorf(0, "%v", err)
@@ -303,6 +308,7 @@ func (p *parser) row(line int, form Form) error {
 		}
 	}
 	p.rows = append(p.rows, p.keep(r))
+	p.file.text.size -= rescanBytesPerRow
 	return nil
 }
 
@@ -346,6 +352,12 @@ func (p *parser) end() (err error) {
 	}
 	if err != nil || p.file.ops == nil {
 		return err
+	}
+	for i := range p.file.ops {
+		if op := &p.file.ops[i]; op.row != nil {
+			op.row.noteKeys(&op.invoke, op.done.Value)
+			p.file.noteResult(op.invoke.F, &op.done)
+		}
 	}
 	return p.file.emit(p.file.ops, p.to)
 }

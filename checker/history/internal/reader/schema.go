@@ -3,6 +3,7 @@ package reader
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,9 +27,11 @@ type column struct {
 	rank     int   // Of two columns with one role in one row, the higher rank keeps the role.
 	explicit bool  // --field gave it its role, or none.
 	isStatus bool  // A result that says how a read ended, and not what it returned.
+	definite bool  // Its cells have their definiteOutcome.
 	hint     hint  // What its name suggests if it has no role.
 
 	usage
+	keyEvidence
 }
 
 // A cell is the value of a column in one row.
@@ -83,7 +86,8 @@ type schema struct {
 
 	columns  []*column // In order of appearance.
 	explicit []assignment
-	keyParts int // How many columns --field joins into the key.
+	keyParts int     // How many columns --field joins into the key.
+	definite *column // See Options.
 }
 
 // newSchema parses a list of ROLE=COLUMN and COLUMN=-.
@@ -136,6 +140,9 @@ func (s *schema) column(parent *column, name string) *column {
 	c := &column{name: strings.TrimPrefix(name, ":"), parent: parent}
 	if parent.parent != nil {
 		c.name = parent.name + "." + name
+	}
+	if first := s.definite; first != nil && first.name == c.name {
+		c.definite, c.writeErrors = true, maps.Clone(first.writeErrors)
 	}
 	inside := func(a assignment) bool { return strings.HasPrefix(a.column, c.name+".") }
 	if i := s.assigned(c.name); i >= 0 {

@@ -72,9 +72,20 @@ func mentionsFailure(value []byte, aboutOutcome bool) bool {
 	}
 	return slices.ContainsFunc(word.FindAllString(string(value), -1), func(w string) bool {
 		w = strings.ToLower(w)
-		return hints[w] == hintError || hints[w] == hintTimeout || w == "unavailable" || w == "refused" ||
-			w == "denied" || aboutOutcome && outcomes[w] >= indeterminate && w != "info"
+		return hints[w] == hintError || isOutage(w) ||
+			aboutOutcome && outcomes[w] >= indeterminate && w != "info"
 	})
+}
+
+// mentionsOutage reports whether a text says that a request was not served. Unlike a word such as
+// "error" in KeyError, that rules out a missing key.
+func mentionsOutage(value []byte) bool {
+	return slices.ContainsFunc(word.FindAllString(string(value), -1), isOutage)
+}
+
+func isOutage(w string) bool {
+	w = strings.ToLower(w)
+	return hints[w] == hintTimeout || w == "unavailable" || w == "refused" || w == "denied"
 }
 
 // claim returns the outcome that a cell suggests without deciding it, or 0: the cell is unused, or
@@ -186,54 +197,11 @@ func (f *File) expiry() *reading {
 	})
 }
 
-// keyCandidates returns a reading for each unused column that could be the key or a part of it:
-// those whose name suggests it, or else, if there is no key, any whose values repeat.
-func (f *File) keyCandidates(hinted bool) (all []*reading) {
-	if f.Form == FormSessions || f.ops == nil {
-		return nil
-	}
-	key := f.ops[0].row.find(roleKey).column
-	keyless := f.ops[0].invoke.Key == ""
-	values, count := map[*column]map[string]bool{}, map[*column]int{}
-	for i := range f.ops {
-		for _, c := range f.ops[i].row.cells {
-			if !c.isUnused() || (c.hint == hintKey) != hinted || !hinted && !keyless {
-				continue
-			}
-			if count[c.column]++; values[c.column] == nil {
-				values[c.column] = map[string]bool{}
-			}
-			values[c.column][string(c.value)] = true
-		}
-	}
-	for _, c := range f.schema.columns {
-		n := len(values[c])
-		if n > 1 && (hinted || count[c] == len(f.ops)) && (hinted && keyless || n < len(f.ops)) &&
-			len(all) < maxKeyCandidates {
-			all = append(all, each(keyQuestion(c, key), func(op *operation) {
-				op.invoke.Key += "\x00" + events.Unquoted(op.row.in(c))
-				op.done.Key = ""
-			}))
-		}
-	}
-	return all
-}
-
-func keyQuestion(c, key *column) string {
-	flag := c.as("key")
-	if key != nil {
-		flag += " " + key.as("key")
-	}
-	return fmt.Sprintf("whether %v is part of the key: pass %s if it is, or else %s", c, flag,
-		c.as(""))
-}
-
 // resultElsewhere is for an unused column that is filled only for reads. It may be their result if
 // they all returned null, or if it holds nothing but values that were written.
 func (f *File) resultElsewhere() *reading {
 	isAnswered := func(op *operation) bool { return isRead(op.invoke.F) && op.done.Type == events.OK }
-	hasResult := func(op *operation) bool { return isAnswered(op) && !events.IsNull(op.done.Value) }
-	allNull, written := f.first(hasResult) == nil, sync.OnceValue(f.written)
+	allNull, written := !f.sawValue, sync.OnceValue(f.written)
 	fits := map[*column]bool{}
 	for i := range f.ops {
 		for _, c := range f.ops[i].row.cells {

@@ -21,7 +21,7 @@ const (
 type operation struct {
 	invoke, done events.Event
 	start, end   instant
-	took         int64 // Its duration, if a column has it.
+	took         instant // Its duration, if a column has it.
 	row          *row
 	status       *column // That in which its row says that it got a response, or nil.
 	timing       timing
@@ -35,6 +35,12 @@ func (op *operation) finish(end instant) {
 		op.markIndeterminate()
 	}
 }
+
+// length returns the duration of an operation in whole nanoseconds, rounded up.
+func (op *operation) length() int64 { return op.took.ns + int64(math.Ceil(op.took.fraction)) }
+
+// lasts reports whether a duration says when the operation ended.
+func (op *operation) lasts() bool { return op.length() > 0 && op.end != never }
 
 // isVague reports whether the file does not say how long an operation took.
 func (op *operation) isVague() bool { return op.timing == endOnly || op.timing == sometime }
@@ -82,12 +88,12 @@ func place(ops []operation, narrow bool) {
 		case op.timing == exact:
 			continue
 		case op.timing == startOrEnd && !vague && narrow:
-			op.start.ns -= op.took
+			op.start.ns -= op.length()
 		case op.timing == startOrEnd && !vague:
-			op.end.ns = at + op.took
+			op.end.ns = at + op.length()
 		case narrow:
 		case op.timing == startOrEnd:
-			op.start.ns, op.end.ns = at-op.took, at+op.took
+			op.start.ns, op.end.ns = at-op.length(), at+op.length()
 		default:
 			if op.start.ns = first - 1; op.timing == sometime {
 				op.end.ns = last + 1

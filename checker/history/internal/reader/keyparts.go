@@ -1,0 +1,98 @@
+package reader
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// maxSamples bounds the values that are remembered of a column, because each may be different.
+const maxSamples = 1000
+
+// keyEvidence is what the values of an unused column say about whether it is part of the key.
+type keyEvidence struct {
+	keys    map[string]map[string]string // By its value and by key: the first value of the key.
+	samples int                          // How many first values that is.
+	filled  int                          // How many operations have it.
+	keyless bool                         // One of them has no key.
+	repeats bool                         // Two of them have the same value in it.
+	changes bool                         // They also have the same key, which has two values.
+}
+
+// noteKeys notes the unused columns of an operation. Its result is nil if not known yet.
+func (r *row) noteKeys(invoke *events.Event, result json.RawMessage) {
+	key, value := invoke.Key, invoke.Value
+	if isRead(invoke.F) {
+		value = result
+	}
+	value = value[:min(len(value), events.LongText)]
+	for _, c := range r.cells {
+		if !c.isUnused() {
+			continue
+		}
+		values := c.keys[string(c.value)]
+		c.filled, c.keyless, c.repeats = c.filled+1, c.keyless || key == "", c.repeats || values != nil
+		if first := values[key]; first != "" {
+			c.changes = c.changes || len(value) > 0 && first != string(value)
+		} else if c.samples < maxSamples || values == nil && len(c.keys) == 1 { // That it varies.
+			if c.keys == nil {
+				c.keys = map[string]map[string]string{}
+			}
+			if values == nil {
+				values = map[string]string{}
+				c.keys[string(c.value)] = values
+			}
+			values[key] = string(value)
+			c.samples++
+		}
+	}
+}
+
+// noteResult notes the completion of an operation.
+func (f *File) noteResult(name string, e *events.Event) {
+	f.sawValue = f.sawValue || isRead(name) && e.Type == events.OK && !events.IsNull(e.Value)
+}
+
+// mayBeKey reports whether a column could be the key or a part of it. Beside a key, one whose name
+// does not suggest it needs more evidence: a revision would excuse any stale read, and a column
+// that only separates reads from writes would excuse any loss.
+func (f *File) mayBeKey(c *column) bool {
+	switch {
+	case len(c.keys) < 2 || !c.isUnused():
+		return false
+	case c.hint == hintKey:
+		return c.repeats || c.keyless
+	case c.keyless && f.Form == FormRecords:
+		return c.repeats && c.filled == len(f.ops)
+	default:
+		return c.changes && f.sawValue && (f.ops != nil || !f.text.dropped)
+	}
+}
+
+// keyCandidates returns a reading for each column that may be part of the key, of those whose name
+// suggests it or of the others.
+func (f *File) keyCandidates(hinted bool) (all []Ambiguity) {
+	key := f.schema.find(roleKey)
+	for _, c := range f.schema.columns {
+		if (c.hint == hintKey) != hinted || !f.mayBeKey(c) || len(all) == maxCandidates {
+			continue
+		}
+		flags, fields := c.as("key"), c.assignment("key")
+		if key != nil {
+			if flags += " " + key.as("key"); !key.explicit {
+				fields += "," + key.assignment("key")
+			}
+		}
+		replay := f.rescan(fields, nil)
+		if f.ops != nil {
+			replay = f.replay(each("", func(op *operation) {
+				op.invoke.Key += "\x00" + events.Unquoted(op.row.in(c))
+				op.done.Key = ""
+			}))
+		}
+		all = append(all, Ambiguity{fmt.Sprintf("whether %v is part of the key: pass %s if it is, or "+
+			"else %s", c, flags, c.as("")), !hinted, replay})
+	}
+	return all
+}

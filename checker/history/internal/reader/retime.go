@@ -1,0 +1,178 @@
+package reader
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+)
+
+// These readings give the operations other intervals.
+
+// otherTimes is for operations whose timing is not exact. A violation under the widest intervals
+// is one under all others.
+func (f *File) otherTimes(violated bool) *reading {
+	question := `when the operations began and ended: add a "start" and an "end", or name them with ` +
+		"--field start=COLUMN,end=COLUMN"
+	if f.first((*operation).isVague) == nil {
+		op := f.first(func(op *operation) bool { return op.timing == startOrEnd })
+		if op == nil {
+			return nil
+		}
+		c := op.row.find(roleTime)
+		question = fmt.Sprintf("whether %v is the start or the end of an operation: pass %s or %s",
+			c.column, c.as("start"), c.as("end"))
+	} else if violated {
+		return nil
+	}
+	return &reading{question, func(ops []operation) { place(ops, true) }}
+}
+
+// otherDuration is for a column such as response_time that is never less than the start. It may be
+// the end, and as a duration it would let nearly any history pass. Else its unit may be in doubt.
+func (f *File) otherDuration(violated bool) *reading {
+	op := f.first((*operation).lasts)
+	if op == nil || op.row.find(roleDuration).explicit {
+		return nil
+	}
+	c := op.row.find(roleDuration)
+	if !strings.Contains(normalize(c.name), "time") ||
+		f.first(func(op *operation) bool { return op.lasts() && op.length() < op.start.ns }) != nil {
+		return f.otherUnit(c.column, violated)
+	}
+	role := "end"
+	if op.row.get(roleEnd) != nil {
+		role = "start"
+	}
+	return each(fmt.Sprintf("whether %v is a duration or the %s of an operation: pass %s or %s",
+		c.column, role, c.as("duration"), c.as(role)), func(op *operation) {
+		switch op.timing = exact; {
+		case !op.lasts():
+			op.markIndeterminate()
+		case role == "end":
+			op.end = instant{ns: op.length()}
+		default:
+			op.start = instant{ns: min(op.length(), op.end.ns)}
+		}
+	})
+}
+
+// otherUnit is for a duration that names no unit. A pass is in doubt if operations overlap that
+// should follow each other. A violation is, if they would not overlap in a coarser unit either.
+func (f *File) otherUnit(c *column, violated bool) *reading {
+	scaled := func(factor float64, why, role string) *reading {
+		return each(fmt.Sprintf("whether %v is in the unit of the start, as %s: pass %s if it is, or "+
+			"else name both units, as in --field start_ms=COLUMN %s", c, why, c.as("duration"),
+			c.as(role)), func(op *operation) {
+			if !op.lasts() {
+				return
+			}
+			took := (float64(op.took.ns) + op.took.fraction) * factor
+			op.took = instant{ns: int64(min(took, math.MaxInt64/4))}
+			if op.row.get(roleStart) != nil {
+				op.end.ns = op.start.ns + min(op.took.ns, math.MaxInt64-1-max(op.start.ns, 0))
+			} else if op.timing == exact {
+				op.start.ns = op.end.ns - op.took.ns
+			}
+		})
+	}
+	if !f.bareDurations {
+		return nil
+	} else if !violated && (f.overlaps > 0 || f.crowding(nil) > 0) {
+		return scaled(1e-3, "operations overlap", "duration_us")
+	}
+	for factor := 1e9; violated && factor > 1; factor /= 1000 {
+		if r := scaled(factor, "operations are very short", "duration_s"); f.crowding(r) < 0 {
+			return r
+		}
+	}
+	return nil
+}
+
+// crowding returns how many more operations overlap their client's next one than do not, under a
+// reading or none. If no client has two, the next one of any client counts.
+func (f *File) crowding(r *reading) int {
+	ops, pairs, overlaps := slices.Clone(f.ops), 0, 0
+	if r != nil {
+		r.change(ops)
+	}
+	place(ops, false)
+	count := func(op, next *operation) {
+		if op.lasts() {
+			if pairs++; op.end.ns-f.rounding > next.start.ns {
+				overlaps++
+			}
+		}
+	}
+	if successive(ops, count); pairs == 0 {
+		sorted := byStart(ops)
+		for i, next := range sorted[1:] {
+			count(sorted[i], next)
+		}
+	}
+	return 2*overlaps - pairs
+}
+
+// programOrder is for a client that began an operation at the instant at which its last one on that
+// key ended. They count as concurrent, but most clients wait for each answer. This reading orders
+// them within the instant, and only for one client: intervals cannot order the operations of two
+// clients without ordering some of one before some of the other.
+func (f *File) programOrder() *reading {
+	touch := func(op, next *operation) bool {
+		return op.timing == exact && op.end == next.start && op.invoke.Key == next.invoke.Key
+	}
+	question := ""
+	successive(f.ops, func(op, next *operation) {
+		if question == "" && touch(op, next) {
+			question = fmt.Sprintf("whether a client's operations with equal times, as in lines %d and "+
+				"%d, ran in order: record finer times", op.invoke.Line, next.invoke.Line)
+			if f.Form == FormRecords {
+				question += " if so, or else pass " + op.row.find(roleProcess).as("")
+			}
+		}
+	})
+	if question == "" {
+		return nil
+	}
+	return &reading{question, func(ops []operation) {
+		var pairs [][2]*operation
+		client := map[instant]int{} // The one whose operations are ordered at an instant.
+		successive(ops, func(op, next *operation) {
+			if c, taken := client[op.end]; touch(op, next) && (!taken || c == op.invoke.Process) {
+				client[op.end], pairs = op.invoke.Process, append(pairs, [2]*operation{op, next})
+			}
+		})
+		for i := range ops {
+			if _, taken := client[ops[i].end]; taken {
+				ops[i].end.fraction += 0.5 // It stays concurrent with the ordered ones.
+			}
+		}
+		for i, pair := range pairs {
+			pair[0].end = pair[1].start
+			pair[0].end.fraction += float64(2*i+1) * 1e-12
+			pair[1].start.fraction += float64(2*i+2) * 1e-12
+		}
+	}}
+}
+
+// rounded lets operations end as late as the rounding of start and duration allows, but before
+// their client's next operation.
+func (f *File) rounded() *reading {
+	if f.rounding == 0 {
+		return nil
+	}
+	return &reading{`how the times were rounded: give each operation an "end"`, func(ops []operation) {
+		place(ops, false)
+		limit := map[*operation]int64{}
+		successive(ops, func(op, next *operation) { limit[op] = next.start.ns - 1 })
+		for i := range ops {
+			if op := &ops[i]; op.end != never {
+				end := op.end.ns + f.rounding
+				if next, has := limit[op]; has {
+					end = min(end, next)
+				}
+				op.end.ns = max(op.end.ns, end)
+			}
+		}
+	}}
+}
