@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"paxoscommit/checker/history/internal/events"
 )
 
 // maxCandidates bounds the columns that are tried in another role. Each costs a whole check.
@@ -26,7 +24,7 @@ type Ambiguity struct {
 // A reading is an ambiguity as a change to the operations.
 type reading struct {
 	question string
-	change   func(ops []operation)
+	change   func(ops []operation) // nil if the file does not say what the operations would be.
 }
 
 // each returns a reading that changes one operation at a time.
@@ -65,20 +63,10 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 			all = append(all, f.asDefinite(c))
 		}
 	}
-	if violated && f.unknownSpan != "" {
-		all = append(all, Ambiguity{Question: fmt.Sprintf("whether the spans named %s change their key: "+
-			"remove them if they do not, or else name their operation", events.Quoted(f.unknownSpan))})
-	}
 	if !txns {
-		all = append(all, f.keyCandidates(true)...)
+		all = append(all, f.keyCandidates(violated)...)
 	}
-	if violated && !txns {
-		all = append(all, f.keyCandidates(false)...)
-	}
-	add(false, f.otherTimes(violated))
-	if !violated {
-		add(false, f.programOrder())
-	}
+	add(false, f.otherTimes(violated), f.programOrder(violated))
 	if f.Form != FormRecords {
 		return all
 	}
@@ -87,9 +75,7 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 		add(false, f.suspectedFailure(false))
 		return all
 	}
-	if question := f.wrappedResults(); question != "" {
-		all = append(all, Ambiguity{Question: question})
-	}
+	add(false, f.unknownSpan, f.wrappedResults())
 	lenient := slices.DeleteFunc([]*reading{
 		f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(), f.spellings(),
 		f.truncation(), f.rounded(),
@@ -100,22 +86,25 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 	return all
 }
 
-// wrappedResults returns a question if reads returned objects, though no operation wrote one.
-func (f *File) wrappedResults() string {
+// wrappedResults is for reads that returned objects, though no operation wrote one.
+func (f *File) wrappedResults() *reading {
 	isObject := func(value []byte) bool { return bytes.HasPrefix(value, []byte("{")) }
 	op := f.first(func(op *operation) bool {
 		c := op.row.find(roleResult)
 		return op.invoke.F == "read" && isObject(c.value) && !c.explicit
 	})
 	if op == nil || f.first(func(op *operation) bool { return isObject(op.invoke.Value) }) != nil {
-		return ""
+		return nil
 	}
 	c := op.row.find(roleResult)
-	return fmt.Sprintf("whether the objects in %v only wrap what was read: pass %s if so, or else %s",
-		c.column, c.as("output"), c.as("result"))
+	return &reading{question: fmt.Sprintf("whether the objects in %v only wrap what was read: "+
+		"pass %s if so, or else %s", c.column, c.as("output"), c.as("result"))}
 }
 
 func (f *File) replay(r *reading) func(Sink) error {
+	if r.change == nil {
+		return nil
+	}
 	return func(to Sink) error {
 		ops, other := slices.Clone(f.ops), *f
 		other.original = map[int]int{}

@@ -123,14 +123,14 @@ func (p *parser) tableRow(line int, cells []string) error {
 		return events.Errorf(line, "this row has %d values, and the table has %d names", len(cells),
 			len(t.columns))
 	}
-	unterminated := p.in.last != 0 && len(p.in.rest()) == 0
+	unterminated := p.in.tail > ' ' && len(p.in.rest()) == 0 && errors.Is(p.in.err, io.EOF)
 	if unterminated && len(cells) < t.fewest {
 		return events.Errorf(line, "this row has %s, and the others have more: %v",
 			events.Counted(len(cells), "value"), errCut)
 	}
 	cells = cells[:min(len(cells), len(t.columns))]
 	last := len(cells) - 1
-	if c := t.columns[last]; unterminated && p.in.last != '"' && len(cells[last]) < t.widest &&
+	if c := t.columns[last]; unterminated && p.in.tail != '"' && len(cells[last]) < t.widest &&
 		c.role.isData() {
 		p.file.truncated = c
 	}

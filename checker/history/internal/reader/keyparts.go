@@ -70,14 +70,20 @@ func (f *File) mayBeKey(c *column) bool {
 	}
 }
 
-// keyCandidates returns a reading for each column that may be part of the key, of those whose name
-// suggests it or of the others.
-func (f *File) keyCandidates(hinted bool) (all []Ambiguity) {
+// keyCandidates returns a reading for each column that may be part of the key. One whose name
+// does not suggest it can only excuse a violation, and is tried after the others.
+func (f *File) keyCandidates(violated bool) (all []Ambiguity) {
 	key := f.schema.find(roleKey)
+	var named, others []*column
 	for _, c := range f.schema.columns {
-		if (c.hint == hintKey) != hinted || !f.mayBeKey(c) || len(all) == maxCandidates {
-			continue
+		if f.mayBeKey(c) && c.hint == hintKey {
+			named = append(named, c)
+		} else if f.mayBeKey(c) && violated {
+			others = append(others, c)
 		}
+	}
+	named = append(named, others...)
+	for _, c := range named[:min(len(named), maxCandidates)] {
 		flags, fields := c.as("key"), c.assignment("key")
 		if key != nil {
 			if flags += " " + key.as("key"); !key.explicit {
@@ -92,7 +98,7 @@ func (f *File) keyCandidates(hinted bool) (all []Ambiguity) {
 			}))
 		}
 		all = append(all, Ambiguity{fmt.Sprintf("whether %v is part of the key: pass %s if it is, or "+
-			"else %s", c, flags, c.as("")), !hinted, replay})
+			"else %s", c, flags, c.as("")), c.hint != hintKey, replay})
 	}
 	return all
 }

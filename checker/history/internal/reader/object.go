@@ -191,20 +191,10 @@ func checked(value []byte) ([]byte, error) {
 }
 
 func digits(text []byte) bool {
-	for _, c := range text {
-		if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(text, func(c byte) bool { return c < '0' || c > '9' })
 }
 
 // isPlain reports whether a string has no escapes and no control characters.
 func isPlain(text []byte) bool {
-	for _, c := range text {
-		if c < ' ' || c == '\\' {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(text, func(c byte) bool { return c < ' ' || c == '\\' })
 }

@@ -251,12 +251,9 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 
 // status returns the column in which a row says that it got a response, or nil.
 func (r *row) status() *column {
-	for _, c := range r.cells {
-		if (c.role == roleStatus || c.role == roleOK || c.role == roleSwapped || c.isStatus) &&
+	return firstOf(r.cells, func(c cell) bool {
+		return (c.role == roleStatus || c.role == roleOK || c.role == roleSwapped || c.isStatus) &&
 			!events.IsNull(c.value) || c.isResult() && isText(c.value) && isOutcome(c.value) ||
-			c.role == roleOutput && c.value[0] == '{' {
-			return c.column
-		}
-	}
-	return nil
+			c.role == roleOutput && c.value[0] == '{'
+	}).column
 }

@@ -31,9 +31,9 @@ func isRecord(r *row) bool {
 
 // records decodes the rows of a file of whole operations.
 func (p *parser) records() (ops []operation, err error) {
-	if p.trace.spans != nil && p.rows != nil {
+	if p.trace != nil && p.rows != nil {
 		return nil, p.rows[0].errorf(mixedForms)
-	} else if p.trace.spans != nil {
+	} else if p.trace != nil {
 		if p.rows, err = p.trace.operations(p.file); err != nil {
 			return nil, err
 		}

@@ -117,7 +117,10 @@ func (f *File) crowding(r *reading) int {
 // key ended. They count as concurrent, but most clients wait for each answer. This reading orders
 // them within the instant, and only for one client: intervals cannot order the operations of two
 // clients without ordering some of one before some of the other.
-func (f *File) programOrder() *reading {
+func (f *File) programOrder(violated bool) *reading {
+	if violated {
+		return nil
+	}
 	touch := func(op, next *operation) bool {
 		return op.timing == exact && op.end == next.start && op.invoke.Key == next.invoke.Key
 	}

@@ -144,11 +144,8 @@ func isWrite(f string) bool { return !isRead(f) && !isQuery(f) && f != "cas" }
 
 // isQuery reports whether an operation has an argument and also returns a value.
 func isQuery(f string) bool {
-	switch f {
-	case "contains", "propose", "decide", "txn", "echo", "send", "poll":
-		return true
-	}
-	return false
+	return f == "contains" || f == "propose" || f == "decide" || f == "txn" || f == "echo" ||
+		f == "send" || f == "poll"
 }
 
 // A vocabulary maps normalized words to the index of the list that has them.

@@ -53,16 +53,16 @@ type File struct {
 	original map[int]int    // The client of each process that replaced one with an open operation.
 	ops      []operation    // Those that were held.
 
-	anonymous     bool    // Some operations do not name their client.
-	sawValue      bool    // Some read returned more than null.
-	bareDurations bool    // Some duration has no unit.
-	rounding      int64   // How much later than start plus duration an operation may have ended.
-	writes        int     // How many writes were invoked.
-	overlaps      int     // How many operations ended after their client began the next.
-	unknownSpan   string  // The name of a span that was left out, though it has an operation's key.
-	truncated     *column // That of the last cell of a table, if the cell may be cut off.
-	windows1252   int     // The first line of a table that is not UTF-8, or 0.
-	leftOut       int     // How many spans are no operation of their own.
+	anonymous     bool     // Some operations do not name their client.
+	sawValue      bool     // Some read returned more than null.
+	bareDurations bool     // Some duration has no unit.
+	rounding      int64    // How much later than start plus duration an operation may have ended.
+	writes        int      // How many writes were invoked.
+	overlaps      int      // How many operations ended after their client began the next.
+	unknownSpan   *reading // For a span that was left out, though it has an operation's key.
+	truncated     *column  // That of the last cell of a table, if the cell may be cut off.
+	windows1252   int      // The first line of a table that is not UTF-8, or 0.
+	leftOut       int      // How many spans are no operation of their own.
 }
 
 // First returns the process that a client had before it went on while an operation may still run.

@@ -61,12 +61,7 @@ func (r *row) get(role role) json.RawMessage { return r.find(role).value }
 
 // in returns the value of a column, or nil.
 func (r *row) in(col *column) json.RawMessage {
-	for _, c := range r.cells {
-		if c.column == col {
-			return c.value
-		}
-	}
-	return nil
+	return firstOf(r.cells, func(c cell) bool { return c.column == col }).value
 }
 
 func (r *row) errorf(format string, args ...any) error {
@@ -239,8 +234,13 @@ func (c *column) as(role string) string { return "--field " + events.ShellWord(c
 
 // find returns the first column with a role, or nil.
 func (s *schema) find(role role) *column {
-	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.role == role }); i >= 0 {
-		return s.columns[i]
+	return firstOf(s.columns, func(c *column) bool { return c.role == role })
+}
+
+// firstOf returns the first item that satisfies a predicate, or the zero value.
+func firstOf[T any](items []T, is func(T) bool) (item T) {
+	if i := slices.IndexFunc(items, is); i >= 0 {
+		return items[i]
 	}
-	return nil
+	return item
 }

@@ -92,7 +92,7 @@ type span struct {
 }
 
 // A trace has the spans of a file.
-type trace struct{ spans []span }
+type trace []span
 
 // spans reads the object at the beginning of text if it is a span or has spans, and returns its
 // length. It returns 0 for any other object.
@@ -111,7 +111,7 @@ func (p *parser) spans(text []byte) (end int, err error) {
 	for _, scope := range e.Data {
 		all = append(all, scope.Spans...)
 	}
-	isSpan := len(e.Attributes)+len(e.Tags) > 0 || e.SpanContext.SpanID != "" || p.trace.spans != nil
+	isSpan := len(e.Attributes)+len(e.Tags) > 0 || e.SpanContext.SpanID != "" || p.trace != nil
 	if all == nil && isSpan && e.Name+e.OperationName != "" {
 		all = append(all, text[:end])
 	}
@@ -191,7 +191,7 @@ func (p *parser) span(text []byte) (err error) {
 		}
 	}
 	s.row = p.keep(row{p.in.line, p.cells})
-	p.trace.spans = append(p.trace.spans, s)
+	p.trace = append(p.trace, s)
 	return err
 }
 
@@ -209,12 +209,12 @@ func (s *span) operation() string { return operationName(events.Unquoted(s.get(r
 
 // operations returns a row for each operation of a client. It leaves out unrelated spans, and those
 // that are part of another operation. A part supplies the values that its operation lacks.
-func (t *trace) operations(f *File) (rows []row, err error) {
+func (t trace) operations(f *File) (rows []row, err error) {
 	hasKey := func(s span) bool { return s.get(roleKey) != nil }
-	keyed := slices.ContainsFunc(t.spans, hasKey)
+	keyed := slices.ContainsFunc(t, hasKey)
 	byID, related := map[string]*span{}, map[*span]bool{}
-	for i := range t.spans {
-		s := &t.spans[i]
+	for i := range t {
+		s := &t[i]
 		if path := s.find(rolePath); keyed && path.value != nil {
 			path.role = roleNone
 		}
@@ -225,8 +225,8 @@ func (t *trace) operations(f *File) (rows []row, err error) {
 		}
 	}
 	var kept []*span
-	for i := range t.spans {
-		s := &t.spans[i]
+	for i := range t {
+		s := &t[i]
 		if whole := s.partOf(byID, related); related[s] && whole == nil {
 			kept = append(kept, s)
 		} else if related[s] && whole.operation() == s.operation() {
@@ -242,18 +242,19 @@ func (t *trace) operations(f *File) (rows []row, err error) {
 	for _, s := range kept {
 		rows, keys[string(s.get(roleKey))] = append(rows, s.row), true
 	}
-	for i := range t.spans {
-		s := &t.spans[i]
+	for i := range t {
+		s := &t[i]
 		if !related[s] && hasKey(*s) && keys[string(s.get(roleKey))] && !related[byID[s.parent]] &&
 			s.partOf(byID, related) == nil {
-			f.unknownSpan = s.operation()
+			f.unknownSpan = &reading{question: "whether the spans named " + events.Quoted(s.operation()) +
+				" change their key: remove them if they do not, or else name their operation"}
 		}
 	}
 	if rows == nil {
 		return nil, events.Errorf(0, "no span is an operation: want a name such as put or get, and "+
 			"attributes such as key and value, or pass --field op=ATTRIBUTE")
 	}
-	f.leftOut = len(t.spans) - len(rows)
+	f.leftOut = len(t) - len(rows)
 	return rows, nil
 }
 

@@ -174,18 +174,14 @@ func (f *File) suspectedFailure(violated bool) *reading {
 
 // expiry is for a column such as ttl: a value or a lock may be gone, which no model knows.
 func (f *File) expiry() *reading {
-	var col *column
-	f.first(func(op *operation) bool {
-		for _, c := range op.row.cells {
-			if c.role == roleNone && c.hint == hintExpiry && !events.IsZero(c.value) {
-				col = c.column
-			}
-		}
-		return col != nil
-	})
-	if col == nil {
+	expires := func(c cell) bool {
+		return c.role == roleNone && c.hint == hintExpiry && !events.IsZero(c.value)
+	}
+	op := f.first(func(op *operation) bool { return slices.ContainsFunc(op.row.cells, expires) })
+	if op == nil {
 		return nil
 	}
+	col := firstOf(op.row.cells, expires).column
 	return each(fmt.Sprintf("what had expired according to %v, which no model knows: pass %s if "+
 		"nothing had", col, col.as("")), func(op *operation) {
 		switch f := op.invoke.F; {
@@ -210,11 +206,10 @@ func (f *File) resultElsewhere() *reading {
 			}
 		}
 	}
-	at := slices.IndexFunc(f.schema.columns, func(c *column) bool { return fits[c] })
-	if at < 0 {
+	c := firstOf(f.schema.columns, func(c *column) bool { return fits[c] })
+	if c == nil {
 		return nil
 	}
-	c := f.schema.columns[at]
 	return each(fmt.Sprintf("whether %v is what the reads returned: pass %s if it is, or else %s", c,
 		c.as("result"), c.as("")), func(op *operation) {
 		if value := op.row.in(c); value != nil && isAnswered(op) {

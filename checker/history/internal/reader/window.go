@@ -30,7 +30,6 @@ type window struct {
 	err  error // Why there is no more.
 
 	tail  byte // The last byte that was read so far.
-	last  byte // The last byte of the input, if the last line has no line break; else 0.
 	inRow int  // How many bytes of the current CSV row were read.
 }
 
@@ -68,9 +67,6 @@ func (w *window) more() bool {
 		}
 	}
 	if errors.Is(w.err, io.EOF) {
-		if w.tail > ' ' {
-			w.last = w.tail
-		}
 		w.buf = append(w.buf, '\n') // So that each word has an end.
 	}
 	return len(w.buf) > len(rest)
