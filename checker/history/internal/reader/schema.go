@@ -3,6 +3,7 @@ package reader
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,9 +27,11 @@ type column struct {
 	rank     int   // Of two columns with one role in one row, the higher rank keeps the role.
 	explicit bool  // --field gave it its role, or none.
 	isStatus bool  // A result that says how a read ended, and not what it returned.
+	definite bool  // Its cells have their definiteOutcome.
 	hint     hint  // What its name suggests if it has no role.
 
 	usage
+	keyEvidence
 }
 
 // A cell is the value of a column in one row.
@@ -58,12 +61,7 @@ func (r *row) get(role role) json.RawMessage { return r.find(role).value }
 
 // in returns the value of a column, or nil.
 func (r *row) in(col *column) json.RawMessage {
-	for _, c := range r.cells {
-		if c.column == col {
-			return c.value
-		}
-	}
-	return nil
+	return firstOf(r.cells, func(c cell) bool { return c.column == col }).value
 }
 
 func (r *row) errorf(format string, args ...any) error {
@@ -83,7 +81,8 @@ type schema struct {
 
 	columns  []*column // In order of appearance.
 	explicit []assignment
-	keyParts int // How many columns --field joins into the key.
+	keyParts int     // How many columns --field joins into the key.
+	definite *column // See Options.
 }
 
 // newSchema parses a list of ROLE=COLUMN and COLUMN=-.
@@ -136,6 +135,9 @@ func (s *schema) column(parent *column, name string) *column {
 	c := &column{name: strings.TrimPrefix(name, ":"), parent: parent}
 	if parent.parent != nil {
 		c.name = parent.name + "." + name
+	}
+	if first := s.definite; first != nil && first.name == c.name {
+		c.definite, c.writeErrors = true, maps.Clone(first.writeErrors)
 	}
 	inside := func(a assignment) bool { return strings.HasPrefix(a.column, c.name+".") }
 	if i := s.assigned(c.name); i >= 0 {
@@ -232,8 +234,13 @@ func (c *column) as(role string) string { return "--field " + events.ShellWord(c
 
 // find returns the first column with a role, or nil.
 func (s *schema) find(role role) *column {
-	if i := slices.IndexFunc(s.columns, func(c *column) bool { return c.role == role }); i >= 0 {
-		return s.columns[i]
+	return firstOf(s.columns, func(c *column) bool { return c.role == role })
+}
+
+// firstOf returns the first item that satisfies a predicate, or the zero value.
+func firstOf[T any](items []T, is func(T) bool) (item T) {
+	if i := slices.IndexFunc(items, is); i >= 0 {
+		return items[i]
 	}
-	return nil
+	return item
 }
