@@ -34,6 +34,7 @@ func completeValues(root *cobra.Command, known protocols) {
 		"spec":      oneOf(specs.Names()...),
 		"placement": oneOf(texts(costs.Placements()...)...),
 		"what-if":   oneOf("die", "cut"),
+		"nil":       oneOf("absent", "unknown"),
 		"mutant":    mutantNames,
 	}
 	for _, cmd := range root.Commands() {

@@ -24,7 +24,7 @@ func tab(t *testing.T, line string) (values []string) {
 // TestTabCompletesEachFlag, except those that take files, addresses or other free texts.
 func TestTabCompletesEachFlag(t *testing.T) {
 	free := strings.Fields("bin ca cert cluster coverage-of data export-history export-schedule " +
-		"go-test html http initial key name out save servers svg tla tx world-of write")
+		"field go-test html http initial key name out save servers svg tla tx world-of write")
 	for _, cmd := range newRootCommand().Commands() {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			if line := cmd.Name() + " --" + f.Name + " "; isText(f) && !f.Hidden {

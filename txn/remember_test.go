@@ -176,7 +176,7 @@ func restoreUnderLoad(t *testing.T, later, keep int) {
 	require.EqualValues(t, many/2, committed.Load())
 
 	var count atomic.Int32
-	enough, stop := make(chan struct{}), make(chan struct{})
+	stop := make(chan struct{})
 	for range 16 {
 		group.Go(func() {
 			for {
@@ -188,15 +188,18 @@ func restoreUnderLoad(t *testing.T, later, keep int) {
 				if err := commit(); err != nil { // all servers are down for a moment
 					require.ErrorIs(t, err, ErrAborted)
 					time.Sleep(10 * time.Millisecond)
-				} else if count.Add(1) == int32(later) {
-					close(enough)
+				} else {
+					count.Add(1)
 				}
 			}
 		})
 	}
 	defer group.Wait()
 	defer close(stop)
-	wait(t, "later transactions", enough)
+	for next := 1000; next <= later; next += 1000 { // a busy machine is slow, but makes progress
+		reached := func() bool { return int(count.Load()) >= next }
+		require.Eventually(t, reached, patience, time.Millisecond)
+	}
 	cluster.restart()
 	a.restore(backup)
 	var log logs
