@@ -77,18 +77,20 @@ stage_test_all() { make test-all; }
 
 stage_examples() { make examples; }
 
-stage_mutants() { make mistakes; }
-
-# Mutants of each property and protocol, and a control. The nightly run has all of them.
-stage_protocol_sample() {
-	make canary FUZZED= MUTANTS='A02|A03|A12|B01|B05|C05|F01|F02|F12|K02|K12|N12|P04|P11|R18|S13|T14'
+# Protocol mutants of each property and protocol, with a control, and mutants of each layer of the
+# production code. The nightly run has all of them.
+stage_mutant_sample() {
+	local protocol='A02|A03|A12|B01|B05|C05|F01|F02|F12|K02|K12|N12|P04|P11|R18|S13|T14'
+	local production='wal-|link-|hello-field|server-stored-field|server-forgets-at-once|history-same-end'
+	production+='|decider-need-not-sync|do-trusts-the-function|heals-at-once|pg-leaks-open-branch'
+	make canary FUZZED= MUTANTS="$protocol" || local status=1
+	make mistakes MUTANTS="$production"
+	return "${status-0}"
 }
 
 stage_prove() { make prove; }
 
 stage_race() { make race; }
-
-stage_cross_compile() { make systems; }
 
 # The oldest and the newest supported databases, which Debian does not have.
 stage_versions() {
@@ -111,6 +113,8 @@ stage_browser() { make browser; }
 # Nightly. SEED and RAPID_SEED are random.
 
 stage_test_long() { RAPID_CHECKS=300 make test-all TAGS=explorelong; }
+
+stage_mutants() { make mistakes; }
 
 stage_protocol_mutants() {
 	make canary
@@ -152,6 +156,6 @@ stage_levels() { make levels; }
 
 stage_test_386() { make 386; }
 
-stage_portability() { make wasm arm64; }
+stage_cross_compile() { make systems wasm arm64; }
 
 stage_peers() { make bench-peers; }

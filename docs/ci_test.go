@@ -54,7 +54,7 @@ func runCI(t *testing.T, args, redefined string) (ran []string, summary string) 
 
 func TestCIRunsTheDocumentedStages(t *testing.T) {
 	t.Parallel()
-	gate, summary := runCI(t, "", `stage_mutants() { echo "ran mutants${HUNT-}"; }`)
+	gate, summary := runCI(t, "", `stage_mutant_sample() { echo "ran mutant-sample${HUNT-}"; }`)
 	require.Equal(t, documentedStages(t, "gate"), gate)
 	require.Regexp(t, `total .* passed\nexit 0\n$`, summary)
 
