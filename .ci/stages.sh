@@ -90,7 +90,7 @@ stage_mutant_sample() {
 
 stage_prove() { make prove; }
 
-stage_race() { make race; }
+stage_race() { make race-production; }
 
 # The oldest and the newest supported databases, which Debian does not have.
 stage_versions() {
@@ -113,6 +113,8 @@ stage_browser() { make browser; }
 # Nightly. SEED and RAPID_SEED are random.
 
 stage_test_long() { RAPID_CHECKS=300 make test-all TAGS=explorelong; }
+
+stage_race_all() { make race; }
 
 stage_mutants() { make mistakes; }
 
