@@ -166,7 +166,7 @@ func (g *Gate) Expose(ctx context.Context) (*sql.Conn, error) {
 			g.observer.OnError(err)
 			return err
 		}
-		return raw(g.conn, func(c driver.Conn) error { g.exposed = c; return nil })
+		return Raw(g.conn, func(c driver.Conn) error { g.exposed = c; return nil })
 	})
 	if err != nil {
 		return nil, err
@@ -194,7 +194,7 @@ func (g *Gate) Report(err error) error {
 
 // use is Guard for a function that needs the driver's connection.
 func (g *Gate) use(f func(driver.Conn) error) error {
-	return g.Guard(func() error { return raw(g.conn, f) })
+	return g.Guard(func() error { return Raw(g.conn, f) })
 }
 
 // watch returns a context for a call of the driver, which Seal can interrupt.
@@ -234,7 +234,7 @@ func (g *Gate) closeDriverObjects() {
 		return
 	}
 	defer WatchContext(g.interrupted, g.closeSocket)()
-	err := raw(g.conn, func(driver.Conn) error {
+	err := Raw(g.conn, func(driver.Conn) error {
 		for len(g.rows) > 0 {
 			_ = g.rows[0].close() // the observer gets the errors
 		}

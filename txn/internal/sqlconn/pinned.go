@@ -1,6 +1,7 @@
 package sqlconn
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -9,19 +10,33 @@ import (
 	"time"
 )
 
-// raw calls f with the driver's connection, and hides the error of f from database/sql. After
+// Raw calls f with the driver's connection, and hides the error of f from database/sql. After
 // ErrBadConn a *sql.Conn would close itself, and wait forever for rows that are open on it.
-func raw(c *sql.Conn, f func(driver.Conn) error) (err error) {
-	if done := c.Raw(func(inner any) error { err = f(inner.(driver.Conn)); return nil }); done != nil {
-		return done
-	}
-	return err
+func Raw(c *sql.Conn, f func(driver.Conn) error) (err error) {
+	done := tryRaw(c, func(inner any) error { err = f(inner.(driver.Conn)); return nil })
+	return cmp.Or(done, err)
+}
+
+// tryRaw is c.Raw for a connection that another goroutine may be closing, as Discard's does.
+// database/sql checks that c is open before it takes the lock, and dereferences nil if the close
+// comes in between. A panic of f is not recovered.
+func tryRaw(c *sql.Conn, f func(any) error) (err error) {
+	entered := false
+	defer func() {
+		if !entered && recover() != nil {
+			err = sql.ErrConnDone
+		}
+	}()
+	return c.Raw(func(inner any) error {
+		entered = true
+		return f(inner)
+	})
 }
 
 // Exec runs a statement without arguments on a pinned connection. Unlike c.ExecContext it never
 // waits for the application's rows, and never gives the connection up: its owner does that.
 func Exec(ctx context.Context, c *sql.Conn, query string) (result driver.Result, err error) {
-	err = raw(c, func(inner driver.Conn) (err error) {
+	err = Raw(c, func(inner driver.Conn) (err error) {
 		result, err = exec(ctx, inner, query)
 		return err
 	})
@@ -31,7 +46,7 @@ func Exec(ctx context.Context, c *sql.Conn, query string) (result driver.Result,
 // QueryInt is Exec for a query whose first row ends with an integer.
 func QueryInt(ctx context.Context, c *sql.Conn, query string) (int64, error) {
 	var n sql.NullInt64
-	err := raw(c, func(inner driver.Conn) (err error) {
+	err := Raw(c, func(inner driver.Conn) (err error) {
 		var r driver.Rows
 		if queryer, ok := inner.(driver.QueryerContext); ok {
 			r, err = queryer.QueryContext(ctx, query, nil)
@@ -55,11 +70,11 @@ func QueryInt(ctx context.Context, c *sql.Conn, query string) (int64, error) {
 	return n.Int64, err
 }
 
-// Discard closes a connection, which then does not go back to the pool.
+// Discard closes a connection, which then does not go back to the pool. It may be called again.
 func Discard(c *sql.Conn) {
-	_ = raw(c, driver.Conn.Close) // fails if it is closed already
+	_ = Raw(c, driver.Conn.Close) // fails if it is closed already
 	// In a goroutine, because this waits for rows that the application has open on c.
-	go c.Raw(func(any) error { return driver.ErrBadConn })
+	go tryRaw(c, func(any) error { return driver.ErrBadConn })
 }
 
 // Evict closes a driver connection that went back to its pool inside a transaction. It cannot take
