@@ -8,13 +8,24 @@ import (
 	"paxoscommit/internal/program"
 )
 
+// freeSharedMemory defines a shell function for a data directory that will not be started again. A
+// killed PostgreSQL leaves a System V segment, whose ID is in its lock file, and Linux allows only
+// 4,096 of them.
+const freeSharedMemory = `
+free_shared_memory() {
+	set -- $(sed -n 7p "$1/postmaster.pid" 2>/dev/null)
+	[ -z "$2" ] || ipcrm -m "$2" 2>/dev/null
+}
+`
+
 // script reads the numbers of processes, a line each, until this program ends. Then it ends the
 // last process, unless that is 0, and removes the folder $1, if there is one. The other processes
 // of the server may write there a moment longer.
-const script = `
+const script = freeSharedMemory + `
 while read -r line; do process=$line; done
 [ "${process:-0}" = 0 ] || kill -9 "$process"
 [ "$1" ] || exit 0
+free_shared_memory "$1/data"
 for try in 1 2 3 4 5 6 7 8 9; do
 	rm -rf "$1" && exit 0
 	sleep 1

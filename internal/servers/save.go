@@ -37,8 +37,8 @@ func (s *Server) Save() error {
 // Restore kills the server, and starts it with the data that Save has copied.
 func (s *Server) Restore() error {
 	s.Kill()
-	if out, err := exec.Command("sh", "-c", `rm -r "$1" && mv "$1.saved" "$1"`, "sh", s.data()).
-		CombinedOutput(); err != nil {
+	const restore = freeSharedMemory + `free_shared_memory "$1"; rm -r "$1" && mv "$1.saved" "$1"`
+	if out, err := exec.Command("sh", "-c", restore, "sh", s.data()).CombinedOutput(); err != nil {
 		return s.failed(string(out))
 	}
 	return s.Restart()

@@ -172,6 +172,7 @@ func (s *Server) launch(deadline time.Time) error {
 	name, args := "postgres", []string{
 		"-D", s.data(), "-p", fmt.Sprint(s.port.Number), "-k", s.dir,
 		"-c", "listen_addresses=127.0.0.1",
+		"-c", "dynamic_shared_memory_type=mmap", // in the data directory, so a kill leaks nothing
 	}
 	if s.kind == MariaDB {
 		name = "mariadbd"
