@@ -36,9 +36,12 @@ run_stages() {
 		rm -f "$scratch/reason"
 		read_cpu
 		start=$SECONDS cpu_before=$cpu result=passed
-		# A new shell, because bash ignores set -e in everything that a condition calls.
-		if ! scratch=$scratch "$BASH" -euo pipefail -c "$(declare -f); stage_${name//-/_}"; then
+		# A new shell, so that set -e holds although a condition calls this function.
+		scratch=$scratch "$BASH" -euo pipefail -c "$(declare -f); stage_${name//-/_}" 2>&1 |
+			tee "$scratch/output"
+		if ((PIPESTATUS[0])); then
 			result=FAILED
+			note_causes "$name"
 			if [[ -e $scratch/reason ]]; then
 				result="NOT RUN: $(<"$scratch/reason")"
 				not_run=$((not_run + 1))
@@ -52,6 +55,13 @@ run_stages() {
 	((failures == 0))
 }
 
+# note_causes STAGE keeps the lines of a failed stage that name a cause, because a CI service may
+# show only the end of a long log.
+note_causes() {
+	grep -E -m 12 -e '^ *--- FAIL|^FAIL\s|^(panic|fatal error):|DATA RACE|Error( Trace)?:' \
+		"$scratch/output" | cut -c 1-160 | sed "s/^[[:space:]]*/$1: /" >>"$scratch/causes"
+}
+
 summary_line() { printf '%-16s %5d s wall %5d s cpu  %s' "$@"; }
 
 # finish prints the summary and exits: with 1 if a stage has failed.
@@ -60,6 +70,7 @@ finish() {
 	((failures == 0)) || result=FAILED
 	((not_run == 0)) || result+=", $not_run not run"
 	read_cpu
+	[[ ! -s $scratch/causes ]] || printf '\nci: causes\n%s\n' "$(<"$scratch/causes")"
 	printf '\nci: summary\n'
 	printf '%s\n' "${summary[@]}" "$(summary_line total "$SECONDS" "$cpu" "$result")"
 	exit $((failures > 0))

@@ -48,8 +48,8 @@ func runCI(t *testing.T, args, redefined string) (ran []string, summary string) 
 	for _, m := range regexp.MustCompile(`(?m)^ran (.*)$`).FindAllStringSubmatch(out, -1) {
 		ran = append(ran, m[1])
 	}
-	_, summary, _ = strings.Cut(out, "ci: summary\n")
-	return ran, summary
+	end := regexp.MustCompile(`(?s)ci: (causes|summary)\n.*`)
+	return ran, end.FindString(out)
 }
 
 func TestCIRunsTheDocumentedStages(t *testing.T) {
@@ -71,6 +71,12 @@ func TestFailedStageDoesNotStopLaterStages(t *testing.T) {
 	require.NotContains(t, ran, "test")
 	require.Len(t, ran, len(documentedStages(t, "gate"))-1)
 	require.Regexp(t, `(?s)\ntest [^\n]* FAILED\n.*total [^\n]* FAILED\nexit 1\n$`, summary)
+}
+
+func TestSummaryRepeatsWhyAStageFailed(t *testing.T) {
+	t.Parallel()
+	_, summary := runCI(t, "", `stage_race() { echo noise; echo "panic: nil map" >&2; false; }`)
+	require.Contains(t, summary, "ci: causes\nrace: panic: nil map\n\n")
 }
 
 func TestFailedStaticCheckEndsTheGateAfterTheOthers(t *testing.T) {
