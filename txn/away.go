@@ -25,6 +25,9 @@ import (
 func (c *Client) admit(ctx context.Context, rm uint8) error {
 	err := c.check(ctx, rm)
 	if err == nil {
+		err = c.admitRecovery(ctx, rm)
+	}
+	if err == nil {
 		err = c.register(ctx, rm)
 	}
 	return err
@@ -48,7 +51,9 @@ func (c *Client) check(ctx context.Context, rm uint8) error {
 // numbers.
 func (c *Client) admitAll(ctx context.Context) error {
 	var down []error
-	for _, step := range []func(context.Context, uint8) error{c.check, c.checkNumber, c.register} {
+	for _, step := range []func(context.Context, uint8) error{
+		c.check, c.checkNumber, c.admitRecovery, c.register,
+	} {
 		var refused []error
 		for _, rm := range c.numbers() {
 			if c.away[rm] != nil {

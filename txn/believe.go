@@ -98,20 +98,8 @@ func parseMoment(text string) (m moment, err error) {
 func (p *postgres) confirm(
 	ctx context.Context, s pgSession, xid string,
 ) (now moment, status string, err error) {
-	status = "''"
-	if xid != "" { // after a failover the xid may not be assigned yet
-		status = fmt.Sprintf("case when '%s'::xid8 < pg_snapshot_xmax(pg_current_snapshot()) "+
-			"then pg_xact_status('%[1]s'::xid8) end", xid)
-	}
-	p.mu.Lock()
-	bits, read := p.bits, "''"
-	p.mu.Unlock()
-	if bits != "" {
-		read = "(select bits from paxoscommit.identity)"
-	}
-	a, err := s.ask(ctx, "select "+p.moment+", "+status+", "+read+", "+
-		pgRaiseSync+", set_config('client_min_messages', 'warning', true), "+
-		"pg_logical_emit_message(true, 'paxoscommit', '')")
+	query, bits := p.confirmQuery(xid)
+	a, err := s.ask(ctx, query)
 	switch {
 	case err != nil:
 		return now, "", err
@@ -119,10 +107,33 @@ func (p *postgres) confirm(
 		return now, "", errStandbyAway
 	case a.row()[2] != bits: // the address leads to another database for now
 		s.hangUp()
-		return now, "", errors.New("this is another database")
+		return now, "", errOtherDatabase
 	}
 	now, err = parseMoment(a.row()[0])
 	return now, a.row()[1], err
+}
+
+// confirmQuery returns the query of confirm, and the database ID that it must read.
+func (p *postgres) confirmQuery(xid string) (query, bits string) {
+	status := "''"
+	if xid != "" { // after a failover the xid may not be assigned yet
+		status = fmt.Sprintf("case when '%s'::xid8 < pg_snapshot_xmax(pg_current_snapshot()) "+
+			"then pg_xact_status('%[1]s'::xid8) end", xid)
+	}
+	bits, read := p.databaseID()
+	return "select " + p.moment + ", " + status + ", " + read + ", " + pgRaiseSync +
+		", set_config('client_min_messages', 'warning', true), " +
+		"pg_logical_emit_message(true, 'paxoscommit', '')", bits
+}
+
+// databaseID returns the ID that register has read, and an SQL expression that reads it again.
+func (p *postgres) databaseID() (bits, expression string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.bits == "" {
+		return "", "''"
+	}
+	return p.bits, "(select bits from paxoscommit.identity)"
 }
 
 // witness is a session of a PostgreSQL that can tell what became of a prepared transaction.

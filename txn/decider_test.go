@@ -366,7 +366,7 @@ func (*hanging) addSource(context.Context, sourceRow) error { return nil }
 
 func (*hanging) knows(context.Context, int64) (bool, error) { return true, nil }
 
-func (h *hanging) prepared(ctx context.Context, _ string, age time.Duration) ([]string, error) {
+func (h *hanging) prepared(ctx context.Context, age time.Duration, _ ...string) ([]string, error) {
 	if age > 0 {
 		return nil, nil
 	}

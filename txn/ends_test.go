@@ -31,11 +31,13 @@ func (d *deaf) close() { <-d.wakes }
 
 func (d *deaf) check(context.Context, *slog.Logger, task) (string, error) { return "", nil }
 
+func (d *deaf) checkRecovery(context.Context, bool) error { return nil }
+
 func (d *deaf) register(_ context.Context, _ string, change func(*registry) error) error {
 	return change(&registry{})
 }
 
-func (d *deaf) prepared(context.Context, string, time.Duration) ([]string, error) {
+func (d *deaf) prepared(context.Context, time.Duration, ...string) ([]string, error) {
 	<-d.wakes
 	return nil, nil
 }
@@ -241,7 +243,7 @@ type stuck struct {
 	finishes atomic.Int64
 }
 
-func (s *stuck) prepared(context.Context, string, time.Duration) ([]string, error) {
+func (s *stuck) prepared(context.Context, time.Duration, ...string) ([]string, error) {
 	return s.names, nil
 }
 

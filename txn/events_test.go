@@ -227,7 +227,7 @@ func TestCommitByHand(t *testing.T) {
 	require.NoError(t, a.run(b, "update things set n = 1 where id = 1"))
 	require.NoError(t, b.prepare(limited(t)))
 	b.leave()
-	_, err = a.prepared(limited(t), name, 0)
+	_, err = a.prepared(limited(t), 0, name)
 	require.NoError(t, err)
 	_, err = a.direct.Exec("commit prepared '" + name + "'")
 	require.NoError(t, err)
@@ -253,7 +253,7 @@ func TestRollbackByHandWhileServersAreDown(t *testing.T) {
 	cluster.stops[1]()
 	var log logs
 	cluster.open(log.use, a.Database, b.Database)
-	require.Eventually(t, log.has("found prepared"), time.Minute, 10*time.Millisecond)
+	require.Eventually(t, log.has("recovering in-doubt"), time.Minute, 10*time.Millisecond)
 	time.Sleep(time.Second)
 	names, err := cluster.prepared(b)
 	require.NoError(t, err)
@@ -339,9 +339,9 @@ func TestOrdinaryFailover(t *testing.T) {
 	require.Positive(t, committed.Load())
 	require.Equal(t, -int(committed.Load()+alarms.Load()), sum, "the standby has all of them")
 	t.Logf("%d of 16 callers and %d lines of the logs say that it may be lost", alarms.Load(),
-		strings.Count(log.String(), "committed, but not here"))
+		strings.Count(log.String(), "heuristic"))
 	require.Zero(t, alarms.Load(), "nothing is lost")
-	require.False(t, log.has("committed, but not here")(), "nothing is lost")
+	require.False(t, log.has("heuristic")(), "nothing is lost")
 }
 
 // TestFailoverDuringCommit: a synchronous standby has the commit, and takes over before the service

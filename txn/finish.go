@@ -141,14 +141,10 @@ func (c *Client) record(
 	source, seq := rowOf(tx)
 	row := fmt.Sprintf("insert into paxoscommit.decision (source, seq, committed) values (%d, %d, %d)",
 		source, seq, committed)
-	var wrong error
-	for _, statement := range []string{
-		row, "create schema if not exists paxoscommit",
-		"create table if not exists paxoscommit.decision (source bigint, seq int, " +
-			"committed int not null, asked int not null default 0, primary key (source, seq))", row,
-	} {
-		if _, wrong = db.query(ctx, statement); wrong == nil && statement == row {
-			break
+	_, wrong := db.query(ctx, row)
+	if isNoTable(wrong) || isNumber(wrong, noDatabase, noTable) {
+		if wrong = db.createTables(ctx); wrong == nil {
+			_, wrong = db.query(ctx, row)
 		}
 	}
 	v, err := db.decided(ctx, tx, false)

@@ -27,7 +27,14 @@ func (q *quick) number() int                                               { ret
 func (q *quick) close()                                                    {}
 func (q *quick) check(context.Context, *slog.Logger, task) (string, error) { return "", nil }
 func (q *quick) finish(context.Context, string, bool) error                { return nil }
-func (q *quick) prepared(context.Context, string, time.Duration) ([]string, error) {
+func (q *quick) prepared(context.Context, time.Duration, ...string) ([]string, error) {
+	return nil, nil
+}
+
+func (q *quick) checkRecovery(context.Context, bool) error { return nil }
+func (q *quick) shows(context.Context) ([]held, error)     { return nil, nil }
+
+func (q *quick) oldSources(context.Context, string, time.Duration, int) ([]sourceRow, error) {
 	return nil, nil
 }
 

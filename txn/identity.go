@@ -53,6 +53,9 @@ func (e *unregisteredError) Error() string {
 		"run once: " + e.cure + ". Then start the services again"
 }
 
+// errOtherDatabase says that a database lacks the ID that this service has read before.
+var errOtherDatabase = errors.New("this is another database, or it has lost its row")
+
 // errFewServers says that too few servers have answered to tell whether a cluster is new.
 var errFewServers = errors.New("the database does not know these servers, and a majority has not " +
 	"answered yet")

@@ -272,7 +272,7 @@ func (c *served) heldBy(ctx context.Context, rm uint8) (ids []string, err error)
 	if err != nil {
 		return nil, err
 	}
-	names, err := c.databases[rm].prepared(ctx, c.prefix(rm), 0)
+	names, err := c.databases[rm].prepared(ctx, 0, c.prefix(rm))
 	seen := map[uint32]bool{}
 	for _, name := range names {
 		if p, members, ok := c.parseName(name); ok && !seen[link.Source(p.tx)] {

@@ -31,7 +31,10 @@ func (m *MariaSQL) register(
 	}
 	err := m.withSpare(ctx, func(own *sql.Conn) error {
 		r, err := mariaLoad(ctx, own, cluster, saying)
-		if isNumber(err, noDatabase, noTable) || err == nil && r.write {
+		if isNumber(err, noDatabase, noTable) { // a user with existing tables needs no CREATE privilege
+			r.write, err = true, execAll(ctx, own, mariaTables)
+		}
+		if err == nil && r.write {
 			r, err = mariaWrite(ctx, own, cluster, saying)
 		}
 		if isNumber(err, deniedDatabase, deniedTable) {
@@ -52,8 +55,17 @@ func (m *MariaSQL) register(
 	return err
 }
 
-// mariaWrite makes the tables and writes the rows. It takes a lock, because several services may
-// start at the same time with a new database.
+func execAll(ctx context.Context, own *sql.Conn, queries []string) error {
+	for _, query := range queries {
+		if _, err := own.ExecContext(ctx, query); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mariaWrite writes the rows. It takes a lock, because several services may start at the same time
+// with a new database.
 func mariaWrite(
 	ctx context.Context, own *sql.Conn, cluster string, change func(*registry) error,
 ) (r registry, err error) {
@@ -70,11 +82,6 @@ func mariaWrite(
 		defer cancel()
 		_, _ = own.ExecContext(ending, "do release_lock('paxoscommit')")
 	}()
-	for _, query := range mariaTables {
-		if _, err = own.ExecContext(ctx, query); err != nil {
-			return r, err
-		}
-	}
 	if r, err = mariaLoad(ctx, own, cluster, change); err != nil {
 		return r, err
 	}
@@ -89,11 +96,11 @@ func mariaWrite(
 	return r, err
 }
 
-// mariaLoad reads the tables, and calls change.
+// mariaLoad reads the tables, and calls change. Config.check has validated the cluster's name.
 func mariaLoad(
 	ctx context.Context, own *sql.Conn, cluster string, change func(*registry) error,
 ) (r registry, err error) {
-	rows, err := own.QueryContext(ctx, registryColumns+"? order by c.since, c.mark", cluster)
+	rows, err := own.QueryContext(ctx, registryColumns+"'"+cluster+"' order by c.since, c.mark")
 	if err != nil {
 		return r, err
 	}
@@ -114,11 +121,19 @@ func mariaLoad(
 // mariaMayNot returns an error that names the missing right. MariaDB does not tell this user
 // whether the database paxoscommit exists.
 func mariaMayNot(ctx context.Context, own *sql.Conn) (missing, err error) {
-	var user string
-	if err := own.QueryRowContext(ctx, "select current_user()").Scan(&user); err != nil {
+	user, err := mariaUser(ctx, own)
+	if err != nil {
 		return nil, err
 	}
-	i := strings.LastIndexByte(user, '@')
 	return &unregisteredError{"create database if not exists paxoscommit; " +
-		"grant all on paxoscommit.* to '" + user[:i] + "'@'" + user[i+1:] + "'"}, nil
+		"grant all on paxoscommit.* to " + user}, nil
+}
+
+// mariaUser returns the session's account as GRANT wants it.
+func mariaUser(ctx context.Context, own *sql.Conn) (user string, err error) {
+	if err = own.QueryRowContext(ctx, "select current_user()").Scan(&user); err != nil {
+		return "", err
+	}
+	i := strings.LastIndexByte(user, '@')
+	return "'" + user[:i] + "'@'" + user[i+1:] + "'", nil
 }

@@ -189,7 +189,7 @@ func TestBadMoments(t *testing.T) {
 						want = 0
 					} else if c.call == "prepare" {
 						require.Eventually(t, func() bool {
-							names, err := p.prepared(limited(t), name, 0)
+							names, err := p.prepared(limited(t), 0, name)
 							return err == nil && len(names) == 1
 						}, time.Minute, time.Millisecond, "it is prepared, so it must be found")
 					}
@@ -197,7 +197,7 @@ func TestBadMoments(t *testing.T) {
 						return p.finish(limited(t), name, true) == nil
 					}, time.Minute, 10*time.Millisecond, "others must be able to finish it")
 					p.holds(t, want)
-					names, err := p.prepared(limited(t), name, 0)
+					names, err := p.prepared(limited(t), 0, name)
 					require.NoError(t, err)
 					require.Empty(t, names)
 				})

@@ -23,8 +23,19 @@ const pgTables = `do $$ begin
 		create table paxoscommit.clusters
 			(cluster text, mark text, number int not null, servers text not null,
 			since timestamptz not null default now(), primary key (cluster, mark));
+		` + pgRefuseIfPublished + `
 	end if;
 end $$`
+
+// pgRefuseIfPublished undoes the creation of tables that a publication would include. Subscribers
+// lack them, so our first row would stop all logical replication (mutant pg-creates-published).
+const pgRefuseIfPublished = `if exists (select from pg_publication where puballtables) then
+	raise using errcode = 'PXC01', message = format('publication %I is FOR ALL TABLES, so new ' ||
+		'tables in schema paxoscommit would stop its subscribers: run txn/schema/postgresql.sql on ' ||
+		'each subscriber, then here, then ALTER SUBSCRIPTION ... REFRESH PUBLICATION on each ' ||
+		'subscriber. See "Logical replication" in docs/transactions-recovery.md',
+		(select min(pubname::text) from pg_publication where puballtables));
+	end if;`
 
 // registryColumns begins the query that reads a registry, in PostgreSQL and in MariaDB.
 const registryColumns = `select coalesce(i.name, ''), coalesce(i.bits, ''), coalesce(c.mark, ''),
@@ -104,7 +115,10 @@ func (p *postgres) mayNot(ctx context.Context, err error) error {
 		p.bits = ""
 		return &unregisteredError{"create schema paxoscommit authorization " + user}
 	}
-	return fmt.Errorf("%w: have an administrator run once: grant usage, create on schema paxoscommit "+
-		"to %s; grant select, insert, update, delete on all tables in schema paxoscommit to %[2]s",
-		err, user)
+	return fmt.Errorf("%w: %s", err, pgGrants(user))
+}
+
+func pgGrants(user string) string {
+	return "have an administrator run once: grant usage, create on schema paxoscommit to " + user +
+		"; grant select, insert, update, delete on all tables in schema paxoscommit to " + user
 }

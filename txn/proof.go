@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 )
@@ -68,6 +69,16 @@ func (p *proofs) note(name string, known proof) {
 	p.all[name] = known
 }
 
+// sawPrepared notes that a transaction was listed at a moment, which is therefore after its PREPARE.
+// A sighting after a failover replaces the proof, because the transaction has survived that failover
+// (mutant proof-stays-stale).
+func (p *proofs) sawPrepared(name, xid string, now moment) {
+	if known := p.of(name); known.at == (moment{}) || known.xid != xid || known.at.wentBack(now) {
+		now.prepared, now.since = now.position, time.Now()
+		p.note(name, proof{xid: xid, at: now})
+	}
+}
+
 // finish commits or rolls back a transaction that was prepared at the moment then. If the
 // transaction is gone, finish works out why: another service has finished it, a failover has lost
 // it, or a person has finished it by hand.
@@ -79,10 +90,10 @@ func (p *proofs) finish(
 		return err
 	}
 	known := p.of(name)
-	if then == (moment{}) {
+	now, status, err := w.confirm(ctx, known.xid)
+	if then == (moment{}) || known.at.timeline != "" && !known.at.wentBack(now) {
 		then = known.at
 	}
-	now, status, err := w.confirm(ctx, known.xid)
 	switch {
 	case err == nil && !commit && isGone && status == "committed":
 		return errDone
@@ -95,14 +106,14 @@ func (p *proofs) finish(
 	case then == (moment{}) && p.hasGoneBack(now):
 		// Only the service that prepared the transaction can know whether it was lost. This service must
 		// not report success in its place.
-		return p.miss(name, known, time.Minute)
+		return p.miss(name, known, unseenTime, errUnseen)
 	case then.wentBack(now):
 		// If the standby had the PREPARE, an earlier COMMIT PREPARED has succeeded, and only its answer
 		// was lost with the old primary.
 		if has, err := w.had(ctx, then); has && then.isNext(now) || err != nil {
 			return err
 		}
-		return p.miss(name, known, othersTime)
+		return p.miss(name, known, othersTime, errFailover)
 	case status == "aborted":
 		return errUndone
 	}
@@ -113,10 +124,16 @@ func (p *proofs) finish(
 // gone, for another service to report that it has committed it.
 const othersTime = 3 * time.Second
 
-// miss returns errFailover once the transaction has been gone for patience, and until then an error
+// unseenTime is the same for a service that has never seen the transaction prepared.
+const unseenTime = time.Minute
+
+// errUnseen is errFailover from such a service.
+var errUnseen = fmt.Errorf("%w (this service has never seen the branch)", errFailover)
+
+// miss returns verdict once the transaction has been gone for patience, and until then an error
 // that leads to a retry. It waits because after an ordinary failover the standby had the
 // transaction, and another service may have committed it there.
-func (p *proofs) miss(name string, known proof, patience time.Duration) error {
+func (p *proofs) miss(name string, known proof, patience time.Duration, verdict error) error {
 	if known.missed.IsZero() {
 		known.missed = time.Now()
 		p.note(name, known)
@@ -124,5 +141,5 @@ func (p *proofs) miss(name string, known proof, patience time.Duration) error {
 	if time.Since(known.missed) < patience {
 		return errors.New("it has failed over, and another service may have committed there")
 	}
-	return errFailover
+	return verdict
 }

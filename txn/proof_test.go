@@ -18,7 +18,7 @@ func TestOthersDoNotSayDone(t *testing.T) {
 		const name = "px1_conform_a"
 		other := newSimPool(s.simDB, s.h, 2)
 		look := func() {
-			_, err := other.prepared(limited(t), namePrefix, time.Hour)
+			_, err := other.prepared(limited(t), time.Hour, namePrefix)
 			require.NoError(t, err)
 		}
 		look()
@@ -84,7 +84,7 @@ func TestStandbyThatIsAway(t *testing.T) {
 		err := b.prepare(limited(t))
 		require.Error(t, err)
 		require.False(t, isRefused(err), "it is prepared here")
-		_, err = s.prepared(limited(t), namePrefix, 0)
+		_, err = s.prepared(limited(t), 0, namePrefix)
 		require.Error(t, err, "what it shows may be gone after a failover")
 		time.Sleep(10 * time.Second)
 		require.Len(t, listed(t, s), 1)

@@ -21,7 +21,7 @@ func withRecoveryPool(db Database, pool *sql.DB) Database {
 // scans reports whether a recovery scan succeeds.
 func scans(t *testing.T, db Database) func() bool {
 	return func() bool {
-		_, err := db.prepared(within(t, 2*time.Second), namePrefix, 0)
+		_, err := db.prepared(within(t, 2*time.Second), 0, namePrefix)
 		return err == nil
 	}
 }
@@ -42,7 +42,7 @@ func TestRecoveryFollowsMariaDBSwitchover(t *testing.T) {
 	b := next.prepareAdd(t, "moved")
 	defer func() { require.NoError(t, b.finish(limited(t), false)) }()
 	require.Eventually(t, func() bool {
-		names, _ := db.prepared(limited(t), "px1_conform_", 0)
+		names, _ := db.prepared(limited(t), 0, "px1_conform_")
 		return len(names) == 1
 	}, patience, 100*time.Millisecond)
 }
@@ -59,7 +59,7 @@ func TestRecoveryLeavesStandby(t *testing.T) {
 		db := a.connect(t, 1, a.urlVia(name.address))
 		defer db.close()
 		for range 2 {
-			_, err := db.prepared(limited(t), namePrefix, 0)
+			_, err := db.prepared(limited(t), 0, namePrefix)
 			require.ErrorIs(t, err, errStandby)
 		}
 		name.lead(primary.server.Address())
@@ -94,7 +94,7 @@ func TestRecoveryReplacesBrokenConnection(t *testing.T) {
 		defer db.close()
 		require.Empty(t, listed(t, db))
 		proxy.cut()
-		_, _ = db.prepared(limited(t), namePrefix, 0) // fails, unless the pool has noticed
+		_, _ = db.prepared(limited(t), 0, namePrefix) // fails, unless the pool has noticed
 		require.Empty(t, listed(t, db))
 	})
 }

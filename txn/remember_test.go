@@ -53,10 +53,10 @@ func (s *shelf) finish(_ context.Context, name string, commit bool) error {
 	return nil
 }
 
-func (s *shelf) prepared(_ context.Context, prefix string, age time.Duration) ([]string, error) {
+func (s *shelf) prepared(_ context.Context, age time.Duration, prefixes ...string) ([]string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.seen.old(slices.Collect(maps.Keys(s.held)), prefix, age), nil
+	return s.seen.old(slices.Collect(maps.Keys(s.held)), age, prefixes), nil
 }
 
 // restore has the database hold what a backup holds. Its other transactions do not matter.

@@ -39,7 +39,7 @@ func (r retired) begin(context.Context, string) (branch, error) { return nil, er
 
 func (r retired) finish(context.Context, string, bool) error { return nil }
 
-func (r retired) prepared(context.Context, string, time.Duration) ([]string, error) {
+func (r retired) prepared(context.Context, time.Duration, ...string) ([]string, error) {
 	return nil, nil
 }
 
@@ -47,9 +47,13 @@ func (r retired) shows(context.Context) ([]held, error) { return nil, nil }
 
 func (r retired) query(context.Context, string) ([][]string, error) { return nil, nil }
 
+func (r retired) checkRecovery(context.Context, bool) error { return nil }
+
+func (r retired) createTables(context.Context) error { return nil }
+
 func (r retired) addSource(context.Context, sourceRow) error { return nil }
 
-func (r retired) oldSources(context.Context, string, time.Duration) ([]sourceRow, error) {
+func (r retired) oldSources(context.Context, string, time.Duration, int) ([]sourceRow, error) {
 	return nil, nil
 }
 
@@ -76,7 +80,7 @@ func (c *Client) retire(ctx context.Context) error {
 				continue
 			}
 			db := c.databases[rm]
-			all, err := db.oldSources(ctx, c.config.Cluster, -time.Hour) // also the newest
+			all, err := db.oldSources(ctx, c.config.Cluster, anyAge, noLimit)
 			for _, s := range all {
 				var left string
 				for _, member := range strings.Fields(s.members) {

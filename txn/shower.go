@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"strconv"
+	"time"
 )
 
 // shower shows what a database holds, to the person on call.
@@ -15,22 +16,28 @@ type shower interface {
 	query(ctx context.Context, statement string) ([][]string, error)
 }
 
-// held is a prepared transaction and its age in seconds, or 0 if the age is unknown.
+// held is a prepared transaction.
 type held struct {
 	name    string
-	seconds int
+	seconds int // its least age, or 0 if that is unknown
+	// preparedFor is the time since its PREPARE by the database's clock, or 0 if that is unknown.
+	preparedFor time.Duration
+	// quarantine is how long it must have been listed before another session may resolve it.
+	quarantine time.Duration
 }
 
 func (p *postgres) shows(ctx context.Context) (list []held, err error) {
 	rows, err := p.query(ctx, `select coalesce(gid, ''), pg_is_in_recovery()::text,
-			coalesce(extract(epoch from clock_timestamp() - prepared), 0)::bigint
+			coalesce(extract(epoch from clock_timestamp() - prepared) * 1000, 0)::bigint
 		from (select 1) x left join pg_prepared_xacts on database = current_database()`)
 	for _, row := range rows {
 		if row[1] == "true" {
 			return nil, errStandby
 		}
 		if row[0] != "" {
-			list = append(list, held{row[0], parseNumber(row[2])})
+			age := time.Duration(parseNumber(row[2])) * time.Millisecond
+			seconds := int(age.Round(time.Second).Seconds())
+			list = append(list, held{name: row[0], seconds: seconds, preparedFor: age})
 		}
 	}
 	return list, err
@@ -48,7 +55,7 @@ func (m *MariaSQL) shows(ctx context.Context) (all []held, err error) {
 	err = m.withSpare(ctx, func(own *sql.Conn) error {
 		names, err := list(ctx, own)
 		for _, name := range names {
-			all = append(all, held{name: name})
+			all = append(all, held{name: name, quarantine: leavingTime})
 		}
 		return err
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"paxoscommit/core"
@@ -49,6 +50,9 @@ func (p *simPool) safely(ctx context.Context, f func(d *simDB) error) error {
 
 func (p *simPool) addSource(ctx context.Context, s sourceRow) error {
 	return p.safely(ctx, func(d *simDB) error {
+		if d.rows[simSourceRow(s.id)] != 0 {
+			return errRangeExists
+		}
 		d.write(simRecord{}, map[int]int{simSourceRow(s.id): int(time.Now().Unix())})
 		return nil
 	})
@@ -74,12 +78,25 @@ func (p *simPool) makeDurable(ctx context.Context) error {
 	return p.safely(ctx, func(*simDB) error { return nil })
 }
 
-// oldSources, knows and dropSource are for days, which no simulated run has.
-func (p *simPool) oldSources(context.Context, string, time.Duration) ([]sourceRow, error) {
-	return nil, nil
+func (p *simPool) knows(ctx context.Context, id int64) (bool, error) {
+	return alone(ctx, p, func(*simSession) bool {
+		p.simDB.mu.Lock()
+		defer p.simDB.mu.Unlock()
+		return p.rows[simSourceRow(id)] != 0
+	})
 }
 
-func (p *simPool) knows(context.Context, int64) (bool, error) { return false, nil }
+func (p *simPool) createTables(context.Context) error { return nil }
+
+func (p *simPool) checkRecovery(ctx context.Context, _ bool) error {
+	_, err := p.prepared(ctx, 0)
+	return err
+}
+
+// oldSources and dropSource are for days, which no simulated run has.
+func (p *simPool) oldSources(context.Context, string, time.Duration, int) ([]sourceRow, error) {
+	return nil, nil
+}
 
 func (p *simPool) dropSource(context.Context, int64, func() error) error { return nil }
 
@@ -123,7 +140,21 @@ func (t *simTx) decide(ctx context.Context, tx core.TxID) error {
 	return nil
 }
 
-// shows and query are for the command doubts, which no simulated run has.
-func (p *simPool) shows(context.Context) ([]held, error) { return nil, nil }
+// shows tells ages as the real databases do. The clock of PostgreSQL is an hour off in some lives.
+func (p *simPool) shows(ctx context.Context) ([]held, error) {
+	return alone(ctx, p, func(*simSession) (all []held) {
+		p.simDB.mu.Lock()
+		defer p.simDB.mu.Unlock()
+		for _, name := range slices.Sorted(maps.Keys(p.held)) {
+			h := held{name: name, quarantine: leavingTime}
+			if !p.maria {
+				h = held{name: name, preparedFor: time.Since(p.held[name].at) + p.clockJump}
+			}
+			all = append(all, h)
+		}
+		return all
+	})
+}
 
+// query is for the command doubts, which no simulated run has.
 func (p *simPool) query(context.Context, string) ([][]string, error) { return nil, nil }

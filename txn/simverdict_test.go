@@ -20,12 +20,13 @@ import (
 
 // simVerdict is the first rule that a run has broken, if there is one.
 type simVerdict struct {
-	rule, text string
-	reported   map[string]bool // ids that no server knows
-	lost       map[string]bool // ids that are committed, and a database has lost its part
-	slowest    time.Duration   // commit in calm times
-	record     history.Recorder
-	clients    int
+	rule, text  string
+	reported    map[string]bool // ids that no server knows
+	lost        map[string]bool // ids that are committed, and a database has lost its part
+	falseAlarms []string        // ids among them whose part is not lost
+	slowest     time.Duration   // commit in calm times
+	record      history.Recorder
+	clients     int
 }
 
 func (r *simRun) fail(rule, format string, args ...any) {
@@ -163,6 +164,7 @@ func (r *simRun) judgeLoss(id string, how [2]string) bool {
 		r.fail("no false alarm", "%s is called lost, and it is %q", id, how)
 	case told && i < 0: // after a failover a service cannot always tell
 		r.count("false alarm")
+		r.falseAlarms = append(r.falseAlarms, simID(id))
 		return false
 	case i < 0:
 		return false
@@ -245,9 +247,7 @@ type simReports struct {
 	run *simRun
 }
 
-func (s simReports) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelInfo || s.Handler.Enabled(ctx, level)
-}
+func (s simReports) Enabled(context.Context, slog.Level) bool { return true }
 
 func (s simReports) WithAttrs(all []slog.Attr) slog.Handler {
 	return simReports{s.Handler.WithAttrs(all), s.run}
@@ -277,9 +277,12 @@ func (s simReports) Handle(ctx context.Context, r slog.Record) error {
 	case errors.Is(why, errFailover):
 		s.run.lost[tx] = true
 	}
+	if r.Message == "recovered in-doubt transactions" {
+		s.run.counts["recovered in Open"]++
+	}
 	isLeft := s.run.reported[tx]
 	s.run.mu.Unlock()
-	if r.Message == "found prepared" && s.run.isCalm() && !isLeft {
+	if r.Message == "recovering in-doubt branch" && s.run.isCalm() && !isLeft {
 		s.run.fail("services leave each other alone", "%s is taken over although nothing is wrong", tx)
 	}
 	if !s.Handler.Enabled(ctx, r.Level) {

@@ -1,16 +1,16 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/core/lastresource"
 )
 
 // Without servers the databases keep the decisions. The schema of identity.go then has two more
@@ -28,10 +28,14 @@ import (
 
 // keeper stores decisions in a database. It reports a decision only when that is durable.
 type keeper interface {
-	// addSource writes a source row, and makes the tables if they are missing.
+	// createTables creates the tables that are missing.
+	createTables(ctx context.Context) error
+	// addSource writes a source row, and makes the tables if they are missing. It returns
+	// errRangeExists if the row is there already.
 	addSource(ctx context.Context, s sourceRow) error
-	// oldSources returns a cluster's sources that are older than age, by the database's clock.
-	oldSources(ctx context.Context, cluster string, age time.Duration) ([]sourceRow, error)
+	// oldSources returns a cluster's sources that are older than age, by the database's clock. If
+	// there are more than limit, it returns a random sample.
+	oldSources(ctx context.Context, cluster string, age time.Duration, limit int) ([]sourceRow, error)
 	// dropSource drops a source and its decisions if isOver returns nil. Meanwhile no other decision
 	// of that source can commit.
 	dropSource(ctx context.Context, id int64, isOver func() error) error
@@ -56,81 +60,14 @@ var errNoSource = errors.New("the database does not know the service that began 
 // errBarred says that a commit came too late: another service has written the row "aborted".
 var errBarred = errors.New("others have waited for long enough")
 
-// A client takes a new source every minute, and a source may be dropped after a day. So a database
-// that is restored from a backup lacks the sources of transactions that began more than a minute
-// after the backup, and does not report those as aborted. If a wrong clock drops a source too
-// early, transactions abort, but no data is lost.
+// A source may be dropped after a day. If a wrong clock drops it too early, transactions abort, but
+// no data is lost. idrange.go says how a client takes new ones.
 
-// source gives out this client's ids for the transactions over one set of databases.
-type source struct {
-	turn   chan struct{} // has an element while a transaction takes its id
-	id     int64
-	seq    int64
-	begun  time.Time
-	isGone atomic.Bool // the database does not know it
-}
-
-func (c *serverless) sourceOf(members core.Set) *source {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.sources[members] == nil {
-		c.sources[members] = &source{turn: make(chan struct{}, 1)}
-	}
-	return c.sources[members]
-}
-
-// take returns an id from the source that the databases know.
-func (c *serverless) take(ctx context.Context, members core.Set) (core.TxID, error) {
-	s := c.sourceOf(members)
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return core.TxID{}, ctx.Err()
-	}
-	if s.seq == 1<<seqBits-1 || s.isGone.Load() || time.Since(s.begun) > c.config.hour/60 {
-		if err := c.renew(ctx, s, members); err != nil {
-			return core.TxID{}, err
-		}
-	}
-	s.seq++
-	return txOf(s.id, s.seq), nil
-}
-
-// giveBack has nothing to do: these ids may have gaps.
-func (c *serverless) giveBack(core.TxID) {}
-
-func (c *serverless) leaveOpen(core.TxID) bool { return false }
-
-// renew takes a new source. The id is random, because a database that is restored from a backup
-// would repeat the values of a counter. renew writes the twins first, because a source without them
-// would never be dropped.
-func (c *serverless) renew(ctx context.Context, s *source, members core.Set) error {
-	id := (serverlessMark + int64(c.config.random(serverlessMark))) >> seqBits
-	decider := lastresource.Decider(members).ID
-	add := func(rm uint8, id int64, others core.Set) error {
-		row := sourceRow{id: id, cluster: c.config.Cluster}
-		c.mu.Lock()
-		for ; others != 0; others &= others - 1 {
-			row.members += fmt.Sprintf("%d=%s ", others.First(), c.bitsOf(others.First()))
-		}
-		c.mu.Unlock()
-		if err := c.databases[rm].addSource(ctx, row); err != nil {
-			return fmt.Errorf("database %d: %w", rm, err)
-		}
-		return nil
-	}
-	err := each(members.Without(decider), func(rm uint8) error {
-		return add(rm, -id, core.SetOf(decider))
-	})
-	if err == nil {
-		err = add(decider, id, members.Without(decider))
-	}
-	if s.isGone.Store(err != nil); err == nil {
-		s.id, s.seq, s.begun = id, 0, time.Now()
-	}
-	return err
-}
+// Arguments of keeper.oldSources.
+const (
+	anyAge  = -time.Hour
+	noLimit = math.MaxInt32
+)
 
 // bitsOf returns the random bits of a database, without those of one that it has replaced.
 func (c *Client) bitsOf(rm uint8) string {
@@ -142,38 +79,41 @@ func (c *Client) bitsOf(rm uint8) string {
 // goroutine cleans all databases, because it holds the only spare session of one database while it
 // looks into another. Two such goroutines could wait for each other.
 func (c *serverless) clean(ctx context.Context) {
-	for {
-		select {
-		case <-time.After(c.config.random(2 * c.config.hour)):
-		case <-ctx.Done():
-			return
-		}
+	for sleep(ctx, c.config.random(2*c.config.hour)) {
 		for rm := range c.databases {
 			working, cancel := context.WithTimeout(ctx, time.Minute)
 			err := c.dropSources(working, rm)
 			if cancel(); err != nil && ctx.Err() == nil {
-				c.log.Warn("cannot drop old decisions", "database", rm, "err", err)
+				c.log.Warn("cannot delete expired decision records", "database", rm, "err", err)
 			}
 		}
 	}
 }
 
-func (c *serverless) dropSources(ctx context.Context, rm uint8) error {
+// dropExpired drops up to limit sources that are a day old, unless they are needed.
+func (c *serverless) dropExpired(ctx context.Context, rm uint8, limit int) error {
 	db := c.databases[rm]
-	old, err := db.oldSources(ctx, c.config.Cluster, 24*c.config.hour)
+	old, err := db.oldSources(ctx, c.config.Cluster, 24*c.config.hour, limit)
 	for _, s := range old {
 		e := c.isOver(ctx, rm, s) // check before holding db's session, because another database may hang
 		if e == nil {
 			e = db.dropSource(ctx, s.id, func() error { return c.isOver(ctx, rm, s) })
 		}
 		if !errors.Is(e, errNeeded) {
-			err = errors.Join(err, e)
+			err = cmp.Or(err, e)
+		}
+		if ctx.Err() != nil {
+			break
 		}
 	}
-	if err != nil {
+	return err
+}
+
+func (c *serverless) dropSources(ctx context.Context, rm uint8) error {
+	if err := c.dropExpired(ctx, rm, noLimit); err != nil {
 		return err
 	}
-	stale, err := db.oldSources(ctx, c.config.Cluster, 7*24*c.config.hour)
+	stale, err := c.databases[rm].oldSources(ctx, c.config.Cluster, 7*24*c.config.hour, noLimit)
 	if len(stale) > 0 {
 		c.log.Error("keeps old decisions for databases that no service reaches, or that were restored: "+
 			"read \"A database never comes back\" in docs/runbook.md", "database", rm,
@@ -190,7 +130,8 @@ func (c *serverless) isOver(ctx context.Context, decider uint8, s sourceRow) err
 	for _, member := range strings.Fields(s.members) {
 		rm, bits := cutMember(member)
 		c.mu.Lock()
-		isHere := c.databases[rm] != nil && bits != "" && c.bitsOf(rm) == bits
+		isHere := c.databases[rm] != nil && c.away[rm] == nil &&
+			bits != "" && c.bitsOf(rm) == bits
 		c.mu.Unlock()
 		if !isHere { // leave the source to a service that has this database
 			return errNeeded
@@ -227,7 +168,7 @@ func (c *serverless) isNeeded(
 			return true, err
 		}
 	}
-	names, err := db.prepared(ctx, c.decidedNames(), 0)
+	names, err := db.prepared(ctx, 0, c.decidedNames())
 	if err == nil {
 		err = db.makeDurable(ctx)
 	}

@@ -59,8 +59,8 @@ func TestSourceStaysWhileItIsNeeded(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
 	c := withoutServers(t)
-	c.serviceDies(t, "decided", 1, a, b)
 	cleaner := c.open(func(c *Config) { c.Grace = time.Hour }, a.Database, b.Database)
+	c.serviceDies(t, "decided", 1, a, b)
 	_, err := b.direct.Exec("update paxoscommit.source set begun = begun - interval '2 days' "+
 		"where cluster = $1", c.name)
 	require.NoError(t, err)

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"errors"
 	"time"
 )
@@ -11,9 +12,13 @@ type Stats struct {
 	Committed, Aborted, Unknown, Lost uint64
 	// CommitTime is how long all these calls of Commit took together.
 	CommitTime time.Duration
-	// ByHand counts the branches that a person has finished with SQL, against the outcome. The log has
-	// the ids. Some cases stay unnoticed, above all in MariaDB.
+	// ByHand counts heuristic outcomes: branches that an operator has certainly resolved against the
+	// outcome, with SQL. The log has the ids. Some cases stay unnoticed, above all in MariaDB.
 	ByHand uint64
+	// MaybeLost counts heuristic hazards: branches of committed transactions that a failover or a
+	// restore may have lost. Only the data can tell. Like ByHand it includes the transactions that this
+	// client has recovered, while Lost counts its own calls of Commit in either case.
+	MaybeLost uint64
 	// Prepared is how many parts of transactions had been prepared for longer than Config.Grace when
 	// this client last looked. Oldest is for how long the client has seen the oldest of them.
 	// Client.Doubts lists them.
@@ -21,6 +26,26 @@ type Stats struct {
 	Oldest   time.Duration
 	// Servers is the number of servers to which the client is connected.
 	Servers int
+
+	databases *[]DatabaseStats // a pointer, so that Stats stays comparable
+}
+
+// DatabaseStats is the state of recovery in one database.
+type DatabaseStats struct {
+	Number int
+	// LastScan is when a recovery scan last succeeded, or zero if none has. Scans run four to six times
+	// in each Config.Grace. While they fail, Stats.Prepared may be too low.
+	LastScan time.Time
+	// Err is why the statements of recovery fail, or why the latest scan has. Otherwise it is nil.
+	Err error
+}
+
+// Databases returns the state of recovery in each database, in the order of their numbers.
+func (s Stats) Databases() []DatabaseStats {
+	if s.databases == nil {
+		return nil
+	}
+	return *s.databases
 }
 
 // Stats returns the figures. It asks no database and no server, so it is quick.
@@ -28,9 +53,13 @@ func (c *Client) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.stats
-	for _, names := range c.prepared {
-		s.Prepared += len(names)
-		for _, since := range names {
+	s.databases = new([]DatabaseStats)
+	for _, rm := range c.numbers() {
+		r := c.recovery[rm]
+		*s.databases = append(*s.databases,
+			DatabaseStats{int(rm), r.lastScan, cmp.Or(r.checkErr, r.scanErr, c.away[rm])})
+		s.Prepared += len(r.inDoubt)
+		for _, since := range r.inDoubt {
 			s.Oldest = max(s.Oldest, time.Since(since))
 		}
 	}
@@ -65,15 +94,25 @@ func (c *Client) count(err error, begun time.Time) {
 	c.stats.CommitTime += time.Since(begun)
 }
 
-// note records, for Stats, what a database has held prepared for longer than Config.Grace.
-func (c *Client) note(rm uint8, names []string) {
+// noteInDoubt records what a database has held prepared for longer than Config.Grace.
+func (c *Client) noteInDoubt(rm uint8, names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := map[string]time.Time{}
+	r, now := c.recovery[rm], map[string]time.Time{}
 	for _, name := range names {
-		if now[name] = c.prepared[rm][name]; now[name].IsZero() {
+		if now[name] = r.inDoubt[name]; now[name].IsZero() {
 			now[name] = time.Now().Add(-c.config.Grace)
 		}
 	}
-	c.prepared[rm] = now
+	r.inDoubt = now
+}
+
+// noteScan records how a recovery scan ended.
+func (c *Client) noteScan(rm uint8, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.recovery[rm]
+	if r.scanErr = err; err == nil {
+		r.lastScan = time.Now()
+	}
 }

@@ -128,7 +128,10 @@ func (s *server) draw(ctx context.Context) (drawn []uint32, isOld bool, err erro
 			answers <- answer
 		}()
 	}
-	for range up {
+	for waiting := len(up); missing > 0; waiting-- { // a single server is its own majority
+		if waiting == 0 {
+			return nil, isOld, nil
+		}
 		switch answer := <-answers; {
 		case answer == nil:
 		case answer.Drawn == nil:
@@ -136,15 +139,11 @@ func (s *server) draw(ctx context.Context) (drawn []uint32, isOld bool, err erro
 		default:
 			missing--
 		}
-		if missing == 0 {
-			err = s.folders.register(&h)
-			if errors.Is(err, errDrawAgain) {
-				return nil, false, nil
-			}
-			return h.Drawn, false, err
-		}
 	}
-	return nil, isOld, nil
+	if err = s.folders.register(&h); errors.Is(err, errDrawAgain) {
+		return nil, false, nil
+	}
+	return h.Drawn, false, err
 }
 
 // errDrawAgain refuses these sources. The sender may draw others.
