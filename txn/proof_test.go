@@ -97,3 +97,35 @@ func TestStandbyThatIsAway(t *testing.T) {
 		require.NoError(t, stop())
 	}))
 }
+
+// TestBranchThatSurvivedFailoverIsNotReportedLost: a service has seen it prepared, and another one
+// commits it on the new primary.
+func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
+	for name, seenAgain := range map[string]bool{"seen again": true, "the standby had it": false} {
+		t.Run(name, func(t *testing.T) {
+			require.NoError(t, simtime.Run(t, func(t *testing.T) {
+				s, stop := newSimSubject(false)
+				b, other := preparedAdd(t, s, "a"), newSimPool(s.simDB, s.h, 2)
+				scan := func() {
+					names, err := other.prepared(limited(t), 0, namePrefix)
+					require.NoError(t, err)
+					require.Len(t, names, 1)
+				}
+				scan()
+				s.simDB.mu.Lock()
+				if s.takeOver(1); seenAgain {
+					s.replayed = 0 // it was restarted, so its position proves nothing
+				}
+				s.simDB.mu.Unlock()
+				if seenAgain {
+					scan()
+				}
+				require.NoError(t, b.finish(limited(t), true))
+				require.NoError(t, other.finish(limited(t), "px1_conform_a", true))
+				other.end()
+				other.close()
+				require.NoError(t, stop())
+			}))
+		})
+	}
+}

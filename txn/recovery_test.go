@@ -1,0 +1,269 @@
+package txn
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/servers"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Recovery in real databases. simrecovery_test.go has the rules that need no SQL.
+
+var oneDriverEach = []string{"pgxpool", "mysql"}
+
+// runBriefly opens a client and closes it, as a command does.
+func runBriefly(t *testing.T, c *cluster, a, b *account, changes ...func(*Config)) {
+	t.Helper()
+	require.NoError(t, openDuo(c, a, b, changes...).Close(limited(t)))
+}
+
+func TestShortProcessCommitsDecidedBranch(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	for _, role := range []string{prepares, lastResource} {
+		t.Run("mysql-"+role, func(t *testing.T) {
+			c, a, b := newAccounts(t, "mysql", role)
+			c.serviceDies(t, "decided", 1, a.subject, b.subject)
+			runBriefly(t, c, a, b)
+			require.Empty(t, append(preparedXIDs(t, a.subject), preparedXIDs(t, b.subject)...))
+			require.Equal(t, 1, settled(t, c, a.subject, b.subject))
+		})
+	}
+}
+
+func TestShortProcessAbortsByAgeInPostgreSQL(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	c, a, b := newAccounts(t, "pgxpool", prepares)
+	c.serviceDies(t, "decide", 1, a.subject, b.subject)
+	runBriefly(t, c, a, b, func(c *Config) { c.Grace = time.Hour })
+	require.Len(t, preparedXIDs(t, a.subject), 1)
+	require.Equal(t, "0", b.value(t, "select count(*) from paxoscommit.decision"))
+	const grace = 500 * time.Millisecond
+	time.Sleep(grace)
+	runBriefly(t, c, a, b, func(c *Config) { c.Grace = grace })
+	require.Empty(t, preparedXIDs(t, a.subject))
+	require.Zero(t, settled(t, c, a.subject, b.subject))
+}
+
+func TestShortProcessesDeleteExpiredRanges(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
+		c, last, first := newAccounts(t, driver, lastResource)
+		if driver == "mysql" {
+			last = last.connect(t, 2, last.url("sql_safe_updates=1"))
+		}
+		d := openDuo(c, last, first)
+		for range openRanges + 2 {
+			d.serverless.sourceOf(core.FullSet(2)).isGone.Store(true)
+			require.NoError(t, d.transfer(limited(t), 1))
+		}
+		require.NoError(t, d.Close(limited(t)))
+		expired := func(a *account) string {
+			return a.value(t, "select count(*) from paxoscommit.source where begun < '2002-01-01'")
+		}
+		for _, a := range []*account{first, last} {
+			a.admin(t, "update paxoscommit.source set begun = '2001-01-01'")
+		}
+		runBriefly(t, c, last, first)
+		require.Equal(t, "3", expired(last), "a batch is bounded; Open has written one more range")
+		runBriefly(t, c, last, first)
+		runBriefly(t, c, last, first)
+		require.Equal(t, []string{"0", "0"}, []string{expired(first), expired(last)})
+		require.Equal(t, "0", last.value(t, "select count(*) from paxoscommit.decision"))
+	})
+}
+
+func TestRecoveryWithSafeUpdates(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	c, a, b := newAccounts(t, "mysql", prepares)
+	d := openDuo(c, a.connect(t, 1, a.url("sql_safe_updates=1")), b,
+		func(c *Config) { c.Grace = leavingTime })
+	require.NoError(t, d.Stats().Databases()[0].Err)
+	c.serviceDies(t, "decide", 1, a.subject, b.subject)
+	require.Zero(t, settled(t, c, a.subject, b.subject))
+}
+
+// migrate applies the published schema, and returns the database as its user reaches it.
+func migrate(t *testing.T, a *account) *account {
+	t.Helper()
+	file, url := "schema/postgresql.sql", strings.Replace(a.url(), "postgres@", "app@", 1)
+	things := "things"
+	if a.kind == servers.MariaDB {
+		file, url = "schema/mysql.sql", strings.Replace(a.url(), "root@", "app@", 1)
+		things = "mysql.things"
+	}
+	script, err := os.ReadFile(file)
+	require.NoError(t, err)
+	a.admin(t, "create user app", "grant select, update on "+things+" to app")
+	if a.isMySQL() && a.kind == servers.MariaDB {
+		a.admin(t, "grant xa_recover_admin on *.* to app")
+	}
+	require.NoError(t, a.server.RunScript(script))
+	return a.connect(t, a.number(), url)
+}
+
+// TestPublishedSchema is the one that Open creates, and its grants are enough.
+func TestPublishedSchema(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
+		c, a, b := newAccounts(t, driver, lastResource)
+		describe := func() (rows [][]string) {
+			for _, query := range []string{
+				"select table_name, column_name, data_type, character_maximum_length, is_nullable, " +
+					"column_default from information_schema.columns",
+				"select table_name, column_name from information_schema.key_column_usage",
+			} {
+				more, err := a.query(limited(t), query+" where table_schema = 'paxoscommit' "+
+					"order by table_name, ordinal_position")
+				require.NoError(t, err)
+				rows = append(rows, more...)
+			}
+			return rows
+		}
+		require.NoError(t, a.createTables(limited(t)))
+		created := describe()
+		require.Greater(t, len(created), 20)
+		a.admin(t, "drop schema paxoscommit"+map[string]string{"pgxpool": " cascade"}[driver])
+		var log logs
+		d := openDuo(c, migrate(t, a), b, log.use)
+		require.Equal(t, created, describe())
+		require.NoError(t, d.transfer(limited(t), 1))
+		require.NotContains(t, log.String(), "run once")
+		require.Equal(t, "1", a.value(t, "select count(*) from paxoscommit.clusters"))
+	})
+}
+
+func TestOpenChecksPrivilegesOfRecovery(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
+		c, a := withoutServers(t), newAccount(t, 1, driver)
+		app, revoke := migrate(t, a), "revoke update on paxoscommit.decision from app"
+		if driver == "mysql" {
+			revoke = "revoke update on paxoscommit.* from app"
+		}
+		a.admin(t, revoke)
+		config := Config{
+			Cluster: c.name, Databases: []Database{app.Database}, Log: c.logger, mayLose: true,
+		}
+		patient(&config)
+		var remedy string
+		for range 2 { // a refusal must not make the database one that is in use
+			_, err := Open(limited(t), config)
+			require.ErrorContains(t, err, "database 1: recovery cannot work")
+			_, remedy, _ = strings.Cut(err.Error(), "run once: ")
+		}
+		grant := func() { // new sessions see it
+			a.admin(t, strings.Split(remedy, ";")...)
+			if app.pool != nil {
+				app.pool.SetMaxIdleConns(0)
+			}
+		}
+		grant()
+		require.NoError(t, c.open(patient, app.Database).Close(limited(t)))
+
+		a.admin(t, revoke)
+		var log logs
+		client := c.open(func(c *Config) {
+			log.use(c)
+			c.Grace, c.AnswerTime = 100*time.Millisecond, patience
+		}, app.Database)
+		require.Contains(t, log.String(), `level=ERROR msg="recovery cannot work`)
+		require.ErrorContains(t, client.Stats().Databases()[0].Err, remedy)
+		grant()
+		require.Eventually(t, func() bool { return client.Stats().Databases()[0].Err == nil }, patience,
+			10*time.Millisecond)
+	})
+}
+
+func TestOpenCreatesNoTablesUnderPublication(t *testing.T) {
+	t.Parallel()
+	c, a := withoutServers(t), newAccount(t, 1, "pgxpool")
+	a.admin(t, "create publication everything for all tables")
+	defer a.admin(t, "drop publication everything")
+	refuses := func(tables string) {
+		t.Helper()
+		_, err := Open(limited(t), Config{
+			Cluster: c.name, Databases: []Database{a.Database}, Log: c.logger, mayLose: true,
+		})
+		require.ErrorContains(t, err, "publication everything is FOR ALL TABLES")
+		require.ErrorContains(t, err, "txn/schema/postgresql.sql")
+		require.Equal(t, tables,
+			a.value(t, "select count(*) from pg_tables where schemaname = 'paxoscommit'"))
+	}
+	refuses("0")
+	require.NoError(t, c.open(patient, migrate(t, a).Database).Close(limited(t)))
+	a.admin(t, "drop table paxoscommit.source, paxoscommit.decision") // as in Paxos Commit mode
+	refuses("2")
+}
+
+// TestCutOffMySQLLastResource: the connection is lost between the decision record and the commit.
+// MariaDB stands in for MySQL unless SERVERS_PATH selects one.
+func TestCutOffMySQLLastResource(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	c, last, first := newAccounts(t, "mysql", lastResource)
+	proxy := newBlackHole(t, last.server.Address())
+	defer proxy.cut()
+	last = last.connect(t, 2, last.urlVia(proxy.address)+"&wait_timeout=1000")
+	last.pool.SetMaxOpenConns(2) // one is for recovery
+	d := openDuo(c, last, first)
+	m := last.Database.(*MariaSQL)
+	m.isMySQL = true
+	require.NoError(t, d.transfer(limited(t), 1))
+	var timeout int
+	require.NoError(t, last.pool.QueryRow("select @@wait_timeout").Scan(&timeout))
+	require.Equal(t, 1000, timeout, "the pool gets its session back as it was")
+
+	tx := begin(t, d.Client, 1, 1, first.subject, last.subject)
+	tx.over = true // this test drives the branches
+	require.NoError(t, tx.branches[1].prepare(limited(t)))
+	tx.branches[1].leave()
+	trigger := "XA END"
+	proxy.trigger.Store(&trigger)
+	require.Error(t, tx.branches[2].decide(within(t, 2*time.Second), tx.id))
+	first, last = first.connect(t, 1, first.url()), last.connect(t, 2, last.url())
+	c.open(nil, first.Database, last.Database)
+	require.Equal(t, 1, settled(t, c, last.subject, first.subject))
+}
+
+func TestIdleScanTakesOneRequest(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+		var network slowNetwork
+		a := newAccount(t, 1, driver)
+		a = a.connect(t, 1, a.urlVia(network.proxy(t, driver, a.server.Address())))
+		client := withoutServers(t).open(func(c *Config) { c.Grace, c.AnswerTime = time.Hour, patience },
+			a.Database)
+		s := scanner{Client: client, rm: 1, verified: time.Now()}
+		network.requireRounds(t, 1, func() *exchangeTrace {
+			return network.record(func() {
+				_, err := s.scan(limited(t))
+				require.NoError(t, err)
+			})
+		})
+	})
+}
+
+func TestExistingIDRangeIsReported(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
+		a, row := newAccount(t, 1, driver), sourceRow{7, "shop", fmt.Sprintf("1=%x ", 1<<40)}
+		defer a.close()
+		require.NoError(t, a.addSource(limited(t), row))
+		require.ErrorIs(t, a.addSource(limited(t), row), errRangeExists)
+		rows, err := a.oldSources(limited(t), "shop", anyAge, noLimit)
+		require.NoError(t, err)
+		require.Equal(t, []sourceRow{row}, rows)
+	})
+}

@@ -1,0 +1,39 @@
+-- The schema of package txn in MySQL and MariaDB, for migration tools.
+-- txn.Open creates it if it may. Replace app with the account of your services.
+-- MySQL also needs: grant xa_recover_admin on *.* to app
+-- docs/transactions-recovery.md explains the tables.
+
+create database paxoscommit;
+
+create table paxoscommit.identity (
+    one    int primary key,
+    name   varchar(80) not null,
+    bits   varchar(200) not null,
+    writes bigint not null default 0
+) engine = InnoDB;
+
+create table paxoscommit.clusters (
+    cluster varchar(20),
+    mark    varchar(2),
+    number  int not null,
+    servers varchar(2000) not null,
+    since   timestamp not null default current_timestamp,
+    primary key (cluster, mark)
+) engine = InnoDB;
+
+create table paxoscommit.source (
+    id      bigint primary key,
+    cluster varchar(20) not null,
+    members varchar(4000) not null,
+    begun   timestamp not null default current_timestamp
+) engine = InnoDB;
+
+create table paxoscommit.decision (
+    source    bigint,
+    seq       int,
+    committed int not null,
+    asked     int not null default 0,
+    primary key (source, seq)
+) engine = InnoDB;
+
+grant select, insert, update, delete on paxoscommit.* to app;

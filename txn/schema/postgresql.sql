@@ -1,0 +1,38 @@
+-- The schema of package txn in PostgreSQL, for migration tools and for logical subscribers.
+-- txn.Open creates it if it may. Replace app with the user of your services.
+-- docs/transactions-recovery.md explains the tables.
+
+create schema paxoscommit;
+
+create table paxoscommit.identity (
+    one  int primary key check (one = 1),
+    name text not null,
+    bits text not null
+);
+
+create table paxoscommit.clusters (
+    cluster text,
+    mark    text,
+    number  int not null,
+    servers text not null,
+    since   timestamptz not null default now(),
+    primary key (cluster, mark)
+);
+
+create table paxoscommit.source (
+    id      bigint primary key,
+    cluster text not null,
+    members text not null,
+    begun   timestamptz not null default now()
+);
+
+create table paxoscommit.decision (
+    source    bigint,
+    seq       int,
+    committed int not null,
+    asked     int not null default 0,
+    primary key (source, seq)
+);
+
+grant usage on schema paxoscommit to app;
+grant select, insert, update, delete on all tables in schema paxoscommit to app;
