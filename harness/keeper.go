@@ -17,7 +17,7 @@ func (c *Config) keeps() int {
 // isLost tells whether a transaction is gone that a database holds, or that some servers do not
 // know. It waits for a person.
 func (w *World) isLost(tx core.TxID) bool {
-	return w.cfg.keeps() > 0 && (len(w.strangers) > 0 || w.databases.hold(tx)) && w.isGone(tx)
+	return w.keeps && (len(w.strangers) > 0 || w.databases.hold(tx)) && w.isGone(tx)
 }
 
 // isGone tells whether a transaction is forgotten: no majority of acceptors remembers it, or no

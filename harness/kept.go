@@ -32,11 +32,13 @@ const (
 // judgeKept demands that no process keeps what it knew of a finished transaction. Without this:
 // F09, F10.
 func (f *fair) judgeKept() {
-	remembers := f.remembers // once, because it takes memory
+	if f.remember == nil {
+		f.remember = f.remembers
+	}
 	for n := range f.nodes.list {
 		x := &f.nodes.list[n]
 		if m, ok := x.Machine.(core.Rememberer); ok {
-			m.Remember(remembers)
+			m.Remember(f.remember)
 		}
 		if f.cfg.judgesLogs() {
 			f.judgeTables(n)
@@ -44,7 +46,7 @@ func (f *fair) judgeKept() {
 		}
 		m, ok := x.twin.machine.(core.Rememberer)
 		if ok && f.twins.Has(nodeAt(n)) && x.Written == 0 { // else that process can never go on
-			m.Remember(remembers)
+			m.Remember(f.remember)
 		}
 	}
 }

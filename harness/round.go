@@ -21,6 +21,7 @@ type fair struct {
 	noExcuse bool
 	due      []core.Timer               // to fire in this round
 	kept     [core.MaxAcceptors + 1]int // finished transactions, by acceptor
+	remember func(core.Role, core.TxID) // remembers, bound once, because that allocates
 }
 
 // rounds makes rounds until more returns false. It calls more when every message has arrived,
@@ -107,7 +108,7 @@ func (f *fair) fireTimers() {
 			continue
 		}
 		if !takeover || f.mayTakeOver(f, t.Role) {
-			f.due = push(f.due, t)
+			push(&f.due, t)
 		}
 	}
 	slices.SortFunc(f.due, compareTimers) // so that Narrate can see a loop

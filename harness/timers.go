@@ -7,10 +7,12 @@ type timers []core.Timer
 
 // find returns the place of the timer with the same role, kind and transaction, or -1.
 func (l timers) find(t *core.Timer) int {
-	role := kindAndID(t.Role) // compared first, because most timers differ in it
+	role, seq := kindAndID(t.Role), t.Tx.Seq
 	for i := range l {
-		if x := &l[i]; kindAndID(x.Role) == role && x.Kind == t.Kind && x.Tx == t.Tx &&
-			x.Role.Replica == t.Role.Replica {
+		// Most timers differ in one of these. One test of all three is easier to predict than three.
+		x := &l[i]
+		if uint64(kindAndID(x.Role)^role)|uint64(x.Kind^t.Kind)|uint64(x.Tx.Seq^seq) == 0 &&
+			x.Tx == t.Tx && x.Role.Replica == t.Role.Replica {
 			return i
 		}
 	}
@@ -22,19 +24,25 @@ func (l *timers) arm(t *core.Timer) {
 		(*l)[i] = *t
 		return
 	}
-	*l = push(*l, t)
+	push((*[]core.Timer)(l), t)
 }
 
 func (l *timers) disarm(t *core.Timer) {
 	if i := l.find(t); i >= 0 {
-		l.take(i)
+		l.remove(i)
 	}
 }
 
-// take takes the i-th timer out and fills its place with the last.
-func (l *timers) take(i int) core.Timer {
-	t, last := (*l)[i], len(*l)-1
+// remove takes the i-th timer out and fills its place with the last.
+func (l *timers) remove(i int) {
+	last := len(*l) - 1
 	(*l)[i] = (*l)[last]
 	*l = (*l)[:last]
+}
+
+// take removes the i-th timer and returns it.
+func (l *timers) take(i int) core.Timer {
+	t := (*l)[i]
+	l.remove(i)
 	return t
 }

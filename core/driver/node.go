@@ -74,7 +74,7 @@ func (n *Node) CopyFrom(src *Node) {
 func (n *Node) Step(in *core.Input, out *Output) error {
 	out.Reset()
 	err := n.Machine.Step(in, &out.Output)
-	if len(out.Records) > 0 || len(out.Gated) > 0 {
+	if len(out.Records)+len(out.Gated) > 0 {
 		n.Gate(out)
 	}
 	return err
