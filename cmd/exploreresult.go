@@ -112,7 +112,7 @@ func (r *exploreResult) describe(f *mc.Finding) (property, detail string) {
 	case f.Err != nil:
 		return f.Property, f.Err.Error()
 	}
-	return f.Property, "no state that was reached is one"
+	return f.Property, "some run must reach this goal, and none does"
 }
 
 // actions returns the way to a violation.

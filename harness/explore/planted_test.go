@@ -171,6 +171,13 @@ func TestFaultThatHappensInNoStateIsNoted(t *testing.T) {
 	require.Equal(t, []string{"deaths"}, r.NotInjected)
 }
 
+// With one participant, the coordinator of two-phase commit never waits for a vote.
+func TestAbortIsNotExpectedOfFaultThatNeverHappens(t *testing.T) {
+	r := visit(t, newConfig(t, twophase.Protocol{}, Size{RMs: 1, Takeovers: 1}))
+	require.Equal(t, mc.Holds, r.Verdict)
+	require.Equal(t, []string{"takeovers"}, r.NotInjected)
+}
+
 // After F deaths all live resource managers can still decide. After F+1 they cannot, and the
 // schedule shows why.
 func TestNonBlockingEndsWithTheMajority(t *testing.T) {
