@@ -9,12 +9,14 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"paxoscommit/internal/servers"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 )
 
@@ -56,25 +58,36 @@ func (d *decisions) write(name string) error {
 // two-phase commit, with the quartiles. The processor time of one transfer is that of this process,
 // with the three servers, and that of the databases.
 func BenchmarkTransfer(b *testing.B) {
-	for _, clients := range []int{1, 8, 32} {
+	for _, clients := range []int{1, 8, 32, 320} {
 		b.Run(fmt.Sprintf("clients=%d", clients), func(b *testing.B) { compare(b, clients) })
 	}
 }
 
-func compare(b *testing.B, clients int) {
-	var dbs [2]*Postgres
-	for i := range dbs {
-		config := pool(b, database(b, servers.PostgreSQL, fmt.Sprint("bench", i))).Config()
+const benchRows = 100_000
+
+// benchPools starts two PostgreSQL servers that sync, each with the table things.
+func benchPools(b *testing.B, clients int) (pools [2]*pgxpool.Pool) {
+	for i := range pools {
+		s := startServer(b, servers.PostgreSQL, fmt.Sprint("max_connections=", clients+20),
+			fmt.Sprint("max_prepared_transactions=", clients+20))
+		b.Cleanup(func() { require.NoError(b, s.Stop()) })
+		config := pool(b, s).Config()
 		config.MaxConns = int32(clients + 2)
 		p, err := newPool(b, config)
 		require.NoError(b, err)
-		dbs[i] = PostgreSQL(i+1, p)
-		_, err = p.Exec(b.Context(), `drop table if exists accounts; create table accounts
-			(id int primary key, n int); insert into accounts select i, 0 from generate_series(1, 10000) i`)
+		_, err = p.Exec(b.Context(), fmt.Sprintf("create table things (id int primary key, n int); "+
+			"insert into things select i, 0 from generate_series(1, %d) i", benchRows))
 		require.NoError(b, err)
+		pools[i] = p
 	}
-	served := newCluster(b).open(nil, dbs[0], dbs[1])
-	serverless := withoutServers(b).open(nil, dbs[0], dbs[1])
+	return pools
+}
+
+func compare(b *testing.B, clients int) {
+	pools := benchPools(b, clients)
+	dbs := [2]*Postgres{PostgreSQL(1, pools[0]), PostgreSQL(2, pools[1])}
+	served := newCluster(b).open(patient, dbs[0], dbs[1])
+	serverless := withoutServers(b).open(patient, dbs[0], dbs[1])
 	file, err := os.Create(filepath.Join(b.TempDir(), "log"))
 	require.NoError(b, err)
 	defer file.Close()
@@ -91,6 +104,9 @@ func compare(b *testing.B, clients int) {
 	}
 	var count, spent, busy, busyDBs [3]float64
 	var rates [3][]float64
+	for _, way := range ways { // opens connections, and fills statement caches
+		turn(b, way.client, dbs, clients, way.end)
+	}
 	for b.Loop() {
 		for i, way := range ways {
 			before, beforeDBs := processorTime(), databaseTime(b, dbs)
@@ -156,32 +172,39 @@ func databaseTime(b *testing.B, dbs [2]*Postgres) (seconds float64) {
 func turn(
 	b *testing.B, client *Client, dbs [2]*Postgres, clients int, end func(*Tx) error,
 ) (int, time.Duration) {
+	return runClients(b, clients, time.Second/2, func(ctx context.Context) error {
+		tx, err := client.Begin(ctx, dbs[0], dbs[1])
+		for i := 0; i < 2 && err == nil; i++ {
+			_, err = dbs[i].In(tx).Exec(ctx, addToRow, 1-2*i, 1+rand.IntN(benchRows))
+		}
+		if err == nil {
+			err = end(tx)
+		}
+		return err
+	})
+}
+
+// runClients repeats a transfer in each client for a time. It returns how many have ended, and when
+// the last one did.
+func runClients(
+	b *testing.B, clients int, d time.Duration, transfer func(context.Context) error,
+) (int, time.Duration) {
 	var group sync.WaitGroup
-	var mu sync.Mutex
-	count, start, ctx := 0, time.Now(), context.Background()
+	var count atomic.Int64
+	start := time.Now()
 	for range clients {
 		group.Go(func() {
-			for time.Since(start) < 500*time.Millisecond {
-				tx, err := client.Begin(ctx, dbs[0], dbs[1])
-				for i := 0; i < 2 && err == nil; i++ {
-					_, err = dbs[i].In(tx).Exec(ctx, "update accounts set n = n + $1 where id = $2", 1-2*i,
-						1+rand.IntN(10000))
-				}
-				if err == nil {
-					err = end(tx)
-				}
-				if err != nil {
+			for time.Since(start) < d {
+				if err := transfer(context.Background()); err != nil {
 					b.Error(err)
 					return
 				}
-				mu.Lock()
-				count++
-				mu.Unlock()
+				count.Add(1)
 			}
 		})
 	}
 	group.Wait()
-	return count, time.Since(start)
+	return int(count.Load()), time.Since(start)
 }
 
 // twoPhase commits with a coordinator in this process.

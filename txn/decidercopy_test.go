@@ -153,21 +153,20 @@ func TestDeciderWithoutTables(t *testing.T) {
 func TestSessionOfWhatIsForgotten(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, servers.PostgreSQL)
-	c := withoutServers(t)
+	toLast, c := newTap(t, b), withoutServers(t)
 	var client *Client
-	var tx *Tx
 	client = c.open(func(config *Config) {
 		patient(config)
 		config.stage = func(name string) {
-			if name == "decide" {
-				_, err := b.direct.Exec("select pg_terminate_backend($1)",
-					tx.in(b.Database).(*postgresTx).conn.PgConn().PID())
-				require.NoError(t, err)
+			switch name {
+			case "decide":
+				toLast.arm("commit\x00", lost)
+			case "decided":
 				require.NoError(t, b.dropSource(limited(t), sourceOf(client), func() error { return nil }))
 			}
 		}
 	}, a.Database, b.Database)
-	tx = begin(t, client, 1, 1, a, b)
+	tx := begin(t, client, 1, 1, a, b)
 	var unknown *UnknownError
 	require.ErrorAs(t, tx.Commit(limited(t)), &unknown)
 	_, err := b.decided(limited(t), tx.id, true)

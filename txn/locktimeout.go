@@ -7,6 +7,8 @@ import (
 	"math"
 	"reflect"
 	"time"
+
+	"paxoscommit/core"
 )
 
 // No database sees a deadlock that spans two of them, so only a lock timeout ends it. PostgreSQL
@@ -53,9 +55,9 @@ func (c *Config) lockTimeoutOf(attempt, expiries int) time.Duration {
 	return limit + c.random(limit/4+1)
 }
 
-// lockTimeoutError returns an error if the client's lock timeout has expired in a branch.
-func (t *Tx) lockTimeoutError(ctx context.Context, returned error) error {
-	for s := t.members; s != 0; s &= s - 1 {
+// lockTimeoutError returns an error if the client's lock timeout has expired in one of these.
+func (t *Tx) lockTimeoutError(ctx context.Context, members core.Set, returned error) error {
+	for s := members; s != 0; s &= s - 1 {
 		if b, ok := t.branches[s.First()].branch.(lockLimiter); ok {
 			if err := b.lockTimeoutError(ctx, returned); err != nil {
 				return fmt.Errorf("database %d: %w", s.First(), err)

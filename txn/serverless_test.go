@@ -213,13 +213,12 @@ func TestPreparedDatabaseDies(t *testing.T) {
 func TestDeciderIsDown(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name, stage string
-		cluster     func(testing.TB) *cluster
-		calls       int32 // of the stage, when all others have prepared
-		keepLocks   int
+		name      string
+		cluster   func(testing.TB) *cluster
+		keepLocks int
 	}{
-		{"the last database decides", "decide", withoutServers, 8, 8},
-		{"three servers decide", "prepared", newCluster, 16, 0},
+		{"the last database decides", withoutServers, 8},
+		{"three servers decide", newCluster, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -233,28 +232,31 @@ func TestDeciderIsDown(t *testing.T) {
 				require.NoError(t, err)
 			}
 			cluster := c.cluster(t)
-			var calls atomic.Int32
+			var prepared atomic.Int32
 			dead := make(chan struct{})
 			ctx, killed := decision(t)
 			client := cluster.open(func(config *Config) {
 				patient(config)
 				config.stage = func(name string) {
-					if name != c.stage {
-						return
+					if name == "prepared" && c.keepLocks == 0 {
+						prepared.Add(1)
+						<-dead
 					}
-					if calls.Add(1) == c.calls {
-						b.server.Kill()
-						close(dead)
-						killed()
-					}
-					<-dead
 				}
 			}, a.Database, b.Database)
+			isCommitting := func() bool { return prepared.Load() == 16 }
+			if c.keepLocks > 0 { // a decision that is not sent yet would just abort
+				isCommitting = blockDecisions(t, b, 8)
+			}
 			var group sync.WaitGroup
 			for id := range 8 {
 				tx := begin(t, client, id+1, 1, a, b)
 				group.Go(func() { _ = tx.Commit(ctx) }) // counted below
 			}
+			require.Eventually(t, isCommitting, patience, time.Millisecond)
+			b.server.Kill()
+			close(dead)
+			killed()
 			group.Wait()
 			names, err := cluster.prepared(a)
 			require.NoError(t, err)
@@ -263,5 +265,19 @@ func TestDeciderIsDown(t *testing.T) {
 			require.NoError(t, b.server.Restart())
 			require.Equal(t, 8-c.keepLocks, settled(t, cluster, a, b))
 		})
+	}
+}
+
+// blockDecisions makes decisions wait in a PostgreSQL until it is killed. The result reports whether
+// n of them do.
+func blockDecisions(t *testing.T, s *subject, n int) func() bool {
+	blocker, err := s.direct.BeginTx(t.Context(), nil)
+	require.NoError(t, err)
+	_, err = blocker.Exec("lock table paxoscommit.decision")
+	require.NoError(t, err)
+	return func() bool {
+		var waiting int
+		err := blocker.QueryRow("select count(*) from pg_locks where not granted").Scan(&waiting)
+		return err == nil && waiting >= n
 	}
 }

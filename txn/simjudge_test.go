@@ -75,7 +75,7 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 	pending := c.record.Call(c.id, op)
 	err = c.commit(ctx, tx, q)
 	switch {
-	case err == nil && q.kind == "stale":
+	case err == nil && (q.kind == "stale" || q.kind == "regret"):
 		c.fail("refusals count", "%v: committed, although a database has refused", q)
 	case err == nil && saw[0] != saw[1] && !c.hasLost(op.row):
 		c.fail("databases agree", "%v has seen %d and %d, and has committed", q, saw[0], saw[1])
@@ -98,7 +98,8 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 // change runs the statements of a request. It returns what was in the row, in each database.
 func (c *simClient) change(
 	ctx context.Context, tx *Tx, q *simRequest, op *simOp,
-) (saw [2]int, err error) {
+) (saw *[2]int, err error) {
+	saw = new([2]int) // the function of Finally fills it in later
 	add := func(i int) {
 		if err == nil {
 			saw[i], err = tx.in(c.dbs[i]).(*simTx).get(ctx, op.row)
@@ -120,6 +121,10 @@ func (c *simClient) change(
 		op.row = secondRow(q.row)
 		add(1)
 		saw[0] = saw[1]
+	case "finally", "regret":
+		if add(0); err == nil {
+			err = c.addFinally(tx, q, &saw[1])
+		}
 	default:
 		add(0)
 		add(1)

@@ -54,10 +54,12 @@ type simRequest struct {
 var simKinds = []string{
 	"move", "move", "move", "move", // adds 1 to a row of both databases
 	"read", "read", // reads that row in both
-	"alone", // adds 1 in the second database, and only reads in the first one
-	"stale", // the same, but the first one refuses at the end
-	"drop",  // adds 1 in both, and rolls back
-	"one",   // adds 1 in the first database, and does not use the other one
+	"alone",   // adds 1 in the second database, and only reads in the first one
+	"stale",   // the same, but the first one refuses at the end
+	"drop",    // adds 1 in both, and rolls back
+	"one",     // adds 1 in the first database, and does not use the other one
+	"finally", // a move whose second part is in Tx.Finally
+	"regret",  // the same, but that function fails after its write
 }
 
 func drawSimPlan(seed uint64) simPlan {

@@ -42,6 +42,8 @@ type Observer interface {
 	BeforeStatement(ctx context.Context, query string) error
 	// AfterExec is called when a statement without rows has succeeded.
 	AfterExec(query string, result driver.Result)
+	// OnFirstRow is called when a query has returned its first row.
+	OnFirstRow(query string)
 	// OnError is called with every error of the driver, including those of rows.
 	OnError(err error)
 	// OnSavepoint is called at a savepoint. restore is called after a rollback to it.
@@ -182,6 +184,15 @@ func (g *Gate) Guard(f func() error) error {
 		return sql.ErrTxDone
 	}
 	return f()
+}
+
+// Run is Guard for a function that uses the connection. Seal can interrupt it through its context.
+func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
+	return g.Guard(func() error {
+		ctx, stop := g.watch(ctx)
+		defer stop()
+		return f(ctx)
+	})
 }
 
 // Report shows the observer an error that may not have come from the driver, and returns it.

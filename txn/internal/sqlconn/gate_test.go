@@ -24,6 +24,7 @@ func (d *minimalDriver) Close() error                                  { return 
 func (d *minimalDriver) BeforeStatement(context.Context, string) error { return nil }
 func (d *minimalDriver) BeforeExpose(context.Context) error            { return nil }
 func (d *minimalDriver) OnConnClosed(driver.Conn) error                { return nil }
+func (d *minimalDriver) OnFirstRow(string)                             {}
 func (d *minimalDriver) AfterExec(string, driver.Result)               {}
 func (d *minimalDriver) OnError(error)                                 {}
 func (d *minimalDriver) OnSavepoint() func()                           { return func() {} }

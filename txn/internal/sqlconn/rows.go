@@ -11,6 +11,8 @@ import (
 type rows struct {
 	conn    *conn
 	inner   driver.Rows
+	query   string
+	hasRow  bool
 	stop    func() // ends the context of the query
 	columns []string
 	buffer  []byte // holds the []byte values of the current row
@@ -24,6 +26,10 @@ func (r *rows) Next(values []driver.Value) error {
 	return r.conn.gate.use(func(driver.Conn) error {
 		if err := r.inner.Next(values); err != nil {
 			return r.conn.report(err)
+		}
+		if !r.hasRow {
+			r.hasRow = true
+			r.conn.gate.observer.OnFirstRow(r.query)
 		}
 		r.buffer = r.buffer[:0]
 		for i, v := range values {

@@ -1,0 +1,14 @@
+//go:build unix
+
+package sqlconn
+
+import (
+	"errors"
+	"syscall"
+)
+
+// peek does not wait, because Go's sockets are non-blocking.
+func peek(fd uintptr) (hasInput, ok bool) {
+	_, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
+	return !errors.Is(err, syscall.EAGAIN), true
+}
