@@ -73,6 +73,7 @@ func benchPools(b *testing.B, clients int) (pools [2]*pgxpool.Pool) {
 		b.Cleanup(func() { require.NoError(b, s.Stop()) })
 		config := pool(b, s).Config()
 		config.MaxConns = int32(clients + 2)
+		config.ShouldPing = neverPing
 		p, err := newPool(b, config)
 		require.NoError(b, err)
 		_, err = p.Exec(b.Context(), fmt.Sprintf("create table things (id int primary key, n int); "+
@@ -147,15 +148,15 @@ func processorTime() float64 {
 
 // databaseTime is how many seconds the processes of the databases have used, as Linux tells it.
 func databaseTime(b *testing.B, dbs [2]*Postgres) (seconds float64) {
-	stats, err := filepath.Glob("/proc/[0-9]*/stat")
+	processes, err := filepath.Glob("/proc/[0-9]*")
 	require.NoError(b, err)
 	var mains [2]int
 	for i, db := range dbs {
 		require.NoError(b, db.healers().QueryRow(b.Context(),
 			"select split_part(pg_read_file('postmaster.pid'), chr(10), 1)::int").Scan(&mains[i]))
 	}
-	for _, file := range stats {
-		text, _ := os.ReadFile(file) // or the process has ended
+	for _, process := range processes {
+		text, _ := os.ReadFile(process + "/stat") // or the process has ended
 		_, text, _ = bytes.Cut(text, []byte(") "))
 		var parent, user, system, none int
 		var state string

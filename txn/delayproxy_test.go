@@ -178,7 +178,7 @@ func (n *slowNetwork) requireRounds(
 	t.Helper()
 	defer n.setRTT(time.Duration(n.rtt.Load()))
 	deadline := time.Now().Add(patience)
-	for rtt := 2 * time.Millisecond; ; rtt = min(2*rtt, time.Second/2) {
+	for rtt := 2 * time.Millisecond; ; rtt = min(2*rtt, time.Second/4) {
 		n.setRTT(rtt)
 		if trace := run(); trace.rounds <= want || time.Now().After(deadline) {
 			require.Equal(t, want, trace.rounds, "round trips on the critical path:\n%v", trace)

@@ -28,6 +28,10 @@ type life struct {
 	open int // transactions that have an id and have not begun to commit
 	end  context.CancelFunc
 
+	// remembered has, in order, the sequence numbers of its transactions that have begun to commit,
+	// and that a resource manager has not forgotten.
+	remembered []uint32
+
 	outlived int // seconds for which isOutlived has been true
 }
 
@@ -50,6 +54,19 @@ func (l *life) name(source uint32) {
 	l.source = source
 	for i := range l.lost {
 		l.lost[i] = time.Now().Add(notice)
+	}
+}
+
+// remember notes that a transaction begins to commit.
+func (l *life) remember(seq uint32) {
+	l.open--
+	i, _ := slices.BinarySearch(l.remembered, seq)
+	l.remembered = slices.Insert(l.remembered, i, seq)
+}
+
+func (l *life) forget(seq uint32) {
+	if i, ok := slices.BinarySearch(l.remembered, seq); ok {
+		l.remembered = slices.Delete(l.remembered, i, i+1)
 	}
 }
 

@@ -121,8 +121,7 @@ func (n *slowNetwork) cluster(t testing.TB, c *cluster) *cluster {
 	return &far
 }
 
-// pool returns a pool with the same server behind the network. It does not ping idle connections,
-// so that counts do not depend on pauses.
+// pool returns a pool with the same server behind the network.
 func (n *slowNetwork) pool(t testing.TB, name string, direct *pgxpool.Pool) *pgxpool.Pool {
 	old := direct.Config()
 	target := fmt.Sprint(old.ConnConfig.Host, ":", old.ConnConfig.Port)
@@ -130,11 +129,14 @@ func (n *slowNetwork) pool(t testing.TB, name string, direct *pgxpool.Pool) *pgx
 		strings.Replace(old.ConnString(), target, n.proxy(t, name, target), 1))
 	require.NoError(t, err)
 	config.MaxConns = old.MaxConns
-	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
+	config.ShouldPing = neverPing
 	p, err := newPool(t, config)
 	require.NoError(t, err)
 	return p
 }
+
+// neverPing keeps results independent of pauses, after which pgxpool would ping.
+func neverPing(context.Context, pgxpool.ShouldPingParams) bool { return false }
 
 // BenchmarkNetwork compares commit methods when each database and server is one round trip of -rtt
 // away. They take turns of one second. It reports the transfers a second of parallel two-phase

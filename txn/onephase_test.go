@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -166,4 +167,46 @@ func TestOnePhaseCommitUnderLostMessages(t *testing.T) {
 	n, err := listener.WaitForNotification(ctx)
 	require.NoError(t, err)
 	require.Equal(t, "last", n.Payload, "no transaction has notified")
+}
+
+// TestClosedConnectionIsKnownAbort: the server has ended the session before Commit. That is no
+// unknown outcome, although Commit asks nothing before it sends COMMIT.
+func TestClosedConnectionIsKnownAbort(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+		a, ctx := newAccount(t, 1, driver), limited(t)
+		client := withoutServers(t).open(patient, a.Database)
+		whoAmI, kill := "select pg_backend_pid()", "select pg_terminate_backend(%d)"
+		count := "select count(*) from pg_stat_activity where pid = %d"
+		if driver == "mysql" {
+			whoAmI, kill = "select connection_id()", "kill %d"
+			count = "select count(*) from information_schema.processlist where id = %d"
+		}
+		for _, work := range []string{"read", "exec"} {
+			require.ErrorIs(t, client.Do(ctx, []Database{a.Database}, func(tx *Tx) error {
+				var id int
+				require.NoError(t, a.scan(ctx, tx, whoAmI, &id))
+				require.NoError(t, shapes[work].run(ctx, a, tx.in(a.Database)))
+				a.admin(t, fmt.Sprintf(kill, id))
+				require.Eventually(t, func() bool { return a.value(t, fmt.Sprintf(count, id)) == "0" },
+					patience, time.Millisecond)
+				return nil
+			}), ErrAborted, work)
+		}
+		require.Zero(t, a.sum(t))
+	})
+}
+
+// TestReturningWithoutRowsIsNoWrite: the branch need not prepare, which its NOTIFY would prevent.
+func TestReturningWithoutRowsIsNoWrite(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
+		d, ctx := newDuo(t, driver, prepares), limited(t)
+		require.NoError(t, d.Do(ctx, d.both, func(tx *Tx) error {
+			err := d.a.scan(ctx, tx, "delete from things where id = 3 returning n", new(int))
+			require.ErrorIs(t, err, sql.ErrNoRows)
+			return errors.Join(d.a.exec(ctx, tx, "notify shipped"), d.b.change(ctx, tx, 1, 1))
+		}))
+		d.holds(t, 0, 1)
+	})
 }

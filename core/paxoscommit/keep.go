@@ -247,11 +247,16 @@ func (r *rm) isHeldAgain(m *core.Message) bool {
 // holds it then, it says so again.
 func (r *rm) forgetMost(m *core.Message, out *core.Output) {
 	isLost := m.Type == core.MsgForgotten && m.From.Kind == core.Leader
-	var over []core.TxID
-	for _, i := range r.txs.Sorted(nil) {
-		tx, st := r.txs.At(int(i))
+	var buf [8]core.TxID
+	candidates := r.finishCandidates(buf[:0], m)
+	over := candidates[:0]
+	r.holdsFinished = false
+	for _, tx := range candidates {
+		st := r.txs.Get(tx)
 		if m.Finishes(tx) && !st.mayBeHeld() || tx == m.Tx && isLost && st.outcome == core.NoValue {
 			over = append(over, tx)
+		} else {
+			r.holdsFinished = true
 		}
 	}
 	for _, tx := range over {
@@ -261,4 +266,30 @@ func (r *rm) forgetMost(m *core.Message, out *core.Output) {
 	}
 	r.finished.Add(m.Tx)
 	r.finished.Raise(m.Tx, m.Low)
+}
+
+// finishCandidates appends, in order, the transactions in r.txs that are finished once m is applied.
+// Usually these are m.Tx and the few by which the low-water mark rises, so the work does not grow
+// with the number of open transactions.
+func (r *rm) finishCandidates(list []core.TxID, m *core.Message) []core.TxID {
+	low := r.finished.Low(m.Tx)
+	if r.holdsFinished || uint64(m.Low) > uint64(low)+uint64(r.txs.Len()) {
+		for _, tx := range r.txs.Keys() {
+			if m.Finishes(tx) || r.finished.Has(tx) {
+				list = append(list, tx)
+			}
+		}
+		slices.SortFunc(list, core.TxID.Compare)
+		return list
+	}
+	tx := m.Tx
+	for tx.Seq = low; tx.Seq < m.Low; {
+		if tx.Seq++; r.txs.Get(tx) != nil {
+			list = append(list, tx)
+		}
+	}
+	if m.Tx.Seq > m.Low && r.txs.Get(m.Tx) != nil {
+		list = append(list, m.Tx)
+	}
+	return list
 }

@@ -1,0 +1,87 @@
+package txn
+
+import (
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+)
+
+// TestEarlyBeginIsUndoneIfUnused, and the branch's first statement begins it again.
+func TestEarlyBeginIsUndoneIfUnused(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, postgresDrivers[1:], func(t *testing.T, driver string) {
+		d := openDuo(withoutServers(t), newAccount(t, 1, driver), newAccount(t, 2, driver))
+		for _, result := range []error{errGaveUp, nil} {
+			require.ErrorIs(t, d.Do(limited(t), d.both, func(tx *Tx) error {
+				require.NoError(t, d.a.change(limited(t), tx, 1, 1))
+				require.Eventually(t, func() bool {
+					return d.b.value(t, "select count(*) from pg_stat_activity "+
+						"where state = 'idle in transaction'") == "0"
+				}, patience, 50*time.Millisecond)
+				require.NoError(t, d.b.change(limited(t), tx, 1, -1))
+				return result
+			}), result)
+		}
+		d.holds(t, 1, -1)
+	})
+}
+
+// TestQueryWithBeginFreesConnection, however its rows end.
+func TestQueryWithBeginFreesConnection(t *testing.T) {
+	t.Parallel()
+	a, ctx := newAccount(t, 1, "pgxpool"), limited(t)
+	client, db := withoutServers(t).open(patient, a.Database), a.Database.(*Postgres)
+	const query = "select n from things where id >= $1"
+	for name, first := range map[string]func(in pgx.Tx){
+		"read to the end": func(in pgx.Tx) {
+			rows, _ := in.Query(ctx, query, 1)
+			require.Equal(t, []bool{true, true, false}, []bool{rows.Next(), rows.Next(), rows.Next()})
+			require.NoError(t, rows.Err())
+			require.EqualValues(t, 2, rows.CommandTag().RowsAffected())
+		},
+		"closed early": func(in pgx.Tx) {
+			rows, _ := in.Query(ctx, query, 1)
+			rows.Close()
+		},
+		"failed Scan": func(in pgx.Tx) {
+			rows, _ := in.Query(ctx, query, 1)
+			require.True(t, rows.Next())
+			require.Error(t, rows.Scan(new(time.Time)))
+		},
+		"no row": func(in pgx.Tx) {
+			require.ErrorIs(t, in.QueryRow(ctx, query, 3).Scan(new(int)), pgx.ErrNoRows)
+		},
+		"options": func(in pgx.Tx) {
+			require.NoError(t, in.QueryRow(ctx, "select @n::int", pgx.NamedArgs{"n": 1},
+				pgx.QueryExecModeExec).Scan(new(int)))
+		},
+	} {
+		for _, result := range []error{nil, errGaveUp, nil} { // only a known text is batched
+			require.ErrorIs(t, client.Do(ctx, []Database{db}, func(tx *Tx) error {
+				first(db.In(tx))
+				require.NoError(t, a.change(ctx, tx, 1, 1), name)
+				return result
+			}), result, name)
+		}
+	}
+	require.Equal(t, 10, a.sum(t))
+}
+
+// TestQueryWithBeginFailsAsPlainQuery: the error comes from the rows, and aborts the transaction.
+func TestQueryWithBeginFailsAsPlainQuery(t *testing.T) {
+	t.Parallel()
+	a, ctx := newAccount(t, 1, "pgxpool"), limited(t)
+	client, db := withoutServers(t).open(patient, a.Database), a.Database.(*Postgres)
+	for _, n := range []int{1, 0} {
+		err := client.Do(ctx, []Database{db}, func(tx *Tx) error {
+			rows, err := db.In(tx).Query(ctx, "select 1 / (n + $1) from things", n)
+			require.NoError(t, err)
+			rows.Close()
+			require.Equal(t, n == 0, isCode(rows.Err(), "22012"))
+			return nil
+		})
+		require.Equal(t, n == 0, isCode(err, "22012"), err)
+	}
+}

@@ -1,0 +1,263 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// doFinally takes 1 from b, and adds it to a in Finally, which then calls more.
+func (d *duo) doFinally(ctx context.Context, more func(context.Context, *Tx) error) error {
+	return d.Do(ctx, d.both, func(tx *Tx) error {
+		if err := d.b.change(ctx, tx, 1, -1); err != nil {
+			return err
+		}
+		return tx.Finally(d.a.Database, func(ctx context.Context) error {
+			if err := d.a.change(ctx, tx, 1, 1); err != nil {
+				return err
+			}
+			return more(ctx, tx)
+		})
+	})
+}
+
+// awaitPrepared waits until b holds this many prepared branches.
+func (d *duo) awaitPrepared(t *testing.T, want string) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		return d.b.value(t, "select count(*) from pg_prepared_xacts") == want
+	}, patience, 5*time.Millisecond)
+}
+
+// TestFinallyIsAtomic in each role, whether it overlaps with the prepares or not.
+func TestFinallyIsAtomic(t *testing.T) {
+	t.Parallel()
+	forRoles(t, firstIfShort(allDrivers), func(t *testing.T, driver, role string) {
+		if role != lastResource && driver != "pgxpool" {
+			t.Skip("the same path as with pgxpool")
+		}
+		d := newDuo(t, driver, role)
+		for want, more := range map[string]func(context.Context, *Tx) error{
+			errGaveUp.Error(): func(context.Context, *Tx) error { return errGaveUp },
+			"missing": func(ctx context.Context, tx *Tx) error {
+				_ = d.a.exec(ctx, tx, "select * from missing")
+				return nil
+			},
+			"may use only database": func(ctx context.Context, tx *Tx) error {
+				require.Error(t, d.b.change(ctx, tx, 2, 1))
+				return nil
+			},
+			"called Rollback":  func(_ context.Context, tx *Tx) error { tx.Rollback(); return nil },
+			"Commit is called": func(ctx context.Context, tx *Tx) error { return tx.Commit(ctx) },
+			"called twice": func(_ context.Context, tx *Tx) error {
+				_ = tx.Finally(d.a.Database, func(context.Context) error { return nil })
+				return nil
+			},
+		} {
+			err := d.doFinally(limited(t), more)
+			require.ErrorIs(t, err, ErrAborted, want)
+			require.ErrorContains(t, err, want)
+		}
+		require.Panics(t, func() {
+			_ = d.doFinally(limited(t), func(context.Context, *Tx) error { panic("in Finally") })
+		})
+		ctx, cancel := context.WithCancel(limited(t))
+		err := d.doFinally(ctx, func(context.Context, *Tx) error { cancel(); return nil })
+		require.ErrorIs(t, err, ErrAborted, "it is known")
+		require.ErrorIs(t, err, context.Canceled)
+		require.Zero(t, d.Stats().Committed)
+		d.awaitPrepared(t, "0")
+
+		require.NoError(t, d.doFinally(limited(t), func(_ context.Context, tx *Tx) error {
+			if role == lastResource {
+				d.awaitPrepared(t, "1")
+			}
+			require.Equal(t, role == lastResource, tx.over, "the protocol has begun")
+			return nil
+		}))
+		d.holds(t, 1, -1) // at once
+	})
+}
+
+// TestDecisionWaitsForFinally, although all others have prepared long before.
+func TestDecisionWaitsForFinally(t *testing.T) {
+	t.Parallel()
+	d := newDuo(t, "pgxpool", lastResource)
+	require.NoError(t, d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
+		d.awaitPrepared(t, "1")
+		time.Sleep(time.Second / 2) // longer than the retry timers
+		return d.a.change(ctx, tx, 2, 1)
+	}))
+	d.holds(t, 2, -1)
+}
+
+func TestFinallyAbortsIfAnotherRefuses(t *testing.T) {
+	t.Parallel()
+	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
+	d.b.admin(t, createDeferred)
+	err := d.Do(ctx, d.both, func(tx *Tx) error {
+		return errors.Join(refuse(t, d.b, tx), d.b.change(ctx, tx, 1, -1),
+			tx.Finally(d.a.Database, func(ctx context.Context) error { return d.a.change(ctx, tx, 1, 1) }))
+	})
+	require.ErrorIs(t, err, ErrAborted)
+	require.True(t, isCode(err, "23505"), err)
+	d.holds(t, 0, 0)
+}
+
+// TestFinallyDoesNotOverlapNeedlessly: a reader need not prepare, and an exposed connection must not
+// while f could use it. A handle from before is refused all the same.
+func TestFinallyDoesNotOverlapNeedlessly(t *testing.T) {
+	t.Parallel()
+	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
+	for _, isExposed := range []bool{false, true} {
+		require.NoError(t, d.Do(ctx, d.both, func(tx *Tx) error {
+			other := d.b.Database.(*Postgres).In(tx)
+			if isExposed {
+				require.NoError(t, d.b.change(ctx, tx, 1, -1))
+				other.Conn()
+			} else {
+				require.NoError(t, d.b.exec(ctx, tx, "notify shipped"))
+			}
+			return tx.Finally(d.a.Database, func(ctx context.Context) error {
+				require.False(t, tx.over, "the protocol has begun")
+				_, err := other.Exec(ctx, addOne, 2)
+				require.Error(t, err)
+				return d.a.change(ctx, tx, 1, 1)
+			})
+		}))
+	}
+	d.holds(t, 2, -1)
+}
+
+func TestFinallyRefusesBadArguments(t *testing.T) {
+	t.Parallel()
+	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
+	never := func(context.Context) error { panic("it must not run") }
+	for want, register := range map[string]func(*Tx) error{
+		"not part of the transaction": func(tx *Tx) error { return tx.Finally(d.a.Database, never) },
+		"needs a database":            func(tx *Tx) error { return tx.Finally(nil, never) },
+		"and a function":              func(tx *Tx) error { return tx.Finally(d.b.Database, nil) },
+		"called twice": func(tx *Tx) error {
+			return errors.Join(tx.Finally(d.b.Database, never), tx.Finally(d.b.Database, never))
+		},
+	} {
+		tx, err := d.Begin(ctx, d.b.Database)
+		require.NoError(t, err)
+		require.NoError(t, d.b.change(ctx, tx, 1, 1))
+		require.ErrorContains(t, register(tx), want)
+		require.ErrorIs(t, tx.Commit(ctx), ErrAborted, "although the caller has ignored the error")
+		require.ErrorIs(t, tx.Finally(d.b.Database, never), errOver)
+	}
+	d.holds(t, 0, 0)
+}
+
+// TestDoRepeatsFinally after a hidden conflict or lock timeout, and then without overlap.
+func TestDoRepeatsFinally(t *testing.T) {
+	t.Parallel()
+	for name, fail := range map[string]func(context.Context, *duo, *Tx) error{
+		"serialization failure": func(ctx context.Context, d *duo, tx *Tx) error {
+			_ = d.a.exec(ctx, tx, "do $$ begin raise serialization_failure; end $$")
+			return errGaveUp
+		},
+		"lock timeout": func(ctx context.Context, d *duo, tx *Tx) error {
+			holder, err := d.a.direct.BeginTx(ctx, nil)
+			require.NoError(t, err)
+			defer holder.Rollback() //nolint:errcheck // it only holds a lock
+			_, err = holder.Exec(addOne, 2)
+			require.NoError(t, errors.Join(err, d.a.exec(ctx, tx, "savepoint s")))
+			require.Error(t, d.a.change(ctx, tx, 2, 1))
+			return d.a.exec(ctx, tx, "rollback to s")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.LockTimeout = time.Second / 10 })
+			var overlaps []bool
+			require.NoError(t, d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
+				if overlaps = append(overlaps, tx.over); len(overlaps) == 1 {
+					return fail(ctx, d, tx)
+				}
+				return nil
+			}))
+			require.Len(t, overlaps, 2)
+			require.False(t, overlaps[1])
+			d.holds(t, 1, -1)
+		})
+	}
+}
+
+// TestSlowFinallyIsRepeated: its context ends after Grace. If it ignores that, another service
+// aborts the transaction, and the abort record fences the late decision.
+func TestSlowFinallyIsRepeated(t *testing.T) {
+	t.Parallel()
+	for _, isObedient := range []bool{true, false} {
+		if !isObedient && testing.Short() {
+			break
+		}
+		d := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.Grace = time.Second })
+		runs := 0
+		err := d.doFinally(limited(t), func(ctx context.Context, _ *Tx) error {
+			if runs++; runs > 1 {
+				return nil
+			}
+			if wait(t, "the end of the context", ctx.Done()); isObedient {
+				return ctx.Err()
+			}
+			d.cluster.open(nil, d.a.connect(t, 2, d.a.url()).Database, d.b.connect(t, 1, d.b.url()).Database)
+			d.awaitPrepared(t, "0")
+			return nil
+		})
+		d.awaitPrepared(t, "0")
+		if err == nil {
+			require.True(t, runs > 1 || !isObedient)
+			d.holds(t, 1, -1)
+		} else { // on a busy machine the second attempt may not prepare within Grace
+			require.ErrorIs(t, err, ErrAborted)
+			require.NotErrorIs(t, err, errFinallyTooSlow)
+			d.holds(t, 0, 0)
+		}
+	}
+}
+
+// TestCloseDuringFinally leaves the branch to the function, and takes it back afterwards.
+func TestCloseDuringFinally(t *testing.T) {
+	t.Parallel()
+	release := make(chan struct{})
+	d := newDuo(t, "pgxpool", lastResource, func(c *Config) {
+		c.stage = func(name string) {
+			if name == "prepared" { // so that no job waits for the last resource
+				<-release
+			}
+		}
+	})
+	err := d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
+		defer close(release)
+		d.awaitPrepared(t, "1")
+		require.Error(t, d.Close(within(t, 0)))
+		require.NoError(t, d.a.change(ctx, tx, 2, 1))
+		return nil
+	})
+	require.ErrorIs(t, err, ErrAborted)
+	require.ErrorIs(t, err, ErrClosed)
+	require.Eventually(t, func() bool {
+		return d.a.Database.(*Postgres).pool.Stat().AcquiredConns() == 0
+	}, patience, time.Millisecond)
+	d.b.admin(t, "rollback prepared '"+d.b.value(t, "select gid from pg_prepared_xacts")+"'")
+	d.holds(t, 0, 0)
+}
+
+// TestCommitStatementInFinallyIsUnknown: the database has committed alone.
+func TestCommitStatementInFinallyIsUnknown(t *testing.T) {
+	t.Parallel()
+	d := newDuo(t, "pgxpool", lastResource)
+	for _, result := range []error{nil, errGaveUp} {
+		err := d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
+			return errors.Join(d.a.exec(ctx, tx, "commit"), result)
+		})
+		require.ErrorAs(t, err, new(*UnknownError))
+		require.NotErrorIs(t, err, ErrAborted)
+	}
+	d.holds(t, 2, 0)
+}
