@@ -2,6 +2,7 @@ package paxoscommit
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"paxoscommit/core"
@@ -176,4 +177,40 @@ func finishOne(p core.Machine, seq int) error {
 		}
 	}
 	return nil
+}
+
+// The shortcut of finishCandidates finds what a scan of the whole table would, also after copies.
+func TestFinishCandidatesMatchScan(t *testing.T) {
+	shortcuts := 0
+	for seed := range uint64(200) {
+		random, r := rand.New(rand.NewPCG(seed, 0)), &rm{keeps: true}
+		r.Reset(apart(t, 2, 3, 1), rmRole(1))
+		for step := range 200 {
+			m := withTx(msg(core.MsgForget, ldrRole(1), rmRole(1)), txID(3+step/4+random.IntN(12)))
+			if m.Tx.Epoch += uint16(random.IntN(2)); random.IntN(2) == 0 {
+				r.add(&m).vote = []core.Value{core.Prepared, core.Aborted}[min(random.IntN(20), 1)]
+				continue
+			}
+			if r.txs.Len() > 0 { // a database has applied an outcome
+				_, st := r.txs.At(random.IntN(r.txs.Len()))
+				st.done = true
+			}
+			m.Low = uint32(step/4 + random.IntN(4))
+			var want []core.TxID
+			for _, i := range r.txs.Sorted(nil) {
+				if tx, _ := r.txs.At(int(i)); m.Finishes(tx) || r.finished.Has(tx) {
+					want = append(want, tx)
+				}
+			}
+			require.Equal(t, want, r.finishCandidates(nil, &m), "seed %d, step %d", seed, step)
+			if !r.holdsFinished && len(want) > 1 {
+				shortcuts++
+			}
+			r.forgetMost(&m, &core.Output{})
+			next := &rm{}
+			next.CopyFrom(r)
+			r = next
+		}
+	}
+	require.Greater(t, shortcuts, 100)
 }
