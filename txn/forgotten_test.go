@@ -134,7 +134,9 @@ func TestLongTransactionCostsNothing(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 	client.mu.Lock()
 	facts := client.way.(*served).node.Machine.(core.Describer).Describe()
+	remembered := len(client.way.(*served).life.remembered)
 	client.mu.Unlock()
+	require.Zero(t, remembered)
 	require.LessOrEqual(t, len(facts), len(all), "what each resource manager knows: %v", facts)
 }
 

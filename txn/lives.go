@@ -57,9 +57,7 @@ func (l *life) name(source uint32) {
 	}
 }
 
-// remember notes that a transaction begins to commit.
 func (l *life) remember(seq uint32) {
-	l.open--
 	i, _ := slices.BinarySearch(l.remembered, seq)
 	l.remembered = slices.Insert(l.remembered, i, seq)
 }

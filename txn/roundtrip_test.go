@@ -148,13 +148,19 @@ func TestRoundTripsWithTwoDatabases(t *testing.T) {
 			var n slowNetwork
 			first, last, _ := strings.Cut(drivers, " ")
 			a, b := newAccount(t, 1, first).behind(t, &n), newAccount(t, 2, last).behind(t, &n)
-			if first == "mysql" && a.isMySQL() || last == "mysql" && b.isMySQL() {
-				t.Skip("MySQL has no compound statements")
+			extra := 0 // MySQL has no compound statements
+			if first == "mysql" && a.isMySQL() {
+				extra++
+			}
+			if last == "mysql" && b.isMySQL() {
+				extra += 3
 			}
 			d := openDuo(withoutServers(t), a, b)
 			for work, want := range wants {
 				t.Run(work, func(t *testing.T) {
-					n.requireCost(t, want, func() error { return d.doShapes(t.Context(), strings.Fields(work)) })
+					n.requireCost(t, want+extra, func() error {
+						return d.doShapes(t.Context(), strings.Fields(work))
+					})
 				})
 			}
 		})
