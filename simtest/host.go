@@ -45,7 +45,7 @@ func (h *Host) DialContext(ctx context.Context, network, address string) (net.Co
 // Dir returns a folder on the disk of the host. After a crash it has all that the process had
 // written. If that is too good to be true, because the process must sync its files, take a Log.
 func (h *Host) Dir() string {
-	dir, err := h.sim.Folder(h.w.root)
+	dir, err := h.sim.Dir(h.w.root)
 	if err != nil {
 		h.w.fail("folder", "%s: %v", h.Name, err)
 	}
@@ -55,21 +55,13 @@ func (h *Host) Dir() string {
 // Log opens a log on the disk of the host. After a crash it has all that was synced, and nothing
 // else, except that a sync which the crash has cut off may have come to its end.
 func (h *Host) Log(name string) *Log {
-	l := &Log{}
-	var err error
-	l.sim, err = h.sim.OpenLog(name, func(entry []byte) error {
-		l.before = append(l.before, entry...)
-		return nil
-	})
-	if err != nil {
-		h.w.fail("log", "%s: %v", h.Name, err)
-	}
-	return l
+	file, content := h.sim.OpenLogFile(name)
+	return &Log{file, content}
 }
 
 // A Log is a file that a process appends to, and reads after a crash.
 type Log struct {
-	sim    *simtime.Log
+	sim    *simtime.File
 	before []byte
 }
 
@@ -84,10 +76,9 @@ func (l *Log) Read(b []byte) (int, error) {
 
 // Write appends to the log. All of b survives a crash, or nothing of it.
 func (l *Log) Write(b []byte) (int, error) {
-	l.sim.Append(b)
-	return len(b), nil
+	return l.sim.Write(b)
 }
 
 // Sync makes durable what was written. It takes no simulated time, so a program may hold a mutex
 // meanwhile.
-func (l *Log) Sync() error { return l.sim.SyncAtOnce() }
+func (l *Log) Sync() error { return l.sim.Sync() }

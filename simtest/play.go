@@ -231,8 +231,14 @@ func playHere(t *testing.T, o Options, setup func(*World)) error {
 func (w *World) result() result {
 	r := result{Rule: w.rule, Text: w.text, Processes: w.processes, Hosts: w.names()}
 	r.Notes = map[string]string{}
-	r.Links, r.Events = w.sim.Seen()
-	r.Began = w.sim.Began()
+	r.Events, r.Began = w.sim.Events(), w.began
+	for _, a := range r.Hosts {
+		for _, b := range r.Hosts {
+			if r.Events["dial "+a+" to "+b] > 0 {
+				r.Links = append(r.Links, [2]string{a, b})
+			}
+		}
+	}
 	for name, err := range w.exits {
 		text := name + " has ended by itself"
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// busy is a folder whose process renames a file just before the file is read.
+// busy is a directory whose process renames a file just before the file is read.
 type busy struct {
 	fs.FS
 	path    string
@@ -32,10 +32,10 @@ func TestCopyWhileTheProcessRenames(t *testing.T) {
 	for _, name := range []string{"log", "new"} {
 		require.NoError(t, os.WriteFile(filepath.Join(from, name), []byte(name), 0o600))
 	}
-	require.NoError(t, copyFolder(to, &busy{os.DirFS(from), from, 1}))
+	require.NoError(t, copyDir(to, &busy{os.DirFS(from), from, 1}))
 	text, err := os.ReadFile(filepath.Join(to, "log"))
 	require.NoError(t, err)
 	require.Equal(t, "new", string(text))
 	require.NoFileExists(t, filepath.Join(to, "new"))
-	require.Error(t, copyFolder(to, os.DirFS(filepath.Join(from, "none"))), "it does not try for ever")
+	require.Error(t, copyDir(to, os.DirFS(filepath.Join(from, "none"))), "it gives up")
 }

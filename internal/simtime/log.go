@@ -49,7 +49,7 @@ func (h *Host) OpenLog(name string, each func(entry []byte) error) (*Log, error)
 	l := &Log{host: h, file: f}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if l.closed = h.dead; !h.dead {
+	if l.closed = h.dead.Load(); !l.closed {
 		h.logs = append(h.logs, l)
 	}
 	return l, nil
@@ -78,16 +78,7 @@ func (l *Log) Append(entry []byte) {
 
 // Sync makes durable what was appended before, and returns how many entries since OpenLog are.
 func (l *Log) Sync() (uint64, error) {
-	return l.sync(l.host.Random(time.Millisecond) + 1)
-}
-
-// SyncAtOnce is Sync for programs that hold a mutex meanwhile: it takes no time.
-func (l *Log) SyncAtOnce() error {
-	_, err := l.sync(0)
-	return err
-}
-
-func (l *Log) sync(half time.Duration) (uint64, error) {
+	half := l.host.Random(time.Millisecond) + 1
 	l.mu.Lock()
 	end := l.appended
 	l.syncing = end

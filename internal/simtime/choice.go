@@ -1,0 +1,92 @@
+package simtime
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Choice says which random faults can be drawn.
+type Choice struct {
+	// Kinds of faults, but no partition. If there are none, each kind is drawn as often as its odds say.
+	Kinds     []string
+	Processes []string
+	// Links are the pairs of processes that talk to each other.
+	Links [][2]string
+	// Events are the names of events, and how many of each a run has. The last word is a process.
+	Events map[string]int
+	// Until is when the last fault begins, and Longest is how long one lasts.
+	Until, Longest time.Duration
+}
+
+// Faults draws n faults.
+func (c *Choice) Faults(r *rand.Rand, n int) (all []Fault) {
+	names := slices.Clone(c.Kinds)
+	if len(names) == 0 {
+		names = likely()
+	}
+	if len(c.Links) == 0 {
+		names = slices.DeleteFunc(names, func(name string) bool { return kinds[name].few == 2 })
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	events := slices.Sorted(maps.Keys(c.Events))
+	for range n {
+		f := Fault{Kind: names[r.IntN(len(names))]}
+		about := "" // the process that it must hit
+		if len(events) > 0 && r.IntN(2) == 0 {
+			f.Event = events[r.IntN(len(events))]
+			f.N = 1 + r.IntN(c.Events[f.Event])
+			about = f.Event[strings.LastIndexByte(f.Event, ' ')+1:]
+		} else {
+			f.At = time.Duration(r.Int64N(int64(c.Until))).Round(time.Millisecond)
+		}
+		f.Who = c.hit(r, kinds[f.Kind], about)
+		if f.Kind != "reset" {
+			f.For = time.Duration(r.Int64N(int64(c.Longest))).Round(time.Millisecond)
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+// hit draws the processes that a fault hits. If an event is about a process, that is one of them.
+func (c *Choice) hit(r *rand.Rand, k kind, about string) []string {
+	if k.few == 2 {
+		links := slices.DeleteFunc(slices.Clone(c.Links), func(l [2]string) bool {
+			return about != "" && l[0] != about && l[1] != about
+		})
+		if len(links) == 0 { // the process talks to no other
+			links = c.Links
+		}
+		link, first := links[r.IntN(len(links))], r.IntN(2)
+		return []string{link[first], link[1-first]}
+	}
+	var hit []string
+	if about != "" {
+		hit = append(hit, about)
+	}
+	count := k.few // mostly
+	if r.IntN(3) == 0 {
+		count += r.IntN(k.many - k.few + 1)
+	}
+	for _, i := range r.Perm(len(c.Processes)) {
+		if p := c.Processes[i]; len(hit) < count && p != about {
+			hit = append(hit, p)
+		}
+	}
+	return hit
+}
+
+// likely has each kind as often as its odds say.
+func likely() (names []string) {
+	for _, name := range Kinds() {
+		for range kinds[name].odds {
+			names = append(names, name)
+		}
+	}
+	return names
+}

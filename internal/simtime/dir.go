@@ -1,0 +1,149 @@
+package simtime
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// realDir is the directory of real files of a process.
+type realDir struct {
+	path     string
+	life     int    // the life that uses it
+	snapshot string // a copy from when that life crashed; "" if the disk was wiped
+	err      error  // of making the copy
+}
+
+// Dir returns a directory of real files under root. It has the same path in every life. The next
+// life gets a snapshot from the moment of the crash, because the crashed one may still write.
+// Writing takes no virtual time, and needs no sync.
+func (h *Host) Dir(root string) (string, error) {
+	h.w.mu.Lock()
+	defer h.w.mu.Unlock()
+	if h.dead.Load() { // what it writes now must not last
+		path := filepath.Join(root, fmt.Sprint(h.Name, "#crashed", h.Life))
+		if d := h.w.dirs[h.Name]; d != nil && d.life == h.Life {
+			return d.path, nil
+		}
+		return path, os.MkdirAll(path, 0o777)
+	}
+	d := h.w.dirs[h.Name]
+	if d == nil {
+		d = &realDir{path: filepath.Join(root, h.Name), life: h.Life}
+		d.err, h.w.dirs[h.Name] = os.MkdirAll(d.path, 0o777), d
+	}
+	return d.path, d.err
+}
+
+// restoreDir replaces the directory with its snapshot before a new life begins. The old one is
+// moved, not removed, because the crashed life may have files open. The caller holds World.mu.
+func (h *Host) restoreDir() {
+	d := h.w.dirs[h.Name]
+	if d == nil || d.err != nil {
+		return
+	}
+	d.err = os.Rename(d.path, fmt.Sprint(d.path, "#crashed", d.life))
+	switch d.life = h.Life; {
+	case d.err != nil && !errors.Is(d.err, fs.ErrNotExist):
+	case d.snapshot == "":
+		d.err = os.Mkdir(d.path, 0o777)
+	default:
+		d.err = os.Rename(d.snapshot, d.path)
+	}
+}
+
+func (h *Host) usesDir() bool {
+	h.w.mu.Lock()
+	defer h.w.mu.Unlock()
+	return h.w.dirs[h.Name] != nil
+}
+
+// snapshotDir makes the copy for the next life.
+func (h *Host) snapshotDir() {
+	h.w.mu.Lock()
+	defer h.w.mu.Unlock()
+	d := h.w.dirs[h.Name]
+	if d == nil || d.err != nil || h.w.all.Err() != nil {
+		return
+	}
+	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrNotExist) { // the process has removed it
+		d.snapshot = ""
+		return
+	}
+	d.snapshot = d.path + "#snapshot"
+	d.err = copyDir(d.snapshot, os.DirFS(d.path))
+}
+
+// copyDir starts over if the crashed process renames or removes a file meanwhile.
+func copyDir(to string, from fs.FS) error {
+	for try := 1; ; try++ {
+		if err := os.RemoveAll(to); err != nil {
+			return err
+		}
+		c := treeCopy{from: from, to: to, copied: map[string]fs.FileInfo{}}
+		if err := c.copy("."); !errors.Is(err, fs.ErrNotExist) || try == 100 {
+			return err
+		}
+	}
+}
+
+// treeCopy copies a tree with its modes, modification times, symbolic links and hard links.
+type treeCopy struct {
+	from   fs.FS
+	to     string
+	copied map[string]fs.FileInfo // regular files, by their new path
+}
+
+func (c *treeCopy) copy(name string) error {
+	info, err := fs.Lstat(c.from, name)
+	if err != nil {
+		return err
+	}
+	target := filepath.Join(c.to, name)
+	switch {
+	case info.Mode()&fs.ModeSymlink != 0:
+		link, err := fs.ReadLink(c.from, name)
+		if err != nil {
+			return err
+		}
+		return os.Symlink(link, target)
+	case info.IsDir():
+		err = c.copyEntries(name, target)
+	case info.Mode().IsRegular():
+		err = c.copyFile(name, target, info)
+	default: // a socket or a pipe has no content
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.Chtimes(target, info.ModTime(), info.ModTime()),
+		os.Chmod(target, info.Mode()))
+}
+
+func (c *treeCopy) copyEntries(name, target string) error {
+	entries, err := fs.ReadDir(c.from, name)
+	if err == nil {
+		err = os.Mkdir(target, 0o700)
+	}
+	for i := 0; err == nil && i < len(entries); i++ {
+		err = c.copy(filepath.ToSlash(filepath.Join(name, entries[i].Name())))
+	}
+	return err
+}
+
+func (c *treeCopy) copyFile(name, target string, info fs.FileInfo) error {
+	for path, other := range c.copied {
+		if os.SameFile(info, other) {
+			return os.Link(path, target)
+		}
+	}
+	data, err := fs.ReadFile(c.from, name)
+	if err != nil {
+		return err
+	}
+	c.copied[target] = info
+	return os.WriteFile(target, data, 0o600)
+}

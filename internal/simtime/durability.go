@@ -1,0 +1,194 @@
+package simtime
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// fileSystem is the disk of one life. Every inode has a volatile state, which calls see, and a
+// durable one. A crash builds the file system of the next life from the durable state and some of
+// the unsynced changes. The crashed life keeps the old one.
+type fileSystem struct {
+	mu   sync.Mutex
+	root *inode
+	logs *inode // a directory outside the tree, whose entries need no sync
+	// unsynced has the changes of directories that are not durable, in order.
+	unsynced []dirChange
+}
+
+func newFileSystem() *fileSystem { return &fileSystem{root: newDirectory(), logs: newDirectory()} }
+
+// inode is a file, or a directory if it has entries.
+type inode struct {
+	entries, durableEntries map[string]*inode
+
+	data, durableData []byte
+	unsynced          []fileChange
+	modified          time.Time
+	atomicSize        int // writes up to this size do not tear
+}
+
+func newDirectory() *inode {
+	return &inode{
+		entries: map[string]*inode{}, durableEntries: map[string]*inode{}, modified: time.Now(),
+	}
+}
+
+func (n *inode) isDir() bool { return n.entries != nil }
+
+// fileChange writes data at an offset. Without data it truncates the file there.
+type fileChange struct {
+	offset int
+	data   []byte
+}
+
+func (c fileChange) apply(content []byte) []byte {
+	end := c.offset + len(c.data)
+	if end > len(content) {
+		content = append(content, make([]byte, end-len(content))...)
+	}
+	if len(c.data) == 0 {
+		return content[:end]
+	}
+	copy(content[c.offset:], c.data)
+	return content
+}
+
+func (n *inode) change(c fileChange) {
+	n.data, n.unsynced, n.modified = c.apply(n.data), append(n.unsynced, c), time.Now()
+}
+
+func (n *inode) syncData() {
+	for _, c := range n.unsynced {
+		n.durableData = c.apply(n.durableData)
+	}
+	n.unsynced = nil
+}
+
+// survivingData returns the content after a crash: the durable data and a prefix of the unsynced
+// changes, the last of which may be torn at any byte.
+func (n *inode) survivingData(r *rand.Rand) []byte {
+	content, kept := slices.Clone(n.durableData), n.unsynced
+	if len(kept) == 0 {
+		return content
+	}
+	switch r.IntN(4) {
+	case 0:
+		kept = nil
+	case 1:
+	default:
+		kept = slices.Clone(kept[:1+r.IntN(len(kept))])
+		if last := &kept[len(kept)-1]; len(last.data) > n.atomicSize {
+			if last.data = last.data[:r.IntN(len(last.data))]; len(last.data) == 0 {
+				kept = kept[:len(kept)-1]
+			}
+		}
+	}
+	for _, c := range kept {
+		content = c.apply(content)
+	}
+	return content
+}
+
+// slot is a name in a directory. The zero slot is nowhere.
+type slot struct {
+	dir  *inode
+	name string
+}
+
+// dirChange moves an inode atomically. A creation comes from nowhere, and a removal goes there.
+type dirChange struct {
+	node     *inode
+	from, to slot
+}
+
+// apply makes the change in the entries that view selects, unless it depends on a change that was
+// lost. So an inode never has two names.
+func (c dirChange) apply(view func(dir *inode) map[string]*inode) {
+	if c.from.dir != nil {
+		if view(c.from.dir)[c.from.name] != c.node {
+			return
+		}
+		delete(view(c.from.dir), c.from.name)
+	} else if view(c.to.dir)[c.to.name] != nil {
+		return
+	}
+	if c.to.dir != nil {
+		view(c.to.dir)[c.to.name] = c.node
+	}
+}
+
+func (s *fileSystem) change(c dirChange) {
+	c.apply(func(dir *inode) map[string]*inode { return dir.entries })
+	s.unsynced = append(s.unsynced, c)
+}
+
+// syncDir makes the changes of a directory durable. A rename between directories is atomic, so it
+// takes along the earlier changes of the other directory.
+func (s *fileSystem) syncDir(dir *inode) {
+	dirs := map[*inode]bool{dir: true}
+	var synced, rest []dirChange
+	for _, c := range slices.Backward(s.unsynced) {
+		if !dirs[c.from.dir] && !dirs[c.to.dir] {
+			rest = append(rest, c)
+			continue
+		}
+		synced = append(synced, c)
+		dirs[c.from.dir], dirs[c.to.dir] = true, true
+		delete(dirs, nil)
+	}
+	for _, c := range slices.Backward(synced) {
+		c.apply(func(dir *inode) map[string]*inode { return dir.durableEntries })
+	}
+	slices.Reverse(rest)
+	s.unsynced = rest
+}
+
+// afterCrash returns the file system that the next life finds. None, all, or a random subset of the
+// unsynced changes of directories survive.
+func (s *fileSystem) afterCrash(r *rand.Rand) *fileSystem {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	surviving := map[*inode]map[string]*inode{}
+	view := func(dir *inode) map[string]*inode {
+		if surviving[dir] == nil {
+			surviving[dir] = maps.Clone(dir.durableEntries)
+		}
+		return surviving[dir]
+	}
+	odds := r.IntN(3)
+	for _, c := range s.unsynced {
+		if r.IntN(2) < odds {
+			c.apply(view)
+		}
+	}
+	var rebuild func(n *inode) *inode
+	rebuild = func(n *inode) *inode {
+		if !n.isDir() {
+			data := n.survivingData(r)
+			return &inode{
+				data: data, durableData: slices.Clone(data), modified: n.modified, atomicSize: n.atomicSize,
+			}
+		}
+		dir := newDirectory()
+		for _, name := range slices.Sorted(maps.Keys(view(n))) {
+			dir.entries[name] = rebuild(view(n)[name])
+		}
+		dir.durableEntries = maps.Clone(dir.entries)
+		return dir
+	}
+	return &fileSystem{root: rebuild(s.root), logs: rebuild(s.logs)}
+}
+
+// crashFileSystem decides what the next life finds. That depends on the seed and the life, and not
+// on the time, so it stays the same when the crash is moved.
+func (h *Host) crashFileSystem() {
+	next := h.fs.afterCrash(h.w.Rand(h.Name + " disk " + strconv.Itoa(h.Life)))
+	h.w.mu.Lock()
+	defer h.w.mu.Unlock()
+	h.w.fileSystems[h.Name] = next
+}

@@ -1,0 +1,261 @@
+package simtime
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// CrashMode says what happens to the goroutines of a crashed process, which Go cannot kill. In
+// every mode they are fenced off from the network and from the disk of the next life.
+type CrashMode int
+
+const (
+	// Await cancels the context, fails all calls, and restarts only after main has returned. So the
+	// lives of a process can share memory.
+	Await CrashMode = iota
+	// Abandon is Await, but the restart does not wait.
+	Abandon
+	// Freeze hides the crash from the process: its context stays, the network never answers, and
+	// disk calls succeed on a copy. So it has no reason to panic or exit. Stop crashes all processes.
+	Freeze
+)
+
+// Host is what one life of a process sees of its machine.
+type Host struct {
+	Name string
+	Life int // from 1
+
+	w        *World
+	isClient bool
+	fs       *fileSystem
+	ctx      context.Context
+	cancel   func()
+	dead     atomic.Bool
+	crashed  chan struct{} // closed when the crash is complete
+	returned chan struct{} // closed when main has returned
+
+	networkErrors, diskErrors atomic.Int64 // returned since the crash
+
+	mu        sync.Mutex
+	back      time.Time // when the next life begins
+	listeners map[int]*listener
+	conns     []*conn
+	logs      []*Log
+	dials     int
+}
+
+// Client is Process for a host that the fault "isolate" does not count as a process. The delays of
+// its connections do not depend on how many it has dialed, so its requests stay the same when some
+// are left out.
+func (w *World) Client(name string, main func(ctx context.Context, h *Host)) {
+	w.mu.Lock()
+	w.clients[name] = true
+	w.mu.Unlock()
+	w.Process(name, main)
+}
+
+// Process runs a process, and restarts it after each crash. It must return soon after its context
+// ends. If it returns before, it restarts after its next crash.
+func (w *World) Process(name string, main func(ctx context.Context, h *Host)) {
+	w.processes.Go(func() {
+		for life := 1; w.all.Err() == nil; life++ {
+			h := w.boot(name, life)
+			go func() {
+				defer close(h.returned)
+				main(h.ctx, h)
+			}()
+			select {
+			case <-h.crashed:
+				h.awaitRestart()
+			case <-w.all.Done():
+				h.shutDown()
+			}
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.hosts, name)
+	})
+}
+
+func (w *World) boot(name string, life int) *Host {
+	h := &Host{
+		Name: name, Life: life, w: w, listeners: map[int]*listener{},
+		crashed: make(chan struct{}), returned: make(chan struct{}),
+	}
+	if h.ctx, h.cancel = context.WithCancel(w.all); w.CrashMode == Freeze {
+		h.ctx = context.WithoutCancel(h.ctx)
+	}
+	w.mu.Lock()
+	if w.fileSystems[name] == nil {
+		w.fileSystems[name] = newFileSystem()
+	}
+	w.hosts[name], h.fs, h.isClient = h, w.fileSystems[name], w.clients[name]
+	h.restoreDir()
+	w.mu.Unlock()
+	if life > 1 {
+		w.trace(name, fmt.Sprintf("restarts (life %d)", life))
+	}
+	return h
+}
+
+// maxDirWait limits how long a restart waits for a life that can still write to Host.Dir.
+const maxDirWait = time.Minute
+
+// awaitRestart returns when the next life may begin.
+func (h *Host) awaitRestart() {
+	w := h.w
+	if w.CrashMode == Await {
+		<-h.returned
+	}
+	_ = sleep(w.all, time.Until(h.back))
+	if w.CrashMode != Abandon || !h.usesDir() || h.hasReturned() {
+		return
+	}
+	// Real files cannot be fenced off: both lives would write to the same paths.
+	w.mu.Lock()
+	w.lateRestarts++
+	w.mu.Unlock()
+	select {
+	case <-h.returned:
+	case <-w.all.Done():
+	case <-time.After(maxDirWait):
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.lateRestarts--
+	w.healed = max(w.healed, w.Since())
+}
+
+func (h *Host) hasReturned() bool {
+	select {
+	case <-h.returned:
+		return true
+	default:
+		return false
+	}
+}
+
+// shutDown waits for main at the end of the run. The network works for another minute, and is then
+// closed, because many programs return only when their listener fails.
+func (h *Host) shutDown() {
+	if h.w.CrashMode == Await || h.w.CrashMode == Abandon && !h.dead.Load() {
+		late := time.AfterFunc(time.Minute, func() { h.crash(0, false) })
+		<-h.returned
+		late.Stop()
+	}
+	h.crash(0, false)
+}
+
+// Stop ends all processes, and waits for them. The error names those that do not end.
+func (w *World) Stop() error {
+	w.stop()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		w.processes.Wait()
+	}()
+	select {
+	case <-ended:
+		return nil
+	case <-time.After(10 * time.Minute):
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return fmt.Errorf("still running 10 minutes after shutdown began: %s",
+		strings.Join(slices.Sorted(maps.Keys(w.hosts)), ", "))
+}
+
+// World returns the run.
+func (h *Host) World() *World { return h.w }
+
+// Random is that of World, under the name of the process.
+func (h *Host) Random(n time.Duration) time.Duration { return h.w.Random(h.Name, n) }
+
+// Crashed reports whether this life is over.
+func (h *Host) Crashed() bool { return h.dead.Load() }
+
+// Exit ends this life without a fault. The next one begins after the given time.
+func (h *Host) Exit(down time.Duration) { h.crash(down, false) }
+
+// host returns the latest life of a process, or nil.
+func (w *World) host(name string) *Host {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.hosts[name]
+}
+
+// event is World.Event, unless this life is over: it must not trigger the faults of the next one.
+func (h *Host) event(name string) {
+	if !h.dead.Load() {
+		h.w.Event(name)
+	}
+}
+
+// crash fences a life off from its disk and the network. It returns false if it was already over.
+func (h *Host) crash(down time.Duration, silent bool) bool {
+	h.mu.Lock()
+	if h.dead.Swap(true) {
+		h.mu.Unlock()
+		return false
+	}
+	h.back = time.Now().Add(down)
+	logs, conns, listeners := h.logs, h.conns, h.listeners
+	h.logs, h.conns, h.listeners = nil, nil, nil
+	h.mu.Unlock()
+	h.w.reactUntil(h.returned)
+	h.snapshotDir()
+	h.crashFileSystem()
+	for _, l := range logs {
+		l.crash()
+	}
+	for _, c := range conns {
+		c.crash(silent)
+	}
+	for _, port := range slices.Sorted(maps.Keys(listeners)) {
+		listeners[port].crash()
+	}
+	h.cancel()
+	close(h.crashed)
+	return true
+}
+
+func (h *Host) failsNetworkCall() bool { return h.failsCall(&h.networkErrors, 10_000) }
+func (h *Host) failsDiskCall() bool    { return h.failsCall(&h.diskErrors, 100) }
+
+// failsCall reports whether a call of a crashed life returns an error. An abandoned life that has
+// ignored many errors is frozen, because a retry loop without a delay would stop the clock.
+func (h *Host) failsCall(count *atomic.Int64, limit int64) bool {
+	mode := h.w.CrashMode
+	if mode == Freeze || mode == Abandon && count.Add(1) > limit {
+		return false
+	}
+	h.w.reactUntil(h.returned)
+	return true
+}
+
+// reactUntil tells World.Reacting that a crashed life runs: for this instant, and until its main
+// has returned.
+func (w *World) reactUntil(returned <-chan struct{}) {
+	if w.Reacting == nil {
+		return
+	}
+	add := func(n int) {
+		w.reactingMu.Lock()
+		defer w.reactingMu.Unlock()
+		if w.reacting += n; w.reacting == max(n, 0) {
+			w.Reacting(n > 0)
+		}
+	}
+	add(1)
+	go func() {
+		<-returned
+		time.Sleep(1)
+		add(-1)
+	}()
+}

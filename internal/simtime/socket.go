@@ -1,0 +1,236 @@
+package simtime
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// addr is PROCESS:PORT.
+type addr string
+
+func (addr) Network() string  { return "tcp" }
+func (a addr) String() string { return string(a) }
+
+// addressOf returns the address of a port. If the process is named by an IP address, it is a
+// *net.TCPAddr, because many programs expect one.
+func addressOf(process string, port int) net.Addr {
+	if ip := net.ParseIP(process); ip != nil {
+		return &net.TCPAddr{IP: ip, Port: port}
+	}
+	return addr(net.JoinHostPort(process, strconv.Itoa(port)))
+}
+
+func failed(op string, address string, err error) error {
+	return &net.OpError{Op: op, Net: "tcp", Addr: addr(address), Err: err}
+}
+
+// parseAddress splits a TCP address, and rejects every other network.
+func parseAddress(op, network, address string) (host string, port int, err error) {
+	if !slices.Contains([]string{"tcp", "tcp4", "tcp6"}, network) {
+		return "", 0, &net.OpError{Op: op, Net: network, Addr: addr(address), Err: fmt.Errorf(
+			`%w: only TCP is simulated; use "tcp"`, net.UnknownNetworkError(network))}
+	}
+	host, service, err := net.SplitHostPort(address)
+	if err == nil {
+		port, err = net.LookupPort("tcp", service)
+	}
+	return host, port, err
+}
+
+// maxBacklog is Linux's default for net.core.somaxconn.
+const maxBacklog = 4096
+
+type listener struct {
+	host    *Host
+	address net.Addr
+
+	mu              sync.Mutex
+	changed         sync.Cond
+	backlog         []*conn
+	closed, crashed bool
+}
+
+// Listen is like net.Listen. Only the port of the address matters, and port 0 means any free one.
+func (h *Host) Listen(network, address string) (net.Listener, error) {
+	_, port, err := parseAddress("listen", network, address)
+	if err != nil {
+		return nil, err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for free := 20000; port == 0; free++ {
+		if h.listeners[free] == nil {
+			port = free
+		}
+	}
+	l := &listener{host: h, address: addressOf(h.Name, port), crashed: h.dead.Load()}
+	l.changed.L = &l.mu
+	switch {
+	case l.crashed && h.failsNetworkCall():
+		return nil, failed("listen", address, syscall.ENETDOWN)
+	case l.crashed:
+	case h.listeners[port] != nil && h.listeners[port].isOpen():
+		return nil, failed("listen", address, syscall.EADDRINUSE)
+	default:
+		h.listeners[port] = l
+	}
+	return l, nil
+}
+
+func (l *listener) isOpen() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.closed && !l.crashed
+}
+
+func (l *listener) Addr() net.Addr { return l.address }
+
+// Close resets the connections that were not accepted.
+func (l *listener) Close() error {
+	l.mu.Lock()
+	backlog, wasClosed := l.backlog, l.closed
+	l.backlog, l.closed = nil, true
+	l.changed.Broadcast()
+	l.mu.Unlock()
+	if wasClosed {
+		return failed("close", l.address.String(), net.ErrClosed)
+	}
+	for _, c := range backlog {
+		l.host.forget(c)
+		c.crash(false)
+	}
+	return nil
+}
+
+func (l *listener) crash() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.backlog, l.crashed = nil, true
+	l.changed.Broadcast()
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.backlog) == 0 {
+		if l.closed || l.crashed && l.host.failsNetworkCall() {
+			return nil, failed("accept", l.address.String(), net.ErrClosed)
+		}
+		l.changed.Wait()
+	}
+	c := l.backlog[0]
+	l.backlog = l.backlog[1:]
+	return c, nil
+}
+
+// admit queues a connection for Accept, if a listener on the port has room for it.
+func (h *Host) admit(c *conn, port int) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	l := h.listeners[port]
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed || len(l.backlog) >= maxBacklog {
+		return false
+	}
+	h.conns, l.backlog = append(h.conns, c), append(l.backlog, c)
+	l.changed.Broadcast()
+	return true
+}
+
+// adopt makes a connection crash with its process. It returns false if that has crashed already.
+func (h *Host) adopt(c *conn) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.dead.Load() {
+		return false
+	}
+	h.conns = append(h.conns, c)
+	return true
+}
+
+func (h *Host) forget(c *conn) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.conns = slices.DeleteFunc(h.conns, func(o *conn) bool { return o == c })
+}
+
+// DialContext is like that of a net.Dialer. The address is PROCESS:PORT. It is the event
+// "dial A to B".
+func (h *Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	to, port, err := parseAddress("dial", network, address)
+	if err != nil {
+		return nil, err
+	}
+	c, err := h.dial(ctx, to, port)
+	if err == nil {
+		return c, nil
+	}
+	if h.dead.Load() && !h.failsNetworkCall() {
+		select {}
+	}
+	return nil, failed("dial", address, err)
+}
+
+func (h *Host) dial(ctx context.Context, to string, port int) (*conn, error) {
+	h.mu.Lock()
+	h.dials++
+	n := h.dials
+	h.mu.Unlock()
+	name := fmt.Sprintf("%s/%d/%d", h.Name, h.Life, n)
+	if h.isClient {
+		name = h.Name + ">" + to
+	}
+	h.event("dial " + h.Name + " to " + to)
+	if err := h.w.travel(ctx, name, h.Name, to); err != nil {
+		return nil, err
+	}
+	peer := h.w.host(to)
+	near, far := connect(name, h, peer, addressOf(h.Name, 30000+n), addressOf(to, port))
+	if h.dead.Load() || peer != nil && !h.adopt(near) {
+		return nil, syscall.ENETDOWN
+	}
+	admitted := peer != nil && peer.admit(far, port)
+	err := h.w.travel(ctx, name, to, h.Name)
+	switch {
+	case !admitted:
+		h.forget(near)
+		if err == nil {
+			h.w.traceMessage(h.Name, "is refused by %s:%d", to, port)
+			err = os.NewSyscallError("connect", syscall.ECONNREFUSED)
+		}
+	case err != nil:
+		near.Close()
+	}
+	return near, err
+}
+
+// travel waits as long as a packet needs from one process to another.
+func (w *World) travel(ctx context.Context, name, from, to string) error {
+	for d := w.delay(name, from, to); d > 0; d = w.retransmission(name, from, to) {
+		if err := sleep(ctx, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
