@@ -17,7 +17,7 @@ import (
 
 const (
 	mysqlLimitIdle = "set @paxoscommit_wait_timeout = @@session.wait_timeout, " +
-		"session wait_timeout = least(@@session.wait_timeout, %d)"
+		"session wait_timeout = cast(least(@@session.wait_timeout, %d) as unsigned)"
 	mysqlRestoreIdle = "set session wait_timeout = @paxoscommit_wait_timeout"
 	// maxIdleSeconds bounds the timeout if ctx does not.
 	maxIdleSeconds = 60

@@ -22,6 +22,7 @@ type proofs struct {
 	mu     sync.Mutex
 	all    map[string]proof
 	latest moment    // where the database was when this service has last looked
+	first  time.Time // when this service first looked
 	back   time.Time // when this service last saw that the database had gone back
 }
 
@@ -36,7 +37,17 @@ func (p *proofs) saw(now moment) {
 	if p.latest.wentBack(now) {
 		p.back = time.Now()
 	}
-	p.latest = now
+	if p.latest = now; p.first.IsZero() {
+		p.first = time.Now()
+	}
+}
+
+// mayHaveMissedFailover tells whether the database has failed over at some time, and this service
+// has only just begun to watch it.
+func (p *proofs) mayHaveMissedFailover(now moment) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return now.timeline > "00000001" && time.Since(p.first) < unseenTime
 }
 
 // hasGoneBack tells whether the database may lack what was prepared in the last hour.
@@ -86,10 +97,17 @@ func (p *proofs) finish(
 	ctx context.Context, w witness, name string, commit bool, then moment,
 ) error {
 	isGone, isSure, err := w.finish(ctx, name, commit)
-	if err != nil || isSure {
-		return err
+	if err == nil && isSure {
+		return nil
 	}
 	known := p.of(name)
+	if known.at == (moment{}) && then != (moment{}) { // a retry may come after the branch was dropped
+		known.at = then
+		p.note(name, known)
+	}
+	if err != nil {
+		return err
+	}
 	now, status, err := w.confirm(ctx, known.xid)
 	if then == (moment{}) || known.at.timeline != "" && !known.at.wentBack(now) {
 		then = known.at
@@ -107,6 +125,9 @@ func (p *proofs) finish(
 		// Only the service that prepared the transaction can know whether it was lost. This service must
 		// not report success in its place.
 		return p.miss(name, known, unseenTime, errUnseen)
+	case then == (moment{}) && p.mayHaveMissedFailover(now):
+		// The same, but no failover is known, so there is no alarm (mutant newcomer-says-done).
+		return p.miss(name, known, newcomerTime, nil)
 	case then.wentBack(now):
 		// If the standby had the PREPARE, an earlier COMMIT PREPARED has succeeded, and only its answer
 		// was lost with the old primary.
@@ -126,6 +147,10 @@ const othersTime = 3 * time.Second
 
 // unseenTime is the same for a service that has never seen the transaction prepared.
 const unseenTime = time.Minute
+
+// newcomerTime is how long a service that has just started lets the one that prepared a transaction
+// go first.
+const newcomerTime = 10 * time.Second
 
 // errUnseen is errFailover from such a service.
 var errUnseen = fmt.Errorf("%w (this service has never seen the branch)", errFailover)

@@ -98,6 +98,30 @@ func TestStandbyThatIsAway(t *testing.T) {
 	}))
 }
 
+// TestNewServiceLetsOwnerReportLoss: it has started after the failover, so it cannot know of it.
+func TestNewServiceLetsOwnerReportLoss(t *testing.T) {
+	require.NoError(t, simtime.Run(t, func(t *testing.T) {
+		s, stop := newSimSubject(false)
+		const name = "px1_conform_a"
+		b := preparedAdd(t, s, "a")
+		s.simDB.mu.Lock()
+		s.takeOver(0)
+		s.simDB.mu.Unlock()
+		newcomer := newSimPool(s.simDB, s.h, 2)
+		require.NoError(t, newcomer.checkRecovery(limited(t), false))
+		require.Error(t, b.finish(limited(t), true))
+		require.Error(t, newcomer.finish(limited(t), name, true))
+		time.Sleep(othersTime)
+		require.Error(t, newcomer.finish(limited(t), name, true))
+		require.ErrorIs(t, s.finish(limited(t), name, true), errFailover, "also without its branch")
+		time.Sleep(newcomerTime)
+		require.NoError(t, newcomer.finish(limited(t), name, true))
+		newcomer.end()
+		newcomer.close()
+		require.NoError(t, stop())
+	}))
+}
+
 // TestBranchThatSurvivedFailoverIsNotReportedLost: a service has seen it prepared, and another one
 // commits it on the new primary.
 func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
