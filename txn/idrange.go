@@ -152,8 +152,9 @@ func (c *serverless) leaveOpen(core.TxID) bool { return false }
 // writeRange records a new range. The ID is random, because a database that is restored from a
 // backup would repeat the values of a counter.
 //
-// A row that exists already is never adopted. It belongs to another client, or to an earlier attempt
-// whose answer was lost, and then its minute began with that attempt (mutant range-adopted).
+// A row that exists already is never adopted. It belongs to another client, or to an earlier
+// attempt whose answer was lost, and then its minute began with that attempt (mutant
+// range-adopted).
 func (c *serverless) writeRange(
 	ctx context.Context, p *pendingRange, members core.Set,
 ) (r idRange, err error) {

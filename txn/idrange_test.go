@@ -122,3 +122,16 @@ func TestIDRangeWithLostAnswerIsNotAdopted(t *testing.T) {
 		require.Len(t, w.ranges, 2)
 	})
 }
+
+// TestFullIDRangeGivesNoMoreIDs: the renewal in the background has not finished.
+func TestFullIDRangeGivesNoMoreIDs(t *testing.T) {
+	runRecoveryLab(t, false, func(t *testing.T, l *recoveryLab) {
+		var w rangeWrites
+		client := l.open(w.watch)
+		w.take(t, client)
+		client.serverless.sourceOf(core.FullSet(2)).seq = maxSeq - 1
+		require.Zero(t, w.take(t, client))
+		require.NotZero(t, w.take(t, client))
+		require.Len(t, w.ranges, 2)
+	})
+}

@@ -8,16 +8,16 @@ import (
 )
 
 // In Paxos Commit mode the resource managers can hear of one of this client's transactions outside
-// of its Commit: before it, if a service has asked for the outcome, and after it, if a recovery scan
-// has listed a branch just before it was resolved.
+// of its Commit: before it, if a service has asked for the outcome, and after it, if a recovery
+// scan has listed a branch just before it was resolved.
 
 var errAskedEarly = errors.New("its outcome was asked for before Commit, so the servers aborted it")
 
 // requestPrepare asks a resource manager to prepare its branch.
 //
 // The resource manager ignores that if the servers have begun to decide the transaction. Then the
-// branch is never prepared, so no vote for it can be "prepared", and the outcome is an abort (mutant
-// overtaken-commit-waits).
+// branch is never prepared, so no vote for it can be "prepared", and the outcome is an abort
+// (mutant overtaken-commit-waits).
 func (c *served) requestPrepare(t *Tx, rm uint8) {
 	p := branchID{t.id, rm}
 	wasBusy := c.busy[p]

@@ -80,9 +80,9 @@ func (p *proofs) note(name string, known proof) {
 	p.all[name] = known
 }
 
-// sawPrepared notes that a transaction was listed at a moment, which is therefore after its PREPARE.
-// A sighting after a failover replaces the proof, because the transaction has survived that failover
-// (mutant proof-stays-stale).
+// sawPrepared notes that a transaction was listed at a moment, which is therefore after its
+// PREPARE. A sighting after a failover replaces the proof, because the transaction has survived
+// that failover (mutant proof-stays-stale).
 func (p *proofs) sawPrepared(name, xid string, now moment) {
 	if known := p.of(name); known.at == (moment{}) || known.xid != xid || known.at.wentBack(now) {
 		now.prepared, now.since = now.position, time.Now()

@@ -186,8 +186,8 @@ func runVictim(b *testing.B, fields []string) {
 	group.Wait()
 }
 
-// BenchmarkRecovery measures the recovery of orphans at a round trip of 10 ms. Meanwhile one service
-// calls Begin every 200 ms, each time with an expired ID range.
+// BenchmarkRecovery measures the recovery of orphans at a round trip of 10 ms. Meanwhile one
+// service calls Begin every 200 ms, each time with an expired ID range.
 func BenchmarkRecovery(b *testing.B) {
 	if text := os.Getenv(victimVariable); text != "" {
 		runVictim(b, strings.Fields(text))
@@ -279,8 +279,8 @@ func BenchmarkIdleService(b *testing.B) {
 	}
 }
 
-// BenchmarkMultixacts runs 32 transactions at a time, with one ID range for all or for each. It also
-// counts the requests that delete a range and its marker row.
+// BenchmarkMultixacts runs 32 transactions at a time, with one ID range for all or for each. It
+// also counts the requests that delete a range and its marker row.
 func BenchmarkMultixacts(b *testing.B) {
 	const workers, each = 32, 50
 	for _, ranges := range []int{1, workers} {

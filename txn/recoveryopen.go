@@ -12,8 +12,8 @@ import (
 )
 
 // The recovery scan acts on what this process has watched for Config.Grace, and garbage collection
-// begins within two hours. A command or a function ends before either, so in last-resource mode Open
-// does a bounded share of both.
+// begins within two hours. A command or a function ends before either, so in last-resource mode
+// Open does a bounded share of both.
 
 const (
 	// openBranches is how many branches Open resolves in each database.
@@ -78,7 +78,8 @@ func (c *serverless) resolveOrphans(ctx context.Context, rm uint8) error {
 		return failed
 	}
 	// See leavingTime for what an earlier XA COMMIT can do (mutant open-ignores-leaving-time).
-	if decided, err = c.stillPrepared(ctx, rm, decided, listed.Add(decided[0].quarantine)); err != nil {
+	decided, err = c.stillPrepared(ctx, rm, decided, listed.Add(decided[0].quarantine))
+	if err != nil {
 		return err
 	}
 	var ids []string

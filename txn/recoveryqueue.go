@@ -2,15 +2,25 @@ package txn
 
 import "time"
 
-// Invariant: in each database at most one job runs for the branches of other services. These jobs
-// share the recovery connection with Begin, Outcome and the scan, which therefore wait for one job
-// at most. A job's timeout starts when it leaves the queue. Otherwise 500 orphaned transactions
-// block Begin for seconds, and jobs expire in mid-statement (mutant recovery-unbounded).
+// Invariant: a database runs no more jobs for the branches of other services than it has recovery
+// connections. Begin, Outcome and the scan share these, and therefore wait for one job at most. A
+// job's timeout starts when it leaves the queue. Otherwise 500 orphaned transactions block Begin
+// for seconds, and jobs expire in mid-statement (mutant recovery-unbounded).
+
+// pgxRecoveryConns is the size of the pool that a client opens beside a pgxpool.Pool.
+const pgxRecoveryConns = 2
+
+func recoveryConns(db Database) int {
+	if _, ok := db.(*Postgres); ok {
+		return pgxRecoveryConns
+	}
+	return 1
+}
 
 // recoveryState is what a client knows about recovery in one database. Client.mu guards it.
 type recoveryState struct {
-	queue     []*job // Client.busy allows one for each branch
-	isWorking bool
+	queue   []*job // Client.busy allows one for each branch
+	workers int
 
 	lastScan time.Time
 	scanErr  error                // of the latest scan
@@ -22,10 +32,10 @@ type recoveryState struct {
 func (c *Client) enqueue(j *job) {
 	r := c.recovery[j.m.To.ID]
 	r.queue = append(r.queue, j)
-	if r.isWorking {
+	if r.workers == recoveryConns(j.db) {
 		return
 	}
-	r.isWorking = true
+	r.workers++
 	c.running.Go(func() {
 		for j := c.dequeue(r); j != nil; j = c.dequeue(r) {
 			for j != nil {
@@ -48,7 +58,8 @@ func (c *Client) dequeue(r *recoveryState) *job {
 		delete(c.busy, branchID{j.m.Tx, j.m.To.ID})
 		c.dropIfOver(j.m.Tx)
 	}
-	r.queue, r.isWorking = nil, false
+	r.queue = nil
+	r.workers--
 	return nil
 }
 
@@ -57,7 +68,7 @@ func (c *Client) isRecovering() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range c.recovery {
-		if r.isWorking {
+		if r.workers > 0 {
 			return true
 		}
 	}

@@ -53,7 +53,9 @@ func (s *shelf) finish(_ context.Context, name string, commit bool) error {
 	return nil
 }
 
-func (s *shelf) prepared(_ context.Context, age time.Duration, prefixes ...string) ([]string, error) {
+func (s *shelf) prepared(
+	_ context.Context, age time.Duration, prefixes ...string,
+) ([]string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.seen.old(slices.Collect(maps.Keys(s.held)), age, prefixes), nil

@@ -250,9 +250,11 @@ func TestOpenResolvesOrphans(t *testing.T) {
 		age, clockJump       time.Duration
 		want                 states
 	}{
-		"young":   {committed: 2, undecided: 2, want: states{"committed": 2, "prepared": 2}},
-		"almost":  {undecided: 1, age: grace - 200*time.Millisecond, want: states{"prepared": 1}},
-		"old":     {committed: 1, undecided: 2, age: grace, want: states{"committed": 1, "rolled back": 2}},
+		"young":  {committed: 2, undecided: 2, want: states{"committed": 2, "prepared": 2}},
+		"almost": {undecided: 1, age: grace - 200*time.Millisecond, want: states{"prepared": 1}},
+		"old": {
+			committed: 1, undecided: 2, age: grace, want: states{"committed": 1, "rolled back": 2},
+		},
 		"bounded": {committed: 40, want: states{"committed": openBranches, "prepared": 8}},
 		"clock jumps ahead": {
 			committed: 1, undecided: 1, clockJump: time.Hour, want: states{"committed": 1, "rolled back": 1},
@@ -320,7 +322,9 @@ func TestOpenDoesNotWaitForHealthyBranches(t *testing.T) {
 func TestStatsShowFailingScans(t *testing.T) {
 	runRecoveryLab(t, false, func(t *testing.T, l *recoveryLab) {
 		client := l.open()
-		healthy := func(d DatabaseStats) bool { return d.Err == nil && time.Since(d.LastScan) < time.Second }
+		healthy := func(d DatabaseStats) bool {
+			return d.Err == nil && time.Since(d.LastScan) < time.Second
+		}
 		require.True(t, healthy(client.Stats().Databases()[0]), "Open has scanned")
 		l.w.Begin(simtime.Fault{Kind: "crash", Who: []string{"db1"}, For: 20 * time.Second})
 		time.Sleep(15 * time.Second)

@@ -16,8 +16,8 @@ type Stats struct {
 	// outcome, with SQL. The log has the ids. Some cases stay unnoticed, above all in MariaDB.
 	ByHand uint64
 	// MaybeLost counts heuristic hazards: branches of committed transactions that a failover or a
-	// restore may have lost. Only the data can tell. Like ByHand it includes the transactions that this
-	// client has recovered, while Lost counts its own calls of Commit in either case.
+	// restore may have lost. Only the data can tell. Like ByHand it includes the transactions that
+	// this client has recovered, while Lost counts its own calls of Commit in either case.
 	MaybeLost uint64
 	// Prepared is how many parts of transactions had been prepared for longer than Config.Grace when
 	// this client last looked. Oldest is for how long the client has seen the oldest of them.
@@ -33,8 +33,8 @@ type Stats struct {
 // DatabaseStats is the state of recovery in one database.
 type DatabaseStats struct {
 	Number int
-	// LastScan is when a recovery scan last succeeded, or zero if none has. Scans run four to six times
-	// in each Config.Grace. While they fail, Stats.Prepared may be too low.
+	// LastScan is when a recovery scan last succeeded, or zero if none has. Scans run four to six
+	// times in each Config.Grace. While they fail, Stats.Prepared may be too low.
 	LastScan time.Time
 	// Err is why the statements of recovery fail, or why the latest scan has. Otherwise it is nil.
 	Err error
