@@ -43,6 +43,9 @@ type moment struct {
 	since    time.Time
 }
 
+// firstTimeline is that of a PostgreSQL that has never failed over.
+const firstTimeline = "00000001"
+
 // wentBack tells whether a database that is at now may have lost what it had at m.
 func (m moment) wentBack(now moment) bool {
 	return m.timeline != "" && now.timeline != "" &&

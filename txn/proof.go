@@ -47,7 +47,7 @@ func (p *proofs) saw(now moment) {
 func (p *proofs) mayHaveMissedFailover(now moment) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return now.timeline > "00000001" && time.Since(p.first) < unseenTime
+	return now.timeline > firstTimeline && time.Since(p.first) < unseenTime
 }
 
 // hasGoneBack tells whether the database may lack what was prepared in the last hour.

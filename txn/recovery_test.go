@@ -255,6 +255,27 @@ func TestIdleScanTakesOneRequest(t *testing.T) {
 	})
 }
 
+// TestAbortRecordIsCommitted: the application has left a transaction open in the pool. An abort
+// record that is rolled back later would fence nothing.
+func TestAbortRecordIsCommitted(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	a := newAccount(t, 1, "mysql")
+	a = a.connect(t, 1, a.url("completion_type=CHAIN"))
+	defer a.close()
+	m := a.Database.(*MariaSQL)
+	require.NoError(t, m.addSource(limited(t), sourceRow{id: 7, cluster: "shop"}))
+	for seq, isMySQL := range []bool{true, a.isMySQL()} {
+		m.isMySQL = isMySQL
+		_, err := m.query(limited(t), "begin")
+		require.NoError(t, err)
+		v, err := m.decided(limited(t), txOf(7, int64(seq)), true)
+		require.NoError(t, err)
+		require.Equal(t, core.Aborted, v)
+		require.Equal(t, fmt.Sprint(seq+1), a.value(t, "select count(*) from paxoscommit.decision"))
+	}
+}
+
 func TestExistingIDRangeIsReported(t *testing.T) {
 	t.Parallel()
 	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {

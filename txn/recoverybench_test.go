@@ -319,7 +319,7 @@ func BenchmarkMultixacts(b *testing.B) {
 // BenchmarkServerGrowth measures what a server keeps on disk for each Open with one transaction.
 func BenchmarkServerGrowth(b *testing.B) {
 	const opens = 1000
-	c, first, second := withoutServers(b), &quick{n: 1}, &quick{n: 2}
+	c, first, second := withoutServers(b), newShelf(1), newShelf(2)
 	c.keep, c.logSize = 1, 4096 // so that outcomes do not count, and the log is compacted
 	c.startAll()
 	size := func() int64 { return logSize(b, c.data+"/1") + logSize(b, c.data+"/1/servers") }

@@ -52,7 +52,7 @@ func (c *Client) dequeue(r *recoveryState) *job {
 	for len(r.queue) > 0 {
 		j := r.queue[0]
 		r.queue = r.queue[1:]
-		if !c.closed {
+		if !c.closed && !c.hasEnded() {
 			return j
 		}
 		delete(c.busy, branchID{j.m.Tx, j.m.To.ID})

@@ -73,8 +73,14 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 	}
 	op.from, op.to = saw[0], saw[0]+1
 	pending := c.record.Call(c.id, op)
+	isAborted := q.kind == "early" && errors.Is(c.ask(ctx, tx.ID(), nil), ErrAborted)
+	if isAborted {
+		c.count("asked early")
+	}
 	err = c.commit(ctx, tx, q)
 	switch {
+	case err == nil && isAborted:
+		c.fail("an outcome is final", "%v: committed after Outcome has said aborted", q)
 	case err == nil && (q.kind == "stale" || q.kind == "regret"):
 		c.fail("refusals count", "%v: committed, although a database has refused", q)
 	case err == nil && saw[0] != saw[1] && !c.hasLost(op.row):

@@ -60,6 +60,7 @@ var simKinds = []string{
 	"one",     // adds 1 in the first database, and does not use the other one
 	"finally", // a move whose second part is in Tx.Finally
 	"regret",  // the same, but that function fails after its write
+	"early",   // a move whose outcome is asked for before its Commit
 }
 
 func drawSimPlan(seed uint64) simPlan {

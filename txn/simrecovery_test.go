@@ -356,6 +356,6 @@ func TestIdleScanRate(t *testing.T) {
 		l.open()
 		before := l.requests()
 		time.Sleep(100 * time.Second)
-		require.InDelta(t, 1.7, float64(l.requests()-before)/100/2, 0.1, "a second and database")
+		require.InDelta(t, 1.55, float64(l.requests()-before)/100/2, 0.1, "a second and database")
 	})
 }

@@ -88,6 +88,9 @@ func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atom
 			return fmt.Sprint(n, " sessions")
 		}
 		n := len(c.txs) + len(c.busy)
+		if r.dbs[r.postgres()].now().timeline == firstTimeline { // see unseenTime
+			n += len(c.timers)
+		}
 		if s, ok := c.way.(*served); ok {
 			if s.life.silent != 0 {
 				return fmt.Sprint("no help of servers ", numbers(s.life.silent))

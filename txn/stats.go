@@ -33,7 +33,7 @@ type Stats struct {
 // DatabaseStats is the state of recovery in one database.
 type DatabaseStats struct {
 	Number int
-	// LastScan is when a recovery scan last succeeded, or zero if none has. Scans run four to six
+	// LastScan is when a recovery scan last succeeded, or zero if none has. Scans run four or five
 	// times in each Config.Grace. While they fail, Stats.Prepared may be too low.
 	LastScan time.Time
 	// Err is why the statements of recovery fail, or why the latest scan has. Otherwise it is nil.

@@ -28,6 +28,7 @@ create table paxoscommit.source (
     begun   timestamp not null default current_timestamp
 ) engine = InnoDB;
 
+-- Never delete these rows by hand: recovery would roll back half of a committed transaction.
 create table paxoscommit.decision (
     source    bigint,
     seq       int,

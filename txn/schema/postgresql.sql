@@ -26,6 +26,7 @@ create table paxoscommit.source (
     begun   timestamptz not null default now()
 );
 
+-- Never delete these rows by hand: recovery would roll back half of a committed transaction.
 create table paxoscommit.decision (
     source    bigint,
     seq       int,
