@@ -12,7 +12,9 @@ import (
 
 // watch sets a finalizer that rolls the transaction back if the service drops the Tx without ending
 // it. Otherwise the databases would keep its locks until the process ends, and the pools would lose
-// its sessions. In a quiet service the garbage collector can need two minutes to notice.
+// its sessions. In a quiet service the garbage collector can need two minutes to notice. It never
+// does if the function of Finally refers to the Tx, because that cycle keeps the finalizer from
+// running.
 func (t *Tx) watch() {
 	var caller [1]uintptr
 	runtime.Callers(3, caller[:]) // of Begin
