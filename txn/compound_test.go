@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCompoundPrepareIsDurable: a branch that MariaDB has prepared inside a compound statement is in
-// the binary log, and survives a kill.
+// TestCompoundPrepareIsDurable: a branch that MariaDB has prepared inside a compound statement is
+// in the binary log, and survives a kill.
 func TestCompoundPrepareIsDurable(t *testing.T) {
 	t.Parallel()
 	skipShort(t)

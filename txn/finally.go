@@ -24,8 +24,8 @@ import (
 // in later attempts of Do.
 //
 // In either case the other branches end before f runs: their handles return errors, and asking for
-// one aborts the transaction. Finally returns an error, and the transaction can only abort, if db is
-// not part of it or Finally was called before.
+// one aborts the transaction. Finally returns an error, and the transaction can only abort, if db
+// is not part of it or Finally was called before.
 func (t *Tx) Finally(db Database, f func(ctx context.Context) error) error {
 	var err error
 	switch {
@@ -131,8 +131,9 @@ func (t *Tx) canOverlap() bool {
 	return t.withActivity(others, written) != 0
 }
 
-// commitOverlapped starts the protocol, and runs f meanwhile. To the state machine the last resource
-// is merely slow. If recovery aborts the transaction first, its abort record fences the decision.
+// commitOverlapped starts the protocol, and runs f meanwhile. To the state machine the last
+// resource is merely slow. If recovery aborts the transaction first, its abort record fences the
+// decision.
 func (t *Tx) commitOverlapped(ctx context.Context) error {
 	last := t.branches[t.final.in.First()]
 	last.loan = &loan{returned: make(chan struct{}), veto: aborted(errFinallyPanicked)}

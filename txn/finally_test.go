@@ -107,8 +107,8 @@ func TestFinallyAbortsIfAnotherRefuses(t *testing.T) {
 	d.holds(t, 0, 0)
 }
 
-// TestFinallyDoesNotOverlapNeedlessly: a reader need not prepare, and an exposed connection must not
-// while f could use it. A handle from before is refused all the same.
+// TestFinallyDoesNotOverlapNeedlessly: a reader need not prepare, and an exposed connection must
+// not while f could use it. A handle from before is refused all the same.
 func TestFinallyDoesNotOverlapNeedlessly(t *testing.T) {
 	t.Parallel()
 	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)

@@ -54,8 +54,8 @@ func commitMethods(t testing.TB, n *slowNetwork, pools [2]*pgxpool.Pool) []commi
 	}
 }
 
-// byHand sends BEGIN together with each update, as the package does, and then calls commit. Its send
-// runs a statement in both databases.
+// byHand sends BEGIN together with each update, as the package does, and then calls commit. Its
+// send runs a statement in both databases.
 func byHand(
 	pools [2]*pgxpool.Pool, isParallel bool, commit func(send func(string) error, xid string) error,
 ) func(context.Context, [2]int) error {

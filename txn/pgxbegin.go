@@ -19,8 +19,8 @@ func (t *postgresTx) canBeginWithExec(sql string, args []any) bool {
 		(t.lockLimit.millis == 0 || t.markParsed(sql))
 }
 
-// canBeginWithQuery tells the same for Query and QueryRow. Setting the lock timeout in a batch takes
-// the snapshot, which must not precede a statement such as LOCK TABLE.
+// canBeginWithQuery tells the same for Query and QueryRow. Setting the lock timeout in a batch
+// takes the snapshot, which must not precede a statement such as LOCK TABLE.
 func (t *postgresTx) canBeginWithQuery(sql string, args []any) bool {
 	return t.in == nil && !hasQueryOption(args) &&
 		(isWrite(sql) || startsWithKeyword(sql, "select", "with")) && t.markParsed(sql)

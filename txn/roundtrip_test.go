@@ -16,7 +16,8 @@ import (
 
 // These tests pin the round trips on the critical path, with warm connections.
 
-// behind returns the same database behind the network. Its driver sends arguments in one round trip.
+// behind returns the same database behind the network. Its driver sends arguments in one round
+// trip.
 func (a *account) behind(t *testing.T, n *slowNetwork) *account {
 	url := a.urlVia(n.proxy(t, fmt.Sprint("database ", a.number()), a.server.Address()))
 	url += map[string]string{
@@ -183,8 +184,8 @@ func (d *duo) doShapes(ctx context.Context, work []string) error {
 	})
 }
 
-// TestRoundTripsOfCommitMethods has the counts of docs/transactions-compared.md. A row is locked from
-// the first request to its database until the last one.
+// TestRoundTripsOfCommitMethods has the counts of docs/transactions-compared.md. A row is locked
+// from the first request to its database until the last one.
 func TestRoundTripsOfCommitMethods(t *testing.T) {
 	t.Parallel()
 	var n slowNetwork

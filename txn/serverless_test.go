@@ -268,8 +268,8 @@ func TestDeciderIsDown(t *testing.T) {
 	}
 }
 
-// blockDecisions makes decisions wait in a PostgreSQL until it is killed. The result reports whether
-// n of them do.
+// blockDecisions makes decisions wait in a PostgreSQL until it is killed. The result reports
+// whether n of them do.
 func blockDecisions(t *testing.T, s *subject, n int) func() bool {
 	blocker, err := s.direct.BeginTx(t.Context(), nil)
 	require.NoError(t, err)
