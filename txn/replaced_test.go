@@ -305,7 +305,17 @@ func TestForgottenAfterAReplacement(t *testing.T) {
 		defer client.mu.Unlock()
 		return link.Source(unused.id) != client.way.(*served).life.source
 	}, time.Minute, 10*time.Millisecond)
-	unused.Rollback() // the servers never hear of it
+	unused.Rollback()               // the servers never hear of it
+	for _, i := range []int{1, 2} { // an idle server would keep the old vote, if it ever got one
+		cluster.stops[i]()
+		for range 15 {
+			tx, err := client.Begin(limited(t), a, b)
+			require.NoError(t, err)
+			require.NoError(t, tx.Commit(limited(t)))
+		}
+		cluster.replace(i, false)
+		finishMany(t, client, 0)
+	}
 	finishMany(t, client, 30, a, b)
 	for i := range cluster.stops { // they forget what only their memory has
 		cluster.replace(i, false)
