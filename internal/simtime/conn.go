@@ -269,8 +269,7 @@ func (c *conn) tear() {
 	c.inFlight = c.inFlight[:1]
 }
 
-// send puts a segment in flight. It arrives strictly after those before it. Nothing follows a
-// reset.
+// send puts a segment in flight. It arrives strictly after those before it. Nothing follows a reset.
 func (c *conn) send(s segment) {
 	if c.rstSent {
 		return
