@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -25,6 +26,34 @@ func TestEarlyBeginIsUndoneIfUnused(t *testing.T) {
 			}), result)
 		}
 		d.holds(t, 1, -1)
+	})
+}
+
+// TestEveryHandleUsesEarlyBegunBranch: none may leave it for unused, which would be rolled back.
+func TestEveryHandleUsesEarlyBegunBranch(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, postgresDrivers[1:], func(t *testing.T, driver string) {
+		d := openDuo(withoutServers(t), newAccount(t, 1, driver), newAccount(t, 2, driver))
+		ctx, commits := limited(t), 0
+		for name, handle := range map[string]func(*Tx) querier{
+			"In":  func(tx *Tx) querier { return d.a.in(tx) },
+			"SQL": func(tx *Tx) querier { return d.a.std().SQL(tx) },
+			"DB":  func(tx *Tx) querier { return d.a.std().DB(tx) },
+			"Conn": func(tx *Tx) querier {
+				conn, err := d.a.in(tx).Conn(ctx)
+				require.NoError(t, err)
+				return conn
+			},
+		} {
+			for _, result := range []error{errGaveUp, nil} {
+				require.ErrorIs(t, d.Do(ctx, d.both, func(tx *Tx) error {
+					_, err := handle(tx).ExecContext(ctx, addOne, 1)
+					return errors.Join(err, d.b.change(ctx, tx, 1, -1), result)
+				}), result, name)
+			}
+			commits++
+			d.holds(t, commits, -commits)
+		}
 	})
 }
 
@@ -53,6 +82,9 @@ func TestQueryWithBeginFreesConnection(t *testing.T) {
 		"no row": func(in pgx.Tx) {
 			require.ErrorIs(t, in.QueryRow(ctx, query, 3).Scan(new(int)), pgx.ErrNoRows)
 		},
+		"argument out of range": func(in pgx.Tx) {
+			require.ErrorContains(t, in.QueryRow(ctx, query, int64(1)<<40).Scan(new(int)), "encode")
+		},
 		"options": func(in pgx.Tx) {
 			require.NoError(t, in.QueryRow(ctx, "select @n::int", pgx.NamedArgs{"n": 1},
 				pgx.QueryExecModeExec).Scan(new(int)))
@@ -66,7 +98,7 @@ func TestQueryWithBeginFreesConnection(t *testing.T) {
 			}), result, name)
 		}
 	}
-	require.Equal(t, 10, a.sum(t))
+	require.Equal(t, 12, a.sum(t))
 }
 
 // TestQueryWithBeginFailsAsPlainQuery: the error comes from the rows, and aborts the transaction.

@@ -1,11 +1,16 @@
 package txn
 
 import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
 	"errors"
+	"strings"
 	"testing"
 
 	"paxoscommit/internal/servers"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 )
 
@@ -42,4 +47,48 @@ func TestCompoundPrepareIsDurable(t *testing.T) {
 	require.Contains(t, events, "XA_prepare")
 	a.admin(t, "xa commit 'compound'")
 	require.Equal(t, "1", a.value(t, "select n from things"))
+}
+
+// TestErrorAfterCompoundCommitIsNoAbort: an interruption may hit the compound statement after its
+// XA COMMIT. Only a rollback that succeeds proves an abort.
+func TestErrorAfterCompoundCommitIsNoAbort(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	a, ctx := newAccount(t, 1, "mysql"), limited(t)
+	connector, err := mysql.MySQLDriver{}.OpenConnector(a.url())
+	require.NoError(t, err)
+	db := sql.OpenDB(interruptingConnector{connector})
+	defer db.Close()
+	m := MariaDB(1, db)
+	m.isMySQL = a.isMySQL()
+	b, err := m.begin(ctx, "interrupted")
+	require.NoError(t, err)
+	_, err = b.(*MariaTx).ExecContext(ctx, "update things set n = 1 where id = 1")
+	require.NoError(t, err)
+	err = b.commit(ctx)
+	require.Error(t, err)
+	require.False(t, isRefused(err))
+	require.Equal(t, 1, a.sum(t))
+}
+
+// interruptingConnector reports an interruption after each one-phase commit.
+type interruptingConnector struct{ driver.Connector }
+
+func (c interruptingConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	return interruptingConn{conn}, err
+}
+
+type interruptingConn struct{ driver.Conn }
+
+func (c interruptingConn) Raw() driver.Conn { return c.Conn }
+
+func (c interruptingConn) ExecContext(
+	ctx context.Context, query string, args []driver.NamedValue,
+) (driver.Result, error) {
+	result, err := c.Conn.(driver.ExecerContext).ExecContext(ctx, query, args)
+	if err == nil && strings.Contains(query, "ONE PHASE") {
+		err = &mysql.MySQLError{Number: 1317, Message: "Query execution was interrupted"}
+	}
+	return result, err
 }

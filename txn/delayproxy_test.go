@@ -171,15 +171,15 @@ func (n *slowNetwork) record(f func()) *exchangeTrace {
 // returns its trace. run performs the operation once, and traces it with record.
 //
 // A busy machine or background traffic can raise a count, but never lower it. So a count that is
-// too high is taken again with a longer delay, and one that is too low fails at once.
+// too high is taken again with another delay, and one that is too low fails at once.
 func (n *slowNetwork) requireRounds(
 	t testing.TB, want int, run func() *exchangeTrace,
 ) *exchangeTrace {
 	t.Helper()
 	defer n.setRTT(time.Duration(n.rtt.Load()))
 	deadline := time.Now().Add(patience)
-	for rtt := 2 * time.Millisecond; ; rtt = min(2*rtt, time.Second/4) {
-		n.setRTT(rtt)
+	for try := 0; ; try++ {
+		n.setRTT(2 * time.Millisecond << (try % 7)) // in cycles, because a long run meets more timers
 		if trace := run(); trace.rounds <= want || time.Now().After(deadline) {
 			require.Equal(t, want, trace.rounds, "round trips on the critical path:\n%v", trace)
 			return trace

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,40 +11,59 @@ import (
 	"paxoscommit/core"
 )
 
-// Finally registers the last statements of the transaction, which use only db. Commit, or Do, calls
-// f; Rollback does not. If f returns an error or panics, the transaction aborts, and Commit returns
-// ErrAborted together with that error.
+// Finally registers the last statements of the transaction, which use only db. Commit calls f, in
+// Do after that function has returned. Unlike a deferred call, f does not run on a rollback. If f
+// returns an error, Commit returns ErrAborted together with it. A panic aborts too, and continues.
 //
-// If db is the last resource, f runs while the other databases prepare. That saves one round trip,
-// and a row that f writes stays locked for one round trip instead of two. db then counts as
-// written, and f's context ends after Config.Grace: f must use it, because the others hold their
-// locks until f returns. If f fails that late, Do tries again.
+// If db is the last resource, f overlaps with the prepares of the other databases. That saves one
+// round trip, and a row that f writes stays locked for one round trip instead of two. Then:
 //
-// Otherwise f runs before any database prepares, with the context of Commit. That is the case with
-// servers, if no other database is known to be written, after In(tx).Conn of another database, and
-// in later attempts of Do.
+//   - f must end within Config.Grace, lock waits included, and use its context, because the others
+//     are prepared. Otherwise the transaction aborts, and Do tries again without overlap.
+//   - db counts as written, so it must not be read-only.
+//   - Another database that is a MariaDB may release its shared locks before f has taken its own.
+//     Use SELECT FOR UPDATE there, or the level serializable.
 //
-// In either case the other branches end before f runs: their handles return errors, and asking for
-// one aborts the transaction. Finally returns an error, and the transaction can only abort, if db
-// is not part of it or Finally was called before.
+// There is no overlap with servers, if no other database is known to be written, or after
+// In(tx).Conn of another one. f then runs before any prepare, with the context of Commit.
+//
+// In either case the other branches end before f runs. Asking for one, or a call on what In has
+// returned for it, aborts the transaction. Their other handles return errors.
+//
+// Finally returns an error, and the transaction can only abort, if db is not part of it or Finally
+// was called before.
 func (t *Tx) Finally(db Database, f func(ctx context.Context) error) error {
 	var err error
 	switch {
 	case t.over && !t.final.isRunning():
 		return errOver
 	case db == nil || f == nil:
-		err = errors.New("txn: Finally needs a database and a function")
-	case !t.has(bare(db)):
-		err = fmt.Errorf("txn: Finally names database %d, which is not part of the transaction: "+
-			"name it in Begin or Do", db.number())
+		err = errors.New("a call of Finally needs a database and a function")
+	case db != bare(db):
+		err = errors.New("a call of Finally has an isolation level: that is for Begin and Do")
+	case !t.has(db):
+		err = fmt.Errorf("database %d of Finally is not part of the transaction: name it in Begin or Do",
+			db.number())
 	case t.final.f != nil:
-		err = errors.New("txn: Finally was called twice: put all last statements into one function")
+		err = errors.New("the method Finally was called twice: put all last statements into one function")
 	default:
 		t.final.f, t.final.in = f, core.SetOf(uint8(db.number()))
+		return nil
 	}
 	t.final.forbid(err)
-	return err
+	return fmt.Errorf("txn: %w", err)
 }
+
+// guardedBranch is a branch whose handles can outlive its seal.
+type guardedBranch interface {
+	activity() activity
+	// isExposed reports whether the application has the connection itself, which no gate guards.
+	isExposed() bool
+	// hasRefusedCall reports whether a handle was used after seal. It may be called at any time.
+	hasRefusedCall() bool
+}
+
+var _ = []guardedBranch{(*postgresTx)(nil), (*PostgresTx)(nil), (*MariaTx)(nil)}
 
 // finalWork is what Finally has registered.
 type finalWork struct {
@@ -57,12 +77,8 @@ type finalWork struct {
 
 func (w *finalWork) isRunning() bool { return w.running.Load() }
 
-// forbid makes the transaction abort with err, unless that is nil.
-func (w *finalWork) forbid(err error) {
-	if err != nil {
-		w.misuse.CompareAndSwap(nil, &err)
-	}
-}
+// forbid makes the transaction abort with err.
+func (w *finalWork) forbid(err error) { w.misuse.CompareAndSwap(nil, &err) }
 
 func (w *finalWork) err() error {
 	if err := w.misuse.Load(); err != nil {
@@ -71,11 +87,11 @@ func (w *finalWork) err() error {
 	return nil
 }
 
-// noteHandle is called when the application asks for a handle. f could hide the errors of an ended
-// branch, and the transaction would commit without that work.
-func (w *finalWork) noteHandle(rm uint8) {
+// noteUse is called when the application has used a branch. f could hide the errors of an ended
+// one, and the transaction would commit without that work (mutant finally-hides-refused-call).
+func (w *finalWork) noteUse(rm uint8) {
 	if w.isRunning() && !w.in.Has(rm) {
-		w.forbid(fmt.Errorf("the function of Finally may use only database %d, and has asked for "+
+		w.forbid(fmt.Errorf("the function of Finally may use only database %d, and has used "+
 			"database %d: move those statements before it", w.in.First(), rm))
 	}
 }
@@ -87,24 +103,34 @@ var (
 	errFinallyTooSlow  = errors.New("the function of Finally has exceeded Config.Grace")
 )
 
+// callFinally calls f, and returns its error or its misuse of the transaction.
+func (t *Tx) callFinally(ctx context.Context) error {
+	t.final.running.Store(true)
+	defer t.final.running.Store(false)
+	err := t.final.f(ctx)
+	for s := t.members; s != 0; s &= s - 1 {
+		if b, ok := t.branches[s.First()].branch.(guardedBranch); ok && b.hasRefusedCall() {
+			t.final.noteUse(s.First())
+		}
+	}
+	return cmp.Or(t.final.err(), err)
+}
+
 // runFinally calls f with limited, and seals its branch. It returns what Commit reports if the
-// transaction must abort. It touches no other branch, because those may be preparing.
+// transaction must abort. It sends nothing to other branches, because those may be preparing.
 func (t *Tx) runFinally(ctx, limited context.Context) error {
-	err := func() error {
-		t.final.running.Store(true)
-		defer t.final.running.Store(false)
-		return t.final.f(limited)
-	}()
-	switch misuse := t.final.err(); {
-	case misuse != nil && err != nil:
-		err = fmt.Errorf("%w: %w", misuse, err)
-	case misuse != nil:
-		err = misuse
-	case err == nil:
+	err := t.callFinally(limited)
+	if limited.Err() != nil && ctx.Err() == nil { // even after nil: it might have done more
+		t.client.log.Warn("the function of Finally has exceeded Config.Grace; aborting",
+			"database", t.final.in.First(), "grace", t.client.config.Grace)
+		err = fmt.Errorf("%w of %v, so run its statements before Commit: %w", errFinallyTooSlow,
+			t.client.config.Grace, cmp.Or(err, limited.Err()))
+	}
+	if err == nil {
 		err = t.sealForCommit(ctx, t.final.in)
 	}
 	if err == nil && t.retriesLockTimeouts && t.lockTimeoutError(ctx, t.final.in, nil) != nil {
-		err = errors.New("the function of Finally has hidden that")
+		err = errors.New("the function of Finally has ignored the error")
 	}
 	if err != nil {
 		return aborted(t.diagnose(ctx, t.final.in, err))
@@ -124,7 +150,7 @@ func (t *Tx) canOverlap() bool {
 	}
 	others := t.members &^ t.final.in
 	for s := others; s != 0; s &= s - 1 {
-		if b, ok := t.branches[s.First()].branch.(interface{ isExposed() bool }); ok && b.isExposed() {
+		if b, ok := t.branches[s.First()].branch.(guardedBranch); ok && b.isExposed() {
 			return false
 		}
 	}
@@ -136,56 +162,50 @@ func (t *Tx) canOverlap() bool {
 // decision.
 func (t *Tx) commitOverlapped(ctx context.Context) error {
 	last := t.branches[t.final.in.First()]
-	last.loan = &loan{returned: make(chan struct{}), veto: aborted(errFinallyPanicked)}
+	last.overlap = &overlap{returned: make(chan struct{}), veto: aborted(errFinallyPanicked)}
 	if err := t.startProtocol(ctx); err != nil {
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, t.client.config.Grace)
 	defer cancel()
-	isSlow := false
 	func() {
-		defer t.returnLoan(last.loan)
-		last.loan.veto = t.runFinally(ctx, limited)
-		isSlow = limited.Err() != nil && ctx.Err() == nil
+		defer t.endOverlap(last.overlap)
+		last.overlap.veto = t.runFinally(ctx, limited)
 	}()
-	err := last.loan.veto // if there is one, the outcome is known without the protocol
-	if err == nil {
-		err = t.awaitOutcome(ctx)
+	if last.overlap.veto != nil { // the outcome is known without the protocol
+		return last.overlap.veto
 	}
-	if isSlow && errors.Is(err, ErrAborted) {
-		return fmt.Errorf("%w (%w)", err, errFinallyTooSlow)
-	}
-	return err
+	return t.awaitOutcome(ctx)
 }
 
-// loan lends the last resource's branch to f while the protocol runs.
+// overlap is the state of the last resource's branch while f and the protocol both run.
 //
 // Invariant: the protocol does not touch the branch before f has returned, and does not commit it
 // after a veto. Otherwise it would commit a part of f's work (mutants finally-not-awaited and
 // finally-veto-ignored).
-type loan struct {
-	returned chan struct{}
-	veto     error // valid once returned is closed
-	mustEnd  bool  // the client has given the branch up meanwhile; guarded by Client.mu
+type overlap struct {
+	returned  chan struct{}
+	veto      error // valid once returned is closed
+	mustLeave bool  // the client has given the branch up meanwhile; guarded by Client.mu
 }
 
-func (l *loan) isOut() bool {
+func (o *overlap) isRunning() bool {
 	select {
-	case <-l.returned:
+	case <-o.returned:
 		return false
 	default:
 		return true
 	}
 }
 
-// returnLoan lets the protocol go on. After a veto it waits for the rollback, as rollbackSoon does.
-func (t *Tx) returnLoan(l *loan) {
+// endOverlap lets the protocol go on. After a veto it waits for the rollback, as rollbackSoon does.
+func (t *Tx) endOverlap(o *overlap) {
 	t.client.mu.Lock()
-	if close(l.returned); l.mustEnd {
+	if close(o.returned); o.mustLeave {
 		t.leave(t.final.in.First())
 	}
 	t.client.mu.Unlock()
-	if l.veto != nil {
+	if o.veto != nil {
 		select {
 		case <-t.finished:
 		case <-t.client.ended:
@@ -196,16 +216,16 @@ func (t *Tx) returnLoan(l *loan) {
 
 // awaitFinally returns when a job may use the branch, which is nil for an orphaned transaction.
 func (b *branchState) awaitFinally() {
-	if b != nil && b.loan != nil {
-		<-b.loan.returned
+	if b != nil && b.overlap != nil {
+		<-b.overlap.returned
 	}
 }
 
 // decide is branch.decide, unless the function of Finally has failed.
 func (b *branchState) decide(ctx context.Context, tx core.TxID) error {
-	if b.loan != nil && b.loan.veto != nil {
+	if b.overlap != nil && b.overlap.veto != nil {
 		_ = b.rollback(ctx) // a session that ends rolls back too
-		return refused(b.loan.veto)
+		return refused(b.overlap.veto)
 	}
 	return b.branch.decide(ctx, tx)
 }

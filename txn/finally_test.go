@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"testing"
 	"time"
@@ -107,29 +108,64 @@ func TestFinallyAbortsIfAnotherRefuses(t *testing.T) {
 	d.holds(t, 0, 0)
 }
 
-// TestFinallyDoesNotOverlapNeedlessly: a reader need not prepare, and an exposed connection must
-// not while f could use it. A handle from before is refused all the same.
-func TestFinallyDoesNotOverlapNeedlessly(t *testing.T) {
-	t.Parallel()
-	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
-	for _, isExposed := range []bool{false, true} {
-		require.NoError(t, d.Do(ctx, d.both, func(tx *Tx) error {
-			other := d.b.Database.(*Postgres).In(tx)
-			if isExposed {
-				require.NoError(t, d.b.change(ctx, tx, 1, -1))
-				other.Conn()
-			} else {
-				require.NoError(t, d.b.exec(ctx, tx, "notify shipped"))
-			}
-			return tx.Finally(d.a.Database, func(ctx context.Context) error {
-				require.False(t, tx.over, "the protocol has begun")
-				_, err := other.Exec(ctx, addOne, 2)
-				require.Error(t, err)
-				return d.a.change(ctx, tx, 1, 1)
-			})
+// withOther runs a transaction whose Finally is in b, and reports whether that has overlapped.
+func (d *duo) withOther(
+	ctx context.Context, before func(*Tx) error, last func(context.Context, *Tx) error,
+) (overlaps bool, err error) {
+	err = d.Do(ctx, d.both, func(tx *Tx) error {
+		return errors.Join(before(tx), tx.Finally(d.b.Database, func(ctx context.Context) error {
+			overlaps = tx.over
+			return errors.Join(d.b.change(ctx, tx, 1, -1), last(ctx, tx))
 		}))
-	}
-	d.holds(t, 2, -1)
+	})
+	return overlaps, err
+}
+
+// TestFinallyAndOtherBranch, with each driver for the other one.
+func TestFinallyAndOtherBranch(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+		d, ctx := newDuo(t, driver, prepares), limited(t)
+		nothing := func(context.Context, *Tx) error { return nil }
+
+		overlaps, err := d.withOther(ctx, func(tx *Tx) (err error) {
+			if pg, ok := d.a.Database.(*Postgres); ok {
+				pg.In(tx).Conn()
+			} else {
+				_, err = d.a.in(tx).Conn(ctx)
+			}
+			return errors.Join(err, d.a.change(ctx, tx, 1, 1))
+		}, nothing)
+		require.NoError(t, err)
+		require.False(t, overlaps, "the function could use that connection during its prepare")
+
+		var saved any
+		_, err = d.withOther(ctx, func(tx *Tx) error {
+			saved = tx.in(d.a.Database)
+			return d.a.change(ctx, tx, 1, 1)
+		}, func(ctx context.Context, _ *Tx) error {
+			require.Error(t, shapes["read"].run(ctx, d.a, saved))
+			return nil
+		})
+		require.ErrorIs(t, err, ErrAborted)
+		require.ErrorContains(t, err, "may use only database 2")
+		if d.holds(t, 1, -1); driver == "mysql" {
+			return
+		}
+
+		overlaps, err = d.withOther(ctx, func(tx *Tx) error {
+			return d.a.exec(ctx, tx, "notify shipped")
+		}, nothing)
+		require.NoError(t, err)
+		require.False(t, overlaps, "a branch without writes need not prepare")
+
+		_, err = d.withOther(ctx, func(tx *Tx) error {
+			return errors.Join(d.a.change(ctx, tx, 1, 1), d.a.exec(ctx, tx, "commit"))
+		}, func(context.Context, *Tx) error { return errGaveUp })
+		require.ErrorAs(t, err, new(*UnknownError))
+		require.NotErrorIs(t, err, ErrAborted)
+		d.holds(t, 2, -2)
+	})
 }
 
 func TestFinallyRefusesBadArguments(t *testing.T) {
@@ -140,6 +176,9 @@ func TestFinallyRefusesBadArguments(t *testing.T) {
 		"not part of the transaction": func(tx *Tx) error { return tx.Finally(d.a.Database, never) },
 		"needs a database":            func(tx *Tx) error { return tx.Finally(nil, never) },
 		"and a function":              func(tx *Tx) error { return tx.Finally(d.b.Database, nil) },
+		"isolation level": func(tx *Tx) error {
+			return tx.Finally(Isolated(d.b.Database, sql.LevelSerializable), never)
+		},
 		"called twice": func(tx *Tx) error {
 			return errors.Join(tx.Finally(d.b.Database, never), tx.Finally(d.b.Database, never))
 		},
@@ -188,36 +227,27 @@ func TestDoRepeatsFinally(t *testing.T) {
 	}
 }
 
-// TestSlowFinallyIsRepeated: its context ends after Grace. If it ignores that, another service
-// aborts the transaction, and the abort record fences the late decision.
+// TestSlowFinallyIsRepeated: its context ends after Grace, and hiding that does not commit.
 func TestSlowFinallyIsRepeated(t *testing.T) {
 	t.Parallel()
-	for _, isObedient := range []bool{true, false} {
-		if !isObedient && testing.Short() {
-			break
-		}
-		d := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.Grace = time.Second })
-		runs := 0
-		err := d.doFinally(limited(t), func(ctx context.Context, _ *Tx) error {
-			if runs++; runs > 1 {
-				return nil
+	d, ctx := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.Grace = time.Second }), limited(t)
+	var overlaps []bool
+	err := d.Do(ctx, d.both, func(tx *Tx) error {
+		last := func(ctx context.Context) error {
+			if overlaps = append(overlaps, tx.over); !tx.over {
+				return d.a.change(ctx, tx, 1, 1)
 			}
-			if wait(t, "the end of the context", ctx.Done()); isObedient {
-				return ctx.Err()
-			}
-			d.cluster.open(nil, d.a.connect(t, 2, d.a.url()).Database, d.b.connect(t, 1, d.b.url()).Database)
-			d.awaitPrepared(t, "0")
+			wait(t, "the end of the context", ctx.Done())
 			return nil
-		})
-		d.awaitPrepared(t, "0")
-		if err == nil {
-			require.True(t, runs > 1 || !isObedient)
-			d.holds(t, 1, -1)
-		} else { // on a busy machine the second attempt may not prepare within Grace
-			require.ErrorIs(t, err, ErrAborted)
-			require.NotErrorIs(t, err, errFinallyTooSlow)
-			d.holds(t, 0, 0)
 		}
+		return errors.Join(d.b.change(ctx, tx, 1, -1), tx.Finally(d.a.Database, last))
+	})
+	require.Equal(t, []bool{true, false}, overlaps)
+	if d.awaitPrepared(t, "0"); err == nil {
+		d.holds(t, 1, -1)
+	} else { // on a busy machine the second attempt may not prepare within Grace
+		require.ErrorIs(t, err, ErrAborted)
+		d.holds(t, 0, 0)
 	}
 }
 

@@ -186,3 +186,24 @@ func TestForgottenWhileADatabasePrepares(t *testing.T) {
 	b.prepares <- true
 	require.Eventually(t, b.left.Load, time.Minute, time.Millisecond)
 }
+
+// TestForgetCoversAllUpToItsMark, because their own messages may be lost, and no others.
+func TestForgetCoversAllUpToItsMark(t *testing.T) {
+	t.Parallel()
+	client := newCluster(t).open(patient, &quick{n: 1})
+	client.mu.Lock()
+	defer client.mu.Unlock()
+	defer clear(client.txs)
+	way := client.way.(*served)
+	id := func(seq uint32) core.TxID { return link.TxOf(uint64(way.life.source)<<32 | uint64(seq)) }
+	for _, seq := range []uint32{3, 1, 6, 5, 2, 4} {
+		client.txs[id(seq)] = &Tx{client: client, members: 1, known: 1}
+		way.life.remember(seq)
+	}
+	way.forget(&core.Message{
+		Type: core.MsgForget, From: core.Role{Kind: core.Leader, ID: 1},
+		To: core.Role{Kind: core.RM, ID: 1}, Tx: id(5), Members: 1, Low: 3,
+	})
+	require.Equal(t, []uint32{4, 6}, way.life.remembered)
+	require.Len(t, client.txs, 2)
+}

@@ -7,8 +7,8 @@ package txn
 //go:noinline
 func growStack() {
 	var frame [8 << 10]byte
-	keepAlive(frame[:])
+	useFrame(frame[:])
 }
 
 //go:noinline
-func keepAlive([]byte) {}
+func useFrame([]byte) {}

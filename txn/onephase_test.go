@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -174,27 +175,47 @@ func TestOnePhaseCommitUnderLostMessages(t *testing.T) {
 func TestClosedConnectionIsKnownAbort(t *testing.T) {
 	t.Parallel()
 	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
-		a, ctx := newAccount(t, 1, driver), limited(t)
-		client := withoutServers(t).open(patient, a.Database)
-		whoAmI, kill := "select pg_backend_pid()", "select pg_terminate_backend(%d)"
-		count := "select count(*) from pg_stat_activity where pid = %d"
-		if driver == "mysql" {
-			whoAmI, kill = "select connection_id()", "kill %d"
-			count = "select count(*) from information_schema.processlist where id = %d"
+		a := newAccount(t, 1, driver)
+		if driver == "pgxpool" {
+			testClosedConnection(t, a.withHiddenSocket(t))
 		}
-		for _, work := range []string{"read", "exec"} {
-			require.ErrorIs(t, client.Do(ctx, []Database{a.Database}, func(tx *Tx) error {
-				var id int
-				require.NoError(t, a.scan(ctx, tx, whoAmI, &id))
-				require.NoError(t, shapes[work].run(ctx, a, tx.in(a.Database)))
-				a.admin(t, fmt.Sprintf(kill, id))
-				require.Eventually(t, func() bool { return a.value(t, fmt.Sprintf(count, id)) == "0" },
-					patience, time.Millisecond)
-				return nil
-			}), ErrAborted, work)
-		}
-		require.Zero(t, a.sum(t))
+		testClosedConnection(t, a)
 	})
+}
+
+// withHiddenSocket returns a pgxpool database whose dialer wraps its connections.
+func (a *account) withHiddenSocket(t *testing.T) *account {
+	s, config := *a.subject, a.Database.(*Postgres).pool.Config()
+	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return struct{ net.Conn }{conn}, err
+	}
+	p, err := newPool(t, config)
+	require.NoError(t, err)
+	s.Database = PostgreSQL(a.number(), p)
+	return &account{subject: &s, driver: a.driver}
+}
+
+func testClosedConnection(t *testing.T, a *account) {
+	client, ctx, driver := withoutServers(t).open(patient, a.Database), limited(t), a.driver
+	whoAmI, kill := "select pg_backend_pid()", "select pg_terminate_backend(%d)"
+	count := "select count(*) from pg_stat_activity where pid = %d"
+	if driver == "mysql" {
+		whoAmI, kill = "select connection_id()", "kill %d"
+		count = "select count(*) from information_schema.processlist where id = %d"
+	}
+	for _, work := range []string{"read", "exec"} {
+		require.ErrorIs(t, client.Do(ctx, []Database{a.Database}, func(tx *Tx) error {
+			var id int
+			require.NoError(t, a.scan(ctx, tx, whoAmI, &id))
+			require.NoError(t, shapes[work].run(ctx, a, tx.in(a.Database)))
+			a.admin(t, fmt.Sprintf(kill, id))
+			require.Eventually(t, func() bool { return a.value(t, fmt.Sprintf(count, id)) == "0" },
+				patience, time.Millisecond)
+			return nil
+		}), ErrAborted, work)
+	}
+	require.Zero(t, a.sum(t))
 }
 
 // TestReturningWithoutRowsIsNoWrite: the branch need not prepare, which its NOTIFY would prevent.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"strconv"
 
+	"paxoscommit/txn/internal/sqlconn"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -15,15 +17,45 @@ import (
 // arguments may hold several statements, which a batch refuses. And pgx parses a new text before it
 // sends the batch, so the parser would wait for table locks without the lock timeout.
 func (t *postgresTx) canBeginWithExec(sql string, args []any) bool {
-	return t.in == nil && len(args) > 0 && !hasQueryOption(args) &&
-		(t.lockLimit.millis == 0 || t.markParsed(sql))
+	if t.in != nil || len(args) == 0 || hasQueryOption(args) {
+		return false
+	}
+	if parsed := t.cachedStatement(sql); parsed != nil {
+		return t.canEncode(parsed, args)
+	}
+	return t.lockLimit.millis == 0 || t.markParsed(sql)
 }
 
 // canBeginWithQuery tells the same for Query and QueryRow. Setting the lock timeout in a batch
 // takes the snapshot, which must not precede a statement such as LOCK TABLE.
 func (t *postgresTx) canBeginWithQuery(sql string, args []any) bool {
-	return t.in == nil && !hasQueryOption(args) &&
-		(isWrite(sql) || startsWithKeyword(sql, "select", "with")) && t.markParsed(sql)
+	if t.in != nil || hasQueryOption(args) ||
+		!isWrite(sql) && !startsWithKeyword(sql, "select", "with") {
+		return false
+	}
+	parsed := t.cachedStatement(sql)
+	return parsed != nil && t.canEncode(parsed, args)
+}
+
+// cachedStatement returns what pgx remembers of a text on this connection, or nil.
+func (t *postgresTx) cachedStatement(sql string) *pgconn.StatementDescription {
+	type cache interface {
+		Get(sql string) *pgconn.StatementDescription
+	}
+	for _, field := range []string{"statementCache", "descriptionCache"} {
+		if c := sqlconn.PrivateField[cache](t.conn, field); c != nil {
+			if parsed := c.Get(sql); parsed != nil {
+				return parsed
+			}
+		}
+	}
+	return nil
+}
+
+// canEncode reports whether pgx accepts the arguments. If it refuses one, such as a number that is
+// out of range, a single statement just fails, but a batch closes the connection.
+func (t *postgresTx) canEncode(parsed *pgconn.StatementDescription, args []any) bool {
+	return new(pgx.ExtendedQueryBuilder).Build(t.conn.TypeMap(), parsed, args) == nil
 }
 
 // hasQueryOption reports whether the arguments begin with an option that a batch would ignore.

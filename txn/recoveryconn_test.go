@@ -119,6 +119,9 @@ func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 					if err := d.a.change(ctx, tx, 1, 1); err != nil {
 						return err
 					}
+					if trigger == pgProbe { // which is sent only after this
+						_, _ = d.a.in(tx).Conn(ctx)
+					}
 					return errors.Join(d.a.scan(ctx, tx, "select n from things", new(int)),
 						d.b.change(ctx, tx, 1, -1))
 				})

@@ -11,19 +11,35 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 )
 
 // These tests pin the round trips on the critical path, with warm connections.
 
 // behind returns the same database behind the network. Its driver sends arguments in one round
-// trip.
+// trip, and never pings.
 func (a *account) behind(t *testing.T, n *slowNetwork) *account {
-	url := a.urlVia(n.proxy(t, fmt.Sprint("database ", a.number()), a.server.Address()))
-	url += map[string]string{
-		"mysql": "&interpolateParams=true", "postgres": "&binary_parameters=yes",
-	}[a.driver]
-	return a.connect(t, a.number(), url)
+	name, s := fmt.Sprint("database ", a.number()), *a.subject
+	far := &account{subject: &s, driver: a.driver}
+	if pg, ok := a.Database.(*Postgres); ok {
+		s.Database = PostgreSQL(a.number(), n.pool(t, name, pg.pool))
+		return far
+	}
+	url := a.urlVia(n.proxy(t, name, a.server.Address()))
+	switch a.driver {
+	case "mysql":
+		return a.connect(t, a.number(), url+"&interpolateParams=true")
+	case "postgres":
+		return a.connect(t, a.number(), url+"&binary_parameters=yes")
+	}
+	config, err := pgx.ParseConfig(url)
+	require.NoError(t, err)
+	far.pool = stdlib.OpenDB(*config,
+		stdlib.OptionShouldPing(func(context.Context, stdlib.ShouldPingParams) bool { return false }))
+	t.Cleanup(func() { far.pool.Close() })
+	s.Database = PostgreSQLDB(a.number(), far.pool)
+	return far
 }
 
 // shape is a statement with one argument, and the method that runs it.

@@ -16,7 +16,7 @@ func (t *simTx) activity() activity {
 // there. Some functions ignore their context and outlast Grace, so that recovery overtakes them.
 func (c *simClient) addFinally(tx *Tx, q *simRequest, saw *int) error {
 	return tx.Finally(c.dbs[1], func(ctx context.Context) (err error) {
-		if tx.branches[2].loan != nil {
+		if tx.branches[2].overlap != nil {
 			c.count("overlapped")
 		}
 		if q.at/time.Millisecond%8 == 0 {

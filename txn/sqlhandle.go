@@ -17,6 +17,8 @@ type sqlHandle struct {
 	prepared []*sql.Stmt // for StmtContext; guarded by the gate
 }
 
+func (h *sqlHandle) hasRefusedCall() bool { return h.gate.HasRefused() }
+
 // ExecContext is like sql.Tx.ExecContext.
 func (h *sqlHandle) ExecContext(
 	ctx context.Context, query string, args ...any,

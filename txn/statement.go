@@ -1,6 +1,9 @@
 package txn
 
-import "strings"
+import (
+	"strings"
+	"unicode"
+)
 
 // isWrite reports whether a PostgreSQL statement begins with INSERT, UPDATE, DELETE or MERGE. Such
 // a statement has written if it affects or returns a row. Others may write too, for example through
@@ -13,7 +16,9 @@ func isWrite(query string) bool {
 // a comment before every statement.
 func startsWithKeyword(query string, keywords ...string) bool {
 	query = skipComments(query)
-	end := strings.IndexFunc(query, func(c rune) bool { return c|0x20 < 'a' || c|0x20 > 'z' })
+	end := strings.IndexFunc(query, func(c rune) bool {
+		return c != '_' && !unicode.IsLetter(c) && !unicode.IsDigit(c)
+	})
 	if end < 0 {
 		end = len(query)
 	}

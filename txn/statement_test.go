@@ -17,6 +17,7 @@ func TestIsWrite(t *testing.T) {
 		"-- update\nselect 1":                false,
 		"/* /* */ update */ select 1":        false,
 		"with w as (update t) select 1":      false,
+		"delete_candidates":                  false,
 		"updates":                            false,
 		"-- update":                          false,
 		"/* update":                          false,

@@ -270,7 +270,7 @@ func (r *rm) forgetMost(m *core.Message, out *core.Output) {
 
 // finishCandidates appends, in order, the transactions in r.txs that are finished once m is
 // applied. Usually these are m.Tx and the few by which the low-water mark rises, so the work does
-// not grow with the number of open transactions.
+// not grow with the number of open transactions. It does while a database holds a finished one.
 func (r *rm) finishCandidates(list []core.TxID, m *core.Message) []core.TxID {
 	low := r.finished.Low(m.Tx)
 	if r.holdsFinished || uint64(m.Low) > uint64(low)+uint64(r.txs.Len()) {

@@ -69,6 +69,7 @@ type Gate struct {
 
 	latest      atomic.Pointer[savepoint] // open or not
 	sealed      atomic.Bool
+	refused     atomic.Bool     // see HasRefused
 	interrupted context.Context // ends when Seal cannot wait any longer
 	interrupt   context.CancelFunc
 
@@ -197,11 +198,14 @@ func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 
 // Report shows the observer an error that may not have come from the driver, and returns it.
 func (g *Gate) Report(err error) error {
-	if err != nil {
-		_ = g.Guard(func() error { g.observer.OnError(err); return nil })
+	if err != nil && g.Guard(func() error { g.observer.OnError(err); return nil }) != nil {
+		g.refused.Store(true)
 	}
 	return err
 }
+
+// HasRefused reports whether Report was given an error after Seal.
+func (g *Gate) HasRefused() bool { return g.refused.Load() }
 
 // use is Guard for a function that needs the driver's connection.
 func (g *Gate) use(f func(driver.Conn) error) error {

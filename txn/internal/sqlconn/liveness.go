@@ -1,42 +1,61 @@
 package sqlconn
 
 import (
-	"context"
-	"database/sql"
 	"database/sql/driver"
 	"net"
+	"reflect"
 	"syscall"
 )
 
-// HasInput reports, without a round trip, whether the server has sent something on an idle
-// connection or has closed it. ok is false if there is no socket to look at, as with some custom
-// dialers. It consumes nothing.
-func HasInput(c net.Conn) (has, ok bool) {
+// SocketState is what an idle connection shows without a round trip.
+type SocketState int
+
+// The states of a socket.
+const (
+	Hidden   SocketState = iota // there is none to look at, as with some dialers and on Windows
+	Quiet                       // nothing has arrived
+	Readable                    // the server has sent something, or the connection is closed
+)
+
+// Peek returns the state of a connection, which may be nil. It consumes nothing.
+func Peek(c net.Conn) (state SocketState) {
 	for {
 		switch outer := c.(type) {
 		case syscall.Conn:
-			raw, err := outer.SyscallConn()
-			if err != nil {
-				return false, false
-			}
 			// Not raw.Read, which would wait for a goroutine of the driver that is reading.
-			err = raw.Control(func(fd uintptr) { has, ok = peek(fd) })
-			return has || err != nil, ok || err != nil
+			raw, err := outer.SyscallConn()
+			if err == nil && raw.Control(func(fd uintptr) { state = peek(fd) }) != nil {
+				return Readable
+			}
+			return state
 		case interface{ NetConn() net.Conn }: // TLS
 			c = outer.NetConn()
 		default:
-			return false, false
+			return Hidden
 		}
 	}
 }
 
-// CheckIdle runs the check with which a driver detects a broken connection in its pool. It is for
-// go-sql-driver/mysql, whose check sends nothing and resets nothing.
-func CheckIdle(ctx context.Context, c *sql.Conn) error {
-	return Raw(c, func(inner driver.Conn) error {
-		if resetter, ok := inner.(driver.SessionResetter); ok {
-			return resetter.ResetSession(ctx)
+// Unwrap returns the connection inside those of tracing drivers, such as otelsql.
+func Unwrap(c driver.Conn) driver.Conn {
+	for {
+		outer, ok := c.(interface{ Raw() driver.Conn })
+		if !ok {
+			return c
 		}
-		return nil
-	})
+		c = outer.Raw()
+	}
+}
+
+// PrivateField reads a field of a driver's struct, for which the driver has no method. It returns
+// the zero T if a later version lacks the field, so callers need a slower way for that case.
+func PrivateField[T any](pointer any, name string) (value T) {
+	owner := reflect.ValueOf(pointer)
+	if owner.Kind() != reflect.Pointer || owner.Elem().Kind() != reflect.Struct {
+		return value
+	}
+	if f := owner.Elem().FieldByName(name); f.IsValid() {
+		value, _ = reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem().Interface().(T)
+	}
+	return value
 }

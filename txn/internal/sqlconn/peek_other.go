@@ -2,4 +2,4 @@
 
 package sqlconn
 
-func peek(uintptr) (hasInput, ok bool) { return false, false }
+func peek(uintptr) SocketState { return Hidden }

@@ -8,7 +8,10 @@ import (
 )
 
 // peek does not wait, because Go's sockets are non-blocking.
-func peek(fd uintptr) (hasInput, ok bool) {
+func peek(fd uintptr) SocketState {
 	_, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
-	return !errors.Is(err, syscall.EAGAIN), true
+	if errors.Is(err, syscall.EAGAIN) {
+		return Quiet
+	}
+	return Readable
 }
