@@ -110,7 +110,7 @@ func compare(b *testing.B, clients int) {
 	}
 	for b.Loop() {
 		for i, way := range ways {
-			before, beforeDBs := processorTime(), databaseTime(b, dbs)
+			beforeDBs, before := databaseTime(b, dbs), processorTime()
 			n, took := turn(b, way.client, dbs, clients, way.end)
 			count[i], spent[i] = count[i]+float64(n), spent[i]+took.Seconds()
 			busy[i] += processorTime() - before
