@@ -27,6 +27,8 @@ func (c *Client) Finish(
 	if err != nil {
 		return fmt.Errorf("txn: %w", err)
 	}
+	c.finishing.Store(tx, true)
+	defer c.finishing.Delete(tx)
 	v, s, err := c.holders(ctx, tx, members)
 	if err != nil {
 		return err

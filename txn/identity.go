@@ -50,7 +50,8 @@ type unregisteredError struct{ cure string }
 
 func (e *unregisteredError) Error() string {
 	return "it has no schema paxoscommit that this service may use, or make: have an administrator " +
-		"run once: " + e.cure + ". Then start the services again"
+		"run once: " + e.cure + ". Then start the services again. " +
+		"For a migration tool, txn/schema has the DDL"
 }
 
 // errOtherDatabase says that a database lacks the ID that this service has read before.

@@ -159,8 +159,9 @@ func (c *serverless) writeRange(
 	ctx context.Context, p *pendingRange, members core.Set,
 ) (r idRange, err error) {
 	for range 2 {
-		// Marker rows without a range are deleted after a day, so a pending ID must not get that old.
-		if p.id == 0 || time.Since(p.drawn) > c.config.hour {
+		// A marker row proves that a participant is no older copy, so it must be about as young as its
+		// range (mutant range-keeps-old-marker).
+		if p.id == 0 || time.Since(p.drawn) > c.rangeLifetime() {
 			id := (serverlessMark + int64(c.config.random(serverlessMark))) >> seqBits
 			*p = pendingRange{id: id, drawn: time.Now()}
 		}

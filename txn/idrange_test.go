@@ -96,15 +96,22 @@ func TestFailedBeginsShareOneMarkerRow(t *testing.T) {
 	runRecoveryLab(t, false, func(t *testing.T, l *recoveryLab) {
 		var w rangeWrites
 		client := l.open(w.watch)
-		l.w.Begin(simtime.Fault{Kind: "crash", Who: []string{"db2"}, For: 100 * time.Second})
-		for range 90 {
-			time.Sleep(time.Second)
-			_, err := client.take(within(t, labDelay*5), core.FullSet(2))
-			require.Error(t, err)
+		outage := func(seconds int) {
+			down := time.Duration(seconds+1) * time.Second
+			l.w.Begin(simtime.Fault{Kind: "crash", Who: []string{"db2"}, For: down})
+			for range seconds {
+				time.Sleep(time.Second - 5*labDelay)
+				_, err := client.take(within(t, 5*labDelay), core.FullSet(2))
+				require.Error(t, err)
+			}
+			time.Sleep(10 * time.Second)
+			w.take(t, client)
 		}
-		time.Sleep(30 * time.Second)
-		w.take(t, client)
+		outage(40)
 		require.Len(t, w.markers, 1)
+		time.Sleep(time.Minute)
+		outage(90)
+		require.Len(t, w.markers, 3, "a marker row serves for a minute")
 	})
 }
 
@@ -117,8 +124,10 @@ func TestIDRangeWithLostAnswerIsNotAdopted(t *testing.T) {
 		_, err := client.take(context.Background(), core.FullSet(2))
 		require.ErrorIs(t, err, errSimGone)
 		w.fails = false
-		time.Sleep(2 * time.Minute)
-		w.take(t, client)
+		for range 2 {
+			time.Sleep(40 * time.Second)
+			w.take(t, client)
+		}
 		require.Len(t, w.ranges, 2)
 	})
 }

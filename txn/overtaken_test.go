@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/link"
 
 	"github.com/stretchr/testify/require"
@@ -124,6 +125,7 @@ func TestMaybeLostOnlyIfNoServiceAccountsForBranch(t *testing.T) {
 			awaitRest(t, other)
 			require.Equal(t, want, other.Stats().MaybeLost)
 			require.Zero(t, other.Stats().ByHand)
+			require.Equal(t, ownerCommits, log.has("another service has reported it resolved")())
 		})
 	}
 }
@@ -138,11 +140,28 @@ func TestServerMayAwaitBranch(t *testing.T) {
 		"undecided":        {1, link.Open{ID: "it"}, true},
 		"missing":          {1, link.Open{ID: "it", Outcome: "committed", Missing: []int{1}}, true},
 		"another missing":  {1, link.Open{ID: "it", Outcome: "committed", Missing: []int{2}}, false},
-		"not open":         {1, link.Open{ID: "other", Seconds: 90}, false},
-		"cut off the list": {2, link.Open{ID: "other", Seconds: 90}, true},
-		"others are young": {2, link.Open{ID: "other", Seconds: 1}, false},
+		"not open":         {1, link.Open{ID: "other"}, false},
+		"cut off the list": {listedByServer + 1, link.Open{ID: "other"}, true},
 	} {
 		st := &link.Status{Open: c.open, Transactions: []link.Open{c.listed}}
 		require.Equal(t, c.want, mayAwait(st, "it", 1), name)
 	}
+	require.True(t, mayAwait(&link.Status{Open: 5}, "it", 1), "a server that stops sends no list")
+	require.False(t, mayAwait(&link.Status{}, "it", 1))
+}
+
+func TestOnlyAMajorityAccountsForForeignBranch(t *testing.T) {
+	t.Parallel()
+	c, a, b := newCluster(t), newShelf(1), newShelf(2)
+	owner, other := c.open(patient, a, b), c.open(patient, a, b)
+	tx, members, err := link.ParseID(finishMany(t, owner, 1, a, b))
+	require.NoError(t, err)
+	m := &core.Message{Tx: tx, Members: members, To: core.Role{Kind: core.Resource, ID: 1}}
+	accounts := func(c *Client) bool { return c.way.(*served).isAccountedFor(limited(t), m) }
+	require.Eventually(t, func() bool { return accounts(other) }, patience, 10*time.Millisecond)
+	require.False(t, accounts(owner), "a service that knows of no failover may have said done")
+	awaitRest(t, owner)
+	c.stops[1]()
+	c.stops[2]()
+	require.False(t, accounts(other))
 }

@@ -32,8 +32,8 @@ end $$`
 const pgRefuseIfPublished = `if exists (select from pg_publication where puballtables) then
 	raise using errcode = 'PXC01', message = format('publication %I is FOR ALL TABLES, so new ' ||
 		'tables in schema paxoscommit would stop its subscribers: run txn/schema/postgresql.sql on ' ||
-		'each subscriber, then here, then ALTER SUBSCRIPTION ... REFRESH PUBLICATION on each ' ||
-		'subscriber. See "Logical replication" in docs/transactions-recovery.md',
+		'each subscriber (without its grants), then here, then ALTER SUBSCRIPTION ... REFRESH ' ||
+		'PUBLICATION on each subscriber. See docs/transactions-recovery.md',
 		(select min(pubname::text) from pg_publication where puballtables));
 	end if;`
 
@@ -115,10 +115,7 @@ func (p *postgres) mayNot(ctx context.Context, err error) error {
 		p.bits = ""
 		return &unregisteredError{"create schema paxoscommit authorization " + user}
 	}
-	return fmt.Errorf("%w: %s", err, pgGrants(user))
-}
-
-func pgGrants(user string) string {
-	return "have an administrator run once: grant usage, create on schema paxoscommit to " + user +
-		"; grant select, insert, update, delete on all tables in schema paxoscommit to " + user
+	return fmt.Errorf("%w: have an administrator run once: grant usage, create on schema paxoscommit "+
+		"to %s; grant select, insert, update, delete on all tables in schema paxoscommit to %[2]s",
+		err, user)
 }

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,11 +44,11 @@ func (p *proofs) saw(now moment) {
 }
 
 // mayHaveMissedFailover tells whether the database has failed over at some time, and this service
-// has only just begun to watch it.
-func (p *proofs) mayHaveMissedFailover(now moment) bool {
+// had only just begun to watch it when it first missed a transaction.
+func (p *proofs) mayHaveMissedFailover(known proof, now moment) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return now.timeline > firstTimeline && time.Since(p.first) < unseenTime
+	return now.timeline > firstTimeline && cmp.Or(known.missed, time.Now()).Sub(p.first) < unseenTime
 }
 
 // hasGoneBack tells whether the database may lack what was prepared in the last hour.
@@ -92,7 +93,17 @@ func (p *proofs) sawPrepared(name, xid string, now moment) {
 
 // finish commits or rolls back a transaction that was prepared at the moment then. If the
 // transaction is gone, finish works out why: another service has finished it, a failover has lost
-// it, or a person has finished it by hand.
+// it, or a person has finished it by hand. For a commit:
+//
+//	this service knows                          xid status  result
+//	that it was prepared on this timeline       aborted     errUndone
+//	                                            other       nil
+//	that the standby which took over had it     aborted     errUndone
+//	                                            other       nil
+//	that it was prepared before a failover      any         errFailover, after othersTime
+//	only that there was a failover              none        errUnseen, after unseenTime
+//	nothing, and it may have missed a failover  none        nil, after newcomerTime
+//	nothing                                     none        nil
 func (p *proofs) finish(
 	ctx context.Context, w witness, name string, commit bool, then moment,
 ) error {
@@ -125,17 +136,22 @@ func (p *proofs) finish(
 		// Only the service that prepared the transaction can know whether it was lost. This service must
 		// not report success in its place.
 		return p.miss(name, known, unseenTime, errUnseen)
-	case then == (moment{}) && p.mayHaveMissedFailover(now):
-		// The same, but no failover is known, so there is no alarm (mutant newcomer-says-done).
-		return p.miss(name, known, newcomerTime, nil)
+	case then == (moment{}) && p.mayHaveMissedFailover(known, now):
+		// Those that know more go first (mutant newcomer-says-done).
+		if p.miss(name, known, newcomerTime, nil) != nil {
+			return errNewcomer
+		}
 	case then.wentBack(now):
-		// If the standby had the PREPARE, an earlier COMMIT PREPARED has succeeded, and only its answer
-		// was lost with the old primary.
-		if has, err := w.had(ctx, then); has && then.isNext(now) || err != nil {
+		// If the standby had the PREPARE, the xid is valid on the new timeline, and its status tells.
+		has, err := w.had(ctx, then)
+		if err != nil {
 			return err
 		}
-		return p.miss(name, known, othersTime, errFailover)
-	case status == "aborted":
+		if !has || !then.isNext(now) {
+			return p.miss(name, known, othersTime, errFailover)
+		}
+	}
+	if status == "aborted" {
 		return errUndone
 	}
 	return nil
@@ -148,9 +164,12 @@ const othersTime = 3 * time.Second
 // unseenTime is the same for a service that has never seen the transaction prepared.
 const unseenTime = time.Minute
 
-// newcomerTime is how long a service that has just started lets the one that prepared a transaction
-// go first.
-const newcomerTime = 10 * time.Second
+// newcomerTime is the same for a service that has just started, and so knows of no failover. It
+// exceeds unseenTime, because its "done" silences a service that does know of one.
+const newcomerTime = unseenTime + 15*time.Second
+
+// errNewcomer makes such a service retry meanwhile.
+var errNewcomer = errors.New("the branch is gone; another service may know whether it was lost")
 
 // errUnseen is errFailover from such a service.
 var errUnseen = fmt.Errorf("%w (this service has never seen the branch)", errFailover)

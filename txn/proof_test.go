@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -110,11 +111,12 @@ func TestNewServiceLetsOwnerReportLoss(t *testing.T) {
 		newcomer := newSimPool(s.simDB, s.h, 2)
 		require.NoError(t, newcomer.checkRecovery(limited(t), false))
 		require.Error(t, b.finish(limited(t), true))
-		require.Error(t, newcomer.finish(limited(t), name, true))
+		require.ErrorIs(t, newcomer.finish(limited(t), name, true), errNewcomer)
 		time.Sleep(othersTime)
-		require.Error(t, newcomer.finish(limited(t), name, true))
 		require.ErrorIs(t, s.finish(limited(t), name, true), errFailover, "also without its branch")
-		time.Sleep(newcomerTime)
+		time.Sleep(unseenTime) // if the owner is dead, a service that has seen the failover reports now
+		require.ErrorIs(t, newcomer.finish(limited(t), name, true), errNewcomer)
+		time.Sleep(newcomerTime - unseenTime)
 		require.NoError(t, newcomer.finish(limited(t), name, true))
 		newcomer.end()
 		newcomer.close()
@@ -149,6 +151,63 @@ func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
 				other.end()
 				other.close()
 				require.NoError(t, stop())
+			}))
+		})
+	}
+}
+
+// goneWitness is a PostgreSQL, after one failover, in which a branch is gone.
+type goneWitness struct {
+	status     string
+	standbyHad bool
+}
+
+func (goneWitness) finish(context.Context, string, bool) (isGone, isSure bool, err error) {
+	return true, false, nil
+}
+
+func (w goneWitness) confirm(context.Context, string) (moment, string, error) {
+	return moment{timeline: "00000002", position: 9}, w.status, nil
+}
+
+func (w goneWitness) had(context.Context, moment) (bool, error) { return w.standbyHad, nil }
+
+// TestVerdictOnMissingBranch is the table in the comment of proofs.finish.
+func TestVerdictOnMissingBranch(t *testing.T) {
+	before, after := moment{timeline: firstTimeline}, moment{timeline: "00000002"}
+	for name, c := range map[string]struct {
+		first, listed moment        // what the service has seen
+		age           time.Duration // of the service
+		w             goneWitness
+		waits         time.Duration
+		want          error
+	}{
+		"committed":             {first: before, listed: after, w: goneWitness{status: "committed"}},
+		"rolled back":           {before, after, 0, goneWitness{status: "aborted"}, 0, errUndone},
+		"survived, committed":   {before, before, 0, goneWitness{"committed", true}, 0, nil},
+		"survived, rolled back": {before, before, 0, goneWitness{"aborted", true}, 0, errUndone},
+		"xid reused": {
+			before, before, 0, goneWitness{status: "aborted"}, othersTime, errFailover,
+		},
+		"never seen":        {first: before, waits: unseenTime, want: errUnseen},
+		"new service":       {first: after, waits: newcomerTime},
+		"failover long ago": {first: after, age: 2 * unseenTime},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.NoError(t, simtime.Run(t, func(t *testing.T) {
+				var p proofs
+				if p.saw(c.first); c.listed != (moment{}) {
+					p.sawPrepared("it", "7", c.listed)
+				}
+				time.Sleep(c.age)
+				finish := func() error { return p.finish(t.Context(), c.w, "it", true, moment{}) }
+				for range c.waits / time.Second {
+					err := finish()
+					require.Error(t, err)
+					require.NotErrorIs(t, err, errFailover)
+					time.Sleep(time.Second)
+				}
+				require.ErrorIs(t, finish(), c.want)
 			}))
 		})
 	}

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -87,7 +88,7 @@ func TestRecoveryWithSafeUpdates(t *testing.T) {
 	c, a, b := newAccounts(t, "mysql", prepares)
 	d := openDuo(c, a.connect(t, 1, a.url("sql_safe_updates=1")), b,
 		func(c *Config) { c.Grace = leavingTime })
-	require.NoError(t, d.Stats().Databases()[0].Err)
+	require.NoError(t, d.DatabaseStats()[0].Err)
 	c.serviceDies(t, "decide", 1, a.subject, b.subject)
 	require.Zero(t, settled(t, c, a.subject, b.subject))
 }
@@ -169,6 +170,11 @@ func TestOpenChecksPrivilegesOfRecovery(t *testing.T) {
 				app.pool.SetMaxIdleConns(0)
 			}
 		}
+		require.NotContains(t, remedy, "create")
+		grant()
+		a.admin(t, strings.Replace(revoke, "update", "delete", 1))
+		_, err := Open(limited(t), config)
+		require.ErrorContains(t, err, remedy)
 		grant()
 		require.NoError(t, c.open(patient, app.Database).Close(limited(t)))
 
@@ -179,9 +185,9 @@ func TestOpenChecksPrivilegesOfRecovery(t *testing.T) {
 			c.Grace, c.AnswerTime = 100*time.Millisecond, patience
 		}, app.Database)
 		require.Contains(t, log.String(), `level=ERROR msg="recovery cannot work`)
-		require.ErrorContains(t, client.Stats().Databases()[0].Err, remedy)
+		require.ErrorContains(t, client.DatabaseStats()[0].Err, remedy)
 		grant()
-		require.Eventually(t, func() bool { return client.Stats().Databases()[0].Err == nil }, patience,
+		require.Eventually(t, func() bool { return client.DatabaseStats()[0].Err == nil }, patience,
 			10*time.Millisecond)
 	})
 }
@@ -205,7 +211,16 @@ func TestOpenCreatesNoTablesUnderPublication(t *testing.T) {
 	require.NoError(t, c.open(patient, migrate(t, a).Database).Close(limited(t)))
 	a.admin(t, "drop table paxoscommit.source, paxoscommit.decision") // as in Paxos Commit mode
 	refuses("2")
+	script, err := os.ReadFile("schema/postgresql.sql")
+	require.NoError(t, err)
+	require.NoError(t, a.server.RunScript(script))
+	c.open(patient, a.Database)
 }
+
+// nearDeadline always has five seconds left, and so does not expire on a busy machine.
+type nearDeadline struct{ context.Context }
+
+func (nearDeadline) Deadline() (time.Time, bool) { return time.Now().Add(5 * time.Second), true }
 
 // TestCutOffMySQLLastResource: the connection is lost between the decision record and the commit.
 // MariaDB stands in for MySQL unless SERVERS_PATH selects one.
@@ -231,7 +246,15 @@ func TestCutOffMySQLLastResource(t *testing.T) {
 	tx.branches[1].leave()
 	trigger := "XA END"
 	proxy.trigger.Store(&trigger)
-	require.Error(t, tx.branches[2].decide(within(t, 2*time.Second), tx.id))
+	// The deadline sets wait_timeout. The test ends the call once the connection is cut.
+	deciding, cancel := context.WithCancel(t.Context())
+	result := make(chan error, 1)
+	go func() { result <- tx.branches[2].decide(nearDeadline{deciding}, tx.id) }()
+	require.Eventually(t, func() bool { return proxy.trigger.Load() == nil || len(result) > 0 },
+		patience, time.Millisecond)
+	cancel()
+	require.Error(t, wait(t, "decide", result))
+	require.Nil(t, proxy.trigger.Load(), "the connection was not cut")
 	first, last = first.connect(t, 1, first.url()), last.connect(t, 2, last.url())
 	c.open(nil, first.Database, last.Database)
 	require.Equal(t, 1, settled(t, c, last.subject, first.subject))

@@ -17,14 +17,24 @@ type unrecoverableError struct {
 }
 
 func (e *unrecoverableError) Error() string {
-	return fmt.Sprintf("recovery cannot work in it: %v: %s", e.err, e.remedy)
+	return fmt.Sprintf("recovery cannot work: %v: %s", e.err, e.remedy)
 }
 
 func (e *unrecoverableError) Unwrap() error { return e.err }
 
+func isUnrecoverable(err error) bool { return errors.As(err, new(*unrecoverableError)) }
+
 // schemaRemedy is for a statement that a database rejects although the user has the privileges.
 const schemaRemedy = "compare its tables and settings with \"The schema\" in " +
 	"docs/transactions-recovery.md"
+
+// deleteNoRange returns the statements of keeper.dropSource for a range that cannot exist.
+func deleteNoRange() []string {
+	return []string{
+		"delete from paxoscommit.source where id = 0",
+		"delete from paxoscommit.decision where source = 0",
+	}
+}
 
 var errNotChecked = errors.New("the statements of recovery have not run yet")
 
@@ -44,11 +54,11 @@ func (c *Client) admitRecovery(ctx context.Context, rm uint8) error {
 		r.random, isNew = c.config.random, len(r.uses) == 0
 		return r.identify(name, bits)
 	})
-	if err != nil && !errors.As(err, new(*unregisteredError)) {
-		return nil // Client.register reports it if it lasts, and otherwise the first scan checks
+	if err != nil && (len(c.config.Servers) == 0 || !errors.As(err, new(*unregisteredError))) {
+		return nil // a later step of Open reports it if it lasts, and otherwise the first scan checks
 	}
 	isNew = isNew && err == nil
-	if err = c.checkRecovery(ctx, rm); isNew && errors.As(err, new(*unrecoverableError)) {
+	if err = c.checkRecovery(ctx, rm); isNew && isUnrecoverable(err) {
 		// A user who could not register the cluster may still have written ID ranges.
 		if ranges, e := db.oldSources(ctx, c.config.Cluster, anyAge, 1); e == nil && len(ranges) == 0 {
 			return err
@@ -64,16 +74,21 @@ func (c *Client) checkRecovery(ctx context.Context, rm uint8) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := c.recovery[rm]
-	if r.checkErr = err; err == nil { // the statements include a scan
-		r.lastScan = time.Now()
+	switch {
+	case err == nil: // the statements include a scan
+		r.checkErr, r.lastScan = nil, time.Now()
+	case isUnrecoverable(err) || !isUnrecoverable(r.checkErr): // a timeout must not hide the remedy
+		r.checkErr = err
 	}
 	return err
 }
 
-// recheckRecovery repeats a check that has failed.
+// recheckRecovery repeats the check if it or a recovery job has failed.
 func (c *Client) recheckRecovery(ctx context.Context, rm uint8) {
 	c.mu.Lock()
-	hasFailed := c.recovery[rm].checkErr != nil
+	r := c.recovery[rm]
+	hasFailed := r.checkErr != nil || r.hasFailedJob
+	r.hasFailedJob = false
 	c.mu.Unlock()
 	if hasFailed {
 		c.logRecoveryCheck(rm, c.checkRecovery(ctx, rm))
@@ -82,8 +97,8 @@ func (c *Client) recheckRecovery(ctx context.Context, rm uint8) {
 
 func (c *Client) logRecoveryCheck(rm uint8, err error) {
 	switch {
-	case errors.As(err, new(*unrecoverableError)):
-		c.log.Error("recovery cannot work: after a crash, transactions would keep their locks",
+	case isUnrecoverable(err):
+		c.log.Error("recovery cannot work: locks or decision records may pile up",
 			"database", rm, "err", err)
 	case err != nil:
 		c.log.Warn("recovery check failed; retrying", "database", rm, "err", err)

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -34,14 +35,19 @@ func (c *serverless) recoverAtOpen(ctx context.Context) {
 	up := slices.DeleteFunc(c.numbers(), func(rm uint8) bool { return c.away[rm] != nil })
 	for _, rm := range up {
 		if err := c.resolveOrphans(ctx, rm); err != nil {
-			c.log.Warn("recovery in Open is incomplete", "database", rm, "err", err)
+			c.log.Warn("recovery in Open is incomplete; a later Open or scan continues it",
+				"database", rm, "err", err)
+		}
+		if ctx.Err() != nil {
+			return
 		}
 	}
 	for _, rm := range slices.Backward(up) { // a marker row can go only after its range
 		if ctx.Err() != nil {
 			return
 		}
-		if err := c.dropExpired(ctx, rm, openRanges); err != nil {
+		// Younger ranges are left to long-running services, whose ranges hold many more records.
+		if err := c.dropExpired(ctx, rm, 26*c.config.hour, openRanges); err != nil {
 			c.log.Warn("cannot delete expired decision records", "database", rm, "err", err)
 		}
 	}
@@ -66,14 +72,20 @@ func (c *serverless) resolveOrphans(ctx context.Context, rm uint8) error {
 		return err
 	}
 	var decided []orphan
+	var undecided []string
 	var failed error
 	for _, o := range orphans {
-		if o.outcome, err = c.decisionOf(ctx, o); err != nil {
+		switch o.outcome, err = c.decisionOf(ctx, o); {
+		case err != nil:
 			failed = err
-		} else if o.outcome != core.NoValue {
+		case o.outcome == core.NoValue:
+			undecided = append(undecided, link.ID(o.tx, o.members))
+		default:
 			decided = append(decided, o)
 		}
 	}
+	c.logInDoubt(slog.LevelInfo, "prepared branches without a decision remain; if they stay, "+
+		"keep a client open for Config.Grace or run doubts finish", rm, undecided)
 	if len(decided) == 0 {
 		return failed
 	}
@@ -82,15 +94,16 @@ func (c *serverless) resolveOrphans(ctx context.Context, rm uint8) error {
 	if err != nil {
 		return err
 	}
-	var ids []string
+	ids := map[core.Value][]string{}
 	for _, o := range decided {
-		if err = c.databases[rm].finish(ctx, o.name, o.outcome == core.Committed); err != nil {
+		if err = c.databases[rm].finish(ctx, o.name, o.outcome == core.Committed); err == nil {
+			ids[o.outcome] = append(ids[o.outcome], link.ID(o.tx, o.members))
+		} else if !errors.Is(err, errNewcomer) { // it is gone: another process was faster
 			failed = err
-		} else {
-			ids = append(ids, link.ID(o.tx, o.members))
 		}
 	}
-	c.logInDoubt("recovered in-doubt transactions", rm, ids)
+	c.logInDoubt(slog.LevelWarn, "recovery committed in-doubt transactions", rm, ids[core.Committed])
+	c.logInDoubt(slog.LevelWarn, "recovery rolled back in-doubt transactions", rm, ids[core.Aborted])
 	return failed
 }
 

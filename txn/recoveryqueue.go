@@ -23,9 +23,11 @@ type recoveryState struct {
 	workers int
 
 	lastScan time.Time
-	scanErr  error                // of the latest scan
-	checkErr error                // of the latest run of checkRecovery
-	inDoubt  map[string]time.Time // by XID: since when it is known to be prepared
+	scanErr  error // of the latest scan
+	checkErr error // of the latest run of checkRecovery
+	// hasFailedJob makes checkRecovery run again, because a privilege may have been revoked.
+	hasFailedJob bool
+	inDoubt      map[string]time.Time // by XID: since when it is known to be prepared
 }
 
 // enqueue adds a job for the branch of another service. The caller holds Client.mu.

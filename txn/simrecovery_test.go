@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,7 +35,7 @@ type labPool struct {
 	*simPool
 	conn       chan struct{}
 	afterWrite func(sourceRow) error // replaces the result of a successful addSource
-	checkErr   error
+	failure    atomic.Pointer[error] // of decided and checkRecovery
 }
 
 // slowly calls f after labDelay, one call at a time.
@@ -52,6 +53,9 @@ func (p *labPool) finish(ctx context.Context, name string, commit bool) error {
 }
 
 func (p *labPool) decided(ctx context.Context, tx core.TxID, must bool) (v core.Value, err error) {
+	if err := p.failure.Load(); err != nil {
+		return v, *err
+	}
 	err = p.slowly(ctx, func() error {
 		v, err = p.simPool.decided(ctx, tx, must)
 		return err
@@ -68,8 +72,8 @@ func (p *labPool) addSource(ctx context.Context, s sourceRow) error {
 }
 
 func (p *labPool) checkRecovery(ctx context.Context, decisions bool) error {
-	if p.checkErr != nil {
-		return p.checkErr
+	if err := p.failure.Load(); err != nil {
+		return *err
 	}
 	return p.simPool.checkRecovery(ctx, decisions)
 }
@@ -229,6 +233,41 @@ func TestUnresolvableBranchesStarveNoOthers(t *testing.T) {
 	})
 }
 
+// TestScanChecksIdentityBeforeItActs: the address leads to another database since the last check.
+func TestScanChecksIdentityBeforeItActs(t *testing.T) {
+	runRecoveryLab(t, true, func(t *testing.T, l *recoveryLab) {
+		client := l.open()
+		l.crash(1, 0)
+		time.Sleep(time.Second)
+		l.dbs[0].mu.Lock()
+		l.dbs[0].own.bits = "other"
+		l.dbs[0].mu.Unlock()
+		time.Sleep(10 * time.Second)
+		require.Equal(t, map[string]int{"prepared": 1}, l.branches())
+		require.ErrorContains(t, client.DatabaseStats()[0].Err, "another database")
+	})
+}
+
+// TestPrivilegeRevokedWhileClientRuns: a failing job makes the client check again.
+func TestPrivilegeRevokedWhileClientRuns(t *testing.T) {
+	runRecoveryLab(t, false, func(t *testing.T, l *recoveryLab) {
+		var last *labPool
+		client := l.open(func(pools [2]*labPool) { last = pools[1] })
+		l.crash(1, 0)
+		time.Sleep(time.Second)
+		for _, err := range []error{&unrecoverableError{errSimLock, "grant it"}, errSimGone} {
+			last.failure.Store(&err)
+			time.Sleep(20 * time.Second)
+			require.ErrorContains(t, client.DatabaseStats()[1].Err, "grant it")
+		}
+		require.Contains(t, l.log.String(), `level=ERROR msg="recovery cannot work`)
+		last.failure.Store(nil)
+		time.Sleep(20 * time.Second)
+		require.Zero(t, client.Stats().RecoveryErrors)
+		require.Equal(t, map[string]int{"committed": 1}, l.branches())
+	})
+}
+
 func TestCloseLeavesQueuedRecoveryToOthers(t *testing.T) {
 	runRecoveryLab(t, false, func(t *testing.T, l *recoveryLab) {
 		client := l.open()
@@ -283,6 +322,8 @@ func TestOpenResolvesOrphans(t *testing.T) {
 				time.Sleep(c.age)
 				l.close(l.open(func(pools [2]*labPool) { pools[0].clockJump = c.clockJump }))
 				require.Equal(t, c.want, l.branches())
+				require.Equal(t, c.undecided > c.want["rolled back"], l.log.has("decision remain")())
+				require.Equal(t, c.want["rolled back"] > 0, l.log.has("recovery rolled back")())
 				aborts := 0
 				for _, id := range ids {
 					if l.dbs[1].decision(id) == "rolled back" {
@@ -325,28 +366,32 @@ func TestStatsShowFailingScans(t *testing.T) {
 		healthy := func(d DatabaseStats) bool {
 			return d.Err == nil && time.Since(d.LastScan) < time.Second
 		}
-		require.True(t, healthy(client.Stats().Databases()[0]), "Open has scanned")
+		require.True(t, healthy(client.DatabaseStats()[0]), "Open has scanned")
 		l.w.Begin(simtime.Fault{Kind: "crash", Who: []string{"db1"}, For: 20 * time.Second})
 		time.Sleep(15 * time.Second)
-		all := client.Stats().Databases()
+		all := client.DatabaseStats()
 		require.Equal(t, []int{1, 2}, []int{all[0].Number, all[1].Number})
 		require.Error(t, all[0].Err)
+		require.Equal(t, 1, client.Stats().RecoveryErrors)
 		require.GreaterOrEqual(t, time.Since(all[0].LastScan), 15*time.Second)
 		require.True(t, healthy(all[1]))
 		time.Sleep(15 * time.Second)
-		require.True(t, healthy(client.Stats().Databases()[0]))
-		require.Empty(t, Stats{}.Databases())
+		require.True(t, healthy(client.DatabaseStats()[0]))
+		require.True(t, client.Stats() == Stats{}, "a healthy idle client has zero Stats")
 	})
 }
 
 func TestTransientErrorOfRecoveryCheckRefusesNothing(t *testing.T) {
 	runRecoveryLab(t, false, func(t *testing.T, l *recoveryLab) {
 		var first *labPool
-		client := l.open(func(pools [2]*labPool) { first, pools[0].checkErr = pools[0], errSimLock })
-		require.ErrorIs(t, client.Stats().Databases()[0].Err, errSimLock)
-		first.checkErr = nil
+		client := l.open(func(pools [2]*labPool) {
+			first = pools[0]
+			first.failure.Store(&errSimLock)
+		})
+		require.ErrorIs(t, client.DatabaseStats()[0].Err, errSimLock)
+		first.failure.Store(nil)
 		time.Sleep(time.Second)
-		require.NoError(t, client.Stats().Databases()[0].Err)
+		require.NoError(t, client.DatabaseStats()[0].Err)
 	})
 }
 

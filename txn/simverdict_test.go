@@ -280,7 +280,7 @@ func (s simReports) Handle(ctx context.Context, r slog.Record) error {
 	case errors.Is(why, errFailover):
 		s.run.lost[tx] = true
 	}
-	if r.Message == "recovered in-doubt transactions" {
+	if r.Message == "recovery committed in-doubt transactions" {
 		s.run.counts["recovered in Open"]++
 	}
 	isLeft := s.run.reported[tx]

@@ -90,10 +90,12 @@ func (c *serverless) clean(ctx context.Context) {
 	}
 }
 
-// dropExpired drops up to limit sources that are a day old, unless they are needed.
-func (c *serverless) dropExpired(ctx context.Context, rm uint8, limit int) error {
+// dropExpired drops up to limit sources that are older than age, unless they are needed.
+func (c *serverless) dropExpired(
+	ctx context.Context, rm uint8, age time.Duration, limit int,
+) error {
 	db := c.databases[rm]
-	old, err := db.oldSources(ctx, c.config.Cluster, 24*c.config.hour, limit)
+	old, err := db.oldSources(ctx, c.config.Cluster, age, limit)
 	for _, s := range old {
 		e := c.isOver(ctx, rm, s) // check before holding db's session, because another database may hang
 		if e == nil {
@@ -110,7 +112,7 @@ func (c *serverless) dropExpired(ctx context.Context, rm uint8, limit int) error
 }
 
 func (c *serverless) dropSources(ctx context.Context, rm uint8) error {
-	if err := c.dropExpired(ctx, rm, noLimit); err != nil {
+	if err := c.dropExpired(ctx, rm, 24*c.config.hour, noLimit); err != nil {
 		return err
 	}
 	stale, err := c.databases[rm].oldSources(ctx, c.config.Cluster, 7*24*c.config.hour, noLimit)

@@ -26,8 +26,9 @@ type Stats struct {
 	Oldest   time.Duration
 	// Servers is the number of servers to which the client is connected.
 	Servers int
-
-	databases *[]DatabaseStats // a pointer, so that Stats stays comparable
+	// RecoveryErrors is the number of databases in which recovery fails. Client.DatabaseStats has the
+	// error and the time of the last successful scan for each.
+	RecoveryErrors int
 }
 
 // DatabaseStats is the state of recovery in one database.
@@ -40,12 +41,21 @@ type DatabaseStats struct {
 	Err error
 }
 
-// Databases returns the state of recovery in each database, in the order of their numbers.
-func (s Stats) Databases() []DatabaseStats {
-	if s.databases == nil {
-		return nil
+// DatabaseStats returns the state of recovery in each database, in the order of their numbers. Like
+// Stats it asks no database.
+func (c *Client) DatabaseStats() []DatabaseStats {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var all []DatabaseStats
+	for _, rm := range c.numbers() {
+		all = append(all, DatabaseStats{int(rm), c.recovery[rm].lastScan, c.recoveryError(rm)})
 	}
-	return *s.databases
+	return all
+}
+
+// recoveryError is DatabaseStats.Err. The caller holds Client.mu.
+func (c *Client) recoveryError(rm uint8) error {
+	return cmp.Or(c.recovery[rm].checkErr, c.recovery[rm].scanErr, c.away[rm])
 }
 
 // Stats returns the figures. It asks no database and no server, so it is quick.
@@ -53,11 +63,10 @@ func (c *Client) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.stats
-	s.databases = new([]DatabaseStats)
-	for _, rm := range c.numbers() {
-		r := c.recovery[rm]
-		*s.databases = append(*s.databases,
-			DatabaseStats{int(rm), r.lastScan, cmp.Or(r.checkErr, r.scanErr, c.away[rm])})
+	for rm, r := range c.recovery {
+		if c.recoveryError(rm) != nil {
+			s.RecoveryErrors++
+		}
 		s.Prepared += len(r.inDoubt)
 		for _, since := range r.inDoubt {
 			s.Oldest = max(s.Oldest, time.Since(since))

@@ -3,16 +3,16 @@
 -- MySQL also needs: grant xa_recover_admin on *.* to app
 -- docs/transactions-recovery.md explains the tables.
 
-create database paxoscommit;
+create database if not exists paxoscommit;
 
-create table paxoscommit.identity (
+create table if not exists paxoscommit.identity (
     one    int primary key,
     name   varchar(80) not null,
     bits   varchar(200) not null,
     writes bigint not null default 0
 ) engine = InnoDB;
 
-create table paxoscommit.clusters (
+create table if not exists paxoscommit.clusters (
     cluster varchar(20),
     mark    varchar(2),
     number  int not null,
@@ -21,7 +21,7 @@ create table paxoscommit.clusters (
     primary key (cluster, mark)
 ) engine = InnoDB;
 
-create table paxoscommit.source (
+create table if not exists paxoscommit.source (
     id      bigint primary key,
     cluster varchar(20) not null,
     members varchar(4000) not null,
@@ -29,7 +29,7 @@ create table paxoscommit.source (
 ) engine = InnoDB;
 
 -- Never delete these rows by hand: recovery would roll back half of a committed transaction.
-create table paxoscommit.decision (
+create table if not exists paxoscommit.decision (
     source    bigint,
     seq       int,
     committed int not null,

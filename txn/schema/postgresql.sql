@@ -2,15 +2,15 @@
 -- txn.Open creates it if it may. Replace app with the user of your services.
 -- docs/transactions-recovery.md explains the tables.
 
-create schema paxoscommit;
+create schema if not exists paxoscommit;
 
-create table paxoscommit.identity (
+create table if not exists paxoscommit.identity (
     one  int primary key check (one = 1),
     name text not null,
     bits text not null
 );
 
-create table paxoscommit.clusters (
+create table if not exists paxoscommit.clusters (
     cluster text,
     mark    text,
     number  int not null,
@@ -19,7 +19,7 @@ create table paxoscommit.clusters (
     primary key (cluster, mark)
 );
 
-create table paxoscommit.source (
+create table if not exists paxoscommit.source (
     id      bigint primary key,
     cluster text not null,
     members text not null,
@@ -27,7 +27,7 @@ create table paxoscommit.source (
 );
 
 -- Never delete these rows by hand: recovery would roll back half of a committed transaction.
-create table paxoscommit.decision (
+create table if not exists paxoscommit.decision (
     source    bigint,
     seq       int,
     committed int not null,
@@ -35,5 +35,6 @@ create table paxoscommit.decision (
     primary key (source, seq)
 );
 
+-- Recovery also calls pg_logical_emit_message and pg_xact_status, which everyone may by default.
 grant usage on schema paxoscommit to app;
 grant select, insert, update, delete on all tables in schema paxoscommit to app;
