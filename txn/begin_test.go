@@ -12,6 +12,7 @@ import (
 // TestEarlyBeginIsUndoneIfUnused, and the branch's first statement begins it again.
 func TestEarlyBeginIsUndoneIfUnused(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	forDrivers(t, postgresDrivers[1:], func(t *testing.T, driver string) {
 		d := openDuo(withoutServers(t), newAccount(t, 1, driver), newAccount(t, 2, driver))
 		for _, result := range []error{errGaveUp, nil} {
@@ -32,6 +33,7 @@ func TestEarlyBeginIsUndoneIfUnused(t *testing.T) {
 // TestEveryHandleUsesEarlyBegunBranch: none may leave it for unused, which would be rolled back.
 func TestEveryHandleUsesEarlyBegunBranch(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	forDrivers(t, postgresDrivers[1:], func(t *testing.T, driver string) {
 		d := openDuo(withoutServers(t), newAccount(t, 1, driver), newAccount(t, 2, driver))
 		ctx, commits := limited(t), 0
@@ -104,6 +106,7 @@ func TestQueryWithBeginFreesConnection(t *testing.T) {
 // TestQueryWithBeginFailsAsPlainQuery: the error comes from the rows, and aborts the transaction.
 func TestQueryWithBeginFailsAsPlainQuery(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	a, ctx := newAccount(t, 1, "pgxpool"), limited(t)
 	client, db := withoutServers(t).open(patient, a.Database), a.Database.(*Postgres)
 	for _, n := range []int{1, 0} {

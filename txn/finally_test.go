@@ -39,6 +39,8 @@ func TestFinallyIsAtomic(t *testing.T) {
 	forRoles(t, firstIfShort(allDrivers), func(t *testing.T, driver, role string) {
 		if role != lastResource && driver != "pgxpool" {
 			t.Skip("the same path as with pgxpool")
+		} else if role != lastResource {
+			skipShort(t)
 		}
 		d := newDuo(t, driver, role)
 		for want, more := range map[string]func(context.Context, *Tx) error{
@@ -97,6 +99,7 @@ func TestDecisionWaitsForFinally(t *testing.T) {
 
 func TestFinallyAbortsIfAnotherRefuses(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
 	d.b.admin(t, createDeferred)
 	err := d.Do(ctx, d.both, func(tx *Tx) error {
@@ -170,6 +173,7 @@ func TestFinallyAndOtherBranch(t *testing.T) {
 
 func TestFinallyRefusesBadArguments(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
 	never := func(context.Context) error { panic("it must not run") }
 	for want, register := range map[string]func(*Tx) error{
@@ -196,6 +200,7 @@ func TestFinallyRefusesBadArguments(t *testing.T) {
 // TestDoRepeatsFinally after a hidden conflict or lock timeout, and then without overlap.
 func TestDoRepeatsFinally(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	for name, fail := range map[string]func(context.Context, *duo, *Tx) error{
 		"serialization failure": func(ctx context.Context, d *duo, tx *Tx) error {
 			_ = d.a.exec(ctx, tx, "do $$ begin raise serialization_failure; end $$")
@@ -230,6 +235,7 @@ func TestDoRepeatsFinally(t *testing.T) {
 // TestSlowFinallyIsRepeated: its context ends after Grace, and hiding that does not commit.
 func TestSlowFinallyIsRepeated(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	d, ctx := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.Grace = time.Second }), limited(t)
 	var overlaps []bool
 	err := d.Do(ctx, d.both, func(tx *Tx) error {
@@ -254,6 +260,7 @@ func TestSlowFinallyIsRepeated(t *testing.T) {
 // TestCloseDuringFinally leaves the branch to the function, and takes it back afterwards.
 func TestCloseDuringFinally(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	release := make(chan struct{})
 	d := newDuo(t, "pgxpool", lastResource, func(c *Config) {
 		c.stage = func(name string) {
@@ -281,6 +288,7 @@ func TestCloseDuringFinally(t *testing.T) {
 // TestCommitStatementInFinallyIsUnknown: the database has committed alone.
 func TestCommitStatementInFinallyIsUnknown(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	d := newDuo(t, "pgxpool", lastResource)
 	for _, result := range []error{nil, errGaveUp} {
 		err := d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {

@@ -221,6 +221,7 @@ func testClosedConnection(t *testing.T, a *account) {
 // TestReturningWithoutRowsIsNoWrite: the branch need not prepare, which its NOTIFY would prevent.
 func TestReturningWithoutRowsIsNoWrite(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
 		d, ctx := newDuo(t, driver, prepares), limited(t)
 		require.NoError(t, d.Do(ctx, d.both, func(tx *Tx) error {
