@@ -81,6 +81,10 @@ func simModel(isLost func(row int) bool) porcupine.Model {
 
 // rest looks for what is left in a service that has nothing to do.
 func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atomic.Int32) {
+	hasFailedOver := r.dbs[r.postgres()].now().timeline != firstTimeline
+	if hasFailedOver && len(r.moves) > 0 {
+		time.Sleep(newcomerTime) // services may still wait for a missing branch, and ask the servers
+	}
 	left := func() string {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -88,7 +92,7 @@ func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atom
 			return fmt.Sprint(n, " sessions")
 		}
 		n := len(c.txs) + len(c.busy)
-		if r.dbs[r.postgres()].now().timeline == firstTimeline { // see unseenTime
+		if !hasFailedOver {
 			n += len(c.timers)
 		}
 		if s, ok := c.way.(*served); ok {
