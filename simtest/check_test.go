@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -22,8 +23,8 @@ import (
 	"paxoscommit/checker/history"
 )
 
-// process declares a process that runs main, and then stays up.
-func process(main func(h *Host)) func(w *World) {
+// oneProcess declares a process that runs main, and then stays up.
+func oneProcess(main func(h *Host)) func(w *World) {
 	return func(w *World) {
 		w.Process("a", func(ctx context.Context, h *Host) error {
 			main(h)
@@ -36,12 +37,12 @@ func process(main func(h *Host)) func(w *World) {
 // client declares a process that does nothing, and a client.
 func client(main func(c *Client)) func(w *World) {
 	return func(w *World) {
-		process(func(*Host) {})(w)
+		oneProcess(func(*Host) {})(w)
 		w.Client("alice", func(_ context.Context, c *Client) { main(c) })
 	}
 }
 
-func waitForEver() { select {} }
+func waitForever() { select {} }
 
 // coin is a model of a coin that lies on one side. The side is not known before a client looks.
 var coin = porcupine.NondeterministicModel{
@@ -54,57 +55,61 @@ var coin = porcupine.NondeterministicModel{
 	},
 }
 
-// TestMistakes: each case plants a mistake, and lists what the failure must say.
-func TestMistakes(t *testing.T) {
+// TestFailureMessages: each case has a bug or a wrong setup, and lists what the error must say.
+func TestFailureMessages(t *testing.T) {
 	var mu sync.Mutex
 	nothing := func() (any, error) { return nil, nil }
 	for name, c := range map[string]struct {
-		o     Options
-		setup func(w *World)
-		want  []string
+		o      Options
+		setup  func(w *World)
+		stalls bool
+		want   []string
 	}{
 		"a process does not end": {
-			setup: process(func(*Host) { waitForEver() }),
-			want:  []string{"without any fault or request", "runs: a\n", "waitForEver  check_test.go:"},
+			setup: oneProcess(func(*Host) { waitForever() }),
+			want:  []string{"0 faults and 0 requests", "shutdown began: a\n", "waitForever  check_test.go:"},
 		},
 		"a process panics": {
-			setup: process(func(*Host) { panic("a planted one") }),
-			want:  []string{"panic: a planted one", "check_test.go:"},
+			setup: oneProcess(func(*Host) { panic("on purpose") }),
+			want:  []string{"panic: on purpose", "check_test.go:"},
 		},
 		"a process exits": {
-			setup: process(func(*Host) { os.Exit(3) }),
-			want:  []string{"the program has ended: exit status 3"},
+			setup: oneProcess(func(*Host) { os.Exit(3) }),
+			want:  []string{"the program exited: exit status 3"},
 		},
 		"a process returns": {
 			setup: func(w *World) {
 				w.Process("a", func(context.Context, *Host) error { return errors.New("no disk") })
 			},
-			want: []string{"without any fault or request", "a has ended by itself: no disk"},
+			want: []string{"0 faults and 0 requests", "a exited without any fault", "no disk"},
 		},
 		"a mutex stops the clock": {
-			setup: process(func(*Host) {
+			stalls: true,
+			setup: oneProcess(func(*Host) {
 				go func() { mu.Lock(); defer mu.Unlock(); time.Sleep(time.Second) }()
 				time.Sleep(time.Millisecond)
 				mu.Lock()
 				defer mu.Unlock()
 			}),
 			want: []string{
-				"simulated time stands still", "sync.Mutex.Lock\n    simtest.TestMistakes", "go test -overlay",
+				"virtual time has stalled", "sync.Mutex.Lock\n    simtest.TestFailureMessages", "go test -overlay",
 			},
 		},
 		"a real connection": {
-			setup: process(func(*Host) {
+			stalls: true,
+			setup: oneProcess(func(*Host) {
 				l, err := net.Listen("tcp", "127.0.0.1:0")
 				if err == nil {
 					l.Accept()
 				}
 			}),
-			want: []string{"a real connection: take Host.Listen", "IO wait\n", "  check_test.go:"},
+			want: []string{"a real connection: use Host.Listen", "IO wait\n", "  check_test.go:"},
 		},
-		"a client asks without end": {
+		"a client never blocks": {
+			stalls: true,
 			setup: client(func(c *Client) {
-				for {
-					c.Do("x", nothing)
+				for c.Do("x", nothing); ; {
+					runtime.Gosched()
 				}
 			}),
 			want: []string{"does not call Next", "  check_test.go:"},
@@ -112,14 +117,14 @@ func TestMistakes(t *testing.T) {
 		"a request does not end": {
 			setup: client(func(c *Client) {
 				for c.Next() {
-					c.Do("wait", func() (any, error) { waitForEver(); return nil, nil })
+					c.Do("wait", func() (any, error) { waitForever(); return nil, nil })
 				}
 			}),
-			want: []string{"alice still waits in its request #1", "alice #1 at ", "wait -> no answer"},
+			want: []string{"alice still waits in its request #1", "alice  #1 calls wait\n"},
 		},
 		"a client never asks whether to go on": {
-			setup: client(func(*Client) { waitForEver() }),
-			want:  []string{"alice still runs: it must call Next, and end when that returns false"},
+			setup: client(func(*Client) { waitForever() }),
+			want:  []string{"alice still runs: it must call Next, and return when that is false"},
 		},
 		"only a crash shows it": {
 			setup: func(w *World) {
@@ -131,16 +136,16 @@ func TestMistakes(t *testing.T) {
 					return nil
 				})
 			},
-			want: []string{"This is enough:\n\n    crash a at", "the third life", "SIMTEST_PLAY='seed "},
+			want: []string{"2 faults and 0 requests", "restarts (life 3)", "the third life", "SIMTEST_PLAY='seed "},
 		},
 		"no process": {setup: func(*World) {}, want: []string{"there is no process"}},
 		"a name for two": {
-			setup: func(w *World) { client(func(*Client) {})(w); process(nil)(w) },
+			setup: func(w *World) { client(func(*Client) {})(w); oneProcess(nil)(w) },
 			want:  []string{`two processes or clients are called "a"`},
 		},
 		"no name": {
 			setup: func(w *World) { w.Process("a b", nil) },
-			want:  []string{`"a b" is no name of a host`},
+			want:  []string{`"a b" is not a host name`},
 		},
 		"no such kind": {
 			o:    Options{Faults: []string{"fire"}},
@@ -157,11 +162,11 @@ func TestMistakes(t *testing.T) {
 					c.Do("x", nothing)
 				}
 			}),
-			want: []string{" asks for string: with a history.Model take simtest.Op"},
+			want: []string{" has an input of type string: with a history.Model use simtest.Op"},
 		},
 		"nothing was asked": {
 			o: Options{Model: history.ModelRegister}, setup: client(func(*Client) {}),
-			want: []string{"there is nothing to judge"},
+			want: []string{"there is no history to check"},
 		},
 		"each request fails": {
 			setup: client(func(c *Client) {
@@ -169,9 +174,7 @@ func TestMistakes(t *testing.T) {
 					c.Do("x", func() (any, error) { return c.DialContext(t.Context(), "tcp", "b:80") })
 				}
 			}),
-			want: []string{
-				"These requests are enough:\n\n    alice #", "each request has failed: dial b:80: ",
-			},
+			want: []string{"every operation of alice failed without any fault: dial tcp: lookup b"},
 		},
 		"each request is refused": {
 			o: Options{Model: coin},
@@ -180,7 +183,7 @@ func TestMistakes(t *testing.T) {
 					c.Do("x", func() (any, error) { return nil, ErrRefused })
 				}
 			}),
-			want: []string{"each request has failed: refused"},
+			want: []string{"every operation of alice failed without any fault: refused"},
 		},
 		"the coin has both sides": {
 			o: Options{Model: coin},
@@ -189,32 +192,36 @@ func TestMistakes(t *testing.T) {
 					c.Do("look", func() (any, error) { return side, nil })
 				}
 			}),
-			want: []string{"this operation has no place:\n  alice: look -> 1"},
+			want: []string{"Illegal", "\n  alice: look -> 1"},
 		},
 		"a client panics": {
-			setup: client(func(c *Client) { c.Next(); panic("a planted one") }),
-			want:  []string{"SIMTEST_PLAY='seed 1 on ", "panic: a planted one"},
+			setup: client(func(c *Client) { c.Next(); panic("on purpose") }),
+			want:  []string{"SIMTEST_PLAY='seed 1 on ", "panic: on purpose"},
 		},
 		"a client panics in a request": {
 			setup: client(func(c *Client) {
 				if c.Next() {
-					panic("a planted one")
+					panic("on purpose")
 				}
 			}),
-			want: []string{"; alice #1' ", "panic: a planted one"},
+			want: []string{"; alice #1' ", "panic: on purpose"},
 		},
 		"less than no run": {o: Options{Runs: -1}, want: []string{"Runs -1", "none can be negative"}},
 		"no such host": {
-			setup: process(func(h *Host) {
+			setup: oneProcess(func(h *Host) {
 				_, err := h.DialContext(context.Background(), "tcp", "b:80")
 				h.w.Errorf("%v", err)
 			}),
-			want: []string{"dial b:80: there is no such host: there are a"},
+			want: []string{"lookup b: no such host: there are a"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			err := find(t, c.o, c.setup, func(c *campaign) { c.standstill = time.Second })
+			err := find(t, c.o, c.setup, func(campaign *campaign) {
+				if c.stalls {
+					campaign.maxStall = 2 * time.Second
+				}
+			})
 			for _, want := range c.want {
 				require.ErrorContains(t, err, want)
 			}
@@ -274,8 +281,8 @@ func TestLostWrites(t *testing.T) {
 			}
 		})
 	})
-	require.ErrorContains(t, err, "This is enough:\n\n    crash store ")
-	require.Regexp(t, `\n    alice #\d+ at .*: add \d+\n    bob #\d+ at .*: read -> \[.*\]\n\n`,
+	require.ErrorContains(t, err, "fails with 1 fault and 2 requests")
+	require.Regexp(t, `(?s)alice  #\d+ calls add \d+\n.*store  restarts \(life 2\)\n.*bob    #\d+ read -> `,
 		err.Error())
 }
 
@@ -308,7 +315,7 @@ func TestFewRequests(t *testing.T) {
 			}
 		})
 	})
-	require.Regexp(t, `This is enough:\n\n    reset .* at .*\n    alice #\d+\n\n`, err.Error())
+	require.Regexp(t, `(?s)fails with 1 fault and 1 request:.*FAULT  reset `, err.Error())
 }
 
 // TestCrashInSync: a service answers a moment before its log is on disk, so only a crash in the
@@ -352,13 +359,8 @@ func TestCrashInSync(t *testing.T) {
 			}
 		})
 	})
-	require.Regexp(t, `This is enough:
-
-    crash numbers in (send|sync) numbers #1 after .* for .*
-    alice #\d+
-    alice #\d+
-
-`, err.Error())
+	require.Regexp(t, `(?s)fails with 1 fault and 2 requests:.*crash numbers in \w+ numbers #\d after `,
+		err.Error())
 }
 
 // TestRefused: a refused request is no operation, and a request without an answer stays open.
@@ -379,7 +381,7 @@ func TestRefused(t *testing.T) {
 
 // TestRaceReport: what is left of a report of the race detector says where both sides are.
 func TestRaceReport(t *testing.T) {
-	rule, text := crashed("a log\n==================\nWARNING: DATA RACE\n"+
+	rule, text := describeExit("a log\n==================\nWARNING: DATA RACE\n"+
 		"Read at 0x1 by goroutine 2:\n  main.a()\n\n"+
 		"Previous write at 0x1 by goroutine 3:\n  main.b()\n\n"+
 		"Goroutine 2 (running) created at:\n",
@@ -404,21 +406,21 @@ func TestPlayUnknown(t *testing.T) {
 // TestTooLate: the search ends before the time limit of go test, and shows what it has found.
 func TestTooLate(t *testing.T) {
 	report := ""
-	err := find(t, Options{Runs: 1e6}, process(func(*Host) {}), func(c *campaign) {
+	err := find(t, Options{Runs: 1e6}, oneProcess(func(*Host) {}), func(c *campaign) {
 		c.end = time.Now()
-		report = c.report(plan{}, result{Rule: "x", Text: "what was found"}).Error()
+		report = c.report(plan{}, result{verdict: verdict{Rule: "x", Text: "what was found"}}).Error()
 		c.end = c.end.Add(time.Second)
 	})
 	require.ErrorContains(t, err, "raise its -timeout")
 	require.Contains(t, report, "what was found")
-	require.Contains(t, report, "no time to look for a shorter failure")
-	require.NotContains(t, report, "0 of 10 plays")
+	require.Contains(t, report, "no time to shrink")
+	require.NotContains(t, report, "0 of 10 replays")
 }
 
-// TestOrphan: a run ends and removes its folder when the test that started it dies.
+// TestOrphan: a run ends and removes its directory when the test that started it dies.
 func TestOrphan(t *testing.T) {
 	if os.Getenv(envPlan) != "" {
-		Check(t, Options{}, process(func(*Host) {
+		Check(t, Options{}, oneProcess(func(*Host) {
 			for { //nolint:revive,staticcheck // it must not end by itself
 			}
 		}))
@@ -433,7 +435,8 @@ func TestOrphan(t *testing.T) {
 
 func TestPlanText(t *testing.T) {
 	day := "seed 7 on 2026-01-31"
-	all := day + "; crash a b at 1s for 2ms; cut a b in send a #3 for 1s; alice #3; bob #12"
+	all := day + "; crash a b at 1s for 2ms; cut a b in send a #3 for 1s; " +
+		"partition a b | c at 2s for 1s; hold a b in send a to b #1 after 1s for 3s; alice #3; bob #12"
 	for _, text := range []string{all, day + "; every request", day} {
 		p, err := parsePlan(text)
 		require.NoError(t, err)
@@ -441,6 +444,7 @@ func TestPlanText(t *testing.T) {
 	}
 	for _, wrong := range []string{
 		"", "seed 7", "7", day + "; alice", day + "; alice #x", day + "; cut a at 1s",
+		day + "; alice #0", day + "; partition a b c at 1s", day + "; crash a | b at 1s",
 	} {
 		_, err := parsePlan(wrong)
 		require.Error(t, err, wrong)
@@ -450,22 +454,22 @@ func TestPlanText(t *testing.T) {
 // TestTwoCalls: a test may call Check only once, because the process of a run could not know which
 // call it belongs to.
 func TestTwoCalls(t *testing.T) {
-	setup := process(func(*Host) {})
+	setup := oneProcess(func(*Host) {})
 	require.NoError(t, Find(t, Options{Runs: 1}, setup))
 	err := find(t, Options{Runs: 1}, setup, func(*campaign) {})
-	require.ErrorContains(t, err, "take t.Run for more")
+	require.ErrorContains(t, err, "use t.Run for more")
 }
 
 // TestFailureOfTheTest: a run fails if a client fails the test, with or without ending itself.
 func TestFailureOfTheTest(t *testing.T) {
 	for name, fail := range map[string]func(t *testing.T){
-		"Error": func(t *testing.T) { t.Error("a planted one") },
-		"Fatal": func(t *testing.T) { t.Fatal("a planted one") },
+		"Error": func(t *testing.T) { t.Error("on purpose") },
+		"Fatal": func(t *testing.T) { t.Fatal("on purpose") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := Find(t, Options{Runs: 1}, client(func(*Client) { fail(t) }))
-			require.ErrorContains(t, err, "the test itself has failed")
-			require.ErrorContains(t, err, "a planted one")
+			require.ErrorContains(t, err, "the test itself failed")
+			require.ErrorContains(t, err, "on purpose")
 		})
 	}
 }

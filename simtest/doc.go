@@ -1,6 +1,7 @@
-// Package simtest finds what goes wrong in a distributed service when processes crash and the
-// network fails. The service runs as it is, in one test, in simulated time: a run of 15 seconds
-// takes some milliseconds. A failure is short, and says how to play it again.
+// Package simtest is deterministic simulation testing for Go services. It runs the unchanged
+// processes of a distributed system in one test, in virtual time, and injects crashes, network
+// partitions and disk faults. It checks that the clients' history is linearizable, and that the
+// system recovers. A failure is shrunk, and printed as a timeline and a regression test.
 //
 //	func TestStore(t *testing.T) {
 //		simtest.Check(t, simtest.Options{Model: history.ModelRegister}, func(w *simtest.World) {
@@ -27,21 +28,19 @@
 //
 // # What the service needs
 //
-//   - It takes its listener and its dialer from its configuration.
-//   - It ends soon after its context is done, or its listener is closed. One that does not end is a
-//     failure, with the stacks of its goroutines.
-//   - It holds no mutex while it waits for time to pass or for the network, because the clock of
-//     testing/synctest stands still while a goroutine waits for a mutex. This is reported too.
-//     With the files that the command in the folder overlay makes, the clock moves on.
+//   - It takes its listener and its dialer from its configuration, and its file system if
+//     durability is to be tested.
+//   - It returns soon after its context is done, or its listener is closed.
+//   - It holds no mutex while it sleeps or waits for the network, because virtual time stalls while
+//     a goroutine waits for a mutex. A stall is reported. The command overlay lifts this limit.
 //
 // # What is simulated
 //
-// Time, the network and logs. The clock begins at the next midnight, so that certificates are
-// valid. A message takes up to a millisecond, sometimes 200, and some of what a process has sent
-// before its death still arrives. Everything else is real: goroutines, memory, and the files in
-// Host.Dir.
+// Time, TCP, Host.FS and Host.Log. The clock begins at the next midnight, so that certificates are
+// valid. A packet takes up to a millisecond, and sometimes 200. Everything else is real:
+// goroutines, memory, and the files in Host.Dir. Package variables are shared by all processes of a
+// run, and survive their crashes.
 //
-// Faults happen at random times, and in the middle of sending and syncing. They follow from a
-// number, the seed, and so do the random numbers of package math/rand. The order in which Go runs
-// goroutines follows from it only if go test gets the files of the command overlay.
+// The seed determines faults, delays, math/rand and crypto/rand.Reader. The order of goroutines and
+// math/rand/v2 follow from it only with the overlay.
 package simtest

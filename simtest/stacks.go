@@ -44,3 +44,54 @@ func shortStacks(text string) string {
 	}
 	return strings.Join(all, "\n")
 }
+
+var (
+	panicLine = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
+	numbers   = regexp.MustCompile(`[0-9]+`)
+)
+
+// describeExit describes the death of a child process, by its output and its exit status.
+func describeExit(output string, err error) (rule, text string) {
+	if _, race, ok := strings.Cut(output, "WARNING: DATA RACE\n"); ok {
+		race, _, _ = strings.Cut(race, "\n\nGoroutine ") // where both were created
+		return "no data race", "data race:\n" + race
+	}
+	at := panicLine.FindStringIndex(output)
+	if at == nil {
+		return err.Error(), "the program exited: " + err.Error() + "\n" + tail(output, 20)
+	}
+	text, stack, _ := strings.Cut(output[at[0]:], "\n\ngoroutine ")
+	stack, _, _ = strings.Cut(stack, "\n\n")
+	return numbers.ReplaceAllString(output[at[0]:at[1]], ""), text + "\n\n" + shortStacks(stack)
+}
+
+// tail returns the last lines of a text.
+func tail(text string, n int) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(lines[max(0, len(lines)-n):], "\n")
+}
+
+// describeStall names the goroutines that keep virtual time from advancing.
+func describeStall(output string) string {
+	var blocking []string
+	for g := range strings.SplitSeq(output, "\n\n") {
+		head, _, _ := strings.Cut(g, "\n")
+		if strings.Contains(head, "synctest bubble") && !strings.Contains(head, "(durable)") {
+			blocking = append(blocking, g)
+		}
+	}
+	stacks := shortStacks(strings.Join(blocking, "\n\n"))
+	why := "These never block, or a client loops and does not call Next"
+	switch {
+	case strings.Contains(stacks, "IO wait\n"):
+		why = "These wait for a real connection: use Host.Listen and Host.DialContext"
+	case strings.Contains(stacks, "Mutex."):
+		why = "These wait for " + aMutex
+	case strings.Contains(stacks, "syscall\n"):
+		why = "These wait for the operating system"
+	}
+	return "virtual time has stalled. It advances only while all goroutines wait for channels, " +
+		"timers or simulated connections. " + why + ":\n\n" + stacks
+}
+
+const aMutex = "a mutex whose owner waits"

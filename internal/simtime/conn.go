@@ -168,7 +168,7 @@ func (c *conn) write(b []byte) (n int, err error) {
 // stream has no message boundaries.
 func (c *conn) sendData(data []byte) {
 	w, from, to := c.host.w, c.host.Name, c.peer.host.Name
-	w.traceMessage(from, "sends %d bytes to %s", len(data), to)
+	w.trace(from, "sends %d bytes to %s", len(data), to)
 	if until := w.takeHold(from, to); until.After(c.last) {
 		c.last = until
 	}
@@ -313,7 +313,7 @@ func (c *conn) receive(s segment) {
 	switch {
 	case s.kind == rstSegment:
 		if !c.closed && !c.crashed {
-			w.traceMessage(c.host.Name, "receives a reset from %s", from)
+			w.trace(c.host.Name, "receives a reset from %s", from)
 		}
 		if !c.finReceived {
 			c.pendingErr = syscall.ECONNRESET
@@ -324,7 +324,7 @@ func (c *conn) receive(s segment) {
 	case s.kind == finSegment:
 		c.finReceived = true
 	case len(s.data) > 0:
-		w.traceMessage(c.host.Name, "receives %d bytes from %s", len(s.data), from)
+		w.trace(c.host.Name, "receives %d bytes from %s", len(s.data), from)
 		c.received = append(c.received, s.data...)
 	}
 }

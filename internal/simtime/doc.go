@@ -1,4 +1,4 @@
-// Package simtime runs the processes of a service in simulated time, in one bubble of
+// Package simtime runs the processes of a service in virtual time, in one bubble of
 // testing/synctest: their goroutines, connections and timers are real, and their network, disks and
 // clock are not. It knows nothing of what they do, and imports nothing of this module. The package
 // simtest offers it to other services.
@@ -23,18 +23,24 @@
 //
 // # What is simulated
 //
-//	world.go    processes that die and come back, events, and random numbers
-//	fault.go    what goes wrong: at a time, or in the middle of an event such as a sync
-//	network.go  listeners, and connections that are slow, cut, or reset in the middle of a frame
-//	disk.go     logs that lose what was not synced, or everything
-//	folder.go   folders of real files
-//	shorten.go  which few faults a failure needs
-//	run.go      the bubble, and the goroutines that are left in it
+//	world.go       events, the schedule of faults, and random numbers
+//	process.go     crashes and restarts, and what becomes of a crashed life
+//	fault.go       the kinds of faults, and their text
+//	choice.go      random faults
+//	link.go        delays, partitions and held connections
+//	socket.go      listening and dialing
+//	conn.go        TCP connections
+//	file.go        the calls of the file system
+//	durability.go  what a crash leaves of unsynced data and directory entries
+//	log.go         logs of whole entries, for node/server
+//	dir.go         directories of real files
+//	shorten.go     shrinking
+//	run.go         the bubble, and the goroutines that leak from it
 //
 // A message always takes time. Without this a busy loop would stop the clock. What a process has
 // sent before it died may still arrive.
 //
-// # The same run again
+// # Determinism
 //
 // All random numbers follow from the seed, a name, and the time at which they are drawn. So a run
 // changes little when a fault is left out. Two things do not follow from the seed: the order of

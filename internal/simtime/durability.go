@@ -4,7 +4,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 )
@@ -184,10 +183,10 @@ func (s *fileSystem) afterCrash(r *rand.Rand) *fileSystem {
 	return &fileSystem{root: rebuild(s.root), logs: rebuild(s.logs)}
 }
 
-// crashFileSystem decides what the next life finds. That depends on the seed and the life, and not
-// on the time, so it stays the same when the crash is moved.
-func (h *Host) crashFileSystem() {
-	next := h.fs.afterCrash(h.w.Rand(h.Name + " disk " + strconv.Itoa(h.Life)))
+// crashFileSystem decides what the next life finds. That depends on the seed and the downtime, so
+// it stays the same when shrinking moves the crash or removes another one.
+func (h *Host) crashFileSystem(down time.Duration) {
+	next := h.fs.afterCrash(h.w.Rand(h.Name + " disk " + down.String()))
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()
 	h.w.fileSystems[h.Name] = next

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 )
 
-// IsExact tells whether Go's own random numbers follow from the simulated time, as they do with the
-// files that the command overlay makes.
+// IsExact reports whether Go's own random numbers follow from the virtual time, as they do with the
+// overlay. That does not prove a run deterministic: compare World.Digest of two runs.
 func IsExact(t *testing.T) bool {
 	var drawn [2]uint64
 	for i := range drawn {

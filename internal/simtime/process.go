@@ -92,15 +92,12 @@ func (w *World) boot(name string, life int) *Host {
 		h.ctx = context.WithoutCancel(h.ctx)
 	}
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	if w.fileSystems[name] == nil {
 		w.fileSystems[name] = newFileSystem()
 	}
 	w.hosts[name], h.fs, h.isClient = h, w.fileSystems[name], w.clients[name]
 	h.restoreDir()
-	w.mu.Unlock()
-	if life > 1 {
-		w.trace(name, fmt.Sprintf("restarts (life %d)", life))
-	}
 	return h
 }
 
@@ -210,7 +207,7 @@ func (h *Host) crash(down time.Duration, silent bool) bool {
 	h.mu.Unlock()
 	h.w.reactUntil(h.returned)
 	h.snapshotDir()
-	h.crashFileSystem()
+	h.crashFileSystem(down)
 	for _, l := range logs {
 		l.crash()
 	}

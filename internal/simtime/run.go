@@ -13,7 +13,7 @@ import (
 // that are left a minute after f has returned. They stay for the rest of the test.
 func Run(t *testing.T, f func(t *testing.T)) error {
 	return Bubble(t, func(t *testing.T) {
-		defer time.Sleep(time.Minute) // so that, for example, a last time-out can end
+		defer time.Sleep(time.Minute) // so that, for example, a last timeout can end
 		f(t)
 	})
 }

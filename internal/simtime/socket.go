@@ -206,7 +206,7 @@ func (h *Host) dial(ctx context.Context, to string, port int) (*conn, error) {
 	case !admitted:
 		h.forget(near)
 		if err == nil {
-			h.w.traceMessage(h.Name, "is refused by %s:%d", to, port)
+			h.w.trace(h.Name, "is refused by %s:%d", to, port)
 			err = os.NewSyscallError("connect", syscall.ECONNREFUSED)
 		}
 	case err != nil:

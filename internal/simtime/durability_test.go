@@ -1,0 +1,135 @@
+package simtime
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// dump lists the files under a directory as NAME=CONTENT.
+func dump(prefix string, dir *inode) (files []string) {
+	for _, name := range slices.Sorted(maps.Keys(dir.entries)) {
+		if n := dir.entries[name]; n.isDir() {
+			files = append(append(files, prefix+name+"/"), dump(prefix+name+"/", n)...)
+		} else {
+			files = append(files, prefix+name+"="+string(n.data))
+		}
+	}
+	return files
+}
+
+// runSteps runs steps such as "append a xy; sync a; rename a b".
+func runSteps(t *testing.T, h *Host, steps string) {
+	for step := range strings.SplitSeq(steps, "; ") {
+		words := strings.Fields(step)
+		switch words[0] {
+		case "mkdir":
+			require.NoError(t, h.Mkdir(words[1]))
+		case "rename":
+			require.NoError(t, h.Rename(words[1], words[2]))
+		case "remove":
+			require.NoError(t, h.Remove(words[1]))
+		case "sync":
+			f, err := h.OpenFile(words[1], os.O_RDONLY)
+			require.NoError(t, err)
+			require.NoError(t, f.Sync())
+		case "log":
+			f, _ := h.OpenLogFile("log")
+			_, err := io.WriteString(f, words[1])
+			require.NoError(t, err)
+		default:
+			flag := map[string]int{"append": os.O_APPEND, "replace": os.O_TRUNC, "dsync": os.O_SYNC}
+			f, err := h.OpenFile(words[1], os.O_WRONLY|os.O_CREATE|flag[words[0]])
+			require.NoError(t, err)
+			_, err = io.WriteString(f, words[2])
+			require.NoError(t, err)
+		}
+	}
+}
+
+// TestStatesAfterCrash lists every state that a crash can leave. No other may occur.
+func TestStatesAfterCrash(t *testing.T) {
+	const old = "append a 1; sync a; sync .; "
+	for steps, want := range map[string][]string{
+		"append a xy":                                      {"", "a=", "a=x", "a=xy"},
+		"append a xy; sync a":                              {"", "a=xy"},
+		"append a xy; sync .":                              {"a=", "a=x", "a=xy"},
+		"dsync a xy; sync .":                               {"a=xy"},
+		"log ab; log cd":                                   {"log=", "log=ab", "log=abcd"},
+		old + "append a 2; append a 3":                     {"a=1", "a=12", "a=123"},
+		old + "replace a 2":                                {"a=", "a=1", "a=2"},
+		old + "remove a":                                   {"", "a=1"},
+		old + "append t 2; sync t; rename t a":             {"a=1", "a=1 t=2", "a=2"},
+		old + "append t 2; rename t a; sync .":             {"a=", "a=2"},
+		old + "append t 2; sync t; rename t a; sync .":     {"a=2"},
+		old + "rename a b; rename b c":                     {"a=1", "b=1", "c=1"},
+		old + "dsync b 2; remove a":                        {"", "a=1", "a=1 b=2", "b=2"},
+		"mkdir d; dsync d/a 1; sync d":                     {"", "d/ d/a=1"},
+		"mkdir d; sync .; dsync a 1; rename a d/a; sync d": {"d/ d/a=1"},
+	} {
+		play(t, 1, nil, func(t *testing.T, w *World) {
+			h := idle(w, "a")
+			runSteps(t, h, steps)
+			states := map[string]bool{}
+			for seed := range uint64(300) {
+				next := h.fs.afterCrash(rand.New(rand.NewPCG(seed, 0)))
+				states[strings.Join(append(dump("", next.root), dump("", next.logs)...), " ")] = true
+			}
+			require.Equal(t, want, slices.Sorted(maps.Keys(states)), steps)
+		})
+	}
+}
+
+// TestCrashedLifeCannotReachTheDisk: its calls fail, or succeed on a copy if it is frozen.
+func TestCrashedLifeCannotReachTheDisk(t *testing.T) {
+	for mode, want := range map[CrashMode]error{Abandon: os.ErrClosed, Freeze: nil} {
+		crash := Fault{Kind: "crash", Who: []string{"a"}, Event: "disk a", N: 1, For: time.Second}
+		leaked := Bubble(t, func(t *testing.T) {
+			w := New(1, 0, []Fault{crash})
+			w.CrashMode = mode
+			h := idle(w, "a")
+			require.ErrorIs(t, h.Mkdir("d"), want, fmt.Sprint(mode))
+			time.Sleep(2 * time.Second)
+			require.Equal(t, 2, w.host("a").Life)
+			require.Empty(t, dump("", w.host("a").fs.root))
+			require.NoError(t, w.Stop())
+		})
+		require.Equal(t, mode == Freeze, leaked != nil, "a frozen life never returns")
+	}
+}
+
+func TestDirKeepsPathModesAndLinks(t *testing.T) {
+	root := t.TempDir()
+	play(t, 1, []string{"crash a at 1s for 1s"}, func(t *testing.T, w *World) {
+		dir, err := idle(w, "a").Dir(root)
+		require.NoError(t, err)
+		require.NoError(t, os.Mkdir(dir+"/d", 0o750))
+		require.NoError(t, os.WriteFile(dir+"/d/key", []byte("x"), 0o400))
+		require.NoError(t, os.Link(dir+"/d/key", dir+"/hard"))
+		require.NoError(t, os.Symlink("d/key", dir+"/soft"))
+		describe := func() (all []string) {
+			for _, name := range []string{"d", "d/key", "hard", "soft"} {
+				info, err := os.Stat(dir + "/" + name)
+				require.NoError(t, err)
+				key, err := os.Stat(dir + "/d/key")
+				require.NoError(t, err)
+				all = append(all, fmt.Sprint(info.Mode(), info.ModTime(), os.SameFile(info, key)))
+			}
+			return all
+		}
+		before := describe()
+		time.Sleep(3 * time.Second)
+		again, err := w.host("a").Dir(root)
+		require.NoError(t, err)
+		require.Equal(t, dir, again)
+		require.Equal(t, before, describe())
+	})
+}

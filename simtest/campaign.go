@@ -1,0 +1,130 @@
+package simtest
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"runtime"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/simtime"
+)
+
+// campaign is the work of the parent process: it draws plans, and starts a child for each.
+type campaign struct {
+	*runner
+	t          *testing.T
+	options    Options
+	seed       uint64 // the first one
+	runs       int
+	hasOverlay bool
+	day        time.Time
+	summary    summary
+	// shrinkRuns limits the runs that look for a smaller plan, and replays is how many then measure
+	// how reliably it fails.
+	shrinkRuns, replays int
+}
+
+func newCampaign(t *testing.T, o Options) (*campaign, error) {
+	c := &campaign{
+		t: t, options: o, seed: 1, runs: cmp.Or(o.Runs, 100), hasOverlay: simtime.IsExact(t),
+		day:        time.Now().UTC().Truncate(24 * time.Hour).Add(24 * time.Hour),
+		shrinkRuns: 200, replays: 10,
+	}
+	for name, set := range map[string]func(n int){
+		"SIMTEST_SEED": func(n int) { c.seed = uint64(n) }, "SIMTEST_RUNS": func(n int) { c.runs = n },
+	} {
+		if text := os.Getenv(name); text != "" {
+			n, err := strconv.Atoi(text)
+			if err != nil || n < 1 {
+				return nil, fmt.Errorf("simtest: %s=%s: want a number from 1", name, text)
+			}
+			set(n)
+		}
+	}
+	var err error
+	c.runner, err = newRunner(t)
+	return c, err
+}
+
+// spareRuns is how many more runs there may be while no fault has taken effect.
+const spareRuns = 20
+
+// search runs the system once without faults, and then with them. It returns the first failure.
+func (c *campaign) search() error {
+	c.t.Helper()
+	faultFree := plan{seed: c.seed, day: c.day}
+	r, err := c.run(faultFree, false)
+	if err != nil {
+		return err
+	}
+	if r.Rule != "" {
+		return c.report(faultFree, r)
+	}
+	s, err := newSwarm(c.options, r)
+	if err != nil {
+		return err
+	}
+	c.summary = newSummary(s.kinds)
+	end := c.seed + uint64(c.runs)
+	p, r, err := c.firstFailure(s, c.seed, end)
+	for seed := end; seed < end+spareRuns && err == nil && r.Rule == "" && !c.summary.hasFault(); seed++ {
+		p, r, err = c.firstFailure(s, seed, seed+1)
+	}
+	switch {
+	case r.Rule != "":
+		return c.report(p, r)
+	case err != nil:
+		return err
+	}
+	if err := c.summary.vacuous(c.options); err != nil {
+		return err
+	}
+	again, err := c.run(c.draw(s, c.seed), false)
+	if err != nil {
+		return err
+	}
+	if again.Rule != "" {
+		return c.report(c.draw(s, c.seed), again)
+	}
+	c.summary.isRepeatable = again.Digest == c.summary.digests[c.seed]
+	c.t.Log(c.summary.String())
+	return nil
+}
+
+func (c *campaign) draw(s *swarm, seed uint64) plan {
+	return plan{seed: seed, day: c.day, faults: s.draw(seed)}
+}
+
+// firstFailure runs the seeds in [from, to), as many at a time as there are cores, and returns the
+// lowest one that fails.
+func (c *campaign) firstFailure(s *swarm, from, to uint64) (first plan, r result, err error) {
+	var mu sync.Mutex
+	var workers sync.WaitGroup
+	for range min(uint64(runtime.GOMAXPROCS(0)), to-from) {
+		workers.Go(func() {
+			mu.Lock()
+			defer mu.Unlock()
+			for from < to && err == nil {
+				p := c.draw(s, from)
+				from++
+				mu.Unlock()
+				now, runErr := c.run(p, false)
+				mu.Lock()
+				switch {
+				case runErr != nil:
+					err = runErr
+				case now.Rule == "":
+					c.summary.add(p.seed, now)
+				case p.seed < to:
+					to, first, r = p.seed, p, now
+				}
+			}
+		})
+	}
+	workers.Wait()
+	return first, r, err
+}

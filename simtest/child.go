@@ -1,0 +1,110 @@
+package simtest
+
+import (
+	cryptorand "crypto/rand"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math/rand"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/simtime"
+)
+
+// Each run is a child process. So it begins with fresh package variables, a panic or an exit is a
+// failure like any other, and leaked goroutines disturb no other run. The child is this test again,
+// with these variables.
+const (
+	envPlan   = "SIMTEST_CHILD_PLAN"
+	envDir    = "SIMTEST_CHILD_DIR"
+	envTrace  = "SIMTEST_CHILD_TRACE"  // "true": the timeline has every message
+	envFreeze = "SIMTEST_CHILD_FREEZE" // "true": see simtime.Freeze
+)
+
+// runChild runs the plan that the parent has given to this process.
+func runChild(t *testing.T, o Options, setup func(*World)) error {
+	p, err := parsePlan(os.Getenv(envPlan))
+	if err != nil {
+		return err
+	}
+	dir := os.Getenv(envDir)
+	obeyParent(dir)
+	clock, err := os.Create(filepath.Join(dir, "clock"))
+	if err != nil {
+		return err
+	}
+	file, err := os.Create(filepath.Join(dir, "journal"))
+	if err != nil {
+		return err
+	}
+	hadFailed := t.Failed()
+	w := &World{
+		options: o, plan: p, root: filepath.Join(dir, "hosts"), journal: journal{file},
+		operations: map[string]*progress{}, testFailed: func() bool { return t.Failed() && !hadFailed },
+	}
+	t.Cleanup(func() { w.journal.write(record{Kind: cleanedRecord}) }) // after those of setup
+	config := simtime.Config{
+		MaxDown: o.MaxDown, CrashMode: simtime.Abandon, SlowSync: simtime.IsExact(t),
+	}
+	if os.Getenv(envFreeze) == "true" {
+		config.CrashMode = simtime.Freeze
+	}
+	leaked := simtime.Bubble(t, func(*testing.T) {
+		time.Sleep(time.Until(p.day)) // certificates and ids are younger than the clock of a bubble
+		var tick func()
+		tick = func() {
+			_, _ = clock.WriteString(".")
+			time.AfterFunc(time.Second, tick)
+		}
+		tick()
+		w.start(config)
+		rand.Seed(int64(p.seed)) //nolint:staticcheck // many programs draw their timeouts from there
+		cryptorand.Reader = seededReader{w.sim}
+		w.run(setup)
+	})
+	if w.verdict.Rule == ruleShutdown && leaked != nil {
+		w.verdict.Text += "\nIts goroutines:\n\n" + shortStacks(leaked.Error())
+	}
+	if w.verdict.Rule == "" {
+		w.checkHistory(o.Model)
+	}
+	if w.testFailed() { // which also explains a request that has not ended
+		w.verdict.Rule = ruleTest
+	}
+	w.journal.write(record{Kind: verdictRecord, Verdict: w.finalVerdict()})
+	return nil
+}
+
+// obeyParent prints the stacks when the parent asks for them, and exits when the parent dies.
+func obeyParent(dir string) {
+	// The runtime would not show the stack of a goroutine that is running.
+	quit := make(chan os.Signal, 1)
+	signal.Notify(quit, syscall.SIGQUIT)
+	go func() {
+		<-quit
+		fmt.Println(simtime.Stacks())
+		os.Exit(2)
+	}()
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		_ = os.RemoveAll(dir)
+		os.Exit(2)
+	}()
+}
+
+// seededReader replaces crypto/rand.Reader. Its bytes depend on the seed and the virtual time, and
+// not on earlier reads, so they stay the same when requests are left out.
+type seededReader struct{ sim *simtime.World }
+
+func (s seededReader) Read(b []byte) (int, error) {
+	var word [8]byte
+	for rest := b; len(rest) > 0; rest = rest[copy(rest, word[:]):] {
+		binary.LittleEndian.PutUint64(word[:], s.sim.Draw("crypto/rand"))
+	}
+	return len(b), nil
+}

@@ -1,0 +1,97 @@
+package simtest
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"slices"
+	"time"
+)
+
+// The journal is how a child reports to its parent. Each record is written at once, so the parent
+// also has the timeline of a run that ends in a panic.
+type journal struct{ file *os.File }
+
+type recordKind int
+
+const (
+	faultRecord     recordKind = iota + 1 // Text is a fault that begins
+	requestRecord                         // Text is a request that begins
+	operationRecord                       // a call of Client.Do, or its return
+	hostRecord                            // a restart or an exit
+	messageRecord
+	reactingRecord // crashed lives react to their crash
+	quietRecord    // they have stopped
+	shutdownRecord // the processes are asked to return
+	verdictRecord
+	cleanedRecord // the cleanups that setup has registered are done
+)
+
+type record struct {
+	Kind    recordKind
+	At      time.Duration `json:",omitempty"`
+	Host    string        `json:",omitempty"`
+	Text    string        `json:",omitempty"`
+	Verdict *verdict      `json:",omitempty"`
+}
+
+// write ignores errors: the parent takes a journal without a verdict for a failure.
+func (j journal) write(r record) { _ = json.NewEncoder(j.file).Encode(r) }
+
+// verdict is what a child knows at the end of its run.
+type verdict struct {
+	Rule, Text string // which rule was violated, and how; "" if none was
+	// IsSuspect says that the failure may come from a process that had crashed.
+	IsSuspect          bool
+	FailedInShutdown   bool
+	Processes, Clients []string
+	Events             map[string]int
+	Faults             map[string]int // that took effect, by kind
+	Operations         map[string]tally
+	Restarts           int
+	HasEarlyClient     bool
+	UsedDir            bool
+	Digest             uint64
+}
+
+func (v *verdict) hosts() []string { return slices.Concat(v.Processes, v.Clients) }
+
+// result is what the parent knows of a run.
+type result struct {
+	verdict
+	timeline []record
+	requests []request                // that have begun, in order
+	began    map[string]time.Duration // by the text of the fault
+	output   string
+
+	hasVerdict, isCleaned, isReacting, isShuttingDown bool // at the end of the journal
+	wasFrozen                                         bool
+}
+
+// readJournal reads up to the first incomplete record.
+func readJournal(text []byte) result {
+	r := result{began: map[string]time.Duration{}}
+	for d := json.NewDecoder(bytes.NewReader(text)); ; {
+		var x record
+		if d.Decode(&x) != nil {
+			return r
+		}
+		switch x.Kind {
+		case faultRecord:
+			r.began[x.Text], r.timeline = x.At, append(r.timeline, x)
+		case requestRecord:
+			q, _ := parseRequest(x.Text)
+			r.requests, r.timeline = append(r.requests, q), append(r.timeline, x)
+		case operationRecord, hostRecord, messageRecord:
+			r.timeline = append(r.timeline, x)
+		case reactingRecord, quietRecord:
+			r.isReacting = x.Kind == reactingRecord
+		case shutdownRecord:
+			r.isShuttingDown = true
+		case verdictRecord:
+			r.verdict, r.hasVerdict = *x.Verdict, true
+		case cleanedRecord:
+			r.isCleaned = true
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package simtest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A failed operation is always linearizable, so a system that is down forever passes the model. The
+// recovery phase closes that gap. After the last fault has healed:
+//
+//  1. Every process stays up.
+//  2. Every client that has called Do completes a new operation successfully.
+//  3. No operation keeps failing while others succeed.
+//
+// Client.Next goes on until 2 and 3 hold, or patience runs out. Operations in Options.MayFail do
+// not count. A minimized plan lists its requests, so only 1 applies to it.
+
+const (
+	// stableUptime is how long a process must have run before the run may end.
+	stableUptime = 5 * time.Second
+	// minFailures is how often an operation must fail to violate 3. A rare one gets few chances.
+	minFailures = 10
+
+	mayFailRemedy = "if it is meant to fail, name it in Options.MayFail"
+)
+
+// patience is how long a system has to recover, and how long a request may take.
+func (w *World) patience() time.Duration { return time.Minute + w.options.Length }
+
+// healed returns when the recovery phase begins. It is final only after Options.Length.
+func (w *World) healed() time.Duration { return max(w.sim.Healed(), w.options.Length) }
+
+// process is the state of a process across its lives.
+type process struct {
+	name              string
+	isUp              bool // false after it has returned by itself
+	startedAt, exitAt time.Duration
+	exitErr           error
+}
+
+func (w *World) started(p *process, life int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if p.isUp, p.startedAt = true, w.sim.Since(); life > 1 {
+		w.verdict.Restarts++
+		w.log(hostRecord, p.name, fmt.Sprintf("restarts (life %d)", life))
+	}
+}
+
+func (w *World) exited(p *process, err error) {
+	w.log(hostRecord, p.name, fmt.Sprintf("exits: %.200v", err))
+	w.mu.Lock()
+	p.isUp, p.exitAt, p.exitErr = false, w.sim.Since(), err
+	w.mu.Unlock()
+	if len(w.plan.faults) == 0 {
+		w.fail(ruleExit, "%s exited without any fault, and should run until its context is done: %v",
+			p.name, err)
+	}
+}
+
+// progress is what a client, or an operation of all clients, has achieved.
+type progress struct {
+	tally
+	lastSuccess time.Duration   // when the latest successful call began
+	failures    []time.Duration // when the calls began that have failed since the last success
+	lastErr     error
+}
+
+func (p *progress) complete(began time.Duration, err error) {
+	if p.lastErr = err; err != nil {
+		p.failures = append(p.failures, began)
+		return
+	}
+	p.Successes++
+	p.lastSuccess, p.failures = max(p.lastSuccess, began), nil
+}
+
+// failuresSince counts the calls that have failed since a time, if none has succeeded since then.
+func (p *progress) failuresSince(t time.Duration) (n int) {
+	for _, began := range p.failures {
+		if began >= t && p.lastSuccess < t {
+			n++
+		}
+	}
+	return n
+}
+
+// needsRecovery reports whether a client must send another request. The caller holds mu.
+func (w *World) needsRecovery(c *Client) bool {
+	healed := w.healed()
+	if c.progress.Calls == 0 || w.sim.Since() > healed+w.patience() {
+		return false
+	}
+	for name := range c.operations {
+		if p := w.operations[name]; p.Successes == 0 || p.failuresSince(healed) > 0 {
+			return true
+		}
+	}
+	return c.progress.lastSuccess < healed
+}
+
+// awaitRecovery waits until the system has recovered, and fails the run if it does not.
+func (w *World) awaitRecovery() {
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		w.busy.Wait()
+	}()
+	for w.sim.Since() <= w.healed() {
+		time.Sleep(w.healed() - w.sim.Since() + time.Millisecond) // for the last restart
+	}
+	select {
+	case <-returned:
+	case <-time.After(2 * w.patience()):
+		w.fail(ruleRequestsEnd, "%v after the last fault healed, %s", 2*w.patience(), w.stuckClients())
+	}
+	for !w.areProcessesStable() {
+		time.Sleep(time.Second)
+	}
+	if w.plan.only == nil {
+		if rule, text := w.checkProgress(); rule != "" {
+			w.fail(rule, "%s", text)
+		}
+	}
+}
+
+// areProcessesStable reports whether the run can end. A process that has exited by itself is
+// watched until patience runs out, and must not exit in the second half of that time.
+func (w *World) areProcessesStable() bool {
+	now, healed := w.sim.Since(), w.healed()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	isStable := true
+	for _, p := range w.processes {
+		switch {
+		case w.verdict.Rule != "":
+			return true
+		case p.exitAt > healed+w.patience()/2:
+			w.verdict.Rule, w.verdict.Text = ruleProcessesRecover, fmt.Sprintf("%s did not recover: "+
+				"%v after the last fault healed, it still exits: %v", p.name,
+				(p.exitAt-healed).Round(time.Second), p.exitErr)
+			return true
+		case !p.isUp, now < p.startedAt+stableUptime, p.exitAt > healed && now < healed+w.patience():
+			isStable = false
+		}
+	}
+	return isStable
+}
+
+// checkProgress returns the rule that the clients' results violate, if any.
+func (w *World) checkProgress() (rule, text string) {
+	healed, isFaultFree := w.healed(), len(w.plan.faults) == 0
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, c := range w.clients {
+		switch p := &c.progress; {
+		case p.Calls == 0, p.lastSuccess >= healed:
+		case p.Successes == 0 && isFaultFree:
+			return ruleSetup, fmt.Sprintf("every operation of %s failed without any fault: %v\n"+
+				"Check its address; %s.", c.Name, p.lastErr, mayFailRemedy)
+		case c.sawEnd:
+			return ruleClientsRecover, fmt.Sprintf("%s did not recover: no operation succeeded in the "+
+				"%v after the last fault healed. The last error: %v", c.Name, w.patience(), p.lastErr)
+		case p.lastErr != nil:
+			return ruleSetup, fmt.Sprintf("%s returned after a failed operation, so its recovery cannot "+
+				"be checked: %v\nSend requests until Next returns false.", c.Name, p.lastErr)
+		default:
+			w.verdict.HasEarlyClient = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(w.operations)) {
+		switch p := w.operations[name]; {
+		case slices.Contains(w.options.MayFail, name):
+		case p.Successes == 0 && isFaultFree:
+			return ruleSetup, fmt.Sprintf("operation %q failed in all %d calls without any fault: %v\n"+
+				"Check its address; %s.", name, p.Calls, p.lastErr, mayFailRemedy)
+		case p.failuresSince(healed) >= minFailures && w.sim.Since() > healed+w.patience():
+			return ruleClientsRecover, fmt.Sprintf("operation %q did not recover: all %d calls failed "+
+				"after the last fault healed. The last error: %v", name, p.failuresSince(healed), p.lastErr)
+		}
+	}
+	return "", ""
+}
+
+// stuckClients describes the clients that have not returned.
+func (w *World) stuckClients() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var all []string
+	for _, c := range w.clients {
+		switch {
+		case c.returned:
+		case c.round == 0 || c.sawEnd:
+			all = append(all, c.Name+" still runs: it must call Next, and return when that is false")
+		default:
+			all = append(all, fmt.Sprintf("%s still waits in its request #%d", c.Name, c.round))
+		}
+	}
+	return strings.Join(all, ", ")
+}

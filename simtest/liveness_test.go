@@ -1,0 +1,135 @@
+package simtest
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// afterCrash is a correct server in its first life, and the given one later.
+func afterCrash(later func(h *Host) error) func(h *Host) error {
+	return func(h *Host) error {
+		if h.Life > 1 {
+			return later(h)
+		}
+		return correct(h)
+	}
+}
+
+// rejecting is a server that fails one kind of request.
+func rejecting(rejected string) func(h *Host) error {
+	return func(h *Host) error {
+		return serve(h, func(line string) (int, error) {
+			if line == rejected {
+				return 0, errors.ErrUnsupported
+			}
+			return 1, nil
+		})
+	}
+}
+
+func TestRecovery(t *testing.T) {
+	const crash = "crash server at 1s for 1s; every request"
+	for name, c := range map[string]struct {
+		o     Options
+		plan  string
+		setup func(*World)
+		want  string // "" for a pass
+	}{
+		"a process cannot restart": {
+			plan:  "crash server at 1s for 1s",
+			setup: system(afterCrash(func(*Host) error { return errors.New("corrupt log") })),
+			want:  "server did not recover: 35s after the last fault healed, it still exits: corrupt log",
+		},
+		"a process exits a while after each restart": {
+			plan:  "crash server at 9s for 3s",
+			setup: system(afterCrash(func(*Host) error { time.Sleep(4 * time.Second); return nil })),
+			want:  "server did not recover",
+		},
+		"a process needs several restarts": {
+			plan: crash, setup: system(func(h *Host) error {
+				if h.Life > 1 && h.Life < 20 {
+					return errors.New("not yet")
+				}
+				return correct(h)
+			}, "next"),
+		},
+		"a process never answers again": {
+			plan: crash, want: "alice did not recover",
+			setup: system(afterCrash(func(h *Host) error {
+				return accept(h, func(net.Conn) { time.Sleep(time.Second) })
+			}), "next"),
+		},
+		"a process recovers slowly": {
+			o: Options{Model: counter}, plan: crash,
+			setup: system(afterCrash(func(h *Host) error {
+				time.Sleep(time.Minute)
+				return correct(h)
+			}), "next"),
+		},
+		"a fault outlasts the requests": {
+			plan: "crash server at 1s for 100s; every request", setup: system(correct, "next"),
+		},
+		"one operation never works again": {
+			plan: crash, setup: system(afterCrash(rejecting("write")), "read", "write"),
+			want: `operation "write" did not recover`,
+		},
+		"that operation may fail": {
+			o: Options{MayFail: []string{"write"}}, plan: crash,
+			setup: system(rejecting("write"), "read", "write"),
+		},
+		"all operations of a client may fail": {
+			o: Options{MayFail: []string{"write"}}, plan: crash, setup: system(rejecting("write"), "write"),
+		},
+		"a client has no requests": {plan: crash, setup: system(correct)},
+		"a client gives up": {
+			plan: crash, want: "bob returned after a failed operation",
+			setup: func(w *World) {
+				system(correct, "next")(w)
+				w.Client("bob", func(_ context.Context, c *Client) {
+					for err := error(nil); err == nil && c.Next(); {
+						_, err = c.Do("next", func() (any, error) { return call(c.Host, "server", "next") })
+					}
+				})
+			},
+		},
+		"a slow shutdown does not delay the restart": {
+			o: Options{Model: counter}, plan: "crash server at 1s for 1s; alice #1; alice #20",
+			setup: system(func(h *Host) error {
+				defer time.Sleep(30 * time.Second)
+				n := 0
+				return serve(h, func(string) (int, error) { n++; return n, nil })
+			}, "next"),
+			want: "Illegal",
+		},
+		"a slow shutdown cannot write to the next life's directory": {
+			plan: crash, setup: system(func(h *Host) error {
+				name := filepath.Join(h.Dir(), "late")
+				defer os.WriteFile(name, nil, 0o600)
+				defer time.Sleep(20 * time.Second)
+				return serve(h, func(string) (int, error) {
+					if _, err := os.Stat(name); err == nil {
+						return 0, os.ErrExist
+					}
+					return 1, nil
+				})
+			}, "next"),
+			o: Options{Length: 30 * time.Second},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if err := replayed(t, c.o, c.plan, c.setup); c.want == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.want)
+			}
+		})
+	}
+}

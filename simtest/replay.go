@@ -1,0 +1,169 @@
+package simtest
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"paxoscommit/internal/simtime"
+)
+
+// Replay is a regression test. It calls test, in which Check or Find runs this plan in place of
+// random ones. subtest is the name of the subtest that calls Check, or "". Checks in other subtests
+// are skipped. A failure prints the call to paste.
+//
+// The test also fails if a step of the plan does not happen, because it would then test nothing.
+func Replay(t *testing.T, test func(*testing.T), subtest, plan string) {
+	t.Helper()
+	if os.Getenv(envPlan) != "" { // a child gets the plan from its parent
+		test(t)
+		return
+	}
+	if _, err := parsePlan(plan); err != nil {
+		t.Fatal("simtest: Replay: ", err)
+	}
+	r := &regression{test: strings.TrimSuffix(t.Name()+"/"+subtest, "/"), plan: plan}
+	regressions.Store(t.Name(), r)
+	t.Cleanup(func() {
+		regressions.Delete(t.Name())
+		if !r.wasRun.Load() && !t.Skipped() && !t.Failed() {
+			t.Errorf("simtest: Replay: %s did not call Check or Find: correct the name of the subtest",
+				r.test)
+		}
+	})
+	test(t)
+}
+
+type regression struct {
+	test, plan string
+	wasRun     atomic.Bool
+}
+
+// regressions has the running calls of Replay, by the name of their test.
+var regressions sync.Map
+
+// planToReplay returns the plan that Replay or the environment gives to a test, or "". It skips a
+// test that runs under Replay only because it is a sibling of the wanted one.
+func planToReplay(t *testing.T) string {
+	plan := os.Getenv("SIMTEST_PLAY")
+	for name := t.Name(); name != ""; name = name[:max(0, strings.LastIndexByte(name, '/'))] {
+		if found, ok := regressions.Load(name); ok {
+			r := found.(*regression)
+			if r.test != t.Name() {
+				t.Skip("simtest: Replay runs only ", r.test)
+			}
+			r.wasRun.Store(true)
+			return cmp.Or(plan, r.plan)
+		}
+	}
+	return plan
+}
+
+const (
+	// maxReplays is how often a plan is tried that does not run the same way each time.
+	maxReplays = 20
+	// identicalReplays is how many identical runs show that it does.
+	identicalReplays = 4
+)
+
+// replay runs a plan. It passes only if no run fails, and in one of them every step has happened.
+func (c *campaign) replay(text string) error {
+	c.t.Helper()
+	p, err := parsePlan(text)
+	if err != nil {
+		return fmt.Errorf("simtest: SIMTEST_PLAY: %w", err)
+	}
+	var missed error
+	runs, complete, digests := 0, 0, map[uint64]bool{}
+	for ; runs < maxReplays && (runs < identicalReplays || len(digests) > 1); runs++ {
+		r, err := c.run(p, true)
+		if err == nil {
+			err = checkHosts(p, r)
+		}
+		if err != nil {
+			return err
+		}
+		if r.Rule != "" {
+			return outcome(r.Rule, describeReplay(r))
+		}
+		digests[r.Digest] = true
+		if err := c.missedStep(p, r); err != nil {
+			missed = err
+		} else {
+			complete++
+		}
+	}
+	if complete == 0 {
+		return missed
+	}
+	// A few requests can all fail for a good reason. A run without faults shows a wrong address.
+	faultFree := plan{seed: p.seed, day: p.day}
+	if r, err := c.run(faultFree, false); err != nil {
+		return err
+	} else if r.Rule != "" {
+		return c.report(faultFree, r)
+	}
+	c.t.Logf("simtest: the plan passed %d replays; every step happened in %d; distinct runs: %d",
+		runs, complete, len(digests))
+	return nil
+}
+
+func checkHosts(p plan, r result) error {
+	for _, name := range p.names() {
+		if r.hasVerdict && !slices.Contains(r.hosts(), name) {
+			return fmt.Errorf("simtest: the plan names %q, which is no process or client: want one of %q",
+				name, r.hosts())
+		}
+	}
+	return nil
+}
+
+// describeReplay shows a whole run, without the lines of package testing about the child.
+func describeReplay(r result) string {
+	text := "the plan fails:\n\n" + formatTimeline(labelRequests(r.timeline)) + "\n" + r.Text
+	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(r.output), "\n"), func(l string) bool {
+		return l == "" || l == "PASS" || l == "FAIL"
+	})
+	if len(lines) > 0 {
+		text += "\n\nThe output of the processes:\n\n" + strings.Join(lines, "\n")
+	}
+	return text
+}
+
+// missedStep returns an error for the first step of a plan that did not happen in a run.
+func (c *campaign) missedStep(p plan, r result) error {
+	missed := func(step any, remedy string) error {
+		return fmt.Errorf("simtest: the step %q of the plan did not happen, so the replay "+
+			"tested nothing: %s. Or put the bug back, and let Check print a new plan", step, remedy)
+	}
+	for _, f := range p.faults {
+		if _, began := r.began[f.String()]; !began {
+			return missed(f, c.faultRemedy(f, r))
+		}
+	}
+	for _, q := range p.only {
+		if !slices.Contains(r.requests, q) {
+			return missed(q, q.client+" did not get that far with Next. Lower the number")
+		}
+	}
+	return nil
+}
+
+func (c *campaign) faultRemedy(f simtime.Fault, r result) string {
+	remedy := fmt.Sprintf("the event %q occurred %s in the whole run. Lower #%d or the time after "+
+		"it, or write \"at TIME\" in place of \"in ...\"", f.Event, count(r.Events[f.Event], "time"), f.N)
+	switch {
+	case f.At >= c.options.Length:
+		return fmt.Sprintf("faults begin only in the first %v. Raise Options.Length", c.options.Length)
+	case f.Event == "":
+		return "too many processes would have been down. Raise Options.MaxDown"
+	case c.options.MaxDown > 0:
+		return remedy + ", or raise Options.MaxDown"
+	}
+	return remedy
+}

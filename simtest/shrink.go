@@ -1,0 +1,154 @@
+package simtest
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"paxoscommit/internal/simtime"
+)
+
+// shrinker looks for a smaller plan that violates the same rule.
+type shrinker struct {
+	c      *campaign
+	plan   plan
+	result result // of plan
+	tries  int    // for each candidate, because the scheduler can hide a failure
+	budget int
+}
+
+// shrink returns a smaller plan with the same failure, and its result.
+func (c *campaign) shrink(p plan, r result) (plan, result) {
+	s := &shrinker{c: c, plan: p, result: r, tries: 1, budget: c.shrinkRuns}
+	s.dropUnused()
+	if failed, _ := c.measure(s.plan, r.Rule, c.replays/3); failed < c.replays/3 {
+		s.tries = 4
+	}
+	simtime.Shorten(s.plan.faults, s.failsWithFaults)
+	moved(s.plan.faults, s.result.began, late, s.failsWithFaults)
+	if r.Rule != ruleClientsRecover { // which only the full set of requests can show
+		s.shrinkRequests()
+		// Some faults were needed only for others, or for requests that are gone.
+		simtime.Shorten(s.plan.faults, s.failsWithFaults)
+	}
+	moved(s.plan.faults, s.result.began, timed, s.failsWithFaults)
+	s.dropUnused()
+	return s.plan, s.result
+}
+
+// dropUnused removes the steps that did not happen, because a replay would report them as missed.
+func (s *shrinker) dropUnused() {
+	s.plan.faults = slices.DeleteFunc(slices.Clone(s.plan.faults), func(f simtime.Fault) bool {
+		_, began := s.result.began[f.String()]
+		return !began
+	})
+	s.plan.only = slices.DeleteFunc(slices.Clone(s.plan.only), func(q request) bool {
+		return !slices.Contains(s.result.requests, q)
+	})
+}
+
+func (s *shrinker) shrinkRequests() {
+	if !s.failsWithRequests(append([]request{}, s.result.requests...)) {
+		return
+	}
+	simtime.Shorten(s.plan.only, s.failsWithRequests)
+	// Most failures need only two requests. But Shorten may end with more, because a run can pass
+	// without one request, and fail again without two.
+	if n := len(s.plan.only); n > 2 && n <= 8 {
+		s.budget += n * n
+		firstPair(s.plan.only, s.failsWithRequests)
+	}
+}
+
+func (s *shrinker) failsWithFaults(faults []simtime.Fault) bool {
+	return s.fails(plan{s.plan.seed, s.plan.day, faults, s.plan.only})
+}
+
+func (s *shrinker) failsWithRequests(only []request) bool {
+	return s.fails(plan{s.plan.seed, s.plan.day, s.plan.faults, only})
+}
+
+// fails runs a candidate, and keeps it if it violates the same rule.
+func (s *shrinker) fails(p plan) bool {
+	for range min(s.tries, s.budget) {
+		s.budget--
+		if r, err := s.c.run(p, false); err == nil && r.Rule == s.result.Rule {
+			s.plan, s.result = p, r
+			return true
+		}
+	}
+	return false
+}
+
+// measure replays a plan, and returns how often it violated the rule, and the last such result. Its
+// timeline has every message.
+func (c *campaign) measure(p plan, rule string, times int) (failed int, last result) {
+	for range times {
+		if r, err := c.run(p, true); err == nil && r.Rule == rule {
+			failed, last = failed+1, r
+		}
+	}
+	return failed, last
+}
+
+// moved changes how faults begin that wait for an event, if the run then fails too. For such a
+// fault, and the time at which it has begun, ways returns what to try.
+func moved(
+	faults []simtime.Fault, began map[string]time.Duration,
+	ways func(f simtime.Fault, at time.Duration) []simtime.Fault, fails func([]simtime.Fault) bool,
+) {
+	for i, f := range faults {
+		at, ok := began[f.String()]
+		if !ok || f.Event == "" {
+			continue
+		}
+		for _, way := range ways(f, at) {
+			some := slices.Clone(faults)
+			some[i] = way
+			if fails(some) {
+				faults = some
+				break
+			}
+		}
+	}
+}
+
+// late makes a fault wait for the first event after a time. A fault in the 14th message needs the
+// 13 before it. A fault in the first message after 2.1 s needs none of them.
+func late(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
+	for unit := 100 * time.Millisecond; unit >= time.Microsecond; unit /= 10 {
+		f.N, f.At = 1, at.Truncate(unit)
+		ways = append(ways, f)
+	}
+	for f.N = 2; f.N <= 8 && !strings.HasPrefix(f.Event, "send "); f.N++ { // calls of one instant
+		ways = append(ways, f)
+	}
+	return ways
+}
+
+// timed makes a fault begin at a time, which is easier to understand. The message is in flight a
+// moment later. How much of it arrives is chance, so a few times are tried.
+func timed(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
+	// A later time would miss the packet that such an event precedes.
+	if strings.Contains(f.Event, " to ") {
+		return nil
+	}
+	f.Event, f.N = "", 0
+	for range 5 {
+		f.At = at.Truncate(time.Microsecond) + time.Microsecond
+		at = f.At
+		ways = append(ways, f)
+	}
+	return ways
+}
+
+// firstPair tries pairs of requests until one fails.
+func firstPair(all []request, fails func(some []request) bool) {
+	for i := range all {
+		for j := range i {
+			if fails([]request{all[j], all[i]}) {
+				return
+			}
+		}
+	}
+}

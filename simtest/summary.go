@@ -1,0 +1,108 @@
+package simtest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// tally counts the calls of one operation.
+type tally struct{ Calls, Successes int }
+
+// summary is what the passing runs of a campaign have exercised.
+type summary struct {
+	runs, restarts int
+	faults         map[string]int // that took effect, by kind
+	operations     map[string]tally
+	digests        map[uint64]uint64 // by seed
+	earlyClients   int               // runs in which a client returned before the faults healed
+	frozen         int
+	usedDir        bool
+	isRepeatable   bool
+}
+
+func newSummary(kinds []string) summary {
+	s := summary{
+		faults: map[string]int{}, operations: map[string]tally{}, digests: map[uint64]uint64{},
+	}
+	for _, kind := range kinds {
+		s.faults[kind] = 0
+	}
+	return s
+}
+
+func (s *summary) add(seed uint64, r result) {
+	s.runs++
+	s.restarts += r.Restarts
+	s.digests[seed] = r.Digest
+	s.usedDir = s.usedDir || r.UsedDir
+	for kind, n := range r.Faults {
+		s.faults[kind] += n
+	}
+	for name, n := range r.Operations {
+		sum := s.operations[name]
+		s.operations[name] = tally{sum.Calls + n.Calls, sum.Successes + n.Successes}
+	}
+	if r.HasEarlyClient {
+		s.earlyClients++
+	}
+	if r.wasFrozen {
+		s.frozen++
+	}
+}
+
+func (s *summary) hasFault() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.faults)), func(n int) bool { return n > 0 })
+}
+
+// vacuous returns an error if the runs have passed without testing what the setup asks for.
+func (s *summary) vacuous(o Options) error {
+	if !s.hasFault() {
+		return fmt.Errorf("simtest: no fault took effect in %d runs: allow more kinds in "+
+			"Options.Faults, or send more traffic during Options.Length", s.runs)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.operations)) {
+		if n := s.operations[name]; n.Successes == 0 && !slices.Contains(o.MayFail, name) {
+			return fmt.Errorf("simtest: operation %q failed in all %d calls of %d runs: %s", name,
+				n.Calls, s.runs, mayFailRemedy)
+		}
+	}
+	return nil
+}
+
+// String returns the pass line.
+func (s *summary) String() string {
+	var faults, operations []string
+	for _, kind := range slices.Sorted(maps.Keys(s.faults)) {
+		faults = append(faults, fmt.Sprint(kind, " ", s.faults[kind]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.operations)) {
+		n := s.operations[name]
+		operations = append(operations, fmt.Sprintf("%s %d of %d", name, n.Successes, n.Calls))
+	}
+	if len(operations) == 0 {
+		operations = []string{"no client called Do"}
+	}
+	parts := []string{
+		fmt.Sprintf("simtest: %d runs passed", s.runs), "faults: " + strings.Join(faults, ", "),
+		fmt.Sprint("restarts: ", s.restarts), "successes: " + strings.Join(operations, ", "),
+	}
+	if s.isRepeatable {
+		parts = append(parts, "a replay of the first seed was identical")
+	} else {
+		parts = append(parts, "a replay of the first seed differed")
+	}
+	if s.usedDir {
+		parts = append(parts, "the durability of files in Host.Dir was not tested (use Host.FS)")
+	}
+	if s.earlyClients > 0 {
+		parts = append(parts, fmt.Sprintf("in %d runs a client returned before Next said so, and its "+
+			"recovery was not tested", s.earlyClients))
+	}
+	if s.frozen > 0 {
+		parts = append(parts, fmt.Sprintf("%d runs were repeated because a process failed only after "+
+			"its crash or shutdown", s.frozen))
+	}
+	return strings.Join(parts, "; ")
+}

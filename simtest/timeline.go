@@ -1,0 +1,75 @@
+package simtest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// maxTimeline is how many lines of a timeline a report shows. A replay shows all.
+const maxTimeline = 40
+
+// labelRequests keeps the start of a request only if no call of Do shows it.
+func labelRequests(all []record) (kept []record) {
+	for i, x := range all {
+		if x.Kind == requestRecord {
+			x.Text = strings.TrimPrefix(x.Text, x.Host+" ") + " begins"
+			next := slices.IndexFunc(all[i+1:], func(y record) bool {
+				return y.Host == x.Host && y.Kind != messageRecord
+			})
+			if next >= 0 && all[i+1+next].Kind == operationRecord {
+				continue
+			}
+		}
+		kept = append(kept, x)
+	}
+	return kept
+}
+
+// abridge shortens a long timeline. It drops messages first, and then all but the faults, what
+// follows each of them, and the end. A zero record stands for the gaps.
+func abridge(all []record) (kept []record) {
+	if all = labelRequests(all); len(all) > maxTimeline {
+		all = slices.DeleteFunc(all, func(x record) bool { return x.Kind == messageRecord })
+	}
+	if len(all) <= maxTimeline {
+		return all
+	}
+	lastFault := -maxTimeline
+	for i, x := range all {
+		if x.Kind == faultRecord {
+			lastFault = i
+		}
+		isNotable := i-lastFault < 5 || x.Kind == hostRecord && len(kept) < maxTimeline/2
+		if isNotable || i >= len(all)-6 {
+			kept = append(kept, x)
+		} else if len(kept) == 0 || kept[len(kept)-1].Kind != 0 {
+			kept = append(kept, record{})
+		}
+	}
+	return kept
+}
+
+// formatTimeline prints virtual time, host and event in columns.
+func formatTimeline(all []record) string {
+	const fault = "FAULT"
+	width := len(fault)
+	for _, x := range all {
+		width = max(width, len(x.Host))
+	}
+	var b strings.Builder
+	for _, x := range all {
+		switch x.Kind {
+		case 0:
+			b.WriteString("         ...\n")
+			continue
+		case faultRecord:
+			x.Host = fault
+		default:
+		}
+		fmt.Fprintf(&b, "%11.4fs  %-*s  %s\n", x.At.Round(100*time.Microsecond).Seconds(), width, x.Host,
+			strings.ReplaceAll(x.Text, "\n", " "))
+	}
+	return b.String()
+}

@@ -1,0 +1,321 @@
+package simtest
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestCrashedProcessIsNotBlamed: each reaction to an error is harmless after a crash, and a failure
+// in the next life.
+func TestCrashedProcessIsNotBlamed(t *testing.T) {
+	const plan = "crash server in sync server #1 for 1s; alice #1; alice #20"
+	for name, react := range map[string]func(*testing.T, *Host, error){
+		"panic":  func(_ *testing.T, _ *Host, err error) { panic(err) },
+		"exit":   func(_ *testing.T, _ *Host, err error) { log.Fatal(err) },
+		"Errorf": func(_ *testing.T, h *Host, err error) { h.w.Errorf("%v", err) },
+		"Error":  func(t *testing.T, _ *Host, err error) { t.Error(err) },
+	} {
+		t.Run(name+" after the crash", func(t *testing.T) {
+			t.Parallel()
+			require.NoError(t, replayed(t, Options{Model: counter}, plan, system(func(h *Host) error {
+				react(t, h, durableCounter(h, func(err error) { react(t, h, err) }))
+				return nil
+			}, "next")))
+		})
+		t.Run(name+" in the next life", func(t *testing.T) {
+			t.Parallel()
+			require.ErrorContains(t, replayed(t, Options{}, plan, system(afterCrash(func(h *Host) error {
+				react(t, h, errors.New("corrupt log"))
+				return correct(h)
+			}), "next")), "corrupt log")
+		})
+		t.Run(name+" of its own during shutdown", func(t *testing.T) {
+			t.Parallel()
+			require.ErrorContains(t, replayed(t, Options{}, "alice #1", system(func(h *Host) error {
+				defer react(t, h, errors.New("replicas differ"))
+				return correct(h)
+			}, "next")), "replicas differ")
+		})
+	}
+}
+
+func TestCrashedProcessNeedNotReturn(t *testing.T) {
+	require.NoError(t, replayed(t, Options{}, "crash server at 1s for 1s", system(func(h *Host) error {
+		for err := correct(h); h.w.sim.Since() < 2*time.Second; { // it retries without a delay
+			_, err = h.Listen("tcp", ":80")
+			if err == nil {
+				waitForever()
+			}
+		}
+		return nil
+	})))
+}
+
+func TestConcurrentDo(t *testing.T) {
+	line, err := searched(t, Options{Model: counter, Runs: 3}, func(w *World) {
+		system(correct)(w)
+		w.Client("bob", func(_ context.Context, c *Client) {
+			for c.Next() {
+				var both sync.WaitGroup
+				for range 2 {
+					both.Go(func() {
+						c.Do("next", func() (any, error) { return call(c.Host, "server", "next") })
+					})
+				}
+				both.Wait()
+			}
+		})
+	})
+	require.NoError(t, err)
+	require.Regexp(t, `3 runs passed; .* successes: next \d{3} of`, line)
+}
+
+func TestFailureInCleanup(t *testing.T) {
+	for name, c := range map[string]struct {
+		cleanup func(t *testing.T) func()
+		want    string
+	}{
+		"Error": {func(t *testing.T) func() { return func() { t.Error("they differ") } }, "they differ"},
+		"panic": {func(*testing.T) func() { return func() { panic("they differ") } }, "they differ"},
+		"exit":  {func(*testing.T) func() { return func() { os.Exit(3) } }, "exit status 3"},
+		"channel of the run": {
+			func(*testing.T) func() {
+				c := make(chan bool)
+				return func() { close(c) }
+			}, "release it with defer",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, err := searched(t, Options{}, func(w *World) {
+				t.Cleanup(c.cleanup(t))
+				system(correct)(w)
+			})
+			require.ErrorContains(t, err, c.want)
+		})
+	}
+}
+
+// TestVacuousSetup: these are errors of the setup, so Find does not take them for a bug.
+func TestVacuousSetup(t *testing.T) {
+	for want, c := range map[string]struct {
+		o     Options
+		setup func(*World)
+	}{
+		`operation "read" failed in all`:    {setup: system(rejecting("read"), "write", "read")},
+		`none of ["cut" "reset"] can occur`: {Options{Faults: []string{"cut", "reset"}}, system(correct)},
+		`every operation of bob failed with`: {setup: func(w *World) {
+			system(correct, "next")(w)
+			w.Client("bob", func(_ context.Context, c *Client) {
+				for c.Next() {
+					c.Do("next", func() (any, error) { return call(c.Host, "sevrer", "next") })
+				}
+			})
+		}},
+		`no fault took effect in 21 runs`: {Options{Faults: []string{"cut"}, Runs: 1}, func(w *World) {
+			system(correct)(w)
+			w.Client("bob", func(_ context.Context, c *Client) {
+				time.Sleep(14 * time.Second) // no fault lasts that long
+				call(c.Host, "server", "next")
+			})
+		}},
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			_, err := searched(t, c.o, c.setup)
+			require.ErrorContains(t, err, want)
+			require.NotErrorAs(t, err, new(*failure))
+		})
+	}
+}
+
+func TestPassLine(t *testing.T) {
+	o := Options{Runs: 2, Faults: []string{"wipe"}, MayFail: []string{"drop"}}
+	line, err := searched(t, o, system(func(h *Host) error {
+		h.Dir()
+		return rejecting("drop")(h)
+	}, "read 7", "drop"))
+	require.NoError(t, err)
+	require.Regexp(t, `^simtest: 2 runs passed; faults: wipe [1-9]\d*; restarts: [1-9]\d*; `+
+		`successes: drop 0 of \d+, read [1-9]\d* of \d+; .* Host.Dir was not tested`, line)
+}
+
+// TestDeterminismIsMeasured: the answers come from a generator that the seed controls, or not.
+func TestDeterminismIsMeasured(t *testing.T) {
+	for want, draw := range map[string]func() any{
+		"was identical": func() any { return rand.Text() },
+		"differed":      func() any { return os.Getpid() },
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			line, err := searched(t, Options{Runs: 1}, client(func(c *Client) {
+				for c.Next() {
+					c.Do("draw", func() (any, error) { return draw(), nil })
+				}
+			}))
+			require.NoError(t, err)
+			require.Contains(t, line, "a replay of the first seed "+want)
+		})
+	}
+}
+
+func TestReplayReportsMissedStep(t *testing.T) {
+	for step, remedy := range map[string]string{
+		"crash server in sync server #999 for 1s": `"sync server" occurred 1 time in the whole run`,
+		"crash server at 11s for 1s":              "Raise Options.Length",
+		"bob #2":                                  "Lower the number",
+	} {
+		t.Run(step, func(t *testing.T) {
+			t.Parallel()
+			err := replayed(t, Options{}, "alice #1; bob #1; "+step, func(w *World) {
+				system(correct, "next")(w)
+				w.Client("bob", func(_ context.Context, c *Client) { c.Next() })
+			})
+			require.ErrorContains(t, err, fmt.Sprintf("the step %q of the plan did not happen", step))
+			require.ErrorContains(t, err, remedy)
+		})
+	}
+}
+
+func TestReplayChecksTheSetup(t *testing.T) {
+	err := replayed(t, Options{Model: counter}, "alice #1", system(rejecting("next"), "next"))
+	require.ErrorContains(t, err, "every operation of alice failed")
+}
+
+func TestReplayRunsOnlyItsSubtest(t *testing.T) {
+	var ran []string
+	Replay(t, func(t *testing.T) {
+		for _, name := range []string{"a", "b c"} {
+			t.Run(name, func(t *testing.T) {
+				Check(t, Options{}, system(correct, "next"))
+				ran = append(ran, name)
+			})
+		}
+	}, "b_c", "seed 1 on 2026-01-31; alice #1")
+	if os.Getenv(envPlan) == "" {
+		require.Equal(t, []string{"b c"}, ran)
+	}
+}
+
+// TestChildInputsReachTheTestCache: go test invalidates a cached pass by this log of the parent.
+func TestChildInputsReachTheTestCache(t *testing.T) {
+	if config := os.Getenv("TEST_CONFIG"); config != "" {
+		Check(t, Options{Runs: 1}, oneProcess(func(h *Host) {
+			if h.Life > 1 {
+				os.ReadFile(config)
+				os.Getenv("TEST_READ_BY_CHILD")
+			}
+		}))
+		return
+	}
+	config, inputs := filepath.Join(t.TempDir(), "config"), filepath.Join(t.TempDir(), "inputs")
+	require.NoError(t, os.WriteFile(config, nil, 0o600))
+	cmd := exec.Command(os.Args[0], "-test.run="+runPattern(t.Name()), "-test.testlogfile="+inputs)
+	cmd.Env = append(os.Environ(), "TEST_CONFIG="+config)
+	output, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	logged, err := os.ReadFile(inputs)
+	require.NoError(t, err)
+	require.Contains(t, string(logged), "open "+config+"\n")
+	require.Contains(t, string(logged), "getenv TEST_READ_BY_CHILD\n")
+}
+
+func TestUnsupportedAddresses(t *testing.T) {
+	require.NoError(t, replayed(t, Options{}, "every request", oneProcess(func(h *Host) {
+		_, err := h.Listen("udp", ":53")
+		require.ErrorContains(t, err, "only TCP is simulated")
+		_, err = h.DialContext(t.Context(), "udp", "dns:53")
+		require.ErrorContains(t, err, "only TCP is simulated")
+		_, err = h.DialContext(t.Context(), "tcp", "dns:53")
+		require.ErrorAs(t, err, new(*net.DNSError))
+	})))
+}
+
+// TestSearchFinds: each bug needs a fault that the search must draw. They are found within the first
+// few seeds; should the scheduler hide one, hundreds of later seeds show it too.
+func TestSearchFinds(t *testing.T) {
+	for name, c := range map[string]struct {
+		faults []string
+		setup  func(w *World)
+	}{
+		"a torn log": {[]string{"crash"}, system(func(h *Host) error {
+			wal := h.Log("wal")
+			if old, _ := io.ReadAll(wal); len(old)%1000 != 0 {
+				h.w.Errorf("found")
+			}
+			return serve(h, func(string) (int, error) {
+				wal.Write(make([]byte, 1000))
+				return 0, wal.Sync()
+			})
+		}, "next")},
+		"a crash between two calls": {[]string{"crash"}, system(func(h *Host) error {
+			if _, err := h.FS().Open("tmp"); err == nil {
+				h.w.Errorf("found")
+			}
+			return serve(h, func(string) (int, error) {
+				return 0, errors.Join(h.FS().Mkdir("tmp", 0o777), h.FS().Remove("tmp"))
+			})
+		}, "next")},
+		"one read for one message": {nil, system(func(h *Host) error {
+			return accept(h, func(c net.Conn) {
+				if n, _ := c.Read(make([]byte, 5)); n > 0 && n < 5 {
+					h.w.Errorf("found")
+				}
+			})
+		}, "next")},
+		"a cut of a failover link": {[]string{"cut"}, func(w *World) {
+			system(correct)(w)
+			w.Process("backup", func(_ context.Context, h *Host) error { return correct(h) })
+			w.Client("bob", func(_ context.Context, c *Client) {
+				for c.Next() {
+					if _, err := call(c.Host, "server", "next"); errors.Is(err, ErrRefused) {
+						if _, err = call(c.Host, "backup", "next"); errors.Is(err, ErrRefused) {
+							w.Errorf("found")
+						}
+					}
+				}
+			})
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, err := searched(t, Options{Faults: c.faults, Runs: 2000}, c.setup)
+			require.ErrorContains(t, err, ": found")
+		})
+	}
+}
+
+func TestSwarmDrawsValidSubsets(t *testing.T) {
+	s, err := newSwarm(Options{Length: 10 * time.Second}, result{verdict: verdict{
+		Processes: []string{"a", "b", "c"}, Clients: []string{"alice"},
+		Events: map[string]int{"dial a to b": 1, "dial alice to a": 1, "send a": 1, "send a to b": 1},
+	}})
+	require.NoError(t, err)
+	alone := map[string]bool{} // kinds that a run has several faults of, and no others
+	for seed := range uint64(1000) {
+		p, kinds := plan{faults: s.draw(seed)}, map[string]bool{}
+		again, err := parsePlan(p.String())
+		require.NoError(t, err)
+		require.Equal(t, p.faults, again.faults)
+		for _, f := range p.faults {
+			kinds[f.Kind] = true
+		}
+		if len(kinds) == 1 && len(p.faults) >= 5 {
+			alone[p.faults[0].Kind] = true
+		}
+	}
+	require.Len(t, alone, len(faultKinds)-1, "all but wipe")
+}
