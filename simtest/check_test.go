@@ -359,7 +359,7 @@ func TestCrashInSync(t *testing.T) {
 			}
 		})
 	})
-	require.Regexp(t, `(?s)fails with 1 fault and 2 requests:.*crash numbers in \w+ numbers #\d after `,
+	require.Regexp(t, `(?s)fails with 1 fault and 2 requests:.*crash numbers `,
 		err.Error())
 }
 

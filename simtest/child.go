@@ -49,7 +49,8 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 	}
 	t.Cleanup(func() { w.journal.write(record{Kind: cleanedRecord}) }) // after those of setup
 	config := simtime.Config{
-		MaxDown: o.MaxDown, CrashMode: simtime.Abandon, SlowSync: simtime.IsExact(t),
+		MaxDown: o.MaxDown, CrashMode: simtime.Abandon, StableDelays: true,
+		SlowSync: simtime.IsExact(t),
 	}
 	if os.Getenv(envFreeze) == "true" {
 		config.CrashMode = simtime.Freeze

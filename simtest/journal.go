@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"paxoscommit/internal/simtime"
 )
 
 // The journal is how a child reports to its parent. Each record is written at once, so the parent
@@ -46,7 +48,7 @@ type verdict struct {
 	FailedInShutdown   bool
 	Processes, Clients []string
 	Events             map[string]int
-	Faults             map[string]int // that took effect, by kind
+	Effective          []simtime.Fault // those that crashed a process or affected a packet
 	Operations         map[string]tally
 	Restarts           int
 	HasEarlyClient     bool
@@ -65,7 +67,16 @@ type result struct {
 	output   string
 
 	hasVerdict, isCleaned, isReacting, isShuttingDown bool // at the end of the journal
+	hasReacted                                        bool // a process has crashed before the shutdown
 	wasFrozen                                         bool
+}
+
+// happened reports whether a fault took effect. If the child died, that it began must do.
+func (r *result) happened(f simtime.Fault) bool {
+	_, began := r.began[f.String()]
+	return began && (!r.hasVerdict || slices.ContainsFunc(r.Effective, func(e simtime.Fault) bool {
+		return e.String() == f.String()
+	}))
 }
 
 // readJournal reads up to the first incomplete record.
@@ -86,6 +97,7 @@ func readJournal(text []byte) result {
 			r.timeline = append(r.timeline, x)
 		case reactingRecord, quietRecord:
 			r.isReacting = x.Kind == reactingRecord
+			r.hasReacted = r.hasReacted || r.isReacting && !r.isShuttingDown
 		case shutdownRecord:
 			r.isShuttingDown = true
 		case verdictRecord:

@@ -66,11 +66,12 @@ type progress struct {
 	tally
 	lastSuccess time.Duration   // when the latest successful call began
 	failures    []time.Duration // when the calls began that have failed since the last success
+	lastEnd     time.Duration
 	lastErr     error
 }
 
-func (p *progress) complete(began time.Duration, err error) {
-	if p.lastErr = err; err != nil {
+func (p *progress) complete(began, ended time.Duration, err error) {
+	if p.lastEnd, p.lastErr = ended, err; err != nil {
 		p.failures = append(p.failures, began)
 		return
 	}
@@ -161,12 +162,12 @@ func (w *World) checkProgress() (rule, text string) {
 		case p.Successes == 0 && isFaultFree:
 			return ruleSetup, fmt.Sprintf("every operation of %s failed without any fault: %v\n"+
 				"Check its address; %s.", c.Name, p.lastErr, mayFailRemedy)
-		case c.sawEnd:
+		case c.sawEnd && p.lastErr != nil && p.lastEnd >= healed:
 			return ruleClientsRecover, fmt.Sprintf("%s did not recover: no operation succeeded in the "+
 				"%v after the last fault healed. The last error: %v", c.Name, w.patience(), p.lastErr)
 		case p.lastErr != nil:
-			return ruleSetup, fmt.Sprintf("%s returned after a failed operation, so its recovery cannot "+
-				"be checked: %v\nSend requests until Next returns false.", c.Name, p.lastErr)
+			return ruleSetup, fmt.Sprintf("%s stopped after a failed operation, so its recovery cannot "+
+				"be checked: %v\nCall Do until Next returns false.", c.Name, p.lastErr)
 		default:
 			w.verdict.HasEarlyClient = true
 		}

@@ -88,8 +88,19 @@ func TestRecovery(t *testing.T) {
 			o: Options{MayFail: []string{"write"}}, plan: crash, setup: system(rejecting("write"), "write"),
 		},
 		"a client has no requests": {plan: crash, setup: system(correct)},
+		"a client has only one request": {
+			plan: crash, setup: func(w *World) {
+				system(correct, "next")(w)
+				w.Client("bob", func(_ context.Context, c *Client) {
+					c.Do("next", func() (any, error) { return call(c.Host, "server", "next") })
+					for c.Next() {
+						time.Sleep(time.Second)
+					}
+				})
+			},
+		},
 		"a client gives up": {
-			plan: crash, want: "bob returned after a failed operation",
+			plan: crash, want: "bob stopped after a failed operation",
 			setup: func(w *World) {
 				system(correct, "next")(w)
 				w.Client("bob", func(_ context.Context, c *Client) {

@@ -54,7 +54,9 @@ func planToReplay(t *testing.T) string {
 	for name := t.Name(); name != ""; name = name[:max(0, strings.LastIndexByte(name, '/'))] {
 		if found, ok := regressions.Load(name); ok {
 			r := found.(*regression)
-			if r.test != t.Name() {
+			if r.test != t.Name() && name == t.Name() {
+				t.Fatal(`simtest: Replay: the test calls Check or Find itself: pass "" as the subtest`)
+			} else if r.test != t.Name() {
 				t.Skip("simtest: Replay runs only ", r.test)
 			}
 			r.wasRun.Store(true)
@@ -142,7 +144,7 @@ func (c *campaign) missedStep(p plan, r result) error {
 			"tested nothing: %s. Or put the bug back, and let Check print a new plan", step, remedy)
 	}
 	for _, f := range p.faults {
-		if _, began := r.began[f.String()]; !began {
+		if !r.happened(f) {
 			return missed(f, c.faultRemedy(f, r))
 		}
 	}
@@ -157,7 +159,10 @@ func (c *campaign) missedStep(p plan, r result) error {
 func (c *campaign) faultRemedy(f simtime.Fault, r result) string {
 	remedy := fmt.Sprintf("the event %q occurred %s in the whole run. Lower #%d or the time after "+
 		"it, or write \"at TIME\" in place of \"in ...\"", f.Event, count(r.Events[f.Event], "time"), f.N)
-	switch {
+	switch _, began := r.began[f.String()]; {
+	case began:
+		return "it crashed no process and affected no packet. Move it to a time at which its hosts " +
+			"are up and communicate"
 	case f.At >= c.options.Length:
 		return fmt.Sprintf("faults begin only in the first %v. Raise Options.Length", c.options.Length)
 	case f.Event == "":

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -41,6 +42,20 @@ func runPattern(test string) string {
 	return strings.Join(names, "/")
 }
 
+// withoutTestFlags removes the flags of package testing, and their values.
+func withoutTestFlags(args []string) (rest []string) {
+	for i := 0; i < len(args); i++ {
+		if !strings.HasPrefix(args[i], "-test.") {
+			rest = append(rest, args[i])
+		} else if f := flag.Lookup(args[i][1:]); f != nil { // it has no "="
+			if _, isBool := f.Value.(interface{ IsBoolFlag() bool }); !isBool {
+				i++
+			}
+		}
+	}
+	return rest
+}
+
 func newRunner(t *testing.T) (*runner, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -50,11 +65,7 @@ func newRunner(t *testing.T) (*runner, error) {
 		"-test.run=" + runPattern(t.Name()), "-test.timeout=5m",
 		fmt.Sprint("-test.short=", testing.Short()),
 	}
-	for _, a := range os.Args[1:] {
-		if !strings.HasPrefix(a, "-test.") {
-			args = append(args, a)
-		}
-	}
+	args = append(args, withoutTestFlags(os.Args[1:])...)
 	end, ok := t.Deadline()
 	if !ok {
 		end = time.Now().AddDate(1, 0, 0)
@@ -111,10 +122,15 @@ func (p *runner) spawn(plan plan, trace, freeze bool) (r result, err error) {
 		return r, context.Cause(ctx)
 	}
 	p.inputs.touch(dir)
-	text, _ := os.ReadFile(filepath.Join(dir, "journal")) // without it there is no verdict
+	text, err := os.ReadFile(filepath.Join(dir, "journal"))
+	if err != nil {
+		return r, errors.New("the test did not reach its call of Check in the child process:\n" +
+			tail(output.String(), 40))
+	}
 	r = readJournal(text)
 	r.output = output.String()
-	return r, r.conclude(p.test.Name(), stalled, exit)
+	r.conclude(p.test.Name(), stalled, cmp.Or(exit, errExitZero))
+	return r, nil
 }
 
 // watch waits for the child, and ends it if its virtual time stalls.
@@ -140,38 +156,4 @@ func (p *runner) watch(cmd *exec.Cmd, dir string) (stalled bool, exit error) {
 			return true, <-ended
 		}
 	}
-}
-
-// closedByShutdown matches the errors that a server gets because the run is over, as in
-// log.Fatal(http.Serve(l, h)). Any other failure during shutdown is the program's own.
-var closedByShutdown = regexp.MustCompile(`closed network connection|Server closed|context canceled`)
-
-// conclude completes the verdict with what the child could not report itself.
-func (r *result) conclude(test string, stalled bool, exit error) error {
-	testFailed := strings.Contains(r.output, "--- FAIL: "+test+" (")
-	switch {
-	case stalled:
-		r.Rule, r.Text, r.IsSuspect = ruleStall, describeStall(r.output), r.isReacting
-	case !r.hasVerdict && exit == nil:
-		return errors.New("the test did not reach its call of Check in the child process:\n" + r.output)
-	case !r.hasVerdict:
-		r.Rule, r.Text = describeExit(r.output, exit)
-		r.IsSuspect = r.isReacting && !r.isShuttingDown
-	case r.Rule == "" && !r.isCleaned && strings.Contains(r.output, "from outside bubble"):
-		r.Rule, r.Text = ruleSetup, "a cleanup uses a channel or timer of the run, which has ended: "+
-			"release it with defer in the process or client that made it"
-	case r.Rule == "" && (!r.isCleaned || testFailed && strings.Contains(r.output, "\npanic: ")):
-		_, r.Text = describeExit(r.output, cmp.Or(exit, errors.New("exit status 0")))
-		r.Rule, r.Text = ruleCleanup, "a cleanup failed: "+r.Text
-		return nil
-	case r.Rule == "" && testFailed:
-		r.Rule, r.Text = ruleCleanup, "the test failed in a cleanup:\n"+tail(r.output, 40)
-		return nil
-	case r.Rule == ruleTest:
-		r.Text = "the test itself failed:\n" + tail(r.output, 40)
-	}
-	if r.isShuttingDown && (!r.hasVerdict || r.FailedInShutdown) {
-		r.IsSuspect = r.IsSuspect || closedByShutdown.MatchString(r.Text)
-	}
-	return nil
 }

@@ -39,8 +39,7 @@ func (c *campaign) shrink(p plan, r result) (plan, result) {
 // dropUnused removes the steps that did not happen, because a replay would report them as missed.
 func (s *shrinker) dropUnused() {
 	s.plan.faults = slices.DeleteFunc(slices.Clone(s.plan.faults), func(f simtime.Fault) bool {
-		_, began := s.result.began[f.String()]
-		return !began
+		return !s.result.happened(f)
 	})
 	s.plan.only = slices.DeleteFunc(slices.Clone(s.plan.only), func(q request) bool {
 		return !slices.Contains(s.result.requests, q)
@@ -126,18 +125,17 @@ func late(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 	return ways
 }
 
-// timed makes a fault begin at a time, which is easier to understand. The message is in flight a
-// moment later. How much of it arrives is chance, so a few times are tried.
+// timed makes a fault begin at a time, which is easier to read, and still happens when the fix
+// removes the event. It tries the moment before the event, and then a few after it, when a message
+// is in flight. How much of that arrives is chance.
 func timed(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
-	// A later time would miss the packet that such an event precedes.
-	if strings.Contains(f.Event, " to ") {
+	if f.Kind == "hold" { // its event says which write is held
 		return nil
 	}
-	f.Event, f.N = "", 0
-	for range 5 {
-		f.At = at.Truncate(time.Microsecond) + time.Microsecond
-		at = f.At
+	f.Event, f.N, f.At = "", 0, max(0, at-1).Truncate(time.Microsecond)
+	for range 6 {
 		ways = append(ways, f)
+		f.At += time.Microsecond
 	}
 	return ways
 }

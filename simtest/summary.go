@@ -16,7 +16,7 @@ type summary struct {
 	faults         map[string]int // that took effect, by kind
 	operations     map[string]tally
 	digests        map[uint64]uint64 // by seed
-	earlyClients   int               // runs in which a client returned before the faults healed
+	earlyClients   int               // runs in which a client stopped before the faults healed
 	frozen         int
 	usedDir        bool
 	isRepeatable   bool
@@ -37,8 +37,8 @@ func (s *summary) add(seed uint64, r result) {
 	s.restarts += r.Restarts
 	s.digests[seed] = r.Digest
 	s.usedDir = s.usedDir || r.UsedDir
-	for kind, n := range r.Faults {
-		s.faults[kind] += n
+	for _, f := range r.Effective {
+		s.faults[f.Kind]++
 	}
 	for name, n := range r.Operations {
 		sum := s.operations[name]
@@ -97,7 +97,7 @@ func (s *summary) String() string {
 		parts = append(parts, "the durability of files in Host.Dir was not tested (use Host.FS)")
 	}
 	if s.earlyClients > 0 {
-		parts = append(parts, fmt.Sprintf("in %d runs a client returned before Next said so, and its "+
+		parts = append(parts, fmt.Sprintf("in %d runs a client stopped calling Do early, and its "+
 			"recovery was not tested", s.earlyClients))
 	}
 	if s.frozen > 0 {

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker/history"
 )
 
 // TestCrashedProcessIsNotBlamed: each reaction to an error is harmless after a crash, and a failure
@@ -48,6 +50,24 @@ func TestCrashedProcessIsNotBlamed(t *testing.T) {
 				defer react(t, h, errors.New("replicas differ"))
 				return correct(h)
 			}, "next")), "replicas differ")
+		})
+	}
+}
+
+func TestLateReactionsToACrashAreNotBlamed(t *testing.T) {
+	for name, server := range map[string]func(h *Host) error{
+		"exit status 0": func(h *Host) error {
+			defer os.Exit(0)
+			return correct(h)
+		},
+		"delayed panic": func(h *Host) error {
+			return durableCounter(h, func(err error) { time.AfterFunc(time.Second, func() { panic(err) }) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			require.NoError(t, replayed(t, Options{}, "crash server in sync server #1 for 1s; alice #1",
+				system(server, "next")))
 		})
 	}
 }
@@ -176,6 +196,7 @@ func TestReplayReportsMissedStep(t *testing.T) {
 	for step, remedy := range map[string]string{
 		"crash server in sync server #999 for 1s": `"sync server" occurred 1 time in the whole run`,
 		"crash server at 11s for 1s":              "Raise Options.Length",
+		"cut alice server at 5s for 1s":           "affected no packet",
 		"bob #2":                                  "Lower the number",
 	} {
 		t.Run(step, func(t *testing.T) {
@@ -188,6 +209,22 @@ func TestReplayReportsMissedStep(t *testing.T) {
 			require.ErrorContains(t, err, remedy)
 		})
 	}
+}
+
+// TestReplayPassesIfNoReadSucceeds: a fixed system may fail the read that was stale.
+func TestReplayPassesIfNoReadSucceeds(t *testing.T) {
+	o := Options{Model: history.ModelRegister}
+	require.NoError(t, replayed(t, o, "alice #1", client(func(c *Client) {
+		for first := true; c.Next(); first = false {
+			c.Do(Op{F: "write", Value: 1}, func() (any, error) { return nil, nil })
+			c.Do(Op{F: "read"}, func() (any, error) {
+				if first {
+					return nil, os.ErrDeadlineExceeded
+				}
+				return 1, nil
+			})
+		}
+	})))
 }
 
 func TestReplayChecksTheSetup(t *testing.T) {
@@ -318,4 +355,9 @@ func TestSwarmDrawsValidSubsets(t *testing.T) {
 		}
 	}
 	require.Len(t, alone, len(faultKinds)-1, "all but wipe")
+}
+
+func TestChildGetsOnlyTheUsersFlags(t *testing.T) {
+	require.Equal(t, []string{"-size", "3"},
+		withoutTestFlags([]string{"-test.run", "X", "-test.v", "-size", "3", "-test.count=2"}))
 }

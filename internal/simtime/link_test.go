@@ -2,6 +2,7 @@ package simtime
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -57,7 +58,7 @@ func TestHeldConnectionIsOvertaken(t *testing.T) {
 			require.Equal(t, "x", string(text))
 			require.Equal(t, time.Duration(i)*3*time.Second, w.Since().Round(time.Second))
 		}
-		require.Equal(t, map[string]int{"hold": 1}, w.Effective())
+		require.Len(t, w.Effective(), 1)
 	})
 }
 
@@ -85,7 +86,7 @@ func TestOnlyFaultsWithAnEffectCount(t *testing.T) {
 	play(t, 1, faults, func(t *testing.T, w *World) {
 		connected(t, w)
 		time.Sleep(10 * time.Second)
-		require.Equal(t, map[string]int{"crash": 1, "mute": 1}, w.Effective())
+		require.Equal(t, "[crash b at 3s for 2s mute b a at 2s for 2s]", fmt.Sprint(w.Effective()))
 		require.Equal(t, 5*time.Second, w.Healed())
 	})
 }

@@ -32,7 +32,6 @@ type Host struct {
 	Life int // from 1
 
 	w        *World
-	isClient bool
 	fs       *fileSystem
 	ctx      context.Context
 	cancel   func()
@@ -50,9 +49,7 @@ type Host struct {
 	dials     int
 }
 
-// Client is Process for a host that the fault "isolate" does not count as a process. The delays of
-// its connections do not depend on how many it has dialed, so its requests stay the same when some
-// are left out.
+// Client is Process for a host that the fault "isolate" does not count as a process.
 func (w *World) Client(name string, main func(ctx context.Context, h *Host)) {
 	w.mu.Lock()
 	w.clients[name] = true
@@ -96,7 +93,7 @@ func (w *World) boot(name string, life int) *Host {
 	if w.fileSystems[name] == nil {
 		w.fileSystems[name] = newFileSystem()
 	}
-	w.hosts[name], h.fs, h.isClient = h, w.fileSystems[name], w.clients[name]
+	w.hosts[name], h.fs = h, w.fileSystems[name]
 	h.restoreDir()
 	return h
 }

@@ -188,7 +188,7 @@ func (h *Host) dial(ctx context.Context, to string, port int) (*conn, error) {
 	n := h.dials
 	h.mu.Unlock()
 	name := fmt.Sprintf("%s/%d/%d", h.Name, h.Life, n)
-	if h.isClient {
+	if h.w.StableDelays {
 		name = h.Name + ">" + to
 	}
 	h.event("dial " + h.Name + " to " + to)

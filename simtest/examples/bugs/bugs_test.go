@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,17 +22,33 @@ type service struct {
 	name  string
 	model any
 	setup func(w *simtest.World, fixed bool)
-	seed  int    // that shows the bug
+	seed  int    // that shows the bug; 0 if it is held out
 	plan  string // as the failure of that seed has printed it
 }
 
 var services = []service{
-	{name: "retry", model: counter, setup: retry, seed: 3},
-	{name: "fsync", model: history.ModelRegister, setup: ackBeforeFsync, seed: 1},
-	{name: "rename", model: history.ModelRegister, setup: renameWithoutDirSync, seed: 1},
-	{name: "lease", model: counter, setup: leaseWithoutFencing, seed: 10},
-	{name: "staleread", model: history.ModelRegister, setup: staleRead, seed: 23},
+	{"retry", counter, retry, 3, `seed 3 on 2026-12-27;
+		halt server in sync server #1 after 5.5s for 408ms; alice #56`},
+	{"fsync", history.ModelRegister, ackBeforeFsync, 3, `seed 3 on 2026-12-27;
+		halt server at 2.16s for 377ms; bob #12; bob #13`},
+	{"rename", history.ModelRegister, renameWithoutDirSync, 3, `seed 3 on 2026-12-27;
+		halt server at 3.206032s for 433ms; alice #17; carol #17; alice #18`},
+	{"lease", counter, leaseWithoutFencing, 10, `seed 10 on 2026-12-27;
+		hold bob store in send bob to store #1 after 7.278s for 3.647s; bob #35; carol #45; bob #51; carol #50`},
+	{"staleread", history.ModelRegister, staleRead, 30, `seed 30 on 2026-12-27;
+		isolate n2 at 3.999s for 3.613s; bob #27; carol #28`},
 }
+
+// heldOut were written after the faults and their odds had been chosen, and nothing was tuned for
+// them. They show what to expect for a bug that simtest has not seen.
+var heldOut = []service{
+	{name: "quorum", model: history.ModelRegister, setup: quorumReadWithoutWriteBack},
+	{name: "twophase", setup: abortAfterPrepare},
+	{name: "election", setup: voteNotPersisted},
+}
+
+// violation matches the failure that each bug should cause.
+const violation = "Illegal|violation"
 
 func (s service) find(t *testing.T, runs int) error {
 	return simtest.Find(t, simtest.Options{Model: s.model, Runs: runs},
@@ -58,14 +75,19 @@ func TestBugIsFound(t *testing.T) {
 
 // TestTwinPasses takes SIMTEST_RUNS=1000 for a full measurement.
 func TestTwinPasses(t *testing.T) {
-	for _, s := range services {
+	for _, s := range slices.Concat(services, heldOut) {
 		t.Run(s.name, func(t *testing.T) { s.checkTwin(t, 5) })
 	}
 }
 
-func TestPastedTestPassesWithTwin(t *testing.T) {
+func TestPastedTestFailsWithBugAndPassesWithTwin(t *testing.T) {
 	for _, s := range services {
-		t.Run(s.name, func(t *testing.T) {
+		t.Run(s.name+"-bug", func(t *testing.T) {
+			simtest.Replay(t, func(t *testing.T) {
+				require.ErrorContains(t, s.find(t, 0), "Illegal")
+			}, "", s.plan)
+		})
+		t.Run(s.name+"-twin", func(t *testing.T) {
 			simtest.Replay(t, func(t *testing.T) { s.checkTwin(t, 0) }, "", s.plan)
 		})
 	}
@@ -79,7 +101,7 @@ func TestDetectionRate(t *testing.T) {
 	if *invocations == 0 {
 		t.Skip("takes minutes: use -invocations=10")
 	}
-	for _, s := range services {
+	for _, s := range slices.Concat(services, heldOut) {
 		t.Run(s.name, func(t *testing.T) {
 			found := 0
 			for i := range *invocations {
@@ -87,7 +109,7 @@ func TestDetectionRate(t *testing.T) {
 				t.Run(fmt.Sprint("bug", i), func(t *testing.T) {
 					t.Setenv("SIMTEST_SEED", fmt.Sprint(1+1000*i))
 					if err := s.find(t, 0); err != nil {
-						require.ErrorContains(t, err, "Illegal")
+						require.Regexp(t, violation, err)
 						found, plan = found+1, pastedPlan.FindStringSubmatch(err.Error())
 						t.Log(err)
 					}
@@ -101,7 +123,7 @@ func TestDetectionRate(t *testing.T) {
 			}
 			if !isChild() {
 				t.Logf("%s: found in %d of %d invocations", s.name, found, *invocations)
-				require.GreaterOrEqual(t, 10*found, 9**invocations)
+				require.True(t, s.seed == 0 || 10*found >= 9**invocations, "want 9 of 10")
 			}
 		})
 	}

@@ -22,14 +22,14 @@ import (
 // staleRead is a register on three nodes of etcd's raft. The leader serves reads from its memory,
 // also after it has been deposed. The twin sends reads through the log.
 func staleRead(w *simtest.World, fixed bool) {
-	voters, names := []uint64{1, 2, 3}, []string{"n1", "n2", "n3"}
-	for i, name := range names {
+	voters := []uint64{1, 2, 3}
+	for i, name := range replicas {
 		w.Process(name, func(ctx context.Context, h *simtest.Host) error {
 			r := &replica{host: h, fixed: fixed, value: "0", waiting: map[string]chan string{}}
 			return r.run(ctx, voters[i], voters)
 		})
 	}
-	registerClients(w, names...)
+	registerClients(w, replicas...)
 }
 
 type replica struct {
