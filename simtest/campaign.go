@@ -71,7 +71,10 @@ func (c *campaign) search() error {
 	c.summary = newSummary(s.kinds)
 	end := c.seed + uint64(c.runs)
 	p, r, err := c.firstFailure(s, c.seed, end)
-	for seed := end; seed < end+spareRuns && err == nil && r.Rule == "" && !c.summary.hasFault(); seed++ {
+	for seed := end; seed < end+spareRuns && !c.summary.hasFault(); seed++ {
+		if err != nil || r.Rule != "" {
+			break
+		}
 		p, r, err = c.firstFailure(s, seed, seed+1)
 	}
 	switch {

@@ -92,7 +92,8 @@ func TestFailureMessages(t *testing.T) {
 				defer mu.Unlock()
 			}),
 			want: []string{
-				"virtual time has stalled", "sync.Mutex.Lock\n    simtest.TestFailureMessages", "go test -overlay",
+				"virtual time has stalled", "sync.Mutex.Lock\n    simtest.TestFailureMessages",
+				"go test -overlay",
 			},
 		},
 		"a real connection": {
@@ -136,7 +137,9 @@ func TestFailureMessages(t *testing.T) {
 					return nil
 				})
 			},
-			want: []string{"2 faults and 0 requests", "restarts (life 3)", "the third life", "SIMTEST_PLAY='seed "},
+			want: []string{
+				"2 faults and 0 requests", "restarts (life 3)", "the third life", "SIMTEST_PLAY='seed ",
+			},
 		},
 		"no process": {setup: func(*World) {}, want: []string{"there is no process"}},
 		"a name for two": {
@@ -282,7 +285,8 @@ func TestLostWrites(t *testing.T) {
 		})
 	})
 	require.ErrorContains(t, err, "fails with 1 fault and 2 requests")
-	require.Regexp(t, `(?s)alice  #\d+ calls add \d+\n.*store  restarts \(life 2\)\n.*bob    #\d+ read -> `,
+	require.Regexp(t,
+		`(?s)alice  #\d+ calls add \d+\n.*store  restarts \(life 2\)\n.*bob    #\d+ read -> `,
 		err.Error())
 }
 

@@ -68,6 +68,7 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 		cryptorand.Reader = seededReader{w.sim}
 		w.run(setup)
 	})
+	_ = clock.Truncate(0) // checking the history takes real time, which is no stall
 	if w.verdict.Rule == ruleShutdown && leaked != nil {
 		w.verdict.Text += "\nIts goroutines:\n\n" + shortStacks(leaked.Error())
 	}

@@ -144,10 +144,10 @@ func (p *runner) watch(cmd *exec.Cmd, dir string) (stalled bool, exit error) {
 			return false, exit
 		case <-time.After(p.maxStall / 30):
 		}
-		if f, err := os.Stat(filepath.Join(dir, "clock")); err == nil && f.Size() > size {
+		if f, err := os.Stat(filepath.Join(dir, "clock")); err == nil && f.Size() != size {
 			size, last = f.Size(), time.Now()
 		}
-		if size > 0 && time.Since(last) > p.maxStall { // before the run, -test.timeout applies
+		if size > 0 && time.Since(last) > p.maxStall { // outside the run, -test.timeout applies
 			if cmd.Process.Signal(syscall.SIGQUIT) != nil { // Windows has none
 				_ = cmd.Process.Kill()
 			}

@@ -5,6 +5,7 @@ import (
 	"path"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,7 +16,7 @@ var frame = regexp.MustCompile(`(?m)^(\S+?)(?:\([^()]*\))?(?: in goroutine \d+)?
 var runtimes = regexp.MustCompile(`^(sync|runtime|internal/.*)\.|^panic$`)
 
 // shortStacks writes each goroutine on a few lines: what it waits for, and where. It leaves out
-// those of the simulator, and the calls inside package sync.
+// repetitions, those of the simulator, and the calls inside package sync.
 func shortStacks(text string) string {
 	ours := path.Dir(reflect.TypeFor[World]().PkgPath())
 	var all []string
@@ -38,8 +39,9 @@ func shortStacks(text string) string {
 			}
 			calls = append(calls, fmt.Sprintf("    %s  %s:%s", path.Base(name), file, f[3]))
 		}
-		if len(calls) > 0 {
-			all = append(all, strings.TrimSuffix(state, " (durable)")+"\n"+strings.Join(calls, "\n"))
+		short := strings.TrimSuffix(state, " (durable)") + "\n" + strings.Join(calls, "\n")
+		if len(calls) > 0 && !slices.Contains(all, short) {
+			all = append(all, short)
 		}
 	}
 	return strings.Join(all, "\n")

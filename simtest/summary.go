@@ -53,7 +53,7 @@ func (s *summary) add(seed uint64, r result) {
 }
 
 func (s *summary) hasFault() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(s.faults)), func(n int) bool { return n > 0 })
+	return slices.Max(slices.Collect(maps.Values(s.faults))) > 0
 }
 
 // vacuous returns an error if the runs have passed without testing what the setup asks for.

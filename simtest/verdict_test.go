@@ -72,16 +72,16 @@ func TestLateReactionsToACrashAreNotBlamed(t *testing.T) {
 	}
 }
 
+// TestCrashedProcessNeedNotReturn: it may even retry forever without a delay.
 func TestCrashedProcessNeedNotReturn(t *testing.T) {
-	require.NoError(t, replayed(t, Options{}, "crash server at 1s for 1s", system(func(h *Host) error {
-		for err := correct(h); h.w.sim.Since() < 2*time.Second; { // it retries without a delay
-			_, err = h.Listen("tcp", ":80")
-			if err == nil {
-				waitForever()
-			}
+	server := func(h *Host) error {
+		err := correct(h)
+		for h.Life == 1 && len(h.w.plan.faults) > 0 {
+			_ = correct(h)
 		}
-		return nil
-	})))
+		return err
+	}
+	require.NoError(t, replayed(t, Options{}, "crash server at 1s for 1s", system(server)))
 }
 
 func TestConcurrentDo(t *testing.T) {
@@ -281,8 +281,8 @@ func TestUnsupportedAddresses(t *testing.T) {
 	})))
 }
 
-// TestSearchFinds: each bug needs a fault that the search must draw. They are found within the first
-// few seeds; should the scheduler hide one, hundreds of later seeds show it too.
+// TestSearchFinds: each bug needs a fault that the search must draw. They are found within the
+// first seeds. Should the scheduler hide one there, many later seeds show it too.
 func TestSearchFinds(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults []string

@@ -10,7 +10,7 @@ import (
 
 // Choice says which random faults can be drawn.
 type Choice struct {
-	// Kinds of faults, but no partition. If there are none, each kind is drawn as often as its odds say.
+	// Kinds of faults, but no partition. By default each is drawn as often as its odds say.
 	Kinds     []string
 	Processes []string
 	// Links are the pairs of processes that talk to each other.

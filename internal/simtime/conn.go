@@ -269,7 +269,7 @@ func (c *conn) tear() {
 	c.inFlight = c.inFlight[:1]
 }
 
-// send puts a segment in flight. It arrives strictly after those before it. Nothing follows a reset.
+// send puts a segment in flight. It arrives strictly after earlier ones. Nothing follows a reset.
 func (c *conn) send(s segment) {
 	if c.rstSent {
 		return
@@ -329,7 +329,9 @@ func (c *conn) receive(s segment) {
 	}
 }
 
-func (c *conn) SetDeadline(t time.Time) error      { return c.setDeadlines(t, &c.readBy, &c.writeBy) }
+func (c *conn) SetDeadline(t time.Time) error {
+	return c.setDeadlines(t, &c.readBy, &c.writeBy)
+}
 func (c *conn) SetReadDeadline(t time.Time) error  { return c.setDeadlines(t, &c.readBy) }
 func (c *conn) SetWriteDeadline(t time.Time) error { return c.setDeadlines(t, &c.writeBy) }
 

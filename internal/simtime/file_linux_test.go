@@ -85,7 +85,9 @@ func TestFileSystemMatchesLinux(t *testing.T) {
 	for seed := range uint64(*scripts) {
 		dir := t.TempDir() + "/"
 		want := runFileScript(seed, anyFileSystem{
-			open:   func(name string, flag int) (anyFile, error) { return os.OpenFile(dir+name, flag, 0o666) },
+			open: func(name string, flag int) (anyFile, error) {
+				return os.OpenFile(dir+name, flag, 0o666)
+			},
 			mkdir:  func(name string) error { return os.Mkdir(dir+name, 0o777) },
 			remove: func(name string) error { return os.Remove(dir + name) },
 			rename: func(from, to string) error { return os.Rename(dir+from, dir+to) },

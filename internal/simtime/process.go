@@ -249,7 +249,7 @@ func (w *World) reactUntil(returned <-chan struct{}) {
 	add(1)
 	go func() {
 		<-returned
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		add(-1)
 	}()
 }

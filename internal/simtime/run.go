@@ -32,7 +32,7 @@ func Bubble(t *testing.T, f func(t *testing.T)) (err error) {
 // Stacks returns those of the goroutines in the bubble that was made last.
 func Stacks() string {
 	all := make([]byte, 1<<24)
-	last, text := 0, ""
+	last, stacks := 0, []string{}
 	for g := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
 		_, rest, ok := strings.Cut(g, "synctest bubble ")
 		n := 0
@@ -40,9 +40,9 @@ func Stacks() string {
 			continue
 		}
 		if n > last {
-			last, text = n, ""
+			last, stacks = n, nil
 		}
-		text += g + "\n\n"
+		stacks = append(stacks, g)
 	}
-	return strings.TrimSpace(text)
+	return strings.TrimSpace(strings.Join(stacks, "\n\n"))
 }

@@ -1,4 +1,4 @@
-// Package raft_test runs three nodes of the published hashicorp/raft in simulated time. Nothing in
+// Package raft_test runs three nodes of the published hashicorp/raft in virtual time. Nothing in
 // it is changed: it has an interface for its network.
 package raft_test
 
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,19 +16,24 @@ import (
 	"paxoscommit/simtest"
 )
 
+// faults has no crash, which would also end the deadlock.
+var faults = []string{"mute", "cut"}
+
 // TestPipelineDeadlock: a leader never replicates to a follower again, and its Shutdown does not
 // return. Issue 612 of hashicorp/raft has reports of it.
 func TestPipelineDeadlock(t *testing.T) {
-	err := simtest.Find(t, simtest.Options{}, cluster(raft.DefaultMaxRPCsInFlight))
-	if err == nil {
-		t.Fatal("no run has shown the deadlock")
+	// It stops at the first failure. The deadlock depends on a select, so allow many runs.
+	o := simtest.Options{Faults: faults, Runs: 1000}
+	err := simtest.Find(t, o, cluster(raft.DefaultMaxRPCsInFlight))
+	if err == nil || !strings.Contains(err.Error(), "netPipeline") {
+		t.Fatal("no run has shown the deadlock: ", err)
 	}
 	t.Log(err)
 }
 
 // TestWithoutPipeline: with one request at a time the same cluster does not fail.
 func TestWithoutPipeline(t *testing.T) {
-	simtest.Check(t, simtest.Options{Runs: 20}, cluster(1))
+	simtest.Check(t, simtest.Options{Faults: faults, Runs: 20}, cluster(1))
 }
 
 func cluster(maxInFlight int) func(w *simtest.World) {
