@@ -13,19 +13,18 @@ var errExitZero = errors.New("exit status 0")
 func (r *result) conclude(test string, stalled bool, exit error) {
 	testFailed := strings.Contains(r.output, "--- FAIL: "+test+" (")
 	switch {
-	case stalled:
-		r.Rule, r.Text, r.IsSuspect = ruleStall, describeStall(r.output), r.isReacting
-	case !r.hasVerdict:
-		r.Rule, r.Text = describeExit(r.output, exit)
-		r.FailedInShutdown = r.isShuttingDown
-		r.IsSuspect = r.isReacting && !r.isShuttingDown ||
-			r.isShuttingDown && errors.Is(exit, errExitZero) || r.namesProvokedError()
 	case r.Rule == ruleTest:
 		r.Text = "the test itself failed:\n" + tail(r.output, 40)
-		r.IsSuspect = r.IsSuspect || r.namesProvokedError()
+		r.isSuspect = r.failedIn.explains(r.Text)
 	case strings.HasPrefix(r.Rule, ruleErrorf):
-		r.IsSuspect = r.IsSuspect || r.namesProvokedError()
+		r.isSuspect = r.failedIn.explains(r.Text) && !strings.HasPrefix(r.Text, "after the run")
 	case r.Rule != "":
+	case stalled:
+		r.Rule, r.Text, r.isSuspect = ruleStall, describeStall(r.output), r.failedIn.isReacting
+	case !r.hasVerdict:
+		r.Rule, r.Text = describeExit(r.output, exit)
+		r.isSuspect = r.failedIn.explains(r.Text) ||
+			r.failedIn.isShuttingDown && errors.Is(exit, errExitZero)
 	case !r.isCleaned && strings.Contains(r.output, "from outside bubble"):
 		r.Rule, r.Text = ruleSetup, "a cleanup uses a channel or timer of the run, which has ended: "+
 			"release it with defer in the process or client that made it"
@@ -42,10 +41,10 @@ var (
 	crashError    = regexp.MustCompile(shutdownError.String() + `|file already closed|network is down`)
 )
 
-// namesProvokedError reports whether the failure quotes an error that a process gets because it has
-// crashed, or because the run is over, as in log.Fatal(http.Serve(l, h)). Any other failure during
-// shutdown is the program's own.
-func (r *result) namesProvokedError() bool {
-	return r.FailedInShutdown && shutdownError.MatchString(r.Text) ||
-		r.hasReacted && crashError.MatchString(r.Text)
+// explains reports whether a crash or the shutdown may have caused a failure: a crashed life was
+// running, or the text quotes an error that they cause, as in log.Fatal(http.Serve(l, h)). That only
+// makes the run be repeated.
+func (p phase) explains(text string) bool {
+	return p.isReacting || p.isShuttingDown && shutdownError.MatchString(text) ||
+		p.hasCrashed && crashError.MatchString(text)
 }

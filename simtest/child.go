@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -20,10 +21,10 @@ import (
 // failure like any other, and leaked goroutines disturb no other run. The child is this test again,
 // with these variables.
 const (
-	envPlan   = "SIMTEST_CHILD_PLAN"
-	envDir    = "SIMTEST_CHILD_DIR"
-	envTrace  = "SIMTEST_CHILD_TRACE"  // "true": the timeline has every message
-	envFreeze = "SIMTEST_CHILD_FREEZE" // "true": see simtime.Freeze
+	envPlan  = "SIMTEST_CHILD_PLAN"
+	envDir   = "SIMTEST_CHILD_DIR"
+	envTrace = "SIMTEST_CHILD_TRACE" // "true": the timeline has every message
+	envMode  = "SIMTEST_CHILD_MODE"  // a simtime.CrashMode, or "dry" to run nothing
 )
 
 // runChild runs the plan that the parent has given to this process.
@@ -42,6 +43,10 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 	if err != nil {
 		return err
 	}
+	mode, err := strconv.Atoi(os.Getenv(envMode))
+	if err != nil { // a dry run
+		return nil
+	}
 	hadFailed := t.Failed()
 	w := &World{
 		options: o, plan: p, root: filepath.Join(dir, "hosts"), journal: journal{file},
@@ -49,11 +54,8 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 	}
 	t.Cleanup(func() { w.journal.write(record{Kind: cleanedRecord}) }) // after those of setup
 	config := simtime.Config{
-		MaxDown: o.MaxDown, CrashMode: simtime.Abandon, StableDelays: true,
+		MaxDown: o.MaxDown, CrashMode: simtime.CrashMode(mode), StableDelays: true,
 		SlowSync: simtime.IsExact(t),
-	}
-	if os.Getenv(envFreeze) == "true" {
-		config.CrashMode = simtime.Freeze
 	}
 	leaked := simtime.Bubble(t, func(*testing.T) {
 		time.Sleep(time.Until(p.day)) // certificates and ids are younger than the clock of a bubble
@@ -69,14 +71,12 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 		w.run(setup)
 	})
 	_ = clock.Truncate(0) // checking the history takes real time, which is no stall
+	w.isOver.Store(true)
 	if w.verdict.Rule == ruleShutdown && leaked != nil {
 		w.verdict.Text += "\nIts goroutines:\n\n" + shortStacks(leaked.Error())
 	}
 	if w.verdict.Rule == "" {
 		w.checkHistory(o.Model)
-	}
-	if w.testFailed() { // which also explains a request that has not ended
-		w.verdict.Rule = ruleTest
 	}
 	w.journal.write(record{Kind: verdictRecord, Verdict: w.finalVerdict()})
 	return nil

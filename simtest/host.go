@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"paxoscommit/internal/simtime"
 )
@@ -14,8 +15,9 @@ type Host struct {
 	Name string
 	Life int // from 1; each restart begins another one
 
-	sim *simtime.Host
-	w   *World
+	sim      *simtime.Host
+	w        *World
+	lastDial time.Duration // guarded by World.mu
 }
 
 // Listen is net.Listen on this host. The network must be TCP, and only the port of the address
@@ -29,6 +31,9 @@ func (h *Host) Listen(network, address string) (net.Listener, error) {
 //
 // Connections behave like a *net.TCPConn on Linux, and have its method CloseWrite.
 func (h *Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	h.w.mu.Lock()
+	h.lastDial = h.w.sim.Since()
+	h.w.mu.Unlock()
 	to, port, err := net.SplitHostPort(address)
 	if err != nil || !strings.HasPrefix(network, "tcp") {
 		return h.sim.DialContext(ctx, network, address) // which says what is wrong

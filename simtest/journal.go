@@ -25,6 +25,7 @@ const (
 	reactingRecord // crashed lives react to their crash
 	quietRecord    // they have stopped
 	shutdownRecord // the processes are asked to return
+	failureRecord  // the first violation of a rule
 	verdictRecord
 	cleanedRecord // the cleanups that setup has registered are done
 )
@@ -42,16 +43,14 @@ func (j journal) write(r record) { _ = json.NewEncoder(j.file).Encode(r) }
 
 // verdict is what a child knows at the end of its run.
 type verdict struct {
-	Rule, Text string // which rule was violated, and how; "" if none was
-	// IsSuspect says that the failure may come from a process that had crashed.
-	IsSuspect          bool
-	FailedInShutdown   bool
+	Rule, Text         string // which rule was violated, and how; "" if none was
 	Processes, Clients []string
 	Events             map[string]int
 	Effective          []simtime.Fault // those that crashed a process or affected a packet
 	Operations         map[string]tally
 	Restarts           int
-	HasEarlyClient     bool
+	IsRecoveryUnknown  bool
+	InstantSyncs       bool // there were syncs, and they took no time
 	UsedDir            bool
 	Digest             uint64
 }
@@ -66,9 +65,17 @@ type result struct {
 	began    map[string]time.Duration // by the text of the fault
 	output   string
 
-	hasVerdict, isCleaned, isReacting, isShuttingDown bool // at the end of the journal
-	hasReacted                                        bool // a process has crashed before the shutdown
-	wasFrozen                                         bool
+	hasVerdict, isCleaned bool
+	failedIn              phase // of the first failure, or else at the end of the journal
+	isSuspect             bool  // a crashed life may have caused the failure
+	wasRepeated           bool  // with crashed lives silenced or frozen
+}
+
+// phase says what was going on at a point of the journal.
+type phase struct {
+	hasCrashed     bool // some process has, before the shutdown
+	isReacting     bool // a crashed life is running
+	isShuttingDown bool
 }
 
 // happened reports whether a fault took effect. If the child died, that it began must do.
@@ -96,10 +103,16 @@ func readJournal(text []byte) result {
 		case operationRecord, hostRecord, messageRecord:
 			r.timeline = append(r.timeline, x)
 		case reactingRecord, quietRecord:
-			r.isReacting = x.Kind == reactingRecord
-			r.hasReacted = r.hasReacted || r.isReacting && !r.isShuttingDown
+			if now := &r.failedIn; r.Rule == "" {
+				now.isReacting = x.Kind == reactingRecord && !now.isShuttingDown
+				now.hasCrashed = now.hasCrashed || now.isReacting
+			}
 		case shutdownRecord:
-			r.isShuttingDown = true
+			if r.Rule == "" {
+				r.failedIn.isShuttingDown, r.failedIn.isReacting = true, false
+			}
+		case failureRecord:
+			r.Rule, r.Text = x.Verdict.Rule, x.Verdict.Text
 		case verdictRecord:
 			r.verdict, r.hasVerdict = *x.Verdict, true
 		case cleanedRecord:

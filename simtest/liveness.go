@@ -21,7 +21,8 @@ import (
 const (
 	// stableUptime is how long a process must have run before the run may end.
 	stableUptime = 5 * time.Second
-	// minFailures is how often an operation must fail to violate 3. A rare one gets few chances.
+	// minFailures is how often an operation must fail to violate 3, unless its failures take half
+	// of the patience. A rare one gets few chances, and then the result is unknown.
 	minFailures = 10
 
 	mayFailRemedy = "if it is meant to fail, name it in Options.MayFail"
@@ -64,29 +65,30 @@ func (w *World) exited(p *process, err error) {
 // progress is what a client, or an operation of all clients, has achieved.
 type progress struct {
 	tally
-	lastSuccess time.Duration   // when the latest successful call began
-	failures    []time.Duration // when the calls began that have failed since the last success
+	lastSuccess time.Duration      // when the latest successful call began
+	failures    [][2]time.Duration // begin and end of the calls that failed since the last success
 	lastEnd     time.Duration
 	lastErr     error
 }
 
 func (p *progress) complete(began, ended time.Duration, err error) {
 	if p.lastEnd, p.lastErr = ended, err; err != nil {
-		p.failures = append(p.failures, began)
+		p.failures = append(p.failures, [2]time.Duration{began, ended})
 		return
 	}
 	p.Successes++
 	p.lastSuccess, p.failures = max(p.lastSuccess, began), nil
 }
 
-// failuresSince counts the calls that have failed since a time, if none has succeeded since then.
-func (p *progress) failuresSince(t time.Duration) (n int) {
-	for _, began := range p.failures {
-		if began >= t && p.lastSuccess < t {
-			n++
+// failuresSince counts the calls that have failed since a time, and sums up their durations, if none
+// has succeeded since then.
+func (p *progress) failuresSince(t time.Duration) (n int, spent time.Duration) {
+	for _, call := range p.failures {
+		if call[0] >= t && p.lastSuccess < t {
+			n, spent = n+1, spent+call[1]-call[0]
 		}
 	}
-	return n
+	return n, spent
 }
 
 // needsRecovery reports whether a client must send another request. The caller holds mu.
@@ -96,7 +98,8 @@ func (w *World) needsRecovery(c *Client) bool {
 		return false
 	}
 	for name := range c.operations {
-		if p := w.operations[name]; p.Successes == 0 || p.failuresSince(healed) > 0 {
+		p := w.operations[name]
+		if n, _ := p.failuresSince(healed); n > 0 || p.Successes == 0 {
 			return true
 		}
 	}
@@ -140,9 +143,8 @@ func (w *World) areProcessesStable() bool {
 		case w.verdict.Rule != "":
 			return true
 		case p.exitAt > healed+w.patience()/2:
-			w.verdict.Rule, w.verdict.Text = ruleProcessesRecover, fmt.Sprintf("%s did not recover: "+
-				"%v after the last fault healed, it still exits: %v", p.name,
-				(p.exitAt-healed).Round(time.Second), p.exitErr)
+			w.failLocked(ruleProcessesRecover, fmt.Sprintf("%s did not recover: %v after the last fault "+
+				"healed, it still exits: %v", p.name, (p.exitAt-healed).Round(time.Second), p.exitErr))
 			return true
 		case !p.isUp, now < p.startedAt+stableUptime, p.exitAt > healed && now < healed+w.patience():
 			isStable = false
@@ -162,25 +164,28 @@ func (w *World) checkProgress() (rule, text string) {
 		case p.Successes == 0 && isFaultFree:
 			return ruleSetup, fmt.Sprintf("every operation of %s failed without any fault: %v\n"+
 				"Check its address; %s.", c.Name, p.lastErr, mayFailRemedy)
-		case c.sawEnd && p.lastErr != nil && p.lastEnd >= healed:
+		case c.sawEnd && (p.lastErr != nil && p.lastEnd >= healed || c.lastDial >= healed):
 			return ruleClientsRecover, fmt.Sprintf("%s did not recover: no operation succeeded in the "+
 				"%v after the last fault healed. The last error: %v", c.Name, w.patience(), p.lastErr)
 		case p.lastErr != nil:
 			return ruleSetup, fmt.Sprintf("%s stopped after a failed operation, so its recovery cannot "+
 				"be checked: %v\nCall Do until Next returns false.", c.Name, p.lastErr)
 		default:
-			w.verdict.HasEarlyClient = true
+			w.verdict.IsRecoveryUnknown = true
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.operations)) {
-		switch p := w.operations[name]; {
+		p := w.operations[name]
+		switch failures, spent := p.failuresSince(healed); {
 		case slices.Contains(w.options.MayFail, name):
 		case p.Successes == 0 && isFaultFree:
 			return ruleSetup, fmt.Sprintf("operation %q failed in all %d calls without any fault: %v\n"+
 				"Check its address; %s.", name, p.Calls, p.lastErr, mayFailRemedy)
-		case p.failuresSince(healed) >= minFailures && w.sim.Since() > healed+w.patience():
+		case w.sim.Since() > healed+w.patience() && (failures >= minFailures || spent > w.patience()/2):
 			return ruleClientsRecover, fmt.Sprintf("operation %q did not recover: all %d calls failed "+
-				"after the last fault healed. The last error: %v", name, p.failuresSince(healed), p.lastErr)
+				"after the last fault healed. The last error: %v", name, failures, p.lastErr)
+		case failures > 0:
+			w.verdict.IsRecoveryUnknown = true
 		}
 	}
 	return "", ""

@@ -80,6 +80,37 @@ func TestRecovery(t *testing.T) {
 			plan: crash, setup: system(afterCrash(rejecting("write")), "read", "write"),
 			want: `operation "write" did not recover`,
 		},
+		"one operation always times out": {
+			plan: crash, want: `operation "write" did not recover`,
+			setup: func(w *World) {
+				system(correct, "read")(w)
+				w.Client("bob", func(_ context.Context, c *Client) {
+					for c.Next() {
+						c.Do("read", func() (any, error) { return nil, nil })
+						c.Do("write", func() (any, error) {
+							if w.sim.Since() < time.Second {
+								return nil, nil
+							}
+							time.Sleep(20 * time.Second)
+							return nil, os.ErrDeadlineExceeded
+						})
+					}
+				})
+			},
+		},
+		"a client dials before it calls Do": {
+			plan: crash, want: "bob did not recover",
+			setup: func(w *World) {
+				system(afterCrash(func(*Host) error { waitForever(); return nil }))(w)
+				w.Client("bob", func(ctx context.Context, c *Client) {
+					for c.Next() {
+						if conn, err := c.DialContext(ctx, "tcp", "server:80"); err == nil {
+							c.Do("close", func() (any, error) { return nil, conn.Close() })
+						}
+					}
+				})
+			},
+		},
 		"that operation may fail": {
 			o: Options{MayFail: []string{"write"}}, plan: crash,
 			setup: system(rejecting("write"), "read", "write"),

@@ -11,10 +11,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"paxoscommit/internal/simtime"
 )
 
 // runner runs plans in child processes.
@@ -23,6 +27,9 @@ type runner struct {
 	program string
 	args    []string
 	inputs  *inputs
+	// failsWithoutRun reports whether an enclosing test fails in a child that runs nothing. It may
+	// check the results of its subtests, which only the parent has.
+	failsWithoutRun func() bool
 	// maxStall is how long the virtual time of a run may stand still, in real time.
 	maxStall time.Duration
 	// end is when the last run must end. Soon after it go test ends the test, and would leave the
@@ -72,27 +79,41 @@ func newRunner(t *testing.T) (*runner, error) {
 	}
 	end = end.Add(-min(10*time.Second, time.Until(end)/2))
 	// A virtual second takes some milliseconds, so a busy machine does not come near maxStall.
-	return &runner{t, program, args, newInputs(), 30 * time.Second, end}, nil
+	p := &runner{t, program, args, newInputs(), nil, 30 * time.Second, end}
+	p.failsWithoutRun = sync.OnceValue(func() bool {
+		r, err := p.spawn(plan{}, false, "dry")
+		return err == nil && strings.Contains(r.output, "--- FAIL: ")
+	})
+	return p, nil
 }
 
 // run runs a plan. With trace, the timeline has every message.
 //
 // What a process does after its crash is no failure: a real one would be gone. But Go cannot kill
-// goroutines, and their panic or exit ends the whole child. So a suspect failure counts only if it
-// recurs when crashed processes are frozen, and never learn of their crash.
-func (p *runner) run(plan plan, trace bool) (result, error) {
-	r, err := p.spawn(plan, trace, false)
-	if err == nil && r.Rule != "" && r.IsSuspect {
-		r, err = p.spawn(plan, trace, true)
-		r.wasFrozen = true
-	}
-	if err != nil {
-		return r, fmt.Errorf("simtest: %w", err)
+// goroutines, and their panic or exit ends the whole child. So a suspect failure counts only if the
+// run also fails when crashed lives get no errors, and then when they get no sign of the crash.
+func (p *runner) run(plan plan, trace bool) (r result, err error) {
+	for mode := simtime.Abandon; mode <= simtime.Freeze; mode++ {
+		earlier := r
+		if r, err = p.spawn(plan, trace, strconv.Itoa(int(mode))); err != nil {
+			return r, fmt.Errorf("simtest: %w", err)
+		}
+		if r.Rule == "" && strings.Contains(r.output, "--- FAIL: ") && !p.failsWithoutRun() {
+			r.Rule, r.Text = ruleTest, "an enclosing test failed:\n"+tail(r.output, 40)
+		}
+		if mode == simtime.Freeze && r.Rule != "" && r.Rule != earlier.Rule {
+			r.Text += "\n\nIn this run the contexts of crashed processes were not canceled, so their " +
+				"goroutines may have caused\nthe failure. To avoid that, return from main in place of this:\n" +
+				earlier.Text
+		}
+		if r.wasRepeated = mode != simtime.Abandon; !r.isSuspect {
+			break
+		}
 	}
 	return r, nil
 }
 
-func (p *runner) spawn(plan plan, trace, freeze bool) (r result, err error) {
+func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error) {
 	ctx, cancel := context.WithDeadlineCause(p.test.Context(), p.end, errLate)
 	defer cancel()
 	dir, err := os.MkdirTemp("", "simtest")
@@ -107,7 +128,7 @@ func (p *runner) spawn(plan plan, trace, freeze bool) (r result, err error) {
 		"GORACE="+os.Getenv("GORACE")+" atexit_sleep_ms=0",
 		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",randseednop=0", ","),
 		envPlan+"="+plan.String(), envDir+"="+dir, fmt.Sprint(envTrace, "=", trace),
-		fmt.Sprint(envFreeze, "=", freeze))
+		envMode+"="+mode)
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if _, err = cmd.StdinPipe(); err != nil { // the pipe ends when this process dies

@@ -16,8 +16,9 @@ import (
 //     directory and sync it. Syncing a file does not sync its name.
 //
 // Its methods are those of package os, with the errors of Linux. Paths use slashes, and the working
-// directory is the root. It implements fs.FS, so fs.ReadFile, fs.ReadDir and fs.Stat work. It has
-// no permissions, links or locks. Files are in memory, and have at most 256 MiB each.
+// directory is the root. fs.ReadFile, fs.ReadDir and fs.Stat work, also with paths that
+// fs.ValidPath rejects. There are no permissions, links or locks. Files are in memory, and have at
+// most 256 MiB each.
 type FS struct{ sim *simtime.Host }
 
 // FS returns the file system of the host. It is separate from Dir and from the logs.
@@ -64,6 +65,9 @@ func (f *File) Write(b []byte) (int, error) { return f.sim.Write(b) }
 
 // WriteAt implements io.WriterAt.
 func (f *File) WriteAt(b []byte, offset int64) (int, error) { return f.sim.WriteAt(b, offset) }
+
+// Seek implements io.Seeker.
+func (f *File) Seek(offset int64, whence int) (int64, error) { return f.sim.Seek(offset, whence) }
 
 // Truncate changes the size of the file.
 func (f *File) Truncate(size int64) error { return f.sim.Truncate(size) }

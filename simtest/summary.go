@@ -16,8 +16,9 @@ type summary struct {
 	faults         map[string]int // that took effect, by kind
 	operations     map[string]tally
 	digests        map[uint64]uint64 // by seed
-	earlyClients   int               // runs in which a client stopped before the faults healed
-	frozen         int
+	unknown        int               // runs with verdict.IsRecoveryUnknown
+	repeated       int
+	instantSyncs   bool
 	usedDir        bool
 	isRepeatable   bool
 }
@@ -37,6 +38,7 @@ func (s *summary) add(seed uint64, r result) {
 	s.restarts += r.Restarts
 	s.digests[seed] = r.Digest
 	s.usedDir = s.usedDir || r.UsedDir
+	s.instantSyncs = s.instantSyncs || r.InstantSyncs
 	for _, f := range r.Effective {
 		s.faults[f.Kind]++
 	}
@@ -44,11 +46,11 @@ func (s *summary) add(seed uint64, r result) {
 		sum := s.operations[name]
 		s.operations[name] = tally{sum.Calls + n.Calls, sum.Successes + n.Successes}
 	}
-	if r.HasEarlyClient {
-		s.earlyClients++
+	if r.IsRecoveryUnknown {
+		s.unknown++
 	}
-	if r.wasFrozen {
-		s.frozen++
+	if r.wasRepeated {
+		s.repeated++
 	}
 }
 
@@ -63,7 +65,8 @@ func (s *summary) vacuous(o Options) error {
 			"Options.Faults, or send more traffic during Options.Length", s.runs)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.operations)) {
-		if n := s.operations[name]; n.Successes == 0 && !slices.Contains(o.MayFail, name) {
+		if n := s.operations[name]; n.Successes == 0 && n.Calls >= minFailures &&
+			!slices.Contains(o.MayFail, name) {
 			return fmt.Errorf("simtest: operation %q failed in all %d calls of %d runs: %s", name,
 				n.Calls, s.runs, mayFailRemedy)
 		}
@@ -81,7 +84,9 @@ func (s *summary) String() string {
 		n := s.operations[name]
 		operations = append(operations, fmt.Sprintf("%s %d of %d", name, n.Successes, n.Calls))
 	}
-	if len(operations) == 0 {
+	if n := len(operations); n > 10 {
+		operations = append(operations[:10], fmt.Sprintf("%d more operations", n-10))
+	} else if n == 0 {
 		operations = []string{"no client called Do"}
 	}
 	parts := []string{
@@ -96,13 +101,16 @@ func (s *summary) String() string {
 	if s.usedDir {
 		parts = append(parts, "the durability of files in Host.Dir was not tested (use Host.FS)")
 	}
-	if s.earlyClients > 0 {
-		parts = append(parts, fmt.Sprintf("in %d runs a client stopped calling Do early, and its "+
-			"recovery was not tested", s.earlyClients))
+	if s.instantSyncs {
+		parts = append(parts, "reads during a sync were not tested (use the overlay)")
 	}
-	if s.frozen > 0 {
+	if s.unknown > 0 {
+		parts = append(parts, fmt.Sprintf("in %d runs the recovery of a client or operation is "+
+			"unknown, because it was not tried again", s.unknown))
+	}
+	if s.repeated > 0 {
 		parts = append(parts, fmt.Sprintf("%d runs were repeated because a process failed only after "+
-			"its crash or shutdown", s.frozen))
+			"its crash or shutdown", s.repeated))
 	}
 	return strings.Join(parts, "; ")
 }

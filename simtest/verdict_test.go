@@ -72,6 +72,63 @@ func TestLateReactionsToACrashAreNotBlamed(t *testing.T) {
 	}
 }
 
+// TestExitOnCancelIsNotBlamed: a handler of SIGTERM does this.
+func TestExitOnCancelIsNotBlamed(t *testing.T) {
+	require.NoError(t, replayed(t, Options{}, "crash a at 1s for 1s", func(w *World) {
+		w.Process("a", func(ctx context.Context, _ *Host) error {
+			<-ctx.Done()
+			os.Exit(0)
+			return nil
+		})
+	}))
+}
+
+// TestRepeatedRunCancelsContexts: log.Fatal makes every run be repeated. Goroutines that watch the
+// context must still stop at the crash, and still check their invariants at the end.
+func TestRepeatedRunCancelsContexts(t *testing.T) {
+	err := replayed(t, Options{}, "crash server at 1s for 1s", func(w *World) {
+		w.Process("server", func(ctx context.Context, h *Host) error {
+			go func() {
+				select {
+				case <-ctx.Done():
+				case <-time.After(5 * time.Second):
+					if h.Life == 1 {
+						w.Errorf("the crashed life still runs")
+					}
+					<-ctx.Done()
+					w.Errorf("checked at the end")
+				}
+			}()
+			log.Fatal(correct(h))
+			return nil
+		})
+	})
+	require.ErrorContains(t, err, "checked at the end")
+}
+
+func TestErrorfInCleanup(t *testing.T) {
+	_, err := searched(t, Options{}, func(w *World) {
+		t.Cleanup(func() { w.Errorf("they differ") })
+		system(correct)(w)
+	})
+	require.ErrorContains(t, err, "after the run: they differ")
+}
+
+func TestFailureOfAnEnclosingTest(outer *testing.T) {
+	outer.Run("inner", func(t *testing.T) {
+		_, err := searched(t, Options{}, oneProcess(func(*Host) { outer.Error("they differ") }))
+		require.ErrorContains(t, err, "they differ")
+	})
+}
+
+func TestOperationNames(t *testing.T) {
+	for input, want := range map[any]string{
+		Op{F: "cas"}: "cas", "put k1": "put", "cdee12ab": "string", "": "string", 7: "int",
+	} {
+		require.Equal(t, want, operationName(input))
+	}
+}
+
 // TestCrashedProcessNeedNotReturn: it may even retry forever without a delay.
 func TestCrashedProcessNeedNotReturn(t *testing.T) {
 	server := func(h *Host) error {
@@ -242,9 +299,7 @@ func TestReplayRunsOnlyItsSubtest(t *testing.T) {
 			})
 		}
 	}, "b_c", "seed 1 on 2026-01-31; alice #1")
-	if os.Getenv(envPlan) == "" {
-		require.Equal(t, []string{"b c"}, ran)
-	}
+	require.Equal(t, []string{"b c"}, ran) // it fails in each child, which must not count
 }
 
 // TestChildInputsReachTheTestCache: go test invalidates a cached pass by this log of the parent.

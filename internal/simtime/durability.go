@@ -101,24 +101,54 @@ type slot struct {
 
 // dirChange moves an inode atomically. A creation comes from nowhere, and a removal goes there.
 type dirChange struct {
-	node     *inode
-	from, to slot
+	node, replaced *inode
+	from, to       slot
+}
+
+// isBarrier reports whether a change survives only with all earlier ones. Otherwise a crash could
+// detach a durable file: by moving it into a directory whose creation is lost, or by removing a
+// directory that it has not left yet.
+func (c dirChange) isBarrier() bool {
+	if c.to.dir == nil {
+		return c.node.isDir()
+	}
+	return c.from.dir != nil && c.from.dir != c.to.dir
 }
 
 // apply makes the change in the entries that view selects, unless it depends on a change that was
-// lost. So an inode never has two names.
+// lost. So an inode never has two names, and loses its name only if the program has taken it.
 func (c dirChange) apply(view func(dir *inode) map[string]*inode) {
-	if c.from.dir != nil {
-		if view(c.from.dir)[c.from.name] != c.node {
-			return
-		}
-		delete(view(c.from.dir), c.from.name)
-	} else if view(c.to.dir)[c.to.name] != nil {
+	if c.from.dir != nil && view(c.from.dir)[c.from.name] != c.node ||
+		c.to.dir != nil && view(c.to.dir)[c.to.name] != c.replaced {
 		return
+	}
+	if c.from.dir != nil {
+		delete(view(c.from.dir), c.from.name)
 	}
 	if c.to.dir != nil {
 		view(c.to.dir)[c.to.name] = c.node
 	}
+}
+
+// applySome applies the selected unsynced changes, and all before a selected barrier. It returns the
+// others.
+func (s *fileSystem) applySome(
+	selects func(dirChange) bool, view func(dir *inode) map[string]*inode,
+) (rest []dirChange) {
+	selected, barrier := make([]bool, len(s.unsynced)), -1
+	for i, c := range s.unsynced {
+		if selected[i] = selects(c); selected[i] && c.isBarrier() {
+			barrier = i
+		}
+	}
+	for i, c := range s.unsynced {
+		if selected[i] || i < barrier {
+			c.apply(view)
+		} else {
+			rest = append(rest, c)
+		}
+	}
+	return rest
 }
 
 func (s *fileSystem) change(c dirChange) {
@@ -126,25 +156,10 @@ func (s *fileSystem) change(c dirChange) {
 	s.unsynced = append(s.unsynced, c)
 }
 
-// syncDir makes the changes of a directory durable. A rename between directories is atomic, so it
-// takes along the earlier changes of the other directory.
+// syncDir makes the changes of a directory durable.
 func (s *fileSystem) syncDir(dir *inode) {
-	dirs := map[*inode]bool{dir: true}
-	var synced, rest []dirChange
-	for _, c := range slices.Backward(s.unsynced) {
-		if !dirs[c.from.dir] && !dirs[c.to.dir] {
-			rest = append(rest, c)
-			continue
-		}
-		synced = append(synced, c)
-		dirs[c.from.dir], dirs[c.to.dir] = true, true
-		delete(dirs, nil)
-	}
-	for _, c := range slices.Backward(synced) {
-		c.apply(func(dir *inode) map[string]*inode { return dir.durableEntries })
-	}
-	slices.Reverse(rest)
-	s.unsynced = rest
+	s.unsynced = s.applySome(func(c dirChange) bool { return c.from.dir == dir || c.to.dir == dir },
+		func(dir *inode) map[string]*inode { return dir.durableEntries })
 }
 
 // afterCrash returns the file system that the next life finds. None, all, or a random subset of the
@@ -160,11 +175,7 @@ func (s *fileSystem) afterCrash(r *rand.Rand) *fileSystem {
 		return surviving[dir]
 	}
 	odds := r.IntN(3)
-	for _, c := range s.unsynced {
-		if r.IntN(2) < odds {
-			c.apply(view)
-		}
-	}
+	s.applySome(func(dirChange) bool { return r.IntN(2) < odds }, view)
 	var rebuild func(n *inode) *inode
 	rebuild = func(n *inode) *inode {
 		if !n.isDir() {

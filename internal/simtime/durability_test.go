@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -72,6 +73,7 @@ func TestStatesAfterCrash(t *testing.T) {
 		old + "append t 2; sync t; rename t a; sync .":     {"a=2"},
 		old + "rename a b; rename b c":                     {"a=1", "b=1", "c=1"},
 		old + "dsync b 2; remove a":                        {"", "a=1", "a=1 b=2", "b=2"},
+		old + "mkdir d; rename a d/a":                      {"a=1", "a=1 d/", "d/ d/a=1"},
 		"mkdir d; dsync d/a 1; sync d":                     {"", "d/ d/a=1"},
 		"mkdir d; sync .; dsync a 1; rename a d/a; sync d": {"d/ d/a=1"},
 	} {
@@ -84,6 +86,40 @@ func TestStatesAfterCrash(t *testing.T) {
 				states[strings.Join(append(dump("", next.root), dump("", next.logs)...), " ")] = true
 			}
 			require.Equal(t, want, slices.Sorted(maps.Keys(states)), steps)
+		})
+	}
+}
+
+// TestDurableFileKeepsOneName: a durable file that is only renamed survives any crash, once.
+func TestDurableFileKeepsOneName(t *testing.T) {
+	names := []string{"a", "b", "d", "e", "d/a", "d/e", "e/a", "e/d", "d/e/a"}
+	for seed := range uint64(200) {
+		play(t, seed, nil, func(t *testing.T, w *World) {
+			h, r := idle(w, "a"), w.Rand("steps")
+			runSteps(t, h, "mkdir d; mkdir d/e; dsync d/a precious; sync d; sync .")
+			isPrecious := func(name string) bool {
+				return slices.Contains(dump("", h.fs.root), name+"=precious")
+			}
+			for range 40 {
+				from, to := names[r.IntN(len(names))], names[r.IntN(len(names))]
+				switch op := r.IntN(8); {
+				case isPrecious(to):
+				case op == 0:
+					_ = h.Mkdir(to)
+				case op == 1:
+					_ = h.Remove(to)
+				case op == 2:
+					_, _ = h.OpenFile(to, os.O_CREATE)
+				case op == 3:
+					if f, err := h.OpenFile(to, os.O_RDONLY); err == nil {
+						require.NoError(t, f.Sync())
+					}
+				default:
+					_ = h.Rename(from, to)
+				}
+				files := strings.Join(dump("", h.fs.afterCrash(r).root), " ")
+				require.Equal(t, 1, strings.Count(files, "precious"), "seed %d: %s", seed, files)
+			}
 		})
 	}
 }
@@ -107,6 +143,9 @@ func TestCrashedLifeCannotReachTheDisk(t *testing.T) {
 }
 
 func TestDirKeepsPathModesAndLinks(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs modes and symbolic links")
+	}
 	root := t.TempDir()
 	play(t, 1, []string{"crash a at 1s for 1s"}, func(t *testing.T, w *World) {
 		dir, err := idle(w, "a").Dir(root)

@@ -146,7 +146,7 @@ func (h *Host) Rename(oldName, newName string) error {
 		case replaced != nil && n.isDir():
 			return syscall.ENOTDIR
 		}
-		h.fs.change(dirChange{node: n, from: from, to: to})
+		h.fs.change(dirChange{node: n, replaced: replaced, from: from, to: to})
 		return nil
 	})
 }
@@ -258,6 +258,20 @@ func (f *File) WriteAt(b []byte, offset int64) (int, error) {
 		}
 		return offset, nil
 	}, false)
+}
+
+// Seek implements io.Seeker, for files.
+func (f *File) Seek(offset int64, whence int) (position int64, err error) {
+	err = f.call("seek", func() error {
+		origins := []int64{0, f.offset, int64(len(f.node.data))}
+		if whence < 0 || whence >= len(origins) || origins[whence]+offset < 0 {
+			return syscall.EINVAL
+		}
+		f.offset = origins[whence] + offset
+		position = f.offset
+		return nil
+	})
+	return position, err
 }
 
 // Truncate changes the size of the file.

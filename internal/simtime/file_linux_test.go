@@ -14,7 +14,7 @@ import (
 
 type anyFile interface {
 	fs.ReadDirFile
-	io.Writer
+	io.WriteSeeker
 	io.ReaderAt
 	io.WriterAt
 	Truncate(size int64) error
@@ -33,7 +33,7 @@ func runFileScript(seed uint64, s anyFileSystem) (results []string) {
 	name := func() string { return []string{"a", "b", "d", "d", "d/a", "d/e", "d/e/a"}[r.IntN(7)] }
 	var files []anyFile
 	for i := range 60 {
-		op, b, offset := r.IntN(14), slices.Repeat([]byte{byte('A' + i)}, 1+r.IntN(5)), r.Int64N(9)
+		op, b, offset := r.IntN(15), slices.Repeat([]byte{byte('A' + i)}, 1+r.IntN(5)), r.Int64N(9)
 		if len(files) == 0 {
 			op %= 6
 		}
@@ -69,6 +69,12 @@ func runFileScript(seed uint64, s anyFileSystem) (results []string) {
 			err = f().Truncate(offset)
 		case 12:
 			err = f().Close()
+		case 14:
+			file := f()
+			if info, statErr := file.Stat(); statErr != nil || !info.IsDir() {
+				offset, err = file.Seek(offset-3, r.IntN(3))
+				detail = fmt.Sprint(offset)
+			}
 		case 13:
 			var info fs.FileInfo
 			if info, err = f().Stat(); err == nil && !info.IsDir() {

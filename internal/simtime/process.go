@@ -21,8 +21,10 @@ const (
 	Await CrashMode = iota
 	// Abandon is Await, but the restart does not wait.
 	Abandon
-	// Freeze hides the crash from the process: its context stays, the network never answers, and
-	// disk calls succeed on a copy. So it has no reason to panic or exit. Stop crashes all processes.
+	// Silence cancels the context, but no call fails: the network never answers, and disk calls
+	// succeed on a copy. So no error provokes a panic or an exit. Stop crashes all processes.
+	Silence
+	// Freeze is Silence, but the context is never canceled: the process cannot notice its crash.
 	Freeze
 )
 
@@ -85,8 +87,13 @@ func (w *World) boot(name string, life int) *Host {
 		Name: name, Life: life, w: w, listeners: map[int]*listener{},
 		crashed: make(chan struct{}), returned: make(chan struct{}),
 	}
-	if h.ctx, h.cancel = context.WithCancel(w.all); w.CrashMode == Freeze {
-		h.ctx = context.WithoutCancel(h.ctx)
+	switch w.CrashMode {
+	case Await, Abandon:
+		h.ctx, h.cancel = context.WithCancel(w.all)
+	case Silence:
+		h.ctx, h.cancel = context.WithCancel(context.Background())
+	case Freeze:
+		h.ctx, h.cancel = context.Background(), func() {}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -143,7 +150,12 @@ func (h *Host) shutDown() {
 		<-h.returned
 		late.Stop()
 	}
-	h.crash(0, false)
+	if h.crash(0, false) && h.w.CrashMode == Silence {
+		select {
+		case <-h.returned:
+		case <-time.After(time.Minute):
+		}
+	}
 }
 
 // Stop ends all processes, and waits for them. The error names those that do not end.
@@ -223,10 +235,10 @@ func (h *Host) failsNetworkCall() bool { return h.failsCall(&h.networkErrors, 10
 func (h *Host) failsDiskCall() bool    { return h.failsCall(&h.diskErrors, 100) }
 
 // failsCall reports whether a call of a crashed life returns an error. An abandoned life that has
-// ignored many errors is frozen, because a retry loop without a delay would stop the clock.
+// ignored many errors is silenced, because a retry loop without a delay would stop the clock.
 func (h *Host) failsCall(count *atomic.Int64, limit int64) bool {
 	mode := h.w.CrashMode
-	if mode == Freeze || mode == Abandon && count.Add(1) > limit {
+	if mode >= Silence || mode == Abandon && count.Add(1) > limit {
 		return false
 	}
 	h.w.reactUntil(h.returned)

@@ -120,7 +120,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.backlog) == 0 {
-		if l.closed || l.crashed && l.host.failsNetworkCall() {
+		if l.closed && !l.crashed || l.crashed && l.host.failsNetworkCall() {
 			return nil, failed("accept", l.address.String(), net.ErrClosed)
 		}
 		l.changed.Wait()

@@ -60,13 +60,13 @@ func (s service) checkTwin(t *testing.T, runs int) {
 		func(w *simtest.World) { s.setup(w, true) })
 }
 
-// TestBugIsFound begins at a seed that shows the bug. Should the scheduler hide it there, later
-// seeds show it: at least one in a hundred does.
+// TestBugIsFound has default options, and begins at a seed that shows the bug in every replay.
+// Should the scheduler ever hide it there, several of the 99 later seeds show it too.
 func TestBugIsFound(t *testing.T) {
 	for _, s := range services {
 		t.Run(s.name, func(t *testing.T) {
 			t.Setenv("SIMTEST_SEED", fmt.Sprint(s.seed))
-			err := s.find(t, 3000)
+			err := s.find(t, 0)
 			require.ErrorContains(t, err, "Illegal")
 			t.Log(err)
 		})
@@ -121,10 +121,8 @@ func TestDetectionRate(t *testing.T) {
 					simtest.Replay(t, func(t *testing.T) { s.checkTwin(t, 0) }, "", append(plan, "", "")[1])
 				})
 			}
-			if !isChild() {
-				t.Logf("%s: found in %d of %d invocations", s.name, found, *invocations)
-				require.True(t, s.seed == 0 || 10*found >= 9**invocations, "want 9 of 10")
-			}
+			t.Logf("%s: found in %d of %d invocations", s.name, found, *invocations)
+			require.True(t, s.seed == 0 || 10*found >= 9**invocations, "want 9 of 10")
 		})
 	}
 }
