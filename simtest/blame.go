@@ -25,6 +25,11 @@ func (r *result) conclude(test string, stalled bool, exit error) {
 		r.Rule, r.Text = describeExit(r.output, exit)
 		r.isSuspect = r.failedIn.explains(r.Text) ||
 			r.failedIn.isShuttingDown && errors.Is(exit, errExitZero)
+	case handlerPanic.MatchString(r.output):
+		at := handlerPanic.FindStringIndex(r.output)
+		lines := strings.SplitAfterN(r.output[at[0]:], "\n", 16)
+		r.Rule, r.Text = "HTTP handlers do not panic", strings.Join(lines[:len(lines)-1], "")
+		r.isSuspect = r.failedIn.hasCrashed
 	case !r.isCleaned && strings.Contains(r.output, "from outside bubble"):
 		r.Rule, r.Text = ruleSetup, "a cleanup uses a channel or timer of the run, which has ended: "+
 			"release it with defer in the process or client that made it"
@@ -37,6 +42,9 @@ func (r *result) conclude(test string, stalled bool, exit error) {
 }
 
 var (
+	// handlerPanic matches the log of net/http, which recovers from the panic of a handler.
+	handlerPanic = regexp.MustCompile(`http2?: panic serving`)
+
 	shutdownError = regexp.MustCompile(`closed network connection|Server closed|context canceled`)
 	crashError    = regexp.MustCompile(shutdownError.String() + `|file already closed|network is down`)
 )

@@ -3,8 +3,10 @@ package simtest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -64,11 +66,17 @@ func (c *campaign) search() error {
 	if r.Rule != "" {
 		return c.report(faultFree, r)
 	}
+	if r.SuccessesInFaultPhase == 0 && r.FailuresInFaultPhase >= minFailures &&
+		slices.ContainsFunc(slices.Collect(maps.Values(r.Operations)), tally.hasSuccess) {
+		return fmt.Errorf("simtest: no operation succeeded in the first %v, so all faults would hit a "+
+			"system that is still starting: raise Options.Length", c.options.Length)
+	}
 	s, err := newSwarm(c.options, r)
 	if err != nil {
 		return err
 	}
 	c.summary = newSummary(s.kinds)
+	c.summary.hasModel = c.options.Model != nil
 	end := c.seed + uint64(c.runs)
 	p, r, err := c.firstFailure(s, c.seed, end)
 	for seed := end; seed < end+spareRuns && !c.summary.hasFault(); seed++ {

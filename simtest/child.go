@@ -34,7 +34,6 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 		return err
 	}
 	dir := os.Getenv(envDir)
-	obeyParent(dir)
 	clock, err := os.Create(filepath.Join(dir, "clock"))
 	if err != nil {
 		return err
@@ -43,6 +42,7 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 	if err != nil {
 		return err
 	}
+	obeyParent(dir)
 	mode, err := strconv.Atoi(os.Getenv(envMode))
 	if err != nil { // a dry run
 		return nil
@@ -50,7 +50,8 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 	hadFailed := t.Failed()
 	w := &World{
 		options: o, plan: p, root: filepath.Join(dir, "hosts"), journal: journal{file},
-		operations: map[string]*progress{}, testFailed: func() bool { return t.Failed() && !hadFailed },
+		operations: map[operation]*progress{},
+		testFailed: func() bool { return t.Failed() && !hadFailed },
 	}
 	t.Cleanup(func() { w.journal.write(record{Kind: cleanedRecord}) }) // after those of setup
 	config := simtime.Config{

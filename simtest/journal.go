@@ -48,11 +48,14 @@ type verdict struct {
 	Events             map[string]int
 	Effective          []simtime.Fault // those that crashed a process or affected a packet
 	Operations         map[string]tally
-	Restarts           int
-	IsRecoveryUnknown  bool
-	InstantSyncs       bool // there were syncs, and they took no time
-	UsedDir            bool
-	Digest             uint64
+	// These count the operations that began in the first Options.Length.
+	SuccessesInFaultPhase, FailuresInFaultPhase int
+
+	Restarts, Exits   int
+	IsRecoveryUnknown bool
+	InstantSyncs      bool // there were syncs, and they took no time
+	UsedDir           bool
+	Digest            uint64
 }
 
 func (v *verdict) hosts() []string { return slices.Concat(v.Processes, v.Clients) }

@@ -13,7 +13,7 @@ import (
 //
 //  1. Every process stays up.
 //  2. Every client that has called Do completes a new operation successfully.
-//  3. No operation keeps failing while others succeed.
+//  3. No operation keeps failing, also not for one key, while others succeed.
 //
 // Client.Next goes on until 2 and 3 hold, or patience runs out. Operations in Options.MayFail do
 // not count. A minimized plan lists its requests, so only 1 applies to it.
@@ -54,11 +54,12 @@ func (w *World) started(p *process, life int) {
 func (w *World) exited(p *process, err error) {
 	w.log(hostRecord, p.name, fmt.Sprintf("exits: %.200v", err))
 	w.mu.Lock()
+	w.verdict.Exits++
 	p.isUp, p.exitAt, p.exitErr = false, w.sim.Since(), err
 	w.mu.Unlock()
 	if len(w.plan.faults) == 0 {
-		w.fail(ruleExit, "%s exited without any fault, and should run until its context is done: %v",
-			p.name, err)
+		w.fail(ruleExit, "%s exited without any fault: its main returned %v\nIt must block until its "+
+			"context is done, and retry if another process is not up yet.", p.name, err)
 	}
 }
 
@@ -99,7 +100,7 @@ func (w *World) needsRecovery(c *Client) bool {
 	}
 	for name := range c.operations {
 		p := w.operations[name]
-		if n, _ := p.failuresSince(healed); n > 0 || p.Successes == 0 {
+		if n, _ := p.failuresSince(healed); n > 0 || p.Successes == 0 && name.key == "" {
 			return true
 		}
 	}
@@ -174,11 +175,12 @@ func (w *World) checkProgress() (rule, text string) {
 			w.verdict.IsRecoveryUnknown = true
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(w.operations)) {
+	byText := func(a, b operation) int { return strings.Compare(a.String(), b.String()) }
+	for _, name := range slices.SortedFunc(maps.Keys(w.operations), byText) {
 		p := w.operations[name]
 		switch failures, spent := p.failuresSince(healed); {
-		case slices.Contains(w.options.MayFail, name):
-		case p.Successes == 0 && isFaultFree:
+		case slices.Contains(w.options.MayFail, name.name):
+		case p.Successes == 0 && isFaultFree && (name.key == "" || p.Calls >= minFailures):
 			return ruleSetup, fmt.Sprintf("operation %q failed in all %d calls without any fault: %v\n"+
 				"Check its address; %s.", name, p.Calls, p.lastErr, mayFailRemedy)
 		case w.sim.Since() > healed+w.patience() && (failures >= minFailures || spent > w.patience()/2):

@@ -111,6 +111,33 @@ func TestRecovery(t *testing.T) {
 				})
 			},
 		},
+		"one key never works again": {
+			plan: "crash a at 1s for 1s; every request", want: `operation "write x" did not recover`,
+			setup: client(func(c *Client) {
+				for c.Next() {
+					op := Op{F: "write", Key: []string{"x", "y"}[c.Rand().IntN(2)]}
+					c.Do(op, func() (any, error) {
+						if op.Key == "x" && c.w.sim.Since() > 5*time.Second {
+							return nil, os.ErrExist
+						}
+						return nil, nil
+					})
+				}
+			}),
+		},
+		"a success before the last fault heals does not count": {
+			plan: "crash a at 9s for 20s; every request", want: "alice did not recover",
+			setup: client(func(c *Client) {
+				for c.Next() {
+					c.Do("next", func() (any, error) {
+						if c.w.sim.Since() > 20*time.Second {
+							return nil, ErrRefused
+						}
+						return nil, nil
+					})
+				}
+			}),
+		},
 		"that operation may fail": {
 			o: Options{MayFail: []string{"write"}}, plan: crash,
 			setup: system(rejecting("write"), "read", "write"),

@@ -81,6 +81,7 @@ func (c *campaign) replay(text string) error {
 		return fmt.Errorf("simtest: SIMTEST_PLAY: %w", err)
 	}
 	var missed error
+	var last result
 	runs, complete, digests := 0, 0, map[uint64]bool{}
 	for ; runs < maxReplays && (runs < identicalReplays || len(digests) > 1); runs++ {
 		r, err := c.run(p, true)
@@ -91,14 +92,17 @@ func (c *campaign) replay(text string) error {
 			return err
 		}
 		if r.Rule != "" {
-			return outcome(r.Rule, describeReplay(r))
+			return outcome(r.Rule, "the plan fails:\n\n"+describeReplay(r))
 		}
-		digests[r.Digest] = true
+		digests[r.Digest], last = true, r
 		if err := c.missedStep(p, r); err != nil {
 			missed = err
 		} else {
 			complete++
 		}
+	}
+	if os.Getenv("SIMTEST_PLAY") != "" {
+		c.t.Log("the plan passes:\n\n" + describeReplay(last))
 	}
 	if complete == 0 {
 		return missed
@@ -127,7 +131,7 @@ func checkHosts(p plan, r result) error {
 
 // describeReplay shows a whole run, without the lines of package testing about the child.
 func describeReplay(r result) string {
-	text := "the plan fails:\n\n" + formatTimeline(labelRequests(r.timeline)) + "\n" + r.Text
+	text := formatTimeline(labelRequests(r.timeline)) + "\n" + r.Text
 	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(r.output), "\n"), func(l string) bool {
 		return l == "" || l == "PASS" || l == "FAIL"
 	})

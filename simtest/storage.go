@@ -15,7 +15,7 @@ import (
 //   - a random subset of the creations, renames and removals. To make these durable, open their
 //     directory and sync it. Syncing a file does not sync its name.
 //
-// Its methods are those of package os, with the errors of Linux. Paths use slashes, and the working
+// Its methods behave like their namesakes in package os on Linux. Paths use slashes, and the working
 // directory is the root. fs.ReadFile, fs.ReadDir and fs.Stat work, also with paths that
 // fs.ValidPath rejects. There are no permissions, links or locks. Files are in memory, and have at
 // most 256 MiB each.

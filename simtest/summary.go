@@ -10,17 +10,20 @@ import (
 // tally counts the calls of one operation.
 type tally struct{ Calls, Successes int }
 
+func (t tally) hasSuccess() bool { return t.Successes > 0 }
+
 // summary is what the passing runs of a campaign have exercised.
 type summary struct {
-	runs, restarts int
-	faults         map[string]int // that took effect, by kind
-	operations     map[string]tally
-	digests        map[uint64]uint64 // by seed
-	unknown        int               // runs with verdict.IsRecoveryUnknown
-	repeated       int
-	instantSyncs   bool
-	usedDir        bool
-	isRepeatable   bool
+	runs, restarts, exits int
+	faults                map[string]int // that took effect, by kind
+	operations            map[string]tally
+	digests               map[uint64]uint64 // by seed
+	unknown               int               // runs with verdict.IsRecoveryUnknown
+	repeated              int
+	instantSyncs          bool
+	usedDir               bool
+	hasModel              bool
+	isRepeatable          bool
 }
 
 func newSummary(kinds []string) summary {
@@ -36,6 +39,7 @@ func newSummary(kinds []string) summary {
 func (s *summary) add(seed uint64, r result) {
 	s.runs++
 	s.restarts += r.Restarts
+	s.exits += r.Exits
 	s.digests[seed] = r.Digest
 	s.usedDir = s.usedDir || r.UsedDir
 	s.instantSyncs = s.instantSyncs || r.InstantSyncs
@@ -98,6 +102,12 @@ func (s *summary) String() string {
 	} else {
 		parts = append(parts, "a replay of the first seed differed")
 	}
+	if s.exits > 0 {
+		parts = append(parts, fmt.Sprintf("%d restarts followed a return from main", s.exits))
+	}
+	if !s.hasModel {
+		parts = append(parts, "linearizability was not checked (set Options.Model)")
+	}
 	if s.usedDir {
 		parts = append(parts, "the durability of files in Host.Dir was not tested (use Host.FS)")
 	}
@@ -109,8 +119,8 @@ func (s *summary) String() string {
 			"unknown, because it was not tried again", s.unknown))
 	}
 	if s.repeated > 0 {
-		parts = append(parts, fmt.Sprintf("%d runs were repeated because a process failed only after "+
-			"its crash or shutdown", s.repeated))
+		parts = append(parts, fmt.Sprintf("%d runs were repeated to rule out a harmless exit or panic "+
+			"after a crash or shutdown", s.repeated))
 	}
 	return strings.Join(parts, "; ")
 }

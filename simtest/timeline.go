@@ -8,7 +8,7 @@ import (
 )
 
 // maxTimeline is how many lines of a timeline a report shows. A replay shows all.
-const maxTimeline = 40
+const maxTimeline = 50
 
 // labelRequests keeps the start of a request only if no call of Do shows it.
 func labelRequests(all []record) (kept []record) {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -106,6 +107,30 @@ func TestRepeatedRunCancelsContexts(t *testing.T) {
 	require.ErrorContains(t, err, "checked at the end")
 }
 
+func TestPanicInHTTPHandler(t *testing.T) {
+	err := replayed(t, Options{}, "alice #1", system(func(h *Host) error {
+		l, err := h.Listen("tcp", ":80")
+		if err != nil {
+			return err
+		}
+		return http.Serve(l, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("bug") }))
+	}, "GET / HTTP/1.0\n"))
+	require.ErrorContains(t, err, "http: panic serving")
+}
+
+func TestClientClosesItsConnectionsAtTheEnd(t *testing.T) {
+	require.NoError(t, replayed(t, Options{}, "every request", func(w *World) {
+		system(func(h *Host) error {
+			return accept(h, func(c net.Conn) {
+				if _, err := io.ReadAll(c); err != nil {
+					w.Errorf("%v", err)
+				}
+			})
+		})(w)
+		w.Client("bob", func(ctx context.Context, c *Client) { c.DialContext(ctx, "tcp", "server:80") })
+	}))
+}
+
 func TestErrorfInCleanup(t *testing.T) {
 	_, err := searched(t, Options{}, func(w *World) {
 		t.Cleanup(func() { w.Errorf("they differ") })
@@ -202,6 +227,10 @@ func TestVacuousSetup(t *testing.T) {
 				}
 			})
 		}},
+		`still starting: raise Options.Length`: {setup: system(func(h *Host) error {
+			time.Sleep(12 * time.Second)
+			return correct(h)
+		}, "next")},
 		`no fault took effect in 21 runs`: {Options{Faults: []string{"cut"}, Runs: 1}, func(w *World) {
 			system(correct)(w)
 			w.Client("bob", func(_ context.Context, c *Client) {
@@ -397,19 +426,21 @@ func TestSwarmDrawsValidSubsets(t *testing.T) {
 	}})
 	require.NoError(t, err)
 	alone := map[string]bool{} // kinds that a run has several faults of, and no others
+	var longest time.Duration
 	for seed := range uint64(1000) {
 		p, kinds := plan{faults: s.draw(seed)}, map[string]bool{}
 		again, err := parsePlan(p.String())
 		require.NoError(t, err)
 		require.Equal(t, p.faults, again.faults)
 		for _, f := range p.faults {
-			kinds[f.Kind] = true
+			kinds[f.Kind], longest = true, max(longest, f.For)
 		}
 		if len(kinds) == 1 && len(p.faults) >= 5 {
 			alone[p.faults[0].Kind] = true
 		}
 	}
 	require.Len(t, alone, len(faultKinds)-1, "all but wipe")
+	require.Equal(t, 4*time.Second, longest.Round(100*time.Millisecond))
 }
 
 func TestChildGetsOnlyTheUsersFlags(t *testing.T) {

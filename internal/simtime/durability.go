@@ -80,10 +80,11 @@ func (n *inode) survivingData(r *rand.Rand) []byte {
 		kept = nil
 	case 1:
 	default:
-		kept = slices.Clone(kept[:1+r.IntN(len(kept))])
-		if last := &kept[len(kept)-1]; len(last.data) > n.atomicSize {
-			if last.data = last.data[:r.IntN(len(last.data))]; len(last.data) == 0 {
-				kept = kept[:len(kept)-1]
+		i := r.IntN(len(kept))
+		torn := kept[i]
+		if kept = slices.Clone(kept[:i]); len(torn.data) > n.atomicSize {
+			if torn.data = torn.data[:r.IntN(len(torn.data))]; len(torn.data) > 0 {
+				kept = append(kept, torn)
 			}
 		}
 	}

@@ -19,6 +19,9 @@ const MaxFileSize = 1 << 28
 // diskCall runs a call of the file system. Before it comes the event "disk PROCESS", so every call
 // is a crash point.
 func (h *Host) diskCall(op, name string, call func() error) error {
+	if !h.dead.Load() && !slices.Contains([]string{"read", "seek", "stat", "close"}, op) {
+		h.w.trace(h.Name, "disk: %s %s", op, name)
+	}
 	h.event("disk " + h.Name)
 	h.fs.mu.Lock()
 	defer h.fs.mu.Unlock()

@@ -150,6 +150,14 @@ func (h *Host) shutDown() {
 		<-h.returned
 		late.Stop()
 	}
+	if h.w.CrashMode == Abandon { // the kernel closes the connections of a process that exits
+		h.mu.Lock()
+		conns := slices.Clone(h.conns)
+		h.mu.Unlock()
+		for _, c := range conns {
+			c.Close()
+		}
+	}
 	if h.crash(0, false) && h.w.CrashMode == Silence {
 		select {
 		case <-h.returned:
