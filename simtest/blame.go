@@ -50,8 +50,8 @@ var (
 )
 
 // explains reports whether a crash or the shutdown may have caused a failure: a crashed life was
-// running, or the text quotes an error that they cause, as in log.Fatal(http.Serve(l, h)). That only
-// makes the run be repeated.
+// running, or the text quotes an error that they cause, as in log.Fatal(http.Serve(l, h)). Such a
+// run is repeated.
 func (p phase) explains(text string) bool {
 	return p.isReacting || p.isShuttingDown && shutdownError.MatchString(text) ||
 		p.hasCrashed && crashError.MatchString(text)

@@ -81,8 +81,8 @@ func (p *progress) complete(began, ended time.Duration, err error) {
 	p.lastSuccess, p.failures = max(p.lastSuccess, began), nil
 }
 
-// failuresSince counts the calls that have failed since a time, and sums up their durations, if none
-// has succeeded since then.
+// failuresSince counts the calls that have failed since a time, and sums up their durations, if
+// none has succeeded since then.
 func (p *progress) failuresSince(t time.Duration) (n int, spent time.Duration) {
 	for _, call := range p.failures {
 		if call[0] >= t && p.lastSuccess < t {

@@ -15,8 +15,8 @@ import (
 //   - a random subset of the creations, renames and removals. To make these durable, open their
 //     directory and sync it. Syncing a file does not sync its name.
 //
-// Its methods behave like their namesakes in package os on Linux. Paths use slashes, and the working
-// directory is the root. fs.ReadFile, fs.ReadDir and fs.Stat work, also with paths that
+// Its methods behave like their namesakes in package os on Linux. Paths use slashes, and the
+// working directory is the root. fs.ReadFile, fs.ReadDir and fs.Stat work, also with paths that
 // fs.ValidPath rejects. There are no permissions, links or locks. Files are in memory, and have at
 // most 256 MiB each.
 type FS struct{ sim *simtime.Host }

@@ -131,8 +131,8 @@ func (c dirChange) apply(view func(dir *inode) map[string]*inode) {
 	}
 }
 
-// applySome applies the selected unsynced changes, and all before a selected barrier. It returns the
-// others.
+// applySome applies the selected unsynced changes, and all before a selected barrier. It returns
+// the others.
 func (s *fileSystem) applySome(
 	selects func(dirChange) bool, view func(dir *inode) map[string]*inode,
 ) (rest []dirChange) {

@@ -172,3 +172,13 @@ func TestDirKeepsPathModesAndLinks(t *testing.T) {
 		require.Equal(t, before, describe())
 	})
 }
+
+func TestSyncTakesTimeOnlyIfAskedTo(t *testing.T) {
+	for _, isSlow := range []bool{false, true} {
+		play(t, 1, nil, func(t *testing.T, w *World) {
+			w.SlowSync = isSlow
+			runSteps(t, idle(w, "a"), "sync .")
+			require.Equal(t, isSlow, w.Since() > 0)
+		})
+	}
+}

@@ -1,5 +1,5 @@
-// Package bugs measures how well simtest finds classic bugs of distributed systems. Each service has
-// one, and a corrected twin. All run with default options.
+// Package bugs measures how well simtest finds classic bugs of distributed systems. Each service
+// has one, and a corrected twin. All run with default options.
 package bugs
 
 import (
@@ -27,14 +27,15 @@ type service struct {
 }
 
 var services = []service{
-	{"retry", counter, retry, 3, `seed 3 on 2026-12-27;
+	{"retry", counter, retry, 5, `seed 3 on 2026-12-27;
 		halt server in sync server #1 after 5.5s for 408ms; alice #56`},
 	{"fsync", history.ModelRegister, ackBeforeFsync, 3, `seed 3 on 2026-12-27;
 		halt server at 2.16s for 377ms; bob #12; bob #13`},
 	{"rename", history.ModelRegister, renameWithoutDirSync, 3, `seed 3 on 2026-12-27;
 		halt server at 3.206032s for 433ms; alice #17; carol #17; alice #18`},
 	{"lease", counter, leaseWithoutFencing, 10, `seed 10 on 2026-12-27;
-		hold bob store in send bob to store #1 after 7.278s for 3.647s; bob #35; carol #45; bob #51; carol #50`},
+		hold bob store in send bob to store #1 after 7.278s for 3.647s;
+		bob #35; carol #45; bob #51; carol #50`},
 	{"staleread", history.ModelRegister, staleRead, 30, `seed 30 on 2026-12-27;
 		isolate n2 at 3.999s for 3.613s; bob #27; carol #28`},
 }
@@ -95,8 +96,8 @@ func TestPastedTestFailsWithBugAndPassesWithTwin(t *testing.T) {
 
 var pastedPlan = regexp.MustCompile("(?s)simtest.Replay\\(.*?`(.*?)`")
 
-// TestDetectionRate looks for each bug with 100 runs, from different seeds. Each plan that a failure
-// prints must pass with the twin.
+// TestDetectionRate looks for each bug with 100 runs, from different seeds. Each plan that a
+// failure prints must pass with the twin.
 func TestDetectionRate(t *testing.T) {
 	if *invocations == 0 {
 		t.Skip("takes minutes: use -invocations=10")

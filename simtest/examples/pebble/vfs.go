@@ -93,11 +93,14 @@ func (d disk) Lock(name string) (io.Closer, error) { return d.open(name, os.O_RD
 // Link fails, so Pebble copies.
 func (disk) Link(_, _ string) error { return errors.ErrUnsupported }
 
-func (disk) GetDiskUsage(string) (vfs.DiskUsage, error) { return vfs.DiskUsage{}, vfs.ErrUnsupported }
-func (disk) PathBase(name string) string                { return path.Base(name) }
-func (disk) PathDir(name string) string                 { return path.Dir(name) }
-func (disk) PathJoin(parts ...string) string            { return path.Join(parts...) }
-func (disk) Unwrap() vfs.FS                             { return nil }
+func (disk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{}, vfs.ErrUnsupported
+}
+
+func (disk) PathBase(name string) string     { return path.Base(name) }
+func (disk) PathDir(name string) string      { return path.Dir(name) }
+func (disk) PathJoin(parts ...string) string { return path.Join(parts...) }
+func (disk) Unwrap() vfs.FS                  { return nil }
 
 type file struct{ *simtest.File }
 
