@@ -1,6 +1,9 @@
 package isolation
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // searchSteps bounds the search for the shortest cycle. A longer cycle proves the violation just
 // as well.
@@ -18,7 +21,7 @@ type proof struct {
 // A search looks for the cycles of a proof, backwards from one place after the other.
 type search struct {
 	*proof
-	ends     []int32 // Places from which to search. The first one is on a cycle.
+	ends     []int32 // Places from which to search. Each is on a cycle.
 	beforeAt []int32 // By place: where the places before it begin.
 	before   []int32
 	found    []int32 // By place: the number of the path that reached it last.
@@ -69,37 +72,42 @@ func (s *search) txn(place int32) int32 {
 	return place >> 1
 }
 
-// onCycles returns the places on cycles and between them. The first one is on a cycle.
-func (s *search) onCycles() []int32 {
-	after := make([]int32, len(s.waits)) // By place: how many places directly after it are left.
-	for _, p := range s.before {
-		after[p]++
-	}
-	var ended []int32
-	for p, n := range after {
-		if n == 0 {
-			ended = append(ended, int32(p))
+// onCycles returns the places of transactions that are on cycles, by Tarjan's algorithm for
+// strongly connected components. In a long history, most places only lie between cycles, and a
+// search from each of them would use up the budget.
+func (s *search) onCycles() (ends []int32) {
+	const done = math.MaxInt32
+	low := make([]int32, len(s.waits)) // By place: the lowest height on the stack that it reaches.
+	var stack []int32
+	var visit func(place int32)
+	visit = func(place int32) {
+		stack = append(stack, place)
+		height := int32(len(stack))
+		low[place] = height
+		for _, p := range s.preceding(place) {
+			if low[p] == 0 {
+				visit(p)
+			}
+			low[place] = min(low[place], low[p])
 		}
-	}
-	for i := 0; i < len(ended); i++ {
-		for _, p := range s.preceding(ended[i]) {
-			if after[p]--; after[p] == 0 {
-				ended = append(ended, p)
+		if low[place] < height {
+			return
+		}
+		component := stack[height-1:]
+		cyclic := len(component) > 1 || slices.Contains(s.preceding(place), place)
+		for _, p := range component {
+			if low[p] = done; cyclic && p&1 == 0 && s.txn(p) != none {
+				ends = append(ends, p)
 			}
 		}
+		stack = stack[:height-1]
 	}
-	ends := []int32{0}
-	for p := int32(0); int(p) < len(after); p += 2 {
-		if after[p] > 0 && s.txn(p) != none {
-			ends = append(ends, p)
+	for p := range int32(len(low)) { // Most edges lead back in time, so the recursion stays shallow.
+		if low[p] == 0 {
+			visit(p)
 		}
 	}
-	// Each of these places has another one before it. So going back leads to a cycle.
-	p := ends[1]
-	for s.number++; s.found[p] != s.number || p&1 == 1 || s.txn(p) == none; p = s.preceding(p)[0] {
-		s.found[p] = s.number
-	}
-	ends[0] = p
+	slices.Sort(ends)
 	return ends
 }
 

@@ -19,7 +19,8 @@ type graph struct {
 
 	// later holds what the search for an order of the writes found out: the versions that come after
 	// a version without a next. Each of them has no version directly before it either.
-	later map[int32][]int32
+	later [][]int32
+	trail []int32 // The version of each entry of later, in the order in which they were added.
 }
 
 func newGraph(v *versions) *graph {
@@ -63,7 +64,7 @@ func (g *graph) after(x int32, visit func(to int32, why dependency)) {
 	}
 	for _, a := range g.acts[g.start[x]:g.start[x+1]] {
 		next := g.next[a.version]
-		if next == none && len(g.later) > 0 {
+		if next == none && len(g.trail) > 0 {
 			g.afterLater(x, a, visit)
 		}
 		if a.read {

@@ -2,7 +2,6 @@ package isolation
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 
@@ -13,16 +12,18 @@ import (
 // Without one it returns an order of the places.
 func (g *graph) refute(l Level) (*proof, []int32) {
 	order, waits := g.sort(l)
-	now := *g // branch changes later afterwards.
-	if slices.ContainsFunc(waits, func(n int32) bool { return n > 0 }) {
-		return &proof{g: &now, level: l, waits: waits}, nil
-	}
-	if l == StrictSerializable {
-		if late := g.late(order); len(late) > 0 {
-			return &proof{g: &now, level: l, late: late}, nil
+	var late []int32
+	if !slices.ContainsFunc(waits, func(n int32) bool { return n > 0 }) {
+		if waits = nil; l == StrictSerializable {
+			late = g.late(order)
+		}
+		if len(late) == 0 {
+			return nil, order
 		}
 	}
-	return nil, order
+	now := *g
+	now.later = slices.Clone(g.later) // branch changes it afterwards.
+	return &proof{g: &now, level: l, waits: waits, late: late}, nil
 }
 
 // orderLoose decides whether the loose versions can be put in an order that keeps the level:
@@ -30,32 +31,73 @@ func (g *graph) refute(l Level) (*proof, []int32) {
 //  1. It guesses an order. If that has no cycle, the level holds.
 //  2. On a cycle, at least one guess is wrong. If there was only one, its opposite is known from
 //     then on.
-//  3. Else orderLoose tries the opposite of each in turn.
+//  3. Else it tries the opposite of each in turn: first greedily, and then exhaustively.
 func (g *graph) orderLoose(l Level, steps *int) (mc.Verdict, *proof) {
+	verdict, bad, doubts := g.propagate(l, steps)
+	if doubts == nil {
+		return verdict, bad
+	}
+	known := len(g.trail)
+	if len(doubts) > 1 && g.greedy(l, slices.Clone(doubts), steps) {
+		return mc.Holds, nil
+	}
+	g.backtrack(known)
+	return g.branch(l, doubts, steps)
+}
+
+// propagate does the first two steps until they teach nothing. If there is no verdict then, and the
+// budget is not used up, it returns the guesses of each of some cycles.
+func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, doubts [][]guess) {
 	for {
 		bad, order := g.refute(l)
 		if bad != nil {
-			return mc.Violated, bad
+			return mc.Violated, bad, nil
 		}
 		if g.h.Lists && l >= Serializable {
-			return mc.Holds, nil // No transaction read a loose version, so any order will do.
+			return mc.Holds, nil, nil // No transaction read a loose version, so any order will do.
 		}
 		full := g.complete(l, order)
 		wrong, _ := full.refute(l)
 		if wrong == nil {
-			return mc.Holds, nil
+			return mc.Holds, nil, nil
 		}
 		learned := l == StrictSerializable && g.learnTimes(full)
 		s := wrong.search()
-		doubt := g.learn(s, full)
+		doubts = g.learn(s, full)
 		*steps -= len(g.acts) + s.steps
 		if *steps < 0 {
-			return mc.Unknown, nil
+			return mc.Unknown, nil, nil
 		}
-		if doubt != nil && !learned {
-			return g.branch(l, doubt, steps)
+		if doubts != nil && !learned {
+			return mc.Unknown, nil, doubts
 		}
 	}
+}
+
+// greedy reports whether it found an order. Each pass reads the whole history, and a long one has
+// hundreds of unrelated cycles, so it opposes a guess of many at once. If that fails, it takes half
+// as many. It never takes back an earlier batch, so its failure proves nothing.
+func (g *graph) greedy(l Level, doubts [][]guess, steps *int) bool {
+	for batch := len(doubts); len(doubts[0]) > 0; {
+		known := len(g.trail)
+		for _, doubt := range doubts[:batch] {
+			g.oppose(doubt[0])
+		}
+		verdict, _, next := g.propagate(l, steps)
+		switch {
+		case next != nil:
+			doubts, batch = next, min(2*batch, len(next))
+		case verdict != mc.Violated:
+			return verdict == mc.Holds
+		case batch > 1:
+			g.backtrack(known)
+			batch /= 2
+		default:
+			g.backtrack(known)
+			doubts[0] = doubts[0][1:]
+		}
+	}
+	return false
 }
 
 // A guess says that the versions that end with before come before those that begin with after.
@@ -64,38 +106,50 @@ type guess struct {
 	first         int32 // The first of the versions that end with before.
 }
 
-// oppose notes the opposite of a wrong guess.
-func (g *graph) oppose(wrong guess) {
-	last := g.last(wrong.after)
-	g.later[last] = append(slices.Clip(g.later[last]), wrong.first)
+// require notes that the versions from after on come later than the version before.
+func (g *graph) require(before, after int32) {
+	g.later[before] = append(slices.Clip(g.later[before]), after)
+	g.trail = append(g.trail, before)
 }
 
-// branch tries the opposite of each guess in turn. If that leads nowhere, the guess is right, and
-// branch keeps it while it tries the next one.
-func (g *graph) branch(l Level, doubt []guess, steps *int) (mc.Verdict, *proof) {
-	known := g.later
-	defer func() { g.later = known }()
+// backtrack takes back all but the first n requirements.
+func (g *graph) backtrack(n int) {
+	for _, before := range g.trail[n:] {
+		g.later[before] = g.later[before][:len(g.later[before])-1]
+	}
+	g.trail = g.trail[:n]
+}
+
+// oppose notes the opposite of a wrong guess.
+func (g *graph) oppose(wrong guess) { g.require(g.last(wrong.after), wrong.first) }
+
+// branch takes the cycle with the fewest guesses, and tries the opposite of each in turn. If that
+// leads nowhere, the guess is right, and branch keeps it while it tries the next one.
+func (g *graph) branch(l Level, doubts [][]guess, steps *int) (mc.Verdict, *proof) {
 	var last *proof
-	for i, wrong := range doubt {
-		g.later = maps.Clone(known)
-		for _, right := range doubt[:i] {
-			g.later[right.before] = append(slices.Clip(g.later[right.before]), right.after)
-		}
+	doubt := slices.MinFunc(doubts, func(a, b []guess) int { return len(a) - len(b) })
+	for _, wrong := range doubt {
+		known := len(g.trail)
 		g.oppose(wrong)
-		verdict, bad := g.orderLoose(l, steps)
+		verdict, bad, next := g.propagate(l, steps)
+		if next != nil {
+			verdict, bad = g.branch(l, next, steps)
+		}
 		if verdict != mc.Violated {
 			return verdict, nil
 		}
 		last = bad
+		g.backtrack(known)
+		g.require(wrong.before, wrong.after)
 	}
 	return mc.Violated, last
 }
 
 // learn looks at small cycles of a guessed order. It notes the opposite of each guess that is the
-// only one on its cycle. If there is none, it returns the guesses of one cycle.
-func (g *graph) learn(s *search, full *ordered) (doubt []guess) {
+// only one on its cycle. If there is none, it returns the guesses of each cycle.
+func (g *graph) learn(s *search, full *ordered) (doubts [][]guess) {
 	wrong := 0
-	for radius := 2; wrong == 0 && doubt == nil && radius < 4*len(s.found); radius *= 2 {
+	for radius := 2; wrong == 0 && doubts == nil && radius < 4*len(s.found); radius *= 2 {
 		seen := make([]bool, len(s.g.h.Txns))
 		for _, end := range s.ends {
 			if seen[end>>1] {
@@ -114,13 +168,13 @@ func (g *graph) learn(s *search, full *ordered) (doubt []guess) {
 					g.oppose(guesses[0])
 					wrong++
 				}
-			case len(guesses) > 1 && (doubt == nil || len(guesses) < len(doubt)):
-				doubt = guesses
+			case len(guesses) > 1:
+				doubts = append(doubts, guesses)
 			}
 		}
 	}
 	if wrong == 0 {
-		return doubt
+		return doubts
 	}
 	return nil
 }
@@ -131,9 +185,9 @@ func (g *graph) learn(s *search, full *ordered) (doubt []guess) {
 func (g *graph) learnTimes(full *ordered) (learned bool) {
 	for last, first := range full.first {
 		after := full.next[last]
-		if after > none && full.returned[first] < full.called[after] &&
+		if first != none && after > none && full.returned[first] < full.called[after] &&
 			!slices.Contains(g.later[last], after) {
-			g.later[last] = append(slices.Clip(g.later[last]), after)
+			g.require(int32(last), after)
 			learned = true
 		}
 	}
@@ -171,8 +225,8 @@ type ordered struct {
 	*graph
 	// By version: the first one of those that were known to end with it, and the earliest return and
 	// latest call of the transactions that used those that begin with it.
-	first            map[int32]int32
-	returned, called map[int32]int
+	first            []int32 // none if the version is not the last of loose ones.
+	returned, called []int
 }
 
 // complete returns a copy of the graph that has the loose versions of each key in the order that
@@ -181,8 +235,9 @@ func (g *graph) complete(l Level, order []int32) *ordered {
 	v := *g.versions
 	v.next = slices.Clone(v.next)
 	full := &ordered{
-		graph: &graph{versions: &v, readersAt: g.readersAt, readers: g.readers},
-		first: map[int32]int32{}, returned: map[int32]int{}, called: map[int32]int{},
+		graph:    &graph{versions: &v, readersAt: g.readersAt, readers: g.readers},
+		first:    slices.Repeat([]int32{none}, len(v.next)),
+		returned: make([]int, len(v.next)), called: make([]int, len(v.next)),
 	}
 	calls := g.latestCalls(l, order)
 	returns := g.earliestReturns(l, order)
