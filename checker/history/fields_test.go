@@ -85,6 +85,7 @@ func TestRolesOfColumns(t *testing.T) {
 		header  = "client,op,value,start,"
 		runs    = "client,op,run,key,value,start,end 1,put,a,x,9,1,1 1,put,a,x,1,2,2 " +
 			"1,put,b,x,2,3,4 2,get,a,x,"
+		stamped = "client,op,value,time,response_time 1,put,1,101,102 2,put,2,103,104 3,get,"
 		missed  = header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,,5,6,"
 		refused = header + "end,code 1,put,a,1,2,200 1,put,b,3,4,412 2,get,"
 		short   = header + "latency 1,put,1,100,0.005 1,put,2,110,0.055 2,get,1,120,0.004"
@@ -102,6 +103,10 @@ func TestRolesOfColumns(t *testing.T) {
 		{german, "was", "^refused: --field \"was\": want ROLE=COLUMN"},
 		{german, "verbum=was", "^refused: --field \"verbum=was\": want ROLE=COLUMN"},
 		{german, "op=was,key=was", "^refused.*twice"},
+
+		// If a response_time is the end, the only other time is the start.
+		{stamped + "1,105,106", "", "^Unknown.*--field end=response_time"},
+		{stamped + "2,105,106", "", "^Ok"},
 
 		// A column that may be part of the key puts a pass in doubt as well as a violation.
 		{tenants + "1,5,6", "", "^Unknown.*--field key=tenant --field key=key"},
@@ -493,7 +498,7 @@ func TestSuggestedFlagsSurviveAShell(t *testing.T) {
 	}
 	text := `{"op":"put","value":1,"start":1,"end":2}
 		{"op":"get","value":null,"` + hostile + `, c":1,"start":3,"end":4}`
-	fields := pasted(`pass --field (.*) if it is`, textReport(t, text, ReadOptions{}))
+	fields := pasted(`pass --field (.*) if so`, textReport(t, text, ReadOptions{}))
 	require.Regexp(t, "^Ok", textReport(t, text, ReadOptions{Fields: fields}), fields)
 }
 

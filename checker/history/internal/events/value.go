@@ -160,8 +160,9 @@ func Unquote(raw json.RawMessage) (text string, ok bool) {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return string(raw[1 : len(raw)-1]), true
 	}
-	err := json.Unmarshal(raw, &text)
-	return text, err == nil
+	var escaped string // It moves to the heap, so it is declared only here.
+	err := json.Unmarshal(raw, &escaped)
+	return escaped, err == nil
 }
 
 // Unquoted returns a number or a date as it is written, without the quotes that it may have.

@@ -100,18 +100,7 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 		if violated && r.Verdict != mc.Violated || !violated && !passes {
 			continue
 		}
-		for _, a := range s.file.Ambiguities(violated, s.Model.txns()) {
-			alt := alternative{question: a.Question, speculative: a.Speculative}
-			if a.Replay != nil {
-				alt.history = func() *search.History {
-					o := s.options
-					o.Model = s.Model
-					h, _ := load(o, func(l *Loader) error { return a.Replay(l) })
-					return h
-				}
-			}
-			all = append(all, alt)
-		}
+		all = append(all, s.fileReadings(violated)...)
 	}
 	switch {
 	case passes && s.nilViolates:
@@ -123,6 +112,19 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 	case r.Verdict == mc.Violated && s.withEmptyDeletes != nil:
 		all = append(all, alternative{emptyQuestion, true, func() *search.History {
 			return s.withEmptyDeletes
+		}})
+	}
+	return all
+}
+
+// replays returns the readings of the file that could overturn a violation, or else a pass.
+func (s *Source) replays(violated bool) (all []alternative) {
+	o := s.options
+	o.Model = s.Model
+	for _, a := range s.file.Ambiguities(violated, s.Model.txns()) {
+		all = append(all, alternative{a.Question, a.Speculative, func() *search.History {
+			h, _ := load(o, func(l *Loader) error { return s.file.Replay(a, l) })
+			return h
 		}})
 	}
 	return all

@@ -2,6 +2,7 @@ package reader
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,19 +18,42 @@ type Ambiguity struct {
 	// Speculative is set if little suggests this reading, so that it counts only if it passes.
 	Speculative bool
 
-	// Replay gives a sink the events under this reading. It is nil if they were not kept.
-	Replay func(Sink) error
+	// The reading changes the operations that were held, or reads the text again with more options.
+	// If it has neither, the file does not say what its operations would be.
+	change  func(ops []operation)
+	options Options
 }
 
-// A reading is an ambiguity as a change to the operations.
-type reading struct {
-	question string
-	change   func(ops []operation) // nil if the file does not say what the operations would be.
+// Replay gives a sink the events of the file under a second reading. It fails if they are not known.
+func (f *File) Replay(a *Ambiguity, to Sink) error {
+	switch o := a.options; {
+	case a.change != nil:
+		ops, other := slices.Clone(f.ops), *f
+		other.original = map[int]int{}
+		a.change(ops)
+		to.Begin(&other)
+		return other.emit(ops, to)
+	case o == Options{} || f.text.dropped:
+		return errors.New("history: no second reading")
+	default:
+		o.Fields, o.ByTime = f.options.Fields+","+o.Fields, f.options.ByTime
+		return Scan(bytes.NewReader(bytes.Join(f.text.chunks, nil)), to, o)
+	}
+}
+
+// ask returns the reading in which a column has the role other. Its question names the role to pass
+// if the answer is yes, and if it is no.
+func (c *column) ask(whether, ifSo, ifNot, other string) *Ambiguity {
+	return &Ambiguity{
+		Question: fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo),
+			c.as(ifNot)),
+		options: Options{Fields: c.assignment(other)},
+	}
 }
 
 // each returns a reading that changes one operation at a time.
-func each(question string, change func(*operation)) *reading {
-	return &reading{question, func(ops []operation) {
+func each(question string, change func(*operation)) *Ambiguity {
+	return &Ambiguity{Question: question, change: func(ops []operation) {
 		for i := range ops {
 			change(&ops[i])
 		}
@@ -37,7 +61,7 @@ func each(question string, change func(*operation)) *reading {
 }
 
 // indeterminateIf returns the reading in which some operations are indeterminate.
-func indeterminateIf(question string, is func(*operation) bool) *reading {
+func indeterminateIf(question string, is func(*operation) bool) *Ambiguity {
 	return each(question, func(op *operation) {
 		if is(op) {
 			op.markIndeterminate()
@@ -47,23 +71,20 @@ func indeterminateIf(question string, is func(*operation) bool) *reading {
 
 // Ambiguities returns the readings that could overturn a violation, or else a pass. Transactions
 // have their keys inside, so for them no column can be a key.
-func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
-	add := func(speculative bool, readings ...*reading) {
-		for _, r := range readings {
-			if r != nil {
-				all = append(all, Ambiguity{r.question, speculative, f.replay(r)})
+func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
+	add := func(speculative bool, readings ...*Ambiguity) {
+		for _, a := range readings {
+			if a != nil {
+				a.Speculative, all = speculative, append(all, a)
 			}
 		}
 	}
 	for _, c := range f.schema.columns {
-		if a, raised := f.doubtAbout(c, violated); raised && len(all) < maxCandidates {
-			all = append(all, a)
-		}
-		if !violated && c.unclear != "" && len(all) < maxCandidates {
-			all = append(all, f.asDefinite(c))
+		if add(violated && !f.text.dropped, f.doubtAbout(c, violated)); !violated {
+			add(false, c.unclear)
 		}
 	}
-	if !txns {
+	if all = all[:min(len(all), maxCandidates)]; !txns {
 		all = append(all, f.keyCandidates(violated)...)
 	}
 	add(false, f.otherTimes(violated), f.programOrder(violated))
@@ -76,18 +97,17 @@ func (f *File) Ambiguities(violated, txns bool) (all []Ambiguity) {
 		return all
 	}
 	add(false, f.unknownSpan, f.wrappedResults())
-	lenient := slices.DeleteFunc([]*reading{
-		f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(), f.spellings(),
-		f.truncation(), f.rounded(),
-	}, func(r *reading) bool { return r == nil })
-	if add(true, lenient...); len(lenient) > 1 {
+	strict := len(all)
+	add(true, f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(), f.spellings(),
+		f.truncation(), f.rounded())
+	if lenient := all[strict:]; len(lenient) > 1 {
 		add(true, together(lenient))
 	}
 	return all
 }
 
 // wrappedResults is for reads that returned objects, though no operation wrote one.
-func (f *File) wrappedResults() *reading {
+func (f *File) wrappedResults() *Ambiguity {
 	isObject := func(value []byte) bool { return bytes.HasPrefix(value, []byte("{")) }
 	op := f.first(func(op *operation) bool {
 		c := op.row.find(roleResult)
@@ -97,30 +117,17 @@ func (f *File) wrappedResults() *reading {
 		return nil
 	}
 	c := op.row.find(roleResult)
-	return &reading{question: fmt.Sprintf("whether the objects in %v only wrap what was read: "+
-		"pass %s if so, or else %s", c.column, c.as("output"), c.as("result"))}
-}
-
-func (f *File) replay(r *reading) func(Sink) error {
-	if r.change == nil {
-		return nil
-	}
-	return func(to Sink) error {
-		ops, other := slices.Clone(f.ops), *f
-		other.original = map[int]int{}
-		r.change(ops)
-		to.Begin(&other)
-		return other.emit(ops, to)
-	}
+	return &Ambiguity{Question: c.ask("has objects that only wrap what was read", "output", "result",
+		"").Question}
 }
 
 // together returns the reading in which several apply at once.
-func together(all []*reading) *reading {
+func together(all []*Ambiguity) *Ambiguity {
 	var questions []string
 	for _, r := range all {
-		questions = append(questions, r.question)
+		questions = append(questions, r.Question)
 	}
-	return &reading{strings.Join(questions, "; and on "), func(ops []operation) {
+	return &Ambiguity{Question: strings.Join(questions, "; and on "), change: func(ops []operation) {
 		for _, r := range all {
 			r.change(ops)
 		}

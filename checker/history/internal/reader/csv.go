@@ -171,8 +171,6 @@ func (p *parser) tableCell(line int, c *column, cell string) error {
 		return nil
 	case text == "" || isValue && slices.Contains(nullCells, text):
 		p.json = append(p.json, "null"...)
-	case digits([]byte(text)) && (text[0] != '0' || len(text) == 1):
-		p.json = append(p.json, text...)
 	case booleans.of(text) > 0:
 		p.json = append(p.json, [...]string{1: "true", 2: "false"}[booleans.of(text)]...)
 	case (isOpen(text[0]) || text[0] > '"' && text[0] <= '9' && !strings.ContainsAny(text, "eE")) &&

@@ -14,7 +14,7 @@ import (
 
 // missingStatus is for a row without the status that others of its operation have when they
 // succeed. A client that got no response may have left it out.
-func (f *File) missingStatus() *reading {
+func (f *File) missingStatus() *Ambiguity {
 	usual := map[string]*column{} // By operation.
 	for i := range f.ops {
 		if op := &f.ops[i]; op.done.Type == events.OK && usual[op.invoke.F] == nil {
@@ -33,7 +33,7 @@ func (f *File) missingStatus() *reading {
 }
 
 // duplicates is for identical rows: a log collector may deliver a line twice.
-func (f *File) duplicates() *reading {
+func (f *File) duplicates() *Ambiguity {
 	lines, repeated, question := map[string]int{}, map[*row]bool{}, ""
 	var text []byte
 	for i := range f.ops {
@@ -73,7 +73,7 @@ func canonicalSpelling(value []byte) []byte {
 }
 
 // spellings is for a file that may spell one value in two ways.
-func (f *File) spellings() *reading {
+func (f *File) spellings() *Ambiguity {
 	var odd, plain []byte
 	mixed := false
 	for i := range f.ops {
@@ -89,7 +89,7 @@ func (f *File) spellings() *reading {
 		return nil
 	}
 	return each(fmt.Sprintf("whether %s and %s are the same value: write each value in one way",
-		events.Clip(string(odd), events.ShortText), events.Clip(string(plain), events.ShortText)),
+		shown(odd), shown(plain)),
 		func(op *operation) {
 			op.invoke.Value = canonicalSpelling(op.invoke.Value)
 			op.done.Value = canonicalSpelling(op.done.Value)
@@ -98,29 +98,27 @@ func (f *File) spellings() *reading {
 
 // truncation is for a table whose last cell may be cut off. A time may have been later, and a
 // written value may be the beginning of one that a read returned.
-func (f *File) truncation() *reading {
+func (f *File) truncation() *Ambiguity {
 	if f.truncated == nil {
 		return nil
 	}
-	return &reading{
-		fmt.Sprintf("whether line %d is whole, as it does not end with a line break: was "+
-			"the file cut off? If not, add the line break", f.ops[len(f.ops)-1].invoke.Line),
-		func(ops []operation) {
-			last := &ops[len(ops)-1]
-			if f.truncated.role.isTime() && last.timing == exact {
-				last.end.ns = max(last.end.ns, math.MaxInt64/2)
-				return
+	question := fmt.Sprintf("whether line %d is whole, as it does not end with a line break: was "+
+		"the file cut off? If not, add the line break", f.ops[len(f.ops)-1].invoke.Line)
+	return &Ambiguity{Question: question, change: func(ops []operation) {
+		last := &ops[len(ops)-1]
+		if f.truncated.role.isTime() && last.timing == exact {
+			last.end.ns = max(last.end.ns, math.MaxInt64/2)
+			return
+		}
+		written := f.written()
+		for i := range ops {
+			if saw := ops[i].done.Value; last.invoke.Value != nil && !written[string(saw)] &&
+				strings.HasPrefix(events.Unquoted(saw), events.Unquoted(last.invoke.Value)) {
+				last.invoke.Value = saw
 			}
-			written := f.written()
-			for i := range ops {
-				if saw := ops[i].done.Value; last.invoke.Value != nil && !written[string(saw)] &&
-					strings.HasPrefix(events.Unquoted(saw), events.Unquoted(last.invoke.Value)) {
-					last.invoke.Value = saw
-				}
-			}
-			last.markIndeterminate()
-		},
-	}
+		}
+		last.markIndeterminate()
+	}}
 }
 
 // written returns the arguments of all operations.

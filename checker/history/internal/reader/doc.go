@@ -9,7 +9,7 @@
 //	columns to roles         role.go, schema.go, infer.go
 //	rows to operations       event.go, record.go, outcome.go, clock.go
 //	operations to events     timeline.go, sessions.go
-//	other possible readings  ambiguity.go, rescan.go, retime.go, keyparts.go, suspect.go, defects.go
+//	other possible readings  ambiguity.go, usage.go, retime.go, keyparts.go, suspect.go, defects.go
 //
 // Where the reader sees two plausible roles, it refuses the file and names the --field that
 // decides, or it returns an [Ambiguity], and the caller checks both readings. docs/histories.md

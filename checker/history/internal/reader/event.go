@@ -18,19 +18,6 @@ const (
 	firstReplacement = 3 << 29 // In a stream, for clients whose last operation may still run.
 )
 
-// A decoder has the state for turning rows into events.
-type decoder struct {
-	clock   clock
-	types   map[string]events.EventType // These three are caches, by the text in the file.
-	names   map[string]string
-	keys    map[string]string
-	clients map[int]*client
-
-	started        bool // There was an event of a client.
-	completionOnly bool // The first one was a completion, so the file has no invocations.
-	event          events.Event
-}
-
 // A client is the state of one process of a file of events.
 type client struct {
 	process int    // Its current number.
@@ -39,17 +26,10 @@ type client struct {
 	toFalse bool // That is a cas whose new value is false.
 }
 
-func newDecoder() decoder {
-	return decoder{
-		types: map[string]events.EventType{}, names: map[string]string{}, keys: map[string]string{},
-		clients: map[int]*client{},
-	}
-}
-
 // lacksInvocations reports whether the first event of a client is a completion.
 func (p *parser) lacksInvocations(r *row) bool {
-	if !p.started && operationName(events.Unquoted(r.get(roleF))) != "open" {
-		t, err := p.eventType(r)
+	if !p.started && r.operation() != "open" {
+		t, err := r.eventType()
 		p.started = err == nil && t != events.Info
 		p.completionOnly = p.started && t != events.Invoke
 	}
@@ -97,7 +77,7 @@ func (p *parser) stream(r *row) error {
 // decodeEvent reads an event, except for its time. It returns the type that the row states, which
 // the other fields of a completion may overrule.
 func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, err error) {
-	if stated, err = p.eventType(r); err != nil {
+	if stated, err = r.eventType(); err != nil {
 		return 0, err
 	}
 	if err = p.decodeHead(r, stated, e); err != nil {
@@ -217,54 +197,42 @@ func (p *parser) pairs() (ops []operation, err error) {
 }
 
 // eventType returns the type that an event states. A status stands in for a missing type.
-func (p *parser) eventType(r *row) (events.EventType, error) {
+func (r *row) eventType() (events.EventType, error) {
 	c := r.find(roleType)
 	if status := r.find(roleStatus); c.value == nil && isText(status.value) {
 		c = status
 	}
-	if t, known := p.types[string(c.value)]; known {
+	switch t := eventTypes.in(c.value); {
+	case t != 0:
 		return t, nil
-	}
-	if events.IsNull(c.value) {
+	case events.IsNull(c.value):
 		return 0, r.errorf(`missing field "type": want invoke, ok, fail or info; or "start" and "end", ` +
 			`if each line is a whole operation; or pass --field`)
-	}
-	if !isText(c.value) {
+	case !isText(c.value):
 		return 0, r.errorf("field %v cannot be %s", c.column, kindOf(c.value))
-	}
-	t := eventTypes.of(events.Unquoted(c.value))
-	if t == 0 {
+	default:
 		return 0, r.errorf("unknown type %s: want invoke, ok, fail or info",
 			events.Quoted(events.Unquoted(c.value)))
 	}
-	p.types[string(c.value)] = t
-	return t, nil
 }
 
 // decodeHead reads what events and records have in common: process, operation, key and marks.
 func (p *parser) decodeHead(r *row, t events.EventType, e *events.Event) (err error) {
-	*e = events.Event{Type: t, Line: r.line}
-	var process json.RawMessage
-	for _, c := range r.cells {
-		switch c.role {
-		case roleProcess:
-			process = c.value
-		case roleF:
-			e.F, err = p.operation(r, c)
-		case roleKey:
-			e.Key, err = p.key(r, c.value)
-		case roleFinal:
-			e.Marks.Final = string(c.value) == "true"
-		case roleSeek:
-			e.Marks.Rewinds = string(c.value) == "true"
-		case roleRebalance:
-			e.Marks.Rebalanced = rebalanced(c.value)
-		default:
-		}
-		if err != nil {
-			return err
-		}
+	*e = events.Event{Type: t, Line: r.line, Marks: events.Marks{
+		Final: string(r.get(roleFinal)) == "true", Rewinds: string(r.get(roleSeek)) == "true",
+	}}
+	if log := r.get(roleRebalance); log != nil {
+		e.Marks.Rebalanced = rebalanced(log)
 	}
+	if c := r.find(roleF); isText(c.value) {
+		e.F = r.operation()
+	} else if !events.IsNull(c.value) && p.form != FormRecords { // A transaction may have no name.
+		return r.errorf("field %v cannot be %s", c.column, kindOf(c.value))
+	}
+	if e.Key, err = p.key(r); err != nil {
+		return err
+	}
+	process := r.get(roleProcess)
 	if events.IsNull(process) && (p.form == FormRecords || p.completionOnly) {
 		p.file.anonymous = true
 		return nil
@@ -283,27 +251,14 @@ func (p *parser) argument(r *row, f string) json.RawMessage {
 	return value
 }
 
-// operation returns the name of an operation. A transaction may have none.
-func (p *parser) operation(r *row, c cell) (string, error) {
-	name, known := p.names[string(c.value)]
-	if known || events.IsNull(c.value) {
-		return name, nil
-	}
-	if !isText(c.value) && p.form != FormRecords {
-		return "", r.errorf("field %v cannot be %s", c.column, kindOf(c.value))
-	}
-	if isText(c.value) {
-		name = operationName(events.Unquoted(c.value))
-	}
-	p.names[string(c.value)] = name
-	return name, nil
-}
+// operation returns the name of the operation of a row.
+func (r *row) operation() string { return operationName(r.get(roleF)) }
 
 // keyEscaper keeps the parts of a key apart.
 var keyEscaper = strings.NewReplacer("/", "%2F", "%", "%25")
 
-// key returns the key of a row, of which raw is the only part unless --field names several.
-func (p *parser) key(r *row, raw json.RawMessage) (string, error) {
+// key returns the key of a row. It has several parts if --field names several.
+func (p *parser) key(r *row) (string, error) {
 	if p.schema.keyParts > 1 {
 		parts := make([]string, len(p.schema.explicit))
 		for _, c := range r.cells {
@@ -313,23 +268,19 @@ func (p *parser) key(r *row, raw json.RawMessage) (string, error) {
 		}
 		return strings.TrimSuffix(strings.Join(parts, ""), "/"), nil
 	}
-	key, ok := p.keys[string(raw)]
-	if !ok && !events.IsNull(raw) {
-		if key, ok = events.KeyName(raw); !ok {
-			return "", r.errorf("key must be a string or an integer")
-		}
-		p.keys[string(raw)] = key
+	if events.IsNull(r.get(roleKey)) {
+		return "", nil
+	} else if key, ok := events.KeyName(r.get(roleKey)); ok {
+		return key, nil
 	}
-	return key, nil
+	return "", r.errorf("key must be a string or an integer")
 }
 
 // process returns the number of a client, or Nemesis. A name that first appears in an info is that
 // of a fault injector.
 func (p *parser) process(r *row, raw json.RawMessage, t events.EventType) (int, error) {
-	if len(raw) > 0 && raw[0] != '"' {
-		if n, err := strconv.Atoi(string(raw)); err == nil && n >= 0 && n <= math.MaxInt32 {
-			return n, nil
-		}
+	if len(raw) > 0 && len(raw) < 10 && digits(raw) {
+		return strconv.Atoi(string(raw))
 	}
 	if events.IsNull(raw) {
 		return 0, r.errorf(`missing field "process": number your clients from 0`)
@@ -344,7 +295,7 @@ func (p *parser) process(r *row, raw json.RawMessage, t events.EventType) (int, 
 		return int(number), nil
 	case err == nil:
 		return 0, r.errorf("process %s is no integer from 0 to %d: number your clients from 0",
-			events.Clip(text, events.ShortText), math.MaxInt32)
+			shown(text), math.MaxInt32)
 	case !isText(raw):
 		return 0, r.errorf(`field "process" cannot be %s: number your clients from 0`, kindOf(raw))
 	case text == "nemesis" || t == events.Info:

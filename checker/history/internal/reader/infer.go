@@ -145,7 +145,7 @@ func (s *schema) inferFromValues(rows []row) error {
 			if c.role != roleType {
 				continue
 			}
-			if eventTypes.of(events.Unquoted(c.value)) == events.Invoke {
+			if eventTypes.in(c.value) == events.Invoke {
 				return rows[i].errorf(mixedForms)
 			}
 			hasOutcome[c.column] = hasOutcome[c.column] || c.value[0] == '"' && isOutcome(c.value)
@@ -182,7 +182,7 @@ func inferResults(rows []row) {
 			if c.role != roleResult && c.role != roleOutput || c.explicit {
 				continue
 			}
-			f := operationName(events.Unquoted(r.get(roleF)))
+			f := r.operation()
 			returnsValue, said := isRead(f) || isQuery(f), isOutcome(c.value)
 			if !returnsValue && said || isRead(f) && !events.IsZero(r.get(roleValue)) || f == "txn" && said {
 				evidence[c.column] = true
@@ -201,7 +201,7 @@ func inferResults(rows []row) {
 	for c := range evidence {
 		c.isStatus = !returned[c][""] && !slices.ContainsFunc(rows, func(r row) bool {
 			value := r.get(roleValue)
-			return returned[c][string(value)] && !isRead(operationName(events.Unquoted(r.get(roleF))))
+			return returned[c][string(value)] && !isRead(r.operation())
 		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -83,7 +82,7 @@ func (p *parser) members(parent *column, text []byte, depth int) (end int, err e
 }
 
 // name reads the n-th name of an object, up to its value. Most rows have the same names in the same
-// order as the row before. The column is nil if it is not worth tracking.
+// order as the row before, which saves a fifth of the time. The column is nil if it is not tracked.
 func (p *parser) name(r *lexer, parent *column, n int) (*column, error) {
 	top, edn := parent.parent == nil, parent == &p.schema.edn
 	if top && n < len(p.previous) && bytes.HasPrefix(r.text, []byte(p.previous[n].text)) {
@@ -131,10 +130,12 @@ func (p *parser) add(col *column, value []byte, depth int) (err error) {
 		return p.errorf("not UTF-8")
 	case value[0] == '"' && value[1] == '#' && formulaError.Match(value):
 		return damaged(p.in.line, col, string(value))
-	case col.role <= roleNew || col.role == roleResult:
-		if value, err = checked(value); err != nil {
-			return p.errorf("field %v: %v", col, err)
-		}
+	case col.role > roleNew && col.role != roleResult:
+	case string(value) == "NaN": // As Python writes it where a table has nothing.
+		value = events.Null()
+	case isText(value) && isPlain(value), digits(value) && value[0] != '0': // Valid, and most common.
+	case !json.Valid(value):
+		return p.errorf("field %v: not JSON: %v", col, json.Unmarshal(value, new(any)))
 	}
 	p.cells = append(p.cells, cell{col, value})
 	if errors.Is(err, errCut) { // The object is complete, so it is malformed.
@@ -157,6 +158,11 @@ func (p *parser) syntaxError(edn bool, err error) error {
 	return p.errorf("not JSON: %v", err)
 }
 
+// shown returns the beginning of a name or a value, for a message.
+func shown[T ~string | ~[]byte](text T) string {
+	return events.Clip(string(text), events.ShortText)
+}
+
 // kindOf describes a JSON value of the wrong kind.
 func kindOf(raw json.RawMessage) string {
 	switch {
@@ -167,27 +173,10 @@ func kindOf(raw json.RawMessage) string {
 	case raw[0] == '{':
 		return "an object"
 	case strings.Contains("tfn", string(raw[:1])):
-		return events.Clip(string(raw), events.ShortText)
+		return shown(raw)
 	default:
-		return "the number " + events.Clip(string(raw), events.ShortText)
+		return "the number " + shown(raw)
 	}
-}
-
-// checked returns a value if it is JSON. It takes NaN for null, because Python writes NaN where a
-// table has nothing.
-func checked(value []byte) ([]byte, error) {
-	switch c := value[0]; {
-	case c >= '0' && c <= '9' && len(value) < 19 && (c != '0' || len(value) == 1) && digits(value):
-		return value, nil
-	case c == '"' && isPlain(value[1:len(value)-1]):
-		return value, nil
-	case string(value) == "NaN":
-		return events.Null(), nil
-	case json.Valid(value):
-		return value, nil
-	}
-	var parsed json.RawMessage
-	return nil, fmt.Errorf("not JSON: %w", json.Unmarshal(value, &parsed))
 }
 
 func digits(text []byte) bool {

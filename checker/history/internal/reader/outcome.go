@@ -214,7 +214,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		case o == unrecognized:
 			return 0, r.errorf("field %v is %s, which does not say how a %s ended: want ok, fail, "+
 				"timeout or an HTTP status; pass %s if it names an error, or %s to ignore it", c.column,
-				events.Clip(string(c.value), events.ShortText), events.Clip(f, events.ShortText),
+				shown(c.value), shown(f),
 				c.as("error"), c.as(""))
 		}
 		if o.eventType(f) == events.Info && stated != events.Fail && !answered {
@@ -240,7 +240,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 	}
 	if worst.eventType(f) == events.Info {
 		if cause.lost++; cause.lost == 1 {
-			cause.sample = events.Clip(string(cause.value), events.ShortText)
+			cause.sample = shown(cause.value)
 		}
 		if isWrite(f) && !timedOut {
 			cause.lostWrites++

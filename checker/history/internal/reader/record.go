@@ -18,13 +18,13 @@ func isRecord(r *row) bool {
 	ends := has(roleEnd) || has(roleDuration)
 	typed := slices.ContainsFunc(r.cells, func(c cell) bool { return c.role == roleType })
 	switch {
-	case eventTypes.of(events.Unquoted(r.get(roleType))) == events.Invoke:
+	case eventTypes.in(r.get(roleType)) == events.Invoke:
 		return false
 	case has(roleStart):
 		return !typed || ends || has(roleInput)
 	default: // A status that is no event type marks a line of an access log.
 		return !typed && (ends || has(roleTime) && slices.ContainsFunc(r.cells, func(c cell) bool {
-			return (c.role == roleStatus || c.role == roleOK) && eventTypes.of(events.Unquoted(c.value)) == 0
+			return (c.role == roleStatus || c.role == roleOK) && eventTypes.in(c.value) == 0
 		}))
 	}
 }
@@ -190,7 +190,7 @@ func pathKey(r *row, c cell, f string) (string, error) {
 	}
 	segments := strings.Split(path, "/")
 	if hasQuery || slices.ContainsFunc(segments[:len(segments)-1], func(segment string) bool {
-		return operationName(segment) == f
+		return operationName(events.Marshal(segment)) == f
 	}) {
 		return "", r.errorf("field %v is %s, which has more than the key: add a field with only the "+
 			"key, or name one with --field key=COLUMN",

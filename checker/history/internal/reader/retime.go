@@ -11,7 +11,7 @@ import (
 
 // otherTimes is for operations whose timing is not exact. A violation under the widest intervals
 // is one under all others.
-func (f *File) otherTimes(violated bool) *reading {
+func (f *File) otherTimes(violated bool) *Ambiguity {
 	question := `when the operations began and ended: add a "start" and an "end", or name them with ` +
 		"--field start=COLUMN,end=COLUMN"
 	if f.first((*operation).isVague) == nil {
@@ -25,12 +25,12 @@ func (f *File) otherTimes(violated bool) *reading {
 	} else if violated {
 		return nil
 	}
-	return &reading{question, func(ops []operation) { place(ops, true) }}
+	return &Ambiguity{Question: question, change: func(ops []operation) { place(ops, true) }}
 }
 
 // otherDuration is for a column such as response_time that is never less than the start. It may be
 // the end, and as a duration it would let nearly any history pass. Else its unit may be in doubt.
-func (f *File) otherDuration(violated bool) *reading {
+func (f *File) otherDuration(violated bool) *Ambiguity {
 	op := f.first((*operation).lasts)
 	if op == nil || op.row.find(roleDuration).explicit {
 		return nil
@@ -40,27 +40,20 @@ func (f *File) otherDuration(violated bool) *reading {
 		f.first(func(op *operation) bool { return op.lasts() && op.length() < op.start.ns }) != nil {
 		return f.otherUnit(c.column, violated)
 	}
-	role := "end"
+	role, fields := "end", c.assignment("end")
 	if op.row.get(roleEnd) != nil {
-		role = "start"
+		role, fields = "start", c.assignment("start")
+	} else if op.timing == startOrEnd {
+		fields += "," + op.row.find(roleTime).assignment("start")
 	}
-	return each(fmt.Sprintf("whether %v is a duration or the %s of an operation: pass %s or %s",
-		c.column, role, c.as("duration"), c.as(role)), func(op *operation) {
-		switch op.timing = exact; {
-		case !op.lasts():
-			op.markIndeterminate()
-		case role == "end":
-			op.end = instant{ns: op.length()}
-		default:
-			op.start = instant{ns: min(op.length(), op.end.ns)}
-		}
-	})
+	return &Ambiguity{options: Options{Fields: fields}, Question: fmt.Sprintf("whether %v is a "+
+		"duration or the %s of an operation: pass %s or %s", c.column, role, c.as("duration"), c.as(role))}
 }
 
 // otherUnit is for a duration that names no unit. A pass is in doubt if operations overlap that
 // should follow each other. A violation is, if they would not overlap in a coarser unit either.
-func (f *File) otherUnit(c *column, violated bool) *reading {
-	scaled := func(factor float64, why, role string) *reading {
+func (f *File) otherUnit(c *column, violated bool) *Ambiguity {
+	scaled := func(factor float64, why, role string) *Ambiguity {
 		return each(fmt.Sprintf("whether %v is in the unit of the start, as %s: pass %s if it is, or "+
 			"else name both units, as in --field start_ms=COLUMN %s", c, why, c.as("duration"),
 			c.as(role)), func(op *operation) {
@@ -91,7 +84,7 @@ func (f *File) otherUnit(c *column, violated bool) *reading {
 
 // crowding returns how many more operations overlap their client's next one than do not, under a
 // reading or none. If no client has two, the next one of any client counts.
-func (f *File) crowding(r *reading) int {
+func (f *File) crowding(r *Ambiguity) int {
 	ops, pairs, overlaps := slices.Clone(f.ops), 0, 0
 	if r != nil {
 		r.change(ops)
@@ -117,7 +110,7 @@ func (f *File) crowding(r *reading) int {
 // key ended. They count as concurrent, but most clients wait for each answer. This reading orders
 // them within the instant, and only for one client: intervals cannot order the operations of two
 // clients without ordering some of one before some of the other.
-func (f *File) programOrder(violated bool) *reading {
+func (f *File) programOrder(violated bool) *Ambiguity {
 	if violated {
 		return nil
 	}
@@ -137,7 +130,7 @@ func (f *File) programOrder(violated bool) *reading {
 	if question == "" {
 		return nil
 	}
-	return &reading{question, func(ops []operation) {
+	return &Ambiguity{Question: question, change: func(ops []operation) {
 		var pairs [][2]*operation
 		client := map[instant]int{} // The one whose operations are ordered at an instant.
 		successive(ops, func(op, next *operation) {
@@ -160,11 +153,12 @@ func (f *File) programOrder(violated bool) *reading {
 
 // rounded lets operations end as late as the rounding of start and duration allows, but before
 // their client's next operation.
-func (f *File) rounded() *reading {
+func (f *File) rounded() *Ambiguity {
 	if f.rounding == 0 {
 		return nil
 	}
-	return &reading{`how the times were rounded: give each operation an "end"`, func(ops []operation) {
+	const question = `how the times were rounded: give each operation an "end"`
+	return &Ambiguity{Question: question, change: func(ops []operation) {
 		place(ops, false)
 		limit := map[*operation]int64{}
 		successive(ops, func(op, next *operation) { limit[op] = next.start.ns - 1 })

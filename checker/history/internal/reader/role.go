@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"bytes"
 	"strings"
 	"unicode"
 
@@ -127,11 +128,11 @@ func roleOf(name string) (r role, unit int64) {
 }
 
 // operationName returns the name that the models have for an operation.
-func operationName(text string) string {
-	if i := operations.of(text); i > 0 {
+func operationName(value []byte) string {
+	if i := operations.in(value); i > 0 {
 		return firstWord(operationNames[i])
 	}
-	return strings.TrimPrefix(text, ":")
+	return strings.TrimPrefix(events.Unquoted(value), ":")
 }
 
 // isRead reports whether an operation has no argument, so that its value is what it returned.
@@ -163,6 +164,14 @@ func newVocabulary[T ~uint8 | ~int](lists ...string) vocabulary[T] {
 
 // of returns the entry for a word in any spelling, or 0.
 func (v vocabulary[T]) of(word string) T { return v[normalize(word)] }
+
+// in is of for a JSON value. The usual spelling, which most rows have, costs no copy.
+func (v vocabulary[T]) in(value []byte) T {
+	if entry, usual := v[string(bytes.Trim(value, `":`))]; usual {
+		return entry
+	}
+	return v.of(events.Unquoted(value))
+}
 
 // normalize returns a word in lower case, without separators.
 func normalize(word string) string {

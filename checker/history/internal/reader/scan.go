@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 
 	"paxoscommit/checker/history/internal/events"
@@ -53,16 +54,16 @@ type File struct {
 	original map[int]int    // The client of each process that replaced one with an open operation.
 	ops      []operation    // Those that were held.
 
-	anonymous     bool     // Some operations do not name their client.
-	sawValue      bool     // Some read returned more than null.
-	bareDurations bool     // Some duration has no unit.
-	rounding      int64    // How much later than start plus duration an operation may have ended.
-	writes        int      // How many writes were invoked.
-	overlaps      int      // How many operations ended after their client began the next.
-	unknownSpan   *reading // For a span that was left out, though it has an operation's key.
-	truncated     *column  // That of the last cell of a table, if the cell may be cut off.
-	windows1252   int      // The first line of a table that is not UTF-8, or 0.
-	leftOut       int      // How many spans are no operation of their own.
+	anonymous     bool       // Some operations do not name their client.
+	sawValue      bool       // Some read returned more than null.
+	bareDurations bool       // Some duration has no unit.
+	rounding      int64      // How much later than start plus duration an operation may have ended.
+	writes        int        // How many writes were invoked.
+	overlaps      int        // How many operations ended after their client began the next.
+	unknownSpan   *Ambiguity // For a span that was left out, though it has an operation's key.
+	truncated     *column    // That of the last cell of a table, if the cell may be cut off.
+	windows1252   int        // The first line of a table that is not UTF-8, or 0.
+	leftOut       int        // How many spans are no operation of their own.
 }
 
 // First returns the process that a client had before it went on while an operation may still run.
@@ -157,10 +158,13 @@ type parser struct {
 
 	hold   bool // Rows are decoded only at the end of the file.
 	rows   []row
-	arena  []byte // The values of rows.
-	faults int    // How many of rows are fault events.
+	faults int // How many of rows are fault events.
 
-	decoder
+	clock          clock
+	clients        map[int]*client
+	started        bool // There was an event of a client.
+	completionOnly bool // The first one was a completion, so the file has no invocations.
+	event          events.Event
 }
 
 // A bracket around rows has no meaning, but it must be closed.
@@ -183,7 +187,7 @@ func Scan(r io.Reader, to Sink, o Options) error {
 	f := &File{options: o, schema: schema, clients: map[string]int{}, original: map[int]int{}}
 	p := parser{
 		in: window{in: io.TeeReader(text, &f.text), line: 1}, to: to, file: f, schema: schema,
-		hold: o.ByTime, decoder: newDecoder(),
+		hold: o.ByTime, clients: map[int]*client{},
 	}
 	if p.findHeader() {
 		err = p.tableRows()
@@ -308,21 +312,15 @@ func (p *parser) row(line int, form Form) error {
 		}
 	}
 	p.rows = append(p.rows, p.keep(r))
-	p.file.text.size -= rescanBytesPerRow
 	return nil
 }
 
-// keep copies a row out of the window.
+// keep copies a row out of the window. That lets the file keep more of its text too.
 func (p *parser) keep(r row) row {
-	r.cells = append(make([]cell, 0, len(r.cells)), r.cells...)
+	p.file.text.size -= rescanBytesPerRow
+	r.cells = slices.Clone(r.cells)
 	for i := range r.cells {
-		c := &r.cells[i]
-		if len(c.value) > cap(p.arena)-len(p.arena) {
-			p.arena = make([]byte, 0, max(len(c.value), min(2*cap(p.arena)+256, 1<<16)))
-		}
-		from := len(p.arena)
-		p.arena = append(p.arena, c.value...)
-		c.value = p.arena[from:len(p.arena):len(p.arena)]
+		r.cells[i].value = bytes.Clone(r.cells[i].value)
 	}
 	return r
 }

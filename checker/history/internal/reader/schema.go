@@ -48,9 +48,9 @@ type row struct {
 
 // find returns the first cell with a role, or the zero cell.
 func (r *row) find(role role) cell {
-	for _, c := range r.cells {
-		if c.role == role {
-			return c
+	for i := range r.cells {
+		if r.cells[i].role == role {
+			return r.cells[i]
 		}
 	}
 	return cell{}
@@ -177,7 +177,7 @@ func (s *schema) describe(form Form) string {
 	var used, unused []string
 	standard := form != FormRecords && len(s.explicit) == 0
 	for _, c := range s.columns {
-		name, role := events.Clip(c.name, events.ShortText), c.role
+		name, role := shown(c.name), c.role
 		if c.isStatus {
 			role = roleStatus
 		} else if role == roleOutput {

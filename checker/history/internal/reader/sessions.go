@@ -19,26 +19,17 @@ import (
 // Or a step has a key and a value, and lines divide transactions (---) and sessions (===). If 0 is
 // never written to a key, a read of 0 means that the key is empty.
 
-// sessions collects the transactions of such a file.
+// sessions collects the steps of such a file.
 type sessions struct {
-	txns     []*sessionTxn
-	of       map[[2]int64]*sessionTxn // By session and number.
-	at       [2]int64                 // Those of the next step, where lines divide them.
-	zeroKeys map[int64]bool           // The keys to which 0 was written.
-}
-
-// A sessionTxn is a transaction of a session.
-type sessionTxn struct {
-	line    int
-	session int64
-	aborted bool
-	steps   []sessionStep
+	steps []sessionStep
+	at    [2]int64 // The session and the transaction of the next step, where lines divide them.
 }
 
 // A sessionStep reads or writes a value.
 type sessionStep struct {
-	write      bool
-	key, value int64
+	line                     int
+	write                    bool
+	key, value, session, txn int64
 }
 
 // sessionLine reads a step of a transaction, and reports whether the line is one.
@@ -58,57 +49,45 @@ func (p *parser) sessionLine(text []byte) (bool, error) {
 	if len(words) != 3 && len(words) != 5 || words[0] != "r" && words[0] != "w" {
 		return false, nil
 	}
-	numbers := make([]int64, 0, 4)
-	for _, word := range words[1:] {
-		n, err := strconv.ParseInt(word, 10, 64)
-		if err != nil {
+	n := [...]int64{2: s.at[0], 3: s.at[1]}
+	for i, word := range words[1:] {
+		var err error
+		if n[i], err = strconv.ParseInt(word, 10, 64); err != nil {
 			return false, nil //nolint:nilerr // It is another line.
 		}
-		numbers = append(numbers, n)
 	}
-	if len(numbers) == 2 {
-		numbers = append(numbers, s.at[:]...)
-	}
-	s.step(p.in.line, sessionStep{words[0] == "w", numbers[0], numbers[1]}, [2]int64(numbers[2:]))
+	s.steps = append(s.steps, sessionStep{p.in.line, words[0] == "w", n[0], n[1], n[2], n[3]})
 	return true, p.begin(FormSessions)
-}
-
-// step adds a step to the transaction of that session and number.
-func (s *sessions) step(line int, step sessionStep, of [2]int64) {
-	aborted := of[1] == -1
-	if aborted { // Each may stand for itself.
-		of[1] -= int64(len(s.txns))
-	}
-	txn := s.of[of]
-	if txn == nil {
-		if s.of == nil {
-			s.of, s.zeroKeys = map[[2]int64]*sessionTxn{}, map[int64]bool{}
-		}
-		txn = &sessionTxn{line: line, session: of[0], aborted: aborted}
-		s.of[of] = txn
-		s.txns = append(s.txns, txn)
-	}
-	txn.steps = append(txn.steps, step)
-	s.zeroKeys[step.key] = s.zeroKeys[step.key] || step.write && step.value == 0
 }
 
 // operations returns the transactions, which all run at once. But those of one session follow each
 // other. All checkers see this, because each transaction gets two more steps: it reads a key of its
 // session, in which the one before has written its number, and writes its own.
 func (s *sessions) operations() (all []operation) {
+	var txns [][]sessionStep
+	index, zeroKeys := map[[2]int64]int{}, map[int64]bool{} // zeroKeys: those to which 0 was written.
+	for _, step := range s.steps {
+		id := [2]int64{step.session, step.txn}
+		if _, known := index[id]; !known || step.txn == -1 { // Each aborted step stands for itself.
+			index[id], txns = len(txns), append(txns, nil)
+		}
+		txns[index[id]] = append(txns[index[id]], step)
+		zeroKeys[step.key] = zeroKeys[step.key] || step.write && step.value == 0
+	}
 	before := map[int64]any{} // By session: what its last transaction wrote to its key.
-	for i, txn := range s.txns {
+	for i, steps := range txns {
 		var text events.TxnText
-		if key := fmt.Sprint("session ", txn.session); !txn.aborted {
+		txn, outcome := steps[0], events.Fail
+		if key := fmt.Sprint("session ", txn.session); txn.txn != -1 {
 			text.Add("r", key, nil, before[txn.session])
 			text.Add("w", key, i, i)
-			before[txn.session] = i
+			before[txn.session], outcome = i, events.OK
 		}
-		for _, step := range txn.steps {
+		for _, step := range steps {
 			switch {
 			case step.write:
 				text.Add("w", step.key, step.value, step.value)
-			case step.value == 0 && !s.zeroKeys[step.key]:
+			case step.value == 0 && !zeroKeys[step.key]:
 				text.Add("r", step.key, nil, nil)
 			default:
 				text.Add("r", step.key, nil, step.value)
@@ -117,10 +96,7 @@ func (s *sessions) operations() (all []operation) {
 		invoke := events.Event{Process: i, Type: events.Invoke, F: "txn", Line: txn.line}
 		end := invoke
 		invoke.Value = events.Listed(text.Asked...)
-		end.Type, end.Value = events.OK, events.Listed(text.Answer...)
-		if txn.aborted {
-			end.Type = events.Fail
-		}
+		end.Type, end.Value = outcome, events.Listed(text.Answer...)
 		all = append(all, operation{invoke: invoke, done: end, end: instant{ns: 1}})
 	}
 	return all

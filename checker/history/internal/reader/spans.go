@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -205,8 +206,6 @@ func (e *exportedSpan) failed() bool {
 	return failed
 }
 
-func (s *span) operation() string { return operationName(events.Unquoted(s.get(roleF))) }
-
 // operations returns a row for each operation of a client. It leaves out unrelated spans, and those
 // that are part of another operation. A part supplies the values that its operation lacks.
 func (t trace) operations(f *File) (rows []row, err error) {
@@ -246,8 +245,8 @@ func (t trace) operations(f *File) (rows []row, err error) {
 		s := &t[i]
 		if !related[s] && hasKey(*s) && keys[string(s.get(roleKey))] && !related[byID[s.parent]] &&
 			s.partOf(byID, related) == nil {
-			f.unknownSpan = &reading{question: "whether the spans named " + events.Quoted(s.operation()) +
-				" change their key: remove them if they do not, or else name their operation"}
+			f.unknownSpan = &Ambiguity{Question: fmt.Sprintf("whether the spans named %s change their "+
+				"key: remove them if they do not, or else name their operation", events.Quoted(s.operation()))}
 		}
 	}
 	if rows == nil {

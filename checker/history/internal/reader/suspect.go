@@ -124,7 +124,7 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 // suspectedFailure is for cells that suggest that their operations did not succeed. Against a
 // violation, these operations become indeterminate. Against a pass, a definite outcome is believed.
 // A column that suggests it of every row is about something else, such as the name of a test.
-func (f *File) suspectedFailure(violated bool) *reading {
+func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	var written map[string]bool
 	if violated {
 		written = f.written()
@@ -173,7 +173,7 @@ func (f *File) suspectedFailure(violated bool) *reading {
 }
 
 // expiry is for a column such as ttl: a value or a lock may be gone, which no model knows.
-func (f *File) expiry() *reading {
+func (f *File) expiry() *Ambiguity {
 	expires := func(c cell) bool {
 		return c.role == roleNone && c.hint == hintExpiry && !events.IsZero(c.value)
 	}
@@ -195,8 +195,7 @@ func (f *File) expiry() *reading {
 
 // resultElsewhere is for an unused column that is filled only for reads. It may be their result if
 // they all returned null, or if it holds nothing but values that were written.
-func (f *File) resultElsewhere() *reading {
-	isAnswered := func(op *operation) bool { return isRead(op.invoke.F) && op.done.Type == events.OK }
+func (f *File) resultElsewhere() *Ambiguity {
 	allNull, written := !f.sawValue, sync.OnceValue(f.written)
 	fits := map[*column]bool{}
 	for i := range f.ops {
@@ -210,12 +209,5 @@ func (f *File) resultElsewhere() *reading {
 	if c == nil {
 		return nil
 	}
-	return each(fmt.Sprintf("whether %v is what the reads returned: pass %s if it is, or else %s", c,
-		c.as("result"), c.as("")), func(op *operation) {
-		if value := op.row.in(c); value != nil && isAnswered(op) {
-			if value, err := checked(value); err == nil {
-				op.done.Value = value
-			}
-		}
-	})
+	return c.ask("is what the reads returned", "result", "", "result")
 }

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -124,42 +125,36 @@ func (f *File) emit(ops []operation, to Sink) error {
 	for i := range ops {
 		highest = max(highest, ops[i].invoke.Process)
 	}
-	type turn struct {
-		*operation
-		process int
+	type point struct {
+		*events.Event
+		at               instant
+		process, returns int // returns is 1 for a completion.
 	}
-	latest := map[int]turn{} // By client.
-	invocations, completions := make([]turn, 0, len(ops)), make([]turn, 0, len(ops))
+	points := make([]point, 0, 2*len(ops))
+	latest := map[int]point{} // By client: the end of its last operation.
 	for _, op := range byStart(ops) {
-		client := op.invoke.Process
-		before, known := latest[client]
-		t := turn{op, client}
-		if !op.single {
-			if known && before.end.compare(op.start) >= 0 {
+		client, process := op.invoke.Process, op.invoke.Process
+		if before, known := latest[client]; known && !op.single {
+			if process = before.process; before.at.compare(op.start) >= 0 {
 				highest++
-				t.process, f.original[highest] = highest, client
-			} else if known {
-				t.process = before.process
+				process, f.original[highest] = highest, client
 			}
-			latest[client] = t
 		}
-		if invocations = append(invocations, t); op.end != never {
-			completions = append(completions, t)
+		end := point{&op.done, op.end, process, 1}
+		if points = append(points, point{&op.invoke, op.start, process, 0}); op.end != never {
+			points = append(points, end)
+		}
+		if !op.single {
+			latest[client] = end
 		}
 	}
-	slices.SortStableFunc(completions, func(a, b turn) int { return a.end.compare(b.end) })
+	slices.SortStableFunc(points, func(a, b point) int {
+		return cmp.Or(a.at.compare(b.at), a.returns-b.returns)
+	})
 	var e events.Event
-	for len(invocations)+len(completions) > 0 {
-		if len(completions) == 0 ||
-			len(invocations) > 0 && invocations[0].start.compare(completions[0].end) <= 0 {
-			t := invocations[0]
-			e, invocations = t.invoke, invocations[1:]
-			e.Process, e.Time = t.process, t.start.ns
-		} else {
-			t := completions[0]
-			e, completions = t.done, completions[1:]
-			e.Process, e.Time = t.process, t.end.ns
-		}
+	for _, p := range points {
+		e = *p.Event
+		e.Process, e.Time = p.process, p.at.ns
 		if err := to.Event(&e); err != nil {
 			return err
 		}

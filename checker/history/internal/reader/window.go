@@ -24,52 +24,44 @@ var (
 // A window is the part of a text at hand.
 type window struct {
 	in   io.Reader
-	buf  []byte
-	from int   // Where the part of buf begins that was not used yet.
-	line int   // Of buf[from], from 1.
-	err  error // Why there is no more.
+	buf  bytes.Buffer // What was read and not used yet.
+	line int          // That in which buf begins, from 1.
+	err  error        // Why there is no more.
 
 	tail  byte // The last byte that was read so far.
 	inRow int  // How many bytes of the current CSV row were read.
 }
 
 // rest returns what was read and not used yet. It is overwritten by more.
-func (w *window) rest() []byte { return w.buf[w.from:] }
+func (w *window) rest() []byte { return w.buf.Bytes() }
 
 // skip uses up n bytes.
-func (w *window) skip(n int) {
-	w.line += bytes.Count(w.buf[w.from:w.from+n], []byte("\n"))
-	w.from += n
-}
+func (w *window) skip(n int) { w.line += bytes.Count(w.buf.Next(n), []byte("\n")) }
 
 // more reads on, and reports whether there was more. Each time the text at hand becomes about twice
 // as long. So a long value can be read again from its beginning each time, at little cost.
 func (w *window) more() bool {
-	rest := w.rest()
+	before := w.buf.Len()
+	if w.err == nil && before > MaxLineBytes {
+		w.err = events.Errorf(w.line, "longer than %d bytes: want one event after the other",
+			MaxLineBytes)
+	}
 	if w.err != nil {
 		return false
 	}
-	if len(rest) > MaxLineBytes {
-		w.err = events.Errorf(w.line, "longer than %d bytes: want one event after the other",
-			MaxLineBytes)
-		return false
-	}
-	if len(rest) > cap(w.buf)/2 || cap(w.buf) < 1<<16 { // A short file needs only a small window.
-		w.buf = make([]byte, len(rest), max(2*cap(w.buf), 1<<11))
-	}
-	w.buf = w.buf[:copy(w.buf[:cap(w.buf)], rest)]
-	w.from = 0
-	for begun := len(w.buf); w.err == nil && (len(w.buf) == begun || len(w.buf) < 2*begun); {
-		n, err := w.in.Read(w.buf[len(w.buf):cap(w.buf)])
-		w.buf, w.err = w.buf[:len(w.buf)+n], err
-		if n > 0 {
-			w.tail = w.buf[len(w.buf)-1]
+	for w.err == nil && w.buf.Len() <= 2*before {
+		w.buf.Grow(max(before, 1<<13))
+		free := w.buf.AvailableBuffer()[:w.buf.Available()]
+		n, err := w.in.Read(free)
+		if w.err = err; n > 0 {
+			w.buf.Write(free[:n])
+			w.tail = free[n-1]
 		}
 	}
 	if errors.Is(w.err, io.EOF) {
-		w.buf = append(w.buf, '\n') // So that each word has an end.
+		w.buf.WriteByte('\n') // So that each word has an end.
 	}
-	return len(w.buf) > len(rest)
+	return w.buf.Len() > before
 }
 
 // Read implements io.Reader for encoding/csv. It never reads past the end of a line, so that line
@@ -107,4 +99,27 @@ func (w *window) failed() error {
 	default:
 		return w.err
 	}
+}
+
+// The text that is kept for a second reading is bounded. A row that is held costs more than its share.
+const (
+	maxRescanBytes    = 16 << 20
+	rescanBytesPerRow = 512
+)
+
+// A recording keeps what is written to it, unless that is too much.
+type recording struct {
+	chunks  [][]byte
+	size    int // Less the shares of the rows that are held.
+	dropped bool
+}
+
+func (r *recording) Write(p []byte) (int, error) {
+	r.size += len(p)
+	if r.dropped = r.dropped || r.size > maxRescanBytes; r.dropped {
+		r.chunks = nil
+	} else {
+		r.chunks = append(r.chunks, bytes.Clone(p))
+	}
+	return len(p), nil
 }

@@ -1,0 +1,75 @@
+package reader
+
+import (
+	"fmt"
+)
+
+// usage is what the rows so far have shown of a column. It raises doubts, and decides nothing.
+type usage struct {
+	onWrites         bool // It has the outcome of a write.
+	overrules        bool // It makes an event of type ok or fail indeterminate.
+	suspect          bool // It is unused, and suggests that an event is no success.
+	affirms, ignored bool // Beside found, it is true, and false, for a read or a write.
+	erases           bool // It says that a read with a value found nothing.
+
+	deniesRead, deniesWrite, deniesCAS bool // It is false for such an operation.
+
+	lost       int    // How many operations it has made indeterminate.
+	lostWrites int    // How many of them are writes that did not time out.
+	sample     string // The first value that did.
+
+	writeErrors map[string]bool // The first values with which it made a write indeterminate.
+	unclear     *Ambiguity      // The reading in which its cells have their definiteOutcome.
+}
+
+// maxWriteErrors bounds usage.writeErrors, because each error text may be different.
+const maxWriteErrors = 1000
+
+// noteIndeterminate notes that a cell has an outcome o that leaves the operation f indeterminate.
+// It returns o, or in the second reading of the column its definite outcome.
+func (c cell) noteIndeterminate(f string, o outcome) outcome {
+	if f == "write" && len(c.writeErrors) < maxWriteErrors {
+		if c.writeErrors == nil {
+			c.writeErrors = map[string]bool{}
+		}
+		c.writeErrors[string(c.value)] = true
+	}
+	definite := c.definiteOutcome(f)
+	if definite != 0 && c.definite {
+		return definite
+	} else if definite != 0 && c.unclear == nil {
+		c.unclear = &Ambiguity{options: Options{definite: c.column}, Question: fmt.Sprintf(
+			"whether %s in %v means that a %s %s if so, or else pass %s", shown(c.value), c.column,
+			shown(f), definiteAdvice[definite], c.as(c.role.String()))}
+	}
+	return o
+}
+
+var definiteAdvice = [...]string{
+	notFound: `found nothing: write "not found" there`,
+	failed:   `did nothing: write "fail" as its status`,
+}
+
+// doubtAbout returns the ambiguity that the usage of a column raises, if any. Its second reading is
+// the file under another --field, so it works for a stream too.
+func (f *File) doubtAbout(c *column, violated bool) *Ambiguity {
+	switch hinted := hintedRoles[c.hint].String(); {
+	case c.explicit:
+	case violated && c.deniesCAS && (c.deniesWrite || c.deniesRead || c.onWrites && c.rank <= 0):
+		return c.ask("is false only if the comparison of a cas failed", "swapped", "ok", "ok")
+	case violated && c.affirms && c.ignored:
+		return c.ask("is only the answer of a cas", "swapped", "ok", "ok")
+	case violated && c.erases:
+		return c.ask("overrules the value of a read", "found", "", "")
+	case violated && c.suspect:
+		return c.ask("says that an operation did not succeed", hinted, "", hinted)
+	case violated:
+	case c.deniesRead && !c.onWrites:
+		return c.ask("is false for a read that found nothing", "found", "ok", "found")
+	case c.overrules:
+		return c.ask("overrules the type of an event", "error", "", "")
+	case c.lostWrites > 1 && c.lostWrites == f.writes:
+		return c.ask("is right that no write succeeded", c.role.String(), "", "")
+	}
+	return nil
+}
