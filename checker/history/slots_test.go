@@ -74,6 +74,17 @@ func TestBudgetBoundsTheSearchForAnOrderOfWrites(t *testing.T) {
 	t.Fatal("no history needed the search")
 }
 
+// A pass over this history costs about 40,000 steps, and it has dozens of unrelated cycles.
+func TestUnrelatedWriteOrdersShareAPass(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes a second")
+	}
+	var text strings.Builder
+	require.NoError(t, WriteJSON(&text, busy(20_000, 10, 0, txns(false))))
+	r := models.Table[ModelKV].Quick(read(t, ModelKV, text.String()), 800_000)
+	require.Equal(t, checker.Holds, r.Verdict)
+}
+
 // A key that takes over a cell begins with its own initial value.
 func TestSharedCellIsResetToTheNextInitialValue(t *testing.T) {
 	var text strings.Builder

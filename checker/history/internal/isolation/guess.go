@@ -38,10 +38,10 @@ func (g *graph) orderLoose(l Level, steps *int) (mc.Verdict, *proof) {
 		return verdict, bad
 	}
 	known := len(g.trail)
-	if len(doubts) > 1 && g.greedy(l, slices.Clone(doubts), steps) {
+	if len(doubts) > 1 && g.greedy(l, doubts, steps) {
 		return mc.Holds, nil
 	}
-	g.backtrack(known)
+	g.backtrack(known) // Its guesses would refute a legal history (mutant history-greedy-kept).
 	return g.branch(l, doubts, steps)
 }
 
@@ -75,29 +75,35 @@ func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, doubts [
 }
 
 // greedy reports whether it found an order. Each pass reads the whole history, and a long one has
-// hundreds of unrelated cycles, so it opposes a guess of many at once. If that fails, it takes half
-// as many. It never takes back an earlier batch, so its failure proves nothing.
+// hundreds of unrelated cycles, so it opposes a guess of all of them at once. It never takes back an
+// earlier pass, so its failure proves nothing.
 func (g *graph) greedy(l Level, doubts [][]guess, steps *int) bool {
-	for batch := len(doubts); len(doubts[0]) > 0; {
-		known := len(g.trail)
-		for _, doubt := range doubts[:batch] {
-			g.oppose(doubt[0])
-		}
-		verdict, _, next := g.propagate(l, steps)
-		switch {
-		case next != nil:
-			doubts, batch = next, min(2*batch, len(next))
-		case verdict != mc.Violated:
-			return verdict == mc.Holds
-		case batch > 1:
-			g.backtrack(known)
-			batch /= 2
-		default:
-			g.backtrack(known)
-			doubts[0] = doubts[0][1:]
-		}
+	verdict := mc.Unknown
+	for doubts != nil && g.opposeEach(l, doubts, steps) {
+		verdict, _, doubts = g.propagate(l, steps)
 	}
-	return false
+	return verdict == mc.Holds
+}
+
+// opposeEach opposes the first guess of each cycle whose opposite is not refuted at once, and
+// reports whether each has one. It finds the refuted ones by bisection.
+func (g *graph) opposeEach(l Level, doubts [][]guess, steps *int) bool {
+	known, half := len(g.trail), len(doubts)/2
+	for _, doubt := range doubts {
+		g.oppose(doubt[0])
+	}
+	if bad, _ := g.refute(l); bad == nil {
+		return true
+	}
+	g.backtrack(known)
+	switch *steps -= len(g.acts) / 2; {
+	case *steps < 0:
+		return false
+	case half > 0:
+		return g.opposeEach(l, doubts[:half], steps) && g.opposeEach(l, doubts[half:], steps)
+	default:
+		return len(doubts[0]) > 1 && g.opposeEach(l, [][]guess{doubts[0][1:]}, steps)
+	}
 }
 
 // A guess says that the versions that end with before come before those that begin with after.
