@@ -75,8 +75,8 @@ func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, doubts [
 }
 
 // greedy reports whether it found an order. Each pass reads the whole history, and a long one has
-// hundreds of unrelated cycles, so it opposes a guess of all of them at once. It never takes back an
-// earlier pass, so its failure proves nothing.
+// hundreds of unrelated cycles, so it opposes a guess of all of them at once. It never takes back
+// an earlier pass, so its failure proves nothing.
 func (g *graph) greedy(l Level, doubts [][]guess, steps *int) bool {
 	verdict := mc.Unknown
 	for doubts != nil && g.opposeEach(l, doubts, steps) {

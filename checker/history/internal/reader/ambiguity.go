@@ -24,7 +24,7 @@ type Ambiguity struct {
 	options Options
 }
 
-// Replay gives a sink the events of the file under a second reading. It fails if they are not known.
+// Replay gives a sink the events of the file under a second reading. It fails if they are unknown.
 func (f *File) Replay(a *Ambiguity, to Sink) error {
 	switch o := a.options; {
 	case a.change != nil:

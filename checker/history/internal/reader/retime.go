@@ -46,8 +46,9 @@ func (f *File) otherDuration(violated bool) *Ambiguity {
 	} else if op.timing == startOrEnd {
 		fields += "," + op.row.find(roleTime).assignment("start")
 	}
-	return &Ambiguity{options: Options{Fields: fields}, Question: fmt.Sprintf("whether %v is a "+
-		"duration or the %s of an operation: pass %s or %s", c.column, role, c.as("duration"), c.as(role))}
+	question := fmt.Sprintf("whether %v is a duration or the %s of an operation: pass %s or %s",
+		c.column, role, c.as("duration"), c.as(role))
+	return &Ambiguity{Question: question, options: Options{Fields: fields}}
 }
 
 // otherUnit is for a duration that names no unit. A pass is in doubt if operations overlap that

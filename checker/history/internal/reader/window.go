@@ -49,9 +49,10 @@ func (w *window) more() bool {
 	if w.err != nil {
 		return false
 	}
-	for w.err == nil && w.buf.Len() <= 2*before {
-		w.buf.Grow(max(before, 1<<13))
-		free := w.buf.AvailableBuffer()[:w.buf.Available()]
+	for w.err == nil && w.buf.Len() < max(2*before, 1) {
+		size := max(2*before-w.buf.Len(), 1<<13)
+		w.buf.Grow(size)
+		free := w.buf.AvailableBuffer()[:size]
 		n, err := w.in.Read(free)
 		if w.err = err; n > 0 {
 			w.buf.Write(free[:n])
@@ -101,7 +102,7 @@ func (w *window) failed() error {
 	}
 }
 
-// The text that is kept for a second reading is bounded. A row that is held costs more than its share.
+// The text for a second reading is bounded. A row that is held costs more than its share.
 const (
 	maxRescanBytes    = 16 << 20
 	rescanBytesPerRow = 512
