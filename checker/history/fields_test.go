@@ -86,6 +86,16 @@ func TestRolesOfColumns(t *testing.T) {
 		runs    = "client,op,run,key,value,start,end 1,put,a,x,9,1,1 1,put,a,x,1,2,2 " +
 			"1,put,b,x,2,3,4 2,get,a,x,"
 		stamped = "client,op,value,time,response_time 1,put,1,101,102 2,put,2,103,104 3,get,"
+		ifMatch = "client,op,if_match,value,start,end 1,put,,a,1,2 1,put,a,b,3,4 3,get,,b,4,5 2,put,"
+		sender  = "client,op,from,value,start,end 1,put,n1,a,1,2 2,put,n1,b,3,4 3,get,n1,b,5,6"
+		seconds = "op,value,time put,1,2026-01-01T00:00:00Z put,2,2026-01-01T00:00:0"
+		applied = header + "end,old,applied 1,put,1,1,2,,true 1,cas,2,3,4,1,false 2,get,2,5,6,,true"
+		lost    = header + "end,status 1,put,1,1,2,200 1,put,2,3,4,000 2,get,"
+		beside  = "client,op,value,saw,start,end,result 1,put,1,,1,2,ok 1,put,2,,3,4,timeout 2,get,,"
+		nginx   = `{"op":"put","value":"1","body":"","start":1,"end":2} ` +
+			`{"op":"get","value":"","body":"1","start":3,"end":4}`
+		grpc = "op,key,value,start,end,grpc.code put,a,0,0,0,OK put,a,1,1,2,OK put,a,2,3,4,Internal " +
+			"get,a,1,5,6,OK"
 		missed  = header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,,5,6,"
 		refused = header + "end,code 1,put,a,1,2,200 1,put,b,3,4,412 2,get,"
 		short   = header + "latency 1,put,1,100,0.005 1,put,2,110,0.055 2,get,1,120,0.004"
@@ -107,6 +117,28 @@ func TestRolesOfColumns(t *testing.T) {
 		// If a response_time is the end, the only other time is the start.
 		{stamped + "1,105,106", "", "^Unknown.*--field end=response_time"},
 		{stamped + "2,105,106", "", "^Ok"},
+
+		// A write with a condition is a compare-and-swap, but a sender is no condition.
+		{ifMatch + "a,c,6,7", "", "^Unknown.*--field old=if_match"},
+		{ifMatch + "a,c,6,7", "old=if_match", "^Illegal"},
+		{ifMatch + "b,c,6,7", "", "^Ok"},
+		{sender, "", "^Ok"},
+		{applied, "", "^Unknown.*--field swapped=applied"},
+
+		{seconds + "0Z get,1,2026-01-01T00:00:00Z", "end=time", "^Unknown.*whole seconds"},
+		{"op,value,start,end put,1,2026-01-01T00:00:00Z,2026-01-01T00:00:01Z " +
+			"get,1,2026-01-01T00:00:02Z,2026-01-01T00:00:03Z", "", "^Ok"},
+
+		// Among HTTP statuses, 0 stands for no response.
+		{lost + "1,5,6,200", "", "^Ok.*1 open"},
+		{lost + "1,5,6,200", "error=status", "^Ok.*1 open"},
+		{header + "end,status 1,put,1,1,2,0", "", `^refused.*"status" is 0`},
+
+		// A result that has lost its role to another column is still a status.
+		{beside + "1,5,6,ok", "result=saw", "(?s)^Ok.*result as status"},
+		{beside + "1,5,6,ok", "", "^Unknown.*--field result=saw"},
+		{nginx, "", "^Unknown.*--field result=body"},
+		{grpc, "", "^Unknown.*--field status=grpc.code"},
 
 		// A column that may be part of the key puts a pass in doubt as well as a violation.
 		{tenants + "1,5,6", "", "^Unknown.*--field key=tenant --field key=key"},

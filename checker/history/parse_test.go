@@ -87,17 +87,18 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{
 			"no type", ModelRegister, lines(`"process":0,"f":"read"`),
 			`line 1: missing field "type": want invoke, ok, fail or info; or "start" and "end", ` +
-				`if each line is a whole operation; or pass --field`,
+				`if each line is a whole operation; or name yours with --field start=COLUMN,end=COLUMN`,
 		},
 		{"no f", ModelRegister, lines(`"process":0,"type":"invoke"`), `line 1: missing field "f"`},
 		{
 			"bad time", ModelRegister, `{"process":0,"type":"invoke","f":"read","time":"now"}`,
-			`line 1: the time cannot be the text "now": want nanoseconds, for example Python's ` +
-				"time.monotonic_ns(), or a date such as 2026-03-01T10:00:00.123Z",
+			`line 1: field "time" cannot be the text "now": want a number in any unit, or a date such ` +
+				`as 2026-03-01T10:00:00.123Z`,
 		},
 		{
 			"unknown type", ModelRegister, lines(`"process":0,"type":"done","f":"read"`),
-			`line 1: unknown type "done": want invoke, ok, fail or info`,
+			`line 1: unknown type "done": write invoke, ok, fail or info, or pass --field type=- if ` +
+				`that is not the type of an event`,
 		},
 		{
 			"bad key", ModelRegister, lines(`"process":0,"type":"invoke","f":"read","key":[]`),

@@ -42,8 +42,11 @@ func (f *File) Replay(a *Ambiguity, to Sink) error {
 }
 
 // ask returns the reading in which a column has the role other. Its question names the role to pass
-// if the answer is yes, and if it is no.
+// if the answer is yes, and if it is no. Without a column there is nothing to ask.
 func (c *column) ask(whether, ifSo, ifNot, other string) *Ambiguity {
+	if c == nil {
+		return nil
+	}
 	return &Ambiguity{
 		Question: fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo),
 			c.as(ifNot)),
@@ -85,23 +88,25 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 		}
 	}
 	if all = all[:min(len(all), maxCandidates)]; !txns {
-		all = append(all, f.keyCandidates(violated)...)
+		all = append(all, f.keyCandidates(true)...)
 	}
 	add(false, f.otherTimes(violated), f.programOrder(violated))
-	if f.Form != FormRecords {
-		return all
+	if f.Form == FormRecords {
+		add(false, f.otherDuration(violated), f.resultElsewhere())
 	}
-	add(false, f.otherDuration(violated), f.resultElsewhere())
-	if !violated {
-		add(false, f.suspectedFailure(false))
-		return all
+	if f.Form == FormRecords && !violated {
+		add(false, f.suspectedFailure(false), f.conditionalWrites(), f.wholeSeconds())
+	} else if f.Form == FormRecords {
+		add(false, f.unknownSpan, f.wrappedResults())
+		strict := len(all)
+		add(true, f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(),
+			f.spellings(), f.truncation(), f.rounded())
+		if lenient := all[strict:]; len(lenient) > 1 {
+			add(true, together(lenient))
+		}
 	}
-	add(false, f.unknownSpan, f.wrappedResults())
-	strict := len(all)
-	add(true, f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(), f.spellings(),
-		f.truncation(), f.rounded())
-	if lenient := all[strict:]; len(lenient) > 1 {
-		add(true, together(lenient))
+	if violated && !txns { // Last, because any column, even a status, may separate what conflicts.
+		add(true, f.keyCandidates(false)...)
 	}
 	return all
 }

@@ -115,8 +115,8 @@ func (c *clock) read(r *row, cell cell) (instant, error) {
 	}
 	t, number, ok := parseDecimal(text, unit)
 	if !ok {
-		return t, r.errorf("the time cannot be %s: want nanoseconds, for example Python's "+
-			"time.monotonic_ns(), or a date such as 2026-03-01T10:00:00.123Z", kindOf(cell.value))
+		return t, r.errorf("field %v cannot be %s: want a number in any unit, or a date such as "+
+			"2026-03-01T10:00:00.123Z", cell.column, kindOf(cell.value))
 	}
 	c.timeDigit = finer(c.timeDigit, lastDigit(text)*float64(unit))
 	return t, c.sameUnit(r, cell, number)

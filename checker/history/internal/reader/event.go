@@ -207,12 +207,13 @@ func (r *row) eventType() (events.EventType, error) {
 		return t, nil
 	case events.IsNull(c.value):
 		return 0, r.errorf(`missing field "type": want invoke, ok, fail or info; or "start" and "end", ` +
-			`if each line is a whole operation; or pass --field`)
+			`if each line is a whole operation; or name yours with --field start=COLUMN,end=COLUMN`)
 	case !isText(c.value):
-		return 0, r.errorf("field %v cannot be %s", c.column, kindOf(c.value))
+		return 0, r.errorf("field %v cannot be %s: pass %s if it is not the type of an event", c.column,
+			kindOf(c.value), c.as(""))
 	default:
-		return 0, r.errorf("unknown type %s: want invoke, ok, fail or info",
-			events.Quoted(events.Unquoted(c.value)))
+		return 0, r.errorf("unknown type %s: write invoke, ok, fail or info, or pass %s if that is "+
+			"not the type of an event", events.Quoted(events.Unquoted(c.value)), c.as(""))
 	}
 }
 
@@ -322,5 +323,8 @@ func rebalanced(raw json.RawMessage) (names []string) {
 	}
 	return names
 }
+
+// isBlank reports whether a value is missing, null or "", which nginx writes for no value.
+func isBlank(value json.RawMessage) bool { return events.IsNull(value) || string(value) == `""` }
 
 func isText(value json.RawMessage) bool { return bytes.HasPrefix(value, []byte{'"'}) }

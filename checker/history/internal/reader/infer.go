@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -67,6 +68,9 @@ func (s *schema) resolve(r *row) error {
 		if c.role == roleNone {
 			continue
 		}
+		if code := bytes.Trim(c.value, `"`); c.role == roleStatus || c.role == roleError && c.explicit {
+			c.hasHTTP = c.hasHTTP || len(code) == 3 && code[0] == '2' && digits(code)
+		}
 		rival := holder[c.role]
 		switch used++; {
 		case used > maxUsedCells:
@@ -108,6 +112,8 @@ func dropRecordRoles(r *row) {
 	for _, c := range r.cells {
 		if !c.explicit && (c.role.isForRecords() || c.parent.parent != nil) {
 			c.role = roleNone
+		} else if c.displaced { // A stream cannot look ahead, so it only suggests a status.
+			c.role, c.hint = roleNone, hintStatus
 		}
 	}
 }
@@ -168,6 +174,11 @@ func (s *schema) inferFromValues(rows []row) error {
 		}
 	}
 	inferResults(rows)
+	for _, c := range s.columns {
+		if c.displaced && !c.isStatus {
+			c.role, c.explicit = roleNone, true
+		}
+	}
 	return nil
 }
 

@@ -70,32 +70,29 @@ func (f *File) mayBeKey(c *column) bool {
 	}
 }
 
-// keyCandidates returns a reading for each column that may be part of the key. One whose name
-// does not suggest it can only excuse a violation, and is tried after the others.
-func (f *File) keyCandidates(violated bool) (all []*Ambiguity) {
+// keyCandidates returns a reading for each column that may be part of the key, among those whose
+// name suggests it or among the others.
+func (f *File) keyCandidates(named bool) (all []*Ambiguity) {
 	key := f.schema.find(roleKey)
-	for _, named := range [...]bool{true, false} {
-		for _, c := range f.schema.columns {
-			if named != (c.hint == hintKey) || !named && !violated || !f.mayBeKey(c) ||
-				len(all) == maxCandidates {
-				continue
-			}
-			flags, fields := c.as("key"), c.assignment("key")
-			if key != nil {
-				if flags += " " + key.as("key"); !key.explicit {
-					fields += "," + key.assignment("key")
-				}
-			}
-			a := &Ambiguity{options: Options{Fields: fields}}
-			if f.ops != nil { // The key may come from a path, which no --field can join to a column.
-				a = each("", func(op *operation) {
-					op.invoke.Key, op.done.Key = op.invoke.Key+"\x00"+events.Unquoted(op.row.in(c)), ""
-				})
-			}
-			a.Question = fmt.Sprintf("whether %v is part of the key: pass %s if it is, or else %s", c,
-				flags, c.as(""))
-			a.Speculative, all = !named, append(all, a)
+	for _, c := range f.schema.columns {
+		if named != (c.hint == hintKey) || !f.mayBeKey(c) || len(all) == maxCandidates {
+			continue
 		}
+		flags, fields := c.as("key"), c.assignment("key")
+		if key != nil {
+			if flags += " " + key.as("key"); !key.explicit {
+				fields += "," + key.assignment("key")
+			}
+		}
+		a := &Ambiguity{options: Options{Fields: fields}}
+		if f.ops != nil { // The key may come from a path, which no --field can join to a column.
+			a = each("", func(op *operation) {
+				op.invoke.Key, op.done.Key = op.invoke.Key+"\x00"+events.Unquoted(op.row.in(c)), ""
+			})
+		}
+		a.Question = fmt.Sprintf("whether %v is part of the key: pass %s if it is, or else %s", c,
+			flags, c.as(""))
+		all = append(all, a)
 	}
 	return all
 }

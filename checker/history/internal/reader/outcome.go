@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"bytes"
 	"encoding/json"
 	"regexp"
 	"strconv"
@@ -143,6 +144,8 @@ func (r *row) outcomeIn(c cell, f string) (outcome, bool) {
 	case c.role == roleSwapped && f != "cas", c.role == roleFound,
 		c.role == roleOK && f != "cas" && r.get(roleFound) != nil && !c.explicit: // It is for a cas.
 		return 0, false
+	case c.hasHTTP && !isBlank(c.value) && len(bytes.Trim(c.value, `"0`)) == 0: // As curl's 000.
+		return indeterminate, true
 	case c.role == roleTimeout && string(c.value) == "1" && !c.explicit: // A flag, or one second?
 		return unrecognized, true
 	case c.role == roleOK && c.explicit && f == "cas" && outcomeOfFlag(c.value) == denied:
@@ -212,10 +215,9 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		case !relevant, certain && (o == unrecognized || o == denied && (isRead(f) || isQuery(f))):
 			continue
 		case o == unrecognized:
-			return 0, r.errorf("field %v is %s, which does not say how a %s ended: want ok, fail, "+
-				"timeout or an HTTP status; pass %s if it names an error, or %s to ignore it", c.column,
-				shown(c.value), shown(f),
-				c.as("error"), c.as(""))
+			return 0, r.errorf("field %v is %s, which does not say how the %s ended: write true, false, "+
+				"ok, fail, timeout or an HTTP status other than 3xx; or pass %s if it names an error, or %s "+
+				"if the field is no outcome", c.column, shown(c.value), shown(f), c.as("error"), c.as(""))
 		}
 		if o.eventType(f) == events.Info && stated != events.Fail && !answered {
 			o = c.noteIndeterminate(f, o)

@@ -102,7 +102,7 @@ func TestWordThatIsNotKnownIsNamed(t *testing.T) {
 		`"code":301`: `"code" is 301`, `"ok":"perhaps"`: `"ok" is "perhaps"`,
 		`"timeout":1`: `"timeout" is 1`,
 	} {
-		want := "line 1: field " + word + ", which does not say how a write ended"
+		want := "line 1: field " + word + ", which does not say how the write ended"
 		require.Contains(t, endOf(t, "write", fields), want, fields)
 	}
 }

@@ -58,6 +58,7 @@ func (p *parser) records() (ops []operation, err error) {
 		}
 	}
 	p.file.rounding, p.file.bareDurations = p.clock.rounding(), p.clock.bareDurations
+	p.file.timeDigit = p.clock.timeDigit
 	successive(ops, func(op, next *operation) {
 		if op.timing == exact && op.end != never && op.end.compare(next.start) > 0 {
 			p.file.overlaps++
@@ -83,6 +84,9 @@ func (p *parser) record(r *row, op *operation) (err error) {
 		if e.Key, err = pathKey(r, path, e.F); err != nil {
 			return err
 		}
+	}
+	if old := r.find(roleOld); e.F == "write" && !isBlank(old.value) && old.explicit {
+		e.F = "cas" // As HTTP and DynamoDB spell it.
 	}
 	op.row, op.done, op.anonymous = r, *e, events.IsNull(r.get(roleProcess))
 	if op.status = r.status(); isWrite(e.F) {

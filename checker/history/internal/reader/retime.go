@@ -152,6 +152,25 @@ func (f *File) programOrder(violated bool) *Ambiguity {
 	}}
 }
 
+// wholeSeconds is for dates without fractions, as web servers write by default. If most operations
+// share their second with the one before on their key, a pass has checked next to nothing.
+func (f *File) wholeSeconds() *Ambiguity {
+	const year2001 = 1e18
+	latest, shared := map[string]int64{}, 0 // By key: the second of its latest operation.
+	for _, op := range byStart(f.ops) {
+		if second := op.start.ns / 1e9; op.start.ns > year2001 && latest[op.invoke.Key] == second {
+			shared++
+		} else {
+			latest[op.invoke.Key] = second
+		}
+	}
+	if f.timeDigit < 1e9 || 2*shared <= len(f.ops) {
+		return nil
+	}
+	return &Ambiguity{Question: "the order within each second, as the times are whole seconds: " +
+		"record finer times"}
+}
+
 // rounded lets operations end as late as the rounding of start and duration allows, but before
 // their client's next operation.
 func (f *File) rounded() *Ambiguity {

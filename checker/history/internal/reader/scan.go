@@ -57,6 +57,7 @@ type File struct {
 	anonymous     bool       // Some operations do not name their client.
 	sawValue      bool       // Some read returned more than null.
 	bareDurations bool       // Some duration has no unit.
+	timeDigit     float64    // The finest last digit of a time, in nanoseconds.
 	rounding      int64      // How much later than start plus duration an operation may have ended.
 	writes        int        // How many writes were invoked.
 	overlaps      int        // How many operations ended after their client began the next.

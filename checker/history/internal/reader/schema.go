@@ -21,14 +21,16 @@ type column struct {
 	parent   *column
 	children map[string]*column
 
-	role     role
-	lostRole role  // The role that it had until another column outranked it.
-	unit     int64 // Of a time, in nanoseconds; 0 if its name does not say.
-	rank     int   // Of two columns with one role in one row, the higher rank keeps the role.
-	explicit bool  // --field gave it its role, or none.
-	isStatus bool  // A result that says how a read ended, and not what it returned.
-	definite bool  // Its cells have their definiteOutcome.
-	hint     hint  // What its name suggests if it has no role.
+	role      role
+	lostRole  role  // The role that it had until another column outranked it.
+	unit      int64 // Of a time, in nanoseconds; 0 if its name does not say.
+	rank      int   // Of two columns with one role in one row, the higher rank keeps the role.
+	explicit  bool  // --field gave it its role, or none.
+	isStatus  bool  // A result that says how a read ended, and not what it returned.
+	displaced bool  // A result beside the one that --field names. It can only be a status.
+	hasHTTP   bool  // Some cell is an HTTP status of success, so 0 stands for no response.
+	definite  bool  // Its cells have their definiteOutcome.
+	hint      hint  // What its name suggests if it has no role.
 
 	usage
 	keyEvidence
@@ -144,7 +146,9 @@ func (s *schema) column(parent *column, name string) *column {
 		c.role, c.unit, c.explicit = s.explicit[i].role, s.explicit[i].unit, true
 	} else if s.inferRole(c, name); c.role.isData() {
 		if slices.ContainsFunc(s.explicit, func(a assignment) bool { return a.role == c.role }) {
-			c.role, c.explicit = roleNone, true // The user has given its role to another column.
+			if c.displaced = c.role == roleResult; !c.displaced {
+				c.role, c.explicit = roleNone, true // The user has given its role to another column.
+			}
 		}
 	}
 	if c.role != roleInput && c.role != roleOutput && slices.ContainsFunc(s.explicit, inside) {

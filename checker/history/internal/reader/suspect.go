@@ -157,6 +157,8 @@ func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	ifSo, ifNot := `add a "status"`, c.as("")
 	if c.role != roleNone {
 		ifNot = c.as(c.role.String())
+	} else if c.hint == hintOK && op.invoke.F == "cas" { // As ok, false would not be checked.
+		ifSo = "pass " + c.as("swapped")
 	} else if role := hintedRoles[c.hint]; role != roleNone {
 		ifSo = "pass " + c.as(role.String())
 	}
@@ -196,18 +198,36 @@ func (f *File) expiry() *Ambiguity {
 // resultElsewhere is for an unused column that is filled only for reads. It may be their result if
 // they all returned null, or if it holds nothing but values that were written.
 func (f *File) resultElsewhere() *Ambiguity {
-	allNull, written := !f.sawValue, sync.OnceValue(f.written)
-	fits := map[*column]bool{}
+	written := sync.OnceValue(f.written)
+	return f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
+		counts = c.isUnused() && !isBlank(c.value)
+		return counts, counts && isRead(op.invoke.F) && (!f.sawValue || written()[string(c.value)])
+	}).ask("is what the reads returned", "result", "", "result")
+}
+
+// conditionalWrites is for a column such as expected or if_match, in which writes have nothing but
+// values that were written. They may be compare-and-swaps, and as writes a lost update would pass.
+func (f *File) conditionalWrites() *Ambiguity {
+	written := sync.OnceValue(f.written)
+	return f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
+		counts = (c.role == roleOld && !c.explicit || c.isUnused() && c.hint == hintCondition) &&
+			op.invoke.F == "write" && !events.IsZero(c.value)
+		return counts, counts && written()[string(c.value)]
+	}).ask("is the value that a write expected", "old", "", "old")
+}
+
+// columnWhere returns the first column with cells that count and that all fit, or nil.
+func (f *File) columnWhere(test func(*operation, cell) (counts, fits bool)) *column {
+	misfit := map[*column]bool{}
 	for i := range f.ops {
 		for _, c := range f.ops[i].row.cells {
-			if fit, seen := fits[c.column]; (fit || !seen) && c.isUnused() && !events.IsNull(c.value) {
-				fits[c.column] = isRead(f.ops[i].invoke.F) && (allNull || written()[string(c.value)])
+			if counts, fits := test(&f.ops[i], c); counts {
+				misfit[c.column] = misfit[c.column] || !fits
 			}
 		}
 	}
-	c := firstOf(f.schema.columns, func(c *column) bool { return fits[c] })
-	if c == nil {
-		return nil
-	}
-	return c.ask("is what the reads returned", "result", "", "result")
+	return firstOf(f.schema.columns, func(c *column) bool {
+		bad, counts := misfit[c]
+		return counts && !bad
+	})
 }
