@@ -96,10 +96,14 @@ func TestRolesOfColumns(t *testing.T) {
 			`{"op":"get","value":"","body":"1","start":3,"end":4}`
 		grpc = "op,key,value,start,end,grpc.code put,a,0,0,0,OK put,a,1,1,2,OK put,a,2,3,4,Internal " +
 			"get,a,1,5,6,OK"
-		missed  = header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,,5,6,"
-		refused = header + "end,code 1,put,a,1,2,200 1,put,b,3,4,412 2,get,"
-		short   = header + "latency 1,put,1,100,0.005 1,put,2,110,0.055 2,get,1,120,0.004"
-		wrapped = `{"op":"put","value":1,"start":1,"end":2} ` +
+		gotNull = `{"op":"put","value":1,"start":1,"end":2} ` +
+			`{"op":"get","value":1,"got":1,"start":3,"end":4} ` +
+			`{"op":"get","value":1,"got":null,"start":5,"end":6}`
+		gotFailed = "op,value,got,start,end,result put,1,,1,2,ok put,2,,3,4,fail get,1,"
+		missed    = header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,,5,6,"
+		refused   = header + "end,code 1,put,a,1,2,200 1,put,b,3,4,412 2,get,"
+		short     = header + "latency 1,put,1,100,0.005 1,put,2,110,0.055 2,get,1,120,0.004"
+		wrapped   = `{"op":"put","value":1,"start":1,"end":2} ` +
 			`{"op":"get","result":{"value":1},"start":3,"end":4}`
 		besideFound = header + "end,ok,found 1,put,1,1,2,true,false 1,put,2,3,4,false,false " +
 			"2,get,1,5,6,true,true"
@@ -115,7 +119,9 @@ func TestRolesOfColumns(t *testing.T) {
 		{german, "op=was,key=was", "^refused.*twice"},
 
 		// If a response_time is the end, the only other time is the start.
-		{stamped + "1,105,106", "", "^Unknown.*--field end=response_time"},
+		{stamped + "1,105,106", "", "^Unknown.*--field end=response_time --field start=time"},
+		{stamped + "1,105,106", "end=response_time,start=time", "^Illegal"},
+		{header + "response_time 1,put,1,1,50ms 2,get,1,20,60ms", "start_ms=start", "^Ok"},
 		{stamped + "2,105,106", "", "^Ok"},
 
 		// A write with a condition is a compare-and-swap, but a sender is no condition.
@@ -137,6 +143,17 @@ func TestRolesOfColumns(t *testing.T) {
 		// A result that has lost its role to another column is still a status.
 		{beside + "1,5,6,ok", "result=saw", "(?s)^Ok.*result as status"},
 		{beside + "1,5,6,ok", "", "^Unknown.*--field result=saw"},
+		{beside + "1,5,6,ok", "saw=-", "^Illegal"},
+		{gotNull, "", "^Unknown.*--field result=got"},
+		{gotNull, "result=got", "^Illegal"},
+		{gotFailed + "2,5,6,ok", "", "^Unknown.*--field result=got"},
+		{gotFailed + "2,5,6,ok", "result=got", "^Illegal"},
+		{gotFailed + "1,5,6,ok", "", "^Ok"},
+		{"op,value,result,attempt,start,end put,1,,,1,2 get,,1,1,3,4 get,,1,,5,6", "", "^Ok"},
+
+		// A second reading keeps the roles that were passed.
+		{"was,value,start,end,if_match put,a,1,2, put,b,3,4,a get,b,5,6,", "op=was", "^Ok"},
+
 		{nginx, "", "^Unknown.*--field result=body"},
 		{grpc, "", "^Unknown.*--field status=grpc.code"},
 
@@ -658,6 +675,21 @@ func TestReadAgainKeepsTheFields(t *testing.T) {
 }
 
 // A long stream cannot be read again, so a doubt about one of its columns stands.
+func TestAbortedStepsOfASessionAreSeparateTransactions(t *testing.T) {
+	text := "w(1,1,0,-1)\nw(1,2,0,-1)\nw(1,3,0,1)\nr(1,3,1,2)\n"
+	require.Contains(t, textReport(t, text, ReadOptions{}), "(2 ok, 2 failed, 0 open)")
+}
+
+func TestDoubtAboutAViolationInALongStreamIsUnknown(t *testing.T) {
+	text := lines(`"process":0,"type":"invoke","f":"write","value":1`,
+		`"process":0,"type":"ok","errmsg":"reset"`, `"process":1,"type":"invoke","f":"write","value":2`,
+		`"process":1,"type":"ok"`, `"process":1,"type":"invoke","f":"read"`,
+		`"process":1,"type":"ok","value":null`)
+	require.Regexp(t, "^Illegal", textReport(t, text, ReadOptions{}))
+	text += strings.Repeat(" ", 17<<20)
+	require.Regexp(t, "^Unknown.*--field errmsg=-", textReport(t, text, ReadOptions{}))
+}
+
 func TestDoubtAboutALongStreamIsUnknown(t *testing.T) {
 	text := lines(`"process":0,"type":"invoke","f":"write","value":1`,
 		`"process":0,"type":"ok","error":"retried"`, `"process":1,"type":"invoke","f":"read"`,

@@ -14,7 +14,8 @@ func (g *graph) refute(l Level) (*proof, []int32) {
 	order, waits := g.sort(l)
 	var late []int32
 	if !slices.ContainsFunc(waits, func(n int32) bool { return n > 0 }) {
-		if waits = nil; l == StrictSerializable {
+		waits = nil
+		if l == StrictSerializable {
 			late = g.late(order)
 		}
 		if len(late) == 0 {
@@ -26,28 +27,29 @@ func (g *graph) refute(l Level) (*proof, []int32) {
 	return &proof{g: &now, level: l, waits: waits, late: late}, nil
 }
 
-// orderLoose decides whether the loose versions can be put in an order that keeps the level:
+// orderLoose decides whether the loose versions can be put in an order that keeps the level. It is
+// DPLL with guesses as literals, and cycles as conflict clauses:
 //
 //  1. It guesses an order. If that has no cycle, the level holds.
 //  2. On a cycle, at least one guess is wrong. If there was only one, its opposite is known from
 //     then on.
 //  3. Else it tries the opposite of each in turn: first greedily, and then exhaustively.
 func (g *graph) orderLoose(l Level, steps *int) (mc.Verdict, *proof) {
-	verdict, bad, doubts := g.propagate(l, steps)
-	if doubts == nil {
+	verdict, bad, conflicts := g.propagate(l, steps)
+	if conflicts == nil {
 		return verdict, bad
 	}
-	known := len(g.trail)
-	if len(doubts) > 1 && g.greedy(l, doubts, steps) {
+	known, spare := len(g.trail), *steps // The greedy search takes nothing from the exhaustive one.
+	if len(conflicts) > 1 && g.greedy(l, conflicts, &spare) {
 		return mc.Holds, nil
 	}
 	g.backtrack(known) // Its guesses would refute a legal history (mutant history-greedy-kept).
-	return g.branch(l, doubts, steps)
+	return g.branch(l, conflicts, steps)
 }
 
 // propagate does the first two steps until they teach nothing. If there is no verdict then, and the
 // budget is not used up, it returns the guesses of each of some cycles.
-func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, doubts [][]guess) {
+func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, conflicts [][]guess) {
 	for {
 		bad, order := g.refute(l)
 		if bad != nil {
@@ -63,13 +65,13 @@ func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, doubts [
 		}
 		learned := l == StrictSerializable && g.learnTimes(full)
 		s := wrong.search()
-		doubts = g.learn(s, full)
+		conflicts = g.learn(s, full)
 		*steps -= len(g.acts) + s.steps
 		if *steps < 0 {
 			return mc.Unknown, nil, nil
 		}
-		if doubts != nil && !learned {
-			return mc.Unknown, nil, doubts
+		if conflicts != nil && !learned {
+			return mc.Unknown, nil, conflicts
 		}
 	}
 }
@@ -77,32 +79,33 @@ func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, doubts [
 // greedy reports whether it found an order. Each pass reads the whole history, and a long one has
 // hundreds of unrelated cycles, so it opposes a guess of all of them at once. It never takes back
 // an earlier pass, so its failure proves nothing.
-func (g *graph) greedy(l Level, doubts [][]guess, steps *int) bool {
+func (g *graph) greedy(l Level, conflicts [][]guess, steps *int) bool {
 	verdict := mc.Unknown
-	for doubts != nil && g.opposeEach(l, doubts, steps) {
-		verdict, _, doubts = g.propagate(l, steps)
+	for conflicts != nil && g.opposeEach(l, conflicts, steps) {
+		verdict, _, conflicts = g.propagate(l, steps)
 	}
 	return verdict == mc.Holds
 }
 
 // opposeEach opposes the first guess of each cycle whose opposite is not refuted at once, and
 // reports whether each has one. It finds the refuted ones by bisection.
-func (g *graph) opposeEach(l Level, doubts [][]guess, steps *int) bool {
-	known, half := len(g.trail), len(doubts)/2
-	for _, doubt := range doubts {
-		g.oppose(doubt[0])
+func (g *graph) opposeEach(l Level, conflicts [][]guess, steps *int) bool {
+	known, half := len(g.trail), len(conflicts)/2
+	for _, conflict := range conflicts {
+		g.oppose(conflict[0])
 	}
 	if bad, _ := g.refute(l); bad == nil {
 		return true
 	}
 	g.backtrack(known)
-	switch *steps -= len(g.acts) / 2; {
+	*steps -= len(g.acts) / 2
+	switch {
 	case *steps < 0:
 		return false
 	case half > 0:
-		return g.opposeEach(l, doubts[:half], steps) && g.opposeEach(l, doubts[half:], steps)
+		return g.opposeEach(l, conflicts[:half], steps) && g.opposeEach(l, conflicts[half:], steps)
 	default:
-		return len(doubts[0]) > 1 && g.opposeEach(l, [][]guess{doubts[0][1:]}, steps)
+		return len(conflicts[0]) > 1 && g.opposeEach(l, [][]guess{conflicts[0][1:]}, steps)
 	}
 }
 
@@ -131,10 +134,10 @@ func (g *graph) oppose(wrong guess) { g.require(g.last(wrong.after), wrong.first
 
 // branch takes the cycle with the fewest guesses, and tries the opposite of each in turn. If that
 // leads nowhere, the guess is right, and branch keeps it while it tries the next one.
-func (g *graph) branch(l Level, doubts [][]guess, steps *int) (mc.Verdict, *proof) {
+func (g *graph) branch(l Level, conflicts [][]guess, steps *int) (mc.Verdict, *proof) {
 	var last *proof
-	doubt := slices.MinFunc(doubts, func(a, b []guess) int { return len(a) - len(b) })
-	for _, wrong := range doubt {
+	conflict := slices.MinFunc(conflicts, func(a, b []guess) int { return len(a) - len(b) })
+	for _, wrong := range conflict {
 		known := len(g.trail)
 		g.oppose(wrong)
 		verdict, bad, next := g.propagate(l, steps)
@@ -153,9 +156,9 @@ func (g *graph) branch(l Level, doubts [][]guess, steps *int) (mc.Verdict, *proo
 
 // learn looks at small cycles of a guessed order. It notes the opposite of each guess that is the
 // only one on its cycle. If there is none, it returns the guesses of each cycle.
-func (g *graph) learn(s *search, full *ordered) (doubts [][]guess) {
+func (g *graph) learn(s *search, full *ordered) (conflicts [][]guess) {
 	wrong := 0
-	for radius := 2; wrong == 0 && doubts == nil && radius < 4*len(s.found); radius *= 2 {
+	for radius := 2; wrong == 0 && conflicts == nil && radius < 4*len(s.found); radius *= 2 {
 		seen := make([]bool, len(s.g.h.Txns))
 		for _, end := range s.ends {
 			if seen[end>>1] {
@@ -175,12 +178,12 @@ func (g *graph) learn(s *search, full *ordered) (doubts [][]guess) {
 					wrong++
 				}
 			case len(guesses) > 1:
-				doubts = append(doubts, guesses)
+				conflicts = append(conflicts, guesses)
 			}
 		}
 	}
 	if wrong == 0 {
-		return doubts
+		return conflicts
 	}
 	return nil
 }

@@ -117,8 +117,8 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 	return all
 }
 
-// replays returns the readings of the file that could overturn a violation, or else a pass.
-func (s *Source) replays(violated bool) (all []alternative) {
+// loadFileReadings returns the readings of the file that could overturn a violation or a pass.
+func (s *Source) loadFileReadings(violated bool) (all []alternative) {
 	o := s.options
 	o.Model = s.Model
 	for _, a := range s.file.Ambiguities(violated, s.Model.txns()) {

@@ -41,17 +41,15 @@ func (f *File) Replay(a *Ambiguity, to Sink) error {
 	}
 }
 
-// ask returns the reading in which a column has the role other. Its question names the role to pass
-// if the answer is yes, and if it is no. Without a column there is nothing to ask.
-func (c *column) ask(whether, ifSo, ifNot, other string) *Ambiguity {
-	if c == nil {
-		return nil
-	}
-	return &Ambiguity{
-		Question: fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo),
-			c.as(ifNot)),
-		options: Options{Fields: c.assignment(other)},
-	}
+// question asks whether something is true of a column, and names the role to pass for each answer.
+func (c *column) question(whether, ifSo, ifNot string) string {
+	return fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo), c.as(ifNot))
+}
+
+// rereadAs returns the reading in which a column has another role, or none if role is empty. Prefer
+// a change where operations are held: it cannot fail, and it needs no text.
+func (c *column) rereadAs(role, question string) *Ambiguity {
+	return &Ambiguity{Question: question, options: Options{Fields: c.assignment(role)}}
 }
 
 // each returns a reading that changes one operation at a time.
@@ -78,16 +76,20 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 	add := func(speculative bool, readings ...*Ambiguity) {
 		for _, a := range readings {
 			if a != nil {
-				a.Speculative, all = speculative, append(all, a)
+				own := *a // Two checks of one history may run at once.
+				own.Speculative = speculative
+				all = append(all, &own)
 			}
 		}
 	}
 	for _, c := range f.schema.columns {
-		if add(violated && !f.text.dropped, f.doubtAbout(c, violated)); !violated {
+		add(violated && !f.text.dropped, f.doubtAbout(c, violated))
+		if !violated {
 			add(false, c.unclear)
 		}
 	}
-	if all = all[:min(len(all), maxCandidates)]; !txns {
+	all = all[:min(len(all), maxCandidates)]
+	if !txns {
 		all = append(all, f.keyCandidates(true)...)
 	}
 	add(false, f.otherTimes(violated), f.programOrder(violated))
@@ -122,11 +124,10 @@ func (f *File) wrappedResults() *Ambiguity {
 		return nil
 	}
 	c := op.row.find(roleResult)
-	return &Ambiguity{Question: c.ask("has objects that only wrap what was read", "output", "result",
-		"").Question}
+	return &Ambiguity{Question: c.question("only wraps what was read", "output", "result")}
 }
 
-// together returns the reading in which several apply at once.
+// together returns the reading in which several apply at once. Each must have a change.
 func together(all []*Ambiguity) *Ambiguity {
 	var questions []string
 	for _, r := range all {
@@ -147,4 +148,27 @@ func (f *File) first(is func(*operation) bool) *operation {
 		}
 	}
 	return nil
+}
+
+// The text for a second reading is bounded. A row that is held costs more than its share.
+const (
+	maxRescanBytes    = 16 << 20
+	rescanBytesPerRow = 512
+)
+
+// A recording keeps what is written to it, unless that is too much.
+type recording struct {
+	chunks  [][]byte
+	size    int // Less the shares of the rows that are held.
+	dropped bool
+}
+
+func (r *recording) Write(p []byte) (int, error) {
+	r.size += len(p)
+	if r.dropped = r.dropped || r.size > maxRescanBytes; r.dropped {
+		r.chunks = nil
+	} else {
+		r.chunks = append(r.chunks, bytes.Clone(p))
+	}
+	return len(p), nil
 }

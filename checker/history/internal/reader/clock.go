@@ -128,7 +128,7 @@ func (c *clock) sameUnit(r *row, cell cell, number float64) error {
 	for c.latest = number; small > 1e9 && large > 2*small && cell.unit == 0; {
 		if large /= 1000; math.Abs(large-small) < small/100 {
 			return r.errorf("the time %s is in another unit than the one before: give all in one",
-				shown(cell.value))
+				clip(cell.value))
 		}
 	}
 	return nil
@@ -149,7 +149,7 @@ func (c *clock) interval(r *row, op *operation) (err error) {
 	}
 	if events.IsNull(known.value) {
 		return r.errorf(`missing field "start" or "end": say when this %s ran, or pass `+
-			`--field start=COLUMN,end=COLUMN`, shown(op.invoke.F))
+			`--field start=COLUMN,end=COLUMN`, clip(op.invoke.F))
 	}
 	if op.start, err = c.read(r, known); err != nil {
 		return err

@@ -89,7 +89,7 @@ func (f *File) spellings() *Ambiguity {
 		return nil
 	}
 	return each(fmt.Sprintf("whether %s and %s are the same value: write each value in one way",
-		shown(odd), shown(plain)),
+		clip(odd), clip(plain)),
 		func(op *operation) {
 			op.invoke.Value = canonicalSpelling(op.invoke.Value)
 			op.done.Value = canonicalSpelling(op.done.Value)

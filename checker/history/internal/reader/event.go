@@ -202,7 +202,7 @@ func (r *row) eventType() (events.EventType, error) {
 	if status := r.find(roleStatus); c.value == nil && isText(status.value) {
 		c = status
 	}
-	switch t := eventTypes.in(c.value); {
+	switch t := eventTypes.ofJSON(c.value); {
 	case t != 0:
 		return t, nil
 	case events.IsNull(c.value):
@@ -296,7 +296,7 @@ func (p *parser) process(r *row, raw json.RawMessage, t events.EventType) (int, 
 		return int(number), nil
 	case err == nil:
 		return 0, r.errorf("process %s is no integer from 0 to %d: number your clients from 0",
-			shown(text), math.MaxInt32)
+			clip(text), math.MaxInt32)
 	case !isText(raw):
 		return 0, r.errorf(`field "process" cannot be %s: number your clients from 0`, kindOf(raw))
 	case text == "nemesis" || t == events.Info:

@@ -151,7 +151,7 @@ func (s *schema) inferFromValues(rows []row) error {
 			if c.role != roleType {
 				continue
 			}
-			if eventTypes.in(c.value) == events.Invoke {
+			if eventTypes.ofJSON(c.value) == events.Invoke {
 				return rows[i].errorf(mixedForms)
 			}
 			hasOutcome[c.column] = hasOutcome[c.column] || c.value[0] == '"' && isOutcome(c.value)

@@ -158,8 +158,8 @@ func (p *parser) syntaxError(edn bool, err error) error {
 	return p.errorf("not JSON: %v", err)
 }
 
-// shown returns the beginning of a name or a value, for a message.
-func shown[T ~string | ~[]byte](text T) string {
+// clip returns the beginning of a name or a value, for a message.
+func clip[T ~string | ~[]byte](text T) string {
 	return events.Clip(string(text), events.ShortText)
 }
 
@@ -173,9 +173,9 @@ func kindOf(raw json.RawMessage) string {
 	case raw[0] == '{':
 		return "an object"
 	case strings.Contains("tfn", string(raw[:1])):
-		return shown(raw)
+		return clip(raw)
 	default:
-		return "the number " + shown(raw)
+		return "the number " + clip(raw)
 	}
 }
 

@@ -217,7 +217,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		case o == unrecognized:
 			return 0, r.errorf("field %v is %s, which does not say how the %s ended: write true, false, "+
 				"ok, fail, timeout or an HTTP status other than 3xx; or pass %s if it names an error, or %s "+
-				"if the field is no outcome", c.column, shown(c.value), shown(f), c.as("error"), c.as(""))
+				"if the field is no outcome", c.column, clip(c.value), clip(f), c.as("error"), c.as(""))
 		}
 		if o.eventType(f) == events.Info && stated != events.Fail && !answered {
 			o = c.noteIndeterminate(f, o)
@@ -242,7 +242,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 	}
 	if worst.eventType(f) == events.Info {
 		if cause.lost++; cause.lost == 1 {
-			cause.sample = shown(cause.value)
+			cause.sample = clip(cause.value)
 		}
 		if isWrite(f) && !timedOut {
 			cause.lostWrites++

@@ -18,13 +18,13 @@ func isRecord(r *row) bool {
 	ends := has(roleEnd) || has(roleDuration)
 	typed := slices.ContainsFunc(r.cells, func(c cell) bool { return c.role == roleType })
 	switch {
-	case eventTypes.in(r.get(roleType)) == events.Invoke:
+	case eventTypes.ofJSON(r.get(roleType)) == events.Invoke:
 		return false
 	case has(roleStart):
 		return !typed || ends || has(roleInput)
 	default: // A status that is no event type marks a line of an access log.
 		return !typed && (ends || has(roleTime) && slices.ContainsFunc(r.cells, func(c cell) bool {
-			return (c.role == roleStatus || c.role == roleOK) && eventTypes.in(c.value) == 0
+			return (c.role == roleStatus || c.role == roleOK) && eventTypes.ofJSON(c.value) == 0
 		}))
 	}
 }
@@ -159,7 +159,7 @@ func (r *row) returned(f string, o outcome, value json.RawMessage) (json.RawMess
 		case !c.isResult() || c.isStatus:
 		case !json.Valid(c.value):
 			return nil, r.errorf("field %v: not JSON", c.column)
-		case events.IsNull(result.value):
+		case events.IsNull(result.value), c.explicit && isRead(f): // Also if it is null: data is lost.
 			result = c
 		case !events.IsNull(c.value) && !events.SameJSON(result.value, c.value):
 			if c.explicit || c.parent.role == roleOutput && result.role == roleValue {

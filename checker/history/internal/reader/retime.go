@@ -40,15 +40,24 @@ func (f *File) otherDuration(violated bool) *Ambiguity {
 		f.first(func(op *operation) bool { return op.lasts() && op.length() < op.start.ns }) != nil {
 		return f.otherUnit(c.column, violated)
 	}
-	role, fields := "end", c.assignment("end")
+	role, flags := "end", c.as("end")
 	if op.row.get(roleEnd) != nil {
-		role, fields = "start", c.assignment("start")
+		role, flags = "start", c.as("start")
 	} else if op.timing == startOrEnd {
-		fields += "," + op.row.find(roleTime).assignment("start")
+		flags += " " + op.row.find(roleTime).as("start")
 	}
-	question := fmt.Sprintf("whether %v is a duration or the %s of an operation: pass %s or %s",
-		c.column, role, c.as("duration"), c.as(role))
-	return &Ambiguity{Question: question, options: Options{Fields: fields}}
+	return each(fmt.Sprintf("whether %v is a duration or the %s of an operation: pass %s or %s",
+		c.column, role, c.as("duration"), flags), func(op *operation) {
+		op.timing = exact
+		switch {
+		case !op.lasts():
+			op.markIndeterminate()
+		case role == "end":
+			op.end = instant{ns: op.length()}
+		default:
+			op.start = instant{ns: min(op.length(), op.end.ns)}
+		}
+	})
 }
 
 // otherUnit is for a duration that names no unit. A pass is in doubt if operations overlap that

@@ -129,7 +129,7 @@ func roleOf(name string) (r role, unit int64) {
 
 // operationName returns the name that the models have for an operation.
 func operationName(value []byte) string {
-	if i := operations.in(value); i > 0 {
+	if i := operations.ofJSON(value); i > 0 {
 		return firstWord(operationNames[i])
 	}
 	return strings.TrimPrefix(events.Unquoted(value), ":")
@@ -165,8 +165,8 @@ func newVocabulary[T ~uint8 | ~int](lists ...string) vocabulary[T] {
 // of returns the entry for a word in any spelling, or 0.
 func (v vocabulary[T]) of(word string) T { return v[normalize(word)] }
 
-// in is of for a JSON value. The usual spelling, which most rows have, costs no copy.
-func (v vocabulary[T]) in(value []byte) T {
+// ofJSON returns the entry for a JSON value. The usual spelling, as in most rows, costs no copy.
+func (v vocabulary[T]) ofJSON(value []byte) T {
 	if entry, usual := v[string(bytes.Trim(value, `":`))]; usual {
 		return entry
 	}

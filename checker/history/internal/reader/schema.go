@@ -181,7 +181,7 @@ func (s *schema) describe(form Form) string {
 	var used, unused []string
 	standard := form != FormRecords && len(s.explicit) == 0
 	for _, c := range s.columns {
-		name, role := shown(c.name), c.role
+		name, role := clip(c.name), c.role
 		if c.isStatus {
 			role = roleStatus
 		} else if role == roleOutput {

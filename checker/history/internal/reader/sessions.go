@@ -25,6 +25,9 @@ type sessions struct {
 	at    [2]int64 // The session and the transaction of the next step, where lines divide them.
 }
 
+// abortedTxn is the number of every aborted transaction.
+const abortedTxn = -1
+
 // A sessionStep reads or writes a value.
 type sessionStep struct {
 	line                     int
@@ -56,7 +59,9 @@ func (p *parser) sessionLine(text []byte) (bool, error) {
 			return false, nil //nolint:nilerr // It is another line.
 		}
 	}
-	s.steps = append(s.steps, sessionStep{p.in.line, words[0] == "w", n[0], n[1], n[2], n[3]})
+	s.steps = append(s.steps, sessionStep{
+		line: p.in.line, write: words[0] == "w", key: n[0], value: n[1], session: n[2], txn: n[3],
+	})
 	return true, p.begin(FormSessions)
 }
 
@@ -68,7 +73,7 @@ func (s *sessions) operations() (all []operation) {
 	index, zeroKeys := map[[2]int64]int{}, map[int64]bool{} // zeroKeys: those to which 0 was written.
 	for _, step := range s.steps {
 		id := [2]int64{step.session, step.txn}
-		if _, known := index[id]; !known || step.txn == -1 { // Each aborted step stands for itself.
+		if _, known := index[id]; !known || step.txn == abortedTxn { // Such a step stands alone.
 			index[id], txns = len(txns), append(txns, nil)
 		}
 		txns[index[id]] = append(txns[index[id]], step)
@@ -78,7 +83,7 @@ func (s *sessions) operations() (all []operation) {
 	for i, steps := range txns {
 		var text events.TxnText
 		txn, outcome := steps[0], events.Fail
-		if key := fmt.Sprint("session ", txn.session); txn.txn != -1 {
+		if key := fmt.Sprint("session ", txn.session); txn.txn != abortedTxn {
 			text.Add("r", key, nil, before[txn.session])
 			text.Add("w", key, i, i)
 			before[txn.session], outcome = i, events.OK

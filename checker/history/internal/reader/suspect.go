@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -199,21 +200,33 @@ func (f *File) expiry() *Ambiguity {
 // they all returned null, or if it holds nothing but values that were written.
 func (f *File) resultElsewhere() *Ambiguity {
 	written := sync.OnceValue(f.written)
-	return f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
+	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
 		counts = c.isUnused() && !isBlank(c.value)
 		return counts, counts && isRead(op.invoke.F) && (!f.sawValue || written()[string(c.value)])
-	}).ask("is what the reads returned", "result", "", "result")
+	})
+	if c == nil {
+		return nil
+	}
+	return each(c.question("is what the reads returned", "result", ""), func(op *operation) {
+		if value := op.row.in(c); isRead(op.invoke.F) && op.done.Type == events.OK && json.Valid(value) {
+			op.done.Value = value
+		}
+	})
 }
 
 // conditionalWrites is for a column such as expected or if_match, in which writes have nothing but
 // values that were written. They may be compare-and-swaps, and as writes a lost update would pass.
 func (f *File) conditionalWrites() *Ambiguity {
 	written := sync.OnceValue(f.written)
-	return f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
+	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
 		counts = (c.role == roleOld && !c.explicit || c.isUnused() && c.hint == hintCondition) &&
 			op.invoke.F == "write" && !events.IsZero(c.value)
 		return counts, counts && written()[string(c.value)]
-	}).ask("is the value that a write expected", "old", "", "old")
+	})
+	if c == nil {
+		return nil
+	}
+	return c.rereadAs("old", c.question("is the value that a write expected", "old", ""))
 }
 
 // columnWhere returns the first column with cells that count and that all fit, or nil.

@@ -127,21 +127,24 @@ func (f *File) emit(ops []operation, to Sink) error {
 	}
 	type point struct {
 		*events.Event
-		at               instant
-		process, returns int // returns is 1 for a completion.
+		at      instant
+		process int
+		rank    int // At equal times: 0 for an invocation, 1 for a completion.
 	}
 	points := make([]point, 0, 2*len(ops))
 	latest := map[int]point{} // By client: the end of its last operation.
 	for _, op := range byStart(ops) {
 		client, process := op.invoke.Process, op.invoke.Process
 		if before, known := latest[client]; known && !op.single {
-			if process = before.process; before.at.compare(op.start) >= 0 {
+			process = before.process
+			if before.at.compare(op.start) >= 0 {
 				highest++
 				process, f.original[highest] = highest, client
 			}
 		}
 		end := point{&op.done, op.end, process, 1}
-		if points = append(points, point{&op.invoke, op.start, process, 0}); op.end != never {
+		points = append(points, point{&op.invoke, op.start, process, 0})
+		if op.end != never {
 			points = append(points, end)
 		}
 		if !op.single {
@@ -149,7 +152,7 @@ func (f *File) emit(ops []operation, to Sink) error {
 		}
 	}
 	slices.SortStableFunc(points, func(a, b point) int {
-		return cmp.Or(a.at.compare(b.at), a.returns-b.returns)
+		return cmp.Or(a.at.compare(b.at), a.rank-b.rank)
 	})
 	var e events.Event
 	for _, p := range points {

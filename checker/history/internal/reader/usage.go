@@ -39,8 +39,8 @@ func (c cell) noteIndeterminate(f string, o outcome) outcome {
 		return definite
 	} else if definite != 0 && c.unclear == nil {
 		c.unclear = &Ambiguity{options: Options{definite: c.column}, Question: fmt.Sprintf(
-			"whether %s in %v means that a %s %s if so, or else pass %s", shown(c.value), c.column,
-			shown(f), definiteAdvice[definite], c.as(c.role.String()))}
+			"whether %s in %v means that a %s %s if so, or else pass %s", clip(c.value), c.column,
+			clip(f), definiteAdvice[definite], c.as(c.role.String()))}
 	}
 	return o
 }
@@ -56,20 +56,21 @@ func (f *File) doubtAbout(c *column, violated bool) *Ambiguity {
 	switch hinted := hintedRoles[c.hint].String(); {
 	case c.explicit:
 	case violated && c.deniesCAS && (c.deniesWrite || c.deniesRead || c.onWrites && c.rank <= 0):
-		return c.ask("is false only if the comparison of a cas failed", "swapped", "ok", "ok")
+		return c.rereadAs("ok",
+			c.question("is false only if the comparison of a cas failed", "swapped", "ok"))
 	case violated && c.affirms && c.ignored:
-		return c.ask("is only the answer of a cas", "swapped", "ok", "ok")
+		return c.rereadAs("ok", c.question("is only the answer of a cas", "swapped", "ok"))
 	case violated && c.erases:
-		return c.ask("overrules the value of a read", "found", "", "")
+		return c.rereadAs("", c.question("overrules the value of a read", "found", ""))
 	case violated && c.suspect:
-		return c.ask("says that an operation did not succeed", hinted, "", hinted)
+		return c.rereadAs(hinted, c.question("says that an operation did not succeed", hinted, ""))
 	case violated:
 	case c.deniesRead && !c.onWrites:
-		return c.ask("is false for a read that found nothing", "found", "ok", "found")
+		return c.rereadAs("found", c.question("is false for a read that found nothing", "found", "ok"))
 	case c.overrules:
-		return c.ask("overrules the type of an event", "error", "", "")
+		return c.rereadAs("", c.question("overrules the type of an event", "error", ""))
 	case c.lostWrites > 1 && c.lostWrites == f.writes:
-		return c.ask("is right that no write succeeded", c.role.String(), "", "")
+		return c.rereadAs("", c.question("is right that no write succeeded", c.role.String(), ""))
 	}
 	return nil
 }

@@ -101,26 +101,3 @@ func (w *window) failed() error {
 		return w.err
 	}
 }
-
-// The text for a second reading is bounded. A row that is held costs more than its share.
-const (
-	maxRescanBytes    = 16 << 20
-	rescanBytesPerRow = 512
-)
-
-// A recording keeps what is written to it, unless that is too much.
-type recording struct {
-	chunks  [][]byte
-	size    int // Less the shares of the rows that are held.
-	dropped bool
-}
-
-func (r *recording) Write(p []byte) (int, error) {
-	r.size += len(p)
-	if r.dropped = r.dropped || r.size > maxRescanBytes; r.dropped {
-		r.chunks = nil
-	} else {
-		r.chunks = append(r.chunks, bytes.Clone(p))
-	}
-	return len(p), nil
-}
