@@ -168,7 +168,7 @@ func (c *conn) write(b []byte) (n int, err error) {
 // stream has no message boundaries.
 func (c *conn) sendData(data []byte) {
 	w, from, to := c.host.w, c.host.Name, c.peer.host.Name
-	w.traceMessage(from, "sends %d bytes to %s", len(data), to)
+	w.trace(from, "sends %d bytes to %s", len(data), to)
 	if until := w.takeHold(from, to); until.After(c.last) {
 		c.last = until
 	}
@@ -269,7 +269,7 @@ func (c *conn) tear() {
 	c.inFlight = c.inFlight[:1]
 }
 
-// send puts a segment in flight. It arrives strictly after those before it. Nothing follows a reset.
+// send puts a segment in flight. It arrives strictly after earlier ones. Nothing follows a reset.
 func (c *conn) send(s segment) {
 	if c.rstSent {
 		return
@@ -313,7 +313,7 @@ func (c *conn) receive(s segment) {
 	switch {
 	case s.kind == rstSegment:
 		if !c.closed && !c.crashed {
-			w.traceMessage(c.host.Name, "receives a reset from %s", from)
+			w.trace(c.host.Name, "receives a reset from %s", from)
 		}
 		if !c.finReceived {
 			c.pendingErr = syscall.ECONNRESET
@@ -324,12 +324,14 @@ func (c *conn) receive(s segment) {
 	case s.kind == finSegment:
 		c.finReceived = true
 	case len(s.data) > 0:
-		w.traceMessage(c.host.Name, "receives %d bytes from %s", len(s.data), from)
+		w.trace(c.host.Name, "receives %d bytes from %s", len(s.data), from)
 		c.received = append(c.received, s.data...)
 	}
 }
 
-func (c *conn) SetDeadline(t time.Time) error      { return c.setDeadlines(t, &c.readBy, &c.writeBy) }
+func (c *conn) SetDeadline(t time.Time) error {
+	return c.setDeadlines(t, &c.readBy, &c.writeBy)
+}
 func (c *conn) SetReadDeadline(t time.Time) error  { return c.setDeadlines(t, &c.readBy) }
 func (c *conn) SetWriteDeadline(t time.Time) error { return c.setDeadlines(t, &c.writeBy) }
 

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -67,6 +68,9 @@ func (s *schema) resolve(r *row) error {
 		if c.role == roleNone {
 			continue
 		}
+		if code := bytes.Trim(c.value, `"`); c.role == roleStatus || c.role == roleError && c.explicit {
+			c.hasHTTP = c.hasHTTP || len(code) == 3 && code[0] == '2' && digits(code)
+		}
 		rival := holder[c.role]
 		switch used++; {
 		case used > maxUsedCells:
@@ -108,6 +112,8 @@ func dropRecordRoles(r *row) {
 	for _, c := range r.cells {
 		if !c.explicit && (c.role.isForRecords() || c.parent.parent != nil) {
 			c.role = roleNone
+		} else if c.displaced { // A stream cannot look ahead, so it only suggests a status.
+			c.role, c.hint = roleNone, hintStatus
 		}
 	}
 }
@@ -145,7 +151,7 @@ func (s *schema) inferFromValues(rows []row) error {
 			if c.role != roleType {
 				continue
 			}
-			if eventTypes.of(events.Unquoted(c.value)) == events.Invoke {
+			if eventTypes.ofJSON(c.value) == events.Invoke {
 				return rows[i].errorf(mixedForms)
 			}
 			hasOutcome[c.column] = hasOutcome[c.column] || c.value[0] == '"' && isOutcome(c.value)
@@ -168,6 +174,11 @@ func (s *schema) inferFromValues(rows []row) error {
 		}
 	}
 	inferResults(rows)
+	for _, c := range s.columns {
+		if c.displaced && !c.isStatus {
+			c.role, c.explicit = roleNone, true
+		}
+	}
 	return nil
 }
 
@@ -182,7 +193,7 @@ func inferResults(rows []row) {
 			if c.role != roleResult && c.role != roleOutput || c.explicit {
 				continue
 			}
-			f := operationName(events.Unquoted(r.get(roleF)))
+			f := r.operation()
 			returnsValue, said := isRead(f) || isQuery(f), isOutcome(c.value)
 			if !returnsValue && said || isRead(f) && !events.IsZero(r.get(roleValue)) || f == "txn" && said {
 				evidence[c.column] = true
@@ -201,7 +212,7 @@ func inferResults(rows []row) {
 	for c := range evidence {
 		c.isStatus = !returned[c][""] && !slices.ContainsFunc(rows, func(r row) bool {
 			value := r.get(roleValue)
-			return returned[c][string(value)] && !isRead(operationName(events.Unquoted(r.get(roleF))))
+			return returned[c][string(value)] && !isRead(r.operation())
 		})
 	}
 }

@@ -18,13 +18,13 @@ func isRecord(r *row) bool {
 	ends := has(roleEnd) || has(roleDuration)
 	typed := slices.ContainsFunc(r.cells, func(c cell) bool { return c.role == roleType })
 	switch {
-	case eventTypes.of(events.Unquoted(r.get(roleType))) == events.Invoke:
+	case eventTypes.ofJSON(r.get(roleType)) == events.Invoke:
 		return false
 	case has(roleStart):
 		return !typed || ends || has(roleInput)
 	default: // A status that is no event type marks a line of an access log.
 		return !typed && (ends || has(roleTime) && slices.ContainsFunc(r.cells, func(c cell) bool {
-			return (c.role == roleStatus || c.role == roleOK) && eventTypes.of(events.Unquoted(c.value)) == 0
+			return (c.role == roleStatus || c.role == roleOK) && eventTypes.ofJSON(c.value) == 0
 		}))
 	}
 }
@@ -58,6 +58,7 @@ func (p *parser) records() (ops []operation, err error) {
 		}
 	}
 	p.file.rounding, p.file.bareDurations = p.clock.rounding(), p.clock.bareDurations
+	p.file.timeDigit = p.clock.timeDigit
 	successive(ops, func(op, next *operation) {
 		if op.timing == exact && op.end != never && op.end.compare(next.start) > 0 {
 			p.file.overlaps++
@@ -83,6 +84,9 @@ func (p *parser) record(r *row, op *operation) (err error) {
 		if e.Key, err = pathKey(r, path, e.F); err != nil {
 			return err
 		}
+	}
+	if old := r.find(roleOld); e.F == "write" && !isBlank(old.value) && old.explicit {
+		e.F = "cas" // As HTTP and DynamoDB spell it.
 	}
 	op.row, op.done, op.anonymous = r, *e, events.IsNull(r.get(roleProcess))
 	if op.status = r.status(); isWrite(e.F) {
@@ -155,7 +159,7 @@ func (r *row) returned(f string, o outcome, value json.RawMessage) (json.RawMess
 		case !c.isResult() || c.isStatus:
 		case !json.Valid(c.value):
 			return nil, r.errorf("field %v: not JSON", c.column)
-		case events.IsNull(result.value):
+		case events.IsNull(result.value), c.explicit && isRead(f): // Also if it is null: data is lost.
 			result = c
 		case !events.IsNull(c.value) && !events.SameJSON(result.value, c.value):
 			if c.explicit || c.parent.role == roleOutput && result.role == roleValue {
@@ -190,7 +194,7 @@ func pathKey(r *row, c cell, f string) (string, error) {
 	}
 	segments := strings.Split(path, "/")
 	if hasQuery || slices.ContainsFunc(segments[:len(segments)-1], func(segment string) bool {
-		return operationName(segment) == f
+		return operationName(events.Marshal(segment)) == f
 	}) {
 		return "", r.errorf("field %v is %s, which has more than the key: add a field with only the "+
 			"key, or name one with --field key=COLUMN",

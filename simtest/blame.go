@@ -1,0 +1,58 @@
+package simtest
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+)
+
+var errExitZero = errors.New("exit status 0")
+
+// conclude completes the verdict with what the child could not report itself: a stall, its death,
+// or a failure in a cleanup.
+func (r *result) conclude(test string, stalled bool, exit error) {
+	testFailed := strings.Contains(r.output, "--- FAIL: "+test+" (")
+	switch {
+	case r.Rule == ruleTest:
+		r.Text = "the test itself failed:\n" + tail(r.output, 40)
+		r.isSuspect = r.failedIn.explains(r.Text)
+	case strings.HasPrefix(r.Rule, ruleErrorf):
+		r.isSuspect = r.failedIn.explains(r.Text) && !strings.HasPrefix(r.Text, "after the run")
+	case r.Rule != "":
+	case stalled:
+		r.Rule, r.Text, r.isSuspect = ruleStall, describeStall(r.output), r.failedIn.isReacting
+	case !r.hasVerdict:
+		r.Rule, r.Text = describeExit(r.output, exit)
+		r.isSuspect = r.failedIn.explains(r.Text) ||
+			r.failedIn.isShuttingDown && errors.Is(exit, errExitZero)
+	case handlerPanic.MatchString(r.output):
+		at := handlerPanic.FindStringIndex(r.output)
+		lines := strings.SplitAfterN(r.output[at[0]:], "\n", 16)
+		r.Rule, r.Text = "HTTP handlers do not panic", strings.Join(lines[:len(lines)-1], "")
+		r.isSuspect = r.failedIn.hasCrashed
+	case !r.isCleaned && strings.Contains(r.output, "from outside bubble"):
+		r.Rule, r.Text = ruleSetup, "a cleanup uses a channel or timer of the run, which has ended: "+
+			"release it with defer in the process or client that made it"
+	case !r.isCleaned, testFailed && strings.Contains(r.output, "\npanic: "):
+		_, r.Text = describeExit(r.output, exit)
+		r.Rule, r.Text = ruleCleanup, "a cleanup failed: "+r.Text
+	case testFailed:
+		r.Rule, r.Text = ruleCleanup, "the test failed in a cleanup:\n"+tail(r.output, 40)
+	}
+}
+
+var (
+	// handlerPanic matches the log of net/http, which recovers from the panic of a handler.
+	handlerPanic = regexp.MustCompile(`http2?: panic serving`)
+
+	shutdownError = regexp.MustCompile(`closed network connection|Server closed|context canceled`)
+	crashError    = regexp.MustCompile(shutdownError.String() + `|file already closed|network is down`)
+)
+
+// explains reports whether a crash or the shutdown may have caused a failure: a crashed life was
+// running, or the text quotes an error that they cause, as in log.Fatal(http.Serve(l, h)). Such a
+// run is repeated.
+func (p phase) explains(text string) bool {
+	return p.isReacting || p.isShuttingDown && shutdownError.MatchString(text) ||
+		p.hasCrashed && crashError.MatchString(text)
+}

@@ -1,0 +1,180 @@
+package simtest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/simtime"
+)
+
+// runner runs plans in child processes.
+type runner struct {
+	test    *testing.T
+	program string
+	args    []string
+	inputs  *inputs
+	// failsWithoutRun reports whether an enclosing test fails in a child that runs nothing. It may
+	// check the results of its subtests, which only the parent has.
+	failsWithoutRun func() bool
+	// maxStall is how long the virtual time of a run may stand still, in real time.
+	maxStall time.Duration
+	// end is when the last run must end. Soon after it go test ends the test, and would leave the
+	// directory of a run behind.
+	end time.Time
+}
+
+var errLate = errors.New("go test ends this test soon, and not all runs are done: " +
+	"raise its -timeout, or lower Options.Runs or SIMTEST_RUNS")
+
+// runPattern returns the -run flag of go test for one test alone.
+func runPattern(test string) string {
+	names := strings.Split(test, "/")
+	for i := range names {
+		names[i] = "^" + regexp.QuoteMeta(names[i]) + "$"
+	}
+	return strings.Join(names, "/")
+}
+
+// withoutTestFlags removes the flags of package testing, and their values.
+func withoutTestFlags(args []string) (rest []string) {
+	for i := 0; i < len(args); i++ {
+		if !strings.HasPrefix(args[i], "-test.") {
+			rest = append(rest, args[i])
+		} else if f := flag.Lookup(args[i][1:]); f != nil { // it has no "="
+			if _, isBool := f.Value.(interface{ IsBoolFlag() bool }); !isBool {
+				i++
+			}
+		}
+	}
+	return rest
+}
+
+func newRunner(t *testing.T) (*runner, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	args := []string{
+		"-test.run=" + runPattern(t.Name()), "-test.timeout=5m",
+		fmt.Sprint("-test.short=", testing.Short()),
+	}
+	args = append(args, withoutTestFlags(os.Args[1:])...)
+	end, ok := t.Deadline()
+	if !ok {
+		end = time.Now().AddDate(1, 0, 0)
+	}
+	end = end.Add(-min(10*time.Second, time.Until(end)/2))
+	// A virtual second takes some milliseconds, so a busy machine does not come near maxStall.
+	p := &runner{t, program, args, newInputs(), nil, 30 * time.Second, end}
+	p.failsWithoutRun = sync.OnceValue(func() bool {
+		r, err := p.spawn(plan{}, false, "dry")
+		return err == nil && strings.Contains(r.output, "--- FAIL: ")
+	})
+	return p, nil
+}
+
+// run runs a plan. With trace, the timeline has every message.
+//
+// What a process does after its crash is no failure: a real one would be gone. But Go cannot kill
+// goroutines, and their panic or exit ends the whole child. So a suspect failure counts only if the
+// run also fails when crashed lives get no errors, and then when they get no sign of the crash.
+func (p *runner) run(plan plan, trace bool) (r result, err error) {
+	for mode := simtime.Abandon; mode <= simtime.Freeze; mode++ {
+		earlier := r
+		if r, err = p.spawn(plan, trace, strconv.Itoa(int(mode))); err != nil {
+			return r, fmt.Errorf("simtest: %w", err)
+		}
+		if r.Rule == "" && strings.Contains(r.output, "--- FAIL: ") && !p.failsWithoutRun() {
+			r.Rule, r.Text = ruleTest, "an enclosing test failed:\n"+tail(r.output, 40)
+		}
+		if mode == simtime.Freeze && r.Rule != "" && r.Rule != earlier.Rule {
+			r.Text += "\n\nIn this run the contexts of crashed processes were not canceled, so their " +
+				"goroutines may have caused\nthe failure. To avoid that, return from main in place of this:\n" +
+				earlier.Text
+		}
+		if r.wasRepeated = mode != simtime.Abandon; !r.isSuspect {
+			break
+		}
+	}
+	return r, nil
+}
+
+func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error) {
+	ctx, cancel := context.WithDeadlineCause(p.test.Context(), p.end, errLate)
+	defer cancel()
+	dir, err := os.MkdirTemp("", "simtest")
+	if err != nil {
+		return r, err
+	}
+	defer os.RemoveAll(dir)
+	cmd := exec.CommandContext(ctx, p.program, append(p.inputs.flags(dir), p.args...)...)
+	// One core, and no garbage collection: both change the order of goroutines.
+	// With -race each process would sleep for a second at its end.
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=1GiB", "GOTRACEBACK=all",
+		"GORACE="+os.Getenv("GORACE")+" atexit_sleep_ms=0",
+		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",randseednop=0", ","),
+		envPlan+"="+plan.String(), envDir+"="+dir, fmt.Sprint(envTrace, "=", trace),
+		envMode+"="+mode)
+	var output bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &output, &output
+	if _, err = cmd.StdinPipe(); err != nil { // the pipe ends when this process dies
+		return r, err
+	}
+	cmd.WaitDelay = 5 * time.Second // a program that the service has started may keep them open
+	if err = cmd.Start(); err != nil {
+		return r, cmp.Or(context.Cause(ctx), err)
+	}
+	stalled, exit := p.watch(cmd, dir)
+	if ctx.Err() != nil {
+		return r, context.Cause(ctx)
+	}
+	p.inputs.touch(dir)
+	text, err := os.ReadFile(filepath.Join(dir, "journal"))
+	if err != nil {
+		return r, errors.New("the test did not reach its call of Check in the child process:\n" +
+			tail(output.String(), 40))
+	}
+	r = readJournal(text)
+	r.output = output.String()
+	r.conclude(p.test.Name(), stalled, cmp.Or(exit, errExitZero))
+	return r, nil
+}
+
+// watch waits for the child, and ends it if its virtual time stalls.
+func (p *runner) watch(cmd *exec.Cmd, dir string) (stalled bool, exit error) {
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	var size int64
+	for last := time.Now(); ; {
+		select {
+		case exit = <-ended:
+			return false, exit
+		case <-time.After(p.maxStall / 30):
+		}
+		if f, err := os.Stat(filepath.Join(dir, "clock")); err == nil && f.Size() != size {
+			size, last = f.Size(), time.Now()
+		}
+		if size > 0 && time.Since(last) > p.maxStall { // outside the run, -test.timeout applies
+			if cmd.Process.Signal(syscall.SIGQUIT) != nil { // Windows has none
+				_ = cmd.Process.Kill()
+			}
+			// With the overlay an endless loop is not preempted.
+			defer time.AfterFunc(10*time.Second, func() { _ = cmd.Process.Kill() }).Stop()
+			return true, <-ended
+		}
+	}
+}
