@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 // rangeWrites records when each range and marker row was written.
 type rangeWrites struct {
+	mu              sync.Mutex // because of renewals in the background
 	ranges, markers map[int64]time.Time
 	fails           bool // the answer to the write of a range is lost
 }
@@ -21,12 +23,16 @@ type rangeWrites struct {
 func (w *rangeWrites) watch(pools [2]*labPool) {
 	w.ranges, w.markers = map[int64]time.Time{}, map[int64]time.Time{}
 	pools[0].afterWrite = func(s sourceRow) error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		if s.members != "" {
 			w.markers[-s.id] = time.Now()
 		}
 		return nil
 	}
 	pools[1].afterWrite = func(s sourceRow) error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		if s.members != "" {
 			w.ranges[s.id] = time.Now()
 		}
@@ -37,6 +43,12 @@ func (w *rangeWrites) watch(pools [2]*labPool) {
 	}
 }
 
+func (w *rangeWrites) count(rows map[int64]time.Time) int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(rows)
+}
+
 // take takes an ID, checks that its rows exist and are at most a minute old, and returns how long
 // it has waited.
 func (w *rangeWrites) take(t *testing.T, c *Client) time.Duration {
@@ -45,6 +57,8 @@ func (w *rangeWrites) take(t *testing.T, c *Client) time.Duration {
 	tx, err := c.take(context.Background(), core.FullSet(2))
 	require.NoError(t, err)
 	id, _ := rowOf(tx)
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	require.Contains(t, w.markers, id)
 	require.LessOrEqual(t, time.Since(w.ranges[id]), time.Minute, "the range has expired")
 	return time.Since(begun)
@@ -60,7 +74,7 @@ func TestBusyServiceNeverWaitsForIDRange(t *testing.T) {
 			time.Sleep(9 * time.Second)
 			require.Zero(t, w.take(t, client))
 		}
-		require.Len(t, w.ranges, 4, "one in 54 seconds")
+		require.Equal(t, 4, w.count(w.ranges), "one in 54 seconds")
 	})
 }
 
@@ -75,7 +89,7 @@ func TestIDRangeIsRenewedBeforeItsIDsRunOut(t *testing.T) {
 			require.Zero(t, w.take(t, client))
 			time.Sleep(100 * time.Millisecond)
 		}
-		require.Len(t, w.ranges, 2)
+		require.Equal(t, 2, w.count(w.ranges))
 	})
 }
 
@@ -87,7 +101,7 @@ func TestRenewedIDRangeExpiresAMinuteAfterItsWrite(t *testing.T) {
 		time.Sleep(55 * time.Second)
 		require.Zero(t, w.take(t, client))
 		time.Sleep(61 * time.Second)
-		require.Len(t, w.ranges, 2, "an idle service renews nothing")
+		require.Equal(t, 2, w.count(w.ranges), "an idle service renews nothing")
 		require.NotZero(t, w.take(t, client))
 	})
 }
@@ -108,10 +122,10 @@ func TestFailedBeginsShareOneMarkerRow(t *testing.T) {
 			w.take(t, client)
 		}
 		outage(40)
-		require.Len(t, w.markers, 1)
+		require.Equal(t, 1, w.count(w.markers))
 		time.Sleep(time.Minute)
 		outage(90)
-		require.Len(t, w.markers, 3, "a marker row serves for a minute")
+		require.Equal(t, 3, w.count(w.markers), "a marker row serves for a minute")
 	})
 }
 
@@ -128,7 +142,7 @@ func TestIDRangeWithLostAnswerIsNotAdopted(t *testing.T) {
 			time.Sleep(40 * time.Second)
 			w.take(t, client)
 		}
-		require.Len(t, w.ranges, 2)
+		require.Equal(t, 2, w.count(w.ranges))
 	})
 }
 
@@ -141,6 +155,6 @@ func TestFullIDRangeGivesNoMoreIDs(t *testing.T) {
 		client.serverless.sourceOf(core.FullSet(2)).seq = maxSeq - 1
 		require.Zero(t, w.take(t, client))
 		require.NotZero(t, w.take(t, client))
-		require.Len(t, w.ranges, 2)
+		require.Equal(t, 2, w.count(w.ranges))
 	})
 }
