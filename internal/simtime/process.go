@@ -21,8 +21,10 @@ const (
 	Await CrashMode = iota
 	// Abandon is Await, but the restart does not wait.
 	Abandon
-	// Freeze hides the crash from the process: its context stays, the network never answers, and
-	// disk calls succeed on a copy. So it has no reason to panic or exit. Stop crashes all processes.
+	// Silence cancels the context, but no call fails: the network never answers, and disk calls
+	// succeed on a copy. So no error provokes a panic or an exit. Stop crashes all processes.
+	Silence
+	// Freeze is Silence, but the context is never canceled: the process cannot notice its crash.
 	Freeze
 )
 
@@ -32,7 +34,6 @@ type Host struct {
 	Life int // from 1
 
 	w        *World
-	isClient bool
 	fs       *fileSystem
 	ctx      context.Context
 	cancel   func()
@@ -50,9 +51,7 @@ type Host struct {
 	dials     int
 }
 
-// Client is Process for a host that the fault "isolate" does not count as a process. The delays of
-// its connections do not depend on how many it has dialed, so its requests stay the same when some
-// are left out.
+// Client is Process for a host that the fault "isolate" does not count as a process.
 func (w *World) Client(name string, main func(ctx context.Context, h *Host)) {
 	w.mu.Lock()
 	w.clients[name] = true
@@ -88,19 +87,21 @@ func (w *World) boot(name string, life int) *Host {
 		Name: name, Life: life, w: w, listeners: map[int]*listener{},
 		crashed: make(chan struct{}), returned: make(chan struct{}),
 	}
-	if h.ctx, h.cancel = context.WithCancel(w.all); w.CrashMode == Freeze {
-		h.ctx = context.WithoutCancel(h.ctx)
+	switch w.CrashMode {
+	case Await, Abandon:
+		h.ctx, h.cancel = context.WithCancel(w.all)
+	case Silence:
+		h.ctx, h.cancel = context.WithCancel(context.Background())
+	case Freeze:
+		h.ctx, h.cancel = context.Background(), func() {}
 	}
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	if w.fileSystems[name] == nil {
 		w.fileSystems[name] = newFileSystem()
 	}
-	w.hosts[name], h.fs, h.isClient = h, w.fileSystems[name], w.clients[name]
+	w.hosts[name], h.fs = h, w.fileSystems[name]
 	h.restoreDir()
-	w.mu.Unlock()
-	if life > 1 {
-		w.trace(name, fmt.Sprintf("restarts (life %d)", life))
-	}
 	return h
 }
 
@@ -149,7 +150,20 @@ func (h *Host) shutDown() {
 		<-h.returned
 		late.Stop()
 	}
-	h.crash(0, false)
+	if h.w.CrashMode == Abandon { // the kernel closes the connections of a process that exits
+		h.mu.Lock()
+		conns := slices.Clone(h.conns)
+		h.mu.Unlock()
+		for _, c := range conns {
+			c.Close()
+		}
+	}
+	if h.crash(0, false) && h.w.CrashMode == Silence {
+		select {
+		case <-h.returned:
+		case <-time.After(time.Minute):
+		}
+	}
 }
 
 // Stop ends all processes, and waits for them. The error names those that do not end.
@@ -210,7 +224,7 @@ func (h *Host) crash(down time.Duration, silent bool) bool {
 	h.mu.Unlock()
 	h.w.reactUntil(h.returned)
 	h.snapshotDir()
-	h.crashFileSystem()
+	h.crashFileSystem(down)
 	for _, l := range logs {
 		l.crash()
 	}
@@ -229,10 +243,10 @@ func (h *Host) failsNetworkCall() bool { return h.failsCall(&h.networkErrors, 10
 func (h *Host) failsDiskCall() bool    { return h.failsCall(&h.diskErrors, 100) }
 
 // failsCall reports whether a call of a crashed life returns an error. An abandoned life that has
-// ignored many errors is frozen, because a retry loop without a delay would stop the clock.
+// ignored many errors is silenced, because a retry loop without a delay would stop the clock.
 func (h *Host) failsCall(count *atomic.Int64, limit int64) bool {
 	mode := h.w.CrashMode
-	if mode == Freeze || mode == Abandon && count.Add(1) > limit {
+	if mode >= Silence || mode == Abandon && count.Add(1) > limit {
 		return false
 	}
 	h.w.reactUntil(h.returned)
@@ -255,7 +269,7 @@ func (w *World) reactUntil(returned <-chan struct{}) {
 	add(1)
 	go func() {
 		<-returned
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		add(-1)
 	}()
 }

@@ -120,7 +120,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.backlog) == 0 {
-		if l.closed || l.crashed && l.host.failsNetworkCall() {
+		if l.closed && !l.crashed || l.crashed && l.host.failsNetworkCall() {
 			return nil, failed("accept", l.address.String(), net.ErrClosed)
 		}
 		l.changed.Wait()
@@ -188,7 +188,7 @@ func (h *Host) dial(ctx context.Context, to string, port int) (*conn, error) {
 	n := h.dials
 	h.mu.Unlock()
 	name := fmt.Sprintf("%s/%d/%d", h.Name, h.Life, n)
-	if h.isClient {
+	if h.w.StableDelays {
 		name = h.Name + ">" + to
 	}
 	h.event("dial " + h.Name + " to " + to)
@@ -206,7 +206,7 @@ func (h *Host) dial(ctx context.Context, to string, port int) (*conn, error) {
 	case !admitted:
 		h.forget(near)
 		if err == nil {
-			h.w.traceMessage(h.Name, "is refused by %s:%d", to, port)
+			h.w.trace(h.Name, "is refused by %s:%d", to, port)
 			err = os.NewSyscallError("connect", syscall.ECONNREFUSED)
 		}
 	case err != nil:

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -124,7 +125,7 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 // suspectedFailure is for cells that suggest that their operations did not succeed. Against a
 // violation, these operations become indeterminate. Against a pass, a definite outcome is believed.
 // A column that suggests it of every row is about something else, such as the name of a test.
-func (f *File) suspectedFailure(violated bool) *reading {
+func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	var written map[string]bool
 	if violated {
 		written = f.written()
@@ -157,6 +158,8 @@ func (f *File) suspectedFailure(violated bool) *reading {
 	ifSo, ifNot := `add a "status"`, c.as("")
 	if c.role != roleNone {
 		ifNot = c.as(c.role.String())
+	} else if c.hint == hintOK && op.invoke.F == "cas" { // As ok, false would not be checked.
+		ifSo = "pass " + c.as("swapped")
 	} else if role := hintedRoles[c.hint]; role != roleNone {
 		ifSo = "pass " + c.as(role.String())
 	}
@@ -173,7 +176,7 @@ func (f *File) suspectedFailure(violated bool) *reading {
 }
 
 // expiry is for a column such as ttl: a value or a lock may be gone, which no model knows.
-func (f *File) expiry() *reading {
+func (f *File) expiry() *Ambiguity {
 	expires := func(c cell) bool {
 		return c.role == roleNone && c.hint == hintExpiry && !events.IsZero(c.value)
 	}
@@ -195,27 +198,49 @@ func (f *File) expiry() *reading {
 
 // resultElsewhere is for an unused column that is filled only for reads. It may be their result if
 // they all returned null, or if it holds nothing but values that were written.
-func (f *File) resultElsewhere() *reading {
-	isAnswered := func(op *operation) bool { return isRead(op.invoke.F) && op.done.Type == events.OK }
-	allNull, written := !f.sawValue, sync.OnceValue(f.written)
-	fits := map[*column]bool{}
-	for i := range f.ops {
-		for _, c := range f.ops[i].row.cells {
-			if fit, seen := fits[c.column]; (fit || !seen) && c.isUnused() && !events.IsNull(c.value) {
-				fits[c.column] = isRead(f.ops[i].invoke.F) && (allNull || written()[string(c.value)])
-			}
-		}
-	}
-	c := firstOf(f.schema.columns, func(c *column) bool { return fits[c] })
+func (f *File) resultElsewhere() *Ambiguity {
+	written := sync.OnceValue(f.written)
+	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
+		counts = c.isUnused() && !isBlank(c.value)
+		return counts, counts && isRead(op.invoke.F) && (!f.sawValue || written()[string(c.value)])
+	})
 	if c == nil {
 		return nil
 	}
-	return each(fmt.Sprintf("whether %v is what the reads returned: pass %s if it is, or else %s", c,
-		c.as("result"), c.as("")), func(op *operation) {
-		if value := op.row.in(c); value != nil && isAnswered(op) {
-			if value, err := checked(value); err == nil {
-				op.done.Value = value
+	return each(c.question("is what the reads returned", "result", ""), func(op *operation) {
+		if value := op.row.in(c); isRead(op.invoke.F) && op.done.Type == events.OK && json.Valid(value) {
+			op.done.Value = value
+		}
+	})
+}
+
+// conditionalWrites is for a column such as expected or if_match, in which writes have nothing but
+// values that were written. They may be compare-and-swaps, and as writes a lost update would pass.
+func (f *File) conditionalWrites() *Ambiguity {
+	written := sync.OnceValue(f.written)
+	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
+		counts = (c.role == roleOld && !c.explicit || c.isUnused() && c.hint == hintCondition) &&
+			op.invoke.F == "write" && !events.IsZero(c.value)
+		return counts, counts && written()[string(c.value)]
+	})
+	if c == nil {
+		return nil
+	}
+	return c.rereadAs("old", c.question("is the value that a write expected", "old", ""))
+}
+
+// columnWhere returns the first column with cells that count and that all fit, or nil.
+func (f *File) columnWhere(test func(*operation, cell) (counts, fits bool)) *column {
+	misfit := map[*column]bool{}
+	for i := range f.ops {
+		for _, c := range f.ops[i].row.cells {
+			if counts, fits := test(&f.ops[i], c); counts {
+				misfit[c.column] = misfit[c.column] || !fits
 			}
 		}
+	}
+	return firstOf(f.schema.columns, func(c *column) bool {
+		bad, counts := misfit[c]
+		return counts && !bad
 	})
 }
