@@ -27,7 +27,14 @@ func (q *quick) number() int                                               { ret
 func (q *quick) close()                                                    {}
 func (q *quick) check(context.Context, *slog.Logger, task) (string, error) { return "", nil }
 func (q *quick) finish(context.Context, string, bool) error                { return nil }
-func (q *quick) prepared(context.Context, string, time.Duration) ([]string, error) {
+func (q *quick) prepared(context.Context, time.Duration, ...string) ([]string, error) {
+	return nil, nil
+}
+
+func (q *quick) checkRecovery(context.Context, bool) error { return nil }
+func (q *quick) shows(context.Context) ([]held, error)     { return nil, nil }
+
+func (q *quick) oldSources(context.Context, string, time.Duration, int) ([]sourceRow, error) {
 	return nil, nil
 }
 
@@ -127,7 +134,9 @@ func TestLongTransactionCostsNothing(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 	client.mu.Lock()
 	facts := client.way.(*served).node.Machine.(core.Describer).Describe()
+	remembered := len(client.way.(*served).life.remembered)
 	client.mu.Unlock()
+	require.Zero(t, remembered)
 	require.LessOrEqual(t, len(facts), len(all), "what each resource manager knows: %v", facts)
 }
 
@@ -176,4 +185,25 @@ func TestForgottenWhileADatabasePrepares(t *testing.T) {
 	require.False(t, b.left.Load())
 	b.prepares <- true
 	require.Eventually(t, b.left.Load, time.Minute, time.Millisecond)
+}
+
+// TestForgetCoversAllUpToItsMark, because their own messages may be lost, and no others.
+func TestForgetCoversAllUpToItsMark(t *testing.T) {
+	t.Parallel()
+	client := newCluster(t).open(patient, &quick{n: 1})
+	client.mu.Lock()
+	defer client.mu.Unlock()
+	defer clear(client.txs)
+	way := client.way.(*served)
+	id := func(seq uint32) core.TxID { return link.TxOf(uint64(way.life.source)<<32 | uint64(seq)) }
+	for _, seq := range []uint32{3, 1, 6, 5, 2, 4} {
+		client.txs[id(seq)] = &Tx{client: client, members: 1, known: 1}
+		way.life.remember(seq)
+	}
+	way.forget(&core.Message{
+		Type: core.MsgForget, From: core.Role{Kind: core.Leader, ID: 1},
+		To: core.Role{Kind: core.RM, ID: 1}, Tx: id(5), Members: 1, Low: 3,
+	})
+	require.Equal(t, []uint32{4, 6}, way.life.remembered)
+	require.Len(t, client.txs, 2)
 }

@@ -18,7 +18,7 @@ func TestOthersDoNotSayDone(t *testing.T) {
 		const name = "px1_conform_a"
 		other := newSimPool(s.simDB, s.h, 2)
 		look := func() {
-			_, err := other.prepared(limited(t), namePrefix, time.Hour)
+			_, err := other.prepared(limited(t), time.Hour, namePrefix)
 			require.NoError(t, err)
 		}
 		look()
@@ -84,7 +84,7 @@ func TestStandbyThatIsAway(t *testing.T) {
 		err := b.prepare(limited(t))
 		require.Error(t, err)
 		require.False(t, isRefused(err), "it is prepared here")
-		_, err = s.prepared(limited(t), namePrefix, 0)
+		_, err = s.prepared(limited(t), 0, namePrefix)
 		require.Error(t, err, "what it shows may be gone after a failover")
 		time.Sleep(10 * time.Second)
 		require.Len(t, listed(t, s), 1)
@@ -96,4 +96,60 @@ func TestStandbyThatIsAway(t *testing.T) {
 		require.Equal(t, 1, s.sum(t))
 		require.NoError(t, stop())
 	}))
+}
+
+// TestNewServiceLetsOwnerReportLoss: it has started after the failover, so it cannot know of it.
+func TestNewServiceLetsOwnerReportLoss(t *testing.T) {
+	require.NoError(t, simtime.Run(t, func(t *testing.T) {
+		s, stop := newSimSubject(false)
+		const name = "px1_conform_a"
+		b := preparedAdd(t, s, "a")
+		s.simDB.mu.Lock()
+		s.takeOver(0)
+		s.simDB.mu.Unlock()
+		newcomer := newSimPool(s.simDB, s.h, 2)
+		require.NoError(t, newcomer.checkRecovery(limited(t), false))
+		require.Error(t, b.finish(limited(t), true))
+		require.Error(t, newcomer.finish(limited(t), name, true))
+		time.Sleep(othersTime)
+		require.Error(t, newcomer.finish(limited(t), name, true))
+		require.ErrorIs(t, s.finish(limited(t), name, true), errFailover, "also without its branch")
+		time.Sleep(newcomerTime)
+		require.NoError(t, newcomer.finish(limited(t), name, true))
+		newcomer.end()
+		newcomer.close()
+		require.NoError(t, stop())
+	}))
+}
+
+// TestBranchThatSurvivedFailoverIsNotReportedLost: a service has seen it prepared, and another one
+// commits it on the new primary.
+func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
+	for name, seenAgain := range map[string]bool{"seen again": true, "the standby had it": false} {
+		t.Run(name, func(t *testing.T) {
+			require.NoError(t, simtime.Run(t, func(t *testing.T) {
+				s, stop := newSimSubject(false)
+				b, other := preparedAdd(t, s, "a"), newSimPool(s.simDB, s.h, 2)
+				scan := func() {
+					names, err := other.prepared(limited(t), 0, namePrefix)
+					require.NoError(t, err)
+					require.Len(t, names, 1)
+				}
+				scan()
+				s.simDB.mu.Lock()
+				if s.takeOver(1); seenAgain {
+					s.replayed = 0 // it was restarted, so its position proves nothing
+				}
+				s.simDB.mu.Unlock()
+				if seenAgain {
+					scan()
+				}
+				require.NoError(t, b.finish(limited(t), true))
+				require.NoError(t, other.finish(limited(t), "px1_conform_a", true))
+				other.end()
+				other.close()
+				require.NoError(t, stop())
+			}))
+		})
+	}
 }

@@ -73,9 +73,15 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 	}
 	op.from, op.to = saw[0], saw[0]+1
 	pending := c.record.Call(c.id, op)
+	isAborted := q.kind == "early" && errors.Is(c.ask(ctx, tx.ID(), nil), ErrAborted)
+	if isAborted {
+		c.count("asked early")
+	}
 	err = c.commit(ctx, tx, q)
 	switch {
-	case err == nil && q.kind == "stale":
+	case err == nil && isAborted:
+		c.fail("an outcome is final", "%v: committed after Outcome has said aborted", q)
+	case err == nil && (q.kind == "stale" || q.kind == "regret"):
 		c.fail("refusals count", "%v: committed, although a database has refused", q)
 	case err == nil && saw[0] != saw[1] && !c.hasLost(op.row):
 		c.fail("databases agree", "%v has seen %d and %d, and has committed", q, saw[0], saw[1])
@@ -98,7 +104,8 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 // change runs the statements of a request. It returns what was in the row, in each database.
 func (c *simClient) change(
 	ctx context.Context, tx *Tx, q *simRequest, op *simOp,
-) (saw [2]int, err error) {
+) (saw *[2]int, err error) {
+	saw = new([2]int) // the function of Finally fills it in later
 	add := func(i int) {
 		if err == nil {
 			saw[i], err = tx.in(c.dbs[i]).(*simTx).get(ctx, op.row)
@@ -120,6 +127,10 @@ func (c *simClient) change(
 		op.row = secondRow(q.row)
 		add(1)
 		saw[0] = saw[1]
+	case "finally", "regret":
+		if add(0); err == nil {
+			err = c.addFinally(tx, q, &saw[1])
+		}
 	default:
 		add(0)
 		add(1)

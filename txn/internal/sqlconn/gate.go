@@ -42,6 +42,8 @@ type Observer interface {
 	BeforeStatement(ctx context.Context, query string) error
 	// AfterExec is called when a statement without rows has succeeded.
 	AfterExec(query string, result driver.Result)
+	// OnFirstRow is called when a query has returned its first row.
+	OnFirstRow(query string)
 	// OnError is called with every error of the driver, including those of rows.
 	OnError(err error)
 	// OnSavepoint is called at a savepoint. restore is called after a rollback to it.
@@ -67,6 +69,7 @@ type Gate struct {
 
 	latest      atomic.Pointer[savepoint] // open or not
 	sealed      atomic.Bool
+	refused     atomic.Bool     // see HasRefused
 	interrupted context.Context // ends when Seal cannot wait any longer
 	interrupt   context.CancelFunc
 
@@ -184,13 +187,25 @@ func (g *Gate) Guard(f func() error) error {
 	return f()
 }
 
+// Run is Guard for a function that uses the connection. Seal can interrupt it through its context.
+func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
+	return g.Guard(func() error {
+		ctx, stop := g.watch(ctx)
+		defer stop()
+		return f(ctx)
+	})
+}
+
 // Report shows the observer an error that may not have come from the driver, and returns it.
 func (g *Gate) Report(err error) error {
-	if err != nil {
-		_ = g.Guard(func() error { g.observer.OnError(err); return nil })
+	if err != nil && g.Guard(func() error { g.observer.OnError(err); return nil }) != nil {
+		g.refused.Store(true)
 	}
 	return err
 }
+
+// HasRefused reports whether Report was given an error after Seal.
+func (g *Gate) HasRefused() bool { return g.refused.Load() }
 
 // use is Guard for a function that needs the driver's connection.
 func (g *Gate) use(f func(driver.Conn) error) error {

@@ -1,0 +1,301 @@
+package txn
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// doFinally takes 1 from b, and adds it to a in Finally, which then calls more.
+func (d *duo) doFinally(ctx context.Context, more func(context.Context, *Tx) error) error {
+	return d.Do(ctx, d.both, func(tx *Tx) error {
+		if err := d.b.change(ctx, tx, 1, -1); err != nil {
+			return err
+		}
+		return tx.Finally(d.a.Database, func(ctx context.Context) error {
+			if err := d.a.change(ctx, tx, 1, 1); err != nil {
+				return err
+			}
+			return more(ctx, tx)
+		})
+	})
+}
+
+// awaitPrepared waits until b holds this many prepared branches.
+func (d *duo) awaitPrepared(t *testing.T, want string) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		return d.b.value(t, "select count(*) from pg_prepared_xacts") == want
+	}, patience, 5*time.Millisecond)
+}
+
+// TestFinallyIsAtomic in each role, whether it overlaps with the prepares or not.
+func TestFinallyIsAtomic(t *testing.T) {
+	t.Parallel()
+	forRoles(t, firstIfShort(allDrivers), func(t *testing.T, driver, role string) {
+		if role != lastResource && driver != "pgxpool" {
+			t.Skip("the same path as with pgxpool")
+		} else if role != lastResource {
+			skipShort(t)
+		}
+		d := newDuo(t, driver, role)
+		for want, more := range map[string]func(context.Context, *Tx) error{
+			errGaveUp.Error(): func(context.Context, *Tx) error { return errGaveUp },
+			"missing": func(ctx context.Context, tx *Tx) error {
+				_ = d.a.exec(ctx, tx, "select * from missing")
+				return nil
+			},
+			"may use only database": func(ctx context.Context, tx *Tx) error {
+				require.Error(t, d.b.change(ctx, tx, 2, 1))
+				return nil
+			},
+			"called Rollback":  func(_ context.Context, tx *Tx) error { tx.Rollback(); return nil },
+			"Commit is called": func(ctx context.Context, tx *Tx) error { return tx.Commit(ctx) },
+			"called twice": func(_ context.Context, tx *Tx) error {
+				_ = tx.Finally(d.a.Database, func(context.Context) error { return nil })
+				return nil
+			},
+		} {
+			err := d.doFinally(limited(t), more)
+			require.ErrorIs(t, err, ErrAborted, want)
+			require.ErrorContains(t, err, want)
+		}
+		require.Panics(t, func() {
+			_ = d.doFinally(limited(t), func(context.Context, *Tx) error { panic("in Finally") })
+		})
+		ctx, cancel := context.WithCancel(limited(t))
+		err := d.doFinally(ctx, func(context.Context, *Tx) error { cancel(); return nil })
+		require.ErrorIs(t, err, ErrAborted, "it is known")
+		require.ErrorIs(t, err, context.Canceled)
+		require.Zero(t, d.Stats().Committed)
+		d.awaitPrepared(t, "0")
+
+		require.NoError(t, d.doFinally(limited(t), func(_ context.Context, tx *Tx) error {
+			if role == lastResource {
+				d.awaitPrepared(t, "1")
+			}
+			require.Equal(t, role == lastResource, tx.over, "the protocol has begun")
+			return nil
+		}))
+		d.holds(t, 1, -1) // at once
+	})
+}
+
+// TestDecisionWaitsForFinally, although all others have prepared long before.
+func TestDecisionWaitsForFinally(t *testing.T) {
+	t.Parallel()
+	d := newDuo(t, "pgxpool", lastResource)
+	require.NoError(t, d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
+		d.awaitPrepared(t, "1")
+		time.Sleep(time.Second / 2) // longer than the retry timers
+		return d.a.change(ctx, tx, 2, 1)
+	}))
+	d.holds(t, 2, -1)
+}
+
+func TestFinallyAbortsIfAnotherRefuses(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
+	d.b.admin(t, createDeferred)
+	err := d.Do(ctx, d.both, func(tx *Tx) error {
+		return errors.Join(refuse(t, d.b, tx), d.b.change(ctx, tx, 1, -1),
+			tx.Finally(d.a.Database, func(ctx context.Context) error { return d.a.change(ctx, tx, 1, 1) }))
+	})
+	require.ErrorIs(t, err, ErrAborted)
+	require.True(t, isCode(err, "23505"), err)
+	d.holds(t, 0, 0)
+}
+
+// withOther runs a transaction whose Finally is in b, and reports whether that has overlapped.
+func (d *duo) withOther(
+	ctx context.Context, before func(*Tx) error, last func(context.Context, *Tx) error,
+) (overlaps bool, err error) {
+	err = d.Do(ctx, d.both, func(tx *Tx) error {
+		return errors.Join(before(tx), tx.Finally(d.b.Database, func(ctx context.Context) error {
+			overlaps = tx.over
+			return errors.Join(d.b.change(ctx, tx, 1, -1), last(ctx, tx))
+		}))
+	})
+	return overlaps, err
+}
+
+// TestFinallyAndOtherBranch, with each driver for the other one.
+func TestFinallyAndOtherBranch(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+		d, ctx := newDuo(t, driver, prepares), limited(t)
+		nothing := func(context.Context, *Tx) error { return nil }
+
+		overlaps, err := d.withOther(ctx, func(tx *Tx) (err error) {
+			if pg, ok := d.a.Database.(*Postgres); ok {
+				pg.In(tx).Conn()
+			} else {
+				_, err = d.a.in(tx).Conn(ctx)
+			}
+			return errors.Join(err, d.a.change(ctx, tx, 1, 1))
+		}, nothing)
+		require.NoError(t, err)
+		require.False(t, overlaps, "the function could use that connection during its prepare")
+
+		var saved any
+		_, err = d.withOther(ctx, func(tx *Tx) error {
+			saved = tx.in(d.a.Database)
+			return d.a.change(ctx, tx, 1, 1)
+		}, func(ctx context.Context, _ *Tx) error {
+			require.Error(t, shapes["read"].run(ctx, d.a, saved))
+			return nil
+		})
+		require.ErrorIs(t, err, ErrAborted)
+		require.ErrorContains(t, err, "may use only database 2")
+		if d.holds(t, 1, -1); driver == "mysql" {
+			return
+		}
+
+		overlaps, err = d.withOther(ctx, func(tx *Tx) error {
+			return d.a.exec(ctx, tx, "notify shipped")
+		}, nothing)
+		require.NoError(t, err)
+		require.False(t, overlaps, "a branch without writes need not prepare")
+
+		_, err = d.withOther(ctx, func(tx *Tx) error {
+			return errors.Join(d.a.change(ctx, tx, 1, 1), d.a.exec(ctx, tx, "commit"))
+		}, func(context.Context, *Tx) error { return errGaveUp })
+		require.ErrorAs(t, err, new(*UnknownError))
+		require.NotErrorIs(t, err, ErrAborted)
+		d.holds(t, 2, -2)
+	})
+}
+
+func TestFinallyRefusesBadArguments(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
+	never := func(context.Context) error { panic("it must not run") }
+	for want, register := range map[string]func(*Tx) error{
+		"not part of the transaction": func(tx *Tx) error { return tx.Finally(d.a.Database, never) },
+		"needs a database":            func(tx *Tx) error { return tx.Finally(nil, never) },
+		"and a function":              func(tx *Tx) error { return tx.Finally(d.b.Database, nil) },
+		"isolation level": func(tx *Tx) error {
+			return tx.Finally(Isolated(d.b.Database, sql.LevelSerializable), never)
+		},
+		"called twice": func(tx *Tx) error {
+			return errors.Join(tx.Finally(d.b.Database, never), tx.Finally(d.b.Database, never))
+		},
+	} {
+		tx, err := d.Begin(ctx, d.b.Database)
+		require.NoError(t, err)
+		require.NoError(t, d.b.change(ctx, tx, 1, 1))
+		require.ErrorContains(t, register(tx), want)
+		require.ErrorIs(t, tx.Commit(ctx), ErrAborted, "although the caller has ignored the error")
+		require.ErrorIs(t, tx.Finally(d.b.Database, never), errOver)
+	}
+	d.holds(t, 0, 0)
+}
+
+// TestDoRepeatsFinally after a hidden conflict or lock timeout, and then without overlap.
+func TestDoRepeatsFinally(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	for name, fail := range map[string]func(context.Context, *duo, *Tx) error{
+		"serialization failure": func(ctx context.Context, d *duo, tx *Tx) error {
+			_ = d.a.exec(ctx, tx, "do $$ begin raise serialization_failure; end $$")
+			return errGaveUp
+		},
+		"lock timeout": func(ctx context.Context, d *duo, tx *Tx) error {
+			holder, err := d.a.direct.BeginTx(ctx, nil)
+			require.NoError(t, err)
+			defer holder.Rollback() //nolint:errcheck // it only holds a lock
+			_, err = holder.Exec(addOne, 2)
+			require.NoError(t, errors.Join(err, d.a.exec(ctx, tx, "savepoint s")))
+			require.Error(t, d.a.change(ctx, tx, 2, 1))
+			return d.a.exec(ctx, tx, "rollback to s")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.LockTimeout = time.Second / 10 })
+			var overlaps []bool
+			require.NoError(t, d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
+				if overlaps = append(overlaps, tx.over); len(overlaps) == 1 {
+					return fail(ctx, d, tx)
+				}
+				return nil
+			}))
+			require.Len(t, overlaps, 2)
+			require.False(t, overlaps[1])
+			d.holds(t, 1, -1)
+		})
+	}
+}
+
+// TestSlowFinallyIsRepeated: its context ends after Grace, and hiding that does not commit.
+func TestSlowFinallyIsRepeated(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	d, ctx := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.Grace = time.Second }), limited(t)
+	var overlaps []bool
+	err := d.Do(ctx, d.both, func(tx *Tx) error {
+		last := func(ctx context.Context) error {
+			if overlaps = append(overlaps, tx.over); !tx.over {
+				return d.a.change(ctx, tx, 1, 1)
+			}
+			wait(t, "the end of the context", ctx.Done())
+			return nil
+		}
+		return errors.Join(d.b.change(ctx, tx, 1, -1), tx.Finally(d.a.Database, last))
+	})
+	require.Equal(t, []bool{true, false}, overlaps)
+	if d.awaitPrepared(t, "0"); err == nil {
+		d.holds(t, 1, -1)
+	} else { // on a busy machine the second attempt may not prepare within Grace
+		require.ErrorIs(t, err, ErrAborted)
+		d.holds(t, 0, 0)
+	}
+}
+
+// TestCloseDuringFinally leaves the branch to the function, and takes it back afterwards.
+func TestCloseDuringFinally(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	release := make(chan struct{})
+	d := newDuo(t, "pgxpool", lastResource, func(c *Config) {
+		c.stage = func(name string) {
+			if name == "prepared" { // so that no job waits for the last resource
+				<-release
+			}
+		}
+	})
+	err := d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
+		defer close(release)
+		d.awaitPrepared(t, "1")
+		require.Error(t, d.Close(within(t, 0)))
+		require.NoError(t, d.a.change(ctx, tx, 2, 1))
+		return nil
+	})
+	require.ErrorIs(t, err, ErrAborted)
+	require.ErrorIs(t, err, ErrClosed)
+	require.Eventually(t, func() bool {
+		return d.a.Database.(*Postgres).pool.Stat().AcquiredConns() == 0
+	}, patience, time.Millisecond)
+	d.b.admin(t, "rollback prepared '"+d.b.value(t, "select gid from pg_prepared_xacts")+"'")
+	d.holds(t, 0, 0)
+}
+
+// TestCommitStatementInFinallyIsUnknown: the database has committed alone.
+func TestCommitStatementInFinallyIsUnknown(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	d := newDuo(t, "pgxpool", lastResource)
+	for _, result := range []error{nil, errGaveUp} {
+		err := d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
+			return errors.Join(d.a.exec(ctx, tx, "commit"), result)
+		})
+		require.ErrorAs(t, err, new(*UnknownError))
+		require.NotErrorIs(t, err, ErrAborted)
+	}
+	d.holds(t, 2, 0)
+}

@@ -1,0 +1,5 @@
+//go:build !unix
+
+package sqlconn
+
+func peek(uintptr) SocketState { return Hidden }
