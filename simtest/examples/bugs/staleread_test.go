@@ -150,7 +150,7 @@ func (r *replica) apply(ready raft.Ready) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !raft.IsEmptyHardState(ready.HardState) {
-		r.term = ready.HardState.GetTerm()
+		r.term = ready.GetTerm()
 	}
 	if ready.SoftState != nil {
 		r.isLeader = ready.RaftState == raft.StateLeader
