@@ -15,6 +15,7 @@ import (
 	"github.com/go-redsync/redsync/v4/redis"
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
 	goredis9 "github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"paxoscommit/checker/history"
 	"paxoscommit/simtest"
@@ -90,6 +91,8 @@ func work(ctx context.Context, c *simtest.Client) {
 	for i := range servers {
 		client := goredis9.NewClient(&goredis9.Options{
 			Addr: fmt.Sprintf("redis%d:6379", i), ContextTimeoutEnabled: true,
+			// Otherwise NewClient asks the real DNS for the host, which can take seconds of real time.
+			MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 			Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
 				return c.DialContext(ctx, network, address)
 			},
