@@ -14,7 +14,7 @@ import (
 func TestDeployedCommands(t *testing.T) {
 	call := regexp.MustCompile(`(?m)paxoscommit ((?:serve|status|outcome) -.*)$`)
 	for file, want := range map[string]int{
-		"../deploy/paxoscommit@.service": 1, "../deploy/kubernetes.yaml": 1, "../docs/runbook.md": 4,
+		"../deploy/paxoscommit@.service": 1, "../deploy/kubernetes.yaml": 1, "../docs/operations/runbook.md": 4,
 	} {
 		page, err := os.ReadFile(file)
 		require.NoError(t, err)

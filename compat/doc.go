@@ -8,7 +8,7 @@
 //   - testdata holds what older versions have stored. What they have stored in databases is in
 //     txn/testdata/stored, because only that module has the drivers.
 //
-// The tests of this package name each line that is broken. docs/promises.md tells users what they
+// The tests of this package name each line that is broken. docs/reference/compatibility.md tells users what they
 // may rely on.
 //
 // For a release type

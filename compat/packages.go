@@ -34,7 +34,7 @@ func Offered() []Module {
 		},
 		{Path: "checker/mc", Only: []string{"Finding", "Options", "Progress", "Stats", "Verdict"}},
 		{Path: "core/bank", Only: []string{"Account", "Set", "Work"}},
-		// docs/embedding.md uses these.
+		// docs/transactions/embedding.md uses these.
 		{Path: "core/paxoscommit", Only: []string{"Protocol"}},
 		{Path: "core/driver", Only: []string{"AppendMessage", "Node", "Output", "ParseMessage"}},
 	}}}

@@ -34,7 +34,7 @@ func folders(t *testing.T, module string, args ...string) (list []string) {
 // tableOf returns the folders that the tables below a heading of architecture.md name.
 func tableOf(t *testing.T, heading string) (list []string) {
 	t.Helper()
-	page, err := os.ReadFile("architecture.md")
+	page, err := os.ReadFile("internals/architecture.md")
 	require.NoError(t, err)
 	_, section, ok := strings.Cut(string(page), "\n## "+heading+"\n")
 	require.True(t, ok, heading)
@@ -72,7 +72,7 @@ func TestArchitectureNamesAllFolders(t *testing.T) {
 
 // TestArchitectureNamesWhatExists: each file, and what it says to look for there.
 func TestArchitectureNamesWhatExists(t *testing.T) {
-	page, err := os.ReadFile("architecture.md")
+	page, err := os.ReadFile("internals/architecture.md")
 	require.NoError(t, err)
 	named := regexp.MustCompile("`([\\w/]+/\\w+\\.go)`(?:, `(\\w+)`)?")
 	places := named.FindAllStringSubmatch(string(page), -1)
@@ -89,7 +89,7 @@ func TestArchitectureNamesWhatExists(t *testing.T) {
 func TestManualListsAllPages(t *testing.T) {
 	manual, err := os.ReadFile("README.md")
 	require.NoError(t, err)
-	pages, err := filepath.Glob("*.md")
+	pages, err := filepath.Glob("*/*.md")
 	require.NoError(t, err)
 	for _, page := range pages {
 		if page != "README.md" {

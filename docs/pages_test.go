@@ -62,7 +62,7 @@ func TestPages(t *testing.T) {
 	text, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", text)
 	t.Setenv("PATH", bin+string(os.PathListSeparator)+os.Getenv("PATH"))
-	pages, err := filepath.Glob("*.md")
+	pages, err := filepath.Glob("*/*.md")
 	require.NoError(t, err)
 	for _, page := range append(pages, "../README.md") {
 		t.Run(filepath.Base(page), func(t *testing.T) {
@@ -72,7 +72,7 @@ func TestPages(t *testing.T) {
 				t.Skip("make test-all runs the commands of this page")
 			}
 			dir := t.TempDir()
-			if page == "your-protocol.md" {
+			if page == "testing/your-protocol.md" {
 				require.NoError(t, os.Symlink(root, filepath.Join(dir, "paxoscommit")))
 			} else {
 				link(t, root, dir)

@@ -21,7 +21,7 @@ var (
 // a CI script matches a test. Without this, a rename is noticed only when the command next runs,
 // and plain go test passes even then.
 func TestPatternsNameExistingTests(t *testing.T) {
-	tests := []string{"TestHistoryStaleRead"} // history --go-test generates it in docs/histories.md
+	tests := []string{"TestHistoryStaleRead"} // history --go-test generates it in docs/testing/histories.md
 	patterns := map[string]string{}           // a file that has each
 	files := bash(t, "..", "git ls-files '*.go' '*.md' Makefile .ci .github ':!internal/gotest'")
 	for file := range strings.FieldsSeq(files) {

@@ -10,7 +10,7 @@ import (
 )
 
 // Protocols returns the protocols of this module. A new protocol is registered here, and nowhere
-// else: the commands and the tests follow. docs/protocols.md has a row for each, and
+// else: the commands and the tests follow. docs/learn/protocols.md has a row for each, and
 // cmd/costformulas.go says what the literature counts for it.
 func Protocols() []core.Protocol {
 	return []core.Protocol{

@@ -24,7 +24,7 @@
 //		})
 //	}
 //
-// docs/simtest.md of this module is the guide.
+// docs/testing/simtest.md of this module is the guide.
 //
 // # What the service needs
 //

@@ -82,7 +82,7 @@ func (c *served) recall(found core.Message) {
 			outcome.Type = core.MsgAbort
 		case err != nil:
 			c.log.Error("it stays prepared until a server knows the outcome: read \"What stays "+
-				"prepared\" in docs/transactions.md", "tx", id, "database", found.To.ID, "err", err)
+				"prepared\" in docs/transactions/quickstart.md", "tx", id, "database", found.To.ID, "err", err)
 			return
 		}
 		for _, m := range []core.Message{found, outcome} {

@@ -208,7 +208,7 @@ func together(all []*link.Status) (link.Became, error) {
 		return outcome, nil
 	case !canDecide && replaced != 0:
 		return "", fmt.Errorf("it began before server %s was replaced, and too few others answer: "+
-			"read \"A disk is lost\" in docs/runbook.md", joined(replaced))
+			"read \"A disk is lost\" in docs/operations/runbook.md", joined(replaced))
 	// A majority that has not heard of a transaction decides it as soon as a service asks.
 	case outcome != link.BecameUnknown, canDecide && !slices.Contains(said, link.BecameForgotten):
 		return link.BecameOpen, nil

@@ -33,7 +33,7 @@ const pgRefuseIfPublished = `if exists (select from pg_publication where puballt
 	raise using errcode = 'PXC01', message = format('publication %I is FOR ALL TABLES, so new ' ||
 		'tables in schema paxoscommit would stop its subscribers: run txn/schema/postgresql.sql on ' ||
 		'each subscriber (without its grants), then here, then ALTER SUBSCRIPTION ... REFRESH ' ||
-		'PUBLICATION on each subscriber. See docs/transactions-recovery.md',
+		'PUBLICATION on each subscriber. See docs/transactions/recovery.md',
 		(select min(pubname::text) from pg_publication where puballtables));
 	end if;`
 

@@ -22,7 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The benchmarks of docs/transactions-recovery.md. Run each with -benchtime 1x.
+// The benchmarks of docs/transactions/recovery.md. Run each with -benchtime 1x.
 
 // benchDatabases are two servers that sync, and a way to reach them through a slowNetwork.
 type benchDatabases struct {

@@ -26,7 +26,7 @@ func isUnrecoverable(err error) bool { return errors.As(err, new(*unrecoverableE
 
 // schemaRemedy is for a statement that a database rejects although the user has the privileges.
 const schemaRemedy = "compare its tables and settings with \"The schema\" in " +
-	"docs/transactions-recovery.md"
+	"docs/transactions/recovery.md"
 
 // deleteNoRange returns the statements of keeper.dropSource for a range that cannot exist.
 func deleteNoRange() []string {

@@ -118,7 +118,7 @@ func (c *serverless) dropSources(ctx context.Context, rm uint8) error {
 	stale, err := c.databases[rm].oldSources(ctx, c.config.Cluster, 7*24*c.config.hour, noLimit)
 	if len(stale) > 0 {
 		c.log.Error("keeps old decisions for databases that no service reaches, or that were restored: "+
-			"read \"A database never comes back\" in docs/runbook.md", "database", rm,
+			"read \"A database never comes back\" in docs/operations/runbook.md", "database", rm,
 			"sources", len(stale), "for", stale[0].members)
 	}
 	return err

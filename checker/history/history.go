@@ -25,7 +25,7 @@ func wrap(h *search.History, err error) (*History, error) {
 	return &History{h}, nil
 }
 
-// Read reads a history in any of the forms that docs/histories.md lists, such as JSON, or the EDN
+// Read reads a history in any of the forms that docs/testing/histories.md lists, such as JSON, or the EDN
 // of Jepsen and Maelstrom. The file may be compressed by gzip, and may be UTF-16. If model is 0,
 // the operations tell which one it is, and [History.Model] returns it. A history of events may have
 // any length, because Read keeps only what it needs.
@@ -59,7 +59,7 @@ type ReadOptions struct {
 	// Initial is the initial state as JSON, as for [ReadOpened].
 	Initial string
 	// Fields gives columns their roles, like the flag --field: a list of ROLE=COLUMN, and of COLUMN=-
-	// for a column to ignore, such as "end=response_time,status=result,node=-". docs/histories.md has
+	// for a column to ignore, such as "end=response_time,status=result,node=-". docs/testing/histories.md has
 	// the roles. A column that is not listed gets its role from its name.
 	Fields string
 	// Nil is what a register read of nil or null means: "absent" or "unknown". If it is empty, null in
@@ -199,7 +199,7 @@ const (
 	MaxMoney = models.MaxMoney
 )
 
-// The models. docs/histories.md says what each holds.
+// The models. docs/testing/histories.md says what each holds.
 const (
 	ModelRegister  = models.ModelRegister
 	ModelWriteOnce = models.ModelWriteOnce
@@ -211,7 +211,7 @@ const (
 	ModelMutex     = models.ModelMutex
 )
 
-// The workloads, whose histories need no order. docs/workloads.md has the rule of each.
+// The workloads, whose histories need no order. docs/testing/workloads.md has the rule of each.
 const (
 	ModelEcho       = models.ModelEcho
 	ModelUniqueIDs  = models.ModelUniqueIDs

@@ -1,6 +1,6 @@
 // Command embed runs Paxos Commit with a transport, a log and a database of its own: three servers
 // and two participants, each a goroutine. Messages are lost, nodes crash, and one server stops
-// permanently. docs/embedding.md explains it.
+// permanently. docs/transactions/embedding.md explains it.
 package main
 
 import (

@@ -19,7 +19,7 @@ func TestTableInDocs(t *testing.T) {
 	}
 	require.NoError(t, err)
 	require.Len(t, rows, 14)
-	for _, page := range []string{"../../docs/isolation.md", "../../README.md"} {
+	for _, page := range []string{"../../docs/testing/isolation.md", "../../README.md"} {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		documented := map[string]string{} // By database and level asked.

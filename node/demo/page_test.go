@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPageShowsWhatANodeWrites runs the example in docs/course.md.
+// TestPageShowsWhatANodeWrites runs the example in docs/learn/course.md.
 func TestPageShowsWhatANodeWrites(t *testing.T) {
-	page, err := os.ReadFile("../../docs/course.md")
+	page, err := os.ReadFile("../../docs/learn/course.md")
 	require.NoError(t, err)
 	_, example, found := strings.Cut(string(page), "$ cat transfer.jsonl\n")
 	require.True(t, found)

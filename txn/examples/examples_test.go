@@ -168,7 +168,7 @@ func TestGormTransaction(t *testing.T) {
 // TestSecondDatabase: a service sells with one database, and with two after its stock has moved.
 // The guide shows the difference.
 func TestSecondDatabase(t *testing.T) {
-	page, err := os.ReadFile("../../docs/transactions.md")
+	page, err := os.ReadFile("../../docs/transactions/quickstart.md")
 	require.NoError(t, err)
 	_, diff, _ := strings.Cut(string(page), "```diff\n")
 	diff, _, _ = strings.Cut(diff, "```")

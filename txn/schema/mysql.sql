@@ -1,7 +1,7 @@
 -- The schema of package txn in MySQL and MariaDB, for migration tools.
 -- txn.Open creates it if it may. Replace app with the account of your services.
 -- MySQL also needs: grant xa_recover_admin on *.* to app
--- docs/transactions-recovery.md explains the tables.
+-- docs/transactions/recovery.md explains the tables.
 
 create database if not exists paxoscommit;
 

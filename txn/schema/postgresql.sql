@@ -1,6 +1,6 @@
 -- The schema of package txn in PostgreSQL, for migration tools and for logical subscribers.
 -- txn.Open creates it if it may. Replace app with the user of your services.
--- docs/transactions-recovery.md explains the tables.
+-- docs/transactions/recovery.md explains the tables.
 
 create schema if not exists paxoscommit;
 

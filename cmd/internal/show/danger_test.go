@@ -61,7 +61,7 @@ func TestDangerIsWhatDrillsFind(t *testing.T) {
 }
 
 // In two-phase commit the first member votes before the coordinator knows of the transaction.
-// So its crash does harm until it has told both members the outcome. docs/teaching.md asks for
+// So its crash does harm until it has told both members the outcome. docs/learn/teaching.md asks for
 // that moment.
 func TestCoordinatorMayDieOnlyWhenItHasToldBoth(t *testing.T) {
 	cfg, err := drill.NewConfig(twophase.Protocol{}, core.Sizes{RMs: 2})

@@ -206,7 +206,7 @@ func TestReadPlaces(t *testing.T) {
 // TestRunbook: the page for the person on call shows flags that exist.
 func TestRunbook(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/runbook.md")
+	page, err := os.ReadFile("../../../docs/operations/runbook.md")
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "databases")
 	example := regexp.MustCompile("(?s)```\n(1 app:.*?)```").FindSubmatch(page)

@@ -17,7 +17,7 @@
 // Add a constant and a row to the table in model.go, with a function that translates an operation
 // into instructions, and examples in checker/history/testdata whose names begin with that of the
 // model. The tests of checker/history then ask for its operations in generate_test.go and
-// brute_test.go, and for an example in the help of the command; docs/histories.md has a table of
+// brute_test.go, and for an example in the help of the command; docs/testing/histories.md has a table of
 // all models. If other tools call its operations by other names, these are in reader/role.go, and
 // other forms of their values in shape.go. If the model has a checker of its own that needs no
 // search, the row names it as Quick: [Judge] runs it first, and then the exact checkers must agree

@@ -12,7 +12,7 @@
 //	other possible readings  ambiguity.go, usage.go, retime.go, keyparts.go, suspect.go, defects.go
 //
 // Where the reader sees two plausible roles, it refuses the file and names the --field that
-// decides, or it returns an [Ambiguity], and the caller checks both readings. docs/histories.md
+// decides, or it returns an [Ambiguity], and the caller checks both readings. docs/testing/histories.md
 // lists the doubts that it sees, and some that it does not. A stream cannot look ahead, so there a
 // role that depends on other columns or on values is decided at the first row that shows it.
 package reader
