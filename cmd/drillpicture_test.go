@@ -28,7 +28,7 @@ func TestPicturesOfTheDocumentation(t *testing.T) {
 		ends(t, exitHolds, "", strings.Fields(c.command)...)
 		drawn, err := os.ReadFile(filepath.Join(dir, c.drawn))
 		require.NoError(t, err)
-		page = filepath.Join("../docs", page)
+		page = filepath.Join("../docs/images", page)
 		if *update {
 			require.NoError(t, os.WriteFile(page, drawn, 0o644))
 		}

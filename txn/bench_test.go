@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -68,7 +68,7 @@ const benchRows = 100_000
 // benchPools starts two PostgreSQL servers that sync, each with the table things.
 func benchPools(b *testing.B, clients int) (pools [2]*pgxpool.Pool) {
 	for i := range pools {
-		s := startServer(b, servers.PostgreSQL, fmt.Sprint("max_connections=", clients+20),
+		s := startServer(b, testdb.PostgreSQL, fmt.Sprint("max_connections=", clients+20),
 			fmt.Sprint("max_prepared_transactions=", clients+20))
 		b.Cleanup(func() { require.NoError(b, s.Stop()) })
 		config := pool(b, s).Config()

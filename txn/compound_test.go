@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
@@ -19,7 +19,7 @@ import (
 func TestCompoundPrepareIsDurable(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
-	s, ctx := startServer(t, servers.MariaDB, "log-bin=bin", "sync-binlog=1"), limited(t)
+	s, ctx := startServer(t, testdb.MariaDB, "log-bin=bin", "sync-binlog=1"), limited(t)
 	defer func() { require.NoError(t, s.Stop()) }()
 	a := &account{subject: &subject{direct: openSQL(t, "mysql", s.URL())}}
 	if a.isMySQL() {

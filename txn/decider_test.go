@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -21,7 +21,7 @@ import (
 // the service then gives up. XA refuses both.
 func TestMariaDBCommitsNothingEarly(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	_, err := b.direct.Exec("create or replace procedure reserve() begin " +
 		"start transaction; update things set n = n where id = 2; commit; end")
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestMariaDBCommitsNothingEarly(t *testing.T) {
 // if the service does not see that a statement has failed.
 func TestMariaDBAfterADeadlock(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	_, err := b.direct.Exec("create or replace procedure reserve() begin " +
 		"declare continue handler for 1213 begin end; update things set n = n where id = 2; end")
 	require.NoError(t, err)
@@ -100,7 +100,7 @@ func TestMariaDBAfterADeadlock(t *testing.T) {
 // TestPostgreSQLOutsideOfATransaction would commit the decision alone.
 func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	for _, driver := range []string{"", "pgx", "postgres"} {
 		y := &subject{Database: reach(t, b.server, driver, nil), kind: b.kind}
 		c := withoutServers(t)
@@ -120,7 +120,7 @@ func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
 // TestLateRefusal: the last database refuses its COMMIT, when the other one has prepared.
 func TestLateRefusal(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
 	client := c.open(patient, a.Database, b.Database)
 	_, err := b.direct.Exec("drop table if exists later; create table later (id int unique " +
@@ -138,7 +138,7 @@ func TestLateRefusal(t *testing.T) {
 // commits, and nothing that is prepared is rolled back.
 func TestNoRowIsNoAbort(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
 	client := c.open(nil, a.Database, b.Database)
 	c.serviceDies(t, "decided", 1, a, b)
@@ -157,15 +157,15 @@ func TestNoRowIsNoAbort(t *testing.T) {
 // until one comes that means the right one.
 func TestWrongDecider(t *testing.T) {
 	t.Parallel()
-	for kind, options := range map[servers.Kind]string{
-		servers.PostgreSQL: "", servers.MariaDB: "?foreign_key_checks=0&default_storage_engine=MyISAM",
+	for kind, options := range map[testdb.Kind]string{
+		testdb.PostgreSQL: "", testdb.MariaDB: "?foreign_key_checks=0&default_storage_engine=MyISAM",
 	} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			wrong := newSubject(t, kind, "wrong")
 			var db Database
-			if kind == servers.PostgreSQL {
+			if kind == testdb.PostgreSQL {
 				db = PostgreSQL(2, pool(t, wrong.server))
 			} else {
 				p, err := sql.Open("mysql", wrong.server.URL()+options)
@@ -188,10 +188,10 @@ func TestWrongDecider(t *testing.T) {
 // what the first one needs.
 func TestSecondClusterOfThatName(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
 	c.serviceDies(t, "decided", 1, a, b)
-	other := newSubject(t, servers.PostgreSQL, "wrong")
+	other := newSubject(t, testdb.PostgreSQL, "wrong")
 	second := c.open(func(c *Config) { c.Grace, c.hour = time.Hour, time.Millisecond }, other.Database,
 		PostgreSQL(2, pool(t, b.server)))
 	require.NoError(t, second.serverless.dropSources(limited(t), 2))
@@ -215,7 +215,7 @@ func TestOutcomeIsNotTooEarly(t *testing.T) {
 			require.NoError(t, err)
 			defer held.Rollback() //nolint:errcheck // a test
 			row := pgRow(tx.id, 1)
-			if kind == servers.MariaDB {
+			if kind == testdb.MariaDB {
 				row = mariaRow(tx.id, 1, "true")
 			}
 			_, err = held.Exec(row)
@@ -231,7 +231,7 @@ func TestOutcomeIsNotTooEarly(t *testing.T) {
 // TestFirstServices start at once, and no database has the tables.
 func TestFirstServices(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	for _, s := range []*subject{a, b} {
 		_, err := s.direct.Exec(strings.TrimSuffix("drop schema if exists paxoscommit cascade",
 			map[bool]string{true: " cascade"}[s == b]))
@@ -291,9 +291,9 @@ func TestSettingsThatLoseDecisions(t *testing.T) {
 	for _, kind := range deciders {
 		s := newSubject(t, kind, "1")
 		_, err := Open(limited(t), Config{Cluster: "unsafe", Databases: []Database{s.Database}})
-		require.ErrorContains(t, err, map[servers.Kind]string{
-			servers.PostgreSQL: "set fsync = on",
-			servers.MariaDB:    "set innodb_flush_log_at_trx_commit = 1",
+		require.ErrorContains(t, err, map[testdb.Kind]string{
+			testdb.PostgreSQL: "set fsync = on",
+			testdb.MariaDB:    "set innodb_flush_log_at_trx_commit = 1",
 		}[kind])
 	}
 }
@@ -333,9 +333,9 @@ func TestSyncsOfMariaDB(t *testing.T) {
 // TestLastDatabaseNeedNotPrepare: a PostgreSQL as it comes decides. As the first one it is refused.
 func TestLastDatabaseNeedNotPrepare(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, servers.PostgreSQL)
+	s := startServer(t, testdb.PostgreSQL)
 	defer func() { require.NoError(t, s.Stop()) }()
-	a := newSubject(t, servers.MariaDB, "1")
+	a := newSubject(t, testdb.MariaDB, "1")
 	c := withoutServers(t)
 	_, err := Open(limited(t), Config{
 		Cluster: c.name, Databases: []Database{PostgreSQL(1, pool(t, s)), MariaDB(2, a.direct)},
@@ -379,7 +379,7 @@ func (h *hanging) prepared(ctx context.Context, age time.Duration, _ ...string) 
 // others have left, and that stays free.
 func TestOldDecisionsWhileADatabaseHangs(t *testing.T) {
 	t.Parallel()
-	last := newSubject(t, servers.MariaDB, "2")
+	last := newSubject(t, testdb.MariaDB, "2")
 	last.Database.(*MariaSQL).n = 2
 	hangs := &hanging{quick: quick{n: 1}, asked: make(chan struct{})}
 	client := withoutServers(t).open(nil, hangs, last.Database)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -47,7 +47,7 @@ func TestRestoredDecider(t *testing.T) {
 			require.NoError(t, b.server.Restore())
 			transfer()
 			var last Database = MariaDB(2, b.direct)
-			if b.direct.SetMaxIdleConns(0); kind == servers.PostgreSQL { // they are dead
+			if b.direct.SetMaxIdleConns(0); kind == testdb.PostgreSQL { // they are dead
 				last = PostgreSQL(2, pool(t, b.server))
 			}
 			next := c.open(nil, PostgreSQL(1, pool(t, a.server)), last)
@@ -62,8 +62,8 @@ func TestRestoredDecider(t *testing.T) {
 // what the real first database needs.
 func TestCopyOfAMember(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
-	wrong := newSubject(t, servers.PostgreSQL, "wrong")
+	a, b := pair(t, testdb.PostgreSQL)
+	wrong := newSubject(t, testdb.PostgreSQL, "wrong")
 	c := withoutServers(t)
 	require.NoError(t, c.open(nil, wrong.Database).Close(limited(t))) // makes its tables
 	defer wrong.direct.Exec("drop schema paxoscommit cascade")        //nolint:errcheck // a test
@@ -108,7 +108,7 @@ func TestDatabaseGoneForGood(t *testing.T) {
 // drop decisions that it needs.
 func TestFirstDatabaseWithoutSchema(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	for _, q := range []string{"drop owned by porter", "drop role porter"} {
 		_, _ = a.direct.Exec(q) // the first time there is no such role
 	}
@@ -138,7 +138,7 @@ func TestDeciderWithoutTables(t *testing.T) {
 			client := c.open(nil, a.Database, b.Database)
 			require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 			_, err := b.direct.Exec("drop schema paxoscommit" +
-				map[servers.Kind]string{servers.PostgreSQL: " cascade"}[kind])
+				map[testdb.Kind]string{testdb.PostgreSQL: " cascade"}[kind])
 			require.NoError(t, err)
 			require.Eventually(t, func() bool {
 				return begin(t, client, 1, 1, a, b).Commit(limited(t)) == nil
@@ -152,7 +152,7 @@ func TestDeciderWithoutTables(t *testing.T) {
 // service. What the other one has prepared stays, and its session goes back to its pool.
 func TestSessionOfWhatIsForgotten(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	toLast, c := newTap(t, b), withoutServers(t)
 	var client *Client
 	client = c.open(func(config *Config) {
@@ -184,7 +184,7 @@ func TestSessionOfWhatIsForgotten(t *testing.T) {
 // That aborts one transaction, and later ones do without.
 func TestSessionForgetsPlans(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	config := b.Database.(*Postgres).pool.Config()
 	config.MaxConns = 1
 	p, err := newPool(t, config)

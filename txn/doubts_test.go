@@ -12,7 +12,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -72,7 +72,7 @@ func TestDoubtsWithoutServers(t *testing.T) {
 // the next service finishes that, so it must be opened before.
 func TestMigration(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	cluster := withoutServers(t)
 	cluster.serviceDies(t, "decided", 1, a, b)
 	const migrate = "alter table things add m int"
@@ -89,7 +89,7 @@ func TestMigration(t *testing.T) {
 // mixed up are refused, because a database would seem to hold nothing.
 func TestDoubtsOfOthers(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := withoutServers(t)
 	cluster.serviceDies(t, "decide", 1, a, b)
 	id := cluster.doubts(nil, a.Database, b.Database)[0].ID
@@ -117,7 +117,7 @@ func TestDoubtsOfOthers(t *testing.T) {
 // that is not named may hold something of which no server has heard.
 func TestDoubtsWithoutAll(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
 	require.NoError(t, cluster.open(nil, a.Database, b.Database).Close(limited(t)))
 	config := Config{Cluster: cluster.name, Servers: cluster.addrs}
@@ -183,7 +183,7 @@ func TestForgottenWithoutServers(t *testing.T) {
 // TestLostServers: all servers have lost their folders, and both databases hold a transaction.
 func TestLostServers(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "prepared", 2, a, b)
 	cluster.stopAll()
@@ -230,7 +230,7 @@ func TestTooFewServersProveNothing(t *testing.T) {
 // TestRetired: a database never comes back, and the servers forget what they had kept for it.
 func TestRetired(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "finish", 1, a, b)
 	client := cluster.open(nil, a.Database) // finishes the first half

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -62,9 +62,9 @@ type account struct {
 // newAccount returns a database with this number. Each number has its own server.
 func newAccount(t *testing.T, number int, driver string) *account {
 	t.Helper()
-	kind := servers.PostgreSQL
+	kind := testdb.PostgreSQL
 	if driver == "mysql" {
-		kind = servers.MariaDB
+		kind = testdb.MariaDB
 	}
 	a := &account{subject: newSubject(t, kind, fmt.Sprint(number)), driver: driver}
 	return a.connect(t, number, a.url())
@@ -73,7 +73,7 @@ func newAccount(t *testing.T, number int, driver string) *account {
 // url returns the URL of the server, with more parameters.
 func (a *account) url(parameters ...string) string {
 	url := a.server.URL()
-	if a.kind == servers.MariaDB {
+	if a.kind == testdb.MariaDB {
 		url += "?timeout=1m" // so that parameters can follow
 	}
 	return strings.Join(append([]string{url}, parameters...), "&")

@@ -12,7 +12,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -189,7 +189,7 @@ func TestOpenSaysWhy(t *testing.T) {
 // TestClosed: after Close each method answers at once, and a second Close is none.
 func TestClosed(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
@@ -224,7 +224,7 @@ func TestClosed(t *testing.T) {
 // back, and their sessions go back to the pools.
 func TestCloseDuringCommit(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	var client *Client
 	client = newCluster(t).open(func(c *Config) {
 		c.stage = func(string) { require.NoError(t, client.Close(limited(t))) }

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -206,7 +206,7 @@ func rollBackByHand(t *testing.T, db *subject) {
 // TestRollbackByHand while a commit is under way, and takes long enough for a person to see it.
 func TestRollbackByHand(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
 	client := cluster.open(atFinish(func() { rollBackByHand(t, b) }), a.Database, b.Database)
 	err := begin(t, client, 1, 1, a, b).Commit(limited(t))
@@ -220,7 +220,7 @@ func TestRollbackByHand(t *testing.T) {
 // TestCommitByHand: a person commits what is aborted everywhere else.
 func TestCommitByHand(t *testing.T) {
 	t.Parallel()
-	a := newSubject(t, servers.PostgreSQL, "1")
+	a := newSubject(t, testdb.PostgreSQL, "1")
 	const name = "px1_byhand_a"
 	b, err := a.begin(limited(t), name)
 	require.NoError(t, err)
@@ -238,7 +238,7 @@ func TestCommitByHand(t *testing.T) {
 // person does it by hand. Only the log can say that this was wrong.
 func TestRollbackByHandWhileServersAreDown(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
 	client := cluster.open(nil, a.Database, b.Database)
 	require.Eventually(t, func() bool { // so that one server is enough later
@@ -528,7 +528,7 @@ func TestNobodyGuesses(t *testing.T) {
 	cluster := newCluster(t)
 	cluster.keep = 1
 	cluster.restart()
-	var behind *servers.Server
+	var behind *testdb.Server
 	client := cluster.forsaken(atFinish(func() {
 		var err error
 		behind, err = b.server.Standby()
@@ -564,8 +564,8 @@ func TestNobodyGuesses(t *testing.T) {
 // TestRestoredMariaDB is the same with a copy of its folder.
 func TestRestoredMariaDB(t *testing.T) {
 	t.Parallel()
-	a := newSubject(t, servers.PostgreSQL, "1")
-	b := newSubject(t, servers.MariaDB, "2")
+	a := newSubject(t, testdb.PostgreSQL, "1")
+	b := newSubject(t, testdb.MariaDB, "2")
 	b.Database.(*MariaSQL).n = 2
 	cluster := newCluster(t)
 	client := cluster.open(func(c *Config) {
@@ -583,7 +583,7 @@ func TestStandbyWithoutTheCommit(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
-	var behind *servers.Server
+	var behind *testdb.Server
 	client := cluster.forsaken(atFinish(func() {
 		var err error
 		behind, err = b.server.Standby()
@@ -687,7 +687,7 @@ func TestServersThatAreUsable(t *testing.T) {
 // finish what it has prepared.
 func TestRole(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	for _, q := range []string{
 		"drop role if exists tenant", "create role tenant", "grant all on things to tenant",
 	} {
@@ -724,7 +724,7 @@ func TestRole(t *testing.T) {
 // as read, because then it would commit before the other database has agreed.
 func TestForeignTable(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	host, port, _ := net.SplitHostPort(a.server.Address())
 	_, err := a.direct.Exec(fmt.Sprintf(`create extension if not exists postgres_fdw;
 		create server far foreign data wrapper postgres_fdw
@@ -766,7 +766,7 @@ func TestForeignTable(t *testing.T) {
 // lost. It has no id, because no server knows of it.
 func TestOutcomeOfOne(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	_, err := b.direct.Exec(`create or replace function slow() returns trigger language plpgsql as
 		'begin perform pg_sleep(3); return null; end'; create constraint trigger slow after update
 		on things deferrable initially deferred for each row execute function slow()`)

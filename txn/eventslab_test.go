@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/loopback"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -57,7 +57,7 @@ func second(t *testing.T) *subject {
 	if testing.Short() {
 		t.Skip("waits for databases that fail over: make test-all runs it")
 	}
-	b := newSubject(t, servers.PostgreSQL, "events")
+	b := newSubject(t, testdb.PostgreSQL, "events")
 	b.Database.(*Postgres).n = 2
 	return b
 }
@@ -66,7 +66,7 @@ func second(t *testing.T) *subject {
 func failoverPair(t *testing.T) (a, b *subject) {
 	t.Helper()
 	b = second(t) // first, so that a short test skips before it leases a server
-	return newSubject(t, servers.PostgreSQL, "1"), b
+	return newSubject(t, testdb.PostgreSQL, "1"), b
 }
 
 // atFinish calls f once, when all databases have prepared and none has committed.
@@ -163,8 +163,8 @@ func (c *cluster) forsaken(change func(*Config), databases ...Database) *Client 
 // bouncer starts PgBouncer in front of a server, with more lines for its settings. The function
 // leads it to another one.
 func bouncer(
-	t *testing.T, s *servers.Server, settings ...string,
-) (*pgxpool.Pool, func(*servers.Server)) {
+	t *testing.T, s *testdb.Server, settings ...string,
+) (*pgxpool.Pool, func(*testdb.Server)) {
 	t.Helper()
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
@@ -182,7 +182,7 @@ func bouncer(
 	t.Cleanup(reserved.Release)
 	port := reserved.Number
 	file := filepath.Join(dir, "ini")
-	lead := func(s *servers.Server) {
+	lead := func(s *testdb.Server) {
 		_, to, _ := net.SplitHostPort(s.Address())
 		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "[databases]\n"+
 			"postgres = host=127.0.0.1 port=%s dbname=postgres user=postgres\n[pgbouncer]\n"+
@@ -204,7 +204,7 @@ func bouncer(
 	t.Cleanup(func() { closePool(t, p) })
 	require.Eventually(t, func() bool { return p.Ping(limited(t)) == nil }, time.Minute,
 		50*time.Millisecond)
-	return p, func(s *servers.Server) {
+	return p, func(s *testdb.Server) {
 		lead(s)
 		require.NoError(t, cmd.Process.Signal(syscall.SIGHUP))
 		time.Sleep(time.Second)

@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
 
 // pair returns two databases for transfers, numbered 1 and 2.
-func pair(t *testing.T, kind servers.Kind) (a, b *subject) {
-	a, b = newSubject(t, servers.PostgreSQL, "1"), newSubject(t, kind, "2")
+func pair(t *testing.T, kind testdb.Kind) (a, b *subject) {
+	a, b = newSubject(t, testdb.PostgreSQL, "1"), newSubject(t, kind, "2")
 	b.call(2)
 	return a, b
 }
@@ -78,7 +78,7 @@ func TestServiceDies(t *testing.T) {
 		{"WhenTheOutcomeIsKnown", "finish", 1, []int{1}},
 		{"WhenOneHasCommitted", "finished", 1, []int{1}},
 	} {
-		for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+		for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 			t.Run(c.name+"/"+kind.String(), func(t *testing.T) {
 				t.Parallel()
 				a, b := pair(t, kind)
@@ -97,7 +97,7 @@ func TestServiceDies(t *testing.T) {
 // sessions of the pool, perhaps to wait for just that.
 func TestFullPoolHeals(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
 	cluster.open(nil, a.Database, b.Database)
 	b.direct.SetMaxOpenConns(3)
@@ -117,7 +117,7 @@ func TestFullPoolHeals(t *testing.T) {
 // transaction. When it goes on it may hear that the outcome is unknown, but nothing wrong.
 func TestServiceHangs(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
@@ -148,7 +148,7 @@ func TestServiceHangs(t *testing.T) {
 // more once it is over.
 func TestHealerEnds(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
 	healer := cluster.open(nil, a.Database, b.Database)
 	asks := func() bool {
@@ -177,7 +177,7 @@ func TestHealerEnds(t *testing.T) {
 // until one is back, and soon nothing more is prepared until then.
 func TestServerDies(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
 	var twoDie atomic.Bool
 	client := cluster.open(func(c *Config) {
@@ -233,7 +233,7 @@ func TestServerDies(t *testing.T) {
 // TestDatabaseDies when it has prepared: the transaction commits there as soon as it is back.
 func TestDatabaseDies(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/link"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -23,7 +23,7 @@ func TestServicesStartAtOnce(t *testing.T) {
 	for _, mark := range []string{"none", "another cluster has the name"} {
 		t.Run(mark, func(t *testing.T) {
 			t.Parallel()
-			a, b := pair(t, servers.MariaDB)
+			a, b := pair(t, testdb.MariaDB)
 			if mark != "none" {
 				newCluster(t).open(nil, a.Database, b.Database)
 			}
@@ -59,14 +59,14 @@ func TestServicesStartAtOnce(t *testing.T) {
 // would ask the wrong one for what is prepared, and take "does not exist" for done.
 func TestSwappedNumbers(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			c := newCluster(t)
 			c.serviceDies(t, "finish", 1, a, b) // the outcome is known: it is committed
 			wrong := []Database{PostgreSQL(2, pool(t, a.server)), MariaDB(1, b.direct)}
-			if kind == servers.PostgreSQL {
+			if kind == testdb.PostgreSQL {
 				wrong[1] = PostgreSQL(1, pool(t, b.server))
 			}
 			_, err := Open(limited(t), Config{
@@ -123,7 +123,7 @@ func TestNumberInTheDatabase(t *testing.T) {
 // Neither touches what the other one has prepared.
 func TestSecondClusterOfTheSameName(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
@@ -204,7 +204,7 @@ func TestRestoredWithoutItsRows(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, b := pair(t, servers.MariaDB)
+			a, b := pair(t, testdb.MariaDB)
 			first, c := newCluster(t), newCluster(t)
 			require.NoError(t, first.open(nil, a.Database, b.Database).Close(limited(t)))
 			client := c.open(nil, PostgreSQL(1, pool(t, a.server)), MariaDB(2, b.direct))
@@ -233,7 +233,7 @@ func hello(c *Client) link.Hello { return c.way.(*served).hello() }
 // TestOneDatabaseTwice: it has one number, and keeps the first one.
 func TestOneDatabaseTwice(t *testing.T) {
 	t.Parallel()
-	a := newSubject(t, servers.PostgreSQL, "1")
+	a := newSubject(t, testdb.PostgreSQL, "1")
 	for _, c := range []*cluster{newCluster(t), withoutServers(t)} {
 		_, err := Open(limited(t), Config{
 			Cluster: c.name, Servers: c.addrs, Log: c.logger, mayLose: true,
@@ -248,7 +248,7 @@ func TestOneDatabaseTwice(t *testing.T) {
 // written again, while transactions read the marks without a lock.
 func TestClusterIsForgotten(t *testing.T) {
 	t.Parallel()
-	a, c := newSubject(t, servers.PostgreSQL, "1"), withoutServers(t)
+	a, c := newSubject(t, testdb.PostgreSQL, "1"), withoutServers(t)
 	c.open(nil, a.Database)
 	client := c.open(nil, a.Database)
 	before, _ := client.marks.Load(uint8(1))
@@ -269,7 +269,7 @@ func TestRightsForDecisions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, _ := pair(t, servers.MariaDB)
+			a, _ := pair(t, testdb.MariaDB)
 			c := withoutServers(t)
 			require.NoError(t, c.open(nil, a.Database).Close(limited(t)))
 			for _, q := range []string{"drop owned by clerk", "drop role clerk"} {
@@ -304,7 +304,7 @@ func TestRightsForDecisions(t *testing.T) {
 // prepared.
 func TestNoRightToMakeTables(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	for _, q := range []string{
 		"drop owned by app", "drop role app", "create role app login",
 		"grant select, update on things to app", // the first time there is no such role
@@ -393,7 +393,7 @@ func TestWrongAddress(t *testing.T) {
 // TestMariaDBWithoutItsRow: what it shows is not yet durable, and there is nothing to write to.
 func TestMariaDBWithoutItsRow(t *testing.T) {
 	t.Parallel()
-	s := newSubject(t, servers.MariaDB, "1")
+	s := newSubject(t, testdb.MariaDB, "1")
 	identify := func(r *registry) error {
 		r.random = rand.N[time.Duration]
 		return r.identify("a MariaDB", "")
@@ -423,7 +423,7 @@ func TestMarks(t *testing.T) {
 // for the original by services that reach it.
 func TestDumpOfADatabase(t *testing.T) {
 	t.Parallel()
-	a, c := newSubject(t, servers.PostgreSQL, "1"), newCluster(t)
+	a, c := newSubject(t, testdb.PostgreSQL, "1"), newCluster(t)
 	client := c.open(nil, a.Database)
 	for _, q := range []string{"drop database if exists moved", "create database moved"} {
 		_, err := a.direct.Exec(q)
@@ -452,7 +452,7 @@ func TestFirstServersNeedAMajority(t *testing.T) {
 // corrects that, and the new database takes its right number.
 func TestRefusedServiceLeavesNoNumber(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
 	c.open(nil, a.Database)
 	_, err := Open(limited(t), Config{

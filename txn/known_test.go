@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/link"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -19,7 +19,7 @@ import (
 // outcome is known and no database has applied it.
 func TestPgDog1175(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "finish", 1, a, b)
 	cluster.restart()
@@ -32,7 +32,7 @@ func TestPgDog1175(t *testing.T) {
 // finds the transaction by its name in each database, although nothing but the servers knows of it.
 func TestPgDog1271(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "finish", 1, a, b)
 	names, err := cluster.prepared(a)
@@ -50,7 +50,7 @@ func TestPgDog1271(t *testing.T) {
 // transaction is in doubt, and then all servers restart.
 func TestPgDog1535(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
 	cluster.logSize = 1000
 	cluster.restart()
@@ -73,7 +73,7 @@ func TestPgDog1535(t *testing.T) {
 // begun the transaction still has the session, so that MariaDB tells all others "unknown".
 func TestVitess16576(t *testing.T) {
 	t.Parallel()
-	s := newSubject(t, servers.MariaDB, "1")
+	s := newSubject(t, testdb.MariaDB, "1")
 	b := s.prepareAdd(t, "v")
 	err := s.finish(limited(t), "px1_conform_v", true)
 	require.ErrorContains(t, err, "another session still has it")
@@ -87,7 +87,7 @@ func TestVitess16576(t *testing.T) {
 // prepared one of an earlier life stays as it is.
 func TestVitess2320(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "prepared", 2, a, b)
 	old, err := cluster.prepared(a)
@@ -113,7 +113,7 @@ func TestVitess2320(t *testing.T) {
 // to the cluster.
 func TestAtomikos168(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
@@ -153,7 +153,7 @@ func TestAtomikos168(t *testing.T) {
 // other one never did. What is not there is no vote, so the first one rolls back.
 func TestSeata4073(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
 	client := cluster.open(nil, a.Database, b.Database)
 	tx, err := client.take(limited(t), 3)
@@ -171,7 +171,7 @@ func TestSeata4073(t *testing.T) {
 // ever (https://github.com/greenplum-db/gpdb/pull/10393).
 func TestGreenplum10393(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
 	client := cluster.open(nil, a.Database, b.Database)
 	tx, err := client.Begin(limited(t), a.Database, b.Database)

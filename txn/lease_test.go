@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -18,19 +18,19 @@ import (
 // far more than resetting one, so the next test reuses it. A new one is a copy of a template.
 var leases = serverPool{
 	idle: map[serverType][]*reusableServer{}, held: map[leaseKey]*reusableServer{},
-	templates: map[serverType]func() (*servers.Server, error){},
+	templates: map[serverType]func() (*testdb.Server, error){},
 }
 
 type serverPool struct {
 	mu        sync.Mutex
 	idle      map[serverType][]*reusableServer
 	held      map[leaseKey]*reusableServer
-	templates map[serverType]func() (*servers.Server, error) // each creates one, once
+	templates map[serverType]func() (*testdb.Server, error) // each creates one, once
 }
 
 // Servers of one type are interchangeable.
 type serverType struct {
-	kind servers.Kind
+	kind testdb.Kind
 	path string // SERVERS_PATH, which selects the version
 	// name is set for PostgreSQL: copies share a system identifier, and the servers of one test
 	// must not.
@@ -39,16 +39,16 @@ type serverType struct {
 
 type leaseKey struct {
 	test, name string
-	kind       servers.Kind
+	kind       testdb.Kind
 }
 
 // database leases a server until the test ends. The test and its subtests get the same server again
 // for the same name. A server whose name begins with "bench" syncs its log.
-func database(t testing.TB, kind servers.Kind, name string) *servers.Server {
+func database(t testing.TB, kind testdb.Kind, name string) *testdb.Server {
 	t.Helper()
 	key := leaseKey{t.Name(), name, kind}
 	typ := serverType{kind: kind, path: os.Getenv("SERVERS_PATH")}
-	if kind == servers.PostgreSQL {
+	if kind == testdb.PostgreSQL {
 		typ.name = name
 	}
 	s, isHeld := leases.take(key, typ)
@@ -73,9 +73,9 @@ func database(t testing.TB, kind servers.Kind, name string) *servers.Server {
 }
 
 // startServer starts a server with its own settings, which the caller stops.
-func startServer(t testing.TB, kind servers.Kind, settings ...string) *servers.Server {
+func startServer(t testing.TB, kind testdb.Kind, settings ...string) *testdb.Server {
 	t.Helper()
-	s, err := servers.Start(kind, "", settings...)
+	s, err := testdb.Start(kind, "", settings...)
 	requireInstalled(t, err)
 	return s
 }
@@ -83,14 +83,14 @@ func startServer(t testing.TB, kind servers.Kind, settings ...string) *servers.S
 // requireInstalled is require.NoError, but skips a short test if the database is not installed.
 func requireInstalled(t testing.TB, err error) {
 	t.Helper()
-	if errors.Is(err, servers.ErrMissing) && testing.Short() {
+	if errors.Is(err, testdb.ErrMissing) && testing.Short() {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
 }
 
 func (typ serverType) settings() []string {
-	if typ.kind == servers.MariaDB {
+	if typ.kind == testdb.MariaDB {
 		return []string{
 			"loose-max-statement-time=60", "innodb-lock-wait-timeout=1", "innodb-flush-log-at-trx-commit=2",
 			// DROP TABLE fails if another thread writes persistent statistics for a second.
@@ -120,11 +120,11 @@ func (p *serverPool) take(key leaseKey, typ serverType) (s *reusableServer, isHe
 	return s, false
 }
 
-func (p *serverPool) template(typ serverType) (*servers.Server, error) {
+func (p *serverPool) template(typ serverType) (*testdb.Server, error) {
 	p.mu.Lock()
 	if p.templates[typ] == nil {
-		p.templates[typ] = sync.OnceValues(func() (*servers.Server, error) {
-			return servers.Create(typ.kind, "", typ.settings()...)
+		p.templates[typ] = sync.OnceValues(func() (*testdb.Server, error) {
+			return testdb.Create(typ.kind, "", typ.settings()...)
 		})
 	}
 	create := p.templates[typ]

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -56,7 +56,7 @@ func newTap(t *testing.T, s *subject) *tap {
 		}
 	}()
 	url := strings.Replace(s.server.URL(), p.address, socket.Addr().String(), 1)
-	if s.kind == servers.MariaDB {
+	if s.kind == testdb.MariaDB {
 		db, err := sql.Open("mysql", url)
 		require.NoError(t, err)
 		t.Cleanup(func() { db.Close() })
@@ -144,9 +144,9 @@ func (p *tap) serve(near net.Conn) {
 func TestBadMoments(t *testing.T) {
 	t.Parallel()
 	const name = "px1_conform_moment"
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		prepare, commit, alone := "PREPARE TRANSACTION", "COMMIT PREPARED", "commit"
-		if kind == servers.MariaDB {
+		if kind == testdb.MariaDB {
 			prepare, commit, alone = "XA PREPARE", "XA COMMIT", "ONE PHASE"
 		}
 		for _, c := range []struct {
@@ -210,7 +210,7 @@ func TestBadMoments(t *testing.T) {
 // hold. What was written because of them must not be committed.
 func TestReaderThatCannotCommit(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	p := newTap(t, a)
 	client := newCluster(t).open(nil, a.Database, b.Database)
 	tx, err := client.Begin(limited(t), Isolated(a.Database, sql.LevelSerializable), b.Database)
@@ -226,7 +226,7 @@ func TestReaderThatCannotCommit(t *testing.T) {
 // pool wait for just that.
 func TestHealsWithAFullPool(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	c := newCluster(t)
 	c.serviceDies(t, "prepared", 2, a, b)
 	for _, db := range []*subject{a, b} {
@@ -262,7 +262,7 @@ func TestHealsWithAFullPool(t *testing.T) {
 func TestMariaDBLetsGoOfWhatItHasPrepared(t *testing.T) {
 	t.Parallel()
 	const name = "px1_conform_left"
-	s := newSubject(t, servers.MariaDB, "1")
+	s := newSubject(t, testdb.MariaDB, "1")
 	db, err := sql.Open("mysql", s.server.URL())
 	require.NoError(t, err)
 	t.Cleanup(func() { db.Close() })

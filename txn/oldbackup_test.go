@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/link"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -29,7 +29,7 @@ func TestOldBackup(t *testing.T) {
 	if testing.Short() {
 		t.Skip("copies databases: make test-all runs it")
 	}
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			if old := int(envInt("OLD", 0)); old > 0 {
@@ -44,7 +44,7 @@ func TestOldBackup(t *testing.T) {
 
 // comeBackAfter lets so many transactions end between the backup and its return. Each server keeps
 // the latest ones.
-func comeBackAfter(t *testing.T, kind servers.Kind, old, keep int) {
+func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	const many = 16 // are prepared in the backup
 	a, b := pair(t, kind)
 	a.allowSessions(t, 2*many)
@@ -199,7 +199,7 @@ func (s *subject) allowSessions(t *testing.T, many int32) {
 func (s *subject) ended(t *testing.T) (ids string) {
 	t.Helper()
 	concat := "string_agg(id::text, ' ' order by id)"
-	if s.kind == servers.MariaDB {
+	if s.kind == testdb.MariaDB {
 		concat = "group_concat(id order by id separator ' ')"
 	}
 	require.Eventually(t, func() bool { // the pool has dead sessions

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -21,7 +21,7 @@ import (
 // and the one that has the row needs a session to commit. A lock_timeout ends that.
 func TestPgBouncerWithFewSessions(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	p, _ := bouncer(t, b.server, "default_pool_size = 2")
 	y := &subject{Database: PostgreSQL(2, p), kind: b.kind}
 	client := withoutServers(t).open(patient, a.Database, y.Database)
@@ -62,7 +62,7 @@ func (l *logs) patient(c *Config) {
 // and the log says what nobody will notice.
 func TestPostgreSQLThatHidesItsLog(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	const hidden = "function pg_current_wal_flush_lsn(), pg_walfile_name(pg_lsn)"
 	for _, q := range []string{
 		"drop owned by cloud cascade", "drop role cloud", "drop schema if exists paxoscommit cascade",
@@ -91,7 +91,7 @@ func TestPostgreSQLThatHidesItsLog(t *testing.T) {
 // TestTableWithoutTransactions keeps what is rolled back, and the log names it.
 func TestTableWithoutTransactions(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	_, err := b.direct.Exec("create or replace table words (word text) engine = MyISAM")
 	if err != nil { // MySQL has no "or replace"
 		t.Skip(err)
@@ -134,14 +134,14 @@ func hangsUp(t *testing.T) string {
 // as the second one is back.
 func TestDatabaseIsDownAtTheStart(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		for _, hasServers := range []bool{false, true} {
 			t.Run(fmt.Sprint(kind, " servers ", hasServers), func(t *testing.T) {
 				t.Parallel()
 				a, b := pair(t, kind)
 				addr, lead := door(t, hangsUp(t))
 				y := &subject{Database: PostgreSQL(2, through(t, addr)), kind: kind}
-				if kind == servers.MariaDB {
+				if kind == testdb.MariaDB {
 					db, err := sql.Open("mysql", strings.Replace(b.server.URL(), b.server.Address(), addr, 1))
 					require.NoError(t, err)
 					defer db.Close()
@@ -185,7 +185,7 @@ func TestDatabaseIsDownAtTheStart(t *testing.T) {
 // TestMariaDB12 has a server of an earlier version answer as 12.3 does, whose read_only is a word.
 func TestMariaDB12(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	const asked, answer = "version(), @@global.read_only", "'12.3.2-MariaDB', 'OFF'      "
 	require.Len(t, answer, len(asked))
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
@@ -233,7 +233,7 @@ func TestMariaDB12(t *testing.T) {
 // one. Otherwise it stays prepared, and does not pass for done.
 func TestNewUser(t *testing.T) {
 	t.Parallel()
-	s := newSubject(t, servers.PostgreSQL, "1")
+	s := newSubject(t, testdb.PostgreSQL, "1")
 	for _, q := range []string{
 		"drop owned by old, new", "drop role old, new", "create role old login",
 		"create role new login", "grant all on things to old",

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -98,14 +98,14 @@ func migrate(t *testing.T, a *account) *account {
 	t.Helper()
 	file, url := "schema/postgresql.sql", strings.Replace(a.url(), "postgres@", "app@", 1)
 	things := "things"
-	if a.kind == servers.MariaDB {
+	if a.kind == testdb.MariaDB {
 		file, url = "schema/mysql.sql", strings.Replace(a.url(), "root@", "app@", 1)
 		things = "mysql.things"
 	}
 	script, err := os.ReadFile(file)
 	require.NoError(t, err)
 	a.admin(t, "create user app", "grant select, update on "+things+" to app")
-	if a.isMySQL() && a.kind == servers.MariaDB {
+	if a.isMySQL() && a.kind == testdb.MariaDB {
 		a.admin(t, "grant xa_recover_admin on *.* to app")
 	}
 	require.NoError(t, a.server.RunScript(script))

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -29,7 +29,7 @@ type benchDatabases struct {
 	b       *testing.B
 	network slowNetwork
 	drivers [2]string
-	servers [2]*servers.Server
+	servers [2]*testdb.Server
 	proxied [2]string // URLs
 	admin   [2]*sql.DB
 }
@@ -37,10 +37,10 @@ type benchDatabases struct {
 func newBenchDatabases(b *testing.B, drivers [2]string) *benchDatabases {
 	d := &benchDatabases{b: b, drivers: drivers}
 	for i, driver := range drivers {
-		kind, name := servers.PostgreSQL, "pgx"
+		kind, name := testdb.PostgreSQL, "pgx"
 		settings := []string{"max_prepared_transactions=600", "max_connections=200"}
 		if driver == "mysql" {
-			kind, name, settings = servers.MariaDB, driver, nil
+			kind, name, settings = testdb.MariaDB, driver, nil
 		}
 		s := startServer(b, kind, settings...)
 		b.Cleanup(func() { require.NoError(b, s.Stop()) })

@@ -14,7 +14,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 	"paxoscommit/node/server"
 
 	"github.com/stretchr/testify/require"
@@ -54,7 +54,7 @@ func TestReplaceAllUnderLoad(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for 15 seconds")
 	}
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	const clients = 4
 	for row := range clients {
 		for _, db := range []*subject{a, b} {
@@ -111,7 +111,7 @@ func TestReplaceAllUnderLoad(t *testing.T) {
 // service prepares none of it, and goes on with new ids.
 func TestMostServersAreNew(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	client := newCluster(t).open(nil, a.Database, b.Database)
 	run := func(meanwhile func()) error {
 		tx, err := client.Begin(limited(t), a.Database, b.Database)

@@ -10,15 +10,15 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
 
 // resetSteps has, for each kind, queries whose rows are statements to run. The first step ends all
 // other sessions; the rest run when no prepared transaction holds locks any more.
-var resetSteps = map[servers.Kind][]string{
-	servers.PostgreSQL: {
+var resetSteps = map[testdb.Kind][]string{
+	testdb.PostgreSQL: {
 		`select 'select pg_terminate_backend(' || pid || ')' from pg_stat_activity
 			where backend_type = 'client backend' and pid <> pg_backend_pid()`,
 		`select unnest(array['alter system reset all', 'select pg_reload_conf()']) where exists
@@ -31,7 +31,7 @@ var resetSteps = map[servers.Kind][]string{
 		`select format('drop owned by %I; drop role %1$I', rolname) from pg_roles
 			where rolname !~ '^(pg_|postgres$)'`,
 	},
-	servers.MariaDB: {
+	testdb.MariaDB: {
 		`select concat('kill ', id) from information_schema.processlist
 			where id <> connection_id() and user not in ('system user', 'event_scheduler')`,
 		"select concat('drop database `', schema_name, '`') from information_schema.schemata " +
@@ -40,9 +40,9 @@ var resetSteps = map[servers.Kind][]string{
 }
 
 // fingerprints has, for each kind, queries for the state that reset does not restore.
-var fingerprints = map[servers.Kind][]string{
-	servers.PostgreSQL: {"select proacl::text from pg_proc where proacl is not null order by oid"},
-	servers.MariaDB: {
+var fingerprints = map[testdb.Kind][]string{
+	testdb.PostgreSQL: {"select proacl::text from pg_proc where proacl is not null order by oid"},
+	testdb.MariaDB: {
 		"select user from mysql.user order by 1",
 		"select routine_name from information_schema.routines where routine_schema = 'mysql' order by 1",
 		"show tables from mysql where tables_in_mysql <> 'things'",
@@ -52,12 +52,12 @@ var fingerprints = map[servers.Kind][]string{
 
 // A reusableServer can be returned to the state in which it started.
 type reusableServer struct {
-	*servers.Server
-	kind    servers.Kind
+	*testdb.Server
+	kind    testdb.Kind
 	initial []string // the result of fingerprint
 }
 
-func copyServer(kind servers.Kind, template *servers.Server) (*reusableServer, error) {
+func copyServer(kind testdb.Kind, template *testdb.Server) (*reusableServer, error) {
 	server, err := template.Copy()
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func copyServer(kind servers.Kind, template *servers.Server) (*reusableServer, e
 // error the server must not be reused: the test has killed it, or changed it in another way.
 func (s *reusableServer) reset() error {
 	rollback, steps := "rollback prepared '%s'", resetSteps[s.kind]
-	if s.kind == servers.MariaDB {
+	if s.kind == testdb.MariaDB {
 		rollback = "xa rollback '%s'"
 	}
 	return s.administer(func(ctx context.Context, db *sql.DB) error {
@@ -113,7 +113,7 @@ func (s *reusableServer) fingerprint(ctx context.Context, db *sql.DB) (all []str
 // administer calls f with one connection of the administrator.
 func (s *reusableServer) administer(f func(context.Context, *sql.DB) error) error {
 	driver := "pgx"
-	if s.kind == servers.MariaDB {
+	if s.kind == testdb.MariaDB {
 		driver = "mysql"
 	}
 	db, err := sql.Open(driver, s.URL())
@@ -138,8 +138,8 @@ func runGenerated(ctx context.Context, db *sql.DB, query string) error {
 }
 
 // preparedIn lists the prepared transactions of a server without the help of the adapters.
-func preparedIn(ctx context.Context, kind servers.Kind, db *sql.DB) ([]string, error) {
-	if kind == servers.MariaDB {
+func preparedIn(ctx context.Context, kind testdb.Kind, db *sql.DB) ([]string, error) {
+	if kind == testdb.MariaDB {
 		return lastColumn(ctx, db, "xa recover")
 	}
 	return lastColumn(ctx, db, "select gid from pg_prepared_xacts")
@@ -168,12 +168,12 @@ func lastColumn(ctx context.Context, db *sql.DB, query string) (values []string,
 
 func TestResetLeavesNothingForTheNextTest(t *testing.T) {
 	t.Parallel()
-	for kind, c := range map[servers.Kind]struct{ restored, lasting string }{
-		servers.PostgreSQL: {
+	for kind, c := range map[testdb.Kind]struct{ restored, lasting string }{
+		testdb.PostgreSQL: {
 			"create role r; create schema s; begin; create table t (); prepare transaction 'x'",
 			"revoke execute on function pg_sleep from public",
 		},
-		servers.MariaDB: {
+		testdb.MariaDB: {
 			"create database s; create table s.t (n int); " +
 				"xa start 'x'; insert into s.t values (1); xa end 'x'; xa prepare 'x'",
 			"set global max_connections = 99",

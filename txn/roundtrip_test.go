@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -241,7 +241,7 @@ func (e *exchangeTrace) span(name string) *exchangeTrace {
 func TestRoundTripsOfCommitOverTwentyDatabases(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
-	s := startServer(t, servers.PostgreSQL, "max_prepared_transactions=50", "fsync=off")
+	s := startServer(t, testdb.PostgreSQL, "max_prepared_transactions=50", "fsync=off")
 	t.Cleanup(func() { require.NoError(t, s.Stop()) })
 	var n slowNetwork
 	var all []Database

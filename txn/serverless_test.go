@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
 
 // Without servers the second database of a pair decides.
-var deciders = []servers.Kind{servers.PostgreSQL, servers.MariaDB}
+var deciders = []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB}
 
 // TestServiceWithoutServersDies, and another one, which knows nothing of it, finishes what it left.
 func TestServiceWithoutServersDies(t *testing.T) {
@@ -74,8 +74,8 @@ func TestServiceWithoutServersHangs(t *testing.T) {
 // TestThreeDatabasesWithoutServers: the last one of each transaction decides it.
 func TestThreeDatabasesWithoutServers(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
-	c := newSubject(t, servers.PostgreSQL, "2")
+	a, b := pair(t, testdb.MariaDB)
+	c := newSubject(t, testdb.PostgreSQL, "2")
 	c.Database.(*Postgres).n = 3
 	client := withoutServers(t).open(patient, a.Database, b.Database, c.Database)
 	for _, set := range [][]*subject{{a, b, c}, {a, b}, {a, c}, {b, c}} {
@@ -190,7 +190,7 @@ func TestDaysPass(t *testing.T) {
 // TestPreparedDatabaseDies when the other one has decided. It commits when it is back.
 func TestPreparedDatabaseDies(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.MariaDB)
+	a, b := pair(t, testdb.MariaDB)
 	cluster := withoutServers(t)
 	ctx, decided := decision(t)
 	client := cluster.open(func(c *Config) {
@@ -222,7 +222,7 @@ func TestDeciderIsDown(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			a, b := pair(t, servers.PostgreSQL)
+			a, b := pair(t, testdb.PostgreSQL)
 			for _, s := range []*subject{a, b} {
 				_, err := s.direct.Exec("insert into things select i, 0 from generate_series(3, 8) i")
 				require.NoError(t, err)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -26,7 +26,7 @@ const serviceVariable = "TXN_TEST_SERVICE"
 type service struct {
 	Cluster string
 	Servers []string
-	Kinds   []servers.Kind
+	Kinds   []testdb.Kind
 	URLs    []string
 	Numbers []int
 	Stage   string
@@ -40,7 +40,7 @@ func (s *service) start(t *testing.T, c *cluster, dbs ...*subject) *exec.Cmd {
 	s.Cluster, s.Servers = c.name, c.addrs
 	for _, db := range dbs {
 		url := db.server.URL()
-		if db.kind == servers.MariaDB && s.Signal == syscall.SIGSTOP {
+		if db.kind == testdb.MariaDB && s.Signal == syscall.SIGSTOP {
 			url += "?idle_transaction_timeout=2" // its session holds the branch until then
 		}
 		s.Kinds, s.URLs = append(s.Kinds, db.kind), append(s.URLs, url)
@@ -73,7 +73,7 @@ func runService(text string) {
 	}
 	patient(&config)
 	for i, url := range s.URLs {
-		if s.Kinds[i] == servers.MariaDB {
+		if s.Kinds[i] == testdb.MariaDB {
 			db, err := sql.Open("mysql", url)
 			must(err)
 			config.Databases = append(config.Databases, MariaDB(s.Numbers[i], db))

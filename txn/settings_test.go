@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/lib/pq"
 	"github.com/stretchr/testify/require"
@@ -47,7 +47,7 @@ func TestSettingsOfPools(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			a, b := pair(t, servers.MariaDB)
+			a, b := pair(t, testdb.MariaDB)
 			config := a.Database.(*Postgres).pool.Config()
 			maps.Copy(config.ConnConfig.RuntimeParams, c.postgres)
 			p, err := newPool(t, config)
@@ -80,7 +80,7 @@ func TestSettingsOfPools(t *testing.T) {
 // TestWrongPools: a pool is nil, or is one of another kind of database.
 func TestWrongPools(t *testing.T) {
 	t.Parallel()
-	maria, pg := newSubject(t, servers.MariaDB, "2"), newSubject(t, servers.PostgreSQL, "1")
+	maria, pg := newSubject(t, testdb.MariaDB, "2"), newSubject(t, testdb.PostgreSQL, "1")
 	libPQ, err := sql.Open("postgres", pg.server.URL())
 	require.NoError(t, err)
 	defer libPQ.Close()

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -24,11 +24,11 @@ func (s *subject) inUse() int {
 // back to their pools. No other session may help: in MariaDB none can.
 func TestPrepareSlowerThanTheAbort(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
-			if kind == servers.MariaDB { // by default it never ends a session that does nothing
+			if kind == testdb.MariaDB { // by default it never ends a session that does nothing
 				db, err := sql.Open("mysql", b.server.URL())
 				require.NoError(t, err)
 				t.Cleanup(func() { require.NoError(t, db.Close()) })

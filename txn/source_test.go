@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -42,7 +42,7 @@ func TestToAskIsToWrite(t *testing.T) {
 // commit. The question does not abort it.
 func TestOutcomeAbortsNothingYoung(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	client := withoutServers(t).open(patient, a.Database, b.Database)
 	tx := begin(t, client, 1, 1, a, b)
 	defer tx.Rollback()
@@ -57,7 +57,7 @@ func TestOutcomeAbortsNothingYoung(t *testing.T) {
 // transactions. The decision stays until that database has heard it.
 func TestSourceStaysWhileItIsNeeded(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
 	cleaner := c.open(func(c *Config) { c.Grace = time.Hour }, a.Database, b.Database)
 	c.serviceDies(t, "decided", 1, a, b)
@@ -103,7 +103,7 @@ func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
 // because its id would otherwise belong to a source that no database knows.
 func TestFullSource(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	client := withoutServers(t).open(patient, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	client.serverless.sourceOf(core.FullSet(2)).seq = 1<<seqBits - 2

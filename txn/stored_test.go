@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
 )
@@ -36,8 +36,8 @@ var crashes = []crash{
 // Recovery must reach the outcome that the version had decided, and new transactions must commit.
 func TestRecoversBranchesOfEarlierVersions(t *testing.T) {
 	t.Parallel()
-	for _, kinds := range [][2]servers.Kind{
-		{servers.PostgreSQL, servers.MariaDB}, {servers.MariaDB, servers.PostgreSQL},
+	for _, kinds := range [][2]testdb.Kind{
+		{testdb.PostgreSQL, testdb.MariaDB}, {testdb.MariaDB, testdb.PostgreSQL},
 	} {
 		for _, c := range crashes {
 			name := strings.ToLower(fmt.Sprintf("%s-%s-%s", kinds[0], kinds[1], c.name))
@@ -60,10 +60,10 @@ func TestRecoversBranchesOfEarlierVersions(t *testing.T) {
 }
 
 // storedCluster returns two empty databases, and a cluster whose servers have not started.
-func storedCluster(t *testing.T, kinds [2]servers.Kind) (*cluster, []*subject) {
+func storedCluster(t *testing.T, kinds [2]testdb.Kind) (*cluster, []*subject) {
 	a, b := newSubject(t, kinds[0], "1"), newSubject(t, kinds[1], "2")
 	b.call(2)
-	if kinds[0] == servers.MariaDB { // XIDs have the numbers in hexadecimal
+	if kinds[0] == testdb.MariaDB { // XIDs have the numbers in hexadecimal
 		a.call(10)
 		b.call(17)
 	}
@@ -72,7 +72,7 @@ func storedCluster(t *testing.T, kinds [2]servers.Kind) (*cluster, []*subject) {
 	return c, []*subject{a, b}
 }
 
-func (c crash) recover(t *testing.T, kinds [2]servers.Kind, dir string) {
+func (c crash) recover(t *testing.T, kinds [2]testdb.Kind, dir string) {
 	cluster, dbs := storedCluster(t, kinds)
 	var xids []string
 	for _, db := range dbs {
@@ -103,12 +103,12 @@ func (c crash) recover(t *testing.T, kinds [2]servers.Kind, dir string) {
 
 // store kills a service of this version, and writes what it leaves into dir. A dump omits prepared
 // transactions, so each script ends by preparing the branch again, under the XID that it had.
-func (c crash) store(t *testing.T, kinds [2]servers.Kind, dir string) {
+func (c crash) store(t *testing.T, kinds [2]testdb.Kind, dir string) {
 	cluster, dbs := storedCluster(t, kinds)
 	if c.hasServers {
 		cluster.startAll()
 	}
-	if c.hasServers && kinds[0] == servers.MariaDB { // an earlier namesake puts a mark into the XIDs
+	if c.hasServers && kinds[0] == testdb.MariaDB { // an earlier namesake puts a mark into the XIDs
 		earlier := withoutServers(t)
 		earlier.name = cluster.name
 		earlier.startAll()
@@ -126,7 +126,7 @@ func (c crash) store(t *testing.T, kinds [2]servers.Kind, dir string) {
 		update := "update %s.things set n = %d where id = 1;\n"
 		prepare := "begin;\n%[2]sprepare transaction '%[1]s';\n"
 		schema := "public"
-		if db.kind == servers.MariaDB {
+		if db.kind == testdb.MariaDB {
 			prepare, schema = "xa start '%[1]s';\n%[2]sxa end '%[1]s';\nxa prepare '%[1]s';\n", "mysql"
 		}
 		script = fmt.Appendf(script, update, schema, db.sum(t))

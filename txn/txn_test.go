@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -16,7 +16,7 @@ import (
 // TestTransfer moves things from one database to another: committed, rolled back, refused.
 func TestTransfer(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run("PostgreSQL to "+kind.String(), func(t *testing.T) {
 			t.Parallel()
 			transfer(t, newCluster(t), kind)
@@ -28,7 +28,7 @@ func TestTransfer(t *testing.T) {
 	}
 }
 
-func transfer(t *testing.T, c *cluster, kind servers.Kind) {
+func transfer(t *testing.T, c *cluster, kind testdb.Kind) {
 	a, b := pair(t, kind)
 	client, ctx := c.open(patient, a.Database, b.Database), t.Context()
 	move := func() *Tx { return begin(t, client, 1, -30, a, b) }
@@ -77,7 +77,7 @@ func transfer(t *testing.T, c *cluster, kind servers.Kind) {
 // for themselves.
 func TestSmallPools(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t, servers.PostgreSQL)
+	a, b := pair(t, testdb.PostgreSQL)
 	for _, db := range []*subject{a, b} {
 		config := db.Database.(*Postgres).pool.Config()
 		config.MaxConns = 2

@@ -9,15 +9,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 	"paxoscommit/isolation"
 )
 
 // start starts a server, or skips a short test if none is installed.
-func start(t *testing.T, kind servers.Kind, settings ...string) *servers.Server {
+func start(t *testing.T, kind testdb.Kind, settings ...string) *testdb.Server {
 	t.Helper()
-	s, err := servers.Start(kind, "", settings...)
-	if testing.Short() && errors.Is(err, servers.ErrMissing) {
+	s, err := testdb.Start(kind, "", settings...)
+	if testing.Short() && errors.Is(err, testdb.ErrMissing) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
@@ -29,17 +29,17 @@ func start(t *testing.T, kind servers.Kind, settings ...string) *servers.Server 
 func TestKilledDatabase(t *testing.T) {
 	for _, c := range []struct {
 		name     string
-		kind     servers.Kind
+		kind     testdb.Kind
 		settings []string
 		keeps    checker.Verdict
 	}{
-		{"PostgreSQL", servers.PostgreSQL, nil, checker.Holds},
+		{"PostgreSQL", testdb.PostgreSQL, nil, checker.Holds},
 		{
-			"PostgreSQL asynchronous", servers.PostgreSQL,
+			"PostgreSQL asynchronous", testdb.PostgreSQL,
 			[]string{"synchronous_commit=off", "wal_writer_delay=10000"},
 			checker.Violated,
 		},
-		{"MariaDB", servers.MariaDB, nil, checker.Holds},
+		{"MariaDB", testdb.MariaDB, nil, checker.Holds},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			server := start(t, c.kind, c.settings...)
@@ -49,7 +49,7 @@ func TestKilledDatabase(t *testing.T) {
 			report, err := isolation.Measure(t.Context(), db, sql.LevelSerializable, isolation.Options{
 				Transactions: few.Transactions,
 				Disturb: func(ctx context.Context, after func(int) error) error {
-					if c.kind == servers.PostgreSQL { // Else it may forget the table too.
+					if c.kind == testdb.PostgreSQL { // Else it may forget the table too.
 						if _, err := db.ExecContext(ctx, "CHECKPOINT"); err != nil {
 							return err
 						}

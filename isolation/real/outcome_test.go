@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker/history"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 	"paxoscommit/isolation"
 )
 
@@ -37,7 +37,7 @@ func TestOutcomeKnowsTheDrivers(t *testing.T) {
 
 // PostgreSQL accepts a COMMIT, refuses one, and does not get one.
 func TestOutcomeOfRealCommits(t *testing.T) {
-	db, err := open(start(t, servers.PostgreSQL).URL())
+	db, err := open(start(t, testdb.PostgreSQL).URL())
 	require.NoError(t, err)
 	defer db.Close()
 	_, err = db.Exec("CREATE TABLE o (k INT PRIMARY KEY DEFERRABLE INITIALLY DEFERRED)")

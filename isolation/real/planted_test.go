@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 	"paxoscommit/isolation"
 )
 
@@ -112,7 +112,7 @@ func (r *oneValue) Next(to []driver.Value) error {
 
 // Each mistake of a driver is named. Without one, the same database is healthy.
 func TestPlantedDriver(t *testing.T) {
-	server := start(t, servers.PostgreSQL)
+	server := start(t, testdb.PostgreSQL)
 	config, err := pgx.ParseConfig(server.URL())
 	require.NoError(t, err)
 	healthy, err := open(server.URL())

@@ -8,13 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 )
 
 // The documentation says what these servers give today. Their versions may differ.
 func TestTableInDocs(t *testing.T) {
 	rows, err := table(t.Context(), 1)
-	if testing.Short() && errors.Is(err, servers.ErrMissing) {
+	if testing.Short() && errors.Is(err, testdb.ErrMissing) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)

@@ -15,7 +15,7 @@ import (
 
 	"paxoscommit/checker"
 	"paxoscommit/checker/history"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 )
 
 // steps is the budget of each checker.
@@ -95,7 +95,7 @@ func (s *system) awaitHealed() (took time.Duration, wrong string) {
 func (s *system) prepared() (names []string, err error) {
 	for i, db := range s.direct {
 		query := "select 1, 1, 1, gid from pg_prepared_xacts"
-		if s.setup.Kinds[i] == servers.MariaDB {
+		if s.setup.Kinds[i] == testdb.MariaDB {
 			query = "XA RECOVER"
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)

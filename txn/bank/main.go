@@ -37,7 +37,7 @@ import (
 	"time"
 
 	"paxoscommit/fuzz/mutants"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 	"paxoscommit/internal/textfile"
 )
 
@@ -172,12 +172,12 @@ func buildMutant(ctx context.Context, id string) (program string, remove func(),
 	return program, remove, nil
 }
 
-func kindOf(name string) (servers.Kind, error) {
+func kindOf(name string) (testdb.Kind, error) {
 	switch name {
 	case "postgresql":
-		return servers.PostgreSQL, nil
+		return testdb.PostgreSQL, nil
 	case "mariadb":
-		return servers.MariaDB, nil
+		return testdb.MariaDB, nil
 	default:
 		return 0, fmt.Errorf("database %q: want postgresql or mariadb", name)
 	}

@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 	"paxoscommit/node/server"
 	"paxoscommit/txn"
 
@@ -109,7 +109,7 @@ type side struct {
 
 func (b *bankService) connect(s *setup) (all []txn.Database, err error) {
 	for i, url := range s.URLs {
-		if s.Kinds[i] == servers.MariaDB {
+		if s.Kinds[i] == testdb.MariaDB {
 			db, err := sql.Open("mysql", url)
 			if err != nil {
 				return nil, err

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/program"
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/subprocess"
+	"paxoscommit/internal/testdb"
 
 	_ "github.com/go-sql-driver/mysql"
 	_ "github.com/jackc/pgx/v5/stdlib"
@@ -37,7 +37,7 @@ type setup struct {
 	Servers []string
 	ID      int // of a server
 	Data    string
-	Kinds   []servers.Kind
+	Kinds   []testdb.Kind
 	URLs    []string
 	Clients int
 	Grace   time.Duration
@@ -48,7 +48,7 @@ type setup struct {
 type system struct {
 	program   string
 	dir       string
-	databases []*servers.Server
+	databases []*testdb.Server
 	direct    []*sql.DB
 	servers   []*process
 	services  []*process
@@ -65,10 +65,10 @@ type system struct {
 
 // process is a server or a service, which can be started again.
 type process struct {
-	*program.Program // nil while it is dead
-	role             string
-	setup            setup
-	read             sync.WaitGroup // until its output has ended
+	*subprocess.Program // nil while it is dead
+	role                string
+	setup               setup
+	read                sync.WaitGroup // until its output has ended
 }
 
 func newSystem(program string, o *options) (*system, error) {
@@ -121,13 +121,13 @@ func freeAddresses(n int) (all []string, err error) {
 	return all, nil
 }
 
-func (s *system) addDatabase(kind servers.Kind) error {
+func (s *system) addDatabase(kind testdb.Kind) error {
 	driver, settings := "pgx", []string{"max_prepared_transactions=100", "lock_timeout=2s"}
-	if kind == servers.MariaDB {
+	if kind == testdb.MariaDB {
 		driver = "mysql"
 		settings = []string{"innodb-lock-wait-timeout=2", "loose-idle-transaction-timeout=5"}
 	}
-	db, err := servers.Start(kind, "", settings...)
+	db, err := testdb.Start(kind, "", settings...)
 	if err != nil {
 		return err
 	}
@@ -201,7 +201,7 @@ func (s *system) start(p *process) error {
 	if err != nil {
 		return err
 	}
-	p.Program, err = program.Start([]string{s.program, p.role, string(text)}, "", s.log)
+	p.Program, err = subprocess.Start([]string{s.program, p.role, string(text)}, "", s.log)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 )
 
 func main() {
@@ -29,13 +29,13 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	first, err := servers.Start(servers.PostgreSQL, "", "max_prepared_transactions=100",
+	first, err := testdb.Start(testdb.PostgreSQL, "", "max_prepared_transactions=100",
 		"idle_in_transaction_session_timeout=10s", "lock_timeout=2s")
 	if err != nil {
 		return err
 	}
 	defer first.Stop() //nolint:errcheck // a folder may be left in the temporary one
-	second, err := servers.Start(servers.MariaDB, "", "idle-transaction-timeout=10",
+	second, err := testdb.Start(testdb.MariaDB, "", "idle-transaction-timeout=10",
 		"innodb-lock-wait-timeout=2")
 	if err != nil {
 		return err

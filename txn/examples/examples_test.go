@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 	"paxoscommit/txn"
 	"paxoscommit/txn/examples/one"
 	"paxoscommit/txn/examples/two"
@@ -27,16 +27,16 @@ import (
 )
 
 // serve starts a server, and returns the address of a database.
-func serve(t *testing.T, kind servers.Kind, settings ...string) string {
+func serve(t *testing.T, kind testdb.Kind, settings ...string) string {
 	t.Helper()
-	s, err := servers.Start(kind, "", settings...)
+	s, err := testdb.Start(kind, "", settings...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Stop()) })
 	return s.URL()
 }
 
 // start returns a database with one table.
-func start(t *testing.T, kind servers.Kind, driver, table string) *sql.DB {
+func start(t *testing.T, kind testdb.Kind, driver, table string) *sql.DB {
 	t.Helper()
 	db, err := sql.Open(driver, serve(t, kind))
 	require.NoError(t, err)
@@ -58,9 +58,9 @@ func open(t *testing.T, databases ...txn.Database) *txn.Client {
 // TestExamples: each package inserts an order while the stock gets smaller. What is rolled back
 // leaves neither.
 func TestExamples(t *testing.T) {
-	shop := start(t, servers.PostgreSQL, "pgx",
+	shop := start(t, testdb.PostgreSQL, "pgx",
 		"create table orders (id serial primary key, item text)")
-	store := start(t, servers.MariaDB, "mysql",
+	store := start(t, testdb.MariaDB, "mysql",
 		"create table stock as select 'book' as item, 10 as n")
 	stock, orders := txn.MariaDB(1, store), txn.PostgreSQLDB(2, shop)
 	client := open(t, stock, orders)
@@ -109,8 +109,8 @@ func TestExamples(t *testing.T) {
 // service stays outside.
 func TestGormTransaction(t *testing.T) {
 	const table = "create table orders (id serial primary key, item text)"
-	shop := start(t, servers.PostgreSQL, "pgx", table)
-	store := start(t, servers.MariaDB, "mysql", table)
+	shop := start(t, testdb.PostgreSQL, "pgx", table)
+	store := start(t, testdb.MariaDB, "mysql", table)
 	orders, old := txn.PostgreSQLDB(2, shop), txn.MariaDB(1, store)
 	client := open(t, old, orders)
 	for name, c := range map[string]struct {
@@ -185,7 +185,7 @@ func TestSecondDatabase(t *testing.T) {
 	}
 
 	ctx := t.Context()
-	pool, err := pgxpool.New(ctx, serve(t, servers.PostgreSQL))
+	pool, err := pgxpool.New(ctx, serve(t, testdb.PostgreSQL))
 	require.NoError(t, err)
 	defer pool.Close()
 	const stock = "create table stock as select 'book' as item, 10 as n"
@@ -193,7 +193,7 @@ func TestSecondDatabase(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, (&one.Shop{Pool: pool}).Sell(ctx, "book"))
 
-	store := start(t, servers.MariaDB, "mysql", stock)
+	store := start(t, testdb.MariaDB, "mysql", stock)
 	shop := two.Shop{Stock: txn.MariaDB(1, store), Orders: txn.PostgreSQL(2, pool)}
 	shop.Client = open(t, shop.Stock, shop.Orders)
 	require.NoError(t, shop.Sell(ctx, "book"))

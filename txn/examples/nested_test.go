@@ -6,7 +6,7 @@ import (
 	"errors"
 	"testing"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 	"paxoscommit/txn"
 
 	"entgo.io/ent/dialect"
@@ -23,7 +23,7 @@ import (
 // own transaction rolls back. The outer rollback undoes both.
 func TestLibrariesNestTheirTransactions(t *testing.T) {
 	t.Parallel()
-	shop := start(t, servers.PostgreSQL, "pgx",
+	shop := start(t, testdb.PostgreSQL, "pgx",
 		"create table orders (id serial primary key, item text)")
 	orders := txn.PostgreSQLDB(2, shop)
 	client, ctx := open(t, orders), t.Context()

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 
-	"paxoscommit/internal/program"
+	"paxoscommit/internal/subprocess"
 	"paxoscommit/internal/wire"
 )
 
 // tested is the program under test, which runs.
 type tested struct {
-	*program.Program
+	*subprocess.Program
 	input chan []byte
 	// lines are those that it writes, nil for one that is too long. The channel is closed when the
 	// process has ended.
@@ -31,7 +31,7 @@ func start(command []string, dir string, stderr io.Writer) (*tested, error) {
 		gone: make(chan struct{}), errors: tail{Writer: stderr},
 	}
 	var err error
-	if p.Program, err = program.Start(command, dir, &p.errors); err != nil {
+	if p.Program, err = subprocess.Start(command, dir, &p.errors); err != nil {
 		return nil, fmt.Errorf("coursetest: %w", err)
 	}
 	go func() {

@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync"
 
-	"paxoscommit/internal/program"
+	"paxoscommit/internal/subprocess"
 	"paxoscommit/internal/wire"
 )
 
@@ -24,7 +24,7 @@ type launcher func(command []string, dir string, stderr io.Writer) (*running, er
 
 // launch starts a program.
 func launch(command []string, dir string, stderr io.Writer) (*running, error) {
-	p, err := program.Start(command, dir, stderr)
+	p, err := subprocess.Start(command, dir, stderr)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -32,10 +32,10 @@ func doubts(t *testing.T, want int, typed string, args ...string) string {
 }
 
 // postgres starts a server, and returns a function that runs statements there.
-func postgres(t *testing.T) (s *servers.Server, do func(statements ...string)) {
+func postgres(t *testing.T) (s *testdb.Server, do func(statements ...string)) {
 	t.Helper()
-	s, err := servers.Start(servers.PostgreSQL, "", "max_prepared_transactions=10")
-	if errors.Is(err, servers.ErrMissing) && testing.Short() {
+	s, err := testdb.Start(testdb.PostgreSQL, "", "max_prepared_transactions=10")
+	if errors.Is(err, testdb.ErrMissing) && testing.Short() {
 		t.Skip(err)
 	}
 	require.NoError(t, err)

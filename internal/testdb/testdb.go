@@ -1,10 +1,10 @@
 //go:build unix
 
-// Package servers starts real PostgreSQL and MariaDB servers for tests and demonstrations. Each
+// Package testdb starts real PostgreSQL and MariaDB servers for tests and demonstrations. Each
 // has a folder of its own and listens on loopback only. It can be killed and started again, as a
 // machine that loses power and comes back. It ends with the program that has started it:
 //
-//	s, err := servers.Start(servers.PostgreSQL, "", "max_prepared_transactions=100")
+//	s, err := testdb.Start(testdb.PostgreSQL, "", "max_prepared_transactions=100")
 //	db, err := sql.Open("pgx", s.URL())
 //	s.Kill()
 //	err = s.Restart()
@@ -13,7 +13,7 @@
 // The programs must be installed, for example by `apt-get install postgresql mariadb-server`. The
 // variable SERVERS_PATH names folders that are searched before: for example one with the programs
 // of another version, or of MySQL, which then takes the place of MariaDB.
-package servers
+package testdb
 
 import (
 	"bytes"

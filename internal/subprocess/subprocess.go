@@ -1,6 +1,6 @@
-// Package program starts programs that read and write lines, and kills them with all that they have
+// Package subprocess starts programs that read and write lines, and kills them with all that they have
 // started.
-package program
+package subprocess
 
 import (
 	"fmt"

@@ -1,11 +1,11 @@
 //go:build unix
 
-package servers
+package testdb
 
 import (
 	"fmt"
 
-	"paxoscommit/internal/program"
+	"paxoscommit/internal/subprocess"
 )
 
 // freeSharedMemory defines a shell function for a data directory that will not be started again. A
@@ -36,12 +36,12 @@ exit 1`
 // into its limit, it does not call Stop, and the shell ends the server.
 type guard struct {
 	folder string
-	shell  *program.Program
+	shell  *subprocess.Program
 }
 
 // newGuard starts a guard. It removes the folder too, unless that is "".
 func newGuard(folder string) (*guard, error) {
-	shell, err := program.Start([]string{"sh", "-c", script, "sh", folder}, "", nil)
+	shell, err := subprocess.Start([]string{"sh", "-c", script, "sh", folder}, "", nil)
 	if err != nil {
 		return nil, fmt.Errorf("servers: %w", err)
 	}

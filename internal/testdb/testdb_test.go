@@ -1,6 +1,6 @@
 //go:build unix
 
-package servers_test
+package testdb_test
 
 import (
 	"bufio"
@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"paxoscommit/internal/servers"
+	"paxoscommit/internal/testdb"
 )
 
 // variable says that this process starts a server, and forgets to stop it.
@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(variable) == "" {
 		os.Exit(m.Run())
 	}
-	s, err := servers.Start(servers.PostgreSQL, "")
+	s, err := testdb.Start(testdb.PostgreSQL, "")
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -34,9 +34,9 @@ func TestMain(m *testing.M) {
 	time.Sleep(time.Hour)
 }
 
-func start(t *testing.T, kind servers.Kind) *servers.Server {
+func start(t *testing.T, kind testdb.Kind) *testdb.Server {
 	t.Helper()
-	s, err := servers.Start(kind, "")
+	s, err := testdb.Start(kind, "")
 	if testing.Short() && err != nil {
 		t.Skip(err) // make test-all needs the servers
 	}
@@ -46,7 +46,7 @@ func start(t *testing.T, kind servers.Kind) *servers.Server {
 }
 
 func TestKilledServerComesBack(t *testing.T) {
-	for _, kind := range []servers.Kind{servers.PostgreSQL, servers.MariaDB} {
+	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			s := start(t, kind)
 			s.Kill()
@@ -61,7 +61,7 @@ func TestKilledServerComesBack(t *testing.T) {
 }
 
 func TestServerThatCannotStartSaysWhy(t *testing.T) {
-	_, err := servers.Start(servers.PostgreSQL, "", "max_connections=many")
+	_, err := testdb.Start(testdb.PostgreSQL, "", "max_connections=many")
 	if testing.Short() && err != nil {
 		t.Skip(err)
 	}
@@ -75,7 +75,7 @@ func TestServersKeepTemporaryTablesApart(t *testing.T) {
 	t.Setenv("TMPDIR", dir)
 	other := filepath.Join(dir, "#sql-temptable-1-1-1.MAI")
 	require.NoError(t, os.WriteFile(other, nil, 0o600))
-	start(t, servers.MariaDB)
+	start(t, testdb.MariaDB)
 	require.FileExists(t, other)
 }
 

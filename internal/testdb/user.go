@@ -1,6 +1,6 @@
 //go:build unix
 
-package servers
+package testdb
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"paxoscommit/internal/program"
+	"paxoscommit/internal/subprocess"
 )
 
 // run runs a program of the server until it ends.
@@ -32,7 +32,7 @@ func (s *Server) command(name string, args ...string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := program.Command(path, args...)
+	cmd := subprocess.Command(path, args...)
 	cmd.Dir = s.dir
 	// A MariaDB that starts removes the temporary tables of every other one with the same TMPDIR.
 	cmd.Env = append(os.Environ(), "HOME="+s.dir, "TMPDIR="+s.dir)
