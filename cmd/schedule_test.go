@@ -179,7 +179,7 @@ func TestWhatToTypeNextIsQuoted(t *testing.T) {
 
 func TestNoPlantedBugHasThatName(t *testing.T) {
 	for _, command := range []string{"fuzz --planted", "replay - --mutant"} {
-		refuses(t, `no planted bug is called "Z99"; `, lateVote,
+		refuses(t, `unknown mutant "Z99"; `, lateVote,
 			append(strings.Fields(command), "Z99")...)
 	}
 }

@@ -44,7 +44,7 @@ func TestPatternsNameExistingTests(t *testing.T) {
 			}
 		}
 	}
-	require.Contains(t, patterns, "TestHunt", "the search for patterns is broken")
+	require.Contains(t, patterns, "TestMutantsAreKilled", "the search for patterns is broken")
 	for pattern, file := range patterns {
 		matches := func(name string) bool { return strings.Contains(name, pattern) }
 		if !slices.ContainsFunc(tests, matches) {

@@ -20,34 +20,34 @@ import (
 )
 
 var (
-	hunt   = flag.Int("hunt", 0, "hunt one planted bug in so many; 0 hunts none")
-	which  = flag.Int("which", 0, "which one of so many; a greater number begins anew")
-	native = flag.Bool("native", false, "hunt by go test -fuzz, instead of by a campaign")
+	every  = flag.Int("every", 0, "run every nth mutant; 0 runs none")
+	offset = flag.Int("offset", 0, "index of the first mutant, modulo -every")
+	native = flag.Bool("native", false, "use go test -fuzz instead of a campaign")
 )
 
-// mostRuns is within how many runs a bug must be caught. A control must stay silent for a tenth.
-const mostRuns = 2_000_000
+// maxRuns is the budget for killing a mutant. An equivalent mutant must pass a tenth as many runs.
+const maxRuns = 2_000_000
 
-// TestHunt shows that the checkers find bugs: it builds the program with each planted bug, and
-// makes random runs until a property breaks that the bug's diff names.
-func TestHunt(t *testing.T) {
-	if *hunt == 0 {
-		t.Skip("make canary hunts the planted bugs")
+// TestMutantsAreKilled builds the command with each mutant, and fuzzes until one of the properties
+// that its header names is violated.
+func TestMutantsAreKilled(t *testing.T) {
+	if *every == 0 {
+		t.Skip("run by make protocol-mutants")
 	}
 	root, err := Root(t.Context())
 	require.NoError(t, err)
 	list, err := List()
 	require.NoError(t, err)
 	selected := 0
-	defer func() { require.NotZero(t, selected, "-run, -hunt and -which select no mutant") }()
+	defer func() { require.NotZero(t, selected, "-run, -every and -offset select no mutant") }()
 	for i, m := range list {
-		if i%*hunt != *which%*hunt {
+		if i%*every != *offset%*every {
 			continue
 		}
 		t.Run(m.ID, func(t *testing.T) {
 			selected++
 			t.Parallel()
-			h := hunter{t, &m, root, t.TempDir(), mostRuns}
+			h := trial{t, &m, root, t.TempDir(), maxRuns}
 			if m.Control {
 				h.runs /= 10
 			}
@@ -57,7 +57,7 @@ func TestHunt(t *testing.T) {
 			}
 			switch property := find(); {
 			case m.Control:
-				require.Empty(t, property, "a change that the protocol allows is accused")
+				require.Empty(t, property, "false alarm on an equivalent mutant")
 			case property == "":
 				t.Fatalf("%s survived %d runs", m.Title, h.runs)
 			default:
@@ -69,17 +69,17 @@ func TestHunt(t *testing.T) {
 	}
 }
 
-// A hunter looks for one planted bug.
-type hunter struct {
+// A trial runs the checkers against one mutant.
+type trial struct {
 	*testing.T
-	bug       *Mutant
+	mutant    *Mutant
 	root, dir string
 	runs      int
 }
 
-// command runs a program, and returns what that prints and its exit code: 0 if all is well, 1 if it
-// found a violation, and 3 if it is not sure. Any other one ends the test.
-func (h *hunter) command(stdin, dir, program string, args ...string) (text string, code int) {
+// command runs a program, and returns its output and exit code: 0 (holds), 1 (violated) or 3
+// (unknown). Any other code fails the test.
+func (h *trial) command(stdin, dir, program string, args ...string) (text string, code int) {
 	h.Helper()
 	cmd := exec.CommandContext(h.Context(), program, args...)
 	cmd.Dir, cmd.Stdin = dir, strings.NewReader(stdin)
@@ -93,38 +93,37 @@ func (h *hunter) command(stdin, dir, program string, args ...string) (text strin
 	return string(out), code
 }
 
-// campaign returns the property that a campaign sees broken, or "". It also proves what a user
-// gets.
-func (h *hunter) campaign() (property string) {
-	program, err := h.bug.Build(h.Context(), h.root, h.dir, "./cmd/paxoscommit")
+// campaign returns the property that a random campaign finds violated, or "".
+func (h *trial) campaign() (property string) {
+	program, err := h.mutant.Build(h.Context(), h.root, h.dir, "./cmd/paxoscommit")
 	require.NoError(h, err)
 	saved := program + ".schedule"
 	out, code := h.command("", h.dir, program, append([]string{
-		"fuzz", "--workers", "1", "--protocol", h.bug.Protocol, "--runs", strconv.Itoa(h.runs),
+		"fuzz", "--workers", "1", "--protocol", h.mutant.Protocol, "--runs", strconv.Itoa(h.runs),
 		"--save", saved,
-	}, h.bug.With...)...)
+	}, h.mutant.With...)...)
 	result, _, _ := strings.Cut(out, "\n")
 	if code == 0 {
-		h.Logf("%s: %s: %s", h.bug.ID, result, h.bug.Title)
+		h.Logf("%s: %s: %s", h.mutant.ID, result, h.mutant.Title)
 		return ""
 	}
 	text, err := os.ReadFile(saved)
 	require.NoError(h, err)
 	head, actions, _ := strings.Cut(string(text), "\nexpect ")
 	property, actions, _ = strings.Cut(actions, "\n")
-	h.prove(program, saved, head, property, actions)
-	h.Logf("%s: %s; %d actions: %s", h.bug.ID, result, strings.Count(actions, "\n")-1, h.bug.Title)
-	if h.bug.Explore != nil {
-		explore := append([]string{"explore", "--protocol", h.bug.Protocol}, h.bug.Explore...)
+	h.checkCounterexample(program, saved, head, property, actions)
+	h.Logf("%s: %s; %d actions: %s", h.mutant.ID, result, strings.Count(actions, "\n")-1, h.mutant.Title)
+	if h.mutant.Explore != nil {
+		explore := append([]string{"explore", "--protocol", h.mutant.Protocol}, h.mutant.Explore...)
 		out, code := h.command("", h.dir, program, explore...)
-		require.Equal(h, 1, code, "exploration does not see it: %s", out)
+		require.Equal(h, 1, code, "model checking misses it: %s", out)
 	}
 	return property
 }
 
-// prove holds against the bug what a user gets of it: the schedule breaks the property, no action
-// can be left out, and the printed test fails with the bug and passes without it.
-func (h *hunter) prove(program, saved, head, property, actions string) {
+// checkCounterexample checks what a user gets: the schedule violates the property, it is 1-minimal,
+// and the printed test fails with the mutant and passes without it.
+func (h *trial) checkCounterexample(program, saved, head, property, actions string) {
 	breaks := func(actions string) bool {
 		schedule := head + "\nexpect " + property + "\n" + actions
 		out, _ := h.command(schedule, h.dir, program, "replay", "-")
@@ -134,7 +133,7 @@ func (h *hunter) prove(program, saved, head, property, actions string) {
 	lines := strings.SplitAfter(strings.TrimSuffix(actions, "end\n"), "\n")
 	for i, line := range lines[:len(lines)-1] {
 		rest := strings.Join(lines[:i], "") + strings.Join(lines[i+1:], "")
-		require.False(h, breaks(rest+"end\n"), "the schedule needs no %s", line)
+		require.False(h, breaks(rest+"end\n"), "the schedule is not minimal: it fails without %s", line)
 	}
 	printed, _ := h.command("", h.dir, program, "minimize", "--test", saved)
 	_, test, _ := strings.Cut(printed, "fuzz.Regress(t, `\n")
@@ -144,7 +143,7 @@ func (h *hunter) prove(program, saved, head, property, actions string) {
 	fuzz.Regress(quiet{h}, test)
 }
 
-// quiet is a test without a log, so that a hunt prints one line for each mutant.
+// quiet discards logs, so that the test prints one line for each mutant.
 type quiet struct{ testing.TB }
 
 func (quiet) Logf(string, ...any) {}
@@ -160,12 +159,12 @@ var (
 	brokenProperty = regexp.MustCompile(`(?m)^ *\S+\.go:\d+: (\w+) at step \d+: `)
 )
 
-// fuzz returns the property that go test -fuzz sees broken, or "". It begins with the seeds of the
-// target and an empty cache.
-func (h *hunter) fuzz() (property string) {
-	overlay, err := h.bug.Overlay(h.root, h.dir)
+// fuzz returns the property that go test -fuzz finds violated, or "". It starts from the seed
+// corpus and an empty cache.
+func (h *trial) fuzz() (property string) {
+	overlay, err := h.mutant.Overlay(h.root, h.dir)
 	require.NoError(h, err)
-	target, test := targets[h.bug.Protocol], filepath.Join(h.dir, "fuzz.test")
+	target, test := targets[h.mutant.Protocol], filepath.Join(h.dir, "fuzz.test")
 	h.command("", h.root, "go", "test", "-c", "-fuzz", target, "-overlay", overlay, "-o", test,
 		"./fuzz")
 	out, code := h.command("", h.dir, test, "-test.run=^$", "-test.fuzz=^"+target+"$",
@@ -174,7 +173,7 @@ func (h *hunter) fuzz() (property string) {
 		return ""
 	}
 	broken := brokenProperty.FindStringSubmatch(out)
-	require.NotNil(h, broken, "go test -fuzz failed by itself: %s", out)
-	h.Logf("%s: %s: %s", h.bug.ID, broken[1], h.bug.Title)
+	require.NotNil(h, broken, "go test -fuzz failed without a violation: %s", out)
+	h.Logf("%s: %s: %s", h.mutant.ID, broken[1], h.mutant.Title)
 	return broken[1]
 }

@@ -16,27 +16,27 @@ import (
 	"paxoscommit/core/twophase"
 )
 
-// ErrMutant marks every error of this package: a diff that is malformed or no longer applies, or a
-// bug that does not exist.
+// ErrMutant is wrapped by every error of this package: a diff is malformed or no longer applies, or
+// an ID is unknown.
 var ErrMutant = errors.New("mutants")
 
 //go:embed *.diff
 var diffs embed.FS
 
-// Mutant is one planted bug, or a control.
+// A Mutant is a deliberate bug in a protocol, or an equivalent change that serves as a control.
 type Mutant struct {
 	ID       string
-	Title    string // what is wrong, in a line
-	Control  bool   // nothing is broken: it must stay silent
+	Title    string // the bug, in one line
+	Control  bool   // an equivalent mutant, which no checker may report
 	CaughtBy []checker.Property
-	File     string   // that it is in, or the first of them: core/bank/bank.go
-	Protocol string   // which to run
-	With     []string // more flags of fuzz
-	Explore  []string // flags of explore: a small world in which it can be seen
+	File     string   // the first mutated file, such as core/bank/bank.go
+	Protocol string   // the protocol that exposes it
+	With     []string // additional flags for the fuzz command
+	Explore  []string // flags for the explore command: a small model that exposes it
 	diff     []byte
 }
 
-// List returns all planted bugs, by ID.
+// List returns all mutants, sorted by ID.
 func List() ([]Mutant, error) {
 	files, err := diffs.ReadDir(".")
 	if err != nil {
@@ -57,7 +57,7 @@ func List() ([]Mutant, error) {
 	return list, nil
 }
 
-// Find returns the planted bug of an ID such as A03.
+// Find returns the mutant with an ID such as A03.
 func Find(id string) (Mutant, error) {
 	list, err := List()
 	if err != nil {
@@ -70,12 +70,12 @@ func Find(id string) (Mutant, error) {
 		}
 		ids = append(ids, m.ID)
 	}
-	return Mutant{}, fmt.Errorf("%w: no planted bug is called %q; there are %s", ErrMutant, id,
+	return Mutant{}, fmt.Errorf("%w: unknown mutant %q; valid IDs are %s", ErrMutant, id,
 		strings.Join(ids, " "))
 }
 
-// IsIn tells whether a protocol of this module runs what the bug is in: its own machines, the
-// database behind each resource manager, or what all processes share.
+// IsIn reports whether a built-in protocol runs the mutated code: its own state machines, the
+// simulated database, or code that all protocols share.
 func (m *Mutant) IsIn(p core.Protocol) bool {
 	machines := "core/" + path.Base(reflect.TypeOf(p).PkgPath())
 	switch p.(type) {
@@ -107,7 +107,7 @@ func parse(id string, text []byte) (Mutant, error) {
 	return m, nil
 }
 
-// field takes a field of the header. Other lines say why it is wrong.
+// field parses one header field. Unknown keys belong to the description.
 func (m *Mutant) field(key, value string) error {
 	switch key {
 	case "caught by":
@@ -130,8 +130,8 @@ func (m *Mutant) field(key, value string) error {
 	return nil
 }
 
-// Split separates a diff from its header, whose lines begin with "# ". The first one is the ID and
-// the title, and field gets each other one that looks like "KEY: VALUE".
+// Split separates a diff from its header, whose lines begin with "# ". The first line holds the ID
+// and the title. Split calls field for each later line of the form "KEY: VALUE".
 func Split(
 	id string, text []byte, field func(key, value string) error,
 ) (title string, diff []byte, err error) {

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// That each also compiles, make canary shows.
-func TestEveryDiffApplies(t *testing.T) {
+// Only make protocol-mutants checks that each one also compiles.
+func TestEveryMutantApplies(t *testing.T) {
 	root, err := Root(t.Context())
 	require.NoError(t, err)
 	list, err := List()
@@ -28,9 +28,9 @@ func TestEveryDiffApplies(t *testing.T) {
 	}
 }
 
-// The comments of core and of the wire name each planted bug at the line that it breaks, and no
-// other bug.
-func TestCommentsNameEachPlantedBug(t *testing.T) {
+// The comments in core and internal/wire cite each mutant at the line that it breaks, and cite no
+// unknown mutant.
+func TestCommentsCiteEveryMutant(t *testing.T) {
 	root, err := Root(t.Context())
 	require.NoError(t, err)
 	named := map[string]bool{}
@@ -69,7 +69,7 @@ func TestListIsSortedAndReadsHeaders(t *testing.T) {
 	require.Equal(t, []string{"--rms", "1", "--acceptors", "3", "--takeovers", "2"}, list[i].Explore)
 }
 
-func TestFindNamesWhatThereIs(t *testing.T) {
+func TestFindListsValidIDs(t *testing.T) {
 	m, err := Find("A03")
 	require.NoError(t, err)
 	require.Equal(t, "paxos-commit", m.Protocol)
@@ -79,11 +79,10 @@ func TestFindNamesWhatThereIs(t *testing.T) {
 	require.Equal(t, []string{"--registrars", "1"}, m.With)
 	_, err = Find("A99")
 	require.ErrorIs(t, err, ErrMutant)
-	require.ErrorContains(t, err, `"A99"; there are A01 A02`)
+	require.ErrorContains(t, err, `"A99"; valid IDs are A01 A02`)
 }
 
-// What the sources import says the same as the table of folders does.
-func TestABugIsInTheProtocolsThatImportItsFolder(t *testing.T) {
+func TestIsInMatchesImportGraph(t *testing.T) {
 	list, err := List()
 	require.NoError(t, err)
 	for _, p := range fuzz.Protocols() {
@@ -130,7 +129,7 @@ func TestADiffThatNoLongerAppliesIsAnError(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestBadDiffsAreNamed(t *testing.T) {
+func TestMalformedDiffErrorsNameTheLine(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"no header", "--- a/f.go\n", "X01.diff:1: no header"},
 		{"another's header", "# X02: is wrong\n", "X01.diff:1: want # X01:"},

@@ -16,7 +16,7 @@ type filePatch struct {
 type hunk struct{ before, after []string }
 
 // parsePatch reads a unified diff; name is for its errors. Hunks are found by their lines, so the
-// numbers in their heads do not matter.
+// line numbers in their headers do not matter.
 func parsePatch(name, text string) ([]filePatch, error) {
 	var files []filePatch
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
@@ -42,7 +42,7 @@ func parsePatch(name, text string) ([]filePatch, error) {
 		}
 		h, sign, rest := &f.hunks[len(f.hunks)-1], line[:min(1, len(line))], line[min(1, len(line)):]
 		if !strings.Contains(" -+", sign) {
-			return nil, bad("a line that begins with a blank, + or -")
+			return nil, bad("a line that begins with a space, + or -")
 		}
 		if sign != "+" {
 			h.before = append(h.before, rest)
@@ -54,8 +54,8 @@ func parsePatch(name, text string) ([]filePatch, error) {
 	return files, nil
 }
 
-// apply returns the source with every hunk applied. A hunk goes where its lines stand, if they do
-// exactly once; anything else is an error, never a guess.
+// apply returns the source with every hunk applied. A hunk's lines must occur exactly once;
+// anything else is an error.
 func (f *filePatch) apply(name, source string) (string, error) {
 	lines := strings.Split(source, "\n")
 	for i, h := range f.hunks {
