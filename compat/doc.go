@@ -1,20 +1,18 @@
-// Package compat holds this version against what earlier versions promised to their users.
+// Package compat checks this version against the compatibility guarantees of earlier ones
+// (docs/reference/compatibility.md).
 //
 //   - promised lists the public interface: api.txt the exported names, command.txt and doubts.txt
 //     the flags, exit codes and JSON fields of the commands, and server.txt what a running server
 //     reports, metrics included.
-//   - guides is a module of its own, as a user writes it after the guides, with tests that older
-//     versions have generated.
-//   - testdata holds what older versions have stored. What they have stored in databases is in
+//   - guides is a separate module with programs that follow the guides of earlier versions, and
+//     with tests that those versions generated.
+//   - testdata holds files that earlier versions stored. Their database contents are in
 //     txn/testdata/stored, because only that module has the drivers.
 //
-// The tests of this package name each line that is broken. docs/reference/compatibility.md tells users what they
-// may rely on.
-//
-// For a release type
+// Before a release, run
 //
 //	go run ./compat/keep VERSION
 //
-// It adds what is new to the lists, and what this version stores to testdata. It never removes a
-// line. Without VERSION it adds to the lists only.
+// It adds new names to the lists and this version's files to testdata, and never removes a line.
+// Without VERSION it updates only the lists.
 package compat

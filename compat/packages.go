@@ -1,19 +1,19 @@
 package compat
 
-// A Module is a Go module with packages that others import.
+// A Module is a Go module with public packages.
 type Module struct {
-	Dir      string // from the top of the repository
+	Dir      string // relative to the repository root
 	Packages []Package
 }
 
-// A Package is what of a package is promised: all exported names, or only some.
+// A Package selects the guaranteed names of a public package.
 type Package struct {
-	Path string   // from the top of the module, "." for that itself
-	Only []string // empty for all; with a type its methods, fields and constants
-	Bare []string // types of which only the name is promised
+	Path string   // relative to the module root
+	Only []string // empty means all; a type includes its methods, fields and constants
+	Bare []string // types whose members are not guaranteed
 }
 
-// Offered is what others import.
+// Offered returns the public packages.
 func Offered() []Module {
 	return []Module{{Dir: "txn", Packages: []Package{{Path: "."}}}, {Dir: ".", Packages: []Package{
 		{Path: "core"},

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Promises returns the lines of a list of promises.
+// Promises returns the lines of a list in the directory promised, without comments.
 func Promises(file string) ([]string, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -18,11 +18,11 @@ func Promises(file string) ([]string, error) {
 	return slices.DeleteFunc(lines, func(l string) bool { return l == "" || l[0] == '#' }), nil
 }
 
-// Broken returns a line for each promise that does not hold; is has what does. It tells what
-// there is in its place: what is called the same.
-func Broken(promised, is []string) []string {
+// Broken returns a message for each promised line that is missing from the current lines. The
+// message shows the current line for the same name, if there is one.
+func Broken(promised, current []string) []string {
 	there, alike := map[string]bool{}, map[string]string{}
-	for _, line := range is {
+	for _, line := range current {
 		there[line] = true
 		if k := subject(line); alike[k] == "" {
 			alike[k] = line
@@ -33,17 +33,16 @@ func Broken(promised, is []string) []string {
 		if there[line] {
 			continue
 		}
-		instead := "it is gone"
+		instead := "missing"
 		if now := alike[subject(line)]; now != "" {
-			instead = "there is: " + now
+			instead = "found: " + now
 		}
 		broken = append(broken, fmt.Sprintf("promised: %s; %s", line, instead))
 	}
 	return broken
 }
 
-// Add adds to a list of promises the lines that it does not have, and returns how many. It removes
-// none.
+// Add merges lines into a list, and returns how many were new. It removes none.
 func Add(file string, lines []string) (int, error) {
 	promised, err := Promises(file)
 	if err != nil {
@@ -66,11 +65,11 @@ func Add(file string, lines []string) (int, error) {
 		os.WriteFile(file, []byte(head.String()+strings.Join(all, "\n")+"\n"), 0o666)
 }
 
-// named matches a line of API up to the name that it is about.
+// named matches an API line up to the declared name.
 var named = regexp.MustCompile(
 	`^pkg \S+, (const|var|func|type|method \(\*?\w+\)) \w+( (struct|interface), \w+)?`)
 
-// subject returns what a line is about, without what it says about it.
+// subject returns a line without its type or value.
 func subject(line string) string {
 	if name := named.FindString(line); name != "" {
 		return name

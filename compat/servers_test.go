@@ -20,25 +20,25 @@ import (
 	"paxoscommit/node/server"
 )
 
-// store has TestStoredServersOpen add the folders of this version first.
-var store = flag.String("store", "", "name of the version whose folders to add to testdata/servers")
+// store makes TestStoredServersOpen add this version's data directories first.
+var store = flag.String("store", "", "name of the version to add to testdata/servers")
 
-// serverFolders has a folder for each version, and in that one for each server of a cluster.
-const serverFolders = "testdata/servers"
+// serverDirs has a directory per version, with the data directory of each server in it.
+const serverDirs = "testdata/servers"
 
-// A cluster is three servers that decide, and a service that plays two databases by hand.
+// A cluster is three servers, and a scripted client that acts as two resource managers.
 type cluster struct {
-	t     *testing.T
-	addrs []string
-	peers [3]link.Peer
-	heard chan core.Message
+	t        *testing.T
+	addrs    []string
+	peers    [3]link.Peer
+	received chan core.Message
 }
 
-// run starts servers on the folders in dir, lets do use them, and stops them.
+// run starts servers on the data directories in dir, calls do, and stops them.
 func run(t *testing.T, dir string, do func(c *cluster)) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	c := &cluster{t: t, heard: make(chan core.Message, 1000)}
+	c := &cluster{t: t, received: make(chan core.Message, 1000)}
 	var sockets []net.Listener
 	for range c.peers {
 		socket, err := net.Listen("tcp", "127.0.0.1:0")
@@ -63,7 +63,7 @@ func run(t *testing.T, dir string, do func(c *cluster)) {
 	do(c)
 }
 
-// dial connects to a server, keeps the connection, and returns what the server says first.
+// dial opens a lasting connection to a server, and returns the server's handshake.
 func (c *cluster) dial(i int, peer *link.Peer, h link.Hello) link.Hello {
 	c.t.Helper()
 	h.Version, h.Oldest, h.Cluster, h.Servers = link.Version, link.Oldest, "shop", len(c.addrs)
@@ -76,7 +76,7 @@ func (c *cluster) dial(i int, peer *link.Peer, h link.Hello) link.Hello {
 		},
 		Take: func(list []core.Message) {
 			for _, m := range list {
-				c.heard <- m
+				c.received <- m
 			}
 		},
 	})
@@ -89,9 +89,9 @@ func (c *cluster) dial(i int, peer *link.Peer, h link.Hello) link.Hello {
 	}
 }
 
-// tell sends messages to a role of each server, again and again, until so many servers have
-// answered with one of these types. It returns the last answer.
-func (c *cluster) tell(
+// send retransmits messages to a role of each server until the given number of servers have
+// responded with one of the wanted types. It returns the last response.
+func (c *cluster) send(
 	list []core.Message, to core.RoleKind, servers int, want ...core.MsgType,
 ) core.MsgType {
 	c.t.Helper()
@@ -108,7 +108,7 @@ func (c *cluster) tell(
 		}
 		for again := time.After(200 * time.Millisecond); again != nil; {
 			select {
-			case m := <-c.heard:
+			case m := <-c.received:
 				if m.Tx != list[0].Tx || !slices.Contains(want, m.Type) {
 					continue
 				}
@@ -130,74 +130,74 @@ var outcomes = map[uint32]core.MsgType{
 	1: core.MsgCommit, 2: core.MsgForgotten, 3: core.MsgAbort,
 }
 
-// about returns a message about a transaction of two databases.
-func about(seq uint32, what core.MsgType, from core.RoleKind, id uint8) core.Message {
+// message returns a message for a transaction with two participants.
+func message(seq uint32, what core.MsgType, from core.RoleKind, id uint8) core.Message {
 	return core.Message{
 		Type: what, From: core.Role{Kind: from, ID: id}, Members: core.SetOf(1, 2),
 		Tx: core.TxID{Origin: 0x1000, Epoch: 0x1001, Seq: seq},
 	}
 }
 
-// decide has the servers come to the outcomes, as a service does.
+// decide drives each transaction to its outcome, as a client would.
 func (c *cluster) decide() {
 	for seq := range uint32(len(outcomes)) {
-		one := about(seq+1, core.MsgPhase2a, core.RM, 1)
-		two := about(seq+1, core.MsgPhase2a, core.RM, 2)
+		one := message(seq+1, core.MsgPhase2a, core.RM, 1)
+		two := message(seq+1, core.MsgPhase2a, core.RM, 2)
 		one.Votes, two.Votes = core.VoteOf(1, core.Prepared), core.VoteOf(2, core.Prepared)
 		if outcomes[seq+1] == core.MsgAbort {
-			c.tell([]core.Message{one}, core.Acceptor, 0)
+			c.send([]core.Message{one}, core.Acceptor, 0)
 			require.Equal(c.t, core.MsgAbort, c.outcome(seq+1))
 			continue
 		}
-		c.tell([]core.Message{one, two}, core.Acceptor, len(c.peers), core.MsgPhase2b)
+		c.send([]core.Message{one, two}, core.Acceptor, len(c.peers), core.MsgPhase2b)
 		if outcomes[seq+1] == core.MsgForgotten {
-			one, two = about(seq+1, core.MsgDone, core.RM, 1), about(seq+1, core.MsgDone, core.RM, 2)
+			one, two = message(seq+1, core.MsgDone, core.RM, 1), message(seq+1, core.MsgDone, core.RM, 2)
 			one.Val, two.Val = core.Committed, core.Committed
-			c.tell([]core.Message{one, two}, core.Leader, len(c.peers), core.MsgForget, core.MsgForgotten)
+			c.send([]core.Message{one, two}, core.Leader, len(c.peers), core.MsgForget, core.MsgForgotten)
 		}
 	}
 }
 
-// outcome asks what became of a transaction.
+// outcome queries the outcome of a transaction.
 func (c *cluster) outcome(seq uint32) core.MsgType {
-	ask := about(seq, core.MsgQuery, core.Client, 1)
-	return c.tell([]core.Message{ask}, core.Leader, 1, core.MsgCommit, core.MsgAbort,
+	ask := message(seq, core.MsgQuery, core.Client, 1)
+	return c.send([]core.Message{ask}, core.Leader, 1, core.MsgCommit, core.MsgAbort,
 		core.MsgForgotten)
 }
 
-var folderNote = regexp.MustCompile(`"server":(\d),"folder":"(\w+)"`)
+var storeIDRecord = regexp.MustCompile(`"server":(\d),"folder":"(\w+)"`)
 
-// TestStoredServersOpen: the folders of `paxoscommit serve` that each version has stored open. A
-// cluster still knows each of its servers by its folder, and what it has committed.
+// TestStoredServersOpen opens the data directories of each version. The servers must still know
+// each other's store IDs, and what they committed.
 func TestStoredServersOpen(t *testing.T) {
 	if *store != "" {
-		run(t, filepath.Join(serverFolders, *store), func(c *cluster) {
+		run(t, filepath.Join(serverDirs, *store), func(c *cluster) {
 			for i := range c.peers {
 				c.dial(i, &c.peers[i], link.Hello{Source: 0x10001001, Reaches: core.SetOf(1, 2)})
 			}
 			c.decide()
 		})
 	}
-	folders, err := filepath.Glob(filepath.Join(serverFolders, "*"))
+	dirs, err := filepath.Glob(filepath.Join(serverDirs, "*"))
 	require.NoError(t, err)
-	require.NotEmpty(t, folders)
-	for _, folder := range folders {
-		t.Run(filepath.Base(folder), func(t *testing.T) {
+	require.NotEmpty(t, dirs)
+	for _, path := range dirs {
+		t.Run(filepath.Base(path), func(t *testing.T) {
 			dir := t.TempDir()
-			require.NoError(t, os.CopyFS(dir, os.DirFS(folder)))
+			require.NoError(t, os.CopyFS(dir, os.DirFS(path)))
 			run(t, dir, func(c *cluster) {
 				for i := range c.peers {
-					notes, err := os.ReadFile(filepath.Join(folder, fmt.Sprint(i+1), "servers", "log"))
+					notes, err := os.ReadFile(filepath.Join(path, fmt.Sprint(i+1), "servers", "log"))
 					require.NoError(t, err)
 					names := map[string]string{}
-					for _, n := range folderNote.FindAllStringSubmatch(string(notes), -1) {
+					for _, n := range storeIDRecord.FindAllStringSubmatch(string(notes), -1) {
 						names[n[1]] = n[2]
 					}
 					require.Len(t, names, 3)
 					other := (i+1)%3 + 1
 					h := c.dial(i, new(link.Peer), link.Hello{Server: uint8(other), Folder: "ANOTHER"})
-					require.Equal(t, names[fmt.Sprint(i+1)], h.Folder, "its own folder")
-					require.Equal(t, names[fmt.Sprint(other)], h.Knows, "that of server %d", other)
+					require.Equal(t, names[fmt.Sprint(i+1)], h.Folder, "its own store ID")
+					require.Equal(t, names[fmt.Sprint(other)], h.Knows, "store ID of server %d", other)
 					c.dial(i, &c.peers[i], link.Hello{})
 				}
 				for seq, want := range outcomes {
@@ -215,47 +215,47 @@ func TestStoredServersOpen(t *testing.T) {
 	}
 }
 
-// TestServersThatWereKilledOpen: the folders in testdata/killed are of servers that were killed
-// under load. Those of this version come to an outcome of each transaction that was open, and keep
-// it when they start again.
+// TestServersThatWereKilledOpen opens the data directories of servers that were killed under load.
+// Each undecided transaction must get an outcome, and keep it after a restart.
 func TestServersThatWereKilledOpen(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers four times, and waits for their timers")
 	}
-	folders, err := filepath.Glob("testdata/killed/*")
+	dirs, err := filepath.Glob("testdata/killed/*")
 	require.NoError(t, err)
-	require.NotEmpty(t, folders)
-	for _, folder := range folders {
-		t.Run(filepath.Base(folder), func(t *testing.T) {
+	require.NotEmpty(t, dirs)
+	for _, path := range dirs {
+		t.Run(filepath.Base(path), func(t *testing.T) {
 			dir := t.TempDir()
-			require.NoError(t, os.CopyFS(dir, os.DirFS(folder)))
-			became := map[string]string{}
+			require.NoError(t, os.CopyFS(dir, os.DirFS(path)))
+			outcomes := map[string]string{}
 			for range 2 {
 				run(t, dir, func(c *cluster) {
 					for i, address := range c.addrs {
 						d := link.Dialer{Address: address, Number: i + 1}
 						require.Eventually(t, func() bool {
 							st, err := d.Ask(t.Context(), "shop", len(c.addrs), link.AskStatus)
-							return err == nil && st.Ready && c.haveEnded(st.Transactions, became)
+							return err == nil && st.Ready && c.allDecided(st.Transactions, outcomes)
 						}, time.Minute, 50*time.Millisecond)
 					}
 				})
 			}
-			require.NotEmpty(t, became)
+			require.NotEmpty(t, outcomes)
 		})
 	}
 }
 
-// haveEnded tells whether all transactions have an outcome, and notes it.
-func (c *cluster) haveEnded(list []link.Open, became map[string]string) bool {
+// allDecided reports whether every transaction has an outcome, and records the outcomes. An outcome
+// that changes fails the test.
+func (c *cluster) allDecided(list []link.Open, outcomes map[string]string) bool {
 	for _, tx := range list {
 		if tx.Outcome == "" {
 			return false
 		}
-		if before := became[tx.ID]; before != "" {
+		if before := outcomes[tx.ID]; before != "" {
 			require.Equal(c.t, before, tx.Outcome, tx.ID)
 		}
-		became[tx.ID] = tx.Outcome
+		outcomes[tx.ID] = tx.Outcome
 	}
 	return true
 }

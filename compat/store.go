@@ -9,17 +9,16 @@ import (
 	"strings"
 )
 
-// The folders of testdata that Store writes, each with a folder for each version. Beside them there
-// are folders of nodes, and in histories what Commands reads.
+// The subdirectories of testdata that Store writes, each with a directory per version.
 const (
-	violated = "schedules/violated" // minimised, so they break the same property for ever
-	runs     = "schedules/runs"     // whole runs, which may play out differently
+	violated = "schedules/violated" // minimized; they must keep violating the same property
+	runs     = "schedules/runs"     // whole runs, whose replay may diverge
 	spaces   = "spaces"             // of explore --write
 	parts    = "parts"              // of a campaign, of fuzz --part
 )
 
-// Store has a program store what users store, under the name of its version, in testdata, which is
-// the program's folder.
+// Store writes the files that users keep (schedules, state spaces and campaign parts) under the
+// name of the version. The program must run in testdata.
 func (p Program) Store(version string) error {
 	dir := func(kind string) string { return filepath.Join(kind, version) }
 	for _, kind := range []string{violated, runs, spaces, parts} {

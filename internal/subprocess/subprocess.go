@@ -1,5 +1,5 @@
-// Package subprocess starts programs that read and write lines, and kills them with all that they have
-// started.
+// Package subprocess starts child processes with piped input and output, and kills them with their
+// process group.
 package subprocess
 
 import (
@@ -10,22 +10,22 @@ import (
 	"time"
 )
 
-// Program is a process that runs.
+// A Program is a running child process.
 type Program struct {
 	Stdin  io.WriteCloser
 	Stdout io.Reader
 	cmd    *exec.Cmd
 }
 
-// Command is exec.Command for a process in a group of its own. Ctrl-C in the terminal then reaches
-// only the caller, which has the time to end the process.
+// Command is exec.Command with a new process group. Ctrl-C then reaches only the caller, which can
+// shut the child down in order.
 func Command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(name, args...)
 	ownGroup(cmd)
 	return cmd
 }
 
-// Start starts a Command in a folder.
+// Start runs a command in the directory dir.
 func Start(command []string, dir string, stderr io.Writer) (*Program, error) {
 	cmd := Command(command[0], command[1:]...)
 	cmd.Dir, cmd.Stderr, cmd.WaitDelay = dir, stderr, time.Second
@@ -43,11 +43,11 @@ func Start(command []string, dir string, stderr io.Writer) (*Program, error) {
 	return &Program{Stdin: stdin, Stdout: stdout, cmd: cmd}, nil
 }
 
-// Kill ends the program at once, and what it has started. After Wait its number may be another's.
+// Kill kills the process group. Do not call it after Wait, when the process ID may be reused.
 func (p *Program) Kill() { killGroup(p.cmd) }
 
-// Signal sends a signal to the program, but not to what it has started.
+// Signal sends a signal to the process, but not to its children.
 func (p *Program) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 
-// Wait waits for the end of the program, once Stdout has been read, and returns how it ended.
+// Wait waits for the process to exit. Read Stdout to its end first.
 func (p *Program) Wait() error { return p.cmd.Wait() }
