@@ -66,7 +66,7 @@ stage_api() { go run ./internal/gotest . -run 'TestExportedNamesAreKept' ./compa
 # All mutants apply, and the tests that they and other files name exist.
 stage_selections() {
 	go run ./internal/gotest . ./fuzz/mutants/... ./docs \
-		-run 'TestEveryDiffApplies|TestEveryMistakeApplies|TestPatternsNameExistingTests'
+		-run 'TestEveryMutantApplies|TestPatternsNameExistingTests'
 }
 
 # The rest of the gate.
@@ -77,14 +77,14 @@ stage_test_all() { make test-all; }
 
 stage_examples() { make examples; }
 
-# Protocol mutants of each property and protocol, with a control, and mutants of each layer of the
-# production code. The nightly run has all of them.
+# Protocol mutants of each property and protocol, with an equivalent one, and mutants of each layer of
+# the production code. The nightly run has all of them.
 stage_mutant_sample() {
 	local protocol='A02|A03|A12|B01|B05|C05|F01|F02|F12|K02|K12|N12|P04|P11|R18|S13|T14'
 	local production='wal-|link-|hello-field|server-stored-field|server-forgets-at-once|history-same-end'
 	production+='|decider-need-not-sync|do-trusts-the-function|heals-at-once|pg-leaks-open-branch'
-	make canary FUZZED= MUTANTS="$protocol" || local status=1
-	make mistakes MUTANTS="$production"
+	make protocol-mutants FUZZED= MUTANTS="$protocol" || local status=1
+	make production-mutants MUTANTS="$production"
 	return "${status-0}"
 }
 
@@ -116,10 +116,10 @@ stage_test_long() { RAPID_CHECKS=300 make test-all TAGS=explorelong; }
 
 stage_race_all() { make race; }
 
-stage_mutants() { make mistakes; }
+stage_production_mutants() { make production-mutants; }
 
 stage_protocol_mutants() {
-	make canary
+	make protocol-mutants
 	go run ./internal/gotest fuzz/outside -timeout 60m -v -run TestMutants ./parallel -hunt
 }
 
@@ -145,7 +145,7 @@ stage_campaign() {
 }
 
 stage_fuzz() {
-	make fuzz fuzz-readers FUZZTIME=500000x
+	make fuzz fuzz-parsers FUZZTIME=500000x
 	go run ./internal/gotest . -timeout 60m -run TestVerdictsOnFilesAgreeWithAnOracle \
 		./checker/history -histories 40000
 }
@@ -160,10 +160,10 @@ stage_simtest() {
 
 stage_bank() { make bank BANKTIME=10m; }
 
-stage_levels() { make levels; }
+stage_isolation_table() { make isolation-table; }
 
 stage_test_386() { make 386; }
 
-stage_cross_compile() { make systems wasm arm64; }
+stage_cross_compile() { make cross-compile wasm arm64; }
 
-stage_peers() { make bench-peers; }
+stage_peers() { make bench-raft; }

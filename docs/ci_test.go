@@ -44,7 +44,7 @@ func runCI(t *testing.T, args, redefined string) (ran []string, summary string) 
 	}
 	bash(t, "..", "cp -R .ci "+dir)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, ".ci/stages.sh"), []byte(stages+redefined), 0))
-	out := bash(t, dir, ".ci/run "+args+" 2>&1 && echo exit 0 || echo exit $?", "HUNT=10")
+	out := bash(t, dir, ".ci/run "+args+" 2>&1 && echo exit 0 || echo exit $?", "EVERY=10")
 	for _, m := range regexp.MustCompile(`(?m)^ran (.*)$`).FindAllStringSubmatch(out, -1) {
 		ran = append(ran, m[1])
 	}
@@ -54,7 +54,7 @@ func runCI(t *testing.T, args, redefined string) (ran []string, summary string) 
 
 func TestCIRunsTheDocumentedStages(t *testing.T) {
 	t.Parallel()
-	gate, summary := runCI(t, "", `stage_mutant_sample() { echo "ran mutant-sample${HUNT-}"; }`)
+	gate, summary := runCI(t, "", `stage_mutant_sample() { echo "ran mutant-sample${EVERY-}"; }`)
 	require.Equal(t, documentedStages(t, "gate"), gate)
 	require.Regexp(t, `total .* passed\nexit 0\n$`, summary)
 
