@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"paxoscommit/internal/cli/clitest"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -26,7 +28,7 @@ func TestHelpHasThreeGroups(t *testing.T) {
 func TestExamplesWorkAsTyped(t *testing.T) {
 	checkout, err := filepath.Abs("..")
 	require.NoError(t, err)
-	readme := read(t, "../README.md")
+	readme := clitest.ReadFile(t, "../README.md")
 	t.Chdir(t.TempDir()) // examples write files
 	for _, folder := range []string{"checker", "harness"} {
 		require.NoError(t, os.Symlink(filepath.Join(checkout, folder), folder))

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -9,6 +10,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"paxoscommit/internal/cli"
+	"paxoscommit/internal/cli/clitest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -29,11 +33,11 @@ func TestManual(t *testing.T) {
 			require.NoError(t, os.Symlink(histories, "histories"))
 			require.NoError(t, os.WriteFile("late-vote.schedule", []byte(lateVote), 0o600))
 			require.NoError(t, os.WriteFile("blocks.schedule", []byte(longWay), 0o600))
-			_, addresses := sockets(t) // of this test only: no command may ask anything else
+			_, addresses := clitest.Listen(t) // of this test only: no command may ask anything else
 			for i, address := range strings.Split(addresses, ",") {
 				t.Setenv([]string{"ONE", "TWO", "THREE"}[i], address)
 			}
-			want := read(t, page)
+			want := clitest.ReadFile(t, page)
 			got := typed(t, want)
 			if *update {
 				require.NoError(t, os.WriteFile(page, []byte(got), 0o644))
@@ -94,9 +98,9 @@ func answerTo(t *testing.T, line string) string {
 		args[i] = os.ExpandEnv(strings.ReplaceAll(args[i], "'", ""))
 	}
 	before := files(t)
-	code, stdout, stderr := execute(shell(t, found[1], ""), append([]string{}, args...)...)
+	code, stdout, stderr := app.Run(shell(t, found[1], ""), append([]string{}, args...)...)
 	stderr = strings.ReplaceAll(stderr, os.Getenv("ONE"), "$ONE")
-	if code == exitUsage {
+	if code == cli.ExitUsage {
 		require.Empty(t, stdout, "%s: bad usage prints no answer", line)
 		require.Equal(t, 1, strings.Count(stderr, "\n"), "%s: bad usage is one line: %s", line, stderr)
 		require.Equal(t, before, files(t), "%s: bad usage changes no file", line)
@@ -111,7 +115,7 @@ func answerTo(t *testing.T, line string) string {
 	switch {
 	case failed:
 		stdout += fmt.Sprintf("exit %d: %s", code, failure)
-	case code != exitHolds:
+	case code != cli.ExitHolds:
 		stdout += fmt.Sprintf("exit %d\n", code)
 	}
 	return stdout
@@ -143,3 +147,5 @@ func files(t *testing.T) (list []string) {
 	}))
 	return list
 }
+
+var update = flag.Bool("update", false, "rewrite the golden files")

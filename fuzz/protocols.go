@@ -11,7 +11,7 @@ import (
 
 // Protocols returns the protocols of this module. A new protocol is registered here, and nowhere
 // else: the commands and the tests follow. docs/learn/protocols.md has a row for each, and
-// cmd/costformulas.go says what the literature counts for it.
+// cmd/internal/simcmd/costs_formulas.go has its published costs.
 func Protocols() []core.Protocol {
 	return []core.Protocol{
 		paxoscommit.Protocol{},

@@ -1,0 +1,51 @@
+package coursecmd
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"paxoscommit/cmd/internal/simcmd"
+	"paxoscommit/core"
+	"paxoscommit/internal/cli"
+	"paxoscommit/node/demo/cluster"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestClusterCatchesAnEarlyMessage: an acceptor sends its 2b before its record is in the log. The
+// judge finds that although no process is killed, because it knows how long the log was at that
+// moment.
+func TestClusterCatchesAnEarlyMessage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a planted bug")
+	}
+	cmd := exec.CommandContext(t.Context(), built(t), "cluster", "--mutant", "A18", "--faults=false",
+		"--slow-disk", "100ms", "--clients", "32", "--for", "1s", "--round", "1s", "--json")
+	out, err := cmd.Output()
+	require.Error(t, err)
+	require.Equal(t, cli.ExitViolated, cmd.ProcessState.ExitCode())
+	var result struct{ Verdict, Property, Logs string }
+	require.NoError(t, json.Unmarshal(out, &result))
+	require.Equal(t, "violated", result.Verdict)
+	// A client can then be told of a commit that is not durable yet, which breaks Linearizability.
+	require.Contains(t, []string{
+		"Agreement", "Consistency", "Validity", "Durability", "Linearizability",
+	}, result.Property)
+	defer os.RemoveAll(filepath.Dir(result.Logs))
+	require.DirExists(t, result.Logs)
+}
+
+func TestClusterNamesTheRolesThatThereAre(t *testing.T) {
+	var f clusterFlags
+	f.protocol, f.config.Sizes = "2pc", core.Sizes{RMs: 3, TMs: 1}
+	var out bytes.Buffer
+	f.mutant = simcmd.MutantFlags{ID: "T01", Title: "the decision is told"}
+	require.NoError(t, f.write(&out, &cluster.Report{Begun: 1}))
+	require.Contains(t, out.String(), " 2pc: 3 resource managers, 1 transaction manager\n")
+	require.Contains(t, out.String(), "begun          1 transaction\n")
+	require.Contains(t, out.String(), "planted bug    T01, the decision is told: not seen\n")
+}

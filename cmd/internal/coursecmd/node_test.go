@@ -1,0 +1,34 @@
+package coursecmd
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"paxoscommit/internal/cli"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A node that cannot read its input, or has no folder, ends with an error.
+func TestNodeThatCannotWorkSaysSo(t *testing.T) {
+	dir, program := t.TempDir(), built(t)
+	for _, tc := range []struct {
+		stdin, data string
+		code        int
+		want        string
+	}{
+		{dir, filepath.Join(dir, "data"), cli.ExitUnknown, "standard input cannot be read"},
+		{os.DevNull, program, cli.ExitUsage, "not a directory"},
+	} {
+		cmd := exec.CommandContext(t.Context(), program, "node", "--data", tc.data)
+		stdin, err := os.Open(tc.stdin)
+		require.NoError(t, err)
+		cmd.Stdin = stdin
+		out, err := cmd.CombinedOutput()
+		require.Error(t, err)
+		require.Equal(t, tc.code, cmd.ProcessState.ExitCode())
+		require.Contains(t, string(out), tc.want)
+	}
+}

@@ -1,0 +1,195 @@
+package historycmd
+
+import (
+	"archive/zip"
+	"bufio"
+	"compress/bzip2"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path"
+	"strings"
+
+	"paxoscommit/cmd/internal/output"
+)
+
+// packings are the compressed files that the command can read, by how they begin. Gzip is not among
+// them, because package history reads it itself. A program unpacks what Go's library cannot.
+var packings = []struct{ begins, name, program string }{
+	{"\x28\xb5\x2f\xfd", "zstd", "zstd"},
+	{"\xfd7zXZ\x00", "xz", "xz"},
+	{"BZh", "bzip2", ""},
+	{"PK\x03\x04", "zip", ""},
+}
+
+// openHistory opens a history to read, and unpacks it. A regular file is also an io.Seeker, which
+// goes back to the beginning. A pipe gives what it has only once.
+func openHistory(file string, stdin io.Reader) (io.ReadCloser, error) {
+	packed, err := output.OpenInput(file, stdin)
+	if err != nil {
+		return nil, err
+	}
+	u, err := unpacked(packed)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: %w", file, err), u.Close())
+	}
+	if f, ok := packed.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			return &regular{u, file}, nil
+		}
+	}
+	return u, nil
+}
+
+// A regular file can be read from its beginning again.
+type regular struct {
+	*unpacking
+	name string
+}
+
+// Seek goes to the beginning, and nowhere else.
+func (r *regular) Seek(offset int64, whence int) (int64, error) {
+	switch {
+	case offset != 0 || whence == io.SeekEnd:
+		return 0, errors.ErrUnsupported
+	case whence == io.SeekCurrent:
+		return 0, nil // History asks where it begins.
+	}
+	in, err := openHistory(r.name, nil)
+	if err != nil {
+		return 0, err
+	}
+	err = r.Close()
+	r.unpacking = in.(*regular).unpacking
+	return 0, err
+}
+
+// Seek is that of the reader inside, if it has one.
+func (r *statusReader) Seek(offset int64, whence int) (int64, error) {
+	if in, ok := r.Reader.(io.Seeker); ok {
+		return in.Seek(offset, whence)
+	}
+	return 0, errors.ErrUnsupported
+}
+
+// An unpacking reads what a file has inside, and closes the file too.
+type unpacking struct {
+	io.Reader
+	close []func() error
+}
+
+// Close ends what the reading needed.
+func (u *unpacking) Close() error {
+	var errs []error
+	for _, end := range u.close {
+		errs = append(errs, end())
+	}
+	return errors.Join(errs...)
+}
+
+func unpacked(packed io.ReadCloser) (*unpacking, error) {
+	in := bufio.NewReader(packed)
+	begins, _ := in.Peek(6)
+	u := &unpacking{Reader: in, close: []func() error{packed.Close}}
+	for _, p := range packings {
+		switch {
+		case !strings.HasPrefix(string(begins), p.begins):
+		case p.program != "":
+			return u, u.run(p.program)
+		case p.name == "zip":
+			return u, u.unzip()
+		default:
+			u.Reader = bzip2.NewReader(in)
+		}
+	}
+	return u, nil
+}
+
+// run lets a program unpack what it gets.
+func (u *unpacking) run(program string) error {
+	cmd := exec.Command(program, "-dc")
+	cmd.Stdin = u.Reader
+	said := &strings.Builder{}
+	cmd.Stderr = said
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return fmt.Errorf("it is compressed by %s, and that program cannot be run: %w", program, err)
+	}
+	from := &endReader{Reader: out, cmd: cmd, said: said}
+	u.Reader = from
+	u.close = append([]func() error{from.stop}, u.close...)
+	return nil
+}
+
+// An endReader reads what a program writes, and reports at the end whether all went well.
+type endReader struct {
+	io.Reader
+	cmd  *exec.Cmd
+	said *strings.Builder
+	over error // Of Read, when there is no more.
+}
+
+// Read is that of the reader inside.
+func (r *endReader) Read(p []byte) (int, error) {
+	if r.over != nil {
+		return 0, r.over
+	}
+	n, err := r.Reader.Read(p)
+	if errors.Is(err, io.EOF) {
+		r.over = io.EOF
+		if err := r.cmd.Wait(); err != nil {
+			r.over = fmt.Errorf("%s: %w: %s", r.cmd.Args[0], err, strings.TrimSpace(r.said.String()))
+		}
+		err = r.over
+	}
+	return n, err
+}
+
+// stop ends the program if the rest is not read.
+func (r *endReader) stop() error {
+	if r.over == nil {
+		r.over = io.ErrClosedPipe
+		_ = r.cmd.Process.Kill()
+		_ = r.cmd.Wait()
+	}
+	return nil
+}
+
+// unzip reads the only file in an archive, or the history.edn that Jepsen writes.
+func (u *unpacking) unzip() error {
+	file, err := os.CreateTemp("", "paxoscommit-*.zip") // The list of the files stands at the end.
+	if err != nil {
+		return err
+	}
+	u.close = append(u.close, file.Close, func() error { return os.Remove(file.Name()) })
+	size, err := io.Copy(file, u.Reader)
+	if err != nil {
+		return err
+	}
+	archive, err := zip.NewReader(file, size)
+	if err != nil {
+		return err
+	}
+	var all, named []*zip.File
+	for _, f := range archive.File {
+		if !f.FileInfo().IsDir() && !strings.HasPrefix(f.Name, "__MACOSX/") {
+			all = append(all, f)
+		}
+		if path.Base(f.Name) == "history.edn" {
+			named = append(named, f)
+		}
+	}
+	if len(named) > 0 {
+		all = named
+	}
+	if len(all) != 1 {
+		return fmt.Errorf("it has %d files: unzip -p FILE NAME | paxoscommit history -", len(all))
+	}
+	u.Reader, err = all[0].Open()
+	return err
+}

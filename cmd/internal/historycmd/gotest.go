@@ -1,0 +1,39 @@
+package historycmd
+
+import (
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"strings"
+	"unicode"
+)
+
+// packageOf returns the package of the Go files beside a file, and main if there are none.
+func packageOf(file string) string {
+	others, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "*.go"))
+	for _, other := range others {
+		if filepath.Base(other) == filepath.Base(file) {
+			continue
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), other, nil, parser.PackageClauseOnly)
+		if err == nil {
+			return parsed.Name.Name
+		}
+	}
+	return "main"
+}
+
+// testName returns a name for the test in a file: TestHistoryStaleRead in stale_read_test.go. So
+// two of them can be in one package.
+func testName(file string) string {
+	file = strings.TrimSuffix(filepath.Base(file), "_test.go")
+	words := strings.FieldsFunc(file, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r)
+	})
+	name := "TestHistory"
+	for _, w := range words {
+		letters := []rune(w)
+		name += string(unicode.ToUpper(letters[0])) + string(letters[1:])
+	}
+	return name
+}

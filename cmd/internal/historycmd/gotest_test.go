@@ -1,0 +1,44 @@
+package historycmd
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"paxoscommit/internal/cli"
+
+	"github.com/stretchr/testify/require"
+)
+
+// One folder can hold two tests of histories, and a package of the user.
+func TestTestsOfHistoriesAreOfOnePackage(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "shop.go"), []byte("package shop\n"), 0o666))
+	for _, name := range []string{"stale_read_test.go", "a-b_test.go"} {
+		app.Exits(t, cli.ExitViolated, "", "history", "--go-test", filepath.Join(dir, name),
+			example("register-stale-read"))
+	}
+	root, err := filepath.Abs("../../..")
+	require.NoError(t, err)
+	overlay := filepath.Join(root, "checker", "overlaid") // As if the folder were in this module.
+	replace := `{"Replace":{`
+	for i, name := range []string{"shop.go", "stale_read_test.go", "a-b_test.go"} {
+		if i > 0 {
+			replace += ","
+		}
+		replace += `"` + filepath.Join(overlay, name) + `":"` + filepath.Join(dir, name) + `"`
+	}
+	file := filepath.Join(t.TempDir(), "overlay.json")
+	require.NoError(t, os.WriteFile(file, []byte(replace+"}}"), 0o666))
+	tests := filepath.Join(t.TempDir(), "tests")
+	build := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-c", "-o", tests,
+		"-overlay", file, "./checker/overlaid")
+	build.Dir = root
+	out, err := build.CombinedOutput()
+	require.NoError(t, err, string(out))
+	out, err = exec.CommandContext(t.Context(), tests, "-test.v").CombinedOutput()
+	require.NoError(t, err, string(out))
+	require.Contains(t, string(out), "--- PASS: TestHistoryStaleRead ")
+	require.Contains(t, string(out), "--- PASS: TestHistoryAB ")
+}

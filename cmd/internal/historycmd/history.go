@@ -1,0 +1,300 @@
+package historycmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"paxoscommit/checker"
+	"paxoscommit/checker/history"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/internal/cli"
+
+	"github.com/spf13/cobra"
+)
+
+// historyFlags are the flags of the sub-command.
+type historyFlags struct {
+	model  string
+	html   string
+	test   string
+	budget int
+	json   bool
+	level  string
+
+	initial string
+	fields  []string
+	nilRead string
+	timeout time.Duration
+}
+
+func newHistoryCommand() *cobra.Command {
+	var flags historyFlags
+	cmd := &cobra.Command{
+		Use:   "history FILE",
+		Short: "Judge a history of registers, transactions, a queue and the like",
+		Example: "  paxoscommit history --model bank --html bank.html " +
+			"checker/history/testdata/bank-overdrawn.jsonl",
+		Args: cli.Args("one FILE", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			status := output.NewProgressAfter(cmd.ErrOrStderr(), time.Second)
+			ctx := cmd.Context()
+			if ctx == nil {
+				ctx = context.Background()
+			}
+			if flags.timeout != 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, flags.timeout)
+				defer cancel()
+			}
+			return runHistory(ctx, historyIn(args[0]), flags, cmd.InOrStdin(), cmd.OutOrStdout(), status)
+		},
+	}
+	cmd.Flags().StringVar(&flags.model, "model", "",
+		"one of "+history.ModelNames()+"; the operations tell it if it is left out")
+	cmd.Flags().StringVar(&flags.level, "level", "strict-serializable",
+		"for transactions; or serializable, snapshot-isolation, read-committed")
+	cmd.Flags().StringVar(&flags.initial, "initial", "",
+		"what the system held at first, as JSON: 0, or {\"a\":100,\"b\":0} for a bank or kv")
+	cmd.Flags().StringArrayVar(&flags.fields, "field", nil,
+		"the roles of columns, and - to ignore one: end=response_time,status=result,node=-")
+	cmd.Flags().StringVar(&flags.nilRead, "nil", "",
+		"what a register read of nil means: absent or unknown; Jepsen's files are checked with both")
+	cmd.Flags().StringVar(&flags.html, "html", "", "write a picture to this file")
+	cmd.Flags().StringVar(&flags.test, "go-test", "",
+		"write a Go test of the few operations that make it illegal to this file")
+	cmd.Flags().IntVar(&flags.budget, "budget", history.DefaultBudget,
+		"the most steps of each checker, and as many for every 20,000 operations")
+	cmd.Flags().DurationVar(&flags.timeout, "timeout", 0,
+		"answer Unknown if there is no verdict after this time, such as 30s")
+	cmd.Flags().BoolVar(&flags.json, "json", false, "print one JSON object")
+	return cmd
+}
+
+// writeTest writes a Go test of an illegal history, or says why there is none.
+func (flags *historyFlags) writeTest(
+	h *history.History, result history.Result, status *output.Progress,
+) error {
+	if result.Verdict != checker.Violated {
+		fmt.Fprintf(status.Out, "%s is not written, as the history is not illegal\n", flags.test)
+		return nil
+	}
+	var test bytes.Buffer
+	short := h.Shrink(result, flags.budget)
+	err := short.WriteTestAs(&test, packageOf(flags.test), testName(flags.test))
+	if err != nil {
+		fmt.Fprintf(status.Out, "%s is not written: %v\n", flags.test, err)
+		return nil
+	}
+	return output.WriteFile(status.Out, flags.test, test.Bytes())
+}
+
+func runHistory(
+	ctx context.Context, file string, flags historyFlags, stdin io.Reader, stdout io.Writer,
+	status *output.Progress,
+) error {
+	model, err := flags.modelOf(file)
+	if err != nil {
+		return err
+	}
+	level, err := history.ParseLevel(flags.level)
+	if err != nil {
+		return err
+	}
+	if err := flags.check(file); err != nil {
+		return err
+	}
+	progress := &statusReader{status: status, ctx: ctx}
+	h, again, err := loadHistory(file, history.ReadOptions{
+		Model: model, Initial: flags.initial, Fields: strings.Join(flags.fields, ","), Nil: flags.nilRead,
+	}, stdin, progress)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return cli.Exit(cli.ExitUnknown, fmt.Errorf("%s could not be read within --timeout %v", file,
+			flags.timeout))
+
+	} else if err != nil {
+		return err
+	}
+	h = h.Until(ctx)
+	if err := flags.suit(h.Model(), file); err != nil {
+		return err
+	}
+	status.Printf("judging")
+	result := h.Judge(flags.budget)
+	if again && h.LacksWrites(result) {
+		status.Printf("violated, reading again to explain it")
+		if h, result, err = readAgain(ctx, file, h, result, flags.budget); err != nil {
+			return err
+		}
+	}
+	if result.Verdict != checker.Unknown {
+		status.Printf("%v by %s, to be confirmed", result.At(level).Verdict, result.Checked)
+	}
+	result, err = h.Confirm(result)
+	status.Clear()
+	if err != nil {
+		return cli.Exit(cli.ExitUnknown, fmt.Errorf("%s: %w", file, err))
+	}
+	if flags.test != "" {
+		if err := flags.writeTest(h, result, status); err != nil {
+			return err
+		}
+	}
+	result = result.At(level)
+	report := h.Report(result)
+	if flags.json {
+		err = cli.WriteJSON(stdout, report)
+	} else {
+		err = report.WriteText(stdout)
+	}
+	if err != nil {
+		return err
+	}
+	if flags.html != "" {
+		draw := func(w io.Writer) error { return h.Draw(w, result) }
+		if err := output.WriteFileFunc(status.Out, flags.html, draw); err != nil {
+			return err
+		}
+	}
+	return output.Exit(result.Verdict, nil, nil)
+}
+
+// historyIn returns the history in a folder, such as store/latest of Jepsen. Any other name stays.
+func historyIn(folder string) string {
+	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
+		return folder
+	}
+	for _, name := range [...]string{"history.edn", "history.txt", "latest/history.edn"} {
+		file := filepath.Join(folder, name)
+		if info, err := os.Stat(file); err == nil && !info.IsDir() {
+			return file
+		}
+	}
+	return folder
+}
+
+// modelOf returns the model that the flags name; without one the operations tell it. A g-set has
+// those of a set, so there the folder counts: Maelstrom stores its runs as store/g-set/TIME.
+func (flags *historyFlags) modelOf(file string) (history.Model, error) {
+	if flags.model != "" {
+		return history.ParseModel(flags.model)
+	}
+	run, err := filepath.EvalSymlinks(filepath.Dir(file))
+	if err == nil && filepath.Base(filepath.Dir(run)) == history.ModelGSet.String() {
+		return history.ModelGSet, nil
+	}
+	return 0, nil
+}
+
+// suit returns an error for a flag that does not go with the model of the history.
+func (flags *historyFlags) suit(model history.Model, file string) error {
+	level, err := history.ParseLevel(flags.level)
+	switch {
+	case err != nil:
+		return err
+	case level < history.StrictSerializable && model != history.ModelKV &&
+		model != history.ModelAppend:
+		return fmt.Errorf("%s is a %v history, and --level is for --model kv or append", file, model)
+	case flags.test != "" && model.HasRule():
+		return fmt.Errorf("--go-test writes the few operations that have no order, but the model %v "+
+			"has a rule about all operations", model)
+	}
+	return nil
+}
+
+// check returns an error for a budget, a time or an output file that makes no sense.
+func (flags *historyFlags) check(file string) error {
+	if flags.timeout < 0 {
+		return fmt.Errorf("--timeout must be above 0, not %v", flags.timeout)
+	}
+	if flags.budget <= 0 {
+		return fmt.Errorf("--budget must be above 0, not %d", flags.budget)
+	}
+	if flags.test != "" && !strings.HasSuffix(flags.test, "_test.go") {
+		return fmt.Errorf("--go-test %s: go test runs only files that end with _test.go", flags.test)
+	}
+	if flags.level != "strict-serializable" && !slices.Contains([]string{"", "kv", "append"},
+		flags.model) {
+		return errors.New("--level is for --model kv or append")
+	}
+	if flags.html != "" {
+		if err := output.CheckWritable(flags.html, file); err != nil {
+			return err
+		}
+	}
+	if flags.test != "" {
+		return output.CheckWritable(flags.test, file)
+	}
+	return nil
+}
+
+// loadHistory reads a file. Errors in its content begin with file:line. again tells whether it can
+// be read another time.
+func loadHistory(
+	file string, options history.ReadOptions, stdin io.Reader, progress *statusReader,
+) (h *history.History, again bool, err error) {
+	in, err := openHistory(file, stdin)
+	if err != nil {
+		return nil, false, err
+	}
+	defer in.Close()
+	_, again = in.(io.Seeker)
+	progress.Reader = in
+	h, err = history.ReadWith(progress, options)
+	progress.status.Clear()
+	var wrong *history.InputError
+	switch {
+	case !errors.As(err, &wrong):
+		return h, again, err
+	case wrong.Line == 0:
+		return nil, false, fmt.Errorf("%s: %s", file, wrong.Msg)
+	default:
+		return nil, false, fmt.Errorf("%s:%d: %s", file, wrong.Line, wrong.Msg)
+	}
+}
+
+// readAgain reads the file once more, for the writes that explain a violation.
+func readAgain(
+	ctx context.Context, file string, h *history.History, result history.Result, budget int,
+) (*history.History, history.Result, error) {
+	in, err := openHistory(file, nil)
+	if err != nil {
+		return nil, result, err
+	}
+	defer in.Close()
+	again, err := h.ReadAgain(in)
+	if err != nil {
+		return nil, result, err
+	}
+	again = again.Until(ctx)
+	if better := again.Judge(budget); better.Verdict == checker.Violated {
+		return again, better, nil
+	}
+	return h, result, nil
+}
+
+// A statusReader tells how much has been read, and stops when ctx is done.
+type statusReader struct {
+	io.Reader
+	ctx    context.Context
+	status *output.Progress
+	bytes  uint64
+}
+
+// Read is that of the reader inside.
+func (r *statusReader) Read(p []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	n, err := r.Reader.Read(p)
+	r.bytes += uint64(n)
+	r.status.Printf("reading: %s MB", cli.Comma(r.bytes/1_000_000))
+	return n, err
+}

@@ -1,0 +1,125 @@
+package historycmd
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"paxoscommit/checker/history"
+	"paxoscommit/internal/cli"
+	"paxoscommit/internal/cli/clitest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// example is the path of a history in the tests of the checkers.
+func example(name string) string {
+	return filepath.Join("..", "..", "..", "checker", "history", "testdata", name+".jsonl")
+}
+
+// Each model's example in the help is a history that holds.
+func TestHistoryHelpExamplesHold(t *testing.T) {
+	help := app.Exits(t, cli.ExitHolds, "", "history", "--help")
+	examples := map[string]string{}
+	model := ""
+	for line := range strings.Lines(help) {
+		if rest, found := strings.CutPrefix(line, "Model "); found {
+			model, _, _ = strings.Cut(rest, ":")
+		}
+		if strings.HasPrefix(line, `  {"process"`) {
+			examples[model] += line
+		}
+	}
+	for _, m := range history.Models() {
+		model := m.String()
+		if m.HasRule() {
+			require.Contains(t, help, "\n  "+model+" ")
+			examples[model] = ""
+			continue
+		}
+		require.NotEmpty(t, examples[model], model)
+		code, stdout, stderr := app.Run(examples[model], "history", "--model", model, "-")
+		require.Equal(t, 0, code, stdout+stderr)
+	}
+	require.Len(t, examples, len(history.Models()))
+}
+
+func TestHistoryHelpIsDeterministic(t *testing.T) {
+	_, first, _ := app.Run("", "history", "--help")
+	_, again, _ := app.Run("", "history", "--help")
+	require.Equal(t, first, again)
+}
+
+// writesAndReads is a history of n operations of one process, alternately a write and a read.
+func writesAndReads(n int) string {
+	var b strings.Builder
+	for i := range n {
+		f, arg, answer := "write", fmt.Sprint(i), fmt.Sprint(i)
+		if i%2 == 1 {
+			f, arg, answer = "read", "null", fmt.Sprint(i-1)
+		}
+		for j, event := range []string{"invoke", "ok"} {
+			value := []string{arg, answer}[j]
+			fmt.Fprintf(&b, `{"process":0,"type":%q,"f":%q,"value":%s,"time":%d}`+"\n", event, f,
+				value, 2*i+j)
+		}
+	}
+	return b.String()
+}
+
+// A history of 100,000 events gets a verdict. How fast that is belongs to the benchmarks of the
+// checkers.
+func TestHistoryOfAHundredThousandEvents(t *testing.T) {
+	text := writesAndReads(50_000)
+	code, stdout, _ := app.Run(text, "history", "-")
+	require.Equal(t, 0, code)
+	require.Contains(t, stdout, "by zones")
+	stale := text[:strings.LastIndex(text, `"value":`)] + `"value":0,"time":100000}`
+	code, stdout, _ = app.Run(stale, "history", "-")
+	require.Equal(t, 1, code)
+	require.Contains(t, stdout, `longest linearizable prefix, 4 operations:
+  line 1: process 0: write 0
+  line 3: process 0: read -> 0
+  line 5: process 0: write 2
+  line 7: process 0: read -> 2
+then register=2, and this operation has no place:
+  line 99999: process 0: read -> 0
+`)
+}
+
+// A read sees a value whose write the checker dropped long before. A file is read a second time to
+// find the write. Standard input cannot be read again.
+func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
+	text := writesAndReads(68_000) // Just enough for pruning to begin.
+	text += `{"process":1,"type":"invoke","f":"read","value":null,"time":300000}` + "\n" +
+		`{"process":1,"type":"ok","f":"read","value":2,"time":300001}` + "\n"
+	code, stdout, _ := app.Run(text, "history", "-")
+	require.Equal(t, cli.ExitViolated, code)
+	require.Contains(t, stdout, "then register=null (older writes were left out), and this")
+	file := filepath.Join(t.TempDir(), "stale.jsonl")
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o666))
+	code, stdout, _ = app.Run("", "history", file)
+	require.Equal(t, cli.ExitViolated, code)
+	require.Contains(t, stdout, "line 5: process 0: write 2\n")
+	require.Contains(t, stdout, "line 136001: process 1: read -> 2\n")
+	require.NotContains(t, stdout, "left out")
+}
+
+// The nodes of a Maelstrom set gossip, so a late read is no violation. The folder of the run tells
+// that it is such a set.
+func TestHistoryKnowsTheGSetOfMaelstromByItsFolder(t *testing.T) {
+	text := clitest.ReadFile(t, filepath.Join("..", "..", "..", "checker", "history", "testdata", "workloads", "g-set.edn"))
+	store := t.TempDir()
+	for workload, want := range map[string]int{"g-set": cli.ExitHolds, "set": cli.ExitViolated} {
+		run := filepath.Join(store, workload, "20260101T000000")
+		require.NoError(t, os.MkdirAll(run, 0o777))
+		require.NoError(t, os.WriteFile(filepath.Join(run, "history.edn"), []byte(text), 0o666))
+		latest := filepath.Join(store, "latest-"+workload)
+		require.NoError(t, os.Symlink(run, latest))
+		app.Exits(t, want, "", "history", latest)
+	}
+}
+
+var app = clitest.New(Commands)

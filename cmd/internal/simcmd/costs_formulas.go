@@ -1,0 +1,111 @@
+package simcmd
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"paxoscommit/cmd/internal/costs"
+)
+
+// formulas are what the literature says of one protocol on one placement; -1 where it says nothing.
+type formulas struct {
+	text                string // of the messages
+	messages, delays    int
+	writesText          string
+	writes, writeDelays int
+}
+
+// unpublished is what the literature says of a protocol that it does not count.
+var unpublished = formulas{"", -1, -1, "", -1, -1}
+
+// withOptions returns the costs of the form that courses teach: both phases of Paxos, with four
+// messages for each acceptor, after each vote has come to the leader. Nothing else is published.
+func withOptions(protocol, options string, at costs.Placement, n, f int) formulas {
+	want := unpublished
+	if protocol == "paxos-commit" && options == "relayed" && at == costs.Apart {
+		want.text, want.messages = "3N+4(2F+1)", 3*n+4*(2*f+1)
+	}
+	return want
+}
+
+// beside returns a formula as it stands beside a count.
+func beside(text string, counted, want int) string {
+	switch {
+	case want < 0:
+		return ""
+	case want != counted:
+		return fmt.Sprintf("%s gives %d", text, want)
+	}
+	return "= " + text
+}
+
+// justOf returns a count for which the formula is a number, and that number if it differs.
+func justOf(counted, want int) string {
+	if want >= 0 && want != counted {
+		return fmt.Sprintf("%d, not %d", counted, want)
+	}
+	return strconv.Itoa(counted)
+}
+
+func (f formulas) agrees(c costs.Costs) bool {
+	same := func(counted, want int) bool { return want < 0 || want == counted }
+	return same(c.Messages, f.messages) && same(c.Delays, f.delays) && same(c.Writes, f.writes) &&
+		same(c.WriteDelays, f.writeDelays)
+}
+
+// published returns the costs in the literature, which are those of Gray and Lamport, 3.2 and 4.3:
+//
+//   - Delays are known for at least two resource managers, and with acceptors for F at least 1.
+//   - There is one write delay more than in the table of the paper, because there all resource
+//     managers prepare at the same time.
+//   - The row of replicated-2pc follows from its flow of messages (Corbett et al., "Spanner",
+//     4.2.1). That leaves open how far the writes of a leader and its followers overlap.
+//   - The row of last-resource is that of 2pc without the log of a coordinator.
+func published(protocol string, at costs.Placement, n, f int) formulas {
+	paxos := func(text string, messages, delays int) formulas {
+		return formulas{text, messages, delays, "N+F+1", n + f + 1, 3}
+	}
+	// Skeen's 5N messages and 5 delays are from the coordinator on. Here rm1 begins, with its vote:
+	// one message for the two that would ask it and answer, and one delay more.
+	threePhase := map[costs.Placement]formulas{
+		costs.Apart:     {"5N-1", 5*n - 1, 6, "", -1, -1},
+		costs.CoLocated: {"5N-5", 5*n - 5, 5, "", -1, -1},
+	}
+	rows := map[string]map[costs.Placement]formulas{
+		"paxos-commit": {
+			costs.Apart:            paxos("(N+1)(F+3)-2", (n+1)*(f+3)-2, 5),
+			costs.LeaderOnAcceptor: paxos("(N+1)(F+3)-4", (n+1)*(f+3)-4, 5),
+			costs.CoLocated:        paxos("N(F+3)-3", n*(f+3)-3, 4),
+		},
+		"faster-paxos-commit": {
+			costs.Apart:            paxos("N(2F+3)", n*(2*f+3), 4),
+			costs.LeaderOnAcceptor: paxos("2NF+3N-1", 2*n*f+3*n-1, 4),
+			costs.CoLocated:        paxos("(N-1)(2F+3)", (n-1)*(2*f+3), 3),
+		},
+		"2pc": {
+			costs.Apart:     {"3N-1", 3*n - 1, 4, "N+1", n + 1, 3},
+			costs.CoLocated: {"3N-3", 3*n - 3, 3, "N+1", n + 1, 3},
+		},
+		"3pc":          threePhase,
+		"3pc-course":   threePhase,
+		"3pc-timeouts": threePhase,
+		"replicated-2pc": {costs.Apart: {
+			"3N+2F(2N+1)", 3*n + 2*f*(2*n+1), 7, "(F+1)(2N+1)", (f + 1) * (2*n + 1), -1,
+		}},
+		"last-resource": {costs.Apart: {"3N-3", 3*n - 3, 3, "N", n, 2}},
+	}
+	r, ok := rows[protocol][at]
+	if !ok {
+		return unpublished
+	}
+	tolerates := strings.Contains(protocol, "paxos") || strings.Contains(protocol, "replicated")
+	switch {
+	case n < 2:
+		r.delays, r.writeDelays = -1, -1
+	case f < 1 && tolerates, n == 2 && at == costs.CoLocated && protocol == "paxos-commit":
+		// 3 in the latter: each acceptor has one of the two votes on its node, and needs no Prepare
+		r.delays = -1
+	}
+	return r
+}

@@ -1,0 +1,41 @@
+package simcmd
+
+import (
+	"io"
+
+	"paxoscommit/cmd/internal/drill"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/cmd/internal/show"
+	"paxoscommit/core"
+)
+
+// picture draws one transaction of some protocols side by side, and for every moment and every
+// process what a failure there would cause. It writes that as SVG.
+func (f *drillFlags) picture(notes io.Writer, file string, names []string) error {
+	var panels []show.Panel
+	for _, name := range names {
+		p, err := f.known.Find(name)
+		if err != nil {
+			return err
+		}
+		rules := ruleSet{name: name, protocol: p}
+		cfg, err := rules.config(matrixSizes)
+		if err != nil {
+			return err
+		}
+		r, err := runDrill(cfg, drill.AtEnd, drill.Failure{})
+		if err != nil {
+			return err
+		}
+		for i, failure := range []show.Failure{show.Dies, show.CutOff} {
+			run := show.New(r.Schedule, core.TxID{})
+			run.WhatIf(failure, 0, len(run.Rows))
+			panels = append(panels, show.Panel{
+				Title: []string{name, ""}[i], About: "if it " + failure.String(),
+				Run: run,
+			})
+		}
+	}
+	text := show.SideBySide("When a process may fail", panels)
+	return output.WriteFile(notes, file, []byte(text))
+}

@@ -1,0 +1,266 @@
+package simcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"paxoscommit/checker/mc"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/core"
+	"paxoscommit/harness/explore"
+	"paxoscommit/internal/cli"
+	"paxoscommit/specs"
+
+	"github.com/spf13/cobra"
+)
+
+const (
+	defaultMemoryMB        = 4096
+	maxMemoryMB     uint64 = 1 << 40 // more bytes do not fit into 64 bits
+	maxBudget              = 255     // of a kind of fault
+)
+
+// exploreFlags are the flags of the sub-command.
+type exploreFlags struct {
+	known                                Protocols
+	protocol, spec, save, write, worldOf string
+	mayDie                               string
+
+	size            explore.Size
+	named           func(flag string) bool // whether the command line has it
+	stdin           io.Reader
+	mutant          MutantFlags
+	ballots         int
+	unreduced, json bool
+	nonBlocking     bool
+	limits          limits
+	maxDepth        int
+}
+
+func newExploreCommand(known Protocols) *cobra.Command {
+	f := exploreFlags{known: known}
+	cmd := &cobra.Command{
+		Use:     "explore",
+		Short:   "Visit every state of a small world, or of a specification",
+		Example: "  paxoscommit explore --rms 2 --acceptors 1 --takeovers 1 --crashes 1",
+		Args:    cli.Args("no argument", 0, 0),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.check(cmd); err != nil {
+				return err
+			}
+			return f.mutant.Wrap(func(cmd *cobra.Command, _ []string) error {
+				f.stdin = cmd.InOrStdin()
+				return runExplore(cmd, &f)
+			})(cmd, args)
+		},
+	}
+	set := cmd.Flags()
+	f.named = set.Changed
+	set.StringVar(&f.protocol, "protocol", known[0].Name(), known.Names(" or "))
+	set.StringVar(&f.spec, "spec", "",
+		"a specification instead: "+strings.Join(specs.Names(), ", "))
+	set.IntVar(&f.size.RMs, "rms", 1, "resource managers")
+	set.IntVar(&f.size.Acceptors, "acceptors", 3, "acceptors")
+	set.IntVar(&f.size.Leaders, "leaders", 1, "leaders")
+	set.IntVar(&f.size.Registrars, "registrars", 0, "1 for dynamic resource managers")
+	set.IntVar(&f.size.Optional, "optional", 0,
+		"with a registrar: how many of --rms, the last, may take part and need not")
+	set.IntVar(&f.size.Replicas, "replicas", 0, "replicas of each role, where they are replicated")
+	set.IntVar(&f.size.Takeovers, "takeovers", 0,
+		"time-outs by which a process takes over or gives up:\n"+
+			"timers of the kind core.TimerTakeOver")
+	set.IntVar(&f.size.Timeouts, "timeouts", 0, "other time-outs")
+	set.IntVar(&f.size.Crashes, "crashes", 0, "crashes")
+	set.IntVar(&f.size.Deaths, "deaths", 0, "crashes for good")
+	set.StringVar(&f.mayDie, "may-die", "", mayDieUsage)
+	set.BoolVar(&f.size.LoseMajority, "lose-majority", false,
+		"deaths may leave no majority of acceptors")
+	set.IntVar(&f.size.Refusals, "refusals", 0, "databases that cannot prepare")
+	set.IntVar(&f.size.Switches, "switches", 0, "turns of two processes that play one role")
+	set.IntVar(&f.size.Rewinds, "rewinds", 0, "outcomes that databases lose: they go back in time")
+	set.IntVar(&f.size.Replacements, "replacements", 0, "servers that lose their logs")
+	set.IntVar(&f.ballots, "ballots", 2, "of --spec (bundled-)paxos-commit: 0 to this, less one")
+	set.BoolVar(&f.nonBlocking, "non-blocking", false,
+		"also check that from every state, with all in flight lost, all can still decide")
+	set.BoolVar(&f.unreduced, "unreduced", false, "explore without reductions")
+	f.limits.add(set)
+	set.IntVar(&f.maxDepth, "max-depth", 0, "stop after so many levels; 0: no limit")
+	set.BoolVar(&f.json, "json", false, "print one JSON object")
+	set.StringVar(&f.save, "save", "./paxoscommit-explore.schedule",
+		"file for the schedule of a violation")
+	set.StringVar(&f.worldOf, "world-of", "",
+		"file with a schedule, whose world and faults to take")
+	set.StringVar(&f.write, "write", "", "file for the states; without reductions")
+	f.mutant.Add(cmd)
+	return cmd
+}
+
+// check tells which flags do not go together.
+func (f *exploreFlags) check(cmd *cobra.Command) error {
+	set := cmd.Flags()
+	world := []string{
+		"protocol", "leaders", "registrars", "optional", "replicas", "takeovers", "timeouts", "crashes",
+		"deaths", "lose-majority", "refusals", "switches", "rewinds", "replacements", "non-blocking",
+		"write", "may-die",
+	}
+	var other []string
+	instead := "--spec " + f.spec
+	switch {
+	case f.spec != "" && !slices.Contains(specs.Names(), f.spec):
+		return fmt.Errorf("unknown specification %q: want %s", f.spec,
+			strings.Join(specs.Names(), ", "))
+	case f.spec != "":
+		other = append(world, "unreduced", "save", "world-of", "mutant")
+		if !specs.HasBallots(f.spec) {
+			other = append(other, "acceptors", "ballots")
+		}
+	case set.Changed("ballots"):
+		return fmt.Errorf("--ballots needs --spec %s", specs.SpecPaxosCommit)
+	case f.worldOf != "":
+		other, instead = append(world, "rms", "acceptors"), "--world-of"
+	}
+	for _, name := range other {
+		if set.Changed(name) {
+			return fmt.Errorf("--%s is not for %s", name, instead)
+		}
+	}
+	if err := cmp.Or(cli.InRange("rms", f.size.RMs, 1, core.MaxRMs), f.limits.check()); err != nil {
+		return err
+	}
+	switch {
+	case f.size.LoseMajority && f.size.Deaths == 0:
+		return errors.New("--lose-majority needs --deaths")
+	case f.write != "" && f.nonBlocking:
+		return fmt.Errorf("--write and --non-blocking exclude each other")
+	case f.maxDepth < 0:
+		return fmt.Errorf("--max-depth must not be below 0")
+	}
+	for _, name := range []string{
+		"takeovers", "timeouts", "crashes", "deaths", "refusals", "switches", "rewinds",
+		"replacements",
+	} {
+		n, err := set.GetInt(name)
+		if err := cmp.Or(err, cli.InRange(name, n, 0, maxBudget)); err != nil {
+			return err
+		}
+	}
+	if err := canSave(f.save, f.worldOf); err != nil || f.write == "" {
+		return err
+	}
+	if f.save == f.write {
+		return fmt.Errorf("%s cannot be two files", f.save)
+	}
+	return output.CheckWritable(f.write)
+}
+
+func runExplore(cmd *cobra.Command, f *exploreFlags) error {
+	ctx, stop := cli.GracefulSignalContext()
+	defer stop()
+	start, line := time.Now(), output.NewProgress(cmd.ErrOrStderr())
+	o := f.limits.options(ctx, line)
+	o.MaxDepth = f.maxDepth
+	r := &exploreResult{flags: f, reduction: "none"}
+	var err error
+	if f.spec != "" {
+		err = r.exploreSpec(o)
+	} else {
+		err = r.exploreCore(o)
+	}
+	r.took = time.Since(start)
+	line.Clear()
+	if err != nil {
+		return err
+	}
+	saveErr := errors.Join(r.saveSchedule(), r.saveSpace(cmd.ErrOrStderr()))
+	err = errors.Join(saveErr, r.write(cmd.OutOrStdout()))
+	return output.Exit(r.stats.Verdict, errors.New(r.limit()), err)
+}
+
+func (r *exploreResult) exploreSpec(o mc.Options) error {
+	f := r.flags
+	c := specs.Config{Spec: f.spec, RMs: f.size.RMs}
+	if specs.HasBallots(f.spec) {
+		c.Acceptors, c.Ballots = f.size.Acceptors, f.ballots
+	}
+	var err error
+	r.world = c.String()
+	r.stats, r.findings, err = specs.Explore(c, o)
+	return err
+}
+
+// config returns the world that the flags describe, and names it.
+func (r *exploreResult) config() (*explore.Config, error) {
+	f := r.flags
+	if f.worldOf != "" {
+		s, err := f.known.readSchedule(f.worldOf, f.stdin)
+		if err != nil {
+			return nil, err
+		}
+		c, err := explore.ConfigOf(s)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", f.worldOf, err)
+		}
+		r.world = c.Protocol.Name() + " " + c.Size().String()
+		return c, nil
+	}
+	p, err := f.known.Find(f.protocol)
+	if err != nil {
+		return nil, err
+	}
+	f.fit(p)
+	if f.size.MayDie, err = parseMayDie(f.mayDie, p, f.size.Deaths > 0); err != nil {
+		return nil, err
+	}
+	c, err := explore.NewConfig(p, f.size)
+	if err != nil {
+		return nil, err
+	}
+	c.NonBlocking = f.nonBlocking
+	r.world = p.Name() + " " + f.size.String()
+	return c, nil
+}
+
+// fit brings the numbers of roles that no flag names within the limits of the protocol.
+func (f *exploreFlags) fit(p core.Protocol) {
+	least, most := p.Limits()
+	z := &f.size
+	fit := core.Sizes{Acceptors: z.Acceptors, Leaders: z.Leaders, Replicas: z.Replicas}
+	fit = fit.Clamp(least, most)
+	for name, n := range map[string][2]*int{
+		"acceptors": {&z.Acceptors, &fit.Acceptors}, "leaders": {&z.Leaders, &fit.Leaders},
+		"replicas": {&z.Replicas, &fit.Replicas},
+	} {
+		if !f.named(name) {
+			*n[0] = *n[1]
+		}
+	}
+}
+
+func (r *exploreResult) exploreCore(o mc.Options) error {
+	f := r.flags
+	c, err := r.config()
+	if err != nil {
+		return err
+	}
+	if err := f.mutant.Check(c.Protocol); err != nil {
+		return err
+	}
+	c.Unreduced, r.explored = f.unreduced, c
+	found, err := guard(&c.Alive, func() (found *explore.Report, err error) {
+		if f.write == "" {
+			return explore.Explore(c, o)
+		}
+		r.space, found, err = explore.NewSpace(c, f.size, o)
+		return found, err
+	})
+	if err != nil {
+		return err
+	}
+	r.stats, r.findings, r.core, r.reduction = found.Stats, found.Results, found, found.Reduction
+	return nil
+}

@@ -1,0 +1,144 @@
+package simcmd
+
+import (
+	"bytes"
+	"encoding/json"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"paxoscommit/checker/mc"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/core"
+	"paxoscommit/core/paxoscommit"
+	"paxoscommit/fuzz"
+	"paxoscommit/harness/explore"
+	"paxoscommit/internal/cli"
+	"paxoscommit/internal/cli/clitest"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestExploreJSONIsOneObject(t *testing.T) {
+	o := object(t, cli.ExitHolds, "explore", "--acceptors", "1", "--takeovers", "1", "--crashes", "1")
+	for _, key := range []string{"seconds", "states_per_second", "bytes_per_state", "collision"} {
+		require.Greater(t, o[key], 0.0)
+		delete(o, key)
+	}
+	require.Equal(t, map[string]any{
+		"world":   "paxos-commit rms=1 acceptors=1 leaders=1 takeovers=1 crashes=1",
+		"verdict": "holds", "distinct": 1716.0, "generated": 3277.0, "depth": 28.0,
+		"complete": true, "reduction": "fused-sync two-copies dead-messages partial-order",
+		"orbit_expanded": 1716.0,
+	}, o)
+}
+
+// hasty is Paxos Commit whose acceptors do not wait for their disks.
+type hasty struct{ core.Protocol }
+
+func (p hasty) New() core.Machine { return &hastyMachine{p.Protocol.New()} }
+
+type hastyMachine struct{ core.Machine }
+
+func (m *hastyMachine) CopyFrom(src core.Machine) {
+	m.Machine.CopyFrom(src.(*hastyMachine).Machine)
+}
+
+func (m *hastyMachine) Step(in *core.Input, out *core.Output) error {
+	err := m.Machine.Step(in, out)
+	out.Send, out.Gated = append(out.Send, out.Gated...), nil
+	return err
+}
+
+// TestExploreTellsAViolation: explore gives the exit code of a violation, names the property, and
+// saves the steps that lead there.
+func TestExploreTellsAViolation(t *testing.T) {
+	size := explore.Size{RMs: 1, Acceptors: 1, Leaders: 1, Crashes: 1}
+	c, err := explore.NewConfig(hasty{paxoscommit.Protocol{}}, size)
+	require.NoError(t, err)
+	found, err := explore.Explore(c, mc.Options{})
+	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "found.schedule")
+	r := &exploreResult{
+		flags: &exploreFlags{save: file, limits: limits{workers: 1}}, stats: found.Stats,
+		findings: found.Results, core: found, took: 1,
+	}
+	require.NoError(t, r.saveSchedule())
+	text := clitest.ReadFile(t, file)
+	require.Equal(t, found.Schedule.String(), text)
+	var exit *cli.ExitError
+	require.ErrorAs(t, output.Exit(r.stats.Verdict, nil, nil), &exit)
+	require.Equal(t, cli.ExitViolated, exit.Code)
+
+	var b bytes.Buffer
+	require.NoError(t, r.write(&b))
+	require.Contains(t, b.String(), "Violated: Durability\n\n")
+	require.Contains(t, b.String(), "  how            acc1 has sent what it accepted")
+	require.Contains(t, b.String(), "\ncrash n2\nsettle\nend\n`, hasty{Protocol: "+
+		"paxoscommit.Protocol{}})\n}\n\nSaved in "+file)
+	b.Reset()
+	r.flags.json = true
+	require.NoError(t, r.write(&b))
+	var o map[string]any
+	require.NoError(t, json.Unmarshal(b.Bytes(), &o))
+	require.Equal(t, "violated", o["verdict"])
+	require.Equal(t, "Durability", o["property"])
+	require.Len(t, o["actions"], len(found.Schedule.Actions))
+}
+
+// quitting is Paxos Commit whose acceptors end their goroutine, as t.Fatal does.
+type quitting struct{ core.Protocol }
+
+func (quitting) Name() string { return "quitting" }
+
+func (p quitting) New() core.Machine { return &quittingMachine{p.Protocol.New()} }
+
+type quittingMachine struct{ core.Machine }
+
+func (m *quittingMachine) CopyFrom(src core.Machine) {
+	m.Machine.CopyFrom(src.(*quittingMachine).Machine)
+}
+
+func (m *quittingMachine) Step(in *core.Input, out *core.Output) error {
+	if in.Type == core.InputMessage && in.Msg.To.Kind == core.Acceptor {
+		runtime.Goexit()
+	}
+	return m.Machine.Step(in, out)
+}
+
+// TestExploreTellsAMachineThatEndsItsGoroutine, whichever worker runs the machine.
+func TestExploreTellsAMachineThatEndsItsGoroutine(t *testing.T) {
+	for _, flags := range []string{"", "--unreduced"} {
+		cmd := newApp(quitting{paxoscommit.Protocol{}})()
+		cmd.SetArgs(append([]string{"explore", "--workers", "2"}, strings.Fields(flags)...))
+		var exit *cli.ExitError
+		require.ErrorAs(t, cmd.Execute(), &exit)
+		require.Equal(t, cli.ExitUnknown, exit.Code)
+		require.ErrorIs(t, exit, fuzz.ErrEnded)
+	}
+}
+
+// TestCoverageOf: explore writes the states of a world, and fuzz says how many of them it visits,
+// the same at any number of workers.
+func TestCoverageOf(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "states")
+	o := object(t, cli.ExitHolds, "explore", "--acceptors", "1", "--takeovers", "1", "--write", file)
+	require.Equal(t, "none", o["reduction"])
+	var coverage []any
+	for _, workers := range []string{"1", "3"} {
+		o := object(t, cli.ExitHolds, "fuzz", "--coverage-of", file, "--runs", "2000", "--workers", workers)
+		require.Equal(t, "holds", o["verdict"])
+		require.NotContains(t, o, "drawn")
+		coverage = append(coverage, o["coverage"])
+	}
+	require.Equal(t, coverage[0], coverage[1])
+	require.Subset(t, coverage[0], map[string]any{
+		"world":     "paxos-commit rms=1 acceptors=1 leaders=1 takeovers=1",
+		"of_states": 3162.0, "of_transitions": 14696.0,
+	})
+	require.Greater(t, coverage[0].(map[string]any)["states_percent"], 5.0)
+
+	stdout := app.Exits(t, cli.ExitHolds, "", "fuzz", "--coverage-of", file, "--runs", "50")
+	require.Regexp(t, `\n  states         \d+ of 3,162, \d+\.\d\d %\n  transitions  `, stdout)
+}

@@ -1,0 +1,323 @@
+package simcmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/core"
+	"paxoscommit/fuzz"
+	"paxoscommit/harness"
+	"paxoscommit/harness/explore"
+	"paxoscommit/internal/cli"
+
+	"github.com/spf13/cobra"
+)
+
+const (
+	defaultRuns = 100_000
+	maxWorkers  = 1024
+	allFaults   = "all" // that the timing has
+)
+
+// fuzzFlags are the flags of the sub-command.
+type fuzzFlags struct {
+	known                    Protocols
+	protocol, faults, timing string
+	mayDie                   string
+	campaign                 fuzz.Campaign
+	json                     bool
+	save, exportHistory      string
+	exportSchedule           string
+	coverageOf               string
+	part                     campaignPart
+	given                    []string // the flags that say which runs to make
+	mutant                   MutantFlags
+}
+
+func newFuzzCommand(known Protocols) *cobra.Command {
+	return (&fuzzFlags{known: known}).command()
+}
+
+// command returns the sub-command that reads the flags.
+func (f *fuzzFlags) command() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "fuzz",
+		Short:   "Run a protocol in random worlds and check every step",
+		Long:    strings.Replace(cli.Help(helpFiles, "fuzz"), "{faults}\n", faultsHelp(), 1),
+		Example: "  paxoscommit fuzz --runs 1000000 --seed 7 --rms 3 --faults drops,timeouts",
+		Args:    cli.Args("no argument", 0, 0),
+		RunE: f.mutant.Wrap(func(cmd *cobra.Command, _ []string) error {
+			return runFuzz(cmd, f)
+		}),
+	}
+	c, set := &f.campaign, cmd.Flags()
+	set.StringVar(&f.protocol, "protocol", f.known[0].Name(), f.known.Names(" or "))
+	set.Uint64Var(&c.Runs, "runs", defaultRuns, "how many runs")
+	set.DurationVar(&c.For, "for", 0, "as many runs as fit into this time, such as 30s")
+	set.Uint64Var(&c.First, "first", 0, "index of the first run")
+	set.Var(&f.part, "part",
+		"make part K of N of these runs, 0/N to N-1/N, and print\nwhat merge adds up")
+	set.Uint64Var(&c.Seed, "seed", 1, "what all random choices come from")
+	set.IntVar(&c.RMs, "rms", 0, "resource managers; 0 draws 1 to 3 for each run")
+	set.IntVar(&c.Acceptors, "acceptors", 0, "acceptors; 0 draws 1, 2, 3, 5, or seldom 15")
+	set.IntVar(&c.Leaders, "leaders", 0, "leaders; 0 draws 1 to 3")
+	set.IntVar(&c.Registrars, "registrars", 0, "registrars; 0 draws 0 or 1 if there can be one")
+	set.IntVar(&c.Replicas, "replicas", 0, "replicas of each role; 0 draws 1, 2, 3 or 5, if any")
+	set.IntVar(&c.Clients, "clients", 0, "clients; 0 draws 1 to 4")
+	set.IntVar(&c.Txns, "txns", 0, "transactions of each client; 0 draws 1 to 8")
+	set.IntVar(&c.Accounts, "accounts", 0, "accounts; 0 draws 1 to 4, and more for more RMs")
+	set.BoolVar(&c.Apart, "apart", false, "every role on a node of its own, in every run")
+	set.StringVar(&f.faults, "faults", allFaults, "some of the faults above, all, or none")
+	set.StringVar(&f.mayDie, "may-die", "", mayDieUsage)
+	set.StringVar(&f.timing, "timing", "asynchronous", "asynchronous or synchronous")
+	set.IntVar(&c.Workers, "workers", runtime.GOMAXPROCS(0), "runs at a time")
+	set.BoolVar(&c.KeepGoing, "keep-going", false, "count violations; do not stop at the first")
+	set.BoolVar(&f.json, "json", false, "print one JSON object")
+	set.StringVar(&f.save, "save", "",
+		"file for the schedule of a violation; by default\n"+
+			"./paxoscommit-<property>-seed<seed>-run<run>.schedule")
+	set.StringVar(&f.exportHistory, "export-history", "",
+		"file for what the clients saw in run --first, as\n"+
+			"the history sub-command reads it with --model bank")
+	set.StringVar(&f.coverageOf, "coverage-of", "",
+		"file with the states of a world, of which to tell how much\nthe runs visit")
+	set.StringVar(&f.exportSchedule, "export-schedule", "",
+		"file for the schedule of run --first, whether it fails or not")
+	f.mutant.Add(cmd)
+	return cmd
+}
+
+// complete checks the flags, and fills in the campaign.
+func (f *fuzzFlags) complete(cmd *cobra.Command) (err error) {
+	c, set := &f.campaign, cmd.Flags()
+	if c.Protocol, err = f.known.Find(f.protocol); err != nil {
+		return err
+	}
+	if c.Faults, err = parseFaults(f.faults); err != nil {
+		return err
+	}
+	if c.MayDie, err = parseMayDie(f.mayDie, c.Protocol, c.Faults&fuzz.Deaths != 0); err != nil {
+		return err
+	}
+	switch f.timing {
+	case "asynchronous":
+	case "synchronous":
+		c.Synchronous = true
+		for _, t := range harness.Faults() {
+			if k := t.Kind(); f.faults != allFaults && k.Slow && c.Faults>>t&1 != 0 {
+				return fmt.Errorf("--timing synchronous: no process is slow: no %s in --faults", k.Fault)
+			}
+		}
+	default:
+		return fmt.Errorf("unknown timing %q: want asynchronous or synchronous", f.timing)
+	}
+	switch {
+	case set.Changed("runs") && set.Changed("for"):
+		return errors.New("--runs and --for exclude each other")
+	case c.Runs == 0:
+		return errors.New("--runs must be above 0")
+	case set.Changed("for") && c.For <= 0:
+		return fmt.Errorf("--for must be above 0, not %v", c.For)
+	}
+	if f.part.n > c.Runs {
+		return fmt.Errorf("--part %v: there are only %s", &f.part, cli.Plural(c.Runs, "run"))
+	}
+	if err := cli.InRange("workers", c.Workers, 1, maxWorkers); err != nil {
+		return err
+	}
+	for _, n := range c.Numbers() {
+		switch flag := strings.ToLower(n.Name); {
+		case n.Value >= 0 && n.Value <= n.Most:
+		case n.Most == 0:
+			return fmt.Errorf("--%s %d: %s has none", flag, n.Value, f.protocol)
+		default:
+			return cli.InRange(flag, n.Value, 0, n.Most)
+		}
+	}
+	_, most := c.Protocol.Limits()
+	d := c.Drawn()
+	sizes := core.Sizes{
+		RMs: slices.Max(d.RMs), Acceptors: slices.Max(d.Acceptors), Leaders: slices.Max(d.Leaders),
+		TMs: most.TMs, Registrars: slices.Max(d.Registrars), Replicas: slices.Max(d.Replicas),
+	}
+	if n := sizes.Roles(); n > core.MaxNodes {
+		return fmt.Errorf("the numbers of roles make up to %d nodes: want at most %d", n,
+			core.MaxNodes)
+	}
+	if err := f.readSpace(cmd); err != nil {
+		return err
+	}
+	return f.mutant.Check(c.Protocol)
+}
+
+// readSpace reads the file of --coverage-of. It refuses the flags that could contradict the file.
+func (f *fuzzFlags) readSpace(cmd *cobra.Command) error {
+	if f.coverageOf == "" {
+		return nil
+	}
+	if err := cli.Exclusive(cmd, "coverage-of", "rms", "acceptors", "leaders", "registrars", "replicas",
+		"clients", "txns", "accounts", "apart", "faults", "may-die", "timing"); err != nil {
+		return err
+	}
+	file, err := output.OpenInput(f.coverageOf, cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	space, err := explore.ReadSpace(f.coverageOf, file, f.known)
+	if err != nil {
+		return err
+	}
+	c := &f.campaign
+	if cmd.Flags().Changed("protocol") && space.Protocol.Name() != f.protocol {
+		return fmt.Errorf("%s is of %s, not of --protocol %s", f.coverageOf, space.Protocol.Name(),
+			f.protocol)
+	}
+	c.Protocol = space.Protocol
+	c.RMs, c.Acceptors, c.Leaders = space.Size.RMs, space.Size.Acceptors, space.Size.Leaders
+	if c.Coverage, err = explore.NewCoverage(space); err != nil {
+		return fmt.Errorf("%s: %w", f.coverageOf, err)
+	}
+	return nil
+}
+
+// faultsHelp has a line for each kind of fault.
+func faultsHelp() string {
+	text := ""
+	for _, t := range harness.Faults() {
+		k := t.Kind()
+		if k.Rare {
+			k.Means += " (not among all)"
+		}
+		text += fmt.Sprintf("  %-12s  %s\n", k.Fault, k.Means)
+	}
+	return text
+}
+
+// faultNames returns the words for a set of faults, in the order of the help.
+func faultNames(faults fuzz.Faults) []string {
+	names := []string{}
+	for _, t := range harness.Faults() {
+		if faults>>t&1 != 0 {
+			names = append(names, t.Kind().Fault)
+		}
+	}
+	return names
+}
+
+func parseFaults(list string) (fuzz.Faults, error) {
+	var faults fuzz.Faults
+	if list == "none" {
+		return faults, nil
+	}
+	for _, name := range strings.Split(list, ",") {
+		name = strings.TrimSpace(name)
+		i := slices.IndexFunc(harness.Faults(), func(t harness.ActionType) bool {
+			return t.Kind().Fault == name
+		})
+		switch {
+		case name == allFaults:
+			faults |= fuzz.AllFaults
+		case i >= 0:
+			faults |= 1 << harness.Faults()[i]
+		default:
+			return 0, fmt.Errorf("unknown fault %q: want none alone, all, or some of %s", name,
+				strings.Join(faultNames(^fuzz.Faults(0)), ","))
+		}
+	}
+	return faults, nil
+}
+
+func runFuzz(cmd *cobra.Command, f *fuzzFlags) error {
+	if err := f.complete(cmd); err != nil {
+		return err
+	}
+	c := &f.campaign
+	if f.part.n > 0 {
+		if err := cli.Exclusive(cmd, "part", "for", "coverage-of", "save", "export-history",
+			"export-schedule"); err != nil {
+			return err
+		}
+		f.given = givenFlags(cmd, "part", "workers", "json")
+		c.First, c.Runs = f.part.cut(c)
+	}
+	if err := canSave(f.save); err != nil {
+		return err
+	}
+	files := []string{f.save, f.exportHistory, f.exportSchedule}
+	for i, file := range files {
+		if file == "" {
+			continue
+		}
+		if slices.Contains(files[:i], file) {
+			return fmt.Errorf("%s cannot be two files", file)
+		}
+		if err := output.CheckWritable(file, f.coverageOf); err != nil {
+			return err
+		}
+	}
+	return guarded(&c.Alive, func() error {
+		if err := f.export(cmd.ErrOrStderr()); err != nil {
+			return err
+		}
+		return f.runCampaign(cmd)
+	})
+}
+
+// runCampaign makes the runs, and tells what they found.
+func (f *fuzzFlags) runCampaign(cmd *cobra.Command) error {
+	c, stdout := &f.campaign, cmd.OutOrStdout()
+	ctx, stop := cli.SignalContext()
+	defer stop()
+	line := output.NewProgress(cmd.ErrOrStderr())
+	c.Progress = func(now fuzz.Progress) { line.Printf("%s", campaignLine(c, now)) }
+	report, err := c.Run(ctx)
+	line.Clear()
+	switch {
+	case errors.Is(err, history.ErrDisagree), errors.Is(err, fuzz.ErrEnded):
+		return cli.Exit(cli.ExitUnknown, err)
+	case report == nil:
+		return err
+	case err != nil: // a violation that does not happen again
+		return cli.Exit(cli.ExitViolated, err)
+	}
+	result := &fuzzResult{flags: f, report: report}
+	if ctx.Err() != nil && report.Failure == nil && (c.For > 0 || report.Runs < c.Runs) {
+		result.unfinished = fmt.Errorf("interrupted after %s", cli.Plural(report.Runs, "run"))
+	}
+	if f.part.n > 0 {
+		return result.exit(result.writePart(stdout))
+	}
+	return result.tell(stdout)
+}
+
+// export writes what was asked for of run --first: what its clients saw, and its schedule.
+func (f *fuzzFlags) export(notes io.Writer) error {
+	o, run := &f.campaign.Options, f.campaign.First
+	if f.exportHistory != "" {
+		events, err := o.History(run)
+		if err != nil {
+			return err
+		}
+		err = output.WriteFileFunc(notes, f.exportHistory, func(w io.Writer) error {
+			return history.WriteJSON(w, events)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if f.exportSchedule == "" {
+		return nil
+	}
+	s, err := o.Schedule(run)
+	if err != nil {
+		return err
+	}
+	return output.WriteFile(notes, f.exportSchedule, s.AppendText(nil))
+}

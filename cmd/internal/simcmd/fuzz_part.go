@@ -1,0 +1,101 @@
+package simcmd
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"paxoscommit/fuzz"
+	"paxoscommit/internal/cli"
+)
+
+// maxParts bounds how many parts merge may name as missing.
+const maxParts = 100_000
+
+// campaignPart is part k of n of a campaign, the value of --part. The zero value is all of it.
+type campaignPart struct{ k, n uint64 }
+
+// String returns the flag's text.
+func (p *campaignPart) String() string {
+	if p.n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d/%d", p.k, p.n)
+}
+
+// Type is what the help calls the value.
+func (p *campaignPart) Type() string { return "K/N" }
+
+// Set reads the flag's text.
+func (p *campaignPart) Set(text string) error {
+	k, n, _ := strings.Cut(text, "/")
+	var kErr, nErr error
+	p.k, kErr = strconv.ParseUint(k, 10, 64)
+	p.n, nErr = strconv.ParseUint(n, 10, 64)
+	if kErr != nil || nErr != nil || p.k >= p.n || p.n > maxParts {
+		return strconv.ErrSyntax
+	}
+	return nil
+}
+
+// cut returns the first run of the part, and how many it has.
+func (p *campaignPart) cut(c *fuzz.Campaign) (first, runs uint64) {
+	before := func(k uint64) uint64 { return k*(c.Runs/p.n) + min(k, c.Runs%p.n) }
+	return c.First + before(p.k), before(p.k+1) - before(p.k)
+}
+
+// partVersion is the version of the line. A line without one has version 0.
+const partVersion = 1
+
+// partReport is the line that fuzz --part prints.
+type partReport struct {
+	Part    string      `json:"part"`    // first, so that readParts finds the line
+	Version int         `json:"version"` // see partVersion
+	Program string      `json:"program"` // see program
+	Flags   []string    `json:"flags"`   // of the whole campaign
+	Ended   bool        `json:"ended"`   // false if the part was interrupted
+	Failed  *uint64     `json:"failed"`  // the lowest run that broke a property
+	Report  fuzz.Report `json:"report"`
+	place   string      // where merge has read it
+
+	HasInjected bool `json:"has_injected"` // false in versions without fuzz.Report.Injected
+}
+
+// program names this version of the program, because runs of two versions do not add up. Its name
+// is the commit, or with uncommitted changes the hash of the program's file.
+func program() (string, error) {
+	v := cli.Version()
+	if strings.Contains(v, ", commit ") && !strings.Contains(v, "+dirty") {
+		return v, nil
+	}
+	name, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	file, err := os.ReadFile(name)
+	return fmt.Sprintf("%s, sha256 %.8x", v, sha256.Sum256(file)), err
+}
+
+// writePart writes what merge needs of a part. That leaves out the schedule of a violation, because
+// merge makes the run again.
+func (r *fuzzResult) writePart(w io.Writer) error {
+	name, err := program()
+	if err != nil {
+		return err
+	}
+	p := partReport{
+		Part: r.flags.part.String(), Version: partVersion, Program: name, Flags: r.flags.given,
+		Ended: r.report.HasDigest, Report: *r.report, HasInjected: true,
+	}
+	if f := r.report.Failure; f != nil {
+		p.Failed, p.Report.Failure = &f.Run, nil
+	}
+	return cli.WriteJSON(w, p)
+}
+
+func (p *partReport) damaged() error {
+	return fmt.Errorf("%s: the line of fuzz --part is cut off or damaged", p.place)
+}

@@ -1,0 +1,300 @@
+package simcmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"paxoscommit/checker"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/core"
+	"paxoscommit/fuzz"
+	"paxoscommit/harness"
+	"paxoscommit/harness/explore"
+	"paxoscommit/internal/cli"
+)
+
+// fuzzResult is all that the command tells of a campaign that has ended.
+type fuzzResult struct {
+	flags      *fuzzFlags
+	report     *fuzz.Report
+	unfinished error // why runs are missing; nil if none are
+	uncounted  bool  // a part is of a version that did not count the injected faults
+
+	// Of a violation.
+	minimal   *harness.Schedule
+	violation *checker.Violation // of the minimal schedule
+	replays   int
+	took      time.Duration
+	saved     savedRun
+}
+
+// tell minimises a violation, prints the result, and returns the error for the exit code.
+func (r *fuzzResult) tell(stdout io.Writer) error {
+	saveErr := r.minimize()
+	return r.exit(errors.Join(saveErr, r.write(stdout)))
+}
+
+// minimize makes the schedule of a violation as short as it can, and saves it. It returns the error
+// of writing the file.
+func (r *fuzzResult) minimize() error {
+	f := r.report.Failure
+	if f == nil {
+		return nil
+	}
+	start := time.Now()
+	ctx, stop := cli.SignalContext() // again: an interrupt that has ended the runs does not count here
+	defer stop()
+	r.minimal, r.replays = fuzz.Shorten(ctx, f.Schedule, defaultReplays)
+	r.took = time.Since(start)
+	r.violation = &f.Violation
+	if v := harness.Replay(r.minimal).Violation; v != nil {
+		r.violation = v
+	}
+	file := r.flags.save
+	if file == "" {
+		file = fmt.Sprintf("./paxoscommit-%s-seed%d-run%d.schedule",
+			strings.ToLower(r.violation.Property.String()), r.report.Seed, f.Run)
+	}
+	var err error
+	r.saved, err = save(file, r.minimal)
+	return err
+}
+
+// verdict returns the verdict of the report. It is Unknown if runs are missing, unless one has
+// failed.
+func (r *fuzzResult) verdict() checker.Verdict {
+	if v := r.report.Verdict(); v != checker.Holds || r.unfinished == nil {
+		return v
+	}
+	return checker.Unknown
+}
+
+// exit returns the error for the exit code of the campaign. err says what went wrong when the
+// result was written.
+func (r *fuzzResult) exit(err error) error {
+	why := r.unfinished
+	switch {
+	case r.verdict() == checker.Violated:
+		err = errors.Join(err, why)
+	case why != nil:
+	case r.report.Runs == 0:
+		why = errors.New("there was no time for a run")
+	case r.report.Vacuous != nil && r.flags.coverageOf != "":
+		why = fmt.Errorf("%w. To fix this, write %s again with explore: with more coordinators, with "+
+			"--may-die, or without --deaths", r.report.Vacuous, r.flags.coverageOf)
+	case r.report.Vacuous != nil:
+		why = withRemedy(r.report.Vacuous, r.flags.campaign.Protocol, "leave deaths out of --faults")
+	default:
+		why = fmt.Errorf("%s could not be judged within the budget", cli.Plural(r.report.Unknown, "run"))
+	}
+	return output.Exit(r.verdict(), why, err)
+}
+
+// write writes the object of --json, or the text.
+func (r *fuzzResult) write(w io.Writer) error {
+	p, verdict := r.report, r.verdict()
+	headline := "Holds: no violation in " + cli.Plural(p.Runs, "run")
+	rest := []func(*bytes.Buffer){r.writeChecked}
+	switch verdict {
+	case checker.Violated:
+		headline = fmt.Sprintf("Violated: %v, in run %s of seed %d", r.violation.Property,
+			cli.Comma(p.Failure.Run), p.Seed)
+		if !r.flags.campaign.KeepGoing {
+			rest = nil
+		}
+		rest = append(rest, r.writeSchedule)
+	case checker.Unknown:
+		headline = fmt.Sprintf("Unknown: no violation in the %s that could be judged",
+			cli.Plural(p.Runs-p.Unknown, "run"))
+		if p.Vacuous != nil && p.Unknown == 0 && r.unfinished == nil {
+			headline = fmt.Sprintf("Unknown: no violation in %s, but %v", cli.Plural(p.Runs, "run"),
+				harness.ErrVacuous)
+		}
+	default:
+	}
+	figures := append(output.Report{output.JSON("verdict", verdict)}, r.failure()...)
+	return append(figures, r.figures()...).Write(w, r.flags.json, headline, rest...)
+}
+
+// failure returns the figures of a violation.
+func (r *fuzzResult) failure() output.Report {
+	f := r.report.Failure
+	if f == nil {
+		return nil
+	}
+	found, actions := len(f.Schedule.Actions), len(r.minimal.Actions)
+	return append(output.Violation(r.violation), output.Report{
+		output.Both("", r.violation.Detail, "how", ""),
+		output.JSON("run", f.Run),
+		output.Text("configuration", describeConfig(&f.Schedule.Config)+" (before minimizing)"),
+		output.Both("actions_found", found, "actions", fmt.Sprintf("%d, minimized to %d with %s in %.1f s", found,
+			actions, cli.Plural(r.replays, "replay"), r.took.Seconds())),
+		output.JSON("actions", actions),
+		output.JSON("replays", r.replays),
+		output.JSON("minimize_seconds", r.took.Seconds()),
+		output.JSON("schedule", r.minimal.String()),
+		output.JSON("file", output.OmitZero(r.saved.file)),
+		output.JSON("earlier_file", output.OmitZero(r.saved.earlier)),
+	}...)
+}
+
+// figures returns those of every campaign.
+func (r *fuzzResult) figures() output.Report {
+	p, c := r.report, &r.flags.campaign
+	speed, by := perSecond(p.Runs, p.Elapsed), "with "+cli.Plural(c.Workers, "worker")
+	var histories any = p.Histories
+	if r.flags.part.n > 0 {
+		by, histories = "in "+cli.Plural(r.flags.part.n, "part"), nil // parts may have the same ones
+	}
+	milestones := map[string]uint64{}
+	for m := checker.SawCommit; int(m) < checker.NumMilestones; m++ {
+		milestones[m.String()] = p.Reached[m]
+	}
+	list := output.Report{
+		r.flags.mutant.Field(p.Failure != nil),
+		output.Both("protocol", c.Protocol.Name(), "protocol", ""),
+		output.Both("seed", p.Seed, "seed", fmt.Sprintf("%d, runs from %s", p.Seed, cli.Comma(p.First))),
+		output.JSON("first", p.First),
+		output.Both("runs", p.Runs, "runs", ""),
+		output.Both("steps", p.Steps, "steps", ""),
+		output.Both("violations", p.Violations, "violations", ""),
+		output.JSON("histories", histories),
+		output.Both("", output.OmitZero(p.Histories), "histories", cli.Comma(p.Histories)+
+			" distinct, checked by porcupine"),
+		output.Both("", output.OmitZero(p.Unknown), "unknown", ""),
+		output.JSON("unknown", p.Unknown),
+		output.Both("seconds", p.Elapsed.Seconds(), "seconds", fmt.Sprintf("%.1f %s", p.Elapsed.Seconds(), by)),
+		output.Both("runs_per_second", speed, "runs/s", ""),
+		output.Both("", perSecond(p.Steps, p.Elapsed), "steps/s", ""),
+		output.JSON("milestones", milestones),
+		output.JSON("injected", r.injected()),
+	}
+	if p.HasDigest {
+		digest := fmt.Sprintf("%016x", p.Digest)
+		list = append(list, output.Both("digest", digest, "digest", ""))
+	}
+	if c.Coverage == nil {
+		return append(list, output.JSON("drawn", newFuzzDrawn(r.flags)))
+	}
+	return append(list, coverage(c.Coverage)...)
+}
+
+// coverage returns how much of the world of --coverage-of the runs have visited.
+func coverage(c *explore.Coverage) output.Report {
+	space := c.Space()
+	states, transitions := c.Visited()
+	world := space.Protocol.Name() + " " + space.Size.String()
+	ofStates := 100 * float64(states) / float64(space.States())
+	ofTransitions := 100 * float64(transitions) / float64(max(space.Transitions, 1))
+	return output.Report{
+		output.JSON("coverage", map[string]any{
+			"world": world, "states": states, "of_states": space.States(),
+			"states_percent": ofStates, "transitions": transitions,
+			"of_transitions": space.Transitions, "transitions_percent": ofTransitions,
+		}),
+		output.Text("world", world),
+		output.Text("states", fmt.Sprintf("%s of %s, %.2f %%", cli.Comma(states), cli.Comma(space.States()),
+			ofStates)),
+		output.Text("transitions", fmt.Sprintf("%s of %s, %.2f %%", cli.Comma(transitions),
+			cli.Comma(space.Transitions), ofTransitions)),
+	}
+}
+
+// fuzzDrawn is what the configurations of the runs are drawn from.
+type fuzzDrawn struct {
+	fuzz.Drawn
+	Apart   bool     `json:"apart"`
+	MayDie  string   `json:"may_die,omitempty"`
+	Timing  string   `json:"timing"`
+	Faults  []string `json:"faults"`
+	Options []string `json:"options"`
+}
+
+func newFuzzDrawn(f *fuzzFlags) fuzzDrawn {
+	o := &f.campaign.Options
+	return fuzzDrawn{
+		o.Drawn(), o.Apart, o.MayDie.String(), f.timing, faultNames(o.Possible()), o.Protocol.Options(),
+	}
+}
+
+// writeSchedule writes what the minimised schedule does, a Go test of it, and the commands that use
+// it.
+func (r *fuzzResult) writeSchedule(b *bytes.Buffer) {
+	b.WriteByte('\n')
+	fuzz.Explain(b, r.minimal, r.violation)
+	r.flags.mutant.writeNext(b, &r.saved)
+}
+
+// DescribeSizes tells how many there are of each role that there is, under a name for RMs.
+func DescribeSizes(s *core.Sizes, rm string) []string {
+	sizes := []string{cli.Plural(s.RMs, rm)}
+	for _, k := range []struct {
+		name string
+		n    int
+	}{
+		{"acceptor", s.Acceptors},
+		{"leader", s.Leaders},
+		{"transaction manager", s.TMs},
+		{"registrar", s.Registrars},
+		{"replica", s.Replicas},
+	} {
+		if k.n > 0 {
+			sizes = append(sizes, cli.Plural(k.n, k.name))
+		}
+	}
+	return sizes
+}
+
+// describeConfig tells on a line how a run was set up.
+func describeConfig(c *harness.Config) string {
+	l := &c.Layout
+	words := DescribeSizes(&l.Sizes, "RM")
+	words[len(words)-1] += " on " + cli.Plural(l.Nodes, "node")
+	words = append(words, cli.Plural(c.Clients(), "client")+" with "+
+		cli.Plural(len(c.Txns), "transaction"), c.Timing.String())
+	for i, option := range c.Protocol.Options() {
+		if l.Has(i) {
+			words = append(words, option)
+		}
+	}
+	if l.LateBallots {
+		words = append(words, "late ballots")
+	}
+	if c.InLog {
+		words = append(words, "databases in logs")
+	}
+	if c.MariaDB {
+		words = append(words, "databases as MariaDB")
+	}
+	return strings.Join(words, ", ")
+}
+
+// campaignLine says how far a campaign has come.
+func campaignLine(c *fuzz.Campaign, now fuzz.Progress) string {
+	done, left := 0.0, time.Duration(0)
+	if c.For > 0 {
+		done = min(1, now.Elapsed.Seconds()/c.For.Seconds())
+		left = max(0, c.For-now.Elapsed)
+	} else if now.Runs > 0 {
+		done = float64(now.Runs) / float64(c.Runs)
+		left = time.Duration(float64(now.Elapsed) * (1 - done) / done)
+	}
+	text := fmt.Sprintf("%3.0f %%  %s runs  %s runs/s  %.2f M steps/s  %s",
+		100*done, cli.Comma(now.Runs), cli.Comma(perSecond(now.Runs, now.Elapsed)),
+		float64(perSecond(now.Steps, now.Elapsed))/1e6, cli.Plural(now.Violations, "violation"))
+	if done > 0 && left < 1000*time.Hour {
+		text += "  " + left.Round(time.Second).String() + " left"
+	}
+	return text
+}
+
+func perSecond(n uint64, d time.Duration) uint64 {
+	if d <= 0 {
+		return 0
+	}
+	return uint64(float64(n) / d.Seconds())
+}

@@ -1,0 +1,177 @@
+package simcmd
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker"
+	"paxoscommit/core"
+	"paxoscommit/harness"
+	"paxoscommit/internal/cli"
+)
+
+// enoughRuns is how many runs a campaign has before an unreached milestone is worth a warning.
+const enoughRuns = 10_000
+
+// writeChecked writes what a campaign has checked, under which faults, and what its runs reached,
+// so that a campaign in which nothing happened is not taken for a pass.
+func (r *fuzzResult) writeChecked(b *bytes.Buffer) {
+	if r.report.Runs > 0 {
+		r.writeProperties(b)
+		r.writeFaults(b)
+		r.writeMilestones(b)
+	}
+}
+
+// writeProperties lists the properties by their standard names. Where violations, schedules and
+// JSON have another name, that follows.
+func (r *fuzzResult) writeProperties(b *bytes.Buffer) {
+	p := r.flags.campaign.Protocol
+	_, most := p.Limits()
+	_, hasInvariant := p.(core.Invariant)
+	liveness := "every participant decides once the faults stop"
+	if r.report.Vacuous != nil {
+		liveness = "unknown: no coordinator could die"
+	}
+	validity := "commit only if all prepared; abort only with a cause"
+	durability := "what a process has announced survives its crash"
+	assumed := core.AssumptionsOf(p)
+	if assumed.OwnCommitRule {
+		validity = "commit only if all prepared; no abort without a fault (OwnCommitRule)"
+	}
+	if assumed.StatelessCoordinator {
+		durability += ", except at the coordinator (StatelessCoordinator)"
+	}
+	b.WriteString("\n  properties checked\n")
+	for _, row := range []struct {
+		applies       bool
+		name, meaning string
+		property      checker.Property
+	}{
+		{
+			most.Acceptors+most.Replicas > 0, "agreement",
+			"a consensus instance chooses at most one value", checker.Agreement,
+		},
+		{true, "atomicity", "no two processes learn different outcomes", checker.Consistency},
+		{true, "validity", validity, checker.Validity},
+		{true, "durability", durability, checker.Durability},
+		{true, "per-participant consistency", "each applies one outcome, exactly once", checker.History},
+		{true, "linearizability", "clients see one order of all transactions", checker.Linearizability},
+		{true, "liveness", liveness, checker.NonBlocking},
+		{hasInvariant, "invariant", "the protocol's own property", checker.Invariant},
+	} {
+		if name := row.property.String(); !strings.EqualFold(name, row.name) {
+			row.meaning += " (" + name + ")"
+		}
+		if row.applies {
+			fmt.Fprintf(b, "  %-28s %s\n", row.name, row.meaning)
+		}
+	}
+}
+
+// requested returns the faults that the campaign was asked to inject.
+func (r *fuzzResult) requested() []harness.ActionType {
+	c := &r.flags.campaign
+	return slices.DeleteFunc(harness.Faults(), func(t harness.ActionType) bool {
+		if c.Coverage != nil { // its world has budgets for all faults but these two
+			return c.Coverage.Config().Budget[t] == 0 && t != harness.Drop && t != harness.Duplicate
+		}
+		return c.Possible()>>t&1 == 0
+	})
+}
+
+// injected returns in how many runs each requested fault happened, by name. It is nil for parts of
+// versions that did not count them.
+func (r *fuzzResult) injected() any {
+	if r.uncounted {
+		return nil
+	}
+	runs := map[string]uint64{}
+	for _, t := range r.requested() {
+		runs[t.Kind().Fault] = r.report.Injected[t]
+	}
+	return runs
+}
+
+func (r *fuzzResult) writeFaults(b *bytes.Buffer) {
+	requested := r.requested()
+	switch {
+	case r.uncounted:
+		return
+	case len(requested) == 0:
+		b.WriteString("\n  faults injected: none\n")
+		return
+	}
+	fmt.Fprintf(b, "\n  %-15s %11s\n", "faults injected", "runs")
+	var never []string
+	for _, t := range requested {
+		k, runs := t.Kind(), r.report.Injected[t]
+		if only := r.flags.campaign.MayDie; t == harness.Die && only != 0 {
+			k.Means += fmt.Sprintf(" (only %v)", only)
+		}
+		r.writeCount(b, k.Fault, runs, k.Means)
+		if runs == 0 {
+			never = append(never, k.Fault)
+		}
+	}
+	if never != nil {
+		fmt.Fprintf(b, "\nNote: requested but never injected: %s.\n", strings.Join(never, ", "))
+	}
+}
+
+// milestoneMeanings explains the milestones that the text shows. The others only repeat that a
+// fault was injected, so only the JSON has them.
+func milestoneMeanings() [checker.NumMilestones]string {
+	return [checker.NumMilestones]string{
+		checker.SawCommit:        "a transaction committed",
+		checker.SawAbort:         "a transaction aborted",
+		checker.SawHigherBallot:  "a value was chosen after a leader takeover",
+		checker.SawFreeAborted:   "a takeover aborted for a participant that had not voted",
+		checker.SawRescued:       "a takeover preserved a prepared vote",
+		checker.SawLockConflict:  "two transactions competed for a lock",
+		checker.SawReadCommitted: "a read-only transaction committed",
+		checker.SawReapplied:     "a database received an outcome twice",
+		checker.SawOpenAnswer:    "a client never learned the outcome",
+		checker.SawSubset:        "a commit left out an optional participant",
+		checker.SawTooLate:       "a participant tried to join too late",
+		checker.SawOverlap:       "two concurrent commits shared an account",
+		checker.SawLateRollback:  "a database rolled back a forgotten transaction",
+		checker.SawWrongTimer:    "a timeout suspected a live process",
+		checker.SawTornLog:       "a crash lost a write that was not synced",
+		checker.SawUntoldWrite:   "a crash kept a write that was not acknowledged",
+		checker.SawInterrupted:   "a process crashed in the middle of a broadcast",
+		checker.SawCompacted:     "a log was compacted during a transaction",
+		checker.SawHeldAway:      "another session held the prepared transaction",
+		checker.SawReplaced:      "a replacement server missed a transaction",
+	}
+}
+
+// writeMilestones writes the milestones that a run has reached, or that the options allow.
+func (r *fuzzResult) writeMilestones(b *bytes.Buffer) {
+	p, expected := r.report, r.flags.campaign.Expected()
+	if r.flags.coverageOf != "" {
+		expected = []checker.Milestone{checker.SawCommit, checker.SawAbort}
+	}
+	fmt.Fprintf(b, "\n  %-15s %11s\n", "coverage", "runs")
+	var missed []checker.Milestone
+	for i, meaning := range milestoneMeanings() {
+		m := checker.Milestone(i)
+		if meaning == "" || p.Reached[m] == 0 && !slices.Contains(expected, m) {
+			continue
+		}
+		r.writeCount(b, m.String(), p.Reached[m], meaning)
+		if p.Reached[m] == 0 && p.Runs >= enoughRuns && r.flags.coverageOf == "" {
+			missed = append(missed, m)
+		}
+	}
+	for _, m := range missed {
+		fmt.Fprintf(b, "\nWarning: no run reached %v, which these options allow.\n", m)
+	}
+}
+
+func (r *fuzzResult) writeCount(b *bytes.Buffer, name string, runs uint64, meaning string) {
+	fmt.Fprintf(b, "  %-14s %12s %6.2f %%  %s\n", name, cli.Comma(runs),
+		100*float64(runs)/float64(r.report.Runs), meaning)
+}

@@ -1,0 +1,279 @@
+package simcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"paxoscommit/checker"
+	"paxoscommit/fuzz"
+	"paxoscommit/internal/cli"
+
+	"github.com/stretchr/testify/require"
+)
+
+// object runs a command with --json, and returns the only object that it prints.
+func object(t *testing.T, want int, args ...string) map[string]any {
+	t.Helper()
+	stdout := app.Exits(t, want, "", append(args, "--json")...)
+	require.Equal(t, 1, strings.Count(stdout, "\n"), stdout)
+	var o map[string]any
+	require.NoError(t, json.Unmarshal([]byte(stdout), &o))
+	return o
+}
+
+func digestOf(t *testing.T, o map[string]any) uint64 {
+	t.Helper()
+	text, ok := o["digest"].(string)
+	require.True(t, ok)
+	require.Len(t, text, 16)
+	n, err := strconv.ParseUint(text, 16, 64)
+	require.NoError(t, err)
+	return n
+}
+
+func TestFuzzJSONIsOneObject(t *testing.T) {
+	o := object(t, cli.ExitHolds, "fuzz", "--runs", "300", "--seed", "9", "--first", "20",
+		"--leaders", "2", "--timing", "synchronous")
+	require.Greater(t, o["steps"], 3000.0)
+	require.Greater(t, o["runs_per_second"], 0.0)
+	require.Greater(t, o["histories"], 50.0)
+	digestOf(t, o)
+	for _, key := range []string{"steps", "histories", "runs_per_second", "seconds", "digest"} {
+		delete(o, key)
+	}
+	milestones, ok := o["milestones"].(map[string]any)
+	require.True(t, ok)
+	require.Len(t, milestones, checker.NumMilestones-int(checker.SawCommit))
+	require.Greater(t, milestones["commit"], 30.0)
+	delete(o, "milestones")
+	injected, ok := o["injected"].(map[string]any)
+	require.True(t, ok)
+	require.Equal(t, milestones["death"], injected["deaths"])
+	require.NotContains(t, injected, "switches", "the synchronous timing has none")
+	delete(o, "injected")
+	var options []any
+	for _, name := range fuzz.Protocols()[0].Options() {
+		options = append(options, name)
+	}
+	require.Equal(t, map[string]any{
+		"verdict": "holds", "runs": 300.0, "violations": 0.0, "unknown": 0.0, "seed": 9.0,
+		"first": 20.0, "protocol": "paxos-commit",
+		"drawn": map[string]any{
+			"rms": []any{1.0, 2.0, 3.0}, "acceptors": []any{1.0, 2.0, 3.0, 5.0, 15.0},
+			"leaders": []any{2.0}, "registrars": []any{0.0, 1.0}, "apart": false,
+			"replicas": []any{0.0}, "timing": "synchronous",
+			"faults": []any{
+				"drops", "duplicates", "refusals", "timeouts", "crashes", "deaths", "partitions",
+				"giveups",
+			},
+			"options": options,
+		},
+	}, o)
+}
+
+func TestFuzzTakesTheNumbersOfClientsTransactionsAndAccounts(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "s")
+	object(t, cli.ExitHolds, "fuzz", "--runs", "1", "--clients", "3", "--txns", "4", "--accounts", "1",
+		"--export-schedule", file)
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, 12, strings.Count(string(text), "\ntxn "), "%s", text)
+	require.Contains(t, string(text), "\ntxn c3")
+	require.Contains(t, string(text), "\naccounts 1 ")
+}
+
+// The object names the sizes that runs can have. The runs have exactly these sizes.
+func TestFuzzDrawsTheSizesThatItSays(t *testing.T) {
+	o := fuzz.Options{Protocol: fuzz.Protocols()[0], Faults: fuzz.AllFaults, Leaders: 2}
+	var seen [3]map[int]bool
+	for i := range seen {
+		seen[i] = map[int]bool{}
+	}
+	for run := range uint64(2000) {
+		c, err := o.Config(run)
+		require.NoError(t, err)
+		for i, n := range []int{c.Layout.RMs, c.Layout.Acceptors, c.Layout.Leaders} {
+			seen[i][n] = true
+		}
+	}
+	drawn := o.Drawn()
+	for i, said := range [][]int{drawn.RMs, drawn.Acceptors, drawn.Leaders} {
+		require.ElementsMatch(t, said, slices.Collect(maps.Keys(seen[i])))
+	}
+}
+
+func TestFuzzForHasNoDigest(t *testing.T) {
+	o := object(t, cli.ExitHolds, "fuzz", "--for", "300ms", "--workers", "1")
+	require.NotContains(t, o, "digest")
+	require.Greater(t, o["runs"], 0.0)
+}
+
+func TestFuzzDigestIsTheSameAtEveryNumberOfWorkers(t *testing.T) {
+	one := object(t, cli.ExitHolds, "fuzz", "--runs", "600", "--workers", "1")
+	four := object(t, cli.ExitHolds, "fuzz", "--runs", "600", "--workers", "4")
+	require.Equal(t, digestOf(t, one), digestOf(t, four))
+	require.Equal(t, one["steps"], four["steps"])
+}
+
+func TestFuzzDigestsOfPartsAddUp(t *testing.T) {
+	whole := object(t, cli.ExitHolds, "fuzz", "--runs", "600", "--first", "5")
+	left := object(t, cli.ExitHolds, "fuzz", "--runs", "250", "--first", "5")
+	right := object(t, cli.ExitHolds, "fuzz", "--runs", "350", "--first", "255")
+	require.Equal(t, digestOf(t, whole), digestOf(t, left)+digestOf(t, right))
+	other := object(t, cli.ExitHolds, "fuzz", "--runs", "600", "--first", "5", "--seed", "2")
+	require.NotEqual(t, digestOf(t, whole), digestOf(t, other))
+}
+
+func TestFuzzPrintsFiguresAndMilestones(t *testing.T) {
+	code, stdout, stderr := app.Run("", "fuzz", "--runs", "400", "--protocol",
+		"faster-paxos-commit", "--timing", "synchronous", "--rms", "2", "--faults", "duplicates,deaths")
+	require.Equal(t, cli.ExitHolds, code)
+	require.NotContains(t, stderr, "paxoscommit:")
+	require.True(t, strings.HasPrefix(stdout, "Holds: no violation in 400 runs\n"), stdout)
+	rows := map[string]string{}
+	for line := range strings.Lines(stdout) {
+		if words := strings.Fields(line); len(words) > 1 {
+			rows[words[0]] = words[1]
+		}
+	}
+	require.Equal(t, "faster-paxos-commit", rows["protocol"])
+	require.Equal(t, "400", rows["runs"])
+	require.Equal(t, "0", rows["violations"])
+	require.Len(t, rows["digest"], 16)
+	for _, name := range []string{
+		"agreement", "atomicity", "validity", "durability", "per-participant", "linearizability",
+		"liveness", "deaths", "commit", "rescued",
+	} {
+		require.Contains(t, rows, name)
+		require.NotEqual(t, "0", rows[name])
+	}
+	for _, disabled := range []string{"crashes", "restart", "lost-write", "rewind", "replaced"} {
+		require.NotContains(t, rows, disabled)
+	}
+}
+
+// A campaign warns of each expected milestone that it has not reached. So all of these must be
+// possible, whichever kind of fault is the only one.
+func TestFuzzExpectsOnlyMilestonesThatAreReached(t *testing.T) {
+	for _, name := range []string{"paxos-commit", "replicated-2pc", "2pc"} {
+		for _, timing := range []string{"asynchronous", "synchronous"} {
+			for _, fault := range append(faultNames(^fuzz.Faults(0)), "all", "none") {
+				c := &fuzz.Campaign{Runs: 200, Workers: 2, KeepGoing: true} // 2pc blocks
+				c.Seed, c.Synchronous = 1, timing == "synchronous"
+				var err error
+				protocol := name
+				if fault == "replacements" { // which the other protocols do not have
+					protocol = "paxos-commit-keep3"
+				}
+				c.Protocol, err = Protocols(fuzz.Protocols()).Find(protocol)
+				require.NoError(t, err)
+				c.Faults, err = parseFaults(fault)
+				require.NoError(t, err)
+				missing := c.Expected() // it shrinks soon, and then no more runs are needed
+				for ; len(missing) > 0 && c.First < 3000; c.First += c.Runs {
+					r, err := c.Run(context.Background())
+					require.NoError(t, err)
+					missing = slices.DeleteFunc(missing, func(m checker.Milestone) bool {
+						return r.Reached[m] > 0
+					})
+				}
+				require.Empty(t, missing, "%s %s %s", name, timing, fault)
+			}
+		}
+	}
+}
+
+func TestFuzzWarnsOfAMilestoneThatWasNeverReached(t *testing.T) {
+	flags := &fuzzFlags{}
+	flags.campaign.Protocol, flags.campaign.Faults = fuzz.Protocols()[0], fuzz.Deaths
+	r := &fuzzResult{flags: flags, report: &fuzz.Report{Runs: enoughRuns}}
+	for m := range r.report.Reached {
+		r.report.Reached[m] = 1
+	}
+	r.report.Reached[checker.SawRescued], r.report.Reached[checker.SawReapplied] = 0, 0
+	var b bytes.Buffer
+	r.writeMilestones(&b)
+	require.Equal(t, 1, strings.Count(b.String(), "Warning"))
+	require.Contains(t, b.String(), "Warning: no run reached rescued, which these options allow.\n")
+	b.Reset()
+	r.report.Runs--
+	r.writeMilestones(&b)
+	require.NotContains(t, b.String(), "Warning")
+}
+
+func TestFuzzExitCodesSayTheVerdict(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		report      fuzz.Report
+		interrupted error
+		err         error
+		code        int
+		said        string
+	}{
+		{name: "holds", report: fuzz.Report{Runs: 2}},
+		{
+			name: "unknown", report: fuzz.Report{Runs: 2, Unknown: 1}, code: cli.ExitUnknown,
+			said: "unknown: 1 run could not be judged within the budget",
+		},
+		{
+			name: "nothing", code: cli.ExitUnknown,
+			said: "unknown: there was no time for a run",
+		},
+		{
+			name: "interrupted", report: fuzz.Report{Runs: 2}, code: cli.ExitUnknown,
+			interrupted: errors.New("interrupted early"), said: "unknown: interrupted early",
+		},
+		{
+			name: "violated", report: fuzz.Report{Runs: 2, Unknown: 1, Violations: 1},
+			code: cli.ExitViolated, said: "exit 1",
+		},
+		{
+			name: "violated, not saved", report: fuzz.Report{Runs: 2, Violations: 1},
+			err: os.ErrPermission, code: cli.ExitViolated, said: "permission denied",
+		},
+		{
+			name: "not printed", report: fuzz.Report{Runs: 2}, err: os.ErrClosed, code: cli.ExitUsage,
+			said: "file already closed",
+		},
+	} {
+		r := &fuzzResult{report: &c.report, unfinished: c.interrupted}
+		err := r.exit(c.err)
+		if c.code == cli.ExitHolds {
+			require.NoError(t, err, c.name)
+			continue
+		}
+		require.ErrorContains(t, err, c.said, c.name)
+		code := cli.ExitUsage
+		if exit := (*cli.ExitError)(nil); errors.As(err, &exit) {
+			code = exit.Code
+		}
+		require.Equal(t, c.code, code, c.name)
+	}
+}
+
+func TestProgressIsOneLineOnATerminalAndAFewLinesElsewhere(t *testing.T) {
+	c := &fuzz.Campaign{Runs: 123_456_789, Workers: 2}
+	now := fuzz.Progress{
+		Runs: 100_456_789, Steps: 9_876_543_210, Violations: 9, Elapsed: 5000 * time.Second,
+	}
+	line := campaignLine(c, now)
+	require.Equal(t, " 81 %  100,456,789 runs  20,091 runs/s  1.98 M steps/s  9 violations"+
+		"  19m5s left", line)
+}
+
+func TestProgressUnderALimitOfTimeTellsTheTimeLeft(t *testing.T) {
+	c := &fuzz.Campaign{For: 30 * time.Second, Workers: 1}
+	require.Equal(t, " 20 %  0 runs  0 runs/s  0.00 M steps/s  0 violations  24s left",
+		campaignLine(c, fuzz.Progress{Elapsed: 6 * time.Second}))
+	require.Contains(t, campaignLine(c, fuzz.Progress{Elapsed: time.Minute}), "100 %")
+}

@@ -1,0 +1,28 @@
+package simcmd
+
+import (
+	"sync/atomic"
+
+	"paxoscommit/fuzz"
+	"paxoscommit/internal/cli"
+)
+
+// guarded calls run, and makes the verdict Unknown if a machine hangs. It sets *alive to a counter,
+// which must go up while run makes progress.
+func guarded(alive **atomic.Uint64, run func() error) error {
+	*alive = &atomic.Uint64{}
+	var err error
+	if hangs := fuzz.Guard(*alive, func() { err = run() }); hangs != nil {
+		return cli.Exit(cli.ExitUnknown, hangs)
+	}
+	return err
+}
+
+// guard is guarded for a function that returns a value.
+func guard[T any](alive **atomic.Uint64, run func() (T, error)) (value T, err error) {
+	err = guarded(alive, func() error {
+		value, err = run()
+		return err
+	})
+	return value, err
+}

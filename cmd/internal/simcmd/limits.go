@@ -1,0 +1,69 @@
+package simcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"paxoscommit/checker/mc"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/internal/cli"
+
+	"github.com/spf13/pflag"
+)
+
+// limits are the flags that bound how many states a sub-command visits.
+type limits struct {
+	workers     int
+	maxStates   uint64
+	maxMemoryMB uint64
+}
+
+func (l *limits) add(set *pflag.FlagSet) {
+	set.IntVar(&l.workers, "workers", runtime.GOMAXPROCS(0), "states expanded at a time")
+	set.Uint64Var(&l.maxStates, "max-states", 0, "stop a world after so many states; 0: 3 * 2^30")
+	set.Uint64Var(&l.maxMemoryMB, "max-memory", defaultMemoryMB, "stop at so many MB; 0: no limit")
+}
+
+func (l *limits) check() error {
+	return cmp.Or(cli.InRange("workers", l.workers, 1, maxWorkers),
+		cli.InRange("max-memory", l.maxMemoryMB, 0, maxMemoryMB))
+}
+
+// options returns the limits. The exploration tells on a line how far it has come, and stops when
+// ctx is done.
+func (l *limits) options(ctx context.Context, line *output.Progress) mc.Options {
+	start := time.Now()
+	progress := func(p mc.Progress) bool {
+		if p.Distinct == 0 {
+			line.Printf("working out the states of each node  %s MB", cli.Comma(p.Bytes>>20))
+		} else {
+			line.Printf("%s states  %s generated  depth %d  queue %s  %.2f M/s  %s MB",
+				cli.Comma(p.Distinct), cli.Comma(p.Generated), p.Depth, cli.Comma(p.Queue),
+				float64(perSecond(p.Generated, time.Since(start)))/1e6, cli.Comma(p.Bytes>>20))
+		}
+		return ctx.Err() != nil
+	}
+	return mc.Options{
+		Workers: l.workers, MaxStates: l.maxStates, MaxBytes: l.maxMemoryMB << 20, Progress: progress,
+	}
+}
+
+// called returns the element of a list that has this name, or all if the name is empty.
+func called[T fmt.Stringer](what, name string, all []T) ([]T, error) {
+	var names []string
+	for i, one := range all {
+		if name == one.String() {
+			return all[i : i+1], nil
+		}
+		names = append(names, one.String())
+	}
+	if name != "" {
+		return nil, fmt.Errorf("unknown %s %q: want %s", what, name, strings.Join(names, ", "))
+	}
+	return slices.Clip(all), nil
+}

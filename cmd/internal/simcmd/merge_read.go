@@ -1,0 +1,85 @@
+package simcmd
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/internal/textfile"
+)
+
+// partBegins matches where the object of fuzz --part begins. Before it there may be what
+// kubectl logs --prefix --timestamps writes. Some tools indent the object, or sort its fields.
+var partBegins = regexp.MustCompile(`\{\s*"(part|ended)":`)
+
+// readParts returns the reports that files hold, and for each file without one, and each damaged
+// report, why it could not be read.
+func readParts(files []string, stdin io.Reader) (parts []*partReport, unread []error, err error) {
+	for _, file := range files {
+		in, err := output.OpenInput(file, stdin)
+		if err != nil {
+			return nil, nil, err
+		}
+		text, err := readAll(in)
+		if err = errors.Join(err, in.Close()); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", file, err)
+		}
+		found := partsIn(text, file)
+		if len(found) == 0 {
+			unread = append(unread, fmt.Errorf("%s: no part of a campaign, as fuzz --part prints one", file))
+		}
+		for _, p := range found {
+			switch {
+			case p.Version > partVersion:
+				return nil, nil, fmt.Errorf("%s: the part was written by a newer version of this program: %s",
+					p.place, p.Program)
+			case p.Part == "":
+				unread = append(unread, p.damaged())
+			default:
+				parts = append(parts, p)
+			}
+		}
+	}
+	if parts == nil {
+		return nil, nil, unread[0]
+	}
+	return parts, unread, nil
+}
+
+// partsIn returns the reports in a text. A damaged one has no Part.
+func partsIn(text []byte, file string) []*partReport {
+	var parts []*partReport
+	line := 1
+	for {
+		at := partBegins.FindIndex(text)
+		if at == nil {
+			return parts
+		}
+		line += bytes.Count(text[:at[0]], []byte("\n"))
+		text = text[at[0]:]
+		p := &partReport{place: fmt.Sprintf("%s:%d", file, line)}
+		object := json.NewDecoder(bytes.NewReader(text))
+		// After a damaged report the next one may stand on the same line.
+		end := int64(1)
+		if object.Decode(p) != nil && p.Version <= partVersion { // a newer one may have other fields
+			p.Part = ""
+		} else {
+			end = object.InputOffset()
+		}
+		parts = append(parts, p)
+		line += bytes.Count(text[:end], []byte("\n"))
+		text = text[end:]
+	}
+}
+
+func readAll(r io.Reader) ([]byte, error) {
+	text, err := textfile.Decoded(r)
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(text)
+}

@@ -1,0 +1,126 @@
+package simcmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"paxoscommit/checker"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/cmd/internal/show"
+	"paxoscommit/fuzz"
+	"paxoscommit/harness"
+	"paxoscommit/internal/cli"
+
+	"github.com/spf13/cobra"
+)
+
+// defaultReplays keeps minimising to about a second.
+const defaultReplays = 60_000
+
+// shortestStates keeps minimize --shortest to a minute or two.
+const shortestStates = 2_000_000
+
+// minimizeFlags are the flags of the sub-command.
+type minimizeFlags struct {
+	test, shortest bool
+	budget         int
+	maxStates      uint64
+	name, out      string
+	mutant         MutantFlags
+}
+
+func newMinimizeCommand(known Protocols) *cobra.Command {
+	var flags minimizeFlags
+	cmd := &cobra.Command{
+		Use:     "minimize FILE",
+		Short:   "Make the schedule of a violation short, or a Go test of it",
+		Example: "  paxoscommit minimize --test --name TestDisk harness/testdata/lying-disk.schedule",
+		Args:    cli.Args("one FILE", 1, 1),
+		RunE: flags.mutant.Wrap(func(cmd *cobra.Command, args []string) error {
+			if err := flags.check(args[0], cmd.Flags().Changed("max-states")); err != nil {
+				return err
+			}
+			return flags.mutant.onSchedule(cmd, known, args[0], func(s *harness.Schedule) error {
+				return flags.minimize(args[0], s, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			})
+		}),
+	}
+	set := cmd.Flags()
+	set.BoolVar(&flags.test, "test", false, "print a Go test")
+	set.StringVar(&flags.name, "name", "",
+		"name of the Go test; by default that of the property and a number")
+	set.IntVar(&flags.budget, "budget", defaultReplays, "the most replays")
+	set.BoolVar(&flags.shortest, "shortest", false, "explore the world for a still shorter one")
+	set.Uint64Var(&flags.maxStates, "max-states", shortestStates, "of --shortest: the most states")
+	set.StringVar(&flags.out, "out", "", "write to this file")
+	flags.mutant.Add(cmd)
+	return cmd
+}
+
+// check refuses flags that make no sense, and a file to write that is the one to read.
+func (f *minimizeFlags) check(file string, limited bool) error {
+	switch {
+	case limited && !f.shortest:
+		return errors.New("--max-states needs --shortest")
+	case f.maxStates == 0:
+		return errors.New("--max-states must be above 0")
+	case f.budget < 1:
+		return fmt.Errorf("--budget must be above 0, not %d", f.budget)
+	case f.name != "" && !f.test:
+		return errors.New("--name needs --test")
+	case f.name != "" && !fuzz.IsTestName(f.name):
+		return fmt.Errorf("--name must be that of a Go test, such as TestAgreement, not %q", f.name)
+	case f.out != "":
+		return output.CheckWritable(f.out, file)
+	}
+	return nil
+}
+
+// minimize makes a schedule short, and writes it.
+func (f *minimizeFlags) minimize(
+	file string, s *harness.Schedule, stdout, stderr io.Writer,
+) error {
+	fixed := harness.Replay(s).Violation == nil
+	if fixed && (!f.test || f.shortest || s.Expect == checker.NoProperty) {
+		return fmt.Errorf("%s: breaks nothing: there is nothing to minimise%s", file, f.mutant.hint(s))
+	}
+	minimal, replays := harness.Minimize(s, f.budget)
+	var unsure error
+	if replays >= f.budget {
+		unsure = fmt.Errorf("%w: --budget %d came first", errUnsure, f.budget)
+	}
+	if f.shortest {
+		minimal, unsure = shortest(minimal, f.maxStates)
+		if unsure != nil && !errors.Is(unsure, errUnsure) {
+			return fmt.Errorf("%s: %w", file, unsure)
+		}
+	}
+	if err := f.write(minimal, stdout, stderr); err != nil {
+		return err
+	}
+	if fixed {
+		fmt.Fprintf(stderr, "the schedule breaks nothing, so the test passes%s\n", f.mutant.hint(s))
+	}
+	if unsure == nil {
+		return nil
+	}
+	return cli.Exit(cli.ExitUnknown, unsure)
+}
+
+// write writes the result, as text or as a test.
+func (f *minimizeFlags) write(minimal *harness.Schedule, stdout, notes io.Writer) error {
+	text := minimal.String()
+	if f.test {
+		var err error
+		if text, err = show.GoTest(f.name, minimal); err != nil {
+			return err
+		}
+		text, _ = f.mutant.mend(text)
+	}
+	if f.out != "" {
+		return output.WriteFile(notes, f.out, []byte(text))
+	}
+	_, err := io.WriteString(stdout, text)
+	return err
+}

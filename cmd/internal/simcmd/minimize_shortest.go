@@ -1,0 +1,42 @@
+package simcmd
+
+import (
+	"errors"
+	"fmt"
+
+	"paxoscommit/checker/mc"
+	"paxoscommit/harness"
+	"paxoscommit/harness/explore"
+	"paxoscommit/internal/cli"
+)
+
+var errUnsure = errors.New("unknown: there may be a shorter schedule")
+
+// shortest returns the shortest schedule that breaks the same property in the same world with the
+// same faults. That may be s itself. With errUnsure it returns s, and there may be a shorter one.
+func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) {
+	c, err := explore.ConfigOf(s)
+	if err != nil {
+		return s, fmt.Errorf("%w: %w", errUnsure, err)
+	}
+	c.Unreduced = true
+	r, err := explore.Explore(c, mc.Options{
+		Workers: 1, MaxStates: maxStates, MaxBytes: defaultMemoryMB << 20,
+	})
+	switch {
+	case errors.Is(err, explore.ErrConfig), errors.Is(err, explore.ErrTooLarge):
+		return s, fmt.Errorf("%w: %w", errUnsure, err)
+	case err != nil:
+		return nil, err
+	case r.Schedule == nil:
+		return s, fmt.Errorf("%w: nothing breaks in the first %s states", errUnsure,
+			cli.Comma(r.Distinct))
+	case r.Violation.Property != s.Expect:
+		return s, fmt.Errorf("%w: %v breaks sooner, with %d actions", errUnsure,
+			r.Violation.Property, len(r.Schedule.Actions))
+	case len(r.Schedule.Actions) < len(s.Actions):
+		return r.Schedule, nil
+	default:
+		return s, nil
+	}
+}

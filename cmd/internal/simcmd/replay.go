@@ -1,0 +1,128 @@
+package simcmd
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"strings"
+
+	"paxoscommit/checker"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/harness"
+	"paxoscommit/internal/cli"
+	"paxoscommit/internal/textfile"
+
+	"github.com/spf13/cobra"
+)
+
+func newReplayCommand(known Protocols) *cobra.Command {
+	var step bool
+	var dir string
+	var mutant MutantFlags
+	cmd := &cobra.Command{
+		Use:     "replay FILE",
+		Short:   "Make the actions of a schedule happen again",
+		Example: "  paxoscommit replay --step harness/testdata/lying-disk.schedule",
+		Args:    cli.Args("one FILE", 1, 1),
+		RunE: mutant.Wrap(func(cmd *cobra.Command, args []string) error {
+			if err := output.RejectDash(dir); err != nil {
+				return err
+			}
+			return mutant.onSchedule(cmd, known, args[0], func(s *harness.Schedule) error {
+				verdict, err := runReplay(s, step, dir, cmd.OutOrStdout())
+				if hint := mutant.hint(s); err == nil && verdict != checker.Violated && hint != "" {
+					fmt.Fprintf(cmd.ErrOrStderr(), "nothing was broken%s\n", hint)
+				}
+				return output.Exit(verdict, nil, err)
+			})
+		}),
+	}
+	cmd.Flags().BoolVar(&step, "step", false, "show what each action did")
+	cmd.Flags().StringVar(&dir, "tla", "",
+		"folder for a TLA+ module of each transaction, and those that it needs")
+	mutant.Add(cmd)
+	return cmd
+}
+
+// onSchedule reads a schedule, and calls run with it. If a machine hangs, the verdict is Unknown.
+func (m *MutantFlags) onSchedule(
+	cmd *cobra.Command, known Protocols, file string, run func(*harness.Schedule) error,
+) error {
+	s, err := known.readSchedule(file, cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	if err := m.Check(s.Config.Protocol); err != nil {
+		return err
+	}
+	return guarded(&s.Config.Alive, func() error { return run(s) })
+}
+
+// readSchedule reads a file, or standard input for "-". Errors name the line.
+func (known Protocols) readSchedule(file string, stdin io.Reader) (*harness.Schedule, error) {
+	f, err := output.OpenInput(file, stdin)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if file == "-" {
+		file = "standard input"
+	}
+	text, err := textfile.Decoded(f)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return harness.ParseSchedule(file, text, known)
+}
+
+// runReplay replays a schedule, writes the result, and returns the verdict.
+func runReplay(
+	s *harness.Schedule, step bool, dir string, stdout io.Writer,
+) (checker.Verdict, error) {
+	out := bufio.NewWriter(stdout)
+	var r *harness.ReplayResult
+	if step {
+		r = harness.Narrate(out, s)
+		fmt.Fprintln(out)
+	} else {
+		r = harness.Replay(s)
+	}
+	var traced strings.Builder
+	refined := true
+	if dir != "" {
+		var err error
+		if refined, err = traceReplay(s, dir, &traced); err != nil {
+			return checker.Unknown, err
+		}
+	}
+	verdict := r.Verdict()
+	switch {
+	case verdict == checker.Violated:
+		fmt.Fprintf(out, "Violated: %v\n", r)
+	case !refined:
+		verdict = checker.Violated
+		fmt.Fprintln(out, "Violated: the run is not a behaviour of BundledPaxosCommit")
+	case verdict == checker.Holds:
+		fmt.Fprintln(out, "Holds: the schedule was replayed and nothing was broken")
+	default:
+		fmt.Fprintf(out, "Unknown: the replay did not do what the schedule says\n%v%s\n", r,
+			r.Remedy())
+	}
+	fmt.Fprintf(out, "\n  %-14s %d taken, %d skipped\n", "actions", len(r.Taken), len(r.Skipped))
+	fmt.Fprintf(out, "  %-14s %s\n", "milestones", listMilestones(r.Reached))
+	fmt.Fprint(out, traced.String())
+	return verdict, out.Flush()
+}
+
+func listMilestones(reached checker.Milestones) string {
+	var names []string
+	for m := checker.SawCommit; int(m) < checker.NumMilestones; m++ {
+		if reached.Has(m) && !m.IsOfFault() {
+			names = append(names, m.String())
+		}
+	}
+	if len(names) == 0 {
+		return "none"
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,23 @@
+package simcmd
+
+import (
+	"path/filepath"
+	"testing"
+
+	"paxoscommit/internal/cli"
+	"paxoscommit/internal/cli/clitest"
+	"paxoscommit/specs"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestReplayWritesATraceOfEachTransaction(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "tla")
+	stdout := app.Exits(t, cli.ExitHolds, lateVote, "replay", "-", "--tla", dir)
+	require.Contains(t, stdout, "  c1.1           5 events, each a step that is proved\n")
+	module := clitest.ReadFile(t, filepath.Join(dir, "Trace_c1_1.tla"))
+	require.Contains(t, module, `  [type |-> "phase1a", bal |-> 1, at |-> "step 6: sync n3"],`)
+	for _, name := range append(specs.TraceModules(), "Trace_c1_1.cfg") {
+		require.FileExists(t, filepath.Join(dir, name))
+	}
+}

@@ -1,0 +1,59 @@
+package simcmd
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/cmd/internal/show"
+	"paxoscommit/core"
+	"paxoscommit/harness"
+	"paxoscommit/internal/textfile"
+)
+
+// canSave is canWrite for the schedule of a violation, and for the picture beside it.
+func canSave(file string, reads ...string) error {
+	if file == "" {
+		return nil
+	}
+	if strings.HasSuffix(file, ".svg") {
+		return fmt.Errorf("%s is the name of a picture: the schedule needs another one", file)
+	}
+	return output.CheckWritable(file, reads...)
+}
+
+// pictureOf names the picture beside a schedule.
+func pictureOf(file string) string { return strings.TrimSuffix(file, ".schedule") + ".svg" }
+
+// savedRun says where the schedule of a run is.
+type savedRun struct {
+	file    string // empty if it could not be saved
+	picture string // beside it; empty if the file is a device, such as /dev/null
+	earlier string // the new name of another schedule that was there
+}
+
+// save writes a schedule to a file, and a picture of its run beside it: run.svg beside
+// run.schedule. Others that are there get new names.
+func save(file string, s *harness.Schedule) (r savedRun, err error) {
+	if r.earlier, err = textfile.Write(file, s.AppendText(nil)); err != nil {
+		return r, err
+	}
+	r.file = file
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return r, err
+	}
+	r.picture = pictureOf(file)
+	p := show.New(s, core.TxID{})
+	svg := p.Draw(p.Fit(show.Readable)).SVG(p.Title(), 0, p.Last)
+	_, err = textfile.Write(r.picture, []byte(svg))
+	return r, err
+}
+
+// saveBeside is save for a schedule that is one of many, and says where an earlier one is.
+func saveBeside(notes io.Writer, file string, s *harness.Schedule) error {
+	saved, err := save(file, s)
+	output.NoteRenamed(notes, file, saved.earlier)
+	return err
+}

@@ -1,0 +1,188 @@
+package simcmd
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker"
+	"paxoscommit/cmd/internal/output"
+	"paxoscommit/cmd/internal/page"
+	"paxoscommit/cmd/internal/show"
+	"paxoscommit/core"
+	"paxoscommit/harness"
+	"paxoscommit/internal/cli"
+
+	"github.com/spf13/cobra"
+)
+
+// showFlags are the flags of the sub-command.
+type showFlags struct {
+	known    Protocols
+	svg, tx  string
+	whatIf   string
+	from, to int
+	port     int
+	mutant   MutantFlags
+}
+
+func newShowCommand(known Protocols) *cobra.Command {
+	f := showFlags{known: known}
+	cmd := &cobra.Command{
+		Use:   "show [FILE]",
+		Short: "Show the run of a schedule in the browser, or draw it; without one, a lesson",
+		Example: "  paxoscommit show\n" +
+			"  paxoscommit show harness/testdata/lying-disk.schedule\n" +
+			"  paxoscommit show --svg run.svg --what-if cut harness/testdata/lying-disk.schedule",
+		Args: cli.Args("one FILE or none", 0, 1),
+		RunE: f.mutant.Wrap(func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				if f.svg != "" || f.tx != "" {
+					return errors.New("--svg and --tx need a FILE, the schedule of a run")
+				}
+				return f.serve(cmd, "", core.TxID{})
+			}
+			if err := f.check(cmd, args[0]); err != nil {
+				return err
+			}
+			s, err := known.readSchedule(args[0], cmd.InOrStdin())
+			if err != nil {
+				return err
+			}
+			if err := f.mutant.Check(s.Config.Protocol); err != nil {
+				return err
+			}
+			if f.svg == "" {
+				return f.open(cmd, s)
+			}
+			return guarded(&s.Config.Alive, func() error { return f.draw(s, cmd.ErrOrStderr()) })
+		}),
+	}
+	set := cmd.Flags()
+	set.StringVar(&f.svg, "svg", "", "write the picture to this file, and serve no page")
+	set.StringVar(&f.tx, "tx", "", "show what has to do with one transaction, such as c1.2")
+	set.IntVar(&f.from, "from", 0, "the first step")
+	set.IntVar(&f.to, "to", -1, "the last step; -1 is that after which nothing changes")
+	set.StringVar(&f.whatIf, "what-if", "",
+		"shade each process where its failure would do harm: die or cut")
+	set.IntVar(&f.port, "port", 0, "port of the page on 127.0.0.1; 0 takes a free one")
+	f.mutant.Add(cmd)
+	return cmd
+}
+
+// check refuses flags that would have no effect.
+func (f *showFlags) check(cmd *cobra.Command, schedule string) error {
+	set := cmd.Flags()
+	if f.svg == "" && (set.Changed("from") || set.Changed("to") || set.Changed("what-if")) {
+		return errors.New("--from, --to and --what-if need --svg")
+	}
+	if _, ok := show.Failures()[f.whatIf]; !ok {
+		return fmt.Errorf("--what-if must be die or cut, not %q", f.whatIf)
+	}
+	if f.svg == "" {
+		return nil
+	}
+	if err := cli.Exclusive(cmd, "svg", "port"); err != nil {
+		return err
+	}
+	return output.CheckWritable(f.svg, schedule)
+}
+
+// open serves the page of a schedule.
+func (f *showFlags) open(cmd *cobra.Command, s *harness.Schedule) error {
+	only, err := f.only(s)
+	if err != nil {
+		return err
+	}
+	err = guarded(&s.Config.Alive, func() error { harness.Replay(s); return nil })
+	if err != nil {
+		return err // a machine hangs, and would do so at the first question
+	}
+	return f.serve(cmd, s.String(), only)
+}
+
+// serve answers the page in the browser until the user interrupts it.
+func (f *showFlags) serve(cmd *cobra.Command, schedule string, only core.TxID) error {
+	ctx, stop := cli.SignalContext()
+	defer stop()
+	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", fmt.Sprintf("127.0.0.1:%d", f.port))
+	if err != nil {
+		return err
+	}
+	host, secret := l.Addr().String(), rand.Text()
+	server := &http.Server{Handler: page.New(f.known, schedule).Handler(host, secret)}
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	address := fmt.Sprintf("http://%s/%s/", host, secret)
+	if only != (core.TxID{}) {
+		address += "#only=" + only.String()
+	}
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), address); err != nil {
+		return err
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "Open this address in a browser on this machine. Ctrl-C ends it.")
+	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// draw writes the picture of a schedule, and warns if the run is not what the schedule says.
+func (f *showFlags) draw(s *harness.Schedule, stderr io.Writer) error {
+	only, err := f.only(s)
+	if err != nil {
+		return err
+	}
+	p := show.New(s, only)
+	from, to, err := f.rows(p)
+	if err != nil {
+		return err
+	}
+	if p.Result.Verdict() == checker.Unknown {
+		why, more, _ := strings.Cut(p.Result.String(), "\n")
+		if more != "" {
+			why += fmt.Sprintf(", and %s more", cli.Plural(uint64(strings.Count(more, "\n")+1), "reason"))
+		}
+		fmt.Fprintf(stderr, "warning: the picture is not what the schedule says: %s\n", why)
+	}
+	p.WhatIf(show.Failures()[f.whatIf], from, to)
+	svg := p.Draw(p.Fit(show.Readable)).SVG(p.Title(), from, to)
+	return output.WriteFile(stderr, f.svg, []byte(svg))
+}
+
+// only returns the transaction that --tx names, or the zero id.
+func (f *showFlags) only(s *harness.Schedule) (core.TxID, error) {
+	if f.tx == "" {
+		return core.TxID{}, nil
+	}
+	only, err := core.ParseTxID(f.tx)
+	if err != nil {
+		return only, fmt.Errorf("--tx: %w", err)
+	}
+	if !slices.ContainsFunc(s.Config.Txns, func(t checker.Txn) bool { return t.ID == only }) {
+		return only, fmt.Errorf("--tx: the schedule has no transaction %v", only)
+	}
+	return only, nil
+}
+
+// rows returns the rows of the steps that were asked for.
+func (f *showFlags) rows(p *show.Picture) (from, to int, err error) {
+	from, to = -1, 0
+	for i, r := range p.Rows { // a skipped action has Step -1
+		if r.Step >= f.from && from < 0 {
+			from = i
+		}
+		if r.Step >= 0 && (f.to < 0 && i < p.Last || r.Step <= f.to) {
+			to = i + 1
+		}
+	}
+	if from < 0 || from >= to {
+		return 0, 0, errors.New("there is no step to show")
+	}
+	return from, to, nil
+}

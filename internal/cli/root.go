@@ -1,0 +1,155 @@
+// Package cli holds what the programs paxoscommit and paxoscommit-ops share: the root command, exit
+// codes, strict flag parsing, shell completion and the version. It links no test tooling.
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// A Group is a titled section of the command list in the help.
+type Group struct {
+	Title    string
+	Commands []*cobra.Command
+}
+
+// aboutGroup is the last section of the command list.
+const aboutGroup = "About this program:"
+
+// NewRoot returns the root command of a program, with the groups' commands and with help, version
+// and completion. In all examples it replaces "paxoscommit" with the program's name.
+func NewRoot(name, short, example string, groups ...Group) *cobra.Command {
+	root := &cobra.Command{
+		Use:           name,
+		Short:         short,
+		Version:       Version(),
+		Example:       strings.ReplaceAll(example, "paxoscommit ", name+" "),
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return unknownCommand(cmd, args[0])
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return fmt.Errorf("a command is missing: %s help lists them", cmd.Name())
+		},
+	}
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if cmd == root && cmd.Flags().NArg() > 0 { // the flag belongs to a command that does not exist
+			return flagError(unknownCommand(cmd, cmd.Flags().Arg(0)))
+		}
+		return flagError(unknownFlag(cmd, err))
+	})
+	addGroups(root, groups)
+	root.AddGroup(&cobra.Group{ID: aboutGroup, Title: aboutGroup})
+	root.SetCompletionCommandGroupID(aboutGroup)
+	root.AddCommand(&cobra.Command{
+		Use: "version", Short: "Print the version", Args: Args("no argument", 0, 0),
+		GroupID: aboutGroup,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), root.Version)
+			return err
+		},
+	})
+	root.SetHelpCommand(newHelpCommand(root))
+	readStrictly(root)
+	return root
+}
+
+// addGroups adds the commands. Scripts find them below "Available Commands:" in the help, as in
+// other programs, but cobra omits that heading when there are groups.
+func addGroups(root *cobra.Command, groups []Group) {
+	for i, group := range groups {
+		if i == 0 {
+			group.Title = "Available Commands:\n\n" + group.Title
+		}
+		root.AddGroup(&cobra.Group{ID: group.Title, Title: group.Title})
+		for _, cmd := range group.Commands {
+			cmd.GroupID = group.Title
+			cmd.Example = strings.ReplaceAll(cmd.Example, "paxoscommit ", root.Name()+" ")
+			cmd.Flags().SortFlags = false // the most important flags come first
+			root.AddCommand(cmd)
+		}
+	}
+}
+
+// Help returns the help text of a command, which is help/COMMAND.txt in files.
+func Help(files fs.FS, command string) string {
+	text, err := fs.ReadFile(files, "help/"+command+".txt")
+	if err != nil {
+		panic(err)
+	}
+	return string(text)
+}
+
+// WithHelp gives each command that has no long description its [Help], and returns the commands.
+func WithHelp(files fs.FS, commands ...*cobra.Command) []*cobra.Command {
+	for _, cmd := range commands {
+		if cmd.Long == "" {
+			cmd.Long = Help(files, cmd.Name())
+		}
+	}
+	return commands
+}
+
+// newHelpCommand returns the command help. Unlike cobra's, it refuses a name that has no help.
+func newHelpCommand(root *cobra.Command) *cobra.Command {
+	return &cobra.Command{
+		Use:               "help [COMMAND]",
+		Short:             "Tell more about a command",
+		GroupID:           aboutGroup,
+		ValidArgsFunction: Completer(commandNames).Arg,
+		RunE: func(_ *cobra.Command, args []string) error {
+			about, rest, err := root.Find(args)
+			switch {
+			case err != nil:
+				return err
+			case about == root && len(rest) > 0:
+				return unknownCommand(root, rest[0])
+			case len(rest) > 0:
+				return fmt.Errorf("there is no help for %q", strings.Join(args, " "))
+			}
+			about.InitDefaultHelpFlag()
+			return about.Help()
+		},
+	}
+}
+
+// Execute runs the command line args and returns the exit code. It prints an error as one line.
+func Execute(root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	root.SetArgs(args)
+	root.SetIn(stdin)
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	root.InitDefaultCompletionCmd()
+	if shells, _, err := root.Find([]string{"completion"}); err == nil {
+		shells.Args = root.Args // cobra would answer an unknown shell with its help
+		shells.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	}
+	err := root.Execute()
+	if err == nil {
+		return ExitHolds
+	}
+	code := ExitUsage
+	var exit *ExitError
+	var file *fs.PathError
+	switch {
+	case errors.As(err, &exit):
+		code = exit.Code
+		if exit.Err == nil {
+			return code
+		}
+	case errors.As(err, &file) && (file.Op == "write" || file.Op == "sync"):
+		code = ExitUnknown // a full disk, for example: the result or a log record is lost
+	}
+	fmt.Fprintf(stderr, "%s: %s\n", root.Name(), strings.ReplaceAll(err.Error(), "\n", " "))
+	return code
+}

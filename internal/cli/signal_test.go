@@ -1,0 +1,23 @@
+package cli
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A terminal sends an interrupt to a program and also to the one that has started it, which passes
+// it on. So one interrupt arrives twice, and must count once.
+func TestAnInterruptThatComesTwiceAtOnceIsOne(t *testing.T) {
+	ctx, stop := GracefulSignalContext()
+	defer stop()
+	self, err := os.FindProcess(os.Getpid())
+	require.NoError(t, err)
+	for range 2 {
+		require.NoError(t, self.Signal(os.Interrupt))
+		<-ctx.Done()
+		time.Sleep(10 * time.Millisecond) // so that the first one has taken effect
+	}
+}

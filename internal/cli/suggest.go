@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// didYouMean returns the names that are nearly what was typed, as a question, or "".
+func didYouMean(typed string, names []string) string {
+	list := &cobra.Command{SuggestionsMinimumDistance: 2} // cobra knows how to compare names
+	for _, name := range names {
+		list.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
+	}
+	found := list.SuggestionsFor(typed)
+	if len(found) == 0 {
+		return ""
+	}
+	return ": did you mean " + strings.Join(found, " or ") + "?"
+}
+
+// unknownCommand is the error for a subcommand that does not exist.
+func unknownCommand(root *cobra.Command, typed string) error {
+	var names []string
+	for _, cmd := range root.Commands() {
+		names = append(names, cmd.Name())
+	}
+	return fmt.Errorf("unknown command %q%s", typed, didYouMean(typed, names))
+}
+
+// unknownFlag adds to an error of pflag which flag was perhaps meant.
+func unknownFlag(cmd *cobra.Command, err error) error {
+	var missing *pflag.NotExistError
+	if !errors.As(err, &missing) {
+		return err
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, "--"+f.Name)
+		}
+	})
+	return fmt.Errorf("%w%s", err, didYouMean("--"+missing.GetSpecifiedName(), names))
+}

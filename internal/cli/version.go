@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"runtime/debug"
+	"strings"
+)
+
+// ProgramName returns the name of this program, without the folder and the ending that Windows
+// wants.
+func ProgramName() string {
+	return strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
+}
+
+// Version says which version of this module is in the program, from which commit it was built, and
+// with which Go.
+func Version() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return "unknown"
+	}
+	own := strings.TrimSuffix(reflect.TypeFor[Group]().PkgPath(), "/internal/cli")
+	text := own + " " + info.Main.Version
+	for _, dep := range info.Deps { // in the program of another module
+		if dep.Path == own {
+			text = fmt.Sprintf("%s %s in %s %s", own, versionOf(dep), info.Main.Path, info.Main.Version)
+		}
+	}
+	for _, s := range info.Settings {
+		if s.Key == "vcs.revision" {
+			text += ", commit " + s.Value
+		}
+	}
+	return text + ", " + info.GoVersion
+}
+
+// versionOf returns the version of a dependency that is really linked. If go.mod replaces it, the
+// required version is only a placeholder.
+func versionOf(dep *debug.Module) string {
+	switch r := dep.Replace; {
+	case r == nil:
+		return dep.Version
+	case r.Version == "" || r.Version == "(devel)": // a directory
+		return "from " + r.Path
+	default:
+		return r.Version
+	}
+}

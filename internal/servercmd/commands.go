@@ -1,0 +1,19 @@
+// Package servercmd implements the commands that run and query the decision servers of Paxos Commit
+// mode: serve, status and outcome. It is production code, and links no test tooling.
+package servercmd
+
+import (
+	"embed"
+
+	"paxoscommit/internal/cli"
+
+	"github.com/spf13/cobra"
+)
+
+//go:embed help
+var helpFiles embed.FS
+
+// Commands returns the commands of this package.
+func Commands() []*cobra.Command {
+	return cli.WithHelp(helpFiles, newServeCommand(), newStatusCommand(), newOutcomeCommand())
+}

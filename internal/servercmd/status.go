@@ -1,0 +1,164 @@
+package servercmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"paxoscommit/internal/cli"
+	"paxoscommit/internal/link"
+
+	"github.com/spf13/cobra"
+)
+
+func newStatusCommand() *cobra.Command {
+	f := askFlags{}
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Ask servers how they are, and which transactions are open",
+		Example: "  paxoscommit status --servers 127.0.0.1:7501,127.0.0.1:7502,127.0.0.1:7503\n" +
+			"  paxoscommit status --cluster shop --servers 10.0.0.1:7501,10.0.0.2:7501,10.0.0.3:7501 \\\n" +
+			"    --cert me.pem --key me.key --ca ca.pem",
+		Args: cli.Args("no argument", 0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := f.check(cmd.Flags()); err != nil {
+				return err
+			}
+			all := f.ask(cmd.Context(), link.AskStatus)
+			open := openOf(all)
+			err := error(nil)
+			if f.json {
+				err = cli.WriteJSON(cmd.OutOrStdout(), map[string]any{"servers": all, "open": open})
+			} else {
+				err = writeStatus(cmd.OutOrStdout(), all, open)
+			}
+			return cmp.Or(err, readiness(all))
+		},
+	}
+	f.add(cmd)
+	return cmd
+}
+
+// readiness returns the error for the exit code. An old server that answers is ready.
+func readiness(all []answered) error {
+	silent, ready := 0, 0
+	for _, a := range all {
+		switch a.State {
+		case "silent", "mute":
+			silent++
+		case "ready", "old":
+			ready++
+		}
+	}
+	switch {
+	case ready == len(all) && len(weaknesses(all)) == 0:
+		return nil
+	case silent == len(all):
+		return cli.Exit(cli.ExitUnknown, nil)
+	}
+	return cli.Exit(cli.ExitViolated, nil)
+}
+
+// weaknesses says why commits would stop if one server ended, although all are ready.
+func weaknesses(all []answered) (list []string) {
+	allReady, most := true, 0
+	for _, a := range all {
+		if allReady = allReady && a.State == "ready"; allReady {
+			most = max(most, a.Services)
+		}
+	}
+	for _, a := range all {
+		switch {
+		case a.State != "ready":
+		case a.Unserved > 0:
+			list = append(list, fmt.Sprintf("server %d: %d of its services do not use it yet, and need all "+
+				"other servers. If this stays for a minute, restart the services", a.Server, a.Unserved))
+		case allReady && a.Services < most:
+			list = append(list, fmt.Sprintf("server %d: some services do not reach it. If this stays, "+
+				"restart them with its address", a.Server))
+		case allReady && a.Connected < len(all)-1:
+			list = append(list, fmt.Sprintf("server %d: it does not reach all others. If this stays, "+
+				"its log says why", a.Server))
+		}
+	}
+	return list
+}
+
+// openOf returns the open transactions of all servers, the oldest first. If one server knows the
+// outcome of a transaction, that holds for all.
+func openOf(all []answered) []link.Open {
+	byID := map[string]link.Open{}
+	for _, a := range all {
+		if a.Status == nil {
+			continue
+		}
+		for _, t := range a.Transactions {
+			if known, ok := byID[t.ID]; ok {
+				age := max(t.Seconds, known.Seconds)
+				if t.Outcome == "" || known.Outcome != "" && len(known.Missing) < len(t.Missing) {
+					t = known
+				}
+				t.Seconds = age
+			}
+			byID[t.ID] = t
+		}
+	}
+	list := []link.Open{}
+	for _, t := range byID {
+		if t.Outcome == "" || len(t.Missing) > 0 { // or it is over, and not all servers know that yet
+			list = append(list, t)
+		}
+	}
+	slices.SortFunc(list, func(a, b link.Open) int {
+		return cmp.Or(b.Seconds-a.Seconds, strings.Compare(a.ID, b.ID))
+	})
+	return list
+}
+
+// listed is how many open transactions the text has.
+const listed = 20
+
+func writeStatus(out io.Writer, all []answered, open []link.Open) error {
+	var text strings.Builder
+	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "server\taddress\tstate\tothers\tservices\topen\tversion")
+	for _, a := range all {
+		figures := "-\t-\t-\t-"
+		if a.State == "ready" {
+			figures = fmt.Sprintf("%d of %d\t%d\t%d\t%s", a.Connected, len(all)-1, a.Services, a.Open,
+				a.Version)
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", a.Server, a.Address, a.State, figures)
+	}
+	w.Flush()
+	writeWhy(&text, all)
+	for _, line := range weaknesses(all) {
+		fmt.Fprintln(&text, line)
+	}
+	if len(open) > 0 {
+		fmt.Fprintln(&text)
+		fmt.Fprintln(w, "open transaction\tage\toutcome\tdatabases\twaits for")
+	}
+	for _, t := range open[:min(len(open), listed)] {
+		waits := "a majority of the servers, or votes"
+		if t.Outcome != "" {
+			waits = "databases " + joined(t.Missing)
+		}
+		fmt.Fprintf(w, "%s\t%v\t%s\t%s\t%s\n", t.ID, time.Duration(t.Seconds)*time.Second,
+			cmp.Or(t.Outcome, "none yet"), joined(t.Databases), waits)
+	}
+	w.Flush()
+	if len(open) > listed {
+		fmt.Fprintf(&text, "and %d more; --json has up to 100 of each server\n", len(open)-listed)
+	}
+	_, err := io.WriteString(out, text.String())
+	return err
+}
+
+func joined(numbers []int) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers), "[]"), " ", ",")
+}

@@ -1,0 +1,174 @@
+package servercmd
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/cli"
+	"paxoscommit/internal/cli/clitest"
+	"paxoscommit/internal/link"
+	"paxoscommit/node/server"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestStatusOfServers(t *testing.T) {
+	all, addresses := clitest.Listen(t)
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error)
+	data := t.TempDir() // before the servers, so that it is removed after they have ended
+	run := func(i int) {
+		go func() {
+			ended <- server.Run(ctx, server.Config{
+				Cluster: "dev", ID: i + 1, Servers: strings.Split(addresses, ","), Listener: all[i],
+				Data: filepath.Join(data, fmt.Sprint(i)), Log: slog.New(slog.DiscardHandler),
+			})
+		}()
+		t.Cleanup(func() {
+			cancel()
+			require.NoError(t, <-ended)
+		})
+	}
+	run(0)
+	run(1)
+	require.NoError(t, all[2].Close())
+	text := app.Exits(t, cli.ExitViolated, "", "status", "--servers", addresses)
+	require.Contains(t, text, "  waiting  ")
+	require.Contains(t, text, "  silent  ")
+	require.Contains(t, text, "server 1: it starts for the first time")
+	require.Contains(t, text, "connection refused")
+
+	socket, err := net.Listen("tcp", all[2].Addr().String())
+	require.NoError(t, err)
+	all[2] = socket
+	run(2)
+	begin := time.Now()
+	code := cli.ExitViolated
+	for ; code != cli.ExitHolds && time.Since(begin) < time.Minute; time.Sleep(10 * time.Millisecond) {
+		code, text, _ = app.Run("", "status", "--servers", addresses)
+	}
+	require.Equal(t, cli.ExitHolds, code, text)
+	require.Contains(t, text, "  ready  2 of 2  0         0     ")
+	require.Equal(t, "unheard\n", app.Exits(t, cli.ExitUnknown, "", "outcome", "--servers", addresses, "1_1"))
+	text = app.Exits(t, cli.ExitViolated, "", "status", "--cluster", "shop", "--servers", addresses)
+	require.Contains(t, text, `refused: it belongs to cluster "dev", not to "shop"`)
+}
+
+// TestOldServersAreNotDead: servers of an older version take the question of status for one to an
+// unknown service.
+func TestOldServersAreNotDead(t *testing.T) {
+	all, addresses := clitest.Listen(t)
+	var isMute atomic.Bool // like a server that does not take part yet
+	for i, socket := range all {
+		go func() {
+			for {
+				conn, err := socket.Accept()
+				if err != nil {
+					return
+				}
+				l, err := link.Accept(conn)
+				if isMute.Load() {
+					conn.Close()
+				} else if err == nil {
+					hello := l.Hello
+					hello.Server, hello.Asks = uint8(i+1), ""
+					_ = l.Greet(&hello)
+				}
+			}
+		}()
+	}
+	text := app.Exits(t, cli.ExitHolds, "", "status", "--servers", addresses)
+	require.Equal(t, 3, strings.Count(text, "  old  "), text)
+	require.Equal(t, "unknown\n", app.Exits(t, cli.ExitUnknown, "", "outcome", "--servers", addresses, "1_1"))
+	isMute.Store(true)
+	text = app.Exits(t, cli.ExitUnknown, "", "status", "--servers", addresses)
+	require.Equal(t, 3, strings.Count(text, "  mute  "), text)
+	for _, socket := range all {
+		require.NoError(t, socket.Close())
+	}
+	text = app.Exits(t, cli.ExitUnknown, "", "status", "--servers", addresses)
+	require.Equal(t, 3, strings.Count(text, "  silent  "), text)
+}
+
+func TestStatusRefusesWrongServers(t *testing.T) {
+	all, addresses := clitest.Listen(t)
+	one, two := all[0].Addr().String(), addresses[:strings.LastIndex(addresses, ",")]
+	everywhere := strings.Replace(one, "127.0.0.1", "0.0.0.0", 1)
+	app.Rejects(t, "--servers is missing", "", "status")
+	for _, args := range [][]string{ // as with "--cluster $CLUSTER", of variables that are not set
+		{"status", "--cluster", "--servers"}, {"outcome", "--cluster", "--servers", "1_1"},
+	} {
+		app.Rejects(t, "--cluster has no value: is its variable set?", "", args...)
+	}
+	app.Rejects(t, "--servers has no value", "", "status", "--cluster", "dev", "--servers", "")
+	app.Rejects(t, "--servers has no value", "", "status", "--servers", "--json")
+	app.Rejects(t, "want 3, or another odd number", "", "status", "--servers", two)
+	app.Rejects(t, "without TLS only", "", "status", "--servers", everywhere)
+	app.Rejects(t, `"x" is no id of a transaction`, "", "outcome", "x", "--servers", one)
+	app.Rejects(t, "begun without servers", "", "outcome", "800000100000001_3", "--servers", one)
+}
+
+func TestWhatServersKnowTogether(t *testing.T) {
+	st := func(became link.Became, open ...link.Open) answered {
+		return answered{State: "ready", Status: &link.Status{Became: became, Transactions: open}}
+	}
+	for _, tt := range []struct {
+		want link.Became
+		all  []answered
+	}{
+		{link.BecameAborted, []answered{{}, st(link.BecameOpen), st(link.BecameAborted)}},
+		{link.BecameOpen, []answered{{}, st(link.BecameOpen), st(link.BecameUnheard)}},
+		{link.BecameUnknown, []answered{{}, st(link.BecameUnheard), st(link.BecameForgotten)}},
+		{link.BecameForgotten, []answered{st(link.BecameForgotten), st(link.BecameUnheard)}},
+		{link.BecameUnheard, []answered{st(link.BecameUnheard), st(link.BecameUnheard)}},
+		{link.BecameUnknown, []answered{st("")}}, // it is not ready
+	} {
+		require.Equal(t, tt.want, becameOf(tt.all))
+	}
+	both, second := []int{1, 2}, []int{2}
+	open := openOf([]answered{
+		{},
+		st("", link.Open{ID: "a", Seconds: 70, Databases: both}),
+		st("", link.Open{ID: "a", Seconds: 3, Outcome: "committed", Databases: both, Missing: second},
+			link.Open{ID: "b", Seconds: 90, Databases: both},
+			link.Open{ID: "c", Seconds: 9, Outcome: "aborted", Databases: both, Missing: both}),
+		st("", link.Open{ID: "a", Seconds: 3, Outcome: "committed", Databases: both, Missing: both},
+			link.Open{ID: "c", Outcome: "aborted", Databases: both}),
+	})
+	var text strings.Builder
+	require.NoError(t, writeStatus(&text, nil, open))
+	require.Contains(t, text.String(), `
+open transaction  age    outcome    databases  waits for
+b                 1m30s  none yet   1,2        a majority of the servers, or votes
+a                 1m10s  committed  1,2        databases 2
+`)
+}
+
+// TestReadyIsNotEnough: a script that waits for exit code 0 may then stop a server.
+func TestReadyIsNotEnough(t *testing.T) {
+	for want, third := range map[string]link.Status{
+		"":                     {Connected: 2},
+		"do not use it yet":    {Connected: 2, Unserved: 1},
+		"not reach all others": {Connected: 1},
+		"server 1: some services do not reach it": {Connected: 2, Services: 1},
+	} {
+		all := []answered{
+			{Server: 1, State: "ready", Status: &link.Status{Connected: 2}},
+			{Server: 2, State: "ready", Status: &link.Status{Connected: 2}},
+			{Server: 3, State: "ready", Status: &third},
+		}
+		var text strings.Builder
+		require.NoError(t, writeStatus(&text, all, nil))
+		require.Contains(t, text.String(), want)
+		require.Equal(t, want == "", readiness(all) == nil, want)
+	}
+}
+
+var app = clitest.New(Commands)
