@@ -72,7 +72,7 @@ func TestOnlyAcceptorsThatVoteDecide(t *testing.T) {
 		w.learn(1, rm(1), core.Committed)
 		require.Equal(t, votesToo, w.Violation() != nil)
 		if votesToo {
-			require.Contains(t, w.Violation().Detail, "no majority of the acceptors has the other votes")
+			require.Contains(t, w.Violation().Detail, "is not durable on a quorum of acceptors")
 		}
 	}
 }

@@ -127,7 +127,7 @@ func TestMonitorIsSilentOnASubsetThatCommits(t *testing.T) {
 // not even voted. No part alone can find that.
 func TestTogetherFindsACommitByOneOutside(t *testing.T) {
 	for outside, want := range []string{
-		"", "Validity at step 0: rm2 commits c1.1, in which only rm {1} take part",
+		"", "Validity at step 0: rm2 committed c1.1, but its participants are only rm {1}",
 	} {
 		var list []*checker.Monitor
 		for node := range 4 {

@@ -36,10 +36,10 @@ func suggestAssumption(w io.Writer, s *harness.Schedule, v *checker.Violation) {
 	switch {
 	case isRegistered(p) || v == nil || !fails(declared):
 	case v.Property == checker.NonBlocking && slices.ContainsFunc(s.Actions, dies):
-		fmt.Fprint(w, "\nIf the protocol blocks by design when this node dies, as two-phase commit "+
-			"does, leave out fuzz.Deaths, or restrict them with MayDie.\n")
+		fmt.Fprint(w, "\nIf the protocol blocks by design when this node crashes permanently, as "+
+			"two-phase commit does, leave out fuzz.Deaths, or restrict them with MayDie.\n")
 	case !fails(own):
-		fmt.Fprintf(w, text, "the acceptors' majority does not decide this", "OwnCommitRule")
+		fmt.Fprintf(w, text, "a quorum of acceptors does not decide the outcome", "OwnCommitRule")
 	case !fails(stateless):
 		fmt.Fprintf(w, text, "the decision is durable in another process", "StatelessCoordinator")
 	}

@@ -166,7 +166,7 @@ func (c *Campaign) validate() error {
 		return fmt.Errorf("%w: no runs", ErrUsage)
 	}
 	if c.First+c.Runs < c.First {
-		return fmt.Errorf("%w: %d runs from %d go beyond the last index", ErrUsage, c.Runs, c.First)
+		return fmt.Errorf("%w: %d runs starting at %d overflow the run index", ErrUsage, c.Runs, c.First)
 	}
 	r := newRunner(&c.Options)
 	_, err := r.run(c.First, nil)
@@ -344,7 +344,8 @@ func (o *Options) reproduce(run uint64) (*Failure, error) {
 		return nil, err
 	}
 	if v == nil {
-		return nil, fmt.Errorf("fuzz: run %d of seed %d does not fail again: not deterministic",
+		return nil, fmt.Errorf("fuzz: the failure of run %d with seed %d does not reproduce: the "+
+			"state machines are not deterministic",
 			run, o.Seed)
 	}
 	s.Expect = v.Property

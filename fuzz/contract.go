@@ -50,8 +50,8 @@ func checkContract(ctx context.Context, o Options, runs uint64) (string, error) 
 		switch {
 		case p.breach != nil: // first, because it may be the reason for the error
 			s.Config = r.config
-			return fmt.Sprintf("Contract: %v\nseed %d, run %d, in the last of these actions:\n%s"+
-				"next: the contract is in the comment of core.Machine", p.breach, o.Seed, i, s), nil
+			return fmt.Sprintf("Contract: %v\nseed %d, run %d, in the last of these steps:\n%snext: see "+
+				"the contract in the documentation of core.Machine", p.breach, o.Seed, i, s), nil
 		case err != nil:
 			return "", err
 		}
@@ -121,7 +121,7 @@ func (m *watchedMachine) key(of core.Machine) string {
 	case len(again) < 4 || again[:4] != "key ":
 		m.breach("AppendKey: does not append to its argument")
 	case again[4:] != key:
-		m.breach("AppendKey: gives other bytes for the same state when it is called again")
+		m.breach("AppendKey: repeated calls return different bytes for the same state")
 	}
 	return key
 }
@@ -147,7 +147,7 @@ func (m *watchedMachine) Reset(l *core.Layout, n core.NodeID) {
 	m.Machine.Reset(l, n)
 	m.copyAgain()
 	if m.key(m.twin) != m.key(m.Machine) {
-		m.suspect("Reset: a machine that was used before is not what a new one is")
+		m.suspect("Reset: a reused machine differs from a new one")
 	}
 }
 
@@ -164,7 +164,7 @@ func (m *watchedMachine) copyAgain() {
 	}()
 	m.copy.CopyFrom(m.Machine)
 	if m.key(m.copy) != m.key(m.Machine) {
-		m.suspect("CopyFrom: the copy is in another state than its original")
+		m.suspect("CopyFrom: the copy's state differs from the original's")
 	}
 }
 
@@ -180,11 +180,11 @@ func (m *watchedMachine) Step(in *core.Input, out *core.Output) error {
 	before := m.key(m.Machine)
 	byCopy, _ := m.answerOf(m.copy, in)
 	if m.changed(m.Machine, before) {
-		m.breach("CopyFrom: %s changes a machine when its copy takes it", inputText(in))
+		m.breach("CopyFrom: shared memory: stepping the copy with %s changes the original", inputText(in))
 	}
 	own, err := m.answerOf(m.Machine, in)
 	if m.changed(m.copy, byCopy.key) {
-		m.breach("CopyFrom: %s changes a copy when its original takes it", inputText(in))
+		m.breach("CopyFrom: shared memory: stepping the original with %s changes the copy", inputText(in))
 	}
 	byTwin, _ := m.answerOf(m.twin, in)
 	at := occasion{before, *in}
@@ -192,12 +192,12 @@ func (m *watchedMachine) Step(in *core.Input, out *core.Output) error {
 	m.answers[at] = byCopy // and not own, whose memory the caller may change
 	switch {
 	case !own.equal(&byCopy) || own.key != byCopy.key:
-		m.suspect("CopyFrom: a copy does not do the same as its original at " + inputText(in))
+		m.suspect("CopyFrom: the copy behaves differently from the original on " + inputText(in))
 	case !own.equal(&byTwin) || own.key != byTwin.key:
-		m.suspect("Reset: a machine that was used before does not do the same as a new one at " +
+		m.suspect("Reset: a reused machine behaves differently from a new one on " +
 			inputText(in))
 	case seen && !own.equal(&known):
-		m.suspect("AppendKey: equal bytes, but different answers to " + inputText(in))
+		m.suspect("AppendKey: states with equal keys respond differently to " + inputText(in))
 	}
 	if len(m.inputs)%oddSteps == 0 {
 		m.takeOdd(in)
@@ -218,9 +218,9 @@ func (m *watchedMachine) answerOf(of core.Machine, in *core.Input) (answer, erro
 	switch {
 	case err == nil:
 	case m.changed(of, before):
-		m.breach("Step: an error changes the state: %v, at %s", err, inputText(in))
+		m.breach("Step: changed the state and returned an error: %v, on %s", err, inputText(in))
 	case !sameOutput(&a.out, &core.Output{}):
-		m.breach("Step: an error comes with output: %v, at %s", err, inputText(in))
+		m.breach("Step: produced output and returned an error: %v, on %s", err, inputText(in))
 	}
 	return a, err
 }
@@ -248,7 +248,7 @@ func (m *watchedMachine) takeOdd(last *core.Input) {
 func (m *watchedMachine) survives(in *core.Input) (ok bool) {
 	defer func() {
 		if p := recover(); p != nil {
-			m.breach("Step: panics instead of returning an error at %s: %s", inputText(in),
+			m.breach("Step: panics instead of returning an error on %s: %s", inputText(in),
 				harness.DescribePanic(p))
 		}
 	}()
@@ -266,9 +266,9 @@ func (m *watchedMachine) suspect(what string) {
 		m.again(m.inputs[:min(n, len(m.inputs))]) // changes what machines share: a count, for example
 		switch next := m.again(m.inputs); {
 		case !next.equal(&first):
-			what = "Step: the same inputs do not give the same outputs"
+			what = "Step: not deterministic: the same inputs produce different outputs"
 		case next.key != first.key:
-			what = "AppendKey: the same inputs do not give the same bytes"
+			what = "AppendKey: not deterministic: the same inputs produce different keys"
 		}
 	}
 	m.breach("%w", errors.New(what))

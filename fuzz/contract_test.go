@@ -101,19 +101,19 @@ func (p *flawedProcess) Step(in *core.Input, out *core.Output) error {
 func TestCheckFailsAMachineThatBreaksTheContract(t *testing.T) {
 	for flaw, want := range map[string]string{
 		"shared":                    "CopyFrom: ",
-		"forgotten":                 "CopyFrom: the copy is in another state than its original",
+		"forgotten":                 "CopyFrom: the copy's state differs from the original's",
 		"forgotten outside the key": "", // as AppendKey or CopyFrom, whichever shows first
-		"leftover":                  "Reset: a machine that was used before is not what a new one is",
+		"leftover":                  "Reset: a reused machine differs from a new one",
 		"hidden leftover":           "", // as AppendKey or Reset
-		"coarse":                    "AppendKey: equal bytes, but different answers to ",
+		"coarse":                    "AppendKey: states with equal keys respond differently to ",
 		"overwriting":               "AppendKey: does not append to its argument",
-		"restless":                  "AppendKey: gives other bytes for the same state",
+		"restless":                  "AppendKey: repeated calls return different bytes",
 		"unsorted":                  "AppendKey: ",
 		"numbered":                  "AppendKey: ",
-		"changed by errors":         "Step: an error changes the state",
-		"errors with output":        "Step: an error comes with output",
+		"changed by errors":         "Step: changed the state and returned an error",
+		"errors with output":        "Step: produced output and returned an error",
 		"panicking":                 "Step: panics instead of returning an error",
-		"random":                    "Step: the same inputs do not give the same outputs",
+		"random":                    "Step: not deterministic: the same inputs produce different outputs",
 	} {
 		text := failureOf(t, flawed{flaw: flaw, made: new(uint64)}, fuzz.Options{Seed: 3})
 		t.Logf("%s: %s", flaw, text)

@@ -122,8 +122,8 @@ func TestTargetFailsIfNoCoordinatorCanDie(t *testing.T) {
 func TestCheckFailsIfNoNodeDied(t *testing.T) {
 	o := Options{Protocol: twophase.Protocol{}, Faults: AllFaults, Seed: 1, Alive: &atomic.Uint64{}}
 	for o.CheckRuns = 1; ; o.CheckRuns++ { // until both outcomes have occurred
-		if wrong, _, _ := check(t.Context(), &o); !strings.Contains(wrong, "nothing was shown") {
-			require.Contains(t, wrong, "unknown: non-blocking was not tested: no node died")
+		if wrong, _, _ := check(t.Context(), &o); !strings.Contains(wrong, "would be vacuous") {
+			require.Contains(t, wrong, "unknown: non-blocking was not tested: no node crashed")
 			return
 		}
 	}

@@ -132,5 +132,5 @@ func TestCheckFailsIfThereIsNoTimeForItsRuns(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	wrong, _, _ := check(ctx, &Options{Protocol: twophase.Protocol{}, CheckRuns: 20_000})
-	require.Contains(t, wrong, "unknown: go test gave the time for 0 of 20000 runs")
+	require.Contains(t, wrong, "unknown: only 0 of 20000 runs finished")
 }

@@ -244,7 +244,7 @@ end
 		{"begin cl1", "", ""},
 		{
 			"begin cl1", "sync n1",
-			"line 9 was skipped, it is not enabled: sync n1" + diverged +
+			"replay diverged at line 9, which is not enabled: sync n1" + diverged +
 				`put "? " before line 9: ? sync n1`,
 		},
 		{"begin cl1", "? sync n1", ""},
@@ -278,7 +278,7 @@ begin cl1
 ? deliver cl1->rm1 request tx=c1.1
 end
 `)
-	require.Contains(t, r.logged, "1 of 3 actions did not happen")
+	require.Contains(t, r.logged, "1 of 3 steps were skipped")
 	require.Contains(t, r.logged, "\n? sync n1\ndeliver cl1->rm1 request")
 	_, strict, _ := strings.Cut(r.logged, ":\n")
 	r.logged = ""

@@ -28,7 +28,8 @@ const (
 const hangLooks = 12
 
 // errLate means that the worker had too little time for an input. Nothing is known about it.
-var errLate = errors.New("unknown: this computer is too busy to judge the input in ten seconds")
+var errLate = errors.New("unknown: the input could not be checked within the 10 s limit of go " +
+	"test -fuzz; the host is too busy")
 
 // checkInTime is check in a worker of go test -fuzz.
 func (g *target) checkInTime(t *testing.T, number uint64, turns []byte) {
@@ -54,8 +55,8 @@ func (g *target) checkInTime(t *testing.T, number uint64, turns []byte) {
 		wrong := g.explainInTime(start, number, turns, run)
 		if wrong == "" {
 			name, _, _ := strings.Cut(t.Name(), "/")
-			t.Fatalf("%v\ngo test -fuzz leaves no time to find the steps of this failure. "+
-				"To see them: go test -run '^%s$'", what, name)
+			t.Fatalf("%v\ngo test -fuzz left no time to minimize this failure. To see its trace: go test "+
+				"-run '^%s$'", what, name)
 		}
 		t.Fatal(wrong)
 	}
@@ -119,5 +120,5 @@ func (r *runner) inTime(start time.Time, last time.Duration, f func()) error {
 
 // hangsIn returns the ErrHangs of a machine that is in these calls.
 func hangsIn(calls string) error {
-	return fmt.Errorf("%w; it does not come back from one input:\n%s", ErrHangs, calls)
+	return fmt.Errorf("%w; Step does not return:\n%s", ErrHangs, calls)
 }

@@ -41,7 +41,7 @@ func (s *databases) deliver(m *core.Message) {
 	defer func() {
 		if !done { // without this a panic would end the program, and the seed of the run would be lost
 			s.monitor.Broken(checker.Contract,
-				fmt.Sprintf("%v makes the database fail: %s", m, DescribePanic(recover())))
+				fmt.Sprintf("the database panicked on %v: %s", m, DescribePanic(recover())))
 		}
 	}()
 	s.tell(m)
@@ -58,7 +58,7 @@ func (s *databases) tell(m *core.Message) {
 	}
 	i := s.cfg.txn(tx)
 	if i < 0 {
-		s.monitor.Broken(checker.Contract, "a transaction that no client asked for: "+m.String())
+		s.monitor.Broken(checker.Contract, "unknown transaction, which no client requested: "+m.String())
 		return
 	}
 	did, answer, err := b.Take(m, &s.cfg.Txns[i].Work)
@@ -107,7 +107,8 @@ func (s *databases) logged(e *bank.Entry) {
 	if i := s.cfg.txn(e.Tx); i >= 0 {
 		s.monitor.Logged(i, e, &s.banks[e.RM-1])
 	} else {
-		s.monitor.Broken(checker.Contract, "a transaction that no client asked for: "+e.Tx.String())
+		s.monitor.Broken(checker.Contract, "unknown transaction, which no client "+
+			"requested: "+e.Tx.String())
 	}
 }
 

@@ -82,18 +82,21 @@ func (c *Config) CheckDeaths() error {
 			return nil
 		}
 	}
-	why := fmt.Sprintf("the coordinator can never die: a majority of the role %v always survives",
+	why := fmt.Sprintf("the coordinator cannot crash permanently: a majority of the role %v always "+
+		"survives",
 		core.KindsOf(kind))
 	switch {
 	case !c.mayDie(kind):
-		why = fmt.Sprintf("no node with only the roles %v can die: there is none, or a majority of "+
-			"them must survive", c.MayDie)
+		why = fmt.Sprintf("no node with only the roles %v can crash permanently: there is none, or a "+
+			"majority of them must survive", c.MayDie)
 	case kind == core.Leader && l.Leaders == 1:
-		why = "the coordinator can never die: the last leader always survives, and there is only one"
+		why = "the coordinator cannot crash permanently: the last leader always survives, and there " +
+			"is only one"
 	case kind == core.Acceptor:
-		why = "no acceptor can die, and without leaders the acceptors count as the coordinators"
+		why = "no acceptor can crash permanently, and without leaders the acceptors count as the " +
+			"coordinators"
 	case l.Replicas > 0:
-		why = "the coordinator can never die: a majority of its replicas always survives"
+		why = "the coordinator cannot crash permanently: a majority of its replicas always survives"
 	}
 	return fmt.Errorf("%w: permanent crashes are requested, but %s", ErrVacuous, why)
 }

@@ -9,7 +9,7 @@ import (
 
 // ErrIdle means that a protocol commits nothing although nothing fails. Such a protocol breaks
 // hardly any property, which proves nothing.
-var ErrIdle = errors.New("harness: nothing is committed, although nothing fails")
+var ErrIdle = errors.New("harness: no transaction commits in a fault-free run")
 
 // CheckCommits lets the clients of a configuration ask for their transactions, one after the other,
 // while nothing fails. If none is committed, although the accounts hold enough for one, the error

@@ -25,8 +25,8 @@ import (
 
 // How a violation says where something is kept.
 const (
-	inTable = "keeps it for ever in its table "
-	inLog   = "and the log of "
+	inTable = "retains it forever in its table "
+	inLog   = "but the log of "
 )
 
 // judgeKept demands that no process keeps what it knew of a finished transaction. Without this:
@@ -71,7 +71,7 @@ func (f *fair) remembers(r core.Role, tx core.TxID) {
 	}
 	if r.Kind != core.Acceptor || f.kept[r.ID] > f.cfg.keeps() {
 		f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
-			"%v is finished, and %v keeps what it knew of it for ever", tx, r))
+			"state leak: %v is finished, but %v retains its state forever", tx, r))
 	}
 }
 
@@ -85,7 +85,7 @@ func (f *fair) judgeTables(n int) {
 			}
 			if kept++; kept > f.cfg.keeps() {
 				f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
-					"%v is finished, and %v "+inTable+"%s", tx, nodeAt(n), field))
+					"state leak: %v is finished, but %v "+inTable+"%s", tx, nodeAt(n), field))
 			}
 		}
 	})
@@ -279,7 +279,7 @@ func (f *fair) judgeLog(n int) {
 			}
 			if e.Record.Type != core.RecordForget && f.isOver(tx) {
 				f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
-					"%v is finished, "+inLog+"%v keeps for ever: %v", tx, role, e.Record))
+					"state leak: %v is finished, "+inLog+"%v retains forever: %v", tx, role, e.Record))
 			}
 		}
 		if !slices.ContainsFunc(x.marks.written, func(m mark) bool {
@@ -290,7 +290,7 @@ func (f *fair) judgeLog(n int) {
 		i := slices.IndexFunc(seen, func(m mark) bool { return m.isOf(role, tx) })
 		if i >= 0 && f.cfg.keeps() == 0 { // what is kept leaves gaps, until it is dropped too
 			f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
-				"%v and %v are finished, "+inLog+"%v keeps an entry for each of them for ever",
+				"state leak: %v and %v are finished, "+inLog+"%v retains an entry for each of them forever",
 				seen[i].tx, tx, role))
 		}
 		seen = append(seen, mark{role, tx})

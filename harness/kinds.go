@@ -75,7 +75,7 @@ var kinds = [NumActionTypes]Kind{
 		do:  (*World).lose,
 	},
 	Duplicate: {
-		Name: "duplicate", Says: "is repeated", Odds: 4, Budget: Duplicate, Fault: "duplicates",
+		Name: "duplicate", Says: "is duplicated", Odds: 4, Budget: Duplicate, Fault: "duplicates",
 		Means: "a message arrives twice", Most: 3, of: aMessage, outside: true,
 		can: func(w *World, i int) bool { return !w.net.local(&w.net.msgs[i]) },
 		do: func(w *World, i int) {
@@ -93,13 +93,13 @@ var kinds = [NumActionTypes]Kind{
 		},
 	},
 	Fire: {
-		Name: "fire", Says: "runs out", Odds: 16, Budget: Fire, Fault: "timeouts",
+		Name: "fire", Says: "fires", Odds: 16, Budget: Fire, Fault: "timeouts",
 		Means: "a timer fires", Most: 12, of: aTimer, outside: true,
 		can: func(w *World, i int) bool { return w.canFire(&w.timers[i]) },
 		do:  (*World).fire,
 	},
 	Sync: {
-		Name: "sync", Says: "disk completes", Odds: 30, of: aNode,
+		Name: "sync", Says: "syncs its log", Odds: 30, of: aNode,
 		can: func(w *World, i int) bool { return w.nodes.unsynced.Has(nodeAt(i)) },
 		do:  func(w *World, i int) { w.nodes.sync(nodeAt(i)) },
 	},
@@ -143,7 +143,7 @@ var kinds = [NumActionTypes]Kind{
 	},
 	GiveUp: {
 		Name: "giveup", Says: "gives up", Odds: 2, Budget: GiveUp, Fault: "giveups",
-		Means: "a client stops waiting for its answer", Most: 1, of: aClient, useless: true,
+		Means: "a client stops waiting for its response", Most: 1, of: aClient, useless: true,
 		can: func(w *World, i int) bool { return w.clients.list[i].waiting },
 		do:  func(w *World, i int) { w.clients.giveUp(i) },
 	},
@@ -153,8 +153,8 @@ var kinds = [NumActionTypes]Kind{
 		do:  func(w *World, _ int) { w.settle() },
 	},
 	CrashLose: {
-		Name: "crash-lose", Says: "crashes, and its disk lied", Odds: 6, Budget: CrashLose,
-		Fault: "lostwrites", Means: "a crash takes a write that the disk had reported as durable",
+		Name: "crash-lose", Says: "crashes, synced write lost", Odds: 6, Budget: CrashLose,
+		Fault: "lostwrites", Means: "a crash loses a write after its fsync",
 		Most: 3, Rare: true, of: aNode, outside: true,
 		can: func(w *World, i int) bool { // databases that lose writes could not keep their contract
 			return w.Up(nodeAt(i)) && w.nodes.list[i].Durable > 0 && !w.cfg.InLog
@@ -162,23 +162,23 @@ var kinds = [NumActionTypes]Kind{
 		do: func(w *World, i int) { w.nodes.crashLosing(nodeAt(i)) },
 	},
 	Switch: {
-		Name: "switch", Says: "switches process", Budget: Switch, Fault: "switches",
+		Name: "switch", Says: "fails over", Budget: Switch, Fault: "switches",
 		Means: "a resource manager fails over without fencing", Most: 4, Slow: true,
 		of: aNode, useless: true,
 		can: func(w *World, i int) bool { return w.canSwitch(nodeAt(i)) },
 		do:  func(w *World, i int) { w.switchTo(nodeAt(i)) },
 	},
 	GoBack: {
-		Name: "go-back", Says: "has a database that goes back in time", Odds: 30, Budget: GoBack,
-		Fault: "rewinds", Means: "a database loses the latest outcome that it has applied",
+		Name: "go-back", Says: "database loses a write", Odds: 30, Budget: GoBack,
+		Fault: "rewinds", Means: "a database loses its latest commit or rollback",
 		Most: 2, Rare: true, of: aNode, outside: true, useless: true,
 		can: func(w *World, i int) bool { return w.databases.canGoBack(nodeAt(i)) },
 		do:  func(w *World, i int) { w.databases.goBack(nodeAt(i)) },
 	},
 	Replace: {
-		Name: "replace", Says: "loses its log, and an empty one takes its place", Odds: 6,
+		Name: "replace", Says: "is replaced, log lost", Odds: 6,
 		Budget: Replace, Fault: "replacements",
-		Means: "a server loses its log, and an empty one takes its place",
+		Means: "a server is replaced by one with an empty log",
 		Most:  2, Rare: true, of: aNode, outside: true, useless: true,
 		can: func(w *World, i int) bool { return w.canReplace(nodeAt(i)) },
 		do:  func(w *World, i int) { w.replace(nodeAt(i)) },

@@ -39,7 +39,7 @@ func Narrate(w io.Writer, s *Schedule) *ReplayResult {
 	})
 	for i := 0; i < len(steps); i++ {
 		if rest := len(steps) - i; i >= own+maxFair && rest > minSaved {
-			fmt.Fprintf(w, "      ... and so on, %d more steps, to step %s\n", rest, numbers[len(steps)-1])
+			fmt.Fprintf(w, "      ... %d more steps, up to step %s\n", rest, numbers[len(steps)-1])
 			break
 		}
 		period, length := loopAt(steps[i:])
@@ -48,7 +48,7 @@ func Narrate(w io.Writer, s *Schedule) *ReplayResult {
 		}
 		if period > 0 {
 			last := i + length - 1
-			fmt.Fprintf(w, "      ... and so on, again and again, to step %s\n", numbers[last])
+			fmt.Fprintf(w, "      ... these steps repeat until step %s\n", numbers[last])
 			i = last
 		}
 	}

@@ -37,7 +37,7 @@ end
           skipped: not enabled
    1  die n2
    2  settle
-          no more faults: nodes restart, everything arrives, then timers fire
+          faults stop: nodes restart, all messages arrive, then timers fire
    3  deliver cl1->rm1 request tx=c1.1
           send   rm1->res1 prepare tx=c1.1
    4  deliver rm1->res1 prepare tx=c1.1
@@ -51,7 +51,7 @@ end
    7  fire cl1 retry tx=c1.1
           send   cl1->rm1 request tx=c1.1
    8  deliver cl1->rm1 request tx=c1.1
-      ... and so on, again and again, to step 262
+      ... these steps repeat until step 262
 `, b.String())
 }
 

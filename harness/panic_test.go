@@ -27,6 +27,6 @@ func TestADatabaseThatPanicsBreaksContract(t *testing.T) {
 	for range 2 {
 		require.NoError(t, w.Apply(Action{Type: Deliver, Msg: w.InFlight()[0]}))
 	}
-	require.Equal(t, "Contract at step 2: rm1->res1 prepare tx=c1.1 makes the database fail: "+
+	require.Equal(t, "Contract at step 2: the database panicked on rm1->res1 prepare tx=c1.1: "+
 		"panic: runtime error: index out of range [0] with length 0", w.Violation().String())
 }

@@ -92,7 +92,7 @@ func (p *parser) timed(name string) error {
 	}
 	for i := range p.s.Actions {
 		if l := &p.s.Actions[i]; kinds[l.Action.Type].Slow {
-			return fmt.Errorf("%s:%d: %v: in the synchronous timing no process is slow", name,
+			return fmt.Errorf("%s:%d: %v requires the asynchronous timing", name,
 				l.At, l.Action.Type)
 		}
 	}
@@ -200,10 +200,10 @@ func (p *parser) enter(sec section, word string) error {
 	case p.in == inEnd:
 		return fmt.Errorf("%.40q after the end", word)
 	case sec == p.in && once || sec < p.in && p.seen[sec] && once:
-		return fmt.Errorf("a second %s line", word)
+		return fmt.Errorf("duplicate %s line", word)
 	case sec < p.in:
-		return fmt.Errorf("%s line too late: the order is protocol, options, timing, deaths, "+
-			"ballots, node, accounts, txn, expect, reach, actions, end", word)
+		return fmt.Errorf("%s line out of order: want protocol, options, timing, deaths, ballots, "+
+			"node, accounts, txn, expect, reach, actions, end", word)
 	case sec > inProtocol && !p.seen[inProtocol]:
 		return fmt.Errorf("%.40q before a protocol line", word)
 	case sec > inTiming && !p.seen[inTiming]:
@@ -219,7 +219,7 @@ func (p *parser) enter(sec section, word string) error {
 
 func noMore(words []string) error {
 	if len(words) > 0 {
-		return fmt.Errorf("%.40q is one word too many", words[0])
+		return fmt.Errorf("unexpected word %.40q", words[0])
 	}
 	return nil
 }
@@ -252,7 +252,7 @@ func (p *parser) protocol(words []string) error {
 	for _, q := range p.protocols {
 		known = append(known, q.Name())
 	}
-	return fmt.Errorf("no protocol is called %.40q; there are %s", name, strings.Join(known, ", "))
+	return fmt.Errorf("unknown protocol %.40q: want one of %s", name, strings.Join(known, ", "))
 }
 
 func (p *parser) options(words []string) error {
@@ -299,9 +299,9 @@ func (p *parser) node(words []string) error {
 		}
 		switch {
 		case !slices.Contains(kinds[:], r.Kind):
-			return fmt.Errorf("%v cannot be placed: it is on no node", r)
+			return fmt.Errorf("%v cannot be placed on a node", r)
 		case l.NodeOf(r) != 0:
-			return fmt.Errorf("%v is on %v already", r, l.NodeOf(r))
+			return fmt.Errorf("%v is already on %v", r, l.NodeOf(r))
 		}
 		if err := p.grow(r); err != nil {
 			return fmt.Errorf("%v: %w", r, err)
@@ -322,7 +322,8 @@ func (p *parser) grow(r core.Role) error {
 		return err
 	}
 	if !sizes.Exists(r) {
-		return errors.New("replicas are of resource managers and coordinators, all or none")
+		return errors.New("only resource managers and coordinators can be replicated, and either all " +
+			"of them or none")
 	}
 	c.Layout.Sizes = sizes
 	p.databases = p.databases || r.Kind == core.Resource
@@ -336,7 +337,7 @@ func (p *parser) accounts(words []string) error {
 		return err
 	}
 	if p.databases && c.Layout.Replicas == 0 {
-		return errors.New("a database goes with its resource manager")
+		return errors.New("a database can be placed only if roles are replicated")
 	}
 	c.InLog = len(words) == 4 && words[3] == "in-log"
 	c.MariaDB = len(words) == 4 && words[3] == "mariadb"
@@ -463,7 +464,7 @@ func parseAccount(name string, accounts int) (bank.Account, error) {
 			return a, nil
 		}
 	}
-	return 0, fmt.Errorf("none of the %d accounts is called %.40q", accounts, name)
+	return 0, fmt.Errorf("unknown account %.40q: the schedule has %d accounts", name, accounts)
 }
 
 func (p *parser) reach(words []string) error {
@@ -476,7 +477,7 @@ func (p *parser) reach(words []string) error {
 		return err
 	}
 	if slices.Contains(p.s.Reach, m) {
-		return fmt.Errorf("reach %v twice", m)
+		return fmt.Errorf("duplicate reach %v", m)
 	}
 	p.s.Reach = append(p.s.Reach, m)
 	return nil

@@ -44,7 +44,7 @@ func (c *Config) parseAction(words []string, a *Action) error {
 		return fmt.Errorf("%v: %w", a.Type, err)
 	}
 	if got, want := strings.Join(words, " "), a.String(); got != want {
-		return fmt.Errorf("%.120q is not in the form of %q", got, want)
+		return fmt.Errorf("%.120q is not in canonical form: want %q", got, want)
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func (c *Config) parseExisting(words []string) (core.Role, error) {
 		return r, err
 	}
 	if !c.exists(r) {
-		return r, fmt.Errorf("there is no %v here", r)
+		return r, fmt.Errorf("unknown role %v", r)
 	}
 	return r, nil
 }
@@ -72,7 +72,7 @@ func (c *Config) parseNode(words []string) (core.NodeID, error) {
 			return node, nil
 		}
 	}
-	return 0, fmt.Errorf("there is no node %.40q here", words[0])
+	return 0, fmt.Errorf("unknown node %.40q", words[0])
 }
 
 func (c *Config) parseTimer(words []string) (core.Timer, error) {
@@ -101,7 +101,7 @@ func (c *Config) parseKnownTx(text string) (core.TxID, core.Set, error) {
 		return cmp.Compare(t.ID.Word(), tx.Word())
 	})
 	if !ok {
-		return tx, 0, fmt.Errorf("no client asks for %v", tx)
+		return tx, 0, fmt.Errorf("unknown transaction %v", tx)
 	}
 	return tx, c.Txns[i].Members, nil
 }
@@ -137,7 +137,7 @@ func (c *Config) parseMessage(words []string) (core.Message, error) {
 	// A leader that does not know the members aborts for all resource managers: see core.Questioned.
 	isGuess := m.Votes == core.Votes{Aborted: core.FullSet(c.Layout.RMs)}
 	if outside := m.Votes.Instances() &^ members; outside != 0 && !isGuess {
-		return m, fmt.Errorf("rm%d is no member of %v", outside.First(), m.Tx)
+		return m, fmt.Errorf("rm%d is not a member of %v", outside.First(), m.Tx)
 	}
 	return m, nil
 }
@@ -182,7 +182,7 @@ func parseField(word string, m *core.Message, ins *uint8) error {
 		m.SetNumbers(&numbers)
 		return err
 	}
-	return fmt.Errorf("no message has %.40q", word)
+	return fmt.Errorf("unknown message field %.40q", word)
 }
 
 func parseSet(what, text string) (core.Set, error) {

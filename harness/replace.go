@@ -86,8 +86,8 @@ func (w *World) judgeHeir(r core.Role) {
 		}
 	}
 	if missed >= 0 && heard < w.cfg.keeps() {
-		w.monitor.Broken(checker.NonBlocking, fmt.Sprintf("%v is finished, the others know what became "+
-			"of it, and %v does not hear that", w.cfg.Txns[missed].ID, r))
+		w.monitor.Broken(checker.NonBlocking, fmt.Sprintf("%v is finished and the other acceptors "+
+			"know its outcome, but the replacement %v never learns it", w.cfg.Txns[missed].ID, r))
 	}
 }
 
@@ -122,7 +122,8 @@ func (w *World) inherit(n core.NodeID, records []core.Record) []core.Record {
 			records = append(records, out.Records...)
 			v := w.monitor.Outcome(w.cfg.txn(told.Tx))
 			if v != core.NoValue && told.Type != core.OutcomeMsg(v) {
-				w.monitor.Broken(checker.Agreement, fmt.Sprintf("%v is %v, and %v hears: %v", told.Tx, v, r,
+				w.monitor.Broken(checker.Agreement, fmt.Sprintf("%v is %v, but the replacement %v is told: %v",
+					told.Tx, v, r,
 					told))
 			}
 		}

@@ -25,11 +25,11 @@ func TestReplayThatSkipsDoesNotPass(t *testing.T) {
 	require.Equal(t, []int{2, 3, 4, 5, 7}, r.Skipped, "what the missing action would have caused")
 	require.Len(t, r.Taken, 3)
 	require.Equal(t, []string{
-		"line 14 was skipped, it is not enabled: deliver rm1->res1 prepare tx=c1.1",
-		"line 15 was skipped, it is not enabled: deliver res1->rm1 vote tx=c1.1 val=prepared",
-		"line 16 was skipped, it is not enabled: " +
+		"replay diverged at line 14, which is not enabled: deliver rm1->res1 prepare tx=c1.1",
+		"replay diverged at line 15, which is not enabled: deliver res1->rm1 vote tx=c1.1 val=prepared",
+		"replay diverged at line 16, which is not enabled: " +
 			"deliver rm1->acc1 phase2a tx=c1.1 bal=0 ins=1 val=prepared begin",
-		"line 17 was skipped, it is not enabled: sync n1",
+		"replay diverged at line 17, which is not enabled: sync n1",
 	}, strings.Split(r.String(), "\n"))
 }
 
@@ -57,7 +57,7 @@ func TestReplayTellsWhatKeptTheJudgeFromJudging(t *testing.T) {
 	require.Equal(t, checker.Unknown, r.Verdict())
 	require.Equal(t, history.ErrDisagree.Error(), r.String())
 	r.Err = nil
-	require.Equal(t, "what the clients saw could not be judged within the budget", r.String())
+	require.Equal(t, "the client history could not be checked within the budget", r.String())
 }
 
 // A disk completes one record at a time: what is gated on the first leaves, and a crash takes the
@@ -124,7 +124,7 @@ end
 	require.False(t, harness.Replay(s).Passed(), "there is no third epoch")
 	_, err := harness.ParseSchedule("file", strings.NewReader(
 		strings.Replace(text, "c1e1.1 rm1", "c1e2.1 rm1", 1)), protocols())
-	require.ErrorContains(t, err, "clients, epochs and numbers go up one by one")
+	require.ErrorContains(t, err, "clients, epochs and sequence numbers must be consecutive")
 }
 
 // If two machines want different things done, their runs have different hashes, even if only a

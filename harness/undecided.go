@@ -20,10 +20,10 @@ type openEnd struct {
 func (w *World) undecided() openEnd {
 	if i := w.clients.unanswered(w.isGone); i >= 0 {
 		tx := w.cfg.Txns[i].ID
-		return openEnd{clientOf(tx), "has no answer about", tx}
+		return openEnd{clientOf(tx), "has no response for", tx}
 	}
 	if rm, tx := w.databases.locked(w.isLost); rm.ID != 0 {
-		return openEnd{rm, "holds the locks of", tx}
+		return openEnd{rm, "still holds the locks of", tx}
 	}
 	for i := range w.timers { // a member that wants to join must be asked to prepare
 		t := &w.timers[i]
@@ -33,7 +33,7 @@ func (w *World) undecided() openEnd {
 		}
 		vote, outcome := w.monitor.RMState(w.cfg.txn(t.Tx), t.Role.ID)
 		if vote == core.NoValue && outcome == core.NoValue {
-			return openEnd{t.Role, "waits for a part in", t.Tx}
+			return openEnd{t.Role, "still waits to join", t.Tx}
 		}
 	}
 	return openEnd{}

@@ -45,7 +45,8 @@ func parseHeader(words []string) (int, error) {
 	case n < 1 || strconv.Itoa(n) != words[2]:
 		return 0, fmt.Errorf("want %q", header(FormatVersion))
 	case n > FormatVersion:
-		return 0, fmt.Errorf("%w: schedule %d, and this version reads up to %d", ErrNewer, n,
+		return 0, fmt.Errorf("%w: the schedule has format %d, and this version reads up to %d",
+			ErrNewer, n,
 			FormatVersion)
 	}
 	return n, nil
@@ -71,8 +72,8 @@ type rule struct {
 
 var rules = [...]rule{
 	{
-		2, "a database forgets a transaction with its outcome, as PostgreSQL and MariaDB do. A PREPARE " +
-			"that arrives later takes the locks again, and the resource manager must roll it back",
+		2, "a database forgets a transaction with its outcome, as PostgreSQL and MariaDB do. " +
+			"A late PREPARE takes the locks again, and the resource manager must roll it back",
 		func(r *ReplayResult) bool {
 			v := r.Violation
 			return v != nil && v.Property == checker.NonBlocking &&
@@ -82,8 +83,8 @@ var rules = [...]rule{
 		},
 	},
 	{
-		2, "a resource manager of paxos-commit or 2pc writes no records, so its disk has nothing to " +
-			"complete. Remove the sync line, or write ? before it",
+		2, "a resource manager of paxos-commit or 2pc writes no records, so it has nothing to sync. " +
+			"Remove the sync line, or put ? before it",
 		func(r *ReplayResult) bool {
 			for _, i := range r.required() {
 				if r.schedule.isVersion1 && r.schedule.Actions[i].Action.Type == Sync {
@@ -94,8 +95,8 @@ var rules = [...]rule{
 		},
 	},
 	{
-		2, "when everything has come to rest, a process keeps nothing of a finished transaction: not in" +
-			" a core.Table, and not in its compacted log",
+		2, "once the system is quiescent, a process retains no state of a finished transaction, in a " +
+			"core.Table or in its compacted log",
 		func(r *ReplayResult) bool {
 			v := r.Violation
 			return v != nil && v.Property == checker.NonBlocking &&
@@ -103,9 +104,9 @@ var rules = [...]rule{
 		},
 	},
 	{
-		2, "a database may promise only what MariaDB does. While the session that has prepared a " +
-			"transaction is connected, no other can finish it, and locks on what was only read end at the " +
-			"prepare. Tell a database the outcome until it answers",
+		2, "a database may guarantee only what MariaDB does. While the session that prepared a " +
+			"transaction is connected, no other session can resolve it, and read locks are released at " +
+			"the prepare. Resend the outcome to a database until it acknowledges",
 		func(r *ReplayResult) bool {
 			if r.Violation == nil || !r.schedule.Config.MariaDB {
 				return false
@@ -117,10 +118,10 @@ var rules = [...]rule{
 		},
 	},
 	{
-		3, "in the synchronous timing, a process that dies loses only messages that it was sending at " +
-			"that moment, and a timer runs out only when nothing from the silent process can still arrive " +
-			"anywhere. This schedule keeps the rule of its time, and breaks nothing under the new one. To " +
-			"see that, write 3 into its first line",
+		3, "in the synchronous timing, a crashing process loses only the messages of its last step, " +
+			"and a timer fires only when no message from the failed process can still arrive anywhere. " +
+			"This schedule runs under the older rule, and violates nothing under the new one. To use the " +
+			"new rule, change the version in its first line to 3",
 		func(r *ReplayResult) bool {
 			if r.Violation == nil || !r.schedule.Config.looseTiming {
 				return false
@@ -131,8 +132,8 @@ var rules = [...]rule{
 		},
 	},
 	{
-		4, "a question of a client does not say which resource managers take part. So a leader asks " +
-			"none to prepare as long as it has heard nothing else. Let a resource manager ask it too",
+		4, "a client's query does not name the participants, so a leader that has received nothing " +
+			"else sends no prepare. Deliver a resource manager's request to it too",
 		func(r *ReplayResult) bool {
 			return slices.ContainsFunc(r.required(), func(i int) bool {
 				m := &r.schedule.Actions[i].Action.Msg
@@ -156,8 +157,8 @@ func (r *ReplayResult) newRules() []string {
 	var lines []string
 	for _, rule := range rules {
 		if rule.fails(r) {
-			lines = append(lines, fmt.Sprintf("since version %d of schedules the simulated world has "+
-				"this rule: %s", rule.since, rule.text))
+			lines = append(lines, fmt.Sprintf("since schedule format %d, the simulator has this rule: %s",
+				rule.since, rule.text))
 		}
 	}
 	return lines

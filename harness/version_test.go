@@ -28,7 +28,7 @@ func TestSchedulesOfVersion1DoNotSayWhatADatabaseFinds(t *testing.T) {
 	short := strings.Replace(long, line+" val=prepared", line, 1)
 	require.Equal(t, long, parse(t, strings.Replace(short, "schedule 2", "schedule 1", 1)).String())
 	_, err := harness.ParseSchedule("file", strings.NewReader(short), protocols())
-	require.ErrorContains(t, err, "is not in the form of")
+	require.ErrorContains(t, err, "is not in canonical form")
 }
 
 // A test of version 1 may wait for a write that nothing makes any more. Its failure says why.
@@ -44,10 +44,10 @@ begin cl1
 sync n2
 end
 `
-	const rule = "since version 2 of schedules the simulated world has this rule: a resource manager"
+	const rule = "since schedule format 2, the simulator has this rule: a resource manager"
 	r := harness.Replay(parse(t, text))
 	require.False(t, r.Passed())
-	require.Contains(t, r.String(), "line 9 was skipped, it is not enabled: sync n2\n"+rule)
+	require.Contains(t, r.String(), "replay diverged at line 9, which is not enabled: sync n2\n"+rule)
 
 	today := strings.Replace(text, "schedule 1", "schedule 2", 1)
 	require.NotContains(t, harness.Replay(parse(t, today)).String(), "rule")
@@ -141,7 +141,7 @@ deliver rm1->res1 prepare tx=c1.1
 settle
 end
 `)
-	require.Contains(t, got, "rm1 holds the locks of c1.1")
+	require.Contains(t, got, "rm1 still holds the locks of c1.1")
 	require.Contains(t, got, "this rule: a database forgets a transaction with its outcome")
 }
 
@@ -161,7 +161,7 @@ fire ldr1 retry tx=c1.1
 deliver ldr1->rm1 prepare tx=c1.1
 end
 `
-	p, rule := paxoscommit.Protocol{}, "this rule: a question of a client does not say which"
+	p, rule := paxoscommit.Protocol{}, "this rule: a client's query does not name the"
 	require.Contains(t, replay(t, p, fmt.Sprintf(text,
 		"fire cl1 retry tx=c1.1\ndeliver cl1->ldr1 query tx=c1.1")), rule)
 	require.Equal(t, "passed", replay(t, p, fmt.Sprintf(text,
@@ -182,8 +182,8 @@ end
 `
 	require.Equal(t, "passed", replay(t, noting{}, fmt.Sprintf(text, "")))
 	got := replay(t, noting{}, fmt.Sprintf(text, " in-log"))
-	require.Contains(t, got, "c1.1 is finished, and n1 keeps it for ever in its table told")
-	require.Contains(t, got, "this rule: when everything has come to rest, a process keeps nothing")
+	require.Contains(t, got, "c1.1 is finished, but n1 retains it forever in its table told")
+	require.Contains(t, got, "this rule: once the system is quiescent, a process retains no state")
 }
 
 // The first process of n1 has prepared, and is still connected when the second one tells the
@@ -215,8 +215,8 @@ end
 `
 	require.Equal(t, "passed", replay(t, noting{once: true}, fmt.Sprintf(text, "")))
 	got := replay(t, noting{once: true}, fmt.Sprintf(text, " mariadb"))
-	require.Contains(t, got, "rm1 holds the locks of c1.1")
-	require.Contains(t, got, "this rule: a database may promise only what MariaDB does")
+	require.Contains(t, got, "rm1 still holds the locks of c1.1")
+	require.Contains(t, got, "this rule: a database may guarantee only what MariaDB does")
 }
 
 // In the synchronous timing of that version, a time-out could be true for one process while a
@@ -229,7 +229,7 @@ func TestASynchronousScheduleKeepsTheRuleOfItsTime(t *testing.T) {
 	require.Equal(t, string(text), old.String())
 	r := harness.Replay(old)
 	require.Equal(t, checker.Consistency, r.Violation.Property)
-	require.Contains(t, r.String(), "since version 3 of schedules the simulated world has this rule")
+	require.Contains(t, r.String(), "since schedule format 3, the simulator has this rule")
 	r = harness.Replay(parse(t, strings.Replace(string(text), "schedule 2", "schedule 3", 1), p))
 	require.Equal(t, checker.Unknown, r.Verdict())
 	require.Contains(t, r.String(), "is not enabled: fire rm2 takeover")

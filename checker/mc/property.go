@@ -52,10 +52,10 @@ type Property[S, A any] struct {
 
 func (p *Property[S, A]) validate() error {
 	if p.Stutters && p.Kind != AlwaysStep {
-		return fmt.Errorf("%w: %q stutters, and is no step", ErrProperty, p.Name)
+		return fmt.Errorf("%w: %q sets Stutters, but its kind is not AlwaysStep", ErrProperty, p.Name)
 	}
 	if p.Steps != nil && p.Kind != AlwaysStep {
-		return fmt.Errorf("%w: %q has Steps, and is no step", ErrProperty, p.Name)
+		return fmt.Errorf("%w: %q sets Steps, but its kind is not AlwaysStep", ErrProperty, p.Name)
 	}
 	want := map[Kind][3]bool{ // Check, Step, Goal
 		Always:     {true, false, false},

@@ -210,7 +210,7 @@ func (l *lookahead) findMust() {
 	}
 	for _, id := range l.parts {
 		if !reached[id] {
-			panic(fmt.Sprintf("explore: nothing leads to part %d of node %d", id,
+			panic(fmt.Sprintf("explore: local state %d of node %d is unreachable", id,
 				l.m.part(id).data.Node()))
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // ErrOutside means that a run has come to a state that the space of its world does not have. Then
 // another version of the protocol has written the space, or this package is wrong.
-var ErrOutside = errors.New("explore: outside of the space")
+var ErrOutside = errors.New("explore: the run left the state space")
 
 // Coverage says how much of a space some runs have visited.
 type Coverage struct {
@@ -136,7 +136,7 @@ func (f *Follower) Took(a harness.Action) error {
 	}
 	step, ok := f.step(&a)
 	if !ok {
-		return fmt.Errorf("%w: %v cannot happen there", ErrOutside, a)
+		return fmt.Errorf("%w: %v is not enabled in the model", ErrOutside, a)
 	}
 	m, s := f.c.model, &f.state
 	switch {
@@ -150,8 +150,8 @@ func (f *Follower) Took(a harness.Action) error {
 	f.seen.steps[f.at.plus(mark{h, h * 0x9e3779b97f4a7c15})] = struct{}{}
 	f.state = m.Next(f.state, step)
 	if !f.visit() {
-		return fmt.Errorf("%w of %v: the state after %v. If another version wrote the states, "+
-			"write them again", ErrOutside, f.c.space.Size, a)
+		return fmt.Errorf("%w of %v in the state after %v; if another version wrote the state space, "+
+			"regenerate it with explore --write", ErrOutside, f.c.space.Size, a)
 	}
 	return m.Err()
 }

@@ -138,8 +138,9 @@ func TestRunOutsideOfItsSpaceIsAnError(t *testing.T) {
 	f.Start()
 	err = f.Took(begin)
 	require.ErrorIs(t, err, ErrOutside)
-	require.EqualError(t, err, "explore: outside of the space of rms=1 acceptors=1 leaders=1: "+
-		"the state after begin cl1. If another version wrote the states, write them again")
+	require.EqualError(t, err, "explore: the run left the state space of rms=1 acceptors=1 leaders=1 "+
+		"in the state after begin cl1; if another version wrote the state space, regenerate it "+
+		"with explore --write")
 }
 
 // packed returns a file as Write writes it.
@@ -171,7 +172,7 @@ func TestSpaceSurvivesItsFile(t *testing.T) {
 	require.Equal(t, s, got)
 	_, err = ReadSpace("f", bytes.NewReader(b.Bytes()), nil)
 	require.EqualError(t, err,
-		`f: explore: not the states of a world: no protocol is called "paxos-commit"`)
+		`f: explore: invalid state space file: unknown protocol "paxos-commit"`)
 	again := newSpace(t, s.Size)
 	require.Equal(t, s, again) // whatever the order in which workers found its parts
 
@@ -180,7 +181,7 @@ func TestSpaceSurvivesItsFile(t *testing.T) {
 		damage     func(b []byte) []byte
 	}{
 		{
-			"empty", "f: explore: not the states of a world: EOF",
+			"empty", "f: explore: invalid state space file: EOF",
 			func([]byte) []byte { return nil },
 		},
 		{
@@ -188,11 +189,11 @@ func TestSpaceSurvivesItsFile(t *testing.T) {
 			func([]byte) []byte { return []byte("paxoscommit schedule 2\n") },
 		},
 		{
-			"older", "another version wrote them. Write them again with explore --write",
+			"older", "written by an incompatible version; regenerate it with explore --write",
 			func([]byte) []byte { return []byte("paxoscommit states 1\nprotocol paxos-commit\n") },
 		},
 		{
-			"newer", "the states were written by a newer version: format 4, and this one reads up to 3",
+			"newer", "by a newer version: it has format 4, and this version reads up to 3",
 			func([]byte) []byte { return packed(t, `{"Version":4,"States":{}}`) },
 		},
 		{"truncated", "unexpected EOF", func(b []byte) []byte { return b[:len(b)-1] }},

@@ -28,7 +28,7 @@ func TestAMachineThatRepeatsItselfToItsDatabaseCanBeExplored(t *testing.T) {
 	c.Unreduced = true
 	_, err := Explore(c, bounded(mc.Options{}))
 	require.ErrorIs(t, err, ErrTooLarge)
-	require.ErrorContains(t, err, "rm1 says rm1->res1 prepare tx=c1.1 again and again")
+	require.ErrorContains(t, err, "rm1 sends rm1->res1 prepare tx=c1.1 repeatedly")
 }
 
 // hoarding is a protocol whose machines count their inputs, and remember as many bytes.
@@ -78,7 +78,7 @@ func TestAWorldWithoutEndSaysWhyAtEachLimit(t *testing.T) {
 			require.Empty(t, r.Growing)
 			continue
 		}
-		require.Contains(t, r.Growing, " states: allow more, unless its machine counts")
+		require.Contains(t, r.Growing, " local states; raise the limit, unless its machine")
 		require.Less(t, r.Parts, 3000, "what each part remembers counts too")
 	}
 }

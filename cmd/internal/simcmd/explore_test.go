@@ -74,7 +74,7 @@ func TestExploreTellsAViolation(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, r.write(&b))
 	require.Contains(t, b.String(), "Violated: Durability\n\n")
-	require.Contains(t, b.String(), "  how            acc1 has sent what it accepted")
+	require.Contains(t, b.String(), "  how            acc1 sent the value that it accepted")
 	require.Contains(t, b.String(), "\ncrash n2\nsettle\nend\n`, hasty{Protocol: "+
 		"paxoscommit.Protocol{}})\n}\n\nSaved in "+file)
 	b.Reset()

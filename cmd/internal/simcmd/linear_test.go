@@ -92,7 +92,7 @@ end
 `), 0o666))
 	var stdout, stderr bytes.Buffer
 	run([]string{"replay", "--step", file}, strings.NewReader(""), &stdout, &stderr, linear{})
-	require.Contains(t, stdout.String(), "res1 does not answer: it votes once, ", "%s", &stderr)
+	require.Contains(t, stdout.String(), "res1 does not respond: it votes once, ", "%s", &stderr)
 }
 
 func TestProtocolWithoutCoordinator(t *testing.T) {

@@ -23,7 +23,7 @@ func TestMinimizeShortestSaysWhyThereMayBeAShorterOne(t *testing.T) {
 	require.NoError(t, err)
 	same, err := shortest(s, shortestStates)
 	require.ErrorIs(t, err, errUnsure)
-	require.ErrorContains(t, err, "databases in logs are not explored")
+	require.ErrorContains(t, err, "InLog is not supported")
 	require.Same(t, s, same)
 }
 

@@ -14,7 +14,7 @@ import (
 
 // What replay says of a schedule that demands too much.
 var (
-	skippedLine     = regexp.MustCompile(`(?m)^line (\d+) was skipped`)
+	skippedLine     = regexp.MustCompile(`(?m)^replay diverged at line (\d+)`)
 	missedMilestone = regexp.MustCompile(`(?m)^milestone (\S+) was not reached`)
 )
 

@@ -22,7 +22,7 @@ func cleanProgram(t *testing.T, spares string) string {
 text=$(cat)
 case $text in
 *"`+spares+`"*) ;;
-*) echo "line 3 was skipped, it is not enabled: only the bug"; exit 3 ;;
+*) echo "replay diverged at line 3, which is not enabled: only the bug"; exit 3 ;;
 esac
 case $text in
 *"reach death"*) echo "milestone death was not reached"; exit 3 ;;
