@@ -233,7 +233,7 @@ func TestReplayThatBreaksSomethingDoesNotPass(t *testing.T) {
 	r := harness.Replay(m)
 	require.Equal(t, checker.Violated, r.Verdict())
 	require.Regexp(t,
-		`^Contract at step 2: panic: no answer, at planted_test.go:\d+, planted_test.go:\d+$`, r.String())
+		`^Contract at step 2: panic: no answer, at mutants_test.go:\d+, mutants_test.go:\d+$`, r.String())
 	require.Len(t, r.Taken, 3, "the action that panics is one that happened")
 }
 
