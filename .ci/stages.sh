@@ -120,7 +120,7 @@ stage_production_mutants() { make production-mutants; }
 
 stage_protocol_mutants() {
 	make protocol-mutants
-	go run ./internal/gotest fuzz/outside -timeout 60m -v -run TestMutants ./parallel -hunt
+	go run ./internal/gotest fuzz/outside -timeout 60m -v -run TestMutants ./parallel -all
 }
 
 # TLC on the smaller models, and on traces of runs.

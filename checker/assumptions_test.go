@@ -8,7 +8,7 @@ import (
 	"paxoscommit/core"
 )
 
-func TestAnAssumptionWaivesOneRuleAndNoOther(t *testing.T) {
+func TestAssumptionWaivesExactlyOneRule(t *testing.T) {
 	tx := core.TxID{Origin: 1, Seq: 1}
 	rm, tm := core.Role{Kind: core.RM, ID: 1}, core.Role{Kind: core.TM, ID: 1}
 	l, err := core.NewLayout(core.Sizes{RMs: 1, Acceptors: 1, TMs: 1})

@@ -20,7 +20,7 @@ func (w *world) write(r core.Role, rec core.Record) {
 }
 
 // A database can commit, and another client read that, before any process says what the outcome is.
-func TestWhatADatabaseHasCommittedIsCommitted(t *testing.T) {
+func TestDatabaseCommitEstablishesCommitPoint(t *testing.T) {
 	w := newWorld(t)
 	w.invoke(0)
 	w.invoke(1)
@@ -37,7 +37,7 @@ func TestWhatADatabaseHasCommittedIsCommitted(t *testing.T) {
 }
 
 // Records about all transactions, such as a term, are not judged.
-func TestARecordOfNoTransactionIsNotJudged(t *testing.T) {
+func TestRecordWithoutTransactionIsIgnored(t *testing.T) {
 	w := newWorld(t)
 	w.write(acc(1), core.Record{Low: 7})
 	require.Nil(t, w.Violation())
@@ -47,7 +47,7 @@ func TestARecordOfNoTransactionIsNotJudged(t *testing.T) {
 
 // Without a registrar no set is proposed, so a protocol may use the field Joined for something
 // else.
-func TestJoinedIsTheProtocolsOwnWithoutARegistrar(t *testing.T) {
+func TestJoinedIsIgnoredWithoutRegistrar(t *testing.T) {
 	w := newWorld(t)
 	w.choose(1)
 	w.write(acc(1), core.Record{
@@ -57,7 +57,7 @@ func TestJoinedIsTheProtocolsOwnWithoutARegistrar(t *testing.T) {
 }
 
 // If acceptors log something else than votes, the outcome does not depend on votes of acceptors.
-func TestOnlyAcceptorsThatVoteDecide(t *testing.T) {
+func TestQuorumRuleAppliesOnlyIfAcceptorsLogVotes(t *testing.T) {
 	for _, votesToo := range []bool{false, true} {
 		w := newWorld(t)
 		w.invoke(0)
@@ -78,7 +78,7 @@ func TestOnlyAcceptorsThatVoteDecide(t *testing.T) {
 }
 
 // A transaction manager may write its decision in a type of its own.
-func TestADecisionSurvivesInARecordOfAnyType(t *testing.T) {
+func TestCustomRecordMakesDecisionDurable(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		l, err := core.NewLayout(core.Sizes{RMs: 1, TMs: 1})
 		require.NoError(t, err)

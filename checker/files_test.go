@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEachPropertyIsJudgedInItsOwnFile so that the name of a property tells where to look.
-func TestEachPropertyIsJudgedInItsOwnFile(t *testing.T) {
+// TestEachPropertyIsCheckedInItsOwnFile so that the name of a property tells where to look.
+func TestEachPropertyIsCheckedInItsOwnFile(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
-	report := regexp.MustCompile(`(?:brokenf|contradicted)\((?:[a-z][^,"]*, )?([A-Z]\w+),`)
+	report := regexp.MustCompile(`(?:violatef|contradicted)\((?:[a-z][^,"]*, )?([A-Z]\w+),`)
 	judged := map[string]bool{}
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {

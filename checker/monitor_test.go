@@ -133,7 +133,7 @@ func TestMonitorKnowsTheLastBallot(t *testing.T) {
 	require.Equal(t, core.Ballot(7), w.LastBallot())
 }
 
-func TestMonitorIsSilentOnACorrectRun(t *testing.T) {
+func TestMonitorAcceptsCorrectRun(t *testing.T) {
 	w := newWorld(t)
 	w.commit(0)
 	w.commit(1)
@@ -144,7 +144,7 @@ func TestMonitorIsSilentOnACorrectRun(t *testing.T) {
 }
 
 // For every property there is a run that breaks it, which the monitor must report.
-func TestMonitorFindsWhatIsBroken(t *testing.T) {
+func TestMonitorDetectsViolations(t *testing.T) {
 	ldr := core.Role{Kind: core.Leader, ID: 1}
 	for _, c := range []struct {
 		name string
@@ -350,7 +350,7 @@ func TestMonitorFindsWhatIsBroken(t *testing.T) {
 }
 
 // What a process has told must survive its crash.
-func TestMonitorLetsDurableStateBeTold(t *testing.T) {
+func TestMonitorAllowsAnnouncingDurableState(t *testing.T) {
 	w := newWorld(t)
 	ldr, res := core.Role{Kind: core.Leader, ID: 1}, core.Role{Kind: core.Resource, ID: 1}
 	w.commit(0)
@@ -373,7 +373,7 @@ func TestMonitorLetsDurableStateBeTold(t *testing.T) {
 	require.Nil(t, w.Violation())
 }
 
-func TestOverlapIsOfTwoAnswersOnOneAccount(t *testing.T) {
+func TestOverlapRequiresConcurrentCommitsOnOneAccount(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		read   bank.Account
@@ -412,7 +412,7 @@ func TestMonitorKeepsTheFirstViolation(t *testing.T) {
 	require.Equal(t, 2, first.Step)
 }
 
-func TestNamesOfPropertiesAndMilestonesAreReadBack(t *testing.T) {
+func TestPropertyAndMilestoneNamesRoundTrip(t *testing.T) {
 	for p := checker.Agreement; int(p) < checker.NumProperties; p++ {
 		require.NotEmpty(t, p.String(), "property %d has no name", uint8(p))
 		got, err := checker.ParseProperty(p.String())
@@ -441,7 +441,7 @@ func TestEveryMessageTypeIsListed(t *testing.T) {
 }
 
 // Of the records that a protocol defines itself, only those of acceptors are judged.
-func TestOwnRecordsOfAcceptorsAreJudged(t *testing.T) {
+func TestCustomAcceptorRecordsAreChecked(t *testing.T) {
 	w := newWorld(t)
 	w.Durable(&core.Record{
 		Type: core.Own[core.RecordType]("Logs"), Role: core.Role{Kind: core.Acceptor, ID: 1}, Tx: tx(1),
@@ -452,7 +452,7 @@ func TestOwnRecordsOfAcceptorsAreJudged(t *testing.T) {
 
 // In the last-agent optimisation the member that decides logs only the decision. In a database that
 // has not prepared there is no vote.
-func TestADecisionOnDiskIsTheVoteOfItsDatabase(t *testing.T) {
+func TestDurableDecisionImpliesPreparedVote(t *testing.T) {
 	for _, held := range []bool{true, false} {
 		w := newWorld(t)
 		l, err := core.NewLayout(core.Sizes{RMs: 1})

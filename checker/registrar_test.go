@@ -113,7 +113,7 @@ func (w *dynamicWorld) commit() {
 	w.Finish()
 }
 
-func TestMonitorIsSilentOnASubsetThatCommits(t *testing.T) {
+func TestMonitorAcceptsCommitOfJoinedSubset(t *testing.T) {
 	w := newDynamicWorld(t)
 	w.commit()
 	require.Nil(t, w.Violation())
@@ -123,9 +123,9 @@ func TestMonitorIsSilentOnASubsetThatCommits(t *testing.T) {
 	require.Equal(t, core.SetOf(3), w.LeftOut(0))
 }
 
-// TestTogetherFindsACommitByOneOutside: a resource manager outside the set commits, although it has
+// TestTogetherDetectsCommitByNonParticipant: a resource manager outside the set commits, although it has
 // not even voted. No part alone can find that.
-func TestTogetherFindsACommitByOneOutside(t *testing.T) {
+func TestTogetherDetectsCommitByNonParticipant(t *testing.T) {
 	for outside, want := range []string{
 		"", "Validity at step 0: rm2 committed c1.1, but its participants are only rm {1}",
 	} {
@@ -156,7 +156,7 @@ func TestTogetherFindsACommitByOneOutside(t *testing.T) {
 	}
 }
 
-func TestMonitorFindsWhatIsBrokenWithARegistrar(t *testing.T) {
+func TestMonitorDetectsRegistrarViolations(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		want checker.Property

@@ -60,7 +60,7 @@ func chooseAll(m *Monitor) {
 	accepts(m, replicaOf(core.TM, 1, 0), 0, core.NoValue, core.Committed, 1, 2)
 }
 
-func TestAGroupHasVotedWhenAMajorityOfItHas(t *testing.T) {
+func TestGroupVoteRequiresQuorumInOneBallot(t *testing.T) {
 	m := groups(t)
 	held(m, 1)
 	accepts(m, replicaOf(core.RM, 1, 0), 0, core.Prepared, core.NoValue, 1)
@@ -76,7 +76,7 @@ func TestAGroupHasVotedWhenAMajorityOfItHas(t *testing.T) {
 	require.Nil(t, m.Violation())
 }
 
-func TestWhatReplicasDoWrong(t *testing.T) {
+func TestMonitorDetectsReplicaViolations(t *testing.T) {
 	rm, tm := replicaOf(core.RM, 1, 0), replicaOf(core.TM, 1, 0)
 	rm11, rm12, tm11 := replicaOf(core.RM, 1, 1), replicaOf(core.RM, 1, 2), replicaOf(core.TM, 1, 1)
 	for name, c := range map[string]struct {
@@ -176,7 +176,7 @@ func TestWhatReplicasDoWrong(t *testing.T) {
 
 // The evidence has what the databases of groups hold: perhaps no other fact of the part shows that
 // a database has prepared.
-func TestEvidenceHoldsWhatDatabasesOfGroupsHold(t *testing.T) {
+func TestEvidenceIncludesPreparedStateOfGroups(t *testing.T) {
 	p := groups(t)
 	p.ResetPart(p.layout, p.txns, 2, 100)
 	before := p.AppendEvidence(nil)
@@ -184,7 +184,7 @@ func TestEvidenceHoldsWhatDatabasesOfGroupsHold(t *testing.T) {
 	require.NotEqual(t, before, p.AppendEvidence(nil))
 }
 
-func TestTogetherJudgesGroupsOfOne(t *testing.T) {
+func TestTogetherChecksSingleReplicaGroups(t *testing.T) {
 	for prepared, want := range map[bool]Property{false: Validity, true: NoProperty} {
 		var list []*Monitor
 		l, err := core.NewLayout(core.Sizes{RMs: 2, TMs: 1, Replicas: 1})
@@ -206,7 +206,7 @@ func TestTogetherJudgesGroupsOfOne(t *testing.T) {
 }
 
 // Each replica alone does nothing wrong, but together they do.
-func TestTogetherJudgesGroups(t *testing.T) {
+func TestTogetherChecksReplicaGroups(t *testing.T) {
 	agree := func(by func(uint8) *Monitor, group core.Role, vote, val core.Value) { // a majority
 		accepts(by(1), group, 0, vote, val, 1)
 		accepts(by(2), group, 0, vote, val, 2)

@@ -8,8 +8,8 @@ import (
 	"paxoscommit/harness"
 )
 
-// keep saves the schedule of a failure among the artifacts of a test. Go 1.25 has no artifacts.
-func keep(t testing.TB, s *harness.Schedule) {
+// saveArtifact saves the schedule of a failure among the artifacts of a test. Go 1.25 has no artifacts.
+func saveArtifact(t testing.TB, s *harness.Schedule) {
 	t.Helper()
 	a, ok := t.(interface{ ArtifactDir() string })
 	if !ok || s == nil {

@@ -105,17 +105,17 @@ type Failure struct {
 // campaign is the state that the workers share.
 type campaign struct {
 	*Campaign
-	ctx    context.Context
-	cancel context.CancelFunc
-	next   atomic.Uint64 // block to take
-	failed atomic.Uint64 // the lowest run that broke a property; all ones if none
-	mu     sync.Mutex
-	total  Report           // of the first merged blocks
-	merged uint64           // blocks in total
-	ahead  map[uint64]block // blocks that are done before one in front of them
-	cut    bool             // the last merged block was stopped
-	judged harness.Judge    // by all workers that are done
-	err    error            // the first, which ended the campaign
+	ctx       context.Context
+	cancel    context.CancelFunc
+	next      atomic.Uint64 // block to take
+	failed    atomic.Uint64 // the lowest run that broke a property; all ones if none
+	mu        sync.Mutex
+	total     Report           // of the first merged blocks
+	merged    uint64           // blocks in total
+	ahead     map[uint64]block // blocks that are done before one in front of them
+	cut       bool             // the last merged block was stopped
+	histories harness.Judge    // by all workers that are done
+	err       error            // the first, which ended the campaign
 }
 
 // block is the result of the runs that a worker has taken at once.
@@ -141,8 +141,8 @@ func (c *Campaign) Run(ctx context.Context) (*Report, error) {
 	var workers sync.WaitGroup
 	for range c.Workers {
 		workers.Go(func() {
-			if err := <-begin(s.work); err != nil {
-				s.giveUp(err)
+			if err := <-spawn(s.work); err != nil {
+				s.abort(err)
 			}
 		})
 	}
@@ -193,7 +193,7 @@ func (s *campaign) work() {
 		}
 		b, err := s.runBlock(r, from, count)
 		if err != nil {
-			s.giveUp(err)
+			s.abort(err)
 			return
 		}
 		s.merge(k, b)
@@ -204,12 +204,12 @@ func (s *campaign) work() {
 func (s *campaign) done(r *runner) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.judged.Merge(&r.judge)
+	s.histories.Merge(&r.judge)
 	r.done()
 }
 
-// giveUp ends the campaign because of an error.
-func (s *campaign) giveUp(err error) {
+// abort ends the campaign because of an error.
+func (s *campaign) abort(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.err = cmp.Or(s.err, err)
@@ -327,7 +327,7 @@ func (s *campaign) finish(start time.Time) (*Report, error) {
 		r.Digest = 0
 	}
 	if failed == ^uint64(0) || s.KeepGoing {
-		r.Histories = s.judged.Histories()
+		r.Histories = s.histories.Histories()
 	}
 	if failed == ^uint64(0) {
 		return r, nil

@@ -17,14 +17,14 @@ const (
 	contractRuns = 200
 	// copySteps is after how many steps a watched machine is copied again.
 	copySteps = 8
-	// oddSteps is after how many steps the copy gets an input that should not exist.
-	oddSteps = 5
-	// againRuns is how many new machines get the same inputs, to see whether the protocol is
+	// invalidInputSteps is after how many steps the copy gets an input that should not exist.
+	invalidInputSteps = 5
+	// determinismReplays is how many new machines get the same inputs, to see whether the protocol is
 	// deterministic.
-	againRuns = 8
-	// againKeys is how often a machine is asked again for a key that has changed. If the key has the
+	determinismReplays = 8
+	// keyRetries is how often a machine is asked again for a key that has changed. If the key has the
 	// order of a map, it changes by itself. With four entries, 9 of 16 pairs of such keys differ.
-	againKeys = 40
+	keyRetries = 40
 )
 
 // checkContract makes some runs in which it watches the machines. It returns a broken promise, or
@@ -35,7 +35,7 @@ const (
 //   - Equal states have equal keys. States that answer differently have different ones.
 //   - An error changes nothing.
 func checkContract(ctx context.Context, o Options, runs uint64) (string, error) {
-	p := &watched{Protocol: o.Protocol}
+	p := &contractProtocol{Protocol: o.Protocol}
 	o.Protocol = p
 	r := newRunner(&o)
 	defer context.AfterFunc(ctx, func() { r.stop.Store(true) })()
@@ -59,47 +59,47 @@ func checkContract(ctx context.Context, o Options, runs uint64) (string, error) 
 	return "", nil
 }
 
-// watched is a protocol whose machines are watched.
-type watched struct {
+// contractProtocol is a protocol whose machines are watched.
+type contractProtocol struct {
 	core.Protocol
 	breach error // the first of any machine
 }
 
 // Unwrap returns the protocol itself.
-func (p *watched) Unwrap() core.Protocol { return p.Protocol }
+func (p *contractProtocol) Unwrap() core.Protocol { return p.Protocol }
 
 // New returns a watched machine.
-func (p *watched) New() core.Machine {
-	return &watchedMachine{Machine: p.Protocol.New(), copy: p.Protocol.New(), protocol: p}
+func (p *contractProtocol) New() core.Machine {
+	return &contractMachine{Machine: p.Protocol.New(), copy: p.Protocol.New(), protocol: p}
 }
 
-// watchedMachine is a machine, with others that must answer as it does.
-type watchedMachine struct {
+// contractMachine is a machine, with others that must answer as it does.
+type contractMachine struct {
 	core.Machine
-	copy     core.Machine // of Machine, from time to time
-	twin     core.Machine // made when Machine was last Reset
-	protocol *watched
-	layout   *core.Layout
-	node     core.NodeID
-	inputs   []core.Input // since Reset
-	answers  map[occasion]answer
-	broken   error // what is wrong with it, since Reset
+	copy      core.Machine // of Machine, from time to time
+	reference core.Machine // made when Machine was last Reset
+	protocol  *contractProtocol
+	layout    *core.Layout
+	node      core.NodeID
+	inputs    []core.Input // since Reset
+	responses map[stateInput]response
+	broken    error // what is wrong with it, since Reset
 }
 
-// occasion is an input that a machine gets in some state.
-type occasion struct {
+// stateInput is an input that a machine gets in some state.
+type stateInput struct {
 	key string
 	in  core.Input
 }
 
-// answer is the reaction of a machine to an input.
-type answer struct {
+// response is the reaction of a machine to an input.
+type response struct {
 	out    core.Output
 	key    string // of the machine afterwards
 	failed bool
 }
 
-func (a *answer) equal(b *answer) bool { return a.failed == b.failed && sameOutput(&a.out, &b.out) }
+func (a *response) equal(b *response) bool { return a.failed == b.failed && sameOutput(&a.out, &b.out) }
 
 func sameOutput(a, b *core.Output) bool {
 	return slices.Equal(a.Records, b.Records) && slices.Equal(a.Send, b.Send) &&
@@ -109,13 +109,13 @@ func sameOutput(a, b *core.Output) bool {
 }
 
 // breach notes what is wrong. Only the first mistake counts.
-func (m *watchedMachine) breach(format string, args ...any) {
+func (m *contractMachine) breach(format string, args ...any) {
 	m.broken = cmp.Or(m.broken, fmt.Errorf(format, args...))
 	m.protocol.breach = cmp.Or(m.protocol.breach, m.broken)
 }
 
 // key returns the key of a machine.
-func (m *watchedMachine) key(of core.Machine) string {
+func (m *contractMachine) key(of core.Machine) string {
 	key := string(of.AppendKey(nil))
 	switch again := string(of.AppendKey([]byte("key "))); {
 	case len(again) < 4 || again[:4] != "key ":
@@ -128,35 +128,35 @@ func (m *watchedMachine) key(of core.Machine) string {
 
 // changed tells whether the key of a machine is not the same as before. If so, it asks for the key
 // again and again. If it differs each time, that is the mistake.
-func (m *watchedMachine) changed(of core.Machine, before string) bool {
+func (m *contractMachine) changed(of core.Machine, before string) bool {
 	if m.key(of) == before {
 		return false
 	}
-	for range againKeys {
+	for range keyRetries {
 		m.key(of)
 	}
 	return true
 }
 
 // Reset also makes the twin, which is new.
-func (m *watchedMachine) Reset(l *core.Layout, n core.NodeID) {
+func (m *contractMachine) Reset(l *core.Layout, n core.NodeID) {
 	m.layout, m.node, m.inputs, m.broken = l, n, m.inputs[:0], nil
-	m.answers = map[occasion]answer{}
-	m.twin = m.protocol.Protocol.New()
-	m.twin.Reset(l, n)
+	m.responses = map[stateInput]response{}
+	m.reference = m.protocol.Protocol.New()
+	m.reference.Reset(l, n)
 	m.Machine.Reset(l, n)
 	m.copyAgain()
-	if m.key(m.twin) != m.key(m.Machine) {
-		m.suspect("Reset: a reused machine differs from a new one")
+	if m.key(m.reference) != m.key(m.Machine) {
+		m.diagnose("Reset: a reused machine differs from a new one")
 	}
 }
 
 // CopyFrom copies only the machine.
-func (m *watchedMachine) CopyFrom(src core.Machine) {
-	m.Machine.CopyFrom(src.(*watchedMachine).Machine)
+func (m *contractMachine) CopyFrom(src core.Machine) {
+	m.Machine.CopyFrom(src.(*contractMachine).Machine)
 }
 
-func (m *watchedMachine) copyAgain() {
+func (m *contractMachine) copyAgain() {
 	defer func() {
 		if p := recover(); p != nil {
 			m.breach("CopyFrom: %s", harness.DescribePanic(p))
@@ -164,12 +164,12 @@ func (m *watchedMachine) copyAgain() {
 	}()
 	m.copy.CopyFrom(m.Machine)
 	if m.key(m.copy) != m.key(m.Machine) {
-		m.suspect("CopyFrom: the copy's state differs from the original's")
+		m.diagnose("CopyFrom: the copy's state differs from the original's")
 	}
 }
 
 // Step gives the input to all machines, and compares their answers. A difference is an error.
-func (m *watchedMachine) Step(in *core.Input, out *core.Output) error {
+func (m *contractMachine) Step(in *core.Input, out *core.Output) error {
 	if m.broken != nil {
 		return m.broken
 	}
@@ -178,29 +178,29 @@ func (m *watchedMachine) Step(in *core.Input, out *core.Output) error {
 		m.copyAgain()
 	}
 	before := m.key(m.Machine)
-	byCopy, _ := m.answerOf(m.copy, in)
+	byCopy, _ := m.respond(m.copy, in)
 	if m.changed(m.Machine, before) {
 		m.breach("CopyFrom: shared memory: stepping the copy with %s changes the original", inputText(in))
 	}
-	own, err := m.answerOf(m.Machine, in)
+	own, err := m.respond(m.Machine, in)
 	if m.changed(m.copy, byCopy.key) {
 		m.breach("CopyFrom: shared memory: stepping the original with %s changes the copy", inputText(in))
 	}
-	byTwin, _ := m.answerOf(m.twin, in)
-	at := occasion{before, *in}
-	known, seen := m.answers[at]
-	m.answers[at] = byCopy // and not own, whose memory the caller may change
+	byReference, _ := m.respond(m.reference, in)
+	at := stateInput{before, *in}
+	known, seen := m.responses[at]
+	m.responses[at] = byCopy // and not own, whose memory the caller may change
 	switch {
 	case !own.equal(&byCopy) || own.key != byCopy.key:
-		m.suspect("CopyFrom: the copy behaves differently from the original on " + inputText(in))
-	case !own.equal(&byTwin) || own.key != byTwin.key:
-		m.suspect("Reset: a reused machine behaves differently from a new one on " +
+		m.diagnose("CopyFrom: the copy behaves differently from the original on " + inputText(in))
+	case !own.equal(&byReference) || own.key != byReference.key:
+		m.diagnose("Reset: a reused machine behaves differently from a new one on " +
 			inputText(in))
 	case seen && !own.equal(&known):
-		m.suspect("AppendKey: states with equal keys respond differently to " + inputText(in))
+		m.diagnose("AppendKey: states with equal keys respond differently to " + inputText(in))
 	}
-	if len(m.inputs)%oddSteps == 0 {
-		m.takeOdd(in)
+	if len(m.inputs)%invalidInputSteps == 0 {
+		m.sendInvalid(in)
 	}
 	if m.broken == nil && err == nil {
 		*out = own.out
@@ -208,11 +208,11 @@ func (m *watchedMachine) Step(in *core.Input, out *core.Output) error {
 	return cmp.Or(m.broken, err)
 }
 
-// answerOf gives an input to a machine. If that returns an error, nothing may have changed.
-func (m *watchedMachine) answerOf(of core.Machine, in *core.Input) (answer, error) {
+// respond gives an input to a machine. If that returns an error, nothing may have changed.
+func (m *contractMachine) respond(of core.Machine, in *core.Input) (response, error) {
 	before := m.key(of)
 	given := *in
-	var a answer
+	var a response
 	err := of.Step(&given, &a.out)
 	a.failed, a.key = err != nil, m.key(of)
 	switch {
@@ -225,9 +225,9 @@ func (m *watchedMachine) answerOf(of core.Machine, in *core.Input) (answer, erro
 	return a, err
 }
 
-// takeOdd gives the copy inputs that should not exist, each made from the last one. The copy may
+// sendInvalid gives the copy inputs that should not exist, each made from the last one. The copy may
 // refuse them.
-func (m *watchedMachine) takeOdd(last *core.Input) {
+func (m *contractMachine) sendInvalid(last *core.Input) {
 	odd := *last
 	odd.Type = core.InputMessage
 	for _, change := range []func(){
@@ -245,26 +245,26 @@ func (m *watchedMachine) takeOdd(last *core.Input) {
 }
 
 // survives gives an input to the copy, and tells whether that does not panic.
-func (m *watchedMachine) survives(in *core.Input) (ok bool) {
+func (m *contractMachine) survives(in *core.Input) (ok bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			m.breach("Step: panics instead of returning an error on %s: %s", inputText(in),
 				harness.DescribePanic(p))
 		}
 	}()
-	if _, err := m.answerOf(m.copy, in); err == nil {
+	if _, err := m.respond(m.copy, in); err == nil {
 		m.copyAgain()
 	}
 	return true
 }
 
-// suspect notes what seems to be wrong. If the machine is not even deterministic, it notes that
+// diagnose notes what seems to be wrong. If the machine is not even deterministic, it notes that
 // instead.
-func (m *watchedMachine) suspect(what string) {
-	first := m.again(m.inputs)
-	for n := range againRuns {
-		m.again(m.inputs[:min(n, len(m.inputs))]) // changes what machines share: a count, for example
-		switch next := m.again(m.inputs); {
+func (m *contractMachine) diagnose(what string) {
+	first := m.replay(m.inputs)
+	for n := range determinismReplays {
+		m.replay(m.inputs[:min(n, len(m.inputs))]) // changes what machines share: a count, for example
+		switch next := m.replay(m.inputs); {
 		case !next.equal(&first):
 			what = "Step: not deterministic: the same inputs produce different outputs"
 		case next.key != first.key:
@@ -274,13 +274,13 @@ func (m *watchedMachine) suspect(what string) {
 	m.breach("%w", errors.New(what))
 }
 
-// again gives inputs to a new machine, and returns the last answer.
-func (m *watchedMachine) again(inputs []core.Input) answer {
+// replay gives inputs to a new machine, and returns the last answer.
+func (m *contractMachine) replay(inputs []core.Input) response {
 	fresh := m.protocol.Protocol.New()
 	fresh.Reset(m.layout, m.node)
-	last := answer{key: m.key(fresh)}
+	last := response{key: m.key(fresh)}
 	for i := range inputs {
-		last, _ = m.answerOf(fresh, &inputs[i])
+		last, _ = m.respond(fresh, &inputs[i])
 	}
 	return last
 }

@@ -124,7 +124,7 @@ func TestCheckFailsAMachineThatBreaksTheContract(t *testing.T) {
 }
 
 // Registered protocols keep the contract in every run that is watched.
-func TestCheckWatchesTheRegisteredProtocols(t *testing.T) {
+func TestRegisteredProtocolsObeyMachineContract(t *testing.T) {
 	for _, p := range fuzz.Protocols() {
 		fuzz.Check(t, p, fuzz.Options{
 			Seed: 3, CheckRuns: 400, Faults: fuzz.Withstands(p),

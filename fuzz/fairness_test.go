@@ -85,7 +85,7 @@ func (l *lastLeader) Step(in *core.Input, out *core.Output) error {
 }
 
 // If always the same leader could take over, a correct protocol would seem to block.
-func TestEachLeaderHasItsTurnInTheFairEnd(t *testing.T) {
+func TestSettleRotatesTakeoverAmongLeaders(t *testing.T) {
 	c := fuzz.Campaign{
 		Options: fuzz.Options{Protocol: lastLeads{kind: core.Leader}, Seed: 1}, Runs: 100, Workers: 1,
 	}
@@ -96,7 +96,7 @@ func TestEachLeaderHasItsTurnInTheFairEnd(t *testing.T) {
 }
 
 // The same holds for Continue, without a fair end. Acceptors may lead too.
-func TestEachLeaderHasItsTurnWhenARunGoesOn(t *testing.T) {
+func TestContinueRotatesTakeoverAmongLeaders(t *testing.T) {
 	for _, kind := range []core.RoleKind{core.Leader, core.Acceptor} {
 		c := fuzz.Campaign{Options: fuzz.Options{Protocol: lastLeads{kind: kind}, Seed: 1}}
 		cfg, err := c.Config(0)

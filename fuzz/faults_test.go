@@ -10,7 +10,7 @@ import (
 
 // If a fault stopped working, campaigns would find fewer bugs, and no other test would notice. In
 // 2,000 runs each fault must have its effect.
-func TestEachFaultDoesWhatItIsFor(t *testing.T) {
+func TestEachFaultReachesItsMilestone(t *testing.T) {
 	asynchronous := Options{
 		Protocol: Protocols()[0], Faults: AllFaults | LostWrites | Rewinds,
 	}.reached(t)
@@ -20,7 +20,7 @@ func TestEachFaultDoesWhatItIsFor(t *testing.T) {
 	seen := 0
 	for m := checker.SawCommit; int(m) < checker.NumMilestones; m++ {
 		switch m {
-		case checker.SawReplaced: // see TestReplacedServersAreSilent
+		case checker.SawReplaced: // see TestPropertiesHoldUnderServerReplacement
 		case checker.SawInterrupted:
 			require.True(t, synchronous[m] > 0, "no run reached %v", m)
 			require.Equal(t, uint64(0), asynchronous[m], "%v", m)

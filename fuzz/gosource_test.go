@@ -70,7 +70,7 @@ func TestAPrintedTestNamesTheProtocol(t *testing.T) {
 	}
 }
 
-func TestWriteRegressionRefusesWhatCannotBeATest(t *testing.T) {
+func TestWriteRegressionRejectsInvalidInput(t *testing.T) {
 	s := &harness.Schedule{Expect: checker.Validity}
 	s.Config.Protocol = paxoscommit.Protocol{}
 	var b strings.Builder

@@ -28,14 +28,14 @@ type stuckMachine struct {
 }
 
 func (m *stuckMachine) Step(in *core.Input, out *core.Output) error {
-	turns := 0
+	reseeds := 0
 	for in.Msg.Type == core.MsgVote && !m.free.Load() {
-		turns++
+		reseeds++
 	}
 	return m.Machine.Step(in, out)
 }
 
-func TestGuardNamesWhereAMachineHangs(t *testing.T) {
+func TestGuardReportsStackOfHungMachine(t *testing.T) {
 	var free atomic.Bool
 	alive := &atomic.Uint64{}
 	ended := make(chan struct{})
@@ -54,7 +54,7 @@ func TestGuardNamesWhereAMachineHangs(t *testing.T) {
 }
 
 // Unless a machine is busy with one input, no time is too long.
-func TestGuardWaitsForWhatIsSlow(t *testing.T) {
+func TestGuardToleratesSlowCodeOutsideStep(t *testing.T) {
 	returned := false
 	require.NoError(t, guard(&atomic.Uint64{}, time.Microsecond, func() {
 		time.Sleep(50 * time.Millisecond)
@@ -92,7 +92,7 @@ func countdown(steps int64, at func()) counting {
 }
 
 // A test that calls t.Fatal in Step ends the goroutine of the worker, and of Check.
-func TestAMachineThatEndsItsGoroutineIsNoSuccess(t *testing.T) {
+func TestGoroutineExitInStepFailsCampaign(t *testing.T) {
 	for _, steps := range []int64{1, 20_000} {
 		o := Options{Protocol: countdown(steps, runtime.Goexit)}
 		c := Campaign{Options: o, Runs: 5000, Workers: 2}
@@ -105,7 +105,7 @@ func TestAMachineThatEndsItsGoroutineIsNoSuccess(t *testing.T) {
 }
 
 // A campaign of a slow protocol ends with the run that is under way.
-func TestACampaignEndsWithinABlock(t *testing.T) {
+func TestCanceledCampaignStopsWithinBlock(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c := Campaign{Options: Options{Protocol: countdown(2000, cancel)}, Runs: 5000, Workers: 1}
 	r, err := c.Run(ctx)
@@ -113,7 +113,7 @@ func TestACampaignEndsWithinABlock(t *testing.T) {
 	require.True(t, 0 < r.Runs && r.Runs < blockRuns, r.Runs)
 }
 
-func TestShortenKeepsWhatItHasWhenTheTimeIsOver(t *testing.T) {
+func TestShortenReturnsBestScheduleOnCancel(t *testing.T) {
 	o := Options{Protocol: twophase.Protocol{}, Faults: Deaths}
 	c := Campaign{Options: o, Runs: 500, Workers: 1}
 	r, err := c.Run(t.Context())

@@ -65,7 +65,7 @@ func (c *counting) Step(in *core.Input, out *core.Output) error {
 	return err
 }
 
-func TestAPropertyOfOnesOwnIsJudgedAfterEveryStep(t *testing.T) {
+func TestCustomInvariantIsCheckedAfterEveryStep(t *testing.T) {
 	text := failureOf(t, proud{most: 1}, fuzz.Options{Seed: 1, CheckRuns: 2000})
 	contains(t, text, "Invariant at step ")
 	contains(t, text, "too many leaders have begun a ballot")
@@ -83,7 +83,7 @@ func TestAPropertyOfOnesOwnIsJudgedAfterEveryStep(t *testing.T) {
 	}
 }
 
-func TestExplorationJudgesAPropertyOfOnesOwn(t *testing.T) {
+func TestExploreChecksCustomInvariant(t *testing.T) {
 	for takeovers := range 2 {
 		c, err := explore.NewConfig(proud{}, explore.Size{
 			RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: takeovers,

@@ -19,9 +19,11 @@ import (
 	"paxoscommit/harness"
 )
 
-// plantedBugs has one bug of each part of the core: acceptor, leader, learner and bank. The number
+// regressionMutants has one bug of each part of the core: acceptor, leader, learner and bank. The number
 // says how many lines of the minimised schedule the fixed core cannot take.
-func plantedBugs() map[string]int { return map[string]int{"A06": 1, "L01": 2, "D01": 0, "R11": 0} }
+func regressionMutants() map[string]int {
+	return map[string]int{"A06": 1, "L01": 2, "D01": 0, "R11": 0}
+}
 
 // finder looks for a failure, minimises it and prints the test.
 const finder = `package regress_test
@@ -107,14 +109,14 @@ func TestPrintedRegressionFailsOnTheBugAndPassesWithoutIt(t *testing.T) {
 	w := newOverlays(t)
 	find := w.write("find_test.go", finder)
 	tighten := w.write("tighten_test.go", tightener)
-	ids := slices.Sorted(maps.Keys(plantedBugs()))
+	ids := slices.Sorted(maps.Keys(regressionMutants()))
 	var found []string
 	for _, id := range ids {
 		found = append(found, filepath.Join(w.dir, "found-"+id+".schedule"))
 		t.Setenv("PRINTED", filepath.Join(w.dir, id+"_test.go"))
 		t.Setenv("FOUND", found[len(found)-1])
 		t.Setenv("BUG", id)
-		out, err := w.test(w.spoil(id), map[string]string{printed + "find_test.go": find})
+		out, err := w.test(w.mutate(id), map[string]string{printed + "find_test.go": find})
 		require.NoError(t, err, out)
 	}
 	t.Setenv("FOUND", strings.Join(found, " "))
@@ -130,12 +132,12 @@ func TestPrintedRegressionFailsOnTheBugAndPassesWithoutIt(t *testing.T) {
 		require.True(t, strings.Count(string(text), "\n") <= 45, "%s", text)
 		text, err = os.ReadFile(tight)
 		require.NoError(t, err)
-		require.Equal(t, plantedBugs()[id], strings.Count(string(text), "\n? "), "%s", text)
+		require.Equal(t, regressionMutants()[id], strings.Count(string(text), "\n? "), "%s", text)
 
 		tests := map[string]string{
 			printed + id + "_test.go": first, printed + id + "_tight_test.go": tight,
 		}
-		out, err := w.test(w.spoil(id), tests)
+		out, err := w.test(w.mutate(id), tests)
 		require.Error(t, err)
 		require.Equal(t, 2, strings.Count(out, "--- FAIL: Test"), "passes with %s: %s", id, out)
 		require.Equal(t, 2, strings.Count(out, " at step "), "%s", out)
@@ -171,8 +173,8 @@ type overlay struct {
 	Replace map[string]string
 }
 
-// spoil returns the files of the core that a planted bug replaces.
-func (w *overlays) spoil(id string) map[string]string {
+// mutate returns the files of the core that a planted bug replaces.
+func (w *overlays) mutate(id string) map[string]string {
 	w.t.Helper()
 	m, err := mutants.Find(id)
 	require.NoError(w.t, err)
@@ -187,9 +189,9 @@ func (w *overlays) spoil(id string) map[string]string {
 
 // test builds and runs the tests of package printed, which is only there in the overlay, on the
 // spoiled sources.
-func (w *overlays) test(spoiled, tests map[string]string) (string, error) {
+func (w *overlays) test(mutated, tests map[string]string) (string, error) {
 	w.t.Helper()
-	o := overlay{Replace: maps.Clone(spoiled)}
+	o := overlay{Replace: maps.Clone(mutated)}
 	if o.Replace == nil {
 		o.Replace = map[string]string{}
 	}
@@ -287,7 +289,7 @@ end
 }
 
 // The tests of two failures can be in one package, also if only the work of a transaction differs.
-func TestNamesTellSchedulesApart(t *testing.T) {
+func TestNamesDifferForDifferentSchedules(t *testing.T) {
 	names := map[string]bool{}
 	for _, work := range []string{`{"read":["a"]}`, `{"transfer":1,"from":"a","to":"a"}`} {
 		text := "paxoscommit schedule 2\nprotocol 2pc\ntiming asynchronous\nnode n1 rm1\nnode n2 tm1\n" +

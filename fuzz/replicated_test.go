@@ -34,7 +34,7 @@ func TestReplicatedTwoPhaseCommitHoldsWithAllFaults(t *testing.T) {
 
 // While replicas of rm1 take over from one another, those of the coordinator must be able to do so
 // too.
-func TestTheFairEndIsFairToEveryGroup(t *testing.T) {
+func TestLivenessPhaseIsFairToEveryGroup(t *testing.T) {
 	Regress(t, `
 paxoscommit schedule 2
 protocol replicated-2pc

@@ -10,7 +10,7 @@ import (
 
 // Acceptors that keep what is finished bear databases that go back in time. Those that forget it at
 // once do not.
-func TestKeptOutcomesBearRewinds(t *testing.T) {
+func TestRetainedOutcomesTolerateRewinds(t *testing.T) {
 	for _, p := range []paxoscommit.Protocol{
 		{Keep: 1}, {Keep: 3}, {Faster: true, Keep: 1}, {Faster: true, Keep: 3}, {}, {Faster: true},
 	} {
@@ -26,7 +26,7 @@ func TestKeptOutcomesBearRewinds(t *testing.T) {
 
 // A server that has lost its log takes part only in transactions of clients that begin later. No
 // outcome changes then, and all transactions end of which a majority still knows.
-func TestReplacedServersAreSilent(t *testing.T) {
+func TestPropertiesHoldUnderServerReplacement(t *testing.T) {
 	for _, p := range []paxoscommit.Protocol{{Keep: 1}, {Keep: 3}, {Faster: true, Keep: 3}} {
 		r := Options{Protocol: p, Faults: AllFaults | Rewinds | Replacements}.run(t, few(2000))
 		require.Equal(t, checker.Holds, r.Verdict(), "%s: %+v", p.Name(), r.Failure)
@@ -38,7 +38,7 @@ func TestReplacedServersAreSilent(t *testing.T) {
 
 // A resource manager wanted to join, and the registrar is dead. "Forgotten" is an answer for it,
 // because its database holds nothing.
-func TestAForgottenTransactionKeepsNoneFromJoining(t *testing.T) {
+func TestForgottenResponseReleasesJoiningParticipant(t *testing.T) {
 	Regress(t, `
 paxoscommit schedule 2
 protocol faster-paxos-commit-keep3
@@ -68,7 +68,7 @@ end
 
 // A PREPARE came after its transaction was aborted and finished, so a database holds it again. Only
 // a time-out can help: a leader has to take over, because it knows only that it is finished.
-func TestAPrepareAfterTheEndWaitsForALeader(t *testing.T) {
+func TestLatePrepareMayRequireTakeover(t *testing.T) {
 	Regress(t, `
 paxoscommit schedule 2
 protocol paxos-commit-keep3

@@ -15,17 +15,17 @@ import (
 type runner struct {
 	options *Options
 	drawer  drawer
-	source  source
+	source  wyrand
 	rng     *rand.Rand
 	config  harness.Config
 	plan    plan
 	world   harness.World
 	judge   harness.Judge
-	turns   []byte      // of an input: see Target
+	reseeds []byte      // of an input: see Target
 	stop    atomic.Bool // ends the run under way, which is then not judged
 
-	follower *explore.Follower // nil without Options.Coverage
-	strayed  error             // the run has left the space of the coverage
+	follower  *explore.Follower // nil without Options.Coverage
+	leftSpace error             // the run has left the space of the coverage
 }
 
 func newRunner(o *Options) *runner {
@@ -61,8 +61,8 @@ func (r *runner) run(i uint64, taken func(harness.Action)) (checker.Verdict, err
 	if r.world.Violation() != nil {
 		return checker.Violated, nil
 	}
-	if r.strayed != nil || r.stop.Load() {
-		return checker.Unknown, r.strayed
+	if r.leftSpace != nil || r.stop.Load() {
+		return checker.Unknown, r.leftSpace
 	}
 	return r.judge.Judge(&r.world)
 }
@@ -70,7 +70,7 @@ func (r *runner) run(i uint64, taken func(harness.Action)) (checker.Verdict, err
 // resetTo draws the configuration and the plan of run i, and resets the world to it.
 func (r *runner) resetTo(i uint64) error {
 	r.source.seed(r.options.Seed, i)
-	r.plan.rare, r.plan.own = rarityOf(r.options.Seed, i), digest(^i, r.options.Seed)
+	r.plan.rare, r.plan.customSeed = rarityOf(r.options.Seed, i), digest(^i, r.options.Seed)
 	if err := r.drawer.draw(r.rng, &r.config, &r.plan); err != nil {
 		return err
 	}
@@ -83,10 +83,10 @@ func (r *runner) resetTo(i uint64) error {
 // follow passes each action of a new run to the follower too.
 func (r *runner) follow(taken func(harness.Action)) func(harness.Action) {
 	r.follower.Start()
-	r.strayed = nil
+	r.leftSpace = nil
 	return func(a harness.Action) {
-		if r.strayed == nil {
-			r.strayed = r.follower.Took(a)
+		if r.leftSpace == nil {
+			r.leftSpace = r.follower.Took(a)
 		}
 		if taken != nil {
 			taken(a)
@@ -97,9 +97,9 @@ func (r *runner) follow(taken func(harness.Action)) func(harness.Action) {
 func (r *runner) drive(taken func(harness.Action)) {
 	w, interrupts := &r.world, r.options.interrupts()
 	for w.Steps() < r.plan.steps && w.Violation() == nil {
-		r.turn()
-		if r.plan.spell > 0 && w.Steps()%r.plan.spell == 0 {
-			r.plan.nextSpell(r.rng, &r.config.Layout)
+		r.reseed()
+		if r.plan.phaseLength > 0 && w.Steps()%r.plan.phaseLength == 0 {
+			r.plan.nextDuelPhase(r.rng, &r.config.Layout)
 		}
 		t, i := r.choose()
 		if i < 0 {
@@ -162,7 +162,7 @@ func (r *runner) choose() (harness.ActionType, int) {
 			at += 0x9e3779b9 // far from the last one
 			where := at
 			if t == harness.Deliver {
-				if where = r.plan.lean(at); r.plan.isLate(net, where) {
+				if where = r.plan.biasToNewest(at); r.plan.isLate(net, where) {
 					late, lateAt = t, where
 					continue
 				}
@@ -172,7 +172,7 @@ func (r *runner) choose() (harness.ActionType, int) {
 			case i < 0:
 				possible &^= 1 << (t & 31)
 			case r.follower != nil && !r.allows(t, i):
-			case !r.putOff(t, i, uint8(where)&15):
+			case !r.isDeferred(t, i, uint8(where)&15):
 				return t, i
 			case t == harness.Deliver || t == harness.Fire:
 				late, lateAt = t, where
@@ -217,9 +217,9 @@ func (r *runner) allows(t harness.ActionType, i int) bool {
 	return r.follower.Allows(&a)
 }
 
-// lean moves a position among the messages in flight towards the end, where the newest are. So old
+// biasToNewest moves a position among the messages in flight towards the end, where the newest are. So old
 // messages stay in flight for long.
-func (p *plan) lean(at uint32) uint32 {
+func (p *plan) biasToNewest(at uint32) uint32 {
 	rest := uint64(^at)
 	if p.newest > 0 {
 		rest = rest * rest >> 32
@@ -242,7 +242,7 @@ func (r *runner) trapped() int {
 		return -1
 	}
 	n := r.config.Layout.NodeOf(last.From)
-	if n == 0 || !r.plan.frail.Has(bitOf(n)) || r.rng.IntN(4) == 0 {
+	if n == 0 || !r.plan.crashable.Has(bitOf(n)) || r.rng.IntN(4) == 0 {
 		return -1
 	}
 	return r.world.Find(r.plan.stop, uint32((uint64(n)<<32-1)/uint64(r.config.Layout.Nodes)))
@@ -268,10 +268,10 @@ func isRemote(m *core.Message) bool {
 	return m.From.Kind == core.Client || m.To.Kind == core.Client
 }
 
-// putOff tells whether an action must wait. It is decided by draw, a number from 0 to 15. An action
+// isDeferred tells whether an action must wait. It is decided by draw, a number from 0 to 15. An action
 // that waits happens when little else can. Only the crash of a node that this run spares may never
 // happen.
-func (r *runner) putOff(t harness.ActionType, i int, draw uint8) bool {
+func (r *runner) isDeferred(t harness.ActionType, i int, draw uint8) bool {
 	p := &r.plan
 	switch t {
 	case harness.Deliver:
@@ -284,18 +284,18 @@ func (r *runner) putOff(t harness.ActionType, i int, draw uint8) bool {
 		}
 		n := r.config.Layout.NodeOf(m.To)
 		return n != 0 && draw < 15 && p.slow.Has(bitOf(n)) &&
-			(p.deaf == 0 || p.deaf.Has(uint8(m.Type)))
+			(p.slowTypes == 0 || p.slowTypes.Has(uint8(m.Type)))
 	case harness.Fire:
 		switch timer := &r.world.Armed()[i]; timer.Kind {
 		case core.TimerRetry:
 			return draw < p.idle[timer.Role.Kind]
 		case core.TimerTakeOver:
-			return p.spell > 0 && !p.due
+			return p.phaseLength > 0 && !p.due
 		default:
 			return false
 		}
 	case harness.Crash, harness.CrashKeep, harness.Die:
-		return !p.frail.Has(bitOf(core.NodeID(i + 1)))
+		return !p.crashable.Has(bitOf(core.NodeID(i + 1)))
 	default:
 		return false
 	}

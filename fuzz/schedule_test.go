@@ -9,7 +9,7 @@ import (
 	"paxoscommit/harness"
 )
 
-func TestEveryRunIsAScheduleThatRunsTheSameAgain(t *testing.T) {
+func TestEveryRunReplaysFromItsSchedule(t *testing.T) {
 	for _, p := range Protocols() {
 		for _, synchronous := range []bool{false, true} {
 			o := &Options{Protocol: p, Faults: Withstands(p), Seed: 7, Synchronous: synchronous}

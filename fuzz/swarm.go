@@ -13,22 +13,22 @@ import (
 
 // plan is everything that was drawn for a run beside its configuration.
 type plan struct {
-	steps   int                            // before settle, at most
-	weights [harness.NumActionTypes]uint32 // how often an action of a type is tried
-	deck    deck                           // the types to draw from
-	frail   core.Set                       // nodes that may crash, by bitOf
-	slow    core.Set                       // nodes for which most deliveries are put off, by bitOf
-	deaf    core.Set                       // the types of message for which they are slow; 0 for all
-	spell   int                            // if above 0: how many steps the same acceptor is slow
-	late    [core.NumMsgTypes]uint8        // of 16 tries to deliver a message, so many are put off
-	remote  bool                           // clients are far away: see runner.isBusy
-	idle    [core.NumRoleKinds]uint8       // of 16 tries to fire a retry timer, so many are put off
-	newest  int                            // how strongly deliveries prefer the newest: 0 to 2
-	due     bool                           // in a duel: no leader has taken over in this spell
-	own     uint64                         // chances of a protocol's own types: see ownChance
-	trap    core.Set                       // a frail node that sends one of these mostly stops at once
-	stop    harness.ActionType             // how it stops: Crash or Die
-	rare    rarity
+	steps       int                            // before settle, at most
+	weights     [harness.NumActionTypes]uint32 // how often an action of a type is tried
+	deck        deck                           // the types to draw from
+	crashable   core.Set                       // nodes that may crash, by bitOf
+	slow        core.Set                       // nodes for which most deliveries are put off, by bitOf
+	slowTypes   core.Set                       // the types of message for which they are slow; 0 for all
+	phaseLength int                            // if above 0: how many steps the same acceptor is slow
+	late        [core.NumMsgTypes]uint8        // of 16 tries to deliver a message, so many are put off
+	remote      bool                           // clients are far away: see runner.isBusy
+	idle        [core.NumRoleKinds]uint8       // of 16 tries to fire a retry timer, so many are put off
+	newest      int                            // how strongly deliveries prefer the newest: 0 to 2
+	due         bool                           // in a duel: no leader has taken over in this spell
+	customSeed  uint64                         // chances of a protocol's own types: see ownChance
+	trap        core.Set                       // a frail node that sends one of these mostly stops at once
+	stop        harness.ActionType             // how it stops: Crash or Die
+	rare        rarity
 }
 
 // rarity says what is special about a run. Few runs are special, because such runs are slow and
@@ -36,12 +36,12 @@ type plan struct {
 type rarity uint8
 
 const (
-	usual  rarity = iota
-	rich          // balances beyond the largest amount
-	wide          // 200 accounts
-	long          // one client with many transactions
-	scarce        // six ballots are left
-	many          // 33 resource managers
+	usual         rarity = iota
+	largeBalances        // balances beyond the largest amount
+	manyAccounts         // 200 accounts
+	longClient           // one client with many transactions
+	fewBallots           // six ballots are left
+	manyRMs              // 33 resource managers
 )
 
 // rarityOf returns what is special about run i. In one run of 256 it is one of the first four, and
@@ -49,9 +49,9 @@ const (
 func rarityOf(seed, i uint64) rarity {
 	switch h := digest(i, seed); {
 	case h%256 == 1:
-		return rich + rarity(h>>8%4)
+		return largeBalances + rarity(h>>8%4)
 	case h%4096 == 2:
-		return many
+		return manyRMs
 	default:
 		return usual
 	}
@@ -62,7 +62,7 @@ func (p *plan) lateness(t core.MsgType) uint8 {
 	if int(t) < len(p.late) {
 		return p.late[t]
 	}
-	return [...]uint8{0, 0, 0, 0, 0, 12, 14, 15}[p.ownChance(t)%8]
+	return [...]uint8{0, 0, 0, 0, 0, 12, 14, 15}[p.customTypeBits(t)%8]
 }
 
 // traps tells whether a frail node that sends a message of a type mostly stops at once.
@@ -70,12 +70,12 @@ func (p *plan) traps(t core.MsgType) bool {
 	if int(t) < len(p.late) {
 		return p.trap.Has(uint8(t))
 	}
-	return p.trap != 0 && p.ownChance(t)>>8%2 == 0
+	return p.trap != 0 && p.customTypeBits(t)>>8%2 == 0
 }
 
-// ownChance returns a random number that decides how a protocol's own type of message is treated.
+// customTypeBits returns a random number that decides how a protocol's own type of message is treated.
 // It is another one for each type and run. All else that is drawn stays the same.
-func (p *plan) ownChance(t core.MsgType) uint64 { return digest(uint64(t), p.own) }
+func (p *plan) customTypeBits(t core.MsgType) uint64 { return digest(uint64(t), p.customSeed) }
 
 // bitOf returns the number that stands for a node in a set of a plan. If there are more than 64
 // nodes, several share a number.
@@ -159,7 +159,7 @@ func (o *drawer) drawWithin(rng *rand.Rand, c *harness.Config, p *plan) {
 // on.
 func (o *drawer) drawLayout(rng *rand.Rand, l *core.Layout, rare rarity) error {
 	sizes := o.drawSizes(rng)
-	if rare == many && o.RMs == 0 {
+	if rare == manyRMs && o.RMs == 0 {
 		sizes.RMs = min(max(33, o.least.RMs), o.most.RMs)
 	}
 	if err := l.Apart(sizes); err != nil {
@@ -229,13 +229,13 @@ func (o *drawer) drawTxns(rng *rand.Rand, c *harness.Config, p *plan) {
 		epochs = 8 // otherwise low-water marks would have nothing to do
 	}
 	switch p.rare {
-	case rich:
+	case largeBalances:
 		c.Opening = bank.MaxMoney // each transfer goes beyond it
-	case wide:
+	case manyAccounts:
 		c.Accounts = 200
-	case long: // its log is compacted often, and has more in it than is open
+	case longClient: // its log is compacted often, and has more in it than is open
 		clients, least, most = 1, 8, 16
-	case scarce:
+	case fewBallots:
 		c.Layout.LateBallots = c.Layout.Leaders+c.Layout.Replicas > 0
 	default:
 	}
@@ -303,7 +303,7 @@ type kind struct {
 // drawFaults draws which faults a run has, how many, and how often.
 func (o *drawer) drawFaults(rng *rand.Rand, c *harness.Config, p *plan) {
 	nodes := core.FullSet(min(c.Layout.Nodes, 64))
-	*p = plan{steps: 10 + rng.IntN(90), frail: nodes, rare: p.rare, own: p.own}
+	*p = plan{steps: 10 + rng.IntN(90), crashable: nodes, rare: p.rare, customSeed: p.customSeed}
 	for i := range tried {
 		if k := &tried[i]; o.Faults>>k.which&1 != 0 && rng.IntN(2) != 0 {
 			c.Budget[k.which] = 1 + rng.IntN(k.Most)
@@ -323,15 +323,15 @@ func (o *drawer) drawFaults(rng *rand.Rand, c *harness.Config, p *plan) {
 		o.drawDuel(rng, c, p)
 	}
 	if len(c.Txns) > 1 {
-		drawCompetition(rng, c, p)
+		drawContention(rng, c, p)
 	}
 	if c.Layout.Registrars > 0 && o.Faults&Timeouts != 0 && rng.IntN(2) == 0 {
 		drawLateJoins(rng, c, p)
 	}
 	if o.interrupts() {
-		c.Budget[harness.Drop], p.weights[harness.Drop] = lastWords, 0 // see runner.interrupt
+		c.Budget[harness.Drop], p.weights[harness.Drop] = maxInterruptedSends, 0 // see runner.interrupt
 		if rng.IntN(2) == 0 {
-			o.drawLastWords(rng, c, p)
+			o.drawInterruptedBroadcasts(rng, c, p)
 		}
 	}
 }
@@ -361,7 +361,7 @@ func (p *plan) deal() {
 // the messages that would end the duel come late: counted votes, outcomes, and repeated messages.
 func (o *drawer) drawDuel(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.steps = 50 + rng.IntN(70)
-	p.spell = 6 + rng.IntN(24)
+	p.phaseLength = 6 + rng.IntN(24)
 	c.Budget[harness.Die], c.Budget[harness.Cut], c.Budget[harness.GiveUp] = 0, 0, 0
 	c.Budget[harness.Fire] = 8 + rng.IntN(24)
 	p.weights[harness.Begin] = 100
@@ -376,7 +376,7 @@ func (o *drawer) drawDuel(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.idle[core.Client], p.idle[core.RM], p.idle[core.Leader] = 15, 12, 14
 	if o.Faults&Crashes != 0 && rng.IntN(2) == 0 {
 		leader := core.Role{Kind: core.Leader, ID: uint8(1 + rng.IntN(c.Layout.Leaders))}
-		p.frail = core.SetOf(bitOf(c.Layout.NodeOf(leader)))
+		p.crashable = core.SetOf(bitOf(c.Layout.NodeOf(leader)))
 		c.Budget[harness.Crash] = 1 + rng.IntN(3)
 		p.steps += 60
 		p.weights[harness.Restart] = 20
@@ -386,13 +386,13 @@ func (o *drawer) drawDuel(rng *rand.Rand, c *harness.Config, p *plan) {
 	}
 }
 
-// lastWords is how many messages may be lost because processes stop while they send them.
-const lastWords = 1 << 10
+// maxInterruptedSends is how many messages may be lost because processes stop while they send them.
+const maxInterruptedSends = 1 << 10
 
-// drawLastWords makes a run in which a process that leads stops while it tells the others
+// drawInterruptedBroadcasts makes a run in which a process that leads stops while it tells the others
 // something, and some of them never hear it. Then the next one to lead stops in the same way. For
 // example, one member is pre-committed, and another one has been told to abort. Without this: P04.
-func (o *drawer) drawLastWords(rng *rand.Rand, c *harness.Config, p *plan) {
+func (o *drawer) drawInterruptedBroadcasts(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.steps = 60 + rng.IntN(60)
 	p.trap, p.stop = core.SetOf(
 		uint8(core.MsgPreCommit), uint8(core.MsgCommit), uint8(core.MsgAbort),
@@ -404,11 +404,11 @@ func (o *drawer) drawLastWords(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.weights[harness.Fire] = 10 + rng.Uint32N(50)
 }
 
-// drawCompetition makes a run in which clients see one another's work. Most messages from and to
+// drawContention makes a run in which clients see one another's work. Most messages from and to
 // clients are late, so that their calls overlap and yet find no account locked. Members are late to
 // forget transactions, and then forget them in another order. With many transactions the run is
 // longer, and mostly little goes wrong.
-func drawCompetition(rng *rand.Rand, c *harness.Config, p *plan) {
+func drawContention(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.remote = rng.IntN(4) != 0
 	if len(c.Txns) < 4 {
 		return
@@ -436,17 +436,17 @@ func drawLateJoins(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.weights[harness.Begin], p.weights[harness.Fire] = 100, 4+rng.Uint32N(16)
 }
 
-// nextSpell begins the next part of a duel. One leader may take over, and then no other one may for
+// nextDuelPhase begins the next part of a duel. One leader may take over, and then no other one may for
 // a while. Another acceptor becomes slow: for everything, only to promise, or only to accept.
 // Without acceptors any node can be the slow one.
-func (p *plan) nextSpell(rng *rand.Rand, l *core.Layout) {
+func (p *plan) nextDuelPhase(rng *rand.Rand, l *core.Layout) {
 	if l.Acceptors == 0 {
 		p.slow, p.due = core.SetOf(bitOf(core.NodeID(1+rng.IntN(l.Nodes)))), true
 		return
 	}
 	acc := core.Role{Kind: core.Acceptor, ID: uint8(1 + rng.IntN(l.Acceptors))}
 	p.slow, p.due = core.SetOf(bitOf(l.NodeOf(acc))), true
-	p.deaf = [...]core.Set{
+	p.slowTypes = [...]core.Set{
 		0, core.SetOf(uint8(core.MsgPhase1a)), core.SetOf(uint8(core.MsgPhase2a)),
 	}[rng.IntN(3)]
 }

@@ -23,8 +23,8 @@ const (
 	// stepsOfInput is about how many steps these runs may have together. An input whose runs are long
 	// has fewer of them.
 	stepsOfInput = 50_000
-	// maxTurns is how many turns of an input count. Go makes some inputs very long.
-	maxTurns = 32
+	// maxReseeds is how many turns of an input count. Go makes some inputs very long.
+	maxReseeds = 32
 	// numSeeds is how many inputs Go begins with.
 	numSeeds = 4
 	// inputVersion is the version of the form of an input. It is the highest byte of the number. Go
@@ -66,7 +66,7 @@ func Target(f *testing.F, o Options) {
 		// each input wakes a second one that finds nothing to do, which costs a fifth.
 		runtime.GOMAXPROCS(1)
 	}
-	keepInputs()
+	disableInputMinimization()
 	o.Alive = &atomic.Uint64{}
 	for number := range uint64(numSeeds) {
 		f.Add(number, []byte{})
@@ -84,39 +84,39 @@ type target struct {
 
 // check makes the runs of an input, and fails t if one breaks a property. An input that cannot be
 // judged is skipped.
-func (g *target) check(t *testing.T, number uint64, turns []byte) {
+func (g *target) check(t *testing.T, number uint64, reseeds []byte) {
 	if version := number >> 56; version > inputVersion {
 		t.Skipf("unknown: this input was written by a newer version: it has format %d, and this "+
 			"version reads up to %d",
 			version, inputVersion)
 	}
 	if g.inWorker {
-		g.checkInTime(t, number, turns)
+		g.checkWithDeadline(t, number, reseeds)
 		return
 	}
-	var wrong string
+	var problem string
 	var err error
-	_, again := told.Load(g.options.Protocol.Name())
-	hangs := Guard(g.options.Alive, func() { wrong, err = g.runner.checkInput(number, turns, again) })
+	_, again := reported.Load(g.options.Protocol.Name())
+	hangs := Guard(g.options.Alive, func() { problem, err = g.runner.checkInput(number, reseeds, again) })
 	switch {
 	case hangs != nil:
 		t.Fatal(hangs)
 	case err != nil:
 		t.Fatal(err)
-	case wrong != "" && again:
+	case problem != "" && again:
 		t.Fatalf("%s\nThe trace of the first failure is above. To see this one: go test -run '%s'",
-			wrong, t.Name())
-	case wrong != "":
-		told.Store(g.options.Protocol.Name(), true)
-		t.Fatal(wrong)
+			problem, t.Name())
+	case problem != "":
+		reported.Store(g.options.Protocol.Name(), true)
+		t.Fatal(problem)
 	}
 }
 
-// told has the names of the protocols of which this process has shown a failure with all steps. The
+// reported has the names of the protocols of which this process has shown a failure with all steps. The
 // next failure gets one line. A test program often checks a protocol and has a fuzz target of it
 // too, and Go begins that with a few inputs, which all fail. Without told, one bug would be shown
 // five times.
-var told sync.Map
+var reported sync.Map
 
 // isWorker tells whether go test -fuzz has started this process as a worker.
 func isWorker() bool {
@@ -124,9 +124,9 @@ func isWorker() bool {
 	return w != nil && w.Value.String() == "true"
 }
 
-// keepInputs makes go test -fuzz leave inputs as they are, unless its user has said how long it may
+// disableInputMinimization makes go test -fuzz leave inputs as they are, unless its user has said how long it may
 // take to shorten one. Without this, Go finds A10 and L07 in minutes instead of seconds.
-func keepInputs() {
+func disableInputMinimization() {
 	const name = "test.fuzzminimizetime"
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
@@ -138,23 +138,23 @@ func keepInputs() {
 	}
 }
 
-// errNotJudged means that no run of an input was seen to break a property, but some could not be
+// errNotChecked means that no run of an input was seen to break a property, but some could not be
 // judged.
-var errNotJudged = errors.New("unknown: some runs of this input could not be checked")
+var errNotChecked = errors.New("unknown: some runs of this input could not be checked")
 
 // checkInput makes the runs that an input stands for, and says what is wrong with the first that
 // breaks a property. Briefly means in one line, without the steps.
-func (r *runner) checkInput(number uint64, turns []byte, briefly bool) (string, error) {
-	i, verdict, err := r.search(number, turns, func() bool { return true })
+func (r *runner) checkInput(number uint64, reseeds []byte, briefly bool) (string, error) {
+	i, verdict, err := r.search(number, reseeds, func() bool { return true })
 	switch {
 	case err != nil:
 		return "", err
 	case verdict == checker.Violated && briefly:
 		return r.world.Violation().String(), nil
 	case verdict == checker.Violated:
-		return r.inputFailure(number, turns, i, nil)
+		return r.inputFailure(number, reseeds, i, nil)
 	case verdict != checker.Holds:
-		return "", errNotJudged
+		return "", errNotChecked
 	}
 	return "", nil
 }
@@ -162,11 +162,11 @@ func (r *runner) checkInput(number uint64, turns []byte, briefly bool) (string, 
 // search makes the runs that an input stands for, and returns the first that breaks a property. It
 // stops early when more returns false, or when the runs have become too long together.
 func (r *runner) search(
-	number uint64, turns []byte, more func() bool,
+	number uint64, reseeds []byte, more func() bool,
 ) (run uint64, verdict checker.Verdict, err error) {
 	verdict = checker.Holds
 	for steps := 0; run < RunsOfInput && steps < stepsOfInput && more(); run++ {
-		v, err := r.runOfInput(number, turns, run, nil)
+		v, err := r.runOfInput(number, reseeds, run, nil)
 		if err != nil || v == checker.Violated {
 			return run, v, err
 		}
@@ -181,27 +181,27 @@ func (r *runner) search(
 // runOfInput makes and judges run i of those that an input stands for. Each action is passed to
 // taken, which may be nil.
 func (r *runner) runOfInput(
-	number uint64, turns []byte, i uint64, taken func(harness.Action),
+	number uint64, reseeds []byte, i uint64, taken func(harness.Action),
 ) (checker.Verdict, error) {
-	r.turns = append(r.turns[:0], turns[:min(len(turns)/2, maxTurns)*2]...)
-	defer func() { r.turns = r.turns[:0] }()
+	r.reseeds = append(r.reseeds[:0], reseeds[:min(len(reseeds)/2, maxReseeds)*2]...)
+	defer func() { r.reseeds = r.reseeds[:0] }()
 	if i == 0 {
 		return r.run(number, taken)
 	}
 	h := fnv.New64a()
-	h.Write(turns)
+	h.Write(reseeds)
 	other := h.Sum64() + number*RunsOfInput + i
 	if i%2 == 1 {
-		r.turns = r.turns[:0]
+		r.reseeds = r.reseeds[:0]
 		return r.run(other, taken)
 	}
-	r.turns = append(r.turns, byte(other>>8)/4, byte(other)) // most runs have 64 steps
+	r.reseeds = append(r.reseeds, byte(other>>8)/4, byte(other)) // most runs have 64 steps
 	return r.run(number, taken)
 }
 
-// turn goes on with other random numbers if the input has a turn at this step.
-func (r *runner) turn() {
-	for t := r.turns; len(t) > 0; t = t[2:] {
+// reseed goes on with other random numbers if the input has a turn at this step.
+func (r *runner) reseed() {
+	for t := r.reseeds; len(t) > 0; t = t[2:] {
 		if int(t[0]) == r.world.Steps() {
 			r.source.seed(r.options.Seed, uint64(t[1]))
 		}
@@ -219,10 +219,10 @@ func (o *Options) Config(run uint64) (harness.Config, error) {
 // inputFailure makes run i of an input again, and says how it fails. If stop is set, the search for
 // a shorter schedule ends. It may be nil.
 func (r *runner) inputFailure(
-	number uint64, turns []byte, i uint64, stop *atomic.Bool,
+	number uint64, reseeds []byte, i uint64, stop *atomic.Bool,
 ) (string, error) {
 	s := &harness.Schedule{}
-	_, err := r.runOfInput(number, turns, i, record(s))
+	_, err := r.runOfInput(number, reseeds, i, record(s))
 	v := r.world.Violation()
 	if err != nil || v == nil {
 		return "", errors.New("the run failed, but the failure does not reproduce: the state machines " +
@@ -230,6 +230,6 @@ func (r *runner) inputFailure(
 	}
 	s.Config, s.Expect = r.options.granted(r.config), v.Property
 	s.Config.Stop = stop
-	wrong, _ := explain(&Failure{Violation: *v, Schedule: s}, "", targetReplays)
-	return wrong, nil
+	problem, _ := explain(&Failure{Violation: *v, Schedule: s}, "", targetReplays)
+	return problem, nil
 }

@@ -12,12 +12,12 @@ import (
 
 // A worker has ten seconds for an input. If a machine hangs from the first run on, the worker must
 // say so before that.
-func TestAWorkerNamesWhereAMachineHangs(t *testing.T) {
+func TestWorkerReportsStackOfHungMachine(t *testing.T) {
 	var free atomic.Bool
 	r := newRunner(&Options{Protocol: stuck{free: &free}, Seed: 1})
 	ended := make(chan struct{})
-	start := time.Now().Add(-lastStep) // the test need not wait for that
-	err := r.inTime(start, lastStep, func() {
+	start := time.Now().Add(-runDeadline) // the test need not wait for that
+	err := r.withDeadline(start, runDeadline, func() {
 		defer close(ended)
 		_, _, _ = r.search(1, nil, func() bool { return true })
 	})
@@ -25,7 +25,7 @@ func TestAWorkerNamesWhereAMachineHangs(t *testing.T) {
 	<-ended
 	require.ErrorIs(t, err, ErrHangs)
 	require.Contains(t, err.Error(), "hang_test.go:")
-	require.True(t, lastStep+hangLooks*lookEvery < lastReply-time.Second,
+	require.True(t, runDeadline+hangPolls*pollInterval < replyDeadline-time.Second,
 		"the worker would be ended first")
 }
 
@@ -42,12 +42,12 @@ func (m *sleeper) Step(in *core.Input, out *core.Output) error {
 }
 
 // If a run takes too long for a worker, it ends without a verdict.
-func TestAWorkerDoesNotJudgeARunThatTakesTooLong(t *testing.T) {
+func TestWorkerReturnsUnknownAfterDeadline(t *testing.T) {
 	r := newRunner(&Options{
 		Protocol: sleepy{Protocols()[0]}, Faults: AllFaults, Clients: 15, Txns: 64,
 	})
 	verdict := checker.Holds
-	require.NoError(t, r.inTime(time.Now().Add(-lastStep), lastStep, func() {
+	require.NoError(t, r.withDeadline(time.Now().Add(-runDeadline), runDeadline, func() {
 		_, v, err := r.search(1, nil, func() bool { return true })
 		require.NoError(t, err)
 		verdict = v
@@ -56,7 +56,7 @@ func TestAWorkerDoesNotJudgeARunThatTakesTooLong(t *testing.T) {
 }
 
 // An input with long runs has fewer of them. The number is the same on every machine.
-func TestAnInputOfLongRunsHasFewer(t *testing.T) {
+func TestInputWithLongRunsExecutesFewerRuns(t *testing.T) {
 	r := newRunner(&Options{Protocol: Protocols()[0], Faults: AllFaults, Clients: 15, Txns: 8})
 	runs, verdict, err := r.search(1, nil, func() bool { return true })
 	require.NoError(t, err)

@@ -53,7 +53,7 @@ func (o Options) breaks(t *testing.T, runs uint64, p checker.Property, actions i
 	r := o.run(t, runs)
 	require.True(t, r.Failure != nil, "%s: nothing broke in %d runs", o.Protocol.Name(), runs)
 	require.Equal(t, p, r.Failure.Violation.Property, "%v", r.Failure.Violation)
-	s, v := shortened(r.Failure, checkReplays)
+	s, v := minimized(r.Failure, checkReplays)
 	require.Equal(t, p, v.Property)
 	require.True(t, len(s.Actions) <= actions, "%d actions:\n%s", len(s.Actions), s)
 	read, err := harness.ParseSchedule("", strings.NewReader(s.String()), Protocols())
@@ -78,7 +78,7 @@ func TestTwoPhaseCommitHoldsWithoutDeaths(t *testing.T) {
 
 // If a resource manager votes to abort, the transaction is aborted for ever. So it may say so even
 // if its record of the outcome, which it writes in the same step, is lost.
-func TestAVoteToAbortIsTheOutcome(t *testing.T) {
+func TestAbortVoteMayBeAnnouncedAsOutcome(t *testing.T) {
 	Regress(t, `paxoscommit schedule 2
 protocol 2pc
 options cooperative
@@ -131,7 +131,7 @@ func TestThreePhaseCommitHoldsWhileItsAssumptionsDo(t *testing.T) {
 	}
 }
 
-func TestThreePhaseCommitSplitsAndBlocksWhereItMust(t *testing.T) {
+func TestThreePhaseCommitFailsOutsideItsAssumptions(t *testing.T) {
 	timeouts := threephase.Protocol{Rules: threephase.Timeouts}
 	for _, c := range []struct {
 		name    string

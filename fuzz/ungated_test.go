@@ -29,7 +29,7 @@ func (m earlyMachine) Step(in *core.Input, out *core.Output) error {
 
 // The test of such a failure must not demand a message that arrives before its log is durable,
 // because the fixed protocol cannot send it then.
-func TestFixedProtocolPassesWhatItsEarlyMessagesBroke(t *testing.T) {
+func TestRegressionOfUngatedSendPassesAfterFix(t *testing.T) {
 	tested := 0
 	for _, p := range fuzz.Protocols() {
 		for seed := range uint64(12) {

@@ -68,19 +68,19 @@ func shopBugs() []bug {
 	}
 }
 
-// TestJourney goes the way of a user with a protocol in a module of its own, once for each bug: the
+// TestPastedTestFailsUntilBugIsFixed goes the way of a user with a protocol in a module of its own, once for each bug: the
 // check fails, the test that it prints is pasted unchanged and fails too, and it passes when the
 // bug is fixed.
-func TestJourney(t *testing.T) {
+func TestPastedTestFailsUntilBugIsFixed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds this program again and again")
 	}
 	for _, x := range examples() {
-		t.Run(path.Base(x.file), func(t *testing.T) { journey(t, &x) })
+		t.Run(path.Base(x.file), func(t *testing.T) { workflow(t, &x) })
 	}
 }
 
-func journey(t *testing.T, x *example) {
+func workflow(t *testing.T, x *example) {
 	root, err := filepath.Abs("..")
 	require.NoError(t, err)
 	dir := t.TempDir()

@@ -24,11 +24,11 @@ type Kind struct {
 	Slow   bool       // it makes a process slow, so the synchronous timing rules it out
 	Rare   bool       // a campaign has it only if its user names it
 
-	of      subject
-	outside bool // a client or a fault causes it, whatever the machines do
-	useless bool // the minimiser never inserts it, because that makes no schedule shorter
-	can     func(w *World, i int) bool
-	do      func(w *World, i int)
+	of            subject
+	external      bool // a client or a fault causes it, whatever the machines do
+	neverInserted bool // the minimiser never inserts it, because that makes no schedule shorter
+	can           func(w *World, i int) bool
+	do            func(w *World, i int)
 }
 
 // subject says of what kind the thing is to which an action happens.
@@ -43,40 +43,40 @@ const (
 )
 
 // Kind returns the description of a type.
-func (t ActionType) Kind() Kind { return kinds[t] }
+func (t ActionType) Kind() Kind { return actionTable[t] }
 
 // IsFault tells whether an action is something that goes wrong.
-func (t ActionType) IsFault() bool { return kinds[t].Budget != NoAction }
+func (t ActionType) IsFault() bool { return actionTable[t].Budget != NoAction }
 
 func (t ActionType) of() subject {
 	if int(t) >= NumActionTypes {
 		return theWorld
 	}
-	return kinds[t].of
+	return actionTable[t].of
 }
 
-// kinds has a row for each type of action. In its functions, i is the number that Find returns.
-var kinds = [NumActionTypes]Kind{
+// actionTable has a row for each type of action. In its functions, i is the number that Find returns.
+var actionTable = [NumActionTypes]Kind{
 	NoAction: {Name: "none"},
 	Begin: {
-		Name: "begin", Says: "begins", Odds: 20, of: aClient, outside: true,
+		Name: "begin", Says: "begins", Odds: 20, of: aClient, external: true,
 		can: func(w *World, i int) bool { return w.clients.list[i].canBegin() },
 		do:  func(w *World, i int) { w.clients.begin(i) },
 	},
 	Deliver: {
-		Name: "deliver", Says: "arrives", of: aMessage, outside: true,
+		Name: "deliver", Says: "arrives", of: aMessage, external: true,
 		can: func(w *World, i int) bool { return w.net.reachable(&w.net.msgs[i]) },
 		do:  (*World).deliver,
 	},
 	Drop: {
 		Name: "drop", Says: "is lost", Odds: 4, Budget: Drop, Fault: "drops",
-		Means: "a message is lost", Most: 4, of: aMessage, outside: true,
+		Means: "a message is lost", Most: 4, of: aMessage, external: true,
 		can: func(w *World, i int) bool { return w.canLose(i) },
 		do:  (*World).lose,
 	},
 	Duplicate: {
 		Name: "duplicate", Says: "is duplicated", Odds: 4, Budget: Duplicate, Fault: "duplicates",
-		Means: "a message arrives twice", Most: 3, of: aMessage, outside: true,
+		Means: "a message arrives twice", Most: 3, of: aMessage, external: true,
 		can: func(w *World, i int) bool { return !w.net.local(&w.net.msgs[i]) },
 		do: func(w *World, i int) {
 			w.net.add(&w.net.msgs[i], w.net.tags[i])
@@ -94,7 +94,7 @@ var kinds = [NumActionTypes]Kind{
 	},
 	Fire: {
 		Name: "fire", Says: "fires", Odds: 16, Budget: Fire, Fault: "timeouts",
-		Means: "a timer fires", Most: 12, of: aTimer, outside: true,
+		Means: "a timer fires", Most: 12, of: aTimer, external: true,
 		can: func(w *World, i int) bool { return w.canFire(&w.timers[i]) },
 		do:  (*World).fire,
 	},
@@ -106,7 +106,7 @@ var kinds = [NumActionTypes]Kind{
 	Crash: {
 		Name: "crash", Says: "crashes", Odds: 3, Budget: Crash, Fault: "crashes",
 		Means: "a node crashes, and restarts with its log", Most: 3,
-		of: aNode, outside: true,
+		of: aNode, external: true,
 		can: func(w *World, i int) bool { return w.Up(nodeAt(i)) },
 		do:  func(w *World, i int) { w.nodes.crash(nodeAt(i), false, false) },
 	},
@@ -118,18 +118,18 @@ var kinds = [NumActionTypes]Kind{
 	},
 	Die: {
 		Name: "die", Says: "dies", Odds: 2, Budget: Die, Fault: "deaths",
-		Means: "a node crashes permanently", Most: 2, of: aNode, outside: true, useless: true,
+		Means: "a node crashes permanently", Most: 2, of: aNode, external: true, neverInserted: true,
 		can: func(w *World, i int) bool { return w.canDie(nodeAt(i)) },
 		do:  func(w *World, i int) { w.nodes.crash(nodeAt(i), false, true) },
 	},
 	Restart: {
-		Name: "restart", Says: "restarts", Odds: 12, of: aNode, outside: true,
+		Name: "restart", Says: "restarts", Odds: 12, of: aNode, external: true,
 		can: func(w *World, i int) bool { return !w.Up(nodeAt(i)) && !w.Dead(nodeAt(i)) },
 		do:  func(w *World, i int) { w.restart(nodeAt(i)) },
 	},
 	Cut: {
 		Name: "cut", Says: "changes sides", Odds: 3, Budget: Cut, Fault: "partitions",
-		Means: "the network is partitioned", Most: 3, of: aNode, outside: true, useless: true,
+		Means: "the network is partitioned", Most: 3, of: aNode, external: true, neverInserted: true,
 		can: func(w *World, _ int) bool { return len(w.nodes.list) > 1 },
 		do: func(w *World, i int) {
 			w.net.cut(nodeAt(i))
@@ -137,25 +137,25 @@ var kinds = [NumActionTypes]Kind{
 		},
 	},
 	Heal: {
-		Name: "heal", Says: "heals", Odds: 8, outside: true, useless: true,
+		Name: "heal", Says: "heals", Odds: 8, external: true, neverInserted: true,
 		can: func(w *World, _ int) bool { return w.net.split },
 		do:  func(w *World, _ int) { w.net.heal() },
 	},
 	GiveUp: {
 		Name: "giveup", Says: "gives up", Odds: 2, Budget: GiveUp, Fault: "giveups",
-		Means: "a client stops waiting for its response", Most: 1, of: aClient, useless: true,
+		Means: "a client stops waiting for its response", Most: 1, of: aClient, neverInserted: true,
 		can: func(w *World, i int) bool { return w.clients.list[i].waiting },
 		do:  func(w *World, i int) { w.clients.giveUp(i) },
 	},
 	Settle: {
-		Name: "settle", Says: "no more faults", useless: true,
+		Name: "settle", Says: "no more faults", neverInserted: true,
 		can: func(*World, int) bool { return true },
 		do:  func(w *World, _ int) { w.settle() },
 	},
 	CrashLose: {
 		Name: "crash-lose", Says: "crashes, synced write lost", Odds: 6, Budget: CrashLose,
 		Fault: "lostwrites", Means: "a crash loses a write after its fsync",
-		Most: 3, Rare: true, of: aNode, outside: true,
+		Most: 3, Rare: true, of: aNode, external: true,
 		can: func(w *World, i int) bool { // databases that lose writes could not keep their contract
 			return w.Up(nodeAt(i)) && w.nodes.list[i].Durable > 0 && !w.cfg.InLog
 		},
@@ -164,14 +164,14 @@ var kinds = [NumActionTypes]Kind{
 	Switch: {
 		Name: "switch", Says: "fails over", Budget: Switch, Fault: "switches",
 		Means: "a resource manager fails over without fencing", Most: 4, Slow: true,
-		of: aNode, useless: true,
+		of: aNode, neverInserted: true,
 		can: func(w *World, i int) bool { return w.canSwitch(nodeAt(i)) },
 		do:  func(w *World, i int) { w.switchTo(nodeAt(i)) },
 	},
 	GoBack: {
 		Name: "go-back", Says: "database loses a write", Odds: 30, Budget: GoBack,
 		Fault: "rewinds", Means: "a database loses its latest commit or rollback",
-		Most: 2, Rare: true, of: aNode, outside: true, useless: true,
+		Most: 2, Rare: true, of: aNode, external: true, neverInserted: true,
 		can: func(w *World, i int) bool { return w.databases.canGoBack(nodeAt(i)) },
 		do:  func(w *World, i int) { w.databases.goBack(nodeAt(i)) },
 	},
@@ -179,7 +179,7 @@ var kinds = [NumActionTypes]Kind{
 		Name: "replace", Says: "is replaced, log lost", Odds: 6,
 		Budget: Replace, Fault: "replacements",
 		Means: "a server is replaced by one with an empty log",
-		Most:  2, Rare: true, of: aNode, outside: true, useless: true,
+		Most:  2, Rare: true, of: aNode, external: true, neverInserted: true,
 		can: func(w *World, i int) bool { return w.canReplace(nodeAt(i)) },
 		do:  func(w *World, i int) { w.replace(nodeAt(i)) },
 	},
@@ -189,7 +189,7 @@ var kinds = [NumActionTypes]Kind{
 func typesOf(f func(*Kind) bool) uint32 {
 	s := uint32(0)
 	for t := 1; t < NumActionTypes; t++ {
-		if f(&kinds[t]) {
+		if f(&actionTable[t]) {
 			s |= 1 << t
 		}
 	}
@@ -210,14 +210,14 @@ var (
 
 // typeNamed returns the type that has this name in schedules, or NoAction.
 func typeNamed(word string) ActionType {
-	return ActionType(slices.IndexFunc(kinds[1:], func(k Kind) bool { return k.Name == word }) + 1)
+	return ActionType(slices.IndexFunc(actionTable[1:], func(k Kind) bool { return k.Name == word }) + 1)
 }
 
 // Faults returns the types of action that are faults with a budget of their own.
 func Faults() []ActionType {
 	var list []ActionType
-	for t := range kinds {
-		if kinds[t].Fault != "" {
+	for t := range actionTable {
+		if actionTable[t].Fault != "" {
 			list = append(list, ActionType(t))
 		}
 	}
@@ -233,7 +233,7 @@ type Budget [NumActionTypes]int
 // Grant adds one to the budget that an action of this type spends, if it is a fault.
 func (b *Budget) Grant(t ActionType) {
 	if t.IsFault() {
-		b[kinds[t].Budget]++
+		b[actionTable[t].Budget]++
 	}
 }
 
@@ -250,8 +250,8 @@ func (b Budget) unlimited() Budget {
 // AnyFaults returns a budget that no run can spend, of every fault that the timing allows.
 func (t Timing) AnyFaults() Budget {
 	var b Budget
-	for i := range kinds {
-		if kinds[i].Fault != "" && (t == Asynchronous || !kinds[i].Slow) {
+	for i := range actionTable {
+		if actionTable[i].Fault != "" && (t == Asynchronous || !actionTable[i].Slow) {
 			b[i] = 1
 		}
 	}

@@ -44,12 +44,12 @@ func (s *databases) deliver(m *core.Message) {
 				fmt.Sprintf("the database panicked on %v: %s", m, DescribePanic(recover())))
 		}
 	}()
-	s.tell(m)
+	s.handle(m)
 	done = true
 }
 
-// tell is deliver without its protection: it panics if the database does.
-func (s *databases) tell(m *core.Message) {
+// handle is deliver without its protection: it panics if the database does.
+func (s *databases) handle(m *core.Message) {
 	b := &s.banks[m.To.ID-1]
 	tx := b.Named(m)
 	if tx != m.Tx && s.canRefuse(m) { // the name of the branch is in use: PostgreSQL's error 42710
@@ -72,7 +72,7 @@ func (s *databases) tell(m *core.Message) {
 	}
 	switch did {
 	case bank.Held:
-		s.armHeld(m.To, tx)
+		s.armReportTimer(m.To, tx)
 	case bank.Applied, bank.RolledBack:
 		s.timers.disarm(&core.Timer{Role: m.To, Kind: core.TimerRetry, Tx: tx})
 	default:
@@ -154,7 +154,7 @@ func (s *databases) report(n core.NodeID) {
 	s.of(n, func(b *bank.Bank) {
 		b.Found(func(m core.Message) {
 			s.net.put(&m)
-			s.armHeld(m.From, m.Tx)
+			s.armReportTimer(m.From, m.Tx)
 		})
 	})
 }
@@ -176,7 +176,7 @@ func (s *databases) goBack(n core.NodeID) {
 		if b := &s.banks[i]; s.nodeOf(i) == n && b.CanGoBack() {
 			tx, undone := b.GoBack()
 			s.monitor.WentBack(s.cfg.txn(tx), undone, b)
-			s.armHeld(core.Role{Kind: core.Resource, ID: b.RM}, tx)
+			s.armReportTimer(core.Role{Kind: core.Resource, ID: b.RM}, tx)
 		}
 	}
 	if s.net.up.Has(n) {
@@ -184,13 +184,13 @@ func (s *databases) goBack(n core.NodeID) {
 	}
 }
 
-// armHeld arms a timer. When it fires, the database says again that it holds a transaction
+// armReportTimer arms a timer. When it fires, the database says again that it holds a transaction
 // prepared. There are two reasons. If several processes play a resource manager, one of them may
 // have missed the answer, and no restart asks again. A core.Keeper may forget a transaction that a
 // database still holds.
-func (s *databases) armHeld(r core.Role, tx core.TxID) {
+func (s *databases) armReportTimer(r core.Role, tx core.TxID) {
 	replicas := core.FullSet(s.cfg.Layout.Replicas)
-	if replicas != 0 || s.cfg.keeps() > 0 || s.twins.Has(s.cfg.Layout.NodeOf(r)) {
+	if replicas != 0 || s.cfg.retention() > 0 || s.standbys.Has(s.cfg.Layout.NodeOf(r)) {
 		s.timers.arm(&core.Timer{
 			Role: r, Kind: core.TimerRetry, Tx: tx,
 			Await: core.Await{Kind: core.RM, IDs: core.SetOf(r.ID), Replicas: replicas},
@@ -198,9 +198,9 @@ func (s *databases) armHeld(r core.Role, tx core.TxID) {
 	}
 }
 
-// tellHeld tells every replica of a resource manager that its database still holds a transaction
+// reportPrepared tells every replica of a resource manager that its database still holds a transaction
 // prepared.
-func (s *databases) tellHeld(t *core.Timer) {
+func (s *databases) reportPrepared(t *core.Timer) {
 	s.banks[t.Role.ID-1].Found(func(m core.Message) {
 		for k := range max(s.cfg.Layout.Replicas, 1) {
 			if m.To = s.cfg.Layout.ReplicaOf(m.To, k); m.Tx == t.Tx {
@@ -208,7 +208,7 @@ func (s *databases) tellHeld(t *core.Timer) {
 			}
 		}
 	})
-	s.armHeld(t.Role, t.Tx)
+	s.armReportTimer(t.Role, t.Tx)
 }
 
 // hold tells whether any database holds a transaction.

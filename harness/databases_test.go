@@ -13,8 +13,8 @@ import (
 
 // Two transactions have the same name in a database. A database that is a program of its own
 // refuses the second one. A database in the log of its node confuses the two.
-func TestANameInUse(t *testing.T) {
-	p := &planted{name: "named", spoil: func(_ *core.Input, out *core.Output) {
+func TestDuplicateBranchName(t *testing.T) {
+	p := &mutant{name: "named", mutate: func(_ *core.Input, out *core.Output) {
 		for _, list := range [...][]core.Message{out.Send, out.Gated} {
 			for i := range list {
 				if list[i].To.Kind == core.Resource {
@@ -59,7 +59,7 @@ deliver rm1->res1 prepare tx=c2.1 branch=5
 
 // A database that goes back holds again what it had committed, and the money is where it was. Then
 // it may commit once more.
-func TestADatabaseGoesBack(t *testing.T) {
+func TestRewindRestoresPreparedTransaction(t *testing.T) {
 	const text = `paxoscommit schedule 4
 protocol paxos-commit
 timing asynchronous

@@ -47,7 +47,7 @@ func (w *World) Choose(t ActionType, r uint32) (Action, bool) {
 // message that is its place in InFlight, for a timer its place in Armed, and for a node or client
 // its own number less 1.
 func (w *World) Find(t ActionType, r uint32) int {
-	if w.isSure(t) && len(w.net.msgs) > 0 {
+	if w.allEnabled(t) && len(w.net.msgs) > 0 {
 		return int(uint64(r) * uint64(len(w.net.msgs)) >> 32)
 	}
 	n := w.candidates(t)
@@ -58,7 +58,7 @@ func (w *World) Find(t ActionType, r uint32) int {
 	if t == Sync {
 		return w.nodes.nextUnsynced(start)
 	}
-	can := kinds[t].can
+	can := actionTable[t].can
 	for k := start; ; {
 		if can(w, k) {
 			return k
@@ -111,13 +111,13 @@ func (w *World) Possible() uint32 {
 	return s &^ (1 << Begin)
 }
 
-// isSure tells whether every action of a type can happen now. That is so for Deliver, unless a node
+// allEnabled tells whether every action of a type can happen now. That is so for Deliver, unless a node
 // is down or cut off.
-func (w *World) isSure(t ActionType) bool { return t == Deliver && w.net.isWhole() }
+func (w *World) allEnabled(t ActionType) bool { return t == Deliver && w.net.isHealthy() }
 
 // enabled tells whether the i-th action of a type can happen now.
 func (w *World) enabled(t ActionType, i int) bool {
-	return w.open>>(t&31)&1 != 0 && kinds[t].can(w, i)
+	return w.open>>(t&31)&1 != 0 && actionTable[t].can(w, i)
 }
 
 func (w *World) canDie(n core.NodeID) bool {
@@ -132,7 +132,7 @@ func (w *World) canDie(n core.NodeID) bool {
 func (w *World) canLose(i int) bool {
 	m := &w.net.msgs[i]
 	return (!w.net.local(m) || w.net.stranded(m)) &&
-		(w.cfg.Timing == Asynchronous || w.lastWord(i) >= 0)
+		(w.cfg.Timing == Asynchronous || w.findLastSend(i) >= 0)
 }
 
 // canFire tells whether the timing allows a timer to fire.
@@ -140,12 +140,12 @@ func (w *World) canFire(t *core.Timer) bool {
 	// After settle too, a time-out must be true in the synchronous timing. Otherwise a correct
 	// three-phase commit splits, because two members take over from each other in the same round.
 	return w.cfg.Timing == Asynchronous ||
-		t.Await.Any(func(from core.Role) bool { return w.isSilent(from, t.Role) }) ||
-		(w.settled || t.Kind == core.TimerRetry) && w.isStill()
+		t.Await.Any(func(from core.Role) bool { return w.maySuspect(from, t.Role) }) ||
+		(w.settled || t.Kind == core.TimerRetry) && w.isQuiescent()
 }
 
-// isStill tells whether only timers can move the world on.
-func (w *World) isStill() bool { return w.nodes.unsynced.Empty() && w.net.firstReachable() < 0 }
+// isQuiescent tells whether only timers can move the world on.
+func (w *World) isQuiescent() bool { return w.nodes.unsynced.Empty() && w.net.firstReachable() < 0 }
 
 // Candidate returns the i-th action of a type, as Find counts them. An Action is large, so make it
 // only for one that was chosen.

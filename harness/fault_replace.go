@@ -8,9 +8,9 @@ import (
 	"paxoscommit/core"
 )
 
-// stranger is a node that knows nothing of a transaction any more, because an empty log has taken
+// abstention is a node that knows nothing of a transaction any more, because an empty log has taken
 // the place of its own since the client began.
-type stranger struct {
+type abstention struct {
 	node core.NodeID
 	txn  int // index into Config.Txns
 }
@@ -22,7 +22,7 @@ func (w *World) canReplace(n core.NodeID) bool {
 	for i := range w.cfg.Txns {
 		begun = begun || w.hasBegun(i)
 	}
-	if !begun || w.cfg.keeps() == 0 || w.Dead(n) {
+	if !begun || w.cfg.retention() == 0 || w.Dead(n) {
 		return false
 	}
 	can := false
@@ -46,8 +46,8 @@ func (w *World) replace(n core.NodeID) {
 		if !w.isPart && !w.hasBegun(i) {
 			continue
 		}
-		if !w.isStranger(n, i) {
-			w.strangers = append(w.strangers, stranger{n, i})
+		if !w.abstains(n, i) {
+			w.abstentions = append(w.abstentions, abstention{n, i})
 		}
 		w.monitor.Replaced(i, n)
 		for _, r := range w.cfg.Layout.AppendRolesOf(buf[:0], n) {
@@ -61,39 +61,39 @@ func (w *World) replace(n core.NodeID) {
 		w.nodes.crash(n, false, false)
 	}
 	if !w.isPart {
-		records = w.inherit(n, records)
+		records = w.catchUp(n, records)
 	}
 	x.records = append(x.records[:0], records...)
 	x.Durable, x.Written = len(x.records), len(x.records)
 	if !w.isPart {
 		for _, r := range w.cfg.Layout.AppendRolesOf(buf[:0], n) {
 			if r.Kind == core.Acceptor {
-				w.judgeHeir(r)
+				w.checkCatchUp(r)
 			}
 		}
 	}
 }
 
-// judgeHeir demands that an acceptor that has lost its log has heard what the others know of
+// checkCatchUp demands that an acceptor that has lost its log has heard what the others know of
 // finished transactions, as far as it has room for that.
-func (w *World) judgeHeir(r core.Role) {
+func (w *World) checkCatchUp(r core.Role) {
 	heard, missed := 0, -1
 	for i := range w.cfg.Txns {
-		if w.recalls(r, i).ended {
+		if w.readAcceptorLog(r, i).finished {
 			heard++
-		} else if w.isKnownTo(w.cfg.Layout.NodeOf(r), i) {
+		} else if w.othersKnowOutcome(w.cfg.Layout.NodeOf(r), i) {
 			missed = i
 		}
 	}
-	if missed >= 0 && heard < w.cfg.keeps() {
+	if missed >= 0 && heard < w.cfg.retention() {
 		w.monitor.Broken(checker.NonBlocking, fmt.Sprintf("%v is finished and the other acceptors "+
 			"know its outcome, but the replacement %v never learns it", w.cfg.Txns[missed].ID, r))
 	}
 }
 
-// inherit returns the new log of a node when its acceptors have heard what became of finished
+// catchUp returns the new log of a node when its acceptors have heard what became of finished
 // transactions. All others that live are asked: one that is down comes back first.
-func (w *World) inherit(n core.NodeID, records []core.Record) []core.Record {
+func (w *World) catchUp(n core.NodeID, records []core.Record) []core.Record {
 	p, ok := w.cfg.Protocol.(core.Heir)
 	if !ok {
 		return records
@@ -144,62 +144,62 @@ func (w *World) read(n core.NodeID, records []core.Record) core.Machine {
 	return m
 }
 
-// memory is what the log of an acceptor says of a transaction.
-type memory struct {
-	known bool // it says what was accepted, which may be nothing
-	ended bool // it also says that the transaction is finished
+// acceptorMemory is what the log of an acceptor says of a transaction.
+type acceptorMemory struct {
+	known    bool // it says what was accepted, which may be nothing
+	finished bool // it also says that the transaction is finished
 }
 
-// recalls reads that log without the protocol's help.
-func (w *World) recalls(acc core.Role, i int) memory {
+// readAcceptorLog reads that log without the protocol's help.
+func (w *World) readAcceptorLog(acc core.Role, i int) acceptorMemory {
 	n, tx := w.cfg.Layout.NodeOf(acc), w.cfg.Txns[i].ID
-	is := memory{known: true}
+	is := acceptorMemory{known: true}
 	for _, r := range w.nodes.list[n-1].records {
 		upTo := r.Tx
 		upTo.Seq = r.Low
 		switch {
 		case r.Role != acc:
 		case r.Type != core.RecordForget && r.Tx == tx:
-			is = memory{true, r.Low > 0}
+			is = acceptorMemory{true, r.Low > 0}
 		case r.Type == core.RecordForget && (r.Tx == tx ||
 			upTo.Origin == tx.Origin && upTo.Epoch == tx.Epoch && upTo.Seq >= tx.Seq):
-			is = memory{}
+			is = acceptorMemory{}
 		}
 	}
 	return is
 }
 
-// isKnownTo tells whether nodes other than n know together what became of a finished transaction:
+// othersKnowOutcome tells whether nodes other than n know together what became of a finished transaction:
 // a majority of the acceptors does, or one that was told.
-func (w *World) isKnownTo(n core.NodeID, i int) bool {
-	able, ended, told := 0, false, false
+func (w *World) othersKnowOutcome(n core.NodeID, i int) bool {
+	able, finished, told := 0, false, false
 	for id := range w.cfg.Layout.Acceptors {
 		r := core.Role{Kind: core.Acceptor, ID: uint8(id + 1)}
 		at := w.cfg.Layout.NodeOf(r)
 		if at == n || w.Dead(at) {
 			continue
 		}
-		is := w.recalls(r, i)
+		is := w.readAcceptorLog(r, i)
 		if is.known {
 			able++
 		}
-		ended = ended || is.ended
-		told = told || is.ended && w.isStranger(at, i)
+		finished = finished || is.finished
+		told = told || is.finished && w.abstains(at, i)
 	}
-	return told || ended && able >= w.cfg.Layout.Majority()
+	return told || finished && able >= w.cfg.Layout.Majority()
 }
 
-// isTold tells whether a node can answer what became of a transaction, although it does not know
+// hasCaughtUp tells whether a node can answer what became of a transaction, although it does not know
 // the client any more: a leader does by what the acceptor with its number was told.
-func (w *World) isTold(n core.NodeID, i int) bool {
-	if !w.isStranger(n, i) || w.Dead(n) {
+func (w *World) hasCaughtUp(n core.NodeID, i int) bool {
+	if !w.abstains(n, i) || w.Dead(n) {
 		return false
 	}
 	l := &w.cfg.Layout
 	for id := range min(l.Leaders, l.Acceptors) {
 		ldr := core.Role{Kind: core.Leader, ID: uint8(id + 1)}
 		acc := core.Role{Kind: core.Acceptor, ID: ldr.ID}
-		if l.NodeOf(ldr) == n && l.NodeOf(acc) == n && w.recalls(acc, i).ended {
+		if l.NodeOf(ldr) == n && l.NodeOf(acc) == n && w.readAcceptorLog(acc, i).finished {
 			return true
 		}
 	}
@@ -218,7 +218,7 @@ func (w *World) hasBegun(i int) bool {
 	return false
 }
 
-// isStranger tells whether a node knows nothing of the i-th transaction any more.
-func (w *World) isStranger(n core.NodeID, i int) bool {
-	return slices.Contains(w.strangers, stranger{n, i})
+// abstains tells whether a node knows nothing of the i-th transaction any more.
+func (w *World) abstains(n core.NodeID, i int) bool {
+	return slices.Contains(w.abstentions, abstention{n, i})
 }

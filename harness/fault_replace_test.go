@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAReplacedServerIsSilent about c1.1, which began before it lost its log. The others decide. In
+// TestReplacedServerAbstainsFromOlderTransactions about c1.1, which began before it lost its log. The others decide. In
 // c2.1, which begins later, it takes part.
-func TestAReplacedServerIsSilent(t *testing.T) {
+func TestReplacedServerAbstainsFromOlderTransactions(t *testing.T) {
 	const text = `paxoscommit schedule 4
 protocol paxos-commit-keep3
 timing asynchronous
@@ -62,15 +62,15 @@ end
 	require.True(t, r.Reached.Has(checker.SawCommit))
 }
 
-// heirs is a protocol that is judged in each state by what the others would tell each acceptor if
+// catchUpChecked is a protocol that is judged in each state by what the others would tell each acceptor if
 // that lost its log now.
-type heirs struct {
+type catchUpChecked struct {
 	paxoscommit.Protocol
 	layout *core.Layout
 	told   *int
 }
 
-func (h heirs) Invariant(machines []core.Machine) error {
+func (h catchUpChecked) Invariant(machines []core.Machine) error {
 	known := map[string]core.Role{} // by outcome: a role that knows it
 	for _, m := range machines {
 		if m == nil {
@@ -104,9 +104,9 @@ func (h heirs) Invariant(machines []core.Machine) error {
 	return nil
 }
 
-// TestOthersKnowWhatHasEnded, in each state in which a transaction is finished, whichever server
+// TestCatchUpOutcomeIsConsistentInEveryState, in each state in which a transaction is finished, whichever server
 // loses its log.
-func TestOthersKnowWhatHasEnded(t *testing.T) {
+func TestCatchUpOutcomeIsConsistentInEveryState(t *testing.T) {
 	for _, z := range []explore.Size{
 		{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
 		{RMs: 1, Acceptors: 3, Leaders: 1, Refusals: 1, Rewinds: 1},
@@ -117,7 +117,7 @@ func TestOthersKnowWhatHasEnded(t *testing.T) {
 		told := 0
 		c, err := explore.NewConfig(paxoscommit.Protocol{Keep: 1}, z)
 		require.NoError(t, err)
-		c.Protocol = heirs{paxoscommit.Protocol{Keep: 1}, &c.Layout, &told}
+		c.Protocol = catchUpChecked{paxoscommit.Protocol{Keep: 1}, &c.Layout, &told}
 		r, err := explore.Explore(c, mc.Options{Workers: 1, MaxBytes: 1 << 30})
 		require.NoError(t, err)
 		require.Equal(t, mc.Holds, r.Verdict, "%v", r.Violation)

@@ -7,9 +7,9 @@ import (
 	"paxoscommit/core/bank"
 )
 
-// twin is another process that plays the resource managers of a node, with a memory and timers of
+// standby is another process that plays the resource managers of a node, with a memory and timers of
 // its own. It stands still until the action switch lets it run.
-type twin struct {
+type standby struct {
 	machine core.Machine
 	timers  timers
 }
@@ -19,7 +19,7 @@ type twin struct {
 // settle the other process must also have something left to do.
 func (w *World) canSwitch(n core.NodeID) bool {
 	x := &w.nodes.list[n-1]
-	hasTimers := w.twins.Has(n) && w.isWaitingFor(x.twin.timers)
+	hasTimers := w.standbys.Has(n) && w.isWaitingFor(x.standby.timers)
 	if !w.Up(n) || x.Written > 0 || w.settled && !hasTimers {
 		return false
 	}
@@ -32,10 +32,10 @@ func (w *World) canSwitch(n core.NodeID) bool {
 // switchTo stops the process that plays the resource managers of a node, and lets the other one
 // run. The databases tell that one what they hold prepared.
 func (w *World) switchTo(n core.NodeID) {
-	if !w.twins.Has(n) {
-		w.nodes.makeTwin(n)
+	if !w.standbys.Has(n) {
+		w.nodes.makeStandby(n)
 	}
-	x, t := &w.nodes.list[n-1], &w.nodes.list[n-1].twin
+	x, t := &w.nodes.list[n-1], &w.nodes.list[n-1].standby
 	x.Machine, t.machine = t.machine, x.Machine
 	woken := len(t.timers)
 	w.timers = slices.DeleteFunc(w.timers, func(a core.Timer) bool {
@@ -52,21 +52,21 @@ func (w *World) switchTo(n core.NodeID) {
 	w.monitor.Switched()
 }
 
-// makeTwin starts the other process of a node with an empty memory, and returns it.
-func (s *nodes) makeTwin(n core.NodeID) *twin {
-	t := &s.list[n-1].twin
+// makeStandby starts the other process of a node with an empty memory, and returns it.
+func (s *nodes) makeStandby(n core.NodeID) *standby {
+	t := &s.list[n-1].standby
 	if t.machine == nil {
 		t.machine = s.cfg.Protocol.New()
 	}
 	t.machine.Reset(&s.cfg.Layout, n)
 	t.timers = t.timers[:0]
-	s.twins.Add(n)
+	s.standbys.Add(n)
 	return t
 }
 
-// copyTwin makes the other process of a node equal to src.
-func (s *nodes) copyTwin(n core.NodeID, src *twin) {
-	t := s.makeTwin(n)
+// copyStandby makes the other process of a node equal to src.
+func (s *nodes) copyStandby(n core.NodeID, src *standby) {
+	t := s.makeStandby(n)
 	t.machine.CopyFrom(src.machine)
 	t.timers = append(t.timers, src.timers...)
 }

@@ -18,7 +18,7 @@ import (
 
 // Two histories have equal hashes only if each operation of one has an equal one in the other, and
 // these are in the same order.
-func TestHistoriesWithEqualHashesAreAlike(t *testing.T) {
+func TestHistoriesWithEqualHashesAreIsomorphic(t *testing.T) {
 	c := &Config{Accounts: 1}
 	rng := rand.New(rand.NewPCG(1, 1))
 	seen, alike := map[uint64][]string{}, 0
@@ -52,8 +52,8 @@ func TestHistoriesWithEqualHashesAreAlike(t *testing.T) {
 	require.Greater(t, len(seen), 500)
 }
 
-// judgedConfig is a world with one transfer from a to b.
-func judgedConfig(t *testing.T) *Config {
+// transferConfig is a world with one transfer from a to b.
+func transferConfig(t *testing.T) *Config {
 	t.Helper()
 	l, err := core.NewLayout(core.Sizes{RMs: 1, Acceptors: 1, Leaders: 1})
 	require.NoError(t, err)
@@ -69,8 +69,8 @@ func judgedConfig(t *testing.T) *Config {
 }
 
 // A Judge remembers only legal histories.
-func TestWhatIsIllegalIsJudgedAgain(t *testing.T) {
-	c := judgedConfig(t)
+func TestNonLinearizableHistoryIsNotCached(t *testing.T) {
+	c := transferConfig(t)
 	var j Judge
 	for range 2 {
 		w := NewWorld(c)
@@ -82,7 +82,7 @@ func TestWhatIsIllegalIsJudgedAgain(t *testing.T) {
 	}
 }
 
-func TestClientsAreToldWhatBecameOfTheirTransactions(t *testing.T) {
+func TestClientResponseMustMatchOutcome(t *testing.T) {
 	for _, test := range []struct {
 		told, found core.Value
 		want        checker.Verdict
@@ -93,16 +93,16 @@ func TestClientsAreToldWhatBecameOfTheirTransactions(t *testing.T) {
 		{core.Aborted, core.Aborted, checker.Holds},
 		{core.Committed, core.Aborted, checker.Violated},
 		{core.Aborted, core.Committed, checker.Violated},
-		{neverAsked, core.NoValue, checker.Holds},
-		{neverAsked, core.Aborted, checker.Violated},
+		{neverRequested, core.NoValue, checker.Holds},
+		{neverRequested, core.Aborted, checker.Violated},
 	} {
-		w := NewWorld(judgedConfig(t))
+		w := NewWorld(transferConfig(t))
 		if test.found != core.NoValue {
 			w.monitor.Learned(&core.Decision{
 				Role: core.Role{Kind: core.RM, ID: 1}, Val: test.found, Tx: w.cfg.Txns[0].ID, Members: 1,
 			})
 		}
-		j := Judge{told: []core.Value{test.told}}
-		require.Equal(t, test.want, j.judgeOutcomes(w.end()), "%v %v", test.told, test.found)
+		j := Judge{responses: []core.Value{test.told}}
+		require.Equal(t, test.want, j.checkOutcomes(w.end()), "%v %v", test.told, test.found)
 	}
 }

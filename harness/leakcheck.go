@@ -29,61 +29,61 @@ const (
 	inLog   = "but the log of "
 )
 
-// judgeKept demands that no process keeps what it knew of a finished transaction. Without this:
+// checkLeaks demands that no process keeps what it knew of a finished transaction. Without this:
 // F09, F10.
-func (f *fair) judgeKept() {
+func (f *fairScheduler) checkLeaks() {
 	if f.remember == nil {
-		f.remember = f.remembers
+		f.remember = f.checkRemembered
 	}
 	for n := range f.nodes.list {
 		x := &f.nodes.list[n]
 		if m, ok := x.Machine.(core.Rememberer); ok {
 			m.Remember(f.remember)
 		}
-		if f.cfg.judgesLogs() {
-			f.judgeTables(n)
-			f.judgeLog(n)
+		if f.cfg.checksLogs() {
+			f.checkTables(n)
+			f.checkLog(n)
 		}
-		m, ok := x.twin.machine.(core.Rememberer)
-		if ok && f.twins.Has(nodeAt(n)) && x.Written == 0 { // else that process can never go on
+		m, ok := x.standby.machine.(core.Rememberer)
+		if ok && f.standbys.Has(nodeAt(n)) && x.Written == 0 { // else that process can never go on
 			m.Remember(f.remember)
 		}
 	}
 }
 
-// judgesLogs tells whether Settle judges what logs and tables keep.
-func (c *Config) judgesLogs() bool { return c.InLog && !c.LogsUnread }
+// checksLogs tells whether Settle judges what logs and tables keep.
+func (c *Config) checksLogs() bool { return c.InLog && !c.LogsUnread }
 
-// isOver tells whether a role has said that a transaction is finished.
-func (f *fair) isOver(tx core.TxID) bool {
+// isFinished tells whether a role has said that a transaction is finished.
+func (f *fairScheduler) isFinished(tx core.TxID) bool {
 	i := f.cfg.txn(tx)
 	return i >= 0 && f.monitor.IsOver(i)
 }
 
-// remembers takes a transaction that a role still remembers. It breaks NonBlocking if the
+// checkRemembered takes a transaction that a role still remembers. It breaks NonBlocking if the
 // transaction is finished, because then the memory of the role grows for ever.
-func (f *fair) remembers(r core.Role, tx core.TxID) {
-	if !f.isOver(tx) || f.isLost(tx) {
+func (f *fairScheduler) checkRemembered(r core.Role, tx core.TxID) {
+	if !f.isFinished(tx) || f.isUnresolvable(tx) {
 		return
 	}
 	if r.Kind == core.Acceptor {
 		f.kept[r.ID]++
 	}
-	if r.Kind != core.Acceptor || f.kept[r.ID] > f.cfg.keeps() {
+	if r.Kind != core.Acceptor || f.kept[r.ID] > f.cfg.retention() {
 		f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
 			"state leak: %v is finished, but %v retains its state forever", tx, r))
 	}
 }
 
-// judgeTables demands that no table of a machine has an entry for a finished transaction.
-func (f *fair) judgeTables(n int) {
+// checkTables demands that no table of a machine has an entry for a finished transaction.
+func (f *fairScheduler) checkTables(n int) {
 	f.nodes.tables.each(reflect.ValueOf(f.nodes.list[n].Machine), func(field string, t table) {
 		kept := 0
 		for _, tx := range t.Keys() {
-			if !f.isOver(tx) || f.isLost(tx) {
+			if !f.isFinished(tx) || f.isUnresolvable(tx) {
 				continue
 			}
-			if kept++; kept > f.cfg.keeps() {
+			if kept++; kept > f.cfg.retention() {
 				f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
 					"state leak: %v is finished, but %v "+inTable+"%s", tx, nodeAt(n), field))
 			}
@@ -113,11 +113,11 @@ type field struct {
 // each calls do for each table in what v points to, with the field that it is in.
 func (t *tables) each(v reflect.Value, do func(field string, t table)) { t.walk(v, "", do, 0) }
 
-// mostDeep is how deep walk goes: a process, its places, a part, its tables.
-const mostDeep = 12
+// maxWalkDepth is how deep walk goes: a process, its places, a part, its tables.
+const maxWalkDepth = 12
 
 func (t *tables) walk(v reflect.Value, name string, do func(string, table), depth int) {
-	if depth > mostDeep {
+	if depth > maxWalkDepth {
 		return
 	}
 	switch v.Kind() {
@@ -173,13 +173,13 @@ func mayHold(t reflect.Type, depth int) bool {
 	case reflect.Interface:
 		return true
 	case reflect.Pointer, reflect.Slice:
-		return depth < mostDeep && mayHold(t.Elem(), depth+1)
+		return depth < maxWalkDepth && mayHold(t.Elem(), depth+1)
 	case reflect.Struct:
 		if isTable(t) {
 			return true
 		}
 		for i := range t.NumField() {
-			if depth < mostDeep && mayHold(t.Field(i).Type, depth+1) {
+			if depth < maxWalkDepth && mayHold(t.Field(i).Type, depth+1) {
 				return true
 			}
 		}
@@ -188,37 +188,37 @@ func mayHold(t reflect.Type, depth int) bool {
 	return false
 }
 
-// mark is a low-water mark: the role knew that this transaction, and all earlier ones of its origin
+// lowWaterMark is a low-water mark: the role knew that this transaction, and all earlier ones of its origin
 // and epoch, are finished.
-type mark struct {
+type lowWaterMark struct {
 	role core.Role
 	tx   core.TxID
 }
 
 // isOf tells whether m is a mark of r, for transactions of the same origin and epoch as tx.
-func (m mark) isOf(r core.Role, tx core.TxID) bool {
+func (m lowWaterMark) isOf(r core.Role, tx core.TxID) bool {
 	return m.role == r && m.tx.Origin == tx.Origin && m.tx.Epoch == tx.Epoch
 }
 
-// marks are the low-water marks of a node: the highest that its roles have heard of, and the
+// lowWaterMarks are the low-water marks of a node: the highest that its roles have heard of, and the
 // highest that its last log entry could have contained. For example, a role hears that all
 // transactions up to 7 are finished, and writes nothing more: then its log may still name number 5.
-type marks struct {
-	heard, written []mark
+type lowWaterMarks struct {
+	heard, written []lowWaterMark
 }
 
-func raise(list []mark, r core.Role, tx core.TxID) []mark {
+func raise(list []lowWaterMark, r core.Role, tx core.TxID) []lowWaterMark {
 	for i := range list {
 		if m := &list[i]; m.isOf(r, tx) {
 			m.tx.Seq = max(m.tx.Seq, tx.Seq)
 			return list
 		}
 	}
-	return append(list, mark{r, tx})
+	return append(list, lowWaterMark{r, tx})
 }
 
 // hear notes the low-water mark in a message that says that a transaction is over.
-func (k *marks) hear(m *core.Message) {
+func (k *lowWaterMarks) hear(m *core.Message) {
 	if m.Low > 0 && (m.Type == core.MsgForget || m.Type == core.MsgForgotten) {
 		tx := m.Tx
 		tx.Seq = m.Low
@@ -228,7 +228,7 @@ func (k *marks) hear(m *core.Message) {
 
 // step notes what a node has heard from an input, and could write in answer to it: these records,
 // and perhaps something about its database.
-func (k *marks) step(in *core.Input, records []core.Record, database bool) {
+func (k *lowWaterMarks) step(in *core.Input, records []core.Record, database bool) {
 	if in.Type == core.InputMessage {
 		k.hear(&in.Msg)
 	}
@@ -245,7 +245,7 @@ func (k *marks) step(in *core.Input, records []core.Record, database bool) {
 
 // wrote notes that a role has written something about a transaction. Its entry can say what the
 // role has heard. A database knows what any role of its node has heard.
-func (k *marks) wrote(r core.Role, tx core.TxID) {
+func (k *lowWaterMarks) wrote(r core.Role, tx core.TxID) {
 	for _, h := range k.heard {
 		if h.isOf(r, tx) || r.Kind == core.Resource && h.isOf(h.role, tx) {
 			k.written = raise(k.written, r, h.tx)
@@ -253,13 +253,13 @@ func (k *marks) wrote(r core.Role, tx core.TxID) {
 	}
 }
 
-// judgeLog compacts the log of a node, and demands two things of what is left:
+// checkLog compacts the log of a node, and demands two things of what is left:
 //
 //   - Of a finished transaction the log says only that it is finished.
 //   - Finished transactions share one entry. For example, a role hears that transactions 1 to 7 are
 //     finished, and then writes an entry. That entry can cover all seven, so no second one may
 //     stay. If the role has written nothing since it heard so, it may keep several.
-func (f *fair) judgeLog(n int) {
+func (f *fairScheduler) checkLog(n int) {
 	x := &f.nodes.list[n]
 	s := &f.nodes.summary
 	s.Reset(&x.Node)
@@ -269,30 +269,30 @@ func (f *fair) judgeLog(n int) {
 			return
 		}
 	}
-	var seen []mark
+	var seen []lowWaterMark
 	s.Each(func(e bank.Entry) {
 		role, tx := core.Role{Kind: core.Resource, ID: e.RM}, e.Tx
 		if e.Type == driver.EntryRecord {
 			role, tx = e.Record.Role, e.Record.Tx
-			if f.cfg.keeps() > 0 && e.Record.Type != core.RecordForget {
+			if f.cfg.retention() > 0 && e.Record.Type != core.RecordForget {
 				return // see remembers
 			}
-			if e.Record.Type != core.RecordForget && f.isOver(tx) {
+			if e.Record.Type != core.RecordForget && f.isFinished(tx) {
 				f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
 					"state leak: %v is finished, "+inLog+"%v retains forever: %v", tx, role, e.Record))
 			}
 		}
-		if !slices.ContainsFunc(x.marks.written, func(m mark) bool {
+		if !slices.ContainsFunc(x.marks.written, func(m lowWaterMark) bool {
 			return m.isOf(role, tx) && m.tx.Seq >= tx.Seq
 		}) {
 			return
 		}
-		i := slices.IndexFunc(seen, func(m mark) bool { return m.isOf(role, tx) })
-		if i >= 0 && f.cfg.keeps() == 0 { // what is kept leaves gaps, until it is dropped too
+		i := slices.IndexFunc(seen, func(m lowWaterMark) bool { return m.isOf(role, tx) })
+		if i >= 0 && f.cfg.retention() == 0 { // what is kept leaves gaps, until it is dropped too
 			f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
 				"state leak: %v and %v are finished, "+inLog+"%v retains an entry for each of them forever",
 				seen[i].tx, tx, role))
 		}
-		seen = append(seen, mark{role, tx})
+		seen = append(seen, lowWaterMark{role, tx})
 	})
 }

@@ -2,11 +2,11 @@ package harness
 
 import "paxoscommit/checker"
 
-// isEffect tells whether a property is often broken only because another one was broken before.
+// isSymptom tells whether a property is often broken only because another one was broken before.
 // Suppose that a process announces a decision before that is on disk. If the node crashes at once,
 // Durability is broken, which is the cause. If it crashes later, only the clients see a
 // contradiction, which is an effect.
-func isEffect(p checker.Property) bool {
+func isSymptom(p checker.Property) bool {
 	return p == checker.Consistency || p == checker.Linearizability || p == checker.NonBlocking
 }
 
@@ -18,7 +18,7 @@ const maxCause = 64
 // returns the schedule that shows this. If it finds none, or if the budget of faults has no
 // crashes, it returns s.
 func Cause(s *Schedule, faults Budget, budgetReplays int) *Schedule {
-	if !isEffect(s.Expect) || faults[Crash] == 0 {
+	if !isSymptom(s.Expect) || faults[Crash] == 0 {
 		return s
 	}
 	cause := &Schedule{Config: s.Config}
@@ -34,7 +34,7 @@ func Cause(s *Schedule, faults Budget, budgetReplays int) *Schedule {
 		for i := range c.Layout.Nodes {
 			crash := Action{Type: Crash, Node: nodeAt(i)}
 			after.CopyFrom(w)
-			if after.try(&crash); after.Violation() == nil || isEffect(after.Violation().Property) {
+			if after.try(&crash); after.Violation() == nil || isSymptom(after.Violation().Property) {
 				continue
 			}
 			cause.Expect, cause.Config.Budget = after.Violation().Property, faults

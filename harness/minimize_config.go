@@ -6,9 +6,9 @@ import (
 	"paxoscommit/core/bank"
 )
 
-// change makes a configuration smaller. It also rewrites the actions of the old configuration for
+// configChange makes a configuration smaller. It also rewrites the actions of the old configuration for
 // the new one.
-type change struct {
+type configChange struct {
 	old   *Config
 	cfg   Config
 	roles [core.NumRoleKinds][core.MaxRMs + 1]uint8 // new number by old number; 0 is gone
@@ -22,8 +22,8 @@ type change struct {
 }
 
 // newChange returns a change that changes nothing yet.
-func newChange(c *Config) *change {
-	g := &change{old: c, cfg: *c}
+func newChange(c *Config) *configChange {
+	g := &configChange{old: c, cfg: *c}
 	for k := range g.roles {
 		for id := range g.roles[k] {
 			g.roles[k][id] = uint8(id)
@@ -44,7 +44,7 @@ func newChange(c *Config) *change {
 
 // setWork gives every transaction new work. It calls f with the index and the old work. If f
 // returns false, the transaction is left out. A client without a transaction is left out too.
-func (g *change) setWork(f func(i int, w bank.Work) (bank.Work, bool)) {
+func (g *configChange) setWork(f func(i int, w bank.Work) (bank.Work, bool)) {
 	g.cfg.Txns = nil
 	g.txns = g.txns[:0]
 	var last, before core.TxID // in the new and in the old numbering
@@ -77,7 +77,7 @@ func (g *change) setWork(f func(i int, w bank.Work) (bank.Work, bool)) {
 }
 
 // splitClient lets another client ask for transaction i and those that follow it.
-func splitClient(c *Config, i int) *change {
+func splitClient(c *Config, i int) *configChange {
 	g := newChange(c)
 	if i > 0 && c.Txns[i].ID.Origin == c.Txns[i-1].ID.Origin && c.Clients() < core.MaxClients {
 		g.split = i
@@ -87,14 +87,14 @@ func splitClient(c *Config, i int) *change {
 }
 
 // dropTxn leaves out transaction i.
-func dropTxn(c *Config, i int) *change {
+func dropTxn(c *Config, i int) *configChange {
 	g := newChange(c)
 	g.setWork(func(j int, w bank.Work) (bank.Work, bool) { return w, j != i })
 	return g
 }
 
 // changeTxn replaces the work of transaction i.
-func changeTxn(c *Config, i int, work bank.Work) *change {
+func changeTxn(c *Config, i int, work bank.Work) *configChange {
 	g := newChange(c)
 	g.setWork(func(j int, w bank.Work) (bank.Work, bool) {
 		if j == i {
@@ -106,7 +106,7 @@ func changeTxn(c *Config, i int, work bank.Work) *change {
 }
 
 // dropOptional removes an optional member from transaction i.
-func dropOptional(c *Config, i int, rm uint8) *change {
+func dropOptional(c *Config, i int, rm uint8) *configChange {
 	g := splitClient(c, 0)
 	t := &g.cfg.Txns[i]
 	t.Optional, t.Members = t.Optional.Without(rm), t.Members.Without(rm)
@@ -138,7 +138,7 @@ func within(w bank.Work, account func(bank.Account) bank.Account) (bank.Work, bo
 
 // dropRoles takes roles of one kind out of the layout. Role into takes over their actions. If into
 // is 0, their actions are left out.
-func dropRoles(c *Config, kind core.RoleKind, gone core.Set, into uint8) *change {
+func dropRoles(c *Config, kind core.RoleKind, gone core.Set, into uint8) *configChange {
 	g := newChange(c)
 	g.merges = into != 0
 	n := renumber(g.roles[kind][:c.Layout.Count(kind)+1], gone)
@@ -163,7 +163,7 @@ func dropRoles(c *Config, kind core.RoleKind, gone core.Set, into uint8) *change
 }
 
 // dropReplicas takes replicas of every role out of the layout.
-func dropReplicas(c *Config, gone core.Set) *change {
+func dropReplicas(c *Config, gone core.Set) *configChange {
 	g := newChange(c)
 	g.cfg.Layout.Replicas = renumber(g.replicas[:c.Layout.Replicas+1], gone)
 	g.place(func(r core.Role) bool { return r.Replica > 0 && gone.Has(r.Replica) })
@@ -185,7 +185,7 @@ func renumber(numbers []uint8, gone core.Set) int {
 }
 
 // clearLayout removes every role from its node.
-func (g *change) clearLayout() *core.Layout {
+func (g *configChange) clearLayout() *core.Layout {
 	clear(g.nodes)
 	l := &g.cfg.Layout
 	*l = core.Layout{Sizes: l.Sizes, Options: l.Options}
@@ -193,7 +193,7 @@ func (g *change) clearLayout() *core.Layout {
 }
 
 // place puts each role that is left on the node where it was. Nodes without a role are left out.
-func (g *change) place(gone func(core.Role) bool) {
+func (g *configChange) place(gone func(core.Role) bool) {
 	old := &g.old.Layout
 	l := g.clearLayout()
 	roles := old.AppendRoles(nil)
@@ -215,7 +215,7 @@ func (g *change) place(gone func(core.Role) bool) {
 
 // moveAccounts gives new numbers, as low as possible, to the accounts that transactions touch. Each
 // stays with its resource manager, which may have a new number too.
-func (g *change) moveAccounts() {
+func (g *configChange) moveAccounts() {
 	var used []bank.Account
 	for i := range g.old.Txns {
 		for a := range g.old.Txns[i].Work.Accounts {
@@ -241,14 +241,14 @@ func (g *change) moveAccounts() {
 }
 
 // dropAccounts leaves out the accounts that no transaction touches.
-func dropAccounts(c *Config) *change {
+func dropAccounts(c *Config) *configChange {
 	g := newChange(c)
 	g.moveAccounts()
 	return g
 }
 
 // setApart puts every role on a node of its own.
-func setApart(c *Config) *change {
+func setApart(c *Config) *configChange {
 	g := newChange(c)
 	old := &c.Layout
 	l := g.clearLayout()
@@ -263,7 +263,7 @@ func setApart(c *Config) *change {
 // isAllowed tells whether the protocol accepts the smaller system. If the old system is within the
 // limits of the protocol, the new one must be too. Otherwise the counterexample would be in a
 // system for which the protocol promises nothing.
-func (g *change) isAllowed() bool {
+func (g *configChange) isAllowed() bool {
 	least, most := g.cfg.Protocol.Limits()
 	return g.cfg.Protocol.Validate(&g.cfg.Layout) == nil &&
 		(g.cfg.Layout.Check(least, most) == nil || g.old.Layout.Check(least, most) != nil)
@@ -273,7 +273,7 @@ func isApart(l *core.Layout) bool { return l.Nodes == l.Roles() }
 
 // rewrite appends the actions as the new configuration names them. It leaves out an action whose
 // role or transaction is gone.
-func (g *change) rewrite(dst, actions []Action) []Action {
+func (g *configChange) rewrite(dst, actions []Action) []Action {
 	var begun [core.MaxClients + 1]core.TxID // the last, by client
 	var gaveUp [core.MaxClients + 1]bool
 	for i := range actions {
@@ -315,7 +315,7 @@ func (g *change) rewrite(dst, actions []Action) []Action {
 }
 
 // role returns the new name of a role. A client has its number from the new transaction tx.
-func (g *change) role(r core.Role, tx core.TxID) core.Role {
+func (g *configChange) role(r core.Role, tx core.TxID) core.Role {
 	if r.Kind == core.Client {
 		return core.Role{Kind: r.Kind, ID: uint8(tx.Origin)}
 	}
@@ -326,7 +326,7 @@ func (g *change) role(r core.Role, tx core.TxID) core.Role {
 	return r
 }
 
-func (g *change) tx(tx core.TxID) core.TxID {
+func (g *configChange) tx(tx core.TxID) core.TxID {
 	for i := range g.old.Txns {
 		if g.old.Txns[i].ID == tx {
 			return g.txns[i]
@@ -335,7 +335,7 @@ func (g *change) tx(tx core.TxID) core.TxID {
 	return core.TxID{}
 }
 
-func (g *change) message(m *core.Message) bool {
+func (g *configChange) message(m *core.Message) bool {
 	isAbout := m.Tx.Seq != 0 // a transaction, and not all of them
 	m.Tx = g.tx(m.Tx)
 	m.Renumber(func(r core.Role) core.Role { return g.role(r, m.Tx) }, g.instances)
@@ -345,7 +345,7 @@ func (g *change) message(m *core.Message) bool {
 
 // ballot returns the ballot of the same attempt by the same leader or replica, whose number may be
 // new.
-func (g *change) ballot(b core.Ballot) core.Ballot {
+func (g *configChange) ballot(b core.Ballot) core.Ballot {
 	owners, left, number := g.old.Layout.Leaders, g.cfg.Layout.Leaders, g.roles[core.Leader][:]
 	if owners == 0 {
 		owners, left, number = g.old.Layout.Replicas, g.cfg.Layout.Replicas, g.replicas[:]
@@ -360,7 +360,7 @@ func (g *change) ballot(b core.Ballot) core.Ballot {
 	return (b-1)/core.Ballot(owners)*core.Ballot(left) + core.Ballot(owner)
 }
 
-func (g *change) instances(s core.Set) core.Set {
+func (g *configChange) instances(s core.Set) core.Set {
 	var t core.Set
 	for ; s != 0; s &= s - 1 {
 		if id := g.roles[core.RM][s.First()]; id != 0 {

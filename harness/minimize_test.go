@@ -19,30 +19,30 @@ const budget = 60_000
 
 func TestMinimizeGivesTheShortestSchedule(t *testing.T) {
 	for _, c := range []struct {
-		planted *planted
-		want    string
+		mutant *mutant
+		want   string
 	}{
-		{impatient(), `Validity
+		{abortsOnTimeout(), `Validity
 begin cl1
 fire cl1 retry tx=c1.1
 deliver cl1->ldr1 query tx=c1.1
 fire ldr1 takeover tx=c1.1
 end
 `},
-		{fragile(), `Contract
+		{panicsOnQuery(), `Contract
 begin cl1
 fire cl1 retry tx=c1.1
 deliver cl1->ldr1 query tx=c1.1
 end
 `},
-		{mute(), `NonBlocking
+		{withholdsOutcome(), `NonBlocking
 begin cl1
 end
 `},
 	} {
-		t.Run(c.planted.name, func(t *testing.T) {
+		t.Run(c.mutant.name, func(t *testing.T) {
 			for seed := range uint64(3) {
-				m, replays := harness.Minimize(failure(t, c.planted, seed), budget)
+				m, replays := harness.Minimize(failure(t, c.mutant, seed), budget)
 				_, actions, _ := strings.Cut(m.String(), "expect ")
 				require.Equal(t, c.want, actions)
 				require.LessOrEqual(t, replays, budget)
@@ -60,17 +60,17 @@ func few(n uint64) uint64 {
 	return n
 }
 
-// The bug hasty lets a message leave too early, so another process learns what is not durable.
+// The bug ungated lets a message leave too early, so another process learns what is not durable.
 // Seven actions show that, in a few ways.
-func TestMinimizeFindsAWayAsShortFromEveryFailure(t *testing.T) {
+func TestMinimizeReachesSameLengthFromEveryFailure(t *testing.T) {
 	for seed := range few(10) {
-		m, _ := harness.Minimize(failure(t, hasty(), seed), budget)
+		m, _ := harness.Minimize(failure(t, ungated(), seed), budget)
 		require.LessOrEqual(t, len(m.Actions), 7, m)
 	}
 }
 
-func TestMinimizeLeavesNoActionThatCanBeLeftOut(t *testing.T) {
-	for _, p := range allPlanted() {
+func TestMinimizeResultIsOneMinimal(t *testing.T) {
+	for _, p := range allMutants() {
 		for seed := range few(4) {
 			m, _ := harness.Minimize(failure(t, p, seed), budget)
 			require.Equal(t, m.Expect, harness.Replay(m).Violation.Property)
@@ -87,9 +87,9 @@ func TestMinimizeLeavesNoActionThatCanBeLeftOut(t *testing.T) {
 
 // Only a leader that takes over meets this bug. A role that waits for a lost message repeats its
 // own, and need not take over for that. So a loss cannot take the place of the time-out.
-func TestMinimizeShowsATimeOutWhereALossIsNotEnough(t *testing.T) {
+func TestMinimizeKeepsTimeoutThatDropCannotReplace(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
-protocol wordless
+protocol withholdsPromise
 timing asynchronous
 node n1 rm1
 node n2 rm2
@@ -103,7 +103,7 @@ fire cl1 retry tx=c1.1
 deliver cl1->ldr1 query tx=c1.1
 fire ldr1 takeover tx=c1.1
 end
-`, wordless())
+`, withholdsPromise())
 	for drops := range 2 {
 		s.Config.Budget[harness.Drop] = drops
 		m, _ := harness.Minimize(s, budget)
@@ -117,7 +117,7 @@ end
 // that does not exist, which breaks Contract too, and sooner. That is another failure.
 func TestMinimizeKeepsEveryMemberOfATransaction(t *testing.T) {
 	for seed := range uint64(4) {
-		m, _ := harness.Minimize(failure(t, crowded(), seed), budget)
+		m, _ := harness.Minimize(failure(t, panicsOnTwoMembers(), seed), budget)
 		require.NoError(t, m.Config.Validate())
 		require.Equal(t, 2, m.Config.Layout.RMs)
 		require.Len(t, m.Actions, 3, m)
@@ -136,8 +136,8 @@ func TestMinimizeDropsOptionalMembers(t *testing.T) {
 }
 
 // The schedule needs this resource manager, but the transaction does not.
-func TestMinimizeHasATransactionDoWithoutAnOptionalMember(t *testing.T) {
-	second := &planted{name: "second", spoil: func(in *core.Input, _ *core.Output) {
+func TestMinimizeDropsOptionalMemberButKeepsItsNode(t *testing.T) {
+	second := &mutant{name: "second", mutate: func(in *core.Input, _ *core.Output) {
 		if m := &in.Msg; m.Type == core.MsgRequest && m.To.ID == 2 && m.Tx.Origin == 2 {
 			panic("asked")
 		}
@@ -157,9 +157,9 @@ end
 
 // The schedule fires no timer itself. Only the timers of the fair end lead to the failure, so
 // Minimize writes them down.
-func TestMinimizeWritesDownTheTimersOfTheFairEnd(t *testing.T) {
+func TestMinimizeMakesLivenessPhaseTimersExplicit(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
-protocol impatient
+protocol abortsOnTimeout
 timing asynchronous
 node n1 rm1
 node n2 acc1
@@ -170,7 +170,7 @@ begin cl1
 die n1
 settle
 end
-`, impatient())
+`, abortsOnTimeout())
 	require.Zero(t, s.Config.Budget[harness.Fire])
 	m, _ := harness.Minimize(s, budget)
 	require.NotContains(t, m.String(), "settle")
@@ -197,7 +197,7 @@ func (m rushedMachine) Step(in *core.Input, out *core.Output) error {
 }
 
 // Only at the end of a run is it known that nothing but a loss can have caused an abort.
-func TestMinimizeWhatOnlyTheEndOfARunShows(t *testing.T) {
+func TestMinimizeViolationDetectedOnlyAtEnd(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
 protocol paxos-commit
 options relayed
@@ -255,7 +255,7 @@ end
 }
 
 func TestMinimizeIsDeterministic(t *testing.T) {
-	for _, p := range allPlanted() {
+	for _, p := range allMutants() {
 		s := failure(t, p, 1)
 		first, n := harness.Minimize(s, budget)
 		again, k := harness.Minimize(s, budget)
@@ -265,7 +265,7 @@ func TestMinimizeIsDeterministic(t *testing.T) {
 }
 
 func TestMinimizeKeepsToItsBudget(t *testing.T) {
-	s := failure(t, hasty(), 1)
+	s := failure(t, ungated(), 1)
 	property := harness.Replay(s).Violation.Property
 	for _, replays := range []int{2, 10, 100, 1000} {
 		m, used := harness.Minimize(s, replays)
@@ -274,7 +274,7 @@ func TestMinimizeKeepsToItsBudget(t *testing.T) {
 	}
 }
 
-func TestMinimizeReturnsWhatBreaksNothingAsItIs(t *testing.T) {
+func TestMinimizeReturnsPassingScheduleUnchanged(t *testing.T) {
 	s := parse(t, good)
 	m, used := harness.Minimize(s, budget)
 	require.Same(t, s, m)
@@ -283,7 +283,7 @@ func TestMinimizeReturnsWhatBreaksNothingAsItIs(t *testing.T) {
 
 func TestMinimizeMakesTheBallotsLow(t *testing.T) {
 	for seed := range few(5) {
-		m, _ := harness.Minimize(failure(t, hasty(), seed), budget)
+		m, _ := harness.Minimize(failure(t, ungated(), seed), budget)
 		for _, l := range m.Actions {
 			require.LessOrEqual(t, int(l.Action.Msg.Bal), 1)
 		}
@@ -292,7 +292,7 @@ func TestMinimizeMakesTheBallotsLow(t *testing.T) {
 }
 
 func BenchmarkMinimize(b *testing.B) {
-	for _, p := range allPlanted() {
+	for _, p := range allMutants() {
 		s := failure(b, p, 1)
 		b.Run(p.name, func(b *testing.B) {
 			var m *harness.Schedule
@@ -309,7 +309,7 @@ func BenchmarkMinimize(b *testing.B) {
 
 // Late ballots cost more than others, also in a schedule that names no ballot.
 func TestMinimizeDropsLateBallots(t *testing.T) {
-	short, _ := harness.Minimize(failure(t, mute(), 1), budget)
+	short, _ := harness.Minimize(failure(t, withholdsOutcome(), 1), budget)
 	require.NotContains(t, short.String(), " bal=")
 	short.Config.Layout.LateBallots = true
 	m, _ := harness.Minimize(short, budget)

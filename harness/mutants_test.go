@@ -14,38 +14,38 @@ import (
 	"paxoscommit/harness"
 )
 
-// planted is Paxos Commit with a bug: spoil changes what each step of a machine wants.
-type planted struct {
+// mutant is Paxos Commit with a bug: spoil changes what each step of a machine wants.
+type mutant struct {
 	paxoscommit.Protocol
-	name  string
-	spoil func(in *core.Input, out *core.Output)
+	name   string
+	mutate func(in *core.Input, out *core.Output)
 }
 
-func (p *planted) Name() string { return p.name }
+func (p *mutant) Name() string { return p.name }
 
-func (p *planted) New() core.Machine { return &plantedMachine{p.Protocol.New(), p.spoil} }
+func (p *mutant) New() core.Machine { return &mutantMachine{p.Protocol.New(), p.mutate} }
 
-type plantedMachine struct {
+type mutantMachine struct {
 	core.Machine
-	spoil func(in *core.Input, out *core.Output)
+	mutate func(in *core.Input, out *core.Output)
 }
 
-func (m *plantedMachine) Step(in *core.Input, out *core.Output) error {
+func (m *mutantMachine) Step(in *core.Input, out *core.Output) error {
 	err := m.Machine.Step(in, out)
-	m.spoil(in, out)
+	m.mutate(in, out)
 	return err
 }
 
-// hasty lets out what should wait for the disk.
-func hasty() *planted {
-	return &planted{name: "hasty", spoil: func(_ *core.Input, out *core.Output) {
+// ungated lets out what should wait for the disk.
+func ungated() *mutant {
+	return &mutant{name: "ungated", mutate: func(_ *core.Input, out *core.Output) {
 		out.Send, out.Gated = append(out.Send, out.Gated...), nil
 	}}
 }
 
-// impatient has a leader abort on a time-out, without a ballot.
-func impatient() *planted {
-	return &planted{name: "impatient", spoil: func(in *core.Input, out *core.Output) {
+// abortsOnTimeout has a leader abort on a time-out, without a ballot.
+func abortsOnTimeout() *mutant {
+	return &mutant{name: "abortsOnTimeout", mutate: func(in *core.Input, out *core.Output) {
 		if in.Type == core.InputTimer && in.Timer.Kind == core.TimerTakeOver {
 			out.Decided = append(out.Decided, core.Decision{
 				Role: in.Timer.Role, Val: core.Aborted, Tx: in.Timer.Tx,
@@ -54,18 +54,18 @@ func impatient() *planted {
 	}}
 }
 
-// fragile panics when it is asked something.
-func fragile() *planted {
-	return &planted{name: "fragile", spoil: func(in *core.Input, _ *core.Output) {
+// panicsOnQuery panics when it is asked something.
+func panicsOnQuery() *mutant {
+	return &mutant{name: "panicsOnQuery", mutate: func(in *core.Input, _ *core.Output) {
 		if in.Type == core.InputMessage && in.Msg.Type == core.MsgQuery {
 			panic("no answer")
 		}
 	}}
 }
 
-// mute never says what has become of a transaction.
-func mute() *planted {
-	return &planted{name: "mute", spoil: func(_ *core.Input, out *core.Output) {
+// withholdsOutcome never says what has become of a transaction.
+func withholdsOutcome() *mutant {
+	return &mutant{name: "withholdsOutcome", mutate: func(_ *core.Input, out *core.Output) {
 		kept := out.Send[:0]
 		for _, m := range out.Send {
 			if m.Type != core.MsgCommit && m.Type != core.MsgAbort {
@@ -76,25 +76,27 @@ func mute() *planted {
 	}}
 }
 
-// crowded is fragile only when it is asked of a transaction with two members or more.
-func crowded() *planted {
-	return &planted{name: "crowded", spoil: func(in *core.Input, out *core.Output) {
+// panicsOnTwoMembers is panicsOnQuery only when it is asked of a transaction with two members or more.
+func panicsOnTwoMembers() *mutant {
+	return &mutant{name: "panicsOnTwoMembers", mutate: func(in *core.Input, out *core.Output) {
 		if in.Msg.Members.Len() > 1 {
-			fragile().spoil(in, out)
+			panicsOnQuery().mutate(in, out)
 		}
 	}}
 }
 
-// wordless has acceptors answer no phase 1a.
-func wordless() *planted {
-	return &planted{name: "wordless", spoil: func(_ *core.Input, out *core.Output) {
+// withholdsPromise has acceptors answer no phase 1a.
+func withholdsPromise() *mutant {
+	return &mutant{name: "withholdsPromise", mutate: func(_ *core.Input, out *core.Output) {
 		out.Gated = slices.DeleteFunc(out.Gated, func(m core.Message) bool {
 			return m.Type == core.MsgPhase1b
 		})
 	}}
 }
 
-func allPlanted() []*planted { return []*planted{hasty(), impatient(), fragile(), mute()} }
+func allMutants() []*mutant {
+	return []*mutant{ungated(), abortsOnTimeout(), panicsOnQuery(), withholdsOutcome()}
+}
 
 // failure returns a random run that breaks something.
 func failure(t testing.TB, p core.Protocol, seed uint64) *harness.Schedule {

@@ -55,7 +55,7 @@ end
 `, b.String())
 }
 
-func TestNarrateSaysOnceWhatACrashTook(t *testing.T) {
+func TestNarrateReportsLostRecordOnce(t *testing.T) {
 	s := parse(t, `
 paxoscommit schedule 2
 protocol 3pc

@@ -12,7 +12,7 @@ import (
 )
 
 // If a panic in a database ended the program, it would not say which run that was.
-func TestADatabaseThatPanicsBreaksContract(t *testing.T) {
+func TestDatabasePanicViolatesContract(t *testing.T) {
 	l, err := core.NewLayout(core.Sizes{RMs: 1, TMs: 1})
 	require.NoError(t, err)
 	c := &Config{

@@ -42,7 +42,7 @@ func Demand(s *Schedule) *Schedule {
 	if Replay(s).Violation == nil {
 		reached = requireTaken(&c, d.Actions)
 	} else {
-		reached = requireUnsuspected(&c, d.Actions)
+		reached = requireStable(&c, d.Actions)
 	}
 	d.Reach = nil
 	for m := checker.NoMilestone + 1; int(m) < checker.NumMilestones; m++ {
@@ -66,18 +66,18 @@ func requireTaken(c *Config, lines []Line) checker.Milestones {
 	return w.monitor.Reached()
 }
 
-// requireUnsuspected marks the actions that Demand requires of a schedule that breaks a property.
+// requireStable marks the actions that Demand requires of a schedule that breaks a property.
 // It returns the milestones that those of clients and faults reach.
-func requireUnsuspected(c *Config, lines []Line) checker.Milestones {
+func requireStable(c *Config, lines []Line) checker.Milestones {
 	var w World
 	n := 0
-	for n < len(lines) && !showsAfter(&w, c, lines[:n+1]) {
+	for n < len(lines) && !violatesAfter(&w, c, lines[:n+1]) {
 		n++
 	}
 	w.Reset(c)
 	for i := range lines {
 		a := lines[i].Action
-		lines[i].Optional = !isOutside(&a) || !w.try(&a)
+		lines[i].Optional = !isExternal(&a) || !w.try(&a)
 	}
 	reached := w.monitor.Reached()
 	waits := *c
@@ -177,10 +177,10 @@ func (m durableFirstMachine) Step(in *core.Input, out *core.Output) error {
 	return err
 }
 
-// isOutside tells whether an action is caused by a client or a fault, and not by a machine.
-func isOutside(a *Action) bool {
+// isExternal tells whether an action is caused by a client or a fault, and not by a machine.
+func isExternal(a *Action) bool {
 	client := core.Client
-	return kinds[a.Type].outside && (a.Type.of() != aTimer || a.Timer.Role.Kind == client) &&
+	return actionTable[a.Type].external && (a.Type.of() != aTimer || a.Timer.Role.Kind == client) &&
 		(a.Type.of() != aMessage || a.Msg.From.Kind == client)
 }
 
@@ -191,12 +191,12 @@ func applyLines(w *World, lines []Line) {
 	}
 }
 
-// showsAfter tells whether one of the ways to go on after the lines breaks a property.
-func showsAfter(w *World, c *Config, lines []Line) bool {
-	for way := range ways(c) {
+// violatesAfter tells whether one of the ways to go on after the lines breaks a property.
+func violatesAfter(w *World, c *Config, lines []Line) bool {
+	for way := range numContinuations(c) {
 		w.Reset(c)
 		applyLines(w, lines)
-		w.goOn(way)
+		w.runContinuation(way)
 		if w.Violation() != nil {
 			return true
 		}
@@ -204,21 +204,21 @@ func showsAfter(w *World, c *Config, lines []Line) bool {
 	return false
 }
 
-// ways returns how many ways goOn knows.
-func ways(c *Config) int {
+// numContinuations returns how many ways goOn knows.
+func numContinuations(c *Config) int {
 	if c.Timing == Synchronous {
 		return 2*c.Layout.Nodes + 2
 	}
 	return c.Layout.Nodes + 2
 }
 
-// goOn continues a run in one of these ways:
+// runContinuation continues a run in one of these ways:
 //
 //   - with the fair end;
 //   - after the crash of one node;
 //   - after the latest message has arrived first, with all that follows from it;
 //   - in the synchronous timing, after the death of one node whose messages are all lost.
-func (w *World) goOn(way int) {
+func (w *World) runContinuation(way int) {
 	const rush = 100 // steps, enough for a few rounds of messages
 	switch {
 	case way == 0:

@@ -13,7 +13,7 @@ import (
 
 // The planted bugs are in a wrapper, so the core without the wrapper is the fixed one.
 func TestDemandPassesOnTheFixedCoreAndFailsOnTheBug(t *testing.T) {
-	for _, p := range allPlanted() {
+	for _, p := range allMutants() {
 		for seed := range few(4) {
 			m, _ := harness.Minimize(failure(t, p, seed), budget)
 			d := harness.Demand(m)
@@ -34,7 +34,7 @@ func TestDemandPassesOnTheFixedCoreAndFailsOnTheBug(t *testing.T) {
 // The bug shows only in the third ballot, yet a fix may change all of recovery after its first
 // message, and may write a record that rules out the switch.
 func TestDemandRequiresOnlyTheStartOfRecovery(t *testing.T) {
-	p := &planted{name: "late", spoil: func(in *core.Input, _ *core.Output) {
+	p := &mutant{name: "late", mutate: func(in *core.Input, _ *core.Output) {
 		if in.Type == core.InputMessage && in.Msg.Type == core.MsgPhase1a && in.Msg.Bal == 3 {
 			panic("third ballot")
 		}
@@ -79,7 +79,7 @@ end
 // A fix may change what follows the outcome, also if that is no commit or abort. Here it is the
 // acknowledgment. The bug shows only when the second client begins.
 func TestDemandRequiresNothingAfterTheOutcome(t *testing.T) {
-	p := &planted{name: "late", spoil: func(in *core.Input, _ *core.Output) {
+	p := &mutant{name: "late", mutate: func(in *core.Input, _ *core.Output) {
 		if in.Type == core.InputMessage && in.Msg.Type == core.MsgRequest && in.Msg.Tx.Origin == 2 {
 			panic("second client")
 		}

@@ -51,7 +51,7 @@ func TestReplayOfNothingDoesNotPass(t *testing.T) {
 	require.Equal(t, "no action was taken", r.String())
 }
 
-func TestReplayTellsWhatKeptTheJudgeFromJudging(t *testing.T) {
+func TestReplayReportsWhyHistoryWasNotChecked(t *testing.T) {
 	r := harness.Replay(parse(t, good))
 	r.Unknown, r.Err = true, history.ErrDisagree
 	require.Equal(t, checker.Unknown, r.Verdict())
@@ -97,7 +97,7 @@ end
 
 // A client that has given a transaction up goes on in a new epoch, because that transaction may
 // never end.
-func TestAClientThatGaveUpGoesOnInANewEpoch(t *testing.T) {
+func TestClientStartsNewEpochAfterGivingUp(t *testing.T) {
 	text := `paxoscommit schedule 2
 protocol paxos-commit
 timing asynchronous
@@ -129,10 +129,10 @@ end
 
 // If two machines want different things done, their runs have different hashes, even if only a
 // reason differs.
-func TestHashCoversWhatMachinesWant(t *testing.T) {
+func TestHashCoversMachineOutputs(t *testing.T) {
 	s := parse(t, good)
 	honest := harness.Replay(s)
-	s.Config.Protocol = &planted{name: "evasive", spoil: func(_ *core.Input, out *core.Output) {
+	s.Config.Protocol = &mutant{name: "evasive", mutate: func(_ *core.Input, out *core.Output) {
 		out.Dropped = append(out.Dropped, core.Drop{Reason: core.DropStale})
 	}}
 	evasive := harness.Replay(s)
@@ -141,7 +141,7 @@ func TestHashCoversWhatMachinesWant(t *testing.T) {
 }
 
 // A panic outside of a machine is not the fault of the machine.
-func TestReplayDoesNotTakeAnotherPanicForTheMachines(t *testing.T) {
+func TestReplayPropagatesObserverPanic(t *testing.T) {
 	require.PanicsWithValue(t, "mine", func() {
 		harness.ReplaySteps(parse(t, good), func(*harness.Step) { panic("mine") })
 	})
@@ -173,7 +173,7 @@ deliver acc1->ldr1 phase2b tx=c1.1 bal=0 ins=1 val=prepared
 `
 
 // A fixed core may write a record that the one with the bug did not write.
-func TestTheTestOfABugWaitsForTheDisk(t *testing.T) {
+func TestRegressionReplayInsertsNeededSyncs(t *testing.T) {
 	require.Equal(t, []int{5}, harness.Replay(parse(t, unsynced+"end\n")).Skipped)
 	r := harness.Replay(parse(t, unsynced+"? sync n2\nend\n"))
 	require.Equal(t, []int{6}, r.Skipped, "the disk has written all")
@@ -182,7 +182,7 @@ func TestTheTestOfABugWaitsForTheDisk(t *testing.T) {
 }
 
 // A fixed core may give a branch another name, or none.
-func TestTheTestOfABugDoesNotDependOnNamesOfBranches(t *testing.T) {
+func TestRegressionReplayIgnoresBranchNames(t *testing.T) {
 	const prepare = "deliver rm1->res1 prepare tx=c1.1"
 	text := strings.Replace(unsynced, prepare, prepare+" branch=7", 1)
 	require.Len(t, harness.Replay(parse(t, text+"end\n")).Skipped, 4)
@@ -228,8 +228,8 @@ func TestReplayThatMissesAMilestoneDoesNotPass(t *testing.T) {
 	require.Equal(t, "milestone death was not reached", r.String())
 }
 
-func TestReplayThatBreaksSomethingDoesNotPass(t *testing.T) {
-	m, _ := harness.Minimize(failure(t, fragile(), 0), budget)
+func TestReplayWithViolationDoesNotPass(t *testing.T) {
+	m, _ := harness.Minimize(failure(t, panicsOnQuery(), 0), budget)
 	r := harness.Replay(m)
 	require.Equal(t, checker.Violated, r.Verdict())
 	require.Regexp(t,
@@ -237,7 +237,7 @@ func TestReplayThatBreaksSomethingDoesNotPass(t *testing.T) {
 	require.Len(t, r.Taken, 3, "the action that panics is one that happened")
 }
 
-func TestReplayRunsToTheFairEndAfterSettle(t *testing.T) {
+func TestReplayRunsLivenessPhaseAfterSettle(t *testing.T) {
 	s := parse(t, strings.Replace(good, "expect NonBlocking\n", "", 1))
 	short := harness.Replay(s)
 	require.Equal(t, 8, short.Steps)
@@ -248,7 +248,7 @@ func TestReplayRunsToTheFairEndAfterSettle(t *testing.T) {
 }
 
 func TestReplayOfAFailureFailsTheSameWay(t *testing.T) {
-	for _, p := range allPlanted() {
+	for _, p := range allMutants() {
 		s := failure(t, p, 3)
 		r := harness.Replay(s)
 		require.Empty(t, r.Skipped)
@@ -261,7 +261,7 @@ func TestReplayOfAFailureFailsTheSameWay(t *testing.T) {
 	}
 }
 
-func TestStepsTellWhatEachActionDid(t *testing.T) {
+func TestStepStringListsEffects(t *testing.T) {
 	var steps []string
 	harness.ReplaySteps(parse(t, good), func(s *harness.Step) {
 		if s.Index >= 0 {
@@ -324,7 +324,7 @@ end
 
 // In the synchronous timing no process is taken for dead as long as something that it said may
 // arrive. No process repeats a message as long as anything moves.
-func TestATimeOutWaitsForWhatTheDeadHaveSaid(t *testing.T) {
+func TestSynchronousTimeoutWaitsForInFlightMessages(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
 protocol 2pc
 timing synchronous
@@ -353,9 +353,9 @@ end
 
 // A schedule may hold the fair end of a run. Its replay has no more time to decide than the run
 // had.
-func TestReplayOfAFairEndFailsAsTheRunDid(t *testing.T) {
+func TestExplicitLivenessPhaseGetsNoExtraSteps(t *testing.T) {
 	for seed := range few(8) {
-		whole := failure(t, mute(), seed)
+		whole := failure(t, withholdsOutcome(), seed)
 		end := slices.IndexFunc(whole.Actions, func(l harness.Line) bool {
 			return l.Action.Type == harness.Settle
 		})

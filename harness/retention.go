@@ -6,25 +6,25 @@ import (
 	"paxoscommit/core"
 )
 
-// keeps returns how many finished transactions each acceptor may keep.
-func (c *Config) keeps() int {
+// retention returns how many finished transactions each acceptor may keep.
+func (c *Config) retention() int {
 	if k, ok := c.Protocol.(core.Keeper); ok {
 		return k.Keeps()
 	}
 	return 0
 }
 
-// isLost tells whether a transaction is gone that a database holds, or that some servers do not
+// isUnresolvable tells whether a transaction is gone that a database holds, or that some servers do not
 // know. It waits for a person.
-func (w *World) isLost(tx core.TxID) bool {
-	return w.keeps && (len(w.strangers) > 0 || w.databases.hold(tx)) && w.isGone(tx)
+func (w *World) isUnresolvable(tx core.TxID) bool {
+	return w.retains && (len(w.abstentions) > 0 || w.databases.hold(tx)) && w.isEvicted(tx)
 }
 
-// isGone tells whether a transaction is forgotten: no majority of acceptors remembers it, or no
+// isEvicted tells whether a transaction is forgotten: no majority of acceptors remembers it, or no
 // leader does. Each keeps only the latest transactions, and some may be dead or have lost their
 // logs. A client that asks then may get no answer.
-func (w *World) isGone(tx core.TxID) bool {
-	if w.cfg.keeps() == 0 {
+func (w *World) isEvicted(tx core.TxID) bool {
+	if w.cfg.retention() == 0 {
 		return false
 	}
 	i, later, able := w.cfg.txn(tx), 0, 0
@@ -33,12 +33,12 @@ func (w *World) isGone(tx core.TxID) bool {
 			later++
 		}
 	}
-	if later < w.cfg.keeps() && len(w.strangers) == 0 { // then no acceptor may have dropped it
+	if later < w.cfg.retention() && len(w.abstentions) == 0 { // then no acceptor may have dropped it
 		return false
 	}
 	knows := func(r core.Role) bool {
 		n := w.cfg.Layout.NodeOf(r)
-		return !w.Dead(n) && !w.isStranger(n, i)
+		return !w.Dead(n) && !w.abstains(n, i)
 	}
 	for id := range w.cfg.Layout.Acceptors {
 		r := core.Role{Kind: core.Acceptor, ID: uint8(id + 1)}
@@ -47,7 +47,7 @@ func (w *World) isGone(tx core.TxID) bool {
 		}
 	}
 	for n := range w.nodes.list {
-		if w.isTold(nodeAt(n), i) {
+		if w.hasCaughtUp(nodeAt(n), i) {
 			return false
 		}
 	}
@@ -61,14 +61,14 @@ func (w *World) isGone(tx core.TxID) bool {
 // isWaitingFor tells whether any of these timers can still help. Those about transactions that are
 // lost run for ever.
 func (w *World) isWaitingFor(list timers) bool {
-	return slices.ContainsFunc(list, func(t core.Timer) bool { return !w.isLost(t.Tx) })
+	return slices.ContainsFunc(list, func(t core.Timer) bool { return !w.isUnresolvable(t.Tx) })
 }
 
-// heldAgain tells whether a database holds a transaction that a core.Keeper has finished: its
+// isPreparedAgain tells whether a database holds a transaction that a core.Keeper has finished: its
 // PREPARE was slower than the outcome. Then a leader has to take over, because its own memory says
 // only that the transaction is finished. A client that asks meanwhile waits for that too.
-func (w *World) heldAgain(open openEnd) bool {
+func (w *World) isPreparedAgain(open undecidedRole) bool {
 	i := w.cfg.txn(open.tx)
-	return w.cfg.keeps() > 0 && w.monitor.Outcome(i) != core.NoValue &&
+	return w.cfg.retention() > 0 && w.monitor.Outcome(i) != core.NoValue &&
 		(open.role.Kind == core.RM || w.monitor.IsOver(i))
 }

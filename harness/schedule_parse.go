@@ -91,7 +91,7 @@ func (p *parser) timed(name string) error {
 		return nil
 	}
 	for i := range p.s.Actions {
-		if l := &p.s.Actions[i]; kinds[l.Action.Type].Slow {
+		if l := &p.s.Actions[i]; actionTable[l.Action.Type].Slow {
 			return fmt.Errorf("%s:%d: %v requires the asynchronous timing", name,
 				l.At, l.Action.Type)
 		}
@@ -353,11 +353,11 @@ func (p *parser) accounts(words []string) error {
 		return err
 	}
 	c.Accounts = int(n)
-	return unmark(c.Validate())
+	return trimErrConfig(c.Validate())
 }
 
-// unmark removes the text of ErrConfig from an error. The error names the line anyway.
-func unmark(err error) error {
+// trimErrConfig removes the text of ErrConfig from an error. The error names the line anyway.
+func trimErrConfig(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -409,7 +409,7 @@ func (p *parser) txn(words []string) error {
 		last = c.Txns[n-1].ID
 	}
 	if err := c.validateTxn(last, &t); err != nil {
-		return unmark(err)
+		return trimErrConfig(err)
 	}
 	c.Txns = append(c.Txns, t)
 	return nil

@@ -61,16 +61,16 @@ func complete(words []string) []string {
 	return words
 }
 
-// A rule says how the simulated world has become stricter. Because of it, a test that once passed
+// A semanticsChange says how the simulated world has become stricter. Because of it, a test that once passed
 // can fail now, and the failure then names the rule. A change that makes the world stricter adds a
 // row, and raises FormatVersion.
-type rule struct {
+type semanticsChange struct {
 	since int // the version of schedules that came with it; it is only shown
 	text  string
 	fails func(*ReplayResult) bool // tells whether a replay did not pass because of it
 }
 
-var rules = [...]rule{
+var semanticsChanges = [...]semanticsChange{
 	{
 		2, "a database forgets a transaction with its outcome, as PostgreSQL and MariaDB do. " +
 			"A late PREPARE takes the locks again, and the resource manager must roll it back",
@@ -137,14 +137,14 @@ var rules = [...]rule{
 		func(r *ReplayResult) bool {
 			return slices.ContainsFunc(r.required(), func(i int) bool {
 				m := &r.schedule.Actions[i].Action.Msg
-				return m.Type == core.MsgPrepare && r.schedule.wasAsked(m, i)
+				return m.Type == core.MsgPrepare && r.schedule.wasQueried(m, i)
 			})
 		},
 	},
 }
 
-// wasAsked tells whether, in the first n actions, a client has asked the leader that sends m.
-func (s *Schedule) wasAsked(m *core.Message, n int) bool {
+// wasQueried tells whether, in the first n actions, a client has asked the leader that sends m.
+func (s *Schedule) wasQueried(m *core.Message, n int) bool {
 	return slices.ContainsFunc(s.Actions[:n], func(l Line) bool {
 		q := &l.Action.Msg
 		return l.Action.Type == Deliver && q.Type == core.MsgQuery && q.From.Kind == core.Client &&
@@ -155,7 +155,7 @@ func (s *Schedule) wasAsked(m *core.Message, n int) bool {
 // newRules returns a line for each rule because of which a replay did not pass.
 func (r *ReplayResult) newRules() []string {
 	var lines []string
-	for _, rule := range rules {
+	for _, rule := range semanticsChanges {
 		if rule.fails(r) {
 			lines = append(lines, fmt.Sprintf("since schedule format %d, the simulator has this rule: %s",
 				rule.since, rule.text))
@@ -165,25 +165,25 @@ func (r *ReplayResult) newRules() []string {
 }
 
 // noteLate notes a PREPARE that reaches a database after the outcome of the same transaction.
-func (p *player) noteLate(a *Action) {
+func (p *replayer) noteLate(a *Action) {
 	m := &a.Msg
 	if a.Type != Deliver || m.To.Kind != core.Resource {
 		return
 	}
-	at := told{m.To, m.Tx}
+	at := resolution{m.To, m.Tx}
 	switch m.Type {
 	case core.MsgCommit, core.MsgAbort:
-		p.told = append(p.told, at)
+		p.resolved = append(p.resolved, at)
 	case core.MsgPrepare:
-		if slices.Contains(p.told, at) {
+		if slices.Contains(p.resolved, at) {
 			p.result.late = append(p.result.late, m.Tx)
 		}
 	default:
 	}
 }
 
-// told is a database that was told an outcome.
-type told struct {
+// resolution is a database that was told an outcome.
+type resolution struct {
 	database core.Role
 	tx       core.TxID
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSchedulesOfVersion1OpenAndAreWrittenAsOfThisOne(t *testing.T) {
+func TestVersion1ScheduleIsRewrittenAsVersion2(t *testing.T) {
 	old := strings.Replace(good, "schedule 2", "schedule 1", 1)
 	s := parse(t, old)
 	require.Equal(t, parse(t, good).String(), s.String())
 }
 
-func TestSchedulesOfVersion1DoNotSayWhatADatabaseFinds(t *testing.T) {
+func TestVersion1FoundDefaultsToPrepared(t *testing.T) {
 	const line = "\n? deliver res1->rm1 found tx=c1.1"
 	long := strings.Replace(good, "\nbegin cl1", line+" val=prepared\nbegin cl1", 1)
 	short := strings.Replace(long, line+" val=prepared", line, 1)
@@ -32,7 +32,7 @@ func TestSchedulesOfVersion1DoNotSayWhatADatabaseFinds(t *testing.T) {
 }
 
 // A test of version 1 may wait for a write that nothing makes any more. Its failure says why.
-func TestAFailureNamesTheRuleThatIsNewToTheSchedule(t *testing.T) {
+func TestFailureNamesRuleOnRemovedSync(t *testing.T) {
 	const text = `paxoscommit schedule 1
 protocol paxos-commit
 timing asynchronous
@@ -120,7 +120,7 @@ func replay(t *testing.T, p core.Protocol, text string) string {
 
 // A PREPARE of an earlier life of the process comes late, so the database prepares after it was
 // told to abort. The process does not tell it the outcome again, so the locks stay.
-func TestAProcessThatIsSurprisedByALatePrepareHearsOfTheRule(t *testing.T) {
+func TestFailureNamesRuleOnLatePrepare(t *testing.T) {
 	got := replay(t, noting{once: true}, `paxoscommit schedule 2
 protocol noting
 timing asynchronous
@@ -146,7 +146,7 @@ end
 }
 
 // A leader that only a client has asked lets no resource manager prepare.
-func TestALeaderThatOnlyAClientHasAskedHearsOfTheRule(t *testing.T) {
+func TestFailureNamesRuleOnClientQuery(t *testing.T) {
 	const text = `paxoscommit schedule 2
 protocol paxos-commit
 timing asynchronous
@@ -169,7 +169,7 @@ end
 }
 
 // Where nodes are what ships, a process may keep nothing of a finished transaction.
-func TestAProcessThatKeepsWhatIsFinishedHearsOfTheRule(t *testing.T) {
+func TestFailureNamesRuleOnStateLeak(t *testing.T) {
 	const text = `paxoscommit schedule 2
 protocol noting
 timing asynchronous
@@ -188,7 +188,7 @@ end
 
 // The first process of n1 has prepared, and is still connected when the second one tells the
 // database to abort. MariaDB then does nothing, and the second process never tells it again.
-func TestAProcessThatExpectsTooMuchOfMariaDBHearsOfTheRule(t *testing.T) {
+func TestFailureNamesRuleOnMariaDBSessions(t *testing.T) {
 	const text = `paxoscommit schedule 2
 protocol noting
 timing asynchronous
@@ -221,7 +221,7 @@ end
 
 // In the synchronous timing of that version, a time-out could be true for one process while a
 // message to another one was still in flight.
-func TestASynchronousScheduleKeepsTheRuleOfItsTime(t *testing.T) {
+func TestVersion2ScheduleKeepsOldSynchronousTiming(t *testing.T) {
 	text, err := os.ReadFile("../compat/testdata/schedules/violated/4c0a1ac/3pc-timeouts-synchronous")
 	require.NoError(t, err)
 	p := threephase.Protocol{Rules: threephase.Timeouts}

@@ -6,9 +6,9 @@ import (
 	"paxoscommit/core"
 )
 
-// fair goes on with a run fairly, in rounds: first every message arrives that can, and then timers
+// fairScheduler goes on with a run fairly, in rounds: first every message arrives that can, and then timers
 // fire.
-type fair struct {
+type fairScheduler struct {
 	*World
 	taken func(Action) // may be nil
 	stops bool         // at a violation
@@ -16,17 +16,17 @@ type fair struct {
 	round int
 
 	// mayTakeOver tells whether it is the turn of a role to take over from others.
-	mayTakeOver func(*fair, core.Role) bool
-	// noExcuse says that nothing went wrong that justifies a time-out.
-	noExcuse bool
-	due      []core.Timer               // to fire in this round
-	kept     [core.MaxAcceptors + 1]int // finished transactions, by acceptor
-	remember func(core.Role, core.TxID) // remembers, bound once, because that allocates
+	mayTakeOver func(*fairScheduler, core.Role) bool
+	// takeoverForbidden says that nothing went wrong that justifies a time-out.
+	takeoverForbidden bool
+	due               []core.Timer               // to fire in this round
+	kept              [core.MaxAcceptors + 1]int // finished transactions, by acceptor
+	remember          func(core.Role, core.TxID) // remembers, bound once, because that allocates
 }
 
 // rounds makes rounds until more returns false. It calls more when every message has arrived,
 // before timers fire.
-func (f *fair) rounds(more func(*fair) bool) {
+func (f *fairScheduler) rounds(more func(*fairScheduler) bool) {
 	for f.round = 0; ; f.round++ {
 		f.drain(f.start)
 		if f.isStopped() || !more(f) {
@@ -37,21 +37,21 @@ func (f *fair) rounds(more func(*fair) bool) {
 }
 
 // isStopped tells whether nothing more may happen.
-func (f *fair) isStopped() bool {
+func (f *fairScheduler) isStopped() bool {
 	return f.cfg.stopped() || f.stops && f.Violation() != nil
 }
 
 // do makes the i-th action of a type happen, which is enabled, and tells whether it did.
-func (f *fair) do(t ActionType, i int) bool {
+func (f *fairScheduler) do(t ActionType, i int) bool {
 	if f.isStopped() {
 		return false
 	}
 	if f.taken == nil {
-		f.happen(t, i)
+		f.execute(t, i)
 		return true
 	}
 	a := f.Candidate(t, i)
-	f.happen(t, i)
+	f.execute(t, i)
 	f.taken(a)
 	return true
 }
@@ -61,7 +61,7 @@ func (f *fair) do(t ActionType, i int) bool {
 // processes that send without end, as in a gossip, would keep other messages waiting for ever in
 // that order. So after a quarter of the steps that SettleBound allows from start on, drainInRounds
 // goes on. After all of them drain gives up.
-func (f *fair) drain(start int) {
+func (f *fairScheduler) drain(start int) {
 	bound := f.cfg.SettleBound()
 	for f.steps <= start+bound/4 {
 		t, i := Deliver, f.net.firstReachable()
@@ -79,7 +79,7 @@ func (f *fair) drain(start int) {
 // writes. Of equal messages it delivers one in a round: if each were answered by two, there would
 // soon be too many. After 32 rounds it gives up, and timers fire although messages are in flight.
 // Campaigns of the protocols here need at most 23.
-func (f *fair) drainInRounds(end int) {
+func (f *fairScheduler) drainInRounds(end int) {
 	for range 32 {
 		for i := len(f.net.msgs) - 1; i >= 0; i-- { // what is sent meanwhile takes places above i
 			if f.net.reachable(&f.net.msgs[i]) && f.net.first(i) == i &&
@@ -99,12 +99,12 @@ func (f *fair) drainInRounds(end int) {
 // message, and in the next one timers by which a role stops waiting and takes over. Of the roles
 // that may take over from one another only one does, for all transactions. Back-off in a real
 // driver has that effect.
-func (f *fair) fireTimers() {
-	takeover := f.round%2 == 1 && !f.noExcuse
+func (f *fairScheduler) fireTimers() {
+	takeover := f.round%2 == 1 && !f.takeoverForbidden
 	f.due = f.due[:0]
 	for i := range f.timers {
 		t := &f.timers[i]
-		if takeover != (t.Kind == core.TimerTakeOver) || f.isLost(t.Tx) {
+		if takeover != (t.Kind == core.TimerTakeOver) || f.isUnresolvable(t.Tx) {
 			continue
 		}
 		if !takeover || f.mayTakeOver(f, t.Role) {

@@ -2,25 +2,25 @@ package harness
 
 import "paxoscommit/core"
 
-// loneRounds is for how many rounds only the role with the lowest number may take over.
-const loneRounds = 8
+// lowestOnlyRounds is for how many rounds only the role with the lowest number may take over.
+const lowestOnlyRounds = 8
 
 // isLowestOrNext is the order of the fair end. At first, of several leaders or replicas only the
 // one with the lowest number may take over. If that does not help, all may in turn, because the
 // lowest one may never win an election. For example, its log may be too old.
-func (f *fair) isLowestOrNext(r core.Role) bool {
-	if f.round < loneRounds {
+func (f *fairScheduler) isLowestOrNext(r core.Role) bool {
+	if f.round < lowestOnlyRounds {
 		return f.isLowest(r)
 	}
 	return f.isTurnOf(r)
 }
 
 // isNext is the order of Continue: the roles that may take over from one another do so in turn.
-func (f *fair) isNext(r core.Role) bool { return rival(r) == 0 || f.isTurnOf(r) }
+func (f *fairScheduler) isNext(r core.Role) bool { return contenderID(r) == 0 || f.isTurnOf(r) }
 
 // isTurnOf tells whether it is the turn of a role. Each one of its kind has two rounds, because in
 // one of them only timers fire that repeat a message.
-func (f *fair) isTurnOf(r core.Role) bool {
+func (f *fairScheduler) isTurnOf(r core.Role) bool {
 	id, n := r.Replica, f.cfg.Layout.Replicas
 	if id == 0 {
 		id, n = r.ID, max(f.cfg.Layout.Count(r.Kind), 1)
@@ -29,26 +29,26 @@ func (f *fair) isTurnOf(r core.Role) bool {
 }
 
 // isLowest tells whether no role with a lower number waits to take over.
-func (f *fair) isLowest(r core.Role) bool {
+func (f *fairScheduler) isLowest(r core.Role) bool {
 	for i := range f.timers {
 		t := &f.timers[i]
-		if t.Kind == core.TimerTakeOver && areRivals(t.Role, r) && rival(t.Role) < rival(r) &&
-			!f.isLost(t.Tx) {
+		if t.Kind == core.TimerTakeOver && areContenders(t.Role, r) && contenderID(t.Role) < contenderID(r) &&
+			!f.isUnresolvable(t.Tx) {
 			return false
 		}
 	}
 	return true
 }
 
-// areRivals tells whether two roles may take over from one another: leaders, acceptors, and
+// areContenders tells whether two roles may take over from one another: leaders, acceptors, and
 // replicas of one role.
-func areRivals(a, b core.Role) bool {
+func areContenders(a, b core.Role) bool {
 	return a.Kind == b.Kind && (a.Kind == core.Leader || a.Kind == core.Acceptor || a.ID == b.ID)
 }
 
-// rival returns the number of a role among those that may take over from one another. It is 0 for
+// contenderID returns the number of a role among those that may take over from one another. It is 0 for
 // any other.
-func rival(r core.Role) uint8 {
+func contenderID(r core.Role) uint8 {
 	if r.Kind == core.Leader || r.Kind == core.Acceptor {
 		return r.ID
 	}

@@ -7,8 +7,8 @@ import (
 	"paxoscommit/core"
 )
 
-// openEnd is a role that has not decided a transaction, and the reason.
-type openEnd struct {
+// undecidedRole is a role that has not decided a transaction, and the reason.
+type undecidedRole struct {
 	role core.Role
 	why  string
 	tx   core.TxID
@@ -17,33 +17,33 @@ type openEnd struct {
 // undecided returns a role that has not decided, or zero. Every live member must know the outcome
 // of its transactions, and its database must have applied it. Every client that waits must have its
 // answer.
-func (w *World) undecided() openEnd {
-	if i := w.clients.unanswered(w.isGone); i >= 0 {
+func (w *World) undecided() undecidedRole {
+	if i := w.clients.unanswered(w.isEvicted); i >= 0 {
 		tx := w.cfg.Txns[i].ID
-		return openEnd{clientOf(tx), "has no response for", tx}
+		return undecidedRole{clientOf(tx), "has no response for", tx}
 	}
-	if rm, tx := w.databases.locked(w.isLost); rm.ID != 0 {
-		return openEnd{rm, "still holds the locks of", tx}
+	if rm, tx := w.databases.locked(w.isUnresolvable); rm.ID != 0 {
+		return undecidedRole{rm, "still holds the locks of", tx}
 	}
 	for i := range w.timers { // a member that wants to join must be asked to prepare
 		t := &w.timers[i]
 		if w.cfg.Layout.Registrars == 0 || t.Role.Kind != core.RM || w.cfg.txn(t.Tx) < 0 ||
-			w.isLost(t.Tx) {
+			w.isUnresolvable(t.Tx) {
 			continue
 		}
 		vote, outcome := w.monitor.RMState(w.cfg.txn(t.Tx), t.Role.ID)
 		if vote == core.NoValue && outcome == core.NoValue {
-			return openEnd{t.Role, "still waits to join", t.Tx}
+			return undecidedRole{t.Role, "still waits to join", t.Tx}
 		}
 	}
-	return openEnd{}
+	return undecidedRole{}
 }
 
 // mayBlock tells whether the protocol may wait for ever. It may when ballots have run out. In the
 // synchronous timing, a protocol without acceptors and replicas may if one process is dead for good
 // and another one has been down. The dead one may have decided in the meantime, and no other
 // process knows.
-func (f *fair) mayBlock() bool {
+func (f *fairScheduler) mayBlock() bool {
 	l := &f.cfg.Layout
 	return f.ballotsRanOut() || f.cfg.Timing == Synchronous && l.Acceptors+l.Replicas == 0 &&
 		!f.net.dead.Empty() && f.monitor.Reached().Has(checker.SawRestart)

@@ -15,15 +15,15 @@ var ErrIdle = errors.New("harness: no transaction commits in a fault-free run")
 // while nothing fails. If none is committed, although the accounts hold enough for one, the error
 // is ErrIdle. It also names the property that was broken, if one was.
 func CheckCommits(c *Config) error {
-	calm, possible := *c, false
+	faultFree, possible := *c, false
 	for i := range c.Txns {
 		possible = possible || c.Txns[i].Work.Amount <= c.Opening
 	}
 	if !possible {
 		return nil
 	}
-	calm.Budget = c.Timing.AnyFaults() // but Continue only lets timers fire, when nothing else moves
-	w := NewWorld(&calm)
+	faultFree.Budget = c.Timing.AnyFaults() // but Continue only lets timers fire, when nothing else moves
+	w := NewWorld(&faultFree)
 	for i := w.Find(Begin, 0); i >= 0 && w.Violation() == nil; i = w.Find(Begin, 0) {
 		w.Do(Begin, i)
 		w.Continue(nil)

@@ -14,7 +14,7 @@ import (
 
 // The copy runs to its end first. If it shared anything with its source, that would change there
 // too.
-func TestACopyGoesOnLikeItsSource(t *testing.T) {
+func TestWorldCopyIsEquivalentAndIndependent(t *testing.T) {
 	copied := &harness.World{} // one for all runs: nothing may be left of the last
 	for i := range uint64(200) {
 		c := randomConfig(t, paxoscommit.Protocol{}, rand.New(rand.NewPCG(5, i)))
@@ -40,8 +40,8 @@ func TestACopyGoesOnLikeItsSource(t *testing.T) {
 }
 
 // There are three acceptors, and Agreement breaks only because one disk has lied.
-func TestOneLyingDiskBreaksAgreement(t *testing.T) {
-	name := "testdata/lying-disk.schedule"
+func TestOneLostWriteViolatesAgreement(t *testing.T) {
+	name := "testdata/lost-write.schedule"
 	file, err := os.Open(name)
 	require.NoError(t, err)
 	defer file.Close()

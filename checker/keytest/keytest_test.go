@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSilentNamesWhatAKeyLeavesOut(t *testing.T) {
+func TestSilentReportsFieldsMissingFromKey(t *testing.T) {
 	type inner struct {
 		a  uint8
 		on bool

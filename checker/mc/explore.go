@@ -65,13 +65,13 @@ type explorer[S, A any] struct {
 
 	states, steps []int // undecided properties of states, and of steps
 
-	seen  *set
-	ways  ways
-	inits uint64              // distinct initial states; they come first in ways
-	level frontier[marked[S]] // the level being expanded
-	pos   int                 // where in level the next round begins
-	base  uint64              // number of the first state of level
-	next  frontier[marked[S]]
+	seen         *set
+	predecessors predecessors
+	inits        uint64                   // distinct initial states; they come first in ways
+	level        frontier[hashedState[S]] // the level being expanded
+	pos          int                      // where in level the next round begins
+	base         uint64                   // number of the first state of level
+	next         frontier[hashedState[S]]
 
 	workers []worker[S, A]
 	chunks  []chunk[S, A]
@@ -133,7 +133,7 @@ func (e *explorer[S, A]) start() {
 	c, w := &e.chunks[0], &e.workers[0]
 	for i, s := range e.m.Init() {
 		c.candidates = append(c.candidates,
-			candidate[S]{marked[S]{e.fingerprint(w, s), s}, edge{parent: uint32(i)}})
+			candidate[S]{hashedState[S]{e.fingerprint(w, s), s}, edge{parent: uint32(i)}})
 		c.tally.generated++
 	}
 	c.tally.orbit.Generated = c.tally.generated
@@ -188,7 +188,7 @@ func (e *explorer[S, A]) advance() {
 	r := &e.report
 	tables := e.seen.bytes()
 	r.Queue = uint64(e.level.n - e.pos + e.next.n)
-	r.VisitedBytes = tables + e.ways.bytes()
+	r.VisitedBytes = tables + e.predecessors.bytes()
 	r.Bytes = r.VisitedBytes
 	states := e.level.capacity() + e.next.capacity()
 	for i := range e.chunks {
@@ -197,7 +197,7 @@ func (e *explorer[S, A]) advance() {
 	for i := range e.workers {
 		r.Bytes += e.workers[i].recent.bytes()
 	}
-	r.Bytes += uint64(states) * uint64(unsafe.Sizeof(marked[S]{}))
+	r.Bytes += uint64(states) * uint64(unsafe.Sizeof(hashedState[S]{}))
 	if e.holder != nil {
 		r.Bytes += e.holder.Held()
 	}
@@ -257,11 +257,11 @@ func (e *explorer[S, A]) result(i int) Result[S, A] {
 // trace replays the way to a state from an initial state.
 func (e *explorer[S, A]) trace(at uint64) Trace[S, A] {
 	var actions []int
-	parent, action := e.ways.at(at)
+	parent, action := e.predecessors.at(at)
 	for at >= e.inits {
 		actions = append(actions, action)
 		at = uint64(parent)
-		parent, action = e.ways.at(at)
+		parent, action = e.predecessors.at(at)
 	}
 	t := Trace[S, A]{Init: e.m.Init()[parent]}
 	for i := len(actions) - 1; i >= 0; i-- {

@@ -25,7 +25,7 @@ func check(t *testing.T, m Model[int, int], o Options, ps ...Property[int, int])
 	return r
 }
 
-func TestNoPropertiesHoldOnceAllIsExplored(t *testing.T) {
+func TestCompleteSearchWithoutPropertiesHolds(t *testing.T) {
 	r := check(t, line(5), Options{})
 	require.Equal(t, Holds, r.Verdict)
 	require.Equal(t, 5, r.Depth)
@@ -105,7 +105,7 @@ func TestLimitThatIsNotReachedChangesNothing(t *testing.T) {
 	require.True(t, r.Complete)
 }
 
-func TestGoalWithinLimitIsReachedAllTheSame(t *testing.T) {
+func TestGoalWithinLimitHolds(t *testing.T) {
 	r := check(t, line(100), Options{MaxDepth: 50}, Property[int, int]{
 		Name: "p", Kind: Sometimes, Goal: func(s int) bool { return s == 30 },
 	})
@@ -136,7 +136,7 @@ func (worded) WordKey(s int) uint64 { return uint64(s) }
 
 func (worded) AppendKey([]byte, int) []byte { panic("WordKey stands for it") }
 
-func TestWordKeysStandForKeys(t *testing.T) {
+func TestWordKeysAreEquivalentToByteKeys(t *testing.T) {
 	g := randomGraph(rand.New(rand.NewPCG(9, 9)), 5000, 3, 400)
 	want := check(t, g, Options{})
 	got := check(t, worded{g}, Options{})
@@ -170,7 +170,7 @@ func TestStateWithTooManyActionsIsAnError(t *testing.T) {
 	require.ErrorIs(t, err, ErrActions)
 }
 
-func TestChecksRunOnceAStateAndOnceAStep(t *testing.T) {
+func TestChecksRunOncePerStateAndStep(t *testing.T) {
 	g := randomGraph(rand.New(rand.NewPCG(5, 5)), 2000, 4, 300)
 	var states, steps uint64
 	r := check(t, g, Options{Workers: 1},
@@ -225,7 +225,7 @@ func (q *quitter) Next(s, a int) int {
 }
 
 // If the states that the worker had taken were lost, Explore could say that all properties hold.
-func TestExploreDoesNotReturnWithoutAWorker(t *testing.T) {
+func TestWorkerGoexitPropagatesToCaller(t *testing.T) {
 	g := &graph{init: []int{0}, edges: make([][]int, 10*chunkStates)}
 	for s := range g.edges {
 		g.edges[0] = append(g.edges[0], s)

@@ -59,28 +59,28 @@ func (f *frontier[S]) capacity() int {
 	return n * blockStates
 }
 
-// ways says how each state was first reached, by its number: from which state, and by which of the
+// predecessors says how each state was first reached, by its number: from which state, and by which of the
 // actions there. For an initial state the parent is its index in Init.
-type ways struct {
+type predecessors struct {
 	parents [][]uint32
 	actions [][]uint16
 }
 
 // extend makes room for n states in all.
-func (w *ways) extend(n uint64) {
+func (w *predecessors) extend(n uint64) {
 	for uint64(len(w.parents))*blockStates < n {
 		w.parents = append(w.parents, make([]uint32, blockStates))
 		w.actions = append(w.actions, make([]uint16, blockStates))
 	}
 }
 
-func (w *ways) at(i uint64) (parent uint32, action int) {
+func (w *predecessors) at(i uint64) (parent uint32, action int) {
 	return w.parents[i>>blockLog][i%blockStates], int(w.actions[i>>blockLog][i%blockStates])
 }
 
-func (w *ways) put(i uint64, e edge) {
+func (w *predecessors) put(i uint64, e edge) {
 	w.parents[i>>blockLog][i%blockStates] = e.parent
 	w.actions[i>>blockLog][i%blockStates] = e.action
 }
 
-func (w *ways) bytes() uint64 { return uint64(len(w.parents)) * blockStates * 6 }
+func (w *predecessors) bytes() uint64 { return uint64(len(w.parents)) * blockStates * 6 }

@@ -72,8 +72,8 @@ func (p *Property[S, A]) validate() error {
 	return nil
 }
 
-// wrongStep is the first of the steps from s that fails, and why.
-func (p *Property[S, A]) wrongStep(s S, actions []A, next []S) (int, error) {
+// firstFailingStep is the first of the steps from s that fails, and why.
+func (p *Property[S, A]) firstFailingStep(s S, actions []A, next []S) (int, error) {
 	if p.Steps != nil && p.Steps(s, next) {
 		return 0, nil
 	}

@@ -49,9 +49,9 @@ func clockStrikes(n, at uint8) []Property[[4]uint8, tick] {
 	}
 }
 
-// TestReductionPutsNothingOffForEver: stepping only the first clock would go round for ever, and
+// TestReductionObeysCycleProviso: stepping only the first clock would go round for ever, and
 // the others would never move.
-func TestReductionPutsNothingOffForEver(t *testing.T) {
+func TestReductionObeysCycleProviso(t *testing.T) {
 	full := &clocks{sizes: []uint8{5, 4, 6}}
 	for _, at := range []uint8{1, 3, 5, 6} { // 6 is never reached
 		for _, workers := range []int{1, 2} {
@@ -92,7 +92,7 @@ func TestReductionIsOffForSteps(t *testing.T) {
 	require.ErrorIs(t, err, ErrProperty)
 }
 
-func TestReductionGivesTheSameForAnyNumberOfWorkers(t *testing.T) {
+func TestReductionIsIndependentOfWorkerCount(t *testing.T) {
 	m := reducedClocks{&clocks{sizes: []uint8{25, 20, 30, 7}}}
 	var want Stats
 	for _, workers := range []int{1, 2, 5} {

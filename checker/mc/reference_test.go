@@ -109,7 +109,7 @@ func never(bad func(int) bool) func(int) error {
 	}
 }
 
-func TestExploreAgreesWithOneQueueAndOneMap(t *testing.T) {
+func TestExploreMatchesSequentialBFS(t *testing.T) {
 	sizes := []struct{ states, degree, reach int }{
 		{1, 1, 1}, {10, 2, 4}, {100, 2, 30}, {1000, 3, 100}, {40_000, 3, 9000}, {60_000, 5, 50_000},
 	}

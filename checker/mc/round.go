@@ -24,21 +24,21 @@ type edge struct {
 	action uint16
 }
 
-// A marked is a state with its fingerprint.
-type marked[S any] struct {
-	print fingerprint
+// A hashedState is a state with its fingerprint.
+type hashedState[S any] struct {
+	fp    fingerprint
 	state S
 }
 
 // A candidate is a successor that may be new, and the edge that leads to it.
 type candidate[S any] struct {
-	marked[S]
+	hashedState[S]
 	edge edge
 }
 
-// listed is all that the insertion of a candidate reads. Those of one shard lie side by side.
-type listed struct {
-	print fingerprint
+// shardEntry is all that the insertion of a candidate reads. Those of one shard lie side by side.
+type shardEntry struct {
+	fp    fingerprint
 	index uint32
 }
 
@@ -52,7 +52,7 @@ type tally struct {
 type chunk[S, A any] struct {
 	first, last int // in the level
 	candidates  []candidate[S]
-	byShard     []listed // those of shard i from starts[i] to starts[i+1]
+	byShard     []shardEntry // those of shard i from starts[i] to starts[i+1]
 	starts      [shards + 1]uint32
 	fresh       []byte // by candidate: 1 if it was the first to bring its state, else 0
 	n           int    // fresh candidates
@@ -77,12 +77,12 @@ func (c *chunk[S, A]) add(f fingerprint, s S, e edge) {
 	}
 	c.candidates = c.candidates[:n+1]
 	to := &c.candidates[n]
-	to.print, to.state, to.edge = f, s, e
+	to.fp, to.state, to.edge = f, s, e
 }
 
 func (c *chunk[S, A]) bytes() uint64 {
 	return uint64(cap(c.candidates))*uint64(unsafe.Sizeof(candidate[S]{})) +
-		uint64(cap(c.fresh)) + uint64(cap(c.byShard))*uint64(unsafe.Sizeof(listed{}))
+		uint64(cap(c.fresh)) + uint64(cap(c.byShard))*uint64(unsafe.Sizeof(shardEntry{}))
 }
 
 // partition lists the candidates by shard, in order (a counting sort).
@@ -90,21 +90,21 @@ func (c *chunk[S, A]) partition() {
 	n := len(c.candidates)
 	if cap(c.fresh) < n {
 		c.fresh = make([]byte, cap(c.candidates))
-		c.byShard = make([]listed, cap(c.candidates))
+		c.byShard = make([]shardEntry, cap(c.candidates))
 	}
 	c.fresh, c.byShard = c.fresh[:n], c.byShard[:n]
 	var at [shards + 1]uint32
 	for i := range c.candidates {
-		at[c.candidates[i].print.shardOf()+1]++
+		at[c.candidates[i].fp.shardOf()+1]++
 	}
 	for i := range shards {
 		at[i+1] += at[i]
 	}
 	c.starts = at
 	for i := range c.candidates {
-		f := c.candidates[i].print
+		f := c.candidates[i].fp
 		k := f.shardOf()
-		c.byShard[at[k]] = listed{f, uint32(i)}
+		c.byShard[at[k]] = shardEntry{f, uint32(i)}
 		at[k]++
 	}
 }
@@ -236,8 +236,8 @@ func (e *explorer[S, A]) expand(w *worker[S, A], c *chunk[S, A]) {
 		if e.ample != nil {
 			n = e.ample.Ample(s, w.actions)
 		}
-		leadsOn := e.successors(w, c, i, 0, n, n < all)
-		if n < all && !leadsOn {
+		foundNew := e.successors(w, c, i, 0, n, n < all)
+		if n < all && !foundNew {
 			e.successors(w, c, i, n, all, false)
 			n = all
 		}
@@ -253,8 +253,8 @@ func (e *explorer[S, A]) expand(w *worker[S, A], c *chunk[S, A]) {
 // successors that equal the source, and those that this worker has seen lately. These are most of
 // them. If ask is set, it tells whether one of them was not visited before this round.
 func (e *explorer[S, A]) successors(
-	w *worker[S, A], c *chunk[S, A], i, first, end int, ask bool,
-) (leadsOn bool) {
+	w *worker[S, A], c *chunk[S, A], i, first, end int, probe bool,
+) (foundNew bool) {
 	from, parent := e.level.at(i), uint32(e.base)+uint32(i)
 	s, actions := from.state, w.actions[first:end]
 	next := w.next[:0]
@@ -266,7 +266,7 @@ func (e *explorer[S, A]) successors(
 		if c.found[p].ok {
 			continue
 		}
-		if k, err := e.ps[p].wrongStep(s, actions, next); err != nil {
+		if k, err := e.ps[p].firstFailingStep(s, actions, next); err != nil {
 			c.found[p] = found{ok: true, at: uint64(parent), action: first + k, err: err}
 		}
 	}
@@ -277,14 +277,14 @@ func (e *explorer[S, A]) successors(
 		} else {
 			f = e.fingerprint(w, t)
 		}
-		if ask && !leadsOn {
-			leadsOn = !e.seen.has(f)
+		if probe && !foundNew {
+			foundNew = !e.seen.has(f)
 		}
-		if f != from.print && !w.recent.has(f) {
+		if f != from.fp && !w.recent.has(f) {
 			c.add(f, t, edge{parent, uint16(first + k)})
 		}
 	}
-	return leadsOn
+	return foundNew
 }
 
 // addNew inserts the candidates of the chunks, appends the new states to the next level in the
@@ -295,14 +295,14 @@ func (e *explorer[S, A]) addNew(cs []chunk[S, A]) {
 		for k := range cs {
 			c := &cs[k]
 			for _, l := range c.byShard[c.starts[i]:c.starts[i+1]] {
-				w.warm += s.touch(l.print)
+				w.warm += s.touch(l.fp)
 			}
 		}
 		for k := range cs {
 			c := &cs[k]
 			for _, l := range c.byShard[c.starts[i]:c.starts[i+1]] {
 				var fresh byte
-				if s.insert(l.print) {
+				if s.insert(l.fp) {
 					fresh = 1
 				}
 				c.fresh[l.index] = fresh
@@ -317,27 +317,27 @@ func (e *explorer[S, A]) addNew(cs []chunk[S, A]) {
 	}
 	firstNew, distinct := e.next.n, e.report.Distinct
 	e.next.extend(sum)
-	e.ways.extend(distinct + uint64(sum))
+	e.predecessors.extend(distinct + uint64(sum))
 	e.parallel(len(cs), func(_ *worker[S, A], k int) {
 		c := &cs[k]
 		n := c.offset
 		for j, fresh := range c.fresh {
 			if fresh == 1 {
-				*e.next.at(firstNew + n) = c.candidates[j].marked
-				e.ways.put(distinct+uint64(n), c.candidates[j].edge)
-				e.judge(c, c.candidates[j].state, distinct+uint64(n))
+				*e.next.at(firstNew + n) = c.candidates[j].hashedState
+				e.predecessors.put(distinct+uint64(n), c.candidates[j].edge)
+				e.checkState(c, c.candidates[j].state, distinct+uint64(n))
 				n++
 			}
 		}
 	})
 	e.report.Distinct += uint64(sum)
 	for k := range cs {
-		e.addUp(&cs[k])
+		e.accumulate(&cs[k])
 	}
 }
 
-// judge holds the undecided properties of states against a new state.
-func (e *explorer[S, A]) judge(c *chunk[S, A], s S, number uint64) {
+// checkState holds the undecided properties of states against a new state.
+func (e *explorer[S, A]) checkState(c *chunk[S, A], s S, number uint64) {
 	for _, p := range e.states {
 		switch {
 		case c.found[p].ok:
@@ -356,8 +356,8 @@ func (e *explorer[S, A]) judge(c *chunk[S, A], s S, number uint64) {
 	}
 }
 
-// addUp adds a chunk to the report; chunks come in order, so the first finding is the least.
-func (e *explorer[S, A]) addUp(c *chunk[S, A]) {
+// accumulate adds a chunk to the report; chunks come in order, so the first finding is the least.
+func (e *explorer[S, A]) accumulate(c *chunk[S, A]) {
 	r, t := &e.report, &c.tally
 	r.Generated += t.generated
 	if e.orbit != nil {

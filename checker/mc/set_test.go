@@ -87,9 +87,9 @@ func TestShortKeysAreStoredExactly(t *testing.T) {
 	}
 }
 
-// TestNoFingerprintLooksFree: a key that would get one with hi zero gets another, and no other key
+// TestFingerprintNeverEqualsEmptySlot: a key that would get one with hi zero gets another, and no other key
 // has that.
-func TestNoFingerprintLooksFree(t *testing.T) {
+func TestFingerprintNeverEqualsEmptySlot(t *testing.T) {
 	f := unpermute(fingerprint{lo: 5})
 	require.NotZero(t, f.hi)
 	require.Zero(t, f.permute().hi)
@@ -128,10 +128,10 @@ func TestKeyLengthIsPartOfTheKey(t *testing.T) {
 	}
 }
 
-// TestLongKeysHashLikeAtRandom hashes n keys that differ in few bits, and counts the pairs that
+// TestLongKeysCollideAtRandomRate hashes n keys that differ in few bits, and counts the pairs that
 // agree in any 32 bits of the hash. A random function has as many such pairs, give or take five
 // standard deviations.
-func TestLongKeysHashLikeAtRandom(t *testing.T) {
+func TestLongKeysCollideAtRandomRate(t *testing.T) {
 	const n = 1 << 17
 	hashes := make([]fingerprint, 0, n)
 	for i := range uint64(n) {

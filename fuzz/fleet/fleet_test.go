@@ -36,7 +36,7 @@ func install(t *testing.T) string {
 }
 
 // If a host is lost, its parts are missing. A second call runs only those.
-func TestACampaignOverSSHGoesOnWhereItWasLost(t *testing.T) {
+func TestSSHCampaignResumesMissingParts(t *testing.T) {
 	bin, dir := install(t), t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "ssh"), []byte(ssh), 0o755))
 	script, err := filepath.Abs("fuzz.sh")
@@ -66,7 +66,7 @@ func TestACampaignOverSSHGoesOnWhereItWasLost(t *testing.T) {
 
 // The arguments of the Kubernetes job must make a whole campaign, with each index that Kubernetes
 // gives. Of two --runs the last one counts, so the test can make fewer runs.
-func TestTheArgumentsForKubernetesMakeACampaign(t *testing.T) {
+func TestKubernetesArgumentsCoverWholeCampaign(t *testing.T) {
 	install(t)
 	text, err := os.ReadFile("fuzz.yaml")
 	require.NoError(t, err)
@@ -89,7 +89,7 @@ func TestTheArgumentsForKubernetesMakeACampaign(t *testing.T) {
 
 // Slurm appends to the files of a part, because it may run the part again. The next night another
 // campaign runs in the same folder.
-func TestSlurmCampaignsFollowEachOtherInOneFolder(t *testing.T) {
+func TestSlurmCampaignsCanReuseDirectory(t *testing.T) {
 	install(t)
 	script, err := filepath.Abs("fuzz.slurm")
 	require.NoError(t, err)

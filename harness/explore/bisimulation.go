@@ -8,11 +8,11 @@ import (
 	"paxoscommit/harness"
 )
 
-// mergeAlike merges parts that behave alike, whatever happens from now on. Their nodes can do the
+// mergeBisimilar merges parts that behave alike, whatever happens from now on. Their nodes can do the
 // same and send the same, and the monitors see no difference. For example, a resource manager that
 // has forgotten an aborted transaction behaves alike whether it had voted on it or not.
-func (f *finder) mergeAlike(h *halter) {
-	l := &lookahead{m: f.m, halter: h, codes: map[harness.Action]uint16{}}
+func (f *reachability) mergeBisimilar(h *canceler) {
+	l := &lookahead{m: f.m, canceler: h, codes: map[harness.Action]uint16{}}
 	l.list(f)
 	class := l.classes()
 	if h.halted {
@@ -41,12 +41,12 @@ func (f *finder) mergeAlike(h *halter) {
 // a class lead to the same classes. (That is Moore's way to minimise an automaton.)
 func (l *lookahead) classes() []uint32 {
 	class, next := make([]uint32, len(l.first)), make([]uint32, len(l.first))
-	describe := l.appendLook
+	describe := l.appendLabel
 	for before := -1; ; {
 		numbers := map[string]uint32{}
 		var key []byte
 		for _, id := range l.parts {
-			if l.halter.stop() {
+			if l.canceler.stop() {
 				return nil
 			}
 			key = describe(key[:0], id, class)
@@ -65,15 +65,15 @@ func (l *lookahead) classes() []uint32 {
 	}
 }
 
-// appendLook appends how a part looks from outside: what other parts and the monitors see of it,
+// appendLabel appends how a part looks from outside: what other parts and the monitors see of it,
 // and its spent budgets. These count because it is not known where an action leads whose budget is
 // spent. Parts before and after the last crash look different too. That is not needed, but more can
 // still happen before the last crash, so fewer actions would be independent if such parts were
 // merged.
-func (l *lookahead) appendLook(key []byte, id uint32, _ []uint32) []byte {
+func (l *lookahead) appendLabel(key []byte, id uint32, _ []uint32) []byte {
 	p := l.m.part(id)
 	look := byte(p.data.Node()) << 2
-	if p.safe {
+	if p.crashFree {
 		look |= 1
 	}
 	if p.data.Dead() {
@@ -108,8 +108,8 @@ func (p *part) redirect(to func(uint32) uint32) {
 			move(&(*inbox)[i])
 		}
 	}
-	move(&p.safely)
-	list := *p.own.Load()
+	move(&p.toCrashFree)
+	list := *p.localActions.Load()
 	for i := range list {
 		list[i].next = to(list[i].next)
 	}

@@ -12,8 +12,8 @@ import (
 
 // With parts that behave alike merged, the explorer visits fewer states. The same facts still come
 // together in them, and bugs are still found.
-func TestMergingChangesNoVerdict(t *testing.T) {
-	for _, w := range worlds(append(sameInTwoWays(),
+func TestBisimulationPreservesVerdict(t *testing.T) {
+	for _, w := range worlds(append(reductionCases(),
 		world{"switch", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Switches: 1}},
 		world{"registrar", correct, Size{
 			RMs: 1, Acceptors: 1, Leaders: 1, Registrars: 1, Timeouts: 1,
@@ -26,7 +26,7 @@ func TestMergingChangesNoVerdict(t *testing.T) {
 		t.Run(w.name, func(t *testing.T) {
 			c := newConfig(t, w.protocol, w.size)
 			got, merged := facts(t, c)
-			c.apart = true
+			c.noBisimulation = true
 			want, apart := facts(t, c)
 			t.Logf("%d states of %d", merged.Distinct, apart.Distinct)
 			require.LessOrEqual(t, merged.Distinct, apart.Distinct)
@@ -43,7 +43,7 @@ func TestMergingChangesNoVerdict(t *testing.T) {
 func facts(t *testing.T, c *Config) (map[string]bool, mc.Report[state, step]) {
 	t.Helper()
 	m := newBounded(t, c)
-	m.ordered, m.symmetries = false, nil
+	m.partialOrder, m.symmetries = false, nil
 	seen := map[string]bool{}
 	m.visit = func(s state) {
 		key := append([]byte{}, s.left[:]...)

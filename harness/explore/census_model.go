@@ -34,10 +34,10 @@ func (k *censusModel) AppendKey(dst []byte, s censusState) []byte {
 // their budget.
 func (k *censusModel) Actions(s censusState, buf []step) []step {
 	sync := k.timing == harness.Synchronous
-	still := sync && k.isStill(&s)
+	still := sync && k.isQuiescent(&s)
 	for i := range k.n {
 		p := k.part(s.parts[i])
-		list := k.own(p)
+		list := k.localActions(p)
 		for j := range list {
 			o := &list[j]
 			if o.budget != free && s.left[o.budget] == 0 ||
@@ -46,13 +46,13 @@ func (k *censusModel) Actions(s censusState, buf []step) []step {
 				sync && !k.mayFire(&s, p, &o.action, still) {
 				continue
 			}
-			a := step{o.next, o.out, uint16(j) | isOwn, uint8(i), o.budget}
+			a := step{o.next, o.out, uint16(j) | isLocal, uint8(i), o.budget}
 			buf = k.interrupted(&s, a, append(buf, a))
 		}
 	}
 	rest := s
 	if !sync {
-		k.leaveDeaf(&rest)
+		k.dropIgnored(&rest)
 	}
 	for id := range rest.messages() {
 		r := &k.receiver[id]
@@ -94,8 +94,8 @@ type interruption struct {
 func (m *model) interruptions(p *part, action uint16) []interruption {
 	var a harness.Action
 	var offered *core.Message
-	if action&isOwn != 0 {
-		a = m.own(p)[action&^isOwn].action
+	if action&isLocal != 0 {
+		a = m.localActions(p)[action&^isLocal].action
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -103,7 +103,7 @@ func (m *model) interruptions(p *part, action uint16) []interruption {
 	if list, ok := m.interrupts[code]; ok {
 		return list
 	}
-	if action&isOwn == 0 {
+	if action&isLocal == 0 {
 		offered = &m.messages[action]
 		a = harness.Action{Type: harness.Deliver, Msg: *offered}
 		a.Msg.Members = 0
@@ -122,10 +122,10 @@ func (m *model) interruptions(p *part, action uint16) []interruption {
 			if len(list) > 0 {
 				syncs = list[len(list)-1].syncs + 1
 			}
-			list = append(list, m.lastSubsets(interruption{m.finish(p, p.safe), syncs, nil}, last)...)
+			list = append(list, m.lastSubsets(interruption{m.finish(p, p.crashFree), syncs, nil}, last)...)
 		}
 		w.CopyFrom(&m.alive)
-		happens = p.safe && w.Do(harness.Sync, int(n)-1) // otherwise a sync is an action of its own
+		happens = p.crashFree && w.Do(harness.Sync, int(n)-1) // otherwise a sync is an action of its own
 	}
 	m.interrupts[code] = list
 	return list
@@ -151,7 +151,7 @@ func (m *model) lastSubsets(d interruption, last []core.Message) []interruption 
 
 // Next returns the state after a.
 func (k *censusModel) Next(s censusState, a step) censusState {
-	if a.action&isOwn == 0 && a.action&isCut != 0 {
+	if a.action&isLocal == 0 && a.action&isCut != 0 {
 		s.failed = uint8(a.action&^isCut) + 1
 		k.strand(&s)
 	} else {
@@ -217,12 +217,12 @@ func (k *censusModel) strand(s *censusState) {
 	}
 }
 
-// leaveDeaf removes the messages that are known to change nothing when they arrive.
-func (k *censusModel) leaveDeaf(s *censusState) {
+// dropIgnored removes the messages that are known to change nothing when they arrive.
+func (k *censusModel) dropIgnored(s *censusState) {
 	for i := range k.n {
 		p := k.part(s.parts[i])
 		for w := range s.sent {
-			s.sent[w] &^= p.deaf[w].Load()
+			s.sent[w] &^= p.ignored[w].Load()
 		}
 	}
 }
@@ -246,9 +246,9 @@ func (k *censusModel) arrival(s *censusState, id int) edge {
 }
 
 // moving returns an action that can happen inside a node without a timer, with the node, or nil.
-func (k *censusModel) moving(s *censusState) (int, *own) {
+func (k *censusModel) moving(s *censusState) (int, *localAction) {
 	for i := range k.n {
-		list := k.own(k.part(s.parts[i]))
+		list := k.localActions(k.part(s.parts[i]))
 		for j := range list {
 			if t := list[j].action.Type; t == harness.Deliver || t == harness.Sync {
 				return i, &list[j]
@@ -258,8 +258,8 @@ func (k *censusModel) moving(s *censusState) (int, *own) {
 	return 0, nil
 }
 
-// isStill tells whether only timers can move the world on.
-func (k *censusModel) isStill(s *censusState) bool {
+// isQuiescent tells whether only timers can move the world on.
+func (k *censusModel) isQuiescent(s *censusState) bool {
 	_, o := k.moving(s)
 	return o == nil && s.sent == [sentWords]uint64{}
 }
@@ -272,24 +272,24 @@ func (k *censusModel) mayFire(s *censusState, p *part, a *harness.Action, still 
 		return true
 	}
 	return p.data.Await(&a.Timer).Any(func(from core.Role) bool {
-		return synchronous.IsSilent(sight{k, s}, k.cfg.Layout.NodeOf(from), p.data.Node(), false)
+		return synchronous.MaySuspect(timingView{k, s}, k.cfg.Layout.NodeOf(from), p.data.Node(), false)
 	})
 }
 
-// sight is a synchronous.Sight of a state.
-type sight struct {
+// timingView is a synchronous.Sight of a state.
+type timingView struct {
 	*censusModel
 	state *censusState
 }
 
 // Runs implements synchronous.Sight.
-func (v sight) Runs(n core.NodeID) bool { return !v.part(v.state.parts[n]).data.Dead() }
+func (v timingView) Runs(n core.NodeID) bool { return !v.part(v.state.parts[n]).data.Dead() }
 
-// Joined implements synchronous.Sight.
-func (v sight) Joined(a, b core.NodeID) bool { return v.sameSide(v.state, a, b) }
+// Connected implements synchronous.Sight.
+func (v timingView) Connected(a, b core.NodeID) bool { return v.sameSide(v.state, a, b) }
 
 // Arriving implements synchronous.Sight.
-func (v sight) Arriving() iter.Seq2[core.NodeID, core.NodeID] {
+func (v timingView) Arriving() iter.Seq2[core.NodeID, core.NodeID] {
 	return func(yield func(from, to core.NodeID) bool) {
 		for id := range v.state.messages() {
 			r := &v.receiver[id]

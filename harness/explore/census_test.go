@@ -194,7 +194,7 @@ func (x *counter) keyOf(w *harness.World, sent []core.Message, left [numBudgets]
 }
 
 // The unreduced model and whole worlds must have the same states, and say the same about each.
-func TestCensusCountsWhatTheWorldCounts(t *testing.T) {
+func TestCensusMatchesNaiveSearch(t *testing.T) {
 	paxos, two := paxoscommit.Protocol{}, twophase.Protocol{}
 	leaders, alone := Size{RMs: 1, Acceptors: 1, Leaders: 2}, Size{RMs: 1, Takeovers: 1}
 	pair := Size{RMs: 2, Takeovers: 1}
@@ -218,7 +218,7 @@ func TestCensusCountsWhatTheWorldCounts(t *testing.T) {
 			c.Timing, c.Unreduced = w.timing, true
 			x := &counter{naive: naive{cfg: c}, failure: w.failure}
 			x.take()
-			got := judged(t, c, w.failure)
+			got := classified(t, c, w.failure)
 			var bad [4]int
 			for key, v := range x.found {
 				require.Contains(t, got, key)
@@ -235,8 +235,8 @@ func TestCensusCountsWhatTheWorldCounts(t *testing.T) {
 	}
 }
 
-// judged returns what a census says of each state, by its naive key.
-func judged(t *testing.T, c *Config, f Failure) map[string]verdict {
+// classified returns what a census says of each state, by its naive key.
+func classified(t *testing.T, c *Config, f Failure) map[string]verdict {
 	t.Helper()
 	o := bounded(mc.Options{Workers: 1})
 	k, err := newCensusModel(c, []Failure{f}, &o)
@@ -250,7 +250,7 @@ func judged(t *testing.T, c *Config, f Failure) map[string]verdict {
 				key += "split"
 			}
 			v := verdict{failed: s.failed != 0}
-			v.split, v.blocked = k.judge(s)
+			v.split, v.blocked = k.classify(s)
 			if was, ok := found[key]; ok && was != v {
 				t.Errorf("%+v and %+v", was, v)
 			}
@@ -279,7 +279,7 @@ func census(t *testing.T, p core.Protocol, z Size, timing harness.Timing, fs ...
 }
 
 // It does not matter which process dies. In a partition only the minority waits.
-func TestPaxosCommitNeitherBlocksNorSplits(t *testing.T) {
+func TestPaxosCommitIsAtomicAndNonBlocking(t *testing.T) {
 	minority := Failure{Cut: []core.Role{
 		{Kind: core.Leader, ID: 2}, {Kind: core.Acceptor, ID: 3}, {Kind: core.RM, ID: 2},
 	}}
@@ -332,7 +332,7 @@ func TestCooperativeTerminationBlocksWhileAllAreInDoubt(t *testing.T) {
 		_, err = mc.Explore(k, []mc.Property[censusState, step]{{
 			Name: "in doubt", Kind: mc.Always,
 			Check: func(s censusState) error {
-				if _, blocked := k.judge(s); !blocked[0] {
+				if _, blocked := k.classify(s); !blocked[0] {
 					return nil
 				}
 				k.drain(&s)
@@ -352,7 +352,7 @@ func TestCooperativeTerminationBlocksWhileAllAreInDoubt(t *testing.T) {
 
 // Three-phase commit does as the literature says of each rule set: if the coordinator dies in the
 // synchronous timing, if rm2 is cut off, and if time-outs are wrong.
-func TestThreePhaseCommitBlocksOrSplits(t *testing.T) {
+func TestThreePhaseCommitBlocksOrViolatesAtomicity(t *testing.T) {
 	for _, w := range []struct {
 		rules  threephase.Rules
 		blocks [2]bool // the coordinator dies, rm2 is cut off
@@ -376,7 +376,7 @@ func TestThreePhaseCommitBlocksOrSplits(t *testing.T) {
 	}
 }
 
-func TestCensusNamesWhatCannotFail(t *testing.T) {
+func TestCensusRejectsUnsupportedFailures(t *testing.T) {
 	c := newConfig(t, paxoscommit.Protocol{}, Size{RMs: 1, Acceptors: 1, Leaders: 1})
 	for _, f := range []Failure{
 		dies(core.Leader, 1), dies(core.TM, 1), {}, cutOff(core.Acceptor, 2),

@@ -29,7 +29,7 @@ func Example(c *Config, f Failure, o mc.Options) (*harness.Schedule, error) {
 	}
 	r, err := mc.Explore(k, []mc.Property[censusState, step]{{
 		Name: "not counted", Kind: mc.Always, Check: func(s censusState) error {
-			if split, blocked := k.judge(s); split || blocked != [2]bool{} {
+			if split, blocked := k.classify(s); split || blocked != [2]bool{} {
 				return errCounted
 			}
 			return nil
@@ -44,13 +44,13 @@ func Example(c *Config, f Failure, o mc.Options) (*harness.Schedule, error) {
 // show turns the way to a counted state into a schedule that shows why it is counted.
 func (k *censusModel) show(t *mc.Trace[censusState, step]) (*harness.Schedule, error) {
 	last := t.Last()
-	split, _ := k.judge(last)
+	split, _ := k.classify(last)
 	then := settle
 	switch {
 	case split:
 		then = nothing
 	case last.failed != 0 && len(k.cuts[last.failed-1]) > 0:
-		then = goOn
+		then = continueWithFaults
 	}
 	plain := mc.Trace[state, step]{Init: t.Init.state}
 	for _, s := range t.Steps {
@@ -61,7 +61,7 @@ func (k *censusModel) show(t *mc.Trace[censusState, step]) (*harness.Schedule, e
 	s := &harness.Schedule{Config: k.cfg.Config}
 	s.Config.Budget = harness.Budget{}
 	want := [...]checker.Property{
-		nothing: checker.Consistency, settle: checker.NonBlocking, goOn: checker.NoProperty,
+		nothing: checker.Consistency, settle: checker.NonBlocking, continueWithFaults: checker.NoProperty,
 	}[then]
 	if v != nil {
 		s.Expect = v.Property

@@ -15,7 +15,7 @@ import (
 )
 
 // Each example is a schedule that can be written, read and replayed, and breaks what it expects.
-func TestExamplesShowWhatIsCounted(t *testing.T) {
+func TestExampleReplaysToCountedState(t *testing.T) {
 	protocols := []core.Protocol{
 		twophase.Protocol{},
 		threephase.Protocol{},

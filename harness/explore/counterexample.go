@@ -13,11 +13,11 @@ import (
 type end uint8
 
 const (
-	nothing end = iota
-	settle      // with the fair end
-	ask         // with the fair end, and a judgement of what the clients were told
-	lose        // with the fair end, after all messages in flight are lost
-	goOn        // with the remaining steps; faults do not end
+	nothing               end = iota
+	settle                    // with the fair end
+	settleAndCheckHistory     // with the fair end, and a judgement of what the clients were told
+	dropAndSettle             // with the fair end, after all messages in flight are lost
+	continueWithFaults        // with the remaining steps; faults do not end
 )
 
 // path turns a trace into actions of the World, and returns the violation that these show. In the
@@ -31,16 +31,16 @@ func (m *model) path(t *mc.Trace[state, step], then end) ([]harness.Action, *che
 		c.Budget = c.Timing.AnyFaults()
 		r.world.Reset(&c)
 		missing, ok := r.run(t)
-		if ok && then == lose {
+		if ok && then == dropAndSettle {
 			r.loseAll()
 		}
 		switch {
-		case ok && then == goOn:
+		case ok && then == continueWithFaults:
 			r.world.Continue(r.took)
 		case ok && then != nothing:
 			r.world.Settle(nil)
 		}
-		if ok && then == ask && r.world.Violation() == nil {
+		if ok && then == settleAndCheckHistory && r.world.Violation() == nil {
 			var j harness.Judge
 			_, _ = j.Judge(&r.world) // it tells the monitor; without an answer nothing is broken
 		}
@@ -73,9 +73,9 @@ func (r *rerun) run(t *mc.Trace[state, step]) (missing int, ok bool) {
 		s := &t.Steps[i]
 		a := s.Action
 		switch {
-		case a.action&isOwn != 0:
-			list := *r.m.part(before.parts[a.node]).own.Load()
-			r.do(list[a.action&^(isOwn|isLast)].action)
+		case a.action&isLocal != 0:
+			list := *r.m.part(before.parts[a.node]).localActions.Load()
+			r.do(list[a.action&^(isLocal|isLast)].action)
 			r.interrupt(before.parts[a.node], a)
 		case a.action&isCut != 0:
 			for _, cut := range r.m.cuts[a.action&^isCut] {
@@ -131,7 +131,7 @@ func (r *rerun) message(id uint16) core.Message {
 func (r *rerun) sync(s *state) {
 	for n := 1; n < r.m.n; n++ {
 		records, durable := r.world.Log(core.NodeID(n))
-		for ; durable < len(records) && r.m.part(s.parts[n]).safe; durable++ {
+		for ; durable < len(records) && r.m.part(s.parts[n]).crashFree; durable++ {
 			r.do(harness.Action{Type: harness.Sync, Node: core.NodeID(n)})
 		}
 	}

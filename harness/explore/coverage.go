@@ -25,11 +25,11 @@ type Coverage struct {
 // visited says which states and transitions of a space have been visited.
 type visited struct {
 	states []bool // by index
-	steps  map[mark]struct{}
+	steps  map[fingerprint]struct{}
 }
 
 func (s *Space) unvisited() visited {
-	return visited{make([]bool, len(s.states)), map[mark]struct{}{}}
+	return visited{make([]bool, len(s.states)), map[fingerprint]struct{}{}}
 }
 
 // NewCoverage returns the coverage of a space of which nothing has been visited. Errors are those
@@ -44,8 +44,8 @@ func NewCoverage(s *Space) (*Coverage, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := marker{m: m}
-	if _, ok := slices.BinarySearchFunc(s.states, k.mark(&m.Init()[0]), mark.compare); !ok {
+	k := fingerprinter{m: m}
+	if _, ok := slices.BinarySearchFunc(s.states, k.state(&m.Init()[0]), fingerprint.compare); !ok {
 		return nil, ErrOlder
 	}
 	return &Coverage{space: s, model: m, total: s.unvisited()}, nil
@@ -80,19 +80,19 @@ func (c *Coverage) Visited() (states int, transitions uint64) {
 //
 // After each action its state is that of the World, part for part. A test compares them.
 type Follower struct {
-	c     *Coverage
-	mark  marker
-	ids   map[core.Message]int // of messages between nodes, without Members
-	seen  visited
-	state state
-	at    mark
-	left  bool // the run has had more faults than the world has
+	c      *Coverage
+	hasher fingerprinter
+	ids    map[core.Message]int // of messages between nodes, without Members
+	seen   visited
+	state  state
+	at     fingerprint
+	left   bool // the run has had more faults than the world has
 }
 
 // Follow returns a follower at the start of a run.
 func (c *Coverage) Follow() *Follower {
 	f := &Follower{
-		c: c, mark: marker{m: c.model}, ids: map[core.Message]int{}, seen: c.space.unvisited(),
+		c: c, hasher: fingerprinter{m: c.model}, ids: map[core.Message]int{}, seen: c.space.unvisited(),
 	}
 	f.Start()
 	return f
@@ -147,7 +147,7 @@ func (f *Follower) Took(a harness.Action) error {
 		return nil
 	}
 	h := a.Hash()
-	f.seen.steps[f.at.plus(mark{h, h * 0x9e3779b97f4a7c15})] = struct{}{}
+	f.seen.steps[f.at.plus(fingerprint{h, h * 0x9e3779b97f4a7c15})] = struct{}{}
 	f.state = m.Next(f.state, step)
 	if !f.visit() {
 		return fmt.Errorf("%w of %v in the state after %v; if another version wrote the state space, "+
@@ -169,9 +169,9 @@ func (f *Follower) step(a *harness.Action) (step, bool) {
 		return step{e.next, e.out, uint16(id), i, free}, true
 	}
 	for i := range m.n {
-		for k, o := range m.own(m.part(s.parts[i])) {
+		for k, o := range m.localActions(m.part(s.parts[i])) {
 			if o.action == *a {
-				return step{o.next, o.out, uint16(k) | isOwn, uint8(i), o.budget}, true
+				return step{o.next, o.out, uint16(k) | isLocal, uint8(i), o.budget}, true
 			}
 		}
 	}
@@ -197,8 +197,8 @@ func (f *Follower) id(msg *core.Message) (int, bool) {
 
 // visit notes where the run is now, and tells whether that is in the space.
 func (f *Follower) visit() bool {
-	f.at = f.mark.mark(&f.state)
-	i, ok := slices.BinarySearchFunc(f.c.space.states, f.at, mark.compare)
+	f.at = f.hasher.state(&f.state)
+	i, ok := slices.BinarySearchFunc(f.c.space.states, f.at, fingerprint.compare)
 	if ok {
 		f.seen.states[i] = true
 	}

@@ -27,7 +27,7 @@ func newSpace(t *testing.T, z Size) *Space {
 
 // After every action of random runs, the state of a follower is that of the World, part for part
 // and message for message. It is also in the space.
-func TestFollowerIsWhereTheWorldIs(t *testing.T) {
+func TestFollowerTracksSimulatorState(t *testing.T) {
 	for _, z := range smallWorlds {
 		c, err := NewCoverage(newSpace(t, z))
 		require.NoError(t, err)
@@ -72,7 +72,7 @@ func followRandomRun(t *testing.T, c *Coverage, f *Follower, rng *rand.Rand) {
 }
 
 // Together, all runs of a tiny world visit every state and every transition.
-func TestEveryRunCoversAll(t *testing.T) {
+func TestAllRunsCoverWholeSpace(t *testing.T) {
 	for _, z := range worlds([]Size{
 		{RMs: 1, Acceptors: 1, Leaders: 1},
 		{RMs: 1, Acceptors: 1, Leaders: 1, Refusals: 1},
@@ -83,7 +83,7 @@ func TestEveryRunCoversAll(t *testing.T) {
 		c, err := NewCoverage(s)
 		require.NoError(t, err)
 		f, x := c.Follow(), &naive{cfg: c.model.cfg}
-		known := map[mark]bool{}
+		known := map[fingerprint]bool{}
 		for queue := [][]harness.Action{nil}; len(queue) > 0; queue = queue[1:] {
 			f.Start()
 			for _, a := range queue[0] {
@@ -110,7 +110,7 @@ func TestEveryRunCoversAll(t *testing.T) {
 var begin = harness.Action{Type: harness.Begin, Role: core.Role{Kind: core.Client, ID: 1}}
 
 // What a run does with more faults than the world has does not count.
-func TestFollowerLeavesAWorldThatAllowsLess(t *testing.T) {
+func TestFollowerStopsCountingBeyondFaultBudget(t *testing.T) {
 	c, err := NewCoverage(newSpace(t, Size{RMs: 1, Acceptors: 1, Leaders: 1}))
 	require.NoError(t, err)
 	f := c.Follow()
@@ -134,7 +134,7 @@ func TestRunOutsideOfItsSpaceIsAnError(t *testing.T) {
 	require.NoError(t, err)
 	f := c.Follow()
 	require.NoError(t, f.Took(begin))
-	s.states = slices.DeleteFunc(s.states, func(m mark) bool { return m == f.at })
+	s.states = slices.DeleteFunc(s.states, func(m fingerprint) bool { return m == f.at })
 	f.Start()
 	err = f.Took(begin)
 	require.ErrorIs(t, err, ErrOutside)
@@ -156,13 +156,13 @@ func packed(t *testing.T, text string) []byte {
 func TestStatesOfAnotherVersionAreRefused(t *testing.T) {
 	s := newSpace(t, Size{RMs: 1, Acceptors: 1, Leaders: 1})
 	for i := range s.states {
-		s.states[i] = mark{uint64(i), 0}
+		s.states[i] = fingerprint{uint64(i), 0}
 	}
 	_, err := NewCoverage(s)
 	require.ErrorIs(t, err, ErrOlder)
 }
 
-func TestSpaceSurvivesItsFile(t *testing.T) {
+func TestSpaceFileRoundTrip(t *testing.T) {
 	s := newSpace(t, Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1})
 	var b bytes.Buffer
 	require.NoError(t, s.Write(&b))

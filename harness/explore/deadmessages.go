@@ -9,14 +9,14 @@ const maxReach = 1 << 19
 // haltEvery is after how many parts the work before the first state asks again whether to stop.
 const haltEvery = 16
 
-// halter asks now and then whether to stop. Once the answer is yes, it asks no more.
-type halter struct {
+// canceler asks now and then whether to stop. Once the answer is yes, it asks no more.
+type canceler struct {
 	halt   func() bool
 	count  int
 	halted bool
 }
 
-func (h *halter) stop() bool {
+func (h *canceler) stop() bool {
 	if h.count++; h.count%haltEvery == 0 && !h.halted {
 		h.halted = h.halt()
 	}
@@ -33,13 +33,13 @@ type reach struct {
 	live [sentWords]uint64
 }
 
-// finder finds the messages that can still matter to a part. It looks at each node alone. To every
+// reachability finds the messages that can still matter to a part. It looks at each node alone. To every
 // part of it, it delivers every message that any node was found to send. That is more than can
 // really happen, and never less. It keeps track of the budgets only. After a delivery, what is left
 // of a budget is at most what the receiver had, and at most what can be left once the message has
 // been sent. If a message has no effect on a part and on all that follow, it is dead there. States
 // that differ only in dead messages behave alike.
-type finder struct {
+type reachability struct {
 	m     *model
 	all   []reach
 	index map[reachKey]int32
@@ -64,10 +64,10 @@ type reachKey struct {
 // sets the live messages of all parts that can be reached. It returns false if the world is too
 // large for that, or if halt says that it must stop.
 func (m *model) findLive(halt func() bool) bool {
-	h := &halter{halt: halt}
+	h := &canceler{halt: halt}
 	f := m.reach(h)
-	if f != nil && !m.cfg.NonBlocking && !m.cfg.apart {
-		f.mergeAlike(h)
+	if f != nil && !m.cfg.NonBlocking && !m.cfg.noBisimulation {
+		f.mergeBisimilar(h)
 		f = m.reach(h)
 	}
 	if f == nil {
@@ -75,7 +75,7 @@ func (m *model) findLive(halt func() bool) bool {
 	}
 	if !m.cfg.NonBlocking {
 		f.findIndependent(h)
-		m.ordered = true
+		m.partialOrder = true
 	}
 	f.spread(h)
 	if h.halted {
@@ -94,8 +94,8 @@ func (m *model) findLive(halt func() bool) bool {
 }
 
 // reach finds the parts that nodes can come to. It returns nil if there are too many, or if halted.
-func (m *model) reach(h *halter) *finder {
-	f := &finder{m: m, index: map[reachKey]int32{}}
+func (m *model) reach(h *canceler) *reachability {
+	f := &reachability{m: m, index: map[reachKey]int32{}}
 	for i, id := range m.init.parts[:m.n] {
 		f.find(id, m.init.left)
 		f.find(m.spared[i], m.init.left)
@@ -113,7 +113,7 @@ func (m *model) reach(h *halter) *finder {
 }
 
 // find returns the index of a part with what is left of the budgets. If they are new, it adds them.
-func (f *finder) find(part uint32, left [numBudgets]uint8) int32 {
+func (f *reachability) find(part uint32, left [numBudgets]uint8) int32 {
 	key := reachKey{part, left}
 	i, ok := f.index[key]
 	if !ok {
@@ -126,7 +126,7 @@ func (f *finder) find(part uint32, left [numBudgets]uint8) int32 {
 
 // try makes happen all that can happen to a part and has not been tried. It tells whether there was
 // anything.
-func (f *finder) try(i int32) bool {
+func (f *reachability) try(i int32) bool {
 	m, r := f.m, f.all[i]
 	p := m.part(r.part)
 	var next []int32
@@ -139,7 +139,7 @@ func (f *finder) try(i int32) bool {
 	tried := r.done < 0
 	if tried {
 		r.done = 0
-		for _, o := range m.own(p) {
+		for _, o := range m.localActions(p) {
 			left := r.left
 			if o.budget == free {
 				add(o.edge, left)
@@ -148,15 +148,15 @@ func (f *finder) try(i int32) bool {
 				add(o.edge, left)
 			}
 		}
-		if !p.safe && !m.cfg.Unreduced {
+		if !p.crashFree && !m.cfg.Unreduced {
 			left := r.left
 			left[crash] = 0
-			add(m.makeSafe(p), left)
+			add(m.makeCrashFree(p), left)
 		}
 	}
 	for inbox := f.inbox[p.data.Node()]; r.done < len(inbox); r.done++ {
 		o := &inbox[r.done]
-		if e := m.delivery(p, o.id); !p.silent(e) {
+		if e := m.delivery(p, o.id); !p.isNoop(e) {
 			r.live[o.id/64] |= 1 << (o.id % 64)
 			add(e, least(r.left, o.left))
 		}
@@ -169,7 +169,7 @@ func (f *finder) try(i int32) bool {
 
 // send offers messages to their receivers. It offers a message again if more can be left of a
 // budget than was known.
-func (f *finder) send(out uint32, left [numBudgets]uint8) {
+func (f *reachability) send(out uint32, left [numBudgets]uint8) {
 	if out == 0 {
 		return
 	}
@@ -199,7 +199,7 @@ func least(a, b [numBudgets]uint8) [numBudgets]uint8 {
 }
 
 // spread marks a message as live in a part if it is live in any part that follows.
-func (f *finder) spread(h *halter) {
+func (f *reachability) spread(h *canceler) {
 	for changed := true; changed; {
 		changed = false
 		for i := len(f.all) - 1; i >= 0; i-- {

@@ -16,35 +16,35 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// planted is Paxos Commit with a bug. The function twist sees every input, and can change what the
+// mutant is Paxos Commit with a bug. The function twist sees every input, and can change what the
 // machine wants done.
-type planted struct {
+type mutant struct {
 	core.Protocol
-	twist func(l *core.Layout, in *core.Input, out *core.Output)
+	mutate func(l *core.Layout, in *core.Input, out *core.Output)
 }
 
-func (p *planted) New() core.Machine { return &plantedMachine{Machine: p.Protocol.New(), p: p} }
+func (p *mutant) New() core.Machine { return &mutantMachine{Machine: p.Protocol.New(), p: p} }
 
-type plantedMachine struct {
+type mutantMachine struct {
 	core.Machine
-	p      *planted
+	p      *mutant
 	layout *core.Layout
 }
 
-func (m *plantedMachine) Reset(l *core.Layout, n core.NodeID) {
+func (m *mutantMachine) Reset(l *core.Layout, n core.NodeID) {
 	m.layout = l
 	m.Machine.Reset(l, n)
 }
 
-func (m *plantedMachine) CopyFrom(src core.Machine) {
-	m.Machine.CopyFrom(src.(*plantedMachine).Machine)
+func (m *mutantMachine) CopyFrom(src core.Machine) {
+	m.Machine.CopyFrom(src.(*mutantMachine).Machine)
 }
 
-func (m *plantedMachine) Step(in *core.Input, out *core.Output) error {
+func (m *mutantMachine) Step(in *core.Input, out *core.Output) error {
 	if err := m.Machine.Step(in, out); err != nil {
 		return err
 	}
-	m.p.twist(m.layout, in, out)
+	m.p.mutate(m.layout, in, out)
 	return nil
 }
 
@@ -124,9 +124,9 @@ func neverPromises(_ *core.Layout, _ *core.Input, out *core.Output) {
 	})
 }
 
-func TestWhatIsForgottenIsNotWrittenAgain(t *testing.T) {
+func TestRewritingForgottenTransactionViolatesDurability(t *testing.T) {
 	c := newConfig(t, paxoscommit.Protocol{}, Size{RMs: 1, Acceptors: 1, Leaders: 1})
-	c.Protocol = &planted{Protocol: paxoscommit.Protocol{}, twist: writesForgotten}
+	c.Protocol = &mutant{Protocol: paxoscommit.Protocol{}, mutate: writesForgotten}
 	r := visit(t, c)
 	require.Equal(t, mc.Violated, r.Verdict)
 	require.Equal(t, checker.Durability, r.Violation.Property)
@@ -141,7 +141,7 @@ func TestNonBlocking(t *testing.T) {
 	r := visit(t, c)
 	require.Equal(t, mc.Holds, r.Verdict)
 
-	c.Protocol = &planted{Protocol: paxoscommit.Protocol{}, twist: neverPromises}
+	c.Protocol = &mutant{Protocol: paxoscommit.Protocol{}, mutate: neverPromises}
 	r = visit(t, c)
 	require.Equal(t, mc.Violated, r.Verdict)
 	require.Equal(t, checker.NonBlocking, r.Violation.Property)
@@ -180,7 +180,7 @@ func TestAbortIsNotExpectedOfFaultThatNeverHappens(t *testing.T) {
 
 // After F deaths all live resource managers can still decide. After F+1 they cannot, and the
 // schedule shows why.
-func TestNonBlockingEndsWithTheMajority(t *testing.T) {
+func TestNonBlockingRequiresQuorum(t *testing.T) {
 	others := core.KindsOf(core.RM, core.Acceptor) // than the only leader
 	for _, w := range []struct {
 		size     Size
@@ -226,13 +226,13 @@ func TestNonBlockingEndsWithTheMajority(t *testing.T) {
 
 // The explorer finds each bug. The World takes the same way and breaks the same property, and so
 // does the text of the schedule. The minimiser can start from there.
-func TestPlantedBugsAreFoundByTheShortestWay(t *testing.T) {
+func TestMutantsYieldShortestCounterexamples(t *testing.T) {
 	for _, b := range []struct {
-		name  string
-		twist func(*core.Layout, *core.Input, *core.Output)
-		size  Size
-		want  checker.Property
-		steps int
+		name   string
+		mutate func(*core.Layout, *core.Input, *core.Output)
+		size   Size
+		want   checker.Property
+		steps  int
 	}{
 		{
 			"aborts on a time-out without a ballot", abortsWithoutBallot,
@@ -266,7 +266,7 @@ func TestPlantedBugsAreFoundByTheShortestWay(t *testing.T) {
 		},
 	} {
 		t.Run(b.name, func(t *testing.T) {
-			p := &planted{Protocol: paxoscommit.Protocol{}, twist: b.twist}
+			p := &mutant{Protocol: paxoscommit.Protocol{}, mutate: b.mutate}
 			for _, unreduced := range []bool{true, false} {
 				c := newConfig(t, p, b.size)
 				c.Unreduced = unreduced
@@ -293,8 +293,8 @@ func TestPlantedBugsAreFoundByTheShortestWay(t *testing.T) {
 }
 
 // A memory full of other facts must hide no violation.
-func TestVerdictsAreRememberedForTheirFactsOnly(t *testing.T) {
-	p := &planted{Protocol: paxoscommit.Protocol{}, twist: skipsPhase1}
+func TestVerdictCacheHidesNoViolation(t *testing.T) {
+	p := &mutant{Protocol: paxoscommit.Protocol{}, mutate: skipsPhase1}
 	c := newConfig(t, p, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1})
 	m := newBounded(t, c)
 	for i := range m.verdicts.stripes {
@@ -308,7 +308,7 @@ func TestVerdictsAreRememberedForTheirFactsOnly(t *testing.T) {
 }
 
 // A resource manager may commit when it is prepared, and not before.
-func TestAStepThatIsNoneOfTCommit(t *testing.T) {
+func TestRefinementRejectsCommitWithoutPrepare(t *testing.T) {
 	c := newConfig(t, twophase.Protocol{}, Size{RMs: 1})
 	m := newBounded(t, c)
 	var committed state
@@ -344,10 +344,10 @@ func commitsFirst(_ *core.Layout, in *core.Input, out *core.Output) {
 
 // Once all have voted, a commit is right. So an order in which they always vote first would hide
 // that it came too early.
-func TestWhatAddsEvidenceIsNotTakenFirst(t *testing.T) {
-	c := newConfig(t, &planted{Protocol: twophase.Protocol{}, twist: commitsFirst}, Size{RMs: 2})
+func TestVisibleActionsAreNeverAmple(t *testing.T) {
+	c := newConfig(t, &mutant{Protocol: twophase.Protocol{}, mutate: commitsFirst}, Size{RMs: 2})
 	m := newBounded(t, c)
-	require.True(t, m.ordered)
+	require.True(t, m.partialOrder)
 	r, err := m.explore(bounded(mc.Options{}))
 	require.NoError(t, err)
 	require.NotNil(t, r.Violation)

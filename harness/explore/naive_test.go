@@ -185,7 +185,7 @@ func (m *model) naiveKey(s state) string {
 }
 
 // The unreduced model must have the same states as whole worlds, neither more nor fewer.
-func TestModelReachesWhatTheWorldReaches(t *testing.T) {
+func TestUnreducedModelMatchesNaiveSearch(t *testing.T) {
 	for _, z := range worlds([]Size{
 		{RMs: 1, Acceptors: 1, Leaders: 1, Refusals: 1},
 		{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1},

@@ -40,17 +40,17 @@ import (
 // independent if none of the messages in its list was sent or can still be sent (news.canCome).
 type lookahead struct {
 	graph
-	m      *model
-	halter *halter
-	words  int // how many words a set of messages has
-	codes  map[harness.Action]uint16
-	parts  []uint32    // those that a node can come to
-	must   []uint64    // by part: messages that have been sent on every way to it
-	spent  []budgetSet // by part: the budgets spent there that its actions or crashes need
-	masks  []budgetSet // by part: the budgets that can matter from it on
-	solved [1 << numBudgets]*solution
-	after  []int32 // see pairUp
-	needs  []need  // see findUnless
+	m          *model
+	canceler   *canceler
+	words      int // how many words a set of messages has
+	codes      map[harness.Action]uint16
+	parts      []uint32    // those that a node can come to
+	alwaysSent []uint64    // by part: messages that have been sent on every way to it
+	spent      []budgetSet // by part: the budgets spent there that its actions or crashes need
+	masks      []budgetSet // by part: the budgets that can matter from it on
+	solved     [1 << numBudgets]*solution
+	after      []int32 // see pairUp
+	needs      []need  // see findUnless
 }
 
 // graph says what can happen to each part.
@@ -67,43 +67,43 @@ type budgetSet uint16
 // event is something that can change a part, or lets its node send something.
 type event struct {
 	edge
-	code   uint16 // of the message that arrives, or isOwn and that of an action, or becomeSafe
-	budget budget
-	quiet  bool // it needs no budget and adds no evidence
+	code      uint16 // of the message that arrives, or isOwn and that of an action, or becomeSafe
+	budget    budget
+	invisible bool // it needs no budget and adds no evidence
 }
 
-// becomeSafe is the event after which no node can crash any more.
-const becomeSafe = ^uint16(0)
+// becomeCrashFree is the event after which no node can crash any more.
+const becomeCrashFree = ^uint16(0)
 
 // solution says which events are independent if exactly the budgets of a set are not spent.
 type solution struct {
-	unless []uint64 // by event: the messages that must not come
-	never  []bool   // by event: it is not independent, whatever comes
+	conflicts []uint64 // by event: the messages that must not come
+	never     []bool   // by event: it is not independent, whatever comes
 }
 
 // independent is an independent action.
 type independent struct {
-	action uint16 // as in step
-	unless uint32 // the number of a set of messages, none of which may come
+	action    uint16 // as in step
+	conflicts uint32 // the number of a set of messages, none of which may come
 }
 
 // findIndependent finds the independent actions of each part, unless it is halted.
-func (f *finder) findIndependent(h *halter) {
+func (f *reachability) findIndependent(h *canceler) {
 	l := &lookahead{
-		m: f.m, halter: h, words: (len(f.m.messages) + 63) / 64, codes: map[harness.Action]uint16{},
+		m: f.m, canceler: h, words: (len(f.m.messages) + 63) / 64, codes: map[harness.Action]uint16{},
 	}
 	for _, work := range [...]func(){
-		func() { l.list(f) }, l.findSymmetries, l.findMust, l.leaveOut, l.findMasks, l.solveAll,
+		func() { l.list(f) }, l.findSymmetries, l.findAlwaysSent, l.dropNoops, l.findMasks, l.solveAll,
 	} {
 		if work(); h.halted {
 			return
 		}
 	}
-	f.m.news = newNews(f.m, l.graph)
+	f.m.persistent = newPersistentSets(f.m, l.graph)
 }
 
 // list collects the events of each part.
-func (l *lookahead) list(f *finder) {
+func (l *lookahead) list(f *reachability) {
 	most := make([]reach, l.m.parts.n+1)
 	for i := range f.all {
 		r := &f.all[i]
@@ -125,7 +125,7 @@ func (l *lookahead) list(f *finder) {
 		if most[id].left[crash] == 0 {
 			l.spent[id] = 1 << crash
 		}
-		if most[id].part != 0 && !l.halter.stop() {
+		if most[id].part != 0 && !l.canceler.stop() {
 			l.listPart(&most[id])
 		}
 	}
@@ -136,8 +136,8 @@ func (l *lookahead) listPart(r *reach) {
 	p, from := l.m.part(r.part), len(l.events)
 	add := func(e edge, code uint16, c budget) {
 		q := l.m.part(e.next)
-		quiet := c == free && q.evidence == p.evidence
-		l.events = append(l.events, event{e, code, c, quiet})
+		invisible := c == free && q.evidence == p.evidence
+		l.events = append(l.events, event{e, code, c, invisible})
 	}
 	for k, w := range r.live {
 		for ; w != 0; w &= w - 1 {
@@ -145,20 +145,20 @@ func (l *lookahead) listPart(r *reach) {
 			add(l.m.delivery(p, id), uint16(id), free)
 		}
 	}
-	for _, o := range l.m.own(p) {
+	for _, o := range l.m.localActions(p) {
 		if o.budget != free && r.left[o.budget] == 0 {
 			l.spent[r.part] |= 1 << o.budget
 			continue
 		}
 		code, ok := l.codes[o.action]
 		if !ok {
-			code = isOwn | uint16(len(l.codes))
+			code = isLocal | uint16(len(l.codes))
 			l.codes[o.action] = code
 		}
 		add(o.edge, code, o.budget)
 	}
-	if !p.safe { // after the last crash, which may be that of any node
-		add(l.m.makeSafe(p), becomeSafe, crash)
+	if !p.crashFree { // after the last crash, which may be that of any node
+		add(l.m.makeCrashFree(p), becomeCrashFree, crash)
 	}
 	slices.SortFunc(l.events[from:], func(a, b event) int { return cmp.Compare(a.code, b.code) })
 }
@@ -176,29 +176,29 @@ func (l *lookahead) out(e edge, k int) uint64 {
 	return l.m.outs.at(e.out)[k]
 }
 
-// findMust finds the messages that have been sent on every way to a part, from the initial parts
+// findAlwaysSent finds the messages that have been sent on every way to a part, from the initial parts
 // on.
-func (l *lookahead) findMust() {
-	l.must = make([]uint64, len(l.first)*l.words)
-	for i := range l.must {
-		l.must[i] = ^uint64(0)
+func (l *lookahead) findAlwaysSent() {
+	l.alwaysSent = make([]uint64, len(l.first)*l.words)
+	for i := range l.alwaysSent {
+		l.alwaysSent[i] = ^uint64(0)
 	}
 	reached := make([]bool, len(l.first))
 	for i := range l.m.n {
 		for _, id := range [...]uint32{l.m.init.parts[i], l.m.spared[i]} {
-			clear(l.at(l.must, id))
+			clear(l.at(l.alwaysSent, id))
 			reached[id] = true
 		}
 	}
 	for changed := true; changed; {
 		changed = false
 		for _, id := range l.parts {
-			if l.halter.stop() {
+			if l.canceler.stop() {
 				return
 			}
-			here := l.at(l.must, id)
+			here := l.at(l.alwaysSent, id)
 			for _, e := range l.of(id) {
-				next := l.at(l.must, e.next)
+				next := l.at(l.alwaysSent, e.next)
 				reached[e.next] = true
 				for k := range next {
 					if w := next[k] & (here[k] | l.out(e.edge, k)); w != next[k] {
@@ -216,13 +216,13 @@ func (l *lookahead) findMust() {
 	}
 }
 
-// leaveOut removes the events that change nothing and send only what was sent before.
-func (l *lookahead) leaveOut() {
+// dropNoops removes the events that change nothing and send only what was sent before.
+func (l *lookahead) dropNoops() {
 	kept := l.events[:0]
 	from := l.first[0]
 	for id := range len(l.first) - 1 {
 		to := l.first[id+1]
-		must := l.at(l.must, uint32(id))
+		must := l.at(l.alwaysSent, uint32(id))
 		l.first[id] = uint32(len(kept))
 		for _, e := range l.events[from:to] {
 			idle := e.next == uint32(id)
@@ -244,7 +244,7 @@ func (l *lookahead) findMasks() {
 	for changed := true; changed; {
 		changed = false
 		for _, id := range slices.Backward(l.parts) {
-			if l.halter.stop() {
+			if l.canceler.stop() {
 				return
 			}
 			mask := l.masks[id]
@@ -261,7 +261,7 @@ func (l *lookahead) findMasks() {
 
 func (l *lookahead) solveAll() {
 	for mask := range budgetSet(1 << numBudgets) { // a set comes after all its subsets
-		if l.solve(mask); l.halter.halted {
+		if l.solve(mask); l.canceler.halted {
 			return
 		}
 	}
@@ -280,13 +280,13 @@ func (l *lookahead) solve(mask budgetSet) {
 		return
 	}
 	s := &solution{
-		unless: make([]uint64, len(l.events)*l.words),
-		never:  make([]bool, len(l.events)),
+		conflicts: make([]uint64, len(l.events)*l.words),
+		never:     make([]bool, len(l.events)),
 	}
 	l.solved[mask] = s
-	l.findUnless(s, mask, parts)
+	l.findConflicts(s, mask, parts)
 	for _, id := range parts {
-		if l.halter.stop() {
+		if l.canceler.stop() {
 			return
 		}
 		p := l.m.part(id)
@@ -305,17 +305,17 @@ type need struct {
 	mask      budgetSet // of the solution for on. It is small, because there are very many needs
 }
 
-func (l *lookahead) findUnless(s *solution, mask budgetSet, parts []uint32) {
+func (l *lookahead) findConflicts(s *solution, mask budgetSet, parts []uint32) {
 	l.needs = l.needs[:0]
 	for _, id := range parts {
-		if l.halter.stop() {
+		if l.canceler.stop() {
 			return
 		}
 		first := l.first[id]
 		l.pairUp(id)
 		for i := range l.of(id) {
 			a := first + uint32(i)
-			s.never[a] = !l.events[a].quiet
+			s.never[a] = !l.events[a].invisible
 			for k := range l.of(id) {
 				b := &l.events[first+uint32(k)]
 				if s.never[a] {
@@ -326,8 +326,8 @@ func (l *lookahead) findUnless(s *solution, mask budgetSet, parts []uint32) {
 				}
 				on, ok := l.commute(id, i, k)
 				switch {
-				case !ok && b.code < isOwn:
-					l.at(s.unless, a)[b.code/64] |= 1 << (b.code % 64)
+				case !ok && b.code < isLocal:
+					l.at(s.conflicts, a)[b.code/64] |= 1 << (b.code % 64)
 				case !ok:
 					s.never[a] = true
 				case on >= 0:
@@ -339,7 +339,7 @@ func (l *lookahead) findUnless(s *solution, mask budgetSet, parts []uint32) {
 	for changed := true; changed; {
 		changed = false
 		for _, n := range slices.Backward(l.needs) {
-			if l.halter.stop() {
+			if l.canceler.stop() {
 				return
 			}
 			if s.never[n.event] {
@@ -350,7 +350,7 @@ func (l *lookahead) findUnless(s *solution, mask budgetSet, parts []uint32) {
 				s.never[n.event], changed = true, true
 				continue
 			}
-			here, there := l.at(s.unless, n.event), l.at(other.unless, n.on)
+			here, there := l.at(s.conflicts, n.event), l.at(other.conflicts, n.on)
 			for k := range here {
 				if w := here[k] | there[k]; w != here[k] {
 					here[k], changed = w, true
@@ -406,7 +406,7 @@ func (l *lookahead) commute(id uint32, i, k int) (on int32, ok bool) {
 		ba = l.events[on].edge
 	}
 	same, gone := ab.next == ba.next, ab.next == b.next
-	for w, must := range l.at(l.must, id) {
+	for w, must := range l.at(l.alwaysSent, id) {
 		first := l.out(a.edge, w) | l.out(ab, w)
 		same = same && (first^(l.out(b.edge, w)|l.out(ba, w)))&^must == 0
 		gone = gone && (first^l.out(b.edge, w))&^must == 0
@@ -424,18 +424,18 @@ func (l *lookahead) independentOf(s *solution, p *part) []independent {
 		return l.m.out(all)
 	}
 	var x []independent
-	list := l.m.own(p)
+	list := l.m.localActions(p)
 	for i := l.first[p.number]; i < l.first[p.number+1]; i++ {
 		e := &l.events[i]
 		if s.never[i] {
 			continue
 		}
 		action := e.code
-		if action >= isOwn {
-			k := slices.IndexFunc(list, func(o own) bool { return l.codes[o.action] == e.code })
-			action = isOwn | uint16(k)
+		if action >= isLocal {
+			k := slices.IndexFunc(list, func(o localAction) bool { return l.codes[o.action] == e.code })
+			action = isLocal | uint16(k)
 		}
-		x = append(x, independent{action, set(l.at(s.unless, i))})
+		x = append(x, independent{action, set(l.at(s.conflicts, i))})
 	}
 	slices.SortFunc(x, func(a, b independent) int { return cmp.Compare(a.action, b.action) })
 	return x
@@ -444,7 +444,7 @@ func (l *lookahead) independentOf(s *solution, p *part) []independent {
 // Ample puts an independent action first, and returns 1, so that the explorer takes only that one.
 // If there is none, it does the same with the actions of a node that is up to date: see news.
 func (m *model) Ample(s state, actions []step) int {
-	if !m.ordered {
+	if !m.partialOrder {
 		return len(actions)
 	}
 	var mask budgetSet
@@ -463,10 +463,10 @@ func (m *model) Ample(s state, actions []step) int {
 		k, ok := slices.BinarySearchFunc(x, a.action, func(b independent, action uint16) int {
 			return cmp.Compare(b.action, action)
 		})
-		if ok && (x[k].unless == 0 || !m.news.canCome(&s, mask, -1, m.outs.at(x[k].unless))) {
+		if ok && (x[k].conflicts == 0 || !m.persistent.mayArrive(&s, mask, -1, m.outs.at(x[k].conflicts))) {
 			actions[0], actions[i] = actions[i], actions[0]
 			return 1
 		}
 	}
-	return m.news.first(&s, mask, actions)
+	return m.persistent.first(&s, mask, actions)
 }

@@ -10,7 +10,7 @@ import "sync"
 // from there has a twin that begins with one of the node's actions, and the explorer takes only
 // these. It does not if one of them needs a budget or adds evidence. (This is a persistent set too:
 // see the comment on lookahead.)
-type news struct {
+type persistentSets struct {
 	graph
 	m     *model
 	inbox [maxParts][sentWords]uint64 // the messages to each node
@@ -21,17 +21,17 @@ type news struct {
 	count uint32   // of searches
 }
 
-// spoken says what a part can still send if it hears only these messages, and spends only these
+// futureSends says what a part can still send if it hears only these messages, and spends only these
 // budgets.
-type spoken struct {
+type futureSends struct {
 	hash  uint64 // of mask and heard
 	mask  budgetSet
 	heard [sentWords]uint64
 	sends [sentWords]uint64
 }
 
-func newNews(m *model, g graph) *news {
-	x := &news{graph: g, m: m, seen: make([]uint32, len(g.first))}
+func newPersistentSets(m *model, g graph) *persistentSets {
+	x := &persistentSets{graph: g, m: m, seen: make([]uint32, len(g.first))}
 	for id := range m.messages {
 		x.inbox[m.receiver[id].node][id/64] |= 1 << (id % 64)
 	}
@@ -40,7 +40,7 @@ func newNews(m *model, g graph) *news {
 
 // first puts the actions of a node that is up to date first, and returns how many they are. Of
 // several nodes it takes one with the fewest actions. If there is none, it returns all actions.
-func (x *news) first(s *state, mask budgetSet, actions []step) int {
+func (x *persistentSets) first(s *state, mask budgetSet, actions []step) int {
 	m, all := x.m, len(actions)
 	var count [maxParts]int
 	for i := range actions {
@@ -52,7 +52,7 @@ func (x *news) first(s *state, mask budgetSet, actions []step) int {
 	}
 	best, fewest := -1, all
 	for i, n := range count[:m.n] {
-		if n > 0 && n < fewest && x.isUpToDate(s, mask, i) {
+		if n > 0 && n < fewest && x.isPersistent(s, mask, i) {
 			best, fewest = i, n
 		}
 	}
@@ -69,21 +69,21 @@ func (x *news) first(s *state, mask budgetSet, actions []step) int {
 	return n
 }
 
-func (x *news) isUpToDate(s *state, mask budgetSet, node int) bool {
+func (x *persistentSets) isPersistent(s *state, mask budgetSet, node int) bool {
 	p := x.m.part(s.parts[node])
-	if !p.safe && s.left[crash] > 0 {
+	if !p.crashFree && s.left[crash] > 0 {
 		return false // the last crash of another node changes it
 	}
 	news := x.inbox[node]
 	for k := range news {
-		news[k] &^= s.sent[k] | p.deaf[k].Load()
+		news[k] &^= s.sent[k] | p.ignored[k].Load()
 	}
-	return !x.canCome(s, mask, node, &news)
+	return !x.mayArrive(s, mask, node, &news)
 }
 
-// canCome tells whether one of some messages has been sent, or can be sent before node idle acts.
+// mayArrive tells whether one of some messages has been sent, or can be sent before node idle acts.
 // If idle is -1, every node may act.
-func (x *news) canCome(s *state, mask budgetSet, idle int, some *[sentWords]uint64) bool {
+func (x *persistentSets) mayArrive(s *state, mask budgetSet, idle int, some *[sentWords]uint64) bool {
 	sent, words := s.sent, x.m.words()
 	for k := range words {
 		if some[k]&sent[k] != 0 {
@@ -109,34 +109,34 @@ func (x *news) canCome(s *state, mask budgetSet, idle int, some *[sentWords]uint
 }
 
 // sends returns what a part can still send, if it hears only messages in sent.
-func (x *news) sends(p *part, mask budgetSet, sent *[sentWords]uint64) *[sentWords]uint64 {
-	want := spoken{mask: mask & p.mask}
+func (x *persistentSets) sends(p *part, mask budgetSet, sent *[sentWords]uint64) *[sentWords]uint64 {
+	want := futureSends{mask: mask & p.mask}
 	want.hash = uint64(want.mask)
 	for k := range x.m.words() {
 		want.heard[k] = sent[k] & p.live[k]
 		want.hash = (want.hash ^ want.heard[k]) * 0x9e3779b97f4a7c15
 		want.hash ^= want.hash >> 32
 	}
-	if known := p.findSpoken(&want); known != nil {
+	if known := p.findFutureSends(&want); known != nil {
 		return &known.sends
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if known := p.findSpoken(&want); known != nil {
+	if known := p.findFutureSends(&want); known != nil {
 		return &known.sends
 	}
 	x.search(p.number, &want)
-	var list []spoken
-	if known := p.spoken.Load(); known != nil {
+	var list []futureSends
+	if known := p.futureSends.Load(); known != nil {
 		list = *known
 	}
 	list = append(list, want) // readers of the old list do not see it
-	p.spoken.Store(&list)
+	p.futureSends.Store(&list)
 	return &list[len(list)-1].sends
 }
 
-func (p *part) findSpoken(want *spoken) *spoken {
-	if list := p.spoken.Load(); list != nil {
+func (p *part) findFutureSends(want *futureSends) *futureSends {
+	if list := p.futureSends.Load(); list != nil {
 		for i := range *list {
 			s := &(*list)[i]
 			if s.hash == want.hash && s.mask == want.mask && s.heard == want.heard {
@@ -148,14 +148,14 @@ func (p *part) findSpoken(want *spoken) *spoken {
 }
 
 // search finds what a part can send. It visits all parts that follow.
-func (x *news) search(id uint32, s *spoken) {
+func (x *persistentSets) search(id uint32, s *futureSends) {
 	x.count++
 	x.seen[id] = x.count
 	for x.queue = append(x.queue[:0], id); len(x.queue) > 0; {
 		last := len(x.queue) - 1
 		id, x.queue = x.queue[last], x.queue[:last]
 		for _, e := range x.of(id) {
-			if !s.mask.allows(e.budget) || e.code < isOwn && s.heard[e.code/64]>>(e.code%64)&1 == 0 {
+			if !s.mask.allows(e.budget) || e.code < isLocal && s.heard[e.code/64]>>(e.code%64)&1 == 0 {
 				continue
 			}
 			if e.out != 0 {

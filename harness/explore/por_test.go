@@ -40,12 +40,12 @@ func see(t *testing.T, m *model) *seen {
 
 // If the explorer takes only independent actions where it can, it visits fewer states. But the same
 // evidence comes together, runs end in the same states, and bugs are still found.
-func TestOrderChangesNoVerdict(t *testing.T) {
-	for _, w := range worlds(append(sameInTwoWays(),
+func TestPartialOrderReductionPreservesVerdict(t *testing.T) {
+	for _, w := range worlds(append(reductionCases(),
 		world{"no take-over", correct, Size{RMs: 2, Acceptors: 3, Leaders: 1}},
 		world{"two leaders", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Takeovers: 2}},
 		world{
-			"aborts without a ballot", &planted{Protocol: correct, twist: abortsWithoutBallot},
+			"aborts without a ballot", &mutant{Protocol: correct, mutate: abortsWithoutBallot},
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
 		},
 	), []world{
@@ -56,17 +56,17 @@ func TestOrderChangesNoVerdict(t *testing.T) {
 		{"two crashes", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Crashes: 2}},
 		{"two time-outs", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Timeouts: 2, Deaths: 1}},
 		{
-			"keeps its promise in memory", &planted{Protocol: correct, twist: keepsPromiseInMemory},
+			"keeps its promise in memory", &mutant{Protocol: correct, mutate: keepsPromiseInMemory},
 			Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1, Crashes: 1},
 		},
 	}) {
 		t.Run(w.name, func(t *testing.T) {
 			c := newConfig(t, w.protocol, w.size)
 			m := newBounded(t, c)
-			require.True(t, m.ordered)
+			require.True(t, m.partialOrder)
 			m.symmetries = nil // ends are compared one by one
 			got := see(t, m)
-			m.ordered = false
+			m.partialOrder = false
 			want := see(t, m)
 			t.Logf("%d states of %d, %d ends", got.states, want.states, len(want.ends))
 			require.Equal(t, want.verdict, got.verdict)

@@ -15,13 +15,13 @@ import (
 // Both limits are counts and not times, so that the result is the same on every machine. If a
 // glance finds a violation, the exploration ends there. If the last glance has visited all states,
 // it ends there too.
-var glances = [...]struct{ bytes, states uint64 }{
+var presearches = [...]struct{ bytes, states uint64 }{
 	{1 << 26, 1 << 13}, // 12,000 parts: costs a twentieth of what they did
 	{3 << 27, 1 << 19}, // 75,000 parts: of ladder.txt only the largest world has more
 }
 
-// glancer takes glances at a world while its parts are worked out.
-type glancer struct {
+// presearcher takes glances at a world while its parts are worked out.
+type presearcher struct {
 	cfg     *Config
 	options mc.Options
 	done    int     // glances
@@ -31,17 +31,17 @@ type glancer struct {
 
 // progress is mc.Options.Progress for the work on the parts. It stops that work when a glance has
 // ended the exploration.
-func (g *glancer) progress(p mc.Progress) (stop bool) {
-	if g.done < len(glances) && p.Bytes >= glances[g.done].bytes {
+func (g *presearcher) progress(p mc.Progress) (stop bool) {
+	if g.done < len(presearches) && p.Bytes >= presearches[g.done].bytes {
 		g.done++
-		g.glance(p.Bytes, glances[g.done-1].states)
+		g.presearch(p.Bytes, presearches[g.done-1].states)
 	}
 	return g.report != nil || g.err != nil || g.options.Progress != nil && g.options.Progress(p)
 }
 
-// glance explores up to so many states, in the memory that the parts leave. One worker finds the
+// presearch explores up to so many states, in the memory that the parts leave. One worker finds the
 // shortest way to a violation.
-func (g *glancer) glance(held, states uint64) {
+func (g *presearcher) presearch(held, states uint64) {
 	o := g.options
 	o.Workers = 1
 	if o.MaxStates == 0 || o.MaxStates > states {
@@ -60,7 +60,7 @@ func (g *glancer) glance(held, states uint64) {
 	case errors.Is(err, ErrTooLarge): // but it may not be with all reductions
 	case err != nil:
 		g.err = err
-	case r.Limit == mc.NoLimit && (r.Schedule != nil || g.done == len(glances)):
+	case r.Limit == mc.NoLimit && (r.Schedule != nil || g.done == len(presearches)):
 		g.report = r
 	}
 }

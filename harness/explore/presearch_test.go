@@ -11,9 +11,9 @@ import (
 
 // This acceptor takes up again what it has forgotten. That gives it more parts than fit into four
 // times this memory.
-func TestABugIsFoundBeforeAllItsParts(t *testing.T) {
+func TestPresearchFindsBugBeforePreparationFinishes(t *testing.T) {
 	size := Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 2, Crashes: 1}
-	c := newConfig(t, &planted{correct, writesForgotten}, size)
+	c := newConfig(t, &mutant{correct, writesForgotten}, size)
 	r, err := Explore(c, mc.Options{MaxBytes: 1 << 27})
 	require.NoError(t, err)
 	require.Equal(t, mc.Violated, r.Verdict)
@@ -22,12 +22,12 @@ func TestABugIsFoundBeforeAllItsParts(t *testing.T) {
 
 // Only the last glance may end the exploration of a correct world. Earlier ones leave it to the
 // reductions.
-func TestTheLastGlanceIsEnoughIfItSeesAll(t *testing.T) {
+func TestOnlyLastPresearchMayConcludeHolds(t *testing.T) {
 	c := newConfig(t, correct, Size{RMs: 1, Acceptors: 1, Leaders: 1})
-	g := &glancer{cfg: c}
-	for i := range glances {
-		last := i == len(glances)-1
-		require.Equal(t, last, g.progress(mc.Progress{Bytes: glances[i].bytes}))
+	g := &presearcher{cfg: c}
+	for i := range presearches {
+		last := i == len(presearches)-1
+		require.Equal(t, last, g.progress(mc.Progress{Bytes: presearches[i].bytes}))
 		require.Equal(t, last, g.report != nil)
 	}
 	require.Equal(t, mc.Holds, g.report.Verdict)

@@ -87,17 +87,17 @@ func TestInvariantHoldsInEveryExploredState(t *testing.T) {
 		{"three, take-over", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, "", true},
 		{"crash", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Takeovers: 2, Crashes: 1}, "", true},
 		{
-			"skips phase 1", &planted{correct, skipsPhase1},
+			"skips phase 1", &mutant{correct, skipsPhase1},
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
 			"ProposalIsSafe", false,
 		},
 		{
-			"forgets its promise", &planted{correct, keepsPromiseInMemory},
+			"forgets its promise", &mutant{correct, keepsPromiseInMemory},
 			Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1, Crashes: 1},
 			"PromisesAreKept", false,
 		},
 		{
-			"aborts without a ballot", &planted{correct, abortsWithoutBallot},
+			"aborts without a ballot", &mutant{correct, abortsWithoutBallot},
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
 			"AbortIsChosen", false,
 		},

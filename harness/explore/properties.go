@@ -23,10 +23,10 @@ const (
 	decides   = "non-blocking" // what Config.NonBlocking adds
 )
 
-// brokenError is a violation as an error, which mc needs.
-type brokenError struct{ *checker.Violation }
+// violationError is a violation as an error, which mc needs.
+type violationError struct{ *checker.Violation }
 
-func (e brokenError) Error() string { return e.String() }
+func (e violationError) Error() string { return e.String() }
 
 // properties returns what is judged in every world. Some run must commit. If anything can go wrong,
 // some run must abort.
@@ -37,7 +37,7 @@ func (m *model) properties() []mc.Property[state, step] {
 		{Name: committed, Kind: mc.Sometimes, Goal: m.all(specs.Committed)},
 	}
 	if _, ok := m.cfg.Protocol.(core.Invariant); ok {
-		ps = append(ps, mc.Property[state, step]{Name: invariant, Kind: mc.Always, Check: m.judgeOwn})
+		ps = append(ps, mc.Property[state, step]{Name: invariant, Kind: mc.Always, Check: m.checkInvariant})
 	}
 	// A leader that the registrar does not tell of a transaction hears of it too late to abort it,
 	// unless a process that waits asks it.
@@ -50,7 +50,7 @@ func (m *model) properties() []mc.Property[state, step] {
 	if m.cfg.Txns[0].Optional != 0 && m.init.left[timeout] > 0 { // no member is left out before one
 		ps = append(ps, mc.Property[state, step]{
 			Name: subset, Kind: mc.Sometimes, Goal: func(s state) bool {
-				return m.takers(&s, 0) != m.cfg.Txns[0].Members && m.all(specs.Committed)(s)
+				return m.participants(&s, 0) != m.cfg.Txns[0].Members && m.all(specs.Committed)(s)
 			},
 		}, mc.Property[state, step]{Name: tooLate, Kind: mc.Sometimes, Goal: m.isLeftOut})
 	}
@@ -62,15 +62,15 @@ func (m *model) properties() []mc.Property[state, step] {
 	return ps
 }
 
-// judgeOwn judges the property that the protocol itself defines.
-func (m *model) judgeOwn(s state) error {
+// checkInvariant judges the property that the protocol itself defines.
+func (m *model) checkInvariant(s state) error {
 	var machines [maxParts]core.Machine
 	for i := 1; i < m.n; i++ {
 		machines[i] = m.part(s.parts[i]).data.Machine()
 	}
 	err := m.cfg.Protocol.(core.Invariant).Invariant(machines[1:m.n])
 	if err != nil {
-		return brokenError{&checker.Violation{Property: checker.Invariant, Detail: err.Error()}}
+		return violationError{&checker.Violation{Property: checker.Invariant, Detail: err.Error()}}
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (m *model) canDecide(s state) error {
 	}
 	parts := make([]*harness.Part, m.n)
 	for i := range parts {
-		if p := m.part(s.parts[i]); !p.broken {
+		if p := m.part(s.parts[i]); !p.violated {
 			parts[i] = p.data
 		} else {
 			return nil // it is judged elsewhere
@@ -97,7 +97,7 @@ func (m *model) canDecide(s state) error {
 	w.Join(parts)
 	w.Settle(nil)
 	if v := w.Violation(); v != nil {
-		return brokenError{v}
+		return violationError{v}
 	}
 	m.decided.mu.Lock()
 	m.decided.good[s.parts] = true
@@ -147,7 +147,7 @@ func (m *model) check(s state) error {
 		return nil
 	}
 	if _, v := m.together(&s); v != nil {
-		return brokenError{v}
+		return violationError{v}
 	}
 	stripe.mu.Lock()
 	stripe.tuple[slot] = tuple
@@ -217,9 +217,9 @@ func (m *model) registrar(s *state) *checker.Monitor {
 	return m.part(s.parts[n]).data.Monitor()
 }
 
-// takers returns the resource managers that take part in a transaction: those that have joined,
+// participants returns the resource managers that take part in a transaction: those that have joined,
 // once that is decided, and all members before that.
-func (m *model) takers(s *state, i int) core.Set {
+func (m *model) participants(s *state, i int) core.Set {
 	if m.cfg.Layout.Registrars > 0 {
 		if set := m.registrar(s).Takers(i); set != 0 {
 			return set
@@ -242,12 +242,12 @@ func (m *model) refine(s state, a step, t state) error {
 	}
 	for i := range m.cfg.Txns {
 		before, after := m.rmState(&s, i), m.rmState(&t, i)
-		takers := m.takers(&t, i)
-		for out := core.FullSet(m.cfg.Layout.RMs) &^ takers; out != 0; out &= out - 1 {
+		participants := m.participants(&t, i)
+		for out := core.FullSet(m.cfg.Layout.RMs) &^ participants; out != 0; out &= out - 1 {
 			before = before.With(int(out.First())-1, specs.Prepared) // as if they agreed
 		}
 		for _, votes := range [...]bool{true, false} {
-			for in := takers; in != 0; in &= in - 1 {
+			for in := participants; in != 0; in &= in - 1 {
 				rm := int(in.First()) - 1
 				from, to := before.Of(rm), after.Of(rm)
 				if from == to || votes && from != specs.Working {
@@ -273,7 +273,7 @@ func (m *model) refine(s state, a step, t state) error {
 func (m *model) all(want specs.RMState) func(state) bool {
 	return func(s state) bool {
 		states := m.rmState(&s, 0)
-		for r := m.takers(&s, 0); r != 0; r &= r - 1 {
+		for r := m.participants(&s, 0); r != 0; r &= r - 1 {
 			if states.Of(int(r.First())-1) != want {
 				return false
 			}

@@ -14,8 +14,8 @@ import (
 // the number of states without symmetries. The verdict is the same, and a bug is found on an
 // equally short way.
 func TestOrbitsAddUp(t *testing.T) {
-	skips := &planted{Protocol: correct, twist: skipsPhase1}
-	aborts := &planted{Protocol: correct, twist: abortsWithoutBallot}
+	skips := &mutant{Protocol: correct, mutate: skipsPhase1}
+	aborts := &mutant{Protocol: correct, mutate: abortsWithoutBallot}
 	for _, w := range []struct {
 		name     string
 		protocol core.Protocol
@@ -44,7 +44,7 @@ func TestOrbitsAddUp(t *testing.T) {
 			m, err := boundedModel(c)
 			require.NoError(t, err)
 			require.Len(t, m.symmetries, w.others)
-			m.ordered = false
+			m.partialOrder = false
 			var reports [2]mc.Report[state, step]
 			for i := range reports {
 				if i == 1 {
@@ -72,13 +72,13 @@ func TestOrbitsAddUp(t *testing.T) {
 }
 
 // Acceptors can be exchanged only if they behave alike.
-func TestOneOddAcceptorEndsTheSymmetry(t *testing.T) {
+func TestAsymmetricAcceptorDisablesSymmetry(t *testing.T) {
 	odd := func(l *core.Layout, in *core.Input, out *core.Output) {
 		if len(out.Gated) > 0 && out.Gated[0].From.ID == 1 {
 			sendsBeforeDurable(l, in, out)
 		}
 	}
-	p := &planted{Protocol: paxoscommit.Protocol{}, twist: odd}
+	p := &mutant{Protocol: paxoscommit.Protocol{}, mutate: odd}
 	for size, want := range map[Size]int{
 		{RMs: 1, Acceptors: 3, Leaders: 1, Crashes: 1}: 0,
 		{RMs: 1, Acceptors: 3, Leaders: 1}:             1, // without crashes it makes no difference
@@ -103,7 +103,7 @@ func TestAPartHasOneImage(t *testing.T) {
 	require.False(t, w.failed)
 	w.pair(1, 3)
 	require.True(t, w.failed)
-	m.part(2).broken = true
+	m.part(2).violated = true
 	require.True(t, paired().failed)
 
 	w.sym.messages = []uint16{1, 0}

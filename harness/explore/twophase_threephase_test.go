@@ -46,7 +46,7 @@ func TestTwoPhaseCommitBlocks(t *testing.T) {
 }
 
 // One wrong time-out is enough.
-func TestThreePhaseCommitSplits(t *testing.T) {
+func TestThreePhaseCommitViolatesAtomicityOnFalseTimeout(t *testing.T) {
 	for _, p := range []threephase.Protocol{{}, {Rules: threephase.Timeouts}} {
 		c := newConfig(t, p, Size{RMs: 1, Takeovers: 2})
 		r := visit(t, c)

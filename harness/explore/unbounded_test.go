@@ -19,8 +19,8 @@ func asksAgain(_ *core.Layout, in *core.Input, out *core.Output) {
 	}
 }
 
-func TestAMachineThatRepeatsItselfToItsDatabaseCanBeExplored(t *testing.T) {
-	c := newConfig(t, &planted{twophase.Protocol{}, asksAgain}, Size{RMs: 1})
+func TestRepeatedDatabaseRequestsAreCapped(t *testing.T) {
+	c := newConfig(t, &mutant{twophase.Protocol{}, asksAgain}, Size{RMs: 1})
 	r := visit(t, c)
 	require.Equal(t, mc.Holds, r.Verdict)
 	require.Contains(t, r.Reduction, "two-copies")
@@ -60,7 +60,7 @@ func (m *hoarder) Step(in *core.Input, out *core.Output) error {
 	return m.Machine.Step(in, out)
 }
 
-func TestAWorldWithoutEndSaysWhyAtEachLimit(t *testing.T) {
+func TestUnboundedStateIsDiagnosedAtEachLimit(t *testing.T) {
 	c := newConfig(t, hoarding{twophase.Protocol{}}, Size{RMs: 1})
 	for _, tc := range []struct {
 		limit mc.Limit

@@ -35,7 +35,7 @@ func newMinimizeCommand(known Protocols) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "minimize FILE",
 		Short:   "Make the schedule of a violation short, or a Go test of it",
-		Example: "  paxoscommit minimize --test --name TestDisk harness/testdata/lying-disk.schedule",
+		Example: "  paxoscommit minimize --test --name TestDisk harness/testdata/lost-write.schedule",
 		Args:    cli.Args("one FILE", 1, 1),
 		RunE: flags.mutant.Wrap(func(cmd *cobra.Command, args []string) error {
 			if err := flags.check(args[0], cmd.Flags().Changed("max-states")); err != nil {

@@ -22,7 +22,7 @@ func newReplayCommand(known Protocols) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "replay FILE",
 		Short:   "Make the actions of a schedule happen again",
-		Example: "  paxoscommit replay --step harness/testdata/lying-disk.schedule",
+		Example: "  paxoscommit replay --step harness/testdata/lost-write.schedule",
 		Args:    cli.Args("one FILE", 1, 1),
 		RunE: mutant.Wrap(func(cmd *cobra.Command, args []string) error {
 			if err := output.RejectDash(dir); err != nil {

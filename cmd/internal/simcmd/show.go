@@ -38,8 +38,8 @@ func newShowCommand(known Protocols) *cobra.Command {
 		Use:   "show [FILE]",
 		Short: "Show the run of a schedule in the browser, or draw it; without one, a lesson",
 		Example: "  paxoscommit show\n" +
-			"  paxoscommit show harness/testdata/lying-disk.schedule\n" +
-			"  paxoscommit show --svg run.svg --what-if cut harness/testdata/lying-disk.schedule",
+			"  paxoscommit show harness/testdata/lost-write.schedule\n" +
+			"  paxoscommit show --svg run.svg --what-if cut harness/testdata/lost-write.schedule",
 		Args: cli.Args("one FILE or none", 0, 1),
 		RunE: f.mutant.Wrap(func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {

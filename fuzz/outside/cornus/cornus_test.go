@@ -19,10 +19,10 @@ func FuzzCornus(f *testing.F) {
 	fuzz.Target(f, fuzz.Options{Protocol: cornus.Protocol{}, Faults: fuzz.AllFaults, Seed: 1})
 }
 
-// TestCornusCompletely visits every state of two small worlds with two participants. In the first,
+// TestCornusModelCheck visits every state of two small worlds with two participants. In the first,
 // any process but the last coordinator and the storage may die, and from every state all others
 // must still be able to decide. In the second, any process may crash and come back.
-func TestCornusCompletely(t *testing.T) {
+func TestCornusModelCheck(t *testing.T) {
 	for _, size := range []explore.Size{
 		{RMs: 2, Acceptors: 1, Leaders: 2, Timeouts: 1, Deaths: 1},
 		{RMs: 2, Acceptors: 1, Leaders: 1, Crashes: 1},

@@ -15,7 +15,7 @@ import (
 	"paxoscommit/fuzz/mutants"
 )
 
-var hunt = flag.Bool("hunt", false, "try all mutants, also with go test -fuzz and the explorer")
+var all = flag.Bool("all", false, "test every mutant, also with go test -fuzz and explore")
 
 var (
 	printedTest = regexp.MustCompile(`(?ms)^ *package parallel_test$.*?^ *}$`)
@@ -37,7 +37,7 @@ func TestMutants(t *testing.T) {
 		id := strings.TrimSuffix(filepath.Base(file), ".diff")
 		t.Run(id, func(t *testing.T) {
 			title, bug := apply(t, id, file)
-			if !*hunt && id != "PC02" && id != "PC05" {
+			if !*all && id != "PC02" && id != "PC05" {
 				return // the diff still applies
 			}
 			t.Parallel()
@@ -48,7 +48,7 @@ func TestMutants(t *testing.T) {
 			}
 			paste(t, bug, printedTest.FindString(out), found[1])
 			result := found[1] + " in " + found[2]
-			if *hunt {
+			if *all {
 				result += " | " + nativeFuzz(t, bug) + " | " + modelCheck(t, bug)
 			}
 			t.Logf("| %s | %s | %s |", id, title, result)
@@ -139,7 +139,7 @@ func nativeFuzz(t *testing.T, bug overlay) string {
 // transaction, so it need not find a bug that takes two.
 func modelCheck(t *testing.T, bug overlay) string {
 	t.Helper()
-	out, passed := goTest(t, bug, "-test.run=TestEveryState", "-hunt")
+	out, passed := goTest(t, bug, "-test.run=TestEveryState", "-all")
 	if found := stateFound.FindStringSubmatch(out); found != nil {
 		return found[1]
 	}

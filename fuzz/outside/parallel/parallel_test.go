@@ -24,7 +24,7 @@ func FuzzParallelCommits(f *testing.F) { fuzz.Target(f, options) }
 // TestEveryState model-checks three small configurations with one range.
 func TestEveryState(t *testing.T) {
 	takeovers := 1
-	if *hunt {
+	if *all {
 		takeovers = 2 // over a million states
 	}
 	for _, c := range []struct {
