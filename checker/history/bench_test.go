@@ -6,18 +6,19 @@ import (
 	"testing"
 
 	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/models"
 	"paxoscommit/checker/history/internal/search"
 )
 
 // bankOps is a correct history of n operations on 3 accounts, half of them reads, by 3 clients at
 // once. The first operation has no answer.
-func bankOps(n int) (opening []int64, ops []BankOp) {
+func bankOps(n int) (opening []int64, ops []models.BankOp) {
 	opening = []int64{100, 100, 100}
 	rng := rand.New(rand.NewPCG(3, 3))
 	now := append([]int64{}, opening...)
 	for i := range n {
-		op := BankOp{Span: Span{Process: i % 3, Call: int64(10*i - 25), Return: int64(10*i + 5)}}
+		op := models.BankOp{Span: events.Span{Process: i % 3, Call: int64(10*i - 25), Return: int64(10*i + 5)}}
 		if i%2 == 0 {
 			op.From, op.To, op.Amount = rng.IntN(3), rng.IntN(3), 1
 			if op.Open = i == 0; !op.Open {
@@ -47,7 +48,7 @@ func BenchmarkBank(b *testing.B) {
 			b.Run(fmt.Sprintf("ops=%d/%s", n, judge.name), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					h, err := models.Bank(opening, ops)
+					h, err := bankHistory(opening, ops)
 					if err != nil || judge.run(h) != checker.Holds {
 						b.Fatal(err)
 					}

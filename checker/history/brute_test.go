@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/models"
 )
 
 // The dumb reference tries every order of the operations, and every choice of open operations, on a
@@ -25,7 +27,7 @@ type bruteOp struct {
 
 // bruteOps returns the operations of events, by the number of their invocation, and the opening
 // state.
-func bruteOps(all []Event) (ops []*bruteOp, opening map[string]any) {
+func bruteOps(all []events.Event) (ops []*bruteOp, opening map[string]any) {
 	opening = map[string]any{}
 	running := map[int]*bruteOp{}
 	for i, e := range all {
@@ -33,26 +35,26 @@ func bruteOps(all []Event) (ops []*bruteOp, opening map[string]any) {
 		switch {
 		case e.F == "open":
 			opening = decode(e.Value).(map[string]any)
-		case e.Type == Invoke:
+		case e.Type == events.Invoke:
 			op = &bruteOp{
 				process: e.Process, f: e.F, key: e.Key, arg: decode(e.Value), call: i,
 				ret: math.MaxInt, open: true,
 			}
 			running[e.Process] = op
 			ops = append(ops, op)
-		case e.Type == OK:
+		case e.Type == events.OK:
 			op.open, op.ret, op.res = false, i, decode(e.Value)
-		case e.Type == Fail:
+		case e.Type == events.Fail:
 			op.failed = true
 		}
 	}
 	return ops, opening
 }
 
-func bruteJudge(model Model, all []Event) checker.Verdict {
+func bruteJudge(model models.Model, all []events.Event) checker.Verdict {
 	ops, opening := bruteOps(all)
-	vacuous := slices.ContainsFunc(all, isRead) && !slices.ContainsFunc(all, func(e Event) bool {
-		return e.Type == OK && (isRead(e) || e.F == "cas" || e.F == "remove" || e.F == "transfer" ||
+	vacuous := slices.ContainsFunc(all, isRead) && !slices.ContainsFunc(all, func(e events.Event) bool {
+		return e.Type == events.OK && (isRead(e) || e.F == "cas" || e.F == "remove" || e.F == "transfer" ||
 			e.F == "propose" || e.F == "decide")
 	})
 	ops = slices.DeleteFunc(ops, func(op *bruteOp) bool { return op.failed })
@@ -66,7 +68,7 @@ func bruteJudge(model Model, all []Event) checker.Verdict {
 }
 
 // isRead reports whether an event is of an operation that reads.
-func isRead(e Event) bool {
+func isRead(e events.Event) bool {
 	return e.F == "read" || e.F == "contains" || e.F == "dequeue" ||
 		strings.Contains(string(e.Value), `["r",`)
 }
@@ -82,7 +84,7 @@ func decode(raw json.RawMessage) (v any) {
 }
 
 // bruteSearch reports whether the remaining operations can be put in order from this state.
-func bruteSearch(model Model, state map[string]any, rest []*bruteOp) bool {
+func bruteSearch(model models.Model, state map[string]any, rest []*bruteOp) bool {
 	done := true
 	firstReturn := math.MaxInt
 	for _, op := range rest {
@@ -107,7 +109,7 @@ func bruteSearch(model Model, state map[string]any, rest []*bruteOp) bool {
 }
 
 // bruteStep returns every state that op can lead to with the answer that it had.
-func bruteStep(model Model, state map[string]any, op *bruteOp) []map[string]any {
+func bruteStep(model models.Model, state map[string]any, op *bruteOp) []map[string]any {
 	next := maps.Clone(state)
 	same := []map[string]any{next}
 	sees := func(v any) []map[string]any {

@@ -34,7 +34,7 @@ func (l workload) String() string {
 
 // A registerOp is a read of seen, a write of next, or a cas from seen to next.
 type registerOp struct {
-	Span
+	events.Span
 	f          byte // r, w or c
 	seen, next int64
 }
@@ -51,7 +51,7 @@ func (l workload) generate(seed uint64) []registerOp {
 	now, held, written, process := int64(0), int64(0), int64(0), l.clients
 	call := func(c *client, process int) {
 		now++
-		op := registerOp{Span: Span{Process: process, Call: now, Return: math.MaxInt64}, f: 'r'}
+		op := registerOp{Span: events.Span{Process: process, Call: now, Return: math.MaxInt64}, f: 'r'}
 		if n := rng.IntN(100); n < l.cas {
 			op.f = 'c'
 		} else if n >= (100+l.cas)/2 {
@@ -192,14 +192,14 @@ func BenchmarkCliffs(b *testing.B) {
 
 // A caller makes the next invocation of a busy history. It also returns a function that lets the
 // operation take effect and returns the answer.
-type caller func(rng *rand.Rand, process int) (Event, func() any)
+type caller func(rng *rand.Rand, process int) (events.Event, func() any)
 
 // busy is a correct history in which all clients are always in an operation. Of a hundred
 // operations, lost have no answer, half of which took effect.
-func busy(ops, clients, lost int, next caller) []Event {
+func busy(ops, clients, lost int, next caller) []events.Event {
 	rng := rand.New(rand.NewPCG(7, 7))
 	type client struct {
-		Event
+		events.Event
 		apply  func() any // nil while there is no operation.
 		answer json.RawMessage
 	}
@@ -207,8 +207,8 @@ func busy(ops, clients, lost int, next caller) []Event {
 	for i := range running {
 		running[i].Process = i
 	}
-	var all []Event
-	emit := func(c *client, t EventType, value json.RawMessage) {
+	var all []events.Event
+	emit := func(c *client, t events.EventType, value json.RawMessage) {
 		e := c.Event
 		e.Type, e.Value, e.Time, e.Line = t, value, int64(len(all)), len(all)+1
 		all = append(all, e)
@@ -220,15 +220,15 @@ func busy(ops, clients, lost int, next caller) []Event {
 			process := c.Process
 			c.Event, c.apply = next(rng, process)
 			c.Process, c.answer = process, nil
-			emit(c, Invoke, c.Value)
+			emit(c, events.Invoke, c.Value)
 			called++
 		case rng.IntN(200) < lost:
-			emit(c, Info, nil)
+			emit(c, events.Info, nil)
 			c.Process, c.apply = c.Process+clients, nil
 		case c.answer == nil:
 			c.answer = events.Marshal(c.apply())
 		default:
-			emit(c, OK, c.answer)
+			emit(c, events.OK, c.answer)
 			c.apply = nil
 		}
 	}
@@ -238,9 +238,9 @@ func busy(ops, clients, lost int, next caller) []Event {
 // registers are read and written.
 func registers(keys, values int) caller {
 	held, written := make([]any, keys), 0
-	return func(rng *rand.Rand, _ int) (Event, func() any) {
+	return func(rng *rand.Rand, _ int) (events.Event, func() any) {
 		key := rng.IntN(keys)
-		e := Event{F: "read", Key: fmt.Sprint("k", key)}
+		e := events.Event{F: "read", Key: fmt.Sprint("k", key)}
 		if rng.IntN(2) == 0 {
 			return e, func() any { return held[key] }
 		}
@@ -261,7 +261,7 @@ func registers(keys, values int) caller {
 // reads every register that it writes.
 func txns(reads bool) caller {
 	held, written := make([]any, 10), 0
-	return func(rng *rand.Rand, _ int) (Event, func() any) {
+	return func(rng *rand.Rand, _ int) (events.Event, func() any) {
 		var ops [][]any
 		for range 1 + rng.IntN(3) {
 			key, write := rng.IntN(len(held)), rng.IntN(2) == 0
@@ -273,7 +273,7 @@ func txns(reads bool) caller {
 				ops = append(ops, []any{"w", key, written})
 			}
 		}
-		return Event{F: "txn", Value: events.Marshal(ops)}, func() any {
+		return events.Event{F: "txn", Value: events.Marshal(ops)}, func() any {
 			for _, op := range ops {
 				if key := op[1].(int); op[0] == "w" {
 					held[key] = op[2]
@@ -292,13 +292,13 @@ func transfers() caller {
 	for c := 'a'; c <= 'e'; c++ {
 		held[string(c)] = 1_000_000
 	}
-	return func(rng *rand.Rand, _ int) (Event, func() any) {
+	return func(rng *rand.Rand, _ int) (events.Event, func() any) {
 		if rng.IntN(2) == 0 {
-			return Event{F: "read"}, func() any { return held }
+			return events.Event{F: "read"}, func() any { return held }
 		}
 		from, to, amount := string(rune('a'+rng.IntN(5))), string(rune('a'+rng.IntN(5))), 1+rng.IntN(5)
 		value := map[string]any{"from": from, "to": to, "amount": amount}
-		return Event{F: "transfer", Value: events.Marshal(value)}, func() any {
+		return events.Event{F: "transfer", Value: events.Marshal(value)}, func() any {
 			held[from] -= amount
 			held[to] += amount
 			return value
@@ -310,27 +310,27 @@ func transfers() caller {
 func BenchmarkModels(b *testing.B) {
 	for _, w := range []struct {
 		name               string
-		model              Model
+		model              models.Model
 		clients, ops, lost int
 		caller
 	}{
-		{"keys=100", ModelRegister, 64, 100_000, 0, registers(100, 0)},
-		{"keys=100/values=5", ModelRegister, 64, 100_000, 0, registers(100, 5)},
-		{"kv/blind", ModelKV, 16, 400, 0, txns(false)},
-		{"kv/blind", ModelKV, 16, 50_000, 0, txns(false)},
-		{"kv/blind", ModelKV, 32, 5000, 0, txns(false)},
-		{"kv/readfirst", ModelKV, 32, 5000, 0, txns(true)},
-		{"kv/readfirst", ModelKV, 32, 50_000, 0, txns(true)},
-		{"bank", ModelBank, 16, 5000, 0, transfers()},
-		{"bank", ModelBank, 16, 50_000, 0, transfers()},
-		{"bank", ModelBank, 32, 1000, 0, transfers()},
-		{"bank", ModelBank, 2, 5000, 2, transfers()},
-		{"bank", ModelBank, 8, 5000, 2, transfers()},
+		{"keys=100", models.ModelRegister, 64, 100_000, 0, registers(100, 0)},
+		{"keys=100/values=5", models.ModelRegister, 64, 100_000, 0, registers(100, 5)},
+		{"kv/blind", models.ModelKV, 16, 400, 0, txns(false)},
+		{"kv/blind", models.ModelKV, 16, 50_000, 0, txns(false)},
+		{"kv/blind", models.ModelKV, 32, 5000, 0, txns(false)},
+		{"kv/readfirst", models.ModelKV, 32, 5000, 0, txns(true)},
+		{"kv/readfirst", models.ModelKV, 32, 50_000, 0, txns(true)},
+		{"bank", models.ModelBank, 16, 5000, 0, transfers()},
+		{"bank", models.ModelBank, 16, 50_000, 0, transfers()},
+		{"bank", models.ModelBank, 32, 1000, 0, transfers()},
+		{"bank", models.ModelBank, 2, 5000, 2, transfers()},
+		{"bank", models.ModelBank, 8, 5000, 2, transfers()},
 	} {
 		all := busy(w.ops, w.clients, w.lost, w.caller)
-		if w.model == ModelBank {
+		if w.model == models.ModelBank {
 			opening := `{"a":1000000,"b":1000000,"c":1000000,"d":1000000,"e":1000000}`
-			all = append([]Event{{Type: OK, F: "open", Value: json.RawMessage(opening)}}, all...)
+			all = append([]events.Event{{Type: events.OK, F: "open", Value: json.RawMessage(opening)}}, all...)
 		}
 		h := load(b, w.model, all)
 		name := fmt.Sprintf("%s/lost=%d%%/clients=%d/ops=%d/", w.name, w.lost, w.clients, w.ops)
@@ -377,10 +377,10 @@ func BenchmarkFile(b *testing.B) {
 	}
 	all, err := Parse(bytes.NewReader(text.Bytes()))
 	require.NoError(b, err)
-	h := load(b, ModelRegister, all)
+	h := load(b, models.ModelRegister, all)
 	for name, run := range map[string]func(){
 		"parse": func() { _, _ = Parse(bytes.NewReader(text.Bytes())) },
-		"load":  func() { load(b, ModelRegister, all) },
+		"load":  func() { load(b, models.ModelRegister, all) },
 		"judge": func() { require.Equal(b, checker.Holds, models.Judge(h, DefaultBudget).Verdict) },
 	} {
 		b.Run(name, func(b *testing.B) {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/models"
 )
 
@@ -50,11 +51,11 @@ func TestFieldsThatAreNotReadMayBeAnything(t *testing.T) {
 		`:re #"\d(\w"`, `:exception {:via [{:at [a/b "c" 1]}] :trace [] }`, `:n 007`, `:var #'a/b`,
 		`[:odd "key"] 1`, `:m #:a{:b 1}`,
 	} {
-		h := read(t, ModelRegister, `{:process 0, :type :invoke, :f :write, `+other+`, :value 1}
+		h := read(t, models.ModelRegister, `{:process 0, :type :invoke, :f :write, `+other+`, :value 1}
 {`+other+` :process 0, :type :ok, :f :write, :value 1}`)
 		require.Equal(t, checker.Holds, models.Judge(h, testBudget).Verdict, other)
 	}
-	h := read(t, ModelRegister, `
+	h := read(t, models.ModelRegister, `
 {"process":0,"type":"invoke","f":"write","value":1,"x":"`+"\x1b\xff"+`"}
 {"process":0,"type":"ok","latency":NaN,"f":"write","value":1,"y":{"z":[-Infinity,"]"]}}`)
 	require.Equal(t, checker.Holds, models.Judge(h, testBudget).Verdict)
@@ -89,8 +90,8 @@ func TestEventsThatAreLeftOutAreNotJudged(t *testing.T) {
 		"#_#_{:process 1, :type :invoke, :f :read} {:process 1, :type :ok, :f :read, :value 9}",
 		"; {:process 1, :type :ok, :f :read, :value 9}", "# run 5", "// run 5",
 	} {
-		h := read(t, ModelRegister, "[{:process 0, :type :invoke, :f :write, :value 1}\n"+out+
+		h := read(t, models.ModelRegister, "[{:process 0, :type :invoke, :f :write, :value 1}\n"+out+
 			"\n{:process 0, :type :ok, :f :write, :value 1}]"+strings.TrimSuffix(out, "\n"))
-		require.Equal(t, 1, models.SourceOf(h).Counts[Invoke], out)
+		require.Equal(t, 1, models.SourceOf(h).Counts[events.Invoke], out)
 	}
 }

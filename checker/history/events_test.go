@@ -3,14 +3,16 @@ package history
 import (
 	"bytes"
 	"io"
+	"slices"
 
+	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/models"
 	"paxoscommit/checker/history/internal/reader"
 	"paxoscommit/checker/history/internal/search"
 )
 
 // Parse reads the events of a history, as Read does, and keeps them.
-func Parse(r io.Reader) ([]Event, error) {
+func Parse(r io.Reader) ([]events.Event, error) {
 	var all collected
 	if err := reader.Scan(r, &all, reader.Options{}); err != nil {
 		return nil, err
@@ -21,19 +23,19 @@ func Parse(r io.Reader) ([]Event, error) {
 // collected are the events of a file.
 type collected struct {
 	form   reader.Form
-	events []Event
+	events []events.Event
 }
 
 func (c *collected) Begin(f *reader.File) { c.form = f.Form }
 
-func (c *collected) Event(e *Event) error {
+func (c *collected) Event(e *events.Event) error {
 	c.events = append(c.events, *e)
 	c.events[len(c.events)-1].Value = bytes.Clone(e.Value)
 	return nil
 }
 
 // Load is the other half of Read.
-func Load(model Model, all []Event) (*search.History, error) {
+func Load(model models.Model, all []events.Event) (*search.History, error) {
 	l, err := models.NewLoader(model)
 	for i := range all {
 		if err == nil {
@@ -44,4 +46,8 @@ func Load(model Model, all []Event) (*search.History, error) {
 		return nil, err
 	}
 	return l.History()
+}
+
+func writeJSON(w io.Writer, all []events.Event) error {
+	return events.WriteJSON(w, slices.Values(all))
 }

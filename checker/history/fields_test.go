@@ -419,7 +419,7 @@ func TestReadOfNilIsCheckedBeforeItsWritesArePruned(t *testing.T) {
 			}
 			ops = append(ops, fmt.Sprintf("write %d ok %[1]d", i), fmt.Sprintf("read nil ok %d", i))
 		}
-		l, err := models.NewLoader(ModelRegister)
+		l, err := models.NewLoader(models.ModelRegister)
 		require.NoError(t, err)
 		require.NoError(t, reader.Scan(strings.NewReader(jepsenText(ops...)), pruningEarly{l},
 			reader.Options{}))

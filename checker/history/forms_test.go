@@ -18,7 +18,7 @@ import (
 )
 
 // judged reads a history without a model, and returns the first words of its report.
-func judgedAs(t *testing.T, text string) (Model, checker.Verdict) {
+func judgedAs(t *testing.T, text string) (models.Model, checker.Verdict) {
 	t.Helper()
 	h := read(t, 0, text)
 	r := check(t, h)
@@ -29,7 +29,7 @@ func judgedAs(t *testing.T, text string) (Model, checker.Verdict) {
 // it does not.
 type sample struct {
 	name, wrong, text string
-	model             Model
+	model             models.Model
 }
 
 // forms returns a history of each form that Read knows.
@@ -40,7 +40,7 @@ func forms(t *testing.T) []sample {
 	var all []sample
 	for _, part := range strings.Split(string(text), "\n== ")[1:] {
 		head := strings.SplitN(part, " ==", 4)
-		model, err := ParseModel(strings.TrimSpace(head[1]))
+		model, err := models.ParseModel(strings.TrimSpace(head[1]))
 		require.NoError(t, err)
 		all = append(all, sample{head[0], strings.TrimSpace(head[2]), head[3][1:], model})
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/models"
 )
 
 // A generator makes small histories out of bytes: a correct system whose answers are, here and
@@ -17,10 +18,10 @@ import (
 // An operation takes effect at any moment between its call and its return. Without that, no
 // operation would see one that returns after it, which is where a checker can go wrong.
 type generator struct {
-	model  Model
+	model  models.Model
 	bytes  []byte
 	state  map[string]any
-	events []Event
+	events []events.Event
 	lost   []*bruteOp // Without an answer, but they may still take effect.
 	wrote  []any      // All values that operations write.
 	keys   int        // How many there are.
@@ -33,7 +34,7 @@ type generator struct {
 type request struct {
 	bruteOp
 	asked json.RawMessage
-	end   Event // How it will end; without a type until the operation has taken effect.
+	end   events.Event // How it will end; without a type until the operation has taken effect.
 }
 
 // next returns a number below n, and 0 when the bytes have run out.
@@ -47,14 +48,14 @@ func (g *generator) next(n int) int {
 }
 
 // generate returns a history of at most maxOps operations, of which clients run at once.
-func generate(model Model, data []byte, clients, maxOps int) []Event {
+func generate(model models.Model, data []byte, clients, maxOps int) []events.Event {
 	g := generator{model: model, bytes: data, state: map[string]any{}}
-	g.reads = model == ModelSet && g.next(2) == 0
-	g.texts = model == ModelRegister && g.next(4) == 0
+	g.reads = model == models.ModelSet && g.next(2) == 0
+	g.texts = model == models.ModelRegister && g.next(4) == 0
 	g.few, g.keys = g.next(4) == 0, 1+g.next(2)
-	if model == ModelBank {
+	if model == models.ModelBank {
 		g.state = map[string]any{"a": 2.0, "b": 1.0}
-		g.emit(0, OK, Event{F: "open", Value: events.Marshal(g.state)})
+		g.emit(0, events.OK, events.Event{F: "open", Value: events.Marshal(g.state)})
 	}
 	running := map[int]*request{}
 	processes := make([]int, clients)
@@ -73,7 +74,7 @@ func generate(model Model, data []byte, clients, maxOps int) []Event {
 		case r == nil && ops < maxOps:
 			ops++
 			e := g.invoke()
-			g.emit(p, Invoke, e)
+			g.emit(p, events.Invoke, e)
 			op := bruteOp{process: p, f: e.F, key: e.Key, arg: decode(e.Value)}
 			running[p] = &request{bruteOp: op, asked: e.Value}
 		case r == nil && g.next(8) == 0:
@@ -84,7 +85,7 @@ func generate(model Model, data []byte, clients, maxOps int) []Event {
 		default:
 			g.emit(p, r.end.Type, r.end)
 			delete(running, p)
-			if r.end.Type == Info {
+			if r.end.Type == events.Info {
 				processes[slot] = p + len(processes)
 			}
 		}
@@ -93,20 +94,20 @@ func generate(model Model, data []byte, clients, maxOps int) []Event {
 }
 
 // serve lets an operation take effect if it can, and returns the event that will end it.
-func (g *generator) serve(r *request) Event {
-	end := Event{Type: OK, F: r.f, Key: r.key}
+func (g *generator) serve(r *request) events.Event {
+	end := events.Event{Type: events.OK, F: r.f, Key: r.key}
 	switch how := g.next(8); how {
 	case 0:
-		end.Type = Info
+		end.Type = events.Info
 		if g.next(3) > 0 {
 			g.lost = append(g.lost, &r.bruteOp)
 		}
 	case 1:
-		end.Type = Fail
+		end.Type = events.Fail
 	default:
 		before := g.state
 		if !g.apply(&r.bruteOp) && how > 2 {
-			end.Type = Fail
+			end.Type = events.Fail
 			break
 		}
 		end.Value = g.answer(before, r, how == 2)
@@ -114,7 +115,7 @@ func (g *generator) serve(r *request) Event {
 	return end
 }
 
-func (g *generator) emit(p int, t EventType, e Event) {
+func (g *generator) emit(p int, t events.EventType, e events.Event) {
 	e.Process, e.Type, e.Time, e.Line = p, t, int64(len(g.events)), len(g.events)+1
 	g.events = append(g.events, e)
 }
@@ -131,7 +132,7 @@ func (g *generator) scalar() any {
 }
 
 // writes are the micro-operations of transactions that write.
-var writes = map[Model]string{ModelKV: "w", ModelAppend: "append"}
+var writes = map[models.Model]string{models.ModelKV: "w", models.ModelAppend: "append"}
 
 // written is mostly a new value, as zones and the levels of transactions need that.
 func (g *generator) written() any {
@@ -151,59 +152,59 @@ func (g *generator) old() any {
 	return nil
 }
 
-func (g *generator) invoke() Event {
+func (g *generator) invoke() events.Event {
 	kind := g.next(4)
 	switch g.model {
-	case ModelRegister:
+	case models.ModelRegister:
 		switch {
 		case g.texts && kind > 1 && g.next(2) == 0:
-			return Event{F: "append", Key: g.key(), Value: events.Marshal(g.written())}
+			return events.Event{F: "append", Key: g.key(), Value: events.Marshal(g.written())}
 		case kind == 0 && g.next(6) == 0:
-			return Event{F: "delete", Key: g.key()}
+			return events.Event{F: "delete", Key: g.key()}
 		}
 		switch kind {
 		case 0:
-			return Event{F: "write", Key: g.key(), Value: events.Marshal(g.written())}
+			return events.Event{F: "write", Key: g.key(), Value: events.Marshal(g.written())}
 		case 1:
 			old := cmp.Or(g.old(), g.scalar())
-			return Event{F: "cas", Key: g.key(), Value: events.Marshal([]any{old, g.written()})}
+			return events.Event{F: "cas", Key: g.key(), Value: events.Marshal([]any{old, g.written()})}
 		}
-		return Event{F: "read", Key: g.key()}
-	case ModelWriteOnce:
+		return events.Event{F: "read", Key: g.key()}
+	case models.ModelWriteOnce:
 		switch kind {
 		case 0:
-			return Event{F: "propose", Key: g.key(), Value: events.Marshal(g.scalar())}
+			return events.Event{F: "propose", Key: g.key(), Value: events.Marshal(g.scalar())}
 		case 1:
-			return Event{F: "decide", Key: g.key(), Value: events.Null()}
+			return events.Event{F: "decide", Key: g.key(), Value: events.Null()}
 		}
-		return Event{F: "read", Key: g.key(), Value: events.Null()}
-	case ModelBank:
+		return events.Event{F: "read", Key: g.key(), Value: events.Null()}
+	case models.ModelBank:
 		switch kind {
 		case 0:
-			return Event{F: "read", Value: events.Null()}
+			return events.Event{F: "read", Value: events.Null()}
 		case 1:
-			return Event{F: "read", Value: json.RawMessage(`["a","b"]`)}
+			return events.Event{F: "read", Value: json.RawMessage(`["a","b"]`)}
 		}
-		return Event{F: "transfer", Value: events.Marshal(map[string]any{
+		return events.Event{F: "transfer", Value: events.Marshal(map[string]any{
 			"from": g.account(), "to": g.account(), "amount": 1 + g.next(2),
 		})}
-	case ModelSet:
+	case models.ModelSet:
 		if g.reads {
 			if kind < 2 {
-				return Event{F: "read"}
+				return events.Event{F: "read"}
 			}
-			return Event{F: "add", Value: events.Marshal(len(g.events))}
+			return events.Event{F: "add", Value: events.Marshal(len(g.events))}
 		}
 		f := []string{"add", "remove", "contains", "contains"}[kind]
-		return Event{F: f, Value: events.Marshal(g.next(4))}
-	case ModelQueue:
+		return events.Event{F: f, Value: events.Marshal(g.next(4))}
+	case models.ModelQueue:
 		if kind < 2 {
-			return Event{F: "enqueue", Key: g.key(), Value: events.Marshal(g.written())}
+			return events.Event{F: "enqueue", Key: g.key(), Value: events.Marshal(g.written())}
 		}
-		return Event{F: "dequeue", Key: g.key()}
-	case ModelMutex:
-		return Event{F: []string{"acquire", "release"}[kind%2], Key: g.key()}
-	case ModelKV, ModelAppend:
+		return events.Event{F: "dequeue", Key: g.key()}
+	case models.ModelMutex:
+		return events.Event{F: []string{"acquire", "release"}[kind%2], Key: g.key()}
+	case models.ModelKV, models.ModelAppend:
 		var txn [][]any
 		for range kind {
 			if g.next(2) == 0 {
@@ -213,9 +214,9 @@ func (g *generator) invoke() Event {
 			}
 		}
 		if txn == nil {
-			return Event{F: "txn", Value: json.RawMessage("[]")}
+			return events.Event{F: "txn", Value: json.RawMessage("[]")}
 		}
-		return Event{F: "txn", Value: events.Marshal(txn)}
+		return events.Event{F: "txn", Value: events.Marshal(txn)}
 	default:
 		panic(fmt.Sprintf("no operations are generated for the model %v", g.model))
 	}
@@ -248,14 +249,14 @@ func (g *generator) answer(before map[string]any, op *request, wrong bool) json.
 		}
 		return events.Marshal(list[0])
 	case "read":
-		if g.model == ModelBank {
+		if g.model == models.ModelBank {
 			seen := map[string]any{"a": bruteMoney(g.state, "a"), "b": bruteMoney(g.state, "b")}
 			if wrong {
 				seen[string(rune('a'+g.next(2)))] = g.next(5) - 1
 			}
 			return events.Marshal(seen)
 		}
-		if g.model == ModelSet {
+		if g.model == models.ModelSet {
 			members := slices.Sorted(maps.Keys(g.state))
 			if wrong && len(members) > 0 {
 				members = slices.Delete(members, 0, 1)
@@ -280,7 +281,7 @@ func (g *generator) answer(before map[string]any, op *request, wrong bool) json.
 				micro[2] = seen[fmt.Sprint(micro[1])]
 				if list, _ := micro[2].([]any); wrong && len(list) > 0 {
 					micro[2] = list[g.next(2):]
-				} else if wrong && g.model == ModelKV {
+				} else if wrong && g.model == models.ModelKV {
 					micro[2] = g.old()
 				}
 			}

@@ -18,7 +18,7 @@ func TestHintSaysWhereAValueComesFrom(t *testing.T) {
 		"0 write 4, 0 ok, 0 write 5, 0 ok, 1 read, 1 ok 4":     "",
 		"0 write 3, 0 ok, 0 cas [1,7], 0 fail, 1 read, 1 ok 7": "7 was written by line 3, which failed",
 	} {
-		h, r := assumed(t, ModelRegister, register(t, all))
+		h, r := assumed(t, models.ModelRegister, register(t, all))
 		var text strings.Builder
 		report := explain.ReportOf(h, r)
 		require.Equal(t, want, report.Hint, all)
@@ -45,7 +45,7 @@ func TestReportsAreCleanAndShort(t *testing.T) {
 			{"process":0,"type":"ok","f":"read","value":"V"}`,
 	} {
 		for _, bad := range []string{`\u001b[31m`, "\u009b31m", long} {
-			model, err := ParseModel(name)
+			model, err := models.ParseModel(name)
 			require.NoError(t, err)
 			in := strings.NewReplacer("K", "k"+bad, "V", "v"+bad, "W", "w"+bad).Replace(text)
 			h, err := models.Read(model, strings.NewReader(in))

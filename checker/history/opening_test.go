@@ -18,7 +18,7 @@ import (
 )
 
 // assumed judges events whose file does not say how the system began.
-func assumed(t testing.TB, model Model, all []Event) (*search.History, Result) {
+func assumed(t testing.TB, model models.Model, all []events.Event) (*search.History, search.Result) {
 	t.Helper()
 	l, err := models.NewLoader(model)
 	require.NoError(t, err)
@@ -33,9 +33,9 @@ func assumed(t testing.TB, model Model, all []Event) (*search.History, Result) {
 }
 
 // register makes events of words such as "0 write 1" (a call), "0 ok" and "1 ok 3".
-func register(t testing.TB, text string) (all []Event) {
+func register(t testing.TB, text string) (all []events.Event) {
 	t.Helper()
-	calls := map[int]Event{}
+	calls := map[int]events.Event{}
 	for i, step := range strings.Split(text, ", ") {
 		var process int
 		var word string
@@ -43,16 +43,16 @@ func register(t testing.TB, text string) (all []Event) {
 		require.GreaterOrEqual(t, len(rest), 2, step)
 		_, err := fmt.Sscan(step, &process, &word)
 		require.NoError(t, err)
-		e := Event{Process: process, Time: int64(i), Line: i + 1}
+		e := events.Event{Process: process, Time: int64(i), Line: i + 1}
 		if len(rest) == 3 {
 			e.Value = []byte(rest[2])
 		}
 		switch word {
 		case "ok", "fail", "info":
 			e.F = calls[process].F
-			e.Type = map[string]EventType{"ok": OK, "fail": Fail, "info": Info}[word]
+			e.Type = map[string]events.EventType{"ok": events.OK, "fail": events.Fail, "info": events.Info}[word]
 		default:
-			e.F, e.Type = word, Invoke
+			e.F, e.Type = word, events.Invoke
 			calls[process] = e
 		}
 		all = append(all, e)
@@ -95,7 +95,7 @@ func TestFirstReadTellsHowARegisterBegan(t *testing.T) {
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			h, r := assumed(t, ModelRegister, register(t, tt.events))
+			h, r := assumed(t, models.ModelRegister, register(t, tt.events))
 			require.Equal(t, tt.want, r.Verdict, r.Reason)
 			note := explain.ReportOf(h, r).Note
 			if tt.opening == "" {
@@ -127,9 +127,9 @@ func TestAssumedRegistersHaveTheRightVerdict(t *testing.T) {
 		for i := range all {
 			all[i].Value = bytes.ReplaceAll(all[i].Value, []byte("1"), []byte("0"))
 		}
-		told := append([]Event{{Type: OK, F: "open", Value: events.Marshal(0)}}, all...)
-		want := Direct(load(t, ModelRegister, told), testBudget).Verdict
-		_, r := assumed(t, ModelRegister, all)
+		told := append([]events.Event{{Type: events.OK, F: "open", Value: events.Marshal(0)}}, all...)
+		want := Direct(load(t, models.ModelRegister, told), testBudget).Verdict
+		_, r := assumed(t, models.ModelRegister, all)
 		count[r.Verdict]++
 		if want == checker.Holds && r.Verdict == checker.Violated {
 			require.Fail(t, "a right history is called illegal", "%v", ops)
@@ -139,10 +139,10 @@ func TestAssumedRegistersHaveTheRightVerdict(t *testing.T) {
 			other := false
 			for v := range 4 {
 				told[0].Value = events.Marshal(v)
-				other = other || Direct(load(t, ModelRegister, told), testBudget).Verdict == checker.Holds
+				other = other || Direct(load(t, models.ModelRegister, told), testBudget).Verdict == checker.Holds
 			}
 			told[0].Value = events.Null()
-			require.True(t, other || Direct(load(t, ModelRegister, told), testBudget).Verdict ==
+			require.True(t, other || Direct(load(t, models.ModelRegister, told), testBudget).Verdict ==
 				checker.Holds, "%v", ops)
 		}
 	}
@@ -159,19 +159,19 @@ func TestAssumedBanksHaveTheRightVerdict(t *testing.T) {
 	for range 1500 {
 		data := make([]byte, 20+rng.IntN(150))
 		randomise(rng, data)
-		all := generate(ModelBank, data, 1+rng.IntN(4), 12)
+		all := generate(models.ModelBank, data, 1+rng.IntN(4), 12)
 		if len(all) < 2 {
 			continue
 		}
-		want := bruteJudge(ModelBank, all)
-		_, r := assumed(t, ModelBank, all[1:])
+		want := bruteJudge(models.ModelBank, all)
+		_, r := assumed(t, models.ModelBank, all[1:])
 		count[r.Verdict]++
 		if want == checker.Holds {
 			require.NotEqual(t, checker.Violated, r.Verdict, "%s", all)
 		}
 		if want == checker.Violated && r.Verdict == checker.Holds {
 			var text strings.Builder
-			require.NoError(t, WriteJSON(&text, all))
+			require.NoError(t, writeJSON(&text, all))
 			require.True(t, someOpening(all), "%v\n%s", r.Checked, &text)
 		}
 	}
@@ -180,7 +180,7 @@ func TestAssumedBanksHaveTheRightVerdict(t *testing.T) {
 }
 
 // someOpening reports whether a bank history has an order for some opening balances.
-func someOpening(all []Event) bool {
+func someOpening(all []events.Event) bool {
 	ops, _ := bruteOps(all)
 	ops = slices.DeleteFunc(ops, func(op *bruteOp) bool { return op.failed })
 	const most = 12
@@ -188,7 +188,7 @@ func someOpening(all []Event) bool {
 		state := map[string]any{
 			"a": float64(n % most), "b": float64(n / most % most), "c": float64(n / most / most),
 		}
-		if bruteSearch(ModelBank, state, ops) {
+		if bruteSearch(models.ModelBank, state, ops) {
 			return true
 		}
 	}
@@ -197,35 +197,35 @@ func someOpening(all []Event) bool {
 
 // Twelve transfers run while the first read does, and it has seen every third of them.
 func TestBusyBankTellsHowItBegan(t *testing.T) {
-	var all []Event
-	event := func(process int, kind EventType, f, value string) {
-		all = append(all, Event{
+	var all []events.Event
+	event := func(process int, kind events.EventType, f, value string) {
+		all = append(all, events.Event{
 			Process: process, Type: kind, F: f, Value: []byte(value), Line: len(all) + 1,
 		})
 	}
 	transfer := func(i int) string { return fmt.Sprintf(`{"from":"a","to":"b","amount":%d}`, 1<<i) }
-	event(99, Invoke, "read", "null")
+	event(99, events.Invoke, "read", "null")
 	saw := 0
 	for i := range 12 {
-		event(i, Invoke, "transfer", transfer(i))
+		event(i, events.Invoke, "transfer", transfer(i))
 		if i%3 == 0 {
 			saw += 1 << i
 		}
 	}
-	event(99, OK, "read", fmt.Sprintf(`{"a":%d,"b":%d}`, 1<<13-saw, saw))
+	event(99, events.OK, "read", fmt.Sprintf(`{"a":%d,"b":%d}`, 1<<13-saw, saw))
 	for i := range 12 {
-		event(i, OK, "transfer", transfer(i))
+		event(i, events.OK, "transfer", transfer(i))
 	}
-	event(99, Invoke, "read", "null")
-	event(99, OK, "read", fmt.Sprintf(`{"a":%d,"b":%d}`, 1<<13-(1<<12-1), 1<<12-1))
-	h, r := assumed(t, ModelBank, all)
+	event(99, events.Invoke, "read", "null")
+	event(99, events.OK, "read", fmt.Sprintf(`{"a":%d,"b":%d}`, 1<<13-(1<<12-1), 1<<12-1))
+	h, r := assumed(t, models.ModelBank, all)
 	require.Equal(t, checker.Holds, r.Verdict)
 	note := explain.ReportOf(h, r).Note
 	require.Contains(t, note, fmt.Sprintf(": a=%d (line 1), b=0 (line 1).", 1<<13))
 }
 
 func TestWrongReadOfABankIsBlamed(t *testing.T) {
-	h, err := models.Read(ModelBank, strings.NewReader(strings.Join([]string{
+	h, err := models.Read(models.ModelBank, strings.NewReader(strings.Join([]string{
 		`{"process":0,"type":"invoke","f":"read"}`,
 		`{"process":0,"type":"ok","f":"read","value":{"a":491,"b":0}}`,
 		`{"process":0,"type":"invoke","f":"read"}`,
@@ -261,11 +261,11 @@ func TestReadsOfNilAreLeftOut(t *testing.T) {
 		{"process":0,"type":"ok","f":"write","value":1}
 		{"process":0,"type":"invoke","f":"read","value":null}
 		{"process":0,"type":"ok","f":"read","value":null}`
-	h, err = models.Read(ModelRegister, strings.NewReader(json))
+	h, err = models.Read(models.ModelRegister, strings.NewReader(json))
 	require.NoError(t, err)
 	require.Equal(t, checker.Violated, models.Judge(h, testBudget).Verdict)
 
-	h, err = models.Read(ModelRegister, strings.NewReader(read))
+	h, err = models.Read(models.ModelRegister, strings.NewReader(read))
 	require.NoError(t, err)
 	require.Equal(t, checker.Unknown, models.Judge(h, testBudget).Verdict)
 }
@@ -277,14 +277,14 @@ func TestOpeningStateThatIsTold(t *testing.T) {
 		"": checker.Unknown, "3": checker.Holds, "4": checker.Violated, "null": checker.Violated,
 		`{"":3}`: checker.Holds,
 	} {
-		h, err := models.ReadOpened(ModelRegister, initial, strings.NewReader(text))
+		h, err := models.ReadOpened(models.ModelRegister, initial, strings.NewReader(text))
 		require.NoError(t, err)
 		require.Equal(t, want, models.Judge(h, testBudget).Verdict, initial)
 	}
-	_, err := models.ReadOpened(ModelRegister, "a", strings.NewReader(text))
+	_, err := models.ReadOpened(models.ModelRegister, "a", strings.NewReader(text))
 	require.EqualError(t, err,
 		`the opening state of a register is JSON, such as 0, or "a" with its quotes, not "a"`)
-	_, err = models.ReadOpened(ModelSet, "3", strings.NewReader(text))
+	_, err = models.ReadOpened(models.ModelSet, "3", strings.NewReader(text))
 	require.EqualError(t, err, "a set history begins empty, so it has no opening state to say")
 }
 
@@ -304,7 +304,7 @@ func TestFirstReadsTellHowKeysBegan(t *testing.T) {
 		{"a stale read", `0 r x 0, 0 r x 0, 0 w x 1, 0 r x 0`, checker.Violated, "x=0 (line 1)"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			var all []Event
+			var all []events.Event
 			for _, step := range strings.Split(tt.events, ", ") {
 				part := strings.Fields(step)
 				asked := part[3]
@@ -312,13 +312,13 @@ func TestFirstReadsTellHowKeysBegan(t *testing.T) {
 					asked = "null"
 				}
 				for i, value := range []string{asked, part[3]} {
-					all = append(all, Event{
-						Line: len(all) + 1, Type: []EventType{Invoke, OK}[i], F: "txn",
+					all = append(all, events.Event{
+						Line: len(all) + 1, Type: []events.EventType{events.Invoke, events.OK}[i], F: "txn",
 						Value: fmt.Appendf(nil, `[["%s","%s",%s]]`, part[1], part[2], value),
 					})
 				}
 			}
-			h, r := assumed(t, ModelKV, all)
+			h, r := assumed(t, models.ModelKV, all)
 			require.Equal(t, tt.want, r.Verdict, r.Reason)
 			if tt.opening == "" {
 				require.Empty(t, explain.ReportOf(h, r).Note)
@@ -368,29 +368,29 @@ func TestKeysThatBeganWithAValue(t *testing.T) {
 	data := make([]byte, 80)
 	for range 1500 {
 		randomise(rng, data)
-		all := generate(ModelKV, data, 3, 6)
+		all := generate(models.ModelKV, data, 3, 6)
 		if len(all) == 0 {
 			continue
 		}
-		want := models.Judge(load(t, ModelKV, all), testBudget)
+		want := models.Judge(load(t, models.ModelKV, all), testBudget)
 		began := slices.Clone(all)
 		for i := range began {
-			if began[i].Type == OK {
+			if began[i].Type == events.OK {
 				began[i].Value = []byte(strings.ReplaceAll(string(began[i].Value), "null", "9"))
 			}
 		}
-		told := append([]Event{{Type: OK, F: "open", Value: events.Marshal(9)}}, began...)
-		got := check(t, load(t, ModelKV, told))
+		told := append([]events.Event{{Type: events.OK, F: "open", Value: events.Marshal(9)}}, began...)
+		got := check(t, load(t, models.ModelKV, told))
 		require.Equal(t, want.Verdict, got.Verdict, "%s", told)
 		require.Equal(t, search.LevelVerdicts(want), search.LevelVerdicts(got), "%s", told)
 		count[want.Verdict]++
 		seen := 0
 		for _, e := range began {
-			if e.Type == OK && strings.Contains(string(e.Value), ",9]") {
+			if e.Type == events.OK && strings.Contains(string(e.Value), ",9]") {
 				seen++
 			}
 		}
-		if _, r := assumed(t, ModelKV, began); want.Verdict == checker.Holds && seen != 1 {
+		if _, r := assumed(t, models.ModelKV, began); want.Verdict == checker.Holds && seen != 1 {
 			require.NotEqual(t, checker.Violated, r.Verdict, "%s", began)
 		}
 	}
@@ -411,7 +411,7 @@ func TestFilesPutTogetherNeedTimes(t *testing.T) {
 		client0 + client1:           true,
 		client1 + client0 + client1: false,
 	} {
-		h, err := models.ReadOpened(ModelRegister, "", strings.NewReader(text))
+		h, err := models.ReadOpened(models.ModelRegister, "", strings.NewReader(text))
 		require.NoError(t, err)
 		r := models.Judge(h, testBudget)
 		require.Equal(t, checker.Violated, r.Verdict)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/explain"
 	"paxoscommit/checker/history/internal/models"
 	"paxoscommit/checker/history/internal/reader"
@@ -37,242 +38,242 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 	)
 	for _, c := range []struct {
 		name  string
-		model Model
+		model models.Model
 		text  string
 		want  string
 	}{
-		{"empty", ModelRegister, "", "line 1: empty history: " + reader.WantEvents},
-		{"blank", ModelRegister, "\n \n", "line 3: empty history: " + reader.WantEvents},
+		{"empty", models.ModelRegister, "", "line 1: empty history: " + reader.WantEvents},
+		{"blank", models.ModelRegister, "\n \n", "line 3: empty history: " + reader.WantEvents},
 		{
-			"only open", ModelBank, lines(`"process":0,"type":"ok","f":"open","value":{"a":1}`),
+			"only open", models.ModelBank, lines(`"process":0,"type":"ok","f":"open","value":{"a":1}`),
 			"line 1: history without operations",
 		},
 		{
-			"not JSON", ModelRegister, lines(invoke) + "hello\n",
+			"not JSON", models.ModelRegister, lines(invoke) + "hello\n",
 			`line 2: not JSON and not EDN: "hello"`,
 		},
 		{
-			"another case", ModelRegister,
+			"another case", models.ModelRegister,
 			`{"process":0,"type":"ok","f":"read","value":4,"Value":3,"time":4}`,
 			`line 1: field "value" twice`,
 		},
 		{
-			"a field twice", ModelRegister, `{"process":0,"process":1,"type":"ok","f":"read","time":4}`,
+			"a field twice", models.ModelRegister, `{"process":0,"process":1,"type":"ok","f":"read","time":4}`,
 			`line 1: field "process" twice`,
 		},
-		{"truncated", ModelRegister, `{"process":0`, "line 1: unexpected end: was the file cut off?"},
-		{"array", ModelRegister, "[1]", `line 1: not JSON and not EDN: "1]"; ` + reader.WantEvents},
-		{"null", ModelRegister, "null", `line 1: not JSON and not EDN: "null"; ` + reader.WantEvents},
+		{"truncated", models.ModelRegister, `{"process":0`, "line 1: unexpected end: was the file cut off?"},
+		{"array", models.ModelRegister, "[1]", `line 1: not JSON and not EDN: "1]"; ` + reader.WantEvents},
+		{"null", models.ModelRegister, "null", `line 1: not JSON and not EDN: "null"; ` + reader.WantEvents},
 		{
-			"not UTF-8", ModelRegister,
+			"not UTF-8", models.ModelRegister,
 			lines(`"process":0,"type":"invoke","f":"write","value":"` + "\xff\""),
 			"line 1: not UTF-8",
 		},
 		{
-			"an object as a field", ModelRegister, `{"process":{},"type":"ok"}`,
+			"an object as a field", models.ModelRegister, `{"process":{},"type":"ok"}`,
 			`line 1: field "process" cannot be an object: number your clients from 0`,
 		},
 		{
-			"no integer", ModelRegister, `{"process":1.5,"type":"ok"}`,
+			"no integer", models.ModelRegister, `{"process":1.5,"type":"ok"}`,
 			"line 1: process 1.5 is no integer from 0 to 2147483647: number your clients from 0",
 		},
 		{
-			"no process", ModelRegister, lines(`"type":"invoke","f":"read"`),
+			"no process", models.ModelRegister, lines(`"type":"invoke","f":"read"`),
 			`line 1: missing field "process": number your clients from 0`,
 		},
 		{
-			"negative process", ModelRegister, lines(`"process":-1,"type":"invoke","f":"read"`),
+			"negative process", models.ModelRegister, lines(`"process":-1,"type":"invoke","f":"read"`),
 			"line 1: process -1 is no integer from 0 to 2147483647: number your clients from 0",
 		},
 		{
-			"no type", ModelRegister, lines(`"process":0,"f":"read"`),
+			"no type", models.ModelRegister, lines(`"process":0,"f":"read"`),
 			`line 1: missing field "type": want invoke, ok, fail or info; or "start" and "end", ` +
 				`if each line is a whole operation; or name yours with --field start=COLUMN,end=COLUMN`,
 		},
-		{"no f", ModelRegister, lines(`"process":0,"type":"invoke"`), `line 1: missing field "f"`},
+		{"no f", models.ModelRegister, lines(`"process":0,"type":"invoke"`), `line 1: missing field "f"`},
 		{
-			"bad time", ModelRegister, `{"process":0,"type":"invoke","f":"read","time":"now"}`,
+			"bad time", models.ModelRegister, `{"process":0,"type":"invoke","f":"read","time":"now"}`,
 			`line 1: field "time" cannot be the text "now": want a number in any unit, or a date such ` +
 				`as 2026-03-01T10:00:00.123Z`,
 		},
 		{
-			"unknown type", ModelRegister, lines(`"process":0,"type":"done","f":"read"`),
+			"unknown type", models.ModelRegister, lines(`"process":0,"type":"done","f":"read"`),
 			`line 1: unknown type "done": write invoke, ok, fail or info, or pass --field type=- if ` +
 				`that is not the type of an event`,
 		},
 		{
-			"bad key", ModelRegister, lines(`"process":0,"type":"invoke","f":"read","key":[]`),
+			"bad key", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"read","key":[]`),
 			"line 1: key must be a string or an integer",
 		},
 		{
-			"time backwards", ModelRegister,
+			"time backwards", models.ModelRegister,
 			`{"time":5,` + invoke + "}\n\n" + `{"time":4,` + ok + "}",
 			"line 3: time runs backwards by 1ns: save the history to a file, so that it can be sorted",
 		},
 		{
-			"long event", ModelRegister, lines(invoke) + `{"x":"` + strings.Repeat("x", 2*MaxLineBytes),
+			"long event", models.ModelRegister, lines(invoke) + `{"x":"` + strings.Repeat("x", 2*MaxLineBytes),
 			"line 2: longer than 16777216 bytes: want one event after the other",
 		},
 
-		{"no call", ModelRegister, lines(ok, invoke), "line 1: ok of process 0 without an invocation"},
+		{"no call", models.ModelRegister, lines(ok, invoke), "line 1: ok of process 0 without an invocation"},
 		{
-			"a bank", ModelRegister, lines(`"process":0,"type":"ok","f":"open","value":{"a":1}`),
+			"a bank", models.ModelRegister, lines(`"process":0,"type":"ok","f":"open","value":{"a":1}`),
 			`line 1: unknown f "open" in a register history: --model bank has it`,
 		},
 		{
-			"two returns", ModelRegister, lines(invoke, ok, ok),
+			"two returns", models.ModelRegister, lines(invoke, ok, ok),
 			"line 3: ok of process 0 without an invocation",
 		},
 		{
-			"two open", ModelRegister, lines(invoke, invoke),
+			"two open", models.ModelRegister, lines(invoke, invoke),
 			"line 2: process 0 invokes while its operation of line 1 is open",
 		},
 		{
-			"after info", ModelRegister, lines(invoke, `"process":0,"type":"info","f":"read"`, invoke),
+			"after info", models.ModelRegister, lines(invoke, `"process":0,"type":"info","f":"read"`, invoke),
 			"line 3: process 0 invokes after its info of line 2: that operation may still run, " +
 				"so go on with a new number",
 		},
 		{
-			"other f", ModelRegister, lines(invoke, `"process":0,"type":"ok","f":"write"`),
+			"other f", models.ModelRegister, lines(invoke, `"process":0,"type":"ok","f":"write"`),
 			`line 2: ok of "write" for the "read" of line 1`,
 		},
 		{
-			"other key", ModelRegister, lines(invoke, ok+`,"key":"y"`),
+			"other key", models.ModelRegister, lines(invoke, ok+`,"key":"y"`),
 			`line 2: ok with key "y" for the key "" of line 1`,
 		},
 
 		{
-			"register f", ModelRegister, lines(`"process":0,"type":"invoke","f":"txn"`),
+			"register f", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"txn"`),
 			`line 1: unknown f "txn" in a register history: --model kv or append or kafka has it`,
 		},
 		{
-			"read argument", ModelRegister, lines(`"process":0,"type":"invoke","f":"read","value":1`),
+			"read argument", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"read","value":1`),
 			"line 1: value of read must be null",
 		},
 		{
-			"read answer", ModelRegister, lines(invoke, `"process":0,"type":"ok","f":"read"`),
+			"read answer", models.ModelRegister, lines(invoke, `"process":0,"type":"ok","f":"read"`),
 			`line 2: this read has no "value": add what it saw, or null, or pass --field result=COLUMN`,
 		},
 		{
-			"read list", ModelRegister, lines(`"process":0,"type":"invoke","f":"write","value":[1,2]`,
+			"read list", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"write","value":[1,2]`,
 				`"process":0,"type":"ok","f":"write"`, invoke,
 				`"process":0,"type":"ok","f":"read","value":[1,2]`),
 			`line 4: this read returned a list, but the value of line 1 was taken for [key value]: ` +
 				`give each event a "key"`,
 		},
 		{
-			"write without a value", ModelRegister, lines(`"process":0,"type":"invoke","f":"write"`),
+			"write without a value", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"write"`),
 			`line 1: this write has no "value": add what it wrote, or pass --field value=COLUMN`,
 		},
 		{
-			"append a number", ModelRegister, lines(`"process":0,"type":"invoke","f":"append","value":1`),
+			"append a number", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"append","value":1`),
 			"line 1: value of append must be a text",
 		},
 		{
-			"write answer", ModelRegister, lines(`"process":0,"type":"invoke","f":"write","value":1`,
+			"write answer", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"write","value":1`,
 				`"process":0,"type":"ok","f":"write","value":2`),
 			"line 2: ok of write must repeat the value of line 1 or have none",
 		},
 		{
-			"cas", ModelRegister, lines(`"process":0,"type":"invoke","f":"cas","value":[1]`),
+			"cas", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"cas","value":[1]`),
 			"line 1: value of cas must be [old,new]",
 		},
 		{
-			"cas null", ModelRegister, lines(`"process":0,"type":"invoke","f":"cas","value":[1,null]`),
+			"cas null", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"cas","value":[1,null]`),
 			"line 1: value of cas must be [old,new]",
 		},
 
 		{
-			"write-once f", ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"write","value":1`),
+			"write-once f", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"write","value":1`),
 			`line 1: unknown f "write" in a write-once history: --model register has it`,
 		},
 		{
-			"propose", ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"propose","value":[1]`),
+			"propose", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"propose","value":[1]`),
 			"line 1: value of propose must be a string, a number, true or false",
 		},
 		{
-			"decide argument", ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"decide","value":1`),
+			"decide argument", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"decide","value":1`),
 			"line 1: value of decide must be null",
 		},
-		{"decide answer", ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"decide"`,
+		{"decide answer", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"decide"`,
 			`"process":0,"type":"ok","f":"decide","value":null`), "line 2: ok of decide needs the outcome"},
 
 		{
-			"bank f", ModelBank, lines(`"process":0,"type":"invoke","f":"deposit"`),
+			"bank f", models.ModelBank, lines(`"process":0,"type":"invoke","f":"deposit"`),
 			`line 1: unknown f "deposit" in a bank history: want transfer, read, open; ` +
 				"the models are " + ModelNames(),
 		},
 		{
-			"late open", ModelBank, lines(invoke, `"process":1,"type":"ok","f":"open","value":{"a":1}`),
+			"late open", models.ModelBank, lines(invoke, `"process":1,"type":"ok","f":"open","value":{"a":1}`),
 			"line 2: open must come before all operations, and be of type ok",
 		},
 		{
-			"open null", ModelBank, lines(`"process":1,"type":"ok","f":"open","value":{"a":null}`),
+			"open null", models.ModelBank, lines(`"process":1,"type":"ok","f":"open","value":{"a":null}`),
 			`line 1: value of open cannot be null for "a"`,
 		},
 		{
-			"open negative", ModelBank, lines(`"process":1,"type":"ok","f":"open","value":{"a":-1}`),
+			"open negative", models.ModelBank, lines(`"process":1,"type":"ok","f":"open","value":{"a":-1}`),
 			"line 1: opening balances must be from 0 and at most 9007199254740992 together",
 		},
 		{
-			"open too much", ModelBank,
+			"open too much", models.ModelBank,
 			lines(`"process":1,"type":"ok","f":"open","value":{"a":1,"b":9007199254740992}`),
 			"line 1: opening balances must be from 0 and at most 9007199254740992 together",
 		},
 		{
-			"transfer", ModelBank,
+			"transfer", models.ModelBank,
 			lines(`"process":0,"type":"invoke","f":"transfer","value":{"from":"a","to":"b"}`),
 			`line 1: value of transfer must be {"from":account,"to":account,"amount":integer above 0}`,
 		},
 		{
-			"transfer nowhere", ModelBank,
+			"transfer nowhere", models.ModelBank,
 			lines(`"process":0,"type":"invoke","f":"transfer","value":{"from":"a","amount":1}`),
 			`line 1: value of transfer must be {"from":account,"to":account,"amount":integer above 0}`,
 		},
 		{
-			"bank read", ModelBank, lines(`"process":0,"type":"invoke","f":"read","value":"a"`),
+			"bank read", models.ModelBank, lines(`"process":0,"type":"invoke","f":"read","value":"a"`),
 			"line 1: value of read must be a list of accounts or null",
 		},
 		{
-			"bank answer", ModelBank, lines(invoke, ok),
+			"bank answer", models.ModelBank, lines(invoke, ok),
 			"line 2: ok of read needs accounts with their balances",
 		},
 		{
-			"other accounts", ModelBank, lines(`"process":0,"type":"invoke","f":"read","value":["a"]`,
+			"other accounts", models.ModelBank, lines(`"process":0,"type":"invoke","f":"read","value":["a"]`,
 				`"process":0,"type":"ok","f":"read","value":{"b":1}`),
 			"line 2: ok of read must name the accounts that were asked for",
 		},
 
 		{
-			"kv f", ModelKV, lines(`"process":0,"type":"invoke","f":"add"`),
+			"kv f", models.ModelKV, lines(`"process":0,"type":"invoke","f":"add"`),
 			`line 1: unknown f "add" in a kv history: --model set has it`,
 		},
 		{
-			"drain without an end", ModelQueue, lines(`"process":0,"type":"invoke","f":"drain"`),
+			"drain without an end", models.ModelQueue, lines(`"process":0,"type":"invoke","f":"drain"`),
 			"line 1: nothing is known of what this drain took out, so what the queue holds is not known " +
 				"either: end the history before it",
 		},
 		{
-			"txn", ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["x","y",1]]`),
+			"txn", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["x","y",1]]`),
 			`line 1: value of txn must be a list of ["r",key,null] and ["w",key,value]`,
 		},
 		{
-			"txn null", ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":null`),
+			"txn null", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":null`),
 			`line 1: value of txn must be a list of ["r",key,null] and ["w",key,value]`,
 		},
 		{
-			"txn without an answer", ModelKV, lines(
+			"txn without an answer", models.ModelKV, lines(
 				`"process":0,"type":"invoke","f":"txn","value":[["r","y"]]`,
 				`"process":0,"type":"ok","f":"txn","value":[["r","y"]]`),
 			"line 2: ok of txn must repeat the list of line 1 with its reads filled in",
 		},
 		{
-			"txn answer", ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["r","y",null]]`,
+			"txn answer", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["r","y",null]]`,
 				`"process":0,"type":"ok","f":"txn","value":[["r","x",1]]`),
 			"line 2: ok of txn must repeat the list of line 1 with its reads filled in",
 		},
 		{
-			"txn wrote", ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["w","y",1]]`,
+			"txn wrote", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["w","y",1]]`,
 				`"process":0,"type":"ok","f":"txn","value":[["w","y",2]]`),
 			"line 2: ok of txn must repeat the list of line 1 with its reads filled in",
 		},
@@ -283,7 +284,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 				_, err = Load(c.model, all)
 			}
 			require.EqualError(t, err, c.want)
-			var input *InputError
+			var input *events.InputError
 			require.ErrorAs(t, err, &input)
 		})
 	}
@@ -314,7 +315,7 @@ const jepsen = `{:process 0, :type :invoke, :f :write, :value [:x 3], :time 1, :
 `
 
 func TestEDNIsReadAsJSONIs(t *testing.T) {
-	want := read(t, ModelRegister, `
+	want := read(t, models.ModelRegister, `
 {"process":0,"type":"invoke","f":"write","key":":x","value":3,"time":1}
 {"process":"nemesis","type":"info","f":"start","value":"cut off #{:n1}","time":2}
 {"process":0,"type":"ok","f":"write","key":":x","value":3,"time":3}
@@ -324,7 +325,7 @@ func TestEDNIsReadAsJSONIs(t *testing.T) {
 {"process":2,"type":"invoke","f":"read","key":":x","value":null,"time":6}
 {"process":2,"type":"ok","f":"read","key":":x","value":4,"time":7}
 `)
-	got := read(t, ModelRegister, "\n"+jepsen)
+	got := read(t, models.ModelRegister, "\n"+jepsen)
 	require.Equal(t, want.Ops, got.Ops)
 	require.Equal(t, models.SourceOf(want).Cells, models.SourceOf(got).Cells)
 	require.Equal(t, models.SourceOf(want).Faults, models.SourceOf(got).Faults)
@@ -332,7 +333,7 @@ func TestEDNIsReadAsJSONIs(t *testing.T) {
 }
 
 // read reads a history without mistakes in its form.
-func read(t *testing.T, model Model, text string) *search.History {
+func read(t *testing.T, model models.Model, text string) *search.History {
 	t.Helper()
 	h, err := models.Read(model, strings.NewReader(text))
 	require.NoError(t, err, text)
@@ -348,7 +349,7 @@ func TestTimesOfEDNMayRunBackwards(t *testing.T) {
 {:process 1, :type :ok, :f :txn, :value [[:r 1 [1]]], :time 30}`))
 	require.NoError(t, err)
 	require.Equal(t, int64(20), all[1].Time)
-	require.Equal(t, checker.Holds, models.Judge(load(t, ModelAppend, all), testBudget).Verdict)
+	require.Equal(t, checker.Holds, models.Judge(load(t, models.ModelAppend, all), testBudget).Verdict)
 }
 
 func TestCompressedFilesAreRead(t *testing.T) {
@@ -375,14 +376,14 @@ func TestKeysOfNumbersAndStringsAreOne(t *testing.T) {
 	)))
 	require.NoError(t, err)
 	// The keys are the same, but the string "1" is not the number 1.
-	require.Equal(t, "violated", Direct(load(t, ModelKV, all), testBudget).Verdict.String())
+	require.Equal(t, "violated", Direct(load(t, models.ModelKV, all), testBudget).Verdict.String())
 }
 
 func TestWriteJSONRoundTrips(t *testing.T) {
 	for file := range verdicts() {
 		all := readEvents(t, file)
 		var text bytes.Buffer
-		require.NoError(t, WriteJSON(&text, all))
+		require.NoError(t, writeJSON(&text, all))
 		again, err := Parse(&text)
 		require.NoError(t, err)
 		require.Equal(t, all, again)
@@ -390,7 +391,7 @@ func TestWriteJSONRoundTrips(t *testing.T) {
 }
 
 func TestWriteJSONRefusesWhatIsNotJSON(t *testing.T) {
-	require.Error(t, WriteJSON(io.Discard, []Event{{Type: Invoke, F: "read", Value: []byte("{")}}))
+	require.Error(t, writeJSON(io.Discard, []events.Event{{Type: events.Invoke, F: "read", Value: []byte("{")}}))
 }
 
 func FuzzParse(f *testing.F) {
@@ -399,25 +400,25 @@ func FuzzParse(f *testing.F) {
 		require.NoError(f, err)
 		f.Add(byte(modelOf(f, file)), text)
 	}
-	f.Add(byte(ModelRegister), []byte(jepsen))
+	f.Add(byte(models.ModelRegister), []byte(jepsen))
 	f.Fuzz(func(t *testing.T, m byte, text []byte) {
 		all, err := Parse(bytes.NewReader(text))
-		var input *InputError
+		var input *events.InputError
 		if err != nil {
 			require.ErrorAs(t, err, &input)
 			require.NotContains(t, err.Error(), "\n")
 			return
 		}
 		var again bytes.Buffer
-		require.NoError(t, WriteJSON(&again, all))
-		h, err := Load(Models()[int(m)%len(Models())], all)
+		require.NoError(t, writeJSON(&again, all))
+		h, err := Load(models.Models()[int(m)%len(models.Models())], all)
 		if err != nil {
 			require.ErrorAs(t, err, &input)
 			return
 		}
 		reread, err := Parse(&again)
 		require.NoError(t, err)
-		h2, err := Load(Models()[int(m)%len(Models())], reread)
+		h2, err := Load(models.Models()[int(m)%len(models.Models())], reread)
 		require.NoError(t, err)
 		r, err := models.Check(h, 10_000)
 		require.NoError(t, err)

@@ -18,37 +18,37 @@ import (
 // pruning is a loader that looks for operations to leave out after each one.
 func pruning(t testing.TB) *models.Loader {
 	t.Helper()
-	l, err := models.NewLoader(ModelRegister)
+	l, err := models.NewLoader(models.ModelRegister)
 	require.NoError(t, err)
 	l.Batch, l.PruneAt = 0, 0
 	return l
 }
 
 // registerEvents are the events of operations on one register.
-func registerEvents(ops []registerOp) []Event {
-	spans := make([]Span, len(ops))
+func registerEvents(ops []registerOp) []events.Event {
+	spans := make([]events.Span, len(ops))
 	for i := range ops {
 		spans[i] = ops[i].Span
 	}
-	return events.OfSpans(spans, func(i int) (invoke, ok Event) {
+	return events.OfSpans(spans, func(i int) (invoke, ok events.Event) {
 		seen, next := events.Null(), events.Marshal(ops[i].next)
 		if ops[i].seen != 0 {
 			seen = events.Marshal(ops[i].seen)
 		}
 		switch ops[i].f {
 		case 'r':
-			return Event{F: "read"}, Event{F: "read", Value: seen}
+			return events.Event{F: "read"}, events.Event{F: "read", Value: seen}
 		case 'w':
-			return Event{F: "write", Value: next}, Event{F: "write"}
+			return events.Event{F: "write", Value: next}, events.Event{F: "write"}
 		default:
-			return Event{F: "cas", Value: events.Marshal([]any{seen, next})}, Event{F: "cas"}
+			return events.Event{F: "cas", Value: events.Marshal([]any{seen, next})}, events.Event{F: "cas"}
 		}
 	})
 }
 
 // judgePruned returns the verdict on a history of registers. The verdict must be the same if
 // operations are left out on the way, at any moments. left is the number of operations left out.
-func judgePruned(t *testing.T, rng *rand.Rand, all []Event) (v checker.Verdict, left int) {
+func judgePruned(t *testing.T, rng *rand.Rand, all []events.Event) (v checker.Verdict, left int) {
 	t.Helper()
 	l := pruning(t)
 	for i := range all {
@@ -59,10 +59,10 @@ func judgePruned(t *testing.T, rng *rand.Rand, all []Event) (v checker.Verdict, 
 	}
 	h, err := l.History()
 	require.NoError(t, err)
-	v = Direct(load(t, ModelRegister, all), testBudget).Verdict
+	v = Direct(load(t, models.ModelRegister, all), testBudget).Verdict
 	if got := Direct(h, testBudget).Verdict; got != v {
 		var text bytes.Buffer
-		require.NoError(t, WriteJSON(&text, all))
+		require.NoError(t, writeJSON(&text, all))
 		require.Equal(t, v, got, text.String())
 	}
 	return v, l.Pruned
@@ -101,7 +101,7 @@ func TestOperationsOfManyKeysThatAreOverDoNotMatter(t *testing.T) {
 	rng := rand.New(rand.NewPCG(12, 12))
 	count, left := map[checker.Verdict]int{}, 0
 	for range 1000 {
-		var all []Event
+		var all []events.Event
 		for key := range 2 + rng.IntN(8) {
 			w := workload{clients: 1 + rng.IntN(3), ops: 1 + rng.IntN(8), lost: 10 * rng.IntN(2)}
 			ops := w.generate(rng.Uint64())
@@ -114,7 +114,7 @@ func TestOperationsOfManyKeysThatAreOverDoNotMatter(t *testing.T) {
 				all = append(all, e)
 			}
 		}
-		slices.SortStableFunc(all, func(a, b Event) int { return cmp.Compare(a.Time, b.Time) })
+		slices.SortStableFunc(all, func(a, b events.Event) int { return cmp.Compare(a.Time, b.Time) })
 		verdict, over := judgePruned(t, rng, all)
 		count[verdict]++
 		left += over

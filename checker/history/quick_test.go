@@ -16,8 +16,8 @@ import (
 // that compare them show nothing.
 func TestQuickCheckersKnowMostAnswers(t *testing.T) {
 	const runs = 500
-	for _, model := range Models() {
-		if models.Table[model].Quick == nil || model == ModelBank {
+	for _, model := range models.Models() {
+		if models.Table[model].Quick == nil || model == models.ModelBank {
 			continue
 		}
 		rng := rand.New(rand.NewPCG(3, uint64(model)))
@@ -41,58 +41,58 @@ func TestQuickCheckersKnowMostAnswers(t *testing.T) {
 // A search would have to try the orders of eleven enqueues at once: 40 million.
 func TestOneRepeatedValueInAQueueNeedsNoSearch(t *testing.T) {
 	all := readEvents(t, "queue-equal-values")
-	emit := func(process int, typ EventType, f string, value any) {
-		all = append(all, Event{Process: process, Type: typ, F: f, Value: events.Marshal(value)})
+	emit := func(process int, typ events.EventType, f string, value any) {
+		all = append(all, events.Event{Process: process, Type: typ, F: f, Value: events.Marshal(value)})
 	}
 	order := rand.New(rand.NewPCG(1, 1)).Perm(11)
 	for i := range order {
-		emit(10+i, Invoke, "enqueue", 100+i)
+		emit(10+i, events.Invoke, "enqueue", 100+i)
 	}
 	for i := range order {
-		emit(10+i, OK, "enqueue", 100+i)
+		emit(10+i, events.OK, "enqueue", 100+i)
 	}
 	for _, i := range order {
-		emit(2, Invoke, "dequeue", nil)
-		emit(2, OK, "dequeue", 100+i)
+		emit(2, events.Invoke, "dequeue", nil)
+		emit(2, events.OK, "dequeue", 100+i)
 	}
-	r := check(t, load(t, ModelQueue, all))
+	r := check(t, load(t, models.ModelQueue, all))
 	require.Equal(t, checker.Holds, r.Verdict)
 }
 
 // busyHistory is a correct history of a set, a queue or a mutex, in which all clients are always in
 // an operation, which takes effect at its call. Each value is added once.
-func busyHistory(model Model, ops, clients int) []Event {
+func busyHistory(model models.Model, ops, clients int) []events.Event {
 	rng := rand.New(rand.NewPCG(1, 1))
-	all := make([]Event, 0, 2*ops)
-	emit := func(e Event, client int, typ EventType) {
+	all := make([]events.Event, 0, 2*ops)
+	emit := func(e events.Event, client int, typ events.EventType) {
 		e.Process, e.Type, e.Time = client, typ, int64(len(all))
 		all = append(all, e)
 	}
-	answers := make([]Event, clients) // By client, the answer of its running operation.
+	answers := make([]events.Event, clients) // By client, the answer of its running operation.
 	added, removed, holder := 0, 0, -1
 	for started, running := 0, 0; started < ops || running > 0; {
 		c := rng.IntN(clients)
 		if answers[c].F != "" {
-			emit(answers[c], c, OK)
-			answers[c] = Event{}
+			emit(answers[c], c, events.OK)
+			answers[c] = events.Event{}
 			running--
 			continue
 		}
-		if started == ops || model == ModelMutex && holder >= 0 && holder != c {
+		if started == ops || model == models.ModelMutex && holder >= 0 && holder != c {
 			continue
 		}
-		e, answer := Event{Value: events.Null()}, events.Null()
+		e, answer := events.Event{Value: events.Null()}, events.Null()
 		switch add := rng.IntN(2) == 0; {
-		case model == ModelMutex && holder == c:
+		case model == models.ModelMutex && holder == c:
 			e.F, holder = "release", -1
-		case model == ModelMutex:
+		case model == models.ModelMutex:
 			e.F, holder = "acquire", c
 		case add:
-			e.F = map[Model]string{ModelSet: "add", ModelQueue: "enqueue"}[model]
+			e.F = map[models.Model]string{models.ModelSet: "add", models.ModelQueue: "enqueue"}[model]
 			e.Value = events.Marshal(added)
 			answer = e.Value
 			added++
-		case model == ModelQueue:
+		case model == models.ModelQueue:
 			e.F = "dequeue"
 			if removed < added {
 				answer = events.Marshal(removed)
@@ -102,8 +102,8 @@ func busyHistory(model Model, ops, clients int) []Event {
 			v := rng.IntN(added + 2)
 			e.F, e.Value, answer = "contains", events.Marshal(v), events.Marshal(v < added)
 		}
-		emit(e, c, Invoke)
-		answers[c] = Event{F: e.F, Value: answer}
+		emit(e, c, events.Invoke)
+		answers[c] = events.Event{F: e.F, Value: answer}
 		started++
 		running++
 	}
@@ -111,7 +111,7 @@ func busyHistory(model Model, ops, clients int) []Event {
 }
 
 func BenchmarkQuick(b *testing.B) {
-	for _, model := range []Model{ModelSet, ModelQueue, ModelMutex} {
+	for _, model := range []models.Model{models.ModelSet, models.ModelQueue, models.ModelMutex} {
 		for _, ops := range []int{100_000, 1_000_000} {
 			b.Run(fmt.Sprintf("%v/ops=%d", model, ops), func(b *testing.B) {
 				h := load(b, model, busyHistory(model, ops, 64))
@@ -136,18 +136,18 @@ func TestLostDequeueTakesWhatIsMissing(t *testing.T) {
 	for value, want := range map[string]checker.Verdict{
 		"1}": checker.Holds, "2}": checker.Holds, "3}": checker.Violated,
 	} {
-		h := read(t, ModelQueue, text+value)
-		require.Equal(t, want, models.Table[ModelQueue].Quick(h, testBudget).Verdict, value)
+		h := read(t, models.ModelQueue, text+value)
+		require.Equal(t, want, models.Table[models.ModelQueue].Quick(h, testBudget).Verdict, value)
 		require.Equal(t, want, check(t, h).Verdict, value)
 	}
 }
 
 func TestReportSaysThatNothingWasRead(t *testing.T) {
 	write := `{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write :value 1}`
-	r := check(t, read(t, ModelRegister, write))
+	r := check(t, read(t, models.ModelRegister, write))
 	require.Equal(t, checker.Holds, r.Verdict)
 	require.Equal(t, "nothing was read, so no answer could be wrong", r.Reason)
-	r = check(t, read(t, ModelRegister, write+`{:process 0 :type :invoke :f :read}
+	r = check(t, read(t, models.ModelRegister, write+`{:process 0 :type :invoke :f :read}
 		{:process 0 :type :ok :f :read :value 1}`))
 	require.Empty(t, r.Reason)
 }

@@ -88,7 +88,7 @@ func TestSecondReaderAgrees(t *testing.T) {
 				`{"process":0,"type":"ok",%s"f":"%s","value"%s:%s}`+"\n",
 				blank(), blank(), f, blank(), asked, blank(), blank(), f, blank(), v)
 		}
-		h, err := models.Read(ModelRegister, strings.NewReader(text))
+		h, err := models.Read(models.ModelRegister, strings.NewReader(text))
 		require.NoError(t, err, text)
 		want := secondReader(t, text)
 		require.Equal(t, want, Direct(h, testBudget).Verdict, text)

@@ -139,15 +139,16 @@ func (r *TxnRecorder) History() (*History, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := models.NewLoader(r.model())
+	l, err := models.NewLoader(models.Model(r.model()))
 	l.Assume = true
 	for i := range all {
 		if err == nil {
-			err = l.Event(&all[i])
+			e := all[i].internal()
+			err = l.Event(&e)
 		}
 	}
 	if err != nil {
-		return nil, err
+		return wrap(nil, err)
 	}
 	return wrap(l.History())
 }

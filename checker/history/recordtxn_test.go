@@ -39,7 +39,7 @@ func TestRecordedTransactions(t *testing.T) {
 		require.NoError(t, err)
 		var file bytes.Buffer
 		require.NoError(t, WriteJSON(&file, all))
-		h, err := models.Read(map[bool]Model{false: ModelKV, true: ModelAppend}[lists], &file)
+		h, err := models.Read(models.Model(map[bool]Model{false: ModelKV, true: ModelAppend}[lists]), &file)
 		require.NoError(t, err)
 		r := check(t, h)
 		require.Equal(t, failure.Why, r.Why)

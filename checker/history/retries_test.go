@@ -8,11 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/isolation"
+	"paxoscommit/checker/history/internal/search"
 )
 
 // skewed records a write skew on x and y, after two tries to write 7 to z. The first try ended as
 // the argument says.
-func skewed(t *testing.T, first EventType, lists bool) Result {
+func skewed(t *testing.T, first EventType, lists bool) search.Result {
 	var rec TxnRecorder
 	write := (*RecordedTxn).Write
 	if lists {
@@ -40,13 +42,13 @@ func skewed(t *testing.T, first EventType, lists bool) Result {
 func TestRetriesKeepTheLevels(t *testing.T) {
 	for _, lists := range []bool{false, true} {
 		r := skewed(t, Fail, lists)
-		require.Equal(t, checker.Holds, r.At(SnapshotIsolation).Verdict)
-		require.Equal(t, checker.Violated, r.At(Serializable).Verdict)
+		require.Equal(t, checker.Holds, r.At(isolation.SnapshotIsolation).Verdict)
+		require.Equal(t, checker.Violated, r.At(isolation.Serializable).Verdict)
 
 		r = skewed(t, Info, lists) // Both tries may have taken effect.
-		require.Equal(t, checker.Violated, r.At(Serializable).Verdict)
-		require.Equal(t, checker.Unknown, r.At(SnapshotIsolation).Verdict)
-		require.Contains(t, r.At(SnapshotIsolation).Reason, "lines 1 and 3 both write 7 to z")
+		require.Equal(t, checker.Violated, r.At(isolation.Serializable).Verdict)
+		require.Equal(t, checker.Unknown, r.At(isolation.SnapshotIsolation).Verdict)
+		require.Contains(t, r.At(isolation.SnapshotIsolation).Reason, "lines 1 and 3 both write 7 to z")
 	}
 }
 

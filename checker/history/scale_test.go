@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/models"
 )
 
 // clientsAtScale are the numbers of clients in the histories of BenchmarkCommand.
@@ -28,7 +29,7 @@ func BenchmarkCommand(b *testing.B) {
 	build := exec.Command("go", "build", "-o", command, "paxoscommit/cmd/paxoscommit")
 	said, err := build.CombinedOutput()
 	require.NoError(b, err, "%s", said)
-	for _, model := range Models() {
+	for _, model := range models.Models() {
 		for _, ops := range []int{100_000, 1_000_000} {
 			for _, lost := range []int{0, 1} {
 				b.Run(fmt.Sprintf("%v/ops=%d/lost=%d%%", model, ops, lost), func(b *testing.B) {
@@ -57,7 +58,7 @@ func BenchmarkCommand(b *testing.B) {
 // Linux counts the memory of the process that starts a command as that of the command. So another
 // process makes the histories of BenchmarkCommand.
 func TestWriteLongHistory(t *testing.T) {
-	var model Model
+	var model models.Model
 	var ops, lost int
 	var file string
 	_, err := fmt.Sscan(os.Getenv("LONG_HISTORY"), &model, &ops, &lost, &file)
@@ -66,82 +67,82 @@ func TestWriteLongHistory(t *testing.T) {
 	}
 	f, err := os.Create(file)
 	require.NoError(t, err)
-	require.NoError(t, WriteJSON(f, longHistory(model, ops, lost)))
+	require.NoError(t, writeJSON(f, longHistory(model, ops, lost)))
 	require.NoError(t, f.Close())
 }
 
 // longHistory is a correct history of a model. Of a hundred operations, lost have no answer.
-func longHistory(model Model, ops, lost int) []Event {
+func longHistory(model models.Model, ops, lost int) []events.Event {
 	var next caller
-	last := Event{}
+	last := events.Event{}
 	switch model {
-	case ModelRegister:
+	case models.ModelRegister:
 		next = registers(100, 5)
-	case ModelBank:
+	case models.ModelBank:
 		opening := `{"a":1000000,"b":1000000,"c":1000000,"d":1000000,"e":1000000}`
 		all := busy(ops, clientsAtScale, lost, transfers())
-		return append([]Event{{Type: OK, F: "open", Value: json.RawMessage(opening)}}, all...)
-	case ModelKV:
+		return append([]events.Event{{Type: events.OK, F: "open", Value: json.RawMessage(opening)}}, all...)
+	case models.ModelKV:
 		next = txns(false)
-	case ModelAppend:
+	case models.ModelAppend:
 		next = appends()
-	case ModelSet:
+	case models.ModelSet:
 		next = members()
-	case ModelQueue:
+	case models.ModelQueue:
 		next = queued()
-	case ModelMutex:
+	case models.ModelMutex:
 		next = locks()
-	case ModelWriteOnce:
+	case models.ModelWriteOnce:
 		next = outcomes()
-	case ModelKafka:
+	case models.ModelKafka:
 		next = messages()
-	case ModelEcho:
+	case models.ModelEcho:
 		next = numbered("echo", true)
-	case ModelUniqueIDs:
+	case models.ModelUniqueIDs:
 		next = numbered("generate", false)
-	case ModelBroadcast:
+	case models.ModelBroadcast:
 		return gathered("broadcast", "read", ops, lost)
-	case ModelGSet, ModelFinalSet:
+	case models.ModelGSet, models.ModelFinalSet:
 		return gathered("add", "read", ops, lost)
-	case ModelTotalQueue:
+	case models.ModelTotalQueue:
 		return gathered("enqueue", "drain", ops, lost)
 	default:
 		var sum int
-		next, last = counted(&sum), Event{F: "read", Marks: events.Marks{Final: true}}
+		next, last = counted(&sum), events.Event{F: "read", Marks: events.Marks{Final: true}}
 		return ended(busy(ops, clientsAtScale, lost, next), last, func() any { return sum })
 	}
 	return busy(ops, clientsAtScale, lost, next)
 }
 
 // ended adds an operation that runs alone at the end.
-func ended(all []Event, call Event, answer func() any) []Event {
-	call.Process, call.Type, call.Time = 1<<30, Invoke, int64(len(all))
+func ended(all []events.Event, call events.Event, answer func() any) []events.Event {
+	call.Process, call.Type, call.Time = 1<<30, events.Invoke, int64(len(all))
 	end := call
-	end.Type, end.Value = OK, events.Marshal(answer())
+	end.Type, end.Value = events.OK, events.Marshal(answer())
 	return append(all, call, end)
 }
 
 // gathered adds values, and reads all of them at the end.
-func gathered(add, take string, ops, lost int) []Event {
+func gathered(add, take string, ops, lost int) []events.Event {
 	n, held := 0, []int{}
-	all := busy(ops, clientsAtScale, lost, func(*rand.Rand, int) (Event, func() any) {
+	all := busy(ops, clientsAtScale, lost, func(*rand.Rand, int) (events.Event, func() any) {
 		n++
 		value := n
-		return Event{F: add, Value: events.Marshal(value)}, func() any {
+		return events.Event{F: add, Value: events.Marshal(value)}, func() any {
 			held = append(held, value)
 			return value
 		}
 	})
-	return ended(all, Event{F: take, Marks: events.Marks{Final: true}}, func() any { return held })
+	return ended(all, events.Event{F: take, Marks: events.Marks{Final: true}}, func() any { return held })
 }
 
 // counted adds 1 to a counter, or reads it.
 func counted(sum *int) caller {
-	return func(rng *rand.Rand, _ int) (Event, func() any) {
+	return func(rng *rand.Rand, _ int) (events.Event, func() any) {
 		if rng.IntN(2) == 0 {
-			return Event{F: "read"}, func() any { return *sum }
+			return events.Event{F: "read"}, func() any { return *sum }
 		}
-		return Event{F: "add", Value: json.RawMessage("1")}, func() any {
+		return events.Event{F: "add", Value: json.RawMessage("1")}, func() any {
 			*sum++
 			return 1
 		}
@@ -152,9 +153,9 @@ func counted(sum *int) caller {
 // proposed.
 func numbered(f string, told bool) caller {
 	n := 0
-	return func(*rand.Rand, int) (Event, func() any) {
+	return func(*rand.Rand, int) (events.Event, func() any) {
 		n++
-		number, e := n, Event{F: f}
+		number, e := n, events.Event{F: f}
 		if told {
 			e.Value = events.Marshal(n)
 		}
@@ -167,7 +168,7 @@ func numbered(f string, told bool) caller {
 func appends() caller {
 	held, written := map[int][]int{}, 0
 	keys := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
-	return func(rng *rand.Rand, _ int) (Event, func() any) {
+	return func(rng *rand.Rand, _ int) (events.Event, func() any) {
 		var ops [][]any
 		for range 1 + rng.IntN(3) {
 			if i := rng.IntN(len(keys)); rng.IntN(2) == 0 {
@@ -180,7 +181,7 @@ func appends() caller {
 				}
 			}
 		}
-		return Event{F: "txn", Value: events.Marshal(ops)}, func() any {
+		return events.Event{F: "txn", Value: events.Marshal(ops)}, func() any {
 			for _, op := range ops {
 				if key := op[1].(int); op[0] == "append" {
 					held[key] = append(held[key], op[2].(int))
@@ -196,17 +197,17 @@ func appends() caller {
 // members are added to a set, removed and looked for.
 func members() caller {
 	held, n := map[int]bool{}, 0
-	return func(rng *rand.Rand, _ int) (Event, func() any) {
+	return func(rng *rand.Rand, _ int) (events.Event, func() any) {
 		if rng.IntN(2) == 0 {
 			n++
 			value := n
-			return Event{F: "add", Value: events.Marshal(value)}, func() any {
+			return events.Event{F: "add", Value: events.Marshal(value)}, func() any {
 				held[value] = true
 				return value
 			}
 		}
 		value := 1 + rng.IntN(n+1)
-		return Event{F: "contains", Value: events.Marshal(value)}, func() any { return held[value] }
+		return events.Event{F: "contains", Value: events.Marshal(value)}, func() any { return held[value] }
 	}
 }
 
@@ -214,16 +215,16 @@ func members() caller {
 func queued() caller {
 	var held []int
 	n := 0
-	return func(rng *rand.Rand, _ int) (Event, func() any) {
+	return func(rng *rand.Rand, _ int) (events.Event, func() any) {
 		if rng.IntN(2) == 0 {
 			n++
 			value := n
-			return Event{F: "enqueue", Value: events.Marshal(value)}, func() any {
+			return events.Event{F: "enqueue", Value: events.Marshal(value)}, func() any {
 				held = append(held, value)
 				return value
 			}
 		}
-		return Event{F: "dequeue"}, func() any {
+		return events.Event{F: "dequeue"}, func() any {
 			if len(held) == 0 {
 				return nil
 			}
@@ -238,9 +239,9 @@ func queued() caller {
 // use another lock, because one stays locked if its holder got no answer.
 func locks() caller {
 	owner, holds, n := map[string]int{}, map[int]string{}, 0
-	return func(_ *rand.Rand, process int) (Event, func() any) {
+	return func(_ *rand.Rand, process int) (events.Event, func() any) {
 		if key := holds[process]; key != "" {
-			return Event{F: "release", Key: key}, func() any {
+			return events.Event{F: "release", Key: key}, func() any {
 				delete(owner, key)
 				delete(holds, process)
 				return nil
@@ -248,7 +249,7 @@ func locks() caller {
 		}
 		n++
 		key := fmt.Sprint("lock", n/1000)
-		return Event{F: "acquire", Key: key}, func() any {
+		return events.Event{F: "acquire", Key: key}, func() any {
 			if _, taken := owner[key]; taken {
 				return false
 			}
@@ -261,13 +262,13 @@ func locks() caller {
 // outcomes are proposed and read.
 func outcomes() caller {
 	held, n := map[string]any{}, 0
-	return func(rng *rand.Rand, process int) (Event, func() any) {
+	return func(rng *rand.Rand, process int) (events.Event, func() any) {
 		n++
 		key := fmt.Sprint("t", n/10)
 		if rng.IntN(2) == 0 {
-			return Event{F: "read", Key: key}, func() any { return held[key] }
+			return events.Event{F: "read", Key: key}, func() any { return held[key] }
 		}
-		return Event{F: "propose", Key: key, Value: events.Marshal(process)}, func() any {
+		return events.Event{F: "propose", Key: key, Value: events.Marshal(process)}, func() any {
 			if held[key] == nil {
 				held[key] = process
 			}
@@ -283,7 +284,7 @@ func messages() caller {
 	var logs [clientsAtScale][]int
 	var at [clientsAtScale]place
 	n := 0
-	return func(rng *rand.Rand, process int) (Event, func() any) {
+	return func(rng *rand.Rand, process int) (events.Event, func() any) {
 		client := process % clientsAtScale
 		key, here := fmt.Sprint("k", client), &at[client]
 		if here.process == process {
@@ -291,7 +292,7 @@ func messages() caller {
 		}
 		here.process, here.next = process, here.done
 		if rng.IntN(2) == 0 {
-			return Event{F: "poll", Value: json.RawMessage(`[["poll"]]`)}, func() any {
+			return events.Event{F: "poll", Value: json.RawMessage(`[["poll"]]`)}, func() any {
 				got := [][2]int{}
 				for ; here.next < len(logs[client]); here.next++ {
 					got = append(got, [2]int{here.next, logs[client][here.next]})
@@ -301,7 +302,7 @@ func messages() caller {
 		}
 		n++
 		value := n
-		return Event{F: "send", Value: events.Marshal([]any{[]any{"send", key, value}})}, func() any {
+		return events.Event{F: "send", Value: events.Marshal([]any{[]any{"send", key, value}})}, func() any {
 			logs[client] = append(logs[client], value)
 			return []any{[]any{"send", key, []int{len(logs[client]) - 1, value}}}
 		}

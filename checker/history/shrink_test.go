@@ -81,7 +81,7 @@ func TestShrinkKeepsTheWriteThatAStaleReadOfTheFirstValueMissed(t *testing.T) {
 		{"it began empty", fmt.Sprintf(read, "null") + write + fmt.Sprintf(read, "0"), 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			h, err := models.ReadOpened(ModelRegister, "", strings.NewReader(tt.text))
+			h, err := models.ReadOpened(models.ModelRegister, "", strings.NewReader(tt.text))
 			require.NoError(t, err)
 			r := models.Judge(h, testBudget)
 			require.Equal(t, checker.Violated, r.Verdict)

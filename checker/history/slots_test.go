@@ -48,10 +48,10 @@ func TestSharedCellsKeepTheVerdict(t *testing.T) {
 	for seed := range short(80) {
 		r := rand.New(rand.NewPCG(uint64(seed), 2))
 		text, _ := simFile("kv", 0, retiringKeys(r, 400, seed%2*seed*2))
-		h := read(t, ModelKV, text)
+		h := read(t, models.ModelKV, text)
 		require.Greater(t, len(h.Opening), 64)
 		got, _ := search.DirectJudge().Check(h, testBudget)
-		want := models.Table[ModelKV].Quick(h, testBudget).Verdict
+		want := models.Table[models.ModelKV].Quick(h, testBudget).Verdict
 		require.Equal(t, want, got.Verdict, "seed "+strconv.Itoa(seed))
 		verdicts[want]++
 	}
@@ -64,10 +64,10 @@ func TestSharedCellsKeepTheVerdict(t *testing.T) {
 func TestBudgetBoundsTheSearchForAnOrderOfWrites(t *testing.T) {
 	for seed := uint64(0); seed < 50; seed++ {
 		text, _ := simFile("kv", 0, retiringKeys(rand.New(rand.NewPCG(seed, 3)), 400, 0))
-		h := read(t, ModelKV, text)
+		h := read(t, models.ModelKV, text)
 		if r := models.Judge(h, 1); r.Verdict == checker.Unknown {
 			require.Contains(t, r.Reason, "raise --budget")
-			require.Equal(t, checker.Holds, models.Table[ModelKV].Quick(h, testBudget).Verdict)
+			require.Equal(t, checker.Holds, models.Table[models.ModelKV].Quick(h, testBudget).Verdict)
 			return
 		}
 	}
@@ -80,8 +80,8 @@ func TestUnrelatedWriteOrdersShareAPass(t *testing.T) {
 		t.Skip("takes a second")
 	}
 	var text strings.Builder
-	require.NoError(t, WriteJSON(&text, busy(20_000, 10, 0, txns(false))))
-	r := models.Table[ModelKV].Quick(read(t, ModelKV, text.String()), 800_000)
+	require.NoError(t, writeJSON(&text, busy(20_000, 10, 0, txns(false))))
+	r := models.Table[models.ModelKV].Quick(read(t, models.ModelKV, text.String()), 800_000)
 	require.Equal(t, checker.Holds, r.Verdict)
 }
 
@@ -95,7 +95,7 @@ func TestSharedCellIsResetToTheNextInitialValue(t *testing.T) {
 		text.WriteString(`{"process":0,"type":"invoke","f":"txn","value":` + steps + "}\n" +
 			`{"process":0,"type":"ok","f":"txn","value":` + steps + "}\n")
 	}
-	h, err := models.ReadOpened(ModelKV, jsonOf(initial), strings.NewReader(text.String()))
+	h, err := models.ReadOpened(models.ModelKV, jsonOf(initial), strings.NewReader(text.String()))
 	require.NoError(t, err)
 	got, _ := search.DirectJudge().Check(h, testBudget)
 	require.Equal(t, checker.Holds, got.Verdict)

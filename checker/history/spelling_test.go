@@ -37,7 +37,7 @@ func TestAmountsOfABankMayBeDecimals(t *testing.T) {
 			{"process":0,"type":"ok","f":"transfer"}
 			{"process":0,"type":"invoke","f":"read"}
 			{"process":0,"type":"ok","f":"read","value":{"a":BALANCE,"b":30}}`)
-		h, err := models.ReadOpened(ModelBank, `{"a":"100.0","b":0}`, strings.NewReader(text))
+		h, err := models.ReadOpened(models.ModelBank, `{"a":"100.0","b":0}`, strings.NewReader(text))
 		if tt.wrong != "" {
 			require.ErrorContains(t, err, tt.wrong, text)
 			continue
@@ -47,10 +47,10 @@ func TestAmountsOfABankMayBeDecimals(t *testing.T) {
 	}
 	const opening = `{"a":100.50,"b":0}`
 	const wrong = `value of open cannot be 100.50 for "a"` + cents
-	_, err := models.Read(ModelBank, strings.NewReader(
+	_, err := models.Read(models.ModelBank, strings.NewReader(
 		`{"process":0,"type":"ok","f":"open","value":`+opening+`}`))
 	require.EqualError(t, err, "line 1: "+wrong)
-	_, err = models.ReadOpened(ModelBank, opening, strings.NewReader(""))
+	_, err = models.ReadOpened(models.ModelBank, opening, strings.NewReader(""))
 	require.EqualError(t, err,
 		`the opening state of a bank is JSON, such as {"a":100,"b":0}: `+wrong)
 }
@@ -91,7 +91,7 @@ func TestAClientThatGoesOnKeepsItsName(t *testing.T) {
 }
 
 func TestReportsNameTheOnlyCellByItsModel(t *testing.T) {
-	h := read(t, ModelWriteOnce, `{"process":0,"type":"invoke","f":"decide"}
+	h := read(t, models.ModelWriteOnce, `{"process":0,"type":"invoke","f":"decide"}
 		{"process":0,"type":"ok","f":"decide","value":"aborted"}
 		{"process":0,"type":"invoke","f":"read"} {"process":0,"type":"ok","f":"read","value":null}`)
 	require.Equal(t, `write-once="aborted"`, explain.ReportOf(h, models.Judge(h, testBudget)).State)
@@ -100,7 +100,7 @@ func TestReportsNameTheOnlyCellByItsModel(t *testing.T) {
 // A bar is only wide enough for the beginning of its text, but the page has the whole text.
 func TestPicturesHaveWholeTexts(t *testing.T) {
 	long := strings.Repeat("x", 100)
-	h, err := models.Read(ModelRegister, strings.NewReader(
+	h, err := models.Read(models.ModelRegister, strings.NewReader(
 		`{"process":0,"type":"invoke","f":"write","value":"`+
 			long+`"}{"process":0,"type":"ok","f":"write"}`))
 	require.NoError(t, err)

@@ -14,20 +14,20 @@ import (
 )
 
 // answersOf writes a line for each answer of a history, with what told says of when it ran.
-func answersOf(all []Event, told func(call, end int64) string) string {
+func answersOf(all []events.Event, told func(call, end int64) string) string {
 	var text strings.Builder
-	calls := map[int]Event{}
+	calls := map[int]events.Event{}
 	for _, e := range all {
 		call, answered := calls[e.Process]
-		if e.Type == Invoke {
+		if e.Type == events.Invoke {
 			calls[e.Process] = e
 		}
-		if !answered || e.Type == Invoke {
+		if !answered || e.Type == events.Invoke {
 			continue
 		}
 		delete(calls, e.Process)
-		value, how := call.Value, map[EventType]string{OK: "success", Fail: "failed", Info: "timeout"}
-		if e.F == "read" && e.Type == OK {
+		value, how := call.Value, map[events.EventType]string{events.OK: "success", events.Fail: "failed", events.Info: "timeout"}
+		if e.F == "read" && e.Type == events.OK {
 			value = e.Value
 		}
 		if value == nil {
@@ -41,13 +41,13 @@ func answersOf(all []Event, told func(call, end int64) string) string {
 
 // A log without the calls gets the verdict that it has with them, or Unknown.
 func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
-	var samples [][]Event
+	var samples [][]events.Event
 	var verdicts []checker.Verdict
 	rng, data := rand.New(rand.NewPCG(5, 5)), make([]byte, 40)
 	for range max(350, short(700)) {
 		randomise(rng, data)
-		all := generate(ModelRegister, data, 3, 8)
-		exact, err := models.ReadOpened(ModelRegister, "null", strings.NewReader(answersOf(all,
+		all := generate(models.ModelRegister, data, 3, 8)
+		exact, err := models.ReadOpened(models.ModelRegister, "null", strings.NewReader(answersOf(all,
 			func(a, b int64) string { return fmt.Sprintf(`"start":%d,"end":%d`, a, b) })))
 		if err == nil { // Else it has no answers.
 			samples = append(samples, all)
@@ -80,7 +80,7 @@ func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
 			for i, all := range samples {
 				want := verdicts[i]
 				text := answersOf(all, told)
-				h, err := models.ReadOpened(ModelRegister, "null", strings.NewReader(text))
+				h, err := models.ReadOpened(models.ModelRegister, "null", strings.NewReader(text))
 				require.NoError(t, err, text)
 				got := models.Judge(h, testBudget).Verdict
 				if known[got]++; got != checker.Unknown {

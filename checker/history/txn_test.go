@@ -8,6 +8,8 @@ import (
 
 	"paxoscommit/checker"
 	"paxoscommit/checker/history/internal/explain"
+	"paxoscommit/checker/history/internal/isolation"
+	"paxoscommit/checker/history/internal/models"
 )
 
 // Each planted anomaly is named, and with it the weakest level that forbids it.
@@ -30,10 +32,10 @@ func TestAnomaliesAreNamed(t *testing.T) {
 }
 
 func TestWeakerLevelsHaveTheirOwnVerdict(t *testing.T) {
-	h := load(t, ModelAppend, readEvents(t, "append-write-skew"))
+	h := load(t, models.ModelAppend, readEvents(t, "append-write-skew"))
 	r := check(t, h)
-	require.Equal(t, checker.Violated, r.At(Serializable).Verdict)
-	r = r.At(SnapshotIsolation)
+	require.Equal(t, checker.Violated, r.At(isolation.Serializable).Verdict)
+	r = r.At(isolation.SnapshotIsolation)
 	require.Equal(t, checker.Holds, r.Verdict)
 	require.Equal(t, map[string]string{
 		"read committed": "holds", "snapshot isolation": "holds",
@@ -50,9 +52,9 @@ func TestRepeatedValuesLeaveTheLevelsUnknown(t *testing.T) {
 		`"process":0,"type":"ok","f":"txn","value":[["r","x",null]]`,
 	)))
 	require.NoError(t, err)
-	r := check(t, load(t, ModelKV, all))
+	r := check(t, load(t, models.ModelKV, all))
 	require.Equal(t, checker.Violated, r.Verdict)
-	r = r.At(Serializable)
+	r = r.At(isolation.Serializable)
 	require.Equal(t, checker.Unknown, r.Verdict)
 	require.Contains(t, r.Reason, "write each value to a key once")
 }
@@ -74,7 +76,7 @@ func TestListsThatBeginWithTheSameDigits(t *testing.T) {
 		}
 		all, err := Parse(strings.NewReader(lines(text...)))
 		require.NoError(t, err)
-		r := check(t, load(t, ModelAppend, all))
+		r := check(t, load(t, models.ModelAppend, all))
 		require.Equal(t, checker.Violated, r.Verdict)
 	}
 }

@@ -103,11 +103,11 @@ func TestManyLostWritesEndInTime(t *testing.T) {
 // Judging a file also ends in time, in whatever stage the time runs out.
 func TestSearchEndsInTime(t *testing.T) {
 	opening := events.Marshal(map[string]int{"a": 1e6, "b": 1e6, "c": 1e6, "d": 1e6, "e": 1e6})
-	all := append([]Event{{Type: OK, F: "open", Value: opening}},
+	all := append([]events.Event{{Type: events.OK, F: "open", Value: opening}},
 		busy(1000, 32, 0, transfers())...)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	h := load(t, ModelBank, all).Until(ctx)
+	h := load(t, models.ModelBank, all).Until(ctx)
 	r, err := models.Check(h, 1<<30)
 	require.NoError(t, err)
 	require.Equal(t, checker.Unknown, r.Verdict)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,7 +25,7 @@ func TestWorkloads(t *testing.T) {
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".edn")
 		t.Run(name, func(t *testing.T) {
-			model := modelOf(t, name)
+			model := Model(modelOf(t, name))
 			want := checker.Violated
 			if name == model.String() {
 				want = checker.Holds
@@ -172,7 +171,7 @@ func TestRebalancedPollMayLeaveOutMessages(t *testing.T) {
 	for _, keys := range [][]string{nil, {"k"}} {
 		end.Marks.Rebalanced = keys
 		var file bytes.Buffer
-		require.NoError(t, WriteJSON(&file, append(slices.Clone(events), call, end)))
+		require.NoError(t, WriteJSON(&file, append(convertAll(events, publicEvent), call, end)))
 		report := reportOf(t, file.String())
 		require.Equal(t, keys == nil, strings.Contains(report, "left out 2 at offset 1"), report)
 	}
