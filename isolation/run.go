@@ -70,7 +70,7 @@ func (r *run) play(ctx context.Context, enough int64) error {
 		}
 		err := r.Disturb(playing, func(commits int) error { return r.await(playing, commits) })
 		if err != nil {
-			stop(fmt.Errorf("disturb: %w", err))
+			stop(fmt.Errorf("Options.Disturb: %w", err))
 		}
 	})
 	r.alive.Store(time.Now().UnixNano())
@@ -153,7 +153,7 @@ func (r *run) one(ctx context.Context, steps []step, abandon bool) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case silent > patience:
-		return fmt.Errorf("nothing has committed for %v: %w", silent.Round(time.Second), err)
+		return fmt.Errorf("no transaction has committed for %v: %w", silent.Round(time.Second), err)
 	case t.statements[0].err != nil: // It did not even begin.
 		time.Sleep(pause)
 	}

@@ -31,8 +31,8 @@ func (r *result) conclude(test string, stalled bool, exit error) {
 		r.Rule, r.Text = "HTTP handlers do not panic", strings.Join(lines[:len(lines)-1], "")
 		r.isSuspect = r.failedIn.hasCrashed
 	case !r.isCleaned && strings.Contains(r.output, "from outside bubble"):
-		r.Rule, r.Text = ruleSetup, "a cleanup uses a channel or timer of the run, which has ended: "+
-			"release it with defer in the process or client that made it"
+		r.Rule, r.Text = ruleSetup, "a cleanup used a channel or timer of the simulation after it "+
+			"ended: release it with defer in the process or client that created it"
 	case !r.isCleaned, testFailed && strings.Contains(r.output, "\npanic: "):
 		_, r.Text = describeExit(r.output, exit)
 		r.Rule, r.Text = ruleCleanup, "a cleanup failed: "+r.Text

@@ -42,7 +42,7 @@ func newCampaign(t *testing.T, o Options) (*campaign, error) {
 		if text := os.Getenv(name); text != "" {
 			n, err := strconv.Atoi(text)
 			if err != nil || n < 1 {
-				return nil, fmt.Errorf("simtest: %s=%s: want a number from 1", name, text)
+				return nil, fmt.Errorf("simtest: %s=%s: want a positive integer", name, text)
 			}
 			set(n)
 		}

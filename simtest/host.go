@@ -43,7 +43,7 @@ func (h *Host) DialContext(ctx context.Context, network, address string) (net.Co
 	}
 	if all := h.w.names(); !slices.Contains(all, to) {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: &net.DNSError{
-			Name: to, IsNotFound: true, Err: "no such host: there are " + strings.Join(all, ", "),
+			Name: to, IsNotFound: true, Err: "no such host; the hosts are " + strings.Join(all, ", "),
 		}}
 	}
 	return h.sim.DialContext(ctx, network, net.JoinHostPort(to, port))

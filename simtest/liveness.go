@@ -25,7 +25,7 @@ const (
 	// of the patience. A rare one gets few chances, and then the result is unknown.
 	minFailures = 10
 
-	mayFailRemedy = "if it is meant to fail, name it in Options.MayFail"
+	mayFailRemedy = "if it is meant to fail, list it in Options.MayFail"
 )
 
 // patience is how long a system has to recover, and how long a request may take.
@@ -47,7 +47,7 @@ func (w *World) started(p *process, life int) {
 	defer w.mu.Unlock()
 	if p.isUp, p.startedAt = true, w.sim.Since(); life > 1 {
 		w.verdict.Restarts++
-		w.log(hostRecord, p.name, fmt.Sprintf("restarts (life %d)", life))
+		w.log(hostRecord, p.name, fmt.Sprintf("restarts (incarnation %d)", life))
 	}
 }
 
@@ -202,9 +202,9 @@ func (w *World) stuckClients() string {
 		switch {
 		case c.returned:
 		case c.round == 0 || c.sawEnd:
-			all = append(all, c.Name+" still runs: it must call Next, and return when that is false")
+			all = append(all, c.Name+" is still running: it must call Next, and return when that is false")
 		default:
-			all = append(all, fmt.Sprintf("%s still waits in its request #%d", c.Name, c.round))
+			all = append(all, fmt.Sprintf("%s is still blocked in request #%d", c.Name, c.round))
 		}
 	}
 	return strings.Join(all, ", ")

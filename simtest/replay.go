@@ -122,7 +122,7 @@ func (c *campaign) replay(text string) error {
 func checkHosts(p plan, r result) error {
 	for _, name := range p.names() {
 		if r.hasVerdict && !slices.Contains(r.hosts(), name) {
-			return fmt.Errorf("simtest: the plan names %q, which is no process or client: want one of %q",
+			return fmt.Errorf("simtest: the plan names %q, which is not a process or client: want one of %q",
 				name, r.hosts())
 		}
 	}
@@ -136,7 +136,7 @@ func describeReplay(r result) string {
 		return l == "" || l == "PASS" || l == "FAIL"
 	})
 	if len(lines) > 0 {
-		text += "\n\nThe output of the processes:\n\n" + strings.Join(lines, "\n")
+		text += "\n\nProcess output:\n\n" + strings.Join(lines, "\n")
 	}
 	return text
 }
@@ -144,8 +144,8 @@ func describeReplay(r result) string {
 // missedStep returns an error for the first step of a plan that did not happen in a run.
 func (c *campaign) missedStep(p plan, r result) error {
 	missed := func(step any, remedy string) error {
-		return fmt.Errorf("simtest: the step %q of the plan did not happen, so the replay "+
-			"tested nothing: %s. Or put the bug back, and let Check print a new plan", step, remedy)
+		return fmt.Errorf("simtest: step %q of the plan did not happen, so the replay tested nothing: "+
+			"%s. Or reintroduce the bug, and let Check print a new plan", step, remedy)
 	}
 	for _, f := range p.faults {
 		if !r.happened(f) {

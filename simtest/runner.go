@@ -37,8 +37,8 @@ type runner struct {
 	end time.Time
 }
 
-var errLate = errors.New("go test ends this test soon, and not all runs are done: " +
-	"raise its -timeout, or lower Options.Runs or SIMTEST_RUNS")
+var errLate = errors.New("the go test timeout is near, and not all runs are done: raise " +
+	"-timeout, or lower Options.Runs or SIMTEST_RUNS")
 
 // runPattern returns the -run flag of go test for one test alone.
 func runPattern(test string) string {

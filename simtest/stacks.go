@@ -83,17 +83,17 @@ func describeStall(output string) string {
 		}
 	}
 	stacks := shortStacks(strings.Join(blocking, "\n\n"))
-	why := "These never block, or a client loops and does not call Next"
+	why := "These goroutines never block, or a client loops without calling Next"
 	switch {
 	case strings.Contains(stacks, "IO wait\n"):
-		why = "These wait for a real connection: use Host.Listen and Host.DialContext"
+		why = "These goroutines wait for a real connection: use Host.Listen and Host.DialContext"
 	case strings.Contains(stacks, "Mutex."):
-		why = "These wait for " + aMutex
+		why = "These goroutines wait for " + aMutex
 	case strings.Contains(stacks, "syscall\n"):
-		why = "These wait for the operating system"
+		why = "These goroutines wait for the operating system"
 	}
 	return "virtual time has stalled. It advances only while all goroutines wait for channels, " +
 		"timers or simulated connections. " + why + ":\n\n" + stacks
 }
 
-const aMutex = "a mutex whose owner waits"
+const aMutex = "a mutex whose owner is blocked"

@@ -78,7 +78,7 @@ func (t *RecordedTxn) add(f, key string, asked, saw any) {
 	t.recorder.mu.Lock()
 	defer t.recorder.mu.Unlock()
 	if t.how != 0 {
-		late := fmt.Errorf("history: %s of %q after the end of its transaction", f, key)
+		late := fmt.Errorf("history: %s of %q after its transaction ended", f, key)
 		t.err = errors.Join(t.err, late)
 		return
 	}

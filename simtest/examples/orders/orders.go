@@ -35,7 +35,7 @@ func (s *Shop) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	http.Error(w, "the stock does not answer", http.StatusBadGateway)
+	http.Error(w, "the stock service is unavailable", http.StatusBadGateway)
 }
 
 // Post sends a request without a body, and returns the number in the answer.

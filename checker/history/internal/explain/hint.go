@@ -35,10 +35,11 @@ func hint(h *search.History, stuck int) string {
 		case events.SameJSON(wrote, saw) && other.How != events.Fail:
 			return ""
 		case events.SameJSON(wrote, saw):
-			hint = fmt.Sprintf("%s was written by line %d, which failed",
+			hint = fmt.Sprintf("%s was written only by the failed operation of line %d",
 				events.Clip(string(saw), events.ShortText), other.Line)
 		case hint == "" && strings.Trim(string(wrote), `"`) == strings.Trim(string(saw), `"`):
-			hint = fmt.Sprintf("only the type differs: line %d wrote %s, and this is %s", other.Line,
+			hint = fmt.Sprintf("only the type differs: line %d wrote %s, but this operation observed %s",
+				other.Line,
 				events.Clip(string(wrote), events.ShortText), events.Clip(string(saw), events.ShortText))
 		}
 	}

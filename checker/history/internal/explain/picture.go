@@ -87,9 +87,9 @@ func Draw(h *search.History, w io.Writer, r search.Result) error {
 	}
 	legend := ""
 	if r.About != nil {
-		legend = "The coloured operations contradict each other."
+		legend = "The highlighted operations conflict."
 	} else if r.Stuck >= 0 {
-		legend = "The red operation has no place after the others with numbers, in that order."
+		legend = "The red operation cannot be linearized after the numbered ones."
 	}
 	_, err := fmt.Fprintf(w, page, html.EscapeString(title), &chart, legend, html.EscapeString(rest))
 	return err

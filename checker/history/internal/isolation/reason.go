@@ -29,9 +29,9 @@ const (
 // grounds have a clause of the argument for each ground. If a single read is wrong, they also have
 // the name of the anomaly, with Adya's name if there is one.
 var grounds = [...]struct{ anomaly, text string }{
-	wr: {text: "TO read FROM's WRITE of VALUE to KEY"},
-	rw: {text: "FROM read SAW from KEY, without TO's WRITE of VALUE"},
-	rt: {text: "FROM returned before TO was called"},
+	wr: {text: "TO read FROM's WRITE of VALUE to KEY (wr)"},
+	rw: {text: "FROM read SAW from KEY, without TO's WRITE of VALUE (rw)"},
+	rt: {text: "FROM returned before TO was invoked (real time)"},
 	unrepeatable: {
 		"unrepeatable read (G-single)",
 		"FROM read SAW from KEY and then OTHER, and WROTE nothing to it in between",
@@ -70,11 +70,11 @@ const (
 
 // orders are the clauses for two writes of a key, by basis.
 var orders = [...]string{
-	"TO's WRITE of VALUE to KEY stands after FROM's WRITE of AFTER",
-	"FROM read SAW from KEY before it WROTE AFTER, without TO's WRITE of VALUE",
-	"TO's WRITE of VALUE to KEY came after FROM's WRITE of AFTER, as no read shows it before",
-	"TO's WRITE of VALUE to KEY came after FROM's WRITE of AFTER, " +
-		"as the opposite leads to a cycle too",
+	"TO's WRITE of VALUE to KEY follows FROM's WRITE of AFTER (ww)",
+	"FROM read SAW from KEY before it WROTE AFTER, without TO's WRITE of VALUE (ww)",
+	"TO's WRITE of VALUE to KEY follows FROM's WRITE of AFTER (ww), since no read observes it earlier",
+	"TO's WRITE of VALUE to KEY follows FROM's WRITE of AFTER (ww), since the opposite order also " +
+		"yields a cycle",
 }
 
 // A Reason is one sentence of an argument. The transactions are indices into History.Txns.
@@ -125,10 +125,10 @@ func (r *Reason) text(n Names) string {
 	case r.kind == ww:
 		text = orders[r.basis]
 	case r.kind == rw && r.basis == otherwise:
-		text += ", which came later, as the opposite leads to a cycle too"
+		text += ", which is the later version, since the opposite order also yields a cycle"
 	case r.raced:
-		text += ". Another append ran at the same time: if clients read the list, add to it and write " +
-			"it back, this is a lost update"
+		text += ". Another append was concurrent: if clients append by read-modify-write, this is a " +
+			"lost update"
 	}
 	value := func(v int32) string {
 		if v < 0 {

@@ -16,8 +16,8 @@ const (
 )
 
 const (
-	nilQuestion = "whether a read of nil found the register empty or has no known result: pass " +
-		"--nil absent or --nil unknown"
+	nilQuestion = "whether a nil read found the register empty or has an unknown result: pass --nil " +
+		"absent or --nil unknown"
 	emptyQuestion = `whether a read of "" after a delete found the key missing: pass --initial '""' ` +
 		"if it did, or else --initial null"
 )
@@ -57,7 +57,7 @@ func (s *Source) compareReadings(h *search.History, r search.Result, budget int)
 		if a.speculative && !holdsMore(other, r) {
 			continue
 		}
-		reason := "it depends on " + a.question
+		reason := "the verdict depends on " + a.question
 		levels := commonLevels(search.LevelsOf(r), search.LevelsOf(other), reason)
 		if other.Verdict != r.Verdict && r.Verdict != mc.Unknown {
 			r = search.Result{Steps: r.Steps, Stuck: -1, Reason: reason}

@@ -111,14 +111,14 @@ func (s *Source) doubt() string {
 		first.line)
 	switch {
 	case !differ:
-		return fmt.Sprintf("%s: say by --initial %s that it held this at first, or else by --initial "+
-			"null", seen, s.initialFlag(first))
+		return fmt.Sprintf("%s: pass --initial %s if that was its initial value, or else --initial null",
+			seen, s.initialFlag(first))
 	case len(each) <= shownAssumptions:
-		return fmt.Sprintf("%s, and other keys began differently: say by --initial %s that they held "+
-			"this at first, or else by --initial null", seen, events.ShellWord(string(events.Marshal(each))))
+		return fmt.Sprintf("%s, and other keys had other initial values: pass --initial %s if these "+
+			"are right, or else --initial null", seen, events.ShellWord(string(events.Marshal(each))))
 	default:
-		return seen + ", and other keys began differently: say by --initial null that they were empty, " +
-			"or else in open lines what they held"
+		return seen + ", and other keys had other initial values: pass --initial null if they were " +
+			"empty, or else give the values in \"open\" events"
 	}
 }
 

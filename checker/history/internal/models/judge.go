@@ -36,7 +36,7 @@ func judgeKnown(h *search.History, budget int) search.Result {
 	if s := SourceOf(h); !Succeeded(h) && s != nil && s.unknownReads > 0 {
 		return search.Result{Stuck: -1, Reason: s.unchecked()}
 	} else if !Succeeded(h) {
-		return search.Result{Stuck: -1, Reason: "no operation succeeded, so nothing was judged"}
+		return search.Result{Stuck: -1, Reason: "no operation succeeded, so nothing was checked"}
 	}
 	r := judge(h, budget)
 	if SourceOf(h) == nil {
@@ -50,21 +50,21 @@ func judgeKnown(h *search.History, budget int) search.Result {
 		return r
 	case mc.Holds:
 		if !SourceOf(h).saw {
-			r.Reason = "nothing was read, so no answer could be wrong"
+			r.Reason = "nothing was read, so the pass is vacuous"
 		}
 		return r
 	case mc.Violated:
 	}
 	if SourceOf(h).unopened {
 		return search.Result{
-			Steps: r.Steps, Stuck: -1, Reason: "the reads do not show with which balances the accounts " +
-				"opened: say it in an open line, or by --initial",
+			Steps: r.Steps, Stuck: -1, Reason: "the reads do not determine the initial balances: give " +
+				"them in an \"open\" event, or with --initial",
 		}
 	}
 	if other, ok := openedOtherwise(h, r, budget); ok {
 		return search.Result{Steps: r.Steps, Stuck: -1, Reason: fmt.Sprintf(
-			"it depends on what there was at first, which line %d may have read: say it by --initial %s, "+
-				"or null", other.line, SourceOf(h).initialFlag(other))}
+			"the verdict depends on the initial value, which line %d may have read: pass --initial %s or "+
+				"--initial null", other.line, SourceOf(h).initialFlag(other))}
 	}
 	return r
 }
@@ -126,7 +126,7 @@ func quickThenSearch(h *search.History, budget int) search.Result {
 		levels := search.LevelsOf(r)
 		if r = h.Search(budget); r.Verdict == mc.Unknown && SourceOf(h).Model == ModelBank &&
 			!SourceOf(h).unopened {
-			r.Reason += "; but each read of all accounts adds up"
+			r.Reason += "; however, every read of all accounts has the right total"
 		}
 		return search.WithLevels(r, withStrongest(levels, r.Verdict))
 	}

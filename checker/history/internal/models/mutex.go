@@ -48,7 +48,7 @@ func quickMutex(h *search.History, _ int) search.Result {
 		case holder != nil:
 			return quickResult(h, argument{
 				"This process acquired the lock:", o,
-				"while this one still held it:", holder,
+				"while this process still held it:", holder,
 			})
 		default:
 			holders[cell] = o

@@ -42,7 +42,7 @@ func (s *Source) MayOpenWithAny() bool { return s.Model == ModelRegister && s.as
 // which is one value for all of them, or an object.
 func (l *Loader) opens(e *events.Event) error {
 	if l.Counts[events.Invoke] > 0 || e.Type != events.OK {
-		return events.Errorf(e.Line, "open must come before all operations, and be of type ok")
+		return events.Errorf(e.Line, "an \"open\" event must have type ok, and precede all operations")
 	}
 	l.told, l.openLine = true, e.Line
 	isObject := len(e.Value) > 0 && e.Value[0] == '{'
@@ -70,7 +70,7 @@ func (l *Loader) opens(e *events.Event) error {
 func (l *Loader) opensEach(e *events.Event) error {
 	var first map[string]json.RawMessage
 	if json.Unmarshal(e.Value, &first) != nil || len(first) == 0 && l.Model == ModelBank {
-		return events.Errorf(e.Line, "value of open must be accounts with their balances")
+		return events.Errorf(e.Line, "value of open must map accounts to balances")
 	}
 	total := int64(0)
 	l.opensBy = map[string]int64{} // Also those of other copies.
@@ -82,7 +82,8 @@ func (l *Loader) opensEach(e *events.Event) error {
 		if l.Model == ModelBank {
 			v, ok = money(first[name])
 			if ok && (v < 0 || v > MaxMoney-total) {
-				return events.Errorf(e.Line, "opening balances must be from 0 and at most %d together",
+				return events.Errorf(e.Line, "initial balances must not be negative, and their total must be "+
+					"at most %d",
 					int64(MaxMoney))
 			}
 			total += v
@@ -105,14 +106,14 @@ func (l *Loader) begins(initial string) error {
 	value := json.RawMessage(initial)
 	example := Table[l.Model].opens
 	if example == "" {
-		return fmt.Errorf("a %v history begins empty, so it has no opening state to say", l.Model)
+		return fmt.Errorf("a %v history always starts empty, so it takes no initial state", l.Model)
 	}
 	if !json.Valid(value) {
-		return fmt.Errorf("the opening state of a %v is JSON, such as %s, not %q", l.Model, example,
+		return fmt.Errorf("the initial state of a %v must be JSON, such as %s, not %q", l.Model, example,
 			events.Clip(initial, events.ShortText))
 	}
 	if err := l.opens(&events.Event{Type: events.OK, F: "open", Value: value}); err != nil {
-		return fmt.Errorf("the opening state of a %v is JSON, such as %s: %s", l.Model, example,
+		return fmt.Errorf("the initial state of a %v must be JSON, such as %s: %s", l.Model, example,
 			err.Error()) // An *InputError would be about the file.
 	}
 	return nil
@@ -137,27 +138,27 @@ func (s *Source) Remarks(violated bool) string {
 		if more := len(s.assumed) - len(cells); more > 0 {
 			cells = append(cells, fmt.Sprintf("and %d more", more))
 		}
-		all = append(all, "Opening state, taken from the first reads: "+strings.Join(cells, ", ")+".")
+		all = append(all, "Initial state, inferred from the first reads: "+strings.Join(cells, ", ")+".")
 	}
 	if s.unknownReads > 0 && (violated || s.options.Nil == nilUnknown) {
-		all = append(all, fmt.Sprintf("Left out %s of nil, whose result counts as unknown.",
+		all = append(all, fmt.Sprintf("Ignored %s of nil, whose result counts as unknown.",
 			events.Counted(s.unknownReads, "read")))
 	}
 	if s.byTime {
-		all = append(all, "The events were sorted by time, as the file has them in another order.")
+		all = append(all, "The events were not in time order, and were sorted.")
 	}
 	if violated && s.takeTurns() {
-		all = append(all, "The events have no times, and each process begins when another one is done. "+
-			"If this file was put together from several, it needs times.")
+		all = append(all, "The events have no timestamps, and the processes run one after another. If "+
+			"this file was concatenated from several logs, add timestamps.")
 	}
 	if s.file != nil {
 		all = append(all, s.file.Notes()...)
 	}
 	if s.Form == reader.FormRecords && s.Counts[events.OK] == 0 {
-		all = append(all, `An operation without "end" and "duration" counts as one without an answer.`)
+		all = append(all, `An operation without "end" and "duration" counts as indeterminate.`)
 	}
 	if s.Form == reader.FormSessions {
-		all = append(all, "The file has no times, so at most serializable was judged.")
+		all = append(all, "The file has no timestamps, so no level above serializable was checked.")
 	}
 	for i := range all {
 		all[i] = events.Printable(all[i])

@@ -41,7 +41,8 @@ func (l *Loader) queue(invoke, answer *events.Event) (search.Program, error) {
 	}
 	v, ok := l.value(answer.Value)
 	if !ok {
-		return nil, events.Errorf(answer.Line, "ok of dequeue needs the value that it took, or null")
+		return nil, events.Errorf(answer.Line, "the result of a dequeue must be the dequeued value, or "+
+			"null")
 	}
 	q.element = append(q.element, none)
 	if v != search.Unset {
@@ -219,9 +220,9 @@ func (w *passages) giveLost(h *search.History) argument {
 		for i, e := range elements {
 			if i == len(lost[cell]) || lost[cell][i].Call >= e.before.Return {
 				return argument{
-					"This value never came out:", w.all[e.element].enqueue,
-					"but it went in before what this operation shows, and no dequeue without an answer is " +
-						"left that could have taken it:", e.before,
+					"This value was never dequeued:", w.all[e.element].enqueue,
+					"but this operation shows that it had left the queue, and no indeterminate dequeue remains " +
+						"that could have taken it:", e.before,
 				}
 			}
 			w.all[e.element].dequeue = lost[cell][i]
@@ -259,7 +260,7 @@ func quickQueue(h *search.History, _ int) search.Result {
 	if why != nil && w.open {
 		// Without the elements that never came out, nothing is left for the open operations to do.
 		if why = disorder(h, w, true); why == nil {
-			return search.Result{Stuck: -1, Reason: "a dequeue without an answer may have taken any value"}
+			return search.Result{Stuck: -1, Reason: "an indeterminate dequeue may have taken any value"}
 		}
 	}
 	return quickResult(h, why)
@@ -268,7 +269,8 @@ func quickQueue(h *search.History, _ int) search.Result {
 // surplus shows the operations that took out an element more often than it went in, at most
 // ShownOps of them.
 func surplus(h *search.History, q *queued, e int32, met [2]int32) argument {
-	why := argument{fmt.Sprintf("%s went in %s, but came out %s:", SourceOf(h).text(q.all[e].value),
+	why := argument{fmt.Sprintf("%s was enqueued %s, but dequeued %s:",
+		SourceOf(h).text(q.all[e].value),
 		events.Counted(int(met[0]), "time"), events.Counted(int(met[1]), "time"))}
 	for i := range h.Ops {
 		o := &h.Ops[i]
@@ -299,7 +301,8 @@ func disorder(h *search.History, w *passages, taken bool) argument {
 		s, e := &sweeps[o.Program[0].Cell], w.of[o.Program[0].Arg]
 		if e == none {
 			if m.IsReturn && s.empty < o.Call {
-				return argument{"The queue was never empty while this operation found nothing in it:", o}
+				return argument{"This dequeue found the queue empty, but it was never empty during the " +
+					"operation:", o}
 			}
 			if s.held == 0 {
 				s.empty = m.Time
@@ -322,11 +325,11 @@ func disorder(h *search.History, w *passages, taken bool) argument {
 		case !m.IsReturn && p.enqueue.End() < m.Time:
 			s.held--
 		case m.IsReturn && m.Time < p.enqueue.Call:
-			return argument{"A value came out:", o, "before it was enqueued:", p.enqueue}
+			return argument{"A value was dequeued:", o, "before it was enqueued:", p.enqueue}
 		case m.IsReturn && earlier[e] != nil && earlier[e].out() > m.Time:
 			return argument{
-				"This value went in first:", earlier[e].enqueue,
-				"but this one came out first:", o,
+				"This value was enqueued first:", earlier[e].enqueue,
+				"but this one was dequeued first:", o,
 			}
 		}
 		if s.held == 0 {

@@ -39,7 +39,7 @@ func (t *transactions) history(opening []int64) (h *isolation.History, doubt str
 			before := writer[op.Value]
 			switch {
 			case began != nil && began[op.Value] && t.txns[i].End != isolation.Aborted:
-				leaveOut(&op, "line %d writes %s to %s, which held it at first", t.calls[i].Line)
+				leaveOut(&op, "line %d writes %s to %s, which is also its initial value", t.calls[i].Line)
 			case before == 0, t.txns[before-1].End == isolation.Aborted:
 				writer[op.Value] = i + 1
 			case t.txns[i].End != isolation.Aborted:

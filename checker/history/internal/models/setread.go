@@ -27,7 +27,8 @@ func quickReads(h *search.History) search.Result {
 		case f == "read":
 			reads = append(reads, i)
 		case f != "add" || adds[o.Program[0].Cell] != nil:
-			return search.Result{Stuck: -1, Reason: "with reads, each value may only be added, and once"}
+			return search.Result{Stuck: -1, Reason: "a history with whole-set reads must only add values, " +
+				"each once"}
 		default:
 			adds[o.Program[0].Cell] = o
 		}
@@ -44,13 +45,13 @@ func quickReads(h *search.History) search.Result {
 			name := SourceOf(h).Cells[h.CellInFile(in.Cell)]
 			switch {
 			case in.Arg == present && adds[in.Cell] == nil:
-				return quickResult(h, argument{name + " was never added, but seen:", o})
+				return quickResult(h, argument{name + " was never added, but was observed:", o})
 			case in.Arg == present && first[in.Cell] == nil:
 				first[in.Cell], joined[in.Cell] = o, 2*n
 			case in.Arg == absent && first[in.Cell] != nil:
 				return quickResult(h, argument{
-					"This operation saw " + name + ":", first[in.Cell],
-					"but this one did not, and saw as many values or more:", o,
+					"This operation observed " + name + ":", first[in.Cell],
+					"but this one did not, although it observed at least as many values:", o,
 				})
 			}
 		}
@@ -80,8 +81,8 @@ func against(h *search.History, place []int) argument {
 		for ; to < len(order) && place[order[to]] == place[order[from]]; to++ {
 			if o := &h.Ops[order[to]]; latest >= 0 && o.End() < h.Ops[latest].Call {
 				return argument{
-					"By what the reads saw, this operation comes first:", &h.Ops[latest],
-					"but this one had returned before it was called:", o,
+					"The reads require that this operation comes first:", &h.Ops[latest],
+					"but this one returned before it was invoked:", o,
 				}
 			}
 		}

@@ -98,12 +98,12 @@ func (l *Loader) drain(c *Call, end *events.Event) error {
 	case events.Fail:
 		return nil
 	default:
-		return events.Errorf(c.Line, "nothing is known of what this drain took out, so what the queue "+
-			"holds is not known either: end the history before it")
+		return events.Errorf(c.Line, "this drain is indeterminate, so the contents of the queue are "+
+			"unknown: end the history before it")
 	}
 	taken, ok := events.Items(nil, end.Value)
 	if !ok && !events.IsNull(end.Value) {
-		return events.Errorf(end.Line, "ok of drain needs the list of values that it took")
+		return events.Errorf(end.Line, "the result of a drain must be the list of dequeued values")
 	}
 	overlapsNone := l.at == c.At+1 && len(l.running) == 0
 	call, from := c, c.At

@@ -30,7 +30,7 @@ func (l *Loader) writeOnce(invoke, answer *events.Event) (search.Program, error)
 	}
 	seen, ok := l.value(answer.Value)
 	if !ok || seen == search.Unset && !read {
-		return nil, events.Errorf(answer.Line, "ok of %s needs the outcome", invoke.F)
+		return nil, events.Errorf(answer.Line, "the result of %s must be the outcome", invoke.F)
 	}
 	return outcomeProgram(cell, read, proposed, seen), nil
 }

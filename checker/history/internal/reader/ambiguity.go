@@ -34,7 +34,7 @@ func (f *File) Replay(a *Ambiguity, to Sink) error {
 		to.Begin(&other)
 		return other.emit(ops, to)
 	case o == Options{} || f.text.dropped:
-		return errors.New("history: no second reading")
+		return errors.New("history: no alternative interpretation")
 	default:
 		o.Fields, o.ByTime = f.options.Fields+","+o.Fields, f.options.ByTime
 		return Scan(bytes.NewReader(bytes.Join(f.text.chunks, nil)), to, o)

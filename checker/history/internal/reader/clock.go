@@ -107,7 +107,8 @@ func (c *clock) read(r *row, cell cell) (instant, error) {
 	text := events.Unquoted(cell.value)
 	if date, zone, ok := parseDate(text); ok {
 		if c.zone = cmp.Or(c.zone, zone); c.zone != zone {
-			return instant{}, r.errorf("the time %s has %s zone, unlike those before: give all times in one",
+			return instant{}, r.errorf("timestamp %s has %s time zone, unlike earlier ones: use one "+
+				"format for all",
 				events.Quoted(text), zone)
 		}
 		c.timeDigit, c.isDate = finer(c.timeDigit, lastDigit(text)*1e9), true
@@ -127,7 +128,8 @@ func (c *clock) sameUnit(r *row, cell cell, number float64) error {
 	small, large := min(number, c.latest), max(number, c.latest)
 	for c.latest = number; small > 1e9 && large > 2*small && cell.unit == 0; {
 		if large /= 1000; math.Abs(large-small) < small/100 {
-			return r.errorf("the time %s is in another unit than the one before: give all in one",
+			return r.errorf("timestamp %s is in a different unit than the previous one: use one unit for "+
+				"all",
 				clip(cell.value))
 		}
 	}
@@ -192,7 +194,7 @@ func (c *clock) end(r *row, start, end cell, began instant) (instant, error) {
 	}
 	t, err := c.read(r, end)
 	if err == nil && t.compare(began) < 0 {
-		err = r.errorf("returns at %s, before its call at %s", events.Unquoted(end.value),
+		err = r.errorf("the operation ends at %s, before its start at %s", events.Unquoted(end.value),
 			events.Unquoted(start.value))
 	}
 	return t, err
@@ -210,8 +212,8 @@ func (c *clock) duration(r *row, d, beside cell) (instant, error) {
 	t, number, ok := parseDecimal(text, scale)
 	switch {
 	case !ok || number < 0:
-		return t, r.errorf("field %v cannot be %s: want how long the operation took, or pass %s if it "+
-			"is a time", d.column, kindOf(d.value), d.as("end"))
+		return t, r.errorf("field %v cannot be %s: want a duration, or pass %s if it is a timestamp",
+			d.column, kindOf(d.value), d.as("end"))
 	case unit == 0 && (c.isDate || c.seconds && beside.unit == 0 && number >= 1):
 		return t, r.errorf("field %v has no unit: pass %s, %s or the like, or %s if it is a time",
 			d.column, d.as("duration_s"), d.as("duration_ms"), d.as("end"))

@@ -120,7 +120,7 @@ func (p *parser) tableRow(line int, cells []string) error {
 		return nil // Spreadsheets end with empty rows, reports with a fence; joined tables repeat names.
 	}
 	if len(cells) > len(t.columns) && !isEmpty(cells[len(t.columns):]) {
-		return events.Errorf(line, "this row has %d values, and the table has %d names", len(cells),
+		return events.Errorf(line, "this row has %d values, but the header has %d columns", len(cells),
 			len(t.columns))
 	}
 	unterminated := p.in.tail > ' ' && len(p.in.rest()) == 0 && errors.Is(p.in.err, io.EOF)
@@ -186,8 +186,8 @@ func (p *parser) tableCell(line int, c *column, cell string) error {
 
 // damaged is the error of a value that a spreadsheet has destroyed.
 func damaged(line int, c *column, value string) error {
-	return events.Errorf(line, "field %v is %s, which a spreadsheet writes in place of a value: "+
-		"fix that cell", c, value)
+	return events.Errorf(line, "field %v is %s, a spreadsheet artifact and not a value: fix that cell",
+		c, value)
 }
 
 var (

@@ -102,8 +102,8 @@ func (f *File) truncation() *Ambiguity {
 	if f.truncated == nil {
 		return nil
 	}
-	question := fmt.Sprintf("whether line %d is whole, as it does not end with a line break: was "+
-		"the file cut off? If not, add the line break", f.ops[len(f.ops)-1].invoke.Line)
+	question := fmt.Sprintf("whether line %d is complete, as it has no line break: was the file cut "+
+		"off? If not, add the line break", f.ops[len(f.ops)-1].invoke.Line)
 	return &Ambiguity{Question: question, change: func(ops []operation) {
 		last := &ops[len(ops)-1]
 		if f.truncated.role.isTime() && last.timing == exact {

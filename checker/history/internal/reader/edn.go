@@ -79,7 +79,7 @@ func (r *lexer) key(edn bool) ([]byte, error) {
 	case edn:
 		return key, nil
 	case key[0] == '\'':
-		return nil, errors.New(`strings need ", so write Python's values by json.dumps(event)`)
+		return nil, errors.New(`strings need ", so write Python values with json.dumps(event)`)
 	case key[0] != '"' || r.text[0] != ':':
 		return nil, fmt.Errorf("unexpected %s", events.Quoted(string(key)))
 	}
@@ -200,7 +200,7 @@ func scalar(dst, word []byte) ([]byte, error) {
 	case isPlain(word):
 		return append(append(append(dst, '"'), word...), '"'), nil
 	default:
-		return dst, fmt.Errorf("keyword %s", events.Quoted(string(word)))
+		return dst, fmt.Errorf("invalid keyword %s", events.Quoted(string(word)))
 	}
 }
 
@@ -212,14 +212,14 @@ func ednNumber(word string) (string, error) {
 		return plain, nil
 	}
 	if digits([]byte(strings.TrimPrefix(plain, "-"))) {
-		return "", fmt.Errorf("number %s begins with 0", events.Quoted(word))
+		return "", fmt.Errorf("number %s has a leading 0", events.Quoted(word))
 	}
 	exact := strings.TrimSuffix(plain, "M")
 	over, under, ratio := strings.Cut(exact, "/")
 	_, err := strconv.ParseFloat(over, 64)
 	switch {
 	case err != nil || ratio && !digits([]byte(under)):
-		return "", fmt.Errorf("number %s", events.Quoted(word))
+		return "", fmt.Errorf("invalid number %s", events.Quoted(word))
 	case exact != plain || ratio:
 		return string(events.Marshal("'" + plain)), nil
 	default:

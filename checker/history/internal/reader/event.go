@@ -184,7 +184,7 @@ func (p *parser) pairs() (ops []operation, err error) {
 		case !open:
 			return nil, events.NotCalled(&e)
 		case at.compare(ops[j].start) < 0:
-			return nil, r.errorf("this operation ends before its call of line %d", ops[j].invoke.Line)
+			return nil, r.errorf("this operation ends before its invocation on line %d", ops[j].invoke.Line)
 		default:
 			delete(running, e.Process)
 			ops[j].done = e
@@ -295,7 +295,7 @@ func (p *parser) process(r *row, raw json.RawMessage, t events.EventType) (int, 
 	case err == nil && number == math.Trunc(number) && number >= 0 && number <= math.MaxInt32:
 		return int(number), nil
 	case err == nil:
-		return 0, r.errorf("process %s is no integer from 0 to %d: number your clients from 0",
+		return 0, r.errorf("process %s is not an integer from 0 to %d: number your clients from 0",
 			clip(text), math.MaxInt32)
 	case !isText(raw):
 		return 0, r.errorf(`field "process" cannot be %s: number your clients from 0`, kindOf(raw))

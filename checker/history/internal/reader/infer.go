@@ -78,7 +78,7 @@ func (s *schema) resolve(r *row) error {
 		case rival == nil, c.role.isShared(), c.role == roleKey && s.keyParts > 1:
 			holder[c.role] = c.column
 		case strings.EqualFold(rival.name, c.name):
-			return r.errorf("field %q twice", firstWord(roleNames[c.role]))
+			return r.errorf("duplicate field %q", firstWord(roleNames[c.role]))
 		case outranks(c.column, rival):
 			rival.role, rival.lostRole, holder[c.role] = roleNone, c.role, c.column
 		case outranks(rival, c.column), c.role == rolePath:

@@ -98,7 +98,7 @@ func (p *parser) notEvent(text []byte) error {
 		return p.errorf("not JSON and not EDN: %s", events.Quoted(string(text)))
 	}
 	if bytes.HasPrefix(text, []byte("JEPSEN")) {
-		return p.errorf("this is Jepsen's binary form: check history.edn or history.txt beside it")
+		return p.errorf("this is Jepsen's binary format: check the history.edn or history.txt next to it")
 	}
 	if len(bytes.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(",;\t", c) })) > 2 {
 		return p.errorf("not JSON and not EDN: %s; if this is a table, it needs a header such as "+

@@ -46,8 +46,8 @@ func (p *parser) object(text []byte) (end int, err error) {
 		p.maps = true
 		return end, nil
 	case !hasRole && p.form == 0:
-		return 0, p.errorf("no field of this object is that of an operation: %s; remove the object, or "+
-			"name its fields with --field", WantEvents)
+		return 0, p.errorf("this object has no field of an operation: %s; remove the object, or name "+
+			"its fields with --field", WantEvents)
 	default:
 		return end, p.row(p.in.line, form)
 	}
@@ -167,7 +167,7 @@ func clip[T ~string | ~[]byte](text T) string {
 func kindOf(raw json.RawMessage) string {
 	switch {
 	case raw[0] == '"':
-		return "the text " + events.Quoted(events.Unquoted(raw))
+		return "the string " + events.Quoted(events.Unquoted(raw))
 	case raw[0] == '[':
 		return "an array"
 	case raw[0] == '{':

@@ -215,9 +215,9 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		case !relevant, certain && (o == unrecognized || o == denied && (isRead(f) || isQuery(f))):
 			continue
 		case o == unrecognized:
-			return 0, r.errorf("field %v is %s, which does not say how the %s ended: write true, false, "+
+			return 0, r.errorf("field %v is %s, which is not a known outcome of a %s: write true, false, "+
 				"ok, fail, timeout or an HTTP status other than 3xx; or pass %s if it names an error, or %s "+
-				"if the field is no outcome", c.column, clip(c.value), clip(f), c.as("error"), c.as(""))
+				"if the field is not an outcome", c.column, clip(c.value), clip(f), c.as("error"), c.as(""))
 		}
 		if o.eventType(f) == events.Info && stated != events.Fail && !answered {
 			o = c.noteIndeterminate(f, o)

@@ -32,7 +32,7 @@ const (
 const WantEvents = `want one event a line, ` +
 	`such as {"process":0,"type":"invoke","f":"read","value":null,"time":10}`
 
-const mixedForms = "not in the form of the events before: want one form in a file"
+const mixedForms = "this line is not in the format of the earlier events: use one format in a file"
 
 // MaxFaults bounds the fault events of a file, which are all kept for the picture.
 const MaxFaults = 100_000
@@ -104,7 +104,7 @@ func (f *File) Notes() (notes []string) {
 	}
 	for _, c := range f.schema.columns {
 		if c.lost > 0 {
-			notes = append(notes, fmt.Sprintf("Indeterminate by %v: %s, the first with %s.", c,
+			notes = append(notes, fmt.Sprintf("Indeterminate because of %v: %s, the first with %s.", c,
 				events.Counted(c.lost, "operation"), c.sample))
 		}
 		if c.role == roleDuration && c.unit == 0 {
@@ -116,7 +116,7 @@ func (f *File) Notes() (notes []string) {
 			" ended after the same client began its next one.")
 	}
 	if f.leftOut > 0 {
-		notes = append(notes, "Left out "+events.Counted(f.leftOut, "span")+
+		notes = append(notes, "Ignored "+events.Counted(f.leftOut, "span")+
 			": unrelated, or part of another operation.")
 	}
 	return notes
@@ -330,11 +330,11 @@ func (p *parser) keep(r row) row {
 func (p *parser) end() (err error) {
 	switch {
 	case len(p.open) > 0:
-		return events.Errorf(p.open[0].line, "this %q has no end: was the file cut off?",
+		return events.Errorf(p.open[0].line, "this %q is never closed: was the file cut off?",
 			p.open[0].bracket)
 	case p.form == 0 && p.maps:
-		return events.Errorf(1, "maps without events: Jepsen's results.edn says what was found, "+
-			"and history.edn beside it has the events")
+		return events.Errorf(1, "EDN maps, but no events: if this is Jepsen's results.edn, check the "+
+			"history.edn next to it")
 	case p.form == 0:
 		return events.Errorf(max(p.in.line-1, 1), "empty history: %s", WantEvents)
 	}

@@ -203,9 +203,9 @@ func (s *schema) describe(form Form) string {
 	case standard || used == nil:
 		return ""
 	case unused == nil:
-		return "Read: " + list(used) + "."
+		return "Columns: " + list(used) + "."
 	default:
-		return "Read: " + list(used) + ". Not used: " + list(unused) + "."
+		return "Columns: " + list(used) + ". Unused: " + list(unused) + "."
 	}
 }
 

@@ -185,8 +185,8 @@ func (f *File) expiry() *Ambiguity {
 		return nil
 	}
 	col := firstOf(op.row.cells, expires).column
-	return each(fmt.Sprintf("what had expired according to %v, which no model knows: pass %s if "+
-		"nothing had", col, col.as("")), func(op *operation) {
+	return each(fmt.Sprintf("what had expired according to %v, which no model represents: pass %s "+
+		"if nothing had", col, col.as("")), func(op *operation) {
 		switch f := op.invoke.F; {
 		case f == "acquire": // As if each had a lock of its own.
 			op.invoke.Key, op.done.Key = fmt.Sprint(op.invoke.Line, op.start), ""

@@ -43,7 +43,8 @@ func (w *window) skip(n int) { w.line += bytes.Count(w.buf.Next(n), []byte("\n")
 func (w *window) more() bool {
 	before := w.buf.Len()
 	if w.err == nil && before > MaxLineBytes {
-		w.err = events.Errorf(w.line, "longer than %d bytes: want one event after the other",
+		w.err = events.Errorf(w.line, "this event is longer than %d bytes: want a sequence of separate "+
+			"events",
 			MaxLineBytes)
 	}
 	if w.err != nil {
@@ -94,7 +95,7 @@ func (w *window) failed() error {
 	case errors.Is(w.err, io.ErrUnexpectedEOF): // Of what was compressed.
 		return events.Errorf(w.line, "%v", errCut)
 	case errors.Is(w.err, gzip.ErrChecksum):
-		return events.Errorf(w.line, "damaged gzip: %v", w.err)
+		return events.Errorf(w.line, "corrupt gzip data: %v", w.err)
 	case errors.Is(w.err, textfile.ErrCut):
 		return events.Errorf(0, "%v", w.err)
 	default:

@@ -62,7 +62,8 @@ const ExplainSteps = 1_000_000
 func (h *History) withOrder(r Result) Result {
 	again := NewDirect(h, h.meter(ExplainSteps), 0, true).Search()
 	if again.Verdict == mc.Holds {
-		return Result{Reason: "internal error: a violation has an order", Steps: r.Steps, Stuck: -1}
+		return Result{Reason: "internal error: a history that was rejected has a linearization",
+			Steps: r.Steps, Stuck: -1}
 	}
 	r.Prefix, r.Stuck, r.State = again.Prefix, again.Stuck, again.State
 	return r

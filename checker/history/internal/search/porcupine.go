@@ -22,7 +22,7 @@ const (
 func (h *History) porcupine(m *Meter) Result {
 	left := h.maxSteps()
 	if left < len(h.Ops) {
-		return Result{Reason: "too long for porcupine", Stuck: -1}
+		return Result{Reason: "the history is too long for Porcupine", Stuck: -1}
 	}
 	refused := false
 	cost := 1 + len(h.Ops)/1000 // A step copies and hashes a bit for each operation.

@@ -10,9 +10,9 @@ const (
 	// minSteps is how many steps a checker may always take, because it is not worth saving so few.
 	minSteps = 20_000
 
-	outOfSteps = "the budget ran out"
-	outOfSpace = "more orders are possible at once than the checkers can keep, so a larger budget " +
-		"does not help"
+	outOfSteps = "the step budget ran out"
+	outOfSpace = "the search exceeded its memory limit (too many concurrent orders), so a larger " +
+		"budget does not help"
 )
 
 // A Meter counts the steps of a checker. The checker lowers left by what it does, and asks goesOn

@@ -8,7 +8,7 @@ import (
 )
 
 // OutOfTime is the reason of a verdict that was not found in time.
-const OutOfTime = "the time ran out"
+const OutOfTime = "the check timed out"
 
 // Until returns the same history, which is judged, explained and drawn only until ctx is done. If
 // there is no verdict by then, it is Unknown. This also holds if the Step of a porcupine.Model does

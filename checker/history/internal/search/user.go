@@ -52,7 +52,7 @@ func (o *User) guard() {
 // recovered notes that a function of the model has panicked, if it has.
 func (o *User) recovered(function string, args ...any) {
 	if cause := recover(); cause != nil {
-		err := fmt.Errorf("history: the model's %s panicked, given %v: %v", function, args, cause)
+		err := fmt.Errorf("history: the model's %s panicked on arguments %v: %v", function, args, cause)
 		o.Wrong.CompareAndSwap(nil, &err)
 	}
 }
@@ -176,7 +176,7 @@ func (o *User) asItIs() porcupine.Model {
 func (o *User) Label(id int) string {
 	text := o.Model.DescribeOperation(o.Ops[id].Input, o.Ops[id].Output)
 	if o.Open[id] {
-		text += ", open"
+		text += ", indeterminate"
 	}
 	return text
 }

@@ -85,7 +85,7 @@ func (a *arrivals) read(op *Op) error {
 		return nil
 	}
 	if op.Output[0] != '[' {
-		return inputErrorf(op.Ended, "ok of read must be a list of the values")
+		return inputErrorf(op.Ended, "the result of a read must be a list of values")
 	}
 	for member := range itemsOf(op.Output) {
 		n, added := a.values.number(member)
@@ -130,7 +130,8 @@ func (a *arrivals) missing(r read, has func(*arrival) bool) {
 		a.tell(lack{first, r})
 	}
 	if lacks > 1 {
-		a.lacks.add("This read lacks %d of %d values that were known before.", lacks, known)
+		a.lacks.add("This read is missing %d of the %d values that were known before it began.",
+			lacks, known)
 	}
 }
 
@@ -141,19 +142,20 @@ func (a *arrivals) tell(l lack) {
 	if v.read {
 		how = "read"
 	}
-	a.lacks.add("Line %d had %s %s before line %d began to read, but line %d does not have it.", v.by,
+	a.lacks.add("Line %d %s %s before the read of line %d began, but its result on line %d is "+
+		"missing it.", v.by,
 		how, text, l.read.line, l.read.ended)
 	if v.in == 0 {
-		a.lacks.add("No read has %s.", text)
+		a.lacks.add("No read contains %s.", text)
 	} else {
-		a.lacks.add("The read of line %d has %s.", v.line, text)
+		a.lacks.add("The read of line %d contains %s.", v.line, text)
 	}
 }
 
 // Answer implements Judge.
 func (a *arrivals) Answer() Answer {
 	if a.last.call == 0 {
-		return unknown("no read was answered, so no client looked whether the values arrived")
+		return unknown("no read succeeded, so delivery was not checked")
 	}
 	for _, l := range a.early {
 		if len(a.lacks.kinds) == 0 && a.of[l.value].tried {
@@ -181,13 +183,14 @@ func (a *arrivals) Answer() Answer {
 	switch {
 	case arrived:
 	case !acked:
-		return unknown("no value was acknowledged, so none had to arrive")
+		return unknown("no value was acknowledged, so none had to be delivered")
 	default:
-		return unknown("the last read, of line %d, began before any value was acknowledged", a.last.line)
+		return unknown("the final read, of line %d, began before any value was acknowledged", a.last.line)
 	}
 	if strange > 0 {
-		answer.Notes = append(answer.Notes, fmt.Sprintf("Reads have %s that no call had added, such as "+
-			"%s on line %d.", events.Counted(strange, "value"), a.values.text(first), a.of[first].line))
+		answer.Notes = append(answer.Notes, fmt.Sprintf("Reads contain %s that no operation added, "+
+			"such as %s on line %d.",
+			events.Counted(strange, "value"), a.values.text(first), a.of[first].line))
 	}
 	return answer
 }

@@ -14,10 +14,10 @@ func (e *echo) Add(op *Op) error {
 	}
 	e.answered++
 	if answer := field(op.Output, "echo"); answer == nil {
-		e.wrong.add("The answer of line %d to the call of line %d has no field \"echo\".", op.Ended,
+		e.wrong.add("The response on line %d to the request on line %d has no field \"echo\".", op.Ended,
 			op.Line)
 	} else if !same(op.Input, answer) {
-		e.wrong.add("Line %d asked for %s, but line %d answered %s.", op.Line, shown(op.Input), op.Ended,
+		e.wrong.add("Line %d sent %s, but line %d echoed %s.", op.Line, shown(op.Input), op.Ended,
 			shown(answer))
 	}
 	return nil
@@ -26,7 +26,7 @@ func (e *echo) Add(op *Op) error {
 // Answer implements Judge.
 func (e *echo) Answer() Answer {
 	if e.answered == 0 {
-		return unknown("no call was answered")
+		return unknown("no operation succeeded")
 	}
 	return e.wrong.answer()
 }

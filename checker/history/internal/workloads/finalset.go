@@ -41,7 +41,7 @@ func (s *finalSet) Add(op *Op) error {
 		}
 	case op.End != OK || isNull(op.Output):
 	case op.Output[0] != '[':
-		return inputErrorf(op.Ended, "ok of read must be a list of the values")
+		return inputErrorf(op.Ended, "the result of a read must be a list of values")
 	default:
 		s.last = readOf(op)
 		for member := range itemsOf(op.Output) {
@@ -54,7 +54,7 @@ func (s *finalSet) Add(op *Op) error {
 // Answer implements Judge.
 func (s *finalSet) Answer() Answer {
 	if s.last.call == 0 {
-		return unknown("no read was answered")
+		return unknown("no read succeeded")
 	}
 	var wrong findings
 	shown, later := false, 0 // Whether the read shows anything.
@@ -64,25 +64,25 @@ func (s *finalSet) Answer() Answer {
 		shown = shown || has
 		switch {
 		case has && !e.tried:
-			wrong.add("The last read, of line %d, has %s, which no client had added.", s.last.ended,
+			wrong.add("The final read, of line %d, contains %s, which no client added.", s.last.ended,
 				s.values.text(i))
 		case e.acked == 0:
 		case e.acked > s.last.call:
 			later++
 		default:
 			if shown = true; !has {
-				wrong.add("Line %d had acknowledged %s before the last read began on line %d, but line %d "+
-					"does not have it.", e.line, s.values.text(i), s.last.line, s.last.ended)
+				wrong.add("Line %d acknowledged %s before the final read began on line %d, but its result on "+
+					"line %d is missing it.", e.line, s.values.text(i), s.last.line, s.last.ended)
 			}
 		}
 	}
 	answer := wrong.answer()
 	if answer.Verdict == mc.Holds && !shown {
-		return unknown("no value was acknowledged before the last read began on line %d", s.last.line)
+		return unknown("no value was acknowledged before the final read began on line %d", s.last.line)
 	}
 	if later > 0 {
-		answer.Notes = append(answer.Notes, fmt.Sprintf("The last read cannot show %s acknowledged "+
-			"after it began.", events.Counted(later, "value")))
+		answer.Notes = append(answer.Notes, fmt.Sprintf("Not checked: %s acknowledged after the final "+
+			"read began.", events.Counted(later, "value")))
 	}
 	return answer
 }

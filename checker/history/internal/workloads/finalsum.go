@@ -59,21 +59,21 @@ func readingOf(op *Op) (r reading, answered bool, err error) {
 	}
 	value, ok := integer(op.Output)
 	if !ok {
-		return r, false, inputErrorf(op.Ended, "ok of read must be an integer")
+		return r, false, inputErrorf(op.Ended, "the result of a read must be an integer")
 	}
 	return reading{op.Call, op.Return, op.Ended, value}, true, nil
 }
 
 // idle is the reason if a counter was never seen to count.
-const idle = "no addition was acknowledged, so a counter that always says 0 would pass too"
+const idle = "no addition was acknowledged, so a counter that always returns 0 would also pass"
 
 // Answer implements Judge.
 func (s *finalSum) Answer() Answer {
 	switch {
 	case !s.marked:
-		return unknown("no read is marked as final; --model counter judges all reads")
+		return unknown("no read is marked as final; --model counter checks all reads")
 	case len(s.reads) == 0:
-		return unknown("no last read was answered")
+		return unknown("no final read succeeded")
 	}
 	possible, complete := s.sums.all()
 	var wrong findings
@@ -92,7 +92,7 @@ func (s *finalSum) Answer() Answer {
 	case answer.Verdict == mc.Violated:
 		return answer
 	case unclear > 0:
-		return unknown("the %d additions without an answer have too many possible sums", s.sums.open)
+		return unknown("the %d indeterminate additions have too many possible sums", s.sums.open)
 	case !s.shown:
 		return unknown(idle)
 	}
@@ -103,19 +103,21 @@ func (s *finalSum) Answer() Answer {
 func (s *finalSum) explain(wrong *findings, r reading) {
 	switch {
 	case s.sums.open == 0:
-		wrong.add("The last read of line %d has %d, but the acknowledged additions sum up to %d.", r.line,
+		wrong.add("The final read of line %d returned %d, but the acknowledged additions sum to %d.",
+			r.line,
 			r.value, s.sums.sure)
 	case r.value < s.sums.least || r.value > s.sums.most:
-		wrong.add("The last read of line %d has %d, but the acknowledged additions sum up to %d, and "+
-			"with those that have no answer to %d at least and %d at most.", r.line, r.value,
+		wrong.add("The final read of line %d returned %d, but the acknowledged additions sum to %d, "+
+			"and with the indeterminate ones to between %d and %d.", r.line, r.value,
 			s.sums.sure, s.sums.least, s.sums.most)
 	default:
-		wrong.add("The last read of line %d has %d, but the acknowledged additions sum up to %d, and no "+
-			"choice of the %d without an answer makes up for the difference.", r.line, r.value, s.sums.sure,
+		wrong.add("The final read of line %d returned %d, but the acknowledged additions sum to %d, "+
+			"and no subset of the %d indeterminate ones makes up the difference.",
+			r.line, r.value, s.sums.sure,
 			s.sums.open)
 	}
 	if s.sums.latest.call > r.returned {
-		wrong.add("Line %d added %d after that read. All additions count, so a last read must come "+
-			"after them.", s.sums.latest.line, s.sums.latest.value)
+		wrong.add("Line %d added %d after that read. All additions count, so a final read must follow "+
+			"them.", s.sums.latest.line, s.sums.latest.value)
 	}
 }

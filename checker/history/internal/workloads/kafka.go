@@ -165,8 +165,8 @@ func (k *kafka) send(c *client, op *Op, step, answer []json.RawMessage) place {
 	switch m.end {
 	case OK, Open:
 		if op.End != Failed {
-			k.twice = fmt.Sprintf("lines %d and %d send the same message %s to key %s, so polls do not "+
-				"tell which one they have", m.asked, op.Line, shown(step[2]), l.name)
+			k.twice = fmt.Sprintf("lines %d and %d send the same message %s to key %s, so polls cannot "+
+				"distinguish them", m.asked, op.Line, shown(step[2]), l.name)
 		}
 		return place{l.key, n}
 	default:
@@ -184,8 +184,8 @@ func (k *kafka) send(c *client, op *Op, step, answer []json.RawMessage) place {
 		} else if ok {
 			l.place(n, offset, op.Ended)
 			if last, sent := c.sends[l.key]; sent && last.offset >= offset {
-				k.wrong.add("Line %d sent to offset %d of key %s, but the same client had got offset %d "+
-					"before, on line %d.", op.Ended, offset, l.name, last.offset, last.line)
+				k.wrong.add("Nonmonotonic send: line %d sent to offset %d of key %s, but the same client "+
+					"already got offset %d on line %d.", op.Ended, offset, l.name, last.offset, last.line)
 			}
 			c.sends[l.key] = position{offset, op.Ended}
 		}
@@ -249,8 +249,8 @@ func (k *kafka) move(c *client, op *Op, l *log, offset int64, within bool) {
 		}
 	}
 	if offset <= last.offset {
-		k.wrong.add("Line %d polled offset %d of key %s, but the same client had got to offset %d "+
-			"before, on line %d.", op.Ended, offset, l.name, last.offset, last.line)
+		k.wrong.add("Nonmonotonic poll: line %d polled offset %d of key %s, but the same client "+
+			"already reached offset %d on line %d.", op.Ended, offset, l.name, last.offset, last.line)
 	} else if offset > last.offset+1 {
 		l.jumps = append(l.jumps, jump{last, position{offset, op.Ended}})
 	}
@@ -277,8 +277,8 @@ func (k *kafka) commitObserved() {
 				passed[p.key] = l.top.line
 			}
 			if m.end == Open && passed[p.key] > 0 {
-				k.wrong.add("The transaction of line %d was polled in part: no client polled %s of key %s, "+
-					"though line %d polled a later message.", m.asked, k.text(p), l.name, passed[p.key])
+				k.wrong.add("The transaction of line %d was only partly polled: no client polled %s of key "+
+					"%s, although line %d polled a later message.", m.asked, k.text(p), l.name, passed[p.key])
 			}
 		}
 	}
@@ -310,12 +310,12 @@ func (k *kafka) Answer() Answer {
 	case k.acked == 0 && seen == 0:
 		return unknown("no message was acknowledged, so none had to be polled")
 	case k.polls == 0:
-		return unknown("no poll was answered, so no client looked for the messages")
+		return unknown("no poll succeeded, so delivery was not checked")
 	case seen == 0:
 		return unknown("no poll began after a message was acknowledged")
 	case late > 0:
-		answer.Notes = append(answer.Notes, fmt.Sprintf("The last poll of a key cannot show %s "+
-			"acknowledged after it began.", events.Counted(late, "message")))
+		answer.Notes = append(answer.Notes, fmt.Sprintf("Not checked: %s acknowledged after the last "+
+			"poll of the key began.", events.Counted(late, "message")))
 	}
 	return answer
 }

@@ -55,7 +55,8 @@ func (l *log) place(n int32, offset int64, line Line) {
 	if m.placed == 0 {
 		m.offset, m.placed = offset, line
 	} else if m.offset != offset {
-		l.moved.add("Message %s of key %s is at offset %d by line %d, but at offset %d by line %d.",
+		l.moved.add("Duplicate: message %s of key %s is at offset %d on line %d, but at offset %d on "+
+			"line %d.",
 			l.values.text(int(n)), l.name, m.offset, m.placed, offset, line)
 	}
 }
@@ -73,9 +74,10 @@ func (l *log) judge(wrong *findings) (unseen, seen int) {
 		}
 		switch {
 		case m.polled > 0 && m.end == 0:
-			wrong.add("Line %d polled %s of key %s, which no client had sent.", m.polledBy, text, l.name)
+			wrong.add("Line %d polled %s of key %s, which no client sent.", m.polledBy, text, l.name)
 		case m.polled > 0 && m.end == Failed:
-			wrong.add("Line %d polled %s of key %s, but its send of line %d had failed.", m.polledBy, text,
+			wrong.add("Aborted read: line %d polled %s of key %s, but its send on line %d failed.",
+				m.polledBy, text,
 				l.name, m.asked)
 		case m.polled > 0 && m.polled < m.call:
 			wrong.add("Line %d polled %s of key %s before line %d began to send it.", m.polledBy, text,
@@ -84,10 +86,11 @@ func (l *log) judge(wrong *findings) (unseen, seen int) {
 			seen++
 		case m.end != OK:
 		case m.placed > 0 && m.offset < l.top.offset:
-			wrong.add("Line %d sent %s to offset %d of key %s, but no client polled it, though "+
-				"line %d polled offset %d.", m.asked, text, m.offset, l.name, l.top.line, l.top.offset)
+			wrong.add("Lost write: line %d sent %s to offset %d of key %s, but no client polled it, "+
+				"although line %d polled offset %d.", m.asked, text, m.offset, l.name, l.top.line, l.top.offset)
 		case m.returned < l.polled:
-			wrong.add("Line %d sent %s to key %s, but no client polled it, though there were polls later.",
+			wrong.add("Unseen message: line %d sent %s to key %s, but no client polled it, although there "+
+				"were later polls.",
 				m.asked, text, l.name)
 		default:
 			unseen++
@@ -96,7 +99,8 @@ func (l *log) judge(wrong *findings) (unseen, seen int) {
 	slices.SortFunc(order, func(a, b int32) int { return cmp.Compare(l.of[a].offset, l.of[b].offset) })
 	for i := 1; i < len(order); i++ {
 		if a, b := &l.of[order[i-1]], &l.of[order[i]]; a.offset == b.offset {
-			wrong.add("Offset %d of key %s has the message %s by line %d, but %s by line %d.", a.offset,
+			wrong.add("Inconsistent offsets: offset %d of key %s has message %s on line %d, but %s on "+
+				"line %d.", a.offset,
 				l.name, l.values.text(int(order[i-1])), a.placed, l.values.text(int(order[i])), b.placed)
 		}
 	}
@@ -108,8 +112,8 @@ func (l *log) judge(wrong *findings) (unseen, seen int) {
 			continue // The message at the end of the jump is at another offset too.
 		}
 		if m := &l.of[order[next]]; m.offset < j.to.offset {
-			wrong.add("Line %d polled offset %d of key %s right after offset %d of line %d, and left out "+
-				"%s at offset %d, which line %d tells.", j.to.line, j.to.offset, l.name, j.from.offset,
+			wrong.add("Poll skip: line %d polled offset %d of key %s directly after offset %d (line %d), "+
+				"and skipped %s at offset %d (line %d).", j.to.line, j.to.offset, l.name, j.from.offset,
 				j.from.line, l.values.text(int(order[next])), m.offset, m.placed)
 		}
 	}

@@ -30,8 +30,9 @@ func (k *kafka) txn(op *Op, sent, seen []place) {
 	}
 	for _, p := range seen {
 		if k.at(p).txn == int32(len(k.txns)) {
-			k.wrong.add("Line %d polled %s of key %s, which it sent itself. No client may see a message "+
-				"before its transaction is over.", op.Ended, k.text(p), k.logs[p.key].name)
+			k.wrong.add("Precommitted read: line %d polled %s of key %s, which it sent itself. No client "+
+				"may observe a message before its transaction commits.",
+				op.Ended, k.text(p), k.logs[p.key].name)
 		}
 	}
 }
@@ -106,8 +107,8 @@ func (k *kafka) visit(first int32) {
 						break
 					}
 				}
-				k.wrong.add("The transactions of lines %s polled each other's messages in a ring: each one "+
-					"polled what the next one sent, and the last one what the first one sent.",
+				k.wrong.add("Dependency cycle (G1c): each of the transactions of lines %s polled a message "+
+					"of the next, and the last polled a message of the first.",
 					strings.Join(lines, ", "))
 			case left:
 				latest = k.txns[before].latest

@@ -20,7 +20,7 @@ type sums struct {
 func (s *sums) add(op *Op, delta int64) error {
 	const bound = math.MaxInt64 / 4 // So no sum here overflows.
 	if delta < -bound || delta > bound || s.least < -bound || s.most > bound {
-		return inputErrorf(op.Line, "the sum of the additions does not fit into 64 bits")
+		return inputErrorf(op.Line, "the sum of the additions overflows 64 bits")
 	}
 	s.falls = s.falls || delta < 0
 	if op.End == OK {

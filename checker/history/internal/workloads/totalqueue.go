@@ -52,7 +52,7 @@ func (q *totalQueue) Add(op *Op) error {
 			q.take(op, value)
 		}
 	case op.End == OK:
-		return inputErrorf(op.Ended, "ok of drain must be the list of values that it took")
+		return inputErrorf(op.Ended, "the result of a drain must be the list of dequeued values")
 	case op.F == "drain":
 		q.crashed = op.Line
 	default:
@@ -76,13 +76,13 @@ func (q *totalQueue) Answer() Answer {
 		i := &q.of[n]
 		switch {
 		case i.tried == 0:
-			wrong.add("Line %d took out %s, which no client had put in.", i.out, q.values.text(n))
+			wrong.add("Line %d dequeued %s, which no client enqueued.", i.out, q.values.text(n))
 		case i.taken == 0 && i.acked > 0:
 			missing++
-			lost.add("Line %d put in %s, which never came out.", i.in, q.values.text(n))
+			lost.add("Line %d enqueued %s, which was never dequeued.", i.in, q.values.text(n))
 		case i.taken < i.acked:
 			missing += int(i.acked - i.taken)
-			lost.add("%s was put in %d times, the last time by line %d, but came out less often.",
+			lost.add("%s was enqueued %d times, last on line %d, but dequeued fewer times.",
 				q.values.text(n), i.acked, i.in)
 		case i.taken > i.tried:
 			if twice++; twice == 1 {
@@ -97,19 +97,21 @@ func (q *totalQueue) Answer() Answer {
 	switch {
 	case answer.Verdict == mc.Violated:
 		if q.open > 0 && missing > 0 {
-			answer.Why = append(answer.Why, fmt.Sprintf("%s without an answer may have taken something. "+
-				"That counts as lost too.", events.Counted(q.open, "dequeue")))
+			answer.Why = append(answer.Why, fmt.Sprintf("%s with an indeterminate outcome may have taken "+
+				"values, which also count as lost.", events.Counted(q.open, "dequeue")))
 		}
 		return answer
 	case missing > 0:
-		return unknown("%s did not come out, but the drain of line %d has no answer and may have them",
+		return unknown("%s never dequeued, but the drain of line %d is indeterminate and may have "+
+			"taken them",
 			events.Counted(missing, "value"), q.crashed)
 	case !q.shown:
-		return unknown("no enqueue was acknowledged, so nothing had to come out")
+		return unknown("no enqueue was acknowledged, so nothing had to be dequeued")
 	}
 	if twice > 0 {
-		answer.Notes = append(answer.Notes, fmt.Sprintf("%s came out more often than they went in, such "+
-			"as %s on line %d.", events.Counted(twice, "value"), q.values.text(again), q.of[again].out))
+		answer.Notes = append(answer.Notes, fmt.Sprintf("Duplicate delivery: %s dequeued more often "+
+			"than enqueued, such as %s on line %d.",
+			events.Counted(twice, "value"), q.values.text(again), q.of[again].out))
 	}
 	return answer
 }

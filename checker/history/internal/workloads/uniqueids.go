@@ -14,12 +14,12 @@ func (u *uniqueIDs) Add(op *Op) error {
 		return nil
 	}
 	if op.Output == nil { // Its id may stand in another field.
-		return inputErrorf(op.Ended, "ok of generate needs the id")
+		return inputErrorf(op.Ended, "the result of generate must be the ID")
 	}
 	if id, added := u.ids.number(op.Output); added {
 		u.lines = append(u.lines, op.Ended)
 	} else {
-		u.wrong.add("Line %d and line %d have the same id: %s.", u.lines[id], op.Ended, shown(op.Output))
+		u.wrong.add("Line %d and line %d have the same ID: %s.", u.lines[id], op.Ended, shown(op.Output))
 	}
 	return nil
 }
@@ -27,7 +27,7 @@ func (u *uniqueIDs) Add(op *Op) error {
 // Answer implements Judge.
 func (u *uniqueIDs) Answer() Answer {
 	if len(u.lines) == 0 {
-		return unknown("no id was generated")
+		return unknown("no ID was generated")
 	}
 	return u.wrong.answer()
 }
