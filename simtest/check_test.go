@@ -113,7 +113,7 @@ func TestFailureMessages(t *testing.T) {
 					runtime.Gosched()
 				}
 			}),
-			want: []string{"does not call Next", "  check_test.go:"},
+			want: []string{"without calling Next", "  check_test.go:"},
 		},
 		"a request does not end": {
 			setup: client(func(c *Client) {
@@ -121,11 +121,11 @@ func TestFailureMessages(t *testing.T) {
 					c.Do("wait", func() (any, error) { waitForever(); return nil, nil })
 				}
 			}),
-			want: []string{"alice still waits in its request #1", "alice  #1 calls wait\n"},
+			want: []string{"alice is still blocked in request #1", "alice  #1 calls wait\n"},
 		},
 		"a client never asks whether to go on": {
 			setup: client(func(*Client) { waitForever() }),
-			want:  []string{"alice still runs: it must call Next, and return when that is false"},
+			want:  []string{"alice is still running: it must call Next, and return when that is false"},
 		},
 		"only a crash shows it": {
 			setup: func(w *World) {
@@ -138,21 +138,21 @@ func TestFailureMessages(t *testing.T) {
 				})
 			},
 			want: []string{
-				"2 faults and 0 requests", "restarts (life 3)", "the third life", "SIMTEST_PLAY='seed ",
+				"2 faults and 0 requests", "restarts (incarnation 3)", "the third life", "SIMTEST_PLAY='seed ",
 			},
 		},
-		"no process": {setup: func(*World) {}, want: []string{"there is no process"}},
+		"no process": {setup: func(*World) {}, want: []string{"declares no process"}},
 		"a name for two": {
 			setup: func(w *World) { client(func(*Client) {})(w); oneProcess(nil)(w) },
-			want:  []string{`two processes or clients are called "a"`},
+			want:  []string{`two processes or clients are named "a"`},
 		},
 		"no name": {
 			setup: func(w *World) { w.Process("a b", nil) },
-			want:  []string{`"a b" is not a host name`},
+			want:  []string{`"a b" is not a valid host name`},
 		},
 		"no such kind": {
 			o:    Options{Faults: []string{"fire"}},
-			want: []string{`"fire" is none of ["crash" "cut"`},
+			want: []string{`unknown kind "fire": want one of ["crash" "cut"`},
 		},
 		"no model": {
 			o:    Options{Model: 3},
@@ -215,7 +215,7 @@ func TestFailureMessages(t *testing.T) {
 				_, err := h.DialContext(context.Background(), "tcp", "b:80")
 				h.w.Errorf("%v", err)
 			}),
-			want: []string{"lookup b: no such host: there are a"},
+			want: []string{"lookup b: no such host; the hosts are a"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -286,7 +286,7 @@ func TestLostWrites(t *testing.T) {
 	})
 	require.ErrorContains(t, err, "fails with 1 fault and 2 requests")
 	require.Regexp(t,
-		`(?s)alice  #\d+ calls add \d+\n.*store  restarts \(life 2\)\n.*bob    #\d+ read -> `,
+		`(?s)alice  #\d+ calls add \d+\n.*store  restarts \(incarnation 2\)\n.*bob    #\d+ read -> `,
 		err.Error())
 }
 
@@ -415,7 +415,7 @@ func TestTooLate(t *testing.T) {
 		report = c.report(plan{}, result{verdict: verdict{Rule: "x", Text: "what was found"}}).Error()
 		c.end = c.end.Add(time.Second)
 	})
-	require.ErrorContains(t, err, "raise its -timeout")
+	require.ErrorContains(t, err, "raise -timeout")
 	require.Contains(t, report, "what was found")
 	require.Contains(t, report, "no time to shrink")
 	require.NotContains(t, report, "0 of 10 replays")

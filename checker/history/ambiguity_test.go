@@ -227,8 +227,8 @@ func TestTimesInTwoUnits(t *testing.T) {
 	} {
 		_, err := models.Read(0, strings.NewReader(`{"client":1,"op":"put","value":1,`+times[0]+`}
 			{"client":1,"op":"get","value":1,`+times[1]+`}`))
-		require.ErrorContains(t, err, "line 2: the time")
-		require.ErrorContains(t, err, "in another unit")
+		require.ErrorContains(t, err, "line 2: timestamp")
+		require.ErrorContains(t, err, "in a different unit")
 	}
 }
 
@@ -254,7 +254,7 @@ func TestIDInAFieldThatIsNotKnown(t *testing.T) {
 		`{"process":1,"type":"invoke","f":"generate"} {"process":1,"type":"ok","f":"generate","id":5}`,
 	} {
 		_, err := models.Read(0, strings.NewReader(text))
-		require.Regexp(t, "no result|id", err)
+		require.Regexp(t, "no result|ID", err)
 	}
 }
 

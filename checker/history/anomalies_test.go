@@ -28,7 +28,7 @@ func TestReportsCountAnomalies(t *testing.T) {
 		report := explain.ReportOf(h, models.Judge(h, testBudget))
 		var lines strings.Builder
 		require.NoError(t, report.WriteText(&lines))
-		want := fmt.Sprintf("\nThe history shows at least %d lost updates.\n", round+1)
+		want := fmt.Sprintf("\nAnomalies found: at least %d lost updates.\n", round+1)
 		require.Equal(t, round > 0, strings.Contains(lines.String(), want), lines.String())
 		for _, a := range report.Anomalies {
 			require.Equal(t, a.Name == "lost update", a.Found == round+1, a.Name)

@@ -117,7 +117,7 @@ func TestRecordsMayHaveADurationForTheirEnd(t *testing.T) {
 		{
 			"below 0", `"start":100,"latency":-1`, "", "", 0,
 			`line 1: field "latency" cannot be the number -1: ` +
-				`want how long the operation took, or pass --field end=latency if it is a time`,
+				`want a duration, or pass --field end=latency if it is a timestamp`,
 		},
 		{
 			"no start", `"timestamp":100,"latency":20`, `"timestamp":200,"latency":20`,
@@ -148,8 +148,8 @@ func TestReportSaysWhyRecordsHaveNoAnswer(t *testing.T) {
 	h := read(t, 0, `{"client":1,"op":"write","value":1,"start":100,"lasted":20}`)
 	r := models.Judge(h, testBudget)
 	require.Equal(t, checker.Unknown, r.Verdict)
-	require.Equal(t, "Read: client as process, op as operation, value, start. Not used: lasted.\n"+
-		`An operation without "end" and "duration" counts as one without an answer.`,
+	require.Equal(t, "Columns: client as process, op as operation, value, start. Unused: lasted.\n"+
+		`An operation without "end" and "duration" counts as indeterminate.`,
 		explain.ReportOf(h, r).Note)
 }
 

@@ -69,12 +69,12 @@ func TestBadEDNNamesTheMistake(t *testing.T) {
 		`{:process 0 :value {:a}}`: "line 1: not EDN: map with a key without a value",
 		`{:process )}`:             "line 1: not EDN: unexpected ')'",
 		`{:value [##NaN 5]}`:       "line 1: not EDN: ##NaN and ##Inf cannot be values",
-		`{:value 007}`:             `line 1: not EDN: number "007" begins with 0`,
+		`{:value 007}`:             `line 1: not EDN: number "007" has a leading 0`,
 		`{:process 0 :f :read}`: `line 1: missing field "type": want invoke, ok, fail or info; ` +
 			`or "start" and "end", ` +
 			`if each line is a whole operation; or name yours with --field start=COLUMN,end=COLUMN`,
 		`{:value ` + strings.Repeat("[", 2000) + " ": "line 1: not EDN: nested too deeply",
-		`[{:process 0 :type :invoke :f :x}`:          "line 1: this '[' has no end: " + cut,
+		`[{:process 0 :type :invoke :f :x}`:          "line 1: this '[' is never closed: " + cut,
 		`{:process 0 :type :invoke :f :x}]`:          "line 1: unexpected ']'",
 		"\n{:proces 0 :type :invoke}": `line 2: missing field "process": ` +
 			"number your clients from 0",

@@ -143,5 +143,5 @@ func TestLastCellMayBeCutOff(t *testing.T) {
 	}
 	_, err := models.Read(0, strings.NewReader("client,op,value,start,end\n"+
 		"a,put,1,10,15\na,put,2,20,2"))
-	require.EqualError(t, err, "line 3: returns at 2, before its call at 20: was the file cut off?")
+	require.EqualError(t, err, "line 3: the operation ends at 2, before its start at 20: was the file cut off?")
 }

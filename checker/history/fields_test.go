@@ -38,10 +38,10 @@ func TestLogsOfOtherTools(t *testing.T) {
 		{"logs/document-values.jsonl", "", "^Illegal"},
 		{"logs/empty-for-missing.jsonl", "", "^Ok"},
 		{"logs/escape-in-op.jsonl", "", `^refused[^\x1b]*$`},
-		{"logs/event-return-error.jsonl", "", "^Ok.* 1 open"},
+		{"logs/event-return-error.jsonl", "", "^Ok.* 1 indeterminate"},
 		{"logs/event-return-error.jsonl", "error=-", "^Illegal"},
-		{"logs/failed-timed-out.jsonl", "", "^Ok.* 1 open"},
-		{"logs/jmeter-timeout.csv", "", "^Ok.* 1 open"},
+		{"logs/failed-timed-out.jsonl", "", "^Ok.* 1 indeterminate"},
+		{"logs/jmeter-timeout.csv", "", "^Ok.* 1 indeterminate"},
 		{"logs/nil-after-write.edn", "", "^Unknown.*--nil absent or --nil unknown"},
 		{"logs/numbered.txt", "", "^Illegal"},
 		{"logs/observed.csv", "", "^Unknown.*--field result=observed"},
@@ -55,8 +55,8 @@ func TestLogsOfOtherTools(t *testing.T) {
 		{"logs/revision-field.jsonl", "", "^Illegal"},
 		{"logs/short-last-row.csv", "", "^Ok"},
 		{"logs/span-client-and-server.json", "", "^Ok: register history of 3 op"},
-		{"logs/span-exception.json", "", "^Ok.* 1 open"},
-		{"logs/span-grpc.json", "", "^Ok.* 1 open"},
+		{"logs/span-exception.json", "", "^Ok.* 1 indeterminate"},
+		{"logs/span-grpc.json", "", "^Ok.* 1 indeterminate"},
 		{"logs/span-http.json", "", "^Ok"},
 		{"logs/stray-quote.csv", "", "^refused: line 2: .*quote"},
 		{"logs/swapped-false-event.jsonl", "", "^Ok"},
@@ -64,8 +64,8 @@ func TestLogsOfOtherTools(t *testing.T) {
 		{"logs/whole-second-first.csv", "", "^Illegal"},
 
 		// The OpenTelemetry SDK wrote these. See testdata/spans/generate.
-		{"spans/healthy.otlp.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 open`},
-		{"spans/healthy.stdout.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 op`},
+		{"spans/healthy.otlp.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 indeterminate`},
+		{"spans/healthy.stdout.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 indet`},
 		{"spans/lost-write.otlp.json", "", "(?s)^Illegal.*no place:.*read x -> null"},
 		{"spans/lost-write.stdout.json", "", "(?s)^Illegal.*no place:.*read x -> null"},
 		{"spans/wrong-mismatch.otlp.json", "", "(?s)^Illegal.*no place:.* -> false"},
@@ -136,8 +136,8 @@ func TestRolesOfColumns(t *testing.T) {
 			"get,1,2026-01-01T00:00:02Z,2026-01-01T00:00:03Z", "", "^Ok"},
 
 		// Among HTTP statuses, 0 stands for no response.
-		{lost + "1,5,6,200", "", "^Ok.*1 open"},
-		{lost + "1,5,6,200", "error=status", "^Ok.*1 open"},
+		{lost + "1,5,6,200", "", "^Ok.*1 indeterminate"},
+		{lost + "1,5,6,200", "error=status", "^Ok.*1 indeterminate"},
 		{header + "end,status 1,put,1,1,2,0", "", `^refused.*"status" is 0`},
 
 		// A result that has lost its role to another column is still a status.
@@ -220,11 +220,11 @@ func TestRolesOfColumns(t *testing.T) {
 		{header + "end,err 1,put,a,1,2,E0 1,put,b,3,4,E0 2,get,a,5,6,", "", "^Unknown.*no write succ"},
 		{
 			header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,,5,6,miss", "",
-			`(?s)^Unknown.*Indeterminate by "err": 1 operation, the first with "miss"`,
+			`(?s)^Unknown.*Indeterminate because of "err": 1 operation, the first with "miss"`,
 		},
 		{
 			header + "end,code 1,put,a,1,2,200 1,put,b,3,4,307 2,get,a,5,6,200", "error=code",
-			"^Ok.* 1 open",
+			"^Ok.* 1 indeterminate",
 		},
 
 		// An outcome that may be definite.
@@ -276,7 +276,7 @@ func TestRolesOfColumns(t *testing.T) {
 		{short, "duration=latency", "^Illegal"},
 		{header + "end,latency 1,put,1,10,12,2 1,put,2,20,,2 2,get,1,30,32,2", "", "^Illegal"},
 		{header + "end 1,put,1,-9,-8 1,put,2,-7,0 2,get,1,3,4", "", "^Illegal"},
-		{header + "end 1,put,a,2026-01-01T10:00:00Z,0001-01-01T00:00:00Z", "", "^Unknown.* 1 open"},
+		{header + "end 1,put,a,2026-01-01T10:00:00Z,0001-01-01T00:00:00Z", "", "^Unknown.* 1 indeterminate"},
 		{"Client\tID,Op,Value,Start\tTime,End\tTime 1,put,a,1,2 2,get,b,3,4", "", "^Illegal"},
 		{header + "latency 1,put,1,10,2000 1,put,2,20,2000 2,get,1,30,2000", "", "^Unknown.*overlap"},
 		{
@@ -336,7 +336,7 @@ func TestNoFractionOfATimeIsDropped(t *testing.T) {
 	const unsorted = "process,type,f,value,time\n1,invoke,read,,100\n1,ok,read,,100\n" +
 		"1,invoke,read,,100.5\n1,ok,read,1,100.6\n" +
 		"0,invoke,write,1,100.1\n0,ok,write,1,100.2\n0,invoke,write,2,100.3\n0,ok,write,2,100.4\n"
-	require.Regexp(t, "(?s)^Illegal.*sorted by time", textReport(t, unsorted, ReadOptions{}))
+	require.Regexp(t, "(?s)^Illegal.*and were sorted", textReport(t, unsorted, ReadOptions{}))
 }
 
 // The second write completes with more fields. Its client goes on, and reads the first value.
@@ -345,13 +345,13 @@ func TestCompletionsHonorOutcomeFields(t *testing.T) {
 		`"type":"return"`: "^Illegal", `"type":"ok","status":200,"error":null`: "^Illegal",
 		`"type":"ok","status":"leader"`: "^Illegal", `"type":"return","result":"ok"`: "^Illegal",
 		`"type":"return","status":"leader"`: "^refused.*--field status=-",
-		`"type":"return","error":"reset"`:   "^Ok.* 1 open", `"type":"ok","status":503`: "^Ok.* 1 open",
-		`"type":"response","ok":false`:       "^Ok.* 1 open",
-		`"type":"return","status":"timeout"`: "^Ok.* 1 open",
-		`"type":"fail","error":"timed out"`:  "^Ok.* 1 open",
+		`"type":"return","error":"reset"`:   "^Ok.* 1 indeterminate", `"type":"ok","status":503`: "^Ok.* 1 indeterminate",
+		`"type":"response","ok":false`:       "^Ok.* 1 indeterminate",
+		`"type":"return","status":"timeout"`: "^Ok.* 1 indeterminate",
+		`"type":"fail","error":"timed out"`:  "^Ok.* 1 indeterminate",
 		`"type":"fail","error":"no"`:         "^Ok.* 1 failed",
 		`"type":"ok","error":"retried"`:      "^Unknown.*--field error=-",
-		`"type":"return","response":"ERROR"`: "^Ok.* 1 open",
+		`"type":"return","response":"ERROR"`: "^Ok.* 1 indeterminate",
 		`"type":"return","result":"fail"`:    "^Ok.* 1 failed",
 	} {
 		require.Regexp(t, want, textReport(t, lines(
@@ -542,7 +542,7 @@ func TestSuggestedFlagsSurviveAShell(t *testing.T) {
 	for _, value := range []string{`"ok"`, `"it's"`, `"` + hostile + `"`, "\"\u202e\"", `{"n":"'"}`} {
 		text := `{"op":"get","value":` + value + `,"start":1,"end":2}
 			{"op":"put","value":1,"start":3,"end":4}`
-		initial := pasted(`say by --initial (.*) that it held`, textReport(t, text, ReadOptions{}))
+		initial := pasted(`pass --initial (.*) if that was`, textReport(t, text, ReadOptions{}))
 		require.Regexp(t, "^Ok", textReport(t, text, ReadOptions{Initial: initial}), value)
 	}
 	text := `{"op":"put","value":1,"start":1,"end":2}
@@ -558,7 +558,7 @@ func TestReportBeginsWithTheShortExplanation(t *testing.T) {
 	}
 	report := textReport(t, jepsenText(append(ops, "read nil ok 28")...), ReadOptions{})
 	_, explanation, _ := strings.Cut(report, "\n")
-	require.Equal(t, `the violation in 3 operations:
+	require.Equal(t, `minimized counterexample, 3 operations:
   line 57: process 0: write 28
   line 59: process 0: write 29
   line 61: process 0: read -> 28
@@ -569,7 +569,7 @@ longest linearizable prefix, 30 operations:
   line 55: process 0: write 27
   line 57: process 0: write 28
   line 59: process 0: write 29
-then register=29, and this operation has no place:
+the state is then register=29, and this operation cannot be linearized:
   line 61: process 0: read -> 28
 `, explanation)
 }
@@ -677,7 +677,7 @@ func TestReadAgainKeepsTheFields(t *testing.T) {
 // A long stream cannot be read again, so a doubt about one of its columns stands.
 func TestAbortedStepsOfASessionAreSeparateTransactions(t *testing.T) {
 	text := "w(1,1,0,-1)\nw(1,2,0,-1)\nw(1,3,0,1)\nr(1,3,1,2)\n"
-	require.Contains(t, textReport(t, text, ReadOptions{}), "(2 ok, 2 failed, 0 open)")
+	require.Contains(t, textReport(t, text, ReadOptions{}), "(2 ok, 2 failed, 0 indeterminate)")
 }
 
 func TestDoubtAboutAViolationInALongStreamIsUnknown(t *testing.T) {

@@ -57,7 +57,7 @@ func TestEachFormIsReadRightly(t *testing.T) {
 			require.Equal(t, checker.Holds, verdict)
 			if f.name == "clients one after the other" {
 				h := read(t, 0, text)
-				require.Contains(t, explain.ReportOf(h, models.Judge(h, testBudget)).Note, "sorted by time")
+				require.Contains(t, explain.ReportOf(h, models.Judge(h, testBudget)).Note, "and were sorted")
 			}
 			for from := 0; ; { // Each round finds the next place.
 				at := strings.IndexByte(f.text[from:], '<')
@@ -140,7 +140,7 @@ func TestClientKeepsItsLocksWhenAnAnswerIsMissing(t *testing.T) {
 		text := "client,op,start,end,status\n" + strings.ReplaceAll(rows, " ", "\n") + "\n"
 		h := read(t, 0, text)
 		require.Equal(t, want, check(t, h).Verdict, rows)
-		require.ErrorContains(t, explain.WriteTest(h, io.Discard), "no Go test can say", rows)
+		require.ErrorContains(t, explain.WriteTest(h, io.Discard), "cannot write a Go test", rows)
 	}
 }
 

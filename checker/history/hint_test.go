@@ -12,11 +12,11 @@ import (
 
 func TestHintSaysWhereAValueComesFrom(t *testing.T) {
 	for all, want := range map[string]string{
-		"0 write 5, 0 fail, 1 read, 1 ok 5": "5 was written by line 1, which failed",
+		"0 write 5, 0 fail, 1 read, 1 ok 5": "5 was written only by the failed operation of line 1",
 		`0 write 4, 0 ok, 1 read, 1 ok "4"`: `only the type differs: line 1 wrote 4, ` +
-			`and this is "4"`,
+			`but this operation observed "4"`,
 		"0 write 4, 0 ok, 0 write 5, 0 ok, 1 read, 1 ok 4":     "",
-		"0 write 3, 0 ok, 0 cas [1,7], 0 fail, 1 read, 1 ok 7": "7 was written by line 3, which failed",
+		"0 write 3, 0 ok, 0 cas [1,7], 0 fail, 1 read, 1 ok 7": "7 was written only by the failed operation of line 3",
 	} {
 		h, r := assumed(t, models.ModelRegister, register(t, all))
 		var text strings.Builder

@@ -101,7 +101,7 @@ func TestFirstReadTellsHowARegisterBegan(t *testing.T) {
 			if tt.opening == "" {
 				require.Empty(t, note)
 			} else {
-				require.Equal(t, "Opening state, taken from the first reads: "+tt.opening+".", note)
+				require.Equal(t, "Initial state, inferred from the first reads: "+tt.opening+".", note)
 			}
 		})
 	}
@@ -254,7 +254,7 @@ func TestReadsOfNilAreLeftOut(t *testing.T) {
 	require.NoError(t, err)
 	r := check(t, h)
 	require.Equal(t, checker.Holds, r.Verdict)
-	require.Equal(t, `Left out 1 read of nil, whose result counts as unknown.`,
+	require.Equal(t, `Ignored 1 read of nil, whose result counts as unknown.`,
 		explain.ReportOf(h, r).Note)
 
 	json := `{"process":0,"type":"invoke","f":"write","value":1}
@@ -283,9 +283,9 @@ func TestOpeningStateThatIsTold(t *testing.T) {
 	}
 	_, err := models.ReadOpened(models.ModelRegister, "a", strings.NewReader(text))
 	require.EqualError(t, err,
-		`the opening state of a register is JSON, such as 0, or "a" with its quotes, not "a"`)
+		`the initial state of a register must be JSON, such as 0, or "a" with its quotes, not "a"`)
 	_, err = models.ReadOpened(models.ModelSet, "3", strings.NewReader(text))
-	require.EqualError(t, err, "a set history begins empty, so it has no opening state to say")
+	require.EqualError(t, err, "a set history always starts empty, so it takes no initial state")
 }
 
 func TestFirstReadsTellHowKeysBegan(t *testing.T) {
@@ -324,7 +324,7 @@ func TestFirstReadsTellHowKeysBegan(t *testing.T) {
 				require.Empty(t, explain.ReportOf(h, r).Note)
 				return
 			}
-			want := "Opening state, taken from the first reads: " + tt.opening + "."
+			want := "Initial state, inferred from the first reads: " + tt.opening + "."
 			require.Equal(t, want, explain.ReportOf(h, r).Note)
 		})
 	}
@@ -354,7 +354,7 @@ func TestKeysInAFileAreSeldomBelieved(t *testing.T) {
 			require.Equal(t, c.want, r.At(l).Verdict, "%q: %v", c.initial, l)
 		}
 		if c.want == checker.Unknown {
-			require.Contains(t, r.At(ReadCommitted).Reason, "say by --initial 7 that it held this at first")
+			require.Contains(t, r.At(ReadCommitted).Reason, "pass --initial 7 if that was its initial value")
 		}
 	}
 }
@@ -415,6 +415,6 @@ func TestFilesPutTogetherNeedTimes(t *testing.T) {
 		require.NoError(t, err)
 		r := models.Judge(h, testBudget)
 		require.Equal(t, checker.Violated, r.Verdict)
-		require.Equal(t, want, strings.Contains(explain.ReportOf(h, r).Note, "it needs times"), text)
+		require.Equal(t, want, strings.Contains(explain.ReportOf(h, r).Note, "add timestamps"), text)
 	}
 }

@@ -46,7 +46,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{"blank", models.ModelRegister, "\n \n", "line 3: empty history: " + reader.WantEvents},
 		{
 			"only open", models.ModelBank, lines(`"process":0,"type":"ok","f":"open","value":{"a":1}`),
-			"line 1: history without operations",
+			"line 1: the history has no operations",
 		},
 		{
 			"not JSON", models.ModelRegister, lines(invoke) + "hello\n",
@@ -55,11 +55,11 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{
 			"another case", models.ModelRegister,
 			`{"process":0,"type":"ok","f":"read","value":4,"Value":3,"time":4}`,
-			`line 1: field "value" twice`,
+			`line 1: duplicate field "value"`,
 		},
 		{
 			"a field twice", models.ModelRegister, `{"process":0,"process":1,"type":"ok","f":"read","time":4}`,
-			`line 1: field "process" twice`,
+			`line 1: duplicate field "process"`,
 		},
 		{"truncated", models.ModelRegister, `{"process":0`, "line 1: unexpected end: was the file cut off?"},
 		{"array", models.ModelRegister, "[1]", `line 1: not JSON and not EDN: "1]"; ` + reader.WantEvents},
@@ -75,7 +75,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"no integer", models.ModelRegister, `{"process":1.5,"type":"ok"}`,
-			"line 1: process 1.5 is no integer from 0 to 2147483647: number your clients from 0",
+			"line 1: process 1.5 is not an integer from 0 to 2147483647: number your clients from 0",
 		},
 		{
 			"no process", models.ModelRegister, lines(`"type":"invoke","f":"read"`),
@@ -83,7 +83,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"negative process", models.ModelRegister, lines(`"process":-1,"type":"invoke","f":"read"`),
-			"line 1: process -1 is no integer from 0 to 2147483647: number your clients from 0",
+			"line 1: process -1 is not an integer from 0 to 2147483647: number your clients from 0",
 		},
 		{
 			"no type", models.ModelRegister, lines(`"process":0,"f":"read"`),
@@ -93,7 +93,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{"no f", models.ModelRegister, lines(`"process":0,"type":"invoke"`), `line 1: missing field "f"`},
 		{
 			"bad time", models.ModelRegister, `{"process":0,"type":"invoke","f":"read","time":"now"}`,
-			`line 1: field "time" cannot be the text "now": want a number in any unit, or a date such ` +
+			`line 1: field "time" cannot be the string "now": want a number in any unit, or a date such ` +
 				`as 2026-03-01T10:00:00.123Z`,
 		},
 		{
@@ -108,43 +108,42 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{
 			"time backwards", models.ModelRegister,
 			`{"time":5,` + invoke + "}\n\n" + `{"time":4,` + ok + "}",
-			"line 3: time runs backwards by 1ns: save the history to a file, so that it can be sorted",
+			"line 3: timestamps decrease by 1ns: pass a file instead of a pipe, so that the events can be sorted",
 		},
 		{
 			"long event", models.ModelRegister, lines(invoke) + `{"x":"` + strings.Repeat("x", 2*MaxLineBytes),
-			"line 2: longer than 16777216 bytes: want one event after the other",
+			"line 2: this event is longer than 16777216 bytes: want a sequence of separate events",
 		},
 
-		{"no call", models.ModelRegister, lines(ok, invoke), "line 1: ok of process 0 without an invocation"},
+		{"no call", models.ModelRegister, lines(ok, invoke), "line 1: ok event of process 0 has no invocation"},
 		{
 			"a bank", models.ModelRegister, lines(`"process":0,"type":"ok","f":"open","value":{"a":1}`),
-			`line 1: unknown f "open" in a register history: --model bank has it`,
+			`line 1: unknown f "open" in a register history: try --model bank`,
 		},
 		{
 			"two returns", models.ModelRegister, lines(invoke, ok, ok),
-			"line 3: ok of process 0 without an invocation",
+			"line 3: ok event of process 0 has no invocation",
 		},
 		{
 			"two open", models.ModelRegister, lines(invoke, invoke),
-			"line 2: process 0 invokes while its operation of line 1 is open",
+			"line 2: process 0 invokes an operation while its operation of line 1 is pending",
 		},
 		{
 			"after info", models.ModelRegister, lines(invoke, `"process":0,"type":"info","f":"read"`, invoke),
-			"line 3: process 0 invokes after its info of line 2: that operation may still run, " +
-				"so go on with a new number",
+			"line 3: process 0 invokes an operation after its info event of line 2: that operation may still be running, so use a new process number",
 		},
 		{
 			"other f", models.ModelRegister, lines(invoke, `"process":0,"type":"ok","f":"write"`),
-			`line 2: ok of "write" for the "read" of line 1`,
+			`line 2: ok event for "write" does not match the "read" invoked on line 1`,
 		},
 		{
 			"other key", models.ModelRegister, lines(invoke, ok+`,"key":"y"`),
-			`line 2: ok with key "y" for the key "" of line 1`,
+			`line 2: ok event has key "y", but the key "" was invoked on line 1`,
 		},
 
 		{
 			"register f", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"txn"`),
-			`line 1: unknown f "txn" in a register history: --model kv or append or kafka has it`,
+			`line 1: unknown f "txn" in a register history: try --model kv or append or kafka`,
 		},
 		{
 			"read argument", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"read","value":1`),
@@ -167,12 +166,12 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"append a number", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"append","value":1`),
-			"line 1: value of append must be a text",
+			"line 1: value of append must be a string",
 		},
 		{
 			"write answer", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"write","value":1`,
 				`"process":0,"type":"ok","f":"write","value":2`),
-			"line 2: ok of write must repeat the value of line 1 or have none",
+			"line 2: the ok event of write must repeat the value of line 1, or have no value",
 		},
 		{
 			"cas", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"cas","value":[1]`),
@@ -185,7 +184,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 
 		{
 			"write-once f", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"write","value":1`),
-			`line 1: unknown f "write" in a write-once history: --model register has it`,
+			`line 1: unknown f "write" in a write-once history: try --model register`,
 		},
 		{
 			"propose", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"propose","value":[1]`),
@@ -196,7 +195,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			"line 1: value of decide must be null",
 		},
 		{"decide answer", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"decide"`,
-			`"process":0,"type":"ok","f":"decide","value":null`), "line 2: ok of decide needs the outcome"},
+			`"process":0,"type":"ok","f":"decide","value":null`), "line 2: the result of decide must be the outcome"},
 
 		{
 			"bank f", models.ModelBank, lines(`"process":0,"type":"invoke","f":"deposit"`),
@@ -205,7 +204,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"late open", models.ModelBank, lines(invoke, `"process":1,"type":"ok","f":"open","value":{"a":1}`),
-			"line 2: open must come before all operations, and be of type ok",
+			"line 2: an \"open\" event must have type ok, and precede all operations",
 		},
 		{
 			"open null", models.ModelBank, lines(`"process":1,"type":"ok","f":"open","value":{"a":null}`),
@@ -213,12 +212,12 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"open negative", models.ModelBank, lines(`"process":1,"type":"ok","f":"open","value":{"a":-1}`),
-			"line 1: opening balances must be from 0 and at most 9007199254740992 together",
+			"line 1: initial balances must not be negative, and their total must be at most 9007199254740992",
 		},
 		{
 			"open too much", models.ModelBank,
 			lines(`"process":1,"type":"ok","f":"open","value":{"a":1,"b":9007199254740992}`),
-			"line 1: opening balances must be from 0 and at most 9007199254740992 together",
+			"line 1: initial balances must not be negative, and their total must be at most 9007199254740992",
 		},
 		{
 			"transfer", models.ModelBank,
@@ -236,22 +235,21 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"bank answer", models.ModelBank, lines(invoke, ok),
-			"line 2: ok of read needs accounts with their balances",
+			"line 2: the result of a read must map accounts to balances",
 		},
 		{
 			"other accounts", models.ModelBank, lines(`"process":0,"type":"invoke","f":"read","value":["a"]`,
 				`"process":0,"type":"ok","f":"read","value":{"b":1}`),
-			"line 2: ok of read must name the accounts that were asked for",
+			"line 2: the result of a read must have exactly the requested accounts",
 		},
 
 		{
 			"kv f", models.ModelKV, lines(`"process":0,"type":"invoke","f":"add"`),
-			`line 1: unknown f "add" in a kv history: --model set has it`,
+			`line 1: unknown f "add" in a kv history: try --model set`,
 		},
 		{
 			"drain without an end", models.ModelQueue, lines(`"process":0,"type":"invoke","f":"drain"`),
-			"line 1: nothing is known of what this drain took out, so what the queue holds is not known " +
-				"either: end the history before it",
+			"line 1: this drain is indeterminate, so the contents of the queue are unknown: end the history before it",
 		},
 		{
 			"txn", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["x","y",1]]`),
@@ -265,17 +263,17 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			"txn without an answer", models.ModelKV, lines(
 				`"process":0,"type":"invoke","f":"txn","value":[["r","y"]]`,
 				`"process":0,"type":"ok","f":"txn","value":[["r","y"]]`),
-			"line 2: ok of txn must repeat the list of line 1 with its reads filled in",
+			"line 2: the result of a txn must repeat the list of line 1, with its reads filled in",
 		},
 		{
 			"txn answer", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["r","y",null]]`,
 				`"process":0,"type":"ok","f":"txn","value":[["r","x",1]]`),
-			"line 2: ok of txn must repeat the list of line 1 with its reads filled in",
+			"line 2: the result of a txn must repeat the list of line 1, with its reads filled in",
 		},
 		{
 			"txn wrote", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["w","y",1]]`,
 				`"process":0,"type":"ok","f":"txn","value":[["w","y",2]]`),
-			"line 2: ok of txn must repeat the list of line 1 with its reads filled in",
+			"line 2: the result of a txn must repeat the list of line 1, with its reads filled in",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -146,7 +146,7 @@ func TestReportSaysThatNothingWasRead(t *testing.T) {
 	write := `{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write :value 1}`
 	r := check(t, read(t, models.ModelRegister, write))
 	require.Equal(t, checker.Holds, r.Verdict)
-	require.Equal(t, "nothing was read, so no answer could be wrong", r.Reason)
+	require.Equal(t, "nothing was read, so the pass is vacuous", r.Reason)
 	r = check(t, read(t, models.ModelRegister, write+`{:process 0 :type :invoke :f :read}
 		{:process 0 :type :ok :f :read :value 1}`))
 	require.Empty(t, r.Reason)

@@ -66,10 +66,10 @@ func ExampleRecorder() {
 
 	fmt.Println(rec.Check(store()))
 	// Output:
-	// Illegal: test history of 2 operations (2 ok, 0 failed, 0 open), 4 steps, by direct and porcupine
+	// Illegal: test history of 2 operations (2 ok, 0 failed, 0 indeterminate), 4 steps, checked by the built-in search and Porcupine
 	// longest linearizable prefix, 1 operation:
 	//   client 0: {put x 1} -> <nil>
-	// then 1, and this operation has no place:
+	// the state is then 1, and this operation cannot be linearized:
 	//   client 1: {get x } ->
 }
 
@@ -115,7 +115,7 @@ func TestNothingThatSucceededIsNoSuccess(t *testing.T) {
 		var failure *history.Failure
 		require.ErrorAs(t, rec.Check(store()), &failure)
 		require.Equal(t, checker.Unknown, failure.Verdict)
-		require.ErrorContains(t, failure, "no operation succeeded, so nothing was judged")
+		require.ErrorContains(t, failure, "no operation succeeded, so nothing was checked")
 		rec.Call(0, request{"put", "x", "1"}).Lost(nil)
 	}
 }
@@ -196,13 +196,13 @@ func TestModelsThatCannotBeUsedAreRefused(t *testing.T) {
 
 func TestPanicOfAModelNamesTheOperation(t *testing.T) {
 	for function, spoil := range map[string]func(*porcupine.Model){
-		"Step panicked, given [ {put x 1} <nil>]: broken": func(m *porcupine.Model) {
+		"Step panicked on arguments [ {put x 1} <nil>]: broken": func(m *porcupine.Model) {
 			m.Step = func(_, _, _ any) (bool, any) { panic("broken") }
 		},
 		"Init panicked": func(m *porcupine.Model) { m.Init = func() any { panic("broken") } },
 		"Hash panicked": func(m *porcupine.Model) { m.Hash = func(any) uint64 { panic("broken") } },
 		// States that Go cannot compare need an Equal.
-		"Equal panicked, given [[1] [1]]": func(m *porcupine.Model) {
+		"Equal panicked on arguments [[1] [1]]": func(m *porcupine.Model) {
 			m.Init = func() any { return []int{1} }
 			m.Step = func(state, _, _ any) (bool, any) { return true, state }
 		},

@@ -71,8 +71,8 @@ func TestRecordedTransactionsWithoutAnswer(t *testing.T) {
 func TestRecorderOfTransactionsRefuses(t *testing.T) {
 	for want, wrong := range map[string]func(*RecordedTxn){
 		"ended twice":   func(txn *RecordedTxn) { txn.End(OK) },
-		"after the end": func(txn *RecordedTxn) { txn.Write("x", 1) },
-		"a read cannot": func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd([]int{1}) },
+		"after its transaction ended": func(txn *RecordedTxn) { txn.Write("x", 1) },
+		"invalid read value": func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd([]int{1}) },
 		"unsupported":   func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd(make(chan int)) },
 		"must be a list": func(txn *RecordedTxn) {
 			both := txn.recorder.Begin()

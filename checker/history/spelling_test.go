@@ -13,7 +13,7 @@ import (
 
 // Databases with decimals write 100 as 100.00, and drivers give that as a text.
 func TestAmountsOfABankMayBeDecimals(t *testing.T) {
-	const cents = ": amounts must be whole numbers, so give cents, for example 10050 for 100.50"
+	const cents = ": amounts must be integers, so use cents, such as 10050 for 100.50"
 	for _, tt := range []struct {
 		amount, balance string
 		want            checker.Verdict
@@ -28,9 +28,9 @@ func TestAmountsOfABankMayBeDecimals(t *testing.T) {
 				`{"from":account,"to":account,"amount":integer above 0}` + cents,
 		},
 		{`""`, "70", 0, "line 1: value of transfer must be"},
-		{"30", "null", 0, "line 4: ok of read needs accounts"},
+		{"30", "null", 0, "line 4: the result of a read must map accounts"},
 		{"30", "70.", 0, "line 4: "},
-		{"30", `"70.5"`, 0, "line 4: ok of read needs accounts with their balances" + cents},
+		{"30", `"70.5"`, 0, "line 4: the result of a read must map accounts to balances" + cents},
 	} {
 		text := strings.NewReplacer("AMOUNT", tt.amount, "BALANCE", tt.balance).Replace(
 			`{"process":0,"type":"invoke","f":"transfer","value":{"from":"a","to":"b","amount":AMOUNT}}
@@ -52,7 +52,7 @@ func TestAmountsOfABankMayBeDecimals(t *testing.T) {
 	require.EqualError(t, err, "line 1: "+wrong)
 	_, err = models.ReadOpened(models.ModelBank, opening, strings.NewReader(""))
 	require.EqualError(t, err,
-		`the opening state of a bank is JSON, such as {"a":100,"b":0}: `+wrong)
+		`the initial state of a bank must be JSON, such as {"a":100,"b":0}: `+wrong)
 }
 
 func TestSessionsMayHaveSemicolons(t *testing.T) {

@@ -56,7 +56,7 @@ func TestRepeatedValuesLeaveTheLevelsUnknown(t *testing.T) {
 	require.Equal(t, checker.Violated, r.Verdict)
 	r = r.At(isolation.Serializable)
 	require.Equal(t, checker.Unknown, r.Verdict)
-	require.Contains(t, r.Reason, "write each value to a key once")
+	require.Contains(t, r.Reason, "each value is written to a key at most once")
 }
 
 // Lists are compared as text, and so 1 must not be taken for the beginning of 12.

@@ -94,14 +94,14 @@ func TestWorkloadsWithoutAModel(t *testing.T) {
 			0 :invoke :add 1
 			0 :ok :add 1
 			0 :invoke :read nil
-			0 :ok :read []`, "If reads may be late, as with gossip, take --model g-set."},
+			0 :ok :read []`, "If reads may be stale, as with gossip, use --model g-set."},
 		{"a queue without order", `
 			0 :invoke :enqueue 1
 			0 :ok :enqueue 1
 			0 :invoke :enqueue 2
 			0 :ok :enqueue 2
 			0 :invoke :dequeue nil
-			0 :ok :dequeue 2`, "If the order does not matter, take --model total-queue."},
+			0 :ok :dequeue 2`, "If the order does not matter, use --model total-queue."},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			require.Contains(t, reportOf(t, c.text), c.want)
@@ -122,18 +122,18 @@ func TestWorkloadsWithKeys(t *testing.T) {
 		{"process":0,"type":"ok","f":"read","key":"b","value":`
 	require.NoError(t, CheckText("counter", text+"2}"))
 	require.ErrorContains(t, CheckText("counter", text+"3}"), "Line 9 read 3")
-	require.ErrorContains(t, CheckText("counter", text+`"3"}`), "line 9: ok of read must be")
+	require.ErrorContains(t, CheckText("counter", text+`"3"}`), "line 9: the result of a read must be")
 }
 
 // Whole operations, as a client logs them.
 func TestWorkloadsInRecords(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"client":1,"op":"generate","result":"a","start":1,"end":2}
-		{"client":2,"op":"generate","value":"a","start":3,"end":4}`: "Line 1 and line 2 have the same id",
+		{"client":2,"op":"generate","value":"a","start":3,"end":4}`: "Line 1 and line 2 have the same ID",
 		`{"client":1,"op":"echo","value":"a","result":"a","start":1,"end":2}`: "Ok: echo",
-		`{"client":1,"op":"echo","value":"a","result":"b","start":1,"end":2}`: `Line 1 asked for "a"`,
+		`{"client":1,"op":"echo","value":"a","result":"b","start":1,"end":2}`: `Line 1 sent "a"`,
 		`{"client":1,"op":"add","value":2,"start":1,"end":2}
-		{"client":1,"op":"read","value":1,"final":true,"start":3,"end":4}`: "The last read of line 2",
+		{"client":1,"op":"read","value":1,"final":true,"start":3,"end":4}`: "The final read of line 2",
 	} {
 		require.Contains(t, reportOf(t, text), want)
 	}
@@ -173,7 +173,7 @@ func TestRebalancedPollMayLeaveOutMessages(t *testing.T) {
 		var file bytes.Buffer
 		require.NoError(t, WriteJSON(&file, append(convertAll(events, publicEvent), call, end)))
 		report := reportOf(t, file.String())
-		require.Equal(t, keys == nil, strings.Contains(report, "left out 2 at offset 1"), report)
+		require.Equal(t, keys == nil, strings.Contains(report, "skipped 2 at offset 1"), report)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestStoreOperations(t *testing.T) {
 			1 :invoke :try-lock nil
 			1 :ok :try-lock true
 			2 :invoke :try-lock nil
-			2 :ok :try-lock false`, "Ok: mutex history of 2 operations (1 ok, 1 failed, 0 open)"},
+			2 :ok :try-lock false`, "Ok: mutex history of 2 operations (1 ok, 1 failed, 0 indeterminate)"},
 		{"a lock given twice", `
 			1 :invoke :try-lock nil
 			1 :ok :try-lock true

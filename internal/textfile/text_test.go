@@ -17,7 +17,7 @@ func TestUTF32IsNamed(t *testing.T) {
 				wide = order.AppendUint32(wide, uint32(c))
 			}
 			_, err := Decoded(strings.NewReader(string(wide)))
-			require.EqualError(t, err, "this is UTF-32: save it as UTF-8")
+			require.EqualError(t, err, "the file is UTF-32, which is not supported: save it as UTF-8")
 		}
 	}
 	for _, text := range []string{"", "{}", "{}\x00\x00\x00\x00"} {

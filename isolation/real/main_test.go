@@ -89,7 +89,7 @@ func TestAPictureOfOtherTransactionsStays(t *testing.T) {
 		require.NoError(t, err)
 		var out bytes.Buffer
 		require.NoError(t, drawInto("x.svg", report, &out))
-		require.Equal(t, says, strings.Count(out.String(), "the picture that was there is in x-2.svg\n"))
+		require.Equal(t, says, strings.Count(out.String(), "moved the existing picture to x-2.svg\n"))
 		if says == 0 {
 			first, err = os.ReadFile("x.svg")
 			require.NoError(t, err)

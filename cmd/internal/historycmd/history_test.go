@@ -75,7 +75,7 @@ func TestHistoryOfAHundredThousandEvents(t *testing.T) {
 	text := writesAndReads(50_000)
 	code, stdout, _ := app.Run(text, "history", "-")
 	require.Equal(t, 0, code)
-	require.Contains(t, stdout, "by zones")
+	require.Contains(t, stdout, "by the zone algorithm")
 	stale := text[:strings.LastIndex(text, `"value":`)] + `"value":0,"time":100000}`
 	code, stdout, _ = app.Run(stale, "history", "-")
 	require.Equal(t, 1, code)
@@ -84,7 +84,7 @@ func TestHistoryOfAHundredThousandEvents(t *testing.T) {
   line 3: process 0: read -> 0
   line 5: process 0: write 2
   line 7: process 0: read -> 2
-then register=2, and this operation has no place:
+the state is then register=2, and this operation cannot be linearized:
   line 99999: process 0: read -> 0
 `)
 }
@@ -97,14 +97,14 @@ func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
 		`{"process":1,"type":"ok","f":"read","value":2,"time":300001}` + "\n"
 	code, stdout, _ := app.Run(text, "history", "-")
 	require.Equal(t, cli.ExitViolated, code)
-	require.Contains(t, stdout, "then register=null (older writes were left out), and this")
+	require.Contains(t, stdout, "then register=null (older writes were pruned), and this")
 	file := filepath.Join(t.TempDir(), "stale.jsonl")
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o666))
 	code, stdout, _ = app.Run("", "history", file)
 	require.Equal(t, cli.ExitViolated, code)
 	require.Contains(t, stdout, "line 5: process 0: write 2\n")
 	require.Contains(t, stdout, "line 136001: process 1: read -> 2\n")
-	require.NotContains(t, stdout, "left out")
+	require.NotContains(t, stdout, "pruned")
 }
 
 // The nodes of a Maelstrom set gossip, so a late read is no violation. The folder of the run tells

@@ -30,7 +30,7 @@ func TestOrders(t *testing.T) {
 // TestCarelessShop plants a mistake, to see that TestOrders would find it.
 func TestCarelessShop(t *testing.T) {
 	err := simtest.Find(t, simtest.Options{Model: oneByOne}, system(true))
-	if err == nil || !strings.Contains(err.Error(), "this operation has no place") {
+	if err == nil || !strings.Contains(err.Error(), "this operation cannot be linearized") {
 		t.Fatal("no book was sold twice: ", err)
 	}
 	t.Log(err)

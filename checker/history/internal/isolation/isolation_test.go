@@ -110,8 +110,8 @@ x:1 x+2
 x:1 x+3
 --
 x:1,2,3`,
-			"T3 comes before T2, because T3 read [1] from x, without T2's append of 2.\n" +
-				"But T2 comes before T3, because T3's append of 3 to x stands after T2's append of 2.",
+			"T3 comes before T2, because T3 read [1] from x, without T2's append of 2 (rw).\n" +
+				"But T2 comes before T3, because T3's append of 3 to x follows T2's append of 2 (ww).",
 		},
 		{
 			"lost update (G-single)", SnapshotIsolation, `
@@ -119,15 +119,15 @@ x=1
 --
 x:1 x=2
 x:1 x=3`,
-			"T3 comes before T2, because T3 read 1 from x, without T2's write of 2.\n" +
-				"But T2 comes before T3, because T2 read 1 from x, without T3's write of 3.",
+			"T3 comes before T2, because T3 read 1 from x, without T2's write of 2 (rw).\n" +
+				"But T2 comes before T3, because T2 read 1 from x, without T3's write of 3 (rw).",
 		},
 		{
 			"read skew (G-single)", SnapshotIsolation, `
 x+1 y+1
 x: y:1`,
-			"T2 comes before T1, because T2 read [] from x, without T1's append of 1.\n" +
-				"But T1 comes before T2, because T2 read T1's append of 1 to y.",
+			"T2 comes before T1, because T2 read [] from x, without T1's append of 1 (rw).\n" +
+				"But T1 comes before T2, because T2 read T1's append of 1 to y (wr).",
 		},
 		{
 			"unrepeatable read (G-single)", SnapshotIsolation, `
@@ -139,9 +139,9 @@ x: x:1`,
 			"read skew (G-single)", SnapshotIsolation, `
 x+1 y: z+1
 x+2 z: y+1`,
-			"T1 comes before T2, because T1 read [] from y, without T2's append of 1.\n" +
-				"But T2 comes before T1, because T1's append of 1 to x came after T2's append of 2, " +
-				"as the opposite leads to a cycle too.",
+			"T1 comes before T2, because T1 read [] from y, without T2's append of 1 (rw).\n" +
+				"But T2 comes before T1, because T1's append of 1 to x follows T2's append of 2 (ww), " +
+				"since the opposite order also yields a cycle.",
 		},
 		{
 			"long fork (G-nonadjacent)", SnapshotIsolation, `
@@ -149,34 +149,34 @@ x+1
 y+1
 x:1 y:
 x: y:1`,
-			"T3 comes before T2, because T3 read [] from y, without T2's append of 1.\n" +
-				"T2 comes before T4, because T4 read T2's append of 1 to y.\n" +
-				"T4 comes before T1, because T4 read [] from x, without T1's append of 1.\n" +
-				"But T1 comes before T3, because T3 read T1's append of 1 to x.",
+			"T3 comes before T2, because T3 read [] from y, without T2's append of 1 (rw).\n" +
+				"T2 comes before T4, because T4 read T2's append of 1 to y (wr).\n" +
+				"T4 comes before T1, because T4 read [] from x, without T1's append of 1 (rw).\n" +
+				"But T1 comes before T3, because T3 read T1's append of 1 to x (wr).",
 		},
 		{
 			"write skew (G2-item)", Serializable, `
 x: y+1
 y: x+1`,
-			"T1 comes before T2, because T1 read [] from x, without T2's append of 1.\n" +
-				"But T2 comes before T1, because T2 read [] from y, without T1's append of 1.",
+			"T1 comes before T2, because T1 read [] from x, without T2's append of 1 (rw).\n" +
+				"But T2 comes before T1, because T2 read [] from y, without T1's append of 1 (rw).",
 		},
 		{
 			"serialization anomaly (G2-item)", Serializable, `
 x: y+1
 y: z+1
 z: x+1`,
-			"T1 comes before T3, because T1 read [] from x, without T3's append of 1.\n" +
-				"T3 comes before T2, because T3 read [] from z, without T2's append of 1.\n" +
-				"But T2 comes before T1, because T2 read [] from y, without T1's append of 1.",
+			"T1 comes before T3, because T1 read [] from x, without T3's append of 1 (rw).\n" +
+				"T3 comes before T2, because T3 read [] from z, without T2's append of 1 (rw).\n" +
+				"But T2 comes before T1, because T2 read [] from y, without T1's append of 1 (rw).",
 		},
 		{
 			"stale read (G-single-realtime)", StrictSerializable, `
 x+1
 --
 x:`,
-			"T2 comes before T1, because T2 read [] from x, without T1's append of 1.\n" +
-				"But T1 comes before T2, because T1 returned before T2 was called.",
+			"T2 comes before T1, because T2 read [] from x, without T1's append of 1 (rw).\n" +
+				"But T1 comes before T2, because T1 returned before T2 was invoked (real time).",
 		},
 		{
 			"stale reads (G2-realtime)", StrictSerializable, `
@@ -184,17 +184,17 @@ x:`,
 y+1
 --
 x:`,
-			"T3 comes before T1, because T3 read [] from x, without T1's append of 1.\n" +
-				"T1 comes before T2, because T1 read [] from y, without T2's append of 1.\n" +
-				"But T2 comes before T3, because T2 returned before T3 was called.",
+			"T3 comes before T1, because T3 read [] from x, without T1's append of 1 (rw).\n" +
+				"T1 comes before T2, because T1 read [] from y, without T2's append of 1 (rw).\n" +
+				"But T2 comes before T3, because T2 returned before T3 was invoked (real time).",
 		},
 		{
 			"read from the future (G1c-realtime)", StrictSerializable, `
 x:1
 --
 x+1`,
-			"T2 comes before T1, because T1 read T2's append of 1 to x.\n" +
-				"But T1 comes before T2, because T1 returned before T2 was called.",
+			"T2 comes before T1, because T1 read T2's append of 1 to x (wr).\n" +
+				"But T1 comes before T2, because T1 returned before T2 was invoked (real time).",
 		},
 		{
 			"late write (G0-realtime)", StrictSerializable, `
@@ -203,23 +203,23 @@ x+1
 x+2
 --
 x:2,1`,
-			"T2 comes before T1, because T1's append of 1 to x stands after T2's append of 2.\n" +
-				"But T1 comes before T2, because T1 returned before T2 was called.",
+			"T2 comes before T1, because T1's append of 1 to x follows T2's append of 2 (ww).\n" +
+				"But T1 comes before T2, because T1 returned before T2 was invoked (real time).",
 		},
 		{
 			"dirty write (G0)", ReadCommitted, `
 x+1 y+1
 x+2 y+2
 x:1,2 y:2,1`,
-			"T1 comes before T2, because T2's append of 2 to x stands after T1's append of 1.\n" +
-				"But T2 comes before T1, because T1's append of 1 to y stands after T2's append of 2.",
+			"T1 comes before T2, because T2's append of 2 to x follows T1's append of 1 (ww).\n" +
+				"But T2 comes before T1, because T1's append of 1 to y follows T2's append of 2 (ww).",
 		},
 		{
 			"circular information flow (G1c)", ReadCommitted, `
 x+1 y:1
 y+1 x:1`,
-			"T1 comes before T2, because T2 read T1's append of 1 to x.\n" +
-				"But T2 comes before T1, because T1 read T2's append of 1 to y.",
+			"T1 comes before T2, because T2 read T1's append of 1 to x (wr).\n" +
+				"But T2 comes before T1, because T1 read T2's append of 1 to y (wr).",
 		},
 		{
 			"aborted read (G1a)", ReadCommitted, `
@@ -310,8 +310,7 @@ x:1 x+3
 x:1,2
 --
 x:1,3`,
-			"T5 read [1 3] from x, where 2 is lost, as T4 read [1 2]. Another append ran at the same " +
-				"time: if clients read the list, add to it and write it back, this is a lost update.",
+			"T5 read [1 3] from x, where 2 is lost, as T4 read [1 2]. Another append was concurrent: if clients append by read-modify-write, this is a lost update.",
 		},
 	} {
 		t.Run(c.anomaly, func(t *testing.T) {

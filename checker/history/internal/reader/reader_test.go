@@ -102,7 +102,7 @@ func TestWordThatIsNotKnownIsNamed(t *testing.T) {
 		`"code":301`: `"code" is 301`, `"ok":"perhaps"`: `"ok" is "perhaps"`,
 		`"timeout":1`: `"timeout" is 1`,
 	} {
-		want := "line 1: field " + word + ", which does not say how the write ended"
+		want := "line 1: field " + word + ", which is not a known outcome of a write"
 		require.Contains(t, endOf(t, "write", fields), want, fields)
 	}
 }
@@ -122,8 +122,8 @@ func TestFileSaysWhichFieldsWereUsed(t *testing.T) {
 	all := scanned(t, `{"client":1,"op":"put","name":"a","value":1,"start":1,"response_time":5,
 		"result":"ok","timeout":5000,"meta":{"host":"h"}}`)
 	require.Equal(t, []string{
-		"Read: client as process, op as operation, value, start, " +
-			"response_time as duration, result as status. Not used: name, timeout, meta.",
+		"Columns: client as process, op as operation, value, start, " +
+			"response_time as duration, result as status. Unused: name, timeout, meta.",
 		`A bare number in "response_time" has the unit of the times.`,
 	}, all.file.Notes())
 	all = scanned(t, "client,op,value,start,end\n1,put,1,1,5\n1,put,2,3,7\n")
@@ -166,7 +166,7 @@ func TestTablesAreRead(t *testing.T) {
 	}
 	var all collected
 	err := Scan(strings.NewReader("client,op,value,start,end\n1,put,1,5,6,7\n"), &all, Options{})
-	require.EqualError(t, err, "line 2: this row has 6 values, and the table has 5 names")
+	require.EqualError(t, err, "line 2: this row has 6 values, but the header has 5 columns")
 	err = Scan(strings.NewReader("client,op,value,start,end\n1,,1,5,6\n"), &all, Options{})
 	require.ErrorContains(t, err, "line 2: this row has no operation")
 	err = Scan(strings.NewReader("response-time,status-code,offset\n0.1,200,0.2\n"), &all, Options{})
@@ -186,8 +186,8 @@ func TestDamagedCellIsNamed(t *testing.T) {
 			cells := slices.Clone(row)
 			cells[i] = `"` + cell + `"`
 			err := Scan(strings.NewReader(tableNames+strings.Join(cells, ",")+"\n"), &collected{}, Options{})
-			require.EqualError(t, err, fmt.Sprintf("line 2: field %q is %q, which a spreadsheet writes in "+
-				"place of a value: fix that cell", name, cell))
+			require.EqualError(t, err, fmt.Sprintf("line 2: field %q is %q, a spreadsheet artifact "+
+				"and not a value: fix that cell", name, cell))
 		}
 	}
 	for _, cell := range []string{"#1", "#a0b1c2", "1e+06", "5e10", "E+1", "#", "wow!"} {
@@ -197,7 +197,7 @@ func TestDamagedCellIsNamed(t *testing.T) {
 	}
 	err := Scan(strings.NewReader("client,op,value,start,end\n"+
 		"1,get,1,2026-03-01 10:00,2026-03-01 10:00\n"), &collected{}, Options{})
-	require.ErrorContains(t, err, `cannot be the text "2026-03-01 10:00"`) // Its seconds were cut off.
+	require.ErrorContains(t, err, `cannot be the string "2026-03-01 10:00"`) // Its seconds were cut off.
 }
 
 func TestCellWithoutAValueIsNull(t *testing.T) {

@@ -24,8 +24,7 @@ var arrivals = []verdict{
 		0 ok
 		1 read
 		1 ok [2]`, mc.Violated,
-		"Line 2 had acknowledged 1 before line 5 began to read, " +
-			"but line 6 does not have it.\nNo read has 1.",
+		"Line 2 acknowledged 1 before the read of line 5 began, but its result on line 6 is missing it.\nNo read contains 1.",
 	},
 	{"late, and there in the end", `
 		0 add 1
@@ -40,7 +39,7 @@ var arrivals = []verdict{
 		1 read
 		1 ok [1]
 		1 read
-		1 ok []`, mc.Violated, "The read of line 4 has 1."},
+		1 ok []`, mc.Violated, "The read of line 4 contains 1."},
 	{"the read that began last counts, not the one that ended last", `
 		0 add 1
 		0 ok
@@ -54,7 +53,7 @@ var arrivals = []verdict{
 		1 read
 		2 read
 		2 ok []
-		1 ok [1]`, mc.Violated, "before line 4 began to read, but line 5"},
+		1 ok [1]`, mc.Violated, "line 4 began, but its result on line 5"},
 	{"a crashed value need not arrive", `
 		0 add 1
 		0 info
@@ -70,7 +69,7 @@ var arrivals = []verdict{
 		1 read
 		1 ok [1,2]
 		1 read
-		1 ok [2]`, mc.Violated, "Line 6 had read 1 before line 7 began to read"},
+		1 ok [2]`, mc.Violated, "Line 6 read 1 before the read of line 7 began"},
 	{"a refused value may go", `
 		0 add 1
 		1 add 2
@@ -79,17 +78,17 @@ var arrivals = []verdict{
 		1 ok [1,2]
 		0 fail
 		1 read
-		1 ok [2]`, mc.Holds, "Reads have 1 value that no call had added, such as 1 on line 5."},
+		1 ok [2]`, mc.Holds, "Reads contain 1 value that no operation added, such as 1 on line 5."},
 	{"acknowledged while the last read ran", `
 		0 add 1
 		1 read
 		0 ok
-		1 ok []`, mc.Unknown, "the last read, of line 2, began before any value was acknowledged"},
+		1 ok []`, mc.Unknown, "the final read, of line 2, began before any value was acknowledged"},
 	{"nothing read", `
 		0 add 1
 		0 ok
 		1 read
-		1 info`, mc.Unknown, "no read was answered"},
+		1 info`, mc.Unknown, "no read succeeded"},
 	{"nothing acknowledged", `
 		0 add 1
 		0 info
@@ -111,7 +110,7 @@ var arrivals = []verdict{
 		2 read!
 		2 ok [1]
 		1 ok []`, mc.Violated,
-		"before line 3 began to read, but line 6 does not have it.\nThe read of line 5",
+		"of line 3 began, but its result on line 6 is missing it.\nThe read of line 5",
 	},
 	{
 		"a value that was read before its add had an answer", `
@@ -124,7 +123,7 @@ var arrivals = []verdict{
 		2 ok [2]
 		1 read!
 		1 ok [1,2]`, mc.Violated,
-		"Line 5 had read 1 before line 6 began to read, but line 7 does not have it.\nThe read of line 9",
+		"Line 5 read 1 before the read of line 6 began, but its result on line 7 is missing it.\nThe read of line 9",
 	},
 	{"the same, but the add fails in the end", `
 		0 add 1
@@ -136,7 +135,7 @@ var arrivals = []verdict{
 		2 ok [2]
 		1 read!
 		1 ok [2]
-		0 fail`, mc.Holds, "Reads have 1 value that no call had added"},
+		0 fail`, mc.Holds, "Reads contain 1 value that no operation added"},
 	{"many lost", `
 		0 add 1
 		0 ok
@@ -145,7 +144,7 @@ var arrivals = []verdict{
 		0 add 3
 		0 ok
 		1 read!
-		1 ok [2]`, mc.Violated, "This read lacks 2 of 3 values that were known before."},
+		1 ok [2]`, mc.Violated, "This read is missing 2 of the 3 values that were known before it began."},
 }
 
 func TestGSet(t *testing.T) { check(t, "g-set", arrivals) }

@@ -28,7 +28,7 @@ var finalSums = []verdict{
 		1 ok 5
 		2 read!
 		2 ok 6`, mc.Violated,
-		"The last read of line 6 has 6, but the acknowledged additions sum up to 5.",
+		"The final read of line 6 returned 6, but the acknowledged additions sum to 5.",
 	},
 	{"without an answer", `
 		0 add 4
@@ -52,7 +52,7 @@ var finalSums = []verdict{
 		2 add 1
 		2 ok
 		3 read!
-		3 ok 4`, mc.Violated, "no choice of the 2 without an answer makes up for the difference"},
+		3 ok 4`, mc.Violated, "no subset of the 2 indeterminate ones makes up the difference"},
 	{
 		"any number of equal ones", `
 		0 add 1
@@ -84,7 +84,7 @@ var finalSums = []verdict{
 		2 add 1
 		2 ok
 		3 read!
-		3 ok 6`, mc.Violated, "to 1 at least and 5 at most"},
+		3 ok 6`, mc.Violated, "to between 1 and 5"},
 	{"added after the last read", `
 		0 add 1
 		0 ok
@@ -96,12 +96,12 @@ var finalSums = []verdict{
 		0 add 1
 		0 ok
 		1 read
-		1 ok 1`, mc.Unknown, "no read is marked as final; --model counter judges all reads"},
+		1 ok 1`, mc.Unknown, "no read is marked as final; --model counter checks all reads"},
 	{"no read", `
 		0 add 1
 		0 ok
 		1 read!
-		1 fail`, mc.Unknown, "no last read was answered"},
+		1 fail`, mc.Unknown, "no final read succeeded"},
 	{"nothing added", `
 		1 read!
 		1 ok 0`, mc.Unknown, "no addition was acknowledged"},
@@ -141,7 +141,7 @@ func TestAnyCounter(t *testing.T) {
 			0 ok
 			1 read
 			1 ok 0
-			1 read!`, mc.Unknown, "no last read was answered"},
+			1 read!`, mc.Unknown, "no final read succeeded"},
 	})
 	for events, want := range map[string]string{
 		"0 add 1\n0 ok\n1 read":          "counter",
@@ -173,7 +173,7 @@ func TestCounter(t *testing.T) {
 			0 ok
 			1 read
 			1 ok 4`, mc.Violated,
-			"Line 4 read 4, but what was acknowledged before line 3 asked makes 5 at least.",
+			"Line 4 read 4, but the additions acknowledged before its invocation on line 3 give a lower bound of 5.",
 		},
 		{"too high", `
 			0 add 5
@@ -181,14 +181,14 @@ func TestCounter(t *testing.T) {
 			1 read
 			1 ok 6
 			0 add 1
-			0 ok`, mc.Violated, "Line 4 read 6, but all that was added until then makes 5 at most."},
+			0 ok`, mc.Violated, "Line 4 read 6, but the additions invoked until then give an upper bound of 5."},
 		{"an addition that fails later", `
 			0 add 5
 			0 ok
 			0 add 1
 			1 read
 			1 ok 6
-			0 fail`, mc.Violated, "5 at most"},
+			0 fail`, mc.Violated, "upper bound of 5"},
 		{"called while the read ran", `
 			0 add 5
 			0 ok
@@ -222,10 +222,10 @@ func TestCounter(t *testing.T) {
 			0 add -1
 			0 ok
 			1 read
-			1 ok 5`, mc.Violated, "4 at most"},
+			1 ok 5`, mc.Violated, "upper bound of 4"},
 		{"nothing read", `
 			0 add 5
-			0 ok`, mc.Unknown, "no read was answered"},
+			0 ok`, mc.Unknown, "no read succeeded"},
 		{"nothing acknowledged", `
 			0 add 5
 			0 info

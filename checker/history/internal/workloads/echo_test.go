@@ -18,19 +18,19 @@ func TestEcho(t *testing.T) {
 			0 ok {"echo":"a\u003cb\u003e \u00e9"}`, mc.Holds, ""},
 		{"another text", `
 			0 echo "a"
-			0 ok {"echo":"A"}`, mc.Violated, `Line 1 asked for "a", but line 2 answered "A".`},
+			0 ok {"echo":"A"}`, mc.Violated, `Line 1 sent "a", but line 2 echoed "A".`},
 		{"another order", `
 			0 echo [1,2]
-			0 ok {"echo":[2,1]}`, mc.Violated, "Line 1 asked for [1,2]"},
+			0 ok {"echo":[2,1]}`, mc.Violated, "Line 1 sent [1,2]"},
 		{
 			"no field", `
 			0 echo "a"
 			0 ok {"text":"a","of":{"echo":"a"}}`, mc.Violated,
-			`line 2 to the call of line 1 has no field "echo"`,
+			`line 2 to the request on line 1 has no field "echo"`,
 		},
 		{"a refused call has no answer", `
 			0 echo "a"
-			0 fail "a"`, mc.Unknown, "no call was answered"},
+			0 fail "a"`, mc.Unknown, "no operation succeeded"},
 		{"a refused call is no wrong answer", `
 			0 echo "a"
 			0 ok {"echo":"a"}

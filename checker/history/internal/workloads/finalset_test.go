@@ -23,7 +23,7 @@ func TestFinalSet(t *testing.T) {
 			1 ok [1]
 			1 read
 			1 ok []`, mc.Violated,
-			"Line 2 had acknowledged 1 before the last read began on line 5, but line 6",
+			"Line 2 acknowledged 1 before the final read began on line 5, but its result on line 6",
 		},
 		{"the read that ended last counts", `
 			0 add 1
@@ -36,7 +36,7 @@ func TestFinalSet(t *testing.T) {
 			0 add 1
 			0 ok
 			1 read
-			1 ok [1,2]`, mc.Violated, "The last read, of line 4, has 2, which no client had added."},
+			1 ok [1,2]`, mc.Violated, "The final read, of line 4, contains 2, which no client added."},
 		{"refused or without an answer", `
 			0 add 1
 			0 ok
@@ -54,16 +54,16 @@ func TestFinalSet(t *testing.T) {
 			0 ok
 			1 ok [1]
 			0 add 3
-			0 ok`, mc.Holds, "The last read cannot show 2 values acknowledged after it began."},
+			0 ok`, mc.Holds, "Not checked: 2 values acknowledged after the final read began."},
 		{"all acknowledged later", `
 			1 read
 			1 ok []
 			0 add 2
-			0 ok`, mc.Unknown, "no value was acknowledged before the last read began on line 1"},
+			0 ok`, mc.Unknown, "no value was acknowledged before the final read began on line 1"},
 		{"no read", `
 			0 add 2
 			0 ok
 			1 read
-			1 ok null`, mc.Unknown, "no read was answered"},
+			1 ok null`, mc.Unknown, "no read succeeded"},
 	})
 }

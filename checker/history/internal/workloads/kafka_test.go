@@ -45,7 +45,7 @@ func TestKafka(t *testing.T) {
 			"left out in a poll", sent + polled + `
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[0,10],[2,12]]}]]`, mc.Violated,
-			"Line 10 polled offset 2 of key k right after offset 0 of line 10, and left out 11 at offset 1",
+			"line 10 polled offset 2 of key k directly after offset 0 (line 10), and skipped 11",
 		},
 		{
 			"left out between two polls", sent + polled + `
@@ -53,19 +53,19 @@ func TestKafka(t *testing.T) {
 			1 ok [["poll",{"k":[[0,10]]}]]
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[2,12]]}]]`, mc.Violated,
-			"right after offset 0 of line 10, and left out 11",
+			"directly after offset 0 (line 10), and skipped 11",
 		},
 		{
 			"polled again", sent + polled + `
 			9 poll [["poll"]]
 			9 ok [["poll",{"k":[[2,12]]}]]`, mc.Violated,
-			"Line 10 polled offset 2 of key k, but the same client had got to offset 2 before, on line 8.",
+			"Nonmonotonic poll: line 10 polled offset 2 of key k, but the same client already reached offset 2 on line 8.",
 		},
 		{"an assign that keeps the key", sent + polled + `
 			9 assign ["k","l"]
 			9 ok
 			9 poll [["poll"]]
-			9 ok [["poll",{"k":[[0,10]]}]]`, mc.Violated, "had got to offset 2 before"},
+			9 ok [["poll",{"k":[[0,10]]}]]`, mc.Violated, "already reached offset 2"},
 		{"an assign that goes back to the beginning", sent + polled + `
 			9 assign! ["k"]
 			9 ok
@@ -91,7 +91,7 @@ func TestKafka(t *testing.T) {
 			1 subscribe ["k"]
 			1 ok
 			1 poll [["poll"]]
-			1 ok [["poll",{"k":[[0,10],[2,12]]}]]`, mc.Violated, "left out 11"},
+			1 ok [["poll",{"k":[[0,10],[2,12]]}]]`, mc.Violated, "skipped 11"},
 		{
 			"lost", sent + `
 			1 assign ["k"]
@@ -102,7 +102,7 @@ func TestKafka(t *testing.T) {
 			2 ok
 			2 poll [["poll"]]
 			2 ok [["poll",{"k":[[2,12]]}]]`, mc.Violated,
-			"Line 3 sent 11 to offset 1 of key k, but no client polled it, though line 14 polled offset 2.",
+			"Lost write: line 3 sent 11 to offset 1 of key k, but no client polled it, although line 14 polled offset 2.",
 		},
 		{
 			"the last one never polled", sent + `
@@ -110,13 +110,13 @@ func TestKafka(t *testing.T) {
 			1 ok
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[0,10],[1,11]]}]]`, mc.Violated,
-			"Line 5 sent 12 to key k, but no client polled it, though there were polls later.",
+			"Unseen message: line 5 sent 12 to key k, but no client polled it, although there were later polls.",
 		},
 		{
 			"sent when the last poll had begun", sent + polled + `
 			0 send [["send","k",13]]
 			0 ok [["send","k",[3,13]]]`, mc.Holds,
-			"The last poll of a key cannot show 1 message acknowledged after it began.",
+			"Not checked: 1 message acknowledged after the last poll of the key began.",
 		},
 		{"later polls of other keys do not count", sent + `
 			1 assign ["k"]
@@ -128,7 +128,7 @@ func TestKafka(t *testing.T) {
 			1 assign ["l"]
 			1 ok
 			1 poll [["poll"]]
-			1 ok [["poll",{}]]`, mc.Holds, "The last poll of a key cannot show 1 message"},
+			1 ok [["poll",{}]]`, mc.Holds, "Not checked: 1 message"},
 		{
 			"a consumer without keys polls nothing", sent + polled + `
 			1 assign ["k"]
@@ -136,7 +136,7 @@ func TestKafka(t *testing.T) {
 			0 send [["send","k",13]]
 			0 ok [["send","k",[3,13]]]
 			2 poll [["poll"]]
-			2 ok [["poll",{}]]`, mc.Holds, "The last poll of a key cannot show 1 message",
+			2 ok [["poll",{}]]`, mc.Holds, "Not checked: 1 message",
 		},
 		{
 			"one offset twice", `
@@ -144,19 +144,19 @@ func TestKafka(t *testing.T) {
 			1 send [["send","k",11]]
 			0 ok [["send","k",[0,10]]]
 			1 ok [["send","k",[0,11]]]` + polled, mc.Violated,
-			"Offset 0 of key k has the message 10 by line 3, but 11 by line 4.",
+			"Inconsistent offsets: offset 0 of key k has message 10 on line 3, but 11 on line 4.",
 		},
 		{
 			"one message at two offsets", sent + polled + `
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[3,10]]}]]`, mc.Violated,
-			"Message 10 of key k is at offset 0 by line 2, but at offset 3 by line 10.",
+			"Duplicate: message 10 of key k is at offset 0 on line 2, but at offset 3 on line 10.",
 		},
 		{
 			"never sent", sent + `
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[0,10],[1,11],[2,12],[3,99]]}]]`, mc.Violated,
-			"Line 8 polled 99 of key k, which no client had sent.",
+			"Line 8 polled 99 of key k, which no client sent.",
 		},
 		{
 			"its send failed", sent + `
@@ -164,7 +164,7 @@ func TestKafka(t *testing.T) {
 			0 fail [["send","k",13]]
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[0,10],[1,11],[2,12],[3,13]]}]]`, mc.Violated,
-			"Line 10 polled 13 of key k, but its send of line 7 had failed.",
+			"Aborted read: line 10 polled 13 of key k, but its send on line 7 failed.",
 		},
 		{"sent again after a failure", sent + `
 			0 send [["send","k",13]]
@@ -193,12 +193,12 @@ func TestKafka(t *testing.T) {
 			0 ok [["send","k",[0,11]]]
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[0,11],[1,10]]}]]`, mc.Violated,
-			"Line 4 sent to offset 0 of key k, but the same client had got offset 1 before, on line 2.",
+			"Nonmonotonic send: line 4 sent to offset 0 of key k, but the same client already got offset 1 on line 2.",
 		},
 		{"one message sent twice", sent + polled + `
 			0 send [["send","k",10]]
 			0 ok [["send","k",[3,10]]]`, mc.Unknown, "lines 1 and 9 send the same message 10 to key k"},
-		{"no poll", sent, mc.Unknown, "no poll was answered"},
+		{"no poll", sent, mc.Unknown, "no poll succeeded"},
 		{"no poll since", `
 			1 poll [["poll"]]
 			1 ok [["poll",{}]]` + sent, mc.Unknown, "no poll began after a message was acknowledged"},
@@ -228,7 +228,7 @@ func TestKafkaTransactions(t *testing.T) {
 			1 ok [["send","a",[2,3]]]
 			2 poll [["poll"]]
 			2 ok [["poll",{"a":[[0,1],[2,3]]}]]`, mc.Violated,
-			"The transaction of line 1 was polled in part",
+			"The transaction of line 1 was only partly polled",
 		},
 		{
 			"polled in part, by its order", `
@@ -236,7 +236,7 @@ func TestKafkaTransactions(t *testing.T) {
 			0 info
 			2 poll [["poll"]]
 			2 ok [["poll",{"a":[[0,1],[2,3]]}]]`, mc.Violated,
-			"The transaction of line 1 was polled in part",
+			"The transaction of line 1 was only partly polled",
 		},
 		{"its rest is not polled yet", `
 			0 txn [["send","a",1],["send","a",2]]
@@ -254,20 +254,20 @@ func TestKafkaTransactions(t *testing.T) {
 			"its own message", `
 			0 txn [["send","a",1],["poll"]]
 			0 ok [["send","a",[0,1]],["poll",{"a":[[0,1]]}]]`, mc.Violated,
-			"Line 2 polled 1 of key a, which it sent itself.",
+			"line 2 polled 1 of key a, which it sent itself.",
 		},
 		{"its sends go back", `
 			0 txn [["send","a",1],["send","a",2]]
 			0 ok [["send","a",[1,1]],["send","a",[0,2]]]
 			2 poll [["poll"]]
-			2 ok [["poll",{"a":[[0,2],[1,1]]}]]`, mc.Violated, "Line 2 sent to offset 0"},
+			2 ok [["poll",{"a":[[0,2],[1,1]]}]]`, mc.Violated, "line 2 sent to offset 0"},
 		{
 			"each other's messages", `
 			0 txn [["send","a",1],["poll"]]
 			1 txn [["send","b",1],["poll"]]
 			0 ok [["send","a",[0,1]],["poll",{"b":[[0,1]]}]]
 			1 ok [["send","b",[0,1]],["poll",{"a":[[0,1]]}]]`, mc.Violated,
-			"The transactions of lines 4, 3 polled each other's messages in a ring",
+			"Dependency cycle (G1c): each of the transactions of lines 4, 3 polled",
 		},
 		{
 			"a ring of three", `
@@ -277,7 +277,7 @@ func TestKafkaTransactions(t *testing.T) {
 			0 ok [["send","a",[0,1]],["poll",{"c":[[0,1]]}]]
 			1 ok [["send","b",[0,1]],["poll",{"a":[[0,1]]}]]
 			2 ok [["send","c",[0,1]],["poll",{"b":[[0,1]]}]]`, mc.Violated,
-			"The transactions of lines 5, 6, 4",
+			"the transactions of lines 5, 6, 4",
 		},
 		{
 			"polled before what it rests on was called", `

@@ -27,36 +27,36 @@ func TestTotalQueue(t *testing.T) {
 			0 enqueue 1
 			0 ok
 			1 dequeue
-			1 fail`, mc.Violated, "Line 2 put in 1, which never came out."},
+			1 fail`, mc.Violated, "Line 2 enqueued 1, which was never dequeued."},
 		{"twice in, once out", `
 			0 enqueue 1
 			0 ok
 			0 enqueue 1
 			0 ok
 			1 dequeue
-			1 ok 1`, mc.Violated, "1 was put in 2 times, the last time by line 4, but came out less often."},
+			1 ok 1`, mc.Violated, "1 was enqueued 2 times, last on line 4, but dequeued fewer times."},
 		{"never put in", `
 			0 enqueue 1
 			0 ok
 			1 drain
-			1 ok [1,2]`, mc.Violated, "Line 4 took out 2, which no client had put in."},
+			1 ok [1,2]`, mc.Violated, "Line 4 dequeued 2, which no client enqueued."},
 		{"taken without an answer", `
 			0 enqueue 1
 			0 ok
 			1 dequeue
-			1 info`, mc.Violated, "1 dequeue without an answer may have taken something."},
+			1 info`, mc.Violated, "1 dequeue with an indeterminate outcome may have taken values"},
 		{"drained without an answer", `
 			0 enqueue 1
 			0 ok
 			1 drain
-			1 info`, mc.Unknown, "1 value did not come out, but the drain of line 3 has no answer"},
+			1 info`, mc.Unknown, "1 value never dequeued, but the drain of line 3 is indeterminate"},
 		{"more often out than in", `
 			0 enqueue 1
 			0 ok
 			1 drain
 			1 ok [1]
 			1 drain
-			1 ok [1]`, mc.Holds, "1 value came out more often than they went in, such as 1 on line 6."},
+			1 ok [1]`, mc.Holds, "1 value dequeued more often than enqueued, such as 1 on line 6."},
 		{"nothing acknowledged", `
 			0 enqueue 1
 			0 info

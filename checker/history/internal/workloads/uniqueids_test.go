@@ -29,7 +29,7 @@ func TestUniqueIDs(t *testing.T) {
 			0 generate
 			1 generate
 			1 ok "n1-1"
-			0 ok "n1-1"`, mc.Violated, `Line 3 and line 4 have the same id: "n1-1".`},
+			0 ok "n1-1"`, mc.Violated, `Line 3 and line 4 have the same ID: "n1-1".`},
 		{"written in two ways", `
 			0 generate
 			0 ok {"a":1,"b":"x"}
@@ -39,7 +39,7 @@ func TestUniqueIDs(t *testing.T) {
 			0 generate
 			0 ok null
 			0 generate
-			0 ok null`, mc.Violated, "the same id: null"},
+			0 ok null`, mc.Violated, "the same ID: null"},
 		{"what failed has no id", `
 			0 generate
 			0 fail 7
@@ -49,6 +49,6 @@ func TestUniqueIDs(t *testing.T) {
 			0 info 7`, mc.Holds, ""},
 		{"nothing generated", `
 			0 generate
-			0 info`, mc.Unknown, "no id was generated"},
+			0 info`, mc.Unknown, "no ID was generated"},
 	})
 }
