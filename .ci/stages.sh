@@ -154,7 +154,7 @@ stage_simulate() { make simulate; }
 
 # Correct services must pass many runs, and simulated TCP must behave as loopback does.
 stage_simtest() {
-	SIMTEST_RUNS=1000 go run ./internal/gotest simtest/examples/bugs -timeout 60m -run TestTwinPasses .
+	SIMTEST_RUNS=1000 go run ./internal/gotest simtest/examples/bugs -timeout 60m -run TestFixedServicePasses .
 	go run ./internal/gotest . -timeout 60m -run MatchesLinux ./internal/simtime -scripts 5000
 }
 

@@ -291,7 +291,7 @@ func TestReplayReportsMissedStep(t *testing.T) {
 				system(correct, "next")(w)
 				w.Client("bob", func(_ context.Context, c *Client) { c.Next() })
 			})
-			require.ErrorContains(t, err, fmt.Sprintf("step%q of the plan did not happen", step))
+			require.ErrorContains(t, err, fmt.Sprintf("step %q of the plan did not happen", step))
 			require.ErrorContains(t, err, remedy)
 		})
 	}

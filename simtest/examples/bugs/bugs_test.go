@@ -74,8 +74,8 @@ func TestBugIsFound(t *testing.T) {
 	}
 }
 
-// TestTwinPasses takes SIMTEST_RUNS=1000 for a full measurement.
-func TestTwinPasses(t *testing.T) {
+// TestFixedServicePasses takes SIMTEST_RUNS=1000 for a full measurement.
+func TestFixedServicePasses(t *testing.T) {
 	for _, s := range slices.Concat(services, heldOut) {
 		t.Run(s.name, func(t *testing.T) { s.checkTwin(t, 5) })
 	}

@@ -93,9 +93,9 @@ func script(t testing.TB, text string) (*History, Names) {
 	}
 }
 
-// TestPlantedAnomalies checks that each anomaly is named, with the weakest level that forbids it
+// TestAnomalyClassification checks that each anomaly is named, with the weakest level that forbids it
 // and the argument.
-func TestPlantedAnomalies(t *testing.T) {
+func TestAnomalyClassification(t *testing.T) {
 	for _, c := range []struct {
 		anomaly string
 		fails   Level

@@ -264,5 +264,5 @@ func TestDatesAreRead(t *testing.T) {
 	err := Scan(strings.NewReader(`
 		{"process":0,"type":"invoke","f":"read","time":"2026-03-01T10:00:00Z"}
 		{"process":0,"type":"ok","f":"read","value":1,"time":"2026-03-01T10:00:01"}`), &all, Options{})
-	require.ErrorContains(t, err, "line 3: the time \"2026-03-01T10:00:01\" has no zone")
+	require.ErrorContains(t, err, "line 3: timestamp \"2026-03-01T10:00:01\" has no time zone")
 }
