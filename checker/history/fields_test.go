@@ -66,10 +66,10 @@ func TestLogsOfOtherTools(t *testing.T) {
 		// The OpenTelemetry SDK wrote these. See testdata/spans/generate.
 		{"spans/healthy.otlp.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 indeterminate`},
 		{"spans/healthy.stdout.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 indet`},
-		{"spans/lost-write.otlp.json", "", "(?s)^Illegal.*no place:.*read x -> null"},
-		{"spans/lost-write.stdout.json", "", "(?s)^Illegal.*no place:.*read x -> null"},
-		{"spans/wrong-mismatch.otlp.json", "", "(?s)^Illegal.*no place:.* -> false"},
-		{"spans/wrong-mismatch.stdout.json", "", "(?s)^Illegal.*no place:.* -> false"},
+		{"spans/lost-write.otlp.json", "", "(?s)^Illegal.*cannot be linearized:.*read x -> null"},
+		{"spans/lost-write.stdout.json", "", "(?s)^Illegal.*cannot be linearized:.*read x -> null"},
+		{"spans/wrong-mismatch.otlp.json", "", "(?s)^Illegal.*cannot be linearized:.* -> false"},
+		{"spans/wrong-mismatch.stdout.json", "", "(?s)^Illegal.*cannot be linearized:.* -> false"},
 	} {
 		text, err := os.ReadFile(filepath.Join("testdata", tt.file))
 		require.NoError(t, err)

@@ -70,10 +70,10 @@ func TestRecordedTransactionsWithoutAnswer(t *testing.T) {
 
 func TestRecorderOfTransactionsRefuses(t *testing.T) {
 	for want, wrong := range map[string]func(*RecordedTxn){
-		"ended twice":   func(txn *RecordedTxn) { txn.End(OK) },
+		"ended twice":                 func(txn *RecordedTxn) { txn.End(OK) },
 		"after its transaction ended": func(txn *RecordedTxn) { txn.Write("x", 1) },
-		"invalid read value": func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd([]int{1}) },
-		"unsupported":   func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd(make(chan int)) },
+		"invalid read value":          func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd([]int{1}) },
+		"unsupported":                 func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd(make(chan int)) },
 		"must be a list": func(txn *RecordedTxn) {
 			both := txn.recorder.Begin()
 			both.Write("x", 1)
