@@ -16,7 +16,7 @@ import (
 // position is how far the logs of this server have come, and only grows. It counts the frames of
 // the transaction log, and the sources that the server has written down.
 func (s *server) position() uint64 {
-	n := s.folders.count()
+	n := s.members.NumRanges()
 	if log := s.log.Load(); log != nil {
 		n += (*log).Frames()
 	}
@@ -25,7 +25,7 @@ func (s *server) position() uint64 {
 
 // measure notes the position with which this server starts.
 func (s *server) measure(isNew bool) error {
-	s.opened = s.folders.count()
+	s.opened = s.members.NumRanges()
 	if isNew {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (s *server) tell(ctx context.Context, number int) {
 		}
 		told, isAsked = h.Position, h.From > 0 && len(answer.Sources) == 0
 		next += len(answer.Sources)
-		s.failed(s.folders.learn(answer.Sources))
+		s.failed(s.members.AddRanges(answer.Sources))
 	}
 }
 
@@ -102,43 +102,32 @@ func (s *server) checkCopy(h *link.Hello) error {
 	return err
 }
 
-// keepEvery is how long a server may know the position of another server without writing it down.
-const keepEvery = 10 * time.Minute
-
-// hear notes the position of another server, and returns the latest position that it knew before.
-func (f *folders) hear(h *link.Hello) (known uint64, err error) {
-	f.turn <- struct{}{}
-	defer func() { <-f.turn }()
-	n := int(h.Server)
-	if h.Folder != f.names[n] {
-		return 0, nil
+// join lets a new server take part as soon as the others have noted its folder, and it has copied
+// their sources. A cluster that has never worked has no sources to copy.
+func (s *server) join(ctx context.Context) error {
+	wanted, hint := len(s.Servers)-1, "--new: the cluster has never worked, a majority is enough"
+	switch {
+	case s.members.IsReplacement():
+		hint = "--replace: all others must run"
+	case s.New: // no server can work without a majority, which includes this one
+		wanted, hint = wanted/2, "a majority is enough, because of --new"
 	}
-	known = f.positions[n].latest
-	f.positions[n].latest = max(known, h.Position)
-	if time.Since(f.positions[n].at) > keepEvery {
-		err = f.keep(n)
+	s.Log.Info("first start: waits for other servers", "wanted", wanted, "hint", hint)
+	for range wanted {
+		select {
+		case number := <-s.answered:
+			if s.New && !s.members.IsReplacement() {
+				continue
+			}
+			if err := s.copySources(ctx, number); err != nil || ctx.Err() != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return nil
+		}
 	}
-	return known, err
-}
-
-// keepPosition writes down the position of another server. It is called when the connection breaks,
-// and when this server stops.
-func (f *folders) keepPosition(number int) error {
-	f.turn <- struct{}{}
-	defer func() { <-f.turn }()
-	return f.keep(number)
-}
-
-func (f *folders) keep(number int) error {
-	p := &f.positions[number]
-	if p.at = time.Now(); p.latest == p.kept {
-		return nil
+	if err := s.process.Start(); err != nil {
+		return err
 	}
-	return f.write(folderNote{Server: number, Position: p.latest})
-}
-
-// position is how far the logs of another server have come.
-type position struct {
-	latest, kept uint64    // kept is written down
-	at           time.Time // when keep last ran
+	return s.members.Join()
 }

@@ -72,7 +72,7 @@ func (s *server) endedAfter(after uint32) (list []uint64, last uint32) {
 // noteEnded wakes hearEnded if a leader says that a transaction has ended in which this server
 // took no part. Otherwise the next disk could be lost before this server knows the outcome.
 func (s *server) noteEnded(m *core.Message) {
-	if !s.folders.replaces || m.Type != core.MsgForget {
+	if !s.members.IsReplacement() || m.Type != core.MsgForget {
 		return
 	}
 	if _, knows := paxoscommit.Recall(s.process.Machine(), s.acceptor(), m.Tx); !knows {
@@ -227,7 +227,7 @@ func (s *server) askEnded(ctx context.Context, number int, asks link.Ended) (*li
 // in. It advances the numbers in last.
 func (s *server) listEnded(ctx context.Context, last []uint32) (list []uint64, err error) {
 	silent, seen := map[uint32]bool{}, map[uint64]bool{}
-	for _, source := range s.folders.strangers() {
+	for _, source := range s.members.AbstainedRanges() {
 		silent[source] = true
 	}
 	err = s.others(func(number int) error {

@@ -48,17 +48,15 @@ func TestHearingEnds(t *testing.T) {
 		}()
 	}
 	s = newServer(c)
-	var err error
-	s.folders, err = openFolders(&s.Config, true)
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, s.folders.log.Close()) })
+	require.NoError(t, s.openMembership(true))
+	t.Cleanup(func() { require.NoError(t, s.members.Close()) })
 	for i := range 2 {
 		go s.peers[i].Dial(t.Context(), s.dialer(i+1))
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	last := make([]uint32, 3)
-	_, err = s.listEnded(ctx, last)
+	_, err := s.listEnded(ctx, last)
 	require.NoError(t, err)
 	require.Equal(t, []uint32{1, 1, 0}, last)
 }

@@ -72,7 +72,7 @@ func (s *server) welcome(l *link.Link) error {
 // makeSource returns a source that this server has never given out. When the sources of this start
 // are used up, it restarts the process, which raises the number of the start.
 func (s *server) makeSource() (uint32, error) {
-	if s.folders.replaces { // only the lost folder knew which were given out
+	if s.members.IsReplacement() { // only the lost folder knew which were given out
 		return 0, errors.New("this server has replaced a lost one, and the others are too old to draw " +
 			"ids with it: upgrade them")
 	}
@@ -98,7 +98,7 @@ func (s *server) leave(l *link.Link) {
 	if s.services.owner[l.Hello.Source] == l {
 		delete(s.services.owner, l.Hello.Source)
 	}
-	if s.handover.isAsked() && s.folders.isThin(l.Hello.Source, s.handover.number) {
+	if s.handover.isAsked() && s.members.BelowQuorum(l.Hello.Source, s.handover.number) {
 		s.handover.use()
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/simtime"
+	"paxoscommit/node/internal/membership"
 
 	"github.com/stretchr/testify/require"
 )
@@ -94,7 +95,7 @@ func (c *simCluster) server(ctx context.Context, h *simtime.Host, i int) {
 		Replace: replaced, Dial: c.dial(h), Disk: simDisk{h},
 		Log: slog.New(slog.DiscardHandler),
 		Random: func(n time.Duration) time.Duration {
-			if n == 1<<sourceBits-1 {
+			if n == 1<<membership.RangeBits-1 {
 				n = 2000
 			}
 			return h.Random(n)

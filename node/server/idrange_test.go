@@ -11,42 +11,19 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/node/internal/membership"
 
 	"github.com/stretchr/testify/require"
 )
 
 // openOwn opens the folders of a server that does not run.
-func openOwn(t *testing.T, m *machine) *folders {
+func openOwn(t *testing.T, m *machine) *membership.Store {
 	t.Helper()
-	f, err := openFolders(&Config{
+	s := &server{Config: Config{
 		Cluster: "shop", ID: m.setup.ID, Servers: m.setup.Servers, Data: m.setup.Data, Disk: realDisk{},
-	}, !realDisk{}.Has(m.setup.Data))
-	require.NoError(t, err)
-	return f
-}
-
-// TestSourceIsWrittenDownOnce, and only if no server was replaced since it was drawn.
-func TestSourceIsWrittenDownOnce(t *testing.T) {
-	t.Parallel()
-	m := newMachines(t)[0]
-	f := openOwn(t, m)
-	_, err := f.greet(&link.Hello{Server: 2, Folder: "TWO"})
-	require.NoError(t, err)
-	known := map[int]string{1: f.own, 2: "TWO", 3: "THREE"}
-	register := func(f *folders, source uint32, folders map[int]string) error {
-		return f.register(&link.Hello{Drawn: []uint32{source}, Folders: folders})
-	}
-	require.NoError(t, register(f, 7, known))
-	require.ErrorContains(t, register(f, 7, known), "was drawn before")
-	for n := range 2 {
-		old := map[int]string{1: f.own, 2: "TWO", n + 1: "OLD"}
-		require.ErrorContains(t, register(f, 8, old), "has another folder")
-	}
-	require.NoError(t, f.log.Close())
-	f = openOwn(t, m)
-	require.ErrorIs(t, register(f, 7, known), errDrawAgain, "it has forgotten")
-	require.NoError(t, register(f, 8, known))
-	require.NoError(t, f.log.Close())
+	}}
+	require.NoError(t, s.openMembership(!s.Disk.Has(s.Data)))
+	return s.members
 }
 
 // TestSourcesNeverComeAgain, although servers draw the same numbers at the same time, and one after
@@ -116,12 +93,12 @@ func TestEmptyServerCopiesSources(t *testing.T) {
 	for _, m := range all[:2] {
 		f := openOwn(t, m)
 		list := []uint32{1, 2, 3} // both have these
-		for range 2*pageOfSources + 10 {
+		for range 2*membership.RangePageSize + 10 {
 			list = append(list, uint32(len(want)+1))
 			want = append(want, uint32(len(want)+1))
 		}
-		require.NoError(t, f.learn(list))
-		require.NoError(t, f.log.Close())
+		require.NoError(t, f.AddRanges(list))
+		require.NoError(t, f.Close())
 	}
 	for _, m := range all {
 		m.start()
@@ -129,12 +106,8 @@ func TestEmptyServerCopiesSources(t *testing.T) {
 	all[2].says("msg=ready")
 	all[2].kill()
 	f := openOwn(t, all[2])
-	got := slices.DeleteFunc(f.sources.list, func(source uint32) bool {
-		return source > uint32(len(want)) // drawn since then
-	})
-	slices.Sort(got)
-	require.True(t, slices.Equal(want, got), "it knows %d of %d", len(got), len(want))
-	require.NoError(t, f.log.Close())
+	require.Empty(t, slices.DeleteFunc(want, f.HasRange), "these ranges were not copied")
+	require.NoError(t, f.Close())
 }
 
 // playOlder has the test speak in place of a server that knows nothing of drawn sources.
@@ -189,5 +162,5 @@ func TestServerMakesSources(t *testing.T) {
 	s = newService()
 	all[2].says("msg=ready")
 	require.NoError(t, s.dial(t.Context(), all[2], nil))
-	require.Less(t, s.Source, uint32(1<<sourceBits))
+	require.Less(t, s.Source, uint32(1<<membership.RangeBits))
 }

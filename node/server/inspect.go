@@ -20,7 +20,7 @@ func (s *server) watch(ctx context.Context) {
 		case <-time.After(time.Second):
 			s.host.Do(s.look)
 			s.host.Do(s.finishOutlived)
-			s.failed(checkLog(s.folders.log))
+			s.failed(checkLog(s.membersLog))
 			s.failed(checkLog(*s.log.Load()))
 		case <-ctx.Done():
 			return

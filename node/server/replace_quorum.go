@@ -33,16 +33,9 @@ type handover struct {
 	held   map[uint8]string // by database: a transaction of a thin source, or ""
 }
 
-// isThin tells whether, without the server lost, fewer than a majority know the promises for a
-// source.
-func (f *folders) isThin(source uint32, lost int) bool {
-	servers := len(f.positions) - 1
-	return servers-f.silentAbout(source).With(uint8(lost)).Len() <= servers/2
-}
-
 // isOver returns nil if no transaction of a thin source can be left, and otherwise the reason.
 func (s *server) isOver(ctx context.Context, h *link.Hello) error {
-	if !s.folders.isThin(1<<sourceBits, int(h.Server)) { // this source is older than every replacement
+	if !s.members.AnyBelowQuorum(int(h.Server)) {
 		return nil
 	}
 	why := make(chan error, 1)
@@ -67,7 +60,7 @@ func (s *server) left(h *link.Hello) error {
 	}
 	o.asked = time.Now()
 	for l := range s.services.links {
-		if s.folders.isThin(l.Hello.Source, o.number) {
+		if s.members.BelowQuorum(l.Hello.Source, o.number) {
 			o.use()
 			return errors.New("another server was replaced before, and a service still commits what began " +
 				"before that. If this stays, restart the services")
@@ -104,7 +97,7 @@ func (o *handover) use() {
 
 // databases returns the numbers of all databases that services use.
 func (s *server) databases() []int {
-	all := s.folders.inUse()
+	all := s.members.Databases()
 	for l := range s.services.links {
 		all |= l.Hello.Reaches &^ l.Hello.Retired
 	}
@@ -127,7 +120,7 @@ func (s *server) inspect(h *link.Hello) (mark string) {
 		o.held[n] = ""
 		for _, id := range ids {
 			tx, _, err := link.ParseID(id)
-			if err != nil || s.folders.isThin(link.Source(tx), o.number) {
+			if err != nil || s.members.BelowQuorum(link.Source(tx), o.number) {
 				o.held[n] = id
 			}
 		}
@@ -140,7 +133,7 @@ func (s *server) inspect(h *link.Hello) (mark string) {
 // here because this server has missed their end, and would keep an alert on for ever.
 func (s *server) finishOutlived() {
 	for _, tx := range slices.SortedFunc(maps.Keys(s.since), core.TxID.Compare) {
-		if len(s.Servers)-s.folders.silentAbout(link.Source(tx)).Len() >= s.layout.Majority() ||
+		if len(s.Servers)-s.members.Abstainers(link.Source(tx)).Len() >= s.layout.Majority() ||
 			time.Since(s.since[tx]) < s.Quiet || s.outcomes.values[tx] != core.NoValue {
 			continue
 		}

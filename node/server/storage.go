@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"paxoscommit/node/internal/membership"
 	"paxoscommit/node/internal/process"
 	"paxoscommit/node/internal/wal"
 )
@@ -51,4 +52,17 @@ func checkLog(log Log) error {
 		}
 	}
 	return nil
+}
+
+// openMembership opens the membership store. isNew means that there is no transaction log.
+func (s *server) openMembership(isNew bool) (err error) {
+	s.members, err = membership.Open(membership.Config{
+		Cluster: s.Cluster, Server: s.ID, Servers: len(s.Servers), Dir: s.Data,
+		Empty: isNew, Replace: s.Replace,
+		OpenLog: func(dir, identity string, each func([]byte) error) (_ membership.Log, err error) {
+			s.membersLog, err = s.Disk.Open(dir, identity, each)
+			return s.membersLog, err
+		},
+	})
+	return err
 }

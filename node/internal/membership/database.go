@@ -1,0 +1,53 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+)
+
+// DatabaseID returns a database's own ID from a value of link.Hello.Bits, without the IDs of the
+// databases that it has replaced.
+func DatabaseID(bits string) string {
+	own, _, _ := strings.Cut(bits, " ")
+	return own
+}
+
+// Databases returns the numbers of the databases that clients have named and not retired. It is
+// lock-free, so it also answers while the disk hangs.
+func (s *Store) Databases() core.Set { return core.Set(s.active.Load()) }
+
+// BindDatabases records the databases in a client's handshake. It returns an error if one of their
+// numbers is bound to another database (M11). So a new, empty database cannot take the number of an
+// unavailable one, even while no other client is connected.
+func (s *Store) BindDatabases(h *link.Hello) error {
+	defer s.lock()()
+	for n, known := range s.databases {
+		if h.Retired.Has(n) && !known.Retired {
+			known.Retired = true
+			if err := s.persist(record{Database: n, database: known}); err != nil {
+				return err
+			}
+		}
+	}
+	for n, bits := range h.Bits {
+		own, known := database{Name: h.Databases[n], ID: DatabaseID(bits)}, s.databases[n]
+		if own.ID == "" || own.ID == known.ID {
+			continue
+		}
+		if known.ID != "" && !slices.Contains(strings.Fields(bits), known.ID) {
+			return fmt.Errorf("number %d belongs to another database: %s with the bits %s, and this is %s "+
+				"with the bits %s. Connect to that one, or give this one a number that no database has had. "+
+				"If this one replaces it for ever, start the services again after this statement in it: "+
+				"update paxoscommit.identity set bits = '%s %s'",
+				n, known.Name, known.ID, own.Name, own.ID, bits, known.ID)
+		}
+		if err := s.persist(record{Database: n, database: own}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

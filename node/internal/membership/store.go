@@ -1,0 +1,279 @@
+package membership
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+)
+
+// Errors after which a server must stop. Package server exports and documents them.
+var (
+	ErrLost = errors.New("this server has lost its log")
+	ErrLog  = errors.New("the log failed")
+)
+
+// Log is the write-ahead log that holds the records of a Store.
+type Log interface {
+	Append(entry []byte)
+	Sync() (uint64, error)
+	Close() error
+}
+
+// Config identifies a server and its data directory.
+type Config struct {
+	Cluster string
+	Server  int    // the number of this server, from 1
+	Servers int    // the size of the cluster
+	Dir     string // the data directory
+	Empty   bool   // Dir has no transaction log
+	Replace bool   // if Empty, Dir replaces a lost data directory
+
+	// OpenLog opens or creates the log in dir, and passes its entries to each.
+	OpenLog func(dir, identity string, each func(entry []byte) error) (Log, error)
+}
+
+// Store is the membership state of one server. It is safe for concurrent use. Server numbers that
+// are passed to it must be between 1 and Config.Servers.
+//
+// Methods that write hold the lock during the sync. Methods marked lock-free may be called from the
+// server's event loop, which must not wait for this log.
+type Store struct {
+	// Constant after Open.
+	self, servers int
+	id            string
+	isReplacement bool
+
+	// Written under the lock, read without it.
+	rangeIndex sync.Map              // the index of each ID range in ranges
+	firstRange []atomic.Pointer[int] // by replaced server: the index of its first ID range
+	moved      []link.Moved          // by server
+	active     atomic.Uint64         // a core.Set: see Databases
+
+	sem       chan struct{} // the lock; waiting for a sync.Mutex would stop virtual time
+	log       Log
+	joined    bool
+	storeIDs  map[int]string // by server, including this one
+	replaced  []string       // store IDs that were replaced
+	ranges    []uint32       // in the order in which this server learned them; never pruned
+	positions []peerPosition // by server
+	databases map[uint8]database
+}
+
+type peerPosition struct {
+	latest, persisted uint64
+	persistedAt       time.Time
+}
+
+type database struct {
+	Name    string `json:"name,omitempty"`
+	ID      string `json:"bits,omitempty"`
+	Retired bool   `json:"retired,omitempty"`
+}
+
+// record is an entry of the membership log. The JSON keys are a stored format
+// (docs/internals/formats.md), and every version ignores the keys that it does not know.
+type record struct {
+	Server  int    `json:"server,omitempty"` // the subject of StoreID, Position and Address
+	StoreID string `json:"folder,omitempty"`
+	Joined  bool   `json:"began,omitempty"`
+
+	Position uint64 `json:"position,omitempty"`
+
+	Database uint8 `json:"database,omitempty"`
+	database
+
+	Ranges []uint32 `json:"sources,omitempty"`
+
+	IsReplacement bool     `json:"replaces,omitempty"`
+	Address       string   `json:"address,omitempty"`
+	Replaced      []string `json:"gone,omitempty"`
+}
+
+// Open opens the membership log, which is in the subdirectory "servers" of the data directory. A
+// new data directory gets its store ID here.
+//
+// Open returns ErrLost if the server has joined the cluster and its transaction log is gone (M3).
+func Open(c Config) (*Store, error) {
+	s := &Store{
+		self: c.Server, servers: c.Servers, sem: make(chan struct{}, 1),
+		storeIDs: map[int]string{}, databases: map[uint8]database{},
+		positions:  make([]peerPosition, c.Servers+1),
+		firstRange: make([]atomic.Pointer[int], c.Servers+1),
+		moved:      make([]link.Moved, c.Servers+1),
+	}
+	var err error
+	s.log, err = c.OpenLog(filepath.Join(c.Dir, "servers"),
+		fmt.Sprintf("folders, format 1, %s/%d of %d", c.Cluster, c.Server, c.Servers), s.apply)
+	if err != nil {
+		return nil, err
+	}
+	// The oldest versions wrote only a transaction log, so its presence proves that the server joined.
+	joined, replace := !c.Empty, c.Empty && c.Replace
+	switch {
+	case s.joined && !joined:
+		err = fmt.Errorf("%w: there is none in %s. If it is lost for good, start this server with "+
+			"--replace and an empty folder", ErrLost, c.Dir)
+	case s.storeIDs[s.self] == "" || joined && !s.joined || replace && !s.isReplacement:
+		id := cmp.Or(s.storeIDs[s.self], rand.Text())
+		err = s.persist(record{Server: s.self, StoreID: id, Joined: joined, IsReplacement: replace})
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.log.Close())
+	}
+	s.id = s.storeIDs[s.self]
+	return s, nil
+}
+
+// Close closes the log. Later writes return ErrLog.
+func (s *Store) Close() error { return s.log.Close() }
+
+func (s *Store) lock() (unlock func()) {
+	s.sem <- struct{}{}
+	return func() { <-s.sem }
+}
+
+// persist makes a record durable, and only then applies it (M2). Its error is an ErrLog.
+func (s *Store) persist(r record) error {
+	entry, err := json.Marshal(&r)
+	if err == nil {
+		s.log.Append(entry)
+		_, err = s.log.Sync()
+	}
+	if err == nil {
+		err = s.apply(entry)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrLog, err)
+	}
+	return nil
+}
+
+// apply changes the state as a log entry prescribes. Replay and new records both use it, so the
+// state after a restart is the state before it.
+func (s *Store) apply(entry []byte) error {
+	var r record
+	if err := json.Unmarshal(entry, &r); err != nil {
+		return fmt.Errorf("%.80q: %w", entry, err)
+	}
+	if r.IsReplacement { // only during Open
+		s.isReplacement = true
+	}
+	if r.StoreID != "" {
+		s.applyStoreID(r.Server, r.StoreID)
+	}
+	if r.Joined && !s.joined {
+		if s.joined = true; s.isReplacement {
+			s.abstainForKnownRanges(s.self)
+		}
+	}
+	for _, id := range r.Replaced {
+		if !slices.Contains(s.replaced, id) {
+			s.replaced = append(s.replaced, id)
+		}
+	}
+	if r.Address != "" {
+		s.moved[r.Server].Set(r.Address)
+	}
+	if r.Position != 0 {
+		s.positions[r.Server].latest, s.positions[r.Server].persisted = r.Position, r.Position
+	}
+	if r.Database != 0 {
+		s.applyDatabase(r.Database, r.database)
+	}
+	for _, idRange := range r.Ranges {
+		if _, known := s.rangeIndex.LoadOrStore(idRange, len(s.ranges)); !known {
+			s.ranges = append(s.ranges, idRange)
+		}
+	}
+	return nil
+}
+
+func (s *Store) applyStoreID(server int, id string) {
+	if old := s.storeIDs[server]; old != "" && old != id {
+		s.replaced = append(s.replaced, old)
+		s.abstainForKnownRanges(server)
+	}
+	s.storeIDs[server] = id
+	s.positions[server] = peerPosition{}
+}
+
+// abstainForKnownRanges marks all ID ranges known so far as older than a server's store ID (M7).
+func (s *Store) abstainForKnownRanges(server int) {
+	first := len(s.ranges)
+	s.firstRange[server].Store(&first)
+}
+
+func (s *Store) applyDatabase(number uint8, db database) {
+	s.databases[number] = db
+	active := core.Set(s.active.Load()).With(number)
+	if db.Retired {
+		active = active.Without(number)
+	}
+	s.active.Store(uint64(active))
+}
+
+// ID returns the store ID of this server. It is lock-free.
+func (s *Store) ID() string { return s.id }
+
+// IsReplacement reports whether this data directory replaces a lost one. It is lock-free.
+func (s *Store) IsReplacement() bool { return s.isReplacement }
+
+// Join records that this server votes from now on. A replacement abstains for the ID ranges that it
+// knows at this point, so it must first have copied those of all its peers.
+func (s *Store) Join() error {
+	defer s.lock()()
+	return s.persist(record{Joined: true})
+}
+
+// StoreIDs returns the known store IDs by server number, including this server's.
+func (s *Store) StoreIDs() map[int]string {
+	defer s.lock()()
+	return maps.Clone(s.storeIDs)
+}
+
+// AddPeer records the store ID of a peer that has none yet, and returns the ID on record. A peer
+// that gets back another ID than its own has lost its data directory (M1).
+func (s *Store) AddPeer(server int, id string) (known string, err error) {
+	defer s.lock()()
+	if s.storeIDs[server] == "" && id != "" {
+		if err := s.persist(record{Server: server, StoreID: id}); err != nil {
+			return "", err
+		}
+	}
+	return s.storeIDs[server], nil
+}
+
+// ReplacePeer records a new store ID for a peer. It is idempotent.
+func (s *Store) ReplacePeer(server int, id string) error {
+	defer s.lock()()
+	if s.storeIDs[server] == id {
+		return nil
+	}
+	return s.persist(record{Server: server, StoreID: id})
+}
+
+// Replaced returns the store IDs that have been replaced, of all servers.
+func (s *Store) Replaced() []string {
+	defer s.lock()()
+	return slices.Clone(s.replaced)
+}
+
+// AddReplaced records store IDs that a peer knows as replaced.
+func (s *Store) AddReplaced(ids []string) error {
+	defer s.lock()()
+	if !slices.ContainsFunc(ids, func(id string) bool { return !slices.Contains(s.replaced, id) }) {
+		return nil
+	}
+	return s.persist(record{Replaced: ids})
+}

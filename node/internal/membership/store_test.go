@@ -1,0 +1,261 @@
+package membership
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+
+	"github.com/stretchr/testify/require"
+)
+
+// memoryLog keeps only synced entries across a restart.
+type memoryLog struct {
+	durable, pending []string
+	syncErr          error
+}
+
+func (l *memoryLog) Append(entry []byte) { l.pending = append(l.pending, string(entry)) }
+func (l *memoryLog) Close() error        { return nil }
+
+func (l *memoryLog) Sync() (uint64, error) {
+	if l.syncErr == nil {
+		l.durable, l.pending = append(l.durable, l.pending...), nil
+	}
+	return uint64(len(l.durable)), l.syncErr
+}
+
+// open starts server 1 of 3 on the log, as after a crash.
+func (l *memoryLog) open(c Config) (*Store, error) {
+	c.Cluster, c.Server, c.Servers, c.Dir = "shop", 1, 3, "data"
+	c.OpenLog = func(_, _ string, each func([]byte) error) (Log, error) {
+		l.pending = nil
+		for _, entry := range l.durable {
+			if err := each([]byte(entry)); err != nil {
+				return nil, err
+			}
+		}
+		return l, nil
+	}
+	return Open(c)
+}
+
+func (l *memoryLog) restart(t *testing.T) *Store {
+	t.Helper()
+	s, err := l.open(Config{})
+	require.NoError(t, err)
+	return s
+}
+
+// newStore returns server 1, which has joined and knows its peers as TWO and THREE.
+func newStore(t *testing.T) (*Store, *memoryLog) {
+	t.Helper()
+	log := &memoryLog{}
+	s, err := log.open(Config{Empty: true})
+	require.NoError(t, err)
+	for server, id := range map[int]string{2: "TWO", 3: "THREE"} {
+		_, err := s.AddPeer(server, id)
+		require.NoError(t, err)
+	}
+	require.NoError(t, s.Join())
+	return s, log
+}
+
+func TestStoreIDChangesOnlyByReplacement(t *testing.T) {
+	s, log := newStore(t)
+	known, err := s.AddPeer(2, "EMPTY")
+	require.NoError(t, err)
+	require.Equal(t, "TWO", known)
+	for range 2 {
+		require.NoError(t, s.ReplacePeer(2, "NEW"))
+		require.NoError(t, s.AddReplaced([]string{"TWO", "OLDER"}))
+	}
+	for _, got := range []*Store{s, log.restart(t)} {
+		require.Equal(t, map[int]string{1: s.ID(), 2: "NEW", 3: "THREE"}, got.StoreIDs())
+		require.Equal(t, []string{"TWO", "OLDER"}, got.Replaced())
+	}
+}
+
+// A server that acknowledged a store ID and forgot it in a crash could not tell that peer later
+// that it has lost its data directory.
+func TestNothingIsReportedBeforeItIsDurable(t *testing.T) {
+	log := &memoryLog{}
+	s, err := log.open(Config{Empty: true})
+	require.NoError(t, err)
+	log.syncErr = errors.New("disk full")
+	_, err = s.AddPeer(2, "TWO")
+	require.ErrorIs(t, err, ErrLog)
+	require.NotContains(t, s.StoreIDs(), 2)
+	require.ErrorIs(t, s.Register([]uint32{7}, nil), ErrLog)
+	require.False(t, s.HasRange(7))
+}
+
+func TestJoinedStoreNeedsItsTransactionLog(t *testing.T) {
+	_, log := newStore(t)
+	for _, replace := range []bool{false, true} {
+		_, err := log.open(Config{Empty: true, Replace: replace})
+		require.ErrorIs(t, err, ErrLost)
+	}
+
+	log = &memoryLog{} // the oldest versions wrote no membership log
+	log.restart(t)
+	_, err := log.open(Config{Empty: true})
+	require.ErrorIs(t, err, ErrLost)
+}
+
+func TestPeerPositionOnlyGrows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, log := newStore(t)
+		observe := func(s *Store, id string, position uint64) uint64 {
+			known, err := s.ObservePosition(2, id, position)
+			require.NoError(t, err)
+			return known
+		}
+		require.Zero(t, observe(s, "TWO", 10))
+		require.EqualValues(t, 10, observe(s, "TWO", 20))
+		require.Zero(t, observe(s, "ANOTHER", 99))
+		require.EqualValues(t, 20, observe(s, "TWO", 5))
+		require.EqualValues(t, 20, observe(s, "TWO", 5))
+		require.EqualValues(t, 10, observe(log.restart(t), "TWO", 0), "20 is only in memory")
+
+		require.NoError(t, s.PersistPosition(2))
+		require.EqualValues(t, 20, observe(log.restart(t), "TWO", 0))
+		time.Sleep(persistInterval + time.Second)
+		observe(s, "TWO", 30)
+		require.EqualValues(t, 30, observe(log.restart(t), "TWO", 0))
+
+		require.NoError(t, s.ReplacePeer(2, "NEW"))
+		require.Zero(t, observe(s, "NEW", 1))
+	})
+}
+
+func TestRangeIsRegisteredOnce(t *testing.T) {
+	s, log := newStore(t)
+	require.NoError(t, s.Register([]uint32{7}, s.StoreIDs()))
+	require.NoError(t, s.AddRanges([]uint32{7, 9}))
+	for _, s := range []*Store{s, log.restart(t)} {
+		require.ErrorIs(t, s.Register([]uint32{8, 7}, s.StoreIDs()), ErrConflict)
+		require.ErrorIs(t, s.Register([]uint32{9}, s.StoreIDs()), ErrConflict)
+		require.Equal(t, []uint32{7, 9}, s.RangePage(0))
+	}
+}
+
+func TestRegistrationWithReplacedStoreIDIsRejected(t *testing.T) {
+	s, _ := newStore(t)
+	before := s.StoreIDs()
+	require.NoError(t, s.ReplacePeer(2, "NEW"))
+	require.ErrorIs(t, s.Register([]uint32{8}, before), ErrConflict)
+	require.ErrorIs(t, s.Register([]uint32{8}, map[int]string{1: "OLD"}), ErrConflict)
+	require.NoError(t, s.Register([]uint32{8}, s.StoreIDs()))
+}
+
+func TestRangePagesCoverAllRanges(t *testing.T) {
+	s, _ := newStore(t)
+	var want, got []uint32
+	for i := range uint32(2*RangePageSize + 1) {
+		want = append(want, i+1)
+	}
+	require.NoError(t, s.AddRanges(want))
+	for page := s.RangePage(0); len(page) > 0; page = s.RangePage(len(got)) {
+		require.LessOrEqual(t, len(page), RangePageSize)
+		got = append(got, page...)
+	}
+	require.True(t, slices.Equal(want, got))
+	require.EqualValues(t, len(want), s.NumRanges())
+	require.Empty(t, s.RangePage(len(want)+5))
+}
+
+const legacyRange = 0x10001001
+
+func TestReplacementAbstainsForOlderRanges(t *testing.T) {
+	log := &memoryLog{}
+	s, err := log.open(Config{Empty: true, Replace: true})
+	require.NoError(t, err)
+	require.NoError(t, s.AddRanges([]uint32{9, 7}))
+	require.Equal(t, []uint32{7, 9}, s.AbstainedRanges())
+	require.NoError(t, s.Join())
+	require.NoError(t, s.Register([]uint32{8}, nil))
+	for _, s := range []*Store{s, log.restart(t)} {
+		require.True(t, s.IsReplacement())
+		require.Equal(t, []uint32{7, 9}, s.AbstainedRanges())
+		for idRange, want := range map[uint32]bool{7: true, 9: true, legacyRange: true, 8: false} {
+			require.Equal(t, want, s.Abstains(idRange), "range %#x", idRange)
+		}
+	}
+}
+
+func TestSecondReplacementTakesOlderRangesBelowQuorum(t *testing.T) {
+	s, log := newStore(t)
+	require.NoError(t, s.Register([]uint32{7}, nil))
+	require.False(t, s.AnyBelowQuorum(2))
+	require.NoError(t, s.ReplacePeer(2, "NEW"))
+	require.NoError(t, s.Register([]uint32{8}, nil))
+	for _, s := range []*Store{s, log.restart(t)} {
+		require.Equal(t, core.SetOf(2), s.Abstainers(7))
+		require.False(t, s.AnyBelowQuorum(2), "the same server again")
+		require.True(t, s.AnyBelowQuorum(3))
+		require.True(t, s.BelowQuorum(7, 3))
+		require.True(t, s.BelowQuorum(legacyRange, 3))
+		require.False(t, s.BelowQuorum(8, 3))
+	}
+}
+
+func TestAnnouncedAddressIsDurable(t *testing.T) {
+	s, log := newStore(t)
+	for _, c := range []struct {
+		server  int
+		changed bool
+	}{{2, true}, {2, false}, {1, false}, {0, false}, {4, false}} {
+		changed, err := s.SetAddress(c.server, "new:7501")
+		require.NoError(t, err)
+		require.Equal(t, c.changed, changed, "server %d", c.server)
+	}
+	require.Equal(t, map[int]string{2: "new:7501"}, log.restart(t).Addresses())
+}
+
+func TestDatabaseNumberStaysBound(t *testing.T) {
+	s, log := newStore(t)
+	bind := func(bits string) error {
+		return s.BindDatabases(&link.Hello{Bits: map[uint8]string{1: bits}})
+	}
+	require.NoError(t, bind("3f"))
+	s = log.restart(t)
+	require.Error(t, bind("a5"))
+	require.NoError(t, bind("a5 3f"), "an operator has declared that a5 replaces 3f")
+	require.Error(t, bind("3f"))
+	require.Equal(t, core.SetOf(1), s.Databases())
+	require.NoError(t, s.BindDatabases(&link.Hello{Retired: core.SetOf(1)}))
+	require.Zero(t, log.restart(t).Databases())
+}
+
+// Other versions read these records after an upgrade or a downgrade.
+func TestRecordFormatIsStable(t *testing.T) {
+	log := &memoryLog{}
+	s, err := log.open(Config{Empty: true, Replace: true})
+	require.NoError(t, err)
+	_, peerErr := s.AddPeer(2, "TWO")
+	_, positionErr := s.ObservePosition(2, "TWO", 12)
+	_, addressErr := s.SetAddress(2, "new:7501")
+	require.NoError(t, errors.Join(peerErr, positionErr, addressErr,
+		s.AddReplaced([]string{"OLD"}), s.AddRanges([]uint32{7}), s.Join(),
+		s.BindDatabases(&link.Hello{Databases: map[uint8]string{1: "pg"}, Bits: map[uint8]string{1: "3f"}}),
+		s.BindDatabases(&link.Hello{Retired: core.SetOf(1)})))
+	require.Equal(t, []string{
+		`{"server":1,"folder":"` + s.ID() + `","replaces":true}`,
+		`{"server":2,"folder":"TWO"}`,
+		`{"server":2,"position":12}`,
+		`{"server":2,"address":"new:7501"}`,
+		`{"gone":["OLD"]}`,
+		`{"sources":[7]}`,
+		`{"began":true}`,
+		`{"database":1,"name":"pg","bits":"3f"}`,
+		`{"database":1,"name":"pg","bits":"3f","retired":true}`,
+	}, log.durable)
+
+	log.durable = append(log.durable, `{"fromTheFuture":1}`)
+	require.Equal(t, s.ID(), log.restart(t).ID())
+}
