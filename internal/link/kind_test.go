@@ -1,0 +1,55 @@
+package link
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestKindFollowsFromWireFields(t *testing.T) {
+	for frame, want := range map[string]Kind{
+		`{"source":268435456,"asks":"status"}`: KindStatus,
+		`{"asks":"1000100100000007_3"}`:        KindOutcome,
+		`{"asks":"look","held":{"1":[]}}`:      KindScan,
+		`{"server":2,"asks":"look"}`:           KindScan,
+		`{"source":7,"reaches":3}`:             KindClient,
+		`{"replaces":"now","drawn":[7]}`:       KindClient,
+		`{"server":2,"position":12}`:           KindPeer,
+		`{"server":2,"replaces":"asks"}`:       KindReplaceCheck,
+		`{"server":2,"replaces":"now"}`:        KindReplaceCommit,
+		`{"server":2,"ended":{}}`:              KindCatchUp,
+		`{"server":2,"from":1}`:                KindListRanges,
+		`{"server":2,"drawn":[7]}`:             KindRegisterRanges,
+	} {
+		h, err := parseHello([]byte(frame))
+		require.NoError(t, err)
+		require.Equal(t, want, h.Kind(), frame)
+		require.Equal(t, h.Server != 0 && h.Asks == "", want.FromServer(), frame)
+	}
+}
+
+// Older servers send and match only the text, so a mixed cluster needs both forms.
+func TestStillRunningIsSentAndRecognizedInBothForms(t *testing.T) {
+	const oldText = "server 3 runs with the folder that it has always had: stop it first"
+	a, b := net.Pipe()
+	rejecting, replacement := newLink(a), newLink(b)
+	rejecting.Hello.Server = 3
+	go rejecting.Refuse(hello(), fmt.Errorf("server 3: %w", ErrStillRunning))
+	require.NoError(t, replacement.hear())
+	require.Equal(t, oldText, replacement.Hello.Refused)
+	require.Equal(t, "running", replacement.Hello.Reason)
+
+	for _, c := range []struct {
+		text, reason string
+		want         bool
+	}{{oldText, "", true}, {"reworded", "running", true}, {"another reason", "unknown", false}} {
+		own, response := hello(), hello()
+		response.Refused, response.Reason = c.text, c.reason
+		err := own.Check(&response)
+		require.ErrorIs(t, err, ErrRefused)
+		require.Equal(t, c.want, errors.Is(err, ErrStillRunning), c.text)
+	}
+}

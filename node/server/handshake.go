@@ -1,0 +1,211 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+)
+
+// A request is the first frame of an incoming connection, with the response under construction.
+type request struct {
+	link     *link.Link
+	hello    *link.Hello
+	response link.Hello
+
+	// A handler sets these if protocol messages follow the handshake.
+	receive func(*link.Link, *core.Message) // runs in the event loop
+	closed  func()
+}
+
+// errRetry closes a connection without a response. A client then reconnects at once, whereas a
+// rejection tells it that retrying is useless.
+var errRetry = errors.New("this server is not ready")
+
+// serve handles one incoming connection.
+func (s *server) serve(ctx context.Context, conn net.Conn) {
+	l, err := link.Accept(conn)
+	if err != nil {
+		s.report(err)
+		return
+	}
+	defer l.Close()
+	r := request{link: l, hello: &l.Hello, response: s.hello(), closed: func() {}}
+	err = s.handle(ctx, &r)
+	defer r.closed()
+	s.failed(err)
+	switch {
+	case errors.Is(err, errRetry):
+		return
+	case err != nil:
+		s.Log.Warn("refused", "from", conn.RemoteAddr(), "err", err)
+		l.Refuse(r.response, err)
+		return
+	case l.Greet(&r.response) != nil:
+		return
+	}
+	err = l.Messages(func(list []core.Message) {
+		if r.receive == nil || !s.isReady(ctx) {
+			return // the state machines retransmit
+		}
+		s.do(ctx, func() {
+			for i := range list {
+				r.receive(l, &list[i])
+			}
+		})
+	})
+	s.Log.Debug("closed", "from", conn.RemoteAddr(), "err", err)
+}
+
+// handle fills in the response to a request, or returns the reason to reject it.
+func (s *server) handle(ctx context.Context, r *request) error {
+	if err := r.response.Check(r.hello); err != nil {
+		return err
+	}
+	switch r.hello.Kind() {
+	case link.KindStatus:
+		return s.handleStatus(ctx, r)
+	case link.KindOutcome:
+		return s.handleOutcome(ctx, r)
+	case link.KindScan:
+		return s.handleScan(ctx, r)
+	case link.KindClient:
+		return s.handleClient(ctx, r)
+	case link.KindPeer:
+		return s.handlePeer(r)
+	case link.KindReplaceCheck:
+		return s.handleReplaceCheck(ctx, r)
+	case link.KindReplaceCommit:
+		return s.handleReplaceCommit(ctx, r)
+	case link.KindCatchUp:
+		return s.handleCatchUp(ctx, r)
+	case link.KindListRanges:
+		return s.handleListRanges(r)
+	case link.KindRegisterRanges:
+		return s.handleRegisterRanges(ctx, r)
+	}
+	panic("server: a kind of request has no handler")
+}
+
+func (s *server) handleStatus(ctx context.Context, r *request) error {
+	r.response.Status, r.response.Addresses = s.describe(ctx, core.TxID{}, 0), s.members.Addresses()
+	return nil
+}
+
+func (s *server) handleOutcome(ctx context.Context, r *request) error {
+	tx, participants, err := link.ParseID(r.hello.Asks)
+	if err != nil {
+		return err
+	}
+	r.response.Status, r.response.Addresses = s.describe(ctx, tx, participants), s.members.Addresses()
+	return nil
+}
+
+func (s *server) handleScan(ctx context.Context, r *request) error {
+	if !s.isReady(ctx) {
+		return errRetry
+	}
+	s.do(ctx, func() { r.response.Look = s.inspect(r.hello) })
+	return nil
+}
+
+func (s *server) handleClient(ctx context.Context, r *request) (err error) {
+	if !s.isReady(ctx) {
+		return errRetry
+	}
+	h := r.hello
+	if h.Source == 0 {
+		if h.Source, err = s.newSource(ctx); err != nil {
+			return err
+		}
+	}
+	s.hearOf(ctx, h.Source)
+	s.do(ctx, func() { err = s.welcome(r.link) })
+	r.receive, r.closed = s.fromService, func() { s.do(ctx, func() { s.leave(r.link) }) }
+	if err == nil {
+		err = s.members.BindDatabases(h)
+	}
+	r.response.Source, r.response.Silent = h.Source, s.members.Abstains(h.Source)
+	// The client is registered by now, so it either sees a new address here or is disconnected.
+	r.response.Addresses = s.members.Addresses()
+	return err
+}
+
+func (s *server) handlePeer(r *request) error {
+	r.receive = s.fromServer
+	return s.observePeer(r)
+}
+
+// observePeer records the sender's store ID and log position, and responds with those that were
+// known before. The sender compares them with its own (M1, M4).
+func (s *server) observePeer(r *request) (err error) {
+	h, peer := r.hello, int(r.hello.Server)
+	if r.response.Knows, err = s.members.AddPeer(peer, h.Folder); err != nil {
+		return err
+	}
+	r.response.KnowsPosition, err = s.members.ObservePosition(peer, h.Folder, h.Position)
+	return err
+}
+
+// handleReplaceCheck records nothing, so that a replacement that any server rejects leaves no
+// trace (M6).
+func (s *server) handleReplaceCheck(ctx context.Context, r *request) error {
+	if err := s.mayReplace(ctx, r.hello); err != nil {
+		return err
+	}
+	s.consent(r)
+	return nil
+}
+
+func (s *server) handleReplaceCommit(ctx context.Context, r *request) error {
+	h := r.hello
+	if err := s.mayReplace(ctx, h); err != nil {
+		return err
+	}
+	err := errors.Join(s.members.ReplacePeer(int(h.Server), h.Folder), s.followNewServer(ctx, h))
+	if err != nil {
+		return err
+	}
+	s.consent(r)
+	return s.observePeer(r)
+}
+
+// consent responds to a step of a replacement. Echoing the step distinguishes consent from an
+// older server, which ignores the request.
+func (s *server) consent(r *request) {
+	r.response.Replaces, r.response.Gone = r.hello.Replaces, s.members.Replaced()
+	r.response.Addresses = s.members.Addresses()
+}
+
+func (s *server) handleCatchUp(ctx context.Context, r *request) error {
+	if err := s.observePeer(r); err != nil {
+		return err
+	}
+	if !s.isReady(ctx) {
+		return errNotReady
+	}
+	page := s.tellEnded(ctx, r.hello.Ended)
+	r.response.Ended = &page
+	return nil
+}
+
+func (s *server) handleListRanges(r *request) error {
+	if err := s.observePeer(r); err != nil {
+		return err
+	}
+	r.response.Sources = s.members.RangePage(r.hello.From - 1)
+	return nil
+}
+
+func (s *server) handleRegisterRanges(ctx context.Context, r *request) error {
+	if err := s.observePeer(r); err != nil {
+		return err
+	}
+	if !s.isReady(ctx) {
+		return errNotReady
+	}
+	r.response.Drawn = r.hello.Drawn
+	return s.members.Register(r.hello.Drawn, r.hello.Folders)
+}
