@@ -38,7 +38,7 @@ func TestStillRunningIsSentAndRecognizedInBothForms(t *testing.T) {
 	rejecting, replacement := newLink(a), newLink(b)
 	rejecting.Hello.Server = 3
 	go rejecting.Refuse(hello(), fmt.Errorf("server 3: %w", ErrStillRunning))
-	require.NoError(t, replacement.hear())
+	require.NoError(t, replacement.readHello())
 	require.Equal(t, oldText, replacement.Hello.Refused)
 	require.Equal(t, "running", replacement.Hello.Reason)
 

@@ -31,8 +31,8 @@ func (d *Dialer) addresses() []string {
 	return []string{d.Address}
 }
 
-// reached returns the address at which the server has answered last.
-func (d *Dialer) reached() string {
+// lastAddress returns the address at which the server has answered last.
+func (d *Dialer) lastAddress() string {
 	if all := d.addresses(); len(all) > 1 && d.Moved.isUsed.Load() {
 		return all[1]
 	}

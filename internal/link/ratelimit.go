@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// repeats limits repeated messages: each is logged once, and then once a minute with a count.
-type repeats struct {
+// rateLimiter limits repeated messages: each is logged once, and then once a minute with a count.
+type rateLimiter struct {
 	mu   sync.Mutex // held for no longer than a look into the map
-	last map[string]*said
+	last map[string]*occurrence
 }
 
-type said struct {
+type occurrence struct {
 	at    time.Time
 	times int // since then
 }
@@ -22,18 +22,18 @@ type said struct {
 // varies is what differs each time in the text of one trouble: a time, or the port of a connection.
 var varies = regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d\S*|:\d+`)
 
-// news counts a message. It returns how often the message has come since it was last logged, or 0
+// count counts a message. It returns how often the message has come since it was last logged, or 0
 // if it is too early to log it again.
-func (r *repeats) news(text string) int {
+func (r *rateLimiter) count(text string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	text = varies.ReplaceAllLiteralString(text, "")
 	s := r.last[text]
 	if s == nil {
 		if len(r.last) >= 1000 || r.last == nil {
-			r.last = map[string]*said{}
+			r.last = map[string]*occurrence{}
 		}
-		s = &said{}
+		s = &occurrence{}
 		r.last[text] = s
 	}
 	s.times++
@@ -45,8 +45,8 @@ func (r *repeats) news(text string) int {
 	return times
 }
 
-// forget lets every message be logged again at once.
-func (r *repeats) forget() {
+// reset lets every message be logged again at once.
+func (r *rateLimiter) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.last {
@@ -54,34 +54,34 @@ func (r *repeats) forget() {
 	}
 }
 
-// quiet is a handler that passes on only what is news.
-type quiet struct {
+// rateLimitHandler is a handler that passes on only what is news.
+type rateLimitHandler struct {
 	slog.Handler
-	about   string // what With has added
-	repeats *repeats
+	attrs   string // what With has added
+	limiter *rateLimiter
 }
 
 // Quiet returns a log in which a warning or an error that comes again and again is one line a
 // minute, with the number of times. Any line at level Info, such as that a server is connected
 // again, lets all of them through again at once.
 func Quiet(log *slog.Logger) *slog.Logger {
-	return slog.New(&quiet{log.Handler(), "", &repeats{}})
+	return slog.New(&rateLimitHandler{log.Handler(), "", &rateLimiter{}})
 }
 
 // Handle passes a line on if it is news.
-func (q *quiet) Handle(ctx context.Context, r slog.Record) error {
+func (q *rateLimitHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelWarn {
 		if r.Level == slog.LevelInfo {
-			q.repeats.forget()
+			q.limiter.reset()
 		}
 		return q.Handler.Handle(ctx, r)
 	}
-	text := r.Message + q.about
+	text := r.Message + q.attrs
 	r.Attrs(func(a slog.Attr) bool {
 		text += " " + a.String()
 		return true
 	})
-	times := q.repeats.news(text)
+	times := q.limiter.count(text)
 	if times == 0 {
 		return nil
 	}
@@ -93,15 +93,15 @@ func (q *quiet) Handle(ctx context.Context, r slog.Record) error {
 }
 
 // WithAttrs implements slog.Handler.
-func (q *quiet) WithAttrs(attrs []slog.Attr) slog.Handler {
-	about := q.about
+func (q *rateLimitHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	about := q.attrs
 	for _, a := range attrs {
 		about += " " + a.String()
 	}
-	return &quiet{q.Handler.WithAttrs(attrs), about, q.repeats}
+	return &rateLimitHandler{q.Handler.WithAttrs(attrs), about, q.limiter}
 }
 
 // WithGroup implements slog.Handler.
-func (q *quiet) WithGroup(name string) slog.Handler {
-	return &quiet{q.Handler.WithGroup(name), q.about + " " + name, q.repeats}
+func (q *rateLimitHandler) WithGroup(name string) slog.Handler {
+	return &rateLimitHandler{q.Handler.WithGroup(name), q.attrs + " " + name, q.limiter}
 }

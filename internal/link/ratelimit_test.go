@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSameTroubleIsOneLineAMinute, although each time its text has another time and port in it.
-func TestSameTroubleIsOneLineAMinute(t *testing.T) {
+// TestRepeatedWarningIsRateLimited, although each time its text has another time and port in it.
+func TestRepeatedWarningIsRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
 		log := Quiet(slog.New(slog.NewTextHandler(&text, nil))).With("server", 1)
@@ -45,8 +45,8 @@ func TestSameTroubleIsOneLineAMinute(t *testing.T) {
 	})
 }
 
-// TestServerThatStaysAway: two reasons in turn are not news each time.
-func TestServerThatStaysAway(t *testing.T) {
+// TestAlternatingDialErrorsAreRateLimited: two reasons in turn are not news each time.
+func TestAlternatingDialErrorsAreRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var told []string
 		reasons, i := []string{"refused", "no route"}, 0

@@ -12,15 +12,15 @@ import (
 	"time"
 )
 
-// certificate is read again for each connection, because operators replace it before it expires.
-type certificate struct {
+// tlsFiles is read again for each connection, because operators replace it before it expires.
+type tlsFiles struct {
 	cert, key string
 	last      atomic.Pointer[tls.Certificate]
 }
 
 // read returns the certificate. While its files cannot be read or do not match, read returns the
 // last good certificate.
-func (c *certificate) read() (*tls.Certificate, error) {
+func (c *tlsFiles) read() (*tls.Certificate, error) {
 	pair, err := tls.LoadX509KeyPair(c.cert, c.key)
 	if err == nil {
 		c.last.Store(&pair)
@@ -41,7 +41,7 @@ func TLS(cert, key, authority string) (*tls.Config, error) {
 	if cert == "" || key == "" || authority == "" {
 		return nil, errors.New("TLS needs all three: a certificate, its key and an authority")
 	}
-	c := &certificate{cert: cert, key: key}
+	c := &tlsFiles{cert: cert, key: key}
 	if _, err := c.read(); err != nil {
 		return nil, err
 	}
@@ -63,14 +63,14 @@ func TLS(cert, key, authority string) (*tls.Config, error) {
 	}, nil
 }
 
-// early is how long before the end of a certificate the log begins to warn, each day.
-const early = 14 * 24 * time.Hour
+// expiryWarning is how long before the end of a certificate the log begins to warn, each day.
+const expiryWarning = 14 * 24 * time.Hour
 
 // WatchCertificate logs a warning each day if this side's certificate expires soon. It runs until
 // the context ends.
 func WatchCertificate(ctx context.Context, config *tls.Config, log *slog.Logger) {
 	for config != nil {
-		if c := shown(config); c != nil && time.Until(c.NotAfter) < early {
+		if c := leaf(config); c != nil && time.Until(c.NotAfter) < expiryWarning {
 			log.Warn("the certificate of this side ends soon, and then nothing connects: replace its files",
 				"ends", c.NotAfter)
 		}
@@ -82,8 +82,8 @@ func WatchCertificate(ctx context.Context, config *tls.Config, log *slog.Logger)
 	}
 }
 
-// shown returns the certificate that a configuration shows to servers, or nil.
-func shown(config *tls.Config) *x509.Certificate {
+// leaf returns the certificate that a configuration shows to servers, or nil.
+func leaf(config *tls.Config) *x509.Certificate {
 	var pair *tls.Certificate
 	if config.GetClientCertificate != nil {
 		pair, _ = config.GetClientCertificate(&tls.CertificateRequestInfo{}) // nil if there is none
@@ -105,7 +105,7 @@ func Ends(config *tls.Config) *time.Time {
 	if config == nil {
 		return nil
 	}
-	c := shown(config)
+	c := leaf(config)
 	if c == nil {
 		return nil
 	}

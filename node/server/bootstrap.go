@@ -17,15 +17,15 @@ import (
 // the transaction log, and the sources that the server has written down.
 func (s *server) position() uint64 {
 	n := s.members.NumRanges()
-	if log := s.log.Load(); log != nil {
+	if log := s.txLog.Load(); log != nil {
 		n += (*log).Frames()
 	}
 	return n
 }
 
-// measure notes the position with which this server starts.
-func (s *server) measure(isNew bool) error {
-	s.opened = s.members.NumRanges()
+// readStartPosition notes the position with which this server starts.
+func (s *server) readStartPosition(isNew bool) error {
+	s.startPosition = s.members.NumRanges()
 	if isNew {
 		return nil
 	}
@@ -33,22 +33,22 @@ func (s *server) measure(isNew bool) error {
 	if err != nil {
 		return err
 	}
-	s.opened += log.Frames()
+	s.startPosition += log.Frames()
 	return log.Close()
 }
 
-// comeBack lets this server take part again when another server has answered and knows of no later
+// rejoin lets this server take part again when another server has answered and knows of no later
 // position. Alone this server could do nothing anyway. Until then it writes nothing. Otherwise each
 // start would advance the position of an old copy, and after enough starts the copy would pass for
 // the latest folder.
-func (s *server) comeBack(ctx context.Context) error {
+func (s *server) rejoin(ctx context.Context) error {
 	if s.Replace {
 		s.Log.Info("--replace changes nothing, because this folder is not empty", "data", s.Data)
 	}
 	if len(s.Servers) > 1 {
 		s.Log.Info("waits for another server, which knows whether this folder is an older copy")
 		select {
-		case <-s.answered:
+		case <-s.verifiedBy:
 		case <-ctx.Done():
 			return nil
 		}
@@ -59,46 +59,46 @@ func (s *server) comeBack(ctx context.Context) error {
 	return s.process.Start() // each start uses up ids: see makeSource
 }
 
-// tell sends this server's position to another server whenever it has changed. It also asks for
+// syncWithPeer sends this server's position to another server whenever it has changed. It also asks for
 // sources that were written down while this server was away: at the start, and whenever a message
 // names an unknown source.
-func (s *server) tell(ctx context.Context, number int) {
-	told, isAsked, next := uint64(0), false, 1
+func (s *server) syncWithPeer(ctx context.Context, number int) {
+	reported, isSynced, next := uint64(0), false, 1
 	for {
 		select {
 		case <-time.After(time.Second):
-		case <-s.unheard[number-1]:
-			isAsked = false
+		case <-s.rangeSyncDue[number-1]:
+			isSynced = false
 		case <-ctx.Done():
 			return
 		}
 		h := s.hello()
-		if h.Position == told && isAsked || !s.peers[number-1].Up() {
+		if h.Position == reported && isSynced || !s.peers[number-1].Up() {
 			continue
 		}
-		if s.takesPart() { // until then an older copy of the folder must not change: see comeBack
+		if s.isVoter() { // until then an older copy of the folder must not change: see comeBack
 			h.From = next
 		}
 		answer, err := s.dialer(number).Exchange(ctx, &h)
 		if err != nil {
 			continue
 		}
-		told, isAsked = h.Position, h.From > 0 && len(answer.Sources) == 0
+		reported, isSynced = h.Position, h.From > 0 && len(answer.Sources) == 0
 		next += len(answer.Sources)
-		s.failed(s.members.AddRanges(answer.Sources))
+		s.stopIfLogFailed(s.members.AddRanges(answer.Sources))
 	}
 }
 
-// checkCopy stops this server if another server has seen it at a later position than the one with
+// checkPosition stops this server if another server has seen it at a later position than the one with
 // which it started.
-func (s *server) checkCopy(h *link.Hello) error {
-	if h.KnowsPosition <= s.opened {
+func (s *server) checkPosition(h *link.Hello) error {
+	if h.KnowsPosition <= s.startPosition {
 		return nil
 	}
 	err := fmt.Errorf("%w: server %d knows that %s has come further than it is, so that is an older "+
 		"copy. Start it with the latest folder, or with --replace and an empty one",
 		ErrLost, h.Server, s.Data)
-	s.fail(err)
+	s.stop(err)
 	return err
 }
 
@@ -115,11 +115,11 @@ func (s *server) join(ctx context.Context) error {
 	s.Log.Info("first start: waits for other servers", "wanted", wanted, "hint", hint)
 	for range wanted {
 		select {
-		case number := <-s.answered:
+		case number := <-s.verifiedBy:
 			if s.New && !s.members.IsReplacement() {
 				continue
 			}
-			if err := s.copySources(ctx, number); err != nil || ctx.Err() != nil {
+			if err := s.copyRanges(ctx, number); err != nil || ctx.Err() != nil {
 				return err
 			}
 		case <-ctx.Done():

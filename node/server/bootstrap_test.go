@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOlderCopyStaysOut: a folder that comes back from a snapshot lacks promises. The others know
+// TestStaleDataDirectoryIsRejected: a folder that comes back from a snapshot lacks promises. The others know
 // it, also if they were restarted while the server was away.
-func TestOlderCopyStaysOut(t *testing.T) {
+func TestStaleDataDirectoryIsRejected(t *testing.T) {
 	t.Parallel()
 	all := start(t)
 	s, third := connect(t, all, nil), all[2]
@@ -32,9 +32,9 @@ func TestOlderCopyStaysOut(t *testing.T) {
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	s.vote(tx)
 	for range all {
-		s.hears(t, tx, core.MsgPhase2b)
+		s.await(t, tx, core.MsgPhase2b)
 	}
-	self := newService().Hello
+	self := newClient().Hello
 	self.Server = 3
 	now := ask(third, self)
 	for _, m := range all[:2] {
@@ -49,13 +49,13 @@ func TestOlderCopyStaysOut(t *testing.T) {
 				require.NoError(t, m.cmd.Process.Signal(syscall.SIGTERM))
 			}
 			for _, m := range all {
-				require.NoError(t, m.ends())
+				require.NoError(t, m.wait())
 			}
 		}
 		third.kill()
 		for _, m := range all[:2] {
 			if event == "then the others die" {
-				m.says(fmt.Sprintf(`"not connected to server" cluster=shop server=%d number=3`, m.setup.ID))
+				m.awaitLog(fmt.Sprintf(`"not connected to server" cluster=shop server=%d number=3`, m.setup.ID))
 				m.kill()
 			}
 			if event != "third dies" {
@@ -64,12 +64,12 @@ func TestOlderCopyStaysOut(t *testing.T) {
 		}
 		third.setup.Data = copied
 		third.start()
-		require.Error(t, third.ends())
-		require.Contains(t, third.said(), ErrLost.Error())
-		require.Contains(t, third.said(), "that is an older copy")
-		require.NotContains(t, third.said(), "msg=ready")
+		require.Error(t, third.wait())
+		require.Contains(t, third.output(), ErrLost.Error())
+		require.Contains(t, third.output(), "that is an older copy")
+		require.NotContains(t, third.output(), "msg=ready")
 		third.setup.Data = latest
 		third.start()
-		third.says("msg=ready")
+		third.awaitLog("msg=ready")
 	}
 }

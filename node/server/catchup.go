@@ -19,21 +19,21 @@ import (
 // message, it also asks at growing intervals.
 
 const (
-	pageOfEnded = 2000
-	bytesOfSaid = 40_000 // of a page with answers
+	catchUpPageSize  = 2000
+	catchUpPageBytes = 40_000 // of a page with answers
 )
 
-// errOld says that another server cannot tell what became of finished transactions.
-var errOld = errors.New("its version is too old to tell")
+// errNoCatchUp says that another server cannot tell what became of finished transactions.
+var errNoCatchUp = errors.New("its version is too old to tell")
 
 // acceptor is the role that remembers what is finished.
 func (s *server) acceptor() core.Role { return core.Role{Kind: core.Acceptor, ID: uint8(s.ID)} }
 
-// tellEnded answers a link.Ended of another server.
-func (s *server) tellEnded(ctx context.Context, asks *link.Ended) (answer link.Ended) {
+// catchUpPage answers a link.Ended of another server.
+func (s *server) catchUpPage(ctx context.Context, asks *link.Ended) (answer link.Ended) {
 	s.do(ctx, func() {
 		if len(asks.List) == 0 {
-			answer.List, answer.Last = s.endedAfter(asks.After)
+			answer.List, answer.Last = s.finishedAfter(asks.After)
 			return
 		}
 		for _, tx := range asks.List {
@@ -41,7 +41,7 @@ func (s *server) tellEnded(ctx context.Context, asks *link.Ended) (answer link.E
 			if !ok {
 				m.Type = core.MsgForgotten
 			}
-			if answer.Said = driver.AppendMessage(answer.Said, &m); len(answer.Said) > bytesOfSaid {
+			if answer.Said = driver.AppendMessage(answer.Said, &m); len(answer.Said) > catchUpPageBytes {
 				return
 			}
 		}
@@ -49,8 +49,8 @@ func (s *server) tellEnded(ctx context.Context, asks *link.Ended) (answer link.E
 	return answer
 }
 
-// endedAfter returns the next finished transactions after a number, and the number of the last one.
-func (s *server) endedAfter(after uint32) (list []uint64, last uint32) {
+// finishedAfter returns the next finished transactions after a number, and the number of the last one.
+func (s *server) finishedAfter(after uint32) (list []uint64, last uint32) {
 	each := func(do func(tx core.TxID, number uint32)) {
 		paxoscommit.Ended(s.process.Machine(), s.acceptor(), do)
 	}
@@ -62,63 +62,63 @@ func (s *server) endedAfter(after uint32) (list []uint64, last uint32) {
 	})
 	last = after
 	each(func(tx core.TxID, number uint32) {
-		if number >= first && number-first < pageOfEnded {
+		if number >= first && number-first < catchUpPageSize {
 			list, last = append(list, tx.Word()), max(last, number)
 		}
 	})
 	return list, last
 }
 
-// noteEnded wakes hearEnded if a leader says that a transaction has ended in which this server
+// triggerCatchUp wakes hearEnded if a leader says that a transaction has ended in which this server
 // took no part. Otherwise the next disk could be lost before this server knows the outcome.
-func (s *server) noteEnded(m *core.Message) {
+func (s *server) triggerCatchUp(m *core.Message) {
 	if !s.members.IsReplacement() || m.Type != core.MsgForget {
 		return
 	}
 	if _, knows := paxoscommit.Recall(s.process.Machine(), s.acceptor(), m.Tx); !knows {
 		select {
-		case s.hasEnded <- struct{}{}:
+		case s.catchUpDue <- struct{}{}:
 		default: // it wakes already
 		}
 	}
 }
 
-// hearEnded calls hearNewlyEnded again and again. heard has, for each other server, the number of
+// catchUpLoop calls hearNewlyEnded again and again. heard has, for each other server, the number of
 // the last transaction that it has reported.
-func (s *server) hearEnded(ctx context.Context, heard []uint32) {
-	told := ""
+func (s *server) catchUpLoop(ctx context.Context, cursors []uint32) {
+	reported := ""
 	for wait := time.Second; ; {
 		select {
 		case <-time.After(wait):
-		case <-s.hasEnded:
+		case <-s.catchUpDue:
 			wait = time.Second
 			time.Sleep(time.Second / 4) // the others must have heard it too, and more may follow
 		case <-ctx.Done():
 			return
 		}
-		err := s.hearNewlyEnded(ctx, heard)
+		err := s.catchUp(ctx, cursors)
 		if err == nil {
 			wait *= 2
 			continue
 		}
 		wait = min(wait, 10*time.Second)
-		if ctx.Err() == nil && err.Error() != told {
-			told = err.Error()
+		if ctx.Err() == nil && err.Error() != reported {
+			reported = err.Error()
 			s.Log.Warn("cannot ask yet how older transactions have ended", "why", err)
 		}
 	}
 }
 
-// hearNewlyEnded asks all other servers for the outcomes of the transactions that they have
+// catchUp asks all other servers for the outcomes of the transactions that they have
 // finished after the numbers in heard, and advances heard.
-func (s *server) hearNewlyEnded(ctx context.Context, heard []uint32) error {
-	last := slices.Clone(heard)
-	list, err := s.listEnded(ctx, last)
+func (s *server) catchUp(ctx context.Context, cursors []uint32) error {
+	last := slices.Clone(cursors)
+	list, err := s.listFinished(ctx, last)
 	if err != nil {
 		return err
 	}
 	room := s.Keep
-	if s.takesPart() { // otherwise it knows nothing yet
+	if s.isVoter() { // otherwise it knows nothing yet
 		s.do(ctx, func() {
 			paxoscommit.Ended(s.process.Machine(), s.acceptor(), func(core.TxID, uint32) { room-- })
 			list = slices.DeleteFunc(list, func(tx uint64) bool {
@@ -127,7 +127,7 @@ func (s *server) hearNewlyEnded(ctx context.Context, heard []uint32) error {
 			})
 		})
 	}
-	byAge, err := s.conclude(ctx, list)
+	byAge, err := s.deriveOutcomes(ctx, list)
 	if err != nil {
 		return err
 	}
@@ -136,14 +136,14 @@ func (s *server) hearNewlyEnded(ctx context.Context, heard []uint32) error {
 	// keeps, and push out the latest transactions.
 	outcomes := slices.Concat(byAge[:]...)
 	outcomes = outcomes[max(0, len(outcomes)-max(room, len(byAge[recent]))):]
-	for page := range slices.Chunk(outcomes, pageOfEnded) {
+	for page := range slices.Chunk(outcomes, catchUpPageSize) {
 		s.host.Do(func() {
 			for i := range page {
 				s.process.Deliver(&page[i])
 			}
 		})
 	}
-	if copy(heard, last); len(outcomes) > 0 {
+	if copy(cursors, last); len(outcomes) > 0 {
 		s.Log.Info("the others have told how older transactions have ended",
 			"transactions", len(outcomes))
 	}
@@ -160,17 +160,17 @@ const (
 	ages
 )
 
-// conclude asks the others about transactions, and returns the outcomes that their answers show.
-func (s *server) conclude(ctx context.Context, list []uint64) ([ages][]core.Message, error) {
+// deriveOutcomes asks the others about transactions, and returns the outcomes that their answers show.
+func (s *server) deriveOutcomes(ctx context.Context, list []uint64) ([ages][]core.Message, error) {
 	var byAge [ages][]core.Message
-	for page := range slices.Chunk(list, pageOfEnded) {
-		answers, err := s.askAbout(ctx, page)
+	for page := range slices.Chunk(list, catchUpPageSize) {
+		answers, err := s.fetchAcceptorStates(ctx, page)
 		if err != nil {
 			return byAge, err
 		}
-		for _, said := range answers {
-			if m, ok := paxoscommit.Conclude(s.layout, s.acceptor(), said); ok {
-				a := s.ageOf(said)
+		for _, states := range answers {
+			if m, ok := paxoscommit.Conclude(s.layout, s.acceptor(), states); ok {
+				a := s.ageOf(states)
 				byAge[a] = append(byAge[a], m)
 			}
 		}
@@ -178,18 +178,18 @@ func (s *server) conclude(ctx context.Context, list []uint64) ([ages][]core.Mess
 	return byAge, nil
 }
 
-func (s *server) ageOf(said []core.Message) age {
+func (s *server) ageOf(states []core.Message) age {
 	switch {
-	case len(said) < len(s.Servers)-1:
+	case len(states) < len(s.Servers)-1:
 		return oldest
-	case slices.ContainsFunc(said, func(m core.Message) bool { return m.Type != core.MsgPhase1b }):
+	case slices.ContainsFunc(states, func(m core.Message) bool { return m.Type != core.MsgPhase1b }):
 		return inherited
 	}
 	return recent
 }
 
-// others calls do for each other server until there is an error.
-func (s *server) others(do func(number int) error) error {
+// eachPeer calls do for each other server until there is an error.
+func (s *server) eachPeer(do func(number int) error) error {
 	for number := 1; number <= len(s.Servers); number++ {
 		if number == s.ID {
 			continue
@@ -201,8 +201,8 @@ func (s *server) others(do func(number int) error) error {
 	return nil
 }
 
-// askEnded sends a link.Ended to another server, and returns the answer.
-func (s *server) askEnded(ctx context.Context, number int, asks link.Ended) (*link.Ended, error) {
+// requestCatchUpPage sends a link.Ended to another server, and returns the answer.
+func (s *server) requestCatchUpPage(ctx context.Context, number int, asks link.Ended) (*link.Ended, error) {
 	// Wait for dial to connect, because dial's hello must be the first to tell the other server this
 	// server's position.
 	for tries := 0; !s.peers[number-1].Up(); tries++ {
@@ -215,7 +215,7 @@ func (s *server) askEnded(ctx context.Context, number int, asks link.Ended) (*li
 	h.Ended = &asks
 	answer, err := s.dialer(number).Exchange(ctx, &h)
 	if err == nil && answer.Ended == nil {
-		err = errOld
+		err = errNoCatchUp
 	}
 	if err != nil {
 		return nil, err
@@ -223,24 +223,24 @@ func (s *server) askEnded(ctx context.Context, number int, asks link.Ended) (*li
 	return answer.Ended, nil
 }
 
-// listEnded returns the transactions that other servers have finished and this server takes no part
+// listFinished returns the transactions that other servers have finished and this server takes no part
 // in. It advances the numbers in last.
-func (s *server) listEnded(ctx context.Context, last []uint32) (list []uint64, err error) {
-	silent, seen := map[uint32]bool{}, map[uint64]bool{}
-	for _, source := range s.members.AbstainedRanges() {
-		silent[source] = true
+func (s *server) listFinished(ctx context.Context, last []uint32) (list []uint64, err error) {
+	abstained, seen := map[uint32]bool{}, map[uint64]bool{}
+	for _, idRange := range s.members.AbstainedRanges() {
+		abstained[idRange] = true
 	}
-	err = s.others(func(number int) error {
+	err = s.eachPeer(func(number int) error {
 		// Stop at a short page, because under load no page is ever empty.
 		for isShort := false; !isShort; {
-			page, err := s.askEnded(ctx, number, link.Ended{After: last[number-1]})
+			page, err := s.requestCatchUpPage(ctx, number, link.Ended{After: last[number-1]})
 			if err != nil {
 				return err
 			}
-			isShort = len(page.List) < pageOfEnded
+			isShort = len(page.List) < catchUpPageSize
 			last[number-1] = max(last[number-1], page.Last)
 			for _, tx := range page.List {
-				if silent[link.Source(link.TxOf(tx))] && !seen[tx] {
+				if abstained[link.Source(link.TxOf(tx))] && !seen[tx] {
 					seen[tx] = true
 					list = append(list, tx)
 				}
@@ -251,12 +251,12 @@ func (s *server) listEnded(ctx context.Context, last []uint32) (list []uint64, e
 	return list, err
 }
 
-// askAbout returns what all others say of each of these transactions.
-func (s *server) askAbout(ctx context.Context, list []uint64) ([][]core.Message, error) {
-	said := make([][]core.Message, len(list))
-	return said, s.others(func(number int) error {
+// fetchAcceptorStates returns what all others say of each of these transactions.
+func (s *server) fetchAcceptorStates(ctx context.Context, list []uint64) ([][]core.Message, error) {
+	states := make([][]core.Message, len(list))
+	return states, s.eachPeer(func(number int) error {
 		for i := 0; i < len(list); {
-			page, err := s.askEnded(ctx, number, link.Ended{List: list[i:]})
+			page, err := s.requestCatchUpPage(ctx, number, link.Ended{List: list[i:]})
 			if err != nil {
 				return err
 			}
@@ -272,7 +272,7 @@ func (s *server) askAbout(ctx context.Context, list []uint64) ([][]core.Message,
 					return link.ErrFrame
 				}
 				if m.Type != core.MsgForgotten {
-					said[i] = append(said[i], m)
+					states[i] = append(states[i], m)
 				}
 			}
 		}

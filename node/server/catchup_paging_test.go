@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestHearingEnds although the others finish another transaction before each question.
-func TestHearingEnds(t *testing.T) {
+// TestOutcomeCatchUpTerminatesUnderLoad although the others finish another transaction before each question.
+func TestOutcomeCatchUpTerminatesUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := Config{
 		Cluster: "shop", ID: 3, Data: t.TempDir(), Disk: realDisk{}, Log: slog.New(slog.DiscardHandler),
@@ -56,13 +56,13 @@ func TestHearingEnds(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	last := make([]uint32, 3)
-	_, err := s.listEnded(ctx, last)
+	_, err := s.listFinished(ctx, last)
 	require.NoError(t, err)
 	require.Equal(t, []uint32{1, 1, 0}, last)
 }
 
-// TestDoIsOverWhenItReturns: what an event changes can be read then, also if ctx has ended.
-func TestDoIsOverWhenItReturns(t *testing.T) {
+// TestEventNeverRunsAfterDoReturns: what an event changes can be read then, also if ctx has ended.
+func TestEventNeverRunsAfterDoReturns(t *testing.T) {
 	t.Parallel()
 	s := &server{host: process.NewHost()}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -15,7 +15,7 @@ import (
 )
 
 // finish has so many transactions end.
-func (s *service) finish(t *testing.T, all [3]*machine, n int) {
+func (s *client) finish(t *testing.T, all [3]*machine, n int) {
 	const together = 500
 	for first := 1; first <= n; first += together {
 		last := min(first+together-1, n)
@@ -26,7 +26,7 @@ func (s *service) finish(t *testing.T, all [3]*machine, n int) {
 		}
 		for late := time.After(time.Minute); len(accepted) <= last-first; {
 			select {
-			case m := <-s.heard:
+			case m := <-s.received:
 				if m.Type == core.MsgPhase2b && m.From.ID == 3 {
 					accepted[m.Tx] = true
 				}
@@ -41,8 +41,8 @@ func (s *service) finish(t *testing.T, all [3]*machine, n int) {
 	for i, address := range all[0].setup.Servers {
 		d := link.Dialer{Number: i + 1, Address: address}
 		require.Eventually(t, func() bool {
-			for len(s.heard) > 0 {
-				<-s.heard
+			for len(s.received) > 0 {
+				<-s.received
 			}
 			st, err := d.Ask(t.Context(), "shop", 3, link.AskStatus)
 			return err == nil && st.Open == 0
@@ -50,11 +50,11 @@ func (s *service) finish(t *testing.T, all [3]*machine, n int) {
 	}
 }
 
-// TestReplacedServerHearsWhatHasEnded: it asks for more than fits into a page, and so does the next
+// TestReplacementCatchesUpOnOutcomes: it asks for more than fits into a page, and so does the next
 // one, which hears what the first one was told. MANY says of how many transactions.
-func TestReplacedServerHearsWhatHasEnded(t *testing.T) {
+func TestReplacementCatchesUpOnOutcomes(t *testing.T) {
 	t.Parallel()
-	many := 3 * pageOfEnded
+	many := 3 * catchUpPageSize
 	if text := os.Getenv("MANY"); text != "" {
 		var err error
 		many, err = strconv.Atoi(text)
@@ -64,10 +64,10 @@ func TestReplacedServerHearsWhatHasEnded(t *testing.T) {
 	s := connect(t, all, nil)
 	s.finish(t, all, many)
 	all[2].replace()
-	all[2].says("how older transactions have ended\" cluster=shop server=3 transactions=" +
+	all[2].awaitLog("how older transactions have ended\" cluster=shop server=3 transactions=" +
 		strconv.Itoa(many))
-	t.Log(all[2].said())
-	all[2].says("msg=ready")
+	t.Log(all[2].output())
+	all[2].awaitLog("msg=ready")
 	m := core.Message{
 		Type: core.MsgQuery, Val: core.Prepared, From: rm, To: core.Role{Kind: core.Leader, ID: 3},
 		Tx: link.TxOf(uint64(s.Source)<<32 | 1), Members: core.SetOf(1),
@@ -77,5 +77,5 @@ func TestReplacedServerHearsWhatHasEnded(t *testing.T) {
 	}
 	require.Eventually(t, s.peers[2].Up, time.Minute, time.Millisecond)
 	s.peers[2].Put(&m, false)
-	s.hears(t, m.Tx, core.MsgCommit)
+	s.await(t, m.Tx, core.MsgCommit)
 }

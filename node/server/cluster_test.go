@@ -36,7 +36,7 @@ type setup struct {
 	Servers                     []string
 	Data                        string
 	New, Replace                bool
-	RivalTime                   time.Duration
+	StillRunningLimit           time.Duration
 	Numbers                     int // the server draws sources from so many; 0: from all
 	Certificate, Key, Authority string
 }
@@ -55,7 +55,7 @@ func (s *setup) run() error {
 	defer stop()
 	c := Config{
 		Cluster: "shop", ID: s.ID, Servers: s.Servers, Data: s.Data, New: s.New, Replace: s.Replace,
-		TLS: secure, rivalTime: s.RivalTime,
+		TLS: secure, stillRunningLimit: s.StillRunningLimit,
 		Listener: socket, Log: slog.New(slog.NewTextHandler(os.Stderr, nil)), Quiet: time.Second,
 	}
 	if s.Numbers > 0 {
@@ -147,12 +147,12 @@ func (m *machine) start() {
 	require.NoError(m.t, m.cmd.Start())
 }
 
-// ends waits until the server has ended by itself, and returns its error.
-func (m *machine) ends() error {
+// wait waits until the server has ended by itself, and returns its error.
+func (m *machine) wait() error {
 	m.t.Helper()
 	late := time.AfterFunc(time.Minute, func() { _ = m.cmd.Process.Kill() })
 	err := m.cmd.Wait()
-	require.True(m.t, late.Stop(), "server %d has not ended within a minute: %s", m.setup.ID, m.said())
+	require.True(m.t, late.Stop(), "server %d has not ended within a minute: %s", m.setup.ID, m.output())
 	return err
 }
 
@@ -163,59 +163,59 @@ func (m *machine) kill() {
 	}
 }
 
-func (m *machine) said() string {
+func (m *machine) output() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.log.String()
 }
 
-// says waits until the server has written a text.
-func (m *machine) says(text string) {
+// awaitLog waits until the server has written a text.
+func (m *machine) awaitLog(text string) {
 	m.t.Helper()
-	for begin := time.Now(); !bytes.Contains([]byte(m.said()), []byte(text)); {
+	for begin := time.Now(); !bytes.Contains([]byte(m.output()), []byte(text)); {
 		if time.Since(begin) > time.Minute {
-			require.Contains(m.t, m.said(), text)
+			require.Contains(m.t, m.output(), text)
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
 }
 
-// service is a client of the servers that plays resource managers by hand.
-type service struct {
+// client is a client of the servers that plays resource managers by hand.
+type client struct {
 	link.Hello
-	peers [3]link.Peer
-	heard chan core.Message
+	peers    [3]link.Peer
+	received chan core.Message
 }
 
-func newService() *service {
-	return &service{heard: make(chan core.Message, 1000), Hello: link.Hello{
+func newClient() *client {
+	return &client{received: make(chan core.Message, 1000), Hello: link.Hello{
 		Version: link.Version, Oldest: link.Oldest, Cluster: "shop", Servers: 3, Reaches: core.SetOf(1),
 	}}
 }
 
 // dial connects to a server until the context ends, and returns what came of the first attempt.
-func (s *service) dial(ctx context.Context, m *machine, secure *tls.Config) error {
+func (s *client) dial(ctx context.Context, m *machine, secure *tls.Config) error {
 	hello, i := s.Hello, m.setup.ID-1
-	var source atomic.Uint32 // it connects again while the test goes on
+	var idRange atomic.Uint32 // it connects again while the test goes on
 	changed := make(chan error, 1000)
 	go s.peers[i].Dial(ctx, &link.Dialer{
 		Address: m.setup.Servers[i], TLS: secure, Changed: func(err error) { changed <- err },
 		Greet: func() link.Hello { return hello },
 		Welcome: func(h *link.Hello) error {
 			hello.Source = h.Source
-			source.Store(h.Source)
+			idRange.Store(h.Source)
 			return nil
 		},
 		Take: func(list []core.Message) {
 			for _, m := range list {
-				s.heard <- m
+				s.received <- m
 			}
 		},
 	})
 	select {
 	case err := <-changed:
 		if err == nil {
-			s.Source = source.Load()
+			s.Source = idRange.Load()
 		}
 		return err
 	case <-time.After(time.Minute):
@@ -224,11 +224,11 @@ func (s *service) dial(ctx context.Context, m *machine, secure *tls.Config) erro
 }
 
 // connect returns a service that all servers have taken in.
-func connect(t *testing.T, all [3]*machine, secure *tls.Config) *service {
+func connect(t *testing.T, all [3]*machine, secure *tls.Config) *client {
 	t.Helper()
-	s := newService()
+	s := newClient()
 	for _, m := range all {
-		m.says("msg=ready")
+		m.awaitLog("msg=ready")
 		require.NoError(t, s.dial(t.Context(), m, secure))
 	}
 	return s
@@ -237,7 +237,7 @@ func connect(t *testing.T, all [3]*machine, secure *tls.Config) *service {
 var rm = core.Role{Kind: core.RM, ID: 1}
 
 // vote has the resource manager vote for a transaction at every acceptor.
-func (s *service) vote(tx core.TxID) {
+func (s *client) vote(tx core.TxID) {
 	for i := range s.peers {
 		s.peers[i].Put(&core.Message{
 			Type: core.MsgPhase2a, From: rm, To: core.Role{Kind: core.Acceptor, ID: uint8(i + 1)}, Tx: tx,
@@ -247,7 +247,7 @@ func (s *service) vote(tx core.TxID) {
 }
 
 // done says that the database has committed.
-func (s *service) done(tx core.TxID) {
+func (s *client) done(tx core.TxID) {
 	for i := range s.peers {
 		s.peers[i].Put(&core.Message{
 			Type: core.MsgDone, Val: core.Committed, From: rm, Tx: tx, Members: core.SetOf(1),
@@ -256,12 +256,12 @@ func (s *service) done(tx core.TxID) {
 	}
 }
 
-// hears waits for a message about a transaction that is of one of these types.
-func (s *service) hears(t *testing.T, tx core.TxID, types ...core.MsgType) {
+// await waits for a message about a transaction that is of one of these types.
+func (s *client) await(t *testing.T, tx core.TxID, types ...core.MsgType) {
 	t.Helper()
 	for late := time.After(time.Minute); ; {
 		select {
-		case m := <-s.heard:
+		case m := <-s.received:
 			if m.Tx == tx && slices.Contains(types, m.Type) {
 				return
 			}

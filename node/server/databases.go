@@ -11,7 +11,7 @@ import (
 // connected services. Otherwise that service would look for prepared transactions in the wrong
 // database, find none, and take them for finished.
 func (s *server) checkDatabases(h *link.Hello) error {
-	for l := range s.services.links {
+	for l := range s.clients.links {
 		if l.Hello.Source == h.Source {
 			continue
 		}

@@ -15,19 +15,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNumbersOfDatabasesStay while a server is restarted and no service is there. The error has the
+// TestDatabaseBindingSurvivesRestart while a server is restarted and no service is there. The error has the
 // command with which another database takes a number over.
-func TestNumbersOfDatabasesStay(t *testing.T) {
+func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	all := start(t)
 	connect(t, all, nil)
 	greet := func(name, bits string) error { // each time as the only service
 		all[0].kill()
 		all[0].start()
-		all[0].says("msg=ready")
+		all[0].awaitLog("msg=ready")
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		s := newService()
+		s := newClient()
 		s.Databases = map[uint8]string{1: name}
 		if bits != "" {
 			s.Bits = map[uint8]string{1: bits}

@@ -35,7 +35,7 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 	r := request{link: l, hello: &l.Hello, response: s.hello(), closed: func() {}}
 	err = s.handle(ctx, &r)
 	defer r.closed()
-	s.failed(err)
+	s.stopIfLogFailed(err)
 	switch {
 	case errors.Is(err, errRetry):
 		return
@@ -47,7 +47,7 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	err = l.Messages(func(list []core.Message) {
-		if r.receive == nil || !s.isReady(ctx) {
+		if r.receive == nil || !s.awaitVoter(ctx) {
 			return // the state machines retransmit
 		}
 		s.do(ctx, func() {
@@ -104,26 +104,26 @@ func (s *server) handleOutcome(ctx context.Context, r *request) error {
 }
 
 func (s *server) handleScan(ctx context.Context, r *request) error {
-	if !s.isReady(ctx) {
+	if !s.awaitVoter(ctx) {
 		return errRetry
 	}
-	s.do(ctx, func() { r.response.Look = s.inspect(r.hello) })
+	s.do(ctx, func() { r.response.Look = s.recordScan(r.hello) })
 	return nil
 }
 
 func (s *server) handleClient(ctx context.Context, r *request) (err error) {
-	if !s.isReady(ctx) {
+	if !s.awaitVoter(ctx) {
 		return errRetry
 	}
 	h := r.hello
 	if h.Source == 0 {
-		if h.Source, err = s.newSource(ctx); err != nil {
+		if h.Source, err = s.takeRange(ctx); err != nil {
 			return err
 		}
 	}
-	s.hearOf(ctx, h.Source)
-	s.do(ctx, func() { err = s.welcome(r.link) })
-	r.receive, r.closed = s.fromService, func() { s.do(ctx, func() { s.leave(r.link) }) }
+	s.awaitRange(ctx, h.Source)
+	s.do(ctx, func() { err = s.addClient(r.link) })
+	r.receive, r.closed = s.fromClient, func() { s.do(ctx, func() { s.removeClient(r.link) }) }
 	if err == nil {
 		err = s.members.BindDatabases(h)
 	}
@@ -134,7 +134,7 @@ func (s *server) handleClient(ctx context.Context, r *request) (err error) {
 }
 
 func (s *server) handlePeer(r *request) error {
-	r.receive = s.fromServer
+	r.receive = s.fromPeer
 	return s.observePeer(r)
 }
 
@@ -152,7 +152,7 @@ func (s *server) observePeer(r *request) (err error) {
 // handleReplaceCheck records nothing, so that a replacement that any server rejects leaves no
 // trace (M6).
 func (s *server) handleReplaceCheck(ctx context.Context, r *request) error {
-	if err := s.mayReplace(ctx, r.hello); err != nil {
+	if err := s.admitReplacement(ctx, r.hello); err != nil {
 		return err
 	}
 	s.consent(r)
@@ -161,10 +161,10 @@ func (s *server) handleReplaceCheck(ctx context.Context, r *request) error {
 
 func (s *server) handleReplaceCommit(ctx context.Context, r *request) error {
 	h := r.hello
-	if err := s.mayReplace(ctx, h); err != nil {
+	if err := s.admitReplacement(ctx, h); err != nil {
 		return err
 	}
-	err := errors.Join(s.members.ReplacePeer(int(h.Server), h.Folder), s.followNewServer(ctx, h))
+	err := errors.Join(s.members.ReplacePeer(int(h.Server), h.Folder), s.announceAddress(ctx, h))
 	if err != nil {
 		return err
 	}
@@ -183,10 +183,10 @@ func (s *server) handleCatchUp(ctx context.Context, r *request) error {
 	if err := s.observePeer(r); err != nil {
 		return err
 	}
-	if !s.isReady(ctx) {
+	if !s.awaitVoter(ctx) {
 		return errNotReady
 	}
-	page := s.tellEnded(ctx, r.hello.Ended)
+	page := s.catchUpPage(ctx, r.hello.Ended)
 	r.response.Ended = &page
 	return nil
 }
@@ -203,7 +203,7 @@ func (s *server) handleRegisterRanges(ctx context.Context, r *request) error {
 	if err := s.observePeer(r); err != nil {
 		return err
 	}
-	if !s.isReady(ctx) {
+	if !s.awaitVoter(ctx) {
 		return errNotReady
 	}
 	r.response.Drawn = r.hello.Drawn

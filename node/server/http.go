@@ -81,7 +81,7 @@ func (m *Monitor) handler() http.Handler {
 		fmt.Fprintln(w, "it lives")
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if why := m.waitsFor(); why != "" {
+		if why := m.whyNotReady(); why != "" {
 			http.Error(w, why, http.StatusServiceUnavailable)
 			return
 		}
@@ -104,8 +104,8 @@ func (m *Monitor) all() []monitored {
 	return m.servers
 }
 
-// waitsFor says which servers do not take part, and why.
-func (m *Monitor) waitsFor() string {
+// whyNotReady says which servers do not take part, and why.
+func (m *Monitor) whyNotReady() string {
 	var why []string
 	for _, s := range m.all() {
 		if now := s.status(s.ctx); !now.Ready {

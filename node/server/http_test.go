@@ -21,8 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// here runs a server in this process until the test ends.
-func (m *machine) here(monitor *Monitor) {
+// runInProcess runs a server in this process until the test ends.
+func (m *machine) runInProcess(monitor *Monitor) {
 	socket, err := net.FileListener(m.socket)
 	require.NoError(m.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -56,8 +56,8 @@ func TestMonitor(t *testing.T) {
 	m, all := &Monitor{}, newMachines(t)
 	code, text := get(m, "/readyz")
 	require.Equal(t, http.StatusServiceUnavailable, code, text)
-	all[0].here(m)
-	all[1].here(m)
+	all[0].runInProcess(m)
+	all[1].runInProcess(m)
 	eventually(t, func() bool {
 		code, text = get(m, "/readyz")
 		return strings.Contains(text, "server 2 is not ready: it starts for the first time")
@@ -69,18 +69,18 @@ func TestMonitor(t *testing.T) {
 	code, _ = get(m, "/healthz")
 	require.Equal(t, http.StatusOK, code)
 
-	all[2].here(m)
+	all[2].runInProcess(m)
 	eventually(t, func() bool {
 		code, text = get(m, "/readyz")
 		return code == http.StatusOK
 	})
-	s := newService()
+	s := newClient()
 	for _, m := range all {
 		require.NoError(t, s.dial(t.Context(), m, nil))
 	}
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	s.vote(tx)
-	s.hears(t, tx, core.MsgCommit)
+	s.await(t, tx, core.MsgCommit)
 	for _, line := range []string{
 		`ready{cluster="shop",server="1"} 1`, `connected_services{cluster="shop",server="2"} 1`,
 		`connected_servers{cluster="shop",server="3"} 2`, `starts_total{cluster="shop",server="1"} 1`,

@@ -12,52 +12,52 @@ import (
 	"paxoscommit/node/internal/membership"
 )
 
-// errMajority says why a service gets no source.
-var errMajority = errors.New("too few servers run: a new service gets its ids from a majority of " +
+// errNoQuorum says why a service gets no source.
+var errNoQuorum = errors.New("too few servers run: a new service gets its ids from a majority of " +
 	"them, and this one has none in stock")
 
-// newSource returns a source for a service that has none, or 0 if this server has to make one.
-func (s *server) newSource(ctx context.Context) (uint32, error) {
+// takeRange returns a source for a service that has none, or 0 if this server has to make one.
+func (s *server) takeRange(ctx context.Context) (uint32, error) {
 	for late := time.After(2 * time.Second); ; { // the service gives up after 3 seconds
 		select {
-		case source := <-s.stock:
-			if s.members.Abstainers(source) == 0 {
-				return source, nil
+		case idRange := <-s.rangePool:
+			if s.members.Abstainers(idRange) == 0 {
+				return idRange, nil
 			}
-		case <-s.older:
+		case <-s.useLegacyRange:
 			return 0, nil
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		case <-late:
-			return 0, errMajority
+			return 0, errNoQuorum
 		}
 	}
 }
 
-// inStock is how many new services a server can still give a source when it is suddenly alone.
-const inStock = 8
+// rangePoolSize is how many new services a server can still give a source when it is suddenly alone.
+const rangePoolSize = 8
 
-// fillStock draws sources for newSource.
-func (s *server) fillStock(ctx context.Context) {
+// fillRangePool draws sources for newSource.
+func (s *server) fillRangePool(ctx context.Context) {
 	for ctx.Err() == nil {
-		drawn, isOld, err := s.draw(ctx)
+		ranges, isOld, err := s.allocateRanges(ctx)
 		if err != nil {
-			s.fail(err)
+			s.stop(err)
 			return
 		}
-		for _, source := range drawn {
+		for _, idRange := range ranges {
 			select {
-			case s.stock <- source:
+			case s.rangePool <- idRange:
 			case <-ctx.Done():
 			}
 		}
 		var older chan<- struct{}
 		wait := 50 * time.Millisecond
 		switch {
-		case drawn != nil:
+		case ranges != nil:
 			continue
 		case isOld:
-			older, wait = s.older, time.Second
+			older, wait = s.useLegacyRange, time.Second
 		}
 		select {
 		case older <- struct{}{}:
@@ -67,10 +67,10 @@ func (s *server) fillStock(ctx context.Context) {
 	}
 }
 
-// draw returns random sources that a majority has written down as new, this server last. If it
+// allocateRanges returns random sources that a majority has written down as new, this server last. If it
 // returns none, isOld tells whether a server has ignored the request because its version is too
 // old.
-func (s *server) draw(ctx context.Context) (drawn []uint32, isOld bool, err error) {
+func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld bool, err error) {
 	h := s.hello()
 	h.Folders = s.members.StoreIDs()
 	var up []int
@@ -92,10 +92,10 @@ func (s *server) draw(ctx context.Context) (drawn []uint32, isOld bool, err erro
 	if random == nil {
 		random = rand.N[time.Duration]
 	}
-	for len(h.Drawn) < inStock {
-		source := 1 + uint32(random(1<<membership.RangeBits-1))
-		if !slices.Contains(h.Drawn, source) {
-			h.Drawn = append(h.Drawn, source)
+	for len(h.Drawn) < rangePoolSize {
+		idRange := 1 + uint32(random(1<<membership.RangeBits-1))
+		if !slices.Contains(h.Drawn, idRange) {
+			h.Drawn = append(h.Drawn, idRange)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -125,9 +125,9 @@ func (s *server) draw(ctx context.Context) (drawn []uint32, isOld bool, err erro
 	return h.Drawn, false, err
 }
 
-// copySources writes down the folder of another server, and all sources that it knows. A server of
+// copyRanges writes down the folder of another server, and all sources that it knows. A server of
 // an older version sends no sources.
-func (s *server) copySources(ctx context.Context, number int) error {
+func (s *server) copyRanges(ctx context.Context, number int) error {
 	h := s.hello()
 	for h.From = 1; ctx.Err() == nil; {
 		answer, err := s.dialer(number).Exchange(ctx, &h)

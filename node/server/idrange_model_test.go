@@ -10,14 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sourceRules is a model of how services get their sources of ids. A server draws a number for a
+// rangeRules is a model of how services get their sources of ids. A server draws a number for a
 // service and registers it with all servers. The service gets it when a majority has written it
 // down as new. Meanwhile servers lose their folders, one at a time. One that has drawn a number
 // goes on with it then, like a server that was cut off and replaced.
 //
 // Here all numbers that are drawn are the same, because a run with several numbers is one of these
 // runs for each of them.
-type sourceRules struct {
+type rangeRules struct {
 	copies int  // an empty server copies from so many others before it takes part
 	names  bool // a registration names the folders, and a server that knows another one refuses it
 	backup bool // a folder can come back as it was before
@@ -25,62 +25,62 @@ type sourceRules struct {
 }
 
 const (
-	modelServers  = 3
-	modelServices = 2
-	modelLosses   = 3
+	modelServers = 3
+	modelClients = 2
+	modelLosses  = 3
 )
 
 // perServer has a number for each server. Folders are counted from 1, so 0 is an unknown one.
 type perServer [modelServers]uint8
 
-type sourceState struct {
+type rangeState struct {
 	known  perServer // 1: the server has the number on its disk
 	old    perServer // 1: its backup has it
 	folder perServer
-	met    [modelServers]perServer  // the folders that a server knows of the others
-	copied perServer                // itself and those it has copied from, as a set; 0: it takes part
-	named  [modelServices]perServer // the folders that a registration names; none: nothing is drawn
-	by     [modelServices]uint8     // the servers that have written the number down, as a set
+	met    [modelServers]perServer // the folders that a server knows of the others
+	copied perServer               // itself and those it has copied from, as a set; 0: it takes part
+	named  [modelClients]perServer // the folders that a registration names; none: nothing is drawn
+	by     [modelClients]uint8     // the servers that have written the number down, as a set
 	losses uint8
 }
 
-type sourceAction struct {
+type rangeAction struct {
 	what string
 	a, b int
 }
 
-func (x sourceAction) String() string { return fmt.Sprintf("%s %d %d", x.what, x.a+1, x.b+1) }
+func (x rangeAction) String() string { return fmt.Sprintf("%s %d %d", x.what, x.a+1, x.b+1) }
 
-func (m sourceRules) Init() []sourceState {
-	s := sourceState{folder: perServer{1, 1, 1}}
+func (m rangeRules) Init() []rangeState {
+	s := rangeState{folder: perServer{1, 1, 1}}
 	for i := range s.met {
 		s.met[i] = s.folder
 	}
-	return []sourceState{s}
+	return []rangeState{s}
 }
 
-func (m sourceRules) Actions(s sourceState, buf []sourceAction) []sourceAction {
+func (m rangeRules) Actions(s rangeState, buf []rangeAction) []rangeAction {
 	for i := range modelServers {
 		if s.copied == (perServer{}) && s.losses < modelLosses {
-			buf = append(buf, sourceAction{"lose", i, 0})
+			buf = append(buf, rangeAction{"lose", i, 0})
 			if m.backup {
-				buf = append(buf, sourceAction{"back-up", i, 0}, sourceAction{"restore", i, 0})
+				buf = append(buf, rangeAction{"back-up", i, 0}, rangeAction{"restore", i, 0})
 			}
 		}
 		for k := range modelServers {
 			if s.copied[i] != 0 && s.copied[i]>>k&1 == 0 && s.copied[k] == 0 {
-				buf = append(buf, sourceAction{"copy", i, k})
+				buf = append(buf, rangeAction{"copy", i, k})
 			}
 		}
 	}
-	for j := range modelServices {
+	for j := range modelClients {
 		for i := range modelServers {
 			switch {
 			case s.copied[i] != 0 || isMajority(s.by[j]):
 			case s.named[j] == perServer{}:
-				buf = append(buf, sourceAction{"draw", j, i})
+				buf = append(buf, rangeAction{"draw", j, i})
 			case s.by[j]>>i&1 == 0:
-				buf = append(buf, sourceAction{"register", j, i})
+				buf = append(buf, rangeAction{"register", j, i})
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func (m sourceRules) Actions(s sourceState, buf []sourceAction) []sourceAction {
 
 func isMajority(set uint8) bool { return set&(set-1) != 0 } // two of three
 
-func (m sourceRules) Next(s sourceState, x sourceAction) sourceState {
+func (m rangeRules) Next(s rangeState, x rangeAction) rangeState {
 	switch i, k := x.a, x.b; x.what {
 	case "lose":
 		s.losses++
@@ -117,7 +117,7 @@ func (m sourceRules) Next(s sourceState, x sourceAction) sourceState {
 }
 
 // start gives a server a new folder.
-func (m sourceRules) start(s *sourceState, i int) {
+func (m rangeRules) start(s *rangeState, i int) {
 	s.folder[i]++
 	s.met[i][i] = s.folder[i]
 	if m.copies > 0 {
@@ -126,7 +126,7 @@ func (m sourceRules) start(s *sourceState, i int) {
 }
 
 // register has server i write down the number of service j, or refuse it.
-func (m sourceRules) register(s *sourceState, j, i int) {
+func (m rangeRules) register(s *rangeState, j, i int) {
 	refuses := s.known[i] == 1
 	for k, folder := range s.named[j] {
 		refuses = refuses || m.names && folder != 0 && s.met[i][k] != 0 && s.met[i][k] != folder
@@ -139,40 +139,40 @@ func (m sourceRules) register(s *sourceState, j, i int) {
 	s.by[j] |= 1 << i
 }
 
-func (m sourceRules) AppendKey(dst []byte, s sourceState) []byte {
+func (m rangeRules) AppendKey(dst []byte, s rangeState) []byte {
 	dst = append(dst, s.losses)
 	for _, p := range append([]perServer{s.known, s.old, s.folder, s.copied}, s.met[:]...) {
 		dst = append(dst, p[:]...)
 	}
-	for j := range modelServices {
+	for j := range modelClients {
 		dst = append(append(dst, s.by[j]), s.named[j][:]...)
 	}
 	return dst
 }
 
-// TestSourcesAreUnique explores every order of events. Each simpler rule fails, and the shortest
+// TestRangeAllocationModel explores every order of events. Each simpler rule fails, and the shortest
 // way to two services with the same number has so many steps.
-func TestSourcesAreUnique(t *testing.T) {
+func TestRangeAllocationModel(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name   string
-		rules  sourceRules
+		rules  rangeRules
 		states uint64 // if it holds
 		steps  int    // if it fails
 	}{
-		{"the rules", sourceRules{2, true, false, false}, 79_031, 0},
-		{"an empty server takes part at once", sourceRules{0, true, false, false}, 0, 8},
-		{"it copies from one other server", sourceRules{1, true, false, false}, 0, 8},
-		{"a registration names no folders", sourceRules{2, false, false, false}, 0, 9},
-		{"a folder comes back from a backup", sourceRules{2, true, true, false}, 0, 7},
-		{"the same, and servers copy at every start", sourceRules{2, true, true, true}, 845_087, 0},
+		{"the rules", rangeRules{2, true, false, false}, 79_031, 0},
+		{"an empty server takes part at once", rangeRules{0, true, false, false}, 0, 8},
+		{"it copies from one other server", rangeRules{1, true, false, false}, 0, 8},
+		{"a registration names no folders", rangeRules{2, false, false, false}, 0, 9},
+		{"a folder comes back from a backup", rangeRules{2, true, true, false}, 0, 7},
+		{"the same, and servers copy at every start", rangeRules{2, true, true, true}, 845_087, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if testing.Short() && c.states > 100_000 {
 				t.Skip("it takes some seconds")
 			}
-			r, err := mc.Explore(c.rules, []mc.Property[sourceState, sourceAction]{{
-				Name: "unique", Kind: mc.Always, Check: func(s sourceState) error {
+			r, err := mc.Explore(c.rules, []mc.Property[rangeState, rangeAction]{{
+				Name: "unique", Kind: mc.Always, Check: func(s rangeState) error {
 					if isMajority(s.by[0]) && isMajority(s.by[1]) {
 						return errors.New("two services have the same number")
 					}

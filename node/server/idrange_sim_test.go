@@ -170,8 +170,8 @@ func (c *simCluster) service(ctx context.Context, h *simtime.Host) {
 	}
 }
 
-// TestSourcesWhileServersAreReplaced, and die, and the network is bad: none comes twice.
-func TestSourcesWhileServersAreReplaced(t *testing.T) {
+// TestRangesStayUniqueUnderReplacementAndFaults, and die, and the network is bad: none comes twice.
+func TestRangesStayUniqueUnderReplacementAndFaults(t *testing.T) {
 	seeds := uint64(4)
 	if testing.Short() {
 		seeds = 1

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// openOwn opens the folders of a server that does not run.
-func openOwn(t *testing.T, m *machine) *membership.Store {
+// openStore opens the folders of a server that does not run.
+func openStore(t *testing.T, m *machine) *membership.Store {
 	t.Helper()
 	s := &server{Config: Config{
 		Cluster: "shop", ID: m.setup.ID, Servers: m.setup.Servers, Data: m.setup.Data, Disk: realDisk{},
@@ -26,9 +26,9 @@ func openOwn(t *testing.T, m *machine) *membership.Store {
 	return s.members
 }
 
-// TestSourcesNeverComeAgain, although servers draw the same numbers at the same time, and one after
+// TestConcurrentAllocationsAreUnique, although servers draw the same numbers at the same time, and one after
 // the other is away: a transaction of one service would be taken for that of another.
-func TestSourcesNeverComeAgain(t *testing.T) {
+func TestConcurrentAllocationsAreUnique(t *testing.T) {
 	t.Parallel()
 	const each, numbers = 4, 1000
 	all := newMachines(t)
@@ -40,13 +40,13 @@ func TestSourcesNeverComeAgain(t *testing.T) {
 	seen := map[uint32]bool{}
 	for i, away := range all {
 		for _, m := range all {
-			m.says("msg=ready")
+			m.awaitLog("msg=ready")
 		}
 		away.kill()
 		var services sync.WaitGroup
 		for k := range 2 * each {
 			services.Go(func() {
-				s := newService()
+				s := newClient()
 				if err := s.dial(t.Context(), all[(i+1+k%2)%3], nil); err != nil {
 					t.Error(err)
 				}
@@ -63,35 +63,35 @@ func TestSourcesNeverComeAgain(t *testing.T) {
 	}
 }
 
-// TestNoSourceWithoutMajority, and the service is told why.
-func TestNoSourceWithoutMajority(t *testing.T) {
+// TestRangeAllocationNeedsQuorum, and the service is told why.
+func TestRangeAllocationNeedsQuorum(t *testing.T) {
 	t.Parallel()
 	all := start(t)
 	for _, m := range all {
-		m.says("msg=ready")
+		m.awaitLog("msg=ready")
 	}
-	require.NoError(t, newService().dial(t.Context(), all[2], nil))
+	require.NoError(t, newClient().dial(t.Context(), all[2], nil))
 	all[0].kill()
 	all[1].kill()
-	for range inStock - 1 {
-		require.NoError(t, newService().dial(t.Context(), all[2], nil), "it has sources in stock")
+	for range rangePoolSize - 1 {
+		require.NoError(t, newClient().dial(t.Context(), all[2], nil), "it has sources in stock")
 	}
 	var err error
-	for range 3 * inStock {
-		if err = newService().dial(t.Context(), all[2], nil); errors.Is(err, link.ErrRefused) {
+	for range 3 * rangePoolSize {
+		if err = newClient().dial(t.Context(), all[2], nil); errors.Is(err, link.ErrRefused) {
 			break
 		}
 	}
-	require.ErrorContains(t, err, errMajority.Error())
+	require.ErrorContains(t, err, errNoQuorum.Error())
 }
 
-// TestEmptyServerCopiesSources of both others before it takes part, however many there are.
-func TestEmptyServerCopiesSources(t *testing.T) {
+// TestNewServerCopiesRangesOfAllPeers of both others before it takes part, however many there are.
+func TestNewServerCopiesRangesOfAllPeers(t *testing.T) {
 	t.Parallel()
 	all := newMachines(t)
 	var want []uint32
 	for _, m := range all[:2] {
-		f := openOwn(t, m)
+		f := openStore(t, m)
 		list := []uint32{1, 2, 3} // both have these
 		for range 2*membership.RangePageSize + 10 {
 			list = append(list, uint32(len(want)+1))
@@ -103,19 +103,19 @@ func TestEmptyServerCopiesSources(t *testing.T) {
 	for _, m := range all {
 		m.start()
 	}
-	all[2].says("msg=ready")
+	all[2].awaitLog("msg=ready")
 	all[2].kill()
-	f := openOwn(t, all[2])
+	f := openStore(t, all[2])
 	require.Empty(t, slices.DeleteFunc(want, f.HasRange), "these ranges were not copied")
 	require.NoError(t, f.Close())
 }
 
-// playOlder has the test speak in place of a server that knows nothing of drawn sources.
-func playOlder(t *testing.T, m *machine, others ...*machine) {
-	own := newService().Hello
+// fakeLegacyServer has the test speak in place of a server that knows nothing of drawn sources.
+func fakeLegacyServer(t *testing.T, m *machine, others ...*machine) {
+	own := newClient().Hello
 	own.Server, own.Folder = uint8(m.setup.ID), "OLD"
 	for _, other := range others {
-		s := newService()
+		s := newClient()
 		s.Hello = own
 		go s.dial(t.Context(), other, nil) //nolint:errcheck // it is dialled again and again
 	}
@@ -143,24 +143,24 @@ func playOlder(t *testing.T, m *machine, others ...*machine) {
 	}()
 }
 
-// TestServerMakesSources until a majority of the servers can write down one that was drawn.
-func TestServerMakesSources(t *testing.T) {
+// TestLegacyRangesUntilMajorityIsUpgraded until a majority of the servers can write down one that was drawn.
+func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	t.Parallel()
 	all := newMachines(t)
-	playOlder(t, all[0], all[2])
-	playOlder(t, all[1], all[2])
+	fakeLegacyServer(t, all[0], all[2])
+	fakeLegacyServer(t, all[1], all[2])
 	all[2].start()
-	s := newService()
-	all[2].says("msg=ready")
+	s := newClient()
+	all[2].awaitLog("msg=ready")
 	require.NoError(t, s.dial(t.Context(), all[2], nil))
-	require.Equal(t, uint32(3<<startsBits|1)<<givenBits|1, s.Source)
+	require.Equal(t, uint32(3<<startsBits|1)<<legacyCountBits|1, s.Source)
 
 	all = newMachines(t)
-	playOlder(t, all[0], all[1], all[2])
+	fakeLegacyServer(t, all[0], all[1], all[2])
 	all[1].start()
 	all[2].start()
-	s = newService()
-	all[2].says("msg=ready")
+	s = newClient()
+	all[2].awaitLog("msg=ready")
 	require.NoError(t, s.dial(t.Context(), all[2], nil))
 	require.Less(t, s.Source, uint32(1<<membership.RangeBits))
 }

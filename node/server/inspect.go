@@ -10,53 +10,53 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// watch calls look every second, so that the age of a transaction is known when a question comes.
+// tick calls look every second, so that the age of a transaction is known when a question comes.
 // It also stops this server if its folder is gone. A failed write would not reveal that: while the
 // other two servers decide alone, this one writes nothing, and would seem ready until one of them
 // stops.
-func (s *server) watch(ctx context.Context) {
+func (s *server) tick(ctx context.Context) {
 	for {
 		select {
 		case <-time.After(time.Second):
-			s.host.Do(s.look)
-			s.host.Do(s.finishOutlived)
-			s.failed(checkLog(s.membersLog))
-			s.failed(checkLog(*s.log.Load()))
+			s.host.Do(s.trackOpen)
+			s.host.Do(s.forgetUndecidable)
+			s.stopIfLogFailed(checkLog(s.membersLog))
+			s.stopIfLogFailed(checkLog(*s.txLog.Load()))
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// look notes when each open transaction was first seen. It makes a new map, because a replica may
+// trackOpen notes when each open transaction was first seen. It makes a new map, because a replica may
 // still read the old one.
-func (s *server) look() {
-	since, now := make(map[core.TxID]time.Time, len(s.since)), time.Now()
+func (s *server) trackOpen() {
+	since, now := make(map[core.TxID]time.Time, len(s.openSince)), time.Now()
 	s.process.Machine().(*core.Process).Open(func(_ core.Role, tx core.TxID) {
-		at, ok := s.since[tx]
+		at, ok := s.openSince[tx]
 		if !ok {
 			at = now
 		}
 		since[tx] = at
 	})
-	s.since = since
+	s.openSince = since
 }
 
-// replica is a copy of this server's machine, for questions. Asking the machine itself could change
+// snapshot is a copy of this server's machine, for questions. Asking the machine itself could change
 // an outcome: a leader that hears of a transaction for the first time ends it, although its service
 // may still be preparing it.
-type replica struct {
+type snapshot struct {
 	core.Machine
 	id    uint8
 	since map[core.TxID]time.Time
 	value core.Value // of the transaction in question, if this server remembers its outcome
 }
 
-// replicate returns a copy, or nil if the server stops.
-func (s *server) replicate(ctx context.Context, about core.TxID) *replica {
-	made := make(chan *replica, 1)
+// takeSnapshot returns a copy, or nil if the server stops.
+func (s *server) takeSnapshot(ctx context.Context, about core.TxID) *snapshot {
+	made := make(chan *snapshot, 1)
 	s.host.Do(func() {
-		r := &replica{link.Protocol().New(), uint8(s.ID), s.since, s.outcomes.values[about]}
+		r := &snapshot{link.Protocol().New(), uint8(s.ID), s.openSince, s.outcomes.values[about]}
 		r.Reset(s.layout, core.NodeID(s.ID))
 		r.CopyFrom(s.process.Machine())
 		made <- r
@@ -69,8 +69,8 @@ func (s *server) replicate(ctx context.Context, about core.TxID) *replica {
 	}
 }
 
-// says returns what the machine would send because of an input.
-func (r *replica) says(in *core.Input) []core.Message {
+// step returns what the machine would send because of an input.
+func (r *snapshot) step(in *core.Input) []core.Message {
 	var out core.Output
 	if r.Step(in, &out) != nil {
 		return nil
@@ -78,11 +78,11 @@ func (r *replica) says(in *core.Input) []core.Message {
 	return append(out.Send, out.Gated...)
 }
 
-// shown is how many transactions a server names.
-const shown = 100
+// maxListed is how many transactions a server names.
+const maxListed = 100
 
 // oldest returns the open transactions that have been seen first.
-func (r *replica) oldest() []link.Open {
+func (r *snapshot) oldest() []link.Open {
 	var ids []core.TxID
 	for tx := range r.since {
 		ids = append(ids, tx)
@@ -91,22 +91,22 @@ func (r *replica) oldest() []link.Open {
 		return cmp.Or(r.since[a].Compare(r.since[b]), cmp.Compare(a.Word(), b.Word()))
 	})
 	var list []link.Open
-	for _, tx := range ids[:min(len(ids), shown)] {
-		if t := r.open(tx); t.ID != "" { // otherwise it has ended since
+	for _, tx := range ids[:min(len(ids), maxListed)] {
+		if t := r.describe(tx); t.ID != "" { // otherwise it has ended since
 			list = append(list, t)
 		}
 	}
 	return list
 }
 
-// open describes a transaction. It fires the retry timers in the copy, and reads the messages that
+// describe describes a transaction. It fires the retry timers in the copy, and reads the messages that
 // the copy would send again. Each message names the members, and those with an outcome go to the
 // databases that have not applied it.
-func (r *replica) open(tx core.TxID) link.Open {
+func (r *snapshot) describe(tx core.TxID) link.Open {
 	t := link.Open{Seconds: seconds(r.since[tx])}
 	var missing core.Set
 	for _, kind := range []core.RoleKind{core.Acceptor, core.Leader} {
-		for _, m := range r.says(&core.Input{Type: core.InputTimer, Timer: core.Timer{
+		for _, m := range r.step(&core.Input{Type: core.InputTimer, Timer: core.Timer{
 			Kind: core.TimerRetry, Role: core.Role{Kind: kind, ID: r.id}, Tx: tx,
 		}}) {
 			t.ID, t.Databases = link.ID(tx, m.Members), numbers(m.Members)
@@ -119,17 +119,17 @@ func (r *replica) open(tx core.TxID) link.Open {
 	return t
 }
 
-// became tells what this server knows of a transaction. It sends the copy a client's MsgQuery.
-func (r *replica) became(tx core.TxID, members core.Set) link.Became {
+// outcome tells what this server knows of a transaction. It sends the copy a client's MsgQuery.
+func (r *snapshot) outcome(tx core.TxID, members core.Set) link.Became {
 	isOpen := false
 	r.Machine.(*core.Process).Open(func(_ core.Role, t core.TxID) { isOpen = isOpen || t == tx })
 	// If the transaction is not open and the leader still reacts to its take-over timer, then the
 	// transaction is finished, and the leader is asking the acceptors for its outcome.
-	isSought := !isOpen && len(r.says(&core.Input{Type: core.InputTimer, Timer: core.Timer{
+	isSought := !isOpen && len(r.step(&core.Input{Type: core.InputTimer, Timer: core.Timer{
 		Kind: core.TimerTakeOver, Role: core.Role{Kind: core.Leader, ID: r.id}, Tx: tx,
 	}})) > 0
 	v := r.value
-	for _, m := range r.says(&core.Input{Type: core.InputMessage, Msg: core.Message{
+	for _, m := range r.step(&core.Input{Type: core.InputMessage, Msg: core.Message{
 		Type: core.MsgQuery, From: core.Role{Kind: core.Client, ID: 1},
 		To: core.Role{Kind: core.Leader, ID: r.id}, Tx: tx, Members: members,
 	}}) {

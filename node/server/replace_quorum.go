@@ -23,23 +23,23 @@ import (
 // sources within seconds after a server was replaced, and search their databases when a server
 // asks.
 
-// handover is the request of an empty folder to take the place of a lost one. Only events of the
+// pendingReplacement is the request of an empty folder to take the place of a lost one. Only events of the
 // host use it.
-type handover struct {
-	number int    // of the server
-	folder string // "" if there is none
-	asked  time.Time
-	since  time.Time        // no service has used a thin source since then
-	held   map[uint8]string // by database: a transaction of a thin source, or ""
+type pendingReplacement struct {
+	number      int    // of the server
+	storeID     string // "" if there is none
+	lastRequest time.Time
+	idleSince   time.Time        // no service has used a thin source since then
+	prepared    map[uint8]string // by database: a transaction of a thin source, or ""
 }
 
-// isOver returns nil if no transaction of a thin source can be left, and otherwise the reason.
-func (s *server) isOver(ctx context.Context, h *link.Hello) error {
+// checkQuorumLoss returns nil if no transaction of a thin source can be left, and otherwise the reason.
+func (s *server) checkQuorumLoss(ctx context.Context, h *link.Hello) error {
 	if !s.members.AnyBelowQuorum(int(h.Server)) {
 		return nil
 	}
 	why := make(chan error, 1)
-	s.host.Do(func() { why <- s.left(h) })
+	s.host.Do(func() { why <- s.checkDrained(h) })
 	select {
 	case err := <-why:
 		return err
@@ -48,30 +48,30 @@ func (s *server) isOver(ctx context.Context, h *link.Hello) error {
 	}
 }
 
-func (s *server) left(h *link.Hello) error {
-	o := &s.handover
-	if o.number == int(h.Server) && o.folder != h.Folder && time.Since(o.asked) < 3*time.Second {
+func (s *server) checkDrained(h *link.Hello) error {
+	o := &s.pending
+	if o.number == int(h.Server) && o.storeID != h.Folder && time.Since(o.lastRequest) < 3*time.Second {
 		return fmt.Errorf("another process is replacing server %d too: stop one of the two", o.number)
 	}
-	if o.folder != h.Folder || !o.isAsked() {
-		*o = handover{
-			number: int(h.Server), folder: h.Folder, since: time.Now(), held: map[uint8]string{},
+	if o.storeID != h.Folder || !o.isSynced() {
+		*o = pendingReplacement{
+			number: int(h.Server), storeID: h.Folder, idleSince: time.Now(), prepared: map[uint8]string{},
 		}
 	}
-	o.asked = time.Now()
-	for l := range s.services.links {
+	o.lastRequest = time.Now()
+	for l := range s.clients.links {
 		if s.members.BelowQuorum(l.Hello.Source, o.number) {
-			o.use()
+			o.resetIdle()
 			return errors.New("another server was replaced before, and a service still commits what began " +
 				"before that. If this stays, restart the services")
 		}
 	}
-	if time.Since(o.since) < s.Quiet {
+	if time.Since(o.idleSince) < s.Quiet {
 		return fmt.Errorf("another server was replaced before: it waits for %v, in which no service may "+
 			"use what is older", s.Quiet)
 	}
 	for _, n := range s.databases() {
-		switch held, isKnown := o.held[uint8(n)]; {
+		switch held, isKnown := o.prepared[uint8(n)]; {
 		case !isKnown:
 			return fmt.Errorf("another server was replaced before, and no service has looked yet whether "+
 				"database %d holds something older. If this stays, start that database, and a service that "+
@@ -84,63 +84,63 @@ func (s *server) left(h *link.Hello) error {
 	return nil
 }
 
-// isAsked tells whether the new server still asks.
-func (o *handover) isAsked() bool {
-	return o.folder != "" && time.Since(o.asked) < time.Minute
+// isSynced tells whether the new server still asks.
+func (o *pendingReplacement) isSynced() bool {
+	return o.storeID != "" && time.Since(o.lastRequest) < time.Minute
 }
 
-// use notes that a service uses a thin source.
-func (o *handover) use() {
-	o.since = time.Now()
-	clear(o.held)
+// resetIdle notes that a service uses a thin source.
+func (o *pendingReplacement) resetIdle() {
+	o.idleSince = time.Now()
+	clear(o.prepared)
 }
 
 // databases returns the numbers of all databases that services use.
 func (s *server) databases() []int {
 	all := s.members.Databases()
-	for l := range s.services.links {
+	for l := range s.clients.links {
 		all |= l.Hello.Reaches &^ l.Hello.Retired
 	}
 	return numbers(all)
 }
 
-// inspect notes what a service has found in its databases. If the service must search them first,
+// recordScan notes what a service has found in its databases. If the service must search them first,
 // inspect returns a mark. The service sends that mark back with its findings, which shows that they
 // are recent enough.
-func (s *server) inspect(h *link.Hello) (mark string) {
-	o := &s.handover
-	if !o.isAsked() || time.Since(o.since) < s.Quiet {
+func (s *server) recordScan(h *link.Hello) (mark string) {
+	o := &s.pending
+	if !o.isSynced() || time.Since(o.idleSince) < s.Quiet {
 		return ""
 	}
-	mark = fmt.Sprint(o.folder, o.since.UnixNano())
+	mark = fmt.Sprint(o.storeID, o.idleSince.UnixNano())
 	if h.Look != mark {
 		return mark
 	}
 	for n, ids := range h.Held {
-		o.held[n] = ""
+		o.prepared[n] = ""
 		for _, id := range ids {
 			tx, _, err := link.ParseID(id)
 			if err != nil || s.members.BelowQuorum(link.Source(tx), o.number) {
-				o.held[n] = id
+				o.prepared[n] = id
 			}
 		}
 	}
 	return ""
 }
 
-// finishOutlived finishes the open transactions about which most servers are silent. No ballot can
+// forgetUndecidable finishes the open transactions about which most servers are silent. No ballot can
 // decide them, and no database held one when the last of these servers was replaced. They are open
 // here because this server has missed their end, and would keep an alert on for ever.
-func (s *server) finishOutlived() {
-	for _, tx := range slices.SortedFunc(maps.Keys(s.since), core.TxID.Compare) {
+func (s *server) forgetUndecidable() {
+	for _, tx := range slices.SortedFunc(maps.Keys(s.openSince), core.TxID.Compare) {
 		if len(s.Servers)-s.members.Abstainers(link.Source(tx)).Len() >= s.layout.Majority() ||
-			time.Since(s.since[tx]) < s.Quiet || s.outcomes.values[tx] != core.NoValue {
+			time.Since(s.openSince[tx]) < s.Quiet || s.outcomes.values[tx] != core.NoValue {
 			continue
 		}
-		said, _ := paxoscommit.Recall(s.process.Machine(), s.acceptor(), tx)
+		state, _ := paxoscommit.Recall(s.process.Machine(), s.acceptor(), tx)
 		s.process.Deliver(&core.Message{
 			Type: core.MsgForget, From: core.Role{Kind: core.Leader, ID: uint8(s.ID)}, To: s.acceptor(),
-			Tx: tx, Members: cmp.Or(said.Members, core.FullSet(s.layout.RMs)),
+			Tx: tx, Members: cmp.Or(state.Members, core.FullSet(s.layout.RMs)),
 		})
 	}
 }

@@ -11,17 +11,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// asks returns what a server answers to a question, and its error.
-func (m *machine) asks(question string) (*link.Status, error) {
+// query returns what a server answers to a question, and its error.
+func (m *machine) query(question string) (*link.Status, error) {
 	i := m.setup.ID
 	d := link.Dialer{Address: m.setup.Servers[i-1], Number: i}
 	return d.Ask(m.t.Context(), "shop", 3, question)
 }
 
-// told is the answer without an error.
-func (m *machine) told(question string) *link.Status {
+// mustQuery is the answer without an error.
+func (m *machine) mustQuery(question string) *link.Status {
 	m.t.Helper()
-	st, err := m.asks(question)
+	st, err := m.query(question)
 	require.NoError(m.t, err)
 	return st
 }
@@ -29,34 +29,34 @@ func (m *machine) told(question string) *link.Status {
 func TestStatus(t *testing.T) {
 	t.Parallel()
 	all := newMachines(t)
-	all[0].here(nil)
+	all[0].runInProcess(nil)
 	eventually(t, func() bool {
-		st, err := all[0].asks(link.AskStatus)
+		st, err := all[0].query(link.AskStatus)
 		return err == nil && !st.Ready && st.Why != "" && st.Version == "v7"
 	})
-	all[1].here(nil)
-	all[2].here(nil)
+	all[1].runInProcess(nil)
+	all[2].runInProcess(nil)
 	for _, m := range all {
-		eventually(t, func() bool { return m.told(link.AskStatus).Ready })
+		eventually(t, func() bool { return m.mustQuery(link.AskStatus).Ready })
 	}
-	s := newService()
+	s := newClient()
 	for _, m := range all {
 		require.NoError(t, s.dial(t.Context(), m, nil))
 	}
-	_, err := all[0].asks("x")
+	_, err := all[0].query("x")
 	require.ErrorContains(t, err, `"x" is no id of a transaction`)
 
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	id := link.ID(tx, core.SetOf(1))
 	for range 3 { // without a copy the question itself would begin the transaction at a leader
-		require.Equal(t, link.BecameUnheard, all[0].told(id).Became)
-		require.Zero(t, all[0].told(link.AskStatus).Open)
+		require.Equal(t, link.BecameUnheard, all[0].mustQuery(id).Became)
+		require.Zero(t, all[0].mustQuery(link.AskStatus).Open)
 	}
 	s.vote(tx)
-	s.hears(t, tx, core.MsgCommit)
+	s.await(t, tx, core.MsgCommit)
 	for _, m := range all {
-		eventually(t, func() bool { return m.told(id).Became == link.BecameCommitted })
-		st := m.told(link.AskStatus)
+		eventually(t, func() bool { return m.mustQuery(id).Became == link.BecameCommitted })
+		st := m.mustQuery(link.AskStatus)
 		require.Equal(t, 1, st.Open)
 		require.Equal(t, []link.Open{{
 			ID: id, Outcome: "committed", Databases: []int{1}, Missing: []int{1},
@@ -65,13 +65,13 @@ func TestStatus(t *testing.T) {
 	}
 	s.done(tx)
 	for _, m := range all {
-		eventually(t, func() bool { return m.told(link.AskStatus).Open == 0 })
-		require.Equal(t, link.BecameCommitted, m.told(id).Became)
+		eventually(t, func() bool { return m.mustQuery(link.AskStatus).Open == 0 })
+		require.Equal(t, link.BecameCommitted, m.mustQuery(id).Became)
 	}
 }
 
-// TestOutcomeOfAnUndecidedTransaction: a question does not decide it.
-func TestOutcomeOfAnUndecidedTransaction(t *testing.T) {
+// TestOutcomeQueryDoesNotDecideTransaction: a question does not decide it.
+func TestOutcomeQueryDoesNotDecideTransaction(t *testing.T) {
 	t.Parallel()
 	s := newServer(Config{Cluster: "shop", ID: 1, Servers: make([]string, 3)})
 	acceptor := s.process.Machine()
@@ -83,10 +83,10 @@ func TestOutcomeOfAnUndecidedTransaction(t *testing.T) {
 	}}
 	require.NoError(t, acceptor.Step(&vote, &core.Output{}))
 	before := acceptor.AppendKey(nil)
-	s.look()
+	s.trackOpen()
 	go s.host.Run(t.Context()) //nolint:errcheck // it ends with the test
-	r := s.replicate(t.Context(), tx)
-	require.Equal(t, link.BecameOpen, r.became(tx, members))
+	r := s.takeSnapshot(t.Context(), tx)
+	require.Equal(t, link.BecameOpen, r.outcome(tx, members))
 	require.Equal(t, []link.Open{{ID: link.ID(tx, members), Databases: []int{1, 2}}}, r.oldest())
 	require.Equal(t, before, acceptor.AppendKey(nil))
 }
@@ -95,7 +95,7 @@ func TestOutcomeOfAnUndecidedTransaction(t *testing.T) {
 // that of a client does.
 func TestOutcomeAfterARestart(t *testing.T) {
 	t.Parallel()
-	all, s := newMachines(t), newService()
+	all, s := newMachines(t), newClient()
 	for _, m := range all {
 		m.start()
 	}
@@ -104,10 +104,10 @@ func TestOutcomeAfterARestart(t *testing.T) {
 	}
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	s.vote(tx)
-	s.hears(t, tx, core.MsgCommit)
+	s.await(t, tx, core.MsgCommit)
 	s.done(tx)
 	for _, m := range all {
-		eventually(t, func() bool { return m.told(link.AskStatus).Open == 0 })
+		eventually(t, func() bool { return m.mustQuery(link.AskStatus).Open == 0 })
 	}
 	for _, m := range all {
 		m.kill()
@@ -116,7 +116,7 @@ func TestOutcomeAfterARestart(t *testing.T) {
 		m.start()
 	}
 	eventually(t, func() bool {
-		st, err := all[0].asks(link.ID(tx, core.SetOf(1)))
+		st, err := all[0].query(link.ID(tx, core.SetOf(1)))
 		return err == nil && st.Became == link.BecameCommitted
 	})
 }

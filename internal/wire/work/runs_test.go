@@ -15,7 +15,7 @@ import (
 // Simulated processes hand messages to one another as they are. Here each message of many runs,
 // with the work of its transaction, goes over the wire of real nodes too, and must come out as it
 // went in.
-func TestMessagesOfRunsComeBack(t *testing.T) {
+func TestSimulatedMessagesRoundTrip(t *testing.T) {
 	sent := 0
 	for _, p := range fuzz.Protocols() {
 		o := fuzz.Options{Protocol: p, Faults: fuzz.AllFaults, Seed: 1}

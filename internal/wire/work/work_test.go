@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWorkComesBack(t *testing.T) {
+func TestWorkRoundTrip(t *testing.T) {
 	m := work.Message{
 		Msg: core.Message{
 			Type: core.MsgRequest, From: core.Role{Kind: core.Client, ID: 1},
@@ -27,7 +27,7 @@ func TestWorkComesBack(t *testing.T) {
 }
 
 // A flag that is misspelt must not count as one that is not set: the read would take no locks.
-func TestWorkThatIsWrong(t *testing.T) {
+func TestMalformedWorkIsRejected(t *testing.T) {
 	for fields, want := range map[string]string{
 		`"for_update":true`:   "",
 		`"for_update":false`:  "",

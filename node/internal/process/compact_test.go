@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLogsStayShort while many transactions run, and the processes can start again from these logs.
-func TestLogsStayShort(t *testing.T) {
+// TestCompactionBoundsLogSize while many transactions run, and the processes can start again from these logs.
+func TestCompactionBoundsLogSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{})
 		b.host.LogSize = 500
@@ -33,10 +33,10 @@ func TestLogsStayShort(t *testing.T) {
 	})
 }
 
-// TestLogOfWhatIsOpenIsSeldomCompacted: the leader is down, so no transaction ends and a compacted
+// TestLogOfOpenTransactionsIsRarelyCompacted: the leader is down, so no transaction ends and a compacted
 // log is hardly shorter. The acceptor compacts its log only when that has grown to four times its
 // size, and not at each sync, nor when the acceptor starts again.
-func TestLogOfWhatIsOpenIsSeldomCompacted(t *testing.T) {
+func TestLogOfOpenTransactionsIsRarelyCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{})
 		b.host.LogSize = 500
@@ -76,7 +76,7 @@ func TestFullDiskDelaysACompaction(t *testing.T) {
 }
 
 // A record for which no message waits is synced with the next one, or a second later.
-func TestWhatNoMessageNeedsIsSyncedLater(t *testing.T) {
+func TestUngatedRecordIsSyncedLazily(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{slow: 1})
 		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it

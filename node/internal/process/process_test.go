@@ -192,9 +192,9 @@ func TestNothingGatedLeavesBeforeItsSync(t *testing.T) {
 	})
 }
 
-// TestWhatComesDuringASyncWaitsForTheNext, which follows at once: the acceptor takes a second vote
+// TestRecordAppendedDuringSyncWaitsForNextSync, which follows at once: the acceptor takes a second vote
 // while the first is being synced. The leader is down, so the acceptor gets no other message.
-func TestWhatComesDuringASyncWaitsForTheNext(t *testing.T) {
+func TestRecordAppendedDuringSyncWaitsForNextSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{syncs: make(chan error), slow: 1})
 		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
@@ -217,7 +217,7 @@ func TestWhatComesDuringASyncWaitsForTheNext(t *testing.T) {
 	})
 }
 
-func TestProcessComesBackFromItsLog(t *testing.T) {
+func TestProcessRecoversFromItsLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{lost: true})
 		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
@@ -230,9 +230,9 @@ func TestProcessComesBackFromItsLog(t *testing.T) {
 	})
 }
 
-// TestRefusalSurvivesARestart: the first transaction holds the accounts, so the second is refused.
+// TestAbortVoteSurvivesRestart: the first transaction holds the accounts, so the second is refused.
 // When it is asked for again after a restart, the accounts are free.
-func TestRefusalSurvivesARestart(t *testing.T) {
+func TestAbortVoteSurvivesRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{lost: true})
 		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
@@ -282,9 +282,9 @@ func TestTimersBackOff(t *testing.T) {
 	require.GreaterOrEqual(t, timing.delay(retry, 0), 3*timing.TakeOver)
 }
 
-// TestACrashStopsWhatIsUnderWay: a message that a process sent to itself before the crash must not
+// TestCrashCancelsPendingEventsAndTimers: a message that a process sent to itself before the crash must not
 // arrive after it, and the timers of the earlier life are stopped.
-func TestACrashStopsWhatIsUnderWay(t *testing.T) {
+func TestCrashCancelsPendingEventsAndTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{lost: true})
 		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
@@ -293,7 +293,7 @@ func TestACrashStopsWhatIsUnderWay(t *testing.T) {
 		b.host.Do(func() {
 			p := b.procs[0]
 			require.NotEmpty(t, p.timers.armed)
-			late := p.alive(func() { t.Error("an event of the last life happens") })
+			late := p.unlessCrashed(func() { t.Error("an event of the last life happens") })
 			require.NoError(t, p.Crash())
 			require.Empty(t, p.timers.armed)
 			late()

@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTimersRingWhenTheyAreDue compares timers that are armed and stopped at random with what they
+// TestTimersFireWhenDue compares timers that are armed and stopped at random with what they
 // should do. The process that a timer waits for does not make it another timer, so each Await is
 // drawn at random.
-func TestTimersRingWhenTheyAreDue(t *testing.T) {
+func TestTimersFireWhenDue(t *testing.T) {
 	waits := []time.Duration{200, 400, 800, 1600, 2000} // milliseconds; the last one from then on
 	type model struct {
 		armed  bool

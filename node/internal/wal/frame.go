@@ -16,9 +16,9 @@ const (
 	// can be told from a damaged one, however little of the frame it holds.
 	endMark    = 0xff
 	sectorSize = 512
-	// leastZeros is how many zeros in a row show that a sector was never written: more than an entry
+	// minZeroRun is how many zeros in a row show that a sector was never written: more than an entry
 	// of a few varints can hold.
-	leastZeros = 16
+	minZeroRun = 16
 )
 
 // MaxFrame limits the payload of one frame, in bytes.
@@ -110,7 +110,7 @@ func torn(rest []byte, offset int64) bool {
 		// A frame begins with a letter and ends with endMark, so there even a few zeros show that a
 		// sector was never written. Elsewhere a few zeros are normal.
 		special := len(b) == len(rest) || n == len(b) && marked
-		if (special || n >= leastZeros) && len(bytes.Trim(b[:n], "\x00")) == 0 {
+		if (special || n >= minZeroRun) && len(bytes.Trim(b[:n], "\x00")) == 0 {
 			return !hasFrame(rest[1:])
 		}
 		b, offset = b[n:], offset+int64(n)
