@@ -3,25 +3,13 @@ package server
 import (
 	"context"
 	"fmt"
-	"time"
 
-	"paxoscommit/internal/link"
 	"paxoscommit/node/internal/wal"
 )
 
 // Suppose that the folder of server 1 is restored from a snapshot that is an hour old. The server
 // has then made promises that it does not remember. So each server tells the others every second
 // how far its logs have come, and asks them for that position when it starts.
-
-// position is how far the logs of this server have come, and only grows. It counts the frames of
-// the transaction log, and the sources that the server has written down.
-func (s *server) position() uint64 {
-	n := s.members.NumRanges()
-	if log := s.txLog.Load(); log != nil {
-		n += (*log).Frames()
-	}
-	return n
-}
 
 // readStartPosition notes the position with which this server starts.
 func (s *server) readStartPosition(isNew bool) error {
@@ -57,49 +45,6 @@ func (s *server) rejoin(ctx context.Context) error {
 		return fmt.Errorf("%w: %s: %w", ErrLog, s.Data, wal.ErrDeleted)
 	}
 	return s.process.Start() // each start uses up ids: see makeSource
-}
-
-// syncWithPeer sends this server's position to another server whenever it has changed. It also asks for
-// sources that were written down while this server was away: at the start, and whenever a message
-// names an unknown source.
-func (s *server) syncWithPeer(ctx context.Context, number int) {
-	reported, isSynced, next := uint64(0), false, 1
-	for {
-		select {
-		case <-time.After(time.Second):
-		case <-s.rangeSyncDue[number-1]:
-			isSynced = false
-		case <-ctx.Done():
-			return
-		}
-		h := s.hello()
-		if h.Position == reported && isSynced || !s.peers[number-1].Up() {
-			continue
-		}
-		if s.isVoter() { // until then an older copy of the folder must not change: see comeBack
-			h.From = next
-		}
-		answer, err := s.dialer(number).Exchange(ctx, &h)
-		if err != nil {
-			continue
-		}
-		reported, isSynced = h.Position, h.From > 0 && len(answer.Sources) == 0
-		next += len(answer.Sources)
-		s.stopIfLogFailed(s.members.AddRanges(answer.Sources))
-	}
-}
-
-// checkPosition stops this server if another server has seen it at a later position than the one with
-// which it started.
-func (s *server) checkPosition(h *link.Hello) error {
-	if h.KnowsPosition <= s.startPosition {
-		return nil
-	}
-	err := fmt.Errorf("%w: server %d knows that %s has come further than it is, so that is an older "+
-		"copy. Start it with the latest folder, or with --replace and an empty one",
-		ErrLost, h.Server, s.Data)
-	s.stop(err)
-	return err
 }
 
 // join lets a new server take part as soon as the others have noted its folder, and it has copied

@@ -26,9 +26,6 @@ const (
 // errNoCatchUp says that another server cannot tell what became of finished transactions.
 var errNoCatchUp = errors.New("its version is too old to tell")
 
-// acceptor is the role that remembers what is finished.
-func (s *server) acceptor() core.Role { return core.Role{Kind: core.Acceptor, ID: uint8(s.ID)} }
-
 // catchUpPage answers a link.Ended of another server.
 func (s *server) catchUpPage(ctx context.Context, asks *link.Ended) (answer link.Ended) {
 	s.do(ctx, func() {

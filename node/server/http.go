@@ -25,17 +25,12 @@ type Monitor struct {
 	servers []monitored
 }
 
-type monitored struct {
-	*server
-	ctx context.Context
-}
-
-func (m *Monitor) add(ctx context.Context, s *server) {
+func (m *Monitor) add(s monitored) {
 	if m != nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.servers = append(slices.Clone(m.servers), monitored{s, ctx}) // others may read the old one
-		slices.SortFunc(m.servers, func(a, b monitored) int { return a.ID - b.ID })
+		m.servers = append(slices.Clone(m.servers), s) // a request may be reading the old slice
+		slices.SortFunc(m.servers, func(a, b monitored) int { return a.id - b.id })
 	}
 }
 
@@ -93,7 +88,7 @@ func (m *Monitor) handler() http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-		m.writeMetrics(w)
+		writeMetrics(w, m.all())
 	})
 	return mux
 }
@@ -108,8 +103,8 @@ func (m *Monitor) all() []monitored {
 func (m *Monitor) whyNotReady() string {
 	var why []string
 	for _, s := range m.all() {
-		if now := s.status(s.ctx); !now.Ready {
-			why = append(why, fmt.Sprintf("server %d is not ready: %s", s.ID, now.Why))
+		if now := s.status(); !now.Ready {
+			why = append(why, fmt.Sprintf("server %d is not ready: %s", s.id, now.Why))
 		}
 	}
 	if len(m.all()) == 0 {

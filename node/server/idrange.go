@@ -150,3 +150,24 @@ func (s *server) copyRanges(ctx context.Context, number int) error {
 	}
 	return nil
 }
+
+// requestRangeSync asks the other servers soon.
+func (s *server) requestRangeSync() {
+	for _, ask := range s.rangeSyncDue {
+		select {
+		case ask <- struct{}{}:
+		default: // a request is already waiting
+		}
+	}
+}
+
+// awaitRange waits a little until this server has heard of the source of a service that connects.
+func (s *server) awaitRange(ctx context.Context, idRange uint32) {
+	for range 50 {
+		if idRange == 0 || membership.IsLegacy(idRange) || s.members.HasRange(idRange) || ctx.Err() != nil {
+			return
+		}
+		s.requestRangeSync()
+		time.Sleep(5 * time.Millisecond)
+	}
+}

@@ -10,24 +10,6 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// tick calls look every second, so that the age of a transaction is known when a question comes.
-// It also stops this server if its folder is gone. A failed write would not reveal that: while the
-// other two servers decide alone, this one writes nothing, and would seem ready until one of them
-// stops.
-func (s *server) tick(ctx context.Context) {
-	for {
-		select {
-		case <-time.After(time.Second):
-			s.host.Do(s.trackOpen)
-			s.host.Do(s.forgetUndecidable)
-			s.stopIfLogFailed(checkLog(s.membersLog))
-			s.stopIfLogFailed(checkLog(*s.txLog.Load()))
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // trackOpen notes when each open transaction was first seen. It makes a new map, because a replica may
 // still read the old one.
 func (s *server) trackOpen() {
@@ -159,9 +141,4 @@ func outcomeOf(m *core.Message) core.Value {
 	return core.NoValue
 }
 
-func numbers(s core.Set) (list []int) {
-	for ; s != 0; s &= s - 1 {
-		list = append(list, int(s.First()))
-	}
-	return list
-}
+func seconds(since time.Time) int { return int(time.Since(since).Seconds()) }

@@ -23,16 +23,6 @@ import (
 // sources within seconds after a server was replaced, and search their databases when a server
 // asks.
 
-// pendingReplacement is the request of an empty folder to take the place of a lost one. Only events of the
-// host use it.
-type pendingReplacement struct {
-	number      int    // of the server
-	storeID     string // "" if there is none
-	lastRequest time.Time
-	idleSince   time.Time        // no service has used a thin source since then
-	prepared    map[uint8]string // by database: a transaction of a thin source, or ""
-}
-
 // checkQuorumLoss returns nil if no transaction of a thin source can be left, and otherwise the reason.
 func (s *server) checkQuorumLoss(ctx context.Context, h *link.Hello) error {
 	if !s.members.AnyBelowQuorum(int(h.Server)) {
@@ -53,7 +43,7 @@ func (s *server) checkDrained(h *link.Hello) error {
 	if o.number == int(h.Server) && o.storeID != h.Folder && time.Since(o.lastRequest) < 3*time.Second {
 		return fmt.Errorf("another process is replacing server %d too: stop one of the two", o.number)
 	}
-	if o.storeID != h.Folder || !o.isSynced() {
+	if o.storeID != h.Folder || !o.isActive() {
 		*o = pendingReplacement{
 			number: int(h.Server), storeID: h.Folder, idleSince: time.Now(), prepared: map[uint8]string{},
 		}
@@ -84,17 +74,6 @@ func (s *server) checkDrained(h *link.Hello) error {
 	return nil
 }
 
-// isSynced tells whether the new server still asks.
-func (o *pendingReplacement) isSynced() bool {
-	return o.storeID != "" && time.Since(o.lastRequest) < time.Minute
-}
-
-// resetIdle notes that a service uses a thin source.
-func (o *pendingReplacement) resetIdle() {
-	o.idleSince = time.Now()
-	clear(o.prepared)
-}
-
 // databases returns the numbers of all databases that services use.
 func (s *server) databases() []int {
 	all := s.members.Databases()
@@ -109,7 +88,7 @@ func (s *server) databases() []int {
 // are recent enough.
 func (s *server) recordScan(h *link.Hello) (mark string) {
 	o := &s.pending
-	if !o.isSynced() || time.Since(o.idleSince) < s.Quiet {
+	if !o.isActive() || time.Since(o.idleSince) < s.Quiet {
 		return ""
 	}
 	mark = fmt.Sprint(o.storeID, o.idleSince.UnixNano())

@@ -6,26 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"paxoscommit/node/internal/membership"
-	"paxoscommit/node/internal/process"
 	"paxoscommit/node/internal/wal"
 )
-
-// Disk is where a server keeps its logs, each in a folder of its own.
-type Disk interface {
-	// Has tells whether there is a log in a folder.
-	Has(dir string) bool
-	// Open passes the entries of a log to each, and returns the log. identity names the log's owner.
-	Open(dir, identity string, each func(entry []byte) error) (Log, error)
-}
-
-// Log is what a server writes to.
-type Log interface {
-	process.Log
-	// Frames returns how many syncs have written something since the log was made. An older copy of
-	// the log has fewer.
-	Frames() uint64
-}
 
 // realDisk is the file system of this machine.
 type realDisk struct{}
@@ -52,17 +34,4 @@ func checkLog(log Log) error {
 		}
 	}
 	return nil
-}
-
-// openMembership opens the membership store. isNew means that there is no transaction log.
-func (s *server) openMembership(isNew bool) (err error) {
-	s.members, err = membership.Open(membership.Config{
-		Cluster: s.Cluster, Server: s.ID, Servers: len(s.Servers), Dir: s.Data,
-		Empty: isNew, Replace: s.Replace,
-		OpenLog: func(dir, identity string, each func([]byte) error) (_ membership.Log, err error) {
-			s.membersLog, err = s.Disk.Open(dir, identity, each)
-			return s.membersLog, err
-		},
-	})
-	return err
 }

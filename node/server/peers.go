@@ -1,0 +1,125 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"paxoscommit/internal/link"
+)
+
+// dialPeers keeps a connection to each other server. Only this server sends messages on it.
+func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
+	for i := range s.Servers {
+		if i+1 == s.ID {
+			continue
+		}
+		var checked atomic.Bool
+		d := s.dialer(i + 1)
+		d.Greet = func() link.Hello {
+			h := s.hello()
+			if !checked.Load() { // a newer position would come back, and fail checkCopy
+				h.Position = s.startPosition
+			}
+			return h
+		}
+		d.Welcome = func(h *link.Hello) error {
+			err := s.checkStoreIDs(h)
+			if err == nil && !checked.Load() {
+				if err = s.checkPosition(h); err == nil {
+					checked.Store(true)
+					s.verifiedBy <- i + 1
+				}
+			}
+			return err
+		}
+		d.Changed = func(err error) {
+			if err != nil && s.isVoter() {
+				s.stopIfLogFailed(s.members.PersistPosition(i + 1))
+			}
+			d.Report(s.Log, err)
+		}
+		group.Go(func() { s.peers[i].Dial(ctx, d) })
+		group.Go(func() { s.syncWithPeer(ctx, i+1) })
+	}
+}
+
+// syncWithPeer sends this server's position to another server whenever it has changed. It also asks for
+// sources that were written down while this server was away: at the start, and whenever a message
+// names an unknown source.
+func (s *server) syncWithPeer(ctx context.Context, number int) {
+	reported, isSynced, next := uint64(0), false, 1
+	for {
+		select {
+		case <-time.After(time.Second):
+		case <-s.rangeSyncDue[number-1]:
+			isSynced = false
+		case <-ctx.Done():
+			return
+		}
+		h := s.hello()
+		if h.Position == reported && isSynced || !s.peers[number-1].Up() {
+			continue
+		}
+		if s.isVoter() { // until then an older copy of the folder must not change: see comeBack
+			h.From = next
+		}
+		answer, err := s.dialer(number).Exchange(ctx, &h)
+		if err != nil {
+			continue
+		}
+		reported, isSynced = h.Position, h.From > 0 && len(answer.Sources) == 0
+		next += len(answer.Sources)
+		s.stopIfLogFailed(s.members.AddRanges(answer.Sources))
+	}
+}
+
+// checkPosition stops this server if another server has seen it at a later position than the one with
+// which it started.
+func (s *server) checkPosition(h *link.Hello) error {
+	if h.KnowsPosition <= s.startPosition {
+		return nil
+	}
+	err := fmt.Errorf("%w: server %d knows that %s has come further than it is, so that is an older "+
+		"copy. Start it with the latest folder, or with --replace and an empty one",
+		ErrLost, h.Server, s.Data)
+	s.stop(err)
+	return err
+}
+
+// checkStoreIDs checks the answer of another server. Each server remembers the other's folder. This server
+// stops with ErrLost in two cases:
+//   - The folder that it remembers has been replaced, so its own log is an old copy.
+//   - The other server remembers a folder of this server that this server neither has nor knows as
+//     replaced, so its log is lost.
+//
+// After any other mismatch it only refuses the connection.
+func (s *server) checkStoreIDs(h *link.Hello) error {
+	known, replaced := s.members.StoreIDs()[int(h.Server)], s.members.Replaced()
+	switch {
+	case known != "" && h.Folder != "" && h.Folder != known && slices.Contains(h.Gone, known):
+		err := fmt.Errorf("%w: %s is older than the folder of server %d, so it is an older copy. Start "+
+			"it with the latest folder, or with --replace and an empty one", ErrLost, s.Data, h.Server)
+		s.stop(err)
+		return err
+	case known != "" && h.Folder != "" && h.Folder != known:
+		return fmt.Errorf("%w: server %d has another folder than this one knows", link.ErrRefused,
+			h.Server)
+	case h.Knows == "" || h.Knows == s.members.ID():
+		return nil
+	case slices.Contains(replaced, h.Knows):
+		return fmt.Errorf("server %d has an older copy of its folder", h.Server)
+	}
+	err := fmt.Errorf("%w: server %d knows server %d by another folder than %s. Start it with that "+
+		"one. If that is lost for good, start this one with --replace and an empty folder", ErrLost,
+		h.Server, s.ID, s.Data)
+	if s.Replace && !s.Disk.Has(s.Data) {
+		err = fmt.Errorf("%w: another process has replaced server %d first. Leave that one running, and "+
+			"delete %s", ErrLost, s.ID, s.Data)
+	}
+	s.stop(err)
+	return err
+}

@@ -1,0 +1,222 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+	"paxoscommit/node/internal/membership"
+	"paxoscommit/node/internal/process"
+)
+
+// Run runs a server until the context ends, or its log fails (ErrLog). It also returns ErrLost, or
+// an error if it cannot use its folder or its address.
+func Run(ctx context.Context, c Config) error {
+	if err := c.Check(); err != nil {
+		return err
+	}
+	if c.Disk == nil {
+		c.Disk = realDisk{}
+	}
+	s := newServer(c)
+	ctx, s.stop = context.WithCancelCause(ctx)
+	c.Monitor.add(monitored{
+		cluster: c.Cluster, id: c.ID, status: func() link.Status { return s.status(ctx) },
+	})
+	var group sync.WaitGroup
+	err := s.start(ctx, &group)
+	if err == nil && ctx.Err() == nil {
+		err = s.vote(ctx, &group)
+	}
+	if cause := context.Cause(ctx); errors.Is(cause, ErrLost) || errors.Is(cause, ErrLog) {
+		err = cause
+	}
+	s.stop(nil)
+	group.Wait()
+	for i := range s.peers {
+		if err == nil && s.isVoter() {
+			err = s.members.PersistPosition(i + 1)
+		}
+	}
+	return errors.Join(err, s.close())
+}
+
+// start opens the socket and the logs, and returns when the server may vote or ctx is done.
+func (s *server) start(ctx context.Context, group *sync.WaitGroup) error {
+	socket, err := s.listen(ctx)
+	if err != nil {
+		return err
+	}
+	s.isNew = !s.Disk.Has(s.Data)
+	if err := s.openMembership(s.isNew); err != nil {
+		return err
+	}
+	if err := s.readStartPosition(s.isNew); err != nil {
+		return err
+	}
+	group.Go(func() { s.accept(ctx, group, socket) })
+	if s.isNew && s.members.IsReplacement() {
+		// Before dialPeers, whose errors would hide why the replacement was rejected.
+		if err := s.replace(ctx); err != nil {
+			return err
+		}
+	}
+	s.dialPeers(ctx, group)
+	switch {
+	case ctx.Err() != nil:
+		return nil
+	case s.isNew:
+		return s.join(ctx)
+	}
+	return s.rejoin(ctx)
+}
+
+// vote makes the server ready, and runs its event loop until ctx is done or the log fails.
+func (s *server) vote(ctx context.Context, group *sync.WaitGroup) error {
+	if s.members.IsReplacement() {
+		cursors := make([]uint32, len(s.Servers))
+		if s.isNew {
+			_ = s.catchUp(ctx, cursors) // catchUpLoop retries
+		}
+		group.Go(func() { s.catchUpLoop(ctx, cursors) })
+	}
+	close(s.ready)
+	group.Go(func() { s.fillRangePool(ctx) })
+	group.Go(func() { link.WatchCertificate(ctx, s.TLS, s.Log) })
+	group.Go(func() { s.tick(ctx) })
+	s.Log.Info("ready", "address", s.Servers[s.ID-1], "starts", s.process.Starts())
+	if err := s.host.Run(ctx); err != nil {
+		return fmt.Errorf("%w: %w", ErrLog, err)
+	}
+	return nil
+}
+
+func newServer(c Config) *server {
+	if c.Log == nil {
+		c.Log = link.DefaultLog()
+	}
+	c.Quiet = cmp.Or(c.Quiet, 10*time.Second)
+	c.Log = link.Quiet(c.Log).With("cluster", c.Cluster, "server", c.ID)
+	s := &server{
+		Config: c, layout: link.NewLayout(len(c.Servers)), host: process.NewHost(),
+		peers: make([]link.Peer, len(c.Servers)), clients: newClientSet(),
+		verifiedBy: make(chan int, len(c.Servers)), ready: make(chan struct{}),
+		rangePool: make(chan uint32, rangePoolSize), useLegacyRange: make(chan struct{}),
+		catchUpDue: make(chan struct{}, 1),
+	}
+	for range c.Servers {
+		s.rangeSyncDue = append(s.rangeSyncDue, make(chan struct{}, 1))
+	}
+	s.host.LogSize = c.LogSize
+	protocol := link.Protocol()
+	s.Keep = cmp.Or(c.Keep, protocol.Keep)
+	protocol.Keep = s.Keep
+	timing := process.DefaultTiming()
+	timing.Random = c.Random
+	s.process = process.NewProcess(s.host, process.Config{
+		Protocol: protocol, Layout: s.layout, Node: core.NodeID(c.ID),
+		Timing: timing, Open: s.openForReplay, Report: s.report,
+		Send: func(m core.Message) { s.send(&m) },
+		Decided: func(d core.Decision) {
+			if d.Role.Kind == core.Leader {
+				s.outcomes.add(d.Tx, d.Val)
+			}
+		},
+	})
+	return s
+}
+
+// close lets go of the folder.
+func (s *server) close() (err error) {
+	if s.process.Up() {
+		err = s.process.Crash()
+	}
+	if s.members != nil {
+		err = errors.Join(err, s.members.Close())
+	}
+	return err
+}
+
+// listen opens the socket, until the context ends.
+func (s *server) listen(ctx context.Context) (socket net.Listener, err error) {
+	if socket = s.Listener; socket == nil {
+		if socket, err = net.Listen("tcp", s.Servers[s.ID-1]); err != nil {
+			return nil, err
+		}
+	}
+	context.AfterFunc(ctx, func() { socket.Close() })
+	if s.TLS != nil {
+		return tls.NewListener(socket, s.TLS), nil
+	}
+	return socket, nil
+}
+
+// accept takes connections until the socket is closed.
+func (s *server) accept(ctx context.Context, group *sync.WaitGroup, socket net.Listener) {
+	for {
+		conn, err := socket.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil { // such as too many open files, which may pass
+			s.report(err)
+			time.Sleep(50 * time.Millisecond)
+			continue
+		}
+		group.Go(func() {
+			defer context.AfterFunc(ctx, func() { conn.Close() })()
+			s.serve(ctx, conn)
+		})
+	}
+}
+
+// openForReplay opens the log for the process.
+func (s *server) openForReplay(each func([]byte) error) (process.Log, error) {
+	if err := s.replayAbstentions(each); err != nil {
+		return nil, err
+	}
+	log, err := s.openLog(each)
+	if err != nil {
+		return nil, err
+	}
+	s.txLog.Store(&log)
+	return log, nil
+}
+
+// openMembership opens the membership store. isNew means that there is no transaction log.
+func (s *server) openMembership(isNew bool) (err error) {
+	s.members, err = membership.Open(membership.Config{
+		Cluster: s.Cluster, Server: s.ID, Servers: len(s.Servers), Dir: s.Data,
+		Empty: isNew, Replace: s.Replace,
+		OpenLog: func(dir, identity string, each func([]byte) error) (_ membership.Log, err error) {
+			s.membersLog, err = s.Disk.Open(dir, identity, each)
+			return s.membersLog, err
+		},
+	})
+	return err
+}
+
+// tick calls look every second, so that the age of a transaction is known when a question comes.
+// It also stops this server if its folder is gone. A failed write would not reveal that: while the
+// other two servers decide alone, this one writes nothing, and would seem ready until one of them
+// stops.
+func (s *server) tick(ctx context.Context) {
+	for {
+		select {
+		case <-time.After(time.Second):
+			s.host.Do(s.trackOpen)
+			s.host.Do(s.forgetUndecidable)
+			s.stopIfLogFailed(checkLog(s.membersLog))
+			s.stopIfLogFailed(checkLog(*s.txLog.Load()))
+		case <-ctx.Done():
+			return
+		}
+	}
+}
