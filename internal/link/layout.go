@@ -5,13 +5,14 @@ import (
 	"paxoscommit/core/paxoscommit"
 )
 
-// Protocol is Faster Paxos Commit: acceptors tell resource managers, which are in the services.
-// Each acceptor keeps the latest finished transactions, because a database may come back as it was
-// before.
+// Protocol returns Faster Paxos Commit, in which acceptors send their phase 2b messages directly to
+// the resource managers. Acceptors retain the latest finished transactions, because a restored
+// database can present a resolved branch as prepared again.
 func Protocol() paxoscommit.Protocol { return paxoscommit.Protocol{Faster: true, Keep: 100_000} }
 
-// NewLayout puts acceptor i and leader i on server i, and all resource managers on one more node,
-// which is any service: the resource manager of a database is played where the database is reached.
+// NewLayout places acceptor i and leader i on server i, and all resource managers on one more node.
+// That node stands for every client: whichever client reaches a database acts as its resource
+// manager.
 func NewLayout(servers int) *core.Layout {
 	l := &core.Layout{Sizes: core.Sizes{RMs: core.MaxRMs, Acceptors: servers, Leaders: servers}}
 	for i := range servers {
@@ -24,7 +25,7 @@ func NewLayout(servers int) *core.Layout {
 	return l
 }
 
-// Services is the node of the resource managers.
+// Services returns the node of the resource managers.
 func Services(servers int) core.NodeID { return core.NodeID(servers + 1) }
 
 // TxOf is the inverse of core.TxID.Word.
@@ -32,6 +33,6 @@ func TxOf(w uint64) core.TxID {
 	return core.TxID{Origin: uint16(w >> 48), Epoch: uint16(w >> 32), Seq: uint32(w)}
 }
 
-// Source returns the upper half of an id, which the transactions of one client share until it takes
-// a new source. No other client ever gets the same source.
+// Source returns the ID range of a transaction: the upper half of its ID. No two clients share a
+// range.
 func Source(tx core.TxID) uint32 { return uint32(tx.Word() >> 32) }

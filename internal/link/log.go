@@ -5,12 +5,12 @@ import (
 	"log/slog"
 )
 
-// defaultHandler is a handler that passes each record to the current slog.Default. The function applies the
+// defaultHandler passes each record to the current slog.Default. The function applies the
 // attributes and groups that With has added.
 type defaultHandler func(slog.Handler) slog.Handler
 
-// DefaultLog returns the log for a configuration that names none. It follows slog.Default, because
-// a service may call slog.SetDefault after it has opened a client. The earlier default handler
+// DefaultLog returns the logger for a configuration that has none. It follows slog.Default, because
+// a service may call slog.SetDefault after it has opened a client. The previous default handler
 // would then write all warnings at level Info.
 func DefaultLog() *slog.Logger {
 	return slog.New(defaultHandler(func(h slog.Handler) slog.Handler { return h }))

@@ -7,7 +7,7 @@ import (
 	"paxoscommit/core/driver"
 )
 
-// ErrFrame marks what no link of this version sends.
+// ErrFrame means that a peer has sent something that this version cannot parse.
 var ErrFrame = errors.New("link: not a frame")
 
 // parseMessages appends the messages of a frame to list.

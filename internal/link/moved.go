@@ -2,20 +2,20 @@ package link
 
 import "sync/atomic"
 
-// Moved is the address that a server has named when it replaced a lost one. The other servers write
-// it down, and tell it to services. So no running process needs a new configuration.
+// Moved is the address that a replacement server has announced. Its peers record it and pass it to
+// clients, so no running process needs a new configuration.
 //
-// A Dialer tries its own address too, and begins with the one that has answered last. The server
-// may have moved again since, or the configuration may name a proxy in front of it.
+// A Dialer also tries its configured address, and starts with the one that worked last. The server
+// may have moved again, or the configuration may name a proxy in front of it.
 type Moved struct {
 	address atomic.Pointer[string]
-	isUsed  atomic.Bool // the server has answered there last
+	isUsed  atomic.Bool // the last successful handshake used this address
 }
 
-// Set takes the address.
+// Set stores the address.
 func (m *Moved) Set(address string) { m.address.Store(&address) }
 
-// Address returns "" if the server has named none. m may be nil.
+// Address returns "" if no address has been announced. m may be nil.
 func (m *Moved) Address() string {
 	if m == nil || m.address.Load() == nil {
 		return ""
@@ -23,7 +23,7 @@ func (m *Moved) Address() string {
 	return *m.address.Load()
 }
 
-// addresses returns where to look for the server, the configured address first.
+// addresses returns the candidate addresses of the server, the configured one first.
 func (d *Dialer) addresses() []string {
 	if moved := d.Moved.Address(); moved != "" && moved != d.Address {
 		return []string{d.Address, moved}
@@ -31,7 +31,7 @@ func (d *Dialer) addresses() []string {
 	return []string{d.Address}
 }
 
-// lastAddress returns the address at which the server has answered last.
+// lastAddress returns the address of the last successful handshake.
 func (d *Dialer) lastAddress() string {
 	if all := d.addresses(); len(all) > 1 && d.Moved.isUsed.Load() {
 		return all[1]

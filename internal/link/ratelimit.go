@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// rateLimiter limits repeated messages: each is logged once, and then once a minute with a count.
+// rateLimiter lets a repeated message pass once, and then once a minute with a count.
 type rateLimiter struct {
-	mu   sync.Mutex // held for no longer than a look into the map
+	mu   sync.Mutex // never held while blocking
 	last map[string]*occurrence
 }
 
 type occurrence struct {
 	at    time.Time
-	times int // since then
+	times int // suppressed since then
 }
 
-// varies is what differs each time in the text of one trouble: a time, or the port of a connection.
+// varies matches the parts that differ between repetitions of a message: times and ports.
 var varies = regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d\S*|:\d+`)
 
-// count counts a message. It returns how often the message has come since it was last logged, or 0
-// if it is too early to log it again.
+// count records a message. It returns how often the message has occurred since it was last logged,
+// or 0 if it must be suppressed.
 func (r *rateLimiter) count(text string) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -45,7 +45,7 @@ func (r *rateLimiter) count(text string) int {
 	return times
 }
 
-// reset lets every message be logged again at once.
+// reset lets the next occurrence of every message pass.
 func (r *rateLimiter) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,21 +54,20 @@ func (r *rateLimiter) reset() {
 	}
 }
 
-// rateLimitHandler is a handler that passes on only what is news.
+// rateLimitHandler suppresses repeated warnings and errors.
 type rateLimitHandler struct {
 	slog.Handler
-	attrs   string // what With has added
+	attrs   string // added by With
 	limiter *rateLimiter
 }
 
-// Quiet returns a log in which a warning or an error that comes again and again is one line a
-// minute, with the number of times. Any line at level Info, such as that a server is connected
-// again, lets all of them through again at once.
+// Quiet returns a logger that writes a repeated warning or error once a minute, with the number of
+// occurrences. Any record at level Info, such as a reconnection, resets the limit.
 func Quiet(log *slog.Logger) *slog.Logger {
 	return slog.New(&rateLimitHandler{log.Handler(), "", &rateLimiter{}})
 }
 
-// Handle passes a line on if it is news.
+// Handle implements slog.Handler.
 func (q *rateLimitHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelWarn {
 		if r.Level == slog.LevelInfo {

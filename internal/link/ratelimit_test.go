@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRepeatedWarningIsRateLimited, although each time its text has another time and port in it.
+// Although its text has another time and port in each repetition.
 func TestRepeatedWarningIsRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
@@ -23,14 +23,14 @@ func TestRepeatedWarningIsRateLimited(t *testing.T) {
 			defer text.Reset()
 			return strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n")
 		}
-		trouble := func(times int) {
+		warn := func(times int) {
 			for i := range times {
 				from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 40000 + i}
 				log.Warn("refused", "from", from, "err", fmt.Errorf("expired at %v", time.Now()))
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
-		trouble(1500) // in 150 seconds
+		warn(1500) // in 150 seconds
 		got := lines()
 		require.Len(t, got, 3)
 		require.NotContains(t, got[0], "times=")
@@ -38,14 +38,13 @@ func TestRepeatedWarningIsRateLimited(t *testing.T) {
 		require.Contains(t, got[2], "times=600")
 		log.Warn("refused", "from", "127.0.0.2:1")
 		log.With("number", 2).Warn("refused", "from", "127.0.0.2:1")
-		require.Len(t, lines(), 2, "these are other troubles")
+		require.Len(t, lines(), 2, "these are different warnings")
 		log.Info("connected")
-		trouble(2)
-		require.Len(t, lines(), 2, "it is news after that")
+		warn(2)
+		require.Len(t, lines(), 2, "an Info record resets the limit")
 	})
 }
 
-// TestAlternatingDialErrorsAreRateLimited: two reasons in turn are not news each time.
 func TestAlternatingDialErrorsAreRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var told []string

@@ -7,11 +7,15 @@ import (
 	"paxoscommit/node/internal/wal"
 )
 
-// Suppose that the folder of server 1 is restored from a snapshot that is an hour old. The server
-// has then made promises that it does not remember. So each server tells the others every second
-// how far its logs have come, and asks them for that position when it starts.
+// A server votes only after peers have verified its data directory. A new directory needs all peers
+// (join), and an existing one needs one (rejoin).
+//
+// Invariant M4: a server never votes with a stale data directory. Suppose that server 1 is restored
+// from a snapshot that is an hour old. It has then made promises that it does not remember. So each
+// server reports its log position to its peers every second, and at startup compares it with the
+// position that they have seen.
 
-// readStartPosition notes the position with which this server starts.
+// readStartPosition sets startPosition, without starting the state machine.
 func (s *server) readStartPosition(isNew bool) error {
 	s.startPosition = s.members.NumRanges()
 	if isNew {
@@ -25,10 +29,10 @@ func (s *server) readStartPosition(isNew bool) error {
 	return log.Close()
 }
 
-// rejoin lets this server take part again when another server has answered and knows of no later
-// position. Alone this server could do nothing anyway. Until then it writes nothing. Otherwise each
-// start would advance the position of an old copy, and after enough starts the copy would pass for
-// the latest folder.
+// rejoin starts a server with an existing data directory, once a peer has responded and knows no
+// higher position. The wait costs nothing, because a lone server is no quorum. Until then the
+// server writes nothing. Otherwise each start would advance a stale directory's position, until it
+// passed for the current one.
 func (s *server) rejoin(ctx context.Context) error {
 	if s.Replace {
 		s.Log.Info("--replace changes nothing, because this folder is not empty", "data", s.Data)
@@ -41,20 +45,20 @@ func (s *server) rejoin(ctx context.Context) error {
 			return nil
 		}
 	}
-	if !s.Disk.Has(s.Data) { // a new log would lack what this server has promised
+	if !s.Disk.Has(s.Data) { // a new log would lack this server's promises
 		return fmt.Errorf("%w: %s: %w", ErrLog, s.Data, wal.ErrDeleted)
 	}
-	return s.process.Start() // each start uses up ids: see makeSource
+	return s.process.Start() // each start consumes legacy ranges: see allocateLegacyRange
 }
 
-// join lets a new server take part as soon as the others have noted its folder, and it has copied
-// their sources. A cluster that has never worked has no sources to copy.
+// join starts a server with an empty data directory, once all peers have recorded its store ID (M1)
+// and it has copied their ID ranges (M5). A cluster that has never run has no ranges to copy.
 func (s *server) join(ctx context.Context) error {
 	wanted, hint := len(s.Servers)-1, "--new: the cluster has never worked, a majority is enough"
 	switch {
 	case s.members.IsReplacement():
 		hint = "--replace: all others must run"
-	case s.New: // no server can work without a majority, which includes this one
+	case s.New: // a majority, which includes this server
 		wanted, hint = wanted/2, "a majority is enough, because of --new"
 	}
 	s.Log.Info("first start: waits for other servers", "wanted", wanted, "hint", hint)

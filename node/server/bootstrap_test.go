@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestStaleDataDirectoryIsRejected: a folder that comes back from a snapshot lacks promises. The others know
-// it, also if they were restarted while the server was away.
+// A data directory that is restored from a snapshot lacks promises (M4). The peers detect that,
+// even if they were restarted while the server was down.
 func TestStaleDataDirectoryIsRejected(t *testing.T) {
 	t.Parallel()
 	all := start(t)

@@ -13,20 +13,21 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// A server that has replaced a lost one takes no part in older transactions. But it answers for
-// those that have ended, so it asks the other servers for their outcomes. It asks before it takes
-// part, and again whenever it hears that one more of them has ended. In case it misses that
-// message, it also asks at growing intervals.
+// Outcome catch-up: a replacement server does not vote in older ID ranges, but it answers queries
+// about their finished transactions. So it copies their outcomes from its peers: before it becomes
+// ready, and whenever it learns that another one has finished. It also polls with exponential
+// backoff, in case that message is lost.
+//
+// Invariant M10: it copies only an outcome that the peers' acceptor states prove to be chosen.
 
 const (
-	catchUpPageSize  = 2000
-	catchUpPageBytes = 40_000 // of a page with answers
+	catchUpPageSize  = 2000   // transactions in a list
+	catchUpPageBytes = 40_000 // bytes of acceptor states in a response
 )
 
-// errNoCatchUp says that another server cannot tell what became of finished transactions.
 var errNoCatchUp = errors.New("its version is too old to tell")
 
-// catchUpPage answers a link.Ended of another server.
+// catchUpPage responds to a peer's catch-up request.
 func (s *server) catchUpPage(ctx context.Context, asks *link.Ended) (answer link.Ended) {
 	s.do(ctx, func() {
 		if len(asks.List) == 0 {
@@ -46,7 +47,8 @@ func (s *server) catchUpPage(ctx context.Context, asks *link.Ended) (answer link
 	return answer
 }
 
-// finishedAfter returns the next finished transactions after a number, and the number of the last one.
+// finishedAfter returns a page of the transactions that finished after a cursor, and the new
+// cursor. The acceptor numbers transactions in the order in which they finish.
 func (s *server) finishedAfter(after uint32) (list []uint64, last uint32) {
 	each := func(do func(tx core.TxID, number uint32)) {
 		paxoscommit.Ended(s.process.Machine(), s.acceptor(), do)
@@ -66,8 +68,8 @@ func (s *server) finishedAfter(after uint32) (list []uint64, last uint32) {
 	return list, last
 }
 
-// triggerCatchUp wakes hearEnded if a leader says that a transaction has ended in which this server
-// took no part. Otherwise the next disk could be lost before this server knows the outcome.
+// triggerCatchUp wakes catchUpLoop if m reports the completion of a transaction in which this
+// server did not vote. Otherwise another disk could be lost before this server has the outcome.
 func (s *server) triggerCatchUp(m *core.Message) {
 	if !s.members.IsReplacement() || m.Type != core.MsgForget {
 		return
@@ -75,13 +77,12 @@ func (s *server) triggerCatchUp(m *core.Message) {
 	if _, knows := paxoscommit.Recall(s.process.Machine(), s.acceptor(), m.Tx); !knows {
 		select {
 		case s.catchUpDue <- struct{}{}:
-		default: // it wakes already
+		default: // already triggered
 		}
 	}
 }
 
-// catchUpLoop calls hearNewlyEnded again and again. heard has, for each other server, the number of
-// the last transaction that it has reported.
+// catchUpLoop repeats catchUp until ctx is done.
 func (s *server) catchUpLoop(ctx context.Context, cursors []uint32) {
 	reported := ""
 	for wait := time.Second; ; {
@@ -89,7 +90,7 @@ func (s *server) catchUpLoop(ctx context.Context, cursors []uint32) {
 		case <-time.After(wait):
 		case <-s.catchUpDue:
 			wait = time.Second
-			time.Sleep(time.Second / 4) // the others must have heard it too, and more may follow
+			time.Sleep(time.Second / 4) // let all peers finish it, and batch further ones
 		case <-ctx.Done():
 			return
 		}
@@ -106,8 +107,8 @@ func (s *server) catchUpLoop(ctx context.Context, cursors []uint32) {
 	}
 }
 
-// catchUp asks all other servers for the outcomes of the transactions that they have
-// finished after the numbers in heard, and advances heard.
+// catchUp copies the outcomes of the transactions that each peer has finished after its cursor. It
+// advances the cursors if it succeeds.
 func (s *server) catchUp(ctx context.Context, cursors []uint32) error {
 	last := slices.Clone(cursors)
 	list, err := s.listFinished(ctx, last)
@@ -115,7 +116,7 @@ func (s *server) catchUp(ctx context.Context, cursors []uint32) error {
 		return err
 	}
 	room := s.Keep
-	if s.isVoter() { // otherwise it knows nothing yet
+	if s.isVoter() { // otherwise the acceptor is empty
 		s.do(ctx, func() {
 			paxoscommit.Ended(s.process.Machine(), s.acceptor(), func(core.TxID, uint32) { room-- })
 			list = slices.DeleteFunc(list, func(tx uint64) bool {
@@ -128,9 +129,9 @@ func (s *server) catchUp(ctx context.Context, cursors []uint32) error {
 	if err != nil {
 		return err
 	}
-	// The acceptor drops first what it was told first. So the oldest outcomes go first, and they only
-	// fill the room that is free. Otherwise each start would bring back what an idle server still
-	// keeps, and push out the latest transactions.
+	// The acceptor evicts in order of arrival. So old outcomes are delivered first, and only into free
+	// capacity. Otherwise each restart would copy what an idle peer still retains, and evict the
+	// latest transactions.
 	outcomes := slices.Concat(byAge[:]...)
 	outcomes = outcomes[max(0, len(outcomes)-max(room, len(byAge[recent]))):]
 	for page := range slices.Chunk(outcomes, catchUpPageSize) {
@@ -147,17 +148,17 @@ func (s *server) catchUp(ctx context.Context, cursors []uint32) error {
 	return nil
 }
 
-// An age says roughly how long ago a transaction has ended. The oldest comes first.
+// An age estimates how long ago a transaction finished. Lower values are older.
 type age int
 
 const (
-	oldest    age = iota // another server has dropped it already
-	inherited            // another server was told it too, so it is older than that server's folder
-	recent               // all others know first-hand what they have accepted in it
+	oldest    age = iota // a peer has already evicted it
+	inherited            // a peer has it from its own catch-up
+	recent               // all peers have their own acceptor state for it
 	ages
 )
 
-// deriveOutcomes asks the others about transactions, and returns the outcomes that their answers show.
+// deriveOutcomes returns the outcomes that the peers' acceptor states prove, grouped by age.
 func (s *server) deriveOutcomes(ctx context.Context, list []uint64) ([ages][]core.Message, error) {
 	var byAge [ages][]core.Message
 	for page := range slices.Chunk(list, catchUpPageSize) {
@@ -185,7 +186,7 @@ func (s *server) ageOf(states []core.Message) age {
 	return recent
 }
 
-// eachPeer calls do for each other server until there is an error.
+// eachPeer calls do for each peer, and stops at the first error.
 func (s *server) eachPeer(do func(number int) error) error {
 	for number := 1; number <= len(s.Servers); number++ {
 		if number == s.ID {
@@ -198,10 +199,9 @@ func (s *server) eachPeer(do func(number int) error) error {
 	return nil
 }
 
-// requestCatchUpPage sends a link.Ended to another server, and returns the answer.
+// requestCatchUpPage sends one catch-up request to a peer.
 func (s *server) requestCatchUpPage(ctx context.Context, number int, asks link.Ended) (*link.Ended, error) {
-	// Wait for dial to connect, because dial's hello must be the first to tell the other server this
-	// server's position.
+	// Wait for dialPeers to connect: its handshake must be the first to report this server's position.
 	for tries := 0; !s.peers[number-1].Up(); tries++ {
 		if tries == 100 || ctx.Err() != nil {
 			return nil, errors.New("it is away")
@@ -220,8 +220,9 @@ func (s *server) requestCatchUpPage(ctx context.Context, number int, asks link.E
 	return answer.Ended, nil
 }
 
-// listFinished returns the transactions that other servers have finished and this server takes no part
-// in. It advances the numbers in last.
+// listFinished returns the transactions that peers have finished and for which this server
+// abstains. It advances the cursors in last. Transactions of legacy ranges are not copied, because
+// no server has a list of these ranges.
 func (s *server) listFinished(ctx context.Context, last []uint32) (list []uint64, err error) {
 	abstained, seen := map[uint32]bool{}, map[uint64]bool{}
 	for _, idRange := range s.members.AbstainedRanges() {
@@ -248,7 +249,7 @@ func (s *server) listFinished(ctx context.Context, last []uint32) (list []uint64
 	return list, err
 }
 
-// fetchAcceptorStates returns what all others say of each of these transactions.
+// fetchAcceptorStates returns, for each transaction, the states of the peers that still retain it.
 func (s *server) fetchAcceptorStates(ctx context.Context, list []uint64) ([][]core.Message, error) {
 	states := make([][]core.Message, len(list))
 	return states, s.eachPeer(func(number int) error {

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOutcomeCatchUpTerminatesUnderLoad although the others finish another transaction before each question.
+// The fake peers finish one more transaction before each request.
 func TestOutcomeCatchUpTerminatesUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := Config{
@@ -41,7 +41,7 @@ func TestOutcomeCatchUpTerminatesUnderLoad(t *testing.T) {
 						h.Ended = &link.Ended{List: []uint64{uint64(next)}, Last: next}
 					}
 					if l.Greet(&h) == nil {
-						_ = l.Messages(func([]core.Message) {}) // until the other side ends
+						_ = l.Messages(func([]core.Message) {}) // until the connection closes
 					}
 				}()
 			}
@@ -61,7 +61,7 @@ func TestOutcomeCatchUpTerminatesUnderLoad(t *testing.T) {
 	require.Equal(t, []uint32{1, 1, 0}, last)
 }
 
-// TestEventNeverRunsAfterDoReturns: what an event changes can be read then, also if ctx has ended.
+// So the caller may read what the event writes, even after cancellation.
 func TestEventNeverRunsAfterDoReturns(t *testing.T) {
 	t.Parallel()
 	s := &server{host: process.NewHost()}

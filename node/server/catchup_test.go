@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// finish has so many transactions end.
+// finish commits n transactions, and waits until all servers have finished them.
 func (s *client) finish(t *testing.T, all [3]*machine, n int) {
 	const together = 500
 	for first := 1; first <= n; first += together {
@@ -50,8 +50,7 @@ func (s *client) finish(t *testing.T, all [3]*machine, n int) {
 	}
 }
 
-// TestReplacementCatchesUpOnOutcomes: it asks for more than fits into a page, and so does the next
-// one, which hears what the first one was told. MANY says of how many transactions.
+// The outcomes span several pages (M10). The environment variable MANY overrides their number.
 func TestReplacementCatchesUpOnOutcomes(t *testing.T) {
 	t.Parallel()
 	many := 3 * catchUpPageSize
@@ -72,7 +71,7 @@ func TestReplacementCatchesUpOnOutcomes(t *testing.T) {
 		Type: core.MsgQuery, Val: core.Prepared, From: rm, To: core.Role{Kind: core.Leader, ID: 3},
 		Tx: link.TxOf(uint64(s.Source)<<32 | 1), Members: core.SetOf(1),
 	}
-	for _, other := range all[:2] { // so that no majority could find out
+	for _, other := range all[:2] { // so that no ballot can recover the outcome
 		other.kill()
 	}
 	require.Eventually(t, s.peers[2].Up, time.Minute, time.Millisecond)

@@ -10,20 +10,20 @@ import (
 	"paxoscommit/node/internal/membership"
 )
 
-// clientSet are the connections to services, and what they play.
+// clientSet holds the connected clients, and the routes for messages to them.
 type clientSet struct {
 	links       map[*link.Link]bool
-	owner       map[uint32]*link.Link // of each source: its service, while it is there
-	recovering  map[core.TxID]route
-	querying    map[core.TxID]route // the stand-ins that wait for an outcome
-	legacyCount int                 // sources since the start
+	owner       map[uint32]*link.Link // by ID range, while its client is connected
+	recovering  map[core.TxID]route   // clients that recover another client's transaction
+	querying    map[core.TxID]route   // clients that wait for an outcome
+	legacyCount int                   // legacy ranges allocated since the process started
 }
 
-// route is a service that finishes or asks about a transaction of another one.
+// route leads to the client that last recovered or queried a transaction.
 type route struct {
 	link    *link.Link
 	at      time.Time
-	dropped core.Set // acceptors that have said since the question that they have dropped it
+	dropped core.Set // acceptors that have reported that they no longer retain it
 }
 
 func newClientSet() clientSet {
@@ -33,7 +33,7 @@ func newClientSet() clientSet {
 	}
 }
 
-// addRoute notes a service for a transaction, and forgets old notes from time to time.
+// addRoute sets the route for a transaction, and occasionally prunes old routes.
 func addRoute(m map[core.TxID]route, tx core.TxID, l *link.Link) {
 	m[tx] = route{l, time.Now(), m[tx].dropped}
 	if len(m)%1000 == 0 {
@@ -41,9 +41,9 @@ func addRoute(m map[core.TxID]route, tx core.TxID, l *link.Link) {
 	}
 }
 
-// checkDatabases refuses a service if one of its numbers means another database than in the
-// connected services. Otherwise that service would look for prepared transactions in the wrong
-// database, find none, and take them for finished.
+// checkDatabases rejects a client if one of its database numbers denotes another database than in a
+// connected client (M11). Otherwise it would scan the wrong database for prepared branches, find
+// none, and report them as resolved.
 func (c *clientSet) checkDatabases(h *link.Hello) error {
 	for l := range c.links {
 		if l.Hello.Source == h.Source {

@@ -30,18 +30,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// setup is what a process that runs a server is told.
+// setup configures the server in a child process.
 type setup struct {
 	ID                          int
 	Servers                     []string
 	Data                        string
 	New, Replace                bool
 	StillRunningLimit           time.Duration
-	Numbers                     int // the server draws sources from so many; 0: from all
+	Numbers                     int // pick ID ranges among only this many; 0: all
 	Certificate, Key, Authority string
 }
 
-// run runs the server on the socket that the process has got.
+// run runs the server on the inherited socket.
 func (s *setup) run() error {
 	secure, err := TLS(s.Certificate, s.Key, s.Authority)
 	if err != nil {
@@ -64,7 +64,7 @@ func (s *setup) run() error {
 	return Run(ctx, c)
 }
 
-// variable holds a setup, in the environment of such a process.
+// variable is the environment variable that passes a setup to the child process.
 const variable = "PAXOSCOMMIT_TEST_SERVER"
 
 func TestMain(m *testing.M) {
@@ -75,7 +75,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(m.Run())
 	}
-	go func() { // until the test ends, however it does
+	go func() { // exit with the test process, however that exits
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(1)
 	}()
@@ -90,8 +90,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// machine is where a server runs, as a process. Its socket is open while the server is dead, so no
-// other program gets its port.
+// machine runs a server as a child process. Its socket stays open while the server is down, so no
+// other program can take the port.
 type machine struct {
 	t      *testing.T
 	setup  setup
@@ -102,7 +102,7 @@ type machine struct {
 	log bytes.Buffer // of the process that was started last
 }
 
-// newMachines returns those of a cluster, on which no server runs yet.
+// newMachines returns the machines of a cluster, with no server started.
 func newMachines(t *testing.T) (all [3]*machine) {
 	var addresses []string
 	dir := t.TempDir()
@@ -125,7 +125,7 @@ func newMachines(t *testing.T) (all [3]*machine) {
 	return all
 }
 
-// Write takes what the server writes to its log.
+// Write collects the server's log output.
 func (m *machine) Write(text []byte) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -142,23 +142,23 @@ func (m *machine) start() {
 	m.cmd = exec.Command(os.Args[0])
 	m.cmd.Env = append(os.Environ(), variable+"="+string(text))
 	m.cmd.Stderr, m.cmd.ExtraFiles = m, []*os.File{m.socket}
-	_, err = m.cmd.StdinPipe() // which is open as long as this process lives
+	_, err = m.cmd.StdinPipe() // open until this process exits
 	require.NoError(m.t, err)
 	require.NoError(m.t, m.cmd.Start())
 }
 
-// wait waits until the server has ended by itself, and returns its error.
+// wait waits until the server exits, and returns its error.
 func (m *machine) wait() error {
 	m.t.Helper()
 	late := time.AfterFunc(time.Minute, func() { _ = m.cmd.Process.Kill() })
 	err := m.cmd.Wait()
-	require.True(m.t, late.Stop(), "server %d has not ended within a minute: %s", m.setup.ID, m.output())
+	require.True(m.t, late.Stop(), "server %d has not exited within a minute: %s", m.setup.ID, m.output())
 	return err
 }
 
 func (m *machine) kill() {
 	if m.cmd != nil && m.cmd.ProcessState == nil {
-		_ = m.cmd.Process.Kill() // it may have ended by itself
+		_ = m.cmd.Process.Kill() // it may have exited already
 		_ = m.cmd.Wait()
 	}
 }
@@ -169,7 +169,7 @@ func (m *machine) output() string {
 	return m.log.String()
 }
 
-// awaitLog waits until the server has written a text.
+// awaitLog waits until the server has logged text.
 func (m *machine) awaitLog(text string) {
 	m.t.Helper()
 	for begin := time.Now(); !bytes.Contains([]byte(m.output()), []byte(text)); {
@@ -180,7 +180,7 @@ func (m *machine) awaitLog(text string) {
 	}
 }
 
-// client is a client of the servers that plays resource managers by hand.
+// client is a scripted resource manager.
 type client struct {
 	link.Hello
 	peers    [3]link.Peer
@@ -193,10 +193,10 @@ func newClient() *client {
 	}}
 }
 
-// dial connects to a server until the context ends, and returns what came of the first attempt.
+// dial stays connected to a server until ctx is done, and returns the result of the first attempt.
 func (s *client) dial(ctx context.Context, m *machine, secure *tls.Config) error {
 	hello, i := s.Hello, m.setup.ID-1
-	var idRange atomic.Uint32 // it connects again while the test goes on
+	var idRange atomic.Uint32 // Dial reconnects concurrently with the test
 	changed := make(chan error, 1000)
 	go s.peers[i].Dial(ctx, &link.Dialer{
 		Address: m.setup.Servers[i], TLS: secure, Changed: func(err error) { changed <- err },
@@ -219,11 +219,11 @@ func (s *client) dial(ctx context.Context, m *machine, secure *tls.Config) error
 		}
 		return err
 	case <-time.After(time.Minute):
-		return fmt.Errorf("server %d has not answered a service within a minute", m.setup.ID)
+		return fmt.Errorf("server %d has not answered a client within a minute", m.setup.ID)
 	}
 }
 
-// connect returns a service that all servers have taken in.
+// connect returns a client that is connected to all servers.
 func connect(t *testing.T, all [3]*machine, secure *tls.Config) *client {
 	t.Helper()
 	s := newClient()
@@ -236,7 +236,7 @@ func connect(t *testing.T, all [3]*machine, secure *tls.Config) *client {
 
 var rm = core.Role{Kind: core.RM, ID: 1}
 
-// vote has the resource manager vote for a transaction at every acceptor.
+// vote sends the vote "prepared" to every acceptor.
 func (s *client) vote(tx core.TxID) {
 	for i := range s.peers {
 		s.peers[i].Put(&core.Message{
@@ -246,7 +246,7 @@ func (s *client) vote(tx core.TxID) {
 	}
 }
 
-// done says that the database has committed.
+// done reports to every leader that the branch is committed.
 func (s *client) done(tx core.TxID) {
 	for i := range s.peers {
 		s.peers[i].Put(&core.Message{
@@ -266,7 +266,7 @@ func (s *client) await(t *testing.T, tx core.TxID, types ...core.MsgType) {
 				return
 			}
 		case <-late:
-			require.Fail(t, "it is not told", "%v", types)
+			require.Fail(t, "no such message arrived", "%v", types)
 		}
 	}
 }

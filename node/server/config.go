@@ -14,58 +14,69 @@ import (
 	"paxoscommit/node/internal/process"
 )
 
-// Config describes a server.
+// Config configures a server. Cluster, ID, Servers and Data are required.
 type Config struct {
-	Cluster string   // 1 to 20 of a-z, 0-9 and -
-	ID      int      // its number, from 1
-	Servers []string // the addresses of all, in order of their numbers; the count is fixed
-	Data    string   // folder of the log
-	// New says that the cluster has never worked. A server with an empty folder then waits for a
-	// majority of the servers only, and not for all of them. Do not set New later: a server that has
-	// lost its folder could meet only servers that do not know it, and would take part.
+	// Cluster is the name of the cluster: 1 to 20 characters of a-z, 0-9 and -.
+	Cluster string
+	// ID is the number of this server: its position in Servers, from 1.
+	ID int
+	// Servers are the advertised addresses (HOST:PORT) of all servers, in the order of their numbers.
+	// Their count is odd, and is fixed for the life of the cluster.
+	Servers []string
+	// Data is the data directory. It is created if it does not exist.
+	Data string
+	// New declares that the cluster has never run. A server with an empty data directory then waits
+	// only for a majority of the servers, and not for all of them. Never set New later: a server that
+	// has lost its data directory could meet only peers that do not know it, and would vote.
 	New bool
-	// Replace says that the folder of this server is lost for good, and that Data, which is empty,
-	// takes its place. The other servers must agree. In later starts Replace has no effect.
+	// Replace declares that this server's data directory is permanently lost, and that Data, which
+	// must be empty, replaces it. All other servers must consent. Replace has no effect once the
+	// server has joined the cluster.
 	Replace bool
-	// TLS is for both directions; without it all addresses must be on this machine.
+	// TLS configures mutual TLS for incoming and outgoing connections: see the function TLS. If it is
+	// nil, all addresses must be loopback addresses.
 	TLS *tls.Config
+	// Log receives the server's events. The default is slog.Default.
 	Log *slog.Logger
-	// Version is the version of the program, which the server reports in its status.
+	// Version is the program version that the server reports in its status and metrics.
 	Version string
-	// Monitor shows how the server is; it may be nil.
+	// Monitor serves health checks and metrics over HTTP. It may be nil.
 	Monitor *Monitor
-	// LogSize is how many bytes the log may have until it is compacted; 0 is 1 MiB.
+	// LogSize is the size in bytes above which the transaction log is compacted. The default is 1 MiB.
 	LogSize int64
-	// Keep is how many finished transactions the acceptor remembers; 0 is 100,000.
+	// Keep is the number of finished transactions whose outcome the server retains. The default is
+	// 100,000.
 	Keep int
-	// Quiet is how long services must have stopped using ids from before the last replacement until
-	// another server can be replaced. 0 is 10 seconds.
+	// Quiet is the quiet period of a second replacement: how long no client may have used an ID range
+	// that the replacement takes below quorum. It should be at least 7 seconds plus the longest
+	// txn.Config.Grace of any client. The default is 10 seconds.
 	Quiet time.Duration
-	// Listener is used in place of the server's own address; it may be nil.
+	// Listener, if not nil, accepts the server's connections. Run closes it.
 	Listener net.Listener
 
-	// The rest replaces parts of this machine in simulated time, and may be nil.
+	// The remaining fields are for deterministic simulation.
 
-	// Dial connects to the other servers.
+	// Dial connects to a peer. The default is a net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Disk has the logs.
+	// Disk stores the logs. The default is the file system.
 	Disk Disk
-	// Random returns a random time below n. The server adds it to timers, and draws sources with it.
+	// Random returns a random duration below n, for timer jitter and ID ranges. The default is rand.N.
 	Random func(n time.Duration) time.Duration
 
-	// stillRunningLimit is how long Replace waits while the server to be replaced runs. 0 is a minute.
+	// stillRunningLimit is how long Replace waits while the server to be replaced is running. The
+	// default is a minute.
 	stillRunningLimit time.Duration
 }
 
-// ErrLog marks the failure of a write to the log. The server has stopped, because it cannot know
-// what it has promised.
+// ErrLog means that a write to a log failed, or that the log was deleted. The server has stopped,
+// because it cannot know which promises are durable.
 var ErrLog = membership.ErrLog
 
 // ErrLost means that the server has made promises that are not in its data directory, which is
 // empty, stale or replaced. The server must not vote, because two outcomes could then be chosen.
 var ErrLost = membership.ErrLost
 
-// Check tells what is wrong with the configuration.
+// Check returns an error if the configuration is invalid.
 func (c *Config) Check() error {
 	if err := link.CheckCluster(c.Cluster); err != nil {
 		return err
@@ -82,24 +93,26 @@ func (c *Config) Check() error {
 	return nil
 }
 
-// TLS reads what Config.TLS needs from PEM files: the certificate of the server, its key, and the
-// authority that has signed the certificates of all servers and services.
+// TLS returns a value for Config.TLS from PEM files: the server's certificate, its private key, and
+// the certificate authorities (CA) that sign the certificates of all servers and clients. It
+// returns nil if all three names are empty.
 func TLS(certificate, key, authority string) (*tls.Config, error) {
 	return link.TLS(certificate, key, authority)
 }
 
-// Disk is where a server keeps its logs, each in a folder of its own.
+// Disk stores a server's logs, each in its own directory.
 type Disk interface {
-	// Has tells whether there is a log in a folder.
+	// Has reports whether dir contains a log.
 	Has(dir string) bool
-	// Open passes the entries of a log to each, and returns the log. identity names the log's owner.
+	// Open opens or creates the log in dir, and passes its entries to each. identity names the owner
+	// of the log, and its format.
 	Open(dir, identity string, each func(entry []byte) error) (Log, error)
 }
 
-// Log is what a server writes to.
+// Log is a write-ahead log.
 type Log interface {
 	process.Log
-	// Frames returns how many syncs have written something since the log was made. An older copy of
-	// the log has fewer.
+	// Frames returns the number of syncs that have written data since the log was created. A stale
+	// copy of the log has fewer.
 	Frames() uint64
 }

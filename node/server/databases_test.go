@@ -15,13 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDatabaseBindingSurvivesRestart while a server is restarted and no service is there. The error has the
-// command with which another database takes a number over.
+// The binding holds while no client is connected (M11). The error has the statement with which
+// another database takes over the number.
 func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	all := start(t)
 	connect(t, all, nil)
-	greet := func(name, bits string) error { // each time as the only service
+	greet := func(name, bits string) error { // each time as the only client
 		all[0].kill()
 		all[0].start()
 		all[0].awaitLog("msg=ready")
@@ -39,32 +39,32 @@ func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 	require.ErrorIs(t, err, link.ErrRefused)
 	require.ErrorContains(t, err, "number 1 belongs to another database: old with the bits 3f, and "+
 		"this is new with the bits a5")
-	require.NoError(t, greet("new", ""), "a service of an older version")
+	require.NoError(t, greet("new", ""), "a client of an older version")
 	command := regexp.MustCompile(`set bits = '(.*)'`).FindStringSubmatch(err.Error())
 	require.NotNil(t, command)
 	require.NoError(t, greet("new", command[1]))
 	require.ErrorContains(t, greet("old", "3f"), "number 1 belongs to another database: new")
 	require.NoError(t, greet("new", command[1]))
-	require.NoError(t, greet("new", "a5"), "the row has come back without what it replaced")
+	require.NoError(t, greet("new", "a5"), "the row was restored without the replaced ID")
 
-	// Versions that know nothing of databases read the other notes.
+	// Versions that do not track databases still read the other records.
 	all[0].kill()
-	type note struct {
+	type record struct {
 		Server int
 		Folder string
 		Began  bool
 	}
-	var notes []note
+	var records []record
 	log, err := wal.Open(filepath.Join(all[0].setup.Data, "servers"), "folders, format 1, shop/1 of 3",
 		func(text []byte) error {
-			var n note
+			var n record
 			err := json.Unmarshal(text, &n)
 			if n.Folder != "" || n.Began {
-				notes = append(notes, n)
+				records = append(records, n)
 			}
 			return err
 		})
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
-	require.Len(t, notes, 4, "three folders, and that this server takes part")
+	require.Len(t, records, 4, "three store IDs, and the join record")
 }

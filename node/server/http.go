@@ -15,11 +15,12 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// Monitor reports by HTTP on the servers of this process that have it in their Config:
+// Monitor serves health checks and metrics for the servers that have it in their Config. The zero
+// value is ready to use.
 //
-//	/healthz  200: the process lives
-//	/readyz   200 if all of them take part, or else 503 and the reason
-//	/metrics  figures in the text format of Prometheus
+//	/healthz  200 while the process runs
+//	/readyz   200 if all servers vote, otherwise 503 and the reason
+//	/metrics  metrics in the Prometheus text format
 type Monitor struct {
 	mu      sync.Mutex
 	servers []monitored
@@ -34,9 +35,9 @@ func (m *Monitor) add(s monitored) {
 	}
 }
 
-// Listen answers at an address until the context ends. An address that other machines can reach
-// needs TLS. There only /metrics needs a client certificate, because the probes of Kubernetes show
-// none.
+// Listen serves HTTP at an address, in the background, until ctx is done. A loopback address serves
+// plain HTTP, and any other address requires TLS. Only /metrics then requires a client certificate,
+// because Kubernetes probes present none.
 func (m *Monitor) Listen(
 	ctx context.Context, address string, secure *tls.Config, log *slog.Logger,
 ) error {
@@ -66,7 +67,7 @@ func (m *Monitor) serve(
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	context.AfterFunc(ctx, func() { web.Close() })
-	go web.Serve(socket) //nolint:errcheck // it ends with the context
+	go web.Serve(socket) //nolint:errcheck // it returns when ctx is done
 	log.Info("monitoring", "address", socket.Addr())
 }
 
@@ -99,7 +100,7 @@ func (m *Monitor) all() []monitored {
 	return m.servers
 }
 
-// whyNotReady says which servers do not take part, and why.
+// whyNotReady returns the servers that do not vote, with the reasons, or "" if all do.
 func (m *Monitor) whyNotReady() string {
 	var why []string
 	for _, s := range m.all() {

@@ -45,7 +45,7 @@ func get(m *Monitor, path string) (int, string) {
 	return w.Code, w.Body.String()
 }
 
-// eventually waits for what needs some milliseconds, or longer on a busy machine.
+// eventually waits for a condition, with a limit that allows for a busy machine.
 func eventually(t *testing.T, is func() bool) {
 	t.Helper()
 	require.Eventually(t, is, time.Minute, 10*time.Millisecond)
@@ -119,7 +119,7 @@ func checkMetrics(t *testing.T, text string) {
 	require.Len(t, seen, 8)
 }
 
-// TestMonitorNeedsTLS where other machines reach it, and a certificate for more than a probe.
+// A non-loopback address requires TLS, and /metrics then requires a client certificate.
 func TestMonitorNeedsTLS(t *testing.T) {
 	t.Parallel()
 	m, log := &Monitor{}, slog.New(slog.DiscardHandler)

@@ -12,13 +12,17 @@ import (
 	"paxoscommit/node/internal/membership"
 )
 
-// errNoQuorum says why a service gets no source.
+// Invariant M5: no two clients get the same ID range. A server picks ranges at random, and hands
+// one out only after a majority has registered it as new. It keeps a pool of registered ranges, so
+// that a client does not wait for this.
+
 var errNoQuorum = errors.New("too few servers run: a new service gets its ids from a majority of " +
 	"them, and this one has none in stock")
 
-// takeRange returns a source for a service that has none, or 0 if this server has to make one.
+// takeRange returns an ID range for a new client, or 0 if the server must allocate a legacy range.
+// It discards pooled ranges that are older than a replacement.
 func (s *server) takeRange(ctx context.Context) (uint32, error) {
-	for late := time.After(2 * time.Second); ; { // the service gives up after 3 seconds
+	for late := time.After(2 * time.Second); ; { // the client gives up after 3 seconds
 		select {
 		case idRange := <-s.rangePool:
 			if s.members.Abstainers(idRange) == 0 {
@@ -34,10 +38,11 @@ func (s *server) takeRange(ctx context.Context) (uint32, error) {
 	}
 }
 
-// rangePoolSize is how many new services a server can still give a source when it is suddenly alone.
+// rangePoolSize is the number of new clients that a server can still accept after it has lost the
+// quorum.
 const rangePoolSize = 8
 
-// fillRangePool draws sources for newSource.
+// fillRangePool allocates ranges for takeRange until ctx is done.
 func (s *server) fillRangePool(ctx context.Context) {
 	for ctx.Err() == nil {
 		ranges, isOld, err := s.allocateRanges(ctx)
@@ -67,15 +72,15 @@ func (s *server) fillRangePool(ctx context.Context) {
 	}
 }
 
-// allocateRanges returns random sources that a majority has written down as new, this server last. If it
-// returns none, isOld tells whether a server has ignored the request because its version is too
+// allocateRanges returns random ID ranges that a majority has registered as new, this server last.
+// If it returns none, isOld reports whether a peer ignored the request because its version is too
 // old.
 func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld bool, err error) {
 	h := s.hello()
 	h.Folders = s.members.StoreIDs()
 	var up []int
 	for i := range s.peers {
-		if s.peers[i].Up() && h.Folders[i+1] != "" { // otherwise register could not see a new folder
+		if s.peers[i].Up() && h.Folders[i+1] != "" { // or Register could not detect a replacement
 			up = append(up, i+1)
 		}
 	}
@@ -83,8 +88,8 @@ func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld boo
 	if len(up) < missing {
 		return nil, false, nil
 	}
-	// Name only the folders of the servers that are asked. If a server lost its disk while the cluster
-	// was made, the others may know different folders for it, and would refuse all sources for ever.
+	// Send only the store IDs of the servers that are asked. If a server lost its disk while the
+	// cluster was created, the others may know different IDs for it, and would reject every range.
 	maps.DeleteFunc(h.Folders, func(n int, _ string) bool {
 		return n != s.ID && !slices.Contains(up, n)
 	})
@@ -103,7 +108,7 @@ func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld boo
 	answers := make(chan *link.Hello, len(up))
 	for _, number := range up {
 		go func() {
-			answer, _ := s.dialer(number).Exchange(ctx, &h) // nil if it refuses them, or is gone
+			answer, _ := s.dialer(number).Exchange(ctx, &h) // nil if it rejects them or is unreachable
 			answers <- answer
 		}()
 	}
@@ -125,21 +130,21 @@ func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld boo
 	return h.Drawn, false, err
 }
 
-// copyRanges writes down the folder of another server, and all sources that it knows. A server of
-// an older version sends no sources.
+// copyRanges records a peer's store ID and all ID ranges that it knows. An older version sends
+// none.
 func (s *server) copyRanges(ctx context.Context, number int) error {
 	h := s.hello()
 	for h.From = 1; ctx.Err() == nil; {
 		answer, err := s.dialer(number).Exchange(ctx, &h)
-		if err != nil { // it has answered before, so it will again
+		if err != nil { // it has responded before, so retry
 			select {
 			case <-time.After(50 * time.Millisecond):
 			case <-ctx.Done():
 			}
 			continue
 		}
-		// Note the folder now. Otherwise this server could meet that server's next folder first, and not
-		// see that it is a replacement.
+		// Record the store ID now. Otherwise this server could first meet that peer's replacement, and
+		// not recognize it as one.
 		if _, err := s.members.AddPeer(number, answer.Folder); err != nil || len(answer.Sources) == 0 {
 			return err
 		}
@@ -151,17 +156,17 @@ func (s *server) copyRanges(ctx context.Context, number int) error {
 	return nil
 }
 
-// requestRangeSync asks the other servers soon.
+// requestRangeSync makes syncWithPeer fetch new ID ranges from all peers.
 func (s *server) requestRangeSync() {
 	for _, ask := range s.rangeSyncDue {
 		select {
 		case ask <- struct{}{}:
-		default: // a request is already waiting
+		default: // one is already pending
 		}
 	}
 }
 
-// awaitRange waits a little until this server has heard of the source of a service that connects.
+// awaitRange waits up to 250 ms until the ID range of a connecting client is on record.
 func (s *server) awaitRange(ctx context.Context, idRange uint32) {
 	for range 50 {
 		if idRange == 0 || membership.IsLegacy(idRange) || s.members.HasRange(idRange) || ctx.Err() != nil {

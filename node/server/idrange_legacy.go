@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// A source that one server makes alone has three parts: the number of the server, of its start, and
-// of the service since that start. So no two services ever get the same source, even after crashes,
-// as long as no server loses its folder. A server makes sources only if too many others are too old
-// to draw them: see sources.go.
+// A legacy ID range is allocated by one server alone. It consists of the server number (4 bits),
+// the server's start count, and a counter since that start. So it is unique across crashes, but
+// only while no server loses its data directory. A server falls back to legacy ranges when too many
+// peers run a version that cannot register ranges.
 const (
 	legacyCountBits = 12
 	startsBits      = 16
@@ -16,10 +16,10 @@ const (
 	maxStarts       = 1<<startsBits - 1
 )
 
-// allocateLegacyRange returns a source that this server has never given out. When the sources of this start
-// are used up, it restarts the process, which raises the number of the start.
+// allocateLegacyRange returns a range that this server has never allocated. When the counter is
+// exhausted, it restarts the state machine, which increments the start count.
 func (s *server) allocateLegacyRange() (uint32, error) {
-	if s.members.IsReplacement() { // only the lost folder knew which were given out
+	if s.members.IsReplacement() { // only the lost data directory knew which were allocated
 		return 0, errors.New("this server has replaced a lost one, and the others are too old to draw " +
 			"ids with it: upgrade them")
 	}

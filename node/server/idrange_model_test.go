@@ -10,18 +10,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// rangeRules is a model of how services get their sources of ids. A server draws a number for a
-// service and registers it with all servers. The service gets it when a majority has written it
-// down as new. Meanwhile servers lose their folders, one at a time. One that has drawn a number
-// goes on with it then, like a server that was cut off and replaced.
+// rangeRules is a model of ID range allocation. A server picks a range for a client, and asks all
+// servers to register it. The client gets it when a majority has registered it as new. Meanwhile
+// servers lose their data directories, one at a time. An allocation in progress continues, as on a
+// server that was partitioned and replaced.
 //
-// Here all numbers that are drawn are the same, because a run with several numbers is one of these
-// runs for each of them.
+// All allocations pick the same range, because a run with several ranges projects onto one such run
+// for each.
 type rangeRules struct {
-	copies int  // an empty server copies from so many others before it takes part
-	names  bool // a registration names the folders, and a server that knows another one refuses it
-	backup bool // a folder can come back as it was before
-	starts bool // a server copies at every start, not only with an empty folder
+	copies int  // an empty server copies from this many peers before it votes
+	names  bool // a registration carries store IDs, and a mismatch rejects it
+	backup bool // a data directory can be restored from a backup
+	starts bool // a server copies at every start, not only when it is empty
 }
 
 const (
@@ -30,18 +30,18 @@ const (
 	modelLosses  = 3
 )
 
-// perServer has a number for each server. Folders are counted from 1, so 0 is an unknown one.
+// perServer has a number for each server. Store IDs count from 1, so 0 is an unknown one.
 type perServer [modelServers]uint8
 
 type rangeState struct {
-	known  perServer // 1: the server has the number on its disk
-	old    perServer // 1: its backup has it
-	folder perServer
-	met    [modelServers]perServer // the folders that a server knows of the others
-	copied perServer               // itself and those it has copied from, as a set; 0: it takes part
-	named  [modelClients]perServer // the folders that a registration names; none: nothing is drawn
-	by     [modelClients]uint8     // the servers that have written the number down, as a set
-	losses uint8
+	known   perServer // 1: the server has registered the range
+	old     perServer // 1: its backup has it
+	storeID perServer
+	met     [modelServers]perServer // the store IDs that each server knows
+	copied  perServer               // a set: itself and the peers copied so far; 0: it votes
+	named   [modelClients]perServer // the store IDs in each registration; zero: none in progress
+	by      [modelClients]uint8     // a set: the servers that have registered it
+	losses  uint8
 }
 
 type rangeAction struct {
@@ -52,9 +52,9 @@ type rangeAction struct {
 func (x rangeAction) String() string { return fmt.Sprintf("%s %d %d", x.what, x.a+1, x.b+1) }
 
 func (m rangeRules) Init() []rangeState {
-	s := rangeState{folder: perServer{1, 1, 1}}
+	s := rangeState{storeID: perServer{1, 1, 1}}
 	for i := range s.met {
-		s.met[i] = s.folder
+		s.met[i] = s.storeID
 	}
 	return []rangeState{s}
 }
@@ -104,7 +104,7 @@ func (m rangeRules) Next(s rangeState, x rangeAction) rangeState {
 		}
 	case "copy":
 		s.known[i] |= s.known[k]
-		s.met[i][k], s.met[k][i] = s.folder[k], s.folder[i]
+		s.met[i][k], s.met[k][i] = s.storeID[k], s.storeID[i]
 		if s.copied[i] |= 1 << k; m.copies == 1 || s.copied[i] == 1<<modelServers-1 {
 			s.copied[i] = 0
 		}
@@ -116,22 +116,22 @@ func (m rangeRules) Next(s rangeState, x rangeAction) rangeState {
 	return s
 }
 
-// start gives a server a new folder.
+// start gives a server a new store ID.
 func (m rangeRules) start(s *rangeState, i int) {
-	s.folder[i]++
-	s.met[i][i] = s.folder[i]
+	s.storeID[i]++
+	s.met[i][i] = s.storeID[i]
 	if m.copies > 0 {
 		s.copied[i] = 1 << i
 	}
 }
 
-// register has server i write down the number of service j, or refuse it.
+// register makes server i register the range of client j, or reject it.
 func (m rangeRules) register(s *rangeState, j, i int) {
 	refuses := s.known[i] == 1
-	for k, folder := range s.named[j] {
-		refuses = refuses || m.names && folder != 0 && s.met[i][k] != 0 && s.met[i][k] != folder
+	for k, storeID := range s.named[j] {
+		refuses = refuses || m.names && storeID != 0 && s.met[i][k] != 0 && s.met[i][k] != storeID
 	}
-	if refuses { // another number is drawn
+	if refuses { // the allocation starts over
 		s.by[j], s.named[j] = 0, perServer{}
 		return
 	}
@@ -141,7 +141,7 @@ func (m rangeRules) register(s *rangeState, j, i int) {
 
 func (m rangeRules) AppendKey(dst []byte, s rangeState) []byte {
 	dst = append(dst, s.losses)
-	for _, p := range append([]perServer{s.known, s.old, s.folder, s.copied}, s.met[:]...) {
+	for _, p := range append([]perServer{s.known, s.old, s.storeID, s.copied}, s.met[:]...) {
 		dst = append(dst, p[:]...)
 	}
 	for j := range modelClients {
@@ -150,8 +150,8 @@ func (m rangeRules) AppendKey(dst []byte, s rangeState) []byte {
 	return dst
 }
 
-// TestRangeAllocationModel explores every order of events. Each simpler rule fails, and the shortest
-// way to two services with the same number has so many steps.
+// The model checker explores every interleaving (M5). Each simpler rule fails; steps is the length
+// of its shortest counterexample.
 func TestRangeAllocationModel(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -161,10 +161,10 @@ func TestRangeAllocationModel(t *testing.T) {
 		steps  int    // if it fails
 	}{
 		{"the rules", rangeRules{2, true, false, false}, 79_031, 0},
-		{"an empty server takes part at once", rangeRules{0, true, false, false}, 0, 8},
+		{"an empty server votes at once", rangeRules{0, true, false, false}, 0, 8},
 		{"it copies from one other server", rangeRules{1, true, false, false}, 0, 8},
-		{"a registration names no folders", rangeRules{2, false, false, false}, 0, 9},
-		{"a folder comes back from a backup", rangeRules{2, true, true, false}, 0, 7},
+		{"a registration has no store IDs", rangeRules{2, false, false, false}, 0, 9},
+		{"a data directory is restored", rangeRules{2, true, true, false}, 0, 7},
 		{"the same, and servers copy at every start", rangeRules{2, true, true, true}, 845_087, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -174,7 +174,7 @@ func TestRangeAllocationModel(t *testing.T) {
 			r, err := mc.Explore(c.rules, []mc.Property[rangeState, rangeAction]{{
 				Name: "unique", Kind: mc.Always, Check: func(s rangeState) error {
 					if isMajority(s.by[0]) && isMajority(s.by[1]) {
-						return errors.New("two services have the same number")
+						return errors.New("two clients have the same range")
 					}
 					return nil
 				},

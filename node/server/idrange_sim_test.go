@@ -21,8 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// simCluster is three servers in simulated time. One after the other gets an older copy of its
-// folder, and then an empty one.
+// simCluster is three servers in virtual time. Each in turn is restarted with a stale data
+// directory, and then replaced.
 type simCluster struct {
 	t     *testing.T
 	w     *simtime.World
@@ -31,13 +31,13 @@ type simCluster struct {
 	mu       sync.Mutex
 	machines [3]simMachine
 	seen     map[uint32]bool
-	twice    []uint32 // sources
-	refused  int      // starts with an older copy
+	twice    []uint32 // ID ranges
+	refused  int      // starts with a stale data directory
 }
 
 type simMachine struct {
-	data  string // the folder of the server
-	isOld bool   // the folder is an older copy
+	data  string // the data directory
+	isOld bool   // data is stale
 }
 
 func (c *simCluster) machine(i int) simMachine {
@@ -78,11 +78,11 @@ func (d simDisk) Open(dir, _ string, each func([]byte) error) (Log, error) {
 	return l, nil
 }
 
-// server runs a server. There are so few sources that servers often draw the same ones.
+// server runs a server, with so few possible ID ranges that servers often pick the same ones.
 func (c *simCluster) server(ctx context.Context, h *simtime.Host, i int) {
 	l, err := h.Listen("tcp", ":7")
 	if err != nil {
-		return // it has died already
+		return // it has already crashed
 	}
 	m := c.machine(i)
 	if copyData(h, m) != nil {
@@ -107,11 +107,11 @@ func (c *simCluster) server(ctx context.Context, h *simtime.Host, i int) {
 	case m.isOld && errors.Is(err, ErrLost):
 		c.refused++
 	case ctx.Err() == nil:
-		c.t.Errorf("server %d has ended: %v", i+1, err)
+		c.t.Errorf("server %d has exited: %v", i+1, err)
 	}
 }
 
-// copyData copies the folder of a server as it is when the server comes back for the first time.
+// copyData copies a server's data directory at its first restart.
 func copyData(h *simtime.Host, m simMachine) error {
 	if m.isOld || !h.HasLog(m.data) || h.HasLog(m.data+" copy") {
 		return nil
@@ -134,26 +134,26 @@ func copyData(h *simtime.Host, m simMachine) error {
 	return nil
 }
 
-// restart has a server die. It comes back after a second.
+// restart crashes a server, which restarts after a second.
 func (c *simCluster) restart(i int) {
 	c.w.Begin(simtime.Fault{Kind: "crash", Who: []string{c.names[i]}, For: time.Second})
 	time.Sleep(10 * time.Second)
 }
 
-// restore starts a server with an older copy of its folder.
+// restore restarts a server with the stale copy of its data directory.
 func (c *simCluster) restore(k int) {
 	c.change(k, func(m *simMachine) { m.data, m.isOld = m.data+" copy", true })
 	c.restart(k)
 }
 
-// replace starts a server with an empty folder.
+// replace restarts a server with an empty data directory.
 func (c *simCluster) replace(k int) {
 	c.change(k, func(m *simMachine) { m.data, m.isOld = m.data+"+", false })
 	c.restart(k)
 }
 
-// service is one service after the other: each wants a source.
-func (c *simCluster) service(ctx context.Context, h *simtime.Host) {
+// requestRanges acts as a series of new clients, each of which requests an ID range.
+func (c *simCluster) requestRanges(ctx context.Context, h *simtime.Host) {
 	hello := link.Hello{Version: link.Version, Oldest: link.Oldest, Cluster: "shop", Servers: 3}
 	for ctx.Err() == nil {
 		i := int(h.Random(3))
@@ -170,7 +170,7 @@ func (c *simCluster) service(ctx context.Context, h *simtime.Host) {
 	}
 }
 
-// TestRangesStayUniqueUnderReplacementAndFaults, and die, and the network is bad: none comes twice.
+// M4 and M5 hold under crashes, network faults and replacements.
 func TestRangesStayUniqueUnderReplacementAndFaults(t *testing.T) {
 	seeds := uint64(4)
 	if testing.Short() {
@@ -191,7 +191,7 @@ func TestRangesStayUniqueUnderReplacementAndFaults(t *testing.T) {
 			}
 			for i := range 3 {
 				c.w.Process(fmt.Sprint("service", i), func(ctx context.Context, h *simtime.Host) {
-					c.service(ctx, h)
+					c.requestRanges(ctx, h)
 				})
 			}
 			for i := range 6 {
@@ -205,6 +205,6 @@ func TestRangesStayUniqueUnderReplacementAndFaults(t *testing.T) {
 		require.NoError(t, err)
 		require.Greater(t, len(c.seen), 200, "seed %d", seed)
 		require.Empty(t, c.twice, "seed %d", seed)
-		require.GreaterOrEqual(t, c.refused, 6, "seed %d: an older copy took part", seed)
+		require.GreaterOrEqual(t, c.refused, 6, "seed %d: a stale data directory was accepted", seed)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// openStore opens the folders of a server that does not run.
+// openStore opens the membership store of a server that is not running.
 func openStore(t *testing.T, m *machine) *membership.Store {
 	t.Helper()
 	s := &server{Config: Config{
@@ -26,8 +26,7 @@ func openStore(t *testing.T, m *machine) *membership.Store {
 	return s.members
 }
 
-// TestConcurrentAllocationsAreUnique, although servers draw the same numbers at the same time, and one after
-// the other is away: a transaction of one service would be taken for that of another.
+// Servers pick the same ranges at the same time, while each in turn is down (M5).
 func TestConcurrentAllocationsAreUnique(t *testing.T) {
 	t.Parallel()
 	const each, numbers = 4, 1000
@@ -43,9 +42,9 @@ func TestConcurrentAllocationsAreUnique(t *testing.T) {
 			m.awaitLog("msg=ready")
 		}
 		away.kill()
-		var services sync.WaitGroup
+		var clients sync.WaitGroup
 		for k := range 2 * each {
-			services.Go(func() {
+			clients.Go(func() {
 				s := newClient()
 				if err := s.dial(t.Context(), all[(i+1+k%2)%3], nil); err != nil {
 					t.Error(err)
@@ -53,17 +52,16 @@ func TestConcurrentAllocationsAreUnique(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				if seen[s.Source] || s.Source < 1 || s.Source > numbers {
-					t.Errorf("source %d came before, or was not drawn", s.Source)
+					t.Errorf("range %d is a duplicate or a legacy range", s.Source)
 				}
 				seen[s.Source] = true
 			})
 		}
-		services.Wait()
+		clients.Wait()
 		away.start()
 	}
 }
 
-// TestRangeAllocationNeedsQuorum, and the service is told why.
 func TestRangeAllocationNeedsQuorum(t *testing.T) {
 	t.Parallel()
 	all := start(t)
@@ -74,7 +72,7 @@ func TestRangeAllocationNeedsQuorum(t *testing.T) {
 	all[0].kill()
 	all[1].kill()
 	for range rangePoolSize - 1 {
-		require.NoError(t, newClient().dial(t.Context(), all[2], nil), "it has sources in stock")
+		require.NoError(t, newClient().dial(t.Context(), all[2], nil), "from the pool")
 	}
 	var err error
 	for range 3 * rangePoolSize {
@@ -85,7 +83,7 @@ func TestRangeAllocationNeedsQuorum(t *testing.T) {
 	require.ErrorContains(t, err, errNoQuorum.Error())
 }
 
-// TestNewServerCopiesRangesOfAllPeers of both others before it takes part, however many there are.
+// It copies all pages before it votes (M5).
 func TestNewServerCopiesRangesOfAllPeers(t *testing.T) {
 	t.Parallel()
 	all := newMachines(t)
@@ -110,14 +108,14 @@ func TestNewServerCopiesRangesOfAllPeers(t *testing.T) {
 	require.NoError(t, f.Close())
 }
 
-// fakeLegacyServer has the test speak in place of a server that knows nothing of drawn sources.
+// fakeLegacyServer answers in place of m, as a version that cannot register ID ranges.
 func fakeLegacyServer(t *testing.T, m *machine, others ...*machine) {
 	own := newClient().Hello
 	own.Server, own.Folder = uint8(m.setup.ID), "OLD"
 	for _, other := range others {
 		s := newClient()
 		s.Hello = own
-		go s.dial(t.Context(), other, nil) //nolint:errcheck // it is dialled again and again
+		go s.dial(t.Context(), other, nil) //nolint:errcheck // Dial retries
 	}
 	socket, err := net.FileListener(m.socket)
 	require.NoError(t, err)
@@ -136,14 +134,13 @@ func fakeLegacyServer(t *testing.T, m *machine, others ...*machine) {
 				h := own
 				h.Knows = l.Hello.Folder
 				if l.Greet(&h) == nil {
-					_ = l.Messages(func([]core.Message) {}) // until the other side ends
+					_ = l.Messages(func([]core.Message) {}) // until the connection closes
 				}
 			}()
 		}
 	}()
 }
 
-// TestLegacyRangesUntilMajorityIsUpgraded until a majority of the servers can write down one that was drawn.
 func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	t.Parallel()
 	all := newMachines(t)

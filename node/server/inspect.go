@@ -10,8 +10,8 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// trackOpen notes when each open transaction was first seen. It makes a new map, because a replica may
-// still read the old one.
+// trackOpen records when each open transaction was first seen. It builds a new map, because a
+// snapshot may be reading the old one.
 func (s *server) trackOpen() {
 	since, now := make(map[core.TxID]time.Time, len(s.openSince)), time.Now()
 	s.process.Machine().(*core.Process).Open(func(_ core.Role, tx core.TxID) {
@@ -24,17 +24,17 @@ func (s *server) trackOpen() {
 	s.openSince = since
 }
 
-// snapshot is a copy of this server's machine, for questions. Asking the machine itself could change
-// an outcome: a leader that hears of a transaction for the first time ends it, although its service
-// may still be preparing it.
+// snapshot is a copy of the state machine, for queries. Querying the live one could change an
+// outcome: a leader aborts a transaction that it first hears of in a query, although its client may
+// still be preparing it.
 type snapshot struct {
 	core.Machine
 	id    uint8
 	since map[core.TxID]time.Time
-	value core.Value // of the transaction in question, if this server remembers its outcome
+	value core.Value // the cached outcome of the queried transaction, if any
 }
 
-// takeSnapshot returns a copy, or nil if the server stops.
+// takeSnapshot returns nil if the server is shutting down.
 func (s *server) takeSnapshot(ctx context.Context, about core.TxID) *snapshot {
 	made := make(chan *snapshot, 1)
 	s.host.Do(func() {
@@ -51,7 +51,7 @@ func (s *server) takeSnapshot(ctx context.Context, about core.TxID) *snapshot {
 	}
 }
 
-// step returns what the machine would send because of an input.
+// step applies an input to the snapshot, and returns the messages that it would send.
 func (r *snapshot) step(in *core.Input) []core.Message {
 	var out core.Output
 	if r.Step(in, &out) != nil {
@@ -60,10 +60,10 @@ func (r *snapshot) step(in *core.Input) []core.Message {
 	return append(out.Send, out.Gated...)
 }
 
-// maxListed is how many transactions a server names.
+// maxListed is the number of open transactions that a status lists.
 const maxListed = 100
 
-// oldest returns the open transactions that have been seen first.
+// oldest returns the oldest open transactions.
 func (r *snapshot) oldest() []link.Open {
 	var ids []core.TxID
 	for tx := range r.since {
@@ -74,16 +74,16 @@ func (r *snapshot) oldest() []link.Open {
 	})
 	var list []link.Open
 	for _, tx := range ids[:min(len(ids), maxListed)] {
-		if t := r.describe(tx); t.ID != "" { // otherwise it has ended since
+		if t := r.describe(tx); t.ID != "" { // otherwise it has finished in the meantime
 			list = append(list, t)
 		}
 	}
 	return list
 }
 
-// describe describes a transaction. It fires the retry timers in the copy, and reads the messages that
-// the copy would send again. Each message names the members, and those with an outcome go to the
-// databases that have not applied it.
+// describe derives the state of an open transaction from the messages that its retry timers would
+// retransmit. Each message names the participants, and the outcome goes to those that have not
+// applied it.
 func (r *snapshot) describe(tx core.TxID) link.Open {
 	t := link.Open{Seconds: seconds(r.since[tx])}
 	var missing core.Set
@@ -101,12 +101,12 @@ func (r *snapshot) describe(tx core.TxID) link.Open {
 	return t
 }
 
-// outcome tells what this server knows of a transaction. It sends the copy a client's MsgQuery.
+// outcome returns what this server knows of a transaction, by sending the snapshot a MsgQuery.
 func (r *snapshot) outcome(tx core.TxID, members core.Set) link.Became {
 	isOpen := false
 	r.Machine.(*core.Process).Open(func(_ core.Role, t core.TxID) { isOpen = isOpen || t == tx })
-	// If the transaction is not open and the leader still reacts to its take-over timer, then the
-	// transaction is finished, and the leader is asking the acceptors for its outcome.
+	// If the transaction is not open but its takeover timer still has an effect, it has finished and
+	// the leader is recovering its outcome from the acceptors.
 	isSought := !isOpen && len(r.step(&core.Input{Type: core.InputTimer, Timer: core.Timer{
 		Kind: core.TimerTakeOver, Role: core.Role{Kind: core.Leader, ID: r.id}, Tx: tx,
 	}})) > 0
@@ -131,7 +131,7 @@ func (r *snapshot) outcome(tx core.TxID, members core.Set) link.Became {
 	return link.BecameUnheard
 }
 
-// outcomeOf returns the outcome that a message tells, or NoValue.
+// outcomeOf returns the outcome that a message carries, or NoValue.
 func outcomeOf(m *core.Message) core.Value {
 	for _, v := range []core.Value{core.Committed, core.Aborted} {
 		if m.Type == core.OutcomeMsg(v) {

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// dialPeers keeps a connection to each other server. Only this server sends messages on it.
+// dialPeers maintains a connection to each peer. Only this server sends messages on it.
 func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
 	for i := range s.Servers {
 		if i+1 == s.ID {
@@ -21,7 +21,7 @@ func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
 		d := s.dialer(i + 1)
 		d.Greet = func() link.Hello {
 			h := s.hello()
-			if !checked.Load() { // a newer position would come back, and fail checkCopy
+			if !checked.Load() { // the peer would echo a higher position, and fail checkPosition
 				h.Position = s.startPosition
 			}
 			return h
@@ -47,9 +47,9 @@ func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
 	}
 }
 
-// syncWithPeer sends this server's position to another server whenever it has changed. It also asks for
-// sources that were written down while this server was away: at the start, and whenever a message
-// names an unknown source.
+// syncWithPeer reports this server's log position to a peer whenever it has changed (M4). It also
+// fetches the ID ranges that this server has missed: at startup, and whenever a message names an
+// unknown range.
 func (s *server) syncWithPeer(ctx context.Context, number int) {
 	reported, isSynced, next := uint64(0), false, 1
 	for {
@@ -64,7 +64,7 @@ func (s *server) syncWithPeer(ctx context.Context, number int) {
 		if h.Position == reported && isSynced || !s.peers[number-1].Up() {
 			continue
 		}
-		if s.isVoter() { // until then an older copy of the folder must not change: see comeBack
+		if s.isVoter() { // a directory that may be stale must not change: see rejoin
 			h.From = next
 		}
 		answer, err := s.dialer(number).Exchange(ctx, &h)
@@ -77,8 +77,8 @@ func (s *server) syncWithPeer(ctx context.Context, number int) {
 	}
 }
 
-// checkPosition stops this server if another server has seen it at a later position than the one with
-// which it started.
+// checkPosition stops this server if a peer has seen a higher log position than the one with which
+// it started (M4).
 func (s *server) checkPosition(h *link.Hello) error {
 	if h.KnowsPosition <= s.startPosition {
 		return nil
@@ -90,13 +90,14 @@ func (s *server) checkPosition(h *link.Hello) error {
 	return err
 }
 
-// checkStoreIDs checks the answer of another server. Each server remembers the other's folder. This server
+// checkStoreIDs compares the store IDs in a peer's response with those on record (M1). This server
 // stops with ErrLost in two cases:
-//   - The folder that it remembers has been replaced, so its own log is an old copy.
-//   - The other server remembers a folder of this server that this server neither has nor knows as
-//     replaced, so its log is lost.
+//   - The store ID that it knows for the peer has been replaced, so its own data directory is
+//     stale.
+//   - The peer knows this server by a store ID that is neither the current nor a replaced one, so
+//     the data directory has been lost or replaced.
 //
-// After any other mismatch it only refuses the connection.
+// After any other mismatch it only rejects the connection.
 func (s *server) checkStoreIDs(h *link.Hello) error {
 	known, replaced := s.members.StoreIDs()[int(h.Server)], s.members.Replaced()
 	switch {

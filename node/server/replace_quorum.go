@@ -14,16 +14,17 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// Suppose that server 1 was replaced, and now server 2 has lost its disk. Only server 3 knows the
-// promises for sources from before the replacement of server 1. We call such sources thin. No
-// transaction of a thin source can be decided any more, so a prepared one would keep its locks.
+// An ID range is below quorum when fewer than a majority of the servers hold its acceptor state.
+// Its transactions can never be decided, so a prepared branch would keep its locks. Suppose that
+// server 1 was replaced, and then server 2 loses its disk: only server 3 holds the state of the
+// ranges from before the first replacement.
 //
-// Before an empty folder takes the place of server 2, the other servers therefore check two things:
-// no service uses a thin source, and no database holds a transaction of one. Services take new
-// sources within seconds after a server was replaced, and search their databases when a server
-// asks.
+// Invariant M9: a replacement is admitted only when no client uses, and no database holds a
+// prepared branch of, a range that it would take below quorum. Clients switch to a new range within
+// seconds of a replacement, and scan their databases when a server requests it.
 
-// checkQuorumLoss returns nil if no transaction of a thin source can be left, and otherwise the reason.
+// checkQuorumLoss returns nil if the replacement that h requests satisfies M9, and otherwise the
+// reason.
 func (s *server) checkQuorumLoss(ctx context.Context, h *link.Hello) error {
 	if !s.members.AnyBelowQuorum(int(h.Server)) {
 		return nil
@@ -38,6 +39,7 @@ func (s *server) checkQuorumLoss(ctx context.Context, h *link.Hello) error {
 	}
 }
 
+// checkDrained is the part of checkQuorumLoss that runs in the event loop.
 func (s *server) checkDrained(h *link.Hello) error {
 	o := &s.pending
 	if o.number == int(h.Server) && o.storeID != h.Folder && time.Since(o.lastRequest) < 3*time.Second {
@@ -74,7 +76,7 @@ func (s *server) checkDrained(h *link.Hello) error {
 	return nil
 }
 
-// databases returns the numbers of all databases that services use.
+// databases returns the numbers of all databases that clients use.
 func (s *server) databases() []int {
 	all := s.members.Databases()
 	for l := range s.clients.links {
@@ -83,9 +85,9 @@ func (s *server) databases() []int {
 	return numbers(all)
 }
 
-// recordScan notes what a service has found in its databases. If the service must search them first,
-// inspect returns a mark. The service sends that mark back with its findings, which shows that they
-// are recent enough.
+// recordScan records the prepared transactions that a client has found. If a scan is needed, it
+// returns a token. The client returns the token with its results, which proves that the scan began
+// after the quiet period.
 func (s *server) recordScan(h *link.Hello) (mark string) {
 	o := &s.pending
 	if !o.isActive() || time.Since(o.idleSince) < s.Quiet {
@@ -107,9 +109,9 @@ func (s *server) recordScan(h *link.Hello) (mark string) {
 	return ""
 }
 
-// forgetUndecidable finishes the open transactions about which most servers are silent. No ballot can
-// decide them, and no database held one when the last of these servers was replaced. They are open
-// here because this server has missed their end, and would keep an alert on for ever.
+// forgetUndecidable forgets the open transactions of ranges that are below quorum. No ballot can
+// decide them, and by M9 no database holds a branch of them. They are open only because this server
+// missed their completion, and would keep an alert firing forever.
 func (s *server) forgetUndecidable() {
 	for _, tx := range slices.SortedFunc(maps.Keys(s.openSince), core.TxID.Compare) {
 		if len(s.Servers)-s.members.Abstainers(link.Source(tx)).Len() >= s.layout.Majority() ||

@@ -28,10 +28,10 @@ func (s *server) send(m *core.Message) {
 	s.peers[s.layout.NodeOf(m.To)-1].Put(m, canWait)
 }
 
-// deliver gives a message to the machine only if this server has written down its source. Suppose
-// that server 3 was replaced because it could not be reached, and still runs. Without the check, a
-// service that reaches it would count the promises of two servers 3. An unknown source may also
-// have been written down while this server was away, so deliver asks the other servers for it.
+// deliver passes a message to the state machine only if its ID range is on record (M8). Suppose
+// that server 3 was replaced while it was partitioned, and still runs. Without the check, a client
+// that reaches it would count the promises of two servers 3. The range may also have been
+// registered while this server was down, so deliver asks the peers for it.
 func (s *server) deliver(m *core.Message) {
 	idRange := link.Source(m.Tx)
 	if s.members.HasRange(idRange) || membership.IsLegacy(idRange) && !s.members.IsReplacement() {
@@ -41,7 +41,7 @@ func (s *server) deliver(m *core.Message) {
 	}
 }
 
-// addClient takes a service in, and makes a source if it has none.
+// addClient admits a client, and allocates a legacy range if it has no range yet.
 func (s *server) addClient(l *link.Link) error {
 	h := &l.Hello
 	if err := s.clients.checkDatabases(h); err != nil {
@@ -68,7 +68,7 @@ func (s *server) removeClient(l *link.Link) {
 	}
 }
 
-// fromClient takes a message of a resource manager or a client.
+// fromClient handles a message from a client: an outcome query, or a message of a resource manager.
 func (s *server) fromClient(l *link.Link, m *core.Message) {
 	switch {
 	case m.From.Kind == core.Client && m.Type == core.MsgQuery:
@@ -92,18 +92,17 @@ func (s *server) fromClient(l *link.Link, m *core.Message) {
 		addRoute(s.clients.recovering, m.Tx, l)
 	}
 	if m.Type == core.MsgQuery && (m.From.Kind == core.Client || presumesAbort(l)) {
-		// Val = Prepared makes a leader look up the outcome of a transaction that it has finished.
-		// Clients, and services older than link.Remembers, do not set Val, so the server sets it for
-		// them.
+		// Val = Prepared makes a leader recover the outcome of a transaction that it has finished.
+		// Outcome queries, and clients older than link.Remembers, do not set it (M13).
 		m.Val = core.Prepared
 	}
 	s.deliver(m)
 }
 
-// toClients sends a message for a client to the service that has asked. A message for a resource
-// manager goes to the service that began the transaction, and to the service that has found it,
-// because either may be the only one that still reaches the database. If both are gone, the message
-// goes to any service that reaches the database.
+// toClients routes a message. The answer to an outcome query goes to the client that asked. A
+// message for a resource manager goes both to the client that began the transaction and to the one
+// that is recovering it, because either may be the only one that still reaches the database. If
+// both are gone, it goes to any client that reaches the database.
 func (s *server) toClients(m *core.Message, canWait bool) {
 	in := &s.clients
 	if m.To.Kind == core.Client {
@@ -113,7 +112,7 @@ func (s *server) toClients(m *core.Message, canWait bool) {
 		return
 	}
 	if l := in.querying[m.Tx].link; m.Type == core.MsgForgotten && in.links[l] {
-		answer := *m // no majority of the servers knows the outcome, and a client waits for it
+		answer := *m // no quorum retains the outcome, and a query waits for it
 		answer.To = core.Role{Kind: core.Client, ID: 1}
 		l.Put(&answer, false)
 	}
@@ -132,19 +131,20 @@ func (s *server) toClients(m *core.Message, canWait bool) {
 	}
 }
 
-// canHandle tells whether a service can do what a resource manager is told.
+// canHandle reports whether a client can act on a message for a resource manager.
 func canHandle(l *link.Link, m *core.Message) bool {
 	return l.Hello.Reaches.Has(m.To.ID) && (m.Type != core.MsgForgotten || !presumesAbort(l))
 }
 
-// presumesAbort tells whether a service rolls back what its database holds and a server has forgotten.
+// presumesAbort reports whether a client rolls back a prepared branch when a server no longer
+// retains the outcome. Such a client must never receive MsgForgotten (M13).
 func presumesAbort(l *link.Link) bool { return l.Hello.Version < link.Remembers }
 
-// isUnrecoverable tells whether this server must answer a client with "forgotten", because replaced
-// servers leave no majority for a ballot. A leader waits for these as for slow servers, so the
-// client would wait for ever. The client believes "forgotten" only when all servers have said it.
+// isUnrecoverable reports whether abstaining servers leave no quorum that could recover the outcome
+// of tx. A leader cannot tell them from slow servers, so the query would wait forever; this server
+// responds with MsgForgotten instead. A client accepts that only when all servers have sent it.
 //
-// For example, server 1 was replaced, and server 2 has dropped the transaction. Server 3 is alone.
+// For example, server 1 was replaced and server 2 no longer retains tx. Server 3 is alone.
 func (s *server) isUnrecoverable(tx core.TxID) bool {
 	lost := s.members.Abstainers(link.Source(tx))
 	if lost == 0 {
@@ -152,7 +152,7 @@ func (s *server) isUnrecoverable(tx core.TxID) bool {
 	}
 	own := uint8(s.ID)
 	state, knows := paxoscommit.Recall(s.process.Machine(), s.acceptor(), tx)
-	if lost.Has(own) { // it begins no ballot, and knows only the outcomes that it was told
+	if lost.Has(own) { // it starts no ballot, and knows only outcomes from catch-up
 		return !knows || outcomeOf(&state) == core.NoValue
 	}
 	if !knows {
@@ -161,7 +161,7 @@ func (s *server) isUnrecoverable(tx core.TxID) bool {
 	return len(s.Servers)-(lost|s.clients.querying[tx].dropped).Len() < s.layout.Majority()
 }
 
-// recordDropped notes if an acceptor says that it has dropped a transaction for which a client asks.
+// recordDropped notes that an acceptor no longer retains a transaction that a client is querying.
 func (s *server) recordDropped(m *core.Message) {
 	if m.Type != core.MsgForgotten || m.From.Kind != core.Acceptor {
 		return

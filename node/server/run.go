@@ -16,8 +16,9 @@ import (
 	"paxoscommit/node/internal/process"
 )
 
-// Run runs a server until the context ends, or its log fails (ErrLog). It also returns ErrLost, or
-// an error if it cannot use its folder or its address.
+// Run runs a server until ctx is done, and then returns nil. It returns ErrLog if a log fails,
+// ErrLost if the data directory is lost or stale, and another error if the configuration, the data
+// directory or the address cannot be used.
 func Run(ctx context.Context, c Config) error {
 	if err := c.Check(); err != nil {
 		return err
@@ -133,7 +134,7 @@ func newServer(c Config) *server {
 	return s
 }
 
-// close lets go of the folder.
+// close closes both logs, which unlocks the data directory.
 func (s *server) close() (err error) {
 	if s.process.Up() {
 		err = s.process.Crash()
@@ -144,7 +145,7 @@ func (s *server) close() (err error) {
 	return err
 }
 
-// listen opens the socket, until the context ends.
+// listen opens the socket, which is closed when ctx is done.
 func (s *server) listen(ctx context.Context) (socket net.Listener, err error) {
 	if socket = s.Listener; socket == nil {
 		if socket, err = net.Listen("tcp", s.Servers[s.ID-1]); err != nil {
@@ -158,14 +159,14 @@ func (s *server) listen(ctx context.Context) (socket net.Listener, err error) {
 	return socket, nil
 }
 
-// accept takes connections until the socket is closed.
+// accept serves connections until the socket is closed.
 func (s *server) accept(ctx context.Context, group *sync.WaitGroup, socket net.Listener) {
 	for {
 		conn, err := socket.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // such as too many open files, which may pass
+		if err != nil { // possibly transient, such as too many open files
 			s.report(err)
 			time.Sleep(50 * time.Millisecond)
 			continue
@@ -177,7 +178,7 @@ func (s *server) accept(ctx context.Context, group *sync.WaitGroup, socket net.L
 	}
 }
 
-// openForReplay opens the log for the process.
+// openForReplay opens the transaction log, and passes its entries to the state machine.
 func (s *server) openForReplay(each func([]byte) error) (process.Log, error) {
 	if err := s.replayAbstentions(each); err != nil {
 		return nil, err
@@ -203,10 +204,9 @@ func (s *server) openMembership(isNew bool) (err error) {
 	return err
 }
 
-// tick calls look every second, so that the age of a transaction is known when a question comes.
-// It also stops this server if its folder is gone. A failed write would not reveal that: while the
-// other two servers decide alone, this one writes nothing, and would seem ready until one of them
-// stops.
+// tick does the periodic work: it tracks the age of open transactions, and stops the server if its
+// data directory is gone. No failed write would reveal that. While the other servers form a quorum,
+// this one may write nothing, and would seem ready until one of them stops.
 func (s *server) tick(ctx context.Context) {
 	for {
 		select {

@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// query returns what a server answers to a question, and its error.
+// query sends a status request.
 func (m *machine) query(question string) (*link.Status, error) {
 	i := m.setup.ID
 	d := link.Dialer{Address: m.setup.Servers[i-1], Number: i}
 	return d.Ask(m.t.Context(), "shop", 3, question)
 }
 
-// mustQuery is the answer without an error.
+// mustQuery is query for a request that must succeed.
 func (m *machine) mustQuery(question string) *link.Status {
 	m.t.Helper()
 	st, err := m.query(question)
@@ -48,7 +48,7 @@ func TestStatus(t *testing.T) {
 
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	id := link.ID(tx, core.SetOf(1))
-	for range 3 { // without a copy the question itself would begin the transaction at a leader
+	for range 3 { // on the live state machine, the query would open the transaction
 		require.Equal(t, link.BecameUnheard, all[0].mustQuery(id).Became)
 		require.Zero(t, all[0].mustQuery(link.AskStatus).Open)
 	}
@@ -70,7 +70,6 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// TestOutcomeQueryDoesNotDecideTransaction: a question does not decide it.
 func TestOutcomeQueryDoesNotDecideTransaction(t *testing.T) {
 	t.Parallel()
 	s := newServer(Config{Cluster: "shop", ID: 1, Servers: make([]string, 3)})
@@ -91,8 +90,7 @@ func TestOutcomeQueryDoesNotDecideTransaction(t *testing.T) {
 	require.Equal(t, before, acceptor.AppendKey(nil))
 }
 
-// TestOutcomeAfterARestart: acceptors still know it. The question of an operator finds it out, as
-// that of a client does.
+// The acceptors retain the outcome, and an operator's query recovers it as a client's does.
 func TestOutcomeAfterARestart(t *testing.T) {
 	t.Parallel()
 	all, s := newMachines(t), newClient()

@@ -25,10 +25,10 @@ func (realDisk) Open(dir, identity string, each func([]byte) error) (Log, error)
 	return l, nil
 }
 
-// checkLog returns an ErrLog if a log was deleted or moved. It skips simulated logs.
+// checkLog returns an ErrLog if a log was deleted or moved. It ignores simulated logs.
 func checkLog(log Log) error {
 	if l, ok := log.(*wal.Log); ok {
-		// makeSource closes the log for a moment.
+		// allocateLegacyRange closes the log briefly.
 		if err := l.Check(); err != nil && !errors.Is(err, os.ErrClosed) {
 			return fmt.Errorf("%w: %w", ErrLog, err)
 		}

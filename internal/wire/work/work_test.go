@@ -26,7 +26,7 @@ func TestWorkRoundTrip(t *testing.T) {
 	require.Equal(t, m, got)
 }
 
-// A flag that is misspelt must not count as one that is not set: the read would take no locks.
+// A flag that is misspelled must not count as one that is not set: the read would take no locks.
 func TestMalformedWorkIsRejected(t *testing.T) {
 	for fields, want := range map[string]string{
 		`"for_update":true`:   "",

@@ -9,12 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCompactionBoundsLogSize while many transactions run, and the processes can start again from these logs.
+// The processes also recover from the compacted logs.
 func TestCompactionBoundsLogSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{})
 		b.host.LogSize = 500
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		for seq := uint32(1); seq <= 300; seq++ {
 			b.requestTx(seq)
 			time.Sleep(time.Minute)
@@ -33,14 +33,13 @@ func TestCompactionBoundsLogSize(t *testing.T) {
 	})
 }
 
-// TestLogOfOpenTransactionsIsRarelyCompacted: the leader is down, so no transaction ends and a compacted
-// log is hardly shorter. The acceptor compacts its log only when that has grown to four times its
-// size, and not at each sync, nor when the acceptor starts again.
+// The leader is down, so no transaction finishes and compaction gains little. The acceptor compacts
+// only when its log has quadrupled: not at each sync, and not after a restart.
 func TestLogOfOpenTransactionsIsRarelyCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{})
 		b.host.LogSize = 500
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.host.Do(func() { require.NoError(t, b.procs[2].Crash()) })
 		for seq := range uint32(300) {
 			b.requestTx(seq + 1)
@@ -57,7 +56,7 @@ func TestLogOfOpenTransactionsIsRarelyCompacted(t *testing.T) {
 	})
 }
 
-// TestFullDiskDelaysACompaction, and nothing else: the log stays as it is, and the process goes on.
+// The old log stays in use, and the process keeps running.
 func TestFullDiskDelaysACompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{})
@@ -66,7 +65,7 @@ func TestFullDiskDelaysACompaction(t *testing.T) {
 		for _, l := range b.logs {
 			l.full = full
 		}
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.request()
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -79,7 +78,7 @@ func TestFullDiskDelaysACompaction(t *testing.T) {
 func TestUngatedRecordIsSyncedLazily(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{slow: 1})
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.request()
 		time.Sleep(time.Minute)
 		synctest.Wait()

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Host is the goroutine in which processes live. Everything that happens to them is an event, a
-// function; events happen one after the other, in the order in which they came.
+// Host is the event loop of one or more processes. An event is a function. Events run one at a
+// time, in the order in which they were queued.
 type Host struct {
 	// Idle is called when no event and no sync is left, so that only a timer can cause the next
 	// event.
 	Idle func()
 	// Pause is called before the host waits for anything, and when it ends. It may call Fail.
 	Pause func()
-	// LogSize is in bytes. Processes of this host compact a log that is longer. 0 means 1 MiB.
+	// LogSize is the size in bytes above which a process compacts its log. The default is 1 MiB.
 	LogSize int64
 
 	mu     sync.Mutex
@@ -29,7 +29,7 @@ func NewHost() *Host {
 	return &Host{Idle: func() {}, Pause: func() {}, wake: make(chan struct{}, 1)}
 }
 
-// Do adds an event. It may be called from any goroutine, and from events.
+// Do queues an event. It may be called from any goroutine, and from events.
 func (h *Host) Do(event func()) {
 	h.mu.Lock()
 	h.queue = append(h.queue, event)
@@ -47,8 +47,7 @@ func (h *Host) Fail(err error) {
 	}
 }
 
-// Run makes events happen until the context is done or Fail is called, and returns what was passed
-// to Fail.
+// Run runs events until ctx is done or Fail is called, and returns the error passed to Fail.
 func (h *Host) Run(ctx context.Context) error {
 	defer func() { h.Pause() }()
 	for h.failed == nil {
@@ -79,7 +78,7 @@ func (h *Host) Run(ctx context.Context) error {
 	return h.failed
 }
 
-// after adds an event when some time has passed. If stop is called too late, the event still comes.
+// after queues an event after d. If stop is called too late, the event still runs.
 func (h *Host) after(d time.Duration, event func()) (stop func()) {
 	t := time.AfterFunc(d, func() { h.Do(event) })
 	return func() { t.Stop() }

@@ -2,8 +2,8 @@ package process
 
 import "sync"
 
-// MemoryLog is a log in memory, for processes that a program plays, crashes and starts again. What
-// is appended is durable at once.
+// MemoryLog is a log in memory, for processes that a program crashes and restarts internally. An
+// appended entry is durable at once.
 type MemoryLog struct {
 	mu        sync.Mutex
 	entries   [][]byte
@@ -12,7 +12,7 @@ type MemoryLog struct {
 	appended  uint64 // since it was opened
 }
 
-// Open gives each all entries, and returns the log.
+// Open passes all entries to each, and returns the log.
 func (l *MemoryLog) Open(each func(entry []byte) error) (Log, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -38,14 +38,14 @@ func (l *MemoryLog) keep(entry []byte) {
 	l.size += int64(len(entry))
 }
 
-// Sync says that everything is durable.
+// Sync returns the number of entries appended since Open.
 func (l *MemoryLog) Sync() (uint64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.appended, nil
 }
 
-// Size returns how many bytes there are.
+// Size returns the total size of the entries, in bytes.
 func (l *MemoryLog) Size() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,7 +59,7 @@ func (l *MemoryLog) Compacted() int64 {
 	return l.compacted
 }
 
-// Compact replaces the entries by those that give passes on.
+// Compact replaces the entries by those that give writes.
 func (l *MemoryLog) Compact(
 	take func(entry []byte) error, give func(write func(entry []byte)),
 ) error {

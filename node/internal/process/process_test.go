@@ -111,7 +111,7 @@ func (b *lab) sync(t *testing.T, err error) {
 	}
 }
 
-// restart has a process crash and come back. From then on messages arrive.
+// restart crashes and restarts a process. From then on messages arrive.
 func (b *lab) restart(t *testing.T, i int) {
 	b.host.Do(func() {
 		require.NoError(t, b.procs[i].Crash())
@@ -146,7 +146,7 @@ func TestTransactionCommitsAndIsForgotten(t *testing.T) {
 func commitAndForget(t *testing.T, p core.Protocol) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{protocol: p})
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.request()
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -170,7 +170,7 @@ func commitAndForget(t *testing.T, p core.Protocol) {
 func TestNothingGatedLeavesBeforeItsSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{syncs: make(chan error)})
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.sync(t, nil)             // the start
 		b.request()
 		time.Sleep(time.Minute)
@@ -182,22 +182,22 @@ func TestNothingGatedLeavesBeforeItsSync(t *testing.T) {
 		b.requestTx(2) // which is refused
 		synctest.Wait()
 		b.restart(t, 0)
-		b.sync(t, os.ErrClosed) // of the previous life; this one must ignore the error
+		b.sync(t, os.ErrClosed) // of the previous incarnation; this one must ignore the error
 		b.sync(t, nil)          // the start
 		b.requestTx(3)
-		b.sync(t, nil) // of the new life
+		b.sync(t, nil) // of the new incarnation
 		synctest.Wait()
 		require.NoError(t, b.host.failed)
 		close(b.syncs)
 	})
 }
 
-// TestRecordAppendedDuringSyncWaitsForNextSync, which follows at once: the acceptor takes a second vote
-// while the first is being synced. The leader is down, so the acceptor gets no other message.
+// The next sync follows at once. The acceptor gets a second vote while the first is being synced.
+// The leader is down, so it gets no other message.
 func TestRecordAppendedDuringSyncWaitsForNextSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{syncs: make(chan error), slow: 1})
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.sync(t, nil)             // the start
 		b.host.Do(func() { require.NoError(t, b.procs[2].Crash()) })
 		for seq := range uint32(2) {
@@ -220,7 +220,7 @@ func TestRecordAppendedDuringSyncWaitsForNextSync(t *testing.T) {
 func TestProcessRecoversFromItsLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{lost: true})
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.request()
 		time.Sleep(time.Second)
 		b.restart(t, 0)
@@ -230,12 +230,12 @@ func TestProcessRecoversFromItsLog(t *testing.T) {
 	})
 }
 
-// TestAbortVoteSurvivesRestart: the first transaction holds the accounts, so the second is refused.
-// When it is asked for again after a restart, the accounts are free.
+// The first transaction locks the accounts, so the second votes to abort. It must repeat that vote
+// after a restart, when the accounts are free.
 func TestAbortVoteSurvivesRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{lost: true})
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.requestTx(1)
 		b.requestTx(2)
 		time.Sleep(time.Second)
@@ -283,11 +283,11 @@ func TestTimersBackOff(t *testing.T) {
 }
 
 // TestCrashCancelsPendingEventsAndTimers: a message that a process sent to itself before the crash must not
-// arrive after it, and the timers of the earlier life are stopped.
+// arrive after it, and the timers of the earlier incarnation are stopped.
 func TestCrashCancelsPendingEventsAndTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{lost: true})
-		go b.host.Run(t.Context()) //nolint:errcheck // the test looks at what came of it
+		go b.host.Run(t.Context()) //nolint:errcheck // the test checks the effects
 		b.request()
 		time.Sleep(time.Second)
 		b.host.Do(func() {

@@ -10,14 +10,14 @@ import (
 const (
 	magic      = "PXL2"
 	oldMagic   = "PXL1" // of frames without an endMark
-	summary    = "PXLS" // of a frame that stands for all frames up to its number
+	summary    = "PXLS" // of a snapshot of all frames up to its number
 	headerSize = 24
-	// endMark is the last byte of a payload. It is not zero, so a last sector that was never written
-	// can be told from a damaged one, however little of the frame it holds.
+	// endMark is the last byte of a payload. It is nonzero, so an unwritten last sector can be
+	// distinguished from a corrupt one, however little of the frame it holds.
 	endMark    = 0xff
 	sectorSize = 512
-	// minZeroRun is how many zeros in a row show that a sector was never written: more than an entry
-	// of a few varints can hold.
+	// minZeroRun is the number of consecutive zeros that indicate an unwritten sector. It is more than
+	// an entry of a few varints can hold.
 	minZeroRun = 16
 )
 
@@ -29,8 +29,7 @@ var (
 	errBad   = errors.New("wal: not a frame")
 )
 
-// isNewer tells whether b starts like a frame of a later version of the format, which may look
-// quite different from there on.
+// isNewer reports whether b starts with the magic of a later format, whose layout is unknown.
 func isNewer(b []byte) bool {
 	return len(b) > 3 && string(b[:3]) == magic[:3] && b[3] > magic[3] && b[3] <= '9'
 }
@@ -60,10 +59,10 @@ func header(b []byte) (number uint64, length int, ok bool) {
 	return binary.LittleEndian.Uint64(b[8:]), int(size), size <= MaxFrame
 }
 
-// frame is a whole frame that was read.
+// frame is a complete, verified frame.
 type frame struct {
 	number  uint64
-	summary bool // it stands for all frames up to its number
+	summary bool // a snapshot of all frames up to its number
 	payload []byte
 }
 
@@ -96,12 +95,12 @@ func parseFrame(b []byte, want uint64) (frame, error) {
 	return f, nil
 }
 
-// isSummary tells whether b starts like a summary.
+// isSummary reports whether b starts with the magic of a summary.
 func isSummary(b []byte) bool { return bytes.HasPrefix(b, []byte(summary)) }
 
-// torn tells whether rest can be what a crash has left of the last frame. rest is the end of the
-// file, from this offset on, and does not begin with a sound frame. It is torn if a sector of it
-// was never written, and no frame follows.
+// torn reports whether rest can be a torn write of the last frame. rest is the tail of the file
+// from offset on, and does not begin with a valid frame. It is torn if one of its sectors was never
+// written, and no frame follows.
 func torn(rest []byte, offset int64) bool {
 	_, length, ok := header(rest)
 	marked := ok && string(rest[:4]) == magic && len(rest) == headerSize+length
@@ -118,7 +117,7 @@ func torn(rest []byte, offset int64) bool {
 	return false
 }
 
-// hasFrame tells whether the header of a frame is somewhere in b.
+// hasFrame reports whether b contains a valid frame header.
 func hasFrame(b []byte) bool {
 	for {
 		i := bytes.Index(b, []byte(magic[:3]))

@@ -8,8 +8,9 @@ import (
 	"runtime"
 )
 
-// Supported says whether this system can keep logs: nil, or an error for people. Without a lock that
-// goes with the process two nodes could write one log, and Windows cannot sync a directory.
+// Supported returns an error, because this operating system cannot store logs. Without a lock that
+// is released when a process exits, two nodes could write one log; and Windows cannot sync a
+// directory.
 func Supported() error {
 	return fmt.Errorf("--data needs Linux, macOS or BSD, and this is %s: "+
 		"leave --data out, or run the node in WSL, a container or a virtual machine", runtime.GOOS)

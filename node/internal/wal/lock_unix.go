@@ -9,11 +9,11 @@ import (
 	"syscall"
 )
 
-// Supported says whether this system can keep logs: nil, or an error for people.
+// Supported returns nil, because this operating system can store logs.
 func Supported() error { return nil }
 
-// lockDir takes the lock of a directory, which goes with the process. There is no lock file, which
-// a tidy-up script could delete while two processes write one log.
+// lockDir locks a directory until the file is closed or the process exits. It uses no lock file,
+// which a cleanup script could delete, letting two processes write one log.
 func lockDir(dir string) (*os.File, error) {
 	f, err := os.Open(dir)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // TestOtherFilesAreLeftAlone: there is a link in the place where a new log is first written, or a
-// pipe in the place of the log. Opening the pipe as a log would wait for ever.
+// pipe in the place of the log. Opening the pipe as a log would wait forever.
 func TestOtherFilesAreLeftAlone(t *testing.T) {
 	dir := t.TempDir()
 	other := filepath.Join(t.TempDir(), "other")

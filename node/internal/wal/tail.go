@@ -16,16 +16,16 @@ type position struct {
 	number uint64 // of the frame that begins there
 }
 
-// scan calls each for every whole frame after the position, and moves the position on when each
-// returns. It reads f by way of r. It returns nil if the log ends with a frame, errShort, errBad,
-// ErrNewer, each's error, or the system's.
+// scan calls each for every complete frame after the position, and advances the position when each
+// returns. It reads f through r. It returns nil if the log ends after a frame, and otherwise
+// errShort, errBad, ErrNewer, or the error of each or of the operating system.
 func (p *position) scan(r *bufio.Reader, f io.ReaderAt, each func(frame) error) error {
 	r.Reset(io.NewSectionReader(f, p.offset, 1<<62))
 	var buf []byte
 	for {
 		head, err := r.Peek(headerSize)
 		switch {
-		case isNewer(head): // before anything is taken for damage, or for a torn tail and cut off
+		case isNewer(head): // first, or it would be mistaken for corruption or a torn tail
 			return fmt.Errorf("%w: a frame %s; this program reads up to %s", ErrNewer, head[:4], magic)
 		case errors.Is(err, io.EOF) && len(head) == 0:
 			return nil
@@ -62,24 +62,23 @@ func (p *position) corrupt(path string) error {
 
 // Tail reads a log while another process writes it. The zero Tail is at the beginning.
 type Tail struct {
-	file *os.File // the file that it reads; compaction puts another one in its place
+	file *os.File // replaced after a compaction
 	at   position
 	seen uint64 // the number of the first frame that has not been read
 	buf  *bufio.Reader
 }
 
-// Next calls each for every entry of the log of a directory that has come since the last call. Next
-// leaves an unfinished frame for the next call. If a crash has torn that frame, and it was cut off
-// since, no call returns it. If there is no log, it returns nil. The errors are ErrCorrupt,
-// ErrNewer, ErrMissed, each's own, and the system's.
+// Next calls each for every entry that was added to the log in dir since the last call. It leaves
+// an incomplete frame for the next call, and never returns one that was torn and truncated. If
+// there is no log, it returns nil. The errors are ErrCorrupt, ErrNewer, ErrMissed, those of each,
+// and those of the operating system.
 func (t *Tail) Next(dir string, each func(entry []byte) error) error {
 	for {
 		newer, err := t.newer(filepath.Join(dir, logName))
 		if err != nil {
 			return fmt.Errorf("wal: %w", err)
 		}
-		// Read the old file first, to its end. It gets no more entries, because there is a newer
-		// one.
+		// Finish the old file first. It no longer grows once a newer one exists.
 		if t.file != nil {
 			if err := t.read(each); err != nil {
 				return err
@@ -113,7 +112,7 @@ func (t *Tail) newer(path string) (*os.File, error) {
 
 // read reads what is new in the file.
 func (t *Tail) read(each func(entry []byte) error) error {
-	if t.buf == nil { // a new one for each call takes half of its time
+	if t.buf == nil { // allocating one per call would double the time
 		t.buf = newReader()
 	}
 	err := t.at.scan(t.buf, t.file, func(f frame) error {
@@ -138,7 +137,7 @@ func (t *Tail) read(each func(entry []byte) error) error {
 	return err
 }
 
-// Close lets go of the file.
+// Close closes the file.
 func (t *Tail) Close() error {
 	if t.file == nil {
 		return nil
