@@ -64,10 +64,10 @@ func TestStaleDataDirectoryIsRejected(t *testing.T) {
 		}
 		third.setup.Data = copied
 		third.start()
-		require.Error(t, third.wait())
+		third.requireNotAdmitted()
 		require.Contains(t, third.output(), ErrLost.Error())
 		require.Contains(t, third.output(), "that is an older copy")
-		require.NotContains(t, third.output(), "msg=ready")
+
 		third.setup.Data = latest
 		third.start()
 		third.awaitLog("msg=ready")

@@ -18,6 +18,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -98,8 +99,9 @@ type machine struct {
 	socket *os.File
 	cmd    *exec.Cmd
 
-	mu  sync.Mutex
-	log bytes.Buffer // of the process that was started last
+	mu          sync.Mutex
+	log         bytes.Buffer // of the process that was started last
+	killIfReady *os.Process
 }
 
 // newMachines returns the machines of a cluster, with no server started.
@@ -129,6 +131,9 @@ func newMachines(t *testing.T) (all [3]*machine) {
 func (m *machine) Write(text []byte) (int, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.killIfReady != nil && bytes.Contains(text, []byte("msg=ready")) {
+		_ = m.killIfReady.Kill() // it may have exited already
+	}
 	return m.log.Write(text)
 }
 
@@ -138,6 +143,7 @@ func (m *machine) start() {
 	require.NoError(m.t, err)
 	m.mu.Lock()
 	m.log.Reset()
+	m.killIfReady = nil
 	m.mu.Unlock()
 	m.cmd = exec.Command(os.Args[0])
 	m.cmd.Env = append(os.Environ(), variable+"="+string(text))
@@ -154,6 +160,18 @@ func (m *machine) wait() error {
 	err := m.cmd.Wait()
 	require.True(m.t, late.Stop(), "server %d has not exited within a minute: %s", m.setup.ID, m.output())
 	return err
+}
+
+// requireNotAdmitted waits until the server exits with an error, and fails if it becomes ready.
+func (m *machine) requireNotAdmitted() {
+	m.t.Helper()
+	m.mu.Lock()
+	if m.killIfReady = m.cmd.Process; strings.Contains(m.log.String(), "msg=ready") {
+		_ = m.killIfReady.Kill()
+	}
+	m.mu.Unlock()
+	require.Error(m.t, m.wait())
+	require.NotContains(m.t, m.output(), "msg=ready")
 }
 
 func (m *machine) kill() {
