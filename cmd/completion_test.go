@@ -37,9 +37,9 @@ func TestTabCompletesEachFlag(t *testing.T) {
 	}
 }
 
-// TestTabOffersWhatIsAccepted, and no other protocol or option. Each line has another mistake,
+// TestCompletionOffersExactlyTheAcceptedValues, and no other protocol or option. Each line has another mistake,
 // which the command finds after it has accepted the value. So nothing runs.
-func TestTabOffersWhatIsAccepted(t *testing.T) {
+func TestCompletionOffersExactlyTheAcceptedValues(t *testing.T) {
 	names, options := tab(t, "fuzz --protocol "), tab(t, "costs --options ")
 	require.Subset(t, names, []string{"2pc", "paxos-commit-keep3", "faster-paxos-commit-keep3"})
 	require.Subset(t, options, []string{"cooperative", "relayed"})
@@ -76,13 +76,13 @@ func TestTabCompletesListsAndArguments(t *testing.T) {
 }
 
 // A variant is in no list of protocols. A command that looks only there prints nothing, and passes.
-func TestTablesHaveVariants(t *testing.T) {
+func TestTablesAcceptKeepVariants(t *testing.T) {
 	for _, line := range []string{"costs", "drill matrix", "census --rms 1 --timing asynchronous"} {
 		require.Contains(t, outputOf(line+" --protocol paxos-commit-keep3"), "paxos-commit-keep3", line)
 	}
 }
 
-func TestACommandCompletesNamesAndTellsItsVersion(t *testing.T) {
+func TestCompletionAndVersion(t *testing.T) {
 	for args, want := range map[string]string{
 		"--version":                      "paxoscommit ",
 		"completion bash":                "bash completion",

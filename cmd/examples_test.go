@@ -52,7 +52,7 @@ func TestExamplesWorkAsTyped(t *testing.T) {
 					require.FileExists(t, file, line)
 				}
 			case readsFiles || cmd == root && !strings.Contains(readme, "$ "+line+"\n"):
-				require.NotRegexp(t, `(?m)^exit [23]`, answerTo(t, line), line)
+				require.NotRegexp(t, `(?m)^exit [23]`, runLine(t, line), line)
 			}
 		}
 	}

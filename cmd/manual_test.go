@@ -32,13 +32,13 @@ func TestManual(t *testing.T) {
 			t.Chdir(t.TempDir())
 			require.NoError(t, os.Symlink(histories, "histories"))
 			require.NoError(t, os.WriteFile("late-vote.schedule", []byte(lateVote), 0o600))
-			require.NoError(t, os.WriteFile("blocks.schedule", []byte(longWay), 0o600))
+			require.NoError(t, os.WriteFile("blocks.schedule", []byte(blocking), 0o600))
 			_, addresses := clitest.Listen(t) // of this test only: no command may ask anything else
 			for i, address := range strings.Split(addresses, ",") {
 				t.Setenv([]string{"ONE", "TWO", "THREE"}[i], address)
 			}
 			want := clitest.ReadFile(t, page)
-			got := typed(t, want)
+			got := render(t, want)
 			if *update {
 				require.NoError(t, os.WriteFile(page, []byte(got), 0o644))
 				return
@@ -53,8 +53,8 @@ func TestManual(t *testing.T) {
 	}
 }
 
-// typed returns the text of a page with what its commands print.
-func typed(t *testing.T, page string) string {
+// render returns the text of a page with what its commands print.
+func render(t *testing.T, page string) string {
 	t.Helper()
 	var b strings.Builder
 	blank := "" // the blank lines before this one, which may belong to what a command printed
@@ -66,7 +66,7 @@ func typed(t *testing.T, page string) string {
 			continue
 		case isCommand:
 			b.WriteString(blank + line)
-			printed := strings.TrimRight(answerTo(t, strings.TrimSpace(command)), "\n")
+			printed := strings.TrimRight(runLine(t, strings.TrimSpace(command)), "\n")
 			for line := range strings.Lines(printed) {
 				b.WriteString(strings.TrimRight("    "+line, " \n") + "\n")
 			}
@@ -79,21 +79,21 @@ func typed(t *testing.T, page string) string {
 }
 
 var (
-	// aCommand matches a line with paxoscommit. Its groups are the shell's part before that, the
+	// commandLine matches a line with paxoscommit. Its groups are the shell's part before that, the
 	// arguments, and the shell's part after them.
-	aCommand = regexp.MustCompile(`^(?:(.*) \| )?paxoscommit\b ?(.*?)(?: ([|>] .*))?$`)
-	aWord    = regexp.MustCompile(`(?:'[^']*'|[^\s'])+`)
+	commandLine = regexp.MustCompile(`^(?:(.*) \| )?paxoscommit\b ?(.*?)(?: ([|>] .*))?$`)
+	shellWord   = regexp.MustCompile(`(?:'[^']*'|[^\s'])+`)
 )
 
-// answerTo runs a line in a shell, except for paxoscommit, which it runs in this process. It
+// runLine runs a line in a shell, except for paxoscommit, which it runs in this process. It
 // returns what the line prints, and after that the exit code with the error, if there is one.
-func answerTo(t *testing.T, line string) string {
+func runLine(t *testing.T, line string) string {
 	t.Helper()
-	found := aCommand.FindStringSubmatch(line)
+	found := commandLine.FindStringSubmatch(line)
 	if found == nil {
 		return shell(t, line, "")
 	}
-	args := aWord.FindAllString(found[2], -1)
+	args := shellWord.FindAllString(found[2], -1)
 	for i := range args {
 		args[i] = os.ExpandEnv(strings.ReplaceAll(args[i], "'", ""))
 	}

@@ -32,26 +32,26 @@ func (d decimal) Set(text string) error {
 // errEmpty is the error for an empty value. It often comes from a shell variable that is not set.
 var errEmpty = errors.New("empty")
 
-// something is the value of a flag that is a text, and must not be empty.
-type something struct{ pflag.Value }
+// nonEmpty is the value of a flag that is a text, and must not be empty.
+type nonEmpty struct{ pflag.Value }
 
 // Set takes any text but an empty one.
-func (s something) Set(text string) error {
+func (s nonEmpty) Set(text string) error {
 	if text == "" {
 		return errEmpty
 	}
 	return s.Value.Set(text)
 }
 
-// readStrictly makes the flags of the sub-commands refuse values that are surely mistakes.
-func readStrictly(root *cobra.Command) {
+// parseStrictly makes the flags of the sub-commands refuse values that are surely mistakes.
+func parseStrictly(root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			switch f.Value.Type() {
 			case "int", "int64", "uint64":
 				f.Value = decimal{f.Value}
 			case "string":
-				f.Value = something{f.Value}
+				f.Value = nonEmpty{f.Value}
 			}
 		})
 	}

@@ -60,7 +60,7 @@ func NewRoot(name, short, example string, groups ...Group) *cobra.Command {
 		},
 	})
 	root.SetHelpCommand(newHelpCommand(root))
-	readStrictly(root)
+	parseStrictly(root)
 	return root
 }
 

@@ -10,7 +10,7 @@ import (
 
 // A terminal sends an interrupt to a program and also to the one that has started it, which passes
 // it on. So one interrupt arrives twice, and must count once.
-func TestAnInterruptThatComesTwiceAtOnceIsOne(t *testing.T) {
+func TestDuplicateInterruptCountsOnce(t *testing.T) {
 	ctx, stop := GracefulSignalContext()
 	defer stop()
 	self, err := os.FindProcess(os.Getpid())

@@ -10,7 +10,7 @@ import (
 )
 
 func newOutcomeCommand() *cobra.Command {
-	f := askFlags{}
+	f := queryFlags{}
 	cmd := &cobra.Command{
 		Use:     "outcome ID",
 		Short:   "Ask servers what became of a transaction",
@@ -28,19 +28,19 @@ func newOutcomeCommand() *cobra.Command {
 			if err := f.check(cmd.Flags()); err != nil {
 				return err
 			}
-			all := f.ask(cmd.Context(), args[0])
-			became := becameOf(all)
-			if became == link.BecameUnknown {
-				writeWhy(cmd.ErrOrStderr(), all)
+			all := f.query(cmd.Context(), args[0])
+			outcome := combinedOutcome(all)
+			if outcome == link.BecameUnknown {
+				writeReasons(cmd.ErrOrStderr(), all)
 			}
 			if f.json {
 				err = cli.WriteJSON(cmd.OutOrStdout(), map[string]any{
-					"id": args[0], "outcome": became, "servers": all,
+					"id": args[0], "outcome": outcome, "servers": all,
 				})
 			} else {
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), became)
+				_, err = fmt.Fprintln(cmd.OutOrStdout(), outcome)
 			}
-			if err == nil && became != link.BecameCommitted && became != link.BecameAborted {
+			if err == nil && outcome != link.BecameCommitted && outcome != link.BecameAborted {
 				err = cli.Exit(cli.ExitUnknown, nil)
 			}
 			return err
@@ -50,13 +50,13 @@ func newOutcomeCommand() *cobra.Command {
 	return cmd
 }
 
-// becameOf returns what the servers know together.
-func becameOf(all []answered) link.Became {
-	var said []link.Became
+// combinedOutcome returns what the servers know together.
+func combinedOutcome(all []response) link.Became {
+	var outcomes []link.Became
 	for _, a := range all {
 		if a.Status != nil && a.Became != "" { // one that does not take part yet says nothing
-			said = append(said, a.Became)
+			outcomes = append(outcomes, a.Became)
 		}
 	}
-	return link.Together(len(all), said)
+	return link.Together(len(all), outcomes)
 }

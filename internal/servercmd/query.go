@@ -17,8 +17,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// askFlags say which servers to ask, and how.
-type askFlags struct {
+// queryFlags say which servers to ask, and how.
+type queryFlags struct {
 	cluster string
 	servers []string
 	tls     tlsFlags
@@ -39,7 +39,7 @@ func (f *tlsFlags) add(cmd *cobra.Command) {
 // read returns nil without files.
 func (f *tlsFlags) read() (*tls.Config, error) { return server.TLS(f.cert, f.key, f.ca) }
 
-func (f *askFlags) add(cmd *cobra.Command) {
+func (f *queryFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringSliceVar(&f.servers, "servers", nil, "addresses of all servers, as serve has them")
 	flags.StringVar(&f.cluster, "cluster", "dev", "name of the system, as serve has it")
@@ -48,7 +48,7 @@ func (f *askFlags) add(cmd *cobra.Command) {
 }
 
 // check reads the certificate, and tells what is wrong with the flags.
-func (f *askFlags) check(given *pflag.FlagSet) (err error) {
+func (f *queryFlags) check(given *pflag.FlagSet) (err error) {
 	given.Visit(func(f *pflag.Flag) {
 		if value := strings.Trim(f.Value.String(), "[]"); value == "" || value[0] == '-' {
 			err = fmt.Errorf("--%s has no value: is its variable set?", f.Name)
@@ -69,8 +69,8 @@ func (f *askFlags) check(given *pflag.FlagSet) (err error) {
 	return errors.Join(link.CheckCluster(f.cluster), link.CheckServers(f.servers, f.secure))
 }
 
-// answered is the answer of a server, or the reason why there is none.
-type answered struct {
+// response is the answer of a server, or the reason why there is none.
+type response struct {
 	Server  int    `json:"server"`
 	Address string `json:"address"`
 	// State is ready, waiting, old, refused, mute or silent. A mute server takes the connection and
@@ -80,8 +80,8 @@ type answered struct {
 	*link.Status
 }
 
-// writeWhy says why servers tell no more, or are not ready.
-func writeWhy(w io.Writer, all []answered) {
+// writeReasons says why servers tell no more, or are not ready.
+func writeReasons(w io.Writer, all []response) {
 	for _, a := range all {
 		why := a.Error
 		if a.Status != nil {
@@ -93,20 +93,20 @@ func writeWhy(w io.Writer, all []answered) {
 	}
 }
 
-// answerTime is how long a server may take. A new server waits a second before it refuses.
-const answerTime = 4 * time.Second
+// queryTimeout is how long a server may take. A new server waits a second before it refuses.
+const queryTimeout = 4 * time.Second
 
-// ask asks all servers at the same time.
-func (f *askFlags) ask(ctx context.Context, question string) []answered {
+// query asks all servers at the same time.
+func (f *queryFlags) query(ctx context.Context, question string) []response {
 	var dialers []*link.Dialer
 	for i, address := range f.servers {
 		dialers = append(dialers, &link.Dialer{Number: i + 1, Address: address, TLS: f.secure})
 	}
-	said, errs := link.AskAll(ctx, dialers, f.cluster, question, answerTime)
-	all := make([]answered, len(dialers))
+	statuses, errs := link.AskAll(ctx, dialers, f.cluster, question, queryTimeout)
+	all := make([]response, len(dialers))
 	for i, d := range dialers {
-		all[i] = answered{
-			Server: d.Number, Address: d.Address, State: stateOf(said[i], errs[i]), Status: said[i],
+		all[i] = response{
+			Server: d.Number, Address: d.Address, State: stateOf(statuses[i], errs[i]), Status: statuses[i],
 		}
 		if errs[i] != nil {
 			all[i].Error = errs[i].Error()

@@ -16,7 +16,7 @@ import (
 )
 
 func newStatusCommand() *cobra.Command {
-	f := askFlags{}
+	f := queryFlags{}
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Ask servers how they are, and which transactions are open",
@@ -28,8 +28,8 @@ func newStatusCommand() *cobra.Command {
 			if err := f.check(cmd.Flags()); err != nil {
 				return err
 			}
-			all := f.ask(cmd.Context(), link.AskStatus)
-			open := openOf(all)
+			all := f.query(cmd.Context(), link.AskStatus)
+			open := openTransactions(all)
 			err := error(nil)
 			if f.json {
 				err = cli.WriteJSON(cmd.OutOrStdout(), map[string]any{"servers": all, "open": open})
@@ -44,27 +44,27 @@ func newStatusCommand() *cobra.Command {
 }
 
 // readiness returns the error for the exit code. An old server that answers is ready.
-func readiness(all []answered) error {
-	silent, ready := 0, 0
+func readiness(all []response) error {
+	unreachable, ready := 0, 0
 	for _, a := range all {
 		switch a.State {
 		case "silent", "mute":
-			silent++
+			unreachable++
 		case "ready", "old":
 			ready++
 		}
 	}
 	switch {
-	case ready == len(all) && len(weaknesses(all)) == 0:
+	case ready == len(all) && len(redundancyProblems(all)) == 0:
 		return nil
-	case silent == len(all):
+	case unreachable == len(all):
 		return cli.Exit(cli.ExitUnknown, nil)
 	}
 	return cli.Exit(cli.ExitViolated, nil)
 }
 
-// weaknesses says why commits would stop if one server ended, although all are ready.
-func weaknesses(all []answered) (list []string) {
+// redundancyProblems says why commits would stop if one server ended, although all are ready.
+func redundancyProblems(all []response) (list []string) {
 	allReady, most := true, 0
 	for _, a := range all {
 		if allReady = allReady && a.State == "ready"; allReady {
@@ -88,9 +88,9 @@ func weaknesses(all []answered) (list []string) {
 	return list
 }
 
-// openOf returns the open transactions of all servers, the oldest first. If one server knows the
+// openTransactions returns the open transactions of all servers, the oldest first. If one server knows the
 // outcome of a transaction, that holds for all.
-func openOf(all []answered) []link.Open {
+func openTransactions(all []response) []link.Open {
 	byID := map[string]link.Open{}
 	for _, a := range all {
 		if a.Status == nil {
@@ -119,46 +119,46 @@ func openOf(all []answered) []link.Open {
 	return list
 }
 
-// listed is how many open transactions the text has.
-const listed = 20
+// maxListed is how many open transactions the text has.
+const maxListed = 20
 
-func writeStatus(out io.Writer, all []answered, open []link.Open) error {
+func writeStatus(out io.Writer, all []response, open []link.Open) error {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "server\taddress\tstate\tothers\tservices\topen\tversion")
 	for _, a := range all {
-		figures := "-\t-\t-\t-"
+		columns := "-\t-\t-\t-"
 		if a.State == "ready" {
-			figures = fmt.Sprintf("%d of %d\t%d\t%d\t%s", a.Connected, len(all)-1, a.Services, a.Open,
+			columns = fmt.Sprintf("%d of %d\t%d\t%d\t%s", a.Connected, len(all)-1, a.Services, a.Open,
 				a.Version)
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", a.Server, a.Address, a.State, figures)
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", a.Server, a.Address, a.State, columns)
 	}
 	w.Flush()
-	writeWhy(&text, all)
-	for _, line := range weaknesses(all) {
+	writeReasons(&text, all)
+	for _, line := range redundancyProblems(all) {
 		fmt.Fprintln(&text, line)
 	}
 	if len(open) > 0 {
 		fmt.Fprintln(&text)
 		fmt.Fprintln(w, "open transaction\tage\toutcome\tdatabases\twaits for")
 	}
-	for _, t := range open[:min(len(open), listed)] {
+	for _, t := range open[:min(len(open), maxListed)] {
 		waits := "a majority of the servers, or votes"
 		if t.Outcome != "" {
-			waits = "databases " + joined(t.Missing)
+			waits = "databases " + joinInts(t.Missing)
 		}
 		fmt.Fprintf(w, "%s\t%v\t%s\t%s\t%s\n", t.ID, time.Duration(t.Seconds)*time.Second,
-			cmp.Or(t.Outcome, "none yet"), joined(t.Databases), waits)
+			cmp.Or(t.Outcome, "none yet"), joinInts(t.Databases), waits)
 	}
 	w.Flush()
-	if len(open) > listed {
-		fmt.Fprintf(&text, "and %d more; --json has up to 100 of each server\n", len(open)-listed)
+	if len(open) > maxListed {
+		fmt.Fprintf(&text, "and %d more; --json has up to 100 of each server\n", len(open)-maxListed)
 	}
 	_, err := io.WriteString(out, text.String())
 	return err
 }
 
-func joined(numbers []int) string {
+func joinInts(numbers []int) string {
 	return strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers), "[]"), " ", ",")
 }

@@ -61,9 +61,9 @@ func TestStatusOfServers(t *testing.T) {
 	require.Contains(t, text, `refused: it belongs to cluster "dev", not to "shop"`)
 }
 
-// TestOldServersAreNotDead: servers of an older version take the question of status for one to an
+// TestStatusCountsOldServersAsReady: servers of an older version take the question of status for one to an
 // unknown service.
-func TestOldServersAreNotDead(t *testing.T) {
+func TestStatusCountsOldServersAsReady(t *testing.T) {
 	all, addresses := clitest.Listen(t)
 	var isMute atomic.Bool // like a server that does not take part yet
 	for i, socket := range all {
@@ -97,7 +97,7 @@ func TestOldServersAreNotDead(t *testing.T) {
 	require.Equal(t, 3, strings.Count(text, "  silent  "), text)
 }
 
-func TestStatusRefusesWrongServers(t *testing.T) {
+func TestStatusRejectsBadFlags(t *testing.T) {
 	all, addresses := clitest.Listen(t)
 	one, two := all[0].Addr().String(), addresses[:strings.LastIndex(addresses, ",")]
 	everywhere := strings.Replace(one, "127.0.0.1", "0.0.0.0", 1)
@@ -115,25 +115,25 @@ func TestStatusRefusesWrongServers(t *testing.T) {
 	app.Rejects(t, "begun without servers", "", "outcome", "800000100000001_3", "--servers", one)
 }
 
-func TestWhatServersKnowTogether(t *testing.T) {
-	st := func(became link.Became, open ...link.Open) answered {
-		return answered{State: "ready", Status: &link.Status{Became: became, Transactions: open}}
+func TestResponsesAreCombined(t *testing.T) {
+	st := func(became link.Became, open ...link.Open) response {
+		return response{State: "ready", Status: &link.Status{Became: became, Transactions: open}}
 	}
 	for _, tt := range []struct {
 		want link.Became
-		all  []answered
+		all  []response
 	}{
-		{link.BecameAborted, []answered{{}, st(link.BecameOpen), st(link.BecameAborted)}},
-		{link.BecameOpen, []answered{{}, st(link.BecameOpen), st(link.BecameUnheard)}},
-		{link.BecameUnknown, []answered{{}, st(link.BecameUnheard), st(link.BecameForgotten)}},
-		{link.BecameForgotten, []answered{st(link.BecameForgotten), st(link.BecameUnheard)}},
-		{link.BecameUnheard, []answered{st(link.BecameUnheard), st(link.BecameUnheard)}},
-		{link.BecameUnknown, []answered{st("")}}, // it is not ready
+		{link.BecameAborted, []response{{}, st(link.BecameOpen), st(link.BecameAborted)}},
+		{link.BecameOpen, []response{{}, st(link.BecameOpen), st(link.BecameUnheard)}},
+		{link.BecameUnknown, []response{{}, st(link.BecameUnheard), st(link.BecameForgotten)}},
+		{link.BecameForgotten, []response{st(link.BecameForgotten), st(link.BecameUnheard)}},
+		{link.BecameUnheard, []response{st(link.BecameUnheard), st(link.BecameUnheard)}},
+		{link.BecameUnknown, []response{st("")}}, // it is not ready
 	} {
-		require.Equal(t, tt.want, becameOf(tt.all))
+		require.Equal(t, tt.want, combinedOutcome(tt.all))
 	}
 	both, second := []int{1, 2}, []int{2}
-	open := openOf([]answered{
+	open := openTransactions([]response{
 		{},
 		st("", link.Open{ID: "a", Seconds: 70, Databases: both}),
 		st("", link.Open{ID: "a", Seconds: 3, Outcome: "committed", Databases: both, Missing: second},
@@ -151,15 +151,15 @@ a                 1m10s  committed  1,2        databases 2
 `)
 }
 
-// TestReadyIsNotEnough: a script that waits for exit code 0 may then stop a server.
-func TestReadyIsNotEnough(t *testing.T) {
+// TestStatusFailsWithoutRedundancy: a script that waits for exit code 0 may then stop a server.
+func TestStatusFailsWithoutRedundancy(t *testing.T) {
 	for want, third := range map[string]link.Status{
 		"":                     {Connected: 2},
 		"do not use it yet":    {Connected: 2, Unserved: 1},
 		"not reach all others": {Connected: 1},
 		"server 1: some services do not reach it": {Connected: 2, Services: 1},
 	} {
-		all := []answered{
+		all := []response{
 			{Server: 1, State: "ready", Status: &link.Status{Connected: 2}},
 			{Server: 2, State: "ready", Status: &link.Status{Connected: 2}},
 			{Server: 3, State: "ready", Status: &third},

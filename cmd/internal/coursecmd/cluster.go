@@ -45,7 +45,7 @@ func newClusterCommand(known simcmd.Protocols) *cobra.Command {
 		Args:    cli.Args("no argument", 0, 0),
 		RunE: f.mutant.Wrap(func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("bin") {
-				return runForeign(cmd, &f)
+				return runExternal(cmd, &f)
 			}
 			return runCluster(cmd, &f)
 		}),
@@ -78,8 +78,8 @@ func newClusterCommand(known simcmd.Protocols) *cobra.Command {
 	return cmd
 }
 
-// clusterRuns returns an error if nodes, or those of the course, cannot run a protocol.
-func clusterRuns(p core.Protocol, course bool) error {
+// checkSupported returns an error if nodes, or those of the course, cannot run a protocol.
+func checkSupported(p core.Protocol, course bool) error {
 	if least, _ := p.Limits(); least.Replicas > 0 {
 		return fmt.Errorf("cluster cannot run %s: nodes are not replicated", p.Name())
 	}
@@ -97,7 +97,7 @@ func (f *clusterFlags) complete(cmd *cobra.Command) (err error) {
 	if err := f.mutant.Check(c.Protocol); err != nil {
 		return err
 	}
-	if err := clusterRuns(c.Protocol, f.course); err != nil {
+	if err := checkSupported(c.Protocol, f.course); err != nil {
 		return err
 	}
 	least, most := c.Protocol.Limits()

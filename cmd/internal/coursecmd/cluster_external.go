@@ -18,8 +18,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// runForeign tests the program of --bin.
-func runForeign(cmd *cobra.Command, f *clusterFlags) error {
+// runExternal tests the program of --bin.
+func runExternal(cmd *cobra.Command, f *clusterFlags) error {
 	if err := cli.Exclusive(cmd, "bin", "course", "kills", "protocol", "options", "rms", "acceptors",
 		"leaders", "clients", "round", "faults", "slow-disk"); err != nil {
 		return err
@@ -37,7 +37,7 @@ func runForeign(cmd *cobra.Command, f *clusterFlags) error {
 			return fmt.Errorf("--role %.40q: want %s", role, strings.Join(names, ", "))
 		}
 	}
-	program, err := command(f.bin)
+	program, err := splitCommand(f.bin)
 	if err != nil {
 		return err
 	}
@@ -59,15 +59,15 @@ func runForeign(cmd *cobra.Command, f *clusterFlags) error {
 	if err != nil {
 		return err
 	}
-	return output.Exit(report.Verdict, nil, f.writeForeign(cmd.OutOrStdout(), report))
+	return output.Exit(report.Verdict, nil, f.writeExternal(cmd.OutOrStdout(), report))
 }
 
 // script is the name of a file that an interpreter runs.
 var script = regexp.MustCompile(`\.(py|js|mjs|ts|rb|pl|php|lua|sh|jar)$`)
 
-// command splits a command line at blanks. If a word is the name of a file, command replaces it by
+// splitCommand splits a command line at blanks. If a word is the name of a file, command replaces it by
 // the absolute path, because the program runs in a folder of its own.
-func command(line string) ([]string, error) {
+func splitCommand(line string) ([]string, error) {
 	list := strings.Fields(line)
 	for i, word := range list {
 		switch info, err := os.Stat(word); {
@@ -84,20 +84,20 @@ func command(line string) ([]string, error) {
 	return list, nil
 }
 
-// lastTalk is how many lines of the talk with a wrong program are printed.
-const lastTalk = 12
+// transcriptLines is how many lines of the talk with a wrong program are printed.
+const transcriptLines = 12
 
-// lastLines is the end of the talk with a program.
-func lastLines(talk []string) string {
+// transcriptTail is the end of the talk with a program.
+func transcriptTail(talk []string) string {
 	if len(talk) == 0 {
 		return ""
 	}
 	return "\n\n  the last lines to (>) and from (<) it, and its errors (!):\n  " +
-		strings.Join(talk[max(0, len(talk)-lastTalk):], "\n  ")
+		strings.Join(talk[max(0, len(talk)-transcriptLines):], "\n  ")
 }
 
-// writeForeign writes the object of --json, or the text.
-func (f *clusterFlags) writeForeign(out io.Writer, r *coursetest.Report) error {
+// writeExternal writes the object of --json, or the text.
+func (f *clusterFlags) writeExternal(out io.Writer, r *coursetest.Report) error {
 	headline := "Holds: as " + strings.Join(r.Roles, ", ") + ", nothing wrong was seen"
 	if len(r.Untested) > 0 {
 		headline += ", but not all was tested"
@@ -109,9 +109,9 @@ func (f *clusterFlags) writeForeign(out io.Writer, r *coursetest.Report) error {
 	switch r.Verdict {
 	case checker.Violated:
 		headline = fmt.Sprintf("Violated: %v\n\n  %s%s%s", r.Violation.Property, r.Violation.Detail,
-			earlier, lastLines(r.Talk))
+			earlier, transcriptTail(r.Talk))
 	case checker.Unknown:
-		headline = "Unknown: " + r.Reason + earlier + lastLines(r.Talk)
+		headline = "Unknown: " + r.Reason + earlier + transcriptTail(r.Talk)
 	default:
 	}
 	rows := output.Report{

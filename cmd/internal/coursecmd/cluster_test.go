@@ -16,14 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestClusterCatchesAnEarlyMessage: an acceptor sends its 2b before its record is in the log. The
+// TestClusterDetectsSendBeforeSync: an acceptor sends its 2b before its record is in the log. The
 // judge finds that although no process is killed, because it knows how long the log was at that
 // moment.
-func TestClusterCatchesAnEarlyMessage(t *testing.T) {
+func TestClusterDetectsSendBeforeSync(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a planted bug")
 	}
-	cmd := exec.CommandContext(t.Context(), built(t), "cluster", "--mutant", "A18", "--faults=false",
+	cmd := exec.CommandContext(t.Context(), buildProgram(t), "cluster", "--mutant", "A18", "--faults=false",
 		"--slow-disk", "100ms", "--clients", "32", "--for", "1s", "--round", "1s", "--json")
 	out, err := cmd.Output()
 	require.Error(t, err)
@@ -39,7 +39,7 @@ func TestClusterCatchesAnEarlyMessage(t *testing.T) {
 	require.DirExists(t, result.Logs)
 }
 
-func TestClusterNamesTheRolesThatThereAre(t *testing.T) {
+func TestClusterReportListsOnlyPresentRoles(t *testing.T) {
 	var f clusterFlags
 	f.protocol, f.config.Sizes = "2pc", core.Sizes{RMs: 3, TMs: 1}
 	var out bytes.Buffer

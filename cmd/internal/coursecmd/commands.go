@@ -25,7 +25,7 @@ func Commands(known simcmd.Protocols) []*cobra.Command {
 	completers["protocol"] = func(cmd *cobra.Command, typed string) []string {
 		course, _ := cmd.Flags().GetBool("course")
 		return slices.DeleteFunc(all(cmd, typed), func(name string) bool {
-			return clusterRuns(core.Named(known, name), course) != nil
+			return checkSupported(core.Named(known, name), course) != nil
 		})
 	}
 	completers["role"] = cli.CommaList(cli.OneOf(coursetest.RoleNames()...))

@@ -20,8 +20,8 @@ import (
 
 var app = clitest.New(func() []*cobra.Command { return Commands(fuzz.Protocols()) })
 
-// built builds paxoscommit, and returns the path of the program.
-func built(t *testing.T) string {
+// buildProgram builds paxoscommit, and returns the path of the program.
+func buildProgram(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "paxoscommit")
 	out, err := exec.CommandContext(t.Context(), "go", "run", "-exec", "cp", "../../paxoscommit",
@@ -37,7 +37,7 @@ func TestHelpDocumentsJSONFields(t *testing.T) {
 	require.NoError(t, f.write(&b, &cluster.Report{
 		Violation: v, Verdict: checker.Violated, Logs: "x", Reason: "x",
 	}))
-	require.NoError(t, f.writeForeign(&b, &coursetest.Report{
+	require.NoError(t, f.writeExternal(&b, &coursetest.Report{
 		Violation: v, Verdict: checker.Violated, Talk: []string{"x"}, Reason: "x",
 	}))
 	for line := range bytes.Lines(b.Bytes()) {

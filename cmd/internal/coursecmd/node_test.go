@@ -12,8 +12,8 @@ import (
 )
 
 // A node that cannot read its input, or has no folder, ends with an error.
-func TestNodeThatCannotWorkSaysSo(t *testing.T) {
-	dir, program := t.TempDir(), built(t)
+func TestNodeReportsInputAndDirectoryErrors(t *testing.T) {
+	dir, program := t.TempDir(), buildProgram(t)
 	for _, tc := range []struct {
 		stdin, data string
 		code        int

@@ -15,9 +15,9 @@ import (
 	"paxoscommit/cmd/internal/output"
 )
 
-// packings are the compressed files that the command can read, by how they begin. Gzip is not among
+// formats are the compressed files that the command can read, by how they begin. Gzip is not among
 // them, because package history reads it itself. A program unpacks what Go's library cannot.
-var packings = []struct{ begins, name, program string }{
+var formats = []struct{ magic, name, program string }{
 	{"\x28\xb5\x2f\xfd", "zstd", "zstd"},
 	{"\xfd7zXZ\x00", "xz", "xz"},
 	{"BZh", "bzip2", ""},
@@ -27,30 +27,30 @@ var packings = []struct{ begins, name, program string }{
 // openHistory opens a history to read, and unpacks it. A regular file is also an io.Seeker, which
 // goes back to the beginning. A pipe gives what it has only once.
 func openHistory(file string, stdin io.Reader) (io.ReadCloser, error) {
-	packed, err := output.OpenInput(file, stdin)
+	compressed, err := output.OpenInput(file, stdin)
 	if err != nil {
 		return nil, err
 	}
-	u, err := unpacked(packed)
+	u, err := decompress(compressed)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", file, err), u.Close())
 	}
-	if f, ok := packed.(*os.File); ok {
+	if f, ok := compressed.(*os.File); ok {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
-			return &regular{u, file}, nil
+			return &rewindable{u, file}, nil
 		}
 	}
 	return u, nil
 }
 
-// A regular file can be read from its beginning again.
-type regular struct {
-	*unpacking
+// A rewindable file can be read from its beginning again.
+type rewindable struct {
+	*decompressor
 	name string
 }
 
 // Seek goes to the beginning, and nowhere else.
-func (r *regular) Seek(offset int64, whence int) (int64, error) {
+func (r *rewindable) Seek(offset int64, whence int) (int64, error) {
 	switch {
 	case offset != 0 || whence == io.SeekEnd:
 		return 0, errors.ErrUnsupported
@@ -62,26 +62,26 @@ func (r *regular) Seek(offset int64, whence int) (int64, error) {
 		return 0, err
 	}
 	err = r.Close()
-	r.unpacking = in.(*regular).unpacking
+	r.decompressor = in.(*rewindable).decompressor
 	return 0, err
 }
 
 // Seek is that of the reader inside, if it has one.
-func (r *statusReader) Seek(offset int64, whence int) (int64, error) {
+func (r *progressReader) Seek(offset int64, whence int) (int64, error) {
 	if in, ok := r.Reader.(io.Seeker); ok {
 		return in.Seek(offset, whence)
 	}
 	return 0, errors.ErrUnsupported
 }
 
-// An unpacking reads what a file has inside, and closes the file too.
-type unpacking struct {
+// An decompressor reads what a file has inside, and closes the file too.
+type decompressor struct {
 	io.Reader
 	close []func() error
 }
 
 // Close ends what the reading needed.
-func (u *unpacking) Close() error {
+func (u *decompressor) Close() error {
 	var errs []error
 	for _, end := range u.close {
 		errs = append(errs, end())
@@ -89,13 +89,13 @@ func (u *unpacking) Close() error {
 	return errors.Join(errs...)
 }
 
-func unpacked(packed io.ReadCloser) (*unpacking, error) {
-	in := bufio.NewReader(packed)
-	begins, _ := in.Peek(6)
-	u := &unpacking{Reader: in, close: []func() error{packed.Close}}
-	for _, p := range packings {
+func decompress(compressed io.ReadCloser) (*decompressor, error) {
+	in := bufio.NewReader(compressed)
+	magic, _ := in.Peek(6)
+	u := &decompressor{Reader: in, close: []func() error{compressed.Close}}
+	for _, p := range formats {
 		switch {
-		case !strings.HasPrefix(string(begins), p.begins):
+		case !strings.HasPrefix(string(magic), p.magic):
 		case p.program != "":
 			return u, u.run(p.program)
 		case p.name == "zip":
@@ -108,7 +108,7 @@ func unpacked(packed io.ReadCloser) (*unpacking, error) {
 }
 
 // run lets a program unpack what it gets.
-func (u *unpacking) run(program string) error {
+func (u *decompressor) run(program string) error {
 	cmd := exec.Command(program, "-dc")
 	cmd.Stdin = u.Reader
 	said := &strings.Builder{}
@@ -120,40 +120,40 @@ func (u *unpacking) run(program string) error {
 	if err != nil {
 		return fmt.Errorf("it is compressed by %s, and that program cannot be run: %w", program, err)
 	}
-	from := &endReader{Reader: out, cmd: cmd, said: said}
+	from := &commandReader{Reader: out, cmd: cmd, stderr: said}
 	u.Reader = from
 	u.close = append([]func() error{from.stop}, u.close...)
 	return nil
 }
 
-// An endReader reads what a program writes, and reports at the end whether all went well.
-type endReader struct {
+// An commandReader reads what a program writes, and reports at the end whether all went well.
+type commandReader struct {
 	io.Reader
-	cmd  *exec.Cmd
-	said *strings.Builder
-	over error // Of Read, when there is no more.
+	cmd    *exec.Cmd
+	stderr *strings.Builder
+	err    error // Of Read, when there is no more.
 }
 
 // Read is that of the reader inside.
-func (r *endReader) Read(p []byte) (int, error) {
-	if r.over != nil {
-		return 0, r.over
+func (r *commandReader) Read(p []byte) (int, error) {
+	if r.err != nil {
+		return 0, r.err
 	}
 	n, err := r.Reader.Read(p)
 	if errors.Is(err, io.EOF) {
-		r.over = io.EOF
+		r.err = io.EOF
 		if err := r.cmd.Wait(); err != nil {
-			r.over = fmt.Errorf("%s: %w: %s", r.cmd.Args[0], err, strings.TrimSpace(r.said.String()))
+			r.err = fmt.Errorf("%s: %w: %s", r.cmd.Args[0], err, strings.TrimSpace(r.stderr.String()))
 		}
-		err = r.over
+		err = r.err
 	}
 	return n, err
 }
 
 // stop ends the program if the rest is not read.
-func (r *endReader) stop() error {
-	if r.over == nil {
-		r.over = io.ErrClosedPipe
+func (r *commandReader) stop() error {
+	if r.err == nil {
+		r.err = io.ErrClosedPipe
 		_ = r.cmd.Process.Kill()
 		_ = r.cmd.Wait()
 	}
@@ -161,7 +161,7 @@ func (r *endReader) stop() error {
 }
 
 // unzip reads the only file in an archive, or the history.edn that Jepsen writes.
-func (u *unpacking) unzip() error {
+func (u *decompressor) unzip() error {
 	file, err := os.CreateTemp("", "paxoscommit-*.zip") // The list of the files stands at the end.
 	if err != nil {
 		return err

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const packedText = `{"process":0,"type":"invoke","f":"write","value":1}` + "\n"
+const plainText = `{"process":0,"type":"invoke","f":"write","value":1}` + "\n"
 
-// packed has packedText, as each program packs it.
-var packed = map[string]string{
+// samples has packedText, as each program packs it.
+var samples = map[string]string{
 	"zstd": "KLUv/QRYoQEAeyJwcm9jZXNzIjowLCJ0eXBlIjoiaW52b2tlIiwiZiI6IndyaXRlIiwidmFsdWUiOjF9ChKKvWg=",
 	"xz": "/Td6WFoAAATm1rRGAgAhARYAAAB0L+WjAQAzeyJwcm9jZXNzIjowLCJ0eXBlIjoiaW52b2tlIiwiZiI6IndyaXRl" +
 		"IiwidmFsdWUiOjF9CgArB3F+aeCq6gABTDSXQf5dH7bzfQEAAAAABFla",
@@ -26,33 +26,33 @@ var packed = map[string]string{
 		"Nfb5waGALa4Ur1g/F3JFOFCQC53rYQ==",
 }
 
-func TestPackedHistoriesAreUnpacked(t *testing.T) {
-	for program, text := range packed {
+func TestCompressedHistoriesAreRead(t *testing.T) {
+	for program, text := range samples {
 		t.Run(program, func(t *testing.T) {
 			packed, err := base64.StdEncoding.DecodeString(text)
 			require.NoError(t, err)
 			if program == "bzip2" { // its reader is part of paxoscommit, and has an error of its own
-				requireUnpacks(t, packed)
+				requireDecompresses(t, packed)
 				return
 			}
 			if _, err := exec.LookPath(program); err == nil {
-				requireUnpacks(t, packed)
-				in, err := unpacked(io.NopCloser(bytes.NewReader(packed[:len(packed)-6])))
+				requireDecompresses(t, packed)
+				in, err := decompress(io.NopCloser(bytes.NewReader(packed[:len(packed)-6])))
 				require.NoError(t, err)
 				_, err = io.ReadAll(in)
 				require.ErrorContains(t, err, program)
 				require.NoError(t, in.Close())
 			}
 			t.Setenv("PATH", "")
-			_, err = unpacked(io.NopCloser(bytes.NewReader(packed)))
+			_, err = decompress(io.NopCloser(bytes.NewReader(packed)))
 			require.ErrorContains(t, err, "compressed by "+program+", and that program cannot be run")
 		})
 	}
-	requireUnpacks(t, []byte(packedText))
+	requireDecompresses(t, []byte(plainText))
 }
 
-// requireUnpacks opens the same file by its name and from standard input.
-func requireUnpacks(t *testing.T, packed []byte) {
+// requireDecompresses opens the same file by its name and from standard input.
+func requireDecompresses(t *testing.T, packed []byte) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "history")
 	require.NoError(t, os.WriteFile(file, packed, 0o600))
@@ -61,7 +61,7 @@ func requireUnpacks(t *testing.T, packed []byte) {
 		require.NoError(t, err)
 		text, err := io.ReadAll(in)
 		require.NoError(t, err)
-		require.Equal(t, packedText, string(text))
+		require.Equal(t, plainText, string(text))
 		back, again := in.(io.Seeker)
 		require.Equal(t, name == file, again)
 		n, err := in.Read(make([]byte, 1))
@@ -72,13 +72,13 @@ func requireUnpacks(t *testing.T, packed []byte) {
 			require.NoError(t, err)
 			text, err = io.ReadAll(in)
 			require.NoError(t, err)
-			require.Equal(t, packedText, string(text))
+			require.Equal(t, plainText, string(text))
 		}
 		require.NoError(t, in.Close())
 	}
 }
 
-func TestZipWithAHistoryIsUnpacked(t *testing.T) {
+func TestZippedHistoryIsRead(t *testing.T) {
 	packed := func(names ...string) []byte {
 		var b bytes.Buffer
 		w := zip.NewWriter(&b)
@@ -86,15 +86,15 @@ func TestZipWithAHistoryIsUnpacked(t *testing.T) {
 			f, err := w.Create(name)
 			require.NoError(t, err)
 			if strings.Contains(name, "history") {
-				_, err = io.WriteString(f, packedText)
+				_, err = io.WriteString(f, plainText)
 				require.NoError(t, err)
 			}
 		}
 		require.NoError(t, w.Close())
 		return b.Bytes()
 	}
-	requireUnpacks(t, packed("history.jsonl"))
-	requireUnpacks(t, packed("run/", "run/a.log", "run/history.edn", "run/b.log"))
+	requireDecompresses(t, packed("history.jsonl"))
+	requireDecompresses(t, packed("run/", "run/a.log", "run/history.edn", "run/b.log"))
 	_, err := openHistory("-", bytes.NewReader(packed("a.log", "b.log")))
 	require.EqualError(t, err, "-: it has 2 files: unzip -p FILE NAME | paxoscommit history -")
 }
@@ -103,7 +103,7 @@ func TestPipeIsReadOnce(t *testing.T) {
 	from, to, err := os.Pipe()
 	require.NoError(t, err)
 	defer from.Close()
-	_, err = io.WriteString(to, packedText)
+	_, err = io.WriteString(to, plainText)
 	require.NoError(t, err)
 	require.NoError(t, to.Close())
 

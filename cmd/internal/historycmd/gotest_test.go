@@ -12,7 +12,7 @@ import (
 )
 
 // One folder can hold two tests of histories, and a package of the user.
-func TestTestsOfHistoriesAreOfOnePackage(t *testing.T) {
+func TestGeneratedTestsShareAPackage(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "shop.go"), []byte("package shop\n"), 0o666))
 	for _, name := range []string{"stale_read_test.go", "a-b_test.go"} {

@@ -54,7 +54,7 @@ func newHistoryCommand() *cobra.Command {
 				ctx, cancel = context.WithTimeout(ctx, flags.timeout)
 				defer cancel()
 			}
-			return runHistory(ctx, historyIn(args[0]), flags, cmd.InOrStdin(), cmd.OutOrStdout(), status)
+			return runHistory(ctx, findHistory(args[0]), flags, cmd.InOrStdin(), cmd.OutOrStdout(), status)
 		},
 	}
 	cmd.Flags().StringVar(&flags.model, "model", "",
@@ -111,7 +111,7 @@ func runHistory(
 	if err := flags.check(file); err != nil {
 		return err
 	}
-	progress := &statusReader{status: status, ctx: ctx}
+	progress := &progressReader{progress: status, ctx: ctx}
 	h, again, err := loadHistory(file, history.ReadOptions{
 		Model: model, Initial: flags.initial, Fields: strings.Join(flags.fields, ","), Nil: flags.nilRead,
 	}, stdin, progress)
@@ -123,7 +123,7 @@ func runHistory(
 		return err
 	}
 	h = h.Until(ctx)
-	if err := flags.suit(h.Model(), file); err != nil {
+	if err := flags.checkModel(h.Model(), file); err != nil {
 		return err
 	}
 	status.Printf("judging")
@@ -166,18 +166,18 @@ func runHistory(
 	return output.Exit(result.Verdict, nil, nil)
 }
 
-// historyIn returns the history in a folder, such as store/latest of Jepsen. Any other name stays.
-func historyIn(folder string) string {
-	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
-		return folder
+// findHistory returns the history in a folder, such as store/latest of Jepsen. Any other name stays.
+func findHistory(dir string) string {
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return dir
 	}
 	for _, name := range [...]string{"history.edn", "history.txt", "latest/history.edn"} {
-		file := filepath.Join(folder, name)
+		file := filepath.Join(dir, name)
 		if info, err := os.Stat(file); err == nil && !info.IsDir() {
 			return file
 		}
 	}
-	return folder
+	return dir
 }
 
 // modelOf returns the model that the flags name; without one the operations tell it. A g-set has
@@ -193,8 +193,8 @@ func (flags *historyFlags) modelOf(file string) (history.Model, error) {
 	return 0, nil
 }
 
-// suit returns an error for a flag that does not go with the model of the history.
-func (flags *historyFlags) suit(model history.Model, file string) error {
+// checkModel returns an error for a flag that does not go with the model of the history.
+func (flags *historyFlags) checkModel(model history.Model, file string) error {
 	level, err := history.ParseLevel(flags.level)
 	switch {
 	case err != nil:
@@ -238,7 +238,7 @@ func (flags *historyFlags) check(file string) error {
 // loadHistory reads a file. Errors in its content begin with file:line. again tells whether it can
 // be read another time.
 func loadHistory(
-	file string, options history.ReadOptions, stdin io.Reader, progress *statusReader,
+	file string, options history.ReadOptions, stdin io.Reader, progress *progressReader,
 ) (h *history.History, again bool, err error) {
 	in, err := openHistory(file, stdin)
 	if err != nil {
@@ -248,15 +248,15 @@ func loadHistory(
 	_, again = in.(io.Seeker)
 	progress.Reader = in
 	h, err = history.ReadWith(progress, options)
-	progress.status.Clear()
-	var wrong *history.InputError
+	progress.progress.Clear()
+	var inputErr *history.InputError
 	switch {
-	case !errors.As(err, &wrong):
+	case !errors.As(err, &inputErr):
 		return h, again, err
-	case wrong.Line == 0:
-		return nil, false, fmt.Errorf("%s: %s", file, wrong.Msg)
+	case inputErr.Line == 0:
+		return nil, false, fmt.Errorf("%s: %s", file, inputErr.Msg)
 	default:
-		return nil, false, fmt.Errorf("%s:%d: %s", file, wrong.Line, wrong.Msg)
+		return nil, false, fmt.Errorf("%s:%d: %s", file, inputErr.Line, inputErr.Msg)
 	}
 }
 
@@ -280,21 +280,21 @@ func readAgain(
 	return h, result, nil
 }
 
-// A statusReader tells how much has been read, and stops when ctx is done.
-type statusReader struct {
+// A progressReader tells how much has been read, and stops when ctx is done.
+type progressReader struct {
 	io.Reader
-	ctx    context.Context
-	status *output.Progress
-	bytes  uint64
+	ctx      context.Context
+	progress *output.Progress
+	bytes    uint64
 }
 
 // Read is that of the reader inside.
-func (r *statusReader) Read(p []byte) (int, error) {
+func (r *progressReader) Read(p []byte) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
 	n, err := r.Reader.Read(p)
 	r.bytes += uint64(n)
-	r.status.Printf("reading: %s MB", cli.Comma(r.bytes/1_000_000))
+	r.progress.Printf("reading: %s MB", cli.Comma(r.bytes/1_000_000))
 	return n, err
 }

@@ -109,7 +109,7 @@ func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
 
 // The nodes of a Maelstrom set gossip, so a late read is no violation. The folder of the run tells
 // that it is such a set.
-func TestHistoryKnowsTheGSetOfMaelstromByItsFolder(t *testing.T) {
+func TestHistoryDetectsGSetFromDirectory(t *testing.T) {
 	text := clitest.ReadFile(t, filepath.Join("..", "..", "..", "checker", "history", "testdata", "workloads", "g-set.edn"))
 	store := t.TempDir()
 	for workload, want := range map[string]int{"g-set": cli.ExitHolds, "set": cli.ExitViolated} {

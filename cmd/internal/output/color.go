@@ -24,11 +24,11 @@ func Colorize(out io.Writer) io.Writer {
 
 // Write writes b with colours.
 func (p colorWriter) Write(b []byte) (int, error) {
-	painted := verdictLine.ReplaceAllFunc(b, func(verdict []byte) []byte {
-		colour := map[byte]string{'H': "32", 'V': "31", 'U': "33"}[verdict[0]]
-		return bytes.Join([][]byte{[]byte("\x1b[1;" + colour + "m"), verdict, []byte("\x1b[0m")}, nil)
+	colored := verdictLine.ReplaceAllFunc(b, func(verdict []byte) []byte {
+		color := map[byte]string{'H': "32", 'V': "31", 'U': "33"}[verdict[0]]
+		return bytes.Join([][]byte{[]byte("\x1b[1;" + color + "m"), verdict, []byte("\x1b[0m")}, nil)
 	})
-	if _, err := p.out.Write(painted); err != nil {
+	if _, err := p.out.Write(colored); err != nil {
 		return 0, err
 	}
 	return len(b), nil

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestVerdictsHaveColoursOnATerminalOnly(t *testing.T) {
+func TestVerdictsAreColoredOnlyOnATerminal(t *testing.T) {
 	var b bytes.Buffer
 	require.Equal(t, &b, Colorize(&b), "no terminal")
 	text := "Holds: no violation\n  Violated: not at the start\nHoldsnot\nUnknown: why\n"

@@ -39,14 +39,14 @@ func MakeDir(name string) error {
 
 // WriteFile writes a file. One that is there with another text gets a new name, and notes say which.
 func WriteFile(notes io.Writer, file string, text []byte) error {
-	earlier, err := textfile.Write(file, text)
-	NoteRenamed(notes, file, earlier)
+	renamed, err := textfile.Write(file, text)
+	NoteRenamed(notes, file, renamed)
 	return err
 }
 
-func NoteRenamed(notes io.Writer, file, earlier string) {
-	if earlier != "" {
-		fmt.Fprintf(notes, "the earlier %s is called %s now\n", file, earlier)
+func NoteRenamed(notes io.Writer, file, renamed string) {
+	if renamed != "" {
+		fmt.Fprintf(notes, "the earlier %s is called %s now\n", file, renamed)
 	}
 }
 
@@ -65,13 +65,13 @@ func CheckWritable(file string, reads ...string) error {
 	if err := RejectDash(file); err != nil {
 		return err
 	}
-	there, err := os.Stat(file)
+	existing, err := os.Stat(file)
 	for _, input := range reads {
-		if in, errIn := os.Stat(input); err == nil && errIn == nil && os.SameFile(in, there) {
+		if in, errIn := os.Stat(input); err == nil && errIn == nil && os.SameFile(in, existing) {
 			return fmt.Errorf("%s is what the command reads, and would be overwritten", file)
 		}
 	}
-	if err == nil && !there.Mode().IsRegular() { // such as /dev/null
+	if err == nil && !existing.Mode().IsRegular() { // such as /dev/null
 		f, err := os.OpenFile(file, os.O_WRONLY, 0)
 		return errors.Join(err, f.Close())
 	}

@@ -16,7 +16,7 @@ import (
 type Field struct {
 	key   string
 	value any // nil if there is nothing to say
-	name  string
+	label string
 	text  string // of the row; empty for the value itself
 }
 
@@ -71,7 +71,7 @@ func (r Report) Write(
 
 func (r Report) writeRows(b *bytes.Buffer) {
 	for _, f := range r {
-		if f.name == "" || f.value == nil {
+		if f.label == "" || f.value == nil {
 			continue
 		}
 		text := f.text
@@ -85,7 +85,7 @@ func (r Report) writeRows(b *bytes.Buffer) {
 				text = fmt.Sprint(v)
 			}
 		}
-		fmt.Fprintf(b, "  %-14s %s\n", f.name, text)
+		fmt.Fprintf(b, "  %-14s %s\n", f.label, text)
 	}
 }
 
@@ -110,4 +110,4 @@ func Both(key string, value any, label, text string) Field { return Field{key, v
 func JSON(key string, value any) Field { return Field{key: key, value: value} }
 
 // Text returns a row that only the text has.
-func Text(label, text string) Field { return Field{value: "", name: label, text: text} }
+func Text(label, text string) Field { return Field{value: "", label: label, text: text} }

@@ -51,21 +51,21 @@ func newCensusCommand(known Protocols) *cobra.Command {
 	return cmd
 }
 
-// chosen returns the rule sets and timings that the flags name.
-func (f *censusFlags) chosen() ([]ruleSet, []harness.Timing, error) {
-	timings, err := called("timing", f.timing,
+// selection returns the rule sets and timings that the flags name.
+func (f *censusFlags) selection() ([]variant, []harness.Timing, error) {
+	timings, err := selectByName("timing", f.timing,
 		[]harness.Timing{harness.Synchronous, harness.Asynchronous})
 	if err != nil {
 		return nil, nil, err
 	}
 	list, err := f.known.only(f.protocol)
-	return list.ruleSets(), timings, cmp.Or(err, cli.InRange("rms", f.rms, 1, core.MaxRMs),
+	return list.variants(), timings, cmp.Or(err, cli.InRange("rms", f.rms, 1, core.MaxRMs),
 		cli.InRange("takeovers", f.takeovers, 0, maxBudget), f.limits.check())
 }
 
-// world returns the world of some rules, with as many resource managers as fit.
-func (f *censusFlags) world(
-	rules ruleSet, t harness.Timing, takeovers bool,
+// model returns the world of some rules, with as many resource managers as fit.
+func (f *censusFlags) model(
+	rules variant, t harness.Timing, takeovers bool,
 ) (c *explore.Config, z explore.Size, err error) {
 	least, most := rules.protocol.Limits()
 	sizes := core.Sizes{RMs: f.rms, Acceptors: 3, Leaders: 2, Replicas: 3}
@@ -125,7 +125,7 @@ func censusFailures(l *core.Layout) []explore.Failure {
 }
 
 func (f *censusFlags) run(cmd *cobra.Command) error {
-	rules, timings, err := f.chosen()
+	rules, timings, err := f.selection()
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (f *censusFlags) run(cmd *cobra.Command) error {
 	w.limits.Progress = func(mc.Progress) bool { return ctx.Err() != nil }
 	for _, r := range rules {
 		for _, t := range timings {
-			c, z, err := f.world(r, t, cmd.Flags().Changed("takeovers"))
+			c, z, err := f.model(r, t, cmd.Flags().Changed("takeovers"))
 			if err != nil {
 				return fmt.Errorf("%s: %w", r.name, err)
 			}
@@ -167,7 +167,7 @@ func (f *censusFlags) run(cmd *cobra.Command) error {
 		}
 	}
 	switch {
-	case w.bad:
+	case w.violated:
 		return cli.Exit(cli.ExitViolated, nil)
 	case w.unknown:
 		return cli.Exit(cli.ExitUnknown, errors.New("unknown: not every world was visited to its end"))
@@ -177,12 +177,12 @@ func (f *censusFlags) run(cmd *cobra.Command) error {
 
 // censusWriter writes what censuses have found.
 type censusWriter struct {
-	out, text    io.Writer // text is out, or io.Discard under --json
-	notes        io.Writer
-	json         bool
-	save         string     // directory of the examples; none if it is empty
-	limits       mc.Options // of the search for one
-	bad, unknown bool
+	out, text         io.Writer // text is out, or io.Discard under --json
+	notes             io.Writer
+	json              bool
+	save              string     // directory of the examples; none if it is empty
+	limits            mc.Options // of the search for one
+	violated, unknown bool
 }
 
 // censusRow is a line of census --json. What is not known is left out.
@@ -202,7 +202,7 @@ type censusRow struct {
 
 // write writes a row for each failure; found is nil if the world is too large.
 func (w *censusWriter) write(
-	rules ruleSet, c *explore.Config, z explore.Size, found *explore.Census,
+	rules variant, c *explore.Config, z explore.Size, found *explore.Census,
 ) error {
 	fmt.Fprintf(w.text, "%s, %v: %v\n", rules.name, c.Timing, z)
 	fmt.Fprintf(w.text, "  %-31s%11s%10s%10s%10s\n", "", "states", "blocked", "cut off", "split")
@@ -217,7 +217,7 @@ func (w *censusWriter) write(
 		if err := w.saveExample(&row, c, f); err != nil {
 			return err
 		}
-		w.bad = w.bad || isPositive(row.Blocked) || isPositive(row.Split)
+		w.violated = w.violated || isPositive(row.Blocked) || isPositive(row.Split)
 		w.unknown = w.unknown || !row.Complete
 		if w.json {
 			if err := cli.WriteJSON(w.out, row); err != nil {
@@ -226,10 +226,10 @@ func (w *censusWriter) write(
 		}
 		cutOff := "-"
 		if len(f.Cut) > 0 {
-			cutOff = knownOr(row.CutOff)
+			cutOff = countOrUnknown(row.CutOff)
 		}
-		line := fmt.Sprintf("  %-31s%11s%10s%10s%10s  %s", f, row.visited(), knownOr(row.Blocked),
-			cutOff, knownOr(row.Split), row.Schedule)
+		line := fmt.Sprintf("  %-31s%11s%10s%10s%10s  %s", f, row.visited(), countOrUnknown(row.Blocked),
+			cutOff, countOrUnknown(row.Split), row.Schedule)
 		fmt.Fprintln(w.text, strings.TrimRight(line, " "))
 	}
 	fmt.Fprintln(w.text)
@@ -248,7 +248,7 @@ func (w *censusWriter) saveExample(row *censusRow, c *explore.Config, f explore.
 	words := []string{row.Protocol, row.Option, row.Timing, row.Failure}
 	base := strings.Join(slices.DeleteFunc(words, func(s string) bool { return s == "" }), "-")
 	row.Schedule = filepath.Join(w.save, strings.ReplaceAll(base, " ", "-")+".schedule")
-	return saveBeside(w.notes, row.Schedule, s)
+	return saveNoting(w.notes, row.Schedule, s)
 }
 
 // fill takes the numbers of a failure. A census that was cut short still has what it found, but
@@ -281,7 +281,7 @@ func (r *censusRow) visited() string {
 
 func isPositive(n *uint64) bool { return n != nil && *n > 0 }
 
-func knownOr(n *uint64) string {
+func countOrUnknown(n *uint64) string {
 	if n == nil {
 		return "unknown"
 	}

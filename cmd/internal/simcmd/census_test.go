@@ -41,8 +41,8 @@ func TestCensusOfPaxosCommitHolds(t *testing.T) {
 	}
 }
 
-// TestCensusThatIsCutShortIsUnknown: what was not visited is not counted as nothing.
-func TestCensusThatIsCutShortIsUnknown(t *testing.T) {
+// TestIncompleteCensusIsUnknown: what was not visited is not counted as nothing.
+func TestIncompleteCensusIsUnknown(t *testing.T) {
 	args := []string{"--protocol", "paxos-commit", "--timing", "asynchronous", "--max-states", "1000"}
 	rows, code := censusOf(t, args...)
 	require.Equal(t, cli.ExitUnknown, code)
@@ -66,9 +66,9 @@ func TestCensusTakesAsManyResourceManagersAsFit(t *testing.T) {
 	}
 }
 
-// TestCensusSavesAScheduleForWhatItCounts: replay takes the schedule, and finds what the row of the
+// TestCensusSavesReplayableExamples: replay takes the schedule, and finds what the row of the
 // census says.
-func TestCensusSavesAScheduleForWhatItCounts(t *testing.T) {
+func TestCensusSavesReplayableExamples(t *testing.T) {
 	rows, _ := censusOf(t, "--protocol", "3pc-course", "--save", t.TempDir())
 	saved := map[string]string{}
 	for _, r := range rows {

@@ -52,7 +52,7 @@ func (known Protocols) Completers() map[string]cli.Completer {
 		"protocol":  known.completeProtocol,
 		"options":   cli.CommaList(known.options),
 		"faults":    faultValues,
-		"may-die":   cli.CommaList(cli.OneOf(mortalRoles()...)),
+		"may-die":   cli.CommaList(cli.OneOf(crashableRoles()...)),
 		"timing":    cli.OneOf(cli.Strings(harness.Asynchronous, harness.Synchronous)...),
 		"spec":      cli.OneOf(specs.Names()...),
 		"placement": cli.OneOf(cli.Strings(costs.Placements()...)...),

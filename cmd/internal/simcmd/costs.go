@@ -60,9 +60,9 @@ func newCostsCommand(known Protocols) *cobra.Command {
 	return cmd
 }
 
-// chosen returns the protocols and placements that the flags name.
-func (f *costsFlags) chosen() ([]core.Protocol, []costs.Placement, error) {
-	placements, err := called("placement", f.placement, costs.Placements())
+// selection returns the protocols and placements that the flags name.
+func (f *costsFlags) selection() ([]core.Protocol, []costs.Placement, error) {
+	placements, err := selectByName("placement", f.placement, costs.Placements())
 	err = cmp.Or(cli.InRange("rms", f.rms, 1, core.MaxRMs), cli.InRange("faults", f.faults, 0, maxFaults), err)
 	if err != nil {
 		return nil, nil, err
@@ -71,8 +71,8 @@ func (f *costsFlags) chosen() ([]core.Protocol, []costs.Placement, error) {
 	return list, placements, err
 }
 
-// limit brings the number of resource managers within the limits of each protocol.
-func (f *costsFlags) limit(list Protocols) {
+// clampRMs brings the number of resource managers within the limits of each protocol.
+func (f *costsFlags) clampRMs(list Protocols) {
 	for _, p := range list {
 		least, most := p.Limits()
 		f.rms = min(max(f.rms, least.RMs), most.RMs)
@@ -81,12 +81,12 @@ func (f *costsFlags) limit(list Protocols) {
 
 func (f *costsFlags) run(cmd *cobra.Command) error {
 	out := cmd.OutOrStdout()
-	list, placements, err := f.chosen()
+	list, placements, err := f.selection()
 	if err != nil {
 		return err
 	}
 	if !cmd.Flags().Changed("rms") {
-		f.limit(list)
+		f.clampRMs(list)
 	}
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
@@ -114,7 +114,7 @@ func (f *costsFlags) run(cmd *cobra.Command) error {
 			rows++
 			want := published(p.Name(), at, f.rms, f.faults)
 			if f.options != "" {
-				want = withOptions(p.Name(), f.options, at, f.rms, f.faults)
+				want = publishedWithOptions(p.Name(), f.options, at, f.rms, f.faults)
 			}
 			differ = differ || !want.agrees(c)
 			if f.json {
@@ -128,8 +128,8 @@ func (f *costsFlags) run(cmd *cobra.Command) error {
 				continue
 			}
 			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%d\t%s\t%s\n", p.Name(), at, c.Messages,
-				beside(want.text, c.Messages, want.messages), justOf(c.Delays, want.delays), c.Writes,
-				beside(want.writesText, c.Writes, want.writes), justOf(c.WriteDelays, want.writeDelays))
+				formatFormula(want.text, c.Messages, want.messages), formatCount(c.Delays, want.delays), c.Writes,
+				formatFormula(want.writesText, c.Writes, want.writes), formatCount(c.WriteDelays, want.writeDelays))
 		}
 	}
 	if rows == 0 {

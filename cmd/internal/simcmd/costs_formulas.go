@@ -19,9 +19,9 @@ type formulas struct {
 // unpublished is what the literature says of a protocol that it does not count.
 var unpublished = formulas{"", -1, -1, "", -1, -1}
 
-// withOptions returns the costs of the form that courses teach: both phases of Paxos, with four
+// publishedWithOptions returns the costs of the form that courses teach: both phases of Paxos, with four
 // messages for each acceptor, after each vote has come to the leader. Nothing else is published.
-func withOptions(protocol, options string, at costs.Placement, n, f int) formulas {
+func publishedWithOptions(protocol, options string, at costs.Placement, n, f int) formulas {
 	want := unpublished
 	if protocol == "paxos-commit" && options == "relayed" && at == costs.Apart {
 		want.text, want.messages = "3N+4(2F+1)", 3*n+4*(2*f+1)
@@ -29,8 +29,8 @@ func withOptions(protocol, options string, at costs.Placement, n, f int) formula
 	return want
 }
 
-// beside returns a formula as it stands beside a count.
-func beside(text string, counted, want int) string {
+// formatFormula returns a formula as it stands beside a count.
+func formatFormula(text string, counted, want int) string {
 	switch {
 	case want < 0:
 		return ""
@@ -40,8 +40,8 @@ func beside(text string, counted, want int) string {
 	return "= " + text
 }
 
-// justOf returns a count for which the formula is a number, and that number if it differs.
-func justOf(counted, want int) string {
+// formatCount returns a count for which the formula is a number, and that number if it differs.
+func formatCount(counted, want int) string {
 	if want >= 0 && want != counted {
 		return fmt.Sprintf("%d, not %d", counted, want)
 	}

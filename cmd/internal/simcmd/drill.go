@@ -21,21 +21,21 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// ruleSet is a protocol with the options that make it what it is called.
-type ruleSet struct {
+// variant is a protocol with the options that make it what it is called.
+type variant struct {
 	name     string
 	option   string // that is on; empty if none
 	protocol core.Protocol
 	options  uint32
 }
 
-// ruleSets returns the protocols, and the options of theirs that change which process decides.
-func (known Protocols) ruleSets() []ruleSet {
-	var all []ruleSet
+// variants returns the protocols, and the options of theirs that change which process decides.
+func (known Protocols) variants() []variant {
+	var all []variant
 	for _, p := range known {
-		all = append(all, ruleSet{name: p.Name(), protocol: p})
+		all = append(all, variant{name: p.Name(), protocol: p})
 		if i := slices.Index(p.Options(), "cooperative"); i >= 0 {
-			all = append(all, ruleSet{p.Name() + ", cooperative", "cooperative", p, 1 << i})
+			all = append(all, variant{p.Name() + ", cooperative", "cooperative", p, 1 << i})
 		}
 	}
 	return all
@@ -97,9 +97,9 @@ func (f *drillFlags) run(out, notes io.Writer, args []string) error {
 			return err
 		}
 		if f.protocol != "" {
-			return f.picture(notes, f.svg, []string{f.protocol})
+			return f.writeSVG(notes, f.svg, []string{f.protocol})
 		}
-		return f.picture(notes, f.svg, []string{"2pc", "3pc", "paxos-commit"})
+		return f.writeSVG(notes, f.svg, []string{"2pc", "3pc", "paxos-commit"})
 	}
 	w := &drillWriter{flags: f, out: out, text: out, notes: notes}
 	if f.json {
@@ -131,8 +131,8 @@ type drillWriter struct {
 	notes io.Writer
 }
 
-// answer is one result as JSON has it.
-type answer struct {
+// drillRow is one result as JSON has it.
+type drillRow struct {
 	Drill    string   `json:"drill"`
 	Protocol string   `json:"protocol"`
 	Option   string   `json:"option,omitempty"`
@@ -151,23 +151,23 @@ func (w *drillWriter) scenario(i int, steps bool) error {
 	}
 	s := drill.Scenarios()[i]
 	fmt.Fprintf(w.text, "%d. %s\n   %s\n", i+1, s.Title, s.Happens)
-	for _, rules := range w.flags.known.ruleSets() {
-		if !strings.HasPrefix(rules.name, s.Protocol) &&
-			!strings.HasPrefix(rules.name, "faster-"+s.Protocol) {
+	for _, v := range w.flags.known.variants() {
+		if !strings.HasPrefix(v.name, s.Protocol) &&
+			!strings.HasPrefix(v.name, "faster-"+s.Protocol) {
 			continue
 		}
-		cfg, err := rules.config(s.Sizes)
+		cfg, err := v.config(s.Sizes)
 		if err != nil {
 			return err
 		}
 		r, err := runDrill(cfg, s.When, s.Failure(cfg))
 		if err != nil {
-			return fmt.Errorf("%s: %w", rules.name, err)
+			return fmt.Errorf("%s: %w", v.name, err)
 		}
-		if err := w.tell(strconv.Itoa(i+1), rules, s.Happens, r); err != nil {
+		if err := w.record(strconv.Itoa(i+1), v, s.Happens, r); err != nil {
 			return err
 		}
-		fmt.Fprintf(w.text, "   %-22s %s\n", rules.name, describe(r))
+		fmt.Fprintf(w.text, "   %-22s %s\n", v.name, describe(r))
 		if steps {
 			w.steps(r)
 		}
@@ -180,7 +180,7 @@ func (w *drillWriter) scenario(i int, steps bool) error {
 }
 
 // config returns the world in which a rule set is drilled.
-func (s *ruleSet) config(sizes core.Sizes) (*harness.Config, error) {
+func (s *variant) config(sizes core.Sizes) (*harness.Config, error) {
 	cfg, err := drill.NewConfig(s.protocol, sizes)
 	if err != nil {
 		return nil, err
@@ -199,13 +199,13 @@ func (w *drillWriter) steps(r *drill.Result) {
 			return
 		}
 		if l.Action.Type != harness.Sync {
-			fmt.Fprintf(w.text, "     %3d  %v%s\n", i, l.Action, on(r, l.Action.Node))
+			fmt.Fprintf(w.text, "     %3d  %v%s\n", i, l.Action, rolesOf(r, l.Action.Node))
 		}
 	}
 }
 
-// on lists the roles of a node in brackets, or nothing for node 0.
-func on(r *drill.Result, n core.NodeID) string {
+// rolesOf lists the roles of a node in brackets, or nothing for node 0.
+func rolesOf(r *drill.Result, n core.NodeID) string {
 	if n == 0 {
 		return ""
 	}
@@ -213,11 +213,11 @@ func on(r *drill.Result, n core.NodeID) string {
 	return " (" + strings.ReplaceAll(names, " ", ", ") + ")"
 }
 
-// tell saves the schedule of a result, and writes the result as JSON, if the flags say so.
-func (w *drillWriter) tell(name string, rules ruleSet, failure string, r *drill.Result) error {
-	a := answer{
-		Drill: name, Protocol: rules.protocol.Name(), Option: rules.option, Failure: failure,
-		Before: nextOf(r), Splits: r.Splits(),
+// record saves the schedule of a result, and writes the result as JSON, if the flags say so.
+func (w *drillWriter) record(name string, v variant, failure string, r *drill.Result) error {
+	a := drillRow{
+		Drill: name, Protocol: v.protocol.Name(), Option: v.option, Failure: failure,
+		Before: nextMessage(r), Splits: r.Splits(),
 	}
 	for _, s := range r.RMs {
 		a.RMs = append(a.RMs, s.String())
@@ -226,9 +226,9 @@ func (w *drillWriter) tell(name string, rules ruleSet, failure string, r *drill.
 		a.Far = r.Far.String()
 	}
 	if w.flags.save != "" {
-		base := strings.NewReplacer(", ", "-", " ", "-").Replace(name + "-" + rules.name)
+		base := strings.NewReplacer(", ", "-", " ", "-").Replace(name + "-" + v.name)
 		a.Schedule = filepath.Join(w.flags.save, base+".schedule")
-		if err := saveBeside(w.notes, a.Schedule, r.Schedule); err != nil {
+		if err := saveNoting(w.notes, a.Schedule, r.Schedule); err != nil {
 			return err
 		}
 	}
@@ -238,7 +238,7 @@ func (w *drillWriter) tell(name string, rules ruleSet, failure string, r *drill.
 	return cli.WriteJSON(w.out, a)
 }
 
-func nextOf(r *drill.Result) string {
+func nextMessage(r *drill.Result) string {
 	if r.Next == nil {
 		return "the end"
 	}
@@ -247,9 +247,9 @@ func nextOf(r *drill.Result) string {
 
 // describe says what becomes of every process in a few words.
 func describe(r *drill.Result) string {
-	text := side(r, false)
+	text := describeSide(r, false)
 	if r.Far != 0 {
-		text += " | " + side(r, true)
+		text += " | " + describeSide(r, true)
 	}
 	if r.Splits() {
 		text += "  SPLIT"
@@ -257,7 +257,7 @@ func describe(r *drill.Result) string {
 	return text
 }
 
-func side(r *drill.Result, far bool) string {
+func describeSide(r *drill.Result, far bool) string {
 	if state, same := r.Of(far); same && state != drill.NoState {
 		return state.String()
 	}
@@ -272,22 +272,22 @@ func side(r *drill.Result, far bool) string {
 
 // matrix takes every rule set through every step of a commit of two resource managers.
 func (w *drillWriter) matrix(of Protocols) error {
-	for _, rules := range of.ruleSets() {
-		dies, all, err := rules.moments()
+	for _, v := range of.variants() {
+		dies, all, err := v.failurePoints()
 		if err != nil {
 			return err
 		}
 		t := tabwriter.NewWriter(w.text, 0, 0, 2, ' ', 0)
-		fmt.Fprintf(t, "%s, before\t%s dies\trm2 is cut off\n", rules.name,
+		fmt.Fprintf(t, "%s, before\t%s dies\trm2 is cut off\n", v.name,
 			strings.Replace(dies, "coordinator", "the coordinator", 1))
 		for i, m := range all {
 			for k, failure := range [...]string{dies + "-dies", "rm2-cut-off"} {
 				name := fmt.Sprintf("matrix-%s-%02d", failure, i)
-				if err := w.tell(name, rules, failure, m[k]); err != nil {
+				if err := w.record(name, v, failure, m[k]); err != nil {
 					return err
 				}
 			}
-			fmt.Fprintf(t, "  %s\t%s\t%s\n", nextOf(m[0]), describe(m[0]), describe(m[1]))
+			fmt.Fprintf(t, "  %s\t%s\t%s\n", nextMessage(m[0]), describe(m[0]), describe(m[1]))
 		}
 		fmt.Fprintln(t)
 		if err := t.Flush(); err != nil {
@@ -300,12 +300,12 @@ func (w *drillWriter) matrix(of Protocols) error {
 // matrixSizes are those of the matrix, within the limits of each protocol.
 var matrixSizes = core.Sizes{RMs: 2, Acceptors: 3, Leaders: 2, Replicas: 3}
 
-// A moment is what two failures before a message lead to: the coordinator dies, or rm2 is cut off.
-type moment [2]*drill.Result
+// A failurePoint is what two failures before a message lead to: the coordinator dies, or rm2 is cut off.
+type failurePoint [2]*drill.Result
 
-// moments returns a moment for each message of a commit, and one for its end. It also names the
+// failurePoints returns a moment for each message of a commit, and one for its end. It also names the
 // process that dies. In a protocol without a coordinator that is a resource manager.
-func (s *ruleSet) moments() (dies string, all []moment, err error) {
+func (s *variant) failurePoints() (dies string, all []failurePoint, err error) {
 	cfg, err := s.config(matrixSizes)
 	if err != nil {
 		return "", nil, err
@@ -317,7 +317,7 @@ func (s *ruleSet) moments() (dies string, all []moment, err error) {
 		dies = rm.String()
 	}
 	for ended := false; !ended; {
-		var m moment
+		var m failurePoint
 		for k, f := range [...]drill.Failure{drill.CoordinatorDies(cfg), drill.RM2CutOff(cfg)} {
 			if m[k], err = runDrill(cfg, drill.Before(len(all)), f); err != nil {
 				return "", nil, err

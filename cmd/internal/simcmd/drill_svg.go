@@ -9,17 +9,17 @@ import (
 	"paxoscommit/core"
 )
 
-// picture draws one transaction of some protocols side by side, and for every moment and every
+// writeSVG draws one transaction of some protocols side by side, and for every moment and every
 // process what a failure there would cause. It writes that as SVG.
-func (f *drillFlags) picture(notes io.Writer, file string, names []string) error {
+func (f *drillFlags) writeSVG(notes io.Writer, file string, names []string) error {
 	var panels []show.Panel
 	for _, name := range names {
 		p, err := f.known.Find(name)
 		if err != nil {
 			return err
 		}
-		rules := ruleSet{name: name, protocol: p}
-		cfg, err := rules.config(matrixSizes)
+		v := variant{name: name, protocol: p}
+		cfg, err := v.config(matrixSizes)
 		if err != nil {
 			return err
 		}

@@ -15,8 +15,8 @@ import (
 
 var update = flag.Bool("update", false, "draw the pictures of the documentation again")
 
-// TestPicturesOfTheDocumentation: the pictures in docs show what the protocols do today.
-func TestPicturesOfTheDocumentation(t *testing.T) {
+// TestDocumentationPicturesAreCurrent: the pictures in docs show what the protocols do today.
+func TestDocumentationPicturesAreCurrent(t *testing.T) {
 	dir := t.TempDir()
 	for page, c := range map[string]struct{ drawn, command string }{
 		"failures.svg": {"failures.svg", "drill matrix --svg " + filepath.Join(dir, "failures.svg")},

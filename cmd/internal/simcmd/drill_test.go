@@ -18,7 +18,7 @@ func matrixOf(t *testing.T, rules string) [][3]string {
 	stdout := app.Exits(t, cli.ExitHolds, "", "drill", "matrix", "--json", "--protocol", protocol)
 	var rows [][3]string
 	for line := range strings.Lines(stdout) {
-		var a answer
+		var a drillRow
 		require.NoError(t, json.Unmarshal([]byte(line), &a))
 		name := a.Protocol
 		if a.Option != "" {

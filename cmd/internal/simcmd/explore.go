@@ -32,7 +32,7 @@ type exploreFlags struct {
 	mayDie                               string
 
 	size            explore.Size
-	named           func(flag string) bool // whether the command line has it
+	changed         func(flag string) bool // whether the command line has it
 	stdin           io.Reader
 	mutant          MutantFlags
 	ballots         int
@@ -60,7 +60,7 @@ func newExploreCommand(known Protocols) *cobra.Command {
 		},
 	}
 	set := cmd.Flags()
-	f.named = set.Changed
+	f.changed = set.Changed
 	set.StringVar(&f.protocol, "protocol", known[0].Name(), known.Names(" or "))
 	set.StringVar(&f.spec, "spec", "",
 		"a specification instead: "+strings.Join(specs.Names(), ", "))
@@ -149,7 +149,7 @@ func (f *exploreFlags) check(cmd *cobra.Command) error {
 			return err
 		}
 	}
-	if err := canSave(f.save, f.worldOf); err != nil || f.write == "" {
+	if err := checkSavable(f.save, f.worldOf); err != nil || f.write == "" {
 		return err
 	}
 	if f.save == f.write {
@@ -188,7 +188,7 @@ func (r *exploreResult) exploreSpec(o mc.Options) error {
 		c.Acceptors, c.Ballots = f.size.Acceptors, f.ballots
 	}
 	var err error
-	r.world = c.String()
+	r.model = c.String()
 	r.stats, r.findings, err = specs.Explore(c, o)
 	return err
 }
@@ -205,14 +205,14 @@ func (r *exploreResult) config() (*explore.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.worldOf, err)
 		}
-		r.world = c.Protocol.Name() + " " + c.Size().String()
+		r.model = c.Protocol.Name() + " " + c.Size().String()
 		return c, nil
 	}
 	p, err := f.known.Find(f.protocol)
 	if err != nil {
 		return nil, err
 	}
-	f.fit(p)
+	f.clampRoles(p)
 	if f.size.MayDie, err = parseMayDie(f.mayDie, p, f.size.Deaths > 0); err != nil {
 		return nil, err
 	}
@@ -221,12 +221,12 @@ func (r *exploreResult) config() (*explore.Config, error) {
 		return nil, err
 	}
 	c.NonBlocking = f.nonBlocking
-	r.world = p.Name() + " " + f.size.String()
+	r.model = p.Name() + " " + f.size.String()
 	return c, nil
 }
 
-// fit brings the numbers of roles that no flag names within the limits of the protocol.
-func (f *exploreFlags) fit(p core.Protocol) {
+// clampRoles brings the numbers of roles that no flag names within the limits of the protocol.
+func (f *exploreFlags) clampRoles(p core.Protocol) {
 	least, most := p.Limits()
 	z := &f.size
 	fit := core.Sizes{Acceptors: z.Acceptors, Leaders: z.Leaders, Replicas: z.Replicas}
@@ -235,7 +235,7 @@ func (f *exploreFlags) fit(p core.Protocol) {
 		"acceptors": {&z.Acceptors, &fit.Acceptors}, "leaders": {&z.Leaders, &fit.Leaders},
 		"replicas": {&z.Replicas, &fit.Replicas},
 	} {
-		if !f.named(name) {
+		if !f.changed(name) {
 			*n[0] = *n[1]
 		}
 	}

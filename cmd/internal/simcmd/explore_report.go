@@ -18,7 +18,7 @@ import (
 // exploreResult is all that the command tells of an exploration that has ended.
 type exploreResult struct {
 	flags     *exploreFlags
-	world     string
+	model     string
 	explored  *explore.Config // nil if a specification was explored
 	reduction string
 	stats     mc.Stats
@@ -96,8 +96,8 @@ func (r *exploreResult) notes() (notes output.Report) {
 	return notes
 }
 
-// broken returns the first property that is violated, or nil.
-func (r *exploreResult) broken() *mc.Finding {
+// violated returns the first property that is violated, or nil.
+func (r *exploreResult) violated() *mc.Finding {
 	for i := range r.findings {
 		if r.findings[i].Verdict == mc.Violated {
 			return &r.findings[i]
@@ -126,7 +126,7 @@ func (r *exploreResult) actions() []string {
 		}
 		return list
 	}
-	if f := r.broken(); f != nil {
+	if f := r.violated(); f != nil {
 		return f.Actions
 	}
 	return nil
@@ -134,13 +134,13 @@ func (r *exploreResult) actions() []string {
 
 // write writes the object of --json, or the text.
 func (r *exploreResult) write(w io.Writer) error {
-	s, violated := &r.stats, r.broken()
-	headline, figures := "Holds: in every state, on every step", output.Report{}
+	s, violated := &r.stats, r.violated()
+	headline, fields := "Holds: in every state, on every step", output.Report{}
 	switch {
 	case violated != nil:
 		property, detail := r.describe(violated)
 		headline = "Violated: " + property
-		figures = output.Report{output.Both("detail", detail, "how", ""), output.JSON("property", property)}
+		fields = output.Report{output.Both("detail", detail, "how", ""), output.JSON("property", property)}
 	case r.isVacuous():
 		headline = "Unknown: no violation in any state, but " + harness.ErrVacuous.Error()
 	case s.Verdict == mc.Unknown:
@@ -148,10 +148,10 @@ func (r *exploreResult) write(w io.Writer) error {
 	}
 	seconds, speed := r.took.Seconds(), perSecond(s.Generated, r.took)
 	memory := float64(s.VisitedBytes) / float64(max(s.Distinct, 1))
-	figures = append(figures, output.Report{
+	fields = append(fields, output.Report{
 		output.JSON("verdict", s.Verdict),
 		r.flags.mutant.Field(violated != nil),
-		output.Both("world", r.world, "world", ""),
+		output.Both("world", r.model, "world", ""),
 		output.Both("reduction", r.reduction, "reduction", ""),
 		output.Both("distinct", s.Distinct, "distinct", ""),
 		output.JSON("orbit_expanded", max(s.Distinct, s.Orbit.Distinct)),
@@ -168,18 +168,18 @@ func (r *exploreResult) write(w io.Writer) error {
 		output.JSON("file", output.OmitZero(r.saved.file)),
 		output.JSON("earlier_file", output.OmitZero(r.saved.earlier)),
 	}...)
-	figures = append(figures, r.notes()...)
+	fields = append(fields, r.notes()...)
 	if r.space != nil {
-		figures = append(figures, output.Text("written", r.flags.write))
+		fields = append(fields, output.Text("written", r.flags.write))
 	}
 	if s.Limit != mc.NoLimit {
-		figures = append(figures, output.JSON("limit", s.Limit.String()))
+		fields = append(fields, output.JSON("limit", s.Limit.String()))
 	}
 	for _, f := range r.findings {
-		figures = append(figures, output.Text(f.Kind.String(), fmt.Sprintf("%s: %v", f.Property,
+		fields = append(fields, output.Text(f.Kind.String(), fmt.Sprintf("%s: %v", f.Property,
 			f.Verdict)))
 	}
-	return figures.Write(w, r.flags.json, headline, r.writeActions)
+	return fields.Write(w, r.flags.json, headline, r.writeActions)
 }
 
 func (r *exploreResult) writeActions(b *bytes.Buffer) {

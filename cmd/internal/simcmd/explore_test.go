@@ -34,28 +34,27 @@ func TestExploreJSONIsOneObject(t *testing.T) {
 	}, o)
 }
 
-// hasty is Paxos Commit whose acceptors do not wait for their disks.
-type hasty struct{ core.Protocol }
+// unsynced is Paxos Commit whose processes send before their log is synced.
+type unsynced struct{ core.Protocol }
 
-func (p hasty) New() core.Machine { return &hastyMachine{p.Protocol.New()} }
+func (p unsynced) New() core.Machine { return &unsyncedMachine{p.Protocol.New()} }
 
-type hastyMachine struct{ core.Machine }
+type unsyncedMachine struct{ core.Machine }
 
-func (m *hastyMachine) CopyFrom(src core.Machine) {
-	m.Machine.CopyFrom(src.(*hastyMachine).Machine)
+func (m *unsyncedMachine) CopyFrom(src core.Machine) {
+	m.Machine.CopyFrom(src.(*unsyncedMachine).Machine)
 }
 
-func (m *hastyMachine) Step(in *core.Input, out *core.Output) error {
+func (m *unsyncedMachine) Step(in *core.Input, out *core.Output) error {
 	err := m.Machine.Step(in, out)
 	out.Send, out.Gated = append(out.Send, out.Gated...), nil
 	return err
 }
 
-// TestExploreTellsAViolation: explore gives the exit code of a violation, names the property, and
-// saves the steps that lead there.
-func TestExploreTellsAViolation(t *testing.T) {
+// A violation sets the exit code, names the property, and saves the trace.
+func TestExploreReportsViolation(t *testing.T) {
 	size := explore.Size{RMs: 1, Acceptors: 1, Leaders: 1, Crashes: 1}
-	c, err := explore.NewConfig(hasty{paxoscommit.Protocol{}}, size)
+	c, err := explore.NewConfig(unsynced{paxoscommit.Protocol{}}, size)
 	require.NoError(t, err)
 	found, err := explore.Explore(c, mc.Options{})
 	require.NoError(t, err)
@@ -74,8 +73,8 @@ func TestExploreTellsAViolation(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, r.write(&b))
 	require.Contains(t, b.String(), "Violated: Durability\n\n")
-	require.Contains(t, b.String(), "  how            acc1 sent the value that it accepted")
-	require.Contains(t, b.String(), "\ncrash n2\nsettle\nend\n`, hasty{Protocol: "+
+	require.Contains(t, b.String(), "  detail         acc1 sent the value that it accepted")
+	require.Contains(t, b.String(), "\ncrash n2\nsettle\nend\n`, unsynced{Protocol: "+
 		"paxoscommit.Protocol{}})\n}\n\nSaved in "+file)
 	b.Reset()
 	r.flags.json = true
@@ -87,7 +86,7 @@ func TestExploreTellsAViolation(t *testing.T) {
 	require.Len(t, o["actions"], len(found.Schedule.Actions))
 }
 
-// quitting is Paxos Commit whose acceptors end their goroutine, as t.Fatal does.
+// quitting is Paxos Commit whose acceptors call runtime.Goexit, as t.Fatal does.
 type quitting struct{ core.Protocol }
 
 func (quitting) Name() string { return "quitting" }
@@ -107,8 +106,8 @@ func (m *quittingMachine) Step(in *core.Input, out *core.Output) error {
 	return m.Machine.Step(in, out)
 }
 
-// TestExploreTellsAMachineThatEndsItsGoroutine, whichever worker runs the machine.
-func TestExploreTellsAMachineThatEndsItsGoroutine(t *testing.T) {
+// Goexit is reported whichever worker runs the state machine.
+func TestExploreReportsGoexitInStateMachine(t *testing.T) {
 	for _, flags := range []string{"", "--unreduced"} {
 		cmd := newApp(quitting{paxoscommit.Protocol{}})()
 		cmd.SetArgs(append([]string{"explore", "--workers", "2"}, strings.Fields(flags)...))
@@ -119,8 +118,8 @@ func TestExploreTellsAMachineThatEndsItsGoroutine(t *testing.T) {
 	}
 }
 
-// TestCoverageOf: explore writes the states of a world, and fuzz says how many of them it visits,
-// the same at any number of workers.
+// explore writes a state space, and fuzz reports its coverage, which does not depend on the number
+// of workers.
 func TestCoverageOf(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "states")
 	o := object(t, cli.ExitHolds, "explore", "--acceptors", "1", "--takeovers", "1", "--write", file)

@@ -245,9 +245,9 @@ func runFuzz(cmd *cobra.Command, f *fuzzFlags) error {
 			return err
 		}
 		f.given = givenFlags(cmd, "part", "workers", "json")
-		c.First, c.Runs = f.part.cut(c)
+		c.First, c.Runs = f.part.bounds(c)
 	}
-	if err := canSave(f.save); err != nil {
+	if err := checkSavable(f.save); err != nil {
 		return err
 	}
 	files := []string{f.save, f.exportHistory, f.exportSchedule}
@@ -294,7 +294,7 @@ func (f *fuzzFlags) runCampaign(cmd *cobra.Command) error {
 	if f.part.n > 0 {
 		return result.exit(result.writePart(stdout))
 	}
-	return result.tell(stdout)
+	return result.finish(stdout)
 }
 
 // export writes what was asked for of run --first: what its clients saw, and its schedule.

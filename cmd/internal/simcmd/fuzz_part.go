@@ -41,8 +41,8 @@ func (p *campaignPart) Set(text string) error {
 	return nil
 }
 
-// cut returns the first run of the part, and how many it has.
-func (p *campaignPart) cut(c *fuzz.Campaign) (first, runs uint64) {
+// bounds returns the first run of the part, and how many it has.
+func (p *campaignPart) bounds(c *fuzz.Campaign) (first, runs uint64) {
 	before := func(k uint64) uint64 { return k*(c.Runs/p.n) + min(k, c.Runs%p.n) }
 	return c.First + before(p.k), before(p.k+1) - before(p.k)
 }
@@ -52,21 +52,21 @@ const partVersion = 1
 
 // partReport is the line that fuzz --part prints.
 type partReport struct {
-	Part    string      `json:"part"`    // first, so that readParts finds the line
-	Version int         `json:"version"` // see partVersion
-	Program string      `json:"program"` // see program
-	Flags   []string    `json:"flags"`   // of the whole campaign
-	Ended   bool        `json:"ended"`   // false if the part was interrupted
-	Failed  *uint64     `json:"failed"`  // the lowest run that broke a property
-	Report  fuzz.Report `json:"report"`
-	place   string      // where merge has read it
+	Part     string      `json:"part"`    // first, so that readParts finds the line
+	Version  int         `json:"version"` // see partVersion
+	Program  string      `json:"program"` // see program
+	Flags    []string    `json:"flags"`   // of the whole campaign
+	Ended    bool        `json:"ended"`   // false if the part was interrupted
+	Failed   *uint64     `json:"failed"`  // the lowest run that broke a property
+	Report   fuzz.Report `json:"report"`
+	position string      // where merge has read it
 
 	HasInjected bool `json:"has_injected"` // false in versions without fuzz.Report.Injected
 }
 
-// program names this version of the program, because runs of two versions do not add up. Its name
+// buildID names this version of the program, because runs of two versions do not add up. Its name
 // is the commit, or with uncommitted changes the hash of the program's file.
-func program() (string, error) {
+func buildID() (string, error) {
 	v := cli.Version()
 	if strings.Contains(v, ", commit ") && !strings.Contains(v, "+dirty") {
 		return v, nil
@@ -82,7 +82,7 @@ func program() (string, error) {
 // writePart writes what merge needs of a part. That leaves out the schedule of a violation, because
 // merge makes the run again.
 func (r *fuzzResult) writePart(w io.Writer) error {
-	name, err := program()
+	name, err := buildID()
 	if err != nil {
 		return err
 	}
@@ -97,5 +97,5 @@ func (r *fuzzResult) writePart(w io.Writer) error {
 }
 
 func (p *partReport) damaged() error {
-	return fmt.Errorf("%s: the line of fuzz --part is cut off or damaged", p.place)
+	return fmt.Errorf("%s: the line of fuzz --part is cut off or damaged", p.position)
 }

@@ -32,8 +32,8 @@ type fuzzResult struct {
 	saved     savedRun
 }
 
-// tell minimises a violation, prints the result, and returns the error for the exit code.
-func (r *fuzzResult) tell(stdout io.Writer) error {
+// finish minimises a violation, prints the result, and returns the error for the exit code.
+func (r *fuzzResult) finish(stdout io.Writer) error {
 	saveErr := r.minimize()
 	return r.exit(errors.Join(saveErr, r.write(stdout)))
 }
@@ -116,8 +116,8 @@ func (r *fuzzResult) write(w io.Writer) error {
 		}
 	default:
 	}
-	figures := append(output.Report{output.JSON("verdict", verdict)}, r.failure()...)
-	return append(figures, r.figures()...).Write(w, r.flags.json, headline, rest...)
+	fields := append(output.Report{output.JSON("verdict", verdict)}, r.failure()...)
+	return append(fields, r.fields()...).Write(w, r.flags.json, headline, rest...)
 }
 
 // failure returns the figures of a violation.
@@ -142,8 +142,8 @@ func (r *fuzzResult) failure() output.Report {
 	}...)
 }
 
-// figures returns those of every campaign.
-func (r *fuzzResult) figures() output.Report {
+// fields returns those of every campaign.
+func (r *fuzzResult) fields() output.Report {
 	p, c := r.report, &r.flags.campaign
 	speed, by := perSecond(p.Runs, p.Elapsed), "with "+cli.Plural(c.Workers, "worker")
 	var histories any = p.Histories

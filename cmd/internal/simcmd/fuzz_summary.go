@@ -12,8 +12,8 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-// enoughRuns is how many runs a campaign has before an unreached milestone is worth a warning.
-const enoughRuns = 10_000
+// minRunsToWarn is how many runs a campaign has before an unreached milestone is worth a warning.
+const minRunsToWarn = 10_000
 
 // writeChecked writes what a campaign has checked, under which faults, and what its runs reached,
 // so that a campaign in which nothing happened is not taken for a pass.
@@ -162,7 +162,7 @@ func (r *fuzzResult) writeMilestones(b *bytes.Buffer) {
 			continue
 		}
 		r.writeCount(b, m.String(), p.Reached[m], meaning)
-		if p.Reached[m] == 0 && p.Runs >= enoughRuns && r.flags.coverageOf == "" {
+		if p.Reached[m] == 0 && p.Runs >= minRunsToWarn && r.flags.coverageOf == "" {
 			missed = append(missed, m)
 		}
 	}

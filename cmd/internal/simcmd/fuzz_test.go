@@ -81,7 +81,7 @@ func TestFuzzJSONIsOneObject(t *testing.T) {
 	}, o)
 }
 
-func TestFuzzTakesTheNumbersOfClientsTransactionsAndAccounts(t *testing.T) {
+func TestFuzzWorkloadFlags(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "s")
 	object(t, cli.ExitHolds, "fuzz", "--runs", "1", "--clients", "3", "--txns", "4", "--accounts", "1",
 		"--export-schedule", file)
@@ -93,7 +93,7 @@ func TestFuzzTakesTheNumbersOfClientsTransactionsAndAccounts(t *testing.T) {
 }
 
 // The object names the sizes that runs can have. The runs have exactly these sizes.
-func TestFuzzDrawsTheSizesThatItSays(t *testing.T) {
+func TestFuzzDrawsReportedSizes(t *testing.T) {
 	o := fuzz.Options{Protocol: fuzz.Protocols()[0], Faults: fuzz.AllFaults, Leaders: 2}
 	var seen [3]map[int]bool
 	for i := range seen {
@@ -134,7 +134,7 @@ func TestFuzzDigestsOfPartsAddUp(t *testing.T) {
 	require.NotEqual(t, digestOf(t, whole), digestOf(t, other))
 }
 
-func TestFuzzPrintsFiguresAndMilestones(t *testing.T) {
+func TestFuzzPrintsStatisticsAndCoverage(t *testing.T) {
 	code, stdout, stderr := app.Run("", "fuzz", "--runs", "400", "--protocol",
 		"faster-paxos-commit", "--timing", "synchronous", "--rms", "2", "--faults", "duplicates,deaths")
 	require.Equal(t, cli.ExitHolds, code)
@@ -164,7 +164,7 @@ func TestFuzzPrintsFiguresAndMilestones(t *testing.T) {
 
 // A campaign warns of each expected milestone that it has not reached. So all of these must be
 // possible, whichever kind of fault is the only one.
-func TestFuzzExpectsOnlyMilestonesThatAreReached(t *testing.T) {
+func TestExpectedCoveragePointsAreReachable(t *testing.T) {
 	for _, name := range []string{"paxos-commit", "replicated-2pc", "2pc"} {
 		for _, timing := range []string{"asynchronous", "synchronous"} {
 			for _, fault := range append(faultNames(^fuzz.Faults(0)), "all", "none") {
@@ -193,10 +193,10 @@ func TestFuzzExpectsOnlyMilestonesThatAreReached(t *testing.T) {
 	}
 }
 
-func TestFuzzWarnsOfAMilestoneThatWasNeverReached(t *testing.T) {
+func TestFuzzWarnsOfUnreachedCoveragePoint(t *testing.T) {
 	flags := &fuzzFlags{}
 	flags.campaign.Protocol, flags.campaign.Faults = fuzz.Protocols()[0], fuzz.Deaths
-	r := &fuzzResult{flags: flags, report: &fuzz.Report{Runs: enoughRuns}}
+	r := &fuzzResult{flags: flags, report: &fuzz.Report{Runs: minRunsToWarn}}
 	for m := range r.report.Reached {
 		r.report.Reached[m] = 1
 	}
@@ -211,7 +211,7 @@ func TestFuzzWarnsOfAMilestoneThatWasNeverReached(t *testing.T) {
 	require.NotContains(t, b.String(), "Warning")
 }
 
-func TestFuzzExitCodesSayTheVerdict(t *testing.T) {
+func TestFuzzExitCodes(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		report      fuzz.Report
@@ -261,7 +261,7 @@ func TestFuzzExitCodesSayTheVerdict(t *testing.T) {
 	}
 }
 
-func TestProgressIsOneLineOnATerminalAndAFewLinesElsewhere(t *testing.T) {
+func TestCampaignProgressLine(t *testing.T) {
 	c := &fuzz.Campaign{Runs: 123_456_789, Workers: 2}
 	now := fuzz.Progress{
 		Runs: 100_456_789, Steps: 9_876_543_210, Violations: 9, Elapsed: 5000 * time.Second,
@@ -271,7 +271,7 @@ func TestProgressIsOneLineOnATerminalAndAFewLinesElsewhere(t *testing.T) {
 		"  19m5s left", line)
 }
 
-func TestProgressUnderALimitOfTimeTellsTheTimeLeft(t *testing.T) {
+func TestCampaignProgressWithTimeLimit(t *testing.T) {
 	c := &fuzz.Campaign{For: 30 * time.Second, Workers: 1}
 	require.Equal(t, " 20 %  0 runs  0 runs/s  0.00 M steps/s  0 violations  24s left",
 		campaignLine(c, fuzz.Progress{Elapsed: 6 * time.Second}))

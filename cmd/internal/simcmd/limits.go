@@ -53,8 +53,8 @@ func (l *limits) options(ctx context.Context, line *output.Progress) mc.Options 
 	}
 }
 
-// called returns the element of a list that has this name, or all if the name is empty.
-func called[T fmt.Stringer](what, name string, all []T) ([]T, error) {
+// selectByName returns the element of a list that has this name, or all if the name is empty.
+func selectByName[T fmt.Stringer](what, name string, all []T) ([]T, error) {
 	var names []string
 	for i, one := range all {
 		if name == one.String() {

@@ -73,7 +73,7 @@ func (relay) Step(in *core.Input, out *core.Output) error {
 
 // A resource manager of linear asks its database for a vote whenever the client asks. The database
 // votes once.
-func TestReplaySaysWhyADatabaseIsSilent(t *testing.T) {
+func TestReplayExplainsMissingSecondVote(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "twice.schedule")
 	require.NoError(t, os.WriteFile(file, []byte(`paxoscommit schedule 2
 protocol linear

@@ -11,8 +11,8 @@ import (
 // mayDieUsage is the help of --may-die.
 const mayDieUsage = "roles that deaths may hit, such as ldr or acc,ldr; by default all"
 
-// mortalRoles are the values of --may-die.
-func mortalRoles() []string { return []string{"rm", "acc", "ldr", "tm", "reg"} }
+// crashableRoles are the values of --may-die.
+func crashableRoles() []string { return []string{"rm", "acc", "ldr", "tm", "reg"} }
 
 // parseMayDie reads the value of --may-die, which is empty if the flag is absent.
 func parseMayDie(list string, p core.Protocol, hasDeaths bool) (kinds core.RoleKinds, err error) {
@@ -23,7 +23,7 @@ func parseMayDie(list string, p core.Protocol, hasDeaths bool) (kinds core.RoleK
 	all := core.RoleNames()
 	kindOf := func(name string) core.RoleKind { return core.RoleKind(slices.Index(all[:], name)) }
 	absent := func(name string) bool { return most.Count(kindOf(name)) == 0 }
-	names := slices.DeleteFunc(mortalRoles(), absent)
+	names := slices.DeleteFunc(crashableRoles(), absent)
 	for name := range strings.SplitSeq(list, ",") {
 		if name = strings.TrimSpace(name); !slices.Contains(names, name) {
 			return 0, fmt.Errorf("--may-die: %s has no role %q: want some of %s", p.Name(), name,

@@ -27,7 +27,7 @@ func newMergeCommand(known Protocols) *cobra.Command {
 			"  paxoscommit merge part-0.json part-1.json",
 		Args: cli.Args("a FILE or more", 1, math.MaxInt),
 		RunE: mutant.Wrap(func(cmd *cobra.Command, files []string) error {
-			if err := canSave(save); err != nil {
+			if err := checkSavable(save); err != nil {
 				return err
 			}
 			parts, unread, err := readParts(files, cmd.InOrStdin())
@@ -43,11 +43,11 @@ func newMergeCommand(known Protocols) *cobra.Command {
 			}
 			f.json, f.save = asJSON, save
 			return guarded(&f.campaign.Alive, func() error {
-				result, err := f.addUp(parts)
+				result, err := f.merge(parts)
 				if err != nil {
 					return err
 				}
-				return result.tell(cmd.OutOrStdout())
+				return result.finish(cmd.OutOrStdout())
 			})
 		}),
 	}
@@ -59,7 +59,7 @@ func newMergeCommand(known Protocols) *cobra.Command {
 
 // campaignOf returns the flags of the campaign to which all parts belong. An error names a part
 // that belongs to another campaign than the first one, or that another version of this program ran.
-func (known Protocols) campaignOf(parts []*partReport, planted string) (*fuzzFlags, error) {
+func (known Protocols) campaignOf(parts []*partReport, mutantID string) (*fuzzFlags, error) {
 	for _, p := range parts {
 		if p.Program != parts[0].Program {
 			return nil, fmt.Errorf("part %s was run by another version than part %s: %s, and %s", p.Part,
@@ -75,15 +75,15 @@ func (known Protocols) campaignOf(parts []*partReport, planted string) (*fuzzFla
 	if err := cmd.ParseFlags(parts[0].Flags); err != nil {
 		return nil, err
 	}
-	if f.mutant.ID != planted {
+	if f.mutant.ID != mutantID {
 		return nil, fmt.Errorf("--mutant must be that of the parts, %q, not %q", f.mutant.ID,
-			planted)
+			mutantID)
 	}
 	return f, f.complete(cmd)
 }
 
-// addUp returns what one machine would have found.
-func (f *fuzzFlags) addUp(lines []*partReport) (*fuzzResult, error) {
+// merge returns what one machine would have found.
+func (f *fuzzFlags) merge(lines []*partReport) (*fuzzResult, error) {
 	parts := map[uint64]*partReport{}
 	for _, p := range lines {
 		var part campaignPart
@@ -91,7 +91,7 @@ func (f *fuzzFlags) addUp(lines []*partReport) (*fuzzResult, error) {
 			return nil, fmt.Errorf("part %s is not one of %d parts", p.Part, f.part.n)
 		}
 		f.part.n = part.n
-		_, runs := part.cut(&f.campaign)
+		_, runs := part.bounds(&f.campaign)
 		if r := &p.Report; (p.Failed != nil) != (r.Violations > 0) ||
 			p.Ended && p.Failed == nil && r.Runs != runs {
 			return nil, p.damaged()
@@ -126,7 +126,7 @@ func (f *fuzzFlags) addUp(lines []*partReport) (*fuzzResult, error) {
 	if failed == nil {
 		return result, nil
 	}
-	own, err := program()
+	own, err := buildID()
 	if err == nil && lines[0].Program != own {
 		err = fmt.Errorf("run %d broke a property. Merge the parts with the version that made it: %s",
 			*failed, lines[0].Program)

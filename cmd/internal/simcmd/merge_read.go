@@ -12,9 +12,9 @@ import (
 	"paxoscommit/internal/textfile"
 )
 
-// partBegins matches where the object of fuzz --part begins. Before it there may be what
+// partStart matches where the object of fuzz --part begins. Before it there may be what
 // kubectl logs --prefix --timestamps writes. Some tools indent the object, or sort its fields.
-var partBegins = regexp.MustCompile(`\{\s*"(part|ended)":`)
+var partStart = regexp.MustCompile(`\{\s*"(part|ended)":`)
 
 // readParts returns the reports that files hold, and for each file without one, and each damaged
 // report, why it could not be read.
@@ -36,7 +36,7 @@ func readParts(files []string, stdin io.Reader) (parts []*partReport, unread []e
 			switch {
 			case p.Version > partVersion:
 				return nil, nil, fmt.Errorf("%s: the part was written by a newer version of this program: %s",
-					p.place, p.Program)
+					p.position, p.Program)
 			case p.Part == "":
 				unread = append(unread, p.damaged())
 			default:
@@ -55,13 +55,13 @@ func partsIn(text []byte, file string) []*partReport {
 	var parts []*partReport
 	line := 1
 	for {
-		at := partBegins.FindIndex(text)
+		at := partStart.FindIndex(text)
 		if at == nil {
 			return parts
 		}
 		line += bytes.Count(text[:at[0]], []byte("\n"))
 		text = text[at[0]:]
-		p := &partReport{place: fmt.Sprintf("%s:%d", file, line)}
+		p := &partReport{position: fmt.Sprintf("%s:%d", file, line)}
 		object := json.NewDecoder(bytes.NewReader(text))
 		// After a damaged report the next one may stand on the same line.
 		end := int64(1)

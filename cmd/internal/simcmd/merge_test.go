@@ -20,8 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ofTime are the lines that differ each time, and the one that merge leaves out.
-var ofTime = regexp.MustCompile(`(?m)^  (seconds|runs/s|steps/s|histories) .*\n| in \d+\.\d s$`)
+// timingLines are the lines that differ each time, and the one that merge leaves out.
+var timingLines = regexp.MustCompile(`(?m)^  (seconds|runs/s|steps/s|histories) .*\n| in \d+\.\d s$`)
 
 // partsOf runs a campaign in n parts, and returns the lines that they print.
 func partsOf(t *testing.T, code, n int, args ...string) []string {
@@ -38,14 +38,14 @@ func partsOf(t *testing.T, code, n int, args ...string) []string {
 }
 
 // In any order, with a part twice, and among the lines of a log.
-func TestMergePrintsWhatOneMachinePrints(t *testing.T) {
+func TestMergeMatchesSingleMachine(t *testing.T) {
 	args := []string{"fuzz", "--runs", "1001", "--first", "7", "--rms", "2"}
 	_, want, _ := app.Run("", args...)
 	p := partsOf(t, cli.ExitHolds, 3, args...)
 	log := p[2] + "a line of a log\n" + p[0] + p[1][:40] + "\n" + p[1] + p[2]
 	code, stdout, stderr := app.Run(log, "merge", "-")
 	require.Equal(t, cli.ExitHolds, code, stderr)
-	require.Equal(t, ofTime.ReplaceAllString(want, ""), ofTime.ReplaceAllString(stdout, ""))
+	require.Equal(t, timingLines.ReplaceAllString(want, ""), timingLines.ReplaceAllString(stdout, ""))
 	require.Contains(t, stdout, " in 3 parts\n")
 
 	whole := object(t, cli.ExitHolds, args...)
@@ -55,7 +55,7 @@ func TestMergePrintsWhatOneMachinePrints(t *testing.T) {
 }
 
 // The lowest run that fails is told and saved, whatever parts above it have found.
-func TestMergeTellsTheLowestRunThatFails(t *testing.T) {
+func TestMergeReportsLowestFailingRun(t *testing.T) {
 	t.Chdir(t.TempDir())
 	args := []string{"fuzz", "--protocol", "2pc", "--runs", "2000", "--seed", "3"}
 	for _, more := range [][]string{nil, {"--keep-going"}} {
@@ -68,14 +68,14 @@ func TestMergeTellsTheLowestRunThatFails(t *testing.T) {
 		text := clitest.ReadFile(t, files[0])
 		require.NoError(t, os.Remove(files[0]))
 		stdout := app.Exits(t, cli.ExitViolated, strings.Join(p, ""), "merge", "-")
-		require.Equal(t, ofTime.ReplaceAllString(want, ""), ofTime.ReplaceAllString(stdout, ""))
+		require.Equal(t, timingLines.ReplaceAllString(want, ""), timingLines.ReplaceAllString(stdout, ""))
 		saved := clitest.ReadFile(t, files[0])
 		require.Equal(t, text, saved)
 	}
 }
 
 // A part that was interrupted twice still has the failure from before the first interrupt.
-func TestMergeKeepsAViolationOfAPartThatWasInterrupted(t *testing.T) {
+func TestMergeKeepsViolationOfInterruptedPart(t *testing.T) {
 	t.Chdir(t.TempDir())
 	p := partsOf(t, cli.ExitViolated, 1, "fuzz", "--protocol", "2pc", "--runs", "2000")[0]
 	first := strings.Replace(p, `"ended":true`, `"ended":false`, 1)
@@ -88,7 +88,7 @@ func TestMergeKeepsAViolationOfAPartThatWasInterrupted(t *testing.T) {
 	require.Contains(t, stderr, "interrupted: 0")
 }
 
-func TestMergeRefusesPartsThatDoNotAddUp(t *testing.T) {
+func TestMergeRejectsInconsistentParts(t *testing.T) {
 	p := partsOf(t, cli.ExitHolds, 4, "fuzz", "--runs", "40")
 	other := partsOf(t, cli.ExitHolds, 4, "fuzz", "--runs", "40", "--seed", "2")
 	interrupted := strings.Replace(p[3], `"ended":true`, `"ended":false`, 1)
@@ -179,7 +179,7 @@ func TestMergeRefusesPartsThatDoNotAddUp(t *testing.T) {
 }
 
 // Tools such as kubectl change the lines that they pass on. No part may be lost because of that.
-func TestMergeReadsPartsAsToolsWriteThem(t *testing.T) {
+func TestMergeReadsReformattedParts(t *testing.T) {
 	p := partsOf(t, cli.ExitHolds, 2, "fuzz", "--runs", "20")
 	var indented bytes.Buffer
 	require.NoError(t, json.Indent(&indented, []byte(p[0]), "", "  "))
@@ -223,7 +223,7 @@ func TestMergeReadsPartsAsToolsWriteThem(t *testing.T) {
 
 // Parts of an older version are added up all the same. Only if a run in them failed is that version
 // needed.
-func TestMergeAddsUpPartsOfAnotherVersion(t *testing.T) {
+func TestMergeAcceptsPartsOfOlderVersion(t *testing.T) {
 	older := func(parts []string) string {
 		text := strings.ReplaceAll(strings.Join(parts, ""), `"version":1,`, "")
 		return strings.ReplaceAll(text, `"program":"`, `"program":"older `)
@@ -262,7 +262,7 @@ func TestPartsCoverTheCampaign(t *testing.T) {
 		for n := uint64(1); n <= 10; n++ {
 			next := uint64(5)
 			for k := range n {
-				first, count := (&campaignPart{k, n}).cut(&c.campaign)
+				first, count := (&campaignPart{k, n}).bounds(&c.campaign)
 				require.Equal(t, next, first)
 				next += count
 			}

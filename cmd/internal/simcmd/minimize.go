@@ -88,11 +88,11 @@ func (f *minimizeFlags) minimize(
 	minimal, replays := harness.Minimize(s, f.budget)
 	var unsure error
 	if replays >= f.budget {
-		unsure = fmt.Errorf("%w: --budget %d came first", errUnsure, f.budget)
+		unsure = fmt.Errorf("%w: --budget %d came first", errMaybeShorter, f.budget)
 	}
 	if f.shortest {
 		minimal, unsure = shortest(minimal, f.maxStates)
-		if unsure != nil && !errors.Is(unsure, errUnsure) {
+		if unsure != nil && !errors.Is(unsure, errMaybeShorter) {
 			return fmt.Errorf("%s: %w", file, unsure)
 		}
 	}
@@ -116,7 +116,7 @@ func (f *minimizeFlags) write(minimal *harness.Schedule, stdout, notes io.Writer
 		if text, err = show.GoTest(f.name, minimal); err != nil {
 			return err
 		}
-		text, _ = f.mutant.mend(text)
+		text, _ = f.mutant.relax(text)
 	}
 	if f.out != "" {
 		return output.WriteFile(notes, f.out, []byte(text))

@@ -10,14 +10,14 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-var errUnsure = errors.New("unknown: there may be a shorter schedule")
+var errMaybeShorter = errors.New("unknown: there may be a shorter schedule")
 
 // shortest returns the shortest schedule that breaks the same property in the same world with the
 // same faults. That may be s itself. With errUnsure it returns s, and there may be a shorter one.
 func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) {
 	c, err := explore.ConfigOf(s)
 	if err != nil {
-		return s, fmt.Errorf("%w: %w", errUnsure, err)
+		return s, fmt.Errorf("%w: %w", errMaybeShorter, err)
 	}
 	c.Unreduced = true
 	r, err := explore.Explore(c, mc.Options{
@@ -25,14 +25,14 @@ func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) 
 	})
 	switch {
 	case errors.Is(err, explore.ErrConfig), errors.Is(err, explore.ErrTooLarge):
-		return s, fmt.Errorf("%w: %w", errUnsure, err)
+		return s, fmt.Errorf("%w: %w", errMaybeShorter, err)
 	case err != nil:
 		return nil, err
 	case r.Schedule == nil:
-		return s, fmt.Errorf("%w: nothing breaks in the first %s states", errUnsure,
+		return s, fmt.Errorf("%w: nothing breaks in the first %s states", errMaybeShorter,
 			cli.Comma(r.Distinct))
 	case r.Violation.Property != s.Expect:
-		return s, fmt.Errorf("%w: %v breaks sooner, with %d actions", errUnsure,
+		return s, fmt.Errorf("%w: %v breaks sooner, with %d actions", errMaybeShorter,
 			r.Violation.Property, len(r.Schedule.Actions))
 	case len(r.Schedule.Actions) < len(s.Actions):
 		return r.Schedule, nil

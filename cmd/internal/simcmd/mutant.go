@@ -23,17 +23,17 @@ import (
 
 // MutantFlags make a sub-command run in a copy of this program that has a planted bug.
 type MutantFlags struct {
-	build string // the bug to build with
-	ID    string // the bug that is in this program, as the program that built it says
-	Title string // what the bug does wrong
-	clean string // the file of the program that built this one, and has no planted bug
+	build    string // the bug to build with
+	ID       string // the bug that is in this program, as the program that built it says
+	Title    string // what the bug does wrong
+	original string // the file of the program that built this one, and has no planted bug
 }
 
 func (m *MutantFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&m.build, "mutant", "",
 		"build this program with a planted bug, such as A03, and\n"+
 			"run that; needs Go and the module's sources")
-	for name, value := range map[string]*string{"planted": &m.ID, "clean": &m.clean} {
+	for name, value := range map[string]*string{"planted": &m.ID, "clean": &m.original} {
 		cmd.Flags().StringVar(value, name, "", "")
 		if err := cmd.Flags().MarkHidden(name); err != nil {
 			panic(err) // it was added above
@@ -49,11 +49,11 @@ func (m *MutantFlags) Wrap(run runE) runE {
 		if !cmd.Flags().Changed("mutant") {
 			return run(cmd, args)
 		}
-		bug, err := mutants.Find(m.build)
+		mutant, err := mutants.Find(m.build)
 		if err != nil {
 			return err
 		}
-		return runPlanted(&bug, cmd, args)
+		return runMutant(&mutant, cmd, args)
 	}
 }
 
@@ -62,15 +62,15 @@ func (m *MutantFlags) Check(p core.Protocol) error {
 	if m.ID == "" {
 		return nil
 	}
-	bug, err := mutants.Find(m.ID)
+	mutant, err := mutants.Find(m.ID)
 	switch {
 	case err != nil:
 		return err
-	case !bug.IsIn(p):
+	case !mutant.IsIn(p):
 		return fmt.Errorf("planted bug %s is in %s, which %s never runs: it is planted for %s",
-			bug.ID, bug.File, p.Name(), bug.Protocol)
+			mutant.ID, mutant.File, p.Name(), mutant.Protocol)
 	}
-	m.Title = bug.Title
+	m.Title = mutant.Title
 	return nil
 }
 
@@ -111,23 +111,23 @@ func (m *MutantFlags) writeNext(b *bytes.Buffer, saved *savedRun) {
 		fmt.Fprintf(b, " (the failure that was there is in %s)", saved.earlier)
 	}
 	fmt.Fprintln(b, "; what to type next:")
-	program, file := asWord(os.Args[0]), asWord(saved.file)
+	program, file := shellQuote(os.Args[0]), shellQuote(saved.file)
 	fmt.Fprintf(b, "  %s show %s%s\n", program, with, file)
 	fmt.Fprintf(b, "  %s replay --step %s%s\n", program, with, file)
 	fmt.Fprintf(b, "  %s minimize --test %s%s\n", program, with, file)
-	m.mendTest(b)
+	m.relaxTest(b)
 }
 
-// asWord quotes the name of a file that a shell would not take for one word.
-func asWord(name string) string {
+// shellQuote quotes the name of a file that a shell would not take for one word.
+func shellQuote(name string) string {
 	if !strings.ContainsAny(name, " \t\n\"'`$&|;<>()*?[]{}#~!\\") {
 		return name
 	}
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
-// runPlanted builds this program with a bug, and runs it with the arguments of this one.
-func runPlanted(bug *mutants.Mutant, cmd *cobra.Command, args []string) error {
+// runMutant builds this program with a bug, and runs it with the arguments of this one.
+func runMutant(mutant *mutants.Mutant, cmd *cobra.Command, args []string) error {
 	ctx, stop := cli.SignalContext()
 	defer stop()
 	root, err := mutants.Root(ctx)
@@ -139,14 +139,14 @@ func runPlanted(bug *mutants.Mutant, cmd *cobra.Command, args []string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	program, err := bug.Build(ctx, root, dir, "./cmd/paxoscommit")
+	program, err := mutant.Build(ctx, root, dir, "./cmd/paxoscommit")
 	switch {
 	case ctx.Err() != nil:
 		return cli.Exit(cli.ExitUnknown, errors.New("unknown: interrupted before the first run"))
 	case err != nil:
 		return err
 	}
-	child := exec.CommandContext(ctx, program, plantedArgs(bug, cmd, args)...)
+	child := exec.CommandContext(ctx, program, mutantArgs(mutant, cmd, args)...)
 	child.Args[0] = os.Args[0] // the commands that it tells people to type begin with it
 	child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
 	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
@@ -157,15 +157,15 @@ func runPlanted(bug *mutants.Mutant, cmd *cobra.Command, args []string) error {
 	case code > cli.ExitHolds:
 		return cli.Exit(code, nil)
 	default: // it did not start, or died of a signal
-		return cli.Exit(cli.ExitUnknown, fmt.Errorf("unknown: planted bug %s: %w", bug.ID, err))
+		return cli.Exit(cli.ExitUnknown, fmt.Errorf("unknown: planted bug %s: %w", mutant.ID, err))
 	}
 }
 
-// plantedArgs is the command line that was given, for the program with the bug. It adds the flags
+// mutantArgs is the command line that was given, for the program with the bug. It adds the flags
 // that the bug needs, unless the user has set them or has given a file with a world.
-func plantedArgs(bug *mutants.Mutant, cmd *cobra.Command, args []string) []string {
-	list, set := []string{cmd.Name(), "--planted=" + bug.ID}, cmd.Flags()
-	needs := append([]string{"--protocol", bug.Protocol}, bug.With...)
+func mutantArgs(mutant *mutants.Mutant, cmd *cobra.Command, args []string) []string {
+	list, set := []string{cmd.Name(), "--planted=" + mutant.ID}, cmd.Flags()
+	needs := append([]string{"--protocol", mutant.Protocol}, mutant.With...)
 	for i := 0; i+1 < len(needs); i += 2 {
 		f := set.Lookup(strings.TrimPrefix(needs[i], "--"))
 		if f == nil || f.Changed || f.Value.Type() == "bool" || set.Changed("world-of") ||

@@ -18,25 +18,25 @@ var (
 	missedMilestone = regexp.MustCompile(`(?m)^milestone (\S+) was not reached`)
 )
 
-// mend changes the Go test in a text, so that the test passes without the planted bug. It tells
+// relax changes the Go test in a text, so that the test passes without the planted bug. It tells
 // whether it could. For that it runs the schedule in the program without the bug, and leaves out
 // what cannot happen there. The program with the bug cannot know this, because a step that only the
 // bug causes may break nothing for a while. Without a planted bug, or a test, the text stays as it
 // is.
-func (m *MutantFlags) mend(text string) (mended string, passes bool) {
+func (m *MutantFlags) relax(text string) (relaxed string, passes bool) {
 	before, rest, found := strings.Cut(text, "fuzz.Regress(t, `\n")
 	schedule, after, ends := strings.Cut(rest, "`")
-	if m.clean == "" || !found || !ends {
+	if m.original == "" || !found || !ends {
 		return text, false
 	}
 	lines := strings.Split(schedule, "\n")
 	for demands := len(lines); demands > 0; demands-- { // each time it demands at least one less
-		code, said := m.replayClean(strings.Join(lines, "\n"))
+		code, stdout := m.replayOriginal(strings.Join(lines, "\n"))
 		if code == cli.ExitHolds {
 			return before + "fuzz.Regress(t, `\n" + strings.Join(lines, "\n") + "`" + after, true
 		}
-		skipped, missed := skippedLine.FindAllStringSubmatch(said, -1),
-			missedMilestone.FindAllStringSubmatch(said, -1)
+		skipped, missed := skippedLine.FindAllStringSubmatch(stdout, -1),
+			missedMilestone.FindAllStringSubmatch(stdout, -1)
 		if code != cli.ExitUnknown || len(skipped)+len(missed) == 0 {
 			return text, false
 		}
@@ -52,9 +52,9 @@ func (m *MutantFlags) mend(text string) (mended string, passes bool) {
 	return text, false
 }
 
-// replayClean replays a schedule in the program without the planted bug.
-func (m *MutantFlags) replayClean(schedule string) (code int, said string) {
-	replay := exec.Command(m.clean, "replay", "-")
+// replayOriginal replays a schedule in the program without the planted bug.
+func (m *MutantFlags) replayOriginal(schedule string) (code int, stdout string) {
+	replay := exec.Command(m.original, "replay", "-")
 	replay.Stdin = strings.NewReader(schedule)
 	out, err := replay.Output()
 	if replay.ProcessState == nil {
@@ -63,11 +63,11 @@ func (m *MutantFlags) replayClean(schedule string) (code int, said string) {
 	return replay.ProcessState.ExitCode(), string(out)
 }
 
-// mendTest mends the test in what was written, and says whether it passes without the planted bug.
-func (m *MutantFlags) mendTest(b *bytes.Buffer) {
-	mended, passes := m.mend(b.String())
+// relaxTest mends the test in what was written, and says whether it passes without the planted bug.
+func (m *MutantFlags) relaxTest(b *bytes.Buffer) {
+	relaxed, passes := m.relax(b.String())
 	b.Reset()
-	b.WriteString(mended)
+	b.WriteString(relaxed)
 	if passes {
 		fmt.Fprintf(b, "The test passes without the planted bug. To see it fail: "+
 			"git apply fuzz/mutants/%s.diff\n", m.ID)

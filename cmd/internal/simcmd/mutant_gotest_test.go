@@ -13,9 +13,9 @@ import (
 // printed is a test that demands a step and a milestone that only the bug reaches.
 const printed = "fuzz.Regress(t, `\nfirst\nreach death\nonly the bug\nend\n`)\n"
 
-// cleanProgram stands for the program without the bug. It skips line 3 of a schedule that does not
+// fakeOriginal stands for the program without the bug. It skips line 3 of a schedule that does not
 // have the text spares, and it never reaches the milestone death.
-func cleanProgram(t *testing.T, spares string) string {
+func fakeOriginal(t *testing.T, spares string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "clean")
 	require.NoError(t, os.WriteFile(file, []byte(`#!/bin/sh
@@ -32,18 +32,18 @@ esac
 }
 
 // A program with a planted bug says that a test passes without the bug only when that was tried.
-func TestThePrintedTestOfAPlantedBugIsTried(t *testing.T) {
+func TestPrintedTestIsVerifiedWithoutMutant(t *testing.T) {
 	var b bytes.Buffer
 	b.WriteString(printed)
-	(&MutantFlags{ID: "A03", clean: cleanProgram(t, "? only the bug")}).writeNext(
+	(&MutantFlags{ID: "A03", original: fakeOriginal(t, "? only the bug")}).writeNext(
 		&b, &savedRun{file: "x"})
 	require.Contains(t, b.String(), "`\nfirst\n? only the bug\nend\n`")
 	_, patch, _ := strings.Cut(strings.TrimSpace(b.String()), "passes without the planted bug. "+
 		"To see it fail: git apply ")
 	require.FileExists(t, filepath.Join("../../..", patch))
 
-	for _, clean := range []string{"", "/no/such/program", cleanProgram(t, "what is never said")} {
-		text, passes := (&MutantFlags{ID: "A03", clean: clean}).mend(printed)
+	for _, clean := range []string{"", "/no/such/program", fakeOriginal(t, "what is never said")} {
+		text, passes := (&MutantFlags{ID: "A03", original: clean}).relax(printed)
 		require.Equal(t, printed, text)
 		require.False(t, passes)
 	}

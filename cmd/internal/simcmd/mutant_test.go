@@ -20,7 +20,7 @@ import (
 
 // A planted bug is found, minimised and saved; the program with the bug breaks the property again,
 // and the correct program does not.
-func TestPlantedBugIsFoundAndReplayed(t *testing.T) {
+func TestMutantIsKilledAndReplayed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "a03.schedule")
 	o := object(t, cli.ExitViolated, "fuzz", "--mutant", "A03", "--save", file)
 	require.Equal(t, "violated", o["verdict"])
@@ -105,9 +105,9 @@ sync n4
 end
 `
 
-func TestExploringFindsAShorterWayThanMinimising(t *testing.T) {
+func TestExploreFindsShorterTraceThanMinimize(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds a planted bug; TestPlantedBugIsFoundAndReplayed builds another one")
+		t.Skip("builds a planted bug; TestMutantIsKilledAndReplayed builds another one")
 	}
 	code, minimal, stderr := app.Run(promiseLost, "minimize", "--mutant", "S03", "--budget", "3", "-")
 	require.Equal(t, cli.ExitUnknown, code)
@@ -122,7 +122,7 @@ func TestExploringFindsAShorterWayThanMinimising(t *testing.T) {
 }
 
 // --mutant adds the flags that the bug needs, unless the command line or a file says otherwise.
-func TestAPlantedBugBringsWhatItNeeds(t *testing.T) {
+func TestMutantAddsRequiredFlags(t *testing.T) {
 	for _, c := range []struct{ args, id, want string }{
 		{"fuzz", "T01", "--protocol=2pc --faults=drops,"},
 		{"fuzz --faults drops", "T01", "--protocol=2pc --faults=drops --"},
@@ -139,13 +139,13 @@ func TestAPlantedBugBringsWhatItNeeds(t *testing.T) {
 		cmd, rest, err := root.Find(strings.Fields(c.args))
 		require.NoError(t, err)
 		require.NoError(t, cmd.ParseFlags(rest))
-		got := strings.Join(plantedArgs(&bug, cmd, nil), " ")
+		got := strings.Join(mutantArgs(&bug, cmd, nil), " ")
 		require.True(t, strings.HasPrefix(got, cmd.Name()+" --planted="+c.id+" "+c.want), got)
 	}
 }
 
 // The commands that are printed can be pasted into a shell, whatever the name of the file.
-func TestWhatToTypeNextIsQuoted(t *testing.T) {
+func TestSuggestedCommandsAreShellQuoted(t *testing.T) {
 	for name, want := range map[string]string{
 		"./a-b_1.schedule": "./a-b_1.schedule", "my file": "'my file'", "it's $1": `'it'\''s $1'`,
 	} {
@@ -155,7 +155,7 @@ func TestWhatToTypeNextIsQuoted(t *testing.T) {
 	}
 }
 
-func TestNoPlantedBugHasThatName(t *testing.T) {
+func TestUnknownMutantIsRejected(t *testing.T) {
 	for _, command := range []string{"fuzz --planted", "replay - --mutant"} {
 		app.Rejects(t, `unknown mutant "Z99"; `, lateVote,
 			append(strings.Fields(command), "Z99")...)

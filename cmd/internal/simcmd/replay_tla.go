@@ -48,14 +48,14 @@ func traceReplay(s *harness.Schedule, dir string, w io.Writer) (refined bool, er
 	refined = true
 	for i := range traces {
 		t := &traces[i]
-		says := "each a step that is proved"
+		result := "each a step that is proved"
 		if err := proof.Check(t); errors.Is(err, specs.ErrSize) {
 			return false, err
 		} else if err != nil {
 			refined = false
-			says = err.Error()
+			result = err.Error()
 		}
-		fmt.Fprintf(w, "  %-14s %d events, %s\n", t.Tx, len(t.Events), says)
+		fmt.Fprintf(w, "  %-14s %d events, %s\n", t.Tx, len(t.Events), result)
 	}
 	return refined, nil
 }

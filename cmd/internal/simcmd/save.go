@@ -13,8 +13,8 @@ import (
 	"paxoscommit/internal/textfile"
 )
 
-// canSave is canWrite for the schedule of a violation, and for the picture beside it.
-func canSave(file string, reads ...string) error {
+// checkSavable is canWrite for the schedule of a violation, and for the picture beside it.
+func checkSavable(file string, reads ...string) error {
 	if file == "" {
 		return nil
 	}
@@ -24,8 +24,8 @@ func canSave(file string, reads ...string) error {
 	return output.CheckWritable(file, reads...)
 }
 
-// pictureOf names the picture beside a schedule.
-func pictureOf(file string) string { return strings.TrimSuffix(file, ".schedule") + ".svg" }
+// svgName names the picture beside a schedule.
+func svgName(file string) string { return strings.TrimSuffix(file, ".schedule") + ".svg" }
 
 // savedRun says where the schedule of a run is.
 type savedRun struct {
@@ -44,15 +44,15 @@ func save(file string, s *harness.Schedule) (r savedRun, err error) {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return r, err
 	}
-	r.picture = pictureOf(file)
+	r.picture = svgName(file)
 	p := show.New(s, core.TxID{})
 	svg := p.Draw(p.Fit(show.Readable)).SVG(p.Title(), 0, p.Last)
 	_, err = textfile.Write(r.picture, []byte(svg))
 	return r, err
 }
 
-// saveBeside is save for a schedule that is one of many, and says where an earlier one is.
-func saveBeside(notes io.Writer, file string, s *harness.Schedule) error {
+// saveNoting is save for a schedule that is one of many, and says where an earlier one is.
+func saveNoting(notes io.Writer, file string, s *harness.Schedule) error {
 	saved, err := save(file, s)
 	output.NoteRenamed(notes, file, saved.earlier)
 	return err
