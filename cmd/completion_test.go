@@ -24,7 +24,7 @@ func tab(t *testing.T, line string) (values []string) {
 	return values
 }
 
-// TestTabCompletesEachFlag, except those that take files, addresses or other free texts.
+// Every string flag has completions, except those for files, addresses and other free text.
 func TestTabCompletesEachFlag(t *testing.T) {
 	free := strings.Fields("bin ca cert cluster coverage-of data export-history export-schedule " +
 		"field go-test html http initial key name out save servers svg tla tx world-of write")
@@ -37,8 +37,8 @@ func TestTabCompletesEachFlag(t *testing.T) {
 	}
 }
 
-// TestCompletionOffersExactlyTheAcceptedValues, and no other protocol or option. Each line has another mistake,
-// which the command finds after it has accepted the value. So nothing runs.
+// Completion offers exactly the accepted protocols and options. Each line has a second mistake,
+// which the command detects after it has accepted the value, so nothing runs.
 func TestCompletionOffersExactlyTheAcceptedValues(t *testing.T) {
 	names, options := tab(t, "fuzz --protocol "), tab(t, "costs --options ")
 	require.Subset(t, names, []string{"2pc", "paxos-commit-keep3", "faster-paxos-commit-keep3"})
@@ -52,7 +52,7 @@ func TestCompletionOffersExactlyTheAcceptedValues(t *testing.T) {
 		{"cluster --clients 0 --options ", "--clients", options},
 		{"cluster --clients 0 --protocol 2pc --options ", "--clients", options},
 		{"census --rms 0 --protocol ", "--rms", names},
-		{"drill 99 --protocol ", "no drill", names},
+		{"drill 99 --protocol ", "unknown drill", names},
 	} {
 		offered := tab(t, c.line)
 		for _, value := range c.values {
@@ -75,7 +75,8 @@ func TestTabCompletesListsAndArguments(t *testing.T) {
 	require.Equal(t, tab(t, ""), tab(t, "help "))
 }
 
-// A variant is in no list of protocols. A command that looks only there prints nothing, and passes.
+// A -keepN variant is not in the list of protocols. A command that searched only the list would
+// print nothing and pass.
 func TestTablesAcceptKeepVariants(t *testing.T) {
 	for _, line := range []string{"costs", "drill matrix", "census --rms 1 --timing asynchronous"} {
 		require.Contains(t, outputOf(line+" --protocol paxos-commit-keep3"), "paxos-commit-keep3", line)

@@ -22,16 +22,16 @@ func TestHelpHasThreeGroups(t *testing.T) {
 	}, regexp.MustCompile(`(?m)^\S.*:$`).FindAllString(help, -1))
 }
 
-// TestExamplesWorkAsTyped: each example of paxoscommit --help stands in the README, or gives a
-// verdict in a checkout. So do those of the subcommands that read files. The other subcommands run
-// for long or need servers, so the test only reads their flags and arguments.
+// Each example of paxoscommit --help is in the README, or gives a verdict in a checkout. So do the
+// examples of subcommands that read files. The others run for long or need servers, so the test
+// only parses them.
 func TestExamplesWorkAsTyped(t *testing.T) {
 	checkout, err := filepath.Abs("..")
 	require.NoError(t, err)
 	readme := clitest.ReadFile(t, "../README.md")
 	t.Chdir(t.TempDir()) // examples write files
-	for _, folder := range []string{"checker", "harness"} {
-		require.NoError(t, os.Symlink(filepath.Join(checkout, folder), folder))
+	for _, dir := range []string{"checker", "harness"} {
+		require.NoError(t, os.Symlink(filepath.Join(checkout, dir), dir))
 	}
 	root := newRootCommand()
 	for _, cmd := range append(root.Commands(), root) {

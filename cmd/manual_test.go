@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestManual runs the commands in testdata/manual, page by page, and compares their output and exit
-// codes with the pages. With -update it writes what they print into the pages.
+// TestManual runs the commands in testdata/manual, and compares their output and exit codes with
+// the pages. -update rewrites the pages.
 func TestManual(t *testing.T) {
 	pages, err := filepath.Glob("testdata/manual/*.md")
 	require.NoError(t, err)
@@ -33,7 +33,7 @@ func TestManual(t *testing.T) {
 			require.NoError(t, os.Symlink(histories, "histories"))
 			require.NoError(t, os.WriteFile("late-vote.schedule", []byte(lateVote), 0o600))
 			require.NoError(t, os.WriteFile("blocks.schedule", []byte(blocking), 0o600))
-			_, addresses := clitest.Listen(t) // of this test only: no command may ask anything else
+			_, addresses := clitest.Listen(t) // commands may connect only to these
 			for i, address := range strings.Split(addresses, ",") {
 				t.Setenv([]string{"ONE", "TWO", "THREE"}[i], address)
 			}
@@ -46,7 +46,7 @@ func TestManual(t *testing.T) {
 			wanted := strings.Split(want, "\n")
 			for i, line := range strings.Split(got, "\n") {
 				require.Less(t, i, len(wanted), "%s: too short: %s", page, line)
-				require.Equal(t, wanted[i], line, "%s:%d: if the command is right, type: "+
+				require.Equal(t, wanted[i], line, "%s:%d: if the output is right, run: "+
 					"go test ./cmd -run Manual -update", page, i+1)
 			}
 		})
@@ -101,7 +101,7 @@ func runLine(t *testing.T, line string) string {
 	code, stdout, stderr := app.Run(shell(t, found[1], ""), append([]string{}, args...)...)
 	stderr = strings.ReplaceAll(stderr, os.Getenv("ONE"), "$ONE")
 	if code == cli.ExitUsage {
-		require.Empty(t, stdout, "%s: bad usage prints no answer", line)
+		require.Empty(t, stdout, "%s: bad usage prints no result", line)
 		require.Equal(t, 1, strings.Count(stderr, "\n"), "%s: bad usage is one line: %s", line, stderr)
 		require.Equal(t, before, files(t), "%s: bad usage changes no file", line)
 	}
@@ -134,7 +134,7 @@ func shell(t *testing.T, line, stdin string) string {
 	return string(out)
 }
 
-// files lists the files of this folder, each with its size and when it changed.
+// files lists the files in the working directory, with size and modification time.
 func files(t *testing.T) (list []string) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {

@@ -30,7 +30,7 @@ var masks = []struct {
 	{regexp.MustCompile(`(?m) +$`), ""},
 	// What a command says of its progress, if it takes long enough.
 	{regexp.MustCompile(`(?m)^(\S+, seed .* workers?| *\d+ % .* left)\n`), ""},
-	{regexp.MustCompile(`(?m)^([\d,]+ states  .*|working out .*)\n`), ""},
+	{regexp.MustCompile(`(?m)^([\d,]+ states  .*|enumerating .*)\n`), ""},
 	{regexp.MustCompile(`(?m)^go: downloading .*\n`), ""}, // where the module cache is new
 }
 

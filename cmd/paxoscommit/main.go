@@ -1,4 +1,5 @@
-// Command paxoscommit tests implementations of Paxos Commit and judges the histories of any system.
+// Command paxoscommit fuzzes and model-checks atomic commit protocols, checks histories for
+// linearizability, and runs Paxos Commit servers.
 package main
 
 import "paxoscommit/cmd"

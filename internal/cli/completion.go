@@ -8,19 +8,19 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// A Completer returns the values that may stand where the user has typed something.
+// A Completer returns the shell completions for what the user has typed.
 type Completer func(cmd *cobra.Command, typed string) []string
 
 func isText(f *pflag.Flag) bool { return strings.HasPrefix(f.Value.Type(), "string") }
 
-// Flag is the completer as cobra wants it for a flag.
+// Flag adapts the completer to cobra, for a flag.
 func (c Completer) Flag(
 	cmd *cobra.Command, _ []string, typed string,
 ) ([]string, cobra.ShellCompDirective) {
 	return c(cmd, typed), cobra.ShellCompDirectiveNoFileComp
 }
 
-// Arg is the completer as cobra wants it for the only argument of a command.
+// Arg adapts the completer to cobra, for the only argument of a command.
 func (c Completer) Arg(
 	cmd *cobra.Command, args []string, typed string,
 ) ([]string, cobra.ShellCompDirective) {
@@ -30,11 +30,12 @@ func (c Completer) Arg(
 	return c.Flag(cmd, args, typed)
 }
 
+// OneOf returns a completer that offers fixed values.
 func OneOf(values ...string) Completer {
 	return func(*cobra.Command, string) []string { return values }
 }
 
-// CommaList completes the last value of a list, and offers none twice.
+// CommaList completes the last value of a comma-separated list, and offers no value twice.
 func CommaList(one Completer) Completer {
 	return func(cmd *cobra.Command, typed string) (lists []string) {
 		before := typed[:strings.LastIndex(typed, ",")+1]
@@ -47,7 +48,7 @@ func CommaList(one Completer) Completer {
 	}
 }
 
-// commandNames returns each subcommand with what it does.
+// commandNames returns each subcommand with its summary.
 func commandNames(cmd *cobra.Command, _ string) (names []string) {
 	for _, sub := range cmd.Root().Commands() {
 		if !sub.Hidden {
@@ -57,6 +58,7 @@ func commandNames(cmd *cobra.Command, _ string) (names []string) {
 	return names
 }
 
+// Strings returns the String of each value.
 func Strings[T interface{ String() string }](all ...T) (names []string) {
 	for _, one := range all {
 		names = append(names, one.String())

@@ -4,7 +4,7 @@ import (
 	"fmt"
 )
 
-// Exit codes of every sub-command.
+// Exit codes of every command.
 const (
 	ExitHolds    = 0
 	ExitViolated = 1
@@ -12,13 +12,14 @@ const (
 	ExitUnknown  = 3
 )
 
-// An ExitError ends the command with a code of its own; any other error means bad usage or input.
+// An ExitError makes the program exit with Code. Other errors mean bad usage or input, except that
+// a failed write or sync gives ExitUnknown.
 type ExitError struct {
 	Code int
-	Err  error // Printed; nil if all has been said.
+	Err  error // Printed to standard error; nil if the output already explains the code.
 }
 
-// Error returns what is printed.
+// Error returns the text of Err, or the exit code if Err is nil.
 func (e *ExitError) Error() string {
 	if e.Err == nil {
 		return fmt.Sprintf("exit %d", e.Code)

@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// errLeadingZero is what is wrong with 010, which some read as ten and some as eight.
+// errLeadingZero rejects 010, which is ten in some programs and eight in others.
 var errLeadingZero = errors.New("leading zero")
 
-// decimal is the value of a flag that is a number. pflag by itself takes 010 for eight, and 0x10
-// and 1_0 too.
+// decimal is a numeric flag value that accepts only decimal digits. pflag alone reads 010 as eight,
+// and accepts 0x10 and 1_0.
 type decimal struct{ pflag.Value }
 
-// Set reads decimal digits.
+// Set parses decimal digits.
 func (d decimal) Set(text string) error {
 	digits := strings.TrimPrefix(text, "-")
 	switch {
@@ -29,13 +29,13 @@ func (d decimal) Set(text string) error {
 	return d.Value.Set(text)
 }
 
-// errEmpty is the error for an empty value. It often comes from a shell variable that is not set.
+// errEmpty rejects an empty value, which often comes from an unset shell variable.
 var errEmpty = errors.New("empty")
 
-// nonEmpty is the value of a flag that is a text, and must not be empty.
+// nonEmpty is a string flag value that must not be empty.
 type nonEmpty struct{ pflag.Value }
 
-// Set takes any text but an empty one.
+// Set accepts any string but the empty one.
 func (s nonEmpty) Set(text string) error {
 	if text == "" {
 		return errEmpty
@@ -43,7 +43,7 @@ func (s nonEmpty) Set(text string) error {
 	return s.Value.Set(text)
 }
 
-// parseStrictly makes the flags of the sub-commands refuse values that are surely mistakes.
+// parseStrictly makes the flags of the subcommands reject values that are certainly mistakes.
 func parseStrictly(root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
@@ -57,7 +57,7 @@ func parseStrictly(root *cobra.Command) {
 	}
 }
 
-// flagError says in words which value a flag wants, if it got a wrong one.
+// flagError rewrites pflag's error for an invalid value so that it says what the flag expects.
 func flagError(err error) error {
 	var invalid *pflag.InvalidValueError
 	if !errors.As(err, &invalid) {
@@ -69,13 +69,13 @@ func flagError(err error) error {
 	want := invalid.GetFlag().Value.Type()
 	switch want {
 	case "uint64":
-		want = "a number from 0"
+		want = "a non-negative integer"
 	case "int", "int64":
-		want = "a number"
+		want = "an integer"
 	case "bool":
 		want = "true or false"
 	case "duration":
-		want = "a time such as 30s"
+		want = "a duration such as 30s"
 	case "K/N":
 		want = "K/N, from 0/N to N-1/N"
 	default:
@@ -84,12 +84,12 @@ func flagError(err error) error {
 	case errors.Is(err, errLeadingZero):
 		want += " without leading zeros"
 	case errors.Is(err, strconv.ErrRange):
-		want += " that fits into 64 bits"
+		want += " that fits in 64 bits"
 	}
 	return fmt.Errorf("--%s must be %s, not %q", invalid.GetFlag().Name, want, invalid.GetValue())
 }
 
-// Args says how many arguments a sub-command wants, in words and as the least and the most.
+// Args accepts least to most positional arguments. what describes them in the error.
 func Args(what string, least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		given := Plural(len(args), "argument")
@@ -103,17 +103,17 @@ func Args(what string, least, most int) cobra.PositionalArgs {
 	}
 }
 
-// Exclusive refuses flags that have no meaning beside another.
+// Exclusive returns an error if any of the other flags is set. Call it when flag is set.
 func Exclusive(cmd *cobra.Command, flag string, others ...string) error {
 	for _, name := range others {
 		if cmd.Flags().Changed(name) {
-			return fmt.Errorf("--%s and --%s exclude each other", flag, name)
+			return fmt.Errorf("--%s and --%s are mutually exclusive", flag, name)
 		}
 	}
 	return nil
 }
 
-// InRange refuses a number that a flag may not have.
+// InRange returns an error unless the value n of a flag is between least and most, inclusive.
 func InRange[N int | uint64](flag string, n, least, most N) error {
 	if n < least || n > most {
 		return fmt.Errorf("--%s must be %d to %d, not %d", flag, least, most, n)

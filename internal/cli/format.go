@@ -6,14 +6,14 @@ import (
 	"io"
 )
 
-// WriteJSON writes the object of --json, on a line.
+// WriteJSON writes an object as one line of JSON, without HTML escaping.
 func WriteJSON(w io.Writer, object any) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	return enc.Encode(object)
 }
 
-// Comma writes a number as people read it: 1,234,567.
+// Comma formats a number with thousands separators: 1,234,567.
 func Comma[N int | uint64](n N) string {
 	s := fmt.Sprint(n)
 	for i := len(s) - 3; i > 0; i -= 3 {
@@ -22,7 +22,7 @@ func Comma[N int | uint64](n N) string {
 	return s
 }
 
-// Plural writes how many there are of something: 1 step, 2 steps.
+// Plural formats a count with its noun: 1 step, 2 steps.
 func Plural[N int | uint64](n N, noun string) string {
 	if n != 1 {
 		noun += "s"

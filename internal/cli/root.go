@@ -38,7 +38,7 @@ func NewRoot(name, short, example string, groups ...Group) *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return fmt.Errorf("a command is missing: %s help lists them", cmd.Name())
+			return fmt.Errorf("missing command: run %s help for a list", cmd.Name())
 		},
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
@@ -100,11 +100,11 @@ func WithHelp(files fs.FS, commands ...*cobra.Command) []*cobra.Command {
 	return commands
 }
 
-// newHelpCommand returns the command help. Unlike cobra's, it refuses a name that has no help.
+// newHelpCommand returns the help command. Unlike cobra's, it rejects an unknown topic.
 func newHelpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
 		Use:               "help [COMMAND]",
-		Short:             "Tell more about a command",
+		Short:             "Show the help of a command",
 		GroupID:           aboutGroup,
 		ValidArgsFunction: Completer(commandNames).Arg,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -115,7 +115,7 @@ func newHelpCommand(root *cobra.Command) *cobra.Command {
 			case about == root && len(rest) > 0:
 				return unknownCommand(root, rest[0])
 			case len(rest) > 0:
-				return fmt.Errorf("there is no help for %q", strings.Join(args, " "))
+				return fmt.Errorf("unknown help topic %q", strings.Join(args, " "))
 			}
 			about.InitDefaultHelpFlag()
 			return about.Help()

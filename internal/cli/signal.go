@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// SignalContext returns a context that is done at the first Ctrl-C or SIGTERM.
+// SignalContext returns a context that is canceled by the first SIGINT or SIGTERM.
 func SignalContext() (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 }
 
-// Within sameInterrupt, two interrupts count as one. On a terminal a program with a planted bug
-// gets each interrupt twice: from the terminal, and from the program that has built it.
+// Two interrupts within interruptWindow count as one. On a terminal, a mutant process gets each
+// interrupt twice: from the terminal, and from its parent.
 const interruptWindow = time.Second
 
-// GracefulSignalContext is untilInterrupted, but a second interrupt ends the program at once. So a
-// command may finish its work after the first.
+// GracefulSignalContext is like SignalContext, but a second interrupt kills the program. A command
+// can therefore take its time to finish after the first.
 func GracefulSignalContext() (context.Context, context.CancelFunc) {
 	ctx, stop := SignalContext()
 	context.AfterFunc(ctx, func() { time.AfterFunc(interruptWindow, stop) })

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A terminal sends an interrupt to a program and also to the one that has started it, which passes
-// it on. So one interrupt arrives twice, and must count once.
+// A terminal sends an interrupt to a process and to its parent, which forwards it. The duplicate
+// must not kill the process.
 func TestDuplicateInterruptCountsOnce(t *testing.T) {
 	ctx, stop := GracefulSignalContext()
 	defer stop()

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// didYouMean returns the names that are nearly what was typed, as a question, or "".
+// didYouMean suggests the names that are close to what was typed, or returns "".
 func didYouMean(typed string, names []string) string {
-	list := &cobra.Command{SuggestionsMinimumDistance: 2} // cobra knows how to compare names
+	list := &cobra.Command{SuggestionsMinimumDistance: 2} // borrow cobra's edit distance
 	for _, name := range names {
 		list.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
 	}
@@ -31,7 +31,7 @@ func unknownCommand(root *cobra.Command, typed string) error {
 	return fmt.Errorf("unknown command %q%s", typed, didYouMean(typed, names))
 }
 
-// unknownFlag adds to an error of pflag which flag was perhaps meant.
+// unknownFlag adds suggestions to pflag's error for an unknown flag.
 func unknownFlag(cmd *cobra.Command, err error) error {
 	var missing *pflag.NotExistError
 	if !errors.As(err, &missing) {

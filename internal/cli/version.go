@@ -9,14 +9,12 @@ import (
 	"strings"
 )
 
-// ProgramName returns the name of this program, without the folder and the ending that Windows
-// wants.
+// ProgramName returns the base name of the executable, without the .exe suffix.
 func ProgramName() string {
 	return strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
 }
 
-// Version says which version of this module is in the program, from which commit it was built, and
-// with which Go.
+// Version returns the version of this module in the program, the commit, and the Go version.
 func Version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// queryFlags say which servers to ask, and how.
+// queryFlags select the servers that status and outcome query.
 type queryFlags struct {
 	cluster string
 	servers []string
@@ -41,13 +41,13 @@ func (f *tlsFlags) read() (*tls.Config, error) { return server.TLS(f.cert, f.key
 
 func (f *queryFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringSliceVar(&f.servers, "servers", nil, "addresses of all servers, as serve has them")
-	flags.StringVar(&f.cluster, "cluster", "dev", "name of the system, as serve has it")
+	flags.StringSliceVar(&f.servers, "servers", nil, "addresses of all servers, as given to serve")
+	flags.StringVar(&f.cluster, "cluster", "dev", "cluster name, as given to serve")
 	f.tls.add(cmd)
-	flags.BoolVar(&f.json, "json", false, "print an object in JSON")
+	flags.BoolVar(&f.json, "json", false, "print one JSON object")
 }
 
-// check reads the certificate, and tells what is wrong with the flags.
+// check validates the flags and loads the TLS files.
 func (f *queryFlags) check(given *pflag.FlagSet) (err error) {
 	given.Visit(func(f *pflag.Flag) {
 		if value := strings.Trim(f.Value.String(), "[]"); value == "" || value[0] == '-' {
@@ -58,7 +58,7 @@ func (f *queryFlags) check(given *pflag.FlagSet) (err error) {
 		return err
 	}
 	if len(f.servers) == 0 {
-		return errors.New("--servers is missing: the addresses of all servers, by commas")
+		return errors.New("--servers is required: the comma-separated addresses of all servers")
 	}
 	for i, a := range f.servers {
 		f.servers[i] = strings.TrimSpace(a)
@@ -69,18 +69,19 @@ func (f *queryFlags) check(given *pflag.FlagSet) (err error) {
 	return errors.Join(link.CheckCluster(f.cluster), link.CheckServers(f.servers, f.secure))
 }
 
-// response is the answer of a server, or the reason why there is none.
+// response is the status of a server, or the reason why it is missing.
 type response struct {
 	Server  int    `json:"server"`
 	Address string `json:"address"`
-	// State is ready, waiting, old, refused, mute or silent. A mute server takes the connection and
-	// says nothing: it hangs, or is an old one that does not take part yet, or only one side uses TLS.
+	// State is ready, waiting, old (too old for this query), refused, mute (unresponsive) or silent
+	// (unreachable). A mute server accepts the connection and sends nothing: it hangs, or it is an old
+	// version that is not ready yet, or only one side uses TLS.
 	State string `json:"state"`
 	Error string `json:"error,omitempty"`
 	*link.Status
 }
 
-// writeReasons says why servers tell no more, or are not ready.
+// writeReasons explains each server that did not respond or is not ready.
 func writeReasons(w io.Writer, all []response) {
 	for _, a := range all {
 		why := a.Error
@@ -93,10 +94,11 @@ func writeReasons(w io.Writer, all []response) {
 	}
 }
 
-// queryTimeout is how long a server may take. A new server waits a second before it refuses.
+// queryTimeout bounds a query. It must exceed the second that a new server waits before it rejects
+// a handshake.
 const queryTimeout = 4 * time.Second
 
-// query asks all servers at the same time.
+// query sends a request to all servers concurrently.
 func (f *queryFlags) query(ctx context.Context, question string) []response {
 	var dialers []*link.Dialer
 	for i, address := range f.servers {

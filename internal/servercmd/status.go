@@ -19,7 +19,7 @@ func newStatusCommand() *cobra.Command {
 	f := queryFlags{}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Ask servers how they are, and which transactions are open",
+		Short: "Show the health of the servers and their open transactions",
 		Example: "  paxoscommit status --servers 127.0.0.1:7501,127.0.0.1:7502,127.0.0.1:7503\n" +
 			"  paxoscommit status --cluster shop --servers 10.0.0.1:7501,10.0.0.2:7501,10.0.0.3:7501 \\\n" +
 			"    --cert me.pem --key me.key --ca ca.pem",
@@ -43,7 +43,7 @@ func newStatusCommand() *cobra.Command {
 	return cmd
 }
 
-// readiness returns the error for the exit code. An old server that answers is ready.
+// readiness returns the error for the exit code. An old server that responds counts as ready.
 func readiness(all []response) error {
 	unreachable, ready := 0, 0
 	for _, a := range all {
@@ -63,7 +63,7 @@ func readiness(all []response) error {
 	return cli.Exit(cli.ExitViolated, nil)
 }
 
-// redundancyProblems says why commits would stop if one server ended, although all are ready.
+// redundancyProblems lists why commits would stall if one server stopped, although all are ready.
 func redundancyProblems(all []response) (list []string) {
 	allReady, most := true, 0
 	for _, a := range all {
@@ -75,21 +75,21 @@ func redundancyProblems(all []response) (list []string) {
 		switch {
 		case a.State != "ready":
 		case a.Unserved > 0:
-			list = append(list, fmt.Sprintf("server %d: %d of its services do not use it yet, and need all "+
-				"other servers. If this stays for a minute, restart the services", a.Server, a.Unserved))
+			list = append(list, fmt.Sprintf("server %d: %d of its clients do not use it yet, and need all "+
+				"other servers. If this lasts a minute, restart the services", a.Server, a.Unserved))
 		case allReady && a.Services < most:
-			list = append(list, fmt.Sprintf("server %d: some services do not reach it. If this stays, "+
-				"restart them with its address", a.Server))
+			list = append(list, fmt.Sprintf("server %d: some clients do not reach it. If this persists, "+
+				"restart their services with its address", a.Server))
 		case allReady && a.Connected < len(all)-1:
-			list = append(list, fmt.Sprintf("server %d: it does not reach all others. If this stays, "+
-				"its log says why", a.Server))
+			list = append(list, fmt.Sprintf("server %d: not connected to all peers. If this persists, "+
+				"see its log", a.Server))
 		}
 	}
 	return list
 }
 
-// openTransactions returns the open transactions of all servers, the oldest first. If one server knows the
-// outcome of a transaction, that holds for all.
+// openTransactions merges the open transactions of all servers, oldest first. An outcome that one
+// server knows is final.
 func openTransactions(all []response) []link.Open {
 	byID := map[string]link.Open{}
 	for _, a := range all {
@@ -109,7 +109,7 @@ func openTransactions(all []response) []link.Open {
 	}
 	list := []link.Open{}
 	for _, t := range byID {
-		if t.Outcome == "" || len(t.Missing) > 0 { // or it is over, and not all servers know that yet
+		if t.Outcome == "" || len(t.Missing) > 0 { // else it is complete, and some servers lag
 			list = append(list, t)
 		}
 	}
@@ -119,13 +119,13 @@ func openTransactions(all []response) []link.Open {
 	return list
 }
 
-// maxListed is how many open transactions the text has.
+// maxListed is the number of open transactions that the text shows.
 const maxListed = 20
 
 func writeStatus(out io.Writer, all []response, open []link.Open) error {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "server\taddress\tstate\tothers\tservices\topen\tversion")
+	fmt.Fprintln(w, "server\taddress\tstate\tpeers\tclients\topen\tversion")
 	for _, a := range all {
 		columns := "-\t-\t-\t-"
 		if a.State == "ready" {
@@ -144,7 +144,7 @@ func writeStatus(out io.Writer, all []response, open []link.Open) error {
 		fmt.Fprintln(w, "open transaction\tage\toutcome\tdatabases\twaits for")
 	}
 	for _, t := range open[:min(len(open), maxListed)] {
-		waits := "a majority of the servers, or votes"
+		waits := "a quorum of servers, or votes"
 		if t.Outcome != "" {
 			waits = "databases " + joinInts(t.Missing)
 		}
@@ -153,7 +153,7 @@ func writeStatus(out io.Writer, all []response, open []link.Open) error {
 	}
 	w.Flush()
 	if len(open) > maxListed {
-		fmt.Fprintf(&text, "and %d more; --json has up to 100 of each server\n", len(open)-maxListed)
+		fmt.Fprintf(&text, "and %d more; --json lists up to 100 per server\n", len(open)-maxListed)
 	}
 	_, err := io.WriteString(out, text.String())
 	return err

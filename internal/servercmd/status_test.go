@@ -23,7 +23,7 @@ func TestStatusOfServers(t *testing.T) {
 	all, addresses := clitest.Listen(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error)
-	data := t.TempDir() // before the servers, so that it is removed after they have ended
+	data := t.TempDir() // before the servers, so that it is removed after they stop
 	run := func(i int) {
 		go func() {
 			ended <- server.Run(ctx, server.Config{
@@ -55,17 +55,16 @@ func TestStatusOfServers(t *testing.T) {
 		code, text, _ = app.Run("", "status", "--servers", addresses)
 	}
 	require.Equal(t, cli.ExitHolds, code, text)
-	require.Contains(t, text, "  ready  2 of 2  0         0     ")
+	require.Contains(t, text, "  ready  2 of 2  0        0     ")
 	require.Equal(t, "unheard\n", app.Exits(t, cli.ExitUnknown, "", "outcome", "--servers", addresses, "1_1"))
 	text = app.Exits(t, cli.ExitViolated, "", "status", "--cluster", "shop", "--servers", addresses)
 	require.Contains(t, text, `refused: it belongs to cluster "dev", not to "shop"`)
 }
 
-// TestStatusCountsOldServersAsReady: servers of an older version take the question of status for one to an
-// unknown service.
+// Older servers mistake a status query for the handshake of an unknown client.
 func TestStatusCountsOldServersAsReady(t *testing.T) {
 	all, addresses := clitest.Listen(t)
-	var isMute atomic.Bool // like a server that does not take part yet
+	var isMute atomic.Bool // like a server that is not ready yet
 	for i, socket := range all {
 		go func() {
 			for {
@@ -101,8 +100,8 @@ func TestStatusRejectsBadFlags(t *testing.T) {
 	all, addresses := clitest.Listen(t)
 	one, two := all[0].Addr().String(), addresses[:strings.LastIndex(addresses, ",")]
 	everywhere := strings.Replace(one, "127.0.0.1", "0.0.0.0", 1)
-	app.Rejects(t, "--servers is missing", "", "status")
-	for _, args := range [][]string{ // as with "--cluster $CLUSTER", of variables that are not set
+	app.Rejects(t, "--servers is required", "", "status")
+	for _, args := range [][]string{ // "--cluster $CLUSTER" with an unset variable
 		{"status", "--cluster", "--servers"}, {"outcome", "--cluster", "--servers", "1_1"},
 	} {
 		app.Rejects(t, "--cluster has no value: is its variable set?", "", args...)
@@ -146,18 +145,18 @@ func TestResponsesAreCombined(t *testing.T) {
 	require.NoError(t, writeStatus(&text, nil, open))
 	require.Contains(t, text.String(), `
 open transaction  age    outcome    databases  waits for
-b                 1m30s  none yet   1,2        a majority of the servers, or votes
+b                 1m30s  none yet   1,2        a quorum of servers, or votes
 a                 1m10s  committed  1,2        databases 2
 `)
 }
 
-// TestStatusFailsWithoutRedundancy: a script that waits for exit code 0 may then stop a server.
+// A script that waits for exit code 0 may then stop a server, so readiness alone must not give 0.
 func TestStatusFailsWithoutRedundancy(t *testing.T) {
 	for want, third := range map[string]link.Status{
-		"":                     {Connected: 2},
-		"do not use it yet":    {Connected: 2, Unserved: 1},
-		"not reach all others": {Connected: 1},
-		"server 1: some services do not reach it": {Connected: 2, Services: 1},
+		"":                                       {Connected: 2},
+		"do not use it yet":                      {Connected: 2, Unserved: 1},
+		"not connected to all peers":             {Connected: 1},
+		"server 1: some clients do not reach it": {Connected: 2, Services: 1},
 	} {
 		all := []response{
 			{Server: 1, State: "ready", Status: &link.Status{Connected: 2}},

@@ -40,7 +40,7 @@ func newClusterCommand(known simcmd.Protocols) *cobra.Command {
 	f := clusterFlags{known: known}
 	cmd := &cobra.Command{
 		Use:     "cluster",
-		Short:   "Run nodes as processes, kill them, cut them off, and judge what happens",
+		Short:   "Run nodes as real processes under crashes and partitions, and check them",
 		Example: "  paxoscommit cluster --rms 3 --acceptors 5 --leaders 2 --for 10m",
 		Args:    cli.Args("no argument", 0, 0),
 		RunE: f.mutant.Wrap(func(cmd *cobra.Command, _ []string) error {
@@ -53,32 +53,32 @@ func newClusterCommand(known simcmd.Protocols) *cobra.Command {
 	c, flags := &f.config, cmd.Flags()
 	flags.StringVar(&f.protocol, "protocol", known[0].Name(),
 		"as for fuzz, except replicated-2pc")
-	flags.StringVar(&f.options, "options", "", "options of the protocol, by commas, such as relayed")
+	flags.StringVar(&f.options, "options", "", "comma-separated protocol options, such as relayed")
 	flags.IntVar(&c.Sizes.RMs, "rms", 3, "resource managers")
 	flags.IntVar(&c.Sizes.Acceptors, "acceptors", 3, "acceptors")
 	flags.IntVar(&c.Sizes.Leaders, "leaders", 2, "leaders")
 	flags.IntVar(&c.Clients, "clients", 4, "clients, each with one transaction at a time")
-	flags.Uint64Var(&c.Seed, "seed", 1, "seed of the faults and of what clients ask for")
-	flags.DurationVar(&c.For, "for", 30*time.Second, "how long to begin new rounds")
-	flags.DurationVar(&c.Round, "round", 5*time.Second, "how long the faults of one round go on")
-	flags.BoolVar(&f.faults, "faults", true, "false: nothing is lost, cut off or killed")
-	flags.DurationVar(&f.disk, "slow-disk", 0, "how much longer each sync of a node takes")
-	flags.BoolVar(&f.course, "course", false, "kill one node of the course, which plays every process")
-	flags.IntVar(&c.Kills, "kills", 60, "how often, with --course")
-	flags.BoolVar(&f.verbose, "verbose", false, "pass on what nodes write to standard error")
+	flags.Uint64Var(&c.Seed, "seed", 1, "seed of the faults and the workload")
+	flags.DurationVar(&c.For, "for", 30*time.Second, "how long to keep starting rounds")
+	flags.DurationVar(&c.Round, "round", 5*time.Second, "duration of the faults in one round")
+	flags.BoolVar(&f.faults, "faults", true, "inject message loss, partitions and crashes")
+	flags.DurationVar(&f.disk, "slow-disk", 0, "extra latency of each log sync")
+	flags.BoolVar(&f.course, "course", false, "crash-test one course node that hosts every process")
+	flags.IntVar(&c.Kills, "kills", 60, "number of kills, with --course")
+	flags.BoolVar(&f.verbose, "verbose", false, "forward the standard error of the nodes")
 	flags.BoolVar(&f.json, "json", false, "print one JSON object")
 	flags.StringVar(&f.bin, "bin", "",
-		"test this program of the course instead, such as \"python3 node.py\";\n"+
-			"spaces separate its arguments, also between quotes")
+		"test this course solution instead, such as \"python3 node.py\";\n"+
+			"split at spaces, even inside quotes")
 	flags.StringSliceVar(&f.roles, "role", nil,
-		"judge the program of --bin in these roles only, by commas:\n"+
+		"test the --bin program only in these comma-separated roles:\n"+
 			strings.Join(coursetest.RoleNames(), ", "))
-	flags.BoolVar(&f.restarts, "restarts", true, "false: do not kill the program of --bin")
+	flags.BoolVar(&f.restarts, "restarts", true, "kill and restart the --bin program")
 	f.mutant.Add(cmd)
 	return cmd
 }
 
-// checkSupported returns an error if nodes, or those of the course, cannot run a protocol.
+// checkSupported returns an error if nodes, or course nodes, cannot run a protocol.
 func checkSupported(p core.Protocol, course bool) error {
 	if least, _ := p.Limits(); least.Replicas > 0 {
 		return fmt.Errorf("cluster cannot run %s: nodes are not replicated", p.Name())
@@ -126,7 +126,7 @@ func (f *clusterFlags) complete(cmd *cobra.Command) (err error) {
 	case err != nil:
 		return err
 	case c.For <= 0 || c.Round <= 0:
-		return errors.New("--for and --round must be above 0")
+		return errors.New("--for and --round must be positive")
 	case c.Clients < 1 || c.Clients > cluster.MaxClients:
 		return fmt.Errorf("--clients must be 1 to %d, not %d", cluster.MaxClients, c.Clients)
 	case cmd.Flags().Changed("restarts"):
@@ -136,16 +136,16 @@ func (f *clusterFlags) complete(cmd *cobra.Command) (err error) {
 	case cmd.Flags().Changed("kills") && !f.course:
 		return errors.New("--kills needs --course")
 	case c.Kills < 1:
-		return errors.New("--kills must be above 0")
+		return errors.New("--kills must be positive")
 	case f.disk < 0:
-		return errors.New("--slow-disk must not be below 0")
+		return errors.New("--slow-disk must not be negative")
 	}
 	program, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	c.Command = []string{program, "node", "--slow-disk", f.disk.String()}
-	// A transaction has about ten syncs, one after the other.
+	// A transaction has about ten sequential syncs.
 	c.Faults, c.Patience, c.Stderr = f.faults, 30*time.Second+30*f.disk, io.Discard
 	if f.verbose {
 		c.Stderr = cmd.ErrOrStderr()
@@ -188,7 +188,7 @@ func runCluster(cmd *cobra.Command, f *clusterFlags) error {
 	return output.Exit(report.Verdict, nil, f.write(cmd.OutOrStdout(), report))
 }
 
-// write writes the object of --json, or the text.
+// write writes the report as JSON or as text.
 func (f *clusterFlags) write(out io.Writer, r *cluster.Report) error {
 	headline := "Holds: no violation in " + cli.Plural(r.Rounds, "round")
 	switch r.Verdict {
@@ -216,10 +216,10 @@ func (f *clusterFlags) write(out io.Writer, r *cluster.Report) error {
 		output.Both("in_doubt", r.InDoubt, "in doubt", ""),
 		output.Both("kills", r.Kills, "kills", cli.Comma(r.Kills)+" survived"),
 		output.Both("partitions", r.Partitions, "partitions", ""),
-		output.Both("lost", r.Lost, "lines lost", ""),
-		output.Both("repeated", r.Repeated, "repeated", ""),
+		output.Both("lost", r.Lost, "messages lost", ""),
+		output.Both("repeated", r.Repeated, "duplicated", ""),
 		output.Both("seconds", r.Elapsed.Seconds(), "seconds", fmt.Sprintf("%.1f", r.Elapsed.Seconds())),
-		output.Both("answered_per_second", speed, "answered/s", fmt.Sprintf(
-			"%.0f while transactions were begun", speed)),
+		output.Both("answered_per_second", speed, "completed/s", fmt.Sprintf(
+			"%.0f under load", speed)),
 	}...).Write(out, f.json, headline)
 }

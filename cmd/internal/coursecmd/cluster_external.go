@@ -26,9 +26,9 @@ func runExternal(cmd *cobra.Command, f *clusterFlags) error {
 	}
 	switch {
 	case f.mutant.ID != "":
-		return errors.New("--bin and --mutant exclude each other")
+		return errors.New("--bin and --mutant are mutually exclusive")
 	case f.config.For <= 0:
-		return errors.New("--for must be above 0")
+		return errors.New("--for must be positive")
 	case strings.TrimSpace(f.bin) == "":
 		return errors.New("--bin must be a program and its arguments")
 	}
@@ -62,18 +62,18 @@ func runExternal(cmd *cobra.Command, f *clusterFlags) error {
 	return output.Exit(report.Verdict, nil, f.writeExternal(cmd.OutOrStdout(), report))
 }
 
-// script is the name of a file that an interpreter runs.
+// script matches the name of an interpreted source file.
 var script = regexp.MustCompile(`\.(py|js|mjs|ts|rb|pl|php|lua|sh|jar)$`)
 
-// splitCommand splits a command line at blanks. If a word is the name of a file, command replaces it by
-// the absolute path, because the program runs in a folder of its own.
+// splitCommand splits a command line at spaces. It makes the paths of existing files absolute,
+// because the program runs in its own directory.
 func splitCommand(line string) ([]string, error) {
 	list := strings.Fields(line)
 	for i, word := range list {
 		switch info, err := os.Stat(word); {
 		case err != nil && i > 0 && !strings.HasPrefix(list[i-1], "-") && script.MatchString(word) &&
 			!slices.ContainsFunc(list[1:i], script.MatchString):
-			return nil, fmt.Errorf("--bin: there is no file %s", word)
+			return nil, fmt.Errorf("--bin: file %s does not exist", word)
 		case err != nil || info.IsDir():
 			continue
 		}
@@ -84,27 +84,27 @@ func splitCommand(line string) ([]string, error) {
 	return list, nil
 }
 
-// transcriptLines is how many lines of the talk with a wrong program are printed.
+// transcriptLines is the number of protocol lines that a failure report shows.
 const transcriptLines = 12
 
-// transcriptTail is the end of the talk with a program.
+// transcriptTail formats the last lines exchanged with the program.
 func transcriptTail(talk []string) string {
 	if len(talk) == 0 {
 		return ""
 	}
-	return "\n\n  the last lines to (>) and from (<) it, and its errors (!):\n  " +
+	return "\n\n  last lines to (>) and from (<) the program, and its standard error (!):\n  " +
 		strings.Join(talk[max(0, len(talk)-transcriptLines):], "\n  ")
 }
 
-// writeExternal writes the object of --json, or the text.
+// writeExternal writes the report as JSON or as text.
 func (f *clusterFlags) writeExternal(out io.Writer, r *coursetest.Report) error {
-	headline := "Holds: as " + strings.Join(r.Roles, ", ") + ", nothing wrong was seen"
+	headline := "Holds: no violation as " + strings.Join(r.Roles, ", ")
 	if len(r.Untested) > 0 {
-		headline += ", but not all was tested"
+		headline += ", but some behavior was not tested"
 	}
 	earlier := ""
 	if len(r.Earlier) > 0 {
-		earlier = "\n\n  before that:\n  " + strings.Join(r.Earlier, "\n  ")
+		earlier = "\n\n  earlier lines:\n  " + strings.Join(r.Earlier, "\n  ")
 	}
 	switch r.Verdict {
 	case checker.Violated:
@@ -130,7 +130,7 @@ func (f *clusterFlags) writeExternal(out io.Writer, r *coursetest.Report) error 
 		list []string
 	}{
 		{"sample", r.Samples},
-		{"not played", r.Absent},
+		{"missing role", r.Absent},
 		{"not tested", r.Untested},
 		{"remark", r.Remarks},
 	} {

@@ -16,12 +16,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestClusterDetectsSendBeforeSync: an acceptor sends its 2b before its record is in the log. The
-// judge finds that although no process is killed, because it knows how long the log was at that
-// moment.
+// With mutant A18, an acceptor sends phase 2b before its record is synced. The checker detects that
+// without a crash, because it knows the length of the log at the time of each send.
 func TestClusterDetectsSendBeforeSync(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds a planted bug")
+		t.Skip("builds a mutant")
 	}
 	cmd := exec.CommandContext(t.Context(), buildProgram(t), "cluster", "--mutant", "A18", "--faults=false",
 		"--slow-disk", "100ms", "--clients", "32", "--for", "1s", "--round", "1s", "--json")
@@ -47,5 +46,5 @@ func TestClusterReportListsOnlyPresentRoles(t *testing.T) {
 	require.NoError(t, f.write(&out, &cluster.Report{Begun: 1}))
 	require.Contains(t, out.String(), " 2pc: 3 resource managers, 1 transaction manager\n")
 	require.Contains(t, out.String(), "begun          1 transaction\n")
-	require.Contains(t, out.String(), "planted bug    T01, the decision is told: not seen\n")
+	require.Contains(t, out.String(), "mutant         T01, the decision is told: survived\n")
 }

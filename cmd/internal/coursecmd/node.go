@@ -20,7 +20,7 @@ func newNodeCommand(known simcmd.Protocols) *cobra.Command {
 	var o demo.Options
 	cmd := &cobra.Command{
 		Use:     "node",
-		Short:   "Run one node, which speaks JSON lines",
+		Short:   "Run one node that speaks Maelstrom-style JSON lines",
 		Example: "  paxoscommit node --data /var/lib/paxoscommit",
 		Args:    cli.Args("no argument", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -28,16 +28,16 @@ func newNodeCommand(known simcmd.Protocols) *cobra.Command {
 				return err
 			}
 			if o.Delay < 0 {
-				return errors.New("--slow-disk must not be below 0")
+				return errors.New("--slow-disk must not be negative")
 			}
 			if o.LogSize <= 0 {
-				return errors.New("--log-size must be above 0")
+				return errors.New("--log-size must be positive")
 			}
-			// A node does everything in one goroutine, so more threads would only be woken in turns. Its
-			// memory is small, so it would be collected again and again.
+			// A node runs in one goroutine, so more threads would only add wakeups. Its heap is small, so
+			// the default GC target would collect too often.
 			runtime.GOMAXPROCS(1)
 			debug.SetGCPercent(400)
-			signal.Ignore(syscall.SIGPIPE) // a reader that is gone is an error of the write
+			signal.Ignore(syscall.SIGPIPE) // report a closed pipe as a write error
 			o.Find = known.Find
 			o.In, o.Out, o.Err = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 			err := demo.Run(context.Background(), o)
@@ -47,12 +47,12 @@ func newNodeCommand(known simcmd.Protocols) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&o.Data, "data", "", "folder of the log, made if need be; without it\n"+
-		"what the node promised is lost when it stops")
+	cmd.Flags().StringVar(&o.Data, "data", "", "data directory, created if missing; without it\n"+
+		"the node's state is lost when it exits")
 	cmd.Flags().BoolVar(&o.Apart, "apart", false,
-		"of the course: participants and acceptors are nodes of their own")
+		"for the course: participants and acceptors are separate nodes")
 	cmd.Flags().Int64Var(&o.LogSize, "log-size", 1<<20,
-		"how many bytes the log of a process may have\nuntil the node compacts it")
-	cmd.Flags().DurationVar(&o.Delay, "slow-disk", 0, "how much longer each sync takes")
+		"size in bytes at which the log of a process\nis compacted")
+	cmd.Flags().DurationVar(&o.Delay, "slow-disk", 0, "extra latency of each log sync")
 	return cmd
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A node that cannot read its input, or has no folder, ends with an error.
+// A node fails if it cannot read its input or create its data directory.
 func TestNodeReportsInputAndDirectoryErrors(t *testing.T) {
 	dir, program := t.TempDir(), buildProgram(t)
 	for _, tc := range []struct {

@@ -26,7 +26,7 @@ func Commands() []*cobra.Command {
 	return commands
 }
 
-// levelNames returns the levels as one types them without quotes.
+// levelNames returns the isolation levels with hyphens, so that they need no quotes.
 func levelNames() []string {
 	names := cli.Strings(history.StrictSerializable, history.Serializable, history.SnapshotIsolation,
 		history.ReadCommitted)

@@ -15,8 +15,8 @@ import (
 	"paxoscommit/cmd/internal/output"
 )
 
-// formats are the compressed files that the command can read, by how they begin. Gzip is not among
-// them, because package history reads it itself. A program unpacks what Go's library cannot.
+// formats are the supported compression formats, by magic number. Package history reads gzip
+// itself. An external program handles each format that the standard library lacks.
 var formats = []struct{ magic, name, program string }{
 	{"\x28\xb5\x2f\xfd", "zstd", "zstd"},
 	{"\xfd7zXZ\x00", "xz", "xz"},
@@ -24,8 +24,8 @@ var formats = []struct{ magic, name, program string }{
 	{"PK\x03\x04", "zip", ""},
 }
 
-// openHistory opens a history to read, and unpacks it. A regular file is also an io.Seeker, which
-// goes back to the beginning. A pipe gives what it has only once.
+// openHistory opens and decompresses a history. For a regular file the result is also an io.Seeker
+// that can rewind. A pipe can be read only once.
 func openHistory(file string, stdin io.Reader) (io.ReadCloser, error) {
 	compressed, err := output.OpenInput(file, stdin)
 	if err != nil {
@@ -43,19 +43,19 @@ func openHistory(file string, stdin io.Reader) (io.ReadCloser, error) {
 	return u, nil
 }
 
-// A rewindable file can be read from its beginning again.
+// A rewindable is a regular file that can be reopened.
 type rewindable struct {
 	*decompressor
 	name string
 }
 
-// Seek goes to the beginning, and nowhere else.
+// Seek supports only rewinding to the start.
 func (r *rewindable) Seek(offset int64, whence int) (int64, error) {
 	switch {
 	case offset != 0 || whence == io.SeekEnd:
 		return 0, errors.ErrUnsupported
 	case whence == io.SeekCurrent:
-		return 0, nil // History asks where it begins.
+		return 0, nil // Package history asks for the start offset.
 	}
 	in, err := openHistory(r.name, nil)
 	if err != nil {
@@ -66,7 +66,7 @@ func (r *rewindable) Seek(offset int64, whence int) (int64, error) {
 	return 0, err
 }
 
-// Seek is that of the reader inside, if it has one.
+// Seek forwards to the underlying reader, if that is an io.Seeker.
 func (r *progressReader) Seek(offset int64, whence int) (int64, error) {
 	if in, ok := r.Reader.(io.Seeker); ok {
 		return in.Seek(offset, whence)
@@ -74,13 +74,13 @@ func (r *progressReader) Seek(offset int64, whence int) (int64, error) {
 	return 0, errors.ErrUnsupported
 }
 
-// An decompressor reads what a file has inside, and closes the file too.
+// A decompressor reads the decompressed contents of a file.
 type decompressor struct {
 	io.Reader
 	close []func() error
 }
 
-// Close ends what the reading needed.
+// Close releases the file, and any process or temporary file.
 func (u *decompressor) Close() error {
 	var errs []error
 	for _, end := range u.close {
@@ -107,34 +107,34 @@ func decompress(compressed io.ReadCloser) (*decompressor, error) {
 	return u, nil
 }
 
-// run lets a program unpack what it gets.
+// run pipes the input through an external decompressor.
 func (u *decompressor) run(program string) error {
 	cmd := exec.Command(program, "-dc")
 	cmd.Stdin = u.Reader
-	said := &strings.Builder{}
-	cmd.Stderr = said
+	stderr := &strings.Builder{}
+	cmd.Stderr = stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
 	}
 	if err != nil {
-		return fmt.Errorf("it is compressed by %s, and that program cannot be run: %w", program, err)
+		return fmt.Errorf("%[1]s-compressed input requires the %[1]s program: %w", program, err)
 	}
-	from := &commandReader{Reader: out, cmd: cmd, stderr: said}
+	from := &commandReader{Reader: out, cmd: cmd, stderr: stderr}
 	u.Reader = from
 	u.close = append([]func() error{from.stop}, u.close...)
 	return nil
 }
 
-// An commandReader reads what a program writes, and reports at the end whether all went well.
+// A commandReader reads the output of a process, and at EOF reports its failure.
 type commandReader struct {
 	io.Reader
 	cmd    *exec.Cmd
 	stderr *strings.Builder
-	err    error // Of Read, when there is no more.
+	err    error // What Read returns after the end of the output.
 }
 
-// Read is that of the reader inside.
+// Read implements io.Reader.
 func (r *commandReader) Read(p []byte) (int, error) {
 	if r.err != nil {
 		return 0, r.err
@@ -150,7 +150,7 @@ func (r *commandReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// stop ends the program if the rest is not read.
+// stop kills the process if its output was not read to the end.
 func (r *commandReader) stop() error {
 	if r.err == nil {
 		r.err = io.ErrClosedPipe
@@ -162,7 +162,7 @@ func (r *commandReader) stop() error {
 
 // unzip reads the only file in an archive, or the history.edn that Jepsen writes.
 func (u *decompressor) unzip() error {
-	file, err := os.CreateTemp("", "paxoscommit-*.zip") // The list of the files stands at the end.
+	file, err := os.CreateTemp("", "paxoscommit-*.zip") // A zip needs random access.
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (u *decompressor) unzip() error {
 		all = named
 	}
 	if len(all) != 1 {
-		return fmt.Errorf("it has %d files: unzip -p FILE NAME | paxoscommit history -", len(all))
+		return fmt.Errorf("archive has %d files: use unzip -p FILE NAME | paxoscommit history -", len(all))
 	}
 	u.Reader, err = all[0].Open()
 	return err

@@ -17,7 +17,7 @@ import (
 
 const plainText = `{"process":0,"type":"invoke","f":"write","value":1}` + "\n"
 
-// samples has packedText, as each program packs it.
+// samples holds plainText in each format, base64-encoded.
 var samples = map[string]string{
 	"zstd": "KLUv/QRYoQEAeyJwcm9jZXNzIjowLCJ0eXBlIjoiaW52b2tlIiwiZiI6IndyaXRlIiwidmFsdWUiOjF9ChKKvWg=",
 	"xz": "/Td6WFoAAATm1rRGAgAhARYAAAB0L+WjAQAzeyJwcm9jZXNzIjowLCJ0eXBlIjoiaW52b2tlIiwiZiI6IndyaXRl" +
@@ -31,7 +31,7 @@ func TestCompressedHistoriesAreRead(t *testing.T) {
 		t.Run(program, func(t *testing.T) {
 			packed, err := base64.StdEncoding.DecodeString(text)
 			require.NoError(t, err)
-			if program == "bzip2" { // its reader is part of paxoscommit, and has an error of its own
+			if program == "bzip2" { // needs no external program
 				requireDecompresses(t, packed)
 				return
 			}
@@ -45,7 +45,7 @@ func TestCompressedHistoriesAreRead(t *testing.T) {
 			}
 			t.Setenv("PATH", "")
 			_, err = decompress(io.NopCloser(bytes.NewReader(packed)))
-			require.ErrorContains(t, err, "compressed by "+program+", and that program cannot be run")
+			require.ErrorContains(t, err, "requires the "+program+" program")
 		})
 	}
 	requireDecompresses(t, []byte(plainText))
@@ -96,7 +96,7 @@ func TestZippedHistoryIsRead(t *testing.T) {
 	requireDecompresses(t, packed("history.jsonl"))
 	requireDecompresses(t, packed("run/", "run/a.log", "run/history.edn", "run/b.log"))
 	_, err := openHistory("-", bytes.NewReader(packed("a.log", "b.log")))
-	require.EqualError(t, err, "-: it has 2 files: unzip -p FILE NAME | paxoscommit history -")
+	require.EqualError(t, err, "-: archive has 2 files: use unzip -p FILE NAME | paxoscommit history -")
 }
 
 func TestPipeIsReadOnce(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"unicode"
 )
 
-// packageOf returns the package of the Go files beside a file, and main if there are none.
+// packageOf returns the package of the other Go files in a file's directory, or main.
 func packageOf(file string) string {
 	others, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "*.go"))
 	for _, other := range others {
@@ -23,8 +23,8 @@ func packageOf(file string) string {
 	return "main"
 }
 
-// testName returns a name for the test in a file: TestHistoryStaleRead in stale_read_test.go. So
-// two of them can be in one package.
+// testName derives a test name from a file name: TestHistoryStaleRead from stale_read_test.go.
+// Several generated tests can therefore share a package.
 func testName(file string) string {
 	file = strings.TrimSuffix(filepath.Base(file), "_test.go")
 	words := strings.FieldsFunc(file, func(r rune) bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// One folder can hold two tests of histories, and a package of the user.
+// Two generated tests compile in one directory, beside the user's own package.
 func TestGeneratedTestsShareAPackage(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "shop.go"), []byte("package shop\n"), 0o666))
@@ -21,7 +21,7 @@ func TestGeneratedTestsShareAPackage(t *testing.T) {
 	}
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
-	overlay := filepath.Join(root, "checker", "overlaid") // As if the folder were in this module.
+	overlay := filepath.Join(root, "checker", "overlaid") // As if dir were in this module.
 	replace := `{"Replace":{`
 	for i, name := range []string{"shop.go", "stale_read_test.go", "a-b_test.go"} {
 		if i > 0 {

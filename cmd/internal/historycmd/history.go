@@ -20,7 +20,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// historyFlags are the flags of the sub-command.
+// historyFlags are the flags of history.
 type historyFlags struct {
 	model  string
 	html   string
@@ -39,7 +39,7 @@ func newHistoryCommand() *cobra.Command {
 	var flags historyFlags
 	cmd := &cobra.Command{
 		Use:   "history FILE",
-		Short: "Judge a history of registers, transactions, a queue and the like",
+		Short: "Check a history for linearizability or transaction isolation",
 		Example: "  paxoscommit history --model bank --html bank.html " +
 			"checker/history/testdata/bank-overdrawn.jsonl",
 		Args: cli.Args("one FILE", 1, 1),
@@ -58,39 +58,39 @@ func newHistoryCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&flags.model, "model", "",
-		"one of "+history.ModelNames()+"; the operations tell it if it is left out")
+		"one of "+history.ModelNames()+"; detected by default")
 	cmd.Flags().StringVar(&flags.level, "level", "strict-serializable",
-		"for transactions; or serializable, snapshot-isolation, read-committed")
+		"isolation level to check: also serializable, snapshot-isolation, read-committed")
 	cmd.Flags().StringVar(&flags.initial, "initial", "",
-		"what the system held at first, as JSON: 0, or {\"a\":100,\"b\":0} for a bank or kv")
+		"initial state as JSON: 0, or {\"a\":100,\"b\":0} for a bank or kv")
 	cmd.Flags().StringArrayVar(&flags.fields, "field", nil,
-		"the roles of columns, and - to ignore one: end=response_time,status=result,node=-")
+		"column roles, with - to ignore a column: end=response_time,status=result,node=-")
 	cmd.Flags().StringVar(&flags.nilRead, "nil", "",
-		"what a register read of nil means: absent or unknown; Jepsen's files are checked with both")
-	cmd.Flags().StringVar(&flags.html, "html", "", "write a picture to this file")
+		"meaning of a nil register read: absent or unknown; by default both for Jepsen files")
+	cmd.Flags().StringVar(&flags.html, "html", "", "write an HTML visualization to this file")
 	cmd.Flags().StringVar(&flags.test, "go-test", "",
-		"write a Go test of the few operations that make it illegal to this file")
+		"write a minimized violation to this file, as a Go test")
 	cmd.Flags().IntVar(&flags.budget, "budget", history.DefaultBudget,
-		"the most steps of each checker, and as many for every 20,000 operations")
+		"step budget of each checker, per 20,000 operations")
 	cmd.Flags().DurationVar(&flags.timeout, "timeout", 0,
-		"answer Unknown if there is no verdict after this time, such as 30s")
+		"give up with Unknown after this duration, such as 30s")
 	cmd.Flags().BoolVar(&flags.json, "json", false, "print one JSON object")
 	return cmd
 }
 
-// writeTest writes a Go test of an illegal history, or says why there is none.
+// writeTest writes a Go test that reproduces a violation, or explains why it cannot.
 func (flags *historyFlags) writeTest(
 	h *history.History, result history.Result, status *output.Progress,
 ) error {
 	if result.Verdict != checker.Violated {
-		fmt.Fprintf(status.Out, "%s is not written, as the history is not illegal\n", flags.test)
+		fmt.Fprintf(status.Out, "%s not written: no violation was found\n", flags.test)
 		return nil
 	}
 	var test bytes.Buffer
 	short := h.Shrink(result, flags.budget)
 	err := short.WriteTestAs(&test, packageOf(flags.test), testName(flags.test))
 	if err != nil {
-		fmt.Fprintf(status.Out, "%s is not written: %v\n", flags.test, err)
+		fmt.Fprintf(status.Out, "%s not written: %v\n", flags.test, err)
 		return nil
 	}
 	return output.WriteFile(status.Out, flags.test, test.Bytes())
@@ -126,16 +126,16 @@ func runHistory(
 	if err := flags.checkModel(h.Model(), file); err != nil {
 		return err
 	}
-	status.Printf("judging")
+	status.Printf("checking")
 	result := h.Judge(flags.budget)
 	if again && h.LacksWrites(result) {
-		status.Printf("violated, reading again to explain it")
+		status.Printf("violation found; rereading the file to explain it")
 		if h, result, err = readAgain(ctx, file, h, result, flags.budget); err != nil {
 			return err
 		}
 	}
 	if result.Verdict != checker.Unknown {
-		status.Printf("%v by %s, to be confirmed", result.At(level).Verdict, result.Checked)
+		status.Printf("%v by %s; confirming", result.At(level).Verdict, result.Checked)
 	}
 	result, err = h.Confirm(result)
 	status.Clear()
@@ -166,7 +166,8 @@ func runHistory(
 	return output.Exit(result.Verdict, nil, nil)
 }
 
-// findHistory returns the history in a folder, such as store/latest of Jepsen. Any other name stays.
+// findHistory returns the history file in a run directory, such as Jepsen's store/latest. It
+// returns any other path unchanged.
 func findHistory(dir string) string {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return dir
@@ -180,8 +181,9 @@ func findHistory(dir string) string {
 	return dir
 }
 
-// modelOf returns the model that the flags name; without one the operations tell it. A g-set has
-// those of a set, so there the folder counts: Maelstrom stores its runs as store/g-set/TIME.
+// modelOf returns the model of --model, or 0 to detect it from the operations. A g-set has the same
+// operations as a set, so only the directory identifies it: Maelstrom stores its runs in
+// store/g-set/TIME.
 func (flags *historyFlags) modelOf(file string) (history.Model, error) {
 	if flags.model != "" {
 		return history.ParseModel(flags.model)
@@ -193,7 +195,7 @@ func (flags *historyFlags) modelOf(file string) (history.Model, error) {
 	return 0, nil
 }
 
-// checkModel returns an error for a flag that does not go with the model of the history.
+// checkModel returns an error for a flag that does not apply to the model of the history.
 func (flags *historyFlags) checkModel(model history.Model, file string) error {
 	level, err := history.ParseLevel(flags.level)
 	switch {
@@ -201,28 +203,28 @@ func (flags *historyFlags) checkModel(model history.Model, file string) error {
 		return err
 	case level < history.StrictSerializable && model != history.ModelKV &&
 		model != history.ModelAppend:
-		return fmt.Errorf("%s is a %v history, and --level is for --model kv or append", file, model)
+		return fmt.Errorf("%s is a %v history, but --level requires --model kv or append", file, model)
 	case flags.test != "" && model.HasRule():
-		return fmt.Errorf("--go-test writes the few operations that have no order, but the model %v "+
-			"has a rule about all operations", model)
+		return fmt.Errorf("--go-test requires a linearizability model, but model %v "+
+			"checks a property of the whole history", model)
 	}
 	return nil
 }
 
-// check returns an error for a budget, a time or an output file that makes no sense.
+// check validates the budget, the timeout, the level and the output files.
 func (flags *historyFlags) check(file string) error {
 	if flags.timeout < 0 {
-		return fmt.Errorf("--timeout must be above 0, not %v", flags.timeout)
+		return fmt.Errorf("--timeout must be positive, not %v", flags.timeout)
 	}
 	if flags.budget <= 0 {
-		return fmt.Errorf("--budget must be above 0, not %d", flags.budget)
+		return fmt.Errorf("--budget must be positive, not %d", flags.budget)
 	}
 	if flags.test != "" && !strings.HasSuffix(flags.test, "_test.go") {
-		return fmt.Errorf("--go-test %s: go test runs only files that end with _test.go", flags.test)
+		return fmt.Errorf("--go-test %s: the file name must end in _test.go", flags.test)
 	}
 	if flags.level != "strict-serializable" && !slices.Contains([]string{"", "kv", "append"},
 		flags.model) {
-		return errors.New("--level is for --model kv or append")
+		return errors.New("--level requires --model kv or append")
 	}
 	if flags.html != "" {
 		if err := output.CheckWritable(flags.html, file); err != nil {
@@ -235,8 +237,8 @@ func (flags *historyFlags) check(file string) error {
 	return nil
 }
 
-// loadHistory reads a file. Errors in its content begin with file:line. again tells whether it can
-// be read another time.
+// loadHistory reads a file. Parse errors begin with file:line. again reports whether the file can
+// be read a second time.
 func loadHistory(
 	file string, options history.ReadOptions, stdin io.Reader, progress *progressReader,
 ) (h *history.History, again bool, err error) {
@@ -260,7 +262,7 @@ func loadHistory(
 	}
 }
 
-// readAgain reads the file once more, for the writes that explain a violation.
+// readAgain reads the file a second time, to recover pruned writes that explain a violation.
 func readAgain(
 	ctx context.Context, file string, h *history.History, result history.Result, budget int,
 ) (*history.History, history.Result, error) {
@@ -280,7 +282,7 @@ func readAgain(
 	return h, result, nil
 }
 
-// A progressReader tells how much has been read, and stops when ctx is done.
+// A progressReader reports how much has been read, and fails once ctx is done.
 type progressReader struct {
 	io.Reader
 	ctx      context.Context
@@ -288,7 +290,7 @@ type progressReader struct {
 	bytes    uint64
 }
 
-// Read is that of the reader inside.
+// Read implements io.Reader.
 func (r *progressReader) Read(p []byte) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err

@@ -69,8 +69,7 @@ func writesAndReads(n int) string {
 	return b.String()
 }
 
-// A history of 100,000 events gets a verdict. How fast that is belongs to the benchmarks of the
-// checkers.
+// A history of 100,000 events gets a verdict. The checkers' benchmarks measure the speed.
 func TestHistoryOfAHundredThousandEvents(t *testing.T) {
 	text := writesAndReads(50_000)
 	code, stdout, _ := app.Run(text, "history", "-")
@@ -107,8 +106,8 @@ func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
 	require.NotContains(t, stdout, "pruned")
 }
 
-// The nodes of a Maelstrom set gossip, so a late read is no violation. The folder of the run tells
-// that it is such a set.
+// The nodes of a Maelstrom g-set gossip, so a stale read is no violation. Only the run directory
+// identifies the workload.
 func TestHistoryDetectsGSetFromDirectory(t *testing.T) {
 	text := clitest.ReadFile(t, filepath.Join("..", "..", "..", "checker", "history", "testdata", "workloads", "g-set.edn"))
 	store := t.TempDir()

@@ -7,14 +7,14 @@ import (
 	"regexp"
 )
 
-// verdictLine finds the verdict with which a line begins.
+// verdictLine matches a verdict at the start of a line.
 var verdictLine = regexp.MustCompile(`(?m)^(Holds|Violated|Unknown)\b`)
 
-// colorWriter colours the verdicts in what is written: green, red and yellow.
+// colorWriter colors verdicts green, red and yellow.
 type colorWriter struct{ out io.Writer }
 
-// Colorize returns a writer that colours verdicts, if out is a terminal and its user has not refused
-// colours (https://no-color.org).
+// Colorize returns a writer that colors verdicts, if out is a terminal and NO_COLOR is not set
+// (https://no-color.org).
 func Colorize(out io.Writer) io.Writer {
 	if !isTerminal(out) || os.Getenv("NO_COLOR") != "" {
 		return out
@@ -22,7 +22,7 @@ func Colorize(out io.Writer) io.Writer {
 	return colorWriter{out}
 }
 
-// Write writes b with colours.
+// Write writes b with colored verdicts.
 func (p colorWriter) Write(b []byte) (int, error) {
 	colored := verdictLine.ReplaceAllFunc(b, func(verdict []byte) []byte {
 		color := map[byte]string{'H': "32", 'V': "31", 'U': "33"}[verdict[0]]

@@ -26,7 +26,7 @@ func TestVerdictsAreColoredOnlyOnATerminal(t *testing.T) {
 func TestNoColorIsRespected(t *testing.T) {
 	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
-		t.Skip("no terminal to be had: ", err)
+		t.Skip("no pseudoterminal: ", err)
 	}
 	defer terminal.Close()
 	t.Setenv("TERM", "xterm")

@@ -10,26 +10,26 @@ import (
 	"paxoscommit/internal/textfile"
 )
 
-// OpenInput opens a file to read; "-" is standard input.
+// OpenInput opens a file for reading; "-" is standard input.
 func OpenInput(file string, stdin io.Reader) (io.ReadCloser, error) {
 	if file == "-" {
 		return io.NopCloser(stdin), nil
 	}
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		return nil, fmt.Errorf("%s is a folder", file)
+		return nil, fmt.Errorf("%s is a directory", file)
 	}
 	return os.Open(file)
 }
 
-// RejectDash refuses "-" as the name of a file or folder to write. Elsewhere it means standard output.
+// RejectDash rejects "-" as an output path, which other programs take for standard output.
 func RejectDash(file string) error {
 	if file == "-" {
-		return errors.New(`"-" stands for standard input only: give a name to write to`)
+		return errors.New(`"-" is not a valid output path: give a file name`)
 	}
 	return nil
 }
 
-// MakeDir makes a folder. Without a name there is none to make.
+// MakeDir creates a directory and its parents. It does nothing if name is empty.
 func MakeDir(name string) error {
 	if err := RejectDash(name); err != nil || name == "" {
 		return err
@@ -37,20 +37,22 @@ func MakeDir(name string) error {
 	return os.MkdirAll(name, 0o755)
 }
 
-// WriteFile writes a file. One that is there with another text gets a new name, and notes say which.
+// WriteFile writes a file. An existing file with other contents is renamed first, and a line on
+// notes gives its new name.
 func WriteFile(notes io.Writer, file string, text []byte) error {
 	renamed, err := textfile.Write(file, text)
 	NoteRenamed(notes, file, renamed)
 	return err
 }
 
+// NoteRenamed reports the new name of an existing file, if it was renamed.
 func NoteRenamed(notes io.Writer, file, renamed string) {
 	if renamed != "" {
-		fmt.Fprintf(notes, "the earlier %s is called %s now\n", file, renamed)
+		fmt.Fprintf(notes, "renamed existing %s to %s\n", file, renamed)
 	}
 }
 
-// WriteFileFunc is writeOut for a function that writes the text.
+// WriteFileFunc is like WriteFile, but a function produces the contents.
 func WriteFileFunc(notes io.Writer, file string, write func(io.Writer) error) error {
 	var text bytes.Buffer
 	if err := write(&text); err != nil {
@@ -59,8 +61,8 @@ func WriteFileFunc(notes io.Writer, file string, write func(io.Writer) error) er
 	return WriteFile(notes, file, text.Bytes())
 }
 
-// CheckWritable returns an error if a file cannot be written, and changes nothing. So a command can
-// refuse before a long run. It also refuses a file that the command reads.
+// CheckWritable returns an error if a file cannot be written, or is one of the inputs in reads. It
+// leaves no file behind. Commands call it so that they fail before a long run, not after it.
 func CheckWritable(file string, reads ...string) error {
 	if err := RejectDash(file); err != nil {
 		return err
@@ -68,7 +70,7 @@ func CheckWritable(file string, reads ...string) error {
 	existing, err := os.Stat(file)
 	for _, input := range reads {
 		if in, errIn := os.Stat(input); err == nil && errIn == nil && os.SameFile(in, existing) {
-			return fmt.Errorf("%s is what the command reads, and would be overwritten", file)
+			return fmt.Errorf("%s is also the input: choose another output file", file)
 		}
 	}
 	if err == nil && !existing.Mode().IsRegular() { // such as /dev/null

@@ -9,13 +9,13 @@ import (
 	"golang.org/x/term"
 )
 
-// isTerminal tells whether lines can be overwritten.
+// isTerminal reports whether w is a terminal on which a line can be overwritten.
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb"
 }
 
-// overwrite writes a line on a terminal over the one before, cut where it would wrap.
+// overwrite replaces the current terminal line, truncated so that it does not wrap.
 func overwrite(out io.Writer, line string) {
 	width := 80
 	if f, ok := out.(*os.File); ok {
@@ -26,15 +26,15 @@ func overwrite(out io.Writer, line string) {
 	fmt.Fprintf(out, "\r\x1b[K%s", line[:min(len(line), width-1)])
 }
 
-// A Progress tells on one line how far a long command has come. On a terminal the line is written
-// over; elsewhere there is a line every few seconds.
+// Progress prints a status line for a long-running command. On a terminal it overwrites the line.
+// Elsewhere it prints a new line every few seconds.
 type Progress struct {
 	Out   io.Writer
-	next  time.Time // When to write again: a short command writes nothing.
+	next  time.Time // The earliest time for the next line, so that a short command prints none.
 	shown bool
 }
 
-// NewProgress returns a status that writes nothing until its first interval is over.
+// NewProgress returns a Progress that prints nothing during its first interval.
 func NewProgress(out io.Writer) *Progress {
 	s := &Progress{Out: out}
 	s.next = time.Now().Add(s.interval())
@@ -48,6 +48,7 @@ func (s *Progress) interval() time.Duration {
 	return 5 * time.Second
 }
 
+// Printf updates the status line, unless the last update was too recent.
 func (s *Progress) Printf(format string, args ...any) {
 	now := time.Now()
 	if now.Before(s.next) {
@@ -61,7 +62,7 @@ func (s *Progress) Printf(format string, args ...any) {
 	}
 }
 
-// Clear makes room for the result.
+// Clear erases the status line, to make room for the result.
 func (s *Progress) Clear() {
 	if s.shown {
 		fmt.Fprint(s.Out, "\r\x1b[K")

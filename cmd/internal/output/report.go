@@ -11,19 +11,19 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-// A Field is one thing that a sub-command has found. --json prints the value under the key. The
-// text has it in a row beside the name. Without a key or a name only the other one has it.
+// A Field is one item of a report. The JSON object has the value under the key, and the text has a
+// row with the label. A field without a key or without a label appears only in the other format.
 type Field struct {
 	key   string
-	value any // nil if there is nothing to say
+	value any // nil omits the field
 	label string
-	text  string // of the row; empty for the value itself
+	text  string // the row's text; if empty, the formatted value
 }
 
-// A Report is all that a sub-command has found.
+// A Report is the result of a command.
 type Report []Field
 
-// OmitZero returns nil for what is empty or 0, and therefore left out.
+// OmitZero returns nil for a zero value, which omits the field.
 func OmitZero[T comparable](value T) any {
 	if value == *new(T) {
 		return nil
@@ -31,7 +31,7 @@ func OmitZero[T comparable](value T) any {
 	return value
 }
 
-// Violation returns the fields of --json that describe a violation.
+// Violation returns the JSON fields that describe a violation, or nil.
 func Violation(v *checker.Violation) Report {
 	if v == nil {
 		return nil
@@ -39,7 +39,7 @@ func Violation(v *checker.Violation) Report {
 	return Report{{key: "property", value: v.Property.String()}, {key: "detail", value: v.Detail}}
 }
 
-// Write writes the object of --json, or the text: the headline, the rows, and the rest.
+// Write writes the JSON object, or the text: the headline, the rows, and then rest.
 func (r Report) Write(
 	w io.Writer, asJSON bool, headline string, rest ...func(*bytes.Buffer),
 ) error {
@@ -54,7 +54,7 @@ func (r Report) Write(
 			if err := cli.WriteJSON(&b, f.value); err != nil {
 				return err
 			}
-			b.Truncate(b.Len() - 1) // the end of the line
+			b.Truncate(b.Len() - 1) // the newline
 			separator = ","
 		}
 		b.WriteString("}\n")
@@ -89,8 +89,8 @@ func (r Report) writeRows(b *bytes.Buffer) {
 	}
 }
 
-// Exit returns the error for the exit code of a verdict that was printed. why is the reason if
-// the verdict is Unknown, and err is what went wrong in printing.
+// Exit returns the error that gives a printed verdict its exit code. why explains an Unknown
+// verdict, and err is the error from printing.
 func Exit(v checker.Verdict, why, err error) error {
 	switch {
 	case v == checker.Violated:

@@ -20,7 +20,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// censusFlags are the flags of the sub-command.
+// censusFlags are the flags of census.
 type censusFlags struct {
 	known            Protocols
 	protocol, timing string
@@ -35,7 +35,7 @@ func newCensusCommand(known Protocols) *cobra.Command {
 	f := censusFlags{known: known}
 	cmd := &cobra.Command{
 		Use:     "census",
-		Short:   "Count the states in which a protocol blocks, or splits",
+		Short:   "Count the states in which a protocol blocks or violates atomicity",
 		Example: "  paxoscommit census --protocol 2pc",
 		Args:    cli.Args("no argument", 0, 0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
@@ -44,14 +44,14 @@ func newCensusCommand(known Protocols) *cobra.Command {
 	set.StringVar(&f.protocol, "protocol", "", known.Names(", ")+"; all by default")
 	set.StringVar(&f.timing, "timing", "", "synchronous or asynchronous; both by default")
 	set.IntVar(&f.rms, "rms", 2, "resource managers, or as many as fit")
-	set.IntVar(&f.takeovers, "takeovers", 0, "how often a process stops waiting; as above")
+	set.IntVar(&f.takeovers, "takeovers", 0, "takeover timeouts before the counted state; default as above")
 	f.limits.add(set)
-	set.StringVar(&f.save, "save", "", "directory for the schedules that show what is counted")
-	set.BoolVar(&f.json, "json", false, "print one JSON object a row")
+	set.StringVar(&f.save, "save", "", "directory for an example schedule of each nonzero row")
+	set.BoolVar(&f.json, "json", false, "print one JSON object per row")
 	return cmd
 }
 
-// selection returns the rule sets and timings that the flags name.
+// selection returns the protocol variants and timings that the flags select.
 func (f *censusFlags) selection() ([]variant, []harness.Timing, error) {
 	timings, err := selectByName("timing", f.timing,
 		[]harness.Timing{harness.Synchronous, harness.Asynchronous})
@@ -63,7 +63,7 @@ func (f *censusFlags) selection() ([]variant, []harness.Timing, error) {
 		cli.InRange("takeovers", f.takeovers, 0, maxBudget), f.limits.check())
 }
 
-// model returns the world of some rules, with as many resource managers as fit.
+// model returns the model of a variant, with as many resource managers as fit.
 func (f *censusFlags) model(
 	rules variant, t harness.Timing, takeovers bool,
 ) (c *explore.Config, z explore.Size, err error) {
@@ -75,11 +75,11 @@ func (f *censusFlags) model(
 	case takeovers:
 		z.Takeovers = f.takeovers
 	case z.Acceptors > 0 && t == harness.Asynchronous, z.Replicas > 0 && sizes.RMs > 1:
-		// else it takes minutes
+		// Any takeover would make this take minutes.
 	case z.Acceptors > 0 || z.Replicas > 0:
 		z.Takeovers = 1
 	default:
-		z.Takeovers = 3 // 3pc needs 3 to split: one process decides, and one takes two for dead
+		z.Takeovers = 3 // 3pc needs 3 to violate atomicity: one process decides, and one suspects two
 	}
 	for z.RMs = sizes.RMs; ; z.RMs-- {
 		c, err = explore.NewConfig(rules.protocol, z)
@@ -93,8 +93,8 @@ func (f *censusFlags) model(
 	return c, z, err
 }
 
-// censusFailures returns what may go wrong: one process of each kind dies; the last resource
-// manager is cut off, or a minority.
+// censusFailures returns the failures to count: a permanent crash of one process of each kind, and
+// a partition of the last resource manager or of a minority.
 func censusFailures(l *core.Layout) []explore.Failure {
 	last := l.ReplicaOf(core.Role{Kind: core.RM, ID: uint8(l.RMs)}, 0)
 	var fs []explore.Failure
@@ -170,22 +170,22 @@ func (f *censusFlags) run(cmd *cobra.Command) error {
 	case w.violated:
 		return cli.Exit(cli.ExitViolated, nil)
 	case w.unknown:
-		return cli.Exit(cli.ExitUnknown, errors.New("unknown: not every world was visited to its end"))
+		return cli.Exit(cli.ExitUnknown, errors.New("unknown: a model was not explored completely"))
 	}
 	return nil
 }
 
-// censusWriter writes what censuses have found.
+// censusWriter writes census results.
 type censusWriter struct {
 	out, text         io.Writer // text is out, or io.Discard under --json
 	notes             io.Writer
 	json              bool
 	save              string     // directory of the examples; none if it is empty
-	limits            mc.Options // of the search for one
+	limits            mc.Options // of the search for an example
 	violated, unknown bool
 }
 
-// censusRow is a line of census --json. What is not known is left out.
+// censusRow is a line of census --json. Unknown counts are omitted.
 type censusRow struct {
 	Protocol string  `json:"protocol"`
 	Option   string  `json:"option,omitempty"`
@@ -200,7 +200,7 @@ type censusRow struct {
 	Schedule string  `json:"schedule,omitempty"`
 }
 
-// write writes a row for each failure; found is nil if the world is too large.
+// write writes a row for each failure. found is nil if the model is too large.
 func (w *censusWriter) write(
 	rules variant, c *explore.Config, z explore.Size, found *explore.Census,
 ) error {
@@ -236,7 +236,7 @@ func (w *censusWriter) write(
 	return nil
 }
 
-// saveExample saves a schedule that shows what a row counts, if that is asked for and there is one.
+// saveExample saves an example schedule for a nonzero row, if --save is set.
 func (w *censusWriter) saveExample(row *censusRow, c *explore.Config, f explore.Failure) error {
 	if w.save == "" || !isPositive(row.Blocked) && !isPositive(row.CutOff) && !isPositive(row.Split) {
 		return nil
@@ -251,8 +251,8 @@ func (w *censusWriter) saveExample(row *censusRow, c *explore.Config, f explore.
 	return saveNoting(w.notes, row.Schedule, s)
 }
 
-// fill takes the numbers of a failure. A census that was cut short still has what it found, but
-// only a complete one can say that there is nothing.
+// fill copies the counts of failure i. An incomplete census gives lower bounds, so only a complete
+// one reports a zero.
 func (r *censusRow) fill(c *explore.Census, i int) {
 	if len(c.Rows) == 0 {
 		return
@@ -271,7 +271,7 @@ func (r *censusRow) fill(c *explore.Census, i int) {
 	}
 }
 
-// visited is the number of states, and whether there are more.
+// visited formats the number of states, with ">" if it is a lower bound.
 func (r *censusRow) visited() string {
 	if r.Complete {
 		return cli.Comma(r.States)

@@ -41,7 +41,7 @@ func TestCensusOfPaxosCommitHolds(t *testing.T) {
 	}
 }
 
-// TestIncompleteCensusIsUnknown: what was not visited is not counted as nothing.
+// An incomplete census must not report zero for states that it has not visited.
 func TestIncompleteCensusIsUnknown(t *testing.T) {
 	args := []string{"--protocol", "paxos-commit", "--timing", "asynchronous", "--max-states", "1000"}
 	rows, code := censusOf(t, args...)
@@ -53,7 +53,7 @@ func TestIncompleteCensusIsUnknown(t *testing.T) {
 	}
 	_, stdout, stderr := app.Run("", append([]string{"census"}, args...)...)
 	require.Contains(t, stdout, "unknown")
-	require.Contains(t, stderr, "not every world was visited to its end")
+	require.Contains(t, stderr, "not explored completely")
 }
 
 func TestCensusTakesAsManyResourceManagersAsFit(t *testing.T) {
@@ -66,8 +66,7 @@ func TestCensusTakesAsManyResourceManagersAsFit(t *testing.T) {
 	}
 }
 
-// TestCensusSavesReplayableExamples: replay takes the schedule, and finds what the row of the
-// census says.
+// Each saved example replays, with the result that its row counts.
 func TestCensusSavesReplayableExamples(t *testing.T) {
 	rows, _ := censusOf(t, "--protocol", "3pc-course", "--save", t.TempDir())
 	saved := map[string]string{}
@@ -81,7 +80,7 @@ func TestCensusSavesReplayableExamples(t *testing.T) {
 		require.Contains(t, stdout, " 0 skipped")
 		saved[r.Timing+", "+r.Failure], _, _ = strings.Cut(stdout, " at step")
 	}
-	holds := "Holds: the schedule was replayed and nothing was broken"
+	holds := "Holds: the schedule replayed without a violation"
 	for name, text := range saved {
 		if strings.HasPrefix(text, holds) {
 			saved[name] = holds

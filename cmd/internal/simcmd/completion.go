@@ -25,7 +25,7 @@ func (known Protocols) options(cmd *cobra.Command, _ string) (names []string) {
 	return slices.Compact(names)
 }
 
-// faultValues returns the faults, by commas. "none" stands in no list.
+// faultValues completes a list of faults. "none" is valid only by itself.
 func faultValues(cmd *cobra.Command, typed string) []string {
 	names := append(faultNames(^fuzz.Faults(0)), allFaults)
 	if !strings.Contains(typed, ",") {
@@ -34,7 +34,7 @@ func faultValues(cmd *cobra.Command, typed string) []string {
 	return cli.CommaList(cli.OneOf(names...))(cmd, typed)
 }
 
-// mutantNames returns each planted bug with what it does wrong.
+// mutantNames returns each mutant with its title.
 func mutantNames(*cobra.Command, string) (names []string) {
 	list, err := mutants.List()
 	if err != nil {

@@ -30,7 +30,7 @@ type costRow struct {
 	WriteDelays int    `json:"write_delays"`
 }
 
-// costsFlags are the flags of the sub-command.
+// costsFlags are the flags of costs.
 type costsFlags struct {
 	known               Protocols
 	protocol, placement string
@@ -43,7 +43,7 @@ func newCostsCommand(known Protocols) *cobra.Command {
 	f := costsFlags{known: known}
 	cmd := &cobra.Command{
 		Use:     "costs",
-		Short:   "Count the messages, writes and delays of a commit without faults",
+		Short:   "Count the messages, writes and delays of a failure-free commit",
 		Example: "  paxoscommit costs --rms 5 --faults 1",
 		Args:    cli.Args("no argument", 0, 0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
@@ -51,12 +51,12 @@ func newCostsCommand(known Protocols) *cobra.Command {
 	set := cmd.Flags()
 	set.StringVar(&f.protocol, "protocol", "", known.Names(", ")+"; all by default")
 	set.StringVar(&f.options, "options", "",
-		"options of the protocol, by commas, such as relayed, the form that courses teach")
+		"comma-separated protocol options, such as relayed (the textbook form)")
 	set.StringVar(&f.placement, "placement", "",
 		"apart, leader-on-acceptor or co-located; all by default")
 	set.IntVar(&f.rms, "rms", 5, "resource managers")
 	set.IntVar(&f.faults, "faults", 1, "faults to tolerate")
-	set.BoolVar(&f.json, "json", false, "print one JSON object a row")
+	set.BoolVar(&f.json, "json", false, "print one JSON object per row")
 	return cmd
 }
 
@@ -71,7 +71,7 @@ func (f *costsFlags) selection() ([]core.Protocol, []costs.Placement, error) {
 	return list, placements, err
 }
 
-// clampRMs brings the number of resource managers within the limits of each protocol.
+// clampRMs clamps the number of resource managers to the limits of each protocol.
 func (f *costsFlags) clampRMs(list Protocols) {
 	for _, p := range list {
 		least, most := p.Limits()
@@ -150,8 +150,8 @@ func (f *costsFlags) run(cmd *cobra.Command) error {
 	return nil
 }
 
-// optionsOf returns the options that the flags name. Without any it returns those with which the
-// paper counts.
+// optionsOf returns the options of --options. The default is the configuration that Gray and
+// Lamport count.
 func (f *costsFlags) optionsOf(p core.Protocol) (uint32, error) {
 	var l core.Layout
 	if f.options == "" {

@@ -8,7 +8,7 @@ import (
 	"paxoscommit/cmd/internal/costs"
 )
 
-// formulas are what the literature says of one protocol on one placement; -1 where it says nothing.
+// formulas are the published costs of one protocol in one placement; -1 means not published.
 type formulas struct {
 	text                string // of the messages
 	messages, delays    int
@@ -16,11 +16,11 @@ type formulas struct {
 	writes, writeDelays int
 }
 
-// unpublished is what the literature says of a protocol that it does not count.
+// unpublished stands for a protocol without published costs.
 var unpublished = formulas{"", -1, -1, "", -1, -1}
 
-// publishedWithOptions returns the costs of the form that courses teach: both phases of Paxos, with four
-// messages for each acceptor, after each vote has come to the leader. Nothing else is published.
+// publishedWithOptions returns the costs of the textbook form: each vote goes to the leader, which
+// runs both phases of Paxos with four messages per acceptor. No other option has a formula.
 func publishedWithOptions(protocol, options string, at costs.Placement, n, f int) formulas {
 	want := unpublished
 	if protocol == "paxos-commit" && options == "relayed" && at == costs.Apart {
@@ -29,7 +29,7 @@ func publishedWithOptions(protocol, options string, at costs.Placement, n, f int
 	return want
 }
 
-// formatFormula returns a formula as it stands beside a count.
+// formatFormula formats a formula for the column after a count, and shows any mismatch.
 func formatFormula(text string, counted, want int) string {
 	switch {
 	case want < 0:
@@ -40,7 +40,7 @@ func formatFormula(text string, counted, want int) string {
 	return "= " + text
 }
 
-// formatCount returns a count for which the formula is a number, and that number if it differs.
+// formatCount formats a count, followed by the published value if that differs.
 func formatCount(counted, want int) string {
 	if want >= 0 && want != counted {
 		return fmt.Sprintf("%d, not %d", counted, want)

@@ -21,15 +21,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// variant is a protocol with the options that make it what it is called.
+// A variant is a protocol with at most one option turned on.
 type variant struct {
 	name     string
-	option   string // that is on; empty if none
+	option   string // empty if none
 	protocol core.Protocol
 	options  uint32
 }
 
-// variants returns the protocols, and the options of theirs that change which process decides.
+// variants returns the protocols, and their options that change which process decides.
 func (known Protocols) variants() []variant {
 	var all []variant
 	for _, p := range known {
@@ -41,7 +41,7 @@ func (known Protocols) variants() []variant {
 	return all
 }
 
-// drillFlags are the flags of the sub-command.
+// drillFlags are the flags of drill.
 type drillFlags struct {
 	known          Protocols
 	protocol, save string
@@ -59,7 +59,7 @@ func newDrillCommand(known Protocols) *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:     "drill [1|2|3|4|5|matrix]",
-		Short:   "Let one failure happen, and see which databases commit, abort, block or split",
+		Short:   "Inject a single fault, and show which participants commit, abort or block",
 		Long:    strings.Replace(cli.Help(helpFiles, "drill"), "{drills}\n", list.String(), 1),
 		Example: "  paxoscommit drill 3\n  paxoscommit drill matrix --protocol 2pc",
 		Args:    cli.Args("one argument or none", 0, 1),
@@ -71,13 +71,13 @@ func newDrillCommand(known Protocols) *cobra.Command {
 	}
 	cmd.ValidArgsFunction = cli.OneOf(names...).Arg
 	set := cmd.Flags()
-	set.StringVar(&f.protocol, "protocol", "", "of the matrix, only this: "+
+	set.StringVar(&f.protocol, "protocol", "", "limit the matrix to one protocol: "+
 		known.Names(", "))
-	set.StringVar(&f.save, "save", "", "directory for the schedules behind the answers")
-	set.BoolVar(&f.json, "json", false, "print one JSON object an answer")
+	set.StringVar(&f.save, "save", "", "directory for the schedule of each result")
+	set.BoolVar(&f.json, "json", false, "print one JSON object per result")
 	set.StringVar(&f.svg, "svg", "",
-		"of the matrix of 2pc, 3pc and paxos-commit, or of --protocol: draw in this\n"+
-			"file when a process may fail")
+		"with matrix: draw into this file when a failure does harm, for 2pc, 3pc\n"+
+			"and paxos-commit, or for --protocol")
 	return cmd
 }
 
@@ -91,7 +91,7 @@ func (f *drillFlags) run(out, notes io.Writer, args []string) error {
 	}
 	if f.svg != "" {
 		if len(args) != 1 || args[0] != "matrix" {
-			return errors.New("--svg is for drill matrix")
+			return errors.New("--svg requires drill matrix")
 		}
 		if err := output.CheckWritable(f.svg); err != nil {
 			return err
@@ -105,7 +105,7 @@ func (f *drillFlags) run(out, notes io.Writer, args []string) error {
 	if f.json {
 		w.text = io.Discard
 	}
-	if len(args) == 0 && f.protocol != "" { // only the matrix is of one protocol
+	if len(args) == 0 && f.protocol != "" { // --protocol applies only to the matrix
 		return w.matrix(chosen)
 	}
 	all := len(args) == 0
@@ -119,11 +119,11 @@ func (f *drillFlags) run(out, notes io.Writer, args []string) error {
 	if all || args[0] == "matrix" {
 		return w.matrix(chosen)
 	}
-	return fmt.Errorf("no drill is called %q: want 1 to %d, or matrix", args[0],
+	return fmt.Errorf("unknown drill %q: want 1 to %d, or matrix", args[0],
 		len(drill.Scenarios()))
 }
 
-// drillWriter tells what drills have led to.
+// drillWriter writes drill results.
 type drillWriter struct {
 	flags *drillFlags
 	out   io.Writer
@@ -131,7 +131,7 @@ type drillWriter struct {
 	notes io.Writer
 }
 
-// drillRow is one result as JSON has it.
+// drillRow is a line of drill --json.
 type drillRow struct {
 	Drill    string   `json:"drill"`
 	Protocol string   `json:"protocol"`
@@ -144,10 +144,10 @@ type drillRow struct {
 	Schedule string   `json:"schedule,omitempty"`
 }
 
-// scenario runs a scenario with each of its rule sets, and with steps tells all that happened.
+// scenario runs scenario i with each of its variants. With steps it also prints the traces.
 func (w *drillWriter) scenario(i int, steps bool) error {
 	if steps && w.flags.protocol != "" {
-		return fmt.Errorf("--protocol is for the matrix: drill %d has its own", i+1)
+		return fmt.Errorf("--protocol applies only to the matrix: drill %d selects its own", i+1)
 	}
 	s := drill.Scenarios()[i]
 	fmt.Fprintf(w.text, "%d. %s\n   %s\n", i+1, s.Title, s.Happens)
@@ -179,7 +179,7 @@ func (w *drillWriter) scenario(i int, steps bool) error {
 	return nil
 }
 
-// config returns the world in which a rule set is drilled.
+// config returns the simulator configuration for a drill of the variant.
 func (s *variant) config(sizes core.Sizes) (*harness.Config, error) {
 	cfg, err := drill.NewConfig(s.protocol, sizes)
 	if err != nil {
@@ -189,12 +189,12 @@ func (s *variant) config(sizes core.Sizes) (*harness.Config, error) {
 	return cfg, cfg.Validate()
 }
 
-// steps tells what happened, except on disks, up to the last decision. Its numbers are those of
+// steps prints the trace up to the last decision, without syncs. The step numbers are those of
 // replay --step.
 func (w *drillWriter) steps(r *drill.Result) {
 	for i, l := range r.Schedule.Actions {
 		if i == r.Told() {
-			fmt.Fprintf(w.text, "          %d more, and no process decides anything\n",
+			fmt.Fprintf(w.text, "          %d more, without any further decision\n",
 				len(r.Schedule.Actions)-i)
 			return
 		}
@@ -204,7 +204,7 @@ func (w *drillWriter) steps(r *drill.Result) {
 	}
 }
 
-// rolesOf lists the roles of a node in brackets, or nothing for node 0.
+// rolesOf lists the roles of a node in parentheses, or returns "" for node 0.
 func rolesOf(r *drill.Result, n core.NodeID) string {
 	if n == 0 {
 		return ""
@@ -213,7 +213,7 @@ func rolesOf(r *drill.Result, n core.NodeID) string {
 	return " (" + strings.ReplaceAll(names, " ", ", ") + ")"
 }
 
-// record saves the schedule of a result, and writes the result as JSON, if the flags say so.
+// record saves the schedule of a result under --save, and writes the result under --json.
 func (w *drillWriter) record(name string, v variant, failure string, r *drill.Result) error {
 	a := drillRow{
 		Drill: name, Protocol: v.protocol.Name(), Option: v.option, Failure: failure,
@@ -245,7 +245,7 @@ func nextMessage(r *drill.Result) string {
 	return fmt.Sprintf("%v->%v %v", r.Next.From, r.Next.To, r.Next.Type)
 }
 
-// describe says what becomes of every process in a few words.
+// describe summarizes the final state of the participants.
 func describe(r *drill.Result) string {
 	text := describeSide(r, false)
 	if r.Far != 0 {
@@ -270,7 +270,7 @@ func describeSide(r *drill.Result, far bool) string {
 	return strings.Join(list, ", ")
 }
 
-// matrix takes every rule set through every step of a commit of two resource managers.
+// matrix injects each failure before each message of a commit of two resource managers.
 func (w *drillWriter) matrix(of Protocols) error {
 	for _, v := range of.variants() {
 		dies, all, err := v.failurePoints()
@@ -297,14 +297,15 @@ func (w *drillWriter) matrix(of Protocols) error {
 	return nil
 }
 
-// matrixSizes are those of the matrix, within the limits of each protocol.
+// matrixSizes are the role counts of the matrix, before clamping to a protocol's limits.
 var matrixSizes = core.Sizes{RMs: 2, Acceptors: 3, Leaders: 2, Replicas: 3}
 
-// A failurePoint is what two failures before a message lead to: the coordinator dies, or rm2 is cut off.
+// A failurePoint holds the results of two failures before one message: a coordinator crash, and a
+// partition of rm2.
 type failurePoint [2]*drill.Result
 
-// failurePoints returns a moment for each message of a commit, and one for its end. It also names the
-// process that dies. In a protocol without a coordinator that is a resource manager.
+// failurePoints returns a point for each message of a commit, and one for its end. It also names
+// the process that crashes, which is a resource manager if the protocol has no coordinator.
 func (s *variant) failurePoints() (dies string, all []failurePoint, err error) {
 	cfg, err := s.config(matrixSizes)
 	if err != nil {
@@ -328,7 +329,7 @@ func (s *variant) failurePoints() (dies string, all []failurePoint, err error) {
 	return dies, all, nil
 }
 
-// runDrill is drill.Run, but it ends if a machine hangs.
+// runDrill is drill.Run, guarded against a state machine that hangs.
 func runDrill(c *harness.Config, when drill.When, f drill.Failure) (*drill.Result, error) {
 	return guard(&c.Alive, func() (*drill.Result, error) { return drill.Run(c, when, f) })
 }

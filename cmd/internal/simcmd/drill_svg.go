@@ -9,8 +9,8 @@ import (
 	"paxoscommit/core"
 )
 
-// writeSVG draws one transaction of some protocols side by side, and for every moment and every
-// process what a failure there would cause. It writes that as SVG.
+// writeSVG draws one transaction of several protocols side by side, shaded with the effect of a
+// failure of each process at each step.
 func (f *drillFlags) writeSVG(notes io.Writer, file string, names []string) error {
 	var panels []show.Panel
 	for _, name := range names {

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "draw the pictures of the documentation again")
+var update = flag.Bool("update", false, "rewrite the pictures in docs/images")
 
-// TestDocumentationPicturesAreCurrent: the pictures in docs show what the protocols do today.
+// The pictures in docs/images match what the protocols do.
 func TestDocumentationPicturesAreCurrent(t *testing.T) {
 	dir := t.TempDir()
 	for page, c := range map[string]struct{ drawn, command string }{
@@ -37,6 +37,6 @@ func TestDocumentationPicturesAreCurrent(t *testing.T) {
 		}
 		shown := clitest.ReadFile(t, page)
 		require.True(t, shown == string(drawn),
-			"%s: draw it again with: go test ./cmd/internal/simcmd -run Picture -update", page)
+			"%s is stale; run: go test ./cmd/internal/simcmd -run Picture -update", page)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// matrixOf returns the rows of the matrix of one rule set: the message, what becomes of each
-// process if the coordinator dies before it, and if rm2 is cut off.
+// matrixOf returns the matrix rows of one variant: the message, the participants' states if the
+// coordinator crashes before it, and their states if rm2 is partitioned.
 func matrixOf(t *testing.T, rules string) [][3]string {
 	t.Helper()
 	protocol, _, _ := strings.Cut(rules, ",")

@@ -21,18 +21,18 @@ import (
 
 const (
 	defaultMemoryMB        = 4096
-	maxMemoryMB     uint64 = 1 << 40 // more bytes do not fit into 64 bits
-	maxBudget              = 255     // of a kind of fault
+	maxMemoryMB     uint64 = 1 << 40 // more would overflow the byte count
+	maxBudget              = 255     // per kind of fault
 )
 
-// exploreFlags are the flags of the sub-command.
+// exploreFlags are the flags of explore.
 type exploreFlags struct {
 	known                                Protocols
 	protocol, spec, save, write, worldOf string
 	mayDie                               string
 
 	size            explore.Size
-	changed         func(flag string) bool // whether the command line has it
+	changed         func(flag string) bool // reports whether the command line sets the flag
 	stdin           io.Reader
 	mutant          MutantFlags
 	ballots         int
@@ -46,7 +46,7 @@ func newExploreCommand(known Protocols) *cobra.Command {
 	f := exploreFlags{known: known}
 	cmd := &cobra.Command{
 		Use:     "explore",
-		Short:   "Visit every state of a small world, or of a specification",
+		Short:   "Model-check a protocol or a specification in a small configuration",
 		Example: "  paxoscommit explore --rms 2 --acceptors 1 --takeovers 1 --crashes 1",
 		Args:    cli.Args("no argument", 0, 0),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -63,44 +63,44 @@ func newExploreCommand(known Protocols) *cobra.Command {
 	f.changed = set.Changed
 	set.StringVar(&f.protocol, "protocol", known[0].Name(), known.Names(" or "))
 	set.StringVar(&f.spec, "spec", "",
-		"a specification instead: "+strings.Join(specs.Names(), ", "))
+		"check a specification instead: "+strings.Join(specs.Names(), ", "))
 	set.IntVar(&f.size.RMs, "rms", 1, "resource managers")
 	set.IntVar(&f.size.Acceptors, "acceptors", 3, "acceptors")
 	set.IntVar(&f.size.Leaders, "leaders", 1, "leaders")
 	set.IntVar(&f.size.Registrars, "registrars", 0, "1 for dynamic resource managers")
 	set.IntVar(&f.size.Optional, "optional", 0,
-		"with a registrar: how many of --rms, the last, may take part and need not")
-	set.IntVar(&f.size.Replicas, "replicas", 0, "replicas of each role, where they are replicated")
+		"with a registrar: the last N of --rms are optional participants")
+	set.IntVar(&f.size.Replicas, "replicas", 0, "replicas of each role, in a replicated protocol")
 	set.IntVar(&f.size.Takeovers, "takeovers", 0,
-		"time-outs by which a process takes over or gives up:\n"+
+		"timeouts after which a process takes over or gives up:\n"+
 			"timers of the kind core.TimerTakeOver")
-	set.IntVar(&f.size.Timeouts, "timeouts", 0, "other time-outs")
-	set.IntVar(&f.size.Crashes, "crashes", 0, "crashes")
-	set.IntVar(&f.size.Deaths, "deaths", 0, "crashes for good")
+	set.IntVar(&f.size.Timeouts, "timeouts", 0, "other timeouts")
+	set.IntVar(&f.size.Crashes, "crashes", 0, "crashes with a possible restart")
+	set.IntVar(&f.size.Deaths, "deaths", 0, "permanent crashes")
 	set.StringVar(&f.mayDie, "may-die", "", mayDieUsage)
 	set.BoolVar(&f.size.LoseMajority, "lose-majority", false,
-		"deaths may leave no majority of acceptors")
-	set.IntVar(&f.size.Refusals, "refusals", 0, "databases that cannot prepare")
-	set.IntVar(&f.size.Switches, "switches", 0, "turns of two processes that play one role")
-	set.IntVar(&f.size.Rewinds, "rewinds", 0, "outcomes that databases lose: they go back in time")
+		"permanent crashes may destroy the acceptors' quorum")
+	set.IntVar(&f.size.Refusals, "refusals", 0, "databases that vote to abort")
+	set.IntVar(&f.size.Switches, "switches", 0, "switches between two unfenced processes in one role")
+	set.IntVar(&f.size.Rewinds, "rewinds", 0, "outcomes lost by a database restore or failover")
 	set.IntVar(&f.size.Replacements, "replacements", 0, "servers that lose their logs")
-	set.IntVar(&f.ballots, "ballots", 2, "of --spec (bundled-)paxos-commit: 0 to this, less one")
+	set.IntVar(&f.ballots, "ballots", 2, "number of ballots, for --spec (bundled-)paxos-commit")
 	set.BoolVar(&f.nonBlocking, "non-blocking", false,
-		"also check that from every state, with all in flight lost, all can still decide")
-	set.BoolVar(&f.unreduced, "unreduced", false, "explore without reductions")
+		"also check liveness: from every state, with all messages lost, all can decide")
+	set.BoolVar(&f.unreduced, "unreduced", false, "disable state space reductions")
 	f.limits.add(set)
-	set.IntVar(&f.maxDepth, "max-depth", 0, "stop after so many levels; 0: no limit")
+	set.IntVar(&f.maxDepth, "max-depth", 0, "maximum search depth; 0 means no limit")
 	set.BoolVar(&f.json, "json", false, "print one JSON object")
 	set.StringVar(&f.save, "save", "./paxoscommit-explore.schedule",
 		"file for the schedule of a violation")
 	set.StringVar(&f.worldOf, "world-of", "",
-		"file with a schedule, whose world and faults to take")
-	set.StringVar(&f.write, "write", "", "file for the states; without reductions")
+		"take the model and the fault budgets from this schedule")
+	set.StringVar(&f.write, "write", "", "write the unreduced state space to this file")
 	f.mutant.Add(cmd)
 	return cmd
 }
 
-// check tells which flags do not go together.
+// check validates the flags and their combinations.
 func (f *exploreFlags) check(cmd *cobra.Command) error {
 	set := cmd.Flags()
 	world := []string{
@@ -126,7 +126,7 @@ func (f *exploreFlags) check(cmd *cobra.Command) error {
 	}
 	for _, name := range other {
 		if set.Changed(name) {
-			return fmt.Errorf("--%s is not for %s", name, instead)
+			return fmt.Errorf("--%s cannot be used with %s", name, instead)
 		}
 	}
 	if err := cmp.Or(cli.InRange("rms", f.size.RMs, 1, core.MaxRMs), f.limits.check()); err != nil {
@@ -136,9 +136,9 @@ func (f *exploreFlags) check(cmd *cobra.Command) error {
 	case f.size.LoseMajority && f.size.Deaths == 0:
 		return errors.New("--lose-majority needs --deaths")
 	case f.write != "" && f.nonBlocking:
-		return fmt.Errorf("--write and --non-blocking exclude each other")
+		return fmt.Errorf("--write and --non-blocking are mutually exclusive")
 	case f.maxDepth < 0:
-		return fmt.Errorf("--max-depth must not be below 0")
+		return fmt.Errorf("--max-depth must not be negative")
 	}
 	for _, name := range []string{
 		"takeovers", "timeouts", "crashes", "deaths", "refusals", "switches", "rewinds",
@@ -153,7 +153,7 @@ func (f *exploreFlags) check(cmd *cobra.Command) error {
 		return err
 	}
 	if f.save == f.write {
-		return fmt.Errorf("%s cannot be two files", f.save)
+		return fmt.Errorf("%s is named as two different outputs", f.save)
 	}
 	return output.CheckWritable(f.write)
 }
@@ -193,7 +193,7 @@ func (r *exploreResult) exploreSpec(o mc.Options) error {
 	return err
 }
 
-// config returns the world that the flags describe, and names it.
+// config returns the model that the flags describe, and records its name.
 func (r *exploreResult) config() (*explore.Config, error) {
 	f := r.flags
 	if f.worldOf != "" {
@@ -225,7 +225,7 @@ func (r *exploreResult) config() (*explore.Config, error) {
 	return c, nil
 }
 
-// clampRoles brings the numbers of roles that no flag names within the limits of the protocol.
+// clampRoles clamps the default role counts to the limits of the protocol.
 func (f *exploreFlags) clampRoles(p core.Protocol) {
 	least, most := p.Limits()
 	z := &f.size

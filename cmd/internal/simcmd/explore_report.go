@@ -15,7 +15,7 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-// exploreResult is all that the command tells of an exploration that has ended.
+// exploreResult is the result of an exploration.
 type exploreResult struct {
 	flags     *exploreFlags
 	model     string
@@ -26,7 +26,7 @@ type exploreResult struct {
 	core      *explore.Report // nil if a specification was explored
 	took      time.Duration
 	saved     savedRun
-	space     *explore.Space // of --write; nil if not all was visited
+	space     *explore.Space // for --write; nil if the exploration is incomplete
 }
 
 func (r *exploreResult) saveSchedule() error {
@@ -38,7 +38,7 @@ func (r *exploreResult) saveSchedule() error {
 	return err
 }
 
-// saveSpace writes the states; an exploration that was cut short has none.
+// saveSpace writes the state space. An incomplete exploration has none.
 func (r *exploreResult) saveSpace(notes io.Writer) error {
 	if r.space == nil {
 		return nil
@@ -46,8 +46,8 @@ func (r *exploreResult) saveSpace(notes io.Writer) error {
 	return output.WriteFileFunc(notes, r.flags.write, r.space.Write)
 }
 
-// limit says which limit stopped an exploration. If the exploration had not begun to visit states,
-// it also says which process has too many.
+// limit explains why the verdict is Unknown. If the search stopped while it enumerated local
+// states, it also names the process that has too many.
 func (r *exploreResult) limit() string {
 	flag := map[mc.Limit]string{
 		mc.LimitStates: "--max-states", mc.LimitBytes: "--max-memory", mc.LimitDepth: "--max-depth",
@@ -58,25 +58,25 @@ func (r *exploreResult) limit() string {
 	case r.isVacuous():
 		return withRemedy(r.core.Vacuous, r.explored.Protocol, "leave out --deaths").Error()
 	case flag == "":
-		return "not everything was visited"
+		return "the search is incomplete"
 	case r.core != nil && r.core.Growing != "":
-		return "the limit by " + flag + " came first; " + r.core.Growing
+		return "reached " + flag + "; " + r.core.Growing
 	}
-	return "the limit by " + flag + " came first"
+	return "reached " + flag
 }
 
-// isVacuous tells whether everything was visited, and yet non-blocking was not tested.
+// isVacuous reports whether the search is complete, but has not tested non-blocking.
 func (r *exploreResult) isVacuous() bool {
 	return r.core != nil && r.core.Vacuous != nil && r.stats.Limit == mc.NoLimit
 }
 
-// notes returns the faults that were requested, and did not test what a reader would expect.
+// notes warns of requested faults that tested less than a reader would expect.
 func (r *exploreResult) notes() (notes output.Report) {
 	if r.explored == nil {
 		return nil
 	}
 	if z := &r.flags.size; z.Timeouts > 0 && z.Takeovers == 0 {
-		notes = append(notes, output.Text("warning", "no process has taken over or given up: "+
+		notes = append(notes, output.Text("warning", "no takeover timeout can fire: "+
 			"see --takeovers"))
 	}
 	if never := r.core.NotInjected; never != nil {
@@ -86,9 +86,9 @@ func (r *exploreResult) notes() (notes output.Report) {
 	note := func(text string) { notes = append(notes, output.Text("note", text)) }
 	switch c := r.explored; {
 	case c.MayDie != 0:
-		note(fmt.Sprintf("only %v can die; nothing is known about the death of other roles", c.MayDie))
+		note(fmt.Sprintf("only %v can crash permanently; other roles are not covered", c.MayDie))
 	case r.core.Vacuous == nil && c.CheckDeaths() != nil:
-		note("no coordinator can die in this world")
+		note("no coordinator can crash permanently in this model")
 	}
 	if c := r.explored; c.Budget[harness.Die] > 0 && !c.NonBlocking {
 		note("non-blocking was not checked: add --non-blocking")
@@ -106,7 +106,7 @@ func (r *exploreResult) violated() *mc.Finding {
 	return nil
 }
 
-// describe gives the property of a violation, and how it is broken.
+// describe returns the violated property and the details.
 func (r *exploreResult) describe(f *mc.Finding) (property, detail string) {
 	switch {
 	case r.core != nil && r.core.Violation != nil:
@@ -114,10 +114,10 @@ func (r *exploreResult) describe(f *mc.Finding) (property, detail string) {
 	case f.Err != nil:
 		return f.Property, f.Err.Error()
 	}
-	return f.Property, "some run must reach this goal, and none does"
+	return f.Property, "no run reaches this goal"
 }
 
-// actions returns the way to a violation.
+// actions returns the counterexample trace.
 func (r *exploreResult) actions() []string {
 	if r.core != nil && r.core.Schedule != nil {
 		var list []string
@@ -132,7 +132,7 @@ func (r *exploreResult) actions() []string {
 	return nil
 }
 
-// write writes the object of --json, or the text.
+// write writes the report as JSON or as text.
 func (r *exploreResult) write(w io.Writer) error {
 	s, violated := &r.stats, r.violated()
 	headline, fields := "Holds: in every state, on every step", output.Report{}
@@ -140,18 +140,18 @@ func (r *exploreResult) write(w io.Writer) error {
 	case violated != nil:
 		property, detail := r.describe(violated)
 		headline = "Violated: " + property
-		fields = output.Report{output.Both("detail", detail, "how", ""), output.JSON("property", property)}
+		fields = output.Report{output.Both("detail", detail, "detail", ""), output.JSON("property", property)}
 	case r.isVacuous():
 		headline = "Unknown: no violation in any state, but " + harness.ErrVacuous.Error()
 	case s.Verdict == mc.Unknown:
-		headline = "Unknown: no violation in what was visited; " + r.limit()
+		headline = "Unknown: no violation in the visited states; " + r.limit()
 	}
 	seconds, speed := r.took.Seconds(), perSecond(s.Generated, r.took)
 	memory := float64(s.VisitedBytes) / float64(max(s.Distinct, 1))
 	fields = append(fields, output.Report{
 		output.JSON("verdict", s.Verdict),
 		r.flags.mutant.Field(violated != nil),
-		output.Both("world", r.model, "world", ""),
+		output.Both("world", r.model, "model", ""),
 		output.Both("reduction", r.reduction, "reduction", ""),
 		output.Both("distinct", s.Distinct, "distinct", ""),
 		output.JSON("orbit_expanded", max(s.Distinct, s.Orbit.Distinct)),
@@ -161,7 +161,7 @@ func (r *exploreResult) write(w io.Writer) error {
 		output.Both("seconds", seconds, "seconds", fmt.Sprintf("%.1f with %s", seconds,
 			cli.Plural(r.flags.limits.workers, "worker"))),
 		output.Both("states_per_second", speed, "generated/s", ""),
-		output.Both("bytes_per_state", memory, "bytes/state", fmt.Sprintf("%.0f, and the frontier", memory)),
+		output.Both("bytes_per_state", memory, "bytes/state", fmt.Sprintf("%.0f, plus the frontier", memory)),
 		output.JSON("collision", s.Collision),
 		output.Both("", output.OmitZero(s.Collision), "collision", fmt.Sprintf("%.1g at most", s.Collision)),
 		output.JSON("actions", r.actions()),

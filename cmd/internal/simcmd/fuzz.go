@@ -22,10 +22,10 @@ import (
 const (
 	defaultRuns = 100_000
 	maxWorkers  = 1024
-	allFaults   = "all" // that the timing has
+	allFaults   = "all" // all that the timing model allows
 )
 
-// fuzzFlags are the flags of the sub-command.
+// fuzzFlags are the flags of fuzz.
 type fuzzFlags struct {
 	known                    Protocols
 	protocol, faults, timing string
@@ -36,7 +36,7 @@ type fuzzFlags struct {
 	exportSchedule           string
 	coverageOf               string
 	part                     campaignPart
-	given                    []string // the flags that say which runs to make
+	given                    []string // the flags that define the campaign
 	mutant                   MutantFlags
 }
 
@@ -44,11 +44,11 @@ func newFuzzCommand(known Protocols) *cobra.Command {
 	return (&fuzzFlags{known: known}).command()
 }
 
-// command returns the sub-command that reads the flags.
+// command returns the fuzz command, bound to the flags.
 func (f *fuzzFlags) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "fuzz",
-		Short:   "Run a protocol in random worlds and check every step",
+		Short:   "Fuzz a protocol in a deterministic simulator, and check every step",
 		Long:    strings.Replace(cli.Help(helpFiles, "fuzz"), "{faults}\n", faultsHelp(), 1),
 		Example: "  paxoscommit fuzz --runs 1000000 --seed 7 --rms 3 --faults drops,timeouts",
 		Args:    cli.Args("no argument", 0, 0),
@@ -58,37 +58,37 @@ func (f *fuzzFlags) command() *cobra.Command {
 	}
 	c, set := &f.campaign, cmd.Flags()
 	set.StringVar(&f.protocol, "protocol", f.known[0].Name(), f.known.Names(" or "))
-	set.Uint64Var(&c.Runs, "runs", defaultRuns, "how many runs")
-	set.DurationVar(&c.For, "for", 0, "as many runs as fit into this time, such as 30s")
+	set.Uint64Var(&c.Runs, "runs", defaultRuns, "number of runs")
+	set.DurationVar(&c.For, "for", 0, "run for this duration instead, such as 30s")
 	set.Uint64Var(&c.First, "first", 0, "index of the first run")
 	set.Var(&f.part, "part",
-		"make part K of N of these runs, 0/N to N-1/N, and print\nwhat merge adds up")
-	set.Uint64Var(&c.Seed, "seed", 1, "what all random choices come from")
+		"run only part K of N, from 0/N to N-1/N, and print\nits result for merge")
+	set.Uint64Var(&c.Seed, "seed", 1, "seed of all random choices")
 	set.IntVar(&c.RMs, "rms", 0, "resource managers; 0 draws 1 to 3 for each run")
-	set.IntVar(&c.Acceptors, "acceptors", 0, "acceptors; 0 draws 1, 2, 3, 5, or seldom 15")
+	set.IntVar(&c.Acceptors, "acceptors", 0, "acceptors; 0 draws 1, 2, 3, 5, or rarely 15")
 	set.IntVar(&c.Leaders, "leaders", 0, "leaders; 0 draws 1 to 3")
 	set.IntVar(&c.Registrars, "registrars", 0, "registrars; 0 draws 0 or 1 if there can be one")
 	set.IntVar(&c.Replicas, "replicas", 0, "replicas of each role; 0 draws 1, 2, 3 or 5, if any")
 	set.IntVar(&c.Clients, "clients", 0, "clients; 0 draws 1 to 4")
 	set.IntVar(&c.Txns, "txns", 0, "transactions of each client; 0 draws 1 to 8")
 	set.IntVar(&c.Accounts, "accounts", 0, "accounts; 0 draws 1 to 4, and more for more RMs")
-	set.BoolVar(&c.Apart, "apart", false, "every role on a node of its own, in every run")
-	set.StringVar(&f.faults, "faults", allFaults, "some of the faults above, all, or none")
+	set.BoolVar(&c.Apart, "apart", false, "place every role on its own node")
+	set.StringVar(&f.faults, "faults", allFaults, "comma-separated faults from above, all, or none")
 	set.StringVar(&f.mayDie, "may-die", "", mayDieUsage)
 	set.StringVar(&f.timing, "timing", "asynchronous", "asynchronous or synchronous")
-	set.IntVar(&c.Workers, "workers", runtime.GOMAXPROCS(0), "runs at a time")
+	set.IntVar(&c.Workers, "workers", runtime.GOMAXPROCS(0), "number of parallel runs")
 	set.BoolVar(&c.KeepGoing, "keep-going", false, "count violations; do not stop at the first")
 	set.BoolVar(&f.json, "json", false, "print one JSON object")
 	set.StringVar(&f.save, "save", "",
 		"file for the schedule of a violation; by default\n"+
 			"./paxoscommit-<property>-seed<seed>-run<run>.schedule")
 	set.StringVar(&f.exportHistory, "export-history", "",
-		"file for what the clients saw in run --first, as\n"+
-			"the history sub-command reads it with --model bank")
+		"write the client history of run --first to this file,\n"+
+			"for history --model bank")
 	set.StringVar(&f.coverageOf, "coverage-of", "",
-		"file with the states of a world, of which to tell how much\nthe runs visit")
+		"measure the coverage of this state space,\nwritten by explore --write")
 	set.StringVar(&f.exportSchedule, "export-schedule", "",
-		"file for the schedule of run --first, whether it fails or not")
+		"write the schedule of run --first to this file, even if it passes")
 	f.mutant.Add(cmd)
 	return cmd
 }
@@ -111,7 +111,7 @@ func (f *fuzzFlags) complete(cmd *cobra.Command) (err error) {
 		c.Synchronous = true
 		for _, t := range harness.Faults() {
 			if k := t.Kind(); f.faults != allFaults && k.Slow && c.Faults>>t&1 != 0 {
-				return fmt.Errorf("--timing synchronous: no process is slow: no %s in --faults", k.Fault)
+				return fmt.Errorf("--timing synchronous has no slow processes: remove %s from --faults", k.Fault)
 			}
 		}
 	default:
@@ -119,11 +119,11 @@ func (f *fuzzFlags) complete(cmd *cobra.Command) (err error) {
 	}
 	switch {
 	case set.Changed("runs") && set.Changed("for"):
-		return errors.New("--runs and --for exclude each other")
+		return errors.New("--runs and --for are mutually exclusive")
 	case c.Runs == 0:
-		return errors.New("--runs must be above 0")
+		return errors.New("--runs must be positive")
 	case set.Changed("for") && c.For <= 0:
-		return fmt.Errorf("--for must be above 0, not %v", c.For)
+		return fmt.Errorf("--for must be positive, not %v", c.For)
 	}
 	if f.part.n > c.Runs {
 		return fmt.Errorf("--part %v: there are only %s", &f.part, cli.Plural(c.Runs, "run"))
@@ -147,7 +147,7 @@ func (f *fuzzFlags) complete(cmd *cobra.Command) (err error) {
 		TMs: most.TMs, Registrars: slices.Max(d.Registrars), Replicas: slices.Max(d.Replicas),
 	}
 	if n := sizes.Roles(); n > core.MaxNodes {
-		return fmt.Errorf("the numbers of roles make up to %d nodes: want at most %d", n,
+		return fmt.Errorf("the role counts need up to %d nodes: want at most %d", n,
 			core.MaxNodes)
 	}
 	if err := f.readSpace(cmd); err != nil {
@@ -156,7 +156,7 @@ func (f *fuzzFlags) complete(cmd *cobra.Command) (err error) {
 	return f.mutant.Check(c.Protocol)
 }
 
-// readSpace reads the file of --coverage-of. It refuses the flags that could contradict the file.
+// readSpace reads the file of --coverage-of. It rejects flags that could contradict the file.
 func (f *fuzzFlags) readSpace(cmd *cobra.Command) error {
 	if f.coverageOf == "" {
 		return nil
@@ -176,7 +176,7 @@ func (f *fuzzFlags) readSpace(cmd *cobra.Command) error {
 	}
 	c := &f.campaign
 	if cmd.Flags().Changed("protocol") && space.Protocol.Name() != f.protocol {
-		return fmt.Errorf("%s is of %s, not of --protocol %s", f.coverageOf, space.Protocol.Name(),
+		return fmt.Errorf("%s is a state space of %s, not of --protocol %s", f.coverageOf, space.Protocol.Name(),
 			f.protocol)
 	}
 	c.Protocol = space.Protocol
@@ -193,14 +193,14 @@ func faultsHelp() string {
 	for _, t := range harness.Faults() {
 		k := t.Kind()
 		if k.Rare {
-			k.Means += " (not among all)"
+			k.Means += ` (not in "all")`
 		}
 		text += fmt.Sprintf("  %-12s  %s\n", k.Fault, k.Means)
 	}
 	return text
 }
 
-// faultNames returns the words for a set of faults, in the order of the help.
+// faultNames returns the names of a set of faults, in the order of the help.
 func faultNames(faults fuzz.Faults) []string {
 	names := []string{}
 	for _, t := range harness.Faults() {
@@ -227,7 +227,7 @@ func parseFaults(list string) (fuzz.Faults, error) {
 		case i >= 0:
 			faults |= 1 << harness.Faults()[i]
 		default:
-			return 0, fmt.Errorf("unknown fault %q: want none alone, all, or some of %s", name,
+			return 0, fmt.Errorf("unknown fault %q: want none, all, or a list from %s", name,
 				strings.Join(faultNames(^fuzz.Faults(0)), ","))
 		}
 	}
@@ -256,7 +256,7 @@ func runFuzz(cmd *cobra.Command, f *fuzzFlags) error {
 			continue
 		}
 		if slices.Contains(files[:i], file) {
-			return fmt.Errorf("%s cannot be two files", file)
+			return fmt.Errorf("%s is named as two different outputs", file)
 		}
 		if err := output.CheckWritable(file, f.coverageOf); err != nil {
 			return err
@@ -270,7 +270,7 @@ func runFuzz(cmd *cobra.Command, f *fuzzFlags) error {
 	})
 }
 
-// runCampaign makes the runs, and tells what they found.
+// runCampaign runs the campaign and reports the result.
 func (f *fuzzFlags) runCampaign(cmd *cobra.Command) error {
 	c, stdout := &f.campaign, cmd.OutOrStdout()
 	ctx, stop := cli.SignalContext()
@@ -284,7 +284,7 @@ func (f *fuzzFlags) runCampaign(cmd *cobra.Command) error {
 		return cli.Exit(cli.ExitUnknown, err)
 	case report == nil:
 		return err
-	case err != nil: // a violation that does not happen again
+	case err != nil: // a violation that does not reproduce
 		return cli.Exit(cli.ExitViolated, err)
 	}
 	result := &fuzzResult{flags: f, report: report}
@@ -297,7 +297,7 @@ func (f *fuzzFlags) runCampaign(cmd *cobra.Command) error {
 	return result.finish(stdout)
 }
 
-// export writes what was asked for of run --first: what its clients saw, and its schedule.
+// export writes the client history and the schedule of run --first, if requested.
 func (f *fuzzFlags) export(notes io.Writer) error {
 	o, run := &f.campaign.Options, f.campaign.First
 	if f.exportHistory != "" {

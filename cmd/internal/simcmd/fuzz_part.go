@@ -18,7 +18,7 @@ const maxParts = 100_000
 // campaignPart is part k of n of a campaign, the value of --part. The zero value is all of it.
 type campaignPart struct{ k, n uint64 }
 
-// String returns the flag's text.
+// String implements pflag.Value.
 func (p *campaignPart) String() string {
 	if p.n == 0 {
 		return ""
@@ -26,10 +26,10 @@ func (p *campaignPart) String() string {
 	return fmt.Sprintf("%d/%d", p.k, p.n)
 }
 
-// Type is what the help calls the value.
+// Type implements pflag.Value.
 func (p *campaignPart) Type() string { return "K/N" }
 
-// Set reads the flag's text.
+// Set implements pflag.Value.
 func (p *campaignPart) Set(text string) error {
 	k, n, _ := strings.Cut(text, "/")
 	var kErr, nErr error
@@ -41,31 +41,31 @@ func (p *campaignPart) Set(text string) error {
 	return nil
 }
 
-// bounds returns the first run of the part, and how many it has.
+// bounds returns the first run of the part, and its number of runs.
 func (p *campaignPart) bounds(c *fuzz.Campaign) (first, runs uint64) {
 	before := func(k uint64) uint64 { return k*(c.Runs/p.n) + min(k, c.Runs%p.n) }
 	return c.First + before(p.k), before(p.k+1) - before(p.k)
 }
 
-// partVersion is the version of the line. A line without one has version 0.
+// partVersion is the format version of a partReport. A missing version is 0.
 const partVersion = 1
 
 // partReport is the line that fuzz --part prints.
 type partReport struct {
 	Part     string      `json:"part"`    // first, so that readParts finds the line
 	Version  int         `json:"version"` // see partVersion
-	Program  string      `json:"program"` // see program
+	Program  string      `json:"program"` // see buildID
 	Flags    []string    `json:"flags"`   // of the whole campaign
 	Ended    bool        `json:"ended"`   // false if the part was interrupted
-	Failed   *uint64     `json:"failed"`  // the lowest run that broke a property
+	Failed   *uint64     `json:"failed"`  // the lowest failing run
 	Report   fuzz.Report `json:"report"`
-	position string      // where merge has read it
+	position string      // FILE:LINE, set by merge
 
 	HasInjected bool `json:"has_injected"` // false in versions without fuzz.Report.Injected
 }
 
-// buildID names this version of the program, because runs of two versions do not add up. Its name
-// is the commit, or with uncommitted changes the hash of the program's file.
+// buildID identifies this build, because results of different builds cannot be merged. It is the
+// commit, or the hash of the executable if the commit is unknown or the tree was modified.
 func buildID() (string, error) {
 	v := cli.Version()
 	if strings.Contains(v, ", commit ") && !strings.Contains(v, "+dirty") {
@@ -79,8 +79,8 @@ func buildID() (string, error) {
 	return fmt.Sprintf("%s, sha256 %.8x", v, sha256.Sum256(file)), err
 }
 
-// writePart writes what merge needs of a part. That leaves out the schedule of a violation, because
-// merge makes the run again.
+// writePart writes the result of a part. It omits the schedule of a violation, because merge
+// repeats that run.
 func (r *fuzzResult) writePart(w io.Writer) error {
 	name, err := buildID()
 	if err != nil {
@@ -97,5 +97,5 @@ func (r *fuzzResult) writePart(w io.Writer) error {
 }
 
 func (p *partReport) damaged() error {
-	return fmt.Errorf("%s: the line of fuzz --part is cut off or damaged", p.position)
+	return fmt.Errorf("%s: truncated or corrupt output of fuzz --part", p.position)
 }

@@ -17,14 +17,14 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-// fuzzResult is all that the command tells of a campaign that has ended.
+// fuzzResult is the result of a campaign.
 type fuzzResult struct {
 	flags      *fuzzFlags
 	report     *fuzz.Report
 	unfinished error // why runs are missing; nil if none are
-	uncounted  bool  // a part is of a version that did not count the injected faults
+	uncounted  bool  // a part comes from a version that did not count injected faults
 
-	// Of a violation.
+	// Set if there is a violation.
 	minimal   *harness.Schedule
 	violation *checker.Violation // of the minimal schedule
 	replays   int
@@ -32,21 +32,20 @@ type fuzzResult struct {
 	saved     savedRun
 }
 
-// finish minimises a violation, prints the result, and returns the error for the exit code.
+// finish minimizes a violation, prints the result, and returns the error for the exit code.
 func (r *fuzzResult) finish(stdout io.Writer) error {
 	saveErr := r.minimize()
 	return r.exit(errors.Join(saveErr, r.write(stdout)))
 }
 
-// minimize makes the schedule of a violation as short as it can, and saves it. It returns the error
-// of writing the file.
+// minimize minimizes the schedule of a violation and saves it. The error is from saving.
 func (r *fuzzResult) minimize() error {
 	f := r.report.Failure
 	if f == nil {
 		return nil
 	}
 	start := time.Now()
-	ctx, stop := cli.SignalContext() // again: an interrupt that has ended the runs does not count here
+	ctx, stop := cli.SignalContext() // new: the interrupt that stopped the runs must not stop this
 	defer stop()
 	r.minimal, r.replays = fuzz.Shorten(ctx, f.Schedule, defaultReplays)
 	r.took = time.Since(start)
@@ -73,8 +72,7 @@ func (r *fuzzResult) verdict() checker.Verdict {
 	return checker.Unknown
 }
 
-// exit returns the error for the exit code of the campaign. err says what went wrong when the
-// result was written.
+// exit returns the error for the exit code of the campaign. err is from writing the result.
 func (r *fuzzResult) exit(err error) error {
 	why := r.unfinished
 	switch {
@@ -82,19 +80,19 @@ func (r *fuzzResult) exit(err error) error {
 		err = errors.Join(err, why)
 	case why != nil:
 	case r.report.Runs == 0:
-		why = errors.New("there was no time for a run")
+		why = errors.New("no run completed in the time given")
 	case r.report.Vacuous != nil && r.flags.coverageOf != "":
 		why = fmt.Errorf("%w. To fix this, write %s again with explore: with more coordinators, with "+
 			"--may-die, or without --deaths", r.report.Vacuous, r.flags.coverageOf)
 	case r.report.Vacuous != nil:
 		why = withRemedy(r.report.Vacuous, r.flags.campaign.Protocol, "leave deaths out of --faults")
 	default:
-		why = fmt.Errorf("%s could not be judged within the budget", cli.Plural(r.report.Unknown, "run"))
+		why = fmt.Errorf("%s could not be checked within the budget", cli.Plural(r.report.Unknown, "run"))
 	}
 	return output.Exit(r.verdict(), why, err)
 }
 
-// write writes the object of --json, or the text.
+// write writes the report as JSON or as text.
 func (r *fuzzResult) write(w io.Writer) error {
 	p, verdict := r.report, r.verdict()
 	headline := "Holds: no violation in " + cli.Plural(p.Runs, "run")
@@ -108,7 +106,7 @@ func (r *fuzzResult) write(w io.Writer) error {
 		}
 		rest = append(rest, r.writeSchedule)
 	case checker.Unknown:
-		headline = fmt.Sprintf("Unknown: no violation in the %s that could be judged",
+		headline = fmt.Sprintf("Unknown: no violation in the %s that could be checked",
 			cli.Plural(p.Runs-p.Unknown, "run"))
 		if p.Vacuous != nil && p.Unknown == 0 && r.unfinished == nil {
 			headline = fmt.Sprintf("Unknown: no violation in %s, but %v", cli.Plural(p.Runs, "run"),
@@ -120,7 +118,7 @@ func (r *fuzzResult) write(w io.Writer) error {
 	return append(fields, r.fields()...).Write(w, r.flags.json, headline, rest...)
 }
 
-// failure returns the figures of a violation.
+// failure returns the fields that describe a violation.
 func (r *fuzzResult) failure() output.Report {
 	f := r.report.Failure
 	if f == nil {
@@ -128,10 +126,11 @@ func (r *fuzzResult) failure() output.Report {
 	}
 	found, actions := len(f.Schedule.Actions), len(r.minimal.Actions)
 	return append(output.Violation(r.violation), output.Report{
-		output.Both("", r.violation.Detail, "how", ""),
+		output.Both("", r.violation.Detail, "detail", ""),
 		output.JSON("run", f.Run),
 		output.Text("configuration", describeConfig(&f.Schedule.Config)+" (before minimizing)"),
-		output.Both("actions_found", found, "actions", fmt.Sprintf("%d, minimized to %d with %s in %.1f s", found,
+		output.Both("actions_found", found, "trace", fmt.Sprintf(
+			"minimized from %d to %d steps with %s in %.1f s", found,
 			actions, cli.Plural(r.replays, "replay"), r.took.Seconds())),
 		output.JSON("actions", actions),
 		output.JSON("replays", r.replays),
@@ -142,13 +141,13 @@ func (r *fuzzResult) failure() output.Report {
 	}...)
 }
 
-// fields returns those of every campaign.
+// fields returns the statistics that every campaign has.
 func (r *fuzzResult) fields() output.Report {
 	p, c := r.report, &r.flags.campaign
 	speed, by := perSecond(p.Runs, p.Elapsed), "with "+cli.Plural(c.Workers, "worker")
 	var histories any = p.Histories
 	if r.flags.part.n > 0 {
-		by, histories = "in "+cli.Plural(r.flags.part.n, "part"), nil // parts may have the same ones
+		by, histories = "in "+cli.Plural(r.flags.part.n, "part"), nil // parts may share histories
 	}
 	milestones := map[string]uint64{}
 	for m := checker.SawCommit; int(m) < checker.NumMilestones; m++ {
@@ -183,7 +182,7 @@ func (r *fuzzResult) fields() output.Report {
 	return append(list, coverage(c.Coverage)...)
 }
 
-// coverage returns how much of the world of --coverage-of the runs have visited.
+// coverage returns how much of the state space of --coverage-of the runs have visited.
 func coverage(c *explore.Coverage) output.Report {
 	space := c.Space()
 	states, transitions := c.Visited()
@@ -196,7 +195,7 @@ func coverage(c *explore.Coverage) output.Report {
 			"states_percent": ofStates, "transitions": transitions,
 			"of_transitions": space.Transitions, "transitions_percent": ofTransitions,
 		}),
-		output.Text("world", world),
+		output.Text("model", world),
 		output.Text("states", fmt.Sprintf("%s of %s, %.2f %%", cli.Comma(states), cli.Comma(space.States()),
 			ofStates)),
 		output.Text("transitions", fmt.Sprintf("%s of %s, %.2f %%", cli.Comma(transitions),
@@ -221,15 +220,14 @@ func newFuzzDrawn(f *fuzzFlags) fuzzDrawn {
 	}
 }
 
-// writeSchedule writes what the minimised schedule does, a Go test of it, and the commands that use
-// it.
+// writeSchedule writes the minimized trace, a Go test of it, and the commands that inspect it.
 func (r *fuzzResult) writeSchedule(b *bytes.Buffer) {
 	b.WriteByte('\n')
 	fuzz.Explain(b, r.minimal, r.violation)
 	r.flags.mutant.writeNext(b, &r.saved)
 }
 
-// DescribeSizes tells how many there are of each role that there is, under a name for RMs.
+// DescribeSizes lists the nonzero role counts. rm is the noun for a resource manager.
 func DescribeSizes(s *core.Sizes, rm string) []string {
 	sizes := []string{cli.Plural(s.RMs, rm)}
 	for _, k := range []struct {
@@ -249,7 +247,7 @@ func DescribeSizes(s *core.Sizes, rm string) []string {
 	return sizes
 }
 
-// describeConfig tells on a line how a run was set up.
+// describeConfig summarizes the configuration of a run in one line.
 func describeConfig(c *harness.Config) string {
 	l := &c.Layout
 	words := DescribeSizes(&l.Sizes, "RM")
@@ -273,7 +271,7 @@ func describeConfig(c *harness.Config) string {
 	return strings.Join(words, ", ")
 }
 
-// campaignLine says how far a campaign has come.
+// campaignLine formats the progress of a campaign.
 func campaignLine(c *fuzz.Campaign, now fuzz.Progress) string {
 	done, left := 0.0, time.Duration(0)
 	if c.For > 0 {

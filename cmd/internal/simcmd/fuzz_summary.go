@@ -12,7 +12,7 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-// minRunsToWarn is how many runs a campaign has before an unreached milestone is worth a warning.
+// minRunsToWarn is the campaign size from which an unreached coverage point gets a warning.
 const minRunsToWarn = 10_000
 
 // writeChecked writes what a campaign has checked, under which faults, and what its runs reached,
@@ -75,7 +75,7 @@ func (r *fuzzResult) writeProperties(b *bytes.Buffer) {
 func (r *fuzzResult) requested() []harness.ActionType {
 	c := &r.flags.campaign
 	return slices.DeleteFunc(harness.Faults(), func(t harness.ActionType) bool {
-		if c.Coverage != nil { // its world has budgets for all faults but these two
+		if c.Coverage != nil { // its model has budgets for all faults but these two
 			return c.Coverage.Config().Budget[t] == 0 && t != harness.Drop && t != harness.Duplicate
 		}
 		return c.Possible()>>t&1 == 0
@@ -121,7 +121,7 @@ func (r *fuzzResult) writeFaults(b *bytes.Buffer) {
 	}
 }
 
-// milestoneMeanings explains the milestones that the text shows. The others only repeat that a
+// milestoneMeanings explains the coverage points that the text shows. The others only repeat that a
 // fault was injected, so only the JSON has them.
 func milestoneMeanings() [checker.NumMilestones]string {
 	return [checker.NumMilestones]string{
@@ -148,7 +148,7 @@ func milestoneMeanings() [checker.NumMilestones]string {
 	}
 }
 
-// writeMilestones writes the milestones that a run has reached, or that the options allow.
+// writeMilestones writes the coverage points that a run has reached, or that the options allow.
 func (r *fuzzResult) writeMilestones(b *bytes.Buffer) {
 	p, expected := r.report, r.flags.campaign.Expected()
 	if r.flags.coverageOf != "" {

@@ -162,8 +162,8 @@ func TestFuzzPrintsStatisticsAndCoverage(t *testing.T) {
 	}
 }
 
-// A campaign warns of each expected milestone that it has not reached. So all of these must be
-// possible, whichever kind of fault is the only one.
+// A campaign warns of each expected coverage point that it has not reached. So each must be
+// reachable, even with a single kind of fault.
 func TestExpectedCoveragePointsAreReachable(t *testing.T) {
 	for _, name := range []string{"paxos-commit", "replicated-2pc", "2pc"} {
 		for _, timing := range []string{"asynchronous", "synchronous"} {
@@ -223,11 +223,11 @@ func TestFuzzExitCodes(t *testing.T) {
 		{name: "holds", report: fuzz.Report{Runs: 2}},
 		{
 			name: "unknown", report: fuzz.Report{Runs: 2, Unknown: 1}, code: cli.ExitUnknown,
-			said: "unknown: 1 run could not be judged within the budget",
+			said: "unknown: 1 run could not be checked within the budget",
 		},
 		{
 			name: "nothing", code: cli.ExitUnknown,
-			said: "unknown: there was no time for a run",
+			said: "unknown: no run completed in the time given",
 		},
 		{
 			name: "interrupted", report: fuzz.Report{Runs: 2}, code: cli.ExitUnknown,

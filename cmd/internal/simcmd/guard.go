@@ -7,8 +7,8 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-// guarded calls run, and makes the verdict Unknown if a machine hangs. It sets *alive to a counter,
-// which must go up while run makes progress.
+// guarded calls run, and returns an Unknown verdict if a state machine hangs. It sets *alive to a
+// counter that run must keep incrementing.
 func guarded(alive **atomic.Uint64, run func() error) error {
 	*alive = &atomic.Uint64{}
 	var err error

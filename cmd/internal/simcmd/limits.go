@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// limits are the flags that bound how many states a sub-command visits.
+// limits are the flags that bound a state space search.
 type limits struct {
 	workers     int
 	maxStates   uint64
@@ -24,9 +24,9 @@ type limits struct {
 }
 
 func (l *limits) add(set *pflag.FlagSet) {
-	set.IntVar(&l.workers, "workers", runtime.GOMAXPROCS(0), "states expanded at a time")
-	set.Uint64Var(&l.maxStates, "max-states", 0, "stop a world after so many states; 0: 3 * 2^30")
-	set.Uint64Var(&l.maxMemoryMB, "max-memory", defaultMemoryMB, "stop at so many MB; 0: no limit")
+	set.IntVar(&l.workers, "workers", runtime.GOMAXPROCS(0), "number of parallel workers")
+	set.Uint64Var(&l.maxStates, "max-states", 0, "maximum states per model; 0 means 3 * 2^30")
+	set.Uint64Var(&l.maxMemoryMB, "max-memory", defaultMemoryMB, "memory limit in MB; 0 means none")
 }
 
 func (l *limits) check() error {
@@ -34,13 +34,12 @@ func (l *limits) check() error {
 		cli.InRange("max-memory", l.maxMemoryMB, 0, maxMemoryMB))
 }
 
-// options returns the limits. The exploration tells on a line how far it has come, and stops when
-// ctx is done.
+// options returns the options of a search that reports its progress and stops when ctx is done.
 func (l *limits) options(ctx context.Context, line *output.Progress) mc.Options {
 	start := time.Now()
 	progress := func(p mc.Progress) bool {
 		if p.Distinct == 0 {
-			line.Printf("working out the states of each node  %s MB", cli.Comma(p.Bytes>>20))
+			line.Printf("enumerating the local states of each node  %s MB", cli.Comma(p.Bytes>>20))
 		} else {
 			line.Printf("%s states  %s generated  depth %d  queue %s  %.2f M/s  %s MB",
 				cli.Comma(p.Distinct), cli.Comma(p.Generated), p.Depth, cli.Comma(p.Queue),
@@ -53,7 +52,7 @@ func (l *limits) options(ctx context.Context, line *output.Progress) mc.Options 
 	}
 }
 
-// selectByName returns the element of a list that has this name, or all if the name is empty.
+// selectByName returns the element with the given name, or all elements if the name is empty.
 func selectByName[T fmt.Stringer](what, name string, all []T) ([]T, error) {
 	var names []string
 	for i, one := range all {

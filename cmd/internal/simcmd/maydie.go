@@ -9,12 +9,12 @@ import (
 )
 
 // mayDieUsage is the help of --may-die.
-const mayDieUsage = "roles that deaths may hit, such as ldr or acc,ldr; by default all"
+const mayDieUsage = "roles that may crash permanently, such as ldr or acc,ldr; by default all"
 
 // crashableRoles are the values of --may-die.
 func crashableRoles() []string { return []string{"rm", "acc", "ldr", "tm", "reg"} }
 
-// parseMayDie reads the value of --may-die, which is empty if the flag is absent.
+// parseMayDie parses the value of --may-die, which is empty if the flag is absent.
 func parseMayDie(list string, p core.Protocol, hasDeaths bool) (kinds core.RoleKinds, err error) {
 	if list == "" {
 		return 0, nil
@@ -37,7 +37,8 @@ func parseMayDie(list string, p core.Protocol, hasDeaths bool) (kinds core.RoleK
 	return kinds, nil
 }
 
-// withRemedy adds to a harness.ErrVacuous what to change. without says how to ask for no deaths.
+// withRemedy adds the remedy to a harness.ErrVacuous. without says how to disable permanent
+// crashes.
 func withRemedy(vacuous error, p core.Protocol, without string) error {
 	more := "allow more coordinators in the protocol's Limits"
 	switch _, most := p.Limits(); {

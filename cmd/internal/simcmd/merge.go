@@ -21,7 +21,7 @@ func newMergeCommand(known Protocols) *cobra.Command {
 	var save string
 	cmd := &cobra.Command{
 		Use:   "merge FILE...",
-		Short: "Add up the parts of a campaign that ran on many machines",
+		Short: "Merge the results of a fuzzing campaign that ran in parts",
 		Example: "  paxoscommit fuzz --runs 1000 --part 0/2 > part-0.json\n" +
 			"  paxoscommit fuzz --runs 1000 --part 1/2 > part-1.json\n" +
 			"  paxoscommit merge part-0.json part-1.json",
@@ -52,13 +52,13 @@ func newMergeCommand(known Protocols) *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object, as fuzz --json does")
-	cmd.Flags().StringVar(&save, "save", "", "file for the schedule of a violation, as of fuzz")
+	cmd.Flags().StringVar(&save, "save", "", "file for the schedule of a violation, as for fuzz")
 	mutant.Add(cmd)
 	return cmd
 }
 
-// campaignOf returns the flags of the campaign to which all parts belong. An error names a part
-// that belongs to another campaign than the first one, or that another version of this program ran.
+// campaignOf returns the flags of the campaign that the parts share. It fails if a part differs
+// from the first in its campaign or its program version.
 func (known Protocols) campaignOf(parts []*partReport, mutantID string) (*fuzzFlags, error) {
 	for _, p := range parts {
 		if p.Program != parts[0].Program {
@@ -66,7 +66,7 @@ func (known Protocols) campaignOf(parts []*partReport, mutantID string) (*fuzzFl
 				parts[0].Part, p.Program, parts[0].Program)
 		}
 		if !slices.Equal(p.Flags, parts[0].Flags) {
-			return nil, fmt.Errorf("part %s is of another campaign than part %s: %q, not %q", p.Part,
+			return nil, fmt.Errorf("part %s belongs to another campaign than part %s: %q, not %q", p.Part,
 				parts[0].Part, p.Flags, parts[0].Flags)
 		}
 	}
@@ -82,7 +82,7 @@ func (known Protocols) campaignOf(parts []*partReport, mutantID string) (*fuzzFl
 	return f, f.complete(cmd)
 }
 
-// merge returns what one machine would have found.
+// merge returns the result that a single machine would have produced.
 func (f *fuzzFlags) merge(lines []*partReport) (*fuzzResult, error) {
 	parts := map[uint64]*partReport{}
 	for _, p := range lines {
@@ -97,7 +97,7 @@ func (f *fuzzFlags) merge(lines []*partReport) (*fuzzResult, error) {
 			return nil, p.damaged()
 		}
 		switch old := parts[part.k]; {
-		case old == nil || !old.Ended && (p.Ended || p.Failed != nil): // keep what has failed
+		case old == nil || !old.Ended && (p.Ended || p.Failed != nil): // never lose a failure
 			parts[part.k] = p
 		case p.Ended && p.Report.Digest != old.Report.Digest:
 			return nil, fmt.Errorf("part %s ran twice, with digests %016x and %016x", p.Part,
@@ -128,7 +128,7 @@ func (f *fuzzFlags) merge(lines []*partReport) (*fuzzResult, error) {
 	}
 	own, err := buildID()
 	if err == nil && lines[0].Program != own {
-		err = fmt.Errorf("run %d broke a property. Merge the parts with the version that made it: %s",
+		err = fmt.Errorf("run %d violated a property: merge with the version that ran it: %s",
 			*failed, lines[0].Program)
 	}
 	if err != nil {
@@ -137,7 +137,7 @@ func (f *fuzzFlags) merge(lines []*partReport) (*fuzzResult, error) {
 	again := fuzz.Campaign{Options: c.Options, First: *failed, Runs: 1, Workers: 1}
 	r, err := again.Run(context.Background())
 	if err == nil && r.Failure == nil {
-		err = fmt.Errorf("run %d does not fail again", *failed)
+		err = fmt.Errorf("run %d does not reproduce", *failed)
 	}
 	if err != nil {
 		return nil, cli.Exit(cli.ExitViolated, err)

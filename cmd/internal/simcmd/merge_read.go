@@ -12,12 +12,12 @@ import (
 	"paxoscommit/internal/textfile"
 )
 
-// partStart matches where the object of fuzz --part begins. Before it there may be what
-// kubectl logs --prefix --timestamps writes. Some tools indent the object, or sort its fields.
+// partStart matches the start of the JSON object of fuzz --part. A prefix may precede it, as with
+// kubectl logs --prefix --timestamps. Some tools indent the object, or sort its fields.
 var partStart = regexp.MustCompile(`\{\s*"(part|ended)":`)
 
-// readParts returns the reports that files hold, and for each file without one, and each damaged
-// report, why it could not be read.
+// readParts returns the reports in the files. unread has an error for each corrupt report, and for
+// each file without a report.
 func readParts(files []string, stdin io.Reader) (parts []*partReport, unread []error, err error) {
 	for _, file := range files {
 		in, err := output.OpenInput(file, stdin)
@@ -30,7 +30,7 @@ func readParts(files []string, stdin io.Reader) (parts []*partReport, unread []e
 		}
 		found := partsIn(text, file)
 		if len(found) == 0 {
-			unread = append(unread, fmt.Errorf("%s: no part of a campaign, as fuzz --part prints one", file))
+			unread = append(unread, fmt.Errorf("%s: no output of fuzz --part found", file))
 		}
 		for _, p := range found {
 			switch {
@@ -50,7 +50,7 @@ func readParts(files []string, stdin io.Reader) (parts []*partReport, unread []e
 	return parts, unread, nil
 }
 
-// partsIn returns the reports in a text. A damaged one has no Part.
+// partsIn returns the reports in a text. A corrupt one has an empty Part.
 func partsIn(text []byte, file string) []*partReport {
 	var parts []*partReport
 	line := 1
@@ -63,7 +63,7 @@ func partsIn(text []byte, file string) []*partReport {
 		text = text[at[0]:]
 		p := &partReport{position: fmt.Sprintf("%s:%d", file, line)}
 		object := json.NewDecoder(bytes.NewReader(text))
-		// After a damaged report the next one may stand on the same line.
+		// The next report may follow a corrupt one on the same line.
 		end := int64(1)
 		if object.Decode(p) != nil && p.Version <= partVersion { // a newer one may have other fields
 			p.Part = ""

@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// timingLines are the lines that differ each time, and the one that merge leaves out.
+// timingLines matches the lines that vary between runs, and the one that merge omits.
 var timingLines = regexp.MustCompile(`(?m)^  (seconds|runs/s|steps/s|histories) .*\n| in \d+\.\d s$`)
 
 // partsOf runs a campaign in n parts, and returns the lines that they print.
@@ -37,7 +37,7 @@ func partsOf(t *testing.T, code, n int, args ...string) []string {
 	return lines
 }
 
-// In any order, with a part twice, and among the lines of a log.
+// Parts may come in any order, twice, and mixed with other log lines.
 func TestMergeMatchesSingleMachine(t *testing.T) {
 	args := []string{"fuzz", "--runs", "1001", "--first", "7", "--rms", "2"}
 	_, want, _ := app.Run("", args...)
@@ -54,7 +54,7 @@ func TestMergeMatchesSingleMachine(t *testing.T) {
 	require.Contains(t, stdout, `"digest":"`+whole["digest"].(string)+`"`)
 }
 
-// The lowest run that fails is told and saved, whatever parts above it have found.
+// The lowest failing run is reported and saved, whatever later parts have found.
 func TestMergeReportsLowestFailingRun(t *testing.T) {
 	t.Chdir(t.TempDir())
 	args := []string{"fuzz", "--protocol", "2pc", "--runs", "2000", "--seed", "3"}
@@ -112,31 +112,31 @@ func TestMergeRejectsInconsistentParts(t *testing.T) {
 			"nothing",
 			[]string{"Holds: no violation\n"},
 			cli.ExitUsage,
-			"-: no part of a campaign, as fuzz --part prints one",
+			"-: no output of fuzz --part found",
 		},
 		{
 			"half a line",
 			[]string{"a line of a log\n", p[0][:40], "\n", p[1][:50]},
 			cli.ExitUsage,
-			"-:2: the line of fuzz --part is cut off or damaged",
+			"-:2: truncated or corrupt output of fuzz --part",
 		},
 		{
 			"a violation without its run",
 			[]string{p[0], strings.Replace(p[1], `"Violations":0`, `"Violations":5`, 1), p[2], p[3]},
 			cli.ExitUsage,
-			"-:2: the line of fuzz --part is cut off or damaged",
+			"-:2: truncated or corrupt output of fuzz --part",
 		},
 		{
 			"no report",
 			[]string{p[0], regexp.MustCompile(`"report":.*`).ReplaceAllString(p[1], `"report":null}`)},
 			cli.ExitUsage,
-			"-:2: the line of fuzz --part is cut off or damaged",
+			"-:2: truncated or corrupt output of fuzz --part",
 		},
 		{
 			"two campaigns",
 			[]string{p[0], other[1]},
 			cli.ExitUsage,
-			"part 1/4 is of another campaign than part 0/4",
+			"part 1/4 belongs to another campaign than part 0/4",
 		},
 		{
 			"two versions",
@@ -162,7 +162,7 @@ func TestMergeRejectsInconsistentParts(t *testing.T) {
 			"part 0/4 ran twice, with digests",
 		},
 		{
-			"a planted bug",
+			"a mutant",
 			[]string{strings.Replace(p[0], `["`, `["--planted=A03","`, 1)},
 			cli.ExitUsage,
 			`--mutant must be that of the parts, "A03", not ""`,
@@ -218,11 +218,10 @@ func TestMergeReadsReformattedParts(t *testing.T) {
 	require.NoError(t, os.WriteFile(empty, nil, 0o600))
 	code, _, stderr := app.Run("", "merge", good, empty)
 	require.Equal(t, cli.ExitUnknown, code)
-	require.Contains(t, stderr, empty+": no part of a campaign")
+	require.Contains(t, stderr, empty+": no output of fuzz --part")
 }
 
-// Parts of an older version are added up all the same. Only if a run in them failed is that version
-// needed.
+// Parts of an older version can be merged. That version is needed only to reproduce a failure.
 func TestMergeAcceptsPartsOfOlderVersion(t *testing.T) {
 	older := func(parts []string) string {
 		text := strings.ReplaceAll(strings.Join(parts, ""), `"version":1,`, "")
@@ -238,11 +237,11 @@ func TestMergeAcceptsPartsOfOlderVersion(t *testing.T) {
 	code, _, stderr = app.Run(older(failed), "merge", "-")
 	require.Equal(t, cli.ExitViolated, code)
 	require.Regexp(t,
-		"run [0-9]+ broke a property. Merge the parts with the version that made it: older ",
+		"run [0-9]+ violated a property: merge with the version that ran it: older ",
 		stderr)
 }
 
-// Parts store how many runs reached each milestone by number, so a new one must come last.
+// Parts store coverage counts by number, so a new coverage point must come last.
 func TestMilestonesKeepTheirNumbers(t *testing.T) {
 	var names []string
 	for m := checker.SawCommit; int(m) < checker.NumMilestones; m++ {

@@ -15,13 +15,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// defaultReplays keeps minimising to about a second.
+// defaultReplays keeps minimization to about a second.
 const defaultReplays = 60_000
 
 // shortestStates keeps minimize --shortest to a minute or two.
 const shortestStates = 2_000_000
 
-// minimizeFlags are the flags of the sub-command.
+// minimizeFlags are the flags of minimize.
 type minimizeFlags struct {
 	test, shortest bool
 	budget         int
@@ -34,7 +34,7 @@ func newMinimizeCommand(known Protocols) *cobra.Command {
 	var flags minimizeFlags
 	cmd := &cobra.Command{
 		Use:     "minimize FILE",
-		Short:   "Make the schedule of a violation short, or a Go test of it",
+		Short:   "Minimize a failing schedule, or turn it into a Go test",
 		Example: "  paxoscommit minimize --test --name TestDisk harness/testdata/lost-write.schedule",
 		Args:    cli.Args("one FILE", 1, 1),
 		RunE: flags.mutant.Wrap(func(cmd *cobra.Command, args []string) error {
@@ -49,46 +49,46 @@ func newMinimizeCommand(known Protocols) *cobra.Command {
 	set := cmd.Flags()
 	set.BoolVar(&flags.test, "test", false, "print a Go test")
 	set.StringVar(&flags.name, "name", "",
-		"name of the Go test; by default that of the property and a number")
-	set.IntVar(&flags.budget, "budget", defaultReplays, "the most replays")
-	set.BoolVar(&flags.shortest, "shortest", false, "explore the world for a still shorter one")
-	set.Uint64Var(&flags.maxStates, "max-states", shortestStates, "of --shortest: the most states")
+		"name of the Go test; by default the property and a hash")
+	set.IntVar(&flags.budget, "budget", defaultReplays, "maximum number of replays")
+	set.BoolVar(&flags.shortest, "shortest", false, "model-check for the shortest counterexample")
+	set.Uint64Var(&flags.maxStates, "max-states", shortestStates, "state limit of --shortest")
 	set.StringVar(&flags.out, "out", "", "write to this file")
 	flags.mutant.Add(cmd)
 	return cmd
 }
 
-// check refuses flags that make no sense, and a file to write that is the one to read.
+// check validates the flags, and rejects an output file that is the input.
 func (f *minimizeFlags) check(file string, limited bool) error {
 	switch {
 	case limited && !f.shortest:
 		return errors.New("--max-states needs --shortest")
 	case f.maxStates == 0:
-		return errors.New("--max-states must be above 0")
+		return errors.New("--max-states must be positive")
 	case f.budget < 1:
-		return fmt.Errorf("--budget must be above 0, not %d", f.budget)
+		return fmt.Errorf("--budget must be positive, not %d", f.budget)
 	case f.name != "" && !f.test:
 		return errors.New("--name needs --test")
 	case f.name != "" && !fuzz.IsTestName(f.name):
-		return fmt.Errorf("--name must be that of a Go test, such as TestAgreement, not %q", f.name)
+		return fmt.Errorf("--name must be a valid Go test name, such as TestAgreement, not %q", f.name)
 	case f.out != "":
 		return output.CheckWritable(f.out, file)
 	}
 	return nil
 }
 
-// minimize makes a schedule short, and writes it.
+// minimize minimizes a schedule and writes it.
 func (f *minimizeFlags) minimize(
 	file string, s *harness.Schedule, stdout, stderr io.Writer,
 ) error {
 	fixed := harness.Replay(s).Violation == nil
 	if fixed && (!f.test || f.shortest || s.Expect == checker.NoProperty) {
-		return fmt.Errorf("%s: breaks nothing: there is nothing to minimise%s", file, f.mutant.hint(s))
+		return fmt.Errorf("%s: no violation to minimize%s", file, f.mutant.hint(s))
 	}
 	minimal, replays := harness.Minimize(s, f.budget)
 	var unsure error
 	if replays >= f.budget {
-		unsure = fmt.Errorf("%w: --budget %d came first", errMaybeShorter, f.budget)
+		unsure = fmt.Errorf("%w: reached --budget %d", errMaybeShorter, f.budget)
 	}
 	if f.shortest {
 		minimal, unsure = shortest(minimal, f.maxStates)
@@ -100,7 +100,7 @@ func (f *minimizeFlags) minimize(
 		return err
 	}
 	if fixed {
-		fmt.Fprintf(stderr, "the schedule breaks nothing, so the test passes%s\n", f.mutant.hint(s))
+		fmt.Fprintf(stderr, "the schedule violates no property, so the test passes%s\n", f.mutant.hint(s))
 	}
 	if unsure == nil {
 		return nil

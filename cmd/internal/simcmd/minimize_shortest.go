@@ -12,8 +12,8 @@ import (
 
 var errMaybeShorter = errors.New("unknown: there may be a shorter schedule")
 
-// shortest returns the shortest schedule that breaks the same property in the same world with the
-// same faults. That may be s itself. With errUnsure it returns s, and there may be a shorter one.
+// shortest returns the shortest schedule that violates the same property in the same model with the
+// same faults, which may be s. With errMaybeShorter it returns s.
 func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) {
 	c, err := explore.ConfigOf(s)
 	if err != nil {
@@ -29,10 +29,10 @@ func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) 
 	case err != nil:
 		return nil, err
 	case r.Schedule == nil:
-		return s, fmt.Errorf("%w: nothing breaks in the first %s states", errMaybeShorter,
+		return s, fmt.Errorf("%w: no violation in the first %s states", errMaybeShorter,
 			cli.Comma(r.Distinct))
 	case r.Violation.Property != s.Expect:
-		return s, fmt.Errorf("%w: %v breaks sooner, with %d actions", errMaybeShorter,
+		return s, fmt.Errorf("%w: %v is violated sooner, in %d steps", errMaybeShorter,
 			r.Violation.Property, len(r.Schedule.Actions))
 	case len(r.Schedule.Actions) < len(s.Actions):
 		return r.Schedule, nil

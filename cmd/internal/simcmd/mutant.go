@@ -21,18 +21,20 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// MutantFlags make a sub-command run in a copy of this program that has a planted bug.
+// MutantFlags implement --mutant, which runs a command in a build of this program with a deliberate
+// bug. The parent process builds the mutant and passes it the hidden flags --planted and --clean.
 type MutantFlags struct {
-	build    string // the bug to build with
-	ID       string // the bug that is in this program, as the program that built it says
-	Title    string // what the bug does wrong
-	original string // the file of the program that built this one, and has no planted bug
+	build    string // the mutant to build
+	ID       string // the mutant that this process is, according to its parent
+	Title    string // describes the bug; set by Check
+	original string // the parent's executable, which is not mutated
 }
 
+// Add defines the flags.
 func (m *MutantFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&m.build, "mutant", "",
-		"build this program with a planted bug, such as A03, and\n"+
-			"run that; needs Go and the module's sources")
+		"run with a deliberate bug, such as A03; rebuilds the\n"+
+			"program, so it needs Go and the module's source")
 	for name, value := range map[string]*string{"planted": &m.ID, "clean": &m.original} {
 		cmd.Flags().StringVar(value, name, "", "")
 		if err := cmd.Flags().MarkHidden(name); err != nil {
@@ -43,7 +45,7 @@ func (m *MutantFlags) Add(cmd *cobra.Command) {
 
 type runE = func(cmd *cobra.Command, args []string) error
 
-// Wrap wraps run: with --mutant it builds this program with the bug, and runs that.
+// Wrap returns run, except that with --mutant it builds the mutant and executes that instead.
 func (m *MutantFlags) Wrap(run runE) runE {
 	return func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("mutant") {
@@ -57,7 +59,7 @@ func (m *MutantFlags) Wrap(run runE) runE {
 	}
 }
 
-// Check refuses a protocol that never runs the code with the planted bug: it would always hold.
+// Check rejects a protocol that never executes the mutated code, because it would always pass.
 func (m *MutantFlags) Check(p core.Protocol) error {
 	if m.ID == "" {
 		return nil
@@ -67,34 +69,34 @@ func (m *MutantFlags) Check(p core.Protocol) error {
 	case err != nil:
 		return err
 	case !mutant.IsIn(p):
-		return fmt.Errorf("planted bug %s is in %s, which %s never runs: it is planted for %s",
+		return fmt.Errorf("mutant %s is in %s, which %s never runs: it is a mutant of %s",
 			mutant.ID, mutant.File, p.Name(), mutant.Protocol)
 	}
 	m.Title = mutant.Title
 	return nil
 }
 
-// hint proposes --mutant for a schedule that once broke a property, and breaks nothing now. It is
-// empty if the program has a planted bug, or if none can be in the protocol.
+// hint suggests --mutant for a schedule that expects a violation and has none. It is empty in a
+// mutant process, and for a protocol that has no mutants.
 func (m *MutantFlags) hint(s *harness.Schedule) string {
 	own := Protocols(fuzz.Protocols())
 	if _, err := own.Find(s.Config.Protocol.Name()); err != nil || m.ID != "" ||
 		s.Expect == checker.NoProperty {
 		return ""
 	}
-	return fmt.Sprintf("; if a planted bug broke %v, name the bug, as in --mutant A03", s.Expect)
+	return fmt.Sprintf("; if a mutant violated %v, name it, as in --mutant A03", s.Expect)
 }
 
-// Field names the planted bug, if there is one, and says if no violation was seen.
-func (m *MutantFlags) Field(seen bool) output.Field {
+// Field names the mutant, if there is one, and says so if it survived.
+func (m *MutantFlags) Field(killed bool) output.Field {
 	text := m.ID + ", " + m.Title
-	if !seen {
-		text += ": not seen"
+	if !killed {
+		text += ": survived"
 	}
-	return output.Both("planted", output.OmitZero(m.ID), "planted bug", text)
+	return output.Both("planted", output.OmitZero(m.ID), "mutant", text)
 }
 
-// writeNext says where the schedule of a violation is, and what to do with it.
+// writeNext prints where the schedule of a violation is saved, and the commands that inspect it.
 func (m *MutantFlags) writeNext(b *bytes.Buffer, saved *savedRun) {
 	if saved.file == "" {
 		return
@@ -108,9 +110,9 @@ func (m *MutantFlags) writeNext(b *bytes.Buffer, saved *savedRun) {
 		fmt.Fprintf(b, ", and drawn in %s", saved.picture)
 	}
 	if saved.earlier != "" {
-		fmt.Fprintf(b, " (the failure that was there is in %s)", saved.earlier)
+		fmt.Fprintf(b, " (the previous failure is in %s)", saved.earlier)
 	}
-	fmt.Fprintln(b, "; what to type next:")
+	fmt.Fprintln(b, ". To inspect it:")
 	program, file := shellQuote(os.Args[0]), shellQuote(saved.file)
 	fmt.Fprintf(b, "  %s show %s%s\n", program, with, file)
 	fmt.Fprintf(b, "  %s replay --step %s%s\n", program, with, file)
@@ -118,7 +120,7 @@ func (m *MutantFlags) writeNext(b *bytes.Buffer, saved *savedRun) {
 	m.relaxTest(b)
 }
 
-// shellQuote quotes the name of a file that a shell would not take for one word.
+// shellQuote quotes a file name if a shell would not read it as one word.
 func shellQuote(name string) string {
 	if !strings.ContainsAny(name, " \t\n\"'`$&|;<>()*?[]{}#~!\\") {
 		return name
@@ -126,7 +128,7 @@ func shellQuote(name string) string {
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 
-// runMutant builds this program with a bug, and runs it with the arguments of this one.
+// runMutant builds the mutant, and runs it with the arguments of this process.
 func runMutant(mutant *mutants.Mutant, cmd *cobra.Command, args []string) error {
 	ctx, stop := cli.SignalContext()
 	defer stop()
@@ -147,7 +149,7 @@ func runMutant(mutant *mutants.Mutant, cmd *cobra.Command, args []string) error 
 		return err
 	}
 	child := exec.CommandContext(ctx, program, mutantArgs(mutant, cmd, args)...)
-	child.Args[0] = os.Args[0] // the commands that it tells people to type begin with it
+	child.Args[0] = os.Args[0] // for the commands that the child suggests
 	child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
 	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 	err = child.Run()
@@ -156,13 +158,13 @@ func runMutant(mutant *mutants.Mutant, cmd *cobra.Command, args []string) error 
 		return nil
 	case code > cli.ExitHolds:
 		return cli.Exit(code, nil)
-	default: // it did not start, or died of a signal
-		return cli.Exit(cli.ExitUnknown, fmt.Errorf("unknown: planted bug %s: %w", mutant.ID, err))
+	default: // it did not start, or was killed by a signal
+		return cli.Exit(cli.ExitUnknown, fmt.Errorf("unknown: mutant %s: %w", mutant.ID, err))
 	}
 }
 
-// mutantArgs is the command line that was given, for the program with the bug. It adds the flags
-// that the bug needs, unless the user has set them or has given a file with a world.
+// mutantArgs returns the command line for the mutant process. It adds the flags that expose the
+// bug, unless the user has set them or has taken the model from a file.
 func mutantArgs(mutant *mutants.Mutant, cmd *cobra.Command, args []string) []string {
 	list, set := []string{cmd.Name(), "--planted=" + mutant.ID}, cmd.Flags()
 	needs := append([]string{"--protocol", mutant.Protocol}, mutant.With...)
@@ -181,7 +183,7 @@ func mutantArgs(mutant *mutants.Mutant, cmd *cobra.Command, args []string) []str
 	return slices.Concat(list, []string{"--"}, args)
 }
 
-// givenFlags lists the flags of the command line, except some.
+// givenFlags lists the flags set on the command line, except those named.
 func givenFlags(cmd *cobra.Command, except ...string) []string {
 	list := []string{}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {

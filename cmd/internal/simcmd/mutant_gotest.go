@@ -12,17 +12,16 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-// What replay says of a schedule that demands too much.
+// These match what replay prints when it diverges from a schedule.
 var (
 	skippedLine     = regexp.MustCompile(`(?m)^replay diverged at line (\d+)`)
 	missedMilestone = regexp.MustCompile(`(?m)^milestone (\S+) was not reached`)
 )
 
-// relax changes the Go test in a text, so that the test passes without the planted bug. It tells
-// whether it could. For that it runs the schedule in the program without the bug, and leaves out
-// what cannot happen there. The program with the bug cannot know this, because a step that only the
-// bug causes may break nothing for a while. Without a planted bug, or a test, the text stays as it
-// is.
+// relax edits the Go test in a text so that it passes without the mutant, and reports whether it
+// succeeded. It replays the schedule in the original program, and makes optional whatever cannot
+// happen there. The mutant process cannot work that out alone, because a step that only the bug
+// enables may violate nothing until later. Without a mutant or a test, the text is unchanged.
 func (m *MutantFlags) relax(text string) (relaxed string, passes bool) {
 	before, rest, found := strings.Cut(text, "fuzz.Regress(t, `\n")
 	schedule, after, ends := strings.Cut(rest, "`")
@@ -30,7 +29,7 @@ func (m *MutantFlags) relax(text string) (relaxed string, passes bool) {
 		return text, false
 	}
 	lines := strings.Split(schedule, "\n")
-	for demands := len(lines); demands > 0; demands-- { // each time it demands at least one less
+	for demands := len(lines); demands > 0; demands-- { // each round relaxes at least one line
 		code, stdout := m.replayOriginal(strings.Join(lines, "\n"))
 		if code == cli.ExitHolds {
 			return before + "fuzz.Regress(t, `\n" + strings.Join(lines, "\n") + "`" + after, true
@@ -52,7 +51,7 @@ func (m *MutantFlags) relax(text string) (relaxed string, passes bool) {
 	return text, false
 }
 
-// replayOriginal replays a schedule in the program without the planted bug.
+// replayOriginal replays a schedule in the unmutated program.
 func (m *MutantFlags) replayOriginal(schedule string) (code int, stdout string) {
 	replay := exec.Command(m.original, "replay", "-")
 	replay.Stdin = strings.NewReader(schedule)
@@ -63,13 +62,13 @@ func (m *MutantFlags) replayOriginal(schedule string) (code int, stdout string) 
 	return replay.ProcessState.ExitCode(), string(out)
 }
 
-// relaxTest mends the test in what was written, and says whether it passes without the planted bug.
+// relaxTest relaxes the test in b, and appends a note if it passes without the mutant.
 func (m *MutantFlags) relaxTest(b *bytes.Buffer) {
 	relaxed, passes := m.relax(b.String())
 	b.Reset()
 	b.WriteString(relaxed)
 	if passes {
-		fmt.Fprintf(b, "The test passes without the planted bug. To see it fail: "+
+		fmt.Fprintf(b, "The test passes without the mutant. To see it fail: "+
 			"git apply fuzz/mutants/%s.diff\n", m.ID)
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// printed is a test that demands a step and a milestone that only the bug reaches.
+// printed is a test that requires a step and a coverage point that only the mutant reaches.
 const printed = "fuzz.Regress(t, `\nfirst\nreach death\nonly the bug\nend\n`)\n"
 
-// fakeOriginal stands for the program without the bug. It skips line 3 of a schedule that does not
-// have the text spares, and it never reaches the milestone death.
+// fakeOriginal stands in for the unmutated program. It skips line 3 unless the schedule contains
+// spares, and it never reaches the coverage point death.
 func fakeOriginal(t *testing.T, spares string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "clean")
@@ -31,14 +31,14 @@ esac
 	return file
 }
 
-// A program with a planted bug says that a test passes without the bug only when that was tried.
+// A mutant claims that its test passes on the original program only after it has verified that.
 func TestPrintedTestIsVerifiedWithoutMutant(t *testing.T) {
 	var b bytes.Buffer
 	b.WriteString(printed)
 	(&MutantFlags{ID: "A03", original: fakeOriginal(t, "? only the bug")}).writeNext(
 		&b, &savedRun{file: "x"})
 	require.Contains(t, b.String(), "`\nfirst\n? only the bug\nend\n`")
-	_, patch, _ := strings.Cut(strings.TrimSpace(b.String()), "passes without the planted bug. "+
+	_, patch, _ := strings.Cut(strings.TrimSpace(b.String()), "passes without the mutant. "+
 		"To see it fail: git apply ")
 	require.FileExists(t, filepath.Join("../../..", patch))
 

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A planted bug is found, minimised and saved; the program with the bug breaks the property again,
-// and the correct program does not.
+// The fuzzer kills a mutant and saves a minimized schedule, which fails on the mutant and not on
+// the original.
 func TestMutantIsKilledAndReplayed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "a03.schedule")
 	o := object(t, cli.ExitViolated, "fuzz", "--mutant", "A03", "--save", file)
@@ -71,8 +71,8 @@ func TestMutantIsKilledAndReplayed(t *testing.T) {
 		planted(cli.ExitViolated, "replay", "-", "--tla", t.TempDir()))
 }
 
-// Here the shortest schedule cannot be found by leaving out actions: in it the replica breaks its
-// promise at another step, when it asks the others.
+// Removing actions from promiseLost cannot give the shortest schedule, in which the replica breaks
+// its promise at a different step: when it starts its own ballot.
 const promiseLost = `paxoscommit schedule 2
 protocol replicated-2pc
 timing asynchronous
@@ -107,11 +107,11 @@ end
 
 func TestExploreFindsShorterTraceThanMinimize(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds a planted bug; TestMutantIsKilledAndReplayed builds another one")
+		t.Skip("builds a mutant; TestMutantIsKilledAndReplayed builds another one")
 	}
 	code, minimal, stderr := app.Run(promiseLost, "minimize", "--mutant", "S03", "--budget", "3", "-")
 	require.Equal(t, cli.ExitUnknown, code)
-	require.Contains(t, stderr, "there may be a shorter schedule: --budget 3 came first")
+	require.Contains(t, stderr, "there may be a shorter schedule: reached --budget 3")
 	file := filepath.Join(t.TempDir(), "shortest.schedule")
 	code, _, stderr = app.Run(promiseLost, "explore", "--mutant", "S03", "--unreduced",
 		"--world-of", "-", "--save", file)
@@ -162,8 +162,8 @@ func TestUnknownMutantIsRejected(t *testing.T) {
 	}
 }
 
-// lateVote is the schedule by which an acceptor that forgets its promise breaks Agreement: the vote
-// of rm1 comes after a higher ballot has begun.
+// lateVote violates agreement if an acceptor forgets its promise: the vote of rm1 arrives after a
+// higher ballot has begun.
 //
 //go:embed testdata/late-vote.schedule
 var lateVote string

@@ -7,10 +7,10 @@ import (
 	"paxoscommit/core"
 )
 
-// Protocols are the protocols that the command knows.
+// Protocols are the protocols that the program offers. The first is the default.
 type Protocols []core.Protocol
 
-// Names lists the names.
+// Names joins the names of the protocols.
 func (known Protocols) Names(separator string) string {
 	var names []string
 	for _, p := range known {
@@ -19,12 +19,12 @@ func (known Protocols) Names(separator string) string {
 	return strings.Join(names, separator)
 }
 
-// Find returns the protocol of that name. The error lists the names there are.
+// Find returns the named protocol. The error lists the valid names.
 func (known Protocols) Find(name string) (core.Protocol, error) {
 	if p := core.Named(known, name); p != nil {
 		return p, nil
 	}
-	return nil, fmt.Errorf("no protocol is called %q; there are %s", name, known.Names(", "))
+	return nil, fmt.Errorf("unknown protocol %q: want one of %s", name, known.Names(", "))
 }
 
 // only returns the protocol of that name as a list. Without a name it returns all.

@@ -21,7 +21,7 @@ func newReplayCommand(known Protocols) *cobra.Command {
 	var mutant MutantFlags
 	cmd := &cobra.Command{
 		Use:     "replay FILE",
-		Short:   "Make the actions of a schedule happen again",
+		Short:   "Replay a schedule and check every step",
 		Example: "  paxoscommit replay --step harness/testdata/lost-write.schedule",
 		Args:    cli.Args("one FILE", 1, 1),
 		RunE: mutant.Wrap(func(cmd *cobra.Command, args []string) error {
@@ -31,7 +31,7 @@ func newReplayCommand(known Protocols) *cobra.Command {
 			return mutant.onSchedule(cmd, known, args[0], func(s *harness.Schedule) error {
 				verdict, err := runReplay(s, step, dir, cmd.OutOrStdout())
 				if hint := mutant.hint(s); err == nil && verdict != checker.Violated && hint != "" {
-					fmt.Fprintf(cmd.ErrOrStderr(), "nothing was broken%s\n", hint)
+					fmt.Fprintf(cmd.ErrOrStderr(), "no property was violated%s\n", hint)
 				}
 				return output.Exit(verdict, nil, err)
 			})
@@ -39,12 +39,13 @@ func newReplayCommand(known Protocols) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&step, "step", false, "show what each action did")
 	cmd.Flags().StringVar(&dir, "tla", "",
-		"folder for a TLA+ module of each transaction, and those that it needs")
+		"write a TLA+ trace module for each transaction into this directory")
 	mutant.Add(cmd)
 	return cmd
 }
 
-// onSchedule reads a schedule, and calls run with it. If a machine hangs, the verdict is Unknown.
+// onSchedule reads a schedule and calls run with it. If a state machine hangs, the verdict is
+// Unknown.
 func (m *MutantFlags) onSchedule(
 	cmd *cobra.Command, known Protocols, file string, run func(*harness.Schedule) error,
 ) error {
@@ -101,15 +102,15 @@ func runReplay(
 		fmt.Fprintf(out, "Violated: %v\n", r)
 	case !refined:
 		verdict = checker.Violated
-		fmt.Fprintln(out, "Violated: the run is not a behaviour of BundledPaxosCommit")
+		fmt.Fprintln(out, "Violated: the run is not a behavior of BundledPaxosCommit")
 	case verdict == checker.Holds:
-		fmt.Fprintln(out, "Holds: the schedule was replayed and nothing was broken")
+		fmt.Fprintln(out, "Holds: the schedule replayed without a violation")
 	default:
-		fmt.Fprintf(out, "Unknown: the replay did not do what the schedule says\n%v%s\n", r,
+		fmt.Fprintf(out, "Unknown: the replay diverged from the schedule\n%v%s\n", r,
 			r.Remedy())
 	}
 	fmt.Fprintf(out, "\n  %-14s %d taken, %d skipped\n", "actions", len(r.Taken), len(r.Skipped))
-	fmt.Fprintf(out, "  %-14s %s\n", "milestones", listMilestones(r.Reached))
+	fmt.Fprintf(out, "  %-14s %s\n", "coverage", listMilestones(r.Reached))
 	fmt.Fprint(out, traced.String())
 	return verdict, out.Flush()
 }

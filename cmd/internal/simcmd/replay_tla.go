@@ -14,8 +14,8 @@ import (
 	"paxoscommit/specs"
 )
 
-// traceReplay writes the traces of a schedule as TLA+ modules into a folder. To w it writes for
-// each whether the specification allows it. It returns false if it does not allow one.
+// traceReplay writes a TLA+ trace module for each transaction into dir. It prints to w whether each
+// trace refines the specification, and reports whether all do.
 func traceReplay(s *harness.Schedule, dir string, w io.Writer) (refined bool, err error) {
 	traces, _, err := tla.Traces(s)
 	if err != nil {
@@ -48,7 +48,7 @@ func traceReplay(s *harness.Schedule, dir string, w io.Writer) (refined bool, er
 	refined = true
 	for i := range traces {
 		t := &traces[i]
-		result := "each a step that is proved"
+		result := "all steps of the proved specification"
 		if err := proof.Check(t); errors.Is(err, specs.ErrSize) {
 			return false, err
 		} else if err != nil {

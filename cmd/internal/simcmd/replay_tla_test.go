@@ -14,7 +14,7 @@ import (
 func TestReplayWritesATraceOfEachTransaction(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "tla")
 	stdout := app.Exits(t, cli.ExitHolds, lateVote, "replay", "-", "--tla", dir)
-	require.Contains(t, stdout, "  c1.1           5 events, each a step that is proved\n")
+	require.Contains(t, stdout, "  c1.1           5 events, all steps of the proved specification\n")
 	module := clitest.ReadFile(t, filepath.Join(dir, "Trace_c1_1.tla"))
 	require.Contains(t, module, `  [type |-> "phase1a", bal |-> 1, at |-> "step 6: sync n3"],`)
 	for _, name := range append(specs.TraceModules(), "Trace_c1_1.cfg") {

@@ -13,29 +13,29 @@ import (
 	"paxoscommit/internal/textfile"
 )
 
-// checkSavable is canWrite for the schedule of a violation, and for the picture beside it.
+// checkSavable is output.CheckWritable for a schedule, which is saved with an SVG beside it.
 func checkSavable(file string, reads ...string) error {
 	if file == "" {
 		return nil
 	}
 	if strings.HasSuffix(file, ".svg") {
-		return fmt.Errorf("%s is the name of a picture: the schedule needs another one", file)
+		return fmt.Errorf("%s: .svg is reserved for the picture: choose another name for the schedule", file)
 	}
 	return output.CheckWritable(file, reads...)
 }
 
-// svgName names the picture beside a schedule.
+// svgName returns the name of the picture beside a schedule.
 func svgName(file string) string { return strings.TrimSuffix(file, ".schedule") + ".svg" }
 
-// savedRun says where the schedule of a run is.
+// savedRun holds the paths of a saved run.
 type savedRun struct {
 	file    string // empty if it could not be saved
 	picture string // beside it; empty if the file is a device, such as /dev/null
-	earlier string // the new name of another schedule that was there
+	earlier string // the new name of a previous schedule at that path
 }
 
-// save writes a schedule to a file, and a picture of its run beside it: run.svg beside
-// run.schedule. Others that are there get new names.
+// save writes a schedule, and a picture of its run beside it: run.svg beside run.schedule. Existing
+// files with other contents are renamed.
 func save(file string, s *harness.Schedule) (r savedRun, err error) {
 	if r.earlier, err = textfile.Write(file, s.AppendText(nil)); err != nil {
 		return r, err
@@ -51,7 +51,7 @@ func save(file string, s *harness.Schedule) (r savedRun, err error) {
 	return r, err
 }
 
-// saveNoting is save for a schedule that is one of many, and says where an earlier one is.
+// saveNoting is like save, and prints the new name of a previous schedule.
 func saveNoting(notes io.Writer, file string, s *harness.Schedule) error {
 	saved, err := save(file, s)
 	output.NoteRenamed(notes, file, saved.earlier)

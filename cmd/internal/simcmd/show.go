@@ -22,7 +22,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// showFlags are the flags of the sub-command.
+// showFlags are the flags of show.
 type showFlags struct {
 	known    Protocols
 	svg, tx  string
@@ -36,7 +36,7 @@ func newShowCommand(known Protocols) *cobra.Command {
 	f := showFlags{known: known}
 	cmd := &cobra.Command{
 		Use:   "show [FILE]",
-		Short: "Show the run of a schedule in the browser, or draw it; without one, a lesson",
+		Short: "Open a schedule in the browser debugger, or start the interactive lesson",
 		Example: "  paxoscommit show\n" +
 			"  paxoscommit show harness/testdata/lost-write.schedule\n" +
 			"  paxoscommit show --svg run.svg --what-if cut harness/testdata/lost-write.schedule",
@@ -66,9 +66,9 @@ func newShowCommand(known Protocols) *cobra.Command {
 	}
 	set := cmd.Flags()
 	set.StringVar(&f.svg, "svg", "", "write the picture to this file, and serve no page")
-	set.StringVar(&f.tx, "tx", "", "show what has to do with one transaction, such as c1.2")
+	set.StringVar(&f.tx, "tx", "", "show only one transaction, such as c1.2")
 	set.IntVar(&f.from, "from", 0, "the first step")
-	set.IntVar(&f.to, "to", -1, "the last step; -1 is that after which nothing changes")
+	set.IntVar(&f.to, "to", -1, "the last step; -1 means the last one that changes anything")
 	set.StringVar(&f.whatIf, "what-if", "",
 		"shade each process where its failure would do harm: die or cut")
 	set.IntVar(&f.port, "port", 0, "port of the page on 127.0.0.1; 0 takes a free one")
@@ -76,7 +76,7 @@ func newShowCommand(known Protocols) *cobra.Command {
 	return cmd
 }
 
-// check refuses flags that would have no effect.
+// check rejects flags that would have no effect.
 func (f *showFlags) check(cmd *cobra.Command, schedule string) error {
 	set := cmd.Flags()
 	if f.svg == "" && (set.Changed("from") || set.Changed("to") || set.Changed("what-if")) {
@@ -102,12 +102,12 @@ func (f *showFlags) open(cmd *cobra.Command, s *harness.Schedule) error {
 	}
 	err = guarded(&s.Config.Alive, func() error { harness.Replay(s); return nil })
 	if err != nil {
-		return err // a machine hangs, and would do so at the first question
+		return err // a state machine hangs, and would hang the first request
 	}
 	return f.serve(cmd, s.String(), only)
 }
 
-// serve answers the page in the browser until the user interrupts it.
+// serve serves the page until it is interrupted.
 func (f *showFlags) serve(cmd *cobra.Command, schedule string, only core.TxID) error {
 	ctx, stop := cli.SignalContext()
 	defer stop()
@@ -125,14 +125,14 @@ func (f *showFlags) serve(cmd *cobra.Command, schedule string, only core.TxID) e
 	if _, err := fmt.Fprintln(cmd.OutOrStdout(), address); err != nil {
 		return err
 	}
-	fmt.Fprintln(cmd.ErrOrStderr(), "Open this address in a browser on this machine. Ctrl-C ends it.")
+	fmt.Fprintln(cmd.ErrOrStderr(), "Open this address in a browser on this machine. Ctrl-C to stop.")
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
 }
 
-// draw writes the picture of a schedule, and warns if the run is not what the schedule says.
+// draw writes the picture of a schedule, and warns if the replay diverges from it.
 func (f *showFlags) draw(s *harness.Schedule, stderr io.Writer) error {
 	only, err := f.only(s)
 	if err != nil {
@@ -148,14 +148,14 @@ func (f *showFlags) draw(s *harness.Schedule, stderr io.Writer) error {
 		if more != "" {
 			why += fmt.Sprintf(", and %s more", cli.Plural(uint64(strings.Count(more, "\n")+1), "reason"))
 		}
-		fmt.Fprintf(stderr, "warning: the picture is not what the schedule says: %s\n", why)
+		fmt.Fprintf(stderr, "warning: the picture diverges from the schedule: %s\n", why)
 	}
 	p.WhatIf(show.Failures()[f.whatIf], from, to)
 	svg := p.Draw(p.Fit(show.Readable)).SVG(p.Title(), from, to)
 	return output.WriteFile(stderr, f.svg, []byte(svg))
 }
 
-// only returns the transaction that --tx names, or the zero id.
+// only returns the transaction of --tx, or the zero ID.
 func (f *showFlags) only(s *harness.Schedule) (core.TxID, error) {
 	if f.tx == "" {
 		return core.TxID{}, nil
@@ -182,7 +182,7 @@ func (f *showFlags) rows(p *show.Picture) (from, to int, err error) {
 		}
 	}
 	if from < 0 || from >= to {
-		return 0, 0, errors.New("there is no step to show")
+		return 0, 0, errors.New("--from and --to select no step")
 	}
 	return from, to, nil
 }
