@@ -30,7 +30,8 @@ func TestTabCompletesEachFlag(t *testing.T) {
 		"field go-test html http initial key name out save servers svg tla tx world-of write")
 	for _, cmd := range newRootCommand().Commands() {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if line := cmd.Name() + " --" + f.Name + " "; strings.HasPrefix(f.Value.Type(), "string") && !f.Hidden {
+			if line := cmd.Name() + " --" + f.Name + " "; strings.HasPrefix(f.Value.Type(),
+				"string") && !f.Hidden {
 				require.Equal(t, slices.Contains(free, f.Name), len(tab(t, line)) == 0, line)
 			}
 		})
@@ -101,7 +102,8 @@ func TestCompletionAndVersion(t *testing.T) {
 		"__complete show --what-if ":     "die\n",
 	} {
 		var stdout, stderr bytes.Buffer
-		require.Equal(t, cli.ExitHolds, run(strings.Split(args, " "), nil, &stdout, &stderr, mine{}), args)
+		require.Equal(t, cli.ExitHolds, run(strings.Split(args, " "), nil, &stdout, &stderr, mine{}),
+			args)
 		require.Contains(t, stdout.String(), want, args)
 	}
 }

@@ -1,6 +1,7 @@
 package servercmd
 
 import (
+	"cmp"
 	"fmt"
 
 	"paxoscommit/internal/cli"
@@ -12,49 +13,55 @@ import (
 func newOutcomeCommand() *cobra.Command {
 	f := queryFlags{}
 	cmd := &cobra.Command{
-		Use:     "outcome ID",
-		Short:   "Ask servers what became of a transaction",
-		Example: "  paxoscommit outcome --servers 127.0.0.1:7501,127.0.0.1:7502,127.0.0.1:7503 ID",
-		Args:    cli.Args("the id of a transaction", 1, 1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			tx, _, err := link.ParseID(args[0])
-			if err != nil {
-				return err
-			}
-			if link.Source(tx)>>27 == 1 { // as package txn makes them without servers
-				return fmt.Errorf("no server knows %s: it was begun without servers, so its databases know. "+
-					"Call Client.Outcome in a service; doubts shows it while it is in doubt", args[0])
-			}
-			if err := f.check(cmd.Flags()); err != nil {
-				return err
-			}
-			all := f.query(cmd.Context(), args[0])
-			outcome := combinedOutcome(all)
-			if outcome == link.BecameUnknown {
-				writeReasons(cmd.ErrOrStderr(), all)
-			}
-			if f.json {
-				err = cli.WriteJSON(cmd.OutOrStdout(), map[string]any{
-					"id": args[0], "outcome": outcome, "servers": all,
-				})
-			} else {
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), outcome)
-			}
-			if err == nil && outcome != link.BecameCommitted && outcome != link.BecameAborted {
-				err = cli.Exit(cli.ExitUnknown, nil)
-			}
-			return err
-		},
+		Use:   "outcome ID",
+		Short: "Ask the servers for the outcome of a transaction",
+		Example: "  paxoscommit outcome --servers 127.0.0.1:7501,127.0.0.1:7502,127.0.0.1:7503 \\\n" +
+			"    1000100100000007_3",
+		Args: cli.Args("a transaction ID or an XID", 1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error { return runOutcome(cmd, &f, args[0]) },
 	}
 	f.add(cmd)
 	return cmd
 }
 
-// combinedOutcome returns what the servers know together.
+func runOutcome(cmd *cobra.Command, f *queryFlags, arg string) error {
+	id, cluster, err := cli.ParseTransaction(arg)
+	if err != nil {
+		return err
+	}
+	if tx, _, _ := link.ParseID(id); link.Source(tx)>>27 == 1 { // an ID range of a last resource
+		return fmt.Errorf("transaction %s uses last-resource mode, so no server knows its outcome: "+
+			"use doubts while it is in doubt, or call Client.Outcome in a service", id)
+	}
+	if cluster != "" && !cmd.Flags().Changed("cluster") {
+		f.cluster = cluster
+	}
+	if err := cmp.Or(f.check(cmd.Flags()), cli.CheckCluster(arg, cluster, f.cluster)); err != nil {
+		return err
+	}
+	all := f.query(cmd.Context(), id)
+	outcome := combinedOutcome(all)
+	if outcome == link.BecameUnknown {
+		writeReasons(cmd.ErrOrStderr(), all)
+	}
+	if f.json {
+		err = cli.WriteJSON(cmd.OutOrStdout(), map[string]any{
+			"id": id, "outcome": outcome, "servers": all,
+		})
+	} else {
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), outcome)
+	}
+	if err == nil && outcome != link.BecameCommitted && outcome != link.BecameAborted {
+		err = cli.Exit(cli.ExitUnknown, nil)
+	}
+	return err
+}
+
+// combinedOutcome combines the responses of all servers.
 func combinedOutcome(all []response) link.Became {
 	var outcomes []link.Became
 	for _, a := range all {
-		if a.Status != nil && a.Became != "" { // one that does not take part yet says nothing
+		if a.Status != nil && a.Became != "" { // a server that is not ready reports none
 			outcomes = append(outcomes, a.Became)
 		}
 	}

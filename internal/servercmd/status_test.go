@@ -56,7 +56,15 @@ func TestStatusOfServers(t *testing.T) {
 	}
 	require.Equal(t, cli.ExitHolds, code, text)
 	require.Contains(t, text, "  ready  2 of 2  0        0     ")
-	require.Equal(t, "unheard\n", app.Exits(t, cli.ExitUnknown, "", "outcome", "--servers", addresses, "1_1"))
+	require.Equal(t, "unheard\n", app.Exits(t, cli.ExitUnknown, "", "outcome", "--servers", addresses,
+		"1_1"))
+	for xid, want := range map[string]string{
+		"px1_dev_1_1_1":  `"id":"1_1","outcome":"unheard"`,
+		"px1_shop_1_1_1": `"id":"1_1","outcome":"unknown"`, // the servers reject cluster shop
+	} {
+		text = app.Exits(t, cli.ExitUnknown, "", "outcome", "--json", "--servers", addresses, xid)
+		require.Contains(t, text, want)
+	}
 	text = app.Exits(t, cli.ExitViolated, "", "status", "--cluster", "shop", "--servers", addresses)
 	require.Contains(t, text, `refused: it belongs to cluster "dev", not to "shop"`)
 }
@@ -85,7 +93,8 @@ func TestStatusCountsOldServersAsReady(t *testing.T) {
 	}
 	text := app.Exits(t, cli.ExitHolds, "", "status", "--servers", addresses)
 	require.Equal(t, 3, strings.Count(text, "  old  "), text)
-	require.Equal(t, "unknown\n", app.Exits(t, cli.ExitUnknown, "", "outcome", "--servers", addresses, "1_1"))
+	require.Equal(t, "unknown\n", app.Exits(t, cli.ExitUnknown, "", "outcome", "--servers", addresses,
+		"1_1"))
 	isMute.Store(true)
 	text = app.Exits(t, cli.ExitUnknown, "", "status", "--servers", addresses)
 	require.Equal(t, 3, strings.Count(text, "  mute  "), text)
@@ -110,8 +119,12 @@ func TestStatusRejectsBadFlags(t *testing.T) {
 	app.Rejects(t, "--servers has no value", "", "status", "--servers", "--json")
 	app.Rejects(t, "want 3, or another odd number", "", "status", "--servers", two)
 	app.Rejects(t, "without TLS only", "", "status", "--servers", everywhere)
-	app.Rejects(t, `"x" is no id of a transaction`, "", "outcome", "x", "--servers", one)
-	app.Rejects(t, "begun without servers", "", "outcome", "800000100000001_3", "--servers", one)
+	app.Rejects(t, `invalid transaction "x"`, "", "outcome", "x", "--servers", one)
+	for _, arg := range []string{"800000100000001_3", "pd1_shop_800000100000001_3_1"} {
+		app.Rejects(t, "800000100000001_3 uses last-resource mode", "", "outcome", arg, "--servers", one)
+	}
+	app.Rejects(t, `belongs to cluster "shop", but --cluster is "dev"`, "",
+		"outcome", "px1_shop_1_1_1", "--cluster", "dev", "--servers", one)
 }
 
 func TestResponsesAreCombined(t *testing.T) {

@@ -157,7 +157,8 @@ func runCluster(cmd *cobra.Command, f *clusterFlags) error {
 	run := cluster.Run
 	if f.course {
 		run = cluster.RunCourse
-		if err := cli.Exclusive(cmd, "course", "options", "leaders", "for", "round", "faults"); err != nil {
+		if err := cli.Exclusive(cmd, "course", "options", "leaders", "for", "round",
+			"faults"); err != nil {
 			return err
 		}
 	}

@@ -144,8 +144,9 @@ func (f *clusterFlags) writeExternal(out io.Writer, r *coursetest.Report) error 
 		output.JSON("games", r.Games),
 		output.Both("requests", r.Requests, "requests", cli.Comma(r.Requests)+" to an acceptor"),
 		output.Both("votes", r.Votes, "votes", cli.Comma(r.Votes)+" of a participant"),
-		output.Both("transactions", r.Txns, "transactions", fmt.Sprintf("%s of a coordinator: %s committed, "+
-			"%s aborted", cli.Comma(r.Txns), cli.Comma(r.Committed), cli.Comma(r.Aborted))),
+		output.Both("transactions", r.Txns, "transactions",
+			fmt.Sprintf("%s of a coordinator: %s committed, "+
+				"%s aborted", cli.Comma(r.Txns), cli.Comma(r.Committed), cli.Comma(r.Aborted))),
 		output.JSON("committed", r.Committed),
 		output.JSON("aborted", r.Aborted),
 		output.Both("kills", r.Kills, "kills", ""),

@@ -22,7 +22,8 @@ func TestClusterDetectsSendBeforeSync(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a mutant")
 	}
-	cmd := exec.CommandContext(t.Context(), buildProgram(t), "cluster", "--mutant", "A18", "--faults=false",
+	cmd := exec.CommandContext(t.Context(), buildProgram(t), "cluster", "--mutant", "A18",
+		"--faults=false",
 		"--slow-disk", "100ms", "--clients", "32", "--for", "1s", "--round", "1s", "--json")
 	out, err := cmd.Output()
 	require.Error(t, err)

@@ -188,7 +188,8 @@ func (u *decompressor) unzip() error {
 		all = named
 	}
 	if len(all) != 1 {
-		return fmt.Errorf("archive has %d files: use unzip -p FILE NAME | paxoscommit history -", len(all))
+		return fmt.Errorf("archive has %d files: use unzip -p FILE NAME | paxoscommit history -",
+			len(all))
 	}
 	u.Reader, err = all[0].Open()
 	return err

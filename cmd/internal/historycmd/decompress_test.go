@@ -96,7 +96,8 @@ func TestZippedHistoryIsRead(t *testing.T) {
 	requireDecompresses(t, packed("history.jsonl"))
 	requireDecompresses(t, packed("run/", "run/a.log", "run/history.edn", "run/b.log"))
 	_, err := openHistory("-", bytes.NewReader(packed("a.log", "b.log")))
-	require.EqualError(t, err, "-: archive has 2 files: use unzip -p FILE NAME | paxoscommit history -")
+	require.EqualError(t, err,
+		"-: archive has 2 files: use unzip -p FILE NAME | paxoscommit history -")
 }
 
 func TestPipeIsReadOnce(t *testing.T) {

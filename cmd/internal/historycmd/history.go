@@ -116,8 +116,8 @@ func runHistory(
 		Model: model, Initial: flags.initial, Fields: strings.Join(flags.fields, ","), Nil: flags.nilRead,
 	}, stdin, progress)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return cli.Exit(cli.ExitUnknown, fmt.Errorf("%s could not be read within --timeout %v", file,
-			flags.timeout))
+		return cli.Exit(cli.ExitUnknown,
+			fmt.Errorf("%s could not be read within --timeout %v", file, flags.timeout))
 
 	} else if err != nil {
 		return err

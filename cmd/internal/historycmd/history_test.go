@@ -109,7 +109,8 @@ func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
 // The nodes of a Maelstrom g-set gossip, so a stale read is no violation. Only the run directory
 // identifies the workload.
 func TestHistoryDetectsGSetFromDirectory(t *testing.T) {
-	text := clitest.ReadFile(t, filepath.Join("..", "..", "..", "checker", "history", "testdata", "workloads", "g-set.edn"))
+	text := clitest.ReadFile(t, filepath.Join("..", "..", "..", "checker", "history", "testdata",
+		"workloads", "g-set.edn"))
 	store := t.TempDir()
 	for workload, want := range map[string]int{"g-set": cli.ExitHolds, "set": cli.ExitViolated} {
 		run := filepath.Join(store, workload, "20260101T000000")

@@ -1,5 +1,5 @@
-// Package output writes what the testing commands produce: reports as text or JSON, a progress line,
-// colored verdicts, and files that never overwrite an earlier result.
+// Package output writes what the testing commands produce: reports as text or JSON, a progress
+// line, colored verdicts, and files that never overwrite an earlier result.
 package output
 
 import (

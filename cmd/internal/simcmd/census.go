@@ -44,7 +44,8 @@ func newCensusCommand(known Protocols) *cobra.Command {
 	set.StringVar(&f.protocol, "protocol", "", known.Names(", ")+"; all by default")
 	set.StringVar(&f.timing, "timing", "", "synchronous or asynchronous; both by default")
 	set.IntVar(&f.rms, "rms", 2, "resource managers, or as many as fit")
-	set.IntVar(&f.takeovers, "takeovers", 0, "takeover timeouts before the counted state; default as above")
+	set.IntVar(&f.takeovers, "takeovers", 0,
+		"takeover timeouts before the counted state; default as above")
 	f.limits.add(set)
 	set.StringVar(&f.save, "save", "", "directory for an example schedule of each nonzero row")
 	set.BoolVar(&f.json, "json", false, "print one JSON object per row")

@@ -63,7 +63,8 @@ func newCostsCommand(known Protocols) *cobra.Command {
 // selection returns the protocols and placements that the flags name.
 func (f *costsFlags) selection() ([]core.Protocol, []costs.Placement, error) {
 	placements, err := selectByName("placement", f.placement, costs.Placements())
-	err = cmp.Or(cli.InRange("rms", f.rms, 1, core.MaxRMs), cli.InRange("faults", f.faults, 0, maxFaults), err)
+	err = cmp.Or(cli.InRange("rms", f.rms, 1, core.MaxRMs),
+		cli.InRange("faults", f.faults, 0, maxFaults), err)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -128,8 +129,10 @@ func (f *costsFlags) run(cmd *cobra.Command) error {
 				continue
 			}
 			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%d\t%s\t%s\n", p.Name(), at, c.Messages,
-				formatFormula(want.text, c.Messages, want.messages), formatCount(c.Delays, want.delays), c.Writes,
-				formatFormula(want.writesText, c.Writes, want.writes), formatCount(c.WriteDelays, want.writeDelays))
+				formatFormula(want.text, c.Messages, want.messages), formatCount(c.Delays, want.delays),
+				c.Writes,
+				formatFormula(want.writesText, c.Writes, want.writes),
+				formatCount(c.WriteDelays, want.writeDelays))
 		}
 	}
 	if rows == 0 {

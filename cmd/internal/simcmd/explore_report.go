@@ -140,7 +140,8 @@ func (r *exploreResult) write(w io.Writer) error {
 	case violated != nil:
 		property, detail := r.describe(violated)
 		headline = "Violated: " + property
-		fields = output.Report{output.Both("detail", detail, "detail", ""), output.JSON("property", property)}
+		fields = output.Report{output.Both("detail", detail, "detail", ""),
+			output.JSON("property", property)}
 	case r.isVacuous():
 		headline = "Unknown: no violation in any state, but " + harness.ErrVacuous.Error()
 	case s.Verdict == mc.Unknown:
@@ -161,9 +162,11 @@ func (r *exploreResult) write(w io.Writer) error {
 		output.Both("seconds", seconds, "seconds", fmt.Sprintf("%.1f with %s", seconds,
 			cli.Plural(r.flags.limits.workers, "worker"))),
 		output.Both("states_per_second", speed, "generated/s", ""),
-		output.Both("bytes_per_state", memory, "bytes/state", fmt.Sprintf("%.0f, plus the frontier", memory)),
+		output.Both("bytes_per_state", memory, "bytes/state",
+			fmt.Sprintf("%.0f, plus the frontier", memory)),
 		output.JSON("collision", s.Collision),
-		output.Both("", output.OmitZero(s.Collision), "collision", fmt.Sprintf("%.1g at most", s.Collision)),
+		output.Both("", output.OmitZero(s.Collision), "collision",
+			fmt.Sprintf("%.1g at most", s.Collision)),
 		output.JSON("actions", r.actions()),
 		output.JSON("file", output.OmitZero(r.saved.file)),
 		output.JSON("earlier_file", output.OmitZero(r.saved.earlier)),

@@ -126,7 +126,8 @@ func TestCoverageOf(t *testing.T) {
 	require.Equal(t, "none", o["reduction"])
 	var coverage []any
 	for _, workers := range []string{"1", "3"} {
-		o := object(t, cli.ExitHolds, "fuzz", "--coverage-of", file, "--runs", "2000", "--workers", workers)
+		o := object(t, cli.ExitHolds, "fuzz", "--coverage-of", file, "--runs", "2000", "--workers",
+			workers)
 		require.Equal(t, "holds", o["verdict"])
 		require.NotContains(t, o, "drawn")
 		coverage = append(coverage, o["coverage"])

@@ -111,7 +111,8 @@ func (f *fuzzFlags) complete(cmd *cobra.Command) (err error) {
 		c.Synchronous = true
 		for _, t := range harness.Faults() {
 			if k := t.Kind(); f.faults != allFaults && k.Slow && c.Faults>>t&1 != 0 {
-				return fmt.Errorf("--timing synchronous has no slow processes: remove %s from --faults", k.Fault)
+				return fmt.Errorf("--timing synchronous has no slow processes: remove %s from --faults",
+					k.Fault)
 			}
 		}
 	default:
@@ -161,7 +162,8 @@ func (f *fuzzFlags) readSpace(cmd *cobra.Command) error {
 	if f.coverageOf == "" {
 		return nil
 	}
-	if err := cli.Exclusive(cmd, "coverage-of", "rms", "acceptors", "leaders", "registrars", "replicas",
+	if err := cli.Exclusive(cmd, "coverage-of", "rms", "acceptors", "leaders", "registrars",
+		"replicas",
 		"clients", "txns", "accounts", "apart", "faults", "may-die", "timing"); err != nil {
 		return err
 	}
@@ -176,7 +178,8 @@ func (f *fuzzFlags) readSpace(cmd *cobra.Command) error {
 	}
 	c := &f.campaign
 	if cmd.Flags().Changed("protocol") && space.Protocol.Name() != f.protocol {
-		return fmt.Errorf("%s is a state space of %s, not of --protocol %s", f.coverageOf, space.Protocol.Name(),
+		return fmt.Errorf("%s is a state space of %s, not of --protocol %s", f.coverageOf,
+			space.Protocol.Name(),
 			f.protocol)
 	}
 	c.Protocol = space.Protocol

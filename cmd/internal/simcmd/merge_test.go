@@ -229,7 +229,8 @@ func TestMergeAcceptsPartsOfOlderVersion(t *testing.T) {
 	}
 	args := []string{"fuzz", "--runs", "20"}
 	whole := object(t, cli.ExitHolds, args...)
-	code, stdout, stderr := app.Run(older(partsOf(t, cli.ExitHolds, 2, args...)), "merge", "--json", "-")
+	code, stdout, stderr := app.Run(older(partsOf(t, cli.ExitHolds, 2, args...)), "merge", "--json",
+		"-")
 	require.Equal(t, cli.ExitHolds, code, stderr)
 	require.Contains(t, stdout, `"digest":"`+whole["digest"].(string)+`"`)
 

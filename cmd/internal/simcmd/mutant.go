@@ -43,10 +43,11 @@ func (m *MutantFlags) Add(cmd *cobra.Command) {
 	}
 }
 
-type runE = func(cmd *cobra.Command, args []string) error
+// RunE is the type of cobra.Command.RunE.
+type RunE = func(cmd *cobra.Command, args []string) error
 
 // Wrap returns run, except that with --mutant it builds the mutant and executes that instead.
-func (m *MutantFlags) Wrap(run runE) runE {
+func (m *MutantFlags) Wrap(run RunE) RunE {
 	return func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("mutant") {
 			return run(cmd, args)

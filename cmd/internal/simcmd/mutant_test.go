@@ -57,7 +57,8 @@ func TestMutantIsKilledAndReplayed(t *testing.T) {
 	require.True(t, strings.HasPrefix(stdout, "Violated: "+o["property"].(string)), stdout)
 
 	shortest := filepath.Join(t.TempDir(), "shortest.schedule")
-	stdout = planted(cli.ExitViolated, "explore", "--world-of", file, "--unreduced", "--save", shortest)
+	stdout = planted(cli.ExitViolated, "explore", "--world-of", file, "--unreduced", "--save",
+		shortest)
 	require.True(t, strings.HasPrefix(stdout, "Violated: "), stdout)
 	require.Contains(t, stdout, "A03, "+bug.Title)
 	require.Contains(t, stdout, " replay --step --mutant A03 "+shortest+"\n")

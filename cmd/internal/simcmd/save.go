@@ -19,7 +19,8 @@ func checkSavable(file string, reads ...string) error {
 		return nil
 	}
 	if strings.HasSuffix(file, ".svg") {
-		return fmt.Errorf("%s: .svg is reserved for the picture: choose another name for the schedule", file)
+		return fmt.Errorf("%s: .svg is reserved for the picture: choose another name for the schedule",
+			file)
 	}
 	return output.CheckWritable(file, reads...)
 }
