@@ -118,7 +118,6 @@ func runHistory(
 	if errors.Is(err, context.DeadlineExceeded) {
 		return cli.Exit(cli.ExitUnknown,
 			fmt.Errorf("%s could not be read within --timeout %v", file, flags.timeout))
-
 	} else if err != nil {
 		return err
 	}

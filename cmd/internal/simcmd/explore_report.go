@@ -140,8 +140,10 @@ func (r *exploreResult) write(w io.Writer) error {
 	case violated != nil:
 		property, detail := r.describe(violated)
 		headline = "Violated: " + property
-		fields = output.Report{output.Both("detail", detail, "detail", ""),
-			output.JSON("property", property)}
+		fields = output.Report{
+			output.Both("detail", detail, "detail", ""),
+			output.JSON("property", property),
+		}
 	case r.isVacuous():
 		headline = "Unknown: no violation in any state, but " + harness.ErrVacuous.Error()
 	case s.Verdict == mc.Unknown:
