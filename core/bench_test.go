@@ -13,10 +13,10 @@ import (
 	"paxoscommit/core/twophase"
 )
 
-// BenchmarkCommit commits one transaction an iteration, from the client's request until each role
-// has forgotten it, on nodes in one process: storage completes at once, the databases answer at
-// once. Nearly all of the measured time is spent in the machines, a small part in the queue. With
-// inflight=64 the client asks for 64 transactions before it waits.
+// BenchmarkCommit commits one transaction per iteration, from the client's request until every role
+// has forgotten it. All nodes are in one process, and storage and databases respond at once, so
+// nearly all time is spent in the state machines. With inflight=64 the client submits 64
+// transactions before it waits.
 func BenchmarkCommit(b *testing.B) {
 	paxos := core.Sizes{RMs: 3, Acceptors: 3, Leaders: 1}
 	for _, c := range []struct {
@@ -64,7 +64,7 @@ func benchmarkCommit(b *testing.B, p core.Protocol, s core.Sizes, inFlight int) 
 	}
 }
 
-// TestStepsDoNotAllocate: once the buffers have grown, a whole transaction allocates no memory.
+// Once the buffers have grown, a whole transaction allocates no memory.
 func TestStepsDoNotAllocate(t *testing.T) {
 	l, err := core.LayoutFor(replicated.Protocol{}, core.Sizes{RMs: 3, TMs: 1, Replicas: 3}, nil)
 	require.NoError(t, err)

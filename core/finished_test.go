@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Finished does what a set does, and equal sets have equal keys.
+// Finished behaves like a set, and equal sets have equal keys.
 func TestFinishedAgreesWithSet(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -65,7 +65,7 @@ func requireSameFinished(
 	require.Equal(t, low, f.Low(tx))
 }
 
-// TestKeysStay: saved files find the states of a world by their keys, so a key must never change.
+// Saved files identify states by their keys, so a key must never change.
 func TestKeysStay(t *testing.T) {
 	f := &core.Finished{}
 	for _, seq := range []uint32{1, 2, 4, 5, 9} {
@@ -82,7 +82,7 @@ func TestFinishedStaysSmall(t *testing.T) {
 	require.Less(t, len(f.AppendKey(nil)), 50)
 }
 
-// TestFinishedGrowsWithGaps and not with the transactions above one that never ends.
+// The size depends on the gaps, not on the transactions above one that never finishes.
 func TestFinishedGrowsWithGaps(t *testing.T) {
 	f := &core.Finished{}
 	for seq := range uint32(100_000) {

@@ -19,14 +19,14 @@ const (
 	MaxNodes     = 1023
 )
 
-// NodeID names a process: one log, one crash, any set of roles. The first node is 1; 0 means no
-// node, which is where clients live.
+// NodeID identifies a node: a process with one log, which hosts any set of roles and crashes as a
+// unit. Nodes are numbered from 1. Clients run on no node, which is 0.
 type NodeID uint16
 
-// String gives the name that schedules use: n1, n2, ...
+// String returns the name that schedules use: n1, n2, ...
 func (n NodeID) String() string { return "n" + strconv.Itoa(int(n)) }
 
-// RoleKind says what a role does. The zero kind means none.
+// RoleKind is the kind of a role. The zero value means none.
 type RoleKind uint8
 
 // The kinds of role.
@@ -36,9 +36,9 @@ const (
 	Acceptor  RoleKind = 2 // acceptor of every instance
 	Leader    RoleKind = 3 // coordinator of the ballots above 0
 	Resource  RoleKind = 4 // the database behind the resource manager of the same number
-	Client    RoleKind = 5 // asks for transactions
+	Client    RoleKind = 5 // submits transactions
 	TM        RoleKind = 6 // transaction manager: the coordinator of the protocols without acceptors
-	Registrar RoleKind = 7 // knows which resource managers have joined (section 6 of the paper)
+	Registrar RoleKind = 7 // tracks which resource managers have joined (section 6 of the paper)
 
 	numRoleKinds RoleKind = 8 // the next number
 )
@@ -62,10 +62,10 @@ func KindsOf(kinds ...RoleKind) (s RoleKinds) {
 	return s
 }
 
-// Has tells whether k is in the set.
+// Has reports whether k is in the set.
 func (s RoleKinds) Has(k RoleKind) bool { return s>>k&1 == 1 }
 
-// String gives the kinds as schedules name them: "rm,ldr".
+// String returns the kinds as schedules name them: "rm,ldr".
 func (s RoleKinds) String() string {
 	var names []string
 	for k, name := range RoleNames() {
@@ -84,7 +84,7 @@ type Role struct {
 	Replica uint8
 }
 
-// String gives the role's name, such as rm1 or rm1.3.
+// String returns the role's name, such as rm1 or rm1.3.
 func (r Role) String() string {
 	var buf [24]byte
 	return string(r.appendText(buf[:0]))
@@ -126,15 +126,14 @@ func ParseRole(text string) (Role, error) {
 			return Role{Kind: RoleKind(k + 1), ID: uint8(i), Replica: uint8(j)}, nil
 		}
 	}
-	return Role{}, unnamed("no role is called", text)
+	return Role{}, unnamed("invalid role", text)
 }
 
-// unnamed is the error for a text that is no name. It holds a copy of the text. Otherwise Go would
-// allocate memory for each name that is parsed, also for correct ones.
+// nameError returns the error for an invalid name. It copies text, which would otherwise escape to
+// the heap for valid names too.
 func unnamed(what, text string) error { return fmt.Errorf("%s %.40q", what, strings.Clone(text)) }
 
-// decimal reads a number that fits into so many bits, at most 32. It must be written as strconv
-// writes it: without a sign or leading zeros.
+// decimal parses a number of at most the given bits (32 or fewer), without a sign or leading zeros.
 func decimal(digits string, bits int) (n uint64, ok bool) {
 	for i := range len(digits) {
 		digit := uint64(digits[i]) - '0'
@@ -151,7 +150,7 @@ type NodeSet struct {
 	len   int
 }
 
-// Has tells whether n is in the set.
+// Has reports whether n is in the set.
 func (s *NodeSet) Has(n NodeID) bool { return s.words[n/64]>>(n%64)&1 == 1 }
 
 // Add puts n, at least 1, into the set.
@@ -183,7 +182,7 @@ func (s *NodeSet) First() NodeID {
 	return 0
 }
 
-// Empty tells whether the set has no member.
+// Empty reports whether the set has no member.
 func (s *NodeSet) Empty() bool { return s.len == 0 }
 
 // AppendKey appends a canonical encoding.
@@ -196,18 +195,18 @@ func (s *NodeSet) AppendKey(dst []byte) []byte {
 	return dst
 }
 
-// TxID names a transaction for ever: the client that began it, the incarnation of that client, and
-// a number that the client counts up from 1. Because a client's numbers are consecutive, the
-// finished ones are remembered as a low-water mark (see Finished) and forgetting stays bounded. A
-// client that gives a transaction up before it has an answer may leave a gap for ever, and so goes
-// on in a new epoch.
+// TxID is a transaction ID, and is never reused. It consists of the client that began the
+// transaction (Origin), that client's incarnation (Epoch), and a sequence number from 1. Sequence
+// numbers are consecutive, so a low-water mark summarizes the finished ones in bounded space; see
+// Finished. A client that abandons a transaction may leave a permanent gap, so it continues in a
+// new epoch.
 type TxID struct {
 	Origin uint16
 	Epoch  uint16
 	Seq    uint32
 }
 
-// String gives c1.2 for the second transaction of client 1, and c1e3.2 where its epoch is 3.
+// String returns c1.2 for the second transaction of client 1, and c1e3.2 where its epoch is 3.
 func (t TxID) String() string {
 	var buf [24]byte
 	return string(t.appendText(buf[:0]))
@@ -230,12 +229,12 @@ func ParseTxID(text string) (TxID, error) {
 	e, _ := decimal(epoch, 16)
 	n, isSeq := decimal(seq, 32)
 	if !named || !isOrigin || !isSeq || later && e == 0 {
-		return TxID{}, unnamed("no transaction is called", text)
+		return TxID{}, unnamed("invalid transaction ID", text)
 	}
 	return TxID{Origin: uint16(o), Epoch: uint16(e), Seq: uint32(n)}, nil
 }
 
-// Word packs the id into a number that orders ids by origin, epoch and sequence.
+// Word packs the id into a number that orders IDs by origin, epoch and sequence.
 func (t TxID) Word() uint64 {
 	return uint64(t.source())<<32 | uint64(t.Seq)
 }
@@ -245,7 +244,7 @@ func txOf(w uint64) TxID {
 	return TxID{Origin: uint16(w >> 48), Epoch: uint16(w >> 32), Seq: uint32(w)}
 }
 
-// Compare orders ids by origin, epoch and sequence.
+// Compare orders IDs by origin, epoch and sequence.
 func (t TxID) Compare(u TxID) int { return cmp.Compare(t.Word(), u.Word()) }
 
 // AppendKey appends a canonical encoding.
@@ -261,8 +260,7 @@ func (t TxID) source() uint32 { return uint32(t.Origin)<<16 | uint32(t.Epoch) }
 // its resource manager; higher ballots are partitioned among the leaders (see Layout.NextBallot).
 type Ballot uint32
 
-// Value is what an instance can choose (Prepared or Aborted) and what a transaction can come to
-// (Committed or Aborted).
+// Value is a vote (Prepared or Aborted) or an outcome (Committed or Aborted).
 type Value uint8
 
 // NumValues is the length of an array indexed by Value.
@@ -274,12 +272,12 @@ const (
 	Prepared     Value = 1
 	Aborted      Value = 2
 	Committed    Value = 3
-	Precommitted Value = 4 // of three-phase commit: prepared, and told that all members are
+	Precommitted Value = 4 // three-phase commit: prepared, and knows that all participants are
 
 	numValues Value = 5 // the next number
 )
 
-// String gives the value's name as the TLA+ modules write it.
+// String returns the value's name as the TLA+ modules write it.
 func (v Value) String() string {
 	if v >= numValues {
 		return fmt.Sprintf("value%d", uint8(v))
@@ -298,7 +296,7 @@ func ParseValue(text string) (Value, error) {
 			return Value(v), nil
 		}
 	}
-	return NoValue, unnamed("no value is called", text)
+	return NoValue, unnamed("invalid value", text)
 }
 
 // Set is a set of the numbers 1 to 64: resource managers (instances), acceptors or replicas.
@@ -316,13 +314,13 @@ func SetOf(ids ...uint8) Set {
 // FullSet returns {1, ..., n}, n at most 64.
 func FullSet(n int) Set { return Set(^uint64(0) >> (64 - uint(n))) }
 
-// Has tells whether id is in the set.
+// Has reports whether id is in the set.
 func (s Set) Has(id uint8) bool { return s>>(id-1)&1 == 1 }
 
 // With returns the set with id added.
 func (s Set) With(id uint8) Set { return s | 1<<(id-1) }
 
-// Without returns the set with id taken out.
+// Without returns the set with id removed.
 func (s Set) Without(id uint8) Set { return s &^ (1 << (id - 1)) }
 
 // Len returns the number of members.
@@ -394,9 +392,8 @@ func (v Votes) AppendKey(dst []byte) []byte {
 	return binary.AppendUvarint(dst, uint64(v.Aborted))
 }
 
-// Outcome returns what a transaction of these members has come to when these are the values chosen:
-// Aborted as soon as one is Aborted, Committed when all are Prepared, otherwise NoValue (section
-// 4.1 of the paper).
+// Outcome returns the outcome that these chosen values imply for the given participants: Aborted if
+// any is Aborted, Committed if all are Prepared, and otherwise NoValue (section 4.1 of the paper).
 func (v Votes) Outcome(members Set) Value {
 	switch {
 	case v.Aborted&members != 0:

@@ -174,7 +174,7 @@ func TestOutcomeNeedsEveryInstance(t *testing.T) {
 	}
 }
 
-// Schedules name messages by what they say.
+// Schedules identify messages by their content.
 func TestNamesSayTheContent(t *testing.T) {
 	for _, tc := range []struct {
 		got, want string

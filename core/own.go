@@ -5,36 +5,36 @@ import (
 	"strings"
 )
 
-// typed are the kinds of type to which a protocol can add its own: see Own.
+// typed are the kinds of type to which a protocol can add its own; see Own.
 type typed interface {
 	MsgType | RecordType | TimerKind
 	String() string
 }
 
-// A type of a protocol's own is its name, as a number whose digits are these letters. The blank is
-// digit 0, and in no name.
+// A custom type encodes its name as a number in this alphabet. The space is digit 0, and occurs in
+// no name.
 const (
 	ownDigits  = " -0123456789abcdefghijklmnopqrstuvwxyz"
 	ownLongest = 12 // more digits do not fit into 64 bits
 )
 
-// Own returns the type of that name for a protocol's own messages, records or timers:
+// Own returns a custom message, record or timer type with the given name:
 //
 //	var msgLogOnce = core.Own[core.MsgType]("Log-once")
 //
-// A name is a capital letter, by which readers tell it from the types of this package, and then 1
-// to 11 small letters, digits or hyphens. Nothing else has to be declared: the type holds its name,
-// so that every program prints and parses it alike. Own panics if the name is not of this form.
+// A name is a capital letter, which distinguishes it from the built-in types, followed by 1 to 11
+// lowercase letters, digits or hyphens. The value encodes the name, so it needs no registration,
+// and every program prints and parses it the same way. Own panics if the name is invalid.
 func Own[T typed](name string) T {
 	t := T(packOwn(name))
 	if t == 0 {
-		panic(fmt.Sprintf("core: no type can be called %q: want a capital letter, then 1 to %d small "+
+		panic(fmt.Sprintf("core: invalid type name %q: want a capital letter, then 1 to %d lowercase "+
 			"letters, digits or hyphens", name, ownLongest-1))
 	}
 	return t
 }
 
-// packOwn returns the number of a name, or 0 if it is not of the form that Own wants.
+// packOwn encodes a name, or returns 0 if the name is invalid.
 func packOwn(name string) uint64 {
 	if len(name) < 2 || len(name) > ownLongest || name[0] < 'A' || name[0] > 'Z' {
 		return 0
@@ -50,7 +50,7 @@ func packOwn(name string) uint64 {
 	return n
 }
 
-// ownName returns the name of a protocol's own type, and type99 for a number that is none.
+// ownName returns the name of a custom type, or a name such as type99 if t encodes none.
 func ownName[T typed](t T) string {
 	name := ""
 	for n := uint64(t); n > 0; n /= uint64(len(ownDigits)) {
@@ -63,10 +63,10 @@ func ownName[T typed](t T) string {
 	return name
 }
 
-// isOwn tells whether t is a type that Own returns.
+// isOwn reports whether t is a type that Own returns.
 func isOwn[T typed](t T) bool { return packOwn(ownName(t)) == uint64(t) }
 
-// parseType is the inverse of String, for the types below n and for a protocol's own.
+// parseType is the inverse of String, for the built-in types below n and for custom types.
 func parseType[T typed](what, text string, n T) (T, error) {
 	for t := T(1); t < n; t++ {
 		if t.String() == text {

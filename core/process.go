@@ -2,44 +2,44 @@ package core
 
 import "fmt"
 
-// Process is a Machine made of any set of roles. It checks each input, and gives it to the role
-// that it is for.
+// Process is a Machine that hosts any set of roles. It validates each input, and dispatches it to
+// its role.
 type Process struct {
 	rules   Rules
 	layout  *Layout
 	senders Senders
-	members Set                  // all that a transaction can have
+	members Set                  // all resource managers of the layout
 	places  []place              // the roles of this node, in the order of Layout.AppendRoles
-	made    [NumRoleKinds][]Part // all parts that were ever here, to be used again
-	words   words                // memory for Remember and Open
+	made    [NumRoleKinds][]Part // every part allocated so far, for reuse
+	words   words                // scratch space for Remember and Open
 }
 
 var _ Machine = (*Process)(nil)
 
-// Rules is what a protocol says of its processes.
+// Rules is the protocol-specific half of a Process.
 type Rules interface {
-	// NewPart returns the part of a kind of role that the protocol has, for a process.
+	// NewPart returns a new part of kind k for process p.
 	NewPart(k RoleKind, p *Process) Part
-	// Senders returns which role sends which message to which other.
+	// Senders returns the allowed senders of each message type.
 	Senders(l *Layout) Senders
-	// CheckMessage returns ErrMalformed for a message with impossible fields. Process has already
-	// checked what holds for messages of all protocols.
+	// CheckMessage returns ErrMalformed for a message with invalid fields. Process has already made
+	// the checks that are common to all protocols.
 	CheckMessage(m *Message, l *Layout) error
-	// Writes tells whether a record can be one that its role has written.
+	// Writes reports whether the record's role can have written it.
 	Writes(rec *Record, l *Layout) bool
 }
 
-// Part is a role of a process, with all its transactions.
+// Part is the state machine of one role of a process, for all its transactions.
 type Part interface {
-	// Reset makes it that role, with an empty log.
+	// Reset initializes the part as role id, with an empty log.
 	Reset(l *Layout, id Role)
 	// CopyFrom makes it equal to src, a part of the same type, and shares nothing with it.
 	CopyFrom(src Part)
-	// Describe takes down everything that the role knows.
+	// Describe adds the role's whole state to f.
 	Describe(f Fields) Fields
-	// Message takes a message for the role. The errors are those of Machine.Step.
+	// Message handles a message for the role. The errors are those of Machine.Step.
 	Message(m *Message, out *Output) error
-	// Timer takes a timer that has fired; false if the role has no timer of that kind.
+	// Timer handles a timer that has fired. It returns false if the role has no timer of that kind.
 	Timer(k TimerKind, tx TxID, out *Output) bool
 	Restore(rec *Record)
 	Restart(out *Output)
@@ -50,7 +50,7 @@ type place struct {
 	Part
 }
 
-// NewProcess returns a process to be Reset.
+// NewProcess returns a process. Call Reset before use.
 func NewProcess(r Rules) *Process { return &Process{rules: r} }
 
 // Reset makes p the process of the given node with an empty log.
@@ -66,7 +66,7 @@ func (p *Process) Reset(l *Layout, node NodeID) {
 	}
 }
 
-// add gives the process one more role. Its part may hold an old state.
+// add adds a role to the process. The returned part may hold stale state.
 func (p *Process) add(id Role) Part {
 	n := 0
 	for i := range p.places {
@@ -106,7 +106,7 @@ func (p *Process) AppendKey(dst []byte) []byte {
 	return f.Key()
 }
 
-// Describe says what every role knows.
+// Describe returns the human-readable state of every role.
 func (p *Process) Describe() []Fact {
 	var list []Fact
 	for i := range p.places {
@@ -125,8 +125,8 @@ func (p *Process) Remember(do func(Role, TxID)) {
 	p.words = words{}
 }
 
-// Open calls do for each transaction that, as far as a role knows, is not finished. Remember also
-// names the finished ones that acceptors keep: see Keeper.
+// Open calls do for each transaction that a role does not know to be finished. Unlike Remember, it
+// skips the finished ones that acceptors retain; see Keeper.
 func (p *Process) Open(do func(Role, TxID)) {
 	p.words = words{only: do}
 	for i := range p.places {
@@ -152,9 +152,8 @@ func (p *Process) Part(id Role) Part {
 	return nil
 }
 
-// Step takes one input. It returns ErrMisrouted for a role that is not here or an input that the
-// role does not take, ErrMalformed for fields that cannot be, ErrProtocol for what no correct peer
-// sends.
+// Step processes one input. It returns ErrMisrouted if the role is not here or does not accept the
+// input, ErrMalformed for invalid fields, and ErrProtocol for a message that no correct peer sends.
 func (p *Process) Step(in *Input, out *Output) error {
 	switch in.Type {
 	case InputMessage:

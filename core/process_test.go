@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// echo is a part that answers each message with its name, and remembers what it was told.
+// echo is a part that answers each message with its name, and records what it received.
 type echo struct {
 	id   core.Role
 	seqs []uint32
@@ -193,8 +193,7 @@ func TestProcessRefusesWhatCannotBe(t *testing.T) {
 	}
 }
 
-// TestProcessIsMadeAgainFromWhatIsThere: a process that is reset, or overwritten with a copy,
-// equals a new one, whatever it was before.
+// A process that is reset, or overwritten with a copy, equals a new one.
 func TestProcessIsMadeAgainFromWhatIsThere(t *testing.T) {
 	many, manyLayout := oneNode(3)
 	few, fewLayout := oneNode(0)

@@ -42,8 +42,8 @@ func sources(t *testing.T, fset *token.FileSet) types.Importer {
 	return importer.ForCompiler(fset, "source", nil)
 }
 
-// TestCoreIsPure is the core contract as a check: whatever happens to a machine is an input, so
-// that a run can be replayed from its inputs alone.
+// TestCoreIsPure enforces determinism: everything that affects a state machine is an input, so a
+// run can be replayed from its inputs alone.
 func TestCoreIsPure(t *testing.T) {
 	fset := token.NewFileSet()
 	imports := sources(t, fset)
@@ -59,8 +59,8 @@ func TestCoreIsPure(t *testing.T) {
 	require.NotZero(t, checked, "no file was checked")
 }
 
-// coreFiles parses what is not a test, by folder, whatever its build constraints say. Modules of
-// their own are not part of the core.
+// coreFiles parses the non-test files by directory, ignoring build constraints. Nested modules are
+// not part of the core.
 func coreFiles(t *testing.T, fset *token.FileSet) map[string][]*ast.File {
 	t.Helper()
 	folders := map[string][]*ast.File{}
@@ -86,8 +86,8 @@ func coreFiles(t *testing.T, fset *token.FileSet) map[string][]*ast.File {
 	return folders
 }
 
-// purity walks one type-checked package and notes each construct that makes a machine depend on
-// something else than its inputs.
+// purity walks one type-checked package, and reports each construct that makes a machine depend on
+// anything but its inputs.
 type purity struct {
 	fset  *token.FileSet
 	info  *types.Info
@@ -281,7 +281,8 @@ func (p *purity) use(name *ast.Ident) {
 	}
 }
 
-// TestPurityFindsEachBannedConstruct plants one of each, and only that one may be reported.
+// TestPurityFindsEachBannedConstruct inserts each banned construct, and expects only that one to be
+// reported.
 func TestPurityFindsEachBannedConstruct(t *testing.T) {
 	fset := token.NewFileSet()
 	imports := sources(t, fset)

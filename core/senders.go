@@ -17,36 +17,36 @@ const (
 	FromRegistrar From = 1 << Registrar
 )
 
-// Senders says which roles send a message in a protocol, by the receiver's kind and the message's
-// type. Under NoMsg are the senders of messages of the protocol's own types.
+// Senders lists the allowed senders of each message, by the receiver's kind and the message type.
+// The entry for NoMsg applies to all custom types; see Own.
 type Senders [NumRoleKinds][NumMsgTypes]From
 
-// check returns an error for a message that no receiver can take, whatever its state is. It is
-// ErrMisrouted if no role sends this type to such a receiver. It is ErrMalformed if another role
-// does, if sender or receiver can have no part in the transaction, or if a vote or an outcome is
-// missing. The receiver exists, and members are the resource managers that a transaction can have.
-// Rules.CheckMessage judges the fields that only some types have.
+// check validates a message independently of the receiver's state. It returns ErrMisrouted if no
+// role may send this type to this kind of receiver. It returns ErrMalformed if the sender is wrong,
+// if the sender or receiver is not a participant, or if a vote or outcome is missing. The receiver
+// must exist, and members are all resource managers of the layout. Rules.CheckMessage validates the
+// fields of particular types.
 func (s *Senders) check(m *Message, l *Layout, members Set) error {
 	senders := s[m.To.Kind][m.Type.Index()]
 	switch {
 	case senders == 0 || m.Type == NoMsg:
 		return misrouted(m)
 	case senders&senderOf(m, l) == 0:
-		return Malformed(m, "no such sender")
+		return Malformed(m, "invalid sender")
 	case m.Tx.Seq == 0:
-		return Malformed(m, "transactions are counted from 1")
+		return Malformed(m, "transaction sequence numbers start at 1")
 	case m.Members == 0 || m.Members&^members != 0:
-		return Malformed(m, "no members, or some that do not exist")
+		return Malformed(m, "empty or invalid participant set")
 	case m.To.Kind == RM && !m.Members.Has(m.To.ID), m.From.Kind == RM && !m.Members.Has(m.From.ID):
-		return Malformed(m, "not a member")
+		return Malformed(m, "not a participant")
 	case m.From.Kind == Resource && m.From.ID != m.To.ID:
-		return Malformed(m, "the database of another resource manager")
+		return Malformed(m, "the database belongs to another resource manager")
 	case m.Type == MsgVote && m.Val != Prepared && m.Val != Aborted:
-		return Malformed(m, "not a vote")
+		return Malformed(m, "invalid vote")
 	case m.Type == MsgFound && m.Val != Prepared:
-		return Malformed(m, "only what is prepared can be found")
+		return Malformed(m, "a found transaction must be prepared")
 	case m.Type == MsgDone && m.Val != Committed && m.Val != Aborted:
-		return Malformed(m, "not an outcome")
+		return Malformed(m, "invalid outcome")
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func senderOf(m *Message, l *Layout) From {
 	return 0
 }
 
-// IsOfTx tells whether a record is of a transaction that its role can take part in.
+// IsOfTx reports whether a record names a valid transaction that its role can take part in.
 func (r *Record) IsOfTx(l *Layout) bool {
 	return r.Tx.Seq != 0 && r.Members != 0 && r.Members&^FullSet(l.RMs) == 0 &&
 		(r.Role.Kind != RM || r.Members.Has(r.Role.ID))
@@ -75,13 +75,13 @@ func (r *Record) IsOfTx(l *Layout) bool {
 
 func misrouted(m *Message) error { return fmt.Errorf("%v: %w", m, ErrMisrouted) }
 
-// Malformed returns the error for an impossible message.
+// Malformed returns an ErrMalformed for m, with the reason.
 func Malformed(m *Message, why string) error {
 	return fmt.Errorf("%v: %s: %w", m, why, ErrMalformed)
 }
 
-// Contradiction returns the error for a message that is possible, but not after what has happened
-// here.
+// Contradiction returns an ErrProtocol for a well-formed message that contradicts the receiver's
+// state.
 func Contradiction(m *Message, why string) error {
 	return fmt.Errorf("%v: %s: %w", m, why, ErrProtocol)
 }

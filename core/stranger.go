@@ -1,19 +1,19 @@
 package core
 
-// Suppose that a server has lost its disk, and starts again with an empty one. It cannot know what
-// it has promised. So it takes part only in transactions of clients that begin later, and is silent
-// about all others, as if it had crashed for good. The log of such a server begins with a Stranger
-// for each client that may have begun before.
+// A server that replaces one with a lost disk does not know what its predecessor promised. So it
+// abstains from the transactions of all earlier clients, as if it had crashed permanently, and
+// participates only for later ones. Its log starts with a Stranger record for each client that may
+// have begun earlier.
 
 // lastSeq is the last number that a TxID can have. No client uses it.
 const lastSeq = 1<<32 - 1
 
-// Stranger returns the record by which an acceptor or a leader is silent about all transactions of
-// tx's origin and epoch.
+// Stranger returns the abstention record that makes an acceptor or a leader ignore all transactions
+// of tx's origin and epoch.
 func Stranger(r Role, tx TxID) Record {
 	tx.Seq = lastSeq
 	return Record{Type: RecordForget, Role: r, Tx: tx, Low: tx.Seq, Members: SetOf(1)}
 }
 
-// IsStranger tells whether a Stranger is about tx's origin and epoch.
+// IsStranger reports whether an abstention record covers tx's origin and epoch; see Stranger.
 func (f *Finished) IsStranger(tx TxID) bool { return f.Low(tx) == lastSeq }

@@ -2,9 +2,8 @@ package core
 
 import "slices"
 
-// Table holds a T for each transaction. It consists of slices, without maps or pointers, so a
-// snapshot is a copy of slices. The zero Table is empty and ready. Pointers into it are good until
-// the next Put or Delete.
+// Table maps transaction IDs to values of type T. It uses only slices, so a snapshot is a plain
+// copy. The zero value is an empty table. Pointers into it are valid until the next Put or Delete.
 type Table[T any] struct {
 	ids   ids
 	slots []T // one for each of ids.list
@@ -13,11 +12,10 @@ type Table[T any] struct {
 // Len returns the number of transactions.
 func (t *Table[T]) Len() int { return len(t.ids.list) }
 
-// At returns the i-th transaction, in no order that means anything.
+// At returns the i-th transaction, in unspecified order.
 func (t *Table[T]) At(i int) (TxID, *T) { return t.ids.list[i], &t.slots[i] }
 
-// Keys returns the transactions, in no order that means anything. The caller must not change the
-// list.
+// Keys returns the transactions, in unspecified order. The caller must not modify the slice.
 func (t *Table[T]) Keys() []TxID { return t.ids.list }
 
 // Clear empties the table and keeps its memory.
@@ -51,7 +49,7 @@ func (t *Table[T]) Put(tx TxID) *T {
 	return st
 }
 
-// Delete takes a transaction out.
+// Delete removes a transaction.
 func (t *Table[T]) Delete(tx TxID) {
 	if i := t.ids.find(tx); i >= 0 {
 		t.ids.remove(i)
@@ -61,9 +59,9 @@ func (t *Table[T]) Delete(tx TxID) {
 	}
 }
 
-// Sorted appends to buf the positions for At in the order of transaction ids.
+// Sorted appends to buf the positions for At in the order of transaction IDs.
 func (t *Table[T]) Sorted(buf []int32) []int32 {
-	sorted := true // as it mostly is: ids count up
+	sorted := true // the usual case: IDs increase
 	for i := range t.ids.list {
 		buf = append(buf, int32(i))
 		sorted = sorted && (i == 0 || t.ids.list[i-1].Word() < t.ids.list[i].Word())
@@ -74,8 +72,8 @@ func (t *Table[T]) Sorted(buf []int32) []int32 {
 	return buf
 }
 
-// ids is a list of transactions that finds each of them quickly. It searches a short list from the
-// start. A longer one gets an open-addressing index, which stays until the list is cleared.
+// ids is a list of transaction IDs with fast lookup. A short list is searched linearly. A longer
+// one gets an open-addressing index, which stays until the list is cleared.
 type ids struct {
 	list  []TxID
 	index []int32 // 0 free, else place in list + 1; length 0 or a power of two, at most half full
@@ -139,7 +137,7 @@ func (d *ids) slot(tx TxID) int {
 	return i
 }
 
-// unlink frees position i of the index and moves back what had been pushed past it.
+// unlink frees slot i of the index, by backward-shift deletion.
 func (d *ids) unlink(i int) {
 	mask := len(d.index) - 1
 	for j := (i + 1) & mask; d.index[j] != 0; j = (j + 1) & mask {

@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// randomTx draws from few ids, so that the same ones come again.
+// randomTx draws from few IDs, so that the same ones come again.
 func randomTx(rng *rand.Rand, limit uint32) core.TxID {
 	return core.TxID{
 		Origin: uint16(1 + rng.IntN(2)), Epoch: uint16(rng.IntN(2)), Seq: 1 + rng.Uint32N(limit),
 	}
 }
 
-// A table does what a map does. With few ids and many deletions, clusters form and are broken up
+// A table does what a map does. With few IDs and many deletions, clusters form and are broken up
 // in the index, which wraps round.
 func TestTableAgreesWithMap(t *testing.T) {
 	for seed := range uint64(50) {

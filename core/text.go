@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// String gives the message by content, in the form that schedules use: "rm1->acc2 phase2a tx=c1.1
+// String returns the message by content, in the form that schedules use: "rm1->acc2 phase2a tx=c1.1
 // bal=0 ins=1 val=prepared". Members are left out: they follow from the transaction.
 func (m Message) String() string { return string(m.AppendText(nil)) }
 
@@ -63,7 +63,7 @@ func (v Votes) appendText(b []byte) []byte {
 	return b
 }
 
-// String gives the record by content.
+// String returns the record by content.
 func (r Record) String() string {
 	m := r.AsMessage()
 	b := fmt.Appendf(nil, "%v %v tx=%v", r.Role, r.Type, r.Tx)
@@ -100,7 +100,7 @@ func (f Field) Max() uint64 {
 	}
 }
 
-// Text gives a field, which Message.Numbers has returned as n, as text: for example, a role as
+// Text returns a field, which Message.Numbers has returned as n, as text: for example, a role as
 // "acc2", a set as "1,2", and a flag that is set as "true".
 func (f Field) Text(n uint64) string { return string(f.AppendText(nil, n)) }
 
@@ -140,6 +140,6 @@ func (f Field) Parse(text string) (uint64, error) {
 		v, err := ParseValue(text)
 		return uint64(v), err
 	default:
-		return 0, fmt.Errorf("%s is not written as a word", name)
+		return 0, fmt.Errorf("field %s has no symbolic form", name)
 	}
 }

@@ -2,19 +2,19 @@ package core
 
 import "fmt"
 
-// TimerKind says what a timer is for. The zero kind means none.
+// TimerKind is the purpose of a timer. The zero value means none.
 type TimerKind uint64
 
 // The timer kinds.
 const (
 	NoTimer       TimerKind = iota
-	TimerRetry              // repeat messages that have had no answer
-	TimerTakeOver           // stop waiting: begin a higher ballot, or do what the rules say
-	TimerFlush              // acc: do not wait longer for the rest of the bundle
+	TimerRetry              // retransmit unanswered messages
+	TimerTakeOver           // stop waiting: start a higher ballot, or apply the termination rule
+	TimerFlush              // acceptor: close an incomplete bundle
 	numTimerKinds
 )
 
-// String gives the kind's name as schedules write it.
+// String returns the kind's name as schedules write it.
 func (k TimerKind) String() string {
 	if k >= numTimerKinds {
 		return ownName(k)
@@ -27,8 +27,8 @@ func ParseTimerKind(text string) (TimerKind, error) {
 	return parseType("timer", text, numTimerKinds)
 }
 
-// Timer names one timer of one role and transaction. The driver decides how long it runs. In the
-// asynchronous timing an armed timer may fire at any moment.
+// Timer identifies one timer of one role and transaction. The driver chooses its duration. In the
+// asynchronous timing model an armed timer may fire at any moment.
 type Timer struct {
 	Role  Role
 	Kind  TimerKind
@@ -36,16 +36,16 @@ type Timer struct {
 	Await Await
 }
 
-// Await names the roles that a timer waits for: roles of one kind, or these replicas of them. In
-// the synchronous timing the timer fires only if one of them is dead or cut off, and none of its
-// messages is in flight.
+// Await lists the roles that a timer waits for: roles of one kind, or the given replicas of them.
+// In the synchronous timing model the timer fires only if one of them has crashed or is
+// partitioned, and has no message in flight.
 type Await struct {
 	Kind     RoleKind
 	IDs      Set
 	Replicas Set
 }
 
-// Any tells whether f returns true for one of the roles.
+// Any reports whether f returns true for one of the roles.
 func (a Await) Any(f func(Role) bool) bool {
 	for s := a.IDs; s != 0; s &= s - 1 {
 		from := Role{Kind: a.Kind, ID: s.First()}
@@ -62,5 +62,5 @@ func (a Await) Any(f func(Role) bool) bool {
 	return false
 }
 
-// String gives the timer by content: "ldr1 takeover tx=c1.1".
+// String returns the timer by content: "ldr1 takeover tx=c1.1".
 func (t Timer) String() string { return fmt.Sprintf("%v %v tx=%v", t.Role, t.Kind, t.Tx) }

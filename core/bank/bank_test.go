@@ -134,8 +134,8 @@ func TestASessionThatIsClosedCannotPrepare(t *testing.T) {
 	require.Equal(t, core.Prepared, prepare(b, tx(6), transfer(1, 3, 10)))
 }
 
-// TestOnlyItsSessionFinishesATransactionOfMariaDB: until that session ends. Until then another
-// process gets no answer, because any answer would say that the transaction is over.
+// While the preparing session is connected, another process gets no response, because any response
+// would imply that the transaction is resolved.
 func TestOnlyItsSessionFinishesATransactionOfMariaDB(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -167,7 +167,7 @@ func TestOnlyItsSessionFinishesATransactionOfMariaDB(t *testing.T) {
 	}
 }
 
-// TestMariaDBLetsGoOfWhatIsOnlyRead, unless it is read for update.
+// MariaDB releases read locks at the prepare, except those of a read for update.
 func TestMariaDBLetsGoOfWhatIsOnlyRead(t *testing.T) {
 	for _, mariaDB := range []bool{false, true} {
 		for _, forUpdate := range []bool{false, true} {
@@ -202,8 +202,8 @@ func TestFoundListsWhatIsHeld(t *testing.T) {
 	}}, got)
 }
 
-// In whatever order requests and outcomes come, two banks together neither make nor lose money, no
-// account goes below zero, and a change to a copy of a bank does not change the bank.
+// In any order of requests and outcomes, two banks conserve money, no balance is negative, and
+// changing a copy of a bank leaves the original alone.
 func TestMoneyIsConserved(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	a, b := &bank.Bank{}, &bank.Bank{}
@@ -221,7 +221,7 @@ func TestMoneyIsConserved(t *testing.T) {
 				outcome[id] = core.Aborted
 			}
 		}
-		for back := range uint32(3) { // outcomes come late, and again
+		for back := range uint32(3) { // outcomes are delayed and duplicated
 			if old := tx(seq + 1 - back - 1); back < seq && (back == 2 || rng.IntN(2) == 0) {
 				a.Finish(old, outcome[old])
 				b.Finish(old, outcome[old])

@@ -7,31 +7,30 @@ import (
 
 // The types of the entries that a bank writes to the log of its node.
 const (
-	entryHeld64   driver.EntryType = 2 // EntryHeld of versions that had no more than 64 accounts
-	EntryApplied  driver.EntryType = 3 // RM, Tx, Val: the bank has applied this outcome
-	EntryDropped  driver.EntryType = 4 // RM, Tx, Low: the bank has forgotten it
-	EntryBalances driver.EntryType = 6 // RM, Reads: what each account held, in a summary
+	entryHeld64   driver.EntryType = 2 // EntryHeld of versions with at most 64 accounts
+	EntryApplied  driver.EntryType = 3 // RM, Tx, Val: the outcome is applied
+	EntryDropped  driver.EntryType = 4 // RM, Tx, Low: the transaction is forgotten
+	EntryBalances driver.EntryType = 6 // RM, Reads: all balances, in a compacted log
 	EntryHeld     driver.EntryType = 7 // RM, Tx, Members, Bal, Low, Work, Reads: it is prepared
 	entryNamed    driver.EntryType = 8 // EntryHeld with a Branch, which comes first
 )
 
-// Entry is one entry of a log: of a bank, or of the node. Only the fields that belong to Type are
-// used.
+// Entry is a log entry of a bank or of its node. Only the fields that belong to Type are used.
 type Entry struct {
 	driver.Entry
-	Old     bool // of version 1: see Node.remember
+	Old     bool // format version 1; see databases.restoreLegacyVote
 	RM      uint8
 	Val     core.Value
-	Low     uint32 // up to it all transactions of Tx's origin and epoch are over
+	Low     uint32 // low-water mark of Tx's origin and epoch
 	Tx      core.TxID
 	Members core.Set
 	Work    Work
 	Bal     core.Ballot
 	Branch  uint32  // as in core.Message
-	Reads   []int64 // what the accounts of Work.Read hold here, in order of the accounts
+	Reads   []int64 // the local balances of Work.Read, in account order
 }
 
-// IsOfNode tells whether the entry is not one of a bank.
+// IsOfNode reports whether the entry belongs to the node, and not to a bank.
 func (e *Entry) IsOfNode() bool {
 	return e.Type == driver.EntryRecord || e.Type == driver.EntryStart
 }
@@ -109,7 +108,7 @@ func ParseEntry(b []byte) (e Entry, err error) {
 	return e, nil
 }
 
-// readHeld reads the fields with which each form of EntryHeld begins.
+// readHeld reads the fields that all versions of EntryHeld start with.
 func (e *Entry) readHeld(r *driver.Reader) {
 	e.RM, e.Tx, e.Members = r.Byte(), r.Tx(), core.Set(r.Number(1<<64-1))
 	e.Work.From, e.Work.To, e.Work.Amount = readAccount(r), readAccount(r), int64(r.Number(1<<63-1))

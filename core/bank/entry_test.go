@@ -52,7 +52,7 @@ func TestEntriesComeBack(t *testing.T) {
 	}
 }
 
-// TestOnlyWhatIsOverHasSpans: in other entries spans would have no meaning.
+// A span has no meaning in other entries.
 func TestOnlyWhatIsOverHasSpans(t *testing.T) {
 	for _, e := range []driver.Entry{{Type: EntryDropped, Last: 3}, {Type: EntryApplied, Last: 5}} {
 		span := Entry{Entry: e, RM: 1, Tx: core.TxID{Origin: 1, Seq: 3}}
@@ -61,7 +61,7 @@ func TestOnlyWhatIsOverHasSpans(t *testing.T) {
 	}
 }
 
-// TestEntriesOfOlderVersionsAreRead: they had no more than 64 accounts, or no Low.
+// Older entries had at most 64 accounts, or no Low.
 func TestEntriesOfOlderVersionsAreRead(t *testing.T) {
 	got, err := ParseEntry(append([]byte{2, 1, 3, 3, 1, 64, 5}, 0x82, 0x80, 0x80, 0x80, 0x80, 0x80,
 		0x80, 0x80, 0x80, 1, 1, 100))

@@ -2,8 +2,8 @@ package bank
 
 import "encoding/binary"
 
-// AppendKey appends a canonical encoding of the state: banks of the same accounts and transactions
-// that will answer alike for ever give equal bytes.
+// AppendKey appends a canonical encoding of the state. Banks with the same accounts and
+// transactions have equal keys if their future behavior is the same.
 func (b *Bank) AppendKey(dst []byte) []byte {
 	n := len(b.balance)
 	for n > 0 && b.balance[n-1] == b.opening {

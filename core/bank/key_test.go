@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestKeyTellsStatesApart: the key has everything that the answers of a bank depend on, and not how
-// the bank came to that state.
+// The key covers everything that a bank's responses depend on, and not its history.
 func TestKeyTellsStatesApart(t *testing.T) {
 	tx := core.TxID{Origin: 1, Seq: 1}
 	work := Work{From: 1, To: 2, Amount: 5}

@@ -9,26 +9,26 @@ import (
 	"paxoscommit/core/driver"
 )
 
-// Node is a driver.Node with the banks behind its resource managers. It is the node of
-// demonstrations and of simulated runs.
+// Node is a driver.Node with the banks of its resource managers. Demonstrations and simulations use
+// it.
 type Node struct {
 	driver.Node
 	databases
 }
 
-// databases are those behind the resource managers of one node, which write to its log.
+// databases holds the banks of one node. They write to the node's log.
 type databases struct {
-	InLog   bool  // false: the databases of this system are elsewhere
-	Opening int64 // each account holds it at first
+	InLog   bool  // false if the databases run outside the node
+	Opening int64 // the initial balance of each account
 	banks   []Bank
-	work    core.Table[Work] // what transactions do, as far as this node knows it
-	over    core.Finished    // transactions whose work is not needed any more
+	work    core.Table[Work] // the work of the transactions known here
+	over    core.Finished    // transactions whose work is no longer needed
 
-	remembers bool // the log has records that remember has taken
+	remembers bool // restoreLegacyVote has consumed a record of the log
 }
 
-// Reset makes n a node with an empty log. Without InLog it takes no message for a database, and
-// records of the machine are all that is in its log.
+// Reset makes n a node with an empty log. Without InLog it accepts no messages for a database, and
+// logs only the state machine's records.
 func (n *Node) Reset(l *core.Layout, id core.NodeID) {
 	n.Node.Reset(l, id)
 	n.banks, n.remembers = n.banks[:0], false
@@ -59,8 +59,8 @@ func (d *databases) copyFrom(src *databases) {
 	d.over.CopyFrom(&src.over)
 }
 
-// another makes a list longer by one element, and returns it. The element may hold old data,
-// because its memory is used again.
+// extend grows a slice by one element, and returns that element. It reuses capacity, so the element
+// may hold stale data.
 func another[T any](list *[]T) *T {
 	i := len(*list)
 	*list = slices.Grow(*list, 1)[:i+1]
@@ -77,20 +77,19 @@ func (d *databases) Bank(rm uint8) *Bank {
 	return nil
 }
 
-// Know says what a transaction does. Its messages do not say that, and a database must know it to
-// prepare. If the transaction is over, Know does nothing, because a late message may bring it up
-// again.
+// Know registers the work of a transaction. A database needs it to prepare, and messages do not
+// carry it. Know ignores finished transactions, which a delayed message may mention again.
 func (d *databases) Know(tx core.TxID, w Work) {
 	if !d.over.Has(tx) {
 		*d.work.Put(tx) = w
 	}
 }
 
-// Work returns what a transaction does, for the messages about it, or nil if it is not known.
+// Work returns the work of a transaction, or nil if it is unknown.
 func (d *databases) Work(tx core.TxID) *Work { return d.work.Get(tx) }
 
-// Step takes an input for the machine or for a database. An error is as in core.Machine: nothing
-// has changed.
+// Step processes an input for the state machine or for a database. As in core.Machine, an error
+// leaves the state unchanged.
 func (n *Node) Step(in *core.Input, out *driver.Output) error {
 	if !n.InLog {
 		return n.Node.Step(in, out)
@@ -108,7 +107,7 @@ func (n *Node) Step(in *core.Input, out *driver.Output) error {
 	return err
 }
 
-// forget drops the work of transactions that are over, if a message of this step says so.
+// forget discards the work of transactions that a message of this step declares finished.
 func (d *databases) forget(in *core.Input, out *core.Output) {
 	if in.Type == core.InputMessage {
 		d.hear(&in.Msg)
@@ -119,8 +118,8 @@ func (d *databases) forget(in *core.Input, out *core.Output) {
 	for i := range out.Gated {
 		d.hear(&out.Gated[i])
 	}
-	// After a restart only the machine knows what is over. Without this the work that comes with a
-	// late message would stay.
+	// After a restart only the state machine knows which transactions are finished. The work that
+	// comes with a delayed message would otherwise leak.
 	for _, x := range out.Dropped {
 		if x.Reason == core.DropFinished {
 			d.work.Delete(x.Tx)
@@ -128,26 +127,25 @@ func (d *databases) forget(in *core.Input, out *core.Output) {
 	}
 }
 
-// hear is forget for one message.
+// observe is forget for one message.
 func (d *databases) hear(m *core.Message) {
 	if m.Type == core.MsgForget || m.Type == core.MsgForgotten {
 		d.end(m)
 	}
 }
 
-// end drops what a message says is over. Most messages repeat what is known, and then there is
-// nothing to drop.
+// end discards what m declares finished. Most messages add nothing new, and return early.
 func (d *databases) end(m *core.Message) {
 	if d.over.Has(m.Tx) && m.Low <= d.over.Low(m.Tx) {
 		return
 	}
 	core.Forget(&d.over, &d.work, m.Tx, m.Low)
-	for i := range d.banks { // without this their log grows with each transaction: N17
+	for i := range d.banks { // bounds their log; mutant N17 omits it
 		d.banks[i].Close(m.Tx, m.Low)
 	}
 }
 
-// Replay returns a function that takes the entries of the log, as driver.Node.Replay does.
+// Replay returns a function that consumes log entries, as driver.Node.Replay does.
 func (n *Node) Replay() func(entry []byte) error {
 	return func(entry []byte) error {
 		e, err := ParseEntry(entry)
@@ -165,11 +163,11 @@ func (n *Node) Replay() func(entry []byte) error {
 	}
 }
 
-// repeat does on a database what an entry of the log says, for each transaction that it stands for.
+// repeat redoes a log entry on its database, for each transaction that the entry covers.
 func (d *databases) repeat(e *Entry) error {
 	b := d.Bank(e.RM)
 	if b == nil {
-		return fmt.Errorf("%w: of rm%d, which is not here", driver.ErrEntry, e.RM)
+		return fmt.Errorf("%w: entry for rm%d, which is not on this node", driver.ErrEntry, e.RM)
 	}
 	for Replay(b, e); e.Tx.Seq < e.Last; Replay(b, e) {
 		e.Tx.Seq++
@@ -177,11 +175,11 @@ func (d *databases) repeat(e *Entry) error {
 	return nil
 }
 
-// Replay repeats on a bank what an entry of its log says, and returns what that was.
+// Replay redoes a log entry on a bank, and returns its effect.
 func Replay(b *Bank, e *Entry) Effect {
 	switch e.Type {
 	case EntryHeld:
-		// All members, because any of them may have to finish the transaction: N09.
+		// Recovery needs the full participant set. Mutant N09 restores only one participant.
 		m := core.Message{Tx: e.Tx, Members: e.Members, Bal: e.Bal, Branch: e.Branch}
 		b.Hold(&m, e.Work)
 		b.Close(e.Tx, e.Low)
@@ -206,8 +204,8 @@ func Replay(b *Bank, e *Entry) Effect {
 	}
 }
 
-// Restart lets the node go on, as driver.Node.Restart does. The databases say what they hold
-// prepared. Without this: N04.
+// Restart resumes the node, as driver.Node.Restart does, and the databases report their prepared
+// transactions. Mutant N04 omits the report.
 func (n *Node) Restart(out *driver.Output) error {
 	if !n.InLog || n.Starts() == 1 {
 		return n.Node.Restart(out)
@@ -219,8 +217,7 @@ func (n *Node) Restart(out *driver.Output) error {
 	return err
 }
 
-// take gives a database what its resource manager tells it. Its answer waits until what it did is
-// durable.
+// take passes a message to its database. The response is sent once its effect is durable.
 func (d *databases) take(m *core.Message, out *driver.Output) error {
 	b := d.Bank(m.To.ID)
 	if b == nil {
@@ -229,11 +226,11 @@ func (d *databases) take(m *core.Message, out *driver.Output) error {
 	w, ended := d.Work(m.Tx), b.Named(m)
 	did, answer, err := b.Take(m, w)
 	if answer.Val != core.NoValue {
-		out.Gated = append(out.Gated, answer) // at once would be too early: N01
+		out.Gated = append(out.Gated, answer) // mutant N01 sends it at once
 	}
 	e := Entry{RM: b.RM, Tx: m.Tx}
 	switch did {
-	case Held: // without this: N02
+	case Held: // mutant N02 does not log it
 		e.Type, e.Members, e.Bal, e.Branch, e.Work = EntryHeld, m.Members, m.Bal, m.Branch, *w
 		for _, a := range w.Read {
 			if b.Has(a) {
@@ -241,17 +238,18 @@ func (d *databases) take(m *core.Message, out *driver.Output) error {
 			}
 		}
 	case Refused:
-		// Without this the next life would not know that the session has ended, and could vote
-		// prepared on a transaction that it has refused: N10.
+		// A vote to abort is durable. Otherwise the next incarnation could prepare the same transaction.
+		// Mutant N10 does not log it.
 		e.Type = EntryDropped
-	case Applied: // without this: N03
+	case Applied: // mutant N03 does not log it
 		e.Type, e.Tx, e.Val = EntryApplied, ended, answer.Val
-	case RolledBack: // without this the next life would hold it again: N08
+	case RolledBack: // or it is prepared again after a restart (mutant N08)
 		e.Type, e.Tx = EntryDropped, ended
 	default:
 		return err
 	}
-	// Without this each transaction next to one that never came here would stay in the log for ever.
+	// The low-water mark covers transactions that never came here. Such a gap would otherwise keep its
+	// neighbors in the log forever.
 	e.Low = b.Low(e.Tx)
 	out.Entry = e.Append(out.Entry)
 	return nil

@@ -104,8 +104,7 @@ func TestCrashTakesWhatIsNotDurable(t *testing.T) {
 	require.Empty(t, b.take(core.MsgPrepare, core.RM, core.Resource, 2), "its work is not known")
 }
 
-// TestADatabaseMixesUpTwoOfOneName: two transactions of one name are one to the database, also
-// after a restart.
+// The database confuses two transactions with one branch name, also after a restart.
 func TestADatabaseMixesUpTwoOfOneName(t *testing.T) {
 	b := newLab(t)
 	tell := func(what core.MsgType, tx uint32) {
@@ -139,17 +138,17 @@ func TestDatabaseElsewhereTakesNoMessage(t *testing.T) {
 	require.ErrorIs(t, b.node.Replay()(applied.Append(nil)), driver.ErrEntry)
 }
 
-// TestWorkIsForgotten also of a transaction whose own message to forget it was lost.
+// Work is discarded even if the transaction's own MsgForget was lost.
 func TestWorkIsForgotten(t *testing.T) {
 	b := newLab(t)
 	first := core.TxID{Origin: 1, Seq: 1}
-	for range 2 { // and when a late message says it again
+	for range 2 { // also when a delayed message registers it again
 		b.node.Know(first, Work{From: 1, To: 2, Amount: 1})
 		b.take(core.MsgForget, core.Leader, core.RM, 2)
 		require.Nil(t, b.node.Work(first))
 	}
 
-	// After a restart only the machine may know that it is over.
+	// After a restart only the state machine may know that it is finished.
 	var d databases
 	d.Know(first, Work{From: 1, To: 2, Amount: 1})
 	var out core.Output
@@ -158,8 +157,8 @@ func TestWorkIsForgotten(t *testing.T) {
 	require.Nil(t, d.Work(first))
 }
 
-// Messages about a transaction that is over come again and again. If one says something new, that
-// must still reach the databases.
+// Messages about a finished transaction repeat. One with new information must still reach the
+// databases.
 func TestDatabasesHearWhatIsOver(t *testing.T) {
 	d := newLab(t).node.databases
 	third := core.TxID{Origin: 1, Seq: 3}

@@ -7,11 +7,11 @@ import (
 	"paxoscommit/core/driver"
 )
 
-// isOld tells whether an entry is of version 1. Such entries begin with their type, and later ones
-// with a version whose highest bit is set.
+// isV1 reports whether an entry has format version 1. Such entries start with their type. Later
+// ones start with a version byte whose highest bit is set.
 func isOld(b []byte) bool { return len(b) > 0 && b[0] < 0x80 }
 
-// parseOld reads an entry of version 1.
+// parseV1 reads an entry of format version 1.
 func parseOld(b []byte) (Entry, error) {
 	r := driver.NewReader(b)
 	e := Entry{Entry: driver.Entry{Type: driver.EntryType(r.Byte())}, Old: true}
@@ -19,10 +19,10 @@ func parseOld(b []byte) (Entry, error) {
 	switch e.Type {
 	case driver.EntryRecord:
 		e.Record = oldRecord(&r)
-		_, err = driver.ParseEntry(e.Entry.Append(nil)) // is all of it known?
+		_, err = driver.ParseEntry(e.Entry.Append(nil)) // rejects unknown types and values
 	case EntryHeld, entryHeld64:
 		e.readOldHeld(&r)
-	case driver.EntryStart: // version 1 did not say how often
+	case driver.EntryStart: // version 1 had no count
 	case EntryApplied, EntryDropped, EntryBalances:
 		e.readShort(&r)
 	default:
@@ -38,7 +38,7 @@ func (e *Entry) readOldHeld(r *driver.Reader) {
 	e.readHeld(r)
 	if e.Type == EntryHeld {
 		e.Work.Read, e.Work.ForUpdate = readAccounts(r), r.Byte() == 1
-	} else { // in a version in which transactions shared no account
+	} else { // written before read locks were shared
 		e.Type, e.Work.Read, e.Work.ForUpdate = EntryHeld, oldAccounts(r), true
 	}
 	e.Reads = readBalances(r)
@@ -52,10 +52,10 @@ func (e *Entry) readOldHeld(r *driver.Reader) {
 	}
 }
 
-// remember takes a record of a resource manager that its machine refuses. In version 1 the resource
-// managers of Paxos Commit and two-phase commit logged their votes and outcomes. Later versions
-// need only the votes *aborted*. Without them a database could prepare a transaction that it has
-// refused.
+// restoreLegacyVote consumes a resource manager's record that the state machine rejects. In version
+// 1 the resource managers of Paxos Commit and two-phase commit logged their votes and outcomes.
+// Only the votes to abort still matter: without them a database could prepare a transaction that it
+// voted to abort.
 func (d *databases) remember(r *core.Record) error {
 	d.remembers = true
 	if r.Type != core.RecordVote || r.Val != core.Aborted || !d.InLog {
@@ -66,7 +66,7 @@ func (d *databases) remember(r *core.Record) error {
 	return d.repeat(&e)
 }
 
-// oldAccounts reads accounts as a core.Set.
+// v1Accounts reads accounts encoded as a core.Set.
 func oldAccounts(r *driver.Reader) Set {
 	var list []Account
 	for s := core.Set(r.Number(1<<64 - 1)); s != 0; s &= s - 1 {
@@ -75,7 +75,7 @@ func oldAccounts(r *driver.Reader) Set {
 	return SetOf(list...)
 }
 
-// oldRecord reads the fields of a record.
+// v1Record reads the fields of a record.
 func oldRecord(r *driver.Reader) core.Record {
 	return core.Record{
 		Type: core.RecordType(r.Number(1<<64 - 1)), Val: core.Value(r.Byte()),

@@ -2,38 +2,38 @@ package bank
 
 import "paxoscommit/core"
 
-// rows are the decisions that a database keeps, by transaction. A row that is gone has no value.
+// rows holds a database's decision records, by transaction. A garbage-collected record is NoValue.
 type rows = core.Table[core.Value]
 
-// keep does what a message about the row of a transaction says.
+// handleDecision executes a MsgDecide or a MsgBar.
 func (b *Bank) keep(m *core.Message, w *Work, answer core.Message) (did Effect, _ core.Message) {
 	answer.Type, answer.Val = core.MsgDecided, core.Aborted
 	row := b.rows.Get(m.Tx)
 	switch {
-	case row != nil && *row == core.NoValue: // a late commit fails too: its source is gone
+	case row != nil && *row == core.NoValue: // a delayed commit fails too: its ID range is gone
 		answer.Type = core.MsgRowGone
-	case row != nil: // a late commit would write a second row, and fails
+	case row != nil: // a delayed commit violates the primary key
 		answer.Val = *row
-	case m.Type == core.MsgBar: // the question writes an answer. Without this: B02.
+	case m.Type == core.MsgBar: // the lookup fences a delayed commit; mutant B02 does not
 		*b.rows.Put(m.Tx), did = core.Aborted, Barred
-	case w == nil: // an earlier life may have done the work
+	case w == nil: // an earlier incarnation may have done the work
 		answer.Val = core.NoValue
 	default:
 		return b.decide(m, *w, answer)
 	}
-	if m.Type == core.MsgDecide { // it was rolled back, and its session has ended
+	if m.Type == core.MsgDecide { // it was rolled back, and its session is closed
 		b.over.Add(m.Tx)
 	}
 	return did, answer
 }
 
-// decide commits a transaction with its row. If its session has ended there is no answer, and the
-// resource manager must ask.
+// decide commits a transaction together with its decision record. If the session is closed there is
+// no response, and the resource manager must look the decision up.
 func (b *Bank) decide(m *core.Message, w Work, answer core.Message) (did Effect, _ core.Message) {
 	switch answer.Val = b.Prepare(m, w); answer.Val {
 	case core.Prepared: // what could be prepared can be committed
 		b.Finish(m.Tx, core.Committed)
-		b.standby.catchUp() // which has the row too
+		b.standby.catchUp() // the standby has the record too
 		*b.rows.Put(m.Tx), answer.Val, did = core.Committed, core.Committed, Decided
 	case core.Aborted:
 		did = Refused
@@ -42,11 +42,11 @@ func (b *Bank) decide(m *core.Message, w Work, answer core.Message) (did Effect,
 	return did, answer
 }
 
-// HasRow tells whether the decision on a transaction is kept here, or was.
+// HasRow reports whether this bank has, or once had, a decision record for a transaction.
 func (b *Bank) HasRow(tx core.TxID) bool { return b.rows.Get(tx) != nil }
 
-// Drop drops the row of a transaction, if there is one and no other database in which something of
-// it is prepared. Without that condition: B01.
+// Drop garbage-collects the decision record of a transaction, unless some database still has a
+// prepared branch of it. Mutant B01 removes that condition.
 func (b *Bank) Drop(tx core.TxID, prepared core.Set) {
 	if row := b.rows.Get(tx); row != nil && prepared == 0 {
 		*row = core.NoValue

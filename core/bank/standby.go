@@ -6,14 +6,14 @@ import (
 	"paxoscommit/core"
 )
 
-// standby is the copy of a bank to which it can go back: a standby that takes over, or a backup
-// that is restored. It has each PREPARE and may lack the outcomes that came after the last one.
+// standby models the state that a bank can be restored to: an asynchronous standby or a backup. It
+// has every PREPARE, and may lack the outcomes applied since the last one.
 type standby struct {
 	exists bool
-	lacks  []applied // the newest last
+	lacks  []applied // oldest first
 }
 
-// applied is an outcome that the bank has applied, with what it held before.
+// applied is an applied outcome, with what is needed to undo it.
 type applied struct {
 	tx      core.TxID
 	held    held
@@ -24,24 +24,24 @@ func (s *standby) copyFrom(src *standby) {
 	s.exists, s.lacks = src.exists, append(s.lacks[:0], src.lacks...)
 }
 
-// miss notes an outcome that the standby may never see.
+// miss records an outcome that the standby may never receive.
 func (s *standby) miss(tx core.TxID, st *held, outcome core.Value) {
 	if s.exists {
 		s.lacks = append(s.lacks, applied{tx, *st, outcome})
 	}
 }
 
-// catchUp gives the standby all that the bank has done. A PREPARE waits for that.
+// catchUp replicates everything to the standby. A PREPARE waits for that.
 func (s *standby) catchUp() { s.lacks = s.lacks[:0] }
 
-// HasStandby says whether the bank has a standby, so that it can go back in time.
+// HasStandby sets whether the bank has a standby, which GoBack needs.
 func (b *Bank) HasStandby(yes bool) { b.standby.exists = yes }
 
-// CanGoBack tells whether the bank has applied an outcome that its standby may lack.
+// CanGoBack reports whether the bank has applied an outcome that its standby may lack.
 func (b *Bank) CanGoBack() bool { return len(b.standby.lacks) > 0 }
 
-// GoBack undoes the newest outcome that the bank has applied, and returns it: the standby takes
-// over, and holds the transaction prepared. All sessions have ended.
+// GoBack simulates a failover to a lagging standby. It undoes the newest applied outcome and
+// returns it. The transaction is prepared again, and all sessions are closed.
 func (b *Bank) GoBack() (tx core.TxID, undone core.Value) {
 	lacks := b.standby.lacks
 	last := lacks[len(lacks)-1]
@@ -55,9 +55,9 @@ func (b *Bank) GoBack() (tx core.TxID, undone core.Value) {
 	return last.tx, last.outcome
 }
 
-// appendKey appends what the bank can go back to.
+// appendKey appends the outcomes that the standby lacks.
 func (s *standby) appendKey(dst []byte) []byte {
-	if !s.exists { // the keys of other worlds must stay the same
+	if !s.exists { // keys of models without a standby must not change
 		return dst
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(s.lacks)))

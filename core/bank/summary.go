@@ -5,8 +5,8 @@ import (
 	"paxoscommit/core/driver"
 )
 
-// Summary is a driver.Summary for the log of a Node. Of the databases it keeps the balance of each
-// account, and what is prepared and has no outcome.
+// Summary is a driver.Summary for the log of a Node. For each database it keeps the balances and
+// the prepared transactions.
 type Summary struct {
 	driver.Summary
 	databases
@@ -22,7 +22,7 @@ func (s *Summary) Reset(n *Node) {
 	}
 }
 
-// Compact returns what makes the log of the node shorter, as driver.Node.Compact does.
+// Compact returns the functions that compact the node's log, as driver.Node.Compact does.
 func (n *Node) Compact() (take func(entry []byte) error, give func(write func(entry []byte))) {
 	s := &Summary{Summary: driver.NewSummary()}
 	s.Reset(n)
@@ -44,7 +44,7 @@ func (s *Summary) Take(entry []byte) error {
 	return nil
 }
 
-// Give calls write for each entry, which is good until write returns.
+// Give calls write for each entry of the compacted log. The entry is valid until write returns.
 func (s *Summary) Give(write func(entry []byte)) {
 	var buf []byte
 	s.Each(func(e Entry) {
@@ -61,16 +61,17 @@ func (s *Summary) Each(put func(Entry)) {
 	}
 }
 
-// summarize passes on the entries that bring a database back. What is over comes first. After an
-// entry that a transaction is held, it would end that one: N15.
+// summarize emits the entries that restore a database. Finished transactions come first, because
+// such an entry would roll back a prepared transaction that precedes it. Mutant N15 reverses the
+// order.
 func (s *Summary) summarize(b *Bank, put func(Entry)) {
-	// Without this each account would hold again what it held in the beginning: N13.
+	// Mutant N13 omits this entry, so all accounts return to the opening balance.
 	put(Entry{Entry: driver.Entry{Type: EntryBalances}, RM: b.RM, Reads: b.Balances()})
 	s.EachOver(b.Over, func(tx core.TxID, low, last uint32) {
 		put(Entry{Entry: driver.Entry{Type: EntryDropped, Last: last}, RM: b.RM, Tx: tx, Low: low})
 	})
 	b.Found(func(m core.Message) {
-		// Without its work a transaction that is committed would move no money: N16.
+		// A commit needs the work, or it moves no money. Mutant N16 omits it.
 		put(Entry{
 			Entry: driver.Entry{Type: EntryHeld}, RM: b.RM, Tx: m.Tx, Members: m.Members, Bal: m.Bal,
 			Branch: m.Branch, Work: b.Work(m.Tx),

@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSummaryDependsOnWhatIsOpen: a thousand transfers are over, and one is prepared. Every second
-// transaction of the client never came to this node. The node returns from the summary in the state
-// that the whole log gives.
+// A thousand transfers are finished, and one is prepared. Every second transaction of the client
+// never came to this node. The compacted log restores the same state as the full one.
 func TestSummaryDependsOnWhatIsOpen(t *testing.T) {
 	b := newLab(t)
 	for seq := uint32(1); seq <= 2001; seq += 2 {
@@ -48,8 +47,8 @@ func TestSummaryDependsOnWhatIsOpen(t *testing.T) {
 	require.ErrorIs(t, s.Take([]byte{byte(EntryHeld)}), driver.ErrEntry)
 }
 
-// TestSummaryDoesNotGrowWithGaps: the resource manager takes part in every second of 10,000
-// transactions of a client. Its messages have ballot 0, as in Paxos Commit.
+// The resource manager participates in every second of a client's 10,000 transactions. Its messages
+// have ballot 0, as in Paxos Commit.
 func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 	b := newLab(t)
 	var s Summary
@@ -82,7 +81,7 @@ func TestSummaryDoesNotGrowWithGaps(t *testing.T) {
 	require.Equal(t, 4, entries, "a start, the balances, what is over, one beyond a gap")
 }
 
-// TestStartsAreCounted through compactions and by logs of version 1, which did not say the number.
+// The start count survives compaction, and is derived from logs of version 1, which lack it.
 func TestStartsAreCounted(t *testing.T) {
 	b := newLab(t)
 	require.Equal(t, 1, b.node.Starts())
@@ -99,8 +98,8 @@ func TestStartsAreCounted(t *testing.T) {
 	}
 }
 
-// TestVotesOfVersion1: today this resource manager does not log its votes, but version 1 did. A
-// transaction that it refused then stays refused, also when the log is compacted.
+// Format version 1 logged a resource manager's votes. A vote to abort in such a log stays in
+// effect, also after compaction.
 func TestVotesOfVersion1(t *testing.T) {
 	refused := core.TxID{Origin: 1, Seq: 1}
 	record := func(typ core.RecordType, val core.Value) []byte {

@@ -7,7 +7,7 @@ import (
 )
 
 // MaxAccounts limits the accounts of all banks together; accounts are numbered from 1. It is below
-// 0xD800, where runes begin that no string can hold: see Account.
+// 0xD800, the first rune that a string cannot hold; see Account.
 const MaxAccounts = 50_000
 
 // MaxMoney limits an opening balance and the amount of a transfer, so that no sum of them
@@ -17,8 +17,8 @@ const MaxMoney int64 = 1 << 40
 // Account is the number of an account; 0 means none. It is a rune, so that a Set can be a string.
 type Account = rune
 
-// Set is a set of accounts: a string with a rune for each, in ascending order. So a loop over it
-// gives the accounts, a copy costs nothing, and == compares two of them.
+// Set is a set of accounts, stored as a string of runes in ascending order. So range yields the
+// accounts, copying is free, and == compares two sets.
 type Set string
 
 // SetOf returns the set of the given accounts.
@@ -38,14 +38,14 @@ func FullSet(n int) Set {
 	return Set(b.String())
 }
 
-// Has tells whether an account is in the set.
+// Has reports whether an account is in the set.
 func (s Set) Has(a Account) bool { return strings.ContainsRune(string(s), a) }
 
 // Len returns how many accounts are in the set.
 func (s Set) Len() int { return len([]rune(s)) }
 
-// All is for loops over the accounts and their places from 0: for i, a := range s.All. Without it i
-// would be a place in the string, where an account above 127 takes more than one byte.
+// All iterates over the accounts with their indexes: for i, a := range s.All. Ranging over s itself
+// yields byte offsets, which differ once an account above 127 is in the set.
 func (s Set) All(yield func(i int, a Account) bool) {
 	i := 0
 	for _, a := range s {
@@ -65,30 +65,30 @@ func (s Set) String() string {
 	return strings.Join(list, ",")
 }
 
-// Work is what a transaction does, at all banks together: move Amount (at least 1) from one account
-// to another, or read a set of accounts.
+// Work is what a transaction does across all banks: transfer Amount (at least 1) between two
+// accounts, or read a set of accounts.
 type Work struct {
 	From, To  Account
 	Amount    int64
 	Read      Set
-	ForUpdate bool // no other may read what it reads, as by SELECT ... FOR UPDATE
+	ForUpdate bool // take exclusive locks for reads, as SELECT ... FOR UPDATE does
 }
 
-// Writes tells whether the work changes an account, or may.
+// Writes reports whether the work locks an account exclusively.
 func (w *Work) Writes(a Account) bool {
 	return a == w.From || a == w.To || w.ForUpdate && w.Read.Has(a)
 }
 
-// locks tells whether a prepared transaction keeps others from changing an account. MariaDB lets go
-// of what a transaction has only read.
+// locks reports whether a prepared transaction blocks writes to an account. MariaDB releases read
+// locks at the prepare.
 func (w *Work) locks(a Account, mariaDB bool) bool {
 	return w.Writes(a) || !mariaDB && w.Touches(a)
 }
 
-// Touches tells whether the work changes or reads an account.
+// Touches reports whether the work changes or reads an account.
 func (w *Work) Touches(a Account) bool { return w.Writes(a) || w.Read.Has(a) }
 
-// Accounts is for loops over the accounts that the work touches: for a := range w.Accounts.
+// Accounts iterates over the accounts that the work touches: for a := range w.Accounts.
 func (w *Work) Accounts(yield func(Account) bool) {
 	if w.From != 0 && !yield(w.From) || w.To != 0 && w.To != w.From && !yield(w.To) {
 		return

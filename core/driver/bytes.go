@@ -9,16 +9,16 @@ import (
 	"paxoscommit/core"
 )
 
-// Version is the version of messages and log entries, as bytes. Each begins with it. Raise it if an
-// older program would read them wrongly. A new field of messages, or a new type, needs no new
-// version: an older program notices what it does not know.
+// Version is the format version of encoded messages and log entries, and their first byte. Raise it
+// if an older program would misread them. A new message field or type needs no new version, because
+// an older program detects what it does not know.
 const Version = 2
 
 var (
-	// ErrMessage marks bytes that are no message.
-	ErrMessage = errors.New("driver: not a message")
-	// ErrNewer marks messages and entries with something in them that this version does not know.
-	// They are sound.
+	// ErrMessage is returned for bytes that are not a valid message.
+	ErrMessage = errors.New("driver: malformed message")
+	// ErrNewer is returned for a well-formed message or entry that uses something that this version
+	// does not know.
 	ErrNewer = errors.New("driver: written by a newer version of this program")
 )
 
@@ -32,8 +32,8 @@ func AppendMessage(dst []byte, m *core.Message) []byte {
 	return appendFields(append(dst, Version), m)
 }
 
-// ParseMessage reads the message that b begins with, and returns what follows it. The errors are
-// ErrMessage and ErrNewer. Whether the message is possible is up to the machine that gets it.
+// ParseMessage decodes the message at the start of b, and returns the remaining bytes. The errors
+// are ErrMessage and ErrNewer. The receiving state machine validates the contents.
 func ParseMessage(b []byte) (m core.Message, rest []byte, err error) {
 	r := NewReader(b)
 	if v := r.Byte(); v > Version {
@@ -62,7 +62,7 @@ func appendFields(dst []byte, m *core.Message) []byte {
 	return dst
 }
 
-// AppendNumbers appends numbers, each in as few bytes as it needs.
+// AppendNumbers appends numbers as varints.
 func AppendNumbers(dst []byte, numbers ...uint64) []byte {
 	for _, n := range numbers {
 		dst = binary.AppendUvarint(dst, n)
@@ -70,19 +70,19 @@ func AppendNumbers(dst []byte, numbers ...uint64) []byte {
 	return dst
 }
 
-// Reader reads the parts of messages and entries, one after the other. A missing part reads as
-// zero, and End returns an error.
+// Reader decodes the fields of a message or entry in sequence. A missing field reads as zero, and
+// makes End return an error.
 type Reader struct {
 	whole, rest []byte
 	version     byte // of an entry
-	bad         bool // a part was missing or wrong
-	newer       bool // this version does not know a part
+	bad         bool // a field was missing or invalid
+	newer       bool // a field is unknown to this version
 }
 
 // NewReader returns a reader of b.
 func NewReader(b []byte) Reader { return Reader{whole: b, rest: b} }
 
-// err returns what was wrong.
+// err returns the first applicable decoding error, or nil.
 func (r *Reader) err(bad error) error {
 	const shown = 100
 	switch b := r.whole[:min(len(r.whole), shown)]; {
@@ -94,10 +94,10 @@ func (r *Reader) err(bad error) error {
 	return nil
 }
 
-// More tells whether not all has been read.
+// More reports whether unread bytes remain.
 func (r *Reader) More() bool { return len(r.rest) > 0 }
 
-// Fail says that what was read is wrong.
+// Fail marks the input as malformed.
 func (r *Reader) Fail() { r.bad = true }
 
 // Byte reads a byte.
@@ -111,9 +111,9 @@ func (r *Reader) Byte() byte {
 	return b
 }
 
-// Number reads a number of AppendNumbers, of at most limit.
+// Number reads a varint, which must not exceed limit.
 func (r *Reader) Number(limit uint64) uint64 {
-	if len(r.rest) > 0 && r.rest[0] < 0x80 && limit >= 0x80 { // most are of one byte
+	if len(r.rest) > 0 && r.rest[0] < 0x80 && limit >= 0x80 { // fast path: one byte
 		v := r.rest[0]
 		r.rest = r.rest[1:]
 		return uint64(v)
@@ -127,19 +127,19 @@ func (r *Reader) Number(limit uint64) uint64 {
 	return v
 }
 
-// Tx reads the Word of a transaction.
+// Tx reads a transaction ID, encoded as its Word.
 func (r *Reader) Tx() core.TxID {
 	w := r.Number(1<<64 - 1)
 	return core.TxID{Origin: uint16(w >> 48), Epoch: uint16(w >> 32), Seq: uint32(w)}
 }
 
-// fields reads the fields of a message or a record. If it loses one of a record, that shows only
-// after a crash: N07.
+// fields decodes the fields of a message or a record. A field that is lost from a record shows only
+// after a crash. Mutant N07 loses one.
 func (r *Reader) fields() core.Message {
 	var numbers [core.NumFields]uint64
 	there := r.Number(1<<64 - 1)
 	if there>>core.NumFields != 0 {
-		r.newer = true // and what follows cannot be read
+		r.newer = true // and the rest cannot be decoded
 		return core.Message{}
 	}
 	for ; there != 0; there &= there - 1 {
@@ -153,7 +153,7 @@ func (r *Reader) fields() core.Message {
 	return m
 }
 
-// isKnown tells whether this version knows the value and the kinds of role in a message.
+// isKnown reports whether this version knows the value and the kinds of role in a message.
 func isKnown(m *core.Message) bool {
 	return int(m.Val) < core.NumValues && int(m.From.Kind) < core.NumRoleKinds &&
 		int(m.To.Kind) < core.NumRoleKinds

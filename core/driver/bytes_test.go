@@ -45,7 +45,7 @@ func randomMessage(rng *rand.Rand) core.Message {
 	}
 	fill(reflect.ValueOf(&m).Elem())
 	if rng.IntN(4) == 0 {
-		m.Low = m.Tx.Seq // as when the last transaction of a client is over
+		m.Low = m.Tx.Seq // as when a client's latest transaction is finished
 	}
 	return m
 }
@@ -75,8 +75,7 @@ func TestMessagesComeBack(t *testing.T) {
 	}
 }
 
-// TestWhatIsNewerIsNotDamaged: a newer version has fields, types and entries that this one does not
-// know, or writes its bytes in another way.
+// Unknown fields, types, entries and versions are reported as newer, not as corrupt.
 func TestWhatIsNewerIsNotDamaged(t *testing.T) {
 	for name, m := range map[string]core.Message{
 		"type":  {Type: core.MsgType(core.NumMsgTypes)},

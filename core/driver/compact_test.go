@@ -10,10 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSummaryGrowsWithGaps, and not with the number of transactions after a gap. One of 100,000
-// transactions never ends, and the node still returns from the summary in the state that the whole
-// log gives. While only a few transactions come after the gap, each has an entry of its own, which
-// older versions can read.
+// The compacted log grows with the gaps, not with the transactions above them. One of 100,000
+// transactions never finishes, and the compacted log restores the same state as the full one. While
+// few transactions follow the gap, each has its own entry, which older versions can read.
 func TestSummaryGrowsWithGaps(t *testing.T) {
 	node, l, acceptor := acceptorOf(t, paxoscommit.Protocol{})
 	read := func(log [][]byte) []byte {

@@ -43,7 +43,7 @@ func TestEntriesComeBack(t *testing.T) {
 	require.ErrorIs(t, err, ErrEntry, "of a bank")
 }
 
-// TestOnlyWhatIsOverHasSpans: in other entries spans would have no meaning.
+// A span has no meaning in other entries.
 func TestOnlyWhatIsOverHasSpans(t *testing.T) {
 	forget := core.Record{Type: core.RecordForget, Tx: core.TxID{Origin: 1, Seq: 3}}
 	accepted := forget

@@ -67,14 +67,14 @@ func compacted(t testing.TB, n *Node, log [][]byte) [][]byte {
 	return short
 }
 
-// A server may begin to keep finished transactions, and may later be replaced by a version that
-// forgets them at once. Each version reads the log of the other, compacted or not.
+// Retention may be turned on, and later off again. Each configuration reads the log of the other,
+// compacted or not.
 func TestLogsWithAndWithoutWhatIsKept(t *testing.T) {
 	const txns, keep = 40, 10
 	keeps, forgets := paxoscommit.Protocol{Keep: keep}, paxoscommit.Protocol{}
 	for _, c := range []struct {
 		wrote, reads core.Protocol
-		asks         int // transactions that it takes for open ones
+		asks         int // transactions that it considers open
 	}{
 		{keeps, keeps, 0}, {keeps, forgets, keep}, {forgets, keeps, 0}, {forgets, forgets, 0},
 	} {
@@ -87,13 +87,13 @@ func TestLogsWithAndWithoutWhatIsKept(t *testing.T) {
 			if c.wrote == c.reads {
 				require.Equal(t, writer.Machine.AppendKey(nil), reader.Machine.AppendKey(nil))
 			}
-			more := finished(t, reader, acceptor, txns+1) // the old ones are over, and one is new
+			more := finished(t, reader, acceptor, txns+1) // the old ones are finished, and one is new
 			require.NotEmpty(t, more)
 		}
 	}
 }
 
-// BenchmarkKept compacts and reads the log of an acceptor that keeps finished transactions.
+// BenchmarkKept compacts and replays the log of an acceptor with retention.
 func BenchmarkKept(b *testing.B) {
 	const keep = 100_000
 	writer, _, acceptor := acceptorOf(b, paxoscommit.Protocol{Faster: true, Keep: keep})

@@ -2,8 +2,9 @@ package driver
 
 import "paxoscommit/core"
 
-// Node is the pure half of a node. Its exported fields are plain data: package explore compares
-// them, and makes nodes from them. A type around it can write to its log too, as bank.Node does.
+// Node is the I/O-free half of a node. Its exported fields are plain data, which the model checker
+// compares and builds nodes from. A type that embeds it can write to its log too, as bank.Node
+// does.
 type Node struct {
 	Machine core.Machine
 	Written int // entries in the log, durable or not
@@ -13,21 +14,22 @@ type Node struct {
 	replay  *replay // nil before the first Repeat
 }
 
-// replay is memory for Node.Repeat.
+// replay holds the buffers of Node.Repeat.
 type replay struct {
 	in  core.Input
 	out core.Output
 }
 
-// Waiting is a message that leaves when At entries are durable. The first to leave is in front.
+// Waiting is a gated message. It is sent once At entries are durable. Node.Waiting is ordered by
+// At.
 type Waiting struct {
 	At  int
 	Msg core.Message
 }
 
-// Output is what a node wants done because of one call, which first empties it. All of Send may
-// leave at once. Gated is there for observers. If the log is durable its messages are also in Send,
-// otherwise they wait in the node.
+// Output holds the effects of one call, which resets it first. The caller may send everything in
+// Send at once. Gated is only for observers: its messages are also in Send if the log is durable,
+// and otherwise wait in the node.
 type Output struct {
 	core.Output
 	Entry []byte // one more entry for the log, or none
@@ -40,7 +42,7 @@ func (o *Output) Reset() {
 	o.Entry = o.Entry[:0]
 }
 
-// Log appends to a log what belongs there: each entry in order, good until write returns.
+// Log calls write for each entry to append, in order. The entry is valid until write returns.
 func (o *Output) Log(write func(entry []byte)) {
 	for i := range o.Records {
 		o.buf = appendRecord(o.buf[:0], &o.Records[i], 0)
@@ -51,7 +53,7 @@ func (o *Output) Log(write func(entry []byte)) {
 	}
 }
 
-// Base returns the node, also from a type around it.
+// Base returns the node itself, also through a type that embeds it.
 func (n *Node) Base() *Node { return n }
 
 // Reset makes n a node with an empty log.
@@ -70,7 +72,8 @@ func (n *Node) CopyFrom(src *Node) {
 	n.Waiting = append(n.Waiting[:0], src.Waiting...)
 }
 
-// Step gives an input to the machine. An error is as in core.Machine: nothing has changed.
+// Step passes an input to the state machine. As in core.Machine, an error leaves the state
+// unchanged.
 func (n *Node) Step(in *core.Input, out *Output) error {
 	out.Reset()
 	err := n.Machine.Step(in, &out.Output)
@@ -80,8 +83,8 @@ func (n *Node) Step(in *core.Input, out *Output) error {
 	return err
 }
 
-// Gate lets messages wait until everything is durable that the node has written so far, this output
-// included. Without the last: N06.
+// Gate holds the gated messages of out until every entry written so far is durable, including those
+// of out. Mutant N06 does not wait for the last one.
 func (n *Node) Gate(out *Output) {
 	n.Written += len(out.Records)
 	if len(out.Entry) > 0 {
@@ -96,8 +99,9 @@ func (n *Node) Gate(out *Output) {
 	}
 }
 
-// Synced says that so many entries of the log are durable, and sends what has waited for them, but
-// no other message: N05. After a restart it also says how many entries there are.
+// Synced reports that the given number of entries is durable, and releases the messages that waited
+// for them. Mutant N05 releases later ones too. After a restart, Synced also sets the length of the
+// log.
 func (n *Node) Synced(entries int, out *Output) {
 	out.Reset()
 	n.Durable, n.Written = entries, max(entries, n.Written)
@@ -110,14 +114,14 @@ func (n *Node) Synced(entries int, out *Output) {
 	}
 }
 
-// IsSynced tells whether the log is durable to its end.
+// IsSynced reports whether the whole log is durable.
 func (n *Node) IsSynced() bool { return n.Durable == n.Written }
 
-// Crash drops what was not durable, and what has waited for it.
+// Crash discards the unsynced entries, and the messages that waited for them.
 func (n *Node) Crash() { n.Written, n.Waiting = n.Durable, n.Waiting[:0] }
 
-// Replay returns a function that takes the entries of the log, one after the other, after a Reset.
-// Its errors are ErrEntry, ErrNewer and those of the machine.
+// Replay returns a function that consumes the log entries in order, after a Reset. Its errors are
+// ErrEntry, ErrNewer and those of the state machine.
 func (n *Node) Replay() func(entry []byte) error {
 	return func(entry []byte) error {
 		e, err := ParseEntry(entry)
@@ -128,7 +132,7 @@ func (n *Node) Replay() func(entry []byte) error {
 	}
 }
 
-// Repeat is Replay for an entry that has been read.
+// Repeat is Replay for a decoded entry.
 func (n *Node) Repeat(e *Entry) error {
 	if e.Type == EntryStart {
 		n.starts = max(n.starts+1, e.Starts)
@@ -146,8 +150,8 @@ func (n *Node) Repeat(e *Entry) error {
 	}
 }
 
-// Start ends the replay. What it writes must be durable, and Synced called, before Restart. Without
-// that, a start after a crash could be taken for the first.
+// Start ends the replay. Its entry must be durable, and Synced called, before Restart. Otherwise a
+// start after a crash could be mistaken for the first start, and skip recovery.
 func (n *Node) Start(out *Output) {
 	out.Reset()
 	n.starts++
@@ -158,7 +162,7 @@ func (n *Node) Start(out *Output) {
 // Starts returns how often the node has started, this time included. It is 0 before Start.
 func (n *Node) Starts() int { return n.starts }
 
-// Restart lets the node go on where its log ends, unless it has started for the first time.
+// Restart resumes the open transactions of the log. It does nothing on the first start.
 func (n *Node) Restart(out *Output) error {
 	if n.starts == 1 {
 		out.Reset()

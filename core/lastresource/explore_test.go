@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEveryState visits all of small worlds, and pins how large they are.
+// TestEveryState model-checks small configurations, and pins their state counts.
 func TestEveryState(t *testing.T) {
 	for _, w := range []struct {
 		name     string
@@ -41,9 +41,9 @@ func TestEveryState(t *testing.T) {
 	}
 }
 
-// remembering is the protocol with resource managers that keep each outcome for ever. A late
-// message then gets its answer at once, and does not begin the transaction again. So this protocol
-// is explored in seconds where the one that ships needs minutes.
+// remembering is the protocol with resource managers that keep each outcome forever. A delayed
+// message is then answered at once, and does not restart the transaction. Model checking takes
+// seconds, where the production protocol needs minutes.
 type remembering struct {
 	Protocol
 	rules
@@ -74,8 +74,8 @@ func (r *rememberingRM) Describe(f core.Fields) core.Fields {
 		func(f core.Fields, _ core.TxID, v *core.Value) core.Fields { return f.Value("ended", *v) })
 }
 
-// Message answers from memory if the transaction has ended here. If the database says that it
-// holds the transaction, its prepare was late, and rm must finish it.
+// Message answers from memory if the transaction has completed here. If the database reports it as
+// prepared, the prepare was delayed, and the resource manager must resolve it.
 func (r *rememberingRM) Message(m *core.Message, out *core.Output) error {
 	if v := r.ended.Get(m.Tx); v != nil {
 		switch holds := m.Type == core.MsgFound || m.Type == core.MsgVote; {

@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPlays replays the scenes in testdata/plays. To see one, type paxoscommit replay and its file.
+// TestScenarios replays the schedules in testdata/scenarios. Run paxoscommit replay on one to see
+// it.
 func TestPlays(t *testing.T) {
 	plays, err := filepath.Glob("testdata/plays/*.schedule")
 	require.NoError(t, err)

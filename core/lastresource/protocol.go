@@ -6,19 +6,19 @@ import (
 	"paxoscommit/core"
 )
 
-// Protocol is the commit protocol in which the last resource decides.
+// Protocol is last-resource commit.
 type Protocol struct{}
 
-// Name is last-resource.
+// Name returns last-resource.
 func (Protocol) Name() string { return "last-resource" }
 
-// Options names the bits of core.Layout.Options, of which there are none.
+// Options returns the names of the bits of core.Layout.Options, of which there are none.
 func (Protocol) Options() []string { return nil }
 
-// KeepsRows says that the databases keep the decisions: see core.RowKeeper.
+// KeepsRows declares that the databases store the decisions; see core.RowKeeper.
 func (Protocol) KeepsRows() {}
 
-// Limits asks for resource managers only.
+// Limits requires resource managers only.
 func (Protocol) Limits() (least, most core.Sizes) {
 	return core.Sizes{RMs: 1}, core.Sizes{RMs: core.MaxRMs}
 }
@@ -26,11 +26,11 @@ func (Protocol) Limits() (least, most core.Sizes) {
 // Validate accepts every layout within Limits that has each role on a node.
 func (p Protocol) Validate(l *core.Layout) error { return l.Suits(p) }
 
-// New returns a machine to be Reset.
+// New returns a state machine. Call Reset before use.
 func (Protocol) New() core.Machine { return core.NewProcess(rules{}) }
 
-// Decider returns the member whose database decides: the one with the highest number, because
-// every process can read that from the name of what is prepared.
+// Decider returns the last resource: the participant with the highest number. Any process can
+// derive it from the XID of a prepared branch.
 func Decider(members core.Set) core.Role {
 	return core.Role{Kind: core.RM, ID: uint8(bits.Len64(uint64(members)))}
 }
@@ -41,7 +41,7 @@ type rules struct{}
 // NewPart returns a resource manager: there is no other role.
 func (rules) NewPart(core.RoleKind, *core.Process) core.Part { return &rm{} }
 
-// Senders returns which role sends which message to which other.
+// Senders returns the allowed senders of each message type.
 func (rules) Senders(*core.Layout) core.Senders {
 	return core.Senders{core.RM: {
 		core.MsgRequest:   core.FromClient | core.FromRM,
@@ -58,28 +58,28 @@ func (rules) Senders(*core.Layout) core.Senders {
 	}}
 }
 
-// CheckMessage checks that messages which only the decider sends or gets are from it or for it.
+// CheckMessage checks the sender or receiver of messages that must involve the last resource.
 func (rules) CheckMessage(m *core.Message, _ *core.Layout) error {
 	decider := Decider(m.Members)
 	switch m.Type {
 	case core.MsgDecided, core.MsgRowGone:
 		if m.To != decider {
-			return core.Malformed(m, "the database of another member decides")
+			return core.Malformed(m, "the receiver is not the last resource")
 		}
 	case core.MsgPrepare, core.MsgCommit, core.MsgAbort, core.MsgForgotten:
 		if m.From != decider {
-			return core.Malformed(m, "not from the member that decides")
+			return core.Malformed(m, "the sender is not the last resource")
 		}
 	default:
 		if m.From.Kind == core.RM && m.To != decider {
-			return core.Malformed(m, "not for the member that decides")
+			return core.Malformed(m, "the receiver is not the last resource")
 		}
 	}
 	if m.Type == core.MsgDecided && m.Val != core.Committed && m.Val != core.Aborted {
-		return core.Malformed(m, "not an outcome")
+		return core.Malformed(m, "invalid outcome")
 	}
 	return nil
 }
 
-// Writes says that a resource manager writes nothing: its database remembers.
+// Writes returns false: a resource manager logs nothing.
 func (rules) Writes(*core.Record, *core.Layout) bool { return false }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOnlyTheLastMemberDecides: the others neither give orders nor take votes.
+// The other participants neither send decisions nor collect votes.
 func TestOnlyTheLastMemberDecides(t *testing.T) {
 	rm := func(id uint8) core.Role { return core.Role{Kind: core.RM, ID: id} }
 	l, err := core.NewLayout(core.Sizes{RMs: 3})

@@ -11,25 +11,25 @@ type rm struct {
 // rmTx is what a resource manager knows about a transaction.
 type rmTx struct {
 	members core.Set
-	client  core.Role  // the one that has asked here
-	votes   core.Set   // at the decider: the others that have prepared
+	client  core.Role  // the client that waits for the outcome here
+	votes   core.Set   // at the last resource: the participants that have prepared
 	outcome core.Value // NoValue until it is known
 }
 
-// Reset makes r the resource manager of that name, which knows nothing yet.
+// Reset makes r the given resource manager, with no transactions.
 func (r *rm) Reset(_ *core.Layout, id core.Role) {
 	r.id = id
 	r.txs.Clear()
 }
 
-// CopyFrom makes r equal to src, and shares nothing with it.
+// CopyFrom makes r a deep copy of src.
 func (r *rm) CopyFrom(src core.Part) {
 	s := src.(*rm)
 	r.id = s.id
 	r.txs.CopyFrom(&s.txs)
 }
 
-// Describe adds everything that r knows to f.
+// Describe adds r's state to f.
 func (r *rm) Describe(f core.Fields) core.Fields {
 	return core.EachTx(f, &r.txs, func(f core.Fields, _ core.TxID, t *rmTx) core.Fields {
 		return f.Set("members", t.members).Role("client", core.Client, t.client.ID).
@@ -37,12 +37,12 @@ func (r *rm) Describe(f core.Fields) core.Fields {
 	})
 }
 
-// Message takes what a client, a database or another resource manager says.
+// Message handles a message from a client, a database or another resource manager.
 func (r *rm) Message(m *core.Message, out *core.Output) error {
 	t := r.txs.Get(m.Tx)
 	switch {
 	case t != nil && t.members != m.Members:
-		return core.Contradiction(m, "other members than before")
+		return core.Contradiction(m, "participant set changed")
 	case m.Type == core.MsgDone && (t == nil || t.outcome == core.NoValue):
 		out.Drop(core.DropDuplicate, r.id, m.Tx)
 		return nil
@@ -57,7 +57,7 @@ func (r *rm) Message(m *core.Message, out *core.Output) error {
 	return nil
 }
 
-// Timer asks what has become of a transaction that takes too long.
+// Timer starts recovery of a transaction that has timed out.
 func (r *rm) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
 	if k != core.TimerRetry && k != core.TimerTakeOver {
 		return false
@@ -71,10 +71,10 @@ func (r *rm) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
 // Restore has nothing to do: r writes no records.
 func (*rm) Restore(*core.Record) {}
 
-// Restart has nothing to do: the database says what it holds.
+// Restart has nothing to do: the database reports its prepared transactions.
 func (*rm) Restart(*core.Output) {}
 
-// turn is a resource manager with one transaction, while it takes an input.
+// step is the context of one input: the resource manager, the transaction and the output.
 type turn struct {
 	*rm
 	tx core.TxID
@@ -84,7 +84,7 @@ type turn struct {
 
 func (t turn) decides() bool { return t.id == Decider(t.members) }
 
-// others are the members that prepare.
+// others returns the participants that prepare.
 func (t turn) others() core.Set { return t.members.Without(Decider(t.members).ID) }
 
 func (t turn) handle(m *core.Message) {
@@ -105,7 +105,7 @@ func (t turn) handle(m *core.Message) {
 	case core.MsgAbort:
 		t.learn(core.Aborted)
 	case core.MsgRowGone, core.MsgForgotten:
-		// The outcome is not known any more, and that is no abort. Without this: B06.
+		// An outcome that is no longer retained is not an abort. Mutant B06 treats it as one.
 		t.tellOthers(core.MsgForgotten)
 		t.answerClient(core.MsgForgotten)
 		t.end()
@@ -115,7 +115,7 @@ func (t turn) handle(m *core.Message) {
 	}
 }
 
-// handleRequest begins to commit, or passes the request on to the decider.
+// handleRequest begins the commit, or forwards the request to the last resource.
 func (t turn) handleRequest() {
 	t.wait(core.TimerTakeOver)
 	if !t.decides() {
@@ -126,15 +126,16 @@ func (t turn) handleRequest() {
 	t.decide()
 }
 
-// handleVote takes what the database says of its prepare, and at the decider what the others say.
+// handleVote handles the database's vote and, at the last resource, those of the other
+// participants.
 func (t turn) handleVote(m *core.Message) {
 	t.wait(core.TimerTakeOver)
 	switch {
 	case t.outcome != core.NoValue: // the vote was late
 		t.tell(core.OutcomeMsg(t.outcome), m.From)
-	case !t.decides(): // a member that is prepared waits for the decider. Without this: B04.
+	case !t.decides(): // a prepared participant waits for the decision; mutant B04 commits
 		t.tell(core.MsgVote, Decider(t.members)).Val = m.Val
-	case m.Val == core.Aborted: // there will never be all votes, so no process can commit
+	case m.Val == core.Aborted: // the votes can never be unanimous, so no process can commit
 		t.learn(core.Aborted)
 	default:
 		t.votes = t.votes.With(m.From.ID)
@@ -142,16 +143,17 @@ func (t turn) handleVote(m *core.Message) {
 	}
 }
 
-// decide commits when all others have prepared, because their votes are final. Without this: B03.
+// decide commits once all other participants have prepared, because their votes are final. Mutant
+// B03 does not wait for all.
 func (t turn) decide() {
 	if t.others()&^t.votes == 0 {
 		t.tell(core.MsgDecide, t.database())
 	}
 }
 
-// ask is for a transaction that takes too long. If the outcome is known, it tells the database
-// again. If not, it asks the decider's database, which writes *aborted* if it has no row yet. No
-// member may give up by itself once it has prepared: B05.
+// resolve handles a timeout or a query. If the outcome is known, it resends it to the database.
+// Otherwise it queries the last resource, which writes an abort record unless a decision exists. A
+// prepared participant never aborts unilaterally. Mutant B05 does.
 func (t turn) ask() {
 	t.wait(core.TimerRetry)
 	switch {
@@ -164,7 +166,7 @@ func (t turn) ask() {
 	}
 }
 
-// learn takes the outcome. If it is committed, the decider's database has applied it already.
+// learn handles the outcome. The last resource has already applied a commit.
 func (t turn) learn(v core.Value) {
 	if t.outcome == core.NoValue {
 		t.outcome = v
@@ -180,7 +182,7 @@ func (t turn) learn(v core.Value) {
 	t.tell(core.OutcomeMsg(v), t.database())
 }
 
-// end forgets the transaction. If r hears of it again, it asks again.
+// end forgets the transaction. If it reappears, the resource manager queries again.
 func (t turn) end() {
 	t.timer(&t.out.Disarm, core.TimerRetry)
 	t.timer(&t.out.Disarm, core.TimerTakeOver)
@@ -193,7 +195,7 @@ func (t turn) answerClient(m core.MsgType) {
 	}
 }
 
-// tellOthers sends a message to all others, if r is the decider.
+// broadcast sends a message to the other participants, if this is the last resource.
 func (t turn) tellOthers(m core.MsgType) {
 	for s := t.others(); t.decides() && s != 0; s &= s - 1 {
 		t.tell(m, core.Role{Kind: core.RM, ID: s.First()})
@@ -206,8 +208,8 @@ func (t turn) tell(m core.MsgType, to core.Role) *core.Message {
 	return core.PutMessage(&t.out.Send, m, t.id, to, t.tx, t.members)
 }
 
-// wait arms one of the two timers. When a TimerTakeOver runs out the transaction may be aborted, so
-// a driver lets it run longer.
+// wait arms one of the two timers, and disarms the other. TimerTakeOver may abort the transaction,
+// so a driver gives it the longer duration.
 func (t turn) wait(k core.TimerKind) {
 	t.timer(&t.out.Arm, k)
 	t.timer(&t.out.Disarm, core.TimerRetry+core.TimerTakeOver-k)

@@ -53,14 +53,14 @@ func TestPhase2aOfHigherBallotDropsHeldVotes(t *testing.T) {
 	require.Equal(t, []string{"acc1 retry tx=c1.1", "acc1 flush tx=c1.1"}, texts(out.Arm))
 	require.Empty(t, out.Records)
 
-	// 1. The 1a of ballot 1 went to others. 2. Its 2a comes here, without rm1's vote.
+	// The 1a of ballot 1 went to other acceptors. Its 2a arrives here, without rm1's vote.
 	out = p.get(phase2a(ldrRole(1), 1, aborted(1, 2)))
 	require.Equal(t, []string{"acc1 flush tx=c1.1"}, texts(out.Disarm))
 	require.Equal(t, []string{"acc1 acceptor tx=c1.1 mbal=1 bal=1 aborted=1,2"},
 		texts(out.Records))
 	require.Equal(t, []string{"acc1->ldr1 phase2b tx=c1.1 bal=1 aborted=1,2"}, texts(out.Gated))
 
-	// 3. Nothing of ballot 0 is left.
+	// Nothing of ballot 0 is left.
 	out = p.fire(accRole(1), core.TimerFlush)
 	require.Equal(t, []core.DropReason{core.DropStale}, reasons(out.Dropped))
 	out = p.get(phase1a(2, 1, 2))
@@ -68,7 +68,7 @@ func TestPhase2aOfHigherBallotDropsHeldVotes(t *testing.T) {
 		texts(out.Gated))
 }
 
-// Ballot and votes are one: the votes of the higher ballot take the place of those of the lower.
+// The ballot and its votes change together: a higher ballot replaces the votes of a lower one.
 func TestHigherBallotReplacesVotes(t *testing.T) {
 	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
 	p.get(phase2a(ldrRole(1), 1, aborted(1, 2)))
@@ -92,7 +92,7 @@ func TestBundleWaitsForEveryInstance(t *testing.T) {
 	require.Equal(t, []string{"acc1->ldr1 phase2b tx=c1.1 bal=0 prepared=1,2"}, texts(out.Gated))
 	require.Equal(t, []string{"acc1 flush tx=c1.1"}, texts(out.Disarm))
 
-	// What is accepted is told again to whoever proposes it again.
+	// A repeated proposal gets the same phase 2b.
 	out = p.get(phase2a(rmRole(1), 0, prepared(1)))
 	require.Empty(t, out.Records)
 	require.Equal(t, []string{"acc1->ldr1 phase2b tx=c1.1 bal=0 prepared=1,2"}, texts(out.Gated))

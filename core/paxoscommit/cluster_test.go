@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// cluster is all nodes of a layout and the least world they run in: messages arrive in the order in
-// which they were sent, storage is durable at once, and timers never fire by themselves.
+// cluster runs all nodes of a layout in a minimal simulator: messages arrive in order, writes are
+// durable at once, and timers fire only on request.
 type cluster struct {
 	layout *core.Layout
 	nodes  []node
@@ -27,7 +27,7 @@ type cluster struct {
 	watch  bool
 	check  func(*core.Output)       // every output; nil: not
 	wrote  [core.NumRecordTypes]int // by machines; votes and outcomes by databases too
-	held   []core.Message           // what databases hold, as they say after a restart
+	held   []core.Message           // the databases' prepared transactions, reported after a restart
 	over   map[session]bool         // the sessions that have prepared, while watch is on
 }
 
@@ -48,7 +48,7 @@ func newCluster(p Protocol, l *core.Layout) *cluster {
 	return c
 }
 
-// node is a process whose roles a test looks into.
+// node is a process whose roles a test inspects.
 type node struct {
 	*core.Process
 	layout *core.Layout
@@ -78,7 +78,7 @@ func (n node) open() int {
 	return open
 }
 
-// request has client 1 ask a resource manager for a transaction.
+// request makes client 1 submit a transaction to a resource manager.
 func (c *cluster) request(rm uint8, tx core.TxID, members core.Set) {
 	c.in.Msg = core.Message{
 		Type: core.MsgRequest, Tx: tx, Members: members,
@@ -97,7 +97,7 @@ func (c *cluster) send(m *core.Message) {
 	c.net = append(c.net, *m)
 }
 
-// run delivers everything that is in flight, and what comes of it.
+// run delivers messages until none is in flight.
 func (c *cluster) run() error {
 	for ; c.head < len(c.net); c.head++ {
 		m := &c.net[c.head]
@@ -116,11 +116,11 @@ func (c *cluster) run() error {
 	return nil
 }
 
-// step gives c.in to a node and does what it wants.
+// step gives c.in to a node, and executes the output.
 func (c *cluster) step(n core.NodeID) error {
 	sent := len(c.net)
 	c.out.Reset()
-	c.out.Send = c.net // what may leave at once is on its way as soon as it is written
+	c.out.Send = c.net // ungated messages go straight into the network
 	if err := c.nodes[n-1].Step(&c.in, &c.out); err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (c *cluster) resource(m *core.Message) {
 	c.send(answer)
 }
 
-// release has a database let go of a transaction.
+// release makes a database release a transaction.
 func (c *cluster) release(m *core.Message) {
 	if m.Type != core.MsgForget {
 		c.wrote[core.RecordOutcome]++
@@ -203,7 +203,7 @@ func (c *cluster) release(m *core.Message) {
 	})
 }
 
-// fire makes one timer run out.
+// fire fires one timer.
 func (c *cluster) fire(t *testing.T, role core.Role, kind core.TimerKind, tx core.TxID) {
 	t.Helper()
 	timer := core.Timer{Role: role, Kind: kind, Tx: tx}
@@ -213,7 +213,7 @@ func (c *cluster) fire(t *testing.T, role core.Role, kind core.TimerKind, tx cor
 	require.NoError(t, c.step(c.layout.NodeOf(role)))
 }
 
-// fireAll makes every armed timer run out, in the order of their names.
+// fireAll fires every armed timer, in name order.
 func (c *cluster) fireAll(t *testing.T) {
 	t.Helper()
 	var armed []core.Timer

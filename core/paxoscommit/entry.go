@@ -36,11 +36,13 @@ func outcome(v core.Votes, e entry, members core.Set, l *core.Layout) core.Value
 	case l.Registrars == 0:
 		return v.Outcome(members)
 	case e.val == core.Prepared:
-		// Members that have not joined do not vote. Without this a commit looks like an abort: G10.
+		// Only resource managers that joined vote. Mutant G10 counts the others, and turns a commit into
+		// an abort.
 		return v.Outcome(e.joined)
 	case e.val == core.Aborted || v.Aborted&members != 0:
 		return core.Aborted
 	}
-	// Without the set, votes prepared decide nothing: the set may be aborted. Without this: G03.
+	// Prepared votes decide nothing without the set, whose instance may choose aborted. Mutant G03
+	// commits on them.
 	return core.NoValue
 }

@@ -9,21 +9,21 @@ import (
 	"paxoscommit/core/paxoscommit"
 )
 
-// process runs one machine: it owns the log, the network and the database that the machine only
-// speaks of. A real one writes to a file, sends to sockets, and lets time run its timers out.
+// process drives one state machine, and owns its log, network and database. A real driver writes to
+// a file, sends to sockets, and runs timers on a clock.
 type process struct {
 	machine core.Machine
 	log     []core.Record          // the file; all of it is durable once sync returns
 	inbox   []core.Message         // the network
 	timers  map[core.Timer]bool    // armed
-	held    map[core.TxID]core.Set // what the database has prepared, and survives the crash
+	held    map[core.TxID]core.Set // the database's prepared transactions, which survive the crash
 }
 
-// step is the whole of the driver's duty: append, send, sync, send what was gated, set timers.
+// step is all that a driver must do: append, send, sync, send the gated messages, and set timers.
 func (p *process) step(in core.Input) error {
 	var out core.Output
 	if err := p.machine.Step(&in, &out); err != nil {
-		return err // of no correct peer: log it, and drop the input
+		return err // no correct peer sends this: log it, and drop the input
 	}
 	p.log = append(p.log, out.Records...)
 	p.inbox = append(p.inbox, out.Send...) // may leave before the records are durable
@@ -75,28 +75,28 @@ func (p *process) resource(m core.Message) {
 	case core.MsgAbort:
 		delete(p.held, m.Tx)
 		answer.Type, answer.Val = core.MsgDone, core.Aborted
-	default: // MsgForget: what is held even so is rolled back
+	default: // MsgForget: roll back anything still prepared
 		delete(p.held, m.Tx)
 		return
 	}
 	p.inbox = append(p.inbox, answer)
 }
 
-// restart brings the machine back from its log. What was in memory and on its way is gone.
+// restart recovers the machine from its log. Volatile state and messages in flight are lost.
 func (p *process) restart(l *core.Layout) error {
 	p.machine.Reset(l, 1)
 	p.inbox, p.timers = nil, map[core.Timer]bool{}
 	for _, rec := range p.log {
 		in := core.Input{Type: core.InputRecord, Rec: rec}
 		if err := p.machine.Step(&in, &core.Output{}); err != nil {
-			return err // the log is not of this node, or is damaged
+			return err // the log is corrupt, or belongs to another node
 		}
 		fmt.Println("read back:", rec)
 	}
 	if err := p.step(core.Input{Type: core.InputRestart}); err != nil {
 		return err
 	}
-	for tx, members := range p.held { // the database says what it holds prepared
+	for tx, members := range p.held { // the recovery scan
 		p.inbox = append(p.inbox, core.Message{
 			Type: core.MsgFound, Val: core.Prepared, Tx: tx, Members: members,
 			From: core.Role{Kind: core.Resource, ID: 1}, To: core.Role{Kind: core.RM, ID: 1},
@@ -105,7 +105,7 @@ func (p *process) restart(l *core.Layout) error {
 	return nil
 }
 
-// A node with all roles crashes when it has voted, comes back, and commits when its timer runs out.
+// A node with all roles crashes after it has voted, restarts, and commits when its timer fires.
 func Example() {
 	layout := &core.Layout{Sizes: core.Sizes{RMs: 1, Acceptors: 1, Leaders: 1}}
 	for _, kind := range []core.RoleKind{core.RM, core.Acceptor, core.Leader} {
@@ -126,7 +126,7 @@ func Example() {
 	p.inbox = append(p.inbox, request)
 	must(p.run(3)) // request, prepare, vote
 	must(p.restart(layout))
-	p.inbox = append(p.inbox, request) // the client has had no answer, and asks again
+	p.inbox = append(p.inbox, request) // the client got no response, and retries
 	must(p.run(100))
 	fmt.Println("timers that run out:", len(p.timers))
 	for _, timer := range slices.Collect(maps.Keys(p.timers)) {

@@ -2,37 +2,37 @@ package paxoscommit
 
 import "paxoscommit/core"
 
-// A client may ask about any transaction, and people mistype ids. So a question does not say which
-// resource managers are members, and a leader that has heard nothing else can only guess:
+// A client may query any transaction, and an operator may mistype an ID. So the participant set in
+// a query is not trusted, and a leader that has seen only a query uses a provisional set (a guess):
 //
-//   - It takes all resource managers for members. If it finds their instances free it proposes
-//     aborted for each, which holds for the true members too.
-//   - It asks none to prepare. Those that the question names hear of the abort, which harms none:
-//     another database holds nothing that it could roll back.
-//   - As soon as another message names the members, they take the place of the guess. Resource
-//     managers and the registrar know them, and so does an acceptor that has accepted their votes.
+//   - It assumes that all resource managers participate. If their instances are free, it proposes
+//     aborted for each, which covers the real participants too.
+//   - It asks none of them to prepare. Those named in the query receive the abort, which is
+//     harmless: a database that does not participate has nothing to roll back.
+//   - The first message with the real set replaces the guess. Resource managers and the registrar
+//     know that set, and so does an acceptor that has accepted their votes.
 //
-// Without this a question decides which databases take part, and others keep their locks: K16.
+// Mutant K16 trusts the query, so the real participants keep their locks.
 
-// isGuess tells whether members, with votes and the registrar's value, can come from a question
-// alone.
+// isGuess reports whether this participant set, with these votes and this registrar's value, can
+// result from a query alone.
 func (r *role) isGuess(members core.Set, v core.Votes, registrars core.Value) bool {
 	all := core.FullSet(r.layout.RMs)
 	return members == all && registrars != core.Prepared &&
 		(v == core.Votes{} || v == core.Votes{Aborted: all})
 }
 
-// isEnd tells whether a message says that its transaction is finished. That is true whichever
-// members it names.
+// isFinishNotice reports whether m declares its transaction finished. That holds whichever
+// participants m names.
 func isEnd(m *core.Message) bool { return m.Type == core.MsgForget || m.Type == core.MsgForgotten }
 
-// mayGuess tells whether the sender of a message may only guess the members, or repeat a guess.
+// mayGuess reports whether the participant set in m may be provisional.
 func (l *leader) mayGuess(m *core.Message) bool {
 	return m.From.Kind == core.Client || isEnd(m) || m.Type == core.MsgDone && m.Val == core.Aborted ||
 		m.From.Kind == core.Acceptor && l.isGuess(m.Members, m.Votes, m.Val)
 }
 
-// known returns the members, or none if they are guessed.
+// known returns the participants, or the empty set if they are provisional.
 func (st *leaderTx) known() core.Set {
 	if st.guessed {
 		return 0
@@ -40,7 +40,7 @@ func (st *leaderTx) known() core.Set {
 	return st.members
 }
 
-// name puts the members that a message names in the place of a guess.
+// adoptMembers replaces the provisional participant set with that of m.
 func (st *leaderTx) name(m *core.Message) {
 	st.members, st.guessed, st.asked = m.Members, false, 0
 	st.votes.Aborted &= m.Members
@@ -49,15 +49,15 @@ func (st *leaderTx) name(m *core.Message) {
 	}
 }
 
-// isMistyped tells whether a message of an acceptor shows that a finished transaction has other
-// members than the question about it, which may mean another transaction. If questions have named
-// different ones, the search goes on for the right one.
+// isMistyped reports whether an acceptor's message shows that a finished transaction has different
+// participants than the query, which may therefore mean another transaction. If queries named
+// different sets, the lookup continues for the correct one.
 func (st *leaderTx) isMistyped(m *core.Message) bool {
 	return st.again && m.From.Kind == core.Acceptor && st.asked != 0 && m.Members != st.asked
 }
 
-// agree tells whether the members that a message names are those that are known here, or one of
-// the two is a guess.
+// agree reports whether the participant set in m equals the known one, or one of the two is
+// provisional.
 func (a *acceptor) agree(st *acceptorTx, m *core.Message) bool {
 	switch {
 	case st.members == m.Members:
@@ -70,8 +70,8 @@ func (a *acceptor) agree(st *acceptorTx, m *core.Message) bool {
 	return true
 }
 
-// agree tells whether the members that a message names are those that are known here, or one of
-// the two is a guess, which only comes with an abort.
+// agree reports whether the participant set in m equals the known one, or one of the two is
+// provisional, which happens only with an abort.
 func (st *rmTx) agree(m *core.Message) bool {
 	switch {
 	case st.members == m.Members, isEnd(m), m.Type == core.MsgAbort,

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A person has mistyped an id, and the servers hear the question before they hear of the
-// transaction. It ends, and takes part in no other database than its own.
+// An operator mistypes an ID, and the query arrives before the transaction does. The transaction
+// completes, and involves only its own databases.
 func TestAQuestionDoesNotSayWhichMembersTakePart(t *testing.T) {
 	for _, p := range []Protocol{{}, {Faster: true}, {Keep: 2}, {Faster: true, Keep: 2}} {
 		for _, asked := range []core.Set{

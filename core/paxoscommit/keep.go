@@ -6,12 +6,12 @@ import (
 	"paxoscommit/core"
 )
 
-// ended is what an acceptor with Protocol.Keep knows of transactions that are finished. What it has
-// accepted in them stays in acceptor.txs with that of the open ones.
+// retention is an acceptor's index of finished transactions, with Protocol.Keep. Their accepted
+// state stays in acceptor.txs, beside that of the open ones.
 type ended struct {
-	open  core.Table[struct{}] // the others
-	known core.Finished        // finished, whether they have left something here or not
-	count uint32               // the number of the latest one
+	open  core.Table[struct{}] // the transactions that are not finished
+	known core.Finished        // all finished transactions, retained or not
+	count uint32               // the position of the latest finished transaction
 }
 
 func (e *ended) clear() {
@@ -26,13 +26,13 @@ func (e *ended) copyFrom(src *ended) {
 	e.count = src.count
 }
 
-// next returns the number of one more transaction. After 2^32 of them it begins again at 1.
+// next returns the position of the next finished transaction. It wraps around to 1.
 func (e *ended) next() uint32 {
 	e.count = max(e.count+1, 1)
 	return e.count
 }
 
-// Open returns the transactions that are not finished: see core.Process.
+// Open returns the transactions that are not finished; see core.Process.
 func (a *acceptor) Open() []core.TxID {
 	if a.keep == 0 {
 		return a.txs.Keys()
@@ -40,8 +40,7 @@ func (a *acceptor) Open() []core.TxID {
 	return a.ended.open.Keys()
 }
 
-// finish notes that transactions are finished: the one that the message is about, and all of its
-// client and epoch up to Low.
+// finish marks m.Tx, and all transactions of its origin and epoch up to m.Low, as finished.
 func (a *acceptor) finish(m *core.Message, out *core.Output) {
 	var buf [8]core.TxID
 	list := buf[:0]
@@ -64,19 +63,19 @@ func (a *acceptor) finish(m *core.Message, out *core.Output) {
 	a.dropSome(out)
 }
 
-// dropSome forgets the oldest finished transactions when there are too many. That looks through
-// all, so it waits until there are some more.
+// maybeEvict evicts the oldest finished transactions once there are too many. Eviction scans the
+// whole table, so it allows some slack.
 func (a *acceptor) dropSome(out *core.Output) {
 	if a.txs.Len()-a.ended.open.Len() > a.keep+a.keep/64 {
 		a.dropOldest(out)
 	}
 }
 
-// keepTx keeps what was accepted and promised in a finished transaction. It keeps aborts too,
-// because a late vote could otherwise commit one (K06). The record says that it is finished.
-// Otherwise an acceptor that restarts would ask the leaders about each transaction that it keeps.
+// retain keeps the promise and the accepted votes of a finished transaction. Aborts are retained
+// too, or a delayed vote could commit one. Mutant K06 retains only commits. The record marks the
+// transaction finished, so that a restarted acceptor does not query the leaders about it.
 func (a *acceptor) keepTx(tx core.TxID, st *acceptorTx, out *core.Output) {
-	if st.isHolding() { // no other process has been told of these votes
+	if st.isHolding() { // these votes were never reported
 		st.held, st.holds = core.Votes{}, entry{}
 		a.putFlush(&out.Disarm, tx, st)
 	}
@@ -86,7 +85,7 @@ func (a *acceptor) keepTx(tx core.TxID, st *acceptorTx, out *core.Output) {
 	a.record(tx, st, out)
 }
 
-// dropOldest forgets all finished transactions but the latest.
+// evictOldest forgets all finished transactions except the latest a.keep.
 func (a *acceptor) dropOldest(out *core.Output) {
 	var old []core.TxID
 	for i := range a.txs.Len() {
@@ -100,17 +99,17 @@ func (a *acceptor) dropOldest(out *core.Output) {
 		members[i] = a.txs.Get(tx).members
 		a.txs.Delete(tx)
 	}
-	// The last of a client comes first, because its mark mostly covers the others.
+	// A client's latest transaction comes first, because its low-water mark usually covers the rest.
 	for i, tx := range slices.Backward(old) {
-		if a.finished.IsStranger(tx) { // it was told the outcome
+		if a.finished.IsStranger(tx) { // learned by catch-up
 			out.Write(core.RecordForget, a.id, tx, members[i])
 			continue
 		}
 		if a.finished.Has(tx) {
 			continue
 		}
-		// Without this the acceptor takes the transaction for a new one, in which it can accept anything:
-		// K03.
+		// An evicted transaction must never look new, or the acceptor could accept any value in it.
+		// Mutant K03 does not mark it.
 		low := a.lowest(tx)
 		a.finished.Add(tx)
 		a.finished.Raise(tx, low)
@@ -118,8 +117,8 @@ func (a *acceptor) dropOldest(out *core.Output) {
 	}
 }
 
-// lowest returns up to where all transactions of tx's client and epoch are finished, and nothing of
-// them is here. It looks at so many that a mark that has stayed behind catches up soon.
+// lowWaterMark returns the Seq up to which all transactions of tx's origin and epoch are finished
+// and not retained. One call advances it by up to 4096, so a lagging mark catches up quickly.
 func (a *acceptor) lowest(tx core.TxID) uint32 {
 	low := a.finished.Low(tx)
 	for range 4096 {
@@ -132,7 +131,7 @@ func (a *acceptor) lowest(tx core.TxID) uint32 {
 	return low
 }
 
-// Open returns the transactions that are not finished. One whose outcome is looked for again is.
+// Open returns the transactions that are not finished. An outcome lookup does not count as open.
 func (l *leader) Open() (open []core.TxID) {
 	for i := range l.txs.Len() {
 		if tx, st := l.txs.At(i); !st.again {
@@ -142,8 +141,8 @@ func (l *leader) Open() (open []core.TxID) {
 	return open
 }
 
-// isFinished tells whether a leader has finished the transaction. The acceptor on the same node
-// hears what the other leaders finish, and has most of it in its log.
+// isFinished reports whether any leader is known to have finished the transaction. The colocated
+// acceptor learns what other leaders finish, and has most of that in its log.
 func (l *leader) isFinished(tx core.TxID) bool {
 	if !l.keeps || l.finished.Has(tx) {
 		return l.finished.Has(tx)
@@ -152,14 +151,14 @@ func (l *leader) isFinished(tx core.TxID) bool {
 	return a != nil && a.ended.known.Has(tx)
 }
 
-// neighbour returns the acceptor on the same node, or nil.
+// localAcceptor returns the acceptor on the same node, or nil.
 func (l *leader) neighbour() *acceptor {
 	a, _ := l.process.Part(core.Role{Kind: core.Acceptor, ID: l.id.ID}).(*acceptor)
 	return a
 }
 
-// lookAround notes what the acceptor on the same node has promised to another leader. Otherwise the
-// first ballot after a restart is often rejected, and the next one begins a second later.
+// observeLocalPromise records the colocated acceptor's promise. Otherwise the first ballot after a
+// restart is often rejected, which delays recovery by a timeout.
 func (l *leader) lookAround(tx core.TxID, st *leaderTx) {
 	if a := l.neighbour(); a != nil {
 		if known := a.txs.Get(tx); known != nil {
@@ -168,8 +167,8 @@ func (l *leader) lookAround(tx core.TxID, st *leaderTx) {
 	}
 }
 
-// searchAgain finds out the outcome of a finished transaction once more. It begins a ballot when
-// its timer fires, and not at each question.
+// startLookup starts to determine the outcome of a finished transaction again. The ballot begins
+// when the timer fires, not on each query.
 func (l *leader) searchAgain(m *core.Message, out *core.Output) {
 	st := l.add(m)
 	st.again, st.done = true, st.takers()
@@ -177,30 +176,29 @@ func (l *leader) searchAgain(m *core.Message, out *core.Output) {
 	core.PutTimer(&out.Arm, core.TimerTakeOver, l.id, m.Tx, l.awaitVotes(st))
 }
 
-// isHopeless tells whether a search for a finished transaction has begun a ballot that too few
-// acceptors have answered. Other servers may have been told the outcome, and have answered instead.
-// A database that still holds the transaction asks again. Without this the search never ends: K20.
+// lacksQuorum reports whether too few acceptors have answered the ballot of an outcome lookup.
+// Replacement servers may have answered the query from catch-up instead. The leader then ends the
+// lookup; a database that still holds the transaction queries again. Mutant K20 never ends it.
 func (st *leaderTx) isHopeless() bool {
 	return st.again && (st.phase == preparing || st.phase == accepting) && st.seen <= st.bal
 }
 
-// ask notes that a database holds the transaction, although it may have applied the outcome before.
-// Of a finished transaction only such a database is told the outcome. Another one may have gone
-// back in time too, and hold nothing. If it were told to commit, it would seem to have lost its
-// part.
+// noteQuery records that a database holds the transaction, even if it applied the outcome before.
+// The outcome of a finished transaction goes only to such databases. Another one may have been
+// restored too, and hold nothing; a commit would make it report a lost branch.
 func (st *leaderTx) ask(m *core.Message) {
 	switch {
 	case m.From.Kind == core.RM && m.Val == core.Prepared:
 		st.done = st.done.Without(m.From.ID)
 	case m.From.Kind == core.Client && st.guessed && st.again && m.Members != st.asked:
-		st.asked = 0 // one of the questions may be right: see isMistyped
+		st.asked = 0 // one of the queries may be right; see isMistyped
 	}
 }
 
-// handleDropped takes the message of an acceptor that it has dropped a transaction. It counts as
-// dead from then on: "dropped" is neither a vote nor a free instance (K07). While the others are a
-// majority, they still know the outcome (K08). After that no process does, and the leader tells the
-// members so.
+// handleEvicted handles an acceptor's report that it has evicted a transaction. That acceptor
+// counts as failed: eviction is neither a vote nor a free instance. Mutant K07 treats it as free.
+// While the other acceptors form a quorum, they still know the outcome. Mutant K08 gives up at
+// once. Without a quorum the outcome is no longer retained.
 func (l *leader) handleDropped(st *leaderTx, m *core.Message, out *core.Output) {
 	st.dropped = st.dropped.With(m.From.ID)
 	if st.phase >= decided || l.layout.Acceptors-st.dropped.Len() >= l.layout.Majority() {
@@ -210,7 +208,7 @@ func (l *leader) handleDropped(st *leaderTx, m *core.Message, out *core.Output) 
 	l.giveUp(m.Tx, st, out)
 }
 
-// giveUp ends the search for an outcome, and tells the members so.
+// giveUp ends an outcome lookup, and sends MsgForgotten to the participants.
 func (l *leader) giveUp(tx core.TxID, st *leaderTx, out *core.Output) {
 	for s := st.takers(); s != 0; s &= s - 1 {
 		l.send(&out.Gated, core.Role{Kind: core.RM, ID: s.First()}, core.MsgForgotten, tx, st.members)
@@ -218,14 +216,14 @@ func (l *leader) giveUp(tx core.TxID, st *leaderTx, out *core.Output) {
 	l.finish(tx, st, out)
 }
 
-// mayBeHeld tells whether the database may hold the transaction prepared.
+// mayBeHeld reports whether the database may hold the transaction prepared.
 func (st *rmTx) mayBeHeld() bool {
 	return !st.done && (st.vote == core.Prepared || st.outcome != core.NoValue)
 }
 
-// askOutcome asks every leader what became of a transaction. Where acceptors keep what is finished
-// it also says the vote: if that is prepared, no leader may answer that it has forgotten. Without a
-// vote, such as when it only wants to join, that answer is enough.
+// askOutcome queries every leader for the outcome. With retention the query carries the vote: a
+// leader must not simply answer "forgotten" to a prepared participant. That answer is enough for
+// one that has not voted, such as one that only wants to join.
 func (r *rm) askOutcome(tx core.TxID, st *rmTx, out *core.Output) {
 	first := len(out.Gated)
 	r.askLeaders(tx, st.members, out)
@@ -234,17 +232,17 @@ func (r *rm) askOutcome(tx core.TxID, st *rmTx, out *core.Output) {
 	}
 }
 
-// isHeldAgain tells whether the database says that it holds a finished transaction. It has gone
-// back in time, so its resource manager begins anew.
+// isPreparedAgain reports whether the database holds a finished transaction. It must have been
+// restored, so the resource manager starts over.
 func (r *rm) isHeldAgain(m *core.Message) bool {
 	return r.keeps && m.From.Kind == core.Resource && m.Val == core.Prepared
 }
 
-// forgetMost is handleForget where acceptors keep what is finished. "Forgotten" is no outcome. So
-// the database is told nothing (K01), and what it may hold stays here too. Otherwise each
-// transaction that is finished later would end the search for its outcome (K09). It stays until the
-// outcome is applied, or a leader says that no process knows it any more. If the database still
-// holds it then, it says so again.
+// forgetUnlessHeld is handleForget with retention, where "forgotten" is not an outcome. The
+// database is sent nothing; mutant K01 rolls back. A transaction that the database may hold stays
+// in the table, or any later low-water mark would end its outcome lookup, as in mutant K09. It
+// stays until the outcome is applied, or a leader reports that it is no longer retained. If the
+// database still holds it then, it reports it again.
 func (r *rm) forgetMost(m *core.Message, out *core.Output) {
 	isLost := m.Type == core.MsgForgotten && m.From.Kind == core.Leader
 	var buf [8]core.TxID

@@ -39,7 +39,7 @@ func TestAnAcceptorAnswersAboutTheLatestTransactions(t *testing.T) {
 	}
 }
 
-// Servers say how many transactions are open. What an acceptor keeps is none of them.
+// Servers report the number of open transactions, which excludes retained ones.
 func TestWhatIsKeptIsNotOpen(t *testing.T) {
 	for _, keep := range []int{0, 2} {
 		p := newPlay(t, Protocol{Keep: keep}, apart(t, 2, 3, 1), accRole(1))
@@ -53,8 +53,8 @@ func TestWhatIsKeptIsNotOpen(t *testing.T) {
 	}
 }
 
-// The number of a ballot survives the transaction that it was for, and a log that keeps only the
-// last of the records that say what is forgotten.
+// The highest ballot number outlives its transaction, and survives a compaction that keeps only the
+// last forget record.
 func TestALeaderUsesNoBallotTwice(t *testing.T) {
 	p := newPlay(t, Protocol{Keep: 2}, apart(t, 2, 1, 2), ldrRole(1))
 	for seq := 1; seq <= 3; seq++ {
@@ -71,9 +71,9 @@ func TestALeaderUsesNoBallotTwice(t *testing.T) {
 	}
 }
 
-// A database that has gone back in time wants to know the outcome. Another one may have gone back
-// too, and hold nothing. If it were told the outcome, it would seem to have lost the transaction.
-// The leader still knows after a restart, because the acceptor beside it has a record.
+// A restored database queries the outcome. Another one may have been restored too, and hold
+// nothing; given the outcome, it would report a lost branch. After a restart the leader knows from
+// the colocated acceptor's record that the transaction is finished.
 func TestOnlyADatabaseThatAsksHearsAnOutcomeAgain(t *testing.T) {
 	p := newPlay(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
 	var log []core.Record
@@ -101,8 +101,8 @@ func TestOnlyADatabaseThatAsksHearsAnOutcomeAgain(t *testing.T) {
 	}
 }
 
-// A person has mistyped the databases of a finished transaction. The search for it ends, and the
-// right question is answered, also if it comes while that search goes on.
+// An operator mistypes the participants of a finished transaction. The lookup ends, and the correct
+// query is answered, even if it arrives during that lookup.
 func TestAQuestionWithOtherMembersEnds(t *testing.T) {
 	right, wrong := core.SetOf(1, 2), core.SetOf(1)
 	found := "ldr1->acc1 phase2a tx=c1.1 bal=1 prepared=1,2"
@@ -138,8 +138,8 @@ func TestAQuestionWithOtherMembersEnds(t *testing.T) {
 	}
 }
 
-// BenchmarkFinish is a transaction at an acceptor: two votes come, and a leader says that it is
-// finished. What is kept must not make it slower.
+// BenchmarkFinish measures one transaction at an acceptor: two votes and a MsgForget. Retention
+// must not slow it down.
 func BenchmarkFinish(b *testing.B) {
 	for _, keep := range []int{0, 100, 100_000} {
 		b.Run(fmt.Sprintf("keep=%d", keep), func(b *testing.B) {
@@ -161,7 +161,7 @@ func BenchmarkFinish(b *testing.B) {
 	}
 }
 
-// finishOne has an acceptor accept the votes of one transaction, and hear that it is finished.
+// finishOne makes an acceptor accept the votes of one transaction, and then finish it.
 func finishOne(p core.Machine, seq int) error {
 	var out driver.Output
 	in := core.Input{Type: core.InputMessage}

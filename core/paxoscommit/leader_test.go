@@ -68,7 +68,8 @@ func TestFreeInstanceIsAborted(t *testing.T) {
 	require.Equal(t, []string{"ldr1 learns aborted tx=c1.1"}, texts(out.Decided))
 	require.Equal(t, []string{"ldr1->rm1 abort tx=c1.1", "ldr1->rm2 abort tx=c1.1"},
 		texts(out.Send))
-	// No member answers, and the abort is forgotten even so: one that holds it still will ask.
+	// The abort is forgotten without acknowledgments: a participant that still holds the transaction
+	// will ask.
 	require.Equal(t, []string{
 		"ldr1->rm1 abort tx=c1.1", "ldr1->rm2 abort tx=c1.1",
 		"ldr1->acc1 forget tx=c1.1 low=1", "ldr1->acc2 forget tx=c1.1 low=1",
@@ -194,7 +195,8 @@ func TestRetrySaysAgainWhatHadNoAnswer(t *testing.T) {
 	require.Equal(t, []string{"ldr1->rm2 commit tx=c1.1"}, send)
 }
 
-// A leader forgets at once what every member has applied. One that has missed it asks.
+// A leader forgets a transaction once every participant has applied it. A role that misses the
+// message asks.
 func TestLeaderForgets(t *testing.T) {
 	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	p.get(valued(core.MsgDone, 1, ldrRole(1), core.Committed))
@@ -207,7 +209,7 @@ func TestLeaderForgets(t *testing.T) {
 	require.Equal(t, []string{"ldr1->acc3 forgotten tx=c1.1 low=1"}, texts(out.Gated))
 }
 
-// A leader that has lost its memory hears from an acceptor that more is finished than it knows.
+// A restarted leader learns a higher low-water mark from an acceptor.
 func TestLeaderLearnsWhatIsFinished(t *testing.T) {
 	forget := msg(core.MsgForget, ldrRole(1), accRole(1))
 	forget.Tx = txID(2)
@@ -239,7 +241,7 @@ func TestLeaderLearnsWhatIsFinished(t *testing.T) {
 	require.Equal(t, []string{"ldr1->acc1 forgotten tx=c1.1 low=2"}, texts(out.Gated))
 }
 
-// The log of a leader would keep each ballot for ever.
+// Otherwise a leader's log would keep each ballot forever.
 func TestLeaderWithABallotWritesDownThatItForgets(t *testing.T) {
 	p := newPlay(t, Protocol{}, apart(t, 2, 1, 1), ldrRole(1))
 	p.get(msg(core.MsgQuery, accRole(1), ldrRole(1)))

@@ -4,18 +4,19 @@ import (
 	"paxoscommit/core"
 )
 
-// learner keeps what each acceptor has accepted in the highest ballot heard of, and finds out what
-// has been chosen in it. The leader has one, and in Faster Paxos Commit each resource manager.
+// learner tracks what each acceptor has accepted in the highest ballot seen, and derives the chosen
+// values. Each leader has one per transaction, and so does each resource manager in Faster Paxos
+// Commit.
 type learner struct {
 	bal   core.Ballot
 	votes [core.MaxAcceptors]core.Votes
-	entry entry    // the registrar's: there is one in a ballot
+	entry entry    // the registrar's value, which is unique in a ballot
 	with  core.Set // acceptors that have accepted it
 }
 
-// learn takes one phase 2b and returns the values chosen in its ballot so far: those that a
-// majority of acceptors has accepted in that ballot (section 4.1, Decide). Lower ballots need no
-// counting: what they chose, the higher one proposes.
+// learn processes a phase 2b, and returns the values chosen in its ballot so far: those that a
+// quorum has accepted (section 4.1, Decide). Lower ballots are ignored, because a higher ballot
+// proposes whatever they chose.
 func (l *learner) learn(m *core.Message, layout *core.Layout) (core.Votes, entry) {
 	switch {
 	case m.Bal < l.bal:
@@ -23,20 +24,20 @@ func (l *learner) learn(m *core.Message, layout *core.Layout) (core.Votes, entry
 	case m.Bal > l.bal:
 		*l = learner{bal: m.Bal}
 	}
-	// One place for each acceptor: a 2b that comes twice counts once. Without this: D02.
+	// Each acceptor counts once. Mutant D02 counts a duplicate.
 	i := m.From.ID - 1
 	l.votes[i] = l.votes[i].Union(m.Votes)
 	if m.Val != core.NoValue {
 		l.entry, l.with = entryOf(m), l.with.With(m.From.ID)
 	}
-	// Each instance is counted alone. Without this an acceptor that has accepted the vote of rm1
-	// counts for rm2 as well: D06.
+	// Each instance is counted separately. Mutant D06 counts the vote of rm1 for rm2 too.
 	var prepared, aborted counter
 	for _, v := range l.votes[:layout.Acceptors] {
 		prepared.add(v.Prepared)
 		aborted.add(v.Aborted)
 	}
-	// Fewer than a majority may miss every acceptor that the next leader asks. Without this: D01.
+	// A value is chosen only by a quorum, because the next leader could miss a smaller set. Mutant D01
+	// settles for F acceptors.
 	chosen := core.Votes{
 		Prepared: prepared.atLeast(layout.Majority()),
 		Aborted:  aborted.atLeast(layout.Majority()),
@@ -48,7 +49,7 @@ func (l *learner) learn(m *core.Message, layout *core.Layout) (core.Votes, entry
 }
 
 func (l *learner) describe(f core.Fields, layout *core.Layout) core.Fields {
-	f = f.Ballot("hears of ballot", l.bal)
+	f = f.Ballot("learning in ballot", l.bal)
 	for i, v := range l.votes[:layout.Acceptors] {
 		f = f.VotesOf(uint8(i+1), v)
 	}
@@ -59,15 +60,15 @@ func (l *learner) describe(f core.Fields, layout *core.Layout) core.Fields {
 	return f
 }
 
-// counter counts, for each of 64 instances at once, in how many sets it is: bit i of planes[k] is
-// bit k of the count of instance i+1. Four planes count to core.MaxAcceptors.
+// counter is a bit-sliced counter for 64 instances: bit i of planes[k] is bit k of the count of
+// instance i+1. Four planes count up to core.MaxAcceptors.
 type counter struct {
-	// With three planes a count of eight would look like none: X37.
+	// Mutant X37 has three planes, so a count of eight overflows to zero.
 	planes [4]core.Set
 }
 
 func (c *counter) add(s core.Set) {
-	for k := 0; s != 0; k++ { // s is what is carried to plane k
+	for k := 0; s != 0; k++ { // s is the carry into plane k
 		c.planes[k], s = c.planes[k]^s, c.planes[k]&s
 	}
 }

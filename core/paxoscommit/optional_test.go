@@ -24,7 +24,8 @@ func withSet(m core.Message, set core.Set) core.Message {
 	return m
 }
 
-// requestOf has client 1 ask rm1 for a transaction of all three, in which some must take part.
+// requestOf makes client 1 submit a transaction to rm1 with three candidates, of which must are
+// required.
 func (c *cluster) requestOf(must core.Set) {
 	m := withSet(msg(core.MsgRequest, client(), rmRole(1)), must)
 	m.Members = core.FullSet(3)

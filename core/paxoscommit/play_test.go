@@ -8,20 +8,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// play is one node whose inputs a test writes down. Members are rm1 and rm2 unless said otherwise.
+// fixture is one node that a test drives directly. The default participants are rm1 and rm2.
 type play struct {
 	t    *testing.T
 	node node
 }
 
-// newPlay returns the node that a role is on.
+// newFixture returns the node of a role.
 func newPlay(t *testing.T, p Protocol, l *core.Layout, role core.Role) *play {
 	t.Helper()
 	require.NoError(t, p.Validate(l))
 	return &play{t, newNode(p, l, l.NodeOf(role))}
 }
 
-// do takes an input that must do no wrong.
+// do gives the node an input, which must succeed.
 func (p *play) do(in core.Input) core.Output {
 	p.t.Helper()
 	var out core.Output
@@ -52,7 +52,7 @@ func (p *play) restart(node core.NodeID, records ...core.Record) core.Output {
 	return p.do(core.Input{Type: core.InputRestart})
 }
 
-// fails takes an input that must be refused, and change nothing.
+// fails gives the node an input that it must reject without a state change.
 func (p *play) fails(in core.Input, want error) {
 	p.t.Helper()
 	before := p.node.AppendKey(nil)
@@ -62,14 +62,14 @@ func (p *play) fails(in core.Input, want error) {
 	require.Equal(p.t, core.Output{}, out)
 }
 
-// checkOutput checks what holds of every output: what a message reveals of its sender's own state
-// is gated, and a timer is armed or disarmed.
+// checkOutput checks the invariants of every output: a message that reveals its sender's state is
+// gated, and no timer is both armed and disarmed.
 func checkOutput(t testing.TB, out *core.Output) {
 	t.Helper()
 	for _, m := range out.Send {
 		switch m.Type {
-		case core.MsgPrepare, core.MsgForget: // questions, and what everybody has made durable
-		case core.MsgEnlist, core.MsgJoin: // questions
+		case core.MsgPrepare, core.MsgForget: // requests, and facts that are durable everywhere
+		case core.MsgEnlist, core.MsgJoin: // requests
 		case core.MsgEnlisted: // what the registrar has made durable
 		case core.MsgTooLate: // of a leader, what is chosen
 			require.Equal(t, core.Leader, m.From.Kind, "%v is not gated", m)

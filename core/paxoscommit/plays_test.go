@@ -17,8 +17,8 @@ import (
 
 var update = flag.Bool("update", false, "write what the processes do in the plays")
 
-// TestPlays replays scenes of the paper, and compares what each process does in them, step by step.
-// To read one, begin with its schedule. The text beside it says what each step did.
+// TestScenarios replays the scenarios of the paper, and compares each step with the golden
+// transcript beside the schedule.
 func TestPlays(t *testing.T) {
 	plays, err := filepath.Glob("testdata/plays/*.schedule")
 	require.NoError(t, err)

@@ -13,27 +13,27 @@ const (
 	// OptMergeBegin sends BeginCommit along with the first phase 2a, if an acceptor that gets one
 	// is on the leader's node (section 5).
 	OptMergeBegin = iota
-	// OptShortCircuit lets a resource manager that votes aborted say so directly, since that
+	// OptShortCircuit lets a resource manager announce its vote to abort directly, because that vote
 	// decides the outcome (section 4.2).
 	OptShortCircuit
-	// OptRelayed has resource managers tell the leader their votes, and the leader propose them in
-	// a ballot of its own with both phases: the algorithm before its optimisations (section 4.2).
-	// Faster Paxos Commit, which lives on ballot 0, does not have it.
+	// OptRelayed sends votes to the leader, which proposes them in a full two-phase ballot. This is
+	// the algorithm before its optimizations (section 4.2). Faster Paxos Commit depends on ballot 0,
+	// and does not support it.
 	OptRelayed
 )
 
-// Protocol is Paxos Commit, or Faster Paxos Commit, in which acceptors send the 2b of ballot 0
-// straight to the resource managers (section 4.3).
+// Protocol is Paxos Commit or, with Faster, Faster Paxos Commit, in which acceptors send phase 2b
+// of ballot 0 directly to the resource managers (section 4.3).
 //
-// Keep is how many of the latest finished transactions an acceptor keeps. With 0 it forgets each
-// one at once, and then a database must never go back in time. See "Databases that go back in time"
-// in the comment of this package.
+// Keep is the number of finished transactions that an acceptor retains. With 0 it forgets each one
+// at once, and a database must never lose committed writes. See "Outcome retention" in the package
+// comment.
 type Protocol struct {
 	Faster bool
 	Keep   int
 }
 
-// Name is paxos-commit or faster-paxos-commit, with -keep and a number if acceptors keep so many.
+// Name returns paxos-commit or faster-paxos-commit, with the suffix -keepN if Keep is N > 0.
 func (p Protocol) Name() string {
 	name := "paxos-commit"
 	if p.Faster {
@@ -57,10 +57,10 @@ func (p Protocol) Variant(name string) core.Protocol {
 	return p
 }
 
-// Keeps returns Keep: see core.Keeper.
+// Keeps returns Keep; see core.Keeper.
 func (p Protocol) Keeps() int { return p.Keep }
 
-// Options names the bits of core.Layout.Options.
+// Options returns the names of the bits of core.Layout.Options.
 func (p Protocol) Options() []string {
 	if p.Faster {
 		return []string{"merge-begin", "short-circuit"}
@@ -68,13 +68,13 @@ func (p Protocol) Options() []string {
 	return []string{"merge-begin", "short-circuit", "relayed"}
 }
 
-// Patient says that lost messages alone abort nothing: see core.Patient.
+// Patient declares that message loss alone aborts no transaction; see core.Patient.
 func (Protocol) Patient() {}
 
-// Questioned says that a client may name any members in a question: see core.Questioned.
+// Questioned declares that a query may name the wrong participants; see core.Questioned.
 func (Protocol) Questioned() {}
 
-// Limits asks for at least one resource manager, acceptor and leader. With a registrar the resource
+// Limits requires at least one resource manager, acceptor and leader. With a registrar the resource
 // managers are dynamic (section 6).
 func (p Protocol) Limits() (least, most core.Sizes) {
 	return core.Sizes{RMs: 1, Acceptors: 1, Leaders: 1}, core.Sizes{
@@ -85,10 +85,10 @@ func (p Protocol) Limits() (least, most core.Sizes) {
 // Validate accepts every layout within Limits that has each role on a node.
 func (p Protocol) Validate(l *core.Layout) error {
 	if p.Faster && l.Has(OptRelayed) {
-		return fmt.Errorf("%s: no votes are relayed", p.Name())
+		return fmt.Errorf("%s does not support the option relayed", p.Name())
 	}
 	return l.Suits(p)
 }
 
-// New returns a process to be Reset.
+// New returns a state machine. Call Reset before use.
 func (p Protocol) New() core.Machine { return core.NewProcess(&rules{p.Faster, p.Keep}) }

@@ -52,7 +52,7 @@ func TestLeaderRunsBothPhasesWithRelayedVotes(t *testing.T) {
 	}
 }
 
-// TestBeginCommitThatIsOvertakenByItsVote: both leave together, and the network keeps no order.
+// Both are sent together, and the network may reorder them.
 func TestBeginCommitThatIsOvertakenByItsVote(t *testing.T) {
 	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), ldrRole(1))
 	begin := msg(core.MsgBeginCommit, rmRole(1), ldrRole(1))

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// vote has rm1 asked by a client, and its resource answer.
+// vote sends a client's request to rm1, and then its resource's vote.
 func (p *play) vote(v core.Value) core.Output {
 	p.t.Helper()
 	out := p.get(msg(core.MsgRequest, client(), rmRole(1)))
@@ -26,8 +26,7 @@ func TestResourceManagerWritesNothing(t *testing.T) {
 	}
 }
 
-// Of everything that is ever sent, only what reveals nothing of the sender's state is not gated
-// (checkOutput), whatever happens.
+// Every message that reveals its sender's state is gated, under any message loss; see checkOutput.
 func TestWhatRevealsStateIsGated(t *testing.T) {
 	for _, p := range []Protocol{{}, {Faster: true}} {
 		c := newCluster(p, apart(t, 3, 3, 2, OptShortCircuit))
@@ -99,7 +98,7 @@ func TestVoteIsCastOnce(t *testing.T) {
 
 func TestFoundTransactionIsVotedOn(t *testing.T) {
 	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
-	out := p.get(valued(core.MsgFound, 2, rmRole(2), core.Prepared)) // an earlier life had it prepare
+	out := p.get(valued(core.MsgFound, 2, rmRole(2), core.Prepared)) // prepared by an earlier incarnation
 	require.Equal(t, "rm2->acc1 phase2a tx=c1.1 bal=0 ins=2 val=prepared", out.Gated[0].String())
 	p = newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
 	out = p.get(valued(core.MsgVote, 2, rmRole(2), core.Aborted)) // for an incarnation that is gone
@@ -214,7 +213,7 @@ func TestOutcomeGoesToTheDatabaseUntilItIsApplied(t *testing.T) {
 	require.Equal(t, []string{"rm1->ldr1 done tx=c1.1 val=committed"}, texts(out.Send))
 }
 
-// A PREPARE can be slower than the abort, and than all that comes after it.
+// A PREPARE can be delayed past the abort, and past everything after it.
 func TestWhatIsHeldAfterTheOutcomeIsRolledBack(t *testing.T) {
 	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(1))
 	p.get(msg(core.MsgAbort, ldrRole(1), rmRole(1)))
@@ -229,8 +228,8 @@ func TestWhatIsHeldAfterTheOutcomeIsRolledBack(t *testing.T) {
 	require.Equal(t, []string{"rm1->res1 forget tx=c1.1 low=0"}, texts(out.Send))
 }
 
-// TestForgetIsAboutAllUpToLow: the first two transactions of a client are finished, and the
-// messages about the first were lost. Its database may still hold both.
+// A client's first two transactions are finished, and the messages about the first were lost. The
+// database may still hold both.
 func TestForgetIsAboutAllUpToLow(t *testing.T) {
 	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(1))
 	for seq := range 3 {

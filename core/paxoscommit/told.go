@@ -7,15 +7,15 @@ import (
 	"paxoscommit/core"
 )
 
-// An acceptor that has lost its log can promise nothing to clients that have begun before, so it
-// stays silent about them (core.Stranger). What became of their finished transactions it can know:
-// an outcome is a fact, and not a promise. The other acceptors tell it, if so many of them still
-// know what they have accepted that they meet every majority. From then on it needs no others for
-// the answer, and can pass it on to the next server that loses its log. A leader that has lost its
-// log answers by what the acceptor beside it was told.
+// Outcome catch-up. An acceptor that has lost its log abstains for clients that began earlier
+// (core.Stranger). It can still learn the outcomes of their finished transactions, because an
+// outcome is a fact and not a promise. It derives each outcome from the accepted state of enough
+// other acceptors to intersect every quorum. It can then answer alone, and pass the outcome to the
+// next replacement. The colocated leader answers queries from these outcomes.
 
-// Ended calls do for each transaction that an acceptor keeps as finished. The numbers are in the
-// order in which the acceptor heard of that. What is open has no outcome yet to be told: K21.
+// Ended calls do for each finished transaction that an acceptor retains. number gives the order in
+// which the acceptor saw them finish. Open transactions have no outcome to transfer. Mutant K21
+// includes them.
 func Ended(m core.Machine, acc core.Role, do func(tx core.TxID, number uint32)) {
 	a, ok := m.(*core.Process).Part(acc).(*acceptor)
 	for i := 0; ok && i < a.txs.Len(); i++ {
@@ -25,9 +25,9 @@ func Ended(m core.Machine, acc core.Role, do func(tx core.TxID, number uint32)) 
 	}
 }
 
-// Recall returns what an acceptor says of a transaction that another one has called finished: its
-// outcome, if it was told that, or else a phase 1b with what it has accepted. It is false if the
-// acceptor does not know that any more.
+// Recall returns an acceptor's report on a transaction that another acceptor lists as finished: the
+// outcome, if it learned that by catch-up, and otherwise a phase 1b with its accepted state. ok is
+// false if the acceptor no longer retains the transaction.
 func Recall(m core.Machine, acc core.Role, tx core.TxID) (said core.Message, ok bool) {
 	if a, isHere := m.(*core.Process).Part(acc).(*acceptor); isHere {
 		return a.recall(tx)
@@ -35,9 +35,9 @@ func Recall(m core.Machine, acc core.Role, tx core.TxID) (said core.Message, ok 
 	return said, false
 }
 
-// Conclude returns the message that tells an acceptor what became of a finished transaction, by
-// what Recall has returned at others. All of them must have been asked after one has called it
-// finished. It is false if they do not know enough.
+// Conclude derives the outcome of a finished transaction from the results of Recall at other
+// acceptors, and returns the message that delivers it. Every report must have been taken after some
+// acceptor listed the transaction as finished. ok is false if the reports are insufficient.
 func Conclude(l *core.Layout, to core.Role, said []core.Message) (m core.Message, ok bool) {
 	var all core.Message // as if one acceptor had accepted it
 	for i := range said {
@@ -45,20 +45,20 @@ func Conclude(l *core.Layout, to core.Role, said []core.Message) (m core.Message
 		switch s := &said[i]; {
 		case s.Type != core.MsgPhase1b:
 			m, ok = *s, true
-		// Only the highest ballot counts, as in leader.handlePhase1b. Without this: K18.
+		// Only the highest ballot counts, as in leader.handlePhase1b. Mutant K18 uses the lowest.
 		case s.Bal > all.Bal:
 			all = *s
 		case s.Bal == all.Bal:
 			e := entryOf(&all).union(entryOf(s))
 			all.Votes, all.Val, all.Joined = all.Votes.Union(s.Votes), e.val, e.joined
-			if s.Votes != (core.Votes{}) || all.Members == 0 { // others may have guessed the members
+			if s.Votes != (core.Votes{}) || all.Members == 0 { // others may have a provisional set
 				all.Members = s.Members
 			}
 		}
 	}
 	if !ok {
-		// A commit was accepted by a majority, which meets these. So what they do not show as committed
-		// was aborted. Without this: K17.
+		// A commit was accepted by a quorum, which intersects these acceptors. So a transaction that they
+		// do not show as committed was aborted. Mutant K17 trusts a single report.
 		m.Type = core.MsgAbort
 		if outcome(all.Votes, entryOf(&all), all.Members, l) == core.Committed {
 			m.Type, m.Joined = core.MsgCommit, all.Joined
@@ -70,7 +70,7 @@ func Conclude(l *core.Layout, to core.Role, said []core.Message) (m core.Message
 	return m, ok
 }
 
-// Inherit does all of this at once: see core.Heir.
+// Inherit combines Ended, Recall and Conclude; see core.Heir.
 func (p Protocol) Inherit(l *core.Layout, to core.Role, others []core.Machine) []core.Message {
 	at := map[core.TxID]uint32{}
 	var ended []core.TxID
@@ -107,14 +107,14 @@ func (p Protocol) Inherit(l *core.Layout, to core.Role, others []core.Machine) [
 	return list
 }
 
-// recall is the function Recall. A transaction that never came here counts too: then nothing was
-// accepted here.
+// recall implements Recall. A transaction that this acceptor never saw is reported with nothing
+// accepted.
 func (a *acceptor) recall(tx core.TxID) (said core.Message, ok bool) {
 	st := a.txs.Get(tx)
 	said.Type, said.From, said.Tx = core.MsgPhase1b, a.id, tx
 	switch {
 	case st == nil:
-		return said, !a.finished.Has(tx) // what was dropped is no free instance: K19
+		return said, !a.finished.Has(tx) // evicted is not the same as free (mutant K19)
 	case a.finished.IsStranger(tx):
 		v, set := a.told(st)
 		said.Type, said.Joined = core.OutcomeMsg(v), set
@@ -126,8 +126,7 @@ func (a *acceptor) recall(tx core.TxID) (said core.Message, ok bool) {
 	return said, true
 }
 
-// handleOutcome takes what became of a finished transaction, if this acceptor has lost what it had
-// promised in it.
+// handleOutcome stores an outcome from catch-up, if this acceptor abstains for the transaction.
 func (a *acceptor) handleOutcome(m *core.Message, out *core.Output) {
 	if !a.finished.IsStranger(m.Tx) || a.txs.Get(m.Tx) != nil {
 		a.drop(core.DropFinished, m.Tx, out)
@@ -147,13 +146,13 @@ func (a *acceptor) handleOutcome(m *core.Message, out *core.Output) {
 	a.dropSome(out)
 }
 
-// told returns the outcome that this acceptor was told, and with a registrar who took part.
+// transferredOutcome returns the outcome learned by catch-up and, with a registrar, the joined set.
 func (a *acceptor) told(st *acceptorTx) (v core.Value, set core.Set) {
 	return outcome(st.votes, st.entry, st.members, a.layout), st.entry.joined
 }
 
-// answerTold answers about a transaction of a client that this leader does not know, if the
-// acceptor on the same node was told the outcome. It needs no ballot for that, and begins none.
+// answerFromCatchUp answers for a client that this leader abstains for, if the colocated acceptor
+// learned the outcome by catch-up. It starts no ballot, and reports whether it handled m.
 func (l *leader) answerTold(m *core.Message, out *core.Output) bool {
 	a := l.neighbour()
 	if !l.keeps || a == nil || !l.finished.IsStranger(m.Tx) {
@@ -166,14 +165,14 @@ func (l *leader) answerTold(m *core.Message, out *core.Output) bool {
 	v, set := a.told(st)
 	isMember := m.From.Kind != core.RM || set == 0 || set.Has(m.From.ID)
 	agrees := m.Members == st.members || l.isGuess(st.members, st.votes, st.entry.val)
-	holds := m.Val == core.Prepared || m.From.Kind == core.Client // others must not hear it: see ask
+	holds := m.Val == core.Prepared || m.From.Kind == core.Client // see noteQuery
 	isQuestion := m.Type == core.MsgQuery || m.Type == core.MsgBeginCommit
 	switch {
 	case m.Type == core.MsgDone:
 		l.send(&out.Send, m.From, core.MsgForget, m.Tx, m.Members)
 	case isQuestion && holds && isMember && agrees:
 		l.send(&out.Send, m.From, core.OutcomeMsg(v), m.Tx, m.Members).Joined = set
-	// It has no low-water mark, because others of that client may be open.
+	// The response has no low-water mark, because other transactions of that client may be open.
 	case isQuestion:
 		l.send(&out.Send, m.From, core.MsgForgotten, m.Tx, m.Members)
 	default:

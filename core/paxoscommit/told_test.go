@@ -8,14 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An acceptor that has lost its log hears the outcome from others, if they know enough.
+// An acceptor that has lost its log learns the outcome from the others, if their reports suffice.
 func TestConclude(t *testing.T) {
 	says := func(acc uint8, bal core.Ballot, v core.Votes) core.Message {
 		m := phase1b(acc, 1, bal, bal, v)
 		m.Members = core.SetOf(1, 2)
 		return m
 	}
-	never := core.Message{Type: core.MsgPhase1b, From: accRole(2), Tx: txID(1)} // it never came there
+	never := core.Message{Type: core.MsgPhase1b, From: accRole(2), Tx: txID(1)} // it never saw the transaction
 	told := msg(core.MsgAbort, ldrRole(1), accRole(2))
 	for name, c := range map[string]struct {
 		said []core.Message

@@ -13,7 +13,7 @@ func (*rules) NewPart(k core.RoleKind, _ *core.Process) core.Part {
 	return &manager{}
 }
 
-// Senders returns which role sends which message to which other.
+// Senders returns the allowed senders of each message type.
 func (*rules) Senders(*core.Layout) core.Senders {
 	s := core.Senders{
 		core.RM: {
@@ -61,19 +61,19 @@ func (*rules) CheckMessage(m *core.Message, l *core.Layout) error {
 		return checkEntries(m)
 	case core.MsgPhase1b, core.MsgPhase2b:
 		return checkEntries(m)
-	default: // nothing more than any message has
+	default: // the common checks are enough
 	}
 	return nil
 }
 
 func checkEntries(m *core.Message) error {
 	if !areEntries(m.From, m.Votes, m.Val) {
-		return core.Malformed(m, "not what this group's log holds")
+		return core.Malformed(m, "invalid entries for this group's log")
 	}
 	return nil
 }
 
-// areEntries tells whether such values can be in the log of a role's group.
+// areEntries reports whether such values can be in the log of a role's group.
 func areEntries(r core.Role, v core.Votes, val core.Value) bool {
 	if val != core.NoValue && !isOutcome(val) || v.Prepared&v.Aborted != 0 {
 		return false
@@ -83,7 +83,7 @@ func areEntries(r core.Role, v core.Votes, val core.Value) bool {
 
 func isOutcome(v core.Value) bool { return v == core.Committed || v == core.Aborted }
 
-// Writes tells whether a replica writes such a record.
+// Writes reports whether a replica can have written the record.
 func (*rules) Writes(rec *core.Record, l *core.Layout) bool {
 	ok := rec.Type == core.RecordForget || rec.Type == core.RecordAcceptor &&
 		rec.Bal <= rec.MBal && areEntries(rec.Role, rec.Votes, rec.Val)

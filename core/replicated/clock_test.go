@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// How long the timers of a timed cluster run. A message is repeated before any replica takes over.
+// The timer durations of a timed cluster. A message is retransmitted before any replica takes over.
 const (
 	retryTicks    = 20
 	takeOverTicks = 50
 )
 
-// timed is a cluster with two resource managers in which messages take time, and timers run out.
+// timed is a cluster of two resource managers with message latency and real timer durations.
 type timed struct {
 	*cluster
 	delay, database int // how long a message between replicas takes, and an answer of a database
@@ -26,13 +26,13 @@ type timed struct {
 	takeOvers       int
 }
 
-// event is a message that arrives, or a timer that runs out unless it has been set since.
+// event is a message arrival, or a timer that fires unless it has been reset.
 type event struct {
 	in  core.Input
 	set int
 }
 
-// commit has the client ask once, and goes on until no message is in flight and no timer is armed.
+// commit submits one transaction, and runs until no message is in flight and no timer is armed.
 func (c *timed) commit(t *testing.T) {
 	t.Helper()
 	c.set = map[core.Timer]int{}
@@ -107,9 +107,8 @@ func (c *timed) schedule(now int) {
 	c.out.Reset()
 }
 
-// No replica takes over from a leader that lives and only waits for others. That holds when
-// messages are so slow that each is sent twice, and when a database takes longer than the timer to
-// take over runs.
+// A live leader that waits for others is not deposed, even if latency causes every message to be
+// sent twice, or a database is slower than the takeover timer.
 func TestALeaderThatLivesIsNotDeposed(t *testing.T) {
 	for delay := 1; delay <= 9; delay++ {
 		for _, database := range []int{1, 5, 20} {
@@ -121,8 +120,7 @@ func TestALeaderThatLivesIsNotDeposed(t *testing.T) {
 	}
 }
 
-// A replica takes over even if it is asked so often that a timer started anew by each question
-// would never run out.
+// A replica takes over even if queries are so frequent that a timer reset by each would never fire.
 func TestQuestionsDoNotPutOffATakeOver(t *testing.T) {
 	for _, dead := range []core.Role{rmRole(1, 1), rmRole(2, 1), coordinator(1)} {
 		for from := range 20 {

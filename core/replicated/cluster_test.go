@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// cluster is all nodes of a layout, and the simplest world in which they can run: messages arrive
-// in the order in which they were sent, storage is durable at once, databases answer at once, and
-// timers never fire by themselves.
+// cluster runs all nodes of a layout in a minimal simulator: messages arrive in order, writes are
+// durable at once, databases respond at once, and timers fire only on request.
 type cluster struct {
 	layout *core.Layout
 	nodes  []*core.Process
@@ -57,7 +56,7 @@ func database() core.Role { return core.Role{Kind: core.Resource, ID: 1} }
 
 func client() core.Role { return core.Role{Kind: core.Client, ID: 1} }
 
-// request has client 1 ask a replica of the first resource manager for transaction 1, of all.
+// request makes client 1 submit transaction 1, of all resource managers, to a replica of the first.
 func (c *cluster) request(replica uint8) {
 	c.get(core.Message{Type: core.MsgRequest, From: client(), To: rmRole(1, replica)})
 }
@@ -146,8 +145,7 @@ func (c *cluster) resource(m *core.Message) {
 	c.send(m)
 }
 
-// fire makes one timer of transaction 1 run out, and delivers everything that is sent because of
-// it.
+// fire fires one timer of transaction 1, and delivers all resulting messages.
 func (c *cluster) fire(t *testing.T, role core.Role, kind core.TimerKind) {
 	t.Helper()
 	timer := core.Timer{Role: role, Kind: kind, Tx: txID()}
@@ -188,7 +186,7 @@ func without(roles ...core.Role) func(*core.Message) bool {
 	}
 }
 
-// fails gives the node of a role an input that must be refused, and change nothing.
+// fails gives a node an input that it must reject without a state change.
 func (c *cluster) fails(t *testing.T, n core.NodeID, in core.Input, want error) {
 	t.Helper()
 	before := c.nodes[n-1].AppendKey(nil)

@@ -14,8 +14,8 @@ type replica struct {
 	finished core.Finished
 }
 
-// entries are the places that a group's log has for one transaction; a place without a value is
-// free. A coordinator group votes on nothing.
+// entries holds the slots of a group's log for one transaction. A slot without a value is free. The
+// coordinator's group has no vote.
 type entries struct {
 	vote core.Value // Prepare entry: Prepared or Aborted
 	val  core.Value // Outcome or Decision entry: Committed or Aborted
@@ -29,8 +29,8 @@ type log struct {
 	bal      core.Ballot // the ballot in which accepted was accepted
 	accepted entries
 	chosen   entries     // what is known here to be chosen
-	seen     core.Ballot // the highest promise heard of
-	promised core.Set    // replicas whose 1b of mbal, this replica's own ballot, has come
+	seen     core.Ballot // the highest promise seen
+	promised core.Set    // replicas that have promised mbal, which this replica owns
 	reported core.Ballot // the highest ballot that these have accepted something in
 	found    entries     // what they have accepted in it
 	voteBy   core.Set    // replicas that have accepted the vote in bal, this one's own ballot
@@ -54,7 +54,7 @@ func (r *replica) peers() core.Set {
 	return core.FullSet(r.layout.Replicas).Without(r.id.Replica)
 }
 
-// owns tells whether a ballot belongs to this replica.
+// owns reports whether a ballot belongs to this replica.
 func (r *replica) owns(b core.Ballot) bool { return owner(r.layout, b) == r.id.Replica }
 
 // owner returns the replica that a ballot belongs to, in any group. Ballot 0 belongs to the first
@@ -66,17 +66,16 @@ func owner(l *core.Layout, b core.Ballot) uint8 {
 	return core.BallotOwner(l.Replicas, b)
 }
 
-// leads tells whether this replica may propose a value of its own in a free place. The ballot that
-// it has promised must be its own. And phase 1 must be over, or the replica has proposed something
-// in this ballot already.
+// leads reports whether this replica may propose its own value in a free slot. It must own the
+// ballot that it has promised, and must have completed phase 1 or already proposed in that ballot.
 func (r *replica) leads(l *log) bool {
 	return r.owns(l.mbal) && l.seen <= l.mbal &&
 		(l.bal == l.mbal || l.promised.Len() >= r.majority())
 }
 
-// takeOver begins a ballot of this replica's own, above all it has heard of. Its own promise is
-// durable before the ballot is sent, so that no restart uses the ballot again. It returns false if
-// ballots have run out.
+// takeOver starts a ballot above all that this replica has seen. Its own promise is durable before
+// phase 1a is sent, so a restart never reuses the ballot. It returns false if ballots are
+// exhausted.
 func (r *replica) takeOver(tx core.TxID, l *log, out *core.Output) bool {
 	next := r.layout.NextBallot(r.id.Replica, max(l.mbal, l.seen))
 	if next == 0 {
@@ -121,8 +120,8 @@ func (r *replica) sendPhase2a(tx core.TxID, l *log, to core.Set, out *core.Outpu
 	}
 }
 
-// accept notes that a replica has accepted entries in the ballot of this one. What a majority has
-// accepted is chosen.
+// accept records that a replica has accepted entries in this replica's ballot. Entries that a
+// quorum has accepted are chosen.
 func (r *replica) accept(l *log, by uint8, e entries) {
 	if e.vote != core.NoValue {
 		l.voteBy = l.voteBy.With(by)
@@ -156,7 +155,7 @@ func (r *replica) handlePeer(l *log, m *core.Message, out *core.Output) bool {
 		r.handleRejected(l, m, out)
 		r.watchUnlessDone(m.Tx, l, out)
 	default:
-		panic(fmt.Sprintf("replicated: senders lets %v through", m))
+		panic(fmt.Sprintf("replicated: Senders allows unhandled message %v", m))
 	}
 	return false
 }
@@ -179,9 +178,9 @@ func (r *replica) handlePhase1a(l *log, m *core.Message, out *core.Output) {
 	promise.Votes, promise.Val = r.votes(l.accepted), l.accepted.val
 }
 
-// handlePhase1b collects promises. The leader goes on with the entries of the highest ballot that
-// any replica reports, because the leader of that ballot proposed in it all that was chosen below.
-// Without this: S11. It returns true if this promise makes the replica the leader.
+// handlePhase1b collects promises, and reports whether this one makes the replica the leader. The
+// leader adopts the entries of the highest reported ballot, which include everything chosen in
+// lower ones. Mutant S11 adopts the last report.
 func (r *replica) handlePhase1b(l *log, m *core.Message, out *core.Output) bool {
 	if m.MBal != l.mbal || !r.owns(l.mbal) || l.bal == l.mbal || r.leads(l) ||
 		l.promised.Has(m.From.Replica) {
@@ -201,7 +200,7 @@ func (r *replica) handlePhase1b(l *log, m *core.Message, out *core.Output) bool 
 // handlePhase2a accepts entries unless a higher ballot has been promised. Within a ballot it adds
 // them to the entries that it has accepted.
 func (r *replica) handlePhase2a(l *log, m *core.Message, out *core.Output) {
-	// Without this a leader that has been replaced still gets its entries accepted: S03.
+	// A deposed leader must not get its entries accepted. Mutant S03 removes this check.
 	if m.Bal < l.mbal {
 		r.reject(l, m, out)
 		return
@@ -222,7 +221,7 @@ func (r *replica) handlePhase2a(l *log, m *core.Message, out *core.Output) {
 	answer.Bal, answer.Votes, answer.Val = l.bal, r.votes(l.accepted), l.accepted.val
 }
 
-// raise promises a ballot, and drops what phase 1 of a lower one has collected.
+// raise promises a ballot, and discards the phase 1 state of a lower one.
 func (l *log) raise(b core.Ballot) {
 	l.mbal = b
 	l.promised, l.reported, l.found = 0, 0, entries{}
@@ -231,7 +230,7 @@ func (l *log) raise(b core.Ballot) {
 	}
 }
 
-// handlePhase2b counts a replica that has accepted.
+// handlePhase2b counts an acceptance.
 func (r *replica) handlePhase2b(l *log, m *core.Message, out *core.Output) {
 	if m.Bal != l.bal || !r.owns(l.bal) {
 		r.drop(core.DropStale, m.Tx, out)
@@ -240,8 +239,7 @@ func (r *replica) handlePhase2b(l *log, m *core.Message, out *core.Output) {
 	r.accept(l, m.From.Replica, r.entriesOf(m))
 }
 
-// handleRejected notes that a replica has promised a higher ballot, so the ballot of this one is
-// over.
+// handleRejected records that a replica has promised a higher ballot, which ends this replica's.
 func (r *replica) handleRejected(l *log, m *core.Message, out *core.Output) {
 	if m.MBal <= max(l.mbal, l.seen) {
 		r.drop(core.DropStale, m.Tx, out)
@@ -255,8 +253,8 @@ func (r *replica) reject(l *log, m *core.Message, out *core.Output) {
 	answer.MBal, answer.Bal = l.mbal, m.Bal
 }
 
-// again repeats the messages of a leader, or of a replica that wants to lead, to its group. It
-// returns false if none of them waits for an answer. Then they only show that the leader lives.
+// retransmit resends the messages of a leader or candidate to its group. It returns false if none
+// awaits a response, in which case they are only heartbeats.
 func (r *replica) again(tx core.TxID, l *log, out *core.Output) bool {
 	switch {
 	case !r.owns(l.mbal) || l.seen > l.mbal:
@@ -274,14 +272,13 @@ func (r *replica) again(tx core.TxID, l *log, out *core.Output) bool {
 
 func (r *replica) restoreLog(l *log, rec *core.Record) {
 	*l = log{
-		// The promise too. Without it the replica accepts in a lower ballot after a crash: S05.
+		// The promise survives a restart too. Mutant S05 loses it, and accepts a lower ballot.
 		members: rec.Members, mbal: rec.MBal, bal: rec.Bal,
 		accepted: entries{vote: rec.Votes.Of(r.instance()), val: rec.Val},
 	}
 }
 
-// restart makes a replica count its own promise and its own accepted entries again. They are
-// durable.
+// restart counts the replica's own durable promise and accepted entries again.
 func (r *replica) restart(l *log) {
 	switch {
 	case !r.owns(l.mbal):
@@ -298,14 +295,15 @@ func (r *replica) promise(l *log) {
 	l.reported, l.found = l.bal, l.accepted
 }
 
-// forget writes down that a transaction is finished, and all of its origin and epoch up to low.
+// forget logs that tx, and all transactions of its origin and epoch up to low, are finished.
 func (r *replica) forget(tx core.TxID, members core.Set, low uint32, out *core.Output) {
 	out.Write(core.RecordForget, r.id, tx, members).Low = low
 	core.PutTimer(&out.Disarm, core.TimerRetry, r.id, tx, core.Await{})
 	r.stopWatching(tx, out)
 }
 
-// answerForgotten answers a message about a finished transaction, so that its sender stops asking.
+// answerForgotten answers a message about a finished transaction, so that its sender stops
+// retrying.
 func (r *replica) answerForgotten(m *core.Message, out *core.Output) {
 	switch m.Type {
 	case core.MsgForget, core.MsgForgotten, core.MsgPhase1b, core.MsgPhase2b, core.MsgRejected:
@@ -326,8 +324,8 @@ func (r *replica) record(tx core.TxID, l *log, out *core.Output) {
 	rec.MBal, rec.Bal, rec.Votes, rec.Val = l.mbal, l.bal, r.votes(l.accepted), l.accepted.val
 }
 
-// instance is the number under which a group's vote stands in core.Votes. The coordinator's group
-// has no vote. It reads that of resource manager 1, which is empty in all messages that it gets.
+// instance returns the index of the group's vote in core.Votes. The coordinator's group has no
+// vote. It reads that of resource manager 1, which is empty in every message that it receives.
 func (r *replica) instance() uint8 { return r.id.ID }
 
 func (r *replica) votes(e entries) core.Votes {
@@ -345,7 +343,7 @@ func (r *replica) peer(replica uint8) core.Role {
 	return core.Role{Kind: r.id.Kind, ID: r.id.ID, Replica: replica}
 }
 
-// send puts a message from this role into one of the lists of an output.
+// send appends a message from this role to Output.Send or Output.Gated.
 func (r *replica) send(
 	where *[]core.Message, to core.Role, t core.MsgType, tx core.TxID, members core.Set,
 ) *core.Message {
@@ -360,9 +358,8 @@ func (r *replica) arm(kind core.TimerKind, tx core.TxID, await core.Await, out *
 	core.PutTimer(&out.Arm, kind, r.id, tx, await)
 }
 
-// watch makes a replica that does not lead take over if it hears nothing more from the leader.
-// Messages from others do not arm the timer again, because a client that asks often would keep it
-// from ever running out.
+// watch arms a follower's takeover timer. Only messages from the group reset it, or a client that
+// queries often would keep it from firing.
 func (r *replica) watch(tx core.TxID, l *log, out *core.Output) {
 	await := core.Await{Kind: r.id.Kind, IDs: core.SetOf(r.id.ID), Replicas: r.peers()}
 	if leader := owner(r.layout, max(l.mbal, l.seen)); leader != r.id.Replica {
@@ -371,8 +368,8 @@ func (r *replica) watch(tx core.TxID, l *log, out *core.Output) {
 	r.arm(core.TimerTakeOver, tx, await, out)
 }
 
-// watchUnlessDone calls watch, unless this replica leads or knows the outcome. Without this
-// exception a replica that knows the outcome would begin a ballot that decides nothing.
+// watchUnlessDone calls watch, unless this replica leads or knows the outcome, when another ballot
+// would be useless.
 func (r *replica) watchUnlessDone(tx core.TxID, l *log, out *core.Output) {
 	if l.chosen.val == core.NoValue && !r.leads(l) {
 		r.watch(tx, l, out)
@@ -383,14 +380,14 @@ func (r *replica) stopWatching(tx core.TxID, out *core.Output) {
 	core.PutTimer(&out.Disarm, core.TimerTakeOver, r.id, tx, core.Await{})
 }
 
-// awaitGroup names the other replicas of the group, which have to answer.
+// awaitGroup returns an Await for the other replicas of the group.
 func (r *replica) awaitGroup() core.Await {
 	return core.Await{Kind: r.id.Kind, IDs: core.SetOf(r.id.ID), Replicas: r.peers()}
 }
 
 func (l *log) describe(f core.Fields) core.Fields {
 	f = f.Set("members", l.members).Ballot("promised", l.mbal).Ballot("accepted in", l.bal).
-		Ballot("has heard of promise", l.seen).Set("promised by", l.promised).
+		Ballot("highest promise seen", l.seen).Set("promised by", l.promised).
 		Ballot("reported in", l.reported).Set("vote accepted by", l.voteBy).
 		Set("outcome accepted by", l.valBy)
 	f = f.Value("accepted vote", l.accepted.vote).Value("accepted outcome", l.accepted.val)

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// play is one replica of resource manager 1, of three replicas, whose inputs a test writes down.
+// fixture is one of three replicas of resource manager 1, which a test drives directly.
 type play struct {
 	*cluster
 	t  *testing.T
@@ -20,7 +20,7 @@ func newPlay(t *testing.T, replica uint8) *play {
 	return newPlayOf(t, 3, replica)
 }
 
-// newPlayOf is newPlay with the given number of replicas.
+// newFixtureOf is newFixture with the given number of replicas.
 func newPlayOf(t *testing.T, replicas int, replica uint8) *play {
 	t.Helper()
 	c := newCluster(t, 1, replicas)
@@ -183,7 +183,7 @@ func TestAReplicaThatRestartsStillPromisesToItself(t *testing.T) {
 	require.True(t, p.rm().leads(&p.state().log), "two of three promise")
 }
 
-// TestAHigherBallotLeavesNothingOfALowerOne, for states that behave alike should be equal.
+// States that behave alike should have equal keys.
 func TestAHigherBallotLeavesNothingOfALowerOne(t *testing.T) {
 	p := newPlay(t, 1)
 	p.takes(core.Message{Type: core.MsgFound, From: database(), Val: core.Prepared})

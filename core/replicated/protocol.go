@@ -5,16 +5,16 @@ import "paxoscommit/core"
 // Protocol is two-phase commit between groups of replicas.
 type Protocol struct{}
 
-// Name is replicated-2pc.
+// Name returns replicated-2pc.
 func (Protocol) Name() string { return "replicated-2pc" }
 
-// Options names the bits of core.Layout.Options: there are none.
+// Options returns the names of the bits of core.Layout.Options: there are none.
 func (Protocol) Options() []string { return nil }
 
-// Patient says that lost messages alone abort nothing: see core.Patient.
+// Patient declares that message loss alone aborts no transaction; see core.Patient.
 func (Protocol) Patient() {}
 
-// Limits asks for at least one resource manager, one transaction manager and one replica of each.
+// Limits requires at least one resource manager, one transaction manager and one replica of each.
 func (Protocol) Limits() (least, most core.Sizes) {
 	return core.Sizes{RMs: 1, TMs: 1, Replicas: 1}, core.Sizes{
 		RMs: core.MaxRMs, TMs: 1, Replicas: core.MaxReplicas,
@@ -24,5 +24,5 @@ func (Protocol) Limits() (least, most core.Sizes) {
 // Validate accepts every layout within Limits that has each role on a node.
 func (p Protocol) Validate(l *core.Layout) error { return l.Suits(p) }
 
-// New returns a process to be Reset.
+// New returns a state machine. Call Reset before use.
 func (Protocol) New() core.Machine { return core.NewProcess(&rules{}) }

@@ -48,7 +48,7 @@ func TestWholeTransaction(t *testing.T) {
 		"rm1.1->cl1 commit tx=c1.1",
 		"res1->rm1.1 done tx=c1.1 val=committed",
 		"rm1.1->tm1.1 done tx=c1.1 val=committed",
-		"tm1.1->rm1.1 forget tx=c1.1 low=1", // every member has applied it for good
+		"tm1.1->rm1.1 forget tx=c1.1 low=1", // all have durably applied it
 		"tm1.1->rm1.2 forget tx=c1.1 low=1",
 		"tm1.1->rm1.3 forget tx=c1.1 low=1",
 		"tm1.1->tm1.2 forget tx=c1.1 low=1",
@@ -72,7 +72,7 @@ func TestAnAbortedVoteAbortsAll(t *testing.T) {
 	require.Zero(t, c.open())
 }
 
-// A leader that dies after any of its messages leaves a group that finishes without it.
+// The group completes the transaction if its leader crashes after any message.
 func TestTheGroupFinishesWithoutItsLeader(t *testing.T) {
 	for _, dead := range []core.Role{rmRole(1, 1), coordinator(1)} {
 		whole := started(t, 2, nil)
@@ -115,7 +115,7 @@ func TestAVoteInDoubtIsNotDecidedByItsGroup(t *testing.T) {
 		c.sent = nil
 		c.fire(t, rmRole(1, 2), core.TimerRetry)
 		require.Equal(t, []string{
-			"rm1.2->rm1.1 phase2a tx=c1.1 bal=2 ins=1 val=prepared", // it lives: no other takes over
+			"rm1.2->rm1.1 phase2a tx=c1.1 bal=2 ins=1 val=prepared", // a heartbeat: no replica takes over
 			"rm1.2->rm1.3 phase2a tx=c1.1 bal=2 ins=1 val=prepared",
 			"rm1.2->tm1.1 vote tx=c1.1 val=prepared", "rm1.2->tm1.2 vote tx=c1.1 val=prepared",
 			"rm1.2->tm1.3 vote tx=c1.1 val=prepared",
@@ -127,8 +127,8 @@ func TestAVoteInDoubtIsNotDecidedByItsGroup(t *testing.T) {
 	require.Zero(t, c.open()-1, "all but rm1.1 have finished and forgotten it")
 }
 
-// Presumed abort, made durable: a coordinator that knows nothing of a transaction first has its
-// group choose the abort, and then tells it.
+// Presumed abort, made durable: a coordinator has its group choose the abort of an unknown
+// transaction before it reports it.
 func TestAnUnknownTransactionIsDecidedBeforeItIsAnswered(t *testing.T) {
 	c := watched(t, 1)
 	c.lost = func(m *core.Message) bool { return m.To.Kind == core.RM || m.Type == core.MsgPhase2b }
@@ -147,7 +147,7 @@ func TestAnUnknownTransactionIsDecidedBeforeItIsAnswered(t *testing.T) {
 }
 
 // The first value chosen wins: a new leader of the coordinator's group that finds a decision does
-// not ask the members again.
+// not ask the participants again.
 func TestANewLeaderOfTheCoordinatorTellsTheDecisionThatItFinds(t *testing.T) {
 	c := started(t, 2, func(m *core.Message) bool {
 		return m.Type == core.MsgCommit && m.From == coordinator(1)
@@ -221,7 +221,7 @@ func TestForeignMessagesAreMisrouted(t *testing.T) {
 	}, list)
 }
 
-// takes tells whether a role takes a message that would be right if its type were.
+// takes reports whether a role accepts a well-formed message of this type.
 func takes(t *testing.T, typ core.MsgType, from, to core.RoleKind) bool {
 	t.Helper()
 	c := newCluster(t, 1, 2)

@@ -4,8 +4,8 @@ import (
 	"paxoscommit/core"
 )
 
-// rm is one replica of a resource manager. The log of its group holds the vote and the
-// outcome. All replicas have the same database, and only the one that leads asks it.
+// rm is one replica of a resource manager. Its group's log holds the vote and the outcome. All
+// replicas share one database, which only the leader asks to prepare.
 type rm struct {
 	replica
 	txs core.Table[rmTx]
@@ -15,10 +15,10 @@ type rm struct {
 // log survives a crash.
 type rmTx struct {
 	log
-	told   core.Value // the outcome that the coordinator has said
+	told   core.Value // the outcome received from the coordinator
 	asked  bool       // the database has been asked for its vote
 	done   bool       // the database has applied the outcome
-	tm     uint8      // replica of the coordinator that spoke last
+	tm     uint8      // the coordinator's replica last heard from
 	client core.Role  // the client that waits for the outcome here
 }
 
@@ -36,7 +36,7 @@ func (p *rm) CopyFrom(src core.Part) {
 func (p *rm) Describe(f core.Fields) core.Fields {
 	f = f.Finished(&p.finished)
 	return core.EachTx(f, &p.txs, func(f core.Fields, _ core.TxID, st *rmTx) core.Fields {
-		return st.log.describe(f).Value("has been told", st.told).Flag("has asked", st.asked).
+		return st.log.describe(f).Value("received outcome", st.told).Flag("sent prepare", st.asked).
 			Flag("applied", st.done).Replica("last heard from", core.TM, 1, st.tm).
 			Role("client", core.Client, st.client.ID)
 	})
@@ -47,14 +47,14 @@ func (p *rm) Message(m *core.Message, out *core.Output) error {
 	switch {
 	case st == nil && p.finished.Has(m.Tx):
 		if m.From.Kind == core.Resource && m.Val == core.Prepared {
-			// Its prepare was slower than the abort. Without this its locks stay for ever: S13.
+			// The prepare was delayed past the abort, so roll it back. Mutant S13 leaks the locks.
 			p.send(&out.Gated, p.resource(), core.MsgForget, m.Tx, m.Members)
 		} else {
 			p.answerForgotten(m, out)
 		}
 		return nil
 	case st != nil && st.members != m.Members:
-		return core.Contradiction(m, "other members than before")
+		return core.Contradiction(m, "participant set changed")
 	case m.Type == core.MsgForget, m.Type == core.MsgForgotten:
 		p.finish(m, out)
 		return nil
@@ -92,8 +92,8 @@ func (p *rm) Message(m *core.Message, out *core.Output) error {
 	return nil
 }
 
-// begins tells whether a replica that knows nothing of a transaction takes part in it from this
-// message on. A refusal begins nothing, because the database has forgotten the transaction too.
+// begins reports whether m starts an unknown transaction at this replica. A vote to abort does not,
+// because the database has already forgotten the transaction.
 func (p *rm) begins(m *core.Message) bool {
 	switch m.Type {
 	case core.MsgPhase1b, core.MsgPhase2b, core.MsgRejected, core.MsgDone:
@@ -105,8 +105,8 @@ func (p *rm) begins(m *core.Message) bool {
 	}
 }
 
-// handleRequest passes a client's request on to the coordinator, which begins. If the outcome is
-// known, it tells the client.
+// handleRequest forwards a client's request to the coordinator, or answers it if the outcome is
+// known.
 func (p *rm) handleRequest(st *rmTx, m *core.Message, out *core.Output) {
 	st.client = m.From
 	if st.chosen.val != core.NoValue {
@@ -141,8 +141,8 @@ func (p *rm) askResource(tx core.TxID, st *rmTx, out *core.Output) {
 	p.armRetry(tx, st, out)
 }
 
-// handleVote takes the database's answer, which becomes the group's vote once the group has chosen
-// it. A database that holds a prepared transaction and has heard no outcome repeats its answer.
+// handleVote proposes the database's vote, which becomes the group's vote once it is chosen. A
+// database repeats its vote while the transaction is prepared.
 func (p *rm) handleVote(st *rmTx, m *core.Message, out *core.Output) {
 	switch {
 	case st.chosen.val != core.NoValue && m.Val == core.Prepared:
@@ -154,16 +154,16 @@ func (p *rm) handleVote(st *rmTx, m *core.Message, out *core.Output) {
 	}
 }
 
-// handleOutcome takes the coordinator's decision into the log. The leader proposes it. If this
-// replica leads and its log has no vote *prepared* for a commit, another replica has taken over
-// without its knowledge. Then it only waits.
+// handleOutcome handles the coordinator's decision, which the leader proposes. If this replica
+// believes that it leads but has no prepared vote for a commit, it has been deposed, and only
+// waits.
 func (p *rm) handleOutcome(
 	st *rmTx, v core.Value, m *core.Message, out *core.Output,
 ) error {
 	known := max(st.told, st.accepted.val)
 	switch {
 	case known != core.NoValue && known != v:
-		return core.Contradiction(m, "another outcome is known here")
+		return core.Contradiction(m, "conflicts with the known outcome")
 	case v == core.Committed && st.chosen.vote == core.Aborted:
 		return core.Contradiction(m, "not prepared here")
 	}
@@ -183,18 +183,17 @@ func (p *rm) handleOutcome(
 	return nil
 }
 
-// fits tells whether a log with these entries can take an outcome: to commit, it must be prepared.
+// fits reports whether outcome v can be added to these entries. A commit requires a prepared vote.
 func fits(e entries, v core.Value) bool {
 	return e.val == core.NoValue && v != core.NoValue &&
 		(v == core.Aborted || e.vote == core.Prepared)
 }
 
-// handleDone handles the message by which the database says that it has applied the outcome for
-// good.
+// handleDone records that the database has durably applied the outcome.
 func (p *rm) handleDone(st *rmTx, m *core.Message, out *core.Output) error {
 	switch {
 	case st.accepted.val != m.Val:
-		return core.Contradiction(m, "the database was not told so")
+		return core.Contradiction(m, "the database was not sent this outcome")
 	case st.done || st.chosen.val == core.NoValue:
 		p.drop(core.DropDuplicate, m.Tx, out)
 	default:
@@ -204,7 +203,7 @@ func (p *rm) handleDone(st *rmTx, m *core.Message, out *core.Output) error {
 	return nil
 }
 
-// takeOver begins a ballot of this replica's own.
+// takeOver starts a ballot to become the leader.
 func (p *rm) takeOver(tx core.TxID, out *core.Output) {
 	st := p.txs.Get(tx)
 	if st == nil || st.chosen.val != core.NoValue {
@@ -217,10 +216,9 @@ func (p *rm) takeOver(tx core.TxID, out *core.Output) {
 	}
 }
 
-// lead begins the work of a replica that has just become leader. It proposes again what phase 1 has
-// found, together with an outcome that was told meanwhile. If phase 1 has found nothing, it asks
-// the database to prepare. A vote that it has found stays in doubt until the coordinator says its
-// outcome, however long that takes. Without this: S12.
+// lead runs when this replica becomes the leader. It proposes what phase 1 found, with any outcome
+// received meanwhile. If phase 1 found nothing, it asks the database to prepare. A vote that was
+// found stays in doubt until the coordinator sends the outcome. Mutant S12 aborts it.
 func (p *rm) lead(tx core.TxID, st *rmTx, out *core.Output) {
 	p.stopWatching(tx, out)
 	e := st.found
@@ -234,7 +232,7 @@ func (p *rm) lead(tx core.TxID, st *rmTx, out *core.Output) {
 	p.add(tx, st, e, out)
 }
 
-// add proposes entries, and goes on at once if this replica alone is a majority.
+// add proposes entries, and proceeds at once if this replica alone is a quorum.
 func (p *rm) add(tx core.TxID, st *rmTx, e entries, out *core.Output) {
 	before := st.chosen
 	p.propose(tx, &st.log, e, out)
@@ -242,8 +240,8 @@ func (p *rm) add(tx core.TxID, st *rmTx, e entries, out *core.Output) {
 	p.chose(tx, st, before, out)
 }
 
-// chose acts on entries that are newly known to be chosen. It sends the vote to the coordinator,
-// and the outcome to the database and to the client.
+// onChosen acts on newly chosen entries. It sends the vote to the coordinator, and the outcome to
+// the database and the client.
 func (p *rm) chose(tx core.TxID, st *rmTx, before entries, out *core.Output) {
 	switch {
 	case st.chosen.val != before.val:
@@ -258,14 +256,14 @@ func (p *rm) chose(tx core.TxID, st *rmTx, before entries, out *core.Output) {
 	}
 }
 
-// finish forgets a transaction that every member has applied for good.
+// finish forgets a transaction that every participant has durably applied.
 func (p *rm) finish(m *core.Message, out *core.Output) {
 	p.forget(m.Tx, m.Members, m.Low, out)
 	p.send(&out.Gated, p.resource(), core.MsgForget, m.Tx, m.Members).Low = m.Low
 	core.Forget(&p.finished, &p.txs, m.Tx, m.Low)
 }
 
-// Timer repeats messages that have had no answer, or takes over.
+// Timer retransmits, or takes over.
 func (p *rm) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
 	switch k {
 	case core.TimerRetry:
@@ -278,7 +276,7 @@ func (p *rm) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
 	return true
 }
 
-// retry repeats the messages that have had no answer.
+// retry retransmits the unanswered messages.
 func (p *rm) retry(tx core.TxID, out *core.Output) {
 	st := p.txs.Get(tx)
 	if st == nil {
@@ -294,9 +292,9 @@ func (p *rm) retry(tx core.TxID, out *core.Output) {
 	case p.leads(&st.log) && st.chosen.vote != core.NoValue:
 		p.toCoordinators(func(tm uint8) { p.sendVote(tx, st, tm, out) })
 	case p.leads(&st.log) && st.asked:
-		// The database votes once, and an earlier leader may have had that vote. So p asks the
-		// coordinator too. It does not ask the coordinator's peers, because they would take over
-		// while a database is merely slow.
+		// The database votes once, and an earlier leader may have received that vote. So p queries the
+		// coordinator too. It does not query the coordinator's peers, which would take over while a
+		// database is merely slow.
 		p.askResource(tx, st, out)
 		p.send(&out.Send, coordinator(st.tm), core.MsgRequest, tx, st.members)
 	case st.client.Kind != core.NoRole:
@@ -326,7 +324,7 @@ func (p *rm) Restore(rec *core.Record) {
 	p.restoreLog(&st.log, rec)
 }
 
-// Restart goes on with every open transaction in the log.
+// Restart resumes every open transaction in the log.
 func (p *rm) Restart(out *core.Output) {
 	for _, i := range p.txs.Sorted(nil) {
 		tx, st := p.txs.At(int(i))
@@ -353,7 +351,7 @@ func (p *rm) sendDone(tx core.TxID, st *rmTx, tm uint8, out *core.Output) {
 	p.send(&out.Gated, coordinator(tm), core.MsgDone, tx, st.members).Val = st.chosen.val
 }
 
-// answerClient tells the client that asked here, once there is an outcome.
+// answerClient sends the outcome to the waiting client, if there is one.
 func (p *rm) answerClient(tx core.TxID, st *rmTx, out *core.Output) {
 	if st.client.Kind == core.NoRole {
 		return

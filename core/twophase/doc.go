@@ -1,41 +1,42 @@
-// Package twophase is two-phase commit as Gray and Lamport describe it in section 3.2 of
-// "Consensus on Transaction Commit" (ACM TODS 31(1), 2006), with presumed abort (Mohan, Lindsay
-// and Obermarck, "Transaction Management in the R* Distributed Database Management System", ACM
-// TODS 11(4), 1986). It is the protocol that Paxos Commit replaces: when the transaction manager
-// is gone for good, resource managers that are prepared wait for ever.
+// Package twophase implements two-phase commit (2PC) as in section 3.2 of Gray and Lamport,
+// "Consensus on Transaction Commit" (ACM TODS 31(1), 2006), with presumed abort (Mohan, Lindsay and
+// Obermarck, "Transaction Management in the R* Distributed Database Management System", ACM TODS
+// 11(4), 1986). It is a blocking protocol: if the transaction manager fails permanently, prepared
+// resource managers stay in doubt forever.
 //
 //	core/internal/coordinator        TwoPhase.tla                   paper
-//	rm.handleRequest, rm.handleVote  RMPrepare, RMChooseToAbort     3.2: the first prepares by itself
-//	tm.handleVote                    TMRcvPrepared                  3.2: Prepare to every other one
+//	rm.handleRequest, rm.handleVote  RMPrepare, RMChooseToAbort     3.2: the first prepares unasked
+//	tm.handleVote                    TMRcvPrepared                  3.2: Prepare to all others
 //	tm.decide                        TMCommit, TMAbort              3.2: durable, then Commit to all
 //	rm.handleOutcome                 RMRcvCommitMsg, RMRcvAbortMsg  3.2
 //
-// A commit takes 3N-1 messages, N+1 forced writes before the outcome is told, and four message
-// delays; with the transaction manager on the node of the first resource manager 3N-3 and three.
+// A commit takes 3N-1 messages, N+1 forced writes before the outcome is sent, and four message
+// delays. With the transaction manager on the first resource manager's node, it takes 3N-3 messages
+// and three delays.
 //
-// # What is durable when
+// # Durability
 //
-//	vote     before it is told
-//	outcome  at a resource manager, before its resource acts on it
-//	outcome  at the transaction manager, before any Commit
-//	ballot   at the transaction manager, in each restart: how many there were
-//	forget   before any message says that a transaction is forgotten
+//	record    is durable
+//	vote      before it is sent
+//	outcome   at a resource manager: before its resource applies it
+//	outcome   at the transaction manager: before any Commit
+//	ballot    at the transaction manager, on each restart: the incarnation number
+//	forget    before any message reports the transaction as forgotten
 //
 // # Presumed abort
 //
-// The transaction manager writes no abort down, and needs no acknowledgement of one, because after
-// a crash no information means abort. It remembers a commit until every resource manager has said
-// that it is done. Messages are repeated and late, so a vote from before a crash must not begin the
-// transaction as if it were new. Therefore the transaction manager counts its restarts, and puts
-// the count into each of its messages. A vote is cast for the count that is known then, and only
-// votes for the present count are counted. A resource manager in doubt repeats its vote to ask for
-// the outcome. One kind of abort is written down: that of a transaction that a client asked about
-// before any vote came.
+// The transaction manager does not log an abort, and needs no acknowledgment of one, because after
+// a crash no information means abort. It keeps a commit until every resource manager has
+// acknowledged it. Messages can be duplicated and delayed, so a vote from before a crash must not
+// begin the transaction anew. The transaction manager therefore counts its incarnations, and puts
+// the number in each message. A vote names the incarnation that its sender knew, and counts only in
+// that one. An in-doubt resource manager repeats its vote to query the outcome. One kind of abort
+// is logged: that of a transaction that a client queried before any vote arrived.
 //
 // # Cooperative termination
 //
-// With the option cooperative a resource manager in doubt that has waited too long asks the other
-// members (Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery in Database
-// Systems", section 7.4). A member that knows the outcome tells it. A member that has not voted
-// aborts for good, and says so. When all that live are in doubt, they all stay in doubt.
+// With the option cooperative, an in-doubt resource manager that times out asks the other
+// participants (Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery in Database
+// Systems", section 7.4). A participant that knows the outcome reports it. One that has not voted
+// aborts, and reports that. If all live participants are in doubt, they block.
 package twophase

@@ -12,13 +12,13 @@ import (
 
 // Errors of Count.
 var (
-	// ErrPlacement means that there is no such placement of the roles.
-	ErrPlacement = errors.New("costs: bad placement")
-	// ErrNotCommitted means that the run did not come to a commit by itself.
+	// ErrPlacement means that the protocol's roles cannot be placed as requested.
+	ErrPlacement = errors.New("costs: invalid placement")
+	// ErrNotCommitted means that the failure-free run did not commit.
 	ErrNotCommitted = errors.New("costs: the transaction was not committed")
 )
 
-// Placement says which roles share nodes. The zero placement means none.
+// Placement specifies which roles share nodes. The zero value means none.
 type Placement uint8
 
 // The placements of section 5 of the paper.
@@ -33,7 +33,7 @@ const (
 // Placements returns all placements.
 func Placements() []Placement { return []Placement{Apart, LeaderOnAcceptor, CoLocated} }
 
-// String gives apart, leader-on-acceptor or co-located.
+// String returns apart, leader-on-acceptor or co-located.
 func (p Placement) String() string {
 	if p >= numPlacements {
 		return fmt.Sprintf("placement%d", uint8(p))
@@ -49,9 +49,9 @@ type Costs struct {
 	WriteDelays int
 }
 
-// NewConfig returns one transaction of all resource managers. To tolerate F faults, the system has
-// 2F+1 acceptors, or 2F+1 replicas of each role, where the protocol has such. It has one leader.
-// Errors are ErrPlacement or harness.ErrConfig.
+// NewConfig returns a configuration with one leader, and one transaction in which all resource
+// managers participate. To tolerate F faults it has 2F+1 acceptors, or 2F+1 replicas of each role,
+// if the protocol uses them. The errors are ErrPlacement and harness.ErrConfig.
 func NewConfig(
 	p core.Protocol, options uint32, at Placement, rms, faults int,
 ) (*harness.Config, error) {
@@ -70,7 +70,7 @@ func NewConfig(
 	return cfg, cfg.Validate()
 }
 
-// Count runs the transaction of a configuration that NewConfig has made. The error is
+// Count runs the transaction of a configuration from NewConfig, and returns its costs. The error is
 // ErrNotCommitted.
 func Count(cfg *harness.Config) (Costs, error) {
 	byMessages, err := run(cfg, 1, 0)
@@ -144,8 +144,8 @@ func (p Placement) host(r core.Role, s *core.Sizes, faults int) (core.Role, erro
 	return core.Role{}, nil
 }
 
-// Counts tells whether the paper counts a message. It leaves out those of clients and databases,
-// those within a node, and what comes after the outcome is known.
+// Counts reports whether the paper counts a message. It excludes those of clients and databases,
+// those within a node, and those sent after the outcome is known.
 func Counts(l *core.Layout, m *core.Message) bool {
 	for _, r := range [...]core.Role{m.From, m.To} {
 		if r.Kind == core.Client || r.Kind == core.Resource {

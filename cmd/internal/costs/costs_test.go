@@ -14,7 +14,7 @@ import (
 	"paxoscommit/core/twophase"
 )
 
-// mergeBegin turns on the first option, if there is one, which is merge-begin.
+// mergeBegin enables the option merge-begin.
 const mergeBegin = 1 << paxoscommit.OptMergeBegin
 
 func count(t *testing.T, p core.Protocol, at costs.Placement, n, f int) costs.Costs {
@@ -144,7 +144,7 @@ func TestImpossiblePlacementsAreRefused(t *testing.T) {
 	}
 }
 
-// silent is Paxos Commit whose acceptors never answer.
+// silent is Paxos Commit with acceptors that never respond.
 type silent struct{ paxoscommit.Protocol }
 
 func (silent) New() core.Machine { return &mute{Machine: paxoscommit.Protocol{}.New()} }

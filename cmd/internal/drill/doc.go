@@ -1,4 +1,4 @@
-// Package drill runs one transaction in a World of package harness up to a chosen message, lets one
-// failure happen there, and says what becomes of every process that is left: which commit, which
-// abort, which block. No process comes back and no partition heals.
+// Package drill runs single-fault scenarios. It simulates one transaction up to a chosen message,
+// injects one crash or partition, and reports whether each surviving resource manager commits,
+// aborts or blocks. Crashes are permanent (fail-stop), and partitions do not heal.
 package drill

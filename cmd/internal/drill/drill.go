@@ -10,43 +10,43 @@ import (
 	"paxoscommit/harness"
 )
 
-// ErrStep means that the run is over before the failure can happen.
+// ErrStep means that the run ended before the failure could be injected.
 var ErrStep = errors.New("drill: no such step")
 
-// Failure is what goes wrong: the nodes of some roles die, or are cut off from all others.
+// Failure lists the roles whose nodes crash permanently (Die), or are partitioned away (Cut).
 type Failure struct {
 	Die []core.Role
 	Cut []core.Role
 }
 
-// When tells whether the failure happens now, before the next message is delivered. At the end next
-// is nil. Both arguments have only messages that costs.Counts counts.
+// When reports whether to inject the failure before next is delivered. next is nil at the end of
+// the run. Both arguments contain only messages that costs.Counts counts.
 type When func(delivered []core.Message, next *core.Message) bool
 
-// Before is the moment before the i-th message, counted from 0. The moment after the last message
+// Before injects the failure before message i, counted from 0. The position after the last message
 // is the end.
 func Before(i int) When {
 	return func(delivered []core.Message, _ *core.Message) bool { return len(delivered) == i }
 }
 
-// AtEnd is the moment when there is no next message.
+// AtEnd injects the failure after the last message.
 func AtEnd(_ []core.Message, next *core.Message) bool { return next == nil }
 
-// State is how far a resource manager has come. The zero state means none.
+// State is the final state of a resource manager. The zero value means none.
 type State uint8
 
 // The states.
 const (
 	NoState   State = iota
-	Untouched       // it has not voted, and need not know
-	Blocked         // it has voted, holds its locks, and knows of no outcome
+	Untouched       // it has not voted, and needs no outcome
+	Blocked         // in doubt: it is prepared, and holds its locks
 	Committed
 	Aborted
 	Dead
 	numStates
 )
 
-// String gives the state's name.
+// String returns the state's name.
 func (s State) String() string {
 	if s >= numStates {
 		return fmt.Sprintf("state%d", uint8(s))
@@ -54,19 +54,20 @@ func (s State) String() string {
 	return [...]string{"none", "untouched", "blocks", "commits", "aborts", "dead"}[s]
 }
 
-// Result is what a failure has led to.
+// Result is the effect of a failure.
 type Result struct {
-	Delivered []core.Message     // before the failure: the messages of the protocol, in order
-	Next      *core.Message      // the one that would have come after the failure; nil at the end
+	Delivered []core.Message     // the protocol's messages before the failure, in order
+	Next      *core.Message      // the message that was due next; nil at the end
 	RMs       []State            // by number
-	Far       core.Set           // resource managers that are cut off
-	Schedule  *harness.Schedule  // all that happened, to be replayed
-	Failed    int                // how many actions came before the failure
-	Last      int                // how many actions there are until no process comes any further
-	Broken    *checker.Violation // the property that was broken, or nil
+	Far       core.Set           // the partitioned resource managers
+	Schedule  *harness.Schedule  // the whole run, for replay
+	Failed    int                // the number of actions before the failure
+	Last      int                // the number of actions up to the last vote or outcome
+	Broken    *checker.Violation // the violation, or nil
 }
 
-// Of returns the state of the living resource managers on one side, or false if they differ.
+// Of returns the state of the surviving resource managers on one side of the partition, and whether
+// they all agree.
 func (r *Result) Of(far bool) (State, bool) {
 	state, same := NoState, true
 	for i, s := range r.RMs {
@@ -79,7 +80,7 @@ func (r *Result) Of(far bool) (State, bool) {
 	return state, same
 }
 
-// Splits tells whether one has committed and one has aborted.
+// Splits reports an atomicity violation: one resource manager committed, and another aborted.
 func (r *Result) Splits() bool {
 	var committed, aborted bool
 	for _, s := range r.RMs {
@@ -89,8 +90,9 @@ func (r *Result) Splits() bool {
 	return committed && aborted
 }
 
-// NewConfig returns a world in which client 1 asks rm1 for one transaction of all resource
-// managers. In its synchronous timing a process stops waiting only for one that is dead or cut off.
+// NewConfig returns a configuration in which client 1 submits one transaction of all resource
+// managers to rm1. Timing is synchronous: a process times out only on a crashed or partitioned
+// peer.
 func NewConfig(p core.Protocol, s core.Sizes) (*harness.Config, error) {
 	least, most := p.Limits()
 	l, err := core.NewLayout(s.Clamp(least, most))

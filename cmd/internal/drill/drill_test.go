@@ -70,7 +70,7 @@ func TestTheMinorityOfAPartitionWaits(t *testing.T) {
 	require.Positive(t, waited)
 }
 
-// split is a protocol in which each resource manager decides by itself: rm1 commits, others abort.
+// split is a protocol that violates atomicity: rm1 commits, and the others abort.
 type split struct{ paxoscommit.Protocol }
 
 func (split) New() core.Machine { return &hasty{} }

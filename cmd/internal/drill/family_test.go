@@ -12,9 +12,8 @@ import (
 	"paxoscommit/core/twophase"
 )
 
-// TestWhereTwoAndThreePhaseCommitBlockAndSplit has one failure happen before each message, and at
-// the end. For each failure there is the end of rm1 and of rm2: . untouched, b blocks, c commits, a
-// aborts; and ! if atomicity is broken.
+// One failure is injected before each message, and one at the end. Each result is the final state
+// of rm1 and rm2: . untouched, b blocks, c commits, a aborts; and ! for an atomicity violation.
 func TestWhereTwoAndThreePhaseCommitBlockAndSplit(t *testing.T) {
 	crash, cut := die(core.TM, 1), drill.Failure{Cut: []core.Role{{Kind: core.RM, ID: 2}}}
 	course := threephase.Protocol{Rules: threephase.Course}

@@ -11,9 +11,9 @@ import (
 	"paxoscommit/harness"
 )
 
-// runner is a run: everything is delivered in the order in which it was sent, and written at once.
+// runner delivers messages in the order sent, and syncs every write at once.
 type runner struct {
-	aborts core.Set // resource managers that have told their databases to abort
+	aborts core.Set // resource managers that have sent their databases an abort
 	world  *harness.World
 	cfg    harness.Config
 	queue  []core.Message
@@ -21,8 +21,8 @@ type runner struct {
 	known  [core.MaxRMs][2]core.Value // durable vote and outcome of each resource manager
 }
 
-// Run runs the transaction of cfg, lets the failure happen at the first moment that when names, and
-// goes on fairly. The error is ErrStep if there is no such moment.
+// Run runs the transaction of cfg, injects the failure at the first point that when accepts, and
+// continues under fair scheduling. It returns ErrStep if there is no such point.
 func Run(cfg *harness.Config, when When, f Failure) (*Result, error) {
 	r := &runner{cfg: *cfg, result: &Result{}}
 	r.cfg.Budget = harness.Budget{
@@ -41,7 +41,7 @@ func Run(cfg *harness.Config, when When, f Failure) (*Result, error) {
 			return nil, fmt.Errorf("%w: after %d messages", ErrStep, len(r.result.Delivered))
 		}
 		m := *next
-		m.Members = 0 // an action names a message without them
+		m.Members = 0 // actions omit the participant set
 		r.queue = r.queue[1:]
 		if costs.Counts(&r.cfg.Layout, &m) {
 			r.result.Delivered = append(r.result.Delivered, m)
@@ -53,12 +53,12 @@ func Run(cfg *harness.Config, when When, f Failure) (*Result, error) {
 	r.world.Continue(r.taken)
 	r.judge(f)
 	if v := r.result.Broken; v != nil && v.Property == checker.Contract {
-		return nil, fmt.Errorf("drill: %v", v) // what becomes of the others would mean nothing
+		return nil, fmt.Errorf("drill: %v", v) // the result would be meaningless
 	}
 	return r.result, nil
 }
 
-// next returns the message that has been in flight for longest, or nil.
+// next returns the oldest message in flight, or nil.
 func (r *runner) next() *core.Message {
 	if len(r.queue) == 0 {
 		return nil
@@ -66,7 +66,7 @@ func (r *runner) next() *core.Message {
 	return &r.queue[0]
 }
 
-// do makes an action happen, and lets what it has written become durable.
+// do applies an action, and syncs what it wrote.
 func (r *runner) do(a harness.Action) {
 	if err := r.world.Apply(a); err != nil {
 		panic(err) // what is in flight can be delivered
@@ -100,8 +100,9 @@ func (r *runner) taken(a harness.Action) {
 	}
 }
 
-// Happen makes the failure happen in a world, as far as it can: several roles may share a node.
-// What a dead process had not said yet is lost. Each action is passed to taken, unless that is nil.
+// Happen injects the failure into w, skipping actions that are not enabled, because roles may share
+// a node. In-flight messages of a crashed process are lost. Each action is passed to taken, unless
+// that is nil.
 func (f Failure) Happen(w *harness.World, taken func(harness.Action)) {
 	try := func(a harness.Action) {
 		if w.Apply(a) == nil && taken != nil {
@@ -125,7 +126,7 @@ func (f Failure) Happen(w *harness.World, taken func(harness.Action)) {
 	}
 }
 
-// StateOf returns how far a resource manager has come with the i-th transaction of a world.
+// StateOf returns the state of a resource manager in the i-th transaction of w.
 func StateOf(w *harness.World, i int, rm uint8) State {
 	l := &w.Config().Layout
 	vote, outcome := w.Monitor().RMState(i, rm)

@@ -7,61 +7,61 @@ import (
 	"paxoscommit/harness"
 )
 
-// Scenario is a failure that shows what a protocol is good for, or what it cannot do.
+// Scenario is a failure that demonstrates a guarantee or a limit of a protocol.
 type Scenario struct {
 	Title    string
-	Protocol string // its name, or the beginning of the names of several
+	Protocol string // its name, or a prefix of several names
 	Sizes    core.Sizes
-	Happens  string // what goes wrong, in a sentence
-	Why      string // why the protocol answers as it does, in a sentence
+	Happens  string // the failure, in a sentence
+	Why      string // the reason for the result, in a sentence
 	When     When
 	Failure  func(c *harness.Config) Failure
 }
 
-// Scenarios returns the five scenarios, in the order in which they teach.
+// Scenarios returns the five scenarios, in teaching order.
 func Scenarios() []Scenario {
 	two, five := core.Sizes{RMs: 2}, core.Sizes{RMs: 2, Acceptors: 5, Leaders: 2}
 	return []Scenario{
 		{
 			Title: "2PC: the coordinator crashes after all have prepared", Protocol: "2pc",
 			Sizes: two, When: before(core.MsgCommit), Failure: CoordinatorDies,
-			Happens: "tm1 dies before it has told any process the outcome",
-			Why: "Each resource manager has promised to commit if it is told to, so it may neither " +
-				"commit nor abort on its own.",
+			Happens: "tm1 crashes before it has sent the outcome",
+			Why: "Each resource manager has promised to commit if it is told to, so it is in doubt and " +
+				"blocks: it may neither commit nor abort on its own.",
 		},
 		{
 			Title: "3PC: the coordinator crashes after pre-commit has reached all", Protocol: "3pc",
 			Sizes: two, When: after(core.MsgPreCommit, 2), Failure: CoordinatorDies,
-			Happens: "tm1 dies after pre-commit has reached rm1 and rm2",
-			Why: "A resource manager that has the pre-commit knows that all votes were yes, so the " +
-				"survivors can finish without the coordinator.",
+			Happens: "tm1 crashes after pre-commit has reached rm1 and rm2",
+			Why: "A pre-committed resource manager knows that all votes were yes, so the survivors can " +
+				"commit without the coordinator.",
 		},
 		{
 			Title: "3PC: a partition after pre-commit has reached one of two", Protocol: "3pc",
 			Sizes: two, When: after(core.MsgPreCommit, 1), Failure: RM2CutOff,
-			Happens: "rm2 is cut off from tm1 and rm1 before pre-commit has reached it",
-			Why: "rm2 cannot tell a dead coordinator from a cut cable, so it aborts while the other " +
-				"side commits.",
+			Happens: "rm2 is partitioned from tm1 and rm1 before pre-commit has reached it",
+			Why: "rm2 cannot tell a partition from a crashed coordinator, so it aborts while the other " +
+				"side commits, which violates atomicity.",
 		},
 		{
 			Title: "Paxos Commit: one of five acceptors crashes", Protocol: "paxos-commit",
 			Sizes: five, When: before(core.MsgPhase2b),
 			Failure: func(*harness.Config) Failure { return Failure{Die: roles(core.Acceptor, 1)} },
-			Happens: "acc1 dies before any process has heard from an acceptor",
-			Why: "Three of five acceptors are a majority, and any majority knows every vote that was " +
-				"ever decided.",
+			Happens: "acc1 crashes before any acceptor has responded",
+			Why: "Three of five acceptors are a quorum, and any quorum knows every vote that was ever " +
+				"chosen.",
 		},
 		{
-			Title: "Paxos Commit: five acceptors are split 3 and 2", Protocol: "paxos-commit",
+			Title: "Paxos Commit: five acceptors are partitioned 3 and 2", Protocol: "paxos-commit",
 			Sizes: five, When: before(core.MsgPhase2b),
 			Failure: func(*harness.Config) Failure {
 				return Failure{Cut: slices.Concat(roles(core.Acceptor, 4, 5), roles(core.RM, 2),
 					roles(core.Leader, 2))}
 			},
-			Happens: "rm2, ldr2, acc4 and acc5 are cut off " +
-				"after all votes have reached three of the five acceptors",
-			Why: "The side with three acceptors goes on, and the side with two waits, because the " +
-				"others might decide something else.",
+			Happens: "rm2, ldr2, acc4 and acc5 are partitioned away after all votes have reached three of " +
+				"the five acceptors",
+			Why: "The side with a quorum commits. The side with two acceptors blocks, because it cannot " +
+				"know what the quorum has chosen.",
 		},
 	}
 }
@@ -74,8 +74,8 @@ func roles(kind core.RoleKind, ids ...uint8) []core.Role {
 	return list
 }
 
-// CoordinatorDies is the death of the coordinator. In a protocol without one rm1 dies, because the
-// client asks it, or the last resource manager if its database decides.
+// CoordinatorDies crashes the coordinator permanently. In a protocol without one it crashes the
+// last resource, if there is one, and otherwise rm1, which the client talks to.
 func CoordinatorDies(c *harness.Config) Failure {
 	rm := core.Role{Kind: core.RM, ID: 1}
 	switch {
@@ -87,7 +87,7 @@ func CoordinatorDies(c *harness.Config) Failure {
 	return Failure{Die: []core.Role{c.Layout.ReplicaOf(rm, 0)}}
 }
 
-// RM2CutOff is a partition with rm2, and all its replicas and its database, on the far side.
+// RM2CutOff partitions rm2, with its replicas and its database, from all other nodes.
 func RM2CutOff(c *harness.Config) Failure {
 	var far []core.Role
 	for _, r := range c.Layout.AppendRoles(nil) {
@@ -98,7 +98,7 @@ func RM2CutOff(c *harness.Config) Failure {
 	return Failure{Cut: far}
 }
 
-// after is the moment when n messages of a type have been delivered.
+// after injects the failure once n messages of a type have been delivered.
 func after(t core.MsgType, n int) When {
 	return func(delivered []core.Message, _ *core.Message) bool {
 		count := 0
@@ -111,16 +111,16 @@ func after(t core.MsgType, n int) When {
 	}
 }
 
-// before is the moment when the first message of a type comes next.
+// before injects the failure just before the first message of a type.
 func before(t core.MsgType) When {
 	return func(_ []core.Message, next *core.Message) bool { return next != nil && next.Type == t }
 }
 
-// afterFailure is how many actions after a failure are told even if no process decides anything.
+// afterFailure is the minimum number of actions shown after a failure.
 const afterFailure = 12
 
-// Told returns how many actions of the schedule tell the story. They end when no process will
-// decide anything more, and each database has been told.
+// Told returns the length of the schedule's prefix that is worth showing. It ends once no more
+// decisions follow, and each database has received its outcome.
 func (r *Result) Told() int {
 	return min(max(r.Last+2, r.Failed+afterFailure), len(r.Schedule.Actions))
 }

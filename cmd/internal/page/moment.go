@@ -10,16 +10,16 @@ import (
 	"paxoscommit/harness"
 )
 
-// moment is what the page shows of the state after some rows.
+// moment is the debugger's view of the state after some number of rows.
 type moment struct {
 	Title  string   `json:"title"` // the last action
-	Does   []string `json:"does"`  // what came of it
+	Does   []string `json:"does"`  // its effects
 	Roles  []role   `json:"roles"`
-	Count  int      `json:"count"` // of the actions that can happen next
+	Count  int      `json:"count"` // of the enabled actions
 	Groups []group  `json:"groups"`
 }
 
-// role is what a role knows.
+// role is the state of a role.
 type role struct {
 	Name    string `json:"name"`
 	Up      bool   `json:"up"`
@@ -33,7 +33,7 @@ type fact struct {
 	Was   string `json:"was"`
 }
 
-// group holds the actions that can happen, by what they happen to.
+// group holds enabled actions, by their target.
 type group struct {
 	Name  string `json:"name"`
 	Items []item `json:"items"`
@@ -48,13 +48,13 @@ type choice struct {
 	Action string `json:"action"`
 	Says   string `json:"says"`
 	Fault  bool   `json:"fault"`
-	Next   bool   `json:"next"` // the run goes on with it
+	Next   bool   `json:"next"` // the recorded run takes this action next
 }
 
 func (r *run) moment(at int) (*moment, error) {
 	p := r.picture
 	if at < 0 || at > len(p.Rows) {
-		return nil, fmt.Errorf("no moment after %d rows: there are %d", at, len(p.Rows))
+		return nil, fmt.Errorf("invalid position %d: the run has %d rows", at, len(p.Rows))
 	}
 	m := &moment{Title: "Nothing has happened yet."}
 	if at > 0 {
@@ -82,7 +82,7 @@ func (r *run) moment(at int) (*moment, error) {
 
 func (r *run) role(k *show.Knowledge) role {
 	known := role{Name: r.says(r.picture.Lanes[k.Lane].Role.String()), Up: k.Up, Changed: k.Changed()}
-	var same []fact // they come last
+	var same []fact // unchanged facts come last
 	for i := range k.Facts {
 		f := &k.Facts[i]
 		if r.hides(f.Tx) {
@@ -102,12 +102,12 @@ func (r *run) role(k *show.Knowledge) role {
 	return known
 }
 
-// hides tells whether something is about a transaction that the page does not follow.
+// hides reports whether the page filters out a transaction.
 func (r *run) hides(tx core.TxID) bool {
 	return r.only != "" && tx != (core.TxID{}) && tx.String() != r.only
 }
 
-// groups puts everything that can happen to a message, a process or a node side by side.
+// groups arranges the enabled actions by message, process or node.
 func (r *run) groups(enabled []harness.Action, next string) []group {
 	all := []group{{Name: "Messages"}, {Name: "Clients and timers"}, {Name: "Nodes"}}
 	for i := range enabled {
@@ -154,18 +154,18 @@ func (r *run) on(n core.NodeID) string {
 	return strings.Join(names, " ")
 }
 
-// What can follow a changed action.
+// The continuations of an edited run.
 const (
-	asRecorded = "recorded" // the rest of the run, as far as it can still happen
-	fairly     = "fair"     // broken processes stay broken, and everything that can arrive does
-	mended     = "mended"   // no more faults
+	asRecorded = "recorded" // the remaining recorded actions that are still enabled
+	fairly     = "fair"     // fair scheduling; crashes and partitions persist
+	mended     = "healed"   // the liveness phase: faults heal, and no more occur
 )
 
-// change returns the schedule in which something else happens after some rows.
+// change returns the schedule in which a different action follows the given row.
 func (r *run) change(q *question) (string, error) {
 	p := r.picture
 	if q.At < 0 || q.At > len(p.Rows) {
-		return "", fmt.Errorf("no moment after %d rows: there are %d", q.At, len(p.Rows))
+		return "", fmt.Errorf("invalid position %d: the run has %d rows", q.At, len(p.Rows))
 	}
 	w, s := p.World(q.At), &harness.Schedule{Config: p.Schedule.Config}
 	take := func(a harness.Action) { s.Actions = append(s.Actions, harness.Line{Action: a}) }
@@ -190,7 +190,7 @@ func (r *run) change(q *question) (string, error) {
 				take(a)
 			}
 			if a.Type == harness.Settle {
-				break // the fair end is not part of a schedule
+				break // the liveness phase is not part of a schedule
 			}
 		}
 	case fairly:
@@ -204,7 +204,7 @@ func (r *run) change(q *question) (string, error) {
 	return s.String(), nil
 }
 
-// losesMajority tells whether so many nodes die that a replay must be told to allow it.
+// losesMajority reports whether so many nodes crash permanently that replay needs LoseMajority.
 func losesMajority(s *harness.Schedule) bool {
 	var gone core.NodeSet
 	for _, l := range s.Actions {

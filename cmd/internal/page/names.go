@@ -8,7 +8,7 @@ import (
 	"paxoscommit/core"
 )
 
-// name is what the lesson calls a process; empty if the lesson has no such process.
+// name returns the lesson's name for a process, or "" if it has none.
 func name(r core.Role) string {
 	switch {
 	case r.Kind == core.Acceptor:
@@ -18,11 +18,11 @@ func name(r core.Role) string {
 	}
 	return map[core.RoleKind][2]string{
 		core.Client: {"you"}, core.RM: {"the shop", "the bank"}, core.Resource: {"the shop", "the bank"},
-		core.TM: {"the coordinator"}, core.Leader: {"the coordinator", "the stand-in"},
+		core.TM: {"the coordinator"}, core.Leader: {"the coordinator", "the backup"},
 	}[r.Kind][r.ID-1]
 }
 
-// renamed are the processes that have another name in the lesson than in a schedule.
+// renamed matches the processes that the lesson names differently than a schedule does.
 var renamed = regexp.MustCompile(`\b(cl|rm|tm|ldr)[12]\b`)
 
 // named adds the names of the lesson to a sentence: the bank (rm2).
@@ -37,11 +37,11 @@ func named(text string) string {
 
 func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
-// head is the name of a lane above the picture, and what its process does if there is room.
+// head matches a lane's heading, with its optional subtitle.
 var head = regexp.MustCompile(
 	`( x="[\d.]+" y=)"16">(\w+)</text>(<text class="sub m" x="[\d.]+" y="30">[\w ]+</text>)?`)
 
-// heads returns the names of the lanes, drawn. Below them it puts those of the lesson.
+// heads returns the lane headings as SVG, with the lesson's names as subtitles.
 func (r *run) heads() string {
 	if !r.named {
 		return r.drawing.Header()
@@ -67,7 +67,7 @@ func (r *run) heads() string {
 	return svg
 }
 
-// says returns a text for people, with the names of the lesson if the page uses them.
+// says adds the lesson's names to a text, if the page uses them.
 func (r *run) says(text string) string {
 	if r.named {
 		return named(text)

@@ -14,7 +14,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// query asks a page a question about a schedule.
+// query sends the page a request about a schedule.
 func query[T any](t *testing.T, p *Page, name string, q question, schedule string) T {
 	t.Helper()
 	args, err := json.Marshal(q)
@@ -26,7 +26,7 @@ func query[T any](t *testing.T, p *Page, name string, q question, schedule strin
 	return answer
 }
 
-// partition is the drill in which 3PC splits.
+// partition returns the drill in which 3PC violates atomicity.
 func partition(t *testing.T, p *Page) string {
 	t.Helper()
 	return query[beginning](t, p, "start", question{}, "").Drills[2].Run
@@ -87,8 +87,8 @@ func TestEveryEnabledActionIsAButton(t *testing.T) {
 	}
 }
 
-// In the run that splits, the pre-commit arrives at rm2 before the partition. The rest of the run
-// follows as far as it can, and then nothing splits.
+// If pre-commit reaches rm2 before the partition, and the rest of the run is replayed, atomicity
+// holds.
 func TestTheRecordedRunContinuesAfterAnotherAction(t *testing.T) {
 	p := New(fuzz.Protocols(), "")
 	text := partition(t, p)
@@ -222,7 +222,7 @@ func TestQuestionsThatMakeNoSense(t *testing.T) {
 	}
 }
 
-// status is the HTTP status that the server answers to a request for a host and a path.
+// status returns the server's HTTP status for a host and a path.
 func status(t *testing.T, host, path string) int {
 	t.Helper()
 	r := httptest.NewRequest(http.MethodPost, "http://"+host+path+"?{}", strings.NewReader(""))
@@ -237,8 +237,7 @@ func TestOnlyQuestionsWithTheSecretAreAnswered(t *testing.T) {
 	require.Equal(t, http.StatusNotFound, status(t, "127.0.0.1:8000", "/GUESS/start"))
 }
 
-// The owner of a domain can make its name point to this machine. Then the browser lets the pages of
-// that domain read what the server answers, but it sends that name as Host.
+// With DNS rebinding a foreign page can read the responses, but the browser sends its name as Host.
 func TestOtherNamesOfThisMachineAreNotAnswered(t *testing.T) {
 	require.Equal(t, http.StatusMisdirectedRequest, status(t, "evil.example:8000", "/SECRET/start"))
 }

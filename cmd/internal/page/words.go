@@ -12,12 +12,13 @@ import (
 	"paxoscommit/harness"
 )
 
-// thing is what a database has to give in the transaction of the lesson.
+// thing is what a database gives up in the lesson's transaction.
 type thing struct{ name, gone string }
 
 func goods(rm uint8) thing { return []thing{{"book", "sold"}, {"money", "paid"}}[rm-1] }
 
-// action tells what happens in the row, and what the message of the row says. Either may be empty.
+// action returns the sentence for the current row, and the label of its message. Either may be
+// empty.
 func (t *teller) action() (says, word string) {
 	a := &t.run.Rows[t.row].Action
 	switch a.Type {
@@ -26,7 +27,7 @@ func (t *teller) action() (says, word string) {
 	case harness.Die, harness.Cut:
 		return t.scene.Fails, ""
 	case harness.Heal:
-		return "The network is back.", ""
+		return "The partition heals.", ""
 	case harness.Drop:
 		_, word := t.message(&a.Msg)
 		return "", word
@@ -42,7 +43,7 @@ func (t *teller) action() (says, word string) {
 	}
 }
 
-// message tells what comes of a message, and what it says.
+// message returns the sentence for a message, and its label.
 func (t *teller) message(m *core.Message) (says, word string) {
 	from, to := name(m.From), name(m.To)
 	if m.From.Kind == core.Resource || m.To.Kind == core.Resource || m.Type == core.MsgVote {
@@ -55,7 +56,7 @@ func (t *teller) message(m *core.Message) (says, word string) {
 		}
 	case core.MsgQuery:
 		if m.From.Kind == core.RM && t.stateOf(core.Role{Kind: core.Leader, ID: 1}) == show.Dead {
-			return from + " asks " + to + ".", "and now?"
+			return from + " asks " + to + ".", "outcome?"
 		}
 	case core.MsgPrepare:
 		if m.From.ID == 1 {
@@ -67,19 +68,19 @@ func (t *teller) message(m *core.Message) (says, word string) {
 		return "A majority of the acceptors answers: " + votes(m) + ".", "votes"
 	case core.MsgPhase2a:
 		if m.From.Kind == core.RM && m.Votes.Prepared != 0 {
-			return "The acceptors write down the yes of " + from + ".", "yes"
+			return "The acceptors store the vote of " + from + ".", "yes"
 		}
 	case core.MsgPhase2b:
 		if m.Bal == 0 {
 			return "The acceptors tell " + to + ": " + votes(m) + ".", "votes"
 		}
 	case core.MsgPreCommit:
-		return from + " tells " + to + ": both said yes.", "both yes"
+		return from + " tells " + to + ": both voted yes.", "both yes"
 	case core.MsgAskState:
 		return from + " asks " + to + " what it has heard.", "heard?"
 	case core.MsgState:
 		if m.Val == core.Precommitted {
-			return from + " has heard it too: both said yes.", "both yes"
+			return from + " has heard it too: both voted yes.", "both yes"
 		}
 		return from + " has heard nothing.", "nothing"
 	case core.MsgCommit, core.MsgAbort:
@@ -94,15 +95,15 @@ func (t *teller) message(m *core.Message) (says, word string) {
 	return "", ""
 }
 
-// votes says what acceptors know.
+// votes describes the votes in an acceptor's message.
 func votes(m *core.Message) string {
 	if m.Votes.Prepared.Len() == 2 {
-		return "both said yes"
+		return "both voted yes"
 	}
-	return "not both said yes"
+	return "not both voted yes"
 }
 
-// database tells what a database does. Its answer to a question is what its process tells others.
+// database returns the sentence and the label for a message to or from a database, or for its vote.
 func (t *teller) database(m *core.Message) (says, word string) {
 	rm := m.From
 	if m.To.Kind == core.Resource {
@@ -112,9 +113,9 @@ func (t *teller) database(m *core.Message) (says, word string) {
 	switch m.Type {
 	case core.MsgPrepare, core.MsgVote:
 		if m.Val == core.Aborted {
-			return owner + " says no.", "no"
+			return owner + " votes no.", "no"
 		}
-		return fmt.Sprintf("%s locks the %s and says yes.", owner, g.name), "yes"
+		return fmt.Sprintf("%s locks the %s and votes yes.", owner, g.name), "yes"
 	case core.MsgCommit:
 		return fmt.Sprintf("%s commits: the %s is %s.", owner, g.name, g.gone), ""
 	case core.MsgAbort:
@@ -124,7 +125,7 @@ func (t *teller) database(m *core.Message) (says, word string) {
 	}
 }
 
-// timer tells that a process has waited for too long.
+// timer returns the sentence for a timeout.
 func (t *teller) timer(r core.Role, k core.TimerKind) string {
 	switch {
 	case k == core.TimerTakeOver && r.Kind == core.TM:
@@ -138,7 +139,7 @@ func (t *teller) timer(r core.Role, k core.TimerKind) string {
 	}
 }
 
-// isUnheard tells whether no message that was sent in the row arrives before the network is back.
+// isUnanswered reports whether no message sent in this row arrives before the partition heals.
 func (t *teller) isUnheard() bool {
 	back := len(t.run.Rows)
 	for _, r := range t.run.CutOff {
@@ -149,14 +150,14 @@ func (t *teller) isUnheard() bool {
 	})
 }
 
-// decision tells that a process decides by itself. It does so only if the process was not told, and
-// no coordinator has told another process. In three-phase commit the coordinator knows the votes
-// before it decides.
+// decision returns the sentence for a process that reaches the outcome by itself: it has not
+// received the outcome, and no coordinator has sent it to another process. In three-phase commit
+// the coordinator knows the votes before it decides.
 func (t *teller) decision() string {
 	for _, s := range t.run.Spans {
 		if r := t.run.Lanes[s.Lane].Role; r.Kind == core.TM && s.State == show.Precommitted &&
 			s.From == t.row {
-			return name(r) + " knows that both said yes."
+			return name(r) + " knows that both voted yes."
 		}
 	}
 	for i := range t.run.Marks {
@@ -180,13 +181,13 @@ func verb(s show.State) string {
 	return "abort"
 }
 
-// ending returns what comes of a scene: in a word, and in sentences. If a database still waits
-// after the network is back, it waits for ever.
+// ending returns the result of a scene, as a keyword and as text. A database that still waits after
+// the partition has healed waits forever.
 func ending(r *drill.Result, mended bool) (end, says string) {
 	shop, bank := r.RMs[0], r.RMs[1]
-	until := "for ever"
+	until := "forever"
 	if r.Far != 0 && !mended {
-		until = "until the network is back"
+		until = "until the partition heals"
 	}
 	switch {
 	case r.Splits():

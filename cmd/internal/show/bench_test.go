@@ -10,7 +10,7 @@ import (
 	"paxoscommit/core/paxoscommit"
 )
 
-// BenchmarkRun draws a run of 36 steps on 9 nodes, and with what-if the danger map of it.
+// BenchmarkRun draws a run of 36 steps on 9 nodes, with and without the what-if analysis.
 func BenchmarkRun(b *testing.B) {
 	cfg, err := drill.NewConfig(paxoscommit.Protocol{}, core.Sizes{RMs: 2, Acceptors: 3, Leaders: 2})
 	require.NoError(b, err)

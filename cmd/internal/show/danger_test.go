@@ -12,13 +12,13 @@ import (
 	"paxoscommit/harness"
 )
 
-// TestDangerIsWhatDrillsFind: at each moment of drill matrix, the danger map says the same.
+// The what-if analysis agrees with drill matrix at every step.
 func TestDangerIsWhatDrillsFind(t *testing.T) {
 	found := map[Danger]int{}
 	for _, p := range protocols() {
 		cfg, err := drill.NewConfig(p, core.Sizes{RMs: 2, Acceptors: 3, Leaders: 2})
 		require.NoError(t, err)
-		if cfg.Layout.Replicas > 0 { // with replicas the matrix cuts off several nodes at a time
+		if cfg.Layout.Replicas > 0 { // with replicas the matrix partitions several nodes at once
 			continue
 		}
 		for failure, role := range map[Failure]core.Role{
@@ -60,9 +60,9 @@ func TestDangerIsWhatDrillsFind(t *testing.T) {
 	require.Len(t, found, 4, "some of each: %v", found)
 }
 
-// In two-phase commit the first member votes before the coordinator knows of the transaction.
-// So its crash does harm until it has told both members the outcome. docs/learn/teaching.md asks for
-// that moment.
+// In two-phase commit the first participant votes before the coordinator knows of the transaction.
+// So a coordinator crash is harmful until both participants have the outcome. An exercise in
+// docs/learn/teaching.md asks for that step.
 func TestCoordinatorMayDieOnlyWhenItHasToldBoth(t *testing.T) {
 	cfg, err := drill.NewConfig(twophase.Protocol{}, core.Sizes{RMs: 2})
 	require.NoError(t, err)

@@ -9,16 +9,15 @@ import (
 	"paxoscommit/core"
 )
 
-// Size says how large a picture is drawn, in pixels: from lane to lane, and from row to row. A
-// sketch has no words, no clients and no databases, and only the steps in which a message passes
-// between the others.
+// Size is the spacing of lanes and rows, in pixels. A sketch omits labels, clients and databases,
+// and shows only the steps that deliver a message between the other roles.
 type Size struct {
 	Lane, Row int
 	Sketch    bool
 }
 
-// Readable is a width in pixels at which a page of text, such as a README on GitHub, shows a
-// picture without making it smaller.
+// Readable is the width, in pixels, up to which a text page such as a README on GitHub shows a
+// picture unscaled.
 const Readable = 860
 
 const (
@@ -26,7 +25,7 @@ const (
 	right   = 24
 	minLane = 34
 	maxLane = 132
-	minFull = 80 // narrower lanes have signs in place of words
+	minFull = 80 // narrower lanes have symbols instead of words
 	rowSize = 24
 )
 
@@ -61,13 +60,13 @@ const (
 	numLayers
 )
 
-// shape is a piece of SVG, and from where to where it reaches down the picture.
+// shape is an SVG fragment, with its vertical extent.
 type shape struct {
 	top, bottom float64
 	svg         string
 }
 
-// Drawing is a picture in which everything has its place.
+// Drawing is a picture that has been laid out.
 type Drawing struct {
 	*Picture
 	size   Size
@@ -78,7 +77,7 @@ type Drawing struct {
 	labels labels
 }
 
-// Draw gives everything in a picture its place.
+// Draw lays out the picture.
 func (p *Picture) Draw(z Size) *Drawing {
 	d := &Drawing{Picture: p, size: z, labels: labels{row: float64(z.Row)}}
 	d.placeLanes()
@@ -138,14 +137,14 @@ func (d *Drawing) placeLanes() {
 	}
 }
 
-// isShown tells whether a lane is in the drawing.
+// isShown reports whether a lane is in the drawing.
 func (d *Drawing) isShown(lane int) bool {
 	l := &d.Lanes[lane]
 	return !d.size.Sketch || l.Node != 0 && l.Role.Kind != core.Resource
 }
 
-// placeRows works out where the middle of each row is. A step that a sketch leaves out is where the
-// one before it is.
+// placeRows computes the center of each row. A step that a sketch omits shares the position of the
+// previous one.
 func (d *Drawing) placeRows() {
 	y := float64(d.size.Row) / 2
 	comes := map[int]bool{}
@@ -176,8 +175,8 @@ func (d *Drawing) add(l layer, top, bottom float64, format string, args ...any) 
 // y returns the middle of a row. Lanes begin and end there.
 func (d *Drawing) y(row int) float64 { return d.ys[row] }
 
-// drawGround draws where nodes are cut off, the row in which a property was broken, where the fair
-// end begins, and the numbers of the steps.
+// drawGround draws the partitions, the row of the violation, the start of the liveness phase, and
+// the step numbers.
 func (d *Drawing) drawGround() {
 	row := float64(d.size.Row)
 	for _, r := range d.CutOff {
@@ -205,7 +204,7 @@ func (d *Drawing) drawGround() {
 	}
 }
 
-// drawMark draws the sign of a mark, but no word.
+// drawMark draws the symbol of a mark, without its label.
 func (d *Drawing) drawMark(m *Mark) {
 	x, y := d.xs[m.Lane], d.y(m.Row)
 	switch m.Kind {
@@ -217,7 +216,7 @@ func (d *Drawing) drawMark(m *Mark) {
 	case Failed:
 		d.sign(x, y, 7, `%s`, cross(x, y, 6))
 	case Written:
-		d.disk(x, y, "", "written, and a crash would take it: "+m.Text)
+		d.disk(x, y, "", "written, not yet synced: "+m.Text)
 	case Durable:
 		d.since(m, "")
 		d.disk(x, y, " durable", "durable: "+m.Text)
@@ -234,7 +233,7 @@ func (d *Drawing) since(m *Mark, class string) {
 	d.add(lines, top, y, `<path class="volatile%s" d="M%.1f %.1fh-9V%.1fh9"/>`, class, x, top, y)
 }
 
-// sign draws something that reaches r pixels to each side, and that no word may cover.
+// sign draws a symbol of radius r that no label may cover.
 func (d *Drawing) sign(x, y, r float64, format string, args ...any) {
 	d.add(signs, y, y, format, args...)
 	d.labels.occupy(box{x - r, y - r, x + r, y + r})
@@ -250,7 +249,7 @@ func cross(x, y, r float64) string {
 		x-r, y-r, 2*r, 2*r, -2*r, -2*r, 2*r)
 }
 
-// pill says that a role has decided. It stands below the middle of its row.
+// pill draws a role's decision, below the center of its row.
 func (d *Drawing) pill(x, y float64, s State) {
 	text, half := s.String(), 33.0
 	if d.size.Lane < minFull {
@@ -262,7 +261,7 @@ func (d *Drawing) pill(x, y float64, s State) {
 	d.labels.occupy(box{x - half, y + 5, x + half, y + 21})
 }
 
-// drawContradiction rings the two events that contradict each other, and ties them together.
+// drawContradiction circles the two conflicting events, and connects them.
 func (d *Drawing) drawContradiction() {
 	v := d.Result.Violation
 	if v == nil || v.Since == 0 {
@@ -281,7 +280,7 @@ func (d *Drawing) drawContradiction() {
 	}
 }
 
-// event returns where to ring what happened in a step: the decision, or the role that acted.
+// event returns the position to circle for a step: the decision, or the role that acted.
 func (d *Drawing) event(step int) (x, y float64) {
 	row := slices.IndexFunc(d.Rows, func(r Row) bool { return r.Step == step })
 	for _, m := range d.Marks {
@@ -303,8 +302,8 @@ func (d *Drawing) event(step int) (x, y float64) {
 	return d.xs[0], d.y(row)
 }
 
-// course returns where the arrow of a message begins and ends, and its direction: 1 to the right.
-// One that has not arrived ends on the way.
+// course returns the endpoints of a message's arrow, and its direction: 1 is to the right. An
+// undelivered message stops short.
 func (d *Drawing) course(a *Arrow) (x1, y1, x2, y2, dir float64) {
 	x1, y1, x2, y2, dir = d.xs[a.From], d.y(a.Sent), d.xs[a.To], d.y(a.End), 1
 	if x2 < x1 {
@@ -360,7 +359,7 @@ func curve(x1, y1, x2, y2 float64) string {
 		x2-dx*0.62, y2, x2, y2)
 }
 
-// tint returns the state that a message speaks of, as the style sheet names it.
+// tint returns the CSS class of the state that a message announces.
 func tint(m *core.Message) string {
 	switch {
 	case m.Type == core.MsgCommit:

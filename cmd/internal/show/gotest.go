@@ -8,8 +8,8 @@ import (
 	"paxoscommit/harness"
 )
 
-// GoTest returns a Go test that fails as long as a schedule breaks a property. Without a name it
-// gets that of fuzz.TestName.
+// GoTest returns a regression test that fails while the schedule violates a property. The default
+// name is that of fuzz.TestName.
 func GoTest(name string, s *harness.Schedule) (string, error) {
 	expects, v := *s, harness.Replay(s).Violation
 	if v != nil {

@@ -8,23 +8,23 @@ import (
 	"paxoscommit/harness"
 )
 
-// Fact is something that a role knows, beside what it was before the step.
+// Fact is a field of a role's state, with its value before the step.
 type Fact struct {
 	core.Fact
-	Was string // empty if it was not there; Value is empty if it is gone
+	Was string // empty if the field is new; Value is empty if it was removed
 }
 
-// Changed tells whether the step has changed it.
+// Changed reports whether the step has changed it.
 func (f *Fact) Changed() bool { return f.Value != f.Was }
 
-// Knowledge is what a role knows after a step.
+// Knowledge is the state of a role after a step.
 type Knowledge struct {
 	Lane  int
-	Up    bool // false if its node is down or dead
+	Up    bool // false if its node has crashed
 	Facts []Fact
 }
 
-// Changed tells whether the step has changed anything that the role knows.
+// Changed reports whether the step changed the role's state.
 func (k *Knowledge) Changed() bool {
 	for i := range k.Facts {
 		if k.Facts[i].Changed() {
@@ -34,8 +34,7 @@ func (k *Knowledge) Changed() bool {
 	return false
 }
 
-// Knows returns what each role knows after a row, in the order of the lanes. Clients and databases
-// are left out.
+// Knows returns the state of each role after a row, in lane order. It omits clients and databases.
 func (p *Picture) Knows(row int) []Knowledge {
 	w := p.World(row)
 	before := p.facts(w)
@@ -56,7 +55,7 @@ func (p *Picture) Knows(row int) []Knowledge {
 	return list
 }
 
-// compare puts facts beside what they were. Those that are gone come last.
+// compare pairs facts with their previous values. Removed facts come last.
 func compare(before, now []core.Fact) []Fact {
 	var list []Fact
 	gone := slices.Clone(before)
@@ -77,7 +76,7 @@ func compare(before, now []core.Fact) []Fact {
 	return list
 }
 
-// facts returns what the roles of the nodes that run know, and which of their timers are armed.
+// facts returns the state and the armed timers of the roles on running nodes.
 func (p *Picture) facts(w *harness.World) map[core.Role][]core.Fact {
 	known := map[core.Role][]core.Fact{}
 	for n := core.NodeID(1); int(n) <= w.Config().Layout.Nodes; n++ {

@@ -17,7 +17,7 @@ func (a *box) touches(b *box) bool {
 	return a.x1 < b.x2 && b.x1 < a.x2 && a.y1 < b.y2 && b.y1 < a.y2
 }
 
-// labels remembers which places are taken, so that no two texts are in the same one.
+// labels tracks occupied areas, so that labels do not overlap.
 type labels struct {
 	row   float64
 	taken [][]box // by row
@@ -48,14 +48,13 @@ func (l *labels) isFree(b *box) bool {
 	return true
 }
 
-// spot is where a text can stand: it ends at x, has its middle there, or begins there.
+// spot is a candidate position for a label, which ends, is centered or starts at x.
 type spot struct {
 	x, y   float64
 	anchor float64 // -1, 0 or 1
 }
 
-// say writes a text at the first spot that is free, and nowhere if there is none. It prefers spots
-// at which the text does not stand across a lane.
+// label draws a text at the first free spot, or not at all. It prefers spots that cross no lane.
 func (d *Drawing) say(class, text string, spots ...spot) {
 	w := width(text)
 	if class == "bad" { // it is bold
@@ -96,7 +95,7 @@ func beside(x, y float64) []spot {
 func (d *Drawing) sayGround() {
 	for _, r := range d.CutOff {
 		x := d.xs[d.LanesOf(r.Node)[0]]
-		d.say("sub", "cut off", beside(x, d.y(r.From)+6)...)
+		d.say("sub", "partitioned", beside(x, d.y(r.From)+6)...)
 	}
 	if d.Settled >= 0 {
 		d.say("sub", "no faults from here on", spot{d.width - 4, d.y(d.Settled) - 4, -1})
@@ -111,13 +110,13 @@ func (d *Drawing) sayMark(m *Mark) {
 	case Failed:
 		d.say("bad", m.Text, spots...)
 	case Forgotten:
-		d.say("bad", "forgets "+m.Text, spots...)
+		d.say("bad", "loses "+m.Text, spots...)
 	default:
 	}
 }
 
-// sayArrow writes what a message says beside its head, or where there is no room beside its tail.
-// If there is none either, the text is only in the title of the arrow.
+// labelArrow draws a message's label beside its head, or else beside its tail. If neither has room,
+// the text appears only in the arrow's tooltip.
 func (d *Drawing) sayArrow(a *Arrow) {
 	x1, y1, x2, y2, dir := d.course(a)
 	class, words := tint(&a.Msg), text(&a.Msg)
@@ -165,7 +164,7 @@ func text(m *core.Message) string {
 	return name
 }
 
-// width returns about how wide a text is, in pixels, in any of the fonts that a browser may take.
+// width estimates the width of a text in pixels, for any font that a browser may choose.
 func width(text string) float64 {
 	w := 0.0
 	for _, r := range text {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Panel is a sketch of a run that stands beside others.
+// Panel is one of several sketches shown side by side.
 type Panel struct {
 	Title, About string
 	Run          *Picture
@@ -17,7 +17,7 @@ const (
 	legendEnd = 870 // where the legend above them ends
 )
 
-// SideBySide puts sketches into one picture, under a legend. It needs no other file.
+// SideBySide combines sketches into one standalone SVG, under a legend.
 func SideBySide(label string, panels []Panel) string {
 	const top = 78
 	var b strings.Builder
@@ -33,7 +33,7 @@ func SideBySide(label string, panels []Panel) string {
 			x, top, html.EscapeString(p.Title), html.EscapeString(p.About), d.header(),
 			d.rows(0, len(d.Rows)))
 		fmt.Fprintf(&b, `<text class="title" x="%d" y="%.0f">%s</text>`+"\n", x, top+d.height()+54,
-			[...]string{"all go on", "only it waits", "others wait", "can split"}[p.Run.Worst()])
+			[...]string{"none blocks", "only it blocks", "others block", "not atomic"}[p.Run.Worst()])
 		x, height = x+d.Width()+panelGap, max(height, d.height())
 	}
 	x = max(x-panelGap/2, legendEnd)
@@ -42,13 +42,13 @@ func SideBySide(label string, panels []Panel) string {
 		"%s%s</svg>\n", x, top+height+70, html.EscapeString(label), Style(), legend(), b.String())
 }
 
-// legend says what the shades of a danger map mean.
+// legend explains the shading of the what-if analysis.
 func legend() string {
 	return `<text x="11" y="20">If this process failed at this moment:</text>` +
 		`<rect class="alone" x="230" y="9" width="14" height="14" rx="4"/>` +
-		`<text x="250" y="20">only it would wait</text>` +
+		`<text x="250" y="20">only it would block</text>` +
 		`<rect class="doubt" x="376" y="9" width="14" height="14" rx="4"/>` +
-		`<text x="396" y="20">another database would wait for ever</text>` +
+		`<text x="396" y="20">another database would block</text>` +
 		`<rect class="split" x="644" y="9" width="14" height="14" rx="4"/>` +
-		`<text x="664" y="20">the databases would split</text>`
+		`<text x="664" y="20">atomicity would be violated</text>`
 }

@@ -21,11 +21,11 @@ type Row struct {
 	Taken  bool // false if the action was not enabled; then it did nothing
 	Fault  bool
 	Step   int    // the number that violations give; -1 if the action was not taken
-	Does   string // the action, and then its results, a line each, as harness.Step says them
+	Does   string // the text of harness.Step: the action, then one line per effect
 	before int    // how many actions had been taken before
 }
 
-// Fate is what became of a message. The zero fate means that it is in flight at the end.
+// Fate is the final state of a message. The zero value means that it is still in flight.
 type Fate uint8
 
 // The fates.
@@ -33,7 +33,7 @@ const (
 	InFlight Fate = iota
 	Delivered
 	Ignored // it arrived, and the receiver dropped it
-	Refused // it asked a database to prepare, and the database refused
+	Refused // a prepare request that the database voted to abort
 	Lost
 )
 
@@ -46,8 +46,8 @@ type Arrow struct {
 	Fate     Fate
 }
 
-// State is how far a role has come. It gives the colour of its lane. The zero state means that it
-// has not voted.
+// State is the state of a role, which determines the color of its lane. The zero value means that
+// it has not voted.
 type State uint8
 
 // The states.
@@ -62,14 +62,14 @@ const (
 	numStates
 )
 
-// String gives the state's name.
+// String returns the state's name.
 func (s State) String() string {
 	return [numStates]string{
 		"working", "prepared", "pre-committed", "committed", "aborted", "down", "dead",
 	}[s]
 }
 
-// inDoubt tells whether a resource manager in this state holds locks and cannot know the outcome.
+// inDoubt reports whether a resource manager in this state holds locks without knowing the outcome.
 func (s State) inDoubt() bool { return s == Prepared || s == Precommitted }
 
 // stateOf returns the state of a role that knows a value of a transaction.
@@ -94,18 +94,18 @@ type Span struct {
 	State          State
 }
 
-// MarkKind says what a mark stands for.
+// MarkKind is the kind of a Mark.
 type MarkKind uint8
 
 // The kinds of mark.
 const (
-	Happened  MarkKind = iota // an event with a word beside it: a client begins, a node restarts
+	Happened  MarkKind = iota // a labeled event: a client begins, a node restarts
 	Fired                     // a timer
 	Failed                    // a node crashes
-	Written                   // a record is in the log, and a crash can still take it
-	Durable                   // the record of row Since has been completed
-	Forgotten                 // a crash has taken the record of row Since
-	Decided                   // the role knows the outcome State for good
+	Written                   // a record is appended, but not yet synced
+	Durable                   // the record of row Since is synced
+	Forgotten                 // a crash lost the record of row Since
+	Decided                   // the role has learned the outcome State
 )
 
 // Mark is something that happens at a lane, other than a message.
@@ -117,7 +117,7 @@ type Mark struct {
 	State     State
 }
 
-// Region is a stretch of rows in which a node is cut off.
+// Region is a range of rows in which a node is partitioned.
 type Region struct {
 	Node     core.NodeID
 	From, To int
@@ -133,19 +133,18 @@ type Picture struct {
 	Spans    []Span
 	Marks    []Mark
 	CutOff   []Region
-	Broken   int        // the row in which a property was broken, or -1
+	Broken   int        // the row of the violation, or -1
 	Settled  int        // the row after which there are no more faults, or -1
-	Last     int        // the row at which no process comes any further, or the number of rows
+	Last     int        // the row after which nothing changes, or the number of rows
 	Ends     []State    // of each lane at the end
 	changed  int        // the last row in which anything changed
-	failure  Failure    // that WhatIf was asked about last
+	failure  Failure    // of the last WhatIf
 	found    [][]Danger // by WhatIf: by row and node, where known
 	only     core.TxID
 	taken    []harness.Action
 }
 
-// New replays a schedule. Unless only is the zero id, the picture leaves out what has nothing to do
-// with that transaction.
+// New replays a schedule. If only is not zero, the picture is limited to that transaction.
 func New(s *harness.Schedule, only core.TxID) *Picture {
 	p := &Picture{Schedule: s, Broken: -1, Settled: -1, only: only}
 	b := newBuilder(p)
@@ -176,11 +175,11 @@ func (p *Picture) InDoubt() []core.Role {
 	return list
 }
 
-// Title says in a few words what the run shows.
+// Title summarizes the run in a few words.
 func (p *Picture) Title() string {
 	name := p.Schedule.Config.Protocol.Name()
 	if v := p.Result.Violation; v != nil {
-		return fmt.Sprintf("%s breaks %v", name, v.Property)
+		return fmt.Sprintf("%s violates %v", name, v.Property)
 	}
 	var doubt []string
 	for _, r := range p.InDoubt() {
@@ -200,8 +199,8 @@ func (p *Picture) Before(row int) []harness.Action {
 	return p.taken[:p.Rows[row].before]
 }
 
-// World returns the world before a row; for the number of rows, the world at the end. Its budget of
-// faults has no limit, so that Enabled lists every fault that can happen there.
+// World returns the simulator's state before a row, or at the end for the number of rows. Its fault
+// budget is unlimited, so Enabled lists every possible fault.
 func (p *Picture) World(row int) *harness.World {
 	c := p.Schedule.Config
 	c.Budget, c.LoseMajority = c.Timing.AnyFaults(), true

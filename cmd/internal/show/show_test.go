@@ -29,8 +29,8 @@ func protocols() []core.Protocol {
 	}
 }
 
-// drills returns runs of some protocols, in which the coordinator dies, or rm2 is cut off, before
-// the fifth message.
+// drills returns runs of several protocols in which the coordinator crashes, or rm2 is partitioned,
+// before the fifth message.
 func drills(t *testing.T) map[string]*harness.Schedule { return drillsBefore(t, 5) }
 
 // drillsBefore is drills with the failure before another message.
@@ -58,7 +58,7 @@ func drillsBefore(t *testing.T, message int) map[string]*harness.Schedule {
 	return all
 }
 
-// TestEveryMessageHasOneArrow: one ends in each row in which a message arrives.
+// Exactly one arrow ends in each row that delivers a message.
 func TestEveryMessageHasOneArrow(t *testing.T) {
 	for name, s := range drills(t) {
 		p := New(s, core.TxID{})
@@ -77,7 +77,7 @@ func TestEveryMessageHasOneArrow(t *testing.T) {
 	}
 }
 
-// TestALaneIsTheStateOfItsRole: the lanes of the members end in the states that the members have.
+// Each participant's lane ends in that participant's state.
 func TestALaneIsTheStateOfItsRole(t *testing.T) {
 	for name, s := range drills(t) {
 		p := New(s, core.TxID{})
@@ -109,7 +109,7 @@ func parse(t *testing.T, svg string) {
 
 var textElement = regexp.MustCompile(`<text class="([^"]*)" x="([^"]*)" y="([^"]*)">([^<]*)<`)
 
-// TestTextsDoNotOverlap: no text covers another one, or reaches out of the picture.
+// No label covers another, or extends outside the picture.
 func TestTextsDoNotOverlap(t *testing.T) {
 	for name, s := range drills(t) {
 		p := New(s, core.TxID{})
@@ -136,7 +136,7 @@ func TestTextsDoNotOverlap(t *testing.T) {
 	}
 }
 
-// TestTilesHaveAllOfThePicture: a page that draws a few rows at a time shows every shape.
+// A page that draws a few rows at a time shows every shape.
 func TestTilesHaveAllOfThePicture(t *testing.T) {
 	for name, s := range drills(t) {
 		p := New(s, core.TxID{})
@@ -161,7 +161,7 @@ func TestTilesHaveAllOfThePicture(t *testing.T) {
 	}
 }
 
-// TestOneTransactionAlone: other transactions have no rows, but faults have.
+// Other transactions get no rows, but faults do.
 func TestOneTransactionAlone(t *testing.T) {
 	s := drills(t)["2pc dies"]
 	all := New(s, core.TxID{})
@@ -188,7 +188,7 @@ func TestKnowsWhatAStepHasChanged(t *testing.T) {
 	}
 }
 
-// TestColoursCanBeRead: WCAG asks for a contrast of 4.5 for text, and of 3 for everything else.
+// WCAG requires a contrast of 4.5 for text, and of 3 for everything else.
 func TestColoursCanBeRead(t *testing.T) {
 	luminance := func(c string) float64 {
 		sum := 0.0
@@ -220,8 +220,7 @@ func TestColoursCanBeRead(t *testing.T) {
 	require.NotContains(t, Style(), "$")
 }
 
-// TestTheTwoEventsOfASplitAreRinged: the step of a violation has a ring, and so has the earlier
-// step that it contradicts.
+// The violating step is circled, and so is the earlier step that it contradicts.
 func TestTheTwoEventsOfASplitAreRinged(t *testing.T) {
 	p := New(drillsBefore(t, 4)["3pc cut off"], core.TxID{})
 	v := p.Result.Violation
@@ -238,10 +237,9 @@ func TestTheTwoEventsOfASplitAreRinged(t *testing.T) {
 	require.Equal(t, 1, strings.Count(all, `class="tie"`))
 }
 
-// TestWhatACrashTakes: a crash takes a record that was not durable, and everything that the process
-// knew.
+// A crash loses unsynced records and all volatile state.
 func TestWhatACrashTakes(t *testing.T) {
-	for _, crash := range []string{"crash n1", "sync n1\ncrash-lose n1"} { // a disk can lie
+	for _, crash := range []string{"crash n1", "sync n1\ncrash-lose n1"} { // a lost write after fsync
 		testCrash(t, crash)
 	}
 }
@@ -285,7 +283,7 @@ end
 	require.Equal(t, Mark{Forgotten, rm1, lost, 5, "vote prepared", 0}, p.Marks[i])
 }
 
-// TestADroppedMessageIsIgnored: its arrow is paler than others.
+// The arrow of a message that the receiver drops is paler.
 func TestADroppedMessageIsIgnored(t *testing.T) {
 	for name, s := range drills(t) {
 		p, row := New(s, core.TxID{}), 0
@@ -300,7 +298,7 @@ func TestADroppedMessageIsIgnored(t *testing.T) {
 	}
 }
 
-// foreign is a protocol whose machines cannot say what they know.
+// foreign is a protocol whose machines do not implement core.Describer.
 type foreign struct{ core.Protocol }
 
 func (f foreign) New() core.Machine { return silent{f.Protocol.New()} }
@@ -317,7 +315,7 @@ func TestAMachineWithoutWordsShowsItsKey(t *testing.T) {
 	require.Regexp(t, "^[0-9a-f]+$", known[1].Facts[0].Value)
 }
 
-// TestAProcessThatWasToldIsNotInDoubt, also before its database has done what it was told.
+// A resource manager with the outcome is not in doubt, even before its database applies it.
 func TestAProcessThatWasToldIsNotInDoubt(t *testing.T) {
 	p := New(drillsBefore(t, 4)["2pc dies"], core.TxID{})
 	rm1 := slices.IndexFunc(p.Lanes, func(l Lane) bool { return l.Role.String() == "rm1" })
@@ -332,8 +330,8 @@ func TestAProcessThatWasToldIsNotInDoubt(t *testing.T) {
 	}
 }
 
-// TestHarmToOneMoreIsShaded: rm2 is cut off, and waits anyway. The step is shaded because the death
-// of the coordinator would make rm1 wait too.
+// rm2 is partitioned, and blocks anyway. The step is shaded because a coordinator crash would block
+// rm1 too.
 func TestHarmToOneMoreIsShaded(t *testing.T) {
 	s := drillsBefore(t, 3)["2pc cut off"]
 	p := New(s, core.TxID{})

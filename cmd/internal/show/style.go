@@ -2,11 +2,10 @@ package show
 
 import "strings"
 
-// colour is a colour on a light page and on a dark one.
+// color is a color on a light page and on a dark one.
 type colour struct{ name, light, dark string }
 
-// colours are named by what they say. Those of texts can be read on the paper: a test computes the
-// contrast.
+// colors returns the palette, named by meaning. A test checks the contrast of the text colors.
 func colours() []colour {
 	return []colour{
 		{"$paper", "#ffffff", "#11141b"},
@@ -24,7 +23,7 @@ func colours() []colour {
 	}
 }
 
-// rules are the looks of everything in a picture, a rule a line.
+// rules is the style sheet of a picture, with one rule per line.
 const rules = `text{font:500 11px system-ui,-apple-system,"Segoe UI",Roboto,Arial,sans-serif}
 text{fill:$soft;stroke:$paper}
 text{stroke-width:4px;stroke-linejoin:round;paint-order:stroke}
@@ -84,8 +83,8 @@ text.pill{fill:$paper}
 // what is outside an element of class run.
 func Style() string { return Sheet(".run ", rules) }
 
-// Sheet returns rules as a style sheet in the colours of the pictures, for light and dark pages. In
-// the rules a name such as $ink stands for a colour. They hold for what is within the scope, and
+// Sheet returns rules as a style sheet in the colors of the pictures, for light and dark pages. In
+// the rules a name such as $ink stands for a color. They hold for what is within the scope, and
 // each is on one line.
 func Sheet(scope, rules string) string {
 	var b, dark strings.Builder
@@ -106,7 +105,7 @@ func Sheet(scope, rules string) string {
 	return b.String() + "@media(prefers-color-scheme:dark){\n" + dark.String() + "}\n"
 }
 
-// paint replaces the names of colours.
+// paint replaces the names of colors.
 func paint(rule string, of func(colour) string) string {
 	for _, c := range colours() {
 		rule = strings.ReplaceAll(rule, c.name, of(c))

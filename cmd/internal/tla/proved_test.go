@@ -14,8 +14,7 @@ import (
 
 var proved = flag.Uint64("proved", 1000, "how many runs of each protocol to hold against the proof")
 
-// TestEveryStepOfARunIsProved checks that every transaction of random runs, whatever its size,
-// takes only steps that z3 proves safe.
+// Random runs of any size take only steps that z3 proves safe.
 func TestEveryStepOfARunIsProved(t *testing.T) {
 	for _, p := range []paxoscommit.Protocol{{}, {Faster: true}} {
 		t.Run(p.Name(), func(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 
 var update = flag.Bool("update", false, "write the golden modules again")
 
-// TestTracesOfARunAreTheModulesOnFile: one transaction aborts, one is taken over and commits. The
-// schedule is run 13 of paxoscommit fuzz --rms 2 --acceptors 3 --leaders 1 --export-schedule.
+// One transaction aborts, and one commits after a takeover. The schedule is run 13 of paxoscommit
+// fuzz --rms 2 --acceptors 3 --leaders 1 --export-schedule.
 func TestTracesOfARunAreTheModulesOnFile(t *testing.T) {
 	text, err := os.ReadFile("testdata/two.schedule")
 	require.NoError(t, err)

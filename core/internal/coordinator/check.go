@@ -2,7 +2,7 @@ package coordinator
 
 import "paxoscommit/core"
 
-// Senders returns which role sends which message to which other.
+// Senders returns the allowed senders of each message type.
 func (r *Rules) Senders(l *core.Layout) core.Senders {
 	s := core.Senders{
 		core.RM: {
@@ -43,17 +43,17 @@ func (r *Rules) Senders(l *core.Layout) core.Senders {
 	return s
 }
 
-// CheckMessage checks the state that a MsgState tells.
+// CheckMessage validates the state in a MsgState.
 func (r *Rules) CheckMessage(m *core.Message, _ *core.Layout) error {
 	known := m.Val == core.Prepared || m.Val == core.Committed || m.Val == core.Aborted ||
 		m.Val == core.Precommitted && r.ThreePhase
 	if m.Type == core.MsgState && !known {
-		return core.Malformed(m, "not a state")
+		return core.Malformed(m, "invalid state")
 	}
 	return nil
 }
 
-// Writes tells whether a role writes such a record.
+// Writes reports whether the record's role can have written it.
 func (r *Rules) Writes(rec *core.Record, l *core.Layout) bool {
 	ok := false
 	if rules := r.with(l); rec.Role.Kind == core.RM && !rules.keepLogs() {
@@ -68,7 +68,7 @@ func (r *Rules) Writes(rec *core.Record, l *core.Layout) bool {
 		ok = true
 	case core.RecordPreCommit:
 		ok = r.ThreePhase
-	case core.RecordBallot: // of the transaction manager, and of no transaction
+	case core.RecordBallot: // the transaction manager's incarnation; no transaction
 		return rec.Role.Kind == core.TM && rec.Tx == core.TxID{} && rec.Members == 0
 	default: // not of this protocol
 	}

@@ -1,4 +1,4 @@
-// Package coordinator is atomic commit with one transaction manager, as pure machines under the
-// contract of package core. It is the common part of packages twophase and threephase, whose
-// comments say what the protocols promise.
+// Package coordinator implements atomic commit with a single transaction manager, as state machines
+// under the contract of package core. Packages twophase and threephase share it, and document the
+// guarantees of their protocols.
 package coordinator

@@ -15,7 +15,7 @@ func threePhase(d InDoubt) Rules {
 	return Rules{Name: "3pc", ThreePhase: true, InDoubt: d}
 }
 
-// play is one node whose inputs a test writes down. The members are rm1, rm2 and rm3.
+// fixture is one node that a test drives directly. The participants are rm1, rm2 and rm3.
 type play struct {
 	t      *testing.T
 	node   *core.Process
@@ -31,7 +31,7 @@ func apart(t testing.TB) *core.Layout {
 	return l
 }
 
-// newPlay returns the node that a role is on.
+// newFixture returns the node of a role.
 func newPlay(t *testing.T, rules Rules, role core.Role) *play {
 	t.Helper()
 	l := apart(t)
@@ -71,7 +71,7 @@ func (p *play) restart(records ...core.Record) core.Output {
 	return p.do(core.Input{Type: core.InputRestart})
 }
 
-// fails gives the node a message that it must refuse without any change.
+// fails gives the node a message that it must reject without a state change.
 func (p *play) fails(m core.Message, want error) {
 	p.t.Helper()
 	before := p.node.AppendKey(nil)
@@ -82,7 +82,7 @@ func (p *play) fails(m core.Message, want error) {
 	require.Equal(p.t, core.Output{}, out)
 }
 
-// vote has a resource manager asked by a client, and its resource answer.
+// vote sends a client's request to the resource manager, and then its resource's vote.
 func (p *play) vote(v core.Value) core.Output {
 	p.t.Helper()
 	id := uint8(p.id)
@@ -91,7 +91,7 @@ func (p *play) vote(v core.Value) core.Output {
 	return p.get(valued(core.MsgVote, resRole(id), rmRole(id), v))
 }
 
-// votes are those of the resource managers, for the transaction manager.
+// votes sends the transaction manager the votes of the given resource managers.
 func (p *play) votes(v core.Value, ids ...uint8) core.Output {
 	p.t.Helper()
 	var out core.Output
@@ -101,17 +101,17 @@ func (p *play) votes(v core.Value, ids ...uint8) core.Output {
 	return out
 }
 
-// checkOutput checks what holds of every output: a message that reveals the state of its sender
-// waits for the log, and each timer is either armed or disarmed.
+// checkOutput checks the invariants of every output: a message that reveals its sender's state is
+// gated, and no timer is both armed and disarmed.
 func checkOutput(t testing.TB, out *core.Output) {
 	t.Helper()
 	for _, m := range out.Send {
 		switch {
 		case m.From.Kind != core.RM:
 			require.Fail(t, "not gated", "%v", m)
-		case m.Type == core.MsgPrepare: // a question to the resource
+		case m.Type == core.MsgPrepare: // a request to the resource
 		case m.Type == core.MsgDone: // the resource has the outcome, so it is durable
-		case m.To.Kind == core.Client: // an outcome that another process has told
+		case m.To.Kind == core.Client: // an outcome received from another process
 		default:
 			require.Fail(t, "not gated", "%v", m)
 		}

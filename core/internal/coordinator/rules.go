@@ -2,27 +2,27 @@ package coordinator
 
 import "paxoscommit/core"
 
-// InDoubt says how a prepared resource manager ends its waiting for the outcome.
+// InDoubt is the termination rule: what a prepared resource manager does on a timeout.
 type InDoubt uint8
 
-// The ways out of doubt.
+// The termination rules.
 const (
-	Blocks     InDoubt = iota // it waits for the transaction manager
-	Asks                      // it asks the other members, and copies their outcome
-	Commits                   // it commits if it is pre-committed, and else waits
-	Decides                   // it commits if it is pre-committed, and else aborts
-	Terminates                // the first member that is alive takes the transaction manager's place
+	Blocks     InDoubt = iota // wait for the transaction manager
+	Asks                      // cooperative termination: ask the other participants
+	Commits                   // commit if pre-committed, otherwise wait
+	Decides                   // commit if pre-committed, otherwise abort
+	Terminates                // elect the first live participant as coordinator
 )
 
-// Rules tell one protocol from another. They are comparable.
+// Rules selects a protocol variant. It is comparable.
 type Rules struct {
 	Name       string
-	ThreePhase bool // members are told that all are prepared before any commits
+	ThreePhase bool // a pre-commit phase precedes the commit
 	InDoubt    InDoubt
-	Optionally InDoubt // instead, with bit 0 of core.Layout.Options
+	Optionally InDoubt // replaces InDoubt if bit 0 of core.Layout.Options is set
 }
 
-// New returns a process to be Reset.
+// New returns a process. Call Reset before use.
 func New(r Rules) *core.Process { return core.NewProcess(&r) }
 
 // NewPart returns a part of a process.
@@ -33,9 +33,9 @@ func (r *Rules) NewPart(k core.RoleKind, _ *core.Process) core.Part {
 	return &tm{role: role{given: *r}}
 }
 
-// keepLogs tells whether resource managers log their votes and outcomes. They must if members in
-// doubt ask one another, because the answer has to be right even directly after a crash. If they
-// only answer the transaction manager, their databases remember enough.
+// keepLogs reports whether resource managers log their votes and outcomes. They must if in-doubt
+// participants query one another, because the response must be correct right after a crash. If they
+// talk only to the transaction manager, their databases hold enough state.
 func (r *Rules) keepLogs() bool { return r.ThreePhase || r.InDoubt != Blocks }
 
 // with returns the rules with a layout's options.
@@ -66,7 +66,7 @@ func (r *role) copyFrom(src *role) {
 	r.finished.CopyFrom(&src.finished)
 }
 
-// send puts a message from this role into one of the lists of an output.
+// send appends a message from this role to Output.Send or Output.Gated.
 func (r *role) send(
 	where *[]core.Message, to core.Role, t core.MsgType, tx core.TxID, members core.Set,
 ) *core.Message {
@@ -77,7 +77,8 @@ func (r *role) drop(why core.DropReason, tx core.TxID, out *core.Output) {
 	out.Drop(why, r.id, tx)
 }
 
-// answerForgotten answers a question about a finished transaction. Every member has its outcome.
+// answerForgotten answers a query about a finished transaction, whose outcome every participant
+// has.
 func (r *role) answerForgotten(m *core.Message, out *core.Output) *core.Message {
 	answer := r.send(&out.Gated, m.From, core.MsgForgotten, m.Tx, m.Members)
 	answer.Low = r.finished.Low(m.Tx)

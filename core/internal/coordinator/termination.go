@@ -4,26 +4,26 @@ import (
 	"paxoscommit/core"
 )
 
-// election says how far a resource manager in doubt has come without the transaction manager. In
-// Skeen's termination protocol the first member that is alive takes the place of that one.
+// election is an in-doubt resource manager's progress in Skeen's termination protocol, in which the
+// first live participant replaces the transaction manager.
 type election struct {
-	follows   uint8    // the resource manager that it obeys; 0 is the transaction manager
-	telling   bool     // as the leader: it tells the others that all are prepared
-	someReady bool     // as the leader: one that has answered is pre-committed
-	heard     core.Set // as the leader: the members that have answered, or are taken for dead
-	dead      core.Set // the members taken for dead
-	recovered bool     // it has been down, so it takes no other for dead: they may go on without it
+	follows   uint8    // its coordinator; 0 is the transaction manager
+	telling   bool     // as coordinator: it is sending pre-commit
+	someReady bool     // as coordinator: some participant is pre-committed
+	heard     core.Set // as coordinator: participants that responded or are suspected
+	dead      core.Set // participants suspected to have failed
+	recovered bool     // it restarted and suspects no one: others may have gone ahead
 }
 
 func (e *election) describe(f core.Fields) core.Fields {
-	return f.Flag("tells that all are prepared", e.telling).
-		Flag("one is pre-committed", e.someReady).Flag("has been down", e.recovered).
-		Role("follows", core.RM, e.follows).Set("has heard", e.heard).Set("takes for dead", e.dead)
+	return f.Flag("sending pre-commit", e.telling).
+		Flag("some participant pre-committed", e.someReady).Flag("restarted", e.recovered).
+		Role("follows", core.RM, e.follows).Set("heard from", e.heard).Set("suspects", e.dead)
 }
 
-// awaits returns the resource manager that member id waits for, or 0 if it waits for the
-// transaction manager. A leader waits for one member after the other, so that a time-out says which
-// of them is dead.
+// awaits returns the resource manager that participant id waits for, or 0 for the transaction
+// manager. A coordinator waits for one participant at a time, so that a timeout identifies the
+// failed one.
 func (st *rmTx) awaits(id uint8) uint8 {
 	if st.follows == id {
 		return (st.members &^ st.heard).First()
@@ -31,7 +31,7 @@ func (st *rmTx) awaits(id uint8) uint8 {
 	return st.follows
 }
 
-// takeOver ends the waiting of a prepared resource manager, in the way that its protocol allows.
+// takeOver applies the termination rule to an in-doubt transaction.
 func (r *rm) takeOver(tx core.TxID, out *core.Output) {
 	st := r.txs.Get(tx)
 	switch {
@@ -45,7 +45,7 @@ func (r *rm) takeOver(tx core.TxID, out *core.Output) {
 	case r.rules.InDoubt == Terminates:
 		r.elect(tx, st, out)
 	case st.ready:
-		// Another member that is pre-committed commits, too. Without this: P02.
+		// Every pre-committed participant commits on a timeout, so r must too. Mutant P02 aborts.
 		r.learn(tx, st, core.Committed, &out.Gated, out)
 	case r.rules.InDoubt == Decides:
 		r.learn(tx, st, core.Aborted, &out.Gated, out)
@@ -54,8 +54,8 @@ func (r *rm) takeOver(tx core.TxID, out *core.Output) {
 	}
 }
 
-// elect follows the next member, because the one that r has followed is silent. The next member
-// leads, or is asked for the outcome.
+// elect follows the next participant, because the current coordinator has timed out. If that is r,
+// it leads. Otherwise r queries it for the outcome.
 func (r *rm) elect(tx core.TxID, st *rmTx, out *core.Output) {
 	above := st.members &^ core.FullSet(int(st.follows))
 	if above == 0 {
@@ -70,7 +70,7 @@ func (r *rm) elect(tx core.TxID, st *rmTx, out *core.Output) {
 	r.armTakeOver(tx, st, out)
 }
 
-// lead asks every other member how far it is.
+// lead asks every other participant for its state.
 func (r *rm) lead(tx core.TxID, st *rmTx, out *core.Output) {
 	st.telling, st.someReady, st.dead = false, st.ready, 0
 	if !st.recovered {
@@ -81,8 +81,8 @@ func (r *rm) lead(tx core.TxID, st *rmTx, out *core.Output) {
 	r.proceed(tx, st, out)
 }
 
-// waitForNext takes the member that r waits for to be dead, and waits for the next one. If r itself
-// has been down, it must not do so. Then it asks all members again.
+// waitForNext suspects the awaited participant, and waits for the next one. A restarted r must
+// suspect no one, so it asks all participants again.
 func (r *rm) waitForNext(tx core.TxID, st *rmTx, out *core.Output) {
 	if st.recovered {
 		r.lead(tx, st, out)
@@ -93,12 +93,12 @@ func (r *rm) waitForNext(tx core.TxID, st *rmTx, out *core.Output) {
 	r.proceed(tx, st, out)
 }
 
-// proceed decides once every member has answered or is dead. If one of them is pre-committed, all
-// that are alive must be pre-committed before any commits, because this leader may die too. Without
-// this: P04. If no member is pre-committed, none can have committed, and r aborts.
+// proceed decides once every participant has responded or is suspected. If none is pre-committed,
+// none can have committed, and r aborts. Otherwise all live participants must be pre-committed
+// before any commits, because this coordinator may fail too. Mutant P04 skips that round.
 //
-// If all members have been down, the transaction manager may have committed without them. So a
-// member that has been down also asks the transaction manager before it aborts. Without this: P12.
+// If all participants were down, the transaction manager may have committed without them. So a
+// restarted participant also asks the transaction manager before it aborts. Mutant P12 does not.
 func (r *rm) proceed(tx core.TxID, st *rmTx, out *core.Output) {
 	switch {
 	case st.heard != st.members:
@@ -123,8 +123,7 @@ func (r *rm) conclude(tx core.TxID, st *rmTx, v core.Value, out *core.Output) {
 	r.toMembers(core.OutcomeMsg(v), tx, st, st.members.Without(r.id.ID), out)
 }
 
-// handleQuery handles the question of a member that waits for this one to lead, or to tell the
-// outcome.
+// handleQuery answers a participant that waits for r to lead, or to send the outcome.
 func (r *rm) handleQuery(st *rmTx, m *core.Message, out *core.Output) {
 	if st.inDoubt() {
 		r.drop(core.DropStale, m.Tx, out)
@@ -134,7 +133,8 @@ func (r *rm) handleQuery(st *rmTx, m *core.Message, out *core.Output) {
 	r.send(&out.Gated, m.From, core.OutcomeMsg(st.outcome), m.Tx, st.members)
 }
 
-// handleAskState answers a member that is in doubt, and follows it from now on.
+// handleAskState reports r's state to an in-doubt participant. Under the termination protocol, r
+// follows that participant from now on.
 func (r *rm) handleAskState(st *rmTx, m *core.Message, out *core.Output) {
 	st = r.abortUnlessVoted(st, m, out)
 	if st.inDoubt() && r.rules.InDoubt == Terminates {
@@ -150,8 +150,8 @@ func (r *rm) handleAskState(st *rmTx, m *core.Message, out *core.Output) {
 	}
 }
 
-// abortUnlessVoted aborts for good if r is asked before it has voted. Its answer may decide the
-// outcome, so it must not vote *prepared* later.
+// abortUnlessVoted aborts if r is queried before it has voted. Its response may decide the outcome,
+// so it must never vote prepared afterward.
 func (r *rm) abortUnlessVoted(st *rmTx, m *core.Message, out *core.Output) *rmTx {
 	if st == nil {
 		st = r.add(m)
@@ -163,10 +163,9 @@ func (r *rm) abortUnlessVoted(st *rmTx, m *core.Message, out *core.Output) *rmTx
 	return st
 }
 
-// handleState handles the answer of another member. If that member knows the outcome, this one
-// takes it over, and tells it to all if it leads. If the other member is in doubt too, only a
-// leader learns something: a member that has not answered may have voted aborted. Without this:
-// T08.
+// handleState handles another participant's state. r adopts an outcome, and broadcasts it if r
+// leads. An in-doubt state informs only a coordinator: a participant that has not responded may
+// have voted to abort. Mutant T08 commits on it.
 func (r *rm) handleState(st *rmTx, m *core.Message, out *core.Output) error {
 	leads := st.inDoubt() && r.rules.InDoubt == Terminates && st.follows == r.id.ID
 	switch {
@@ -191,7 +190,7 @@ func (r *rm) handleState(st *rmTx, m *core.Message, out *core.Output) error {
 	return nil
 }
 
-// handlePreCommitted counts one more member that knows that all are prepared, if r leads.
+// handlePreCommitted counts an acknowledgment of pre-commit, if r leads.
 func (r *rm) handlePreCommitted(st *rmTx, m *core.Message, out *core.Output) {
 	leads := st.inDoubt() && st.follows == r.id.ID && st.telling
 	if !leads || st.heard.Has(m.From.ID) {

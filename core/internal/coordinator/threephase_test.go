@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ready has the resource manager of a play vote prepared, and then learn that all have.
+// ready makes the resource manager vote prepared, and then become pre-committed.
 func (p *play) ready() core.Output {
 	p.t.Helper()
 	p.vote(core.Prepared)
@@ -111,7 +111,7 @@ func TestALeaderCountsThatItIsPreCommittedItself(t *testing.T) {
 	}, texts(out.Gated))
 }
 
-// While the transaction manager was away, the members may have elected a leader and aborted.
+// While the transaction manager was down, the participants may have elected a leader and aborted.
 func TestAReturningTransactionManagerGoesOnUnlessTheMembersElectAnother(t *testing.T) {
 	for rules, want := range map[InDoubt][]string{
 		Terminates: nil,
@@ -126,7 +126,7 @@ func TestAReturningTransactionManagerGoesOnUnlessTheMembersElectAnother(t *testi
 	}
 }
 
-// A member that has told another member how far it is no longer follows the transaction manager.
+// A participant that has reported its state to another no longer follows the transaction manager.
 func TestAFollowerIgnoresAnEarlierPreCommit(t *testing.T) {
 	p := newPlay(t, threePhase(Terminates), rmRole(3))
 	p.vote(core.Prepared)
@@ -136,7 +136,7 @@ func TestAFollowerIgnoresAnEarlierPreCommit(t *testing.T) {
 	require.NotEmpty(t, p.get(msg(core.MsgPreCommit, rmRole(2), rmRole(3))).Records)
 }
 
-// A member that returns takes no other member for dead: the others may have gone on without it.
+// A restarted participant suspects no one: the others may have proceeded without it.
 func TestAMemberThatReturnsPreCommittedDoesNotDecideAlone(t *testing.T) {
 	p := newPlay(t, threePhase(Terminates), rmRole(1))
 	vote := p.vote(core.Prepared)
@@ -164,8 +164,7 @@ func TestAMemberThatReturnsAsksThoseBeforeItToo(t *testing.T) {
 	}, texts(out.Gated))
 }
 
-// The transaction manager may have committed after it took all members for dead, one after the
-// other.
+// The transaction manager may have committed after it suspected each participant in turn.
 func TestAMemberThatReturnsAsksTheTransactionManagerBeforeItAborts(t *testing.T) {
 	p := newPlay(t, threePhase(Terminates), rmRole(1))
 	p.restart(p.vote(core.Prepared).Records...)
@@ -193,8 +192,8 @@ func TestWhatTheTransactionManagerTellsAMemberThatLeads(t *testing.T) {
 	require.Equal(t, []string{"tm1->rm1 commit tx=c1.1"}, texts(p.get(ask).Gated))
 }
 
-// The last Commit of the transaction manager may reach one member when another one already leads,
-// or asks which one leads. In both cases the member that it reached tells the others.
+// The transaction manager's last Commit may reach one participant while another already leads, or
+// looks for the leader. In both cases the first one passes it on.
 func TestAMemberThatKnowsTheOutcomeTellsTheLeader(t *testing.T) {
 	p := newPlay(t, threePhase(Terminates), rmRole(2))
 	p.ready()

@@ -6,25 +6,25 @@ import (
 	"paxoscommit/core"
 )
 
-// tm is the transaction manager: it collects votes, decides, and makes all members forget finished
-// transactions.
+// tm is the transaction manager. It collects votes, decides, and tells the participants when to
+// forget.
 type tm struct {
 	role
-	// life counts the restarts, durably, and every message tells it. A vote is for the life that
-	// its resource manager knew of, and only votes for the present life count. So if an abort was
-	// decided before a crash and never written down, a late vote cannot turn it into a commit.
+	// life is the incarnation number: a durable count of restarts, carried by every message. A vote
+	// names the incarnation that its resource manager knew, and counts only in that one. So a delayed
+	// vote cannot turn an unlogged abort from before a crash into a commit.
 	life core.Ballot
 	txs  core.Table[tmTx]
 }
 
-// phase is how far the transaction manager has come with a transaction.
+// phase is the state of a transaction at the transaction manager.
 type phase uint8
 
 const (
 	collecting phase = iota + 1 // waiting for votes
-	announcing                  // three-phase commit: waiting for members to be pre-committed
-	decided                     // the outcome is known; some member may not be done
-	forgetting                  // every member is done; some may not have forgotten
+	announcing                  // three-phase commit: waiting for pre-commit acknowledgments
+	decided                     // waiting for participants to apply the outcome
+	forgetting                  // waiting for participants to forget
 )
 
 // phases are the names of the phases, from 0.
@@ -36,9 +36,9 @@ type tmTx struct {
 	phase     phase
 	outcome   core.Value
 	votes     core.Votes
-	ready     core.Set // members that are pre-committed, or are taken for dead
-	done      core.Set // members that have applied the outcome
-	forgotten core.Set // members that have forgotten
+	ready     core.Set // participants that are pre-committed or suspected
+	done      core.Set // participants that have applied the outcome
+	forgotten core.Set // participants that have forgotten
 }
 
 func (t *tm) Reset(l *core.Layout, id core.Role) {
@@ -70,9 +70,9 @@ func (t *tm) Message(m *core.Message, out *core.Output) error {
 		t.answerFinished(m, out)
 		return nil
 	case st != nil && st.members != m.Members:
-		return core.Contradiction(m, "other members than before")
+		return core.Contradiction(m, "participant set changed")
 	case m.Type == core.MsgVote && m.Bal > t.life:
-		return core.Contradiction(m, "a vote for a life that has not begun")
+		return core.Contradiction(m, "vote for a future incarnation")
 	}
 	switch m.Type {
 	case core.MsgVote:
@@ -88,7 +88,7 @@ func (t *tm) Message(m *core.Message, out *core.Output) error {
 	case core.MsgForgotten:
 		t.handleForgotten(st, m, out)
 	default:
-		panic(fmt.Sprintf("%s: senders lets %v through", t.rules.Name, m))
+		panic(fmt.Sprintf("%s: Senders allows unhandled message %v", t.rules.Name, m))
 	}
 	return nil
 }
@@ -105,10 +105,9 @@ func (t *tm) answerFinished(m *core.Message, out *core.Output) {
 	}
 }
 
-// handleVote counts a vote (TwoPhase.tla, TMRcvPrepared). The first vote begins the transaction
-// here, and the other members are asked to prepare (section 3.2 of the paper). A vote that comes
-// again asks for the outcome. A vote for an earlier life belongs to a transaction of that life,
-// which is aborted because nothing is known of it.
+// handleVote counts a vote (TwoPhase.tla, TMRcvPrepared). The first vote begins the transaction,
+// and the other participants are asked to prepare (section 3.2 of the paper). A repeated vote is a
+// query for the outcome. An unknown transaction from an earlier incarnation is presumed aborted.
 func (t *tm) handleVote(st *tmTx, m *core.Message, out *core.Output) {
 	switch {
 	case st == nil && m.Bal < t.life:
@@ -141,8 +140,8 @@ func (t *tm) handleVote(st *tmTx, m *core.Message, out *core.Output) {
 	}
 }
 
-// handleQuery answers a client, or a resource manager whose database is silent. A transaction that
-// no member has voted on is watched, and aborted in time.
+// handleQuery answers a client, or a resource manager whose database has not responded. For an
+// unknown transaction it starts the timers, so that it aborts if no votes arrive.
 func (t *tm) handleQuery(st *tmTx, m *core.Message, out *core.Output) {
 	switch {
 	case st == nil:
@@ -162,8 +161,8 @@ func (t *tm) add(m *core.Message) *tmTx {
 	return st
 }
 
-// takeOver stops waiting for votes, and aborts (TwoPhase.tla, TMAbort). A vote that is missing may
-// be aborted. Without this: T05.
+// takeOver stops waiting for votes, and aborts (TwoPhase.tla, TMAbort). A missing vote may be a
+// vote to abort. Mutant T05 counts it as prepared.
 func (t *tm) takeOver(tx core.TxID, out *core.Output) {
 	st := t.txs.Get(tx)
 	if st == nil || st.phase >= decided {
@@ -177,13 +176,12 @@ func (t *tm) takeOver(tx core.TxID, out *core.Output) {
 	t.decide(tx, st, core.Aborted, out)
 }
 
-// decide makes v the outcome, and tells every member. A commit is durable before any other process
-// hears of it. Without this: T01.
+// decide sets the outcome, and sends it to every participant. A commit is durable before any other
+// process learns it. Mutant T01 does not log it.
 //
-// An abort is normally not written down, because after a crash no information means abort: the
-// votes that have come were for this life, and count in no other. But if no member has voted yet,
-// the abort is written down. Otherwise the first vote after a crash would begin the transaction
-// again: T19.
+// An abort is normally not logged (presumed abort): the votes received so far are valid only in
+// this incarnation. The exception is an abort before any vote, because the first vote after a crash
+// would begin the transaction again. Mutant T19 does not log that one.
 func (t *tm) decide(tx core.TxID, st *tmTx, v core.Value, out *core.Output) {
 	st.outcome = v
 	if v == core.Committed || st.votes.Instances() == 0 {
@@ -202,17 +200,17 @@ func (t *tm) stopWaiting(tx core.TxID, st *tmTx, p phase, out *core.Output) {
 	t.putTakeOver(&out.Disarm, tx, st)
 }
 
-// handleDone notes that a member has applied the outcome. After a crash the transaction manager
-// learns an abort from it again.
+// handleDone records that a participant has applied the outcome. After a crash it also restores an
+// unlogged abort.
 func (t *tm) handleDone(st *tmTx, m *core.Message, out *core.Output) error {
 	undecided := st == nil || st.outcome == core.NoValue
 	differs := !undecided && st.outcome != m.Val
 	switch {
-	case differs && t.rules.ThreePhase: // members may decide by themselves
+	case differs && t.rules.ThreePhase: // participants may decide unilaterally
 		t.drop(core.DropStale, m.Tx, out)
 		return nil
 	case differs, undecided && m.Val == core.Committed && !t.rules.ThreePhase:
-		return core.Contradiction(m, "not the outcome that was decided here")
+		return core.Contradiction(m, "conflicts with the decision")
 	case st != nil && (st.done.Has(m.From.ID) || st.phase == forgetting):
 		t.drop(core.DropDuplicate, m.Tx, out)
 		return nil
@@ -220,13 +218,13 @@ func (t *tm) handleDone(st *tmTx, m *core.Message, out *core.Output) error {
 		st = t.add(m)
 	}
 	if st.phase < decided {
-		st.votes = core.VoteOf(m.From.ID, core.Aborted) // so that an abort is not written again
+		st.votes = core.VoteOf(m.From.ID, core.Aborted) // so that the abort is not logged again
 		t.decide(m.Tx, st, m.Val, out)
 	}
 	st.done = st.done.With(m.From.ID)
 	switch {
-	// A member that is not done may still ask for the outcome. Without this it hears that the
-	// transaction is forgotten, and aborts what is committed: T10.
+	// The outcome is kept until every participant is done. One that asks later would hear "forgotten",
+	// and abort a committed transaction. Mutant T10 forgets after the first.
 	case st.done != st.members:
 	case t.rules.keepLogs():
 		t.startForgetting(m.Tx, st, out)
@@ -236,14 +234,14 @@ func (t *tm) handleDone(st *tmTx, m *core.Message, out *core.Output) error {
 	return nil
 }
 
-// handleForgotten notes that a member has forgotten the transaction, which means that every member
-// is done.
+// handleForgotten records that a participant has forgotten the transaction, which implies that all
+// are done.
 func (t *tm) handleForgotten(st *tmTx, m *core.Message, out *core.Output) {
 	if st == nil {
 		t.drop(core.DropUnknown, m.Tx, out)
 		return
 	}
-	if !t.rules.keepLogs() { // it has seen an abort that this life knows nothing of
+	if !t.rules.keepLogs() { // it saw an abort from an earlier incarnation
 		if st.phase < decided {
 			t.decide(m.Tx, st, core.Aborted, out)
 		}
@@ -263,13 +261,13 @@ func (t *tm) handleForgotten(st *tmTx, m *core.Message, out *core.Output) {
 	}
 }
 
-// release forgets a transaction whose members keep no logs. It waits for no answer.
+// release forgets a transaction whose participants keep no logs, without awaiting acknowledgments.
 func (t *tm) release(tx core.TxID, st *tmTx, out *core.Output) {
 	t.tell(core.MsgForget, tx, st.members, st.members, out)
 	t.finish(tx, st, out)
 }
 
-// finish forgets a transaction here too.
+// finish logs that the transaction is forgotten, and discards it.
 func (t *tm) finish(tx core.TxID, st *tmTx, out *core.Output) {
 	t.write(core.RecordForget, tx, st.members, out).Low = t.finished.Low(tx)
 	t.putRetry(&out.Disarm, tx, st)
@@ -282,7 +280,7 @@ func (t *tm) startForgetting(tx core.TxID, st *tmTx, out *core.Output) {
 	t.putRetry(&out.Arm, tx, st)
 }
 
-// Timer repeats messages that have had no answer, or ends the waiting for votes.
+// Timer retransmits, or stops waiting for votes.
 func (t *tm) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
 	switch k {
 	case core.TimerRetry:
@@ -295,7 +293,7 @@ func (t *tm) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
 	return true
 }
 
-// retry repeats the messages that have had no answer.
+// retry retransmits the unanswered messages.
 func (t *tm) retry(tx core.TxID, out *core.Output) {
 	st := t.txs.Get(tx)
 	if st == nil {
@@ -308,8 +306,8 @@ func (t *tm) retry(tx core.TxID, out *core.Output) {
 	case announcing:
 		t.tell(core.MsgPreCommit, tx, st.members, st.members&^st.ready, out)
 	case decided:
-		// An abort is forgotten although members may not have heard of it (presumed abort): one that
-		// still holds the transaction asks, and rolls it back.
+		// An abort is forgotten without acknowledgments (presumed abort). A participant that still holds
+		// the transaction asks, and rolls it back.
 		if st.outcome == core.Aborted && !t.rules.keepLogs() {
 			t.release(tx, st, out)
 			return
@@ -336,8 +334,8 @@ func (t *tm) Restore(rec *core.Record) {
 	}
 }
 
-// Restart begins a new life, and tells every outcome in the log again. Of any other transaction
-// nothing is known.
+// Restart begins a new incarnation, and resends every logged outcome. All other transactions are
+// presumed aborted.
 func (t *tm) Restart(out *core.Output) {
 	t.life++
 	t.write(core.RecordBallot, core.TxID{}, 0, out).Bal = t.life
@@ -347,14 +345,15 @@ func (t *tm) Restart(out *core.Output) {
 			t.resume(tx, st, out)
 			continue
 		}
-		// Members that are in doubt wait for this. Without it they hold their locks for ever: T14.
+		// In-doubt participants hold their locks until they receive the outcome. Mutant T14 never resends
+		// it.
 		t.tell(core.OutcomeMsg(st.outcome), tx, st.members, st.members, out)
 		t.putRetry(&out.Arm, tx, st)
 		out.Decide(st.outcome, t.id, tx, st.members)
 	}
 }
 
-// tell sends a message to some members, once all that was written is durable.
+// broadcast sends a gated message to the participants in to.
 func (t *tm) tell(typ core.MsgType, tx core.TxID, members, to core.Set, out *core.Output) {
 	low := uint32(0)
 	if typ == core.MsgForget {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// In plain two-phase commit resource managers need no log. Where they answer each other, they do.
+// In plain two-phase commit resource managers need no log. With cooperative termination they do.
 func TestVoteIsWrittenDownWhereMembersAskForIt(t *testing.T) {
 	out := newPlay(t, cooperative(), rmRole(1)).vote(core.Prepared)
 	require.Equal(t, []string{"rm1 vote tx=c1.1 val=prepared"}, texts(out.Records))
@@ -18,7 +18,7 @@ func TestVoteIsWrittenDownWhereMembersAskForIt(t *testing.T) {
 	require.Equal(t, []string{"rm1 retry tx=c1.1"}, texts(out.Arm))
 }
 
-// A member that votes aborted knows the outcome, and waits for no other process.
+// A participant that votes to abort knows the outcome, and waits for no other process.
 func TestAMemberThatVotesAbortedAborts(t *testing.T) {
 	out := newPlay(t, twoPhase(), rmRole(1)).vote(core.Aborted)
 	require.Empty(t, out.Records)
@@ -66,16 +66,16 @@ func TestAbortIsNotWrittenDown(t *testing.T) {
 	require.Equal(t, abort, texts(out.Gated), "a vote that is missing counts as aborted")
 	out = p.votes(core.Prepared, 3)
 	require.Equal(t, abort[2:], texts(out.Gated))
-	// No member answers, and the abort is forgotten even so: a member that still holds the
-	// transaction will ask.
+	// The abort is forgotten without acknowledgments: a participant that still holds the transaction
+	// will ask.
 	out = p.fire(theTM(), core.TimerRetry)
 	require.Equal(t, []string{"tm1 forget tx=c1.1 low=0"}, texts(out.Records))
 	out = p.votes(core.Prepared, 3)
 	require.Equal(t, []string{"tm1->rm3 forgotten tx=c1.1 low=1"}, texts(out.Gated))
 }
 
-// No information means abort, both for a member that voted before the crash and asks, and for a
-// vote from before the crash that comes late.
+// No information means abort, both for a participant that voted before the crash and asks, and for
+// a delayed vote from before the crash.
 func TestNothingIsKnownOfWhatWasBegunBeforeACrash(t *testing.T) {
 	p := newPlay(t, twoPhase(), theTM())
 	p.votes(core.Prepared, 1, 2)
@@ -84,14 +84,15 @@ func TestNothingIsKnownOfWhatWasBegunBeforeACrash(t *testing.T) {
 	out = p.votes(core.Prepared, 3)
 	require.Equal(t, []string{"tm1->rm3 abort tx=c1.1 bal=1"}, texts(out.Gated))
 	p.fails(inLife(2, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared)), core.ErrProtocol)
-	// A vote for the present life begins the transaction, and one vote for an earlier life aborts
-	// it.
+	// A vote for the current incarnation begins the transaction, and one for an earlier incarnation
+	// aborts it.
 	p.get(inLife(1, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared)))
 	out = p.votes(core.Prepared, 2)
 	require.Equal(t, "tm1->rm1 abort tx=c1.1 bal=1", out.Gated[0].String())
 }
 
-// The database keeps the life that a transaction was prepared for, so that it survives every crash.
+// The database stores the incarnation that a transaction was prepared for, so that it survives
+// crashes.
 func TestVoteIsForTheLifeInWhichTheDatabaseWasAsked(t *testing.T) {
 	p := newPlay(t, twoPhase(), rmRole(2))
 	out := p.get(inLife(3, msg(core.MsgPrepare, theTM(), rmRole(2))))
@@ -184,8 +185,7 @@ func TestAMemberInDoubtAsksTheOthers(t *testing.T) {
 	require.Equal(t, []string{"rm1 outcome tx=c1.1 val=committed"}, texts(out.Records))
 }
 
-// A member that has not voted aborts when another one asks it, and will not vote prepared after a
-// crash.
+// A participant that has not voted aborts when queried, and does not vote prepared after a crash.
 func TestAMemberThatIsAskedAnswers(t *testing.T) {
 	ask := msg(core.MsgAskState, rmRole(2), rmRole(1))
 	p := newPlay(t, cooperative(), rmRole(1))

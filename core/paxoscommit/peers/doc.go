@@ -1,4 +1,3 @@
-// Package peers measures what other consensus libraries cost, so that the figures of this
-// project stand beside figures taken on the same machine in the same minute. It is a module of
-// its own: nothing that it needs becomes a dependency of paxoscommit.
+// Package peers benchmarks other consensus libraries, for comparison on the same machine. It is a
+// separate module, so that they do not become dependencies of paxoscommit.
 package peers

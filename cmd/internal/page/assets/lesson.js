@@ -1,14 +1,14 @@
-// The lesson plays stories: runs that the core has told in sentences. It knows no protocol either.
-let told, screen, ticking, held; // held: the reader steps, and so the lesson does not
+// The lesson animates stories: runs that the Go backend has narrated. It knows no protocol.
+let told, screen, ticking, held; // held: autoplay is paused
 const answers = { commit: ['✓', 'Both commit'], abort: ['✗', 'Both abort'], wait: ['…', 'One or both wait'], split: ['≠', 'One commits, one aborts'] };
-const colours = { prepared: 'locked', precommitted: 'both said yes', committed: 'commits', aborted: 'aborts' };
+const colors = { prepared: 'locked', precommitted: 'both voted yes', committed: 'commits', aborted: 'aborts' };
 const failures = ['dies', 'breaks', 'both']; // that are shown side by side
 const said = {}, seen = {}; // what the reader has answered, by question, and which failures were played to the end
 const parts = ['', ...failures, 'majority', 'end']; // of the lesson, in order
 const pick = s => $('lesson').querySelector(s);
 const button = (text, onclick, className = '') => make('button', { onclick, className }, text);
 const link = (text, href, className = '') => make('a', { href, className }, text);
-// hear has a screen reader say a text. Its element stays, because a new one may not be heard.
+// hear announces a text to screen readers. The live region is reused, because a new one may be missed.
 const hear = (...texts) => { $('heard').textContent = texts.join(' '); };
 const verdict = s => make('span', { className: 'end ' + s.end }, make('b', { ariaHidden: true }, answers[s.end][0]), make('span', {}, s.says));
 
@@ -69,7 +69,7 @@ const hold = () => { held = !held; screen.go(screen.at); };
 const steps = skip => make('p', { className: 'steps' },
   make('button', { onclick: () => step(-1), ariaLabel: 'Step back' }, '←'),
   make('button', { onclick: hold, ariaLabel: 'Pause', ariaPressed: held }, held ? '▶' : '❚❚'),
-  make('button', { onclick: () => step(1), ariaLabel: 'Step on' }, '→'), button('Skip', skip));
+  make('button', { onclick: () => step(1), ariaLabel: 'Step forward' }, '→'), button('Skip', skip));
 const learn = e => { // a key
   const by = { ArrowRight: 1, ArrowLeft: -1 }[e.key], choice = pick('.answers')?.children[e.key - 1];
   if (e.ctrlKey || e.altKey || e.metaKey) return;
@@ -77,8 +77,8 @@ const learn = e => { // a key
   e.preventDefault();
 };
 
-// refill changes what an element holds. The focus of the keyboard stays at the same button, or goes to
-// the one that leads on.
+// refill replaces an element's children. Keyboard focus stays on the same button, or moves to
+// the primary one.
 const onward = '.kill,.go,.answers button,[aria-label=Pause]';
 const refill = (e, ...children) => {
   const had = e.contains(document.activeElement) && (document.activeElement.ariaLabel ?? 'x');
@@ -99,7 +99,7 @@ const place = (kind, part, ...children) => {
     make('header', {}, make('a', { href: '#lesson', onclick: again }, 'How databases agree: a lesson'), about,
       link('Debugger', '#drill=1', 'debug')),
     make('main', {}, ...children),
-    make('footer', {}, ...Object.entries(colours).map(([state, text]) => make('span', {}, make('i', { className: state }), text))));
+    make('footer', {}, ...Object.entries(colors).map(([state, text]) => make('span', {}, make('i', { className: state }), text))));
 };
 
 const pause = text => 1000 + 35 * text.length; // to read it, in milliseconds
@@ -118,9 +118,9 @@ function question(i) {
     pick('.debug').href = `#drill=${i + 1}&at=${b.at}`;
     $('lesson').classList.toggle('first', first);
     if (first) {
-      refill(words, make('h1', {}, 'What happens to your purchase if the coordinator dies half-way?'),
-        make('p', {}, 'You buy the last copy of a book. The shop sells it and the bank pays, or neither does. The coordinator tells them which.'),
-        button('Kill the coordinator', () => me.go(s.fails), 'kill'));
+      refill(words, make('h1', {}, 'What happens to your purchase if the coordinator crashes halfway?'),
+        make('p', {}, 'You buy the last copy of a book. The shop sells it and the bank pays, or neither does. That is atomicity. The coordinator tells them which.'),
+        button('Crash the coordinator', () => me.go(s.fails), 'kill'));
       if (!matchMedia('(prefers-reduced-motion:reduce)').matches) lead(0);
     } else if (open) {
       const asks = 'What will the shop and the bank do?';
@@ -130,9 +130,9 @@ function question(i) {
           make('button', { onclick: () => { said[i] = a; held = false; me.go(to + 1); } }, make('b', { ariaHidden: true }, k + 1), text))));
     } else if (to === n) {
       const next = [['Now in three protocols', 'dies'], ['Next question', i + 2], ['What to remember', 'end']][i ? i < 4 ? 1 : 2 : 0];
-      const judged = said[i] === s.end ? 'You were right.' : `You said: ${answers[said[i]][1].toLowerCase()}.`;
-      hear(s.says, judged, s.why);
-      refill(words, make('h1', {}, verdict(s)), make('p', {}, make('b', {}, judged)), make('p', {}, s.why),
+      const feedback = said[i] === s.end ? 'You were right.' : `You said: ${answers[said[i]][1].toLowerCase()}.`;
+      hear(s.says, feedback, s.why);
+      refill(words, make('h1', {}, verdict(s)), make('p', {}, make('b', {}, feedback)), make('p', {}, s.why),
         make('p', { className: 'steps' }, link(next[0], '#lesson=' + next[1], 'go'), button('Watch again', () => { held = false; me.go(0); })));
     } else {
       hear(b.says);
@@ -153,7 +153,7 @@ function compare(k) {
   const all = told[k + 1].map(s => ({ s, ...stage(s), now: make('div', { className: 'now' }), more: link('Every message', '') }));
   for (const { s, more } of all) pack(s.run).then(run => { more.href = `#run=${run}&names&at=${s.beats[s.fails].at}`; });
   const last = Math.max(...all.map(({ s }) => s.beats.length - s.fails)), todo = make('div', { className: 'todo' }), me = { at: -1 };
-  place('compare', failures[k], make('h1', {}, ['One failure, three protocols', 'All live, but the network breaks', 'And now both at once'][k]),
+  place('compare', failures[k], make('h1', {}, ['One failure, three protocols', 'No crash, but a network partition', 'And now both at once'][k]),
     make('div', { className: 'three' }, ...all.map(c => make('section', {}, make('h2', {}, c.s.protocol), c.picture, c.now))), todo);
   me.go = to => {
     clearTimeout(ticking);
@@ -167,9 +167,9 @@ function compare(k) {
     if (to >= 0) hear(...all.map(({ s }, i) => `${s.protocol}: ${texts[i]}`));
     me.at = to;
     seen[k] ||= to === last;
-    refill(todo, to < 0 ? button(['Kill all three coordinators', 'Cut the bank off', 'Kill the coordinators, and cut the bank off'][k], () => { held = false; me.go(0); }, 'kill')
+    refill(todo, to < 0 ? button(['Crash all three coordinators', 'Isolate the bank', 'Crash the coordinators, and isolate the bank'][k], () => { held = false; me.go(0); }, 'kill')
       : to < last ? steps(() => me.go(last))
-      : make('p', { className: 'steps' }, link(...[['Now break the network', '#lesson=breaks'], ['Now both at once', '#lesson=both'], ['Why is a majority enough?', '#lesson=majority']][k], 'go'),
+      : make('p', { className: 'steps' }, link(...[['Now partition the network', '#lesson=breaks'], ['Now both at once', '#lesson=both'], ['Why is a majority enough?', '#lesson=majority']][k], 'go'),
         make('button', { onclick: () => { held = false; me.go(0); }, ariaLabel: 'Watch again', title: 'Watch again' }, '↻')));
     if (to >= 0 && to < last && !held) ticking = setTimeout(() => me.go(to + 1), Math.max(...texts.map(pause)));
   };
@@ -192,7 +192,7 @@ function majority() {
       return hear(answer + '.', left, 'to go.');
     }
     const found = [...asked].filter(k => knows.includes(k)).length, title = `${['', 'One of them knows', 'Two of them know', 'All three know'][found]} the vote.`;
-    const why = 'Three have written it down, and you have asked three. Of five acceptors, two such majorities always share one. So a stand-in never misses what was decided.';
+    const why = 'Three stored it, and you asked three. A majority is a quorum: any two quorums share an acceptor. So a backup never misses a chosen vote.';
     boxes.forEach((b, k) => { if (!asked.has(k)) b.textContent = sign(k); });
     say(title, why, make('p', { className: 'steps' }, link('What to remember', '#lesson=end', 'go'), button('Try again', () => teach('majority'))));
     hear(answer + '.', title, why);
@@ -200,16 +200,16 @@ function majority() {
   };
   const boxes = [0, 1, 2, 3, 4].map(i => make('button', { ariaLabel: `Ask acceptor ${i + 1}`, onclick: () => ask(i) }, '?'));
   place('question majority', 'majority', words, make('div', {}, make('div', { className: 'five' }, ...boxes), make('p', {}, 'five acceptors')));
-  say('Why is a majority enough?', 'The coordinator is dead. Three of five acceptors have written a vote down. You are the stand-in, and you do not know which three.',
+  say('Why is a majority enough?', 'The coordinator has crashed. Three of five acceptors have stored a vote. You are the backup, and you do not know which three.',
     'Ask three. Can you find three that know nothing?');
   return {};
 }
 
 // summary is the end of the lesson.
 function summary() {
-  const [, ...all] = told, remember = ['Two-phase commit waits.', 'Three-phase commit guesses.', 'Paxos Commit asks a majority.'];
+  const [, ...all] = told, remember = ['Two-phase commit blocks.', 'Three-phase commit guesses.', 'Paxos Commit asks a quorum.'];
   place('summary', 'end', make('h1', {}, ...remember.map(t => make('div', {}, t))),
-    make('table', {}, make('tr', {}, make('td'), ...['The coordinator dies', 'The network breaks', 'Both'].map(t => make('th', {}, t))),
+    make('table', {}, make('tr', {}, make('td'), ...['Coordinator crash', 'Network partition', 'Both'].map(t => make('th', {}, t))),
       ...all[0].map((s, i) => make('tr', {}, make('th', {}, s.protocol), ...all.map(f => make('td', {}, verdict(f[i])))))),
     make('p', { className: 'steps' }, link('Four more questions', '#lesson=2', 'go'), link('Break it yourself in the debugger', '#drill=1'),
       link('The paper', 'https://www.microsoft.com/en-us/research/publication/consensus-on-transaction-commit/')));

@@ -1,3 +1,3 @@
-// Package browser tests the page in Chromium. It is a module of its own, so that nothing that it
-// needs becomes a dependency of paxoscommit.
+// Package browser tests the page in Chromium. It is a separate module, so that its dependencies do
+// not become dependencies of paxoscommit.
 package browser

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// reader is a user without a mouse, to whom a screen reader reads the page.
+// reader is a keyboard-only user with a screen reader.
 type reader struct{ *tab }
 
 // press presses keys. After each one the focus must be at an element that is visible.
@@ -24,7 +24,7 @@ func (r *reader) press(keys ...string) {
 	}
 }
 
-// hears waits until a screen reader has been told something.
+// hears waits until the screen reader announces a text.
 func (r *reader) hears(want string) {
 	r.Helper()
 	r.wait(`document.querySelector("#heard").textContent.includes("` + want + `")`)
@@ -66,7 +66,7 @@ func TestTheWholeLessonByKeyboard(t *testing.T) {
 	r.press(kb.Tab, kb.Enter)
 	r.at("Pause")
 	r.until(kb.ArrowRight, "Now in three protocols")
-	r.hears("Both wait for ever. You said: both abort.")
+	r.hears("Both wait forever. You said: both abort.")
 
 	for _, screen := range []struct{ title, begin, hears, next string }{
 		{"One failure", "Kill all", "Three-phase commit: Both abort. You can try again.", "Now break"},
@@ -106,7 +106,7 @@ func TestTheWholeLessonByKeyboard(t *testing.T) {
 		r.until(kb.Tab, "Ask acceptor")
 		r.press(kb.Enter)
 	}
-	r.hears("two such majorities always share one")
+	r.hears("any two quorums share an acceptor")
 	r.at("What to remember")
 	r.press(kb.Enter)
 	r.at("Two-phase commit waits.")

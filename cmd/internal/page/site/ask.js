@@ -1,6 +1,6 @@
 const core = (() => {
   const waiting = [];
-  // The code of the core stands at the end of the page, and may still be on its way.
+  // The WebAssembly module is at the end of the page, and may still be loading.
   const started = new Promise(go => document.readyState === 'loading' ? addEventListener('DOMContentLoaded', go) : go()).then(() => {
     const worker = new Worker(URL.createObjectURL(new Blob([document.getElementById('worker').textContent])));
     worker.onmessage = ({ data: [number, answer, error] }) => {

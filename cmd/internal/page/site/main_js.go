@@ -7,7 +7,7 @@ import (
 	"paxoscommit/fuzz"
 )
 
-// main gives the worker that runs it the function answer, and never returns.
+// main exports the function answer to its web worker, and never returns.
 func main() {
 	p := page.New(fuzz.Protocols(), "")
 	js.Global().Set("answer", js.FuncOf(func(_ js.Value, args []js.Value) any {
