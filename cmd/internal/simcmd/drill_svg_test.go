@@ -24,9 +24,9 @@ func TestDocumentationPicturesAreCurrent(t *testing.T) {
 		"drill-3.svg":  {"3-3pc.svg", "drill 3 --save " + dir},
 		"drill-5.svg":  {"5-paxos-commit.svg", "drill 5 --save " + dir},
 		"commit.svg": {"commit.svg", "show --svg " + filepath.Join(dir, "commit.svg") +
-			" --to 20 ../../../core/paxoscommit/testdata/plays/01-commit.schedule"},
+			" --to 20 ../../../core/paxoscommit/testdata/scenarios/01-commit.schedule"},
 		"take-over.svg": {"take-over.svg", "show --svg " + filepath.Join(dir, "take-over.svg") +
-			" --to 40 ../../../core/paxoscommit/testdata/plays/02-leader-dies.schedule"},
+			" --to 40 ../../../core/paxoscommit/testdata/scenarios/02-leader-dies.schedule"},
 	} {
 		app.Exits(t, cli.ExitHolds, "", strings.Fields(c.command)...)
 		drawn, err := os.ReadFile(filepath.Join(dir, c.drawn))

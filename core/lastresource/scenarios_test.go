@@ -15,13 +15,13 @@ import (
 // TestScenarios replays the schedules in testdata/scenarios. Run paxoscommit replay on one to see
 // it.
 func TestPlays(t *testing.T) {
-	plays, err := filepath.Glob("testdata/plays/*.schedule")
+	files, err := filepath.Glob("testdata/scenarios/*.schedule")
 	require.NoError(t, err)
-	require.NotEmpty(t, plays)
-	for _, play := range plays {
-		text, err := os.Open(play)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		text, err := os.Open(file)
 		require.NoError(t, err)
-		s, err := harness.ParseSchedule(play, text, []core.Protocol{lastresource.Protocol{}})
+		s, err := harness.ParseSchedule(file, text, []core.Protocol{lastresource.Protocol{}})
 		require.NoError(t, err)
 		require.NoError(t, text.Close())
 		require.True(t, harness.Replay(s).Passed(), "%v", harness.Replay(s))

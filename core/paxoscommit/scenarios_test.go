@@ -15,31 +15,31 @@ import (
 	"paxoscommit/harness"
 )
 
-var update = flag.Bool("update", false, "write what the processes do in the plays")
+var update = flag.Bool("update", false, "rewrite the transcripts of the scenarios")
 
 // TestScenarios replays the scenarios of the paper, and compares each step with the golden
 // transcript beside the schedule.
 func TestPlays(t *testing.T) {
-	plays, err := filepath.Glob("testdata/plays/*.schedule")
+	files, err := filepath.Glob("testdata/scenarios/*.schedule")
 	require.NoError(t, err)
-	require.NotEmpty(t, plays)
+	require.NotEmpty(t, files)
 	protocols := []core.Protocol{paxoscommit.Protocol{}, paxoscommit.Protocol{Faster: true}}
-	for _, play := range plays {
-		t.Run(strings.TrimSuffix(filepath.Base(play), ".schedule"), func(t *testing.T) {
-			text, err := os.ReadFile(play)
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".schedule"), func(t *testing.T) {
+			text, err := os.ReadFile(file)
 			require.NoError(t, err)
-			s, err := harness.ParseSchedule(play, bytes.NewReader(text), protocols)
+			s, err := harness.ParseSchedule(file, bytes.NewReader(text), protocols)
 			require.NoError(t, err)
 			var told bytes.Buffer
 			r := harness.Narrate(&told, s)
 			require.True(t, r.Passed(), "%v", r)
-			beside := strings.TrimSuffix(play, ".schedule") + ".txt"
+			beside := strings.TrimSuffix(file, ".schedule") + ".txt"
 			if *update {
 				require.NoError(t, os.WriteFile(beside, told.Bytes(), 0o666))
 			}
 			want, err := os.ReadFile(beside)
 			require.NoError(t, err)
-			require.Equal(t, string(want), told.String(), "if that is right: go test -run Plays . -update")
+			require.Equal(t, string(want), told.String(), "if that is right: go test -run Scenarios . -update")
 		})
 	}
 }
