@@ -66,7 +66,7 @@ func requireSameFinished(
 }
 
 // Saved files identify states by their keys, so a key must never change.
-func TestKeysStay(t *testing.T) {
+func TestKeysAreStable(t *testing.T) {
 	f := &core.Finished{}
 	for _, seq := range []uint32{1, 2, 4, 5, 9} {
 		f.Add(core.TxID{Origin: 0, Epoch: 1, Seq: seq})
@@ -95,7 +95,7 @@ func TestFinishedGrowsWithGaps(t *testing.T) {
 	require.Equal(t, uint32(100_002), f.Low(core.TxID{Origin: 3}))
 }
 
-func TestFinishedToTheLastNumber(t *testing.T) {
+func TestFinishedHandlesMaximumSeq(t *testing.T) {
 	f := &core.Finished{}
 	f.Add(core.TxID{Origin: 1, Seq: math.MaxUint32})
 	f.Add(core.TxID{Origin: 1, Epoch: 1, Seq: 5})
@@ -122,7 +122,7 @@ func TestForgetDropsUpToLowOfOneOrigin(t *testing.T) {
 	}
 }
 
-func TestAnyUpToAsksOfOneOriginAndOfWhatIsNotFinished(t *testing.T) {
+func TestAnyUpToChecksOpenTransactionsOfOneOrigin(t *testing.T) {
 	f, table := &core.Finished{}, &core.Table[bool]{}
 	tx := core.TxID{Origin: 1, Seq: 4}
 	*table.Put(tx) = true

@@ -126,12 +126,12 @@ func ParseRole(text string) (Role, error) {
 			return Role{Kind: RoleKind(k + 1), ID: uint8(i), Replica: uint8(j)}, nil
 		}
 	}
-	return Role{}, unnamed("invalid role", text)
+	return Role{}, nameError("invalid role", text)
 }
 
 // nameError returns the error for an invalid name. It copies text, which would otherwise escape to
 // the heap for valid names too.
-func unnamed(what, text string) error { return fmt.Errorf("%s %.40q", what, strings.Clone(text)) }
+func nameError(what, text string) error { return fmt.Errorf("%s %.40q", what, strings.Clone(text)) }
 
 // decimal parses a number of at most the given bits (32 or fewer), without a sign or leading zeros.
 func decimal(digits string, bits int) (n uint64, ok bool) {
@@ -229,7 +229,7 @@ func ParseTxID(text string) (TxID, error) {
 	e, _ := decimal(epoch, 16)
 	n, isSeq := decimal(seq, 32)
 	if !named || !isOrigin || !isSeq || later && e == 0 {
-		return TxID{}, unnamed("invalid transaction ID", text)
+		return TxID{}, nameError("invalid transaction ID", text)
 	}
 	return TxID{Origin: uint16(o), Epoch: uint16(e), Seq: uint32(n)}, nil
 }
@@ -296,7 +296,7 @@ func ParseValue(text string) (Value, error) {
 			return Value(v), nil
 		}
 	}
-	return NoValue, unnamed("invalid value", text)
+	return NoValue, nameError("invalid value", text)
 }
 
 // Set is a set of the numbers 1 to 64: resource managers (instances), acceptors or replicas.

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNamesAreReadBack(t *testing.T) {
+func TestNamesRoundTrip(t *testing.T) {
 	for v := range Value(NumValues) {
 		got, err := ParseValue(v.String())
 		require.NoError(t, err)
@@ -26,7 +26,7 @@ func TestNamesAreReadBack(t *testing.T) {
 	}
 }
 
-func TestOtherNamesAreRefused(t *testing.T) {
+func TestInvalidNamesAreRejected(t *testing.T) {
 	for _, text := range []string{"", "value7", "Prepared"} {
 		_, err := ParseValue(text)
 		require.ErrorContains(t, err, "no value is called")

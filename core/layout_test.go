@@ -33,14 +33,14 @@ func TestBallotsArePartitioned(t *testing.T) {
 	}
 }
 
-func TestBallotsRunOut(t *testing.T) {
+func TestBallotExhaustion(t *testing.T) {
 	l := &core.Layout{Sizes: core.Sizes{Leaders: 4}}
 	require.Equal(t, core.Ballot(math.MaxUint32), l.NextBallot(3, math.MaxUint32-1))
 	require.Zero(t, l.NextBallot(2, math.MaxUint32-1))
 	require.Zero(t, l.NextBallot(3, math.MaxUint32))
 }
 
-func TestMajoritiesMeet(t *testing.T) {
+func TestQuorumsIntersect(t *testing.T) {
 	for n := 1; n <= core.MaxAcceptors; n++ {
 		l := &core.Layout{Sizes: core.Sizes{Acceptors: n}}
 		require.Greater(t, 2*l.Majority(), n)
@@ -48,7 +48,7 @@ func TestMajoritiesMeet(t *testing.T) {
 	}
 }
 
-func TestLayoutOutsideItsLimitsIsRefused(t *testing.T) {
+func TestLayoutOutsideLimitsIsRejected(t *testing.T) {
 	for _, s := range []core.Sizes{
 		{},
 		{RMs: 65},
@@ -74,7 +74,7 @@ func TestLayoutOutsideItsLimitsIsRefused(t *testing.T) {
 	require.Zero(t, l.NodeOf(core.Role{Kind: 99, ID: 200}))
 }
 
-func TestReplicasHavePlacesOfTheirOwn(t *testing.T) {
+func TestReplicasArePlacedSeparately(t *testing.T) {
 	l, err := core.NewLayout(core.Sizes{RMs: 2, TMs: 1, Replicas: 3})
 	require.NoError(t, err)
 	require.NoError(t, l.CheckPlaced())
@@ -175,7 +175,7 @@ func TestOutcomeNeedsEveryInstance(t *testing.T) {
 }
 
 // Schedules identify messages by their content.
-func TestNamesSayTheContent(t *testing.T) {
+func TestStringsShowContent(t *testing.T) {
 	for _, tc := range []struct {
 		got, want string
 	}{

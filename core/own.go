@@ -76,5 +76,5 @@ func parseType[T typed](what, text string, n T) (T, error) {
 	if t := T(packOwn(text)); t != 0 {
 		return t, nil
 	}
-	return 0, unnamed("unknown "+what, text)
+	return 0, nameError("unknown "+what, text)
 }

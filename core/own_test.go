@@ -42,7 +42,7 @@ func TestTypesOfCoreHaveNames(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoNameForAType(t *testing.T) {
+func TestInvalidTypeNamesAreRejected(t *testing.T) {
 	for _, name := range []string{
 		"", "L", "log-once", "Log_once", "Log once", "LOG", "LogOnce", "Log-oncé", "Aaaaaaaaaaaaa",
 	} {
@@ -53,7 +53,7 @@ func TestWhatIsNoNameForAType(t *testing.T) {
 }
 
 // A type, field or value without a name is printed as a number.
-func TestTypesThatAreNone(t *testing.T) {
+func TestUnknownTypesPrintAsNumbers(t *testing.T) {
 	for n := uint64(1); n != 0; n <<= 1 {
 		name := core.MsgType(n).String()
 		if parsed, err := core.ParseMsgType(name); err == nil {

@@ -87,7 +87,7 @@ func oneNode(replicas int) (*core.Process, *core.Layout) {
 	return p, l
 }
 
-func TestProcessTellsARoleWhatIsForIt(t *testing.T) {
+func TestProcessDispatchesToRole(t *testing.T) {
 	p, _ := oneNode(0)
 	rm1, rm2, tm := roleOf(core.RM, 1, 0), roleOf(core.RM, 2, 0), roleOf(core.TM, 1, 0)
 	var out core.Output
@@ -115,7 +115,7 @@ func TestProcessTellsARoleWhatIsForIt(t *testing.T) {
 	require.Equal(t, []byte{1, 1, 0, 1, 2, 0, 3, 5, 6, 1, 0, 4}, p.AppendKey(nil))
 }
 
-func TestProcessRefusesWhatCannotBe(t *testing.T) {
+func TestProcessRejectsInvalidInput(t *testing.T) {
 	rm1, rm2, tm := roleOf(core.RM, 1, 0), roleOf(core.RM, 2, 0), roleOf(core.TM, 1, 0)
 	replica := func(id, n uint8) core.Role { return roleOf(core.RM, id, n) }
 	msg := func(typ core.MsgType, from, to core.Role, seq uint32, members core.Set) core.Input {
@@ -194,7 +194,7 @@ func TestProcessRefusesWhatCannotBe(t *testing.T) {
 }
 
 // A process that is reset, or overwritten with a copy, equals a new one.
-func TestProcessIsMadeAgainFromWhatIsThere(t *testing.T) {
+func TestReusedProcessEqualsNewOne(t *testing.T) {
 	many, manyLayout := oneNode(3)
 	few, fewLayout := oneNode(0)
 	one, oneLayout := oneNode(0)

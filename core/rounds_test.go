@@ -2,20 +2,19 @@ package core_test
 
 import "paxoscommit/core"
 
-// rounds is the simplest world in which benchmarks can run the machines of all nodes of a layout.
-// What is sent in one round arrives in the next, and records are durable by then. Databases vote
-// prepared and do what they are told. Timers never fire. The messages of a round are not copied, so
-// that the benchmark measures little but the machines.
+// rounds is a minimal simulator for benchmarks. A message sent in one round arrives in the next,
+// and records are durable by then. Databases vote prepared and apply every outcome. Timers never
+// fire. Messages are not copied, so the benchmark measures little but the state machines.
 type rounds struct {
 	layout  *core.Layout
 	nodes   []core.Machine // by id
 	in      core.Input
 	out     *core.Output // of this round
 	last    *core.Output // of the round before, while it arrives
-	commits int          // that the client has heard of
+	commits int          // reported to the client
 }
 
-// newRounds returns a world whose nodes run the protocol, with empty logs.
+// newRounds returns a simulator whose nodes run the protocol, with empty logs.
 func newRounds(p core.Protocol, l *core.Layout) *rounds {
 	w := &rounds{layout: l, nodes: make([]core.Machine, l.Nodes+1)}
 	w.out, w.last = &core.Output{}, &core.Output{}
@@ -27,14 +26,13 @@ func newRounds(p core.Protocol, l *core.Layout) *rounds {
 	return w
 }
 
-// request has client 1 ask a resource manager to commit the client's transaction seq, in which all
-// resource managers take part.
+// request makes client 1 submit its transaction seq, in which all resource managers participate.
 func (w *rounds) request(to core.Role, seq int) {
 	core.PutMessage(&w.out.Send, core.MsgRequest, core.Role{Kind: core.Client, ID: 1}, to,
 		core.TxID{Origin: 1, Seq: uint32(seq)}, core.FullSet(w.layout.RMs))
 }
 
-// run goes on until no message is in flight. It returns the error of a machine.
+// run runs until no message is in flight, or a machine returns an error.
 func (w *rounds) run() error {
 	for len(w.out.Send)+len(w.out.Gated) > 0 {
 		w.last, w.out = w.out, w.last

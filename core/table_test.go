@@ -18,8 +18,8 @@ func randomTx(rng *rand.Rand, limit uint32) core.TxID {
 	}
 }
 
-// A table does what a map does. With few IDs and many deletions, clusters form and are broken up
-// in the index, which wraps round.
+// A table behaves like a map. Few IDs and many deletions make probe clusters form, break up and
+// wrap around in the index.
 func TestTableAgreesWithMap(t *testing.T) {
 	for seed := range uint64(50) {
 		rng := rand.New(rand.NewPCG(seed, 0))

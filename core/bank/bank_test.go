@@ -45,7 +45,7 @@ func TestLocksAreHeldFromPrepareToOutcome(t *testing.T) {
 	require.Equal(t, core.Prepared, prepare(b, tx(4), bank.Work{Read: bank.SetOf(1)}))
 }
 
-func TestReadersShareAnAccountAndAWriterNeedsItAlone(t *testing.T) {
+func TestReadLocksAreSharedAndWriteLocksExclusive(t *testing.T) {
 	b := newBank()
 	read := bank.Work{Read: bank.SetOf(1, 2)}
 	require.Equal(t, core.Prepared, prepare(b, tx(1), read))
@@ -62,7 +62,7 @@ func TestReadersShareAnAccountAndAWriterNeedsItAlone(t *testing.T) {
 	require.Equal(t, core.Aborted, prepare(b, tx(9), bank.Work{Read: bank.SetOf(2, 3)}))
 }
 
-func TestAccountsHaveNoLimitButTheirNumber(t *testing.T) {
+func TestHighestAccountNumberWorks(t *testing.T) {
 	b := newBank()
 	const last = bank.MaxAccounts - 1 // with resource manager 1 of 2
 	all := bank.FullSet(bank.MaxAccounts)
@@ -116,7 +116,7 @@ func TestEffectsAreAppliedOnce(t *testing.T) {
 }
 
 // An abort is not remembered, neither by PostgreSQL nor by MariaDB.
-func TestAbortDoesNotStopASlowPrepare(t *testing.T) {
+func TestAbortDoesNotFenceDelayedPrepare(t *testing.T) {
 	b := newBank()
 	require.False(t, b.Finish(tx(1), core.Aborted))
 	require.Equal(t, core.Prepared, prepare(b, tx(1), transfer(1, 3, 10)))
@@ -136,7 +136,7 @@ func TestASessionThatIsClosedCannotPrepare(t *testing.T) {
 
 // While the preparing session is connected, another process gets no response, because any response
 // would imply that the transaction is resolved.
-func TestOnlyItsSessionFinishesATransactionOfMariaDB(t *testing.T) {
+func TestMariaDBResolvesOnlyInPreparingSession(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		ends func(*bank.Bank)
@@ -168,7 +168,7 @@ func TestOnlyItsSessionFinishesATransactionOfMariaDB(t *testing.T) {
 }
 
 // MariaDB releases read locks at the prepare, except those of a read for update.
-func TestMariaDBLetsGoOfWhatIsOnlyRead(t *testing.T) {
+func TestMariaDBReleasesReadLocksAtPrepare(t *testing.T) {
 	for _, mariaDB := range []bool{false, true} {
 		for _, forUpdate := range []bool{false, true} {
 			b := newBank()
@@ -184,7 +184,7 @@ func TestMariaDBLetsGoOfWhatIsOnlyRead(t *testing.T) {
 	}
 }
 
-func TestFoundListsWhatIsHeld(t *testing.T) {
+func TestFoundListsPreparedTransactions(t *testing.T) {
 	b := newBank()
 	ask := core.Message{Tx: tx(3), Members: core.SetOf(1, 3), Bal: 7}
 	require.Equal(t, core.Prepared, b.Prepare(&ask, transfer(1, 2, 1)))

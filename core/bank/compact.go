@@ -18,7 +18,7 @@ func (s *Summary) Reset(n *Node) {
 	s.InLog, s.remembers, s.banks = n.InLog, n.remembers, s.banks[:0]
 	for i := range n.banks {
 		b := &n.banks[i]
-		another(&s.banks).Reset(b.RM, b.rms, b.opening)
+		extend(&s.banks).Reset(b.RM, b.rms, b.opening)
 	}
 }
 
@@ -38,7 +38,7 @@ func (s *Summary) Take(entry []byte) error {
 	case !e.IsOfNode():
 		return s.repeat(&e)
 	case e.Old && s.remembers && e.Record.Role.Kind == core.RM:
-		return s.remember(&e.Record)
+		return s.restoreLegacyVote(&e.Record)
 	}
 	s.Add(&e.Entry)
 	return nil

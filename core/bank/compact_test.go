@@ -12,7 +12,7 @@ import (
 
 // A thousand transfers are finished, and one is prepared. Every second transaction of the client
 // never came to this node. The compacted log restores the same state as the full one.
-func TestSummaryDependsOnWhatIsOpen(t *testing.T) {
+func TestSummarySizeDependsOnOpenTransactions(t *testing.T) {
 	b := newLab(t)
 	for seq := uint32(1); seq <= 2001; seq += 2 {
 		there := Work{From: 1, To: 2, Amount: 30}

@@ -79,8 +79,8 @@ func appendBalances(dst []byte, list []int64) []byte {
 // ParseEntry reads an entry of this version or an older one. The errors are driver.ErrEntry and
 // driver.ErrNewer.
 func ParseEntry(b []byte) (e Entry, err error) {
-	if isOld(b) {
-		return parseOld(b)
+	if isV1(b) {
+		return parseV1(b)
 	}
 	r := driver.NewReader(b)
 	first := uint32(0)

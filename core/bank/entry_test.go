@@ -37,7 +37,7 @@ func entries() []Entry {
 	}
 }
 
-func TestEntriesComeBack(t *testing.T) {
+func TestEntriesRoundTrip(t *testing.T) {
 	for _, e := range entries() {
 		text := e.Append(nil)
 		got, err := ParseEntry(text)
@@ -53,7 +53,7 @@ func TestEntriesComeBack(t *testing.T) {
 }
 
 // A span has no meaning in other entries.
-func TestOnlyWhatIsOverHasSpans(t *testing.T) {
+func TestOnlyForgetEntriesHaveSpans(t *testing.T) {
 	for _, e := range []driver.Entry{{Type: EntryDropped, Last: 3}, {Type: EntryApplied, Last: 5}} {
 		span := Entry{Entry: e, RM: 1, Tx: core.TxID{Origin: 1, Seq: 3}}
 		_, err := ParseEntry(span.Append(nil))

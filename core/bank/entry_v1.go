@@ -9,19 +9,19 @@ import (
 
 // isV1 reports whether an entry has format version 1. Such entries start with their type. Later
 // ones start with a version byte whose highest bit is set.
-func isOld(b []byte) bool { return len(b) > 0 && b[0] < 0x80 }
+func isV1(b []byte) bool { return len(b) > 0 && b[0] < 0x80 }
 
 // parseV1 reads an entry of format version 1.
-func parseOld(b []byte) (Entry, error) {
+func parseV1(b []byte) (Entry, error) {
 	r := driver.NewReader(b)
 	e := Entry{Entry: driver.Entry{Type: driver.EntryType(r.Byte())}, Old: true}
 	var err error
 	switch e.Type {
 	case driver.EntryRecord:
-		e.Record = oldRecord(&r)
+		e.Record = v1Record(&r)
 		_, err = driver.ParseEntry(e.Entry.Append(nil)) // rejects unknown types and values
 	case EntryHeld, entryHeld64:
-		e.readOldHeld(&r)
+		e.readV1Held(&r)
 	case driver.EntryStart: // version 1 had no count
 	case EntryApplied, EntryDropped, EntryBalances:
 		e.readShort(&r)
@@ -34,12 +34,12 @@ func parseOld(b []byte) (Entry, error) {
 	return e, nil
 }
 
-func (e *Entry) readOldHeld(r *driver.Reader) {
+func (e *Entry) readV1Held(r *driver.Reader) {
 	e.readHeld(r)
 	if e.Type == EntryHeld {
 		e.Work.Read, e.Work.ForUpdate = readAccounts(r), r.Byte() == 1
 	} else { // written before read locks were shared
-		e.Type, e.Work.Read, e.Work.ForUpdate = EntryHeld, oldAccounts(r), true
+		e.Type, e.Work.Read, e.Work.ForUpdate = EntryHeld, v1Accounts(r), true
 	}
 	e.Reads = readBalances(r)
 	if r.More() { // the ballot, which is left out if it is 0
@@ -56,7 +56,7 @@ func (e *Entry) readOldHeld(r *driver.Reader) {
 // 1 the resource managers of Paxos Commit and two-phase commit logged their votes and outcomes.
 // Only the votes to abort still matter: without them a database could prepare a transaction that it
 // voted to abort.
-func (d *databases) remember(r *core.Record) error {
+func (d *databases) restoreLegacyVote(r *core.Record) error {
 	d.remembers = true
 	if r.Type != core.RecordVote || r.Val != core.Aborted || !d.InLog {
 		return nil
@@ -67,7 +67,7 @@ func (d *databases) remember(r *core.Record) error {
 }
 
 // v1Accounts reads accounts encoded as a core.Set.
-func oldAccounts(r *driver.Reader) Set {
+func v1Accounts(r *driver.Reader) Set {
 	var list []Account
 	for s := core.Set(r.Number(1<<64 - 1)); s != 0; s &= s - 1 {
 		list = append(list, Account(s.First()))
@@ -76,7 +76,7 @@ func oldAccounts(r *driver.Reader) Set {
 }
 
 // v1Record reads the fields of a record.
-func oldRecord(r *driver.Reader) core.Record {
+func v1Record(r *driver.Reader) core.Record {
 	return core.Record{
 		Type: core.RecordType(r.Number(1<<64 - 1)), Val: core.Value(r.Byte()),
 		Role: core.Role{Kind: core.RoleKind(r.Byte()), ID: r.Byte(), Replica: r.Byte()},

@@ -9,7 +9,7 @@ import (
 )
 
 // The key covers everything that a bank's responses depend on, and not its history.
-func TestKeyTellsStatesApart(t *testing.T) {
+func TestKeyDistinguishesStates(t *testing.T) {
 	tx := core.TxID{Origin: 1, Seq: 1}
 	work := Work{From: 1, To: 2, Amount: 5}
 	keys := map[string]string{}

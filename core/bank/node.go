@@ -39,7 +39,7 @@ func (n *Node) Reset(l *core.Layout, id core.NodeID) {
 	}
 	for rm := uint8(1); int(rm) <= l.RMs; rm++ {
 		if l.NodeOf(core.Role{Kind: core.Resource, ID: rm}) == id {
-			another(&n.banks).Reset(rm, l.RMs, n.Opening)
+			extend(&n.banks).Reset(rm, l.RMs, n.Opening)
 		}
 	}
 }
@@ -53,7 +53,7 @@ func (n *Node) CopyFrom(src *Node) {
 func (d *databases) copyFrom(src *databases) {
 	d.InLog, d.Opening, d.banks, d.remembers = src.InLog, src.Opening, d.banks[:0], src.remembers
 	for i := range src.banks {
-		another(&d.banks).CopyFrom(&src.banks[i])
+		extend(&d.banks).CopyFrom(&src.banks[i])
 	}
 	d.work.CopyFrom(&src.work)
 	d.over.CopyFrom(&src.over)
@@ -61,7 +61,7 @@ func (d *databases) copyFrom(src *databases) {
 
 // extend grows a slice by one element, and returns that element. It reuses capacity, so the element
 // may hold stale data.
-func another[T any](list *[]T) *T {
+func extend[T any](list *[]T) *T {
 	i := len(*list)
 	*list = slices.Grow(*list, 1)[:i+1]
 	return &(*list)[i]
@@ -110,13 +110,13 @@ func (n *Node) Step(in *core.Input, out *driver.Output) error {
 // forget discards the work of transactions that a message of this step declares finished.
 func (d *databases) forget(in *core.Input, out *core.Output) {
 	if in.Type == core.InputMessage {
-		d.hear(&in.Msg)
+		d.observe(&in.Msg)
 	}
 	for i := range out.Send {
-		d.hear(&out.Send[i])
+		d.observe(&out.Send[i])
 	}
 	for i := range out.Gated {
-		d.hear(&out.Gated[i])
+		d.observe(&out.Gated[i])
 	}
 	// After a restart only the state machine knows which transactions are finished. The work that
 	// comes with a delayed message would otherwise leak.
@@ -128,7 +128,7 @@ func (d *databases) forget(in *core.Input, out *core.Output) {
 }
 
 // observe is forget for one message.
-func (d *databases) hear(m *core.Message) {
+func (d *databases) observe(m *core.Message) {
 	if m.Type == core.MsgForget || m.Type == core.MsgForgotten {
 		d.end(m)
 	}
@@ -157,7 +157,7 @@ func (n *Node) Replay() func(entry []byte) error {
 		}
 		err = n.Repeat(&e.Entry)
 		if e.Old && e.Record.Role.Kind == core.RM && errors.Is(err, core.ErrMalformed) {
-			return n.remember(&e.Record)
+			return n.restoreLegacyVote(&e.Record)
 		}
 		return err
 	}

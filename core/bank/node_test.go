@@ -89,7 +89,7 @@ func TestDatabasesAnswerWhenTheirEntryIsDurable(t *testing.T) {
 	require.Equal(t, int64(130), b.node.Bank(1).Balance(2))
 }
 
-func TestCrashTakesWhatIsNotDurable(t *testing.T) {
+func TestCrashLosesUnsyncedEntries(t *testing.T) {
 	b := newLab(t)
 	b.node.Know(core.TxID{Origin: 1, Seq: 1}, Work{From: 1, To: 2, Amount: 1})
 	b.take(core.MsgPrepare, core.RM, core.Resource, 1)
@@ -105,7 +105,7 @@ func TestCrashTakesWhatIsNotDurable(t *testing.T) {
 }
 
 // The database confuses two transactions with one branch name, also after a restart.
-func TestADatabaseMixesUpTwoOfOneName(t *testing.T) {
+func TestDatabaseConfusesEqualBranchNames(t *testing.T) {
 	b := newLab(t)
 	tell := func(what core.MsgType, tx uint32) {
 		m := core.Message{
@@ -129,7 +129,7 @@ func TestADatabaseMixesUpTwoOfOneName(t *testing.T) {
 	require.Equal(t, []string{"res1->rm1 found tx=c1.2 val=prepared branch=5"}, b.sent())
 }
 
-func TestDatabaseElsewhereTakesNoMessage(t *testing.T) {
+func TestExternalDatabaseRejectsMessages(t *testing.T) {
 	b := newLab(t)
 	m := core.Message{Type: core.MsgAbort, To: core.Role{Kind: core.Resource, ID: 2}}
 	err := b.node.Step(&core.Input{Type: core.InputMessage, Msg: m}, &b.out)
@@ -159,14 +159,14 @@ func TestWorkIsForgotten(t *testing.T) {
 
 // Messages about a finished transaction repeat. One with new information must still reach the
 // databases.
-func TestDatabasesHearWhatIsOver(t *testing.T) {
+func TestDatabasesReceiveLowWaterMarks(t *testing.T) {
 	d := newLab(t).node.databases
 	third := core.TxID{Origin: 1, Seq: 3}
 	for _, step := range []struct{ said, low uint32 }{{0, 0}, {0, 0}, {2, 3}} {
-		d.hear(&core.Message{Type: core.MsgForget, Tx: third, Low: step.said})
+		d.observe(&core.Message{Type: core.MsgForget, Tx: third, Low: step.said})
 		require.True(t, d.Bank(1).IsOver(third))
 		require.Equal(t, step.low, d.Bank(1).Low(third))
 	}
-	d.hear(&core.Message{Type: core.MsgForget, Tx: core.TxID{Origin: 1, Seq: 5}, Low: 1})
+	d.observe(&core.Message{Type: core.MsgForget, Tx: core.TxID{Origin: 1, Seq: 5}, Low: 1})
 	require.True(t, d.Bank(1).IsOver(core.TxID{Origin: 1, Seq: 5}), "its low-water mark is known")
 }

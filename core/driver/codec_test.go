@@ -50,7 +50,7 @@ func randomMessage(rng *rand.Rand) core.Message {
 	return m
 }
 
-func TestMessagesComeBack(t *testing.T) {
+func TestMessagesRoundTrip(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
 		m, next := randomMessage(rng), randomMessage(rng)
@@ -76,7 +76,7 @@ func TestMessagesComeBack(t *testing.T) {
 }
 
 // Unknown fields, types, entries and versions are reported as newer, not as corrupt.
-func TestWhatIsNewerIsNotDamaged(t *testing.T) {
+func TestNewerFormatIsNotReportedAsCorrupt(t *testing.T) {
 	for name, m := range map[string]core.Message{
 		"type":  {Type: core.MsgType(core.NumMsgTypes)},
 		"value": {Type: core.MsgVote, Val: core.Value(core.NumValues)},

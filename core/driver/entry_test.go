@@ -26,7 +26,7 @@ func entries() []Entry {
 	}
 }
 
-func TestEntriesComeBack(t *testing.T) {
+func TestEntriesRoundTrip(t *testing.T) {
 	for _, e := range entries() {
 		text := e.Append(nil)
 		got, err := ParseEntry(text)
@@ -44,7 +44,7 @@ func TestEntriesComeBack(t *testing.T) {
 }
 
 // A span has no meaning in other entries.
-func TestOnlyWhatIsOverHasSpans(t *testing.T) {
+func TestOnlyForgetEntriesHaveSpans(t *testing.T) {
 	forget := core.Record{Type: core.RecordForget, Tx: core.TxID{Origin: 1, Seq: 3}}
 	accepted := forget
 	accepted.Type = core.RecordAcceptor

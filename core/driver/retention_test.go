@@ -69,7 +69,7 @@ func compacted(t testing.TB, n *Node, log [][]byte) [][]byte {
 
 // Retention may be turned on, and later off again. Each configuration reads the log of the other,
 // compacted or not.
-func TestLogsWithAndWithoutWhatIsKept(t *testing.T) {
+func TestLogsAreCompatibleAcrossRetentionSettings(t *testing.T) {
 	const txns, keep = 40, 10
 	keeps, forgets := paxoscommit.Protocol{Keep: keep}, paxoscommit.Protocol{}
 	for _, c := range []struct {

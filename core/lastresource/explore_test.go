@@ -83,7 +83,7 @@ func (r *rememberingRM) Message(m *core.Message, out *core.Output) error {
 			t := r.txs.Put(m.Tx)
 			t.members, t.outcome = m.Members, *v
 			r.ended.Delete(m.Tx)
-			turn{&r.rm, m.Tx, t, out}.ask()
+			step{&r.rm, m.Tx, t, out}.resolve()
 		case holds || m.Type == core.MsgRequest || m.Type == core.MsgQuery:
 			if m.From.Kind == core.Client || r.id == Decider(m.Members) {
 				core.PutMessage(&out.Send, core.OutcomeMsg(*v), r.id, m.From, m.Tx, m.Members)

@@ -10,7 +10,7 @@ import (
 )
 
 // The other participants neither send decisions nor collect votes.
-func TestOnlyTheLastMemberDecides(t *testing.T) {
+func TestOnlyLastResourceDecides(t *testing.T) {
 	rm := func(id uint8) core.Role { return core.Role{Kind: core.RM, ID: id} }
 	l, err := core.NewLayout(core.Sizes{RMs: 3})
 	require.NoError(t, err)

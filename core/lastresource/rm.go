@@ -53,7 +53,7 @@ func (r *rm) Message(m *core.Message, out *core.Output) error {
 	if m.From.Kind == core.Client {
 		t.client = m.From
 	}
-	turn{r, m.Tx, t, out}.handle(m)
+	step{r, m.Tx, t, out}.handle(m)
 	return nil
 }
 
@@ -63,7 +63,7 @@ func (r *rm) Timer(k core.TimerKind, tx core.TxID, out *core.Output) bool {
 		return false
 	}
 	if t := r.txs.Get(tx); t != nil {
-		turn{r, tx, t, out}.ask()
+		step{r, tx, t, out}.resolve()
 	}
 	return true
 }
@@ -75,29 +75,29 @@ func (*rm) Restore(*core.Record) {}
 func (*rm) Restart(*core.Output) {}
 
 // step is the context of one input: the resource manager, the transaction and the output.
-type turn struct {
+type step struct {
 	*rm
 	tx core.TxID
 	*rmTx
 	out *core.Output
 }
 
-func (t turn) decides() bool { return t.id == Decider(t.members) }
+func (t step) decides() bool { return t.id == Decider(t.members) }
 
 // others returns the participants that prepare.
-func (t turn) others() core.Set { return t.members.Without(Decider(t.members).ID) }
+func (t step) others() core.Set { return t.members.Without(Decider(t.members).ID) }
 
-func (t turn) handle(m *core.Message) {
+func (t step) handle(m *core.Message) {
 	switch m.Type {
 	case core.MsgRequest:
 		t.handleRequest()
 	case core.MsgPrepare:
 		t.wait(core.TimerTakeOver)
-		t.tell(core.MsgPrepare, t.database())
+		t.send(core.MsgPrepare, t.database())
 	case core.MsgVote:
 		t.handleVote(m)
 	case core.MsgFound, core.MsgQuery:
-		t.ask()
+		t.resolve()
 	case core.MsgDecided:
 		t.learn(m.Val)
 	case core.MsgCommit:
@@ -106,7 +106,7 @@ func (t turn) handle(m *core.Message) {
 		t.learn(core.Aborted)
 	case core.MsgRowGone, core.MsgForgotten:
 		// An outcome that is no longer retained is not an abort. Mutant B06 treats it as one.
-		t.tellOthers(core.MsgForgotten)
+		t.broadcast(core.MsgForgotten)
 		t.answerClient(core.MsgForgotten)
 		t.end()
 	case core.MsgDone:
@@ -116,25 +116,25 @@ func (t turn) handle(m *core.Message) {
 }
 
 // handleRequest begins the commit, or forwards the request to the last resource.
-func (t turn) handleRequest() {
+func (t step) handleRequest() {
 	t.wait(core.TimerTakeOver)
 	if !t.decides() {
-		t.tell(core.MsgRequest, Decider(t.members))
+		t.send(core.MsgRequest, Decider(t.members))
 		return
 	}
-	t.tellOthers(core.MsgPrepare)
+	t.broadcast(core.MsgPrepare)
 	t.decide()
 }
 
 // handleVote handles the database's vote and, at the last resource, those of the other
 // participants.
-func (t turn) handleVote(m *core.Message) {
+func (t step) handleVote(m *core.Message) {
 	t.wait(core.TimerTakeOver)
 	switch {
 	case t.outcome != core.NoValue: // the vote was late
-		t.tell(core.OutcomeMsg(t.outcome), m.From)
+		t.send(core.OutcomeMsg(t.outcome), m.From)
 	case !t.decides(): // a prepared participant waits for the decision; mutant B04 commits
-		t.tell(core.MsgVote, Decider(t.members)).Val = m.Val
+		t.send(core.MsgVote, Decider(t.members)).Val = m.Val
 	case m.Val == core.Aborted: // the votes can never be unanimous, so no process can commit
 		t.learn(core.Aborted)
 	default:
@@ -145,77 +145,77 @@ func (t turn) handleVote(m *core.Message) {
 
 // decide commits once all other participants have prepared, because their votes are final. Mutant
 // B03 does not wait for all.
-func (t turn) decide() {
+func (t step) decide() {
 	if t.others()&^t.votes == 0 {
-		t.tell(core.MsgDecide, t.database())
+		t.send(core.MsgDecide, t.database())
 	}
 }
 
 // resolve handles a timeout or a query. If the outcome is known, it resends it to the database.
 // Otherwise it queries the last resource, which writes an abort record unless a decision exists. A
 // prepared participant never aborts unilaterally. Mutant B05 does.
-func (t turn) ask() {
+func (t step) resolve() {
 	t.wait(core.TimerRetry)
 	switch {
 	case t.outcome != core.NoValue:
-		t.tell(core.OutcomeMsg(t.outcome), t.database())
+		t.send(core.OutcomeMsg(t.outcome), t.database())
 	case t.decides():
-		t.tell(core.MsgBar, t.database())
+		t.send(core.MsgBar, t.database())
 	default:
-		t.tell(core.MsgQuery, Decider(t.members))
+		t.send(core.MsgQuery, Decider(t.members))
 	}
 }
 
 // learn handles the outcome. The last resource has already applied a commit.
-func (t turn) learn(v core.Value) {
+func (t step) learn(v core.Value) {
 	if t.outcome == core.NoValue {
 		t.outcome = v
 		t.out.Decide(v, t.id, t.tx, t.members)
 		t.answerClient(core.OutcomeMsg(v))
 	}
-	t.tellOthers(core.OutcomeMsg(v))
+	t.broadcast(core.OutcomeMsg(v))
 	if t.decides() && v == core.Committed {
 		t.end()
 		return
 	}
 	t.wait(core.TimerRetry)
-	t.tell(core.OutcomeMsg(v), t.database())
+	t.send(core.OutcomeMsg(v), t.database())
 }
 
 // end forgets the transaction. If it reappears, the resource manager queries again.
-func (t turn) end() {
+func (t step) end() {
 	t.timer(&t.out.Disarm, core.TimerRetry)
 	t.timer(&t.out.Disarm, core.TimerTakeOver)
 	t.txs.Delete(t.tx)
 }
 
-func (t turn) answerClient(m core.MsgType) {
+func (t step) answerClient(m core.MsgType) {
 	if t.client.ID != 0 {
-		t.tell(m, t.client)
+		t.send(m, t.client)
 	}
 }
 
 // broadcast sends a message to the other participants, if this is the last resource.
-func (t turn) tellOthers(m core.MsgType) {
+func (t step) broadcast(m core.MsgType) {
 	for s := t.others(); t.decides() && s != 0; s &= s - 1 {
-		t.tell(m, core.Role{Kind: core.RM, ID: s.First()})
+		t.send(m, core.Role{Kind: core.RM, ID: s.First()})
 	}
 }
 
-func (t turn) database() core.Role { return core.Role{Kind: core.Resource, ID: t.id.ID} }
+func (t step) database() core.Role { return core.Role{Kind: core.Resource, ID: t.id.ID} }
 
-func (t turn) tell(m core.MsgType, to core.Role) *core.Message {
+func (t step) send(m core.MsgType, to core.Role) *core.Message {
 	return core.PutMessage(&t.out.Send, m, t.id, to, t.tx, t.members)
 }
 
 // wait arms one of the two timers, and disarms the other. TimerTakeOver may abort the transaction,
 // so a driver gives it the longer duration.
-func (t turn) wait(k core.TimerKind) {
+func (t step) wait(k core.TimerKind) {
 	t.timer(&t.out.Arm, k)
 	t.timer(&t.out.Disarm, core.TimerRetry+core.TimerTakeOver-k)
 }
 
-func (t turn) timer(where *[]core.Timer, k core.TimerKind) {
+func (t step) timer(where *[]core.Timer, k core.TimerKind) {
 	await := core.Await{Kind: core.RM, IDs: t.members.Without(t.id.ID)}
 	core.PutTimer(where, k, t.id, t.tx, await)
 }

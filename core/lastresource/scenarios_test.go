@@ -14,7 +14,7 @@ import (
 
 // TestScenarios replays the schedules in testdata/scenarios. Run paxoscommit replay on one to see
 // it.
-func TestPlays(t *testing.T) {
+func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/scenarios/*.schedule")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)

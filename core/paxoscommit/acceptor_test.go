@@ -9,7 +9,7 @@ import (
 )
 
 func TestPhase1bIgnoresLowerBallot(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
 	out := p.get(phase1a(1, 1, 3))
 	require.Equal(t, []string{"acc1 acceptor tx=c1.1 mbal=3 bal=0"}, texts(out.Records))
 	require.Equal(t, []string{"acc1->ldr1 phase1b tx=c1.1 mbal=3 bal=0"}, texts(out.Gated))
@@ -26,8 +26,8 @@ func TestPhase1bIgnoresLowerBallot(t *testing.T) {
 	require.Empty(t, out.Records)
 }
 
-func TestPhase1bReportsWhatWasHeld(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
+func TestPhase1bReportsBufferedVotes(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
 	p.get(phase2a(rmRole(1), 0, prepared(1)))
 	out := p.get(phase1a(1, 1, 1))
 	require.Equal(t, []string{"acc1 acceptor tx=c1.1 mbal=1 bal=0 ins=1 val=prepared"},
@@ -39,7 +39,7 @@ func TestPhase1bReportsWhatWasHeld(t *testing.T) {
 }
 
 func TestPhase2bIgnoresLowerBallot(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
 	p.get(phase1a(2, 1, 2))
 	before := p.node.AppendKey(nil)
 	out := p.get(phase2a(ldrRole(1), 1, aborted(1, 2)))
@@ -48,7 +48,7 @@ func TestPhase2bIgnoresLowerBallot(t *testing.T) {
 }
 
 func TestPhase2aOfHigherBallotDropsHeldVotes(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
 	out := p.get(phase2a(rmRole(1), 0, prepared(1)))
 	require.Equal(t, []string{"acc1 retry tx=c1.1", "acc1 flush tx=c1.1"}, texts(out.Arm))
 	require.Empty(t, out.Records)
@@ -70,7 +70,7 @@ func TestPhase2aOfHigherBallotDropsHeldVotes(t *testing.T) {
 
 // The ballot and its votes change together: a higher ballot replaces the votes of a lower one.
 func TestHigherBallotReplacesVotes(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
 	p.get(phase2a(ldrRole(1), 1, aborted(1, 2)))
 	out := p.get(phase2a(ldrRole(2), 2, prepared(1, 2)))
 	require.Equal(t, []string{"acc1 acceptor tx=c1.1 mbal=2 bal=2 prepared=1,2"},
@@ -79,7 +79,7 @@ func TestHigherBallotReplacesVotes(t *testing.T) {
 }
 
 func TestBundleWaitsForEveryInstance(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), accRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), accRole(1))
 	out := p.get(phase2a(rmRole(1), 0, prepared(1)))
 	require.Empty(t, out.Records)
 	require.Empty(t, out.Gated)
@@ -99,7 +99,7 @@ func TestBundleWaitsForEveryInstance(t *testing.T) {
 }
 
 func TestAbortedVoteClosesBundle(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), accRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), accRole(1))
 	out := p.get(phase2a(rmRole(2), 0, aborted(2)))
 	require.Equal(t, []string{"acc1->ldr1 phase2b tx=c1.1 bal=0 ins=2 val=aborted"},
 		texts(out.Gated))
@@ -107,7 +107,7 @@ func TestAbortedVoteClosesBundle(t *testing.T) {
 }
 
 func TestFlushClosesBundle(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), accRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), accRole(1))
 	p.get(phase2a(rmRole(1), 0, prepared(1)))
 	out := p.fire(accRole(1), core.TimerFlush)
 	require.Equal(t, []string{"acc1 acceptor tx=c1.1 mbal=0 bal=0 ins=1 val=prepared"},
@@ -120,8 +120,8 @@ func TestFlushClosesBundle(t *testing.T) {
 	require.Equal(t, []core.DropReason{core.DropStale}, reasons(out.Dropped))
 }
 
-func TestAcceptorKeepsItsWordAcrossRestart(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
+func TestAcceptorStateSurvivesRestart(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
 	p.get(phase1a(2, 1, 2))
 	out := p.get(phase2a(ldrRole(2), 2, prepared(1, 2)))
 	before := p.node.AppendKey(nil)
@@ -130,7 +130,7 @@ func TestAcceptorKeepsItsWordAcrossRestart(t *testing.T) {
 }
 
 func TestForgetOfUnknownTransactionIsRemembered(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(3))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), accRole(3))
 	out := p.get(msg(core.MsgForget, ldrRole(1), accRole(3)))
 	require.Equal(t, []string{"acc3 forget tx=c1.1 low=0"}, texts(out.Records))
 	require.Equal(t, []string{"acc3->ldr1 forgotten tx=c1.1 low=1"}, texts(out.Gated))
@@ -140,7 +140,7 @@ func TestForgetOfUnknownTransactionIsRemembered(t *testing.T) {
 
 // An acceptor asks about an open transaction until a leader says that it is finished.
 func TestAcceptorAsksUntilItMayForget(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), accRole(1))
 	p.get(phase2a(rmRole(1), 0, aborted(1)))
 	out := p.fire(accRole(1), core.TimerRetry)
 	require.Equal(t, []string{"acc1->ldr1 query tx=c1.1", "acc1->ldr2 query tx=c1.1"},

@@ -116,7 +116,7 @@ func (a *acceptor) recall(tx core.TxID) (said core.Message, ok bool) {
 	case st == nil:
 		return said, !a.finished.Has(tx) // evicted is not the same as free (mutant K19)
 	case a.finished.IsStranger(tx):
-		v, set := a.told(st)
+		v, set := a.transferredOutcome(st)
 		said.Type, said.Joined = core.OutcomeMsg(v), set
 	default:
 		said.MBal, said.Bal, said.Votes = st.mbal, st.bal, st.votes
@@ -141,20 +141,20 @@ func (a *acceptor) handleOutcome(m *core.Message, out *core.Output) {
 	default:
 		st.votes.Prepared = m.Members
 	}
-	st.finished = a.ended.next()
+	st.finished = a.retention.next()
 	a.record(m.Tx, st, out)
-	a.dropSome(out)
+	a.maybeEvict(out)
 }
 
 // transferredOutcome returns the outcome learned by catch-up and, with a registrar, the joined set.
-func (a *acceptor) told(st *acceptorTx) (v core.Value, set core.Set) {
+func (a *acceptor) transferredOutcome(st *acceptorTx) (v core.Value, set core.Set) {
 	return outcome(st.votes, st.entry, st.members, a.layout), st.entry.joined
 }
 
 // answerFromCatchUp answers for a client that this leader abstains for, if the colocated acceptor
 // learned the outcome by catch-up. It starts no ballot, and reports whether it handled m.
-func (l *leader) answerTold(m *core.Message, out *core.Output) bool {
-	a := l.neighbour()
+func (l *leader) answerFromCatchUp(m *core.Message, out *core.Output) bool {
+	a := l.localAcceptor()
 	if !l.keeps || a == nil || !l.finished.IsStranger(m.Tx) {
 		return false
 	}
@@ -162,7 +162,7 @@ func (l *leader) answerTold(m *core.Message, out *core.Output) bool {
 	if st == nil {
 		return false
 	}
-	v, set := a.told(st)
+	v, set := a.transferredOutcome(st)
 	isMember := m.From.Kind != core.RM || set == 0 || set.Has(m.From.ID)
 	agrees := m.Members == st.members || l.isGuess(st.members, st.votes, st.entry.val)
 	holds := m.Val == core.Prepared || m.From.Kind == core.Client // see noteQuery

@@ -13,11 +13,11 @@ type entry struct {
 
 func entryOf(m *core.Message) entry { return entry{m.Val, m.Joined} }
 
-func (e entry) isThere() bool { return e.val != core.NoValue }
+func (e entry) isSet() bool { return e.val != core.NoValue }
 
 // union returns e, or f if e is none.
 func (e entry) union(f entry) entry {
-	if e.isThere() {
+	if e.isSet() {
 		return e
 	}
 	return f

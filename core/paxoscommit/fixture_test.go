@@ -9,20 +9,20 @@ import (
 )
 
 // fixture is one node that a test drives directly. The default participants are rm1 and rm2.
-type play struct {
+type fixture struct {
 	t    *testing.T
 	node node
 }
 
 // newFixture returns the node of a role.
-func newPlay(t *testing.T, p Protocol, l *core.Layout, role core.Role) *play {
+func newFixture(t *testing.T, p Protocol, l *core.Layout, role core.Role) *fixture {
 	t.Helper()
 	require.NoError(t, p.Validate(l))
-	return &play{t, newNode(p, l, l.NodeOf(role))}
+	return &fixture{t, newNode(p, l, l.NodeOf(role))}
 }
 
 // do gives the node an input, which must succeed.
-func (p *play) do(in core.Input) core.Output {
+func (p *fixture) do(in core.Input) core.Output {
 	p.t.Helper()
 	var out core.Output
 	require.NoError(p.t, p.node.Step(&in, &out))
@@ -30,12 +30,12 @@ func (p *play) do(in core.Input) core.Output {
 	return out
 }
 
-func (p *play) get(m core.Message) core.Output {
+func (p *fixture) get(m core.Message) core.Output {
 	p.t.Helper()
 	return p.do(core.Input{Type: core.InputMessage, Msg: m})
 }
 
-func (p *play) fire(r core.Role, k core.TimerKind) core.Output {
+func (p *fixture) fire(r core.Role, k core.TimerKind) core.Output {
 	p.t.Helper()
 	return p.do(core.Input{
 		Type: core.InputTimer, Timer: core.Timer{Role: r, Kind: k, Tx: txID(1)},
@@ -43,7 +43,7 @@ func (p *play) fire(r core.Role, k core.TimerKind) core.Output {
 }
 
 // restart resets the node and gives it some records back.
-func (p *play) restart(node core.NodeID, records ...core.Record) core.Output {
+func (p *fixture) restart(node core.NodeID, records ...core.Record) core.Output {
 	p.t.Helper()
 	p.node.Reset(p.node.layout, node)
 	for _, rec := range records {
@@ -53,7 +53,7 @@ func (p *play) restart(node core.NodeID, records ...core.Record) core.Output {
 }
 
 // fails gives the node an input that it must reject without a state change.
-func (p *play) fails(in core.Input, want error) {
+func (p *fixture) fails(in core.Input, want error) {
 	p.t.Helper()
 	before := p.node.AppendKey(nil)
 	var out core.Output

@@ -8,29 +8,29 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestKeyAndWordsHoldEverything(t *testing.T) {
+func TestKeyAndDescriptionCoverAllState(t *testing.T) {
 	l := dynamic(t, 1, OptRelayed)
-	with := keeper{role: role{layout: l}}
+	with := tracker{role: role{layout: l}}
 	for account, tells := range keytest.Accounts() {
 		require.Equal(t, []string{".client.Kind", ".client.Replica"},
 			keytest.Silent(func(st *rmTx) string {
-				r := rm{keeper: with}
+				r := rm{tracker: with}
 				*r.txs.Put(txID(1)) = *st
 				return tells(&r)
 			}, &rmTx{}), "%s: of a client the number says all", account)
 		require.Empty(t, keytest.Silent(func(st *leaderTx) string {
-			r := leader{keeper: with, keeps: true}
+			r := leader{tracker: with, keeps: true}
 			*r.txs.Put(txID(1)) = *st
 			return tells(&r)
 		}, &leaderTx{phase: preparing, members: 1}, &leaderTx{phase: decided},
 			&leaderTx{guessed: true}))
 		require.Empty(t, keytest.Silent(func(st *acceptorTx) string {
-			r := acceptor{keeper: with, keep: 1}
+			r := acceptor{tracker: with, keep: 1}
 			*r.txs.Put(txID(1)) = *st
 			return tells(&r)
 		}, &acceptorTx{}))
 		require.Empty(t, keytest.Silent(func(st *registrarTx) string {
-			r := registrar{keeper: with}
+			r := registrar{tracker: with}
 			*r.txs.Put(txID(1)) = *st
 			return tells(&r)
 		}, &registrarTx{}))

@@ -27,7 +27,7 @@ func TestLeaderProposesHighestReportedBallot(t *testing.T) {
 		}, "prepared=1,2"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), ldrRole(2))
+			p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), ldrRole(2))
 			p.get(msg(core.MsgQuery, rmRole(1), ldrRole(2)))
 			p.fire(ldrRole(2), core.TimerTakeOver) // ballot 2
 			rejected := msg(core.MsgRejected, accRole(1), ldrRole(2))
@@ -56,7 +56,7 @@ func TestLeaderProposesHighestReportedBallot(t *testing.T) {
 }
 
 func TestFreeInstanceIsAborted(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	p.get(msg(core.MsgQuery, client(), ldrRole(1)))
 	p.fire(ldrRole(1), core.TimerTakeOver)
 	p.get(phase1b(1, 1, 1, 0, prepared(1)))
@@ -79,7 +79,7 @@ func TestFreeInstanceIsAborted(t *testing.T) {
 }
 
 func TestLateReportOfOtherBallotIsIgnored(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	p.get(msg(core.MsgQuery, client(), ldrRole(1)))
 	p.fire(ldrRole(1), core.TimerTakeOver)
 	p.fire(ldrRole(1), core.TimerTakeOver) // ballot 2
@@ -91,7 +91,7 @@ func TestLateReportOfOtherBallotIsIgnored(t *testing.T) {
 
 func TestRestartedLeaderNeverReusesABallot(t *testing.T) {
 	l := apart(t, 2, 3, 2)
-	p := newPlay(t, Protocol{}, l, ldrRole(1))
+	p := newFixture(t, Protocol{}, l, ldrRole(1))
 	p.get(msg(core.MsgQuery, client(), ldrRole(1)))
 	var log []core.Record
 	last := core.Ballot(0)
@@ -109,7 +109,7 @@ func TestRestartedLeaderNeverReusesABallot(t *testing.T) {
 }
 
 func TestLeaderWithoutBallotsLeftKeepsItsLast(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	p.get(msg(core.MsgQuery, client(), ldrRole(1)))
 	rejected := msg(core.MsgRejected, accRole(1), ldrRole(1))
 	rejected.MBal, rejected.Bal = math.MaxUint32-1, 1
@@ -126,7 +126,7 @@ func TestLeaderWithoutBallotsLeftKeepsItsLast(t *testing.T) {
 }
 
 func TestTwoBallotsChooseNothingTogether(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	p.get(msg(core.MsgQuery, client(), ldrRole(1)))
 	p.get(phase2b(1, ldrRole(1), 0, prepared(1, 2)))
 	out := p.get(phase2b(1, ldrRole(1), 0, prepared(1, 2)))
@@ -140,7 +140,7 @@ func TestTwoBallotsChooseNothingTogether(t *testing.T) {
 }
 
 func TestCommitNeedsEveryInstance(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 3, 3, 1), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 3, 3, 1), ldrRole(1))
 	three := func(m core.Message) core.Message {
 		m.Members = core.FullSet(3)
 		return m
@@ -156,7 +156,7 @@ func TestCommitNeedsEveryInstance(t *testing.T) {
 }
 
 func TestQueryIsAnsweredOnceDecided(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2), ldrRole(2))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2), ldrRole(2))
 	out := p.get(msg(core.MsgQuery, client(), ldrRole(2)))
 	require.Equal(t, []string{"ldr2 retry tx=c1.1", "ldr2 takeover tx=c1.1"}, texts(out.Arm))
 	out = p.get(valued(core.MsgDone, 1, ldrRole(2), core.Committed))
@@ -165,8 +165,8 @@ func TestQueryIsAnsweredOnceDecided(t *testing.T) {
 	require.Equal(t, []string{"ldr2->cl1 commit tx=c1.1"}, texts(out.Send))
 }
 
-func TestRetrySaysAgainWhatHadNoAnswer(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+func TestRetryRetransmitsUnansweredMessages(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	retry := func() (send, gated []string) {
 		out := p.fire(ldrRole(1), core.TimerRetry)
 		require.Equal(t, []string{"ldr1 retry tx=c1.1"}, texts(out.Arm))
@@ -198,7 +198,7 @@ func TestRetrySaysAgainWhatHadNoAnswer(t *testing.T) {
 // A leader forgets a transaction once every participant has applied it. A role that misses the
 // message asks.
 func TestLeaderForgets(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	p.get(valued(core.MsgDone, 1, ldrRole(1), core.Committed))
 	out := p.get(valued(core.MsgDone, 2, ldrRole(1), core.Committed))
 	require.Len(t, out.Send, 5, "two members and three acceptors")
@@ -210,17 +210,17 @@ func TestLeaderForgets(t *testing.T) {
 }
 
 // A restarted leader learns a higher low-water mark from an acceptor.
-func TestLeaderLearnsWhatIsFinished(t *testing.T) {
+func TestLeaderLearnsLowWaterMark(t *testing.T) {
 	forget := msg(core.MsgForget, ldrRole(1), accRole(1))
 	forget.Tx = txID(2)
-	acc := newPlay(t, Protocol{}, apart(t, 2, 3, 1), accRole(1))
+	acc := newFixture(t, Protocol{}, apart(t, 2, 3, 1), accRole(1))
 	acc.get(msg(core.MsgForget, ldrRole(1), accRole(1)))
 	heard := acc.get(forget).Gated
 	require.Equal(t, []string{"acc1->ldr1 forgotten tx=c1.2 low=2"}, texts(heard))
 	forget.Tx, forget.Low = txID(3), 3
 	require.Empty(t, acc.get(forget).Gated, "the leader knows as much")
 
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	for _, rm := range []uint8{1, 2} {
 		m := valued(core.MsgDone, rm, ldrRole(1), core.Committed)
 		m.Tx = txID(2)
@@ -231,7 +231,7 @@ func TestLeaderLearnsWhatIsFinished(t *testing.T) {
 	require.Equal(t, []string{"ldr1->acc1 forgotten tx=c1.1 low=2"}, texts(out.Gated))
 
 	// The same, if the transaction was open here.
-	p = newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+	p = newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	ask := msg(core.MsgQuery, rmRole(1), ldrRole(1))
 	ask.Tx = txID(2)
 	p.get(ask)
@@ -242,8 +242,8 @@ func TestLeaderLearnsWhatIsFinished(t *testing.T) {
 }
 
 // Otherwise a leader's log would keep each ballot forever.
-func TestLeaderWithABallotWritesDownThatItForgets(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 1, 1), ldrRole(1))
+func TestLeaderWithBallotLogsForget(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 2, 1, 1), ldrRole(1))
 	p.get(msg(core.MsgQuery, accRole(1), ldrRole(1)))
 	p.fire(ldrRole(1), core.TimerTakeOver)
 	p.get(valued(core.MsgDone, 1, ldrRole(1), core.Committed))

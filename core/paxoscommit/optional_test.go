@@ -32,7 +32,7 @@ func (c *cluster) requestOf(must core.Set) {
 	c.send(&m)
 }
 
-func TestAProperSubsetCommitsAndWhoIsLateHoldsNothing(t *testing.T) {
+func TestJoinedSubsetCommitsAndLateJoinerHoldsNothing(t *testing.T) {
 	for _, tc := range []struct {
 		name     string
 		protocol Protocol
@@ -88,9 +88,9 @@ func (c *cluster) outcomeAt(rm uint8) core.Value {
 	return core.NoValue
 }
 
-func TestFirstOneNeverBeginsWithoutWhoMust(t *testing.T) {
+func TestFirstRMWaitsForRequiredParticipants(t *testing.T) {
 	l := dynamic3(t)
-	p := newPlay(t, Protocol{}, l, rmRole(1))
+	p := newFixture(t, Protocol{}, l, rmRole(1))
 	get := func(m core.Message) core.Output {
 		m.Members = core.FullSet(3)
 		return p.get(m)
@@ -108,8 +108,8 @@ func TestFirstOneNeverBeginsWithoutWhoMust(t *testing.T) {
 	require.Equal(t, []string{"rm1->res1 prepare tx=c1.1"}, texts(out.Send), "all are there")
 }
 
-func TestFirstOneBeginsWhenItWaitsNoLonger(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 1), rmRole(1))
+func TestFirstRMSkipsOptionalParticipantsOnTimeout(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 1), rmRole(1))
 	p.get(withSet(msg(core.MsgRequest, client(), rmRole(1)), core.SetOf(1)))
 	require.NotContains(t, texts(p.fire(rmRole(1), core.TimerRetry).Send), "rm1->res1 prepare tx=c1.1",
 		"it has not joined itself")
@@ -119,8 +119,8 @@ func TestFirstOneBeginsWhenItWaitsNoLonger(t *testing.T) {
 	require.Empty(t, p.get(msg(core.MsgEnlisted, rmRole(2), rmRole(1))).Send, "in time, and no news")
 }
 
-func TestWhoIsTooLateForgetsAndJoinsAgainOnlyToHearSo(t *testing.T) {
-	p := newPlay(t, Protocol{Faster: true}, dynamic(t, 1), rmRole(2))
+func TestLateJoinerForgetsAndIsRejectedAgain(t *testing.T) {
+	p := newFixture(t, Protocol{Faster: true}, dynamic(t, 1), rmRole(2))
 	enlist := msg(core.MsgEnlist, rmRole(1), rmRole(2))
 	tooLate := msg(core.MsgTooLate, theRegistrar(), rmRole(2))
 	empty := p.node.AppendKey(nil)
@@ -140,10 +140,10 @@ func TestWhoIsTooLateForgetsAndJoinsAgainOnlyToHearSo(t *testing.T) {
 	p.fails(core.Input{Type: core.InputMessage, Msg: tooLate}, core.ErrProtocol)
 }
 
-func TestWhoHasNotJoinedForgetsWhatIsFinished(t *testing.T) {
+func TestNonParticipantForgetsFinishedTransaction(t *testing.T) {
 	forget := msg(core.MsgForget, ldrRole(1), rmRole(2))
 	enlist := msg(core.MsgEnlist, rmRole(1), rmRole(2))
-	p := newPlay(t, Protocol{}, dynamic(t, 1), rmRole(2))
+	p := newFixture(t, Protocol{}, dynamic(t, 1), rmRole(2))
 	node := p.node.layout.NodeOf(rmRole(2))
 	for _, first := range []func(){
 		func() {},
@@ -156,8 +156,8 @@ func TestWhoHasNotJoinedForgetsWhatIsFinished(t *testing.T) {
 	}
 }
 
-func TestLeaderTellsTheSetAndWaitsForNobodyElse(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 1), ldrRole(1))
+func TestLeaderSendsCommitOnlyToJoinedSet(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 1), ldrRole(1))
 	for acc := range uint8(2) {
 		out := p.get(withEntry(phase2b(acc+1, ldrRole(1), 0, prepared(1)), core.SetOf(1)))
 		if acc == 1 {
@@ -181,8 +181,8 @@ func TestLeaderTellsTheSetAndWaitsForNobodyElse(t *testing.T) {
 	require.Zero(t, p.node.open())
 }
 
-func TestFirstLeaderWaitsForTheVotesOfThoseWhoTakePart(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 1), ldrRole(1))
+func TestFirstLeaderAwaitsVotesOfJoinedSet(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 1), ldrRole(1))
 	awaits := func(out core.Output) core.Await {
 		i := slices.IndexFunc(out.Arm, func(x core.Timer) bool { return x.Kind == core.TimerTakeOver })
 		return out.Arm[i].Await
@@ -194,7 +194,7 @@ func TestFirstLeaderWaitsForTheVotesOfThoseWhoTakePart(t *testing.T) {
 	require.Equal(t, core.Await{Kind: core.RM, IDs: core.SetOf(2)}, awaits(out))
 }
 
-func TestKeyTellsSetsApart(t *testing.T) {
+func TestKeyDistinguishesJoinedSets(t *testing.T) {
 	keys := map[string]core.Set{}
 	rm1, ldr1 := rmRole(1), ldrRole(1)
 	for _, set := range []core.Set{core.SetOf(1), core.SetOf(1, 2)} {
@@ -210,7 +210,7 @@ func TestKeyTellsSetsApart(t *testing.T) {
 				withEntry(phase2b(2, ldr1, 0, prepared(1, 2)), set),
 			},
 		} {
-			p := newPlay(t, Protocol{}, dynamic(t, 1), way[0].To)
+			p := newFixture(t, Protocol{}, dynamic(t, 1), way[0].To)
 			for _, m := range way {
 				p.get(m)
 			}
@@ -221,21 +221,21 @@ func TestKeyTellsSetsApart(t *testing.T) {
 	}
 }
 
-func TestLeaderLearnsTheSetFromWhoIsDone(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 2), ldrRole(2))
+func TestLeaderLearnsJoinedSetFromDone(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 2), ldrRole(2))
 	done := withSet(valued(core.MsgDone, 1, ldrRole(2), core.Committed), core.SetOf(1))
 	require.Contains(t, texts(p.get(done).Send), "ldr2->reg1 forget tx=c1.1 low=1")
 }
 
-func TestLeaderTellsAnAbortToEverybodyWhoMayJoin(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 1), ldrRole(1))
+func TestLeaderSendsAbortToAllCandidates(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 1), ldrRole(1))
 	p.get(withEntry(phase2b(1, ldrRole(1), 0, aborted(1)), core.SetOf(1)))
 	out := p.get(withEntry(phase2b(2, ldrRole(1), 0, aborted(1)), core.SetOf(1)))
 	require.Subset(t, texts(out.Send), []string{"ldr1->rm1 abort tx=c1.1", "ldr1->rm2 abort tx=c1.1"})
 }
 
-func TestFasterAcceptorTellsTheSetOnceItKnowsIt(t *testing.T) {
-	p := newPlay(t, Protocol{Faster: true}, dynamic(t, 1), accRole(1))
+func TestFasterAcceptorReportsToJoinedSetOnceKnown(t *testing.T) {
+	p := newFixture(t, Protocol{Faster: true}, dynamic(t, 1), accRole(1))
 	p.get(phase2a(rmRole(1), 0, prepared(1)))
 	out := p.fire(accRole(1), core.TimerFlush)
 	require.Equal(t, rmRole(2), out.Gated[1].To)
@@ -245,7 +245,7 @@ func TestFasterAcceptorTellsTheSetOnceItKnowsIt(t *testing.T) {
 	}, texts(out.Gated))
 }
 
-func TestSetsThatCannotBeAreMalformed(t *testing.T) {
+func TestInvalidJoinedSetsAreMalformed(t *testing.T) {
 	commit := msg(core.MsgCommit, ldrRole(1), rmRole(1))
 	done := valued(core.MsgDone, 1, ldrRole(1), core.Committed)
 	for _, tc := range []struct {
@@ -272,15 +272,15 @@ func TestSetsThatCannotBeAreMalformed(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			p := newPlay(t, Protocol{}, tc.layout, tc.m.To)
+			p := newFixture(t, Protocol{}, tc.layout, tc.m.To)
 			p.fails(core.Input{Type: core.InputMessage, Msg: tc.m}, core.ErrMalformed)
 		})
 	}
-	p := newPlay(t, Protocol{Faster: true}, dynamic(t, 1), rmRole(2))
+	p := newFixture(t, Protocol{Faster: true}, dynamic(t, 1), rmRole(2))
 	p.fails(core.Input{
 		Type: core.InputMessage, Msg: withEntry(phase2b(1, rmRole(2), 0, prepared(1)), core.SetOf(1)),
 	}, core.ErrMalformed)
-	p = newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
+	p = newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
 	p.fails(core.Input{
 		Type: core.InputMessage, Msg: msg(core.MsgTooLate, ldrRole(1), rmRole(2)),
 	}, core.ErrMisrouted)

@@ -24,11 +24,13 @@ func (r *role) isGuess(members core.Set, v core.Votes, registrars core.Value) bo
 
 // isFinishNotice reports whether m declares its transaction finished. That holds whichever
 // participants m names.
-func isEnd(m *core.Message) bool { return m.Type == core.MsgForget || m.Type == core.MsgForgotten }
+func isFinishNotice(m *core.Message) bool {
+	return m.Type == core.MsgForget || m.Type == core.MsgForgotten
+}
 
 // mayGuess reports whether the participant set in m may be provisional.
 func (l *leader) mayGuess(m *core.Message) bool {
-	return m.From.Kind == core.Client || isEnd(m) || m.Type == core.MsgDone && m.Val == core.Aborted ||
+	return m.From.Kind == core.Client || isFinishNotice(m) || m.Type == core.MsgDone && m.Val == core.Aborted ||
 		m.From.Kind == core.Acceptor && l.isGuess(m.Members, m.Votes, m.Val)
 }
 
@@ -41,10 +43,10 @@ func (st *leaderTx) known() core.Set {
 }
 
 // adoptMembers replaces the provisional participant set with that of m.
-func (st *leaderTx) name(m *core.Message) {
+func (st *leaderTx) adoptMembers(m *core.Message) {
 	st.members, st.guessed, st.asked = m.Members, false, 0
 	st.votes.Aborted &= m.Members
-	if st.done &= m.Members; st.again {
+	if st.done &= m.Members; st.isLookup {
 		st.done = m.Members
 	}
 }
@@ -53,7 +55,7 @@ func (st *leaderTx) name(m *core.Message) {
 // participants than the query, which may therefore mean another transaction. If queries named
 // different sets, the lookup continues for the correct one.
 func (st *leaderTx) isMistyped(m *core.Message) bool {
-	return st.again && m.From.Kind == core.Acceptor && st.asked != 0 && m.Members != st.asked
+	return st.isLookup && m.From.Kind == core.Acceptor && st.asked != 0 && m.Members != st.asked
 }
 
 // agree reports whether the participant set in m equals the known one, or one of the two is
@@ -74,7 +76,7 @@ func (a *acceptor) agree(st *acceptorTx, m *core.Message) bool {
 // provisional, which happens only with an abort.
 func (st *rmTx) agree(m *core.Message) bool {
 	switch {
-	case st.members == m.Members, isEnd(m), m.Type == core.MsgAbort,
+	case st.members == m.Members, isFinishNotice(m), m.Type == core.MsgAbort,
 		m.Type == core.MsgDone && m.Val == core.Aborted:
 	case st.outcome != core.Aborted || m.Type == core.MsgCommit || m.Val == core.Committed:
 		return false

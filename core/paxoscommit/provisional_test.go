@@ -11,7 +11,7 @@ import (
 
 // An operator mistypes an ID, and the query arrives before the transaction does. The transaction
 // completes, and involves only its own databases.
-func TestAQuestionDoesNotSayWhichMembersTakePart(t *testing.T) {
+func TestQueryDoesNotDetermineParticipants(t *testing.T) {
 	for _, p := range []Protocol{{}, {Faster: true}, {Keep: 2}, {Faster: true, Keep: 2}} {
 		for _, asked := range []core.Set{
 			core.SetOf(1), core.SetOf(3), core.SetOf(1, 3), core.SetOf(1, 2), core.SetOf(1, 2, 3),

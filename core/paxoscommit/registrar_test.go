@@ -30,7 +30,7 @@ func withEntry(m core.Message, joined core.Set) core.Message {
 	return m
 }
 
-func TestEverybodyJoinsBeforeAnybodyPrepares(t *testing.T) {
+func TestAllJoinBeforeAnyPrepares(t *testing.T) {
 	for _, p := range []Protocol{{}, {Faster: true}} {
 		c := newCluster(p, dynamic(t, 1))
 		c.watch = true
@@ -73,7 +73,7 @@ func TestRelayedSetIsProposedByTheLeader(t *testing.T) {
 	require.Zero(t, c.nodes[c.layout.NodeOf(ldrRole(1))-1].open())
 }
 
-func TestBeginCommitRidesToARegistrarBesideAnAcceptor(t *testing.T) {
+func TestBeginCommitPiggybacksToColocatedRegistrar(t *testing.T) {
 	l := dynamic(t, 1, OptMergeBegin)
 	l.Place(theRegistrar(), l.NodeOf(accRole(2)))
 	c := newCluster(Protocol{}, l)
@@ -86,7 +86,7 @@ func TestBeginCommitRidesToARegistrarBesideAnAcceptor(t *testing.T) {
 }
 
 func TestJoinIsDurableBeforeItIsAcknowledged(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 2), theRegistrar())
+	p := newFixture(t, Protocol{}, dynamic(t, 2), theRegistrar())
 	out := p.get(toReg(core.MsgJoin, 2))
 	require.Equal(t, []string{"reg1 join tx=c1.1 joined=2"}, texts(out.Records))
 	require.Equal(t, []string{"reg1->rm2 joined tx=c1.1"}, texts(out.Gated))
@@ -99,7 +99,7 @@ func TestJoinIsDurableBeforeItIsAcknowledged(t *testing.T) {
 
 func TestBeginCommitClosesTheSet(t *testing.T) {
 	l := dynamic(t, 2)
-	p := newPlay(t, Protocol{}, l, theRegistrar())
+	p := newFixture(t, Protocol{}, l, theRegistrar())
 	out := p.get(toReg(core.MsgBeginCommit, 1))
 	require.Equal(t, []core.DropReason{core.DropUnknown}, reasons(out.Dropped), "nobody has joined")
 	join := p.get(toReg(core.MsgJoin, 1)).Records[0]
@@ -140,18 +140,18 @@ func TestBeginCommitClosesTheSet(t *testing.T) {
 	}, core.ErrProtocol)
 }
 
-func TestOnlyWhoHasJoinedClosesTheSet(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 1), theRegistrar())
+func TestOnlyJoinedRMClosesTheSet(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 1), theRegistrar())
 	p.get(toReg(core.MsgJoin, 2))
 	out := p.get(toReg(core.MsgBeginCommit, 1))
 	require.Equal(t, []core.DropReason{core.DropUnknown}, reasons(out.Dropped))
 	require.NotEmpty(t, p.get(toReg(core.MsgJoin, 1)).Records, "the set is open")
 }
 
-func TestBeginCommitRidesOnAVoteOnly(t *testing.T) {
+func TestBeginCommitPiggybacksOnlyOnVote(t *testing.T) {
 	l := dynamic(t, 1, OptMergeBegin)
 	l.Place(theRegistrar(), l.NodeOf(accRole(2)))
-	p := newPlay(t, Protocol{}, l, accRole(2))
+	p := newFixture(t, Protocol{}, l, accRole(2))
 	set := withEntry(phase2a(theRegistrar(), 0, core.Votes{}), core.SetOf(1))
 	set.To = accRole(2)
 	p.get(set)
@@ -159,8 +159,8 @@ func TestBeginCommitRidesOnAVoteOnly(t *testing.T) {
 	p.fails(core.Input{Type: core.InputMessage, Msg: set}, core.ErrMalformed)
 }
 
-func TestNobodyJoinsWhatIsForgotten(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 2), theRegistrar())
+func TestForgottenTransactionRejectsJoins(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 2), theRegistrar())
 	out := p.get(msg(core.MsgForget, ldrRole(1), theRegistrar()))
 	require.Equal(t, []string{"reg1 forget tx=c1.1 low=0"}, texts(out.Records))
 	require.Equal(t, []string{"reg1->ldr1 forgotten tx=c1.1 low=1"}, texts(out.Gated))
@@ -173,7 +173,7 @@ func TestNobodyJoinsWhatIsForgotten(t *testing.T) {
 
 func TestResourceManagerJoinsAgainAndThenAsks(t *testing.T) {
 	l := dynamic(t, 1)
-	p := newPlay(t, Protocol{}, l, rmRole(1))
+	p := newFixture(t, Protocol{}, l, rmRole(1))
 	joined := msg(core.MsgJoined, theRegistrar(), rmRole(1))
 	require.Equal(t, []core.DropReason{core.DropUnknown}, reasons(p.get(joined).Dropped))
 	p.get(msg(core.MsgRequest, client(), rmRole(1)))
@@ -194,7 +194,7 @@ func TestResourceManagerJoinsAgainAndThenAsks(t *testing.T) {
 
 func TestEnlistedResourceManagerPreparesWhenTheRegistrarSaysSo(t *testing.T) {
 	l := dynamic(t, 1)
-	p := newPlay(t, Protocol{}, l, rmRole(2))
+	p := newFixture(t, Protocol{}, l, rmRole(2))
 	enlist := msg(core.MsgEnlist, rmRole(1), rmRole(2))
 	require.Equal(t, []string{"rm2->reg1 join tx=c1.1"}, texts(p.get(enlist).Send))
 	out := p.get(msg(core.MsgJoined, theRegistrar(), rmRole(2)))
@@ -208,8 +208,8 @@ func TestEnlistedResourceManagerPreparesWhenTheRegistrarSaysSo(t *testing.T) {
 		"the registrar remembers who has joined")
 }
 
-func TestBundleWaitsForTheSetAndForEverybodyInIt(t *testing.T) {
-	p := newPlay(t, Protocol{}, dynamic(t, 1), accRole(1))
+func TestBundleWaitsForJoinedSetAndItsVotes(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 1), accRole(1))
 	require.Empty(t, p.get(phase2a(rmRole(1), 0, prepared(1))).Records)
 	require.Empty(t, p.get(phase2a(rmRole(2), 0, prepared(2))).Records, "no set")
 	set := withEntry(phase2a(theRegistrar(), 0, core.Votes{}), core.SetOf(1, 2))
@@ -227,7 +227,7 @@ func TestBundleWaitsForTheSetAndForEverybodyInIt(t *testing.T) {
 		out.Gated[0].String())
 }
 
-func TestSetAloneDecidesWhoTakesPart(t *testing.T) {
+func TestJoinedSetDeterminesParticipants(t *testing.T) {
 	l := dynamic(t, 1)
 	for _, tc := range []struct {
 		name  string
@@ -269,7 +269,7 @@ func TestTakeOverAbortsAFreeRegistrar(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			p := newPlay(t, Protocol{}, dynamic(t, 2), ldrRole(2))
+			p := newFixture(t, Protocol{}, dynamic(t, 2), ldrRole(2))
 			p.get(msg(core.MsgQuery, client(), ldrRole(2)))
 			p.fire(ldrRole(2), core.TimerTakeOver)
 			p.get(tc.one)
@@ -292,7 +292,7 @@ func TestTakeOverAbortsAFreeRegistrar(t *testing.T) {
 	}
 }
 
-func TestValuesThatNoRegistrarHasAreMalformed(t *testing.T) {
+func TestInvalidRegistrarValuesAreMalformed(t *testing.T) {
 	ballot1 := withEntry(phase2a(ldrRole(1), 1, prepared(1, 2)), core.SetOf(1, 2))
 	aborts := withEntry(phase2a(theRegistrar(), 0, core.Votes{}), 0)
 	outside := withEntry(phase2a(theRegistrar(), 0, core.Votes{}), core.SetOf(3))
@@ -312,11 +312,11 @@ func TestValuesThatNoRegistrarHasAreMalformed(t *testing.T) {
 		{"a resource manager's set", dynamic(t, 1), voted},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			p := newPlay(t, Protocol{}, tc.layout, accRole(1))
+			p := newFixture(t, Protocol{}, tc.layout, accRole(1))
 			p.fails(core.Input{Type: core.InputMessage, Msg: tc.m}, core.ErrMalformed)
 		})
 	}
-	p := newPlay(t, Protocol{}, dynamic(t, 1), theRegistrar())
+	p := newFixture(t, Protocol{}, dynamic(t, 1), theRegistrar())
 	for _, rec := range []core.Record{
 		{Type: core.RecordJoin, Role: theRegistrar(), Tx: txID(1), Members: 3},
 		{Type: core.RecordVote, Role: theRegistrar(), Tx: txID(1), Members: 3, Val: core.Aborted},

@@ -15,7 +15,7 @@ func relay(rm, ldr uint8, v core.Value) core.Message {
 }
 
 func TestRelayedVoteGoesToTheLeaderAndNotToAcceptors(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), rmRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), rmRole(1))
 	p.get(msg(core.MsgRequest, client(), rmRole(1)))
 	vote := msg(core.MsgVote, core.Role{Kind: core.Resource, ID: 1}, rmRole(1))
 	vote.Val = core.Prepared
@@ -40,7 +40,7 @@ func TestLeaderRunsBothPhasesWithRelayedVotes(t *testing.T) {
 		{"one aborted", core.Aborted, "prepared=1 aborted=2"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			p := newPlay(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), ldrRole(1))
+			p := newFixture(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), ldrRole(1))
 			require.Empty(t, p.get(relay(1, 1, core.Prepared)).Gated, "not decided by one vote")
 			out := p.get(relay(2, 1, tc.second))
 			require.Equal(t, []string{"ldr1 ballot tx=c1.1 bal=1"}, texts(out.Records))
@@ -54,7 +54,7 @@ func TestLeaderRunsBothPhasesWithRelayedVotes(t *testing.T) {
 
 // Both are sent together, and the network may reorder them.
 func TestBeginCommitThatIsOvertakenByItsVote(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), ldrRole(1))
 	begin := msg(core.MsgBeginCommit, rmRole(1), ldrRole(1))
 	p.get(relay(1, 1, core.Prepared))
 	require.Equal(t, []string{"ldr1->rm2 prepare tx=c1.1"}, texts(p.get(begin).Send))
@@ -65,7 +65,7 @@ func TestBeginCommitThatIsOvertakenByItsVote(t *testing.T) {
 }
 
 func TestReportedVoteComesBeforeARelayedOne(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), ldrRole(2))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 2, OptRelayed), ldrRole(2))
 	p.get(relay(1, 2, core.Prepared))
 	p.get(relay(2, 2, core.Prepared)) // ballot 2
 	p.get(phase1b(1, 2, 2, 0, core.Votes{}))
@@ -74,7 +74,7 @@ func TestReportedVoteComesBeforeARelayedOne(t *testing.T) {
 }
 
 func TestVoteThatIsNotRelayedInTimeIsAborted(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1, OptRelayed), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1, OptRelayed), ldrRole(1))
 	p.get(relay(1, 1, core.Prepared))
 	p.fire(ldrRole(1), core.TimerTakeOver)
 	p.get(phase1b(1, 1, 1, 0, core.Votes{}))
@@ -107,14 +107,14 @@ func TestRelayedRunCommitsEverywhere(t *testing.T) {
 	}
 }
 
-func TestRelayIsRefusedWhereItCannotBe(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+func TestInvalidRelayIsRejected(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	p.fails(core.Input{Type: core.InputMessage, Msg: relay(1, 1, core.Prepared)}, core.ErrMalformed)
-	p = newPlay(t, Protocol{}, apart(t, 2, 3, 1, OptRelayed), ldrRole(1))
+	p = newFixture(t, Protocol{}, apart(t, 2, 3, 1, OptRelayed), ldrRole(1))
 	other := relay(1, 1, core.Prepared)
 	other.Votes = core.VoteOf(2, core.Prepared)
 	p.fails(core.Input{Type: core.InputMessage, Msg: other}, core.ErrMalformed)
-	p = newPlay(t, Protocol{}, apart(t, 2, 3, 1, OptRelayed), accRole(1))
+	p = newFixture(t, Protocol{}, apart(t, 2, 3, 1, OptRelayed), accRole(1))
 	direct := msg(core.MsgPhase2a, rmRole(1), accRole(1))
 	direct.Votes = core.VoteOf(1, core.Prepared)
 	p.fails(core.Input{Type: core.InputMessage, Msg: direct}, core.ErrMalformed)

@@ -8,26 +8,26 @@ import (
 
 // retention is an acceptor's index of finished transactions, with Protocol.Keep. Their accepted
 // state stays in acceptor.txs, beside that of the open ones.
-type ended struct {
+type retention struct {
 	open  core.Table[struct{}] // the transactions that are not finished
 	known core.Finished        // all finished transactions, retained or not
 	count uint32               // the position of the latest finished transaction
 }
 
-func (e *ended) clear() {
+func (e *retention) clear() {
 	e.open.Clear()
 	e.known.Clear()
 	e.count = 0
 }
 
-func (e *ended) copyFrom(src *ended) {
+func (e *retention) copyFrom(src *retention) {
 	e.open.CopyFrom(&src.open)
 	e.known.CopyFrom(&src.known)
 	e.count = src.count
 }
 
 // next returns the position of the next finished transaction. It wraps around to 1.
-func (e *ended) next() uint32 {
+func (e *retention) next() uint32 {
 	e.count = max(e.count+1, 1)
 	return e.count
 }
@@ -37,59 +37,59 @@ func (a *acceptor) Open() []core.TxID {
 	if a.keep == 0 {
 		return a.txs.Keys()
 	}
-	return a.ended.open.Keys()
+	return a.retention.open.Keys()
 }
 
 // finish marks m.Tx, and all transactions of its origin and epoch up to m.Low, as finished.
 func (a *acceptor) finish(m *core.Message, out *core.Output) {
 	var buf [8]core.TxID
 	list := buf[:0]
-	if a.ended.open.Get(m.Tx) != nil {
+	if a.retention.open.Get(m.Tx) != nil {
 		list = append(list, m.Tx)
 	}
-	if m.Low > a.ended.known.Low(m.Tx) {
-		for _, tx := range a.ended.open.Keys() {
+	if m.Low > a.retention.known.Low(m.Tx) {
+		for _, tx := range a.retention.open.Keys() {
 			if tx != m.Tx && m.Finishes(tx) {
 				list = append(list, tx)
 			}
 		}
 		slices.SortFunc(list, core.TxID.Compare)
 	}
-	a.ended.known.Add(m.Tx)
-	a.ended.known.Raise(m.Tx, m.Low)
+	a.retention.known.Add(m.Tx)
+	a.retention.known.Raise(m.Tx, m.Low)
 	for _, tx := range list {
-		a.keepTx(tx, a.txs.Get(tx), out)
+		a.retain(tx, a.txs.Get(tx), out)
 	}
-	a.dropSome(out)
+	a.maybeEvict(out)
 }
 
 // maybeEvict evicts the oldest finished transactions once there are too many. Eviction scans the
 // whole table, so it allows some slack.
-func (a *acceptor) dropSome(out *core.Output) {
-	if a.txs.Len()-a.ended.open.Len() > a.keep+a.keep/64 {
-		a.dropOldest(out)
+func (a *acceptor) maybeEvict(out *core.Output) {
+	if a.txs.Len()-a.retention.open.Len() > a.keep+a.keep/64 {
+		a.evictOldest(out)
 	}
 }
 
 // retain keeps the promise and the accepted votes of a finished transaction. Aborts are retained
 // too, or a delayed vote could commit one. Mutant K06 retains only commits. The record marks the
 // transaction finished, so that a restarted acceptor does not query the leaders about it.
-func (a *acceptor) keepTx(tx core.TxID, st *acceptorTx, out *core.Output) {
+func (a *acceptor) retain(tx core.TxID, st *acceptorTx, out *core.Output) {
 	if st.isHolding() { // these votes were never reported
 		st.held, st.holds = core.Votes{}, entry{}
 		a.putFlush(&out.Disarm, tx, st)
 	}
 	a.putRetry(&out.Disarm, tx)
-	a.ended.open.Delete(tx)
-	st.finished = a.ended.next()
+	a.retention.open.Delete(tx)
+	st.finished = a.retention.next()
 	a.record(tx, st, out)
 }
 
 // evictOldest forgets all finished transactions except the latest a.keep.
-func (a *acceptor) dropOldest(out *core.Output) {
+func (a *acceptor) evictOldest(out *core.Output) {
 	var old []core.TxID
 	for i := range a.txs.Len() {
-		if tx, st := a.txs.At(i); st.finished > 0 && a.ended.count-st.finished >= uint32(a.keep) {
+		if tx, st := a.txs.At(i); st.finished > 0 && a.retention.count-st.finished >= uint32(a.keep) {
 			old = append(old, tx)
 		}
 	}
@@ -110,7 +110,7 @@ func (a *acceptor) dropOldest(out *core.Output) {
 		}
 		// An evicted transaction must never look new, or the acceptor could accept any value in it.
 		// Mutant K03 does not mark it.
-		low := a.lowest(tx)
+		low := a.lowWaterMark(tx)
 		a.finished.Add(tx)
 		a.finished.Raise(tx, low)
 		out.Write(core.RecordForget, a.id, tx, members[i]).Low = low
@@ -119,11 +119,11 @@ func (a *acceptor) dropOldest(out *core.Output) {
 
 // lowWaterMark returns the Seq up to which all transactions of tx's origin and epoch are finished
 // and not retained. One call advances it by up to 4096, so a lagging mark catches up quickly.
-func (a *acceptor) lowest(tx core.TxID) uint32 {
+func (a *acceptor) lowWaterMark(tx core.TxID) uint32 {
 	low := a.finished.Low(tx)
 	for range 4096 {
 		tx.Seq = low + 1
-		if !a.ended.known.Has(tx) || a.txs.Get(tx) != nil {
+		if !a.retention.known.Has(tx) || a.txs.Get(tx) != nil {
 			break
 		}
 		low++
@@ -134,7 +134,7 @@ func (a *acceptor) lowest(tx core.TxID) uint32 {
 // Open returns the transactions that are not finished. An outcome lookup does not count as open.
 func (l *leader) Open() (open []core.TxID) {
 	for i := range l.txs.Len() {
-		if tx, st := l.txs.At(i); !st.again {
+		if tx, st := l.txs.At(i); !st.isLookup {
 			open = append(open, tx)
 		}
 	}
@@ -147,20 +147,20 @@ func (l *leader) isFinished(tx core.TxID) bool {
 	if !l.keeps || l.finished.Has(tx) {
 		return l.finished.Has(tx)
 	}
-	a := l.neighbour()
-	return a != nil && a.ended.known.Has(tx)
+	a := l.localAcceptor()
+	return a != nil && a.retention.known.Has(tx)
 }
 
 // localAcceptor returns the acceptor on the same node, or nil.
-func (l *leader) neighbour() *acceptor {
+func (l *leader) localAcceptor() *acceptor {
 	a, _ := l.process.Part(core.Role{Kind: core.Acceptor, ID: l.id.ID}).(*acceptor)
 	return a
 }
 
 // observeLocalPromise records the colocated acceptor's promise. Otherwise the first ballot after a
 // restart is often rejected, which delays recovery by a timeout.
-func (l *leader) lookAround(tx core.TxID, st *leaderTx) {
-	if a := l.neighbour(); a != nil {
+func (l *leader) observeLocalPromise(tx core.TxID, st *leaderTx) {
+	if a := l.localAcceptor(); a != nil {
 		if known := a.txs.Get(tx); known != nil {
 			st.seen = max(st.seen, known.mbal)
 		}
@@ -169,28 +169,28 @@ func (l *leader) lookAround(tx core.TxID, st *leaderTx) {
 
 // startLookup starts to determine the outcome of a finished transaction again. The ballot begins
 // when the timer fires, not on each query.
-func (l *leader) searchAgain(m *core.Message, out *core.Output) {
+func (l *leader) startLookup(m *core.Message, out *core.Output) {
 	st := l.add(m)
-	st.again, st.done = true, st.takers()
-	st.ask(m)
+	st.isLookup, st.done = true, st.recipients()
+	st.noteQuery(m)
 	core.PutTimer(&out.Arm, core.TimerTakeOver, l.id, m.Tx, l.awaitVotes(st))
 }
 
 // lacksQuorum reports whether too few acceptors have answered the ballot of an outcome lookup.
 // Replacement servers may have answered the query from catch-up instead. The leader then ends the
 // lookup; a database that still holds the transaction queries again. Mutant K20 never ends it.
-func (st *leaderTx) isHopeless() bool {
-	return st.again && (st.phase == preparing || st.phase == accepting) && st.seen <= st.bal
+func (st *leaderTx) lacksQuorum() bool {
+	return st.isLookup && (st.phase == preparing || st.phase == accepting) && st.seen <= st.bal
 }
 
 // noteQuery records that a database holds the transaction, even if it applied the outcome before.
 // The outcome of a finished transaction goes only to such databases. Another one may have been
 // restored too, and hold nothing; a commit would make it report a lost branch.
-func (st *leaderTx) ask(m *core.Message) {
+func (st *leaderTx) noteQuery(m *core.Message) {
 	switch {
 	case m.From.Kind == core.RM && m.Val == core.Prepared:
 		st.done = st.done.Without(m.From.ID)
-	case m.From.Kind == core.Client && st.guessed && st.again && m.Members != st.asked:
+	case m.From.Kind == core.Client && st.guessed && st.isLookup && m.Members != st.asked:
 		st.asked = 0 // one of the queries may be right; see isMistyped
 	}
 }
@@ -199,9 +199,9 @@ func (st *leaderTx) ask(m *core.Message) {
 // counts as failed: eviction is neither a vote nor a free instance. Mutant K07 treats it as free.
 // While the other acceptors form a quorum, they still know the outcome. Mutant K08 gives up at
 // once. Without a quorum the outcome is no longer retained.
-func (l *leader) handleDropped(st *leaderTx, m *core.Message, out *core.Output) {
-	st.dropped = st.dropped.With(m.From.ID)
-	if st.phase >= decided || l.layout.Acceptors-st.dropped.Len() >= l.layout.Majority() {
+func (l *leader) handleEvicted(st *leaderTx, m *core.Message, out *core.Output) {
+	st.evicted = st.evicted.With(m.From.ID)
+	if st.phase >= decided || l.layout.Acceptors-st.evicted.Len() >= l.layout.Majority() {
 		l.drop(core.DropStale, m.Tx, out)
 		return
 	}
@@ -210,7 +210,7 @@ func (l *leader) handleDropped(st *leaderTx, m *core.Message, out *core.Output) 
 
 // giveUp ends an outcome lookup, and sends MsgForgotten to the participants.
 func (l *leader) giveUp(tx core.TxID, st *leaderTx, out *core.Output) {
-	for s := st.takers(); s != 0; s &= s - 1 {
+	for s := st.recipients(); s != 0; s &= s - 1 {
 		l.send(&out.Gated, core.Role{Kind: core.RM, ID: s.First()}, core.MsgForgotten, tx, st.members)
 	}
 	l.finish(tx, st, out)
@@ -234,7 +234,7 @@ func (r *rm) askOutcome(tx core.TxID, st *rmTx, out *core.Output) {
 
 // isPreparedAgain reports whether the database holds a finished transaction. It must have been
 // restored, so the resource manager starts over.
-func (r *rm) isHeldAgain(m *core.Message) bool {
+func (r *rm) isPreparedAgain(m *core.Message) bool {
 	return r.keeps && m.From.Kind == core.Resource && m.Val == core.Prepared
 }
 
@@ -243,7 +243,7 @@ func (r *rm) isHeldAgain(m *core.Message) bool {
 // in the table, or any later low-water mark would end its outcome lookup, as in mutant K09. It
 // stays until the outcome is applied, or a leader reports that it is no longer retained. If the
 // database still holds it then, it reports it again.
-func (r *rm) forgetMost(m *core.Message, out *core.Output) {
+func (r *rm) forgetUnlessHeld(m *core.Message, out *core.Output) {
 	isLost := m.Type == core.MsgForgotten && m.From.Kind == core.Leader
 	var buf [8]core.TxID
 	candidates := r.finishCandidates(buf[:0], m)

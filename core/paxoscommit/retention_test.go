@@ -12,7 +12,7 @@ import (
 )
 
 func TestAnAcceptorAnswersAboutTheLatestTransactions(t *testing.T) {
-	p := newPlay(t, Protocol{Keep: 2}, apart(t, 2, 3, 1), accRole(1))
+	p := newFixture(t, Protocol{Keep: 2}, apart(t, 2, 3, 1), accRole(1))
 	var log []core.Record
 	var out core.Output
 	for seq := 1; seq <= 3; seq++ {
@@ -40,9 +40,9 @@ func TestAnAcceptorAnswersAboutTheLatestTransactions(t *testing.T) {
 }
 
 // Servers report the number of open transactions, which excludes retained ones.
-func TestWhatIsKeptIsNotOpen(t *testing.T) {
+func TestRetainedTransactionsAreNotOpen(t *testing.T) {
 	for _, keep := range []int{0, 2} {
-		p := newPlay(t, Protocol{Keep: keep}, apart(t, 2, 3, 1), accRole(1))
+		p := newFixture(t, Protocol{Keep: keep}, apart(t, 2, 3, 1), accRole(1))
 		for seq := 1; seq <= 3; seq++ {
 			p.get(withTx(phase2a(rmRole(1), 0, aborted(1)), txID(seq)))
 		}
@@ -56,7 +56,7 @@ func TestWhatIsKeptIsNotOpen(t *testing.T) {
 // The highest ballot number outlives its transaction, and survives a compaction that keeps only the
 // last forget record.
 func TestALeaderUsesNoBallotTwice(t *testing.T) {
-	p := newPlay(t, Protocol{Keep: 2}, apart(t, 2, 1, 2), ldrRole(1))
+	p := newFixture(t, Protocol{Keep: 2}, apart(t, 2, 1, 2), ldrRole(1))
 	for seq := 1; seq <= 3; seq++ {
 		p.get(withTx(msg(core.MsgQuery, rmRole(1), ldrRole(1)), txID(seq)))
 		out := p.do(core.Input{Type: core.InputTimer, Timer: core.Timer{
@@ -74,8 +74,8 @@ func TestALeaderUsesNoBallotTwice(t *testing.T) {
 // A restored database queries the outcome. Another one may have been restored too, and hold
 // nothing; given the outcome, it would report a lost branch. After a restart the leader knows from
 // the colocated acceptor's record that the transaction is finished.
-func TestOnlyADatabaseThatAsksHearsAnOutcomeAgain(t *testing.T) {
-	p := newPlay(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
+func TestLookupAnswersOnlyQueryingDatabase(t *testing.T) {
+	p := newFixture(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
 	var log []core.Record
 	forget := msg(core.MsgForget, ldrRole(1), accRole(1))
 	forget.Low = 1
@@ -103,7 +103,7 @@ func TestOnlyADatabaseThatAsksHearsAnOutcomeAgain(t *testing.T) {
 
 // An operator mistypes the participants of a finished transaction. The lookup ends, and the correct
 // query is answered, even if it arrives during that lookup.
-func TestAQuestionWithOtherMembersEnds(t *testing.T) {
+func TestLookupWithWrongParticipantsTerminates(t *testing.T) {
 	right, wrong := core.SetOf(1, 2), core.SetOf(1)
 	found := "ldr1->acc1 phase2a tx=c1.1 bal=1 prepared=1,2"
 	for _, c := range []struct {
@@ -115,7 +115,7 @@ func TestAQuestionWithOtherMembersEnds(t *testing.T) {
 		{[]core.Set{wrong, right}, found},
 		{[]core.Set{right, wrong}, found},
 	} {
-		p := newPlay(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
+		p := newFixture(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
 		forget := msg(core.MsgForget, ldrRole(1), accRole(1))
 		forget.Low = 1
 		for _, m := range []core.Message{
@@ -206,7 +206,7 @@ func TestFinishCandidatesMatchScan(t *testing.T) {
 			if !r.holdsFinished && len(want) > 1 {
 				shortcuts++
 			}
-			r.forgetMost(&m, &core.Output{})
+			r.forgetUnlessHeld(&m, &core.Output{})
 			next := &rm{}
 			next.CopyFrom(r)
 			r = next

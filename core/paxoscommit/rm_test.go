@@ -9,7 +9,7 @@ import (
 )
 
 // vote sends a client's request to rm1, and then its resource's vote.
-func (p *play) vote(v core.Value) core.Output {
+func (p *fixture) vote(v core.Value) core.Output {
 	p.t.Helper()
 	out := p.get(msg(core.MsgRequest, client(), rmRole(1)))
 	require.Equal(p.t, core.MsgPrepare, out.Send[0].Type)
@@ -19,7 +19,7 @@ func (p *play) vote(v core.Value) core.Output {
 func TestResourceManagerWritesNothing(t *testing.T) {
 	for _, v := range []core.Value{core.Prepared, core.Aborted} {
 		l := apart(t, 2, 3, 1, OptShortCircuit)
-		out := newPlay(t, Protocol{}, l, rmRole(1)).vote(v)
+		out := newFixture(t, Protocol{}, l, rmRole(1)).vote(v)
 		require.Empty(t, out.Records)
 		require.Empty(t, out.Send)
 		require.NotEmpty(t, out.Gated)
@@ -27,7 +27,7 @@ func TestResourceManagerWritesNothing(t *testing.T) {
 }
 
 // Every message that reveals its sender's state is gated, under any message loss; see checkOutput.
-func TestWhatRevealsStateIsGated(t *testing.T) {
+func TestMessagesThatRevealStateAreGated(t *testing.T) {
 	for _, p := range []Protocol{{}, {Faster: true}} {
 		c := newCluster(p, apart(t, 3, 3, 2, OptShortCircuit))
 		c.watch = true
@@ -67,7 +67,7 @@ func TestWhatRevealsStateIsGated(t *testing.T) {
 }
 
 func TestOnlyAMajorityOfAcceptorsIsUsed(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 5, 2), rmRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 5, 2), rmRole(1))
 	out := p.vote(core.Prepared)
 	require.Equal(t, []string{
 		"rm1->ldr1 begin-commit tx=c1.1",
@@ -84,7 +84,7 @@ func TestOnlyAMajorityOfAcceptorsIsUsed(t *testing.T) {
 }
 
 func TestVoteIsCastOnce(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
 	out := p.get(msg(core.MsgPrepare, ldrRole(1), rmRole(2)))
 	require.Equal(t, []string{"rm2->res2 prepare tx=c1.1"}, texts(out.Send))
 	out = p.get(msg(core.MsgPrepare, ldrRole(1), rmRole(2)))
@@ -97,10 +97,10 @@ func TestVoteIsCastOnce(t *testing.T) {
 }
 
 func TestFoundTransactionIsVotedOn(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
 	out := p.get(valued(core.MsgFound, 2, rmRole(2), core.Prepared)) // prepared by an earlier incarnation
 	require.Equal(t, "rm2->acc1 phase2a tx=c1.1 bal=0 ins=2 val=prepared", out.Gated[0].String())
-	p = newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
+	p = newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
 	out = p.get(valued(core.MsgVote, 2, rmRole(2), core.Aborted)) // for an incarnation that is gone
 	require.Equal(t, []core.DropReason{core.DropUnknown}, reasons(out.Dropped))
 }
@@ -108,13 +108,13 @@ func TestFoundTransactionIsVotedOn(t *testing.T) {
 func TestMergedBegin(t *testing.T) {
 	l := apart(t, 2, 3, 1, OptMergeBegin)
 	l.Place(ldrRole(1), l.NodeOf(accRole(2)))
-	out := newPlay(t, Protocol{}, l, rmRole(1)).vote(core.Prepared)
+	out := newFixture(t, Protocol{}, l, rmRole(1)).vote(core.Prepared)
 	require.Equal(t, []string{
 		"rm1->acc1 phase2a tx=c1.1 bal=0 ins=1 val=prepared",
 		"rm1->acc2 phase2a tx=c1.1 bal=0 ins=1 val=prepared begin",
 	}, texts(out.Gated))
 
-	p := newPlay(t, Protocol{}, l, ldrRole(1))
+	p := newFixture(t, Protocol{}, l, ldrRole(1))
 	got := p.get(out.Gated[1])
 	require.Equal(t, []string{"ldr1->rm2 prepare tx=c1.1"}, texts(got.Send))
 	require.Equal(t, []string{
@@ -124,13 +124,13 @@ func TestMergedBegin(t *testing.T) {
 	got = p.get(out.Gated[1])
 	require.Equal(t, []core.DropReason{core.DropDuplicate, core.DropDuplicate},
 		reasons(got.Dropped), "of the acceptor and of the leader")
-	p = newPlay(t, Protocol{}, l, accRole(1))
+	p = newFixture(t, Protocol{}, l, accRole(1))
 	p.fails(core.Input{Type: core.InputMessage, Msg: withTo(out.Gated[1], accRole(1))},
 		core.ErrMalformed)
 
 	// A leader beside an acceptor that is not used in the normal case gets its own message.
 	l.Place(ldrRole(1), l.NodeOf(accRole(3)))
-	out = newPlay(t, Protocol{}, l, rmRole(1)).vote(core.Prepared)
+	out = newFixture(t, Protocol{}, l, rmRole(1)).vote(core.Prepared)
 	require.Equal(t, "rm1->ldr1 begin-commit tx=c1.1", out.Gated[0].String())
 	require.Len(t, out.Gated, 3)
 }
@@ -159,31 +159,31 @@ func TestShortCircuit(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			l := apart(t, 2, 3, 1, tc.options...)
-			out := newPlay(t, tc.p, l, rmRole(1)).vote(tc.vote)
+			out := newFixture(t, tc.p, l, rmRole(1)).vote(tc.vote)
 			require.Equal(t, tc.want, texts(out.Gated[3:]), "after begin-commit and phase 2a")
 		})
 	}
 
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	out := p.get(msg(core.MsgAbort, rmRole(1), ldrRole(1)))
 	require.Subset(t, texts(out.Send), []string{"ldr1->rm1 abort tx=c1.1", "ldr1->rm2 abort tx=c1.1"})
 	require.Equal(t, []string{"ldr1 retry tx=c1.1"}, texts(out.Arm), "nothing to take over")
 
-	p = newPlay(t, Protocol{Faster: true}, apart(t, 2, 3, 1), rmRole(2))
+	p = newFixture(t, Protocol{Faster: true}, apart(t, 2, 3, 1), rmRole(2))
 	out = p.get(msg(core.MsgAbort, rmRole(1), rmRole(2)))
 	require.Equal(t, []string{"rm2 learns aborted tx=c1.1"}, texts(out.Decided))
 }
 
 func TestFasterDecidesAtResourceManagers(t *testing.T) {
 	l := apart(t, 2, 3, 1)
-	out := newPlay(t, Protocol{Faster: true}, l, accRole(1)).get(
+	out := newFixture(t, Protocol{Faster: true}, l, accRole(1)).get(
 		phase2a(rmRole(2), 0, aborted(2)))
 	require.Equal(t, []string{
 		"acc1->rm1 phase2b tx=c1.1 bal=0 ins=2 val=aborted",
 		"acc1->rm2 phase2b tx=c1.1 bal=0 ins=2 val=aborted",
 	}, texts(out.Gated))
 
-	p := newPlay(t, Protocol{Faster: true}, l, rmRole(1))
+	p := newFixture(t, Protocol{Faster: true}, l, rmRole(1))
 	p.vote(core.Prepared)
 	require.Empty(t, p.get(phase2b(1, rmRole(1), 0, prepared(1, 2))))
 	require.Empty(t, p.get(phase2b(1, rmRole(1), 0, prepared(1, 2))), "one acceptor twice")
@@ -198,7 +198,7 @@ func TestFasterDecidesAtResourceManagers(t *testing.T) {
 }
 
 func TestOutcomeGoesToTheDatabaseUntilItIsApplied(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(1))
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(1))
 	p.vote(core.Prepared)
 	commit := msg(core.MsgCommit, ldrRole(1), rmRole(1))
 	require.Equal(t, []string{"rm1->res1 commit tx=c1.1"}, texts(p.get(commit).Gated))
@@ -214,8 +214,8 @@ func TestOutcomeGoesToTheDatabaseUntilItIsApplied(t *testing.T) {
 }
 
 // A PREPARE can be delayed past the abort, and past everything after it.
-func TestWhatIsHeldAfterTheOutcomeIsRolledBack(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(1))
+func TestDelayedPrepareIsRolledBack(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(1))
 	p.get(msg(core.MsgAbort, ldrRole(1), rmRole(1)))
 	late := valued(core.MsgVote, 1, rmRole(1), core.Prepared)
 	require.Equal(t, []string{"rm1->res1 abort tx=c1.1"}, texts(p.get(late).Gated))
@@ -230,8 +230,8 @@ func TestWhatIsHeldAfterTheOutcomeIsRolledBack(t *testing.T) {
 
 // A client's first two transactions are finished, and the messages about the first were lost. The
 // database may still hold both.
-func TestForgetIsAboutAllUpToLow(t *testing.T) {
-	p := newPlay(t, Protocol{}, apart(t, 2, 3, 1), rmRole(1))
+func TestForgetCoversAllUpToLow(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(1))
 	for seq := range 3 {
 		m := msg(core.MsgRequest, client(), rmRole(1))
 		m.Tx = txID(seq + 1)

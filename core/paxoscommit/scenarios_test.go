@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "rewrite the transcripts of the scenario
 
 // TestScenarios replays the scenarios of the paper, and compares each step with the golden
 // transcript beside the schedule.
-func TestPlays(t *testing.T) {
+func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/scenarios/*.schedule")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)

@@ -132,7 +132,7 @@ func checkPhase2a(m *core.Message, l *core.Layout) error {
 	case m.Bal == 0 && !isOwnValue(m),
 		m.Bal > 0 && (m.From.Kind != core.Leader || l.LeaderOf(m.Bal) != m.From.ID):
 		return core.Malformed(m, "the sender does not own the ballot")
-	case m.Bal > 0 && (ins != m.Members || all != entryOf(m).isThere()):
+	case m.Bal > 0 && (ins != m.Members || all != entryOf(m).isSet()):
 		return core.Malformed(m, "an instance has no value")
 	case m.Bal == 0 && l.Has(OptRelayed):
 		return core.Malformed(m, "ballot 0 is not used when votes are relayed")
@@ -145,7 +145,7 @@ func checkPhase2a(m *core.Message, l *core.Layout) error {
 func isOwnValue(m *core.Message) bool {
 	switch m.From.Kind {
 	case core.RM:
-		return m.Votes.Instances() == core.SetOf(m.From.ID) && !entryOf(m).isThere()
+		return m.Votes.Instances() == core.SetOf(m.From.ID) && !entryOf(m).isSet()
 	case core.Registrar:
 		return m.Votes.Instances() == 0 && m.Val == core.Prepared
 	default:

@@ -109,7 +109,7 @@ func (c *timed) schedule(now int) {
 
 // A live leader that waits for others is not deposed, even if latency causes every message to be
 // sent twice, or a database is slower than the takeover timer.
-func TestALeaderThatLivesIsNotDeposed(t *testing.T) {
+func TestLiveLeaderIsNotDeposed(t *testing.T) {
 	for delay := 1; delay <= 9; delay++ {
 		for _, database := range []int{1, 5, 20} {
 			c := &timed{cluster: newCluster(t, 2, 3), delay: delay, database: database}
@@ -121,7 +121,7 @@ func TestALeaderThatLivesIsNotDeposed(t *testing.T) {
 }
 
 // A replica takes over even if queries are so frequent that a timer reset by each would never fire.
-func TestQuestionsDoNotPutOffATakeOver(t *testing.T) {
+func TestQueriesDoNotPostponeTakeover(t *testing.T) {
 	for _, dead := range []core.Role{rmRole(1, 1), rmRole(2, 1), coordinator(1)} {
 		for from := range 20 {
 			c := &timed{

@@ -255,7 +255,7 @@ func (r *replica) reject(l *log, m *core.Message, out *core.Output) {
 
 // retransmit resends the messages of a leader or candidate to its group. It returns false if none
 // awaits a response, in which case they are only heartbeats.
-func (r *replica) again(tx core.TxID, l *log, out *core.Output) bool {
+func (r *replica) retransmit(tx core.TxID, l *log, out *core.Output) bool {
 	switch {
 	case !r.owns(l.mbal) || l.seen > l.mbal:
 		return false

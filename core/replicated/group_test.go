@@ -9,28 +9,28 @@ import (
 )
 
 // fixture is one of three replicas of resource manager 1, which a test drives directly.
-type play struct {
+type fixture struct {
 	*cluster
 	t  *testing.T
 	me core.Role
 }
 
-func newPlay(t *testing.T, replica uint8) *play {
+func newFixture(t *testing.T, replica uint8) *fixture {
 	t.Helper()
-	return newPlayOf(t, 3, replica)
+	return newFixtureOf(t, 3, replica)
 }
 
 // newFixtureOf is newFixture with the given number of replicas.
-func newPlayOf(t *testing.T, replicas int, replica uint8) *play {
+func newFixtureOf(t *testing.T, replicas int, replica uint8) *fixture {
 	t.Helper()
 	c := newCluster(t, 1, replicas)
 	c.watch = true
 	c.lost = func(*core.Message) bool { return true }
-	return &play{c, t, rmRole(1, replica)}
+	return &fixture{c, t, rmRole(1, replica)}
 }
 
 // takes gives a message to the replica, and returns what that makes it send.
-func (p *play) takes(m core.Message) []string {
+func (p *fixture) takes(m core.Message) []string {
 	p.t.Helper()
 	m.To, m.Tx, m.Members = p.me, txID(), core.FullSet(1)
 	p.in.Type, p.in.Msg = core.InputMessage, m
@@ -39,12 +39,12 @@ func (p *play) takes(m core.Message) []string {
 	return texts(p.sent)
 }
 
-func (p *play) rm() *rm {
+func (p *fixture) rm() *rm {
 	return p.nodes[p.layout.NodeOf(p.me)-1].Part(p.me).(*rm)
 }
 
 // state returns what the replica knows of the transaction.
-func (p *play) state() *rmTx {
+func (p *fixture) state() *rmTx {
 	return p.rm().txs.Get(txID())
 }
 
@@ -67,7 +67,7 @@ func phase2a(from uint8, bal core.Ballot, vote, val core.Value) core.Message {
 }
 
 func TestAReplicaKeepsItsPromise(t *testing.T) {
-	p := newPlay(t, 1)
+	p := newFixture(t, 1)
 	require.Equal(t, []string{"rm1.1->rm1.2 phase1b tx=c1.1 mbal=5 bal=0"}, p.takes(phase1a(2, 5)))
 	require.Equal(t, []string{"rm1.1->rm1.3 rejected tx=c1.1 mbal=5 bal=3"}, p.takes(phase1a(3, 3)))
 	require.Equal(t, []string{"rm1.1->rm1.3 rejected tx=c1.1 mbal=5 bal=3"},
@@ -79,7 +79,7 @@ func TestAReplicaKeepsItsPromise(t *testing.T) {
 }
 
 func TestWithinABallotEntriesAreAddedAndAHigherOneReplacesThem(t *testing.T) {
-	p := newPlay(t, 3)
+	p := newFixture(t, 3)
 	p.takes(phase2a(1, 0, core.Prepared, core.NoValue))
 	p.takes(phase2a(1, 0, core.NoValue, core.Aborted))
 	require.Equal(t, entries{core.Prepared, core.Aborted}, p.state().accepted)
@@ -112,7 +112,7 @@ func TestANewLeaderProposesWhatWasAcceptedInTheHighestBallot(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newPlay(t, 2)
+			p := newFixture(t, 2)
 			p.takes(c.own)
 			p.fire(t, p.me, core.TimerTakeOver)
 			require.Equal(t, core.Ballot(2), p.state().mbal)
@@ -127,7 +127,7 @@ func TestANewLeaderProposesWhatWasAcceptedInTheHighestBallot(t *testing.T) {
 // Two of five have accepted in ballot 0, and one more in the leader's next ballot: that is no
 // majority.
 func TestAcceptedInALowerBallotIsNotCounted(t *testing.T) {
-	p := newPlayOf(t, 5, 1)
+	p := newFixtureOf(t, 5, 1)
 	accepted := func(from uint8, bal core.Ballot) core.Message {
 		m := phase2a(from, bal, core.Prepared, core.NoValue)
 		m.Type = core.MsgPhase2b
@@ -147,8 +147,8 @@ func TestAcceptedInALowerBallotIsNotCounted(t *testing.T) {
 	require.Equal(t, []string{"rm1.1->tm1.1 vote tx=c1.1 val=prepared"}, p.takes(accepted(5, bal)))
 }
 
-func TestANewLeaderOfAFreePlaceAsksTheDatabase(t *testing.T) {
-	p := newPlay(t, 2)
+func TestNewLeaderOfFreeSlotAsksDatabase(t *testing.T) {
+	p := newFixture(t, 2)
 	p.takes(phase1a(3, 3))
 	p.fire(t, p.me, core.TimerTakeOver)
 	require.Equal(t, []string{"rm1.2->res1 prepare tx=c1.1"},
@@ -159,8 +159,8 @@ func TestANewLeaderOfAFreePlaceAsksTheDatabase(t *testing.T) {
 	}, p.takes(core.Message{Type: core.MsgVote, From: database(), Val: core.Prepared}))
 }
 
-func TestALeaderGoesOnInItsBallotAfterARestart(t *testing.T) {
-	p := newPlay(t, 1)
+func TestLeaderKeepsBallotAfterRestart(t *testing.T) {
+	p := newFixture(t, 1)
 	p.takes(core.Message{Type: core.MsgFound, From: database(), Val: core.Prepared})
 	p.restart(t, p.me)
 	require.True(t, p.rm().leads(&p.state().log))
@@ -175,7 +175,7 @@ func TestALeaderGoesOnInItsBallotAfterARestart(t *testing.T) {
 }
 
 func TestAReplicaThatRestartsStillPromisesToItself(t *testing.T) {
-	p := newPlay(t, 2)
+	p := newFixture(t, 2)
 	p.takes(phase1a(3, 3))
 	p.fire(t, p.me, core.TimerTakeOver)
 	p.restart(t, p.me)
@@ -185,7 +185,7 @@ func TestAReplicaThatRestartsStillPromisesToItself(t *testing.T) {
 
 // States that behave alike should have equal keys.
 func TestAHigherBallotLeavesNothingOfALowerOne(t *testing.T) {
-	p := newPlay(t, 1)
+	p := newFixture(t, 1)
 	p.takes(core.Message{Type: core.MsgFound, From: database(), Val: core.Prepared})
 	require.NotZero(t, p.state().voteBy)
 	p.takes(phase2a(2, 2, core.Prepared, core.NoValue))
@@ -198,7 +198,7 @@ func TestAHigherBallotLeavesNothingOfALowerOne(t *testing.T) {
 }
 
 func TestARejectedLeaderProposesNoMoreInItsBallot(t *testing.T) {
-	p := newPlay(t, 1)
+	p := newFixture(t, 1)
 	p.takes(core.Message{Type: core.MsgFound, From: database(), Val: core.Prepared})
 	p.takes(core.Message{Type: core.MsgRejected, From: rmRole(1, 3), MBal: 6})
 	require.Empty(t, p.takes(core.Message{Type: core.MsgAbort, From: coordinator(1)}))
@@ -210,8 +210,8 @@ func TestARejectedLeaderProposesNoMoreInItsBallot(t *testing.T) {
 	}, p.takes(phase1b(2, 7, 0, core.NoValue, core.NoValue)), "with the outcome that it was told")
 }
 
-func TestBallotsRunOut(t *testing.T) {
-	p := newPlay(t, 1)
+func TestBallotExhaustion(t *testing.T) {
+	p := newFixture(t, 1)
 	p.takes(phase1a(2, 1<<32-2))
 	p.fire(t, p.me, core.TimerTakeOver)
 	require.Equal(t, core.Ballot(1<<32-2), p.state().mbal)

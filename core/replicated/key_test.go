@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestKeyAndWordsHoldEverything(t *testing.T) {
+func TestKeyAndDescriptionCoverAllState(t *testing.T) {
 	with := replica{layout: newCluster(t, 1, 3).layout}
 	for account, tells := range keytest.Accounts() {
 		require.Equal(t, []string{".client.Kind", ".client.Replica"},

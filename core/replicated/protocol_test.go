@@ -148,7 +148,7 @@ func TestAnUnknownTransactionIsDecidedBeforeItIsAnswered(t *testing.T) {
 
 // The first value chosen wins: a new leader of the coordinator's group that finds a decision does
 // not ask the participants again.
-func TestANewLeaderOfTheCoordinatorTellsTheDecisionThatItFinds(t *testing.T) {
+func TestNewCoordinatorLeaderSendsFoundDecision(t *testing.T) {
 	c := started(t, 2, func(m *core.Message) bool {
 		return m.Type == core.MsgCommit && m.From == coordinator(1)
 	})
@@ -247,7 +247,7 @@ func takes(t *testing.T, typ core.MsgType, from, to core.RoleKind) bool {
 	return true
 }
 
-func TestMalformedMessageIsRefused(t *testing.T) {
+func TestMalformedMessageIsRejected(t *testing.T) {
 	c := newCluster(t, 2, 3)
 	good := phase2a(1, 0, core.Prepared, core.NoValue)
 	good.To, good.Tx, good.Members = rmRole(1, 2), txID(), core.FullSet(2)
@@ -286,7 +286,7 @@ func TestMalformedMessageIsRefused(t *testing.T) {
 	}}, core.ErrMisrouted)
 }
 
-func TestAContradictionIsRefused(t *testing.T) {
+func TestContradictionIsRejected(t *testing.T) {
 	c := started(t, 2, without(rmRole(2, 1)))
 	toTM := func(typ core.MsgType, v core.Value) core.Message {
 		return core.Message{

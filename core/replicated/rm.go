@@ -15,11 +15,11 @@ type rm struct {
 // log survives a crash.
 type rmTx struct {
 	log
-	told   core.Value // the outcome received from the coordinator
-	asked  bool       // the database has been asked for its vote
-	done   bool       // the database has applied the outcome
-	tm     uint8      // the coordinator's replica last heard from
-	client core.Role  // the client that waits for the outcome here
+	received core.Value // the outcome received from the coordinator
+	asked    bool       // the database has been asked for its vote
+	done     bool       // the database has applied the outcome
+	tm       uint8      // the coordinator's replica last heard from
+	client   core.Role  // the client that waits for the outcome here
 }
 
 func (p *rm) Reset(l *core.Layout, id core.Role) {
@@ -36,7 +36,7 @@ func (p *rm) CopyFrom(src core.Part) {
 func (p *rm) Describe(f core.Fields) core.Fields {
 	f = f.Finished(&p.finished)
 	return core.EachTx(f, &p.txs, func(f core.Fields, _ core.TxID, st *rmTx) core.Fields {
-		return st.log.describe(f).Value("received outcome", st.told).Flag("sent prepare", st.asked).
+		return st.log.describe(f).Value("received outcome", st.received).Flag("sent prepare", st.asked).
 			Flag("applied", st.done).Replica("last heard from", core.TM, 1, st.tm).
 			Role("client", core.Client, st.client.ID)
 	})
@@ -87,7 +87,7 @@ func (p *rm) Message(m *core.Message, out *core.Output) error {
 			p.lead(m.Tx, st, out)
 			return nil
 		}
-		p.chose(m.Tx, st, before, out)
+		p.onChosen(m.Tx, st, before, out)
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func (p *rm) askResource(tx core.TxID, st *rmTx, out *core.Output) {
 func (p *rm) handleVote(st *rmTx, m *core.Message, out *core.Output) {
 	switch {
 	case st.chosen.val != core.NoValue && m.Val == core.Prepared:
-		p.tellResource(m.Tx, st, out)
+		p.sendOutcome(m.Tx, st, out)
 	case !p.leads(&st.log), st.accepted != entries{}:
 		p.drop(core.DropDuplicate, m.Tx, out)
 	default:
@@ -160,14 +160,14 @@ func (p *rm) handleVote(st *rmTx, m *core.Message, out *core.Output) {
 func (p *rm) handleOutcome(
 	st *rmTx, v core.Value, m *core.Message, out *core.Output,
 ) error {
-	known := max(st.told, st.accepted.val)
+	known := max(st.received, st.accepted.val)
 	switch {
 	case known != core.NoValue && known != v:
 		return core.Contradiction(m, "conflicts with the known outcome")
 	case v == core.Committed && st.chosen.vote == core.Aborted:
 		return core.Contradiction(m, "not prepared here")
 	}
-	st.told, st.tm = v, m.From.Replica
+	st.received, st.tm = v, m.From.Replica
 	switch {
 	case st.done:
 		p.sendDone(m.Tx, st, st.tm, out)
@@ -222,8 +222,8 @@ func (p *rm) takeOver(tx core.TxID, out *core.Output) {
 func (p *rm) lead(tx core.TxID, st *rmTx, out *core.Output) {
 	p.stopWatching(tx, out)
 	e := st.found
-	if fits(e, st.told) {
-		e.val = st.told
+	if fits(e, st.received) {
+		e.val = st.received
 	}
 	if e == (entries{}) {
 		p.askResource(tx, st, out)
@@ -237,20 +237,20 @@ func (p *rm) add(tx core.TxID, st *rmTx, e entries, out *core.Output) {
 	before := st.chosen
 	p.propose(tx, &st.log, e, out)
 	p.armRetry(tx, st, out)
-	p.chose(tx, st, before, out)
+	p.onChosen(tx, st, before, out)
 }
 
 // onChosen acts on newly chosen entries. It sends the vote to the coordinator, and the outcome to
 // the database and the client.
-func (p *rm) chose(tx core.TxID, st *rmTx, before entries, out *core.Output) {
+func (p *rm) onChosen(tx core.TxID, st *rmTx, before entries, out *core.Output) {
 	switch {
 	case st.chosen.val != before.val:
 		out.Decide(st.chosen.val, p.id, tx, st.members)
-		p.tellResource(tx, st, out)
+		p.sendOutcome(tx, st, out)
 		p.answerClient(tx, st, out)
 		p.stopWatching(tx, out)
 		p.armRetry(tx, st, out)
-	case st.chosen.vote != before.vote && st.told == core.NoValue:
+	case st.chosen.vote != before.vote && st.received == core.NoValue:
 		p.sendVote(tx, st, st.tm, out)
 		p.armRetry(tx, st, out)
 	}
@@ -283,11 +283,11 @@ func (p *rm) retry(tx core.TxID, out *core.Output) {
 		p.drop(core.DropStale, tx, out)
 		return
 	}
-	switch waits := p.again(tx, &st.log, out); {
+	switch waits := p.retransmit(tx, &st.log, out); {
 	case st.done:
 		p.toCoordinators(func(tm uint8) { p.sendDone(tx, st, tm, out) })
 	case st.chosen.val != core.NoValue:
-		p.tellResource(tx, st, out)
+		p.sendOutcome(tx, st, out)
 	case waits:
 	case p.leads(&st.log) && st.chosen.vote != core.NoValue:
 		p.toCoordinators(func(tm uint8) { p.sendVote(tx, st, tm, out) })
@@ -330,7 +330,7 @@ func (p *rm) Restart(out *core.Output) {
 		tx, st := p.txs.At(int(i))
 		p.restart(&st.log)
 		if st.accepted != (entries{}) {
-			p.chose(tx, st, entries{}, out)
+			p.onChosen(tx, st, entries{}, out)
 		}
 		p.watchUnlessDone(tx, &st.log, out)
 		p.armRetry(tx, st, out)
@@ -339,7 +339,7 @@ func (p *rm) Restart(out *core.Output) {
 
 func (p *rm) resource() core.Role { return core.Role{Kind: core.Resource, ID: p.id.ID} }
 
-func (p *rm) tellResource(tx core.TxID, st *rmTx, out *core.Output) {
+func (p *rm) sendOutcome(tx core.TxID, st *rmTx, out *core.Output) {
 	p.send(&out.Gated, p.resource(), core.OutcomeMsg(st.chosen.val), tx, st.members)
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestValidateRefusesWhatItCannotRunOn(t *testing.T) {
+func TestValidateRejectsUnsuitableLayouts(t *testing.T) {
 	p := twophase.Protocol{}
 	l, err := core.NewLayout(core.Sizes{RMs: 2, TMs: 1})
 	require.NoError(t, err)

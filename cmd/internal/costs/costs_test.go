@@ -43,7 +43,7 @@ func readGolden(t *testing.T) []golden {
 	return rows
 }
 
-func TestMessagesAndWritesAreThoseOfThePaper(t *testing.T) {
+func TestMessagesAndWritesMatchPaper(t *testing.T) {
 	for _, p := range []core.Protocol{
 		paxoscommit.Protocol{}, paxoscommit.Protocol{Faster: true}, twophase.Protocol{},
 	} {
@@ -64,7 +64,7 @@ func TestMessagesAndWritesAreThoseOfThePaper(t *testing.T) {
 	}
 }
 
-func TestDelaysAreThoseOfThePaper(t *testing.T) {
+func TestDelaysMatchPaper(t *testing.T) {
 	for name, delays := range map[string][3]int{
 		"paxos-commit":        {5, 5, 4},
 		"faster-paxos-commit": {4, 4, 3},
@@ -99,7 +99,7 @@ func TestReplicatedTwoPhaseCommitCostsAnAppendForEachVoteDecisionAndOutcome(t *t
 	}
 }
 
-func TestDelaysOfTwoPhaseCommitAreThoseOfThePaper(t *testing.T) {
+func TestTwoPhaseCommitDelaysMatchPaper(t *testing.T) {
 	for n := 2; n <= 5; n++ {
 		got := count(t, twophase.Protocol{}, costs.Apart, n, 0)
 		require.Equal(t, costs.Costs{
@@ -112,7 +112,7 @@ func TestDelaysOfTwoPhaseCommitAreThoseOfThePaper(t *testing.T) {
 	}
 }
 
-func TestWithoutFaultsToTolerateItCostsAsMuchAsTwoPhaseCommit(t *testing.T) {
+func TestPaxosCommitWithZeroFaultsCostsSameAs2PC(t *testing.T) {
 	for _, p := range []core.Protocol{paxoscommit.Protocol{}, paxoscommit.Protocol{Faster: true}} {
 		for n := 1; n <= 10; n++ {
 			require.Equal(t, 3*n-1, count(t, p, costs.LeaderOnAcceptor, n, 0).Messages)
@@ -125,7 +125,7 @@ func TestTheLargestSystemsAreCounted(t *testing.T) {
 	require.Equal(t, 65*10-2, count(t, paxoscommit.Protocol{}, costs.Apart, 64, 7).Messages)
 }
 
-func TestImpossiblePlacementsAreRefused(t *testing.T) {
+func TestInvalidPlacementsAreRejected(t *testing.T) {
 	for want, c := range map[string]struct {
 		at       costs.Placement
 		rms      int

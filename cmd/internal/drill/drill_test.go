@@ -38,7 +38,7 @@ func every(t *testing.T, c *harness.Config, f drill.Failure) []*drill.Result {
 	}
 }
 
-func TestPaxosCommitDecidesWhicheverProcessDies(t *testing.T) {
+func TestPaxosCommitSurvivesAnySingleCrash(t *testing.T) {
 	for _, p := range []core.Protocol{paxoscommit.Protocol{}, paxoscommit.Protocol{Faster: true}} {
 		for _, f := range []drill.Failure{
 			die(core.Leader, 1), die(core.Acceptor, 1), die(core.Acceptor, 3), die(core.RM, 2),
@@ -55,7 +55,7 @@ func TestPaxosCommitDecidesWhicheverProcessDies(t *testing.T) {
 	}
 }
 
-func TestTheMinorityOfAPartitionWaits(t *testing.T) {
+func TestMinorityPartitionBlocks(t *testing.T) {
 	waited := 0
 	f := drill.Failure{Cut: []core.Role{{Kind: core.RM, ID: 2}}}
 	for i, r := range every(t, config(t, paxoscommit.Protocol{}), f) {
@@ -103,7 +103,7 @@ func (h *hasty) Step(in *core.Input, out *core.Output) error {
 	return nil
 }
 
-func TestASplitIsSeen(t *testing.T) {
+func TestAtomicityViolationIsDetected(t *testing.T) {
 	r, err := drill.Run(config(t, split{}), drill.Before(1), drill.Failure{})
 	require.NoError(t, err)
 	require.True(t, r.Splits())
@@ -120,7 +120,7 @@ func TestTheScheduleOfADrillReplays(t *testing.T) {
 	require.Len(t, again.Taken, len(r.Schedule.Actions))
 }
 
-func TestAFailureAfterTheEndIsRefused(t *testing.T) {
+func TestFailureAfterEndOfRunIsRejected(t *testing.T) {
 	_, err := drill.Run(config(t, paxoscommit.Protocol{}), drill.Before(99), drill.Failure{})
 	require.ErrorIs(t, err, drill.ErrStep)
 }

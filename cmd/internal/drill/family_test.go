@@ -14,7 +14,7 @@ import (
 
 // One failure is injected before each message, and one at the end. Each result is the final state
 // of rm1 and rm2: . untouched, b blocks, c commits, a aborts; and ! for an atomicity violation.
-func TestWhereTwoAndThreePhaseCommitBlockAndSplit(t *testing.T) {
+func TestFailureMatrixOf2PCAnd3PC(t *testing.T) {
 	crash, cut := die(core.TM, 1), drill.Failure{Cut: []core.Role{{Kind: core.RM, ID: 2}}}
 	course := threephase.Protocol{Rules: threephase.Course}
 	timeouts := threephase.Protocol{Rules: threephase.Timeouts}

@@ -51,7 +51,7 @@ func Run(cfg *harness.Config, when When, f Failure) (*Result, error) {
 	r.result.Failed = len(r.result.Schedule.Actions)
 	f.Happen(r.world, r.taken)
 	r.world.Continue(r.taken)
-	r.judge(f)
+	r.evaluate(f)
 	if v := r.result.Broken; v != nil && v.Property == checker.Contract {
 		return nil, fmt.Errorf("drill: %v", v) // the result would be meaningless
 	}
@@ -144,7 +144,7 @@ func StateOf(w *harness.World, i int, rm uint8) State {
 	}
 }
 
-func (r *runner) judge(f Failure) {
+func (r *runner) evaluate(f Failure) {
 	res := r.result
 	res.Broken = r.world.Violation()
 	cut := map[core.NodeID]bool{}

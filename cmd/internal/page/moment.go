@@ -158,11 +158,11 @@ func (r *run) on(n core.NodeID) string {
 const (
 	asRecorded = "recorded" // the remaining recorded actions that are still enabled
 	fairly     = "fair"     // fair scheduling; crashes and partitions persist
-	mended     = "healed"   // the liveness phase: faults heal, and no more occur
+	healed     = "healed"   // the liveness phase: faults heal, and no more occur
 )
 
 // change returns the schedule in which a different action follows the given row.
-func (r *run) change(q *question) (string, error) {
+func (r *run) change(q *request) (string, error) {
 	p := r.picture
 	if q.At < 0 || q.At > len(p.Rows) {
 		return "", fmt.Errorf("invalid position %d: the run has %d rows", q.At, len(p.Rows))
@@ -195,7 +195,7 @@ func (r *run) change(q *question) (string, error) {
 		}
 	case fairly:
 		w.Continue(take)
-	case mended:
+	case healed:
 		if w.Apply(harness.Action{Type: harness.Settle}) == nil {
 			take(harness.Action{Type: harness.Settle})
 		}

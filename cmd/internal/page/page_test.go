@@ -15,7 +15,7 @@ import (
 )
 
 // query sends the page a request about a schedule.
-func query[T any](t *testing.T, p *Page, name string, q question, schedule string) T {
+func query[T any](t *testing.T, p *Page, name string, q request, schedule string) T {
 	t.Helper()
 	args, err := json.Marshal(q)
 	require.NoError(t, err)
@@ -29,15 +29,15 @@ func query[T any](t *testing.T, p *Page, name string, q question, schedule strin
 // partition returns the drill in which 3PC violates atomicity.
 func partition(t *testing.T, p *Page) string {
 	t.Helper()
-	return query[beginning](t, p, "start", question{}, "").Drills[2].Run
+	return query[beginning](t, p, "start", request{}, "").Drills[2].Run
 }
 
-func TestDrillsShowWhatTheySay(t *testing.T) {
+func TestDrillsHaveExpectedVerdicts(t *testing.T) {
 	p := New(fuzz.Protocols(), "")
 	var verdicts []string
-	for _, d := range query[beginning](t, p, "start", question{}, "").Drills {
+	for _, d := range query[beginning](t, p, "start", request{}, "").Drills {
 		require.NotEmpty(t, d.Why)
-		s := query[summary](t, p, "open", question{Width: 900}, d.Run)
+		s := query[summary](t, p, "open", request{Width: 900}, d.Run)
 		verdicts = append(verdicts, s.Verdict+": "+s.Title)
 	}
 	require.Equal(t, []string{
@@ -67,9 +67,9 @@ func TestEveryEnabledActionIsAButton(t *testing.T) {
 	c := s.Config
 	c.Budget, c.LoseMajority = c.Timing.AnyFaults(), true
 	w := harness.NewWorld(&c)
-	rows := query[summary](t, p, "open", question{}, text).Rows
+	rows := query[summary](t, p, "open", request{}, text).Rows
 	for at := 0; ; at++ {
-		m := query[moment](t, p, "moment", question{At: at}, text)
+		m := query[moment](t, p, "moment", request{At: at}, text)
 		offered := map[string]bool{}
 		for _, c := range buttons(&m) {
 			require.NotEmpty(t, c.Says, c.Action)
@@ -95,30 +95,30 @@ func TestTheRecordedRunContinuesAfterAnotherAction(t *testing.T) {
 	before, after, found := strings.Cut(text, "cut n2\n")
 	require.True(t, found)
 	at := strings.Count(before[strings.Index(before, "begin cl1"):], "\n")
-	q := question{At: at, Action: "deliver tm1->rm2 pre-commit tx=c1.1 bal=0", Then: asRecorded}
+	q := request{At: at, Action: "deliver tm1->rm2 pre-commit tx=c1.1 bal=0", Then: asRecorded}
 	changed := query[string](t, p, "change", q, text)
 	require.True(t, strings.HasPrefix(changed, before+q.Action+"\ncut n2\n"), changed)
-	require.Equal(t, "holds", query[summary](t, p, "open", question{}, changed).Verdict)
+	require.Equal(t, "holds", query[summary](t, p, "open", request{}, changed).Verdict)
 	_, rest, _ := strings.Cut(changed, "cut n2\n")
 	require.Greater(t, strings.Count(rest, "\n"), strings.Count(after, "\n")/2, "most of it")
 
 	q.Then = ""
 	require.Equal(t, before+q.Action+"\nend\n", query[string](t, p, "change", q, text))
-	q.Then = mended
+	q.Then = healed
 	changed = query[string](t, p, "change", q, text)
 	require.Equal(t, before+q.Action+"\nsettle\nend\n", changed)
-	require.Equal(t, "holds", query[summary](t, p, "open", question{}, changed).Verdict)
+	require.Equal(t, "holds", query[summary](t, p, "open", request{}, changed).Verdict)
 }
 
-func TestADeadMajorityCanBeReplayed(t *testing.T) {
+func TestRunWithCrashedMajorityReplays(t *testing.T) {
 	p := New(fuzz.Protocols(), "")
-	text := query[beginning](t, p, "start", question{}, "").Drills[3].Run
+	text := query[beginning](t, p, "start", request{}, "").Drills[3].Run
 	text = strings.Replace(text, "deaths majority\n", "", 1)
 	for i, action := range []string{"die n3", "die n4", "die n5"} {
-		text = query[string](t, p, "change", question{At: 5 + i, Action: action, Then: fairly}, text)
+		text = query[string](t, p, "change", request{At: 5 + i, Action: action, Then: fairly}, text)
 	}
 	require.Contains(t, text, "deaths majority\n")
-	require.Equal(t, "in doubt", query[summary](t, p, "open", question{}, text).Verdict)
+	require.Equal(t, "in doubt", query[summary](t, p, "open", request{}, text).Verdict)
 }
 
 func TestOneTransactionIsFollowed(t *testing.T) {
@@ -126,23 +126,23 @@ func TestOneTransactionIsFollowed(t *testing.T) {
 	o := fuzz.Options{Protocol: fuzz.Protocols()[0], Seed: 1, Clients: 2, Txns: 1}
 	s, err := o.Schedule(1)
 	require.NoError(t, err)
-	all := query[summary](t, p, "open", question{}, s.String())
+	all := query[summary](t, p, "open", request{}, s.String())
 	require.Equal(t, []string{"c1.1", "c2.1"}, all.Txs)
-	one := query[summary](t, p, "open", question{Only: "c1.1"}, s.String())
+	one := query[summary](t, p, "open", request{Only: "c1.1"}, s.String())
 	require.Less(t, one.Rows, all.Rows)
 	for at := range one.Rows {
-		m := query[moment](t, p, "moment", question{Only: "c1.1", At: at}, s.String())
+		m := query[moment](t, p, "moment", request{Only: "c1.1", At: at}, s.String())
 		text := fmt.Sprint(m.Roles, m.Groups)
 		require.Len(t, buttons(&m), m.Count)
 		require.NotContains(t, text, "tx=c2.1")
 	}
 }
 
-func TestWhatHasChangedComesFirst(t *testing.T) {
+func TestChangedFactsAreListedFirst(t *testing.T) {
 	p := New(fuzz.Protocols(), "")
 	text, changed := partition(t, p), 0
 	for at := range 38 {
-		for _, r := range query[moment](t, p, "moment", question{At: at}, text).Roles {
+		for _, r := range query[moment](t, p, "moment", request{At: at}, text).Roles {
 			same := false
 			for _, f := range r.Facts {
 				require.False(t, same && f.Value != f.Was, "%s after %d steps: %+v", r.Name, at, r.Facts)
@@ -156,23 +156,23 @@ func TestWhatHasChangedComesFirst(t *testing.T) {
 	require.Positive(t, changed)
 }
 
-func TestDangersAreShownAsFarAsTheyAreKnown(t *testing.T) {
+func TestWhatIfAnalysisIsIncremental(t *testing.T) {
 	p := New(fuzz.Protocols(), "")
 	text := partition(t, p)
-	shaded := func(q question) int {
+	shaded := func(q request) int {
 		q.To = 38
 		return strings.Count(query[tile](t, p, "rows", q, text).SVG, `<rect class="split"`)
 	}
-	require.Zero(t, shaded(question{}))
-	require.Equal(t, 1, shaded(question{WhatIf: "cut", Until: 8}), "only rm1 can split them so early")
-	require.Equal(t, 2, shaded(question{WhatIf: "cut", Until: 38}))
-	require.Zero(t, shaded(question{WhatIf: "die", Until: 38}))
+	require.Zero(t, shaded(request{}))
+	require.Equal(t, 1, shaded(request{WhatIf: "cut", Until: 8}), "only rm1 can split them so early")
+	require.Equal(t, 2, shaded(request{WhatIf: "cut", Until: 38}))
+	require.Zero(t, shaded(request{WhatIf: "die", Until: 38}))
 	harm := func(failure string) bool {
-		return query[summary](t, p, "open", question{WhatIf: failure, Until: 38}, text).Harm
+		return query[summary](t, p, "open", request{WhatIf: failure, Until: 38}, text).Harm
 	}
 	require.True(t, harm("cut"))
 	require.False(t, harm("die"), "no death does harm in three-phase commit")
-	require.Zero(t, shaded(question{}))
+	require.Zero(t, shaded(request{}))
 }
 
 func TestFindAddsUpToTheCampaign(t *testing.T) {
@@ -183,7 +183,7 @@ func TestFindAddsUpToTheCampaign(t *testing.T) {
 	}
 	want, err := c.Run(t.Context())
 	require.NoError(t, err)
-	q := question{Protocol: c.Protocol.Name()}
+	q := request{Protocol: c.Protocol.Name()}
 	for range 2 {
 		f := query[found](t, p, "find", q, "")
 		q.First, q.Digest = f.Runs, f.Digest
@@ -194,14 +194,14 @@ func TestFindAddsUpToTheCampaign(t *testing.T) {
 
 func TestFindShowsAFailure(t *testing.T) {
 	p := New(fuzz.Protocols(), "")
-	f := query[found](t, p, "find", question{Protocol: "3pc"}, "")
-	require.Equal(t, "violated", query[summary](t, p, "open", question{}, f.Run).Verdict)
-	short := query[string](t, p, "shorten", question{}, f.Run)
+	f := query[found](t, p, "find", request{Protocol: "3pc"}, "")
+	require.Equal(t, "violated", query[summary](t, p, "open", request{}, f.Run).Verdict)
+	short := query[string](t, p, "shorten", request{}, f.Run)
 	require.Less(t, len(short), len(f.Run))
-	require.Contains(t, query[string](t, p, "test", question{}, short), "fuzz.Regress(t, `\n")
+	require.Contains(t, query[string](t, p, "test", request{}, short), "fuzz.Regress(t, `\n")
 }
 
-func TestQuestionsThatMakeNoSense(t *testing.T) {
+func TestInvalidRequestsAreRejected(t *testing.T) {
 	p := New(fuzz.Protocols(), "")
 	text := partition(t, p)
 	for _, c := range []struct{ name, args, schedule, want string }{
@@ -231,14 +231,14 @@ func status(t *testing.T, host, path string) int {
 	return w.Code
 }
 
-func TestOnlyQuestionsWithTheSecretAreAnswered(t *testing.T) {
+func TestRequestsNeedTheSecret(t *testing.T) {
 	require.Equal(t, http.StatusOK, status(t, "127.0.0.1:8000", "/SECRET/start"))
 	require.Equal(t, http.StatusNotFound, status(t, "127.0.0.1:8000", "/start"))
 	require.Equal(t, http.StatusNotFound, status(t, "127.0.0.1:8000", "/GUESS/start"))
 }
 
 // With DNS rebinding a foreign page can read the responses, but the browser sends its name as Host.
-func TestOtherNamesOfThisMachineAreNotAnswered(t *testing.T) {
+func TestForeignHostHeaderIsRejected(t *testing.T) {
 	require.Equal(t, http.StatusMisdirectedRequest, status(t, "evil.example:8000", "/SECRET/start"))
 }
 
@@ -246,10 +246,10 @@ func TestOtherNamesOfThisMachineAreNotAnswered(t *testing.T) {
 // names of schedules.
 func TestTheNamesOfTheLesson(t *testing.T) {
 	p := New(fuzz.Protocols(), "")
-	for i, d := range query[beginning](t, p, "start", question{Names: true}, "").Drills {
+	for i, d := range query[beginning](t, p, "start", request{Names: true}, "").Drills {
 		require.Regexp(t, `the coordinator \(tm1\)|the bank \(rm2\)|acc1`, d.Happens)
 		for _, width := range []int{360, 900, 1900} {
-			q := question{Names: true, Width: width}
+			q := request{Names: true, Width: width}
 			head := query[summary](t, p, "open", q, d.Run).Head
 			for role, name := range map[string]string{"rm1": "shop", "rm2": "bank"} {
 				require.Regexp(t, ">"+role+"</text><text [^>]*>"+name+"<", head, "%d: %d", i, width)
@@ -258,7 +258,7 @@ func TestTheNamesOfTheLesson(t *testing.T) {
 			require.NotContains(t, query[summary](t, p, "open", q, d.Run).Head, "bank")
 		}
 	}
-	text, q := partition(t, p), question{Names: true, At: 14}
+	text, q := partition(t, p), request{Names: true, At: 14}
 	require.NotContains(t, query[summary](t, p, "open", q, text).Says, "synchronous")
 	m := query[moment](t, p, "moment", q, text)
 	require.Contains(t, fmt.Sprint(m.Roles), "the bank (rm2)")

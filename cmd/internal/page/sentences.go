@@ -19,7 +19,7 @@ func goods(rm uint8) thing { return []thing{{"book", "sold"}, {"money", "paid"}}
 
 // action returns the sentence for the current row, and the label of its message. Either may be
 // empty.
-func (t *teller) action() (says, word string) {
+func (t *narrator) action() (says, word string) {
 	a := &t.run.Rows[t.row].Action
 	switch a.Type {
 	case harness.Begin:
@@ -44,7 +44,7 @@ func (t *teller) action() (says, word string) {
 }
 
 // message returns the sentence for a message, and its label.
-func (t *teller) message(m *core.Message) (says, word string) {
+func (t *narrator) message(m *core.Message) (says, word string) {
 	from, to := name(m.From), name(m.To)
 	if m.From.Kind == core.Resource || m.To.Kind == core.Resource || m.Type == core.MsgVote {
 		return t.database(m)
@@ -85,7 +85,7 @@ func (t *teller) message(m *core.Message) (says, word string) {
 		return from + " has heard nothing.", "nothing"
 	case core.MsgCommit, core.MsgAbort:
 		switch {
-		case m.To.Kind == core.RM && (m.From.Kind == core.RM || t.parted()):
+		case m.To.Kind == core.RM && (m.From.Kind == core.RM || t.isPartitioned()):
 			return fmt.Sprintf("%s tells %s: %v.", from, to, m.Type), m.Type.String()
 		case m.To.Kind == core.RM:
 			return fmt.Sprintf("%s says: %v.", from, m.Type), m.Type.String()
@@ -104,7 +104,7 @@ func votes(m *core.Message) string {
 }
 
 // database returns the sentence and the label for a message to or from a database, or for its vote.
-func (t *teller) database(m *core.Message) (says, word string) {
+func (t *narrator) database(m *core.Message) (says, word string) {
 	rm := m.From
 	if m.To.Kind == core.Resource {
 		rm = m.To
@@ -126,13 +126,13 @@ func (t *teller) database(m *core.Message) (says, word string) {
 }
 
 // timer returns the sentence for a timeout.
-func (t *teller) timer(r core.Role, k core.TimerKind) string {
+func (t *narrator) timer(r core.Role, k core.TimerKind) string {
 	switch {
 	case k == core.TimerTakeOver && r.Kind == core.TM:
 		return name(r) + " stops waiting for the bank."
 	case k == core.TimerTakeOver:
 		return name(r) + " stops waiting, and takes over."
-	case r.Kind == core.RM && t.stateOf(r) == show.Prepared && t.isUnheard():
+	case r.Kind == core.RM && t.stateOf(r) == show.Prepared && t.isUnanswered():
 		return name(r) + " asks again. No answer comes."
 	default:
 		return ""
@@ -140,7 +140,7 @@ func (t *teller) timer(r core.Role, k core.TimerKind) string {
 }
 
 // isUnanswered reports whether no message sent in this row arrives before the partition heals.
-func (t *teller) isUnheard() bool {
+func (t *narrator) isUnanswered() bool {
 	back := len(t.run.Rows)
 	for _, r := range t.run.CutOff {
 		back = r.To
@@ -153,7 +153,7 @@ func (t *teller) isUnheard() bool {
 // decision returns the sentence for a process that reaches the outcome by itself: it has not
 // received the outcome, and no coordinator has sent it to another process. In three-phase commit
 // the coordinator knows the votes before it decides.
-func (t *teller) decision() string {
+func (t *narrator) decision() string {
 	for _, s := range t.run.Spans {
 		if r := t.run.Lanes[s.Lane].Role; r.Kind == core.TM && s.State == show.Precommitted &&
 			s.From == t.row {
@@ -183,10 +183,10 @@ func verb(s show.State) string {
 
 // ending returns the result of a scene, as a keyword and as text. A database that still waits after
 // the partition has healed waits forever.
-func ending(r *drill.Result, mended bool) (end, says string) {
+func ending(r *drill.Result, healed bool) (end, says string) {
 	shop, bank := r.RMs[0], r.RMs[1]
 	until := "forever"
-	if r.Far != 0 && !mended {
+	if r.Far != 0 && !healed {
 		until = "until the partition heals"
 	}
 	switch {

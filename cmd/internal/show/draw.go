@@ -102,12 +102,12 @@ func (p *Picture) Draw(z Size) *Drawing {
 		d.drawMark(&p.Marks[i])
 	}
 	d.drawContradiction()
-	d.sayGround()
+	d.labelGround()
 	for i := range p.Marks {
-		d.sayMark(&p.Marks[i])
+		d.labelMark(&p.Marks[i])
 	}
 	for i := range p.Arrows {
-		d.sayArrow(&p.Arrows[i])
+		d.labelArrow(&p.Arrows[i])
 	}
 	return d
 }

@@ -55,7 +55,7 @@ type spot struct {
 }
 
 // label draws a text at the first free spot, or not at all. It prefers spots that cross no lane.
-func (d *Drawing) say(class, text string, spots ...spot) {
+func (d *Drawing) label(class, text string, spots ...spot) {
 	w := width(text)
 	if class == "bad" { // it is bold
 		w *= 1.15
@@ -92,40 +92,40 @@ func beside(x, y float64) []spot {
 	}
 }
 
-func (d *Drawing) sayGround() {
+func (d *Drawing) labelGround() {
 	for _, r := range d.CutOff {
 		x := d.xs[d.LanesOf(r.Node)[0]]
-		d.say("sub", "partitioned", beside(x, d.y(r.From)+6)...)
+		d.label("sub", "partitioned", beside(x, d.y(r.From)+6)...)
 	}
 	if d.Settled >= 0 {
-		d.say("sub", "no faults from here on", spot{d.width - 4, d.y(d.Settled) - 4, -1})
+		d.label("sub", "no faults from here on", spot{d.width - 4, d.y(d.Settled) - 4, -1})
 	}
 }
 
-func (d *Drawing) sayMark(m *Mark) {
+func (d *Drawing) labelMark(m *Mark) {
 	spots := beside(d.xs[m.Lane], d.y(m.Row))
 	switch m.Kind {
 	case Happened, Fired:
-		d.say("", m.Text, spots...)
+		d.label("", m.Text, spots...)
 	case Failed:
-		d.say("bad", m.Text, spots...)
+		d.label("bad", m.Text, spots...)
 	case Forgotten:
-		d.say("bad", "loses "+m.Text, spots...)
+		d.label("bad", "loses "+m.Text, spots...)
 	default:
 	}
 }
 
 // labelArrow draws a message's label beside its head, or else beside its tail. If neither has room,
 // the text appears only in the arrow's tooltip.
-func (d *Drawing) sayArrow(a *Arrow) {
+func (d *Drawing) labelArrow(a *Arrow) {
 	x1, y1, x2, y2, dir := d.course(a)
 	class, words := tint(&a.Msg), text(&a.Msg)
 	switch a.Fate {
 	case InFlight:
-		d.say(class, words, spot{x2 + 6*dir, y2 + 4, dir})
+		d.label(class, words, spot{x2 + 6*dir, y2 + 4, dir})
 		return
 	case Lost:
-		d.say("bad", words+" lost", spot{x2, y2 + 15, -dir}, spot{x2 + 7*dir, y2 + 4, dir})
+		d.label("bad", words+" lost", spot{x2, y2 + 15, -dir}, spot{x2 + 7*dir, y2 + 4, dir})
 		return
 	case Refused:
 		words += " refused"
@@ -133,7 +133,7 @@ func (d *Drawing) sayArrow(a *Arrow) {
 		class, words = "sub", words+" (ignored)"
 	default:
 	}
-	d.say(class, words,
+	d.label(class, words,
 		spot{x2 - 11*dir, y2 + 13, -dir}, spot{x2 - 11*dir, y2 - 5, -dir}, spot{x2 + 8*dir, y2 + 4, dir},
 		spot{x1 + 11*dir, y1 - 5, dir}, spot{x1 + 11*dir, y1 + 13, dir})
 }

@@ -172,7 +172,7 @@ func TestOneTransactionAlone(t *testing.T) {
 	require.Equal(t, all.World(len(all.Rows)).Hash(), other.World(1).Hash())
 }
 
-func TestKnowsWhatAStepHasChanged(t *testing.T) {
+func TestKnowsReportsChangedFacts(t *testing.T) {
 	p := New(drills(t)["2pc dies"], core.TxID{})
 	for i, r := range p.Rows {
 		for _, k := range p.Knows(i) {
@@ -189,7 +189,7 @@ func TestKnowsWhatAStepHasChanged(t *testing.T) {
 }
 
 // WCAG requires a contrast of 4.5 for text, and of 3 for everything else.
-func TestColoursCanBeRead(t *testing.T) {
+func TestColorsHaveEnoughContrast(t *testing.T) {
 	luminance := func(c string) float64 {
 		sum := 0.0
 		for i, part := range []float64{0.2126, 0.7152, 0.0722} {
@@ -208,8 +208,8 @@ func TestColoursCanBeRead(t *testing.T) {
 		return (max(x, y) + 0.05) / (min(x, y) + 0.05)
 	}
 	require.InDelta(t, 21, contrast("#000000", "#ffffff"), 0.01)
-	paper := colours()[0]
-	for _, c := range colours()[1:] {
+	paper := colors()[0]
+	for _, c := range colors()[1:] {
 		if !strings.Contains(rules, "fill:"+c.name) || c.name == "$far" || c.name == "$doubt" {
 			continue
 		}
@@ -221,7 +221,7 @@ func TestColoursCanBeRead(t *testing.T) {
 }
 
 // The violating step is circled, and so is the earlier step that it contradicts.
-func TestTheTwoEventsOfASplitAreRinged(t *testing.T) {
+func TestConflictingEventsAreCircled(t *testing.T) {
 	p := New(drillsBefore(t, 4)["3pc cut off"], core.TxID{})
 	v := p.Result.Violation
 	require.NotNil(t, v)
@@ -238,7 +238,7 @@ func TestTheTwoEventsOfASplitAreRinged(t *testing.T) {
 }
 
 // A crash loses unsynced records and all volatile state.
-func TestWhatACrashTakes(t *testing.T) {
+func TestCrashLosesUnsyncedRecords(t *testing.T) {
 	for _, crash := range []string{"crash n1", "sync n1\ncrash-lose n1"} { // a lost write after fsync
 		testCrash(t, crash)
 	}
@@ -307,7 +307,7 @@ type silent struct{ core.Machine }
 
 func (s silent) CopyFrom(src core.Machine) { s.Machine.CopyFrom(src.(silent).Machine) }
 
-func TestAMachineWithoutWordsShowsItsKey(t *testing.T) {
+func TestMachineWithoutDescriberShowsItsKey(t *testing.T) {
 	s := drills(t)["2pc dies"]
 	s.Config.Protocol = foreign{s.Config.Protocol}
 	known := New(s, core.TxID{}).Knows(3)
@@ -316,7 +316,7 @@ func TestAMachineWithoutWordsShowsItsKey(t *testing.T) {
 }
 
 // A resource manager with the outcome is not in doubt, even before its database applies it.
-func TestAProcessThatWasToldIsNotInDoubt(t *testing.T) {
+func TestProcessWithOutcomeIsNotInDoubt(t *testing.T) {
 	p := New(drillsBefore(t, 4)["2pc dies"], core.TxID{})
 	rm1 := slices.IndexFunc(p.Lanes, func(l Lane) bool { return l.Role.String() == "rm1" })
 	told := slices.IndexFunc(p.Rows, func(r Row) bool {
@@ -332,7 +332,7 @@ func TestAProcessThatWasToldIsNotInDoubt(t *testing.T) {
 
 // rm2 is partitioned, and blocks anyway. The step is shaded because a coordinator crash would block
 // rm1 too.
-func TestHarmToOneMoreIsShaded(t *testing.T) {
+func TestAdditionalBlockingIsShaded(t *testing.T) {
 	s := drillsBefore(t, 3)["2pc cut off"]
 	p := New(s, core.TxID{})
 	cut := slices.IndexFunc(p.Rows, func(r Row) bool { return r.Action.Type == harness.Cut })

@@ -3,11 +3,11 @@ package show
 import "strings"
 
 // color is a color on a light page and on a dark one.
-type colour struct{ name, light, dark string }
+type color struct{ name, light, dark string }
 
 // colors returns the palette, named by meaning. A test checks the contrast of the text colors.
-func colours() []colour {
-	return []colour{
+func colors() []color {
+	return []color{
 		{"$paper", "#ffffff", "#11141b"},
 		{"$ink", "#1b1f2a", "#eef1f7"},
 		{"$soft", "#4d5566", "#b4bccb"},
@@ -95,9 +95,9 @@ func Sheet(scope, rules string) string {
 			}
 			selectors, body, _ := strings.Cut(rule, "{")
 			rule = scope + strings.ReplaceAll(selectors, ",", ","+scope) + "{" + body
-			b.WriteString(paint(rule, func(c colour) string { return c.light }))
+			b.WriteString(paint(rule, func(c color) string { return c.light }))
 			if strings.Contains(rule, "$") {
-				dark.WriteString(paint(rule, func(c colour) string { return c.dark }))
+				dark.WriteString(paint(rule, func(c color) string { return c.dark }))
 			}
 		}
 		b.WriteByte('\n')
@@ -106,8 +106,8 @@ func Sheet(scope, rules string) string {
 }
 
 // paint replaces the names of colors.
-func paint(rule string, of func(colour) string) string {
-	for _, c := range colours() {
+func paint(rule string, of func(color) string) string {
+	for _, c := range colors() {
 		rule = strings.ReplaceAll(rule, c.name, of(c))
 	}
 	return rule

@@ -105,7 +105,7 @@ func (d *Drawing) drawDangers() {
 func (p *Picture) dangers(row int, now, future *harness.World) []Danger {
 	future.CopyFrom(now)
 	future.Continue(nil)
-	anyway := judge(future)
+	anyway := assess(future)
 	l := &now.Config().Layout
 	list := make([]Danger, l.Nodes+1)
 	for _, r := range l.AppendRoles(nil) {
@@ -120,7 +120,7 @@ func (p *Picture) dangers(row int, now, future *harness.World) []Danger {
 			drill.Failure{Cut: []core.Role{r}}.Happen(future, nil)
 		}
 		future.Continue(nil)
-		for i, danger := range judge(future) {
+		for i, danger := range assess(future) {
 			if danger <= anyway[i] {
 				continue
 			}
@@ -142,7 +142,7 @@ func (p *Picture) isCutOff(n core.NodeID, row int) bool {
 }
 
 // assess returns the danger for each resource manager in each transaction.
-func judge(w *harness.World) (all []Danger) {
+func assess(w *harness.World) (all []Danger) {
 	for tx := range w.Config().Txns {
 		for rm := range w.Config().Layout.RMs {
 			danger := NoDanger

@@ -13,7 +13,7 @@ import (
 )
 
 // The what-if analysis agrees with drill matrix at every step.
-func TestDangerIsWhatDrillsFind(t *testing.T) {
+func TestWhatIfAgreesWithDrills(t *testing.T) {
 	found := map[Danger]int{}
 	for _, p := range protocols() {
 		cfg, err := drill.NewConfig(p, core.Sizes{RMs: 2, Acceptors: 3, Leaders: 2})
@@ -63,7 +63,7 @@ func TestDangerIsWhatDrillsFind(t *testing.T) {
 // In two-phase commit the first participant votes before the coordinator knows of the transaction.
 // So a coordinator crash is harmful until both participants have the outcome. An exercise in
 // docs/learn/teaching.md asks for that step.
-func TestCoordinatorMayDieOnlyWhenItHasToldBoth(t *testing.T) {
+func TestCoordinatorCrashBlocksUntilBothHaveOutcome(t *testing.T) {
 	cfg, err := drill.NewConfig(twophase.Protocol{}, core.Sizes{RMs: 2})
 	require.NoError(t, err)
 	tm := cfg.Layout.Coordinator(0)

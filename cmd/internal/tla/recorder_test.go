@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "write the golden modules again")
 
 // One transaction aborts, and one commits after a takeover. The schedule is run 13 of paxoscommit
 // fuzz --rms 2 --acceptors 3 --leaders 1 --export-schedule.
-func TestTracesOfARunAreTheModulesOnFile(t *testing.T) {
+func TestTracesMatchGoldenModules(t *testing.T) {
 	text, err := os.ReadFile("testdata/two.schedule")
 	require.NoError(t, err)
 	s, err := harness.ParseSchedule("two.schedule", bytes.NewReader(text),

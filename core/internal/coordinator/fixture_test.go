@@ -16,7 +16,7 @@ func threePhase(d InDoubt) Rules {
 }
 
 // fixture is one node that a test drives directly. The participants are rm1, rm2 and rm3.
-type play struct {
+type fixture struct {
 	t      *testing.T
 	node   *core.Process
 	layout *core.Layout
@@ -32,16 +32,16 @@ func apart(t testing.TB) *core.Layout {
 }
 
 // newFixture returns the node of a role.
-func newPlay(t *testing.T, rules Rules, role core.Role) *play {
+func newFixture(t *testing.T, rules Rules, role core.Role) *fixture {
 	t.Helper()
 	l := apart(t)
-	p := &play{t, New(rules), l, l.NodeOf(role)}
+	p := &fixture{t, New(rules), l, l.NodeOf(role)}
 	p.node.Reset(l, p.id)
 	return p
 }
 
 // do gives the node an input, which must succeed.
-func (p *play) do(in core.Input) core.Output {
+func (p *fixture) do(in core.Input) core.Output {
 	p.t.Helper()
 	var out core.Output
 	require.NoError(p.t, p.node.Step(&in, &out))
@@ -49,12 +49,12 @@ func (p *play) do(in core.Input) core.Output {
 	return out
 }
 
-func (p *play) get(m core.Message) core.Output {
+func (p *fixture) get(m core.Message) core.Output {
 	p.t.Helper()
 	return p.do(core.Input{Type: core.InputMessage, Msg: m})
 }
 
-func (p *play) fire(r core.Role, k core.TimerKind) core.Output {
+func (p *fixture) fire(r core.Role, k core.TimerKind) core.Output {
 	p.t.Helper()
 	return p.do(core.Input{
 		Type: core.InputTimer, Timer: core.Timer{Role: r, Kind: k, Tx: txID()},
@@ -62,7 +62,7 @@ func (p *play) fire(r core.Role, k core.TimerKind) core.Output {
 }
 
 // restart resets the node and gives it some records back.
-func (p *play) restart(records ...core.Record) core.Output {
+func (p *fixture) restart(records ...core.Record) core.Output {
 	p.t.Helper()
 	p.node.Reset(p.layout, p.id)
 	for _, rec := range records {
@@ -72,7 +72,7 @@ func (p *play) restart(records ...core.Record) core.Output {
 }
 
 // fails gives the node a message that it must reject without a state change.
-func (p *play) fails(m core.Message, want error) {
+func (p *fixture) fails(m core.Message, want error) {
 	p.t.Helper()
 	before := p.node.AppendKey(nil)
 	in := core.Input{Type: core.InputMessage, Msg: m}
@@ -83,7 +83,7 @@ func (p *play) fails(m core.Message, want error) {
 }
 
 // vote sends a client's request to the resource manager, and then its resource's vote.
-func (p *play) vote(v core.Value) core.Output {
+func (p *fixture) vote(v core.Value) core.Output {
 	p.t.Helper()
 	id := uint8(p.id)
 	out := p.get(msg(core.MsgRequest, core.Role{Kind: core.Client, ID: 1}, rmRole(id)))
@@ -92,7 +92,7 @@ func (p *play) vote(v core.Value) core.Output {
 }
 
 // votes sends the transaction manager the votes of the given resource managers.
-func (p *play) votes(v core.Value, ids ...uint8) core.Output {
+func (p *fixture) votes(v core.Value, ids ...uint8) core.Output {
 	p.t.Helper()
 	var out core.Output
 	for _, id := range ids {
@@ -145,9 +145,9 @@ func valued(t core.MsgType, from, to core.Role, v core.Value) core.Message {
 	return m
 }
 
-// inLife returns a message to or from a transaction manager that has restarted the given number of
+// inIncarnation returns a message to or from a transaction manager that has restarted the given number of
 // times.
-func inLife(life core.Ballot, m core.Message) core.Message {
+func inIncarnation(life core.Ballot, m core.Message) core.Message {
 	m.Bal = life
 	return m
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestKeyAndWordsHoldEverything(t *testing.T) {
+func TestKeyAndDescriptionCoverAllState(t *testing.T) {
 	with := role{layout: apart(t), rules: threePhase(Terminates)}
 	for account, tells := range keytest.Accounts() {
 		require.Equal(t, []string{".client.Kind", ".client.Replica"},

@@ -157,7 +157,7 @@ func (r *rm) abortUnlessVoted(st *rmTx, m *core.Message, out *core.Output) *rmTx
 		st = r.add(m)
 	}
 	if st.vote == core.NoValue && st.outcome == core.NoValue {
-		r.cast(m.Tx, st, core.Aborted, r.life, out)
+		r.cast(m.Tx, st, core.Aborted, r.incarnation, out)
 		r.learn(m.Tx, st, core.Aborted, &out.Gated, out)
 	}
 	return st

@@ -9,14 +9,14 @@ import (
 )
 
 // ready makes the resource manager vote prepared, and then become pre-committed.
-func (p *play) ready() core.Output {
+func (p *fixture) ready() core.Output {
 	p.t.Helper()
 	p.vote(core.Prepared)
 	return p.get(msg(core.MsgPreCommit, theTM(), rmRole(uint8(p.id))))
 }
 
 func TestEveryMemberIsPreCommittedBeforeAnyCommits(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), theTM())
+	p := newFixture(t, threePhase(Terminates), theTM())
 	out := p.votes(core.Prepared, 1, 2, 3)
 	require.Equal(t, []string{"tm1 pre-commit tx=c1.1 bal=0"}, texts(out.Records))
 	require.Equal(t, []string{
@@ -31,13 +31,13 @@ func TestEveryMemberIsPreCommittedBeforeAnyCommits(t *testing.T) {
 		"a dead member is ignored")
 }
 
-func TestPreCommitIsDurableBeforeItIsSaid(t *testing.T) {
-	out := newPlay(t, threePhase(Terminates), rmRole(1)).ready()
+func TestPreCommitIsDurableBeforeItIsSent(t *testing.T) {
+	out := newFixture(t, threePhase(Terminates), rmRole(1)).ready()
 	require.Equal(t, []string{"rm1 pre-commit tx=c1.1 bal=0"}, texts(out.Records))
 	require.Equal(t, []string{"rm1->tm1 pre-committed tx=c1.1 bal=0"}, texts(out.Gated))
 }
 
-func TestWhatARuleSetDoesOnATimeout(t *testing.T) {
+func TestTerminationRulesOnTimeout(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		inDoubt InDoubt
@@ -50,7 +50,7 @@ func TestWhatARuleSetDoesOnATimeout(t *testing.T) {
 		{"time-outs, pre-committed", Decides, true, []string{"rm1 outcome tx=c1.1 val=committed"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := newPlay(t, threePhase(c.inDoubt), rmRole(1))
+			p := newFixture(t, threePhase(c.inDoubt), rmRole(1))
 			var out core.Output
 			if c.ready {
 				out = p.ready()
@@ -67,8 +67,8 @@ func TestWhatARuleSetDoesOnATimeout(t *testing.T) {
 	}
 }
 
-func TestTheFirstThatLivesLeads(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(2))
+func TestFirstLiveParticipantLeads(t *testing.T) {
+	p := newFixture(t, threePhase(Terminates), rmRole(2))
 	p.vote(core.Prepared)
 	out := p.fire(rmRole(2), core.TimerTakeOver)
 	require.Equal(t, []string{"rm2->rm1 query tx=c1.1"}, texts(out.Gated))
@@ -84,8 +84,8 @@ func TestTheFirstThatLivesLeads(t *testing.T) {
 	}, texts(out.Gated))
 }
 
-func TestALeaderHasAllPreCommitBeforeItCommits(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(1))
+func TestLeaderPreCommitsAllBeforeCommit(t *testing.T) {
+	p := newFixture(t, threePhase(Terminates), rmRole(1))
 	p.vote(core.Prepared)
 	p.fire(rmRole(1), core.TimerTakeOver)
 	p.get(valued(core.MsgState, rmRole(2), rmRole(1), core.Precommitted))
@@ -100,7 +100,7 @@ func TestALeaderHasAllPreCommitBeforeItCommits(t *testing.T) {
 }
 
 func TestALeaderCountsThatItIsPreCommittedItself(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(1))
+	p := newFixture(t, threePhase(Terminates), rmRole(1))
 	p.ready()
 	p.fire(rmRole(1), core.TimerTakeOver)
 	p.get(valued(core.MsgState, rmRole(2), rmRole(1), core.Prepared))
@@ -112,7 +112,7 @@ func TestALeaderCountsThatItIsPreCommittedItself(t *testing.T) {
 }
 
 // While the transaction manager was down, the participants may have elected a leader and aborted.
-func TestAReturningTransactionManagerGoesOnUnlessTheMembersElectAnother(t *testing.T) {
+func TestRestartedTMResumesUnlessParticipantsElect(t *testing.T) {
 	for rules, want := range map[InDoubt][]string{
 		Terminates: nil,
 		Commits: {
@@ -120,7 +120,7 @@ func TestAReturningTransactionManagerGoesOnUnlessTheMembersElectAnother(t *testi
 			"tm1->rm3 pre-commit tx=c1.1 bal=1",
 		},
 	} {
-		p := newPlay(t, threePhase(rules), theTM())
+		p := newFixture(t, threePhase(rules), theTM())
 		out := p.votes(core.Prepared, 1, 2, 3)
 		require.Equal(t, want, texts(p.restart(out.Records...).Gated))
 	}
@@ -128,7 +128,7 @@ func TestAReturningTransactionManagerGoesOnUnlessTheMembersElectAnother(t *testi
 
 // A participant that has reported its state to another no longer follows the transaction manager.
 func TestAFollowerIgnoresAnEarlierPreCommit(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(3))
+	p := newFixture(t, threePhase(Terminates), rmRole(3))
 	p.vote(core.Prepared)
 	out := p.get(msg(core.MsgAskState, rmRole(2), rmRole(3)))
 	require.Equal(t, []string{"rm3->rm2 state tx=c1.1 bal=0 val=prepared"}, texts(out.Gated))
@@ -137,8 +137,8 @@ func TestAFollowerIgnoresAnEarlierPreCommit(t *testing.T) {
 }
 
 // A restarted participant suspects no one: the others may have proceeded without it.
-func TestAMemberThatReturnsPreCommittedDoesNotDecideAlone(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(1))
+func TestRestartedParticipantDoesNotDecideAlone(t *testing.T) {
+	p := newFixture(t, threePhase(Terminates), rmRole(1))
 	vote := p.vote(core.Prepared)
 	pre := p.get(msg(core.MsgPreCommit, theTM(), rmRole(1)))
 	p.restart(append(vote.Records, pre.Records...)...)
@@ -153,8 +153,8 @@ func TestAMemberThatReturnsPreCommittedDoesNotDecideAlone(t *testing.T) {
 	require.Equal(t, []string{"rm1 outcome tx=c1.1 val=aborted"}, texts(out.Records))
 }
 
-func TestAMemberThatReturnsAsksThoseBeforeItToo(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(2))
+func TestRestartedParticipantAsksLowerNumberedOnes(t *testing.T) {
+	p := newFixture(t, threePhase(Terminates), rmRole(2))
 	p.restart(p.vote(core.Prepared).Records...)
 	out := p.fire(rmRole(2), core.TimerTakeOver)
 	require.Equal(t, []string{"rm2->rm1 query tx=c1.1"}, texts(out.Gated))
@@ -165,8 +165,8 @@ func TestAMemberThatReturnsAsksThoseBeforeItToo(t *testing.T) {
 }
 
 // The transaction manager may have committed after it suspected each participant in turn.
-func TestAMemberThatReturnsAsksTheTransactionManagerBeforeItAborts(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(1))
+func TestRestartedParticipantAsksTMBeforeAbort(t *testing.T) {
+	p := newFixture(t, threePhase(Terminates), rmRole(1))
 	p.restart(p.vote(core.Prepared).Records...)
 	p.fire(rmRole(1), core.TimerTakeOver)
 	p.get(valued(core.MsgState, rmRole(2), rmRole(1), core.Prepared))
@@ -177,12 +177,12 @@ func TestAMemberThatReturnsAsksTheTransactionManagerBeforeItAborts(t *testing.T)
 	require.Equal(t, []string{"rm1 pre-commit tx=c1.1 bal=0"}, texts(out.Records))
 }
 
-func TestWhatTheTransactionManagerTellsAMemberThatLeads(t *testing.T) {
+func TestTMAnswersElectedCoordinator(t *testing.T) {
 	ask := msg(core.MsgAskState, rmRole(1), theTM())
-	p := newPlay(t, threePhase(Terminates), theTM())
+	p := newFixture(t, threePhase(Terminates), theTM())
 	require.Equal(t, []string{"tm1 outcome tx=c1.1 val=aborted"}, texts(p.get(ask).Records))
 
-	p = newPlay(t, threePhase(Terminates), theTM())
+	p = newFixture(t, threePhase(Terminates), theTM())
 	p.votes(core.Prepared, 1, 2, 3)
 	out := p.get(ask)
 	require.Equal(t, []string{"tm1->rm1 state tx=c1.1 bal=0 val=precommitted"}, texts(out.Gated))
@@ -194,8 +194,8 @@ func TestWhatTheTransactionManagerTellsAMemberThatLeads(t *testing.T) {
 
 // The transaction manager's last Commit may reach one participant while another already leads, or
 // looks for the leader. In both cases the first one passes it on.
-func TestAMemberThatKnowsTheOutcomeTellsTheLeader(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(2))
+func TestParticipantReportsOutcomeToLeader(t *testing.T) {
+	p := newFixture(t, threePhase(Terminates), rmRole(2))
 	p.ready()
 	p.get(msg(core.MsgAskState, rmRole(1), rmRole(2)))
 	p.get(msg(core.MsgCommit, theTM(), rmRole(2)))
@@ -203,8 +203,8 @@ func TestAMemberThatKnowsTheOutcomeTellsTheLeader(t *testing.T) {
 	require.Equal(t, []string{"rm2->rm1 commit tx=c1.1"}, texts(out.Gated))
 }
 
-func TestAMemberThatWaitsForALeaderAsksAgain(t *testing.T) {
-	p := newPlay(t, threePhase(Terminates), rmRole(2))
+func TestFollowerRetriesQuery(t *testing.T) {
+	p := newFixture(t, threePhase(Terminates), rmRole(2))
 	p.ready()
 	p.fire(rmRole(2), core.TimerTakeOver)
 	out := p.fire(rmRole(2), core.TimerRetry)

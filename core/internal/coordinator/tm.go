@@ -10,11 +10,11 @@ import (
 // forget.
 type tm struct {
 	role
-	// life is the incarnation number: a durable count of restarts, carried by every message. A vote
+	// incarnation is the incarnation number: a durable count of restarts, carried by every message. A vote
 	// names the incarnation that its resource manager knew, and counts only in that one. So a delayed
 	// vote cannot turn an unlogged abort from before a crash into a commit.
-	life core.Ballot
-	txs  core.Table[tmTx]
+	incarnation core.Ballot
+	txs         core.Table[tmTx]
 }
 
 // phase is the state of a transaction at the transaction manager.
@@ -43,19 +43,19 @@ type tmTx struct {
 
 func (t *tm) Reset(l *core.Layout, id core.Role) {
 	t.reset(l, id)
-	t.life = 0
+	t.incarnation = 0
 	t.txs.Clear()
 }
 
 func (t *tm) CopyFrom(src core.Part) {
 	s := src.(*tm)
 	t.copyFrom(&s.role)
-	t.life = s.life
+	t.incarnation = s.incarnation
 	t.txs.CopyFrom(&s.txs)
 }
 
 func (t *tm) Describe(f core.Fields) core.Fields {
-	f = f.Finished(&t.finished).Ballot("restarts", t.life)
+	f = f.Finished(&t.finished).Ballot("restarts", t.incarnation)
 	return core.EachTx(f, &t.txs, func(f core.Fields, _ core.TxID, st *tmTx) core.Fields {
 		return f.Phase("phase", uint8(st.phase), phases).Value("outcome", st.outcome).
 			Set("members", st.members).Votes("votes", st.votes).Set("pre-committed", st.ready).
@@ -71,7 +71,7 @@ func (t *tm) Message(m *core.Message, out *core.Output) error {
 		return nil
 	case st != nil && st.members != m.Members:
 		return core.Contradiction(m, "participant set changed")
-	case m.Type == core.MsgVote && m.Bal > t.life:
+	case m.Type == core.MsgVote && m.Bal > t.incarnation:
 		return core.Contradiction(m, "vote for a future incarnation")
 	}
 	switch m.Type {
@@ -97,9 +97,9 @@ func (t *tm) Message(m *core.Message, out *core.Output) error {
 func (t *tm) answerFinished(m *core.Message, out *core.Output) {
 	switch m.Type {
 	case core.MsgDone:
-		t.tell(core.MsgForget, m.Tx, m.Members, core.SetOf(m.From.ID), out)
+		t.broadcast(core.MsgForget, m.Tx, m.Members, core.SetOf(m.From.ID), out)
 	case core.MsgVote, core.MsgQuery:
-		t.answerForgotten(m, out).Bal = t.life
+		t.answerForgotten(m, out).Bal = t.incarnation
 	default:
 		t.drop(core.DropFinished, m.Tx, out)
 	}
@@ -110,16 +110,16 @@ func (t *tm) answerFinished(m *core.Message, out *core.Output) {
 // query for the outcome. An unknown transaction from an earlier incarnation is presumed aborted.
 func (t *tm) handleVote(st *tmTx, m *core.Message, out *core.Output) {
 	switch {
-	case st == nil && m.Bal < t.life:
-		t.tell(core.MsgAbort, m.Tx, m.Members, core.SetOf(m.From.ID), out)
+	case st == nil && m.Bal < t.incarnation:
+		t.broadcast(core.MsgAbort, m.Tx, m.Members, core.SetOf(m.From.ID), out)
 		return
 	case st == nil:
 		st = t.add(m)
 	case st.outcome != core.NoValue:
-		t.tell(core.OutcomeMsg(st.outcome), m.Tx, st.members, core.SetOf(m.From.ID), out)
+		t.broadcast(core.OutcomeMsg(st.outcome), m.Tx, st.members, core.SetOf(m.From.ID), out)
 		return
 	case st.phase == forgetting: // finished, and the outcome is not known here
-		t.answerForgotten(m, out).Bal = t.life
+		t.answerForgotten(m, out).Bal = t.incarnation
 		return
 	case st.phase != collecting || st.votes.Instances().Has(m.From.ID):
 		t.drop(core.DropDuplicate, m.Tx, out)
@@ -128,14 +128,14 @@ func (t *tm) handleVote(st *tmTx, m *core.Message, out *core.Output) {
 	first := st.votes.Instances() == 0
 	st.votes = st.votes.Union(core.VoteOf(m.From.ID, m.Val))
 	switch {
-	case m.Val == core.Aborted || m.Bal < t.life:
+	case m.Val == core.Aborted || m.Bal < t.incarnation:
 		t.decide(m.Tx, st, core.Aborted, out)
 	case st.votes.Prepared == st.members && t.rules.ThreePhase:
 		t.preCommit(m.Tx, st, out)
 	case st.votes.Prepared == st.members:
 		t.decide(m.Tx, st, core.Committed, out)
 	case first:
-		t.tell(core.MsgPrepare, m.Tx, st.members, st.members.Without(m.From.ID), out)
+		t.broadcast(core.MsgPrepare, m.Tx, st.members, st.members.Without(m.From.ID), out)
 		t.armBoth(m.Tx, st, out)
 	}
 }
@@ -147,9 +147,9 @@ func (t *tm) handleQuery(st *tmTx, m *core.Message, out *core.Output) {
 	case st == nil:
 		t.armBoth(m.Tx, t.add(m), out)
 	case st.outcome != core.NoValue:
-		t.send(&out.Gated, m.From, core.OutcomeMsg(st.outcome), m.Tx, st.members).Bal = t.life
+		t.send(&out.Gated, m.From, core.OutcomeMsg(st.outcome), m.Tx, st.members).Bal = t.incarnation
 	case st.phase == forgetting:
-		t.answerForgotten(m, out).Bal = t.life
+		t.answerForgotten(m, out).Bal = t.incarnation
 	default:
 		t.drop(core.DropDuplicate, m.Tx, out)
 	}
@@ -190,7 +190,7 @@ func (t *tm) decide(tx core.TxID, st *tmTx, v core.Value, out *core.Output) {
 		out.Decide(v, t.id, tx, st.members)
 	}
 	t.stopWaiting(tx, st, decided, out)
-	t.tell(core.OutcomeMsg(v), tx, st.members, st.members, out)
+	t.broadcast(core.OutcomeMsg(v), tx, st.members, st.members, out)
 	t.putRetry(&out.Arm, tx, st)
 }
 
@@ -263,7 +263,7 @@ func (t *tm) handleForgotten(st *tmTx, m *core.Message, out *core.Output) {
 
 // release forgets a transaction whose participants keep no logs, without awaiting acknowledgments.
 func (t *tm) release(tx core.TxID, st *tmTx, out *core.Output) {
-	t.tell(core.MsgForget, tx, st.members, st.members, out)
+	t.broadcast(core.MsgForget, tx, st.members, st.members, out)
 	t.finish(tx, st, out)
 }
 
@@ -276,7 +276,7 @@ func (t *tm) finish(tx core.TxID, st *tmTx, out *core.Output) {
 
 func (t *tm) startForgetting(tx core.TxID, st *tmTx, out *core.Output) {
 	st.phase = forgetting
-	t.tell(core.MsgForget, tx, st.members, st.members&^st.forgotten, out)
+	t.broadcast(core.MsgForget, tx, st.members, st.members&^st.forgotten, out)
 	t.putRetry(&out.Arm, tx, st)
 }
 
@@ -302,9 +302,9 @@ func (t *tm) retry(tx core.TxID, out *core.Output) {
 	}
 	switch st.phase {
 	case collecting:
-		t.tell(core.MsgPrepare, tx, st.members, st.members&^st.votes.Instances(), out)
+		t.broadcast(core.MsgPrepare, tx, st.members, st.members&^st.votes.Instances(), out)
 	case announcing:
-		t.tell(core.MsgPreCommit, tx, st.members, st.members&^st.ready, out)
+		t.broadcast(core.MsgPreCommit, tx, st.members, st.members&^st.ready, out)
 	case decided:
 		// An abort is forgotten without acknowledgments (presumed abort). A participant that still holds
 		// the transaction asks, and rolls it back.
@@ -312,9 +312,9 @@ func (t *tm) retry(tx core.TxID, out *core.Output) {
 			t.release(tx, st, out)
 			return
 		}
-		t.tell(core.OutcomeMsg(st.outcome), tx, st.members, st.members&^st.done, out)
+		t.broadcast(core.OutcomeMsg(st.outcome), tx, st.members, st.members&^st.done, out)
 	case forgetting:
-		t.tell(core.MsgForget, tx, st.members, st.members&^st.forgotten, out)
+		t.broadcast(core.MsgForget, tx, st.members, st.members&^st.forgotten, out)
 	}
 	t.putRetry(&out.Arm, tx, st)
 }
@@ -322,7 +322,7 @@ func (t *tm) retry(tx core.TxID, out *core.Output) {
 func (t *tm) Restore(rec *core.Record) {
 	switch rec.Type {
 	case core.RecordBallot:
-		t.life = rec.Bal
+		t.incarnation = rec.Bal
 	case core.RecordForget:
 		core.Forget(&t.finished, &t.txs, rec.Tx, rec.Low)
 	case core.RecordPreCommit:
@@ -337,8 +337,8 @@ func (t *tm) Restore(rec *core.Record) {
 // Restart begins a new incarnation, and resends every logged outcome. All other transactions are
 // presumed aborted.
 func (t *tm) Restart(out *core.Output) {
-	t.life++
-	t.write(core.RecordBallot, core.TxID{}, 0, out).Bal = t.life
+	t.incarnation++
+	t.write(core.RecordBallot, core.TxID{}, 0, out).Bal = t.incarnation
 	for _, i := range t.txs.Sorted(nil) {
 		tx, st := t.txs.At(int(i))
 		if st.phase == announcing {
@@ -347,21 +347,21 @@ func (t *tm) Restart(out *core.Output) {
 		}
 		// In-doubt participants hold their locks until they receive the outcome. Mutant T14 never resends
 		// it.
-		t.tell(core.OutcomeMsg(st.outcome), tx, st.members, st.members, out)
+		t.broadcast(core.OutcomeMsg(st.outcome), tx, st.members, st.members, out)
 		t.putRetry(&out.Arm, tx, st)
 		out.Decide(st.outcome, t.id, tx, st.members)
 	}
 }
 
 // broadcast sends a gated message to the participants in to.
-func (t *tm) tell(typ core.MsgType, tx core.TxID, members, to core.Set, out *core.Output) {
+func (t *tm) broadcast(typ core.MsgType, tx core.TxID, members, to core.Set, out *core.Output) {
 	low := uint32(0)
 	if typ == core.MsgForget {
 		low = t.finished.Low(tx)
 	}
 	for ; to != 0; to &= to - 1 {
 		m := t.send(&out.Gated, core.Role{Kind: core.RM, ID: to.First()}, typ, tx, members)
-		m.Bal, m.Low = t.life, low
+		m.Bal, m.Low = t.incarnation, low
 	}
 }
 

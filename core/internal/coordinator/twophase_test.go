@@ -9,10 +9,10 @@ import (
 )
 
 // In plain two-phase commit resource managers need no log. With cooperative termination they do.
-func TestVoteIsWrittenDownWhereMembersAskForIt(t *testing.T) {
-	out := newPlay(t, cooperative(), rmRole(1)).vote(core.Prepared)
+func TestVoteIsLoggedOnlyWithCooperativeTermination(t *testing.T) {
+	out := newFixture(t, cooperative(), rmRole(1)).vote(core.Prepared)
 	require.Equal(t, []string{"rm1 vote tx=c1.1 val=prepared"}, texts(out.Records))
-	out = newPlay(t, twoPhase(), rmRole(1)).vote(core.Prepared)
+	out = newFixture(t, twoPhase(), rmRole(1)).vote(core.Prepared)
 	require.Empty(t, out.Records)
 	require.Equal(t, []string{"rm1->tm1 vote tx=c1.1 val=prepared"}, texts(out.Gated))
 	require.Equal(t, []string{"rm1 retry tx=c1.1"}, texts(out.Arm))
@@ -20,7 +20,7 @@ func TestVoteIsWrittenDownWhereMembersAskForIt(t *testing.T) {
 
 // A participant that votes to abort knows the outcome, and waits for no other process.
 func TestAMemberThatVotesAbortedAborts(t *testing.T) {
-	out := newPlay(t, twoPhase(), rmRole(1)).vote(core.Aborted)
+	out := newFixture(t, twoPhase(), rmRole(1)).vote(core.Aborted)
 	require.Empty(t, out.Records)
 	require.Equal(t, []string{
 		"rm1->tm1 vote tx=c1.1 val=aborted", "rm1->res1 abort tx=c1.1", "rm1->cl1 abort tx=c1.1",
@@ -28,15 +28,15 @@ func TestAMemberThatVotesAbortedAborts(t *testing.T) {
 }
 
 func TestFirstVoteBeginsTheTransaction(t *testing.T) {
-	out := newPlay(t, twoPhase(), theTM()).votes(core.Prepared, 2)
+	out := newFixture(t, twoPhase(), theTM()).votes(core.Prepared, 2)
 	require.Equal(t, []string{"tm1->rm1 prepare tx=c1.1", "tm1->rm3 prepare tx=c1.1"},
 		texts(out.Gated))
 	require.Equal(t, []string{"tm1 retry tx=c1.1", "tm1 takeover tx=c1.1"}, texts(out.Arm))
 	require.Empty(t, out.Records)
 }
 
-func TestCommitIsDurableBeforeItIsToldToEveryMember(t *testing.T) {
-	p := newPlay(t, twoPhase(), theTM())
+func TestCommitIsDurableBeforeItIsSent(t *testing.T) {
+	p := newFixture(t, twoPhase(), theTM())
 	require.Empty(t, p.votes(core.Prepared, 1, 2).Records)
 	out := p.votes(core.Prepared, 3)
 	require.Equal(t, []string{"tm1 outcome tx=c1.1 val=committed"}, texts(out.Records))
@@ -49,17 +49,17 @@ func TestCommitIsDurableBeforeItIsToldToEveryMember(t *testing.T) {
 	require.Equal(t, []string{"tm1 learns committed tx=c1.1"}, texts(out.Decided))
 }
 
-func TestAbortIsNotWrittenDown(t *testing.T) {
+func TestAbortIsNotLogged(t *testing.T) {
 	abort := []string{
 		"tm1->rm1 abort tx=c1.1", "tm1->rm2 abort tx=c1.1", "tm1->rm3 abort tx=c1.1",
 	}
-	p := newPlay(t, twoPhase(), theTM())
+	p := newFixture(t, twoPhase(), theTM())
 	p.votes(core.Prepared, 1)
 	out := p.votes(core.Aborted, 2)
 	require.Empty(t, out.Records)
 	require.Equal(t, abort, texts(out.Gated))
 
-	p = newPlay(t, twoPhase(), theTM())
+	p = newFixture(t, twoPhase(), theTM())
 	p.votes(core.Prepared, 1, 2)
 	out = p.fire(theTM(), core.TimerTakeOver)
 	require.Empty(t, out.Records)
@@ -76,39 +76,39 @@ func TestAbortIsNotWrittenDown(t *testing.T) {
 
 // No information means abort, both for a participant that voted before the crash and asks, and for
 // a delayed vote from before the crash.
-func TestNothingIsKnownOfWhatWasBegunBeforeACrash(t *testing.T) {
-	p := newPlay(t, twoPhase(), theTM())
+func TestAbortIsPresumedAfterCrash(t *testing.T) {
+	p := newFixture(t, twoPhase(), theTM())
 	p.votes(core.Prepared, 1, 2)
 	out := p.restart()
 	require.Equal(t, []string{"tm1 ballot tx=c0.0 bal=1"}, texts(out.Records))
 	out = p.votes(core.Prepared, 3)
 	require.Equal(t, []string{"tm1->rm3 abort tx=c1.1 bal=1"}, texts(out.Gated))
-	p.fails(inLife(2, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared)), core.ErrProtocol)
+	p.fails(inIncarnation(2, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared)), core.ErrProtocol)
 	// A vote for the current incarnation begins the transaction, and one for an earlier incarnation
 	// aborts it.
-	p.get(inLife(1, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared)))
+	p.get(inIncarnation(1, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared)))
 	out = p.votes(core.Prepared, 2)
 	require.Equal(t, "tm1->rm1 abort tx=c1.1 bal=1", out.Gated[0].String())
 }
 
 // The database stores the incarnation that a transaction was prepared for, so that it survives
 // crashes.
-func TestVoteIsForTheLifeInWhichTheDatabaseWasAsked(t *testing.T) {
-	p := newPlay(t, twoPhase(), rmRole(2))
-	out := p.get(inLife(3, msg(core.MsgPrepare, theTM(), rmRole(2))))
+func TestVoteNamesIncarnationOfPrepareRequest(t *testing.T) {
+	p := newFixture(t, twoPhase(), rmRole(2))
+	out := p.get(inIncarnation(3, msg(core.MsgPrepare, theTM(), rmRole(2))))
 	require.Equal(t, []string{"rm2->res2 prepare tx=c1.1 bal=3"}, texts(out.Send))
-	vote := inLife(3, valued(core.MsgVote, resRole(2), rmRole(2), core.Prepared))
+	vote := inIncarnation(3, valued(core.MsgVote, resRole(2), rmRole(2), core.Prepared))
 	want := []string{"rm2->tm1 vote tx=c1.1 val=prepared bal=3"}
 	require.Equal(t, want, texts(p.get(vote).Gated))
-	out = p.get(inLife(4, msg(core.MsgPrepare, theTM(), rmRole(2))))
+	out = p.get(inIncarnation(4, msg(core.MsgPrepare, theTM(), rmRole(2))))
 	require.Equal(t, want, texts(out.Gated))
 	p.restart()
 	vote.Type = core.MsgFound
 	require.Equal(t, want, texts(p.get(vote).Gated))
 }
 
-func TestAnAbortWithoutVotesIsWrittenDown(t *testing.T) {
-	p := newPlay(t, twoPhase(), theTM())
+func TestAbortWithoutVotesIsLogged(t *testing.T) {
+	p := newFixture(t, twoPhase(), theTM())
 	query := msg(core.MsgQuery, core.Role{Kind: core.Client, ID: 1}, theTM())
 	require.Equal(t, []string{"tm1 retry tx=c1.1", "tm1 takeover tx=c1.1"}, texts(p.get(query).Arm))
 	out := p.fire(theTM(), core.TimerTakeOver)
@@ -118,7 +118,7 @@ func TestAnAbortWithoutVotesIsWrittenDown(t *testing.T) {
 }
 
 func TestCommitIsRememberedUntilEveryMemberIsDone(t *testing.T) {
-	p := newPlay(t, twoPhase(), theTM())
+	p := newFixture(t, twoPhase(), theTM())
 	p.votes(core.Prepared, 1, 2, 3)
 	for _, id := range []uint8{1, 2} {
 		require.Empty(t, p.get(valued(core.MsgDone, rmRole(id), theTM(), core.Committed)))
@@ -135,7 +135,7 @@ func TestCommitIsRememberedUntilEveryMemberIsDone(t *testing.T) {
 }
 
 func TestOutcomeIsDurableBeforeTheResourceActsOnIt(t *testing.T) {
-	p := newPlay(t, cooperative(), rmRole(1))
+	p := newFixture(t, cooperative(), rmRole(1))
 	vote := p.vote(core.Prepared)
 	outcome := p.get(msg(core.MsgCommit, theTM(), rmRole(1)))
 	require.Equal(t, []string{"rm1 outcome tx=c1.1 val=committed"}, texts(outcome.Records))
@@ -148,8 +148,8 @@ func TestOutcomeIsDurableBeforeTheResourceActsOnIt(t *testing.T) {
 	require.Equal(t, []string{"rm1 learns committed tx=c1.1"}, texts(out.Decided))
 }
 
-func TestAForgetThatComesAgainCanSayMore(t *testing.T) {
-	p := newPlay(t, cooperative(), rmRole(1))
+func TestRepeatedForgetRaisesLowWaterMark(t *testing.T) {
+	p := newFixture(t, cooperative(), rmRole(1))
 	p.vote(core.Aborted)
 	forget := msg(core.MsgForget, theTM(), rmRole(1))
 	require.Equal(t, []string{"rm1 forget tx=c1.1 low=0"}, texts(p.get(forget).Records))
@@ -161,7 +161,7 @@ func TestAForgetThatComesAgainCanSayMore(t *testing.T) {
 }
 
 func TestAMemberInDoubtWaits(t *testing.T) {
-	p := newPlay(t, twoPhase(), rmRole(1))
+	p := newFixture(t, twoPhase(), rmRole(1))
 	p.vote(core.Prepared)
 	out := p.fire(rmRole(1), core.TimerRetry)
 	require.Equal(t, []string{"rm1->tm1 vote tx=c1.1 val=prepared"}, texts(out.Gated))
@@ -173,7 +173,7 @@ func TestAMemberInDoubtWaits(t *testing.T) {
 }
 
 func TestAMemberInDoubtAsksTheOthers(t *testing.T) {
-	p := newPlay(t, cooperative(), rmRole(1))
+	p := newFixture(t, cooperative(), rmRole(1))
 	p.vote(core.Prepared)
 	out := p.fire(rmRole(1), core.TimerTakeOver)
 	require.Equal(t, []string{
@@ -188,7 +188,7 @@ func TestAMemberInDoubtAsksTheOthers(t *testing.T) {
 // A participant that has not voted aborts when queried, and does not vote prepared after a crash.
 func TestAMemberThatIsAskedAnswers(t *testing.T) {
 	ask := msg(core.MsgAskState, rmRole(2), rmRole(1))
-	p := newPlay(t, cooperative(), rmRole(1))
+	p := newFixture(t, cooperative(), rmRole(1))
 	out := p.get(ask)
 	require.Equal(t, []string{
 		"rm1 vote tx=c1.1 val=aborted", "rm1 outcome tx=c1.1 val=aborted",
@@ -199,23 +199,23 @@ func TestAMemberThatIsAskedAnswers(t *testing.T) {
 	p.restart(out.Records...)
 	require.Equal(t, []string{"rm1->rm2 state tx=c1.1 bal=0 val=aborted"}, texts(p.get(ask).Gated))
 
-	p = newPlay(t, cooperative(), rmRole(1))
+	p = newFixture(t, cooperative(), rmRole(1))
 	p.vote(core.Prepared)
 	require.Equal(t, []string{"rm1->rm2 state tx=c1.1 bal=0 val=prepared"}, texts(p.get(ask).Gated))
 	p.get(msg(core.MsgCommit, theTM(), rmRole(1)))
 	require.Equal(t, []string{"rm1->rm2 state tx=c1.1 bal=0 val=committed"}, texts(p.get(ask).Gated))
 }
 
-func TestWhatCannotBeIsRefused(t *testing.T) {
-	rm, tm := newPlay(t, twoPhase(), rmRole(1)), newPlay(t, twoPhase(), theTM())
-	logs := newPlay(t, cooperative(), rmRole(1))
+func TestInvalidMessagesAreRejected(t *testing.T) {
+	rm, tm := newFixture(t, twoPhase(), rmRole(1)), newFixture(t, twoPhase(), theTM())
+	logs := newFixture(t, cooperative(), rmRole(1))
 	noMembers := msg(core.MsgPrepare, theTM(), rmRole(1))
 	noMembers.Members = 0
 	other := msg(core.MsgPrepare, theTM(), rmRole(1))
 	other.Members = core.SetOf(2, 3)
 	for _, c := range []struct {
 		name string
-		p    *play
+		p    *fixture
 		m    core.Message
 		want error
 	}{
