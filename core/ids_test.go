@@ -29,19 +29,19 @@ func TestNamesRoundTrip(t *testing.T) {
 func TestInvalidNamesAreRejected(t *testing.T) {
 	for _, text := range []string{"", "value7", "Prepared"} {
 		_, err := ParseValue(text)
-		require.ErrorContains(t, err, "no value is called")
+		require.ErrorContains(t, err, "invalid value")
 	}
 	for _, text := range []string{
 		"", "rm", "rm0", "rm01", "rm256", "rm1.", "rm1.0", "rm1.x", "none1", "x1",
 	} {
 		_, err := ParseRole(text)
-		require.ErrorContains(t, err, "no role is called", text)
+		require.ErrorContains(t, err, "invalid role", text)
 	}
 	for _, text := range []string{
 		"", "c", "c1", "c1.", "c01.1", "c1e0.1", "c1ex.1", "c65536.1", "d1.1", "c1.-1",
 		"1.1", "c1e.1", "c1.01", "c1.4294967296",
 	} {
 		_, err := ParseTxID(text)
-		require.ErrorContains(t, err, "no transaction is called", text)
+		require.ErrorContains(t, err, "invalid transaction ID", text)
 	}
 }

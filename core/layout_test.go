@@ -92,7 +92,7 @@ func TestReplicasArePlacedSeparately(t *testing.T) {
 	require.False(t, l.Exists(core.Role{Kind: core.Resource, ID: 1, Replica: 1}))
 	require.Equal(t, "tm1.2", l.Coordinator(4).String(), "they go round")
 	l.Place(core.Role{Kind: core.TM, ID: 1, Replica: 2}, 0)
-	require.EqualError(t, l.CheckPlaced(), "tm1.2 is on no node")
+	require.EqualError(t, l.CheckPlaced(), "tm1.2 is not placed on a node")
 }
 
 func TestSizesOutsideTheirLimitsAreNamed(t *testing.T) {

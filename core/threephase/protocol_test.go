@@ -21,7 +21,7 @@ func TestValidateRejectsUnsuitableLayouts(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualError(t, p.Validate(l), "3pc: 0 transaction managers: want 1")
 	l = &core.Layout{Sizes: core.Sizes{RMs: 1, TMs: 1}}
-	require.EqualError(t, p.Validate(l), "3pc: rm1 is on no node")
+	require.EqualError(t, p.Validate(l), "3pc: rm1 is not placed on a node")
 }
 
 func TestEveryRuleSetHasAName(t *testing.T) {

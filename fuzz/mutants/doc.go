@@ -9,7 +9,7 @@
 //	# protocol: faster-paxos-commit
 //	# with: --registrars 1
 //
-// "caught by" names the properties one of which must catch the bug; "control: must stay silent"
+// "caught by" names the properties one of which must catch the bug; "control"
 // stands there instead for a change that the protocol allows. The protocol is paxos-commit unless
 // it is named, and "with" are more flags for its campaign. A program with the bug is built with
 // go build -overlay, and the sources stay as they are.

@@ -43,7 +43,7 @@ func TestDrillsHaveExpectedVerdicts(t *testing.T) {
 	require.Equal(t, []string{
 		"in doubt: 2pc leaves rm1, rm2 in doubt",
 		"holds: 3pc",
-		"violated: 3pc breaks Consistency",
+		"violated: 3pc violates Consistency",
 		"holds: paxos-commit",
 		"in doubt: paxos-commit leaves rm2 in doubt",
 	}, verdicts)
@@ -164,7 +164,7 @@ func TestWhatIfAnalysisIsIncremental(t *testing.T) {
 		return strings.Count(query[tile](t, p, "rows", q, text).SVG, `<rect class="split"`)
 	}
 	require.Zero(t, shaded(request{}))
-	require.Equal(t, 1, shaded(request{WhatIf: "cut", Until: 8}), "only rm1 can split them so early")
+	require.Equal(t, 1, shaded(request{WhatIf: "cut", Until: 8}), "only rm1 can break atomicity so early")
 	require.Equal(t, 2, shaded(request{WhatIf: "cut", Until: 38}))
 	require.Zero(t, shaded(request{WhatIf: "die", Until: 38}))
 	harm := func(failure string) bool {
@@ -210,10 +210,10 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 		{"open", `{"WhatIf":"x"}`, text, "x"},
 		{"open", `{`, text, "JSON"},
 		{"sing", `{}`, text, "sing"},
-		{"rows", `{"From":3,"To":1}`, text, "no rows"},
-		{"rows", `{"To":1000}`, text, "no rows"},
-		{"moment", `{"At":-1}`, text, "no moment"},
-		{"change", `{"At":1000}`, text, "no moment"},
+		{"rows", `{"From":3,"To":1}`, text, "invalid rows"},
+		{"rows", `{"To":1000}`, text, "invalid rows"},
+		{"moment", `{"At":-1}`, text, "invalid position"},
+		{"change", `{"At":1000}`, text, "invalid position"},
 		{"change", `{"Action":"heal"}`, text, "not enabled"},
 		{"find", `{"Protocol":"4pc"}`, "", "4pc"},
 	} {

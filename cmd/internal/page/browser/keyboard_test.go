@@ -59,9 +59,9 @@ func (r *reader) back() {
 // back.
 func TestTheWholeLessonByKeyboard(t *testing.T) {
 	r := &reader{open(t, site(t))}
-	r.until(kb.Tab, "Kill the coordinator")
+	r.until(kb.Tab, "Crash the coordinator")
 	r.press(kb.Enter)
-	r.hears("It has not told its decision. What will the shop and the bank do?")
+	r.hears("before it sends its decision. What will the shop and the bank do?")
 	r.at("Both commit")
 	r.press(kb.Tab, kb.Enter)
 	r.at("Pause")
@@ -69,9 +69,9 @@ func TestTheWholeLessonByKeyboard(t *testing.T) {
 	r.hears("Both wait forever. You said: both abort.")
 
 	for _, screen := range []struct{ title, begin, hears, next string }{
-		{"One failure", "Kill all", "Three-phase commit: Both abort. You can try again.", "Now break"},
-		{"All live", "Cut the bank", "The shop commits. The bank aborts.", "Now both"},
-		{"And now both", "Kill the", "Paxos Commit: Both commit, once the network", "Why is a majority"},
+		{"One failure", "Crash all", "Three-phase commit: Both abort. You can try again.", "Now partition"},
+		{"No crash", "Isolate the bank", "The shop commits. The bank aborts.", "Now both"},
+		{"And now both", "Crash the", "Paxos Commit: Both commit once the partition", "Why is a majority"},
 	} {
 		r.press(kb.Enter)
 		r.at(screen.title)
