@@ -3,7 +3,7 @@
 //
 // A file <ID>.diff begins with a header:
 //
-//	# A03: accepts a 2a without looking at its promise
+//	# A03: an acceptor accepts a 2a below its promise
 //	# Why it is wrong, on as many lines as that takes.
 //	# caught by: Agreement, Consistency
 //	# protocol: faster-paxos-commit
