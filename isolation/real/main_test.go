@@ -99,3 +99,16 @@ func TestAPictureOfOtherTransactionsStays(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, first, earlier)
 }
+
+// Each address is rejected before anything connects.
+func TestMalformedAddressHidesPassword(t *testing.T) {
+	for _, address := range []string{
+		"postgres://app:x@hush?x@db/shop", "postgres://app:hush%@db/shop", "mysql://app:hush%@db/shop",
+		"mysql://app:1/hush@db/shop", "app:hush/x@tcp(db:3306)", "app:hush://x@tcp(db:3306)",
+		"app:hush@db/shop", "host=db password=hush",
+	} {
+		var out bytes.Buffer
+		require.Equal(t, exitUsage, run(t.Context(), []string{address}, &out, &out), address)
+		require.NotContains(t, out.String(), "hush")
+	}
+}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"database/sql"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -9,21 +10,29 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"paxoscommit/internal/dbaddr"
+
 	"github.com/go-sql-driver/mysql"
-	_ "github.com/jackc/pgx/v5/stdlib" // The driver pgx.
-	_ "modernc.org/sqlite"             // The driver sqlite.
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+	_ "modernc.org/sqlite" // The driver sqlite.
 )
 
 const wantAddress = "want postgres://, mysql:// or an SQLite file"
 
 // open returns the database of an address, by the driver that it needs.
 func open(address string) (*sql.DB, error) {
-	scheme, _, isURL := strings.Cut(address, "://")
+	scheme := dbaddr.Scheme(address)
+	isURL := scheme != ""
 	switch {
 	case scheme == "postgres" || scheme == "postgresql":
-		return sql.Open("pgx", address)
+		config, err := dbaddr.Parse(address, pgx.ParseConfig)
+		if err != nil {
+			return nil, err
+		}
+		return stdlib.OpenDB(*config), nil
 	case scheme == "mysql" || scheme == "mariadb":
-		dsn, err := mysqlDSN(address)
+		dsn, err := dbaddr.Parse(address, mysqlDSN)
 		if err != nil {
 			return nil, err
 		}
@@ -34,6 +43,9 @@ func open(address string) (*sql.DB, error) {
 		return nil, fmt.Errorf("no driver for %s://: %s", scheme, wantAddress)
 	}
 	if _, err := os.Stat(address); err != nil {
+		if strings.ContainsAny(address, "@:=") { // do not echo what may have a password
+			err = errors.New("DATABASE is not a file")
+		}
 		return nil, fmt.Errorf("%w: %s", err, wantAddress)
 	}
 	return openSQLite(address)
@@ -57,9 +69,12 @@ func mysqlDSN(address string) (string, error) {
 
 // openMySQL keeps the driver from logging each broken connection: Measure gets the errors.
 func openMySQL(dsn string) (*sql.DB, error) {
-	config, err := mysql.ParseDSN(dsn)
+	config, err := dbaddr.Parse(dsn, mysql.ParseDSN)
 	if err != nil {
 		return nil, err
+	}
+	if config.Passwd == "" {
+		config.Passwd = os.Getenv("MYSQL_PWD") // a command line is visible to other users
 	}
 	config.Logger = &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(config)
