@@ -1,18 +1,17 @@
-// Command doubts lists in-doubt transactions and resolves them.
+// Command doubts lists in-doubt transactions and resolves them. It is "paxoscommit-ops doubts" as a
+// program of its own.
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
+	"paxoscommit/internal/cli"
 	"paxoscommit/txn/internal/doubtscmd"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := doubtscmd.Run(ctx, os.Args[1:])
+	ctx, stop := cli.SignalContext()
+	code := doubtscmd.Run(ctx, "doubts", os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)
 }

@@ -1,68 +1,61 @@
-// Package doubtscmd implements the doubts command.
+// Package doubtscmd implements the doubts command, which lists and resolves in-doubt transactions.
+// The programs doubts and paxoscommit-ops share it.
+//
+// It parses its flags with package flag, not with cobra, because scripts may use the single-dash
+// spelling that earlier versions accepted.
 package doubtscmd
 
 import (
 	"bufio"
 	"context"
-	"encoding/json"
+	_ "embed"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
-	"text/tabwriter"
-	"time"
 
+	"paxoscommit/internal/cli"
 	"paxoscommit/txn"
 )
 
-const help = `Shows which transactions over several databases are not over, and ends them.
+//go:embed help.txt
+var help string
 
-  doubts --databases FILE                  list them; this changes nothing
-  doubts --databases FILE finish [ID...]   finish these, or all, as a service does
-  doubts --databases FILE retire NUMBER    give up a database that never comes back
-
-FILE has a line for each database: the number that services give it, and its address.
-
-  1 app:secret@tcp(10.0.0.5:3306)/
-  2 postgres://app:secret@10.0.0.6/shop
-
-finish asks you only if neither servers nor databases remember the outcome. Then it shows which
-databases still hold the transaction. All of them end it as you say, or none does.
-
-retire is for a database that no service has in its configuration any more. Its number must never
-be given to another one.
-
-Flags:
-%s
-Exit codes: 0 nothing is in doubt, or all is finished; 1 something is in doubt; 2 bad usage; 3 a
-database has not answered, or is not in FILE, or no server has answered, so that is not known.
-`
-
-// Exit codes, as those of the command paxoscommit.
+// Exit codes. The first two have their own meaning here.
 const (
-	exitDone    = 0
-	exitDoubts  = 1
-	exitUsage   = 2
-	exitUnknown = 3
+	exitDone    = cli.ExitHolds
+	exitDoubts  = cli.ExitViolated
+	exitUsage   = cli.ExitUsage
+	exitUnknown = cli.ExitUnknown
 )
 
-// command is a call of this program.
+// command is one invocation.
 type command struct {
-	config                              txn.Config
-	places                              []place
-	json, commit, rollback, lostServers bool
-	yes                                 bool
-	gone                                int // the database that is being retired
-	in                                  *bufio.Reader
-	out, err                            io.Writer
+	name     string // as the user types it
+	in       *bufio.Reader
+	out, err io.Writer
+
+	config                                   txn.Config
+	databases                                []database
+	json, commit, rollback, lostServers, yes bool
+	retiring                                 int // the number of the lost database, or 0
+}
+
+// Run executes the command line args, and returns the exit code. name is how the user calls the
+// command, for the help and for errors.
+func Run(
+	ctx context.Context, name string, args []string, stdin io.Reader, stdout, stderr io.Writer,
+) int {
+	c := command{name: name, in: bufio.NewReader(stdin), out: stdout, err: stderr}
+	return c.run(ctx, args)
 }
 
 func (c *command) run(ctx context.Context, args []string) int {
-	words, err := c.read(ctx, args)
+	defer c.close()
+	words, err := c.parse(ctx, args)
 	if errors.Is(err, flag.ErrHelp) {
 		return exitDone
 	}
@@ -76,140 +69,104 @@ func (c *command) run(ctx context.Context, args []string) int {
 		case words[0] == "retire" && len(words) == 2:
 			code, err = c.retire(ctx, words[1])
 		default:
-			err = fmt.Errorf("%q: want no word, finish [ID...] or retire NUMBER", strings.Join(words, " "))
+			err = fmt.Errorf("unknown arguments %q: want none, finish [ID...] or retire NUMBER",
+				strings.Join(words, " "))
 		}
 	}
 	if err != nil {
-		for text := range strings.SplitSeq("\n"+err.Error(), "\ntxn: ") { // one for each database
+		for text := range strings.SplitSeq("\n"+err.Error(), "\ntxn: ") { // one line per database
 			if words := strings.Fields(text); len(words) > 0 {
-				fmt.Fprintln(c.err, "doubts:", strings.Join(words, " "))
+				c.warnf("%s", strings.Join(words, " "))
 			}
 		}
 	}
 	return code
 }
 
-// read takes the flags, wherever they stand, and returns the other words.
-func (c *command) read(ctx context.Context, args []string) (words []string, err error) {
-	var servers, databases, cert, key, ca string
-	flags := flag.NewFlagSet("doubts", flag.ContinueOnError)
+func (c *command) warnf(format string, args ...any) {
+	fmt.Fprintf(c.err, "%s: %s\n", c.name, fmt.Sprintf(format, args...))
+}
+
+// parse reads the flags, which may stand anywhere, and returns the other arguments.
+func (c *command) parse(ctx context.Context, args []string) (words []string, err error) {
+	var servers, file, cert, key, ca string
+	flags := flag.NewFlagSet(c.name, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.StringVar(&databases, "databases", "", "file with the databases")
-	flags.StringVar(&c.config.Cluster, "cluster", "dev", "name of the system, as services have it")
-	flags.StringVar(&servers, "servers", "", "addresses of all servers, by commas, if there are any")
-	flags.StringVar(&cert, "cert", "", "certificate to show to servers, in PEM")
-	flags.StringVar(&key, "key", "", "its key, in PEM")
-	flags.StringVar(&ca, "ca", "", "certificate of the authority, in PEM")
-	flags.BoolVar(&c.json, "json", false, "print the list as an object in JSON")
+	flags.StringVar(&file, "databases", "", "file with the numbers and addresses of the databases")
+	flags.StringVar(&c.config.Cluster, "cluster", "dev",
+		`cluster name, as in txn.Config (default "dev")`)
+	flags.StringVar(&servers, "servers", "",
+		"comma-separated addresses of all servers, in Paxos Commit mode")
+	flags.StringVar(&cert, "cert", "", "client certificate for the servers, in PEM")
+	flags.StringVar(&key, "key", "", "private key of the certificate, in PEM")
+	flags.StringVar(&ca, "ca", "", "CA certificate, in PEM")
+	flags.BoolVar(&c.json, "json", false, "print the list as one JSON object")
 	flags.BoolVar(&c.commit, "commit", false,
-		"with finish: commit what nothing remembers, and do not ask")
-	flags.BoolVar(&c.rollback, "rollback", false, "with finish: roll it back, and do not ask")
+		"commit without asking if the outcome is no longer retained")
+	flags.BoolVar(&c.rollback, "rollback", false,
+		"roll back without asking if the outcome is no longer retained")
 	flags.BoolVar(&c.lostServers, "lost-servers", false,
-		"with finish: the servers of this cluster have lost their folders for ever")
-	flags.BoolVar(&c.yes, "yes", false, "with retire: do not ask")
-	for len(args) > 0 {
-		if err = flags.Parse(args); err != nil {
-			break
-		}
-		if args = flags.Args(); len(args) > 0 {
-			words, args = append(words, args[0]), args[1:]
-		}
-	}
+		"with finish: the data directories of the cluster's servers are permanently lost")
+	flags.BoolVar(&c.yes, "yes", false, "with retire: do not ask for confirmation")
+	words, err = parseInterspersed(flags, args)
 	if errors.Is(err, flag.ErrHelp) {
-		var text strings.Builder
-		flags.VisitAll(func(f *flag.Flag) { fmt.Fprintf(&text, "  --%-13s %s\n", f.Name, f.Usage) })
-		fmt.Fprintf(c.out, help, text.String())
+		c.writeHelp(flags)
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	flags.Visit(func(f *flag.Flag) {
-		value := f.Value.String()
-		isNext := value == "finish" || value == "retire" // and has taken the place of the value
-		if value == "" || value[0] == '-' || isNext && !slices.Contains(words, value) {
-			err = fmt.Errorf("--%s has no value: is its variable set?", f.Name)
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
-	if c.commit && c.rollback {
-		return nil, errors.New("want --commit or --rollback, not both")
-	}
-	if c.lostServers && servers != "" {
-		return nil, errors.New("want --servers or --lost-servers, not both")
-	}
-	if servers != "" {
+	case c.commit && c.rollback:
+		return nil, errors.New("--commit and --rollback are mutually exclusive")
+	case c.lostServers && servers != "":
+		return nil, errors.New("--servers and --lost-servers are mutually exclusive")
+	case servers != "":
 		c.config.Servers = strings.Split(strings.ReplaceAll(servers, " ", ""), ",")
 	}
 	if c.config.TLS, err = txn.TLS(cert, key, ca); err != nil {
 		return nil, err
 	}
-	if c.places, err = readPlaces(ctx, databases); err != nil {
+	if c.databases, err = readDatabases(ctx, file); err != nil {
 		return nil, err
 	}
-	for _, p := range c.places {
-		c.config.Databases = append(c.config.Databases, p.Database)
-	}
+	c.config.Databases = handles(c.databases)
 	c.config.Log = slog.New(slog.NewTextHandler(c.err, &slog.HandlerOptions{Level: slog.LevelError}))
 	return words, nil
 }
 
-// list prints what is in doubt.
-func (c *command) list(ctx context.Context) (int, error) {
-	list, err := txn.Doubts(ctx, c.config)
-	if list == nil {
-		return exitUsage, err
-	}
-	if c.json {
-		object := map[string]any{"doubts": list}
-		if err != nil {
-			object["error"] = err.Error()
+// parseInterspersed parses flags before, between and after other arguments. It rejects a flag that
+// has swallowed the next argument, as in "--cluster $UNSET finish".
+func parseInterspersed(flags *flag.FlagSet, args []string) (words []string, err error) {
+	for len(args) > 0 {
+		if err := flags.Parse(args); err != nil {
+			return nil, err
 		}
-		if err := json.NewEncoder(c.out).Encode(object); err != nil {
-			return exitUnknown, err
+		if args = flags.Args(); len(args) > 0 {
+			words, args = append(words, args[0]), args[1:]
 		}
-	} else if err := c.write(list, err == nil); err != nil {
-		return exitUnknown, err
 	}
-	switch {
-	case len(list) > 0:
-		return exitDoubts, err
-	case err != nil:
-		return exitUnknown, err
-	}
-	return exitDone, nil
+	flags.Visit(func(f *flag.Flag) {
+		value := f.Value.String()
+		isSubcommand := value == "finish" || value == "retire"
+		if value == "" || value[0] == '-' || isSubcommand && !slices.Contains(words, value) {
+			err = fmt.Errorf("--%s has no value: is its variable set?", f.Name)
+		}
+	})
+	return words, err
 }
 
-func (c *command) write(list []txn.Doubt, isAll bool) error {
-	if len(list) == 0 {
-		if isAll {
-			_, err := fmt.Fprintln(c.out, "nothing is in doubt")
-			return err
-		}
-		return nil
-	}
-	w := tabwriter.NewWriter(c.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "transaction\tage\toutcome\tdatabases\tprepared in\tnext")
-	for _, d := range list {
-		fmt.Fprintf(w, "%s\t%v\t%s\t%s\t%s\t%s\n", d.ID, time.Duration(d.Seconds)*time.Second, d.Outcome,
-			joined(d.Databases), joined(d.Prepared), d.Next)
-	}
-	return w.Flush()
+func (c *command) writeHelp(flags *flag.FlagSet) {
+	var list strings.Builder
+	flags.VisitAll(func(f *flag.Flag) { fmt.Fprintf(&list, "  --%-13s %s\n", f.Name, f.Usage) })
+	fill := strings.NewReplacer("{flags}\n", list.String()+"\n", "\n  doubts ", "\n  "+c.name+" ")
+	fmt.Fprint(c.out, fill.Replace(help))
 }
 
-func joined(numbers []int) string {
-	if len(numbers) == 0 {
-		return "-"
+// prompt asks the operator, and returns the line that they type.
+func (c *command) prompt(question string) (string, error) {
+	fmt.Fprint(c.out, question)
+	line, err := c.in.ReadString('\n')
+	if err != nil {
+		return "", fmt.Errorf("no answer on standard input: %w", err)
 	}
-	return strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers), "[]"), " ", ",")
-}
-
-// has tells whether a database takes part in a transaction.
-func has(d txn.Doubt, number int) bool { return slices.Contains(d.Databases, number) }
-
-// Run executes the command line args, and returns the exit code.
-func Run(ctx context.Context, args []string) int {
-	c := command{in: bufio.NewReader(os.Stdin), out: os.Stdout, err: os.Stderr}
-	return c.run(ctx, args)
+	return strings.TrimSpace(line), nil
 }

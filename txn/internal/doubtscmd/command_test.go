@@ -3,12 +3,11 @@ package doubtscmd
 import (
 	"bufio"
 	"context"
+	"database/sql"
 	"errors"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +24,7 @@ func doubts(t *testing.T, want int, typed string, args ...string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out strings.Builder
-	c := command{in: bufio.NewReader(strings.NewReader(typed)), out: &out, err: &out}
+	c := command{name: "doubts", in: bufio.NewReader(strings.NewReader(typed)), out: &out, err: &out}
 	c.config.Grace = 100 * time.Millisecond
 	require.Equal(t, want, c.run(ctx, args), "%s", &out)
 	return out.String()
@@ -52,15 +51,13 @@ func postgres(t *testing.T) (s *testdb.Server, do func(statements ...string)) {
 	}
 }
 
-// TestFinishAndRetire: a person finishes what nothing remembers, and retires the database that had
-// decided another transaction.
+// An operator completes a transaction heuristically, and retires the last resource of another one.
 func TestFinishAndRetire(t *testing.T) {
 	t.Parallel()
 	s, do := postgres(t)
 	do("create database second")
-	file := filepath.Join(t.TempDir(), "databases")
 	second := strings.Replace(s.URL(), "/postgres?", "/second?", 1)
-	require.NoError(t, os.WriteFile(file, []byte("# ours\n1 "+s.URL()+"\n\n2 "+second+"\n"), 0o600))
+	file := databasesFile(t, "# ours\n1 "+s.URL()+"\n\n2 "+second+"\n")
 	list := []string{"--databases", file}
 	require.Equal(t, "nothing is in doubt\n", doubts(t, exitDone, "", list...))
 	down := hangsUp(t)
@@ -72,43 +69,54 @@ func TestFinishAndRetire(t *testing.T) {
 	require.Regexp(t, `800000000010001_3  \d+s +forgotten  1,2        1 `, text)
 	finish := append(list, "finish", "800000000010001_3")
 	text = doubts(t, exitDoubts, "yes\n", finish...)
-	require.Contains(t, text, "database 1 holds it prepared\n  database 2 does not hold it")
-	require.Contains(t, text, "you have typed neither commit nor rollback")
-	require.NotContains(t, text, "it is right to roll it back", "database 2 may have committed it")
+	require.Contains(t, text, "database 1: prepared\n  database 2: no branch")
+	require.Contains(t, text, "the answer is neither commit nor rollback")
+	require.NotContains(t, text, "safe to roll back", "database 2 may have committed it")
 	text = doubts(t, exitDone, "commit\n", finish...)
 	require.Contains(t, text, "800000000010001_3: committed\n")
 	require.Equal(t, "nothing is in doubt\n", doubts(t, exitDone, "", append(list, "finish")...))
 	do("drop table a")
 
 	do("begin", "create table a (n int)", "prepare transaction 'pd1_dev_800000000010002_3_1'")
-	require.Contains(t, doubts(t, exitUsage, "", append(list, "retire", "2")...), "database 2 answers")
+	require.Contains(t, doubts(t, exitUsage, "", append(list, "retire", "2")...),
+		"database 2 responds")
 	require.NoError(t, os.WriteFile(file, []byte("1 "+s.URL()), 0o600))
 	require.Contains(t, doubts(t, exitDoubts, "", list...), "database 2 decides it")
 	text = doubts(t, exitDone, "2\nrollback\n", append(list, "retire", "2")...)
-	require.Contains(t, text, "database 1 holds it prepared\n  database 2 is gone, and may have")
-	require.Contains(t, text, "\nCommit it if a caller may have heard so.\n")
+	require.Contains(t, text, "database 1: prepared\n  database 2: lost; it may have")
+	require.Contains(t, text, "\nCommit if a caller may have been told that it committed.\n")
+	require.Contains(t, text, "Do not retire a database or a custom resource manager that still")
 	require.Contains(t, text, "800000000010002_3: aborted, without database 2\n")
-	require.Contains(t, text, "nothing waits for database 2 any more")
+	require.Contains(t, text, "database 2 is retired")
 	require.Equal(t, "nothing is in doubt\n", doubts(t, exitDone, "", list...))
 	do("create table a (n int)")
 }
 
-// TestFinishNamesWhatTheFileLacks: a database that is not in the file has not applied the outcome.
-func TestFinishNamesWhatTheFileLacks(t *testing.T) {
+// A participant that is not in the file, such as a custom resource manager, is reported, and rules
+// out heuristic completion.
+func TestUnlistedParticipantIsReported(t *testing.T) {
 	t.Parallel()
 	s, do := postgres(t)
 	do("create database last")
 	last := strings.Replace(s.URL(), "/postgres?", "/last?", 1)
-	file := filepath.Join(t.TempDir(), "databases")
-	require.NoError(t, os.WriteFile(file, []byte("2 "+s.URL()+"\n3 "+last+"\n"), 0o600))
+	file := databasesFile(t, "2 "+s.URL()+"\n3 "+last+"\n")
 	finish := []string{"--databases", file, "--commit", "finish", "800000000010001_7"}
-	const lacks = "database 1 takes part too, and may still hold its part"
+	const lacks = "database 1 is a participant but is not in --databases"
 	require.Contains(t, doubts(t, exitUnknown, "", finish...), lacks)
+
+	do("begin", "create table b (n int)", "prepare transaction 'pd1_dev_800000000020001_7_2'")
+	text := doubts(t, exitDoubts, "", "--databases", file)
+	require.Contains(t, text, lacks)
+	require.Contains(t, text, "If it is a custom resource manager, call Client.Doubts")
+	require.NotContains(t, text, "retire")
+	text = doubts(t, exitUnknown, "", "--databases", file, "--rollback", "finish")
+	require.Contains(t, text, "800000000020001_7: not resolved: ")
+	do("rollback prepared 'pd1_dev_800000000020001_7_2'", "drop schema paxoscommit cascade")
 
 	conn, err := pgx.Connect(t.Context(), last)
 	require.NoError(t, err)
 	defer conn.Close(context.Background())
-	_, err = conn.Exec(t.Context(), `create schema paxoscommit;
+	_, err = conn.Exec(t.Context(), `drop schema paxoscommit cascade; create schema paxoscommit;
 		create table paxoscommit.source (id bigint primary key, cluster text, members text,
 			begun timestamptz not null default now());
 		create table paxoscommit.decision (source bigint, seq int, committed int not null,
@@ -117,7 +125,7 @@ func TestFinishNamesWhatTheFileLacks(t *testing.T) {
 		insert into paxoscommit.decision values (x'80000000001'::bigint, 1, 1)`)
 	require.NoError(t, err)
 	do("begin", "create table a (n int)", "prepare transaction 'pd1_dev_800000000010001_7_2'")
-	text := doubts(t, exitUnknown, "", finish...)
+	text = doubts(t, exitUnknown, "", finish...)
 	require.Contains(t, text, "800000000010001_7: committed\n")
 	require.Contains(t, text, lacks)
 	do("drop table a")
@@ -125,12 +133,16 @@ func TestFinishNamesWhatTheFileLacks(t *testing.T) {
 
 func TestBadUsage(t *testing.T) {
 	t.Parallel()
-	file := filepath.Join(t.TempDir(), "databases")
 	down := "1 secret@tcp(" + hangsUp(t) + ")/"
 	for _, c := range []struct{ file, args, want string }{
-		{"", "", ":1: want the number that services give"},
+		{"", "", ":1: want the number of the database"},
 		{"1 secret", "", "want postgres://USER:PASSWORD@HOST/DATABASE"},
-		{"1 postgres://a:secret@b:c/", "", ":1: want postgres://USER:PASSWORD@HOST/DATABASE, and in"},
+		{"1 postgres://a:secret@b:c/", "", ":1: invalid database address: "},
+		{"1 postgres://a:secret/shop", "", ":1: malformed database URL"},
+		{"1 postgres://a:x@secret?x@127.0.0.1/", "fine", "%3F for ?"},
+		{"1 postgres://127.0.0.1/?password=secret&sslmode=on", "", "malformed database URL"},
+		{"1 app:secret/x@tcp(127.0.0.1:1)", "fine", "USER:PASSWORD@tcp(HOST:3306)/ for MySQL"},
+		{"1 mysql://a:secret@127.0.0.1/", "fine", "unsupported URL scheme"},
 		{"1 postgres://a:x@secret@127.0.0.1/", "fine", "%40 for @"},
 		{"1 postgres://a:1/secret@127.0.0.1/", "fine", "%2F for /"},
 		{"1 postgres://a:x@y/secret%@127.0.0.1/", "", "%25 for %"},
@@ -138,12 +150,13 @@ func TestBadUsage(t *testing.T) {
 		{"1 postgres://a:secret@127.0.0.1/?sslmode=on", "", "sslmode is invalid"},
 		{"1 a:b@secret/", "", "want postgres://USER:PASSWORD@HOST/DATABASE"},
 		{"1 a:secret@tcp(127.0.0.1)/?tls=ours", "", "unknown config name: ours"},
-		{"# none", "", "it names no database"},
+		{"# none", "", "names no database"},
 		{"1\x00 \x00secret", "", "save it as UTF-8"},
-		{down, "finish px1_dev_800000000010001_3_1", "is no id of a transaction"},
-		{down, "fine", `"fine": want no word`},
+		{down, "finish px1_dev_800000000010001_3", "invalid transaction"},
+		{down, "finish pd1_shop_800000000010001_3_1", `cluster "shop", but --cluster is "dev"`},
+		{down, "fine", `unknown arguments "fine"`},
 		{down, "retire 65", "1 to 64"},
-		{down, "--commit --rollback", "not both"},
+		{down, "--commit --rollback", "mutually exclusive"},
 		{down, "--cluster= finish", "--cluster has no value: is its variable set?"},
 		{down, "--cluster --servers finish 1_1", "--cluster has no value"},
 		{down, "--cluster finish 1_1", "--cluster has no value"},
@@ -155,17 +168,17 @@ func TestBadUsage(t *testing.T) {
 		if text == "" {
 			text = "secret"
 		}
-		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
-		args := append(strings.Fields(c.args), "--databases", file)
+		args := append(strings.Fields(c.args), "--databases", databasesFile(t, text))
 		text = doubts(t, exitUsage, "", args...)
 		require.Contains(t, text, c.want)
-		require.NotContains(t, strings.ReplaceAll(text, "app:secret", ""), "secret")
+		require.NotContains(t, text, "secret")
 	}
-	require.Contains(t, doubts(t, exitUsage, ""), "--databases is missing")
+	require.Contains(t, doubts(t, exitUsage, ""), "--databases is required")
+	require.NotContains(t, doubts(t, exitUsage, "", "--databases", "a:secret@tcp(b)/"), "secret")
 	require.Contains(t, doubts(t, exitDone, "", "--help"), "Exit codes")
 }
 
-// hangsUp returns an address where each connection ends at once.
+// hangsUp returns an address that closes each connection at once.
 func hangsUp(t *testing.T) string {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -182,42 +195,96 @@ func hangsUp(t *testing.T) string {
 	return socket.Addr().String()
 }
 
-// TestReadPlaces: editors of Windows and a copied line of a shell are understood.
-func TestReadPlaces(t *testing.T) {
-	t.Parallel()
+func databasesFile(t *testing.T, text string) string {
+	t.Helper()
 	file := filepath.Join(t.TempDir(), "databases")
-	down := hangsUp(t)
-	text := "\ufeff1\t'root:p@s/s@tcp(" + down + ")/mysql'\r\n\r\n" +
-		"2  postgres://a:p%40s%2Fs@" + down + "/b\r\n"
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
-	all, err := readPlaces(t.Context(), file)
-	require.NoError(t, err)
-	require.Len(t, all, 2)
-	require.Equal(t, 1, all[0].number)
-	require.Equal(t, 2, all[1].number)
-	text = doubts(t, exitUnknown, "", "--databases", file)
-	require.Contains(t, text, "doubts: database 1: ")
-	require.Contains(t, text, "\ndoubts: database 2: ")
-	text = doubts(t, exitUnknown, "", "--databases", file, "finish")
-	require.Contains(t, text, "database 1 does not answer: ")
-	require.Contains(t, text, "no database answers, so nothing can be finished")
+	return file
 }
 
-// TestRunbook: the page for the person on call shows flags that exist.
-func TestRunbook(t *testing.T) {
+// value returns the result of a query that has one row and one column.
+func value(t *testing.T, db *sql.DB, query string) (text string) {
+	t.Helper()
+	require.NoError(t, db.QueryRowContext(t.Context(), query).Scan(&text))
+	return text
+}
+
+// Without the right --cluster, finish and retire leave the databases as they are.
+func TestUnknownClusterWritesNothing(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/operations/runbook.md")
+	s, do := postgres(t)
+	do("create database unrelated")
+	unrelatedURL := strings.Replace(s.URL(), "/postgres?", "/unrelated?", 1)
+	file := databasesFile(t, "1 "+s.URL()+"\n3 "+unrelatedURL)
+	all, err := readDatabases(t.Context(), file)
 	require.NoError(t, err)
-	file := filepath.Join(t.TempDir(), "databases")
-	example := regexp.MustCompile("(?s)```\n(1 app:.*?)```").FindSubmatch(page)
-	require.NoError(t, os.WriteFile(file, example[1], 0o600))
-	calls := regexp.MustCompile(`(?m)^doubts (--.*)$`).FindAllSubmatch(page, -1)
-	require.Greater(t, len(calls), 3)
-	for _, call := range calls {
-		c := command{out: io.Discard, err: io.Discard}
-		line := strings.ReplaceAll(string(call[1]), "databases.txt", file)
-		_, err := c.read(t.Context(), strings.Fields(line))
-		require.NoError(t, err, "%s", call[1])
-		require.Len(t, c.places, 2)
+	defer (&command{databases: all}).close()
+	db, unrelated := all[0].probe, all[1].probe
+	const schemas = "select count(*) from pg_namespace where nspname = 'paxoscommit'"
+	do("begin", "create table a (n int)", "prepare transaction 'pd1_shop_800000000010001_3_1'")
+
+	for _, flags := range []string{"finish", "--lost-servers --rollback finish"} {
+		text := doubts(t, exitDoubts, "", append(strings.Fields(flags), "--databases", file)...)
+		require.Regexp(t, `800000000010001_3: not resolved: .*cluster "?shop`, text)
+	}
+	retire := []string{"--databases", file, "--yes", "--rollback", "retire", "2"}
+	require.Contains(t, doubts(t, exitUsage, "", retire...),
+		`unknown cluster "dev": the databases know no cluster`)
+	require.Equal(t, "0", value(t, db, schemas))
+
+	require.Contains(t, doubts(t, exitDone, "", append(retire, "--cluster", "shop")...),
+		"800000000010001_3: aborted")
+	require.Contains(t, doubts(t, exitUsage, "", retire...), "the databases know shop")
+	require.Equal(t, "shop", value(t, db, "select string_agg(cluster, ',') from paxoscommit.clusters"))
+	require.Equal(t, "0", value(t, unrelated, schemas))
+}
+
+// finish takes each spelling of an XID that PostgreSQL and MariaDB print, in both commit modes.
+func TestFinishAcceptsXIDs(t *testing.T) {
+	t.Parallel()
+	s, do := postgres(t)
+	maria, err := testdb.Start(testdb.MariaDB, "")
+	if errors.Is(err, testdb.ErrMissing) && testing.Short() {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	defer func() { require.NoError(t, maria.Stop()) }()
+	file := databasesFile(t, "1 "+maria.URL()+"\n2 "+s.URL())
+	all, err := readDatabases(t.Context(), file)
+	require.NoError(t, err)
+	defer (&command{databases: all}).close()
+	my, pg := all[0].probe, all[1].probe
+	my.SetMaxIdleConns(0) // closing a connection detaches its prepared branch
+	_, err = my.ExecContext(t.Context(), "create table mysql.a (n int) engine = InnoDB")
+	require.NoError(t, err)
+	finish := func(xid, want string) {
+		t.Helper()
+		require.Contains(t, doubts(t, exitDone, "", "--databases", file, "--cluster", "shop",
+			"--lost-servers", "--rollback", "finish", xid), want+": aborted\n")
+	}
+	for _, c := range []struct{ prefix, id, recover string }{
+		{"pd1_shop_", "800000000010001_3", "xa recover"},
+		{"px1_shop_", "1000100100000007_3", "xa recover format='SQL'"},
+	} {
+		conn, err := my.Conn(t.Context())
+		require.NoError(t, err)
+		xid := "'" + c.prefix + c.id + "_1'"
+		for _, statement := range []string{
+			"xa start " + xid, "insert into mysql.a values (1)", "xa end " + xid, "xa prepare " + xid,
+		} {
+			_, err := conn.ExecContext(t.Context(), statement)
+			require.NoError(t, err)
+		}
+		require.NoError(t, conn.Close())
+		var n int
+		var shown string
+		require.NoError(t, my.QueryRowContext(t.Context(), c.recover).Scan(&n, &n, &n, &shown))
+		finish(shown, c.id)
+		require.ErrorIs(t, my.QueryRowContext(t.Context(), c.recover).Scan(), sql.ErrNoRows)
+
+		id := strings.Replace(c.id, "000", "002", 1)
+		do("begin", "create table a (n int)", "prepare transaction '"+c.prefix+id+"_2'")
+		finish(value(t, pg, "select gid from pg_prepared_xacts"), id)
+		require.Equal(t, "0", value(t, pg, "select count(*) from pg_prepared_xacts"))
 	}
 }

@@ -6,123 +6,129 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"strconv"
 	"strings"
 	"time"
 
+	"paxoscommit/internal/dbaddr"
 	"paxoscommit/txn"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 )
 
-// place is a line of the file: a database, and how to see whether it answers.
-type place struct {
+// probeTimeout bounds each query that this command sends itself.
+const probeTimeout = 5 * time.Second
+
+const exampleLine = `"2 postgres://app:PASSWORD@10.0.0.6/shop"`
+
+// A database is one line of the --databases file.
+type database struct {
 	number int
-	txn.Database
-	ping func(ctx context.Context) error
+	handle txn.Database
+	probe  *sql.DB // for this command's own read-only queries
 }
 
-// readPlaces reads the file of --databases.
-func readPlaces(ctx context.Context, file string) (all []place, err error) {
+func handles(all []database) (list []txn.Database) {
+	for _, db := range all {
+		list = append(list, db.handle)
+	}
+	return list
+}
+
+func (c *command) close() {
+	for _, db := range c.databases {
+		db.probe.Close()
+	}
+}
+
+// readDatabases reads the --databases file. It connects to nothing.
+func readDatabases(ctx context.Context, file string) (all []database, err error) {
 	if file == "" {
-		return nil, errors.New("--databases is missing: a file with a line for each database, such as " +
-			"\"2 postgres://app:secret@10.0.0.6/shop\"")
+		return nil, errors.New("--databases is required: a file with one line per database, such as " +
+			exampleLine)
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
+		if strings.Contains(file, "@") { // do not echo what may be an address with its password
+			err = errors.New("--databases cannot be read: want a file name, not a database address")
+		}
 		return nil, err
 	}
 	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, fmt.Errorf("%s: it is not plain text: save it as UTF-8", file)
+		return nil, fmt.Errorf("%s is not plain text: save it as UTF-8", file)
 	}
-	at := 0
-	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) { // editors of Windows
-		at++
+	n := 0
+	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) { // byte order mark
+		n++
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		p, err := readPlace(ctx, line)
+		db, err := parseDatabase(ctx, line)
 		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", file, at, err)
+			return nil, fmt.Errorf("%s:%d: %w", file, n, err)
 		}
-		all = append(all, p)
+		all = append(all, db)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s: it names no database: want a line for each, such as "+
-			"\"2 postgres://app:secret@10.0.0.6/shop\"", file)
+		return nil, fmt.Errorf("%s names no database: want one line for each, such as %s", file,
+			exampleLine)
 	}
 	return all, nil
 }
 
-// readPlace shows no part of a line in its errors, because passwords stand there.
-func readPlace(ctx context.Context, line string) (p place, err error) {
+// parseDatabase parses a line. Its errors show no part of the password.
+func parseDatabase(ctx context.Context, line string) (db database, err error) {
 	number := strings.Fields(line)[0]
 	address := strings.TrimSpace(line[len(number):])
 	if n := len(address); n > 1 && address[0] == '\'' && address[n-1] == '\'' {
-		address = address[1 : n-1] // as for a shell
+		address = address[1 : n-1] // copied from a shell command
 	}
-	if p.number, err = strconv.Atoi(number); err != nil || address == "" {
-		return p, errors.New("want the number that services give the database, a space, and its address")
+	if db.number, err = strconv.Atoi(number); err != nil || address == "" {
+		return db, errors.New("want the number of the database, a space, and its address")
 	}
-	if scheme, _, _ := strings.Cut(address, "://"); scheme == "postgres" || scheme == "postgresql" {
-		pool, err := openPostgreSQL(ctx, address)
+	switch dbaddr.Scheme(address) {
+	case "postgres", "postgresql":
+		config, err := dbaddr.Parse(address, pgxpool.ParseConfig)
 		if err != nil {
-			return p, err
+			return db, err
 		}
-		p.Database, p.ping = txn.PostgreSQL(p.number, pool), pool.Ping
-		return p, nil
-	}
-	config, err := mysql.ParseDSN(address)
-	if err != nil {
-		want := "want postgres://USER:PASSWORD@HOST/DATABASE for PostgreSQL, or " +
-			"USER:PASSWORD@tcp(HOST:3306)/ for MariaDB"
-		if !strings.Contains(address, "@tcp(") {
-			return p, errors.New(want) // the reason may quote a password
+		pool, err := pgxpool.NewWithConfig(ctx, config)
+		if err != nil {
+			return db, err
 		}
-		return p, fmt.Errorf("%s: %w", want, err)
+		db.handle, db.probe = txn.PostgreSQL(db.number, pool), stdlib.OpenDBFromPool(pool)
+	case "":
+		config, err := dbaddr.Parse(address, mysql.ParseDSN)
+		if err != nil {
+			return db, err
+		}
+		config.Logger = &mysql.NopLogger{} // each error is returned too
+		connector, err := mysql.NewConnector(config)
+		if err != nil {
+			return db, err
+		}
+		db.probe = sql.OpenDB(connector)
+		db.handle = txn.MariaDB(db.number, db.probe)
+	default:
+		return db, errors.New("unsupported URL scheme: want postgres://USER:PASSWORD@HOST/DATABASE " +
+			"for PostgreSQL, or USER:PASSWORD@tcp(HOST:3306)/ for MySQL and MariaDB")
 	}
-	config.Logger = &mysql.NopLogger{} // each error is returned too
-	connector, err := mysql.NewConnector(config)
-	if err != nil {
-		return p, err
-	}
-	db := sql.OpenDB(connector)
-	p.Database, p.ping = txn.MariaDB(p.number, db), db.PingContext
-	return p, nil
+	return db, nil
 }
 
-// openPostgreSQL refuses an address with a bare @ or / in its password. Without this pgx takes the
-// end of the password for the host, looks for it, and prints it.
-func openPostgreSQL(ctx context.Context, address string) (*pgxpool.Pool, error) {
-	config, err := pgxpool.ParseConfig(address)
-	isBad := err == nil && strings.Contains(config.ConnConfig.Host+config.ConnConfig.Database, "@")
-	if err != nil {
-		_, notURL := url.Parse(address)
-		isBad = notURL != nil // then the error may quote a part of the password
-	}
-	switch {
-	case isBad:
-		return nil, errors.New("want postgres://USER:PASSWORD@HOST/DATABASE, and in the password " +
-			"%40 for @, %2F for /, %25 for % and %20 for a space")
-	case err != nil:
-		return nil, err
-	}
-	return pgxpool.NewWithConfig(ctx, config)
-}
-
-// answering leaves out the databases that do not answer, and says why.
-func answering(ctx context.Context, all []place) (up []txn.Database, down map[int]error) {
+// reachable returns the databases that respond, and the error of each of the others.
+func reachable(ctx context.Context, all []database) (up []database, down map[int]error) {
 	down = map[int]error{}
-	for _, p := range all {
-		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-		if err := p.ping(ctx); err != nil {
-			down[p.number] = err
+	for _, db := range all {
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		if err := db.probe.PingContext(ctx); err != nil {
+			down[db.number] = err
 		} else {
-			up = append(up, p.Database)
+			up = append(up, db)
 		}
 		cancel()
 	}

@@ -1,0 +1,98 @@
+package doubtscmd
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"paxoscommit/internal/link"
+	"paxoscommit/txn"
+)
+
+var errUnknownCluster = errors.New("unknown cluster")
+
+// ofCluster returns the databases that belong to the configured cluster, or errUnknownCluster.
+//
+// Invariant: this command writes only to those. txn.Open registers its cluster in every database
+// that it is given, so a forgotten or misspelled --cluster would leave rows of a cluster that does
+// not exist, and retire would report success for it. A database belongs to the cluster if its
+// catalog has the cluster, or if it is a participant of one of the given transactions. Services
+// that may not create the schema leave no catalog; then the servers must confirm the name.
+func (c *command) ofCluster(
+	ctx context.Context, up []database, list []txn.Doubt,
+) (own []database, err error) {
+	var others []string
+	var uncataloged []database
+	for _, db := range up {
+		clusters, err := db.clusters(ctx)
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("database %d: read paxoscommit.clusters: %w", db.number, err)
+		case slices.Contains(clusters, c.config.Cluster),
+			slices.ContainsFunc(list, func(d txn.Doubt) bool {
+				return d.Cluster == c.config.Cluster && slices.Contains(d.Databases, db.number)
+			}):
+			own = append(own, db)
+		case len(clusters) == 0:
+			uncataloged = append(uncataloged, db)
+		}
+		others = append(others, clusters...)
+	}
+	if len(own) == 0 && len(uncataloged) > 0 && c.serversAccept(ctx) {
+		own = uncataloged
+	}
+	if len(own) > 0 {
+		return own, nil
+	}
+	known := "no cluster"
+	if slices.Sort(others); others != nil {
+		known = strings.Join(slices.Compact(others), ", ")
+	}
+	return nil, fmt.Errorf("%w %q: the databases know %s. Check --cluster and --databases",
+		errUnknownCluster, c.config.Cluster, known)
+}
+
+// serversAccept reports whether a server accepts the configured cluster name.
+func (c *command) serversAccept(ctx context.Context) bool {
+	var dialers []*link.Dialer
+	for i, address := range c.config.Servers {
+		dialers = append(dialers, &link.Dialer{Number: i + 1, Address: address, TLS: c.config.TLS})
+	}
+	_, errs := link.AskAll(ctx, dialers, c.config.Cluster, link.AskStatus, probeTimeout)
+	return slices.ContainsFunc(errs, func(err error) bool {
+		return err == nil || errors.Is(err, link.ErrOld)
+	})
+}
+
+// clusters returns the clusters in the catalog of a database. It returns none if the catalog is
+// missing or hidden from this user.
+func (db database) clusters(ctx context.Context) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	tables, err := column(ctx, db.probe, "select table_name from information_schema.tables "+
+		"where table_schema = 'paxoscommit' and table_name = 'clusters'")
+	if len(tables) == 0 {
+		return nil, err
+	}
+	return column(ctx, db.probe, "select distinct cluster from paxoscommit.clusters")
+}
+
+// column returns the values of a query that has one column.
+func column(ctx context.Context, db *sql.DB, query string) (values []string, err error) {
+	rows, err := db.QueryContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var value string
+		if err := rows.Scan(&value); err != nil {
+			return nil, err
+		}
+		values = append(values, value)
+	}
+	return values, rows.Err()
+}

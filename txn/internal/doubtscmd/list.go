@@ -1,0 +1,98 @@
+package doubtscmd
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn"
+)
+
+// list prints the in-doubt transactions.
+func (c *command) list(ctx context.Context) (int, error) {
+	list, err := txn.Doubts(ctx, c.config)
+	if list == nil {
+		return exitUsage, err
+	}
+	if c.json {
+		object := map[string]any{"doubts": list}
+		if err != nil {
+			object["error"] = err.Error()
+		}
+		if err := json.NewEncoder(c.out).Encode(object); err != nil {
+			return exitUnknown, err
+		}
+	} else if err := c.writeTable(list, err == nil); err != nil {
+		return exitUnknown, err
+	}
+	if unseen := c.checkListed(c.ownIDs(list)); unseen != nil {
+		c.warnf("%v", unseen)
+	}
+	switch {
+	case len(list) > 0:
+		return exitDoubts, err
+	case err != nil:
+		return exitUnknown, err
+	}
+	return exitDone, nil
+}
+
+// writeTable prints the list. An empty list is good news only if it is complete.
+func (c *command) writeTable(list []txn.Doubt, complete bool) error {
+	if len(list) == 0 {
+		if complete {
+			_, err := fmt.Fprintln(c.out, "nothing is in doubt")
+			return err
+		}
+		return nil
+	}
+	w := tabwriter.NewWriter(c.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "transaction\tage\toutcome\tdatabases\tprepared in\tnext")
+	for _, d := range list {
+		fmt.Fprintf(w, "%s\t%v\t%s\t%s\t%s\t%s\n", d.ID, time.Duration(d.Seconds)*time.Second, d.Outcome,
+			joinInts(d.Databases), joinInts(d.Prepared), d.Next)
+	}
+	return w.Flush()
+}
+
+// ownIDs returns the IDs of the transactions of the configured cluster. Database numbers mean
+// something else in other clusters.
+func (c *command) ownIDs(list []txn.Doubt) (ids []string) {
+	for _, d := range list {
+		if d.Cluster == c.config.Cluster {
+			ids = append(ids, d.ID)
+		}
+	}
+	return ids
+}
+
+// checkListed returns an error if a participant of these transactions is not in the file. Its
+// branch may still be prepared, and this command can neither see nor resolve it.
+func (c *command) checkListed(ids []string) error {
+	var missing core.Set
+	for _, id := range ids {
+		_, participants, _ := link.ParseID(id) // the caller has validated it
+		missing |= participants
+	}
+	for _, db := range c.databases {
+		missing = missing.Without(uint8(db.number))
+	}
+	if missing == 0 {
+		return nil
+	}
+	return fmt.Errorf("database %d is a participant but is not in --databases, so its branch may "+
+		"still be prepared: add it to the file, and run the command again. If it is a custom resource "+
+		"manager, call Client.Doubts and Client.Finish in a service that has it", missing.First())
+}
+
+func joinInts(numbers []int) string {
+	if len(numbers) == 0 {
+		return "-"
+	}
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers), "[]"), " ", ",")
+}
