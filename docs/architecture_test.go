@@ -50,7 +50,7 @@ func tableOf(t *testing.T, heading string) (list []string) {
 // TestArchitectureListsWhatShips: the first table has every package of this project that a service
 // or a server links, and no other.
 func TestArchitectureListsWhatShips(t *testing.T) {
-	linked := folders(t, "../txn", "-deps", ".", "./cmd/doubts")
+	linked := folders(t, "../txn", "-deps", ".", "./cmd/...")
 	linked = append(linked, folders(t, "..", "-deps", "./node/server")...)
 	slices.Sort(linked)
 	listed := tableOf(t, "What ships")

@@ -22,8 +22,9 @@ func Version() string {
 	}
 	own := strings.TrimSuffix(reflect.TypeFor[Group]().PkgPath(), "/internal/cli")
 	text := own + " " + info.Main.Version
-	for _, dep := range info.Deps { // in the program of another module
-		if dep.Path == own {
+	for _, dep := range info.Deps {
+		// In the program of another module. The txn module is released in lockstep with this one.
+		if dep.Path == own && info.Main.Path != own+"/txn" {
 			text = fmt.Sprintf("%s %s in %s %s", own, versionOf(dep), info.Main.Path, info.Main.Version)
 		}
 	}
