@@ -2,12 +2,11 @@ package checker
 
 import "paxoscommit/checker/mc"
 
-// A Verdict is the answer of a checker. The zero value is Unknown, so a missing answer never counts
-// as success: only Holds does.
+// A Verdict is the result of a check. The zero value is Unknown, so a missing result never counts
+// as success. Only Holds does.
 type Verdict = mc.Verdict
 
-// The verdicts: a budget ran out before the answer, the property was established, or a
-// counterexample was found.
+// The verdicts: the check was inconclusive, the property holds, or there is a counterexample.
 const (
 	Unknown  = mc.Unknown
 	Holds    = mc.Holds

@@ -8,7 +8,8 @@ import (
 	"paxoscommit/harness"
 )
 
-// saveArtifact saves the schedule of a failure among the artifacts of a test. Go 1.25 has no artifacts.
+// saveArtifact saves a failing schedule in the test's artifact directory, which exists from Go 1.26
+// on.
 func saveArtifact(t testing.TB, s *harness.Schedule) {
 	t.Helper()
 	a, ok := t.(interface{ ArtifactDir() string })

@@ -10,7 +10,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// assuming is a protocol with other assumptions than it declares.
+// assuming overrides the declared assumptions of a protocol.
 type assuming struct {
 	core.Protocol
 	assumptions core.Assumptions
@@ -19,8 +19,8 @@ type assuming struct {
 func (p assuming) Assumptions() core.Assumptions { return p.assumptions }
 func (p assuming) Unwrap() core.Protocol         { return p.Protocol }
 
-// suggestAssumption names the declaration, if there is one, under which a failing schedule of a
-// user's protocol violates nothing. Only its author knows whether that is the design or the bug.
+// suggestAssumption prints the declaration, if any, under which a failing schedule of a user's
+// protocol would pass. Only the author knows whether that reflects the design or hides a bug.
 func suggestAssumption(w io.Writer, s *harness.Schedule, v *checker.Violation) {
 	p := s.Config.Protocol
 	dies := func(l harness.Line) bool { return l.Action.Type == harness.Die }

@@ -14,53 +14,54 @@ import (
 	"paxoscommit/harness"
 )
 
-// maxOptions is how many bits core.Layout.Options has.
+// maxOptions is the number of bits in core.Layout.Options.
 const maxOptions = 32
 
-// ErrUsage marks options that make no sense.
+// ErrUsage means that the options are invalid.
 var ErrUsage = errors.New("fuzz: bad options")
 
-// blockRuns is how many runs a worker takes at once. It does not show in any result.
+// blockRuns is the number of runs that a worker takes at once. It affects no result.
 const blockRuns = 128
 
-// Campaign is many random runs. What a run does depends only on Seed and the index of the run, so a
-// campaign can be split over cores and machines.
+// Campaign is a batch of random runs. A run depends only on Seed and its index, so a campaign can
+// be sharded across cores and machines.
 type Campaign struct {
 	Options
-	Runs      uint64        // how many; ignored under For
+	Runs      uint64        // number of runs; ignored if For is set
 	First     uint64        // index of the first run
-	For       time.Duration // if above 0: as many runs as fit
+	For       time.Duration // if positive, run for this long
 	Workers   int           // goroutines, at least 1
 	KeepGoing bool          // do not stop at the first violation
 	Progress  func(Progress)
 }
 
-// Progress is how far a campaign has come. The campaign reports it about four times a second, from
+// Progress holds the running counts of a campaign. It is reported about four times a second, from
 // one goroutine at a time.
 type Progress struct {
 	Runs, Steps, Violations uint64
 	Elapsed                 time.Duration
 }
 
-// Report is the result of a campaign. Without KeepGoing it covers the runs up to the first
-// violation by index, however many workers there were. Then Histories is 0, because workers that
-// were ahead have judged more.
+// Report is the result of a campaign. Without KeepGoing it covers the runs up to the
+// lowest-numbered violation, for any number of workers. Histories is then 0, because workers that
+// were ahead have checked more.
 type Report struct {
 	Runs       uint64
 	Steps      uint64
 	Violations uint64
-	Unknown    uint64 // runs whose judgement ran out of budget: never a success
+	Unknown    uint64 // runs whose check exceeded its budget; never a success
 	Seed       uint64
 	First      uint64
-	Digest     uint64 // sum over runs of a hash of index and World.Hash: parts add up; 0 under For
+	Digest     uint64 // sum over runs of a hash of index and World.Hash; shards add up; 0 with For
 	HasDigest  bool
 	Elapsed    time.Duration
-	Reached    [checker.NumMilestones]uint64  // in how many runs
-	Injected   [harness.NumActionTypes]uint64 // in how many runs each type of fault happened
-	Histories  int                            // different ones that porcupine judged, up to 262,144
-	Failure    *Failure                       // the violation of the lowest index
+	Reached    [checker.NumMilestones]uint64  // runs that reached each milestone
+	Injected   [harness.NumActionTypes]uint64 // runs in which each type of fault occurred
+	Histories  int                            // distinct histories checked, up to 262,144
+	Failure    *Failure                       // the violation with the lowest index
 
-	// Vacuous is harness.ErrVacuous if the options have Deaths and no coordinator can die, or nil.
+	// Vacuous is harness.ErrVacuous if the options include Deaths but no coordinator can crash
+	// permanently. Otherwise it is nil.
 	Vacuous error `json:"-"`
 }
 
@@ -77,8 +78,8 @@ func (r *Report) Verdict() checker.Verdict {
 	}
 }
 
-// Add adds what another part of the same campaign found, except Histories, because two parts may
-// have judged the same ones.
+// Add adds the results of another shard of the same campaign. It leaves Histories alone, because
+// two shards may have checked the same history.
 func (r *Report) Add(p *Report) {
 	r.Runs += p.Runs
 	r.Steps += p.Steps
@@ -95,7 +96,7 @@ func (r *Report) Add(p *Report) {
 	r.Vacuous = cmp.Or(r.Vacuous, p.Vacuous)
 }
 
-// Failure is a run that broke a property, with the schedule that breaks it again.
+// Failure is a run that violated a property, with a schedule that reproduces it.
 type Failure struct {
 	Run       uint64
 	Violation checker.Violation
@@ -107,25 +108,25 @@ type campaign struct {
 	*Campaign
 	ctx       context.Context
 	cancel    context.CancelFunc
-	next      atomic.Uint64 // block to take
-	failed    atomic.Uint64 // the lowest run that broke a property; all ones if none
+	next      atomic.Uint64 // next block to take
+	failed    atomic.Uint64 // lowest failing run, or the maximum value if none
 	mu        sync.Mutex
-	total     Report           // of the first merged blocks
-	merged    uint64           // blocks in total
-	ahead     map[uint64]block // blocks that are done before one in front of them
-	cut       bool             // the last merged block was stopped
-	histories harness.Judge    // by all workers that are done
-	err       error            // the first, which ended the campaign
+	total     Report           // sum of the merged blocks
+	merged    uint64           // number of blocks in total
+	ahead     map[uint64]block // blocks that finished before an earlier one
+	cut       bool             // the last merged block was interrupted
+	histories harness.Judge    // checked by the workers that have finished
+	err       error            // the first error, which aborted the campaign
 }
 
-// block is the result of the runs that a worker has taken at once.
+// block is the result of one worker's batch of runs.
 type block struct {
 	Report
-	stopped bool // before all of them were made
+	stopped bool // interrupted before its last run
 }
 
-// Run runs the campaign until it is done, ctx ends, or a run breaks a property. The error is
-// ErrUsage, or means that a checker is wrong.
+// Run executes the campaign until it completes, ctx is done, or a run violates a property. An error
+// wraps ErrUsage or ErrEnded, or means that a checker failed or a failure did not reproduce.
 func (c *Campaign) Run(ctx context.Context) (*Report, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
@@ -173,7 +174,7 @@ func (c *Campaign) validate() error {
 	return err
 }
 
-// work takes blocks of runs until there are no more, or until a lower one has failed.
+// work executes blocks of runs until none remain or an earlier run has failed.
 func (s *campaign) work() {
 	r := newRunner(&s.Options)
 	defer s.done(r)
@@ -200,7 +201,7 @@ func (s *campaign) work() {
 	}
 }
 
-// done adds to the campaign what a worker has judged, and to the coverage what it has visited.
+// done merges a worker's checked histories and visited states into the campaign.
 func (s *campaign) done(r *runner) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -208,7 +209,7 @@ func (s *campaign) done(r *runner) {
 	r.done()
 }
 
-// abort ends the campaign because of an error.
+// abort stops the campaign with an error.
 func (s *campaign) abort(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -216,8 +217,8 @@ func (s *campaign) abort(err error) {
 	s.cancel()
 }
 
-// merge adds up blocks in order, up to the first that was stopped. Without KeepGoing the sum ends
-// with the block that holds the first violation.
+// merge sums the blocks in index order, up to the first interrupted one. Without KeepGoing the sum
+// ends with the block of the first violation.
 func (s *campaign) merge(k uint64, b block) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -234,7 +235,7 @@ func (s *campaign) merge(k uint64, b block) {
 	}
 }
 
-// runBlock makes the runs from, from+1, ... and stops after one that breaks a property.
+// runBlock executes count runs starting at from. Without KeepGoing it stops after a violation.
 func (s *campaign) runBlock(r *runner, from, count uint64) (b block, err error) {
 	for i := from; i < from+count; i++ {
 		verdict, err := r.run(i, nil)
@@ -264,7 +265,7 @@ func (s *campaign) runBlock(r *runner, from, count uint64) (b block, err error) 
 	return b, nil
 }
 
-// count adds the milestones and the faults of a run that has ended.
+// count adds the milestones and faults of a finished run.
 func (b *block) count(w *harness.World) {
 	for m := uint32(w.Monitor().Reached()); m != 0; m &= m - 1 {
 		b.Reached[bits.TrailingZeros32(m)]++
@@ -291,7 +292,7 @@ func (s *campaign) fail(i uint64) {
 	}
 }
 
-// report passes progress on until the returned function is called.
+// report calls Progress periodically until the returned function is called.
 func (s *campaign) report(start time.Time) (stop func()) {
 	if s.Progress == nil {
 		return func() {}
@@ -337,7 +338,7 @@ func (s *campaign) finish(start time.Time) (*Report, error) {
 	return r, err
 }
 
-// reproduce makes one run of the options again and returns how it fails.
+// reproduce reruns a failing run and returns its failure.
 func (o *Options) reproduce(run uint64) (*Failure, error) {
 	s, v, err := o.schedule(run)
 	if err != nil {
@@ -353,7 +354,7 @@ func (o *Options) reproduce(run uint64) (*Failure, error) {
 }
 
 // record returns a function that appends the actions of a run to a schedule, up to settle. The
-// later ones follow from these.
+// liveness phase is deterministic, so it need not be recorded.
 func record(s *harness.Schedule) func(harness.Action) {
 	return func(a harness.Action) {
 		if n := len(s.Actions); n == 0 || s.Actions[n-1].Action.Type != harness.Settle {
@@ -362,14 +363,14 @@ func record(s *harness.Schedule) func(harness.Action) {
 	}
 }
 
-// Schedule makes one run of the options again and returns it. Its last action is settle, from which
-// the fair end follows.
+// Schedule reruns one run of a campaign and returns its schedule. The last action is settle, which
+// starts the liveness phase, unless the run violates a property earlier.
 func (o *Options) Schedule(run uint64) (*harness.Schedule, error) {
 	s, _, err := o.schedule(run)
 	return s, err
 }
 
-// schedule returns a run, and what it broke.
+// schedule returns the schedule of a run and its violation, if any.
 func (o *Options) schedule(run uint64) (*harness.Schedule, *checker.Violation, error) {
 	r := newRunner(o)
 	s := &harness.Schedule{}
@@ -378,7 +379,7 @@ func (o *Options) schedule(run uint64) (*harness.Schedule, *checker.Violation, e
 		return nil, nil, err
 	}
 	s.Config = o.granted(r.config)
-	s.Config.Stop = nil // that of this runner
+	s.Config.Stop = nil // belongs to the discarded runner
 	if verdict != checker.Violated {
 		return s, nil, nil
 	}

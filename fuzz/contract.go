@@ -13,27 +13,28 @@ import (
 )
 
 const (
-	// contractRuns is in how many runs Check watches the machines themselves.
+	// contractRuns is the number of runs in which Check tests the machine contract.
 	contractRuns = 200
-	// copySteps is after how many steps a watched machine is copied again.
+	// copySteps is the interval, in steps, at which a machine is copied.
 	copySteps = 8
-	// invalidInputSteps is after how many steps the copy gets an input that should not exist.
+	// invalidInputSteps is the interval, in steps, at which the copy receives invalid inputs.
 	invalidInputSteps = 5
-	// determinismReplays is how many new machines get the same inputs, to see whether the protocol is
-	// deterministic.
+	// determinismReplays is the number of fresh machines that replay the same inputs to test
+	// determinism.
 	determinismReplays = 8
-	// keyRetries is how often a machine is asked again for a key that has changed. If the key has the
-	// order of a map, it changes by itself. With four entries, 9 of 16 pairs of such keys differ.
+	// keyRetries is how often a changed key is recomputed, to detect keys that depend on map iteration
+	// order. With four entries, 9 of 16 pairs of such keys differ.
 	keyRetries = 40
 )
 
-// checkContract makes some runs in which it watches the machines. It returns a broken promise, or
-// "". These are the promises of core.Machine that no property of a run shows:
-//   - A copy behaves as its original and shares nothing with it.
-//   - A machine that was Reset behaves as a new one.
-//   - The same inputs give the same outputs.
-//   - Equal states have equal keys. States that answer differently have different ones.
-//   - An error changes nothing.
+// checkContract tests the parts of the core.Machine contract that no property of a run covers, and
+// returns a report of the first breach, or "":
+//
+//   - A copy behaves like its original and shares no memory with it.
+//   - A machine that was Reset behaves like a new one.
+//   - The same inputs produce the same outputs.
+//   - Equal states have equal keys, and states that respond differently have different keys.
+//   - A step that returns an error has no effect.
 func checkContract(ctx context.Context, o Options, runs uint64) (string, error) {
 	p := &contractProtocol{Protocol: o.Protocol}
 	o.Protocol = p
@@ -48,7 +49,7 @@ func checkContract(ctx context.Context, o Options, runs uint64) (string, error) 
 			s.Actions = append(s.Actions, harness.Line{Action: a})
 		})
 		switch {
-		case p.breach != nil: // first, because it may be the reason for the error
+		case p.breach != nil: // checked first, because it may have caused err
 			s.Config = r.config
 			return fmt.Sprintf("Contract: %v\nseed %d, run %d, in the last of these steps:\n%snext: see "+
 				"the contract in the documentation of core.Machine", p.breach, o.Seed, i, s), nil
@@ -59,43 +60,44 @@ func checkContract(ctx context.Context, o Options, runs uint64) (string, error) 
 	return "", nil
 }
 
-// contractProtocol is a protocol whose machines are watched.
+// contractProtocol wraps a protocol so that its machines are checked against the contract.
 type contractProtocol struct {
 	core.Protocol
-	breach error // the first of any machine
+	breach error // the first breach by any machine
 }
 
-// Unwrap returns the protocol itself.
+// Unwrap returns the wrapped protocol.
 func (p *contractProtocol) Unwrap() core.Protocol { return p.Protocol }
 
-// New returns a watched machine.
+// New returns a contractMachine.
 func (p *contractProtocol) New() core.Machine {
 	return &contractMachine{Machine: p.Protocol.New(), copy: p.Protocol.New(), protocol: p}
 }
 
-// contractMachine is a machine, with others that must answer as it does.
+// contractMachine runs a machine in lockstep with a copy and a reference, which must respond
+// identically.
 type contractMachine struct {
 	core.Machine
-	copy      core.Machine // of Machine, from time to time
-	reference core.Machine // made when Machine was last Reset
+	copy      core.Machine // copied from Machine every copySteps
+	reference core.Machine // newly created at the last Reset
 	protocol  *contractProtocol
 	layout    *core.Layout
 	node      core.NodeID
 	inputs    []core.Input // since Reset
 	responses map[stateInput]response
-	broken    error // what is wrong with it, since Reset
+	broken    error // its first breach since Reset
 }
 
-// stateInput is an input that a machine gets in some state.
+// stateInput is an input together with the key of the state that receives it.
 type stateInput struct {
 	key string
 	in  core.Input
 }
 
-// response is the reaction of a machine to an input.
+// response is a machine's reaction to an input.
 type response struct {
 	out    core.Output
-	key    string // of the machine afterwards
+	key    string // of the resulting state
 	failed bool
 }
 
@@ -108,7 +110,7 @@ func sameOutput(a, b *core.Output) bool {
 		slices.Equal(a.Dropped, b.Dropped)
 }
 
-// breach notes what is wrong. Only the first mistake counts.
+// breach records a contract breach. Only the first is kept.
 func (m *contractMachine) breach(format string, args ...any) {
 	m.broken = cmp.Or(m.broken, fmt.Errorf(format, args...))
 	m.protocol.breach = cmp.Or(m.protocol.breach, m.broken)
@@ -126,8 +128,8 @@ func (m *contractMachine) key(of core.Machine) string {
 	return key
 }
 
-// changed tells whether the key of a machine is not the same as before. If so, it asks for the key
-// again and again. If it differs each time, that is the mistake.
+// changed reports whether a machine's key differs from before. If so, it recomputes the key
+// repeatedly, so that an unstable AppendKey is reported as the cause.
 func (m *contractMachine) changed(of core.Machine, before string) bool {
 	if m.key(of) == before {
 		return false
@@ -138,7 +140,7 @@ func (m *contractMachine) changed(of core.Machine, before string) bool {
 	return true
 }
 
-// Reset also makes the twin, which is new.
+// Reset resets the machine and creates a new reference machine.
 func (m *contractMachine) Reset(l *core.Layout, n core.NodeID) {
 	m.layout, m.node, m.inputs, m.broken = l, n, m.inputs[:0], nil
 	m.responses = map[stateInput]response{}
@@ -168,7 +170,8 @@ func (m *contractMachine) copyAgain() {
 	}
 }
 
-// Step gives the input to all machines, and compares their answers. A difference is an error.
+// Step feeds the input to the machine, its copy and the reference, and returns an error if their
+// responses differ.
 func (m *contractMachine) Step(in *core.Input, out *core.Output) error {
 	if m.broken != nil {
 		return m.broken
@@ -189,7 +192,7 @@ func (m *contractMachine) Step(in *core.Input, out *core.Output) error {
 	byReference, _ := m.respond(m.reference, in)
 	at := stateInput{before, *in}
 	known, seen := m.responses[at]
-	m.responses[at] = byCopy // and not own, whose memory the caller may change
+	m.responses[at] = byCopy // not own, whose memory the caller may modify
 	switch {
 	case !own.equal(&byCopy) || own.key != byCopy.key:
 		m.diagnose("CopyFrom: the copy behaves differently from the original on " + inputText(in))
@@ -208,7 +211,7 @@ func (m *contractMachine) Step(in *core.Input, out *core.Output) error {
 	return cmp.Or(m.broken, err)
 }
 
-// respond gives an input to a machine. If that returns an error, nothing may have changed.
+// respond feeds an input to a machine, and checks that an error has no side effects.
 func (m *contractMachine) respond(of core.Machine, in *core.Input) (response, error) {
 	before := m.key(of)
 	given := *in
@@ -225,8 +228,8 @@ func (m *contractMachine) respond(of core.Machine, in *core.Input) (response, er
 	return a, err
 }
 
-// sendInvalid gives the copy inputs that should not exist, each made from the last one. The copy may
-// refuse them.
+// sendInvalid feeds the copy invalid variants of the last input. The copy may reject them, but must
+// not panic.
 func (m *contractMachine) sendInvalid(last *core.Input) {
 	odd := *last
 	odd.Type = core.InputMessage
@@ -244,7 +247,7 @@ func (m *contractMachine) sendInvalid(last *core.Input) {
 	m.copyAgain()
 }
 
-// survives gives an input to the copy, and tells whether that does not panic.
+// survives feeds an input to the copy and reports whether it returned without a panic.
 func (m *contractMachine) survives(in *core.Input) (ok bool) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -258,12 +261,12 @@ func (m *contractMachine) survives(in *core.Input) (ok bool) {
 	return true
 }
 
-// diagnose notes what seems to be wrong. If the machine is not even deterministic, it notes that
+// diagnose records a suspected breach. If the machine is not deterministic, it records that
 // instead.
 func (m *contractMachine) diagnose(what string) {
 	first := m.replay(m.inputs)
 	for n := range determinismReplays {
-		m.replay(m.inputs[:min(n, len(m.inputs))]) // changes what machines share: a count, for example
+		m.replay(m.inputs[:min(n, len(m.inputs))]) // perturbs state shared between machines
 		switch next := m.replay(m.inputs); {
 		case !next.equal(&first):
 			what = "Step: not deterministic: the same inputs produce different outputs"
@@ -274,7 +277,7 @@ func (m *contractMachine) diagnose(what string) {
 	m.breach("%w", errors.New(what))
 }
 
-// replay gives inputs to a new machine, and returns the last answer.
+// replay feeds inputs to a new machine and returns the last response.
 func (m *contractMachine) replay(inputs []core.Input) response {
 	fresh := m.protocol.Protocol.New()
 	fresh.Reset(m.layout, m.node)

@@ -2,8 +2,8 @@ package fuzz
 
 import "paxoscommit/checker/history"
 
-// History makes one run of the options again and returns what its clients saw, as events of a bank
-// for history.WriteJSON. Times are steps.
+// History reruns one run of a campaign and returns its client history, as bank events for
+// history.WriteJSON. Times are step numbers.
 func (o *Options) History(run uint64) ([]history.Event, error) {
 	r := newRunner(o)
 	if _, err := r.run(run, nil); err != nil {

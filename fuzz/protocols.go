@@ -9,9 +9,9 @@ import (
 	"paxoscommit/core/twophase"
 )
 
-// Protocols returns the protocols of this module. A new protocol is registered here, and nowhere
-// else: the commands and the tests follow. docs/learn/protocols.md has a row for each, and
-// cmd/internal/simcmd/costs_formulas.go has its published costs.
+// Protocols returns the built-in protocols. This is the only place to register a new one: the
+// commands and tests use this list. Each also needs a row in docs/learn/protocols.md, and its cost
+// formula from the literature for the costs command.
 func Protocols() []core.Protocol {
 	return []core.Protocol{
 		paxoscommit.Protocol{},

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/harness/explore"
 )
 
-// runner makes runs one after the other in the same memory.
+// runner executes runs one after another, reusing its memory.
 type runner struct {
 	options *Options
 	drawer  drawer
@@ -21,11 +21,11 @@ type runner struct {
 	plan    plan
 	world   harness.World
 	judge   harness.Judge
-	reseeds []byte      // of an input: see Target
-	stop    atomic.Bool // ends the run under way, which is then not judged
+	reseeds []byte      // of a fuzz input: see Target
+	stop    atomic.Bool // interrupts the current run, whose verdict is then Unknown
 
 	follower  *explore.Follower // nil without Options.Coverage
-	leftSpace error             // the run has left the space of the coverage
+	leftSpace error             // the run has left the coverage's state space
 }
 
 func newRunner(o *Options) *runner {
@@ -37,19 +37,19 @@ func newRunner(o *Options) *runner {
 	return r
 }
 
-// done adds what the runs have visited to the coverage.
+// done merges the visited states into the coverage.
 func (r *runner) done() {
 	if r.follower != nil {
 		r.follower.Done()
 	}
 }
 
-// readLogs is how often a run judges what logs keep of finished transactions: one run in so many.
-// That is enough, because a log that keeps something for ever does so in many runs.
+// One run in readLogs checks logs for state leaks. That suffices, because a leak shows up in many
+// runs.
 const readLogs = 4
 
-// run makes run i of a campaign, which depends on the seed and i alone, and judges it. Each action
-// is passed to taken, which may be nil. A machine that panics breaks Contract.
+// run executes and checks run i of a campaign, which depends only on the seed and i. It passes each
+// action to taken, which may be nil. A panic in a machine violates Contract.
 func (r *runner) run(i uint64, taken func(harness.Action)) (checker.Verdict, error) {
 	if err := r.resetTo(i); err != nil {
 		return checker.Unknown, err
@@ -80,7 +80,7 @@ func (r *runner) resetTo(i uint64) error {
 	return nil
 }
 
-// follow passes each action of a new run to the follower too.
+// follow returns a callback that also feeds each action of a new run to the follower.
 func (r *runner) follow(taken func(harness.Action)) func(harness.Action) {
 	r.follower.Start()
 	r.leftSpace = nil
@@ -126,13 +126,13 @@ func (r *runner) drive(taken func(harness.Action)) {
 	}
 }
 
-// interrupt loses some of the messages that a process was sending when it stopped: none, a part, or
-// all. To lose them later would make no difference.
+// interrupt drops none, some or all of the messages that a process was sending when it crashed.
+// Dropping them later would make no difference.
 func (r *runner) interrupt(taken func(harness.Action)) {
 	w, odds := &r.world, r.rng.IntN(3)
 	for i := len(w.InFlight()) - 1; i >= 0; i-- {
 		n := uint64(len(w.InFlight()))
-		at := uint32((uint64(i+1)<<32 - 1) / n) // where Find begins with i
+		at := uint32((uint64(i+1)<<32 - 1) / n) // the position at which Find starts with i
 		if r.rng.IntN(2) >= odds || w.Find(harness.Drop, at) != i {
 			continue
 		}
@@ -143,9 +143,9 @@ func (r *runner) interrupt(taken func(harness.Action)) {
 	}
 }
 
-// choose draws an action that can happen, and returns its type and its number, as World.Find
-// counts. If many draws find none, it takes an action that was put off, or else the next
-// transaction. The number is below 0 if nothing is left.
+// choose draws an enabled action and returns its type and its index, as World.Find numbers them. If
+// repeated draws find none, it takes a deferred action, or else begins the next transaction. The
+// index is negative if nothing is left.
 func (r *runner) choose() (harness.ActionType, int) {
 	if r.plan.trap != 0 {
 		if i := r.trapped(); i >= 0 {
@@ -153,13 +153,13 @@ func (r *runner) choose() (harness.ActionType, int) {
 		}
 	}
 	deck, possible, net := &r.plan.deck, r.world.Possible(), r.world.InFlight()
-	late, lateAt := harness.NoAction, uint32(0) // the action that was put off last
+	late, lateAt := harness.NoAction, uint32(0) // the last deferred action
 	for range mostDraws {
 		x := r.source.Uint64()
 		cards, at := uint32(x), uint32(x>>32)
 		for fits := deck.fits(cards, possible); fits != 0; fits &= fits - 1 {
 			t := harness.ActionType(deck[uint8(cards>>(8*bits.TrailingZeros32(fits)&31))])
-			at += 0x9e3779b9 // far from the last one
+			at += 0x9e3779b9 // far from the previous position
 			where := at
 			if t == harness.Deliver {
 				if where = r.plan.biasToNewest(at); r.plan.isLate(net, where) {
@@ -186,39 +186,39 @@ func (r *runner) choose() (harness.ActionType, int) {
 	if i < 0 && late == harness.Deliver { // no message can arrive
 		late, i = harness.Fire, r.world.Find(harness.Fire, lateAt)
 	}
-	if i < 0 { // a run in which nothing begins would show nothing
+	if i < 0 { // a run without a transaction would test nothing
 		late, i = harness.Begin, r.world.Find(harness.Begin, 0)
 	}
 	return late, i
 }
 
-// mostDraws is how often choose draws at most. A draw is four cards and a position.
+// mostDraws limits the draws of choose. A draw yields four cards and a position.
 const mostDraws = 8
 
-// deck has each type of action as often as its weight says. A card is an index into it.
+// deck holds action types in proportion to their weights. A card is an index into it.
 type deck [256]byte
 
-// fits returns a bit for each of four cards whose type is possible. Each card is a byte. A loop
-// that stops at the first one takes longer, because the processor cannot foresee when it stops.
+// fits returns a bit for each of four one-byte cards whose type is possible. It is branch-free,
+// because a loop that stops at the first match mispredicts.
 func (d *deck) fits(cards, possible uint32) uint32 {
 	return possible>>(d[uint8(cards)]&31)&1 | possible>>(d[uint8(cards>>8)]&31)&1<<1 |
 		possible>>(d[uint8(cards>>16)]&31)&1<<2 | possible>>(d[cards>>24]&31)&1<<3
 }
 
-// isLate tells whether the message at a position must wait because of its type. Most messages that
-// are drawn must, so this saves most calls of Find and putOff.
+// isLate reports whether the message at a position is deferred because of its type. Most drawn
+// messages are, so this avoids most calls to Find and isDeferred.
 func (p *plan) isLate(net []core.Message, at uint32) bool {
 	return uint8(at)&15 < p.lateness(net[uint64(at)*uint64(len(net))>>32].Type)
 }
 
-// allows tells whether the world of the coverage has the action.
+// allows reports whether the coverage's model has the action.
 func (r *runner) allows(t harness.ActionType, i int) bool {
 	a := r.world.Candidate(t, i)
 	return r.follower.Allows(&a)
 }
 
-// biasToNewest moves a position among the messages in flight towards the end, where the newest are. So old
-// messages stay in flight for long.
+// biasToNewest skews a position toward the end of the in-flight list, where the newest messages
+// are, so that old messages stay in flight longer.
 func (p *plan) biasToNewest(at uint32) uint32 {
 	rest := uint64(^at)
 	if p.newest > 0 {
@@ -230,8 +230,7 @@ func (p *plan) biasToNewest(at uint32) uint32 {
 	return ^uint32(rest)
 }
 
-// trapped returns the number of a frail node that has just sent a message of a type in the trap, or
-// -1.
+// trapped returns the index of a crashable node that has just sent a message of a trap type, or -1.
 func (r *runner) trapped() int {
 	net := r.world.InFlight()
 	if len(net) == 0 {
@@ -248,8 +247,8 @@ func (r *runner) trapped() int {
 	return r.world.Find(r.plan.stop, uint32((uint64(n)<<32-1)/uint64(r.config.Layout.Nodes)))
 }
 
-// isBusy tells whether processes have something to write, or a message for one another that need
-// not wait.
+// isBusy reports whether any node has an unsynced write, or any undelayed message between processes
+// is in flight.
 func (r *runner) isBusy() bool {
 	if r.world.Possible()>>harness.Sync&1 != 0 {
 		return true
@@ -263,14 +262,14 @@ func (r *runner) isBusy() bool {
 	return false
 }
 
-// isRemote tells whether a client sends or gets a message.
+// isRemote reports whether a message is from or to a client.
 func isRemote(m *core.Message) bool {
 	return m.From.Kind == core.Client || m.To.Kind == core.Client
 }
 
-// isDeferred tells whether an action must wait. It is decided by draw, a number from 0 to 15. An action
-// that waits happens when little else can. Only the crash of a node that this run spares may never
-// happen.
+// isDeferred reports whether an action must wait, given a random draw from 0 to 15. A deferred
+// action still happens when little else can. The exception is the crash of a node that is not
+// crashable in this run.
 func (r *runner) isDeferred(t harness.ActionType, i int, draw uint8) bool {
 	p := &r.plan
 	switch t {

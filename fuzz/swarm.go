@@ -11,41 +11,41 @@ import (
 	"paxoscommit/harness"
 )
 
-// plan is everything that was drawn for a run beside its configuration.
+// plan holds the swarm parameters of a run: everything that is drawn besides its configuration.
 type plan struct {
-	steps       int                            // before settle, at most
-	weights     [harness.NumActionTypes]uint32 // how often an action of a type is tried
-	deck        deck                           // the types to draw from
+	steps       int                            // maximum number of steps before settle
+	weights     [harness.NumActionTypes]uint32 // relative frequency of each action type
+	deck        deck                           // action types to draw from, by weight
 	crashable   core.Set                       // nodes that may crash, by bitOf
-	slow        core.Set                       // nodes for which most deliveries are put off, by bitOf
-	slowTypes   core.Set                       // the types of message for which they are slow; 0 for all
-	phaseLength int                            // if above 0: how many steps the same acceptor is slow
-	late        [core.NumMsgTypes]uint8        // of 16 tries to deliver a message, so many are put off
-	remote      bool                           // clients are far away: see runner.isBusy
-	idle        [core.NumRoleKinds]uint8       // of 16 tries to fire a retry timer, so many are put off
-	newest      int                            // how strongly deliveries prefer the newest: 0 to 2
-	due         bool                           // in a duel: no leader has taken over in this spell
-	customSeed  uint64                         // chances of a protocol's own types: see ownChance
-	trap        core.Set                       // a frail node that sends one of these mostly stops at once
-	stop        harness.ActionType             // how it stops: Crash or Die
+	slow        core.Set                       // nodes whose deliveries are mostly deferred, by bitOf
+	slowTypes   core.Set                       // message types for which they are slow; 0 means all
+	phaseLength int                            // if positive, steps per phase of a duel
+	late        [core.NumMsgTypes]uint8        // deliveries deferred, out of 16, by message type
+	remote      bool                           // clients have high latency: see runner.isBusy
+	idle        [core.NumRoleKinds]uint8       // retry timers deferred, out of 16, by role
+	newest      int                            // bias of deliveries toward new messages: 0 to 2
+	due         bool                           // no leader has taken over in this phase of a duel
+	customSeed  uint64                         // see customTypeBits
+	trap        core.Set                       // sending one of these types usually crashes a crashable node
+	stop        harness.ActionType             // how it crashes: Crash or Die
 	rare        rarity
 }
 
-// rarity says what is special about a run. Few runs are special, because such runs are slow and
-// seldom find a bug. It takes no random number, so the other runs stay as they are.
+// rarity selects an extreme configuration. Few runs have one, because such runs are slow and seldom
+// find a bug. It consumes no random number, so it does not affect the other runs.
 type rarity uint8
 
 const (
 	usual         rarity = iota
-	largeBalances        // balances beyond the largest amount
+	largeBalances        // balances above the maximum amount
 	manyAccounts         // 200 accounts
 	longClient           // one client with many transactions
 	fewBallots           // six ballots are left
 	manyRMs              // 33 resource managers
 )
 
-// rarityOf returns what is special about run i. In one run of 256 it is one of the first four, and
-// in one of 4,096 it is the number of resource managers.
+// rarityOf returns the extreme configuration of run i, if any. One run in 256 has one of the first
+// four, and one in 4,096 has manyRMs.
 func rarityOf(seed, i uint64) rarity {
 	switch h := digest(i, seed); {
 	case h%256 == 1:
@@ -57,7 +57,7 @@ func rarityOf(seed, i uint64) rarity {
 	}
 }
 
-// lateness returns how many of 16 tries to deliver a message of a type are put off.
+// lateness returns how many of 16 delivery attempts are deferred for a message type.
 func (p *plan) lateness(t core.MsgType) uint8 {
 	if int(t) < len(p.late) {
 		return p.late[t]
@@ -65,7 +65,7 @@ func (p *plan) lateness(t core.MsgType) uint8 {
 	return [...]uint8{0, 0, 0, 0, 0, 12, 14, 15}[p.customTypeBits(t)%8]
 }
 
-// traps tells whether a frail node that sends a message of a type mostly stops at once.
+// traps reports whether a crashable node usually crashes right after sending a message of type t.
 func (p *plan) traps(t core.MsgType) bool {
 	if int(t) < len(p.late) {
 		return p.trap.Has(uint8(t))
@@ -73,22 +73,22 @@ func (p *plan) traps(t core.MsgType) bool {
 	return p.trap != 0 && p.customTypeBits(t)>>8%2 == 0
 }
 
-// customTypeBits returns a random number that decides how a protocol's own type of message is treated.
-// It is another one for each type and run. All else that is drawn stays the same.
+// customTypeBits returns the random bits that determine how a custom message type is treated. They
+// differ by type and run, and consume no random number.
 func (p *plan) customTypeBits(t core.MsgType) uint64 { return digest(uint64(t), p.customSeed) }
 
-// bitOf returns the number that stands for a node in a set of a plan. If there are more than 64
-// nodes, several share a number.
+// bitOf returns the bit that represents a node in the sets of a plan. Beyond 64 nodes, several
+// share a bit.
 func bitOf(n core.NodeID) uint8 { return uint8((n-1)%64) + 1 }
 
-// drawer draws the runs of a campaign. It asks the protocol once for what is the same in each run.
+// drawer draws the runs of a campaign. It caches what the protocol reports.
 type drawer struct {
 	*Options
 	counts      [5]size
 	least, most core.Sizes // the limits of the protocol
 	numOptions  int        // of the protocol
-	mayLog      bool       // databases may be in the logs of their nodes
-	maySwitch   bool       // two processes may play one resource manager
+	mayLog      bool       // databases may be stored in their nodes' logs
+	maySwitch   bool       // a resource manager may fail over to a second process
 }
 
 func newDrawer(o *Options) drawer {
@@ -100,16 +100,15 @@ func newDrawer(o *Options) drawer {
 	return d
 }
 
-// draw makes the configuration and the plan of a run, before its first action. All that is random
-// comes from rng. So each run has its own sizes, faults and odds (Groce et al., "Swarm Testing",
-// 2012).
+// draw generates the configuration and the plan of a run from rng. Each run gets its own sizes,
+// faults and weights (Groce et al., "Swarm Testing", 2012).
 func (o *drawer) draw(rng *rand.Rand, c *harness.Config, p *plan) error {
 	if o.Coverage != nil {
 		o.drawWithin(rng, c, p)
 		return nil
 	}
 	txns := c.Txns[:0]
-	*c = harness.Config{} // a literal with fields would be copied, and it is large
+	*c = harness.Config{} // a literal with fields would be copied, and Config is large
 	c.Protocol, c.Timing, c.Opening, c.Txns = o.Protocol, o.timing(), 100, txns
 	c.MayDie = o.MayDie
 	if err := o.drawLayout(rng, &c.Layout, p.rare); err != nil {
@@ -124,8 +123,8 @@ func (o *drawer) draw(rng *rand.Rand, c *harness.Config, p *plan) error {
 	return nil
 }
 
-// drawDatabases draws where the databases are. In a quarter of the runs they are in the logs of
-// their nodes. In another quarter, two processes reach them, and may play one resource manager.
+// drawDatabases draws the database mode. In a quarter of the runs the databases are stored in their
+// nodes' logs. In another quarter, resource managers may fail over between two processes.
 func (o *drawer) drawDatabases(rng *rand.Rand, c *harness.Config, p *plan) {
 	switch rng.IntN(4) {
 	case 0:
@@ -142,8 +141,8 @@ func (o *drawer) drawDatabases(rng *rand.Rand, c *harness.Config, p *plan) {
 	}
 }
 
-// drawWithin takes the configuration from the world of the coverage. That has no budget for lost
-// and repeated messages, so these are drawn as in any run.
+// drawWithin uses the configuration of the coverage's model. The model has no budgets for drops and
+// duplicates, so those are drawn as usual.
 func (o *drawer) drawWithin(rng *rand.Rand, c *harness.Config, p *plan) {
 	world := o.Coverage.Config()
 	*c = world
@@ -154,9 +153,8 @@ func (o *drawer) drawWithin(rng *rand.Rand, c *harness.Config, p *plan) {
 	c.Budget = world.Budget
 }
 
-// drawLayout draws how many roles there are, on which nodes, and with which options of the
-// protocol. If the protocol does not accept that, every role gets its own node, and no option is
-// on.
+// drawLayout draws the role counts, their placement on nodes, and the protocol's options. If the
+// protocol rejects the result, it falls back to one node per role and no options.
 func (o *drawer) drawLayout(rng *rand.Rand, l *core.Layout, rare rarity) error {
 	sizes := o.drawSizes(rng)
 	if rare == manyRMs && o.RMs == 0 {
@@ -200,8 +198,8 @@ func (o *drawer) drawSizes(rng *rand.Rand) core.Sizes {
 	}
 }
 
-// placeTogether spreads the roles over a few nodes. The replicas of a role are on different ones as
-// far as possible.
+// placeTogether colocates the roles on a few nodes, keeping the replicas of a role apart where
+// possible.
 func placeTogether(rng *rand.Rand, l *core.Layout) {
 	nodes := 1 + rng.IntN(max(l.RMs, l.Acceptors, l.Replicas))
 	l.Nodes = 0
@@ -212,9 +210,9 @@ func placeTogether(rng *rand.Rand, l *core.Layout) {
 	}
 }
 
-// drawTxns draws the transactions. Half of the runs have a single one. In a third of the runs, one
-// or two clients ask for one or two each. In a sixth, up to four clients ask for about six
-// together. Where clients give up, some go on in a new epoch.
+// drawTxns draws the workload. Half of the runs have one transaction. A third have one or two
+// clients with one or two transactions each. A sixth have up to four clients with about six in
+// total. If clients may give up, some continue in a new epoch.
 func (o *drawer) drawTxns(rng *rand.Rand, c *harness.Config, p *plan) {
 	c.Accounts = c.Layout.RMs + rng.IntN(2)
 	clients, least, most, epochs := 1, 1, 1, 2
@@ -226,14 +224,14 @@ func (o *drawer) drawTxns(rng *rand.Rand, c *harness.Config, p *plan) {
 		clients = [...]int{1, 2, 2, 3, 3, 4}[rng.IntN(6)]
 		least, most = 4/clients, 8/clients
 		c.Accounts, c.Opening = 1+rng.IntN(4), 300
-		epochs = 8 // otherwise low-water marks would have nothing to do
+		epochs = 8 // longer epochs exercise the low-water marks
 	}
 	switch p.rare {
 	case largeBalances:
-		c.Opening = bank.MaxMoney // each transfer goes beyond it
+		c.Opening = bank.MaxMoney // every transfer pushes a balance past it
 	case manyAccounts:
 		c.Accounts = 200
-	case longClient: // its log is compacted often, and has more in it than is open
+	case longClient: // compacts often, and logs more than the open transactions
 		clients, least, most = 1, 8, 16
 	case fewBallots:
 		c.Layout.LateBallots = c.Layout.Leaders+c.Layout.Replicas > 0
@@ -283,7 +281,7 @@ func drawTxn(rng *rand.Rand, c *harness.Config, id core.TxID) checker.Txn {
 	return t
 }
 
-// tried are the types of action that a campaign tries. Faults come last.
+// tried lists the action types that a campaign draws, with faults last.
 var tried = func() (list []kind) {
 	for _, fault := range [...]bool{false, true} {
 		for t := range harness.ActionType(harness.NumActionTypes) {
@@ -300,7 +298,7 @@ type kind struct {
 	harness.Kind
 }
 
-// drawFaults draws which faults a run has, how many, and how often.
+// drawFaults draws the fault kinds of a run, their budgets and their weights.
 func (o *drawer) drawFaults(rng *rand.Rand, c *harness.Config, p *plan) {
 	nodes := core.FullSet(min(c.Layout.Nodes, 64))
 	*p = plan{steps: 10 + rng.IntN(90), crashable: nodes, rare: p.rare, customSeed: p.customSeed}
@@ -336,8 +334,8 @@ func (o *drawer) drawFaults(rng *rand.Rand, c *harness.Config, p *plan) {
 	}
 }
 
-// deal fills the deck. Each type gets as many cards as its weight allows. If the weights add up to
-// more than there are cards, a type of weight 1 may get none.
+// deal fills the deck with action types in proportion to their weights. If the weights sum to more
+// than the size of the deck, a type of weight 1 may get no card.
 func (p *plan) deal() {
 	total := uint32(0)
 	for _, weight := range p.weights {
@@ -356,9 +354,10 @@ func (p *plan) deal() {
 	copy(p.deck[:], cards[:])
 }
 
-// drawDuel makes a run in which leaders take over from one another before any process decides. Some
-// bugs need three or four ballots for one transaction, each with another majority of acceptors. So
-// the messages that would end the duel come late: counted votes, outcomes, and repeated messages.
+// drawDuel biases a run toward dueling leaders, which preempt each other before any process
+// decides. Some bugs need three or four ballots for one transaction, each with a different quorum.
+// The messages that would end the duel are therefore delayed: phase 2b, outcomes and
+// retransmissions.
 func (o *drawer) drawDuel(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.steps = 50 + rng.IntN(70)
 	p.phaseLength = 6 + rng.IntN(24)
@@ -382,16 +381,16 @@ func (o *drawer) drawDuel(rng *rand.Rand, c *harness.Config, p *plan) {
 		p.weights[harness.Restart] = 20
 		p.trap, p.stop = core.SetOf(uint8(core.MsgPhase2a)), harness.Crash
 		p.late[core.MsgPhase2a] = [...]uint8{12, 14, 15}[rng.IntN(3)]
-		p.late[core.MsgQuery], p.idle[core.RM] = 0, 0 // a leader that comes back must be asked again
+		p.late[core.MsgQuery], p.idle[core.RM] = 0, 0 // a restarted leader must be queried again
 	}
 }
 
-// maxInterruptedSends is how many messages may be lost because processes stop while they send them.
+// maxInterruptedSends is the drop budget for messages whose sender crashes while sending them.
 const maxInterruptedSends = 1 << 10
 
-// drawInterruptedBroadcasts makes a run in which a process that leads stops while it tells the others
-// something, and some of them never hear it. Then the next one to lead stops in the same way. For
-// example, one member is pre-committed, and another one has been told to abort. Without this: P04.
+// drawInterruptedBroadcasts biases a run toward coordinators that crash partway through a
+// broadcast, one after another. For example, one participant ends up pre-committed while another is
+// told to abort. This bias kills mutant P04.
 func (o *drawer) drawInterruptedBroadcasts(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.steps = 60 + rng.IntN(60)
 	p.trap, p.stop = core.SetOf(
@@ -404,10 +403,9 @@ func (o *drawer) drawInterruptedBroadcasts(rng *rand.Rand, c *harness.Config, p 
 	p.weights[harness.Fire] = 10 + rng.Uint32N(50)
 }
 
-// drawContention makes a run in which clients see one another's work. Most messages from and to
-// clients are late, so that their calls overlap and yet find no account locked. Members are late to
-// forget transactions, and then forget them in another order. With many transactions the run is
-// longer, and mostly little goes wrong.
+// drawContention biases a run toward clients that observe each other's writes. Most client messages
+// are delayed, so that operations overlap without lock conflicts. Participants forget transactions
+// late and out of order. Runs with many transactions are longer, and most have few faults.
 func drawContention(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.remote = rng.IntN(4) != 0
 	if len(c.Txns) < 4 {
@@ -426,8 +424,8 @@ func drawContention(rng *rand.Rand, c *harness.Config, p *plan) {
 	}
 }
 
-// drawLateJoins makes a run in which members join late, and the first one does not wait for all of
-// them.
+// drawLateJoins biases a run toward participants that join after the first one has stopped waiting
+// for them.
 func drawLateJoins(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.late[core.MsgEnlist] = [...]uint8{0, 12, 15, 15}[rng.IntN(4)]
 	p.late[core.MsgJoin] = [...]uint8{0, 0, 12, 14}[rng.IntN(4)]
@@ -436,9 +434,9 @@ func drawLateJoins(rng *rand.Rand, c *harness.Config, p *plan) {
 	p.weights[harness.Begin], p.weights[harness.Fire] = 100, 4+rng.Uint32N(16)
 }
 
-// nextDuelPhase begins the next part of a duel. One leader may take over, and then no other one may for
-// a while. Another acceptor becomes slow: for everything, only to promise, or only to accept.
-// Without acceptors any node can be the slow one.
+// nextDuelPhase starts the next phase of a duel, in which at most one leader takes over. It also
+// picks a new slow acceptor, which is slow for all messages, only phase 1a, or only phase 2a.
+// Without acceptors it picks any node.
 func (p *plan) nextDuelPhase(rng *rand.Rand, l *core.Layout) {
 	if l.Acceptors == 0 {
 		p.slow, p.due = core.SetOf(bitOf(core.NodeID(1+rng.IntN(l.Nodes)))), true

@@ -14,44 +14,46 @@ import (
 )
 
 const (
-	// RunsOfInput is how many runs an input stands for. A run takes 0.1 ms, and Go adds up to 3 ms
-	// for each input that reaches new code. So a run costs 0.29 ms of processor time with 16 runs
-	// an input, and 0.18 ms with 64.
+	// RunsOfInput is the number of runs per fuzz input. A run takes 0.1 ms, and Go adds up to 3 ms for
+	// each input that reaches new code. Batching amortizes that: a run costs 0.29 ms of CPU time at 16
+	// runs per input, and 0.18 ms at 64.
 	//
 	// Not for users: only this module needs it, and it may change.
 	RunsOfInput = 64
-	// stepsOfInput is about how many steps these runs may have together. An input whose runs are long
-	// has fewer of them.
+	// stepsOfInput is the approximate step budget of one input. An input with long runs executes fewer
+	// of them.
 	stepsOfInput = 50_000
-	// maxReseeds is how many turns of an input count. Go makes some inputs very long.
+	// maxReseeds limits the reseeds that are read from an input, because Go generates some very long
+	// inputs.
 	maxReseeds = 32
-	// numSeeds is how many inputs Go begins with.
+	// numSeeds is the size of the seed corpus.
 	numSeeds = 4
-	// inputVersion is the version of the form of an input. It is the highest byte of the number. Go
-	// does not change it there, because Go changes a number by at most 100.
+	// inputVersion is the version of the input format, stored in the top byte of the run number. Go's
+	// mutator leaves that byte alone, because it changes an integer by at most 100.
 	inputVersion = 0
 )
 
-// Target is the body of a native fuzz target for the protocol of the options:
+// Target is the body of a native Go fuzz target for o.Protocol:
 //
 //	func FuzzMine(f *testing.F) {
 //		fuzz.Target(f, fuzz.Options{Protocol: mine.Protocol{}, Faults: fuzz.AllFaults})
 //	}
 //
-// An input is a number and some bytes. The number names a run of a campaign. The bytes are turns,
-// two bytes each: a step and another number. From that step on, the random choices come from the
-// other number. So a changed input keeps the run up to its first new turn, and an input without
-// bytes is the run that the campaign makes.
+// An input is a run number and a byte string. The number selects a run of a campaign. The bytes are
+// reseeds of two bytes each: a step, and the seed for the random choices from that step on. A
+// mutated input therefore keeps the run's prefix up to its first new reseed, and an input without
+// bytes is exactly the campaign's run.
 //
-// Each input stands for RunsOfInput runs, or fewer if they are long. The first is the one above.
-// Half of the others are the same run with one more turn. The rest are runs of the campaign whose
-// numbers follow from the input.
+// Each input expands to RunsOfInput runs, or fewer if they are long. The first is the run described
+// above. Half of the others add one more reseed to it. The rest are campaign runs whose numbers are
+// derived from the input.
 //
-// If a run breaks a property, the target fails and prints a minimised schedule and the next step.
-// It fails at once if the faults include Deaths and no coordinator can die: see harness.ErrVacuous.
+// If a run violates a property, the target fails and prints a minimized trace and a regression
+// test. It fails immediately if the faults include Deaths but no coordinator can crash permanently:
+// see harness.ErrVacuous.
 //
-// Go does not shorten inputs here unless the user gives -fuzzminimizetime. By default it would
-// spend up to a minute on each input that reaches new code, and find no bug in that time.
+// Target disables Go's input minimization unless -fuzzminimizetime is set. By default Go would
+// spend up to a minute on each input that reaches new code, and find no bug meanwhile.
 func Target(f *testing.F, o Options) {
 	f.Helper()
 	if err := o.validate(); err != nil {
@@ -62,8 +64,8 @@ func Target(f *testing.F, o Options) {
 	}
 	t := &target{options: &o, inWorker: isWorker()}
 	if t.inWorker {
-		// A worker runs one input at a time, each in a goroutine of its own. With more than one thread,
-		// each input wakes a second one that finds nothing to do, which costs a fifth.
+		// A worker runs one input at a time, each in a new goroutine. With more than one thread, every
+		// input wakes an idle one, which costs a fifth of the throughput.
 		runtime.GOMAXPROCS(1)
 	}
 	disableInputMinimization()
@@ -75,15 +77,14 @@ func Target(f *testing.F, o Options) {
 	f.Fuzz(t.check)
 }
 
-// target is a fuzz target at work.
+// target is the state of a running fuzz target.
 type target struct {
 	options  *Options
 	runner   *runner
 	inWorker bool // of go test -fuzz
 }
 
-// check makes the runs of an input, and fails t if one breaks a property. An input that cannot be
-// judged is skipped.
+// check executes the runs of an input and fails t if one violates a property.
 func (g *target) check(t *testing.T, number uint64, reseeds []byte) {
 	if version := number >> 56; version > inputVersion {
 		t.Skipf("unknown: this input was written by a newer version: it has format %d, and this "+
@@ -112,20 +113,19 @@ func (g *target) check(t *testing.T, number uint64, reseeds []byte) {
 	}
 }
 
-// reported has the names of the protocols of which this process has shown a failure with all steps. The
-// next failure gets one line. A test program often checks a protocol and has a fuzz target of it
-// too, and Go begins that with a few inputs, which all fail. Without told, one bug would be shown
-// five times.
+// reported holds the names of the protocols for which this process has printed a full failure
+// trace. Later failures get one line. A test binary often has both Check and a fuzz target for a
+// protocol, and every seed input then fails too, so one bug would be printed five times.
 var reported sync.Map
 
-// isWorker tells whether go test -fuzz has started this process as a worker.
+// isWorker reports whether this process is a worker of go test -fuzz.
 func isWorker() bool {
 	w := flag.Lookup("test.fuzzworker")
 	return w != nil && w.Value.String() == "true"
 }
 
-// disableInputMinimization makes go test -fuzz leave inputs as they are, unless its user has said how long it may
-// take to shorten one. Without this, Go finds A10 and L07 in minutes instead of seconds.
+// disableInputMinimization turns off Go's input minimization unless the user set -fuzzminimizetime.
+// With it on, Go needs minutes instead of seconds to kill mutants A10 and L07.
 func disableInputMinimization() {
 	const name = "test.fuzzminimizetime"
 	given := false
@@ -134,16 +134,15 @@ func disableInputMinimization() {
 		return
 	}
 	if err := flag.Set(name, "0s"); err != nil {
-		panic(err) // package testing has the flag
+		panic(err) // package testing defines the flag
 	}
 }
 
-// errNotChecked means that no run of an input was seen to break a property, but some could not be
-// judged.
+// errNotChecked means that no run of an input violated a property, but some were inconclusive.
 var errNotChecked = errors.New("unknown: some runs of this input could not be checked")
 
-// checkInput makes the runs that an input stands for, and says what is wrong with the first that
-// breaks a property. Briefly means in one line, without the steps.
+// checkInput executes the runs of an input and describes the first violation. If briefly is set,
+// the description is one line, without the trace.
 func (r *runner) checkInput(number uint64, reseeds []byte, briefly bool) (string, error) {
 	i, verdict, err := r.search(number, reseeds, func() bool { return true })
 	switch {
@@ -159,8 +158,8 @@ func (r *runner) checkInput(number uint64, reseeds []byte, briefly bool) (string
 	return "", nil
 }
 
-// search makes the runs that an input stands for, and returns the first that breaks a property. It
-// stops early when more returns false, or when the runs have become too long together.
+// search executes the runs of an input and returns the first that violates a property. It stops
+// early when more returns false or the step budget is spent.
 func (r *runner) search(
 	number uint64, reseeds []byte, more func() bool,
 ) (run uint64, verdict checker.Verdict, err error) {
@@ -178,8 +177,8 @@ func (r *runner) search(
 	return run, verdict, nil
 }
 
-// runOfInput makes and judges run i of those that an input stands for. Each action is passed to
-// taken, which may be nil.
+// runOfInput executes and checks run i of an input. It passes each action to taken, which may be
+// nil.
 func (r *runner) runOfInput(
 	number uint64, reseeds []byte, i uint64, taken func(harness.Action),
 ) (checker.Verdict, error) {
@@ -195,11 +194,11 @@ func (r *runner) runOfInput(
 		r.reseeds = r.reseeds[:0]
 		return r.run(other, taken)
 	}
-	r.reseeds = append(r.reseeds, byte(other>>8)/4, byte(other)) // most runs have 64 steps
+	r.reseeds = append(r.reseeds, byte(other>>8)/4, byte(other)) // most runs last at least 64 steps
 	return r.run(number, taken)
 }
 
-// reseed goes on with other random numbers if the input has a turn at this step.
+// reseed reseeds the generator if the input has a reseed for the current step.
 func (r *runner) reseed() {
 	for t := r.reseeds; len(t) > 0; t = t[2:] {
 		if int(t[0]) == r.world.Steps() {
@@ -208,16 +207,16 @@ func (r *runner) reseed() {
 	}
 }
 
-// Config returns the configuration of a run of a campaign, which is also that of the first run of
-// each input with this number. The error means that the numbers of roles are impossible.
+// Config returns the configuration of a run of a campaign. The first run of a fuzz input with that
+// number has the same configuration. An error means that the role counts are invalid.
 func (o *Options) Config(run uint64) (harness.Config, error) {
 	r := newRunner(o)
 	err := r.resetTo(run)
 	return r.config, err
 }
 
-// inputFailure makes run i of an input again, and says how it fails. If stop is set, the search for
-// a shorter schedule ends. It may be nil.
+// inputFailure reproduces run i of an input and returns its failure report. Setting stop, which may
+// be nil, ends the minimization.
 func (r *runner) inputFailure(
 	number uint64, reseeds []byte, i uint64, stop *atomic.Bool,
 ) (string, error) {

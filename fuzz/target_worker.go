@@ -11,27 +11,27 @@ import (
 	"paxoscommit/checker"
 )
 
-// If a worker of go test -fuzz takes ten seconds for one input, Go ends it, and does not say what
-// it was doing. So a worker keeps to these times, from the start of an input. They decide how many
-// runs it makes, and how much it says about a failure. Outside a worker nothing depends on the
+// Go kills a fuzz worker that spends ten seconds on one input, without a diagnostic. A worker
+// therefore observes these deadlines, measured from the start of the input. They determine how many
+// runs it executes and how detailed a failure report is. Outside a worker, no result depends on the
 // clock.
 const (
-	runStartDeadline = 1 * time.Second // no run begins after it
-	runDeadline      = 3 * time.Second // the run that is under way ends without a verdict
-	reportDeadline   = 7 * time.Second // the report of a failure must be ready
-	replyDeadline    = 9 * time.Second // the worker must have answered
+	runStartDeadline = 1 * time.Second // no run starts after this
+	runDeadline      = 3 * time.Second // the current run is interrupted, without a verdict
+	reportDeadline   = 7 * time.Second // a failure report must be ready
+	replyDeadline    = 9 * time.Second // the worker must have replied
 )
 
-// hangPolls is after how many looks a machine counts as hanging, if it is still busy with one input
-// although its world was stopped. Looks are lookEvery apart. On a busy computer they come late, and
-// so may the machine.
+// hangPolls is the number of polls, pollInterval apart, after which a machine counts as hung if it
+// is still inside Step although its run was stopped. On a busy host the polls are delayed along
+// with the machine.
 const hangPolls = 12
 
-// errDeadline means that the worker had too little time for an input. Nothing is known about it.
+// errDeadline means that the worker ran out of time for an input. The verdict is Unknown.
 var errDeadline = errors.New("unknown: the input could not be checked within the 10 s limit of go " +
 	"test -fuzz; the host is too busy")
 
-// checkWithDeadline is check in a worker of go test -fuzz.
+// checkWithDeadline is check for a worker of go test -fuzz. It skips an inconclusive input.
 func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) {
 	start, r := time.Now(), g.runner
 	var run uint64
@@ -42,7 +42,7 @@ func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) 
 	})
 	switch {
 	case errors.Is(late, errDeadline):
-		g.runner = newRunner(g.options) // the other one is still at work
+		g.runner = newRunner(g.options) // the old runner is still in use
 		t.Skip(late)
 	case late != nil:
 		t.Fatal(late)
@@ -62,7 +62,8 @@ func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) 
 	}
 }
 
-// explainWithDeadline says how a run of an input fails, or "" if there is no time to shorten it.
+// explainWithDeadline returns the failure report for a run of an input, or "" if there is no time
+// to minimize it.
 func (g *target) explainWithDeadline(start time.Time, number uint64, reseeds []byte, run uint64) string {
 	r := g.runner
 	var problem string
@@ -71,7 +72,7 @@ func (g *target) explainWithDeadline(start time.Time, number uint64, reseeds []b
 		problem, err = r.inputFailure(number, reseeds, run, &r.stop)
 	})
 	if errors.Is(late, errDeadline) {
-		g.runner = newRunner(g.options) // the other one is still at work
+		g.runner = newRunner(g.options) // the old runner is still in use
 	}
 	switch {
 	case late != nil || r.stop.Load():
@@ -82,10 +83,9 @@ func (g *target) explainWithDeadline(start time.Time, number uint64, reseeds []b
 	return problem
 }
 
-// withDeadline calls f. When the time last has passed since the start of the input, it stops the runner's
-// world. Then f returns as soon as the machine returns from its input. If the machine does not, the
-// error is ErrHangs, with the calls that it is in. If f is still at work when the worker must
-// answer, the error is errLate.
+// withDeadline calls f, and stops the runner's run once last has elapsed since start. f then
+// returns as soon as the machine returns from Step. If the machine does not, the error is ErrHangs
+// with its stack. If f is still running at replyDeadline, the error is errDeadline.
 func (r *runner) withDeadline(start time.Time, last time.Duration, f func()) error {
 	r.stop.Store(false)
 	done := spawn(f)
@@ -118,7 +118,7 @@ func (r *runner) withDeadline(start time.Time, last time.Duration, f func()) err
 	}
 }
 
-// hangsIn returns the ErrHangs of a machine that is in these calls.
+// hangsIn returns ErrHangs with the stack of the hung machine.
 func hangsIn(calls string) error {
 	return fmt.Errorf("%w; Step does not return:\n%s", ErrHangs, calls)
 }

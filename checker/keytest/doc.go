@@ -1,4 +1,4 @@
-// Package keytest is for tests of keys: it changes the numbers that a state is made of, one at a
-// time, and tells which of them do not change the key. An exploration merges states with the same
-// key, so it would miss states that differ only in such a number.
+// Package keytest tests that a state's key covers all its fields. It changes one field at a time
+// and reports the fields that leave the key unchanged. A model checker merges states with equal
+// keys, so it would miss states that differ only in such a field.
 package keytest

@@ -5,8 +5,8 @@ import (
 	"unsafe"
 )
 
-// Silent returns the names of the numbers and booleans that can change in each of some states
-// without their key. Of arrays and slices the first element stands for all; pointers are not
+// Silent returns the names of the integer and boolean fields that affect the key in none of the
+// given states. The first element of an array or slice represents all of them. Pointers are not
 // followed.
 func Silent[T any](key func(*T) string, states ...*T) []string {
 	var names []string
@@ -27,8 +27,8 @@ func Silent[T any](key func(*T) string, states ...*T) []string {
 	}
 }
 
-// change adds to the i-th number that a state is made of, and returns its name, "" if there are
-// fewer.
+// change adds by to the i-th scalar field of a state and returns the field's name, or "" if there
+// is no such field.
 func change[T any](st *T, i, by int) string {
 	c := changer{left: i, by: by}
 	c.visit(reflect.ValueOf(st).Elem(), "")
@@ -37,7 +37,7 @@ func change[T any](st *T, i, by int) string {
 
 type changer struct {
 	left, by int
-	name     string // of what was changed
+	name     string // of the changed field
 }
 
 func (c *changer) visit(v reflect.Value, name string) {
@@ -46,7 +46,7 @@ func (c *changer) visit(v reflect.Value, name string) {
 	case k == reflect.Struct:
 		for i := range v.NumField() {
 			f := v.Field(i)
-			f = reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem() // though not exported
+			f = reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem() // even if unexported
 			c.visit(f, name+"."+v.Type().Field(i).Name)
 		}
 	case k == reflect.Array, k == reflect.Slice:

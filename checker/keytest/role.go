@@ -6,7 +6,7 @@ import (
 	"paxoscommit/core"
 )
 
-// Accounts returns both ways in which a role tells what it knows: its key, and its words.
+// Accounts returns the two encodings of a role's state: its key and its human-readable description.
 func Accounts() map[string]func(core.Part) string {
 	return map[string]func(core.Part) string{
 		"key":   func(p core.Part) string { return string(p.Describe(core.Fields{}).Key()) },

@@ -8,33 +8,34 @@ import (
 	"unsafe"
 )
 
-// ErrActions says that a state has more than [MaxActions] actions.
+// ErrActions means that a state has more than [MaxActions] actions.
 var ErrActions = errors.New("mc: too many actions")
 
-// maxDistinct leaves room in 32 bits for what a round may add: MaxActions for each of its states.
+// maxDistinct leaves room in a 32-bit state number for what one round can add: MaxActions
+// successors per state.
 const maxDistinct = 3 << 30
 
-// The explorer runs the garbage collector when old tables take more than minGarbage bytes, and more
-// than a sixteenth of the memory in use. Go by itself would wait until there is as much garbage as
-// memory in use.
+// The explorer runs the garbage collector when discarded tables exceed both minGarbage bytes and a
+// sixteenth of the memory in use. By default Go would wait until garbage equals live memory.
 const minGarbage = 16 << 20
 
-// Options say how to explore. The zero value explores everything on all cores up to the first
-// violation. Limits are looked at between rounds: a round of 16384 states is always finished.
+// Options configures an exploration. The zero value explores all states on all cores, up to the
+// first violation. Limits are checked between rounds, so a round of 16384 states always completes.
 type Options struct {
 	Workers   int    // goroutines; 0 means GOMAXPROCS
-	MaxStates uint64 // distinct states; 0 means 3 * 2^30, the most
-	MaxBytes  uint64 // of memory, as Progress counts it; 0 means no limit
+	MaxStates uint64 // distinct states; 0 means the maximum, 3 * 2^30
+	MaxBytes  uint64 // memory as Progress.Bytes counts it; 0 means no limit
 	MaxDepth  int    // levels; 0 means no limit
-	Continue  bool   // go on after a violation, for the verdicts on the other properties
+	Continue  bool   // continue after a violation, to decide the other properties
 
-	// Progress is called after every round, from the goroutine of Explore; true stops it.
+	// Progress is called after every round, on the goroutine of Explore. Returning true stops the
+	// exploration.
 	Progress func(Progress) (stop bool)
 }
 
-// Explore visits the reachable states of m. Check and Goal are called once for every state, Step
-// once for every step, as long as their property is undecided. The error, which wraps [ErrProperty]
-// or [ErrActions], is about ps and m; what is found is in the report.
+// Explore visits the reachable states of m. While a property is undecided, its Check or Goal is
+// called once per state, and its Step once per transition. Violations are in the report. An error
+// wraps [ErrProperty] or [ErrActions] and means that ps or m is invalid.
 func Explore[S, A any](m Model[S, A], ps []Property[S, A], o Options) (Report[S, A], error) {
 	e := newExplorer(m, ps, o)
 	for i := range ps {
@@ -53,23 +54,23 @@ func Explore[S, A any](m Model[S, A], ps []Property[S, A], o Options) (Report[S,
 	return e.report, nil
 }
 
-// An explorer is an exploration under way.
+// An explorer holds the state of one exploration.
 type explorer[S, A any] struct {
 	m      Model[S, A]
 	ps     []Property[S, A]
 	o      Options
-	orbit  OrbitSizer[S] // nil without
-	ample  Reducer[S, A] // nil without, or if a property forbids it
-	words  WordKeyer[S]  // nil if the keys of m are no words
-	holder Holder        // nil without
+	orbit  OrbitSizer[S] // nil if m does not implement it
+	ample  Reducer[S, A] // nil if m does not implement it, or a property rules it out
+	words  WordKeyer[S]  // nil unless the keys of m are words
+	holder Holder        // nil if m does not implement it
 
-	states, steps []int // undecided properties of states, and of steps
+	states, steps []int // undecided state properties and step properties
 
 	seen         *set
 	predecessors predecessors
-	inits        uint64                   // distinct initial states; they come first in ways
+	inits        uint64                   // number of distinct initial states, which come first
 	level        frontier[hashedState[S]] // the level being expanded
-	pos          int                      // where in level the next round begins
+	pos          int                      // index in level at which the next round starts
 	base         uint64                   // number of the first state of level
 	next         frontier[hashedState[S]]
 
@@ -77,13 +78,13 @@ type explorer[S, A any] struct {
 	chunks  []chunk[S, A]
 	results []found // by property
 
-	collected uint64 // bytes of the visited set when the explorer last ran the garbage collector
+	collected uint64 // size of the visited set at the last forced garbage collection
 	report    Report[S, A]
 	err       error
 }
 
-// found says where a property was decided: at the state with this number. For an AlwaysStep it was
-// decided at the action with this index in that state.
+// found records the number of the state at which a property was decided. For an AlwaysStep it also
+// records the index of the action.
 type found struct {
 	ok     bool
 	at     uint64
@@ -127,7 +128,7 @@ func newExplorer[S, A any](m Model[S, A], ps []Property[S, A], o Options) *explo
 	return e
 }
 
-// start makes the initial states the candidates of a first round that expands nothing.
+// start inserts the initial states as the candidates of a round that expands nothing.
 func (e *explorer[S, A]) start() {
 	e.listUndecided()
 	c, w := &e.chunks[0], &e.workers[0]
@@ -143,7 +144,7 @@ func (e *explorer[S, A]) start() {
 	e.advance()
 }
 
-// done reports whether there is nothing left to expand, or a reason to stop, which it notes.
+// done reports whether the frontier is empty or a limit is reached, and records which.
 func (e *explorer[S, A]) done() bool {
 	if e.o.Progress != nil && e.o.Progress(e.report.Progress) {
 		e.report.Limit = Stopped
@@ -176,7 +177,7 @@ func (e *explorer[S, A]) violated() bool {
 	return false
 }
 
-// advance goes to the next level once this one is expanded, and brings the progress up to date.
+// advance moves to the next level once this one is expanded, and updates the progress.
 func (e *explorer[S, A]) advance() {
 	if e.pos == e.level.n && e.next.n > 0 {
 		e.base += uint64(e.level.n)
@@ -201,14 +202,14 @@ func (e *explorer[S, A]) advance() {
 	if e.holder != nil {
 		r.Bytes += e.holder.Held()
 	}
-	garbage := 2 * (tables - e.collected) // a shard grows by half, and leaves its old table behind
+	garbage := 2 * (tables - e.collected) // a shard grows by half and discards its old table
 	if garbage > max(minGarbage, r.Bytes/16) {
 		runtime.GC()
 		e.collected = tables
 	}
 }
 
-// finish turns what was found into results.
+// finish computes the results and the overall verdict.
 func (e *explorer[S, A]) finish() {
 	r := &e.report
 	worst := Holds
@@ -254,7 +255,7 @@ func (e *explorer[S, A]) result(i int) Result[S, A] {
 	return res
 }
 
-// trace replays the way to a state from an initial state.
+// trace reconstructs the path from an initial state to state number at.
 func (e *explorer[S, A]) trace(at uint64) Trace[S, A] {
 	var actions []int
 	parent, action := e.predecessors.at(at)

@@ -8,8 +8,8 @@ import (
 // exactBytes is the longest key that is stored without loss.
 const exactBytes = 15
 
-// A fingerprint stands for a key. No key has one with hi zero. If the keys of a model are words, lo
-// is zero in all of its fingerprints.
+// A fingerprint represents a key. hi is never zero. lo is always zero if the model's keys are
+// words.
 type fingerprint struct{ hi, lo uint64 }
 
 // Odd constants from the fractional parts of the square roots of 2, 3, 5 and 7.
@@ -20,13 +20,13 @@ const (
 	k4 = 0xa54ff53a5f1d36f1
 )
 
-// wordFingerprint maps words but the greatest one to one.
+// wordFingerprint is injective on all words except the maximum.
 func wordFingerprint(key uint64) fingerprint {
 	x := (key + 1) * k1
 	return fingerprint{hi: (x ^ x>>32) * k3}
 }
 
-// newFingerprint maps keys of up to exactBytes one to one, and longer ones as a hash does.
+// newFingerprint is injective on keys of up to exactBytes, and hashes longer ones.
 func newFingerprint(key []byte) (f fingerprint, exact bool) {
 	n := len(key)
 	if n > exactBytes {
@@ -35,7 +35,7 @@ func newFingerprint(key []byte) (f fingerprint, exact bool) {
 	if cap(key) < 16 {
 		key = append(make([]byte, 0, 16), key...)
 	}
-	words := key[:16] // and beyond the key whatever was there before
+	words := key[:16] // bytes beyond the key are arbitrary
 	f.lo, f.hi = binary.LittleEndian.Uint64(words), binary.LittleEndian.Uint64(words[8:])
 	if n < 8 {
 		f.lo &= 1<<(8*n) - 1
@@ -43,12 +43,12 @@ func newFingerprint(key []byte) (f fingerprint, exact bool) {
 	} else {
 		f.hi &= 1<<(8*(n-8)) - 1
 	}
-	f.hi |= uint64(n+1) << 56 // so that keys of different lengths differ, and none is zero
+	f.hi |= uint64(n+1) << 56 // encodes the length, and makes hi nonzero
 	return f.scatter(), true
 }
 
-// scatter is one to one on the fingerprints whose hi is not zero: permute is, and if it leaves them
-// it comes back.
+// scatter is a bijection on fingerprints with nonzero hi. It applies permute until hi is nonzero
+// again (cycle walking).
 func (f fingerprint) scatter() fingerprint {
 	for f = f.permute(); f.hi == 0; {
 		f = f.permute()
@@ -56,7 +56,7 @@ func (f fingerprint) scatter() fingerprint {
 	return f
 }
 
-// permute is a Feistel network of three rounds: one to one, and zero stays zero.
+// permute is a three-round Feistel network: a bijection that maps zero to zero.
 func (f fingerprint) permute() fingerprint {
 	f.hi ^= fold(f.lo, k1)
 	f.lo ^= fold(f.hi, k2)
@@ -69,8 +69,8 @@ func fold(x, k uint64) uint64 {
 	return hi ^ lo
 }
 
-// hash runs two lanes with different multipliers over the words of the key. A step of a lane is one
-// to one in the lane and in the word, so that keys that differ in a single word never collide.
+// hash runs two lanes with different multipliers over the words of the key. A lane step is
+// injective in both the lane and the word, so keys that differ in a single word never collide.
 func hash(key []byte) fingerprint {
 	a, b := uint64(len(key))^k2, uint64(len(key))^k4
 	for ; len(key) >= 8; key = key[8:] {

@@ -1,13 +1,13 @@
 package mc
 
-// Frontier and ways grow by blocks, so that nothing is copied and a pointer-free block is never
-// looked at by the garbage collector.
+// The frontier and the predecessors grow in blocks, so that nothing is copied and the garbage
+// collector never scans a pointer-free block.
 const (
 	blockLog    = 12
 	blockStates = 1 << blockLog
 )
 
-// A frontier is a list of states that one phase fills, at disjoint places, and the next reads.
+// A frontier is a list of states. One phase fills it at disjoint indices, and the next reads it.
 type frontier[S any] struct {
 	blocks [][]S
 	free   [][]S
@@ -16,7 +16,7 @@ type frontier[S any] struct {
 
 func (f *frontier[S]) at(i int) *S { return &f.blocks[i>>blockLog][i%blockStates] }
 
-// extend makes room for n more.
+// extend makes room for n more states.
 func (f *frontier[S]) extend(n int) {
 	f.n += n
 	for len(f.blocks)*blockStates < f.n {
@@ -29,10 +29,10 @@ func (f *frontier[S]) extend(n int) {
 	}
 }
 
-// release gives the blocks before the one that holds i to another frontier.
+// release hands the blocks before the one that holds i to another frontier for reuse.
 func (f *frontier[S]) release(i int, to *frontier[S]) {
 	for b := i>>blockLog - 1; b >= 0 && f.blocks[b] != nil; b-- {
-		clear(f.blocks[b]) // lets go of what the states point to
+		clear(f.blocks[b]) // drops the states' references
 		to.free = append(to.free, f.blocks[b])
 		f.blocks[b] = nil
 	}
@@ -48,7 +48,7 @@ func (f *frontier[S]) reset() {
 	f.blocks, f.n = f.blocks[:0], 0
 }
 
-// capacity is the number of states that there is memory for.
+// capacity returns the number of states that fit in the allocated blocks.
 func (f *frontier[S]) capacity() int {
 	n := len(f.free)
 	for _, b := range f.blocks {
@@ -59,14 +59,14 @@ func (f *frontier[S]) capacity() int {
 	return n * blockStates
 }
 
-// predecessors says how each state was first reached, by its number: from which state, and by which of the
-// actions there. For an initial state the parent is its index in Init.
+// predecessors records, by state number, the state and action through which each state was first
+// reached. The parent of an initial state is its index in Init.
 type predecessors struct {
 	parents [][]uint32
 	actions [][]uint16
 }
 
-// extend makes room for n states in all.
+// extend makes room for n states in total.
 func (w *predecessors) extend(n uint64) {
 	for uint64(len(w.parents))*blockStates < n {
 		w.parents = append(w.parents, make([]uint32, blockStates))

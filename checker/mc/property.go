@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// ErrProperty says that a property lacks a field that its kind needs, or has one too many.
+// ErrProperty means that the fields of a property do not match its kind.
 var ErrProperty = errors.New("mc: bad property")
 
-// A Kind says what a property claims.
+// A Kind is the form of a property.
 type Kind uint8
 
 // The kinds of property.
@@ -18,7 +18,7 @@ const (
 	Sometimes                  // Goal is true in some reachable state
 )
 
-// String is the kind in lower case, as messages write it.
+// String returns the kind in lower case.
 func (k Kind) String() string {
 	switch k {
 	case Always:
@@ -31,8 +31,8 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind %d", uint8(k))
 }
 
-// A Property is a named claim about a model. Its kind says which of the fields are set. The
-// functions are called from many goroutines at once.
+// A Property is a named claim about a model. Its kind determines which fields are set. The
+// functions are called concurrently.
 type Property[S, A any] struct {
 	Name string
 	Kind Kind
@@ -40,12 +40,12 @@ type Property[S, A any] struct {
 	Check func(s S) error           // Always
 	Step  func(s S, a A, t S) error // AlwaysStep: t is Next(s, a)
 
-	// Steps makes an AlwaysStep faster: it tells at once whether Step is nil from s to each of next,
-	// and Step is called only if it is not. Steps may be nil.
+	// Steps is an optional fast path for an AlwaysStep. It reports whether Step returns nil from s to
+	// every state in next. Step is called only if it does not.
 	Steps func(s S, next []S) bool
 
-	// Stutters is for an AlwaysStep that may be judged with a partial-order reduction. The Reducer
-	// must then make sure that if some step fails, one of the explored steps fails too.
+	// Stutters allows partial-order reduction for an AlwaysStep. The Reducer must then guarantee that
+	// if any transition fails, an explored one fails too.
 	Stutters bool
 	Goal     func(s S) bool // Sometimes
 }
@@ -72,7 +72,7 @@ func (p *Property[S, A]) validate() error {
 	return nil
 }
 
-// firstFailingStep is the first of the steps from s that fails, and why.
+// firstFailingStep returns the index and the error of the first failing transition from s.
 func (p *Property[S, A]) firstFailingStep(s S, actions []A, next []S) (int, error) {
 	if p.Steps != nil && p.Steps(s, next) {
 		return 0, nil
@@ -85,17 +85,17 @@ func (p *Property[S, A]) firstFailingStep(s S, actions []A, next []S) (int, erro
 	return 0, nil
 }
 
-// A Verdict is what is known of a property, or of all. Only Holds is success.
+// A Verdict is the result for one property or for all. Only Holds is success.
 type Verdict uint8
 
-// The verdicts, from the zero value on.
+// The verdicts. Unknown is the zero value.
 const (
 	Unknown Verdict = iota
 	Holds
 	Violated
 )
 
-// String is the verdict in lower case.
+// String returns the verdict in lower case.
 func (v Verdict) String() string {
 	switch v {
 	case Unknown:
@@ -108,5 +108,5 @@ func (v Verdict) String() string {
 	return fmt.Sprintf("verdict %d", uint8(v))
 }
 
-// MarshalText gives the verdict as it stands in JSON.
+// MarshalText returns the verdict as it appears in JSON.
 func (v Verdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }

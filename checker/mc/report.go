@@ -2,10 +2,10 @@ package mc
 
 import "fmt"
 
-// A Limit says why an exploration ended before all reachable states were visited.
+// A Limit is the reason why an exploration stopped before it visited all reachable states.
 type Limit uint8
 
-// The limits. NoLimit is the zero value: nothing was cut short by a limit.
+// The limits. The zero value, NoLimit, means that none was reached.
 const (
 	NoLimit Limit = iota
 	LimitStates
@@ -14,7 +14,7 @@ const (
 	Stopped // by Progress
 )
 
-// String names the limit.
+// String returns the name of the limit.
 func (l Limit) String() string {
 	switch l {
 	case NoLimit:
@@ -31,42 +31,41 @@ func (l Limit) String() string {
 	return fmt.Sprintf("limit %d", uint8(l))
 }
 
-// Progress is where an exploration stands.
+// Progress holds the running counts of an exploration.
 type Progress struct {
 	Distinct  uint64 // states visited
 	Generated uint64 // initial states and successors
 	Depth     int    // levels, the initial states being level 1
 	Queue     uint64 // states visited and not yet expanded
-	Bytes     uint64 // of memory: visited set, ways back, frontier, buffers, and the model's own
+	Bytes     uint64 // memory of the visited set, predecessors, frontier, buffers and model
 }
 
-// Stats are the verdict on all properties together, and the counts. They are the same for any
-// number of workers, but for Bytes.
+// Stats holds the overall verdict and the counts. Except for Bytes, they do not depend on the
+// number of workers.
 type Stats struct {
 	Progress
-	// Verdict is Violated if a result is. Otherwise it is Unknown if a result is, or if there are
-	// no results and the exploration is not complete. Otherwise it is Holds.
+	// Verdict is Violated if any result is. Otherwise it is Unknown if any result is, or if there are
+	// no properties and the exploration is incomplete. Otherwise it is Holds.
 	Verdict  Verdict
 	Complete bool  // every reachable state was expanded
-	Limit    Limit // what ended the exploration, if it is not complete and nothing is violated
-	// Orbit has the counts that the model would have without symmetry, if it is an [OrbitSizer].
-	// Otherwise it is zero. With a partial-order reduction it counts only what belongs to the
-	// visited states.
+	Limit    Limit // why an incomplete exploration stopped, unless by a violation
+	// Orbit holds the counts without symmetry reduction if the model is an [OrbitSizer], and is zero
+	// otherwise. With partial-order reduction it covers only the orbits of visited states.
 	Orbit Orbit
-	// VisitedBytes is the memory of the visited set and the ways back, the frontier apart.
+	// VisitedBytes is the memory of the visited set and the predecessors, without the frontier.
 	VisitedBytes uint64
-	// Collision bounds the probability that two different keys were taken for one: 0 if all were
-	// stored exactly.
+	// Collision bounds the probability of a fingerprint collision. It is 0 if all keys were stored
+	// exactly.
 	Collision float64
 }
 
-// A Report is the outcome of an exploration.
+// A Report is the result of an exploration.
 type Report[S, A any] struct {
 	Stats
-	Results []Result[S, A] // one a property, in their order
+	Results []Result[S, A] // one per property, in order
 }
 
-// A Finding is a result as text, without the types of its model.
+// A Finding is a Result as text, without the type parameters of its model.
 type Finding struct {
 	Property string
 	Kind     Kind
@@ -75,7 +74,7 @@ type Finding struct {
 	Actions  []string // of the trace
 }
 
-// Findings are the results as text.
+// Findings returns the results as text.
 func (r *Report[S, A]) Findings() []Finding {
 	fs := make([]Finding, len(r.Results))
 	for i, res := range r.Results {
@@ -91,7 +90,7 @@ func (r *Report[S, A]) Findings() []Finding {
 	return fs
 }
 
-// An Orbit is a pair of counts that were summed over the orbits of a symmetry.
+// An Orbit holds counts summed over the orbits of a symmetry.
 type Orbit struct{ Distinct, Generated uint64 }
 
 // A Result is the verdict on one property.
@@ -99,10 +98,10 @@ type Result[S, A any] struct {
 	Property string
 	Kind     Kind
 	Verdict  Verdict
-	Err      error // what Check or Step said, if it is violated
-	// Trace leads to the state that violates an Always or is the goal of a Sometimes. For an
-	// AlwaysStep its last step is the one that fails. No path is shorter, and of all paths of this
-	// length it is the first in the order of the actions.
+	Err      error // the error of Check or Step, if violated
+	// Trace is the counterexample of an Always or the witness of a Sometimes. For an AlwaysStep its
+	// last step is the failing one. It is a shortest such path, and the first of those in action
+	// order.
 	Trace *Trace[S, A]
 }
 
@@ -118,7 +117,7 @@ type Step[S, A any] struct {
 	State  S
 }
 
-// Last is the state at the end of the trace.
+// Last returns the final state of the trace.
 func (t *Trace[S, A]) Last() S {
 	if len(t.Steps) == 0 {
 		return t.Init

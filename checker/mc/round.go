@@ -10,8 +10,9 @@ import (
 	"unsafe"
 )
 
-// Sizes, measured on two cores with the models of specs. A round bounds what is buffered; a chunk
-// is what a worker takes at a time; the recent fingerprints fit into its second-level cache.
+// Sizes, tuned on two cores with the models of package specs. A round bounds the buffered
+// successors. A chunk is a worker's unit of work. A worker's recent fingerprints fit in its L2
+// cache.
 const (
 	roundStates = 1 << 14
 	chunkStates = 1 << 8
@@ -36,7 +37,7 @@ type candidate[S any] struct {
 	edge edge
 }
 
-// shardEntry is all that the insertion of a candidate reads. Those of one shard lie side by side.
+// shardEntry holds all that inserting a candidate needs. The entries of one shard are contiguous.
 type shardEntry struct {
 	fp    fingerprint
 	index uint32
@@ -48,28 +49,28 @@ type tally struct {
 	orbit     Orbit
 }
 
-// A chunk is a stretch of the frontier and what its expansion gave, in the order of the frontier.
+// A chunk is a range of the frontier and its successors, in frontier order.
 type chunk[S, A any] struct {
 	first, last int // in the level
 	candidates  []candidate[S]
 	byShard     []shardEntry // those of shard i from starts[i] to starts[i+1]
 	starts      [shards + 1]uint32
-	fresh       []byte // by candidate: 1 if it was the first to bring its state, else 0
+	fresh       []byte // by candidate: 1 if its state is new, else 0
 	n           int    // fresh candidates
-	offset      int    // place of its first new state among those of the round
+	offset      int    // index of its first new state within the round
 	tally       tally
 	found       []found
 	err         error
 }
 
 func (c *chunk[S, A]) reset() {
-	clear(c.candidates) // lets go of what the states point to
+	clear(c.candidates) // drops the states' references
 	c.candidates = c.candidates[:0]
 	c.n, c.tally, c.err = 0, tally{}, nil
 	clear(c.found)
 }
 
-// add writes a candidate directly into the list, because a copy would cost 2 % of the time.
+// add builds a candidate in place, because a copy would cost 2% of the run time.
 func (c *chunk[S, A]) add(f fingerprint, s S, e edge) {
 	n := len(c.candidates)
 	if n == cap(c.candidates) {
@@ -85,7 +86,7 @@ func (c *chunk[S, A]) bytes() uint64 {
 		uint64(cap(c.fresh)) + uint64(cap(c.byShard))*uint64(unsafe.Sizeof(shardEntry{}))
 }
 
-// partition lists the candidates by shard, in order (a counting sort).
+// partition groups the candidates by shard with a stable counting sort.
 func (c *chunk[S, A]) partition() {
 	n := len(c.candidates)
 	if cap(c.fresh) < n {
@@ -112,14 +113,14 @@ func (c *chunk[S, A]) partition() {
 // A worker is the scratch space of a goroutine.
 type worker[S, A any] struct {
 	actions []A
-	next    []S // after the actions
+	next    []S // the successor for each action
 	key     []byte
 	recent  recent
 	warm    uint64 // keeps the loads of touch alive
 	hashed  bool   // some key was longer than exactBytes
 }
 
-// recent holds fingerprints that a worker met of late, as a shard does.
+// recent is a direct-mapped cache of the fingerprints that a worker has seen.
 type recent struct{ his, los []uint64 }
 
 func newRecent(words bool) recent {
@@ -130,10 +131,9 @@ func newRecent(words bool) recent {
 	return r
 }
 
-// has reports whether f is there, and puts it there. A worker takes chunks in the order of the
-// frontier, so a state that it drops as recent is never the first of its kind. But chance decides
-// which worker takes which chunk. So a partial-order reduction must not ask recent whether a state
-// is new.
+// has reports whether f is cached, and caches it. A worker takes chunks in frontier order, so a
+// state that it drops as recent is never the first occurrence. The assignment of chunks to workers
+// is nondeterministic, however, so the cycle proviso must not consult this cache.
 func (r *recent) has(f fingerprint) bool {
 	i := f.hi >> 32 % recentLen
 	if r.his[i] == f.hi && (r.los == nil || r.los[i] == f.lo) {
@@ -148,7 +148,7 @@ func (r *recent) has(f fingerprint) bool {
 
 func (r *recent) bytes() uint64 { return 8 * uint64(len(r.his)+len(r.los)) }
 
-// fingerprint is that of the key of s.
+// fingerprint returns the fingerprint of the key of s.
 func (e *explorer[S, A]) fingerprint(w *worker[S, A], s S) fingerprint {
 	if e.words != nil {
 		return wordFingerprint(e.words.WordKey(s))
@@ -161,8 +161,8 @@ func (e *explorer[S, A]) fingerprint(w *worker[S, A], s S) fingerprint {
 	return f
 }
 
-// parallel calls task for 0..n-1, each once, on all workers. If a model ends the goroutine of one
-// of them, as t.Fatal does, it ends that of the caller too, because states would be missing.
+// parallel calls task once for each i in [0, n), on all workers. If the model exits a worker's
+// goroutine, as t.Fatal does, parallel exits the caller's too, because states would be missing.
 func (e *explorer[S, A]) parallel(n int, task func(w *worker[S, A], i int)) {
 	var at atomic.Int64
 	run := func(w *worker[S, A]) {
@@ -186,7 +186,7 @@ func (e *explorer[S, A]) parallel(n int, task func(w *worker[S, A], i int)) {
 	}
 }
 
-// round expands the next stretch of the level.
+// round expands the next range of the level.
 func (e *explorer[S, A]) round() {
 	e.listUndecided()
 	n := 0
@@ -207,7 +207,7 @@ func (e *explorer[S, A]) round() {
 	e.advance()
 }
 
-// listUndecided lists the properties that this round has to judge.
+// listUndecided lists the properties that this round must check.
 func (e *explorer[S, A]) listUndecided() {
 	e.states, e.steps = e.states[:0], e.steps[:0]
 	for p := range e.ps {
@@ -249,9 +249,9 @@ func (e *explorer[S, A]) expand(w *worker[S, A], c *chunk[S, A]) {
 	c.partition()
 }
 
-// successors takes the actions first..end-1 of state i of the level. It drops at once the
-// successors that equal the source, and those that this worker has seen lately. These are most of
-// them. If ask is set, it tells whether one of them was not visited before this round.
+// successors applies actions [first, end) to state i of the level. It drops self-loops and
+// successors that this worker has seen recently, which are the majority. If probe is set, it
+// reports whether any successor was unvisited before this round.
 func (e *explorer[S, A]) successors(
 	w *worker[S, A], c *chunk[S, A], i, first, end int, probe bool,
 ) (foundNew bool) {
@@ -272,7 +272,7 @@ func (e *explorer[S, A]) successors(
 	}
 	for k, t := range next {
 		var f fingerprint
-		if e.words != nil { // here too, because this call of fingerprint would cost 5 % of the time
+		if e.words != nil { // inlined, because calling fingerprint would cost 5% of the run time
 			f = wordFingerprint(e.words.WordKey(t))
 		} else {
 			f = e.fingerprint(w, t)
@@ -287,8 +287,8 @@ func (e *explorer[S, A]) successors(
 	return foundNew
 }
 
-// addNew inserts the candidates of the chunks, appends the new states to the next level in the
-// order of the candidates, judges them, and adds up.
+// addNew inserts the candidates of the chunks into the visited set. It appends the new states to
+// the next level in candidate order, checks them, and updates the report.
 func (e *explorer[S, A]) addNew(cs []chunk[S, A]) {
 	e.parallel(shards, func(w *worker[S, A], i int) {
 		s := &e.seen.shards[i]
@@ -336,7 +336,7 @@ func (e *explorer[S, A]) addNew(cs []chunk[S, A]) {
 	}
 }
 
-// checkState holds the undecided properties of states against a new state.
+// checkState evaluates the undecided state properties on a new state.
 func (e *explorer[S, A]) checkState(c *chunk[S, A], s S, number uint64) {
 	for _, p := range e.states {
 		switch {
@@ -356,7 +356,8 @@ func (e *explorer[S, A]) checkState(c *chunk[S, A], s S, number uint64) {
 	}
 }
 
-// accumulate adds a chunk to the report; chunks come in order, so the first finding is the least.
+// accumulate adds a chunk to the report. Chunks arrive in order, so the first finding has the
+// lowest state number.
 func (e *explorer[S, A]) accumulate(c *chunk[S, A]) {
 	r, t := &e.report, &c.tally
 	r.Generated += t.generated

@@ -6,23 +6,22 @@ const (
 	shardBits = 6
 	shards    = 1 << shardBits
 
-	minSlots   = 48 // of the least empty shard
-	slackSlots = 16 // beyond the last home, for the run that starts there; more if it is long
+	minSlots   = 48 // initial size of the smallest shard
+	slackSlots = 16 // overflow slots after the last home slot; grows if needed
 )
 
-// A shard is an open-addressing table in which each run of neighbours is sorted, greatest first
-// (Amble and Knuth's ordered hash table). The search for a missing fingerprint ends at the first
-// lesser neighbour. So it is quick even if 80 % of the table are filled. A greater fingerprint has
-// a lower home, so the whole table is sorted, and one pass copies it into a larger one. Reading is
-// safe while no goroutine writes.
+// A shard is an ordered hash table (Amble and Knuth): open addressing, with each cluster sorted in
+// descending order. An unsuccessful search stops at the first smaller entry, so it stays fast at a
+// load factor of 80%. A greater fingerprint has a lower home slot, so the whole table is sorted and
+// resizing takes one pass. Concurrent reads are safe while no goroutine writes.
 type shard struct {
-	his   []uint64 // hi of the fingerprint in each slot; zero: free, as the last slot always is
+	his   []uint64 // hi of each slot; zero means free, and the last slot is always free
 	los   []uint64 // lo; nil if keys are words
-	homes uint64   // slots that can be a home; the rest is slack
+	homes uint64   // number of home slots; the rest is slack
 	n     uint64
 }
 
-// shardOf is the index of the shard that holds f.
+// shardOf returns the index of the shard that holds f.
 func (f fingerprint) shardOf() uint64 { return f.hi >> (64 - shardBits) }
 
 func (s *shard) home(f fingerprint) uint64 {
@@ -45,7 +44,7 @@ func (s *shard) find(f fingerprint) (slot uint64, ok bool) {
 	return i, s.his[i] == f.hi && s.los[i] == f.lo
 }
 
-// touch loads the slot where the search for f begins. A batch of touches waits for the memory once.
+// touch prefetches the home slot of f, so that a batch of lookups overlaps its cache misses.
 func (s *shard) touch(f fingerprint) uint64 {
 	i := s.home(f)
 	if s.los == nil {
@@ -54,7 +53,7 @@ func (s *shard) touch(f fingerprint) uint64 {
 	return s.his[i] + s.los[i]
 }
 
-// insert reports whether f is new.
+// insert adds f and reports whether it was new.
 func (s *shard) insert(f fingerprint) bool {
 	i, ok := s.find(f)
 	if ok {
@@ -71,7 +70,8 @@ func (s *shard) insert(f fingerprint) bool {
 	return true
 }
 
-// place puts f into slot i and moves what follows by one; false if the run has no end to move into.
+// place puts f in slot i and shifts the rest of the cluster by one. It returns false if the cluster
+// would reach the end of the table.
 func (s *shard) place(i uint64, f fingerprint) bool {
 	end := i
 	for s.his[end] != 0 {
@@ -92,8 +92,8 @@ func (s *shard) place(i uint64, f fingerprint) bool {
 
 func (s *shard) slack() uint64 { return uint64(len(s.his)) - s.homes }
 
-// resize moves to a table of at least as many homes and as much slack. Everything fits: with more
-// homes, the home of each fingerprint lies further from the last one.
+// resize moves to a table with at least as many home slots and as much slack. Everything fits,
+// because more home slots move each home further from the last one.
 func (s *shard) resize(homes, slack uint64) {
 	t := newShard(homes, slack, s.los == nil)
 	next := uint64(0)
@@ -120,19 +120,19 @@ func newShard(homes, slack uint64, words bool) shard {
 	return s
 }
 
-// A set has the fingerprints of all visited states.
+// A set holds the fingerprints of all visited states.
 type set struct{ shards [shards]shard }
 
-// newSet makes an empty set; words tells that lo is zero in all fingerprints.
+// newSet returns an empty set. words means that lo is zero in all fingerprints.
 func newSet(words bool) *set {
 	t := new(set)
-	for i := range t.shards { // of different sizes, so that they do not all grow at the same time
+	for i := range t.shards { // staggered sizes, so that the shards do not all grow at once
 		t.shards[i] = newShard(minSlots+uint64(i)*minSlots/2/shards, slackSlots, words)
 	}
 	return t
 }
 
-// has reads only.
+// has reports whether f is in the set, without modifying it.
 func (t *set) has(f fingerprint) bool {
 	_, ok := t.shards[f.shardOf()].find(f)
 	return ok

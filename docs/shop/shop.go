@@ -1,6 +1,6 @@
-// Package shop is a two-phase commit as a shop might write it: one coordinator, and a resource
-// manager in front of every database. A resource manager logs its vote before it sends it, and the
-// coordinator logs its decision before it tells any other process.
+// Package shop is an example two-phase commit (2PC) with one coordinator and a resource manager in
+// front of each database. A resource manager logs its vote before sending it, and the coordinator
+// logs its decision before announcing it.
 package shop
 
 import (
@@ -10,17 +10,17 @@ import (
 	"paxoscommit/core"
 )
 
-// Protocol is what you give to fuzz.Check. The resource managers are rm1, rm2, ..., and the
-// coordinator is a transaction manager (tm1).
+// Protocol is the value to pass to fuzz.Check. The resource managers are rm1, rm2, ..., and the
+// coordinator is the transaction manager tm1.
 type Protocol struct{}
 
-// Name is how schedules call the protocol.
+// Name returns the name of the protocol in schedules.
 func (Protocol) Name() string { return "shop" }
 
-// Options returns the names of switches; this protocol has none.
+// Options returns the names of the protocol's options. It has none.
 func (Protocol) Options() []string { return nil }
 
-// Limits returns how many roles there can be, at least and at most.
+// Limits returns the minimum and maximum number of each role.
 func (Protocol) Limits() (least, most core.Sizes) {
 	return core.Sizes{RMs: 1, TMs: 1}, core.Sizes{RMs: 8, TMs: 1}
 }
@@ -33,7 +33,7 @@ func (Protocol) Validate(l *core.Layout) error {
 	return nil
 }
 
-// New returns a process before it knows which role it has.
+// New returns a process without a role. Reset assigns one.
 func (Protocol) New() core.Machine { return &process{} }
 
 // process is a resource manager or the coordinator.
@@ -44,8 +44,8 @@ type process struct {
 
 // state is what a process knows about one transaction.
 type state struct {
-	members core.Set   // the resource managers that take part
-	client  core.Role  // resource manager: the client that asked here
+	members core.Set   // the participants
+	client  core.Role  // resource manager: the client that sent the request here
 	vote    core.Value // resource manager: its own vote
 	votes   core.Votes // coordinator: the votes that have arrived
 	outcome core.Value
@@ -53,7 +53,7 @@ type state struct {
 
 var coordinator = core.Role{Kind: core.TM, ID: 1}
 
-// Reset makes p the process of a node that starts with an empty log.
+// Reset initializes p for a node with an empty log.
 func (p *process) Reset(l *core.Layout, node core.NodeID) {
 	p.txs.Clear()
 	for _, r := range l.AppendRoles(nil) {
@@ -63,13 +63,13 @@ func (p *process) Reset(l *core.Layout, node core.NodeID) {
 	}
 }
 
-// CopyFrom makes p equal to another process, and shares no memory with it.
+// CopyFrom makes p a deep copy of src.
 func (p *process) CopyFrom(src core.Machine) {
 	p.me = src.(*process).me
 	p.txs.CopyFrom(&src.(*process).txs)
 }
 
-// AppendKey encodes everything that p knows: two processes with equal bytes must behave alike.
+// AppendKey encodes the whole state. Processes with equal keys must behave identically.
 func (p *process) AppendKey(b []byte) []byte {
 	for _, i := range p.txs.Sorted(nil) {
 		tx, t := p.txs.At(int(i))
@@ -79,7 +79,7 @@ func (p *process) AppendKey(b []byte) []byte {
 	return b
 }
 
-// Remember calls do for each transaction that p has not forgotten.
+// Remember calls do for each transaction that p still holds.
 func (p *process) Remember(do func(core.Role, core.TxID)) {
 	for _, i := range p.txs.Sorted(nil) {
 		tx, _ := p.txs.At(int(i))
@@ -87,7 +87,7 @@ func (p *process) Remember(do func(core.Role, core.TxID)) {
 	}
 }
 
-// Step takes one input, and puts into out what the process wants done.
+// Step handles one input and appends its effects to out.
 func (p *process) Step(in *core.Input, out *core.Output) error {
 	switch in.Type {
 	case core.InputMessage:
@@ -106,7 +106,7 @@ func (p *process) Step(in *core.Input, out *core.Output) error {
 		if t := p.txs.Get(in.Timer.Tx); t != nil && t.outcome == core.NoValue {
 			p.timeOut(in.Timer, t, out)
 		}
-	case core.InputRecord: // after a restart: the next record of the log
+	case core.InputRecord: // log replay after a restart
 		t := p.txs.Put(in.Rec.Tx)
 		t.members = in.Rec.Members
 		if in.Rec.Type == core.RecordVote {
@@ -114,7 +114,7 @@ func (p *process) Step(in *core.Input, out *core.Output) error {
 		} else {
 			t.outcome = in.Rec.Val
 		}
-	case core.InputRestart: // after a restart: that was the whole log
+	case core.InputRestart: // log replay is complete
 		for _, i := range p.txs.Sorted(nil) {
 			if tx, t := p.txs.At(int(i)); t.vote != core.NoValue && t.outcome == core.NoValue {
 				p.sendVote(tx, t, out)
@@ -129,14 +129,14 @@ func (p *process) Step(in *core.Input, out *core.Output) error {
 // handleAsRM handles a message to a resource manager.
 func (p *process) handleAsRM(m *core.Message, t *state, out *core.Output) {
 	switch m.Type {
-	case core.MsgRequest: // a client wants this transaction to commit
+	case core.MsgRequest: // a client asks to commit the transaction
 		t.client = m.From
 		if t.outcome != core.NoValue {
 			p.tell(m.From, m.Tx, t, out)
 			return
 		}
 		p.send(&out.Send, core.MsgRequest, coordinator, m.Tx, t)
-	case core.MsgPrepare: // the coordinator wants a vote
+	case core.MsgPrepare: // the coordinator asks for a vote
 		switch {
 		case t.outcome != core.NoValue:
 		case t.vote != core.NoValue:
@@ -144,11 +144,11 @@ func (p *process) handleAsRM(m *core.Message, t *state, out *core.Output) {
 		default:
 			p.send(&out.Send, core.MsgPrepare, p.database(), m.Tx, t)
 		}
-	case core.MsgVote, core.MsgFound: // the database is prepared, or has refused
+	case core.MsgVote, core.MsgFound: // the database has prepared, or has failed to
 		switch {
 		case t.outcome != core.NoValue:
-			// The PREPARE was slow and came after the outcome. The database has forgotten the
-			// transaction, so it must hear the outcome again: it would keep its locks for ever.
+			// The PREPARE was delayed until after the outcome. The database had forgotten the transaction,
+			// so it needs the outcome again. Otherwise it would hold its locks forever.
 			p.tell(p.database(), m.Tx, t, out)
 		case t.vote == core.NoValue:
 			t.vote = m.Val
@@ -163,13 +163,13 @@ func (p *process) handleAsRM(m *core.Message, t *state, out *core.Output) {
 	}
 }
 
-// sendVote sends the vote, and again when there is no answer.
+// sendVote sends the vote and arms a timer to resend it.
 func (p *process) sendVote(tx core.TxID, t *state, out *core.Output) {
 	p.send(&out.Gated, core.MsgVote, coordinator, tx, t).Val = t.vote
 	core.PutTimer(&out.Arm, core.TimerRetry, p.me, tx, core.Await{Kind: core.TM, IDs: core.SetOf(1)})
 }
 
-// learn logs the outcome, and then tells the database and the client.
+// learn logs the outcome, then sends it to the database and the client.
 func (p *process) learn(v core.Value, tx core.TxID, t *state, out *core.Output) {
 	if t.outcome == core.NoValue {
 		t.outcome = v
@@ -198,7 +198,7 @@ func (p *process) coordinate(m *core.Message, t *state, out *core.Output) {
 	p.askForVotes(m.Tx, t, out)
 }
 
-// askForVotes asks every member whose vote is missing, and waits.
+// askForVotes sends a prepare to every participant that has not voted, and arms the timers.
 func (p *process) askForVotes(tx core.TxID, t *state, out *core.Output) {
 	missing := t.members &^ t.votes.Instances()
 	for s := missing; s != 0; s &= s - 1 {
@@ -209,7 +209,7 @@ func (p *process) askForVotes(tx core.TxID, t *state, out *core.Output) {
 	core.PutTimer(&out.Arm, core.TimerTakeOver, p.me, tx, await)
 }
 
-// decide logs the decision, and then tells every member.
+// decide logs the decision, then sends it to every participant.
 func (p *process) decide(v core.Value, tx core.TxID, t *state, out *core.Output) {
 	t.outcome = v
 	out.Write(core.RecordOutcome, p.me, tx, t.members).Val = v
@@ -223,23 +223,23 @@ func (p *process) timeOut(timer core.Timer, t *state, out *core.Output) {
 	switch {
 	case p.me != coordinator:
 		p.sendVote(timer.Tx, t, out)
-	case timer.Kind == core.TimerTakeOver: // a vote is missing for too long
+	case timer.Kind == core.TimerTakeOver: // a vote has timed out
 		p.decide(core.Aborted, timer.Tx, t, out)
 	default:
 		p.askForVotes(timer.Tx, t, out)
 	}
 }
 
-// database is the database behind this resource manager.
+// database returns the database behind this resource manager.
 func (p *process) database() core.Role { return core.Role{Kind: core.Resource, ID: p.me.ID} }
 
-// tell sends the outcome, once everything in the log is durable.
+// tell sends the outcome once the log is synced.
 func (p *process) tell(to core.Role, tx core.TxID, t *state, out *core.Output) {
 	p.send(&out.Gated, core.OutcomeMsg(t.outcome), to, tx, t)
 }
 
-// send puts a message into out.Send, to leave now, or into out.Gated, to leave when everything that
-// was written so far is durable.
+// send appends a message to out.Send, which leaves immediately, or to out.Gated, which leaves once
+// all earlier records are durable.
 func (p *process) send(
 	where *[]core.Message, m core.MsgType, to core.Role, tx core.TxID, t *state,
 ) *core.Message {

@@ -1,9 +1,9 @@
-// Package reference has only tests. In them rapid drives machines and worlds, and a reference
-// judges them. The reference is too simple to be wrong in the same way. For example, an acceptor
-// may only say what an acceptor copied literally from PaxosCommit.tla could say. A world must end
-// as a table of outcomes says.
+// Package reference contains only tests: model-based property tests, driven by rapid, that compare
+// machines and the simulator with simple reference models. For example, an acceptor may send only
+// what a literal transcription of the acceptor in PaxosCommit.tla could send, and a run must end
+// with the balances that its outcomes imply.
 //
-// These tests are not in package fuzz, because go test -fuzz instruments all that is in a test
-// binary. With rapid, and the templates and images that it brings in, an input of FuzzPaxosCommit
-// would cost half as much again.
+// These tests are not in package fuzz, because go test -fuzz instruments everything in a test
+// binary. Linking rapid and its dependencies would make each input of FuzzPaxosCommit 50% more
+// expensive.
 package reference

@@ -13,7 +13,8 @@ type T interface {
 	Fatalf(format string, args ...any)
 }
 
-// fail ends the test with what is wrong, and with the caller's message, a format and its arguments.
+// fail stops the test with a description of the failure and the caller's optional format and
+// arguments.
 func fail(t T, wrong string, message []any) {
 	t.Helper()
 	if len(message) == 0 {
@@ -22,7 +23,7 @@ func fail(t T, wrong string, message []any) {
 	t.Fatalf("%s\n%s", wrong, fmt.Sprintf(fmt.Sprint(message[0]), message[1:]...))
 }
 
-// True ends the test unless ok.
+// True stops the test unless ok.
 func True(t T, ok bool, message ...any) {
 	t.Helper()
 	if !ok {
@@ -30,7 +31,7 @@ func True(t T, ok bool, message ...any) {
 	}
 }
 
-// Equal ends the test unless got is deeply equal to want.
+// Equal stops the test unless got is deeply equal to want.
 func Equal(t T, want, got any, message ...any) {
 	t.Helper()
 	if !reflect.DeepEqual(want, got) {
@@ -38,7 +39,7 @@ func Equal(t T, want, got any, message ...any) {
 	}
 }
 
-// NoError ends the test if err is not nil.
+// NoError stops the test if err is not nil.
 func NoError(t T, err error, message ...any) {
 	t.Helper()
 	if err != nil {
@@ -46,7 +47,7 @@ func NoError(t T, err error, message ...any) {
 	}
 }
 
-// Error ends the test if err is nil.
+// Error stops the test if err is nil.
 func Error(t T, err error, message ...any) {
 	t.Helper()
 	if err == nil {
@@ -54,7 +55,7 @@ func Error(t T, err error, message ...any) {
 	}
 }
 
-// ErrorIs ends the test unless err is target or wraps it.
+// ErrorIs stops the test unless err is target or wraps it.
 func ErrorIs(t T, err, target error, message ...any) {
 	t.Helper()
 	if !errors.Is(err, target) {
@@ -62,7 +63,7 @@ func ErrorIs(t T, err, target error, message ...any) {
 	}
 }
 
-// Contains ends the test unless part is in text.
+// Contains stops the test unless text contains part.
 func Contains(t T, text, part string, message ...any) {
 	t.Helper()
 	if !strings.Contains(text, part) {

@@ -1,14 +1,14 @@
-// Package cornus is an example of a protocol with messages of its own. It is Cornus (Guo et al.,
-// "Cornus: Atomic Commit for a Cloud DBMS with Storage Disaggregation", VLDB 2022).
+// Package cornus is an example of a protocol with custom message types. It implements Cornus (Guo
+// et al., "Cornus: Atomic Commit for a Cloud DBMS with Storage Disaggregation", VLDB 2022).
 //
-// Every participant has a log in storage that all processes can reach. It votes with
-// compare-and-swap: its vote is written only if the log is empty, and the answer is the vote that
-// is there. A process that has waited for too long writes an abort into every log that is empty.
-// The answers tell it all the votes. So the death of the coordinator blocks no participant.
+// Every participant has a log in shared storage, and votes with compare-and-swap: the storage
+// writes the vote only if the log is empty, and returns the log's content. A process that times out
+// writes an abort into every empty log, and so learns all the votes. A coordinator failure
+// therefore blocks no participant.
 //
-// Participants are resource managers here (rm1, rm2), coordinators are leaders (ldr1), and the
-// storage is the acceptor acc1. It may crash and come back with its logs. It never dies, because a
-// majority of the acceptors never does, and there is only one.
+// Participants are resource managers (rm1, rm2), coordinators are leaders (ldr1), and the storage
+// is the acceptor acc1. The storage may crash and restart with its logs. It never crashes
+// permanently, because the simulator keeps a majority of the acceptors alive and there is only one.
 package cornus
 
 import (
@@ -19,23 +19,23 @@ import (
 
 var (
 	msgLogOnce = core.Own[core.MsgType]("Log-once") // to acc1: write this vote if the log is empty
-	msgLogged  = core.Own[core.MsgType]("Logged")   // acc1 answers: this vote is in the log
+	msgLogged  = core.Own[core.MsgType]("Logged")   // from acc1: this vote is in the log
 	recordLogs = core.Own[core.RecordType]("Logs")  // acc1: the votes in all logs
-	timerDoubt = core.Own[core.TimerKind]("Doubt")  // a participant has waited for too long
+	timerDoubt = core.Own[core.TimerKind]("Doubt")  // a participant's timeout for the outcome
 	storage    = core.Role{Kind: core.Acceptor, ID: 1}
-	first      = core.Role{Kind: core.Leader, ID: 1} // the coordinator that participants turn to
+	first      = core.Role{Kind: core.Leader, ID: 1} // the coordinator that participants contact
 )
 
 // Protocol implements core.Protocol.
 type Protocol struct{}
 
-// Name is how schedules call the protocol.
+// Name returns the name of the protocol in schedules.
 func (Protocol) Name() string { return "cornus" }
 
-// Options returns the names of switches; this protocol has none.
+// Options returns the names of the protocol's options. It has none.
 func (Protocol) Options() []string { return nil }
 
-// Limits returns how many roles there can be, at least and at most.
+// Limits returns the minimum and maximum number of each role.
 func (Protocol) Limits() (least, most core.Sizes) {
 	return core.Sizes{RMs: 1, Acceptors: 1, Leaders: 1}, core.Sizes{RMs: 8, Acceptors: 1, Leaders: 2}
 }
@@ -48,7 +48,7 @@ func (p Protocol) Validate(l *core.Layout) error {
 	return l.Suits(p)
 }
 
-// New returns a process before it knows which role it has.
+// New returns a process without a role. Reset assigns one.
 func (Protocol) New() core.Machine { return &process{} }
 
 // process is a participant, a coordinator or the storage.
@@ -62,11 +62,11 @@ type state struct {
 	members core.Set   // the participants
 	votes   core.Votes // in the logs, as far as the process knows; the storage knows all
 	outcome core.Value
-	client  core.Role // the client that asked here
+	client  core.Role // the client that sent its request here
 	asked   bool      // participant: it has asked its database to prepare
 }
 
-// Reset makes p the process of a node that starts with an empty log.
+// Reset initializes p for a node with an empty log.
 func (p *process) Reset(l *core.Layout, node core.NodeID) {
 	p.txs.Clear()
 	for _, r := range l.AppendRoles(nil) {
@@ -76,13 +76,13 @@ func (p *process) Reset(l *core.Layout, node core.NodeID) {
 	}
 }
 
-// CopyFrom makes p equal to another process, and shares no memory with it.
+// CopyFrom makes p a deep copy of src.
 func (p *process) CopyFrom(src core.Machine) {
 	p.me = src.(*process).me
 	p.txs.CopyFrom(&src.(*process).txs)
 }
 
-// AppendKey encodes everything that p knows: two processes with equal bytes must behave alike.
+// AppendKey encodes the whole state. Processes with equal keys must behave identically.
 func (p *process) AppendKey(b []byte) []byte {
 	for _, i := range p.txs.Sorted(nil) {
 		tx, t := p.txs.At(int(i))
@@ -91,7 +91,7 @@ func (p *process) AppendKey(b []byte) []byte {
 	return b
 }
 
-// Step takes one input, and puts into out what the process wants done.
+// Step handles one input and appends its effects to out.
 func (p *process) Step(in *core.Input, out *core.Output) error {
 	switch in.Type {
 	case core.InputMessage:
@@ -110,7 +110,7 @@ func (p *process) Step(in *core.Input, out *core.Output) error {
 		if t := p.txs.Get(in.Timer.Tx); t != nil && t.outcome == core.NoValue {
 			p.terminate(in.Timer.Tx, t, out)
 		}
-	case core.InputRecord: // after a restart: the next record of the log
+	case core.InputRecord: // log replay after a restart
 		t := p.txs.Put(in.Rec.Tx)
 		t.members = in.Rec.Members
 		switch in.Rec.Type {
@@ -120,12 +120,13 @@ func (p *process) Step(in *core.Input, out *core.Output) error {
 			t.outcome = in.Rec.Val
 		default:
 		}
-	default: // after a restart the databases say what they hold prepared, and all goes on from there
+	default: // after a restart, recovery starts from the databases' prepared transactions
 	}
 	return nil
 }
 
-// store is compare-and-swap: it writes a vote into a log that is empty, and answers what is there.
+// store implements compare-and-swap: it writes a vote into an empty log, and returns the log's
+// content.
 func (p *process) store(m *core.Message, t *state, out *core.Output) {
 	rm := m.Votes.Instances().First()
 	if t.votes.Of(rm) == core.NoValue {
@@ -141,13 +142,13 @@ func (p *process) handle(m *core.Message, t *state, out *core.Output) {
 		t.client = m.From
 	}
 	asks := m.Type == core.MsgRequest || m.Type == core.MsgQuery
-	votes := m.Type == core.MsgVote || m.Type == core.MsgFound // the database
+	votes := m.Type == core.MsgVote || m.Type == core.MsgFound // from the database
 	switch {
 	case t.outcome != core.NoValue:
 		if asks || votes {
 			p.send(&out.Gated, core.OutcomeMsg(t.outcome), m.From, m.Tx, t)
 		}
-	case m.Type == core.MsgQuery: // the client has waited for too long
+	case m.Type == core.MsgQuery: // the client has timed out
 		p.terminate(m.Tx, t, out)
 	case asks && p.me.Kind == core.RM:
 		p.send(&out.Send, core.MsgRequest, first, m.Tx, t)
@@ -177,7 +178,8 @@ func (p *process) handle(m *core.Message, t *state, out *core.Output) {
 	}
 }
 
-// terminate writes an abort into every log that is empty, and so asks for all the votes.
+// terminate runs the termination protocol: it writes an abort into every empty log, which also
+// reads all the votes.
 func (p *process) terminate(tx core.TxID, t *state, out *core.Output) {
 	for s := t.members; s != 0; s &= s - 1 {
 		p.send(&out.Send, msgLogOnce, storage, tx, t).Votes = core.VoteOf(s.First(), core.Aborted)
@@ -192,7 +194,7 @@ func (p *process) wait(where *[]core.Timer, tx core.TxID) {
 	core.PutTimer(where, timerDoubt, p.me, tx, core.Await{Kind: core.Leader, IDs: core.SetOf(1)})
 }
 
-// learn takes the outcome, and tells it to those that wait for it here.
+// learn records the outcome and forwards it to those that wait for it.
 func (p *process) learn(v core.Value, tx core.TxID, t *state, out *core.Output) {
 	t.outcome = v
 	if p.me.Kind == core.RM {
@@ -208,7 +210,7 @@ func (p *process) learn(v core.Value, tx core.TxID, t *state, out *core.Output) 
 	}
 }
 
-// database is the database behind this participant.
+// database returns the database behind this participant.
 func (p *process) database() core.Role { return core.Role{Kind: core.Resource, ID: p.me.ID} }
 
 // sendAll sends a message to every participant.
@@ -218,8 +220,8 @@ func (p *process) sendAll(m core.MsgType, tx core.TxID, t *state, out *core.Outp
 	}
 }
 
-// send puts a message into out.Send, to leave now, or into out.Gated, to leave when everything that
-// was written so far is durable.
+// send appends a message to out.Send, which leaves immediately, or to out.Gated, which leaves once
+// all earlier records are durable.
 func (p *process) send(
 	where *[]core.Message, m core.MsgType, to core.Role, tx core.TxID, t *state,
 ) *core.Message {

@@ -44,18 +44,18 @@ const optOnePhase = 0
 // Protocol implements core.Protocol.
 type Protocol struct{}
 
-// Name is what schedules call the protocol.
+// Name returns the name of the protocol in schedules.
 func (Protocol) Name() string { return "parallel-commits" }
 
-// Options names the switches that a run may turn on.
+// Options returns the names of the options that a run may enable.
 func (Protocol) Options() []string { return []string{optOnePhase: "one-phase"} }
 
-// Assumptions declares that acc1 is no Paxos acceptor, and that the gateway keeps no log.
+// Assumptions declares that acc1 is not a Paxos acceptor, and that the gateway keeps no log.
 func (Protocol) Assumptions() core.Assumptions {
 	return core.Assumptions{OwnCommitRule: true, StatelessCoordinator: true}
 }
 
-// Limits returns how many roles there can be, at least and at most.
+// Limits returns the minimum and maximum number of each role.
 func (Protocol) Limits() (least, most core.Sizes) {
 	return core.Sizes{RMs: 1, Acceptors: 1, TMs: 1}, core.Sizes{RMs: 5, Acceptors: 1, TMs: 1}
 }
@@ -68,7 +68,7 @@ func (p Protocol) Validate(l *core.Layout) error {
 	return l.Suits(p)
 }
 
-// New returns a process before it knows which role it has.
+// New returns a process without a role. Reset assigns one.
 func (Protocol) New() core.Machine { return &process{} }
 
 // process is a range, the range with the transaction record, or the gateway.
@@ -286,7 +286,7 @@ func (p *process) stepOnePhase(m *core.Message, t *state, out *core.Output) {
 	}
 }
 
-// decideAlone ends a one-phase transaction, with this vote unless the range has voted before.
+// decideAlone decides a one-phase transaction, using this vote unless the range has already voted.
 func (p *process) decideAlone(vote core.Value, t *state, out *core.Output) {
 	if t.vote == core.NoValue {
 		p.vote(vote, t, out)
@@ -323,7 +323,7 @@ func (p *process) stepPusher(m *core.Message, t *state, out *core.Output) {
 	}
 }
 
-// learn takes the final status from another process.
+// learn adopts the final status received from another process.
 func (p *process) learn(v core.Value, t *state, out *core.Output) {
 	if t.outcome == core.NoValue {
 		out.Decide(v, p.me, t.tx, t.members)
@@ -331,7 +331,7 @@ func (p *process) learn(v core.Value, t *state, out *core.Output) {
 	}
 }
 
-// finish resolves the intents: the gateway those of all ranges, a range its own.
+// finish resolves the intents. The gateway resolves those of all ranges, and a range its own.
 func (p *process) finish(v core.Value, t *state, out *core.Output) {
 	t.outcome = v
 	core.PutTimer(&out.Disarm, core.TimerTakeOver, p.me, t.tx, core.Await{})

@@ -1,4 +1,4 @@
-// Command shop is the command of this module, which also knows the protocol shop.
+// Command shop is the paxoscommit command with the protocol shop added.
 package main
 
 import (
