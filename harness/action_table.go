@@ -7,31 +7,31 @@ import (
 	"paxoscommit/core"
 )
 
-// Kind describes a type of action. To add a fault, add an ActionType and a row in kinds. Schedules,
-// campaigns, the minimiser and the help of the command read them there.
+// Kind describes an action type. To add a fault, add an ActionType and a row in actionTable. The
+// schedule parser, campaigns, the minimizer and the command's help all read that table.
 //
 // Not for users: only this module needs it, and it may change.
 type Kind struct {
-	Name string // as schedules write it
-	Says string // what happens to the message, timer, node or client
-	Odds uint32 // a campaign draws a weight from 1 to Odds for each run; 0: it never tries this
+	Name string // as it appears in schedules
+	Says string // label for its effect on the message, timer, node or client
+	Odds uint32 // each run draws a weight from 1 to Odds; 0 means no weight is drawn
 
-	// Of a fault only.
-	Budget ActionType // the type whose budget it spends: mostly its own
-	Fault  string     // its name for campaigns; "" if it spends the budget of another type
-	Means  string     // what happens, in a sentence
-	Most   int        // how many a campaign lets happen in a run
-	Slow   bool       // it makes a process slow, so the synchronous timing rules it out
-	Rare   bool       // a campaign has it only if its user names it
+	// The following fields apply only to faults.
+	Budget ActionType // the type whose budget it spends, usually its own
+	Fault  string     // its name in --faults; "" if it spends another type's budget
+	Means  string     // one-line description
+	Most   int        // maximum per run in a campaign
+	Slow   bool       // it models a slow process, which the synchronous timing rules out
+	Rare   bool       // campaigns inject it only on request
 
 	of            subject
-	external      bool // a client or a fault causes it, whatever the machines do
-	neverInserted bool // the minimiser never inserts it, because that makes no schedule shorter
+	external      bool // caused by a client or a fault, independently of the machines
+	neverInserted bool // the minimizer never inserts it, as that shortens no schedule
 	can           func(w *World, i int) bool
 	do            func(w *World, i int)
 }
 
-// subject says of what kind the thing is to which an action happens.
+// subject is the kind of object that an action applies to.
 type subject uint8
 
 const (
@@ -45,7 +45,7 @@ const (
 // Kind returns the description of a type.
 func (t ActionType) Kind() Kind { return actionTable[t] }
 
-// IsFault tells whether an action is something that goes wrong.
+// IsFault reports whether t is a fault.
 func (t ActionType) IsFault() bool { return actionTable[t].Budget != NoAction }
 
 func (t ActionType) of() subject {
@@ -55,7 +55,7 @@ func (t ActionType) of() subject {
 	return actionTable[t].of
 }
 
-// actionTable has a row for each type of action. In its functions, i is the number that Find returns.
+// actionTable defines each action type. In its functions, i is the index that Find returns.
 var actionTable = [NumActionTypes]Kind{
 	NoAction: {Name: "none"},
 	Begin: {
@@ -156,7 +156,7 @@ var actionTable = [NumActionTypes]Kind{
 		Name: "crash-lose", Says: "crashes, synced write lost", Odds: 6, Budget: CrashLose,
 		Fault: "lostwrites", Means: "a crash loses a write after its fsync",
 		Most: 3, Rare: true, of: aNode, external: true,
-		can: func(w *World, i int) bool { // databases that lose writes could not keep their contract
+		can: func(w *World, i int) bool { // a database that loses writes would break its contract
 			return w.Up(nodeAt(i)) && w.nodes.list[i].Durable > 0 && !w.cfg.InLog
 		},
 		do: func(w *World, i int) { w.nodes.crashLosing(nodeAt(i)) },
@@ -185,7 +185,7 @@ var actionTable = [NumActionTypes]Kind{
 	},
 }
 
-// typesOf returns a bit, 1 << type, for each type that f selects.
+// typesOf returns a mask with bit 1<<t set for each type t that f selects.
 func typesOf(f func(*Kind) bool) uint32 {
 	s := uint32(0)
 	for t := 1; t < NumActionTypes; t++ {
@@ -213,7 +213,7 @@ func typeNamed(word string) ActionType {
 	return ActionType(slices.IndexFunc(actionTable[1:], func(k Kind) bool { return k.Name == word }) + 1)
 }
 
-// Faults returns the types of action that are faults with a budget of their own.
+// Faults returns the fault types that have their own budget.
 func Faults() []ActionType {
 	var list []ActionType
 	for t := range actionTable {
@@ -226,18 +226,18 @@ func Faults() []ActionType {
 
 func nodeAt(i int) core.NodeID { return core.NodeID(i + 1) }
 
-// Budget says how often each type of fault may happen before settle, for example Budget{Drop: 2,
-// Crash: 1}. Types that spend the budget of another type have 0 here.
+// Budget limits how often each type of fault may happen before settle, for example Budget{Drop: 2,
+// Crash: 1}. The entry of a type that spends another type's budget is 0.
 type Budget [NumActionTypes]int
 
-// Grant adds one to the budget that an action of this type spends, if it is a fault.
+// Grant increments the budget that t spends, if t is a fault.
 func (b *Budget) Grant(t ActionType) {
 	if t.IsFault() {
 		b[actionTable[t].Budget]++
 	}
 }
 
-// unlimited returns the same kinds of fault with budgets that no schedule can spend.
+// unlimited returns b with every nonzero budget made practically unlimited.
 func (b Budget) unlimited() Budget {
 	for t := range b {
 		if b[t] > 0 {
@@ -247,7 +247,7 @@ func (b Budget) unlimited() Budget {
 	return b
 }
 
-// AnyFaults returns a budget that no run can spend, of every fault that the timing allows.
+// AnyFaults returns a practically unlimited budget for every fault that the timing allows.
 func (t Timing) AnyFaults() Budget {
 	var b Budget
 	for i := range actionTable {

@@ -10,8 +10,9 @@ import (
 	"paxoscommit/core/driver"
 )
 
-// databases are those of the resource managers. They survive the crashes of their nodes. With
-// Config.InLog the nodes run databases of their own, and these here only repeat what the logs say.
+// databases are the simulated databases of the resource managers. They survive the crashes of their
+// nodes. With Config.InLog the nodes run their own databases, and these only mirror the durable log
+// entries.
 type databases struct {
 	*shared
 	banks    []bank.Bank // by resource manager, from 0
@@ -35,11 +36,11 @@ func (s *databases) nodeOf(i int) core.NodeID {
 	return s.cfg.Layout.NodeOf(core.Role{Kind: core.Resource, ID: uint8(i + 1)})
 }
 
-// deliver gives a message to the database behind a resource manager, and sends the answer.
+// deliver passes a message to a database and sends its response.
 func (s *databases) deliver(m *core.Message) {
 	done := false
 	defer func() {
-		if !done { // without this a panic would end the program, and the seed of the run would be lost
+		if !done { // an unrecovered panic would exit the program and lose the seed
 			s.monitor.Broken(checker.Contract,
 				fmt.Sprintf("the database panicked on %v: %s", m, DescribePanic(recover())))
 		}
@@ -48,11 +49,11 @@ func (s *databases) deliver(m *core.Message) {
 	done = true
 }
 
-// handle is deliver without its protection: it panics if the database does.
+// handle is deliver without the panic handler.
 func (s *databases) handle(m *core.Message) {
 	b := &s.banks[m.To.ID-1]
 	tx := b.Named(m)
-	if tx != m.Tx && s.canRefuse(m) { // the name of the branch is in use: PostgreSQL's error 42710
+	if tx != m.Tx && s.canRefuse(m) { // duplicate branch name: PostgreSQL error 42710
 		s.refuse(m)
 		return
 	}
@@ -81,9 +82,9 @@ func (s *databases) handle(m *core.Message) {
 	s.answer(&answer)
 }
 
-// dropRow drops the row with the decision on the i-th transaction, as soon as nothing of the
-// transaction is prepared or can be prepared any more. It does so only for each second transaction,
-// because services drop rows late.
+// dropRow garbage-collects the decision record of the i-th transaction once no branch of it is or
+// can still become prepared. It does so only for every other transaction, because real services
+// collect late.
 func (s *databases) dropRow(i int, m *core.Message) {
 	if !s.keepRows || i%2 == 0 {
 		return
@@ -99,7 +100,7 @@ func (s *databases) dropRow(i int, m *core.Message) {
 	s.banks[decider.First()-1].Drop(m.Tx, prepared)
 }
 
-// logged repeats a durable entry of a node's log on the simulated database.
+// logged mirrors a durable log entry on the simulated database.
 func (s *databases) logged(e *bank.Entry) {
 	if e.Type == driver.EntryStart {
 		return
@@ -112,14 +113,14 @@ func (s *databases) logged(e *bank.Entry) {
 	}
 }
 
-// canRefuse tells whether a database may fail to do what a message asks for.
+// canRefuse reports whether a database may fail the request in m.
 func (s *databases) canRefuse(m *core.Message) bool {
 	return !s.cfg.InLog && m.To.Kind == core.Resource &&
 		(m.Type == core.MsgPrepare || m.Type == core.MsgDecide && !s.banks[m.To.ID-1].HasRow(m.Tx)) &&
 		!s.banks[m.To.ID-1].IsOver(m.Tx)
 }
 
-// refuse makes a database vote aborted, because it cannot prepare.
+// refuse makes a database fail to prepare and vote aborted.
 func (s *databases) refuse(m *core.Message) {
 	b := &s.banks[m.To.ID-1]
 	b.Close(m.Tx, 0)
@@ -132,7 +133,7 @@ func (s *databases) refuse(m *core.Message) {
 	})
 }
 
-// answer sends a message of a database to its resource manager, unless that is down.
+// answer sends a database's response to its resource manager, unless that is down.
 func (s *databases) answer(m *core.Message) {
 	if m.Val != core.NoValue && s.net.up.Has(s.cfg.Layout.NodeOf(m.To)) {
 		s.net.put(m)
@@ -148,8 +149,8 @@ func (s *databases) of(n core.NodeID, f func(*bank.Bank)) {
 	}
 }
 
-// report sends a MsgFound for each transaction that the databases of a node hold prepared. It goes
-// to the process that has just come back or taken over.
+// report sends a MsgFound for each transaction prepared in a node's databases. It models the
+// recovery scan of a process that has just restarted or taken over.
 func (s *databases) report(n core.NodeID) {
 	s.of(n, func(b *bank.Bank) {
 		b.Found(func(m core.Message) {
@@ -159,7 +160,7 @@ func (s *databases) report(n core.NodeID) {
 	})
 }
 
-// canGoBack tells whether a database of a node can go back in time.
+// canGoBack reports whether a database of the node can be rewound.
 func (s *databases) canGoBack(n core.NodeID) bool {
 	for i := range s.banks {
 		if s.nodeOf(i) == n && s.banks[i].CanGoBack() {
@@ -169,8 +170,8 @@ func (s *databases) canGoBack(n core.NodeID) bool {
 	return false
 }
 
-// goBack makes each database of a node lose the latest outcome that it has applied. The databases
-// then say what they hold prepared, as after a restart.
+// goBack makes each database of a node lose its latest applied outcome. The databases then report
+// their prepared transactions, as after a restart.
 func (s *databases) goBack(n core.NodeID) {
 	for i := range s.banks {
 		if b := &s.banks[i]; s.nodeOf(i) == n && b.CanGoBack() {
@@ -184,10 +185,10 @@ func (s *databases) goBack(n core.NodeID) {
 	}
 }
 
-// armReportTimer arms a timer. When it fires, the database says again that it holds a transaction
-// prepared. There are two reasons. If several processes play a resource manager, one of them may
-// have missed the answer, and no restart asks again. A core.Keeper may forget a transaction that a
-// database still holds.
+// armReportTimer arms a timer on which a database reports a prepared transaction again, which
+// models a periodic recovery scan. Two cases need it. If several processes act as one resource
+// manager, one may have missed the response without ever restarting. And a core.Keeper may forget a
+// transaction that is still prepared in a database.
 func (s *databases) armReportTimer(r core.Role, tx core.TxID) {
 	replicas := core.FullSet(s.cfg.Layout.Replicas)
 	if replicas != 0 || s.cfg.retention() > 0 || s.standbys.Has(s.cfg.Layout.NodeOf(r)) {
@@ -198,8 +199,7 @@ func (s *databases) armReportTimer(r core.Role, tx core.TxID) {
 	}
 }
 
-// reportPrepared tells every replica of a resource manager that its database still holds a transaction
-// prepared.
+// reportPrepared reports a prepared transaction to every replica of its resource manager.
 func (s *databases) reportPrepared(t *core.Timer) {
 	s.banks[t.Role.ID-1].Found(func(m core.Message) {
 		for k := range max(s.cfg.Layout.Replicas, 1) {
@@ -211,7 +211,7 @@ func (s *databases) reportPrepared(t *core.Timer) {
 	s.armReportTimer(t.Role, t.Tx)
 }
 
-// hold tells whether any database holds a transaction.
+// hold reports whether any database holds the transaction prepared.
 func (s *databases) hold(tx core.TxID) bool {
 	for i := range s.banks {
 		if s.banks[i].Holds(tx) {
@@ -221,8 +221,8 @@ func (s *databases) hold(tx core.TxID) bool {
 	return false
 }
 
-// locked returns a resource manager whose database runs and still holds a transaction, with that
-// transaction. It leaves out a transaction for which lost returns true.
+// locked returns a live resource manager and a transaction that its database still holds prepared.
+// It ignores transactions for which lost returns true.
 func (s *databases) locked(lost func(core.TxID) bool) (core.Role, core.TxID) {
 	for k := range s.banks {
 		if !s.net.up.Has(s.nodeOf(k)) {

@@ -2,9 +2,8 @@ package harness
 
 import "paxoscommit/core"
 
-// Enabled appends every action that can happen now. Of equal messages it appends one action. The
-// order is fixed: by type, and within a type by position in the world. The same configuration and
-// the same actions so far give the same order.
+// Enabled appends every enabled action to buf, with one action for identical messages. The order is
+// deterministic: by type, then by position in the World.
 func (w *World) Enabled(buf []Action) []Action {
 	possible := w.Possible()
 	for t := Begin; t < numActionTypes; t++ {
@@ -33,8 +32,8 @@ func contains(as []Action, a Action) bool {
 	return false
 }
 
-// Choose returns an enabled action of the given type, or false if there is none. Where it begins to
-// look depends on r, so a caller can take a random step without listing all actions.
+// Choose returns an enabled action of type t, or false if there is none. r selects where the search
+// starts, so a caller can take a random step without listing all actions.
 func (w *World) Choose(t ActionType, r uint32) (Action, bool) {
 	i := w.Find(t, r)
 	if i < 0 {
@@ -43,9 +42,8 @@ func (w *World) Choose(t ActionType, r uint32) (Action, bool) {
 	return w.Candidate(t, i), true
 }
 
-// Find does as Choose does, and returns a number for the action, or -1 if there is none. For a
-// message that is its place in InFlight, for a timer its place in Armed, and for a node or client
-// its own number less 1.
+// Find is like Choose, but returns the index of the action, or -1. For a message that is its index
+// in InFlight, for a timer its index in Armed, and for a node or client its ID minus 1.
 func (w *World) Find(t ActionType, r uint32) int {
 	if w.allEnabled(t) && len(w.net.msgs) > 0 {
 		return int(uint64(r) * uint64(len(w.net.msgs)) >> 32)
@@ -72,7 +70,7 @@ func (w *World) Find(t ActionType, r uint32) int {
 	}
 }
 
-// candidates returns how many actions of a type there are, enabled or not.
+// candidates returns the number of actions of a type, enabled or not.
 func (w *World) candidates(t ActionType) int {
 	switch t.of() {
 	case aMessage:
@@ -88,9 +86,9 @@ func (w *World) candidates(t ActionType) int {
 	}
 }
 
-// Possible returns a bit, 1 << type, for each type that may have an enabled action. It is faster
-// than Find, and less exact. It leaves out types whose budget is spent, and those that need
-// something that is not there: without a message in flight, for example, nothing can be delivered.
+// Possible returns a mask with bit 1<<t set for each type t that may have an enabled action. It is
+// a fast over-approximation of Find. It excludes types whose budget is spent and types that lack a
+// subject, such as Deliver when no message is in flight.
 func (w *World) Possible() uint32 {
 	s := w.open
 	without := func(types uint32, missing bool) {
@@ -111,11 +109,11 @@ func (w *World) Possible() uint32 {
 	return s &^ (1 << Begin)
 }
 
-// allEnabled tells whether every action of a type can happen now. That is so for Deliver, unless a node
-// is down or cut off.
+// allEnabled reports whether every action of a type is enabled. That holds for Deliver while no
+// node is down or partitioned.
 func (w *World) allEnabled(t ActionType) bool { return t == Deliver && w.net.isHealthy() }
 
-// enabled tells whether the i-th action of a type can happen now.
+// enabled reports whether the i-th action of a type is enabled.
 func (w *World) enabled(t ActionType, i int) bool {
 	return w.open>>(t&31)&1 != 0 && actionTable[t].can(w, i)
 }
@@ -126,29 +124,29 @@ func (w *World) canDie(n core.NodeID) bool {
 	return w.net.up.Has(n) && w.cfg.CanLose(&gone)
 }
 
-// canLose tells whether a message may be lost. Messages between nodes may. A message to a database
-// may if the process that sent it has crashed. In the synchronous timing only the last words of a
-// process may be lost.
+// canLose reports whether a message may be dropped. Messages between nodes may be, and so may a
+// message to a database whose sender has crashed. In the synchronous timing, only messages from the
+// last step of a crashed process may be.
 func (w *World) canLose(i int) bool {
 	m := &w.net.msgs[i]
 	return (!w.net.local(m) || w.net.stranded(m)) &&
 		(w.cfg.Timing == Asynchronous || w.findLastSend(i) >= 0)
 }
 
-// canFire tells whether the timing allows a timer to fire.
+// canFire reports whether the timing model allows a timer to fire.
 func (w *World) canFire(t *core.Timer) bool {
-	// After settle too, a time-out must be true in the synchronous timing. Otherwise a correct
-	// three-phase commit splits, because two members take over from each other in the same round.
+	// In the synchronous timing a timeout must be accurate even after settle. Otherwise a correct
+	// three-phase commit violates atomicity, because two participants take over in the same round.
 	return w.cfg.Timing == Asynchronous ||
 		t.Await.Any(func(from core.Role) bool { return w.maySuspect(from, t.Role) }) ||
 		(w.settled || t.Kind == core.TimerRetry) && w.isQuiescent()
 }
 
-// isQuiescent tells whether only timers can move the world on.
+// isQuiescent reports whether only a timer can make progress.
 func (w *World) isQuiescent() bool { return w.nodes.unsynced.Empty() && w.net.firstReachable() < 0 }
 
-// Candidate returns the i-th action of a type, as Find counts them. An Action is large, so make it
-// only for one that was chosen.
+// Candidate returns the action of type t with index i, as Find numbers them. An Action is large, so
+// build it only for a chosen action.
 func (w *World) Candidate(t ActionType, i int) Action {
 	switch t.of() {
 	case aClient:

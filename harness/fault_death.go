@@ -7,8 +7,8 @@ import (
 	"paxoscommit/core"
 )
 
-// ErrVacuous means that permanent crashes were requested, and the coordinator cannot suffer one.
-// Then two-phase commit never blocks either, so it is unknown whether a protocol is non-blocking.
+// ErrVacuous means that permanent crashes were requested, but the coordinator cannot suffer one.
+// Even two-phase commit never blocks then, so the test cannot show that a protocol is non-blocking.
 var ErrVacuous = errors.New("non-blocking was not tested")
 
 // mortalKinds are the kinds that Config.MayDie can name.
@@ -22,14 +22,14 @@ func (c *Config) mayDie(k core.RoleKind) bool {
 	return c.MayDie == 0 || c.MayDie.Has(k)
 }
 
-// CanLose tells whether the protocol tolerates the loss of all these nodes for good. It needs a
-// majority of the acceptors, of the replicas of each role, and of the roles that a core.Quorate
-// protocol names. With LoseMajority it need not keep these majorities. It always needs one leader,
-// if it has any, and every role that MayDie leaves out.
+// CanLose reports whether the protocol must tolerate the permanent crash of all these nodes. The
+// survivors must include a majority of the acceptors, of the replicas of each role, and of the
+// roles that a core.Quorate protocol names, unless LoseMajority is set. They must always include
+// one leader, if there are any, and every role that MayDie excludes.
 func (c *Config) CanLose(gone *core.NodeSet) bool {
 	l := &c.Layout
 	var lost [core.NumRoleKinds]int
-	replicas := 0 // of one role
+	replicas := 0 // lost replicas of the current role
 	var buf [64]core.Role
 	for _, r := range l.AppendRoles(buf[:0]) {
 		if r.Replica == 1 {
@@ -64,9 +64,9 @@ func (c *Config) CanLose(gone *core.NodeSet) bool {
 	return l.Acceptors == 0 || l.Acceptors-lost[core.Acceptor] >= l.Majority()
 }
 
-// CheckDeaths returns ErrVacuous if the budget has permanent crashes and no coordinator can suffer
-// one. If MayDie leaves the coordinators out, that is a stated assumption, and it is enough that
-// any node can die.
+// CheckDeaths returns ErrVacuous if the budget has permanent crashes but no coordinator can suffer
+// one. If MayDie excludes the coordinators, that is a stated assumption, and it suffices that any
+// node can die.
 //
 // Not for users: only this module needs it, and it may change.
 func (c *Config) CheckDeaths() error {

@@ -8,15 +8,16 @@ import (
 	"paxoscommit/core"
 )
 
-// abstention is a node that knows nothing of a transaction any more, because an empty log has taken
-// the place of its own since the client began.
+// abstention records that a node must abstain from a transaction, because it was replaced after the
+// transaction's client began.
 type abstention struct {
 	node core.NodeID
 	txn  int // index into Config.Txns
 }
 
-// canReplace tells whether a node has a log that may be lost: of acceptors and leaders that know
-// what to do then (core.Stranger). Before a client has begun there is nothing in it.
+// canReplace reports whether a node may lose its log. It must host an acceptor or leader of a
+// protocol that supports replacement (core.Stranger). Until a client has begun, there is nothing to
+// lose.
 func (w *World) canReplace(n core.NodeID) bool {
 	begun := w.isPart
 	for i := range w.cfg.Txns {
@@ -36,8 +37,8 @@ func (w *World) canReplace(n core.NodeID) bool {
 	return can
 }
 
-// replace takes the log of a node. The new one says of each client that has begun that the node
-// does not know it, and then what others know of finished transactions.
+// replace gives a node a new log. The log starts with an abstention for each client that has begun,
+// followed by the finished transactions that the node learns from the others.
 func (w *World) replace(n core.NodeID) {
 	x := &w.nodes.list[n-1]
 	var records []core.Record
@@ -57,7 +58,7 @@ func (w *World) replace(n core.NodeID) {
 			}
 		}
 	}
-	if w.Up(n) { // after the monitor has heard that nothing of the log need survive
+	if w.Up(n) { // only now, after the monitor has released the node from Durability
 		w.nodes.crash(n, false, false)
 	}
 	if !w.isPart {
@@ -74,8 +75,8 @@ func (w *World) replace(n core.NodeID) {
 	}
 }
 
-// checkCatchUp demands that an acceptor that has lost its log has heard what the others know of
-// finished transactions, as far as it has room for that.
+// checkCatchUp checks that a replaced acceptor has learned the finished transactions that the
+// others know, up to its retention limit.
 func (w *World) checkCatchUp(r core.Role) {
 	heard, missed := 0, -1
 	for i := range w.cfg.Txns {
@@ -91,8 +92,8 @@ func (w *World) checkCatchUp(r core.Role) {
 	}
 }
 
-// catchUp returns the new log of a node when its acceptors have heard what became of finished
-// transactions. All others that live are asked: one that is down comes back first.
+// catchUp appends to a new log the outcomes that the node's acceptors learn from the others. It
+// consults every node that has not crashed permanently. A node that is down answers from its log.
 func (w *World) catchUp(n core.NodeID, records []core.Record) []core.Record {
 	p, ok := w.cfg.Protocol.(core.Heir)
 	if !ok {
@@ -131,7 +132,7 @@ func (w *World) catchUp(n core.NodeID, records []core.Record) []core.Record {
 	return records
 }
 
-// read returns a machine that has read a log.
+// read returns a machine that has replayed the records.
 func (w *World) read(n core.NodeID, records []core.Record) core.Machine {
 	m := w.cfg.Protocol.New()
 	m.Reset(&w.cfg.Layout, n)
@@ -144,13 +145,13 @@ func (w *World) read(n core.NodeID, records []core.Record) core.Machine {
 	return m
 }
 
-// acceptorMemory is what the log of an acceptor says of a transaction.
+// acceptorMemory is what an acceptor's log says about a transaction.
 type acceptorMemory struct {
-	known    bool // it says what was accepted, which may be nothing
-	finished bool // it also says that the transaction is finished
+	known    bool // the log has what was accepted, which may be nothing
+	finished bool // the log also marks the transaction as finished
 }
 
-// readAcceptorLog reads that log without the protocol's help.
+// readAcceptorLog interprets an acceptor's log independently of the protocol's code.
 func (w *World) readAcceptorLog(acc core.Role, i int) acceptorMemory {
 	n, tx := w.cfg.Layout.NodeOf(acc), w.cfg.Txns[i].ID
 	is := acceptorMemory{known: true}
@@ -169,8 +170,8 @@ func (w *World) readAcceptorLog(acc core.Role, i int) acceptorMemory {
 	return is
 }
 
-// othersKnowOutcome tells whether nodes other than n know together what became of a finished transaction:
-// a majority of the acceptors does, or one that was told.
+// othersKnowOutcome reports whether the nodes other than n can determine the outcome of a finished
+// transaction: a quorum of acceptors retains it, or one acceptor learned it by catch-up.
 func (w *World) othersKnowOutcome(n core.NodeID, i int) bool {
 	able, finished, told := 0, false, false
 	for id := range w.cfg.Layout.Acceptors {
@@ -189,8 +190,8 @@ func (w *World) othersKnowOutcome(n core.NodeID, i int) bool {
 	return told || finished && able >= w.cfg.Layout.Majority()
 }
 
-// hasCaughtUp tells whether a node can answer what became of a transaction, although it does not know
-// the client any more: a leader does by what the acceptor with its number was told.
+// hasCaughtUp reports whether a replaced node can answer a query for a transaction from which it
+// abstains. Its leader answers from what the acceptor with the same ID learned by catch-up.
 func (w *World) hasCaughtUp(n core.NodeID, i int) bool {
 	if !w.abstains(n, i) || w.Dead(n) {
 		return false
@@ -206,8 +207,8 @@ func (w *World) hasCaughtUp(n core.NodeID, i int) bool {
 	return false
 }
 
-// hasBegun tells whether a client has begun a transaction in the epoch of the i-th one. A client
-// registers with the servers before the first one of an epoch, and not again.
+// hasBegun reports whether the client of the i-th transaction has begun any transaction of that
+// epoch. A client registers with the servers once per epoch, before its first transaction.
 func (w *World) hasBegun(i int) bool {
 	tx := w.cfg.Txns[i].ID
 	for k := range w.clients.list[tx.Origin-1].next {
@@ -218,7 +219,7 @@ func (w *World) hasBegun(i int) bool {
 	return false
 }
 
-// abstains tells whether a node knows nothing of the i-th transaction any more.
+// abstains reports whether a node abstains from the i-th transaction.
 func (w *World) abstains(n core.NodeID, i int) bool {
 	return slices.Contains(w.abstentions, abstention{n, i})
 }

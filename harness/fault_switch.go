@@ -7,16 +7,16 @@ import (
 	"paxoscommit/core/bank"
 )
 
-// standby is another process that plays the resource managers of a node, with a memory and timers of
-// its own. It stands still until the action switch lets it run.
+// standby is the second process for the resource managers of a node, with its own memory and
+// timers. It is paused until the action switch activates it.
 type standby struct {
 	machine core.Machine
 	timers  timers
 }
 
-// canSwitch tells whether the other process of a node can take over its resource managers. The node
-// may play no other role, and its log must be empty, because a log belongs to one process. After
-// settle the other process must also have something left to do.
+// canSwitch reports whether a node's resource managers can fail over to the standby. The node must
+// host no other role, and its log must be empty, because a log belongs to one process. After
+// settle, the standby must also have pending work.
 func (w *World) canSwitch(n core.NodeID) bool {
 	x := &w.nodes.list[n-1]
 	hasTimers := w.standbys.Has(n) && w.isWaitingFor(x.standby.timers)
@@ -29,8 +29,8 @@ func (w *World) canSwitch(n core.NodeID) bool {
 	})
 }
 
-// switchTo stops the process that plays the resource managers of a node, and lets the other one
-// run. The databases tell that one what they hold prepared.
+// switchTo pauses the active process of a node and resumes the standby. The databases then report
+// their prepared transactions to it.
 func (w *World) switchTo(n core.NodeID) {
 	if !w.standbys.Has(n) {
 		w.nodes.makeStandby(n)
@@ -52,7 +52,7 @@ func (w *World) switchTo(n core.NodeID) {
 	w.monitor.Switched()
 }
 
-// makeStandby starts the other process of a node with an empty memory, and returns it.
+// makeStandby creates a node's standby with empty state, and returns it.
 func (s *nodes) makeStandby(n core.NodeID) *standby {
 	t := &s.list[n-1].standby
 	if t.machine == nil {
@@ -64,7 +64,7 @@ func (s *nodes) makeStandby(n core.NodeID) *standby {
 	return t
 }
 
-// copyStandby makes the other process of a node equal to src.
+// copyStandby makes a node's standby a copy of src.
 func (s *nodes) copyStandby(n core.NodeID, src *standby) {
 	t := s.makeStandby(n)
 	t.machine.CopyFrom(src.machine)

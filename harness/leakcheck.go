@@ -12,25 +12,23 @@ import (
 	"paxoscommit/core/driver"
 )
 
-// A process that runs for years must not keep something of each transaction. So when a run has come
-// to rest, and a process has said that a transaction is finished, three things are judged:
+// A long-running process must not retain state for every transaction. Once a run is quiescent, the
+// leak check looks for finished transactions in:
 //
-//   - what a machine says that it remembers (core.Rememberer);
-//   - each core.Table in the machine, whatever it says;
-//   - the log, as it is when it is compacted.
+//   - what each machine reports as retained (core.Rememberer);
+//   - every core.Table in the machine, regardless of what it reports;
+//   - the compacted log.
 //
-// The last two are judged in runs with Config.InLog, in which logs are bytes as on a disk, unless
-// Config.LogsUnread is set. Timers are judged before: a run with one that is armed has not come to
-// rest.
+// The last two require Config.InLog, where logs are bytes as on a disk, and are skipped with
+// Config.LogsUnread. Timers need no check here, because a run with an armed timer is not quiescent.
 
-// How a violation says where something is kept.
+// Parts of violation messages that semanticsChanges matches on.
 const (
 	inTable = "retains it forever in its table "
 	inLog   = "but the log of "
 )
 
-// checkLeaks demands that no process keeps what it knew of a finished transaction. Without this:
-// F09, F10.
+// checkLeaks checks that no process retains a finished transaction. It kills mutants F09 and F10.
 func (f *fairScheduler) checkLeaks() {
 	if f.remember == nil {
 		f.remember = f.checkRemembered
@@ -45,23 +43,23 @@ func (f *fairScheduler) checkLeaks() {
 			f.checkLog(n)
 		}
 		m, ok := x.standby.machine.(core.Rememberer)
-		if ok && f.standbys.Has(nodeAt(n)) && x.Written == 0 { // else that process can never go on
+		if ok && f.standbys.Has(nodeAt(n)) && x.Written == 0 { // otherwise the standby can never run again
 			m.Remember(f.remember)
 		}
 	}
 }
 
-// checksLogs tells whether Settle judges what logs and tables keep.
+// checksLogs reports whether Settle checks logs and tables for leaks.
 func (c *Config) checksLogs() bool { return c.InLog && !c.LogsUnread }
 
-// isFinished tells whether a role has said that a transaction is finished.
+// isFinished reports whether a role has declared a transaction finished.
 func (f *fairScheduler) isFinished(tx core.TxID) bool {
 	i := f.cfg.txn(tx)
 	return i >= 0 && f.monitor.IsOver(i)
 }
 
-// checkRemembered takes a transaction that a role still remembers. It breaks NonBlocking if the
-// transaction is finished, because then the memory of the role grows for ever.
+// checkRemembered handles a transaction that a role still retains. If it is finished, the role's
+// memory grows without bound, which violates NonBlocking.
 func (f *fairScheduler) checkRemembered(r core.Role, tx core.TxID) {
 	if !f.isFinished(tx) || f.isUnresolvable(tx) {
 		return
@@ -75,7 +73,7 @@ func (f *fairScheduler) checkRemembered(r core.Role, tx core.TxID) {
 	}
 }
 
-// checkTables demands that no table of a machine has an entry for a finished transaction.
+// checkTables checks that no table of a machine has an entry for a finished transaction.
 func (f *fairScheduler) checkTables(n int) {
 	f.nodes.tables.each(reflect.ValueOf(f.nodes.list[n].Machine), func(field string, t table) {
 		kept := 0
@@ -94,12 +92,12 @@ func (f *fairScheduler) checkTables(n int) {
 // table is any core.Table.
 type table interface{ Keys() []core.TxID }
 
-// tables finds every core.Table in a value, by reflection. It remembers what it knows of structs.
+// tables finds every core.Table in a value by reflection, and caches the shapes of struct types.
 type tables struct {
 	known map[reflect.Type]shape
 }
 
-// shape says of a struct whether it is a table, or else which fields may lead to one.
+// shape records whether a struct is a table, or else which of its fields may contain one.
 type shape struct {
 	table  bool
 	fields []field
@@ -110,10 +108,10 @@ type field struct {
 	name string
 }
 
-// each calls do for each table in what v points to, with the field that it is in.
+// each calls do for each table reachable from v, with the name of its field.
 func (t *tables) each(v reflect.Value, do func(field string, t table)) { t.walk(v, "", do, 0) }
 
-// maxWalkDepth is how deep walk goes: a process, its places, a part, its tables.
+// maxWalkDepth is deep enough to get from a process through its roles to their tables.
 const maxWalkDepth = 12
 
 func (t *tables) walk(v reflect.Value, name string, do func(string, table), depth int) {
@@ -146,8 +144,8 @@ func isTable(t reflect.Type) bool {
 		t.PkgPath() == reflect.TypeFor[core.TxID]().PkgPath()
 }
 
-// shape says where a struct type has tables. It does not follow fields that point back, to the
-// process or the layout.
+// shape returns the shape of a struct type. It does not follow back pointers to the process or the
+// layout.
 func (t *tables) shape(s reflect.Type) shape {
 	if known, ok := t.known[s]; ok {
 		return known
@@ -167,7 +165,7 @@ func (t *tables) shape(s reflect.Type) shape {
 	return found
 }
 
-// mayHold tells whether a value of a type can have a table in it.
+// mayHold reports whether a value of type t can contain a table.
 func mayHold(t reflect.Type, depth int) bool {
 	switch t.Kind() {
 	case reflect.Interface:
@@ -188,21 +186,21 @@ func mayHold(t reflect.Type, depth int) bool {
 	return false
 }
 
-// lowWaterMark is a low-water mark: the role knew that this transaction, and all earlier ones of its origin
-// and epoch, are finished.
+// lowWaterMark records that a role knows tx, and all earlier transactions of its origin and epoch,
+// to be finished.
 type lowWaterMark struct {
 	role core.Role
 	tx   core.TxID
 }
 
-// isOf tells whether m is a mark of r, for transactions of the same origin and epoch as tx.
+// isOf reports whether m belongs to role r and to the origin and epoch of tx.
 func (m lowWaterMark) isOf(r core.Role, tx core.TxID) bool {
 	return m.role == r && m.tx.Origin == tx.Origin && m.tx.Epoch == tx.Epoch
 }
 
-// lowWaterMarks are the low-water marks of a node: the highest that its roles have heard of, and the
-// highest that its last log entry could have contained. For example, a role hears that all
-// transactions up to 7 are finished, and writes nothing more: then its log may still name number 5.
+// lowWaterMarks holds the highest marks that a node's roles have received, and the highest that its
+// log can contain. They differ if, for example, a role learns that all transactions up to 7 are
+// finished and writes nothing afterward. Its log may then still mention number 5.
 type lowWaterMarks struct {
 	heard, written []lowWaterMark
 }
@@ -217,7 +215,7 @@ func raise(list []lowWaterMark, r core.Role, tx core.TxID) []lowWaterMark {
 	return append(list, lowWaterMark{r, tx})
 }
 
-// hear notes the low-water mark in a message that says that a transaction is over.
+// hear records the low-water mark of a forget or forgotten message.
 func (k *lowWaterMarks) hear(m *core.Message) {
 	if m.Low > 0 && (m.Type == core.MsgForget || m.Type == core.MsgForgotten) {
 		tx := m.Tx
@@ -226,8 +224,8 @@ func (k *lowWaterMarks) hear(m *core.Message) {
 	}
 }
 
-// step notes what a node has heard from an input, and could write in answer to it: these records,
-// and perhaps something about its database.
+// step records the mark that an input carries, and the marks that the node could have written in
+// response: in these records or, if database is set, in a database entry.
 func (k *lowWaterMarks) step(in *core.Input, records []core.Record, database bool) {
 	if in.Type == core.InputMessage {
 		k.hear(&in.Msg)
@@ -238,13 +236,13 @@ func (k *lowWaterMarks) step(in *core.Input, records []core.Record, database boo
 	for i := range records {
 		k.wrote(records[i].Role, records[i].Tx)
 	}
-	if database && in.Msg.Type == core.MsgPrepare { // the entry of an outcome says only that
+	if database && in.Msg.Type == core.MsgPrepare { // the entry of an outcome carries no mark
 		k.wrote(in.Msg.To, in.Msg.Tx)
 	}
 }
 
-// wrote notes that a role has written something about a transaction. Its entry can say what the
-// role has heard. A database knows what any role of its node has heard.
+// wrote records that a role has logged an entry for a transaction. The entry can carry any mark
+// that the role has received. A database knows the marks of all roles on its node.
 func (k *lowWaterMarks) wrote(r core.Role, tx core.TxID) {
 	for _, h := range k.heard {
 		if h.isOf(r, tx) || r.Kind == core.Resource && h.isOf(h.role, tx) {
@@ -253,12 +251,12 @@ func (k *lowWaterMarks) wrote(r core.Role, tx core.TxID) {
 	}
 }
 
-// checkLog compacts the log of a node, and demands two things of what is left:
+// checkLog compacts the log of a node and checks two things:
 //
-//   - Of a finished transaction the log says only that it is finished.
-//   - Finished transactions share one entry. For example, a role hears that transactions 1 to 7 are
-//     finished, and then writes an entry. That entry can cover all seven, so no second one may
-//     stay. If the role has written nothing since it heard so, it may keep several.
+//   - The log says nothing about a finished transaction except that it is finished.
+//   - Finished transactions share one entry. If a role learns that transactions 1 to 7 are finished
+//     and then writes an entry, that entry must cover all seven. If it has written nothing since,
+//     several entries may remain.
 func (f *fairScheduler) checkLog(n int) {
 	x := &f.nodes.list[n]
 	s := &f.nodes.summary
@@ -275,7 +273,7 @@ func (f *fairScheduler) checkLog(n int) {
 		if e.Type == driver.EntryRecord {
 			role, tx = e.Record.Role, e.Record.Tx
 			if f.cfg.retention() > 0 && e.Record.Type != core.RecordForget {
-				return // see remembers
+				return // see checkRemembered
 			}
 			if e.Record.Type != core.RecordForget && f.isFinished(tx) {
 				f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
@@ -288,7 +286,7 @@ func (f *fairScheduler) checkLog(n int) {
 			return
 		}
 		i := slices.IndexFunc(seen, func(m lowWaterMark) bool { return m.isOf(role, tx) })
-		if i >= 0 && f.cfg.retention() == 0 { // what is kept leaves gaps, until it is dropped too
+		if i >= 0 && f.cfg.retention() == 0 { // retained transactions leave gaps until they are evicted
 			f.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
 				"state leak: %v and %v are finished, "+inLog+"%v retains an entry for each of them forever",
 				seen[i].tx, tx, role))

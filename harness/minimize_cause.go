@@ -2,21 +2,20 @@ package harness
 
 import "paxoscommit/checker"
 
-// isSymptom tells whether a property is often broken only because another one was broken before.
-// Suppose that a process announces a decision before that is on disk. If the node crashes at once,
-// Durability is broken, which is the cause. If it crashes later, only the clients see a
-// contradiction, which is an effect.
+// isSymptom reports whether a violation of p is often the symptom of an earlier bug. Suppose that a
+// process announces a decision before it is durable. An immediate crash violates Durability, which
+// is the root cause. A later crash shows only as contradictory responses to clients.
 func isSymptom(p checker.Property) bool {
 	return p == checker.Consistency || p == checker.Linearizability || p == checker.NonBlocking
 }
 
-// maxCause is how many steps of a run Cause looks at.
+// maxCause is the number of steps that Cause examines.
 const maxCause = 64
 
-// Cause looks for the cause of a violation that Minimize has made short. It crashes a node after
-// each step of s, the fair end included, until that breaks a property that is no mere effect. It
-// returns the schedule that shows this. If it finds none, or if the budget of faults has no
-// crashes, it returns s.
+// Cause searches for the root cause of a minimized violation. It tries a crash of each node after
+// each step of s, including the liveness phase, until one violates a property that is more than a
+// symptom, such as Durability. It returns the minimized schedule of that violation. It returns s if
+// there is none, or if faults allows no crash.
 func Cause(s *Schedule, faults Budget, budgetReplays int) *Schedule {
 	if !isSymptom(s.Expect) || faults[Crash] == 0 {
 		return s

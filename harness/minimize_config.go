@@ -6,22 +6,21 @@ import (
 	"paxoscommit/core/bank"
 )
 
-// configChange makes a configuration smaller. It also rewrites the actions of the old configuration for
-// the new one.
+// configChange shrinks a configuration, and rewrites the actions of the old one to match.
 type configChange struct {
 	old   *Config
 	cfg   Config
-	roles [core.NumRoleKinds][core.MaxRMs + 1]uint8 // new number by old number; 0 is gone
-	txns  []core.TxID                               // new id by old index; zero is gone
+	roles [core.NumRoleKinds][core.MaxRMs + 1]uint8 // new ID by old ID; 0 means removed
+	txns  []core.TxID                               // new ID by old index; zero means removed
 	nodes [][]core.NodeID                           // new nodes by old node
 
-	replicas [core.MaxReplicas + 1]uint8 // new number by old number, of the replicas of every role
+	replicas [core.MaxReplicas + 1]uint8 // new replica number by old number, for all roles
 
-	merges bool // the new configuration has one role in place of several
-	split  int  // from this transaction on another client asks; 0 if the client stays one
+	merges bool // several roles are merged into one
+	split  int  // if nonzero, a new client takes over from this transaction on
 }
 
-// newChange returns a change that changes nothing yet.
+// newChange returns the identity change.
 func newChange(c *Config) *configChange {
 	g := &configChange{old: c, cfg: *c}
 	for k := range g.roles {
@@ -42,8 +41,9 @@ func newChange(c *Config) *configChange {
 	return g
 }
 
-// setWork gives every transaction new work. It calls f with the index and the old work. If f
-// returns false, the transaction is left out. A client without a transaction is left out too.
+// setWork replaces the work of every transaction with the result of f, which receives its index and
+// old work. A transaction for which f returns false is removed, and so is a client that has none
+// left.
 func (g *configChange) setWork(f func(i int, w bank.Work) (bank.Work, bool)) {
 	g.cfg.Txns = nil
 	g.txns = g.txns[:0]
@@ -76,7 +76,7 @@ func (g *configChange) setWork(f func(i int, w bank.Work) (bank.Work, bool)) {
 	}
 }
 
-// splitClient lets another client ask for transaction i and those that follow it.
+// splitClient moves transaction i and its successors to a new client.
 func splitClient(c *Config, i int) *configChange {
 	g := newChange(c)
 	if i > 0 && c.Txns[i].ID.Origin == c.Txns[i-1].ID.Origin && c.Clients() < core.MaxClients {
@@ -86,7 +86,7 @@ func splitClient(c *Config, i int) *configChange {
 	return g
 }
 
-// dropTxn leaves out transaction i.
+// dropTxn removes transaction i.
 func dropTxn(c *Config, i int) *configChange {
 	g := newChange(c)
 	g.setWork(func(j int, w bank.Work) (bank.Work, bool) { return w, j != i })
@@ -113,9 +113,8 @@ func dropOptional(c *Config, i int, rm uint8) *configChange {
 	return g
 }
 
-// within replaces the accounts of some work. Those for which account returns 0 are left out. If a
-// transfer has one account left, it becomes a transfer from that account to itself. If no account
-// is left, within returns false.
+// within maps the accounts of w, and removes those that map to 0. A transfer with one account left
+// becomes a transfer from that account to itself. within returns false if no account is left.
 func within(w bank.Work, account func(bank.Account) bank.Account) (bank.Work, bool) {
 	if w.Read != "" {
 		var list []bank.Account
@@ -136,8 +135,8 @@ func within(w bank.Work, account func(bank.Account) bank.Account) (bank.Work, bo
 	return bank.Work{From: from, To: to, Amount: w.Amount}, from != 0
 }
 
-// dropRoles takes roles of one kind out of the layout. Role into takes over their actions. If into
-// is 0, their actions are left out.
+// dropRoles removes roles of one kind from the layout. Their actions move to the role numbered
+// into, or are removed if into is 0.
 func dropRoles(c *Config, kind core.RoleKind, gone core.Set, into uint8) *configChange {
 	g := newChange(c)
 	g.merges = into != 0
@@ -162,7 +161,7 @@ func dropRoles(c *Config, kind core.RoleKind, gone core.Set, into uint8) *config
 	return g
 }
 
-// dropReplicas takes replicas of every role out of the layout.
+// dropReplicas removes the given replicas of every role from the layout.
 func dropReplicas(c *Config, gone core.Set) *configChange {
 	g := newChange(c)
 	g.cfg.Layout.Replicas = renumber(g.replicas[:c.Layout.Replicas+1], gone)
@@ -170,8 +169,7 @@ func dropReplicas(c *Config, gone core.Set) *configChange {
 	return g
 }
 
-// renumber gives new numbers, from 1 on, to the roles that are left, and returns how many those
-// are.
+// renumber numbers the remaining roles from 1 and returns their count.
 func renumber(numbers []uint8, gone core.Set) int {
 	next := 0
 	for id := 1; id < len(numbers); id++ {
@@ -192,7 +190,7 @@ func (g *configChange) clearLayout() *core.Layout {
 	return l
 }
 
-// place puts each role that is left on the node where it was. Nodes without a role are left out.
+// place puts each remaining role on its old node, and removes empty nodes.
 func (g *configChange) place(gone func(core.Role) bool) {
 	old := &g.old.Layout
 	l := g.clearLayout()
@@ -213,8 +211,8 @@ func (g *configChange) place(gone func(core.Role) bool) {
 	}
 }
 
-// moveAccounts gives new numbers, as low as possible, to the accounts that transactions touch. Each
-// stays with its resource manager, which may have a new number too.
+// moveAccounts renumbers the accounts in use as low as possible. Each stays with its resource
+// manager, which may have been renumbered too.
 func (g *configChange) moveAccounts() {
 	var used []bank.Account
 	for i := range g.old.Txns {
@@ -240,7 +238,7 @@ func (g *configChange) moveAccounts() {
 	})
 }
 
-// dropAccounts leaves out the accounts that no transaction touches.
+// dropAccounts removes unused accounts.
 func dropAccounts(c *Config) *configChange {
 	g := newChange(c)
 	g.moveAccounts()
@@ -260,9 +258,9 @@ func setApart(c *Config) *configChange {
 	return g
 }
 
-// isAllowed tells whether the protocol accepts the smaller system. If the old system is within the
-// limits of the protocol, the new one must be too. Otherwise the counterexample would be in a
-// system for which the protocol promises nothing.
+// isAllowed reports whether the protocol accepts the smaller configuration. If the old one is
+// within the protocol's limits, the new one must be too. Otherwise the counterexample would be for
+// a system about which the protocol guarantees nothing.
 func (g *configChange) isAllowed() bool {
 	least, most := g.cfg.Protocol.Limits()
 	return g.cfg.Protocol.Validate(&g.cfg.Layout) == nil &&
@@ -271,8 +269,8 @@ func (g *configChange) isAllowed() bool {
 
 func isApart(l *core.Layout) bool { return l.Nodes == l.Roles() }
 
-// rewrite appends the actions as the new configuration names them. It leaves out an action whose
-// role or transaction is gone.
+// rewrite appends the actions as the new configuration names them. It omits actions whose role or
+// transaction was removed.
 func (g *configChange) rewrite(dst, actions []Action) []Action {
 	var begun [core.MaxClients + 1]core.TxID // the last, by client
 	var gaveUp [core.MaxClients + 1]bool
@@ -314,7 +312,7 @@ func (g *configChange) rewrite(dst, actions []Action) []Action {
 	return dst
 }
 
-// role returns the new name of a role. A client has its number from the new transaction tx.
+// role returns the new name of a role. A client takes its number from the renamed transaction tx.
 func (g *configChange) role(r core.Role, tx core.TxID) core.Role {
 	if r.Kind == core.Client {
 		return core.Role{Kind: r.Kind, ID: uint8(tx.Origin)}
@@ -336,15 +334,14 @@ func (g *configChange) tx(tx core.TxID) core.TxID {
 }
 
 func (g *configChange) message(m *core.Message) bool {
-	isAbout := m.Tx.Seq != 0 // a transaction, and not all of them
+	isAbout := m.Tx.Seq != 0 // about one transaction
 	m.Tx = g.tx(m.Tx)
 	m.Renumber(func(r core.Role) core.Role { return g.role(r, m.Tx) }, g.instances)
 	m.Bal, m.MBal = g.ballot(m.Bal), g.ballot(m.MBal)
 	return m.From.ID != 0 && m.To.ID != 0 && (m.Tx.Seq != 0 || !isAbout)
 }
 
-// ballot returns the ballot of the same attempt by the same leader or replica, whose number may be
-// new.
+// ballot returns the ballot of the same attempt by the same leader or replica, after renumbering.
 func (g *configChange) ballot(b core.Ballot) core.Ballot {
 	owners, left, number := g.old.Layout.Leaders, g.cfg.Layout.Leaders, g.roles[core.Leader][:]
 	if owners == 0 {

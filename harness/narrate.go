@@ -8,19 +8,18 @@ import (
 
 // Limits of Narrate.
 const (
-	// maxPeriod is the longest loop that Narrate looks for, in steps.
+	// maxPeriod is the length of the longest loop that Narrate detects.
 	maxPeriod = 64
-	// minSaved is how many steps Narrate must save to write a loop only once.
+	// minSaved is the number of steps that collapsing a loop must save.
 	minSaved = 8
-	// maxFair is how many steps of the fair end Narrate writes: enough for a round of messages and one
-	// of timers. What the processes do after that shows nothing new.
+	// maxFair is the number of liveness-phase steps that Narrate prints: enough for one round of
+	// messages and one of timers.
 	maxFair = 40
 )
 
-// Narrate replays a schedule and writes what each step did: what the processes wrote to their logs,
-// sent and learned. It also tells the fair end. Each step has the number by which violations name
-// it. If the steps repeat, as in a run that never ends, Narrate writes one round of the loop. If a
-// long fair end has no loop, it writes only the beginning.
+// Narrate replays a schedule and writes its trace: for each step, what the processes logged, sent
+// and learned. The trace includes the liveness phase, and numbers the steps as violations do. A
+// loop, as in a livelock, is printed once. A long liveness phase without a loop is truncated.
 func Narrate(w io.Writer, s *Schedule) *ReplayResult {
 	var steps []string
 	var numbers []string
@@ -58,16 +57,15 @@ func Narrate(w io.Writer, s *Schedule) *ReplayResult {
 	return r
 }
 
-// loopAt looks for a loop with which the steps begin. It returns how many steps a round of the loop
-// has, and how many all its rounds have together. The last round may be incomplete. Without a loop
-// both are 0.
+// loopAt detects a loop at the start of steps. It returns the loop's period and the total length of
+// its iterations, of which the last may be incomplete. Both are 0 if there is no loop.
 func loopAt(steps []string) (period, length int) {
 	for period = 1; period <= min(maxPeriod, len(steps)/2); period++ {
 		length = period
 		for length < len(steps) && steps[length] == steps[length-period] {
 			length++
 		}
-		if length < len(steps) { // what follows begins after a whole round
+		if length < len(steps) { // resume after a whole iteration
 			length -= length % period
 		}
 		if length-period >= max(minSaved, period) {

@@ -7,32 +7,32 @@ import (
 	"paxoscommit/core"
 )
 
-// Demand makes a schedule a regression test. The result fails as s does, and ends in settle. Once
-// the bug is fixed, a run takes some of these actions in any case. The result requires them, and
-// the milestones that they reach. All other actions are optional.
+// Demand turns a schedule into a regression test. The result fails as s does, and ends with settle.
+// It requires the actions that a fixed protocol will still take, and the milestones that they
+// reach. All other actions are optional.
 //
-// If the schedule breaks nothing, the core is fixed already, and the actions that it takes are
-// required.
+// If s violates nothing, the protocol is already fixed, and every action that it takes is required.
 //
-// If the schedule breaks a property, Demand cannot know what a fixed core does. It requires what a
-// fix is unlikely to change:
-//   - The actions of clients, and crashes, restarts and partitions. They happen whatever the
-//     machines do.
-//   - The deliveries up to the first messages of recovery (see taint), if they come before the bug
-//     shows and also happen when every message waits for the log (see durableFirst). The bug shows
-//     at the first action after which one of a few continuations breaks a property (see ways).
+// Otherwise Demand cannot know what the fixed protocol does, and requires what a fix is unlikely to
+// change:
 //
-// These stay optional, because the bug is often in them, long before it shows:
-//   - The rest of recovery, and all that happens to a transaction once it has an outcome.
-//   - The loss of a machine's message, and its timeouts: the bug may be that the message was sent,
-//     or that the timer was still armed.
-//   - Syncs, and what databases answer: a fixed core may have written nothing by then, or something
-//     that the answer waits for.
-//   - A switch: a fixed core may have written a record, and a log belongs to one process.
-//   - Messages about a branch with a name of its own: a fixed core may give it another one.
+//   - Client actions, crashes, restarts and partitions, which do not depend on the machines.
+//   - Deliveries up to the first messages of recovery, provided that they precede the bug and still
+//     happen if every message waits for the log. The bug is located at the first action after which
+//     one of a few fixed continuations violates a property.
 //
-// No outcome is required, because the fix may change it. So a later change to the optional part can
-// disarm the test. Demand on the fixed core gives one that notices that.
+// These stay optional, because the bug is often among them, long before it shows:
+//
+//   - The rest of recovery, and everything that happens to a transaction once it has an outcome.
+//   - Drops of a machine's messages, and its timeouts. The bug may be that the message was sent or
+//     the timer was still armed.
+//   - Syncs and database responses. The fixed protocol may have nothing to sync by then, or may
+//     write something that the response waits for.
+//   - A switch. The fixed protocol may have written a record, and a log belongs to one process.
+//   - Messages with an explicit branch name, which the fix may change.
+//
+// No outcome is required, because the fix may change it. A later change to the optional part can
+// therefore disarm the test. Calling Demand on the fixed protocol yields a test that detects this.
 func Demand(s *Schedule) *Schedule {
 	d := *s
 	d.Actions = slices.Clone(s.Actions)
@@ -56,7 +56,7 @@ func Demand(s *Schedule) *Schedule {
 	return &d
 }
 
-// requireTaken requires the actions that are enabled, and returns the milestones that they reach.
+// requireTaken marks the enabled actions as required, and returns the milestones that they reach.
 func requireTaken(c *Config, lines []Line) checker.Milestones {
 	w := NewWorld(c)
 	for i := range lines {
@@ -66,8 +66,8 @@ func requireTaken(c *Config, lines []Line) checker.Milestones {
 	return w.monitor.Reached()
 }
 
-// requireStable marks the actions that Demand requires of a schedule that breaks a property.
-// It returns the milestones that those of clients and faults reach.
+// requireStable marks the actions of a failing schedule that a fix is unlikely to change. It
+// returns the milestones that the external actions reach on their own.
 func requireStable(c *Config, lines []Line) checker.Milestones {
 	var w World
 	n := 0
@@ -98,7 +98,7 @@ func requireStable(c *Config, lines []Line) checker.Milestones {
 	return reached &^ (1<<checker.SawCommit | 1<<checker.SawAbort)
 }
 
-// isPredictable tells whether an action happens to a message that a fixed protocol is likely to
+// isPredictable reports whether an action concerns a message that a fixed protocol is likely to
 // send too.
 func (w *World) isPredictable(a *Action) bool {
 	m := &a.Msg
@@ -110,15 +110,14 @@ func (w *World) isPredictable(a *Action) bool {
 	return i < 0 || w.monitor.Outcome(i) == core.NoValue && !w.monitor.IsOver(i)
 }
 
-// taint is the part of a run that a fix may change because it is recovery: all that follows
-// causally from a crash, a repeated message or a timeout. Only the first reaction to a node's first
-// timeout is exempt, so that a test notices if recovery no longer begins as it did. Node 0 stands
-// for the clients.
+// taint tracks the recovery part of a run, which a fix may change: everything that causally follows
+// a crash, a duplicated message or a timeout. The direct reaction to a node's first timeout is
+// exempt, so that a test notices if recovery starts differently. Node 0 represents the clients.
 type taint struct {
 	nodes    core.NodeSet
 	messages []core.Message
-	timedOut core.NodeSet   // nodes that are not tainted, except that one timer has fired
-	triggers []core.Message // sent by these: not tainted themselves, but they taint their receivers
+	timedOut core.NodeSet   // untainted nodes on which one timer has fired
+	triggers []core.Message // their messages: untainted, but they taint their receivers
 }
 
 func containsMessage(list []core.Message, m *core.Message) bool {
@@ -127,7 +126,7 @@ func containsMessage(list []core.Message, m *core.Message) bool {
 
 func (t *taint) has(m *core.Message) bool { return containsMessage(t.messages, m) }
 
-// spread follows an action that has just happened in w.
+// spread propagates the taint through the action that w has just taken.
 func (t *taint) spread(w *World, a *Action) {
 	n, l := a.Node, &w.cfg.Layout
 	switch a.Type.of() {
@@ -141,7 +140,7 @@ func (t *taint) spread(w *World, a *Action) {
 	case a.Type == Duplicate:
 		t.messages = append(t.messages, a.Msg)
 		return
-	case a.Type == Drop, a.Type == Cut, a.Type == Heal: // no machine notices these
+	case a.Type == Drop, a.Type == Cut, a.Type == Heal: // invisible to the machines
 		return
 	case a.Type == Fire && !t.timedOut.Has(n):
 		t.timedOut.Add(n)
@@ -155,9 +154,9 @@ func (t *taint) spread(w *World, a *Action) {
 	}
 }
 
-// durableFirst is a protocol whose machines send nothing before the log is durable. Suppose that
-// the bug is a vote that leaves too early. Without durableFirst the test would demand that the vote
-// arrives early, and would fail when the bug is fixed.
+// durableFirst wraps a protocol so that every message waits for the log. Suppose that the bug is a
+// vote that is sent before it is durable. A test that required this early delivery would still fail
+// after the fix.
 type durableFirst struct{ core.Protocol }
 
 func (p durableFirst) Unwrap() core.Protocol { return p.Protocol }
@@ -177,7 +176,7 @@ func (m durableFirstMachine) Step(in *core.Input, out *core.Output) error {
 	return err
 }
 
-// isExternal tells whether an action is caused by a client or a fault, and not by a machine.
+// isExternal reports whether an action is caused by a client or a fault rather than by a machine.
 func isExternal(a *Action) bool {
 	client := core.Client
 	return actionTable[a.Type].external && (a.Type.of() != aTimer || a.Timer.Role.Kind == client) &&
@@ -191,7 +190,7 @@ func applyLines(w *World, lines []Line) {
 	}
 }
 
-// violatesAfter tells whether one of the ways to go on after the lines breaks a property.
+// violatesAfter reports whether any continuation after the lines violates a property.
 func violatesAfter(w *World, c *Config, lines []Line) bool {
 	for way := range numContinuations(c) {
 		w.Reset(c)
@@ -204,7 +203,7 @@ func violatesAfter(w *World, c *Config, lines []Line) bool {
 	return false
 }
 
-// numContinuations returns how many ways goOn knows.
+// numContinuations returns the number of continuations that runContinuation supports.
 func numContinuations(c *Config) int {
 	if c.Timing == Synchronous {
 		return 2*c.Layout.Nodes + 2
@@ -212,12 +211,12 @@ func numContinuations(c *Config) int {
 	return c.Layout.Nodes + 2
 }
 
-// runContinuation continues a run in one of these ways:
+// runContinuation finishes a run with the liveness phase, preceded by one of:
 //
-//   - with the fair end;
-//   - after the crash of one node;
-//   - after the latest message has arrived first, with all that follows from it;
-//   - in the synchronous timing, after the death of one node whose messages are all lost.
+//   - nothing;
+//   - the crash of one node;
+//   - newest-first delivery of the messages in flight and their consequences;
+//   - in the synchronous timing, the permanent crash of one node and the loss of its messages.
 func (w *World) runContinuation(way int) {
 	const rush = 100 // steps, enough for a few rounds of messages
 	switch {

@@ -6,7 +6,7 @@ import (
 	"paxoscommit/core"
 )
 
-// retention returns how many finished transactions each acceptor may keep.
+// retention returns the number of finished transactions that each acceptor may retain.
 func (c *Config) retention() int {
 	if k, ok := c.Protocol.(core.Keeper); ok {
 		return k.Keeps()
@@ -14,15 +14,15 @@ func (c *Config) retention() int {
 	return 0
 }
 
-// isUnresolvable tells whether a transaction is gone that a database holds, or that some servers do not
-// know. It waits for a person.
+// isUnresolvable reports whether an evicted transaction needs an operator: a database still holds
+// it prepared, or a server has been replaced.
 func (w *World) isUnresolvable(tx core.TxID) bool {
 	return w.retains && (len(w.abstentions) > 0 || w.databases.hold(tx)) && w.isEvicted(tx)
 }
 
-// isEvicted tells whether a transaction is forgotten: no majority of acceptors remembers it, or no
-// leader does. Each keeps only the latest transactions, and some may be dead or have lost their
-// logs. A client that asks then may get no answer.
+// isEvicted reports whether a transaction's outcome is no longer retained by a quorum of acceptors,
+// or no leader can serve it. Each acceptor retains only the latest transactions, and some may be
+// dead or replaced. A client's query may then go unanswered.
 func (w *World) isEvicted(tx core.TxID) bool {
 	if w.cfg.retention() == 0 {
 		return false
@@ -33,7 +33,7 @@ func (w *World) isEvicted(tx core.TxID) bool {
 			later++
 		}
 	}
-	if later < w.cfg.retention() && len(w.abstentions) == 0 { // then no acceptor may have dropped it
+	if later < w.cfg.retention() && len(w.abstentions) == 0 { // no acceptor may have evicted it yet
 		return false
 	}
 	knows := func(r core.Role) bool {
@@ -58,15 +58,15 @@ func (w *World) isEvicted(tx core.TxID) bool {
 	return able < w.cfg.Layout.Majority() || !leads
 }
 
-// isWaitingFor tells whether any of these timers can still help. Those about transactions that are
-// lost run for ever.
+// isWaitingFor reports whether any of the timers can still make progress. Timers of unresolvable
+// transactions stay armed forever.
 func (w *World) isWaitingFor(list timers) bool {
 	return slices.ContainsFunc(list, func(t core.Timer) bool { return !w.isUnresolvable(t.Tx) })
 }
 
-// isPreparedAgain tells whether a database holds a transaction that a core.Keeper has finished: its
-// PREPARE was slower than the outcome. Then a leader has to take over, because its own memory says
-// only that the transaction is finished. A client that asks meanwhile waits for that too.
+// isPreparedAgain reports whether a late PREPARE has recreated a transaction that a core.Keeper has
+// finished. A leader must then take over, because it remembers only that the transaction is
+// finished. A client that queries it meanwhile waits too.
 func (w *World) isPreparedAgain(open undecidedRole) bool {
 	i := w.cfg.txn(open.tx)
 	return w.cfg.retention() > 0 && w.monitor.Outcome(i) != core.NoValue &&

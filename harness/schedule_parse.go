@@ -16,11 +16,11 @@ import (
 	"paxoscommit/core/bank"
 )
 
-// maxLineBytes limits a line of a schedule, so that a wrong file cannot take all memory.
+// maxLineBytes limits the length of a schedule line, so that a wrong file cannot exhaust memory.
 const maxLineBytes = 1 << 16
 
-// section is a part of a schedule. The sections come in this order. Nodes, transactions, milestones
-// and actions may have many lines.
+// section is a part of a schedule. Sections appear in this order. Only nodes, transactions,
+// milestones and actions can have several lines.
 type section uint8
 
 const (
@@ -49,9 +49,9 @@ type parser struct {
 	databases bool // a node line names a database
 }
 
-// ParseSchedule reads a schedule in the form that AppendText writes. It ignores blank lines, and
-// what follows a #. An error takes one line, "name:line: what is wrong". An error of r comes back
-// wrapped.
+// ParseSchedule reads a schedule in the format of Schedule.AppendText. It ignores blank lines and
+// comments, which start with #. A syntax error has the form "name:line: description". An error of r
+// is wrapped.
 func ParseSchedule(name string, r io.Reader, protocols []core.Protocol) (*Schedule, error) {
 	p := &parser{protocols: protocols, s: &Schedule{}}
 	lines := bufio.NewScanner(r)
@@ -61,7 +61,7 @@ func ParseSchedule(name string, r io.Reader, protocols []core.Protocol) (*Schedu
 		at++
 		text, _, _ := strings.Cut(lines.Text(), "#")
 		if at == 1 {
-			text = strings.TrimPrefix(text, "\ufeff") // some editors begin a file with it
+			text = strings.TrimPrefix(text, "\ufeff") // a byte order mark
 		}
 		words := strings.Fields(text)
 		if len(words) == 0 {
@@ -85,7 +85,7 @@ func ParseSchedule(name string, r io.Reader, protocols []core.Protocol) (*Schedu
 	return p.s, p.timed(name)
 }
 
-// timed returns an error if the timing does not allow an action.
+// timed returns an error if the timing model rules out one of the actions.
 func (p *parser) timed(name string) error {
 	if p.s.Config.Timing != Synchronous {
 		return nil
@@ -188,8 +188,8 @@ func (p *parser) line(words []string, at int) error {
 	}
 }
 
-// enter begins a section. It returns an error if the section comes too late, or before one that it
-// needs.
+// enter starts a section. It returns an error if the section is out of order or precedes a required
+// one.
 func (p *parser) enter(sec section, word string) error {
 	once := sec != inNodes && sec != inTxns && sec != inReach && sec != inActions
 	switch {
@@ -330,7 +330,7 @@ func (p *parser) grow(r core.Role) error {
 	return nil
 }
 
-// accounts reads the accounts. It also checks the layout, because all node lines have been read.
+// accounts parses the accounts line. It also validates the layout, which is complete by then.
 func (p *parser) accounts(words []string) error {
 	c := &p.s.Config
 	if err := c.Layout.CheckPlaced(); err != nil {
@@ -356,7 +356,8 @@ func (p *parser) accounts(words []string) error {
 	return trimErrConfig(c.Validate())
 }
 
-// trimErrConfig removes the text of ErrConfig from an error. The error names the line anyway.
+// trimErrConfig strips the text of ErrConfig from an error, because the caller adds the file and
+// line instead.
 func trimErrConfig(err error) error {
 	if err == nil {
 		return nil

@@ -12,8 +12,8 @@ import (
 	"paxoscommit/core"
 )
 
-// parseAction reads the words of an action, as Action.String writes them, into a. Names that the
-// configuration does not have are errors.
+// parseAction parses an action in the format of Action.String into a. It rejects names that the
+// configuration does not have.
 func (c *Config) parseAction(words []string, a *Action) error {
 	if len(words) == 0 {
 		return errors.New("want an action")
@@ -91,7 +91,7 @@ func (c *Config) parseTimer(words []string) (core.Timer, error) {
 	return t, err
 }
 
-// parseKnownTx reads the id of a transaction that a client asks for, and returns its members too.
+// parseKnownTx parses the ID of a configured transaction, and also returns its members.
 func (c *Config) parseKnownTx(text string) (core.TxID, core.Set, error) {
 	tx, err := core.ParseTxID(text)
 	if err != nil {
@@ -106,8 +106,8 @@ func (c *Config) parseKnownTx(text string) (core.TxID, core.Set, error) {
 	return tx, c.Txns[i].Members, nil
 }
 
-// parseMessage reads what Message.String writes. It also accepts fields that messages of this type
-// do not have. The caller finds these by writing the message again.
+// parseMessage parses the format of Message.String. It accepts fields that the message type does
+// not have. The caller detects those by formatting the message again.
 func (c *Config) parseMessage(words []string) (core.Message, error) {
 	var m core.Message
 	if len(words) < 3 {
@@ -134,7 +134,8 @@ func (c *Config) parseMessage(words []string) (core.Message, error) {
 			return m, err
 		}
 	}
-	// A leader that does not know the members aborts for all resource managers: see core.Questioned.
+	// A leader that does not know the members proposes aborted for every resource manager: see
+	// core.Questioned.
 	isGuess := m.Votes == core.Votes{Aborted: core.FullSet(c.Layout.RMs)}
 	if outside := m.Votes.Instances() &^ members; outside != 0 && !isGuess {
 		return m, fmt.Errorf("rm%d is not a member of %v", outside.First(), m.Tx)
@@ -142,8 +143,8 @@ func (c *Config) parseMessage(words []string) (core.Message, error) {
 	return m, nil
 }
 
-// parseField reads one field. The field ins names an instance, and parseField puts it into ins. A
-// field val after it is the value in that instance.
+// parseField parses one field. It stores the instance named by ins= in *ins, and a following val=
+// is the vote in that instance.
 func parseField(word string, m *core.Message, ins *uint8) error {
 	key, text, _ := strings.Cut(word, "=")
 	switch {

@@ -11,19 +11,19 @@ import (
 	"paxoscommit/core"
 )
 
-// FormatVersion is the newest version of the text of schedules. ParseSchedule also reads all older
-// versions. AppendText writes the oldest version that can say the same, so that older programs can
-// read it too.
+// FormatVersion is the newest version of the schedule format. ParseSchedule also reads all older
+// versions. AppendText writes the oldest version that can express the schedule, so that older
+// programs can read it.
 const FormatVersion = 4
 
-// ErrNewer means that a newer version of this program has written the schedule.
+// ErrNewer means that the schedule has a newer format than this version supports.
 var ErrNewer = errors.New("written by a newer version")
 
 func header(version int) string { return fmt.Sprintf("paxoscommit schedule %d", version) }
 
-// formatVersion returns the oldest version that can say what the schedule says. Version 3 has
-// changed the synchronous timing, and has added the property Invariant and the milestones of
-// faults. Version 4 has added go-back and replace.
+// formatVersion returns the oldest format that can express the schedule. Format 3 changed the
+// synchronous timing, and added the property Invariant and the fault milestones. Format 4 added
+// go-back and replace.
 func (s *Schedule) formatVersion() int {
 	if slices.ContainsFunc(s.Actions, func(l Line) bool { return l.Action.Type >= GoBack }) {
 		return 4
@@ -35,12 +35,12 @@ func (s *Schedule) formatVersion() int {
 	return 2
 }
 
-// parseHeader returns the version that the first line says.
+// parseHeader returns the format version in the first line.
 func parseHeader(words []string) (int, error) {
 	if len(words) != 3 || words[1] != "schedule" {
 		return 0, fmt.Errorf("want %q", header(FormatVersion))
 	}
-	n, _ := strconv.Atoi(words[2]) // a text that is no number gives 0, which is refused below
+	n, _ := strconv.Atoi(words[2]) // a non-number yields 0, which is rejected below
 	switch {
 	case n < 1 || strconv.Itoa(n) != words[2]:
 		return 0, fmt.Errorf("want %q", header(FormatVersion))
@@ -52,8 +52,7 @@ func parseHeader(words []string) (int, error) {
 	return n, nil
 }
 
-// complete adds a field that version 1 left out: a database that has found a transaction holds it
-// prepared.
+// complete adds the field val=prepared, which format 1 omitted from found messages.
 func complete(words []string) []string {
 	if len(words) == 4 && words[2] == "found" {
 		return append(words, "val=prepared")
@@ -61,13 +60,13 @@ func complete(words []string) []string {
 	return words
 }
 
-// A semanticsChange says how the simulated world has become stricter. Because of it, a test that once passed
-// can fail now, and the failure then names the rule. A change that makes the world stricter adds a
-// row, and raises FormatVersion.
+// A semanticsChange is a way in which the simulator has become stricter. It can make an old
+// regression test fail, and the failure then explains the new rule. Any change that makes the
+// simulator stricter must add a row and raise FormatVersion.
 type semanticsChange struct {
-	since int // the version of schedules that came with it; it is only shown
+	since int // the format version that introduced it; only displayed
 	text  string
-	fails func(*ReplayResult) bool // tells whether a replay did not pass because of it
+	fails func(*ReplayResult) bool // reports whether it made the replay fail
 }
 
 var semanticsChanges = [...]semanticsChange{
@@ -143,7 +142,7 @@ var semanticsChanges = [...]semanticsChange{
 	},
 }
 
-// wasQueried tells whether, in the first n actions, a client has asked the leader that sends m.
+// wasQueried reports whether a client queried the sender of m within the first n actions.
 func (s *Schedule) wasQueried(m *core.Message, n int) bool {
 	return slices.ContainsFunc(s.Actions[:n], func(l Line) bool {
 		q := &l.Action.Msg
@@ -152,7 +151,7 @@ func (s *Schedule) wasQueried(m *core.Message, n int) bool {
 	})
 }
 
-// newRules returns a line for each rule because of which a replay did not pass.
+// newRules returns a line for each semantics change that made the replay fail.
 func (r *ReplayResult) newRules() []string {
 	var lines []string
 	for _, rule := range semanticsChanges {
@@ -164,7 +163,7 @@ func (r *ReplayResult) newRules() []string {
 	return lines
 }
 
-// noteLate notes a PREPARE that reaches a database after the outcome of the same transaction.
+// noteLate records a PREPARE that reaches a database after the transaction's outcome.
 func (p *replayer) noteLate(a *Action) {
 	m := &a.Msg
 	if a.Type != Deliver || m.To.Kind != core.Resource {
@@ -182,7 +181,7 @@ func (p *replayer) noteLate(a *Action) {
 	}
 }
 
-// resolution is a database that was told an outcome.
+// resolution records that a database has received a transaction's outcome.
 type resolution struct {
 	database core.Role
 	tx       core.TxID

@@ -6,25 +6,25 @@ import (
 	"paxoscommit/core"
 )
 
-// fairScheduler goes on with a run fairly, in rounds: first every message arrives that can, and then timers
-// fire.
+// fairScheduler continues a run in fair rounds. Each round delivers every deliverable message, then
+// fires timers.
 type fairScheduler struct {
 	*World
 	taken func(Action) // may be nil
-	stops bool         // at a violation
-	start int          // the step from which on SettleBound counts
+	stops bool         // stop at a violation
+	start int          // the step from which SettleBound counts
 	round int
 
-	// mayTakeOver tells whether it is the turn of a role to take over from others.
+	// mayTakeOver reports whether a role may take over in this round.
 	mayTakeOver func(*fairScheduler, core.Role) bool
-	// takeoverForbidden says that nothing went wrong that justifies a time-out.
+	// takeoverForbidden means that no fault so far justifies a takeover.
 	takeoverForbidden bool
 	due               []core.Timer               // to fire in this round
-	kept              [core.MaxAcceptors + 1]int // finished transactions, by acceptor
-	remember          func(core.Role, core.TxID) // remembers, bound once, because that allocates
+	kept              [core.MaxAcceptors + 1]int // finished transactions retained, by acceptor
+	remember          func(core.Role, core.TxID) // checkRemembered, bound once to avoid allocation
 }
 
-// rounds makes rounds until more returns false. It calls more when every message has arrived,
+// rounds runs rounds until more returns false. It calls more after the deliveries of each round,
 // before timers fire.
 func (f *fairScheduler) rounds(more func(*fairScheduler) bool) {
 	for f.round = 0; ; f.round++ {
@@ -36,12 +36,13 @@ func (f *fairScheduler) rounds(more func(*fairScheduler) bool) {
 	}
 }
 
-// isStopped tells whether nothing more may happen.
+// isStopped reports whether the run must end.
 func (f *fairScheduler) isStopped() bool {
 	return f.cfg.stopped() || f.stops && f.Violation() != nil
 }
 
-// do makes the i-th action of a type happen, which is enabled, and tells whether it did.
+// do executes the i-th action of a type, which must be enabled. It returns false if the run is
+// stopped.
 func (f *fairScheduler) do(t ActionType, i int) bool {
 	if f.isStopped() {
 		return false
@@ -56,11 +57,10 @@ func (f *fairScheduler) do(t ActionType, i int) bool {
 	return true
 }
 
-// drain delivers every message that can arrive, and completes every write, until nothing but timers
-// is left. It takes the order that costs least: what was sent last mostly arrives first. But
-// processes that send without end, as in a gossip, would keep other messages waiting for ever in
-// that order. So after a quarter of the steps that SettleBound allows from start on, drainInRounds
-// goes on. After all of them drain gives up.
+// drain delivers messages and syncs logs until the system is quiescent. It uses the cheapest order,
+// which is roughly newest first. That order starves old messages if processes send endlessly, as in
+// a gossip protocol. So after a quarter of SettleBound steps from start it switches to
+// drainInRounds, and after all of them it gives up.
 func (f *fairScheduler) drain(start int) {
 	bound := f.cfg.SettleBound()
 	for f.steps <= start+bound/4 {
@@ -75,13 +75,13 @@ func (f *fairScheduler) drain(start int) {
 	f.drainInRounds(start + bound)
 }
 
-// drainInRounds delivers everything that is in flight when a round begins, and then completes all
-// writes. Of equal messages it delivers one in a round: if each were answered by two, there would
-// soon be too many. After 32 rounds it gives up, and timers fire although messages are in flight.
-// Campaigns of the protocols here need at most 23.
+// drainInRounds repeatedly delivers the messages that are in flight at the start of a round, then
+// syncs all logs. It delivers one of several identical messages per round, because messages that
+// each cause two more would multiply exponentially. After 32 rounds it gives up, and timers fire
+// although messages are in flight. Campaigns of the built-in protocols need at most 23.
 func (f *fairScheduler) drainInRounds(end int) {
 	for range 32 {
-		for i := len(f.net.msgs) - 1; i >= 0; i-- { // what is sent meanwhile takes places above i
+		for i := len(f.net.msgs) - 1; i >= 0; i-- { // newly sent messages get indices above i
 			if f.net.reachable(&f.net.msgs[i]) && f.net.first(i) == i &&
 				(f.steps > end || !f.do(Deliver, i)) {
 				return
@@ -95,10 +95,9 @@ func (f *fairScheduler) drainInRounds(end int) {
 	}
 }
 
-// fireTimers fires timers when nothing else moves. In one round these are timers that repeat a
-// message, and in the next one timers by which a role stops waiting and takes over. Of the roles
-// that may take over from one another only one does, for all transactions. Back-off in a real
-// driver has that effect.
+// fireTimers fires timers in a quiescent system. It alternates between rounds of retransmission
+// timers and rounds of takeover timers. Among roles that compete for leadership, only one takes
+// over per round, for all transactions. In a real driver, backoff has that effect.
 func (f *fairScheduler) fireTimers() {
 	takeover := f.round%2 == 1 && !f.takeoverForbidden
 	f.due = f.due[:0]
@@ -111,12 +110,12 @@ func (f *fairScheduler) fireTimers() {
 			push(&f.due, t)
 		}
 	}
-	slices.SortFunc(f.due, compareTimers) // so that Narrate can see a loop
+	slices.SortFunc(f.due, compareTimers) // a fixed order lets Narrate detect loops
 	for i := range f.due {
 		if at := f.timers.find(&f.due[i]); at >= 0 && f.enabled(Fire, at) && !f.do(Fire, at) {
 			return
 		}
-		if f.cfg.Timing == Synchronous { // or no other time-out could become true
+		if f.cfg.Timing == Synchronous { // otherwise no other timer would become enabled
 			f.drain(f.steps)
 		}
 	}

@@ -2,12 +2,13 @@ package harness
 
 import "paxoscommit/core"
 
-// lowestOnlyRounds is for how many rounds only the role with the lowest number may take over.
+// lowestOnlyRounds is the number of rounds in which only the lowest-numbered contender may take
+// over.
 const lowestOnlyRounds = 8
 
-// isLowestOrNext is the order of the fair end. At first, of several leaders or replicas only the
-// one with the lowest number may take over. If that does not help, all may in turn, because the
-// lowest one may never win an election. For example, its log may be too old.
+// isLowestOrNext is the takeover policy of the liveness phase. At first only the lowest-numbered
+// leader or replica may take over. Then all contenders rotate, because the lowest may never win an
+// election, for example if its log is stale.
 func (f *fairScheduler) isLowestOrNext(r core.Role) bool {
 	if f.round < lowestOnlyRounds {
 		return f.isLowest(r)
@@ -15,11 +16,11 @@ func (f *fairScheduler) isLowestOrNext(r core.Role) bool {
 	return f.isTurnOf(r)
 }
 
-// isNext is the order of Continue: the roles that may take over from one another do so in turn.
+// isNext is the takeover policy of Continue: contenders rotate.
 func (f *fairScheduler) isNext(r core.Role) bool { return contenderID(r) == 0 || f.isTurnOf(r) }
 
-// isTurnOf tells whether it is the turn of a role. Each one of its kind has two rounds, because in
-// one of them only timers fire that repeat a message.
+// isTurnOf reports whether it is a role's turn in the rotation. A turn lasts two rounds, because
+// every other round fires only retransmission timers.
 func (f *fairScheduler) isTurnOf(r core.Role) bool {
 	id, n := r.Replica, f.cfg.Layout.Replicas
 	if id == 0 {
@@ -28,7 +29,7 @@ func (f *fairScheduler) isTurnOf(r core.Role) bool {
 	return int(id-1) == f.round/2%n
 }
 
-// isLowest tells whether no role with a lower number waits to take over.
+// isLowest reports whether no lower-numbered contender is waiting to take over.
 func (f *fairScheduler) isLowest(r core.Role) bool {
 	for i := range f.timers {
 		t := &f.timers[i]
@@ -40,14 +41,13 @@ func (f *fairScheduler) isLowest(r core.Role) bool {
 	return true
 }
 
-// areContenders tells whether two roles may take over from one another: leaders, acceptors, and
-// replicas of one role.
+// areContenders reports whether two roles compete for leadership: leaders, acceptors, or replicas
+// of one role.
 func areContenders(a, b core.Role) bool {
 	return a.Kind == b.Kind && (a.Kind == core.Leader || a.Kind == core.Acceptor || a.ID == b.ID)
 }
 
-// contenderID returns the number of a role among those that may take over from one another. It is 0 for
-// any other.
+// contenderID returns the number of a role among its contenders, or 0 if it has none.
 func contenderID(r core.Role) uint8 {
 	if r.Kind == core.Leader || r.Kind == core.Acceptor {
 		return r.ID

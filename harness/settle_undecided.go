@@ -7,16 +7,15 @@ import (
 	"paxoscommit/core"
 )
 
-// undecidedRole is a role that has not decided a transaction, and the reason.
+// undecidedRole is a role that still waits on a transaction, and the reason.
 type undecidedRole struct {
 	role core.Role
 	why  string
 	tx   core.TxID
 }
 
-// undecided returns a role that has not decided, or zero. Every live member must know the outcome
-// of its transactions, and its database must have applied it. Every client that waits must have its
-// answer.
+// undecided returns a role that has not decided, or the zero value. Every live participant must
+// have applied the outcomes of its transactions, and every waiting client must have its response.
 func (w *World) undecided() undecidedRole {
 	if i := w.clients.unanswered(w.isEvicted); i >= 0 {
 		tx := w.cfg.Txns[i].ID
@@ -25,7 +24,7 @@ func (w *World) undecided() undecidedRole {
 	if rm, tx := w.databases.locked(w.isUnresolvable); rm.ID != 0 {
 		return undecidedRole{rm, "still holds the locks of", tx}
 	}
-	for i := range w.timers { // a member that wants to join must be asked to prepare
+	for i := range w.timers { // a member that tries to join must be asked to prepare
 		t := &w.timers[i]
 		if w.cfg.Layout.Registrars == 0 || t.Role.Kind != core.RM || w.cfg.txn(t.Tx) < 0 ||
 			w.isUnresolvable(t.Tx) {
@@ -39,17 +38,17 @@ func (w *World) undecided() undecidedRole {
 	return undecidedRole{}
 }
 
-// mayBlock tells whether the protocol may wait for ever. It may when ballots have run out. In the
-// synchronous timing, a protocol without acceptors and replicas may if one process is dead for good
-// and another one has been down. The dead one may have decided in the meantime, and no other
-// process knows.
+// mayBlock reports whether the protocol is allowed to block. It is if the ballot numbers are
+// exhausted. In the synchronous timing, a protocol without acceptors or replicas may also block if
+// one process has crashed permanently and another has restarted. The dead process may have decided
+// while the other was down.
 func (f *fairScheduler) mayBlock() bool {
 	l := &f.cfg.Layout
 	return f.ballotsRanOut() || f.cfg.Timing == Synchronous && l.Acceptors+l.Replicas == 0 &&
 		!f.net.dead.Empty() && f.monitor.Reached().Has(checker.SawRestart)
 }
 
-// ballotsRanOut tells whether one of the leaders or replicas has no higher ballot left.
+// ballotsRanOut reports whether some leader or replica has no higher ballot number left.
 func (w *World) ballotsRanOut() bool {
 	l := &w.cfg.Layout
 	owners := core.Ballot(max(l.Leaders, l.Replicas))

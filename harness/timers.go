@@ -2,14 +2,15 @@ package harness
 
 import "paxoscommit/core"
 
-// timers are the armed ones. Their order means nothing.
+// timers is the unordered set of armed timers.
 type timers []core.Timer
 
-// find returns the place of the timer with the same role, kind and transaction, or -1.
+// find returns the index of the timer with the same role, kind and transaction, or -1.
 func (l timers) find(t *core.Timer) int {
 	role, seq := kindAndID(t.Role), t.Tx.Seq
 	for i := range l {
-		// Most timers differ in one of these. One test of all three is easier to predict than three.
+		// Most timers differ in one of these three fields. One combined branch predicts better than
+		// three.
 		x := &l[i]
 		if uint64(kindAndID(x.Role)^role)|uint64(x.Kind^t.Kind)|uint64(x.Tx.Seq^seq) == 0 &&
 			x.Tx == t.Tx && x.Role.Replica == t.Role.Replica {
@@ -33,7 +34,7 @@ func (l *timers) disarm(t *core.Timer) {
 	}
 }
 
-// remove takes the i-th timer out and fills its place with the last.
+// remove deletes the i-th timer by moving the last one into its slot.
 func (l *timers) remove(i int) {
 	last := len(*l) - 1
 	(*l)[i] = (*l)[last]

@@ -7,13 +7,13 @@ import (
 	"paxoscommit/checker"
 )
 
-// ErrIdle means that a protocol commits nothing although nothing fails. Such a protocol breaks
-// hardly any property, which proves nothing.
+// ErrIdle means that a protocol commits nothing in a fault-free run. Such a protocol satisfies most
+// properties vacuously.
 var ErrIdle = errors.New("harness: no transaction commits in a fault-free run")
 
-// CheckCommits lets the clients of a configuration ask for their transactions, one after the other,
-// while nothing fails. If none is committed, although the accounts hold enough for one, the error
-// is ErrIdle. It also names the property that was broken, if one was.
+// CheckCommits runs the transactions of c one at a time, without faults. It returns ErrIdle if none
+// commits although the balances suffice for one. The error includes the violation, if there was
+// one.
 func CheckCommits(c *Config) error {
 	faultFree, possible := *c, false
 	for i := range c.Txns {
@@ -22,7 +22,7 @@ func CheckCommits(c *Config) error {
 	if !possible {
 		return nil
 	}
-	faultFree.Budget = c.Timing.AnyFaults() // but Continue only lets timers fire, when nothing else moves
+	faultFree.Budget = c.Timing.AnyFaults() // Continue only fires timers, and only when quiescent
 	w := NewWorld(&faultFree)
 	for i := w.Find(Begin, 0); i >= 0 && w.Violation() == nil; i = w.Find(Begin, 0) {
 		w.Do(Begin, i)

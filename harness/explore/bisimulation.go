@@ -8,9 +8,9 @@ import (
 	"paxoscommit/harness"
 )
 
-// mergeBisimilar merges parts that behave alike, whatever happens from now on. Their nodes can do the
-// same and send the same, and the monitors see no difference. For example, a resource manager that
-// has forgotten an aborted transaction behaves alike whether it had voted on it or not.
+// mergeBisimilar merges bisimilar parts: those that have the same transitions, send the same
+// messages, and look the same to the monitors from now on. For example, once a resource manager has
+// forgotten an aborted transaction, it no longer matters whether it had voted.
 func (f *reachability) mergeBisimilar(h *canceler) {
 	l := &lookahead{m: f.m, canceler: h, codes: map[harness.Action]uint16{}}
 	l.list(f)
@@ -18,13 +18,13 @@ func (f *reachability) mergeBisimilar(h *canceler) {
 	if h.halted {
 		return
 	}
-	first := make([]uint32, len(class)) // by class
+	first := make([]uint32, len(class)) // representative of each class
 	for _, id := range slices.Backward(l.parts) {
 		first[class[id]] = id
 	}
 	merged := func(id uint32) uint32 {
 		if class[id] == 0 {
-			return id // no node comes to it
+			return id // unreachable
 		}
 		return first[class[id]]
 	}
@@ -36,9 +36,9 @@ func (f *reachability) mergeBisimilar(h *canceler) {
 	}
 }
 
-// classes returns the class of each part. Two parts are in one class if they behave alike. At first
-// a class has all parts that look the same from outside. Then classes are split until all parts of
-// a class lead to the same classes. (That is Moore's way to minimise an automaton.)
+// classes returns the bisimulation class of each part, by partition refinement (Moore's algorithm).
+// It starts with the parts grouped by label, and splits classes until all members of a class have
+// transitions to the same classes.
 func (l *lookahead) classes() []uint32 {
 	class, next := make([]uint32, len(l.first)), make([]uint32, len(l.first))
 	describe := l.appendLabel
@@ -65,11 +65,10 @@ func (l *lookahead) classes() []uint32 {
 	}
 }
 
-// appendLabel appends how a part looks from outside: what other parts and the monitors see of it,
-// and its spent budgets. These count because it is not known where an action leads whose budget is
-// spent. Parts before and after the last crash look different too. That is not needed, but more can
-// still happen before the last crash, so fewer actions would be independent if such parts were
-// merged.
+// appendLabel appends the initial partition label of a part: what other parts and the monitors
+// observe of it, and its spent budgets. Spent budgets matter because the transitions that need them
+// were never computed. The label also separates parts before and after the last crash. Soundness
+// does not require that, but merging them would make fewer actions independent.
 func (l *lookahead) appendLabel(key []byte, id uint32, _ []uint32) []byte {
 	p := l.m.part(id)
 	look := byte(p.data.Node()) << 2
@@ -82,8 +81,8 @@ func (l *lookahead) appendLabel(key []byte, id uint32, _ []uint32) []byte {
 	return binary.LittleEndian.AppendUint32(append(key, look, byte(l.spent[id])), p.facts)
 }
 
-// appendEdges appends the class of a part, and each edge that leads to another class or sends
-// something.
+// appendEdges appends the class of a part, and each edge that leads to another class or sends a
+// message.
 func (l *lookahead) appendEdges(key []byte, id uint32, class []uint32) []byte {
 	key = binary.LittleEndian.AppendUint32(key, class[id])
 	for _, e := range l.of(id) {
@@ -96,7 +95,7 @@ func (l *lookahead) appendEdges(key []byte, id uint32, class []uint32) []byte {
 	return key
 }
 
-// redirect changes where the edges of p lead: for each part, to returns the new one.
+// redirect replaces the target of each edge of p by to(target).
 func (p *part) redirect(to func(uint32) uint32) {
 	move := func(slot *atomic.Uint64) {
 		if e := unpackEdge(slot.Load()); e.isKnown() {

@@ -10,16 +10,16 @@ import (
 	"paxoscommit/harness/internal/synchronous"
 )
 
-// Flags of step.action beside isOwn.
+// Flags of step.action besides isLocal.
 const (
-	isLast = 1 << 14 // its node dies during the action, and some messages that it sends are lost
-	isCut  = 1 << 13 // a partition begins; the rest is the index of its failure
+	isLast = 1 << 14 // the node dies during the action, and loses some of its messages
+	isCut  = 1 << 13 // a partition begins; the other bits are the failure's index
 )
 
-// Init returns the world before anything has happened.
+// Init returns the initial state.
 func (k *censusModel) Init() []censusState { return []censusState{{state: k.init}} }
 
-// AppendKey appends the state.
+// AppendKey appends the key of s.
 func (k *censusModel) AppendKey(dst []byte, s censusState) []byte {
 	for _, id := range s.parts[:k.n] {
 		dst = binary.LittleEndian.AppendUint32(dst, id)
@@ -30,8 +30,8 @@ func (k *censusModel) AppendKey(dst []byte, s censusState) []byte {
 	return append(append(dst, s.left[:]...), s.failed)
 }
 
-// Actions lists what can happen in s. It leaves out actions that change nothing, or only spend
-// their budget.
+// Actions lists the actions enabled in s, except those that have no effect beyond spending a
+// budget.
 func (k *censusModel) Actions(s censusState, buf []step) []step {
 	sync := k.timing == harness.Synchronous
 	still := sync && k.isQuiescent(&s)
@@ -70,8 +70,8 @@ func (k *censusModel) Actions(s censusState, buf []step) []step {
 	return buf
 }
 
-// interrupted appends the ways in which the node of an action can die while it does that. Only the
-// synchronous timing needs them, because in the other one a message need never arrive.
+// interrupted appends the variants of an action in which its node dies partway. Only the
+// synchronous timing needs them, because in the asynchronous timing any message may fail to arrive.
 func (k *censusModel) interrupted(s *censusState, a step, buf []step) []step {
 	if k.timing != harness.Synchronous || s.failed != 0 || a.budget == death ||
 		k.death(int(a.node)) == 0 {
@@ -83,11 +83,11 @@ func (k *censusModel) interrupted(s *censusState, a step, buf []step) []step {
 	return buf
 }
 
-// interruption is a way in which a node dies while it does something.
+// interruption is one way in which a node can die during an action.
 type interruption struct {
-	edge        // to the dead part, with what it has said
-	syncs int   // how many writes its disk completes first
-	lost  []int // messages that it sends in vain
+	edge        // to the dead part, with the messages that got out
+	syncs int   // writes synced before the crash
+	lost  []int // messages that are lost
 }
 
 // interruptions returns the ways in which a node can die during an action.
@@ -131,7 +131,7 @@ func (m *model) interruptions(p *part, action uint16) []interruption {
 	return list
 }
 
-// lastSubsets returns d, and a copy of it for each set of last words that can be lost.
+// lastSubsets returns d, and a variant of it for each subset of last that is lost.
 func (m *model) lastSubsets(d interruption, last []core.Message) []interruption {
 	list := []interruption{d}
 	for i := range last {
@@ -177,7 +177,7 @@ func (k *censusModel) Next(s censusState, a step) censusState {
 	return s
 }
 
-// death returns the number of the failure that is the death of node i, or 0.
+// death returns the 1-based index of the failure in which node i dies, or 0.
 func (k *censusModel) death(i int) uint8 {
 	for j := range k.failures {
 		if k.failures[j].dies == core.NodeID(i) && i > 0 {
@@ -187,8 +187,8 @@ func (k *censusModel) death(i int) uint8 {
 	return 0
 }
 
-// sameSide tells whether two nodes are on the same side of a partition. The clients, node 0, reach
-// every node.
+// sameSide reports whether two nodes are on the same side of the partition. The clients, node 0,
+// reach every node.
 func (k *censusModel) sameSide(s *censusState, a, b core.NodeID) bool {
 	if s.failed == 0 || a == 0 || b == 0 {
 		return true
@@ -205,8 +205,8 @@ func (k *censusModel) send(s *censusState, out uint32) {
 	}
 }
 
-// strand removes the messages that can never arrive, because the receiver is dead or on the other
-// side.
+// strand removes the messages that can never arrive, because the receiver is dead or partitioned
+// away.
 func (k *censusModel) strand(s *censusState) {
 	for id := range s.messages() {
 		r := &k.receiver[id]
@@ -217,7 +217,7 @@ func (k *censusModel) strand(s *censusState) {
 	}
 }
 
-// dropIgnored removes the messages that are known to change nothing when they arrive.
+// dropIgnored removes the messages whose delivery is known to be a no-op.
 func (k *censusModel) dropIgnored(s *censusState) {
 	for i := range k.n {
 		p := k.part(s.parts[i])
@@ -227,7 +227,7 @@ func (k *censusModel) dropIgnored(s *censusState) {
 	}
 }
 
-// isThere tells whether each of some messages is in flight already, or can never arrive.
+// isThere reports whether every message of the set out is already in flight or can never arrive.
 func (k *censusModel) isThere(s *censusState, out uint32) bool {
 	if out == 0 {
 		return true
@@ -240,12 +240,12 @@ func (k *censusModel) isThere(s *censusState, out uint32) bool {
 	return t.sent == s.sent
 }
 
-// arrival returns what the arrival of a message does to its receiver.
+// arrival returns the receiver's transition for the delivery of a message.
 func (k *censusModel) arrival(s *censusState, id int) edge {
 	return k.delivery(k.part(s.parts[k.receiver[id].node]), id)
 }
 
-// moving returns an action that can happen inside a node without a timer, with the node, or nil.
+// moving returns a node and one of its internal deliveries or syncs, or nil if there is none.
 func (k *censusModel) moving(s *censusState) (int, *localAction) {
 	for i := range k.n {
 		list := k.localActions(k.part(s.parts[i]))
@@ -258,15 +258,15 @@ func (k *censusModel) moving(s *censusState) (int, *localAction) {
 	return 0, nil
 }
 
-// isQuiescent tells whether only timers can move the world on.
+// isQuiescent reports whether only a timer can make progress.
 func (k *censusModel) isQuiescent(s *censusState) bool {
 	_, o := k.moving(s)
 	return o == nil && s.sent == [sentWords]uint64{}
 }
 
-// mayFire tells whether a timer may fire in the synchronous timing, by the same rule as
-// harness.World. A role that it waits for must be silent. If it only repeats a message, it may also
-// fire when nothing else moves. For any other action mayFire returns true.
+// mayFire applies the synchronous timing rule of harness.World: a timer may fire if an awaited role
+// may be suspected, and a retransmission timer also if the system is quiescent. It returns true for
+// all other actions.
 func (k *censusModel) mayFire(s *censusState, p *part, a *harness.Action, still bool) bool {
 	if a.Type != harness.Fire || still && a.Timer.Kind == core.TimerRetry {
 		return true
@@ -276,19 +276,19 @@ func (k *censusModel) mayFire(s *censusState, p *part, a *harness.Action, still 
 	})
 }
 
-// timingView is a synchronous.Sight of a state.
+// timingView is the synchronous.View of a census state.
 type timingView struct {
 	*censusModel
 	state *censusState
 }
 
-// Runs implements synchronous.Sight.
+// Runs implements synchronous.View.
 func (v timingView) Runs(n core.NodeID) bool { return !v.part(v.state.parts[n]).data.Dead() }
 
-// Connected implements synchronous.Sight.
+// Connected implements synchronous.View.
 func (v timingView) Connected(a, b core.NodeID) bool { return v.sameSide(v.state, a, b) }
 
-// Arriving implements synchronous.Sight.
+// Arriving implements synchronous.View.
 func (v timingView) Arriving() iter.Seq2[core.NodeID, core.NodeID] {
 	return func(yield func(from, to core.NodeID) bool) {
 		for id := range v.state.messages() {

@@ -9,17 +9,17 @@ import (
 	"paxoscommit/harness"
 )
 
-// errCounted means that a census counts a state as blocked or split.
+// errCounted marks a state that is blocked or violates atomicity.
 var errCounted = errors.New("explore: counted")
 
-// Example returns a schedule that leads to a state which a census with this failure counts as
-// blocked or split. No other way there takes fewer steps of the model. The schedule expects
-// Consistency to break if the state is split, and NonBlocking if a process has died. In a partition
-// it expects nothing, because at the end of the partition the blocked processes learn the outcome
-// after all. Instead it goes on fairly for as long as anything happens.
+// Example returns a witness for a census: a schedule that leads, in the fewest model steps, to a
+// state that is blocked or violates atomicity under failure f. The schedule expects Consistency for
+// an atomicity violation, and NonBlocking if a process died. For a partition it expects nothing,
+// because the blocked processes would learn the outcome once it healed. It continues with fair
+// scheduling instead, until nothing changes.
 //
-// It returns nil if there is no such state, or none was found within the limits. Errors are those
-// of TakeCensus, and ErrDisagree.
+// Example returns nil if it finds no such state within the limits. Errors are those of TakeCensus,
+// and ErrDisagree.
 //
 // Not for users: only this module needs it, and it may change.
 func Example(c *Config, f Failure, o mc.Options) (*harness.Schedule, error) {
@@ -41,7 +41,7 @@ func Example(c *Config, f Failure, o mc.Options) (*harness.Schedule, error) {
 	return k.show(r.Results[0].Trace)
 }
 
-// show turns the way to a counted state into a schedule that shows why it is counted.
+// show converts the trace to a counted state into a schedule that demonstrates why it is counted.
 func (k *censusModel) show(t *mc.Trace[censusState, step]) (*harness.Schedule, error) {
 	last := t.Last()
 	split, _ := k.classify(last)

@@ -9,23 +9,24 @@ import (
 	"paxoscommit/harness"
 )
 
-// end says how a trace goes on after its last action.
+// end selects how a trace continues after its last action.
 type end uint8
 
 const (
 	nothing               end = iota
-	settle                    // with the fair end
-	settleAndCheckHistory     // with the fair end, and a judgement of what the clients were told
-	dropAndSettle             // with the fair end, after all messages in flight are lost
-	continueWithFaults        // with the remaining steps; faults do not end
+	settle                    // run the liveness phase
+	settleAndCheckHistory     // run the liveness phase, then check the client history
+	dropAndSettle             // drop all messages in flight, then run the liveness phase
+	continueWithFaults        // schedule fairly without repairing faults
 )
 
-// path turns a trace into actions of the World, and returns the violation that these show. In the
-// model a message stays for ever. In the World it needs a copy for each delivery but the last. A
-// fused step becomes the step and its syncs. The end comes last.
+// path converts a trace into simulator actions, followed by the given ending, and returns them with
+// the violation that they produce. A message stays deliverable forever in the model, so the
+// simulator needs a duplicate for each delivery but the last. A fused step expands into the step
+// and its syncs.
 func (m *model) path(t *mc.Trace[state, step], then end) ([]harness.Action, *checker.Violation) {
-	copies := map[int]int{}      // by step: the copies to make of a message before it is delivered
-	for range len(t.Steps) + 1 { // each time with one more copy
+	copies := map[int]int{}      // by step: duplicates to create before the delivery
+	for range len(t.Steps) + 1 { // each attempt adds one duplicate
 		r := &rerun{m: m, copies: copies, delivered: map[uint16]int{}}
 		c := m.cfg.Config
 		c.Budget = c.Timing.AnyFaults()
@@ -42,7 +43,7 @@ func (m *model) path(t *mc.Trace[state, step], then end) ([]harness.Action, *che
 		}
 		if ok && then == settleAndCheckHistory && r.world.Violation() == nil {
 			var j harness.Judge
-			_, _ = j.Judge(&r.world) // it tells the monitor; without an answer nothing is broken
+			_, _ = j.Judge(&r.world) // reports to the monitor; an inconclusive check is no violation
 		}
 		if ok || r.world.Violation() != nil {
 			return r.actions, r.world.Violation()
@@ -56,7 +57,7 @@ func (m *model) path(t *mc.Trace[state, step], then end) ([]harness.Action, *che
 	return nil, nil
 }
 
-// rerun takes a World along a trace.
+// rerun replays a trace of the model in the simulator.
 type rerun struct {
 	m         *model
 	world     harness.World
@@ -65,8 +66,8 @@ type rerun struct {
 	delivered map[uint16]int // step of the last delivery, by message
 }
 
-// run takes the steps of the trace. If a message is not in flight any more, run returns its number
-// and false.
+// run executes the steps of the trace. If a message is no longer in flight, it returns the
+// message's number and false.
 func (r *rerun) run(t *mc.Trace[state, step]) (missing int, ok bool) {
 	before := t.Init
 	for i := range t.Steps {
@@ -102,7 +103,7 @@ func (r *rerun) run(t *mc.Trace[state, step]) (missing int, ok bool) {
 	return 0, true
 }
 
-// interrupt lets the node of an action die, if it dies during that action.
+// interrupt crashes the node of an action permanently, if the step includes its death.
 func (r *rerun) interrupt(part uint32, a step) {
 	if a.action&isLast == 0 {
 		return
@@ -120,14 +121,14 @@ func (r *rerun) interrupt(part uint32, a step) {
 	}
 }
 
-// message returns a message by its number, as actions name it.
+// message returns a message by number, in the form that actions use.
 func (r *rerun) message(id uint16) core.Message {
 	msg := r.m.messages[id]
 	msg.Members = 0
 	return msg
 }
 
-// sync completes the writes that the model has fused with a step.
+// sync executes the syncs that the model fused with a step.
 func (r *rerun) sync(s *state) {
 	for n := 1; n < r.m.n; n++ {
 		records, durable := r.world.Log(core.NodeID(n))
@@ -137,7 +138,7 @@ func (r *rerun) sync(s *state) {
 	}
 }
 
-// loseAll drops everything in flight between nodes.
+// loseAll drops every message in flight between nodes.
 func (r *rerun) loseAll() {
 	for {
 		a, ok := r.world.Choose(harness.Drop, 0)
@@ -147,7 +148,7 @@ func (r *rerun) loseAll() {
 	}
 }
 
-// do takes one action, and tells whether it was enabled.
+// do executes one action and reports whether it was enabled.
 func (r *rerun) do(a harness.Action) bool {
 	if r.world.Apply(a) != nil {
 		return false

@@ -10,11 +10,11 @@ import (
 	"paxoscommit/harness"
 )
 
-// ErrOutside means that a run has come to a state that the space of its world does not have. Then
-// another version of the protocol has written the space, or this package is wrong.
+// ErrOutside means that a run reached a state that is not in the Space of its configuration. Either
+// another version of the protocol wrote the space, or this package has a bug.
 var ErrOutside = errors.New("explore: the run left the state space")
 
-// Coverage says how much of a space some runs have visited.
+// Coverage measures which states and transitions of a Space random runs visit.
 type Coverage struct {
 	space *Space
 	model *model
@@ -22,7 +22,7 @@ type Coverage struct {
 	total visited
 }
 
-// visited says which states and transitions of a space have been visited.
+// visited holds the visited states and transitions of a space.
 type visited struct {
 	states []bool // by index
 	steps  map[fingerprint]struct{}
@@ -32,8 +32,8 @@ func (s *Space) unvisited() visited {
 	return visited{make([]bool, len(s.states)), map[fingerprint]struct{}{}}
 }
 
-// NewCoverage returns the coverage of a space of which nothing has been visited. Errors are those
-// of NewConfig. If the space does not have the initial state of its world, the error is ErrOlder.
+// NewCoverage returns an empty coverage of s. It returns the errors of NewConfig, or ErrOlder if
+// the space lacks the initial state of its configuration.
 func NewCoverage(s *Space) (*Coverage, error) {
 	c, err := NewConfig(s.Protocol, s.Size)
 	if err != nil {
@@ -54,7 +54,7 @@ func NewCoverage(s *Space) (*Coverage, error) {
 // Space returns the space.
 func (c *Coverage) Space() *Space { return c.space }
 
-// Config returns the world of the runs. Its budget of time-outs includes the take-overs.
+// Config returns the configuration for the runs. Its timeout budget includes the takeovers.
 func (c *Coverage) Config() harness.Config {
 	w := c.model.cfg.Config
 	w.Txns = slices.Clone(w.Txns)
@@ -62,8 +62,8 @@ func (c *Coverage) Config() harness.Config {
 	return w
 }
 
-// Visited returns how many states and transitions have been visited. A follower counts once it is
-// done.
+// Visited returns the numbers of visited states and transitions. A Follower's visits count once it
+// calls Done.
 func (c *Coverage) Visited() (states int, transitions uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,10 +75,10 @@ func (c *Coverage) Visited() (states int, transitions uint64) {
 	return states, uint64(len(c.total.steps))
 }
 
-// A Follower takes each action of a run in the model too, so it knows where in the space the run
-// is. It belongs to one goroutine.
+// A Follower mirrors a run of the simulator in the model, to locate each of its states in the
+// space. It is not safe for concurrent use.
 //
-// After each action its state is that of the World, part for part. A test compares them.
+// After each action, its state equals that of the World, part by part.
 type Follower struct {
 	c      *Coverage
 	hasher fingerprinter
@@ -86,7 +86,7 @@ type Follower struct {
 	seen   visited
 	state  state
 	at     fingerprint
-	left   bool // the run has had more faults than the world has
+	left   bool // the run has exceeded the model's fault budgets
 }
 
 // Follow returns a follower at the start of a run.
@@ -98,7 +98,7 @@ func (c *Coverage) Follow() *Follower {
 	return f
 }
 
-// Done adds what the follower has visited to the coverage.
+// Done merges the follower's visits into the coverage.
 func (f *Follower) Done() {
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()
@@ -111,14 +111,14 @@ func (f *Follower) Done() {
 	}
 }
 
-// Start goes to the start of a new run.
+// Start resets the follower for a new run.
 func (f *Follower) Start() {
 	f.state, f.left = f.c.model.Init()[0], false
-	_ = f.visit() // NewCoverage has seen that it is there
+	_ = f.visit() // NewCoverage has checked the initial state
 }
 
-// Allows tells whether the explored world has an action that the World can take now. It has a
-// limited number of faults, and loses messages only between nodes.
+// Allows reports whether the model permits an action that is enabled in the World. The model has
+// bounded faults, and drops only messages between nodes.
 func (f *Follower) Allows(a *harness.Action) bool {
 	if a.Type == harness.Drop {
 		return f.c.model.between(&a.Msg)
@@ -127,12 +127,12 @@ func (f *Follower) Allows(a *harness.Action) bool {
 	return f.left || c == free || f.state.left[c] > 0
 }
 
-// Took follows an action that happens. A run can have more faults than Allows permits, as in its
-// fair end. Then it has left the space for good, and what follows does not count. The error is
+// Took follows one executed action. A run that takes an action which Allows rejects, as the
+// liveness phase does, leaves the model, and its later actions are ignored. The error wraps
 // ErrOutside.
 func (f *Follower) Took(a harness.Action) error {
 	if f.left || a.Type == harness.Drop || a.Type == harness.Duplicate || a.Type == harness.Settle {
-		return nil // a loss or a copy does not change what was ever sent
+		return nil // drops and duplicates do not change the set of sent messages
 	}
 	step, ok := f.step(&a)
 	if !ok {
@@ -156,7 +156,7 @@ func (f *Follower) Took(a harness.Action) error {
 	return m.Err()
 }
 
-// step looks up what an action does to the part of its node.
+// step looks up the model's transition for an action.
 func (f *Follower) step(a *harness.Action) (step, bool) {
 	m, s := f.c.model, &f.state
 	if a.Type == harness.Deliver && m.between(&a.Msg) {
@@ -195,7 +195,7 @@ func (f *Follower) id(msg *core.Message) (int, bool) {
 	return id, ok
 }
 
-// visit notes where the run is now, and tells whether that is in the space.
+// visit marks the current state as visited, and reports whether it is in the space.
 func (f *Follower) visit() bool {
 	f.at = f.hasher.state(&f.state)
 	i, ok := slices.BinarySearchFunc(f.c.space.states, f.at, fingerprint.compare)
@@ -205,7 +205,7 @@ func (f *Follower) visit() bool {
 	return ok
 }
 
-// between tells whether a message passes from node to node, or from or to a client.
+// between reports whether a message travels between nodes, or from or to a client.
 func (m *model) between(msg *core.Message) bool {
 	l := &m.cfg.Layout
 	return msg.From.Kind == core.Client || l.NodeOf(msg.From) != l.NodeOf(msg.To)

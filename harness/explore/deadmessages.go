@@ -2,14 +2,14 @@ package explore
 
 import "math/bits"
 
-// maxReach limits the work of findLive: how many parts it may find, and how many offers. A part
-// counts again if something else is left of the budgets.
+// maxReach limits the reachable parts and the offers that findLive may find. A part counts once per
+// vector of remaining budgets.
 const maxReach = 1 << 19
 
-// haltEvery is after how many parts the work before the first state asks again whether to stop.
+// haltEvery is the number of parts between two cancellation checks of the preparation.
 const haltEvery = 16
 
-// canceler asks now and then whether to stop. Once the answer is yes, it asks no more.
+// canceler polls for cancellation periodically, and latches a positive answer.
 type canceler struct {
 	halt   func() bool
 	count  int
@@ -23,33 +23,34 @@ func (h *canceler) stop() bool {
 	return h.halted
 }
 
-// reach is a part that a node can come to if it gets every message that any other node could send
+// reach is a part that a node can reach if it receives every message that any other node could send
 // it.
 type reach struct {
 	part uint32
 	left [numBudgets]uint8
-	done int     // how many offers in the inbox were tried; -1 before its own actions are
-	next []int32 // the parts that follow, by index
+	done int     // offers tried so far; -1 until its local actions are tried
+	next []int32 // successors, by index
 	live [sentWords]uint64
 }
 
-// reachability finds the messages that can still matter to a part. It looks at each node alone. To every
-// part of it, it delivers every message that any node was found to send. That is more than can
-// really happen, and never less. It keeps track of the budgets only. After a delivery, what is left
-// of a budget is at most what the receiver had, and at most what can be left once the message has
-// been sent. If a message has no effect on a part and on all that follow, it is dead there. States
-// that differ only in dead messages behave alike.
+// reachability is the static analysis behind the dead-message reduction. It over-approximates each
+// node in isolation, by delivering to each of its parts every message that any node was found to
+// send. It tracks only the budgets: after a delivery, a budget is at most what the receiver had,
+// and at most what can remain once the message is sent.
+//
+// A message is dead at a part if it affects neither that part nor any successor. States that differ
+// only in dead messages are equivalent.
 type reachability struct {
 	m     *model
 	all   []reach
 	index map[reachKey]int32
 	inbox [maxParts][]offer // by receiver
-	sent  int               // offers in all
+	sent  int               // total number of offers
 	left  [maxMessages][numBudgets]uint8
 	known [maxMessages]bool
 }
 
-// offer is a message, with the most that can be left of each budget once it has been sent.
+// offer is a message with an upper bound on each budget after it is sent.
 type offer struct {
 	id   int
 	left [numBudgets]uint8
@@ -60,9 +61,9 @@ type reachKey struct {
 	left [numBudgets]uint8
 }
 
-// findLive prepares the model. It merges parts that behave alike, finds independent actions, and
-// sets the live messages of all parts that can be reached. It returns false if the world is too
-// large for that, or if halt says that it must stop.
+// findLive runs the preparation: it merges bisimilar parts, computes independent actions, and sets
+// the live messages of every reachable part. It returns false if the model is too large for that,
+// or if halt returns true.
 func (m *model) findLive(halt func() bool) bool {
 	h := &canceler{halt: halt}
 	f := m.reach(h)
@@ -93,7 +94,8 @@ func (m *model) findLive(halt func() bool) bool {
 	return true
 }
 
-// reach finds the parts that nodes can come to. It returns nil if there are too many, or if halted.
+// reach computes the reachable parts of all nodes. It returns nil if there are too many, or if it
+// is canceled.
 func (m *model) reach(h *canceler) *reachability {
 	f := &reachability{m: m, index: map[reachKey]int32{}}
 	for i, id := range m.init.parts[:m.n] {
@@ -112,7 +114,7 @@ func (m *model) reach(h *canceler) *reachability {
 	return f
 }
 
-// find returns the index of a part with what is left of the budgets. If they are new, it adds them.
+// find returns the index of a part with the given remaining budgets, adding it if it is new.
 func (f *reachability) find(part uint32, left [numBudgets]uint8) int32 {
 	key := reachKey{part, left}
 	i, ok := f.index[key]
@@ -124,8 +126,7 @@ func (f *reachability) find(part uint32, left [numBudgets]uint8) int32 {
 	return i
 }
 
-// try makes happen all that can happen to a part and has not been tried. It tells whether there was
-// anything.
+// try applies every untried event to a part, and reports whether there was one.
 func (f *reachability) try(i int32) bool {
 	m, r := f.m, f.all[i]
 	p := m.part(r.part)
@@ -167,8 +168,8 @@ func (f *reachability) try(i int32) bool {
 	return tried
 }
 
-// send offers messages to their receivers. It offers a message again if more can be left of a
-// budget than was known.
+// send offers messages to their receivers. It offers a message again if the bound on a budget has
+// increased.
 func (f *reachability) send(out uint32, left [numBudgets]uint8) {
 	if out == 0 {
 		return
@@ -198,7 +199,8 @@ func least(a, b [numBudgets]uint8) [numBudgets]uint8 {
 	return a
 }
 
-// spread marks a message as live in a part if it is live in any part that follows.
+// spread propagates liveness of messages backward: a message is live at a part if it is live at any
+// successor.
 func (f *reachability) spread(h *canceler) {
 	for changed := true; changed; {
 		changed = false

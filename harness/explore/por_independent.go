@@ -9,51 +9,50 @@ import (
 	"paxoscommit/harness"
 )
 
-// An action is *independent* at a part if it does not matter when it happens there. For example, a
-// resource manager sends PREPARE to its own database. Whatever else happens meanwhile, the result
-// is the same. Three things must hold:
+// lookahead computes the independence relation for partial-order reduction. An action is
+// independent at a part if its position in the interleaving does not matter. An example is a
+// resource manager's PREPARE to its own database. Three conditions must hold:
 //
-//   - It needs no budget.
-//   - It adds no evidence (checker.Monitor.AppendEvidence).
-//   - It commutes with everything that may still happen to the part: both orders lead to the same
-//     part and the same messages. Or what happens undoes it.
+//   - It spends no budget.
+//   - It is invisible: it adds no evidence (checker.Monitor.AppendEvidence).
+//   - It commutes with every event that can still happen to the part, so that both orders give the
+//     same part and the same messages, or else that event cancels it.
 //
-// Actions of different nodes always commute, because messages wait. So in a state with an
-// independent action, the explorer takes only that one. This hides no violation. Each run from
-// there has a twin that begins with the action, and shows the same evidence in the same order. The
-// action may add other facts, such as a decision. If they break a property, they also do so when
-// they come early. (This is a persistent set of one action: Godefroid, "Partial-Order Methods for
-// the Verification of Concurrent Systems", 1996.)
+// Actions of different nodes always commute, because a sent message stays deliverable. An
+// independent action is therefore a singleton persistent set (Godefroid, "Partial-Order Methods for
+// the Verification of Concurrent Systems", 1996), and the explorer takes only that action. This
+// hides no violation. Every run from the state has an equivalent run that starts with the action
+// and shows the same evidence in the same order. The action may add other facts, such as a
+// decision, but a violation that they cause also shows when they come early.
 //
-// What may still happen to a part depends on the messages that can still come. So before it
-// explores, the explorer lists for each action the messages after which it would not be independent
-// any more:
+// Which events can still happen depends on which messages can still arrive. Before the search, the
+// explorer computes for each action the set of conflicting messages:
 //
-//  1. It pretends that every message that any node could send is always there, and collects all
-//     parts that a node could come to (finder).
-//  2. For each part and action it lists the messages that do not commute with the action there. For
-//     example, an abort that overtakes PREPARE leads to another state than one that follows it.
-//  3. An action must stay independent whatever else happens. So the explorer adds to each list
-//     those of the parts one event later, until no list grows any more.
+//  1. It assumes that every message that any node could send is always available, and collects all
+//     parts that each node could reach (see reachability).
+//  2. For each part and action it lists the messages that do not commute with the action. For
+//     example, an abort that overtakes PREPARE leads to a different state than one that follows it.
+//  3. An action must stay independent after any other event, so it propagates the conflicts of
+//     successor parts backward to a fixed point.
 //
-// It does so for each set of budgets that are not spent. While it explores, an action is
-// independent if none of the messages in its list was sent or can still be sent (news.canCome).
+// It repeats this for each set of unspent budgets. During the search, an action is independent if
+// none of its conflicting messages has been sent or can still be sent (persistentSets.mayArrive).
 type lookahead struct {
 	graph
 	m          *model
 	canceler   *canceler
-	words      int // how many words a set of messages has
+	words      int // length of a message set, in words
 	codes      map[harness.Action]uint16
-	parts      []uint32    // those that a node can come to
-	alwaysSent []uint64    // by part: messages that have been sent on every way to it
-	spent      []budgetSet // by part: the budgets spent there that its actions or crashes need
-	masks      []budgetSet // by part: the budgets that can matter from it on
+	parts      []uint32    // the reachable parts
+	alwaysSent []uint64    // by part: messages sent on every path to it
+	spent      []budgetSet // by part: exhausted budgets that its actions or crashes need
+	masks      []budgetSet // by part: budgets that can still matter
 	solved     [1 << numBudgets]*solution
 	after      []int32 // see pairUp
-	needs      []need  // see findUnless
+	needs      []need  // see findConflicts
 }
 
-// graph says what can happen to each part.
+// graph holds the local transitions of every part.
 type graph struct {
 	events []event  // those of part p from first[p] to first[p+1], by code
 	first  []uint32 // by part
@@ -64,30 +63,30 @@ func (g *graph) of(id uint32) []event { return g.events[g.first[id]:g.first[id+1
 // budgetSet is a set of budgets.
 type budgetSet uint16
 
-// event is something that can change a part, or lets its node send something.
+// event is a local transition: it changes a part or sends messages.
 type event struct {
 	edge
-	code      uint16 // of the message that arrives, or isOwn and that of an action, or becomeSafe
+	code      uint16 // a message number, isLocal plus an action code, or becomeCrashFree
 	budget    budget
-	invisible bool // it needs no budget and adds no evidence
+	invisible bool // it spends no budget and adds no evidence
 }
 
-// becomeCrashFree is the event after which no node can crash any more.
+// becomeCrashFree is the event after which no node can crash anymore.
 const becomeCrashFree = ^uint16(0)
 
-// solution says which events are independent if exactly the budgets of a set are not spent.
+// solution holds the independence of every event for one set of unspent budgets.
 type solution struct {
-	conflicts []uint64 // by event: the messages that must not come
-	never     []bool   // by event: it is not independent, whatever comes
+	conflicts []uint64 // by event: the messages that must not arrive
+	never     []bool   // by event: it is never independent
 }
 
-// independent is an independent action.
+// independent is an action that is independent unless a conflicting message can arrive.
 type independent struct {
 	action    uint16 // as in step
-	conflicts uint32 // the number of a set of messages, none of which may come
+	conflicts uint32 // number of the set of conflicting messages
 }
 
-// findIndependent finds the independent actions of each part, unless it is halted.
+// findIndependent computes the independent actions of each part, unless it is canceled.
 func (f *reachability) findIndependent(h *canceler) {
 	l := &lookahead{
 		m: f.m, canceler: h, words: (len(f.m.messages) + 63) / 64, codes: map[harness.Action]uint16{},
@@ -157,13 +156,13 @@ func (l *lookahead) listPart(r *reach) {
 		}
 		add(o.edge, code, o.budget)
 	}
-	if !p.crashFree { // after the last crash, which may be that of any node
+	if !p.crashFree { // the last crash may happen on any node
 		add(l.m.makeCrashFree(p), becomeCrashFree, crash)
 	}
 	slices.SortFunc(l.events[from:], func(a, b event) int { return cmp.Compare(a.code, b.code) })
 }
 
-// at returns the set of messages that a list has for part or event i.
+// at returns the message set of part or event i in list.
 func (l *lookahead) at(list []uint64, i uint32) []uint64 {
 	return list[int(i)*l.words : (int(i)+1)*l.words]
 }
@@ -176,8 +175,8 @@ func (l *lookahead) out(e edge, k int) uint64 {
 	return l.m.outs.at(e.out)[k]
 }
 
-// findAlwaysSent finds the messages that have been sent on every way to a part, from the initial parts
-// on.
+// findAlwaysSent computes the messages that are sent on every path from an initial part to each
+// part.
 func (l *lookahead) findAlwaysSent() {
 	l.alwaysSent = make([]uint64, len(l.first)*l.words)
 	for i := range l.alwaysSent {
@@ -216,7 +215,7 @@ func (l *lookahead) findAlwaysSent() {
 	}
 }
 
-// dropNoops removes the events that change nothing and send only what was sent before.
+// dropNoops removes the events that change nothing and send only messages that were already sent.
 func (l *lookahead) dropNoops() {
 	kept := l.events[:0]
 	from := l.first[0]
@@ -267,8 +266,8 @@ func (l *lookahead) solveAll() {
 	}
 }
 
-// solve finds the solution for a set of budgets. It looks at the parts at which at least these
-// budgets can still matter.
+// solve computes the solution for a set of budgets, over the parts at which all those budgets can
+// still matter.
 func (l *lookahead) solve(mask budgetSet) {
 	var parts []uint32
 	for _, id := range l.parts {
@@ -299,10 +298,10 @@ func (l *lookahead) solve(mask budgetSet) {
 
 func (mask budgetSet) allows(c budget) bool { return c == free || mask>>c&1 == 1 }
 
-// need says that an event is independent only if event on is, in the solution for the part of on.
+// need is a propagation constraint: event is independent only if event on is, at its own part.
 type need struct {
 	event, on uint32
-	mask      budgetSet // of the solution for on. It is small, because there are very many needs
+	mask      budgetSet // selects the solution for on; small, because there are many needs
 }
 
 func (l *lookahead) findConflicts(s *solution, mask budgetSet, parts []uint32) {
@@ -360,7 +359,7 @@ func (l *lookahead) findConflicts(s *solution, mask budgetSet, parts []uint32) {
 	}
 }
 
-// find returns the index of the event with a code, or -1 if it would change nothing.
+// find returns the index of the event with the given code, or -1 if it would be a no-op.
 func (l *lookahead) find(id uint32, code uint16) int {
 	i, ok := slices.BinarySearchFunc(l.of(id), code, func(e event, code uint16) int {
 		return cmp.Compare(e.code, code)
@@ -371,14 +370,15 @@ func (l *lookahead) find(id uint32, code uint16) int {
 	return int(l.first[id]) + i
 }
 
-// pairUp finds, for each two events of a part, the index that the second one has after the first.
+// pairUp computes, for each pair of events of a part, the index of the second event after the first
+// has happened.
 func (l *lookahead) pairUp(id uint32) {
 	list := l.of(id)
 	l.after = l.after[:0]
 	for i := range list {
 		next := l.first[list[i].next]
 		end := l.first[list[i].next+1]
-		for k := range list { // both are in the order of their codes
+		for k := range list { // both are sorted by code
 			for next < end && l.events[next].code < list[k].code {
 				next++
 			}
@@ -391,9 +391,8 @@ func (l *lookahead) pairUp(id uint32) {
 	}
 }
 
-// commute tells whether event i of a part is still the same after event k. If so, it returns the
-// index that event i has then. It also returns true, with -1, if event k undoes event i. pairUp
-// must have been called for the part.
+// commute reports whether events i and k of a part commute, and returns the index of event i after
+// k. If k cancels i, it returns -1 and true. pairUp must have been called for the part.
 func (l *lookahead) commute(id uint32, i, k int) (on int32, ok bool) {
 	list := l.of(id)
 	a, b := &list[i], &list[k]
@@ -441,8 +440,8 @@ func (l *lookahead) independentOf(s *solution, p *part) []independent {
 	return x
 }
 
-// Ample puts an independent action first, and returns 1, so that the explorer takes only that one.
-// If there is none, it does the same with the actions of a node that is up to date: see news.
+// Ample implements mc.Reducer. It selects a single independent action if there is one, and
+// otherwise the actions of one node: see persistentSets.
 func (m *model) Ample(s state, actions []step) int {
 	if !m.partialOrder {
 		return len(actions)

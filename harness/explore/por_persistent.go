@@ -2,27 +2,27 @@ package explore
 
 import "sync"
 
-// A node is *up to date* in a state if no other node can send it anything new before it acts. For
-// example, an acceptor is up to date while its leader waits for its answer. A leader is not while
-// some other acceptor has yet to answer.
+// persistentSets finds a node whose enabled actions form a persistent set. They do if no other node
+// can send it anything new before it acts. For example, that holds for an acceptor while its leader
+// waits for its response. It does not hold for a leader while another acceptor has yet to respond.
 //
-// So whatever such a node does next, it can do now. Actions of different nodes commute. So each run
-// from there has a twin that begins with one of the node's actions, and the explorer takes only
-// these. It does not if one of them needs a budget or adds evidence. (This is a persistent set too:
-// see the comment on lookahead.)
+// Whatever such a node does next, it can do now, and actions of different nodes commute. Every run
+// from the state therefore has an equivalent run that starts with one of the node's actions, and
+// the explorer takes only those. The rule does not apply if one of them spends a budget or adds
+// evidence. See also lookahead.
 type persistentSets struct {
 	graph
 	m     *model
 	inbox [maxParts][sentWords]uint64 // the messages to each node
 
-	mu    sync.Mutex // for the fields below, and for adding to part.spoken
+	mu    sync.Mutex // guards the fields below, and appends to part.futureSends
 	queue []uint32
-	seen  []uint32 // by part: the last search that came to it
+	seen  []uint32 // by part: the last search that visited it
 	count uint32   // of searches
 }
 
-// futureSends says what a part can still send if it hears only these messages, and spends only these
-// budgets.
+// futureSends caches what a part can still send if it receives only the messages in heard and
+// spends only the budgets in mask.
 type futureSends struct {
 	hash  uint64 // of mask and heard
 	mask  budgetSet
@@ -38,8 +38,8 @@ func newPersistentSets(m *model, g graph) *persistentSets {
 	return x
 }
 
-// first puts the actions of a node that is up to date first, and returns how many they are. Of
-// several nodes it takes one with the fewest actions. If there is none, it returns all actions.
+// first moves the smallest persistent set of one node to the front of actions and returns its size.
+// If there is none, it returns len(actions).
 func (x *persistentSets) first(s *state, mask budgetSet, actions []step) int {
 	m, all := x.m, len(actions)
 	var count [maxParts]int
@@ -72,7 +72,7 @@ func (x *persistentSets) first(s *state, mask budgetSet, actions []step) int {
 func (x *persistentSets) isPersistent(s *state, mask budgetSet, node int) bool {
 	p := x.m.part(s.parts[node])
 	if !p.crashFree && s.left[crash] > 0 {
-		return false // the last crash of another node changes it
+		return false // the last crash of another node would change this part
 	}
 	news := x.inbox[node]
 	for k := range news {
@@ -81,8 +81,8 @@ func (x *persistentSets) isPersistent(s *state, mask budgetSet, node int) bool {
 	return !x.mayArrive(s, mask, node, &news)
 }
 
-// mayArrive tells whether one of some messages has been sent, or can be sent before node idle acts.
-// If idle is -1, every node may act.
+// mayArrive reports whether any message in some has been sent, or can be sent before node idle
+// acts. If idle is -1, every node may act.
 func (x *persistentSets) mayArrive(s *state, mask budgetSet, idle int, some *[sentWords]uint64) bool {
 	sent, words := s.sent, x.m.words()
 	for k := range words {
@@ -108,7 +108,7 @@ func (x *persistentSets) mayArrive(s *state, mask budgetSet, idle int, some *[se
 	return false
 }
 
-// sends returns what a part can still send, if it hears only messages in sent.
+// sends returns what a part can still send if it receives only messages in sent.
 func (x *persistentSets) sends(p *part, mask budgetSet, sent *[sentWords]uint64) *[sentWords]uint64 {
 	want := futureSends{mask: mask & p.mask}
 	want.hash = uint64(want.mask)
@@ -130,7 +130,7 @@ func (x *persistentSets) sends(p *part, mask budgetSet, sent *[sentWords]uint64)
 	if known := p.futureSends.Load(); known != nil {
 		list = *known
 	}
-	list = append(list, want) // readers of the old list do not see it
+	list = append(list, want) // invisible to readers of the old slice
 	p.futureSends.Store(&list)
 	return &list[len(list)-1].sends
 }
@@ -147,7 +147,7 @@ func (p *part) findFutureSends(want *futureSends) *futureSends {
 	return nil
 }
 
-// search finds what a part can send. It visits all parts that follow.
+// search computes s.sends by visiting all successors of a part.
 func (x *persistentSets) search(id uint32, s *futureSends) {
 	x.count++
 	x.seen[id] = x.count

@@ -6,31 +6,30 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// A glance is a short exploration without the reductions that need all parts to be worked out. Most
-// bugs show soon in it. And a bug can let a node come to so many parts that it takes longer to work
-// them out than to visit every state. For example, an acceptor that breaks its promises accepts
-// ballots in any order, and each order gives another log.
+// A presearch is a bounded search without the reductions that need the preparation phase. Most bugs
+// are shallow, and a bug can give a node so many local states that the preparation takes longer
+// than an unreduced search. For example, an acceptor that ignores its promises accepts ballots in
+// any order, and each order yields a different log.
 //
-// When the parts take this much memory, the work on them rests for a glance at this many states.
-// Both limits are counts and not times, so that the result is the same on every machine. If a
-// glance finds a violation, the exploration ends there. If the last glance has visited all states,
-// it ends there too.
+// When the parts reach this many bytes, the preparation pauses for a presearch of this many states.
+// Both limits are counts rather than times, so the result is the same on every host. The
+// exploration ends if a presearch finds a violation, or if the last presearch visits all states.
 var presearches = [...]struct{ bytes, states uint64 }{
-	{1 << 26, 1 << 13}, // 12,000 parts: costs a twentieth of what they did
-	{3 << 27, 1 << 19}, // 75,000 parts: of ladder.txt only the largest world has more
+	{1 << 26, 1 << 13}, // at 12,000 parts; costs a twentieth of their preparation
+	{3 << 27, 1 << 19}, // at 75,000 parts; only the largest model of ladder.txt has more
 }
 
-// presearcher takes glances at a world while its parts are worked out.
+// presearcher runs the presearches during the preparation.
 type presearcher struct {
 	cfg     *Config
 	options mc.Options
-	done    int     // glances
-	report  *Report // of the glance that ended the exploration, or nil
+	done    int     // presearches so far
+	report  *Report // of the presearch that ended the exploration, or nil
 	err     error
 }
 
-// progress is mc.Options.Progress for the work on the parts. It stops that work when a glance has
-// ended the exploration.
+// progress is the mc.Options.Progress of the preparation. It stops the preparation once a presearch
+// is conclusive.
 func (g *presearcher) progress(p mc.Progress) (stop bool) {
 	if g.done < len(presearches) && p.Bytes >= presearches[g.done].bytes {
 		g.done++
@@ -39,8 +38,8 @@ func (g *presearcher) progress(p mc.Progress) (stop bool) {
 	return g.report != nil || g.err != nil || g.options.Progress != nil && g.options.Progress(p)
 }
 
-// presearch explores up to so many states, in the memory that the parts leave. One worker finds the
-// shortest way to a violation.
+// presearch explores up to the given number of states, within the memory that the parts leave. It
+// uses one worker, which finds a shortest counterexample.
 func (g *presearcher) presearch(held, states uint64) {
 	o := g.options
 	o.Workers = 1
@@ -57,7 +56,7 @@ func (g *presearcher) presearch(held, states uint64) {
 	}
 	r, err := emptyModel(g.cfg).explore(o)
 	switch {
-	case errors.Is(err, ErrTooLarge): // but it may not be with all reductions
+	case errors.Is(err, ErrTooLarge): // the fully reduced model may still fit
 	case err != nil:
 		g.err = err
 	case r.Limit == mc.NoLimit && (r.Schedule != nil || g.done == len(presearches)):

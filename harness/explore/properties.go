@@ -11,25 +11,25 @@ import (
 	"paxoscommit/specs"
 )
 
-// Names of the properties, as reports give them.
+// Names of the properties in reports.
 const (
-	safety    = "safety"    // what checker.Monitor judges
-	refines   = "TCommit"   // each step is one of TCommit.tla, or a stutter
+	safety    = "safety"    // the checks of checker.Monitor
+	refines   = "TCommit"   // each transition refines TCommit.tla or stutters
 	invariant = "invariant" // core.Invariant
 	committed = "committed" // sometimes
 	aborted   = "aborted"
 	subset    = "subset"       // committed without an optional member
-	tooLate   = "too late"     // the registrar told a member that the set is closed without it
+	tooLate   = "too late"     // the registrar rejected a late join
 	decides   = "non-blocking" // what Config.NonBlocking adds
 )
 
-// violationError is a violation as an error, which mc needs.
+// violationError adapts a violation to the error that mc expects.
 type violationError struct{ *checker.Violation }
 
 func (e violationError) Error() string { return e.String() }
 
-// properties returns what is judged in every world. Some run must commit. If anything can go wrong,
-// some run must abort.
+// properties returns the properties to check. Besides the invariants, some run must commit, and
+// some run must abort if a fault can cause that.
 func (m *model) properties() []mc.Property[state, step] {
 	ps := []mc.Property[state, step]{
 		{Name: safety, Kind: mc.Always, Check: m.check},
@@ -39,15 +39,15 @@ func (m *model) properties() []mc.Property[state, step] {
 	if _, ok := m.cfg.Protocol.(core.Invariant); ok {
 		ps = append(ps, mc.Property[state, step]{Name: invariant, Kind: mc.Always, Check: m.checkInvariant})
 	}
-	// A leader that the registrar does not tell of a transaction hears of it too late to abort it,
-	// unless a process that waits asks it.
+	// A leader that the registrar does not notify learns of a transaction too late to abort it, unless
+	// a process times out and queries it.
 	unheard := m.cfg.Layout.Registrars > 0 && m.init.left[timeout] == 0
 	if m.init.left[refusal] > 0 || m.init.left[takeover] > 0 && !unheard {
 		ps = append(ps, mc.Property[state, step]{
 			Name: aborted, Kind: mc.Sometimes, Goal: m.all(specs.Aborted),
 		})
 	}
-	if m.cfg.Txns[0].Optional != 0 && m.init.left[timeout] > 0 { // no member is left out before one
+	if m.cfg.Txns[0].Optional != 0 && m.init.left[timeout] > 0 { // excluding a member takes a timeout
 		ps = append(ps, mc.Property[state, step]{
 			Name: subset, Kind: mc.Sometimes, Goal: func(s state) bool {
 				return m.participants(&s, 0) != m.cfg.Txns[0].Members && m.all(specs.Committed)(s)
@@ -62,7 +62,7 @@ func (m *model) properties() []mc.Property[state, step] {
 	return ps
 }
 
-// checkInvariant judges the property that the protocol itself defines.
+// checkInvariant checks the protocol's own invariant.
 func (m *model) checkInvariant(s state) error {
 	var machines [maxParts]core.Machine
 	for i := 1; i < m.n; i++ {
@@ -75,9 +75,9 @@ func (m *model) checkInvariant(s state) error {
 	return nil
 }
 
-// canDecide judges that every process can still decide from a state, even if all in-flight messages
-// are lost. It puts a World together from the parts, and plays its fair end. The messages do not
-// matter, so the verdict is the same for all states with the same parts.
+// canDecide checks that every process can still decide from s, even if all messages in flight are
+// lost. It composes a World from the parts and runs its liveness phase. The verdict depends only on
+// the parts, so it is cached by them.
 func (m *model) canDecide(s state) error {
 	m.decided.mu.Lock()
 	known := m.decided.good[s.parts]
@@ -90,7 +90,7 @@ func (m *model) canDecide(s state) error {
 		if p := m.part(s.parts[i]); !p.violated {
 			parts[i] = p.data
 		} else {
-			return nil // it is judged elsewhere
+			return nil // the safety property reports it
 		}
 	}
 	w := harness.NewWorld(&m.cfg.Config)
@@ -105,15 +105,14 @@ func (m *model) canDecide(s state) error {
 	return nil
 }
 
-// decided remembers combinations of parts from which every process can decide.
+// decided caches the combinations of parts from which every process can decide.
 type decided struct {
 	mu   sync.Mutex
 	good map[[maxParts]uint32]bool
 }
 
-// A combination of facts that was judged and broke nothing is remembered, so that it need not be
-// judged again. There is room for 1<<verdictLog of them. A new one may take the place of another,
-// which is then judged again.
+// verdicts is a direct-mapped cache of 1<<verdictLog combinations of facts that passed the check.
+// An evicted combination is simply checked again.
 const (
 	verdictLog     = 14
 	verdictStripes = 64
@@ -126,7 +125,7 @@ type verdicts struct {
 	}
 }
 
-// check judges a state by the combined facts of the monitors of its parts.
+// check evaluates the safety properties on the combined facts of all parts.
 func (m *model) check(s state) error {
 	if m.visit != nil {
 		m.visit(s)
@@ -155,8 +154,7 @@ func (m *model) check(s state) error {
 	return nil
 }
 
-// together returns a monitor with the facts of all parts, and the violation that they show
-// together.
+// together returns a monitor with the merged facts of all parts, and its violation.
 func (m *model) together(s *state) (*checker.Monitor, *checker.Violation) {
 	var parts [maxParts]*checker.Monitor
 	for i := range m.n {
@@ -197,8 +195,8 @@ func rmState(vote, outcome core.Value) specs.RMState {
 	return specs.Working
 }
 
-// rmState returns rmState of TCommit.tla for all resource managers. If they are replicated, no part
-// knows the state of one, but all parts together do.
+// rmState returns rmState of TCommit.tla for all resource managers. The state of a replicated one
+// follows only from all parts together.
 func (m *model) rmState(s *state, i int) specs.RMStates {
 	if m.cfg.Layout.Replicas > 1 {
 		all, _ := m.together(s)
@@ -217,8 +215,8 @@ func (m *model) registrar(s *state) *checker.Monitor {
 	return m.part(s.parts[n]).data.Monitor()
 }
 
-// participants returns the resource managers that take part in a transaction: those that have joined,
-// once that is decided, and all members before that.
+// participants returns the resource managers that joined a transaction, or all its members while
+// that set is undecided.
 func (m *model) participants(s *state, i int) core.Set {
 	if m.cfg.Layout.Registrars > 0 {
 		if set := m.registrar(s).Takers(i); set != 0 {
@@ -230,9 +228,9 @@ func (m *model) participants(s *state, i int) core.Set {
 
 func (m *model) isLeftOut(s state) bool { return m.registrar(&s).LeftOut(0) != 0 }
 
-// refine checks that a step is one of TCommit.tla, whose resource managers are those that take
-// part. The last crash completes what other nodes have written. That is a step for each of them,
-// and the votes come first.
+// refine checks that a transition is a step of TCommit.tla over the participants. The last crash
+// also syncs the logs of all other nodes. That counts as one step per resource manager, votes
+// first.
 func (m *model) refine(s state, a step, t state) error {
 	if a.budget == rewind { // TCommit.tla has no such step
 		return nil
@@ -244,7 +242,7 @@ func (m *model) refine(s state, a step, t state) error {
 		before, after := m.rmState(&s, i), m.rmState(&t, i)
 		participants := m.participants(&t, i)
 		for out := core.FullSet(m.cfg.Layout.RMs) &^ participants; out != 0; out &= out - 1 {
-			before = before.With(int(out.First())-1, specs.Prepared) // as if they agreed
+			before = before.With(int(out.First())-1, specs.Prepared) // treat non-participants as prepared
 		}
 		for _, votes := range [...]bool{true, false} {
 			for in := participants; in != 0; in &= in - 1 {
@@ -253,7 +251,7 @@ func (m *model) refine(s state, a step, t state) error {
 				if from == to || votes && from != specs.Working {
 					continue
 				}
-				// The database that decides prepares and commits in one step.
+				// The last resource prepares and commits in one step.
 				if from == specs.Working && to == specs.Committed && core.IsRowKeeper(m.cfg.Protocol) {
 					before = before.With(rm, specs.Prepared)
 				}
@@ -268,8 +266,8 @@ func (m *model) refine(s state, a step, t state) error {
 	return nil
 }
 
-// all returns a function for states. It tells whether all resource managers that take part in the
-// first transaction are in this state of TCommit.tla.
+// all returns a predicate that reports whether every participant of the first transaction is in the
+// given state of TCommit.tla.
 func (m *model) all(want specs.RMState) func(state) bool {
 	return func(s state) bool {
 		states := m.rmState(&s, 0)

@@ -1,5 +1,5 @@
-// Package synchronous says when a time-out is true in the synchronous timing. Worlds and censuses
-// use the same rule.
+// Package synchronous implements the perfect failure detector of the synchronous timing model. The
+// simulator and the census share it.
 package synchronous
 
 import (
@@ -8,21 +8,22 @@ import (
 	"paxoscommit/core"
 )
 
-// View is what the rule needs to see of a World, or of a state of a census. Node 0 stands for the
-// clients.
+// View is what the failure detector needs to know about a World or a census state. Node 0
+// represents the clients.
 type View interface {
-	// Runs tells whether a node runs.
+	// Runs reports whether a node is running.
 	Runs(n core.NodeID) bool
-	// Connected tells whether two nodes are on the same side of a partition.
+	// Connected reports whether two nodes are on the same side of any partition.
 	Connected(a, b core.NodeID) bool
-	// Arriving iterates over the messages that can still arrive, by sender and receiver.
+	// Arriving yields the sender and receiver of each message that can still arrive.
 	Arriving() iter.Seq2[core.NodeID, core.NodeID]
 }
 
-// MaySuspect tells whether a node that waits for another one may take that for dead. It may if the
-// other one is down or cut off, and nothing from it can still arrive anywhere. Then all live nodes
-// know what it has said. Behind a partition, only messages to nodes on the same side matter. A node
-// that is mute runs, but has nothing to say. Clients are never silent.
+// MaySuspect reports whether the waiting node may consider the awaited one failed. It may if the
+// awaited node is down or partitioned away and no message from it can still arrive anywhere, so
+// that all live nodes have received everything it sent. In a partition, only messages to the
+// waiting node's side matter. A mute node is running but cannot respond. Clients are never
+// suspected.
 func MaySuspect(s View, awaited, waiting core.NodeID, mute bool) bool {
 	gone := mute || !s.Runs(awaited) || waiting != 0 && !s.Connected(awaited, waiting)
 	if awaited == 0 || !gone {
