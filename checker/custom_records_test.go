@@ -12,14 +12,15 @@ import (
 
 var logs = core.Own[core.RecordType]("Logs")
 
-// write makes a record of a type that the protocol defines itself durable.
+// write makes a record of a custom type durable.
 func (w *world) write(r core.Role, rec core.Record) {
 	w.tick()
 	rec.Type, rec.Role = logs, r
 	w.Durable(&rec)
 }
 
-// A database can commit, and another client read that, before any process says what the outcome is.
+// A database can commit, and another client can read the result, before any process announces the
+// outcome.
 func TestDatabaseCommitEstablishesCommitPoint(t *testing.T) {
 	w := newWorld(t)
 	w.invoke(0)
@@ -36,17 +37,16 @@ func TestDatabaseCommitEstablishesCommitPoint(t *testing.T) {
 	require.Nil(t, w.Violation())
 }
 
-// Records about all transactions, such as a term, are not judged.
+// Records that are not about a transaction, such as a term, are not checked.
 func TestRecordWithoutTransactionIsIgnored(t *testing.T) {
 	w := newWorld(t)
 	w.write(acc(1), core.Record{Low: 7})
 	require.Nil(t, w.Violation())
 	w.write(acc(1), core.Record{Low: 7, Tx: tx(9)})
-	require.Equal(t, checker.Contract, w.Violation().Property, "no client asked for that one")
+	require.Equal(t, checker.Contract, w.Violation().Property, "no client requested that transaction")
 }
 
-// Without a registrar no set is proposed, so a protocol may use the field Joined for something
-// else.
+// Without a registrar, a protocol may use the field Joined for its own purposes.
 func TestJoinedIsIgnoredWithoutRegistrar(t *testing.T) {
 	w := newWorld(t)
 	w.choose(1)
@@ -56,7 +56,7 @@ func TestJoinedIsIgnoredWithoutRegistrar(t *testing.T) {
 	require.Nil(t, w.Violation())
 }
 
-// If acceptors log something else than votes, the outcome does not depend on votes of acceptors.
+// If acceptors log no votes, the outcome does not depend on a quorum of them.
 func TestQuorumRuleAppliesOnlyIfAcceptorsLogVotes(t *testing.T) {
 	for _, votesToo := range []bool{false, true} {
 		w := newWorld(t)
@@ -77,7 +77,7 @@ func TestQuorumRuleAppliesOnlyIfAcceptorsLogVotes(t *testing.T) {
 	}
 }
 
-// A transaction manager may write its decision in a type of its own.
+// A transaction manager may log its decision in a custom record.
 func TestCustomRecordMakesDecisionDurable(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		l, err := core.NewLayout(core.Sizes{RMs: 1, TMs: 1})

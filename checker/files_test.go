@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEachPropertyIsCheckedInItsOwnFile so that the name of a property tells where to look.
+// The name of a property tells a reader which file checks it.
 func TestEachPropertyIsCheckedInItsOwnFile(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)

@@ -42,7 +42,7 @@ func votes(prepared, aborted core.Set) core.Votes {
 
 func (w *world) tick() { w.step++; w.Step(w.step) }
 
-// vote has a database answer, and its resource manager tell the first acceptor.
+// vote makes a database respond, and its resource manager send the vote to the first acceptor.
 func (w *world) vote(client uint16, id uint8, v core.Value) {
 	w.tick()
 	i, b := int(client)-1, &w.banks[id-1]
@@ -55,7 +55,7 @@ func (w *world) vote(client uint16, id uint8, v core.Value) {
 	})
 }
 
-// outcome has a database apply the outcome of a transaction.
+// outcome makes a database apply the outcome of a transaction.
 func (w *world) outcome(client uint16, id uint8, v core.Value) {
 	w.tick()
 	did := bank.NotHeld
@@ -86,7 +86,7 @@ func (w *world) apply(client uint16, v core.Value) {
 	w.outcome(client, 2, v)
 }
 
-// choose lets both resource managers vote prepared and a majority of acceptors accept it.
+// choose makes both resource managers vote prepared, and a quorum of acceptors accept the votes.
 func (w *world) choose(client uint16) {
 	w.vote(client, 1, core.Prepared)
 	w.vote(client, 2, core.Prepared)
@@ -94,7 +94,7 @@ func (w *world) choose(client uint16) {
 	w.accept(client, 2, 0, 0, votes(3, 0))
 }
 
-// begin is leader 1 beginning a ballot of c1.1.
+// begin makes leader 1 start a ballot of c1.1.
 func (w *world) begin(b core.Ballot) {
 	w.tick()
 	w.Durable(&core.Record{
@@ -143,7 +143,7 @@ func TestMonitorAcceptsCorrectRun(t *testing.T) {
 	require.True(t, w.Reached().Has(checker.SawReadCommitted))
 }
 
-// For every property there is a run that breaks it, which the monitor must report.
+// For every property, the monitor must report a run that violates it.
 func TestMonitorDetectsViolations(t *testing.T) {
 	ldr := core.Role{Kind: core.Leader, ID: 1}
 	for _, c := range []struct {
@@ -181,7 +181,7 @@ func TestMonitorDetectsViolations(t *testing.T) {
 			w.Restarted(3)
 			w.accept(1, 1, 1, 0, core.Votes{})
 		}},
-		{"said to be finished before all have an outcome", checker.Validity, func(w *world) {
+		{"announced as finished before all have an outcome", checker.Validity, func(w *world) {
 			w.choose(1)
 			w.outcome(1, 1, core.Committed)
 			w.Forgotten(0, ldr)
@@ -222,12 +222,12 @@ func TestMonitorDetectsViolations(t *testing.T) {
 			})
 			w.Crashed(3, false)
 		}},
-		{"a vote that no database stands for", checker.History, func(w *world) {
+		{"prepared vote without a prepared database", checker.History, func(w *world) {
 			w.Sent(&core.Message{
 				Type: core.MsgPhase2a, From: rm(1), To: acc(1), Tx: tx(1), Votes: votes(1, 0),
 			})
 		}},
-		{"a commit of what was never held", checker.History, func(w *world) {
+		{"commit of a transaction that was never prepared", checker.History, func(w *world) {
 			w.outcome(1, 1, core.Committed)
 		}},
 		{"rolled back although it is committed", checker.History, func(w *world) {
@@ -251,22 +251,22 @@ func TestMonitorDetectsViolations(t *testing.T) {
 			w.Restarted(3)
 			w.accept(1, 1, 3, 0, core.Votes{})
 		}},
-		{"ballot begun and lost", checker.Durability, func(w *world) {
+		{"ballot started and lost", checker.Durability, func(w *world) {
 			w.begin(1)
 			w.tell(core.MsgPhase1a, ldr, acc(1), core.Message{Bal: 2})
 			w.Crashed(6, false)
 		}},
-		{"ballot begun again", checker.Durability, func(w *world) {
+		{"ballot reused", checker.Durability, func(w *world) {
 			w.begin(2)
 			w.Crashed(6, false)
 			w.Restarted(6)
 			w.begin(2)
 		}},
-		{"forgetting told and lost", checker.Durability, func(w *world) {
+		{"forgotten announced and lost", checker.Durability, func(w *world) {
 			w.tell(core.MsgForgotten, acc(1), ldr, core.Message{})
 			w.Crashed(3, false)
 		}},
-		{"forgetting told by a low-water mark and lost", checker.Durability, func(w *world) {
+		{"low-water mark announced and lost", checker.Durability, func(w *world) {
 			later := tx(1)
 			later.Seq = 2
 			w.txns[1].ID = later
@@ -274,7 +274,7 @@ func TestMonitorDetectsViolations(t *testing.T) {
 			w.Durable(&core.Record{Type: core.RecordForget, Role: acc(2), Tx: later, Low: 0})
 			w.Crashed(4, false)
 		}},
-		{"a promise about what is forgotten", checker.Durability, func(w *world) {
+		{"promise for a forgotten transaction", checker.Durability, func(w *world) {
 			w.forget(acc(1))
 			w.accept(1, 1, 1, 0, core.Votes{})
 		}},
@@ -282,11 +282,11 @@ func TestMonitorDetectsViolations(t *testing.T) {
 			w.vote(1, 1, core.Prepared)
 			w.vote(1, 1, core.Aborted)
 		}},
-		{"two on one account", checker.History, func(w *world) {
+		{"two prepared on one account", checker.History, func(w *world) {
 			w.vote(1, 1, core.Prepared)
 			w.Did(1, bank.Held, core.NoValue, &w.banks[0])
 		}},
-		{"refuses a reader because of another", checker.History, func(w *world) {
+		{"reader refused because of another reader", checker.History, func(w *world) {
 			w.txns[0].Work = bank.Work{Read: bank.SetOf(1)}
 			w.vote(2, 1, core.Prepared)
 			w.Did(0, bank.Refused, core.NoValue, &w.banks[0])
@@ -302,23 +302,23 @@ func TestMonitorDetectsViolations(t *testing.T) {
 			w.choose(1)
 			w.Finish()
 		}},
-		{"client told of a commit that was none", checker.Linearizability, func(w *world) {
+		{"client told of a commit that never happened", checker.Linearizability, func(w *world) {
 			w.invoke(0)
 			w.answer(0, core.Committed)
 			w.Finish()
 		}},
-		{"answer before the commit", checker.Linearizability, func(w *world) {
+		{"response before the commit point", checker.Linearizability, func(w *world) {
 			w.invoke(0)
 			w.answer(0, core.Committed)
 			w.choose(1)
 			w.Finish()
 		}},
-		{"committed before it was asked for", checker.Linearizability, func(w *world) {
+		{"committed before its invocation", checker.Linearizability, func(w *world) {
 			w.choose(1)
 			w.invoke(0)
 			w.Finish()
 		}},
-		{"a read from before the transfer, committed after it", checker.Linearizability, func(w *world) {
+		{"stale read committed after a transfer", checker.Linearizability, func(w *world) {
 			w.invoke(1)
 			w.vote(2, 1, core.Prepared) // reads 100 and 100
 			w.vote(2, 2, core.Prepared)
@@ -327,16 +327,16 @@ func TestMonitorDetectsViolations(t *testing.T) {
 			w.choose(2)
 			w.Finish()
 		}},
-		{"a transfer to the same account of more than it holds", checker.Linearizability, func(w *world) {
+		{"overdraft in a transfer to the same account", checker.Linearizability, func(w *world) {
 			w.txns[0].Work = bank.Work{From: 1, To: 1, Amount: 101}
 			w.invoke(0)
 			w.choose(1)
 			w.Finish()
 		}},
-		{"a transaction that no client asked for", checker.Contract, func(w *world) {
+		{"unknown transaction", checker.Contract, func(w *world) {
 			w.vote(3, 1, core.Prepared)
 		}},
-		{"reported by the world", checker.NonBlocking, func(w *world) {
+		{"reported by the simulator", checker.NonBlocking, func(w *world) {
 			w.Broken(checker.NonBlocking, "rm1 waits")
 		}},
 	} {
@@ -349,7 +349,7 @@ func TestMonitorDetectsViolations(t *testing.T) {
 	}
 }
 
-// What a process has told must survive its crash.
+// Announcing state is fine if that state survives a crash.
 func TestMonitorAllowsAnnouncingDurableState(t *testing.T) {
 	w := newWorld(t)
 	ldr, res := core.Role{Kind: core.Leader, ID: 1}, core.Role{Kind: core.Resource, ID: 1}
@@ -362,9 +362,9 @@ func TestMonitorAllowsAnnouncingDurableState(t *testing.T) {
 	w.tell(core.MsgDone, rm(1), ldr, core.Message{Val: core.Committed})
 	w.forget(acc(1))
 	w.tell(core.MsgForgotten, acc(1), ldr, core.Message{Low: 1})
-	w.tell(core.MsgForgotten, rm(1), ldr, core.Message{Low: 1}) // it writes nothing down
+	w.tell(core.MsgForgotten, rm(1), ldr, core.Message{Low: 1}) // keeps no log
 	w.tell(core.MsgForget, rm(1), res, core.Message{Low: 1})
-	w.tell(core.MsgForgotten, ldr, rm(2), core.Message{Low: 1}) // it writes nothing down
+	w.tell(core.MsgForgotten, ldr, rm(2), core.Message{Low: 1}) // logs nothing
 	for n := range core.NodeID(6) {
 		w.Crashed(n+1, false)
 		w.Restarted(n + 1)
@@ -431,7 +431,7 @@ func TestPropertyAndMilestoneNamesRoundTrip(t *testing.T) {
 	require.Error(t, err)
 }
 
-// A type that the monitor does not list would never be judged, so it panics.
+// A type that the monitor does not list would never be checked, so the monitor panics on it.
 func TestEveryMessageTypeIsListed(t *testing.T) {
 	for m := core.NoMsg; int(m) < core.NumMsgTypes; m++ {
 		w := newWorld(t)
@@ -440,7 +440,7 @@ func TestEveryMessageTypeIsListed(t *testing.T) {
 	}
 }
 
-// Of the records that a protocol defines itself, only those of acceptors are judged.
+// Among custom records, only those of acceptors are checked.
 func TestCustomAcceptorRecordsAreChecked(t *testing.T) {
 	w := newWorld(t)
 	w.Durable(&core.Record{
@@ -450,8 +450,8 @@ func TestCustomAcceptorRecordsAreChecked(t *testing.T) {
 	require.Equal(t, checker.Validity, w.Violation().Property, "rm1 never prepared")
 }
 
-// In the last-agent optimisation the member that decides logs only the decision. In a database that
-// has not prepared there is no vote.
+// In the last-agent optimization, the deciding participant logs only the decision. That counts as
+// its vote only if its database has prepared.
 func TestDurableDecisionImpliesPreparedVote(t *testing.T) {
 	for _, held := range []bool{true, false} {
 		w := newWorld(t)

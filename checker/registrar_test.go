@@ -10,8 +10,8 @@ import (
 	"paxoscommit/core/bank"
 )
 
-// dynamicWorld is a monitor of one transaction, in which rm1 must take part and rm2 and rm3 may,
-// with one acceptor.
+// dynamicWorld is a monitor of one transaction with one acceptor. rm1 is required, and rm2 and rm3
+// are optional.
 type dynamicWorld struct {
 	checker.Monitor
 	step int
@@ -66,7 +66,7 @@ func bankOf(rm uint8) *bank.Bank {
 	return b
 }
 
-// choose has the acceptor accept a set and some votes in ballot 0.
+// choose makes the acceptor accept a set and some votes in ballot 0.
 func (w *dynamicWorld) choose(set, prepared core.Set) {
 	w.step++
 	w.Step(w.step)
@@ -84,7 +84,7 @@ func (w *dynamicWorld) tell(t core.MsgType, from core.Role, to uint8) {
 	w.Sent(&core.Message{Type: t, From: from, To: rm(to), Tx: tx(1)})
 }
 
-// tellSet has the acceptor tell that it has accepted a set.
+// tellSet makes the acceptor announce that it has accepted a set.
 func (w *dynamicWorld) tellSet(set core.Set) {
 	w.Sent(&core.Message{
 		Type: core.MsgPhase2b, From: acc(1), To: core.Role{Kind: core.Leader, ID: 1}, Tx: tx(1),
@@ -94,7 +94,7 @@ func (w *dynamicWorld) tellSet(set core.Set) {
 
 func registrar() core.Role { return core.Role{Kind: core.Registrar, ID: 1} }
 
-// commit runs a transaction in which rm1 and rm2 take part, and rm3 comes too late.
+// commit runs a transaction that rm1 and rm2 join, and for which rm3 is too late.
 func (w *dynamicWorld) commit() {
 	w.Invoked(0)
 	w.join(1)
@@ -123,8 +123,8 @@ func TestMonitorAcceptsCommitOfJoinedSubset(t *testing.T) {
 	require.Equal(t, core.SetOf(3), w.LeftOut(0))
 }
 
-// TestTogetherDetectsCommitByNonParticipant: a resource manager outside the set commits, although it has
-// not even voted. No part alone can find that.
+// A resource manager outside the participant set commits without having voted. No single monitor
+// can detect that.
 func TestTogetherDetectsCommitByNonParticipant(t *testing.T) {
 	for outside, want := range []string{
 		"", "Validity at step 0: rm2 committed c1.1, but its participants are only rm {1}",
@@ -168,7 +168,7 @@ func TestMonitorDetectsRegistrarViolations(t *testing.T) {
 			w.choose(3, 1)
 			w.learn(core.Committed)
 		}},
-		{"a member that must take part is not in the set", checker.Validity, func(w *dynamicWorld) {
+		{"a required member is not in the set", checker.Validity, func(w *dynamicWorld) {
 			w.closeSet(2)
 			w.vote(2)
 			w.choose(2, 2)
@@ -180,16 +180,16 @@ func TestMonitorDetectsRegistrarViolations(t *testing.T) {
 			w.choose(0, 1)
 			w.learn(core.Committed)
 		}},
-		{"a member that is told it takes part does not", checker.Durability, func(w *dynamicWorld) {
+		{"an acknowledged join is not in the set", checker.Durability, func(w *dynamicWorld) {
 			w.join(1, 2)
 			w.tell(core.MsgJoined, registrar(), 2)
 			w.closeSet(1)
 		}},
-		{"a member is told so when the set is closed", checker.Durability, func(w *dynamicWorld) {
+		{"a join is acknowledged after the set is closed", checker.Durability, func(w *dynamicWorld) {
 			w.closeSet(1)
 			w.tell(core.MsgJoined, registrar(), 2)
 		}},
-		{"a member that is told it is too late takes part", checker.Durability, func(w *dynamicWorld) {
+		{"a rejected join is in the set", checker.Durability, func(w *dynamicWorld) {
 			w.closeSet(1, 2)
 			w.tell(core.MsgTooLate, core.Role{Kind: core.Leader, ID: 1}, 2)
 		}},
@@ -228,7 +228,7 @@ func TestMonitorDetectsRegistrarViolations(t *testing.T) {
 			w.commits(1)
 			w.Forgotten(0, registrar())
 		}},
-		{"a join told and lost", checker.Durability, func(w *dynamicWorld) {
+		{"a join acknowledged and lost", checker.Durability, func(w *dynamicWorld) {
 			w.tell(core.MsgJoined, registrar(), 1)
 			w.Crashed(6, false)
 		}},
@@ -237,15 +237,15 @@ func TestMonitorDetectsRegistrarViolations(t *testing.T) {
 			w.tell(core.MsgPhase2a, registrar(), 1)
 			w.Crashed(6, false)
 		}},
-		{"forgetting told and lost", checker.Durability, func(w *dynamicWorld) {
+		{"forgotten announced and lost", checker.Durability, func(w *dynamicWorld) {
 			w.tell(core.MsgForgotten, registrar(), 1)
 			w.Crashed(6, false)
 		}},
-		{"a join of what is forgotten", checker.Durability, func(w *dynamicWorld) {
+		{"a join of a forgotten transaction", checker.Durability, func(w *dynamicWorld) {
 			w.record(core.RecordForget, registrar(), core.NoValue)
 			w.join(1)
 		}},
-		{"a set accepted, told and lost", checker.Durability, func(w *dynamicWorld) {
+		{"a set accepted, announced and lost", checker.Durability, func(w *dynamicWorld) {
 			w.closeSet(1)
 			w.tellSet(1)
 			w.Crashed(4, false)

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// groups is a monitor of one transaction of two resource managers, with three replicas each. rm1.1
-// is on node 1.
+// groups returns a monitor of one transaction with two resource managers of three replicas each.
+// rm1.1 is on node 1.
 func groups(t *testing.T) *Monitor {
 	t.Helper()
 	l, err := core.NewLayout(core.Sizes{RMs: 2, TMs: 1, Replicas: 3})
@@ -33,7 +33,7 @@ func replicaOf(kind core.RoleKind, id, replica uint8) core.Role {
 	return core.Role{Kind: kind, ID: id, Replica: replica}
 }
 
-// accepts has replicas of a group accept, durably. NoValue stands for an empty place.
+// accepts makes replicas of a group durably accept a vote and a value. NoValue means an empty slot.
 func accepts(m *Monitor, group core.Role, bal core.Ballot, vote, val core.Value, by ...uint8) {
 	for _, k := range by {
 		group.Replica = k
@@ -51,7 +51,7 @@ func tells(m *Monitor, t core.MsgType, from, to core.Role, said core.Message) {
 	m.Sent(&said)
 }
 
-// chooseAll has both groups vote prepared and the coordinator's decide to commit.
+// chooseAll makes both groups vote prepared, and the coordinator's group decide to commit.
 func chooseAll(m *Monitor) {
 	for id := range uint8(2) {
 		held(m, id+1)
@@ -68,7 +68,7 @@ func TestGroupVoteRequiresQuorumInOneBallot(t *testing.T) {
 	require.Equal(t, core.NoValue, vote)
 	accepts(m, replicaOf(core.RM, 1, 0), 3, core.Prepared, core.NoValue, 2)
 	vote, _ = m.RMState(0, 1)
-	require.Equal(t, core.NoValue, vote, "in two ballots it is no majority")
+	require.Equal(t, core.NoValue, vote, "acceptances in different ballots are no quorum")
 	accepts(m, replicaOf(core.RM, 1, 0), 3, core.Prepared, core.NoValue, 3)
 	vote, _ = m.RMState(0, 1)
 	require.Equal(t, core.Prepared, vote)
@@ -116,12 +116,12 @@ func TestMonitorDetectsReplicaViolations(t *testing.T) {
 			chooseAll(m)
 			accepts(m, rm, 0, core.Prepared, core.Aborted, 1, 2)
 		}},
-		"a vote is told before it is chosen": {Durability, func(m *Monitor) {
+		"a vote is announced before it is chosen": {Durability, func(m *Monitor) {
 			held(m, 1)
 			accepts(m, rm, 0, core.Prepared, core.NoValue, 1)
 			tells(m, core.MsgVote, rm11, tm11, core.Message{Val: core.Prepared})
 		}},
-		"a decision is told before it is chosen": {Durability, func(m *Monitor) {
+		"a decision is announced before it is chosen": {Durability, func(m *Monitor) {
 			tells(m, core.MsgAbort, tm11, rm11, core.Message{})
 		}},
 		"an outcome is applied before it is chosen": {Durability, func(m *Monitor) {
@@ -157,11 +157,11 @@ func TestMonitorDetectsReplicaViolations(t *testing.T) {
 			m.Restarted(1)
 			accepts(m, rm, 0, core.Prepared, core.NoValue, 1)
 		}},
-		"forgotten, and taken for new": {Durability, func(m *Monitor) {
+		"a forgotten transaction is treated as new": {Durability, func(m *Monitor) {
 			m.Durable(record(core.RecordForget, rm11, core.NoValue))
 			accepts(m, rm, 0, core.Aborted, core.NoValue, 1)
 		}},
-		"that it has forgotten is lost": {Durability, func(m *Monitor) {
+		"forgotten announced and lost": {Durability, func(m *Monitor) {
 			tells(m, core.MsgForgotten, rm11, tm11, core.Message{})
 			m.Crashed(1, false)
 		}},
@@ -174,8 +174,8 @@ func TestMonitorDetectsReplicaViolations(t *testing.T) {
 	}
 }
 
-// The evidence has what the databases of groups hold: perhaps no other fact of the part shows that
-// a database has prepared.
+// The evidence must include the prepared state of a group's database, because it may be the part's
+// only fact that shows it.
 func TestEvidenceIncludesPreparedStateOfGroups(t *testing.T) {
 	p := groups(t)
 	p.ResetPart(p.layout, p.txns, 2, 100)
@@ -205,7 +205,7 @@ func TestTogetherChecksSingleReplicaGroups(t *testing.T) {
 	}
 }
 
-// Each replica alone does nothing wrong, but together they do.
+// No single replica shows a violation, but the merged monitor does.
 func TestTogetherChecksReplicaGroups(t *testing.T) {
 	agree := func(by func(uint8) *Monitor, group core.Role, vote, val core.Value) { // a majority
 		accepts(by(1), group, 0, vote, val, 1)
@@ -229,45 +229,46 @@ func TestTogetherChecksReplicaGroups(t *testing.T) {
 		"a commit without votes": {Validity, func(by func(uint8) *Monitor) {
 			agree(by, replicaOf(core.TM, 1, 0), core.NoValue, core.Committed)
 		}},
-		"a vote is told when it is chosen": {NoProperty, func(by func(uint8) *Monitor) {
+		"a vote is announced once chosen": {NoProperty, func(by func(uint8) *Monitor) {
 			agree(by, rm(1), core.Aborted, core.NoValue)
 			tells(by(1), core.MsgVote, rm(1), tm(1), core.Message{Val: core.Aborted})
 		}},
-		"a vote is told sooner": {Durability, func(by func(uint8) *Monitor) {
+		"a vote is announced too early": {Durability, func(by func(uint8) *Monitor) {
 			accepts(by(1), rm(1), 0, core.Aborted, core.NoValue, 1)
 			tells(by(1), core.MsgVote, rm(1), tm(1), core.Message{Val: core.Aborted})
 		}},
-		"a vote is told sooner, and what claims nothing": {Durability, func(by func(uint8) *Monitor) {
+		"a vote is announced too early, then a message without a " +
+			"claim": {Durability, func(by func(uint8) *Monitor) {
 			accepts(by(1), rm(1), 0, core.Aborted, core.NoValue, 1)
 			tells(by(1), core.MsgVote, rm(1), tm(1), core.Message{Val: core.Aborted})
 			tells(by(1), core.MsgForgotten, rm(1), tm(1), core.Message{})
 		}},
-		"another vote is told": {Durability, func(by func(uint8) *Monitor) {
+		"a different vote is announced": {Durability, func(by func(uint8) *Monitor) {
 			agree(by, rm(1), core.Aborted, core.NoValue)
 			tells(by(1), core.MsgVote, rm(1), tm(1), core.Message{Val: core.Prepared})
 		}},
-		"a decision is told when it is chosen": {NoProperty, func(by func(uint8) *Monitor) {
+		"a decision is announced once chosen": {NoProperty, func(by func(uint8) *Monitor) {
 			agree(by, tm(1), core.NoValue, core.Aborted)
 			tells(by(1), core.MsgAbort, tm(1), rm(1), core.Message{})
 		}},
-		"a decision is told sooner": {Durability, func(by func(uint8) *Monitor) {
+		"a decision is announced too early": {Durability, func(by func(uint8) *Monitor) {
 			accepts(by(1), tm(1), 0, core.NoValue, core.Aborted, 1)
 			tells(by(1), core.MsgAbort, tm(1), rm(1), core.Message{})
 		}},
-		"a commit is told, and abort is decided": {Durability, func(by func(uint8) *Monitor) {
+		"a commit is announced, but abort is decided": {Durability, func(by func(uint8) *Monitor) {
 			agree(by, tm(1), core.NoValue, core.Aborted)
 			tells(by(1), core.MsgCommit, tm(1), rm(1), core.Message{})
 		}},
-		"an outcome is told when it is chosen": {NoProperty, func(by func(uint8) *Monitor) {
+		"an outcome is announced once chosen": {NoProperty, func(by func(uint8) *Monitor) {
 			agree(by, rm(1), core.Aborted, core.Aborted)
 			tells(by(1), core.MsgDone, rm(1), tm(1), core.Message{Val: core.Aborted})
 		}},
-		"an outcome is told sooner": {Durability, func(by func(uint8) *Monitor) {
+		"an outcome is announced too early": {Durability, func(by func(uint8) *Monitor) {
 			agree(by, rm(1), core.Aborted, core.NoValue)
 			accepts(by(1), rm(1), 0, core.Aborted, core.Aborted, 1)
 			tells(by(1), core.MsgDone, rm(1), tm(1), core.Message{Val: core.Aborted})
 		}},
-		"a database is told sooner": {Durability, func(by func(uint8) *Monitor) {
+		"an outcome is sent to a database too early": {Durability, func(by func(uint8) *Monitor) {
 			accepts(by(1), rm(1), 0, core.Aborted, core.Aborted, 1)
 			tells(by(1), core.MsgAbort, rm(1), core.Role{Kind: core.Resource, ID: 1}, core.Message{})
 		}},

@@ -9,7 +9,7 @@ import (
 	"paxoscommit/fuzz"
 )
 
-// flawed is onePhase whose machines also count requests, and break the contract in one way.
+// flawed is onePhase with machines that also count requests, and breach the contract in one way.
 type flawed struct {
 	onePhase
 	flaw string
@@ -102,9 +102,9 @@ func TestCheckFailsAMachineThatBreaksTheContract(t *testing.T) {
 	for flaw, want := range map[string]string{
 		"shared":                    "CopyFrom: ",
 		"forgotten":                 "CopyFrom: the copy's state differs from the original's",
-		"forgotten outside the key": "", // as AppendKey or CopyFrom, whichever shows first
+		"forgotten outside the key": "", // reported for AppendKey or CopyFrom, whichever is first
 		"leftover":                  "Reset: a reused machine differs from a new one",
-		"hidden leftover":           "", // as AppendKey or Reset
+		"hidden leftover":           "", // reported for AppendKey or Reset
 		"coarse":                    "AppendKey: states with equal keys respond differently to ",
 		"overwriting":               "AppendKey: does not append to its argument",
 		"restless":                  "AppendKey: repeated calls return different bytes",
@@ -123,7 +123,7 @@ func TestCheckFailsAMachineThatBreaksTheContract(t *testing.T) {
 	contains(t, text, "one-phase-commit: Validity at step ")
 }
 
-// Registered protocols keep the contract in every run that is watched.
+// The built-in protocols obey the contract in every run that is checked for it.
 func TestRegisteredProtocolsObeyMachineContract(t *testing.T) {
 	for _, p := range fuzz.Protocols() {
 		fuzz.Check(t, p, fuzz.Options{

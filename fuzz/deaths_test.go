@@ -95,7 +95,7 @@ func TestMayDieThatWouldBeIgnoredIsRejected(t *testing.T) {
 	}
 }
 
-// Replicas have logs, so no second process can take their place.
+// Replicas have logs, so they cannot fail over to a standby.
 func TestCheckNotesAFaultThatWasNeverInjected(t *testing.T) {
 	o := Options{Protocol: replicated.Protocol{}, Faults: Drops | Switches}
 	r := o.run(t, 100)

@@ -10,7 +10,7 @@ import (
 )
 
 // lastLeads is a protocol in which only the third of three leaders can finish a transaction, as if
-// the logs of the others were too old to win an election. Its leaders are roles of the given kind.
+// the others' logs were too stale to win an election. Its leaders are roles of the given kind.
 type lastLeads struct {
 	onePhase
 	kind core.RoleKind
@@ -25,7 +25,7 @@ func (p lastLeads) Limits() (least, most core.Sizes) {
 	return l.Sizes, l.Sizes
 }
 
-// lastLeader is a node of it.
+// lastLeader is a node of lastLeads.
 type lastLeader struct {
 	process
 	kind core.RoleKind
@@ -84,7 +84,7 @@ func (l *lastLeader) Step(in *core.Input, out *core.Output) error {
 	return nil
 }
 
-// If always the same leader could take over, a correct protocol would seem to block.
+// If only one leader ever took over, a correct protocol would appear to block.
 func TestSettleRotatesTakeoverAmongLeaders(t *testing.T) {
 	c := fuzz.Campaign{
 		Options: fuzz.Options{Protocol: lastLeads{kind: core.Leader}, Seed: 1}, Runs: 100, Workers: 1,
@@ -95,7 +95,7 @@ func TestSettleRotatesTakeoverAmongLeaders(t *testing.T) {
 	}
 }
 
-// The same holds for Continue, without a fair end. Acceptors may lead too.
+// The same holds for Continue. Acceptors may act as leaders too.
 func TestContinueRotatesTakeoverAmongLeaders(t *testing.T) {
 	for _, kind := range []core.RoleKind{core.Leader, core.Acceptor} {
 		c := fuzz.Campaign{Options: fuzz.Options{Protocol: lastLeads{kind: kind}, Seed: 1}}

@@ -8,8 +8,8 @@ import (
 	"paxoscommit/fuzz/internal/require"
 )
 
-// If a fault stopped working, campaigns would find fewer bugs, and no other test would notice. In
-// 2,000 runs each fault must have its effect.
+// If a fault injector stopped working, campaigns would find fewer bugs and no other test would
+// notice. Each fault must have its effect within 2,000 runs.
 func TestEachFaultReachesItsMilestone(t *testing.T) {
 	asynchronous := Options{
 		Protocol: Protocols()[0], Faults: AllFaults | LostWrites | Rewinds,
@@ -36,7 +36,7 @@ func TestEachFaultReachesItsMilestone(t *testing.T) {
 	require.True(t, seen > 20, "only %d milestones", seen)
 }
 
-// reached returns in how many of 2,000 runs each milestone was reached.
+// reached returns, for each milestone, how many of 2,000 runs reach it.
 func (o Options) reached(t *testing.T) [checker.NumMilestones]uint64 {
 	t.Helper()
 	o.Seed = 1

@@ -13,7 +13,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// Tunable is a protocol with settings, which a printed test must repeat.
+// Tunable is a protocol with settings, which a generated test must reproduce.
 type Tunable struct {
 	onePhase
 	Quorum int
@@ -25,8 +25,8 @@ type Tunable struct {
 
 func (Tunable) Name() string { return "tunable" }
 
-// For any value of a protocol, the printed test must be formatted Go code in a package that can
-// name the value.
+// For any protocol value, the generated test must be formatted Go code in a package that can refer
+// to the value.
 func TestAPrintedTestNamesTheProtocol(t *testing.T) {
 	text := failureOf(t, onePhase{}, fuzz.Options{Seed: 1})
 	_, schedule, _ := strings.Cut(text, "fuzz.Regress(t, `\n")

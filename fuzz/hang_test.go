@@ -14,7 +14,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// stuck is two-phase commit whose machines do not come back from a vote until free is set.
+// stuck is two-phase commit whose machines spin on a vote until free is set.
 type stuck struct {
 	twophase.Protocol
 	free *atomic.Bool
@@ -53,7 +53,7 @@ func TestGuardReportsStackOfHungMachine(t *testing.T) {
 	require.Contains(t, err.Error(), "  fuzz.(*stuckMachine).Step\n")
 }
 
-// Unless a machine is busy with one input, no time is too long.
+// Guard times out only while a machine is inside Step.
 func TestGuardToleratesSlowCodeOutsideStep(t *testing.T) {
 	returned := false
 	require.NoError(t, guard(&atomic.Uint64{}, time.Microsecond, func() {
@@ -63,11 +63,10 @@ func TestGuardToleratesSlowCodeOutsideStep(t *testing.T) {
 	require.True(t, returned)
 }
 
-// counting is two-phase commit. When all its machines together have made so many steps, it calls
-// at.
+// counting is two-phase commit that calls at after a given number of steps over all machines.
 type counting struct {
 	twophase.Protocol
-	step *atomic.Int64 // to come
+	step *atomic.Int64 // remaining
 	at   func()
 }
 
@@ -91,7 +90,7 @@ func countdown(steps int64, at func()) counting {
 	return p
 }
 
-// A test that calls t.Fatal in Step ends the goroutine of the worker, and of Check.
+// Calling t.Fatal in Step exits the goroutine of a worker, or that of Check.
 func TestGoroutineExitInStepFailsCampaign(t *testing.T) {
 	for _, steps := range []int64{1, 20_000} {
 		o := Options{Protocol: countdown(steps, runtime.Goexit)}
@@ -104,7 +103,8 @@ func TestGoroutineExitInStepFailsCampaign(t *testing.T) {
 	}
 }
 
-// A campaign of a slow protocol ends with the run that is under way.
+// A canceled campaign stops at the current run, so a slow protocol cannot delay it for a whole
+// block.
 func TestCanceledCampaignStopsWithinBlock(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c := Campaign{Options: Options{Protocol: countdown(2000, cancel)}, Runs: 5000, Workers: 1}

@@ -14,8 +14,8 @@ import (
 	"paxoscommit/harness/explore"
 )
 
-// proud is Paxos Commit with a property of its own that is wrong: at most so many leaders may have
-// begun a ballot. The checkers do not know that property.
+// proud is Paxos Commit with a false custom invariant: at most a given number of leaders start a
+// ballot.
 type proud struct {
 	paxoscommit.Protocol
 	most int
@@ -37,7 +37,7 @@ func (p proud) Invariant(machines []core.Machine) error {
 	return nil
 }
 
-// counting is a machine that knows whether it has begun a ballot since it started.
+// counting is a machine that records whether it has started a ballot since its last restart.
 type counting struct {
 	core.Machine
 	leads bool

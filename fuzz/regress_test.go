@@ -19,13 +19,13 @@ import (
 	"paxoscommit/harness"
 )
 
-// regressionMutants has one bug of each part of the core: acceptor, leader, learner and bank. The number
-// says how many lines of the minimised schedule the fixed core cannot take.
+// regressionMutants has one mutant each for the acceptor, leader, learner and bank. The value is
+// the number of lines of the minimized schedule that the fixed core cannot take.
 func regressionMutants() map[string]int {
 	return map[string]int{"A06": 1, "L01": 2, "D01": 0, "R11": 0}
 }
 
-// finder looks for a failure, minimises it and prints the test.
+// finder searches for a failure, minimizes it and prints the test.
 const finder = `package regress_test
 
 import (
@@ -98,12 +98,12 @@ func TestTighten(t *testing.T) {
 }
 `
 
-// The test builds each bug, and lets it be found, minimised and printed. Then it runs the printed
-// test with the bug and without. The fixed core prints a test of the same schedule too. That must
-// also fail with the bug, and demand every line that the fixed core can take.
+// For each mutant, the test finds, minimizes and prints a failure, and runs the generated test with
+// and without the mutant. The fixed core also generates a test from the same schedule. That one
+// must fail with the mutant too, and require every line that the fixed core can take.
 func TestPrintedRegressionFailsOnTheBugAndPassesWithoutIt(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds this program again and again")
+		t.Skip("runs many builds")
 	}
 	const printed = "fuzz/internal/printed/"
 	w := newOverlays(t)
@@ -173,7 +173,7 @@ type overlay struct {
 	Replace map[string]string
 }
 
-// mutate returns the files of the core that a planted bug replaces.
+// mutate returns the core files that a mutant replaces.
 func (w *overlays) mutate(id string) map[string]string {
 	w.t.Helper()
 	m, err := mutants.Find(id)
@@ -187,8 +187,8 @@ func (w *overlays) mutate(id string) map[string]string {
 	return o.Replace
 }
 
-// test builds and runs the tests of package printed, which is only there in the overlay, on the
-// spoiled sources.
+// test builds and runs the tests of package printed, which exists only in the overlay, against the
+// mutated sources.
 func (w *overlays) test(mutated, tests map[string]string) (string, error) {
 	w.t.Helper()
 	o := overlay{Replace: maps.Clone(mutated)}
@@ -211,7 +211,7 @@ func (w *overlays) test(mutated, tests map[string]string) (string, error) {
 	return string(out), err
 }
 
-// listener is a test that says what failed and goes on.
+// listener is a testing.TB that records failures and logs.
 type listener struct {
 	testing.TB
 	failed, logged string
@@ -288,7 +288,7 @@ end
 	require.Equal(t, "", r.logged)
 }
 
-// The tests of two failures can be in one package, also if only the work of a transaction differs.
+// Two generated tests can share a package, even if they differ only in a transaction's work.
 func TestNamesDifferForDifferentSchedules(t *testing.T) {
 	names := map[string]bool{}
 	for _, work := range []string{`{"read":["a"]}`, `{"transfer":1,"from":"a","to":"a"}`} {

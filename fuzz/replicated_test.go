@@ -9,8 +9,8 @@ import (
 	"paxoscommit/fuzz/internal/require"
 )
 
-// Faults that leave every group a majority break no property, not even NonBlocking. The runs must
-// reach all milestones.
+// Faults that leave every group a quorum violate no property, not even NonBlocking. The runs must
+// reach all applicable milestones.
 func TestReplicatedTwoPhaseCommitHoldsWithAllFaults(t *testing.T) {
 	for _, o := range []Options{
 		{Faults: AllFaults, Seed: 3},
@@ -32,8 +32,7 @@ func TestReplicatedTwoPhaseCommitHoldsWithAllFaults(t *testing.T) {
 	}
 }
 
-// While replicas of rm1 take over from one another, those of the coordinator must be able to do so
-// too.
+// Takeovers among the replicas of rm1 must not starve those among the coordinator's replicas.
 func TestLivenessPhaseIsFairToEveryGroup(t *testing.T) {
 	Regress(t, `
 paxoscommit schedule 2

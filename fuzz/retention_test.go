@@ -8,8 +8,7 @@ import (
 	"paxoscommit/fuzz/internal/require"
 )
 
-// Acceptors that keep what is finished bear databases that go back in time. Those that forget it at
-// once do not.
+// Acceptors that retain outcomes tolerate database rewinds. Those that forget immediately do not.
 func TestRetainedOutcomesTolerateRewinds(t *testing.T) {
 	for _, p := range []paxoscommit.Protocol{
 		{Keep: 1}, {Keep: 3}, {Faster: true, Keep: 1}, {Faster: true, Keep: 3}, {}, {Faster: true},
@@ -20,24 +19,24 @@ func TestRetainedOutcomesTolerateRewinds(t *testing.T) {
 			continue
 		}
 		require.Equal(t, checker.Holds, r.Verdict(), "%s: %+v", p.Name(), r.Failure)
-		require.True(t, r.Reached[checker.SawRewind] > r.Runs/20, "%s: few databases went back", p.Name())
+		require.True(t, r.Reached[checker.SawRewind] > r.Runs/20, "%s: too few rewinds", p.Name())
 	}
 }
 
-// A server that has lost its log takes part only in transactions of clients that begin later. No
-// outcome changes then, and all transactions end of which a majority still knows.
+// A replaced server participates only in the transactions of clients that begin later. No outcome
+// changes, and every transaction that a quorum still knows finishes.
 func TestPropertiesHoldUnderServerReplacement(t *testing.T) {
 	for _, p := range []paxoscommit.Protocol{{Keep: 1}, {Keep: 3}, {Faster: true, Keep: 3}} {
 		r := Options{Protocol: p, Faults: AllFaults | Rewinds | Replacements}.run(t, few(2000))
 		require.Equal(t, checker.Holds, r.Verdict(), "%s: %+v", p.Name(), r.Failure)
-		require.True(t, r.Reached[checker.SawReplaced] > r.Runs/5, "%s: few were replaced", p.Name())
+		require.True(t, r.Reached[checker.SawReplaced] > r.Runs/5, "%s: too few replacements", p.Name())
 	}
 	o := Options{Protocol: paxoscommit.Protocol{}, Faults: Replacements}
 	require.ErrorIs(t, o.validate(), ErrUsage)
 }
 
-// A resource manager wanted to join, and the registrar is dead. "Forgotten" is an answer for it,
-// because its database holds nothing.
+// A resource manager tries to join, and the registrar is dead. It can accept the response
+// "forgotten", because its database has prepared nothing.
 func TestForgottenResponseReleasesJoiningParticipant(t *testing.T) {
 	Regress(t, `
 paxoscommit schedule 2
@@ -66,8 +65,8 @@ end
 `)
 }
 
-// A PREPARE came after its transaction was aborted and finished, so a database holds it again. Only
-// a time-out can help: a leader has to take over, because it knows only that it is finished.
+// A PREPARE arrives after its transaction was aborted and finished, so a database holds it prepared
+// again. Only a takeover can resolve it, because the leader remembers only that it is finished.
 func TestLatePrepareMayRequireTakeover(t *testing.T) {
 	Regress(t, `
 paxoscommit schedule 2

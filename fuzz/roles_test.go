@@ -8,7 +8,7 @@ import (
 	"paxoscommit/fuzz"
 )
 
-// anyRoles is one-phase commit in systems with other roles too, which do nothing.
+// anyRoles is onePhase in layouts with additional, idle roles.
 type anyRoles struct {
 	onePhase
 	least, most core.Sizes
@@ -18,8 +18,8 @@ func (p anyRoles) Limits() (least, most core.Sizes) { return p.least, p.most }
 
 func (p anyRoles) Validate(l *core.Layout) error { return l.Check(p.least, p.most) }
 
-// A campaign must take no role for granted. Each combination that limits can allow must give runs,
-// in both timings.
+// A campaign must not assume that any role exists. Every combination of roles must run in both
+// timings.
 func TestEveryCombinationOfRolesRuns(t *testing.T) {
 	for has := range 1 << 5 {
 		number := func(bit, n int) int { return has >> bit & 1 * n }

@@ -7,7 +7,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// A run in which no transaction begins would show nothing, even if begin was drawn to be rare.
+// A run without a transaction would test nothing, even if begin has a low weight.
 func TestEveryRunBeginsATransaction(t *testing.T) {
 	for _, p := range Protocols() {
 		r := newRunner(&Options{Protocol: p, Faults: Withstands(p), Seed: 1})
@@ -24,8 +24,8 @@ func TestEveryRunBeginsATransaction(t *testing.T) {
 	}
 }
 
-// BenchmarkRun is a complete run with all checkers on, of 3 resource managers and as many of the
-// other roles as these bounds say, with the faults that the protocol withstands.
+// BenchmarkRun measures a complete run with all checks, under the faults that the protocol
+// tolerates. It has 3 resource managers, and up to 3 acceptors, 2 leaders and 3 replicas.
 func BenchmarkRun(b *testing.B) {
 	for _, p := range Protocols() {
 		b.Run("protocol="+p.Name(), func(b *testing.B) {

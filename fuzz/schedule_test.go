@@ -31,7 +31,7 @@ func TestEveryRunReplaysFromItsSchedule(t *testing.T) {
 				}
 				replay := harness.Replay(again)
 				require.True(t, len(replay.Skipped) == 0, "%v", replay)
-				// In the synchronous timing 3pc-timeouts splits if a process is interrupted.
+				// In the synchronous timing, an interrupted broadcast makes 3pc-timeouts violate atomicity.
 				require.Equal(t, fmt.Sprint(r.world.Violation()), fmt.Sprint(replay.Violation))
 				require.Equal(t, r.world.Hash(), replay.Hash)
 				require.Equal(t, r.world.Monitor().Reached(), replay.Reached)

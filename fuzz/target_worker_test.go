@@ -10,13 +10,13 @@ import (
 	"paxoscommit/fuzz/internal/require"
 )
 
-// A worker has ten seconds for an input. If a machine hangs from the first run on, the worker must
-// say so before that.
+// A worker has ten seconds per input. It must report a machine that hangs in the first run before
+// then.
 func TestWorkerReportsStackOfHungMachine(t *testing.T) {
 	var free atomic.Bool
 	r := newRunner(&Options{Protocol: stuck{free: &free}, Seed: 1})
 	ended := make(chan struct{})
-	start := time.Now().Add(-runDeadline) // the test need not wait for that
+	start := time.Now().Add(-runDeadline) // the deadline has already passed
 	err := r.withDeadline(start, runDeadline, func() {
 		defer close(ended)
 		_, _, _ = r.search(1, nil, func() bool { return true })
@@ -26,10 +26,10 @@ func TestWorkerReportsStackOfHungMachine(t *testing.T) {
 	require.ErrorIs(t, err, ErrHangs)
 	require.Contains(t, err.Error(), "hang_test.go:")
 	require.True(t, runDeadline+hangPolls*pollInterval < replyDeadline-time.Second,
-		"the worker would be ended first")
+		"Go would kill the worker first")
 }
 
-// sleepy is a protocol whose machines take a while for each input.
+// sleepy is a protocol whose machines sleep on each input.
 type sleepy struct{ core.Protocol }
 
 func (p sleepy) New() core.Machine { return &sleeper{p.Protocol.New()} }
@@ -41,7 +41,7 @@ func (m *sleeper) Step(in *core.Input, out *core.Output) error {
 	return m.Machine.Step(in, out)
 }
 
-// If a run takes too long for a worker, it ends without a verdict.
+// A run that exceeds the worker's deadline ends without a verdict.
 func TestWorkerReturnsUnknownAfterDeadline(t *testing.T) {
 	r := newRunner(&Options{
 		Protocol: sleepy{Protocols()[0]}, Faults: AllFaults, Clients: 15, Txns: 64,
@@ -55,7 +55,7 @@ func TestWorkerReturnsUnknownAfterDeadline(t *testing.T) {
 	require.Equal(t, checker.Unknown, verdict)
 }
 
-// An input with long runs has fewer of them. The number is the same on every machine.
+// The number of runs depends on steps rather than time, so it is the same on every host.
 func TestInputWithLongRunsExecutesFewerRuns(t *testing.T) {
 	r := newRunner(&Options{Protocol: Protocols()[0], Faults: AllFaults, Clients: 15, Txns: 8})
 	runs, verdict, err := r.search(1, nil, func() bool { return true })

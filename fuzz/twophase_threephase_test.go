@@ -28,7 +28,7 @@ func FuzzThreePhaseCourse(f *testing.F) {
 	})
 }
 
-// few is n, or a tenth of it with -short, as under the race detector.
+// few returns n, or a tenth of it with -short, as under the race detector.
 func few(n uint64) uint64 {
 	if testing.Short() {
 		return (n + 9) / 10
@@ -36,7 +36,7 @@ func few(n uint64) uint64 {
 	return n
 }
 
-// run makes the runs of a campaign of the options.
+// run executes a campaign with the options.
 func (o Options) run(t *testing.T, runs uint64) *Report {
 	t.Helper()
 	o.Seed = 1
@@ -46,12 +46,12 @@ func (o Options) run(t *testing.T, runs uint64) *Report {
 	return r
 }
 
-// breaks demands that a campaign breaks a property, and that a schedule with so many actions does
-// too.
+// breaks requires that a campaign violates p, and that the failure minimizes to at most the given
+// number of actions.
 func (o Options) breaks(t *testing.T, runs uint64, p checker.Property, actions int) {
 	t.Helper()
 	r := o.run(t, runs)
-	require.True(t, r.Failure != nil, "%s: nothing broke in %d runs", o.Protocol.Name(), runs)
+	require.True(t, r.Failure != nil, "%s: no violation in %d runs", o.Protocol.Name(), runs)
 	require.Equal(t, p, r.Failure.Violation.Property, "%v", r.Failure.Violation)
 	s, v := minimized(r.Failure, checkReplays)
 	require.Equal(t, p, v.Property)
@@ -76,8 +76,8 @@ func TestTwoPhaseCommitHoldsWithoutDeaths(t *testing.T) {
 	}
 }
 
-// If a resource manager votes to abort, the transaction is aborted for ever. So it may say so even
-// if its record of the outcome, which it writes in the same step, is lost.
+// A vote to abort determines the outcome. The resource manager may therefore announce it even if
+// its outcome record, written in the same step, is lost.
 func TestAbortVoteMayBeAnnouncedAsOutcome(t *testing.T) {
 	Regress(t, `paxoscommit schedule 2
 protocol 2pc
@@ -141,7 +141,7 @@ func TestThreePhaseCommitFailsOutsideItsAssumptions(t *testing.T) {
 		actions int
 	}{
 		{
-			"a time-out is wrong",
+			"a false timeout",
 			Options{Protocol: threephase.Protocol{}, Faults: Timeouts},
 			10_000, checker.Consistency, 12,
 		},
@@ -151,12 +151,12 @@ func TestThreePhaseCommitFailsOutsideItsAssumptions(t *testing.T) {
 			10_000, checker.Consistency, 13,
 		},
 		{
-			"one death, and whoever waits aborts",
+			"one permanent crash, with the timeout rules",
 			Options{Protocol: timeouts, Faults: Drops | Deaths | Timeouts, Synchronous: true},
 			60_000, checker.Consistency, 22,
 		},
 		{
-			"one death, and whoever waits goes on waiting",
+			"one permanent crash, with the course's rules",
 			Options{
 				Protocol: threephase.Protocol{Rules: threephase.Course}, Faults: Deaths | Timeouts,
 				Synchronous: true,

@@ -10,7 +10,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// early is a protocol whose machines do not wait for the disk.
+// early is a protocol whose machines send gated messages without waiting for the sync.
 type early struct{ core.Protocol }
 
 func (e early) Unwrap() core.Protocol { return e.Protocol }
@@ -27,14 +27,14 @@ func (m earlyMachine) Step(in *core.Input, out *core.Output) error {
 	return err
 }
 
-// The test of such a failure must not demand a message that arrives before its log is durable,
-// because the fixed protocol cannot send it then.
+// The generated test must not require a message that arrives before its record is durable, because
+// the fixed protocol cannot send it then.
 func TestRegressionOfUngatedSendPassesAfterFix(t *testing.T) {
 	tested := 0
 	for _, p := range fuzz.Protocols() {
 		for seed := range uint64(12) {
 			o := fuzz.Options{Protocol: early{p}, Faults: fuzz.Withstands(p) &^ fuzz.Deaths, Seed: seed}
-			c := fuzz.Campaign{Options: o, Runs: 1000, Workers: 1} // some protocols never break
+			c := fuzz.Campaign{Options: o, Runs: 1000, Workers: 1} // some protocols never fail
 			r, err := c.Run(t.Context())
 			require.NoError(t, err)
 			if r.Failure == nil {

@@ -12,14 +12,14 @@ import (
 	"paxoscommit/fuzz/internal/require"
 )
 
-// bug is a mistake in a protocol: the right lines, and the wrong ones.
+// bug is a source mutation of a protocol: the correct lines and their replacement.
 type bug struct{ name, right, wrong string }
 
-// example is a protocol in a module of its own, with mistakes to make in it.
+// example is a protocol in its own module, with bugs to inject.
 type example struct {
-	module string // its folder, from the root
-	path   string // of its package, by which its test imports it
-	file   string // of its package in the module, without .go
+	module string // its directory, relative to the root
+	path   string // import path of its package
+	file   string // its source file within the module, without .go
 	bugs   []bug
 }
 
@@ -32,11 +32,11 @@ func examples() []example {
 
 func cornusBugs() []bug {
 	return []bug{
-		// The storage answers with the vote that it was to write, and not with the one that is there.
+		// The storage returns the requested vote instead of the stored one.
 		{"deafwriter", "= core.VoteOf(rm, t.votes.Of(rm))", "= m.Votes"},
-		// The storage answers before the vote is durable.
+		// The storage responds before the vote is durable.
 		{"earlyanswer", "p.send(&out.Gated, msgLogged", "p.send(&out.Send, msgLogged"},
-		// A participant that has waited for too long aborts without a look at the logs.
+		// A participant aborts on a timeout without reading the logs.
 		{
 			"lonelyabort", "			p.terminate(in.Timer.Tx, t, out)\n",
 			"			p.learn(core.Aborted, in.Timer.Tx, t, out)\n",
@@ -68,12 +68,11 @@ func shopBugs() []bug {
 	}
 }
 
-// TestPastedTestFailsUntilBugIsFixed goes the way of a user with a protocol in a module of its own, once for each bug: the
-// check fails, the test that it prints is pasted unchanged and fails too, and it passes when the
-// bug is fixed.
+// The test follows a user's workflow for each bug, in a separate module: Check fails, the generated
+// test is pasted unchanged and fails too, and it passes once the bug is fixed.
 func TestPastedTestFailsUntilBugIsFixed(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds this program again and again")
+		t.Skip("runs many builds")
 	}
 	for _, x := range examples() {
 		t.Run(path.Base(x.file), func(t *testing.T) { workflow(t, &x) })
@@ -96,11 +95,11 @@ func workflow(t *testing.T, x *example) {
 	}
 	module := strings.Fields(read("go.mod"))[1]
 	packages := regexp.MustCompile(`(?s)(.*?)\n(?:FAIL|ok  )\t` + module + `/([a-z]+)\t`)
-	// test runs the tests of all packages, and returns what each of them printed.
+	// test runs the tests of all packages and returns the output of each.
 	test := func(pattern string) map[string]string {
 		cmd := exec.CommandContext(t.Context(), "go", "test", "-v", "-run", pattern, "./...")
 		cmd.Dir = dir
-		text, _ := cmd.CombinedOutput() // that it fails is seen in the text
+		text, _ := cmd.CombinedOutput() // the output shows any failure
 		printed := map[string]string{}
 		for _, part := range packages.FindAllStringSubmatch(string(text), -1) {
 			printed[part[2]] = part[1]
@@ -120,7 +119,7 @@ func workflow(t *testing.T, x *example) {
 	}
 	pasted := regexp.MustCompile(`(?m)^ +package [a-z]+_test\n(?s:.*?)\n +}\n`)
 	for name, text := range test("^(Test|Fuzz)(Shop|Cornus)$") {
-		// The inputs of the fuzz target fail too, each in a line.
+		// The seed inputs of the fuzz target fail too, with one line each.
 		require.Equal(t, 1, strings.Count(text, "fuzz.Regress(t, `"), "%s", text)
 		require.Contains(t, text, "--- FAIL: Test")
 		require.Contains(t, text, "begin cl1\n")

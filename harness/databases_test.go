@@ -11,8 +11,8 @@ import (
 	"paxoscommit/harness"
 )
 
-// Two transactions have the same name in a database. A database that is a program of its own
-// refuses the second one. A database in the log of its node confuses the two.
+// Two transactions use the same branch name in one database. An external database rejects the
+// second. An in-log database confuses the two.
 func TestDuplicateBranchName(t *testing.T) {
 	p := &mutant{name: "named", mutate: func(_ *core.Input, out *core.Output) {
 		for _, list := range [...][]core.Message{out.Send, out.Gated} {
@@ -57,8 +57,8 @@ deliver rm1->res1 prepare tx=c2.1 branch=5
 	}
 }
 
-// A database that goes back holds again what it had committed, and the money is where it was. Then
-// it may commit once more.
+// After a rewind, a database holds a committed transaction prepared again, with the earlier
+// balances. It may then commit it once more.
 func TestRewindRestoresPreparedTransaction(t *testing.T) {
 	const text = `paxoscommit schedule 4
 protocol paxos-commit

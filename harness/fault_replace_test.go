@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestReplacedServerAbstainsFromOlderTransactions about c1.1, which began before it lost its log. The others decide. In
-// c2.1, which begins later, it takes part.
+// The server abstains from c1.1, which began before its replacement, and the others decide. It
+// participates in c2.1, which begins later.
 func TestReplacedServerAbstainsFromOlderTransactions(t *testing.T) {
 	const text = `paxoscommit schedule 4
 protocol paxos-commit-keep3
@@ -62,8 +62,8 @@ end
 	require.True(t, r.Reached.Has(checker.SawCommit))
 }
 
-// catchUpChecked is a protocol that is judged in each state by what the others would tell each acceptor if
-// that lost its log now.
+// catchUpChecked adds an invariant: the outcomes that each acceptor would learn by catch-up, if it
+// were replaced now, agree with all known outcomes.
 type catchUpChecked struct {
 	paxoscommit.Protocol
 	layout *core.Layout
@@ -74,7 +74,7 @@ func (h catchUpChecked) Invariant(machines []core.Machine) error {
 	known := map[string]core.Role{} // by outcome: a role that knows it
 	for _, m := range machines {
 		if m == nil {
-			return nil // it comes back first
+			return nil // catch-up would wait for its restart
 		}
 		for _, f := range m.(core.Describer).Describe() {
 			if f.Name == "outcome" && f.Value != "" {
@@ -104,8 +104,8 @@ func (h catchUpChecked) Invariant(machines []core.Machine) error {
 	return nil
 }
 
-// TestCatchUpOutcomeIsConsistentInEveryState, in each state in which a transaction is finished, whichever server
-// loses its log.
+// The test covers every state in which a transaction is finished, and the replacement of every
+// server.
 func TestCatchUpOutcomeIsConsistentInEveryState(t *testing.T) {
 	for _, z := range []explore.Size{
 		{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
@@ -123,6 +123,6 @@ func TestCatchUpOutcomeIsConsistentInEveryState(t *testing.T) {
 		require.Equal(t, mc.Holds, r.Verdict, "%v", r.Violation)
 		require.True(t, r.Complete)
 		require.Positive(t, told)
-		t.Log(z, r.Distinct, "states,", told, "times an outcome is told")
+		t.Log(z, r.Distinct, "states,", told, "outcomes transferred")
 	}
 }

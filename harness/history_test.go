@@ -16,8 +16,8 @@ import (
 	"paxoscommit/core/paxoscommit"
 )
 
-// Two histories have equal hashes only if each operation of one has an equal one in the other, and
-// these are in the same order.
+// Two histories may have equal hashes only if they have the same operations in the same real-time
+// order.
 func TestHistoriesWithEqualHashesAreIsomorphic(t *testing.T) {
 	c := &Config{Accounts: 1}
 	rng := rand.New(rand.NewPCG(1, 1))
@@ -52,7 +52,7 @@ func TestHistoriesWithEqualHashesAreIsomorphic(t *testing.T) {
 	require.Greater(t, len(seen), 500)
 }
 
-// transferConfig is a world with one transfer from a to b.
+// transferConfig returns a configuration with one transfer from a to b.
 func transferConfig(t *testing.T) *Config {
 	t.Helper()
 	l, err := core.NewLayout(core.Sizes{RMs: 1, Acceptors: 1, Leaders: 1})
@@ -68,14 +68,14 @@ func transferConfig(t *testing.T) *Config {
 	return c
 }
 
-// A Judge remembers only legal histories.
+// A Judge caches only linearizable histories.
 func TestNonLinearizableHistoryIsNotCached(t *testing.T) {
 	c := transferConfig(t)
 	var j Judge
 	for range 2 {
 		w := NewWorld(c)
 		w.monitor.Invoked(0)
-		w.monitor.Returned(0, core.Committed) // and no account has changed
+		w.monitor.Returned(0, core.Committed) // but no balance has changed
 		verdict, err := j.Judge(w)
 		require.NoError(t, err)
 		require.Equal(t, checker.Violated, verdict)

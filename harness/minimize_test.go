@@ -52,7 +52,7 @@ end
 	}
 }
 
-// few is n, or a quarter of it with -short, as under the race detector.
+// few returns n, or a quarter of it with -short, as under the race detector.
 func few(n uint64) uint64 {
 	if testing.Short() {
 		return (n + 3) / 4
@@ -60,8 +60,8 @@ func few(n uint64) uint64 {
 	return n
 }
 
-// The bug ungated lets a message leave too early, so another process learns what is not durable.
-// Seven actions show that, in a few ways.
+// The mutant ungated sends a message too early, so another process learns state that is not
+// durable. There are several counterexamples of seven actions.
 func TestMinimizeReachesSameLengthFromEveryFailure(t *testing.T) {
 	for seed := range few(10) {
 		m, _ := harness.Minimize(failure(t, ungated(), seed), budget)
@@ -85,8 +85,8 @@ func TestMinimizeResultIsOneMinimal(t *testing.T) {
 	}
 }
 
-// Only a leader that takes over meets this bug. A role that waits for a lost message repeats its
-// own, and need not take over for that. So a loss cannot take the place of the time-out.
+// This bug needs a takeover. A role that waits for a lost message only retransmits, so a drop
+// cannot replace the timeout.
 func TestMinimizeKeepsTimeoutThatDropCannotReplace(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
 protocol withholdsPromise
@@ -113,8 +113,8 @@ end
 	}
 }
 
-// This bug needs two resource managers. In a smaller layout the transaction would have a member
-// that does not exist, which breaks Contract too, and sooner. That is another failure.
+// This bug needs two resource managers. In a smaller layout the transaction would have a
+// nonexistent member, which also violates Contract, but is a different failure.
 func TestMinimizeKeepsEveryMemberOfATransaction(t *testing.T) {
 	for seed := range uint64(4) {
 		m, _ := harness.Minimize(failure(t, panicsOnTwoMembers(), seed), budget)
@@ -155,8 +155,8 @@ end
 	require.Zero(t, m.Config.Txns[0].Optional)
 }
 
-// The schedule fires no timer itself. Only the timers of the fair end lead to the failure, so
-// Minimize writes them down.
+// The schedule fires no timer itself. The failure needs the timers of the liveness phase, so
+// Minimize adds them to the schedule.
 func TestMinimizeMakesLivenessPhaseTimersExplicit(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
 protocol abortsOnTimeout
@@ -178,8 +178,8 @@ end
 	require.Equal(t, m.Expect, harness.Replay(m).Violation.Property)
 }
 
-// rushed has a leader take over when it hears of the first vote. Then it proposes aborted for the
-// members that have not voted yet.
+// rushed makes a leader take over on the first vote, and so propose aborted for the members that
+// have not voted yet.
 type rushed struct{ paxoscommit.Protocol }
 
 func (rushed) New() core.Machine { return rushedMachine{paxoscommit.Protocol{}.New()} }
@@ -196,7 +196,8 @@ func (m rushedMachine) Step(in *core.Input, out *core.Output) error {
 	}}, out)
 }
 
-// Only at the end of a run is it known that nothing but a loss can have caused an abort.
+// A needless abort can be detected only at the end of a run, when it is known that a drop was the
+// only fault.
 func TestMinimizeViolationDetectedOnlyAtEnd(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
 protocol paxos-commit
@@ -307,7 +308,7 @@ func BenchmarkMinimize(b *testing.B) {
 	}
 }
 
-// Late ballots cost more than others, also in a schedule that names no ballot.
+// LateBallots has a cost, even in a schedule that mentions no ballot.
 func TestMinimizeDropsLateBallots(t *testing.T) {
 	short, _ := harness.Minimize(failure(t, withholdsOutcome(), 1), budget)
 	require.NotContains(t, short.String(), " bal=")

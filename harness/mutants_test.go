@@ -14,7 +14,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// mutant is Paxos Commit with a bug: spoil changes what each step of a machine wants.
+// mutant is Paxos Commit with an injected bug: mutate modifies the output of each step.
 type mutant struct {
 	paxoscommit.Protocol
 	name   string
@@ -36,14 +36,14 @@ func (m *mutantMachine) Step(in *core.Input, out *core.Output) error {
 	return err
 }
 
-// ungated lets out what should wait for the disk.
+// ungated sends gated messages without waiting for the sync.
 func ungated() *mutant {
 	return &mutant{name: "ungated", mutate: func(_ *core.Input, out *core.Output) {
 		out.Send, out.Gated = append(out.Send, out.Gated...), nil
 	}}
 }
 
-// abortsOnTimeout has a leader abort on a time-out, without a ballot.
+// abortsOnTimeout makes a leader abort on a timeout, without a ballot.
 func abortsOnTimeout() *mutant {
 	return &mutant{name: "abortsOnTimeout", mutate: func(in *core.Input, out *core.Output) {
 		if in.Type == core.InputTimer && in.Timer.Kind == core.TimerTakeOver {
@@ -54,7 +54,7 @@ func abortsOnTimeout() *mutant {
 	}}
 }
 
-// panicsOnQuery panics when it is asked something.
+// panicsOnQuery panics on every query.
 func panicsOnQuery() *mutant {
 	return &mutant{name: "panicsOnQuery", mutate: func(in *core.Input, _ *core.Output) {
 		if in.Type == core.InputMessage && in.Msg.Type == core.MsgQuery {
@@ -63,7 +63,7 @@ func panicsOnQuery() *mutant {
 	}}
 }
 
-// withholdsOutcome never says what has become of a transaction.
+// withholdsOutcome never sends an outcome.
 func withholdsOutcome() *mutant {
 	return &mutant{name: "withholdsOutcome", mutate: func(_ *core.Input, out *core.Output) {
 		kept := out.Send[:0]
@@ -85,7 +85,7 @@ func panicsOnTwoMembers() *mutant {
 	}}
 }
 
-// withholdsPromise has acceptors answer no phase 1a.
+// withholdsPromise makes acceptors never respond to phase 1a.
 func withholdsPromise() *mutant {
 	return &mutant{name: "withholdsPromise", mutate: func(_ *core.Input, out *core.Output) {
 		out.Gated = slices.DeleteFunc(out.Gated, func(m core.Message) bool {
@@ -98,7 +98,7 @@ func allMutants() []*mutant {
 	return []*mutant{ungated(), abortsOnTimeout(), panicsOnQuery(), withholdsOutcome()}
 }
 
-// failure returns a random run that breaks something.
+// failure returns a random run that violates a property.
 func failure(t testing.TB, p core.Protocol, seed uint64) *harness.Schedule {
 	t.Helper()
 	for i := range uint64(10_000) {
@@ -152,7 +152,7 @@ func randomConfig(t testing.TB, p core.Protocol, rng *rand.Rand) harness.Config 
 	return c
 }
 
-// randomRun makes some random steps, most of them deliveries, and then the fair end.
+// randomRun takes random steps, mostly deliveries, and then runs the liveness phase.
 func randomRun(w *harness.World, rng *rand.Rand, taken func(harness.Action)) {
 	for range 200 {
 		kind := harness.Begin + harness.ActionType(rng.IntN(int(harness.Settle-harness.Begin)))

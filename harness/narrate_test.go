@@ -11,7 +11,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// Two-phase commit without its coordinator asks for ever.
+// Without its coordinator, two-phase commit retransmits forever.
 func TestNarrateWritesALoopOnce(t *testing.T) {
 	s := parse(t, `
 paxoscommit schedule 2

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/core/twophase"
 )
 
-// If a panic in a database ended the program, it would not say which run that was.
+// If a database panic exited the program, the failing run would be unknown.
 func TestDatabasePanicViolatesContract(t *testing.T) {
 	l, err := core.NewLayout(core.Sizes{RMs: 1, TMs: 1})
 	require.NoError(t, err)
@@ -22,7 +22,7 @@ func TestDatabasePanicViolatesContract(t *testing.T) {
 		}},
 	}
 	w := NewWorld(c)
-	w.databases.banks = nil // so that it panics when it is asked
+	w.databases.banks = nil // makes the database panic
 	require.NoError(t, w.Apply(Action{Type: Begin, Role: core.Role{Kind: core.Client, ID: 1}}))
 	for range 2 {
 		require.NoError(t, w.Apply(Action{Type: Deliver, Msg: w.InFlight()[0]}))

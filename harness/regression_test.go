@@ -11,7 +11,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// The planted bugs are in a wrapper, so the core without the wrapper is the fixed one.
+// The mutants are wrappers, so the unwrapped protocol is the fixed one.
 func TestDemandPassesOnTheFixedCoreAndFailsOnTheBug(t *testing.T) {
 	for _, p := range allMutants() {
 		for seed := range few(4) {
@@ -76,8 +76,8 @@ end
 	require.Equal(t, want, harness.Demand(s).String())
 }
 
-// A fix may change what follows the outcome, also if that is no commit or abort. Here it is the
-// acknowledgment. The bug shows only when the second client begins.
+// A fix may change anything after the outcome, including messages other than commit and abort, such
+// as the acknowledgment here. The bug shows only when the second client begins.
 func TestDemandRequiresNothingAfterTheOutcome(t *testing.T) {
 	p := &mutant{name: "late", mutate: func(in *core.Input, _ *core.Output) {
 		if in.Type == core.InputMessage && in.Msg.Type == core.MsgRequest && in.Msg.Tx.Origin == 2 {

@@ -41,7 +41,7 @@ func TestReplayOfNothingDoesNotPass(t *testing.T) {
 	require.Equal(t, checker.Unknown, r.Verdict(), "no action")
 	require.Equal(t, "no action was taken", r.String())
 
-	for _, l := range all[1:7] { // without the first, none can happen
+	for _, l := range all[1:7] { // none is enabled without the first
 		l.Optional = true
 		s.Actions = append(s.Actions, l)
 	}
@@ -60,7 +60,7 @@ func TestReplayReportsWhyHistoryWasNotChecked(t *testing.T) {
 	require.Equal(t, "the client history could not be checked within the budget", r.String())
 }
 
-// A disk completes one record at a time: what is gated on the first leaves, and a crash takes the
+// A disk syncs one record at a time. Messages gated on the first are sent, and a crash loses the
 // second.
 func TestSyncCompletesTheOldestRecord(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
@@ -92,11 +92,11 @@ end
 `)
 	r := harness.Replay(s)
 	require.Nil(t, r.Violation)
-	require.Equal(t, []int{12, 15}, r.Skipped, "of c1.1 nothing had left, and nothing is left")
+	require.Equal(t, []int{12, 15}, r.Skipped, "nothing of c1.1 was sent, and nothing survived")
 }
 
-// A client that has given a transaction up goes on in a new epoch, because that transaction may
-// never end.
+// A client that gave up on a transaction continues in a new epoch, because that transaction may
+// never finish.
 func TestClientStartsNewEpochAfterGivingUp(t *testing.T) {
 	text := `paxoscommit schedule 2
 protocol paxos-commit
@@ -127,8 +127,8 @@ end
 	require.ErrorContains(t, err, "clients, epochs and sequence numbers must be consecutive")
 }
 
-// If two machines want different things done, their runs have different hashes, even if only a
-// reason differs.
+// Different machine outputs give different hashes, even if only the reason for ignoring a message
+// differs.
 func TestHashCoversMachineOutputs(t *testing.T) {
 	s := parse(t, good)
 	honest := harness.Replay(s)
@@ -140,7 +140,7 @@ func TestHashCoversMachineOutputs(t *testing.T) {
 	require.NotEqual(t, honest.Hash, evasive.Hash)
 }
 
-// A panic outside of a machine is not the fault of the machine.
+// A panic outside a machine is not a Contract violation.
 func TestReplayPropagatesObserverPanic(t *testing.T) {
 	require.PanicsWithValue(t, "mine", func() {
 		harness.ReplaySteps(parse(t, good), func(*harness.Step) { panic("mine") })
@@ -154,7 +154,7 @@ func TestReplayMaySkipWhatIsOptional(t *testing.T) {
 	require.Equal(t, "passed", r.String())
 }
 
-// It needs `sync n2` before its last action.
+// unsynced lacks the `sync n2` that its last action needs.
 const unsynced = `paxoscommit schedule 2
 protocol paxos-commit
 timing asynchronous
@@ -172,16 +172,16 @@ deliver rm1->acc1 phase2a tx=c1.1 bal=0 ins=1 val=prepared
 deliver acc1->ldr1 phase2b tx=c1.1 bal=0 ins=1 val=prepared
 `
 
-// A fixed core may write a record that the one with the bug did not write.
+// A fixed protocol may write a record that the buggy one did not.
 func TestRegressionReplayInsertsNeededSyncs(t *testing.T) {
 	require.Equal(t, []int{5}, harness.Replay(parse(t, unsynced+"end\n")).Skipped)
 	r := harness.Replay(parse(t, unsynced+"? sync n2\nend\n"))
-	require.Equal(t, []int{6}, r.Skipped, "the disk has written all")
+	require.Equal(t, []int{6}, r.Skipped, "everything is already synced")
 	require.Equal(t, harness.Action{Type: harness.Sync, Node: 2}, r.Taken[5])
 	require.True(t, r.Passed())
 }
 
-// A fixed core may give a branch another name, or none.
+// A fixed protocol may name a branch differently, or not at all.
 func TestRegressionReplayIgnoresBranchNames(t *testing.T) {
 	const prepare = "deliver rm1->res1 prepare tx=c1.1"
 	text := strings.Replace(unsynced, prepare, prepare+" branch=7", 1)
@@ -191,7 +191,7 @@ func TestRegressionReplayIgnoresBranchNames(t *testing.T) {
 	require.True(t, harness.Replay(parse(t, text+"end\n")).Passed())
 }
 
-// A replay lets the disk complete what an action needs, but not after it is stopped.
+// A replay inserts the syncs that an action needs, but not after Stop is set.
 func TestAStoppedReplayEnds(t *testing.T) {
 	s := parse(t, unsynced+"? sync n2\nend\n")
 	s.Config.Stop = &atomic.Bool{}
@@ -203,7 +203,7 @@ func TestAStoppedReplayEnds(t *testing.T) {
 	require.Less(t, steps, 10)
 }
 
-// After a stop nothing happens, not even in the fair end.
+// After Stop is set no action executes, not even in the liveness phase.
 func TestNothingHappensAfterAStop(t *testing.T) {
 	for last := 1; last < 8; last++ {
 		c := parse(t, unsynced+"end\n").Config
@@ -280,7 +280,7 @@ func TestStepStringListsEffects(t *testing.T) {
     skipped: not enabled`, steps[8])
 }
 
-// This layout has as many nodes as a layout may have.
+// This layout has the maximum number of resource managers.
 func TestReplayShowsTheStepsOfManyNodes(t *testing.T) {
 	c := harness.Config{
 		Protocol: paxoscommit.Protocol{}, Timing: harness.Asynchronous, Accounts: 1, Opening: 100,
@@ -301,8 +301,7 @@ func TestReplayShowsTheStepsOfManyNodes(t *testing.T) {
 	require.Greater(t, durable, 3, "two acceptors that accept and forget")
 }
 
-// Inside a node no message is lost. But a message to a database may be, if it has outlived its
-// sender.
+// Messages inside a node are not lost, except one to a database whose sender has crashed.
 func TestAMessageToADatabaseMayBeLostOnlyWithItsSender(t *testing.T) {
 	r := harness.Replay(parse(t, `paxoscommit schedule 2
 protocol paxos-commit
@@ -322,8 +321,8 @@ end
 	require.Equal(t, []int{2, 5}, r.Skipped)
 }
 
-// In the synchronous timing no process is taken for dead as long as something that it said may
-// arrive. No process repeats a message as long as anything moves.
+// In the synchronous timing, no process is suspected while one of its messages can still arrive,
+// and none retransmits before the system is quiescent.
 func TestSynchronousTimeoutWaitsForInFlightMessages(t *testing.T) {
 	s := parse(t, `paxoscommit schedule 2
 protocol 2pc
@@ -351,8 +350,8 @@ end
 	require.Equal(t, []int{4, 10}, harness.Replay(s).Skipped)
 }
 
-// A schedule may hold the fair end of a run. Its replay has no more time to decide than the run
-// had.
+// A schedule may spell out its liveness phase. Its replay gets no more steps to decide than the
+// original run had.
 func TestExplicitLivenessPhaseGetsNoExtraSteps(t *testing.T) {
 	for seed := range few(8) {
 		whole := failure(t, withholdsOutcome(), seed)

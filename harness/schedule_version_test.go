@@ -31,7 +31,7 @@ func TestVersion1FoundDefaultsToPrepared(t *testing.T) {
 	require.ErrorContains(t, err, "is not in canonical form")
 }
 
-// A test of version 1 may wait for a write that nothing makes any more. Its failure says why.
+// A format 1 schedule may sync a record that is no longer written. Its failure explains why.
 func TestFailureNamesRuleOnRemovedSync(t *testing.T) {
 	const text = `paxoscommit schedule 1
 protocol paxos-commit
@@ -53,8 +53,8 @@ end
 	require.NotContains(t, harness.Replay(parse(t, today)).String(), "rule")
 }
 
-// noting is Paxos Commit, but its processes note for ever which transactions they have told a
-// database the outcome of. If once is set, they tell it only once.
+// noting is Paxos Commit whose processes record forever which outcomes they have sent to a
+// database. If once is set, they send each only once.
 type noting struct {
 	paxoscommit.Protocol
 	once bool
@@ -100,7 +100,7 @@ func (m *notingMachine) Reset(l *core.Layout, n core.NodeID) {
 	m.Machine.Reset(l, n)
 }
 
-// aborts is how ldr1 on n3 aborts c1.1, with acc1 on n2.
+// aborts holds the actions by which ldr1 on n3 aborts c1.1, with acc1 on n2.
 const aborts = `fire ldr1 takeover tx=c1.1
 sync n3
 deliver ldr1->acc1 phase1a tx=c1.1 bal=1
@@ -111,15 +111,15 @@ sync n2
 deliver acc1->ldr1 phase2b tx=c1.1 bal=1 ins=1 val=aborted
 `
 
-// replay says how a replay of a schedule of the protocol ends.
+// replay returns the result of replaying a schedule, as text.
 func replay(t *testing.T, p core.Protocol, text string) string {
 	t.Helper()
 	s := parse(t, text, p)
 	return harness.Replay(s).String()
 }
 
-// A PREPARE of an earlier life of the process comes late, so the database prepares after it was
-// told to abort. The process does not tell it the outcome again, so the locks stay.
+// A PREPARE from before the crash is delayed, so the database prepares after it was told to abort.
+// The process never resends the outcome, so the locks stay.
 func TestFailureNamesRuleOnLatePrepare(t *testing.T) {
 	got := replay(t, noting{once: true}, `paxoscommit schedule 2
 protocol noting
@@ -145,7 +145,7 @@ end
 	require.Contains(t, got, "this rule: a database forgets a transaction with its outcome")
 }
 
-// A leader that only a client has asked lets no resource manager prepare.
+// A leader that has received only a client's query sends no prepare.
 func TestFailureNamesRuleOnClientQuery(t *testing.T) {
 	const text = `paxoscommit schedule 2
 protocol paxos-commit
@@ -168,7 +168,7 @@ end
 		"deliver cl1->rm1 request tx=c1.1\nfire rm1 retry tx=c1.1\ndeliver rm1->ldr1 query tx=c1.1")))
 }
 
-// Where nodes are what ships, a process may keep nothing of a finished transaction.
+// With in-log databases, the leak check also inspects the tables of each machine.
 func TestFailureNamesRuleOnStateLeak(t *testing.T) {
 	const text = `paxoscommit schedule 2
 protocol noting
@@ -187,7 +187,7 @@ end
 }
 
 // The first process of n1 has prepared, and is still connected when the second one tells the
-// database to abort. MariaDB then does nothing, and the second process never tells it again.
+// database to abort. MariaDB ignores that, and the second process never resends it.
 func TestFailureNamesRuleOnMariaDBSessions(t *testing.T) {
 	const text = `paxoscommit schedule 2
 protocol noting
@@ -219,8 +219,8 @@ end
 	require.Contains(t, got, "this rule: a database may guarantee only what MariaDB does")
 }
 
-// In the synchronous timing of that version, a time-out could be true for one process while a
-// message to another one was still in flight.
+// In the synchronous timing of format 2, one process could time out while a message to another was
+// still in flight.
 func TestVersion2ScheduleKeepsOldSynchronousTiming(t *testing.T) {
 	text, err := os.ReadFile("../compat/testdata/schedules/violated/4c0a1ac/3pc-timeouts-synchronous")
 	require.NoError(t, err)

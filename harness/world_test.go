@@ -12,10 +12,9 @@ import (
 	"paxoscommit/harness"
 )
 
-// The copy runs to its end first. If it shared anything with its source, that would change there
-// too.
+// The copy runs to its end first. If it shared memory with its source, the source would change too.
 func TestWorldCopyIsEquivalentAndIndependent(t *testing.T) {
-	copied := &harness.World{} // one for all runs: nothing may be left of the last
+	copied := &harness.World{} // reused, so that leftovers of the last run would show
 	for i := range uint64(200) {
 		c := randomConfig(t, paxoscommit.Protocol{}, rand.New(rand.NewPCG(5, i)))
 		c.Budget[harness.CrashLose], c.Budget[harness.Switch] = 2, 3
@@ -39,7 +38,7 @@ func TestWorldCopyIsEquivalentAndIndependent(t *testing.T) {
 	}
 }
 
-// There are three acceptors, and Agreement breaks only because one disk has lied.
+// With three acceptors, a single lost write is enough to violate Agreement.
 func TestOneLostWriteViolatesAgreement(t *testing.T) {
 	name := "testdata/lost-write.schedule"
 	file, err := os.Open(name)

@@ -25,5 +25,5 @@ func TestSilentReportsFieldsMissingFromKey(t *testing.T) {
 	require.Equal(t, []string{".list.on"}, keytest.Silent(func(s *state) string {
 		return fmt.Sprint(s.n, s.list[0].a)
 	}, st))
-	require.Equal(t, "0 [{1 true} {0 false}]", full(st), "all is put back")
+	require.Equal(t, "0 [{1 true} {0 false}]", full(st), "the state is restored")
 }

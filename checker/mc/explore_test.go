@@ -17,7 +17,7 @@ func line(n int) *graph {
 	return g
 }
 
-// check explores a model, and requires that the model and its properties are well formed.
+// check explores a model and requires that the model and its properties are valid.
 func check(t *testing.T, m Model[int, int], o Options, ps ...Property[int, int]) Report[int, int] {
 	t.Helper()
 	r, err := Explore(m, ps, o)
@@ -127,20 +127,20 @@ func TestProgressGrowsToReport(t *testing.T) {
 	require.Equal(t, seen[100], r.Progress)
 }
 
-// worded gives the key of a graph as a word.
+// worded is a graph with word keys.
 type worded struct{ *graph }
 
 func (worded) KeyIsWord() bool { return true }
 
 func (worded) WordKey(s int) uint64 { return uint64(s) }
 
-func (worded) AppendKey([]byte, int) []byte { panic("WordKey stands for it") }
+func (worded) AppendKey([]byte, int) []byte { panic("AppendKey called despite WordKey") }
 
 func TestWordKeysAreEquivalentToByteKeys(t *testing.T) {
 	g := randomGraph(rand.New(rand.NewPCG(9, 9)), 5000, 3, 400)
 	want := check(t, g, Options{})
 	got := check(t, worded{g}, Options{})
-	want.Bytes, want.VisitedBytes, got.Bytes, got.VisitedBytes = 0, 0, 0, 0 // as keys spread
+	want.Bytes, want.VisitedBytes, got.Bytes, got.VisitedBytes = 0, 0, 0, 0 // depend on the key distribution
 	require.Equal(t, want.Stats, got.Stats)
 }
 
@@ -202,7 +202,8 @@ func TestNamesOfVerdictsKindsAndLimits(t *testing.T) {
 	require.Equal(t, "bytes", LimitBytes.String())
 }
 
-// quitter ends the goroutine of the first worker other than the caller of Explore, as t.Fatal does.
+// quitter exits the goroutine of the first worker other than the caller of Explore, as t.Fatal
+// does.
 type quitter struct {
 	*graph
 	caller string
@@ -210,10 +211,10 @@ type quitter struct {
 }
 
 func (q *quitter) Next(s, a int) int {
-	var stack [32]byte // it begins with the number of the goroutine
+	var stack [32]byte // starts with the goroutine ID
 	runtime.Stack(stack[:], false)
 	switch me := string(stack[:]); {
-	case s == 0: // alone in its round, so that the caller expands it
+	case s == 0: // alone in its round, so the caller expands it
 		q.caller = me
 	case me != q.caller:
 		close(q.quit)
@@ -224,7 +225,7 @@ func (q *quitter) Next(s, a int) int {
 	return a
 }
 
-// If the states that the worker had taken were lost, Explore could say that all properties hold.
+// If the worker's states were silently lost, Explore could report that all properties hold.
 func TestWorkerGoexitPropagatesToCaller(t *testing.T) {
 	g := &graph{init: []int{0}, edges: make([][]int, 10*chunkStates)}
 	for s := range g.edges {

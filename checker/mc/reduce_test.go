@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// clocks are independent counters, each a loop of as many states as its size says.
+// clocks is a model of independent cyclic counters with the given periods.
 type clocks struct {
 	sizes []uint8
 }
@@ -31,8 +31,8 @@ func (m *clocks) Next(s [4]uint8, a tick) [4]uint8 {
 
 func (m *clocks) AppendKey(dst []byte, s [4]uint8) []byte { return append(dst, s[:]...) }
 
-// reducedClocks would step only the first clock, because that is independent of the others and no
-// property looks at it.
+// reducedClocks offers only the first clock as the ample set. That clock is independent of the
+// others and invisible to the properties.
 type reducedClocks struct{ *clocks }
 
 func (m reducedClocks) Ample([4]uint8, []tick) int { return 1 }
@@ -49,8 +49,7 @@ func clockStrikes(n, at uint8) []Property[[4]uint8, tick] {
 	}
 }
 
-// TestReductionObeysCycleProviso: stepping only the first clock would go round for ever, and
-// the others would never move.
+// Without the cycle proviso, the first clock would cycle forever and the others would be ignored.
 func TestReductionObeysCycleProviso(t *testing.T) {
 	full := &clocks{sizes: []uint8{5, 4, 6}}
 	for _, at := range []uint8{1, 3, 5, 6} { // 6 is never reached

@@ -11,8 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A graph is a model given by its edges: state i has an action for each of edges[i], which leads
-// there.
+// A graph is an explicit model: state i has one action to each state in edges[i].
 type graph struct {
 	init  []int
 	edges [][]int
@@ -33,8 +32,8 @@ func (g *graph) AppendKey(dst []byte, s int) []byte {
 	return dst
 }
 
-// randomGraph has self-loops, repeated edges and states without any. Its edges go mostly forward,
-// so there are many levels.
+// randomGraph returns a graph with self-loops, parallel edges and terminal states. Most edges point
+// forward, so it has many levels.
 func randomGraph(rng *rand.Rand, states, degree, reach int) *graph {
 	g := &graph{edges: make([][]int, states), init: []int{0, 0, states / 7}}
 	for s := range g.edges {
@@ -46,11 +45,11 @@ func randomGraph(rng *rand.Rand, states, degree, reach int) *graph {
 	return g
 }
 
-// reference is the textbook's breadth-first search: one queue, one map.
+// reference is a textbook breadth-first search with one queue and one map.
 type reference struct {
 	Progress
-	order  []int          // states as they were first met
-	parent map[int][2]int // state before, or -1; action
+	order  []int          // states in discovery order
+	parent map[int][2]int // predecessor (or -1) and action
 }
 
 func explore(g *graph) *reference {
@@ -77,7 +76,7 @@ func explore(g *graph) *reference {
 	return r
 }
 
-// path is the actions to s.
+// path returns the actions that lead to s.
 func (r *reference) path(s int) []int {
 	path := []int{}
 	for r.parent[s][0] >= 0 {

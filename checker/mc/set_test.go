@@ -11,7 +11,7 @@ import (
 
 func TestSetAgreesWithMap(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for _, spread := range []uint64{math.MaxUint64 - 1, 1 << 40, 3} { // the last: all in one run
+	for _, spread := range []uint64{math.MaxUint64 - 1, 1 << 40, 3} { // the last puts all in one cluster
 		for _, words := range []bool{false, true} {
 			set, want := newSet(words), map[fingerprint]bool{}
 			for range 8_000 {
@@ -40,8 +40,7 @@ func TestSetAgreesWithMap(t *testing.T) {
 	}
 }
 
-// TestVisitedStateTakesAtMost40Bytes, whatever the number of states; the first thousands share a
-// fixed cost.
+// The bound holds for any number of states beyond the first thousands, which share a fixed cost.
 func TestVisitedStateTakesAtMost40Bytes(t *testing.T) {
 	set, most := newSet(false), 0.0
 	for i := range uint64(300_000) {
@@ -55,7 +54,7 @@ func TestVisitedStateTakesAtMost40Bytes(t *testing.T) {
 	require.Greater(t, most, 20.0)
 }
 
-// unpermute undoes permute, which shows that it is one to one.
+// unpermute inverts permute, which shows that permute is a bijection.
 func unpermute(f fingerprint) fingerprint {
 	f.hi ^= fold(f.lo, k3)
 	f.lo ^= fold(f.hi, k2)
@@ -82,13 +81,12 @@ func TestShortKeysAreStoredExactly(t *testing.T) {
 		require.Equal(t, len(key), int(b[15])-1)
 		require.Equal(t, key, b[:len(key)])
 
-		g, _ := newFingerprint(append(make([]byte, 0, len(key)), key...)) // no room behind
+		g, _ := newFingerprint(append(make([]byte, 0, len(key)), key...)) // no spare capacity
 		require.Equal(t, f, unpermute(g))
 	}
 }
 
-// TestFingerprintNeverEqualsEmptySlot: a key that would get one with hi zero gets another, and no other key
-// has that.
+// A key whose permutation has a zero hi gets another fingerprint, which no other key has.
 func TestFingerprintNeverEqualsEmptySlot(t *testing.T) {
 	f := unpermute(fingerprint{lo: 5})
 	require.NotZero(t, f.hi)
@@ -101,7 +99,7 @@ func TestWordsAreStoredExactly(t *testing.T) {
 	inverse := func(k uint64) uint64 {
 		x := k
 		for range 5 {
-			x *= 2 - k*x // Newton: right in twice as many bits
+			x *= 2 - k*x // Newton's method doubles the correct bits
 		}
 		return x
 	}
@@ -128,9 +126,9 @@ func TestKeyLengthIsPartOfTheKey(t *testing.T) {
 	}
 }
 
-// TestLongKeysCollideAtRandomRate hashes n keys that differ in few bits, and counts the pairs that
-// agree in any 32 bits of the hash. A random function has as many such pairs, give or take five
-// standard deviations.
+// The test hashes n keys that differ in few bits, and counts the colliding pairs in each 32-bit
+// quarter of the hash. The count must be within five standard deviations of that of a random
+// function.
 func TestLongKeysCollideAtRandomRate(t *testing.T) {
 	const n = 1 << 17
 	hashes := make([]fingerprint, 0, n)

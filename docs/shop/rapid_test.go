@@ -14,10 +14,11 @@ import (
 	"paxoscommit/harness"
 )
 
-var deaths = flag.Bool("deaths", false, "let a process die for good, which may block the others")
+var deaths = flag.Bool("deaths", false, "allow a permanent crash, which may block the other "+
+	"processes")
 
-// TestShopWithRapid lets rapid choose a transfer and what happens to it. Copy it to test
-// a protocol with generators and properties of your own.
+// TestShopWithRapid lets rapid choose a transfer and a schedule. Copy it to test a protocol with
+// your own generators and properties.
 func TestShopWithRapid(t *testing.T) {
 	often := []harness.ActionType{
 		harness.Deliver, harness.Deliver, harness.Deliver, harness.Deliver, harness.Sync,
@@ -52,17 +53,17 @@ func TestShopWithRapid(t *testing.T) {
 			if err := world.Apply(a); err != nil {
 				t.Fatal(err)
 			}
-			for _, m := range world.InFlight() { // a property of our own
+			for _, m := range world.InFlight() { // a custom property
 				if m.Type == core.MsgCommit && amount > c.Opening {
 					t.Fatalf("%v, but the account holds only %d\n%v", m, c.Opening, &run)
 				}
 			}
 		}
 		if world.Violation() == nil {
-			world.Settle(nil) // no more faults: now every transaction must end
+			world.Settle(nil) // the liveness phase: every transaction must finish
 		}
-		if v := world.Violation(); v != nil { // the checkers have watched every step
-			t.Fatalf("%v\n%v", v, &run) // the run is text, which fuzz.Regress replays
+		if v := world.Violation(); v != nil { // the monitor has checked every step
+			t.Fatalf("%v\n%v", v, &run) // fuzz.Regress can replay this schedule
 		}
 	})
 }

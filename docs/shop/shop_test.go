@@ -8,7 +8,7 @@ import (
 	"paxoscommit/fuzz"
 )
 
-// A coordinator that is gone for good blocks any two-phase commit. So there are no Deaths.
+// A permanent crash of the coordinator blocks any two-phase commit, so Deaths are excluded.
 const faults = fuzz.AllFaults &^ fuzz.Deaths
 
 func TestShop(t *testing.T) {

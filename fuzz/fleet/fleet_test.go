@@ -1,5 +1,4 @@
-// Package fleet_test runs on this machine what the files for ssh, Slurm and Kubernetes start
-// elsewhere.
+// Package fleet_test runs the launch files for ssh, Slurm and Kubernetes locally.
 package fleet_test
 
 import (
@@ -16,18 +15,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// ssh runs the command on this machine, and cannot reach the host lost.
+// ssh is a fake ssh that runs the command locally. The host named lost is unreachable.
 const ssh = `#!/bin/bash
 echo "$1" >>called
 [[ $1 != lost ]] || exit 255
 exec bash -c "$2"
 `
 
-// install puts the program on the PATH, and returns the folder that it is in.
+// install puts the command on the PATH and returns its directory.
 func install(t *testing.T) string {
 	t.Helper()
 	bin := t.TempDir()
-	// go run links a program once, and keeps it for the next time.
+	// go run caches the linked binary.
 	text, err := exec.CommandContext(t.Context(), "go", "run", "-exec", "cp",
 		"paxoscommit/cmd/paxoscommit", bin+"/paxoscommit").CombinedOutput()
 	require.NoError(t, err, "%s", text)
@@ -35,7 +34,7 @@ func install(t *testing.T) string {
 	return bin
 }
 
-// If a host is lost, its parts are missing. A second call runs only those.
+// The shards of a lost host are missing. A second invocation runs only those.
 func TestSSHCampaignResumesMissingParts(t *testing.T) {
 	bin, dir := install(t), t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "ssh"), []byte(ssh), 0o755))
@@ -64,8 +63,8 @@ func TestSSHCampaignResumesMissingParts(t *testing.T) {
 	}
 }
 
-// The arguments of the Kubernetes job must make a whole campaign, with each index that Kubernetes
-// gives. Of two --runs the last one counts, so the test can make fewer runs.
+// The arguments of the Kubernetes job must cover the whole campaign, over all completion indexes.
+// The last --runs flag wins, so the test can reduce the number of runs.
 func TestKubernetesArgumentsCoverWholeCampaign(t *testing.T) {
 	install(t)
 	text, err := os.ReadFile("fuzz.yaml")
@@ -87,8 +86,8 @@ func TestKubernetesArgumentsCoverWholeCampaign(t *testing.T) {
 	require.Contains(t, string(text), "Holds: no violation in 100 runs")
 }
 
-// Slurm appends to the files of a part, because it may run the part again. The next night another
-// campaign runs in the same folder.
+// Slurm appends to a shard's output, because it may requeue the shard. A later campaign must be
+// able to use the same directory.
 func TestSlurmCampaignsCanReuseDirectory(t *testing.T) {
 	install(t)
 	script, err := filepath.Abs("fuzz.slurm")
@@ -113,5 +112,5 @@ func TestSlurmCampaignsCanReuseDirectory(t *testing.T) {
 	}
 	text, err := os.ReadFile("part-0.json")
 	require.NoError(t, err)
-	require.Equal(t, 2, bytes.Count(text, []byte("\n")), "a part that Slurm runs again adds a line")
+	require.Equal(t, 2, bytes.Count(text, []byte("\n")), "a requeued shard appends a line")
 }

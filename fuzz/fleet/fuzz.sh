@@ -1,7 +1,7 @@
 #!/bin/bash
 # Runs a campaign in PARTS=8 parts over ssh: fuzz.sh "HOST HOST..." [flags of fuzz]
 # Each host runs one part after another; the program is copied there and removed. If a host is lost,
-# merge names the parts that are missing. Call this again in the same folder with the same flags, and
+# merge names the parts that are missing. Call this again in the same directory with the same flags, and
 # perhaps with other hosts: it runs only those.
 [[ $1 ]] || { sed -n 2,5p "$0" >&2; exit 2; }
 hosts=($1) n=${PARTS:-8} && shift

@@ -1,7 +1,7 @@
 # A campaign in 8 parts on Kubernetes 1.33 or newer, which runs a part again if its machine is lost, and
-# not if it found a violation. A machine that stays dead is only lost once you say so:
+# not if it found a violation. A machine that stays dead counts as lost only after:
 #   kubectl delete node NAME
-# When all have ended:
+# When all parts have finished:
 #   kubectl logs -l job-name=paxoscommit --tail=-1 | paxoscommit merge -
 apiVersion: batch/v1
 kind: Job
@@ -20,7 +20,7 @@ spec:
       restartPolicy: Never
       containers:
       - name: fuzz
-        # Built from the Dockerfile in this folder. Put the name of your registry before it, or load it into
+        # Built from the Dockerfile in this directory. Put the name of your registry before it, or load it into
         # kind or minikube, which find it there because it has a tag.
         image: paxoscommit:1
         args: [fuzz, --part=$(JOB_COMPLETION_INDEX)/8, --runs=800000000]

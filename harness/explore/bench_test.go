@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// BenchmarkExplore explores worlds of growing size with one worker.
+// BenchmarkExplore explores models of increasing size with one worker.
 func BenchmarkExplore(b *testing.B) {
 	for _, z := range []Size{
 		{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// With parts that behave alike merged, the explorer visits fewer states. The same facts still come
-// together in them, and bugs are still found.
+// Merging bisimilar parts reduces the states, but preserves the reachable combinations of facts and
+// the verdicts.
 func TestBisimulationPreservesVerdict(t *testing.T) {
 	for _, w := range worlds(append(reductionCases(),
 		world{"switch", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Switches: 1}},
@@ -38,8 +38,7 @@ func TestBisimulationPreservesVerdict(t *testing.T) {
 	}
 }
 
-// facts returns which facts of all parts come together in a world, with what is left of the
-// budgets.
+// facts returns the reachable combinations of the parts' facts and the remaining budgets.
 func facts(t *testing.T, c *Config) (map[string]bool, mc.Report[state, step]) {
 	t.Helper()
 	m := newBounded(t, c)

@@ -22,16 +22,16 @@ func cutOff(k core.RoleKind, id uint8) Failure {
 	return Failure{Cut: []core.Role{{Kind: k, ID: id}}}
 }
 
-// counter takes a census in a slow way that is easy to believe, as naive explores. It makes each
-// run anew in a whole World, which says itself what can happen.
+// counter is a reference implementation of the census, in the manner of naive. It replays each run
+// from the start in a full World, which determines the enabled actions.
 type counter struct {
 	naive
 	failure Failure
 	found   map[string]verdict
-	seen    map[string]bool // states, each with what a death there would interrupt
+	seen    map[string]bool // states, each with the sends that a crash would interrupt
 }
 
-// verdict is what a census says about a state.
+// verdict is the classification of a state in a census.
 type verdict struct {
 	failed, split bool
 	blocked       [2]bool
@@ -110,7 +110,7 @@ func (x *counter) visit(s *naiveState) bool {
 	return true
 }
 
-// lastWords says what may be lost if the process that can die is dead, or dies now.
+// lastWords returns the messages that may be lost if the failing process is dead or dies now.
 func (x *counter) lastWords(w *harness.World) string {
 	if x.cfg.Timing != harness.Synchronous || len(x.failure.Cut) > 0 {
 		return ""
@@ -137,8 +137,8 @@ func (x *counter) hasFailed(w *harness.World) bool {
 	return w.Split()
 }
 
-// run does as naive.run does. But in the synchronous timing it returns only the messages that are
-// still in flight.
+// run is like naive.run, but in the synchronous timing it returns only the messages still in
+// flight.
 func (x *counter) run(path []harness.Action) (*harness.World, []core.Message) {
 	w, sent := x.naive.run(path)
 	return w, slices.DeleteFunc(sent, func(m core.Message) bool {
@@ -193,7 +193,7 @@ func (x *counter) keyOf(w *harness.World, sent []core.Message, left [numBudgets]
 	return key
 }
 
-// The unreduced model and whole worlds must have the same states, and say the same about each.
+// The unreduced model and the reference must have the same states, and classify each alike.
 func TestCensusMatchesNaiveSearch(t *testing.T) {
 	paxos, two := paxoscommit.Protocol{}, twophase.Protocol{}
 	leaders, alone := Size{RMs: 1, Acceptors: 1, Leaders: 2}, Size{RMs: 1, Takeovers: 1}
@@ -235,7 +235,7 @@ func TestCensusMatchesNaiveSearch(t *testing.T) {
 	}
 }
 
-// classified returns what a census says of each state, by its naive key.
+// classified returns the census's classification of each state, by its naive key.
 func classified(t *testing.T, c *Config, f Failure) map[string]verdict {
 	t.Helper()
 	o := bounded(mc.Options{Workers: 1})
@@ -278,7 +278,7 @@ func census(t *testing.T, p core.Protocol, z Size, timing harness.Timing, fs ...
 	return r
 }
 
-// It does not matter which process dies. In a partition only the minority waits.
+// No single permanent crash blocks. In a partition, only the minority blocks.
 func TestPaxosCommitIsAtomicAndNonBlocking(t *testing.T) {
 	minority := Failure{Cut: []core.Role{
 		{Kind: core.Leader, ID: 2}, {Kind: core.Acceptor, ID: 3}, {Kind: core.RM, ID: 2},
@@ -303,7 +303,7 @@ func TestPaxosCommitIsAtomicAndNonBlocking(t *testing.T) {
 	}
 }
 
-// The death of any other process blocks none.
+// The permanent crash of any other process blocks nobody.
 func TestTwoPhaseCommitBlocksOnItsCoordinator(t *testing.T) {
 	for _, timing := range []harness.Timing{harness.Synchronous, harness.Asynchronous} {
 		r := census(t, twophase.Protocol{}, Size{RMs: 2, Takeovers: 1}, timing, dies(core.TM, 1),
@@ -319,8 +319,8 @@ func TestTwoPhaseCommitBlocksOnItsCoordinator(t *testing.T) {
 	}
 }
 
-// With cooperative termination, a process blocks only while all that live are in doubt. Without it,
-// a process that knows the outcome is not asked.
+// With cooperative termination, a process blocks only while all live participants are in doubt.
+// Without it, a participant that knows the outcome is never asked.
 func TestCooperativeTerminationBlocksWhileAllAreInDoubt(t *testing.T) {
 	for _, options := range []uint32{0, 1 << twophase.OptCooperative} {
 		c := newConfig(t, twophase.Protocol{}, Size{RMs: 2, Takeovers: 1})
@@ -350,13 +350,13 @@ func TestCooperativeTerminationBlocksWhileAllAreInDoubt(t *testing.T) {
 	}
 }
 
-// Three-phase commit does as the literature says of each rule set: if the coordinator dies in the
-// synchronous timing, if rm2 is cut off, and if time-outs are wrong.
+// Each variant of three-phase commit behaves as the literature says under a coordinator crash in
+// the synchronous timing, a partition of rm2, and false timeouts.
 func TestThreePhaseCommitBlocksOrViolatesAtomicity(t *testing.T) {
 	for _, w := range []struct {
 		rules  threephase.Rules
-		blocks [2]bool // the coordinator dies, rm2 is cut off
-		splits [3]bool // and in the asynchronous timing
+		blocks [2]bool // the coordinator dies; rm2 is partitioned
+		splits [3]bool // the same two, and the asynchronous timing
 	}{
 		{threephase.Termination, [2]bool{}, [3]bool{false, true, true}},
 		{threephase.Course, [2]bool{true, true}, [3]bool{}},
@@ -395,7 +395,7 @@ func TestCensusRejectsUnsupportedFailures(t *testing.T) {
 	require.ErrorIs(t, err, ErrConfig)
 }
 
-// The numbers of a census that a limit has ended are no answer.
+// The counts of a census that hit a limit are inconclusive.
 func TestCensusThatIsCutShortIsNotComplete(t *testing.T) {
 	c := newConfig(t, twophase.Protocol{}, Size{RMs: 2, Takeovers: 1})
 	r, err := TakeCensus(c, []Failure{dies(core.TM, 1)}, mc.Options{MaxDepth: 8})

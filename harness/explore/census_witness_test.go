@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each example is a schedule that can be written, read and replayed, and breaks what it expects.
+// Each example survives a round trip through text, and its replay violates the expected property.
 func TestExampleReplaysToCountedState(t *testing.T) {
 	protocols := []core.Protocol{
 		twophase.Protocol{},
@@ -46,7 +46,7 @@ func TestExampleReplaysToCountedState(t *testing.T) {
 					continue
 				}
 				require.Nil(t, replay.Violation)
-				require.Equal(t, core.SetOf(2), inDoubt(read), "who is cut off does not know")
+				require.Equal(t, core.SetOf(2), inDoubt(read), "the partitioned participant stays in doubt")
 			}
 		}
 	}

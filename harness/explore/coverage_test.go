@@ -25,8 +25,8 @@ func newSpace(t *testing.T, z Size) *Space {
 	return s
 }
 
-// After every action of random runs, the state of a follower is that of the World, part for part
-// and message for message. It is also in the space.
+// After every action of random runs, the follower's state equals the World's, in every part and
+// message, and is in the space.
 func TestFollowerTracksSimulatorState(t *testing.T) {
 	for _, z := range smallWorlds {
 		c, err := NewCoverage(newSpace(t, z))
@@ -66,12 +66,12 @@ func followRandomRun(t *testing.T, c *Coverage, f *Follower, rng *rand.Rand) {
 				sent = append(sent, m)
 			}
 		}
-		// The model leaves out a fault that only spends its budget.
+		// The model omits a fault that only spends its budget.
 		require.Equal(t, x.key(w, sent, f.state.left), c.model.naiveKey(f.state), a)
 	}
 }
 
-// Together, all runs of a tiny world visit every state and every transition.
+// Together, all runs of a tiny model visit every state and every transition.
 func TestAllRunsCoverWholeSpace(t *testing.T) {
 	for _, z := range worlds([]Size{
 		{RMs: 1, Acceptors: 1, Leaders: 1},
@@ -109,7 +109,7 @@ func TestAllRunsCoverWholeSpace(t *testing.T) {
 // begin is the first action of client 1.
 var begin = harness.Action{Type: harness.Begin, Role: core.Role{Kind: core.Client, ID: 1}}
 
-// What a run does with more faults than the world has does not count.
+// Actions after a run exceeds the model's fault budgets do not count.
 func TestFollowerStopsCountingBeyondFaultBudget(t *testing.T) {
 	c, err := NewCoverage(newSpace(t, Size{RMs: 1, Acceptors: 1, Leaders: 1}))
 	require.NoError(t, err)
@@ -127,7 +127,7 @@ func TestFollowerStopsCountingBeyondFaultBudget(t *testing.T) {
 	require.ErrorIs(t, f.Took(harness.Action{Type: harness.Restart, Node: 1}), ErrOutside)
 }
 
-// A space that lacks a state was written by another program.
+// A space that lacks a reachable state was written by another version.
 func TestRunOutsideOfItsSpaceIsAnError(t *testing.T) {
 	s := newSpace(t, Size{RMs: 1, Acceptors: 1, Leaders: 1})
 	c, err := NewCoverage(s)
@@ -143,7 +143,7 @@ func TestRunOutsideOfItsSpaceIsAnError(t *testing.T) {
 		"with explore --write")
 }
 
-// packed returns a file as Write writes it.
+// packed compresses text as Write does.
 func packed(t *testing.T, text string) []byte {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
@@ -152,7 +152,7 @@ func packed(t *testing.T, text string) []byte {
 	return b.Bytes()
 }
 
-// The first state tells that another version wrote the file.
+// A missing initial state shows that another version wrote the file.
 func TestStatesOfAnotherVersionAreRefused(t *testing.T) {
 	s := newSpace(t, Size{RMs: 1, Acceptors: 1, Leaders: 1})
 	for i := range s.states {
@@ -174,7 +174,7 @@ func TestSpaceFileRoundTrip(t *testing.T) {
 	require.EqualError(t, err,
 		`f: explore: invalid state space file: unknown protocol "paxos-commit"`)
 	again := newSpace(t, s.Size)
-	require.Equal(t, s, again) // whatever the order in which workers found its parts
+	require.Equal(t, s, again) // regardless of the interning order
 
 	for _, c := range []struct {
 		name, want string

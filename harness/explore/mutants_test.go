@@ -16,8 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mutant is Paxos Commit with a bug. The function twist sees every input, and can change what the
-// machine wants done.
+// mutant is a protocol with an injected bug. mutate sees every input and may modify the output.
 type mutant struct {
 	core.Protocol
 	mutate func(l *core.Layout, in *core.Input, out *core.Output)
@@ -64,7 +63,7 @@ func abortsWithoutBallot(_ *core.Layout, in *core.Input, out *core.Output) {
 	}
 }
 
-// skipsPhase1 is a leader that proposes at once in a ballot above 0.
+// skipsPhase1 is a leader that proposes in a ballot above 0 without phase 1.
 func skipsPhase1(_ *core.Layout, _ *core.Input, out *core.Output) {
 	for i := range out.Gated {
 		if m := &out.Gated[i]; m.Type == core.MsgPhase1a {
@@ -73,14 +72,14 @@ func skipsPhase1(_ *core.Layout, _ *core.Input, out *core.Output) {
 	}
 }
 
-// sendsBeforeDurable is an acceptor that does not wait for its disk.
+// sendsBeforeDurable is an acceptor that sends without waiting for the sync.
 func sendsBeforeDurable(_ *core.Layout, _ *core.Input, out *core.Output) {
 	if len(out.Gated) > 0 && out.Gated[0].From.Kind == core.Acceptor {
 		out.Send, out.Gated = append(out.Send, out.Gated...), nil
 	}
 }
 
-// keepsPromiseInMemory is an acceptor that writes down only votes.
+// keepsPromiseInMemory is an acceptor that logs votes but not promises.
 func keepsPromiseInMemory(_ *core.Layout, _ *core.Input, out *core.Output) {
 	if len(out.Records) > 0 && out.Records[0].Type == core.RecordAcceptor &&
 		out.Records[0].Votes == (core.Votes{}) {
@@ -88,7 +87,7 @@ func keepsPromiseInMemory(_ *core.Layout, _ *core.Input, out *core.Output) {
 	}
 }
 
-// writesForgotten is an acceptor that writes down a transaction again that it has forgotten.
+// writesForgotten is an acceptor that logs a transaction again after forgetting it.
 func writesForgotten(_ *core.Layout, in *core.Input, out *core.Output) {
 	if m := &in.Msg; in.Type == core.InputMessage && m.Type == core.MsgForget &&
 		m.To.Kind == core.Acceptor && len(out.Records) == 0 {
@@ -98,8 +97,8 @@ func writesForgotten(_ *core.Layout, in *core.Input, out *core.Output) {
 	}
 }
 
-// saysFinished is a leader that tells a client that a transaction is finished when only its outcome
-// is known.
+// saysFinished is a leader that tells a client that a transaction is finished as soon as its
+// outcome is known.
 func saysFinished(_ *core.Layout, _ *core.Input, out *core.Output) {
 	for i := range out.Send {
 		if m := &out.Send[i]; m.From.Kind == core.Leader && m.To.Kind == core.Client {
@@ -108,8 +107,8 @@ func saysFinished(_ *core.Layout, _ *core.Input, out *core.Output) {
 	}
 }
 
-// answersAborted is a resource manager that tells its client that a transaction is aborted when its
-// timer fires, whatever becomes of it.
+// answersAborted is a resource manager that responds aborted to its client on a timeout, whatever
+// the outcome.
 func answersAborted(_ *core.Layout, in *core.Input, out *core.Output) {
 	if t := in.Timer; in.Type == core.InputTimer && t.Role.Kind == core.RM {
 		client := core.Role{Kind: core.Client, ID: uint8(t.Tx.Origin)}
@@ -117,7 +116,7 @@ func answersAborted(_ *core.Layout, in *core.Input, out *core.Output) {
 	}
 }
 
-// neverPromises is an acceptor that answers no phase 1a.
+// neverPromises is an acceptor that never responds to phase 1a.
 func neverPromises(_ *core.Layout, _ *core.Input, out *core.Output) {
 	out.Gated = slices.DeleteFunc(out.Gated, func(m core.Message) bool {
 		return m.Type == core.MsgPhase1b
@@ -132,8 +131,8 @@ func TestRewritingForgottenTransactionViolatesDurability(t *testing.T) {
 	require.Equal(t, checker.Durability, r.Violation.Property)
 }
 
-// If a resource manager is gone for good, the others can still decide, whatever else is lost. If
-// acceptors never promise, they cannot, and the fair end of the World agrees.
+// After a permanent crash of a resource manager, the others can still decide, whatever messages are
+// lost. They cannot if acceptors never promise, and the simulator's liveness phase confirms that.
 func TestNonBlocking(t *testing.T) {
 	size := Size{RMs: 2, Acceptors: 1, Leaders: 1, Deaths: 1, MayDie: core.KindsOf(core.RM)}
 	c := newConfig(t, paxoscommit.Protocol{}, size)
@@ -178,10 +177,10 @@ func TestAbortIsNotExpectedOfFaultThatNeverHappens(t *testing.T) {
 	require.Equal(t, []string{"takeovers"}, r.NotInjected)
 }
 
-// After F deaths all live resource managers can still decide. After F+1 they cannot, and the
-// schedule shows why.
+// After F permanent crashes, all live resource managers can still decide. After F+1 they cannot,
+// and the schedule shows why.
 func TestNonBlockingRequiresQuorum(t *testing.T) {
-	others := core.KindsOf(core.RM, core.Acceptor) // than the only leader
+	others := core.KindsOf(core.RM, core.Acceptor) // all but the only leader
 	for _, w := range []struct {
 		size     Size
 		distinct uint64
@@ -224,8 +223,8 @@ func TestNonBlockingRequiresQuorum(t *testing.T) {
 	}
 }
 
-// The explorer finds each bug. The World takes the same way and breaks the same property, and so
-// does the text of the schedule. The minimiser can start from there.
+// The explorer kills each mutant. The simulator confirms the violation, also from the schedule's
+// text, and the minimizer accepts the schedule.
 func TestMutantsYieldShortestCounterexamples(t *testing.T) {
 	for _, b := range []struct {
 		name   string
@@ -235,7 +234,7 @@ func TestMutantsYieldShortestCounterexamples(t *testing.T) {
 		steps  int
 	}{
 		{
-			"aborts on a time-out without a ballot", abortsWithoutBallot,
+			"aborts on a timeout without a ballot", abortsWithoutBallot,
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
 			checker.Validity, 7,
 		},
@@ -255,12 +254,12 @@ func TestMutantsYieldShortestCounterexamples(t *testing.T) {
 			checker.Durability, 9,
 		},
 		{
-			"says that it is finished", saysFinished,
+			"announces finished too early", saysFinished,
 			Size{RMs: 1, Acceptors: 1, Leaders: 1, Timeouts: 1},
 			checker.Validity, 12,
 		},
 		{
-			"answers aborted on a time-out", answersAborted,
+			"responds aborted on a timeout", answersAborted,
 			Size{RMs: 1, Acceptors: 1, Leaders: 1, Timeouts: 1},
 			checker.Linearizability, 8,
 		},
@@ -292,7 +291,7 @@ func TestMutantsYieldShortestCounterexamples(t *testing.T) {
 	}
 }
 
-// A memory full of other facts must hide no violation.
+// A cache full of other entries must not hide a violation.
 func TestVerdictCacheHidesNoViolation(t *testing.T) {
 	p := &mutant{Protocol: paxoscommit.Protocol{}, mutate: skipsPhase1}
 	c := newConfig(t, p, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1})
@@ -307,7 +306,7 @@ func TestVerdictCacheHidesNoViolation(t *testing.T) {
 	require.Equal(t, mc.Violated, r.Verdict)
 }
 
-// A resource manager may commit when it is prepared, and not before.
+// A resource manager may commit only after it has prepared.
 func TestRefinementRejectsCommitWithoutPrepare(t *testing.T) {
 	c := newConfig(t, twophase.Protocol{}, Size{RMs: 1})
 	m := newBounded(t, c)
@@ -324,8 +323,8 @@ func TestRefinementRejectsCommitWithoutPrepare(t *testing.T) {
 	require.Error(t, m.refine(m.init, rm, committed))
 }
 
-// commitsFirst lets the coordinator ask only resource manager 2. When that has voted, it is
-// told to commit, whether or not resource manager 1 has voted.
+// commitsFirst is a coordinator that asks only rm2, and tells it to commit as soon as it has voted,
+// whether or not rm1 has.
 func commitsFirst(_ *core.Layout, in *core.Input, out *core.Output) {
 	m, tm := &in.Msg, core.Role{Kind: core.TM, ID: 1}
 	switch {
@@ -342,8 +341,8 @@ func commitsFirst(_ *core.Layout, in *core.Input, out *core.Output) {
 	}
 }
 
-// Once all have voted, a commit is right. So an order in which they always vote first would hide
-// that it came too early.
+// A commit is valid once all have voted. A reduction that always ordered the votes first would hide
+// a premature commit.
 func TestVisibleActionsAreNeverAmple(t *testing.T) {
 	c := newConfig(t, &mutant{Protocol: twophase.Protocol{}, mutate: commitsFirst}, Size{RMs: 2})
 	m := newBounded(t, c)

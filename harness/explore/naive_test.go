@@ -15,15 +15,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// naive explores a world in a slow way that is easy to believe. A state is the list of actions that
-// leads to it. For each state naive makes these actions happen from the start, in a harness.World
-// with its own monitor. It puts every message that was ever sent in flight again, so that it can
-// arrive again.
+// naive is a reference explorer that is slow but obviously correct. A state is the list of actions
+// that leads to it, which naive replays from the start in a harness.World with its own monitor. It
+// can redeliver any message that was ever sent.
 type naive struct {
 	cfg    *Config
 	world  harness.World // of the last run
 	states map[string]bool
-	broken *checker.Violation // the first, by breadth
+	broken *checker.Violation // the first in breadth-first order
 	path   []harness.Action
 }
 
@@ -56,7 +55,7 @@ func (x *naive) explore() {
 				return
 			}
 			if left != s.left && x.key(w, sent, s.left) == own {
-				continue // it spends its budget on nothing
+				continue // the fault has no effect
 			}
 			if key := x.key(w, sent, left); !x.states[key] {
 				x.states[key] = true
@@ -74,7 +73,7 @@ func (x *naive) run(path []harness.Action) (*harness.World, []core.Message) {
 	if c.Timing == harness.Asynchronous {
 		c.Budget[harness.Crash], c.Budget[harness.Switch] = 99, 99
 	}
-	c.Budget[harness.GoBack] = x.cfg.Budget[harness.GoBack] // a database without one is another one
+	c.Budget[harness.GoBack] = x.cfg.Budget[harness.GoBack] // the budget changes the database's state
 	c.Budget[harness.Replace] = x.cfg.Budget[harness.Replace]
 	w := &x.world
 	w.Reset(&c)
@@ -124,7 +123,7 @@ func (x *naive) actions(w *harness.World, sent []core.Message) []harness.Action 
 	return list
 }
 
-// key tells states apart. It has each part, without what monitors know, and what was sent.
+// key identifies a state by its parts, without their monitors, and the messages sent.
 func (x *naive) key(w *harness.World, sent []core.Message, left [numBudgets]uint8) string {
 	var key []byte
 	var dead core.Set
@@ -139,7 +138,7 @@ func (x *naive) key(w *harness.World, sent []core.Message, left [numBudgets]uint
 	return string(append(x.cfg.appendSent(key, sent, dead), left[:]...))
 }
 
-// appendSent appends the messages to nodes that are not dead, because the World forgets the others.
+// appendSent appends the messages to nodes that are not dead. The World drops the others.
 func (c *Config) appendSent(key []byte, sent []core.Message, dead core.Set) []byte {
 	var texts [][]byte
 	for _, m := range sent {
@@ -184,7 +183,7 @@ func (m *model) naiveKey(s state) string {
 	return string(append(m.cfg.appendSent(key, sent, dead), s.left[:]...))
 }
 
-// The unreduced model must have the same states as whole worlds, neither more nor fewer.
+// The unreduced model must have exactly the states of the reference explorer.
 func TestUnreducedModelMatchesNaiveSearch(t *testing.T) {
 	for _, z := range worlds([]Size{
 		{RMs: 1, Acceptors: 1, Leaders: 1, Refusals: 1},

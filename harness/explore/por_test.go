@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// seen is what an exploration has found, by content.
+// seen holds what an exploration found, by content.
 type seen struct {
 	evidence map[string]bool // of all parts together
-	ends     map[string]bool // states in which nothing more can happen
+	ends     map[string]bool // terminal states
 	verdict  mc.Verdict
 	states   uint64
 }
@@ -38,11 +38,11 @@ func see(t *testing.T, m *model) *seen {
 	return x
 }
 
-// If the explorer takes only independent actions where it can, it visits fewer states. But the same
-// evidence comes together, runs end in the same states, and bugs are still found.
+// Partial-order reduction visits fewer states, but preserves the combinations of evidence, the
+// terminal states and the verdicts.
 func TestPartialOrderReductionPreservesVerdict(t *testing.T) {
 	for _, w := range worlds(append(reductionCases(),
-		world{"no take-over", correct, Size{RMs: 2, Acceptors: 3, Leaders: 1}},
+		world{"no takeover", correct, Size{RMs: 2, Acceptors: 3, Leaders: 1}},
 		world{"two leaders", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Takeovers: 2}},
 		world{
 			"aborts without a ballot", &mutant{Protocol: correct, mutate: abortsWithoutBallot},
@@ -50,11 +50,11 @@ func TestPartialOrderReductionPreservesVerdict(t *testing.T) {
 		},
 	), []world{
 		{
-			"take-over and crash", correct,
+			"takeover and crash", correct,
 			Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1, Crashes: 1},
 		},
 		{"two crashes", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Crashes: 2}},
-		{"two time-outs", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Timeouts: 2, Deaths: 1}},
+		{"two timeouts", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Timeouts: 2, Deaths: 1}},
 		{
 			"keeps its promise in memory", &mutant{Protocol: correct, mutate: keepsPromiseInMemory},
 			Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1, Crashes: 1},
@@ -64,7 +64,7 @@ func TestPartialOrderReductionPreservesVerdict(t *testing.T) {
 			c := newConfig(t, w.protocol, w.size)
 			m := newBounded(t, c)
 			require.True(t, m.partialOrder)
-			m.symmetries = nil // ends are compared one by one
+			m.symmetries = nil // terminal states are compared individually
 			got := see(t, m)
 			m.partialOrder = false
 			want := see(t, m)

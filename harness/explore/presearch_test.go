@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This acceptor takes up again what it has forgotten. That gives it more parts than fit into four
-// times this memory.
+// The mutant acceptor recreates forgotten transactions. Its parts would need more than four times
+// this memory limit.
 func TestPresearchFindsBugBeforePreparationFinishes(t *testing.T) {
 	size := Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 2, Crashes: 1}
 	c := newConfig(t, &mutant{correct, writesForgotten}, size)
@@ -20,8 +20,8 @@ func TestPresearchFindsBugBeforePreparationFinishes(t *testing.T) {
 	require.Equal(t, checker.Durability, r.Violation.Property)
 }
 
-// Only the last glance may end the exploration of a correct world. Earlier ones leave it to the
-// reductions.
+// Only the last presearch may conclude that a model holds. Earlier ones defer to the reduced
+// search.
 func TestOnlyLastPresearchMayConcludeHolds(t *testing.T) {
 	c := newConfig(t, correct, Size{RMs: 1, Acceptors: 1, Leaders: 1})
 	g := &presearcher{cfg: c}

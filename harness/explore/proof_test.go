@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// traceOf returns events that lead to a state: what was ever sent, then what the logs hold.
+// traceOf returns specification events that lead to a state: every message ever sent, then the
+// contents of the logs.
 func (m *model) traceOf(s *state) *specs.Trace {
 	t := &specs.Trace{RMs: uint64(m.cfg.Txns[0].Members), Acceptors: m.cfg.Layout.Acceptors}
 	add := func(e specs.TraceEvent) { t.Events = append(t.Events, e) }
@@ -70,8 +71,8 @@ func (m *model) traceOf(s *state) *specs.Trace {
 	return t
 }
 
-// The states of the real machines must satisfy the formulas that z3 proves to be an invariant. If a
-// planted bug breaks a lemma, the test names it.
+// The states of the real machines must satisfy the inductive invariant that z3 proves. For each
+// mutant, the test names the lemma that it violates.
 func TestInvariantHoldsInEveryExploredState(t *testing.T) {
 	for _, test := range []struct {
 		name     string
@@ -80,11 +81,12 @@ func TestInvariantHoldsInEveryExploredState(t *testing.T) {
 		breaks   string
 		long     bool
 	}{
-		{"take-over", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1}, "", false},
+		{"takeover", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1}, "", false},
 		{"two members", correct, Size{RMs: 2, Acceptors: 1, Leaders: 1}, "", false},
 		{"faster", paxoscommit.Protocol{Faster: true}, Size{RMs: 2, Acceptors: 1, Leaders: 1}, "", false},
 		{"three acceptors", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1}, "", false},
-		{"three, take-over", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, "", true},
+		{"three acceptors, takeover",
+			correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, "", true},
 		{"crash", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Takeovers: 2, Crashes: 1}, "", true},
 		{
 			"skips phase 1", &mutant{correct, skipsPhase1},

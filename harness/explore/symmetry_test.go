@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// With symmetries, the explorer visits one state of each orbit. The sizes of the orbits add up to
-// the number of states without symmetries. The verdict is the same, and a bug is found on an
-// equally short way.
+// With symmetry reduction, the explorer visits one state per orbit. The orbit sizes add up to the
+// unreduced count, the verdicts are the same, and counterexamples are equally short.
 func TestOrbitsAddUp(t *testing.T) {
 	skips := &mutant{Protocol: correct, mutate: skipsPhase1}
 	aborts := &mutant{Protocol: correct, mutate: abortsWithoutBallot}
@@ -24,7 +23,7 @@ func TestOrbitsAddUp(t *testing.T) {
 		others   int // symmetries
 	}{
 		{"no fault", correct, Size{RMs: 2, Acceptors: 3, Leaders: 1}, 0, 1},
-		{"take-over", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, 0, 1},
+		{"takeover", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, 0, 1},
 		{"death", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 1, Refusals: 1}, 0, 1},
 		{"crash", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Crashes: 1}, 0, 1},
 		{"three members", correct, Size{RMs: 3, Acceptors: 1, Leaders: 1}, 0, 1},
@@ -71,7 +70,7 @@ func TestOrbitsAddUp(t *testing.T) {
 	}
 }
 
-// Acceptors can be exchanged only if they behave alike.
+// Acceptors are interchangeable only if they behave identically.
 func TestAsymmetricAcceptorDisablesSymmetry(t *testing.T) {
 	odd := func(l *core.Layout, in *core.Input, out *core.Output) {
 		if len(out.Gated) > 0 && out.Gated[0].From.ID == 1 {
@@ -89,7 +88,8 @@ func TestAsymmetricAcceptorDisablesSymmetry(t *testing.T) {
 	}
 }
 
-// The image of a part is broken if the part is, and sends the images of what the part sends.
+// A part has exactly one image, which has a violation if the part does, and sends the images of its
+// messages.
 func TestAPartHasOneImage(t *testing.T) {
 	c := newConfig(t, paxoscommit.Protocol{}, Size{RMs: 1, Acceptors: 1, Leaders: 1})
 	m := newBounded(t, c)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCountsOfOneCoordinator pins what is visited of the protocols that have one.
+// TestCountsOfOneCoordinator pins the state counts of two-phase and three-phase commit.
 func TestCountsOfOneCoordinator(t *testing.T) {
 	for _, w := range []struct {
 		protocol            core.Protocol
@@ -36,7 +36,7 @@ func TestCountsOfOneCoordinator(t *testing.T) {
 	}
 }
 
-// If the coordinator is gone for good, a process in doubt cannot decide.
+// After a permanent crash of the coordinator, an in-doubt participant cannot decide.
 func TestTwoPhaseCommitBlocks(t *testing.T) {
 	c := newConfig(t, twophase.Protocol{}, Size{RMs: 2, Deaths: 1})
 	c.NonBlocking = true
@@ -45,7 +45,7 @@ func TestTwoPhaseCommitBlocks(t *testing.T) {
 	require.Contains(t, r.Schedule.String(), "die n3\n")
 }
 
-// One wrong time-out is enough.
+// One false timeout is enough.
 func TestThreePhaseCommitViolatesAtomicityOnFalseTimeout(t *testing.T) {
 	for _, p := range []threephase.Protocol{{}, {Rules: threephase.Timeouts}} {
 		c := newConfig(t, p, Size{RMs: 1, Takeovers: 2})

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// asksAgain is a resource manager that asks its database whenever it is asked.
+// asksAgain is a resource manager that sends its database a PREPARE for every request.
 func asksAgain(_ *core.Layout, in *core.Input, out *core.Output) {
 	if m := &in.Msg; in.Type == core.InputMessage && m.Type == core.MsgRequest &&
 		m.To.Kind == core.RM && len(out.Send) == 0 {
@@ -31,7 +31,7 @@ func TestRepeatedDatabaseRequestsAreCapped(t *testing.T) {
 	require.ErrorContains(t, err, "rm1 sends rm1->res1 prepare tx=c1.1 repeatedly")
 }
 
-// hoarding is a protocol whose machines count their inputs, and remember as many bytes.
+// hoarding is a protocol whose machines grow with every input.
 type hoarding struct{ core.Protocol }
 
 func (p hoarding) New() core.Machine { return &hoarder{Machine: p.Protocol.New()} }
@@ -74,11 +74,11 @@ func TestUnboundedStateIsDiagnosedAtEachLimit(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, mc.Unknown, r.Verdict)
 		require.Equal(t, tc.limit, r.Limit)
-		if tc.limit == mc.Stopped { // by a user, who may only have been early
+		if tc.limit == mc.Stopped { // an interrupt implies nothing about growth
 			require.Empty(t, r.Growing)
 			continue
 		}
 		require.Contains(t, r.Growing, " local states; raise the limit, unless its machine")
-		require.Less(t, r.Parts, 3000, "what each part remembers counts too")
+		require.Less(t, r.Parts, 3000, "the size of each part must count too")
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// recorder is a test that may fail.
+// recorder is a T that records a failure instead of failing.
 type recorder struct{ failure string }
 
 func (*recorder) Helper() {}

@@ -19,9 +19,9 @@ func FuzzCornus(f *testing.F) {
 	fuzz.Target(f, fuzz.Options{Protocol: cornus.Protocol{}, Faults: fuzz.AllFaults, Seed: 1})
 }
 
-// TestCornusModelCheck visits every state of two small worlds with two participants. In the first,
-// any process but the last coordinator and the storage may die, and from every state all others
-// must still be able to decide. In the second, any process may crash and come back.
+// TestCornusModelCheck explores two small configurations with two participants. In the first, any
+// process except the last coordinator and the storage may crash permanently, and the others must
+// always be able to decide. In the second, any process may crash and restart.
 func TestCornusModelCheck(t *testing.T) {
 	for _, size := range []explore.Size{
 		{RMs: 2, Acceptors: 1, Leaders: 2, Timeouts: 1, Deaths: 1},
@@ -43,7 +43,7 @@ func TestCornusModelCheck(t *testing.T) {
 	}
 }
 
-// Participants 2 and 3 can be exchanged, with their own messages too.
+// Symmetry reduction can swap participants 2 and 3, including their custom messages.
 func TestOwnMessagesAreReduced(t *testing.T) {
 	c, err := explore.NewConfig(cornus.Protocol{}, explore.Size{RMs: 3, Acceptors: 1, Leaders: 1})
 	if err != nil {

@@ -25,9 +25,9 @@ var (
 	stateFound  = regexp.MustCompile(`violated after (\d+ states)`)
 )
 
-// TestMutants does what a user does with each bug: run Check, paste the printed test, see it fail,
-// fix the bug, see it pass. Without -hunt it takes only the two bugs whose fixes disable an action
-// of the counterexample.
+// TestMutants follows a user's workflow for each mutant: run Check, paste the generated test, see
+// it fail, fix the bug, see it pass. Without -all it runs only the two mutants whose fixes disable
+// an action of the counterexample.
 func TestMutants(t *testing.T) {
 	files, err := filepath.Glob("mutants/*.diff")
 	if err != nil || len(files) == 0 {
@@ -121,7 +121,7 @@ func paste(t *testing.T, bug overlay, test, property string) {
 	}
 }
 
-// nativeFuzz requires that go test -fuzz finds the bug, and says when.
+// nativeFuzz requires that go test -fuzz kills the mutant, and returns after how many inputs.
 func nativeFuzz(t *testing.T, bug overlay) string {
 	t.Helper()
 	out, _ := goTest(t, bug, "-test.run=^$", "-test.fuzz=.", "-test.fuzztime=10000x",
@@ -135,8 +135,8 @@ func nativeFuzz(t *testing.T, bug overlay) string {
 	return "seed corpus"
 }
 
-// modelCheck says after how many states the explorer finds the bug. Its configurations have one
-// transaction, so it need not find a bug that takes two.
+// modelCheck returns after how many states the model checker kills the mutant. Its configurations
+// have one transaction, so a mutant that needs two may survive.
 func modelCheck(t *testing.T, bug overlay) string {
 	t.Helper()
 	out, passed := goTest(t, bug, "-test.run=TestEveryState", "-all")

@@ -12,7 +12,7 @@ import (
 	"paxoscommit/harness/explore"
 )
 
-// options let only the gateway die, because ranges are replicated.
+// options let only the gateway crash permanently, because ranges are replicated.
 var options = fuzz.Options{
 	Protocol: parallel.Protocol{}, Faults: fuzz.AllFaults, MayDie: core.KindsOf(core.TM), Seed: 1,
 }
@@ -64,7 +64,7 @@ type undeclared struct {
 
 func (p undeclared) Assumptions() core.Assumptions { return p.assumptions }
 
-// Each declaration is needed, and without it the report says so.
+// Each declared assumption is necessary, and the report names a missing one.
 func TestViolationNamesTheMissingAssumption(t *testing.T) {
 	for missing, rest := range map[string]core.Assumptions{
 		"OwnCommitRule":        {StatelessCoordinator: true},
