@@ -101,7 +101,9 @@ type response struct {
 	failed bool
 }
 
-func (a *response) equal(b *response) bool { return a.failed == b.failed && sameOutput(&a.out, &b.out) }
+func (a *response) equal(b *response) bool {
+	return a.failed == b.failed && sameOutput(&a.out, &b.out)
+}
 
 func sameOutput(a, b *core.Output) bool {
 	return slices.Equal(a.Records, b.Records) && slices.Equal(a.Send, b.Send) &&

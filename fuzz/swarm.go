@@ -26,7 +26,7 @@ type plan struct {
 	newest      int                            // bias of deliveries toward new messages: 0 to 2
 	due         bool                           // no leader has taken over in this phase of a duel
 	customSeed  uint64                         // see customTypeBits
-	trap        core.Set                       // sending one of these types usually crashes a crashable node
+	trap        core.Set                       // message types whose sender usually crashes
 	stop        harness.ActionType             // how it crashes: Crash or Die
 	rare        rarity
 }

@@ -98,7 +98,9 @@ func (g *target) check(t *testing.T, number uint64, reseeds []byte) {
 	var problem string
 	var err error
 	_, again := reported.Load(g.options.Protocol.Name())
-	hangs := Guard(g.options.Alive, func() { problem, err = g.runner.checkInput(number, reseeds, again) })
+	hangs := Guard(g.options.Alive, func() {
+		problem, err = g.runner.checkInput(number, reseeds, again)
+	})
 	switch {
 	case hangs != nil:
 		t.Fatal(hangs)

@@ -28,8 +28,8 @@ const (
 const hangPolls = 12
 
 // errDeadline means that the worker ran out of time for an input. The verdict is Unknown.
-var errDeadline = errors.New("unknown: the input could not be checked within the 10 s limit of go " +
-	"test -fuzz; the host is too busy")
+var errDeadline = errors.New("unknown: the input could not be checked within the 10 s limit of " +
+	"go test -fuzz; the host is too busy")
 
 // checkWithDeadline is check for a worker of go test -fuzz. It skips an inconclusive input.
 func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) {
@@ -38,7 +38,9 @@ func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) 
 	var verdict checker.Verdict
 	var err error
 	late := r.withDeadline(start, runDeadline, func() {
-		run, verdict, err = r.search(number, reseeds, func() bool { return time.Since(start) < runStartDeadline })
+		run, verdict, err = r.search(number, reseeds, func() bool {
+			return time.Since(start) < runStartDeadline
+		})
 	})
 	switch {
 	case errors.Is(late, errDeadline):
@@ -64,7 +66,9 @@ func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) 
 
 // explainWithDeadline returns the failure report for a run of an input, or "" if there is no time
 // to minimize it.
-func (g *target) explainWithDeadline(start time.Time, number uint64, reseeds []byte, run uint64) string {
+func (g *target) explainWithDeadline(
+	start time.Time, number uint64, reseeds []byte, run uint64,
+) string {
 	r := g.runner
 	var problem string
 	var err error

@@ -210,7 +210,8 @@ var (
 
 // typeNamed returns the type that has this name in schedules, or NoAction.
 func typeNamed(word string) ActionType {
-	return ActionType(slices.IndexFunc(actionTable[1:], func(k Kind) bool { return k.Name == word }) + 1)
+	i := slices.IndexFunc(actionTable[1:], func(k Kind) bool { return k.Name == word })
+	return ActionType(i + 1)
 }
 
 // Faults returns the fault types that have their own budget.

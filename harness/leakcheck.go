@@ -43,7 +43,7 @@ func (f *fairScheduler) checkLeaks() {
 			f.checkLog(n)
 		}
 		m, ok := x.standby.machine.(core.Rememberer)
-		if ok && f.standbys.Has(nodeAt(n)) && x.Written == 0 { // otherwise the standby can never run again
+		if ok && f.standbys.Has(nodeAt(n)) && x.Written == 0 { // or the standby can never run again
 			m.Remember(f.remember)
 		}
 	}

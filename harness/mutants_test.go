@@ -76,7 +76,7 @@ func withholdsOutcome() *mutant {
 	}}
 }
 
-// panicsOnTwoMembers is panicsOnQuery only when it is asked of a transaction with two members or more.
+// panicsOnTwoMembers is panicsOnQuery for transactions with at least two members.
 func panicsOnTwoMembers() *mutant {
 	return &mutant{name: "panicsOnTwoMembers", mutate: func(in *core.Input, out *core.Output) {
 		if in.Msg.Members.Len() > 1 {

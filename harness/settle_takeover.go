@@ -33,8 +33,8 @@ func (f *fairScheduler) isTurnOf(r core.Role) bool {
 func (f *fairScheduler) isLowest(r core.Role) bool {
 	for i := range f.timers {
 		t := &f.timers[i]
-		if t.Kind == core.TimerTakeOver && areContenders(t.Role, r) && contenderID(t.Role) < contenderID(r) &&
-			!f.isUnresolvable(t.Tx) {
+		if t.Kind == core.TimerTakeOver && areContenders(t.Role, r) &&
+			contenderID(t.Role) < contenderID(r) && !f.isUnresolvable(t.Tx) {
 			return false
 		}
 	}

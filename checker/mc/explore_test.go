@@ -140,7 +140,7 @@ func TestWordKeysAreEquivalentToByteKeys(t *testing.T) {
 	g := randomGraph(rand.New(rand.NewPCG(9, 9)), 5000, 3, 400)
 	want := check(t, g, Options{})
 	got := check(t, worded{g}, Options{})
-	want.Bytes, want.VisitedBytes, got.Bytes, got.VisitedBytes = 0, 0, 0, 0 // depend on the key distribution
+	want.Bytes, want.VisitedBytes, got.Bytes, got.VisitedBytes = 0, 0, 0, 0 // depend on the keys
 	require.Equal(t, want.Stats, got.Stats)
 }
 

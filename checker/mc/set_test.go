@@ -11,7 +11,7 @@ import (
 
 func TestSetAgreesWithMap(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for _, spread := range []uint64{math.MaxUint64 - 1, 1 << 40, 3} { // the last puts all in one cluster
+	for _, spread := range []uint64{math.MaxUint64 - 1, 1 << 40, 3} { // 3 makes a single cluster
 		for _, words := range []bool{false, true} {
 			set, want := newSet(words), map[fingerprint]bool{}
 			for range 8_000 {

@@ -462,7 +462,8 @@ func (m *model) Ample(s state, actions []step) int {
 		k, ok := slices.BinarySearchFunc(x, a.action, func(b independent, action uint16) int {
 			return cmp.Compare(b.action, action)
 		})
-		if ok && (x[k].conflicts == 0 || !m.persistent.mayArrive(&s, mask, -1, m.outs.at(x[k].conflicts))) {
+		if ok && (x[k].conflicts == 0 ||
+			!m.persistent.mayArrive(&s, mask, -1, m.outs.at(x[k].conflicts))) {
 			actions[0], actions[i] = actions[i], actions[0]
 			return 1
 		}

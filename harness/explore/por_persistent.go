@@ -83,7 +83,9 @@ func (x *persistentSets) isPersistent(s *state, mask budgetSet, node int) bool {
 
 // mayArrive reports whether any message in some has been sent, or can be sent before node idle
 // acts. If idle is -1, every node may act.
-func (x *persistentSets) mayArrive(s *state, mask budgetSet, idle int, some *[sentWords]uint64) bool {
+func (x *persistentSets) mayArrive(
+	s *state, mask budgetSet, idle int, some *[sentWords]uint64,
+) bool {
 	sent, words := s.sent, x.m.words()
 	for k := range words {
 		if some[k]&sent[k] != 0 {
@@ -109,7 +111,9 @@ func (x *persistentSets) mayArrive(s *state, mask budgetSet, idle int, some *[se
 }
 
 // sends returns what a part can still send if it receives only messages in sent.
-func (x *persistentSets) sends(p *part, mask budgetSet, sent *[sentWords]uint64) *[sentWords]uint64 {
+func (x *persistentSets) sends(
+	p *part, mask budgetSet, sent *[sentWords]uint64,
+) *[sentWords]uint64 {
 	want := futureSends{mask: mask & p.mask}
 	want.hash = uint64(want.mask)
 	for k := range x.m.words() {

@@ -37,7 +37,9 @@ func (m *model) properties() []mc.Property[state, step] {
 		{Name: committed, Kind: mc.Sometimes, Goal: m.all(specs.Committed)},
 	}
 	if _, ok := m.cfg.Protocol.(core.Invariant); ok {
-		ps = append(ps, mc.Property[state, step]{Name: invariant, Kind: mc.Always, Check: m.checkInvariant})
+		ps = append(ps, mc.Property[state, step]{
+			Name: invariant, Kind: mc.Always, Check: m.checkInvariant,
+		})
 	}
 	// A leader that the registrar does not notify learns of a transaction too late to abort it, unless
 	// a process times out and queries it.
