@@ -1,0 +1,47 @@
+package fuzz_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"paxoscommit/core/paxoscommit"
+	"paxoscommit/core/twophase"
+	"paxoscommit/fuzz"
+	"paxoscommit/harness"
+)
+
+// Paxos Commit satisfies every property under the default fault model. In a test, fuzz.Check runs
+// such a campaign and prints a regression test for a failure.
+func ExampleCampaign() {
+	c := fuzz.Campaign{
+		Options: fuzz.Options{Protocol: paxoscommit.Protocol{}, Faults: fuzz.AllFaults, Seed: 1},
+		Runs:    500, Workers: 2,
+	}
+	r, err := c.Run(context.Background())
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(r.Verdict(), "in", r.Runs, "runs")
+	// Output: holds in 500 runs
+}
+
+// Two-phase commit blocks under permanent crashes. The failure comes with a schedule that
+// reproduces it.
+func ExampleCampaign_failure() {
+	c := fuzz.Campaign{
+		Options: fuzz.Options{Protocol: twophase.Protocol{}, Faults: fuzz.Deaths, Seed: 1},
+		Runs:    500, Workers: 1,
+	}
+	r, err := c.Run(context.Background())
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(r.Verdict(), r.Failure.Violation.Property)
+
+	minimized, _ := harness.Minimize(r.Failure.Schedule, 1000)
+	fmt.Println("minimized:", harness.Replay(minimized).Violation.Property)
+	// Output:
+	// violated NonBlocking
+	// minimized: NonBlocking
+}
