@@ -85,8 +85,12 @@ func TestInvariantHoldsInEveryExploredState(t *testing.T) {
 		{"two members", correct, Size{RMs: 2, Acceptors: 1, Leaders: 1}, "", false},
 		{"faster", paxoscommit.Protocol{Faster: true}, Size{RMs: 2, Acceptors: 1, Leaders: 1}, "", false},
 		{"three acceptors", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1}, "", false},
-		{"three acceptors, takeover",
-			correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, "", true},
+		{
+			"three acceptors, takeover",
+			correct,
+			Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
+			"", true,
+		},
 		{"crash", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Takeovers: 2, Crashes: 1}, "", true},
 		{
 			"skips phase 1", &mutant{correct, skipsPhase1},
