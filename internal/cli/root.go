@@ -24,10 +24,10 @@ const aboutGroup = "About this program:"
 // NewRoot returns the root command of a program, with the groups' commands and with help, version
 // and completion. In all examples it replaces "paxoscommit" with the program's name.
 func NewRoot(name, short, example string, groups ...Group) *cobra.Command {
+	var version bool
 	root := &cobra.Command{
 		Use:           name,
 		Short:         short,
-		Version:       Version(),
 		Example:       strings.ReplaceAll(example, "paxoscommit ", name+" "),
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -37,11 +37,16 @@ func NewRoot(name, short, example string, groups ...Group) *cobra.Command {
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if version {
+				return printVersion(cmd, args)
+			}
 			return fmt.Errorf("missing command: run %s help for a list", cmd.Name())
 		},
 	}
-	root.SetVersionTemplate("{{.Version}}\n")
+	// cobra's own --version would need a template, and text/template keeps the linker from removing
+	// unused methods.
+	root.Flags().BoolVarP(&version, "version", "v", false, "print the version")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if cmd == root && cmd.Flags().NArg() > 0 { // the flag belongs to a command that does not exist
 			return flagError(unknownCommand(cmd, cmd.Flags().Arg(0)))
@@ -53,15 +58,16 @@ func NewRoot(name, short, example string, groups ...Group) *cobra.Command {
 	root.SetCompletionCommandGroupID(aboutGroup)
 	root.AddCommand(&cobra.Command{
 		Use: "version", Short: "Print the version", Args: Args("no argument", 0, 0),
-		GroupID: aboutGroup,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), root.Version)
-			return err
-		},
+		GroupID: aboutGroup, RunE: printVersion,
 	})
 	root.SetHelpCommand(newHelpCommand(root))
 	parseStrictly(root)
 	return root
+}
+
+func printVersion(cmd *cobra.Command, _ []string) error {
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), Version())
+	return err
 }
 
 // addGroups adds the commands. Scripts find them below "Available Commands:" in the help, as in
