@@ -5,16 +5,22 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"paxoscommit/internal/cli/clitest"
+	"paxoscommit/internal/servercmd"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/node/server"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -287,4 +293,35 @@ func TestFinishAcceptsXIDs(t *testing.T) {
 		finish(value(t, pg, "select gid from pg_prepared_xacts"), id)
 		require.Equal(t, "0", value(t, pg, "select count(*) from pg_prepared_xacts"))
 	}
+}
+
+// In Paxos Commit mode a database may have no catalog. The servers then confirm the cluster name.
+func TestServersConfirmClusterOfUncatalogedDatabase(t *testing.T) {
+	t.Parallel()
+	s, do := postgres(t)
+	listeners, addresses := clitest.Listen(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	for i, listener := range listeners {
+		config := server.Config{
+			Cluster: "shop", ID: i + 1, Servers: strings.Split(addresses, ","), Listener: listener,
+			Data: t.TempDir(), Log: slog.New(slog.DiscardHandler),
+		}
+		running.Go(func() { assert.NoError(t, server.Run(ctx, config)) })
+	}
+	status := clitest.New(servercmd.Commands)
+	require.Eventually(t, func() bool {
+		code, _, _ := status.Run("", "status", "--cluster", "shop", "--servers", addresses)
+		return code == exitDone
+	}, time.Minute, 20*time.Millisecond)
+
+	retire := []string{
+		"--databases", databasesFile(t, "1 "+s.URL()), "--servers", addresses, "--yes", "retire", "2",
+	}
+	require.Contains(t, doubts(t, exitUsage, "", retire...), `unknown cluster "dev"`)
+	do("create schema paxoscommit", "drop schema paxoscommit") // it did not exist
+	require.Contains(t, doubts(t, exitDone, "", append(retire, "--cluster", "shop")...),
+		"database 2 is retired")
 }
