@@ -103,7 +103,7 @@ func newExploreCommand(known Protocols) *cobra.Command {
 // check validates the flags and their combinations.
 func (f *exploreFlags) check(cmd *cobra.Command) error {
 	set := cmd.Flags()
-	world := []string{
+	modelFlags := []string{
 		"protocol", "leaders", "registrars", "optional", "replicas", "takeovers", "timeouts", "crashes",
 		"deaths", "lose-majority", "refusals", "switches", "rewinds", "replacements", "non-blocking",
 		"write", "may-die",
@@ -115,14 +115,14 @@ func (f *exploreFlags) check(cmd *cobra.Command) error {
 		return fmt.Errorf("unknown specification %q: want %s", f.spec,
 			strings.Join(specs.Names(), ", "))
 	case f.spec != "":
-		other = append(world, "unreduced", "save", "world-of", "mutant")
+		other = append(modelFlags, "unreduced", "save", "world-of", "mutant")
 		if !specs.HasBallots(f.spec) {
 			other = append(other, "acceptors", "ballots")
 		}
 	case set.Changed("ballots"):
 		return fmt.Errorf("--ballots needs --spec %s", specs.SpecPaxosCommit)
 	case f.worldOf != "":
-		other, instead = append(world, "rms", "acceptors"), "--world-of"
+		other, instead = append(modelFlags, "rms", "acceptors"), "--world-of"
 	}
 	for _, name := range other {
 		if set.Changed(name) {

@@ -187,16 +187,16 @@ func (r *fuzzResult) fields() output.Report {
 func coverage(c *explore.Coverage) output.Report {
 	space := c.Space()
 	states, transitions := c.Visited()
-	world := space.Protocol.Name() + " " + space.Size.String()
+	model := space.Protocol.Name() + " " + space.Size.String()
 	ofStates := 100 * float64(states) / float64(space.States())
 	ofTransitions := 100 * float64(transitions) / float64(max(space.Transitions, 1))
 	return output.Report{
 		output.JSON("coverage", map[string]any{
-			"world": world, "states": states, "of_states": space.States(),
+			"world": model, "states": states, "of_states": space.States(),
 			"states_percent": ofStates, "transitions": transitions,
 			"of_transitions": space.Transitions, "transitions_percent": ofTransitions,
 		}),
-		output.Text("model", world),
+		output.Text("model", model),
 		output.Text("states", fmt.Sprintf("%s of %s, %.2f %%", cli.Comma(states),
 			cli.Comma(space.States()),
 			ofStates)),

@@ -107,8 +107,8 @@ func TestFuzzDrawsReportedSizes(t *testing.T) {
 		}
 	}
 	drawn := o.Drawn()
-	for i, said := range [][]int{drawn.RMs, drawn.Acceptors, drawn.Leaders} {
-		require.ElementsMatch(t, said, slices.Collect(maps.Keys(seen[i])))
+	for i, want := range [][]int{drawn.RMs, drawn.Acceptors, drawn.Leaders} {
+		require.ElementsMatch(t, want, slices.Collect(maps.Keys(seen[i])))
 	}
 }
 
@@ -218,32 +218,32 @@ func TestFuzzExitCodes(t *testing.T) {
 		interrupted error
 		err         error
 		code        int
-		said        string
+		want        string
 	}{
 		{name: "holds", report: fuzz.Report{Runs: 2}},
 		{
 			name: "unknown", report: fuzz.Report{Runs: 2, Unknown: 1}, code: cli.ExitUnknown,
-			said: "unknown: 1 run could not be checked within the budget",
+			want: "unknown: 1 run could not be checked within the budget",
 		},
 		{
 			name: "nothing", code: cli.ExitUnknown,
-			said: "unknown: no run completed in the time given",
+			want: "unknown: no run completed in the time given",
 		},
 		{
 			name: "interrupted", report: fuzz.Report{Runs: 2}, code: cli.ExitUnknown,
-			interrupted: errors.New("interrupted early"), said: "unknown: interrupted early",
+			interrupted: errors.New("interrupted early"), want: "unknown: interrupted early",
 		},
 		{
 			name: "violated", report: fuzz.Report{Runs: 2, Unknown: 1, Violations: 1},
-			code: cli.ExitViolated, said: "exit 1",
+			code: cli.ExitViolated, want: "exit 1",
 		},
 		{
 			name: "violated, not saved", report: fuzz.Report{Runs: 2, Violations: 1},
-			err: os.ErrPermission, code: cli.ExitViolated, said: "permission denied",
+			err: os.ErrPermission, code: cli.ExitViolated, want: "permission denied",
 		},
 		{
 			name: "not printed", report: fuzz.Report{Runs: 2}, err: os.ErrClosed, code: cli.ExitUsage,
-			said: "file already closed",
+			want: "file already closed",
 		},
 	} {
 		r := &fuzzResult{report: &c.report, unfinished: c.interrupted}
@@ -252,7 +252,7 @@ func TestFuzzExitCodes(t *testing.T) {
 			require.NoError(t, err, c.name)
 			continue
 		}
-		require.ErrorContains(t, err, c.said, c.name)
+		require.ErrorContains(t, err, c.want, c.name)
 		code := cli.ExitUsage
 		if exit := (*cli.ExitError)(nil); errors.As(err, &exit) {
 			code = exit.Code

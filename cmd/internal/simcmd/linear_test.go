@@ -38,31 +38,31 @@ func (relay) Step(in *core.Input, out *core.Output) error {
 	}
 	m := &in.Msg
 	me := m.To.ID
-	tell := func(k core.RoleKind, id uint8, t core.MsgType) {
+	send := func(k core.RoleKind, id uint8, t core.MsgType) {
 		core.PutMessage(&out.Gated, t, m.To, core.Role{Kind: k, ID: id}, m.Tx, m.Members)
 	}
 	back := func(t core.MsgType) {
 		if me == 1 {
-			tell(core.Client, 1, t)
+			send(core.Client, 1, t)
 		} else {
-			tell(core.RM, me-1, t)
+			send(core.RM, me-1, t)
 		}
 	}
 	switch m.Type {
 	case core.MsgRequest, core.MsgPrepare:
-		tell(core.Resource, me, core.MsgPrepare)
+		send(core.Resource, me, core.MsgPrepare)
 	case core.MsgVote:
 		out.Write(core.RecordVote, m.To, m.Tx, m.Members).Val = m.Val
 		switch {
 		case m.Val == core.Aborted:
 			back(core.MsgAbort)
 		case m.Members.Has(me + 1):
-			tell(core.RM, me+1, core.MsgPrepare)
+			send(core.RM, me+1, core.MsgPrepare)
 		default:
-			tell(core.Resource, me, core.MsgCommit)
+			send(core.Resource, me, core.MsgCommit)
 		}
 	case core.MsgCommit, core.MsgAbort:
-		tell(core.Resource, me, m.Type)
+		send(core.Resource, me, m.Type)
 	case core.MsgDone:
 		out.Write(core.RecordOutcome, m.To, m.Tx, m.Members).Val = m.Val
 		back(core.OutcomeMsg(m.Val))

@@ -17,7 +17,7 @@ const printed = "fuzz.Regress(t, `\nfirst\nreach death\nonly the bug\nend\n`)\n"
 // spares, and it never reaches the coverage point death.
 func fakeOriginal(t *testing.T, spares string) string {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "clean")
+	file := filepath.Join(t.TempDir(), "original")
 	require.NoError(t, os.WriteFile(file, []byte(`#!/bin/sh
 text=$(cat)
 case $text in
@@ -42,8 +42,8 @@ func TestPrintedTestIsVerifiedWithoutMutant(t *testing.T) {
 		"To see it fail: git apply ")
 	require.FileExists(t, filepath.Join("../../..", patch))
 
-	for _, clean := range []string{"", "/no/such/program", fakeOriginal(t, "what is never said")} {
-		text, passes := (&MutantFlags{ID: "A03", original: clean}).relax(printed)
+	for _, original := range []string{"", "/no/such/program", fakeOriginal(t, "what is never said")} {
+		text, passes := (&MutantFlags{ID: "A03", original: original}).relax(printed)
 		require.Equal(t, printed, text)
 		require.False(t, passes)
 	}

@@ -45,7 +45,7 @@ func TestMutantIsKilledAndReplayed(t *testing.T) {
 	require.NoError(t, err)
 	program, err := bug.Build(t.Context(), root, t.TempDir(), "./cmd/paxoscommit")
 	require.NoError(t, err)
-	planted := func(code int, command string, args ...string) string {
+	onMutant := func(code int, command string, args ...string) string {
 		args = append([]string{command, "--planted=A03"}, args...)
 		cmd := exec.CommandContext(t.Context(), program, args...)
 		cmd.Stdin = strings.NewReader(lateVote)
@@ -53,23 +53,23 @@ func TestMutantIsKilledAndReplayed(t *testing.T) {
 		require.Equal(t, code, cmd.ProcessState.ExitCode(), "%s", out)
 		return string(out)
 	}
-	stdout = planted(cli.ExitViolated, "replay", file)
+	stdout = onMutant(cli.ExitViolated, "replay", file)
 	require.True(t, strings.HasPrefix(stdout, "Violated: "+o["property"].(string)), stdout)
 
 	shortest := filepath.Join(t.TempDir(), "shortest.schedule")
-	stdout = planted(cli.ExitViolated, "explore", "--world-of", file, "--unreduced", "--save",
+	stdout = onMutant(cli.ExitViolated, "explore", "--world-of", file, "--unreduced", "--save",
 		shortest)
 	require.True(t, strings.HasPrefix(stdout, "Violated: "), stdout)
 	require.Contains(t, stdout, "A03, "+bug.Title)
 	require.Contains(t, stdout, " replay --step --mutant A03 "+shortest+"\n")
 	require.FileExists(t, shortest)
 
-	source := planted(cli.ExitHolds, "minimize", "--test", "--name", "TestLateVote", file)
+	source := onMutant(cli.ExitHolds, "minimize", "--test", "--name", "TestLateVote", file)
 	require.Contains(t, source, "func TestLateVote(t *testing.T) {")
 
 	// The specification does not allow it either.
 	require.Regexp(t, `is no step of PaxosCommit.smt2: \[type .* at \|-> "step \d+: sync n2"\]`,
-		planted(cli.ExitViolated, "replay", "-", "--tla", t.TempDir()))
+		onMutant(cli.ExitViolated, "replay", "-", "--tla", t.TempDir()))
 }
 
 // Removing actions from promiseLost cannot give the shortest schedule, in which the replica breaks
