@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/postgres"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 )
@@ -114,9 +116,9 @@ func TestQueryWithBeginFailsAsPlainQuery(t *testing.T) {
 			rows, err := db.In(tx).Query(ctx, "select 1 / (n + $1) from things", n)
 			require.NoError(t, err)
 			rows.Close()
-			require.Equal(t, n == 0, isCode(rows.Err(), "22012"))
+			require.Equal(t, n == 0, postgres.SQLState(rows.Err()) == "22012")
 			return nil
 		})
-		require.Equal(t, n == 0, isCode(err, "22012"), err)
+		require.Equal(t, n == 0, postgres.SQLState(err) == "22012", err)
 	}
 }

@@ -152,7 +152,7 @@ func databaseTime(b *testing.B, dbs [2]*Postgres) (seconds float64) {
 	require.NoError(b, err)
 	var mains [2]int
 	for i, db := range dbs {
-		require.NoError(b, db.healers().QueryRow(b.Context(),
+		require.NoError(b, db.adapter.RecoveryPool().QueryRow(b.Context(),
 			"select split_part(pg_read_file('postmaster.pid'), chr(10), 1)::int").Scan(&mains[i]))
 	}
 	for _, process := range processes {
@@ -210,16 +210,16 @@ func runClients(
 
 // twoPhase commits with a coordinator in this process.
 func (t *Tx) twoPhase(log *decisions) error {
-	t.over = true
+	t.ended = true
 	ctx := context.Background()
-	err := each(t.members, func(rm uint8) error { return t.branches[rm].prepare(ctx) })
+	err := each(t.participants, func(num uint8) error { return t.branches[num].Prepare(ctx) })
 	if err != nil {
 		return err
 	}
 	if err := log.write(t.ID()); err != nil {
 		return err
 	}
-	err = each(t.members, func(rm uint8) error { return t.branches[rm].finish(ctx, true) })
-	t.client.giveBack(t.id)
+	err = each(t.participants, func(num uint8) error { return t.branches[num].Resolve(ctx, true) })
+	t.client.dispatcher.returnID(t.id)
 	return err
 }

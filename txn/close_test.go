@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"paxoscommit/txn/internal/rm"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -12,7 +14,9 @@ type closeCounter struct {
 	closes atomic.Int64
 }
 
-func (d *closeCounter) close() { d.closes.Add(1) }
+func (d *closeCounter) manager() rm.Manager { return d }
+
+func (d *closeCounter) Close() { d.closes.Add(1) }
 
 // After a Close that returned nil, another client may be using the database.
 func TestRepeatedCloseReleasesDatabasesOnce(t *testing.T) {

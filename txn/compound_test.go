@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
@@ -26,12 +27,12 @@ func TestCompoundPrepareIsDurable(t *testing.T) {
 		t.Skip("MySQL has no compound statements")
 	}
 	a.admin(t, "create table things (id int primary key, n int) select 1 id, 0 n")
-	b, err := MariaDB(1, a.direct).begin(ctx, "compound")
+	b, err := MariaDB(1, a.direct).adapter.Begin(ctx, "compound")
 	require.NoError(t, err)
-	_, err = b.(*MariaTx).ExecContext(ctx, "update things set n = 1")
-	require.NoError(t, errors.Join(err, b.prepare(ctx)))
+	_, err = sqlOf(b).ExecContext(ctx, "update things set n = 1")
+	require.NoError(t, errors.Join(err, b.Prepare(ctx)))
 	s.Kill()
-	b.leave()
+	b.Release()
 	require.NoError(t, s.Restart())
 
 	a.direct = openSQL(t, "mysql", s.URL())
@@ -60,14 +61,14 @@ func TestErrorAfterCompoundCommitIsNoAbort(t *testing.T) {
 	db := sql.OpenDB(interruptingConnector{connector})
 	defer db.Close()
 	m := MariaDB(1, db)
-	m.isMySQL = a.isMySQL()
-	b, err := m.begin(ctx, "interrupted")
+	m.adapter.IsMySQL = a.isMySQL()
+	b, err := m.adapter.Begin(ctx, "interrupted")
 	require.NoError(t, err)
-	_, err = b.(*MariaTx).ExecContext(ctx, "update things set n = 1 where id = 1")
+	_, err = sqlOf(b).ExecContext(ctx, "update things set n = 1 where id = 1")
 	require.NoError(t, err)
-	err = b.commit(ctx)
+	err = b.CommitOnePhase(ctx)
 	require.Error(t, err)
-	require.False(t, isRefused(err))
+	require.False(t, rm.IsRolledBack(err))
 	require.Equal(t, 1, a.sum(t))
 }
 

@@ -9,6 +9,9 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	mysqlrm "paxoscommit/txn/internal/mysql"
+	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -29,7 +32,7 @@ func TestMariaDBCommitsNothingEarly(t *testing.T) {
 	client := c.open(patient, a.Database, b.Database)
 	for _, query := range []string{"create table if not exists archive (id int)", "call reserve()"} {
 		tx := begin(t, client, 1, 1, a, b)
-		require.Error(t, b.run(tx.in(b.Database), query))
+		require.Error(t, b.run(tx.branchIn(b.Database), query))
 		tx.Rollback()
 		require.Zero(t, settled(t, c, a, b), query)
 	}
@@ -88,10 +91,10 @@ func TestMariaDBAfterADeadlock(t *testing.T) {
 				"where trx_state = 'LOCK WAIT'").Scan(&n)
 			return err == nil && n > 0
 		}, time.Minute, 150*time.Millisecond) // MariaDB looks once in 100 ms
-		_ = meet(tx.in(b.Database).(*MariaTx)) // the service does not look at it
+		_ = meet(b.Database.(*MariaSQL).In(tx)) // the service does not look at it
 		require.NoError(t, wait(t, "the other transaction", done))
 		require.NoError(t, other.Rollback())
-		_ = b.run(tx.in(b.Database), "update things set n = n - 1 where id = 1")
+		_ = b.run(tx.branchIn(b.Database), "update things set n = n - 1 where id = 1")
 		require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted, name)
 		require.Zero(t, settled(t, c, a, b), name)
 	}
@@ -106,11 +109,11 @@ func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
 		c := withoutServers(t)
 		client := c.open(patient, a.Database, y.Database)
 		for query, want := range map[string]error{
-			"rollback": errEnded, "update nothing set n = 1": ErrAborted,
+			"rollback": rm.ErrEndedByStatement, "update nothing set n = 1": ErrAborted,
 		} {
 			tx := begin(t, client, 1, 1, a, y)
 			defer tx.Rollback()
-			_ = b.run(tx.in(y.Database), query)
+			_ = b.run(tx.branchIn(y.Database), query)
 			require.ErrorIs(t, tx.Commit(limited(t)), want, driver+query)
 			require.Zero(t, settled(t, c, a, b), driver+query)
 		}
@@ -127,7 +130,7 @@ func TestLateRefusal(t *testing.T) {
 		"deferrable initially deferred)")
 	require.NoError(t, err)
 	tx := begin(t, client, 1, 1, a, b)
-	require.NoError(t, b.run(tx.in(b.Database), "insert into later values (1), (1)"))
+	require.NoError(t, b.run(tx.branchIn(b.Database), "insert into later values (1), (1)"))
 	err = tx.Commit(limited(t))
 	require.ErrorIs(t, err, ErrAborted)
 	require.ErrorContains(t, err, "later_id_key")
@@ -194,7 +197,7 @@ func TestSecondClusterOfThatName(t *testing.T) {
 	other := newSubject(t, testdb.PostgreSQL, "wrong")
 	second := c.open(func(c *Config) { c.Grace, c.hour = time.Hour, time.Millisecond }, other.Database,
 		PostgreSQL(2, pool(t, b.server)))
-	require.NoError(t, second.serverless.dropSources(limited(t), 2))
+	require.NoError(t, second.collector.collect(limited(t), 2))
 	time.Sleep(time.Second)
 	c.open(nil, a.Database, b.Database)
 	require.Equal(t, 1, settled(t, c, a, b))
@@ -214,9 +217,9 @@ func TestOutcomeIsNotTooEarly(t *testing.T) {
 			held, err := b.direct.Begin()
 			require.NoError(t, err)
 			defer held.Rollback() //nolint:errcheck // a test
-			row := pgRow(tx.id, 1)
+			row := postgres.InsertDecisionSQL(tx.id, 1)
 			if kind == testdb.MariaDB {
-				row = mariaRow(tx.id, 1, "true")
+				row = mysqlrm.InsertDecisionSQL(tx.id, 1, "true")
 			}
 			_, err = held.Exec(row)
 			require.NoError(t, err)
@@ -243,7 +246,7 @@ func TestFirstServices(t *testing.T) {
 		p, db := PostgreSQL(1, pool(t, a.server)), MariaDB(2, b.direct)
 		group.Go(func() error {
 			client, err := Open(limited(t), Config{
-				Cluster: c.name, Databases: []Database{p, db}, Log: c.logger, mayLose: true,
+				Cluster: c.name, Databases: []Database{p, db}, Log: c.logger, allowUnsynced: true,
 			})
 			if err == nil {
 				err = client.Close(limited(t))
@@ -254,7 +257,7 @@ func TestFirstServices(t *testing.T) {
 	require.NoError(t, group.Wait())
 	_, err := Open(limited(t), Config{
 		Cluster: c.name, Databases: []Database{a.Database, MariaDB(3, b.direct)}, Log: c.logger,
-		mayLose: true,
+		allowUnsynced: true,
 	})
 	require.ErrorContains(t, err, "it is database 2 of cluster")
 }
@@ -298,38 +301,6 @@ func TestSettingsThatLoseDecisions(t *testing.T) {
 	}
 }
 
-// TestSyncsOfMariaDB: a binary log that is not synced loses commits too, because InnoDB relies on
-// it.
-func TestSyncsOfMariaDB(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct{ set, cure string }{
-		{"", ""},
-		{"innodb_flush_log_at_trx_commit=3", ""},
-		{"innodb_flush_log_at_trx_commit=2", "innodb_flush_log_at_trx_commit = 1"},
-		{"innodb_flush_log_at_trx_commit=0", "innodb_flush_log_at_trx_commit = 1"},
-		{"log_bin=on", "sync_binlog = 1"},
-		{"log_bin=on sync_binlog=100", "sync_binlog = 1"},
-		{"log_bin=on sync_binlog=1", ""},
-		{"log_bin=on innodb_flush_log_at_trx_commit=3", ""},
-		{"innodb_flush_method=nosync", "innodb_flush_method = fsync"},
-		{"innodb_flush_method=o_direct", ""},
-		{"debug_no_sync=on", "debug_no_sync = off"},
-		{
-			"innodb_redo_log_enabled=off",
-			"innodb_redo_log_enabled = on, with ALTER INSTANCE ENABLE INNODB REDO_LOG",
-		},
-	} {
-		set := map[string]string{
-			"innodb_flush_log_at_trx_commit": "1", "log_bin": "off", "sync_binlog": "0",
-		}
-		for _, s := range strings.Fields(c.set) {
-			name, value, _ := strings.Cut(s, "=")
-			set[name] = value
-		}
-		require.Equal(t, c.cure, mariaSyncs(set), c.set)
-	}
-}
-
 // TestLastDatabaseNeedNotPrepare: a PostgreSQL as it comes decides. As the first one it is refused.
 func TestLastDatabaseNeedNotPrepare(t *testing.T) {
 	t.Parallel()
@@ -339,19 +310,19 @@ func TestLastDatabaseNeedNotPrepare(t *testing.T) {
 	c := withoutServers(t)
 	_, err := Open(limited(t), Config{
 		Cluster: c.name, Databases: []Database{PostgreSQL(1, pool(t, s)), MariaDB(2, a.direct)},
-		mayLose: true,
+		allowUnsynced: true,
 	})
 	require.ErrorContains(t, err, "max_prepared_transactions is 0")
 	last := PostgreSQL(2, pool(t, s))
 	tx, err := c.open(patient, a.Database, last).Begin(limited(t), a.Database, last)
 	require.NoError(t, err)
-	require.NoError(t, a.run(tx.in(a.Database), add))
+	require.NoError(t, a.run(tx.branchIn(a.Database), add))
 	_, err = last.In(tx).Exec(limited(t), "create table orders (id int)")
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(limited(t)))
 	a.holds(t, 1)
 	var none core.Value
-	v, err := last.decided(limited(t), tx.id, false)
+	v, err := last.adapter.Decision(limited(t), tx.id, false)
 	require.NoError(t, err)
 	require.NotEqual(t, none, v)
 }
@@ -359,14 +330,17 @@ func TestLastDatabaseNeedNotPrepare(t *testing.T) {
 // hanging is a database that does not say what is prepared, if old decisions depend on it.
 type hanging struct {
 	quick
+	rm.DecisionLog
 	asked chan struct{}
 }
 
-func (*hanging) addSource(context.Context, sourceRow) error { return nil }
+func (h *hanging) manager() rm.Manager { return h }
 
-func (*hanging) knows(context.Context, int64) (bool, error) { return true, nil }
+func (*hanging) AddRange(context.Context, rm.Range) error { return nil }
 
-func (h *hanging) prepared(ctx context.Context, age time.Duration, _ ...string) ([]string, error) {
+func (*hanging) HasRange(context.Context, int64) (bool, error) { return true, nil }
+
+func (h *hanging) Recover(ctx context.Context, age time.Duration, _ ...string) ([]string, error) {
 	if age > 0 {
 		return nil, nil
 	}
@@ -380,19 +354,19 @@ func (h *hanging) prepared(ctx context.Context, age time.Duration, _ ...string) 
 func TestOldDecisionsWhileADatabaseHangs(t *testing.T) {
 	t.Parallel()
 	last := newSubject(t, testdb.MariaDB, "2")
-	last.Database.(*MariaSQL).n = 2
-	hangs := &hanging{quick: quick{n: 1}, asked: make(chan struct{})}
+	last.Database.(*MariaSQL).adapter.Num = 2
+	hangs := &hanging{quick: quick{n: 1}, DecisionLog: rm.DecisionLogOf(nil), asked: make(chan struct{})}
 	client := withoutServers(t).open(nil, hangs, last.Database)
-	_, err := client.serverless.take(limited(t), core.FullSet(2))
+	_, err := client.lastResource.nextID(limited(t), core.FullSet(2))
 	require.NoError(t, err)
 	_, err = last.direct.Exec("update paxoscommit.source set begun = begun - interval 2 day "+
 		"where id = ?", sourceOf(client))
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	dropped := make(chan error, 1)
-	go func() { dropped <- client.serverless.dropSources(ctx, 2) }()
+	go func() { dropped <- client.collector.collect(ctx, 2) }()
 	wait(t, "the question", hangs.asked)
-	require.NoError(t, last.makeDurable(limited(t)))
+	require.NoError(t, adapterOf(last).Barrier(limited(t)))
 	cancel()
 	require.ErrorIs(t, wait(t, "the end", dropped), context.Canceled)
 }

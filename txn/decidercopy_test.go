@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -36,7 +37,7 @@ func TestRestoredDecider(t *testing.T) {
 					}
 					defer tx.Rollback()
 					id = tx.ID()
-					return a.run(tx.in(a.Database), add) == nil && b.run(tx.in(b.Database), add) == nil &&
+					return a.run(tx.branchIn(a.Database), add) == nil && b.run(tx.branchIn(b.Database), add) == nil &&
 						tx.Commit(limited(t)) == nil
 				}, time.Minute, 10*time.Millisecond)
 				return id
@@ -75,7 +76,7 @@ func TestCopyOfAMember(t *testing.T) {
 	require.NoError(t, err)
 	staging := c.open(func(c *Config) { c.Grace, c.hour = time.Hour, time.Millisecond },
 		PostgreSQL(1, pool(t, wrong.server)), PostgreSQL(2, pool(t, b.server)))
-	require.NoError(t, staging.serverless.dropSources(limited(t), 2))
+	require.NoError(t, staging.collector.collect(limited(t), 2))
 	c.open(nil, a.Database, b.Database)
 	require.Equal(t, 1, settled(t, c, a, b))
 }
@@ -97,7 +98,7 @@ func TestDatabaseGoneForGood(t *testing.T) {
 				c.hour = 10 * time.Millisecond
 			}, b.Database)
 			require.Eventually(t, log.has("A database never comes back"), time.Minute, 10*time.Millisecond)
-			isKnown, err := next.databases[2].knows(limited(t), sourceOf(client))
+			isKnown, err := next.databases.decisionLog(2).HasRange(limited(t), sourceOf(client))
 			require.NoError(t, err)
 			require.True(t, isKnown)
 		})
@@ -121,7 +122,7 @@ func TestFirstDatabaseWithoutSchema(t *testing.T) {
 	c := withoutServers(t)
 	_, err = Open(limited(t), Config{
 		Cluster: c.name, Databases: []Database{PostgreSQL(1, p), b.Database}, Log: c.logger,
-		mayLose: true,
+		allowUnsynced: true,
 	})
 	require.ErrorContains(t, err, "database 1: it has no schema paxoscommit")
 }
@@ -162,22 +163,22 @@ func TestSessionOfWhatIsForgotten(t *testing.T) {
 			case "decide":
 				toLast.arm("commit\x00", lost)
 			case "decided":
-				require.NoError(t, b.dropSource(limited(t), sourceOf(client), func() error { return nil }))
+				require.NoError(t, adapterOf(b).DeleteRange(limited(t), sourceOf(client), func() error { return nil }))
 			}
 		}
 	}, a.Database, b.Database)
 	tx := begin(t, client, 1, 1, a, b)
 	var unknown *UnknownError
 	require.ErrorAs(t, tx.Commit(limited(t)), &unknown)
-	_, err := b.decided(limited(t), tx.id, true)
-	require.ErrorIs(t, err, errNoSource)
+	_, err := b.Decision(limited(t), tx.id, true)
+	require.ErrorIs(t, err, rm.ErrUnknownRange)
 	require.Eventually(t, func() bool {
 		return a.Database.(*Postgres).pool.Stat().AcquiredConns() == 0
 	}, time.Minute, time.Millisecond)
 	names, err := c.prepared(a)
 	require.NoError(t, err)
 	require.Len(t, names, 1)
-	require.NoError(t, a.finish(limited(t), names[0], false))
+	require.NoError(t, a.Resolve(limited(t), names[0], false))
 }
 
 // TestSessionForgetsPlans: a pooler, or the service, has a session forget its prepared statements.
@@ -194,7 +195,7 @@ func TestSessionForgetsPlans(t *testing.T) {
 	client := c.open(patient, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	tx := begin(t, client, 1, 1, a, b)
-	require.NoError(t, b.run(tx.in(b.Database), "deallocate paxoscommit"))
+	require.NoError(t, b.run(tx.branchIn(b.Database), "deallocate paxoscommit"))
 	require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted)
 	for range 2 {
 		require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))

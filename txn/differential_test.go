@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"paxoscommit/txn/internal/postgres"
+
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -70,8 +72,8 @@ func (o *observations) add(op string, err error, values ...any) {
 	switch {
 	case errors.As(err, &maria):
 		class, o.hasFailed = fmt.Sprint(maria.Number), true
-	case stateOf(err) != "":
-		class = stateOf(err)
+	case postgres.SQLState(err) != "":
+		class = postgres.SQLState(err)
 	case errors.Is(err, pgx.ErrTxClosed), errors.Is(err, sql.ErrTxDone),
 		class == "sql: statement is closed":
 		class = "closed"
@@ -319,12 +321,12 @@ func beginPlain(ctx context.Context, t require.TestingT, a *account) transaction
 	return transaction{tx, tx.Commit, tx.Rollback}
 }
 
-// beginBranch also adds 1 in the other database.
-func beginBranch(ctx context.Context, t require.TestingT, d *duo, useIn bool) transaction {
+// beginCompared also adds 1 in the other database.
+func beginCompared(ctx context.Context, t require.TestingT, d *duo, useIn bool) transaction {
 	tx, err := d.Begin(ctx, d.both...)
 	require.NoError(t, err)
 	require.NoError(t, d.b.change(ctx, tx, 1, 1))
-	var handle any = tx.in(d.a.Database)
+	var handle any = tx.branchIn(d.a.Database)
 	if !useIn {
 		handle = d.a.std().SQL(tx)
 	}
@@ -401,7 +403,7 @@ func TestHandlesMatchPlainTransactions(t *testing.T) {
 			}
 			want.add("sum", nil, d.a.sum(t))
 			reset()
-			got, committed := observe(ctx, p, d.a, beginBranch(ctx, rt, d, useIn), useIn)
+			got, committed := observe(ctx, p, d.a, beginCompared(ctx, rt, d, useIn), useIn)
 			got.add("sum", ctx.Err(), d.a.sum(t))
 			if committed {
 				others++

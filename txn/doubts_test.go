@@ -13,6 +13,7 @@ import (
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
@@ -97,7 +98,7 @@ func TestDoubtsOfOthers(t *testing.T) {
 	_, err := Doubts(limited(t), Config{Cluster: cluster.name, Databases: swapped})
 	require.ErrorContains(t, err, "database 1: it is database 2 of cluster doubtsofothers")
 	require.ErrorContains(t, err, "database 2: it is database 1 of cluster doubtsofothers")
-	require.Nil(t, swapped[0].(*Postgres).own, "its sessions stay open")
+	require.False(t, swapped[0].(*Postgres).adapter.HasRecoveryPool(), "its sessions stay open")
 
 	ours := cluster.name
 	cluster.name = "another"
@@ -156,17 +157,17 @@ func TestForgottenWithoutServers(t *testing.T) {
 			cluster.serviceDies(t, "decide", 1, a, b)
 			tx, _, err := link.ParseID(cluster.doubts(nil, a.Database, b.Database)[0].ID)
 			require.NoError(t, err)
-			source, _ := rowOf(tx)
-			require.NoError(t, b.dropSource(limited(t), source, func() error { return nil }))
+			source, _ := xid.RecordKey(tx)
+			require.NoError(t, adapterOf(b).DeleteRange(limited(t), source, func() error { return nil }))
 			d := cluster.doubts(nil, a.Database, b.Database)[0]
 			require.Equal(t, "forgotten", d.Outcome)
 			require.Contains(t, d.Next, "see in the data of database 2 whether it is committed there")
 			client := cluster.open(nil, a.Database, b.Database)
 			require.ErrorContains(t, client.Finish(limited(t), d.ID, never), "nobody should be asked")
-			isCommitted, err := client.record(limited(t), 2, tx, false) // and then this person is gone
+			isCommitted, err := recordHeuristic(limited(t), client.databases.decisionLog(2), tx, false) // and then this person is gone
 			require.NoError(t, err)
 			require.False(t, isCommitted)
-			isCommitted, err = client.record(limited(t), 2, tx, true)
+			isCommitted, err = recordHeuristic(limited(t), client.databases.decisionLog(2), tx, true)
 			require.NoError(t, err)
 			require.False(t, isCommitted, "the first person has decided")
 			d = cluster.doubts(nil, a.Database, b.Database)[0]
@@ -205,28 +206,6 @@ func TestLostServers(t *testing.T) {
 	require.Zero(t, settled(t, cluster, a, b))
 }
 
-// TestAppliedEverywhere is not in doubt, though a server may still wait to hear so.
-func TestAppliedEverywhere(t *testing.T) {
-	t.Parallel()
-	s := suspect{open: &link.Open{Databases: []int{1, 2}}}
-	require.False(t, s.isOver(), "it has no outcome")
-	s.open.Outcome = "aborted"
-	require.True(t, s.isOver())
-	s.names = map[uint8]string{1: "px1_shop_1000100100000007_3_1"}
-	require.False(t, s.isOver())
-}
-
-func TestTooFewServersProveNothing(t *testing.T) {
-	t.Parallel()
-	ready, waits := &link.Status{Ready: true}, &link.Status{Why: "it waits for others"}
-	gone := errors.New("connection refused")
-	v := view{servers: []*link.Status{ready, nil, waits}, silent: []error{nil, gone, nil}}
-	require.EqualError(t, v.silence(), "txn: too few servers take part; "+
-		"server 2: connection refused; server 3: it waits for others")
-	v.servers[2] = ready
-	require.NoError(t, v.silence())
-}
-
 // TestRetired: a database never comes back, and the servers forget what they had kept for it.
 func TestRetired(t *testing.T) {
 	t.Parallel()
@@ -246,7 +225,7 @@ func TestRetired(t *testing.T) {
 	names, err := cluster.prepared(b)
 	require.NoError(t, err)
 	for _, name := range names {
-		require.NoError(t, b.finish(limited(t), name, true))
+		require.NoError(t, b.Resolve(limited(t), name, true))
 	}
 }
 
@@ -258,10 +237,10 @@ func TestRetiredWithoutServers(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
-			_, err := cluster.open(nil, a.Database, b.Database).take(limited(t), core.FullSet(2))
+			_, err := cluster.open(nil, a.Database, b.Database).dispatcher.nextID(limited(t), core.FullSet(2))
 			require.NoError(t, err)
 			waits := func() (n int) {
-				rows, err := b.query(limited(t), "select members from paxoscommit.source where cluster = '"+
+				rows, err := adapterOf(b).Query(limited(t), "select members from paxoscommit.source where cluster = '"+
 					cluster.name+"' and members like '%1=%'")
 				require.NoError(t, err)
 				return len(rows)
@@ -270,35 +249,5 @@ func TestRetiredWithoutServers(t *testing.T) {
 			cluster.open(nil, Retired(1), b.Database)
 			require.Zero(t, waits())
 		})
-	}
-}
-
-// TestAnswersOfServers: two of three servers can decide what they have not heard of, unless one of
-// them is younger than the transaction.
-func TestAnswersOfServers(t *testing.T) {
-	t.Parallel()
-	unheard := &link.Status{Became: link.BecameUnheard}
-	replaced := &link.Status{Became: link.BecameUnheard, Silent: true}
-	open := &link.Status{Became: link.BecameOpen}
-	forgotten := &link.Status{Became: link.BecameForgotten}
-	for _, c := range []struct {
-		all  []*link.Status
-		want link.Became
-		why  string
-	}{
-		{[]*link.Status{unheard, unheard, unheard}, link.BecameOpen, ""},
-		{[]*link.Status{nil, unheard, unheard}, link.BecameOpen, ""},
-		{[]*link.Status{nil, nil, open}, link.BecameOpen, ""},
-		{[]*link.Status{nil, nil, unheard}, "", "too few of them answer"},
-		{[]*link.Status{nil, forgotten, unheard}, "", "too few of them answer"},
-		{[]*link.Status{forgotten, unheard, replaced}, link.BecameForgotten, ""},
-		{[]*link.Status{open, open, replaced}, link.BecameOpen, ""},
-		{[]*link.Status{open, nil, replaced}, "", "before server 3 was replaced"},
-	} {
-		got, err := together(c.all)
-		require.Equal(t, c.want, got)
-		if c.why != "" {
-			require.ErrorContains(t, err, c.why)
-		}
 	}
 }

@@ -13,36 +13,41 @@ import (
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
 
 // deaf is a database that never answers, not even when a context ends.
 type deaf struct {
-	Database
+	rm.Manager
 	n      int
 	begins bool
 	wakes  chan struct{}
 }
 
-func (d *deaf) number() int { return d.n }
+func (d *deaf) manager() rm.Manager { return d }
 
-func (d *deaf) close() { <-d.wakes }
+func (d *deaf) Number() int { return d.n }
 
-func (d *deaf) check(context.Context, *slog.Logger, task) (string, error) { return "", nil }
+func (d *deaf) Close() { <-d.wakes }
 
-func (d *deaf) checkRecovery(context.Context, bool) error { return nil }
+func (d *deaf) Check(context.Context, *slog.Logger, rm.Role) (string, error) { return "", nil }
 
-func (d *deaf) register(_ context.Context, _ string, change func(*registry) error) error {
-	return change(&registry{})
+func (d *deaf) CheckRecovery(context.Context, bool) error { return nil }
+
+func (d *deaf) Register(_ context.Context, _ string, change func(*catalog.Catalog) error) error {
+	return change(&catalog.Catalog{})
 }
 
-func (d *deaf) prepared(context.Context, time.Duration, ...string) ([]string, error) {
+func (d *deaf) Recover(context.Context, time.Duration, ...string) ([]string, error) {
 	<-d.wakes
 	return nil, nil
 }
 
-func (d *deaf) begin(ctx context.Context, _ string) (branch, error) {
+func (d *deaf) Begin(ctx context.Context, _ string) (rm.Branch, error) {
 	if d.begins {
 		return &deafBranch{wakes: d.wakes}, nil
 	}
@@ -51,22 +56,20 @@ func (d *deaf) begin(ctx context.Context, _ string) (branch, error) {
 }
 
 type deafBranch struct {
-	branch
+	rm.Branch
 	wakes chan struct{}
 }
 
-func (d *deafBranch) seal(context.Context) error { return nil }
+func (d *deafBranch) Seal(context.Context) error { return nil }
 
-func (d *deafBranch) wrote(context.Context) bool { return true }
+func (d *deafBranch) Release() {}
 
-func (d *deafBranch) leave() {}
-
-func (d *deafBranch) prepare(context.Context) error {
+func (d *deafBranch) Prepare(context.Context) error {
 	<-d.wakes
 	return errors.New("deaf")
 }
 
-func (d *deafBranch) rollback(ctx context.Context) error { return d.prepare(ctx) }
+func (d *deafBranch) Rollback(ctx context.Context) error { return d.Prepare(ctx) }
 
 // TestContextsEnd: each call returns when its context ends, whatever the databases do.
 func TestContextsEnd(t *testing.T) {
@@ -115,9 +118,9 @@ func TestContextsEnd(t *testing.T) {
 	go func() { waiting <- last.Commit(limited(t)) }()
 	go func() { asking <- client.Outcome(limited(t), id) }()
 	require.Eventually(t, func() bool {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		return client.txs[last.id] != nil
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		return client.dispatcher.txs[last.id] != nil
 	}, time.Minute, time.Millisecond)
 	require.ErrorIs(t, client.Close(soon()), context.DeadlineExceeded)
 	require.ErrorIs(t, wait(t, "Commit", waiting), ErrClosed)
@@ -197,7 +200,7 @@ func TestClosed(t *testing.T) {
 			begin := func() *Tx {
 				tx, err := client.Begin(ctx, a.Database, b.Database)
 				require.NoError(t, err)
-				require.NoError(t, a.run(tx.in(a.Database), "update things set n = 1 where id = 1"))
+				require.NoError(t, a.run(tx.branchIn(a.Database), "update things set n = 1 where id = 1"))
 				return tx
 			}
 			tx := begin()
@@ -243,11 +246,13 @@ type stuck struct {
 	finishes atomic.Int64
 }
 
-func (s *stuck) prepared(context.Context, time.Duration, ...string) ([]string, error) {
+func (s *stuck) manager() rm.Manager { return s }
+
+func (s *stuck) Recover(context.Context, time.Duration, ...string) ([]string, error) {
 	return s.names, nil
 }
 
-func (s *stuck) finish(ctx context.Context, _ string, _ bool) error {
+func (s *stuck) Resolve(ctx context.Context, _ string, _ bool) error {
 	s.finishes.Add(1)
 	<-ctx.Done()
 	return ctx.Err()
@@ -260,7 +265,7 @@ func TestCloseWaitsForNoOthers(t *testing.T) {
 	c, db := newCluster(t), &stuck{quick: quick{n: 1}}
 	for i := range 20 {
 		id := link.ID(link.TxOf(0x1000100900000001+uint64(i)), core.SetOf(1))
-		db.names = append(db.names, namePrefix+c.name+"_"+id+"_1")
+		db.names = append(db.names, xid.PaxosPrefix+c.name+"_"+id+"_1")
 	}
 	client := c.open(func(c *Config) { c.AnswerTime = time.Second }, db)
 	require.Eventually(t, func() bool {
@@ -275,11 +280,13 @@ type strange struct {
 	asked func()
 }
 
-func (s *strange) register(
-	ctx context.Context, cluster string, change func(*registry) error,
+func (s *strange) manager() rm.Manager { return s }
+
+func (s *strange) Register(
+	ctx context.Context, cluster string, change func(*catalog.Catalog) error,
 ) error {
-	err := s.quick.register(ctx, cluster, change)
-	if errors.Is(err, errFewServers) {
+	err := s.quick.Register(ctx, cluster, change)
+	if errors.Is(err, catalog.ErrNoQuorum) {
 		s.asked()
 	}
 	return err
@@ -298,5 +305,5 @@ func TestOpenWantsAMajority(t *testing.T) {
 		Databases: []Database{&strange{quick: quick{n: 2}, asked: cancel}},
 	})
 	require.ErrorIs(t, err, context.Canceled)
-	require.ErrorIs(t, err, errFewServers)
+	require.ErrorIs(t, err, catalog.ErrNoQuorum)
 }

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
+
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 )
@@ -91,9 +94,9 @@ func TestDeferredErrorsAreTheApplications(t *testing.T) {
 				return errors.Join(d.a.exec(ctx, tx, statement), d.b.change(ctx, tx, 1, 1))
 			})
 			require.ErrorIs(t, err, ErrAborted)
-			require.Equal(t, state, stateOf(err))
-			require.NotErrorIs(t, err, errBarred)
-			require.NotErrorIs(t, err, errNoSource)
+			require.Equal(t, state, postgres.SQLState(err))
+			require.NotErrorIs(t, err, rm.ErrFenced)
+			require.NotErrorIs(t, err, rm.ErrUnknownRange)
 		}
 		d.holds(t, 0, 0)
 	})

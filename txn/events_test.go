@@ -17,6 +17,9 @@ import (
 	"time"
 
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -78,10 +81,10 @@ func TestSynchronousStandbyIsAway(t *testing.T) {
 					}
 				}
 			}, a.Database, reach(t, b.server, c.driver, c.session))
-			y := &subject{Database: client.databases[2], kind: b.kind}
+			y := &subject{Database: client.config.Databases[1], kind: b.kind}
 			tx := begin(t, client, 1, 1, a, y)
 			if c.statement != "" {
-				require.NoError(t, b.run(tx.in(y.Database), c.statement))
+				require.NoError(t, b.run(tx.branchIn(y.Database), c.statement))
 			}
 			if c.isMadeImpatient {
 				time.AfterFunc(time.Second, func() {
@@ -152,11 +155,11 @@ func TestStandbyMissesPrepare(t *testing.T) {
 	a, b := failoverPair(t)
 	other, cut, _ := standby(t, b)
 	c := newCluster(t)
-	name, err := b.check(limited(t), c.logger, task{})
+	name, err := b.Check(limited(t), c.logger, rm.Role{})
 	require.NoError(t, err)
-	require.NoError(t, b.register(limited(t), c.name, func(r *registry) error {
-		r.random = rand.N[time.Duration]
-		return r.identify(name, "") // a standby without this row would pass for another database
+	require.NoError(t, b.Register(limited(t), c.name, func(r *catalog.Catalog) error {
+		r.Random = rand.N[time.Duration]
+		return r.Identify(name, "") // a standby without this row would pass for another database
 	}))
 	cut()
 	c.forsaken(func(c *Config) { c.Grace = time.Second }, a.Database, b.Database) // does not wait
@@ -182,12 +185,12 @@ func TestPgBouncerAndFailover(t *testing.T) {
 		require.NoError(t, err)
 		lead(behind)
 	}), a.Database, PostgreSQL(2, p))
-	err = begin(t, client, 1, 1, a, &subject{Database: client.databases[2], kind: b.kind}).
+	err = begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind}).
 		Commit(limited(t))
 	var lost *LostError
 	require.ErrorAs(t, err, &lost)
 	require.Equal(t, 2, lost.Database)
-	require.ErrorIs(t, err, errFailover)
+	require.ErrorIs(t, err, rm.ErrMaybeLost)
 }
 
 // rollBackByHand what has been prepared for so long that the service has noted it.
@@ -195,7 +198,7 @@ func rollBackByHand(t *testing.T, db *subject) {
 	require.Eventually(t, func() bool { // after a restart some sessions of the pool are dead
 		var name string
 		err := db.direct.QueryRow("select gid from pg_prepared_xacts").Scan(&name)
-		if err != nil || db.Database.(*Postgres).proofs.of(name).xid == "" {
+		if err != nil || db.Database.(*Postgres).adapter.Resolver.XactID(name) == "" {
 			return false
 		}
 		_, err = db.direct.Exec("rollback prepared '" + name + "'")
@@ -222,16 +225,16 @@ func TestCommitByHand(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	const name = "px1_byhand_a"
-	b, err := a.begin(limited(t), name)
+	b, err := a.Begin(limited(t), name)
 	require.NoError(t, err)
 	require.NoError(t, a.run(b, "update things set n = 1 where id = 1"))
-	require.NoError(t, b.prepare(limited(t)))
-	b.leave()
-	_, err = a.prepared(limited(t), 0, name)
+	require.NoError(t, b.Prepare(limited(t)))
+	b.Release()
+	_, err = a.Recover(limited(t), 0, name)
 	require.NoError(t, err)
 	_, err = a.direct.Exec("commit prepared '" + name + "'")
 	require.NoError(t, err)
-	require.ErrorIs(t, a.finish(limited(t), name, false), errDone)
+	require.ErrorIs(t, a.Resolve(limited(t), name, false), rm.ErrHeuristicCommit)
 }
 
 // TestRollbackByHandWhileServersAreDown: nobody can finish what a dead service has left, so a
@@ -315,7 +318,7 @@ func TestOrdinaryFailover(t *testing.T) {
 	var committed, alarms atomic.Int32
 	var txs []*Tx
 	for id := range 16 {
-		tx := begin(t, client, id+3, 1, x, &subject{Database: client.databases[2], kind: b.kind})
+		tx := begin(t, client, id+3, 1, x, &subject{Database: client.config.Databases[1], kind: b.kind})
 		txs = append(txs, tx)
 	}
 	for _, tx := range txs {
@@ -353,7 +356,7 @@ func TestFailoverDuringCommit(t *testing.T) {
 	wire := newWire(t, b.server.Address())
 	client := newCluster(t).forsaken(atFinish(wire.lose), a.Database,
 		PostgreSQL(2, through(t, wire.address)))
-	tx := begin(t, client, 1, 1, a, &subject{Database: client.databases[2], kind: b.kind})
+	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	go func() {
 		defer wire.cut()
 		wire.lead("127.0.0.1:" + strconv.Itoa(int(other.Config().ConnConfig.Port)))
@@ -392,10 +395,10 @@ func TestFailoverToTheWrongStandby(t *testing.T) {
 		require.NoError(t, err)
 		lead(behind.Address())
 	}), a.Database, PostgreSQL(2, through(t, addr)))
-	tx := begin(t, client, 1, 1, a, &subject{Database: client.databases[2], kind: b.kind})
+	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	var lost *LostError
 	require.ErrorAs(t, tx.Commit(limited(t)), &lost)
-	require.ErrorIs(t, lost, errFailover)
+	require.ErrorIs(t, lost, rm.ErrMaybeLost)
 }
 
 // TestOldPrimaryLivesOn: a standby takes over, and the old primary lives for some seconds more.
@@ -410,14 +413,11 @@ func TestOldPrimaryLivesOn(t *testing.T) {
 	p := through(t, addr)
 	c := newCluster(t)
 	client := c.forsaken(atFinish(b.server.Kill), a.Database, PostgreSQL(2, p)) // fenced at last
-	seen := func() moment {
-		p := client.databases[2].(*Postgres)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return p.latest
+	seen := func() postgres.WALPosition {
+		return client.databases.managers[2].(*postgres.PgxManager).LatestPosition()
 	}
-	before := seen().timeline
-	tx := begin(t, client, 1, 1, a, &subject{Database: client.databases[2], kind: b.kind})
+	before := seen().Timeline
+	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	_, err = pool(t, behind).Exec(limited(t), "select pg_promote()")
 	require.NoError(t, err)
 	lead(behind.Address())
@@ -425,7 +425,7 @@ func TestOldPrimaryLivesOn(t *testing.T) {
 		where state = 'idle' and pid <> pg_backend_pid()`) // they had been idle for long enough
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		return seen().timeline != before
+		return seen().Timeline != before
 	}, time.Minute, 50*time.Millisecond)
 	err = tx.Commit(limited(t))
 	var sum int
@@ -447,18 +447,18 @@ func TestOldPrimaryIsNotTheLatest(t *testing.T) {
 	defer behind.Stop() //nolint:errcheck // a folder may be left
 	addr, lead := door(t, b.server.Address())
 	p := PostgreSQL(2, through(t, addr))
-	defer p.close()
-	old, err := p.healers().Acquire(limited(t))
+	defer p.adapter.Close()
+	old, err := p.adapter.RecoveryPool().Acquire(limited(t))
 	require.NoError(t, err)
 	_, err = pool(t, behind).Exec(limited(t), "select pg_promote()")
 	require.NoError(t, err)
 	lead(behind.Address())
-	require.NoError(t, p.look(limited(t)))
-	latest := p.latest.timeline
+	require.NoError(t, p.adapter.ReadPosition(limited(t)))
+	latest := p.adapter.LatestPosition().Timeline
 	old.Release() // the pool gives it out next
-	require.ErrorIs(t, p.look(limited(t)), errReplaced)
-	require.NoError(t, p.look(limited(t)), "through a new session")
-	require.Equal(t, latest, p.latest.timeline)
+	require.ErrorIs(t, p.adapter.ReadPosition(limited(t)), postgres.ErrOldPrimary)
+	require.NoError(t, p.adapter.ReadPosition(limited(t)), "through a new session")
+	require.Equal(t, latest, p.adapter.LatestPosition().Timeline)
 }
 
 // TestPostgreSQLFromSnapshot: a snapshot of its disk brings it back, on the same timeline.
@@ -468,7 +468,7 @@ func TestPostgreSQLFromSnapshot(t *testing.T) {
 	c := newCluster(t)
 	require.NoError(t, b.server.Save())
 	b.Database.(*Postgres).pool.Reset()
-	b.Database.(*Postgres).healers().Reset()
+	b.Database.(*Postgres).adapter.RecoveryPool().Reset()
 	restore := func() { require.NoError(t, b.server.Restore()) }
 	client := c.forsaken(atFinish(restore), a.Database, b.Database)
 	require.Eventually(t, func() bool { // the work of a day
@@ -479,9 +479,7 @@ func TestPostgreSQLFromSnapshot(t *testing.T) {
 	require.NoError(t, b.direct.QueryRow("select pg_current_wal_lsn() - '0/0'").Scan(&end))
 	require.Eventually(t, func() bool { // the service has looked
 		p := b.Database.(*Postgres)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return p.latest.position >= end
+		return p.adapter.LatestPosition().LSN >= end
 	}, time.Minute, 10*time.Millisecond)
 	err := begin(t, client, 1, 1, a, b).Commit(limited(t))
 	t.Log("Commit said:", err, "and the databases hold", a.sum(t), b.sum(t))
@@ -511,7 +509,7 @@ func TestRollbackByHandLater(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.NoError(t, b.server.Restart())
 	b.Database.(*Postgres).pool.Reset()
-	b.Database.(*Postgres).healers().Reset()
+	b.Database.(*Postgres).adapter.RecoveryPool().Reset()
 	cluster := newCluster(t)
 	client := cluster.open(atFinish(func() { rollBackByHand(t, b) }), a.Database, b.Database)
 	err = begin(t, client, 1, 1, a, b).Commit(limited(t))
@@ -542,9 +540,9 @@ func TestNobodyGuesses(t *testing.T) {
 		require.NoError(t, begin(t, client, 1, 0, a, b).Commit(limited(t)))
 	}
 	require.Eventually(t, func() bool { // until the servers have finished all of them
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		return len(client.timers) == 0
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		return len(client.dispatcher.timers.armed) == 0
 	}, time.Minute, 100*time.Millisecond)
 	cluster.restart() // what is in memory only is gone
 	require.ErrorIs(t, client.Outcome(limited(t), id), ErrForgotten)
@@ -566,7 +564,7 @@ func TestRestoredMariaDB(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	b := newSubject(t, testdb.MariaDB, "2")
-	b.Database.(*MariaSQL).n = 2
+	b.Database.(*MariaSQL).adapter.Num = 2
 	cluster := newCluster(t)
 	client := cluster.open(func(c *Config) {
 		atFinish(func() { require.NoError(t, b.server.Save()) })(c)
@@ -610,7 +608,7 @@ func TestAbortedWhileAway(t *testing.T) {
 		decided()
 	}), a.Database, b.Database)
 	tx := begin(t, client, 1, 1, a, b)
-	require.Error(t, a.run(tx.in(a.Database), "insert into things values (1, 1)"))
+	require.Error(t, a.run(tx.branchIn(a.Database), "insert into things values (1, 1)"))
 	require.ErrorIs(t, tx.Commit(ctx), ErrAborted)
 	cluster.restart() // what is in memory only is gone
 	require.NoError(t, b.server.Restart())
@@ -661,28 +659,6 @@ func TestSlowPrepare(t *testing.T) {
 	}
 }
 
-// TestServersThatAreUsable, by what they say of themselves.
-func TestServersThatAreUsable(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct{ version, readOnly, binLog, err string }{
-		{"10.11.19-MariaDB-0+deb12u1", "0", "1", ""},
-		{"12.3.2-MariaDB", "OFF", "ON", ""},
-		{"12.3.2-MariaDB", "NO_LOCK", "0", "read-only"},
-		{"10.11.19-MariaDB", "1", "0", "read-only"},
-		{"9.7.4", "0", "1", ""},
-		{"8.0.30", "0", "1", ""},
-		{"8.0.15", "0", "1", "want 8.0.30"},
-		{"8.0.15", "0", "0", ""},
-	} {
-		err := mariaUsable(c.version, c.readOnly, c.binLog)
-		if c.err == "" {
-			require.NoError(t, err, c.version)
-		} else {
-			require.ErrorContains(t, err, c.err, c.version)
-		}
-	}
-}
-
 // TestRole: a transaction takes another role, as services with row security do. Only that role may
 // finish what it has prepared.
 func TestRole(t *testing.T) {
@@ -710,9 +686,9 @@ func TestRole(t *testing.T) {
 		client := cluster(t).open(patient, a.Database, y.Database)
 		tx, err := client.Begin(limited(t), a.Database, y.Database)
 		require.NoError(t, err)
-		require.NoError(t, a.run(tx.in(a.Database), add))
-		require.NoError(t, b.run(tx.in(y.Database), "Set Local Role tenant"))
-		require.NoError(t, b.run(tx.in(y.Database), add))
+		require.NoError(t, a.run(tx.branchIn(a.Database), add))
+		require.NoError(t, b.run(tx.branchIn(y.Database), "Set Local Role tenant"))
+		require.NoError(t, b.run(tx.branchIn(y.Database), add))
 		require.NoError(t, tx.Commit(limited(t)))
 		a.holds(t, i+1)
 		b.holds(t, i+1)
@@ -747,7 +723,7 @@ func TestForeignTable(t *testing.T) {
 	} {
 		tx, err := client.Begin(limited(t), a.Database, b.Database)
 		require.NoError(t, err)
-		in, commit := pgx.Tx(tx.in(a.Database).(*postgresTx)), func() error { return nil }
+		in, commit := pgx.Tx(tx.branchIn(a.Database).(*postgres.PgxBranch).Tx()), func() error { return nil }
 		if c.isNested {
 			in, err = in.Begin(limited(t))
 			require.NoError(t, err)
@@ -755,7 +731,7 @@ func TestForeignTable(t *testing.T) {
 		}
 		require.NoError(t, in.QueryRow(limited(t), c.query).Scan(new(int)))
 		require.NoError(t, commit())
-		require.NoError(t, b.run(tx.in(b.Database), "update things set n = n + 1 where id = 1"))
+		require.NoError(t, b.run(tx.branchIn(b.Database), "update things set n = n + 1 where id = 1"))
 		require.ErrorIs(t, tx.Commit(limited(t)), c.want, "PostgreSQL cannot prepare it")
 	}
 	a.holds(t, 0)
@@ -774,7 +750,7 @@ func TestOutcomeOfOne(t *testing.T) {
 	client := newCluster(t).open(nil, a.Database, b.Database)
 	tx, err := client.Begin(limited(t), a.Database, b.Database)
 	require.NoError(t, err)
-	require.NoError(t, b.run(tx.in(b.Database), add))
+	require.NoError(t, b.run(tx.branchIn(b.Database), add))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	var unknown *UnknownError

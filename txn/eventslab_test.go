@@ -58,7 +58,7 @@ func second(t *testing.T) *subject {
 		t.Skip("waits for databases that fail over: make test-all runs it")
 	}
 	b := newSubject(t, testdb.PostgreSQL, "events")
-	b.Database.(*Postgres).n = 2
+	b.Database.(*Postgres).adapter.Num = 2
 	return b
 }
 
@@ -145,7 +145,7 @@ func takesOver(t *testing.T, c *cluster, a, b *subject, other *pgxpool.Pool) (su
 // forsaken opens a client whose database dies, so that it cannot end well.
 func (c *cluster) forsaken(change func(*Config), databases ...Database) *Client {
 	config := Config{
-		Cluster: c.name, Servers: c.addrs, Databases: databases, Log: c.logger, mayLose: true,
+		Cluster: c.name, Servers: c.addrs, Databases: databases, Log: c.logger, allowUnsynced: true,
 	}
 	if change != nil {
 		change(&config)

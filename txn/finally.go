@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
 )
 
 // Finally registers the last statements of the transaction, which use only db. Commit calls f, in
@@ -21,10 +23,10 @@ import (
 //   - f must end within Config.Grace, lock waits included, and use its context, because the others
 //     are prepared. Otherwise the transaction aborts, and Do tries again without overlap.
 //   - db counts as written, so it must not be read-only.
-//   - Another database that is a MariaDB may release its shared locks before f has taken its own.
+//   - Another participant that is MariaDB may release its shared locks before f has taken its own.
 //     Use SELECT FOR UPDATE there, or the level serializable.
 //
-// There is no overlap with servers, if no other database is known to be written, or after
+// There is no overlap in Paxos Commit mode, if no other database is known to be written, or after
 // In(tx).Conn of another one. f then runs before any prepare, with the context of Commit.
 //
 // In either case the other branches end before f runs. Asking for one, or a call on what In has
@@ -35,35 +37,24 @@ import (
 func (t *Tx) Finally(db Database, f func(ctx context.Context) error) error {
 	var err error
 	switch {
-	case t.over && !t.final.isRunning():
-		return errOver
+	case t.ended && !t.final.isRunning():
+		return errTxEnded
 	case db == nil || f == nil:
 		err = errors.New("a call of Finally needs a database and a function")
-	case db != bare(db):
+	case isIsolated(db):
 		err = errors.New("a call of Finally has an isolation level: that is for Begin and Do")
 	case !t.has(db):
 		err = fmt.Errorf("database %d of Finally is not part of the transaction: name it in Begin or Do",
-			db.number())
+			db.manager().Number())
 	case t.final.f != nil:
 		err = errors.New("the method Finally was called twice: put all last statements into one function")
 	default:
-		t.final.f, t.final.in = f, core.SetOf(uint8(db.number()))
+		t.final.f, t.final.in = f, core.SetOf(uint8(db.manager().Number()))
 		return nil
 	}
 	t.final.forbid(err)
 	return fmt.Errorf("txn: %w", err)
 }
-
-// guardedBranch is a branch whose handles can outlive its seal.
-type guardedBranch interface {
-	activity() activity
-	// isExposed reports whether the application has the connection itself, which no gate guards.
-	isExposed() bool
-	// hasRefusedCall reports whether a handle was used after seal. It may be called at any time.
-	hasRefusedCall() bool
-}
-
-var _ = []guardedBranch{(*postgresTx)(nil), (*PostgresTx)(nil), (*MariaTx)(nil)}
 
 // finalWork is what Finally has registered.
 type finalWork struct {
@@ -89,10 +80,10 @@ func (w *finalWork) err() error {
 
 // noteUse is called when the application has used a branch. f could hide the errors of an ended
 // one, and the transaction would commit without that work (mutant finally-hides-refused-call).
-func (w *finalWork) noteUse(rm uint8) {
-	if w.isRunning() && !w.in.Has(rm) {
+func (w *finalWork) noteUse(num uint8) {
+	if w.isRunning() && !w.in.Has(num) {
 		w.forbid(fmt.Errorf("the function of Finally may use only database %d, and has used "+
-			"database %d: move those statements before it", w.in.First(), rm))
+			"database %d: move those statements before it", w.in.First(), num))
 	}
 }
 
@@ -108,8 +99,8 @@ func (t *Tx) callFinally(ctx context.Context) error {
 	t.final.running.Store(true)
 	defer t.final.running.Store(false)
 	err := t.final.f(ctx)
-	for s := t.members; s != 0; s &= s - 1 {
-		if b, ok := t.branches[s.First()].branch.(guardedBranch); ok && b.hasRefusedCall() {
+	for s := t.participants; s != 0; s &= s - 1 {
+		if b, ok := t.branches[s.First()].Branch.(rm.Guarded); ok && b.HasRejectedCall() {
 			t.final.noteUse(s.First())
 		}
 	}
@@ -121,7 +112,7 @@ func (t *Tx) callFinally(ctx context.Context) error {
 func (t *Tx) runFinally(ctx, limited context.Context) error {
 	err := t.callFinally(limited)
 	if limited.Err() != nil && ctx.Err() == nil { // even after nil: it might have done more
-		t.client.log.Warn("the function of Finally has exceeded Config.Grace; aborting",
+		t.client.config.Log.Warn("the function of Finally has exceeded Config.Grace; aborting",
 			"database", t.final.in.First(), "grace", t.client.config.Grace)
 		err = fmt.Errorf("%w of %v, so run its statements before Commit: %w", errFinallyTooSlow,
 			t.client.config.Grace, cmp.Or(err, limited.Err()))
@@ -140,26 +131,26 @@ func (t *Tx) runFinally(ctx, limited context.Context) error {
 
 // canOverlap reports whether f may run while the other databases prepare.
 //
-// With servers f's database prepares too, so an overlap would gain nothing. If the others have only
-// read, a one-phase commit is cheaper, and allows NOTIFY. And no gate would keep f from using
-// another branch's exposed connection during its PREPARE (mutant finally-overlaps-exposed).
+// In Paxos Commit mode f's database prepares too, so an overlap would gain nothing. If the others
+// have only read, a one-phase commit is cheaper, and allows NOTIFY. And no gate would keep f from
+// using another branch's exposed connection during its PREPARE (mutant finally-overlaps-exposed).
 func (t *Tx) canOverlap() bool {
-	if t.final.f == nil || t.final.isSerial || !isServerless(t.id) ||
-		!decides(t.members, t.final.in.First()) {
+	if t.final.f == nil || t.final.isSerial || !xid.IsLastResource(t.id) ||
+		lastResourceOf(t.participants) != t.final.in.First() {
 		return false
 	}
-	others := t.members &^ t.final.in
+	others := t.participants &^ t.final.in
 	for s := others; s != 0; s &= s - 1 {
-		if b, ok := t.branches[s.First()].branch.(guardedBranch); ok && b.isExposed() {
+		if b, ok := t.branches[s.First()].Branch.(rm.Guarded); ok && b.IsExposed() {
 			return false
 		}
 	}
-	return t.withActivity(others, written) != 0
+	return t.withActivity(others, rm.Written) != 0
 }
 
 // commitOverlapped starts the protocol, and runs f meanwhile. To the state machine the last
 // resource is merely slow. If recovery aborts the transaction first, its abort record fences the
-// decision.
+// commit record (T2).
 func (t *Tx) commitOverlapped(ctx context.Context) error {
 	last := t.branches[t.final.in.First()]
 	last.overlap = &overlap{returned: make(chan struct{}), veto: aborted(errFinallyPanicked)}
@@ -178,54 +169,18 @@ func (t *Tx) commitOverlapped(ctx context.Context) error {
 	return t.awaitOutcome(ctx)
 }
 
-// overlap is the state of the last resource's branch while f and the protocol both run.
-//
-// Invariant: the protocol does not touch the branch before f has returned, and does not commit it
-// after a veto. Otherwise it would commit a part of f's work (mutants finally-not-awaited and
-// finally-veto-ignored).
-type overlap struct {
-	returned  chan struct{}
-	veto      error // valid once returned is closed
-	mustLeave bool  // the client has given the branch up meanwhile; guarded by Client.mu
-}
-
-func (o *overlap) isRunning() bool {
-	select {
-	case <-o.returned:
-		return false
-	default:
-		return true
-	}
-}
-
-// endOverlap lets the protocol go on. After a veto it waits for the rollback, as rollbackSoon does.
+// endOverlap lets the protocol go on. After a veto it waits for the rollback, as rollbackBriefly does.
 func (t *Tx) endOverlap(o *overlap) {
-	t.client.mu.Lock()
-	if close(o.returned); o.mustLeave {
-		t.leave(t.final.in.First())
+	t.client.dispatcher.mu.Lock()
+	if close(o.returned); o.mustRelease {
+		t.release(t.final.in.First())
 	}
-	t.client.mu.Unlock()
+	t.client.dispatcher.mu.Unlock()
 	if o.veto != nil {
 		select {
-		case <-t.finished:
-		case <-t.client.ended:
+		case <-t.completed:
+		case <-t.client.dispatcher.stopped:
 		case <-time.After(time.Second):
 		}
 	}
-}
-
-// awaitFinally returns when a job may use the branch, which is nil for an orphaned transaction.
-func (b *branchState) awaitFinally() {
-	if b != nil && b.overlap != nil {
-		<-b.overlap.returned
-	}
-}
-
-// decide is branch.decide, unless the function of Finally has failed.
-func (b *branchState) decide(ctx context.Context, tx core.TxID) error {
-	if b.overlap != nil && b.overlap.veto != nil {
-		_ = b.rollback(ctx) // a session that ends rolls back too
-		return refused(b.overlap.veto)
-	}
-	return b.branch.decide(ctx, tx)
 }

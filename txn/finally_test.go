@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/postgres"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -78,7 +80,7 @@ func TestFinallyIsAtomic(t *testing.T) {
 			if role == lastResource {
 				d.awaitPrepared(t, "1")
 			}
-			require.Equal(t, role == lastResource, tx.over, "the protocol has begun")
+			require.Equal(t, role == lastResource, tx.ended, "the protocol has begun")
 			return nil
 		}))
 		d.holds(t, 1, -1) // at once
@@ -107,7 +109,7 @@ func TestFinallyAbortsIfAnotherRefuses(t *testing.T) {
 			tx.Finally(d.a.Database, func(ctx context.Context) error { return d.a.change(ctx, tx, 1, 1) }))
 	})
 	require.ErrorIs(t, err, ErrAborted)
-	require.True(t, isCode(err, "23505"), err)
+	require.True(t, postgres.SQLState(err) == "23505", err)
 	d.holds(t, 0, 0)
 }
 
@@ -117,7 +119,7 @@ func (d *duo) withOther(
 ) (overlaps bool, err error) {
 	err = d.Do(ctx, d.both, func(tx *Tx) error {
 		return errors.Join(before(tx), tx.Finally(d.b.Database, func(ctx context.Context) error {
-			overlaps = tx.over
+			overlaps = tx.ended
 			return errors.Join(d.b.change(ctx, tx, 1, -1), last(ctx, tx))
 		}))
 	})
@@ -144,7 +146,7 @@ func TestFinallyAndOtherBranch(t *testing.T) {
 
 		var saved any
 		_, err = d.withOther(ctx, func(tx *Tx) error {
-			saved = tx.in(d.a.Database)
+			saved = tx.branchIn(d.a.Database)
 			return d.a.change(ctx, tx, 1, 1)
 		}, func(ctx context.Context, _ *Tx) error {
 			require.Error(t, shapes["read"].run(ctx, d.a, saved))
@@ -192,7 +194,7 @@ func TestFinallyRefusesBadArguments(t *testing.T) {
 		require.NoError(t, d.b.change(ctx, tx, 1, 1))
 		require.ErrorContains(t, register(tx), want)
 		require.ErrorIs(t, tx.Commit(ctx), ErrAborted, "although the caller has ignored the error")
-		require.ErrorIs(t, tx.Finally(d.b.Database, never), errOver)
+		require.ErrorIs(t, tx.Finally(d.b.Database, never), errTxEnded)
 	}
 	d.holds(t, 0, 0)
 }
@@ -220,7 +222,7 @@ func TestDoRepeatsFinally(t *testing.T) {
 			d := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.LockTimeout = time.Second / 10 })
 			var overlaps []bool
 			require.NoError(t, d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
-				if overlaps = append(overlaps, tx.over); len(overlaps) == 1 {
+				if overlaps = append(overlaps, tx.ended); len(overlaps) == 1 {
 					return fail(ctx, d, tx)
 				}
 				return nil
@@ -240,7 +242,7 @@ func TestSlowFinallyIsRepeated(t *testing.T) {
 	var overlaps []bool
 	err := d.Do(ctx, d.both, func(tx *Tx) error {
 		last := func(ctx context.Context) error {
-			if overlaps = append(overlaps, tx.over); !tx.over {
+			if overlaps = append(overlaps, tx.ended); !tx.ended {
 				return d.a.change(ctx, tx, 1, 1)
 			}
 			wait(t, "the end of the context", ctx.Done())

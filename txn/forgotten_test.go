@@ -12,54 +12,52 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
 
 // quick is a database that does at once whatever it is told.
 type quick struct {
-	Database
 	n    int
 	open atomic.Int64 // transactions
 }
 
-func (q *quick) number() int                                               { return q.n }
-func (q *quick) close()                                                    {}
-func (q *quick) check(context.Context, *slog.Logger, task) (string, error) { return "", nil }
-func (q *quick) finish(context.Context, string, bool) error                { return nil }
-func (q *quick) prepared(context.Context, time.Duration, ...string) ([]string, error) {
+func (q *quick) manager() rm.Manager { return q }
+
+func (q *quick) Number() int                                                  { return q.n }
+func (q *quick) Close()                                                       {}
+func (q *quick) Check(context.Context, *slog.Logger, rm.Role) (string, error) { return "", nil }
+func (q *quick) Resolve(context.Context, string, bool) error                  { return nil }
+func (q *quick) Recover(context.Context, time.Duration, ...string) ([]string, error) {
 	return nil, nil
 }
 
-func (q *quick) checkRecovery(context.Context, bool) error { return nil }
-func (q *quick) shows(context.Context) ([]held, error)     { return nil, nil }
+func (q *quick) CheckRecovery(context.Context, bool) error                 { return nil }
+func (q *quick) ListPrepared(context.Context) ([]rm.PreparedBranch, error) { return nil, nil }
 
-func (q *quick) oldSources(context.Context, string, time.Duration, int) ([]sourceRow, error) {
-	return nil, nil
+func (q *quick) Register(_ context.Context, _ string, change func(*catalog.Catalog) error) error {
+	return change(&catalog.Catalog{})
 }
 
-func (q *quick) register(_ context.Context, _ string, change func(*registry) error) error {
-	return change(&registry{})
-}
-
-func (q *quick) begin(context.Context, string) (branch, error) {
+func (q *quick) Begin(context.Context, string) (rm.Branch, error) {
 	q.open.Add(1)
 	return &quickBranch{db: q}, nil
 }
 
 type quickBranch struct {
-	branch
+	rm.Branch
 	db *quick
 }
 
-func (b *quickBranch) seal(context.Context) error    { return nil }
-func (b *quickBranch) wrote(context.Context) bool    { return true }
-func (b *quickBranch) prepare(context.Context) error { return nil }
-func (b *quickBranch) leave()                        {}
+func (b *quickBranch) Seal(context.Context) error    { return nil }
+func (b *quickBranch) Prepare(context.Context) error { return nil }
+func (b *quickBranch) Release()                      {}
 
-func (b *quickBranch) finish(ctx context.Context, _ bool) error { return b.rollback(ctx) }
+func (b *quickBranch) Resolve(ctx context.Context, _ bool) error { return b.Rollback(ctx) }
 
-func (b *quickBranch) rollback(context.Context) error {
+func (b *quickBranch) Rollback(context.Context) error {
 	b.db.open.Add(-1)
 	return nil
 }
@@ -81,7 +79,7 @@ func TestForgottenRollback(t *testing.T) {
 		require.NoError(t, ended.Commit(t.Context()))
 		tx, err := client.Begin(t.Context(), a, b)
 		require.NoError(t, err)
-		return link.ID(tx.id, tx.members)
+		return link.ID(tx.id, tx.participants)
 	}
 	id := forget()
 	require.Eventually(t, func() bool {
@@ -93,9 +91,9 @@ func TestForgottenRollback(t *testing.T) {
 	require.Contains(t, said.String(), "forgotten_test.go:")
 	require.NoError(t, held.Commit(t.Context()))
 	require.Eventually(t, func() bool {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		return len(client.way.(*served).unused) == 1
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		return len(client.paxos.unused) == 1
 	}, time.Minute, time.Millisecond)
 	next, err := client.Begin(t.Context(), a, b)
 	require.NoError(t, err)
@@ -128,14 +126,14 @@ func TestLongTransactionCostsNothing(t *testing.T) {
 	}
 	group.Wait()
 	require.Eventually(t, func() bool {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		return len(client.txs) == 0
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		return len(client.dispatcher.txs) == 0
 	}, time.Minute, time.Millisecond)
-	client.mu.Lock()
-	facts := client.way.(*served).node.Machine.(core.Describer).Describe()
-	remembered := len(client.way.(*served).life.remembered)
-	client.mu.Unlock()
+	client.dispatcher.mu.Lock()
+	facts := client.paxos.node.Machine.(core.Describer).Describe()
+	remembered := len(client.paxos.session.remembered)
+	client.dispatcher.mu.Unlock()
 	require.Zero(t, remembered)
 	require.LessOrEqual(t, len(facts), len(all), "what each resource manager knows: %v", facts)
 }
@@ -147,18 +145,20 @@ type slow struct {
 	left     atomic.Bool // its session has gone back to the pool
 }
 
+func (s *slow) manager() rm.Manager { return s }
+
 type slowBranch struct {
 	quickBranch
 	slow *slow
 }
 
-func (s *slow) begin(context.Context, string) (branch, error) {
+func (s *slow) Begin(context.Context, string) (rm.Branch, error) {
 	return &slowBranch{quickBranch{db: s.quick}, s}, nil
 }
 
-func (b *slowBranch) leave() { b.slow.left.Store(true) }
+func (b *slowBranch) Release() { b.slow.left.Store(true) }
 
-func (b *slowBranch) prepare(context.Context) error {
+func (b *slowBranch) Prepare(context.Context) error {
 	b.slow.prepares <- true
 	<-b.slow.prepares
 	return nil
@@ -175,10 +175,10 @@ func TestForgottenWhileADatabasePrepares(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- tx.Commit(t.Context()) }()
 	wait(t, "a prepare", b.prepares)
-	for rm := range uint8(2) {
-		client.way.(*served).receive([]core.Message{{
+	for num := range uint8(2) {
+		client.paxos.receive([]core.Message{{
 			Type: core.MsgForgotten, From: core.Role{Kind: core.Leader, ID: 1},
-			To: core.Role{Kind: core.RM, ID: rm + 1}, Tx: tx.id, Members: tx.members,
+			To: core.Role{Kind: core.RM, ID: num + 1}, Tx: tx.id, Members: tx.participants,
 		}})
 	}
 	require.Error(t, wait(t, "an outcome", ended))
@@ -191,19 +191,19 @@ func TestForgottenWhileADatabasePrepares(t *testing.T) {
 func TestForgetCoversAllUpToItsMark(t *testing.T) {
 	t.Parallel()
 	client := newCluster(t).open(patient, &quick{n: 1})
-	client.mu.Lock()
-	defer client.mu.Unlock()
-	defer clear(client.txs)
-	way := client.way.(*served)
-	id := func(seq uint32) core.TxID { return link.TxOf(uint64(way.life.source)<<32 | uint64(seq)) }
+	client.dispatcher.mu.Lock()
+	defer client.dispatcher.mu.Unlock()
+	defer clear(client.dispatcher.txs)
+	way := client.paxos
+	id := func(seq uint32) core.TxID { return link.TxOf(uint64(way.session.idRange)<<32 | uint64(seq)) }
 	for _, seq := range []uint32{3, 1, 6, 5, 2, 4} {
-		client.txs[id(seq)] = &Tx{client: client, members: 1, known: 1}
-		way.life.remember(seq)
+		client.dispatcher.txs[id(seq)] = &txState{participants: 1, remembered: 1}
+		way.session.remember(seq)
 	}
 	way.forget(&core.Message{
 		Type: core.MsgForget, From: core.Role{Kind: core.Leader, ID: 1},
 		To: core.Role{Kind: core.RM, ID: 1}, Tx: id(5), Members: 1, Low: 3,
 	})
-	require.Equal(t, []uint32{4, 6}, way.life.remembered)
-	require.Len(t, client.txs, 2)
+	require.Equal(t, []uint32{4, 6}, way.session.remembered)
+	require.Len(t, client.dispatcher.txs, 2)
 }

@@ -25,9 +25,9 @@ func pair(t *testing.T, kind testdb.Kind) (a, b *subject) {
 func (s *subject) call(n int) {
 	switch db := s.Database.(type) {
 	case *Postgres:
-		db.n = n
+		db.adapter.Num = n
 	case *MariaSQL:
-		db.n = n
+		db.adapter.Num = n
 	}
 }
 
@@ -39,7 +39,7 @@ func begin(t *testing.T, client *Client, id, amount int, a, b *subject) *Tx {
 	require.NoError(t, err)
 	for i, db := range []*subject{a, b} {
 		query := fmt.Sprintf("update things set n = n + (%d) where id = %d", amount*(1-2*i), id)
-		require.NoError(t, db.run(tx.in(db.Database), query))
+		require.NoError(t, db.run(tx.branchIn(db.Database), query))
 	}
 	return tx
 }
@@ -152,9 +152,9 @@ func TestHealerEnds(t *testing.T) {
 	cluster := newCluster(t)
 	healer := cluster.open(nil, a.Database, b.Database)
 	asks := func() bool {
-		healer.mu.Lock()
-		defer healer.mu.Unlock()
-		return len(healer.timers) > 0
+		healer.dispatcher.mu.Lock()
+		defer healer.dispatcher.mu.Unlock()
+		return len(healer.dispatcher.timers.armed) > 0
 	}
 	var found atomic.Bool
 	slow := cluster.open(func(c *Config) {
@@ -205,9 +205,9 @@ func TestServerDies(t *testing.T) {
 	waiting := commit()
 	late, hasty := begin(t, client, 2, 1, a, b), begin(t, client, 3, 1, a, b)
 	mayCommit := func() error {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		return client.way.mayCommit(late.id)
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		return client.paxos.checkQuorum(late.id)
 	}
 	require.Eventually(t, func() bool { return mayCommit() != nil }, time.Minute, 10*time.Millisecond)
 	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

@@ -4,13 +4,13 @@ import (
 	"database/sql"
 	"math/rand/v2"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/catalog"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -40,7 +40,7 @@ func TestServicesStartAtOnce(t *testing.T) {
 						Databases: []Database{PostgreSQL(1, p), MariaDB(2, b.direct)},
 					})
 					if err == nil {
-						prefixes[i] = client.prefix(1) + client.prefix(2)
+						prefixes[i] = client.databases.namespace(1).PaxosPrefix() + client.databases.namespace(2).PaxosPrefix()
 						err = client.Close(limited(t))
 					}
 					return err
@@ -83,38 +83,38 @@ func TestSwappedNumbers(t *testing.T) {
 // of its servers is enough to know the cluster.
 func TestNumberInTheDatabase(t *testing.T) {
 	t.Parallel()
-	row := use{"", 1, "f1 f2"}
+	row := registration("", 1, "f1 f2")
 	for _, c := range []struct {
 		name       string
-		want       use
+		want       catalog.Registration
 		isMajority bool
-		got        use // number 0 for an error
+		got        catalog.Registration // number 0 for an error
 		writes     bool
 		err        string
 	}{
-		{name: "known", want: use{"", 1, "f2"}, got: row},
-		{name: "a new server", want: use{"", 1, "f2 f3"}, got: use{"", 1, "f1 f2 f3"}, writes: true},
-		{name: "another number", want: use{"", 2, "f2"}, err: "set number = 2 where cluster = 'shop'"},
-		{name: "too few servers", want: use{"", 1, "f4"}, err: errFewServers.Error()},
+		{name: "known", want: registration("", 1, "f2"), got: row},
+		{name: "a new server", want: registration("", 1, "f2 f3"), got: registration("", 1, "f1 f2 f3"), writes: true},
+		{name: "another number", want: registration("", 2, "f2"), err: "set number = 2 where cluster = 'shop'"},
+		{name: "too few servers", want: registration("", 1, "f4"), err: catalog.ErrNoQuorum.Error()},
 		{
-			name: "another cluster", want: use{"", 2, "f4 f5"}, isMajority: true,
-			got: use{"00", 2, "f4 f5"}, writes: true,
+			name: "another cluster", want: registration("", 2, "f4 f5"), isMajority: true,
+			got: registration("00", 2, "f4 f5"), writes: true,
 		},
 		{
-			name: "one that has its mark", want: use{"k3", 2, "f4 f5"}, isMajority: true,
-			got: use{"k3", 2, "f4 f5"}, writes: true,
+			name: "one that has its mark", want: registration("k3", 2, "f4 f5"), isMajority: true,
+			got: registration("k3", 2, "f4 f5"), writes: true,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := registry{uses: []use{row}, random: func(time.Duration) time.Duration { return 0 }}
-			err := r.join("shop", c.want, c.isMajority)
+			r := catalog.Catalog{Registrations: []catalog.Registration{row}, Random: func(time.Duration) time.Duration { return 0 }}
+			err := r.Join("shop", c.want, c.isMajority)
 			if c.err != "" {
 				require.ErrorContains(t, err, c.err)
 				return
 			}
 			require.NoError(t, err)
-			require.Equal(t, c.got, r.use)
-			require.Equal(t, c.writes, r.write)
+			require.Equal(t, c.got, r.Own)
+			require.Equal(t, c.writes, r.Dirty)
 		})
 	}
 }
@@ -134,7 +134,7 @@ func TestSecondClusterOfTheSameName(t *testing.T) {
 			names, err := c.prepared(a)
 			require.NoError(t, err)
 			require.Len(t, names, 1)
-			require.False(t, strings.HasPrefix(names[0], healer.prefix(1)))
+			require.False(t, strings.HasPrefix(names[0], healer.databases.namespace(1).PaxosPrefix()))
 			time.Sleep(2 * time.Second) // it looks ten times
 			c.open(nil, a.Database, b.Database)
 			require.Equal(t, 1, settled(t, c, a, b), "the other cluster has rolled it back")
@@ -162,7 +162,7 @@ func TestCopyForStaging(t *testing.T) {
 	}, PostgreSQL(2, p))
 	require.Eventually(t, log.has("another cluster has prepared this"), 2*time.Minute,
 		50*time.Millisecond)
-	require.Regexp(t, `^px1_copyforstaging\.[a-z0-9]{2}_$`, client.prefix(2))
+	require.Regexp(t, `^px1_copyforstaging\.[a-z0-9]{2}_$`, client.databases.namespace(2).PaxosPrefix())
 	var n int
 	require.NoError(t, p.QueryRow(limited(t), "select count(*) from pg_prepared_xacts").Scan(&n))
 	require.Equal(t, 1, n)
@@ -208,7 +208,7 @@ func TestRestoredWithoutItsRows(t *testing.T) {
 			first, c := newCluster(t), newCluster(t)
 			require.NoError(t, first.open(nil, a.Database, b.Database).Close(limited(t)))
 			client := c.open(nil, PostgreSQL(1, pool(t, a.server)), MariaDB(2, b.direct))
-			marks := [2]string{client.prefix(1), client.prefix(2)}
+			marks := [2]string{client.databases.namespace(1).PaxosPrefix(), client.databases.namespace(2).PaxosPrefix()}
 			require.Contains(t, marks[0], ".")
 			for i, db := range []*subject{a, b} {
 				_, err := db.direct.Exec(queries[i])
@@ -221,14 +221,14 @@ func TestRestoredWithoutItsRows(t *testing.T) {
 				return n > 0 && m > 0
 			}, time.Minute, 10*time.Millisecond)
 			next := c.open(nil, PostgreSQL(1, pool(t, a.server)), MariaDB(2, b.direct))
-			require.Equal(t, marks, [2]string{next.prefix(1), next.prefix(2)})
+			require.Equal(t, marks, [2]string{next.databases.namespace(1).PaxosPrefix(), next.databases.namespace(2).PaxosPrefix()})
 			require.Equal(t, hello(client).Bits, hello(next).Bits)
 		})
 	}
 }
 
 // hello is what a client says to servers.
-func hello(c *Client) link.Hello { return c.way.(*served).hello() }
+func hello(c *Client) link.Hello { return c.paxos.hello(nil) }
 
 // TestOneDatabaseTwice: it has one number, and keeps the first one.
 func TestOneDatabaseTwice(t *testing.T) {
@@ -236,7 +236,7 @@ func TestOneDatabaseTwice(t *testing.T) {
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	for _, c := range []*cluster{newCluster(t), withoutServers(t)} {
 		_, err := Open(limited(t), Config{
-			Cluster: c.name, Servers: c.addrs, Log: c.logger, mayLose: true,
+			Cluster: c.name, Servers: c.addrs, Log: c.logger, allowUnsynced: true,
 			Databases: []Database{a.Database, PostgreSQL(2, pool(t, a.server))},
 		})
 		require.ErrorContains(t, err, "database 2: this service also calls it 1")
@@ -251,11 +251,11 @@ func TestClusterIsForgotten(t *testing.T) {
 	a, c := newSubject(t, testdb.PostgreSQL, "1"), withoutServers(t)
 	c.open(nil, a.Database)
 	client := c.open(nil, a.Database)
-	before, _ := client.marks.Load(uint8(1))
+	before, _ := client.databases.suffixes.Load(uint8(1))
 	_, err := a.direct.Exec("delete from paxoscommit.clusters")
 	require.NoError(t, err)
-	require.NoError(t, client.register(limited(t), 1))
-	after, _ := client.marks.Load(uint8(1))
+	require.NoError(t, client.databases.register(limited(t), 1))
+	after, _ := client.databases.suffixes.Load(uint8(1))
 	require.Equal(t, before, after)
 }
 
@@ -282,7 +282,7 @@ func TestRightsForDecisions(t *testing.T) {
 			p, err := newPool(t, config)
 			require.NoError(t, err)
 			_, err = Open(limited(t), Config{
-				Cluster: c.name, Databases: []Database{PostgreSQL(1, p)}, Log: c.logger, mayLose: true,
+				Cluster: c.name, Databases: []Database{PostgreSQL(1, p)}, Log: c.logger, allowUnsynced: true,
 			})
 			require.ErrorContains(t, err, "run once: ")
 			_, cure, _ := strings.Cut(err.Error(), "run once: ")
@@ -291,7 +291,7 @@ func TestRightsForDecisions(t *testing.T) {
 			client := c.open(func(c *Config) { c.hour = time.Hour }, PostgreSQL(1, p))
 			_, err = a.direct.Exec("update paxoscommit.source set begun = begun - interval '2 days'")
 			require.NoError(t, err)
-			require.NoError(t, client.serverless.dropSources(limited(t), 1))
+			require.NoError(t, client.collector.collect(limited(t), 1))
 			var n int
 			require.NoError(t, a.direct.QueryRow("select count(*) from paxoscommit.source").Scan(&n))
 			require.Zero(t, n)
@@ -327,7 +327,7 @@ func TestNoRightToMakeTables(t *testing.T) {
 	require.NoError(t, err)
 	defer db.Close()
 	_, err = Open(limited(t), Config{
-		Cluster: "shop", Databases: []Database{PostgreSQL(1, p), MariaDB(2, db)}, mayLose: true,
+		Cluster: "shop", Databases: []Database{PostgreSQL(1, p), MariaDB(2, db)}, allowUnsynced: true,
 	})
 	require.ErrorContains(t, err, "database 1: ")
 	require.ErrorContains(t, err, "database 2: ", "a person can mend both at once")
@@ -379,11 +379,11 @@ func TestWrongAddress(t *testing.T) {
 		lead(a.server.Address())
 		decided()
 	}), a.Database, PostgreSQL(2, p))
-	tx := begin(t, client, 1, 1, a, &subject{Database: client.databases[2], kind: b.kind})
+	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	require.NoError(t, tx.Commit(ctx), "it is decided")
-	client.mu.Lock()
-	open := len(client.txs)
-	client.mu.Unlock()
+	client.dispatcher.mu.Lock()
+	open := len(client.dispatcher.txs)
+	client.dispatcher.mu.Unlock()
 	require.NotZero(t, open, "the servers believe that database 2 has committed")
 	require.NoError(t, b.server.Restart())
 	lead(b.server.Address())
@@ -394,29 +394,15 @@ func TestWrongAddress(t *testing.T) {
 func TestMariaDBWithoutItsRow(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, testdb.MariaDB, "1")
-	identify := func(r *registry) error {
-		r.random = rand.N[time.Duration]
-		return r.identify("a MariaDB", "")
+	identify := func(r *catalog.Catalog) error {
+		r.Random = rand.N[time.Duration]
+		return r.Identify("a MariaDB", "")
 	}
-	require.NoError(t, s.register(limited(t), "shop", identify))
-	require.NoError(t, s.finish(limited(t), "px1_conform_nothing", true))
+	require.NoError(t, s.Register(limited(t), "shop", identify))
+	require.NoError(t, s.Resolve(limited(t), "px1_conform_nothing", true))
 	_, err := s.direct.Exec("delete from paxoscommit.identity")
 	require.NoError(t, err)
-	require.ErrorContains(t, s.finish(limited(t), "px1_conform_nothing", true), "it has lost its row")
-}
-
-// TestMarks: each cluster has one that is free, until there are too many.
-func TestMarks(t *testing.T) {
-	t.Parallel()
-	r := registry{random: rand.N[time.Duration]}
-	for range 36*36 + 1 {
-		r.use = use{}
-		require.NoError(t, r.mark("dev"))
-		require.False(t, slices.ContainsFunc(r.uses, func(u use) bool { return u.mark == r.use.mark }))
-		r.uses = append(r.uses, r.use)
-	}
-	require.Empty(t, r.uses[0].mark)
-	require.ErrorContains(t, r.mark("dev"), "too many clusters")
+	require.ErrorContains(t, s.Resolve(limited(t), "px1_conform_nothing", true), "it has lost its row")
 }
 
 // TestDumpOfADatabase: a dump is loaded into another database. It has the same rows, so it is taken
@@ -442,10 +428,10 @@ func TestDumpOfADatabase(t *testing.T) {
 // services that each know another server would take their own cluster for two.
 func TestFirstServersNeedAMajority(t *testing.T) {
 	t.Parallel()
-	r := registry{uses: []use{{number: 1}}}
-	require.ErrorIs(t, r.join("dev", use{number: 1, servers: "a"}, false), errFewServers)
-	require.NoError(t, r.join("dev", use{number: 1, servers: "a b"}, true))
-	require.Equal(t, use{number: 1, servers: "a b"}, r.use)
+	r := catalog.Catalog{Registrations: []catalog.Registration{{Number: 1}}}
+	require.ErrorIs(t, r.Join("dev", catalog.Registration{Number: 1, Servers: "a"}, false), catalog.ErrNoQuorum)
+	require.NoError(t, r.Join("dev", catalog.Registration{Number: 1, Servers: "a b"}, true))
+	require.Equal(t, catalog.Registration{Number: 1, Servers: "a b"}, r.Own)
 }
 
 // TestRefusedServiceLeavesNoNumber: a service swaps a known database with a new one. The operator
@@ -456,9 +442,13 @@ func TestRefusedServiceLeavesNoNumber(t *testing.T) {
 	c := withoutServers(t)
 	c.open(nil, a.Database)
 	_, err := Open(limited(t), Config{
-		Cluster: c.name, Log: c.logger, mayLose: true,
+		Cluster: c.name, Log: c.logger, allowUnsynced: true,
 		Databases: []Database{PostgreSQL(1, pool(t, b.server)), PostgreSQL(2, pool(t, a.server))},
 	})
 	require.ErrorContains(t, err, "it is database 1 of cluster")
 	c.open(nil, PostgreSQL(1, pool(t, a.server)), b.Database)
+}
+
+func registration(suffix string, number int, servers string) catalog.Registration {
+	return catalog.Registration{Suffix: suffix, Number: number, Servers: servers}
 }

@@ -8,6 +8,8 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/simtime"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
@@ -22,19 +24,19 @@ type rangeWrites struct {
 // watch counts rows of transactions over both databases.
 func (w *rangeWrites) watch(pools [2]*labPool) {
 	w.ranges, w.markers = map[int64]time.Time{}, map[int64]time.Time{}
-	pools[0].afterWrite = func(s sourceRow) error {
+	pools[0].afterWrite = func(s rm.Range) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if s.members != "" {
-			w.markers[-s.id] = time.Now()
+		if s.Participants != "" {
+			w.markers[-s.ID] = time.Now()
 		}
 		return nil
 	}
-	pools[1].afterWrite = func(s sourceRow) error {
+	pools[1].afterWrite = func(s rm.Range) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if s.members != "" {
-			w.ranges[s.id] = time.Now()
+		if s.Participants != "" {
+			w.ranges[s.ID] = time.Now()
 		}
 		if w.fails {
 			return errSimGone
@@ -54,9 +56,9 @@ func (w *rangeWrites) count(rows map[int64]time.Time) int {
 func (w *rangeWrites) take(t *testing.T, c *Client) time.Duration {
 	t.Helper()
 	begun := time.Now()
-	tx, err := c.take(context.Background(), core.FullSet(2))
+	tx, err := c.dispatcher.nextID(context.Background(), core.FullSet(2))
 	require.NoError(t, err)
-	id, _ := rowOf(tx)
+	id, _ := xid.RecordKey(tx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	require.Contains(t, w.markers, id)
@@ -83,8 +85,8 @@ func TestIDRangeIsRenewedBeforeItsIDsRunOut(t *testing.T) {
 		var w rangeWrites
 		client := l.open(w.watch)
 		w.take(t, client)
-		s := client.serverless.sourceOf(core.FullSet(2))
-		s.seq = maxSeq - 5
+		s := client.lastResource.allocatorFor(core.FullSet(2))
+		s.seq = xid.MaxSeq - 5
 		for range 10 {
 			require.Zero(t, w.take(t, client))
 			time.Sleep(100 * time.Millisecond)
@@ -115,7 +117,7 @@ func TestFailedBeginsShareOneMarkerRow(t *testing.T) {
 			l.w.Begin(simtime.Fault{Kind: "crash", Who: []string{"db2"}, For: down})
 			for range seconds {
 				time.Sleep(time.Second - 5*labDelay)
-				_, err := client.take(within(t, 5*labDelay), core.FullSet(2))
+				_, err := client.dispatcher.nextID(within(t, 5*labDelay), core.FullSet(2))
 				require.Error(t, err)
 			}
 			time.Sleep(10 * time.Second)
@@ -135,7 +137,7 @@ func TestIDRangeWithLostAnswerIsNotAdopted(t *testing.T) {
 		var w rangeWrites
 		client := l.open(w.watch)
 		w.fails = true
-		_, err := client.take(context.Background(), core.FullSet(2))
+		_, err := client.dispatcher.nextID(context.Background(), core.FullSet(2))
 		require.ErrorIs(t, err, errSimGone)
 		w.fails = false
 		for range 2 {
@@ -152,7 +154,7 @@ func TestFullIDRangeGivesNoMoreIDs(t *testing.T) {
 		var w rangeWrites
 		client := l.open(w.watch)
 		w.take(t, client)
-		client.serverless.sourceOf(core.FullSet(2)).seq = maxSeq - 1
+		client.lastResource.allocatorFor(core.FullSet(2)).seq = xid.MaxSeq - 1
 		require.Zero(t, w.take(t, client))
 		require.NotZero(t, w.take(t, client))
 		require.Equal(t, 2, w.count(w.ranges))

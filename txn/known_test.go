@@ -39,10 +39,10 @@ func TestPgDog1271(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, names, 1)
 	client := cluster.open(nil, a.Database, b.Database)
-	p, members, ok := client.parseName(names[0])
+	x, ok := client.databases.parseXID(names[0])
 	require.True(t, ok)
 	require.Equal(t, 1, settled(t, cluster, a, b))
-	require.NoError(t, client.Outcome(limited(t), link.ID(p.tx, members)))
+	require.NoError(t, client.Outcome(limited(t), x.ID()))
 }
 
 // TestPgDog1535: segments of the log were removed that a transaction in doubt still needed
@@ -75,10 +75,10 @@ func TestVitess16576(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, testdb.MariaDB, "1")
 	b := s.prepareAdd(t, "v")
-	err := s.finish(limited(t), "px1_conform_v", true)
+	err := s.Resolve(limited(t), "px1_conform_v", true)
 	require.ErrorContains(t, err, "another session still has it")
-	require.NoError(t, b.finish(limited(t), true))
-	require.NoError(t, s.finish(limited(t), "px1_conform_v", true))
+	require.NoError(t, b.Resolve(limited(t), true))
+	require.NoError(t, s.Resolve(limited(t), "px1_conform_v", true))
 	s.holds(t, 1)
 }
 
@@ -119,28 +119,28 @@ func TestAtomikos168(t *testing.T) {
 			a, b := pair(t, kind)
 			cluster := newCluster(t)
 			client := cluster.open(func(c *Config) { c.Grace = time.Hour }, a.Database, b.Database)
-			id, err := client.take(limited(t), 3)
+			id, err := client.dispatcher.nextID(limited(t), 3)
 			require.NoError(t, err)
-			client.giveBack(id)
-			foreign, err := b.begin(limited(t), client.name(id, 3, 2))
+			client.dispatcher.returnID(id)
+			foreign, err := b.Begin(limited(t), client.databases.formatXID(id, 3, 2))
 			require.NoError(t, err)
 			require.NoError(t, b.run(foreign, "update things set n = 9 where id = 2"))
-			require.NoError(t, foreign.prepare(limited(t)))
-			foreign.leave()
+			require.NoError(t, foreign.Prepare(limited(t)))
+			foreign.Release()
 			transfer := func() error {
 				tx, err := client.Begin(limited(t), a.Database, b.Database)
 				if err != nil {
 					return err
 				}
-				require.NoError(t, a.run(tx.in(a.Database), "update things set n = n + 1 where id = 1"))
-				require.NoError(t, b.run(tx.in(b.Database), "update things set n = n - 1 where id = 1"))
+				require.NoError(t, a.run(tx.branchIn(a.Database), "update things set n = n + 1 where id = 1"))
+				require.NoError(t, b.run(tx.branchIn(b.Database), "update things set n = n - 1 where id = 1"))
 				return tx.Commit(limited(t))
 			}
 			require.Error(t, transfer())
 			require.NoError(t, transfer())
 			names, err := cluster.prepared(b)
 			require.NoError(t, err)
-			require.Equal(t, []string{client.name(id, 3, 2)}, names)
+			require.Equal(t, []string{client.databases.formatXID(id, 3, 2)}, names)
 			require.NoError(t, client.Close(limited(t)))
 			cluster.open(nil, a.Database, b.Database)
 			require.Equal(t, 1, settled(t, cluster, a, b))
@@ -156,14 +156,14 @@ func TestSeata4073(t *testing.T) {
 	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
 	client := cluster.open(nil, a.Database, b.Database)
-	tx, err := client.take(limited(t), 3)
+	tx, err := client.dispatcher.nextID(limited(t), 3)
 	require.NoError(t, err)
-	lonely, err := a.begin(limited(t), client.name(tx, 3, 1))
+	lonely, err := a.Begin(limited(t), client.databases.formatXID(tx, 3, 1))
 	require.NoError(t, err)
 	require.NoError(t, a.run(lonely, "update things set n = 1 where id = 1"))
-	require.NoError(t, lonely.prepare(limited(t)))
+	require.NoError(t, lonely.Prepare(limited(t)))
 	require.Zero(t, settled(t, cluster, a, b))
-	require.NoError(t, lonely.finish(limited(t), false))
+	require.NoError(t, lonely.Resolve(limited(t), false))
 	require.ErrorIs(t, client.Outcome(limited(t), link.ID(tx, 3)), ErrAborted)
 }
 
@@ -176,20 +176,20 @@ func TestGreenplum10393(t *testing.T) {
 	client := cluster.open(nil, a.Database, b.Database)
 	tx, err := client.Begin(limited(t), a.Database, b.Database)
 	require.NoError(t, err)
-	slow, err := a.begin(limited(t), client.name(tx.id, tx.members, 1))
+	slow, err := a.Begin(limited(t), client.databases.formatXID(tx.id, tx.participants, 1))
 	require.NoError(t, err)
 	require.NoError(t, a.run(slow, "update things set n = 1 where id = 1"))
 	for _, db := range []*subject{a, b} {
-		require.NoError(t, tx.in(db.Database).rollback(limited(t)))
+		require.NoError(t, tx.branchIn(db.Database).Rollback(limited(t)))
 	}
-	tx.over = true
-	tx.giveBack(context.Canceled) // it ends as aborted
+	tx.ended = true
+	tx.releaseID(context.Canceled) // it ends as aborted
 	require.Eventually(t, func() bool {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		return len(client.txs) == 0
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		return len(client.dispatcher.txs) == 0
 	}, time.Minute, time.Millisecond)
-	require.NoError(t, slow.prepare(limited(t)))
+	require.NoError(t, slow.Prepare(limited(t)))
 	require.Zero(t, settled(t, cluster, a, b))
-	require.NoError(t, slow.finish(limited(t), false))
+	require.NoError(t, slow.Resolve(limited(t), false))
 }

@@ -6,31 +6,33 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestEachCallTakesTheLock: all transactions of a service share what its client knows. Two that
 // take an id at the same moment would otherwise get the same one now and then.
 // It reads the stacks of all goroutines, so it must not run in parallel with other tests.
 func TestEachCallTakesTheLock(t *testing.T) {
-	ended := make(chan struct{})
-	close(ended)
-	c := &Client{closed: true, ended: ended, config: Config{Servers: []string{"server.invalid:1"}}}
-	s := newServed(c)
-	c.way = s
+	client, err := newClient(Config{
+		Cluster: "locks", Servers: []string{"127.0.0.1:1"}, Databases: []Database{&quick{n: 1}},
+	}) // which dials nothing
+	require.NoError(t, err)
+	c, s := client.dispatcher, client.paxos
+	c.drain()
+	c.stop(true)
 	for name, call := range map[string]func(){
-		"(*Client).take":      func() { c.take(t.Context(), 1) }, //nolint:errcheck // it is closed
-		"(*Client).giveBack":  func() { c.giveBack(core.TxID{}) },
-		"(*Client).leaveOpen": func() { c.leaveOpen(core.TxID{}) },
-		"(*Client).commit":    func() { c.commit(&Tx{}) },
-		"(*Client).end":       func() { c.end(false) },
-		"(*served).take":      func() { s.take(t.Context(), 1) }, //nolint:errcheck // not wanted
-		"(*served).receive":   func() { s.receive(nil) },
-		"(*served).hello":     func() { s.hello() },
-		"(*served).welcome":   func() { s.welcome(&link.Hello{}, 1) }, //nolint:errcheck // it is refused
+		"(*dispatcher).nextID":     func() { c.nextID(t.Context(), 1) }, //nolint:errcheck // it is closed
+		"(*dispatcher).returnID":   func() { c.returnID(core.TxID{}) },
+		"(*dispatcher).abandonID":  func() { c.abandonID(core.TxID{}) },
+		"(*dispatcher).commit":     func() { c.commit(&txState{}) },
+		"(*dispatcher).stop":       func() { c.stop(false) },
+		"(*paxosMode).nextID":      func() { s.nextID(t.Context(), 1) }, //nolint:errcheck // not wanted
+		"(*paxosMode).receive":     func() { s.receive(nil) },
+		"(*paxosMode).hello":       func() { s.hello(nil) },
+		"(*paxosMode).handleHello": func() { s.handleHello(&link.Hello{}, 1) }, //nolint:errcheck // it is refused
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.mu.Lock()

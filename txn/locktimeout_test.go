@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/postgres"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -54,7 +56,7 @@ func TestCrossDatabaseDeadlockEnds(t *testing.T) {
 		}
 		c, a, b := newAccounts(t, driver, role)
 		if driver == "mysql" { // the PostgreSQL ends it
-			a = a.connect(t, a.number(), a.url("innodb_lock_wait_timeout=100"))
+			a = a.connect(t, a.Number(), a.url("innodb_lock_wait_timeout=100"))
 		}
 		d := openDuo(c, a, b, lockTimeoutIs(shortLockTimeout))
 		crossDeadlock(t, d, lockRow)
@@ -168,7 +170,7 @@ func TestErrorOnConnIsRetriedAtMostOnce(t *testing.T) {
 		require.Equal(t, errGaveUp, err)
 		require.Equal(t, 2, runs)
 		runs, err = do(duplicate, false)
-		require.Equal(t, "23505", stateOf(err))
+		require.Equal(t, "23505", postgres.SQLState(err))
 		require.Equal(t, 1, runs)
 	})
 }
@@ -178,10 +180,10 @@ func TestLockTimeoutSchedule(t *testing.T) {
 	t.Parallel()
 	c := Config{random: func(n time.Duration) time.Duration { return n - 1 }}
 	require.Equal(t, 6250*time.Millisecond, c.lockTimeoutOf(1, 0))
-	require.Equal(t, 25*time.Second, c.lockTimeoutOf(tries-1, 2))
-	require.Zero(t, c.lockTimeoutOf(tries, 2))
+	require.Equal(t, 25*time.Second, c.lockTimeoutOf(maxAttempts-1, 2))
+	require.Zero(t, c.lockTimeoutOf(maxAttempts, 2))
 	c.LockTimeout = 1<<63 - 1
-	require.Positive(t, c.lockTimeoutOf(tries-1, tries-2), "no overflow")
+	require.Positive(t, c.lockTimeoutOf(maxAttempts-1, maxAttempts-2), "no overflow")
 	c.LockTimeout = -1
 	require.Zero(t, c.lockTimeoutOf(1, 0))
 }
@@ -244,7 +246,7 @@ func TestApplicationsOwnLockErrorsAreNotRetried(t *testing.T) {
 			require.ErrorIs(t, d.Do(ctx, d.both, func(tx *Tx) error {
 				runs++
 				time.Sleep(2 * time.Millisecond)
-				require.Equal(t, "55P03", stateOf(d.a.exec(ctx, tx, statement)))
+				require.Equal(t, "55P03", postgres.SQLState(d.a.exec(ctx, tx, statement)))
 				return errGaveUp
 			}), errGaveUp)
 			require.Equal(t, 1, runs, statement)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"paxoscommit/internal/testdb"
+	mysqlrm "paxoscommit/txn/internal/mysql"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -60,14 +62,14 @@ func newTap(t *testing.T, s *subject) *tap {
 		db, err := sql.Open("mysql", url)
 		require.NoError(t, err)
 		t.Cleanup(func() { db.Close() })
-		s.Database = MariaDB(s.number(), db)
+		s.Database = MariaDB(s.Number(), db)
 	} else {
 		pool, err := pgxpool.New(limited(t), url)
 		require.NoError(t, err)
 		t.Cleanup(func() { closePool(t, pool) })
-		s.Database = PostgreSQL(s.number(), pool)
+		s.Database = PostgreSQL(s.Number(), pool)
 	}
-	t.Cleanup(s.close)
+	t.Cleanup(s.Close)
 	return p
 }
 
@@ -151,21 +153,21 @@ func TestBadMoments(t *testing.T) {
 		}
 		for _, c := range []struct {
 			call, text string
-			do         func(ctx context.Context, b branch) error
+			do         func(ctx context.Context, b rm.Branch) error
 		}{
-			{"prepare", prepare, func(ctx context.Context, b branch) error { return b.prepare(ctx) }},
-			{"finish", commit, func(ctx context.Context, b branch) error { return b.finish(ctx, true) }},
-			{"commit", alone, func(ctx context.Context, b branch) error { return b.commit(ctx) }},
+			{"prepare", prepare, func(ctx context.Context, b rm.Branch) error { return b.Prepare(ctx) }},
+			{"finish", commit, func(ctx context.Context, b rm.Branch) error { return b.Resolve(ctx, true) }},
+			{"commit", alone, func(ctx context.Context, b rm.Branch) error { return b.CommitOnePhase(ctx) }},
 		} {
 			for when, f := range map[string]fault{"lost": lost, "unanswered": unanswered, "late": late} {
 				t.Run(kind.String()+"/"+c.call+"/"+when, func(t *testing.T) {
 					t.Parallel()
 					p := newTap(t, newSubject(t, kind, "1"))
-					b, err := p.begin(limited(t), name)
+					b, err := p.Begin(limited(t), name)
 					require.NoError(t, err)
 					require.NoError(t, p.run(b, add))
 					if c.call == "finish" {
-						require.NoError(t, b.prepare(limited(t)))
+						require.NoError(t, b.Prepare(limited(t)))
 					}
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					if f == late {
@@ -176,28 +178,28 @@ func TestBadMoments(t *testing.T) {
 					err = c.do(ctx, b)
 					close(p.over)
 					require.Error(t, err)
-					require.False(t, isRefused(err), "it may have happened: %v", err)
+					require.False(t, rm.IsRolledBack(err), "it may have happened: %v", err)
 					if c.call == "commit" {
 						if f != lost { // later, if it was late
 							require.Eventually(t, func() bool { return p.sum(t) == 1 }, time.Minute, time.Millisecond)
 						}
 						return
 					}
-					b.leave()
+					b.Release()
 					want := 1
 					if c.call == "prepare" && f == lost {
 						want = 0
 					} else if c.call == "prepare" {
 						require.Eventually(t, func() bool {
-							names, err := p.prepared(limited(t), 0, name)
+							names, err := p.Recover(limited(t), 0, name)
 							return err == nil && len(names) == 1
 						}, time.Minute, time.Millisecond, "it is prepared, so it must be found")
 					}
 					require.Eventually(t, func() bool {
-						return p.finish(limited(t), name, true) == nil
+						return p.Resolve(limited(t), name, true) == nil
 					}, time.Minute, 10*time.Millisecond, "others must be able to finish it")
 					p.holds(t, want)
-					names, err := p.prepared(limited(t), 0, name)
+					names, err := p.Recover(limited(t), 0, name)
 					require.NoError(t, err)
 					require.Empty(t, names)
 				})
@@ -215,8 +217,8 @@ func TestReaderThatCannotCommit(t *testing.T) {
 	client := newCluster(t).open(nil, a.Database, b.Database)
 	tx, err := client.Begin(limited(t), Isolated(a.Database, sql.LevelSerializable), b.Database)
 	require.NoError(t, err)
-	require.NoError(t, a.run(tx.in(a.Database), "select n from things"))
-	require.NoError(t, b.run(tx.in(b.Database), add))
+	require.NoError(t, a.run(tx.branchIn(a.Database), "select n from things"))
+	require.NoError(t, b.run(tx.branchIn(b.Database), add))
 	p.arm("commit\x00", lost) // the whole statement
 	require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted)
 	b.holds(t, 0)
@@ -266,14 +268,14 @@ func TestMariaDBLetsGoOfWhatItHasPrepared(t *testing.T) {
 	db, err := sql.Open("mysql", s.server.URL())
 	require.NoError(t, err)
 	t.Cleanup(func() { db.Close() })
-	b, err := MariaDB(1, db).begin(limited(t), name) // the healer has sessions of another pool
+	b, err := MariaDB(1, db).adapter.Begin(limited(t), name) // the healer has sessions of another pool
 	require.NoError(t, err)
 	require.NoError(t, s.run(b, add))
-	require.NoError(t, b.prepare(limited(t)))
-	b.leave()
-	time.Sleep(leavingTime)
+	require.NoError(t, b.Prepare(limited(t)))
+	b.Release()
+	time.Sleep(mysqlrm.DetachDelay)
 	require.Eventually(t, func() bool {
-		return s.finish(limited(t), name, true) == nil
+		return s.Resolve(limited(t), name, true) == nil
 	}, time.Minute, 10*time.Millisecond, "its session keeps it")
 	s.holds(t, 1)
 }

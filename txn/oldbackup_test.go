@@ -81,11 +81,11 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 		require.NoError(t, err)
 		for _, db := range []*subject{a, b} {
 			query := fmt.Sprintf("insert into things values (%d, 1)", row)
-			require.NoError(t, db.run(tx.in(db.Database), query))
+			require.NoError(t, db.run(tx.branchIn(db.Database), query))
 		}
 		commits := row%2 == 0
 		if !commits {
-			require.Error(t, a.run(tx.in(a.Database), "insert into things values (1, 1)"))
+			require.Error(t, a.run(tx.branchIn(a.Database), "insert into things values (1, 1)"))
 		}
 		ids[tx.ID()] = commits
 		group.Go(func() {
@@ -141,7 +141,7 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	}, 2*time.Minute, 100*time.Millisecond, "doubts do not say that nothing remembers them")
 	for _, name := range held { // a person looks at the first database
 		require.Eventually(t, func() bool {
-			return b.finish(t.Context(), name, ids[idIn(name)]) == nil
+			return b.Resolve(t.Context(), name, ids[idIn(name)]) == nil
 		}, time.Minute, time.Millisecond)
 	}
 	require.Equal(t, a.ended(t), b.ended(t), "half of a transaction is lost")
@@ -175,8 +175,8 @@ const loaded = 16
 func moveOne(ctx context.Context, client *Client, row int, a, b *subject) error {
 	return client.Do(ctx, []Database{a.Database, b.Database}, func(tx *Tx) error {
 		return errors.Join(
-			a.run(tx.in(a.Database), fmt.Sprintf("update things set n = n + 1 where id = %d", row)),
-			b.run(tx.in(b.Database), fmt.Sprintf("update things set n = n - 1 where id = %d", row)))
+			a.run(tx.branchIn(a.Database), fmt.Sprintf("update things set n = n + 1 where id = %d", row)),
+			b.run(tx.branchIn(b.Database), fmt.Sprintf("update things set n = n - 1 where id = %d", row)))
 	})
 }
 
@@ -192,7 +192,7 @@ func (s *subject) allowSessions(t *testing.T, many int32) {
 	config.MaxConns = many
 	p, err := newPool(t, config)
 	require.NoError(t, err)
-	s.Database = PostgreSQL(db.n, p)
+	s.Database = PostgreSQL(db.adapter.Num, p)
 }
 
 // ended returns the rows from 100 on, which tell how transactions have ended.

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/rm"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 )
@@ -122,7 +124,7 @@ func TestFailedReaderAbortsWriter(t *testing.T) {
 		d, ctx := newDuo(t, driver, lastResource), limited(t)
 		for statement, want := range map[string]error{
 			"select 1 / 0": ErrAborted, "select pg_terminate_backend(pg_backend_pid())": ErrAborted,
-			"commit": errEnded,
+			"commit": rm.ErrEndedByStatement,
 		} {
 			require.ErrorIs(t, d.Do(ctx, d.both, func(tx *Tx) error {
 				_ = d.a.exec(ctx, tx, statement)
@@ -192,7 +194,7 @@ func (a *account) withHiddenSocket(t *testing.T) *account {
 	}
 	p, err := newPool(t, config)
 	require.NoError(t, err)
-	s.Database = PostgreSQL(a.number(), p)
+	s.Database = PostgreSQL(a.Number(), p)
 	return &account{subject: &s, driver: a.driver}
 }
 
@@ -208,7 +210,7 @@ func testClosedConnection(t *testing.T, a *account) {
 		require.ErrorIs(t, client.Do(ctx, []Database{a.Database}, func(tx *Tx) error {
 			var id int
 			require.NoError(t, a.scan(ctx, tx, whoAmI, &id))
-			require.NoError(t, shapes[work].run(ctx, a, tx.in(a.Database)))
+			require.NoError(t, shapes[work].run(ctx, a, tx.branchIn(a.Database)))
 			a.admin(t, fmt.Sprintf(kill, id))
 			require.Eventually(t, func() bool { return a.value(t, fmt.Sprintf(count, id)) == "0" },
 				patience, time.Millisecond)

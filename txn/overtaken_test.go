@@ -9,6 +9,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -17,9 +18,9 @@ import (
 func awaitRest(t *testing.T, c *Client) {
 	t.Helper()
 	require.Eventually(t, func() bool {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return len(c.txs)+len(c.busy)+len(c.timers) == 0
+		c.dispatcher.mu.Lock()
+		defer c.dispatcher.mu.Unlock()
+		return len(c.dispatcher.txs)+len(c.dispatcher.busy)+len(c.dispatcher.timers.armed) == 0
 	}, patience, time.Millisecond, "the client repeats a message forever")
 }
 
@@ -34,7 +35,7 @@ func TestCommitAfterOutcomeWasAskedFor(t *testing.T) {
 				require.NoError(t, err)
 				require.ErrorIs(t, asker.Outcome(limited(t), tx.ID()), ErrAborted)
 				if isForgotten {
-					require.Eventually(t, func() bool { return client.way.(*served).openAtServers() == "" },
+					require.Eventually(t, func() bool { return client.paxos.openAtServers() == "" },
 						patience, 10*time.Millisecond)
 					awaitRest(t, client)
 				}
@@ -58,7 +59,7 @@ func TestScanListsOwnBranchJustBeforeItEnds(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(limited(t)))
 	awaitRest(t, client)
-	client.found(1, client.name(tx.id, tx.members, 1))
+	newScanner(client.dispatcher, 1).recoverBranch(client.databases.formatXID(tx.id, tx.participants, 1))
 	awaitRest(t, client)
 }
 
@@ -81,10 +82,12 @@ type failedOver struct {
 	release chan struct{} // closed when the service has waited for unseenTime
 }
 
-func (f *failedOver) finish(context.Context, string, bool) error {
+func (f *failedOver) manager() rm.Manager { return f }
+
+func (f *failedOver) Resolve(context.Context, string, bool) error {
 	f.asked.Store(true)
 	<-f.release
-	return errUnseen
+	return rm.ErrMaybeLostUnseen
 }
 
 // TestMaybeLostOnlyIfNoServiceAccountsForBranch: a second service is told to commit a branch too.
@@ -103,17 +106,17 @@ func TestMaybeLostOnlyIfNoServiceAccountsForBranch(t *testing.T) {
 			done := make(chan error, 1)
 			go func() { done <- tx.Commit(limited(t)) }()
 			require.Eventually(t, func() bool {
-				owner.mu.Lock()
-				defer owner.mu.Unlock()
+				owner.dispatcher.mu.Lock()
+				defer owner.dispatcher.mu.Unlock()
 				return tx.outcome != 0
 			}, patience, time.Millisecond)
-			other.found(1, other.name(tx.id, tx.members, 1))
+			newScanner(other.dispatcher, 1).recoverBranch(other.databases.formatXID(tx.id, tx.participants, 1))
 			require.Eventually(t, db.asked.Load, patience, time.Millisecond)
 			want := uint64(1)
 			if ownerCommits {
 				want = 0
 				close(resume)
-				require.Eventually(t, func() bool { return owner.way.(*served).openAtServers() == "" },
+				require.Eventually(t, func() bool { return owner.paxos.openAtServers() == "" },
 					patience, 10*time.Millisecond)
 			}
 			close(db.release)
@@ -157,7 +160,7 @@ func TestOnlyAMajorityAccountsForForeignBranch(t *testing.T) {
 	tx, members, err := link.ParseID(finishMany(t, owner, 1, a, b))
 	require.NoError(t, err)
 	m := &core.Message{Tx: tx, Members: members, To: core.Role{Kind: core.Resource, ID: 1}}
-	accounts := func(c *Client) bool { return c.way.(*served).isAccountedFor(limited(t), m) }
+	accounts := func(c *Client) bool { return c.paxos.isAccountedFor(limited(t), m) }
 	require.Eventually(t, func() bool { return accounts(other) }, patience, 10*time.Millisecond)
 	require.False(t, accounts(owner), "a service that knows of no failover may have said done")
 	awaitRest(t, owner)

@@ -32,12 +32,12 @@ func TestPgBouncerWithFewSessions(t *testing.T) {
 			c := []*Client{client, prepares}[i%2]
 			for range 3 {
 				err := c.Do(t.Context(), []Database{a.Database, y.Database}, func(tx *Tx) error {
-					err := y.run(tx.in(y.Database), "set local lock_timeout = '300ms'")
+					err := y.run(tx.branchIn(y.Database), "set local lock_timeout = '300ms'")
 					if err == nil {
-						err = y.run(tx.in(y.Database), add)
+						err = y.run(tx.branchIn(y.Database), add)
 					}
 					if err == nil {
-						err = a.run(tx.in(a.Database), "update things set n = n - 1 where id = 1")
+						err = a.run(tx.branchIn(a.Database), "update things set n = n - 1 where id = 1")
 					}
 					return err
 				})
@@ -102,12 +102,12 @@ func TestTableWithoutTransactions(t *testing.T) {
 	for i, end := range []func(*Tx){
 		func(tx *Tx) { tx.Rollback() },
 		func(tx *Tx) {
-			require.Error(t, b.run(tx.in(b.Database), "insert into things values (1, 1)"))
+			require.Error(t, b.run(tx.branchIn(b.Database), "insert into things values (1, 1)"))
 			require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted)
 		},
 	} {
 		tx := begin(t, client, 1, 1, a, b)
-		require.NoError(t, b.run(tx.in(b.Database), "insert into words values ('kept')"))
+		require.NoError(t, b.run(tx.branchIn(b.Database), "insert into words values ('kept')"))
 		end(tx)
 		require.Equal(t, i+1, strings.Count(log.String(), said))
 	}
@@ -164,7 +164,7 @@ func TestDatabaseIsDownAtTheStart(t *testing.T) {
 					}
 					return client.Do(limited(t), all, func(tx *Tx) error {
 						for _, db := range dbs {
-							if err := db.run(tx.in(db.Database), add); err != nil {
+							if err := db.run(tx.branchIn(db.Database), add); err != nil {
 								return err
 							}
 						}
@@ -247,19 +247,19 @@ func TestNewUser(t *testing.T) {
 		p, err := newPool(t, config)
 		require.NoError(t, err)
 		db := PostgreSQL(1, p)
-		t.Cleanup(db.close)
+		t.Cleanup(db.adapter.Close)
 		return db
 	}
-	b, err := as("old").begin(limited(t), "px1_conform_user")
+	b, err := as("old").adapter.Begin(limited(t), "px1_conform_user")
 	require.NoError(t, err)
 	require.NoError(t, s.run(b, add))
-	require.NoError(t, b.prepare(limited(t)))
-	b.leave()
+	require.NoError(t, b.Prepare(limited(t)))
+	b.Release()
 	after := as("new")
-	require.ErrorContains(t, after.finish(limited(t), "px1_conform_user", true), "permission denied")
+	require.ErrorContains(t, after.adapter.Resolve(limited(t), "px1_conform_user", true), "permission denied")
 	require.Equal(t, []string{"px1_conform_user"}, s.list(t))
 	_, err = s.direct.Exec("grant old to new")
 	require.NoError(t, err)
-	require.NoError(t, after.finish(limited(t), "px1_conform_user", true))
+	require.NoError(t, after.adapter.Resolve(limited(t), "px1_conform_user", true))
 	s.holds(t, 1)
 }

@@ -1,11 +1,13 @@
 package txn
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"paxoscommit/internal/simtime"
+	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
@@ -19,27 +21,27 @@ func TestOthersDoNotSayDone(t *testing.T) {
 		const name = "px1_conform_a"
 		other := newSimPool(s.simDB, s.h, 2)
 		look := func() {
-			_, err := other.prepared(limited(t), time.Hour, namePrefix)
+			_, err := other.Recover(limited(t), time.Hour, xid.PaxosPrefix)
 			require.NoError(t, err)
 		}
 		look()
-		require.NoError(t, other.finish(limited(t), name, true), "it has been committed before")
+		require.NoError(t, other.Resolve(limited(t), name, true), "it has been committed before")
 		b := preparedAdd(t, s, "a")
 		s.simDB.mu.Lock()
 		s.takeOver(0)
 		s.simDB.mu.Unlock()
-		require.Error(t, b.finish(limited(t), true))
-		require.Error(t, other.finish(limited(t), name, true), "before it has looked")
+		require.Error(t, b.Resolve(limited(t), true))
+		require.Error(t, other.Resolve(limited(t), name, true), "before it has looked")
 		look()
-		time.Sleep(othersTime)
-		require.ErrorIs(t, b.finish(limited(t), true), errFailover)
-		require.NotErrorIs(t, other.finish(limited(t), name, true), errFailover, "the first one says so")
-		require.Error(t, other.finish(limited(t), name, true))
+		time.Sleep(postgres.OwnerDelay)
+		require.ErrorIs(t, b.Resolve(limited(t), true), rm.ErrMaybeLost)
+		require.NotErrorIs(t, other.Resolve(limited(t), name, true), rm.ErrMaybeLost, "the first one says so")
+		require.Error(t, other.Resolve(limited(t), name, true))
 		time.Sleep(time.Minute)
-		require.ErrorIs(t, other.finish(limited(t), name, true), errFailover, "the first one is dead")
-		require.NoError(t, other.finish(limited(t), name, false), "an abort loses nothing")
+		require.ErrorIs(t, other.Resolve(limited(t), name, true), rm.ErrMaybeLost, "the first one is dead")
+		require.NoError(t, other.Resolve(limited(t), name, false), "an abort loses nothing")
 		other.end()
-		other.close()
+		other.Close()
 		require.NoError(t, stop())
 	}))
 }
@@ -59,12 +61,12 @@ func TestSecondFailover(t *testing.T) {
 		for range 3 {
 			other := opened(t, s, "b")
 			require.NoError(t, s.add(other, 2, 1))
-			require.NoError(t, other.commit(limited(t)))
+			require.NoError(t, other.CommitOnePhase(limited(t)))
 		}
 		takeOver(3)
-		require.Error(t, b.finish(limited(t), true))
-		time.Sleep(othersTime)
-		require.ErrorIs(t, b.finish(limited(t), true), errFailover)
+		require.Error(t, b.Resolve(limited(t), true))
+		time.Sleep(postgres.OwnerDelay)
+		require.ErrorIs(t, b.Resolve(limited(t), true), rm.ErrMaybeLost)
 		require.NoError(t, stop())
 	}))
 }
@@ -82,18 +84,18 @@ func TestStandbyThatIsAway(t *testing.T) {
 		leave()
 		b := opened(t, s, "a")
 		require.NoError(t, s.add(b, 1, 1))
-		err := b.prepare(limited(t))
+		err := b.Prepare(limited(t))
 		require.Error(t, err)
-		require.False(t, isRefused(err), "it is prepared here")
-		_, err = s.prepared(limited(t), 0, namePrefix)
+		require.False(t, rm.IsRolledBack(err), "it is prepared here")
+		_, err = s.Recover(limited(t), 0, xid.PaxosPrefix)
 		require.Error(t, err, "what it shows may be gone after a failover")
 		time.Sleep(10 * time.Second)
 		require.Len(t, listed(t, s), 1)
 		leave()
-		require.Error(t, b.finish(limited(t), true))
-		require.Error(t, b.finish(limited(t), true), "it is committed, but the standby does not know")
+		require.Error(t, b.Resolve(limited(t), true))
+		require.Error(t, b.Resolve(limited(t), true), "it is committed, but the standby does not know")
 		time.Sleep(10 * time.Second)
-		require.NoError(t, b.finish(limited(t), true))
+		require.NoError(t, b.Resolve(limited(t), true))
 		require.Equal(t, 1, s.sum(t))
 		require.NoError(t, stop())
 	}))
@@ -109,17 +111,17 @@ func TestNewServiceLetsOwnerReportLoss(t *testing.T) {
 		s.takeOver(0)
 		s.simDB.mu.Unlock()
 		newcomer := newSimPool(s.simDB, s.h, 2)
-		require.NoError(t, newcomer.checkRecovery(limited(t), false))
-		require.Error(t, b.finish(limited(t), true))
-		require.ErrorIs(t, newcomer.finish(limited(t), name, true), errNewcomer)
-		time.Sleep(othersTime)
-		require.ErrorIs(t, s.finish(limited(t), name, true), errFailover, "also without its branch")
-		time.Sleep(unseenTime) // if the owner is dead, a service that has seen the failover reports now
-		require.ErrorIs(t, newcomer.finish(limited(t), name, true), errNewcomer)
-		time.Sleep(newcomerTime - unseenTime)
-		require.NoError(t, newcomer.finish(limited(t), name, true))
+		require.NoError(t, newcomer.CheckRecovery(limited(t), false))
+		require.Error(t, b.Resolve(limited(t), true))
+		require.ErrorIs(t, newcomer.Resolve(limited(t), name, true), rm.ErrFateUnknown)
+		time.Sleep(postgres.OwnerDelay)
+		require.ErrorIs(t, s.Resolve(limited(t), name, true), rm.ErrMaybeLost, "also without its branch")
+		time.Sleep(postgres.UnseenDelay) // if the owner is dead, a service that has seen the failover reports now
+		require.ErrorIs(t, newcomer.Resolve(limited(t), name, true), rm.ErrFateUnknown)
+		time.Sleep(postgres.NewClientDelay - postgres.UnseenDelay)
+		require.NoError(t, newcomer.Resolve(limited(t), name, true))
 		newcomer.end()
-		newcomer.close()
+		newcomer.Close()
 		require.NoError(t, stop())
 	}))
 }
@@ -133,7 +135,7 @@ func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
 				s, stop := newSimSubject(false)
 				b, other := preparedAdd(t, s, "a"), newSimPool(s.simDB, s.h, 2)
 				scan := func() {
-					names, err := other.prepared(limited(t), 0, namePrefix)
+					names, err := other.Recover(limited(t), 0, xid.PaxosPrefix)
 					require.NoError(t, err)
 					require.Len(t, names, 1)
 				}
@@ -146,68 +148,11 @@ func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
 				if seenAgain {
 					scan()
 				}
-				require.NoError(t, b.finish(limited(t), true))
-				require.NoError(t, other.finish(limited(t), "px1_conform_a", true))
+				require.NoError(t, b.Resolve(limited(t), true))
+				require.NoError(t, other.Resolve(limited(t), "px1_conform_a", true))
 				other.end()
-				other.close()
+				other.Close()
 				require.NoError(t, stop())
-			}))
-		})
-	}
-}
-
-// goneWitness is a PostgreSQL, after one failover, in which a branch is gone.
-type goneWitness struct {
-	status     string
-	standbyHad bool
-}
-
-func (goneWitness) finish(context.Context, string, bool) (isGone, isSure bool, err error) {
-	return true, false, nil
-}
-
-func (w goneWitness) confirm(context.Context, string) (moment, string, error) {
-	return moment{timeline: "00000002", position: 9}, w.status, nil
-}
-
-func (w goneWitness) had(context.Context, moment) (bool, error) { return w.standbyHad, nil }
-
-// TestVerdictOnMissingBranch is the table in the comment of proofs.finish.
-func TestVerdictOnMissingBranch(t *testing.T) {
-	before, after := moment{timeline: firstTimeline}, moment{timeline: "00000002"}
-	for name, c := range map[string]struct {
-		first, listed moment        // what the service has seen
-		age           time.Duration // of the service
-		w             goneWitness
-		waits         time.Duration
-		want          error
-	}{
-		"committed":             {first: before, listed: after, w: goneWitness{status: "committed"}},
-		"rolled back":           {before, after, 0, goneWitness{status: "aborted"}, 0, errUndone},
-		"survived, committed":   {before, before, 0, goneWitness{"committed", true}, 0, nil},
-		"survived, rolled back": {before, before, 0, goneWitness{"aborted", true}, 0, errUndone},
-		"xid reused": {
-			before, before, 0, goneWitness{status: "aborted"}, othersTime, errFailover,
-		},
-		"never seen":        {first: before, waits: unseenTime, want: errUnseen},
-		"new service":       {first: after, waits: newcomerTime},
-		"failover long ago": {first: after, age: 2 * unseenTime},
-	} {
-		t.Run(name, func(t *testing.T) {
-			require.NoError(t, simtime.Run(t, func(t *testing.T) {
-				var p proofs
-				if p.saw(c.first); c.listed != (moment{}) {
-					p.sawPrepared("it", "7", c.listed)
-				}
-				time.Sleep(c.age)
-				finish := func() error { return p.finish(t.Context(), c.w, "it", true, moment{}) }
-				for range c.waits / time.Second {
-					err := finish()
-					require.Error(t, err)
-					require.NotErrorIs(t, err, errFailover)
-					time.Sleep(time.Second)
-				}
-				require.ErrorIs(t, finish(), c.want)
 			}))
 		})
 	}

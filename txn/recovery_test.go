@@ -10,6 +10,9 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	mysqlrm "paxoscommit/txn/internal/mysql"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
@@ -63,7 +66,7 @@ func TestShortProcessesDeleteExpiredRanges(t *testing.T) {
 		}
 		d := openDuo(c, last, first)
 		for range openRanges + 2 {
-			d.serverless.sourceOf(core.FullSet(2)).isGone.Store(true)
+			d.lastResource.allocatorFor(core.FullSet(2)).isUnknown.Store(true)
 			require.NoError(t, d.transfer(limited(t), 1))
 		}
 		require.NoError(t, d.Close(limited(t)))
@@ -87,7 +90,7 @@ func TestRecoveryWithSafeUpdates(t *testing.T) {
 	skipShort(t)
 	c, a, b := newAccounts(t, "mysql", prepares)
 	d := openDuo(c, a.connect(t, 1, a.url("sql_safe_updates=1")), b,
-		func(c *Config) { c.Grace = leavingTime })
+		func(c *Config) { c.Grace = mysqlrm.DetachDelay })
 	require.NoError(t, d.DatabaseStats()[0].Err)
 	c.serviceDies(t, "decide", 1, a.subject, b.subject)
 	require.Zero(t, settled(t, c, a.subject, b.subject))
@@ -109,7 +112,7 @@ func migrate(t *testing.T, a *account) *account {
 		a.admin(t, "grant xa_recover_admin on *.* to app")
 	}
 	require.NoError(t, a.server.RunScript(script))
-	return a.connect(t, a.number(), url)
+	return a.connect(t, a.Number(), url)
 }
 
 // TestPublishedSchema is the one that Open creates, and its grants are enough.
@@ -124,14 +127,14 @@ func TestPublishedSchema(t *testing.T) {
 					"column_default from information_schema.columns",
 				"select table_name, column_name from information_schema.key_column_usage",
 			} {
-				more, err := a.query(limited(t), query+" where table_schema = 'paxoscommit' "+
+				more, err := adapterOf(a).Query(limited(t), query+" where table_schema = 'paxoscommit' "+
 					"order by table_name, ordinal_position")
 				require.NoError(t, err)
 				rows = append(rows, more...)
 			}
 			return rows
 		}
-		require.NoError(t, a.createTables(limited(t)))
+		require.NoError(t, adapterOf(a).CreateTables(limited(t)))
 		created := describe()
 		require.Greater(t, len(created), 20)
 		a.admin(t, "drop schema paxoscommit"+map[string]string{"pgxpool": " cascade"}[driver])
@@ -155,7 +158,7 @@ func TestOpenChecksPrivilegesOfRecovery(t *testing.T) {
 		}
 		a.admin(t, revoke)
 		config := Config{
-			Cluster: c.name, Databases: []Database{app.Database}, Log: c.logger, mayLose: true,
+			Cluster: c.name, Databases: []Database{app.Database}, Log: c.logger, allowUnsynced: true,
 		}
 		patient(&config)
 		var remedy string
@@ -200,7 +203,7 @@ func TestOpenCreatesNoTablesUnderPublication(t *testing.T) {
 	refuses := func(tables string) {
 		t.Helper()
 		_, err := Open(limited(t), Config{
-			Cluster: c.name, Databases: []Database{a.Database}, Log: c.logger, mayLose: true,
+			Cluster: c.name, Databases: []Database{a.Database}, Log: c.logger, allowUnsynced: true,
 		})
 		require.ErrorContains(t, err, "publication everything is FOR ALL TABLES")
 		require.ErrorContains(t, err, "txn/schema/postgresql.sql")
@@ -234,22 +237,22 @@ func TestCutOffMySQLLastResource(t *testing.T) {
 	last.pool.SetMaxOpenConns(2) // one is for recovery
 	d := openDuo(c, last, first)
 	m := last.Database.(*MariaSQL)
-	m.isMySQL = true
+	m.adapter.IsMySQL = true
 	require.NoError(t, d.transfer(limited(t), 1))
 	var timeout int
 	require.NoError(t, last.pool.QueryRow("select @@wait_timeout").Scan(&timeout))
 	require.Equal(t, 1000, timeout, "the pool gets its session back as it was")
 
 	tx := begin(t, d.Client, 1, 1, first.subject, last.subject)
-	tx.over = true // this test drives the branches
-	require.NoError(t, tx.branches[1].prepare(limited(t)))
-	tx.branches[1].leave()
+	tx.ended = true // this test drives the branches
+	require.NoError(t, tx.branches[1].Prepare(limited(t)))
+	tx.branches[1].Release()
 	trigger := "XA END"
 	proxy.trigger.Store(&trigger)
 	// The deadline sets wait_timeout. The test ends the call once the connection is cut.
 	deciding, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
-	go func() { result <- tx.branches[2].decide(nearDeadline{deciding}, tx.id) }()
+	go func() { result <- tx.branches[2].commitWithDecision(nearDeadline{deciding}, tx.id) }()
 	require.Eventually(t, func() bool { return proxy.trigger.Load() == nil || len(result) > 0 },
 		patience, time.Millisecond)
 	cancel()
@@ -268,7 +271,8 @@ func TestIdleScanTakesOneRequest(t *testing.T) {
 		a = a.connect(t, 1, a.urlVia(network.proxy(t, driver, a.server.Address())))
 		client := withoutServers(t).open(func(c *Config) { c.Grace, c.AnswerTime = time.Hour, patience },
 			a.Database)
-		s := scanner{Client: client, rm: 1, verified: time.Now()}
+		s := newScanner(client.dispatcher, 1)
+		s.verified = time.Now()
 		network.requireRounds(t, 1, func() *exchangeTrace {
 			return network.record(func() {
 				_, err := s.scan(limited(t))
@@ -285,14 +289,14 @@ func TestAbortRecordIsCommitted(t *testing.T) {
 	skipShort(t)
 	a := newAccount(t, 1, "mysql")
 	a = a.connect(t, 1, a.url("completion_type=CHAIN"))
-	defer a.close()
+	defer a.Close()
 	m := a.Database.(*MariaSQL)
-	require.NoError(t, m.addSource(limited(t), sourceRow{id: 7, cluster: "shop"}))
+	require.NoError(t, m.adapter.AddRange(limited(t), rm.Range{ID: 7, Cluster: "shop"}))
 	for seq, isMySQL := range []bool{true, a.isMySQL()} {
-		m.isMySQL = isMySQL
-		_, err := m.query(limited(t), "begin")
+		m.adapter.IsMySQL = isMySQL
+		_, err := m.adapter.Query(limited(t), "begin")
 		require.NoError(t, err)
-		v, err := m.decided(limited(t), txOf(7, int64(seq)), true)
+		v, err := m.adapter.Decision(limited(t), xid.FromRecordKey(7, int64(seq)), true)
 		require.NoError(t, err)
 		require.Equal(t, core.Aborted, v)
 		require.Equal(t, fmt.Sprint(seq+1), a.value(t, "select count(*) from paxoscommit.decision"))
@@ -302,12 +306,12 @@ func TestAbortRecordIsCommitted(t *testing.T) {
 func TestExistingIDRangeIsReported(t *testing.T) {
 	t.Parallel()
 	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
-		a, row := newAccount(t, 1, driver), sourceRow{7, "shop", fmt.Sprintf("1=%x ", 1<<40)}
-		defer a.close()
-		require.NoError(t, a.addSource(limited(t), row))
-		require.ErrorIs(t, a.addSource(limited(t), row), errRangeExists)
-		rows, err := a.oldSources(limited(t), "shop", anyAge, noLimit)
+		a, row := newAccount(t, 1, driver), rm.Range{7, "shop", fmt.Sprintf("1=%x ", 1<<40)}
+		defer a.Close()
+		require.NoError(t, a.AddRange(limited(t), row))
+		require.ErrorIs(t, a.AddRange(limited(t), row), rm.ErrRangeExists)
+		rows, err := adapterOf(a).ExpiredRanges(limited(t), "shop", rm.AnyAge, rm.NoLimit)
 		require.NoError(t, err)
-		require.Equal(t, []sourceRow{row}, rows)
+		require.Equal(t, []rm.Range{row}, rows)
 	})
 }

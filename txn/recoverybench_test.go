@@ -118,7 +118,7 @@ func insertInBoth(client *Client, id int) *Tx {
 	tx, err := client.Begin(context.Background(), client.config.Databases...)
 	must(err)
 	for _, db := range client.config.Databases {
-		must((&subject{}).run(tx.in(db), fmt.Sprintf("insert into things values (%d)", id)))
+		must((&subject{}).run(tx.branchIn(db), fmt.Sprintf("insert into things values (%d)", id)))
 	}
 	return tx
 }
@@ -128,16 +128,16 @@ func (d *benchDatabases) leaveOrphans(c *cluster, n int) {
 	ctx, client := context.Background(), c.open(patient, d.connect(d.direct(), 4)...)
 	for id := range n {
 		tx := insertInBoth(client, id)
-		tx.over = true
-		for rm, b := range tx.branches[1:3] {
+		tx.ended = true
+		for num, b := range tx.branches[1:3] {
 			switch {
-			case rm == 0 || len(c.addrs) > 0:
-				must(b.prepare(ctx))
-				b.leave()
+			case num == 0 || len(c.addrs) > 0:
+				must(b.Prepare(ctx))
+				b.Release()
 			case id%2 == 0:
-				must(b.decide(ctx, tx.id))
+				must(b.commitWithDecision(ctx, tx.id))
 			default:
-				must(b.rollback(ctx))
+				must(b.Rollback(ctx))
 			}
 		}
 	}
@@ -238,7 +238,7 @@ func (d *benchDatabases) measureRecovery(healthy *Client, begun time.Time) {
 	var group sync.WaitGroup
 	group.Go(func() {
 		for ; !done.Load(); time.Sleep(200 * time.Millisecond) {
-			healthy.serverless.sourceOf(core.FullSet(2)).isGone.Store(true)
+			healthy.lastResource.allocatorFor(core.FullSet(2)).isUnknown.Store(true)
 			asked := time.Now()
 			tx, err := healthy.Begin(context.Background(), healthy.config.Databases...)
 			if slowest = max(slowest, time.Since(asked)); err == nil {
@@ -309,8 +309,8 @@ func BenchmarkMultixacts(b *testing.B) {
 			b.ReportMetric(d.number(1, "select next_multixact_id::text::float8 - 1 "+
 				"from pg_control_checkpoint()")/workers/each, "multixacts/tx")
 			before := d.network.requests.Load()
-			must(cleaner.serverless.dropSources(context.Background(), 2))
-			must(cleaner.serverless.dropSources(context.Background(), 1))
+			must(cleaner.collector.collect(context.Background(), 2))
+			must(cleaner.collector.collect(context.Background(), 1))
 			b.ReportMetric(float64(d.network.requests.Load()-before), "cleanup-requests")
 		})
 	}

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/xid"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -21,7 +24,7 @@ func withRecoveryPool(db Database, pool *sql.DB) Database {
 // scans reports whether a recovery scan succeeds.
 func scans(t *testing.T, db Database) func() bool {
 	return func() bool {
-		_, err := db.prepared(within(t, 2*time.Second), 0, namePrefix)
+		_, err := db.manager().Recover(within(t, 2*time.Second), 0, xid.PaxosPrefix)
 		return err == nil
 	}
 }
@@ -34,15 +37,15 @@ func TestRecoveryFollowsMariaDBSwitchover(t *testing.T) {
 	old, next := newAccount(t, 1, "mysql"), newAccount(t, 2, "mysql")
 	name := newWire(t, old.server.Address())
 	db := old.connect(t, 1, old.urlVia(name.address))
-	defer db.close()
+	defer db.Close()
 	require.Empty(t, listed(t, db))
 	old.admin(t, "set global read_only = 1")
 	defer old.admin(t, "set global read_only = 0")
 	name.lead(next.server.Address())
 	b := next.prepareAdd(t, "moved")
-	defer func() { require.NoError(t, b.finish(limited(t), false)) }()
+	defer func() { require.NoError(t, b.Resolve(limited(t), false)) }()
 	require.Eventually(t, func() bool {
-		names, _ := db.prepared(limited(t), 0, "px1_conform_")
+		names, _ := db.Recover(limited(t), 0, "px1_conform_")
 		return len(names) == 1
 	}, patience, 100*time.Millisecond)
 }
@@ -57,10 +60,10 @@ func TestRecoveryLeavesStandby(t *testing.T) {
 	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
 		name, a := newWire(t, standby.Address()), &account{subject: primary, driver: driver}
 		db := a.connect(t, 1, a.urlVia(name.address))
-		defer db.close()
+		defer db.Close()
 		for range 2 {
-			_, err := db.prepared(limited(t), 0, namePrefix)
-			require.ErrorIs(t, err, errStandby)
+			_, err := db.Recover(limited(t), 0, xid.PaxosPrefix)
+			require.ErrorIs(t, err, postgres.ErrStandby)
 		}
 		name.lead(primary.server.Address())
 		require.Eventually(t, scans(t, db.Database), patience, 100*time.Millisecond)
@@ -75,7 +78,7 @@ func TestRecoveryReplacesFrozenConnection(t *testing.T) {
 		a := newAccount(t, 1, driver)
 		proxy := newBlackHole(t, a.server.Address())
 		db := a.connect(t, 1, a.urlVia(proxy.address))
-		defer db.close()
+		defer db.Close()
 		defer proxy.cut()
 		require.Empty(t, listed(t, db))
 		proxy.freeze()
@@ -91,10 +94,10 @@ func TestRecoveryReplacesBrokenConnection(t *testing.T) {
 		a := newAccount(t, 1, driver)
 		proxy := newBlackHole(t, a.server.Address())
 		db := a.connect(t, 1, a.urlVia(proxy.address))
-		defer db.close()
+		defer db.Close()
 		require.Empty(t, listed(t, db))
 		proxy.cut()
-		_, _ = db.prepared(limited(t), 0, namePrefix) // fails, unless the pool has noticed
+		_, _ = db.Recover(limited(t), 0, xid.PaxosPrefix) // fails, unless the pool has noticed
 		require.Empty(t, listed(t, db))
 	})
 }
@@ -103,7 +106,7 @@ func TestRecoveryReplacesBrokenConnection(t *testing.T) {
 func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
-	for _, trigger := range []string{"update things", "select n", "PREPARE TRANSACTION", pgProbe} {
+	for _, trigger := range []string{"update things", "select n", "PREPARE TRANSACTION", postgres.ProbeSQL} {
 		t.Run(trigger, func(t *testing.T) {
 			t.Parallel()
 			c, a, b := newAccounts(t, "postgres", prepares)
@@ -119,7 +122,7 @@ func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 					if err := d.a.change(ctx, tx, 1, 1); err != nil {
 						return err
 					}
-					if trigger == pgProbe { // which is sent only after this
+					if trigger == postgres.ProbeSQL { // which is sent only after this
 						_, _ = d.a.in(tx).Conn(ctx)
 					}
 					return errors.Join(d.a.scan(ctx, tx, "select n from things", new(int)),
@@ -154,7 +157,7 @@ func TestRecoveryReconnectsWhilePoolIsFull(t *testing.T) {
 			if dedicated {
 				withRecoveryPool(db.Database, openSQL(t, driver, url))
 			}
-			a.prepareAdd(t, "full").leave()
+			a.prepareAdd(t, "full").Release()
 			require.Len(t, listed(t, db), 1)
 			ctx, stop := context.WithCancel(t.Context())
 			var requests sync.WaitGroup
@@ -170,11 +173,11 @@ func TestRecoveryReconnectsWhilePoolIsFull(t *testing.T) {
 			proxy.cut()
 			require.Eventually(t, func() bool {
 				require.True(t, !dedicated || db.pool.Stats().MaxOpenConnections == 4)
-				return db.finish(within(t, 2*time.Second), "px1_conform_full", true) == nil
+				return db.Resolve(within(t, 2*time.Second), "px1_conform_full", true) == nil
 			}, 30*time.Second, 100*time.Millisecond)
 			stop()
 			requests.Wait()
-			db.close()
+			db.Close()
 			a.holds(t, 1)
 			require.Eventually(t, func() bool { return db.pool.Stats().MaxOpenConnections == 4 },
 				patience, time.Millisecond)
@@ -195,13 +198,13 @@ func TestRecoveryPoolMustLeadToSameDatabase(t *testing.T) {
 		busy, err := a.pool.Conn(limited(t))
 		require.NoError(t, err)
 		defer busy.Close()
-		require.NoError(t, d.check(within(t, patience/2), 1), "with a full main pool")
+		require.NoError(t, d.databases.check(within(t, patience/2), 1), "with a full main pool")
 		if driver == "mysql" {
 			skipShort(t) // it needs a second MariaDB
 		}
 		wrong := withRecoveryPool(a.connect(t, 1, a.url()).Database, newAccount(t, 2, driver).pool)
 		_, err = Open(limited(t), Config{
-			Cluster: c.name, Databases: []Database{wrong}, Log: c.logger, mayLose: true,
+			Cluster: c.name, Databases: []Database{wrong}, Log: c.logger, allowUnsynced: true,
 		})
 		require.ErrorContains(t, err, "give WithRecoveryPool the same database")
 	})
@@ -213,7 +216,7 @@ func TestRecoveryReturnsNoModifiedConnection(t *testing.T) {
 	a := newAccount(t, 1, "mysql")
 	db := a.connect(t, 1, a.url("autocommit=0"))
 	require.Empty(t, listed(t, db))
-	db.close()
+	db.Close()
 	var autocommit bool
 	require.NoError(t, db.pool.QueryRow("select @@autocommit").Scan(&autocommit))
 	require.False(t, autocommit)

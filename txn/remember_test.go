@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/rm"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -22,25 +25,27 @@ type shelf struct {
 	held  map[string]bool // what is prepared
 	ended map[string]bool // which of it was committed
 	wrong []string        // what has ended in both ways
-	seen  sightings
-	rows  registry
+	seen  rm.Sightings
+	rows  catalog.Catalog
 }
+
+func (s *shelf) manager() rm.Manager { return s }
 
 func newShelf(n int) *shelf {
 	return &shelf{quick: &quick{n: n}, held: map[string]bool{}, ended: map[string]bool{}}
 }
 
-func (s *shelf) register(_ context.Context, _ string, change func(*registry) error) error {
+func (s *shelf) Register(_ context.Context, _ string, change func(*catalog.Catalog) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return change(&s.rows)
 }
 
-func (s *shelf) begin(_ context.Context, name string) (branch, error) {
+func (s *shelf) Begin(_ context.Context, name string) (rm.Branch, error) {
 	return &shelfBranch{quickBranch{db: s.quick}, s, name}, nil
 }
 
-func (s *shelf) finish(_ context.Context, name string, commit bool) error {
+func (s *shelf) Resolve(_ context.Context, name string, commit bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if before, ok := s.ended[name]; ok && before != commit {
@@ -53,12 +58,12 @@ func (s *shelf) finish(_ context.Context, name string, commit bool) error {
 	return nil
 }
 
-func (s *shelf) prepared(
+func (s *shelf) Recover(
 	_ context.Context, age time.Duration, prefixes ...string,
 ) ([]string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.seen.old(slices.Collect(maps.Keys(s.held)), age, prefixes), nil
+	return s.seen.Update(slices.Collect(maps.Keys(s.held)), age, prefixes), nil
 }
 
 // restore has the database hold what a backup holds. Its other transactions do not matter.
@@ -86,9 +91,9 @@ type shelfBranch struct {
 	name  string
 }
 
-func (b *shelfBranch) prepare(context.Context) error {
+func (b *shelfBranch) Prepare(context.Context) error {
 	if b.shelf.refuses.Load() {
-		return refused(errors.New("no"))
+		return rm.RolledBack(errors.New("no"))
 	}
 	b.shelf.mu.Lock()
 	defer b.shelf.mu.Unlock()
@@ -96,11 +101,11 @@ func (b *shelfBranch) prepare(context.Context) error {
 	return nil
 }
 
-func (b *shelfBranch) finish(ctx context.Context, commit bool) error {
-	return b.shelf.finish(ctx, b.name, commit)
+func (b *shelfBranch) Resolve(ctx context.Context, commit bool) error {
+	return b.shelf.Resolve(ctx, b.name, commit)
 }
 
-func (b *shelfBranch) rollback(context.Context) error { return nil }
+func (b *shelfBranch) Rollback(context.Context) error { return nil }
 
 // TestRestoredUnderLoad: a database comes back from a backup in which many transactions are
 // prepared. Some were committed since, and others aborted. Thousands of others have ended too, and

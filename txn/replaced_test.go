@@ -16,6 +16,8 @@ import (
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/testdb"
 	"paxoscommit/node/server"
+	"paxoscommit/txn/internal/indoubt"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -80,7 +82,7 @@ func TestReplaceAllUnderLoad(t *testing.T) {
 				err := client.Do(t.Context(), []Database{a.Database, b.Database}, func(tx *Tx) error {
 					for i, db := range []*subject{a, b} {
 						query := fmt.Sprintf("update things set n = n + (%d) where id = %d", 1-2*i, 10+row)
-						if err := db.run(tx.in(db.Database), query); err != nil {
+						if err := db.run(tx.branchIn(db.Database), query); err != nil {
 							return err
 						}
 					}
@@ -117,15 +119,15 @@ func TestMostServersAreNew(t *testing.T) {
 		tx, err := client.Begin(limited(t), a.Database, b.Database)
 		require.NoError(t, err)
 		for _, db := range []*subject{a, b} {
-			require.NoError(t, db.run(tx.in(db.Database), "insert into things values (10, 1)"))
+			require.NoError(t, db.run(tx.branchIn(db.Database), "insert into things values (10, 1)"))
 		}
 		meanwhile()
 		return tx.Commit(limited(t))
 	}
 	err := run(func() {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		client.way.(*served).life.silent = core.SetOf(1, 2)
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		client.paxos.session.abstaining = core.SetOf(1, 2)
 	})
 	require.ErrorIs(t, err, ErrAborted)
 	require.ErrorContains(t, err, "most servers were replaced")
@@ -159,7 +161,7 @@ func TestReplacedServersKnowWhatHasEnded(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(limited(t)))
 	require.Eventually(t, func() bool {
-		return client.way.(*served).openAtServers() == ""
+		return client.paxos.openAtServers() == ""
 	}, time.Minute, 10*time.Millisecond, "it is not finished")
 	for i := range cluster.stops {
 		cluster.replace(i, true)
@@ -184,24 +186,24 @@ func TestOldIdsDoNotWait(t *testing.T) {
 	tx, err := client.Begin(t.Context(), a, b)
 	require.NoError(t, err)
 	require.NotEmpty(t, tx.ID(), "which must not keep the old life")
-	way := client.way.(*served)
-	client.mu.Lock()
-	old := way.life
-	old.silent = core.SetOf(1)
-	client.mu.Unlock()
+	way := client.paxos
+	client.dispatcher.mu.Lock()
+	old := way.session
+	old.abstaining = core.SetOf(1)
+	client.dispatcher.mu.Unlock()
 	require.Eventually(t, func() bool {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		old.lost[1] = time.Now().Add(-lease)
-		return way.life != old
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		old.disconnected[1] = time.Now().Add(-prepareLease)
+		return way.session != old
 	}, time.Minute, 10*time.Millisecond)
 	err = tx.Commit(limited(t))
 	require.ErrorIs(t, err, ErrAborted)
 	require.ErrorContains(t, err, "begin it again")
 	require.Eventually(t, func() bool {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		return len(way.lives) == 1
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		return len(way.sessions) == 1
 	}, time.Minute, 10*time.Millisecond)
 }
 
@@ -212,11 +214,11 @@ func TestCommitsInVain(t *testing.T) {
 	cluster := newCluster(t)
 	client := cluster.open(nil, a, b)
 	cluster.stopAll()
-	client.mu.Lock()
-	for i := range client.way.(*served).life.lost {
-		client.way.(*served).life.lost[i] = time.Now().Add(-lease)
+	client.dispatcher.mu.Lock()
+	for i := range client.paxos.session.disconnected {
+		client.paxos.session.disconnected[i] = time.Now().Add(-prepareLease)
 	}
-	client.mu.Unlock()
+	client.dispatcher.mu.Unlock()
 	for range 10 {
 		tx, err := client.Begin(t.Context(), a, b)
 		require.NoError(t, err)
@@ -224,9 +226,9 @@ func TestCommitsInVain(t *testing.T) {
 		defer cancel()
 		require.ErrorIs(t, tx.Commit(short), ErrAborted)
 	}
-	client.mu.Lock()
-	defer client.mu.Unlock()
-	require.Empty(t, client.txs)
+	client.dispatcher.mu.Lock()
+	defer client.dispatcher.mu.Unlock()
+	require.Empty(t, client.dispatcher.txs)
 }
 
 // keepingTen returns a cluster whose servers keep ten finished transactions.
@@ -246,10 +248,10 @@ func keepingTen(t *testing.T) *cluster {
 func (c *cluster) replaceFor(client *Client, i int) {
 	c.replace(i, true)
 	require.Eventually(c.t, func() bool {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		s := client.way.(*served)
-		return s.peers[i].Up() && s.life.silent == 0 && len(s.lives) == 1
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		s := client.paxos
+		return s.peers[i].Up() && s.session.abstaining == 0 && len(s.sessions) == 1
 	}, time.Minute, 10*time.Millisecond, "the service takes no new ids")
 }
 
@@ -262,7 +264,7 @@ func finishMany(t *testing.T, client *Client, many int, databases ...Database) (
 		id = tx.ID()
 		require.NoError(t, tx.Commit(limited(t)))
 	}
-	require.Eventually(t, func() bool { return client.way.(*served).openAtServers() == "" },
+	require.Eventually(t, func() bool { return client.paxos.openAtServers() == "" },
 		time.Minute, 10*time.Millisecond, "they are not finished")
 	return id
 }
@@ -301,9 +303,9 @@ func TestForgottenAfterAReplacement(t *testing.T) {
 	never := unused.ID()
 	cluster.replace(0, true)
 	require.Eventually(t, func() bool {
-		client.mu.Lock()
-		defer client.mu.Unlock()
-		return link.Source(unused.id) != client.way.(*served).life.source
+		client.dispatcher.mu.Lock()
+		defer client.dispatcher.mu.Unlock()
+		return link.Source(unused.id) != client.paxos.session.idRange
 	}, time.Minute, 10*time.Millisecond)
 	unused.Rollback()               // the servers never hear of it
 	for _, i := range []int{1, 2} { // an idle server would keep the old vote, if it ever got one
@@ -340,7 +342,7 @@ func TestLateOutcomeIsHeard(t *testing.T) {
 	time.Sleep(16 * time.Second) // its next turn comes 15 seconds later
 	require.NoError(t, tx.Commit(limited(t)))
 	require.Eventually(t, func() bool {
-		st, err := client.way.(*served).dialer(1).Ask(t.Context(), cluster.name, 3, id)
+		st, err := client.paxos.dialer(1).Ask(t.Context(), cluster.name, 3, id)
 		return err == nil && st.Became == link.BecameCommitted
 	}, 12*time.Second, 50*time.Millisecond)
 }
@@ -365,9 +367,8 @@ func TestServersMove(t *testing.T) {
 		if cluster.addrs = slices.Concat(first[:1], cluster.addrs[1:]); i > 0 {
 			continue
 		}
-		v, err := newView(limited(t), client.config)
-		require.NoError(t, err)
-		require.NotNil(t, v.servers[0], "doubts and status find it too: %v", v.silent)
+		scan := indoubt.NewScan(limited(t), client.config.scanOptions(client.databases.managers))
+		require.NoError(t, scan.ServerError(1), "doubts and status find it too")
 		cluster.replace(1, false) // it has written the address down, and tells it to a new service
 		cluster.stops[2]()
 		later := cluster.open(patient, a, b)
@@ -382,7 +383,9 @@ func TestServersMove(t *testing.T) {
 // crowded is a database whose pool has no free session.
 type crowded struct{ *quick }
 
-func (crowded) begin(ctx context.Context, _ string) (branch, error) {
+func (c crowded) manager() rm.Manager { return c }
+
+func (crowded) Begin(ctx context.Context, _ string) (rm.Branch, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
@@ -400,7 +403,7 @@ func TestBeginsInVain(t *testing.T) {
 		_, err := client.Begin(short, a, b)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 	}
-	client.mu.Lock()
-	defer client.mu.Unlock()
-	require.Empty(t, client.txs)
+	client.dispatcher.mu.Lock()
+	defer client.dispatcher.mu.Unlock()
+	require.Empty(t, client.dispatcher.txs)
 }

@@ -77,11 +77,11 @@ func TestSessionRolesStillCommit(t *testing.T) {
 			return
 		}
 		require.NoError(t, d.Close(ctx)) // returns the recovery connection
-		defer d.a.close()
+		defer d.a.Close()
 		d.a.pool.SetMaxIdleConns(0)
 		d.a.pool.SetMaxIdleConns(1)
 		require.NoError(t, execOn(t, d.a.pool, "set role tenant_1"))
-		rows, err := d.a.query(ctx, "select current_user")
+		rows, err := adapterOf(d.a).Query(ctx, "select current_user")
 		require.NoError(t, err)
 		require.Equal(t, [][]string{{"tenant_app"}}, rows)
 	})
@@ -105,7 +105,7 @@ func TestRecoveryLeaksNoRoleThroughPgBouncer(t *testing.T) {
 			url = strings.Replace(url, "default_query_exec_mode=exec", "binary_parameters=yes", 1)
 		}
 		db := a.connect(t, 1, url)
-		defer db.close()
+		defer db.Close()
 
 		var leaks atomic.Int64
 		var others sync.WaitGroup
@@ -129,12 +129,12 @@ func TestRecoveryLeaksNoRoleThroughPgBouncer(t *testing.T) {
 		for i := range 20 {
 			_, err = older.Exec(ctx, "begin; set local role tenant_1; "+add+"; prepare transaction 'old'")
 			require.NoError(t, err)
-			if err = db.finish(ctx, "old", i%2 == 0); driver == "postgres" {
+			if err = db.Resolve(ctx, "old", i%2 == 0); driver == "postgres" {
 				require.ErrorContains(t, err, "WithRecoveryPool")
 				direct := a.connect(t, 1, url).Database.(*PostgresDB).
 					WithRecoveryPool(openSQL(t, driver, asTenantApp(a.url())))
-				err = direct.finish(ctx, "old", i%2 == 0)
-				direct.close()
+				err = direct.adapter.Resolve(ctx, "old", i%2 == 0)
+				direct.adapter.Close()
 			}
 			require.NoError(t, err)
 			time.Sleep(time.Millisecond)

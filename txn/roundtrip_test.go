@@ -20,25 +20,25 @@ import (
 // behind returns the same database behind the network. Its driver sends arguments in one round
 // trip, and never pings.
 func (a *account) behind(t *testing.T, n *slowNetwork) *account {
-	name, s := fmt.Sprint("database ", a.number()), *a.subject
+	name, s := fmt.Sprint("database ", a.Number()), *a.subject
 	far := &account{subject: &s, driver: a.driver}
 	if pg, ok := a.Database.(*Postgres); ok {
-		s.Database = PostgreSQL(a.number(), n.pool(t, name, pg.pool))
+		s.Database = PostgreSQL(a.Number(), n.pool(t, name, pg.pool))
 		return far
 	}
 	url := a.urlVia(n.proxy(t, name, a.server.Address()))
 	switch a.driver {
 	case "mysql":
-		return a.connect(t, a.number(), url+"&interpolateParams=true")
+		return a.connect(t, a.Number(), url+"&interpolateParams=true")
 	case "postgres":
-		return a.connect(t, a.number(), url+"&binary_parameters=yes")
+		return a.connect(t, a.Number(), url+"&binary_parameters=yes")
 	}
 	config, err := pgx.ParseConfig(url)
 	require.NoError(t, err)
 	far.pool = stdlib.OpenDB(*config,
 		stdlib.OptionShouldPing(func(context.Context, stdlib.ShouldPingParams) bool { return false }))
 	t.Cleanup(func() { far.pool.Close() })
-	s.Database = PostgreSQLDB(a.number(), far.pool)
+	s.Database = PostgreSQLDB(a.Number(), far.pool)
 	return far
 }
 
@@ -127,7 +127,7 @@ func TestRoundTripsWithOneDatabase(t *testing.T) {
 				n.requireCost(t, 3, func() error { return a.plainTransaction(t.Context(), s) })
 				n.requireCost(t, want, func() error {
 					return client.Do(t.Context(), []Database{a.Database}, func(tx *Tx) error {
-						return s.run(t.Context(), a, tx.in(a.Database))
+						return s.run(t.Context(), a, tx.branchIn(a.Database))
 					})
 				})
 			})
@@ -187,11 +187,11 @@ func TestRoundTripsWithTwoDatabases(t *testing.T) {
 // doShapes runs one shape in each database. A third word puts the second into Finally.
 func (d *duo) doShapes(ctx context.Context, work []string) error {
 	return d.Do(ctx, d.both, func(tx *Tx) error {
-		if err := shapes[work[0]].run(ctx, d.a, tx.in(d.a.Database)); err != nil {
+		if err := shapes[work[0]].run(ctx, d.a, tx.branchIn(d.a.Database)); err != nil {
 			return err
 		}
 		second := func(ctx context.Context) error {
-			return shapes[work[1]].run(ctx, d.b, tx.in(d.b.Database))
+			return shapes[work[1]].run(ctx, d.b, tx.branchIn(d.b.Database))
 		}
 		if len(work) > 2 {
 			return tx.Finally(d.b.Database, second)
@@ -218,9 +218,9 @@ func TestRoundTripsOfCommitMethods(t *testing.T) {
 		t.Run(m.name, func(t *testing.T) {
 			transfer := func() error { return m.transfer(t.Context(), [2]int{1, 1}) }
 			n.requireCost(t, wants[m.name][0], transfer)
-			for rm := 1; rm <= 2; rm++ {
-				n.requireRounds(t, wants[m.name][rm], func() *exchangeTrace {
-					return n.record(func() { require.NoError(t, transfer()) }).span(fmt.Sprint("database ", rm))
+			for num := 1; num <= 2; num++ {
+				n.requireRounds(t, wants[m.name][num], func() *exchangeTrace {
+					return n.record(func() { require.NoError(t, transfer()) }).span(fmt.Sprint("database ", num))
 				})
 			}
 		})
@@ -264,8 +264,8 @@ func TestRoundTripsOfCommitOverTwentyDatabases(t *testing.T) {
 			tx, err := client.Begin(limited(t), all...)
 			require.NoError(t, err)
 			defer tx.Rollback()
-			require.NoError(t, each(tx.members, func(rm uint8) error {
-				return shapes[work].run(t.Context(), &account{}, tx.in(all[rm-1]))
+			require.NoError(t, each(tx.participants, func(num uint8) error {
+				return shapes[work].run(t.Context(), &account{}, tx.branchIn(all[num-1]))
 			}))
 			return n.record(func() { require.NoError(t, tx.Commit(limited(t))) })
 		})

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/postgres"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -103,7 +105,7 @@ func TestStatementsRacingWithTheEnd(t *testing.T) {
 						switch errs[i] = call(); {
 						case errs[i] == nil:
 							succeeded.Add(1)
-						case errors.Is(errs[i], errConnBusy):
+						case errors.Is(errs[i], postgres.ErrConnBusy):
 							time.Sleep(10 * time.Millisecond)
 						default:
 							return

@@ -11,6 +11,8 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
@@ -76,7 +78,7 @@ func TestThreeDatabasesWithoutServers(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	c := newSubject(t, testdb.PostgreSQL, "2")
-	c.Database.(*Postgres).n = 3
+	c.Database.(*Postgres).adapter.Num = 3
 	client := withoutServers(t).open(patient, a.Database, b.Database, c.Database)
 	for _, set := range [][]*subject{{a, b, c}, {a, b}, {a, c}, {b, c}} {
 		var list []Database
@@ -86,12 +88,12 @@ func TestThreeDatabasesWithoutServers(t *testing.T) {
 		tx, err := client.Begin(limited(t), list...)
 		require.NoError(t, err)
 		for _, s := range set {
-			require.NoError(t, s.run(tx.in(s.Database), add))
+			require.NoError(t, s.run(tx.branchIn(s.Database), add))
 		}
 		id := tx.ID()
 		require.NoError(t, tx.Commit(limited(t)))
 		require.NoError(t, client.Outcome(limited(t), id))
-		require.Empty(t, client.txs)
+		require.Empty(t, client.dispatcher.txs)
 	}
 	for _, s := range []*subject{a, b, c} {
 		s.holds(t, 3)
@@ -138,15 +140,15 @@ func TestOldSource(t *testing.T) {
 					}
 					hangs = false
 					id := sourceOf(client)
-					v, err := b.decided(limited(t), txOf(id, 1), true)
+					v, err := b.Decision(limited(t), xid.FromRecordKey(id, 1), true)
 					require.NoError(t, err)
 					require.Equal(t, core.Aborted, v)
-					require.NoError(t, b.dropSource(limited(t), id, func() error { return nil }))
+					require.NoError(t, adapterOf(b).DeleteRange(limited(t), id, func() error { return nil }))
 				}
 			}, a.Database, b.Database)
 			err := begin(t, client, 1, 1, a, b).Commit(limited(t))
 			require.ErrorIs(t, err, ErrAborted)
-			require.ErrorIs(t, err, errNoSource)
+			require.ErrorIs(t, err, rm.ErrUnknownRange)
 			require.Zero(t, settled(t, cluster, a, b))
 			require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 			require.Equal(t, 1, settled(t, cluster, a, b))
@@ -155,7 +157,7 @@ func TestOldSource(t *testing.T) {
 }
 
 // sourceOf returns the source of a client for transactions of databases 1 and 2.
-func sourceOf(c *Client) int64 { return c.serverless.sourceOf(core.FullSet(2)).id }
+func sourceOf(c *Client) int64 { return c.lastResource.allocatorFor(core.FullSet(2)).id }
 
 // TestDaysPass while transfers go on: sources are dropped as soon as nothing needs them.
 func TestDaysPass(t *testing.T) {

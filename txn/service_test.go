@@ -44,7 +44,7 @@ func (s *service) start(t *testing.T, c *cluster, dbs ...*subject) *exec.Cmd {
 			url += "?idle_transaction_timeout=2" // its session holds the branch until then
 		}
 		s.Kinds, s.URLs = append(s.Kinds, db.kind), append(s.URLs, url)
-		s.Numbers = append(s.Numbers, db.number())
+		s.Numbers = append(s.Numbers, db.Number())
 	}
 	text, err := json.Marshal(s)
 	require.NoError(t, err)
@@ -69,7 +69,7 @@ func runService(text string) {
 	must(json.Unmarshal([]byte(text), &s))
 	ctx := context.Background()
 	config := Config{
-		Cluster: s.Cluster, Servers: s.Servers, Log: slog.New(slog.DiscardHandler), mayLose: true,
+		Cluster: s.Cluster, Servers: s.Servers, Log: slog.New(slog.DiscardHandler), allowUnsynced: true,
 	}
 	patient(&config)
 	for i, url := range s.URLs {
@@ -95,7 +95,7 @@ func runService(text string) {
 	tx, err := client.Begin(ctx, config.Databases...)
 	must(err)
 	for i, db := range config.Databases {
-		must((&subject{}).run(tx.in(db), fmt.Sprintf("update things set n = %d where id = 1", 1-2*i)))
+		must((&subject{}).run(tx.branchIn(db), fmt.Sprintf("update things set n = %d where id = 1", 1-2*i)))
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

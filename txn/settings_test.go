@@ -61,10 +61,10 @@ func TestSettingsOfPools(t *testing.T) {
 			tx, err := client.Begin(limited(t), x.Database, y.Database)
 			require.NoError(t, err)
 			if c.begin != "" {
-				require.NoError(t, x.run(tx.in(x.Database), c.begin))
+				require.NoError(t, x.run(tx.branchIn(x.Database), c.begin))
 			}
-			require.NoError(t, x.run(tx.in(x.Database), add))
-			require.NoError(t, y.run(tx.in(y.Database), "update things set n = n - 1 where id = 1"))
+			require.NoError(t, x.run(tx.branchIn(x.Database), add))
+			require.NoError(t, y.run(tx.branchIn(y.Database), "update things set n = n - 1 where id = 1"))
 			require.NoError(t, tx.Commit(limited(t)))
 			cluster.serviceDies(t, "finish", 1, a, b)
 			settled(t, cluster, a, b)

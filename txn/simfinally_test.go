@@ -3,13 +3,15 @@ package txn
 import (
 	"context"
 	"time"
+
+	"paxoscommit/txn/internal/rm"
 )
 
-func (t *simTx) activity() activity {
+func (t *simTx) Activity() rm.Activity {
 	if t.p.maria || t.changed {
-		return written
+		return rm.Written
 	}
-	return maybeWritten
+	return rm.MaybeWritten
 }
 
 // addFinally adds 1 to the request's row of the second database in Tx.Finally, and notes what was
@@ -26,7 +28,7 @@ func (c *simClient) addFinally(tx *Tx, q *simRequest, saw *int) error {
 			ctx, cancel = context.WithTimeout(ctx, c.client.config.AnswerTime)
 			defer cancel()
 		}
-		b := tx.in(c.dbs[1]).(*simTx)
+		b := tx.branchIn(c.dbs[1]).(*simTx)
 		if *saw, err = b.get(ctx, q.row); err == nil {
 			err = b.put(ctx, q.row, *saw+1)
 		}

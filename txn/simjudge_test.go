@@ -108,10 +108,10 @@ func (c *simClient) change(
 	saw = new([2]int) // the function of Finally fills it in later
 	add := func(i int) {
 		if err == nil {
-			saw[i], err = tx.in(c.dbs[i]).(*simTx).get(ctx, op.row)
+			saw[i], err = tx.branchIn(c.dbs[i]).(*simTx).get(ctx, op.row)
 		}
 		if err == nil {
-			err = tx.in(c.dbs[i]).(*simTx).put(ctx, op.row, saw[i]+1)
+			err = tx.branchIn(c.dbs[i]).(*simTx).put(ctx, op.row, saw[i]+1)
 		}
 	}
 	switch q.kind {
@@ -120,7 +120,7 @@ func (c *simClient) change(
 		add(0)
 		saw[1] = saw[0]
 	case "alone", "stale":
-		reader := tx.in(c.dbs[0]).(*simTx)
+		reader := tx.branchIn(c.dbs[0]).(*simTx)
 		if _, err = reader.get(ctx, q.row); err == nil && q.kind == "stale" {
 			err = reader.readStale(ctx)
 		}
@@ -145,7 +145,7 @@ const simFast = 20 * time.Millisecond
 // Begin and the statements notice.
 func (c *simClient) hurry(ctx context.Context, service int) {
 	// A service that has started without a database looks for it some times a second.
-	for tries := 0; tries < 20 && c.client.whyAway(core.SetOf(1, 2)) != nil; tries++ {
+	for tries := 0; tries < 20 && c.client.databases.checkUp(core.SetOf(1, 2)) != nil; tries++ {
 		time.Sleep(50 * time.Millisecond)
 	}
 	for range 10 {
@@ -221,7 +221,7 @@ func (c *simClient) read(ctx context.Context, tx *Tx, op simOp) {
 	var err error
 	for i, db := range c.dbs {
 		if err == nil {
-			saw[i], err = tx.in(db).(*simTx).get(ctx, op.row)
+			saw[i], err = tx.branchIn(db).(*simTx).get(ctx, op.row)
 		}
 	}
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/simtime"
+	"paxoscommit/txn/internal/postgres"
 )
 
 // simLog is what a database has written, and how much of it others have. A PostgreSQL has a standby
@@ -70,10 +71,10 @@ func (d *simDB) replicate(patience time.Duration) bool {
 func (d *simDB) impatience() time.Duration { return d.w.Random(d.host()+" waits", 2*time.Second) }
 
 // now tells where the log is.
-func (d *simDB) now() moment {
+func (d *simDB) now() postgres.WALPosition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return moment{timeline: fmt.Sprintf("%08X", 1+d.line), position: int64(len(d.log))}
+	return postgres.WALPosition{Timeline: fmt.Sprintf("%08X", 1+d.line), LSN: int64(len(d.log))}
 }
 
 // comeBack begins a life of the database. After a crash it may be another server: the standby, or a

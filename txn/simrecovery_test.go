@@ -11,6 +11,9 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/simtime"
+	mysqlrm "paxoscommit/txn/internal/mysql"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
@@ -34,9 +37,11 @@ const labDelay = 10 * time.Millisecond
 type labPool struct {
 	*simPool
 	conn       chan struct{}
-	afterWrite func(sourceRow) error // replaces the result of a successful addSource
+	afterWrite func(rm.Range) error  // replaces the result of a successful addSource
 	failure    atomic.Pointer[error] // of decided and checkRecovery
 }
+
+func (p *labPool) manager() rm.Manager { return p }
 
 // slowly calls f after labDelay, one call at a time.
 func (p *labPool) slowly(ctx context.Context, f func() error) error {
@@ -48,34 +53,34 @@ func (p *labPool) slowly(ctx context.Context, f func() error) error {
 	return f()
 }
 
-func (p *labPool) finish(ctx context.Context, name string, commit bool) error {
-	return p.slowly(ctx, func() error { return p.simPool.finish(ctx, name, commit) })
+func (p *labPool) Resolve(ctx context.Context, name string, commit bool) error {
+	return p.slowly(ctx, func() error { return p.simPool.Resolve(ctx, name, commit) })
 }
 
-func (p *labPool) decided(ctx context.Context, tx core.TxID, must bool) (v core.Value, err error) {
+func (p *labPool) Decision(ctx context.Context, tx core.TxID, must bool) (v core.Value, err error) {
 	if err := p.failure.Load(); err != nil {
 		return v, *err
 	}
 	err = p.slowly(ctx, func() error {
-		v, err = p.simPool.decided(ctx, tx, must)
+		v, err = p.simPool.Decision(ctx, tx, must)
 		return err
 	})
 	return v, err
 }
 
-func (p *labPool) addSource(ctx context.Context, s sourceRow) error {
-	err := p.slowly(ctx, func() error { return p.simPool.addSource(ctx, s) })
+func (p *labPool) AddRange(ctx context.Context, s rm.Range) error {
+	err := p.slowly(ctx, func() error { return p.simPool.AddRange(ctx, s) })
 	if err == nil && p.afterWrite != nil {
 		return p.afterWrite(s)
 	}
 	return err
 }
 
-func (p *labPool) checkRecovery(ctx context.Context, decisions bool) error {
+func (p *labPool) CheckRecovery(ctx context.Context, decisions bool) error {
 	if err := p.failure.Load(); err != nil {
 		return *err
 	}
-	return p.simPool.checkRecovery(ctx, decisions)
+	return p.simPool.CheckRecovery(ctx, decisions)
 }
 
 func runRecoveryLab(t *testing.T, firstIsMaria bool, test func(t *testing.T, l *recoveryLab)) {
@@ -130,14 +135,14 @@ func (l *recoveryLab) close(c *Client) { require.NoError(l.t, c.Close(context.Ba
 // crash leaves orphaned branches in the first database, of which some have a commit record.
 func (l *recoveryLab) crash(committed, undecided int) (ids []core.TxID) {
 	ctx, client := context.Background(), l.open()
-	id, err := client.take(ctx, core.FullSet(2))
+	id, err := client.dispatcher.nextID(ctx, core.FullSet(2))
 	require.NoError(l.t, err)
 	l.close(client)
 	first, last := l.dbs[0], l.dbs[1]
 	for i := range committed + undecided {
 		l.rows++
 		s := &simSession{writes: map[int]int{l.rows: 1}}
-		require.NoError(l.t, first.prepare(s, client.name(id, core.FullSet(2), 1), nil))
+		require.NoError(l.t, first.prepare(s, client.databases.formatXID(id, core.FullSet(2), 1), nil))
 		first.end(s)
 		if last.mu.Lock(); i < committed {
 			last.write(simRecord{}, map[int]int{simDecision(id): int(core.Committed)})
@@ -153,7 +158,7 @@ func (l *recoveryLab) crash(committed, undecided int) (ids []core.TxID) {
 func (l *recoveryLab) dropRange(tx core.TxID) {
 	l.dbs[1].mu.Lock()
 	defer l.dbs[1].mu.Unlock()
-	id, _ := rowOf(tx)
+	id, _ := xid.RecordKey(tx)
 	delete(l.dbs[1].rows, simSourceRow(id))
 }
 
@@ -193,9 +198,9 @@ func TestRecoveryDoesNotStallBegin(t *testing.T) {
 		client := l.open()
 		l.crash(100, 100)
 		took := l.awaitRecovery(0, func() {
-			client.serverless.sourceOf(core.FullSet(2)).isGone.Store(true)
+			client.lastResource.allocatorFor(core.FullSet(2)).isUnknown.Store(true)
 			begun := time.Now()
-			_, err := client.take(context.Background(), core.FullSet(2))
+			_, err := client.dispatcher.nextID(context.Background(), core.FullSet(2))
 			require.NoError(t, err)
 			require.Less(t, time.Since(begun), 8*labDelay, "two writes, each after one job")
 		})
@@ -240,7 +245,7 @@ func TestScanChecksIdentityBeforeItActs(t *testing.T) {
 		l.crash(1, 0)
 		time.Sleep(time.Second)
 		l.dbs[0].mu.Lock()
-		l.dbs[0].own.bits = "other"
+		l.dbs[0].own.DatabaseID = "other"
 		l.dbs[0].mu.Unlock()
 		time.Sleep(10 * time.Second)
 		require.Equal(t, map[string]int{"prepared": 1}, l.branches())
@@ -255,7 +260,7 @@ func TestPrivilegeRevokedWhileClientRuns(t *testing.T) {
 		client := l.open(func(pools [2]*labPool) { last = pools[1] })
 		l.crash(1, 0)
 		time.Sleep(time.Second)
-		for _, err := range []error{&unrecoverableError{errSimLock, "grant it"}, errSimGone} {
+		for _, err := range []error{&rm.UnrecoverableError{Err: errSimLock, Remedy: "grant it"}, errSimGone} {
 			last.failure.Store(&err)
 			time.Sleep(20 * time.Second)
 			require.ErrorContains(t, client.DatabaseStats()[1].Err, "grant it")
@@ -340,7 +345,7 @@ func TestOpenWaitsForMariaDBSessionToEnd(t *testing.T) {
 	runRecoveryLab(t, true, func(t *testing.T, l *recoveryLab) {
 		l.crash(1, 0)
 		early := make(chan map[string]int, 1)
-		time.AfterFunc(leavingTime, func() { early <- l.branches() })
+		time.AfterFunc(mysqlrm.DetachDelay, func() { early <- l.branches() })
 		l.open()
 		require.Equal(t, map[string]int{"prepared": 1}, <-early)
 		require.Equal(t, map[string]int{"committed": 1}, l.branches())
@@ -355,7 +360,7 @@ func TestOpenDoesNotWaitForHealthyBranches(t *testing.T) {
 		time.AfterFunc(80*time.Millisecond, func() { _, _ = l.dbs[0].finish(&simSession{}, name, true) })
 		begun := time.Now()
 		l.open()
-		require.Less(t, time.Since(begun), 80*time.Millisecond+2*pollTime)
+		require.Less(t, time.Since(begun), 80*time.Millisecond+2*pollInterval)
 		require.NotContains(t, l.log.String(), "level=WARN")
 	})
 }

@@ -120,7 +120,7 @@ func (r *simRun) note(name string, m simMachine) {
 }
 
 // openAtServers returns which transactions servers take for open.
-func (c *served) openAtServers() (open string) {
+func (c *paxosMode) openAtServers() (open string) {
 	for i := range c.peers {
 		st, err := c.dialer(i+1).Ask(context.Background(), c.config.Cluster, len(c.peers), link.AskStatus)
 		if err != nil || !st.Ready || st.Open > 0 {

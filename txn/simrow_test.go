@@ -8,13 +8,17 @@ import (
 	"time"
 
 	"paxoscommit/core"
+	mysqlrm "paxoscommit/txn/internal/mysql"
+	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
 )
 
 // A database in memory has the tables of source.go among its rows, under numbers below 0. So a copy
 // that is older lacks their latest rows too.
 
 func simDecision(tx core.TxID) (row int)  { return -int(tx.Word()) }
-func simSourceRow(source int64) (row int) { return -serverlessMark - int(source) }
+func simSourceRow(source int64) (row int) { return -xid.LastResourceBit - int(source) }
 
 // decision tells what a database has decided.
 func (d *simDB) decision(tx core.TxID) string {
@@ -23,11 +27,11 @@ func (d *simDB) decision(tx core.TxID) string {
 
 // keep writes a decision if there is none, and returns the one that there is. Callers hold mu.
 func (d *simDB) keep(tx core.TxID, v core.Value) (core.Value, error) {
-	source, _ := rowOf(tx)
+	source, _ := xid.RecordKey(tx)
 	row := simDecision(tx)
 	switch {
 	case d.rows[simSourceRow(source)] == 0:
-		return core.NoValue, errNoSource
+		return core.NoValue, rm.ErrUnknownRange
 	case d.rows[row] == 0:
 		d.write(simRecord{}, map[int]int{row: int(v)})
 	}
@@ -43,22 +47,22 @@ func (p *simPool) safely(ctx context.Context, f func(d *simDB) error) error {
 		return simAnswer{err: err, isSure: p.replicate(p.impatience())}
 	})
 	if err == nil && a.err == nil && !a.isSure {
-		err = errStandbyAway
+		err = postgres.ErrStandbyUnavailable
 	}
 	return errors.Join(a.err, err)
 }
 
-func (p *simPool) addSource(ctx context.Context, s sourceRow) error {
+func (p *simPool) AddRange(ctx context.Context, s rm.Range) error {
 	return p.safely(ctx, func(d *simDB) error {
-		if d.rows[simSourceRow(s.id)] != 0 {
-			return errRangeExists
+		if d.rows[simSourceRow(s.ID)] != 0 {
+			return rm.ErrRangeExists
 		}
-		d.write(simRecord{}, map[int]int{simSourceRow(s.id): int(time.Now().Unix())})
+		d.write(simRecord{}, map[int]int{simSourceRow(s.ID): int(time.Now().Unix())})
 		return nil
 	})
 }
 
-func (p *simPool) decided(
+func (p *simPool) Decision(
 	ctx context.Context, tx core.TxID, must bool,
 ) (v core.Value, err error) {
 	later := new(core.Value) // the answer may come after this call has returned
@@ -74,11 +78,11 @@ func (p *simPool) decided(
 	return *later, nil
 }
 
-func (p *simPool) makeDurable(ctx context.Context) error {
+func (p *simPool) Barrier(ctx context.Context) error {
 	return p.safely(ctx, func(*simDB) error { return nil })
 }
 
-func (p *simPool) knows(ctx context.Context, id int64) (bool, error) {
+func (p *simPool) HasRange(ctx context.Context, id int64) (bool, error) {
 	return alone(ctx, p, func(*simSession) bool {
 		p.simDB.mu.Lock()
 		defer p.simDB.mu.Unlock()
@@ -86,23 +90,21 @@ func (p *simPool) knows(ctx context.Context, id int64) (bool, error) {
 	})
 }
 
-func (p *simPool) createTables(context.Context) error { return nil }
-
-func (p *simPool) checkRecovery(ctx context.Context, _ bool) error {
-	_, err := p.prepared(ctx, 0)
+func (p *simPool) CheckRecovery(ctx context.Context, _ bool) error {
+	_, err := p.Recover(ctx, 0)
 	return err
 }
 
-// oldSources and dropSource are for days, which no simulated run has.
-func (p *simPool) oldSources(context.Context, string, time.Duration, int) ([]sourceRow, error) {
+// ExpiredRanges and dropSource are for days, which no simulated run has.
+func (p *simPool) ExpiredRanges(context.Context, string, time.Duration, int) ([]rm.Range, error) {
 	return nil, nil
 }
 
-func (p *simPool) dropSource(context.Context, int64, func() error) error { return nil }
+func (p *simPool) DeleteRange(context.Context, int64, func() error) error { return nil }
 
-func (t *simTx) decide(ctx context.Context, tx core.TxID) error {
+func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	if t.conn == nil {
-		return refused(errSimGone)
+		return rm.RolledBack(errSimGone)
 	}
 	a, err := simWitness{t.p, t.conn}.ask(ctx, func(s *simSession) simAnswer {
 		d := t.p.simDB
@@ -111,10 +113,10 @@ func (t *simTx) decide(ctx context.Context, tx core.TxID) error {
 			s.failed = errors.New("could not serialize access")
 		}
 		if s.failed == nil && d.rows[simDecision(tx)] != 0 {
-			s.failed = errBarred
+			s.failed = rm.ErrFenced
 		}
-		if source, _ := rowOf(tx); s.failed == nil && d.rows[simSourceRow(source)] == 0 {
-			s.failed = errNoSource
+		if source, _ := xid.RecordKey(tx); s.failed == nil && d.rows[simSourceRow(source)] == 0 {
+			s.failed = rm.ErrUnknownRange
 		}
 		failed := s.failed
 		if failed == nil {
@@ -133,22 +135,22 @@ func (t *simTx) decide(ctx context.Context, tx core.TxID) error {
 	case err != nil:
 		return err
 	case a.err != nil:
-		return refused(a.err)
+		return rm.RolledBack(a.err)
 	case !a.isSure:
-		return errStandbyAway
+		return postgres.ErrStandbyUnavailable
 	}
 	return nil
 }
 
-// shows tells ages as the real databases do. The clock of PostgreSQL is an hour off in some lives.
-func (p *simPool) shows(ctx context.Context) ([]held, error) {
-	return alone(ctx, p, func(*simSession) (all []held) {
+// ListPrepared tells ages as the real databases do. The clock of PostgreSQL is an hour off in some lives.
+func (p *simPool) ListPrepared(ctx context.Context) ([]rm.PreparedBranch, error) {
+	return alone(ctx, p, func(*simSession) (all []rm.PreparedBranch) {
 		p.simDB.mu.Lock()
 		defer p.simDB.mu.Unlock()
 		for _, name := range slices.Sorted(maps.Keys(p.held)) {
-			h := held{name: name, quarantine: leavingTime}
+			h := rm.PreparedBranch{XID: name, Quarantine: mysqlrm.DetachDelay}
 			if !p.maria {
-				h = held{name: name, preparedFor: time.Since(p.held[name].at) + p.clockJump}
+				h = rm.PreparedBranch{XID: name, PreparedFor: time.Since(p.held[name].at) + p.clockJump}
 			}
 			all = append(all, h)
 		}
@@ -156,5 +158,17 @@ func (p *simPool) shows(ctx context.Context) ([]held, error) {
 	})
 }
 
-// query is for the command doubts, which no simulated run has.
-func (p *simPool) query(context.Context, string) ([][]string, error) { return nil, nil }
+// InsertHeuristic and SetRangeParticipants are for operators, whom no simulated run has.
+func (p *simPool) InsertHeuristic(context.Context, core.TxID, bool) error {
+	return errors.ErrUnsupported
+}
+
+func (p *simPool) SetRangeParticipants(context.Context, int64, string) error {
+	return errors.ErrUnsupported
+}
+
+var (
+	_ rm.DecisionLog  = (*simPool)(nil)
+	_ rm.Decider      = (*simTx)(nil)
+	_ rm.WriteTracker = (*simTx)(nil)
+)

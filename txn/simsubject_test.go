@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/simtime"
+	"paxoscommit/txn/internal/rm"
 )
 
 // simSubject is a database in memory for the conformance tests.
@@ -24,12 +25,12 @@ func newSimSubject(maria bool) (s simSubject, stop func() error) {
 	s = simSubject{newSimPool(db, <-hosts, 5)}
 	return s, func() error {
 		s.simPool.end()
-		s.close()
+		s.Close()
 		return w.Stop()
 	}
 }
 
-func (s simSubject) add(b branch, row, n int) error {
+func (s simSubject) add(b rm.Branch, row, n int) error {
 	t := b.(*simTx)
 	v, err := t.get(context.Background(), row)
 	if err != nil {
@@ -38,15 +39,15 @@ func (s simSubject) add(b branch, row, n int) error {
 	return t.put(context.Background(), row, v+n)
 }
 
-func (s simSubject) fail(b branch) error {
+func (s simSubject) fail(b rm.Branch) error {
 	return b.(*simTx).do(context.Background(), func(*simSession) error {
 		return errors.New("duplicate key")
 	})
 }
 
-func (s simSubject) hurry(branch) error { return nil }
+func (s simSubject) hurry(rm.Branch) error { return nil }
 
-func (s simSubject) end(b branch) { b.(*simTx).back(true) }
+func (s simSubject) end(b rm.Branch) { b.(*simTx).back(true) }
 
 func (s simSubject) sum(*testing.T) int {
 	s.simDB.mu.Lock()

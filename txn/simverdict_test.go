@@ -10,12 +10,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"paxoscommit/checker"
 	"paxoscommit/checker/history"
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/simtime"
+	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+
+	"github.com/anishathalye/porcupine"
 )
 
 // simVerdict is the first rule that a run has broken, if there is one.
@@ -81,25 +84,25 @@ func simModel(isLost func(row int) bool) porcupine.Model {
 
 // rest looks for what is left in a service that has nothing to do.
 func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atomic.Int32) {
-	hasFailedOver := r.dbs[r.postgres()].now().timeline != firstTimeline
+	hasFailedOver := r.dbs[r.postgres()].now().Timeline != postgres.FirstTimeline
 	if hasFailedOver && len(r.moves) > 0 {
-		time.Sleep(newcomerTime) // services may still wait for a missing branch, and ask the servers
+		time.Sleep(postgres.NewClientDelay) // services may still wait for a missing branch, and ask the servers
 	}
 	left := func() string {
-		c.mu.Lock()
-		defer c.mu.Unlock()
+		c.dispatcher.mu.Lock()
+		defer c.dispatcher.mu.Unlock()
 		if n := pools[0].inUse() + pools[1].inUse(); n > 0 {
 			return fmt.Sprint(n, " sessions")
 		}
-		n := len(c.txs) + len(c.busy)
+		n := len(c.dispatcher.txs) + len(c.dispatcher.busy)
 		if !hasFailedOver {
-			n += len(c.timers)
+			n += len(c.dispatcher.timers.armed)
 		}
-		if s, ok := c.way.(*served); ok {
-			if s.life.silent != 0 {
-				return fmt.Sprint("no help of servers ", numbers(s.life.silent))
+		if s := c.paxos; s != nil {
+			if s.session.abstaining != 0 {
+				return fmt.Sprint("no help of servers ", s.session.abstaining)
 			}
-			n += len(s.questions) + len(s.lives) - 1
+			n += len(s.queries) + len(s.sessions) - 1
 		}
 		if n > 0 {
 			return fmt.Sprint(n, " entries of tables")
@@ -112,7 +115,7 @@ func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atom
 		}
 		return ""
 	})
-	if s, ok := c.way.(*served); ok && len(r.moves) > 0 {
+	if s := c.paxos; s != nil && len(r.moves) > 0 {
 		r.await("servers at rest keep nothing", func() string { return s.openAtServers() })
 		before := dials.Load()
 		time.Sleep(20 * time.Second)
@@ -134,7 +137,7 @@ func (r *simRun) isLeft(id string) bool {
 // isServed tells whether servers have decided a transaction.
 func isServed(id string) bool {
 	tx, _, err := link.ParseID(id)
-	return err == nil && !isServerless(tx)
+	return err == nil && !xid.IsLastResource(tx)
 }
 
 // hasLost tells whether a database has lost a change of a row.
@@ -204,7 +207,7 @@ func (r *simRun) judge() {
 		}
 	}
 	for id, how := range became {
-		if tx, members, err := link.ParseID(simID(id)); err == nil && isServerless(tx) && members == 3 {
+		if tx, members, err := link.ParseID(simID(id)); err == nil && xid.IsLastResource(tx) && members == 3 {
 			how[1] = b.decision(tx) // it has not prepared
 		}
 		both := strings.HasSuffix(id, "_3") // the set of its members
@@ -281,7 +284,7 @@ func (s simReports) Handle(ctx context.Context, r slog.Record) error {
 		// The lost folder might know.
 		errors.As(why, &unknown) && s.run.wiped() != "":
 		s.run.reported[tx] = true
-	case errors.Is(why, errFailover):
+	case errors.Is(why, rm.ErrMaybeLost):
 		s.run.lost[tx] = true
 	}
 	if r.Message == "recovery committed in-doubt transactions" {

@@ -8,6 +8,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
@@ -24,9 +25,9 @@ func TestToAskIsToWrite(t *testing.T) {
 			a, b := pair(t, kind)
 			tx := begin(t, withoutServers(t).open(patient, a.Database, b.Database), 1, 1, a, b)
 			require.NoError(t, tx.Commit(limited(t)))
-			source, seq := rowOf(tx.id)
+			source, seq := xid.RecordKey(tx.id)
 			for i, must := range []bool{false, true} {
-				v, err := b.decided(limited(t), tx.id, must)
+				v, err := b.Decision(limited(t), tx.id, must)
 				require.NoError(t, err)
 				require.Equal(t, core.Committed, v)
 				var writes int
@@ -64,12 +65,12 @@ func TestSourceStaysWhileItIsNeeded(t *testing.T) {
 	_, err := b.direct.Exec("update paxoscommit.source set begun = begun - interval '2 days' "+
 		"where cluster = $1", c.name)
 	require.NoError(t, err)
-	require.NoError(t, cleaner.serverless.dropSources(limited(t), 2))
+	require.NoError(t, cleaner.collector.collect(limited(t), 2))
 	names, err := c.prepared(a)
 	require.NoError(t, err)
 	require.Len(t, names, 1)
-	found, _, _ := cleaner.parseName(names[0])
-	v, err := b.decided(limited(t), found.tx, false)
+	found, _ := cleaner.databases.parseXID(names[0])
+	v, err := b.Decision(limited(t), found.Tx, false)
 	require.NoError(t, err)
 	require.Equal(t, core.Committed, v)
 	c.open(nil, PostgreSQL(1, pool(t, a.server)), PostgreSQL(2, pool(t, b.server)))
@@ -88,7 +89,7 @@ func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
 			client := c.open(patient, a.Database, b.Database)
 			tx := begin(t, client, 1, 1, a, b)
 			done := make(chan error, 1)
-			require.NoError(t, b.dropSource(limited(t), sourceOf(client), func() error {
+			require.NoError(t, adapterOf(b).DeleteRange(limited(t), sourceOf(client), func() error {
 				go func() { done <- tx.Commit(limited(t)) }()
 				time.Sleep(500 * time.Millisecond) // enough for a commit that does not wait
 				return nil
@@ -106,7 +107,7 @@ func TestFullSource(t *testing.T) {
 	a, b := pair(t, testdb.PostgreSQL)
 	client := withoutServers(t).open(patient, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
-	client.serverless.sourceOf(core.FullSet(2)).seq = 1<<seqBits - 2
+	client.lastResource.allocatorFor(core.FullSet(2)).seq = 1<<xid.SeqBits - 2
 	for range 3 {
 		require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	}

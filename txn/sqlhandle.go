@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
 )
 
@@ -16,8 +17,6 @@ type sqlHandle struct {
 	gate     *sqlconn.Gate
 	prepared []*sql.Stmt // for StmtContext; guarded by the gate
 }
-
-func (h *sqlHandle) hasRefusedCall() bool { return h.gate.HasRefused() }
 
 // ExecContext is like sql.Tx.ExecContext.
 func (h *sqlHandle) ExecContext(
@@ -62,10 +61,10 @@ func (h *sqlHandle) Conn(ctx context.Context) (*sql.Conn, error) { return h.gate
 
 // Commit always returns an error: call Tx.Commit. Commit and Rollback exist so that gorm takes this
 // value for a transaction, in which gorm's Transaction makes a savepoint.
-func (h *sqlHandle) Commit() error { return errCommitAll }
+func (h *sqlHandle) Commit() error { return rm.ErrBranchEnd }
 
 // Rollback always returns an error: call Tx.Rollback.
-func (h *sqlHandle) Rollback() error { return errCommitAll }
+func (h *sqlHandle) Rollback() error { return rm.ErrBranchEnd }
 
 // StmtContext returns a statement of the pool for this transaction. Unlike sql.Tx.StmtContext it
 // prepares each text once, because gorm calls it for every execution, and MariaDB limits the number

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"testing"
 
+	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
 
 	"github.com/jackc/pgx/v5"
@@ -216,7 +217,7 @@ func TestClosingConnOfInIsReportedTruthfully(t *testing.T) {
 	t.Parallel()
 	forDrivers(t, stdDrivers, func(t *testing.T, driver string) {
 		d, ctx := newDuo(t, driver, lastResource), limited(t)
-		for _, returned := range []error{nil, errLockTimeout} {
+		for _, returned := range []error{nil, rm.ErrLockTimeout} {
 			runs := 0
 			err := d.Do(ctx, d.both, func(tx *Tx) error {
 				if runs++; runs > 1 {

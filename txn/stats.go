@@ -1,29 +1,34 @@
 package txn
 
 import (
-	"cmp"
 	"errors"
+	"sync"
 	"time"
+
+	"paxoscommit/txn/internal/rm"
 )
 
-// Stats are figures of a client since Open, for any metrics library.
+// Stats are a client's metrics since Open, for any metrics library.
 type Stats struct {
-	// What Commit has returned: nil, ErrAborted, an *UnknownError and a *LostError.
+	// These count the results of Commit: nil, ErrAborted, an *UnknownError and a *LostError.
 	Committed, Aborted, Unknown, Lost uint64
-	// CommitTime is how long all these calls of Commit took together.
+	// CommitTime is the total duration of those calls.
 	CommitTime time.Duration
+
 	// ByHand counts heuristic outcomes: branches that an operator has certainly resolved against the
-	// outcome, with SQL. The log has the ids. Some cases stay unnoticed, above all in MariaDB.
+	// outcome, with SQL. The log has the IDs. Some cases go undetected, above all in MariaDB.
 	ByHand uint64
 	// MaybeLost counts heuristic hazards: branches of committed transactions that a failover or a
 	// restore may have lost. Only the data can tell. Like ByHand it includes the transactions that
 	// this client has recovered, while Lost counts its own calls of Commit in either case.
 	MaybeLost uint64
-	// Prepared is how many parts of transactions had been prepared for longer than Config.Grace when
-	// this client last looked. Oldest is for how long the client has seen the oldest of them.
-	// Client.Doubts lists them.
+
+	// Prepared is the number of in-doubt branches: those that had been prepared for longer than
+	// Config.Grace at the latest recovery scan. Client.Doubts lists their transactions.
 	Prepared int
-	Oldest   time.Duration
+	// Oldest is how long the client has seen the oldest of those branches.
+	Oldest time.Duration
+
 	// Servers is the number of servers to which the client is connected.
 	Servers int
 	// RecoveryErrors is the number of databases in which recovery fails. Client.DatabaseStats has the
@@ -33,6 +38,7 @@ type Stats struct {
 
 // DatabaseStats is the state of recovery in one database.
 type DatabaseStats struct {
+	// Number is the database number.
 	Number int
 	// LastScan is when a recovery scan last succeeded, or zero if none has. Scans run four or five
 	// times in each Config.Grace. While they fail, Stats.Prepared may be too low.
@@ -41,87 +47,44 @@ type DatabaseStats struct {
 	Err error
 }
 
-// DatabaseStats returns the state of recovery in each database, in the order of their numbers. Like
-// Stats it asks no database.
-func (c *Client) DatabaseStats() []DatabaseStats {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var all []DatabaseStats
-	for _, rm := range c.numbers() {
-		all = append(all, DatabaseStats{int(rm), c.recovery[rm].lastScan, c.recoveryError(rm)})
-	}
-	return all
+// counters holds the cumulative fields of Stats.
+type counters struct {
+	mu    sync.Mutex
+	stats Stats
 }
 
-// recoveryError is DatabaseStats.Err. The caller holds Client.mu.
-func (c *Client) recoveryError(rm uint8) error {
-	return cmp.Or(c.recovery[rm].checkErr, c.recovery[rm].scanErr, c.away[rm])
-}
-
-// Stats returns the figures. It asks no database and no server, so it is quick.
-func (c *Client) Stats() Stats {
+func (c *counters) snapshot() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.stats
-	for rm, r := range c.recovery {
-		if c.recoveryError(rm) != nil {
-			s.RecoveryErrors++
-		}
-		s.Prepared += len(r.inDoubt)
-		for _, since := range r.inDoubt {
-			s.Oldest = max(s.Oldest, time.Since(since))
-		}
-	}
-	if way, ok := c.way.(*served); ok {
-		for i := range way.peers {
-			if way.peers[i].Up() {
-				s.Servers++
-			}
-		}
-	}
-	return s
+	return c.stats
 }
 
-// count adds a result of Commit to the figures.
-func (c *Client) count(err error, begun time.Time) {
+// countCommit counts a result of Commit.
+func (c *counters) countCommit(err error, begun time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var unknown *UnknownError
-	var lost *LostError
 	switch {
 	case err == nil:
 		c.stats.Committed++
 	case errors.Is(err, ErrAborted):
 		c.stats.Aborted++
-	case errors.As(err, &unknown):
+	case errors.As(err, new(*UnknownError)):
 		c.stats.Unknown++
-	case errors.As(err, &lost):
+	case errors.As(err, new(*LostError)):
 		c.stats.Lost++
-	default: // Commit was called on a transaction that was over
+	default: // the transaction had already ended
 		return
 	}
 	c.stats.CommitTime += time.Since(begun)
 }
 
-// noteInDoubt records what a database has held prepared for longer than Config.Grace.
-func (c *Client) noteInDoubt(rm uint8, names []string) {
+// countHeuristic counts a heuristic error of rm.Branch.Resolve.
+func (c *counters) countHeuristic(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r, now := c.recovery[rm], map[string]time.Time{}
-	for _, name := range names {
-		if now[name] = r.inDoubt[name]; now[name].IsZero() {
-			now[name] = time.Now().Add(-c.config.Grace)
-		}
-	}
-	r.inDoubt = now
-}
-
-// noteScan records how a recovery scan ended.
-func (c *Client) noteScan(rm uint8, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	r := c.recovery[rm]
-	if r.scanErr = err; err == nil {
-		r.lastScan = time.Now()
+	if errors.Is(err, rm.ErrMaybeLost) {
+		c.stats.MaybeLost++
+	} else {
+		c.stats.ByHand++
 	}
 }

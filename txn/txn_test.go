@@ -49,7 +49,7 @@ func transfer(t *testing.T, c *cluster, kind testdb.Kind) {
 	require.ErrorIs(t, client.Outcome(ctx, id), ErrAborted)
 
 	tx = move()
-	require.Error(t, b.run(tx.in(b.Database), "insert into things values (1, 1)"))
+	require.Error(t, b.run(tx.branchIn(b.Database), "insert into things values (1, 1)"))
 	err := tx.Commit(ctx)
 	require.ErrorIs(t, err, ErrAborted)
 	require.ErrorContains(t, err, "database 2")
@@ -60,13 +60,13 @@ func transfer(t *testing.T, c *cluster, kind testdb.Kind) {
 	for _, db := range []*subject{a, b} {
 		tx, err := client.Begin(ctx, db.Database)
 		require.NoError(t, err)
-		require.NoError(t, db.run(tx.in(db.Database), "update things set n = 1 where id = 1"))
+		require.NoError(t, db.run(tx.branchIn(db.Database), "update things set n = 1 where id = 1"))
 		require.NoError(t, tx.Commit(ctx), "one database, which commits as always")
 		db.holds(t, 1)
 
 		tx, err = client.Begin(ctx, db.Database)
 		require.NoError(t, err)
-		require.Error(t, db.run(tx.in(db.Database), "insert into things values (1, 1)"))
+		require.Error(t, db.run(tx.branchIn(db.Database), "insert into things values (1, 1)"))
 		err = tx.Commit(ctx)
 		require.ErrorIs(t, err, ErrAborted)
 		require.NotContains(t, err.Error(), "unexpected", "it says that a statement has failed")
@@ -100,7 +100,7 @@ func TestSmallPools(t *testing.T) {
 				defer tx.Rollback()
 				for i, db := range []*subject{a, b} {
 					query := fmt.Sprintf("update things set n = n + (%d) where id = 1", 1-2*i)
-					if err := db.run(tx.in(db.Database), query); err != nil {
+					if err := db.run(tx.branchIn(db.Database), query); err != nil {
 						return err
 					}
 				}

@@ -1,0 +1,145 @@
+package txn
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/rm"
+)
+
+// Config configures a Client. Cluster and Databases are required.
+type Config struct {
+	// Cluster names the group of services, and of servers if there are any, that recover each other's
+	// transactions. It has 1 to 20 characters from a-z, 0-9 and "-". It is part of every XID, so do
+	// not change it while branches are prepared.
+	Cluster string
+
+	// Servers lists the addresses (host:port) of all Paxos Commit servers, in the order in which the
+	// servers list them. If it is set, transactions commit in Paxos Commit mode. If it is empty, they
+	// commit in last-resource mode, in which the highest-numbered participant stores the decision.
+	Servers []string
+
+	// Databases lists the databases that this service uses, each with a number of its own from 1 to
+	// 64. The client also scans them for in-doubt transactions of the cluster's other services, and
+	// recovers those.
+	Databases []Database
+
+	// TLS secures the connections to the servers with mutual TLS; the function TLS loads it from PEM
+	// files. If it is nil, all servers must be on this machine. It does not apply to databases.
+	TLS *tls.Config
+
+	// Grace is the recovery delay: how long a branch may stay prepared before other clients treat it
+	// as in doubt and resolve it. A shorter delay releases the locks of a crashed service sooner, but
+	// aborts more slow transactions, because all participants must prepare within it. 0 means 3
+	// seconds.
+	Grace time.Duration
+
+	// AnswerTime is the operation timeout: how long a database may take to prepare, commit or roll
+	// back a branch. A prepare that exceeds it, or Grace, aborts the transaction. Committing or
+	// rolling back a prepared branch is retried. It does not limit the application's statements. 0
+	// means 5 seconds.
+	AnswerTime time.Duration
+
+	// LockTimeout ends deadlocks across databases, which no single database can detect. It is the
+	// lock_timeout of a transaction over several databases, in each PostgreSQL session that has none
+	// of its own (with pgxpool: at its first use). Do starts with it, plus up to 25% of jitter,
+	// doubles it after each expiry, and runs its last attempt without it. 0 means 5 seconds in Do, and
+	// no limit in Begin. A negative value means no limit. In MariaDB and MySQL set
+	// innodb_lock_wait_timeout instead.
+	LockTimeout time.Duration
+
+	// Log receives recovery events, heuristic outcomes and warnings about database settings. Repeats
+	// of a message are counted instead of logged. If it is nil, the client uses slog.Default.
+	Log *slog.Logger
+
+	// The remaining fields are for tests.
+
+	stage         func(string)  // is called before each stage of a commit, to crash there
+	allowUnsynced bool          // the last resource need not sync, because no machine fails
+	hour          time.Duration // scales the lifetime and retention of ID ranges
+
+	// In a simulation these replace the network and rand.N.
+	dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	random func(n time.Duration) time.Duration
+}
+
+// validate fills in the defaults, and returns the resource managers by database number.
+func (c *Config) validate() (map[uint8]rm.Manager, error) {
+	if c.Grace <= 0 {
+		c.Grace = 3 * time.Second
+	}
+	if c.AnswerTime <= 0 {
+		c.AnswerTime = 5 * time.Second
+	}
+	if c.hour <= 0 {
+		c.hour = time.Hour
+	}
+	if c.Log == nil {
+		c.Log = link.DefaultLog()
+	}
+	if c.random == nil {
+		c.random = rand.N[time.Duration]
+	}
+	if err := link.CheckCluster(c.Cluster); err != nil {
+		return nil, fmt.Errorf("txn: %w", err)
+	}
+	if c.hasServers() {
+		if err := link.CheckServers(c.Servers, c.TLS); err != nil {
+			return nil, fmt.Errorf("txn: %w", err)
+		}
+	}
+	if len(c.Databases) == 0 {
+		return nil, errors.New("txn: no databases")
+	}
+	managers := map[uint8]rm.Manager{}
+	for _, db := range c.Databases {
+		if p, ok := db.(pooled); db == nil || ok && !p.hasPool() {
+			return nil, errors.New("txn: one of the databases, or its pool, is nil")
+		}
+		n := db.manager().Number()
+		if isIsolated(db) {
+			return nil, fmt.Errorf("txn: database %d has an isolation level: that is for Begin and Do", n)
+		}
+		if n < 1 || n > core.MaxRMs {
+			return nil, fmt.Errorf("txn: database number %d: want 1 to %d", n, core.MaxRMs)
+		}
+		if managers[uint8(n)] != nil {
+			return nil, fmt.Errorf("txn: two databases have number %d", n)
+		}
+		managers[uint8(n)] = db.manager()
+	}
+	return managers, nil
+}
+
+// hasServers reports whether new transactions commit in Paxos Commit mode.
+func (c *Config) hasServers() bool { return len(c.Servers) > 0 }
+
+func (c *Config) reachStage(name string) {
+	if c.stage != nil {
+		c.stage(name)
+	}
+}
+
+// bestEffortContext returns the context for a step of Open whose timeout is no error. The step gets
+// AnswerTime, but at most two thirds of the time that the caller has left.
+func (c *Config) bestEffortContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	limit := c.AnswerTime
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/3*2)
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+// TLS loads a value for Config.TLS from PEM files: this service's certificate, its key, and the
+// certificate authority that has signed the certificates of all services and servers.
+func TLS(certificate, key, authority string) (*tls.Config, error) {
+	return link.TLS(certificate, key, authority)
+}

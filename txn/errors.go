@@ -1,0 +1,79 @@
+package txn
+
+import (
+	"errors"
+	"fmt"
+
+	"paxoscommit/txn/internal/rm"
+)
+
+// ErrAborted means that a transaction is rolled back in every database. If a database has voted to
+// abort, the error of Commit also wraps its reason.
+var ErrAborted = errors.New("txn: aborted")
+
+// ErrForgotten means that the outcome of a transaction is no longer retained, by the servers or by
+// its last resource.
+var ErrForgotten = errors.New("txn: over, and nothing remembers how it ended")
+
+// ErrClosed means that the client is closed.
+var ErrClosed = errors.New("txn: the client is closed")
+
+// UnknownError means that the outcome was not known in time. The transaction still has one outcome,
+// the same in each database, which Client.Outcome returns.
+type UnknownError struct {
+	// ID identifies the transaction. It is empty if only the data of one database shows the outcome.
+	// Either no other database was written, or a statement there was a COMMIT or ROLLBACK and the
+	// other databases have rolled back.
+	ID string
+	// Err is the cause, if it is known.
+	Err error
+}
+
+// Error names the transaction and the cause.
+func (e *UnknownError) Error() string {
+	text := "txn: the outcome is not known yet"
+	if e.ID != "" {
+		text += ": ask for " + e.ID
+	}
+	if e.Err != nil {
+		text += ": " + e.Err.Error()
+	}
+	return text
+}
+
+// Unwrap returns Err.
+func (e *UnknownError) Unwrap() error { return e.Err }
+
+// LostError is a heuristic outcome: the transaction is committed, but a database has lost its
+// branch, or may have. The text says which. The branch is lost if an operator has rolled it back
+// with SQL. It may be lost if the database has failed over or was restored, and the client cannot
+// tell whether the branch had committed. Check the data then, because a blind repair could apply
+// the branch twice.
+type LostError struct {
+	// ID identifies the transaction.
+	ID string
+	// Database is the number of the database.
+	Database int
+	// Err says how the branch was lost.
+	Err error
+}
+
+// Error names the transaction and the database.
+func (e *LostError) Error() string {
+	return fmt.Sprintf("txn: %s is committed, but database %d %v", e.ID, e.Database, e.Err)
+}
+
+// Unwrap returns Err.
+func (e *LostError) Unwrap() error { return e.Err }
+
+// aborted returns ErrAborted with its cause. It returns an *UnknownError instead if the
+// application's own COMMIT or ROLLBACK has ended a branch (T18).
+func aborted(cause error) error {
+	if errors.Is(cause, rm.ErrEndedByStatement) {
+		if errors.As(cause, new(*UnknownError)) { // from Tx.diagnose
+			return cause
+		}
+		return &UnknownError{Err: cause}
+	}
+	return fmt.Errorf("%w: %w", ErrAborted, cause)
+}

@@ -1,0 +1,238 @@
+package indoubt
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"paxoscommit/core"
+	"paxoscommit/core/lastresource"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+// Report describes an in-doubt transaction. It converts to txn.Doubt, which documents the fields.
+type Report struct {
+	ID        string
+	Cluster   string
+	Seconds   int
+	Databases []int
+	Prepared  []int
+	Outcome   string
+	Next      string
+}
+
+// List reports the transactions that have been in doubt for longer than Options.Grace, oldest
+// first. With an error, the list still has what the other databases and servers have reported.
+func List(ctx context.Context, options Options) ([]Report, error) {
+	s := NewScan(ctx, options)
+	candidates, err := s.scanOld(ctx)
+	err = errors.Join(err, s.QuorumError())
+	var list []Report
+	var diagnosing sync.WaitGroup
+	slots := make(chan bool, 8) // a server needs 2 seconds for an outcome that it no longer retains
+	for _, c := range candidates {
+		if c.isComplete() {
+			continue
+		}
+		slots <- true
+		diagnosing.Go(func() {
+			r := s.Diagnose(ctx, c)
+			s.mu.Lock()
+			if r.Outcome != string(link.BecameCommitted) && r.Outcome != string(link.BecameAborted) ||
+				s.mayBePending(c) != 0 {
+				list = append(list, r)
+			}
+			s.mu.Unlock()
+			<-slots
+		})
+	}
+	diagnosing.Wait()
+	slices.SortFunc(list, func(a, b Report) int {
+		return cmp.Or(b.Seconds-a.Seconds, strings.Compare(a.ID, b.ID))
+	})
+	return list, err
+}
+
+// Diagnose reports what is known of a transaction, and what happens next.
+func (s *Scan) Diagnose(ctx context.Context, c *Candidate) Report {
+	outcome, next := s.outcome(ctx, c)
+	return Report{
+		ID: c.ID(), Cluster: c.cluster, Seconds: c.seconds,
+		Databases: numbers(c.Participants), Prepared: numbers(c.prepared()),
+		Outcome: string(outcome), Next: next,
+	}
+}
+
+func (s *Scan) outcome(ctx context.Context, c *Candidate) (outcome link.Became, next string) {
+	if !c.isOurs {
+		return link.BecameUnknown, "it is of cluster " + c.cluster + ": ask with its name and servers"
+	}
+	finish := "doubts finish " + c.ID()
+	outcome, isHeuristic, err := s.DecisionRecord(ctx, c)
+	switch {
+	case err != nil:
+	case isHeuristic:
+		return outcome, "a person has decided it, and not finished: " + finish
+	case outcome != "":
+	case xid.IsLastResource(c.Tx):
+		outcome, err = s.outcomeWithoutRecord(ctx, c)
+	default:
+		outcome, err = s.outcomeAtServers(ctx, c)
+	}
+	switch outcome {
+	case link.BecameCommitted:
+		next = "a running service commits it in database " + s.describePending(c)
+	case link.BecameAborted:
+		next = "a running service rolls it back in database " + s.describePending(c)
+	case link.BecameOpen:
+		if next = "a running service ends it"; !xid.IsLastResource(c.Tx) && !s.hasQuorum() {
+			next = "it is decided when a majority of the servers runs"
+		}
+	case link.BecameForgotten:
+		next = "nothing remembers it, and no database has committed it: roll it back with " + finish
+		if missing := c.Participants &^ c.prepared(); missing != 0 {
+			next = fmt.Sprintf("nothing remembers it: see in the data of database %s whether it is "+
+				"committed there, and then type %s", join(missing), finish)
+		}
+	default:
+		outcome, next = link.BecameUnknown, err.Error()
+	}
+	return outcome, next
+}
+
+// isVisible reports whether the scan has read a database.
+func (s *Scan) isVisible(num uint8) bool {
+	return s.options.Databases[num] != nil && s.down[num] == nil
+}
+
+// mayBePending returns the databases that have not applied the outcome or, if none is known, the
+// participants that the scan cannot see.
+func (s *Scan) mayBePending(c *Candidate) core.Set {
+	unseen := core.Set(0)
+	for set := c.Participants; set != 0; set &= set - 1 {
+		if !s.isVisible(set.First()) {
+			unseen = unseen.With(set.First())
+		}
+	}
+	return cmp.Or(c.Pending(), unseen)
+}
+
+// describePending lists those databases, and notes if one of them is down.
+func (s *Scan) describePending(c *Candidate) string {
+	pending := s.mayBePending(c)
+	for set := pending; set != 0; set &= set - 1 {
+		if s.down[set.First()] != nil {
+			return join(pending) + ", when that answers again"
+		}
+	}
+	return join(pending)
+}
+
+// DecisionRecord looks for a decision record in the participants, and returns "" if there is none.
+// A client writes one only in last-resource mode, in the last resource, and in a registered ID
+// range. Any other record is an operator's heuristic decision.
+func (s *Scan) DecisionRecord(
+	ctx context.Context, c *Candidate,
+) (outcome link.Became, isHeuristic bool, err error) {
+	for set := c.Participants; set != 0; set &= set - 1 {
+		num := set.First()
+		if !s.isVisible(num) {
+			continue
+		}
+		switch decision, err := peek(ctx, s, num, rm.Inspector.PeekDecision, c.Tx); {
+		case err != nil:
+			return "", false, err
+		case decision == core.NoValue:
+			continue
+		case decision == core.Committed:
+			outcome = link.BecameCommitted
+		default:
+			outcome = link.BecameAborted
+		}
+		if !xid.IsLastResource(c.Tx) || lastresource.Decider(c.Participants).ID != num {
+			return outcome, true, nil
+		}
+		hasRange, err := s.hasRange(ctx, num, c.Tx)
+		return outcome, !hasRange, err
+	}
+	return "", false, nil
+}
+
+func (s *Scan) hasRange(ctx context.Context, num uint8, tx core.TxID) (bool, error) {
+	rangeID, _ := xid.RecordKey(tx)
+	return peek(ctx, s, num, rm.Inspector.PeekRange, rangeID)
+}
+
+// outcomeWithoutRecord is for last-resource mode. The transaction is undecided if the last resource
+// still has its ID range. Otherwise its outcome is no longer retained.
+func (s *Scan) outcomeWithoutRecord(ctx context.Context, c *Candidate) (link.Became, error) {
+	last := lastresource.Decider(c.Participants).ID
+	if !s.isVisible(last) {
+		return "", fmt.Errorf("database %d decides it, and has not answered", last)
+	}
+	switch hasRange, err := s.hasRange(ctx, last, c.Tx); {
+	case err != nil:
+		return "", err
+	case hasRange:
+		return link.BecameOpen, nil
+	}
+	return link.BecameForgotten, nil
+}
+
+// outcomeAtServers is for Paxos Commit mode.
+func (s *Scan) outcomeAtServers(ctx context.Context, c *Candidate) (link.Became, error) {
+	if c.open != nil && c.open.Outcome != "" {
+		return link.Became(c.open.Outcome), nil
+	}
+	if len(s.servers) == 0 {
+		return "", errors.New("servers decide it: name them")
+	}
+	responses, _ := s.askServers(ctx, c.ID())
+	return combine(responses)
+}
+
+// combine derives an outcome from the servers' responses. A server that has not responded is nil.
+func combine(responses []*link.Status) (link.Became, error) {
+	var outcomes []link.Became
+	var abstaining core.Set
+	for i, st := range responses {
+		if st != nil && st.Became != "" {
+			outcomes = append(outcomes, st.Became)
+		}
+		if st != nil && st.Silent {
+			abstaining = abstaining.With(uint8(i + 1))
+		}
+	}
+	outcome := link.Together(len(responses), outcomes)
+	canDecide := len(outcomes)-abstaining.Len() > len(responses)/2
+	switch {
+	case outcome == link.BecameCommitted, outcome == link.BecameAborted,
+		outcome == link.BecameForgotten:
+		return outcome, nil
+	case !canDecide && abstaining != 0:
+		return "", fmt.Errorf("it began before server %s was replaced, and too few others answer: "+
+			"read \"A disk is lost\" in docs/operations/runbook.md", join(abstaining))
+	// A majority that has not heard of a transaction decides it as soon as a client asks.
+	case outcome != link.BecameUnknown, canDecide && !slices.Contains(outcomes, link.BecameForgotten):
+		return link.BecameOpen, nil
+	}
+	return "", errors.New("the servers decide it, and too few of them answer")
+}
+
+func numbers(set core.Set) []int {
+	list := []int{}
+	for ; set != 0; set &= set - 1 {
+		list = append(list, int(set.First()))
+	}
+	return list
+}
+
+func join(set core.Set) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers(set)), "[]"), " ", ", ")
+}

@@ -1,0 +1,327 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/sqlconn"
+
+	gomysql "github.com/go-sql-driver/mysql"
+)
+
+// Branch is the branch of a transaction in a MariaDB or MySQL.
+//
+// When a statement fails, MariaDB undoes that statement and would prepare the rest. So a failed
+// statement aborts the whole transaction, as in PostgreSQL, unless it ran in a transaction of DB
+// that was then rolled back. After a call of Conn there is no such exception.
+type Branch struct {
+	gate        *sqlconn.Gate
+	db          *Manager
+	conn        *sql.Conn
+	ended       bool // the session is closed, or back in its pool
+	xid         string
+	level       sql.IsolationLevel
+	isStartSent bool // XA START may have been sent
+	begun       bool // it has succeeded; if not, another program may have the name
+
+	// Until seal returns, only calls inside the gate may use these.
+	failed  error // of a statement
+	exposed bool  // the application has the connection itself, so statements go unseen
+	undone  int64 // the session's count of undone statements at that time
+}
+
+func (m *Manager) Begin(ctx context.Context, xid string) (rm.Branch, error) {
+	b, err := m.BeginAt(ctx, xid, sql.LevelDefault)
+	if err == nil {
+		err = b.(rm.Starter).Start(ctx, true, 0)
+	}
+	return b, err
+}
+
+// BeginAt only takes a connection. The caller must start the branch.
+func (m *Manager) BeginAt(
+	ctx context.Context, xid string, level sql.IsolationLevel,
+) (rm.Branch, error) {
+	conn, err := m.db.Conn(ctx)
+	if err != nil {
+		return nil, rm.ExplainPoolTimeout(err)
+	}
+	t := &Branch{db: m, conn: conn, xid: xid, level: level}
+	t.gate = sqlconn.NewGate(conn, observer{t}, nil)
+	return t, nil
+}
+
+func (t *Branch) Start(ctx context.Context, _ bool, _ time.Duration) (err error) {
+	if t.isStartSent = true; t.level != sql.LevelDefault {
+		_, err = t.conn.ExecContext(ctx, "set transaction isolation level "+t.level.String())
+	}
+	if err == nil {
+		_, err = t.conn.ExecContext(ctx, "XA START '"+t.xid+"'")
+	}
+	t.begun = err == nil
+	return err
+}
+
+// observer keeps the first error of any statement.
+type observer struct{ t *Branch }
+
+func (observer) BeforeStatement(context.Context, string) error { return nil }
+func (observer) OnFirstRow(string)                             {}
+func (observer) AfterExec(string, driver.Result)               {}
+
+func (o observer) OnError(err error) {
+	if o.t.failed == nil {
+		o.t.failed = err
+	}
+}
+
+func (o observer) OnSavepoint() func() {
+	before := o.t.failed
+	return func() { o.t.failed = before }
+}
+
+// BeforeExpose notes how many statements the session has undone so far. check compares the count
+// later, and so detects failures that bypass the gate.
+func (o observer) BeforeExpose(ctx context.Context) (err error) {
+	o.t.undone, err = o.t.countUndone(ctx)
+	o.t.exposed = err == nil
+	return err
+}
+
+// OnConnClosed can report an abort, because XA refuses a COMMIT by the pool's next user.
+func (observer) OnConnClosed(c driver.Conn) error {
+	sqlconn.Evict(c)
+	return sqlconn.ErrConnClosed
+}
+
+func (t *Branch) countUndone(ctx context.Context) (int64, error) {
+	return sqlconn.QueryInt(ctx, t.conn, "show session status like 'Handler_rollback'")
+}
+
+func (t *Branch) Seal(ctx context.Context) error {
+	err := t.gate.Seal(ctx)
+	if err != nil && t.failed != nil { // for example a deadlock, which has destroyed a savepoint
+		return fmt.Errorf("%w: %w", err, t.failed)
+	}
+	return err
+}
+
+// exec runs a statement of the commit protocol. Call it after seal.
+func (t *Branch) exec(ctx context.Context, query string) (driver.Result, error) {
+	return sqlconn.Exec(ctx, t.conn, query)
+}
+
+// verify seals the branch, and returns an error if it must not commit.
+func (t *Branch) verify(ctx context.Context) error {
+	if err := t.Seal(ctx); err != nil {
+		return err
+	}
+	if t.failed != nil || !t.exposed {
+		return t.failed
+	}
+	n, err := t.countUndone(ctx)
+	if err == nil && n != t.undone {
+		err = rm.ErrStatementFailed
+	}
+	return err
+}
+
+// end sends XA END, which XA requires before a prepare, commit or rollback. It returns an error if
+// the branch must not commit.
+func (t *Branch) end(ctx context.Context) error {
+	err := t.verify(ctx)
+	if _, endErr := t.exec(ctx, "XA END '"+t.xid+"'"); err == nil ||
+		isDeadlockVictim(endErr) && errors.Is(err, rm.ErrStatementFailed) {
+		err = endErr
+	}
+	if errors.Is(err, gomysql.ErrBusyBuffer) && t.failed == nil {
+		return errors.New("rows of the connection from In(tx).Conn are open: close them first")
+	}
+	return err
+}
+
+// endWith sends XA END and then last, which prepares or commits. It returns a refusedError, and has
+// rolled back, if last has surely not run. After any other error the caller must find out.
+//
+// MariaDB gets both in one compound statement, unless the connection may have ended: the outcome
+// would then be unknown, although the branch has surely rolled back (mutant
+// maria-commits-on-closed-connection). MySQL has no compound statements.
+func (t *Branch) endWith(ctx context.Context, last string) (err error) {
+	if t.db.IsMySQL || t.Seal(ctx) != nil || t.failed != nil || t.exposed || !t.isQuiet() {
+		err = t.end(ctx)
+	} else {
+		err = ctx.Err()
+		last = "begin not atomic XA END '" + t.xid + "'; " + last + "; end"
+	}
+	if err == nil {
+		_, err = t.exec(ctx, last)
+		if !isDeadlockVictim(err) && !errors.Is(err, driver.ErrBadConn) { // with ErrBadConn nothing was sent
+			return err
+		}
+	}
+	_ = t.Rollback(ctx) // nothing is prepared, so a closed session rolls back too
+	return rm.RolledBack(err)
+}
+
+// isQuiet reports, without a round trip, that the connection looks healthy.
+func (t *Branch) isQuiet() bool {
+	state := sqlconn.Hidden
+	_ = sqlconn.Raw(t.conn, func(c driver.Conn) error {
+		state = sqlconn.Peek(sqlconn.PrivateField[net.Conn](sqlconn.Unwrap(c), "netConn"))
+		return nil
+	})
+	return state == sqlconn.Quiet
+}
+
+func (t *Branch) IsExposed() bool { return t.exposed }
+
+// Prepare keeps the session, because in MariaDB no other session may finish the branch while this
+// one lives.
+func (t *Branch) Prepare(ctx context.Context) error {
+	err := t.endWith(ctx, "XA PREPARE '"+t.xid+"'")
+	if err == nil || rm.IsRolledBack(err) {
+		return err
+	}
+	var answer *gomysql.MySQLError
+	if errors.As(err, &answer) {
+		_, _ = t.exec(ctx, "XA END '"+t.xid+"'") // in case the compound statement failed before it
+		_, undo := t.exec(ctx, "XA ROLLBACK '"+t.xid+"'")
+		if undo == nil || hasNumber(undo, unknownXID, rolledBack) {
+			t.Discard()
+			return rm.RolledBack(err)
+		}
+	}
+	t.Discard()
+	return err
+}
+
+// Resolve uses the session that has prepared. After an error it closes that session, so that other
+// sessions may finish the branch. MySQL lets them do so even while the session lives.
+func (t *Branch) Resolve(ctx context.Context, commit bool) error {
+	if t.ended {
+		return t.db.Resolve(ctx, t.xid, commit)
+	}
+	var err error
+	if commit {
+		_, err = t.exec(ctx, resolveSQL(commit)+t.xid+"'")
+	} else {
+		err = t.db.xaRollback(ctx, t.conn, t.xid)
+	}
+	if isGone := t.db.IsMySQL && hasNumber(err, unknownXID); err != nil && !isGone {
+		t.Discard()
+		return err
+	}
+	if closeErr := t.returnToPool(); closeErr != nil || err == nil {
+		return closeErr
+	}
+	return t.db.Resolve(ctx, t.xid, commit)
+}
+
+// Release closes the session, because no other session can finish the branch while this one lives.
+func (t *Branch) Release() {
+	if !t.ended {
+		t.Discard()
+	}
+}
+
+// CommitOnePhase commits without preparing.
+func (t *Branch) CommitOnePhase(ctx context.Context) error {
+	err := t.endWith(ctx, "XA COMMIT '"+t.xid+"' ONE PHASE")
+	switch {
+	case err == nil:
+		return t.returnToPool()
+	case rm.IsRolledBack(err):
+	case !errors.As(err, new(*gomysql.MySQLError)):
+		t.Discard()
+	case t.Rollback(ctx) == nil: // so it has not committed
+		return rm.RolledBack(err)
+	}
+	return err
+}
+
+// Rollback drops everything.
+func (t *Branch) Rollback(ctx context.Context) error {
+	if !t.isStartSent {
+		return t.returnToPool()
+	}
+	if !t.begun {
+		t.Discard()
+		return errors.New("the name may be in use")
+	}
+	_ = t.end(ctx) // an error if a statement has failed, or the work has ended already
+	if err := t.db.xaRollback(ctx, t.conn, t.xid); err != nil {
+		t.Discard()
+		return err
+	}
+	return t.returnToPool()
+}
+
+// returnToPool returns the session to its pool. Call it only when the XA transaction has ended.
+func (t *Branch) returnToPool() error {
+	t.ended = true
+	return t.conn.Close()
+}
+
+func (t *Branch) Discard() {
+	_ = t.Seal(context.Background()) // the error matters only for a commit
+	t.ended = true
+	t.db.noteDetach(t.xid)
+	sqlconn.Discard(t.conn)
+}
+
+// Failure returns the error that has ended the transaction, if it is known. Call it only before the
+// rollback: to find a deadlock that a procedure has handled, it sends XA END, which then fails.
+func (t *Branch) Failure(ctx context.Context) error {
+	if t.failed != nil || t.ended {
+		return t.failed
+	}
+	return t.end(ctx)
+}
+
+func (t *Branch) HasFailed(context.Context) bool { return t.failed != nil }
+
+// EndedByStatement is always false, because XA rejects COMMIT and ROLLBACK inside a branch.
+func (t *Branch) EndedByStatement(context.Context) bool { return false }
+
+// Gate returns the gate through which the application uses the branch.
+func (t *Branch) Gate() *sqlconn.Gate { return t.gate }
+
+// HasRejectedCall implements rm.Guarded.
+func (t *Branch) HasRejectedCall() bool { return t.gate.HasRefused() }
+
+// xaRollback rolls back, and logs an error if a table without transactions keeps its changes. MariaDB
+// warns of this only at the rollback.
+func (m *Manager) xaRollback(ctx context.Context, conn *sql.Conn, name string) error {
+	if _, err := sqlconn.Exec(ctx, conn, resolveSQL(false)+name+"'"); err != nil {
+		return err
+	}
+	rows, err := conn.QueryContext(ctx, "show warnings")
+	if err != nil {
+		return nil //nolint:nilerr // it is rolled back
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var level, message string
+		var number uint16
+		if rows.Scan(&level, &number, &message) == nil && number == notRolledBack {
+			m.log.Error("a table without transactions, such as one of MyISAM, keeps what was rolled back",
+				"database", m.Num, "name", name, "warning", message)
+		}
+	}
+	return nil
+}
+
+// The client finds the optional interfaces by type assertion, so the compiler must check them here.
+var _ interface {
+	rm.Branch
+	rm.Decider
+	rm.Diagnoser
+	rm.Guarded
+	rm.Starter
+} = (*Branch)(nil)

@@ -1,0 +1,142 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"strings"
+	"time"
+
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/tables"
+)
+
+// The two tables of identity.go in a MariaDB. They are in a database of their own, because what is
+// prepared belongs to the whole server. The column writes is for confirm.
+var createCatalogSQL = []string{
+	"create database if not exists paxoscommit",
+	"create table if not exists paxoscommit.identity (one int primary key, " +
+		"name varchar(80) not null, bits varchar(200) not null, writes bigint not null default 0) " +
+		"engine = InnoDB",
+	"create table if not exists paxoscommit.clusters (cluster varchar(20), mark varchar(2), " +
+		"number int not null, servers varchar(2000) not null, " +
+		"since timestamp not null default current_timestamp, primary key (cluster, mark)) " +
+		"engine = InnoDB",
+}
+
+func (m *Manager) Register(
+	ctx context.Context, cluster string, change func(*catalog.Catalog) error,
+) error {
+	var changeErr error // an error of change, after which the session is still good
+	recording := func(r *catalog.Catalog) error {
+		changeErr = change(r)
+		return changeErr
+	}
+	err := m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		r, err := loadCatalog(ctx, conn, cluster, recording)
+		if hasNumber(err, noDatabase, noTable) { // a user with existing tables needs no CREATE privilege
+			r.Dirty, err = true, execAll(ctx, conn, createCatalogSQL)
+		}
+		if err == nil && r.Dirty {
+			r, err = writeCatalog(ctx, conn, cluster, recording)
+		}
+		if hasNumber(err, deniedDatabase, deniedTable) {
+			m.databaseID = ""
+			changeErr, err = explainDenied(ctx, conn)
+		}
+		switch {
+		case changeErr != nil:
+			return nil
+		case err == nil:
+			m.databaseID = r.DatabaseID
+		}
+		return err
+	})
+	if err == nil {
+		err = changeErr
+	}
+	return err
+}
+
+func execAll(ctx context.Context, conn *sql.Conn, queries []string) error {
+	for _, query := range queries {
+		if _, err := conn.ExecContext(ctx, query); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeCatalog writes the rows. It takes a lock, because several services may start at the same time
+// with a new database.
+func writeCatalog(
+	ctx context.Context, conn *sql.Conn, cluster string, change func(*catalog.Catalog) error,
+) (r catalog.Catalog, err error) {
+	var got sql.NullInt64
+	err = conn.QueryRowContext(ctx, "select get_lock('paxoscommit', 10)").Scan(&got)
+	if err == nil && got.Int64 != 1 {
+		err = errors.New("another service keeps the lock paxoscommit")
+	}
+	if err != nil {
+		return r, err
+	}
+	defer func() { // if this fails, the lock ends with the session
+		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_, _ = conn.ExecContext(ending, "do release_lock('paxoscommit')")
+	}()
+	if r, err = loadCatalog(ctx, conn, cluster, change); err != nil {
+		return r, err
+	}
+	_, err = conn.ExecContext(ctx, "insert ignore into paxoscommit.identity (one, name, bits) "+
+		"values (1, ?, ?)", r.Name, r.DatabaseID)
+	if err == nil && r.Own.Number > 0 {
+		_, err = conn.ExecContext(ctx, "insert into paxoscommit.clusters "+
+			"(cluster, mark, number, servers) values (?, ?, ?, ?) "+
+			"on duplicate key update servers = values(servers)",
+			cluster, r.Own.Suffix, r.Own.Number, r.Own.Servers)
+	}
+	return r, err
+}
+
+// loadCatalog reads the tables, and calls change. Config.check has validated the cluster's name.
+func loadCatalog(
+	ctx context.Context, conn *sql.Conn, cluster string, change func(*catalog.Catalog) error,
+) (r catalog.Catalog, err error) {
+	rows, err := conn.QueryContext(ctx, tables.SelectCatalog+"'"+cluster+"' order by c.since, c.mark")
+	if err != nil {
+		return r, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var u catalog.Registration
+		if err = rows.Scan(&r.Name, &r.DatabaseID, &u.Suffix, &u.Number, &u.Servers); err != nil {
+			return r, err
+		}
+		r.Add(u)
+	}
+	if err = rows.Err(); err == nil {
+		err = change(&r)
+	}
+	return r, err
+}
+
+// explainDenied returns an error that names the missing right. MariaDB does not tell this user
+// whether the database paxoscommit exists.
+func explainDenied(ctx context.Context, conn *sql.Conn) (missing, err error) {
+	user, err := currentUser(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	return &catalog.NoSchemaError{Remedy: "create database if not exists paxoscommit; " +
+		"grant all on paxoscommit.* to " + user}, nil
+}
+
+// currentUser returns the session's account as GRANT wants it.
+func currentUser(ctx context.Context, conn *sql.Conn) (user string, err error) {
+	if err = conn.QueryRowContext(ctx, "select current_user()").Scan(&user); err != nil {
+		return "", err
+	}
+	i := strings.LastIndexByte(user, '@')
+	return "'" + user[:i] + "'@'" + user[i+1:] + "'", nil
+}

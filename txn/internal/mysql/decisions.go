@@ -1,0 +1,242 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+// The two tables of source.go in a MariaDB.
+var createDecisionLogSQL = []string{
+	"create table if not exists paxoscommit.source (id bigint primary key, " +
+		"cluster varchar(20) not null, members varchar(4000) not null, " +
+		"begun timestamp not null default current_timestamp) engine = InnoDB",
+	"create table if not exists paxoscommit.decision (source bigint, seq int, " +
+		"committed int not null, asked int not null default 0, primary key (source, seq)) " +
+		"engine = InnoDB",
+}
+
+// InsertDecisionSQL returns the statement that writes a decision. The statement locks the source, so that
+// the source is not dropped before the decision has committed.
+func InsertDecisionSQL(tx core.TxID, committed int, condition string) string {
+	rangeID, seq := xid.RecordKey(tx)
+	return fmt.Sprintf("insert into paxoscommit.decision (source, seq, committed) select id, %d, %d "+
+		"from paxoscommit.source where id = %d and %s lock in share mode", seq, committed, rangeID,
+		condition)
+}
+
+func (m *Manager) Decision(
+	ctx context.Context, tx core.TxID, abortIfAbsent bool,
+) (v core.Value, err error) {
+	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		v, err = m.readDecision(ctx, conn, tx, abortIfAbsent)
+		return err
+	})
+	if hasNumber(err, noDatabase, noTable) || err == nil && abortIfAbsent && v == core.NoValue {
+		return core.NoValue, rm.ErrUnknownRange
+	}
+	return v, err
+}
+
+// readDecision reads a decision only after a write to its row has committed. A decision never
+// changes, so the read needs no lock. MariaDB takes all statements in one request.
+//
+// The COMMIT is for a pooled connection on which the application has left a transaction open.
+func (m *Manager) readDecision(
+	ctx context.Context, conn *sql.Conn, tx core.TxID, abortIfAbsent bool,
+) (core.Value, error) {
+	rangeID, seq := xid.RecordKey(tx)
+	key := fmt.Sprintf(" where source = %d and seq = %d", rangeID, seq)
+	write := "update paxoscommit.decision set asked = asked + 1" + key
+	if abortIfAbsent {
+		write = InsertDecisionSQL(tx, 0, "true") + " on duplicate key update asked = asked + 1"
+	}
+	read := "select max(committed) from paxoscommit.decision" + key
+	const commit = "commit and no chain no release"
+	if m.IsMySQL {
+		result, err := conn.ExecContext(ctx, write)
+		if err != nil {
+			return core.NoValue, err
+		}
+		if n, err := result.RowsAffected(); err != nil || n == 0 {
+			return core.NoValue, err
+		}
+		if _, err = conn.ExecContext(ctx, commit); err != nil {
+			return core.NoValue, err
+		}
+	} else {
+		read = "begin not atomic " + write + "; if row_count() > 0 then " + commit + "; " + read +
+			"; end if; end"
+	}
+	var committed sql.NullInt64
+	switch err := conn.QueryRowContext(ctx, read).Scan(&committed); {
+	case errors.Is(err, sql.ErrNoRows): // nothing was written
+		return core.NoValue, nil
+	case err != nil:
+		return core.NoValue, err
+	case !committed.Valid:
+		return core.NoValue, errors.New("the decision record was deleted while it was read")
+	case committed.Int64 == 1:
+		return core.Committed, nil
+	}
+	return core.Aborted, nil
+}
+
+// inTx runs f in a transaction of the spare session.
+func (m *Manager) inTx(ctx context.Context, f func(t *sql.Tx) error) error {
+	return m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		t, err := conn.BeginTx(ctx, nil)
+		if err != nil {
+			return err
+		}
+		defer t.Rollback() //nolint:errcheck // it has committed, or there is an error already
+		if err = f(t); err != nil {
+			return err
+		}
+		return t.Commit()
+	})
+}
+
+func (m *Manager) Barrier(ctx context.Context) error {
+	return m.withRecoveryConn(ctx, func(conn *sql.Conn) error { return m.barrier(ctx, conn) })
+}
+
+func (m *Manager) CreateTables(ctx context.Context) error {
+	return m.withRecoveryConn(ctx, func(conn *sql.Conn) error { return createTables(ctx, conn) })
+}
+
+func createTables(ctx context.Context, conn *sql.Conn) error {
+	return execAll(ctx, conn, slices.Concat(createCatalogSQL, createDecisionLogSQL))
+}
+
+func (m *Manager) AddRange(ctx context.Context, s rm.Range) (err error) {
+	insert := fmt.Sprintf("insert into paxoscommit.source (id, cluster, members) values (%d, %s, %s)",
+		s.ID, literal(s.Cluster), literal(s.Participants))
+	var why error // an error after which the session is still good
+	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		_, err := conn.ExecContext(ctx, insert)
+		if hasNumber(err, noDatabase, noTable) {
+			if err = createTables(ctx, conn); err == nil {
+				_, err = conn.ExecContext(ctx, insert)
+			}
+		}
+		switch {
+		case hasNumber(err, duplicateKey):
+			why, err = rm.ErrRangeExists, nil
+		case hasNumber(err, deniedDatabase, deniedTable):
+			why, err = explainDenied(ctx, conn)
+		}
+		return err
+	})
+	return errors.Join(why, err)
+}
+
+func (m *Manager) ExpiredRanges(
+	ctx context.Context, cluster string, age time.Duration, limit int,
+) (old []rm.Range, err error) {
+	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		rows, err := conn.QueryContext(ctx, fmt.Sprintf("select id, cluster, members "+
+			"from paxoscommit.source where cluster = %s and begun < current_timestamp - interval %d second "+
+			"order by rand() limit %d", literal(cluster), int(age.Seconds()), limit))
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		for rows.Next() {
+			var s rm.Range
+			if err := rows.Scan(&s.ID, &s.Cluster, &s.Participants); err != nil {
+				return err
+			}
+			old = append(old, s)
+		}
+		return rows.Err()
+	})
+	if hasNumber(err, noDatabase, noTable) { // no service has used this database without servers
+		err = nil
+	}
+	return old, err
+}
+
+func (m *Manager) HasRange(ctx context.Context, id int64) (isKnown bool, err error) {
+	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		return conn.QueryRowContext(ctx, "select exists (select * from paxoscommit.source where id = ?)",
+			id).Scan(&isKnown)
+	})
+	if hasNumber(err, noDatabase, noTable) {
+		err = nil
+	}
+	return isKnown, err
+}
+
+func (m *Manager) DeleteRange(ctx context.Context, id int64, confirmUnused func() error) error {
+	return m.inTx(ctx, func(t *sql.Tx) error {
+		_, err := t.ExecContext(ctx, "delete from paxoscommit.source where id = ?", id)
+		if err == nil {
+			err = confirmUnused()
+		}
+		if err == nil {
+			_, err = t.ExecContext(ctx, "delete from paxoscommit.decision where source = ?", id)
+		}
+		return err
+	})
+}
+
+// CommitWithDecision commits together with the decision row. The branch is an XA transaction although it never
+// prepares, because XA refuses statements that would commit a part of it early, and statements
+// after a deadlock.
+func (t *Branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
+	if err := t.verify(ctx); err != nil {
+		_ = t.Rollback(ctx) // on an error the session ends, which rolls back too
+		return rm.RolledBack(err)
+	}
+	if t.db.IsMySQL {
+		return t.decideInMySQL(ctx, tx)
+	}
+	if err := t.sendDecision(ctx, tx); err != nil {
+		return t.decisionFailed(ctx, err)
+	}
+	return t.returnToPool()
+}
+
+// decisionFailed rolls back, and returns a refusedError if that proves that nothing has committed.
+func (t *Branch) decisionFailed(ctx context.Context, err error) error {
+	switch {
+	case hasNumber(err, duplicateKey):
+		err = fmt.Errorf("%w: %w", rm.ErrFenced, err)
+	case hasNumber(err, signaled, noDatabase, noTable):
+		err = fmt.Errorf("%w: %w", rm.ErrUnknownRange, err)
+	}
+	if t.Rollback(ctx) == nil { // so it has not committed
+		return rm.RolledBack(err)
+	}
+	return err
+}
+
+// sendDecision writes the row and commits, with MariaDB in one message. If a proxy repeats that
+// message in a fresh session, the condition @@in_transaction keeps it from writing the row.
+func (t *Branch) sendDecision(ctx context.Context, tx core.TxID) error {
+	if !t.db.IsMySQL {
+		_, err := t.exec(ctx, "begin not atomic "+InsertDecisionSQL(tx, 1, "@@in_transaction")+"; "+
+			"if row_count() = 1 then xa end '"+t.xid+"'; xa commit '"+t.xid+"' one phase; "+
+			"else signal sqlstate '45000' set message_text = 'no source'; end if; end")
+		return err
+	}
+	result, err := t.exec(ctx, InsertDecisionSQL(tx, 1, "true"))
+	if err != nil {
+		return err
+	}
+	if n, err := result.RowsAffected(); err != nil || n != 1 {
+		return errors.Join(rm.ErrUnknownRange, err)
+	}
+	if _, err = t.exec(ctx, "XA END '"+t.xid+"'"); err == nil {
+		_, err = t.exec(ctx, "XA COMMIT '"+t.xid+"' ONE PHASE")
+	}
+	return err
+}

@@ -1,0 +1,58 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/sqlconn"
+)
+
+// MySQL has no compound statements, so its decision takes several requests. If the client is cut
+// off after the first, the session keeps the uncommitted decision record locked. Recovery can then
+// write no abort record, and the other databases keep their locks until TCP gives up. MySQL has no
+// timeout for idle transactions, so the session gets a short wait_timeout during the decision.
+
+const (
+	limitIdleSQL = "set @paxoscommit_wait_timeout = @@session.wait_timeout, " +
+		"session wait_timeout = cast(least(@@session.wait_timeout, %d) as unsigned)"
+	restoreIdleSQL = "set session wait_timeout = @paxoscommit_wait_timeout"
+	// maxIdleSeconds bounds the timeout if ctx does not.
+	maxIdleSeconds = 60
+)
+
+// decideInMySQL is decide for a branch that has passed check. MySQL ends the session once it has
+// been idle for as long as this client waits.
+func (t *Branch) decideInMySQL(ctx context.Context, tx core.TxID) error {
+	seconds := maxIdleSeconds
+	if deadline, ok := ctx.Deadline(); ok {
+		seconds = max(1, min(seconds, int(math.Ceil(time.Until(deadline).Seconds()))))
+	}
+	if _, err := t.exec(ctx, fmt.Sprintf(limitIdleSQL, seconds)); err != nil {
+		t.Discard() // which rolls back, because no decision was sent
+		return rm.RolledBack(err)
+	}
+	if err := t.sendDecision(ctx, tx); err != nil {
+		if _, late := t.exec(ctx, restoreIdleSQL); late != nil {
+			t.Discard()
+			return err
+		}
+		return t.decisionFailed(ctx, err)
+	}
+	// The other branches need not wait for this round trip.
+	conn := t.conn
+	t.ended = true
+	t.db.restoring.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Duration(seconds)*time.Second)
+		defer cancel()
+		if _, err := sqlconn.Exec(ctx, conn, restoreIdleSQL); err != nil {
+			sqlconn.Discard(conn)
+		} else {
+			conn.Close()
+		}
+	})
+	return nil
+}

@@ -1,0 +1,68 @@
+package mysql
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"paxoscommit/txn/internal/rm"
+
+	gomysql "github.com/go-sql-driver/mysql"
+)
+
+// Errors of MariaDB.
+const (
+	checkRead      = 1020 // a row has changed since the snapshot, from MariaDB 11.6 on
+	deniedDatabase = 1044
+	noDatabase     = 1049
+	noColumn       = 1054
+	duplicateKey   = 1062
+	syntaxError    = 1064
+	deniedTable    = 1142
+	deniedColumn   = 1143
+	noTable        = 1146
+	unsafeUpdate   = 1175
+	notRolledBack  = 1196
+	lockTimeout    = 1205
+	deadlock       = 1213
+	unknownXID     = 1397 // XAER_NOTA
+	wrongState     = 1399 // XAER_RMFAIL
+	rolledBack     = 1402 // XA_RBROLLBACK
+	xaDeadlock     = 1614 // XA_RBDEADLOCK
+	signaled       = 1644
+	binlogFormat   = 1665 // STATEMENT, with read committed
+)
+
+func hasNumber(err error, numbers ...uint16) bool {
+	var e *gomysql.MySQLError
+	return errors.As(err, &e) && slices.Contains(numbers, e.Number)
+}
+
+// isDeadlockVictim tells whether a statement has failed because a deadlock has ended its transaction
+// before.
+func isDeadlockVictim(err error) bool {
+	return hasNumber(err, xaDeadlock) ||
+		hasNumber(err, wrongState) && strings.Contains(err.Error(), "ROLLBACK ONLY")
+}
+
+// Classify returns the properties of an error of go-sql-driver/mysql. It returns 0 for others.
+func Classify(err error) (class rm.ErrorClass) {
+	if errors.Is(err, gomysql.ErrInvalidConn) {
+		class = rm.Unavailable
+	}
+	switch {
+	case hasNumber(err, deadlock, checkRead), isDeadlockVictim(err):
+		class |= rm.FromServer | rm.Deadlock
+	case hasNumber(err, lockTimeout):
+		class |= rm.FromServer | rm.LockUnavailable
+	case errors.As(err, new(*gomysql.MySQLError)):
+		class |= rm.FromServer
+	}
+	return class
+}
+
+// IsNoTable implements tables.Dialect.
+func (*Manager) IsNoTable(err error) bool { return hasNumber(err, noDatabase, noTable) }
+
+// IsHidden implements tables.Dialect.
+func (*Manager) IsHidden(err error) bool { return hasNumber(err, deniedDatabase, deniedTable) }

@@ -1,0 +1,173 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/sqlconn"
+	"paxoscommit/txn/internal/tables"
+
+	gomysql "github.com/go-sql-driver/mysql"
+)
+
+// Manager is a MariaDB or MySQL server.
+type Manager struct {
+	tables.Portable
+
+	Num     int
+	db      *sql.DB
+	IsMySQL bool
+	log     *slog.Logger
+
+	recovery   sqlconn.Recovery
+	reconnects sqlconn.ReconnectLimiter
+
+	// Only the holder of the spare session may use these.
+	databaseID string // of its row, if it has one; see identity.go
+	seen       rm.Sightings
+
+	restoring sync.WaitGroup // see decideInMySQL
+
+	mu       sync.Mutex
+	detached map[string]time.Time // by name: when this process closed the transaction's session
+}
+
+// MariaDB gives a database its number for Config.Databases. The service still owns the pool, whose
+// driver must be github.com/go-sql-driver/mysql. A Client keeps one connection of the pool for
+// recovery: see WithRecoveryPool. Prepared transactions belong to the whole server, so all
+// databases of one server must share one number.
+func New(number int, db *sql.DB) *Manager {
+	m := &Manager{
+		Num: number, db: db, recovery: sqlconn.NewRecovery(db, nil), log: link.DefaultLog(),
+		detached: map[string]time.Time{},
+	}
+	m.Portable = tables.NewPortable(m)
+	return m
+}
+
+// WithRecoveryPool makes recovery use one connection of a separate pool, and returns m. Call it
+// before Open. The pool must have the same driver, user and database; Open checks the database
+// unless the main pool is full. The application still owns the pool.
+//
+// Without it recovery keeps one connection of the main pool. If that connection breaks while the
+// pool is full, recovery raises the pool's MaxOpenConns for 10 ms at a time, by at most 4.
+func (m *Manager) SetRecoveryPool(db *sql.DB) {
+	m.recovery = sqlconn.NewRecovery(m.db, db)
+}
+
+func (m *Manager) Number() int { return m.Num }
+
+// withRecoveryConn waits for the recovery connection, and calls f with it. After an error it replaces the
+// connection: at once, or soon if the error is an answer of MariaDB.
+func (m *Manager) withRecoveryConn(ctx context.Context, f func(conn *sql.Conn) error) error {
+	lease, err := m.recovery.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	discard := true
+	defer func() { m.recovery.Release(lease, discard) }()
+	if lease.IsNew {
+		if err = initRecoveryConn(ctx, lease); err != nil {
+			return err
+		}
+	}
+	err = f(lease.Conn)
+	discard = err != nil && (!errors.As(err, new(*gomysql.MySQLError)) || m.reconnects.Allow())
+	return err
+}
+
+// initRecoveryConn refuses a demoted server, on which a recovery scan would succeed and find
+// nothing. It turns autocommit on, because confirm would otherwise commit nothing and keep a lock.
+func initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
+	var autocommit, readOnly string
+	err := lease.QueryRowContext(ctx, "select @@autocommit, @@global.read_only").
+		Scan(&autocommit, &readOnly)
+	switch {
+	case errors.As(err, new(interface{ SQLState() string })):
+		return errors.New("its pool leads to a PostgreSQL: want txn.PostgreSQLDB or txn.LibPQ")
+	case err != nil:
+		return err
+	case isOn(readOnly):
+		return errReadOnly
+	case !isOn(autocommit):
+		lease.Modified = true
+		_, err = lease.ExecContext(ctx, "set autocommit = 1")
+	}
+	return err
+}
+
+func (m *Manager) Close() {
+	m.restoring.Wait()
+	m.recovery.Close()
+}
+
+// barrier commits a small write, which makes durable what this session has seen. That is needed
+// because MariaDB shows changes that it has not synced yet, and a crash undoes them. confirm does
+// nothing if the service has no right to make the table.
+func (m *Manager) barrier(ctx context.Context, conn *sql.Conn) error {
+	if m.databaseID == "" {
+		return nil
+	}
+	result, err := conn.ExecContext(ctx, barrierSQL(m.databaseID))
+	if err != nil {
+		return err
+	}
+	n, err := result.RowsAffected()
+	if err == nil && n != 1 {
+		err = catalog.ErrOtherDatabase
+	}
+	return err
+}
+
+// barrierSQL names the primary key, because sql_safe_updates rejects an UPDATE without one.
+func barrierSQL(bits string) string {
+	return "update paxoscommit.identity set writes = writes + 1 where one = 1 and bits = " +
+		literal(bits)
+}
+
+// literal returns a literal for ASCII text, in every sql_mode. A placeholder would cost a
+// round trip.
+func literal(text string) string { return fmt.Sprintf("_ascii x'%x'", text) }
+
+func (m *Manager) Query(ctx context.Context, statement string) (all [][]string, err error) {
+	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		rows, err := conn.QueryContext(ctx, statement)
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		columns, err := rows.Columns()
+		for err == nil && rows.Next() {
+			texts, row := make([]sql.NullString, len(columns)), make([]string, len(columns))
+			into := make([]any, len(columns))
+			for i := range texts {
+				into[i] = &texts[i]
+			}
+			err = rows.Scan(into...)
+			for i := range texts {
+				row[i] = texts[i].String
+			}
+			all = append(all, row)
+		}
+		return errors.Join(err, rows.Err())
+	})
+	return all, err
+}
+
+// The client finds the optional interfaces by type assertion, so the compiler must check them here.
+var _ interface {
+	rm.Manager
+	rm.Catalog
+	rm.DecisionLog
+	rm.Inspector
+	rm.Isolator
+	rm.RecoveryChecker
+} = (*Manager)(nil)

@@ -1,0 +1,163 @@
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/tables"
+)
+
+func (m *Manager) Recover(
+	ctx context.Context, age time.Duration, prefixes ...string,
+) (old []string, err error) {
+	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		names, err := xaRecover(ctx, conn)
+		if err != nil {
+			return err
+		}
+		if old = m.seen.Update(names, age, prefixes); len(old) > 0 {
+			err = m.barrier(ctx, conn)
+		}
+		return err
+	})
+	return old, err
+}
+
+// ListPrepared also asks InnoDB, because XA RECOVER tells no time. InnoDB does not know the XA names, so
+// shows gives each transaction the age of the youngest. It counts only transactions without a
+// session (trx_mysql_thread_id = 0), and gives no age unless that count equals the number of names.
+func (m *Manager) ListPrepared(ctx context.Context) (all []rm.PreparedBranch, err error) {
+	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		names, err := xaRecover(ctx, conn)
+		for _, xid := range names {
+			all = append(all, rm.PreparedBranch{XID: xid, Quarantine: DetachDelay})
+		}
+		return err
+	})
+	if err != nil || len(all) == 0 {
+		return all, err
+	}
+	rows, err := m.Query(ctx, `select count(*), timestampdiff(second, max(trx_started), now())
+		from information_schema.innodb_trx where trx_mysql_thread_id = 0`)
+	if err == nil && tables.Int(rows[0][0]) == len(all) { // reading innodb_trx needs a right
+		for i := range all {
+			all[i].Seconds = tables.Int(rows[0][1])
+		}
+	}
+	return all, nil
+}
+
+// xaRecover returns the names of all prepared transactions.
+func xaRecover(ctx context.Context, conn *sql.Conn) (names []string, err error) {
+	rows, err := conn.QueryContext(ctx, "XA RECOVER")
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var format, gtrid, bqual int64
+		var data string
+		if err := rows.Scan(&format, &gtrid, &bqual, &data); err != nil {
+			return nil, err
+		}
+		names = append(names, data)
+	}
+	return names, rows.Err()
+}
+
+// Resolve believes that a transaction is gone only if XA RECOVER does not list it. The errors are
+// ambiguous. MariaDB also says "unknown" while the session that prepared the transaction lives, and
+// "rolled back" if the transaction changed nothing.
+func (m *Manager) Resolve(ctx context.Context, xid string, commit bool) error {
+	if m.isDetaching(xid) {
+		return errors.New("the session that has begun it is just ending")
+	}
+	return m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
+		_, err := conn.ExecContext(ctx, resolveSQL(commit)+xid+"'")
+		if !hasNumber(err, unknownXID, rolledBack) {
+			return err
+		}
+		names, listErr := xaRecover(ctx, conn)
+		if listErr != nil {
+			return listErr
+		}
+		if slices.Contains(names, xid) {
+			return fmt.Errorf("another session still has it: %w", err)
+		}
+		return m.barrier(ctx, conn)
+	})
+}
+
+func resolveSQL(commit bool) string {
+	if commit {
+		return "XA COMMIT '"
+	}
+	return "XA ROLLBACK '"
+}
+
+// DetachDelay is how long MariaDB gets to end a session. While the session is ending, XA COMMIT in
+// another session can succeed and commit nothing. Then the transaction stays prepared until MariaDB
+// restarts.
+const DetachDelay = time.Second
+
+// noteDetach notes that the session of a transaction ends now.
+func (m *Manager) noteDetach(xid string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.detached, func(_ string, at time.Time) bool { return time.Since(at) > DetachDelay })
+	m.detached[xid] = time.Now()
+}
+
+func (m *Manager) isDetaching(xid string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Since(m.detached[xid]) < DetachDelay
+}
+
+func (m *Manager) CheckRecovery(ctx context.Context, decisions bool) error {
+	if _, err := m.Recover(ctx, 0); err != nil {
+		return err
+	}
+	return m.withRecoveryConn(ctx, func(conn *sql.Conn) (err error) {
+		if m.databaseID != "" {
+			_, err = conn.ExecContext(ctx, barrierSQL(""))
+		}
+		if err == nil && decisions {
+			if err = m.tryDecisions(ctx, conn); hasNumber(err, noDatabase, noTable) {
+				if createTables(ctx, conn) != nil {
+					return nil //nolint:nilerr // addSource reports it, with its own remedy
+				}
+				err = m.tryDecisions(ctx, conn)
+			}
+		}
+		switch {
+		case hasNumber(err, deniedDatabase, deniedTable, deniedColumn):
+			user, late := currentUser(ctx, conn)
+			if late != nil {
+				return late
+			}
+			return &rm.UnrecoverableError{Err: err, Remedy: "have an administrator run once: " +
+				"grant select, insert, update, delete on paxoscommit.* to " + user}
+		case hasNumber(err, noColumn, syntaxError, unsafeUpdate, binlogFormat):
+			return &rm.UnrecoverableError{Err: err, Remedy: tables.SchemaRemedy}
+		}
+		return err
+	})
+}
+
+// tryDecisions reads, writes and deletes decision records of a range that cannot exist.
+func (m *Manager) tryDecisions(ctx context.Context, conn *sql.Conn) error {
+	for _, abortIfAbsent := range []bool{true, false} {
+		if _, err := m.readDecision(ctx, conn, core.TxID{}, abortIfAbsent); err != nil {
+			return err
+		}
+	}
+	return execAll(ctx, conn, tables.DeleteNoRange())
+}

@@ -1,0 +1,415 @@
+package postgres
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/sqlconn"
+)
+
+// branch is the part of a transaction in a PostgreSQL, whichever driver runs its statements.
+// Until seal returns, only calls inside the driver's gate may use the session and these fields.
+type branch struct {
+	DB    *Manager
+	c     driverConn // nil when it is back in its pool
+	gid   string
+	level sql.IsolationLevel
+	gate  interface{ Seal(context.Context) error }
+
+	state        branchState
+	early        *time.Timer // not nil while no statement has followed BEGIN: see earlybegin.go
+	lockLimit    lockLimit
+	preparedAt   WALPosition // when it was prepared, or before
+	changed      bool        // the result of a statement has shown a change
+	serializable bool        // set by wrote
+	hasRole      bool        // a statement may have taken another role
+	failed       error       // of a statement, if it is known
+	exposed      atomic.Bool // the application has the connection itself, so statements go unseen
+}
+
+// The client finds the optional interfaces by type assertion, so the compiler must check them here.
+var _ interface {
+	rm.Branch
+	rm.Decider
+	rm.Diagnoser
+	rm.LockLimiter
+	rm.WriteTracker
+} = (*branch)(nil)
+
+// branchState tells how far a branch has come. BEGIN is usually sent with its first statement.
+type branchState int
+
+const (
+	notBegun    branchState = iota
+	beginFailed             // no statement has run or will, but BEGIN itself may have
+	active
+	ended // PREPARE, COMMIT or ROLLBACK was sent
+)
+
+func (t *branch) mayBeOpen() bool { return t.state == active || t.state == beginFailed }
+
+// ProbeSQL fails outside of a transaction, and in a failed one.
+const ProbeSQL = "savepoint paxoscommit; release savepoint paxoscommit"
+
+// attach gives the branch a session of the service. If it cannot, it gives the session back.
+func (t *branch) attach(ctx context.Context, s driverConn) error {
+	if err := t.DB.loadSession(ctx, s); err != nil {
+		s.release()
+		return err
+	}
+	t.c = s
+	return nil
+}
+
+// noteStatement records what a statement may do, before it runs.
+func (t *branch) noteStatement(query string) {
+	t.hasRole = t.hasRole || containsFold(query, "role")
+	if l := &t.lockLimit; l.millis > 0 {
+		l.replaced = l.replaced || containsFold(query, "lock_timeout")
+	}
+}
+
+// containsFold reports whether text contains a lowercase ASCII word, in any case.
+func containsFold(text, word string) bool {
+	for i := 0; i+len(word) <= len(text); i++ {
+		if text[i]|0x20 == word[0] && strings.EqualFold(text[i:i+len(word)], word) {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *branch) IsExposed() bool { return t.exposed.Load() }
+
+// mayHaveRole reports whether the application may have changed the role in this transaction.
+func (t *branch) mayHaveRole() bool { return t.hasRole || t.exposed.Load() }
+
+// noteError keeps the first error, and replaces it with any later error of PostgreSQL except 25P02
+// ("current transaction is aborted"). The later error counts because the caller may have undone the
+// first with a savepoint.
+func (t *branch) noteError(err error) {
+	if err != nil && (t.failed == nil || SQLState(err) != "" && !hasState(err, "25P02")) {
+		t.failed = err
+	}
+	if err != nil && isLockTimeout(err) && t.lockLimit.canExpire() {
+		t.lockLimit.expired = err
+	}
+}
+
+// abortCause returns the reason why the transaction cannot commit.
+func (t *branch) abortCause(ctx context.Context) error {
+	switch {
+	case t.EndedByStatement(ctx):
+		return rm.ErrEndedByStatement
+	case t.failed != nil:
+		return fmt.Errorf("%w: %w", rm.ErrStatementFailed, t.failed)
+	}
+	return rm.ErrStatementFailed
+}
+
+// begin sends BEGIN unless a statement has done so.
+func (t *branch) begin(ctx context.Context) error {
+	switch t.state {
+	case notBegun:
+		a, err := t.c.query(ctx, t.beginSQL("show lock_timeout; "))
+		if err == nil && t.lockLimit.millis > 0 && a.row()[0] != "0" {
+			err = t.restoreOwnLockTimeout(ctx, a.row()[0])
+		}
+		t.noteBegin(err)
+		return err
+	case beginFailed:
+		return t.abortCause(ctx)
+	default:
+		return nil
+	}
+}
+
+// noteBegin records the result of BEGIN. After a failure the session is in no transaction, which
+// must not be mistaken for a COMMIT of the application.
+func (t *branch) noteBegin(err error) {
+	if t.state = active; err != nil {
+		t.state = beginFailed
+		t.noteError(err)
+	}
+}
+
+// beginSQL takes no snapshot, so that the application can still run SET TRANSACTION or LOCK TABLE.
+// before runs before the lock timeout is set, if there is one.
+func (t *branch) beginSQL(before string) string {
+	if t.lockLimit.millis == 0 {
+		return beginStatement(t.level)
+	}
+	return beginStatement(t.level) + "; " + before + "set local lock_timeout = " +
+		strconv.FormatInt(t.lockLimit.millis, 10)
+}
+
+func beginStatement(level sql.IsolationLevel) string {
+	if level == sql.LevelDefault {
+		return "begin"
+	}
+	return "begin isolation level " + level.String()
+}
+
+func (t *branch) Seal(ctx context.Context) error {
+	err := t.gate.Seal(ctx)
+	if err != nil && t.failed != nil {
+		return fmt.Errorf("%w: %w", err, t.failed)
+	}
+	return err
+}
+
+// inspectSQL tells whether a transaction that can commit has an xid, whether it is serializable, and
+// whether the database has foreign tables.
+const inspectSQL = ProbeSQL + "; select pg_current_xact_id_if_assigned() is not null, " +
+	"current_setting('transaction_isolation') = 'serializable', exists (select from pg_foreign_table)"
+
+// wroteForeignTableSQL finds a write through a foreign table by its lock, because such a write
+// assigns no xid, and any SELECT may call a function that does it.
+const wroteForeignTableSQL = "select exists (select from pg_locks join pg_foreign_table " +
+	"on ftrelid = relation where pid = pg_backend_pid() " +
+	"and mode not in ('AccessShareLock', 'RowShareLock'))"
+
+func (t *branch) Activity() rm.Activity {
+	switch {
+	case t.changed, t.state == beginFailed:
+		return rm.Written
+	case t.state == notBegun, t.early != nil:
+		return rm.Unused
+	}
+	return rm.MaybeWritten
+}
+
+// Wrote asks the database only if no statement has shown a change.
+func (t *branch) Wrote(ctx context.Context) bool {
+	if t.Seal(ctx) != nil {
+		return true
+	}
+	if known := t.Activity(); known != rm.MaybeWritten {
+		return known == rm.Written
+	}
+	a, err := t.c.query(ctx, inspectSQL)
+	if err == nil && a.row()[0] == "f" {
+		if t.serializable = a.row()[1] == "t"; a.row()[2] == "t" {
+			a, err = t.c.query(ctx, wroteForeignTableSQL)
+		}
+	}
+	if err != nil && t.failed == nil && !hasState(err, "25P02") {
+		t.failed = err
+	}
+	return err != nil || a.row()[0] != "f"
+}
+
+func (t *branch) CommitsFirst() bool { return t.serializable }
+
+// Prepare keeps the session for finish. Otherwise finish might wait for a free session behind
+// transactions that wait for this branch's locks.
+func (t *branch) Prepare(ctx context.Context) error {
+	return t.end(ctx, "PREPARE TRANSACTION", t.sendPrepare)
+}
+
+// end calls send to prepare or commit. tag is the command tag of the statement that cannot be
+// undone. end returns a refusedError if that statement has surely not succeeded.
+func (t *branch) end(
+	ctx context.Context, tag string, send func(context.Context) (queryResult, error),
+) error {
+	err := t.Seal(ctx)
+	if err == nil {
+		err = t.begin(ctx)
+	}
+	if err == nil {
+		err = t.mayEnd(ctx)
+	}
+	sent, a := err == nil, queryResult{}
+	if sent {
+		a, err = send(ctx)
+	}
+	switch {
+	case !sent, hadNoEffect(err) && a.tag != tag:
+		// PostgreSQL has rolled back, or the failed transaction still needs a ROLLBACK.
+		_ = t.Rollback(ctx)
+		err = rm.RolledBack(err)
+	case err == nil && a.warned:
+		_, _, err = t.DB.barrier(ctx, t.c, "")
+	}
+	if t.state = ended; err != nil {
+		t.Release()
+	}
+	return err
+}
+
+// sendPrepare also notes where the log is afterwards, if a standby may take over.
+func (t *branch) sendPrepare(ctx context.Context) (a queryResult, err error) {
+	s, _ := sessionOf(t.c)
+	queries := []string{durablySQL + t.restoreRole(s) + "PREPARE TRANSACTION '" + t.gid + "'"}
+	hasLog := s.hasSyncStandbys && s.position.Timeline != ""
+	if hasLog {
+		queries = append(queries, "select (pg_current_wal_flush_lsn() - '0/0')::bigint")
+	}
+	if a, err = t.c.query(ctx, queries...); err == nil && hasLog {
+		t.preparedAt.preparedAt = time.Now()
+		t.preparedAt.PrepareLSN, err = strconv.ParseInt(a.row()[0], 10, 64)
+	}
+	return a, err
+}
+
+// restoreRole returns statements that undo SET LOCAL ROLE before PREPARE, after the deferred checks
+// that need the role. Only its owner may resolve a prepared transaction, and taking that role later
+// would need session state, which a pooler shares with other clients (mutant pg-prepares-as-role).
+//
+// Any function may have set the role, so the statements are sent always. The exception is a session
+// whose own role the application changes, so that s.role is out of date.
+func (t *branch) restoreRole(s sessionInfo) string {
+	if s.roleVaries {
+		return ""
+	}
+	return "set constraints all immediate; set local role " + quote(s.role) + "; "
+}
+
+// mayEnd returns an error if the session is in no transaction that can commit. Outside of one
+// PREPARE would prepare nothing, and a decision would commit without its work.
+func (t *branch) mayEnd(ctx context.Context) (err error) {
+	if err = t.checkOpen(ctx, false); err == nil {
+		t.preparedAt, err = t.DB.recentPosition(ctx, t.c)
+	}
+	return err
+}
+
+// checkOpen returns an error if the session is in no transaction that can commit.
+//
+// Invariant: COMMIT is not sent on a connection that has visibly ended, for example in a restart or
+// an idle timeout. The outcome would be unknown, although the branch has surely rolled back (mutant
+// pg-commits-on-closed-connection). A healthy connection costs no round trip.
+//
+// If pgx's socket is hidden, checkOpen asks only before a one-phase commit. In the other cases the
+// decision record or the servers can tell the outcome.
+func (t *branch) checkOpen(ctx context.Context, isOnePhase bool) error {
+	if s, ok := t.c.(pgxConn); ok {
+		pg := s.conn.PgConn()
+		if pg.IsBusy() {
+			return errRowsOpen
+		}
+		socket := sqlconn.Peek(pg.Conn())
+		mustAsk := socket == sqlconn.Readable || socket == sqlconn.Hidden && isOnePhase
+		if mustAsk && pg.TxStatus() == 'T' {
+			if _, err := s.query(ctx, ProbeSQL); err != nil {
+				t.noteError(err)
+				return t.abortCause(ctx)
+			}
+		}
+	}
+	if !t.isKnownOpen() && !t.c.isOpen(ctx) {
+		return t.abortCause(ctx)
+	}
+	return nil
+}
+
+var errRowsOpen = errors.New("conn busy, because rows are open: close them, or scan the result " +
+	"of QueryRow")
+
+// isKnownOpen saves lib/pq a round trip. False proves nothing.
+func (t *branch) isKnownOpen() bool {
+	s, ok := t.c.(*pqConn)
+	return ok && !t.IsExposed() && s.isIdleInTransaction()
+}
+
+// Resolve uses the session that has prepared. A later call, after an error, uses a spare session.
+func (t *branch) Resolve(ctx context.Context, commit bool) error {
+	if t.c == nil {
+		return t.DB.resolveDetached(ctx, t.gid, commit, t.preparedAt)
+	}
+	defer t.Release()
+	err := t.DB.Resolver.Resolve(ctx, connProbe{db: t.DB, s: t.c}, t.gid, commit, t.preparedAt)
+	if !hasState(err, "42501") {
+		return err
+	}
+	if s, ok := sessionOf(t.c); ok { // the session's role is no longer the one that restoreRole has set
+		s.roleVaries = true
+		t.c.data()[sessionKey] = s
+	}
+	return t.DB.resolveAsOwner(ctx, t.c, t.gid, commit, t.preparedAt)
+}
+
+// Release returns the session to its pool only outside of a transaction, and otherwise closes it. The
+// pool's next user would commit the branch along with its own work (mutant pg-leaks-open-branch).
+func (t *branch) Release() {
+	_ = t.Seal(context.Background()) // the error matters only for a commit
+	if t.c == nil {
+		return
+	}
+	if t.mayBeOpen() {
+		t.c.close()
+	}
+	t.c.release()
+	t.c = nil
+}
+
+// CommitOnePhase commits without preparing.
+func (t *branch) CommitOnePhase(ctx context.Context) error {
+	err := t.Seal(ctx)
+	switch {
+	case err != nil:
+		err = rm.RolledBack(err)
+	case t.state == notBegun:
+	case t.state == beginFailed:
+		err = rm.RolledBack(t.abortCause(ctx))
+	default:
+		if err = t.checkOpen(ctx, true); err != nil {
+			err = rm.RolledBack(err)
+		} else if _, err = t.c.query(ctx, "COMMIT"); hadNoEffect(err) {
+			err = rm.RolledBack(err)
+		}
+	}
+	if err == nil {
+		t.state = ended
+	}
+	_ = t.Rollback(ctx) // if the transaction is still open
+	return err
+}
+
+// Rollback always succeeds, because a session that ends rolls back too. PostgreSQL does not know
+// the name before PREPARE, so the name is free again.
+func (t *branch) Rollback(ctx context.Context) error {
+	_ = t.Seal(ctx) // the error matters only for a commit
+	if t.c != nil && t.mayBeOpen() {
+		t.c.rollback(ctx)
+	}
+	t.state = ended
+	t.Release()
+	return nil
+}
+
+// EndedByStatement tells whether the session has left its transaction. A failed transaction still counts
+// as one. lib/pq does not expose this state, so there isOutside asks PostgreSQL.
+func (t *branch) EndedByStatement(ctx context.Context) bool {
+	if t.state != active || t.c == nil || t.isKnownOpen() {
+		return false
+	}
+	if s, ok := t.c.(pgxConn); ok {
+		pg := s.conn.PgConn()
+		return !pg.IsClosed() && !pg.IsBusy() && pg.TxStatus() == 'I'
+	}
+	_, err := t.c.query(ctx, ProbeSQL)
+	return hasState(err, "25P01")
+}
+
+// Failure ignores an error that the function has undone by going back to a savepoint.
+func (t *branch) Failure(ctx context.Context) error {
+	if t.failed == nil || t.c != nil && t.c.isOpen(ctx) {
+		return nil
+	}
+	return t.failed
+}
+
+// HasFailed also detects errors that came while the caller read rows, because the transaction is no
+// longer open then. That test is skipped if ctx has ended, and misses a failure that the function
+// has rolled back itself.
+func (t *branch) HasFailed(ctx context.Context) bool {
+	return t.failed != nil || t.state == active && t.c != nil && !t.c.isOpen(ctx) && ctx.Err() == nil
+}

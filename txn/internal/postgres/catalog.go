@@ -1,0 +1,118 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/tables"
+)
+
+// The two tables of identity.go in a PostgreSQL. The lock is for services that start at the same
+// time with a new database. The commit is local, so that Open does not wait for a standby that is
+// away. If a failover loses these rows, services write them again.
+//
+// It reads pg_namespace, because to_regnamespace may answer from a cache older than the lock.
+const createCatalogSQL = `do $$ begin
+	set local synchronous_commit = local;
+	perform pg_advisory_xact_lock(5710293846);
+	if not exists (select from pg_namespace where nspname = 'paxoscommit') then
+		create schema paxoscommit;
+	end if;
+	if to_regclass('paxoscommit.clusters') is null then
+		create table if not exists paxoscommit.identity
+			(one int primary key check (one = 1), name text not null, bits text not null);
+		create table paxoscommit.clusters
+			(cluster text, mark text, number int not null, servers text not null,
+			since timestamptz not null default now(), primary key (cluster, mark));
+		` + refuseIfPublishedSQL + `
+	end if;
+end $$`
+
+// refuseIfPublishedSQL undoes the creation of tables that a publication would include. Subscribers
+// lack them, so our first row would stop all logical replication (mutant pg-creates-published).
+const refuseIfPublishedSQL = `if exists (select from pg_publication where puballtables) then
+	raise using errcode = 'PXC01', message = format('publication %I is FOR ALL TABLES, so new ' ||
+		'tables in schema paxoscommit would stop its subscribers: run txn/schema/postgresql.sql on ' ||
+		'each subscriber (without its grants), then here, then ALTER SUBSCRIPTION ... REFRESH ' ||
+		'PUBLICATION on each subscriber. See docs/transactions/recovery.md',
+		(select min(pubname::text) from pg_publication where puballtables));
+	end if;`
+
+func (p *Manager) Register(
+	ctx context.Context, cluster string, change func(*catalog.Catalog) error,
+) (err error) {
+	var r catalog.Catalog
+	err = p.withRecoveryConn(ctx, func(s driverConn) error {
+		r, err = loadCatalog(ctx, s, cluster, change)
+		return err
+	})
+	if hasState(err, "42P01") || err == nil && r.Dirty {
+		err = p.inTx(ctx, func(s driverConn) error {
+			_, err := s.query(ctx, createCatalogSQL)
+			if err == nil {
+				r, err = loadCatalog(ctx, s, cluster, change)
+			}
+			if err == nil {
+				_, err = s.query(ctx, fmt.Sprintf("insert into paxoscommit.identity values (1, %s, %s) "+
+					"on conflict do nothing", quote(r.Name), quote(r.DatabaseID)))
+			}
+			if err == nil && r.Own.Number > 0 {
+				_, err = s.query(ctx, fmt.Sprintf("insert into paxoscommit.clusters values (%s, %s, %d, %s) "+
+					"on conflict (cluster, mark) do update set servers = excluded.servers",
+					quote(cluster), quote(r.Own.Suffix), r.Own.Number, quote(r.Own.Servers)))
+			}
+			return err
+		})
+	}
+	if hasState(err, "42501") {
+		return p.explainDenied(ctx, err)
+	}
+	if err == nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.databaseID = r.DatabaseID
+	}
+	return err
+}
+
+// loadCatalog reads the tables, and calls change.
+func loadCatalog(
+	ctx context.Context, s driverConn, cluster string, change func(*catalog.Catalog) error,
+) (r catalog.Catalog, err error) {
+	a, err := s.query(ctx, tables.SelectCatalog+quote(cluster)+" order by c.since, c.mark")
+	if err != nil {
+		return r, err
+	}
+	for _, row := range a.rows {
+		r.Name, r.DatabaseID = row[0], row[1]
+		number, err := strconv.Atoi(row[3])
+		if err != nil {
+			return r, err
+		}
+		r.Add(catalog.Registration{Suffix: row[2], Number: number, Servers: row[4]})
+	}
+	return r, change(&r)
+}
+
+// explainDenied returns an error that names the missing right. If there is no schema yet, the service can
+// do without it. If there is one, the service must be able to read it, because it could otherwise
+// finish what another cluster has prepared.
+func (p *Manager) explainDenied(ctx context.Context, err error) error {
+	a, late := p.queryRecovery(ctx, "select to_regnamespace('paxoscommit') is null, "+
+		"quote_ident(session_user)")
+	if late != nil {
+		return late
+	}
+	user := a.row()[1]
+	if a.row()[0] == "t" {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.databaseID = ""
+		return &catalog.NoSchemaError{Remedy: "create schema paxoscommit authorization " + user}
+	}
+	return fmt.Errorf("%w: have an administrator run once: grant usage, create on schema paxoscommit "+
+		"to %s; grant select, insert, update, delete on all tables in schema paxoscommit to %[2]s",
+		err, user)
+}

@@ -1,0 +1,156 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// pgxConn is a session of pgx, from a pgxpool.Pool or from database/sql.
+type pgxConn struct {
+	conn *pgx.Conn
+	done func() // gives it back to its pool
+}
+
+func (s pgxConn) release() { s.done() }
+
+func (s pgxConn) data() map[string]any { return s.conn.PgConn().CustomData() }
+
+// isOpen is also true while rows are open. The next statement then reports that as an error.
+func (s pgxConn) isOpen(context.Context) bool {
+	pg := s.conn.PgConn()
+	return pg.IsBusy() || pg.TxStatus() == 'T'
+}
+
+func (s pgxConn) rollback(ctx context.Context) {
+	if pg := s.conn.PgConn(); pg.IsClosed() || !pg.IsBusy() && pg.TxStatus() == 'I' {
+		return
+	}
+	if _, err := s.query(ctx, "ROLLBACK"); err != nil {
+		s.close()
+	}
+}
+
+func (s pgxConn) query(ctx context.Context, queries ...string) (queryResult, error) {
+	return s.exchange(ctx, 1, func(to *pgproto3.Frontend) {
+		to.SendQuery(&pgproto3.Query{String: strings.Join(queries, "; ")})
+	})
+}
+
+// queryAs sends its three queries in one write. PgBouncer then keeps them on one server connection,
+// and lets no other client in between.
+func (s pgxConn) queryAs(ctx context.Context, role roleSwitch, query string) (queryResult, error) {
+	return s.exchange(ctx, 3, func(to *pgproto3.Frontend) {
+		for _, text := range []string{role.set, query, role.restore} {
+			to.SendQuery(&pgproto3.Query{String: text})
+		}
+	})
+}
+
+// exchange sends messages, among which are this many simple queries or Syncs. It reads the answer
+// itself, because pgx gives warnings only to a callback in the configuration of the pool, and the
+// service owns that configuration.
+func (s pgxConn) exchange(
+	ctx context.Context, requests int, send func(to *pgproto3.Frontend),
+) (a queryResult, err error) {
+	pg := s.conn.PgConn()
+	if ctx.Err() != nil || pg.IsBusy() || pg.IsClosed() {
+		_, err = s.conn.Exec(ctx, "select") // returns the error of pgx, and sends nothing
+		return a, err
+	}
+	inTime := context.AfterFunc(ctx, func() { pg.Conn().SetDeadline(time.Unix(1, 0)) })
+	send(pg.Frontend())
+	broken := pg.Frontend().Flush()
+	for broken == nil {
+		var m pgproto3.BackendMessage
+		if m, broken = pg.ReceiveMessage(context.Background()); broken != nil {
+			break
+		}
+		switch m := m.(type) {
+		case *pgproto3.DataRow:
+			row := make([]string, len(m.Values))
+			for i, v := range m.Values {
+				row[i] = string(v)
+			}
+			a.rows = append(a.rows, row)
+		case *pgproto3.CommandComplete:
+			a.tag = string(m.CommandTag)
+		case *pgproto3.NoticeResponse:
+			a.warned = a.warned || m.SeverityUnlocalized == "WARNING"
+		case *pgproto3.ErrorResponse:
+			err = pgconn.ErrorResponseToPgError(m)
+		case *pgproto3.ReadyForQuery:
+			if requests--; requests > 0 {
+				continue
+			}
+			if !inTime() { // ctx has just ended, and left a deadline on the connection
+				s.close()
+			}
+			return a, err
+		}
+	}
+	s.close()
+	if err == nil { // not with %w: pgx calls it safe to retry, because it knows of no query
+		err = fmt.Errorf("no answer: %v", broken) //nolint:errorlint // see above
+	}
+	return a, err
+}
+
+// close also sends a cancel request, because PostgreSQL would not notice a closed session before
+// the statement ends.
+func (s pgxConn) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	s.conn.Close(ctx) //nolint:errcheck // it is broken already
+	go func() {
+		defer cancel()
+		_ = s.conn.PgConn().CancelRequest(ctx) // fails if PostgreSQL is gone
+	}()
+}
+
+// planKey is the key in a session's memory of whether askPlanned may be used.
+const planKey = "paxoscommit plan"
+
+// cachesStatements tells whether askPlanned may be used. It follows the setting for pgx's own statement
+// cache, because some poolers cannot keep plans.
+func (s pgxConn) cachesStatements() bool {
+	keeps, ok := s.data()[planKey].(bool)
+	if !ok {
+		keeps = s.conn.Config().DefaultQueryExecMode == pgx.QueryExecModeCacheStatement
+		s.data()[planKey] = keeps
+	}
+	return keeps
+}
+
+// queryPrepared runs query and second in one round trip. The session keeps the plan of query, so query
+// must be the same in every call.
+func (s pgxConn) queryPrepared(
+	ctx context.Context, query string, numbers []int64, second string,
+) (a queryResult, err error) {
+	defer func() {
+		if hasState(err, "26000") || hasState(err, "42P05") { // a pooler, or SQL, changes the plans
+			s.data()[planKey] = false
+		}
+	}()
+	// Prepare sends nothing if pgx knows the statement, and pgx forgets it in DeallocateAll.
+	if _, err = s.conn.Prepare(ctx, "paxoscommit", query); err != nil {
+		return a, err
+	}
+	return s.exchange(ctx, 1, func(to *pgproto3.Frontend) {
+		bind := pgproto3.Bind{PreparedStatement: "paxoscommit"}
+		for _, n := range numbers {
+			bind.Parameters = append(bind.Parameters, strconv.AppendInt(nil, n, 10))
+		}
+		to.SendBind(&bind)
+		to.SendExecute(&pgproto3.Execute{})
+		to.SendParse(&pgproto3.Parse{Query: second})
+		to.SendBind(&pgproto3.Bind{})
+		to.SendExecute(&pgproto3.Execute{})
+		to.SendSync(&pgproto3.Sync{})
+	})
+}

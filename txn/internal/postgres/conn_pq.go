@@ -1,0 +1,174 @@
+package postgres
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"reflect"
+	"strconv"
+
+	"paxoscommit/txn/internal/sqlconn"
+)
+
+// pqConn is a session of lib/pq.
+type pqConn struct {
+	pool     *SQLManager
+	conn     *sql.Conn
+	driver   driver.Conn
+	isClosed bool
+	done     func(isClosed bool)
+}
+
+func (s *pqConn) release() { s.done(s.isClosed) }
+
+func (s *pqConn) close() { // lib/pq has canceled the statement when its context ended
+	s.isClosed = true // release discards it
+	_ = sqlconn.Raw(s.conn, driver.Conn.Close)
+}
+
+// closeSocket interrupts a running statement: see sqlconn.WatchContext. lib/pq does not promise
+// that Close is safe during a read, so TestLibPQReturnsWhenServerVanishes checks it.
+func (s *pqConn) closeSocket() { _ = s.driver.Close() }
+
+func (s *pqConn) rollback(ctx context.Context) {
+	if _, err := s.query(ctx, "ROLLBACK"); err != nil {
+		s.close()
+	}
+}
+
+// isOpen asks, because lib/pq does not tell. Outside of a transaction a savepoint is an error.
+func (s *pqConn) isOpen(ctx context.Context) bool {
+	_, err := s.query(ctx, ProbeSQL)
+	return err == nil
+}
+
+// isIdleInTransaction reports, without a round trip, that the transaction can commit and that the
+// connection looks healthy. False proves nothing: it is also the result if a later lib/pq renames
+// these private fields. Rows must not be open.
+func (s *pqConn) isIdleInTransaction() (is bool) {
+	_ = sqlconn.Raw(s.conn, func(driver.Conn) error {
+		status := reflect.ValueOf(s.driver).Elem().FieldByName("txnStatus")
+		validator, ok := s.driver.(driver.Validator)
+		is = ok && validator.IsValid() && status.CanUint() && status.Uint() == 'T' &&
+			sqlconn.Peek(sqlconn.PrivateField[net.Conn](s.driver, "c")) == sqlconn.Quiet
+		return nil
+	})
+	return is
+}
+
+// data clears the memories of all sessions when most belong to closed ones. greet then asks the
+// live sessions again.
+func (s *pqConn) data() map[string]any {
+	s.pool.connDataMu.Lock()
+	defer s.pool.connDataMu.Unlock()
+	all := s.pool.connData
+	if all[s.driver] == nil {
+		if len(all) > 2*s.pool.db.Stats().OpenConnections {
+			clear(all)
+		}
+		all[s.driver] = map[string]any{}
+	}
+	return all[s.driver]
+}
+
+// notSentError says that a statement never reached PostgreSQL. isError detects it by SafeToRetry.
+type notSentError struct{ error }
+
+func (e notSentError) Unwrap() error     { return e.error }
+func (e notSentError) SafeToRetry() bool { return true }
+
+// query sends the texts one after the other, because an error hides the tag of what comes before it.
+func (s *pqConn) query(ctx context.Context, queries ...string) (a queryResult, err error) {
+	if ctx.Err() != nil {
+		return a, notSentError{ctx.Err()}
+	}
+	defer sqlconn.WatchContext(ctx, s.closeSocket)()
+	late := sqlconn.Raw(s.conn, func(driver.Conn) error {
+		s.pool.listen(s.driver, func() { a.warned = true })
+		for _, query := range queries {
+			if err = a.read(ctx, s.driver.(driver.QueryerContext), query); err != nil {
+				break
+			}
+		}
+		return nil
+	})
+	return a, errors.Join(err, late)
+}
+
+// queryAs needs three round trips, because lib/pq cannot pipeline. A transaction pooler may send them
+// to different server connections. So askAs refuses to run behind a pooler, unless the application
+// itself changes the role of this session.
+func (s *pqConn) queryAs(ctx context.Context, role roleSwitch, query string) (queryResult, error) {
+	if k, _ := sessionOf(s); !k.roleVaries {
+		if err := s.checkDirect(ctx); err != nil {
+			return queryResult{}, err
+		}
+	}
+	a, err := s.query(ctx, role.set, query)
+	if _, late := s.query(ctx, role.restore); late != nil {
+		s.close()
+	}
+	return a, err
+}
+
+// checkDirect returns an error if the session leads through a pooler. A pooler announces a process
+// ID of its own, which lib/pq keeps in a private field.
+func (s *pqConn) checkDirect(ctx context.Context) error {
+	announced := reflect.ValueOf(s.driver).Elem().FieldByName("pid")
+	a, err := s.query(ctx, "select pg_backend_pid()")
+	if err == nil && announced.CanInt() && strconv.FormatInt(announced.Int(), 10) != a.row()[0] {
+		return errors.New("the branch belongs to another role, which lib/pq cannot take safely " +
+			"behind a pooler: pass a direct connection to WithRecoveryPool")
+	}
+	return err
+}
+
+// read adds the answer to one text.
+func (a *queryResult) read(ctx context.Context, from driver.QueryerContext, query string) error {
+	rows, err := from.QueryContext(ctx, query, nil)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for {
+		values := make([]driver.Value, len(rows.Columns()))
+		for err = rows.Next(values); err == nil; err = rows.Next(values) {
+			row := make([]string, len(values))
+			for i, v := range values {
+				row[i] = textOf(v)
+			}
+			a.rows = append(a.rows, row)
+		}
+		next, ok := rows.(driver.RowsNextResultSet)
+		if !errors.Is(err, io.EOF) || !ok {
+			return err
+		}
+		if !next.HasNextResultSet() {
+			break
+		}
+		if err = next.NextResultSet(); err != nil {
+			return err
+		}
+	}
+	if t, ok := rows.(interface{ Tag() string }); ok {
+		a.tag = t.Tag()
+	}
+	return nil
+}
+
+// textOf writes a value as PostgreSQL does.
+func textOf(v driver.Value) string {
+	switch v := v.(type) {
+	case nil:
+		return ""
+	case []byte:
+		return string(v)
+	case bool:
+		return strconv.FormatBool(v)[:1]
+	}
+	return fmt.Sprint(v)
+}

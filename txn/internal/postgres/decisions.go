@@ -1,0 +1,215 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+// The two tables of source.go in a PostgreSQL.
+const createDecisionLogSQL = `do $$ begin
+	set local synchronous_commit = local;
+	perform pg_advisory_xact_lock(5710293846);
+	if to_regclass('paxoscommit.source') is null or to_regclass('paxoscommit.decision') is null then
+		create table if not exists paxoscommit.source (id bigint primary key, cluster text not null,
+			members text not null, begun timestamptz not null default now());
+		create table if not exists paxoscommit.decision (source bigint, seq int, committed int not null,
+			asked int not null default 0, primary key (source, seq));
+		` + refuseIfPublishedSQL + `
+	end if;
+end $$`
+
+// beginWriteSQL begins a transaction that sees what other services have committed, whatever the pool
+// has set.
+const beginWriteSQL = "begin isolation level read committed read write; "
+
+// raiseSyncSQL is an SQL expression that raises synchronous_commit to on for this transaction. It
+// keeps remote_apply, the only stronger value, on which reads from a standby may rely.
+const raiseSyncSQL = "set_config('synchronous_commit', case current_setting('synchronous_commit') " +
+	"when 'remote_apply' then 'remote_apply' else 'on' end, true)"
+
+// durablySQL goes before statements that must be durable when PostgreSQL answers. It is needed
+// because the service may have told its session not to wait for standbys, or to hide warnings. It
+// returns no row.
+const durablySQL = "select 1 where " + raiseSyncSQL + " is null; " +
+	"set local client_min_messages = warning; "
+
+// insertDecisionSQL writes a decision: its number, its value and its source. The source stays locked, so
+// that it is not dropped before the decision has committed.
+const insertDecisionSQL = "insert into paxoscommit.decision select id, %v, %d from paxoscommit.source " +
+	"where id = %v for key share"
+
+func InsertDecisionSQL(tx core.TxID, committed int) string {
+	rangeID, seq := xid.RecordKey(tx)
+	return fmt.Sprintf(insertDecisionSQL, seq, committed, rangeID)
+}
+
+// runDurably runs statements in one transaction, and returns the last row once the commit is durable.
+func (p *Manager) runDurably(ctx context.Context, query string) (row []string, err error) {
+	err = p.withRecoveryConn(ctx, func(s driverConn) error {
+		if _, err := p.recentPosition(ctx, s); err != nil {
+			return err
+		}
+		a, err := s.query(ctx, beginWriteSQL+durablySQL+"set local lock_timeout = '1s'; "+query+"; commit")
+		if err == nil && a.warned {
+			err = ErrStandbyUnavailable
+		}
+		row = a.row()
+		return err
+	})
+	return row, err
+}
+
+// readDecisionSQL returns the statement that reads a decision by writing to it: see keeper.decided.
+func readDecisionSQL(tx core.TxID, abortIfAbsent bool) string {
+	if abortIfAbsent {
+		return InsertDecisionSQL(tx, 0) + " on conflict (source, seq) do update set asked = decision.asked + 1 " +
+			"returning committed"
+	}
+	rangeID, seq := xid.RecordKey(tx)
+	return fmt.Sprintf("update paxoscommit.decision set asked = asked + 1 "+
+		"where source = %d and seq = %d returning committed", rangeID, seq)
+}
+
+func (p *Manager) Decision(ctx context.Context, tx core.TxID, abortIfAbsent bool) (core.Value, error) {
+	row, err := p.runDurably(ctx, readDecisionSQL(tx, abortIfAbsent))
+	switch {
+	case isNoTable(err):
+		return core.NoValue, rm.ErrUnknownRange
+	case err != nil || len(row) == 0 && !abortIfAbsent:
+		return core.NoValue, err
+	case len(row) == 0:
+		return core.NoValue, rm.ErrUnknownRange
+	case row[0] == "1":
+		return core.Committed, nil
+	}
+	return core.Aborted, nil
+}
+
+func (p *Manager) Barrier(ctx context.Context) error {
+	return p.withRecoveryConn(ctx, func(s driverConn) error {
+		_, _, err := p.barrier(ctx, s, "")
+		return err
+	})
+}
+
+func (p *Manager) CreateTables(ctx context.Context) error {
+	_, err := p.queryRecovery(ctx, beginWriteSQL+createCatalogSQL+"; "+createDecisionLogSQL+"; commit")
+	return err
+}
+
+func (p *Manager) AddRange(ctx context.Context, s rm.Range) error {
+	insert := fmt.Sprintf(beginWriteSQL+"insert into paxoscommit.source (id, cluster, members) "+
+		"values (%d, %s, %s); commit", s.ID, quote(s.Cluster), quote(s.Participants))
+	_, err := p.queryRecovery(ctx, insert)
+	if isNoTable(err) {
+		if err = p.CreateTables(ctx); err == nil {
+			_, err = p.queryRecovery(ctx, insert)
+		}
+	}
+	switch {
+	case hasState(err, "23505"):
+		return rm.ErrRangeExists
+	case hasState(err, "42501"):
+		return p.explainDenied(ctx, err)
+	}
+	return err
+}
+
+func (p *Manager) ExpiredRanges(
+	ctx context.Context, cluster string, age time.Duration, limit int,
+) (old []rm.Range, err error) {
+	a, err := p.queryRecovery(ctx, fmt.Sprintf("select id, cluster, members from paxoscommit.source "+
+		"where cluster = %s and begun < now() - %f * interval '1 second' order by random() limit %d",
+		quote(cluster), age.Seconds(), limit))
+	for _, row := range a.rows {
+		id, err := strconv.ParseInt(row[0], 10, 64)
+		if err != nil {
+			return nil, err
+		}
+		old = append(old, rm.Range{ID: id, Cluster: row[1], Participants: row[2]})
+	}
+	if isNoTable(err) { // no service has used this database without servers
+		err = nil
+	}
+	return old, err
+}
+
+func (p *Manager) HasRange(ctx context.Context, id int64) (isKnown bool, err error) {
+	a, err := p.queryRecovery(ctx, fmt.Sprintf("select 1 from paxoscommit.source where id = %d", id))
+	if isNoTable(err) {
+		err = nil
+	}
+	return len(a.rows) > 0, err
+}
+
+func (p *Manager) DeleteRange(ctx context.Context, id int64, confirmUnused func() error) error {
+	return p.inTx(ctx, func(s driverConn) error {
+		_, err := s.query(ctx, fmt.Sprintf("delete from paxoscommit.source where id = %d", id))
+		if err == nil {
+			err = confirmUnused()
+		}
+		if err == nil {
+			_, err = s.query(ctx, fmt.Sprintf("delete from paxoscommit.decision where source = %d", id))
+		}
+		return err
+	})
+}
+
+// commitRecordSQL writes the row "committed". It divides by the number of rows written, so it fails if
+// the source is missing: a transaction must not commit without its row. It also does what pgSafely
+// does. Its result is a row that begins with pgRecorded.
+const commitRecordSQL = "with kept as (" + insertDecisionSQL + " returning 1) select '" + recordedTag + "', " +
+	"1 / count(*), " + raiseSyncSQL + ", set_config('client_min_messages', 'warning', true) from kept"
+
+const recordedTag = "decision recorded"
+
+var preparedCommitRecordSQL = fmt.Sprintf(commitRecordSQL, "$1::int", 1, "$2::bigint")
+
+// CommitWithDecision commits with the row, in one round trip.
+func (t *branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
+	defer t.Release()
+	return t.end(ctx, "COMMIT", func(ctx context.Context) (a queryResult, err error) {
+		a, err = t.sendDecision(ctx, tx)
+		switch {
+		case slices.ContainsFunc(a.rows, func(row []string) bool { return row[0] == recordedTag }):
+			// An error comes from COMMIT, so from the application's deferred constraints or triggers.
+		case hasState(err, "22012") || isNoTable(err):
+			err = fmt.Errorf("%w: %w", rm.ErrUnknownRange, err)
+		case hasState(err, "23505"):
+			err = fmt.Errorf("%w: %w", rm.ErrFenced, err)
+		}
+		return a, err
+	})
+}
+
+// sendDecision writes the row and commits. It reuses the plan of the insert if it can, because
+// planning costs as much as writing.
+func (t *branch) sendDecision(ctx context.Context, tx core.TxID) (queryResult, error) {
+	rangeID, seq := xid.RecordKey(tx)
+	if s, ok := t.c.(pgxConn); ok && !t.mayHaveRole() && s.cachesStatements() {
+		return s.queryPrepared(ctx, preparedCommitRecordSQL, []int64{seq, rangeID}, "commit")
+	}
+	row := fmt.Sprintf(commitRecordSQL, seq, 1, rangeID) + "; "
+	if t.mayHaveRole() {
+		row = t.inSessionRole(row)
+	}
+	return t.c.query(ctx, row+"COMMIT")
+}
+
+// inSessionRole wraps a query so that it runs in the session's original role, because the transaction's
+// role may have no right to our tables. Afterwards it restores the transaction's role, which checks
+// and triggers that are deferred until COMMIT need.
+func (t *branch) inSessionRole(query string) string {
+	s, _ := sessionOf(t.c)
+	return "select set_config('paxoscommit.role', current_setting('role'), true); " +
+		"select set_config('role', '" + strings.ReplaceAll(s.role, "'", "''") + "', true); " + query +
+		"select set_config('role', current_setting('paxoscommit.role'), true); "
+}

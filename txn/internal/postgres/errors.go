@@ -1,0 +1,74 @@
+package postgres
+
+import (
+	"errors"
+	"reflect"
+
+	"paxoscommit/txn/internal/rm"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Classify returns the properties of an error of pgx or lib/pq. It returns 0 for other errors.
+func Classify(err error) rm.ErrorClass {
+	switch SQLState(err) {
+	case "":
+		if errors.As(err, new(*pgconn.ConnectError)) {
+			return rm.Unavailable
+		}
+		return 0
+	case "57P03": // cannot_connect_now: starting or recovering
+		return rm.FromServer | rm.Unavailable
+	case "40001", "40P01": // serialization_failure, deadlock_detected
+		return rm.FromServer | rm.Deadlock
+	case "55P03": // lock_not_available
+		if isLockTimeout(err) {
+			return rm.FromServer | rm.LockUnavailable | rm.LockTimeout
+		}
+		return rm.FromServer | rm.LockUnavailable
+	}
+	return rm.FromServer
+}
+
+// SQLState returns the SQLSTATE of an error of a PostgreSQL, or "".
+func SQLState(err error) string {
+	var e interface{ SQLState() string }
+	if errors.As(err, &e) {
+		return e.SQLState()
+	}
+	return ""
+}
+
+func hasState(err error, code string) bool { return SQLState(err) == code }
+
+// hadNoEffect tells whether a statement has surely done nothing: the database has refused it and goes
+// on, or it was not sent, for example because the caller has not closed the rows before it. After a
+// fatal error it is not known what the statement did; lib/pq returns another error then.
+func hadNoEffect(err error) bool {
+	var e *pgconn.PgError
+	if errors.As(err, &e) {
+		return e.SeverityUnlocalized == "ERROR"
+	}
+	return SQLState(err) != "" || pgconn.SafeToRetry(err)
+}
+
+// isLockTimeout reports whether a lock timeout of PostgreSQL has expired. A failed NOWAIT has the
+// same SQLSTATE, and messages are translated, so it looks at the routine that raised the error. The
+// errors of pgx and lib/pq both have that field.
+func isLockTimeout(err error) bool {
+	var e interface{ SQLState() string }
+	if !errors.As(err, &e) || e.SQLState() != "55P03" {
+		return false
+	}
+	fields := reflect.Indirect(reflect.ValueOf(e))
+	return fields.Kind() == reflect.Struct &&
+		fields.FieldByName("Routine").String() == "ProcessInterrupts"
+}
+
+func isNoTable(err error) bool { return hasState(err, "42P01") || hasState(err, "3F000") }
+
+// IsNoTable implements tables.Dialect.
+func (*Manager) IsNoTable(err error) bool { return isNoTable(err) }
+
+// IsHidden implements tables.Dialect. PostgreSQL always tells whether a table exists.
+func (*Manager) IsHidden(error) bool { return false }

@@ -1,0 +1,157 @@
+package postgres
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"sync"
+
+	"paxoscommit/txn/internal/rm"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// PgxManager is a database of a PostgreSQL server with max_prepared_transactions above 0.
+type PgxManager struct {
+	Manager
+	pool *pgxpool.Pool
+
+	recoveryMu sync.Mutex
+	recovery   *pgxpool.Pool // see healers
+}
+
+// PostgreSQL gives a database its number for Config.Databases. The service still owns the pool. A
+// service with a *sql.DB calls PostgreSQLDB. All services of a cluster must use the same database
+// user, because PostgreSQL does not let one ordinary user finish what another has prepared.
+func NewPgx(number int, pool *pgxpool.Pool) *PgxManager {
+	p := &PgxManager{pool: pool}
+	p.init(number, p)
+	return p
+}
+
+// RecoveryPool is a small pool of spare sessions.
+func (p *PgxManager) RecoveryPool() *pgxpool.Pool {
+	p.recoveryMu.Lock()
+	defer p.recoveryMu.Unlock()
+	if p.recovery == nil {
+		config := p.pool.Config() // a copy
+		config.MaxConns, config.MinConns, config.MinIdleConns = recoveryPoolSize, 0, 0
+		var err error
+		if p.recovery, err = pgxpool.NewWithConfig(context.Background(), config); err != nil {
+			panic(err) // the pool of the service has the same configuration
+		}
+	}
+	return p.recovery
+}
+
+func (p *PgxManager) acquireRecovery(ctx context.Context) (driverConn, error) {
+	conn, err := p.RecoveryPool().Acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return pgxConn{conn.Conn(), conn.Release}, nil
+}
+
+func (p *PgxManager) Close() {
+	p.recoveryMu.Lock()
+	own := p.recovery
+	p.recovery = nil
+	p.recoveryMu.Unlock()
+	if own != nil {
+		own.Close()
+	}
+}
+
+func (p *PgxManager) Begin(ctx context.Context, gid string) (rm.Branch, error) {
+	return p.BeginAt(ctx, gid, sql.LevelDefault)
+}
+
+func (p *PgxManager) BeginAt(
+	ctx context.Context, gid string, level sql.IsolationLevel,
+) (rm.Branch, error) {
+	conn, err := p.pool.Acquire(ctx)
+	if err != nil {
+		return nil, rm.ExplainPoolTimeout(err)
+	}
+	t := &PgxBranch{
+		branch: branch{DB: &p.Manager, gid: gid, level: level}, conn: conn.Conn(),
+	}
+	t.gate = &t.calls
+	t.calls.socket = t.conn.PgConn().Conn()
+	if err = t.attach(ctx, pgxConn{conn.Conn(), conn.Release}); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// PgxBranch is a branch for statements through pgx. See pgxbegin.go for how it begins.
+type PgxBranch struct {
+	branch
+	calls pgxGate
+	conn  *pgx.Conn
+	in    pgx.Tx // nil before the first statement
+}
+
+func (t *PgxBranch) HasRejectedCall() bool { return t.calls.rejected.Load() }
+
+// guard runs a call of a handle inside the gate, and notes its error if that comes from PostgreSQL.
+// Other errors, such as pgx.ErrNoRows, leave the transaction open. If the transaction is closed
+// because it could not begin, guard adds the reason to the error.
+func (t *PgxBranch) guard(call func() error) error {
+	if err := t.calls.enter(); err != nil {
+		return err
+	}
+	defer t.calls.mu.Unlock()
+	err := call()
+	switch {
+	case err == nil:
+	case SQLState(err) != "":
+		t.noteError(err)
+		delete(t.c.data(), parsedKey) // pgx drops statements from its cache after an error
+	case errors.Is(err, pgx.ErrTxClosed) && t.state == beginFailed:
+		return fmt.Errorf("%w: %w", err, t.failed)
+	}
+	return err
+}
+
+// tx returns the transaction, and begins it if need be. If that fails, tx returns a closed one.
+func (t *PgxBranch) tx(ctx context.Context) pgx.Tx {
+	if t.in == nil {
+		var err error
+		if t.in, err = t.conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: t.beginSQL("")}); err != nil {
+			t.in = closedTx(err)
+		}
+		t.noteBegin(err)
+	}
+	return t.in
+}
+
+func closedTx(why error) pgx.Tx {
+	batch := &pgx.Batch{}
+	batch.BeginTx(pgx.TxOptions{})
+	return pgx.FailedBatchResults(batch, why).Tx()
+}
+
+// Tx returns the branch as the application sees it.
+func (t *PgxBranch) Tx() pgx.Tx { return pgxHandle{t: t} }
+
+// RecoveryConns implements rm.ConcurrentRecoverer.
+func (p *PgxManager) RecoveryConns() int { return recoveryPoolSize }
+
+// recoveryPoolSize is the size of the pool that a manager opens beside the application's.
+const recoveryPoolSize = 2
+
+// HasRecoveryPool reports whether the recovery pool is open.
+func (p *PgxManager) HasRecoveryPool() bool {
+	p.recoveryMu.Lock()
+	defer p.recoveryMu.Unlock()
+	return p.recovery != nil
+}
+
+var (
+	_ rm.ConcurrentRecoverer = (*PgxManager)(nil)
+	_ rm.Isolator            = (*PgxManager)(nil)
+	_ rm.Guarded             = (*PgxBranch)(nil)
+)

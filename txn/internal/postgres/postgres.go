@@ -1,0 +1,218 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/sqlconn"
+	"paxoscommit/txn/internal/tables"
+)
+
+// Manager has the rules for a PostgreSQL, whichever driver reaches it. It speaks to the server
+// only through pgSession.
+type Manager struct {
+	tables.Portable
+
+	Num         int
+	conns       connSource
+	positionSQL string // the expression that tells where its log is
+
+	Resolver   Resolver
+	reconnects sqlconn.ReconnectLimiter
+
+	mu         sync.Mutex
+	latest     WALPosition // where look last saw the log
+	latestAt   time.Time   // when that was
+	databaseID string      // of its row, if it has one; see identity.go
+	seen       rm.Sightings
+}
+
+// connSource gives out sessions.
+type connSource interface {
+	// acquireRecovery returns a session for finishing what other services have prepared. It cannot be an
+	// ordinary one, because transactions that wait for those locks may have taken the whole pool.
+	acquireRecovery(ctx context.Context) (driverConn, error)
+}
+
+func (p *Manager) init(number int, conns connSource) {
+	p.Portable, p.Num, p.conns, p.positionSQL = tables.NewPortable(p), number, conns, positionSQL
+}
+
+func (p *Manager) Number() int { return p.Num }
+
+// withRecoveryConn calls f with a spare session. After an error no transaction stays open in it, and the
+// session is soon replaced: it may lead to a server that has become a standby.
+func (p *Manager) withRecoveryConn(ctx context.Context, f func(s driverConn) error) error {
+	s, err := p.conns.acquireRecovery(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.release()
+	if err = f(s); err != nil {
+		if s.rollback(ctx); p.reconnects.Allow() {
+			s.close()
+		}
+	}
+	return err
+}
+
+// queryRecovery runs a query in a spare session.
+func (p *Manager) queryRecovery(ctx context.Context, query string) (a queryResult, err error) {
+	err = p.withRecoveryConn(ctx, func(s driverConn) error {
+		a, err = s.query(ctx, query)
+		return err
+	})
+	return a, err
+}
+
+// inTx calls f in a read-write transaction at read committed, whatever the pool has set. It needs
+// that level because each service must see what the service before it has written.
+func (p *Manager) inTx(ctx context.Context, f func(s driverConn) error) error {
+	return p.withRecoveryConn(ctx, func(s driverConn) error {
+		_, err := s.query(ctx, beginWriteSQL)
+		if err == nil {
+			err = f(s)
+		}
+		if err == nil {
+			_, err = s.query(ctx, "commit")
+		}
+		return err
+	})
+}
+
+// identitySQL is an SQL expression that differs between databases.
+const identitySQL = "(select system_identifier from pg_control_system()) || '/' || " +
+	"current_database()"
+
+func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (string, error) {
+	a, err := p.queryRecovery(ctx, `select current_setting('max_prepared_transactions'),
+		current_setting('fsync'), `+identitySQL)
+	switch {
+	case err != nil:
+		return "", err
+	case a.row()[0] == "0" && role.Prepares:
+		return "", errors.New("PostgreSQL prepares nothing while max_prepared_transactions is 0: " +
+			"set it to at least max_connections, and restart PostgreSQL. Without servers the database " +
+			"with the highest number need not prepare")
+	}
+	if a.row()[1] != "on" {
+		if err = role.RejectUnsynced(log, p.Num, "fsync = on"); err != nil {
+			return "", err
+		}
+	}
+	if err = p.ReadPosition(ctx); hadNoEffect(err) {
+		log.Warn("this PostgreSQL does not tell where its log is, so a failover that loses what "+
+			"was prepared stays unnoticed", "err", err)
+		p.positionSQL = noPositionSQL
+		err = p.ReadPosition(ctx)
+	}
+	return "PostgreSQL " + a.row()[2], err
+}
+
+// oldPrimaryWindow is how long a primary that has been replaced may live on. After that an older
+// timeline means that the database has come back from a copy.
+const oldPrimaryWindow = time.Minute
+
+var ErrOldPrimary = errors.New("this session leads to a PostgreSQL that has been replaced")
+
+// ReadPosition notes where the database is now.
+func (p *Manager) ReadPosition(ctx context.Context) error {
+	return p.withRecoveryConn(ctx, func(s driverConn) error {
+		a, err := s.query(ctx, "select "+p.positionSQL)
+		if err != nil {
+			return err
+		}
+		return p.notePosition(s, a.row()[0])
+	})
+}
+
+// notePosition takes the value of Manager.moment that a session has just read.
+func (p *Manager) notePosition(s driverConn, text string) error {
+	now, err := parsePosition(text)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case err != nil:
+	case now.Timeline < p.latest.Timeline && time.Since(p.latestAt) < oldPrimaryWindow:
+		s.close() // the next look opens a session to the new primary
+		return ErrOldPrimary
+	default:
+		p.latest, p.latestAt = now, time.Now()
+		p.Resolver.ObservePosition(now)
+	}
+	return err
+}
+
+// loadSession reads the log position and the settings of a session at its first use. Once is enough,
+// because a primary that is demoted ends its sessions. A session of a standby gets an error and is
+// asked again, because the standby may become a primary. Behind a pooler a session can outlive its
+// primary: see Manager.now.
+func (p *Manager) loadSession(ctx context.Context, s driverConn) error {
+	if _, ok := sessionOf(s); ok {
+		return nil
+	}
+	a, err := s.query(ctx, "select "+p.positionSQL+`,
+		current_setting('client_min_messages') in ('error', 'fatal', 'panic') or
+		current_setting('synchronous_commit') in ('off', 'local') and
+		current_setting('synchronous_standby_names') <> '',
+		current_setting('synchronous_standby_names') <> '', current_setting('role'),
+		current_setting('lock_timeout') <> '0'`)
+	if err != nil {
+		return err
+	}
+	row := a.row()
+	began, err := parsePosition(row[0])
+	if err == nil {
+		s.data()[sessionKey] = sessionInfo{
+			position: began, skipsStandbys: row[1] == "t", hasSyncStandbys: row[2] == "t", role: row[3],
+			hasLockTimeout: row[4] == "t",
+		}
+	}
+	return err
+}
+
+// recentPosition returns a recent moment of the session's PostgreSQL, without a query if possible. It returns
+// an error if the session leads to a primary that has been replaced. Such a primary may live on for
+// some seconds, and what it prepares is lost.
+func (p *Manager) recentPosition(ctx context.Context, s driverConn) (WALPosition, error) {
+	p.mu.Lock()
+	latest := p.latest
+	p.mu.Unlock()
+	k, _ := sessionOf(s)
+	if k.position.Timeline == latest.Timeline {
+		return latest, nil
+	}
+	delete(s.data(), sessionKey) // with a pooler it may lead elsewhere by now
+	if err := p.loadSession(ctx, s); err != nil {
+		return latest, err
+	}
+	k, _ = sessionOf(s)
+	if k.position.Timeline < latest.Timeline {
+		return latest, ErrOldPrimary
+	}
+	return k.position, nil
+}
+
+func (p *Manager) Query(ctx context.Context, statement string) ([][]string, error) {
+	a, err := p.queryRecovery(ctx, statement)
+	return a.rows, err
+}
+
+// LatestPosition returns the WAL position that the manager has read most recently.
+func (p *Manager) LatestPosition() WALPosition {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.latest
+}
+
+// The client finds the optional interfaces by type assertion, so the compiler must check them here.
+var _ interface {
+	rm.Catalog
+	rm.DecisionLog
+	rm.Inspector
+	rm.RecoveryChecker
+} = (*Manager)(nil)

@@ -1,0 +1,195 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/tables"
+)
+
+// listPreparedSQL lists this database only, because only a session of the same database can finish a
+// prepared transaction. pg_prepared_xacts shows only the lower 32 bits of an xid, so the query adds
+// the upper ones.
+const listPreparedSQL = `select gid, (next - ((next - transaction::text::bigint) & 4294967295))
+	from pg_prepared_xacts, (select pg_snapshot_xmax(pg_current_snapshot())::text::bigint as next) s
+	where database = current_database()`
+
+// Recover reads the log position, the database ID and the list in one request. It notes the xids,
+// so that a ROLLBACK PREPARED by hand is noticed.
+func (p *Manager) Recover(
+	ctx context.Context, age time.Duration, prefixes ...string,
+) (old []string, err error) {
+	err = p.withRecoveryConn(ctx, func(s driverConn) error {
+		bits, readBits := p.expectedID()
+		a, err := s.query(ctx, "select "+p.positionSQL+", "+readBits+"; "+listPreparedSQL)
+		if err != nil {
+			return err
+		}
+		if a.rows[0][1] != bits { // its log position would pass for a restore
+			s.close()
+			return catalog.ErrOtherDatabase
+		}
+		if err = p.notePosition(s, a.rows[0][0]); err != nil {
+			return err
+		}
+		xids, names := map[string]string{}, []string{}
+		for _, row := range a.rows[1:] {
+			xids[row[0]], names = row[1], append(names, row[0])
+		}
+		slices.Sort(names)
+		p.mu.Lock()
+		old = p.seen.Update(names, age, prefixes)
+		p.mu.Unlock()
+		if len(old) == 0 {
+			return nil
+		}
+		now, _, err := p.barrier(ctx, s, "") // the list includes PREPAREs that no standby has yet
+		if err != nil {
+			return err
+		}
+		for _, gid := range old {
+			p.Resolver.ObservePrepared(gid, xids[gid], now)
+		}
+		return nil
+	})
+	return old, err
+}
+
+func (p *Manager) ListPrepared(ctx context.Context) (list []rm.PreparedBranch, err error) {
+	rows, err := p.Query(ctx, `select coalesce(gid, ''), pg_is_in_recovery()::text,
+			coalesce(extract(epoch from clock_timestamp() - prepared) * 1000, 0)::bigint
+		from (select 1) x left join pg_prepared_xacts on database = current_database()`)
+	for _, row := range rows {
+		if row[1] == "true" {
+			return nil, ErrStandby
+		}
+		if row[0] != "" {
+			age := time.Duration(tables.Int(row[2])) * time.Millisecond
+			seconds := int(age.Round(time.Second).Seconds())
+			list = append(list, rm.PreparedBranch{XID: row[0], Seconds: seconds, PreparedFor: age})
+		}
+	}
+	return list, err
+}
+
+func (p *Manager) Resolve(ctx context.Context, gid string, commit bool) error {
+	return p.resolveDetached(ctx, gid, commit, WALPosition{})
+}
+
+// resolveDetached finishes a prepared transaction in a spare session. then is the moment of the PREPARE, or
+// zero if that is unknown.
+func (p *Manager) resolveDetached(ctx context.Context, gid string, commit bool, preparedAt WALPosition) error {
+	return p.withRecoveryConn(ctx, func(s driverConn) error {
+		if err := p.loadSession(ctx, s); err != nil {
+			return err
+		}
+		err := p.Resolver.Resolve(ctx, connProbe{db: p, s: s}, gid, commit, preparedAt)
+		if hasState(err, "42501") {
+			return p.resolveAsOwner(ctx, s, gid, commit, preparedAt)
+		}
+		return err
+	})
+}
+
+// resolveAsOwner finishes a prepared transaction that belongs to another role than the session's.
+// That happens if the application sets roles for whole sessions, or if an older client has prepared
+// it after SET LOCAL ROLE.
+func (p *Manager) resolveAsOwner(
+	ctx context.Context, s driverConn, gid string, commit bool, preparedAt WALPosition,
+) error {
+	a, err := s.query(ctx, "select owner, current_setting('role') from pg_prepared_xacts where gid = "+
+		quote(gid))
+	if err != nil {
+		return err
+	}
+	if len(a.rows) == 0 {
+		return errors.New("another service has just finished it")
+	}
+	role := roleSwitch{"set role " + quote(a.row()[0]), "set role " + quote(a.row()[1])}
+	return p.Resolver.Resolve(ctx, connProbe{p, s, role}, gid, commit, preparedAt)
+}
+
+type connProbe struct {
+	db   *Manager
+	s    driverConn
+	role roleSwitch // to the owner of the transaction, or zero
+}
+
+func (w connProbe) Resolve(
+	ctx context.Context, gid string, commit bool,
+) (isGone, isDurable bool, err error) {
+	var a queryResult
+	if query := resolveSQL(commit) + gid + "'"; w.role == (roleSwitch{}) {
+		a, err = w.s.query(ctx, query)
+	} else {
+		a, err = w.s.queryAs(ctx, w.role, query)
+	}
+	if hasState(err, "42704") {
+		return true, false, nil
+	}
+	return false, !a.warned && !skipsStandbys(w.s), err
+}
+
+func (w connProbe) Barrier(ctx context.Context, xactID string) (now WALPosition, status string, err error) {
+	return w.db.barrier(ctx, w.s, xactID)
+}
+
+// StandbyReceived tells whether a standby that has taken over had received the PREPARE of this moment.
+// pg_last_wal_replay_lsn is the end of what it received, unless it has been restarted since.
+func (w connProbe) StandbyReceived(ctx context.Context, m WALPosition) (bool, error) {
+	if m.PrepareLSN == 0 {
+		return false, nil
+	}
+	a, err := w.s.query(ctx, fmt.Sprintf(`select pg_last_wal_replay_lsn() - '0/0' >= %d and
+		pg_postmaster_start_time() < clock_timestamp() - %d * interval '1 microsecond'`,
+		m.PrepareLSN, time.Since(m.preparedAt).Microseconds()))
+	return err == nil && a.row()[0] == "t", err
+}
+
+// resolveSQL returns the statement up to the name of the transaction.
+func resolveSQL(commit bool) string {
+	if commit {
+		return "COMMIT PREPARED '"
+	}
+	return "ROLLBACK PREPARED '"
+}
+
+// CheckRecovery rolls its statements back, so it waits for no standby.
+func (p *Manager) CheckRecovery(ctx context.Context, decisions bool) error {
+	_, err := p.Recover(ctx, 0)
+	if err == nil {
+		barrier, _ := p.barrierQuery("1")
+		_, err = p.queryRecovery(ctx, beginWriteSQL+barrier+"; rollback")
+	}
+	grant := "grant %s EXECUTE on the function, or SELECT on the relation, that the error names"
+	if err == nil && decisions {
+		grant = "have an administrator run once: grant usage on schema paxoscommit to %s; " +
+			"grant select, insert, update, delete on all tables in schema paxoscommit to %[1]s"
+		query := beginWriteSQL + readDecisionSQL(core.TxID{}, true) + "; " + readDecisionSQL(core.TxID{}, false) +
+			"; " + strings.Join(tables.DeleteNoRange(), "; ") + "; rollback"
+		if _, err = p.queryRecovery(ctx, query); isNoTable(err) {
+			if p.CreateTables(ctx) != nil {
+				return nil //nolint:nilerr // addSource reports it, with its own remedy
+			}
+			_, err = p.queryRecovery(ctx, query)
+		}
+	}
+	switch state := SQLState(err); {
+	case state == "42501":
+		a, late := p.queryRecovery(ctx, "select quote_ident(session_user)")
+		if late != nil {
+			return late
+		}
+		return &rm.UnrecoverableError{Err: err, Remedy: fmt.Sprintf(grant, a.row()[0])}
+	case strings.HasPrefix(state, "42") && !isNoTable(err), state == "0A000":
+		return &rm.UnrecoverableError{Err: err, Remedy: tables.SchemaRemedy}
+	}
+	return err
+}

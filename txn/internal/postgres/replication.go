@@ -1,0 +1,63 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"paxoscommit/txn/internal/catalog"
+)
+
+// PostgreSQL can show a change that its standbys do not have yet, because it writes first and waits
+// for them afterwards. A statement_timeout, an administrator or a broken connection can cut that
+// wait short. Then COMMIT PREPARED answers with success and a warning, or another session sees the
+// effect. So the adapter believes only an answer without a warning, in the session that ran the
+// statement. In all other cases it writes a small record of its own, and waits until the standbys
+// have that record. Then they also have everything that the adapter saw before.
+
+var ErrStandbyUnavailable = errors.New("a synchronous standby is away")
+
+// barrier returns when the synchronous standbys have everything that was written before the call.
+// It returns the current moment and, if xid is not empty, the status of that transaction. It uses
+// the caller's session, because two callers that each needed a second session from a pool of two
+// would wait for each other.
+func (p *Manager) barrier(
+	ctx context.Context, s driverConn, xactID string,
+) (now WALPosition, status string, err error) {
+	query, id := p.barrierQuery(xactID)
+	a, err := s.query(ctx, query)
+	switch {
+	case err != nil:
+		return now, "", err
+	case a.warned:
+		return now, "", ErrStandbyUnavailable
+	case a.row()[2] != id: // the address leads to another database for now
+		s.close()
+		return now, "", catalog.ErrOtherDatabase
+	}
+	now, err = parsePosition(a.row()[0])
+	return now, a.row()[1], err
+}
+
+// barrierQuery returns the query of confirm, and the database ID that it must read.
+func (p *Manager) barrierQuery(xactID string) (query, id string) {
+	status := "''"
+	if xactID != "" { // after a failover the xid may not be assigned yet
+		status = fmt.Sprintf("case when '%s'::xid8 < pg_snapshot_xmax(pg_current_snapshot()) "+
+			"then pg_xact_status('%[1]s'::xid8) end", xactID)
+	}
+	id, read := p.expectedID()
+	return "select " + p.positionSQL + ", " + status + ", " + read + ", " + raiseSyncSQL +
+		", set_config('client_min_messages', 'warning', true), " +
+		"pg_logical_emit_message(true, 'paxoscommit', '')", id
+}
+
+// expectedID returns the ID that register has read, and an SQL expression that reads it again.
+func (p *Manager) expectedID() (id, expression string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.databaseID == "" {
+		return "", "''"
+	}
+	return p.databaseID, "(select bits from paxoscommit.identity)"
+}

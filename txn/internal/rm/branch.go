@@ -1,0 +1,108 @@
+package rm
+
+import (
+	"context"
+	"time"
+
+	"paxoscommit/core"
+)
+
+// Branch is one database's part of a transaction. The client calls one method at a time (T10).
+//
+// An error for which IsRolledBack is true is a vote to abort: the branch is rolled back, and will
+// never prepare or commit. After any other error the operation may have taken effect (T18).
+type Branch interface {
+	// Seal ends the application's use of the branch (T11): it rejects new calls on all handles, and
+	// waits for the running one. If ctx ends first, it interrupts that call. It returns an error if
+	// the branch must not commit. It may be called again, and the other methods call it first.
+	Seal(ctx context.Context) error
+
+	// Prepare is phase one.
+	Prepare(ctx context.Context) error
+
+	// Resolve is phase two. After an error it may be called again, and other clients may resolve the
+	// branch. It returns ErrMaybeLost, ErrHeuristicRollback or ErrHeuristicCommit if the branch has
+	// not ended as the transaction did, or may not have (T15).
+	Resolve(ctx context.Context, commit bool) error
+
+	// CommitOnePhase commits without preparing.
+	CommitOnePhase(ctx context.Context) error
+
+	// Rollback discards a branch that was not prepared. After an error its XID may still be in use.
+	Rollback(ctx context.Context) error
+
+	// Release gives up the connection, so that other sessions can resolve a prepared branch. It may
+	// be called in any state, and repeatedly. The caller may hold the client's lock.
+	Release()
+}
+
+// Decider is a Branch of a Manager with a DecisionLog. Without it, a transaction that needs this
+// branch as its last resource aborts.
+type Decider interface {
+	// CommitWithDecision commits the branch and the commit record of tx in one local transaction
+	// (T1). After an error other than a vote to abort, only the decision log has the outcome.
+	CommitWithDecision(ctx context.Context, tx core.TxID) error
+}
+
+// Activity is what a sealed branch knows of its writes without a round trip.
+type Activity int
+
+// The activities.
+const (
+	Unused       Activity = iota + 1 // it has run no statement
+	MaybeWritten                     // WriteTracker.Wrote finds out
+	Written                          // or it may be unable to commit
+)
+
+// WriteTracker is a Branch that can be read-only. Any other branch counts as Written.
+type WriteTracker interface {
+	Activity() Activity
+
+	// Wrote reports whether the branch may have written, or may be unable to commit.
+	Wrote(ctx context.Context) bool
+
+	// CommitsFirst reports whether a branch for which Wrote was false must commit before the writer,
+	// because its COMMIT validates its reads (T12).
+	CommitsFirst() bool
+}
+
+// Starter is a Branch that needs a round trip of its own to begin, because database/sql cannot send
+// BEGIN or XA START together with a statement. The client starts all such branches concurrently.
+type Starter interface {
+	// Start is called before the application gets the branch. isAlone means that the transaction has
+	// no other Starter. timeout limits any work that Start schedules for later.
+	Start(ctx context.Context, isAlone bool, timeout time.Duration) error
+}
+
+// LockLimiter is a Branch whose lock waits the client can limit.
+type LockLimiter interface {
+	// LimitLockWaits is called before the first statement.
+	LimitLockWaits(limit time.Duration)
+
+	// LockTimeoutError returns an error if that limit has expired, even if the application has hidden
+	// the error or rolled back to a savepoint. returned is the application's error. Call it after
+	// Seal.
+	LockTimeoutError(ctx context.Context, returned error) error
+}
+
+// Guarded is a Branch whose handles can outlive Seal. Tx.Finally uses it to detect their use.
+type Guarded interface {
+	// IsExposed reports whether the application has the connection itself, which no gate guards.
+	IsExposed() bool
+
+	// HasRejectedCall reports whether a handle was used after Seal. It may be called at any time.
+	HasRejectedCall() bool
+}
+
+// Diagnoser is a Branch that can explain why an attempt failed. Its methods are called after Seal
+// and before Rollback.
+type Diagnoser interface {
+	// EndedByStatement reports whether the application's own COMMIT or ROLLBACK has ended the branch.
+	EndedByStatement(ctx context.Context) bool
+
+	// HasFailed reports whether a statement has failed.
+	HasFailed(ctx context.Context) bool
+
+	// Failure returns the error that has doomed the branch, or nil if none is known.
+	Failure(ctx context.Context) error
+}

@@ -1,0 +1,109 @@
+package rm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// Reasons why a branch cannot commit.
+var (
+	// ErrStatementFailed means that a statement of the application has failed.
+	ErrStatementFailed = errors.New("a statement has failed before")
+
+	// ErrEndedByStatement means that the application's own COMMIT or ROLLBACK has ended the branch.
+	// Only the data in that database shows what has committed.
+	ErrEndedByStatement = errors.New("a statement was a COMMIT or ROLLBACK: look at the data there")
+
+	// ErrLockTimeout means that the limit of LockLimiter has expired.
+	ErrLockTimeout = errors.New("lock wait exceeded Config.LockTimeout")
+
+	// ErrMaybeLockTimeout means that a hidden error has bypassed the gate, and may be such an expiry.
+	ErrMaybeLockTimeout = errors.New("a statement on In(tx).Conn failed, perhaps because of " +
+		"Config.LockTimeout")
+)
+
+// ErrBranchEnd is returned to an application that tries to commit or roll back a single branch.
+var ErrBranchEnd = errors.New("txn: Commit and Rollback are methods of the whole transaction")
+
+// Errors of Resolve for a branch that is missing. The first three continue the sentence
+// "database 2 ..." of a txn.LostError.
+var (
+	// ErrMaybeLost is a heuristic hazard: a failover or a restore may have lost the branch.
+	ErrMaybeLost = errors.New("may have lost it in a failover or a restore: " +
+		"check the data there before you repair it")
+
+	// ErrMaybeLostUnseen is ErrMaybeLost from a client that has never seen the branch prepared.
+	ErrMaybeLostUnseen = fmt.Errorf("%w (this service has never seen the branch)", ErrMaybeLost)
+
+	// ErrHeuristicRollback means that an operator has rolled back a branch that was to commit.
+	ErrHeuristicRollback = errors.New("has lost it: a person has rolled it back by hand")
+
+	// ErrHeuristicCommit means that an operator has committed a branch that was to roll back.
+	ErrHeuristicCommit = errors.New("a person has committed it by hand")
+
+	// ErrFateUnknown makes a client retry while it is too new to know of an earlier failover.
+	ErrFateUnknown = errors.New("the branch is gone; another service may know whether it was lost")
+)
+
+// Errors of the decision log.
+var (
+	// ErrUnknownRange means that the database lacks the ID range, so it has no decision and can
+	// write none.
+	ErrUnknownRange = errors.New("the database does not know the service that began the transaction")
+
+	// ErrFenced means that a commit came after recovery had written an abort record.
+	ErrFenced = errors.New("others have waited for long enough")
+
+	// ErrRangeExists means that the database already has a range or marker row with this ID.
+	ErrRangeExists = errors.New("the ID range exists already")
+)
+
+type rolledBackError struct{ err error }
+
+func (e *rolledBackError) Error() string { return e.err.Error() }
+func (e *rolledBackError) Unwrap() error { return e.err }
+
+// RolledBack marks err as a vote to abort, like XA_RBROLLBACK.
+func RolledBack(err error) error { return &rolledBackError{err} }
+
+// IsRolledBack reports whether err is a vote to abort.
+func IsRolledBack(err error) bool { return errors.As(err, new(*rolledBackError)) }
+
+// UnrecoverableError means that recovery cannot work in a database until an operator acts.
+type UnrecoverableError struct {
+	Err    error
+	Remedy string
+}
+
+func (e *UnrecoverableError) Error() string {
+	return fmt.Sprintf("recovery cannot work: %v: %s", e.Err, e.Remedy)
+}
+
+func (e *UnrecoverableError) Unwrap() error { return e.Err }
+
+// IsUnrecoverable reports whether err is an *UnrecoverableError.
+func IsUnrecoverable(err error) bool { return errors.As(err, new(*UnrecoverableError)) }
+
+// ExplainPoolTimeout adds the likely causes to a timeout while waiting for a pool's connection.
+func ExplainPoolTimeout(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("its pool is too small, or the database does not answer: %w", err)
+	}
+	return err
+}
+
+// ErrorClass is a set of properties of a driver's error. Each adapter has a function Classify.
+type ErrorClass uint8
+
+// The properties.
+const (
+	FromServer      ErrorClass = 1 << iota // the database has responded with this error
+	Unavailable                            // the database is unreachable, or still starting
+	Deadlock                               // a deadlock or a serialization failure
+	LockUnavailable                        // a lock wait has timed out, or NOWAIT has failed
+	LockTimeout                            // the kind of timeout that LockLimiter sets has expired
+)
+
+// Has reports whether c has any of these properties.
+func (c ErrorClass) Has(properties ErrorClass) bool { return c&properties != 0 }

@@ -1,0 +1,239 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/core/lastresource"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+// lastResourceMode is last-resource commit. All participants but the highest-numbered one prepare.
+// That one, the last resource, then commits its work together with a commit record (T1). This
+// client runs the state machines of all participants, also during recovery.
+type lastResourceMode struct {
+	config *Config
+	d      *dispatcher
+
+	// Guarded by dispatcher.mu.
+	machine    core.Machine
+	out        core.Output
+	internal   []core.Message            // from one participant's machine to another's
+	allocators map[core.Set]*idAllocator // by the participants of a transaction
+}
+
+func newLastResourceMode(d *dispatcher) *lastResourceMode {
+	l := &lastResourceMode{
+		config: d.config, d: d, machine: lastresource.Protocol{}.New(),
+		allocators: map[core.Set]*idAllocator{},
+	}
+	layout := &core.Layout{Sizes: core.Sizes{RMs: core.MaxRMs}}
+	for i := range uint8(core.MaxRMs) {
+		layout.Place(core.Role{Kind: core.RM, ID: i + 1}, 1)
+	}
+	l.machine.Reset(layout, 1)
+	return l
+}
+
+// start registers an ID range in each database, because each can be a last resource.
+func (l *lastResourceMode) start(ctx context.Context) (err error) {
+	l.config.Log.Info("no servers are named: the last database of each transaction decides")
+	for num := range l.d.databases.managers {
+		if !l.d.databases.isUp(num) { // its first transaction registers the range
+			continue
+		}
+		_, rangeErr := l.nextID(ctx, core.SetOf(num))
+		err = errors.Join(err, rangeErr)
+	}
+	return err
+}
+
+func (l *lastResourceMode) allocatorFor(participants core.Set) *idAllocator {
+	l.d.mu.Lock()
+	defer l.d.mu.Unlock()
+	if l.allocators[participants] == nil {
+		l.allocators[participants] = newIDAllocator(l.d.databases, participants, l.d.spawn)
+	}
+	return l.allocators[participants]
+}
+
+func (l *lastResourceMode) nextID(ctx context.Context, participants core.Set) (core.TxID, error) {
+	return l.allocatorFor(participants).nextID(ctx)
+}
+
+// returnID has nothing to do, because these IDs may have gaps.
+func (l *lastResourceMode) returnID(core.TxID) {}
+
+func (l *lastResourceMode) abandonID(core.TxID) bool { return false }
+
+func (l *lastResourceMode) checkQuorum(core.TxID) error { return nil }
+
+func (l *lastResourceMode) commit(t *txState) {
+	last := lastresource.Decider(t.participants)
+	t.preparing = t.participants.Without(last.ID)
+	l.step(&core.Input{Type: core.InputMessage, Msg: core.Message{
+		Type: core.MsgRequest, From: core.Role{Kind: core.Client, ID: 1}, To: last,
+		Tx: t.id, Members: t.participants,
+	}})
+}
+
+// step also delivers the messages between the participants' machines, so none of them is lost. A
+// retry is therefore needed only after an operation has failed. While one runs for the transaction,
+// step just rearms the timer.
+func (l *lastResourceMode) step(in *core.Input) {
+	managers := l.d.databases.managers
+	switch {
+	case in.Type == core.InputTimer && l.isBusy(in.Timer.Tx):
+		l.d.timers.arm(in.Timer)
+		return
+	case in.Msg.Type == core.MsgFound && managers[lastResourceOf(in.Msg.Members)] == nil:
+		return // only a client that has the last resource can recover it
+	}
+	l.stepOnce(in)
+	for i := 0; i < len(l.internal); i++ {
+		l.stepOnce(&core.Input{Type: core.InputMessage, Msg: l.internal[i]})
+	}
+	l.internal = l.internal[:0]
+	if t := l.d.txs[in.Msg.Tx]; t != nil && t.pending == 0 {
+		t.remembered = 0 // see dispatcher.dropIfComplete
+	}
+}
+
+func (l *lastResourceMode) isBusy(tx core.TxID) bool {
+	for num := range l.d.databases.managers {
+		if l.d.busy[branchID{tx, num}] {
+			return true
+		}
+	}
+	return false
+}
+
+func (l *lastResourceMode) stepOnce(in *core.Input) {
+	l.out.Reset()
+	if err := l.machine.Step(in, &l.out); err != nil {
+		l.config.Log.Error("dropped", "err", err)
+		return
+	}
+	l.d.noteOutcomes(l.out.Decided)
+	l.d.timers.update(l.out.Disarm, l.out.Arm)
+	for _, m := range l.out.Send {
+		switch m.To.Kind {
+		case core.Resource:
+			l.d.dispatch(m)
+		case core.RM:
+			l.internal = append(l.internal, m)
+		default: // for the client; an outcome is also in Decided
+			if t := l.d.txs[m.Tx]; t != nil && m.Type == core.MsgForgotten {
+				t.stopWaiting()
+			}
+		}
+	}
+}
+
+// execute performs the operations of the last resource, and leaves the others to the dispatcher. If
+// the commit had no clear result, or this is recovery, it consults the decision log.
+//
+// Invariant T2: a missing record never counts as an abort. Recovery inserts an abort record, which
+// fences a delayed commit. Without the ID range it cannot, and the branches stay prepared (T3,
+// mutant unknown-range-is-abort).
+func (l *lastResourceMode) execute(op *operation, reply *core.Message) error {
+	m, own := &op.request, op.own
+	if lastResourceOf(m.Members) != m.To.ID {
+		return l.d.executeTwoPhase(op, reply)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), l.config.AnswerTime)
+	defer cancel()
+	log, isActive := rm.DecisionLogOf(op.db), own != nil && !own.closed
+	reply.Type = core.MsgDecided
+	switch {
+	case m.Type == core.MsgAbort:
+		if reply.Type, reply.Val = core.MsgDone, core.Aborted; isActive {
+			own.closed = true
+			_ = own.Rollback(ctx) // a closed connection rolls back too
+		}
+		if own != nil { // so that Outcome need not wait for a commit that may still come
+			_, _ = log.Decision(ctx, m.Tx, true)
+		}
+		return nil
+	case m.Type == core.MsgDecide && isActive:
+		return l.commitLastResource(ctx, own, m, reply)
+	}
+	var err error
+	if reply.Val, err = log.Decision(ctx, m.Tx, true); errors.Is(err, rm.ErrUnknownRange) {
+		l.config.Log.Error("what is prepared stays so: read \"What stays prepared\" in docs/transactions/quickstart.md",
+			"tx", link.ID(m.Tx, m.Members), "database", m.To.ID, "err", ErrForgotten)
+		reply.Type, err = core.MsgRowGone, nil
+	}
+	return err
+}
+
+// commitLastResource is the commit point (T1). After an error other than a vote to abort, only the
+// decision log has the outcome (T18, mutant last-resource-timeout-is-abort).
+func (l *lastResourceMode) commitLastResource(
+	ctx context.Context, own *branchState, m, reply *core.Message,
+) error {
+	l.config.reachStage("decide")
+	defer l.config.reachStage("decided")
+	err := own.commitWithDecision(ctx, m.Tx)
+	own.closed = true // its connection is back in the pool, or closed
+	reply.Val = core.Committed
+	if rm.IsRolledBack(err) {
+		reply.Val = core.Aborted
+	}
+	if errors.Is(err, rm.ErrUnknownRange) {
+		l.allocatorFor(m.Members).isUnknown.Store(true)
+	}
+	return err
+}
+
+// outcome reads the decision record. It waits for Config.Grace before it aborts a transaction that
+// has none, because a client may be about to commit it (mutant outcome-aborts-at-once).
+func (l *lastResourceMode) outcome(
+	ctx context.Context, id string, tx core.TxID, participants core.Set,
+) error {
+	last := lastResourceOf(participants)
+	switch {
+	case !xid.IsLastResource(tx):
+		return &UnknownError{id, errors.New("servers have decided it: name them in Config.Servers")}
+	case l.d.databases.managers[last] == nil:
+		return &UnknownError{id, fmt.Errorf("database %d has decided it: name it in Config.Databases",
+			last)}
+	}
+	log := l.d.databases.decisionLog(last)
+	for begun := time.Now(); ; {
+		v, err := l.localOutcome(tx), error(nil)
+		if v == core.NoValue {
+			v, err = log.Decision(ctx, tx, time.Since(begun) > l.config.Grace)
+		}
+		switch {
+		case errors.Is(err, rm.ErrUnknownRange):
+			return ErrForgotten
+		case v == core.Committed:
+			return nil
+		case v == core.Aborted:
+			return ErrAborted
+		}
+		select {
+		case <-time.After(200 * time.Millisecond):
+		case <-ctx.Done():
+			return &UnknownError{id, errors.Join(ctx.Err(), err)}
+		case <-l.d.stopped:
+			return &UnknownError{id, ErrClosed}
+		}
+	}
+}
+
+// localOutcome returns the outcome of a transaction that this client is committing, or NoValue.
+func (l *lastResourceMode) localOutcome(tx core.TxID) core.Value {
+	l.d.mu.Lock()
+	defer l.d.mu.Unlock()
+	if t := l.d.txs[tx]; t != nil {
+		return t.outcome
+	}
+	return core.NoValue
+}

@@ -1,0 +1,159 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+// rangeCollector is the garbage collector of the decision log. It deletes ID ranges that are older
+// than a day, with their decision records, and then their marker rows. If a wrong clock makes it
+// delete a range too early, transactions abort, but no data is lost.
+//
+// Invariant T5: a range is deleted only if every other participant has its marker row and no
+// prepared branch of the range. Otherwise a database that comes back after days would never learn
+// that it must commit (mutants range-deleted-early and gc-trusts-a-copy).
+type rangeCollector struct {
+	config    *Config
+	databases *registry
+}
+
+var errRangeNeeded = errors.New("a participant may still need the decisions of this ID range")
+
+// run collects until ctx ends. One goroutine serves all databases, because it holds the only
+// recovery connection of one database while it queries another. Two of them could deadlock.
+func (c rangeCollector) run(ctx context.Context) {
+	for sleep(ctx, c.config.random(2*c.config.hour)) {
+		for num := range c.databases.managers {
+			limited, cancel := context.WithTimeout(ctx, time.Minute)
+			err := c.collect(limited, num)
+			if cancel(); err != nil && ctx.Err() == nil {
+				c.config.Log.Warn("cannot delete expired decision records", "database", num, "err", err)
+			}
+		}
+	}
+}
+
+// collect deletes a database's expired ranges, and reports those that have stayed for a week.
+func (c rangeCollector) collect(ctx context.Context, num uint8) error {
+	if err := c.deleteExpired(ctx, num, 24*c.config.hour, rm.NoLimit); err != nil {
+		return err
+	}
+	log := c.databases.decisionLog(num)
+	stale, err := log.ExpiredRanges(ctx, c.config.Cluster, 7*24*c.config.hour, rm.NoLimit)
+	if len(stale) > 0 {
+		c.config.Log.Error("keeps old decisions for databases that no service reaches, or that were restored: "+
+			"read \"A database never comes back\" in docs/operations/runbook.md", "database", num,
+			"sources", len(stale), "for", stale[0].Participants)
+	}
+	return err
+}
+
+// deleteExpired deletes up to limit ranges that are older than age, unless they are needed.
+func (c rangeCollector) deleteExpired(
+	ctx context.Context, num uint8, age time.Duration, limit int,
+) error {
+	log := c.databases.decisionLog(num)
+	expired, firstErr := log.ExpiredRanges(ctx, c.config.Cluster, age, limit)
+	for _, r := range expired {
+		// Check before holding this database's connection too, because another database may hang.
+		err := c.checkUnused(ctx, num, r)
+		if err == nil {
+			err = log.DeleteRange(ctx, r.ID, func() error { return c.checkUnused(ctx, num, r) })
+		}
+		if !errors.Is(err, errRangeNeeded) {
+			firstErr = cmp.Or(firstErr, err)
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return firstErr
+}
+
+// checkUnused returns nil if no other database needs a row of database owner.
+func (c rangeCollector) checkUnused(ctx context.Context, owner uint8, r rm.Range) error {
+	for field := range strings.FieldsSeq(r.Participants) {
+		num, databaseID, hasMarker := rm.ParseParticipant(field)
+		if !c.databases.isUp(num) || databaseID == "" || c.databases.databaseID(num) != databaseID {
+			return errRangeNeeded // leave the range to a client that has this database
+		}
+		isNeeded, err := c.isNeededBy(ctx, num, owner, r.ID, hasMarker)
+		if err != nil {
+			return fmt.Errorf("database %d: %w", num, err)
+		}
+		if isNeeded {
+			return errRangeNeeded
+		}
+	}
+	return nil
+}
+
+// isNeededBy reports whether database num may still need a row of database owner. It is not enough
+// that num has no prepared branch, because it may be an old copy with the same database ID. Such a
+// copy lacks the marker rows of newer ranges, so a range whose marker is missing counts as needed.
+// A marker row (id < 0) is needed as long as its range exists.
+func (c rangeCollector) isNeededBy(
+	ctx context.Context, num, owner uint8, id int64, hasMarker bool,
+) (bool, error) {
+	db := c.databases.managers[num]
+	if log, hasLog := db.(rm.DecisionLog); hasMarker && hasLog {
+		hasCounterpart, err := log.HasRange(ctx, -id)
+		if err != nil || hasCounterpart != (id > 0) {
+			return true, err
+		}
+	}
+	xids, err := db.Recover(ctx, 0, c.databases.namespace(num).LastResourcePrefix())
+	if err == nil {
+		err = rm.DecisionLogOf(db).Barrier(ctx) // the absence of a branch must be durable too (T4)
+	}
+	for _, text := range xids {
+		x, ok := c.databases.parseXID(text)
+		rangeID, _ := xid.RecordKey(x.Tx)
+		if !ok || rangeID == id && lastResourceOf(x.Participants) == owner {
+			return true, err
+		}
+	}
+	return false, err
+}
+
+// forgetRetired removes retired databases from the ranges of the others, so that those do not
+// retain decisions for them.
+func (c rangeCollector) forgetRetired(ctx context.Context) error {
+	for _, gone := range c.databases.numbers() {
+		if !isRetired(c.databases.managers[gone]) {
+			continue
+		}
+		for _, num := range c.databases.numbers() {
+			if !c.databases.isUp(num) {
+				continue
+			}
+			if err := c.removeParticipant(ctx, c.databases.decisionLog(num), gone); err != nil {
+				return fmt.Errorf("database %d: %w", num, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (c rangeCollector) removeParticipant(ctx context.Context, log rm.DecisionLog, gone uint8) error {
+	all, err := log.ExpiredRanges(ctx, c.config.Cluster, rm.AnyAge, rm.NoLimit)
+	for _, r := range all {
+		var rest string
+		for field := range strings.FieldsSeq(r.Participants) {
+			if num, _, _ := rm.ParseParticipant(field); num != gone {
+				rest += field + " "
+			}
+		}
+		if err == nil && rest != r.Participants {
+			err = log.SetRangeParticipants(ctx, r.ID, rest)
+		}
+	}
+	return err
+}

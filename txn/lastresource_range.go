@@ -1,0 +1,193 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/core/lastresource"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+// renewAhead is the share of a range's lifetime, or of its IDs, after which it is renewed in the
+// background.
+const renewAhead = 5.0 / 6
+
+// lastResourceOf returns the number of the participant that stores the decision.
+func lastResourceOf(participants core.Set) uint8 { return lastresource.Decider(participants).ID }
+
+// idAllocator allocates this client's transaction IDs for one set of participants, in last-resource
+// mode. It takes them from an ID range: a row in the last resource, with a marker row in each other
+// participant. rm.DecisionLog describes the tables.
+//
+// Invariant T7: no ID is taken from a range more than a minute after its row was written. So a last
+// resource that is restored from a backup lacks the ranges of transactions that began more than a
+// minute after the backup, and does not report those as aborted (mutant range-never-expires).
+type idAllocator struct {
+	config       *Config
+	databases    *registry
+	participants core.Set
+	spawn        func(func(context.Context)) bool // see dispatcher.spawn
+
+	isUnknown atomic.Bool // the last resource does not know the current range
+
+	lock chan struct{} // held while an ID is taken; guards idRange and attempted
+	idRange
+	attempted time.Time // when the latest background renewal began
+
+	writing chan struct{} // held while a range is written, and until it is installed; guards next
+	next    pendingRange
+}
+
+// idRange is a range that the last resource has recorded.
+type idRange struct {
+	id    int64
+	seq   int64     // of the latest ID
+	begun time.Time // no later than the write of its row
+}
+
+// pendingRange is a range whose rows are being written. It outlives a failed attempt, so that an
+// outage of one database does not add a marker row to the others for each Begin (mutant
+// range-redrawn-after-failure).
+type pendingRange struct {
+	id     int64
+	chosen time.Time
+	marked core.Set // participants that have its marker row
+}
+
+func newIDAllocator(
+	databases *registry, participants core.Set, spawn func(func(context.Context)) bool,
+) *idAllocator {
+	return &idAllocator{
+		config: databases.config, databases: databases, participants: participants, spawn: spawn,
+		lock: make(chan struct{}, 1), writing: make(chan struct{}, 1),
+	}
+}
+
+func (a *idAllocator) lifetime() time.Duration { return a.config.hour / 60 }
+
+// nextID returns an unused ID. It waits for the databases only if the range has expired.
+func (a *idAllocator) nextID(ctx context.Context) (core.TxID, error) {
+	if id, ok := a.takeFromCurrent(); ok {
+		return id, nil
+	}
+	if err := acquire(ctx, a.writing); err != nil {
+		return core.TxID{}, err
+	}
+	defer func() { <-a.writing }()
+	if id, ok := a.takeFromCurrent(); ok { // another goroutine has renewed it
+		return id, nil
+	}
+	r, err := a.writeRange(ctx)
+	if err != nil {
+		return core.TxID{}, err
+	}
+	r.seq = 1
+	a.install(r)
+	return xid.FromRecordKey(r.id, r.seq), nil
+}
+
+// takeFromCurrent returns false if the current range is expired, exhausted or unknown.
+func (a *idAllocator) takeFromCurrent() (core.TxID, bool) {
+	a.lock <- struct{}{}
+	defer func() { <-a.lock }()
+	age, lifetime := time.Since(a.begun), a.lifetime()
+	if a.seq == xid.MaxSeq || a.isUnknown.Load() || age > lifetime {
+		return core.TxID{}, false
+	}
+	a.seq++
+	used := max(float64(age)/float64(lifetime), float64(a.seq)/xid.MaxSeq)
+	if used > renewAhead && time.Since(a.attempted) > lifetime/60 {
+		a.attempted = time.Now()
+		a.renewInBackground()
+	}
+	return xid.FromRecordKey(a.id, a.seq), true
+}
+
+func (a *idAllocator) install(r idRange) {
+	a.lock <- struct{}{}
+	defer func() { <-a.lock }()
+	a.idRange = r
+	a.isUnknown.Store(false)
+}
+
+// renewInBackground replaces the range unless that is under way. After a failure the current range
+// serves until it expires, and then Begin reports the error.
+func (a *idAllocator) renewInBackground() {
+	select {
+	case a.writing <- struct{}{}:
+	default:
+		return
+	}
+	isStarted := a.spawn(func(ctx context.Context) {
+		defer func() { <-a.writing }()
+		ctx, cancel := context.WithTimeout(ctx, a.config.AnswerTime)
+		defer cancel()
+		if r, err := a.writeRange(ctx); err == nil {
+			a.install(r)
+		}
+	})
+	if !isStarted {
+		<-a.writing
+	}
+}
+
+// writeRange records a new range.
+//
+// Invariant T6: IDs are not reused. The range ID is random, because a restored database would
+// repeat the values of a counter. A row that exists already is never adopted: it belongs to another
+// client, or to an earlier attempt whose response was lost, and then its minute began with that
+// attempt (mutant range-adopted).
+func (a *idAllocator) writeRange(ctx context.Context) (r idRange, err error) {
+	for range 2 {
+		// A marker row proves that a participant is no older copy, so it must be about as young as its
+		// range (mutant range-keeps-old-marker).
+		if a.next.id == 0 || time.Since(a.next.chosen) > a.lifetime() {
+			id := (xid.LastResourceBit + int64(a.config.random(xid.LastResourceBit))) >> xid.SeqBits
+			a.next = pendingRange{id: id, chosen: time.Now()}
+		}
+		r, err = a.writeRows(ctx, &a.next)
+		isTaken := errors.Is(err, rm.ErrRangeExists)
+		if err == nil || isTaken {
+			a.next = pendingRange{}
+		}
+		if !isTaken {
+			break
+		}
+	}
+	return r, err
+}
+
+// writeRows writes the missing marker rows first, because a range without them is never deleted.
+func (a *idAllocator) writeRows(ctx context.Context, p *pendingRange) (idRange, error) {
+	last := lastResourceOf(a.participants)
+	others := a.participants.Without(last)
+	var marked atomic.Uint64
+	err := each(others&^p.marked, func(num uint8) error {
+		err := a.writeRow(ctx, num, -p.id, core.SetOf(last))
+		if err == nil {
+			marked.Or(uint64(core.SetOf(num)))
+		}
+		return err
+	})
+	if p.marked |= core.Set(marked.Load()); err != nil {
+		return idRange{}, err
+	}
+	r := idRange{id: p.id, begun: time.Now()}
+	return r, a.writeRow(ctx, last, p.id, others)
+}
+
+func (a *idAllocator) writeRow(ctx context.Context, num uint8, id int64, others core.Set) error {
+	row := rm.Range{ID: id, Cluster: a.config.Cluster}
+	for s := others; s != 0; s &= s - 1 {
+		row.Participants += fmt.Sprintf("%d=%s ", s.First(), a.databases.databaseID(s.First()))
+	}
+	if err := a.databases.decisionLog(num).AddRange(ctx, row); err != nil {
+		return fmt.Errorf("database %d: %w", num, err)
+	}
+	return nil
+}

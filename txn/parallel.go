@@ -1,0 +1,62 @@
+package txn
+
+import (
+	"context"
+	"time"
+
+	"paxoscommit/core"
+)
+
+// each calls f concurrently for each database in set, and returns one of the errors.
+func each(set core.Set, f func(num uint8) error) error {
+	if set == 0 {
+		return nil
+	}
+	first, errs := set.First(), make(chan error, set.Len())
+	for s := set.Without(first); s != 0; s &= s - 1 {
+		go func() {
+			growStack()
+			errs <- f(s.First())
+		}()
+	}
+	err := f(first)
+	for range set.Len() - 1 {
+		if e := <-errs; err == nil {
+			err = e
+		}
+	}
+	return err
+}
+
+// growStack enlarges the stack of a new goroutine while that is cheap, because it has few frames.
+// Growing it in steps deep inside a driver took 12% of the processor time in Paxos Commit mode,
+// which starts four goroutines for a transfer.
+//
+//go:noinline
+func growStack() {
+	var frame [8 << 10]byte
+	useFrame(frame[:])
+}
+
+//go:noinline
+func useFrame([]byte) {}
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// acquire takes a lock that is a channel, unless ctx ends first.
+func acquire(ctx context.Context, lock chan<- struct{}) error {
+	select {
+	case lock <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,218 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/rm"
+)
+
+// In Paxos Commit mode every participant prepares, and its vote goes to a majority of the servers.
+// The commit point is when a majority has accepted a "prepared" vote of every participant.
+//
+// The state machines can also hear of one of this client's transactions outside of its Commit:
+// before it, if a client has asked for the outcome, and after it, if a recovery scan has listed a
+// branch just before it was resolved.
+
+var errQueriedEarly = errors.New("its outcome was asked for before Commit, so the servers aborted it")
+
+func (p *paxosMode) checkQuorum(tx core.TxID) error {
+	s := p.sessionOf(link.Source(tx))
+	return s.checkQuorum(p.layout.Majority(), s != p.session)
+}
+
+// commit asks every participant to prepare.
+func (p *paxosMode) commit(t *txState) {
+	session := p.sessionOf(link.Source(t.id))
+	session.active--
+	for s := t.participants; s != 0; s &= s - 1 {
+		p.requestPrepare(t, s.First())
+	}
+	if t.remembered != 0 {
+		session.remember(t.id.Seq)
+	}
+	p.d.dropIfComplete(t.id)
+}
+
+// requestPrepare asks a participant's state machine to prepare its branch.
+//
+// The machine ignores that if the servers have begun to decide the transaction. Then the branch is
+// never prepared, so no vote for it can be "prepared", and the outcome is an abort (mutant
+// overtaken-commit-waits).
+func (p *paxosMode) requestPrepare(t *txState, num uint8) {
+	id := branchID{t.id, num}
+	wasBusy := p.d.busy[id]
+	p.step(&core.Input{Type: core.InputMessage, Msg: core.Message{
+		Type: core.MsgPrepare, From: core.Role{Kind: core.Client, ID: 1},
+		To: core.Role{Kind: core.RM, ID: num}, Tx: t.id, Members: t.participants,
+	}})
+	if p.d.busy[id] && !wasBusy {
+		return
+	}
+	t.outcome = core.Aborted
+	t.preparing, t.remembered = t.preparing.Without(num), t.remembered.Without(num)
+	if t.abortCause == nil {
+		t.abortCause = errQueriedEarly
+	}
+	own := t.branches[num]
+	isActive := !own.closed
+	own.closed = true
+	p.d.running.Go(func() {
+		if isActive {
+			ctx, cancel := context.WithTimeout(context.Background(), p.config.AnswerTime)
+			defer cancel()
+			_ = own.Rollback(ctx) // a closed connection rolls back too
+		}
+		p.d.mu.Lock()
+		defer p.d.mu.Unlock()
+		t.noteApplied(num)
+	})
+}
+
+func (p *paxosMode) step(in *core.Input) {
+	if _, ok := p.forgotten[in.Msg.Tx]; ok && in.Msg.Type == core.MsgFound {
+		p.recall(in.Msg)
+		return
+	}
+	if err := p.node.Step(in, &p.out); err != nil {
+		p.config.Log.Error("dropped", "err", err)
+		return
+	}
+	isRetry := in.Type == core.InputTimer
+	for i := range p.out.Send {
+		m := &p.out.Send[i]
+		switch {
+		case m.To.Kind == core.Resource:
+			p.d.dispatch(*m)
+		case m.Type == core.MsgPhase2a && !isRetry:
+			p.sendVote(m)
+		case isRetry && p.isPreparing(m.Tx), m.To.Kind == core.Client: // see requestPrepare
+		default:
+			p.sessionOf(link.Source(m.Tx)).peers[m.To.ID-1].Put(m, !isRetry && m.Type == core.MsgDone)
+		}
+	}
+	p.d.timers.update(p.out.Disarm, p.out.Arm)
+	p.d.noteOutcomes(p.out.Decided)
+}
+
+// isPreparing reports whether this client began a transaction, a participant has yet to vote, and
+// none has voted to abort. Meanwhile step sends no retries, because the servers would soon abort
+// for the missing vote. If this client crashes or hangs, others recover after Config.Grace.
+func (p *paxosMode) isPreparing(tx core.TxID) bool {
+	t := p.d.txs[tx]
+	return t != nil && t.outcome == core.NoValue && t.preparing != 0 && t.abortCause == nil
+}
+
+// sendVote sends a phase 2a message. It holds votes back until all participants have voted or one
+// has voted to abort, because a server does nothing with fewer. The state machine addresses the
+// first majority of the acceptors. If one of those is unavailable, sendVote picks another at once,
+// as the retry timer would later.
+func (p *paxosMode) sendVote(m *core.Message) {
+	s := p.sessionOf(link.Source(m.Tx))
+	cannotVote := func(id uint8) bool { return !s.peers[id-1].Up() || s.abstaining.Has(id) }
+	for i := p.layout.Majority(); i < len(p.peers) && cannotVote(m.To.ID); i++ {
+		m.To.ID = uint8(i + 1)
+	}
+	peer, t := &s.peers[m.To.ID-1], p.d.txs[m.Tx]
+	if t == nil { // not Ask, because the response may go to the client that began it
+		peer.Put(m, false)
+		return
+	}
+	votes := &t.votes[m.To.ID]
+	if *votes = append(*votes, *m); t.preparing == 0 || m.Votes.Aborted != 0 {
+		peer.Ask(*votes)
+		*votes = nil
+	}
+}
+
+func (p *paxosMode) execute(op *operation, reply *core.Message) error {
+	err, m := p.d.executeTwoPhase(op, reply), &op.request
+	if op.own == nil && errors.Is(err, rm.ErrMaybeLostUnseen) && p.isAccountedFor(p.d.ctx, m) {
+		p.config.Log.Warn("branch is gone after a failover; another service has reported it resolved",
+			"tx", link.ID(m.Tx, m.Members), "database", m.To.ID)
+		return nil
+	}
+	return err
+}
+
+// receive handles the messages of a server.
+func (p *paxosMode) receive(list []core.Message) {
+	p.d.mu.Lock()
+	defer p.d.mu.Unlock()
+	if p.d.isStopped() {
+		return
+	}
+	for i := range list {
+		m := &list[i]
+		if m.Type == core.MsgForgotten && m.To.Kind == core.RM {
+			p.noteForgotten(m.Tx)
+		}
+		switch {
+		case m.To.Kind == core.Client:
+			p.handleOutcome(m)
+		case (m.Type == core.MsgForget || m.Type == core.MsgForgotten) && p.isOwn(m.Tx):
+			p.forgetOwn(m)
+		default:
+			p.step(&core.Input{Type: core.InputMessage, Msg: *m})
+		}
+	}
+}
+
+// forgetOwn applies a server's "forget" for a transaction of this client. A state machine for which
+// no Commit waits must get it too, or it repeats "done" forever (mutant late-forget-dropped).
+func (p *paxosMode) forgetOwn(m *core.Message) {
+	t := p.d.txs[m.Tx]
+	isAwaited := t != nil && t.remembered.Has(m.To.ID)
+	p.forget(m)
+	if !isAwaited {
+		p.step(&core.Input{Type: core.InputMessage, Msg: *m})
+	}
+}
+
+// forget applies m to its own transaction, and to all of the same range up to the low-water mark
+// m.Low. Its cost does not grow with the number of other transactions.
+func (p *paxosMode) forget(m *core.Message) {
+	s, tx := p.sessionOf(link.Source(m.Tx)), m.Tx
+	end, isPresent := slices.BinarySearch(s.remembered, m.Low)
+	if isPresent {
+		end++
+	}
+	for _, tx.Seq = range slices.Clone(s.remembered[:end]) { // forgetBranch changes the list
+		p.forgetBranch(tx, *m)
+	}
+	p.forgetBranch(m.Tx, *m)
+}
+
+func (p *paxosMode) forgetBranch(tx core.TxID, m core.Message) {
+	t := p.d.txs[tx]
+	if t == nil || !t.remembered.Has(m.To.ID) {
+		return
+	}
+	m.Tx, m.Members = tx, t.participants
+	p.step(&core.Input{Type: core.InputMessage, Msg: m})
+	if t.remembered = t.remembered.Without(m.To.ID); t.remembered == 0 {
+		p.sessionOf(link.Source(tx)).forget(tx.Seq)
+	}
+	p.d.dropIfComplete(tx)
+	if t.remembered == 0 && m.Low < tx.Seq {
+		p.forgetInNonParticipants(tx, t.participants)
+	}
+	t.stopWaiting() // other clients may have resolved its branches
+}
+
+// forgetInNonParticipants tells the other databases' state machines that a transaction is complete.
+// The servers do so only when all earlier transactions are. Without this, one long transaction
+// would make each machine remember a gap for every later one in which it did not participate.
+func (p *paxosMode) forgetInNonParticipants(tx core.TxID, participants core.Set) {
+	for num := range p.d.databases.managers {
+		if !participants.Has(num) {
+			p.step(&core.Input{Type: core.InputMessage, Msg: core.Message{
+				Type: core.MsgForget, From: core.Role{Kind: core.Leader, ID: 1},
+				To: core.Role{Kind: core.RM, ID: num}, Tx: tx, Members: core.SetOf(num),
+			}})
+		}
+	}
+}

@@ -1,0 +1,176 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+const (
+	// openBranches is how many branches Open resolves in each database.
+	openBranches = 32
+
+	// openRanges is how many expired range and marker rows Open deletes in each database. A short run
+	// leaves one, and one more for each set of databases that it uses.
+	openRanges = 8
+
+	// settleTime is how long Open watches a branch before it looks for a decision. The branch of a
+	// healthy client is gone by then.
+	settleTime = 100 * time.Millisecond
+)
+
+// openRecovery is recovery during Open, in last-resource mode.
+//
+// The recovery scan acts on what this process has watched for Config.Grace, and garbage collection
+// begins within two hours. A short-lived process exits before either, so Open does a bounded share
+// of both.
+type openRecovery struct {
+	config    *Config
+	databases *registry
+}
+
+// orphan is a prepared branch that Open may resolve.
+type orphan struct {
+	rm.PreparedBranch
+	parsed  xid.XID
+	outcome core.Value
+}
+
+// run only logs its errors, because the scan and the next Open try again.
+func (r openRecovery) run(ctx context.Context, collector rangeCollector) {
+	ctx, cancel := r.config.bestEffortContext(ctx)
+	defer cancel()
+	up := slices.DeleteFunc(r.databases.numbers(), func(n uint8) bool { return !r.databases.isUp(n) })
+	for _, num := range up {
+		if err := r.resolveOrphans(ctx, num); err != nil {
+			r.config.Log.Warn("recovery in Open is incomplete; a later Open or scan continues it",
+				"database", num, "err", err)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+	}
+	for _, num := range slices.Backward(up) { // a marker row can go only after its range
+		if ctx.Err() != nil {
+			return
+		}
+		// Younger ranges are left to long-running clients, whose ranges hold many more records.
+		if err := collector.deleteExpired(ctx, num, 26*r.config.hour, openRanges); err != nil {
+			r.config.Log.Warn("cannot delete expired decision records", "database", num, "err", err)
+		}
+	}
+}
+
+// resolveOrphans resolves up to openBranches branches in one database.
+func (r openRecovery) resolveOrphans(ctx context.Context, num uint8) error {
+	orphans, err := r.listOrphans(ctx, num)
+	listed := time.Now()
+	if err == nil {
+		orphans, err = r.stillPrepared(ctx, num, orphans, listed.Add(settleTime))
+	}
+	if err != nil {
+		return err
+	}
+	var decided []orphan
+	var undecided []string
+	var failed error
+	for _, o := range orphans {
+		switch o.outcome, err = r.decisionOf(ctx, o); {
+		case err != nil:
+			failed = err
+		case o.outcome == core.NoValue:
+			undecided = append(undecided, o.parsed.ID())
+		default:
+			decided = append(decided, o)
+		}
+	}
+	log := r.config.Log
+	logIDs(log.Info, "prepared branches without a decision remain; if they stay, "+
+		"keep a client open for Config.Grace or run doubts finish", num, undecided)
+	if len(decided) == 0 {
+		return failed
+	}
+
+	// T19: an earlier XA COMMIT can succeed without committing (mutant open-ignores-detach-delay).
+	decided, err = r.stillPrepared(ctx, num, decided, listed.Add(decided[0].Quarantine))
+	if err != nil {
+		return err
+	}
+	ids := map[core.Value][]string{}
+	for _, o := range decided {
+		if err = r.databases.managers[num].Resolve(ctx, o.XID, o.outcome == core.Committed); err == nil {
+			ids[o.outcome] = append(ids[o.outcome], o.parsed.ID())
+		} else if !errors.Is(err, rm.ErrFateUnknown) { // it is gone: another process was faster
+			failed = err
+		}
+	}
+	logIDs(log.Warn, "recovery committed in-doubt transactions", num, ids[core.Committed])
+	logIDs(log.Warn, "recovery rolled back in-doubt transactions", num, ids[core.Aborted])
+	return failed
+}
+
+// listOrphans returns a sample of the branches whose last resource this client reaches. It is
+// random, so that branches which need an operator cannot starve the others.
+func (r openRecovery) listOrphans(ctx context.Context, num uint8) (orphans []orphan, err error) {
+	all, err := r.databases.managers[num].ListPrepared(ctx)
+	for _, b := range all {
+		x, ok := r.databases.parseXID(b.XID)
+		if !ok || x.Database != num || !xid.IsLastResource(x.Tx) {
+			continue
+		}
+		if r.databases.isUp(lastResourceOf(x.Participants)) {
+			orphans = append(orphans, orphan{PreparedBranch: b, parsed: x})
+		}
+	}
+	shuffle(orphans, r.config.random)
+	return orphans[:min(len(orphans), openBranches)], err
+}
+
+// stillPrepared returns the branches that stay prepared until a time. It returns early if none do.
+func (r openRecovery) stillPrepared(
+	ctx context.Context, num uint8, orphans []orphan, until time.Time,
+) ([]orphan, error) {
+	for len(orphans) > 0 && time.Now().Before(until) {
+		if !sleep(ctx, min(pollInterval, time.Until(until))) {
+			return nil, ctx.Err()
+		}
+		all, err := r.databases.managers[num].ListPrepared(ctx)
+		if err != nil {
+			return nil, err
+		}
+		orphans = slices.DeleteFunc(orphans, func(o orphan) bool {
+			return !slices.ContainsFunc(all, func(b rm.PreparedBranch) bool { return b.XID == o.XID })
+		})
+	}
+	return orphans, nil
+}
+
+// decisionOf returns the decision for a branch, or NoValue.
+//
+// It writes an abort record only if the database says that the branch has been prepared for
+// Config.Grace (mutant open-aborts-young-branch). That clock may jump, so it decides only when to
+// ask: a jump can abort a healthy transaction or delay recovery, and cannot violate atomicity.
+//
+// A record without its ID range is left to Client.Finish. It may be a heuristic decision that not
+// all participants have recorded yet (T9).
+func (r openRecovery) decisionOf(ctx context.Context, o orphan) (core.Value, error) {
+	log := r.databases.decisionLog(lastResourceOf(o.parsed.Participants))
+	isOld := o.PreparedFor >= r.config.Grace
+	v, err := log.Decision(ctx, o.parsed.Tx, isOld)
+	if errors.Is(err, rm.ErrUnknownRange) { // the scan reports it
+		return core.NoValue, nil
+	}
+	if err != nil || isOld || v == core.NoValue {
+		return v, err
+	}
+	rangeID, _ := xid.RecordKey(o.parsed.Tx)
+	if hasRange, err := log.HasRange(ctx, rangeID); err != nil || !hasRange {
+		return core.NoValue, err
+	}
+	return v, nil
+}

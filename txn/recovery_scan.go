@@ -1,0 +1,194 @@
+package txn
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+const (
+	// foreignScanInterval is how often a client looks for orphaned branches of other clusters.
+	foreignScanInterval = time.Minute
+
+	// scanBatch is how many branches one scan hands to the state machine. Each client takes another
+	// sample, so clients share a long list instead of each working through all of it.
+	scanBatch = 32
+
+	// loggedIDs is how many transactions a log line names.
+	loggedIDs = 8
+
+	pollInterval = 20 * time.Millisecond
+)
+
+// scanner is the recovery scan of one database. It finds branches that have been prepared for
+// Config.Grace, and reports them to the state machine. This client then resolves them in place of
+// the one that began them.
+type scanner struct {
+	config     *Config
+	databases  *registry
+	dispatcher *dispatcher
+	num        uint8
+
+	round    int
+	tried    map[string]int // by XID of an in-doubt branch: the round that last chose it, or 0
+	verified time.Time      // when the identity of the database was last checked
+}
+
+func newScanner(d *dispatcher, num uint8) *scanner {
+	return &scanner{config: d.config, databases: d.databases, dispatcher: d, num: num}
+}
+
+// run scans until ctx ends.
+func (s *scanner) run(ctx context.Context) {
+	var lastForeignScan time.Time
+	for hasBacklog := false; s.pause(ctx, hasBacklog); {
+		limited, cancel := context.WithTimeout(ctx, s.config.Grace+time.Second)
+		var err error
+		hasBacklog, err = s.scan(limited)
+		s.databases.health[s.num].noteScan(err)
+		if err == nil && time.Since(lastForeignScan) > foreignScanInterval {
+			lastForeignScan = time.Now()
+			err = s.logForeign(limited)
+		}
+		if cancel(); err != nil && ctx.Err() == nil {
+			s.config.Log.Warn("recovery scan failed", "database", s.num, "err", err)
+		}
+	}
+}
+
+// pause waits for the next scan, and returns false if ctx ends. With a backlog it waits only until
+// the last batch is done.
+func (s *scanner) pause(ctx context.Context, hasBacklog bool) bool {
+	interval := s.config.Grace/5 + s.config.random(s.config.Grace/20+1)
+	if !hasBacklog {
+		return sleep(ctx, interval)
+	}
+	for end := time.Now().Add(interval); sleep(ctx, pollInterval); {
+		if !s.dispatcher.isRecovering() || time.Now().After(end) {
+			return true
+		}
+	}
+	return false
+}
+
+// scan scans the database once, and reports whether in-doubt branches remain that no batch has
+// included. It takes one request if nothing is in doubt.
+//
+// Invariant T16: recovery acts only after it has verified the database's identity, because the
+// address may lead to another database by now (mutant scan-skips-identity). scan also verifies it
+// after an error, and otherwise once in five times Config.Grace.
+func (s *scanner) scan(ctx context.Context) (hasBacklog bool, err error) {
+	if err = s.databases.admitLate(ctx, s.num); err != nil {
+		return false, err
+	}
+	db, health := s.databases.managers[s.num], s.databases.health[s.num]
+	xids, err := db.Recover(ctx, s.config.Grace, s.databases.recoveryPrefixes(s.num)...)
+	if err == nil || len(xids) > 0 {
+		health.noteInDoubt(xids)
+	}
+	isDue := time.Since(s.verified) > 5*s.config.Grace
+	if ctx.Err() == nil && (isDue || err != nil || len(xids) > 0) {
+		if mismatch := s.databases.register(ctx, s.num); mismatch != nil {
+			s.verified = time.Time{} // so that the next scan does not count as a success
+			return false, mismatch
+		}
+		if isDue {
+			s.verified = time.Now()
+			health.recheck(ctx)
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	s.logNew(xids)
+	batch, hasBacklog := s.chooseBatch(xids)
+	for _, text := range batch {
+		s.recoverBranch(text)
+	}
+	return hasBacklog, nil
+}
+
+// recoverBranch reports an in-doubt branch to the state machine.
+func (s *scanner) recoverBranch(text string) {
+	x, ok := s.databases.parseXID(text)
+	if !ok || x.Database != s.num {
+		s.config.Log.Error("prepared under a name that cannot be: finish it by hand", "database", s.num,
+			"name", text)
+		return
+	}
+	s.config.Log.Debug("recovering in-doubt branch", "database", s.num, "tx", x.ID())
+	s.dispatcher.mu.Lock()
+	defer s.dispatcher.mu.Unlock()
+	s.dispatcher.step(&core.Input{Type: core.InputMessage, Msg: core.Message{
+		Type: core.MsgFound, Val: core.Prepared, Tx: x.Tx, Members: x.Participants,
+		From: core.Role{Kind: core.Resource, ID: s.num}, To: core.Role{Kind: core.RM, ID: s.num},
+	}})
+}
+
+// chooseBatch returns the branches that were chosen least recently, and among equals a random
+// sample. So branches that cannot be resolved do not starve the others.
+func (s *scanner) chooseBatch(xids []string) (batch []string, hasBacklog bool) {
+	tried := make(map[string]int, len(xids))
+	for _, text := range xids {
+		tried[text] = s.tried[text]
+	}
+	if len(xids) > scanBatch {
+		shuffle(xids, s.config.random)
+		slices.SortStableFunc(xids, func(a, b string) int { return tried[a] - tried[b] })
+		xids, hasBacklog = xids[:scanBatch], tried[xids[scanBatch]] == 0
+	}
+	s.round++
+	for _, text := range xids {
+		tried[text] = s.round
+	}
+	s.tried = tried
+	return xids, hasBacklog
+}
+
+func shuffle[T any](list []T, random func(n time.Duration) time.Duration) {
+	for i := 1; i < len(list); i++ {
+		j := random(time.Duration(i + 1))
+		list[i], list[j] = list[j], list[i]
+	}
+}
+
+// logNew logs one line for all branches that were not in doubt at the previous scan.
+func (s *scanner) logNew(xids []string) {
+	var ids []string
+	for _, text := range xids {
+		if _, isOld := s.tried[text]; !isOld {
+			if x, ok := s.databases.parseXID(text); ok {
+				ids = append(ids, x.ID())
+			}
+		}
+	}
+	logIDs(s.config.Log.Warn, "recovering in-doubt transactions", s.num, ids)
+}
+
+// logIDs logs one line for a list of transactions, unless it is empty.
+func logIDs(log func(string, ...any), message string, num uint8, ids []string) {
+	if len(ids) > 0 {
+		log(message, "database", num, "count", len(ids),
+			"tx", strings.Join(ids[:min(len(ids), loggedIDs)], " "))
+	}
+}
+
+// logForeign logs orphaned branches of other clusters. Either their servers or clients are gone, or
+// this database is a copy of theirs.
+func (s *scanner) logForeign(ctx context.Context) error {
+	db := s.databases.managers[s.num]
+	xids, err := db.Recover(ctx, 20*s.config.Grace, xid.PaxosPrefix, xid.LastResourcePrefix)
+	for _, text := range xids {
+		if !rm.HasAnyPrefix(text, s.databases.recoveryPrefixes(s.num)) {
+			s.config.Log.Warn("another cluster has prepared this, and does not finish it. It may be committed in "+
+				"another database, so do not roll it back before you have read \"What stays prepared\" in "+
+				"docs/transactions/quickstart.md", "database", s.num, "name", text)
+		}
+	}
+	return err
+}

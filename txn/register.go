@@ -1,0 +1,365 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+// registry holds a client's databases. It validates them, registers the cluster in their catalogs,
+// and tracks which are down.
+//
+// Invariant T16: no operation runs in a database before it is registered, and its XID suffix does
+// not change afterwards. A client starts even if a database is down, so that it can use and recover
+// the others; the recovery scan admits that database when it is back.
+type registry struct {
+	config   *Config
+	managers map[uint8]rm.Manager      // by number; constant
+	health   map[uint8]*recoveryHealth // by number; constant
+	suffixes sync.Map                  // the cluster's XID suffix, by number
+
+	// servers returns the store IDs of the servers that have responded, and whether those are a
+	// majority. It is nil in last-resource mode, and is called without mu.
+	servers func() (storeIDs []string, hasQuorum bool)
+
+	mu         sync.Mutex       // may be taken while dispatcher.mu is held
+	names, ids map[uint8]string // from the catalogs
+	down       map[uint8]error  // databases that have been down since Open
+	noSchema   core.Set         // databases in which the catalog cannot be created
+	joined     bool             // the cluster is registered in all databases that are up
+}
+
+func newRegistry(config *Config, managers map[uint8]rm.Manager) *registry {
+	r := &registry{
+		config: config, managers: managers, health: map[uint8]*recoveryHealth{},
+		names: map[uint8]string{}, ids: map[uint8]string{}, down: map[uint8]error{},
+	}
+	for num, db := range managers {
+		r.health[num] = &recoveryHealth{config: config, db: db}
+	}
+	return r
+}
+
+// numbers returns the database numbers in order, so that Open is deterministic.
+func (r *registry) numbers() []uint8 { return slices.Sorted(maps.Keys(r.managers)) }
+
+func (r *registry) decisionLog(num uint8) rm.DecisionLog { return rm.DecisionLogOf(r.managers[num]) }
+
+// downError returns why a database has been down since Open, or nil.
+func (r *registry) downError(num uint8) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.down[num]
+}
+
+// isUp reports whether the client has a database, and has reached it.
+func (r *registry) isUp(num uint8) bool { return r.managers[num] != nil && r.downError(num) == nil }
+
+// checkUp returns an error if one of these databases has been down since Open.
+func (r *registry) checkUp(set core.Set) error {
+	for s := set; s != 0; s &= s - 1 {
+		if err := r.downError(s.First()); err != nil {
+			return fmt.Errorf("database %d is down since this service has started: %w", s.First(), err)
+		}
+	}
+	return nil
+}
+
+// isRegistered reports whether operations may run in a database.
+func (r *registry) isRegistered(num uint8) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.joined && r.down[num] == nil
+}
+
+// identity returns a database's name, and its ID followed by those of databases that it replaced.
+func (r *registry) identity(num uint8) (name, ids string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.names[num], r.ids[num]
+}
+
+// identities returns identity for all databases.
+func (r *registry) identities() (names, ids map[uint8]string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.names), maps.Clone(r.ids)
+}
+
+// databaseID returns a database's own ID, or "" if it has none.
+func (r *registry) databaseID(num uint8) string {
+	_, ids := r.identity(num)
+	id, _, _ := strings.Cut(ids, " ")
+	return id
+}
+
+// namespace returns the cluster's XIDs in a database.
+func (r *registry) namespace(num uint8) xid.Namespace {
+	stored, _ := r.suffixes.Load(num)
+	suffix, _ := stored.(string)
+	return xid.Namespace{Cluster: r.config.Cluster, Suffix: suffix}
+}
+
+func (r *registry) formatXID(tx core.TxID, participants core.Set, num uint8) string {
+	return r.namespace(num).Format(tx, participants, num)
+}
+
+// parseXID returns false unless text is an XID of this cluster, in canonical form.
+func (r *registry) parseXID(text string) (x xid.XID, ok bool) {
+	x, ok = xid.Parse(text)
+	return x, ok && r.formatXID(x.Tx, x.Participants, x.Database) == text
+}
+
+// recoveryPrefixes returns the prefixes of the XIDs that this client recovers.
+func (r *registry) recoveryPrefixes(num uint8) []string {
+	n := r.namespace(num)
+	if !r.config.hasServers() {
+		return []string{n.LastResourcePrefix()}
+	}
+	return []string{n.PaxosPrefix(), n.LastResourcePrefix()}
+}
+
+// admitAll returns an error if a database cannot participate, or none can be reached. The error
+// names all such databases, so that an operator can fix them at once. The numbers are written into
+// the catalogs only after all checks have passed, because the operator may still change them.
+func (r *registry) admitAll(ctx context.Context) error {
+	var down []error
+	for _, step := range []func(context.Context, uint8) error{
+		r.check, r.checkNumber, r.checkRecovery, r.register,
+	} {
+		var rejected []error
+		for _, num := range r.numbers() {
+			if !r.isUp(num) {
+				continue
+			}
+			err := step(ctx, num)
+			if err == nil {
+				continue
+			}
+			named := fmt.Errorf("database %d: %w", num, err)
+			switch {
+			case ctx.Err() != nil:
+				return named
+			case isUnavailable(err):
+				r.down[num], down = err, append(down, named) // no other goroutine runs yet
+			default:
+				rejected = append(rejected, named)
+			}
+		}
+		if len(rejected) > 0 {
+			return errors.Join(rejected...)
+		}
+	}
+	if len(down) == len(r.managers) {
+		return errors.Join(down...)
+	}
+	for _, num := range slices.Sorted(maps.Keys(r.down)) {
+		r.config.Log.Error("a database is down: transactions that need it fail until it is back",
+			"database", num, "err", r.down[num])
+	}
+	return nil
+}
+
+// admitLate admits a database that has been down since Open. It does nothing for any other.
+func (r *registry) admitLate(ctx context.Context, num uint8) error {
+	if r.isUp(num) {
+		return nil
+	}
+	for _, step := range []func(context.Context, uint8) error{r.check, r.checkRecovery, r.register} {
+		if err := step(ctx, num); err != nil {
+			return err
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.down, num)
+	r.config.Log.Info("a database is back", "database", num)
+	return nil
+}
+
+// joinAll registers the cluster in all databases that are up. If it is new to one of them, joinAll
+// waits for a majority of the servers.
+func (r *registry) joinAll(ctx context.Context) error {
+	for _, num := range r.numbers() {
+		if !r.isUp(num) {
+			continue
+		}
+		err := r.register(ctx, num)
+		for errors.Is(err, catalog.ErrNoQuorum) && ctx.Err() == nil {
+			time.Sleep(20 * time.Millisecond)
+			err = r.register(ctx, num)
+		}
+		if errors.Is(err, catalog.ErrNoQuorum) {
+			err = fmt.Errorf("%w: %w", ctx.Err(), err)
+		}
+		if err != nil {
+			return fmt.Errorf("database %d: %w", num, err)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.joined = true
+	return nil
+}
+
+// roleOf returns what the client requires of a database. In last-resource mode the highest-numbered
+// database never prepares, and any database may be the last resource of some transaction.
+func (r *registry) roleOf(num uint8) rm.Role {
+	role := rm.Role{Prepares: true, MayDeadlock: len(r.managers) > 1 && r.config.LockTimeout >= 0}
+	if !r.config.hasServers() {
+		role.Prepares, role.Decides = num < slices.Max(r.numbers()), !r.config.allowUnsynced
+	}
+	return role
+}
+
+// check validates a database's settings, and learns its name.
+func (r *registry) check(ctx context.Context, num uint8) error {
+	ctx, cancel := context.WithTimeout(ctx, r.config.AnswerTime)
+	defer cancel()
+	name, err := r.managers[num].Check(ctx, r.config.Log, r.roleOf(num))
+	if err == nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.names[num] = name
+	}
+	return err
+}
+
+// updateCatalog calls rm.Catalog.Register. It does nothing if the database has no catalog.
+func (r *registry) updateCatalog(
+	ctx context.Context, num uint8, change func(*catalog.Catalog) error,
+) error {
+	db, ok := r.managers[num].(rm.Catalog)
+	if !ok {
+		return nil
+	}
+	return db.Register(ctx, r.config.Cluster, func(c *catalog.Catalog) error {
+		c.Random = r.config.random
+		return change(c)
+	})
+}
+
+// checkNumber returns an error if the catalog has another number for a database. It writes nothing.
+// It is for last-resource mode, because servers reject such a client by themselves.
+func (r *registry) checkNumber(ctx context.Context, num uint8) (mismatch error) {
+	if r.config.hasServers() {
+		return nil
+	}
+	names, _ := r.identities()
+	for other, name := range names {
+		if other != num && name == names[num] { // explainDuplicate has the better error
+			return nil
+		}
+	}
+	// register meets any other error again, and explains it.
+	_ = r.updateCatalog(ctx, num, func(c *catalog.Catalog) error {
+		mismatch = c.JoinLastResource(r.config.Cluster, int(num))
+		return errors.New("write nothing")
+	})
+	return mismatch
+}
+
+// checkRecovery rejects a database in which recovery cannot work, if it is new to this cluster. It
+// runs before register, because otherwise the next Open would find the database in use (mutant
+// recovery-checked-after-register). A database in use is admitted, because rejecting it would turn
+// a latent fault into an outage.
+func (r *registry) checkRecovery(ctx context.Context, num uint8) error {
+	ctx, cancel := r.config.bestEffortContext(ctx)
+	defer cancel()
+	name, ids := r.identity(num)
+	health, isNew := r.health[num], false
+	health.requireCheck()
+	err := r.updateCatalog(ctx, num, func(c *catalog.Catalog) error { // creates the tables
+		isNew = len(c.Registrations) == 0
+		return c.Identify(name, ids)
+	})
+	if err != nil && (!r.config.hasServers() || !errors.As(err, new(*catalog.NoSchemaError))) {
+		return nil // a later step of Open reports it if it lasts, and otherwise the first scan checks
+	}
+	isNew = isNew && err == nil
+	if err = health.check(ctx); isNew && rm.IsUnrecoverable(err) {
+		// A user who could not register the cluster may still have written ID ranges.
+		ranges, listErr := r.decisionLog(num).ExpiredRanges(ctx, r.config.Cluster, rm.AnyAge, 1)
+		if listErr == nil && len(ranges) == 0 {
+			return err
+		}
+	}
+	health.logCheck(err)
+	return nil
+}
+
+// register verifies a database's ID and the cluster's registration there, and writes them if they
+// are missing. Until a server has responded it can handle only the ID. A client that may not create
+// the schema continues without both.
+func (r *registry) register(ctx context.Context, num uint8) error {
+	storeIDs, hasQuorum := []string(nil), true
+	if r.servers != nil {
+		storeIDs, hasQuorum = r.servers()
+	}
+	r.mu.Lock()
+	name, ids, noSchema := r.names[num], r.ids[num], r.noSchema.Has(num)
+	stored, hasSuffix := r.suffixes.Load(num)
+	suffix, _ := stored.(string)
+	r.mu.Unlock()
+	if _, hasCatalog := r.managers[num].(rm.Catalog); !hasCatalog || noSchema {
+		return nil
+	}
+
+	want := catalog.Registration{Suffix: suffix, Number: int(num), Servers: strings.Join(storeIDs, " ")}
+	var now catalog.Catalog
+	err := r.updateCatalog(ctx, num, func(c *catalog.Catalog) error {
+		err := c.Identify(name, ids)
+		switch {
+		case err != nil:
+		case len(storeIDs) > 0:
+			err = c.Join(r.config.Cluster, want, hasQuorum)
+		case hasQuorum:
+			err = c.JoinLastResource(r.config.Cluster, int(num))
+		}
+		now = *c
+		return err
+	})
+	if err == nil && hasSuffix && now.Own.Suffix != suffix {
+		err = fmt.Errorf("it knows this cluster by the mark %q now, and not by %q: start this service "+
+			"again", now.Own.Suffix, suffix)
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case errors.As(err, new(*catalog.NoSchemaError)):
+		r.noSchema = r.noSchema.With(num)
+		r.config.Log.Warn("it stays unnoticed if this database gets another number in another service, or if "+
+			"another cluster of this name uses it", "database", num, "err", err)
+		return nil
+	case err != nil:
+		return r.explainDuplicate(num, now.DatabaseID, err)
+	}
+	r.names[num], r.ids[num] = now.Name, now.DatabaseID
+	if (!r.joined || r.down[num] != nil) && !hasSuffix && now.Own.Number > 0 {
+		r.suffixes.Store(num, now.Own.Suffix) // never later, because XIDs use the suffix by then
+	}
+	return nil
+}
+
+// explainDuplicate replaces a *catalog.WrongNumberError with a clearer error if this client has two
+// numbers for the same database. The caller holds mu.
+func (r *registry) explainDuplicate(num uint8, ids string, err error) error {
+	for other := range r.managers {
+		if other != num && r.ids[other] == ids && errors.As(err, new(*catalog.WrongNumberError)) {
+			return fmt.Errorf("this service also calls it %d: want one number and one pool for a "+
+				"database, and for all databases of one MariaDB server", other)
+		}
+	}
+	return err
+}

@@ -1,0 +1,205 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/indoubt"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+)
+
+// Outcome returns the outcome of a transaction, as Commit does; any client of the cluster may ask.
+// Servers retain the outcomes of the latest 100,000 transactions, and a last resource retains each
+// for at least a day. After that Outcome returns ErrForgotten. It returns an *UnknownError if ctx
+// ends or the client is closed first.
+//
+// In last-resource mode Outcome waits up to Config.Grace for a decision. Then it aborts the
+// transaction, so that it cannot commit later.
+func (c *Client) Outcome(ctx context.Context, id string) error {
+	tx, participants, err := link.ParseID(id)
+	if err != nil {
+		return fmt.Errorf("txn: %w", err)
+	}
+	return c.dispatcher.protocolOf(tx).outcome(ctx, id, tx, participants)
+}
+
+// Doubt is an in-doubt transaction: a database holds a prepared branch of it, with its locks, or
+// has not applied its outcome.
+type Doubt struct {
+	// ID identifies the transaction, for Client.Outcome and Client.Finish.
+	ID string `json:"id"`
+	// Cluster is the cluster of the client that began it.
+	Cluster string `json:"cluster"`
+	// Seconds is a lower bound on its age. MariaDB does not always report the true age.
+	Seconds int `json:"seconds"`
+	// Databases lists its participants.
+	Databases []int `json:"databases"`
+	// Prepared lists the participants that hold a prepared branch.
+	Prepared []int `json:"prepared"`
+	// Outcome is committed, aborted, open (undecided), forgotten (no longer retained) or unknown. It
+	// is unknown if the servers or the database that may know it have not responded.
+	Outcome string `json:"outcome"`
+	// Next says what happens next, or what an operator must do.
+	Next string `json:"next"`
+}
+
+// Doubts lists the transactions that have been in doubt for longer than Config.Grace, oldest first.
+// It changes nothing. The error names the databases that have not responded, and says if the
+// servers have no quorum. With an error, the list still has what the others have reported.
+func (c *Client) Doubts(ctx context.Context) ([]Doubt, error) {
+	return listDoubts(ctx, c.config.scanOptions(c.databases.managers))
+}
+
+// Doubts is like Client.Doubts, but needs no Client, so it works when Open fails because a database
+// or the servers are down. An empty list comes with an error if the cluster uses a database that
+// config does not name.
+func Doubts(ctx context.Context, config Config) ([]Doubt, error) {
+	managers, err := config.validate()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { // otherwise each call with new pools would leak connections
+		for _, m := range managers {
+			m.Close()
+		}
+	}()
+	options := config.scanOptions(managers)
+	list, err := listDoubts(ctx, options)
+	if err == nil && len(list) == 0 {
+		err = indoubt.CheckComplete(ctx, options)
+	}
+	return list, err
+}
+
+func (c *Config) scanOptions(managers map[uint8]rm.Manager) indoubt.Options {
+	return indoubt.Options{
+		Cluster: c.Cluster, Databases: managers, Servers: c.Servers, TLS: c.TLS, Dial: c.dial,
+		Grace: c.Grace, Timeout: c.AnswerTime,
+	}
+}
+
+func listDoubts(ctx context.Context, options indoubt.Options) ([]Doubt, error) {
+	reports, err := indoubt.List(ctx, options)
+	list := make([]Doubt, len(reports))
+	for i, r := range reports {
+		list[i] = Doubt(r)
+	}
+	return list, err
+}
+
+// Finish waits until all branches of a transaction are resolved, and returns what Outcome returns.
+// The client's recovery scan resolves them in the background.
+//
+// If the outcome is no longer retained, Finish performs heuristic completion: it asks choose
+// whether to commit or to roll back. Every participant records the choice before any of them
+// applies it. So all branches end alike, even if this process crashes or a second operator chooses
+// otherwise. After a failure, call Finish again. All participants must respond; use Retired for one
+// that is permanently gone.
+//
+// A client without Config.Servers assumes that the servers of a Paxos Commit transaction are
+// permanently gone, and asks choose.
+func (c *Client) Finish(
+	ctx context.Context, id string, choose func(Doubt) (commit bool, err error),
+) error {
+	tx, participants, err := link.ParseID(id)
+	if err != nil {
+		return fmt.Errorf("txn: %w", err)
+	}
+	c.dispatcher.awaited.Store(tx, true)
+	defer c.dispatcher.awaited.Delete(tx)
+	options := c.config.scanOptions(c.databases.managers)
+	scan := indoubt.NewScan(ctx, options)
+	found, err := scan.Find(ctx, tx, participants)
+	if err != nil {
+		return err
+	}
+	_, isHeuristic, err := scan.DecisionRecord(ctx, found)
+	if err != nil {
+		return err
+	}
+	isHeuristic = isHeuristic || !xid.IsLastResource(tx) && !c.config.hasServers()
+	if !isHeuristic {
+		limited, cancel := context.WithTimeout(ctx, c.config.Grace+c.config.AnswerTime)
+		err = c.Outcome(limited, id)
+		cancel()
+	}
+	switch {
+	case isHeuristic || errors.Is(err, ErrForgotten) && len(found.XIDs) > 0:
+		return completeHeuristically(ctx, c.databases, scan, found, choose)
+	case err != nil && !errors.Is(err, ErrAborted):
+		return err
+	}
+	for outcome := err; ; {
+		found, err = indoubt.NewScan(ctx, options).Find(ctx, tx, participants)
+		if err == nil && found.Pending()&core.SetOf(c.databases.numbers()...) == 0 {
+			return outcome
+		}
+		if !sleep(ctx, 200*time.Millisecond) {
+			return fmt.Errorf("txn: it is not over in time: %w", errors.Join(ctx.Err(), err))
+		}
+	}
+}
+
+// completeHeuristically resolves a transaction as an operator chooses, or has chosen before.
+//
+// Invariant T9: the decision is recorded in all participants, highest number first, before any
+// branch is resolved. If the first has a decision already, the others get that one (mutant
+// heuristic-overrides-record).
+func completeHeuristically(
+	ctx context.Context, databases *registry, scan *indoubt.Scan, found *indoubt.Candidate,
+	choose func(Doubt) (bool, error),
+) error {
+	for s := found.Participants; s != 0; s &= s - 1 {
+		if databases.managers[s.First()] == nil {
+			return fmt.Errorf("txn: database %d takes part, and may have committed it: name it too",
+				s.First())
+		}
+	}
+	outcome, _, err := scan.DecisionRecord(ctx, found)
+	commit := outcome == link.BecameCommitted
+	switch {
+	case err != nil || outcome != "":
+	case len(found.XIDs) == 0: // it is complete, and no operator has decided it
+		return ErrForgotten
+	default:
+		commit, err = choose(Doubt(scan.Diagnose(ctx, found)))
+	}
+	for num := uint8(core.MaxRMs); num > 0 && err == nil; num-- {
+		if log, ok := databases.managers[num].(rm.DecisionLog); ok && found.Participants.Has(num) {
+			if commit, err = recordHeuristic(ctx, log, found.Tx, commit); err != nil {
+				err = fmt.Errorf("txn: database %d does not write the decision down: %w", num, err)
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	databases.config.Log.Warn("a person ends what nothing remembers", "tx", found.ID(), "commit", commit)
+	for num, text := range found.XIDs {
+		if err = databases.managers[num].Resolve(ctx, text, commit); err != nil {
+			return fmt.Errorf("txn: database %d has not finished it, try again: %w", num, err)
+		}
+	}
+	if !commit {
+		return ErrAborted
+	}
+	return nil
+}
+
+// recordHeuristic records an operator's decision, and returns the decision that the database holds
+// afterwards. The two differ if another operator was faster.
+func recordHeuristic(
+	ctx context.Context, log rm.DecisionLog, tx core.TxID, commit bool,
+) (isCommitted bool, err error) {
+	insertErr := log.InsertHeuristic(ctx, tx, commit)
+	v, err := log.Decision(ctx, tx, false)
+	if err == nil && v == core.NoValue {
+		err = insertErr
+	}
+	return v == core.Committed, err
+}

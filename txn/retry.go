@@ -1,0 +1,193 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+)
+
+const (
+	// maxAttempts is how often Do runs a function whose transactions conflict with others.
+	maxAttempts = 10
+
+	defaultLockTimeout = 5 * time.Second
+	maxLockTimeout     = math.MaxInt32 * time.Millisecond // so that doubling cannot overflow
+)
+
+// errCommitInDo is what Commit returns inside Do, which could otherwise not report the outcome.
+var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and Do commits")
+
+// Do runs a function in a transaction over these databases, and commits. If the function returns an
+// error or panics, Do rolls everything back. It returns the error of the function, or else the
+// error of Commit. An error that comes from a database names that database.
+//
+// Do retries the function, with a new transaction, after a deadlock, a lock timeout or a
+// serialization failure. It makes at most ten attempts, and only as long as ctx allows. So the
+// function must change nothing except through tx; even a nested Do commits on its own in each
+// attempt. Do never retries after an *UnknownError or a *LostError.
+//
+// Do detects a deadlock, a serialization failure and an expiry of Config.LockTimeout even if the
+// function hides the error. It detects a failed NOWAIT, or a lock timeout that the application has
+// set, only if the function returns or wraps that error. So a function that turns a failed NOWAIT
+// into its own "busy" error is not retried. In PostgreSQL Do does not see the errors of a
+// connection from In(tx).Conn: return or wrap these.
+func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
+	expiries, isLimited := 0, true
+	for backoff, attempt := 5*time.Millisecond, 1; ; backoff, attempt = 2*backoff, attempt+1 {
+		var lockTimeout time.Duration
+		if isLimited {
+			lockTimeout = c.config.lockTimeoutOf(attempt, expiries)
+		}
+		err := c.attempt(ctx, databases, lockTimeout, func(tx *Tx) error {
+			tx.final.isSerial = attempt > 1 // so that Config.Grace does not limit a long lock wait again
+			return f(tx)
+		})
+		switch {
+		case err == nil || !isRetryable(err):
+			return err
+		case attempt == maxAttempts:
+			return fmt.Errorf("%w (tried %d times)", err, attempt)
+		case errors.Is(err, rm.ErrMaybeLockTimeout): // one more attempt shows whether it was
+			isLimited = false
+		case errors.Is(err, rm.ErrLockTimeout), classify(err).Has(rm.LockTimeout):
+			expiries++
+		}
+		if !sleep(ctx, backoff/2+c.config.random(backoff)) {
+			return err
+		}
+	}
+}
+
+// lockTimeoutOf returns the limit for an attempt that follows this many expiries, or 0 for none.
+//
+// No database sees a deadlock that spans two of them, so only a lock timeout ends it, and
+// PostgreSQL has none by default. An ordinary long wait must still succeed, so the limit doubles
+// after each expiry, and the last attempt has none. The jitter lets one side give up first.
+func (c *Config) lockTimeoutOf(attempt, expiries int) time.Duration {
+	limit := c.LockTimeout
+	switch {
+	case limit < 0, attempt == maxAttempts:
+		return 0
+	case limit == 0:
+		limit = defaultLockTimeout
+	}
+	limit = min(limit, maxLockTimeout) << expiries
+	return limit + c.random(limit/4+1)
+}
+
+// attempt runs f in one transaction.
+func (c *Client) attempt(
+	ctx context.Context, databases []Database, lockTimeout time.Duration, f func(tx *Tx) error,
+) error {
+	tx, err := c.begin(ctx, databases, lockTimeout)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	tx.inDo, tx.retriesLockTimeouts = true, true
+	err = f(tx)
+	tx.inDo = false
+	if err != nil {
+		return tx.diagnose(ctx, tx.participants, err)
+	}
+	done := tx.participants &^ tx.final.in
+	_ = tx.seal(ctx, done) // Commit reports the error
+	switch {
+	case tx.lockTimeoutError(ctx, done, nil) != nil: // without the limit f might have done more
+		return tx.diagnose(ctx, tx.participants, ErrAborted)
+	case tx.ended:
+		return aborted(errors.New("the function has called Rollback"))
+	}
+	return tx.Commit(ctx)
+}
+
+// isRetryable reports whether a transaction may succeed when it is repeated. A lock timeout counts,
+// because it is what ends a deadlock across two databases.
+func isRetryable(err error) bool {
+	if errors.As(err, new(*UnknownError)) || errors.As(err, new(*LostError)) {
+		return false
+	}
+	return classify(err).Has(rm.Deadlock|rm.LockUnavailable) || errors.Is(err, rm.ErrLockTimeout) ||
+		errors.Is(err, rm.ErrMaybeLockTimeout) || errors.Is(err, errFinallyTooSlow)
+}
+
+// diagnose returns what an attempt reports if it ends with err before the commit. It seals and
+// examines these branches.
+func (t *Tx) diagnose(ctx context.Context, set core.Set, err error) error {
+	limited, cancel := context.WithTimeout(ctx, t.client.config.AnswerTime)
+	defer cancel()
+	ended := t.seal(limited, set)
+	if !errors.Is(ended, rm.ErrEndedByStatement) { // err comes before other causes
+		ended = t.endedByStatement(ctx, set)
+	}
+	if ended != nil {
+		if err != ErrAborted { //nolint:errorlint // from attempt, and not true any more
+			ended = fmt.Errorf("%w: %w", ended, err)
+		}
+		return &UnknownError{Err: ended}
+	}
+	if expired := t.lockTimeoutError(ctx, set, err); expired != nil {
+		return fmt.Errorf("%w: %w", expired, err)
+	}
+	if err = t.addDatabase(ctx, set, err); isRetryable(err) {
+		return err
+	}
+	return t.addHiddenConflict(ctx, set, err)
+}
+
+// endedByStatement returns an error if a statement of the application, such as COMMIT or ROLLBACK,
+// has ended a branch. Then only the data in that database shows what has committed.
+func (t *Tx) endedByStatement(ctx context.Context, set core.Set) error {
+	for s := set; s != 0; s &= s - 1 {
+		if b, ok := t.branches[s.First()].Branch.(rm.Diagnoser); ok && b.EndedByStatement(ctx) {
+			return fmt.Errorf("database %d: %w", s.First(), rm.ErrEndedByStatement)
+		}
+	}
+	return nil
+}
+
+// lockTimeoutError returns an error if the client's lock timeout has expired in one of these.
+func (t *Tx) lockTimeoutError(ctx context.Context, set core.Set, returned error) error {
+	for s := set; s != 0; s &= s - 1 {
+		if b, ok := t.branches[s.First()].Branch.(rm.LockLimiter); ok {
+			if err := b.LockTimeoutError(ctx, returned); err != nil {
+				return fmt.Errorf("database %d: %w", s.First(), err)
+			}
+		}
+	}
+	return nil
+}
+
+// addDatabase adds to an SQL error the number of the database in which a statement has failed.
+func (t *Tx) addDatabase(ctx context.Context, set core.Set, err error) error {
+	if !classify(err).Has(rm.FromServer) && !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	for s := set; s != 0; s &= s - 1 {
+		if b, ok := t.branches[s.First()].Branch.(rm.Diagnoser); ok && b.HasFailed(ctx) {
+			return fmt.Errorf("database %d: %w", s.First(), err)
+		}
+	}
+	return err
+}
+
+// addHiddenConflict adds the real cause to the function's error, if a deadlock or a serialization
+// failure has doomed the transaction. The function may have returned "not found" instead (mutant
+// do-trusts-the-function).
+func (t *Tx) addHiddenConflict(ctx context.Context, set core.Set, err error) error {
+	for s := set; s != 0; s &= s - 1 {
+		b, ok := t.branches[s.First()].Branch.(rm.Diagnoser)
+		if !ok {
+			continue
+		}
+		if cause := b.Failure(ctx); classify(cause).Has(rm.Deadlock) {
+			return fmt.Errorf("database %d: %w: %w", s.First(), cause, err)
+		}
+	}
+	return err
+}
