@@ -7,6 +7,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/postgres"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/tables"
 )
@@ -26,6 +27,14 @@ func adapterOf(db Database) adapter { return db.manager().(adapter) }
 
 // sqlOf returns the application's handle of a branch that uses database/sql.
 func sqlOf(b rm.Branch) *sqlHandle { return &newBranchState(b).handle.sqlHandle }
+
+// handleOf returns the application's handle of any real branch.
+func handleOf(b rm.Branch) any {
+	if x, ok := b.(*postgres.PgxBranch); ok {
+		return x.Tx()
+	}
+	return sqlOf(b)
+}
 
 // These methods call the adapter of a subject, whose Database a test may replace.
 

@@ -326,7 +326,7 @@ func beginCompared(ctx context.Context, t require.TestingT, d *duo, useIn bool) 
 	tx, err := d.Begin(ctx, d.both...)
 	require.NoError(t, err)
 	require.NoError(t, d.b.change(ctx, tx, 1, 1))
-	var handle any = tx.branchIn(d.a.Database)
+	handle := handleOf(tx.branchIn(d.a.Database))
 	if !useIn {
 		handle = d.a.std().SQL(tx)
 	}

@@ -182,7 +182,7 @@ type sqlIn interface {
 	StmtContext(context.Context, *sql.Stmt) *sql.Stmt
 }
 
-func (a *account) in(tx *Tx) sqlIn { return tx.branchIn(a.Database).(sqlIn) }
+func (a *account) in(tx *Tx) sqlIn { return tx.sqlHandleIn(a.Database) }
 
 // stdHandles are the methods of PostgresDB and MariaSQL that return standard types.
 type stdHandles interface {

@@ -21,7 +21,6 @@ import (
 	"paxoscommit/txn/internal/postgres"
 	"paxoscommit/txn/internal/rm"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 )
@@ -723,7 +722,7 @@ func TestForeignTable(t *testing.T) {
 	} {
 		tx, err := client.Begin(limited(t), a.Database, b.Database)
 		require.NoError(t, err)
-		in, commit := pgx.Tx(tx.branchIn(a.Database).(*postgres.PgxBranch).Tx()), func() error { return nil }
+		in, commit := a.Database.(*Postgres).In(tx), func() error { return nil }
 		if c.isNested {
 			in, err = in.Begin(limited(t))
 			require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -62,9 +63,12 @@ var shapes = map[string]shape{
 	"unused":         {},
 }
 
-// run runs the statement in a pgx.Tx or a querier.
+// run runs the statement in a branch, a pgx.Tx or a querier.
 func (s shape) run(ctx context.Context, a *account, in any) (err error) {
 	query, n := strings.Replace(s.query, "$1", a.mark(), 1), 0
+	if b, ok := in.(rm.Branch); ok {
+		in = handleOf(b)
+	}
 	x, isPgx := in.(pgx.Tx)
 	switch {
 	case s.method == "":

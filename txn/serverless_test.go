@@ -230,8 +230,9 @@ func TestDeciderIsDown(t *testing.T) {
 				require.NoError(t, err)
 				config := s.Database.(*Postgres).pool.Config()
 				config.MaxConns = 10
-				s.Database.(*Postgres).pool, err = newPool(t, config)
+				larger, err := newPool(t, config)
 				require.NoError(t, err)
+				s.Database = PostgreSQL(s.Number(), larger)
 			}
 			cluster := c.cluster(t)
 			var prepared atomic.Int32
