@@ -236,7 +236,7 @@ func TestHealsWithAFullPool(t *testing.T) {
 		config.MaxConns = 2
 		small, err := newPool(t, config)
 		require.NoError(t, err)
-		db.Database.(*Postgres).pool = small
+		db.Database = PostgreSQL(db.Number(), small)
 	}
 	client := c.open(nil, a.Database, b.Database)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

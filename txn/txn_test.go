@@ -84,7 +84,7 @@ func TestSmallPools(t *testing.T) {
 		small, err := pgxpool.NewWithConfig(limited(t), config)
 		require.NoError(t, err)
 		t.Cleanup(func() { closePool(t, small) })
-		db.Database.(*Postgres).pool = small
+		db.Database = PostgreSQL(db.Number(), small)
 	}
 	client := newCluster(t).open(patient, a.Database, b.Database)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
