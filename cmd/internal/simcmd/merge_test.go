@@ -45,7 +45,7 @@ func TestMergeMatchesSingleMachine(t *testing.T) {
 	log := p[2] + "a line of a log\n" + p[0] + p[1][:40] + "\n" + p[1] + p[2]
 	code, stdout, stderr := app.Run(log, "merge", "-")
 	require.Equal(t, cli.ExitHolds, code, stderr)
-	require.Equal(t, timings.ReplaceAllString(want, ""), timingLines.ReplaceAllString(stdout, ""))
+	require.Equal(t, timings.ReplaceAllString(want, ""), timings.ReplaceAllString(stdout, ""))
 	require.Contains(t, stdout, " in 3 parts\n")
 
 	whole := object(t, cli.ExitHolds, args...)
@@ -68,7 +68,7 @@ func TestMergeReportsLowestFailingRun(t *testing.T) {
 		text := clitest.ReadFile(t, files[0])
 		require.NoError(t, os.Remove(files[0]))
 		stdout := app.Exits(t, cli.ExitViolated, strings.Join(p, ""), "merge", "-")
-		require.Equal(t, timings.ReplaceAllString(want, ""), timingLines.ReplaceAllString(stdout, ""))
+		require.Equal(t, timings.ReplaceAllString(want, ""), timings.ReplaceAllString(stdout, ""))
 		saved := clitest.ReadFile(t, files[0])
 		require.Equal(t, text, saved)
 	}
