@@ -1,4 +1,4 @@
-// Package isolation tells which isolation level a database really gives.
+// Package isolation tests which transaction isolation level a database really provides.
 //
 //	func TestOrdersAreSafe(t *testing.T) {
 //		db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
@@ -6,15 +6,7 @@
 //		isolation.Check(t, db, sql.LevelRepeatableRead)
 //	}
 //
-// [Check] runs random transactions on a table of its own, notes what each of them saw, and has
-// package checker/history judge that. The package brings no driver.
-//
-//	to look up                          | file
-//	the call in a test, and the options | check.go
-//	the transactions that run           | run.go
-//	the table and its statements        | sql.go
-//	any other database                  | store.go
-//	what an error of COMMIT means       | outcome.go
-//	the answer                          | report.go
-//	its time lines and its picture      | timeline.go
+// It is a black-box test in the style of Elle. [Check] runs random transactions on its own table,
+// records their reads and writes, and has package checker/history look for Adya's anomalies. The
+// package imports no driver. The guide is docs/testing/isolation.md.
 package isolation

@@ -13,14 +13,14 @@ import (
 	"sync"
 )
 
-// A server is a driver for database/sql whose tables are memories. It knows only the statements
-// that this package sends, and no placeholders.
+// A server is a database/sql driver with in-memory tables. It supports only the statements that
+// this package sends, and no placeholders.
 type server struct {
 	mu     sync.Mutex
 	tables map[string]*memory
-	broken string // What no statement may begin with.
+	broken string // Statements with this prefix fail.
 
-	creating func() // Called while a table is being made.
+	creating func() // Called while a table is being created.
 }
 
 func (s *server) open() *sql.DB                                { return sql.OpenDB(s) }
@@ -132,7 +132,7 @@ func (c *conn) QueryContext(
 	return &answer{v: v}, err
 }
 
-// An answer is a table of one value.
+// An answer is a result set with one value.
 type answer struct {
 	v    int64
 	done bool

@@ -10,7 +10,7 @@ import (
 	"paxoscommit/checker/history"
 )
 
-// A memory is a database in memory that gives exactly one level.
+// A memory is an in-memory database that provides exactly one level.
 type memory struct {
 	level history.Level // 0 lets others read what is not committed.
 

@@ -11,19 +11,19 @@ import (
 	"paxoscommit/checker/history"
 )
 
-// ErrRefused is what a Store of your own wraps if a COMMIT surely had no effect.
+// ErrRefused marks a definite abort. A [Store] wraps it in the error of a commit that had no
+// effect.
 var ErrRefused = errors.New("refused")
 
-// Outcome says what an error of COMMIT means: nil is history.OK, an error by which the database
-// says that it has rolled back is history.Fail, and everything else is history.Info: the
-// transaction may have committed. If in doubt it is Info, which can hide an anomaly and never
-// invents one.
+// Outcome classifies the error of a COMMIT. nil is history.OK, a definite abort is history.Fail,
+// and anything else is history.Info: the transaction is indeterminate. Info can hide an anomaly,
+// but never reports a false one.
 //
-// An error of an earlier statement needs no Outcome: roll back, and it is a Fail.
+// After an error of an earlier statement, roll back and record history.Fail.
 //
-// It knows the errors of pgx, lib/pq, go-sql-driver/mysql and go-redis without importing them. For
-// go-redis, set MaxRetries to -1: otherwise the client sends a command again that may have taken
-// effect, and what you see is the answer to the second try.
+// Outcome recognizes the errors of pgx, lib/pq, go-sql-driver/mysql and go-redis without importing
+// them. In go-redis, set MaxRetries to -1. Otherwise it resends a command that may have taken
+// effect, and returns the result of the retry.
 func Outcome(err error) history.EventType {
 	switch {
 	case err == nil:
@@ -35,8 +35,8 @@ func Outcome(err error) history.EventType {
 	}
 }
 
-// neverSent reports whether the request did not leave the client. driver.ErrBadConn should say that
-// too, but lib/pq returns it also when the connection breaks after a COMMIT.
+// neverSent reports whether the request never left the client. driver.ErrBadConn should mean that
+// too, but lib/pq also returns it when the connection breaks after a COMMIT.
 func neverSent(err error) bool {
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
@@ -46,16 +46,16 @@ func neverSent(err error) bool {
 	return errors.As(err, &pgx) && pgx.SafeToRetry() && !errors.Is(err, context.Canceled)
 }
 
-// refusing are the SQLSTATE classes that a database gives to a COMMIT that it rolls back: 22 and 23
-// for deferred constraints, 25 for a transaction that had failed before, 40 for a rollback by the
-// database. The others, such as 08 and 57, say that the connection or the server ended, no more.
+// abortClasses are the SQLSTATE classes of a COMMIT that was rolled back: 22 and 23 for deferred
+// constraints, 25 for a transaction that had already failed, and 40 for a rollback by the database.
+// Others, such as 08 and 57, only report a lost connection or a shutdown.
 var refusing = []string{"22", "23", "25", "40"}
 
-// ambiguous are SQLSTATE codes of these classes that leave it open: statement completion unknown.
+// ambiguous are the indeterminate codes in those classes: statement completion unknown.
 var ambiguous = []string{"40003"}
 
-// refusingNumbers are the same of MySQL and MariaDB, where the SQLSTATE says nothing: lock wait
-// timeout, read-only server, record changed since the last read.
+// abortNumbers are the definite aborts of MySQL and MariaDB with a generic SQLSTATE: lock wait
+// timeout, read-only server, and record changed since last read.
 var refusingNumbers = []uint64{1205, 1290, 1020}
 
 func refusedBySQL(err error) bool {
@@ -89,8 +89,9 @@ func mysqlError(err error) (state string, number uint64) {
 	return "", 0
 }
 
-// refusals begin the errors that have no code: of pgx, when an earlier statement had failed; of
-// SQLite; of go-redis, when a watched key has changed; and of Redis, before it runs anything.
+// abortMessages are the prefixes of definite aborts without a code: from pgx after a failed
+// statement, from SQLite, from go-redis when a watched key changed, and from Redis before it runs
+// anything.
 var refusals = []string{
 	"commit unexpectedly resulted in rollback",
 	"database is locked",

@@ -20,8 +20,8 @@ type sqlState string
 func (e sqlState) Error() string    { return "ERROR " + string(e) }
 func (e sqlState) SQLState() string { return string(e) }
 
-// MySQLError has the fields of the error of go-sql-driver/mysql. The tests in folder real use the
-// real errors.
+// MySQLError has the fields of the error of go-sql-driver/mysql. The tests in isolation/real use
+// the real errors.
 type MySQLError struct {
 	Number   uint16
 	SQLState [5]byte
@@ -39,7 +39,7 @@ type unsent bool
 func (u unsent) Error() string     { return "closed" }
 func (u unsent) SafeToRetry() bool { return bool(u) }
 
-// What the errors of COMMIT mean. In doubt the transaction may have committed.
+// Only definite aborts are failures. All other errors of COMMIT are indeterminate.
 func TestOutcome(t *testing.T) {
 	for want, all := range map[history.EventType][]error{
 		history.OK: {nil},

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// keys is how many keys all transactions share. Few keys make them meet.
+	// keys is the number of keys. It is small, so that transactions conflict.
 	keys = 4
-	// patience is how long no transaction may commit before the test gives up. A busy machine, or a
-	// restart of the database, takes less.
+	// progressTimeout is how long the test waits for a commit before it gives up. It allows for a busy
+	// machine, or a restart of the database.
 	patience = time.Minute
-	// pause is how long a client waits after an error of BEGIN. A server that starts again needs the
-	// processor more than they do.
+	// retryDelay is how long a client waits after BEGIN fails, so that it does not starve a restarting
+	// server.
 	pause = 50 * time.Millisecond
 )
 
@@ -33,13 +33,13 @@ type run struct {
 	mu   sync.Mutex
 	txns []*txn // In the order in which they began.
 
-	now       atomic.Int64 // Counts statements and answers.
+	now       atomic.Int64 // A logical clock, which ticks at each request and response.
 	values    atomic.Int64 // The last value that was written.
 	committed atomic.Int64
-	alive     atomic.Int64 // When a transaction committed last, in nanoseconds.
+	alive     atomic.Int64 // In Unix nanoseconds.
 }
 
-// A txn is what a transaction did, statement by statement.
+// A txn records the statements of a transaction.
 type txn struct {
 	run        *run
 	begun      *history.RecordedTxn
@@ -47,7 +47,7 @@ type txn struct {
 	how        history.EventType
 }
 
-// A statement ran from one moment to another. Moments count statements and answers.
+// A statement is a request with its result, and its interval on the logical clock.
 type statement struct {
 	step
 	word     string // BEGIN, COMMIT or ROLLBACK; else empty.
@@ -56,8 +56,8 @@ type statement struct {
 	from, to int64
 }
 
-// play runs random transactions until so many have committed and Disturb has returned. Then it
-// reads all keys, because what was lost shows only if a transaction looks.
+// runWorkload runs random transactions until enough have committed and Disturb has returned. It
+// then reads all keys, so that lost writes become visible.
 func (r *run) play(ctx context.Context, enough int64) error {
 	var disturbed atomic.Bool
 	var all sync.WaitGroup
@@ -92,7 +92,7 @@ func (r *run) play(ctx context.Context, enough int64) error {
 	for k := range keys {
 		look = append(look, step{key: k})
 	}
-	// Two transactions, because one that misses a write may have read old state.
+	// Two readers, because a single one that misses a write may just be stale.
 	for before := r.committed.Load(); r.committed.Load() < before+2; {
 		if err := r.one(ctx, look, false); err != nil {
 			return err
@@ -101,7 +101,7 @@ func (r *run) play(ctx context.Context, enough int64) error {
 	return nil
 }
 
-// await waits until so many more transactions have committed.
+// await waits for that many more commits.
 func (r *run) await(ctx context.Context, commits int) error {
 	for until := r.committed.Load() + int64(commits); r.committed.Load() < until; {
 		select {
@@ -119,9 +119,9 @@ type step struct {
 	write bool
 }
 
-// invent returns a random transaction, and whether the client will roll it back. It reads each key
-// before it writes it, so that the reads tell the order of the writes. It writes in the order of
-// the keys, because PostgreSQL needs a second to notice a deadlock.
+// randomTxn returns a random transaction, and whether the client rolls it back. It reads each key
+// before it writes it, so that the reads reveal the version order. It writes in key order, because
+// PostgreSQL takes a second to detect a deadlock.
 func invent() (steps []step, abandon bool) {
 	read := rand.Perm(keys)[:1+rand.IntN(keys-1)]
 	for _, k := range read {
@@ -139,7 +139,7 @@ func invent() (steps []step, abandon bool) {
 	return steps, rand.IntN(8) == 0
 }
 
-// one runs a transaction. What fails is recorded; the error says that nothing works any more.
+// runTxn runs and records a transaction. It returns an error only if the test cannot continue.
 func (r *run) one(ctx context.Context, steps []step, abandon bool) error {
 	limited, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -154,7 +154,7 @@ func (r *run) one(ctx context.Context, steps []step, abandon bool) error {
 		return context.Cause(ctx)
 	case silent > patience:
 		return fmt.Errorf("no transaction has committed for %v: %w", silent.Round(time.Second), err)
-	case t.statements[0].err != nil: // It did not even begin.
+	case t.statements[0].err != nil: // It never began.
 		time.Sleep(pause)
 	}
 	return nil
@@ -168,7 +168,7 @@ func (r *run) begin() *txn {
 	return t
 }
 
-// play runs the steps and notes in how the way that the transaction ended.
+// execute runs the steps, and records the outcome.
 func (t *txn) play(ctx context.Context, steps []step, abandon bool) error {
 	var tx Txn
 	err := t.do(statement{word: "BEGIN"}, func(*statement) (err error) {
@@ -184,7 +184,7 @@ func (t *txn) play(ctx context.Context, steps []step, abandon bool) error {
 		}
 	}
 	if err != nil || abandon {
-		// COMMIT was never sent, so the transaction did not commit, whatever this says.
+		// COMMIT was never sent, so the transaction aborted, whatever ROLLBACK returns.
 		_ = t.do(statement{word: "ROLLBACK"}, func(*statement) error { return tx.Rollback(ctx) })
 		return err
 	}
@@ -217,7 +217,7 @@ func (t *txn) step(ctx context.Context, tx Txn, s step) error {
 	})
 }
 
-// do runs a statement, and notes when it ran and how it ended.
+// do runs a statement, and records its interval and its error.
 func (t *txn) do(s statement, f func(*statement) error) error {
 	s.from = t.run.now.Add(1)
 	s.err = f(&s)

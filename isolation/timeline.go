@@ -12,13 +12,13 @@ import (
 	"paxoscommit/checker/history"
 )
 
-// A lane is a transaction on its own time line.
+// A lane is the column of one transaction in a timeline.
 type lane struct {
 	name string // As in Report.Why.
 	txn  *txn
 }
 
-// A row is one moment of one lane.
+// A row is one event of one lane.
 type row struct {
 	at     int64
 	lane   int
@@ -26,8 +26,8 @@ type row struct {
 	marked bool // It explains the anomaly.
 }
 
-// rows puts the statements of all lanes in the order of their answers. A statement during which
-// another lane did something has two rows: one when it was sent, and one when its answer came.
+// rows merges the statements of all lanes in response order. A statement that spans a statement of
+// another lane gets two rows: its request and its response.
 func rows(s Store, lanes []lane) []row {
 	var all []row
 	explain := pairs(lanes)
@@ -52,7 +52,7 @@ func rows(s Store, lanes []lane) []row {
 	return all
 }
 
-// say returns a statement as the database gets it, but for the name of the table, and the answer.
+// formatStatement returns the text of a statement, with the table name abbreviated, and its result.
 func say(s Store, now *statement) (text, answer string) {
 	table, isSQL := s.(*table)
 	switch {
@@ -86,8 +86,8 @@ func marked(explain [][2]*statement, s *statement) bool {
 	})
 }
 
-// pairs returns the reads and writes that explain an anomaly: a read, and what another lane wrote
-// to its key, whether the read saw it or not. A read of what was never committed says it all.
+// pairs returns the conflicts that explain an anomaly: each read with another lane's write to its
+// key, whether observed or not. If there are dirty reads, it returns only those.
 func pairs(lanes []lane) (all [][2]*statement) {
 	var dirty [][2]*statement
 	for i, reader := range lanes {
@@ -135,7 +135,7 @@ func wroteBefore(l lane, s *statement) bool {
 	})
 }
 
-// longest is how many characters of a statement with its answer are shown.
+// longest is the most characters shown of a statement and its result.
 const longest = 60
 
 func clip(text string) string {
@@ -145,8 +145,7 @@ func clip(text string) string {
 	return text
 }
 
-// timeLines writes the lanes beside each other, a row for each moment. A star marks the reads and
-// writes that miss each other.
+// timeLines formats the lanes side by side. A star marks the conflicting reads and writes.
 func timeLines(s Store, lanes []lane) string {
 	all := rows(s, lanes)
 	width := make([]int, len(lanes))
@@ -188,7 +187,7 @@ const (
 	rowHeight = 26
 )
 
-// draw writes the lanes as an SVG picture: time runs down, and what misses each other is red.
+// draw writes the lanes as SVG. Time runs downward, and conflicts are red.
 func draw(w io.Writer, s Store, lanes []lane, title string, sentences []string) error {
 	all := rows(s, lanes)
 	var b strings.Builder

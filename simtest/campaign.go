@@ -25,8 +25,8 @@ type campaign struct {
 	hasOverlay bool
 	day        time.Time
 	summary    summary
-	// shrinkRuns limits the runs that look for a smaller plan, and replays is how many then measure
-	// how reliably it fails.
+	// shrinkRuns limits the runs that minimize a plan, and replays is how many then measure how
+	// reliably it fails.
 	shrinkRuns, replays int
 }
 
@@ -52,7 +52,7 @@ func newCampaign(t *testing.T, o Options) (*campaign, error) {
 	return c, err
 }
 
-// spareRuns is how many more runs there may be while no fault has taken effect.
+// extraRuns is how many runs are added while no fault has taken effect.
 const spareRuns = 20
 
 // search runs the system once without faults, and then with them. It returns the first failure.

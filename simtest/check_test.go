@@ -55,7 +55,7 @@ var coin = porcupine.NondeterministicModel{
 	},
 }
 
-// TestFailureMessages: each case has a bug or a wrong setup, and lists what the error must say.
+// Each case has a bug or a setup error, and lists what the message must contain.
 func TestFailureMessages(t *testing.T) {
 	var mu sync.Mutex
 	nothing := func() (any, error) { return nil, nil }
@@ -232,8 +232,8 @@ func TestFailureMessages(t *testing.T) {
 	}
 }
 
-// TestLostWrites: a service answers before its log is on disk. The failure has one crash, and the
-// two requests that contradict each other.
+// A service responds before its log is durable. The minimized failure has one crash, and the two
+// conflicting requests.
 func TestLostWrites(t *testing.T) {
 	err := Find(t, Options{Model: history.ModelSet}, func(w *World) {
 		w.Process("store", func(_ context.Context, h *Host) error {
@@ -290,8 +290,8 @@ func TestLostWrites(t *testing.T) {
 		err.Error())
 }
 
-// TestFewRequests: connections break in the middle of a message. The failure does not keep the
-// requests that only count how many messages came before it.
+// Connections break in the middle of a message. The minimized failure drops the requests that only
+// advance the message count.
 func TestFewRequests(t *testing.T) {
 	t.Setenv("SIMTEST_SEED", "7")
 	err := Find(t, Options{Faults: []string{"reset"}}, func(w *World) {
@@ -322,8 +322,8 @@ func TestFewRequests(t *testing.T) {
 	require.Regexp(t, `(?s)fails with 1 fault and 1 request:.*FAULT  reset `, err.Error())
 }
 
-// TestCrashInSync: a service answers a moment before its log is on disk, so only a crash in the
-// middle of that shows it. The failure does not keep the requests that count how many came before.
+// A service responds just before its log is durable, so only a crash during the sync exposes it.
+// The minimized failure drops the requests that only advance the sync count.
 func TestCrashInSync(t *testing.T) {
 	t.Setenv("SIMTEST_SEED", "20")
 	err := Find(t, Options{Faults: []string{"crash"}}, func(w *World) {
@@ -367,7 +367,7 @@ func TestCrashInSync(t *testing.T) {
 		err.Error())
 }
 
-// TestRefused: a refused request is no operation, and a request without an answer stays open.
+// A definite failure is not part of the history, and an indeterminate request stays pending.
 func TestRefused(t *testing.T) {
 	ops := recorded([]event{
 		{client: 0, input: "refused"},
@@ -383,7 +383,7 @@ func TestRefused(t *testing.T) {
 	require.Equal(t, 7, ops[1].Output)
 }
 
-// TestRaceReport: what is left of a report of the race detector says where both sides are.
+// The abridged report of the race detector still shows both accesses.
 func TestRaceReport(t *testing.T) {
 	rule, text := describeExit("a log\n==================\nWARNING: DATA RACE\n"+
 		"Read at 0x1 by goroutine 2:\n  main.a()\n\n"+
@@ -395,8 +395,7 @@ func TestRaceReport(t *testing.T) {
 		"Previous write at 0x1 by goroutine 3:\n  main.b()", text)
 }
 
-// TestPlayUnknown: if a plan belongs to another test, Play says so, and not that the plan does not
-// fail.
+// If a plan belongs to another test, the replay says so, instead of passing.
 func TestPlayUnknown(t *testing.T) {
 	for _, what := range []string{"crash b at 1s for 1s", "bob #1"} {
 		t.Run(what, func(t *testing.T) {
@@ -407,7 +406,7 @@ func TestPlayUnknown(t *testing.T) {
 	}
 }
 
-// TestTooLate: the search ends before the time limit of go test, and shows what it has found.
+// The search stops before the timeout of go test, and reports what it has found.
 func TestTooLate(t *testing.T) {
 	report := ""
 	err := find(t, Options{Runs: 1e6}, oneProcess(func(*Host) {}), func(c *campaign) {
@@ -421,7 +420,7 @@ func TestTooLate(t *testing.T) {
 	require.NotContains(t, report, "0 of 10 replays")
 }
 
-// TestOrphan: a run ends and removes its directory when the test that started it dies.
+// A child exits and removes its directory when its parent is killed.
 func TestOrphan(t *testing.T) {
 	if os.Getenv(envPlan) != "" {
 		Check(t, Options{}, oneProcess(func(*Host) {
@@ -434,7 +433,7 @@ func TestOrphan(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestOrphan$", "-test.timeout=1m")
 	cmd.Env = append(os.Environ(), envPlan+"=seed 1 on 2026-01-31", envDir+"="+dir,
 		envMode+"=1")
-	require.Error(t, cmd.Run()) // its input ends at once
+	require.Error(t, cmd.Run()) // its input is closed at once
 	require.NoDirExists(t, dir)
 }
 
@@ -456,8 +455,7 @@ func TestPlanText(t *testing.T) {
 	}
 }
 
-// TestTwoCalls: a test may call Check only once, because the process of a run could not know which
-// call it belongs to.
+// A test may call Check only once, because a child could not know which call it belongs to.
 func TestTwoCalls(t *testing.T) {
 	setup := oneProcess(func(*Host) {})
 	require.NoError(t, Find(t, Options{Runs: 1}, setup))
@@ -465,7 +463,7 @@ func TestTwoCalls(t *testing.T) {
 	require.ErrorContains(t, err, "use t.Run for more")
 }
 
-// TestFailureOfTheTest: a run fails if a client fails the test, with or without ending itself.
+// A run fails if a client fails the test, whether or not it exits its goroutine.
 func TestFailureOfTheTest(t *testing.T) {
 	for name, fail := range map[string]func(t *testing.T){
 		"Error": func(t *testing.T) { t.Error("on purpose") },

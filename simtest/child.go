@@ -17,9 +17,9 @@ import (
 	"paxoscommit/internal/simtime"
 )
 
-// Each run is a child process. So it begins with fresh package variables, a panic or an exit is a
-// failure like any other, and leaked goroutines disturb no other run. The child is this test again,
-// with these variables.
+// Each run is a child process, so it starts with fresh package variables, a panic or an exit is an
+// ordinary failure, and leaked goroutines cannot affect other runs. The child executes the same
+// test, with these environment variables.
 const (
 	envPlan  = "SIMTEST_CHILD_PLAN"
 	envDir   = "SIMTEST_CHILD_DIR"
@@ -59,7 +59,7 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 		SlowSync: simtime.IsExact(t),
 	}
 	leaked := simtime.Bubble(t, func(*testing.T) {
-		time.Sleep(time.Until(p.day)) // certificates and ids are younger than the clock of a bubble
+		time.Sleep(time.Until(p.day)) // the bubble's clock starts in 2000, before certificates are valid
 		var tick func()
 		tick = func() {
 			_, _ = clock.WriteString(".")
@@ -71,7 +71,7 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 		cryptorand.Reader = seededReader{w.sim}
 		w.run(setup)
 	})
-	_ = clock.Truncate(0) // checking the history takes real time, which is no stall
+	_ = clock.Truncate(0) // checking the history takes real time, and is not a stall
 	w.isOver.Store(true)
 	if w.verdict.Rule == ruleShutdown && leaked != nil {
 		w.verdict.Text += "\nIts goroutines:\n\n" + shortStacks(leaked.Error())
@@ -83,7 +83,7 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 	return nil
 }
 
-// obeyParent prints the stacks when the parent asks for them, and exits when the parent dies.
+// watchParent prints the stacks when the parent requests them, and exits when the parent does.
 func obeyParent(dir string) {
 	// The runtime would not show the stack of a goroutine that is running.
 	quit := make(chan os.Signal, 1)
@@ -100,8 +100,8 @@ func obeyParent(dir string) {
 	}()
 }
 
-// seededReader replaces crypto/rand.Reader. Its bytes depend on the seed and the virtual time, and
-// not on earlier reads, so they stay the same when requests are left out.
+// seededReader replaces crypto/rand.Reader. Its bytes depend on the seed and the virtual time, not
+// on earlier reads, so they stay the same when minimization removes requests.
 type seededReader struct{ sim *simtime.World }
 
 func (s seededReader) Read(b []byte) (int, error) {

@@ -1,7 +1,7 @@
 // Package simtest is deterministic simulation testing for Go services. It runs the unchanged
 // processes of a distributed system in one test, in virtual time, and injects crashes, network
 // partitions and disk faults. It checks that the clients' history is linearizable, and that the
-// system recovers. A failure is shrunk, and printed as a timeline and a regression test.
+// system recovers. A failure is minimized, and printed as a timeline and a regression test.
 //
 //	func TestStore(t *testing.T) {
 //		simtest.Check(t, simtest.Options{Model: history.ModelRegister}, func(w *simtest.World) {
@@ -24,23 +24,24 @@
 //		})
 //	}
 //
-// docs/testing/simtest.md of this module is the guide.
+// The guide is docs/testing/simtest.md.
 //
-// # What the service needs
+// # Requirements on the service
 //
-//   - It takes its listener and its dialer from its configuration, and its file system if
+//   - It takes its listener and its dialer from its configuration, and also its file system if
 //     durability is to be tested.
 //   - It returns soon after its context is done, or its listener is closed.
 //   - It holds no mutex while it sleeps or waits for the network, because virtual time stalls while
-//     a goroutine waits for a mutex. A stall is reported. The command overlay lifts this limit.
+//     a goroutine waits for a mutex. A stall is reported. The runtime overlay (command
+//     simtest/overlay) lifts this restriction.
 //
 // # What is simulated
 //
-// Time, TCP, Host.FS and Host.Log. The clock begins at the next midnight, so that certificates are
-// valid. A packet takes up to a millisecond, and sometimes 200. Everything else is real:
-// goroutines, memory, and the files in Host.Dir. Package variables are shared by all processes of a
-// run, and survive their crashes.
+// Time, TCP, [Host.FS] and [Host.Log] are simulated. The clock starts at the next midnight, so that
+// certificates are valid. A packet takes up to a millisecond, and occasionally 200 ms. Everything
+// else is real: goroutines, memory, and the files in [Host.Dir]. Package variables are shared by
+// all processes of a run, and survive their crashes.
 //
-// The seed determines faults, delays, math/rand and crypto/rand.Reader. The order of goroutines and
-// math/rand/v2 follow from it only with the overlay.
+// The seed determines faults, delays, math/rand and crypto/rand.Reader. It determines goroutine
+// scheduling and math/rand/v2 only with the overlay.
 package simtest

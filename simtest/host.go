@@ -10,10 +10,11 @@ import (
 	"paxoscommit/internal/simtime"
 )
 
-// A Host is the machine of a process, as one life of the process sees it.
+// A Host is the simulated machine of a process, as one incarnation sees it. Each restart begins a
+// new incarnation.
 type Host struct {
 	Name string
-	Life int // from 1; each restart begins another one
+	Life int // The incarnation, from 1.
 
 	sim      *simtime.Host
 	w        *World
@@ -26,8 +27,8 @@ func (h *Host) Listen(network, address string) (net.Listener, error) {
 	return h.sim.Listen(network, address)
 }
 
-// DialContext is like that of a net.Dialer. The network must be TCP. The address is the name of a
-// process, and a port. The host itself is also called localhost.
+// DialContext is like net.Dialer.DialContext. The network must be TCP. The address is the name of a
+// process and a port; localhost is the host itself.
 //
 // Connections behave like a *net.TCPConn on Linux, and have its method CloseWrite.
 func (h *Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
@@ -36,7 +37,7 @@ func (h *Host) DialContext(ctx context.Context, network, address string) (net.Co
 	h.w.mu.Unlock()
 	to, port, err := net.SplitHostPort(address)
 	if err != nil || !strings.HasPrefix(network, "tcp") {
-		return h.sim.DialContext(ctx, network, address) // which says what is wrong
+		return h.sim.DialContext(ctx, network, address) // it returns the error
 	}
 	if ip := net.ParseIP(to); to == "" || to == "localhost" || ip != nil && ip.IsLoopback() {
 		to = h.Name
@@ -50,11 +51,11 @@ func (h *Host) DialContext(ctx context.Context, network, address string) (net.Co
 }
 
 // Dir returns a directory of real files, for code that calls package os. It does not test
-// durability: after a crash it has all that was written, synced or not, under the same path and
-// with the same modes. Use FS to test durability.
+// durability: after a crash it has everything that was written, synced or not, under the same path
+// and with the same modes. Use [Host.FS] to test durability.
 //
-// Real files cannot be fenced off from a crashed process. So a process that uses Dir restarts only
-// when its main has returned, or a minute late.
+// Real files cannot be fenced off from a crashed process. A process that uses Dir therefore
+// restarts only when its previous main has returned, or a minute late.
 func (h *Host) Dir() string {
 	dir, err := h.sim.Dir(h.w.root)
 	if err != nil {

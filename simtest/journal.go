@@ -22,7 +22,7 @@ const (
 	operationRecord                       // a call of Client.Do, or its return
 	hostRecord                            // a restart or an exit
 	messageRecord
-	reactingRecord // crashed lives react to their crash
+	reactingRecord // crashed incarnations are still running
 	quietRecord    // they have stopped
 	shutdownRecord // the processes are asked to return
 	failureRecord  // the first violation of a rule
@@ -38,7 +38,7 @@ type record struct {
 	Verdict *verdict      `json:",omitempty"`
 }
 
-// write ignores errors: the parent takes a journal without a verdict for a failure.
+// write ignores errors: the parent treats a journal without a verdict as a failure.
 func (j journal) write(r record) { _ = json.NewEncoder(j.file).Encode(r) }
 
 // verdict is what a child knows at the end of its run.
@@ -70,18 +70,19 @@ type result struct {
 
 	hasVerdict, isCleaned bool
 	failedIn              phase // of the first failure, or else at the end of the journal
-	isSuspect             bool  // a crashed life may have caused the failure
-	wasRepeated           bool  // with crashed lives silenced or frozen
+	isSuspect             bool  // a crashed incarnation may have caused the failure
+	wasRepeated           bool  // with crashed incarnations silenced or frozen
 }
 
-// phase says what was going on at a point of the journal.
+// phase is the state of the run at a point of the journal.
 type phase struct {
-	hasCrashed     bool // some process has, before the shutdown
-	isReacting     bool // a crashed life is running
+	hasCrashed     bool // some process crashed before the shutdown
+	isReacting     bool // a crashed incarnation is running
 	isShuttingDown bool
 }
 
-// happened reports whether a fault took effect. If the child died, that it began must do.
+// happened reports whether a fault took effect. If the child exited early, it is enough that the
+// fault began.
 func (r *result) happened(f simtime.Fault) bool {
 	_, began := r.began[f.String()]
 	return began && (!r.hasVerdict || slices.ContainsFunc(r.Effective, func(e simtime.Fault) bool {

@@ -8,33 +8,33 @@ import (
 	"time"
 )
 
-// A failed operation is always linearizable, so a system that is down forever passes the model. The
-// recovery phase closes that gap. After the last fault has healed:
+// A failed operation is always linearizable, so a system that is down forever satisfies the model.
+// The recovery phase checks liveness. After the last fault has healed:
 //
 //  1. Every process stays up.
 //  2. Every client that has called Do completes a new operation successfully.
-//  3. No operation keeps failing, also not for one key, while others succeed.
+//  3. No operation keeps failing while others succeed, even for a single key.
 //
-// Client.Next goes on until 2 and 3 hold, or patience runs out. Operations in Options.MayFail do
-// not count. A minimized plan lists its requests, so only 1 applies to it.
+// Client.Next continues until 2 and 3 hold, or until recoveryTimeout. Operations in Options.MayFail
+// are exempt. A minimized plan lists its requests, so only 1 applies to it.
 
 const (
 	// stableUptime is how long a process must have run before the run may end.
 	stableUptime = 5 * time.Second
-	// minFailures is how often an operation must fail to violate 3, unless its failures take half
-	// of the patience. A rare one gets few chances, and then the result is unknown.
+	// minFailures is how often an operation must fail to violate 3, unless its failures take half of
+	// recoveryTimeout. For a rare operation the result is unknown.
 	minFailures = 10
 
 	mayFailRemedy = "if it is meant to fail, list it in Options.MayFail"
 )
 
-// patience is how long a system has to recover, and how long a request may take.
+// recoveryTimeout is how long a system has to recover, and how long a request may take.
 func (w *World) patience() time.Duration { return time.Minute + w.options.Length }
 
 // healed returns when the recovery phase begins. It is final only after Options.Length.
 func (w *World) healed() time.Duration { return max(w.sim.Healed(), w.options.Length) }
 
-// process is the state of a process across its lives.
+// process is the state of a process across its incarnations.
 type process struct {
 	name              string
 	isUp              bool // false after it has returned by itself
@@ -63,7 +63,7 @@ func (w *World) exited(p *process, err error) {
 	}
 }
 
-// progress is what a client, or an operation of all clients, has achieved.
+// progress tracks the results of a client, or of an operation across all clients.
 type progress struct {
 	tally
 	lastSuccess time.Duration      // when the latest successful call began
@@ -132,8 +132,8 @@ func (w *World) awaitRecovery() {
 	}
 }
 
-// areProcessesStable reports whether the run can end. A process that has exited by itself is
-// watched until patience runs out, and must not exit in the second half of that time.
+// areProcessesStable reports whether the run can end. A process that exited by itself is watched
+// until recoveryTimeout, and must not exit in the second half of that time.
 func (w *World) areProcessesStable() bool {
 	now, healed := w.sim.Since(), w.healed()
 	w.mu.Lock()

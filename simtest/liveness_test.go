@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// afterCrash is a correct server in its first life, and the given one later.
+// afterCrash is a correct server in its first incarnation, and the given one later.
 func afterCrash(later func(h *Host) error) func(h *Host) error {
 	return func(h *Host) error {
 		if h.Life > 1 {

@@ -13,11 +13,11 @@ import (
 	"paxoscommit/internal/simtime"
 )
 
-// Replay is a regression test. It calls test, in which Check or Find runs this plan in place of
-// random ones. subtest is the name of the subtest that calls Check, or "". Checks in other subtests
-// are skipped. A failure prints the call to paste.
+// Replay is a regression test. It calls test, in which [Check] or [Find] runs this plan instead of
+// random ones. subtest names the subtest that calls Check, or is ""; checks in other subtests are
+// skipped. A failure prints the call of Replay to paste.
 //
-// The test also fails if a step of the plan does not happen, because it would then test nothing.
+// The test also fails if a step of the plan does not happen, because it would then be vacuous.
 func Replay(t *testing.T, test func(*testing.T), subtest, plan string) {
 	t.Helper()
 	if os.Getenv(envPlan) != "" { // a child gets the plan from its parent
@@ -67,9 +67,9 @@ func planToReplay(t *testing.T) string {
 }
 
 const (
-	// maxReplays is how often a plan is tried that does not run the same way each time.
+	// maxReplays is how often a nondeterministic plan is run.
 	maxReplays = 20
-	// identicalReplays is how many identical runs show that it does.
+	// identicalReplays is how many identical runs show that a plan is deterministic.
 	identicalReplays = 4
 )
 
@@ -107,7 +107,7 @@ func (c *campaign) replay(text string) error {
 	if complete == 0 {
 		return missed
 	}
-	// A few requests can all fail for a good reason. A run without faults shows a wrong address.
+	// A few requests can all fail legitimately. A run without faults exposes a wrong address.
 	faultFree := plan{seed: p.seed, day: p.day}
 	if r, err := c.run(faultFree, false); err != nil {
 		return err
@@ -129,7 +129,7 @@ func checkHosts(p plan, r result) error {
 	return nil
 }
 
-// describeReplay shows a whole run, without the lines of package testing about the child.
+// describeReplay formats a whole run, without the child's PASS and FAIL lines.
 func describeReplay(r result) string {
 	text := formatTimeline(labelRequests(r.timeline)) + "\n" + r.Text
 	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(r.output), "\n"), func(l string) bool {

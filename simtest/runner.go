@@ -30,10 +30,10 @@ type runner struct {
 	// failsWithoutRun reports whether an enclosing test fails in a child that runs nothing. It may
 	// check the results of its subtests, which only the parent has.
 	failsWithoutRun func() bool
-	// maxStall is how long the virtual time of a run may stand still, in real time.
+	// maxStall is how long virtual time may stand still, in real time.
 	maxStall time.Duration
-	// end is when the last run must end. Soon after it go test ends the test, and would leave the
-	// directory of a run behind.
+	// end is the deadline of the last run. Soon after it, go test kills the test, which would leave
+	// the directory of a run behind.
 	end time.Time
 }
 
@@ -89,9 +89,10 @@ func newRunner(t *testing.T) (*runner, error) {
 
 // run runs a plan. With trace, the timeline has every message.
 //
-// What a process does after its crash is no failure: a real one would be gone. But Go cannot kill
-// goroutines, and their panic or exit ends the whole child. So a suspect failure counts only if the
-// run also fails when crashed lives get no errors, and then when they get no sign of the crash.
+// What a process does after its crash is not a failure, because a real one would be gone. But Go
+// cannot kill goroutines, and their panic or exit terminates the whole child. A suspect failure
+// therefore counts only if the run also fails when crashed incarnations get no errors, and then
+// when they get no sign of the crash.
 func (p *runner) run(plan plan, trace bool) (r result, err error) {
 	for mode := simtime.Abandon; mode <= simtime.Freeze; mode++ {
 		earlier := r
@@ -122,8 +123,8 @@ func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error)
 	}
 	defer os.RemoveAll(dir)
 	cmd := exec.CommandContext(ctx, p.program, append(p.inputs.flags(dir), p.args...)...)
-	// One core, and no garbage collection: both change the order of goroutines.
-	// With -race each process would sleep for a second at its end.
+	// One core and no garbage collection, because both affect goroutine scheduling. Under -race, each
+	// process would also sleep for a second at exit.
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=1GiB", "GOTRACEBACK=all",
 		"GORACE="+os.Getenv("GORACE")+" atexit_sleep_ms=0",
 		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",randseednop=0", ","),
@@ -131,7 +132,7 @@ func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error)
 		envMode+"="+mode)
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
-	if _, err = cmd.StdinPipe(); err != nil { // the pipe ends when this process dies
+	if _, err = cmd.StdinPipe(); err != nil { // the pipe closes when this process exits
 		return r, err
 	}
 	cmd.WaitDelay = 5 * time.Second // a program that the service has started may keep them open
@@ -154,7 +155,7 @@ func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error)
 	return r, nil
 }
 
-// watch waits for the child, and ends it if its virtual time stalls.
+// watch waits for the child, and kills it if its virtual time stalls.
 func (p *runner) watch(cmd *exec.Cmd, dir string) (stalled bool, exit error) {
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()

@@ -17,7 +17,7 @@ type shrinker struct {
 	budget int
 }
 
-// shrink returns a smaller plan with the same failure, and its result.
+// shrink returns a minimized plan with the same failure, and its result.
 func (c *campaign) shrink(p plan, r result) (plan, result) {
 	s := &shrinker{c: c, plan: p, result: r, tries: 1, budget: c.shrinkRuns}
 	s.dropUnused()
@@ -90,8 +90,9 @@ func (c *campaign) measure(p plan, rule string, times int) (failed int, last res
 	return failed, last
 }
 
-// moved changes how faults begin that wait for an event, if the run then fails too. For such a
-// fault, and the time at which it has begun, ways returns what to try.
+// retrigger tries other triggers for each fault that waits for an event, and keeps the first with
+// which the run still fails. ways returns the candidates for a fault, given the time at which it
+// began.
 func moved(
 	faults []simtime.Fault, began map[string]time.Duration,
 	ways func(f simtime.Fault, at time.Duration) []simtime.Fault, fails func([]simtime.Fault) bool,
@@ -112,8 +113,8 @@ func moved(
 	}
 }
 
-// late makes a fault wait for the first event after a time. A fault in the 14th message needs the
-// 13 before it. A fault in the first message after 2.1 s needs none of them.
+// afterTime makes a fault wait for the first event after a time. A fault in the 14th message needs
+// the 13 before it, while a fault in the first message after 2.1 s needs none.
 func late(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 	for unit := 100 * time.Millisecond; unit >= time.Microsecond; unit /= 10 {
 		f.N, f.At = 1, at.Truncate(unit)
@@ -125,9 +126,9 @@ func late(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 	return ways
 }
 
-// timed makes a fault begin at a time, which is easier to read, and still happens when the fix
-// removes the event. It tries the moment before the event, and then a few after it, when a message
-// is in flight. How much of that arrives is chance.
+// timed makes a fault begin at a fixed time, which is easier to read, and still happens if the fix
+// removes the event. It tries the instant before the event, and then a few after it, when a message
+// is in flight. How much of that message arrives is random.
 func timed(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 	if f.Kind == "hold" { // its event says which write is held
 		return nil

@@ -12,11 +12,11 @@ import (
 // frame is a call in the stack of a goroutine, as the runtime prints it, without its arguments.
 var frame = regexp.MustCompile(`(?m)^(\S+?)(?:\([^()]*\))?(?: in goroutine \d+)?\n\t(.*):(\d+).*$`)
 
-// runtimes finds functions that say nothing of the program.
+// runtimes matches functions of the runtime and of package sync.
 var runtimes = regexp.MustCompile(`^(sync|runtime|internal/.*)\.|^panic$`)
 
-// shortStacks writes each goroutine on a few lines: what it waits for, and where. It leaves out
-// repetitions, those of the simulator, and the calls inside package sync.
+// shortStacks summarizes each goroutine: what it waits for, and where. It omits duplicates, the
+// simulator's frames, and those inside package sync.
 func shortStacks(text string) string {
 	ours := path.Dir(reflect.TypeFor[World]().PkgPath())
 	var all []string
@@ -52,7 +52,7 @@ var (
 	numbers   = regexp.MustCompile(`[0-9]+`)
 )
 
-// describeExit describes the death of a child process, by its output and its exit status.
+// describeExit describes the unexpected exit of a child, from its output and its exit status.
 func describeExit(output string, err error) (rule, text string) {
 	if _, race, ok := strings.Cut(output, "WARNING: DATA RACE\n"); ok {
 		race, _, _ = strings.Cut(race, "\n\nGoroutine ") // where both were created

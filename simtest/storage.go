@@ -8,17 +8,17 @@ import (
 	"paxoscommit/internal/simtime"
 )
 
-// An FS is the simulated file system of a host. Every call is a crash point. A crash keeps what
-// was synced, and of the rest:
+// An FS is the simulated file system of a host. Every call is a crash point. A crash keeps what was
+// synced, and of the rest:
 //
-//   - of each file a random prefix of its writes, the last of which may be torn at any byte;
+//   - a random prefix of each file's writes, the last of which may be torn at any byte;
 //   - a random subset of the creations, renames and removals. To make these durable, open their
 //     directory and sync it. Syncing a file does not sync its name.
 //
 // Its methods behave like their namesakes in package os on Linux. Paths use slashes, and the
-// working directory is the root. fs.ReadFile, fs.ReadDir and fs.Stat work, also with paths that
-// fs.ValidPath rejects. There are no permissions, links or locks. Files are in memory, and have at
-// most 256 MiB each.
+// working directory is the root. fs.ReadFile, fs.ReadDir and fs.Stat work, even with paths that
+// fs.ValidPath rejects. There are no permissions, links or locks. Files are in memory, and limited
+// to 256 MiB each.
 type FS struct{ sim *simtime.Host }
 
 // FS returns the file system of the host. It is separate from Dir and from the logs.
@@ -45,7 +45,7 @@ func (s *FS) OpenFile(name string, flag int, _ fs.FileMode) (*File, error) {
 // Mkdir is like os.Mkdir. It ignores the mode.
 func (s *FS) Mkdir(name string, _ fs.FileMode) error { return s.sim.Mkdir(name) }
 
-// Rename is like os.Rename. It is atomic, also in a crash.
+// Rename is like os.Rename. It is atomic, even across a crash.
 func (s *FS) Rename(oldName, newName string) error { return s.sim.Rename(oldName, newName) }
 
 // Remove is like os.Remove.
@@ -99,7 +99,7 @@ type Log struct {
 	unread []byte
 }
 
-// Read reads what the log had when it was opened, from the beginning.
+// Read reads, from the start, the contents that the log had when it was opened.
 func (l *Log) Read(b []byte) (int, error) {
 	n := copy(b, l.unread)
 	if l.unread = l.unread[n:]; n == 0 && len(b) > 0 {
@@ -112,5 +112,5 @@ func (l *Log) Read(b []byte) (int, error) {
 // inside a write of more than 512 bytes.
 func (l *Log) Write(b []byte) (int, error) { return l.sim.Write(b) }
 
-// Sync makes durable what was written. It takes as long as File.Sync.
+// Sync makes all writes durable. It takes as long as [File.Sync].
 func (l *Log) Sync() error { return l.sim.Sync() }

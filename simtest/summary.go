@@ -78,7 +78,7 @@ func (s *summary) vacuous(o Options) error {
 	return nil
 }
 
-// String returns the pass line.
+// String returns the summary line of a pass.
 func (s *summary) String() string {
 	var faults, operations []string
 	for _, kind := range slices.Sorted(maps.Keys(s.faults)) {

@@ -22,7 +22,7 @@ func replayed(t *testing.T, o Options, steps string, setup func(*World)) (err er
 	return err
 }
 
-// searched runs a campaign without shrinking, and returns its pass line or its error.
+// searched runs a campaign without minimization, and returns its summary or its error.
 func searched(t *testing.T, o Options, setup func(*World)) (passLine string, err error) {
 	t.Helper()
 	var c *campaign
@@ -45,7 +45,7 @@ func accept(h *Host, handle func(net.Conn)) error {
 	return err
 }
 
-// serve answers a line with a number, one request at a time. An error closes the connection.
+// serve responds to each line with a number, one request at a time. An error closes the connection.
 func serve(h *Host, respond func(line string) (int, error)) error {
 	var mu sync.Mutex
 	return accept(h, func(c net.Conn) {

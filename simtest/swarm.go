@@ -16,11 +16,11 @@ type swarm struct {
 	kinds              []string // those that can occur in this system
 	processes, clients []string
 	links              [][2]string // dialer and listener, in the run without faults
-	spareLinks         [][2]string // all others: a failover may use them
+	spareLinks         [][2]string // all other links, which a failover may use
 	events             map[string]int
 }
 
-// faultKind says how a kind of fault is drawn.
+// faultKind describes how a kind of fault is drawn.
 type faultKind struct {
 	weight     int
 	isPossible func(s *swarm) bool
@@ -83,7 +83,7 @@ func (s *swarm) hasPeers() bool {
 	})
 }
 
-// maxFaults is how many faults a run has at most, without those on spare links.
+// maxFaults is the most faults of a run, not counting those on failover links.
 const maxFaults = 7
 
 func pick[T any](r *rand.Rand, all []T) T { return all[r.IntN(len(all))] }
@@ -97,7 +97,7 @@ func (s *swarm) draw(seed uint64) (faults []simtime.Fault) {
 		faultKinds[f.Kind].aim(s, r, &f)
 		faults = append(faults, f)
 	}
-	// A fault on a spare link waits for its first dial. It costs nothing if no failover happens.
+	// A fault on a failover link waits for its first dial. It costs nothing if no failover happens.
 	for i := 0; i < 2 && len(s.spareLinks) > 0; i++ {
 		kind := pick(r, kinds)
 		if slices.Contains([]string{"cut", "mute", "slow", "hold", "reset"}, kind) {
@@ -112,7 +112,7 @@ func (s *swarm) draw(seed uint64) (faults []simtime.Fault) {
 	return faults
 }
 
-// drawKinds returns one to three kinds, or sometimes all, each as often as its weight says.
+// drawKinds returns one to three kinds, or sometimes all, in proportion to their weights.
 func (s *swarm) drawKinds(r *rand.Rand) []string {
 	var all []string
 	for _, kind := range s.kinds {

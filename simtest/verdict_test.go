@@ -21,8 +21,7 @@ import (
 	"paxoscommit/checker/history"
 )
 
-// TestCrashedProcessIsNotBlamed: each reaction to an error is harmless after a crash, and a failure
-// in the next life.
+// Each reaction to an error is harmless after a crash, and a failure in the next incarnation.
 func TestCrashedProcessIsNotBlamed(t *testing.T) {
 	const plan = "crash server in sync server #1 for 1s; alice #1; alice #20"
 	for name, react := range map[string]func(*testing.T, *Host, error){
@@ -73,7 +72,7 @@ func TestLateReactionsToACrashAreNotBlamed(t *testing.T) {
 	}
 }
 
-// TestExitOnCancelIsNotBlamed: a handler of SIGTERM does this.
+// A handler of SIGTERM exits like this.
 func TestExitOnCancelIsNotBlamed(t *testing.T) {
 	require.NoError(t, replayed(t, Options{}, "crash a at 1s for 1s", func(w *World) {
 		w.Process("a", func(ctx context.Context, _ *Host) error {
@@ -84,8 +83,8 @@ func TestExitOnCancelIsNotBlamed(t *testing.T) {
 	}))
 }
 
-// TestRepeatedRunCancelsContexts: log.Fatal makes every run be repeated. Goroutines that watch the
-// context must still stop at the crash, and still check their invariants at the end.
+// log.Fatal causes every run to be repeated. Goroutines that watch the context must still stop at
+// the crash, and still check their invariants at the end.
 func TestRepeatedRunCancelsContexts(t *testing.T) {
 	err := replayed(t, Options{}, "crash server at 1s for 1s", func(w *World) {
 		w.Process("server", func(ctx context.Context, h *Host) error {
@@ -154,7 +153,7 @@ func TestOperationNames(t *testing.T) {
 	}
 }
 
-// TestCrashedProcessNeedNotReturn: it may even retry forever without a delay.
+// A crashed process may even retry forever without a delay.
 func TestCrashedProcessNeedNotReturn(t *testing.T) {
 	server := func(h *Host) error {
 		err := correct(h)
@@ -211,7 +210,7 @@ func TestFailureInCleanup(t *testing.T) {
 	}
 }
 
-// TestVacuousSetup: these are errors of the setup, so Find does not take them for a bug.
+// These are setup errors, so Find does not report them as bugs.
 func TestVacuousSetup(t *testing.T) {
 	for want, c := range map[string]struct {
 		o     Options
@@ -259,7 +258,7 @@ func TestPassLine(t *testing.T) {
 		`successes: drop 0 of \d+, read [1-9]\d* of \d+; .* Host.Dir was not tested`, line)
 }
 
-// TestDeterminismIsMeasured: the answers come from a generator that the seed controls, or not.
+// The responses come from a generator that the seed does or does not control.
 func TestDeterminismIsMeasured(t *testing.T) {
 	for want, draw := range map[string]func() any{
 		"was identical": func() any { return rand.Text() },
@@ -297,7 +296,7 @@ func TestReplayReportsMissedStep(t *testing.T) {
 	}
 }
 
-// TestReplayPassesIfNoReadSucceeds: a fixed system may fail the read that was stale.
+// A fixed system may fail the read that was stale.
 func TestReplayPassesIfNoReadSucceeds(t *testing.T) {
 	o := Options{Model: history.ModelRegister}
 	require.NoError(t, replayed(t, o, "alice #1", client(func(c *Client) {
@@ -331,7 +330,7 @@ func TestReplayRunsOnlyItsSubtest(t *testing.T) {
 	require.Equal(t, []string{"b c"}, ran) // it fails in each child, which must not count
 }
 
-// TestChildInputsReachTheTestCache: go test invalidates a cached pass by this log of the parent.
+// go test invalidates a cached pass by this log of the parent.
 func TestChildInputsReachTheTestCache(t *testing.T) {
 	if config := os.Getenv("TEST_CONFIG"); config != "" {
 		Check(t, Options{Runs: 1}, oneProcess(func(h *Host) {
@@ -365,8 +364,8 @@ func TestUnsupportedAddresses(t *testing.T) {
 	})))
 }
 
-// TestSearchFinds: each bug needs a fault that the search must draw. They are found within the
-// first seeds. Should the scheduler hide one there, many later seeds show it too.
+// Each bug needs a fault that the search must draw. They are found within the first seeds. If the
+// scheduler hides one there, many later seeds also expose it.
 func TestSearchFinds(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults []string

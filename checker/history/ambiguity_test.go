@@ -10,7 +10,7 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// The second write may have failed, and then the read is right. The field that says so may have any
+// If the second write failed, the read is correct. The field that reports the failure may have any
 // name.
 func TestViolationDoesNotDependOnHowAFailureIsCalled(t *testing.T) {
 	for more, want := range map[string]checker.Verdict{
@@ -71,7 +71,7 @@ func TestWordForAFailureInEachLineTellsNothing(t *testing.T) {
 	}
 }
 
-// A client that gets no answer may leave out the field for the answer.
+// A client that gets no response may omit the result field.
 func TestViolationDoesNotDependOnAMissingAnswer(t *testing.T) {
 	for _, tt := range []struct {
 		put, lost, get string
@@ -206,7 +206,7 @@ func TestViolationDoesNotDependOnALineThatIsThereTwice(t *testing.T) {
 	require.Equal(t, checker.Violated, r.Verdict)
 }
 
-// A cas may answer with the value that it found. Then it is not known whether it took effect.
+// A cas may return the value that it found. Then it is not known whether it took effect.
 func TestViolationDoesNotDependOnWhatACasAnswers(t *testing.T) {
 	for answer, want := range map[string]checker.Verdict{
 		`"result":7`: checker.Unknown, `"result":null`: checker.Unknown, `"result":false`: checker.Holds,
@@ -232,8 +232,8 @@ func TestTimesInTwoUnits(t *testing.T) {
 	}
 }
 
-// An end of 0 means that no answer came, but 0.6 is a time, also if the whole history takes less
-// than a second.
+// An end of 0 means no response, but 0.6 is a timestamp, even if the whole history takes less than
+// a second.
 func TestTimesFromZero(t *testing.T) {
 	for _, times := range [][]string{
 		{`"start":0,"end":0.6`, `"start":1,"end":1.6`, `"start":2,"end":2.6`},

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// Of three lost updates a report explains one, and counts all.
+// With three lost updates, the report explains one and counts all.
 func TestReportsCountAnomalies(t *testing.T) {
 	var text strings.Builder
 	event := func(process int, typ, saw string, round int) {

@@ -11,8 +11,8 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// bankOps is a correct history of n operations on 3 accounts, half of them reads, by 3 clients at
-// once. The first operation has no answer.
+// bankOps returns a correct history of n operations on 3 accounts by 3 concurrent clients. Half are
+// reads, and the first operation is indeterminate.
 func bankOps(n int) (opening []int64, ops []models.BankOp) {
 	opening = []int64{100, 100, 100}
 	rng := rand.New(rand.NewPCG(3, 3))

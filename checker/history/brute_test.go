@@ -14,8 +14,9 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// The dumb reference tries every order of the operations, and every choice of open operations, on a
-// map from names to decoded JSON. It shares only the events with the checkers that it tests.
+// The brute-force reference tries every order of the operations, and every subset of the
+// indeterminate ones, on a map from names to decoded JSON. It shares only the events with the
+// checkers under test.
 
 type bruteOp struct {
 	process      int
@@ -25,8 +26,7 @@ type bruteOp struct {
 	open, failed bool
 }
 
-// bruteOps returns the operations of events, by the number of their invocation, and the opening
-// state.
+// bruteOps returns the operations in invocation order, and the initial state.
 func bruteOps(all []events.Event) (ops []*bruteOp, opening map[string]any) {
 	opening = map[string]any{}
 	running := map[int]*bruteOp{}
@@ -83,7 +83,7 @@ func decode(raw json.RawMessage) (v any) {
 	return v
 }
 
-// bruteSearch reports whether the remaining operations can be put in order from this state.
+// bruteSearch reports whether the remaining operations can be linearized from this state.
 func bruteSearch(model models.Model, state map[string]any, rest []*bruteOp) bool {
 	done := true
 	firstReturn := math.MaxInt
@@ -92,7 +92,7 @@ func bruteSearch(model models.Model, state map[string]any, rest []*bruteOp) bool
 		firstReturn = min(firstReturn, op.ret)
 	}
 	if done {
-		return true // Open operations need never happen.
+		return true // Indeterminate operations need not take effect.
 	}
 	for i, op := range rest {
 		if op.call > firstReturn {
@@ -108,7 +108,7 @@ func bruteSearch(model models.Model, state map[string]any, rest []*bruteOp) bool
 	return false
 }
 
-// bruteStep returns every state that op can lead to with the answer that it had.
+// bruteStep returns every state that op can lead to, given its response.
 func bruteStep(model models.Model, state map[string]any, op *bruteOp) []map[string]any {
 	next := maps.Clone(state)
 	same := []map[string]any{next}

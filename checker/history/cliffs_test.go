@@ -23,8 +23,8 @@ import (
 type workload struct {
 	clients, ops int
 	values       int // How many values there are to write; 0: each is written once.
-	lost         int // Of a hundred operations, how many have no answer; half of them took effect.
-	cas          int // Of a hundred operations, how many are a cas.
+	lost         int // The percentage of indeterminate operations; half of them take effect.
+	cas          int // The percentage of cas operations.
 }
 
 func (l workload) String() string {
@@ -79,7 +79,7 @@ func (l workload) generate(seed uint64) []registerOp {
 	for len(ops) < l.ops {
 		c := &running[rng.IntN(l.clients)]
 		if !c.applied {
-			if rng.IntN(200) < l.lost { // The operation never takes effect, and has no answer.
+			if rng.IntN(200) < l.lost { // The operation is indeterminate, and never takes effect.
 				op := &ops[c.op]
 				op.Open, op.next = true, 1+int64(rng.IntN(max(1, l.values)))
 				if l.values == 0 {
@@ -114,7 +114,7 @@ func (l workload) generate(seed uint64) []registerOp {
 	return ops
 }
 
-// ours makes a History of the operations.
+// ours converts the operations to a History.
 func ours(ops []registerOp) *search.History {
 	all := make([]search.Operation, len(ops))
 	for i, op := range ops {
@@ -129,7 +129,7 @@ func ours(ops []registerOp) *search.History {
 	return search.NewHistory([]int64{0}, all)
 }
 
-// theirs makes operations for porcupine, and a plain model as people write it for porcupine.
+// theirs converts the operations for Porcupine, with a typical hand-written model.
 func theirs(ops []registerOp) (porcupine.Model, []porcupine.Operation) {
 	all := make([]porcupine.Operation, len(ops))
 	for i, op := range ops {
@@ -153,13 +153,13 @@ func theirs(ops []registerOp) (porcupine.Model, []porcupine.Operation) {
 	}, all
 }
 
-// BenchmarkCliffs judges histories that grow in length and in clients, by Judge and by porcupine
-// with a plain model. One run of each is enough:
+// BenchmarkCliffs compares this checker with Porcupine on histories of growing length and
+// concurrency. One run of each is enough:
 //
 //	go test -run '^$' -bench Cliffs -benchtime 1x -timeout 1h ./checker/history
 //
-// The figure "verdict" is 1 for holds and 0 for unknown. Porcupine has 8 seconds. If they are not
-// enough, it gets no longer history of that kind.
+// The metric "verdict" is 1 for Holds and 0 for Unknown. Porcupine has 8 seconds, and skips longer
+// histories of a kind once it has timed out.
 func BenchmarkCliffs(b *testing.B) {
 	for _, w := range []workload{
 		{}, {lost: 1}, {values: 5}, {values: 5, lost: 1}, {cas: 30}, {values: 5, cas: 30},
@@ -190,12 +190,12 @@ func BenchmarkCliffs(b *testing.B) {
 	}
 }
 
-// A caller makes the next invocation of a busy history. It also returns a function that lets the
-// operation take effect and returns the answer.
+// A caller returns the next invocation of a busy history, and a function that applies the operation
+// and returns its result.
 type caller func(rng *rand.Rand, process int) (events.Event, func() any)
 
-// busy is a correct history in which all clients are always in an operation. Of a hundred
-// operations, lost have no answer, half of which took effect.
+// busy returns a correct history in which every client always has a pending operation. lost is the
+// percentage of indeterminate operations, half of which take effect.
 func busy(ops, clients, lost int, next caller) []events.Event {
 	rng := rand.New(rand.NewPCG(7, 7))
 	type client struct {
@@ -355,7 +355,7 @@ func BenchmarkModels(b *testing.B) {
 	}
 }
 
-// BenchmarkFile reads, loads and judges a file of a million operations by 64 clients.
+// BenchmarkFile parses, loads and checks a file of a million operations by 64 clients.
 func BenchmarkFile(b *testing.B) {
 	var text bytes.Buffer
 	ops := workload{clients: 64, ops: 1_000_000}.generate(1)

@@ -177,7 +177,7 @@ func simObjects(r *rand.Rand, kind string) []*simOp {
 	return ops
 }
 
-// linearizable asks porcupine about each key.
+// linearizable checks each key with Porcupine.
 func linearizable(kind string, ops []*simOp) bool {
 	byKey := map[string][]porcupine.Operation{}
 	for _, o := range ops {

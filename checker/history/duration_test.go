@@ -11,8 +11,8 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// Each history writes 1, then 2, and then reads 1. So it holds only if the last two operations ran
-// at once, or if the second one got no answer.
+// Each history writes 1, then 2, and then reads 1. It is linearizable only if the last two
+// operations are concurrent, or if the second write is indeterminate.
 func TestRecordsMayHaveADurationForTheirEnd(t *testing.T) {
 	const day = `"start":"2026-01-01T00:00:0`
 	for _, tt := range []struct {

@@ -55,7 +55,8 @@ var withTexts = map[string]string{
 		"0 :ok :write \"B\"\n0 :invoke :read nil\n0 :ok :read \"A\"\n",
 }
 
-// In a file that is not UTF-8, different texts stay different: it is read rightly, or refused.
+// In a file that is not UTF-8, distinct strings stay distinct: it is decoded correctly, or
+// rejected.
 func TestTextsThatAreNotUTF8StayDifferent(t *testing.T) {
 	for name, text := range withTexts {
 		t.Run(name, func(t *testing.T) {
@@ -81,7 +82,7 @@ func TestTextsThatAreNotUTF8StayDifferent(t *testing.T) {
 func TestTableInNoEncodingIsRefused(t *testing.T) {
 	const names = "client,op,key,value,start,end,note\n"
 	for rows, line := range map[string]int{
-		"w,put,\xfc,1,1,2,\nw,put,\x81,1,3,4,\n":        3, // No character of Windows-1252.
+		"w,put,\xfc,1,1,2,\nw,put,\x81,1,3,4,\n":        3, // Unassigned in Windows-1252.
 		"w,put,ü,1,1,2,\nw,put,\xfc,1,3,4,\n":           3,
 		"w,put,\xfc,1,1,2,\nw,put,ü,1,3,4,\n":           2,
 		"w,put,ü,1,1,2,\nw,put,ü,1,3,4,cut off: \xc3\n": 0, // A note may be anything.
@@ -95,7 +96,7 @@ func TestTableInNoEncodingIsRefused(t *testing.T) {
 	}
 }
 
-// A writer that is cut off adds no line break. With one, a short last row is like any other.
+// A truncated file has no final line break. With one, a short last row is like any other.
 func TestTableThatWasCutOffIsRefused(t *testing.T) {
 	const whole = "client;op;key;value;start;end;status\nw1;put;x;1;1;5;ok\n"
 	const short = "w2;get;x;1;11;15" // Some programs leave out empty cells.
@@ -109,7 +110,7 @@ func TestTableThatWasCutOffIsRefused(t *testing.T) {
 	}
 }
 
-// The last cell of a file without a last line break may be cut off, as 15 to 1. No violation rests
+// Without a final line break, the last cell may be truncated, as 15 to 1. No violation may depend
 // on that alone.
 func TestLastCellMayBeCutOff(t *testing.T) {
 	const names = "start,client,op,end,value\n"

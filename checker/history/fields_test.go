@@ -18,7 +18,7 @@ import (
 	"paxoscommit/checker/history/internal/reader"
 )
 
-// textReport returns the text of the report about a history, or of the error that refuses it.
+// textReport returns the text report on a history, or the error that rejects it.
 func textReport(t *testing.T, text string, o ReadOptions) string {
 	t.Helper()
 	h, err := ReadWith(strings.NewReader(text), o)
@@ -151,13 +151,13 @@ func TestRolesOfColumns(t *testing.T) {
 		{gotFailed + "1,5,6,ok", "", "^Ok"},
 		{"op,value,result,attempt,start,end put,1,,,1,2 get,,1,1,3,4 get,,1,,5,6", "", "^Ok"},
 
-		// A second reading keeps the roles that were passed.
+		// Reparsing keeps the roles that were passed.
 		{"was,value,start,end,if_match put,a,1,2, put,b,3,4,a get,b,5,6,", "op=was", "^Ok"},
 
 		{nginx, "", "^Unknown.*--field result=body"},
 		{grpc, "", "^Unknown.*--field status=grpc.code"},
 
-		// A column that may be part of the key puts a pass in doubt as well as a violation.
+		// A column that may be part of the key makes a pass ambiguous, as well as a violation.
 		{tenants + "1,5,6", "", "^Unknown.*--field key=tenant --field key=key"},
 		{tenants + "2,5,6", "", "^Unknown.*--field tenant=-"},
 		{tenants + "1,5,6", "key=tenant,key=key", "^Ok"},
@@ -469,9 +469,9 @@ func TestSpansThatAreOneOperation(t *testing.T) {
 	for rest, want := range map[string]string{
 		// Only the server knows the value.
 		span(3, 0, 3, "get", `{"key":"x"}`, 30) + span(4, 3, 2, "get", one, 31): "^Illegal.* of 3 op",
-		// The server's own steps are no operations.
+		// The server's internal spans are not operations.
 		span(3, 2, 2, "handle", "", 21) + span(4, 3, 1, "get", one, 30): "^Ok.* of 2 op",
-		// A span that is left out may have changed the key.
+		// An ignored span may have changed the key.
 		span(3, 0, 3, "undo", `{"key":"x"}`, 28) + span(4, 0, 3, "get", one, 40): `^Unknown.*"undo"`,
 		span(3, 0, 3, "undo", `{"key":"y"}`, 28) + span(4, 0, 3, "get", one, 40): "^Illegal",
 		// Spans below an operation are operations too on another key, or as writes below a read.
@@ -640,7 +640,7 @@ func TestCostIsLinear(t *testing.T) {
 	}
 }
 
-// No read returns the lost write, but only it can have made the comparison fail.
+// No read returns the indeterminate write, but only it can have made the comparison fail.
 func TestFailedComparisonMayObserveALostWrite(t *testing.T) {
 	for start, want := range map[string]string{"3": "^Ok", "9": "^Illegal"} {
 		require.Regexp(t, want, textReport(t, "client,op,value,old,start,end,status\n"+
@@ -674,7 +674,7 @@ func TestReadAgainKeepsTheFields(t *testing.T) {
 	require.Equal(t, "violated", again.Judge(testBudget).Verdict.String())
 }
 
-// A long stream cannot be read again, so a doubt about one of its columns stands.
+// A long stream cannot be reparsed, so an ambiguity about one of its columns stands.
 func TestAbortedStepsOfASessionAreSeparateTransactions(t *testing.T) {
 	text := "w(1,1,0,-1)\nw(1,2,0,-1)\nw(1,3,0,1)\nr(1,3,1,2)\n"
 	require.Contains(t, textReport(t, text, ReadOptions{}), "(2 ok, 2 failed, 0 indeterminate)")

@@ -17,7 +17,7 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// judged reads a history without a model, and returns the first words of its report.
+// readVerdict reads a history without a model, and returns the first words of its report.
 func judgedAs(t *testing.T, text string) (models.Model, checker.Verdict) {
 	t.Helper()
 	h := read(t, 0, text)
@@ -25,14 +25,14 @@ func judgedAs(t *testing.T, text string) (models.Model, checker.Verdict) {
 	return models.ModelOf(h), r.Verdict
 }
 
-// A sample is a history with one answer in < >. It holds, and with the wrong answer in that place
-// it does not.
+// A sample is a history with one response in < >. It is linearizable, but not with the wrong
+// response in that place.
 type sample struct {
 	name, wrong, text string
 	model             models.Model
 }
 
-// forms returns a history of each form that Read knows.
+// forms returns a history in each format that Read supports.
 func forms(t *testing.T) []sample {
 	t.Helper()
 	text, err := os.ReadFile("testdata/forms.txt")
@@ -74,7 +74,8 @@ func TestEachFormIsReadRightly(t *testing.T) {
 	}
 }
 
-// Each history is the same in another encoding, with other ends of lines, in a list, and so on.
+// Each history has the same verdict in another encoding, with other line endings, in an array, and
+// so on.
 func TestEncodingsAndEndsOfLinesDoNotMatter(t *testing.T) {
 	utf16Of := func(order binary.AppendByteOrder, mark string) func(string) string {
 		return func(text string) string {
@@ -111,7 +112,7 @@ func TestEncodingsAndEndsOfLinesDoNotMatter(t *testing.T) {
 	}
 }
 
-// A history is read in parts of any size, also of one byte.
+// The reader may return chunks of any size, down to one byte.
 func TestReaderThatGivesLittleIsEnough(t *testing.T) {
 	for _, f := range forms(t) {
 		text := strings.NewReplacer("<", "", ">", "").Replace(f.text)
@@ -128,7 +129,7 @@ type oneByte struct{ io.Reader }
 
 func (r oneByte) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(1, len(p))]) }
 
-// A client whose answer is missing goes on, and may hold the lock that it asked for.
+// A client continues after an indeterminate operation, and may hold the lock that it requested.
 func TestClientKeepsItsLocksWhenAnAnswerIsMissing(t *testing.T) {
 	for rows, want := range map[string]checker.Verdict{
 		"a,lock,1,2,timeout a,unlock,3,4,ok b,lock,5,6,ok":                 checker.Holds,
@@ -144,7 +145,7 @@ func TestClientKeepsItsLocksWhenAnAnswerIsMissing(t *testing.T) {
 	}
 }
 
-// Records are kept until all were read, and a long file does not fit into memory at once.
+// Records are buffered until the end, while the window over a long file is reused.
 func TestManyRecordsKeepTheirValues(t *testing.T) {
 	var text strings.Builder
 	for i := range 5000 {

@@ -12,17 +12,17 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// A generator makes small histories out of bytes: a correct system whose answers are, here and
-// there, replaced by others. Few values and keys, so that wrong answers are near misses.
+// A generator builds small histories from bytes: a correct system, some of whose responses are
+// replaced. It uses few keys and values, so that wrong responses are near misses.
 //
-// An operation takes effect at any moment between its call and its return. Without that, no
-// operation would see one that returns after it, which is where a checker can go wrong.
+// An operation takes effect at any instant between its invocation and its response. Otherwise no
+// operation would observe one that returns later, which is where a checker can go wrong.
 type generator struct {
 	model  models.Model
 	bytes  []byte
 	state  map[string]any
 	events []events.Event
-	lost   []*bruteOp // Without an answer, but they may still take effect.
+	lost   []*bruteOp // Indeterminate operations that may still take effect.
 	wrote  []any      // All values that operations write.
 	keys   int        // How many there are.
 	few    bool       // Equal values are common.
@@ -30,11 +30,11 @@ type generator struct {
 	texts  bool       // Registers hold texts, to which others are appended.
 }
 
-// A request is an operation that runs.
+// A request is a pending operation.
 type request struct {
 	bruteOp
 	asked json.RawMessage
-	end   events.Event // How it will end; without a type until the operation has taken effect.
+	end   events.Event // Its completion; without a type until it has taken effect.
 }
 
 // next returns a number below n, and 0 when the bytes have run out.
@@ -47,7 +47,7 @@ func (g *generator) next(n int) int {
 	return b % n
 }
 
-// generate returns a history of at most maxOps operations, of which clients run at once.
+// generate returns a history of at most maxOps operations by concurrent clients.
 func generate(model models.Model, data []byte, clients, maxOps int) []events.Event {
 	g := generator{model: model, bytes: data, state: map[string]any{}}
 	g.reads = model == models.ModelSet && g.next(2) == 0
@@ -78,7 +78,7 @@ func generate(model models.Model, data []byte, clients, maxOps int) []events.Eve
 			op := bruteOp{process: p, f: e.F, key: e.Key, arg: decode(e.Value)}
 			running[p] = &request{bruteOp: op, asked: e.Value}
 		case r == nil && g.next(8) == 0:
-			return g.events // What still runs has no end.
+			return g.events // Pending operations never complete.
 		case r == nil:
 		case r.end.Type == 0:
 			r.end = g.serve(r)
@@ -134,7 +134,7 @@ func (g *generator) scalar() any {
 // writes are the micro-operations of transactions that write.
 var writes = map[models.Model]string{models.ModelKV: "w", models.ModelAppend: "append"}
 
-// written is mostly a new value, as zones and the levels of transactions need that.
+// written usually returns a new value, as the zone algorithm and the isolation checker require.
 func (g *generator) written() any {
 	v := g.scalar()
 	if !g.few && !g.texts && g.next(8) > 0 {
@@ -233,8 +233,7 @@ func (g *generator) apply(op *bruteOp) bool {
 	return len(next) > 0
 }
 
-// answer returns what an operation saw that has just taken effect, or something else if the answer
-// is to be wrong.
+// answer returns the result of an operation that has just taken effect, or a wrong one.
 func (g *generator) answer(before map[string]any, op *request, wrong bool) json.RawMessage {
 	switch op.f {
 	case "contains":

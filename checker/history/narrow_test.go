@@ -11,8 +11,7 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// The narrow search, which leaves out configurations, comes to the verdict of the wide one, which
-// keeps all. That also holds where the narrow search must go back.
+// The beam search reaches the same verdict as the exhaustive search, even where it must backtrack.
 func TestNarrowSearchAgreesWithTheWideOne(t *testing.T) {
 	rng := rand.New(rand.NewPCG(10, 10))
 	count, wentBack := map[checker.Verdict]int{}, 0
@@ -34,7 +33,7 @@ func TestNarrowSearchAgreesWithTheWideOne(t *testing.T) {
 		if narrow.Trouble > 0 {
 			wentBack++
 		}
-		// Where the narrow search gives up early, it must leave the verdict to the wide one.
+		// Where the beam search gives up early, the exhaustive search must decide.
 		got := h.DirectWithin(search.NewMeter(20*testBudget), 1+rng.IntN(16), false)
 		require.Equal(t, want, got.Verdict)
 		count[want]++
@@ -42,8 +41,8 @@ func TestNarrowSearchAgreesWithTheWideOne(t *testing.T) {
 	require.Greater(t, min(count[checker.Holds], count[checker.Violated], wentBack), 40)
 }
 
-// Without the narrow search, 32 busy clients cost two million steps for 100 operations. The third
-// history has places where the search must go back, and would begin anew without its marks.
+// Without the beam search, 32 busy clients cost two million steps for 100 operations. The third
+// history needs backtracking, which would restart from the beginning without checkpoints.
 func TestBusyClientsStayCheap(t *testing.T) {
 	for _, c := range []struct {
 		workload
@@ -58,8 +57,7 @@ func TestBusyClientsStayCheap(t *testing.T) {
 	}
 }
 
-// For each checker there are histories whose verdict it is the first to know, so none may be left
-// out.
+// Each checker is the first to decide some histories, so none is redundant.
 func TestEachCheckerWinsSomeRaces(t *testing.T) {
 	won := map[string]int{}
 	for seed := range uint64(60) {

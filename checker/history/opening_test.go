@@ -17,7 +17,7 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// assumed judges events whose file does not say how the system began.
+// assumed checks events without a given initial state.
 func assumed(t testing.TB, model models.Model, all []events.Event) (*search.History, search.Result) {
 	t.Helper()
 	l, err := models.NewLoader(model)
@@ -32,7 +32,7 @@ func assumed(t testing.TB, model models.Model, all []events.Event) (*search.Hist
 	return h, r
 }
 
-// register makes events of words such as "0 write 1" (a call), "0 ok" and "1 ok 3".
+// register builds events from lines such as "0 write 1" (an invocation), "0 ok" and "1 ok 3".
 func register(t testing.TB, text string) (all []events.Event) {
 	t.Helper()
 	calls := map[int]events.Event{}
@@ -107,8 +107,8 @@ func TestFirstReadTellsHowARegisterBegan(t *testing.T) {
 	}
 }
 
-// Random histories of a register that began with 0 must have the same verdict as with a line that
-// says so, or be Unknown.
+// Random histories of a register that starts as 0 must have the same verdict as with an "open"
+// event, or be Unknown.
 func TestAssumedRegistersHaveTheRightVerdict(t *testing.T) {
 	rng := rand.New(rand.NewPCG(13, 13))
 	count := map[checker.Verdict]int{}
@@ -135,7 +135,7 @@ func TestAssumedRegistersHaveTheRightVerdict(t *testing.T) {
 			require.Fail(t, "a right history is called illegal", "%v", ops)
 		}
 		if want == checker.Violated && r.Verdict == checker.Holds {
-			// Then the history must hold for another first value.
+			// Then the history must be linearizable for another initial value.
 			other := false
 			for v := range 4 {
 				told[0].Value = events.Marshal(v)
@@ -148,10 +148,10 @@ func TestAssumedRegistersHaveTheRightVerdict(t *testing.T) {
 	}
 	require.Greater(t, count[checker.Holds], 1000)
 	require.Greater(t, count[checker.Violated], 200)
-	require.Less(t, count[checker.Unknown], 200) // Also where a wrong answer came first.
+	require.Less(t, count[checker.Unknown], 200) // Even where a wrong response came first.
 }
 
-// A bank history without opening balances is judged as if it had them, and the wrong read is
+// A bank history without initial balances gets the same verdict as with them, and the wrong read is
 // blamed.
 func TestAssumedBanksHaveTheRightVerdict(t *testing.T) {
 	rng := rand.New(rand.NewPCG(14, 14))
@@ -179,7 +179,7 @@ func TestAssumedBanksHaveTheRightVerdict(t *testing.T) {
 	require.Greater(t, count[checker.Violated], 100)
 }
 
-// someOpening reports whether a bank history has an order for some opening balances.
+// someInitialBalances reports whether a bank history is linearizable for some initial balances.
 func someOpening(all []events.Event) bool {
 	ops, _ := bruteOps(all)
 	ops = slices.DeleteFunc(ops, func(op *bruteOp) bool { return op.failed })
@@ -195,7 +195,7 @@ func someOpening(all []events.Event) bool {
 	return false
 }
 
-// Twelve transfers run while the first read does, and it has seen every third of them.
+// Twelve transfers are concurrent with the first read, which observes every third of them.
 func TestBusyBankTellsHowItBegan(t *testing.T) {
 	var all []events.Event
 	event := func(process int, kind events.EventType, f, value string) {
@@ -241,8 +241,7 @@ func TestWrongReadOfABankIsBlamed(t *testing.T) {
 	}, r.Why)
 }
 
-// In Jepsen's registers nil may be an unknown result. In JSON null says that nothing was
-// there.
+// In Jepsen's registers, nil may be an unknown result. In JSON, null means absent.
 func TestReadsOfNilAreLeftOut(t *testing.T) {
 	write := `{:process 0, :type :invoke, :f :write, :value 1}
 		{:process 0, :type :ok, :f :write, :value 1}
@@ -330,8 +329,8 @@ func TestFirstReadsTellHowKeysBegan(t *testing.T) {
 	}
 }
 
-// In a file, a value that no transaction wrote may be an opening value or a mistake of the system.
-// The user can say which.
+// In a file, a value that no transaction wrote may be an initial value or a bug. The user can say
+// which.
 func TestKeysInAFileAreSeldomBelieved(t *testing.T) {
 	const text = `
 		{"process":0,"type":"invoke","f":"txn","value":[["r","x",null],["w","y",1]]}
@@ -359,9 +358,8 @@ func TestKeysInAFileAreSeldomBelieved(t *testing.T) {
 	}
 }
 
-// If all keys held 9 at first, a read of 9 means what a read of null means if they began empty. So
-// both histories have the same verdict at each isolation level, and no assumption makes one of them
-// illegal.
+// If all keys start as 9, a read of 9 means what a read of null means if they start empty. So both
+// histories have the same verdict at each level, and no assumption makes one of them a violation.
 func TestKeysThatBeganWithAValue(t *testing.T) {
 	rng := rand.New(rand.NewPCG(16, 16))
 	count := map[checker.Verdict]int{}
@@ -397,7 +395,7 @@ func TestKeysThatBeganWithAValue(t *testing.T) {
 	require.Greater(t, min(count[checker.Holds], count[checker.Violated]), 200, count)
 }
 
-// The files of several clients, one behind the other, look like a violation if they have no times.
+// Concatenated client logs look like a violation if they have no timestamps.
 func TestFilesPutTogetherNeedTimes(t *testing.T) {
 	const client0 = `{"process":0,"type":"invoke","f":"write","value":1}
 {"process":0,"type":"ok","f":"write","value":1}

@@ -301,7 +301,7 @@ func TestLongestLineIsRead(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// A history as Jepsen writes it: one of many registers, a nemesis, tags and a lost answer.
+// A history as Jepsen writes it: independent registers, a nemesis, tags and an info event.
 const jepsen = `{:process 0, :type :invoke, :f :write, :value [:x 3], :time 1, :index 0}
 {:process :nemesis, :type :info, :f :start, :value "cut off #{:n1}", :time 2}
 #jepsen.history.Op{:process 0, :type :ok, :f :write, :value [:x 3], :time 3}
@@ -330,7 +330,7 @@ func TestEDNIsReadAsJSONIs(t *testing.T) {
 	require.Equal(t, checker.Holds, models.Judge(got, testBudget).Verdict)
 }
 
-// read reads a history without mistakes in its form.
+// read reads a well-formed history.
 func read(t *testing.T, model models.Model, text string) *search.History {
 	t.Helper()
 	h, err := models.Read(model, strings.NewReader(text))

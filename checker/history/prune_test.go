@@ -15,7 +15,7 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// pruning is a loader that looks for operations to leave out after each one.
+// pruning returns a loader that prunes after every operation.
 func pruning(t testing.TB) *models.Loader {
 	t.Helper()
 	l, err := models.NewLoader(models.ModelRegister)
@@ -46,8 +46,8 @@ func registerEvents(ops []registerOp) []events.Event {
 	})
 }
 
-// judgePruned returns the verdict on a history of registers. The verdict must be the same if
-// operations are left out on the way, at any moments. left is the number of operations left out.
+// checkPruned returns the verdict on a register history, which must not depend on when it is
+// pruned. left is the number of pruned operations.
 func judgePruned(t *testing.T, rng *rand.Rand, all []events.Event) (v checker.Verdict, left int) {
 	t.Helper()
 	l := pruning(t)
@@ -68,7 +68,7 @@ func judgePruned(t *testing.T, rng *rand.Rand, all []events.Event) (v checker.Ve
 	return v, l.Pruned
 }
 
-// A history must have the same verdict whether or not operations are left out on the way.
+// Pruning must not change the verdict.
 func TestOperationsThatAreOverDoNotMatter(t *testing.T) {
 	rng := rand.New(rand.NewPCG(11, 11))
 	count, left := map[checker.Verdict]int{}, 0
@@ -95,8 +95,7 @@ func TestOperationsThatAreOverDoNotMatter(t *testing.T) {
 	require.Greater(t, left, runs)
 }
 
-// Operations are left out key by key. A key that only running operations name so far must already
-// be known then.
+// Pruning works key by key. A key that only pending operations have named must already be known.
 func TestOperationsOfManyKeysThatAreOverDoNotMatter(t *testing.T) {
 	rng := rand.New(rand.NewPCG(12, 12))
 	count, left := map[checker.Verdict]int{}, 0

@@ -12,8 +12,8 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// The checkers without a search give up on some histories. They must not do so often, or the tests
-// that compare them show nothing.
+// The monitors return Unknown for some histories. That must be rare, or the tests that compare them
+// are vacuous.
 func TestQuickCheckersKnowMostAnswers(t *testing.T) {
 	const runs = 500
 	for _, model := range models.Models() {
@@ -38,7 +38,7 @@ func TestQuickCheckersKnowMostAnswers(t *testing.T) {
 	}
 }
 
-// A search would have to try the orders of eleven enqueues at once: 40 million.
+// A search would have to try the orders of eleven concurrent enqueues: 40 million.
 func TestOneRepeatedValueInAQueueNeedsNoSearch(t *testing.T) {
 	all := readEvents(t, "queue-equal-values")
 	emit := func(process int, typ events.EventType, f string, value any) {
@@ -59,8 +59,8 @@ func TestOneRepeatedValueInAQueueNeedsNoSearch(t *testing.T) {
 	require.Equal(t, checker.Holds, r.Verdict)
 }
 
-// busyHistory is a correct history of a set, a queue or a mutex, in which all clients are always in
-// an operation, which takes effect at its call. Each value is added once.
+// busyHistory returns a correct history of a set, a queue or a mutex, in which every client always
+// has a pending operation, which takes effect at its invocation. Each value is added once.
 func busyHistory(model models.Model, ops, clients int) []events.Event {
 	rng := rand.New(rand.NewPCG(1, 1))
 	all := make([]events.Event, 0, 2*ops)
@@ -68,7 +68,7 @@ func busyHistory(model models.Model, ops, clients int) []events.Event {
 		e.Process, e.Type, e.Time = client, typ, int64(len(all))
 		all = append(all, e)
 	}
-	answers := make([]events.Event, clients) // By client, the answer of its running operation.
+	answers := make([]events.Event, clients) // By client, the result of its pending operation.
 	added, removed, holder := 0, 0, -1
 	for started, running := 0, 0; started < ops || running > 0; {
 		c := rng.IntN(clients)
@@ -124,8 +124,8 @@ func BenchmarkQuick(b *testing.B) {
 	}
 }
 
-// A dequeue without an answer must have taken 1, because 2 came out after it. If a second value is
-// missing, no dequeue is left that can have taken it.
+// An indeterminate dequeue must have taken 1, because 2 was dequeued. If a second value is missing,
+// no dequeue remains that can have taken it.
 func TestLostDequeueTakesWhatIsMissing(t *testing.T) {
 	text := `
 		{:process 0 :type :invoke :f :enqueue :value 1} {:process 0 :type :ok :f :enqueue :value 1}

@@ -14,8 +14,8 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// secondReader judges operations on one register that run one after the other. It reads them by
-// encoding/json and compares values by what they mean, so it shares nothing with the package.
+// secondReader checks sequential operations on one register. It parses them with encoding/json and
+// compares decoded values, so it shares no code with the package.
 func secondReader(t *testing.T, text string) checker.Verdict {
 	t.Helper()
 	meaning := func(v any) string {
@@ -45,8 +45,8 @@ func secondReader(t *testing.T, text string) checker.Verdict {
 	return checker.Holds
 }
 
-// Both checkers get their values from one reader, so they cannot find its mistakes. Here large
-// numbers, escapes and blanks are read a second time, by another reader.
+// All checkers get their values from one parser, so they cannot find its bugs. Here a second parser
+// reads large numbers, escapes and white space.
 func TestSecondReaderAgrees(t *testing.T) {
 	rng := rand.New(rand.NewPCG(15, 15))
 	letter := func() string {

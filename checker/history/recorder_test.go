@@ -14,7 +14,7 @@ import (
 	"paxoscommit/checker/history"
 )
 
-// A request to a key-value store, and the model of one as people write it for porcupine.
+// A request to a key-value store, and a typical Porcupine model of the store.
 type request struct {
 	op, key, value string
 }
@@ -54,7 +54,7 @@ func store() porcupine.Model {
 	}
 }
 
-// Write one line before each request, one after its answer, and one at the end.
+// Add one line before each request, one after its response, and one at the end.
 func ExampleRecorder() {
 	var rec history.Recorder
 
@@ -73,7 +73,7 @@ func ExampleRecorder() {
 	//   client 1: {get x } ->
 }
 
-// The clients run at once, as in a real test, so that go test -race can find races.
+// The clients are concurrent, as in a real test, so that go test -race can find races.
 func TestRecorderIsSafeForConcurrentUse(t *testing.T) {
 	var rec history.Recorder
 	var clients sync.WaitGroup
@@ -102,7 +102,7 @@ func TestLostOperationMayHaveTakenEffectOrNot(t *testing.T) {
 		var rec history.Recorder
 		rec.Call(0, request{"put", "x", "1"}).Lost(nil)
 		rec.Call(1, request{"get", "x", ""}).Return(answer)
-		rec.Call(2, request{"get", "x", ""}) // Never answered at all.
+		rec.Call(2, request{"get", "x", ""}) // It never completes.
 		err := rec.Check(store())
 		require.Equal(t, want, err == nil, "%v", err)
 	}
@@ -134,7 +134,7 @@ func TestFailureSaysWhichOperationHasNoPlace(t *testing.T) {
 	require.Equal(t, "ac", failure.State)
 }
 
-// Random histories of a store that sometimes errs: the verdict must be that of porcupine by itself.
+// On random histories of a faulty store, the verdict must be that of Porcupine alone.
 func TestVerdictsUnderAPorcupineModelAreThoseOfPorcupine(t *testing.T) {
 	rng := rand.New(rand.NewPCG(6, 6))
 	count := map[bool]int{}
@@ -217,7 +217,7 @@ func TestPanicOfAModelNamesTheOperation(t *testing.T) {
 	}
 }
 
-// A read of an old value is shown with only the two writes that prove it, whatever else happened.
+// The counterexample of a stale read has only the two writes that prove it.
 func TestFailureOfAnOwnModelIsShort(t *testing.T) {
 	for _, f := range []string{"put", "append"} {
 		var rec history.Recorder

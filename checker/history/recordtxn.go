@@ -11,33 +11,32 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// A TxnRecorder notes the transactions that clients run on a database, so that a test can ask
-// which isolation level they reached. Any number of goroutines may use it at once. The zero
-// TxnRecorder is ready.
+// A TxnRecorder records the transactions of a database's clients, so that a test can check their
+// isolation level. It is safe for concurrent use, and its zero value is ready to use.
 //
 //	txn := rec.Begin()                // before BEGIN is sent
-//	txn.Read("x", v)                  // after the answer has come; nil if there is no row
+//	txn.Read("x", v)                  // after the response arrives; nil if there is no row
 //	txn.Write("x", 18)                // before the statement is sent
 //	txn.End(isolation.Outcome(tx.Commit()))
 //
 //	require.NoError(t, rec.Check(history.SnapshotIsolation))
 //
-// Write each value to a key once, for example by counting: then the reads tell which write they
-// saw. Read all keys in a last transaction. Otherwise a write that was lost at the end is not
-// found.
+// Write each value to a key only once, for example from a counter, so that every read identifies
+// its writer. Read all keys in a final transaction, or a write that is lost at the end goes
+// unnoticed.
 //
-// The keys may hold values before the first transaction, if they are no lists. Two transactions
-// must read such a value, on any keys, before it is written.
+// Registers, unlike lists, may have an initial value. It is inferred if two transactions read it,
+// on any keys, before it is written.
 type TxnRecorder struct {
 	mu     sync.Mutex
 	now    int64
 	txns   []*RecordedTxn
-	free   []int // Processes without an open transaction.
-	number int   // How many processes there are.
+	free   []int // Processes without a pending transaction.
+	number int   // The number of processes.
 	lists  bool  // There was an Append.
 }
 
-// A RecordedTxn is a transaction that a client has begun.
+// A RecordedTxn is a transaction that is being recorded.
 type RecordedTxn struct {
 	recorder  *TxnRecorder
 	process   int
@@ -47,7 +46,7 @@ type RecordedTxn struct {
 	err       error
 }
 
-// Begin notes that a transaction is about to begin.
+// Begin records the start of a transaction. Call it before sending BEGIN.
 func (r *TxnRecorder) Begin() *RecordedTxn {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -63,15 +62,15 @@ func (r *TxnRecorder) Begin() *RecordedTxn {
 	return t
 }
 
-// Read notes what the transaction saw: a value or nil, or a slice of values if the key is a list.
+// Read records the result of a read: a value or nil, or a slice of values if the key is a list.
 func (t *RecordedTxn) Read(key string, saw any) { t.add("r", key, nil, saw) }
 
-// Write notes that the transaction is about to replace the value of the key.
+// Write records a write that replaces the value of key. Call it before sending the statement.
 func (t *RecordedTxn) Write(key string, value any) { t.add("w", key, value, value) }
 
-// Append notes that the transaction is about to append a value to the list of the key. The
-// database must append it, in one statement. If the client reads the list, adds to it and writes it
-// back, use Write with a value for each version of the list.
+// Append records an append to the list of key. Call it before sending the statement. The database
+// must append atomically, in one statement. For a read-modify-write of a list, use Write with a
+// value for each version of the list.
 func (t *RecordedTxn) Append(key string, value any) { t.add("append", key, value, value) }
 
 func (t *RecordedTxn) add(f, key string, asked, saw any) {
@@ -86,9 +85,9 @@ func (t *RecordedTxn) add(f, key string, asked, saw any) {
 	t.err = errors.Join(t.err, t.text.Add(f, key, asked, saw))
 }
 
-// End notes how the transaction ended: OK if it committed; Fail if it surely did not, because the
-// client rolled it back or the database refused it; Info if nothing is known, for example after a
-// time-out of the COMMIT. A transaction without End counts as Info.
+// End records the outcome: [OK] if the transaction committed; [Fail] if it definitely aborted;
+// [Info] if it is indeterminate, for example after COMMIT timed out. A transaction without End
+// counts as Info.
 func (t *RecordedTxn) End(how EventType) {
 	r := t.recorder
 	r.mu.Lock()
@@ -99,13 +98,13 @@ func (t *RecordedTxn) End(how EventType) {
 	}
 	r.now++
 	t.how, t.end = how, r.now
-	if how != Info { // Else it may still be at work, and the process may not go on.
+	if how != Info { // Otherwise it may still be running, so its process cannot be reused.
 		r.free = append(r.free, t.process)
 	}
 }
 
-// Events returns what was recorded, for WriteJSON. The error says which call of the recorder was
-// wrong.
+// Events returns the recorded history, for [WriteJSON]. It returns an error if the recorder was
+// misused, or if a value cannot be encoded as JSON.
 func (r *TxnRecorder) Events() ([]Event, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,8 +131,8 @@ func (r *TxnRecorder) Events() ([]Event, error) {
 	return all, nil
 }
 
-// History returns what was recorded as a history of the model append if there was an Append, else
-// of kv.
+// History returns the recorded history, under [ModelAppend] if there was an Append, and otherwise
+// under [ModelKV].
 func (r *TxnRecorder) History() (*History, error) {
 	all, err := r.Events()
 	if err != nil {
@@ -162,9 +161,9 @@ func (r *TxnRecorder) model() Model {
 	return ModelKV
 }
 
-// Check returns nil if the transactions reached the level. A *Failure says that they did not, or
-// that this is unknown. Any other error says that a value cannot be recorded, or that a checker is
-// wrong.
+// Check returns nil if the transactions satisfy the level. It returns a [*Failure] if they do not,
+// or if the verdict is Unknown. Any other error is one of [TxnRecorder.Events], or a bug in a
+// checker.
 func (r *TxnRecorder) Check(level Level) error {
 	h, err := r.History()
 	if err != nil {

@@ -46,7 +46,7 @@ func TestRecordedTransactions(t *testing.T) {
 	}
 }
 
-// After an unknown outcome the transaction may still run, so its process number is not used again.
+// An indeterminate transaction may still be running, so its process number is not reused.
 func TestRecordedTransactionsWithoutAnswer(t *testing.T) {
 	var rec TxnRecorder
 	lost := rec.Begin()

@@ -19,8 +19,8 @@ import (
 // clientsAtScale are the numbers of clients in the histories of BenchmarkCommand.
 const clientsAtScale = 10
 
-// BenchmarkCommand runs the command on a long file of each model. It tells the processor time, the
-// most memory, and the exit code: 0 for Ok and 3 for Unknown.
+// BenchmarkCommand runs the command on a long file of each model. It reports the CPU time, the peak
+// memory, and the exit code: 0 for Ok and 3 for Unknown.
 //
 //	go test -run '^$' -bench Command -benchtime 1x -timeout 2h ./checker/history
 func BenchmarkCommand(b *testing.B) {
@@ -71,7 +71,8 @@ func TestWriteLongHistory(t *testing.T) {
 	require.NoError(t, f.Close())
 }
 
-// longHistory is a correct history of a model. Of a hundred operations, lost have no answer.
+// longHistory returns a correct history of a model. lost is the percentage of indeterminate
+// operations.
 func longHistory(model models.Model, ops, lost int) []events.Event {
 	var next caller
 	last := events.Event{}
@@ -149,8 +150,7 @@ func counted(sum *int) caller {
 	}
 }
 
-// numbered are calls of f. Each is answered with a new number, which the call itself may have
-// proposed.
+// numbered are calls of f. Each returns a new number, which the call itself may have proposed.
 func numbered(f string, told bool) caller {
 	n := 0
 	return func(*rand.Rand, int) (events.Event, func() any) {
@@ -163,7 +163,7 @@ func numbered(f string, told bool) caller {
 	}
 }
 
-// appends are transactions that append to lists and read them. A list is given up after some 64
+// appends are transactions that append to lists and read them. A list is retired after about 64
 // appends.
 func appends() caller {
 	held, written := map[int][]int{}, 0
@@ -235,8 +235,8 @@ func queued() caller {
 	}
 }
 
-// locks are taken and released, by one client after the other. After 1,000 operations the clients
-// use another lock, because one stays locked if its holder got no answer.
+// locks are acquired and released by one client after another. After 1,000 operations the clients
+// switch locks, because an indeterminate operation leaves one locked.
 func locks() caller {
 	owner, holds, n := map[string]int{}, map[int]string{}, 0
 	return func(_ *rand.Rand, process int) (events.Event, func() any) {
@@ -277,8 +277,8 @@ func outcomes() caller {
 	}
 }
 
-// messages are sent to logs, one for each client, and each client polls its own log. A client moves
-// on past what it polled only if the answer came, that is, if it keeps its number.
+// messages are sent to logs, one for each client, and each client polls its own log. A client
+// advances only after a successful poll, that is, if it keeps its process number.
 func messages() caller {
 	type place struct{ process, done, next int }
 	var logs [clientsAtScale][]int

@@ -15,7 +15,7 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// One stale read among thousands of operations of many clients: the shortened history shows only
+// One stale read among thousands of operations of many clients: the minimized history shows only
 // that read.
 func TestShrinkLeavesWhatShowsTheViolation(t *testing.T) {
 	for _, values := range []int{0, 5} {
@@ -33,7 +33,7 @@ func TestShrinkLeavesWhatShowsTheViolation(t *testing.T) {
 	}
 }
 
-// The shortened history must be a violation by itself, and must have the write of every read.
+// The minimized history must itself be a violation, and must have the write of every read.
 func TestShrunkHistoriesAreViolatedForTheSameReason(t *testing.T) {
 	rng := rand.New(rand.NewPCG(9, 9))
 	shrunk := 0
@@ -64,7 +64,7 @@ func TestShrunkHistoriesAreViolatedForTheSameReason(t *testing.T) {
 	require.Greater(t, shrunk, 50)
 }
 
-// A file need not say that a register began with 0. In that case a late read of 0 alone would show
+// A file need not state that a register starts as 0. A stale read of 0 alone would then show
 // nothing.
 func TestShrinkKeepsTheWriteThatAStaleReadOfTheFirstValueMissed(t *testing.T) {
 	const write = `{"process":0,"type":"invoke","f":"write","value":5}

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// Databases with decimals write 100 as 100.00, and drivers give that as a text.
+// Databases with decimals write 100 as 100.00, and drivers return that as a string.
 func TestAmountsOfABankMayBeDecimals(t *testing.T) {
 	const cents = ": amounts must be integers, so use cents, such as 10050 for 100.50"
 	for _, tt := range []struct {
@@ -79,7 +79,8 @@ func TestReportsAndPicturesNameTheClients(t *testing.T) {
 	require.Contains(t, page.String(), ">process &lt;b&gt;</b>")
 }
 
-// A client that goes on after a time-out keeps its name, although its operation may still run.
+// A client that continues after a timeout keeps its name, although its operation may still be
+// running.
 func TestAClientThatGoesOnKeepsItsName(t *testing.T) {
 	for _, client := range []string{"w1", "7"} {
 		h, err := models.Read(0, strings.NewReader("client,op,value,start,end,status\n"+

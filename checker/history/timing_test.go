@@ -13,7 +13,8 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// answersOf writes a line for each answer of a history, with what told says of when it ran.
+// answersOf writes a line for each completion of a history, with the timing fields that told
+// returns.
 func answersOf(all []events.Event, told func(call, end int64) string) string {
 	var text strings.Builder
 	calls := map[int]events.Event{}
@@ -39,7 +40,7 @@ func answersOf(all []events.Event, told func(call, end int64) string) string {
 	return text.String()
 }
 
-// A log without the calls gets the verdict that it has with them, or Unknown.
+// A log without invocations gets the verdict that it has with them, or Unknown.
 func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
 	var samples [][]events.Event
 	var verdicts []checker.Verdict
@@ -49,7 +50,7 @@ func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
 		all := generate(models.ModelRegister, data, 3, 8)
 		exact, err := models.ReadOpened(models.ModelRegister, "null", strings.NewReader(answersOf(all,
 			func(a, b int64) string { return fmt.Sprintf(`"start":%d,"end":%d`, a, b) })))
-		if err == nil { // Else it has no answers.
+		if err == nil { // Otherwise it has no completions.
 			samples = append(samples, all)
 			verdicts = append(verdicts, models.Judge(exact, testBudget).Verdict)
 		}
@@ -129,10 +130,10 @@ func TestLogThatCouldMeanTwoThingsIsRefused(t *testing.T) {
 	}
 }
 
-// An unknown field may be the key. Then what looks like a violation may be none.
+// An unknown field may be the key, and then an apparent violation may not be one.
 func TestViolationDoesNotDependOnAFieldThatIsNotKnown(t *testing.T) {
 	for keys, want := range map[string]checker.Verdict{
-		"aba": checker.Unknown, // Each key has an order.
+		"aba": checker.Unknown, // Each key is linearizable.
 		"aab": checker.Violated, "aaa": checker.Violated, "abc": checker.Violated,
 	} {
 		line := func(i int, f string, value int) string {

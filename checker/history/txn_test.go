@@ -12,7 +12,7 @@ import (
 	"paxoscommit/checker/history/internal/models"
 )
 
-// Each planted anomaly is named, and with it the weakest level that forbids it.
+// Each anomaly is named, with the weakest level that forbids it.
 func TestAnomaliesAreNamed(t *testing.T) {
 	const stale = "stale read (G-single-realtime): strict serializable fails, serializable holds"
 	for file, want := range map[string]string{
@@ -59,7 +59,7 @@ func TestRepeatedValuesLeaveTheLevelsUnknown(t *testing.T) {
 	require.Contains(t, r.Reason, "each value is written to a key at most once")
 }
 
-// Lists are compared as text, and so 1 must not be taken for the beginning of 12.
+// Lists are compared as text, so 1 must not be taken for a prefix of 12.
 func TestListsThatBeginWithTheSameDigits(t *testing.T) {
 	for _, ops := range [][]string{
 		{`"append","x",12`, `"r","x",[12]`, `"r","x",[1]`},

@@ -23,7 +23,7 @@ func soon(t *testing.T) context.Context {
 	return ctx
 }
 
-// requireOutOfTime checks that a history is unknown because the time ran out.
+// requireOutOfTime checks that the verdict is Unknown because of the deadline.
 func requireOutOfTime(t *testing.T, err error) {
 	t.Helper()
 	var failure *Failure
@@ -63,8 +63,8 @@ func TestStepContextGetsTheEndOfTheTime(t *testing.T) {
 	<-told
 }
 
-// A put without an answer may have happened or not. A model that keeps every possible store has
-// more and more to do in each step.
+// An indeterminate put may or may not take effect. A model that tracks every possible store does
+// more work in each step.
 func TestManyLostWritesEndInTime(t *testing.T) {
 	type stores = map[[5]int]bool
 	model := porcupine.Model{
@@ -100,7 +100,7 @@ func TestManyLostWritesEndInTime(t *testing.T) {
 	}
 }
 
-// Judging a file also ends in time, in whatever stage the time runs out.
+// The check of a file also respects its deadline, in every stage.
 func TestSearchEndsInTime(t *testing.T) {
 	opening := events.Marshal(map[string]int{"a": 1e6, "b": 1e6, "c": 1e6, "d": 1e6, "e": 1e6})
 	all := append([]events.Event{{Type: events.OK, F: "open", Value: opening}},

@@ -13,8 +13,8 @@ import (
 	"paxoscommit/checker"
 )
 
-// Each workload has a run that holds, in a file of its name, and one that does not. If no model is
-// given, the operations tell which workload it is, or which model has the same operations.
+// Each workload has a valid history, in a file of its name, and an invalid one. Without a model,
+// the operations determine the workload, or the model with the same operations.
 func TestWorkloads(t *testing.T) {
 	guessed := map[Model]Model{
 		ModelGSet: ModelSet, ModelFinalSet: ModelSet, ModelTotalQueue: ModelQueue,
@@ -150,7 +150,7 @@ func reportOf(t *testing.T, text string) string {
 	return report.String()
 }
 
-// A poll may leave out messages of a key that went to another client meanwhile.
+// A poll may skip messages of a key that was rebalanced to another client.
 func TestRebalancedPollMayLeaveOutMessages(t *testing.T) {
 	text := `
 		0 :invoke :send [[:send "k" 1]]
@@ -177,8 +177,7 @@ func TestRebalancedPollMayLeaveOutMessages(t *testing.T) {
 	}
 }
 
-// Operations that most stores have: a lock that is asked for once, and texts to which others are
-// appended.
+// Operations that most stores have: a try-lock, and string append.
 func TestStoreOperations(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"a lock refused", `

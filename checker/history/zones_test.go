@@ -10,7 +10,7 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// Small histories of values that are written once, with errors: zones must agree with the search.
+// On small faulty histories of unique values, the zone algorithm must agree with the search.
 func TestZonesAgreeWithTheSearch(t *testing.T) {
 	rng := rand.New(rand.NewPCG(8, 8))
 	count := map[checker.Verdict]int{}

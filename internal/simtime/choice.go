@@ -8,16 +8,17 @@ import (
 	"time"
 )
 
-// Choice says which random faults can be drawn.
+// Choice describes the distribution of random faults.
 type Choice struct {
-	// Kinds of faults, but no partition. By default each is drawn as often as its odds say.
+	// Kinds are the kinds of faults, except partition. By default, each is drawn in proportion to its
+	// weight.
 	Kinds     []string
 	Processes []string
 	// Links are the pairs of processes that talk to each other.
 	Links [][2]string
 	// Events are the names of events, and how many of each a run has. The last word is a process.
 	Events map[string]int
-	// Until is when the last fault begins, and Longest is how long one lasts.
+	// Until is the latest start of a fault, and Longest is its maximum duration.
 	Until, Longest time.Duration
 }
 
@@ -53,7 +54,7 @@ func (c *Choice) Faults(r *rand.Rand, n int) (all []Fault) {
 	return all
 }
 
-// hit draws the processes that a fault hits. If an event is about a process, that is one of them.
+// hit draws the processes that a fault affects. They include the process of its event, if any.
 func (c *Choice) hit(r *rand.Rand, k kind, about string) []string {
 	if k.few == 2 {
 		links := slices.DeleteFunc(slices.Clone(c.Links), func(l [2]string) bool {
@@ -69,7 +70,7 @@ func (c *Choice) hit(r *rand.Rand, k kind, about string) []string {
 	if about != "" {
 		hit = append(hit, about)
 	}
-	count := k.few // mostly
+	count := k.few // usually
 	if r.IntN(3) == 0 {
 		count += r.IntN(k.many - k.few + 1)
 	}
@@ -81,7 +82,7 @@ func (c *Choice) hit(r *rand.Rand, k kind, about string) []string {
 	return hit
 }
 
-// likely has each kind as often as its odds say.
+// likely returns each kind as many times as its weight.
 func likely() (names []string) {
 	for _, name := range Kinds() {
 		for range kinds[name].odds {

@@ -24,7 +24,7 @@ const (
 type conn struct {
 	host        *Host
 	peer        *conn
-	name        string // of its random numbers
+	name        string // names its random stream
 	here, there net.Addr
 
 	mu      *sync.Mutex // shared with the peer
@@ -225,8 +225,8 @@ func (c *conn) sendFIN() {
 	}
 }
 
-// crash ends the connection with its process. After a silent crash the peer learns of it only
-// when it sends data or a keep-alive probe, and the restarted host answers with a reset.
+// crash breaks the connection when its process crashes. After a silent crash the peer notices only
+// when it sends data or a keep-alive probe, and the restarted host responds with a reset.
 func (c *conn) crash(silent bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,14 +11,14 @@ import (
 // realDir is the directory of real files of a process.
 type realDir struct {
 	path     string
-	life     int    // the life that uses it
-	snapshot string // a copy from when that life crashed; "" if the disk was wiped
+	life     int    // the incarnation that uses it
+	snapshot string // a copy from when that incarnation crashed; "" if the disk was wiped
 	err      error  // of making the copy
 }
 
-// Dir returns a directory of real files under root. It has the same path in every life. The next
-// life gets a snapshot from the moment of the crash, because the crashed one may still write.
-// Writing takes no virtual time, and needs no sync.
+// Dir returns a directory of real files under root, with the same path in every incarnation. The
+// next incarnation gets a snapshot from the instant of the crash, because the crashed one may still
+// write. Writes take no virtual time, and need no sync.
 func (h *Host) Dir(root string) (string, error) {
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()
@@ -37,8 +37,8 @@ func (h *Host) Dir(root string) (string, error) {
 	return d.path, d.err
 }
 
-// restoreDir replaces the directory with its snapshot before a new life begins. The old one is
-// moved, not removed, because the crashed life may have files open. The caller holds World.mu.
+// restoreDir replaces the directory with its snapshot before a restart. The old one is moved, not
+// removed, because the crashed incarnation may have files open. The caller holds World.mu.
 func (h *Host) restoreDir() {
 	d := h.w.dirs[h.Name]
 	if d == nil || d.err != nil {
@@ -60,7 +60,7 @@ func (h *Host) usesDir() bool {
 	return h.w.dirs[h.Name] != nil
 }
 
-// snapshotDir makes the copy for the next life.
+// snapshotDir makes the copy for the next incarnation.
 func (h *Host) snapshotDir() {
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()

@@ -26,7 +26,7 @@ func (b *busy) Open(name string) (fs.File, error) {
 	return b.FS.Open(name)
 }
 
-// TestCopyWhileTheProcessRenames: the copy has the files as they were at one moment.
+// The copy has the files as they were at one instant.
 func TestCopyWhileTheProcessRenames(t *testing.T) {
 	from, to := t.TempDir(), filepath.Join(t.TempDir(), "copy")
 	for _, name := range []string{"log", "new"} {

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// fileSystem is the disk of one life. Every inode has a volatile state, which calls see, and a
-// durable one. A crash builds the file system of the next life from the durable state and some of
-// the unsynced changes. The crashed life keeps the old one.
+// fileSystem is the disk of one incarnation. Every inode has a volatile state, which calls see, and
+// a durable one. A crash builds the next incarnation's file system from the durable state and some
+// of the unsynced changes. The crashed incarnation keeps the old one.
 type fileSystem struct {
 	mu   sync.Mutex
 	root *inode
@@ -117,7 +117,7 @@ func (c dirChange) isBarrier() bool {
 }
 
 // apply makes the change in the entries that view selects, unless it depends on a change that was
-// lost. So an inode never has two names, and loses its name only if the program has taken it.
+// lost. So an inode never has two names, and loses its name only if the program removed it.
 func (c dirChange) apply(view func(dir *inode) map[string]*inode) {
 	if c.from.dir != nil && view(c.from.dir)[c.from.name] != c.node ||
 		c.to.dir != nil && view(c.to.dir)[c.to.name] != c.replaced {
@@ -163,8 +163,8 @@ func (s *fileSystem) syncDir(dir *inode) {
 		func(dir *inode) map[string]*inode { return dir.durableEntries })
 }
 
-// afterCrash returns the file system that the next life finds. None, all, or a random subset of the
-// unsynced changes of directories survive.
+// afterCrash returns the file system of the next incarnation. None, all, or a random subset of the
+// unsynced directory changes survive.
 func (s *fileSystem) afterCrash(r *rand.Rand) *fileSystem {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,8 +195,8 @@ func (s *fileSystem) afterCrash(r *rand.Rand) *fileSystem {
 	return &fileSystem{root: rebuild(s.root), logs: rebuild(s.logs)}
 }
 
-// crashFileSystem decides what the next life finds. That depends on the seed and the downtime, so
-// it stays the same when shrinking moves the crash or removes another one.
+// crashFileSystem decides what survives a crash. That depends only on the seed and the downtime, so
+// it stays the same when minimization moves the crash or removes another one.
 func (h *Host) crashFileSystem(down time.Duration) {
 	next := h.fs.afterCrash(h.w.Rand(h.Name + " disk " + down.String()))
 	h.w.mu.Lock()

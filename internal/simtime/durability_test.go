@@ -90,7 +90,7 @@ func TestStatesAfterCrash(t *testing.T) {
 	}
 }
 
-// TestDurableFileKeepsOneName: a durable file that is only renamed survives any crash, once.
+// A durable file that is only renamed survives any crash, under exactly one name.
 func TestDurableFileKeepsOneName(t *testing.T) {
 	names := []string{"a", "b", "d", "e", "d/a", "d/e", "e/a", "e/d", "d/e/a"}
 	for seed := range uint64(200) {
@@ -124,7 +124,7 @@ func TestDurableFileKeepsOneName(t *testing.T) {
 	}
 }
 
-// TestCrashedLifeCannotReachTheDisk: its calls fail, or succeed on a copy if it is frozen.
+// The calls of a crashed incarnation fail, or succeed on a copy if it is frozen.
 func TestCrashedLifeCannotReachTheDisk(t *testing.T) {
 	for mode, want := range map[CrashMode]error{Abandon: os.ErrClosed, Freeze: nil} {
 		crash := Fault{Kind: "crash", Who: []string{"a"}, Event: "disk a", N: 1, For: time.Second}

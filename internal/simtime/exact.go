@@ -6,8 +6,9 @@ import (
 	"testing/synctest"
 )
 
-// IsExact reports whether Go's own random numbers follow from the virtual time, as they do with the
-// overlay. That does not prove a run deterministic: compare World.Digest of two runs.
+// IsExact reports whether the runtime overlay is active, so that Go's own random numbers are
+// determined by the virtual time. That does not prove a run deterministic: compare World.Digest of
+// two runs.
 func IsExact(t *testing.T) bool {
 	var drawn [2]uint64
 	for i := range drawn {

@@ -16,8 +16,7 @@ import (
 // MaxFileSize is the largest file. Files are in memory.
 const MaxFileSize = 1 << 28
 
-// diskCall runs a call of the file system. Before it comes the event "disk PROCESS", so every call
-// is a crash point.
+// diskCall runs a file system call, after the event "disk PROCESS". So every call is a crash point.
 func (h *Host) diskCall(op, name string, call func() error) error {
 	if !h.dead.Load() && !slices.Contains([]string{"read", "seek", "stat", "close"}, op) {
 		h.w.trace(h.Name, "disk: %s %s", op, name)
@@ -291,8 +290,8 @@ func (f *File) Truncate(size int64) error {
 	})
 }
 
-// Sync makes the data of a file or the entries of a directory durable. Before that comes the event
-// "sync PROCESS".
+// Sync makes the data of a file or the entries of a directory durable, after the event "sync
+// PROCESS".
 func (f *File) Sync() error {
 	h := f.host
 	if h.w.SlowSync {

@@ -90,7 +90,7 @@ func (w *World) reset(f *Fault) {
 	}
 }
 
-// delay is how long a packet needs that leaves now.
+// delay returns the latency of a packet that is sent now.
 func (w *World) delay(name, from, to string) time.Duration {
 	random := w.Draw(name)
 	d := 100*time.Microsecond + time.Duration(random%900_000)
@@ -113,10 +113,11 @@ func (w *World) retransmission(name, from, to string) time.Duration {
 	return d
 }
 
-// Stopped returns how long nothing passes from one process to another.
+// Stopped returns how much longer packets from one process to another are dropped.
 func (w *World) Stopped(from, to string) time.Duration { return w.remaining(false, from, to) }
 
-// remaining returns how long the outages of a link go on, and records that they affected a packet.
+// remaining returns how much longer the outages of a link last, and records that they affected a
+// packet.
 func (w *World) remaining(isSlow bool, from, to string) (longest time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -62,7 +62,7 @@ func TestHeldConnectionIsOvertaken(t *testing.T) {
 	})
 }
 
-// TestHaltLeavesConnectionHalfOpen: a writer learns of it at the restart, a reader by keep-alive.
+// A writer notices a halt at the restart, and a reader by keep-alive.
 func TestHaltLeavesConnectionHalfOpen(t *testing.T) {
 	for writes, want := range map[bool]time.Duration{true: 4 * time.Second, false: 16 * time.Second} {
 		play(t, 1, []string{"halt b at 1s for 3s"}, func(t *testing.T, w *World) {

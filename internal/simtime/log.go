@@ -20,14 +20,14 @@ func (f *file) add(entry []byte) {
 	f.size += int64(len(entry))
 }
 
-// HasLog tells whether there is a log of this name on the disk of the process.
+// HasLog reports whether the disk of the process has a log with this name.
 func (h *Host) HasLog(name string) bool {
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()
 	return h.w.disks[h.Name][name] != nil
 }
 
-// OpenLog gives the entries of a log to each, and returns the log.
+// OpenLog calls each for every entry of a log, and returns the log.
 func (h *Host) OpenLog(name string, each func(entry []byte) error) (*Log, error) {
 	h.w.mu.Lock()
 	disk := h.w.disks[h.Name]
@@ -55,7 +55,7 @@ func (h *Host) OpenLog(name string, each func(entry []byte) error) (*Log, error)
 	return l, nil
 }
 
-// Log is a log as one life of a process sees it. A sync is the event "sync PROCESS".
+// A Log is a log of whole entries, as one incarnation sees it. A sync is the event "sync PROCESS".
 type Log struct {
 	host *Host
 
@@ -64,11 +64,11 @@ type Log struct {
 	pending  [][]byte
 	appended uint64
 	synced   uint64
-	syncing  uint64 // how many entries the disk may have when the process dies
+	syncing  uint64 // how many entries may survive a crash
 	closed   bool
 }
 
-// Append keeps an entry in memory.
+// Append buffers an entry in memory.
 func (l *Log) Append(entry []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,7 +76,7 @@ func (l *Log) Append(entry []byte) {
 	l.appended++
 }
 
-// Sync makes durable what was appended before, and returns how many entries since OpenLog are.
+// Sync makes all appended entries durable, and returns how many are, counted since OpenLog.
 func (l *Log) Sync() (uint64, error) {
 	half := l.host.Random(time.Millisecond) + 1
 	l.mu.Lock()
@@ -105,7 +105,7 @@ func (l *Log) save(end uint64) {
 	}
 }
 
-// crash loses what was not synced. A sync that was under way may have come to its end.
+// crash drops the unsynced entries. A sync in progress may or may not complete.
 func (l *Log) crash() {
 	saved := l.host.w.Draw(l.host.Name+" disk")%2 == 0
 	l.mu.Lock()
@@ -116,7 +116,7 @@ func (l *Log) crash() {
 	l.closed = true
 }
 
-// Frames returns how many syncs have written something, also in earlier lives.
+// Frames returns how many syncs wrote something, across all incarnations.
 func (l *Log) Frames() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,15 +130,15 @@ func (l *Log) Size() int64 {
 	return l.file.size
 }
 
-// Compacted returns what Size was after the last compaction, also in an earlier life.
+// Compacted returns the Size after the last compaction, in any incarnation.
 func (l *Log) Compacted() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.file.compacted
 }
 
-// Compact writes the log anew: take gets each durable entry, and give passes on those of the new
-// log. The disk has the old one or the new one, whole.
+// Compact rewrites the log atomically: take receives each durable entry, and give writes those of
+// the new log.
 func (l *Log) Compact(take func(entry []byte) error, give func(write func(entry []byte))) error {
 	time.Sleep(l.host.Random(time.Millisecond) + 1)
 	l.host.w.Event("compact " + l.host.Name)
@@ -158,7 +158,7 @@ func (l *Log) Compact(take func(entry []byte) error, give func(write func(entry 
 	return nil
 }
 
-// Close ends the use of the log. What was not synced is lost.
+// Close closes the log, and drops the unsynced entries.
 func (l *Log) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,27 +11,27 @@ import (
 	"time"
 )
 
-// CrashMode says what happens to the goroutines of a crashed process, which Go cannot kill. In
-// every mode they are fenced off from the network and from the disk of the next life.
+// CrashMode determines what happens to the goroutines of a crashed process, which Go cannot kill.
+// In every mode they are fenced off from the network, and from the disk of the next incarnation.
 type CrashMode int
 
 const (
 	// Await cancels the context, fails all calls, and restarts only after main has returned. So the
-	// lives of a process can share memory.
+	// incarnations of a process can share memory.
 	Await CrashMode = iota
 	// Abandon is Await, but the restart does not wait.
 	Abandon
-	// Silence cancels the context, but no call fails: the network never answers, and disk calls
+	// Silence cancels the context, but no call fails: the network never responds, and disk calls
 	// succeed on a copy. So no error provokes a panic or an exit. Stop crashes all processes.
 	Silence
 	// Freeze is Silence, but the context is never canceled: the process cannot notice its crash.
 	Freeze
 )
 
-// Host is what one life of a process sees of its machine.
+// A Host is the machine of a process, as one incarnation sees it.
 type Host struct {
 	Name string
-	Life int // from 1
+	Life int // the incarnation, from 1
 
 	w        *World
 	fs       *fileSystem
@@ -44,7 +44,7 @@ type Host struct {
 	networkErrors, diskErrors atomic.Int64 // returned since the crash
 
 	mu        sync.Mutex
-	back      time.Time // when the next life begins
+	back      time.Time // when the next incarnation starts
 	listeners map[int]*listener
 	conns     []*conn
 	logs      []*Log
@@ -59,8 +59,8 @@ func (w *World) Client(name string, main func(ctx context.Context, h *Host)) {
 	w.Process(name, main)
 }
 
-// Process runs a process, and restarts it after each crash. It must return soon after its context
-// ends. If it returns before, it restarts after its next crash.
+// Process runs a process, and restarts it after each crash. main must return soon after its context
+// is done. If it returns earlier, it restarts after its next crash.
 func (w *World) Process(name string, main func(ctx context.Context, h *Host)) {
 	w.processes.Go(func() {
 		for life := 1; w.all.Err() == nil; life++ {
@@ -105,10 +105,10 @@ func (w *World) boot(name string, life int) *Host {
 	return h
 }
 
-// maxDirWait limits how long a restart waits for a life that can still write to Host.Dir.
+// maxDirWait limits how long a restart waits for an incarnation that can still write to Host.Dir.
 const maxDirWait = time.Minute
 
-// awaitRestart returns when the next life may begin.
+// awaitRestart returns when the next incarnation may start.
 func (h *Host) awaitRestart() {
 	w := h.w
 	if w.CrashMode == Await {
@@ -118,7 +118,7 @@ func (h *Host) awaitRestart() {
 	if w.CrashMode != Abandon || !h.usesDir() || h.hasReturned() {
 		return
 	}
-	// Real files cannot be fenced off: both lives would write to the same paths.
+	// Real files cannot be fenced off: both incarnations would write to the same paths.
 	w.mu.Lock()
 	w.lateRestarts++
 	w.mu.Unlock()
@@ -166,7 +166,7 @@ func (h *Host) shutDown() {
 	}
 }
 
-// Stop ends all processes, and waits for them. The error names those that do not end.
+// Stop shuts down all processes, and waits for them. The error names those that do not exit.
 func (w *World) Stop() error {
 	w.stop()
 	ended := make(chan struct{})
@@ -185,33 +185,35 @@ func (w *World) Stop() error {
 		strings.Join(slices.Sorted(maps.Keys(w.hosts)), ", "))
 }
 
-// World returns the run.
+// World returns the simulator.
 func (h *Host) World() *World { return h.w }
 
-// Random is that of World, under the name of the process.
+// Random is World.Random under the name of the process.
 func (h *Host) Random(n time.Duration) time.Duration { return h.w.Random(h.Name, n) }
 
-// Crashed reports whether this life is over.
+// Crashed reports whether this incarnation has crashed or exited.
 func (h *Host) Crashed() bool { return h.dead.Load() }
 
-// Exit ends this life without a fault. The next one begins after the given time.
+// Exit terminates this incarnation without a fault. The next one starts after the given time.
 func (h *Host) Exit(down time.Duration) { h.crash(down, false) }
 
-// host returns the latest life of a process, or nil.
+// host returns the latest incarnation of a process, or nil.
 func (w *World) host(name string) *Host {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.hosts[name]
 }
 
-// event is World.Event, unless this life is over: it must not trigger the faults of the next one.
+// event is World.Event, unless this incarnation has crashed: it must not trigger the faults of the
+// next one.
 func (h *Host) event(name string) {
 	if !h.dead.Load() {
 		h.w.Event(name)
 	}
 }
 
-// crash fences a life off from its disk and the network. It returns false if it was already over.
+// crash fences an incarnation off from its disk and the network. It returns false if it had already
+// crashed.
 func (h *Host) crash(down time.Duration, silent bool) bool {
 	h.mu.Lock()
 	if h.dead.Swap(true) {
@@ -242,8 +244,8 @@ func (h *Host) crash(down time.Duration, silent bool) bool {
 func (h *Host) failsNetworkCall() bool { return h.failsCall(&h.networkErrors, 10_000) }
 func (h *Host) failsDiskCall() bool    { return h.failsCall(&h.diskErrors, 100) }
 
-// failsCall reports whether a call of a crashed life returns an error. An abandoned life that has
-// ignored many errors is silenced, because a retry loop without a delay would stop the clock.
+// failsCall reports whether a call of a crashed incarnation returns an error. An abandoned one that
+// has ignored many errors is silenced, because a retry loop without a delay would stop the clock.
 func (h *Host) failsCall(count *atomic.Int64, limit int64) bool {
 	mode := h.w.CrashMode
 	if mode >= Silence || mode == Abandon && count.Add(1) > limit {
@@ -253,8 +255,8 @@ func (h *Host) failsCall(count *atomic.Int64, limit int64) bool {
 	return true
 }
 
-// reactUntil tells World.Reacting that a crashed life runs: for this instant, and until its main
-// has returned.
+// reactUntil notifies World.Reacting that a crashed incarnation is running: for this instant, and
+// until its main has returned.
 func (w *World) reactUntil(returned <-chan struct{}) {
 	if w.Reacting == nil {
 		return

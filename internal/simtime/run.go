@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// Run calls f in a bubble of its own, and waits for it. The error has the stacks of the goroutines
-// that are left a minute after f has returned. They stay for the rest of the test.
+// Run calls f in a new bubble, and waits for it. The error has the stacks of the goroutines that
+// remain a minute after f has returned. They leak for the rest of the test.
 func Run(t *testing.T, f func(t *testing.T)) error {
 	return Bubble(t, func(t *testing.T) {
-		defer time.Sleep(time.Minute) // so that, for example, a last timeout can end
+		defer time.Sleep(time.Minute) // lets a last timeout expire
 		f(t)
 	})
 }
@@ -29,7 +29,7 @@ func Bubble(t *testing.T, f func(t *testing.T)) (err error) {
 	return nil
 }
 
-// Stacks returns those of the goroutines in the bubble that was made last.
+// Stacks returns the stacks of the goroutines in the most recent bubble.
 func Stacks() string {
 	all := make([]byte, 1<<24)
 	last, stacks := 0, []string{}

@@ -1,7 +1,7 @@
 package simtime
 
-// Shorten returns some of the items for which fails is still true. Each of them is needed: without
-// any one of them fails is false.
+// Shorten minimizes a failing list by delta debugging. The result is 1-minimal: fails is true for
+// it, and false without any one of its items.
 func Shorten[T any](items []T, fails func(some []T) bool) []T {
 	for size := (len(items) + 1) / 2; size > 0; {
 		shorter := false

@@ -165,8 +165,8 @@ func (h *Host) forget(c *conn) {
 	h.conns = slices.DeleteFunc(h.conns, func(o *conn) bool { return o == c })
 }
 
-// DialContext is like that of a net.Dialer. The address is PROCESS:PORT. It is the event
-// "dial A to B".
+// DialContext is like net.Dialer.DialContext. The address is PROCESS:PORT. It is the event "dial A
+// to B".
 func (h *Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	to, port, err := parseAddress("dial", network, address)
 	if err != nil {
@@ -215,7 +215,7 @@ func (h *Host) dial(ctx context.Context, to string, port int) (*conn, error) {
 	return near, err
 }
 
-// travel waits as long as a packet needs from one process to another.
+// travel waits for the latency of a packet from one process to another.
 func (w *World) travel(ctx context.Context, name, from, to string) error {
 	for d := w.delay(name, from, to); d > 0; d = w.retransmission(name, from, to) {
 		if err := sleep(ctx, d); err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestWriteLosesNothing: each text stays under a name, once.
+// Each version of the contents is kept, under exactly one name.
 func TestWriteLosesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write := func(text, want string) {
@@ -33,7 +33,7 @@ func TestWriteLosesNothing(t *testing.T) {
 	require.Empty(t, name)
 }
 
-// TestAGoFileThatIsSetAsideIsNotCompiled: Go would find its tests twice.
+// Otherwise Go would compile its tests twice.
 func TestAGoFileThatIsSetAsideIsNotCompiled(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("a_test.go", []byte("package a"), 0o600))

@@ -9,7 +9,7 @@ import (
 	"paxoscommit/isolation"
 )
 
-// A boltStore is a database without SQL. It shows what isolation.Store takes.
+// A boltStore is an example of an isolation.Store without SQL.
 type boltStore struct{ db *bbolt.DB }
 
 type boltTxn struct{ tx *bbolt.Tx }

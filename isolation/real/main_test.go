@@ -16,7 +16,7 @@ import (
 	"paxoscommit/isolation"
 )
 
-// hangsUp returns the address of a server that ends each connection at once.
+// hangsUp returns the address of a server that closes each connection at once.
 func hangsUp(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

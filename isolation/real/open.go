@@ -20,7 +20,7 @@ import (
 
 const wantAddress = "want postgres://, mysql:// or an SQLite file"
 
-// open returns the database of an address, by the driver that it needs.
+// open opens a database with the driver that its address implies.
 func open(address string) (*sql.DB, error) {
 	scheme := dbaddr.Scheme(address)
 	isURL := scheme != ""
@@ -51,7 +51,7 @@ func open(address string) (*sql.DB, error) {
 	return openSQLite(address)
 }
 
-// mysqlDSN returns what the driver takes for mysql://user:password@host/name?option=value.
+// mysqlDSN converts mysql://user:password@host/name?option=value to the driver's DSN.
 func mysqlDSN(address string) (string, error) {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -84,8 +84,8 @@ func openMySQL(dsn string) (*sql.DB, error) {
 	return sql.OpenDB(connector), nil
 }
 
-// openSQLite has clients wait for a lock, as most programs do. It does not choose the journal,
-// because the file would keep that.
+// openSQLite sets a busy timeout, as most programs do. It does not set the journal mode, because
+// that would persist in the file.
 func openSQLite(file string) (*sql.DB, error) {
 	path := (&url.URL{Path: file}).EscapedPath()
 	return sql.Open("sqlite", "file:"+path+"?_pragma=busy_timeout(10000)")

@@ -13,8 +13,8 @@ import (
 	"paxoscommit/isolation"
 )
 
-// The errors of COMMIT as the drivers return them. Package isolation recognises them without
-// importing the drivers. Its own tests say what each error means.
+// The errors of COMMIT as the drivers return them. Package isolation recognizes them without
+// importing the drivers. Its own tests cover the meaning of each.
 func TestOutcomeKnowsTheDrivers(t *testing.T) {
 	for want, all := range map[history.EventType][]error{
 		history.Fail: {
@@ -35,7 +35,7 @@ func TestOutcomeKnowsTheDrivers(t *testing.T) {
 	}
 }
 
-// PostgreSQL accepts a COMMIT, refuses one, and does not get one.
+// PostgreSQL accepts one COMMIT, rejects one, and never receives one.
 func TestOutcomeOfRealCommits(t *testing.T) {
 	db, err := open(start(t, testdb.PostgreSQL).URL())
 	require.NoError(t, err)
@@ -45,12 +45,12 @@ func TestOutcomeOfRealCommits(t *testing.T) {
 	for last, want := range map[string]history.EventType{
 		"SELECT 1":                      history.OK,
 		"INSERT INTO o VALUES (1), (1)": history.Fail,
-		// The client notices that the connection has ended, and never sends COMMIT.
+		// The client notices that the connection is closed, and never sends COMMIT.
 		"SELECT pg_terminate_backend(pg_backend_pid())": history.Fail,
 	} {
 		tx, err := db.Begin()
 		require.NoError(t, err)
-		_, _ = tx.Exec(last) // The last one ends the connection.
+		_, _ = tx.Exec(last) // The last one closes the connection.
 		require.Equal(t, want.String(), isolation.Outcome(tx.Commit()).String(), last)
 	}
 }

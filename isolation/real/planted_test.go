@@ -19,14 +19,14 @@ import (
 	"paxoscommit/isolation"
 )
 
-// A planted connector is pgx with one mistake, which it makes now and then.
+// A faultyConnector is pgx with one bug, which triggers occasionally.
 type planted struct {
 	driver.Connector
 	wrong string
 
 	mu      sync.Mutex
 	healthy *sql.DB
-	replica map[string]driver.Value // By query: an old answer.
+	replica map[string]driver.Value // By query: a stale result.
 	answers int                     // Of the replica.
 }
 
@@ -50,8 +50,8 @@ func (c *plantedConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.T
 	return &plantedTx{tx, c}, err
 }
 
-// Commit sends COMMIT again if it failed, as a careless proxy does. PostgreSQL answers the second
-// one with a warning, because there is no transaction.
+// Commit retries a failed COMMIT, as a faulty proxy does. PostgreSQL responds to the retry with a
+// warning, because there is no transaction.
 func (x *plantedTx) Commit() error {
 	err := x.Tx.Commit()
 	if err != nil && x.c.p.wrong == "repeated COMMIT" {
@@ -78,7 +78,7 @@ func (c *plantedConn) QueryContext(
 	return c.Conn.(driver.QueryerContext).QueryContext(ctx, q, args)
 }
 
-// stale answers like a replica that gets new state only now and then.
+// stale responds like a lagging replica.
 func (p *planted) stale(q string) (driver.Rows, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,7 +110,7 @@ func (r *oneValue) Next(to []driver.Value) error {
 	return nil
 }
 
-// Each mistake of a driver is named. Without one, the same database is healthy.
+// Each driver bug is named. Without one, the same database passes.
 func TestPlantedDriver(t *testing.T) {
 	server := start(t, testdb.PostgreSQL)
 	config, err := pgx.ParseConfig(server.URL())

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/internal/testdb"
 )
 
-// The documentation says what these servers give today. Their versions may differ.
+// The manual's table must match these servers. Their versions may differ.
 func TestTableInDocs(t *testing.T) {
 	rows, err := table(t.Context(), 1)
 	if testing.Short() && errors.Is(err, testdb.ErrMissing) {
@@ -22,7 +22,7 @@ func TestTableInDocs(t *testing.T) {
 	for _, page := range []string{"../../docs/testing/isolation.md", "../../README.md"} {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
-		documented := map[string]string{} // By database and level asked.
+		documented := map[string]string{} // By database and requested level.
 		for line := range strings.Lines(string(text)) {
 			if cells := strings.Split(line, " | "); len(cells) == 5 {
 				documented[cells[0]+cells[2]] = strings.Join(cells[3:], " | ")

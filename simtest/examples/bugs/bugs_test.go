@@ -1,5 +1,5 @@
 // Package bugs measures how well simtest finds classic bugs of distributed systems. Each service
-// has one, and a corrected twin. All run with default options.
+// has one bug, and a fixed version. All run with default options.
 package bugs
 
 import (
@@ -23,7 +23,7 @@ type service struct {
 	model any
 	setup func(w *simtest.World, fixed bool)
 	seed  int    // that shows the bug; 0 if it is held out
-	plan  string // as the failure of that seed has printed it
+	plan  string // as the failure of that seed printed it
 }
 
 var services = []service{
@@ -40,8 +40,8 @@ var services = []service{
 		isolate n2 at 3.999s for 3.613s; bob #27; carol #28`},
 }
 
-// heldOut were written after the faults and their odds had been chosen, and nothing was tuned for
-// them. They show what to expect for a bug that simtest has not seen.
+// heldOut were written after the faults and their weights had been chosen, and nothing was tuned
+// for them. They show what to expect for a bug that simtest has not seen.
 var heldOut = []service{
 	{name: "quorum", model: history.ModelRegister, setup: quorumReadWithoutWriteBack},
 	{name: "twophase", setup: abortAfterPrepare},
@@ -97,7 +97,7 @@ func TestPastedTestFailsWithBugAndPassesWithTwin(t *testing.T) {
 var pastedPlan = regexp.MustCompile("(?s)simtest.Replay\\(.*?`(.*?)`")
 
 // TestDetectionRate looks for each bug with 100 runs, from different seeds. Each plan that a
-// failure prints must pass with the twin.
+// failure prints must pass with the fixed service.
 func TestDetectionRate(t *testing.T) {
 	if *invocations == 0 {
 		t.Skip("takes minutes: use -invocations=10")

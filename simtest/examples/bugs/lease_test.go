@@ -36,7 +36,7 @@ func atoi(s string) int {
 }
 
 // leaseWithoutFencing increments a counter under a lease of two seconds. The client checks its
-// lease before it writes, but the write can arrive after the lease has expired. The twin's store
+// lease before it writes, but the write can arrive after the lease has expired. The fixed store
 // rejects a stale fencing token.
 func leaseWithoutFencing(w *simtest.World, fixed bool) {
 	const ttl = 2 * time.Second

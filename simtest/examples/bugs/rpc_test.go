@@ -97,8 +97,8 @@ func clients(w *simtest.World, request func(c *simtest.Client)) {
 	}
 }
 
-// registerClients send "write VALUE" and "read ID" to the first server that does not refuse. The
-// register begins as 0.
+// registerClients send "write VALUE" and "read ID" to the first server that accepts them. The
+// register starts as 0.
 func registerClients(w *simtest.World, servers ...string) {
 	send := func(c *simtest.Client, words ...any) (n int, err error) {
 		for _, i := range c.Rand().Perm(len(servers)) {

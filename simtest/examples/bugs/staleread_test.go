@@ -20,7 +20,7 @@ import (
 )
 
 // staleRead is a register on three nodes of etcd's raft. The leader serves reads from its memory,
-// also after it has been deposed. The twin sends reads through the log.
+// even after it has been deposed. The fixed version sends reads through the log.
 func staleRead(w *simtest.World, fixed bool) {
 	voters := []uint64{1, 2, 3}
 	for i, name := range replicas {

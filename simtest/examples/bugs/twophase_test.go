@@ -59,7 +59,7 @@ func (s *states) inDoubt() []string {
 }
 
 // abortAfterPrepare is two-phase commit. A prepared participant that hears nothing for a second
-// aborts by itself. The twin asks the coordinator.
+// aborts unilaterally. The fixed version asks the coordinator.
 func abortAfterPrepare(w *simtest.World, fixed bool) {
 	participants := []string{"db1", "db2"}
 	var outcomes sync.Map

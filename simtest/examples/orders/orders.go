@@ -1,5 +1,5 @@
-// Package orders is an ordinary service over HTTP: a shop that takes orders, and the stock behind
-// it. It knows nothing of simulations.
+// Package orders is an ordinary HTTP service: a shop that takes orders, and its stock service. It
+// is unaware of the simulation.
 package orders
 
 import (
@@ -13,12 +13,12 @@ import (
 	"time"
 )
 
-// Shop takes an order for a book, and answers how many are left.
+// Shop takes an order for a book, and responds with how many are left.
 type Shop struct {
 	Stock  string // its URL
 	Client *http.Client
-	// Careless shops send no id with an order. If the answer of the stock gets lost, the second try
-	// takes another book.
+	// Careless omits the idempotency key. If the stock's response is lost, the retry takes another
+	// book.
 	Careless bool
 }
 
@@ -38,7 +38,7 @@ func (s *Shop) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	http.Error(w, "the stock service is unavailable", http.StatusBadGateway)
 }
 
-// Post sends a request without a body, and returns the number in the answer.
+// Post sends a request without a body, and returns the number in the response.
 func Post(c *http.Client, url string) (n int, err error) {
 	r, err := c.Post(url, "", nil)
 	if err != nil {
@@ -57,10 +57,10 @@ type Stock struct {
 	mu   sync.Mutex
 	log  Log
 	left int
-	sold map[string]int // how many were left then, by the id of the order
+	sold map[string]int // the response to each order, by its ID
 }
 
-// Log is where a stock writes what it has sold. An *os.File is one.
+// Log is the storage of a stock. An *os.File implements it.
 type Log interface {
 	io.ReadWriter
 	Sync() error
@@ -71,7 +71,7 @@ type sale struct {
 	Left  int
 }
 
-// Open returns a stock that had some books when its log began.
+// Open recovers a stock from its log. books is the initial count.
 func Open(log Log, books int) (*Stock, error) {
 	s := &Stock{log: log, left: books, sold: map[string]int{}}
 	for all := json.NewDecoder(log); ; {

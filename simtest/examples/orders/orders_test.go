@@ -14,12 +14,12 @@ import (
 
 const books = 1000
 
-// oneByOne says what customers may see: each order takes one book.
+// oneByOne is the model: each order takes exactly one book.
 var oneByOne = porcupine.Model{
 	Init: func() any { return books },
 	Step: func(left, _, answer any) (bool, any) {
 		n := left.(int) - 1
-		return answer == nil || answer == n, n // nil: no answer has come
+		return answer == nil || answer == n, n // nil: the operation is indeterminate
 	},
 }
 
@@ -27,7 +27,7 @@ func TestOrders(t *testing.T) {
 	simtest.Check(t, simtest.Options{Model: oneByOne}, system(false))
 }
 
-// TestCarelessShop plants a mistake, to see that TestOrders would find it.
+// A mutation test: without idempotency keys, TestOrders would fail.
 func TestCarelessShop(t *testing.T) {
 	err := simtest.Find(t, simtest.Options{Model: oneByOne}, system(true))
 	if err == nil || !strings.Contains(err.Error(), "this operation cannot be linearized") {

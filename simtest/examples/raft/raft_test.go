@@ -1,5 +1,5 @@
-// Package raft_test runs three nodes of the published hashicorp/raft in virtual time. Nothing in
-// it is changed: it has an interface for its network.
+// Package raft_test runs three nodes of the unmodified hashicorp/raft in virtual time, through its
+// interface for the network.
 package raft_test
 
 import (
@@ -19,8 +19,8 @@ import (
 // faults has no crash, which would also end the deadlock.
 var faults = []string{"mute", "cut"}
 
-// TestPipelineDeadlock: a leader never replicates to a follower again, and its Shutdown does not
-// return. Issue 612 of hashicorp/raft has reports of it.
+// A leader never replicates to a follower again, and its Shutdown does not return. Issue 612 of
+// hashicorp/raft has reports of it.
 func TestPipelineDeadlock(t *testing.T) {
 	// It stops at the first failure. The deadlock depends on a select, so allow many runs.
 	o := simtest.Options{Faults: faults, Runs: 1000}
@@ -31,7 +31,7 @@ func TestPipelineDeadlock(t *testing.T) {
 	t.Log(err)
 }
 
-// TestWithoutPipeline: with one request at a time the same cluster does not fail.
+// With one request at a time, the same cluster does not fail.
 func TestWithoutPipeline(t *testing.T) {
 	simtest.Check(t, simtest.Options{Faults: faults, Runs: 20}, cluster(1))
 }

@@ -1,5 +1,5 @@
-// Package redislock_test runs the published redsync, a lock over three Redis servers, in simulated
-// time. The servers are miniredis, and nothing in either is changed.
+// Package redislock_test runs the unmodified redsync, a lock over three Redis servers, in virtual
+// time. The servers are unmodified miniredis.
 package redislock_test
 
 import (
@@ -27,8 +27,8 @@ const (
 	lease   = time.Second // how long an owner may keep the lock
 )
 
-// TestTwoOwners: a Redis that keeps its data in memory forgets a lock when it crashes. If it comes
-// back at once, another client can get the majority. Issue 186 of redsync describes it.
+// A Redis without persistence loses a lock when it crashes. If it restarts at once, another client
+// can get a majority. Issue 186 of redsync describes it.
 func TestTwoOwners(t *testing.T) {
 	options := simtest.Options{
 		Model: history.ModelMutex, Length: length, MaxDown: 1, Runs: 2000, // it fails much earlier
@@ -40,7 +40,7 @@ func TestTwoOwners(t *testing.T) {
 	t.Log(err)
 }
 
-// TestDelayedRestart: if a Redis comes back only when all leases are over, the lock is safe.
+// If a Redis restarts only after all leases have expired, the lock is safe.
 func TestDelayedRestart(t *testing.T) {
 	options := simtest.Options{Model: history.ModelMutex, Length: length, Runs: 30}
 	simtest.Check(t, options, locks(lease))
@@ -91,7 +91,7 @@ func work(ctx context.Context, c *simtest.Client) {
 	for i := range servers {
 		client := goredis9.NewClient(&goredis9.Options{
 			Addr: fmt.Sprintf("redis%d:6379", i), ContextTimeoutEnabled: true,
-			// Otherwise NewClient asks the real DNS for the host, which can take seconds of real time.
+			// Otherwise NewClient queries the real DNS for the host, which can take seconds of real time.
 			MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 			Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
 				return c.DialContext(ctx, network, address)
@@ -101,8 +101,8 @@ func work(ctx context.Context, c *simtest.Client) {
 		pools = append(pools, goredis.NewPool(client))
 	}
 	for locks := redsync.New(pools...); c.Next(); {
-		// All tries of a Lock write the same value. So if one fails, its release can arrive late, and
-		// delete the lock that the next one has got.
+		// All attempts of a Lock write the same value. So the release of a failed attempt can arrive
+		// late, and delete the lock that the next attempt acquired.
 		lock := locks.NewMutex("x", redsync.WithExpiry(lease), redsync.WithTries(1))
 		_, err := c.Do(simtest.Op{F: "acquire"}, func() (any, error) {
 			if err := lock.LockContext(ctx); err != nil {

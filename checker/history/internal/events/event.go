@@ -4,21 +4,21 @@ import (
 	"encoding/json"
 )
 
-// An EventType says what an event tells of its operation. The zero value is none of them.
+// An EventType is Jepsen's :type of an event. The zero value is not a valid type.
 type EventType uint8
 
 const (
-	// Invoke is the call of an operation.
+	// Invoke is the invocation of an operation.
 	Invoke EventType = iota + 1
-	// OK is the return of an operation that took effect.
+	// OK completes an operation that took effect.
 	OK
-	// Fail is the return of an operation that definitely did not take effect.
+	// Fail completes an operation that definitely did not take effect.
 	Fail
-	// Info says that nothing will be known of the operation: it may take effect now, later or never.
+	// Info marks an operation as indeterminate: it may take effect at any later time, or never.
 	Info
 )
 
-// String returns the word of the file format.
+// String returns the name that files use.
 func (t EventType) String() string {
 	if t < Invoke || t > Info {
 		return "none"
@@ -26,32 +26,32 @@ func (t EventType) String() string {
 	return [...]string{Invoke: "invoke", OK: "ok", Fail: "fail", Info: "info"}[t]
 }
 
-// Nemesis is the process of events that tell of faults. They are shown, and not judged.
+// Nemesis is the process of fault events. They are drawn, and not checked.
 const Nemesis = -1
 
-// An Event is one line of a history.
+// An Event is an invocation or a completion. history.Event mirrors it, and documents its fields.
 type Event struct {
-	Process int             // The client, from 0, with one open operation at most; or Nemesis.
-	Type    EventType       // Invoke, or how the operation ended.
-	F       string          // The operation's name in its model, such as "read".
-	Key     string          // The register or transaction, where the model has several; else empty.
-	Value   json.RawMessage // The argument of an invocation or the answer; nil where left out.
-	Time    int64           // Nanoseconds since any moment; does not decrease.
-	Line    int             // Where it was read, from 1; not written.
-	Marks   Marks           // What only some workloads need.
+	Process int
+	Type    EventType
+	F       string
+	Key     string
+	Value   json.RawMessage
+	Time    int64
+	Line    int
+	Marks   Marks
 }
 
-// Marks are the parts of an event that only some of Jepsen's workloads need.
+// Marks are the attributes of an event that only some of Jepsen's workloads use.
 type Marks struct {
-	Final      bool     // A read ran after the system had time to converge.
-	Rewinds    bool     // An assign seeks to the beginning of its logs.
-	Rebalanced []string // The keys that were reassigned to another consumer during a poll.
+	Final      bool     // A final read: it ran after the system had time to converge.
+	Rewinds    bool     // An assign that seeks to the beginning of its logs.
+	Rebalanced []string // The keys that were reassigned during a poll.
 }
 
-// A Span says which process ran an operation, and when.
+// A Span is the process and the real-time interval of an operation. history.Span mirrors it.
 type Span struct {
-	Process int   // The client. An open operation ends its process: the next needs a new number.
-	Call    int64 // When it was invoked, on any clock that orders all events.
-	Return  int64 // When its answer came, not before Call; equal times of two events: concurrent.
-	Open    bool  // No answer came: Return is not looked at.
+	Process int
+	Call    int64 // The time of the invocation, on any clock that orders all events.
+	Return  int64 // The time of the response. Events with equal times are concurrent.
+	Open    bool  // The operation is indeterminate, and Return is ignored.
 }

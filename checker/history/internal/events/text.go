@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// How many characters a message shows of an operation or a state, and of a name or a value.
+// The most characters that a message shows of an operation or a state (LongText), and of a name or
+// a value (ShortText).
 const (
 	LongText  = 240
 	ShortText = 40
@@ -31,7 +32,7 @@ func Printable(s string) string {
 	}, s)
 }
 
-// Clip returns the first characters of s, up to longest, in printable form.
+// Clip returns at most longest characters of s, in printable form.
 func Clip(s string, longest int) string {
 	runes := []rune(Printable(s[:min(len(s), utf8.UTFMax*(longest+1))]))
 	if len(runes) > longest {
@@ -40,7 +41,7 @@ func Clip(s string, longest int) string {
 	return string(runes)
 }
 
-// Quoted returns the beginning of a text in double quotes, for a message.
+// Quoted returns a clipped text in double quotes, for a message.
 func Quoted(text string) string {
 	text = strings.ToValidUTF8(text[:min(len(text), 8*ShortText)], "?")
 	return strconv.Quote(Clip(strings.ReplaceAll(text, "\t", " "), ShortText))
@@ -73,7 +74,7 @@ func ShellWord(s string) string {
 	return string(word) + "'"
 }
 
-// Counted returns a number with its noun: 1 step, 2 steps.
+// Plural returns a count with its noun: 1 step, 2 steps.
 func Counted(n int, noun string) string {
 	if n != 1 {
 		noun += "s"

@@ -6,7 +6,8 @@ import (
 	"errors"
 )
 
-// A TxnText is a transaction as its events have it.
+// A TxnText holds the micro-operations of a transaction as JSON, for its invocation and its
+// completion.
 type TxnText struct{ Asked, Answer []json.RawMessage }
 
 // Add adds a read or a write of a key.
@@ -19,7 +20,7 @@ func (t *TxnText) Add(f string, key, asked, saw any) error {
 	return errors.Join(err1, err2, err3, err4)
 }
 
-// plain returns what JSON should hold for a value that came from database/sql.
+// driverValue converts a value from database/sql to one that encodes naturally as JSON.
 func plain(value any) (any, error) {
 	if v, ok := value.(driver.Valuer); ok { // Such as sql.NullInt64.
 		return v.Value()

@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// WordOf returns what an operation of a transaction does, by its first word: "r", "w" or "append".
-// It returns "" for any other word.
+// MicroOpName returns the canonical name of a micro-operation: "r", "w" or "append". It returns ""
+// for any other word.
 func WordOf(word json.RawMessage) string {
 	switch string(word) {
 	case `"r"`, `":r"`, `"read"`, `":read"`, `"get"`, `":get"`:
@@ -23,7 +23,7 @@ func WordOf(word json.RawMessage) string {
 	}
 }
 
-// IsMicroOps reports whether a value is a list of the operations of a transaction.
+// IsMicroOps reports whether a value is a list of a transaction's micro-operations.
 func IsMicroOps(value json.RawMessage) bool {
 	ops, _ := Items(nil, value)
 	if len(ops) == 0 {
@@ -42,10 +42,10 @@ func KeyName(raw json.RawMessage) (text string, ok bool) {
 	return strconv.FormatInt(n, 10), err == nil
 }
 
-// Separates reports whether a character may stand between values.
+// IsSeparator reports whether c is white space or a comma.
 func Separates(c byte) bool { return c <= ' ' || c == ',' }
 
-// Blank returns where what separates values ends.
+// SkipBlank returns the first offset from at that is not a separator.
 func Blank(text []byte, at int) int {
 	for at < len(text) && Separates(text[at]) {
 		at++
@@ -53,7 +53,7 @@ func Blank(text []byte, at int) int {
 	return at
 }
 
-// WordEnd returns where a number or a word ends, or a keyword or symbol of EDN.
+// WordEnd returns the end offset of a number, a word, or an EDN keyword or symbol.
 func WordEnd(text []byte, at int) int {
 	for ; at < len(text); at++ {
 		switch text[at] {
@@ -64,7 +64,7 @@ func WordEnd(text []byte, at int) int {
 	return at
 }
 
-// stringEnd returns where a string ends, behind its closing quote; at is behind the opening one.
+// stringEnd returns the offset after the closing quote. at is the offset after the opening one.
 func stringEnd(text []byte, at int) int {
 	for ; at < len(text); at++ {
 		switch text[at] {
@@ -77,9 +77,9 @@ func stringEnd(text []byte, at int) int {
 	return len(text)
 }
 
-// ValueEnd returns where the value ends that begins at a place, or the length of text if it goes on
-// behind it. Only brackets and strings count. So the value may be JSON or EDN, and need not be
-// correct.
+// ValueEnd returns the end offset of the value that starts at offset at, or len(text) if the value
+// is incomplete. It tracks only brackets and strings, so the value may be JSON or EDN, and need not
+// be valid.
 func ValueEnd(text []byte, at int) int {
 	for depth := 0; at < len(text); {
 		switch text[at] {
@@ -95,12 +95,12 @@ func ValueEnd(text []byte, at int) int {
 			}
 			depth--
 			at++
-		case '\\': // A character.
+		case '\\': // An EDN character.
 			at = WordEnd(text, at+2)
 		case ';':
 			at = LineEnd(text, at)
 			continue
-		case '#': // A tag, or a set: the value itself follows. But ##Inf and #'a are values.
+		case '#': // A tag or a set prefixes the value. But ##Inf and #'a are values themselves.
 			next := text[min(at+1, len(text)-1)]
 			if at = WordEnd(text, at+1); next != '#' && next != '\'' {
 				continue
@@ -119,7 +119,7 @@ func ValueEnd(text []byte, at int) int {
 	return len(text)
 }
 
-// LineEnd returns where a line ends, before its line feed.
+// LineEnd returns the offset of the next line feed, or len(text).
 func LineEnd(text []byte, at int) int {
 	if end := bytes.IndexByte(text[at:], '\n'); end >= 0 {
 		return at + end
@@ -127,7 +127,7 @@ func LineEnd(text []byte, at int) int {
 	return len(text)
 }
 
-// Items returns the items of a JSON array after those in dst. ok is false if the value is none.
+// Items appends the elements of a JSON array to dst. ok is false if the value is not an array.
 func Items(dst []json.RawMessage, array json.RawMessage) (all []json.RawMessage, ok bool) {
 	if len(array) == 0 || array[0] != '[' {
 		return dst, false
@@ -140,7 +140,7 @@ func Items(dst []json.RawMessage, array json.RawMessage) (all []json.RawMessage,
 	return dst, true
 }
 
-// Listed joins items to a JSON array.
+// JoinArray joins items into a JSON array.
 func Listed(items ...json.RawMessage) json.RawMessage {
 	text := json.RawMessage{'['}
 	for i, item := range items {
@@ -160,12 +160,12 @@ func Unquote(raw json.RawMessage) (text string, ok bool) {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return string(raw[1 : len(raw)-1]), true
 	}
-	var escaped string // It moves to the heap, so it is declared only here.
+	var escaped string // Declared late, because it escapes to the heap.
 	err := json.Unmarshal(raw, &escaped)
 	return escaped, err == nil
 }
 
-// Unquoted returns a number or a date as it is written, without the quotes that it may have.
+// Unquoted returns the text of a value, without quotes if it is a string.
 func Unquoted(raw json.RawMessage) string {
 	if text, quoted := Unquote(raw); quoted {
 		return text
@@ -173,7 +173,7 @@ func Unquoted(raw json.RawMessage) string {
 	return string(raw)
 }
 
-// Marshal is json.Marshal of what cannot fail; the JSON of a map is in the order of its keys.
+// Marshal is json.Marshal for values that cannot fail to encode. Map keys are sorted.
 func Marshal(v any) json.RawMessage {
 	raw, err := json.Marshal(v)
 	if err != nil {
@@ -182,13 +182,13 @@ func Marshal(v any) json.RawMessage {
 	return raw
 }
 
-// Null returns the null of JSON.
+// Null returns JSON null.
 func Null() json.RawMessage { return json.RawMessage("null") }
 
 // IsNull reports whether a value is null, or missing.
 func IsNull(raw json.RawMessage) bool { return raw == nil || string(raw) == "null" }
 
-// SameJSON reports whether two values are equal but for spaces and the order of fields.
+// SameJSON reports whether two values are equal, ignoring white space and field order.
 func SameJSON(a, b json.RawMessage) bool {
 	if bytes.Equal(a, b) {
 		return true
@@ -197,7 +197,7 @@ func SameJSON(a, b json.RawMessage) bool {
 	return json.Unmarshal(a, &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
 }
 
-// IsZero reports whether a value is what a struct holds in a field that was never set.
+// IsZero reports whether a value is the JSON of an unset struct field.
 func IsZero(value json.RawMessage) bool {
 	return IsNull(value) || string(value) == `""` || string(value) == "false" || string(value) == "0"
 }

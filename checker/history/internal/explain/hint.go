@@ -9,9 +9,8 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// hint is for an operation on a register that has no place. It says where the value that the
-// operation saw may come from: from a write that failed, or from a value of another type. It is
-// empty if there is no such write.
+// hint suggests where the value came from that the stuck register operation observed: a failed
+// write, or a write of the same text with another type. It returns "" if there is no such write.
 func hint(h *search.History, stuck int) string {
 	if models.SourceOf(h) == nil || models.SourceOf(h).Model != models.ModelRegister {
 		return ""

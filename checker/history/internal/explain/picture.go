@@ -15,30 +15,28 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// drawnOps is how many operations a picture shows at most.
+// maxDrawnOps is the most operations that a timeline shows.
 const drawnOps = 30
 
-// leastText is how much of a text a bar shows at least, in characters.
+// minBarText is the least number of characters that a bar shows.
 const leastText = 50
 
-// page has places for the title, the picture, the meaning of the colours, and the report. Its
-// colours follow the browser's light or dark setting.
+// page is a format string for the title, the timeline, the legend and the report. Its colors follow
+// the browser's light or dark mode.
 //
 //go:embed picture.html
 var page string
 
-// A bar is an operation or a fault in a picture. Times count events.
+// A bar is an operation or a fault in the timeline. Its times are event indexes.
 type bar struct {
 	process  int
 	from, to int64
 	class    string
 	text     string
-	title    string // All that is known of it.
+	title    string // The tooltip.
 }
 
-// Draw writes a page with the report and a picture of the operations that contradict each other,
-// of those around them, and of the faults at that time. So it is as small for a long history as for
-// a short one. Of a history that holds it shows the beginning.
+// Draw implements history.History.Draw.
 func Draw(h *search.History, w io.Writer, r search.Result) error {
 	var text strings.Builder
 	if err := ReportOf(h, r).WriteText(&text); err != nil {
@@ -112,7 +110,7 @@ func bars(h *search.History, r search.Result) []bar {
 		})
 	}
 	all := h.Ops
-	if models.SourceOf(h) != nil { // With those that failed.
+	if models.SourceOf(h) != nil { // Include the failed operations.
 		all = make([]search.Operation, len(models.SourceOf(h).Calls))
 		for i, c := range models.SourceOf(h).Calls {
 			all[i] = search.Operation{Span: c.Span(), ID: c.ID}
@@ -121,7 +119,7 @@ func bars(h *search.History, r search.Result) []bar {
 			}
 		}
 	}
-	var last search.Operation // All others should be near to it.
+	var last search.Operation // The timeline is centered on it.
 	if len(about) > 0 {
 		last = all[slices.IndexFunc(all, func(o search.Operation) bool {
 			return o.ID == about[len(about)-1]
@@ -131,7 +129,7 @@ func bars(h *search.History, r search.Result) []bar {
 		if slices.Contains(about, o.ID) {
 			return -1
 		}
-		if o.Open { // Else those of long ago would fill the picture.
+		if o.Open { // Otherwise old indeterminate operations would fill the timeline.
 			o.Return = o.Call
 		}
 		return max(0, o.Call-last.End(), last.Call-o.Return)
@@ -164,7 +162,7 @@ func bars(h *search.History, r search.Result) []bar {
 	return bars
 }
 
-// faults returns what the nemesis had done last while operations ran.
+// faults returns the nemesis events that were in force during the drawn operations.
 func faults(h *search.History, during []bar) []bar {
 	if models.SourceOf(h) == nil {
 		return nil

@@ -63,7 +63,7 @@ func busy(lists bool, txns, clients, keys, longest int) *History {
 	return h
 }
 
-// BenchmarkLists judges correct histories, whose transactions have one to four reads and appends.
+// BenchmarkLists checks correct histories, whose transactions have one to four reads and appends.
 func BenchmarkLists(b *testing.B) {
 	for _, txns := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint("txns=", txns), func(b *testing.B) {

@@ -2,8 +2,8 @@ package isolation
 
 import "slices"
 
-// The dumb reference runs the transactions, in every order, on a store that keeps each level by
-// construction. It does not use dependencies.
+// The brute-force reference executes the transactions in every order, on a store that provides each
+// level by construction. It does not use dependencies.
 
 // A store holds all states that each key had, the newest last.
 type store [][][]int32
@@ -15,8 +15,8 @@ type brute struct {
 	marks  [][]int // By transaction: how many states each key had when it took its snapshot.
 }
 
-// bruteHolds reports whether some order of the transactions, and some choice of the open ones,
-// gives every read what it saw.
+// bruteHolds reports whether some order of the transactions, with some subset of the indeterminate
+// ones, explains every read.
 func bruteHolds(h *History, level Level) bool {
 	var open []int
 	for t := range h.Txns {

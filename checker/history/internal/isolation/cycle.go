@@ -9,8 +9,9 @@ import (
 // as well.
 const searchSteps = 50_000_000
 
-// A proof says why a level is violated. Either waits has the places on cycles and after them, which
-// sort has left over, or late has the transactions that returned too early.
+// A proof is the evidence that a level is violated. Either waits marks the places on or after
+// cycles, which the topological sort left over, or late lists transactions that violate real-time
+// order.
 type proof struct {
 	g     *graph
 	level Level
@@ -18,14 +19,14 @@ type proof struct {
 	late  []int32
 }
 
-// A search looks for the cycles of a proof, backwards from one place after the other.
+// A search finds the cycles of a proof, by a backward breadth-first search from each place.
 type search struct {
 	*proof
 	ends     []int32 // Places from which to search. Each is on a cycle.
-	beforeAt []int32 // By place: where the places before it begin.
+	beforeAt []int32 // By place: the offset of its predecessors in before.
 	before   []int32
-	found    []int32 // By place: the number of the path that reached it last.
-	to       []int32 // By place: the one that it leads to on that path.
+	found    []int32 // By place: the number of the search that last reached it.
+	to       []int32 // By place: its successor in that search.
 	number   int32
 	steps    int // How many edges were followed.
 }
@@ -59,7 +60,7 @@ func (p *proof) search() *search {
 	return s
 }
 
-// preceding returns the places directly before a place.
+// preceding returns the direct predecessors of a place.
 func (s *search) preceding(place int32) []int32 {
 	return s.before[s.beforeAt[place]:s.beforeAt[place+1]]
 }
@@ -111,7 +112,7 @@ func (s *search) onCycles() (ends []int32) {
 	return ends
 }
 
-// begins reports whether a path to end proves the violation if it begins at a place.
+// begins reports whether a path from place to end proves the violation.
 func (s *search) begins(place, end int32) bool {
 	if s.waits != nil {
 		return place == end
@@ -120,11 +121,10 @@ func (s *search) begins(place, end int32) bool {
 	return t != none && s.g.h.Txns[end>>1].returnedBefore(s.g.h.Txns[t].Call)
 }
 
-// cycle returns the places of transactions on a shortest cycle through a place, if it has at most
-// radius dependencies, and how many it has. Each place comes before the next one. The last place
-// comes before the first one too, or returned before the first one was called. One such step of
-// real time is enough for a shortest cycle: of two, the one with the earlier return leads to both
-// calls.
+// cycle returns the transactions of a shortest cycle through end, and its length, if that is at
+// most radius. Each place has an edge to the next. The last has a dependency or a real-time edge to
+// the first. A shortest cycle needs only one real-time edge: of two, the one with the earlier
+// response precedes both invocations.
 func (s *search) cycle(end int32, radius int) ([]int32, int) {
 	s.number++
 	border := []int32{end}
@@ -141,7 +141,7 @@ func (s *search) cycle(end int32, radius int) ([]int32, int) {
 				case s.begins(p, end):
 					return s.trace(p, end), steps
 				case s.txn(p) == none:
-					border = append(border, p) // The node of a key is no step of its own.
+					border = append(border, p) // The node of a key does not count as an edge.
 				default:
 					next = append(next, p)
 				}

@@ -22,8 +22,8 @@ type running struct {
 	wrote    [][]int32
 }
 
-// generate runs a few transactions on a careless database. Some read their snapshot, some read the
-// newest state, and some write before they commit. None looks for conflicts.
+// generate runs a few transactions on a faulty database. Some read their snapshot, some read the
+// latest state, and some write before they commit. None detects conflicts.
 func generate(lists bool, data []byte, clients, txns int) *History {
 	s := source(data)
 	h := &History{Lists: lists, Keys: 2}
@@ -98,7 +98,7 @@ func generate(lists bool, data []byte, clients, txns int) *History {
 			all[slices.Index(all, r)] = nil
 		}
 	}
-	for t := range h.Txns { // The client of an open transaction never saw its reads.
+	for t := range h.Txns { // The client of an indeterminate transaction never saw its reads.
 		if txn := &h.Txns[t]; txn.End != Committed {
 			txn.Ops = slices.DeleteFunc(txn.Ops, func(op Op) bool { return op.Read })
 		}

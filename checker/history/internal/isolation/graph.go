@@ -1,26 +1,25 @@
 package isolation
 
-// A dependency says why transaction A comes before transaction B. The kind is wr if B read the
-// version old, which A wrote. It is ww if B wrote new after A had written old. It is rw if A read
-// old, and so did not see new, which B wrote.
+// A dependency is an edge from transaction A to B. It is wr if B read the version old, which A
+// wrote; ww if B wrote new after A wrote old; and rw if A read old, and B wrote the later version
+// new.
 type dependency struct {
 	kind     ground
 	old, new int32
 }
 
-// A graph has a node for each transaction, and one for each key: a transaction that read the last
-// known version of a key comes before the node of the key, and that node comes before all
-// transactions that wrote the key later. So r readers and w writers need only r + w edges, instead
-// of r * w.
+// A graph is the dependency graph. It has a node for each transaction, and an auxiliary node for
+// each key. Readers of the key's last ordered version point to that node, and it points to the
+// writers of the loose versions. So r readers and w writers need r+w edges instead of r*w.
 type graph struct {
 	*versions
-	readersAt []int32 // By version: where its readers begin.
+	readersAt []int32 // By version: the offset of its readers.
 	readers   []int32 // Transactions, by the version that they read.
 
-	// later holds what the search for an order of the writes found out: the versions that come after
-	// a version without a next. Each of them has no version directly before it either.
+	// later holds the constraints of the version-order search. For a version without a next, it lists
+	// versions that come later, each of which has no direct predecessor.
 	later [][]int32
-	trail []int32 // The version of each entry of later, in the order in which they were added.
+	trail []int32 // The version of each constraint, in order, for backtracking.
 }
 
 func newGraph(v *versions) *graph {
@@ -44,7 +43,7 @@ func newGraph(v *versions) *graph {
 			}
 		}
 	}
-	// Each entry now holds where its own slot began, one place too far.
+	// Each entry now holds the start of the previous version's slot.
 	copy(g.readersAt, g.readersAt[1:])
 	g.readersAt[len(v.next)] = total
 	return g
@@ -90,7 +89,7 @@ func (g *graph) after(x int32, visit func(to int32, why dependency)) {
 	}
 }
 
-// afterLater is the part of after that depends on later.
+// afterLater visits the edges that follow from later.
 func (g *graph) afterLater(x int32, a act, visit func(to int32, why dependency)) {
 	kind := ww
 	if a.read {
@@ -103,12 +102,12 @@ func (g *graph) afterLater(x int32, a act, visit func(to int32, why dependency))
 	}
 }
 
-// steps calls visit for each place that a forbidden cycle of the level may go to from a place. A
-// place is a node, doubled, plus 1 if it was entered by an rw that must not be followed by another:
-// snapshot isolation allows a cycle if two rw follow each other in it (Cerone and Gotsman 2018).
+// steps calls visit for each successor of a place on a cycle that the level forbids. A place is
+// twice the index of a node, plus 1 if it was entered by an rw edge that must not be followed by
+// another: snapshot isolation allows a cycle with two adjacent rw edges (Cerone and Gotsman 2018).
 func (g *graph) steps(l Level, place int32, visit func(to int32, why dependency)) {
 	x, entered := place>>1, place&1 == 1
-	between := int(x) >= len(g.h.Txns) // The node of a key: half way of an rw.
+	between := int(x) >= len(g.h.Txns) // The node of a key, in the middle of an rw edge.
 	g.after(x, func(to int32, why dependency) {
 		switch {
 		case why.kind != rw || l >= Serializable:
@@ -119,10 +118,10 @@ func (g *graph) steps(l Level, place int32, visit func(to int32, why dependency)
 	})
 }
 
-// sort puts the places of a level in an order in which each comes after what it depends on. Those
-// on cycles, and after cycles, are left over: they have a count above 0 in waits.
+// sort sorts the places of a level topologically. Places on or after a cycle are left over, with a
+// positive count in waits.
 func (g *graph) sort(l Level) (order, waits []int32) {
-	waits = make([]int32, 2*g.nodes()) // By place: how many before it are not in order yet.
+	waits = make([]int32, 2*g.nodes()) // By place: its unsorted predecessors.
 	stride := 2
 	if l == SnapshotIsolation {
 		stride = 1
@@ -146,8 +145,8 @@ func (g *graph) sort(l Level) (order, waits []int32) {
 	return order, waits
 }
 
-// late returns the transactions that returned too early: before the call of one that must come
-// before them. order has all transactions, each after those that must come before it.
+// late returns the transactions that violate real-time order: each returned before one of its
+// predecessors was invoked. order is a topological order.
 func (g *graph) late(order []int32) []int32 {
 	calls := g.latestCalls(StrictSerializable, order)
 	var late []int32
@@ -159,7 +158,7 @@ func (g *graph) late(order []int32) []int32 {
 	return late
 }
 
-// latestCalls returns by place the latest call of the transactions that must not come after it.
+// latestCalls returns for each place the latest invocation among itself and its predecessors.
 func (g *graph) latestCalls(l Level, order []int32) []int {
 	calls := make([]int, 2*g.nodes())
 	for p := range 2 * len(g.h.Txns) {

@@ -8,8 +8,8 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// refute looks for a proof that a level is violated whatever the order of the loose versions is.
-// Without one it returns an order of the places.
+// refute looks for a proof that a level is violated for every order of the loose versions. If there
+// is none, it returns a topological order.
 func (g *graph) refute(l Level) (*proof, []int32) {
 	order, waits := g.sort(l)
 	var late []int32
@@ -23,23 +23,22 @@ func (g *graph) refute(l Level) (*proof, []int32) {
 		}
 	}
 	now := *g
-	now.later = slices.Clone(g.later) // branch changes it afterwards.
+	now.later = slices.Clone(g.later) // branch modifies it later.
 	return &proof{g: &now, level: l, waits: waits, late: late}, nil
 }
 
-// orderLoose decides whether the loose versions can be put in an order that keeps the level. It is
-// DPLL with guesses as literals, and cycles as conflict clauses:
+// searchVersionOrder decides whether some order of the loose versions satisfies the level. It is
+// DPLL, with guesses as literals and cycles as conflict clauses:
 //
-//  1. It guesses an order. If that has no cycle, the level holds.
-//  2. On a cycle, at least one guess is wrong. If there was only one, its opposite is known from
-//     then on.
-//  3. Else it tries the opposite of each in turn: first greedily, and then exhaustively.
+//  1. Guess an order. If its graph has no forbidden cycle, the level holds.
+//  2. Each cycle contains a wrong guess. If it has only one guess, learn the opposite.
+//  3. Otherwise try the opposite of each guess: first greedily, then exhaustively.
 func (g *graph) orderLoose(l Level, steps *int) (mc.Verdict, *proof) {
 	verdict, bad, conflicts := g.propagate(l, steps)
 	if conflicts == nil {
 		return verdict, bad
 	}
-	known, spare := len(g.trail), *steps // The greedy search takes nothing from the exhaustive one.
+	known, spare := len(g.trail), *steps // The greedy search has a budget of its own.
 	if len(conflicts) > 1 && g.greedy(l, conflicts, &spare) {
 		return mc.Holds, nil
 	}
@@ -47,8 +46,8 @@ func (g *graph) orderLoose(l Level, steps *int) (mc.Verdict, *proof) {
 	return g.branch(l, conflicts, steps)
 }
 
-// propagate does the first two steps until they teach nothing. If there is no verdict then, and the
-// budget is not used up, it returns the guesses of each of some cycles.
+// propagate repeats steps 1 and 2 until nothing is learned. If there is no verdict and budget
+// remains, it returns the guesses on each of several cycles.
 func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, conflicts [][]guess) {
 	for {
 		bad, order := g.refute(l)
@@ -76,9 +75,9 @@ func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, conflict
 	}
 }
 
-// greedy reports whether it found an order. Each pass reads the whole history, and a long one has
-// hundreds of unrelated cycles, so it opposes a guess of all of them at once. It never takes back
-// an earlier pass, so its failure proves nothing.
+// greedy reports whether it found an order. Each pass scans the whole history, and a long one has
+// hundreds of unrelated cycles, so a pass reverses one guess on all of them. It never backtracks
+// over a pass, so its failure proves nothing.
 func (g *graph) greedy(l Level, conflicts [][]guess, steps *int) bool {
 	verdict := mc.Unknown
 	for conflicts != nil && g.opposeEach(l, conflicts, steps) {
@@ -109,19 +108,20 @@ func (g *graph) opposeEach(l Level, conflicts [][]guess, steps *int) bool {
 	}
 }
 
-// A guess says that the versions that end with before come before those that begin with after.
+// A guess orders two chains of versions: the one that ends with before precedes the one that starts
+// with after.
 type guess struct {
 	before, after int32
-	first         int32 // The first of the versions that end with before.
+	first         int32 // The start of the chain that ends with before.
 }
 
-// require notes that the versions from after on come later than the version before.
+// require adds the constraint that the chain from after follows the version before.
 func (g *graph) require(before, after int32) {
 	g.later[before] = append(slices.Clip(g.later[before]), after)
 	g.trail = append(g.trail, before)
 }
 
-// backtrack takes back all but the first n requirements.
+// backtrack removes all but the first n constraints.
 func (g *graph) backtrack(n int) {
 	for _, before := range g.trail[n:] {
 		g.later[before] = g.later[before][:len(g.later[before])-1]
@@ -129,11 +129,11 @@ func (g *graph) backtrack(n int) {
 	g.trail = g.trail[:n]
 }
 
-// oppose notes the opposite of a wrong guess.
+// oppose adds the opposite of a guess as a constraint.
 func (g *graph) oppose(wrong guess) { g.require(g.last(wrong.after), wrong.first) }
 
 // branch takes the cycle with the fewest guesses, and tries the opposite of each in turn. If that
-// leads nowhere, the guess is right, and branch keeps it while it tries the next one.
+// is refuted, the guess is right, and becomes a constraint for the next try.
 func (g *graph) branch(l Level, conflicts [][]guess, steps *int) (mc.Verdict, *proof) {
 	var last *proof
 	conflict := slices.MinFunc(conflicts, func(a, b []guess) int { return len(a) - len(b) })
@@ -154,8 +154,8 @@ func (g *graph) branch(l Level, conflicts [][]guess, steps *int) (mc.Verdict, *p
 	return mc.Violated, last
 }
 
-// learn looks at small cycles of a guessed order. It notes the opposite of each guess that is the
-// only one on its cycle. If there is none, it returns the guesses of each cycle.
+// learn examines short cycles of a guessed order. It opposes each guess that is the only one on its
+// cycle. If there is no such guess, it returns the guesses of each cycle.
 func (g *graph) learn(s *search, full *ordered) (conflicts [][]guess) {
 	wrong := 0
 	for radius := 2; wrong == 0 && conflicts == nil && radius < 4*len(s.found); radius *= 2 {
@@ -188,9 +188,8 @@ func (g *graph) learn(s *search, full *ordered) (conflicts [][]guess) {
 	return nil
 }
 
-// learnTimes notes the guesses that must be right, because their opposite contradicts real time:
-// one transaction that used the earlier versions returned before the call of one that used the
-// later ones.
+// learnTimes adds as constraints the guesses whose opposite contradicts real time: a transaction
+// that accessed the earlier chain returned before one that accessed the later chain was invoked.
 func (g *graph) learnTimes(full *ordered) (learned bool) {
 	for last, first := range full.first {
 		after := full.next[last]
@@ -208,7 +207,7 @@ func (g *graph) guesses(s *search, cycle []int32, full *ordered) []guess {
 	var all []guess
 	for i := range cycle {
 		if i == len(cycle)-1 && s.late != nil {
-			break // This step is real time.
+			break // This is the real-time edge.
 		}
 		var found *guess
 		sure := false
@@ -229,12 +228,12 @@ func (g *graph) guesses(s *search, cycle []int32, full *ordered) []guess {
 	return all
 }
 
-// An ordered graph has the versions of each key in one order.
+// An ordered graph has a total version order for each key.
 type ordered struct {
 	*graph
-	// By version: the first one of those that were known to end with it, and the earliest return and
-	// latest call of the transactions that used those that begin with it.
-	first            []int32 // none if the version is not the last of loose ones.
+	// By version: the start of the chain that ends with it, and the earliest response and the latest
+	// invocation among the transactions that accessed the chain that starts with it.
+	first            []int32 // none unless the version ends a loose chain.
 	returned, called []int
 }
 
@@ -277,8 +276,7 @@ func (g *graph) complete(l Level, order []int32) *ordered {
 	return full
 }
 
-// earliestReturns returns by place the earliest return of the transactions that must not come
-// before it.
+// earliestReturns returns for each place the earliest response among itself and its successors.
 func (g *graph) earliestReturns(l Level, order []int32) []int {
 	returns := make([]int, 2*g.nodes())
 	for p := range returns {
@@ -293,10 +291,10 @@ func (g *graph) earliestReturns(l Level, order []int32) []int {
 	return returns
 }
 
-// span returns the latest call and the earliest return of the transactions that used the versions
-// from w on. On a single key their sum gives an order without cycles if there is one: versions
-// are either in use from their earliest return to their latest call, and then no others are, or
-// they can stand at any one time in between.
+// span returns the latest invocation and the earliest response among the transactions that accessed
+// the chain from w. On a single key, sorting by their sum gives an acyclic order if one exists: as
+// in the zone algorithm, a chain either occupies the whole time from that response to that
+// invocation, or can be placed at any instant between them.
 func (g *graph) span(l Level, w int32, calls, returns []int) (call, ret int) {
 	call, ret = 0, math.MaxInt/4
 	use := func(t int32) {

@@ -13,10 +13,10 @@ import (
 	"paxoscommit/checker"
 )
 
-// A script is a history in short form, a transaction each line. "x+1" appends 1 to list x, "x=1"
-// writes it to register x, and "x:1,2" reads. A "!" in front means aborted, a "?" open, and a
+// A script is a history in short form, one transaction per line. "x+1" appends 1 to list x, "x=1"
+// writes it to register x, and "x:1,2" reads. The prefix "!" means aborted, "?" indeterminate, and
 // "~" that the transaction returns last. A line "--" means that the others above returned before
-// those below were called.
+// those below were invoked.
 func script(t testing.TB, text string) (*History, Names) {
 	h := &History{}
 	keys, values := map[string]int32{}, map[string]int32{}
@@ -93,8 +93,8 @@ func script(t testing.TB, text string) (*History, Names) {
 	}
 }
 
-// TestAnomalyClassification checks that each anomaly is named, with the weakest level that forbids it
-// and the argument.
+// TestAnomalyClassification checks the name of each anomaly, the weakest level that forbids it, and
+// its explanation.
 func TestAnomalyClassification(t *testing.T) {
 	for _, c := range []struct {
 		anomaly string
@@ -323,8 +323,8 @@ x:1,3`,
 	}
 }
 
-// TestHardHistories compares the verdicts of the cycles and of the dumb reference on histories that
-// are seldom drawn at random.
+// TestHardHistories compares cycle detection with the reference on histories that random generation
+// seldom produces.
 func TestHardHistories(t *testing.T) {
 	for _, text := range []string{
 		// Real time orders the writes of y, but not for snapshot isolation.
@@ -341,7 +341,7 @@ y:2 y=7 x: x=9`,
 	}
 }
 
-// compare judges a small history by cycles and by the dumb reference.
+// compare checks a small history by cycle detection and by the reference.
 func compare(t testing.TB, h *History) Result {
 	r := Check(h, 100_000_000)
 	for l := ReadCommitted; l <= StrictSerializable; l++ {
@@ -381,7 +381,7 @@ func describe(h *History, r *Result) string {
 	return b.String() + strings.Join(r.Argument(names), "\n")
 }
 
-// FuzzLevels compares the cycles with the dumb reference at all levels.
+// FuzzLevels compares cycle detection with the reference at all levels.
 func FuzzLevels(f *testing.F) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for range 150 {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// ParseLevel returns the level of that name, in which hyphens may stand for spaces. Repeatable read
-// is what PostgreSQL calls snapshot isolation.
+// ParseLevel returns the level with the given name, in which hyphens may replace spaces. As in
+// PostgreSQL, "repeatable read" means snapshot isolation.
 func ParseLevel(name string) (Level, error) {
 	if strings.ReplaceAll(name, "-", " ") == "repeatable read" {
 		return SnapshotIsolation, nil

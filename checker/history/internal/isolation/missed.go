@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// miss counts the stale reads and the lost writes. Suppose that a read misses a write. If a later
-// read shows this write, or one that was made on top of it, the first read was stale. If no later
-// read does, and at least two transactions miss it, the write was lost.
+// countMisses counts stale reads and lost writes. A read that misses a write is stale if a later
+// read observes that write or a successor of it. If none does, and at least two transactions miss
+// the write, it is lost.
 func (s *survey) miss() {
 	seen := s.lastSeen()
 	missing := map[int32][]Miss{} // By version.
@@ -37,14 +37,13 @@ func (s *survey) miss() {
 			}
 		}
 	}
-	if gone.Found <= stale.Found { // A client that reads old state may overwrite what it missed.
+	if gone.Found <= stale.Found { // A client with stale reads may overwrite what it missed.
 		gone.Found = 0
 	}
 }
 
-// eachMiss calls visit for each read of a committed transaction that must have seen a later
-// version: one that was committed before the transaction began, and written after the one that it
-// saw.
+// eachMiss calls visit for each committed read that should have observed a later version: one that
+// committed before the reader began.
 func (s *survey) eachMiss(visit func(reader, key, version int32)) {
 	calls := s.committed(func(txn *Txn) int { return txn.Call })
 	returns := s.committed(func(txn *Txn) int { return txn.Return })
@@ -74,8 +73,8 @@ func (s *survey) eachMiss(visit func(reader, key, version int32)) {
 	}
 }
 
-// newer returns a version that a read should have seen in the place of what it saw, or none. newest
-// has returned before the read began.
+// newer returns a version that a read should have observed instead, or none. newest committed
+// before the reader began.
 func (s *survey) newer(r int32, read touch, newest int32) int32 {
 	for _, t := range s.after[read.version] {
 		if t != r && s.h.Txns[t].returnedBefore(s.h.Txns[r].Call) {
@@ -90,7 +89,7 @@ func (s *survey) newer(r int32, read touch, newest int32) int32 {
 	return none
 }
 
-// committed returns the committed transactions in the order of a moment.
+// committed returns the committed transactions, sorted by the given time.
 func (s *survey) committed(moment func(*Txn) int) []int32 {
 	var order []int32
 	for t := range s.h.Txns {
@@ -104,8 +103,8 @@ func (s *survey) committed(moment func(*Txn) int) []int32 {
 	return order
 }
 
-// lastSeen returns by version when the last transaction began that read it, or one that was written
-// on top of it.
+// lastSeen returns for each version the latest invocation of a transaction that read it or a
+// successor of it.
 func (s *survey) lastSeen() []int {
 	seen := slices.Repeat([]int{-1}, len(s.writer))
 	for t, txn := range s.txns {
@@ -126,7 +125,7 @@ func (s *survey) lastSeen() []int {
 		}
 		return seen[v]
 	}
-	for v := range slices.Backward(seen) { // So that what is on top was mostly looked at.
+	for v := range slices.Backward(seen) { // Successors first, so the recursion stays shallow.
 		look(int32(v))
 	}
 	return seen

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// A ground says what a reason rests on. The zero value is none of them.
+// A reasonKind is the kind of an edge, or of an invalid read. The zero value is not a valid kind.
 type ground uint8
 
 const (
 	ww ground = iota + 1 // From and To wrote the same key in this order.
 	wr                   // To read what From wrote.
-	rw                   // From read a state of the key without the write of To.
+	rw                   // From read a version that precedes the write of To.
 	rt                   // From returned before To was called.
 
-	unrepeatable // The following are about what single reads saw.
+	unrepeatable // The following concern individual reads.
 	unwritten
 	abortedRead
 	intermediateRead
@@ -26,8 +26,8 @@ const (
 	lostElement
 )
 
-// grounds have a clause of the argument for each ground. If a single read is wrong, they also have
-// the name of the anomaly, with Adya's name if there is one.
+// reasonTexts has the sentence for each kind. For an invalid read it also has the anomaly, with
+// Adya's name if there is one.
 var grounds = [...]struct{ anomaly, text string }{
 	wr: {text: "TO read FROM's WRITE of VALUE to KEY (wr)"},
 	rw: {text: "FROM read SAW from KEY, without TO's WRITE of VALUE (rw)"},
@@ -58,14 +58,14 @@ var grounds = [...]struct{ anomaly, text string }{
 	},
 }
 
-// A basis says how the order of two writes of a key is known. The zero value stands for a read that
-// saw both, or that saw only the first and is part of the dependency.
+// A basis is the evidence for the order of two writes of a key. The zero value means a read that
+// observed both, or that observed only the first and is part of the dependency.
 type basis uint8
 
 const (
 	readFirst basis = iota + 1 // From read the key before its write, and did not see the other.
 	unseen                     // No read saw the second.
-	otherwise                  // The opposite order was tried, and leads to a cycle too.
+	otherwise                  // The opposite order also yields a cycle.
 )
 
 // orders are the clauses for two writes of a key, by basis.
@@ -77,7 +77,7 @@ var orders = [...]string{
 		"yields a cycle",
 }
 
-// A Reason is one sentence of an argument. The transactions are indices into History.Txns.
+// A Reason is one sentence of an explanation. From and To are indexes into History.Txns.
 type Reason struct {
 	kind       ground
 	From, To   int
@@ -85,20 +85,20 @@ type Reason struct {
 	value      int32   // What was written, or -1.
 	after      int32   // Of ww: the value that From wrote.
 	basis      basis   // Of ww and rw.
-	saw, other []int32 // What From read, and To.
+	saw, other []int32 // What From and To read.
 	lists      bool
-	raced      bool // Of a lostElement: the value in its place was appended at the same time.
+	raced      bool // Of a lostElement: the element in its place was appended concurrently.
 }
 
-// Names are the words for the numbers of a history.
+// Names maps the numbers of a history to text.
 type Names struct {
 	Txn        func(t int) string
 	Key, Value func(n int32) string
-	First      func(key int32) string // What a key that is no list held at first.
+	First      func(key int32) string // The initial value of a register.
 }
 
-// Argument returns Why as sentences, such as "T1 comes before T2, because T2 read T1's append of 1
-// to y." It is empty if nothing fails.
+// Explain returns Why as sentences, such as "T1 comes before T2, because T2 read T1's append of 1
+// to y (wr)." It returns nil if no level fails.
 func (r *Result) Argument(n Names) []string {
 	var sentences []string
 	for i := range r.Why {

@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// A Kind is a kind of anomaly that is easy to count. The zero value is none of them.
+// A Kind is a kind of anomaly that is cheap to count. The zero value is not a valid kind.
 type Kind uint8
 
 // The kinds.
 const (
-	DirtyRead  Kind = iota + 1 // It read what was aborted, or replaced before the commit.
-	ReadSkew                   // It saw one change of another transaction, and missed another.
-	LostUpdate                 // It overwrote a change that it had not seen.
+	DirtyRead  Kind = iota + 1 // It read an aborted or intermediate write.
+	ReadSkew                   // It observed one write of another transaction, and missed another.
+	LostUpdate                 // It overwrote a write that it had not observed.
 	WriteSkew                  // Two transactions each missed what the other one wrote.
-	StaleRead                  // It missed what was committed before it began, and is there later.
-	LostWrite                  // What was committed is in no later read.
+	StaleRead                  // It missed an earlier commit, which a later read observes.
+	LostWrite                  // A committed write appears in no later read.
 	kinds
 )
 
@@ -39,9 +39,10 @@ func (k Kind) String() string { return rows[k].name }
 // Level returns the weakest level that forbids the kind, and 0 if every database must.
 func (k Kind) Level() Level { return rows[k].level }
 
-// A Count says how often a kind of anomaly happened, and how many chances it had: pairs of
-// transactions that ran at the same time and could have shown it. For the last two kinds they are
-// reads that began after a commit, and commits that were followed by a read. Both are lower bounds.
+// A Count has the occurrences of a kind of anomaly, and its opportunities (Chances): pairs of
+// concurrent transactions that could have shown it. For stale reads and lost writes, the
+// opportunities are reads that began after a commit, and commits that were followed by a read. Both
+// numbers are lower bounds.
 type Count struct {
 	Kind           Kind
 	Found, Chances int
@@ -49,21 +50,21 @@ type Count struct {
 	// Missed has examples of stale reads, and all writes that may be lost. A write counts as lost if
 	// two transactions miss it.
 	Missed []Miss
-	// Whole says that lost writes belong to lost transactions: no other write of theirs was kept.
+	// Whole reports that entire transactions were lost: none of their other writes survived.
 	Whole bool
 }
 
-// A Miss is a write that a transaction did not see, although it was called after the write had
-// returned.
+// A Miss is a write that a transaction did not observe, although it began after the write had
+// committed.
 type Miss struct {
 	Writer, Reader int
 	Key, Value     int32
 }
 
-// pairSteps bounds how many pairs are looked at, so that a long history stays quick.
+// pairSteps bounds the pairs that are examined, so that a long history stays fast.
 const pairSteps = 5_000_000
 
-// A survey counts the anomalies of a history. It does not stop at the first one, as Check does.
+// A counter counts the anomalies of a history. Unlike Check, it does not stop at the first.
 type survey struct {
 	*versions
 	txns   []summary
@@ -74,13 +75,13 @@ type survey struct {
 // A touch is a read or write of a version; see versions.
 type touch struct{ key, version int32 }
 
-// A summary is what others can see of a transaction.
+// A summary has the external reads and writes of a transaction.
 type summary struct {
 	reads  []touch // Before it wrote the key.
 	writes []touch // The last one of each key.
 }
 
-// Survey counts the anomalies of a history, and the chances that they had.
+// CountAnomalies counts each kind of anomaly, and its opportunities.
 func Survey(h *History) []Count {
 	s := &survey{
 		versions: writtenIn(h), txns: make([]summary, len(h.Txns)),
@@ -124,7 +125,7 @@ func (s *survey) summarize(t int32) {
 	}
 }
 
-// find returns the place of the last touch of a key, or -1.
+// find returns the index of the last touch of a key, or -1.
 func find(all []touch, key int32) int {
 	for i := len(all) - 1; i >= 0; i-- {
 		if all[i].key == key {
@@ -134,8 +135,8 @@ func find(all []touch, key int32) int {
 	return -1
 }
 
-// order fills in after: for lists by the longest one that was read, for registers by those that
-// read a version and then wrote the key.
+// order fills in after: for lists from the longest one that was read, and for registers from
+// read-modify-write transactions.
 func (s *survey) order() {
 	for t := range s.h.Txns {
 		for _, w := range s.txns[t].writes {
@@ -157,7 +158,7 @@ func (s *survey) order() {
 	}
 }
 
-// look counts the anomalies that a committed transaction shows, each pair once.
+// countFor counts the anomalies of a committed transaction, each pair once.
 func (s *survey) look(t int32) {
 	me := &s.txns[t]
 	var skewed []int32
@@ -188,8 +189,8 @@ func (s *survey) look(t int32) {
 	}
 }
 
-// skew reports whether another transaction missed a write of t to another key than this one, and
-// both wrote no key in common.
+// skew reports whether other missed a write of t to a key other than key, and their write sets are
+// disjoint.
 func (s *survey) skew(t, other, key int32) bool {
 	for _, w := range s.txns[t].writes {
 		if find(s.txns[other].writes, w.key) >= 0 {
@@ -201,8 +202,8 @@ func (s *survey) skew(t, other, key int32) bool {
 	})
 }
 
-// pairs counts the chances of transactions that ran at the same time. Refused ones count too,
-// because the database may have refused them to prevent the anomaly.
+// countOpportunities examines pairs of concurrent transactions. Aborted ones count too, because the
+// database may have aborted them to prevent the anomaly.
 func (s *survey) pairs() {
 	var order []int32
 	for t := range s.h.Txns {
@@ -244,7 +245,7 @@ func (s *survey) pair(a, b int32) {
 	}
 }
 
-// unsafe reports whether others must not see some writes of a transaction.
+// unsafe reports whether a transaction has aborted or intermediate writes.
 func (s *survey) unsafe(t int32) bool {
 	return s.h.Txns[t].End == Aborted || slices.ContainsFunc(s.h.Txns[t].Ops, func(op Op) bool {
 		return !op.Read && s.passing[int32(s.h.Keys)+op.Value]

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSurvey counts one anomaly of each kind, and how often it could have happened.
+// TestCountAnomalies counts one anomaly of each kind, and its opportunities.
 func TestSurvey(t *testing.T) {
 	for _, c := range []struct {
 		kind           Kind
@@ -58,7 +58,7 @@ x: x=1
 x:
 --
 x:`},
-		// One reader alone may have read old state.
+		// A single reader may just be stale.
 		{LostWrite, 0, 1, `
 x: x=1
 --

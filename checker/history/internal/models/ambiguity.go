@@ -11,7 +11,7 @@ import (
 
 // The meanings of a register read that returns nil.
 const (
-	nilAbsent  = "absent"  // The register was empty. This is the default, except in Jepsen's files.
+	nilAbsent  = "absent"  // The register was empty. The default, except in Jepsen's files.
 	nilUnknown = "unknown" // The result is not known, as in Knossos.
 )
 
@@ -22,15 +22,15 @@ const (
 		"if it did, or else --initial null"
 )
 
-// An alternative is the same file under another reading.
+// An alternative is another interpretation of the same file.
 type alternative struct {
 	question    string
 	speculative bool                   // It counts only if it passes.
-	history     func() *search.History // nil if the file is no valid history under it.
+	history     func() *search.History // Returns nil if the file is invalid under it.
 }
 
-// judgeReadings answers Unknown if another reading of the file has another verdict, or if
-// all reads were left out.
+// checkInterpretations returns Unknown if another interpretation of the file changes the verdict,
+// or if no read was checked.
 func judgeReadings(h *search.History, budget int) search.Result {
 	r, s := judgeKnown(h, budget), SourceOf(h)
 	if s == nil {
@@ -45,7 +45,7 @@ func judgeReadings(h *search.History, budget int) search.Result {
 	return r
 }
 
-// compareReadings returns as much of a result as all other readings confirm.
+// compareInterpretations returns as much of a result as all other interpretations confirm.
 func (s *Source) compareReadings(h *search.History, r search.Result, budget int) search.Result {
 	for _, a := range s.alternatives(r) {
 		other := search.Result{} // Unknown, if there is no history to check.
@@ -75,7 +75,8 @@ func holdsMore(a, b search.Result) bool {
 	return a.Verdict == mc.Holds || x != nil && y != nil && y.Verdict(x.Holds) == mc.Violated
 }
 
-// commonLevels returns what two readings agree on: a level holds or fails only if it does in both.
+// commonLevels returns what two interpretations agree on: a level holds or fails only if it does in
+// both.
 func commonLevels(a, b *isolation.Result, doubt string) *isolation.Result {
 	if a == nil {
 		return nil
@@ -92,7 +93,7 @@ func commonLevels(a, b *isolation.Result, doubt string) *isolation.Result {
 	return &common
 }
 
-// alternatives returns the readings that could overturn a result.
+// alternatives returns the interpretations that could overturn a result.
 func (s *Source) alternatives(r search.Result) (all []alternative) {
 	levels := search.LevelsOf(r)
 	passes := r.Verdict == mc.Holds || levels != nil && levels.Holds != 0
@@ -117,7 +118,8 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 	return all
 }
 
-// loadFileReadings returns the readings of the file that could overturn a violation or a pass.
+// loadFileAlternatives returns the reader's interpretations that could overturn a violation, or
+// else a pass.
 func (s *Source) loadFileReadings(violated bool) (all []alternative) {
 	o := s.options
 	o.Model = s.Model
@@ -130,8 +132,8 @@ func (s *Source) loadFileReadings(violated bool) (all []alternative) {
 	return all
 }
 
-// readNil notes a register read that returned nil, and reports whether to leave it out. Unless the
-// options choose a meaning, such reads of Jepsen are kept for a second check.
+// readNil records a register read that returned nil, and reports whether to ignore it. Unless the
+// options select a meaning, such reads in a Jepsen history are kept for a second check.
 func (l *Loader) readNil(cell int32) bool {
 	if l.options.Nil != nilUnknown && (l.options.Nil != "" || l.Form != reader.FormJepsen) {
 		l.sawNull = true
@@ -149,9 +151,9 @@ func (l *Loader) readNil(cell int32) bool {
 // emptyMayBeMissing reports whether "" may stand for a missing key, as it does in a Go struct.
 func (l *Loader) emptyMayBeMissing() bool { return l.sawDelete && l.sawEmpty && !l.sawNull }
 
-// otherReadings prepares the readings of a register history that the reader cannot see. If the
-// registers began with "", a delete restores that. It must run before the history drops the
-// operations that no read observes.
+// prepareAlternatives builds the interpretations of a register history that the reader cannot
+// detect. If the registers started as "", a delete restores that. It must run before NewHistory
+// drops unobserved operations.
 func (l *Loader) otherReadings() {
 	if l.nilReads == nil && !l.emptyMayBeMissing() {
 		return

@@ -11,16 +11,15 @@ import (
 )
 
 const (
-	// readsToChoose is how many later reads tell which transfers the first read had seen, of those
-	// that ran at the same time.
+	// readsToChoose is how many later reads determine which concurrent transfers the first read
+	// observed.
 	readsToChoose = 3
 	chooseSteps   = 1_000_000
 )
 
-// assumeBalances finds out how a bank began, if the history does not say it. It takes what the
-// first read of all accounts saw, and undoes the transfers that had surely taken effect by then.
-// The read may also have seen some of the transfers that ran at the same time. Later reads tell
-// which.
+// inferBalances infers a bank's initial balances if they are not given. It takes the first read of
+// all accounts, and undoes the transfers that precede it. Later reads determine which of the
+// concurrent transfers precede it.
 func assumeBalances(h *search.History) {
 	if s := SourceOf(h); s.Model != ModelBank || !s.Assume || s.told {
 		return
@@ -46,7 +45,7 @@ func readsAll(h *search.History, o *search.Operation) bool {
 	return !o.Open && o.IsRead() && len(o.Program) == len(h.Opening)
 }
 
-// total is what a read saw in all accounts together.
+// total returns the sum of the balances that a read observed.
 func total(o *search.Operation) (total int64) {
 	for _, in := range o.Program {
 		total += in.Arg
@@ -54,8 +53,8 @@ func total(o *search.Operation) (total int64) {
 	return total
 }
 
-// firstRead returns the first read of all accounts that can be right: one that saw as much money as
-// most reads, and no balance below 0. It returns nil if there is none.
+// firstRead returns the first plausible read of all accounts: one with the most common total, and
+// no negative balance. It returns nil if there is none.
 func firstRead(h *search.History) *search.Operation {
 	var reads []*search.Operation
 	seen := map[int64]int{} // By total: how many reads saw it.
@@ -77,10 +76,9 @@ func firstRead(h *search.History) *search.Operation {
 	})
 }
 
-// balancesBefore returns the balances that accounts opened with, if a read shows them. It takes the
-// balances of the read, and undoes the transfers that come before the read in an order of the
-// operations around it. If these have no order, it takes the longest one that some of them have. If
-// the search takes too long, it returns nil.
+// balancesBefore derives the initial balances from a read. It linearizes the operations around the
+// read, and undoes the transfers that precede it. If they are not linearizable, it uses the longest
+// linearizable prefix. It returns nil if the search runs out of steps.
 func balancesBefore(h *search.History, read *search.Operation) []int64 {
 	early := around(h, read)
 	early.Opening = slices.Repeat([]int64{search.Unlearned}, len(h.Opening))
@@ -110,14 +108,14 @@ func balancesBefore(h *search.History, read *search.Operation) []int64 {
 			}
 		}
 	}
-	if slices.Min(opening) < 0 { // A transfer had no money, whatever the accounts opened with.
+	if slices.Min(opening) < 0 { // Some transfer lacked funds for any initial balances.
 		return seen
 	}
 	return opening
 }
 
-// around returns the beginning of a history, up to a few reads after the transfers that ran during
-// a read. What returned later has no answer there.
+// around returns a prefix of the history that ends a few reads after the transfers concurrent with
+// read. Operations that return later become indeterminate.
 func around(h *search.History, read *search.Operation) *search.History {
 	last := read.Return
 	var after []int64
@@ -146,8 +144,7 @@ func around(h *search.History, read *search.Operation) *search.History {
 	return h.With(ops)
 }
 
-// quickBank looks for a read of all accounts that saw too much money, or too little. No transfer
-// changes how much there is.
+// bankMonitor looks for a read of all accounts with the wrong total. Transfers preserve the total.
 func quickBank(h *search.History, _ int) search.Result {
 	for _, p := range h.Parts() {
 		money := int64(0)

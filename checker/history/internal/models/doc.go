@@ -1,25 +1,16 @@
-// Package models says what the operations of a file mean: it translates events into instructions on
-// cells, which package search judges.
+// Package models defines the built-in models. It pairs events into operations, and translates each
+// into a program on cells, which package search checks. It also infers the model and the initial
+// state, and prunes long register histories while they are read.
 //
-//	the models, a row each                | model.go
-//	what a value means in a model         | register.go, writeonce.go, bank.go, txn.go,
-//	                                      | set.go, setread.go, queue.go, mutex.go
-//	what other tools write for the same   | shape.go
-//	how the events make pairs             | load.go
-//	how the system began                  | opening.go, firstreads.go, bankopening.go
-//	long files in little memory           | prune.go
-//	transactions, by isolation level      | levels.go, retries.go, anomalies.go
-//	other readings of the same file       | ambiguity.go
-//	a verdict, and what it is about       | judge.go, describe.go
+// # Adding a model
 //
-// # A new model
+// Add a constant and a row to [Table], with a function that translates an operation into a program,
+// and a public constant in package history. Add histories to checker/history/testdata whose names
+// start with the model's name. The tests then require a generator in generate_test.go, a reference
+// in brute_test.go, and an example in the command's help. Add the model to
+// docs/testing/histories.md.
 //
-// Add a constant and a row to the table in model.go, with a function that translates an operation
-// into instructions, and examples in checker/history/testdata whose names begin with that of the
-// model. The tests of checker/history then ask for its operations in generate_test.go and
-// brute_test.go, and for an example in the help of the command; docs/testing/histories.md has a table of
-// all models. If other tools call its operations by other names, these are in reader/role.go, and
-// other forms of their values in shape.go. If the model has a checker of its own that needs no
-// search, the row names it as Quick: [Judge] runs it first, and then the exact checkers must agree
-// with it.
+// Other tools' names for operations go in reader/role.go, and other encodings of their values in
+// normalize.go. If the model has a checker that needs no search, set it as the row's Monitor:
+// [Judge] runs it first, and a general checker must confirm it.
 package models

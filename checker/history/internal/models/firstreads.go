@@ -11,14 +11,15 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// An assumption is how a cell began, by an operation that saw it.
+// An assumption is the inferred initial value of a cell, with the line of the read that observed
+// it.
 type assumption struct {
 	cell  int32
 	value int64
 	line  int
 }
 
-// assumeFirst takes the first values of cells from the operations so far.
+// inferInitial infers initial values from the operations so far.
 func (l *Loader) assumeFirst(ops []search.Operation) {
 	if l.assumes() && (len(l.known) < len(l.Cells) || slices.Contains(l.known, false)) {
 		l.assumeValues(search.NewHistory(nil, slices.Concat(ops, l.failed)))
@@ -28,16 +29,16 @@ func (l *Loader) assumeFirst(ops []search.Operation) {
 	}
 }
 
-// assumeValues finds out with which values registers and the keys of transactions began, if the
-// history does not say it. It takes the values that their first reads saw. That is certain only for
-// a value that no operation had tried to write by then. If a running operation had, it is possible.
+// inferValues infers the initial values of registers and of transaction keys from their first
+// reads. A value is certain only if no operation had tried to write it by then. If a pending
+// operation had, it is possible.
 //
-// One transaction may see a value by mistake, so it takes two. If one saw null, all keys began
-// empty. h has the operations so far, and also writes that failed.
+// A single transaction may observe a wrong value, so two must agree. If one observed null, all keys
+// started empty. h has the operations so far, including failed writes.
 func (l *Loader) assumeValues(h *search.History) {
 	l.known = append(l.known, make([]bool, len(l.Cells)-len(l.known))...)
-	replaced := slices.Repeat([]int64{math.MaxInt64}, len(l.Cells)) // When another value was there.
-	tried := map[search.Content]int32{}                             // The first operation.
+	replaced := slices.Repeat([]int64{math.MaxInt64}, len(l.Cells)) // When a write first returned.
+	tried := map[search.Content]int32{}                             // The first to write it.
 	var certain, possible []assumption
 	for _, m := range h.Moments {
 		o := &h.Ops[m.Op]
@@ -46,12 +47,12 @@ func (l *Loader) assumeValues(h *search.History) {
 			first, before := tried[c]
 			switch {
 			case l.known[in.Cell], in.Code == search.Differ:
-			case in.Code == search.Propose: // An append, after which no read shows the opening value.
+			case in.Code == search.Propose: // After an append, no read shows the initial value.
 				l.known[in.Cell] = l.Model == ModelRegister
 			case in.Code == search.Assign && m.IsReturn:
 				replaced[in.Cell] = min(replaced[in.Cell], m.Time)
 			case in.Code == search.Assign && !before:
-				if !slices.Contains(o.Program[:j], search.Expect.On(in.Cell, in.Arg)) { // Else it stays.
+				if !slices.Contains(o.Program[:j], search.Expect.On(in.Cell, in.Arg)) { // Else a no-op.
 					tried[c] = m.Op
 				}
 			case in.Code == search.Assign || !m.IsReturn || replaced[in.Cell] < o.Call || wrote(o, j):
@@ -82,17 +83,16 @@ func (l *Loader) assumeValues(h *search.History) {
 	for _, c := range l.running {
 		oldest = min(oldest, int64(c.At))
 	}
-	for cell, end := range replaced { // No read to come can tell.
+	for cell, end := range replaced { // No future read can reveal it.
 		l.known[cell] = l.known[cell] || end < oldest
 	}
 }
 
-// doubt says why the first values of registers or of the keys of transactions cannot be taken for
-// granted, if they cannot. A system that begins with 0, "" or false is as likely as one that begins
-// empty. Any other value that no client wrote, or keys that begin differently, may be what an
-// earlier run left, and also a mistake of the system.
+// initialDoubt explains why the inferred initial values cannot be trusted, or returns "". Starting
+// with 0, "" or false is as plausible as starting empty. Any other value that no client wrote, or
+// keys with different initial values, may be left from an earlier run, or may be a bug.
 func (s *Source) doubt() string {
-	believed := s.Model == ModelBank || s.Model == ModelKV && s.file == nil // As TxnRecorder says.
+	believed := s.Model == ModelBank || s.Model == ModelKV && s.file == nil // See TxnRecorder.
 	if believed || len(s.assumed) == 0 {
 		return ""
 	}
@@ -122,8 +122,8 @@ func (s *Source) doubt() string {
 	}
 }
 
-// initialFlag returns the argument of --initial for an assumption, quoted for a shell. An object
-// needs its key, because --initial takes an object for a value for each key.
+// initialFlag returns the argument of --initial for an assumption, quoted for a shell. An object is
+// nested under its key, because --initial reads an object as a value for each key.
 func (s *Source) initialFlag(a assumption) string {
 	value := s.firstText(a.value)
 	if value[0] == '{' {
@@ -132,20 +132,21 @@ func (s *Source) initialFlag(a assumption) string {
 	return events.ShellWord(string(value))
 }
 
-// wrote reports whether an operation wrote the cell of an instruction before that.
+// wrote reports whether an operation wrote the cell of its instruction at in an earlier
+// instruction.
 func wrote(o *search.Operation, at int) bool {
 	return slices.ContainsFunc(o.Program[:at], func(in search.Instruction) bool {
 		return in.Code == search.Assign && in.Cell == o.Program[at].Cell
 	})
 }
 
-// failedBefore reports whether an operation had failed at a moment.
+// failedBefore reports whether an operation had failed before the given time.
 func failedBefore(o *search.Operation, time int64) bool {
 	return o.Open && 0 < o.Return && o.Return < time
 }
 
-// openedOtherwise returns a first value under which the violated part has an order, if a read saw
-// that value while an operation was writing it.
+// alternativeInitial looks for an initial value under which the violated partition is linearizable.
+// The candidates are values that a read observed while they were also being written.
 func openedOtherwise(h *search.History, r search.Result, budget int) (assumption, bool) {
 	violated := map[int32]bool{}
 	part := search.ViolatedPart(r)
@@ -155,7 +156,7 @@ func openedOtherwise(h *search.History, r search.Result, budget int) (assumption
 	again := h.With(slices.DeleteFunc(slices.Clone(h.Ops), func(o search.Operation) bool {
 		return !violated[o.Program[0].Cell]
 	}))
-	for round := 0; ; round++ { // Each takes the next possible value of each cell.
+	for round := 0; ; round++ { // Each round tries the next candidate of each cell.
 		again.Opening = slices.Clone(h.Opening)
 		var other *assumption
 		count := map[int32]int{}

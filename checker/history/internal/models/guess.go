@@ -8,7 +8,7 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// clues are what the events so far tell about the model, if none of them told it alone.
+// A detector collects evidence about the model until the events determine it.
 type clues struct {
 	adds    bool // There was an add.
 	numbers bool // A read returned a number.
@@ -17,9 +17,8 @@ type clues struct {
 	members bool // A read returned a list that was not empty.
 }
 
-// guess returns the model of the events so far, of which e is the latest, or 0 if it may be one of
-// several. Sets and counters have an add, and only their reads tell them apart. Broadcasts have the
-// same reads as a set.
+// detect adds an event, and returns the model, or 0 if several remain possible. Sets and counters
+// both have add, and only their reads distinguish them. Broadcasts have the same reads as sets.
 func (c *clues) guess(e *events.Event) Model {
 	if e.Process == events.Nemesis {
 		return 0
@@ -44,7 +43,7 @@ func (c *clues) guess(e *events.Event) Model {
 	return guess(e)
 }
 
-// rest returns the model of events that did not tell it.
+// fallback returns the model if all events together did not determine one.
 func (c *clues) rest() Model {
 	switch {
 	case c.objects:
@@ -52,17 +51,17 @@ func (c *clues) rest() Model {
 	case c.members:
 		return ModelSet
 	case c.adds || c.lists:
-		return ModelGSet // Its rule is Unknown if no read was answered, or if the reads are empty.
+		return ModelGSet // Its verdict is Unknown if no read succeeded, or if all are empty.
 	default:
 		return ModelRegister
 	}
 }
 
-// guess returns the model whose operation an event is of, or 0 if it may be of several.
+// modelOfEvent returns the only model that has the operation of e, or 0.
 func guess(e *events.Event) (found Model) {
 	value := e.Value
 	if pair, _ := events.Items(nil, value); len(pair) == 2 && pair[0][0] != '[' {
-		value = pair[1] // Behind a key.
+		value = pair[1] // Skip the key.
 	}
 	switch {
 	case e.Process == events.Nemesis || e.F == "open":
@@ -81,7 +80,7 @@ func guess(e *events.Event) (found Model) {
 	return found
 }
 
-// guessTxn tells transactions on lists from those on registers.
+// modelOfTxn distinguishes transactions on lists, on registers and on Kafka logs.
 func guessTxn(e *events.Event, value json.RawMessage) Model {
 	ops, _ := events.Items(nil, value)
 	for _, op := range ops {
@@ -93,7 +92,7 @@ func guessTxn(e *events.Event, value json.RawMessage) Model {
 			}
 		}
 		if len(items) != 3 {
-			continue // A short read tells nothing.
+			continue // A read without a value is no evidence.
 		}
 		switch does := events.WordOf(items[0]); {
 		case does == "append", e.Type == events.OK && items[2][0] == '[':

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// Check judges the history and has the verdict confirmed: Judge, and then Confirm.
+// Check runs Judge, and cross-checks its verdict.
 func Check(h *search.History, budget int) (search.Result, error) {
 	r, err := h.Confirm(Judge(h, budget))
 	if h.User != nil {
@@ -22,13 +22,14 @@ func Check(h *search.History, budget int) (search.Result, error) {
 	return r, err
 }
 
-// Judge returns the first verdict that a checker comes to, as history.History.Judge says.
+// Judge implements history.History.Judge.
 func Judge(h *search.History, budget int) search.Result {
 	return h.InTime(func() search.Result { return judgeReadings(h, budget) })
 }
 
-// judgeKnown answers Unknown if the verdict depends on how the system began, and the history does
-// not say how. For example, the first read answers 7, and no operation has written 7.
+// checkAssumptions returns Unknown if no operation succeeded, or if the verdict depends on an
+// initial state that was not given. For example, the first read returns 7, and no operation wrote
+// 7.
 func judgeKnown(h *search.History, budget int) search.Result {
 	if s := SourceOf(h); s != nil && s.Model.HasRule() {
 		return byRule(s)
@@ -69,7 +70,7 @@ func judgeKnown(h *search.History, budget int) search.Result {
 	return r
 }
 
-// unchecked says why a history whose reads were all left out shows nothing.
+// unchecked returns the reason for a history in which no read was checked.
 func (s *Source) unchecked() string {
 	if s.unknownReads > 0 {
 		return "every read returned nil or no result, so nothing was checked: pass --nil absent if nil " +
@@ -78,8 +79,8 @@ func (s *Source) unchecked() string {
 	return "no read succeeded, so nothing was checked"
 }
 
-// doubted returns the result if the assumed first values may be a mistake of the system. Then
-// neither the history nor any isolation level is known to hold.
+// withDoubt weakens a result whose inferred initial values may be a bug: neither the history nor
+// any isolation level is then known to hold.
 func doubted(r search.Result, doubt string) search.Result {
 	levels := search.LevelsOf(r)
 	if levels != nil {
@@ -102,8 +103,8 @@ func judge(h *search.History, budget int) search.Result {
 		return r
 	}
 	r := quickThenSearch(h, budget)
-	// Most histories need little of the search for an order of the writes, or are easier for the exact
-	// checkers. So that search gets the larger budget of a long history only now.
+	// Most histories need little search for a version order, or are easier for the general checkers.
+	// So that search gets the larger budget of a long history only now.
 	levels := search.LevelsOf(r)
 	if levels != nil && levels.Doubt == "" && h.Budget(budget) > budget &&
 		levels.Verdict(min(levels.Holds+1, isolation.StrictSerializable)) == mc.Unknown {
@@ -119,7 +120,7 @@ func judge(h *search.History, budget int) search.Result {
 	return r
 }
 
-// quickThenSearch asks the checker of the model, and the exact checkers if it does not know.
+// monitorThenSearch runs the model's monitor, and then the general checkers if it has no verdict.
 func quickThenSearch(h *search.History, budget int) search.Result {
 	r := Table[SourceOf(h).Model].Quick(h, budget)
 	if r.Verdict == mc.Unknown {
@@ -133,7 +134,7 @@ func quickThenSearch(h *search.History, budget int) search.Result {
 	return h.JudgedBy(cmp.Or(r.Checked, "monitor"), r)
 }
 
-// Succeeded reports whether there is an operation that surely took effect.
+// Succeeded reports whether some operation definitely took effect.
 func Succeeded(h *search.History) bool {
 	switch {
 	case SourceOf(h) != nil:
@@ -145,11 +146,12 @@ func Succeeded(h *search.History) bool {
 	}
 }
 
-// An argument for a violation has sentences, which are strings, and the operations that they are
-// about.
+// An explanation of a violation is a sequence of sentences (strings) and of the operations that
+// they mention.
 type argument []any
 
-// quickResult is the answer of a checker without a search, with why the history is violated.
+// monitorResult returns the result of a monitor: a violation with its explanation, or a pass if
+// that is empty.
 func quickResult(h *search.History, why argument) search.Result {
 	r := search.Result{Verdict: mc.Holds, Steps: len(h.Ops), Stuck: -1}
 	for _, reason := range why {

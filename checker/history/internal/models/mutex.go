@@ -5,9 +5,9 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// mutex reads the operations of locks, one for each key. A client releases only what it holds.
+// mutex translates operations on locks, one for each key. A client may release only what it holds.
 //
-//	acquire  null  ok: the process holds the lock now; fail: does not
+//	acquire  null  ok: the process now holds the lock; fail: it does not
 //	release  null  ok: it held the lock, and no longer does
 func (l *Loader) mutex(invoke, answer *events.Event) (search.Program, error) {
 	if err := noArgument(invoke, answer); err != nil {
@@ -23,9 +23,10 @@ func (l *Loader) mutex(invoke, answer *events.Event) (search.Program, error) {
 	return turns(cell, holder, search.Unset), repeats(invoke, answer)
 }
 
-// quickMutex looks for two processes that hold a lock at the same time. A process surely holds it
-// from the return of its acquire to the call of its release. If a client has gone on without an
-// answer, no client knows what it holds, and only a search tells.
+// mutexMonitor looks for two processes that hold a lock at the same time. A process definitely
+// holds it from the response of its acquire to the invocation of its release. If a client was
+// renumbered after an indeterminate operation, ownership is uncertain, and only a search can
+// decide.
 func quickMutex(h *search.History, _ int) search.Result {
 	if SourceOf(h).renumbered {
 		return search.Result{Stuck: -1}
@@ -37,10 +38,10 @@ func quickMutex(h *search.History, _ int) search.Result {
 		cell, acquire := o.Program[0].Cell, o.Program[0].Arg == search.Unset
 		holder := holders[cell]
 		switch {
-		case acquire != m.IsReturn: // The other ends do not matter.
+		case acquire != m.IsReturn: // The other endpoints do not matter.
 		case !acquire && (holder == nil || holder.Process != o.Process):
 			if o.Open {
-				continue // It never happened.
+				continue // Assume that it never took effect.
 			}
 			return quickResult(h, argument{"This process released a lock that it did not hold:", o})
 		case !acquire:

@@ -13,33 +13,33 @@ import (
 	"paxoscommit/checker/history/internal/workloads"
 )
 
-// openings say how a system began. If a history does not say it, Loader may have to assume it.
+// initialState is the initial state of a history, as given or as inferred.
 type openings struct {
-	Assume       bool // If nothing says how the system began, take what its first reads saw.
-	told         bool // An open line, or the caller, has said it.
-	openLine     int  // Where it was said.
+	Assume       bool // Infer it from the first reads, unless it is given.
+	told         bool // An "open" event or the caller gave it.
+	openLine     int  // The line of the "open" event.
 	opensWith    int64
-	opensBy      map[string]int64   // By account, or key of transactions.
-	known        []bool             // By cell: whether its first value is known, or never will be.
-	failed       []search.Operation // Writes. A cas that failed did not find what it expected.
+	opensBy      map[string]int64   // By account, or by transaction key.
+	known        []bool             // By cell: its initial value is known, or never will be.
+	failed       []search.Operation // Failed writes. A failed cas does not count as a write.
 	assumed      []assumption
 	beganEmpty   bool         // The first read of a register saw null.
-	possible     []assumption // What a read saw that may have been the first value, or a write.
-	unopened     bool         // The reads do not show how a bank began.
-	unknownReads int          // How many reads of a register were answered by nil, which says nothing.
+	possible     []assumption // Observed values that are either initial or written.
+	unopened     bool         // The reads do not determine a bank's initial balances.
+	unknownReads int          // Register reads that returned nil, as an unknown result.
 }
 
-// assumes reports whether first reads tell the first values.
+// assumes reports whether initial values are inferred from the first reads.
 func (s *Source) assumes() bool {
 	return s.Assume && !s.told && (s.Model == ModelRegister || s.Model == ModelKV)
 }
 
-// MayOpenWithAny reports whether nothing says what a register held at first.
+// InitialUnknown reports whether the initial value of a register was not given.
 func (s *Source) MayOpenWithAny() bool { return s.Model == ModelRegister && s.assumes() }
 
-// opens reads an open line, which says how the system began: with the value of a register, or of
-// all registers if there is no key; with the balances of accounts; or with the values of keys,
-// which is one value for all of them, or an object.
+// loadOpenEvent loads the initial state from an "open" event: the value of one register, or of all
+// if there is no key; the balances of accounts; or the values of transaction keys, as one value for
+// all or as an object.
 func (l *Loader) opens(e *events.Event) error {
 	if l.Counts[events.Invoke] > 0 || e.Type != events.OK {
 		return events.Errorf(e.Line, "an \"open\" event must have type ok, and precede all operations")
@@ -53,7 +53,7 @@ func (l *Loader) opens(e *events.Event) error {
 	}
 	switch {
 	case isObject && Table[l.Model].keyed && e.Line > 0:
-		return unknownF(l.Model, e) // With balances it is that of a bank.
+		return unknownF(l.Model, e) // Probably a bank's initial balances.
 	case isObject || l.Model == ModelBank:
 		return l.opensEach(e)
 	case !ok:
@@ -66,14 +66,14 @@ func (l *Loader) opens(e *events.Event) error {
 	return nil
 }
 
-// opensEach reads the first values of accounts or keys by their names.
+// loadInitialByKey loads an object with the initial value of each account or key.
 func (l *Loader) opensEach(e *events.Event) error {
 	var first map[string]json.RawMessage
 	if json.Unmarshal(e.Value, &first) != nil || len(first) == 0 && l.Model == ModelBank {
 		return events.Errorf(e.Line, "value of open must map accounts to balances")
 	}
 	total := int64(0)
-	l.opensBy = map[string]int64{} // Also those of other copies.
+	l.opensBy = map[string]int64{} // Also applies to each independent key.
 	for _, name := range slices.Sorted(maps.Keys(first)) {
 		v, ok := l.value(first[name])
 		if l.Model == ModelRegister {
@@ -98,7 +98,7 @@ func (l *Loader) opensEach(e *events.Event) error {
 	return nil
 }
 
-// begins takes the opening state that the caller knows, in the form of the value of an open line.
+// setInitial loads the caller's initial state, which has the form of the value of an "open" event.
 func (l *Loader) begins(initial string) error {
 	if initial == "" {
 		return nil
@@ -114,12 +114,12 @@ func (l *Loader) begins(initial string) error {
 	}
 	if err := l.opens(&events.Event{Type: events.OK, F: "open", Value: value}); err != nil {
 		return fmt.Errorf("the initial state of a %v must be JSON, such as %s: %s", l.Model, example,
-			err.Error()) // An *InputError would be about the file.
+			err.Error()) // Not %w: an *InputError would blame the file.
 	}
 	return nil
 }
 
-// Remarks say what a reader may not expect: what was assumed, and what was left out.
+// Remarks lists the assumptions that were made, and the input that was ignored.
 func (s *Source) Remarks(violated bool) string {
 	var all []string
 	if answer, ok := s.notes.(*workloads.Answer); ok {
@@ -166,8 +166,8 @@ func (s *Source) Remarks(violated bool) string {
 	return strings.Join(all, "\n")
 }
 
-// takeTurns reports whether a file without times has all operations of a process, then all of the
-// next one, and so on.
+// looksConcatenated reports whether a file without timestamps has all operations of one process,
+// then all of the next, and so on.
 func (s *Source) takeTurns() bool {
 	if s.Form == reader.FormSessions || len(s.Calls) == 0 {
 		return false
@@ -187,10 +187,10 @@ func (s *Source) takeTurns() bool {
 	return len(done) > 0 && len(s.Calls) > len(done)+1
 }
 
-// shownAssumptions is how many cells a report names whose opening state was assumed.
+// shownAssumptions is how many inferred initial values a report lists.
 const shownAssumptions = 5
 
-// OpenEvents are the open lines that make the opening state of a history known.
+// OpenEvents returns "open" events that state the initial state of a history.
 func OpenEvents(h *search.History) []events.Event {
 	if SourceOf(h) == nil || Table[SourceOf(h).Model].opens == "" {
 		return nil
@@ -214,7 +214,7 @@ func OpenEvents(h *search.History) []events.Event {
 	return all
 }
 
-// firstText returns how JSON writes what a cell held at first.
+// initialText returns an initial value as JSON.
 func (s *Source) firstText(v int64) json.RawMessage {
 	if Table[s.Model].amounts {
 		return events.Marshal(v)

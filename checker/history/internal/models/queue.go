@@ -14,11 +14,11 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// queue reads the operations of queues that are empty at first, one for each key. What goes in
-// first comes out first. Values are as in a register.
+// queue translates operations on FIFO queues, one for each key, which start empty. Values are
+// scalars.
 //
 //	enqueue  v     ok: v is in the queue
-//	dequeue  null  ok: the value that was taken out, or null if the queue was empty
+//	dequeue  null  ok: the dequeued value, or null if the queue was empty
 func (l *Loader) queue(invoke, answer *events.Event) (search.Program, error) {
 	if l.notes == nil {
 		l.notes = &queued{}
@@ -51,25 +51,25 @@ func (l *Loader) queue(invoke, answer *events.Event) (search.Program, error) {
 	return l.step(invoke.Key, nil, l.text(v)), nil
 }
 
-// queued is what the loader keeps of queues for quickQueue.
+// queued is the loader's data for queueMonitor.
 type queued struct {
 	elements
-	element []int32 // By step: the element that went in or came out, or none.
+	element []int32 // By step: the enqueued or dequeued element, or none.
 }
 
-// none is the element of a dequeue that took nothing, or has no answer.
+// none is the element of a dequeue that found the queue empty, or is indeterminate.
 const none = -1
 
-// A queueState is what a queue holds: items[from:to]. Later states share the items if they can,
-// as a long queue would take long to copy.
+// A queueState is the contents of a queue: items[from:to]. States share items where they can, so
+// that a step does not copy a long queue.
 type queueState struct {
 	items    *[]string
 	from, to int
 	hash     uint64
 }
 
-// queueStates is a queue as a porcupine.Model: the input of an enqueue is the value, and that of a
-// dequeue is nil, with what came out as output, or nil without an answer.
+// queueStates returns a queue as a porcupine.Model. The input of an enqueue is its value. The input
+// of a dequeue is nil, and its output is the result, or nil if it is indeterminate.
 func queueStates() porcupine.Model {
 	held := func(state any) []string {
 		s := state.(queueState)
@@ -100,13 +100,13 @@ func queueStates() porcupine.Model {
 	}
 }
 
-// queueBase is the base of the number that hashes a queue, with a digit for each item.
+// queueBase is the base of the polynomial hash of a queue.
 const queueBase = 0x9e3779b97f4a7c15
 
 var queueSeed = maphash.MakeSeed()
 
 func (s queueState) enqueue(item string) queueState {
-	if len(*s.items) > s.to { // Another state has put something else there.
+	if len(*s.items) > s.to { // Another state has appended there.
 		items := slices.Clone((*s.items)[s.from:s.to])
 		s.items, s.from, s.to = &items, 0, len(items)
 	}
@@ -128,25 +128,25 @@ func (s queueState) dequeue(first string) queueState {
 	return s
 }
 
-// A passage is the way of one value through a queue.
+// A pairing matches an enqueue with the dequeue of its value.
 type passage struct {
 	enqueue, dequeue *search.Operation
 }
 
-// passages are the ways of all values through their queues. If a value is enqueued again, its first
-// enqueue belongs to its first dequeue, by the order of their returns, and so on.
+// pairings has the pairings of all values. If a value is enqueued repeatedly, its n-th enqueue is
+// paired with its n-th dequeue, in response order.
 type passages struct {
 	all  []passage
-	of   []int32    // By step: the passage, or none.
-	met  [][2]int32 // By element: how often it went in, and how often it came out.
-	open bool       // A dequeue has no answer, so it may have taken out any element, or none.
+	of   []int32    // By step: the pairing, or none.
+	met  [][2]int32 // By element: the number of enqueues and of dequeues.
+	open bool       // Some dequeue is indeterminate, so it may have taken any element.
 }
 
 func passagesOf(h *search.History, q *queued) *passages {
 	w := &passages{
 		all: make([]passage, len(q.all)), of: slices.Clone(q.element), met: make([][2]int32, len(q.all)),
 	}
-	later := map[search.Content]int32{} // By element and number: the passages after the first.
+	later := map[search.Content]int32{} // By element and occurrence: pairings after the first.
 	for i := range h.Ops {
 		o := &h.Ops[i]
 		step := o.Program[0].Arg
@@ -178,19 +178,19 @@ func passagesOf(h *search.History, q *queued) *passages {
 	return w
 }
 
-// giveLost is for elements that must have come out, although no answer has them: a later element
-// came out, or the queue was found empty after them. So a dequeue without an answer must have taken
-// each of them, before the answer that shows this. giveLost goes through the elements in the order
-// of these answers, and gives each to the first dequeue that is left. If none is left, the history
-// has no order.
+// assignIndeterminate handles elements that no dequeue returned, but that must have left the queue:
+// a later element was dequeued, or the queue was found empty. An indeterminate dequeue must have
+// taken each, before the response that shows this. The elements are assigned greedily, in the order
+// of those responses, each to the earliest remaining dequeue. If none remains, the history is not
+// linearizable.
 func (w *passages) giveLost(h *search.History) argument {
 	type missing struct {
 		element int32
-		before  *search.Operation // The operation that shows that the element is out.
+		before  *search.Operation // Shows that the element had left the queue.
 	}
 	all := make([][]missing, len(h.Opening))            // By queue.
-	lost := make([][]*search.Operation, len(h.Opening)) // The same, in the order of their calls.
-	shown := make([]*search.Operation, len(h.Opening))  // By the operations that were called later.
+	lost := make([][]*search.Operation, len(h.Opening)) // By queue: the indeterminate dequeues.
+	shown := make([]*search.Operation, len(h.Opening))  // By queue, among the later invocations.
 	for i := len(h.Moments) - 1; i >= 0; i-- {
 		m := h.Moments[i]
 		o := &h.Ops[m.Op]
@@ -232,12 +232,12 @@ func (w *passages) giveLost(h *search.History) argument {
 	return nil
 }
 
-// quickQueue judges queues into which each value goes at most once. Such a history is linearizable
-// unless a value comes out that is not there, or two values come out in the wrong order, or a queue
-// is found empty that surely was not (Henzinger, Sezgin and Vafeiadis, CONCUR 2013).
+// queueMonitor checks queues whose values are each enqueued at most once. Such a history is
+// linearizable unless a value is dequeued that is not in the queue, two values are dequeued out of
+// order, or a nonempty queue is found empty (Henzinger, Sezgin and Vafeiadis, CONCUR 2013).
 //
-// If values go in again, an order for one choice of passages is an order of the history. If that
-// choice has none, another one may have.
+// With repeated values, a linearization for one pairing is one of the history. But if that pairing
+// has none, another may, so the verdict is Unknown.
 func quickQueue(h *search.History, _ int) search.Result {
 	q := SourceOf(h).notes.(*queued)
 	w := passagesOf(h, q)
@@ -258,7 +258,7 @@ func quickQueue(h *search.History, _ int) search.Result {
 		return search.Result{Stuck: -1, Reason: "a value was enqueued more than once"}
 	}
 	if why != nil && w.open {
-		// Without the elements that never came out, nothing is left for the open operations to do.
+		// Without the elements that were never dequeued, indeterminate dequeues are irrelevant.
 		if why = disorder(h, w, true); why == nil {
 			return search.Result{Stuck: -1, Reason: "an indeterminate dequeue may have taken any value"}
 		}
@@ -266,8 +266,8 @@ func quickQueue(h *search.History, _ int) search.Result {
 	return quickResult(h, why)
 }
 
-// surplus shows the operations that took out an element more often than it went in, at most
-// ShownOps of them.
+// explainDuplicate lists up to ShownOps dequeues of an element that was dequeued more often than
+// enqueued.
 func surplus(h *search.History, q *queued, e int32, met [2]int32) argument {
 	why := argument{fmt.Sprintf("%s was enqueued %s, but dequeued %s:",
 		SourceOf(h).text(q.all[e].value),
@@ -282,17 +282,17 @@ func surplus(h *search.History, q *queued, e int32, met [2]int32) argument {
 	return why
 }
 
-// A queueSweep is what is known of a queue at one moment.
+// A queueSweep is what is known of a queue at one instant.
 type queueSweep struct {
-	// Of the elements that were surely enqueued, the one whose dequeue is called last.
+	// Among the elements that are definitely enqueued, the one whose dequeue is invoked last.
 	latest *passage
-	held   int   // How many elements were surely enqueued and are surely not dequeued yet.
-	empty  int64 // The last moment at which held was 0.
+	held   int   // How many elements are definitely in the queue.
+	empty  int64 // The last instant at which held was 0.
 }
 
-// disorder looks for elements that came out in the wrong order or before they went in, and for a
-// dequeue that found nothing although the queue was never empty. With taken, it leaves out the
-// elements that did not come out.
+// findFIFOViolation looks for elements that were dequeued out of order or before their enqueue, and
+// for an empty result from a queue that was never empty. If taken, it ignores elements that were
+// never dequeued.
 func disorder(h *search.History, w *passages, taken bool) argument {
 	sweeps := make([]queueSweep, len(h.Opening))
 	earlier := make([]*passage, len(w.all)) // By element: latest at the call of its enqueue.
@@ -339,7 +339,7 @@ func disorder(h *search.History, w *passages, taken bool) argument {
 	return nil
 }
 
-// out returns when the dequeue of the element was called: the end of time if it never was.
+// out returns when the dequeue was invoked, or the end of time if there is none.
 func (p *passage) out() int64 {
 	if p.dequeue == nil {
 		return math.MaxInt64

@@ -8,13 +8,13 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// history returns the transactions for package isolation. There each value must have one writer.
+// history returns the transactions for package isolation, which requires a unique writer for each
+// value.
 //
-// A client that tries again with the same values writes them several times. If all tries but one
-// failed, the values are those of the one that did not. If two tries may have taken effect, nothing
-// tells which of them a read saw. Then the value is left out, as if no transaction had written or
-// read it, and doubt says so. A level that fails without the value fails with it too. The same goes
-// for a value that a key held at first, by opening, and that a transaction may have written again.
+// A retry writes the same values again. If all attempts but one failed, that one is the writer. If
+// two may have taken effect, a read does not identify its writer. The value is then omitted from
+// all writes and reads, and doubt says so. A level that fails without the value also fails with it.
+// The same applies to an initial value that a transaction may have written again.
 func (t *transactions) history(opening []int64) (h *isolation.History, doubt string) {
 	h = &isolation.History{
 		Lists: t.l.Model == ModelAppend, Keys: len(t.l.Cells), Values: len(t.all), Txns: t.txns,
@@ -25,7 +25,7 @@ func (t *transactions) history(opening []int64) (h *isolation.History, doubt str
 	}
 	nothing := int32(len(t.all)) // A value that no transaction writes, for reads of null.
 	h.Values++
-	writer, unclear := make([]int, h.Values), make([]bool, h.Values) // By value; plus 1.
+	writer, unclear := make([]int, h.Values), make([]bool, h.Values) // By value; index plus 1.
 	leaveOut := func(op *isolation.Op, format string, args ...any) {
 		if unclear[op.Value] = true; doubt == "" {
 			doubt = fmt.Sprintf(format, append(args, t.value(op.Value), t.l.Cells[op.Key])...)
@@ -63,7 +63,7 @@ func (t *transactions) history(opening []int64) (h *isolation.History, doubt str
 			case op.Read && began != nil && len(op.Saw) > 0 && began[op.Saw[0]]:
 				op.Saw = nil
 			case op.Read && len(op.Saw) == 0 && began != nil && opening[op.Key] != search.Unset:
-				op.Saw = []int32{nothing} // Which no transaction writes.
+				op.Saw = []int32{nothing} // It contradicts the initial value.
 			}
 			ops = append(ops, op)
 		}
@@ -72,7 +72,8 @@ func (t *transactions) history(opening []int64) (h *isolation.History, doubt str
 	return h, doubt
 }
 
-// began returns by value whether its key held it at first. It is nil if all keys began empty.
+// initialValues reports for each value whether it is the initial value of its key. It returns nil
+// if all keys started empty.
 func (t *transactions) began(opening []int64) []bool {
 	if !slices.ContainsFunc(opening, func(v int64) bool { return v != search.Unset }) {
 		return nil

@@ -14,11 +14,11 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// drawnCalls is how many operations are kept for a picture if a rule judges them. Later ones are
-// judged, and not kept.
+// drawnCalls is how many operations of a workload are kept for the timeline. Later ones are only
+// checked.
 const drawnCalls = 20_000
 
-// follow gives an operation to the rule of its workload. Each key has a judge of its own.
+// addToWorkload passes an operation to the workload checker of its key.
 func (l *Loader) follow(c *Call, end *events.Event) error {
 	op := workloads.Op{
 		F: c.F, Process: c.Process, End: workloads.Open, Call: int32(c.At), Line: workloads.Line(c.Line),
@@ -47,8 +47,8 @@ func (l *Loader) follow(c *Call, end *events.Event) error {
 	return err
 }
 
-// message returns the answer to a call. Maelstrom stores that of an echo as a whole message. In
-// JSON, it may be the text alone.
+// message returns the result of a call. Maelstrom stores that of an echo as a whole message, while
+// in JSON it may be the bare value.
 func (l *Loader) message(c *Call, end *events.Event) json.RawMessage {
 	value := end.Value
 	if l.Model != ModelEcho || l.Form == reader.FormJepsen || events.IsNull(value) ||
@@ -58,7 +58,7 @@ func (l *Loader) message(c *Call, end *events.Event) json.RawMessage {
 	return events.Marshal(map[string]json.RawMessage{"echo": value})
 }
 
-// judgeOf returns the judge of a key.
+// checkerFor returns the workload checker of a key.
 func (l *Loader) judgeOf(key string) workloads.Judge {
 	j := l.judges[key]
 	if j == nil {
@@ -73,8 +73,8 @@ func (l *Loader) judgeOf(key string) workloads.Judge {
 	return j
 }
 
-// followed notes what the rule of the workload says, if there is one. A violation of one key counts
-// more than an unknown answer about another.
+// finishWorkload combines the results of all keys, if the model is a workload. A violation takes
+// precedence over Unknown.
 func (l *Loader) followed() {
 	if !l.Model.HasRule() {
 		return
@@ -97,7 +97,7 @@ func (l *Loader) followed() {
 	l.notes = &all
 }
 
-// byRule is the verdict of the rule, which has judged the operations while they were read.
+// workloadResult returns the result that the workload checkers reached while the file was read.
 func byRule(s *Source) search.Result {
 	a := s.notes.(*workloads.Answer)
 	r := search.Result{
@@ -106,7 +106,7 @@ func byRule(s *Source) search.Result {
 	}
 	for _, line := range a.Lines {
 		at := slices.IndexFunc(s.Calls, func(c *Call) bool {
-			return int(line) == c.Line || int(line) == c.note // That of its end.
+			return int(line) == c.Line || int(line) == c.note // The line of its completion.
 		})
 		if at >= 0 && !slices.Contains(r.About, s.Calls[at].ID) {
 			r.About = append(r.About, s.Calls[at].ID)

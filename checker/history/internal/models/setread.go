@@ -8,11 +8,11 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// quickReads judges sets that only grow, and that are read as a whole. The reads must be in the
-// order of their sizes, and each value joins just before the first read that has it. That leaves no
-// choice. So the history holds if and only if this order agrees with real time.
+// setReadMonitor checks grow-only sets that are read as a whole. The reads must be ordered by size,
+// with each add directly before the first read that contains its value. The history is linearizable
+// if and only if this order respects real time.
 func quickReads(h *search.History) search.Result {
-	place := make([]int, len(h.Ops)) // By operation: where it stands in the order.
+	place := make([]int, len(h.Ops)) // By operation: its rank in that order.
 	adds := make([]*search.Operation, len(h.Opening))
 	var reads []int
 	size := func(i int) (members int) {
@@ -37,7 +37,7 @@ func quickReads(h *search.History) search.Result {
 		return cmp.Or(cmp.Compare(size(a), size(b)), cmp.Compare(h.Ops[a].Call, h.Ops[b].Call))
 	})
 	first := make([]*search.Operation, len(h.Opening)) // By value: the first read that has it.
-	joined := make([]int, len(h.Opening))              // Its place.
+	joined := make([]int, len(h.Opening))              // By value: the rank of its add.
 	for n, i := range reads {
 		o := &h.Ops[i]
 		place[i] = 2*n + 1
@@ -67,15 +67,15 @@ func quickReads(h *search.History) search.Result {
 	return quickResult(h, against(h, place))
 }
 
-// against looks for an operation that returned before another one was called that has an earlier
-// place.
+// findRealTimeConflict looks for an operation that returned before one with a lower rank was
+// invoked.
 func against(h *search.History, place []int) argument {
 	order := make([]int, len(h.Ops))
 	for i := range order {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(place[a], place[b]) })
-	latest := -1 // The operation with the latest call among those with earlier places.
+	latest := -1 // The latest invocation among the lower ranks.
 	for from := 0; from < len(order); {
 		to := from
 		for ; to < len(order) && place[order[to]] == place[order[from]]; to++ {

@@ -7,13 +7,12 @@ import (
 	"paxoscommit/checker/history/internal/reader"
 )
 
-// The models read one form of each operation. This file first turns the forms that other tools
-// write into that one.
+// The models accept one encoding of each operation. This file converts those of other tools to it.
 
 // txns reports whether the operations of a model are transactions.
 func (m Model) txns() bool { return m == ModelKV || m == ModelAppend }
 
-// shapeCall brings an invocation into the form of the model.
+// normalizeInvocation converts an invocation to the model's encoding.
 func (l *Loader) shapeCall(c *Call) {
 	if l.Model.HasRule() {
 		return
@@ -30,7 +29,7 @@ func (l *Loader) shapeCall(c *Call) {
 	}
 	switch {
 	case l.Model.txns():
-		if c.F == "" || c.F != "txn" && events.IsMicroOps(c.Value) { // It may tell whether they write.
+		if c.F == "" || c.F != "txn" && events.IsMicroOps(c.Value) { // Its f may only tell reads from writes.
 			c.F = "txn"
 		}
 	case l.Form != reader.FormJepsen:
@@ -41,7 +40,7 @@ func (l *Loader) shapeCall(c *Call) {
 	}
 }
 
-// shapeAnswer brings the end of an operation into the form of the model.
+// normalizeCompletion converts a completion to the model's encoding.
 func (l *Loader) shapeAnswer(c *Call, e *events.Event) {
 	if l.Model.HasRule() {
 		return
@@ -61,12 +60,12 @@ func (l *Loader) shapeAnswer(c *Call, e *events.Event) {
 	}
 	if l.Model == ModelMutex && len(e.Value) > 0 &&
 		(l.Form == reader.FormJepsen || e.Value[0] == '{' || string(e.Value) == "true") {
-		e.Value = nil // A fencing token, or the answer of a try-lock.
+		e.Value = nil // A fencing token, or the result of a try-lock.
 	}
 }
 
-// split takes apart a value that begins with the key of one of many copies, as in Jepsen's tests of
-// these: [key value], or [key old new] for a cas. If the call had a key, so does the answer.
+// split separates the key from a value of Jepsen's independent tests: [key value], or [key old new]
+// for a cas. If the invocation had a key, so does the completion.
 func (l *Loader) split(e *events.Event) (key, value json.RawMessage) {
 	if len(e.Value) < 2 || e.Value[0] != '[' || e.Value[1] == '[' {
 		return nil, nil
@@ -88,10 +87,9 @@ func (l *Loader) split(e *events.Event) (key, value json.RawMessage) {
 	}
 }
 
-// drain translates an operation that empties a queue into dequeues: one for each value, and one
-// that finds the queue empty. If nothing else ran, the values came out in this order. Otherwise
-// each may have come out at any moment of the operation, because others may have taken values in
-// between.
+// drain translates a drain into one dequeue for each value, and one that finds the queue empty. If
+// nothing ran concurrently, the dequeues are sequential. Otherwise each spans the whole drain,
+// because other clients may have dequeued in between.
 func (l *Loader) drain(c *Call, end *events.Event) error {
 	switch c.How {
 	case events.OK:

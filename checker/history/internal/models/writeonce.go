@@ -5,12 +5,11 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// writeOnce reads what clients saw of the outcomes of transactions, one for each key: a register
-// that is unset until its one value is written, and never changes again. Values are as in a
-// register.
+// writeOnce translates operations on write-once registers, one for each key, such as the outcomes
+// of transactions. Values are scalars.
 //
-//	propose v     ok: the outcome, which is v unless there was another one before
-//	decide  null  ok: the outcome, which the system decided unless there was one before
+//	propose v     ok: the outcome, which is v unless there already was one
+//	decide  null  ok: the outcome, which the system chose unless there already was one
 //	read    null  ok: the outcome, or null while it is unset
 func (l *Loader) writeOnce(invoke, answer *events.Event) (search.Program, error) {
 	cell := l.cell(invoke.Key)
@@ -35,7 +34,8 @@ func (l *Loader) writeOnce(invoke, answer *events.Event) (search.Program, error)
 	return outcomeProgram(cell, read, proposed, seen), nil
 }
 
-// outcomeProgram is the program of an operation on an outcome; seen is -1 without an answer.
+// outcomeProgram returns the program of an operation on a write-once register. seen is -1 if the
+// operation is indeterminate.
 func outcomeProgram(cell int32, read bool, proposed, seen int64) search.Program {
 	var program search.Program
 	if !read {

@@ -11,20 +11,20 @@ import (
 // maxCandidates bounds the columns that are tried in another role. Each costs a whole check.
 const maxCandidates = 16
 
-// An Ambiguity is a second way to read a file. A verdict that differs under it is not known.
+// An Ambiguity is another interpretation of a file. If it changes the verdict, that is Unknown.
 type Ambiguity struct {
-	Question string // What the verdict would depend on, and how to settle it.
+	Question string // What the verdict would depend on, and how to resolve it.
 
-	// Speculative is set if little suggests this reading, so that it counts only if it passes.
+	// Speculative marks an interpretation with little evidence, which counts only if it passes.
 	Speculative bool
 
-	// The reading changes the operations that were held, or reads the text again with more options.
-	// If it has neither, the file does not say what its operations would be.
+	// An interpretation edits the buffered operations, or parses the text again with more options.
+	// With neither, its operations cannot be determined.
 	change  func(ops []operation)
 	options Options
 }
 
-// Replay gives a sink the events of the file under a second reading. It fails if they are unknown.
+// Replay feeds a sink the events under an interpretation. It fails if they cannot be determined.
 func (f *File) Replay(a *Ambiguity, to Sink) error {
 	switch o := a.options; {
 	case a.change != nil:
@@ -46,13 +46,13 @@ func (c *column) question(whether, ifSo, ifNot string) string {
 	return fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo), c.as(ifNot))
 }
 
-// rereadAs returns the reading in which a column has another role, or none if role is empty. Prefer
-// a change where operations are held: it cannot fail, and it needs no text.
+// rereadAs returns the interpretation in which a column has another role, or none if role is empty.
+// For buffered operations prefer a change: it cannot fail, and needs no text.
 func (c *column) rereadAs(role, question string) *Ambiguity {
 	return &Ambiguity{Question: question, options: Options{Fields: c.assignment(role)}}
 }
 
-// each returns a reading that changes one operation at a time.
+// each returns an interpretation that changes one operation at a time.
 func each(question string, change func(*operation)) *Ambiguity {
 	return &Ambiguity{Question: question, change: func(ops []operation) {
 		for i := range ops {
@@ -61,7 +61,7 @@ func each(question string, change func(*operation)) *Ambiguity {
 	}}
 }
 
-// indeterminateIf returns the reading in which some operations are indeterminate.
+// indeterminateIf returns the interpretation in which some operations are indeterminate.
 func indeterminateIf(question string, is func(*operation) bool) *Ambiguity {
 	return each(question, func(op *operation) {
 		if is(op) {
@@ -70,8 +70,8 @@ func indeterminateIf(question string, is func(*operation) bool) *Ambiguity {
 	})
 }
 
-// Ambiguities returns the readings that could overturn a violation, or else a pass. Transactions
-// have their keys inside, so for them no column can be a key.
+// Ambiguities returns the interpretations that could overturn a violation, or else a pass.
+// Transactions contain their keys, so for them no column can be a key.
 func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 	add := func(speculative bool, readings ...*Ambiguity) {
 		for _, a := range readings {
@@ -113,7 +113,7 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 	return all
 }
 
-// wrappedResults is for reads that returned objects, though no operation wrote one.
+// wrappedResults handles reads that returned objects, although no operation wrote one.
 func (f *File) wrappedResults() *Ambiguity {
 	isObject := func(value []byte) bool { return bytes.HasPrefix(value, []byte("{")) }
 	op := f.first(func(op *operation) bool {
@@ -127,7 +127,7 @@ func (f *File) wrappedResults() *Ambiguity {
 	return &Ambiguity{Question: c.question("only wraps what was read", "output", "result")}
 }
 
-// together returns the reading in which several apply at once. Each must have a change.
+// together combines interpretations. Each must have a change.
 func together(all []*Ambiguity) *Ambiguity {
 	var questions []string
 	for _, r := range all {
@@ -150,16 +150,16 @@ func (f *File) first(is func(*operation) bool) *operation {
 	return nil
 }
 
-// The text for a second reading is bounded. A row that is held costs more than its share.
+// Limits of the text that is kept for reparsing. A buffered row costs more than its allowance.
 const (
 	maxRescanBytes    = 16 << 20
 	rescanBytesPerRow = 512
 )
 
-// A recording keeps what is written to it, unless that is too much.
+// A recording keeps what is written to it, up to a limit.
 type recording struct {
 	chunks  [][]byte
-	size    int // Less the shares of the rows that are held.
+	size    int // Minus the allowances of the buffered rows.
 	dropped bool
 }
 

@@ -11,11 +11,11 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// maxLate is how far the times of a stream may run backwards.
+// maxLate is how far the timestamps of a stream may decrease.
 const maxLate = int64(time.Second)
 
-// An instant is an exact time. No digit of a time is dropped: two operations that follow each other
-// would become concurrent, and a stale read would pass (mutant history-drops-fractions).
+// An instant is an exact timestamp. No digit may be dropped: consecutive operations would become
+// concurrent, and a stale read would pass (mutant history-drops-fractions).
 type instant struct {
 	ns       int64
 	fraction float64 // Of a nanosecond.
@@ -28,7 +28,7 @@ func (t instant) compare(u instant) int {
 	return cmp.Or(cmp.Compare(t.ns, u.ns), cmp.Compare(t.fraction, u.fraction))
 }
 
-// A clock reads the times of a file.
+// A clock parses the timestamps of a file.
 type clock struct {
 	unit    int64   // Of numbers in a column that names none, in nanoseconds. 0 if all are integers.
 	seconds bool    // They are seconds since 1970, with fractions.
@@ -70,7 +70,7 @@ func (c *clock) calibrate(rows []row) {
 	}
 }
 
-// advance reads the time of an event in a stream, and returns how far it lies before now.
+// advance parses the timestamp of a streamed event, and returns how far it precedes now.
 func (c *clock) advance(r *row) (late int64, err error) {
 	cell := r.find(roleTime)
 	if cell.value == nil {
@@ -179,8 +179,8 @@ func (c *clock) interval(r *row, op *operation) (err error) {
 	return err
 }
 
-// end reads when the response came. Null, 0, a negative number, Go's zero time and the end of time
-// mean never.
+// end parses the time of the response. Null, 0, a negative number, Go's zero time and the end of
+// time mean that there was none.
 func (c *clock) end(r *row, start, end cell, began instant) (instant, error) {
 	number, err := strconv.ParseFloat(events.Unquoted(end.value), 64)
 	if events.IsNull(end.value) || bytes.HasPrefix(end.value, []byte(`"0001-01-01`)) ||
@@ -260,7 +260,7 @@ func parseDecimal(text string, unit int64) (t instant, number float64, ok bool) 
 func parseDate(text string) (date time.Time, zone string, ok bool) {
 	const minutes = len("2006-01-02 15:04")
 	if len(text) < minutes || text[4] != '-' || len(text) == minutes && text[10] == ' ' {
-		return date, "", false // In the last case a spreadsheet has cut off the seconds.
+		return date, "", false // In the last case a spreadsheet dropped the seconds.
 	}
 	text = strings.Replace(text, " ", "T", 1)
 	for _, layout := range [...]string{

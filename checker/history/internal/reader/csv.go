@@ -184,7 +184,7 @@ func (p *parser) tableCell(line int, c *column, cell string) error {
 	return p.add(c, p.json[from:], 0)
 }
 
-// damaged is the error of a value that a spreadsheet has destroyed.
+// damaged returns the error for a spreadsheet artifact.
 func damaged(line int, c *column, value string) error {
 	return events.Errorf(line, "field %v is %s, a spreadsheet artifact and not a value: fix that cell",
 		c, value)

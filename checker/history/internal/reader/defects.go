@@ -10,10 +10,10 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// These readings are for defects that logs often have. Each can only excuse a violation.
+// These interpretations cover common defects of logs. Each can only excuse a violation.
 
-// missingStatus is for a row without the status that others of its operation have when they
-// succeed. A client that got no response may have left it out.
+// missingStatus handles a row without the status that other successful rows of its operation have.
+// A client that got no response may have omitted it.
 func (f *File) missingStatus() *Ambiguity {
 	usual := map[string]*column{} // By operation.
 	for i := range f.ops {
@@ -32,7 +32,7 @@ func (f *File) missingStatus() *Ambiguity {
 		op.invoke.Line, usual[op.invoke.F]), lacks)
 }
 
-// duplicates is for identical rows: a log collector may deliver a line twice.
+// duplicates handles identical rows: a log collector may deliver a line twice.
 func (f *File) duplicates() *Ambiguity {
 	lines, repeated, question := map[string]int{}, map[*row]bool{}, ""
 	var text []byte
@@ -72,7 +72,7 @@ func canonicalSpelling(value []byte) []byte {
 	return quotedScalar.ReplaceAll(value, []byte("$1"))
 }
 
-// spellings is for a file that may spell one value in two ways.
+// spellings handles a file that may encode one value in two ways.
 func (f *File) spellings() *Ambiguity {
 	var odd, plain []byte
 	mixed := false
@@ -96,8 +96,8 @@ func (f *File) spellings() *Ambiguity {
 		})
 }
 
-// truncation is for a table whose last cell may be cut off. A time may have been later, and a
-// written value may be the beginning of one that a read returned.
+// truncation handles a table whose last cell may be truncated. A time may have been later, and a
+// written value may be a prefix of one that a read returned.
 func (f *File) truncation() *Ambiguity {
 	if f.truncated == nil {
 		return nil

@@ -23,15 +23,15 @@ import (
 // maxDepth is how deep values may be nested in EDN.
 const maxDepth = 1000
 
-// A lexer reads values of EDN, and passes over those of JSON.
+// A lexer parses EDN values, and skips JSON values.
 type lexer struct {
-	text []byte // What follows.
-	json []byte // What the values of EDN are in JSON.
+	text []byte // The remaining input.
+	json []byte // The EDN values so far, as JSON.
 }
 
-// skip passes over what separates values: white space, comments, and values that are left out.
+// skip skips white space, comments and discarded values.
 func (r *lexer) skip() error {
-	for discard := 0; ; { // How many of the next values #_ has left out.
+	for discard := 0; ; { // How many of the next values #_ discards.
 		r.text = r.text[events.Blank(r.text, 0):]
 		switch {
 		case len(r.text) < 2:
@@ -51,7 +51,7 @@ func (r *lexer) skip() error {
 	}
 }
 
-// next returns the value that follows as it is written, and passes over it.
+// next consumes the next value, and returns its text.
 func (r *lexer) next() ([]byte, error) {
 	end := events.ValueEnd(r.text, 0)
 	switch end {
@@ -65,7 +65,7 @@ func (r *lexer) next() ([]byte, error) {
 	return value, nil
 }
 
-// key reads the key of a map, and what stands between it and the value.
+// key consumes the key of a map, and the separator after it.
 func (r *lexer) key(edn bool) ([]byte, error) {
 	key, err := r.next()
 	if err == nil {
@@ -204,8 +204,8 @@ func scalar(dst, word []byte) ([]byte, error) {
 	}
 }
 
-// ednNumber returns what a number is in JSON. One with an M or a fraction is no integer in EDN,
-// also if it is 1M or 2/2. So it becomes a text.
+// ednNumber converts a number to JSON. One with an M or a ratio is not an integer in EDN, even 1M
+// or 2/2, so it becomes a string.
 func ednNumber(word string) (string, error) {
 	plain := strings.TrimSuffix(strings.TrimPrefix(word, "+"), "N") // N: of any length.
 	if json.Valid([]byte(plain)) {
@@ -227,8 +227,8 @@ func ednNumber(word string) (string, error) {
 	}
 }
 
-// ednString appends a string, which may have control characters. If it would pass for a keyword, a
-// symbol or a character, it gets quotes.
+// ednString appends a string, which may have control characters. One that looks like a keyword, a
+// symbol or a character gets quotes.
 func ednString(dst, text []byte) ([]byte, error) {
 	const marks = `:'"\`
 	if isPlain(text) && (len(text) == 0 || strings.IndexByte(marks, text[0]) < 0) {
@@ -252,7 +252,7 @@ func ednString(dst, text []byte) ([]byte, error) {
 	return append(dst, events.Marshal(plain)...), nil
 }
 
-// beginsEDN tells by the first object of a file whether it is EDN.
+// beginsEDN reports whether the first object of a file is EDN.
 func beginsEDN(text []byte) bool {
 	text = bytes.TrimLeft(text[1:], " \t\r\n,")
 	return len(text) > 0 && text[0] != '"' && text[0] != '}' && text[0] != '\''

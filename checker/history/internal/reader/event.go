@@ -12,7 +12,7 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// Process numbers that the reader makes up.
+// Process numbers that the reader assigns.
 const (
 	firstNamed       = 1 << 30 // For clients that have a name instead of a number.
 	firstReplacement = 3 << 29 // In a stream, for clients whose last operation may still run.
@@ -36,8 +36,8 @@ func (p *parser) lacksInvocations(r *row) bool {
 	return p.completionOnly
 }
 
-// stream gives the event of a row to the sink. The order of the file counts, but times may run
-// backwards a little: a client reads the clock, and then waits for its turn to write.
+// stream passes the event of a row to the sink. File order counts, but timestamps may decrease
+// slightly: a client reads the clock, and then waits for its turn to write.
 func (p *parser) stream(r *row) error {
 	e := &p.event
 	stated, err := p.decodeEvent(r, e)
@@ -145,10 +145,10 @@ func (p *parser) complete(r *row, f string, e *events.Event) error {
 	return nil
 }
 
-// pairs turns held events into operations.
+// pairs turns buffered events into operations.
 func (p *parser) pairs() (ops []operation, err error) {
 	p.clock.calibrate(p.rows)
-	running := map[int]int{} // By process: the index of its open operation.
+	running := map[int]int{} // By process: the index of its pending operation.
 	var at instant
 	for i := range p.rows {
 		r, e := &p.rows[i], events.Event{}

@@ -112,7 +112,7 @@ func dropRecordRoles(r *row) {
 	for _, c := range r.cells {
 		if !c.explicit && (c.role.isForRecords() || c.parent.parent != nil) {
 			c.role = roleNone
-		} else if c.displaced { // A stream cannot look ahead, so it only suggests a status.
+		} else if c.displaced { // A stream cannot look ahead, so this is only a hint.
 			c.role, c.hint = roleNone, hintStatus
 		}
 	}

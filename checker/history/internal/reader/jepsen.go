@@ -11,12 +11,12 @@ import (
 //
 //	0	:invoke	:write	3
 //
-// So do its logs, behind a date and other words. Old files have such an event in each vector.
+// So do its logs, after a date and other words. Old files have such an event in each vector.
 
-// eventWords are how the type of an event stands in such a line.
+// eventWords are the event types in such a line.
 var eventWords = [...]string{":invoke", ":ok", ":fail", ":info"}
 
-// line reads an event that is no map, or a step of a session.
+// line parses an event that is not a map, or a step of a session.
 func (p *parser) line(text []byte) error {
 	if p.form == 0 || p.form == FormSessions {
 		if known, err := p.sessionLine(text); known || err != nil {
@@ -27,7 +27,7 @@ func (p *parser) line(text []byte) error {
 	if from > 0 && !p.log && digits(bytes.TrimSpace(text[:from])) { // The index of the event.
 		text, from = text[from:], 0
 	}
-	if from != 0 && p.text { // An error may go on over several lines.
+	if from != 0 && p.text { // An error may continue over several lines.
 		return nil
 	}
 	if from != 0 && p.form == 0 && (bytes.Contains(text, []byte("INFO")) ||
@@ -35,7 +35,7 @@ func (p *parser) line(text []byte) error {
 		p.log = true
 	}
 	switch {
-	case from == 0 && !p.log, from > 0 && p.log: // The end of a log may tell some events again.
+	case from == 0 && !p.log, from > 0 && p.log: // The end of a log may repeat some events.
 		p.text = !p.log && len(p.open) == 0
 		return p.jepsenLine(text[from:])
 	case p.log:
@@ -92,7 +92,7 @@ func (p *parser) jepsenLine(text []byte) error {
 	return p.row(p.in.line, FormJepsen)
 }
 
-// notEvent is the error of a line that has no event, with what would make one.
+// notEvent returns the error for a line without an event, with a remedy.
 func (p *parser) notEvent(text []byte) error {
 	if p.form != 0 {
 		return p.errorf("not JSON and not EDN: %s", events.Quoted(string(text)))

@@ -20,7 +20,7 @@ type keyEvidence struct {
 	changes bool                         // They also have the same key, which has two values.
 }
 
-// noteKeys notes the unused columns of an operation. Its result is nil if not known yet.
+// noteKeys samples the unused columns of an operation. result is nil if it is not known yet.
 func (r *row) noteKeys(invoke *events.Event, result json.RawMessage) {
 	key, value := invoke.Key, invoke.Value
 	if isRead(invoke.F) {
@@ -49,7 +49,7 @@ func (r *row) noteKeys(invoke *events.Event, result json.RawMessage) {
 	}
 }
 
-// noteResult notes the completion of an operation.
+// noteResult records the completion of an operation.
 func (f *File) noteResult(name string, e *events.Event) {
 	f.sawValue = f.sawValue || isRead(name) && e.Type == events.OK && !events.IsNull(e.Value)
 }
@@ -70,8 +70,8 @@ func (f *File) mayBeKey(c *column) bool {
 	}
 }
 
-// keyCandidates returns a reading for each column that may be part of the key, among those whose
-// name suggests it or among the others.
+// keyCandidates returns an interpretation for each column that may be part of the key, among those
+// whose name suggests it or among the others.
 func (f *File) keyCandidates(named bool) (all []*Ambiguity) {
 	key := f.schema.find(roleKey)
 	for _, c := range f.schema.columns {

@@ -12,8 +12,8 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// An unused object is searched for more columns only so deep, and only while the file has so few.
-// The cost stays linear, and a map with a key for each request does not fill the schema.
+// Limits on the columns from unused objects. They keep the cost linear, and stop a map with a key
+// for each request from filling the schema.
 const (
 	maxNesting       = 3
 	maxNestedColumns = 1000

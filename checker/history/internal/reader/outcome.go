@@ -17,7 +17,7 @@ const (
 	unrecognized  outcome = iota
 	blank                 // The cell says nothing.
 	succeeded             // The operation took effect.
-	denied                // The answer was false. For a cas, the comparison failed.
+	denied                // The result was false. For a cas, the comparison failed.
 	rejected              // A cas did nothing. Another operation may have taken effect.
 	notFound              // A read returned null.
 	indeterminate         // The operation may or may not have taken effect.

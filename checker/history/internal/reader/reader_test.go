@@ -175,7 +175,7 @@ func TestTablesAreRead(t *testing.T) {
 
 const tableNames = "client,op,key,value,start_ms,end_ms,status\n"
 
-// What a spreadsheet writes in place of a value is refused in each column that is read.
+// A spreadsheet artifact is rejected in every column that has a role.
 func TestDamagedCellIsNamed(t *testing.T) {
 	row := []string{"w1", "get", "x", "1", "100", "105", "200"}
 	for _, cell := range []string{
@@ -217,7 +217,7 @@ func TestSpacesAroundACellDoNotCount(t *testing.T) {
 	require.Equal(t, all.events[0].Value, all.events[3].Value)
 }
 
-// The tables of several clients, one after the other, have several rows of names.
+// The concatenated tables of several clients have several headers.
 func TestJoinedTablesAreOne(t *testing.T) {
 	all := scanned(t, tableNames+"w1,put,x,1,100,105,200\n"+tableNames+"w2,get,x,1,110,115,200\n")
 	require.Len(t, all.events, 4)
@@ -229,7 +229,7 @@ func TestRowWithoutAKeyAmongOthersIsRefused(t *testing.T) {
 	require.EqualError(t, err, "line 3: only one of this row and that of line 2 has a key")
 }
 
-// If the answer were not read, the operation would count as correct whatever it was.
+// If the result were not read, the operation would pass whatever it returned.
 func TestAnswerMustBeThere(t *testing.T) {
 	for row, want := range map[string]string{
 		"1,echo,hi,10,20,ok":        "line 2: this echo has no result",

@@ -22,7 +22,7 @@ func isRecord(r *row) bool {
 		return false
 	case has(roleStart):
 		return !typed || ends || has(roleInput)
-	default: // A status that is no event type marks a line of an access log.
+	default: // A status that is not an event type marks a line of an access log.
 		return !typed && (ends || has(roleTime) && slices.ContainsFunc(r.cells, func(c cell) bool {
 			return (c.role == roleStatus || c.role == roleOK) && eventTypes.ofJSON(c.value) == 0
 		}))

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// These readings give the operations other intervals.
+// These interpretations give the operations other intervals.
 
-// otherTimes is for operations whose timing is not exact. A violation under the widest intervals
+// otherTimes handles operations whose timing is not exact. A violation under the widest intervals
 // is one under all others.
 func (f *File) otherTimes(violated bool) *Ambiguity {
 	question := `when the operations began and ended: add a "start" and an "end", or name them with ` +
@@ -28,8 +28,8 @@ func (f *File) otherTimes(violated bool) *Ambiguity {
 	return &Ambiguity{Question: question, change: func(ops []operation) { place(ops, true) }}
 }
 
-// otherDuration is for a column such as response_time that is never less than the start. It may be
-// the end, and as a duration it would let nearly any history pass. Else its unit may be in doubt.
+// otherDuration handles a column such as response_time that is never less than the start. It may be
+// the end, and as a duration it would let nearly any history pass. Else it tries other units.
 func (f *File) otherDuration(violated bool) *Ambiguity {
 	op := f.first((*operation).lasts)
 	if op == nil || op.row.find(roleDuration).explicit {
@@ -60,8 +60,8 @@ func (f *File) otherDuration(violated bool) *Ambiguity {
 	})
 }
 
-// otherUnit is for a duration that names no unit. A pass is in doubt if operations overlap that
-// should follow each other. A violation is, if they would not overlap in a coarser unit either.
+// otherUnit handles a duration without a unit. A pass is suspect if operations overlap that should
+// be sequential. A violation is, if they would not overlap in a coarser unit either.
 func (f *File) otherUnit(c *column, violated bool) *Ambiguity {
 	scaled := func(factor float64, why, role string) *Ambiguity {
 		return each(fmt.Sprintf("whether %v is in the unit of the start, as %s: pass %s if it is, or "+
@@ -92,8 +92,8 @@ func (f *File) otherUnit(c *column, violated bool) *Ambiguity {
 	return nil
 }
 
-// crowding returns how many more operations overlap their client's next one than do not, under a
-// reading or none. If no client has two, the next one of any client counts.
+// crowding returns how many more operations overlap their client's next one than do not, under r if
+// it is not nil. If no client has two, the next one of any client counts.
 func (f *File) crowding(r *Ambiguity) int {
 	ops, pairs, overlaps := slices.Clone(f.ops), 0, 0
 	if r != nil {
@@ -116,10 +116,10 @@ func (f *File) crowding(r *Ambiguity) int {
 	return 2*overlaps - pairs
 }
 
-// programOrder is for a client that began an operation at the instant at which its last one on that
-// key ended. They count as concurrent, but most clients wait for each answer. This reading orders
-// them within the instant, and only for one client: intervals cannot order the operations of two
-// clients without ordering some of one before some of the other.
+// programOrder handles a client that began an operation at the instant at which its previous one on
+// that key ended. They count as concurrent, but most clients wait for each response. This orders
+// them within the instant, for one client only: intervals cannot order the operations of two
+// clients without also ordering some of one before some of the other.
 func (f *File) programOrder(violated bool) *Ambiguity {
 	if violated {
 		return nil
@@ -161,8 +161,8 @@ func (f *File) programOrder(violated bool) *Ambiguity {
 	}}
 }
 
-// wholeSeconds is for dates without fractions, as web servers write by default. If most operations
-// share their second with the one before on their key, a pass has checked next to nothing.
+// wholeSeconds handles dates without fractions, the default of web servers. If most operations
+// share their second with the previous one on their key, a pass is nearly vacuous.
 func (f *File) wholeSeconds() *Ambiguity {
 	const year2001 = 1e18
 	latest, shared := map[string]int64{}, 0 // By key: the second of its latest operation.

@@ -13,7 +13,7 @@ import (
 	"paxoscommit/internal/textfile"
 )
 
-// A Form is a kind of file.
+// A Form is a file format.
 type Form uint8
 
 const (
@@ -23,21 +23,21 @@ const (
 	FormJepsen
 	// FormRecords has a whole operation in each JSON object, table row or span.
 	FormRecords
-	// FormSessions has transactions by session, and no times. Each gets a process of its own, and all
-	// are concurrent. So serializability is the most that can be shown.
+	// FormSessions has transactions by session, without timestamps. Each gets its own process, and all
+	// are concurrent, so at most serializability can be shown.
 	FormSessions
 )
 
-// WantEvents says what a history has.
+// WantEvents is the remedy for a file without events.
 const WantEvents = `want one event a line, ` +
 	`such as {"process":0,"type":"invoke","f":"read","value":null,"time":10}`
 
 const mixedForms = "this line is not in the format of the earlier events: use one format in a file"
 
-// MaxFaults bounds the fault events of a file, which are all kept for the picture.
+// MaxFaults bounds the fault events of a file, which are all kept for the timeline.
 const MaxFaults = 100_000
 
-// TooManyFaults is the error of a file that exceeds MaxFaults.
+// TooManyFaults returns the error for a file that exceeds MaxFaults.
 func TooManyFaults(line int) error {
 	return events.Errorf(line, "more than %d fault events: remove them, as they do not affect the "+
 		"verdict", MaxFaults)
@@ -51,8 +51,8 @@ type File struct {
 	text     recording
 	schema   *schema
 	clients  map[string]int // The process of each client that has a name instead of a number.
-	original map[int]int    // The client of each process that replaced one with an open operation.
-	ops      []operation    // Those that were held.
+	original map[int]int    // The client of each renumbered process.
+	ops      []operation    // The buffered operations.
 
 	anonymous     bool       // Some operations do not name their client.
 	sawValue      bool       // Some read returned more than null.
@@ -61,14 +61,14 @@ type File struct {
 	rounding      int64      // How much later than start plus duration an operation may have ended.
 	writes        int        // How many writes were invoked.
 	overlaps      int        // How many operations ended after their client began the next.
-	unknownSpan   *Ambiguity // For a span that was left out, though it has an operation's key.
+	unknownSpan   *Ambiguity // For an ignored span that has an operation's key.
 	truncated     *column    // That of the last cell of a table, if the cell may be cut off.
 	windows1252   int        // The first line of a table that is not UTF-8, or 0.
-	leftOut       int        // How many spans are no operation of their own.
+	leftOut       int        // The number of ignored spans.
 }
 
-// First returns the process that a client had before it went on while an operation may still run.
-// It still holds its locks.
+// First returns the original process of a client that was renumbered after an indeterminate
+// operation. The client keeps its locks.
 func (f *File) First(process int) int {
 	if f == nil {
 		return process
@@ -93,7 +93,7 @@ func (f *File) Client(process int) string {
 // Anonymous reports whether some operations do not name their client.
 func (f *File) Anonymous() bool { return f != nil && f.anonymous }
 
-// Notes says how the file was read, a sentence each.
+// Notes describes how the file was interpreted, one sentence each.
 func (f *File) Notes() (notes []string) {
 	if roles := f.schema.describe(f.Form); roles != "" {
 		notes = append(notes, roles)
@@ -122,20 +122,20 @@ func (f *File) Notes() (notes []string) {
 	return notes
 }
 
-// A Sink takes the events of a file.
+// A Sink receives the events of a file.
 type Sink interface {
 	// Begin is called once, before the first event.
 	Begin(*File)
-	// Event takes the next event. Its Value is valid until Event returns.
+	// Event receives the next event. Its Value is valid only until Event returns.
 	Event(*events.Event) error
 }
 
-// Options say how to read a file.
+// Options configures Scan.
 type Options struct {
 	Fields string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
 	ByTime bool   // Sort events by time, instead of trusting the order of the file.
 
-	definite *column // In a second reading, the column of the first that gets definite outcomes.
+	definite *column // When reparsing: the column that gets definite outcomes.
 }
 
 // A parser reads a file, value after value.
@@ -145,10 +145,10 @@ type parser struct {
 	file   *File
 	schema *schema
 	form   Form      // Of the first row.
-	open   []bracket // Those around the rows at hand.
-	log    bool      // The events stand in a log, among other lines.
+	open   []bracket // The open brackets around the current row.
+	log    bool      // The events are in a log, among other lines.
 	text   bool      // Each event is a line of text.
-	maps   bool      // There were EDN maps that are no events.
+	maps   bool      // There were EDN maps that are not events.
 
 	cells    []cell      // Those of the current row.
 	json     []byte      // The values of the current row, if they are not in the window.
@@ -174,7 +174,7 @@ type bracket struct {
 	line    int
 }
 
-// Scan gives each event of a file to a sink.
+// Scan passes each event of a file to a sink.
 func Scan(r io.Reader, to Sink, o Options) error {
 	schema, err := newSchema(o.Fields)
 	if err != nil {
@@ -205,7 +205,7 @@ func (p *parser) errorf(format string, args ...any) error {
 	return events.Errorf(p.in.line, format, args...)
 }
 
-// values reads a file that is no table.
+// values parses a file that is not a table.
 func (p *parser) values() error {
 	for len(p.in.rest()) > 0 || p.in.more() {
 		text := p.in.rest()
@@ -227,8 +227,8 @@ func (p *parser) values() error {
 	return p.in.failed()
 }
 
-// value reads the value with which text begins, and returns its length. The error is errCut if the
-// value goes on after text.
+// value parses the value at the start of text, and returns its length. The error is errCut if the
+// value continues after text.
 func (p *parser) value(text []byte) (used int, err error) {
 	c := text[0]
 	if p.log || p.text {
@@ -249,7 +249,7 @@ func (p *parser) value(text []byte) (used int, err error) {
 		}
 		p.open = p.open[:len(p.open)-1]
 		return 1, nil
-	case c == '#' && bytes.HasPrefix(text, []byte("#_")): // The next value is left out.
+	case c == '#' && bytes.HasPrefix(text, []byte("#_")): // EDN discards the next value.
 		r := lexer{text: text[2:]}
 		if err = r.skip(); err == nil {
 			_, err = r.next()
@@ -288,7 +288,7 @@ func (p *parser) begin(f Form) error {
 	return nil
 }
 
-// row takes the current cells as a row of a form. It streams an event, and holds a record.
+// row handles the current cells as a row. It streams an event, and buffers a record.
 func (p *parser) row(line int, form Form) error {
 	r := row{line, p.cells}
 	if form == FormJSON && (p.form == FormRecords || p.form == 0 && isRecord(&r)) {
@@ -326,7 +326,7 @@ func (p *parser) keep(r row) row {
 	return r
 }
 
-// end decodes the rows that were held.
+// end decodes the buffered rows.
 func (p *parser) end() (err error) {
 	switch {
 	case len(p.open) > 0:

@@ -189,7 +189,7 @@ func (s *schema) describe(form Form) string {
 		}
 		switch {
 		case c.name == "", c.parent.parent != nil && c.parent.role == roleNone && role == roleNone:
-		case c.children != nil && c.role != roleNone: // Its children stand for it.
+		case c.children != nil && c.role != roleNone: // Its children represent it.
 		case role == roleNone:
 			unused, standard = append(unused, name), standard && form == FormJepsen
 		case strings.EqualFold(name, firstWord(roleNames[role])) || name == role.String():

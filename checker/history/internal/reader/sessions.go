@@ -9,15 +9,14 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// Research tools for isolation write transactions by session, without times. A line is one step: a
-// read or a write, with the key, the value, the session and the transaction. An aborted transaction
-// is -1:
+// Research isolation checkers write transactions by session, without timestamps. A line is one read
+// or write, with the key, the value, the session and the transaction. An aborted transaction is -1:
 //
 //	w(1,7,0,3)
 //	r(2,0,0,3)
 //
-// Or a step has a key and a value, and lines divide transactions (---) and sessions (===). If 0 is
-// never written to a key, a read of 0 means that the key is empty.
+// Or a step has a key and a value, and lines separate transactions (---) and sessions (===). If 0
+// is never written to a key, a read of 0 means that the key is empty.
 
 // sessions collects the steps of such a file.
 type sessions struct {
@@ -65,9 +64,9 @@ func (p *parser) sessionLine(text []byte) (bool, error) {
 	return true, p.begin(FormSessions)
 }
 
-// operations returns the transactions, which all run at once. But those of one session follow each
-// other. All checkers see this, because each transaction gets two more steps: it reads a key of its
-// session, in which the one before has written its number, and writes its own.
+// operations returns the transactions, all concurrent. To encode session order for every checker,
+// each transaction also reads a key of its session, in which its predecessor wrote its number, and
+// writes its own number there.
 func (s *sessions) operations() (all []operation) {
 	var txns [][]sessionStep
 	index, zeroKeys := map[[2]int64]int{}, map[int64]bool{} // zeroKeys: those to which 0 was written.

@@ -206,8 +206,8 @@ func (e *exportedSpan) failed() bool {
 	return failed
 }
 
-// operations returns a row for each operation of a client. It leaves out unrelated spans, and those
-// that are part of another operation. A part supplies the values that its operation lacks.
+// operations returns a row for each client operation. It ignores unrelated spans, and those that
+// are part of another operation. A part supplies the values that its operation lacks.
 func (t trace) operations(f *File) (rows []row, err error) {
 	hasKey := func(s span) bool { return s.get(roleKey) != nil }
 	keyed := slices.ContainsFunc(t, hasKey)

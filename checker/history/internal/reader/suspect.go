@@ -12,7 +12,7 @@ import (
 )
 
 // A hint is what the name of an unused column suggests. It never decides a verdict, but a verdict
-// that depends on the column is not known.
+// that depends on the column is Unknown.
 type hint uint8
 
 const (
@@ -122,9 +122,9 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 	return 0
 }
 
-// suspectedFailure is for cells that suggest that their operations did not succeed. Against a
-// violation, these operations become indeterminate. Against a pass, a definite outcome is believed.
-// A column that suggests it of every row is about something else, such as the name of a test.
+// suspectedFailure handles cells that suggest that their operations did not succeed. Against a
+// violation, these operations become indeterminate. Against a pass, a definite outcome is trusted.
+// A column that suggests it for every row is about something else, such as the name of a test.
 func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	var written map[string]bool
 	if violated {
@@ -175,7 +175,7 @@ func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	})
 }
 
-// expiry is for a column such as ttl: a value or a lock may be gone, which no model knows.
+// expiry handles a column such as ttl: a value or a lock may expire, which no model represents.
 func (f *File) expiry() *Ambiguity {
 	expires := func(c cell) bool {
 		return c.role == roleNone && c.hint == hintExpiry && !events.IsZero(c.value)
@@ -196,8 +196,8 @@ func (f *File) expiry() *Ambiguity {
 	})
 }
 
-// resultElsewhere is for an unused column that is filled only for reads. It may be their result if
-// they all returned null, or if it holds nothing but values that were written.
+// resultElsewhere handles an unused column that is filled only for reads. It may be their result if
+// they all returned null, or if it holds only written values.
 func (f *File) resultElsewhere() *Ambiguity {
 	written := sync.OnceValue(f.written)
 	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
@@ -214,8 +214,8 @@ func (f *File) resultElsewhere() *Ambiguity {
 	})
 }
 
-// conditionalWrites is for a column such as expected or if_match, in which writes have nothing but
-// values that were written. They may be compare-and-swaps, and as writes a lost update would pass.
+// conditionalWrites handles a column such as expected or if_match, in which writes have only
+// written values. They may be compare-and-swaps, and as plain writes a lost update would pass.
 func (f *File) conditionalWrites() *Ambiguity {
 	written := sync.OnceValue(f.written)
 	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {

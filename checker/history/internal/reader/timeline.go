@@ -18,7 +18,7 @@ const (
 	startOrEnd        // Its duration, and an instant that is its start or its end.
 )
 
-// An operation is an invocation and its completion, held until all times are known.
+// An operation is an invocation and its completion, buffered until all times are known.
 type operation struct {
 	invoke, done events.Event
 	start, end   instant
@@ -73,8 +73,8 @@ func successive(ops []operation, visit func(op, next *operation)) {
 }
 
 // place gives an interval to each operation whose timing is not exact: the widest that the file
-// allows, or else the narrowest. If each has a duration, the two readings are instead that its
-// time is its start, and that it is its end.
+// allows, or else the narrowest. If each has a duration, the two choices are instead that its time
+// is its start, and that it is its end.
 func place(ops []operation, narrow bool) {
 	first, last, vague := int64(math.MaxInt64), int64(math.MinInt64), false
 	for i := range ops {

@@ -4,11 +4,11 @@ import (
 	"fmt"
 )
 
-// usage is what the rows so far have shown of a column. It raises doubts, and decides nothing.
+// usage is what the rows so far show of a column. It raises ambiguities, and decides nothing.
 type usage struct {
 	onWrites         bool // It has the outcome of a write.
 	overrules        bool // It makes an event of type ok or fail indeterminate.
-	suspect          bool // It is unused, and suggests that an event is no success.
+	suspect          bool // It is unused, and suggests that an event did not succeed.
 	affirms, ignored bool // Beside found, it is true, and false, for a read or a write.
 	erases           bool // It says that a read with a value found nothing.
 
@@ -19,14 +19,14 @@ type usage struct {
 	sample     string // The first value that did.
 
 	writeErrors map[string]bool // The first values with which it made a write indeterminate.
-	unclear     *Ambiguity      // The reading in which its cells have their definiteOutcome.
+	unclear     *Ambiguity      // The interpretation with the definiteOutcome of its cells.
 }
 
 // maxWriteErrors bounds usage.writeErrors, because each error text may be different.
 const maxWriteErrors = 1000
 
-// noteIndeterminate notes that a cell has an outcome o that leaves the operation f indeterminate.
-// It returns o, or in the second reading of the column its definite outcome.
+// noteIndeterminate records that a cell's outcome o leaves the operation f indeterminate. It
+// returns o, or when reparsing for this column, its definite outcome.
 func (c cell) noteIndeterminate(f string, o outcome) outcome {
 	if f == "write" && len(c.writeErrors) < maxWriteErrors {
 		if c.writeErrors == nil {
@@ -50,8 +50,8 @@ var definiteAdvice = [...]string{
 	failed:   `did nothing: write "fail" as its status`,
 }
 
-// doubtAbout returns the ambiguity that the usage of a column raises, if any. Its second reading is
-// the file under another --field, so it works for a stream too.
+// ambiguityOf returns the ambiguity that the usage of a column raises, if any. It reparses the file
+// under another --field, so it also works for a stream.
 func (f *File) doubtAbout(c *column, violated bool) *Ambiguity {
 	switch hinted := hintedRoles[c.hint].String(); {
 	case c.explicit:

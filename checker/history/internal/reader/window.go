@@ -11,7 +11,7 @@ import (
 	"paxoscommit/internal/textfile"
 )
 
-// MaxLineBytes is the longest event, so that a wrong file cannot take all memory.
+// MaxLineBytes is the size limit of an event, so that a malformed file cannot exhaust memory.
 const MaxLineBytes = 1 << 24
 
 const byteOrderMark = "\ufeff"
@@ -21,25 +21,25 @@ var (
 	errLongRow = errors.New("row too long")
 )
 
-// A window is the part of a text at hand.
+// A window is a sliding buffer over the input.
 type window struct {
 	in   io.Reader
-	buf  bytes.Buffer // What was read and not used yet.
-	line int          // That in which buf begins, from 1.
-	err  error        // Why there is no more.
+	buf  bytes.Buffer // Read, and not yet consumed.
+	line int          // The line on which buf starts, from 1.
+	err  error        // Why the input ended.
 
 	tail  byte // The last byte that was read so far.
 	inRow int  // How many bytes of the current CSV row were read.
 }
 
-// rest returns what was read and not used yet. It is overwritten by more.
+// rest returns the unconsumed input. It is valid until the next call of more.
 func (w *window) rest() []byte { return w.buf.Bytes() }
 
-// skip uses up n bytes.
+// skip consumes n bytes.
 func (w *window) skip(n int) { w.line += bytes.Count(w.buf.Next(n), []byte("\n")) }
 
-// more reads on, and reports whether there was more. Each time the text at hand becomes about twice
-// as long. So a long value can be read again from its beginning each time, at little cost.
+// more extends the window, and reports whether there was more input. The window doubles each time,
+// so reparsing a long value from its start has linear total cost.
 func (w *window) more() bool {
 	before := w.buf.Len()
 	if w.err == nil && before > MaxLineBytes {
@@ -87,12 +87,12 @@ func (w *window) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// failed returns the error that the text ended with, if it was not its end.
+// failed returns the error that ended the input, unless it is io.EOF.
 func (w *window) failed() error {
 	switch {
 	case w.err == nil || errors.Is(w.err, io.EOF):
 		return nil
-	case errors.Is(w.err, io.ErrUnexpectedEOF): // Of what was compressed.
+	case errors.Is(w.err, io.ErrUnexpectedEOF): // Of a compressed stream.
 		return events.Errorf(w.line, "%v", errCut)
 	case errors.Is(w.err, gzip.ErrChecksum):
 		return events.Errorf(w.line, "corrupt gzip data: %v", w.err)

@@ -8,17 +8,16 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// Spreadsheets save a table as UTF-8 only if they are asked to. Else it is Windows-1252, in most
-// countries.
+// Unless asked for UTF-8, spreadsheets in most countries save CSV as Windows-1252.
 
-// windows has the characters of Windows-1252 from 0x80 to 0x9f, and undefined those that are none.
-// The characters behind them are those of Unicode.
+// windows has the characters of Windows-1252 from 0x80 to 0x9f, and undefined the unassigned ones.
+// Higher bytes equal their Unicode code points.
 var windows = []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ")
 
 const undefined = "\u0081\u008d\u008f\u0090\u009d"
 
-// cellText returns the text of a cell without the spaces around it. Different cells have different
-// texts, also if they are not UTF-8.
+// cellText decodes and trims a cell. Distinct cells stay distinct, even if they are not valid
+// UTF-8.
 func cellText(cell string) string {
 	if !utf8.ValidString(cell) {
 		var b strings.Builder
@@ -34,8 +33,8 @@ func cellText(cell string) string {
 	return strings.TrimSpace(cell)
 }
 
-// encoded notes how a cell is encoded. All cells must be in one way, because the same bytes can be
-// one character of UTF-8 or two of Windows-1252.
+// encoded records the encoding of a cell. All cells must agree, because the same bytes can be one
+// character of UTF-8 or two of Windows-1252.
 func (p *parser) encoded(line int, cell string) error {
 	const wrong = "not UTF-8: save it as CSV UTF-8"
 	switch valid := utf8.ValidString(cell); {

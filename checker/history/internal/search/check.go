@@ -11,80 +11,73 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// ErrDisagree is the error of two checkers that gave different answers: one of them is wrong, so
-// neither answer may be used.
+// ErrDisagree means that two checkers reached different verdicts, so neither may be used.
 var ErrDisagree = errors.New("history: internal error: two checkers disagree")
 
-// A Result is the answer to whether a history is linearizable.
+// A Result is the verdict on a history. history.Result mirrors it, and documents its fields.
 type Result struct {
 	Verdict   mc.Verdict
-	Steps     int    // What the answer cost.
-	Reason    string // Why the verdict is Unknown, or why it says little; else empty.
-	Checked   string // Which checkers established the verdict.
-	Confirmed string // Which others came to the same verdict; empty if they did not come to an end.
+	Steps     int
+	Reason    string
+	Checked   string
+	Confirmed string
 
-	// If the history is violated, Prefix is the longest order of operations before the return of
-	// Stuck, and Stuck is the operation that has no place after it. Numbers count the operations as
-	// they were passed, or the invocations in the file, from 0. Prefix leaves out operations that
-	// share no cells with Stuck, because they cannot matter. Stuck is -1 if it is not known.
+	// Prefix omits operations that share no cell with Stuck. Stuck is -1 if it is not known.
 	Prefix []int
 	Stuck  int
-	State  string // What Stuck met after Prefix, in words; empty for a Bank.
+	State  string
 
-	// Why argues for a violation in sentences, if the checker that found it has no prefix to show, and
-	// About has the operations that it is about.
 	Why   []string
 	About []int
 
-	isolation *isolation.Result // The levels that transactions reach; nil if they were not judged.
+	isolation *isolation.Result // nil unless isolation levels were checked.
 
 	Judged []Judged
 }
 
-// Judged says which checker judged a part of a history, and in how many steps.
+// Judged records which checker checked a partition, and in how many steps.
 type Judged struct {
 	Part  *History
 	By    string
 	steps int
 }
 
-// JudgedBy is the result that a checker without a search came to.
+// CheckedBy attributes a result to the named monitor.
 func (h *History) JudgedBy(name string, r Result) Result {
 	r.Checked, r.Judged = name, []Judged{{h, name, r.Steps}}
 	return r
 }
 
-// AfterZones adds to a result the operations that the checker by zones has judged before, while the
+// AfterZones credits the zone algorithm with the operations that it checked and pruned while the
 // file was read.
 func AfterZones(r Result, before int) Result {
 	r.Steps += before
 	if r.Verdict == mc.Holds {
 		r.Checked = checkers(append([]Judged{{By: ZonesJudge().Name}}, r.Judged...))
-		r.Judged = nil // No other checker can look at what was left out.
+		r.Judged = nil // No other checker can confirm the pruned operations.
 	}
 	return r
 }
 
-// ViolatedPart returns the part of a history that a violation was found in.
+// ViolatedPartition returns the partition in which a violation was found.
 func ViolatedPart(r Result) *History { return r.Judged[0].Part }
 
-// LevelsOf returns the isolation levels that transactions reach; nil if they were not judged.
+// LevelsOf returns the verdicts of the isolation levels, or nil if they were not checked.
 func LevelsOf(r Result) *isolation.Result { return r.isolation }
 
-// WithLevels adds the isolation levels that transactions reach.
+// WithLevels returns r with the verdicts of the isolation levels.
 func WithLevels(r Result, levels *isolation.Result) Result {
 	r.isolation = levels
 	return r
 }
 
-// Budget returns how many steps a checker may take: budget, and as many for every 20,000
-// operations.
+// Budget returns the step limit of a checker: budget, plus budget for every 20,000 operations.
 func (h *History) Budget(budget int) int {
 	shares := 1 + len(h.Ops)/20_000
 	return min(budget, math.MaxInt/shares) * shares
 }
 
-// Search lets the exact checkers judge each part.
+// Search checks each partition with the general checkers.
 func (h *History) Search(budget int) Result {
 	r := h.EachPart(h.Budget(budget), (*History).inTurn)
 	if r.Verdict == mc.Violated && r.Stuck < 0 {
@@ -93,9 +86,9 @@ func (h *History) Search(budget int) Result {
 	return r
 }
 
-// Confirm lets another checker judge what Judge has judged, within as many steps as that took, or a
-// few thousand. The error is ErrDisagree if it comes to another verdict; then the verdict is
-// Unknown.
+// Confirm cross-checks a result with a second checker, which gets as many steps as the first one
+// took, and at least minSteps. If they disagree, the verdict is Unknown and the error wraps
+// ErrDisagree.
 func (h *History) Confirm(r Result) (Result, error) {
 	if r.Verdict == mc.Unknown {
 		return r, nil
@@ -120,7 +113,7 @@ func (h *History) confirm(r Result) (Result, error) {
 		}
 		budget := max(minSteps, j.steps)
 		if budget < 2*len(j.Part.Ops) {
-			return r, nil // It would not come to the end.
+			return r, nil // It could not finish.
 		}
 		again := j.Part.EachPart(budget, second.Check)
 		r.Steps += again.Steps
@@ -142,7 +135,7 @@ func (h *History) confirm(r Result) (Result, error) {
 	return r, nil
 }
 
-// checkers lists the checkers of parts, each once.
+// checkerNames lists the distinct checkers of partitions.
 func checkers(parts []Judged) string {
 	var all []string
 	for _, j := range parts {
@@ -153,8 +146,8 @@ func checkers(parts []Judged) string {
 	return strings.Join(all, " or ")
 }
 
-// EachPart judges the parts one after the other, within budget steps in all. judge also returns the
-// name of the checker that told the verdict.
+// EachPartition checks the partitions in turn, within budget steps in total. The callback also
+// returns the name of the checker that reached the verdict.
 func (h *History) EachPart(budget int, judge func(*History, int) (Result, string)) Result {
 	total := Result{Verdict: mc.Holds, Stuck: -1}
 	for _, p := range h.Parts() {

@@ -8,57 +8,56 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// maxWords bounds the set of configurations of the direct checker: 2^21 words are 16 MiB.
+// maxWords bounds the configurations of the direct checker: 2^21 words are 16 MiB.
 const maxWords = 1 << 21
 
-// direct judges a history of one part by just-in-time linearization (Lowe 2017). A configuration
-// says what the cells hold, and which of the running operations have taken effect. direct goes
-// through the calls and returns in order, and keeps every configuration that they allow. An
-// operation takes effect at the last moment: when it returns, it must do so, and any others that
-// are running may do so before it. If no configuration is left, the history is not linearizable.
+// direct checks one partition by just-in-time linearization (Lowe 2017). A configuration is the
+// contents of the cells, and the set of pending operations that are already linearized. The checker
+// scans invocations and responses in order, and keeps every reachable configuration. An operation
+// is linearized as late as possible: at its response, after any subset of the other pending
+// operations. If no configuration remains, the history is not linearizable.
 //
-// Most configurations can be left out without a change of the verdict:
+// Four reductions drop most configurations without changing the verdict:
 //
-//   - A read that fits takes effect at once, because it changes nothing. If the register holds 3, a
-//     running "read -> 3" needs no second way in which it waits.
-//   - Equal operations take effect in the order of their returns. Of two running "write 3", the one
-//     that returns first goes first. Open ones never return, so only their number counts.
-//   - An open write waits until an operation sees it. A lost "write 4" that no read needs never
-//     takes effect.
-//   - Of two configurations with the same cells, one is enough if it has used fewer open operations
-//     and has more reads behind it. Say that the register holds 3 in both, and that only one has
-//     used a lost "write 4" on its way. The other one is enough, because it can still use that
+//   - A read that matches the state is linearized at once, because it changes nothing.
+//   - Identical operations are linearized in the order of their responses. Indeterminate ones have
+//     no response, so only their number matters.
+//   - An indeterminate write is linearized only when some operation observes it.
+//   - Of two configurations with the same cells, one subsumes the other if it has used no more
+//     indeterminate operations, and has linearized at least the same reads. If the register holds 3
+//     in both, and only one has used an indeterminate "write 4", the other can still use that
 //     write.
 //
-// It begins with a narrow search, which keeps only the most promising configuration after each
-// return, and so is fast with any number of clients. If none is left, it goes back a little and
-// keeps more. If a narrow search reaches the end, that is an order, and the history holds. If it
-// gives up, a search that keeps all decides.
+// The checker starts as a beam search that keeps only the best configuration after each response,
+// which is fast for any number of clients. At a dead end it backtracks and widens the beam. A beam
+// search that reaches the end has found a linearization. If it gives up, an exhaustive search
+// decides.
 //
-// Memory depends on how many operations run at once, not on the length of the history. The meter
-// bounds the steps: one application of an operation to a configuration, or one comparison of two.
-// The verdict is Unknown if they are spent, or if the configurations outgrow 16 MiB. Search fills
-// in Prefix and Stuck.
+// Memory depends on concurrency, not on the length of the history. A step of the meter is one
+// application of an operation, or one comparison of two configurations. The verdict is Unknown if
+// the steps run out, or if the configurations exceed maxWords. History.Search fills in Prefix and
+// Stuck.
 func (h *History) direct(m *Meter) Result {
 	return h.withSharedCells().DirectWithin(m, MaxWidth, false)
 }
 
-// DirectWithin gives up the narrow search at a certain width. If traced, the result has an order.
+// DirectWithin is direct with a limit on the beam width. If traced, the result has the
+// linearization in Prefix.
 func (h *History) DirectWithin(m *Meter, widest int, traced bool) Result {
 	d := NewDirect(h, m, 1, traced)
 	d.Widest = widest
 	r := d.Search()
 	if r.Verdict == mc.Violated && d.cut {
-		// The way to the end may be among those that were left out.
+		// The beam may have dropped the configuration that leads to a linearization.
 		r = NewDirect(h, m, 0, traced).Search()
 	}
 	return r
 }
 
-// ExplainSteps bounds the search for the order that led to a violation.
+// ExplainSteps bounds the search for the longest linearizable prefix of a violation.
 const ExplainSteps = 1_000_000
 
-// withOrder adds to a violation the longest order that led to it.
+// withPrefix adds the longest linearizable prefix to a violation.
 func (h *History) withOrder(r Result) Result {
 	again := NewDirect(h, h.meter(ExplainSteps), 0, true).Search()
 	if again.Verdict == mc.Holds {
@@ -69,28 +68,28 @@ func (h *History) withOrder(r Result) Result {
 	return r
 }
 
-// Direct is the state of the direct checker on one part.
+// Direct is the state of the direct checker on one partition.
 type Direct struct {
 	h        *History
 	meter    *Meter
-	reason   string        // Why it gave up; empty while it did not.
-	kinds    [][]int32     // By kind of open operation: those called so far, in order.
-	kindOf   []int32       // By operation: its kind if it is open, else its bit.
-	expected []Instruction // What open operations expect.
-	live     []int32       // Operations that are running and will return, in order of call.
-	twin     []int32       // By live operation: the one like it that goes before it, or -1.
-	now      rowSet        // The configurations at this moment.
-	next     rowSet        // The configurations after the return at hand.
+	reason   string        // Why it gave up, or empty.
+	kinds    [][]int32     // By kind of indeterminate operation: those invoked so far.
+	kindOf   []int32       // By operation: its kind if it is indeterminate, else its bit.
+	expected []Instruction // What indeterminate operations expect.
+	live     []int32       // Pending operations that will return, in invocation order.
+	twin     []int32       // By live operation: the identical one that precedes it, or -1.
+	now      rowSet        // The current configurations.
+	next     rowSet        // The configurations after the current response.
 	narrowing
 	scratch []int64
 	states  *numbering
 
-	sought []Instruction // The program of an operation that is not among the others.
-	found  bool          // The sought operation would have a place among them.
+	sought []Instruction // The program of an operation outside the history. See shrinker.order.
+	found  bool          // The sought operation could be linearized at some point.
 }
 
-// NewDirect returns a direct checker that keeps width configurations after each return, or all if
-// width is 0. If traced, it also keeps their order.
+// NewDirect returns a direct checker with the given beam width; 0 means exhaustive. If traced, it
+// records the linearization of each configuration.
 func NewDirect(h *History, m *Meter, width int, traced bool) *Direct {
 	d := &Direct{
 		h: h, meter: m, narrowing: narrowing{width: width}, kindOf: make([]int32, len(h.Ops)),
@@ -108,7 +107,7 @@ func NewDirect(h *History, m *Meter, width int, traced bool) *Direct {
 	return d
 }
 
-// Search goes through the history once.
+// Search scans the history once.
 func (d *Direct) Search() Result {
 	for at := 0; at < len(d.h.Moments); at++ {
 		m := d.h.Moments[at]
@@ -148,10 +147,10 @@ func (d *Direct) Search() Result {
 	return r
 }
 
-// number gives each kind of open operation a count. Operations of one kind have the same program,
-// so they need not be told apart. Each other operation gets a bit, which is free again when the
-// operation has returned. It returns how many counts there are, and how many words of bits for
-// reads, which come first, and for others.
+// number lays out a configuration. Indeterminate operations with the same program are of one kind,
+// and share a counter. Every other operation gets a bit, which is reused after its response. number
+// returns how many counters there are, and how many words of bits for reads and for other
+// operations.
 func (d *Direct) number() (counts, reads, others int) {
 	var kinds map[string]int32
 	var free [2][]int32 // Bits of reads, and of others.
@@ -196,7 +195,8 @@ func (d *Direct) number() (counts, reads, others int) {
 	return len(kinds), reads, others
 }
 
-// call makes op a live operation, and orders it by return among those of the same program.
+// call makes op live, and orders it by response time among the live operations with the same
+// program.
 func (d *Direct) call(op int32) {
 	ops := d.h.Ops
 	d.twin[op] = -1
@@ -218,7 +218,7 @@ func (d *Direct) call(op int32) {
 	d.live = append(d.live, op)
 }
 
-// leave ends op, which has taken effect everywhere.
+// leave retires op, which is linearized in every configuration.
 func (d *Direct) leave(op int32) {
 	d.live = slices.DeleteFunc(d.live, func(other int32) bool {
 		if d.twin[other] == op {
@@ -228,7 +228,7 @@ func (d *Direct) leave(op int32) {
 	})
 }
 
-// expect notes what an open operation expects.
+// expect records the values that an indeterminate operation expects.
 func (d *Direct) expect(program []Instruction) {
 	for _, in := range program {
 		if in.Code == Expect {
@@ -237,8 +237,8 @@ func (d *Direct) expect(program []Instruction) {
 	}
 }
 
-// takeEffect lets target take effect in every configuration of now, and puts the results into next.
-// Other operations may take effect before it. The configurations between are appended to now.
+// linearize linearizes target in every configuration of now, possibly after other operations, and
+// puts the results in next. Intermediate configurations are appended to now.
 func (d *Direct) takeEffect(target int32) {
 	d.next.reset()
 	word, bit := d.bit(target)
@@ -254,7 +254,7 @@ func (d *Direct) takeEffect(target int32) {
 			d.reason = outOfSteps
 			return
 		}
-		// A narrow search looks at a few times as many as it keeps, and chooses.
+		// A beam search chooses from a small multiple of its width.
 		if d.width > 0 && (d.next.size >= 4*d.width || d.now.size > 32*d.width) {
 			d.cut = true
 			return
@@ -266,16 +266,17 @@ func (d *Direct) takeEffect(target int32) {
 	}
 }
 
-// expand lets target, and every other operation that can, take effect in the i-th configuration.
+// expand adds the successors of the i-th configuration: by target, and by every other operation
+// that applies.
 func (d *Direct) expand(i int, target int32) {
 	copy(d.scratch, d.now.row(i))
 	if order, more := d.absorb(d.now.order(i)); more {
-		d.charge(d.now.add(d.scratch, order)) // A read was called since then. Expanded in its turn.
+		d.charge(d.now.add(d.scratch, order)) // A read was invoked since. Expand the result later.
 		return
 	}
 	if order, ok := d.take(i, target); ok {
 		word, bit := d.bit(target)
-		d.scratch[word] &^= bit // Free for the next operation that is called.
+		d.scratch[word] &^= bit // Free the bit for the next invocation.
 		d.charge(d.next.add(d.scratch, order))
 	}
 	for _, op := range d.live {
@@ -298,9 +299,9 @@ func (d *Direct) expand(i int, target int32) {
 	}
 }
 
-// wanted reports whether the k-th kind of open operation has to be tried in the i-th configuration:
-// no running operation does the same, and if all it does is to write one cell, there is an
-// operation to see it. A Differ that still waits is one: any other value lets it take effect.
+// worthTrying reports whether the k-th kind of indeterminate operation must be tried in the i-th
+// configuration. It need not be if an identical operation is live, or if it only writes a value
+// that no operation observes. A pending Differ observes any value.
 func (d *Direct) wanted(i, k int) bool {
 	program := d.h.Ops[d.kinds[k][0]].Program
 	seen := Expect.On(program[0].Cell, program[0].Arg)
@@ -317,7 +318,7 @@ func (d *Direct) wanted(i, k int) bool {
 	return needed
 }
 
-// waits reports whether an operation like op goes before it and has not taken effect yet.
+// waits reports whether the predecessor of op is not linearized yet.
 func (d *Direct) waits(i int, op int32) bool {
 	if d.twin[op] < 0 {
 		return false
@@ -326,8 +327,8 @@ func (d *Direct) waits(i int, op int32) bool {
 	return d.now.row(i)[word]&bit == 0
 }
 
-// take makes scratch the i-th configuration after op took effect, and then every read that fits.
-// It reports whether op can take effect there and something can follow.
+// take sets scratch to the i-th configuration after op and after every read that then matches. It
+// reports whether op applies.
 func (d *Direct) take(i int, op int32) (order *placed, ok bool) {
 	d.charge(1)
 	copy(d.scratch, d.now.row(i))
@@ -346,15 +347,15 @@ func (d *Direct) take(i int, op int32) (order *placed, ok bool) {
 	return order, true
 }
 
-// seek finds out whether the operation sought could take effect now.
+// seek records whether the sought operation applies to row.
 func (d *Direct) seek(row []int64) {
 	if d.sought != nil && !d.found {
 		d.found = apply(d.states, slices.Clone(d.cells(row)), d.sought)
 	}
 }
 
-// absorb lets every live read that fits the cells of scratch take effect. It returns the order
-// with them, and whether there were any.
+// applyReads linearizes every live read that matches the cells of scratch. It returns the extended
+// linearization, and whether there was such a read.
 func (d *Direct) absorb(order *placed) (*placed, bool) {
 	more := false
 	cells := d.cells(d.scratch)
@@ -374,7 +375,7 @@ func (d *Direct) absorb(order *placed) (*placed, bool) {
 // cells returns the cells of a configuration.
 func (d *Direct) cells(row []int64) []int64 { return row[len(row)-len(d.h.Opening):] }
 
-// bit returns where a configuration tells whether op has taken effect.
+// bit returns the position of the bit that marks op as linearized.
 func (d *Direct) bit(op int32) (word int, bit int64) {
 	b := d.kindOf[op]
 	return d.now.counts + int(b/64), 1 << (b % 64)
@@ -382,7 +383,7 @@ func (d *Direct) bit(op int32) (word int, bit int64) {
 
 func (d *Direct) charge(steps int) { d.meter.left -= steps }
 
-// place returns order with op after it.
+// place appends op to a linearization.
 func (d *Direct) place(order *placed, op int32) *placed {
 	if !d.now.traced {
 		return nil
@@ -394,8 +395,8 @@ func (d *Direct) place(order *placed, op int32) *placed {
 	return &placed{before: order, op: op, length: length}
 }
 
-// longestOrder returns the longest order among the configurations that were reached, and the number
-// of the one at its end.
+// longestOrder returns the longest linearization among the current configurations, and the index of
+// its configuration.
 func (d *Direct) longestOrder() (ids []int, at int) {
 	var longest *placed
 	for i := range d.now.size {
@@ -410,7 +411,7 @@ func (d *Direct) longestOrder() (ids []int, at int) {
 	return ids, at
 }
 
-// describeCell tells what a cell holds; states are those of a porcupine.Model.
+// describeCell formats the contents of a cell. states is needed for a porcupine.Model.
 func (h *History) describeCell(c int, v int64, states *numbering) string {
 	switch {
 	case h.User != nil:
@@ -422,8 +423,8 @@ func (h *History) describeCell(c int, v int64, states *numbering) string {
 	}
 }
 
-// explain fills in the longest order of a violation, and what the stuck operation found after it:
-// the contents of the cells that it looks at.
+// explain fills in the longest linearizable prefix of a violation, and the state of the cells that
+// the stuck operation accesses.
 func (d *Direct) explain(r *Result, stuck int32) {
 	r.Stuck = d.h.Ops[stuck].ID
 	order, at := d.longestOrder()

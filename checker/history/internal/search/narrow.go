@@ -6,46 +6,46 @@ import (
 )
 
 const (
-	// MaxWidth is how many configurations a narrow search keeps at most before it gives up.
+	// MaxWidth is the beam width at which the beam search gives up.
 	MaxWidth = 4096
-	// markEvery is how many returns lie between the marks to which a narrow search can go back.
+	// checkpointEvery is the number of responses between two checkpoints.
 	markEvery = 15
-	// wary is for how many moments a narrow search keeps a few more after a difficult place.
+	// wideWindow is for how many endpoints the beam stays slightly wider after a dead end.
 	wary = 1000
 )
 
-// narrowing is the state that the direct checker needs to drop configurations, and to go back if it
-// has dropped too many.
+// beam is the state that the direct checker needs to drop configurations, and to backtrack if it
+// dropped too many.
 type narrowing struct {
-	width   int     // How many to keep after each return; 0 for all.
-	first   []int64 // The first configuration.
+	width   int     // Configurations kept after each response; 0 for all.
+	first   []int64 // The initial configuration.
 	Widest  int     // The width at which it gives up.
-	cut     bool    // Some were left out.
-	best    rowSet  // What is kept of next.
+	cut     bool    // Some configurations were dropped.
+	best    rowSet  // Scratch space for truncateBeam.
 	marks   []mark
-	returns int // Since the last mark.
-	back    int // How many marks to go back next time.
-	Trouble int // The search stays wide up to this moment.
+	returns int // Responses since the last checkpoint.
+	back    int // How many checkpoints to backtrack next time.
+	Trouble int // The beam stays wide up to this endpoint.
 }
 
-// A mark is the state of the direct checker after a moment.
+// A checkpoint is the state of the direct checker after an endpoint.
 type mark struct {
 	at    int
 	rows  []int64
-	order []*placed // By row, if it is kept.
+	order []*placed // By row, if traced.
 	live  []int32
 	twins []int32 // Of live.
-	open  []int   // How many operations of each kind had been called.
+	open  []int   // Invocations so far of each kind of indeterminate operation.
 }
 
-// narrow keeps the width best configurations of next: those with the fewest operations that have
-// taken effect before they had to.
+// truncateBeam keeps the best configurations of next: those with the fewest operations that were
+// linearized early.
 func (d *Direct) narrow() {
 	if d.width == 0 || d.next.size <= d.width {
 		return
 	}
 	d.cut = true
-	order := make([][2]int, d.next.size) // How many took effect, and the number of the row.
+	order := make([][2]int, d.next.size) // The number of early operations, and the row.
 	for i := range order {
 		row := d.next.row(i)
 		order[i][1] = i
@@ -64,7 +64,7 @@ func (d *Direct) narrow() {
 	d.next, d.best = d.best, d.next
 }
 
-// remember sets a mark now and then, and makes the search narrow again after a difficult place.
+// saveCheckpoint periodically saves a checkpoint, and narrows the beam once it is past a dead end.
 func (d *Direct) remember(at int) {
 	if d.width == 0 {
 		return
@@ -92,9 +92,8 @@ func (d *Direct) remember(at int) {
 	d.marks = append(d.marks, m)
 }
 
-// widen goes back from a return after which no configuration was left, to keep more from there on.
-// It returns the moment that it went back to. ok is false if nothing was left out, or if it gives
-// up.
+// widen backtracks from a dead end, and widens the beam. It returns the endpoint at which to
+// resume. ok is false if no configuration was dropped, or if the beam is at its limit.
 func (d *Direct) widen(at int) (back int, ok bool) {
 	if !d.cut || d.width == 0 || d.width >= d.Widest {
 		return 0, false

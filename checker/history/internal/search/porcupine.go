@@ -8,17 +8,16 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// Limits of porcupine, whose memory grows with the square of the length: it keeps a bit for each
-// operation, in each state that it has met.
+// Memory limits for Porcupine. It caches a bit for each operation in each visited state, so its
+// memory is quadratic in the length of the history.
 const (
-	porcupineBytes = 256 << 20 // For what porcupine keeps of the states that it has met.
-	entryBytes     = 128       // For one state, besides its cells and a bit for each operation.
+	porcupineBytes = 256 << 20 // The limit for its cache.
+	entryBytes     = 128       // The overhead of one cache entry.
 )
 
-// porcupine judges a history of one part by the porcupine library. The meter bounds the steps, each
-// an application of an operation to a state. The verdict is Unknown if they are spent, or if what
-// porcupine remembers would outgrow 256 MiB, as it does for a part of more than about 40,000
-// operations. Prefix and Stuck are not filled in.
+// porcupine checks one partition with the Porcupine library. A step of the meter is one application
+// of an operation. The verdict is Unknown if the steps run out, or if the cache would exceed
+// porcupineBytes, as it does above about 40,000 operations. Prefix and Stuck are not filled in.
 func (h *History) porcupine(m *Meter) Result {
 	left := h.maxSteps()
 	if left < len(h.Ops) {
@@ -44,13 +43,13 @@ func (h *History) porcupine(m *Meter) Result {
 	}
 }
 
-// maxSteps is how many states porcupine may meet within porcupineBytes.
+// maxSteps is how many states Porcupine may visit within porcupineBytes.
 func (h *History) maxSteps() int {
 	return porcupineBytes / (entryBytes + len(h.Ops)/8 + 8*len(h.Opening))
 }
 
-// Operations puts the history in porcupine's form. A call without a return would make porcupine
-// answer "no", so open operations return at the end of time.
+// Operations converts the history for Porcupine. It rejects a call without a return, so
+// indeterminate operations return at the end of time.
 func (h *History) Operations() []porcupine.Operation {
 	ops := make([]porcupine.Operation, len(h.Ops))
 	for i := range h.Ops {
@@ -60,10 +59,9 @@ func (h *History) Operations() []porcupine.Operation {
 	return ops
 }
 
-// Sequential is the model under which porcupine judges operations. Porcupine must place every
-// operation. So an open operation that cannot take effect passes, and changes nothing, as if it had
-// never happened. Before each step the model calls allow. If allow has refused a step, an answer
-// "no" of porcupine means nothing.
+// Sequential returns the model for Porcupine. Porcupine must linearize every operation, so an
+// indeterminate operation that does not apply is a no-op. The model calls allow before each step.
+// Once allow has returned false, a rejection by Porcupine is meaningless.
 func (h *History) Sequential(allow func(*Operation) bool) porcupine.Model {
 	m := h.cellModel()
 	if h.User != nil {

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// CellInFile returns the number of a cell in the whole history.
+// CellInFile maps a cell of a partition to its index in the whole history.
 func (h *History) CellInFile(cell int32) int32 {
 	if h.Whole == nil {
 		return cell
@@ -22,28 +22,27 @@ func (h *History) CellInFile(cell int32) int32 {
 // An Opcode is what an instruction does to its cell.
 type Opcode uint8
 
-// What an instruction does.
+// The opcodes.
 const (
 	Expect  Opcode = iota + 1 // The cell must hold arg.
 	Assign                    // The cell becomes arg.
 	Add                       // The cell grows by arg, and must not fall below zero.
 	Propose                   // The cell becomes arg if it is unset.
-	Push                      // The cell, which stands for a list, gets arg at its end.
-	Learn                     // The cell must hold arg, or a balance that is not known until then.
-	Step                      // The cell, a state of a porcupine.Model, takes its operation arg.
-	Shift                     // The cell, a text, makes room at its end. See AppendText.
-	Attach                    // The cell gets the text with the sum arg in that room.
+	Push                      // The cell, which hashes a list, gets arg appended.
+	Learn                     // Like Expect, but it also determines an Unlearned balance.
+	Step                      // The cell, a state of a porcupine.Model, steps by operation arg.
+	Shift                     // The first half of a string append. See AppendText.
+	Attach                    // The second half: arg is the hash of the suffix.
 	Differ                    // The cell must not hold arg: the comparison of a cas failed.
 )
 
-// Values that no client writes. Registers, outcomes and keys hold numbers of values from 1, and
-// accounts hold their balance.
+// Values that no client writes. Cells hold value numbers from 1, or the balance of an account.
 const (
 	Unset  int64 = 0
-	Hidden int64 = -1 // Decided, but not seen yet; the first read learns the value.
+	Hidden int64 = -1 // Decided but not yet observed; the first read determines the value.
 
-	// Unlearned is what an account holds if its balance is not known. An account with Unlearned+5
-	// has got 5 since then. So it has at least 5.
+	// Unlearned marks an unknown balance. Unlearned+5 means that the account has since received 5, and
+	// so holds at least 5.
 	Unlearned = int64(1) << 60
 )
 
@@ -54,10 +53,10 @@ type Instruction struct {
 	Arg  int64
 }
 
-// A Program is what an operation does, its answer included.
+// A Program is the effect of an operation, including the check of its response.
 type Program = []Instruction
 
-// On is an instruction for a cell.
+// On returns the instruction with this opcode for a cell.
 func (c Opcode) On(cell int32, arg int64) Instruction { return Instruction{c, cell, arg} }
 
 // Content is what the cell holds after an Assign, or must hold for an Expect.
@@ -66,8 +65,8 @@ func (in *Instruction) Content() Content { return Content{in.Cell, in.Arg} }
 // Observes reports whether an instruction only tests its cell.
 func (in *Instruction) Observes() bool { return in.Code == Expect || in.Code == Differ }
 
-// apply runs program on cells and reports whether all its tests passed; if not, cells are spoilt.
-// Only Step needs states.
+// apply runs program on cells, and reports whether all its tests passed. If not, cells are left
+// undefined. Only Step needs states.
 func apply(states *numbering, cells []int64, program []Instruction) bool {
 	for i := range program {
 		in := &program[i]
@@ -120,7 +119,7 @@ func apply(states *numbering, cells []int64, program []Instruction) bool {
 	return true
 }
 
-// fits reports whether program passes on cells and changes nothing: it only expects what is there.
+// fits reports whether program is read-only, and passes on cells.
 func fits(cells []int64, program []Instruction) bool {
 	for i := range program {
 		if in := &program[i]; !in.Observes() || (cells[in.Cell] == in.Arg) != (in.Code == Expect) {
@@ -130,14 +129,14 @@ func fits(cells []int64, program []Instruction) bool {
 	return true
 }
 
-// An Operation is one that took effect, or may have.
+// An Operation is a successful or an indeterminate operation.
 type Operation struct {
 	events.Span
-	ID      int // Its place in what the caller passed.
+	ID      int // Its index in the caller's history.
 	Program []Instruction
 }
 
-// IsRead reports whether the operation only expects.
+// IsRead reports whether the operation is read-only.
 func (o *Operation) IsRead() bool {
 	for i := range o.Program {
 		if !o.Program[i].Observes() {
@@ -147,33 +146,34 @@ func (o *Operation) IsRead() bool {
 	return true
 }
 
-// A moment is the call or the return of an operation.
+// An endpoint is the invocation or the response of an operation.
 type moment struct {
 	Time     int64
 	Op       int32 // Index into History.Ops.
 	IsReturn bool
 }
 
-// An Origin is where a history was loaded from. It knows what cells and values are called there.
+// An Origin is the source of a history. It knows the names of cells and values.
 type Origin interface {
 	DescribeCell(cell int32, value int64) string
-	MayOpenWithAny() bool // Nothing says what a cell held at first, so it may have been any value.
+	MayOpenWithAny() bool // The initial value of a cell was not given, so it may be any.
 }
 
-// A History is a set of operations on a row of cells, ready to be judged. It is not changed by
-// judging, and may be judged by several goroutines at once.
+// A History is a set of operations on a vector of cells. Checking does not modify it, so it is safe
+// for concurrent use.
 type History struct {
-	Opening []int64 // The cells before the first operation.
-	Whole   []int32 // In a part: the numbers of its cells in the whole history; else nil.
+	Opening []int64 // The initial state.
+	Whole   []int32 // In a partition: the index of each cell in the whole history.
 	Ops     []Operation
-	Moments []moment // Both ends of every operation in order; open ones have no return.
-	From    Origin   // The events it was loaded from, if it was.
-	User    *User    // The porcupine.Model whose operations these are, if they are.
+	Moments []moment // In time order. Indeterminate operations have no response.
+	From    Origin   // nil unless it was loaded from events.
+	User    *User    // nil unless its model is a porcupine.Model.
 
-	ctx context.Context // When to stop judging; nil for never.
+	ctx context.Context // The deadline of checks, or nil.
 }
 
-// NewHistory keeps those operations that can matter, and orders their ends.
+// NewHistory drops the operations that cannot affect the verdict, and sorts the endpoints of the
+// others.
 func NewHistory(opening []int64, ops []Operation) *History {
 	h := &History{Opening: opening, Ops: dropUnobserved(ops)}
 	h.Moments = make([]moment, 0, 2*len(h.Ops))
@@ -199,11 +199,11 @@ func NewHistory(opening []int64, ops []Operation) *History {
 	return h
 }
 
-// dropUnobserved removes operations that look at nothing. It also removes open operations whose
-// effect no other operation can have seen: they change nothing, or write only values that no
-// operation expects. A valid order stays valid without such an operation, because no operation
-// reads the cell until it changes again. So the verdict is the same, and a history with many lost
-// requests stays small. But a Differ observes every value that its cell may hold.
+// dropUnobserved removes empty programs, and indeterminate operations that no other operation can
+// have observed: those that are read-only, or write only values that nobody expects. A
+// linearization stays valid without such a write, because nothing reads the cell before it changes
+// again. The verdict is the same, and a history with many timeouts stays small. A Differ observes
+// every value of its cell.
 func dropUnobserved(ops []Operation) []Operation {
 	var expected map[Content]bool
 	compared := map[int32]bool{}
@@ -249,7 +249,7 @@ func CheckSpan(i int, s events.Span) error {
 	return nil
 }
 
-// appendProgram appends an encoding of a program that tells it from every other.
+// appendProgram appends an injective encoding of a program.
 func appendProgram(dst []byte, program []Instruction) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(program)))
 	for _, in := range program {
@@ -260,9 +260,9 @@ func appendProgram(dst []byte, program []Instruction) []byte {
 	return dst
 }
 
-// Parts splits a history into histories that share no cell, in the order of their first cells.
+// Partitions splits a history into histories that share no cell, ordered by their first cell.
 // Linearizability is local (Herlihy and Wing 1990, theorem 1): the whole is linearizable if and
-// only if each part is, and the parts are far cheaper. There is at least one part.
+// only if each partition is, and partitions are far cheaper to check. There is at least one.
 func (h *History) Parts() []*History {
 	parent := make([]int32, len(h.Opening))
 	for c := range parent {
@@ -299,7 +299,7 @@ func (h *History) Parts() []*History {
 func (h *History) split(root func(int32) int32) []*History {
 	var parts []*History
 	partOf := make([]int32, len(h.Opening)) // By root cell.
-	cellIn := make([]int32, len(h.Opening)) // Number of each cell in its part.
+	cellIn := make([]int32, len(h.Opening)) // The index of each cell in its partition.
 	for c, v := range h.Opening {
 		r := root(int32(c))
 		if r == int32(c) { // A root is the least cell of its set, so it comes first.
@@ -329,7 +329,7 @@ func (h *History) split(root func(int32) int32) []*History {
 	return slices.DeleteFunc(parts, func(p *History) bool { return len(p.Ops) == 0 })
 }
 
-// End returns when the operation returned, and the end of time if it is open.
+// End returns the time of the response, or the end of time for an indeterminate operation.
 func (o *Operation) End() int64 {
 	if o.Open {
 		return math.MaxInt64
@@ -337,7 +337,7 @@ func (o *Operation) End() int64 {
 	return o.Return
 }
 
-// Written returns each content that operations name, and whether one of them writes it.
+// Written returns each content that the operations mention, and whether one of them writes it.
 func Written(ops []Operation) map[Content]bool {
 	all := map[Content]bool{}
 	for _, o := range ops {
@@ -355,11 +355,11 @@ func (h *History) With(ops []Operation) *History {
 	return other
 }
 
-// Pushed is what a cell holds after a value was appended to its list: a number that stands for the
-// whole list. Two lists have the same number with a probability of 2^-62.
+// Pushed returns the hash of a list after value is appended to it. Two lists collide with a
+// probability of 2^-62.
 func Pushed(list, value int64) int64 {
 	x := uint64(list)*0x9e3779b97f4a7c15 + uint64(value)
 	x = (x ^ x>>32) * 0xd6e8feb86659fd93
 	x = (x ^ x>>32) * 0xd6e8feb86659fd93
-	return int64((x^x>>32)>>2 | 1<<62) // Above all numbers of values, and positive.
+	return int64((x^x>>32)>>2 | 1<<62) // Positive, and above all value numbers.
 }

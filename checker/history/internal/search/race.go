@@ -5,9 +5,9 @@ import (
 )
 
 const (
-	// porcupineShare is how many steps of the others take as long as one of porcupine.
+	// porcupineShare is the cost of a Porcupine step, in steps of the other checkers.
 	porcupineShare = 5
-	// minSteps is how many steps a checker may always take, because it is not worth saving so few.
+	// minSteps is the least budget of a confirming or explaining search.
 	minSteps = 20_000
 
 	outOfSteps = "the step budget ran out"
@@ -15,18 +15,17 @@ const (
 		"budget does not help"
 )
 
-// A Meter counts the steps of a checker. The checker lowers left by what it does, and asks goesOn
-// now and then.
+// A Meter counts the steps of a checker. The checker decrements left, and polls canContinue.
 type Meter struct {
 	left  int
 	given int
-	ended func() bool // Whether the time is over; nil if there is no limit.
+	ended func() bool // Reports whether the deadline has passed; nil without one.
 }
 
-// NewMeter returns a meter for so many steps.
+// NewMeter returns a meter with a budget of steps.
 func NewMeter(steps int) *Meter { return &Meter{left: steps, given: steps} }
 
-// meter returns a meter that also ends when the time of the history is over.
+// meter returns a meter that also stops at the deadline of the history.
 func (h *History) meter(steps int) *Meter {
 	m := NewMeter(steps)
 	if h.ctx != nil && h.ctx.Done() != nil {
@@ -35,18 +34,18 @@ func (h *History) meter(steps int) *Meter {
 	return m
 }
 
-// goesOn reports whether the checker may go on. After false it always answers false.
+// canContinue reports whether steps and time remain. Once false, it stays false.
 func (m *Meter) goesOn() bool { return m.left >= 0 && (m.ended == nil || !m.ended()) }
 
 func (m *Meter) spent() int { return m.given - max(m.left, 0) }
 
-// A Judge is a checker of histories of one part.
+// A Checker checks one partition.
 type Judge struct {
 	Name string
 	run  func(*History, *Meter) Result
 }
 
-// Check lets one checker judge a part within budget steps.
+// Check checks a partition within budget steps, and also returns the checker's name.
 func (j Judge) Check(p *History, budget int) (Result, string) {
 	m := p.meter(budget)
 	r := j.run(p, m)
@@ -54,24 +53,24 @@ func (j Judge) Check(p *History, budget int) (Result, string) {
 	return r, j.Name
 }
 
-// DirectJudge is the direct checker.
+// DirectChecker returns the direct checker.
 func DirectJudge() Judge { return Judge{"direct", (*History).direct} }
 
-// PorcupineJudge is the porcupine library.
+// PorcupineChecker returns the Porcupine library as a checker.
 func PorcupineJudge() Judge { return Judge{"porcupine", (*History).porcupine} }
 
-// ZonesJudge is the checker of values that are written once.
+// ZonesChecker returns the zone algorithm.
 func ZonesJudge() Judge { return Judge{"zones", (*History).Zones} }
 
-// Judges returns all checkers.
+// Checkers returns all checkers.
 func Judges() []Judge { return []Judge{DirectJudge(), PorcupineJudge(), ZonesJudge()} }
 
-// manyOps is the length from which zones go first. The direct checker judges shorter histories,
-// since it is as fast there, and an explanation has more of the surroundings.
+// manyOps is the length from which the zone algorithm runs first. On shorter histories the direct
+// checker is as fast, and its counterexample has more context.
 const manyOps = 1000
 
-// inTurn lets one checker after the other judge a part, until one knows the verdict. First each
-// gets a small part of the budget, as most histories need no more.
+// runCheckers runs the checkers in turn on a partition, until one reaches a verdict. The first
+// round uses a fraction of the budget, which is enough for most histories.
 func (h *History) inTurn(budget int) (r Result, by string) {
 	judges := []Judge{DirectJudge(), ZonesJudge(), PorcupineJudge()}
 	if len(h.Ops) > manyOps {

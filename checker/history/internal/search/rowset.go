@@ -4,23 +4,27 @@ import (
 	"math/bits"
 )
 
-// A rowSet is a set of configurations, in the order in which they were added. A configuration is a
-// row of words: first, for each kind of open operation, how many of it have taken effect; then a
-// bit for each running read that has; then a bit for each other running operation that has; then
-// the cells. Rows lie in one slice and are found by an open-addressed table, so that a set costs no
-// allocation once it has grown.
+// A configSet is a set of configurations, in insertion order. A configuration is a row of words:
+//
+//  1. for each kind of indeterminate operation, how many are linearized;
+//  2. a bit for each pending read that is linearized;
+//  3. a bit for each other pending operation that is linearized;
+//  4. the cells.
+//
+// The rows share one slice, indexed by an open-addressed table, so a set that has grown allocates
+// nothing.
 type rowSet struct {
-	width  int     // Words of a row.
-	counts int     // How many words at its start count open operations.
-	reads  int     // How many words after them are bits of reads.
-	rows   []int64 // The rows, one after the other.
+	width  int     // Words per row.
+	counts int     // Words of counters in a row.
+	reads  int     // Words of read bits in a row.
+	rows   []int64 // All rows, concatenated.
 	size   int
-	table  []int32   // One more than the number of a row; 0 is free. A power of two long.
-	orders []*placed // By row, where the order of operations is kept; else nil.
+	table  []int32   // Row index plus 1, or 0 if free. Its length is a power of two.
+	orders []*placed // By row, if traced.
 	traced bool
 }
 
-// A placed operation and those before it.
+// A linearization is a linked list of operations, from the last to the first.
 type placed struct {
 	before *placed
 	op     int32
@@ -48,7 +52,8 @@ func (s *rowSet) reset() {
 
 func (s *rowSet) row(i int) []int64 { return s.rows[i*s.width : (i+1)*s.width] }
 
-// order returns how the i-th row came about; nil if that is not kept, or for the opening row.
+// order returns the linearization of the i-th row. It is nil for the initial row, and if the set is
+// not traced.
 func (s *rowSet) order(i int) *placed {
 	if !s.traced {
 		return nil
@@ -56,10 +61,9 @@ func (s *rowSet) order(i int) *placed {
 	return s.orders[i]
 }
 
-// add puts a copy of row into the set, unless the set has one that is as good. Such a row has the
-// same cells. It has used no more open operations of any kind, so at least as many are left. And
-// every read that has taken effect in row has taken effect in it too, so it has no more reads to
-// explain. Whatever can follow row can follow that one. add returns how many rows it compared.
+// add copies row into the set, unless an existing row subsumes it. That row has the same cells, has
+// used no more indeterminate operations of any kind, and has linearized at least the same reads. So
+// every continuation of row is also one of it. add returns the number of comparisons.
 func (s *rowSet) add(row []int64, order *placed) (compared int) {
 	if 2*(s.size+1) > len(s.table) {
 		s.grow()
@@ -81,7 +85,7 @@ func (s *rowSet) add(row []int64, order *placed) (compared int) {
 	return compared
 }
 
-// covers reports whether row have is as good as row want.
+// covers reports whether have subsumes want.
 func (s *rowSet) covers(have, want []int64) bool {
 	for i := s.counts + s.reads; i < len(want); i++ {
 		if have[i] != want[i] {
@@ -101,7 +105,7 @@ func (s *rowSet) covers(have, want []int64) bool {
 	return true
 }
 
-// hash depends on what must agree for one row to cover another.
+// hash covers the words that must be equal for one row to subsume another.
 func (s *rowSet) hash(row []int64) uint64 { return HashCells(row[s.counts+s.reads:]) }
 
 func (s *rowSet) grow() {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// manyCells is the number of cells from which it pays to share them.
+// manyCells is the number of cells from which sharing them pays off.
 const manyCells = 64
 
 // withSharedCells returns a history with the same verdict and fewer cells, or h if it has few.

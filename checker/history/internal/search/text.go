@@ -5,14 +5,13 @@ import (
 	"strconv"
 )
 
-// A cell that holds a text holds a number that stands for it: a polynomial over its bytes. So the
-// number after an append is known without the texts. Two texts of n bytes have the same number with
-// a probability of n/2^61.
+// A cell represents a string by a polynomial hash of its bytes, so the hash after an append can be
+// computed without the string. Two strings of n bytes collide with a probability of n/2^61.
 const (
 	textPrime = 1<<61 - 1
 	textBase  = 0x9e3779b97f4a7c1 // Any large number below textPrime.
 
-	// EmptyText is the number of the text without bytes.
+	// EmptyText is the hash of the empty string.
 	EmptyText int64 = 2
 )
 
@@ -21,8 +20,7 @@ func textTimes(a, b uint64) uint64 {
 	return bits.Rem64(high, low, textPrime)
 }
 
-// textSum returns the polynomial of a text, and a factor: to put another text before this one,
-// multiply the polynomial of that text by the factor, and add this one.
+// textSum returns the hash of a string, and its shift: hash(a+text) = hash(a)*shift + sum.
 func textSum(text string) (sum, shift uint64) {
 	shift = 1
 	for i := range len(text) {
@@ -32,14 +30,13 @@ func textSum(text string) (sum, shift uint64) {
 	return sum, shift
 }
 
-// Text returns the number of a text. As those of all values that are no integers, it ends with the
-// bits 10.
+// Text returns the cell value of a string. Like that of every non-integer, it ends in the bits 10.
 func Text(text string) int64 {
 	sum, _ := textSum(text)
 	return int64(sum)<<2 | EmptyText
 }
 
-// AppendText is the program of an operation that puts a text at the end of a cell.
+// AppendText returns the program that appends a string to a cell.
 func AppendText(cell int32, text string) Program {
 	sum, shift := textSum(text)
 	return Program{
@@ -47,11 +44,11 @@ func AppendText(cell int32, text string) Program {
 	}
 }
 
-// Unchanged is an instruction for a cell with a text that changes nothing.
+// Unchanged returns a no-op instruction for a cell that holds a string.
 func Unchanged(cell int32) Instruction { return Shift.On(cell, 1) }
 
-// shifted is the number of a text that makes room for another one. An integer counts as the text of
-// its digits.
+// shifted multiplies the hash of a string by the shift of a suffix. An integer counts as the string
+// of its digits.
 func shifted(text, shift int64) int64 {
 	if shift == 1 {
 		return text
@@ -62,7 +59,7 @@ func shifted(text, shift int64) int64 {
 	return int64(textTimes(uint64(text>>2), uint64(shift)))<<2 | EmptyText
 }
 
-// attached is the number of a text after it was shifted and another one was put into the room.
+// attached adds the hash of a suffix to a shifted hash.
 func attached(text, sum int64) int64 {
 	return int64((uint64(text>>2)+uint64(sum))%textPrime)<<2 | EmptyText
 }

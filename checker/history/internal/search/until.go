@@ -7,31 +7,29 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// OutOfTime is the reason of a verdict that was not found in time.
+// OutOfTime is the reason if the deadline passed before a verdict.
 const OutOfTime = "the check timed out"
 
-// Until returns the same history, which is judged, explained and drawn only until ctx is done. If
-// there is no verdict by then, it is Unknown. This also holds if the Step of a porcupine.Model does
-// not return: it then goes on in the background. A StepContext gets ctx.
+// Until returns a copy of h with a deadline. See history.History.Until.
 func (h *History) Until(ctx context.Context) *History {
 	other := *h
 	other.ctx = ctx
 	if h.User != nil && h.User.given.StepContext != nil {
 		user := &User{Model: h.User.given, Ops: h.User.Ops, Open: h.User.Open, ctx: ctx}
-		if user.FillDefaults() == nil { // It cannot fail here, because it has not failed before.
+		if user.FillDefaults() == nil { // It succeeded before, so it cannot fail.
 			other.User = user
 		}
 	}
 	return &other
 }
 
-// InTimeOf returns the same history, which is judged only as long as another one.
+// WithDeadlineOf returns a copy of h with the deadline of other.
 func (h *History) InTimeOf(other *History) *History { return h.Until(other.ctx) }
 
-// ended reports whether the time of a history is over.
+// expired reports whether the deadline has passed.
 func (h *History) ended() bool { return h.ctx != nil && h.ctx.Err() != nil }
 
-// Within returns what work returns; ok is false if the time of the history ends before.
+// Within returns the result of work. ok is false if the deadline of h passes first.
 func Within[T any](h *History, work func() T) (result T, ok bool) {
 	if h.ctx == nil || h.ctx.Done() == nil {
 		return work(), true
@@ -43,18 +41,18 @@ func Within[T any](h *History, work func() T) (result T, ok bool) {
 		return result, true
 	case <-h.ctx.Done():
 	}
-	select { // It may end by itself, with a better answer.
+	select { // It may notice the deadline itself, and return a better result.
 	case result = <-done:
 		return result, true
-	case <-time.After(graceTime): //nolint:forbidigo // People wait for a verdict in real time.
+	case <-time.After(graceTime): //nolint:forbidigo // A deadline is in real time.
 		return result, false
 	}
 }
 
-// graceTime is how long a checker may take to notice that the time is over.
+// graceTime is how long a checker may take to notice the deadline.
 const graceTime = 100 * time.Millisecond
 
-// InTime is the result of a judge, or Unknown if the time of the history ended.
+// WithDeadline returns the result of a check, or Unknown if the deadline passes first.
 func (h *History) InTime(judge func() Result) Result {
 	r, ok := Within(h, judge)
 	if !ok {

@@ -13,19 +13,18 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// A User is a porcupine.Model with its optional fields filled in, and the operations under it,
-// by number.
+// A User is a user's porcupine.Model with its defaults filled in, and its operations.
 type User struct {
 	Model porcupine.Model
 	Ops   []porcupine.Operation
-	Open  []bool                // By operation: no answer came.
-	given porcupine.Model       // The model as its author wrote it.
+	Open  []bool                // By operation: it is indeterminate.
+	given porcupine.Model       // The model before FillDefaults.
 	ctx   context.Context       // For its StepContext; nil for none.
-	Wrong atomic.Pointer[error] // Set if a function of the model has panicked.
+	Wrong atomic.Pointer[error] // Set if a function of the model panicked.
 }
 
-// guard makes the functions of the model safe to call. Without it, a panic in one of them would end
-// the test with the stack of a goroutine of the checkers, which does not say what caused it.
+// guard wraps the functions of the model to recover from panics. Otherwise a panic would crash the
+// test with the stack of a checker's goroutine, which does not show the operation.
 func (o *User) guard() {
 	m := &o.Model
 	start, step, equal, hash := m.Init, m.Step, m.Equal, m.Hash
@@ -49,7 +48,7 @@ func (o *User) guard() {
 	}
 }
 
-// recovered notes that a function of the model has panicked, if it has.
+// recovered records a panic of a model function, if there is one.
 func (o *User) recovered(function string, args ...any) {
 	if cause := recover(); cause != nil {
 		err := fmt.Errorf("history: the model's %s panicked on arguments %v: %v", function, args, cause)
@@ -57,14 +56,12 @@ func (o *User) recovered(function string, args ...any) {
 	}
 }
 
-// FromPorcupine makes a history of operations under a porcupine.Model, which is used as it is, with
-// its Partition. It fails if the model cannot step, if an operation returns before its call, or if
-// Partition makes up operations.
+// FromPorcupine implements history.FromPorcupine.
 func FromPorcupine(model porcupine.Model, ops []porcupine.Operation) (*History, error) {
 	return NewUser(&User{Model: model, Ops: ops, Open: make([]bool, len(ops))})
 }
 
-// NewUser makes a history of operations under a porcupine.Model.
+// NewUser returns the history of a user's operations.
 func NewUser(o *User) (*History, error) {
 	if err := o.FillDefaults(); err != nil {
 		return nil, err
@@ -82,8 +79,8 @@ func NewUser(o *User) (*History, error) {
 			if err := CheckSpan(i, span); err != nil {
 				return nil, err
 			}
-			// Operations with equal inputs and answers get one number, because that makes them
-			// cheaper to judge.
+			// Operations with equal inputs and outputs share a program, which enables the reductions of the
+			// direct checker.
 			arg := int64(i)
 			if reflect.ValueOf(&op.Input).Elem().Comparable() &&
 				reflect.ValueOf(&op.Output).Elem().Comparable() {
@@ -102,7 +99,7 @@ func NewUser(o *User) (*History, error) {
 	return h, nil
 }
 
-// FillDefaults fills in the fields that a model may leave out, as porcupine does.
+// FillDefaults fills in the optional fields of the model, as Porcupine does.
 func (o *User) FillDefaults() error {
 	o.given = o.Model
 	m := &o.Model
@@ -118,7 +115,7 @@ func (o *User) FillDefaults() error {
 			return withContext(ctx, state, input, output)
 		}
 	}
-	m.StepContext = nil // One way to step is enough.
+	m.StepContext = nil // Step now covers it.
 	if m.Equal == nil {
 		m.Equal = func(a, b any) bool { return a == b }
 	}
@@ -134,11 +131,11 @@ func (o *User) FillDefaults() error {
 	return nil
 }
 
-// partition returns the numbers of the operations in each part that the model's Partition makes.
+// partition returns the operation indexes of each partition, by the model's Partition.
 func (o *User) partition() ([][]int, error) {
 	marked := make([]porcupine.Operation, len(o.Ops))
 	for i, op := range o.Ops {
-		op.Metadata = i // Partition passes it on.
+		op.Metadata = i // Partition preserves it.
 		marked[i] = op
 	}
 	split := [][]porcupine.Operation{marked}
@@ -161,10 +158,10 @@ func (o *User) partition() ([][]int, error) {
 	return parts, nil
 }
 
-// asItIs is the model of its author, with an *Operation in the place of the input and the answer.
+// porcupineModel adapts the user's model to take an *Operation instead of an input and an output.
 func (o *User) asItIs() porcupine.Model {
 	m := o.Model
-	m.Partition, m.PartitionEvent = nil, nil // That is done.
+	m.Partition, m.PartitionEvent = nil, nil // The history is already partitioned.
 	m.Step = func(state, input, _ any) (bool, any) {
 		op := &o.Ops[input.(*Operation).Program[0].Arg]
 		return o.Model.Step(state, op.Input, op.Output)
@@ -172,7 +169,7 @@ func (o *User) asItIs() porcupine.Model {
 	return m
 }
 
-// Label says what an operation did.
+// Label describes an operation.
 func (o *User) Label(id int) string {
 	text := o.Model.DescribeOperation(o.Ops[id].Input, o.Ops[id].Output)
 	if o.Open[id] {
@@ -181,24 +178,24 @@ func (o *User) Label(id int) string {
 	return text
 }
 
-// A numbering gives the states of a porcupine.Model numbers, which fit into cells. Number 0 is the
-// state that the model begins with. Two equal states may get two numbers, if the model has no Hash
-// and they print differently; that costs time and changes no verdict.
+// A stateTable interns the states of a porcupine.Model, so that they fit into cells. Number 0 is
+// the initial state. Without a Hash, two equal states that print differently get two numbers, which
+// costs time and does not change the verdict.
 type numbering struct {
 	user   *User
 	states []any
 	byHash map[uint64][]int64
-	next   map[[2]int64]int64 // By state and operation: the state after it, or refused.
+	next   map[[2]int64]int64 // By state and operation: the next state, or rejected.
 	seed   maphash.Seed
 }
 
-// maxNext bounds the transitions that a numbering remembers.
+// maxNext bounds the cache of transitions.
 const maxNext = 1 << 20
 
-// refused is the state after an operation that cannot take effect.
+// rejected is the next state of an operation that does not apply.
 const refused int64 = -1
 
-// newNumbering returns nil for a history without a porcupine.Model, which needs none.
+// newStateTable returns nil for a history without a porcupine.Model.
 func newNumbering(o *User) *numbering {
 	if o == nil {
 		return nil
@@ -210,7 +207,7 @@ func newNumbering(o *User) *numbering {
 	return n
 }
 
-// step returns the state after operation op in a state, or refused.
+// step returns the state after operation op, or rejected.
 func (n *numbering) step(state, op int64) int64 {
 	at := [2]int64{state, op}
 	if next, known := n.next[at]; known {

@@ -1,13 +1,13 @@
 package workloads
 
-// anyCounter judges a counter if the user has not said how it is read. If reads are marked as
-// final, the others may be late, and only the marked ones count.
+// anyCounter checks a counter whose workload was not specified. If any read is marked as final,
+// only the final reads count. Otherwise all do.
 type anyCounter struct {
 	finalSum
 	bounds
 }
 
-// Add implements Judge.
+// Add implements Checker.
 func (c *anyCounter) Add(op *Op) error {
 	if err := c.finalSum.Add(op); err != nil {
 		return err
@@ -15,7 +15,7 @@ func (c *anyCounter) Add(op *Op) error {
 	return c.bounds.Add(op)
 }
 
-// Answer implements Judge.
+// Result implements Checker.
 func (c *anyCounter) Answer() Answer {
 	if c.marked {
 		return c.finalSum.Answer()
@@ -23,7 +23,7 @@ func (c *anyCounter) Answer() Answer {
 	return c.bounds.Answer()
 }
 
-// Name implements CounterJudge.
+// Name implements CounterChecker.
 func (c *anyCounter) Name() string {
 	switch {
 	case !c.marked:

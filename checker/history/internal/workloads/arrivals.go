@@ -7,13 +7,13 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// arrivals asks whether each acknowledged value arrives, in a set that only grows. A value may take
-// its time, as gossip does, so only the last reads count: those that are marked as final, and the
-// one that began last. Each of them must have what was known before it began. A value is known when
-// its add was acknowledged, or when a read had it.
+// delivery checks that every acknowledged value eventually appears in a grow-only set. Gossip takes
+// time, so only final reads count: those that are marked, and the one that began last. Each must
+// contain every value that was known before it began. A value is known once its add is
+// acknowledged, or a read returns it.
 //
-// Jepsen looks only at the read that began last. So it misses a node that never gets a value, if
-// another node was asked last.
+// Jepsen checks only the read that began last. It therefore misses a node that never receives a
+// value, if another node is read last.
 type arrivals struct {
 	values values
 	of     []arrival // By value.
@@ -22,26 +22,26 @@ type arrivals struct {
 	early  []lack
 }
 
-// A lack is a value that a final read does not have, although another read had it before. At that
-// time its add was still running. If the add fails later, the value may be missing.
+// A missingValue is absent from a final read, although an earlier read returned it while its add
+// was pending. If the add later fails, the absence is allowed.
 type lack struct {
 	value int
 	read  read
 }
 
-// An arrival is what is known of a value.
+// A deliveryState is what is known of a value.
 type arrival struct {
-	known    int32 // When it was known first; 0 if it is not known.
+	known    int32 // When it first became known, or 0.
 	by       Line  // The line that made it known.
 	read     bool  // That line is a read.
 	tried    bool  // There is an add that did not fail.
-	early    bool  // It is in arrivals.early.
+	early    bool  // It is in delivery.early.
 	in       int32 // The latest return of a read that has the value.
 	line     Line  // The line of that return.
 	lastCall int32 // The latest call of a read that has it.
 }
 
-// A read is one that was answered.
+// A read is a successful read.
 type read struct {
 	call, returned int32
 	line, ended    Line
@@ -49,7 +49,7 @@ type read struct {
 
 func readOf(op *Op) read { return read{op.Call, op.Return, op.Line, op.Ended} }
 
-// Add implements Judge.
+// Add implements Checker.
 func (a *arrivals) Add(op *Op) error {
 	if op.F == "read" {
 		return a.read(op)
@@ -73,7 +73,7 @@ func (a *arrivals) value(op *Op) *arrival {
 	return &a.of[n]
 }
 
-// learn notes that the value exists.
+// learn records that the value is known.
 func (v *arrival) learn(op *Op, read bool) {
 	if v.known == 0 {
 		v.known, v.by, v.read = op.Return, op.Ended, read
@@ -106,7 +106,7 @@ func (a *arrivals) read(op *Op) error {
 	return nil
 }
 
-// missing notes which values a final read lacks that were known before it began, if there are any.
+// missing reports the values that were known before a final read began, and that it lacks.
 func (a *arrivals) missing(r read, has func(*arrival) bool) {
 	known, lacks, first := 0, 0, 0
 	for i := range a.of {
@@ -135,7 +135,7 @@ func (a *arrivals) missing(r read, has func(*arrival) bool) {
 	}
 }
 
-// tell says which value a final read lacks, and where that was known.
+// report describes a missing value, and where it became known.
 func (a *arrivals) tell(l lack) {
 	v, text := &a.of[l.value], a.values.text(l.value)
 	how := "acknowledged"
@@ -152,7 +152,7 @@ func (a *arrivals) tell(l lack) {
 	}
 }
 
-// Answer implements Judge.
+// Result implements Checker.
 func (a *arrivals) Answer() Answer {
 	if a.last.call == 0 {
 		return unknown("no read succeeded, so delivery was not checked")

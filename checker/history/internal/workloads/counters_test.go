@@ -121,7 +121,7 @@ func TestPNCounter(t *testing.T) {
 		1 ok -2`, mc.Holds, ""}}, finalSums...))
 }
 
-// A counter whose reads no client describes.
+// A counter whose workload is not specified.
 func TestAnyCounter(t *testing.T) {
 	check(t, "any counter", []verdict{
 		{"late reads, and last ones", `

@@ -19,13 +19,13 @@ type event struct {
 	value   int   // Of an add.
 	saw     []int // Of a read.
 	call    int
-	end     int // When it ended; after everything else if it is open.
+	end     int // When it completed; after everything else if it is indeterminate.
 	how     string
 	final   bool // Of a read.
 }
 
-// random returns a history of a few clients, and its text for judge. A value is added once. The
-// function answer says what a read returns after the events so far.
+// random returns a history of a few clients, and its text for runChecker. Each value is added once.
+// answer returns the result of a read, given the events so far.
 func random(
 	r *rand.Rand, value func(i int) int, answer func(past []*event) []int, show func([]int) string,
 ) (all []*event, text string) {
@@ -64,7 +64,7 @@ func random(
 
 func list(values []int) string { return strings.Join(strings.Fields(fmt.Sprint(values)), ",") }
 
-// The rule of g-set, read by read and value by value.
+// The definition of g-set, read by read and value by value.
 func TestGSetAgreesWithItsRule(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	verdicts := map[mc.Verdict]int{}
@@ -117,7 +117,7 @@ func TestGSetAgreesWithItsRule(t *testing.T) {
 	require.Len(t, verdicts, 3, "%v", verdicts)
 }
 
-// The rule of counter, read by read.
+// The definition of counter, read by read.
 func TestCounterAgreesWithItsRule(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	verdicts := map[mc.Verdict]int{}
@@ -163,7 +163,7 @@ func TestCounterAgreesWithItsRule(t *testing.T) {
 	require.Len(t, verdicts, 3, "%v", verdicts)
 }
 
-// The rule of pn-counter, by trying each choice of the additions without an answer.
+// The definition of pn-counter, by trying each subset of the indeterminate additions.
 func TestPNCounterAgreesWithItsRule(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	verdicts := map[mc.Verdict]int{}

@@ -1,13 +1,13 @@
 package workloads
 
-// echo asks whether each answer repeats its call. The answer is the whole message, as Maelstrom
-// stores it, and has the text in its field "echo". A call that failed has no answer.
+// echo checks that each response repeats its request. The response is the whole message, as
+// Maelstrom stores it, with the value in its field "echo". Failed requests are ignored.
 type echo struct {
 	answered int
 	wrong    findings
 }
 
-// Add implements Judge.
+// Add implements Checker.
 func (e *echo) Add(op *Op) error {
 	if op.End != OK {
 		return nil
@@ -23,7 +23,7 @@ func (e *echo) Add(op *Op) error {
 	return nil
 }
 
-// Answer implements Judge.
+// Result implements Checker.
 func (e *echo) Answer() Answer {
 	if e.answered == 0 {
 		return unknown("no operation succeeded")

@@ -7,8 +7,8 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// finalSet asks whether the last read of a set is right. That is the read that ended last. It must
-// have each value that was acknowledged before it began, and no value that no client added.
+// finalSet checks the read of a set that ended last, like Jepsen's set checker. It must contain
+// every value that was acknowledged before it began, and none that no client added.
 type finalSet struct {
 	values values
 	of     []element // By value.
@@ -18,7 +18,7 @@ type finalSet struct {
 // An element is what is known of a value.
 type element struct {
 	acked int32 // When its add was first acknowledged; 0 if it was not.
-	line  Line  // The line that says so.
+	line  Line  // The line of that acknowledgment.
 	in    int32 // The return of the latest read that has the value.
 	tried bool  // There is an add, though it may have failed.
 }
@@ -30,7 +30,7 @@ func (s *finalSet) element(n int32, added bool) *element {
 	return &s.of[n]
 }
 
-// Add implements Judge.
+// Add implements Checker.
 func (s *finalSet) Add(op *Op) error {
 	switch {
 	case op.F == "add":
@@ -51,13 +51,13 @@ func (s *finalSet) Add(op *Op) error {
 	return nil
 }
 
-// Answer implements Judge.
+// Result implements Checker.
 func (s *finalSet) Answer() Answer {
 	if s.last.call == 0 {
 		return unknown("no read succeeded")
 	}
 	var wrong findings
-	shown, later := false, 0 // Whether the read shows anything.
+	shown, later := false, 0 // Whether the check is not vacuous.
 	for i := range s.of {
 		e := &s.of[i]
 		has := e.in == s.last.returned

@@ -4,14 +4,13 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// finalSum asks whether the last reads of a counter are possible sums. These are the reads that are
-// marked as final. Each must be the sum of all acknowledged additions, and of any choice of those
-// without an answer. So the last reads of two clients may differ.
+// finalSum checks the final reads of a counter. Each must be the sum of all acknowledged additions
+// and of some subset of the indeterminate ones. So the final reads of two clients may differ.
 type finalSum struct {
-	shown  bool // Something was acknowledged or read, so the counter does something.
+	shown  bool // Something was acknowledged or read, so the check is not vacuous.
 	sums   sums
 	reads  []reading // Those marked as final.
-	marked bool      // There are reads that are marked, answered or not.
+	marked bool      // Some read is marked as final, even if it did not succeed.
 }
 
 // A reading is a number that a read returned.
@@ -21,7 +20,7 @@ type reading struct {
 	value          int64
 }
 
-// Add implements Judge.
+// Add implements Checker.
 func (s *finalSum) Add(op *Op) error {
 	if op.F == "add" {
 		delta, err := amount(op)
@@ -64,10 +63,10 @@ func readingOf(op *Op) (r reading, answered bool, err error) {
 	return reading{op.Call, op.Return, op.Ended, value}, true, nil
 }
 
-// idle is the reason if a counter was never seen to count.
+// idle is the reason for a vacuous check of a counter.
 const idle = "no addition was acknowledged, so a counter that always returns 0 would also pass"
 
-// Answer implements Judge.
+// Result implements Checker.
 func (s *finalSum) Answer() Answer {
 	switch {
 	case !s.marked:
@@ -99,7 +98,7 @@ func (s *finalSum) Answer() Answer {
 	return answer
 }
 
-// explain says why a read is no possible sum.
+// explain describes why a read is not a possible sum.
 func (s *finalSum) explain(wrong *findings, r reading) {
 	switch {
 	case s.sums.open == 0:

@@ -6,20 +6,19 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// findings are the violations that a Judge finds, by kind. Of each kind it tells the first one, and
-// how many there are more.
+// findings collects violations by kind. It keeps the first of each kind, and counts the others.
 type findings struct {
 	kinds []kind
-	lines []Line // Those that the sentences name.
+	lines []Line // The lines that the sentences mention.
 }
 
 type kind struct {
-	format string // Tells the kind.
+	format string // Identifies the kind.
 	first  string
 	more   int
 }
 
-// add notes a violation. Those with the same format are of the same kind.
+// add records a violation. The format determines its kind.
 func (f *findings) add(format string, args ...any) {
 	for i := range f.kinds {
 		if f.kinds[i].format == format {
@@ -35,13 +34,13 @@ func (f *findings) add(format string, args ...any) {
 	}
 }
 
-// join adds what others have found.
+// join merges other findings into f.
 func (f *findings) join(others *findings) {
 	f.kinds = append(f.kinds, others.kinds...)
 	f.lines = append(f.lines, others.lines...)
 }
 
-// sentences tells what was found; there are none if nothing was.
+// sentences describes the findings, or returns nil.
 func (f *findings) sentences() []string {
 	var all []string
 	for _, k := range f.kinds {
@@ -56,7 +55,7 @@ func (f *findings) sentences() []string {
 	return all
 }
 
-// answer is the verdict of a Judge that found nothing else to say.
+// result returns a violation if there are findings, and otherwise a pass.
 func (f *findings) answer() Answer {
 	if why := f.sentences(); why != nil {
 		return Answer{Verdict: mc.Violated, Why: why, Lines: f.lines}
@@ -64,7 +63,7 @@ func (f *findings) answer() Answer {
 	return Answer{Verdict: mc.Holds}
 }
 
-// unknown is the answer that there is no verdict, with its reason.
+// unknown returns an Unknown result with its reason.
 func unknown(format string, args ...any) Answer {
 	return Answer{Reason: fmt.Sprintf(format, args...)}
 }

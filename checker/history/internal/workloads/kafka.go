@@ -9,43 +9,43 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// kafka asks whether logs are in order and complete. Clients send messages to the log of a key, and
-// poll the logs of the keys that are assigned to them. Each message has an offset in its log, and
-// is sent once. The value of an operation is a list of steps, which take effect together:
+// kafka checks that logs are ordered and complete. Clients send messages to the log of a key, and
+// poll the logs that are assigned to them. Each message is sent once, and has an offset in its log.
+// An operation is a list of steps that take effect atomically:
 //
-//	["send",key,message]  answered by ["send",key,[offset,message]]
-//	["poll"]              answered by ["poll",{key:[[offset,message], ...], ...}]
+//	["send",key,message]  completes as ["send",key,[offset,message]]
+//	["poll"]              completes as ["poll",{key:[[offset,message], ...], ...}]
 //
-// In a log, each offset has one message, and each message one offset. What was acknowledged must be
-// polled by some client, and what failed by none. A client must see each log in order and without
-// gaps, and what it sends to a log gets rising offsets.
+// Offsets and messages must correspond one to one. Some client must poll each acknowledged message,
+// and none may poll a failed one. A client must poll each log in order without skips, and its sends
+// to a log must get increasing offsets.
 type kafka struct {
 	keys    map[string]int32
 	logs    []*log // By key.
 	clients map[int]*client
 	txns    []txn // Those that both send and poll.
-	polls   int   // How many were answered.
+	polls   int   // The number of successful polls.
 	acked   int   // How many messages were acknowledged.
-	chosen  bool  // Some client has chosen its keys. Then one that has not polls nothing.
+	chosen  bool  // Some client used assign or subscribe, so the others poll nothing.
 	polled  int32 // The latest call of a poll by a client that never chose its keys.
 	wrong   findings
-	batches [][]place // The operations without an answer that sent several messages.
-	twice   string    // Why messages cannot be told apart, if they cannot.
+	batches [][]place // Indeterminate operations that sent several messages.
+	twice   string    // Set if a message was sent twice: the reason for Unknown.
 }
 
 func newKafka() *kafka { return &kafka{keys: map[string]int32{}, clients: map[int]*client{}} }
 
-// A client is where a process stands in the logs.
+// A client has the positions of a process in the logs.
 type client struct {
 	assigned   []int32            // Its keys, if it has chosen any.
 	chosen     bool               // There was an assign or a subscribe.
 	subscribed bool               // Others may take over its keys at any time.
-	polls      map[int32]position // By key: up to where it has read.
-	sends      map[int32]position // By key: where it has written last.
-	polled     int32              // The call of its last answered poll since the assign.
+	polls      map[int32]position // By key: the last offset that it polled.
+	sends      map[int32]position // By key: the last offset that it sent to.
+	polled     int32              // The invocation of its last successful poll since the assign.
 }
 
-// A position is an offset in a log, and the line where a client got there.
+// A position is an offset in a log, with the line on which a client reached it.
 type position struct {
 	offset int64
 	line   Line
@@ -63,7 +63,7 @@ func (k *kafka) log(key json.RawMessage) *log {
 	return k.logs[n]
 }
 
-// Add implements Judge.
+// Add implements Checker.
 func (k *kafka) Add(op *Op) error {
 	c := k.clients[op.Process]
 	if c == nil {
@@ -78,14 +78,14 @@ func (k *kafka) Add(op *Op) error {
 	case op.End == OK:
 		err = k.assign(c, op)
 	}
-	if op.End == Open { // The client goes on as a new process.
+	if op.End == Open { // The client continues as a new process.
 		k.leave(c)
 		delete(k.clients, op.Process)
 	}
 	return err
 }
 
-// assign gives a client its keys. In those that it had before, it goes on where it was.
+// assign sets the keys of a client. It keeps its position in those that it already had.
 func (k *kafka) assign(c *client, op *Op) error {
 	keys, ok := events.Items(nil, op.Input)
 	if !ok {
@@ -105,7 +105,7 @@ func (k *kafka) assign(c *client, op *Op) error {
 	return nil
 }
 
-// leave notes until when a client polled the keys that it had.
+// leave records until when a client polled its keys.
 func (k *kafka) leave(c *client) {
 	if !c.chosen {
 		k.polled = max(k.polled, c.polled)
@@ -115,7 +115,7 @@ func (k *kafka) leave(c *client) {
 	}
 }
 
-// steps takes the sends and the polls of an operation.
+// steps processes the sends and the polls of an operation.
 func (k *kafka) steps(c *client, op *Op) error {
 	asked, ok := events.Items(nil, op.Input)
 	if !ok {
@@ -157,7 +157,7 @@ func isWord(value json.RawMessage, word string) bool {
 	return text == word || text == ":"+word
 }
 
-// send notes a message, and its offset if the answer has one.
+// send records a message, and its offset if the response has one.
 func (k *kafka) send(c *client, op *Op, step, answer []json.RawMessage) place {
 	l := k.log(step[1])
 	n := l.message(step[2])
@@ -193,7 +193,7 @@ func (k *kafka) send(c *client, op *Op, step, answer []json.RawMessage) place {
 	return place{l.key, n}
 }
 
-// poll notes what a poll returned. fresh has the keys that the operation has polled before.
+// poll records the result of a poll. fresh has the keys that the operation has already polled.
 func (k *kafka) poll(c *client, op *Op, logs json.RawMessage, fresh map[int32]bool) (seen []place) {
 	if op.End == OK {
 		k.polls++
@@ -216,7 +216,7 @@ func (k *kafka) poll(c *client, op *Op, logs json.RawMessage, fresh map[int32]bo
 				l.place(n, offset, op.Ended)
 			}
 			if op.End != OK {
-				continue // It says what is in the log, but its client has not got it.
+				continue // It reveals the log, but its client did not receive it.
 			}
 			seen = append(seen, place{l.key, n})
 			if m := &l.of[n]; m.polled == 0 {
@@ -232,8 +232,8 @@ func (k *kafka) poll(c *client, op *Op, logs json.RawMessage, fresh map[int32]bo
 	return seen
 }
 
-// move takes a client to the next offset that it has polled. Between two polls, a client that
-// subscribed may lose its place, and so it may in a poll during which the key was given to others.
+// move advances a client to a polled offset. A subscriber may lose its position between two polls,
+// and any client may during a poll in which the key was rebalanced.
 func (k *kafka) move(c *client, op *Op, l *log, offset int64, within bool) {
 	if offset > l.top.offset {
 		l.top = position{offset, op.Ended}
@@ -256,8 +256,8 @@ func (k *kafka) move(c *client, op *Op, l *log, offset int64, within bool) {
 	}
 }
 
-// commitObserved applies atomicity to transactions without an answer. If a client polled one of
-// their messages, they committed, so the others are in their logs too, at their offsets.
+// commitObserved applies atomicity to indeterminate transactions. If a client polled one of their
+// messages, they committed, so the others are also in their logs, at their offsets.
 func (k *kafka) commitObserved() {
 	for _, sent := range k.batches {
 		if !slices.ContainsFunc(sent, func(p place) bool { return k.at(p).polled > 0 }) {
@@ -284,7 +284,7 @@ func (k *kafka) commitObserved() {
 	}
 }
 
-// Answer implements Judge.
+// Result implements Checker.
 func (k *kafka) Answer() Answer {
 	for _, c := range k.clients {
 		k.leave(c)

@@ -21,7 +21,7 @@ type log struct {
 // A message is one that was sent or polled.
 type message struct {
 	offset         int64
-	placed         Line // The line that tells the offset; 0 while it is not known.
+	placed         Line // The line that gives the offset, or 0.
 	end            End  // Of its send; 0 if there is none.
 	call, returned int32
 	asked          Line  // The line of the send.
@@ -29,15 +29,15 @@ type message struct {
 	polledBy       Line  // The line of its return.
 	txn            int32 // The operation that sent it, from 1, if it polled too.
 
-	// Of a send without an answer: the offset that it got before, and the line that tells it or 0.
+	// Of an indeterminate send: the offset that it reported, and that line or 0.
 	tentative   int64
 	tentativeBy Line
 }
 
-// A place is where to find a message.
+// A place identifies a message.
 type place struct{ key, message int32 }
 
-// A jump is a client's way from one offset to a higher one that is not the next.
+// A jump is a pair of consecutive polled offsets with a gap between them.
 type jump struct{ from, to position }
 
 // message returns the number of a message.
@@ -49,7 +49,7 @@ func (l *log) message(value json.RawMessage) int32 {
 	return n
 }
 
-// place notes the offset of a message.
+// place records the offset of a message.
 func (l *log) place(n int32, offset int64, line Line) {
 	m := &l.of[n]
 	if m.placed == 0 {
@@ -61,11 +61,11 @@ func (l *log) place(n int32, offset int64, line Line) {
 	}
 }
 
-// judge looks at a whole log. It returns how many acknowledged messages no client could poll, and
-// how many were polled.
+// check checks a whole log. It returns how many acknowledged messages no client had an opportunity
+// to poll, and how many were polled.
 func (l *log) judge(wrong *findings) (unseen, seen int) {
 	wrong.join(&l.moved)
-	var order []int32 // The messages whose offsets are known, in this order.
+	var order []int32 // The messages with known offsets, sorted by offset.
 	for i := range l.of {
 		m := &l.of[i]
 		text := l.values.text(i)

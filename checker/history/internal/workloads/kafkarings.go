@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// A txn is an operation that both sends and polls. So what it sent comes after what it polled.
+// A txn is an operation that both sends and polls. It depends on the senders of what it polled.
 type txn struct {
 	call   int32
 	line   Line
 	polled []place
-	latest int32 // The latest call of all operations that come before it, or its own.
-	via    int32 // Which of polled leads to that call; -1 for its own.
+	latest int32 // The latest invocation among itself and its transitive dependencies.
+	via    int32 // The element of polled that leads to that invocation, or -1.
 	state  visit
 }
 
@@ -22,7 +22,7 @@ const (
 	left
 )
 
-// txn notes an operation with the messages that it sent and polled.
+// txn records an operation with the messages that it sent and polled.
 func (k *kafka) txn(op *Op, sent, seen []place) {
 	k.txns = append(k.txns, txn{call: op.Call, line: op.Ended, polled: seen, latest: op.Call, via: -1})
 	for _, p := range sent {
@@ -41,8 +41,8 @@ func (k *kafka) at(p place) *message { return &k.logs[p.key].of[p.message] }
 
 func (k *kafka) text(p place) named { return k.logs[p.key].values.text(int(p.message)) }
 
-// rings looks for transactions that polled each other's messages, also over others. It also looks
-// for a poll that was over before an operation began that comes before what it polled.
+// findCycles looks for cycles of read dependencies (G1c). It also looks for a poll that returned
+// before one of its transitive dependencies was invoked.
 func (k *kafka) rings() {
 	for i := range k.txns {
 		k.visit(int32(i))
@@ -61,7 +61,7 @@ func (k *kafka) rings() {
 	}
 }
 
-// chain tells how a transaction comes after the operation that was called latest.
+// chain describes the path from a transaction to its latest-invoked dependency.
 func (k *kafka) chain(t int32) string {
 	var said strings.Builder
 	for t >= 0 && k.txns[t].via >= 0 {
@@ -73,8 +73,8 @@ func (k *kafka) chain(t int32) string {
 	return said.String()
 }
 
-// visit finds what comes before a transaction. A ring is found when it comes back to one that it
-// has entered and not left. Chains can be long, so they stand in a list and not on the stack.
+// visit is a depth-first search from a transaction, which reports a back edge as a cycle. It is
+// iterative, because paths can be long.
 func (k *kafka) visit(first int32) {
 	type step struct{ txn, next int32 }
 	if k.txns[first].state != 0 {
@@ -97,7 +97,7 @@ func (k *kafka) visit(first int32) {
 			case 0:
 				k.txns[before].state = entered
 				path = append(path, step{txn: before})
-				continue // It comes back to this message.
+				continue // This message is revisited afterward.
 			case entered:
 				var lines []string
 				for i := len(path) - 1; ; i-- {

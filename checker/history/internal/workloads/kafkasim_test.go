@@ -11,7 +11,7 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// A broker is correct except for one planted bug, which strikes in one of ten cases.
+// A broker is correct except for one injected bug, which triggers one time in ten.
 type broker struct {
 	r      *rand.Rand
 	bug    string
@@ -29,7 +29,7 @@ func (b *broker) strikes(bug string) bool {
 	return true
 }
 
-// send lets a client send a message, which may fail or have no answer.
+// send sends a message, which may fail or be indeterminate.
 func (b *broker) send(client *int, message int) {
 	fmt.Fprintf(&b.text, "%d send [[\"send\",\"k\",%d]]\n", *client, message)
 	entry := fmt.Sprintf("[%d,%d]", b.next, message)
@@ -60,7 +60,7 @@ func (b *broker) store(entry string) {
 	}
 }
 
-// poll lets a client read on from a place in the log, and returns where it got to.
+// poll reads from a position in the log, and returns the new position.
 func (b *broker) poll(client, from int, all bool) (to int) {
 	to = len(b.log)
 	if !all && to > from {

@@ -6,17 +6,18 @@ import (
 	"slices"
 )
 
-// sums are what a counter can hold: all acknowledged additions, and any choice of the open ones.
+// sums are the possible values of a counter: all acknowledged additions, plus any subset of the
+// indeterminate ones.
 type sums struct {
 	sure        int64
 	least, most int64
 	open        int
-	falls       bool          // There are additions below 0.
-	deltas      map[int64]int // Of the open additions: how many there are of each.
+	falls       bool          // Some addition is negative.
+	deltas      map[int64]int // The number of indeterminate additions with each delta.
 	latest      reading       // The acknowledged addition that was called last.
 }
 
-// add takes an addition that did not fail.
+// add records a successful or an indeterminate addition.
 func (s *sums) add(op *Op, delta int64) error {
 	const bound = math.MaxInt64 / 4 // So no sum here overflows.
 	if delta < -bound || delta > bound || s.least < -bound || s.most > bound {
@@ -47,10 +48,10 @@ func (s sumSet) has(sum int64) bool {
 	return found
 }
 
-// all returns the possible sums. They are not complete if there are more than a million.
+// all returns the possible sums. It stops, incomplete, above about a million.
 //
-// Of n equal additions, any number from 0 to n may have happened. Groups of 1, 2, 4 and so on, with
-// the rest, give each of these numbers. So a few steps are enough, however large n is.
+// Of n equal additions, any number from 0 to n may have taken effect. Groups of 1, 2, 4 and so on,
+// plus the remainder, yield each such number in O(log n) steps.
 func (s *sums) all() (possible sumSet, complete bool) {
 	const most = 1 << 20
 	possible = sumSet{s.sure}

@@ -7,16 +7,16 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// totalQueue asks whether all that went into a queue came out, in any order. A value must come out
-// as often as it was acknowledged, so the run has to empty the queue at its end. What a dequeue
-// without an answer took counts as lost. A value that comes out too often is no violation, because
-// many queues deliver at least once.
+// totalQueue checks that every enqueued value is dequeued, in any order, like Jepsen's total-queue
+// checker. A value must be dequeued as often as it was acknowledged, so a run must drain the queue
+// at its end. A value taken by an indeterminate dequeue counts as lost. Duplicates are allowed,
+// because many queues deliver at least once.
 type totalQueue struct {
 	values  values
 	of      []item // By value.
-	shown   bool   // Something was acknowledged or came out.
-	crashed Line   // The line of a drain without an answer, and 0 if there is none.
-	open    int    // How many dequeues have no answer.
+	shown   bool   // Something was acknowledged or dequeued.
+	crashed Line   // The line of an indeterminate drain, or 0.
+	open    int    // The number of indeterminate dequeues.
 }
 
 // An item is what is known of a value.
@@ -32,7 +32,7 @@ func (q *totalQueue) item(n int32, added bool) *item {
 	return &q.of[n]
 }
 
-// Add implements Judge.
+// Add implements Checker.
 func (q *totalQueue) Add(op *Op) error {
 	if op.F == "enqueue" {
 		i := q.item(q.values.number(op.Input))
@@ -68,7 +68,7 @@ func (q *totalQueue) take(op *Op, value []byte) {
 	i.out = op.Ended
 }
 
-// Answer implements Judge.
+// Result implements Checker.
 func (q *totalQueue) Answer() Answer {
 	var wrong, lost findings
 	missing, twice, again := 0, 0, 0

@@ -1,19 +1,19 @@
 package workloads
 
-// uniqueIDs asks whether each id is new. Any value is an id, null too, and the number 1 is not the
-// text "1".
+// uniqueIDs checks that no ID is generated twice. Any value is an ID, including null, and 1 differs
+// from "1".
 type uniqueIDs struct {
 	ids   values
-	lines []Line // By id: where it was given first.
+	lines []Line // By ID: where it first appeared.
 	wrong findings
 }
 
-// Add implements Judge.
+// Add implements Checker.
 func (u *uniqueIDs) Add(op *Op) error {
 	if op.End != OK {
 		return nil
 	}
-	if op.Output == nil { // Its id may stand in another field.
+	if op.Output == nil { // The ID may be in an unrecognized field.
 		return inputErrorf(op.Ended, "the result of generate must be the ID")
 	}
 	if id, added := u.ids.number(op.Output); added {
@@ -24,7 +24,7 @@ func (u *uniqueIDs) Add(op *Op) error {
 	return nil
 }
 
-// Answer implements Judge.
+// Result implements Checker.
 func (u *uniqueIDs) Answer() Answer {
 	if len(u.lines) == 0 {
 		return unknown("no ID was generated")

@@ -38,7 +38,7 @@ func numbered[K comparable](numbers *map[K]int32, key K, size *int32) (n int32, 
 	return *size - 1, true
 }
 
-// A named value is one that a sentence names. It is looked for only when the sentence is written.
+// A named is a value in a message. Its text is looked up only when the message is formatted.
 type named struct {
 	in *values
 	n  int32
@@ -61,8 +61,8 @@ func (v named) String() string {
 	return "?"
 }
 
-// canonical returns one text for all ways to write the same value. For example, strings may have
-// escapes, and the fields of an object have no order. Numbers stay as they are: 1 and 1.0 differ.
+// canonical returns the same text for all encodings of a value, regardless of escapes and field
+// order. Numbers are unchanged, so 1 and 1.0 differ.
 func canonical(value json.RawMessage) string {
 	if isNull(value) {
 		return "null"
@@ -78,9 +78,9 @@ func canonical(value json.RawMessage) string {
 	}
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false) // A "<" that came without a backslash has none.
+	encoder.SetEscapeHTML(false) // To match the fast path above.
 	if encoder.Encode(parsed) != nil ||
-		bytes.ContainsRune(text.Bytes(), utf8.RuneError) { // All half characters become this one.
+		bytes.ContainsRune(text.Bytes(), utf8.RuneError) { // Unpaired surrogates would all be equal.
 		return string(value)
 	}
 	return strings.TrimSuffix(text.String(), "\n")
@@ -93,7 +93,7 @@ func same(a, b json.RawMessage) bool {
 
 func isNull(value json.RawMessage) bool { return len(value) == 0 || string(value) == "null" }
 
-// shown returns a value as a sentence shows it, which is not all of a long one.
+// shown formats a value for a message, and clips a long one.
 func shown(value json.RawMessage) string {
 	const most = 60
 	if isNull(value) {
@@ -139,8 +139,7 @@ func itemsOf(value json.RawMessage) iter.Seq[json.RawMessage] {
 	}
 }
 
-// field returns the value of a field of an object, and nil if there is none. In what was EDN, the
-// name has a colon.
+// field returns a field of an object, or nil. A name that came from EDN has a leading colon.
 func field(object json.RawMessage, name string) json.RawMessage {
 	if len(object) == 0 || object[0] != '{' {
 		return nil
@@ -155,7 +154,7 @@ func field(object json.RawMessage, name string) json.RawMessage {
 	return nil
 }
 
-// integer returns a number without a fraction.
+// integer parses an integer.
 func integer(value json.RawMessage) (n int64, ok bool) {
 	n, err := strconv.ParseInt(string(value), 10, 64)
 	return n, err == nil

@@ -1,23 +1,12 @@
-// Package workloads judges histories by a rule instead of an order: does each echo repeat its call,
-// is each id new, does each broadcast arrive? These are the workloads of Jepsen and Maelstrom.
+// Package workloads checks the workloads of Jepsen and Maelstrom that do not require
+// linearizability: echo, unique IDs, broadcast, sets, counters, queues and Kafka logs.
 //
-// A [Judge] takes the operations of a history one after the other, each when it ended, and then
-// gives its [Answer]. It keeps what its rule needs, and not the operations. So the time that it
-// takes grows with the length of the history, and its memory with the number of different values.
+// A [Checker] receives each operation when it completes, and then returns its [Result]. It keeps
+// only what its property needs, so time grows with the length of the history, and memory with the
+// number of distinct values.
 //
-//	workload                | file
-//	echo                    | echo.go
-//	unique-ids              | uniqueids.go
-//	broadcast, g-set        | arrivals.go
-//	final-set               | finalset.go
-//	g-counter, pn-counter   | finalsum.go, sums.go
-//	counter                 | bounds.go
-//	total-queue             | totalqueue.go
-//	kafka                   | kafka.go, kafkalog.go, kafkarings.go
-//
-// A violation argues: it names the lines of the file that contradict each other. The verdict is
-// Unknown if a system that does nothing at all would pass too: nothing was read, or nothing was
-// acknowledged and no read shows that anything was written.
+// A violation names the conflicting lines of the file. A vacuous pass is Unknown: nothing was read,
+// or nothing was acknowledged or observed, so a system that does nothing would also pass.
 package workloads
 
 import (
@@ -27,7 +16,7 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// An End says how an operation ended. The zero value is none of them.
+// An End is the outcome of an operation. The zero value is not a valid outcome.
 type End uint8
 
 const (
@@ -35,92 +24,92 @@ const (
 	OK End = iota + 1
 	// Failed operations definitely did not take effect.
 	Failed
-	// Open operations have no answer. They may have taken effect.
+	// Open operations are indeterminate: they may have taken effect.
 	Open
 )
 
 // A Line is a line of the file, from 1.
 type Line int32
 
-// An Op is an operation of a client. A Judge keeps nothing of it that it does not copy.
+// An Op is a client operation. A Checker copies what it keeps of it.
 type Op struct {
-	F       string // What the client asked for, such as "read".
+	F       string // The name of the operation, such as "read".
 	Process int
 	End     End
 
-	// Call and Return number the events of the history from 1. An open operation that never got an
-	// event of its own has no Return.
+	// Call and Return are positions among the events, from 1. An operation that never completed has no
+	// Return.
 	Call, Return int32
 	Line, Ended  Line // The lines of both events in the file.
 
-	Input  json.RawMessage // The value of the call.
-	Output json.RawMessage // The value of the end; nil if there is none.
+	Input  json.RawMessage // The value of the invocation.
+	Output json.RawMessage // The value of the completion, or nil.
 
-	Final      bool     // Of a read: it ran after all writes had had time to spread.
-	Rewinds    bool     // Of an assign: the client begins again at the first message.
-	Rebalanced []string // Of a poll: the keys that the client lost or got meanwhile.
+	Final      bool     // A final read: it ran after the system had time to converge.
+	Rewinds    bool     // An assign that seeks to the first message.
+	Rebalanced []string // The keys that were reassigned during a poll.
 }
 
-// An Answer is the verdict about a history, with its reason.
+// A Result is the verdict on a history, with its explanation.
 type Answer struct {
 	Verdict mc.Verdict
 	Reason  string   // Why the verdict is Unknown, else empty.
 	Why     []string // Why the history is Violated, a sentence each.
-	Lines   []Line   // Those that Why names.
-	Notes   []string // What the rule allows, but the reader may not expect.
+	Lines   []Line   // The lines that Why mentions.
+	Notes   []string // Findings that the property allows, but that may be unexpected.
 }
 
-// A Judge looks at the operations of one history.
+// A Checker checks one history.
 type Judge interface {
-	// Add takes an operation that ended. Those without an end come last. The error is an *InputError
-	// for a value that no operation of the workload can have.
+	// Add receives a completed operation. Those that never completed come last. It returns an
+	// *InputError for a value of the wrong type.
 	Add(op *Op) error
-	// Answer gives the verdict, when all operations were added.
+	// Result returns the verdict, after all operations were added.
 	Answer() Answer
 }
 
-// An InputError says which line of a history has a value of the wrong kind.
+// An InputError reports a value of the wrong type.
 type InputError struct {
 	Line Line
 	Msg  string
 }
 
-// Error returns what is wrong, without the line.
+// Error returns the message, without the line.
 func (e *InputError) Error() string { return e.Msg }
 
 func inputErrorf(line Line, format string, args ...any) error {
 	return &InputError{line, fmt.Sprintf(format, args...)}
 }
 
-// Echo asks whether each answer repeats its call.
+// Echo checks that each response repeats its request.
 func Echo() Judge { return &echo{} }
 
-// UniqueIDs asks whether each id is new.
+// UniqueIDs checks that no ID is generated twice.
 func UniqueIDs() Judge { return &uniqueIDs{} }
 
-// Arrivals asks whether each acknowledged value arrives.
+// Delivery checks that final reads contain every acknowledged value.
 func Arrivals() Judge { return &arrivals{} }
 
-// FinalSet asks whether the last read of a set is right.
+// FinalSet checks the final read of a set.
 func FinalSet() Judge { return &finalSet{} }
 
-// FinalSum asks whether the last reads of a counter are possible sums.
+// FinalSum checks that the final reads of a counter are possible sums.
 func FinalSum() Judge { return &finalSum{} }
 
-// Bounds asks whether each read of a counter lies between what it must and what it may have.
+// Bounds checks that each read of a counter lies between its lower and upper bound.
 func Bounds() Judge { return &bounds{} }
 
-// A CounterJudge is for counters if the user has not said how they are read.
+// A CounterChecker checks a counter whose workload was not specified.
 type CounterJudge interface {
 	Judge
-	Name() string // That of the workload which the operations show.
+	Name() string // The workload that the operations imply.
 }
 
 // AnyCounter is FinalSum if reads are marked as final, and Bounds otherwise.
 func AnyCounter() CounterJudge { return &anyCounter{} }
 
-// TotalQueue asks whether all that went into a queue came out.
+// TotalQueue checks that every enqueued value is dequeued.
 func TotalQueue() Judge { return &totalQueue{} }
 
-// Kafka asks whether logs are in order and complete.
+// Kafka checks that logs are ordered and complete.
 func Kafka() Judge { return newKafka() }

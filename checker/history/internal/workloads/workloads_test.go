@@ -14,7 +14,7 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// judges returns the judge of each workload.
+// checkers returns the checker of each workload.
 var judges = map[string]func() workloads.Judge{
 	"echo": workloads.Echo, "unique-ids": workloads.UniqueIDs, "broadcast": workloads.Arrivals,
 	"g-set": workloads.Arrivals, "final-set": workloads.FinalSet, "g-counter": workloads.FinalSum,
@@ -23,8 +23,8 @@ var judges = map[string]func() workloads.Judge{
 	"any counter": func() workloads.Judge { return workloads.AnyCounter() },
 }
 
-// judge runs a workload on events, a line each: the process, then what it calls, or how its call
-// ended, and a value. "!" after a name marks the call as special, as "final" or "rewinds".
+// runChecker runs a workload on events, one per line: the process, then an operation or an outcome,
+// and a value. "!" after a name marks the invocation as "final" or "rewinds".
 //
 //	0 add 5
 //	0 ok
@@ -80,8 +80,8 @@ func feed(t *testing.T, j workloads.Judge, events string) {
 	}
 }
 
-// A verdict is what a workload must say of events. The text why is a part of the reason that it
-// must give. If why is empty, there must be no reason.
+// A verdict is the expected result for some events. why is a substring of the expected reason. If
+// it is empty, there must be no reason.
 type verdict struct {
 	name, events string
 	want         mc.Verdict

@@ -69,7 +69,7 @@ func write(fault string) error {
 		os.WriteFile("../"+fault+".otlp.json", exported.Bytes(), 0o666))
 }
 
-// A collector keeps what the OTLP exporter sends, one request a line.
+// A collector keeps what the OTLP exporter sends, one request per line.
 type collector struct{ bytes.Buffer }
 
 func (*collector) Start(context.Context) error { return nil }
