@@ -28,7 +28,7 @@ func Outcome(err error) history.EventType {
 	switch {
 	case err == nil:
 		return history.OK
-	case errors.Is(err, ErrRefused), neverSent(err), refusedBySQL(err), refusedByText(err):
+	case errors.Is(err, ErrRefused), neverSent(err), abortedBySQLState(err), abortedByMessage(err):
 		return history.Fail
 	default:
 		return history.Info
@@ -49,16 +49,16 @@ func neverSent(err error) bool {
 // abortClasses are the SQLSTATE classes of a COMMIT that was rolled back: 22 and 23 for deferred
 // constraints, 25 for a transaction that had already failed, and 40 for a rollback by the database.
 // Others, such as 08 and 57, only report a lost connection or a shutdown.
-var refusing = []string{"22", "23", "25", "40"}
+var abortClasses = []string{"22", "23", "25", "40"}
 
 // ambiguous are the indeterminate codes in those classes: statement completion unknown.
 var ambiguous = []string{"40003"}
 
 // abortNumbers are the definite aborts of MySQL and MariaDB with a generic SQLSTATE: lock wait
 // timeout, read-only server, and record changed since last read.
-var refusingNumbers = []uint64{1205, 1290, 1020}
+var abortNumbers = []uint64{1205, 1290, 1020}
 
-func refusedBySQL(err error) bool {
+func abortedBySQLState(err error) bool {
 	code, number := "", uint64(0)
 	var postgres interface{ SQLState() string }
 	if errors.As(err, &postgres) {
@@ -66,8 +66,8 @@ func refusedBySQL(err error) bool {
 	} else {
 		code, number = mysqlError(err)
 	}
-	return slices.Contains(refusingNumbers, number) || len(code) == 5 &&
-		slices.Contains(refusing, code[:2]) && !slices.Contains(ambiguous, code)
+	return slices.Contains(abortNumbers, number) || len(code) == 5 &&
+		slices.Contains(abortClasses, code[:2]) && !slices.Contains(ambiguous, code)
 }
 
 // mysqlError returns the fields of a *mysql.MySQLError, which has no methods for them.
@@ -92,15 +92,15 @@ func mysqlError(err error) (state string, number uint64) {
 // abortMessages are the prefixes of definite aborts without a code: from pgx after a failed
 // statement, from SQLite, from go-redis when a watched key changed, and from Redis before it runs
 // anything.
-var refusals = []string{
+var abortMessages = []string{
 	"commit unexpectedly resulted in rollback",
 	"database is locked",
 	"redis: transaction failed",
 	"EXECABORT ", "LOADING ", "READONLY ", "MASTERDOWN ", "CLUSTERDOWN ", "NOAUTH ", "NOPERM ",
 }
 
-func refusedByText(err error) bool {
-	return slices.ContainsFunc(refusals, func(text string) bool {
+func abortedByMessage(err error) bool {
+	return slices.ContainsFunc(abortMessages, func(text string) bool {
 		return strings.HasPrefix(err.Error(), text)
 	})
 }

@@ -18,10 +18,10 @@ const (
 	keys = 4
 	// progressTimeout is how long the test waits for a commit before it gives up. It allows for a busy
 	// machine, or a restart of the database.
-	patience = time.Minute
+	progressTimeout = time.Minute
 	// retryDelay is how long a client waits after BEGIN fails, so that it does not starve a restarting
 	// server.
-	pause = 50 * time.Millisecond
+	retryDelay = 50 * time.Millisecond
 )
 
 // A run is one test of a store.
@@ -33,10 +33,10 @@ type run struct {
 	mu   sync.Mutex
 	txns []*txn // In the order in which they began.
 
-	now       atomic.Int64 // A logical clock, which ticks at each request and response.
-	values    atomic.Int64 // The last value that was written.
-	committed atomic.Int64
-	alive     atomic.Int64 // In Unix nanoseconds.
+	now        atomic.Int64 // A logical clock, which ticks at each request and response.
+	values     atomic.Int64 // The last value that was written.
+	committed  atomic.Int64
+	lastCommit atomic.Int64 // In Unix nanoseconds.
 }
 
 // A txn records the statements of a transaction.
@@ -44,7 +44,7 @@ type txn struct {
 	run        *run
 	begun      *history.RecordedTxn
 	statements []statement
-	how        history.EventType
+	outcome    history.EventType
 }
 
 // A statement is a request with its result, and its interval on the logical clock.
@@ -58,7 +58,7 @@ type statement struct {
 
 // runWorkload runs random transactions until enough have committed and Disturb has returned. It
 // then reads all keys, so that lost writes become visible.
-func (r *run) play(ctx context.Context, enough int64) error {
+func (r *run) runWorkload(ctx context.Context, enough int64) error {
 	var disturbed atomic.Bool
 	var all sync.WaitGroup
 	playing, stop := context.WithCancelCause(ctx)
@@ -73,12 +73,12 @@ func (r *run) play(ctx context.Context, enough int64) error {
 			stop(fmt.Errorf("Options.Disturb: %w", err))
 		}
 	})
-	r.alive.Store(time.Now().UnixNano())
+	r.lastCommit.Store(time.Now().UnixNano())
 	for range r.Clients {
 		all.Go(func() {
 			for playing.Err() == nil && (r.committed.Load() < enough || !disturbed.Load()) {
-				steps, abandon := invent()
-				if err := r.one(playing, steps, abandon); err != nil {
+				steps, abandon := randomTxn()
+				if err := r.runTxn(playing, steps, abandon); err != nil {
 					stop(err)
 				}
 			}
@@ -94,7 +94,7 @@ func (r *run) play(ctx context.Context, enough int64) error {
 	}
 	// Two readers, because a single one that misses a write may just be stale.
 	for before := r.committed.Load(); r.committed.Load() < before+2; {
-		if err := r.one(ctx, look, false); err != nil {
+		if err := r.runTxn(ctx, look, false); err != nil {
 			return err
 		}
 	}
@@ -107,7 +107,7 @@ func (r *run) await(ctx context.Context, commits int) error {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(pause):
+		case <-time.After(retryDelay):
 		}
 	}
 	return nil
@@ -122,7 +122,7 @@ type step struct {
 // randomTxn returns a random transaction, and whether the client rolls it back. It reads each key
 // before it writes it, so that the reads reveal the version order. It writes in key order, because
 // PostgreSQL takes a second to detect a deadlock.
-func invent() (steps []step, abandon bool) {
+func randomTxn() (steps []step, abandon bool) {
 	read := rand.Perm(keys)[:1+rand.IntN(keys-1)]
 	for _, k := range read {
 		steps = append(steps, step{key: k})
@@ -140,22 +140,22 @@ func invent() (steps []step, abandon bool) {
 }
 
 // runTxn runs and records a transaction. It returns an error only if the test cannot continue.
-func (r *run) one(ctx context.Context, steps []step, abandon bool) error {
-	limited, cancel := context.WithTimeout(ctx, patience)
+func (r *run) runTxn(ctx context.Context, steps []step, abandon bool) error {
+	limited, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
 	t := r.begin()
-	err := t.play(limited, steps, abandon)
-	t.begun.End(t.how)
-	switch silent := time.Duration(time.Now().UnixNano() - r.alive.Load()); {
-	case t.how == history.OK:
-		r.alive.Store(time.Now().UnixNano())
+	err := t.execute(limited, steps, abandon)
+	t.begun.End(t.outcome)
+	switch silent := time.Duration(time.Now().UnixNano() - r.lastCommit.Load()); {
+	case t.outcome == history.OK:
+		r.lastCommit.Store(time.Now().UnixNano())
 		r.committed.Add(1)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case silent > patience:
+	case silent > progressTimeout:
 		return fmt.Errorf("no transaction has committed for %v: %w", silent.Round(time.Second), err)
 	case t.statements[0].err != nil: // It never began.
-		time.Sleep(pause)
+		time.Sleep(retryDelay)
 	}
 	return nil
 }
@@ -163,13 +163,13 @@ func (r *run) one(ctx context.Context, steps []step, abandon bool) error {
 func (r *run) begin() *txn {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := &txn{run: r, begun: r.rec.Begin(), how: history.Fail}
+	t := &txn{run: r, begun: r.rec.Begin(), outcome: history.Fail}
 	r.txns = append(r.txns, t)
 	return t
 }
 
 // execute runs the steps, and records the outcome.
-func (t *txn) play(ctx context.Context, steps []step, abandon bool) error {
+func (t *txn) execute(ctx context.Context, steps []step, abandon bool) error {
 	var tx Txn
 	err := t.do(statement{word: "BEGIN"}, func(*statement) (err error) {
 		tx, err = t.run.store.Begin(ctx)
@@ -190,7 +190,7 @@ func (t *txn) play(ctx context.Context, steps []step, abandon bool) error {
 	}
 	return t.do(statement{word: "COMMIT"}, func(*statement) error {
 		err := tx.Commit(ctx)
-		t.how = Outcome(err)
+		t.outcome = Outcome(err)
 		return err
 	})
 }

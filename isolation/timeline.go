@@ -33,7 +33,7 @@ func rows(s Store, lanes []lane) []row {
 	explain := pairs(lanes)
 	for i, l := range lanes {
 		for _, now := range l.txn.statements {
-			text, answer := say(s, &now)
+			text, answer := formatStatement(s, &now)
 			r := row{at: now.to, lane: i, marked: marked(explain, &now)}
 			if slices.ContainsFunc(lanes, func(other lane) bool {
 				return slices.ContainsFunc(other.txn.statements, func(o statement) bool {
@@ -53,7 +53,7 @@ func rows(s Store, lanes []lane) []row {
 }
 
 // formatStatement returns the text of a statement, with the table name abbreviated, and its result.
-func say(s Store, now *statement) (text, answer string) {
+func formatStatement(s Store, now *statement) (text, answer string) {
 	table, isSQL := s.(*table)
 	switch {
 	case now.word != "":
@@ -102,7 +102,7 @@ func pairs(lanes []lane) (all [][2]*statement) {
 				}
 				saw, last := writer.txn.writes(read)
 				switch {
-				case saw != nil && (saw != last || writer.txn.how == history.Fail):
+				case saw != nil && (saw != last || writer.txn.outcome == history.Fail):
 					dirty = append(dirty, [2]*statement{read, saw})
 				case last != nil:
 					all = append(all, [2]*statement{read, last})

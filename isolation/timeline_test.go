@@ -15,7 +15,7 @@ func ran(name string, how history.EventType, at int64, all ...statement) lane {
 	for i := range all {
 		all[i].from, all[i].to = at+int64(i)*2, at+int64(i)*2+1
 	}
-	return lane{name, &txn{statements: all, how: how}}
+	return lane{name, &txn{statements: all, outcome: how}}
 }
 
 func reads(key int, saw int64) statement { return statement{step: step{key: key}, value: saw} }
@@ -25,7 +25,7 @@ func writes(key int, v int64) statement {
 
 // Stars mark what the reader missed and what it saw of the same transaction. A value that was never
 // committed needs no star.
-func TestTimeLinesMarkWhatExplains(t *testing.T) {
+func TestTimelineMarksConflicts(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		lanes []lane

@@ -53,7 +53,7 @@ func newCampaign(t *testing.T, o Options) (*campaign, error) {
 }
 
 // extraRuns is how many runs are added while no fault has taken effect.
-const spareRuns = 20
+const extraRuns = 20
 
 // search runs the system once without faults, and then with them. It returns the first failure.
 func (c *campaign) search() error {
@@ -79,7 +79,7 @@ func (c *campaign) search() error {
 	c.summary.hasModel = c.options.Model != nil
 	end := c.seed + uint64(c.runs)
 	p, r, err := c.firstFailure(s, c.seed, end)
-	for seed := end; seed < end+spareRuns && !c.summary.hasFault(); seed++ {
+	for seed := end; seed < end+extraRuns && !c.summary.hasFault(); seed++ {
 		if err != nil || r.Rule != "" {
 			break
 		}

@@ -234,7 +234,7 @@ func TestFailureMessages(t *testing.T) {
 
 // A service responds before its log is durable. The minimized failure has one crash, and the two
 // conflicting requests.
-func TestLostWrites(t *testing.T) {
+func TestLostWriteIsMinimized(t *testing.T) {
 	err := Find(t, Options{Model: history.ModelSet}, func(w *World) {
 		w.Process("store", func(_ context.Context, h *Host) error {
 			log := h.Log("values")
@@ -292,7 +292,7 @@ func TestLostWrites(t *testing.T) {
 
 // Connections break in the middle of a message. The minimized failure drops the requests that only
 // advance the message count.
-func TestFewRequests(t *testing.T) {
+func TestMinimizationDropsUnrelatedRequests(t *testing.T) {
 	t.Setenv("SIMTEST_SEED", "7")
 	err := Find(t, Options{Faults: []string{"reset"}}, func(w *World) {
 		w.Process("echo", func(_ context.Context, h *Host) error {
@@ -324,7 +324,7 @@ func TestFewRequests(t *testing.T) {
 
 // A service responds just before its log is durable, so only a crash during the sync exposes it.
 // The minimized failure drops the requests that only advance the sync count.
-func TestCrashInSync(t *testing.T) {
+func TestCrashDuringSyncIsMinimized(t *testing.T) {
 	t.Setenv("SIMTEST_SEED", "20")
 	err := Find(t, Options{Faults: []string{"crash"}}, func(w *World) {
 		w.Process("numbers", func(_ context.Context, h *Host) error {
@@ -368,8 +368,8 @@ func TestCrashInSync(t *testing.T) {
 }
 
 // A definite failure is not part of the history, and an indeterminate request stays pending.
-func TestRefused(t *testing.T) {
-	ops := recorded([]event{
+func TestRefusedOperationIsNotRecorded(t *testing.T) {
+	ops := toRecorder([]event{
 		{client: 0, input: "refused"},
 		{client: 1, input: "lost"},
 		{client: 0, input: "refused", end: true, err: fmt.Errorf("no: %w", ErrRefused)},
@@ -396,7 +396,7 @@ func TestRaceReport(t *testing.T) {
 }
 
 // If a plan belongs to another test, the replay says so, instead of passing.
-func TestPlayUnknown(t *testing.T) {
+func TestReplayRejectsForeignPlan(t *testing.T) {
 	for _, what := range []string{"crash b at 1s for 1s", "bob #1"} {
 		t.Run(what, func(t *testing.T) {
 			t.Setenv("SIMTEST_PLAY", "seed 1 on 2026-01-31; "+what)
@@ -407,7 +407,7 @@ func TestPlayUnknown(t *testing.T) {
 }
 
 // The search stops before the timeout of go test, and reports what it has found.
-func TestTooLate(t *testing.T) {
+func TestSearchStopsBeforeTestTimeout(t *testing.T) {
 	report := ""
 	err := find(t, Options{Runs: 1e6}, oneProcess(func(*Host) {}), func(c *campaign) {
 		c.end = time.Now()
@@ -421,7 +421,7 @@ func TestTooLate(t *testing.T) {
 }
 
 // A child exits and removes its directory when its parent is killed.
-func TestOrphan(t *testing.T) {
+func TestChildExitsWithParent(t *testing.T) {
 	if os.Getenv(envPlan) != "" {
 		Check(t, Options{}, oneProcess(func(*Host) {
 			for { //nolint:revive,staticcheck // it must not end by itself
@@ -456,7 +456,7 @@ func TestPlanText(t *testing.T) {
 }
 
 // A test may call Check only once, because a child could not know which call it belongs to.
-func TestTwoCalls(t *testing.T) {
+func TestSecondCheckIsRejected(t *testing.T) {
 	setup := oneProcess(func(*Host) {})
 	require.NoError(t, Find(t, Options{Runs: 1}, setup))
 	err := find(t, Options{Runs: 1}, setup, func(*campaign) {})
@@ -464,7 +464,7 @@ func TestTwoCalls(t *testing.T) {
 }
 
 // A run fails if a client fails the test, whether or not it exits its goroutine.
-func TestFailureOfTheTest(t *testing.T) {
+func TestTestFailureFailsTheRun(t *testing.T) {
 	for name, fail := range map[string]func(t *testing.T){
 		"Error": func(t *testing.T) { t.Error("on purpose") },
 		"Fatal": func(t *testing.T) { t.Fatal("on purpose") },

@@ -42,7 +42,7 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 	if err != nil {
 		return err
 	}
-	obeyParent(dir)
+	watchParent(dir)
 	mode, err := strconv.Atoi(os.Getenv(envMode))
 	if err != nil { // a dry run
 		return nil
@@ -84,7 +84,7 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 }
 
 // watchParent prints the stacks when the parent requests them, and exits when the parent does.
-func obeyParent(dir string) {
+func watchParent(dir string) {
 	// The runtime would not show the stack of a goroutine that is running.
 	quit := make(chan os.Signal, 1)
 	signal.Notify(quit, syscall.SIGQUIT)

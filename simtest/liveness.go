@@ -29,7 +29,7 @@ const (
 )
 
 // recoveryTimeout is how long a system has to recover, and how long a request may take.
-func (w *World) patience() time.Duration { return time.Minute + w.options.Length }
+func (w *World) recoveryTimeout() time.Duration { return time.Minute + w.options.Length }
 
 // healed returns when the recovery phase begins. It is final only after Options.Length.
 func (w *World) healed() time.Duration { return max(w.sim.Healed(), w.options.Length) }
@@ -95,7 +95,7 @@ func (p *progress) failuresSince(t time.Duration) (n int, spent time.Duration) {
 // needsRecovery reports whether a client must send another request. The caller holds mu.
 func (w *World) needsRecovery(c *Client) bool {
 	healed := w.healed()
-	if c.progress.Calls == 0 || w.sim.Since() > healed+w.patience() {
+	if c.progress.Calls == 0 || w.sim.Since() > healed+w.recoveryTimeout() {
 		return false
 	}
 	for name := range c.operations {
@@ -119,8 +119,8 @@ func (w *World) awaitRecovery() {
 	}
 	select {
 	case <-returned:
-	case <-time.After(2 * w.patience()):
-		w.fail(ruleRequestsEnd, "%v after the last fault healed, %s", 2*w.patience(), w.stuckClients())
+	case <-time.After(2 * w.recoveryTimeout()):
+		w.fail(ruleRequestsEnd, "%v after the last fault healed, %s", 2*w.recoveryTimeout(), w.stuckClients())
 	}
 	for !w.areProcessesStable() {
 		time.Sleep(time.Second)
@@ -143,11 +143,11 @@ func (w *World) areProcessesStable() bool {
 		switch {
 		case w.verdict.Rule != "":
 			return true
-		case p.exitAt > healed+w.patience()/2:
+		case p.exitAt > healed+w.recoveryTimeout()/2:
 			w.failLocked(ruleProcessesRecover, fmt.Sprintf("%s did not recover: %v after the last fault "+
 				"healed, it still exits: %v", p.name, (p.exitAt-healed).Round(time.Second), p.exitErr))
 			return true
-		case !p.isUp, now < p.startedAt+stableUptime, p.exitAt > healed && now < healed+w.patience():
+		case !p.isUp, now < p.startedAt+stableUptime, p.exitAt > healed && now < healed+w.recoveryTimeout():
 			isStable = false
 		}
 	}
@@ -167,7 +167,7 @@ func (w *World) checkProgress() (rule, text string) {
 				"Check its address; %s.", c.Name, p.lastErr, mayFailRemedy)
 		case c.sawEnd && (p.lastErr != nil && p.lastEnd >= healed || c.lastDial >= healed):
 			return ruleClientsRecover, fmt.Sprintf("%s did not recover: no operation succeeded in the "+
-				"%v after the last fault healed. The last error: %v", c.Name, w.patience(), p.lastErr)
+				"%v after the last fault healed. The last error: %v", c.Name, w.recoveryTimeout(), p.lastErr)
 		case p.lastErr != nil:
 			return ruleSetup, fmt.Sprintf("%s stopped after a failed operation, so its recovery cannot "+
 				"be checked: %v\nCall Do until Next returns false.", c.Name, p.lastErr)
@@ -183,7 +183,7 @@ func (w *World) checkProgress() (rule, text string) {
 		case p.Successes == 0 && isFaultFree && (name.key == "" || p.Calls >= minFailures):
 			return ruleSetup, fmt.Sprintf("operation %q failed in all %d calls without any fault: %v\n"+
 				"Check its address; %s.", name, p.Calls, p.lastErr, mayFailRemedy)
-		case w.sim.Since() > healed+w.patience() && (failures >= minFailures || spent > w.patience()/2):
+		case w.sim.Since() > healed+w.recoveryTimeout() && (failures >= minFailures || spent > w.recoveryTimeout()/2):
 			return ruleClientsRecover, fmt.Sprintf("operation %q did not recover: all %d calls failed "+
 				"after the last fault healed. The last error: %v", name, failures, p.lastErr)
 		case failures > 0:

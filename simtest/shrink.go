@@ -25,13 +25,13 @@ func (c *campaign) shrink(p plan, r result) (plan, result) {
 		s.tries = 4
 	}
 	simtime.Shorten(s.plan.faults, s.failsWithFaults)
-	moved(s.plan.faults, s.result.began, late, s.failsWithFaults)
+	retrigger(s.plan.faults, s.result.began, afterTime, s.failsWithFaults)
 	if r.Rule != ruleClientsRecover { // which only the full set of requests can show
 		s.shrinkRequests()
 		// Some faults were needed only for others, or for requests that are gone.
 		simtime.Shorten(s.plan.faults, s.failsWithFaults)
 	}
-	moved(s.plan.faults, s.result.began, timed, s.failsWithFaults)
+	retrigger(s.plan.faults, s.result.began, timed, s.failsWithFaults)
 	s.dropUnused()
 	return s.plan, s.result
 }
@@ -93,7 +93,7 @@ func (c *campaign) measure(p plan, rule string, times int) (failed int, last res
 // retrigger tries other triggers for each fault that waits for an event, and keeps the first with
 // which the run still fails. ways returns the candidates for a fault, given the time at which it
 // began.
-func moved(
+func retrigger(
 	faults []simtime.Fault, began map[string]time.Duration,
 	ways func(f simtime.Fault, at time.Duration) []simtime.Fault, fails func([]simtime.Fault) bool,
 ) {
@@ -115,7 +115,7 @@ func moved(
 
 // afterTime makes a fault wait for the first event after a time. A fault in the 14th message needs
 // the 13 before it, while a fault in the first message after 2.1 s needs none.
-func late(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
+func afterTime(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 	for unit := 100 * time.Millisecond; unit >= time.Microsecond; unit /= 10 {
 		f.N, f.At = 1, at.Truncate(unit)
 		ways = append(ways, f)

@@ -16,7 +16,7 @@ type swarm struct {
 	kinds              []string // those that can occur in this system
 	processes, clients []string
 	links              [][2]string // dialer and listener, in the run without faults
-	spareLinks         [][2]string // all other links, which a failover may use
+	failoverLinks      [][2]string // all other links, which a failover may use
 	events             map[string]int
 }
 
@@ -56,7 +56,7 @@ func newSwarm(o Options, r result) (*swarm, error) {
 			case s.events["dial "+from+" to "+to] > 0:
 				s.links = append(s.links, [2]string{from, to})
 			case slices.Contains(s.processes, to):
-				s.spareLinks = append(s.spareLinks, [2]string{from, to})
+				s.failoverLinks = append(s.failoverLinks, [2]string{from, to})
 			}
 		}
 	}
@@ -98,10 +98,10 @@ func (s *swarm) draw(seed uint64) (faults []simtime.Fault) {
 		faults = append(faults, f)
 	}
 	// A fault on a failover link waits for its first dial. It costs nothing if no failover happens.
-	for i := 0; i < 2 && len(s.spareLinks) > 0; i++ {
+	for i := 0; i < 2 && len(s.failoverLinks) > 0; i++ {
 		kind := pick(r, kinds)
 		if slices.Contains([]string{"cut", "mute", "slow", "hold", "reset"}, kind) {
-			f, link := s.drawFault(r, kind, nil), pick(r, s.spareLinks)
+			f, link := s.drawFault(r, kind, nil), pick(r, s.failoverLinks)
 			f.Who, f.At, f.N, f.Event = link[:], 0, 1, "dial "+link[0]+" to "+link[1]
 			if kind == "hold" || kind == "reset" {
 				f.Event = "send " + link[0] + " to " + link[1]

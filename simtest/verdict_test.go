@@ -247,7 +247,7 @@ func TestVacuousSetup(t *testing.T) {
 	}
 }
 
-func TestPassLine(t *testing.T) {
+func TestPassSummary(t *testing.T) {
 	o := Options{Runs: 2, Faults: []string{"wipe"}, MayFail: []string{"drop"}}
 	line, err := searched(t, o, system(func(h *Host) error {
 		h.Dir()
@@ -366,7 +366,7 @@ func TestUnsupportedAddresses(t *testing.T) {
 
 // Each bug needs a fault that the search must draw. They are found within the first seeds. If the
 // scheduler hides one there, many later seeds also expose it.
-func TestSearchFinds(t *testing.T) {
+func TestSearchFindsInjectedBugs(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults []string
 		setup  func(w *World)

@@ -12,7 +12,7 @@ import (
 
 // If the second write failed, the read is correct. The field that reports the failure may have any
 // name.
-func TestViolationDoesNotDependOnHowAFailureIsCalled(t *testing.T) {
+func TestUnusedFailureColumnIsAmbiguous(t *testing.T) {
 	for more, want := range map[string]checker.Verdict{
 		`"error_message":"read only replica"`:       checker.Unknown,
 		`"failureReason":"no leader"`:               checker.Unknown,
@@ -58,7 +58,7 @@ func TestViolationDoesNotDependOnHowAFailureIsCalled(t *testing.T) {
 }
 
 // A field that is in every line, such as the name of a test, is not about one operation.
-func TestWordForAFailureInEachLineTellsNothing(t *testing.T) {
+func TestFailureWordInEveryRowIsIgnored(t *testing.T) {
 	for more, want := range map[string]checker.Verdict{
 		"": checker.Violated, `,"comment":"timed out"`: checker.Unknown,
 	} {
@@ -72,7 +72,7 @@ func TestWordForAFailureInEachLineTellsNothing(t *testing.T) {
 }
 
 // A client that gets no response may omit the result field.
-func TestViolationDoesNotDependOnAMissingAnswer(t *testing.T) {
+func TestMissingStatusIsAmbiguous(t *testing.T) {
 	for _, tt := range []struct {
 		put, lost, get string
 		want           checker.Verdict
@@ -124,7 +124,7 @@ func TestTransferInFieldsOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestReadMayHaveSeenAnError(t *testing.T) {
+func TestErrorTextInReadResultIsAmbiguous(t *testing.T) {
 	for saw, want := range map[string]checker.Verdict{
 		`"ERR timeout"`: checker.Unknown, `"connection refused"`: checker.Unknown,
 		`"aborted"`: checker.Violated, `"all well"`: checker.Violated,
@@ -137,7 +137,7 @@ func TestReadMayHaveSeenAnError(t *testing.T) {
 	}
 }
 
-func TestViolationDoesNotDependOnWhatExpires(t *testing.T) {
+func TestExpiryColumnIsAmbiguous(t *testing.T) {
 	for text, want := range map[string]checker.Verdict{
 		`{"client":1,"op":"put","key":"x","value":1,"ttl_ms":60,"start":1,"end":5}
 		{"client":2,"op":"get","key":"x","value":null,"start":100,"end":150}`: checker.Unknown,
@@ -153,7 +153,7 @@ func TestViolationDoesNotDependOnWhatExpires(t *testing.T) {
 	}
 }
 
-func TestViolationDoesNotDependOnHowValuesAreWritten(t *testing.T) {
+func TestMixedValueEncodingsAreAmbiguous(t *testing.T) {
 	for _, tt := range []struct {
 		put, got string
 		want     checker.Verdict
@@ -173,7 +173,7 @@ func TestViolationDoesNotDependOnHowValuesAreWritten(t *testing.T) {
 	}
 }
 
-func TestViolationDoesNotDependOnARestOfTheKey(t *testing.T) {
+func TestPossibleKeyColumnIsAmbiguous(t *testing.T) {
 	for name, want := range map[string]checker.Verdict{
 		"tenant": checker.Unknown, "field": checker.Unknown, "db": checker.Unknown,
 		"region": checker.Violated,
@@ -186,7 +186,7 @@ func TestViolationDoesNotDependOnARestOfTheKey(t *testing.T) {
 	}
 }
 
-func TestViolationDoesNotDependOnTwoThingsTogether(t *testing.T) {
+func TestAmbiguitiesAreCombined(t *testing.T) {
 	r := models.Judge(read(t, 0, `{"client":1,"op":"put","key":"x","value":1,"start":1,"end":5}
 		{"client":1,"op":"put","key":"x","value":2,"start":6,"end":7,"error_message":"read only"}
 		{"client":2,"op":"get","key":"x","value":"1","start":8,"end":9}`), testBudget)
@@ -196,7 +196,7 @@ func TestViolationDoesNotDependOnTwoThingsTogether(t *testing.T) {
 }
 
 // Programs that collect logs may deliver a line twice.
-func TestViolationDoesNotDependOnALineThatIsThereTwice(t *testing.T) {
+func TestDuplicateRowIsAmbiguous(t *testing.T) {
 	const cas = `{"client":1,"op":"cas","key":"x","old":1,"new":2,"start":6,"end":7,"ok":true}` + "\n"
 	text := `{"client":1,"op":"put","key":"x","value":1,"start":1,"end":5}` + "\n" + cas
 	r := models.Judge(read(t, 0, text+cas), testBudget)
@@ -207,7 +207,7 @@ func TestViolationDoesNotDependOnALineThatIsThereTwice(t *testing.T) {
 }
 
 // A cas may return the value that it found. Then it is not known whether it took effect.
-func TestViolationDoesNotDependOnWhatACasAnswers(t *testing.T) {
+func TestCASResultValueIsAmbiguous(t *testing.T) {
 	for answer, want := range map[string]checker.Verdict{
 		`"result":7`: checker.Unknown, `"result":null`: checker.Unknown, `"result":false`: checker.Holds,
 		`"result":7,"status":"ok"`: checker.Violated, `"ok":true`: checker.Violated,
@@ -248,7 +248,7 @@ func TestTimesFromZero(t *testing.T) {
 }
 
 // All ids would be null.
-func TestIDInAFieldThatIsNotKnown(t *testing.T) {
+func TestIDInUnknownFieldIsRejected(t *testing.T) {
 	for _, text := range []string{
 		`{"client":1,"op":"generate","id":5,"start":1,"end":5}`,
 		`{"process":1,"type":"invoke","f":"generate"} {"process":1,"type":"ok","f":"generate","id":5}`,

@@ -51,7 +51,7 @@ func bruteOps(all []events.Event) (ops []*bruteOp, opening map[string]any) {
 	return ops, opening
 }
 
-func bruteJudge(model models.Model, all []events.Event) checker.Verdict {
+func bruteCheck(model models.Model, all []events.Event) checker.Verdict {
 	ops, opening := bruteOps(all)
 	vacuous := slices.ContainsFunc(all, isRead) && !slices.ContainsFunc(all, func(e events.Event) bool {
 		return e.Type == events.OK && (isRead(e) || e.F == "cas" || e.F == "remove" || e.F == "transfer" ||

@@ -13,7 +13,7 @@ import (
 
 // Each history writes 1, then 2, and then reads 1. It is linearizable only if the last two
 // operations are concurrent, or if the second write is indeterminate.
-func TestRecordsMayHaveADurationForTheirEnd(t *testing.T) {
+func TestDurationCanReplaceEnd(t *testing.T) {
 	const day = `"start":"2026-01-01T00:00:0`
 	for _, tt := range []struct {
 		name, first, second, third string
@@ -144,7 +144,7 @@ func TestRecordsMayHaveADurationForTheirEnd(t *testing.T) {
 	}
 }
 
-func TestReportSaysWhyRecordsHaveNoAnswer(t *testing.T) {
+func TestReportExplainsIndeterminateRecords(t *testing.T) {
 	h := read(t, 0, `{"client":1,"op":"write","value":1,"start":100,"lasted":20}`)
 	r := models.Judge(h, testBudget)
 	require.Equal(t, checker.Unknown, r.Verdict)

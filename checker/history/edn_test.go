@@ -61,7 +61,7 @@ func TestFieldsThatAreNotReadMayBeAnything(t *testing.T) {
 	require.Equal(t, checker.Holds, models.Judge(h, testBudget).Verdict)
 }
 
-func TestBadEDNNamesTheMistake(t *testing.T) {
+func TestMalformedEDNErrors(t *testing.T) {
 	const cut = "was the file cut off?"
 	for edn, want := range map[string]string{
 		`{:process`:                "line 1: unexpected end: " + cut,
@@ -84,7 +84,7 @@ func TestBadEDNNamesTheMistake(t *testing.T) {
 	}
 }
 
-func TestEventsThatAreLeftOutAreNotJudged(t *testing.T) {
+func TestDiscardedEDNEventsAreIgnored(t *testing.T) {
 	for _, out := range []string{
 		"#_{:process 1, :type :invoke, :f :read}\n#_ {:process 1, :type :ok, :f :read, :value 9}",
 		"#_#_{:process 1, :type :invoke, :f :read} {:process 1, :type :ok, :f :read, :value 9}",

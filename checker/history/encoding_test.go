@@ -79,7 +79,7 @@ func TestTextsThatAreNotUTF8StayDifferent(t *testing.T) {
 	}
 }
 
-func TestTableInNoEncodingIsRefused(t *testing.T) {
+func TestInvalidEncodingIsRejected(t *testing.T) {
 	const names = "client,op,key,value,start,end,note\n"
 	for rows, line := range map[string]int{
 		"w,put,\xfc,1,1,2,\nw,put,\x81,1,3,4,\n":        3, // Unassigned in Windows-1252.
@@ -97,7 +97,7 @@ func TestTableInNoEncodingIsRefused(t *testing.T) {
 }
 
 // A truncated file has no final line break. With one, a short last row is like any other.
-func TestTableThatWasCutOffIsRefused(t *testing.T) {
+func TestTruncatedTableIsRejected(t *testing.T) {
 	const whole = "client;op;key;value;start;end;status\nw1;put;x;1;1;5;ok\n"
 	const short = "w2;get;x;1;11;15" // Some programs leave out empty cells.
 	for _, row := range []string{"w2;get;x;1;11", short, "w2;ge", "w"} {
@@ -112,7 +112,7 @@ func TestTableThatWasCutOffIsRefused(t *testing.T) {
 
 // Without a final line break, the last cell may be truncated, as 15 to 1. No violation may depend
 // on that alone.
-func TestLastCellMayBeCutOff(t *testing.T) {
+func TestTruncatedLastCellIsAmbiguous(t *testing.T) {
 	const names = "start,client,op,end,value\n"
 	const durations = "start,client,op,value,latency\n"
 	for _, tt := range []struct {

@@ -493,7 +493,7 @@ func TestSpansThatAreOneOperation(t *testing.T) {
 // hostile has an escape sequence, a line break, a right-to-left override, and shell syntax.
 const hostile = `a\u001b[7m\n\u202e' $(x) \"b`
 
-func TestTextOfAHistoryStaysText(t *testing.T) {
+func TestControlCharactersAreSanitized(t *testing.T) {
 	record := func(op, fields string, start int) string {
 		return fmt.Sprintf(`{"client":"T","op":"%s",%s,"start":%d,"end":%d}`, op, fields, start, start+1)
 	}
@@ -586,7 +586,7 @@ func (e *endless) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func TestInputPastALimitIsRefused(t *testing.T) {
+func TestInputLimitsAreEnforced(t *testing.T) {
 	const table = "client,op,value,start,end\n"
 	var names strings.Builder
 	for i := range 100_001 {
@@ -680,7 +680,7 @@ func TestAbortedStepsOfASessionAreSeparateTransactions(t *testing.T) {
 	require.Contains(t, textReport(t, text, ReadOptions{}), "(2 ok, 2 failed, 0 indeterminate)")
 }
 
-func TestDoubtAboutAViolationInALongStreamIsUnknown(t *testing.T) {
+func TestAmbiguousViolationInLongStreamIsUnknown(t *testing.T) {
 	text := lines(`"process":0,"type":"invoke","f":"write","value":1`,
 		`"process":0,"type":"ok","errmsg":"reset"`, `"process":1,"type":"invoke","f":"write","value":2`,
 		`"process":1,"type":"ok"`, `"process":1,"type":"invoke","f":"read"`,
@@ -690,7 +690,7 @@ func TestDoubtAboutAViolationInALongStreamIsUnknown(t *testing.T) {
 	require.Regexp(t, "^Unknown.*--field errmsg=-", textReport(t, text, ReadOptions{}))
 }
 
-func TestDoubtAboutALongStreamIsUnknown(t *testing.T) {
+func TestAmbiguousLongStreamIsUnknown(t *testing.T) {
 	text := lines(`"process":0,"type":"invoke","f":"write","value":1`,
 		`"process":0,"type":"ok","error":"retried"`, `"process":1,"type":"invoke","f":"read"`,
 		`"process":1,"type":"ok","value":1`)

@@ -20,7 +20,7 @@ type failing struct {
 
 func (f *failing) Fatalf(format string, args ...any) { f.said = fmt.Sprintf(format, args...) }
 
-func TestCheckOperationsTellsAll(t *testing.T) {
+func TestCheckOperationsReportsCounterexample(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	ops := []porcupine.Operation{
 		{ClientId: 0, Input: request{"put", "x", "1"}, Call: 1, Return: 2},

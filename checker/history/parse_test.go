@@ -388,7 +388,7 @@ func TestWriteJSONRoundTrips(t *testing.T) {
 	}
 }
 
-func TestWriteJSONRefusesWhatIsNotJSON(t *testing.T) {
+func TestWriteJSONRejectsInvalidValue(t *testing.T) {
 	require.Error(t, writeJSON(io.Discard, []events.Event{{Type: events.Invoke, F: "read", Value: []byte("{")}}))
 }
 
@@ -426,9 +426,9 @@ func FuzzParse(f *testing.F) {
 		require.Equal(t, r.Steps, r2.Steps)
 		require.Equal(t, r.Prefix, r2.Prefix)
 		require.Equal(t, r.Stuck, r2.Stuck)
-		require.Equal(t, h.Opening, h2.Opening)
+		require.Equal(t, h.Initial, h2.Initial)
 		require.Equal(t, h.Ops, h2.Ops)
-		require.Equal(t, h.Moments, h2.Moments)
+		require.Equal(t, h.Endpoints, h2.Endpoints)
 		require.NoError(t, explain.ReportOf(h, r).WriteText(io.Discard))
 	})
 }

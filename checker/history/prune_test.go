@@ -48,7 +48,7 @@ func registerEvents(ops []registerOp) []events.Event {
 
 // checkPruned returns the verdict on a register history, which must not depend on when it is
 // pruned. left is the number of pruned operations.
-func judgePruned(t *testing.T, rng *rand.Rand, all []events.Event) (v checker.Verdict, left int) {
+func checkPruned(t *testing.T, rng *rand.Rand, all []events.Event) (v checker.Verdict, left int) {
 	t.Helper()
 	l := pruning(t)
 	for i := range all {
@@ -69,7 +69,7 @@ func judgePruned(t *testing.T, rng *rand.Rand, all []events.Event) (v checker.Ve
 }
 
 // Pruning must not change the verdict.
-func TestOperationsThatAreOverDoNotMatter(t *testing.T) {
+func TestPruningPreservesVerdict(t *testing.T) {
 	rng := rand.New(rand.NewPCG(11, 11))
 	count, left := map[checker.Verdict]int{}, 0
 	runs := 20_000
@@ -87,7 +87,7 @@ func TestOperationsThatAreOverDoNotMatter(t *testing.T) {
 				op.seen = ops[rng.IntN(len(ops))].next
 			}
 		}
-		verdict, over := judgePruned(t, rng, registerEvents(ops))
+		verdict, over := checkPruned(t, rng, registerEvents(ops))
 		count[verdict]++
 		left += over
 	}
@@ -96,7 +96,7 @@ func TestOperationsThatAreOverDoNotMatter(t *testing.T) {
 }
 
 // Pruning works key by key. A key that only pending operations have named must already be known.
-func TestOperationsOfManyKeysThatAreOverDoNotMatter(t *testing.T) {
+func TestPruningManyKeysPreservesVerdict(t *testing.T) {
 	rng := rand.New(rand.NewPCG(12, 12))
 	count, left := map[checker.Verdict]int{}, 0
 	for range 1000 {
@@ -114,7 +114,7 @@ func TestOperationsOfManyKeysThatAreOverDoNotMatter(t *testing.T) {
 			}
 		}
 		slices.SortStableFunc(all, func(a, b events.Event) int { return cmp.Compare(a.Time, b.Time) })
-		verdict, over := judgePruned(t, rng, all)
+		verdict, over := checkPruned(t, rng, all)
 		count[verdict]++
 		left += over
 	}

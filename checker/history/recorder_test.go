@@ -97,7 +97,7 @@ func TestRecorderIsSafeForConcurrentUse(t *testing.T) {
 	require.True(t, porcupine.CheckOperations(store(), rec.Operations()))
 }
 
-func TestLostOperationMayHaveTakenEffectOrNot(t *testing.T) {
+func TestIndeterminateOperationMayTakeEffectOrNot(t *testing.T) {
 	for answer, want := range map[string]bool{"": true, "1": true, "2": false} {
 		var rec history.Recorder
 		rec.Call(0, request{"put", "x", "1"}).Lost(nil)
@@ -109,7 +109,7 @@ func TestLostOperationMayHaveTakenEffectOrNot(t *testing.T) {
 }
 
 // A test whose clients never ran must not pass, nor one whose system was down.
-func TestNothingThatSucceededIsNoSuccess(t *testing.T) {
+func TestHistoryWithoutSuccessIsUnknown(t *testing.T) {
 	var rec history.Recorder
 	for range 2 {
 		var failure *history.Failure
@@ -120,7 +120,7 @@ func TestNothingThatSucceededIsNoSuccess(t *testing.T) {
 	}
 }
 
-func TestFailureSaysWhichOperationHasNoPlace(t *testing.T) {
+func TestFailureNamesNonlinearizableOperation(t *testing.T) {
 	var rec history.Recorder
 	rec.Call(0, request{"append", "x", "a"}).Return(nil)
 	rec.Call(0, request{"append", "y", "b"}).Return(nil)
@@ -180,7 +180,7 @@ func TestVerdictsUnderAPorcupineModelAreThoseOfPorcupine(t *testing.T) {
 	require.Greater(t, min(count[true], count[false]), 100)
 }
 
-func TestModelsThatCannotBeUsedAreRefused(t *testing.T) {
+func TestInvalidModelsAreRejected(t *testing.T) {
 	var rec history.Recorder
 	rec.Call(0, request{"put", "x", "1"}).Return(nil)
 	require.ErrorContains(t, rec.Check(porcupine.Model{}), "needs Init and Step")
@@ -218,7 +218,7 @@ func TestPanicOfAModelNamesTheOperation(t *testing.T) {
 }
 
 // The counterexample of a stale read has only the two writes that prove it.
-func TestFailureOfAnOwnModelIsShort(t *testing.T) {
+func TestCounterexampleOfUserModelIsMinimized(t *testing.T) {
 	for _, f := range []string{"put", "append"} {
 		var rec history.Recorder
 		held := ""

@@ -52,10 +52,10 @@ func TestRetriesKeepTheLevels(t *testing.T) {
 	}
 }
 
-// TestRetriesBreakNothing runs transactions one after the other. Some write values that were
+// TestRetriesCauseNoFalseAnomaly runs transactions one after the other. Some write values that were
 // written before, and still no level may fail. If a read shows old state, another checker must
 // agree.
-func TestRetriesBreakNothing(t *testing.T) {
+func TestRetriesCauseNoFalseAnomaly(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 1))
 	for range 2000 {
 		lists, faulty := rng.IntN(2) == 0, rng.IntN(2) == 0

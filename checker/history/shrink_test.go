@@ -17,7 +17,7 @@ import (
 
 // One stale read among thousands of operations of many clients: the minimized history shows only
 // that read.
-func TestShrinkLeavesWhatShowsTheViolation(t *testing.T) {
+func TestShrinkKeepsOnlyTheViolation(t *testing.T) {
 	for _, values := range []int{0, 5} {
 		ops := workload{clients: 8, ops: 2000, values: values}.generate(3)
 		for i := range ops { // A read sees a value that was never there.

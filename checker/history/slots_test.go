@@ -49,9 +49,9 @@ func TestSharedCellsKeepTheVerdict(t *testing.T) {
 		r := rand.New(rand.NewPCG(uint64(seed), 2))
 		text, _ := simFile("kv", 0, retiringKeys(r, 400, seed%2*seed*2))
 		h := read(t, models.ModelKV, text)
-		require.Greater(t, len(h.Opening), 64)
-		got, _ := search.DirectJudge().Check(h, testBudget)
-		want := models.Table[models.ModelKV].Quick(h, testBudget).Verdict
+		require.Greater(t, len(h.Initial), 64)
+		got, _ := search.DirectChecker().Check(h, testBudget)
+		want := models.Table[models.ModelKV].Monitor(h, testBudget).Verdict
 		require.Equal(t, want, got.Verdict, "seed "+strconv.Itoa(seed))
 		verdicts[want]++
 	}
@@ -61,13 +61,13 @@ func TestSharedCellsKeepTheVerdict(t *testing.T) {
 }
 
 // The search for an order of the writes stops with the budget, and goes on with a larger one.
-func TestBudgetBoundsTheSearchForAnOrderOfWrites(t *testing.T) {
+func TestBudgetBoundsVersionOrderSearch(t *testing.T) {
 	for seed := uint64(0); seed < 50; seed++ {
 		text, _ := simFile("kv", 0, retiringKeys(rand.New(rand.NewPCG(seed, 3)), 400, 0))
 		h := read(t, models.ModelKV, text)
 		if r := models.Judge(h, 1); r.Verdict == checker.Unknown {
 			require.Contains(t, r.Reason, "raise --budget")
-			require.Equal(t, checker.Holds, models.Table[models.ModelKV].Quick(h, testBudget).Verdict)
+			require.Equal(t, checker.Holds, models.Table[models.ModelKV].Monitor(h, testBudget).Verdict)
 			return
 		}
 	}
@@ -81,7 +81,7 @@ func TestUnrelatedWriteOrdersShareAPass(t *testing.T) {
 	}
 	var text strings.Builder
 	require.NoError(t, writeJSON(&text, busy(20_000, 10, 0, txns(false))))
-	r := models.Table[models.ModelKV].Quick(read(t, models.ModelKV, text.String()), 800_000)
+	r := models.Table[models.ModelKV].Monitor(read(t, models.ModelKV, text.String()), 800_000)
 	require.Equal(t, checker.Holds, r.Verdict)
 }
 
@@ -97,6 +97,6 @@ func TestSharedCellIsResetToTheNextInitialValue(t *testing.T) {
 	}
 	h, err := models.ReadOpened(models.ModelKV, jsonOf(initial), strings.NewReader(text.String()))
 	require.NoError(t, err)
-	got, _ := search.DirectJudge().Check(h, testBudget)
+	got, _ := search.DirectChecker().Check(h, testBudget)
 	require.Equal(t, checker.Holds, got.Verdict)
 }

@@ -63,7 +63,7 @@ func TestSessionsMayHaveSemicolons(t *testing.T) {
 	}
 }
 
-func TestReportsAndPicturesNameTheClients(t *testing.T) {
+func TestReportsAndTimelinesNameClients(t *testing.T) {
 	h, err := models.Read(0, strings.NewReader(`{:process "ann" :type :invoke :f :write :value 1}
 		{:process "ann" :type :ok :f :write :value 1}
 		{:process "<b>" :type :invoke :f :read :value nil}
@@ -81,7 +81,7 @@ func TestReportsAndPicturesNameTheClients(t *testing.T) {
 
 // A client that continues after a timeout keeps its name, although its operation may still be
 // running.
-func TestAClientThatGoesOnKeepsItsName(t *testing.T) {
+func TestRenumberedClientKeepsItsName(t *testing.T) {
 	for _, client := range []string{"w1", "7"} {
 		h, err := models.Read(0, strings.NewReader("client,op,value,start,end,status\n"+
 			client+",put,1,10,20,timeout\n"+client+",put,2,30,40,ok\n"+client+",get,3,50,60,ok\n"))
@@ -99,7 +99,7 @@ func TestReportsNameTheOnlyCellByItsModel(t *testing.T) {
 }
 
 // A bar is only wide enough for the beginning of its text, but the page has the whole text.
-func TestPicturesHaveWholeTexts(t *testing.T) {
+func TestTimelineHasFullLabels(t *testing.T) {
 	long := strings.Repeat("x", 100)
 	h, err := models.Read(models.ModelRegister, strings.NewReader(
 		`{"process":0,"type":"invoke","f":"write","value":"`+

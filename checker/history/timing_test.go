@@ -41,7 +41,7 @@ func answersOf(all []events.Event, told func(call, end int64) string) string {
 }
 
 // A log without invocations gets the verdict that it has with them, or Unknown.
-func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
+func TestCompletionOnlyLogsNeverGetWrongVerdict(t *testing.T) {
 	var samples [][]events.Event
 	var verdicts []checker.Verdict
 	rng, data := rand.New(rand.NewPCG(5, 5)), make([]byte, 40)
@@ -95,7 +95,7 @@ func TestAnswersWithoutCallsAreNeverJudgedWrongly(t *testing.T) {
 }
 
 // Tables of a load tester, and of spreadsheets in other languages.
-func TestTablesOfOthersAreJudged(t *testing.T) {
+func TestThirdPartyTablesAreChecked(t *testing.T) {
 	for name, table := range map[string]string{
 		"JMeter": "timeStamp,elapsed,label,responseCode,threadName,success,URL,Latency," +
 			"\"key\",\"value\"\n" +
@@ -114,7 +114,7 @@ func TestTablesOfOthersAreJudged(t *testing.T) {
 	}
 }
 
-func TestLogThatCouldMeanTwoThingsIsRefused(t *testing.T) {
+func TestAmbiguousLogIsRejected(t *testing.T) {
 	const (
 		put   = `{"client":1,"op":"put",`
 		whole = put + `"value":1,"start":1,"end":2}`
@@ -131,7 +131,7 @@ func TestLogThatCouldMeanTwoThingsIsRefused(t *testing.T) {
 }
 
 // An unknown field may be the key, and then an apparent violation may not be one.
-func TestViolationDoesNotDependOnAFieldThatIsNotKnown(t *testing.T) {
+func TestUnknownFieldMayBeTheKey(t *testing.T) {
 	for keys, want := range map[string]checker.Verdict{
 		"aba": checker.Unknown, // Each key is linearizable.
 		"aab": checker.Violated, "aaa": checker.Violated, "abc": checker.Violated,

@@ -151,7 +151,7 @@ func reportOf(t *testing.T, text string) string {
 }
 
 // A poll may skip messages of a key that was rebalanced to another client.
-func TestRebalancedPollMayLeaveOutMessages(t *testing.T) {
+func TestRebalancedPollMaySkipMessages(t *testing.T) {
 	text := `
 		0 :invoke :send [[:send "k" 1]]
 		0 :ok :send [[:send "k" [0 1]]]

@@ -29,7 +29,7 @@ func (c *Choice) Faults(r *rand.Rand, n int) (all []Fault) {
 		names = likely()
 	}
 	if len(c.Links) == 0 {
-		names = slices.DeleteFunc(names, func(name string) bool { return kinds[name].few == 2 })
+		names = slices.DeleteFunc(names, func(name string) bool { return kinds[name].minHosts == 2 })
 	}
 	if len(names) == 0 {
 		return nil
@@ -56,7 +56,7 @@ func (c *Choice) Faults(r *rand.Rand, n int) (all []Fault) {
 
 // hit draws the processes that a fault affects. They include the process of its event, if any.
 func (c *Choice) hit(r *rand.Rand, k kind, about string) []string {
-	if k.few == 2 {
+	if k.minHosts == 2 {
 		links := slices.DeleteFunc(slices.Clone(c.Links), func(l [2]string) bool {
 			return about != "" && l[0] != about && l[1] != about
 		})
@@ -70,9 +70,9 @@ func (c *Choice) hit(r *rand.Rand, k kind, about string) []string {
 	if about != "" {
 		hit = append(hit, about)
 	}
-	count := k.few // usually
+	count := k.minHosts // usually
 	if r.IntN(3) == 0 {
-		count += r.IntN(k.many - k.few + 1)
+		count += r.IntN(k.maxHosts - k.minHosts + 1)
 	}
 	for _, i := range r.Perm(len(c.Processes)) {
 		if p := c.Processes[i]; len(hit) < count && p != about {
@@ -85,7 +85,7 @@ func (c *Choice) hit(r *rand.Rand, k kind, about string) []string {
 // likely returns each kind as many times as its weight.
 func likely() (names []string) {
 	for _, name := range Kinds() {
-		for range kinds[name].odds {
+		for range kinds[name].weight {
 			names = append(names, name)
 		}
 	}

@@ -123,7 +123,7 @@ func TestConnMatchesLinux(t *testing.T) {
 	for seed := range uint64(*scripts) {
 		script := drawConnScript(seed)
 		var got []string
-		play(t, seed, nil, func(t *testing.T, w *World) {
+		simulate(t, seed, nil, func(t *testing.T, w *World) {
 			_, near, far := connected(t, w)
 			got = runConnScript(script, [2]net.Conn{near, far}, func() { time.Sleep(time.Second) },
 				func(c net.Conn) bool {

@@ -77,7 +77,7 @@ func TestStatesAfterCrash(t *testing.T) {
 		"mkdir d; dsync d/a 1; sync d":                     {"", "d/ d/a=1"},
 		"mkdir d; sync .; dsync a 1; rename a d/a; sync d": {"d/ d/a=1"},
 	} {
-		play(t, 1, nil, func(t *testing.T, w *World) {
+		simulate(t, 1, nil, func(t *testing.T, w *World) {
 			h := idle(w, "a")
 			runSteps(t, h, steps)
 			states := map[string]bool{}
@@ -94,7 +94,7 @@ func TestStatesAfterCrash(t *testing.T) {
 func TestDurableFileKeepsOneName(t *testing.T) {
 	names := []string{"a", "b", "d", "e", "d/a", "d/e", "e/a", "e/d", "d/e/a"}
 	for seed := range uint64(200) {
-		play(t, seed, nil, func(t *testing.T, w *World) {
+		simulate(t, seed, nil, func(t *testing.T, w *World) {
 			h, r := idle(w, "a"), w.Rand("steps")
 			runSteps(t, h, "mkdir d; mkdir d/e; dsync d/a precious; sync d; sync .")
 			isPrecious := func(name string) bool {
@@ -125,7 +125,7 @@ func TestDurableFileKeepsOneName(t *testing.T) {
 }
 
 // The calls of a crashed incarnation fail, or succeed on a copy if it is frozen.
-func TestCrashedLifeCannotReachTheDisk(t *testing.T) {
+func TestCrashedIncarnationIsFencedFromDisk(t *testing.T) {
 	for mode, want := range map[CrashMode]error{Abandon: os.ErrClosed, Freeze: nil} {
 		crash := Fault{Kind: "crash", Who: []string{"a"}, Event: "disk a", N: 1, For: time.Second}
 		leaked := Bubble(t, func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestDirKeepsPathModesAndLinks(t *testing.T) {
 		t.Skip("needs modes and symbolic links")
 	}
 	root := t.TempDir()
-	play(t, 1, []string{"crash a at 1s for 1s"}, func(t *testing.T, w *World) {
+	simulate(t, 1, []string{"crash a at 1s for 1s"}, func(t *testing.T, w *World) {
 		dir, err := idle(w, "a").Dir(root)
 		require.NoError(t, err)
 		require.NoError(t, os.Mkdir(dir+"/d", 0o750))
@@ -175,7 +175,7 @@ func TestDirKeepsPathModesAndLinks(t *testing.T) {
 
 func TestSyncTakesTimeOnlyIfAskedTo(t *testing.T) {
 	for _, isSlow := range []bool{false, true} {
-		play(t, 1, nil, func(t *testing.T, w *World) {
+		simulate(t, 1, nil, func(t *testing.T, w *World) {
 			w.SlowSync = isSlow
 			runSteps(t, idle(w, "a"), "sync .")
 			require.Equal(t, isSlow, w.Since() > 0)

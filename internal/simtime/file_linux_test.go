@@ -98,7 +98,7 @@ func TestFileSystemMatchesLinux(t *testing.T) {
 			remove: func(name string) error { return os.Remove(dir + name) },
 			rename: func(from, to string) error { return os.Rename(dir+from, dir+to) },
 		})
-		play(t, seed, nil, func(t *testing.T, w *World) {
+		simulate(t, seed, nil, func(t *testing.T, w *World) {
 			h := idle(w, "a")
 			require.Equal(t, want, runFileScript(seed, anyFileSystem{
 				open:  func(name string, flag int) (anyFile, error) { return h.OpenFile(name, flag) },

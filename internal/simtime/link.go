@@ -94,7 +94,7 @@ func (w *World) reset(f *Fault) {
 func (w *World) delay(name, from, to string) time.Duration {
 	random := w.Draw(name)
 	d := 100*time.Microsecond + time.Duration(random%900_000)
-	if random>>32%50 == 0 && w.Since() < w.rough {
+	if random>>32%50 == 0 && w.Since() < w.lossy {
 		d += 200 * time.Millisecond
 	}
 	if w.remaining(true, from, to) > 0 {

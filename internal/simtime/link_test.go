@@ -21,7 +21,7 @@ func TestPartitionAndIsolation(t *testing.T) {
 		"halt c at 1s for 5s":               {"ac", "bc", "cc", "xc"},
 		"partition a | b c at 1s for 500ms": nil,
 	} {
-		play(t, 1, []string{fault}, func(t *testing.T, w *World) {
+		simulate(t, 1, []string{fault}, func(t *testing.T, w *World) {
 			idle(w, "c")
 			w.Client("x", func(ctx context.Context, _ *Host) { <-ctx.Done() })
 			time.Sleep(2 * time.Second)
@@ -39,7 +39,7 @@ func TestPartitionAndIsolation(t *testing.T) {
 }
 
 func TestHeldConnectionIsOvertaken(t *testing.T) {
-	play(t, 1, []string{"hold a b in send a to b #1 for 3s"}, func(t *testing.T, w *World) {
+	simulate(t, 1, []string{"hold a b in send a to b #1 for 3s"}, func(t *testing.T, w *World) {
 		a, held, heldPeer := connected(t, w)
 		l, err := w.host("b").Listen("tcp", ":81")
 		require.NoError(t, err)
@@ -65,7 +65,7 @@ func TestHeldConnectionIsOvertaken(t *testing.T) {
 // A writer notices a halt at the restart, and a reader by keep-alive.
 func TestHaltLeavesConnectionHalfOpen(t *testing.T) {
 	for writes, want := range map[bool]time.Duration{true: 4 * time.Second, false: 16 * time.Second} {
-		play(t, 1, []string{"halt b at 1s for 3s"}, func(t *testing.T, w *World) {
+		simulate(t, 1, []string{"halt b at 1s for 3s"}, func(t *testing.T, w *World) {
 			_, near, _ := connected(t, w)
 			if time.Sleep(2 * time.Second); writes {
 				_, err := near.Write([]byte("x"))
@@ -83,7 +83,7 @@ func TestOnlyFaultsWithAnEffectCount(t *testing.T) {
 		"cut a c at 1s for 1s", "reset a c at 1s", "hold a b at 1s for 1s", "crash b at 3s for 2s",
 		"crash b at 4s for 1s", "mute b a at 2s for 2s",
 	}
-	play(t, 1, faults, func(t *testing.T, w *World) {
+	simulate(t, 1, faults, func(t *testing.T, w *World) {
 		connected(t, w)
 		time.Sleep(10 * time.Second)
 		require.Equal(t, "[crash b at 3s for 2s mute b a at 2s for 2s]", fmt.Sprint(w.Effective()))
@@ -92,7 +92,7 @@ func TestOnlyFaultsWithAnEffectCount(t *testing.T) {
 }
 
 func TestLargeWriteIsPartialAndArrivesInPieces(t *testing.T) {
-	play(t, 1, nil, func(t *testing.T, w *World) {
+	simulate(t, 1, nil, func(t *testing.T, w *World) {
 		_, near, far := connected(t, w)
 		b := make([]byte, 2*window)
 		require.NoError(t, near.SetWriteDeadline(time.Now().Add(time.Second)))
@@ -110,7 +110,7 @@ func TestLargeWriteIsPartialAndArrivesInPieces(t *testing.T) {
 }
 
 func TestClosedListenerResetsItsBacklog(t *testing.T) {
-	play(t, 1, nil, func(t *testing.T, w *World) {
+	simulate(t, 1, nil, func(t *testing.T, w *World) {
 		a := idle(w, "a")
 		l, err := a.Listen("tcp", ":80")
 		require.NoError(t, err)

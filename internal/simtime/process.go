@@ -44,7 +44,7 @@ type Host struct {
 	networkErrors, diskErrors atomic.Int64 // returned since the crash
 
 	mu        sync.Mutex
-	back      time.Time // when the next incarnation starts
+	restartAt time.Time // when the next incarnation starts
 	listeners map[int]*listener
 	conns     []*conn
 	logs      []*Log
@@ -114,7 +114,7 @@ func (h *Host) awaitRestart() {
 	if w.CrashMode == Await {
 		<-h.returned
 	}
-	_ = sleep(w.all, time.Until(h.back))
+	_ = sleep(w.all, time.Until(h.restartAt))
 	if w.CrashMode != Abandon || !h.usesDir() || h.hasReturned() {
 		return
 	}
@@ -220,7 +220,7 @@ func (h *Host) crash(down time.Duration, silent bool) bool {
 		h.mu.Unlock()
 		return false
 	}
-	h.back = time.Now().Add(down)
+	h.restartAt = time.Now().Add(down)
 	logs, conns, listeners := h.logs, h.conns, h.listeners
 	h.logs, h.conns, h.listeners = nil, nil, nil
 	h.mu.Unlock()

@@ -81,7 +81,7 @@ func (c *careless) Write(_ context.Context, key int, value int64) error {
 	return nil
 }
 
-func TestAPictureOfOtherTransactionsStays(t *testing.T) {
+func TestExistingSVGIsKept(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var first []byte
 	for says := range 2 {

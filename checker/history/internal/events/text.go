@@ -75,7 +75,7 @@ func ShellWord(s string) string {
 }
 
 // Plural returns a count with its noun: 1 step, 2 steps.
-func Counted(n int, noun string) string {
+func Plural(n int, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}

@@ -8,20 +8,20 @@ import (
 
 // A TxnText holds the micro-operations of a transaction as JSON, for its invocation and its
 // completion.
-type TxnText struct{ Asked, Answer []json.RawMessage }
+type TxnText struct{ Invoked, Completed []json.RawMessage }
 
 // Add adds a read or a write of a key.
 func (t *TxnText) Add(f string, key, asked, saw any) error {
-	asked, err1 := plain(asked)
-	saw, err2 := plain(saw)
+	asked, err1 := driverValue(asked)
+	saw, err2 := driverValue(saw)
 	a, err3 := json.Marshal([]any{f, key, asked})
 	b, err4 := json.Marshal([]any{f, key, saw})
-	t.Asked, t.Answer = append(t.Asked, a), append(t.Answer, b)
+	t.Invoked, t.Completed = append(t.Invoked, a), append(t.Completed, b)
 	return errors.Join(err1, err2, err3, err4)
 }
 
 // driverValue converts a value from database/sql to one that encodes naturally as JSON.
-func plain(value any) (any, error) {
+func driverValue(value any) (any, error) {
 	if v, ok := value.(driver.Valuer); ok { // Such as sql.NullInt64.
 		return v.Value()
 	}

@@ -10,7 +10,7 @@ import (
 
 // MicroOpName returns the canonical name of a micro-operation: "r", "w" or "append". It returns ""
 // for any other word.
-func WordOf(word json.RawMessage) string {
+func MicroOpName(word json.RawMessage) string {
 	switch string(word) {
 	case `"r"`, `":r"`, `"read"`, `":read"`, `"get"`, `":get"`:
 		return "r"
@@ -30,7 +30,7 @@ func IsMicroOps(value json.RawMessage) bool {
 		return false
 	}
 	items, _ := Items(nil, ops[0])
-	return len(items) == 3 && WordOf(items[0]) != "" || len(items) == 2 && WordOf(items[0]) == "r"
+	return len(items) == 3 && MicroOpName(items[0]) != "" || len(items) == 2 && MicroOpName(items[0]) == "r"
 }
 
 // KeyName returns the name of a register, key or account: a string, or the digits of an integer.
@@ -43,11 +43,11 @@ func KeyName(raw json.RawMessage) (text string, ok bool) {
 }
 
 // IsSeparator reports whether c is white space or a comma.
-func Separates(c byte) bool { return c <= ' ' || c == ',' }
+func IsSeparator(c byte) bool { return c <= ' ' || c == ',' }
 
 // SkipBlank returns the first offset from at that is not a separator.
-func Blank(text []byte, at int) int {
-	for at < len(text) && Separates(text[at]) {
+func SkipBlank(text []byte, at int) int {
+	for at < len(text) && IsSeparator(text[at]) {
 		at++
 	}
 	return at
@@ -106,7 +106,7 @@ func ValueEnd(text []byte, at int) int {
 				continue
 			}
 		default:
-			if Separates(text[at]) {
+			if IsSeparator(text[at]) {
 				at++
 				continue
 			}
@@ -132,7 +132,7 @@ func Items(dst []json.RawMessage, array json.RawMessage) (all []json.RawMessage,
 	if len(array) == 0 || array[0] != '[' {
 		return dst, false
 	}
-	for at := Blank(array, 1); array[at] != ']'; at = Blank(array, at) {
+	for at := SkipBlank(array, 1); array[at] != ']'; at = SkipBlank(array, at) {
 		end := ValueEnd(array, at)
 		dst = append(dst, array[at:end:end])
 		at = end
@@ -141,7 +141,7 @@ func Items(dst []json.RawMessage, array json.RawMessage) (all []json.RawMessage,
 }
 
 // JoinArray joins items into a JSON array.
-func Listed(items ...json.RawMessage) json.RawMessage {
+func JoinArray(items ...json.RawMessage) json.RawMessage {
 	text := json.RawMessage{'['}
 	for i, item := range items {
 		if i > 0 {

@@ -16,11 +16,11 @@ func hint(h *search.History, stuck int) string {
 		return ""
 	}
 	c := models.SourceOf(h).Call(stuck)
-	saw := c.Answer
+	saw := c.Response
 	if old, _ := models.CasPair(&c.Event); old != nil {
 		saw = old
 	}
-	if events.IsNull(saw) || c.F == "cas" && string(c.Answer) == "false" {
+	if events.IsNull(saw) || c.F == "cas" && string(c.Response) == "false" {
 		return ""
 	}
 	hint := ""
@@ -31,7 +31,7 @@ func hint(h *search.History, stuck int) string {
 		}
 		switch {
 		case other.Key != c.Key || other.F == "read" || other == c:
-		case events.SameJSON(wrote, saw) && other.How != events.Fail:
+		case events.SameJSON(wrote, saw) && other.Outcome != events.Fail:
 			return ""
 		case events.SameJSON(wrote, saw):
 			hint = fmt.Sprintf("%s was written only by the failed operation of line %d",

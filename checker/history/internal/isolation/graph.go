@@ -4,7 +4,7 @@ package isolation
 // wrote; ww if B wrote new after A wrote old; and rw if A read old, and B wrote the later version
 // new.
 type dependency struct {
-	kind     ground
+	kind     reasonKind
 	old, new int32
 }
 
@@ -25,7 +25,7 @@ type graph struct {
 func newGraph(v *versions) *graph {
 	g := &graph{versions: v, readersAt: make([]int32, len(v.next)+1)}
 	total := int32(0)
-	for _, a := range v.acts {
+	for _, a := range v.accesses {
 		if a.read {
 			g.readersAt[a.version+1]++
 			total++
@@ -36,7 +36,7 @@ func newGraph(v *versions) *graph {
 	}
 	g.readers = make([]int32, total)
 	for t := len(v.start) - 2; t >= 0; t-- { // Backwards, so that each slot fills from its end.
-		for _, a := range v.acts[v.start[t]:v.start[t+1]] {
+		for _, a := range v.accesses[v.start[t]:v.start[t+1]] {
 			if a.read {
 				g.readersAt[a.version+1]--
 				g.readers[g.readersAt[a.version+1]] = int32(t)
@@ -61,7 +61,7 @@ func (g *graph) after(x int32, visit func(to int32, why dependency)) {
 		}
 		return
 	}
-	for _, a := range g.acts[g.start[x]:g.start[x+1]] {
+	for _, a := range g.accesses[g.start[x]:g.start[x+1]] {
 		next := g.next[a.version]
 		if next == none && len(g.trail) > 0 {
 			g.afterLater(x, a, visit)
@@ -90,7 +90,7 @@ func (g *graph) after(x int32, visit func(to int32, why dependency)) {
 }
 
 // afterLater visits the edges that follow from later.
-func (g *graph) afterLater(x int32, a act, visit func(to int32, why dependency)) {
+func (g *graph) afterLater(x int32, a access, visit func(to int32, why dependency)) {
 	kind := ww
 	if a.read {
 		kind = rw

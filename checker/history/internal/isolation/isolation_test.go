@@ -318,7 +318,7 @@ x:1,3`,
 			r := compare(t, h)
 			require.Equal(t, c.anomaly, r.Anomaly)
 			require.Equal(t, c.fails.String(), r.Fails.String())
-			require.Equal(t, c.why, strings.Join(r.Argument(names), "\n"))
+			require.Equal(t, c.why, strings.Join(r.Explain(names), "\n"))
 		})
 	}
 }
@@ -378,7 +378,7 @@ func describe(h *History, r *Result) string {
 		b.WriteString("\n")
 	}
 	fmt.Fprintf(&b, "holds %v, fails %v: %s\n", r.Holds, r.Fails, r.Anomaly)
-	return b.String() + strings.Join(r.Argument(names), "\n")
+	return b.String() + strings.Join(r.Explain(names), "\n")
 }
 
 // FuzzLevels compares cycle detection with the reference at all levels.

@@ -6,13 +6,13 @@ import (
 )
 
 // A reasonKind is the kind of an edge, or of an invalid read. The zero value is not a valid kind.
-type ground uint8
+type reasonKind uint8
 
 const (
-	ww ground = iota + 1 // From and To wrote the same key in this order.
-	wr                   // To read what From wrote.
-	rw                   // From read a version that precedes the write of To.
-	rt                   // From returned before To was called.
+	ww reasonKind = iota + 1 // From and To wrote the same key in this order.
+	wr                       // To read what From wrote.
+	rw                       // From read a version that precedes the write of To.
+	rt                       // From returned before To was called.
 
 	unrepeatable // The following concern individual reads.
 	unwritten
@@ -28,7 +28,7 @@ const (
 
 // reasonTexts has the sentence for each kind. For an invalid read it also has the anomaly, with
 // Adya's name if there is one.
-var grounds = [...]struct{ anomaly, text string }{
+var reasonTexts = [...]struct{ anomaly, text string }{
 	wr: {text: "TO read FROM's WRITE of VALUE to KEY (wr)"},
 	rw: {text: "FROM read SAW from KEY, without TO's WRITE of VALUE (rw)"},
 	rt: {text: "FROM returned before TO was invoked (real time)"},
@@ -79,7 +79,7 @@ var orders = [...]string{
 
 // A Reason is one sentence of an explanation. From and To are indexes into History.Txns.
 type Reason struct {
-	kind       ground
+	kind       reasonKind
 	From, To   int
 	key        int32
 	value      int32   // What was written, or -1.
@@ -99,7 +99,7 @@ type Names struct {
 
 // Explain returns Why as sentences, such as "T1 comes before T2, because T2 read T1's append of 1
 // to y (wr)." It returns nil if no level fails.
-func (r *Result) Argument(n Names) []string {
+func (r *Result) Explain(n Names) []string {
 	var sentences []string
 	for i := range r.Why {
 		why := &r.Why[i]
@@ -117,7 +117,7 @@ func (r *Result) Argument(n Names) []string {
 
 // text returns the reason as a clause.
 func (r *Reason) text(n Names) string {
-	text, write, wrote := grounds[r.kind].text, "write", "wrote"
+	text, write, wrote := reasonTexts[r.kind].text, "write", "wrote"
 	if r.lists {
 		write, wrote = "append", "appended"
 	}

@@ -31,12 +31,12 @@ type alternative struct {
 
 // checkInterpretations returns Unknown if another interpretation of the file changes the verdict,
 // or if no read was checked.
-func judgeReadings(h *search.History, budget int) search.Result {
-	r, s := judgeKnown(h, budget), SourceOf(h)
+func checkInterpretations(h *search.History, budget int) search.Result {
+	r, s := checkAssumptions(h, budget), SourceOf(h)
 	if s == nil {
 		return r
 	} else if s.file != nil {
-		r = s.compareReadings(h, r, budget)
+		r = s.compareInterpretations(h, r, budget)
 	}
 	if r.Verdict == mc.Holds && !s.Model.HasRule() && !s.saw && s.reads > 0 { // A vacuous pass.
 		levels := commonLevels(search.LevelsOf(r), nil, s.unchecked())
@@ -46,12 +46,12 @@ func judgeReadings(h *search.History, budget int) search.Result {
 }
 
 // compareInterpretations returns as much of a result as all other interpretations confirm.
-func (s *Source) compareReadings(h *search.History, r search.Result, budget int) search.Result {
+func (s *Source) compareInterpretations(h *search.History, r search.Result, budget int) search.Result {
 	for _, a := range s.alternatives(r) {
 		other := search.Result{} // Unknown, if there is no history to check.
 		if a.history != nil {
 			if history := a.history(); history != nil {
-				other = judgeKnown(history.InTimeOf(h), budget)
+				other = checkAssumptions(history.WithDeadlineOf(h), budget)
 			}
 		}
 		if a.speculative && !holdsMore(other, r) {
@@ -101,7 +101,7 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 		if violated && r.Verdict != mc.Violated || !violated && !passes {
 			continue
 		}
-		all = append(all, s.fileReadings(violated)...)
+		all = append(all, s.fileAlternatives(violated)...)
 	}
 	switch {
 	case passes && s.nilViolates:
@@ -120,7 +120,7 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 
 // loadFileAlternatives returns the reader's interpretations that could overturn a violation, or
 // else a pass.
-func (s *Source) loadFileReadings(violated bool) (all []alternative) {
+func (s *Source) loadFileAlternatives(violated bool) (all []alternative) {
 	o := s.options
 	o.Model = s.Model
 	for _, a := range s.file.Ambiguities(violated, s.Model.txns()) {
@@ -139,7 +139,7 @@ func (l *Loader) readNil(cell int32) bool {
 		l.sawNull = true
 		return false
 	}
-	if l.unknownReads++; l.options.Nil == "" && !l.nilViolates && !l.broken {
+	if l.unknownReads++; l.options.Nil == "" && !l.nilViolates && !l.discarding {
 		l.nilReads = append(l.nilReads, search.Operation{
 			Span: l.current.Span(), ID: l.current.ID,
 			Program: search.Program{search.Expect.On(cell, search.Unset)},
@@ -154,13 +154,13 @@ func (l *Loader) emptyMayBeMissing() bool { return l.sawDelete && l.sawEmpty && 
 // prepareAlternatives builds the interpretations of a register history that the reader cannot
 // detect. If the registers started as "", a delete restores that. It must run before NewHistory
 // drops unobserved operations.
-func (l *Loader) otherReadings() {
+func (l *Loader) prepareAlternatives() {
 	if l.nilReads == nil && !l.emptyMayBeMissing() {
 		return
 	}
-	l.assumeFirst(l.ops)
-	variant := func(opening []int64, ops []search.Operation) *search.History {
-		h := search.NewHistory(opening, ops)
+	l.inferInitial(l.ops)
+	variant := func(initial []int64, ops []search.Operation) *search.History {
+		h := search.NewHistory(initial, ops)
 		h.From = &l.Source
 		return h
 	}
@@ -172,13 +172,13 @@ func (l *Loader) otherReadings() {
 					ops[i].Program[1:])
 			}
 		}
-		if slices.Contains(l.opening, search.EmptyText) {
+		if slices.Contains(l.initial, search.EmptyText) {
 			l.ops = ops
-		} else if !l.told {
-			l.withEmptyDeletes = variant(l.opening, ops)
+		} else if !l.initialGiven {
+			l.withEmptyDeletes = variant(l.initial, ops)
 		}
 	}
 	if l.nilReads != nil {
-		l.withNilReads = variant(l.opening, slices.Concat(l.ops, l.nilReads))
+		l.withNilReads = variant(l.initial, slices.Concat(l.ops, l.nilReads))
 	}
 }

@@ -9,8 +9,8 @@ import (
 //
 //	acquire  null  ok: the process now holds the lock; fail: it does not
 //	release  null  ok: it held the lock, and no longer does
-func (l *Loader) mutex(invoke, answer *events.Event) (search.Program, error) {
-	if err := noArgument(invoke, answer); err != nil {
+func (l *Loader) mutex(invoke, result *events.Event) (search.Program, error) {
+	if err := noArgument(invoke, result); err != nil {
 		return nil, err
 	}
 	cell := l.cell(invoke.Key)
@@ -18,22 +18,22 @@ func (l *Loader) mutex(invoke, answer *events.Event) (search.Program, error) {
 	holder := integer(int64(client))
 	l.renumbered = l.renumbered || client != invoke.Process
 	if invoke.F == "acquire" {
-		return turns(cell, search.Unset, holder), repeats(invoke, answer)
+		return casProgram(cell, search.Unset, holder), checkEchoedValue(invoke, result)
 	}
-	return turns(cell, holder, search.Unset), repeats(invoke, answer)
+	return casProgram(cell, holder, search.Unset), checkEchoedValue(invoke, result)
 }
 
 // mutexMonitor looks for two processes that hold a lock at the same time. A process definitely
 // holds it from the response of its acquire to the invocation of its release. If a client was
 // renumbered after an indeterminate operation, ownership is uncertain, and only a search can
 // decide.
-func quickMutex(h *search.History, _ int) search.Result {
+func mutexMonitor(h *search.History, _ int) search.Result {
 	if SourceOf(h).renumbered {
 		return search.Result{Stuck: -1}
 	}
 	// By cell: the acquire of the process that holds it.
-	holders := make([]*search.Operation, len(h.Opening))
-	for _, m := range h.Moments {
+	holders := make([]*search.Operation, len(h.Initial))
+	for _, m := range h.Endpoints {
 		o := &h.Ops[m.Op]
 		cell, acquire := o.Program[0].Cell, o.Program[0].Arg == search.Unset
 		holder := holders[cell]
@@ -43,11 +43,11 @@ func quickMutex(h *search.History, _ int) search.Result {
 			if o.Open {
 				continue // Assume that it never took effect.
 			}
-			return quickResult(h, argument{"This process released a lock that it did not hold:", o})
+			return monitorResult(h, explanation{"This process released a lock that it did not hold:", o})
 		case !acquire:
 			holders[cell] = nil
 		case holder != nil:
-			return quickResult(h, argument{
+			return monitorResult(h, explanation{
 				"This process acquired the lock:", o,
 				"while this process still held it:", holder,
 			})
@@ -55,5 +55,5 @@ func quickMutex(h *search.History, _ int) search.Result {
 			holders[cell] = o
 		}
 	}
-	return quickResult(h, nil)
+	return monitorResult(h, nil)
 }

@@ -19,7 +19,7 @@ import (
 //
 //	enqueue  v     ok: v is in the queue
 //	dequeue  null  ok: the dequeued value, or null if the queue was empty
-func (l *Loader) queue(invoke, answer *events.Event) (search.Program, error) {
+func (l *Loader) queue(invoke, result *events.Event) (search.Program, error) {
 	if l.notes == nil {
 		l.notes = &queued{}
 	}
@@ -30,18 +30,18 @@ func (l *Loader) queue(invoke, answer *events.Event) (search.Program, error) {
 			return nil, err
 		}
 		q.element = append(q.element, q.written(cell, v))
-		return l.step(invoke.Key, l.text(v), nil), repeats(invoke, answer)
+		return l.step(invoke.Key, l.text(v), nil), checkEchoedValue(invoke, result)
 	}
-	if err := noArgument(invoke, answer); err != nil {
+	if err := noArgument(invoke, result); err != nil {
 		return nil, err
 	}
-	if answer == nil {
+	if result == nil {
 		q.element = append(q.element, none)
 		return l.step(invoke.Key, nil, nil), nil
 	}
-	v, ok := l.value(answer.Value)
+	v, ok := l.value(result.Value)
 	if !ok {
-		return nil, events.Errorf(answer.Line, "the result of a dequeue must be the dequeued value, or "+
+		return nil, events.Errorf(result.Line, "the result of a dequeue must be the dequeued value, or "+
 			"null")
 	}
 	q.element = append(q.element, none)
@@ -129,22 +129,22 @@ func (s queueState) dequeue(first string) queueState {
 }
 
 // A pairing matches an enqueue with the dequeue of its value.
-type passage struct {
+type pairing struct {
 	enqueue, dequeue *search.Operation
 }
 
 // pairings has the pairings of all values. If a value is enqueued repeatedly, its n-th enqueue is
 // paired with its n-th dequeue, in response order.
-type passages struct {
-	all  []passage
+type pairings struct {
+	all  []pairing
 	of   []int32    // By step: the pairing, or none.
 	met  [][2]int32 // By element: the number of enqueues and of dequeues.
 	open bool       // Some dequeue is indeterminate, so it may have taken any element.
 }
 
-func passagesOf(h *search.History, q *queued) *passages {
-	w := &passages{
-		all: make([]passage, len(q.all)), of: slices.Clone(q.element), met: make([][2]int32, len(q.all)),
+func pairingsOf(h *search.History, q *queued) *pairings {
+	w := &pairings{
+		all: make([]pairing, len(q.all)), of: slices.Clone(q.element), met: make([][2]int32, len(q.all)),
 	}
 	later := map[search.Content]int32{} // By element and occurrence: pairings after the first.
 	for i := range h.Ops {
@@ -164,7 +164,7 @@ func passagesOf(h *search.History, q *queued) *passages {
 			if !known {
 				again = int32(len(w.all))
 				later[search.Content{Cell: e, Value: int64(n)}] = again
-				w.all = append(w.all, passage{})
+				w.all = append(w.all, pairing{})
 			}
 			w.of[step] = again
 		}
@@ -183,16 +183,16 @@ func passagesOf(h *search.History, q *queued) *passages {
 // taken each, before the response that shows this. The elements are assigned greedily, in the order
 // of those responses, each to the earliest remaining dequeue. If none remains, the history is not
 // linearizable.
-func (w *passages) giveLost(h *search.History) argument {
+func (w *pairings) assignIndeterminate(h *search.History) explanation {
 	type missing struct {
 		element int32
 		before  *search.Operation // Shows that the element had left the queue.
 	}
-	all := make([][]missing, len(h.Opening))            // By queue.
-	lost := make([][]*search.Operation, len(h.Opening)) // By queue: the indeterminate dequeues.
-	shown := make([]*search.Operation, len(h.Opening))  // By queue, among the later invocations.
-	for i := len(h.Moments) - 1; i >= 0; i-- {
-		m := h.Moments[i]
+	all := make([][]missing, len(h.Initial))            // By queue.
+	lost := make([][]*search.Operation, len(h.Initial)) // By queue: the indeterminate dequeues.
+	shown := make([]*search.Operation, len(h.Initial))  // By queue, among the later invocations.
+	for i := len(h.Endpoints) - 1; i >= 0; i-- {
+		m := h.Endpoints[i]
 		o := &h.Ops[m.Op]
 		cell, e := o.Program[0].Cell, w.of[o.Program[0].Arg]
 		var out *search.Operation
@@ -219,7 +219,7 @@ func (w *passages) giveLost(h *search.History) argument {
 		})
 		for i, e := range elements {
 			if i == len(lost[cell]) || lost[cell][i].Call >= e.before.Return {
-				return argument{
+				return explanation{
 					"This value was never dequeued:", w.all[e.element].enqueue,
 					"but this operation shows that it had left the queue, and no indeterminate dequeue remains " +
 						"that could have taken it:", e.before,
@@ -238,40 +238,40 @@ func (w *passages) giveLost(h *search.History) argument {
 //
 // With repeated values, a linearization for one pairing is one of the history. But if that pairing
 // has none, another may, so the verdict is Unknown.
-func quickQueue(h *search.History, _ int) search.Result {
+func queueMonitor(h *search.History, _ int) search.Result {
 	q := SourceOf(h).notes.(*queued)
-	w := passagesOf(h, q)
+	w := pairingsOf(h, q)
 	repeated := false
 	for e, n := range w.met {
 		repeated = repeated || n[0] > 1
 		if n[0] < n[1] {
-			return quickResult(h, surplus(h, q, int32(e), n))
+			return monitorResult(h, explainDuplicate(h, q, int32(e), n))
 		}
 	}
 	if w.open && !repeated {
-		if why := w.giveLost(h); why != nil {
-			return quickResult(h, why)
+		if why := w.assignIndeterminate(h); why != nil {
+			return monitorResult(h, why)
 		}
 	}
-	why := disorder(h, w, false)
+	why := findFIFOViolation(h, w, false)
 	if why != nil && repeated {
 		return search.Result{Stuck: -1, Reason: "a value was enqueued more than once"}
 	}
 	if why != nil && w.open {
 		// Without the elements that were never dequeued, indeterminate dequeues are irrelevant.
-		if why = disorder(h, w, true); why == nil {
+		if why = findFIFOViolation(h, w, true); why == nil {
 			return search.Result{Stuck: -1, Reason: "an indeterminate dequeue may have taken any value"}
 		}
 	}
-	return quickResult(h, why)
+	return monitorResult(h, why)
 }
 
 // explainDuplicate lists up to ShownOps dequeues of an element that was dequeued more often than
 // enqueued.
-func surplus(h *search.History, q *queued, e int32, met [2]int32) argument {
-	why := argument{fmt.Sprintf("%s was enqueued %s, but dequeued %s:",
+func explainDuplicate(h *search.History, q *queued, e int32, met [2]int32) explanation {
+	why := explanation{fmt.Sprintf("%s was enqueued %s, but dequeued %s:",
 		SourceOf(h).text(q.all[e].value),
-		events.Counted(int(met[0]), "time"), events.Counted(int(met[1]), "time"))}
+		events.Plural(int(met[0]), "time"), events.Plural(int(met[1]), "time"))}
 	for i := range h.Ops {
 		o := &h.Ops[i]
 		step := o.Program[0].Arg
@@ -285,7 +285,7 @@ func surplus(h *search.History, q *queued, e int32, met [2]int32) argument {
 // A queueSweep is what is known of a queue at one instant.
 type queueSweep struct {
 	// Among the elements that are definitely enqueued, the one whose dequeue is invoked last.
-	latest *passage
+	latest *pairing
 	held   int   // How many elements are definitely in the queue.
 	empty  int64 // The last instant at which held was 0.
 }
@@ -293,15 +293,15 @@ type queueSweep struct {
 // findFIFOViolation looks for elements that were dequeued out of order or before their enqueue, and
 // for an empty result from a queue that was never empty. If taken, it ignores elements that were
 // never dequeued.
-func disorder(h *search.History, w *passages, taken bool) argument {
-	sweeps := make([]queueSweep, len(h.Opening))
-	earlier := make([]*passage, len(w.all)) // By element: latest at the call of its enqueue.
-	for _, m := range h.Moments {
+func findFIFOViolation(h *search.History, w *pairings, taken bool) explanation {
+	sweeps := make([]queueSweep, len(h.Initial))
+	earlier := make([]*pairing, len(w.all)) // By element: latest at the call of its enqueue.
+	for _, m := range h.Endpoints {
 		o := &h.Ops[m.Op]
 		s, e := &sweeps[o.Program[0].Cell], w.of[o.Program[0].Arg]
 		if e == none {
 			if m.IsReturn && s.empty < o.Call {
-				return argument{"This dequeue found the queue empty, but it was never empty during the " +
+				return explanation{"This dequeue found the queue empty, but it was never empty during the " +
 					"operation:", o}
 			}
 			if s.held == 0 {
@@ -325,9 +325,9 @@ func disorder(h *search.History, w *passages, taken bool) argument {
 		case !m.IsReturn && p.enqueue.End() < m.Time:
 			s.held--
 		case m.IsReturn && m.Time < p.enqueue.Call:
-			return argument{"A value was dequeued:", o, "before it was enqueued:", p.enqueue}
+			return explanation{"A value was dequeued:", o, "before it was enqueued:", p.enqueue}
 		case m.IsReturn && earlier[e] != nil && earlier[e].out() > m.Time:
-			return argument{
+			return explanation{
 				"This value was enqueued first:", earlier[e].enqueue,
 				"but this one was dequeued first:", o,
 			}
@@ -340,7 +340,7 @@ func disorder(h *search.History, w *passages, taken bool) argument {
 }
 
 // out returns when the dequeue was invoked, or the end of time if there is none.
-func (p *passage) out() int64 {
+func (p *pairing) out() int64 {
 	if p.dequeue == nil {
 		return math.MaxInt64
 	}

@@ -15,11 +15,11 @@ import (
 // two may have taken effect, a read does not identify its writer. The value is then omitted from
 // all writes and reads, and doubt says so. A level that fails without the value also fails with it.
 // The same applies to an initial value that a transaction may have written again.
-func (t *transactions) history(opening []int64) (h *isolation.History, doubt string) {
+func (t *transactions) history(initial []int64) (h *isolation.History, doubt string) {
 	h = &isolation.History{
 		Lists: t.l.Model == ModelAppend, Keys: len(t.l.Cells), Values: len(t.all), Txns: t.txns,
 	}
-	began := t.began(opening)
+	began := t.initialValues(initial)
 	if began == nil && !slices.ContainsFunc(t.all, func(e element) bool { return e.writes > 1 }) {
 		return h, ""
 	}
@@ -62,7 +62,7 @@ func (t *transactions) history(opening []int64) (h *isolation.History, doubt str
 				op.Saw = slices.DeleteFunc(slices.Clone(op.Saw), isUnclear)
 			case op.Read && began != nil && len(op.Saw) > 0 && began[op.Saw[0]]:
 				op.Saw = nil
-			case op.Read && len(op.Saw) == 0 && began != nil && opening[op.Key] != search.Unset:
+			case op.Read && len(op.Saw) == 0 && began != nil && initial[op.Key] != search.Unset:
 				op.Saw = []int32{nothing} // It contradicts the initial value.
 			}
 			ops = append(ops, op)
@@ -74,12 +74,12 @@ func (t *transactions) history(opening []int64) (h *isolation.History, doubt str
 
 // initialValues reports for each value whether it is the initial value of its key. It returns nil
 // if all keys started empty.
-func (t *transactions) began(opening []int64) []bool {
-	if !slices.ContainsFunc(opening, func(v int64) bool { return v != search.Unset }) {
+func (t *transactions) initialValues(initial []int64) []bool {
+	if !slices.ContainsFunc(initial, func(v int64) bool { return v != search.Unset }) {
 		return nil
 	}
 	began := make([]bool, len(t.all))
-	for c, v := range opening {
+	for c, v := range initial {
 		if n, named := t.numberOf[search.Content{Cell: int32(c), Value: v}]; named && v != search.Unset {
 			began[n] = true
 		}

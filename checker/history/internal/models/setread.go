@@ -11,9 +11,9 @@ import (
 // setReadMonitor checks grow-only sets that are read as a whole. The reads must be ordered by size,
 // with each add directly before the first read that contains its value. The history is linearizable
 // if and only if this order respects real time.
-func quickReads(h *search.History) search.Result {
+func setReadMonitor(h *search.History) search.Result {
 	place := make([]int, len(h.Ops)) // By operation: its rank in that order.
-	adds := make([]*search.Operation, len(h.Opening))
+	adds := make([]*search.Operation, len(h.Initial))
 	var reads []int
 	size := func(i int) (members int) {
 		for _, in := range h.Ops[i].Program {
@@ -36,8 +36,8 @@ func quickReads(h *search.History) search.Result {
 	slices.SortFunc(reads, func(a, b int) int {
 		return cmp.Or(cmp.Compare(size(a), size(b)), cmp.Compare(h.Ops[a].Call, h.Ops[b].Call))
 	})
-	first := make([]*search.Operation, len(h.Opening)) // By value: the first read that has it.
-	joined := make([]int, len(h.Opening))              // By value: the rank of its add.
+	first := make([]*search.Operation, len(h.Initial)) // By value: the first read that has it.
+	joined := make([]int, len(h.Initial))              // By value: the rank of its add.
 	for n, i := range reads {
 		o := &h.Ops[i]
 		place[i] = 2*n + 1
@@ -45,11 +45,11 @@ func quickReads(h *search.History) search.Result {
 			name := SourceOf(h).Cells[h.CellInFile(in.Cell)]
 			switch {
 			case in.Arg == present && adds[in.Cell] == nil:
-				return quickResult(h, argument{name + " was never added, but was observed:", o})
+				return monitorResult(h, explanation{name + " was never added, but was observed:", o})
 			case in.Arg == present && first[in.Cell] == nil:
 				first[in.Cell], joined[in.Cell] = o, 2*n
 			case in.Arg == absent && first[in.Cell] != nil:
-				return quickResult(h, argument{
+				return monitorResult(h, explanation{
 					"This operation observed " + name + ":", first[in.Cell],
 					"but this one did not, although it observed at least as many values:", o,
 				})
@@ -64,12 +64,12 @@ func quickReads(h *search.History) search.Result {
 			}
 		}
 	}
-	return quickResult(h, against(h, place))
+	return monitorResult(h, findRealTimeConflict(h, place))
 }
 
 // findRealTimeConflict looks for an operation that returned before one with a lower rank was
 // invoked.
-func against(h *search.History, place []int) argument {
+func findRealTimeConflict(h *search.History, place []int) explanation {
 	order := make([]int, len(h.Ops))
 	for i := range order {
 		order[i] = i
@@ -80,7 +80,7 @@ func against(h *search.History, place []int) argument {
 		to := from
 		for ; to < len(order) && place[order[to]] == place[order[from]]; to++ {
 			if o := &h.Ops[order[to]]; latest >= 0 && o.End() < h.Ops[latest].Call {
-				return argument{
+				return explanation{
 					"The reads require that this operation comes first:", &h.Ops[latest],
 					"but this one returned before it was invoked:", o,
 				}

@@ -11,7 +11,7 @@ import (
 //	propose v     ok: the outcome, which is v unless there already was one
 //	decide  null  ok: the outcome, which the system chose unless there already was one
 //	read    null  ok: the outcome, or null while it is unset
-func (l *Loader) writeOnce(invoke, answer *events.Event) (search.Program, error) {
+func (l *Loader) writeOnce(invoke, result *events.Event) (search.Program, error) {
 	cell := l.cell(invoke.Key)
 	proposed := search.Hidden
 	if invoke.F == "propose" {
@@ -20,16 +20,16 @@ func (l *Loader) writeOnce(invoke, answer *events.Event) (search.Program, error)
 			return nil, err
 		}
 		proposed = v
-	} else if err := noArgument(invoke, answer); err != nil {
+	} else if err := noArgument(invoke, result); err != nil {
 		return nil, err
 	}
 	read := invoke.F == "read"
-	if answer == nil {
+	if result == nil {
 		return outcomeProgram(cell, read, proposed, -1), nil
 	}
-	seen, ok := l.value(answer.Value)
+	seen, ok := l.value(result.Value)
 	if !ok || seen == search.Unset && !read {
-		return nil, events.Errorf(answer.Line, "the result of %s must be the outcome", invoke.F)
+		return nil, events.Errorf(result.Line, "the result of %s must be the outcome", invoke.F)
 	}
 	return outcomeProgram(cell, read, proposed, seen), nil
 }

@@ -83,7 +83,7 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 		}
 	}
 	for _, c := range f.schema.columns {
-		add(violated && !f.text.dropped, f.doubtAbout(c, violated))
+		add(violated && !f.text.dropped, f.ambiguityOf(c, violated))
 		if !violated {
 			add(false, c.unclear)
 		}

@@ -89,7 +89,7 @@ func (c *clock) advance(r *row) (late int64, err error) {
 	case first || t.ns >= c.now:
 		c.now = t.ns
 	case c.now-t.ns >= maxLate:
-		return 0, events.Backwards(r.line, c.now-t.ns)
+		return 0, events.TimeReversal(r.line, c.now-t.ns)
 	}
 	return c.now - t.ns, nil
 }

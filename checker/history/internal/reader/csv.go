@@ -39,7 +39,7 @@ func (p *parser) findHeader() bool {
 			continue
 		}
 		text := p.in.rest()
-		if first := events.Blank(text, 0); first < len(text) && isOpen(text[first]) {
+		if first := events.SkipBlank(text, 0); first < len(text) && isOpen(text[first]) {
 			return false
 		}
 		if bytes.Count(text, []byte{'\n'}) >= headerRows && len(bytes.TrimSpace(text)) > 0 ||
@@ -126,7 +126,7 @@ func (p *parser) tableRow(line int, cells []string) error {
 	unterminated := p.in.tail > ' ' && len(p.in.rest()) == 0 && errors.Is(p.in.err, io.EOF)
 	if unterminated && len(cells) < t.fewest {
 		return events.Errorf(line, "this row has %s, and the others have more: %v",
-			events.Counted(len(cells), "value"), errCut)
+			events.Plural(len(cells), "value"), errCut)
 	}
 	cells = cells[:min(len(cells), len(t.columns))]
 	last := len(cells) - 1

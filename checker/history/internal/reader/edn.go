@@ -32,7 +32,7 @@ type lexer struct {
 // skip skips white space, comments and discarded values.
 func (r *lexer) skip() error {
 	for discard := 0; ; { // How many of the next values #_ discards.
-		r.text = r.text[events.Blank(r.text, 0):]
+		r.text = r.text[events.SkipBlank(r.text, 0):]
 		switch {
 		case len(r.text) < 2:
 			return errCut

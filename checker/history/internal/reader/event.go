@@ -53,7 +53,7 @@ func (p *parser) stream(r *row) error {
 		if e.Type == events.Invoke {
 			c.invoked = e.Time
 		} else if e.Time-late < c.invoked {
-			return events.Backwards(r.line, late)
+			return events.TimeReversal(r.line, late)
 		}
 		number := e.Process
 		if e.Process = c.process; e.Type == events.Info && stated != events.Info {
@@ -170,7 +170,7 @@ func (p *parser) pairs() (ops []operation, err error) {
 			op.single = true
 		case p.completionOnly && e.Type == events.Invoke:
 			first := slices.IndexFunc(ops, func(op operation) bool { return !op.single })
-			return nil, events.NotCalled(&ops[first].done)
+			return nil, events.NoInvocation(&ops[first].done)
 		case p.completionOnly && (!isQuery(e.F) || e.F == "txn"): // A query lacks its argument.
 			op.invoke.Type, op.timing, op.anonymous = events.Invoke, endOnly, r.get(roleProcess) == nil
 			if op.invoke.Value = p.argument(r, e.F); isRead(e.F) {
@@ -178,11 +178,11 @@ func (p *parser) pairs() (ops []operation, err error) {
 			}
 			op.finish(at)
 		case e.Type == events.Invoke && open:
-			return nil, events.StillRuns(&e, ops[j].invoke.Line)
+			return nil, events.AlreadyPending(&e, ops[j].invoke.Line)
 		case e.Type == events.Invoke:
 			running[e.Process] = len(ops)
 		case !open:
-			return nil, events.NotCalled(&e)
+			return nil, events.NoInvocation(&e)
 		case at.compare(ops[j].start) < 0:
 			return nil, r.errorf("this operation ends before its invocation on line %d", ops[j].invoke.Line)
 		default:

@@ -104,7 +104,7 @@ func (p *parser) name(r *lexer, parent *column, n int) (*column, error) {
 	}
 	col := p.schema.column(parent, name)
 	if end := len(from) - len(r.text); top && n <= len(p.previous) &&
-		(!edn || events.Separates(from[end-1])) {
+		(!edn || events.IsSeparator(from[end-1])) {
 		p.previous = append(p.previous[:n], fieldName{string(from[:end]), col})
 	}
 	return col, nil

@@ -50,7 +50,7 @@ func endOf(t *testing.T, f, fields string) string {
 	return all.events[1].Type.String()
 }
 
-func TestEndOfAnOperationIsSaidInManyWords(t *testing.T) {
+func TestOutcomeVocabulary(t *testing.T) {
 	for fields, want := range map[string]string{
 		`"status":"ok"`: "ok", `"status":200`: "ok", `"status":"204"`: "ok", `"ok":true`: "ok",
 		`"ok":"TRUE"`: "ok", `"success":1`: "ok", `"response":"OK"`: "ok", `"err":"OK"`: "ok",
@@ -95,7 +95,7 @@ func TestEndOfAnOperationIsSaidInManyWords(t *testing.T) {
 	}
 }
 
-func TestWordThatIsNotKnownIsNamed(t *testing.T) {
+func TestUnknownOutcomeIsRejected(t *testing.T) {
 	for fields, word := range map[string]string{
 		`"status":"A7"`: `"status" is "A7"`, `"status":302`: `"status" is 302`,
 		`"status":0`: `"status" is 0`,
@@ -107,7 +107,7 @@ func TestWordThatIsNotKnownIsNamed(t *testing.T) {
 	}
 }
 
-func TestReadThatFoundNothingSawNull(t *testing.T) {
+func TestNotFoundReadReturnsNull(t *testing.T) {
 	for _, fields := range []string{
 		`"status":404`, `"error":"not found"`, `"status":404,"ok":false`,
 		`"err":"ErrNoKey"`,
@@ -118,7 +118,7 @@ func TestReadThatFoundNothingSawNull(t *testing.T) {
 	}
 }
 
-func TestFileSaysWhichFieldsWereUsed(t *testing.T) {
+func TestNotesListColumnRoles(t *testing.T) {
 	all := scanned(t, `{"client":1,"op":"put","name":"a","value":1,"start":1,"response_time":5,
 		"result":"ok","timeout":5000,"meta":{"host":"h"}}`)
 	require.Equal(t, []string{
@@ -134,7 +134,7 @@ func TestFileSaysWhichFieldsWereUsed(t *testing.T) {
 }
 
 // The same table as a database, Python and spreadsheets of several countries write it.
-func TestTablesAreRead(t *testing.T) {
+func TestCSVDialects(t *testing.T) {
 	want := scanned(t, `
 		{"client":"w1","op":"put","key":"x","value":1,"start_ms":100,"end_ms":105,"ok":true}
 		{"client":"w1","op":"put","key":"x","value":2,"start_ms":120,"end_ms":125,"ok":false}
@@ -176,7 +176,7 @@ func TestTablesAreRead(t *testing.T) {
 const tableNames = "client,op,key,value,start_ms,end_ms,status\n"
 
 // A spreadsheet artifact is rejected in every column that has a role.
-func TestDamagedCellIsNamed(t *testing.T) {
+func TestSpreadsheetArtifactIsRejected(t *testing.T) {
 	row := []string{"w1", "get", "x", "1", "100", "105", "200"}
 	for _, cell := range []string{
 		"#N/A", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NV", "#BEZUG!", "#N/D", "Err:502", "#######",
@@ -209,7 +209,7 @@ func TestCellWithoutAValueIsNull(t *testing.T) {
 	}
 }
 
-func TestSpacesAroundACellDoNotCount(t *testing.T) {
+func TestCellsAreTrimmed(t *testing.T) {
 	all := scanned(t, "client, op , key , value , start, end\n1, put, x, a , 10, 20\n"+
 		"2, get, \"x\",a,30,40\n")
 	require.Equal(t, "x", all.events[0].Key)
@@ -218,19 +218,19 @@ func TestSpacesAroundACellDoNotCount(t *testing.T) {
 }
 
 // The concatenated tables of several clients have several headers.
-func TestJoinedTablesAreOne(t *testing.T) {
+func TestRepeatedHeaderIsSkipped(t *testing.T) {
 	all := scanned(t, tableNames+"w1,put,x,1,100,105,200\n"+tableNames+"w2,get,x,1,110,115,200\n")
 	require.Len(t, all.events, 4)
 }
 
-func TestRowWithoutAKeyAmongOthersIsRefused(t *testing.T) {
+func TestRowWithoutKeyIsRejected(t *testing.T) {
 	const text = "client,op,key,value,start,end\n1,put,a,1,10,20\n2,put,,2,30,40\n"
 	err := Scan(strings.NewReader(text), &collected{}, Options{})
 	require.EqualError(t, err, "line 3: only one of this row and that of line 2 has a key")
 }
 
 // If the result were not read, the operation would pass whatever it returned.
-func TestAnswerMustBeThere(t *testing.T) {
+func TestMissingResultIsRejected(t *testing.T) {
 	for row, want := range map[string]string{
 		"1,echo,hi,10,20,ok":        "line 2: this echo has no result",
 		"1,propose,yes,10,20,ok":    "line 2: this propose has no result",

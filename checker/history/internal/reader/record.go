@@ -126,9 +126,9 @@ func (r *row) request(f string, value json.RawMessage) json.RawMessage {
 	old, next := r.get(roleOld), r.get(roleNew)
 	switch {
 	case f == "cas" && old != nil && next != nil:
-		return events.Listed(old, next)
+		return events.JoinArray(old, next)
 	case f == "cas" && old != nil && value != nil:
-		return events.Listed(old, value)
+		return events.JoinArray(old, value)
 	case f == "transfer" && value == nil && r.get(roleAmount) != nil:
 		return events.Marshal(map[string]json.RawMessage{
 			"from": old, "to": next, "amount": r.get(roleAmount),

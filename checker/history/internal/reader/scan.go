@@ -105,18 +105,18 @@ func (f *File) Notes() (notes []string) {
 	for _, c := range f.schema.columns {
 		if c.lost > 0 {
 			notes = append(notes, fmt.Sprintf("Indeterminate because of %v: %s, the first with %s.", c,
-				events.Counted(c.lost, "operation"), c.sample))
+				events.Plural(c.lost, "operation"), c.sample))
 		}
 		if c.role == roleDuration && c.unit == 0 {
 			notes = append(notes, fmt.Sprintf("A bare number in %v has the unit of the times.", c))
 		}
 	}
 	if f.overlaps > 0 {
-		notes = append(notes, events.Counted(f.overlaps, "operation")+
+		notes = append(notes, events.Plural(f.overlaps, "operation")+
 			" ended after the same client began its next one.")
 	}
 	if f.leftOut > 0 {
-		notes = append(notes, "Ignored "+events.Counted(f.leftOut, "span")+
+		notes = append(notes, "Ignored "+events.Plural(f.leftOut, "span")+
 			": unrelated, or part of another operation.")
 	}
 	return notes
@@ -209,7 +209,7 @@ func (p *parser) errorf(format string, args ...any) error {
 func (p *parser) values() error {
 	for len(p.in.rest()) > 0 || p.in.more() {
 		text := p.in.rest()
-		used, err := events.Blank(text, 0), error(nil)
+		used, err := events.SkipBlank(text, 0), error(nil)
 		if bytes.HasPrefix(text, []byte(byteOrderMark)) { // Of a file that was appended.
 			used = len(byteOrderMark)
 		} else if used == 0 {
@@ -262,7 +262,7 @@ func (p *parser) value(text []byte) (used int, err error) {
 		return 0, errCut
 	case c == '#': // A tag of an event, or a comment.
 		tag := events.WordEnd(text, 1)
-		if at := events.Blank(text[:line], tag); text[1] != ' ' && at < line && isOpen(text[at]) {
+		if at := events.SkipBlank(text[:line], tag); text[1] != ' ' && at < line && isOpen(text[at]) {
 			return tag, nil
 		}
 		return line, nil

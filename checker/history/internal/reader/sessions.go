@@ -99,8 +99,8 @@ func (s *sessions) operations() (all []operation) {
 		}
 		invoke := events.Event{Process: i, Type: events.Invoke, F: "txn", Line: txn.line}
 		end := invoke
-		invoke.Value = events.Listed(text.Asked...)
-		end.Type, end.Value = outcome, events.Listed(text.Answer...)
+		invoke.Value = events.JoinArray(text.Invoked...)
+		end.Type, end.Value = outcome, events.JoinArray(text.Completed...)
 		all = append(all, operation{invoke: invoke, done: end, end: instant{ns: 1}})
 	}
 	return all

@@ -52,7 +52,7 @@ var definiteAdvice = [...]string{
 
 // ambiguityOf returns the ambiguity that the usage of a column raises, if any. It reparses the file
 // under another --field, so it also works for a stream.
-func (f *File) doubtAbout(c *column, violated bool) *Ambiguity {
+func (f *File) ambiguityOf(c *column, violated bool) *Ambiguity {
 	switch hinted := hintedRoles[c.hint].String(); {
 	case c.explicit:
 	case violated && c.deniesCAS && (c.deniesWrite || c.deniesRead || c.onWrites && c.rank <= 0):

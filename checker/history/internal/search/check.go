@@ -43,7 +43,7 @@ type Judged struct {
 }
 
 // CheckedBy attributes a result to the named monitor.
-func (h *History) JudgedBy(name string, r Result) Result {
+func (h *History) CheckedBy(name string, r Result) Result {
 	r.Checked, r.Judged = name, []Judged{{h, name, r.Steps}}
 	return r
 }
@@ -53,14 +53,14 @@ func (h *History) JudgedBy(name string, r Result) Result {
 func AfterZones(r Result, before int) Result {
 	r.Steps += before
 	if r.Verdict == mc.Holds {
-		r.Checked = checkers(append([]Judged{{By: ZonesJudge().Name}}, r.Judged...))
+		r.Checked = checkerNames(append([]Judged{{By: ZonesChecker().Name}}, r.Judged...))
 		r.Judged = nil // No other checker can confirm the pruned operations.
 	}
 	return r
 }
 
 // ViolatedPartition returns the partition in which a violation was found.
-func ViolatedPart(r Result) *History { return r.Judged[0].Part }
+func ViolatedPartition(r Result) *History { return r.Judged[0].Part }
 
 // LevelsOf returns the verdicts of the isolation levels, or nil if they were not checked.
 func LevelsOf(r Result) *isolation.Result { return r.isolation }
@@ -79,9 +79,9 @@ func (h *History) Budget(budget int) int {
 
 // Search checks each partition with the general checkers.
 func (h *History) Search(budget int) Result {
-	r := h.EachPart(h.Budget(budget), (*History).inTurn)
+	r := h.EachPartition(h.Budget(budget), (*History).runCheckers)
 	if r.Verdict == mc.Violated && r.Stuck < 0 {
-		r = r.Judged[0].Part.withOrder(r)
+		r = r.Judged[0].Part.withPrefix(r)
 	}
 	return r
 }
@@ -107,15 +107,15 @@ func (h *History) Confirm(r Result) (Result, error) {
 func (h *History) confirm(r Result) (Result, error) {
 	var confirmed []Judged
 	for _, j := range r.Judged {
-		second := PorcupineJudge()
-		if j.By != DirectJudge().Name {
-			second = DirectJudge()
+		second := PorcupineChecker()
+		if j.By != DirectChecker().Name {
+			second = DirectChecker()
 		}
 		budget := max(minSteps, j.steps)
 		if budget < 2*len(j.Part.Ops) {
 			return r, nil // It could not finish.
 		}
-		again := j.Part.EachPart(budget, second.Check)
+		again := j.Part.EachPartition(budget, second.Check)
 		r.Steps += again.Steps
 		switch again.Verdict {
 		case mc.Unknown:
@@ -123,7 +123,7 @@ func (h *History) confirm(r Result) (Result, error) {
 		case r.Verdict:
 			confirmed = append(confirmed, Judged{By: second.Name})
 			if r.Verdict == mc.Violated && r.Stuck < 0 {
-				found := again.Judged[0].Part.withOrder(again)
+				found := again.Judged[0].Part.withPrefix(again)
 				r.Prefix, r.Stuck, r.State = found.Prefix, found.Stuck, found.State
 			}
 		default:
@@ -131,12 +131,12 @@ func (h *History) confirm(r Result) (Result, error) {
 				ErrDisagree, r.Verdict, j.By, again.Verdict, second.Name)
 		}
 	}
-	r.Confirmed = checkers(confirmed)
+	r.Confirmed = checkerNames(confirmed)
 	return r, nil
 }
 
 // checkerNames lists the distinct checkers of partitions.
-func checkers(parts []Judged) string {
+func checkerNames(parts []Judged) string {
 	var all []string
 	for _, j := range parts {
 		if !slices.Contains(all, j.By) {
@@ -148,10 +148,10 @@ func checkers(parts []Judged) string {
 
 // EachPartition checks the partitions in turn, within budget steps in total. The callback also
 // returns the name of the checker that reached the verdict.
-func (h *History) EachPart(budget int, judge func(*History, int) (Result, string)) Result {
+func (h *History) EachPartition(budget int, check func(*History, int) (Result, string)) Result {
 	total := Result{Verdict: mc.Holds, Stuck: -1}
-	for _, p := range h.Parts() {
-		r, by := judge(p, budget-total.Steps)
+	for _, p := range h.Partitions() {
+		r, by := check(p, budget-total.Steps)
 		this := Judged{p, by, r.Steps}
 		total.Steps += r.Steps
 		if r.Verdict == mc.Violated {
@@ -167,7 +167,7 @@ func (h *History) EachPart(budget int, judge func(*History, int) (Result, string
 		}
 	}
 	if total.Verdict == mc.Holds {
-		total.Checked = checkers(total.Judged)
+		total.Checked = checkerNames(total.Judged)
 	}
 	return total
 }

@@ -45,7 +45,7 @@ func (h *History) direct(m *Meter) Result {
 // linearization in Prefix.
 func (h *History) DirectWithin(m *Meter, widest int, traced bool) Result {
 	d := NewDirect(h, m, 1, traced)
-	d.Widest = widest
+	d.MaxBeam = widest
 	r := d.Search()
 	if r.Verdict == mc.Violated && d.cut {
 		// The beam may have dropped the configuration that leads to a linearization.
@@ -58,7 +58,7 @@ func (h *History) DirectWithin(m *Meter, widest int, traced bool) Result {
 const ExplainSteps = 1_000_000
 
 // withPrefix adds the longest linearizable prefix to a violation.
-func (h *History) withOrder(r Result) Result {
+func (h *History) withPrefix(r Result) Result {
 	again := NewDirect(h, h.meter(ExplainSteps), 0, true).Search()
 	if again.Verdict == mc.Holds {
 		return Result{Reason: "internal error: a history that was rejected has a linearization",
@@ -70,19 +70,19 @@ func (h *History) withOrder(r Result) Result {
 
 // Direct is the state of the direct checker on one partition.
 type Direct struct {
-	h        *History
-	meter    *Meter
-	reason   string        // Why it gave up, or empty.
-	kinds    [][]int32     // By kind of indeterminate operation: those invoked so far.
-	kindOf   []int32       // By operation: its kind if it is indeterminate, else its bit.
-	expected []Instruction // What indeterminate operations expect.
-	live     []int32       // Pending operations that will return, in invocation order.
-	twin     []int32       // By live operation: the identical one that precedes it, or -1.
-	now      rowSet        // The current configurations.
-	next     rowSet        // The configurations after the current response.
-	narrowing
+	h           *History
+	meter       *Meter
+	reason      string        // Why it gave up, or empty.
+	kinds       [][]int32     // By kind of indeterminate operation: those invoked so far.
+	kindOf      []int32       // By operation: its kind if it is indeterminate, else its bit.
+	expected    []Instruction // What indeterminate operations expect.
+	live        []int32       // Pending operations that will return, in invocation order.
+	predecessor []int32       // By live operation: the identical one that precedes it, or -1.
+	now         configSet     // The current configurations.
+	next        configSet     // The configurations after the current response.
+	beam
 	scratch []int64
-	states  *numbering
+	states  *stateTable
 
 	sought []Instruction // The program of an operation outside the history. See shrinker.order.
 	found  bool          // The sought operation could be linearized at some point.
@@ -92,16 +92,16 @@ type Direct struct {
 // records the linearization of each configuration.
 func NewDirect(h *History, m *Meter, width int, traced bool) *Direct {
 	d := &Direct{
-		h: h, meter: m, narrowing: narrowing{width: width}, kindOf: make([]int32, len(h.Ops)),
-		twin: make([]int32, len(h.Ops)), states: newNumbering(h.User),
+		h: h, meter: m, beam: beam{width: width}, kindOf: make([]int32, len(h.Ops)),
+		predecessor: make([]int32, len(h.Ops)), states: newStateTable(h.User),
 	}
 	counts, reads, others := d.number()
-	row := counts + reads + others + len(h.Opening)
-	for _, set := range []*rowSet{&d.now, &d.next, &d.best} {
-		*set = newRowSet(row, counts, reads, traced)
+	row := counts + reads + others + len(h.Initial)
+	for _, set := range []*configSet{&d.now, &d.next, &d.best} {
+		*set = newConfigSet(row, counts, reads, traced)
 	}
 	d.scratch = make([]int64, row)
-	copy(d.cells(d.scratch), h.Opening)
+	copy(d.cells(d.scratch), h.Initial)
 	d.now.add(d.scratch, nil)
 	d.first, d.back = slices.Clone(d.scratch), 1
 	return d
@@ -109,8 +109,8 @@ func NewDirect(h *History, m *Meter, width int, traced bool) *Direct {
 
 // Search scans the history once.
 func (d *Direct) Search() Result {
-	for at := 0; at < len(d.h.Moments); at++ {
-		m := d.h.Moments[at]
+	for at := 0; at < len(d.h.Endpoints); at++ {
+		m := d.h.Endpoints[at]
 		switch {
 		case d.h.Ops[m.Op].Open:
 			k := d.kindOf[m.Op]
@@ -120,7 +120,7 @@ func (d *Direct) Search() Result {
 			d.call(m.Op)
 			continue
 		}
-		d.takeEffect(m.Op)
+		d.linearize(m.Op)
 		if d.reason != "" {
 			return Result{Reason: d.reason, Stuck: -1}
 		}
@@ -135,10 +135,10 @@ func (d *Direct) Search() Result {
 			}
 			return r
 		}
-		d.narrow()
+		d.truncateBeam()
 		d.leave(m.Op)
 		d.now, d.next = d.next, d.now
-		d.remember(at)
+		d.saveCheckpoint(at)
 	}
 	r := Result{Verdict: mc.Holds, Stuck: -1}
 	if d.now.traced {
@@ -155,7 +155,7 @@ func (d *Direct) number() (counts, reads, others int) {
 	var kinds map[string]int32
 	var free [2][]int32 // Bits of reads, and of others.
 	var bits [2]int
-	for _, m := range d.h.Moments {
+	for _, m := range d.h.Endpoints {
 		o := &d.h.Ops[m.Op]
 		class := 1
 		if o.IsRead() {
@@ -199,7 +199,7 @@ func (d *Direct) number() (counts, reads, others int) {
 // program.
 func (d *Direct) call(op int32) {
 	ops := d.h.Ops
-	d.twin[op] = -1
+	d.predecessor[op] = -1
 	after := int32(-1)
 	for _, other := range d.live {
 		switch {
@@ -208,12 +208,12 @@ func (d *Direct) call(op int32) {
 			if after < 0 || ops[other].Return < ops[after].Return {
 				after = other
 			}
-		case d.twin[op] < 0 || ops[other].Return >= ops[d.twin[op]].Return:
-			d.twin[op] = other
+		case d.predecessor[op] < 0 || ops[other].Return >= ops[d.predecessor[op]].Return:
+			d.predecessor[op] = other
 		}
 	}
 	if after >= 0 {
-		d.twin[after] = op
+		d.predecessor[after] = op
 	}
 	d.live = append(d.live, op)
 }
@@ -221,8 +221,8 @@ func (d *Direct) call(op int32) {
 // leave retires op, which is linearized in every configuration.
 func (d *Direct) leave(op int32) {
 	d.live = slices.DeleteFunc(d.live, func(other int32) bool {
-		if d.twin[other] == op {
-			d.twin[other] = -1
+		if d.predecessor[other] == op {
+			d.predecessor[other] = -1
 		}
 		return other == op
 	})
@@ -239,7 +239,7 @@ func (d *Direct) expect(program []Instruction) {
 
 // linearize linearizes target in every configuration of now, possibly after other operations, and
 // puts the results in next. Intermediate configurations are appended to now.
-func (d *Direct) takeEffect(target int32) {
+func (d *Direct) linearize(target int32) {
 	d.next.reset()
 	word, bit := d.bit(target)
 	for i := 0; i < d.now.size; i++ {
@@ -250,7 +250,7 @@ func (d *Direct) takeEffect(target int32) {
 		} else {
 			d.expand(i, target)
 		}
-		if !d.meter.goesOn() {
+		if !d.meter.canContinue() {
 			d.reason = outOfSteps
 			return
 		}
@@ -270,7 +270,7 @@ func (d *Direct) takeEffect(target int32) {
 // that applies.
 func (d *Direct) expand(i int, target int32) {
 	copy(d.scratch, d.now.row(i))
-	if order, more := d.absorb(d.now.order(i)); more {
+	if order, more := d.applyReads(d.now.order(i)); more {
 		d.charge(d.now.add(d.scratch, order)) // A read was invoked since. Expand the result later.
 		return
 	}
@@ -290,7 +290,7 @@ func (d *Direct) expand(i int, target int32) {
 	}
 	for k, called := range d.kinds {
 		used := d.now.row(i)[k]
-		if used == int64(len(called)) || !d.wanted(i, k) {
+		if used == int64(len(called)) || !d.worthTrying(i, k) {
 			continue
 		}
 		if order, ok := d.take(i, called[used]); ok {
@@ -302,7 +302,7 @@ func (d *Direct) expand(i int, target int32) {
 // worthTrying reports whether the k-th kind of indeterminate operation must be tried in the i-th
 // configuration. It need not be if an identical operation is live, or if it only writes a value
 // that no operation observes. A pending Differ observes any value.
-func (d *Direct) wanted(i, k int) bool {
+func (d *Direct) worthTrying(i, k int) bool {
 	program := d.h.Ops[d.kinds[k][0]].Program
 	seen := Expect.On(program[0].Cell, program[0].Arg)
 	needed := len(program) > 1 || program[0].Code != Assign || slices.Contains(d.expected, seen)
@@ -320,16 +320,16 @@ func (d *Direct) wanted(i, k int) bool {
 
 // waits reports whether the predecessor of op is not linearized yet.
 func (d *Direct) waits(i int, op int32) bool {
-	if d.twin[op] < 0 {
+	if d.predecessor[op] < 0 {
 		return false
 	}
-	word, bit := d.bit(d.twin[op])
+	word, bit := d.bit(d.predecessor[op])
 	return d.now.row(i)[word]&bit == 0
 }
 
 // take sets scratch to the i-th configuration after op and after every read that then matches. It
 // reports whether op applies.
-func (d *Direct) take(i int, op int32) (order *placed, ok bool) {
+func (d *Direct) take(i int, op int32) (order *linearization, ok bool) {
 	d.charge(1)
 	copy(d.scratch, d.now.row(i))
 	o := &d.h.Ops[op]
@@ -343,7 +343,7 @@ func (d *Direct) take(i int, op int32) (order *placed, ok bool) {
 		word, bit := d.bit(op)
 		d.scratch[word] |= bit
 	}
-	order, _ = d.absorb(d.place(d.now.order(i), op))
+	order, _ = d.applyReads(d.place(d.now.order(i), op))
 	return order, true
 }
 
@@ -356,7 +356,7 @@ func (d *Direct) seek(row []int64) {
 
 // applyReads linearizes every live read that matches the cells of scratch. It returns the extended
 // linearization, and whether there was such a read.
-func (d *Direct) absorb(order *placed) (*placed, bool) {
+func (d *Direct) applyReads(order *linearization) (*linearization, bool) {
 	more := false
 	cells := d.cells(d.scratch)
 	for _, op := range d.live {
@@ -373,7 +373,7 @@ func (d *Direct) absorb(order *placed) (*placed, bool) {
 }
 
 // cells returns the cells of a configuration.
-func (d *Direct) cells(row []int64) []int64 { return row[len(row)-len(d.h.Opening):] }
+func (d *Direct) cells(row []int64) []int64 { return row[len(row)-len(d.h.Initial):] }
 
 // bit returns the position of the bit that marks op as linearized.
 func (d *Direct) bit(op int32) (word int, bit int64) {
@@ -384,7 +384,7 @@ func (d *Direct) bit(op int32) (word int, bit int64) {
 func (d *Direct) charge(steps int) { d.meter.left -= steps }
 
 // place appends op to a linearization.
-func (d *Direct) place(order *placed, op int32) *placed {
+func (d *Direct) place(order *linearization, op int32) *linearization {
 	if !d.now.traced {
 		return nil
 	}
@@ -392,13 +392,13 @@ func (d *Direct) place(order *placed, op int32) *placed {
 	if order != nil {
 		length += order.length
 	}
-	return &placed{before: order, op: op, length: length}
+	return &linearization{before: order, op: op, length: length}
 }
 
 // longestOrder returns the longest linearization among the current configurations, and the index of
 // its configuration.
 func (d *Direct) longestOrder() (ids []int, at int) {
-	var longest *placed
+	var longest *linearization
 	for i := range d.now.size {
 		if p := d.now.order(i); p != nil && (longest == nil || p.length > longest.length) {
 			longest, at = p, i
@@ -412,7 +412,7 @@ func (d *Direct) longestOrder() (ids []int, at int) {
 }
 
 // describeCell formats the contents of a cell. states is needed for a porcupine.Model.
-func (h *History) describeCell(c int, v int64, states *numbering) string {
+func (h *History) describeCell(c int, v int64, states *stateTable) string {
 	switch {
 	case h.User != nil:
 		return h.User.Model.DescribeState(states.states[v])

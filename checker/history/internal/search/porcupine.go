@@ -28,7 +28,7 @@ func (h *History) porcupine(m *Meter) Result {
 	model := h.Sequential(func(*Operation) bool {
 		m.left -= cost
 		left--
-		refused = refused || left < 0 || !m.goesOn()
+		refused = refused || left < 0 || !m.canContinue()
 		return !refused
 	})
 	switch legal := porcupine.CheckOperations(model, h.Operations()); {
@@ -45,7 +45,7 @@ func (h *History) porcupine(m *Meter) Result {
 
 // maxSteps is how many states Porcupine may visit within porcupineBytes.
 func (h *History) maxSteps() int {
-	return porcupineBytes / (entryBytes + len(h.Ops)/8 + 8*len(h.Opening))
+	return porcupineBytes / (entryBytes + len(h.Ops)/8 + 8*len(h.Initial))
 }
 
 // Operations converts the history for Porcupine. It rejects a call without a return, so
@@ -65,7 +65,7 @@ func (h *History) Operations() []porcupine.Operation {
 func (h *History) Sequential(allow func(*Operation) bool) porcupine.Model {
 	m := h.cellModel()
 	if h.User != nil {
-		m = h.User.asItIs()
+		m = h.User.porcupineModel()
 	}
 	step := m.Step
 	m.Step = func(state, input, _ any) (bool, any) {
@@ -84,7 +84,7 @@ func (h *History) Sequential(allow func(*Operation) bool) porcupine.Model {
 // cellModel runs programs on cells.
 func (h *History) cellModel() porcupine.Model {
 	return porcupine.Model{
-		Init: func() any { return h.Opening },
+		Init: func() any { return h.Initial },
 		Step: func(state, input, _ any) (bool, any) {
 			cells := slices.Clone(state.([]int64))
 			return apply(nil, cells, input.(*Operation).Program), cells

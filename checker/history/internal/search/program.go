@@ -13,10 +13,10 @@ import (
 
 // CellInFile maps a cell of a partition to its index in the whole history.
 func (h *History) CellInFile(cell int32) int32 {
-	if h.Whole == nil {
+	if h.GlobalCells == nil {
 		return cell
 	}
-	return h.Whole[cell]
+	return h.GlobalCells[cell]
 }
 
 // An Opcode is what an instruction does to its cell.
@@ -67,7 +67,7 @@ func (in *Instruction) Observes() bool { return in.Code == Expect || in.Code == 
 
 // apply runs program on cells, and reports whether all its tests passed. If not, cells are left
 // undefined. Only Step needs states.
-func apply(states *numbering, cells []int64, program []Instruction) bool {
+func apply(states *stateTable, cells []int64, program []Instruction) bool {
 	for i := range program {
 		in := &program[i]
 		cell := &cells[in.Cell]
@@ -111,7 +111,7 @@ func apply(states *numbering, cells []int64, program []Instruction) bool {
 			}
 			*cell = in.Arg
 		case Step:
-			if *cell = states.step(*cell, in.Arg); *cell == refused {
+			if *cell = states.step(*cell, in.Arg); *cell == rejected {
 				return false
 			}
 		}
@@ -147,7 +147,7 @@ func (o *Operation) IsRead() bool {
 }
 
 // An endpoint is the invocation or the response of an operation.
-type moment struct {
+type endpoint struct {
 	Time     int64
 	Op       int32 // Index into History.Ops.
 	IsReturn bool
@@ -156,35 +156,35 @@ type moment struct {
 // An Origin is the source of a history. It knows the names of cells and values.
 type Origin interface {
 	DescribeCell(cell int32, value int64) string
-	MayOpenWithAny() bool // The initial value of a cell was not given, so it may be any.
+	InitialUnknown() bool // The initial value of a cell was not given, so it may be any.
 }
 
 // A History is a set of operations on a vector of cells. Checking does not modify it, so it is safe
 // for concurrent use.
 type History struct {
-	Opening []int64 // The initial state.
-	Whole   []int32 // In a partition: the index of each cell in the whole history.
-	Ops     []Operation
-	Moments []moment // In time order. Indeterminate operations have no response.
-	From    Origin   // nil unless it was loaded from events.
-	User    *User    // nil unless its model is a porcupine.Model.
+	Initial     []int64 // The initial state.
+	GlobalCells []int32 // In a partition: the index of each cell in the whole history.
+	Ops         []Operation
+	Endpoints   []endpoint // In time order. Indeterminate operations have no response.
+	From        Origin     // nil unless it was loaded from events.
+	User        *User      // nil unless its model is a porcupine.Model.
 
 	ctx context.Context // The deadline of checks, or nil.
 }
 
 // NewHistory drops the operations that cannot affect the verdict, and sorts the endpoints of the
 // others.
-func NewHistory(opening []int64, ops []Operation) *History {
-	h := &History{Opening: opening, Ops: dropUnobserved(ops)}
-	h.Moments = make([]moment, 0, 2*len(h.Ops))
+func NewHistory(initial []int64, ops []Operation) *History {
+	h := &History{Initial: initial, Ops: dropUnobserved(ops)}
+	h.Endpoints = make([]endpoint, 0, 2*len(h.Ops))
 	for i := range h.Ops {
 		o := &h.Ops[i]
-		h.Moments = append(h.Moments, moment{o.Call, int32(i), false})
+		h.Endpoints = append(h.Endpoints, endpoint{o.Call, int32(i), false})
 		if !o.Open {
-			h.Moments = append(h.Moments, moment{o.Return, int32(i), true})
+			h.Endpoints = append(h.Endpoints, endpoint{o.Return, int32(i), true})
 		}
 	}
-	slices.SortFunc(h.Moments, func(a, b moment) int {
+	slices.SortFunc(h.Endpoints, func(a, b endpoint) int {
 		if a.Time != b.Time {
 			return cmp.Compare(a.Time, b.Time)
 		}
@@ -263,8 +263,8 @@ func appendProgram(dst []byte, program []Instruction) []byte {
 // Partitions splits a history into histories that share no cell, ordered by their first cell.
 // Linearizability is local (Herlihy and Wing 1990, theorem 1): the whole is linearizable if and
 // only if each partition is, and partitions are far cheaper to check. There is at least one.
-func (h *History) Parts() []*History {
-	parent := make([]int32, len(h.Opening))
+func (h *History) Partitions() []*History {
+	parent := make([]int32, len(h.Initial))
 	for c := range parent {
 		parent[c] = int32(c)
 	}
@@ -298,17 +298,17 @@ func (h *History) Parts() []*History {
 // split makes a history of each set of cells that have the same root.
 func (h *History) split(root func(int32) int32) []*History {
 	var parts []*History
-	partOf := make([]int32, len(h.Opening)) // By root cell.
-	cellIn := make([]int32, len(h.Opening)) // The index of each cell in its partition.
-	for c, v := range h.Opening {
+	partOf := make([]int32, len(h.Initial)) // By root cell.
+	cellIn := make([]int32, len(h.Initial)) // The index of each cell in its partition.
+	for c, v := range h.Initial {
 		r := root(int32(c))
 		if r == int32(c) { // A root is the least cell of its set, so it comes first.
 			partOf[r] = int32(len(parts))
 			parts = append(parts, &History{From: h.From, User: h.User, ctx: h.ctx})
 		}
 		p := parts[partOf[r]]
-		cellIn[c] = int32(len(p.Opening))
-		p.Opening, p.Whole = append(p.Opening, v), append(p.Whole, int32(c))
+		cellIn[c] = int32(len(p.Initial))
+		p.Initial, p.GlobalCells = append(p.Initial, v), append(p.GlobalCells, int32(c))
 	}
 	opIn := make([]int32, len(h.Ops))
 	for i := range h.Ops {
@@ -321,10 +321,10 @@ func (h *History) split(root func(int32) int32) []*History {
 		opIn[i] = int32(len(p.Ops))
 		p.Ops = append(p.Ops, o)
 	}
-	for _, m := range h.Moments {
+	for _, m := range h.Endpoints {
 		p := parts[partOf[root(h.Ops[m.Op].Program[0].Cell)]]
 		m.Op = opIn[m.Op]
-		p.Moments = append(p.Moments, m)
+		p.Endpoints = append(p.Endpoints, m)
 	}
 	return slices.DeleteFunc(parts, func(p *History) bool { return len(p.Ops) == 0 })
 }
@@ -350,8 +350,8 @@ func Written(ops []Operation) map[Content]bool {
 
 // With returns a history of other operations on the same cells.
 func (h *History) With(ops []Operation) *History {
-	other := NewHistory(h.Opening, ops)
-	other.From, other.User, other.Whole, other.ctx = h.From, h.User, h.Whole, h.ctx
+	other := NewHistory(h.Initial, ops)
+	other.From, other.User, other.GlobalCells, other.ctx = h.From, h.User, h.GlobalCells, h.ctx
 	return other
 }
 

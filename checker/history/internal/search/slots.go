@@ -17,21 +17,21 @@ const manyCells = 64
 // before all on the second. That doubles the times, so they must be a file's, which count events.
 // Mutant history-cell-shared-early frees a slot too soon.
 func (h *History) withSharedCells() *History {
-	if len(h.Opening) < manyCells || h.User != nil || h.From == nil {
+	if len(h.Initial) < manyCells || h.User != nil || h.From == nil {
 		return h
 	}
-	ends := slices.Repeat([]int64{math.MinInt64}, len(h.Opening)) // By cell: its last return.
+	ends := slices.Repeat([]int64{math.MinInt64}, len(h.Initial)) // By cell: its last return.
 	for i := range h.Ops {
 		for _, in := range h.Ops[i].Program {
 			ends[in.Cell] = max(ends[in.Cell], h.Ops[i].End())
 		}
 	}
-	var opening []int64
+	var initial []int64
 	var free []int32 // Cells whose lifetime is over, and whose slot is not reused yet.
-	slots := slices.Repeat([]int32{-1}, len(h.Opening))
-	retired := make([]bool, len(h.Opening))
+	slots := slices.Repeat([]int32{-1}, len(h.Initial))
+	retired := make([]bool, len(h.Initial))
 	ops := make([]Operation, 0, len(h.Ops))
-	for _, m := range h.Moments {
+	for _, m := range h.Endpoints {
 		o := h.Ops[m.Op]
 		for _, in := range o.Program {
 			switch c := in.Cell; {
@@ -39,9 +39,9 @@ func (h *History) withSharedCells() *History {
 				retired[c], free = true, append(free, c)
 			case slots[c] >= 0:
 			case len(free) == 0:
-				slots[c], opening = int32(len(opening)), append(opening, h.Opening[c])
+				slots[c], initial = int32(len(initial)), append(initial, h.Initial[c])
 			default:
-				reset := Operation{ID: -1, Program: Program{Assign.On(slots[free[0]], h.Opening[c])}}
+				reset := Operation{ID: -1, Program: Program{Assign.On(slots[free[0]], h.Initial[c])}}
 				reset.Call, reset.Return = 2*ends[free[0]]+1, 2*ends[free[0]]+1
 				slots[c], free, ops = slots[free[0]], free[1:], append(ops, reset)
 			}
@@ -54,7 +54,7 @@ func (h *History) withSharedCells() *History {
 			ops = append(ops, o)
 		}
 	}
-	shared := NewHistory(opening, ops)
+	shared := NewHistory(initial, ops)
 	shared.ctx = h.ctx
 	return shared
 }

@@ -16,11 +16,11 @@ func (c *anyCounter) Add(op *Op) error {
 }
 
 // Result implements Checker.
-func (c *anyCounter) Answer() Answer {
+func (c *anyCounter) Result() Result {
 	if c.marked {
-		return c.finalSum.Answer()
+		return c.finalSum.Result()
 	}
-	return c.bounds.Answer()
+	return c.bounds.Result()
 }
 
 // Name implements CounterChecker.

@@ -67,17 +67,17 @@ func long(workload string, n int, yield func(*workloads.Op)) {
 // BenchmarkLong measures the time and the memory that a workload needs for each operation.
 func BenchmarkLong(b *testing.B) {
 	const n = 1_000_001
-	for _, name := range slices.Sorted(maps.Keys(judges)) {
+	for _, name := range slices.Sorted(maps.Keys(checkers)) {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				var before, after runtime.MemStats
 				runtime.GC()
 				runtime.ReadMemStats(&before)
-				j := judges[name]()
+				j := checkers[name]()
 				long(name, n, func(op *workloads.Op) { require.NoError(b, j.Add(op)) })
 				runtime.GC()
 				runtime.ReadMemStats(&after)
-				answer := j.Answer()
+				answer := j.Result()
 				require.Equal(b, mc.Holds, answer.Verdict, "%+v", answer)
 				b.ReportMetric(float64(after.HeapAlloc-before.HeapAlloc)/n, "bytes-kept/operation")
 			}

@@ -24,9 +24,9 @@ func (e *echo) Add(op *Op) error {
 }
 
 // Result implements Checker.
-func (e *echo) Answer() Answer {
+func (e *echo) Result() Result {
 	if e.answered == 0 {
 		return unknown("no operation succeeded")
 	}
-	return e.wrong.answer()
+	return e.wrong.result()
 }

@@ -52,7 +52,7 @@ func (s *finalSet) Add(op *Op) error {
 }
 
 // Result implements Checker.
-func (s *finalSet) Answer() Answer {
+func (s *finalSet) Result() Result {
 	if s.last.call == 0 {
 		return unknown("no read succeeded")
 	}
@@ -76,13 +76,13 @@ func (s *finalSet) Answer() Answer {
 			}
 		}
 	}
-	answer := wrong.answer()
+	answer := wrong.result()
 	if answer.Verdict == mc.Holds && !shown {
 		return unknown("no value was acknowledged before the final read began on line %d", s.last.line)
 	}
 	if later > 0 {
 		answer.Notes = append(answer.Notes, fmt.Sprintf("Not checked: %s acknowledged after the final "+
-			"read began.", events.Counted(later, "value")))
+			"read began.", events.Plural(later, "value")))
 	}
 	return answer
 }

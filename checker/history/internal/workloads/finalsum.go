@@ -67,7 +67,7 @@ func readingOf(op *Op) (r reading, answered bool, err error) {
 const idle = "no addition was acknowledged, so a counter that always returns 0 would also pass"
 
 // Result implements Checker.
-func (s *finalSum) Answer() Answer {
+func (s *finalSum) Result() Result {
 	switch {
 	case !s.marked:
 		return unknown("no read is marked as final; --model counter checks all reads")
@@ -86,7 +86,7 @@ func (s *finalSum) Answer() Answer {
 			unclear++
 		}
 	}
-	answer := wrong.answer()
+	answer := wrong.result()
 	switch {
 	case answer.Verdict == mc.Violated:
 		return answer

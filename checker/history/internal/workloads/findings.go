@@ -56,14 +56,14 @@ func (f *findings) sentences() []string {
 }
 
 // result returns a violation if there are findings, and otherwise a pass.
-func (f *findings) answer() Answer {
+func (f *findings) result() Result {
 	if why := f.sentences(); why != nil {
-		return Answer{Verdict: mc.Violated, Why: why, Lines: f.lines}
+		return Result{Verdict: mc.Violated, Why: why, Lines: f.lines}
 	}
-	return Answer{Verdict: mc.Holds}
+	return Result{Verdict: mc.Holds}
 }
 
 // unknown returns an Unknown result with its reason.
-func unknown(format string, args ...any) Answer {
-	return Answer{Reason: fmt.Sprintf(format, args...)}
+func unknown(format string, args ...any) Result {
+	return Result{Reason: fmt.Sprintf(format, args...)}
 }

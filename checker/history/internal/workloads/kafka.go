@@ -285,7 +285,7 @@ func (k *kafka) commitObserved() {
 }
 
 // Result implements Checker.
-func (k *kafka) Answer() Answer {
+func (k *kafka) Result() Result {
 	for _, c := range k.clients {
 		k.leave(c)
 	}
@@ -296,12 +296,12 @@ func (k *kafka) Answer() Answer {
 			if !k.chosen {
 				l.polled = max(l.polled, k.polled)
 			}
-			unseen, polled := l.judge(&k.wrong)
+			unseen, polled := l.check(&k.wrong)
 			late, seen = late+unseen, seen+polled
 		}
-		k.rings()
+		k.findCycles()
 	}
-	answer := k.wrong.answer()
+	answer := k.wrong.result()
 	switch {
 	case answer.Verdict == mc.Violated:
 		return answer
@@ -315,7 +315,7 @@ func (k *kafka) Answer() Answer {
 		return unknown("no poll began after a message was acknowledged")
 	case late > 0:
 		answer.Notes = append(answer.Notes, fmt.Sprintf("Not checked: %s acknowledged after the last "+
-			"poll of the key began.", events.Counted(late, "message")))
+			"poll of the key began.", events.Plural(late, "message")))
 	}
 	return answer
 }

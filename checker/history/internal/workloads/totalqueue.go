@@ -69,7 +69,7 @@ func (q *totalQueue) take(op *Op, value []byte) {
 }
 
 // Result implements Checker.
-func (q *totalQueue) Answer() Answer {
+func (q *totalQueue) Result() Result {
 	var wrong, lost findings
 	missing, twice, again := 0, 0, 0
 	for n := range q.of {
@@ -93,25 +93,25 @@ func (q *totalQueue) Answer() Answer {
 	if q.crashed == 0 {
 		wrong.join(&lost)
 	}
-	answer := wrong.answer()
+	answer := wrong.result()
 	switch {
 	case answer.Verdict == mc.Violated:
 		if q.open > 0 && missing > 0 {
 			answer.Why = append(answer.Why, fmt.Sprintf("%s with an indeterminate outcome may have taken "+
-				"values, which also count as lost.", events.Counted(q.open, "dequeue")))
+				"values, which also count as lost.", events.Plural(q.open, "dequeue")))
 		}
 		return answer
 	case missing > 0:
 		return unknown("%s never dequeued, but the drain of line %d is indeterminate and may have "+
 			"taken them",
-			events.Counted(missing, "value"), q.crashed)
+			events.Plural(missing, "value"), q.crashed)
 	case !q.shown:
 		return unknown("no enqueue was acknowledged, so nothing had to be dequeued")
 	}
 	if twice > 0 {
 		answer.Notes = append(answer.Notes, fmt.Sprintf("Duplicate delivery: %s dequeued more often "+
 			"than enqueued, such as %s on line %d.",
-			events.Counted(twice, "value"), q.values.text(again), q.of[again].out))
+			events.Plural(twice, "value"), q.values.text(again), q.of[again].out))
 	}
 	return answer
 }

@@ -25,9 +25,9 @@ func (u *uniqueIDs) Add(op *Op) error {
 }
 
 // Result implements Checker.
-func (u *uniqueIDs) Answer() Answer {
+func (u *uniqueIDs) Result() Result {
 	if len(u.lines) == 0 {
 		return unknown("no ID was generated")
 	}
-	return u.wrong.answer()
+	return u.wrong.result()
 }

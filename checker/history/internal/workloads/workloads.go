@@ -51,7 +51,7 @@ type Op struct {
 }
 
 // A Result is the verdict on a history, with its explanation.
-type Answer struct {
+type Result struct {
 	Verdict mc.Verdict
 	Reason  string   // Why the verdict is Unknown, else empty.
 	Why     []string // Why the history is Violated, a sentence each.
@@ -60,12 +60,12 @@ type Answer struct {
 }
 
 // A Checker checks one history.
-type Judge interface {
+type Checker interface {
 	// Add receives a completed operation. Those that never completed come last. It returns an
 	// *InputError for a value of the wrong type.
 	Add(op *Op) error
 	// Result returns the verdict, after all operations were added.
-	Answer() Answer
+	Result() Result
 }
 
 // An InputError reports a value of the wrong type.
@@ -82,34 +82,34 @@ func inputErrorf(line Line, format string, args ...any) error {
 }
 
 // Echo checks that each response repeats its request.
-func Echo() Judge { return &echo{} }
+func Echo() Checker { return &echo{} }
 
 // UniqueIDs checks that no ID is generated twice.
-func UniqueIDs() Judge { return &uniqueIDs{} }
+func UniqueIDs() Checker { return &uniqueIDs{} }
 
 // Delivery checks that final reads contain every acknowledged value.
-func Arrivals() Judge { return &arrivals{} }
+func Delivery() Checker { return &delivery{} }
 
 // FinalSet checks the final read of a set.
-func FinalSet() Judge { return &finalSet{} }
+func FinalSet() Checker { return &finalSet{} }
 
 // FinalSum checks that the final reads of a counter are possible sums.
-func FinalSum() Judge { return &finalSum{} }
+func FinalSum() Checker { return &finalSum{} }
 
 // Bounds checks that each read of a counter lies between its lower and upper bound.
-func Bounds() Judge { return &bounds{} }
+func Bounds() Checker { return &bounds{} }
 
 // A CounterChecker checks a counter whose workload was not specified.
-type CounterJudge interface {
-	Judge
+type CounterChecker interface {
+	Checker
 	Name() string // The workload that the operations imply.
 }
 
 // AnyCounter is FinalSum if reads are marked as final, and Bounds otherwise.
-func AnyCounter() CounterJudge { return &anyCounter{} }
+func AnyCounter() CounterChecker { return &anyCounter{} }
 
 // TotalQueue checks that every enqueued value is dequeued.
-func TotalQueue() Judge { return &totalQueue{} }
+func TotalQueue() Checker { return &totalQueue{} }
 
 // Kafka checks that logs are ordered and complete.
-func Kafka() Judge { return newKafka() }
+func Kafka() Checker { return newKafka() }

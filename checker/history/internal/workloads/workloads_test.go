@@ -15,12 +15,12 @@ import (
 )
 
 // checkers returns the checker of each workload.
-var judges = map[string]func() workloads.Judge{
-	"echo": workloads.Echo, "unique-ids": workloads.UniqueIDs, "broadcast": workloads.Arrivals,
-	"g-set": workloads.Arrivals, "final-set": workloads.FinalSet, "g-counter": workloads.FinalSum,
+var checkers = map[string]func() workloads.Checker{
+	"echo": workloads.Echo, "unique-ids": workloads.UniqueIDs, "broadcast": workloads.Delivery,
+	"g-set": workloads.Delivery, "final-set": workloads.FinalSet, "g-counter": workloads.FinalSum,
 	"pn-counter": workloads.FinalSum, "counter": workloads.Bounds,
 	"total-queue": workloads.TotalQueue, "kafka": workloads.Kafka,
-	"any counter": func() workloads.Judge { return workloads.AnyCounter() },
+	"any counter": func() workloads.Checker { return workloads.AnyCounter() },
 }
 
 // runChecker runs a workload on events, one per line: the process, then an operation or an outcome,
@@ -30,14 +30,14 @@ var judges = map[string]func() workloads.Judge{
 //	0 ok
 //	1 read!
 //	1 ok [5]
-func judge(t *testing.T, workload, events string) workloads.Answer {
+func runChecker(t *testing.T, workload, events string) workloads.Result {
 	t.Helper()
-	j := judges[workload]()
+	j := checkers[workload]()
 	feed(t, j, events)
-	return j.Answer()
+	return j.Result()
 }
 
-func feed(t *testing.T, j workloads.Judge, events string) {
+func feed(t *testing.T, j workloads.Checker, events string) {
 	t.Helper()
 	running := map[int]*workloads.Op{}
 	end := func(op *workloads.Op) {
@@ -92,7 +92,7 @@ func check(t *testing.T, workload string, verdicts []verdict) {
 	t.Helper()
 	for _, v := range verdicts {
 		t.Run(v.name, func(t *testing.T) {
-			answer := judge(t, workload, v.events)
+			answer := runChecker(t, workload, v.events)
 			require.Equal(t, v.want, answer.Verdict, "%+v", answer)
 			said := strings.Join(append(answer.Why, answer.Notes...), "\n")
 			if v.want == mc.Unknown {

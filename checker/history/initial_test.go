@@ -1,0 +1,418 @@
+package history
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/explain"
+	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/search"
+)
+
+// assumed checks events without a given initial state.
+func assumed(t testing.TB, model models.Model, all []events.Event) (*search.History, search.Result) {
+	t.Helper()
+	l, err := models.NewLoader(model)
+	require.NoError(t, err)
+	l.Assume = true
+	for i := range all {
+		require.NoError(t, l.Event(&all[i]))
+	}
+	h, err := l.History()
+	require.NoError(t, err)
+	r := check(t, h)
+	return h, r
+}
+
+// register builds events from lines such as "0 write 1" (an invocation), "0 ok" and "1 ok 3".
+func register(t testing.TB, text string) (all []events.Event) {
+	t.Helper()
+	calls := map[int]events.Event{}
+	for i, step := range strings.Split(text, ", ") {
+		var process int
+		var word string
+		rest := strings.SplitN(step, " ", 3)
+		require.GreaterOrEqual(t, len(rest), 2, step)
+		_, err := fmt.Sscan(step, &process, &word)
+		require.NoError(t, err)
+		e := events.Event{Process: process, Time: int64(i), Line: i + 1}
+		if len(rest) == 3 {
+			e.Value = []byte(rest[2])
+		}
+		switch word {
+		case "ok", "fail", "info":
+			e.F = calls[process].F
+			e.Type = map[string]events.EventType{"ok": events.OK, "fail": events.Fail, "info": events.Info}[word]
+		default:
+			e.F, e.Type = word, events.Invoke
+			calls[process] = e
+		}
+		all = append(all, e)
+	}
+	return all
+}
+
+func TestInitialRegisterValueIsInferred(t *testing.T) {
+	for _, tt := range []struct {
+		name, events string
+		want         checker.Verdict
+		opening      string // In the report; empty: nothing was assumed.
+	}{
+		{"a first read", "0 read, 0 ok 0", checker.Holds, "register=0 (line 1)"},
+		{"a first cas", "0 cas [0,1], 0 ok, 1 read, 1 ok 1", checker.Holds, "register=0 (line 1)"},
+		{"null", "0 read, 0 ok null, 0 read, 0 ok 5", checker.Violated, ""},
+		{"a value that was never written", "0 read, 0 ok 7", checker.Unknown, ""},
+		{"one that is written later", "0 read, 0 ok 7, 1 write 7, 1 ok", checker.Unknown, ""},
+		{"and lost", "0 read, 0 ok 7, 0 read, 0 ok 5", checker.Violated, "register=7 (line 1)"},
+		{"two values", "0 read, 0 ok 0, 0 read, 0 ok 5", checker.Violated, "register=0 (line 1)"},
+		{"a failed write", "0 write 5, 0 fail, 1 read, 1 ok 5", checker.Violated, ""},
+		{
+			"a failed cas", "0 cas [1,0], 0 fail, 1 read, 1 ok 0, 1 cas [0,2], 1 ok, 1 read, 1 ok 2",
+			checker.Holds, "register=0 (line 3)",
+		},
+		{"a running write", "0 write 5, 1 read, 1 ok 5, 0 ok", checker.Holds, ""},
+		{
+			"a write that fails later", "0 write 5, 1 read, 1 ok 5, 0 fail, 1 read, 1 ok 5",
+			checker.Unknown, "",
+		},
+		{"after a write", "0 write 5, 0 ok, 1 read, 1 ok 0", checker.Violated, ""},
+		{
+			"begun before a write", "1 read, 0 write 5, 0 ok, 1 ok 0, 1 read, 1 ok 5", checker.Holds,
+			"register=0 (line 1)",
+		},
+		{
+			"a read that saw the first value or a write",
+			"0 write 0, 1 read, 1 ok 0, 2 write 7, 2 ok, 2 read, 2 ok 7, 2 read, 2 ok 0, 0 ok",
+			checker.Unknown, "",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h, r := assumed(t, models.ModelRegister, register(t, tt.events))
+			require.Equal(t, tt.want, r.Verdict, r.Reason)
+			note := explain.ReportOf(h, r).Note
+			if tt.opening == "" {
+				require.Empty(t, note)
+			} else {
+				require.Equal(t, "Initial state, inferred from the first reads: "+tt.opening+".", note)
+			}
+		})
+	}
+}
+
+// Random histories of a register that starts as 0 must have the same verdict as with an "open"
+// event, or be Unknown.
+func TestAssumedRegistersHaveTheRightVerdict(t *testing.T) {
+	rng := rand.New(rand.NewPCG(13, 13))
+	count := map[checker.Verdict]int{}
+	for range 3000 {
+		w := workload{clients: 1 + rng.IntN(4), ops: 3 + rng.IntN(8), values: 3, cas: 30 * rng.IntN(2)}
+		ops := w.generate(rng.Uint64())
+		for i := range ops {
+			if ops[i].f != 'w' && ops[i].seen == 0 {
+				ops[i].seen = 1
+			}
+		}
+		if op := &ops[rng.IntN(len(ops))]; op.f != 'w' && rng.IntN(2) == 0 {
+			op.seen = 1 + int64(rng.IntN(3))
+		}
+		all := registerEvents(ops)
+		for i := range all {
+			all[i].Value = bytes.ReplaceAll(all[i].Value, []byte("1"), []byte("0"))
+		}
+		told := append([]events.Event{{Type: events.OK, F: "open", Value: events.Marshal(0)}}, all...)
+		want := Direct(load(t, models.ModelRegister, told), testBudget).Verdict
+		_, r := assumed(t, models.ModelRegister, all)
+		count[r.Verdict]++
+		if want == checker.Holds && r.Verdict == checker.Violated {
+			require.Fail(t, "a right history is called illegal", "%v", ops)
+		}
+		if want == checker.Violated && r.Verdict == checker.Holds {
+			// Then the history must be linearizable for another initial value.
+			other := false
+			for v := range 4 {
+				told[0].Value = events.Marshal(v)
+				other = other || Direct(load(t, models.ModelRegister, told), testBudget).Verdict == checker.Holds
+			}
+			told[0].Value = events.Null()
+			require.True(t, other || Direct(load(t, models.ModelRegister, told), testBudget).Verdict ==
+				checker.Holds, "%v", ops)
+		}
+	}
+	require.Greater(t, count[checker.Holds], 1000)
+	require.Greater(t, count[checker.Violated], 200)
+	require.Less(t, count[checker.Unknown], 200) // Even where a wrong response came first.
+}
+
+// A bank history without initial balances gets the same verdict as with them, and the wrong read is
+// blamed.
+func TestAssumedBanksHaveTheRightVerdict(t *testing.T) {
+	rng := rand.New(rand.NewPCG(14, 14))
+	count := map[checker.Verdict]int{}
+	for range 1500 {
+		data := make([]byte, 20+rng.IntN(150))
+		randomise(rng, data)
+		all := generate(models.ModelBank, data, 1+rng.IntN(4), 12)
+		if len(all) < 2 {
+			continue
+		}
+		want := bruteCheck(models.ModelBank, all)
+		_, r := assumed(t, models.ModelBank, all[1:])
+		count[r.Verdict]++
+		if want == checker.Holds {
+			require.NotEqual(t, checker.Violated, r.Verdict, "%s", all)
+		}
+		if want == checker.Violated && r.Verdict == checker.Holds {
+			var text strings.Builder
+			require.NoError(t, writeJSON(&text, all))
+			require.True(t, someInitialBalances(all), "%v\n%s", r.Checked, &text)
+		}
+	}
+	require.Greater(t, count[checker.Holds], 200)
+	require.Greater(t, count[checker.Violated], 100)
+}
+
+// someInitialBalances reports whether a bank history is linearizable for some initial balances.
+func someInitialBalances(all []events.Event) bool {
+	ops, _ := bruteOps(all)
+	ops = slices.DeleteFunc(ops, func(op *bruteOp) bool { return op.failed })
+	const most = 12
+	for n := range most * most * most {
+		state := map[string]any{
+			"a": float64(n % most), "b": float64(n / most % most), "c": float64(n / most / most),
+		}
+		if bruteSearch(models.ModelBank, state, ops) {
+			return true
+		}
+	}
+	return false
+}
+
+// Twelve transfers are concurrent with the first read, which observes every third of them.
+func TestInitialBalancesAreInferredUnderConcurrency(t *testing.T) {
+	var all []events.Event
+	event := func(process int, kind events.EventType, f, value string) {
+		all = append(all, events.Event{
+			Process: process, Type: kind, F: f, Value: []byte(value), Line: len(all) + 1,
+		})
+	}
+	transfer := func(i int) string { return fmt.Sprintf(`{"from":"a","to":"b","amount":%d}`, 1<<i) }
+	event(99, events.Invoke, "read", "null")
+	saw := 0
+	for i := range 12 {
+		event(i, events.Invoke, "transfer", transfer(i))
+		if i%3 == 0 {
+			saw += 1 << i
+		}
+	}
+	event(99, events.OK, "read", fmt.Sprintf(`{"a":%d,"b":%d}`, 1<<13-saw, saw))
+	for i := range 12 {
+		event(i, events.OK, "transfer", transfer(i))
+	}
+	event(99, events.Invoke, "read", "null")
+	event(99, events.OK, "read", fmt.Sprintf(`{"a":%d,"b":%d}`, 1<<13-(1<<12-1), 1<<12-1))
+	h, r := assumed(t, models.ModelBank, all)
+	require.Equal(t, checker.Holds, r.Verdict)
+	note := explain.ReportOf(h, r).Note
+	require.Contains(t, note, fmt.Sprintf(": a=%d (line 1), b=0 (line 1).", 1<<13))
+}
+
+func TestWrongReadOfABankIsBlamed(t *testing.T) {
+	h, err := models.Read(models.ModelBank, strings.NewReader(strings.Join([]string{
+		`{"process":0,"type":"invoke","f":"read"}`,
+		`{"process":0,"type":"ok","f":"read","value":{"a":491,"b":0}}`,
+		`{"process":0,"type":"invoke","f":"read"}`,
+		`{"process":0,"type":"ok","f":"read","value":{"a":500,"b":0}}`,
+		`{"process":0,"type":"invoke","f":"read"}`,
+		`{"process":0,"type":"ok","f":"read","value":{"a":500,"b":0}}`,
+	}, "\n")))
+	require.NoError(t, err)
+	r := check(t, h)
+	require.Equal(t, []string{
+		"The balances of this read add up to 491, not 500:",
+		`  line 1: process 0: read -> {"a":491,"b":0}`,
+	}, r.Why)
+}
+
+// In Jepsen's registers, nil may be an unknown result. In JSON, null means absent.
+func TestNilReadsAreIgnored(t *testing.T) {
+	write := `{:process 0, :type :invoke, :f :write, :value 1}
+		{:process 0, :type :ok, :f :write, :value 1}
+		`
+	read := `{:process 0, :type :invoke, :f :read, :value nil}
+		{:process 0, :type :ok, :f :read, :value nil}`
+	edn := write + strings.TrimSuffix(read, "nil}") + "1}" + read
+	h, err := models.ReadWith(strings.NewReader(edn), models.Options{Nil: "unknown"})
+	require.NoError(t, err)
+	r := check(t, h)
+	require.Equal(t, checker.Holds, r.Verdict)
+	require.Equal(t, `Ignored 1 read of nil, whose result counts as unknown.`,
+		explain.ReportOf(h, r).Note)
+
+	json := `{"process":0,"type":"invoke","f":"write","value":1}
+		{"process":0,"type":"ok","f":"write","value":1}
+		{"process":0,"type":"invoke","f":"read","value":null}
+		{"process":0,"type":"ok","f":"read","value":null}`
+	h, err = models.Read(models.ModelRegister, strings.NewReader(json))
+	require.NoError(t, err)
+	require.Equal(t, checker.Violated, models.Judge(h, testBudget).Verdict)
+
+	h, err = models.Read(models.ModelRegister, strings.NewReader(read))
+	require.NoError(t, err)
+	require.Equal(t, checker.Unknown, models.Judge(h, testBudget).Verdict)
+}
+
+func TestExplicitInitialState(t *testing.T) {
+	text := `{"process":0,"type":"invoke","f":"read"}
+		{"process":0,"type":"ok","f":"read","value":3}`
+	for initial, want := range map[string]checker.Verdict{
+		"": checker.Unknown, "3": checker.Holds, "4": checker.Violated, "null": checker.Violated,
+		`{"":3}`: checker.Holds,
+	} {
+		h, err := models.ReadOpened(models.ModelRegister, initial, strings.NewReader(text))
+		require.NoError(t, err)
+		require.Equal(t, want, models.Judge(h, testBudget).Verdict, initial)
+	}
+	_, err := models.ReadOpened(models.ModelRegister, "a", strings.NewReader(text))
+	require.EqualError(t, err,
+		`the initial state of a register must be JSON, such as 0, or "a" with its quotes, not "a"`)
+	_, err = models.ReadOpened(models.ModelSet, "3", strings.NewReader(text))
+	require.EqualError(t, err, "a set history always starts empty, so it takes no initial state")
+}
+
+func TestInitialKeyValuesAreInferred(t *testing.T) {
+	for _, tt := range []struct {
+		name, events string
+		want         checker.Verdict
+		opening      string // In the report; empty: nothing was assumed.
+	}{
+		{"first reads", `0 r x 0, 0 r x 0, 0 w y 1, 0 r y 1`, checker.Holds, "x=0 (line 1)"},
+		{"two keys", `0 r x 0, 0 r y 0`, checker.Holds, "x=0 (line 1), y=0 (line 3)"},
+		{"a single read", `0 r x 7, 0 w x 1, 0 r x 1`, checker.Violated, ""},
+		{"written again", `0 r x 0, 0 r x 0, 0 w x 1, 0 w x 0, 0 r x 0`, checker.Holds, "x=0 (line 1)"},
+		{"another key is empty", `0 r y null, 0 r x 0`, checker.Violated, ""},
+		{"after a write", `0 w x 1, 0 r x 2`, checker.Violated, ""},
+		{"a lost value", `0 r x 0, 0 r x 0, 0 w x 1, 0 r x null`, checker.Violated, "x=0 (line 1)"},
+		{"a stale read", `0 r x 0, 0 r x 0, 0 w x 1, 0 r x 0`, checker.Violated, "x=0 (line 1)"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var all []events.Event
+			for _, step := range strings.Split(tt.events, ", ") {
+				part := strings.Fields(step)
+				asked := part[3]
+				if part[1] == "r" {
+					asked = "null"
+				}
+				for i, value := range []string{asked, part[3]} {
+					all = append(all, events.Event{
+						Line: len(all) + 1, Type: []events.EventType{events.Invoke, events.OK}[i], F: "txn",
+						Value: fmt.Appendf(nil, `[["%s","%s",%s]]`, part[1], part[2], value),
+					})
+				}
+			}
+			h, r := assumed(t, models.ModelKV, all)
+			require.Equal(t, tt.want, r.Verdict, r.Reason)
+			if tt.opening == "" {
+				require.Empty(t, explain.ReportOf(h, r).Note)
+				return
+			}
+			want := "Initial state, inferred from the first reads: " + tt.opening + "."
+			require.Equal(t, want, explain.ReportOf(h, r).Note)
+		})
+	}
+}
+
+// In a file, a value that no transaction wrote may be an initial value or a bug. The user can say
+// which.
+func TestUnwrittenInitialValueInFileIsUnknown(t *testing.T) {
+	const text = `
+		{"process":0,"type":"invoke","f":"txn","value":[["r","x",null],["w","y",1]]}
+		{"process":0,"type":"ok","f":"txn","value":[["r","x",7],["w","y",1]]}
+		{"process":0,"type":"invoke","f":"txn","value":[["r","x",null]]}
+		{"process":0,"type":"ok","f":"txn","value":[["r","x",7]]}`
+	for _, c := range []struct {
+		text, initial string
+		want          checker.Verdict
+	}{
+		{text, "", checker.Unknown},
+		{text, "7", checker.Holds},
+		{text, "null", checker.Violated},
+		{strings.ReplaceAll(text, "7", "0"), "", checker.Holds},
+	} {
+		h, err := ReadOpened(ModelKV, c.initial, strings.NewReader(c.text))
+		require.NoError(t, err)
+		r := h.Judge(testBudget)
+		for l := ReadCommitted; l <= StrictSerializable; l++ {
+			require.Equal(t, c.want, r.At(l).Verdict, "%q: %v", c.initial, l)
+		}
+		if c.want == checker.Unknown {
+			require.Contains(t, r.At(ReadCommitted).Reason, "pass --initial 7 if that was its initial value")
+		}
+	}
+}
+
+// If all keys start as 9, a read of 9 means what a read of null means if they start empty. So both
+// histories have the same verdict at each level, and no assumption makes one of them a violation.
+func TestInitialValueDoesNotChangeLevels(t *testing.T) {
+	rng := rand.New(rand.NewPCG(16, 16))
+	count := map[checker.Verdict]int{}
+	data := make([]byte, 80)
+	for range 1500 {
+		randomise(rng, data)
+		all := generate(models.ModelKV, data, 3, 6)
+		if len(all) == 0 {
+			continue
+		}
+		want := models.Judge(load(t, models.ModelKV, all), testBudget)
+		began := slices.Clone(all)
+		for i := range began {
+			if began[i].Type == events.OK {
+				began[i].Value = []byte(strings.ReplaceAll(string(began[i].Value), "null", "9"))
+			}
+		}
+		told := append([]events.Event{{Type: events.OK, F: "open", Value: events.Marshal(9)}}, began...)
+		got := check(t, load(t, models.ModelKV, told))
+		require.Equal(t, want.Verdict, got.Verdict, "%s", told)
+		require.Equal(t, search.LevelVerdicts(want), search.LevelVerdicts(got), "%s", told)
+		count[want.Verdict]++
+		seen := 0
+		for _, e := range began {
+			if e.Type == events.OK && strings.Contains(string(e.Value), ",9]") {
+				seen++
+			}
+		}
+		if _, r := assumed(t, models.ModelKV, began); want.Verdict == checker.Holds && seen != 1 {
+			require.NotEqual(t, checker.Violated, r.Verdict, "%s", began)
+		}
+	}
+	require.Greater(t, min(count[checker.Holds], count[checker.Violated]), 200, count)
+}
+
+// Concatenated client logs look like a violation if they have no timestamps.
+func TestConcatenatedLogsNeedTimestamps(t *testing.T) {
+	const client0 = `{"process":0,"type":"invoke","f":"write","value":1}
+{"process":0,"type":"ok","f":"write","value":1}
+{"process":0,"type":"invoke","f":"write","value":2}
+{"process":0,"type":"ok","f":"write","value":2}
+`
+	const client1 = `{"process":1,"type":"invoke","f":"read"}
+{"process":1,"type":"ok","f":"read","value":1}
+`
+	for text, want := range map[string]bool{
+		client0 + client1:           true,
+		client1 + client0 + client1: false,
+	} {
+		h, err := models.ReadOpened(models.ModelRegister, "", strings.NewReader(text))
+		require.NoError(t, err)
+		r := models.Judge(h, testBudget)
+		require.Equal(t, checker.Violated, r.Verdict)
+		require.Equal(t, want, strings.Contains(explain.ReportOf(h, r).Note, "add timestamps"), text)
+	}
+}

@@ -1,0 +1,188 @@
+package explain
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"html"
+	"io"
+	"math"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/search"
+)
+
+// maxDrawnOps is the most operations that a timeline shows.
+const maxDrawnOps = 30
+
+// minBarText is the least number of characters that a bar shows.
+const minBarText = 50
+
+// page is a format string for the title, the timeline, the legend and the report. Its colors follow
+// the browser's light or dark mode.
+//
+//go:embed timeline.html
+var page string
+
+// A bar is an operation or a fault in the timeline. Its times are event indexes.
+type bar struct {
+	process  int
+	from, to int64
+	class    string
+	text     string
+	title    string // The tooltip.
+}
+
+// Draw implements history.History.Draw.
+func Draw(h *search.History, w io.Writer, r search.Result) error {
+	var text strings.Builder
+	if err := ReportOf(h, r).WriteText(&text); err != nil {
+		return err
+	}
+	title, rest, _ := strings.Cut(text.String(), "\n")
+	bars := bars(h, r)
+	from, to := int64(math.MaxInt64), int64(0)
+	for _, b := range bars {
+		from, to = min(from, b.from), max(to, b.from+1)
+		if b.to < math.MaxInt64 {
+			to = max(to, b.to+1)
+		}
+	}
+	bars = slices.Concat(faults(h, bars), bars)
+	var ends []int64
+	for i := range bars {
+		bars[i].from, bars[i].to = max(bars[i].from, from), min(bars[i].to, to)
+		ends = append(ends, bars[i].from, bars[i].to)
+	}
+	slices.Sort(ends)
+	ends = slices.Compact(ends)
+	var chart strings.Builder
+	row, lane := 0, math.MinInt
+	for _, b := range bars {
+		if b.process != lane {
+			lane = b.process
+			row++
+			name := models.Client(h, lane)
+			if lane == events.Nemesis {
+				name = "faults"
+			}
+			fmt.Fprintf(&chart, `<b style="grid-area:%d/1">%s</b>`, row, html.EscapeString(name))
+			fmt.Fprintf(&chart, `<i style="grid-area:%d/2/auto/%d"></i>`+"\n", row, len(ends)+1)
+		}
+		column := func(time int64) int {
+			i, _ := slices.BinarySearch(ends, time)
+			return i + 2
+		}
+		// A bar is at least as wide as the beginning of its text, and shows more if it is wider.
+		fmt.Fprintf(&chart, `<span class="%s" style="grid-area:%d/%d/auto/%d" `+
+			`title="%s" data-least="%s">`+
+			"<bdi>%s</bdi></span>\n", b.class, row, column(b.from), column(b.to),
+			html.EscapeString(b.title), html.EscapeString(events.Clip(b.text, minBarText)),
+			html.EscapeString(b.text))
+	}
+	legend := ""
+	if r.About != nil {
+		legend = "The highlighted operations conflict."
+	} else if r.Stuck >= 0 {
+		legend = "The red operation cannot be linearized after the numbered ones."
+	}
+	_, err := fmt.Fprintf(w, page, html.EscapeString(title), &chart, legend, html.EscapeString(rest))
+	return err
+}
+
+// bars returns the operations to draw, by process.
+func bars(h *search.History, r search.Result) []bar {
+	about := r.About
+	if about == nil && r.Stuck >= 0 {
+		short, ok := search.Within(h, func() *search.History { return h.Shrink(r, search.ExplainSteps) })
+		if !ok {
+			short = &search.History{Ops: []search.Operation{{ID: r.Stuck}}}
+		}
+		for _, o := range short.Ops {
+			about = append(about, o.ID)
+		}
+		order := append(slices.Clone(r.Prefix), r.Stuck)
+		slices.SortFunc(about, func(a, b int) int {
+			return cmp.Compare(slices.Index(order, a), slices.Index(order, b))
+		})
+	}
+	all := h.Ops
+	if models.SourceOf(h) != nil { // Include the failed operations.
+		all = make([]search.Operation, len(models.SourceOf(h).Calls))
+		for i, c := range models.SourceOf(h).Calls {
+			all[i] = search.Operation{Span: c.Span(), ID: c.ID}
+			if c.Outcome == events.Fail {
+				all[i].Open, all[i].Return = false, int64(c.End)
+			}
+		}
+	}
+	var last search.Operation // The timeline is centered on it.
+	if len(about) > 0 {
+		last = all[slices.IndexFunc(all, func(o search.Operation) bool {
+			return o.ID == about[len(about)-1]
+		})]
+	}
+	far := func(o search.Operation) int64 {
+		if slices.Contains(about, o.ID) {
+			return -1
+		}
+		if o.Open { // Otherwise old indeterminate operations would fill the timeline.
+			o.Return = o.Call
+		}
+		return max(0, o.Call-last.End(), last.Call-o.Return)
+	}
+	all = slices.SortedStableFunc(slices.Values(all), func(a, b search.Operation) int {
+		return cmp.Compare(far(a), far(b))
+	})
+	bars := make([]bar, min(len(all), maxDrawnOps))
+	for i := range bars {
+		s := &all[i]
+		b := bar{
+			process: s.Process, from: s.Call, to: s.End(), title: models.Describe(h, s.ID),
+			text: events.Clip(models.Label(h, s.ID), events.LongText),
+		}
+		if n := slices.Index(about, s.ID); n >= 0 {
+			b.class = "part"
+			b.text = fmt.Sprintf("%d: %s", n+1, b.text)
+		}
+		if s.ID == r.Stuck && r.About == nil {
+			b.class = "stuck"
+		}
+		if s.Open {
+			b.class += " open"
+		}
+		bars[i] = b
+	}
+	slices.SortFunc(bars, func(a, b bar) int {
+		return cmp.Or(cmp.Compare(a.process, b.process), cmp.Compare(a.from, b.from))
+	})
+	return bars
+}
+
+// faults returns the nemesis events that were in force during the drawn operations.
+func faults(h *search.History, during []bar) []bar {
+	if models.SourceOf(h) == nil {
+		return nil
+	}
+	var bars []bar
+	for i, f := range models.SourceOf(h).Faults {
+		b := bar{process: events.Nemesis, from: int64(f.At), to: math.MaxInt64, class: "fault", text: f.F}
+		if i+1 < len(models.SourceOf(h).Faults) {
+			b.to = int64(models.SourceOf(h).Faults[i+1].At)
+		}
+		if !events.IsNull(f.Value) {
+			b.text += " " + string(f.Value)
+		}
+		b.text = events.Clip(b.text, events.LongText)
+		b.title = b.text
+		if slices.ContainsFunc(during, func(o bar) bool {
+			return b.from < o.to && o.from < b.to && (o.to < math.MaxInt64 || b.from <= o.from)
+		}) {
+			bars = append(bars, b)
+		}
+	}
+	return bars
+}

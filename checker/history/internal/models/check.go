@@ -1,0 +1,166 @@
+package models
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/isolation"
+	"paxoscommit/checker/history/internal/search"
+	"paxoscommit/checker/mc"
+)
+
+// Check runs Judge, and cross-checks its verdict.
+func Check(h *search.History, budget int) (search.Result, error) {
+	r, err := h.Confirm(Judge(h, budget))
+	if h.User != nil {
+		if wrong := h.User.Panic.Load(); wrong != nil {
+			return search.Result{Steps: r.Steps, Stuck: -1}, *wrong
+		}
+	}
+	return r, err
+}
+
+// Judge implements history.History.Judge.
+func Judge(h *search.History, budget int) search.Result {
+	return h.WithDeadline(func() search.Result { return checkInterpretations(h, budget) })
+}
+
+// checkAssumptions returns Unknown if no operation succeeded, or if the verdict depends on an
+// initial state that was not given. For example, the first read returns 7, and no operation wrote
+// 7.
+func checkAssumptions(h *search.History, budget int) search.Result {
+	if s := SourceOf(h); s != nil && s.Model.HasRule() {
+		return workloadResult(s)
+	}
+	if s := SourceOf(h); !Succeeded(h) && s != nil && s.unknownReads > 0 {
+		return search.Result{Stuck: -1, Reason: s.unchecked()}
+	} else if !Succeeded(h) {
+		return search.Result{Stuck: -1, Reason: "no operation succeeded, so nothing was checked"}
+	}
+	r := checkHistory(h, budget)
+	if SourceOf(h) == nil {
+		return r
+	}
+	if doubt := SourceOf(h).initialDoubt(); doubt != "" {
+		r = withDoubt(r, doubt)
+	}
+	switch r.Verdict {
+	case mc.Unknown:
+		return r
+	case mc.Holds:
+		if !SourceOf(h).saw {
+			r.Reason = "nothing was read, so the pass is vacuous"
+		}
+		return r
+	case mc.Violated:
+	}
+	if SourceOf(h).balancesUnknown {
+		return search.Result{
+			Steps: r.Steps, Stuck: -1, Reason: "the reads do not determine the initial balances: give " +
+				"them in an \"open\" event, or with --initial",
+		}
+	}
+	if other, ok := alternativeInitial(h, r, budget); ok {
+		return search.Result{Steps: r.Steps, Stuck: -1, Reason: fmt.Sprintf(
+			"the verdict depends on the initial value, which line %d may have read: pass --initial %s or "+
+				"--initial null", other.line, SourceOf(h).initialFlag(other))}
+	}
+	return r
+}
+
+// unchecked returns the reason for a history in which no read was checked.
+func (s *Source) unchecked() string {
+	if s.unknownReads > 0 {
+		return "every read returned nil or no result, so nothing was checked: pass --nil absent if nil " +
+			"means that the register was empty"
+	}
+	return "no read succeeded, so nothing was checked"
+}
+
+// withDoubt weakens a result whose inferred initial values may be a bug: neither the history nor
+// any isolation level is then known to hold.
+func withDoubt(r search.Result, doubt string) search.Result {
+	levels := search.LevelsOf(r)
+	if levels != nil {
+		all := *levels
+		all.Holds, all.Doubt = 0, doubt
+		levels = &all
+	}
+	if r.Verdict == mc.Holds {
+		r = search.Result{Steps: r.Steps, Stuck: -1, Reason: doubt}
+	}
+	return search.WithLevels(r, levels)
+}
+
+func checkHistory(h *search.History, budget int) search.Result {
+	if SourceOf(h) == nil || Table[SourceOf(h).Model].Monitor == nil || h.GlobalCells != nil {
+		r := h.Search(budget)
+		if SourceOf(h) != nil && SourceOf(h).Pruned > 0 {
+			r = search.AfterZones(r, SourceOf(h).Pruned)
+		}
+		return r
+	}
+	r := monitorThenSearch(h, budget)
+	// Most histories need little search for a version order, or are easier for the general checkers.
+	// So that search gets the larger budget of a long history only now.
+	levels := search.LevelsOf(r)
+	if levels != nil && levels.Doubt == "" && h.Budget(budget) > budget &&
+		levels.Verdict(min(levels.Holds+1, isolation.StrictSerializable)) == mc.Unknown {
+		again := Table[SourceOf(h).Model].Monitor(h, h.Budget(budget))
+		if r.Verdict == mc.Unknown && again.Verdict != mc.Unknown {
+			return h.CheckedBy(again.Checked, again)
+		}
+		r = search.WithLevels(r, withStrongest(search.LevelsOf(again), r.Verdict))
+	}
+	if r.Verdict == mc.Unknown && levels != nil && levels.Doubt == "" {
+		r.Reason = search.VersionOrderBudget
+	}
+	return r
+}
+
+// monitorThenSearch runs the model's monitor, and then the general checkers if it has no verdict.
+func monitorThenSearch(h *search.History, budget int) search.Result {
+	r := Table[SourceOf(h).Model].Monitor(h, budget)
+	if r.Verdict == mc.Unknown {
+		levels := search.LevelsOf(r)
+		if r = h.Search(budget); r.Verdict == mc.Unknown && SourceOf(h).Model == ModelBank &&
+			!SourceOf(h).balancesUnknown {
+			r.Reason += "; however, every read of all accounts has the right total"
+		}
+		return search.WithLevels(r, withStrongest(levels, r.Verdict))
+	}
+	return h.CheckedBy(cmp.Or(r.Checked, "monitor"), r)
+}
+
+// Succeeded reports whether some operation definitely took effect.
+func Succeeded(h *search.History) bool {
+	switch {
+	case SourceOf(h) != nil:
+		return SourceOf(h).Counts[events.OK] > SourceOf(h).unknownReads
+	case h.User != nil:
+		return slices.Contains(h.User.Open, false)
+	default:
+		return true
+	}
+}
+
+// An explanation of a violation is a sequence of sentences (strings) and of the operations that
+// they mention.
+type explanation []any
+
+// monitorResult returns the result of a monitor: a violation with its explanation, or a pass if
+// that is empty.
+func monitorResult(h *search.History, why explanation) search.Result {
+	r := search.Result{Verdict: mc.Holds, Steps: len(h.Ops), Stuck: -1}
+	for _, reason := range why {
+		r.Verdict = mc.Violated
+		if o, ok := reason.(*search.Operation); ok {
+			r.About = append(r.About, o.ID)
+			reason = "  " + Describe(h, o.ID)
+		}
+		r.Why = append(r.Why, reason.(string))
+	}
+	return r
+}

@@ -1,0 +1,223 @@
+package models
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/reader"
+	"paxoscommit/checker/history/internal/search"
+	"paxoscommit/checker/history/internal/workloads"
+)
+
+// initialState is the initial state of a history, as given or as inferred.
+type initialState struct {
+	Assume          bool // Infer it from the first reads, unless it is given.
+	initialGiven    bool // An "open" event or the caller gave it.
+	openLine        int  // The line of the "open" event.
+	defaultInitial  int64
+	initialByKey    map[string]int64   // By account, or by transaction key.
+	known           []bool             // By cell: its initial value is known, or never will be.
+	failed          []search.Operation // Failed writes. A failed cas does not count as a write.
+	assumed         []assumption
+	beganEmpty      bool         // The first read of a register saw null.
+	possible        []assumption // Observed values that are either initial or written.
+	balancesUnknown bool         // The reads do not determine a bank's initial balances.
+	unknownReads    int          // Register reads that returned nil, as an unknown result.
+}
+
+// assumes reports whether initial values are inferred from the first reads.
+func (s *Source) assumes() bool {
+	return s.Assume && !s.initialGiven && (s.Model == ModelRegister || s.Model == ModelKV)
+}
+
+// InitialUnknown reports whether the initial value of a register was not given.
+func (s *Source) InitialUnknown() bool { return s.Model == ModelRegister && s.assumes() }
+
+// loadOpenEvent loads the initial state from an "open" event: the value of one register, or of all
+// if there is no key; the balances of accounts; or the values of transaction keys, as one value for
+// all or as an object.
+func (l *Loader) loadOpenEvent(e *events.Event) error {
+	if l.Counts[events.Invoke] > 0 || e.Type != events.OK {
+		return events.Errorf(e.Line, "an \"open\" event must have type ok, and precede all operations")
+	}
+	l.initialGiven, l.openLine = true, e.Line
+	isObject := len(e.Value) > 0 && e.Value[0] == '{'
+	v, ok := l.value(e.Value)
+	if l.Model == ModelRegister && (!isObject || e.Key != "") {
+		isObject = false
+		v, ok = l.document(e.Value)
+	}
+	switch {
+	case isObject && Table[l.Model].keyed && e.Line > 0:
+		return unknownF(l.Model, e) // Probably a bank's initial balances.
+	case isObject || l.Model == ModelBank:
+		return l.loadInitialByKey(e)
+	case !ok:
+		return events.Errorf(e.Line, "value of open must be a string, an integer, true, false or null")
+	case e.Key != "" && Table[l.Model].keyed:
+		l.initial[l.cell(e.Key)] = v
+	default:
+		l.defaultInitial = v
+	}
+	return nil
+}
+
+// loadInitialByKey loads an object with the initial value of each account or key.
+func (l *Loader) loadInitialByKey(e *events.Event) error {
+	var first map[string]json.RawMessage
+	if json.Unmarshal(e.Value, &first) != nil || len(first) == 0 && l.Model == ModelBank {
+		return events.Errorf(e.Line, "value of open must map accounts to balances")
+	}
+	total := int64(0)
+	l.initialByKey = map[string]int64{} // Also applies to each independent key.
+	for _, name := range slices.Sorted(maps.Keys(first)) {
+		v, ok := l.value(first[name])
+		if l.Model == ModelRegister {
+			v, ok = l.document(first[name])
+		}
+		if l.Model == ModelBank {
+			v, ok = money(first[name])
+			if ok && (v < 0 || v > MaxMoney-total) {
+				return events.Errorf(e.Line, "initial balances must not be negative, and their total must be "+
+					"at most %d",
+					int64(MaxMoney))
+			}
+			total += v
+		}
+		if !ok {
+			return events.Errorf(e.Line, "value of open cannot be %s for %s%s",
+				events.Clip(string(first[name]), events.ShortText), events.Quoted(name), centsHint(first[name]))
+		}
+		l.initialByKey[name] = v
+		l.initial[l.cell(name)] = v
+	}
+	return nil
+}
+
+// setInitial loads the caller's initial state, which has the form of the value of an "open" event.
+func (l *Loader) setInitial(initial string) error {
+	if initial == "" {
+		return nil
+	}
+	value := json.RawMessage(initial)
+	example := Table[l.Model].opens
+	if example == "" {
+		return fmt.Errorf("a %v history always starts empty, so it takes no initial state", l.Model)
+	}
+	if !json.Valid(value) {
+		return fmt.Errorf("the initial state of a %v must be JSON, such as %s, not %q", l.Model, example,
+			events.Clip(initial, events.ShortText))
+	}
+	if err := l.loadOpenEvent(&events.Event{Type: events.OK, F: "open", Value: value}); err != nil {
+		return fmt.Errorf("the initial state of a %v must be JSON, such as %s: %s", l.Model, example,
+			err.Error()) // Not %w: an *InputError would blame the file.
+	}
+	return nil
+}
+
+// Remarks lists the assumptions that were made, and the input that was ignored.
+func (s *Source) Remarks(violated bool) string {
+	var all []string
+	if result, ok := s.notes.(*workloads.Result); ok {
+		all = append(all, result.Notes...)
+	}
+	if weaker := Table[s.Model].weaker; violated && s.detected && weaker != "" {
+		all = append(all, weaker)
+	}
+	if len(s.assumed) > 0 && (violated || s.initialDoubt() == "") {
+		cells := make([]string, 0, shownAssumptions)
+		for _, a := range s.assumed[:min(len(s.assumed), shownAssumptions)] {
+			cells = append(cells, fmt.Sprintf("%s=%s (line %d)",
+				events.Clip(s.cellName(a.cell), events.ShortText),
+				events.Clip(string(s.initialText(a.value)), events.ShortText), a.line))
+		}
+		if more := len(s.assumed) - len(cells); more > 0 {
+			cells = append(cells, fmt.Sprintf("and %d more", more))
+		}
+		all = append(all, "Initial state, inferred from the first reads: "+strings.Join(cells, ", ")+".")
+	}
+	if s.unknownReads > 0 && (violated || s.options.Nil == nilUnknown) {
+		all = append(all, fmt.Sprintf("Ignored %s of nil, whose result counts as unknown.",
+			events.Plural(s.unknownReads, "read")))
+	}
+	if s.byTime {
+		all = append(all, "The events were not in time order, and were sorted.")
+	}
+	if violated && s.looksConcatenated() {
+		all = append(all, "The events have no timestamps, and the processes run one after another. If "+
+			"this file was concatenated from several logs, add timestamps.")
+	}
+	if s.file != nil {
+		all = append(all, s.file.Notes()...)
+	}
+	if s.Form == reader.FormRecords && s.Counts[events.OK] == 0 {
+		all = append(all, `An operation without "end" and "duration" counts as indeterminate.`)
+	}
+	if s.Form == reader.FormSessions {
+		all = append(all, "The file has no timestamps, so no level above serializable was checked.")
+	}
+	for i := range all {
+		all[i] = events.Printable(all[i])
+	}
+	return strings.Join(all, "\n")
+}
+
+// looksConcatenated reports whether a file without timestamps has all operations of one process,
+// then all of the next, and so on.
+func (s *Source) looksConcatenated() bool {
+	if s.Form == reader.FormSessions || len(s.Calls) == 0 {
+		return false
+	}
+	done, last := map[int]bool{}, s.Calls[0]
+	for _, c := range s.Calls {
+		if c.Process != last.Process {
+			done[last.Process] = true
+			if done[c.Process] || last.Outcome == 0 || last.End > c.At {
+				return false
+			}
+		}
+		if last = c; c.Time != 0 {
+			return false
+		}
+	}
+	return len(done) > 0 && len(s.Calls) > len(done)+1
+}
+
+// shownAssumptions is how many inferred initial values a report lists.
+const shownAssumptions = 5
+
+// OpenEvents returns "open" events that state the initial state of a history.
+func OpenEvents(h *search.History) []events.Event {
+	if SourceOf(h) == nil || Table[SourceOf(h).Model].opens == "" {
+		return nil
+	}
+	first := map[string]json.RawMessage{} // By cell.
+	for _, o := range h.Ops {
+		for _, in := range o.Program {
+			v := h.Initial[in.Cell]
+			if v != search.Unset || SourceOf(h).Model != ModelKV {
+				first[SourceOf(h).Cells[h.CellInFile(in.Cell)]] = SourceOf(h).initialText(v)
+			}
+		}
+	}
+	if !Table[SourceOf(h).Model].keyed && len(first) > 0 {
+		return []events.Event{{Type: events.OK, F: "open", Value: events.Marshal(first)}}
+	}
+	var all []events.Event
+	for _, key := range slices.Sorted(maps.Keys(first)) {
+		all = append(all, events.Event{Type: events.OK, F: "open", Key: key, Value: first[key]})
+	}
+	return all
+}
+
+// initialText returns an initial value as JSON.
+func (s *Source) initialText(v int64) json.RawMessage {
+	if Table[s.Model].amounts {
+		return events.Marshal(v)
+	}
+	return json.RawMessage(s.text(v))
+}

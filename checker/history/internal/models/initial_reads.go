@@ -1,0 +1,178 @@
+package models
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/search"
+	"paxoscommit/checker/mc"
+)
+
+// An assumption is the inferred initial value of a cell, with the line of the read that observed
+// it.
+type assumption struct {
+	cell  int32
+	value int64
+	line  int
+}
+
+// inferInitial infers initial values from the operations so far.
+func (l *Loader) inferInitial(ops []search.Operation) {
+	if l.assumes() && (len(l.known) < len(l.Cells) || slices.Contains(l.known, false)) {
+		l.inferValues(search.NewHistory(nil, slices.Concat(ops, l.failed)))
+		l.failed = slices.DeleteFunc(l.failed, func(o search.Operation) bool {
+			return l.known[o.Program[0].Cell]
+		})
+	}
+}
+
+// inferValues infers the initial values of registers and of transaction keys from their first
+// reads. A value is certain only if no operation had tried to write it by then. If a pending
+// operation had, it is possible.
+//
+// A single transaction may observe a wrong value, so two must agree. If one observed null, all keys
+// started empty. h has the operations so far, including failed writes.
+func (l *Loader) inferValues(h *search.History) {
+	l.known = append(l.known, make([]bool, len(l.Cells)-len(l.known))...)
+	replaced := slices.Repeat([]int64{math.MaxInt64}, len(l.Cells)) // When a write first returned.
+	tried := map[search.Content]int32{}                             // The first to write it.
+	var certain, possible []assumption
+	for _, m := range h.Endpoints {
+		o := &h.Ops[m.Op]
+		for j, in := range o.Program {
+			c := in.Content()
+			first, before := tried[c]
+			switch {
+			case l.known[in.Cell], in.Code == search.Differ:
+			case in.Code == search.Propose: // After an append, no read shows the initial value.
+				l.known[in.Cell] = l.Model == ModelRegister
+			case in.Code == search.Assign && m.IsReturn:
+				replaced[in.Cell] = min(replaced[in.Cell], m.Time)
+			case in.Code == search.Assign && !before:
+				if !slices.Contains(o.Program[:j], search.Expect.On(in.Cell, in.Arg)) { // Else a no-op.
+					tried[c] = m.Op
+				}
+			case in.Code == search.Assign || !m.IsReturn || replaced[in.Cell] < o.Call || wrote(o, j):
+			case in.Arg == search.Unset && l.Model == ModelKV:
+				return
+			case in.Arg == search.Unset:
+				l.known[in.Cell], l.beganEmpty = true, true
+			case !before:
+				l.known[in.Cell] = l.Model == ModelRegister
+				certain = append(certain, assumption{in.Cell, in.Arg, l.Call(o.ID).Line})
+			case !failedBefore(&h.Ops[first], m.Time):
+				possible = append(possible, assumption{in.Cell, in.Arg, l.Call(o.ID).Line})
+			}
+		}
+	}
+	for i, a := range certain {
+		other := func(b assumption) bool { return a.value == b.value && a.line != b.line }
+		if l.Model == ModelRegister || !l.known[a.cell] && slices.ContainsFunc(certain, other) {
+			l.known[a.cell] = true
+			l.initial[a.cell] = a.value
+			l.assumed = append(l.assumed, certain[i])
+		}
+	}
+	if l.Model == ModelRegister || len(l.assumed) > 0 {
+		l.possible = append(l.possible, possible...)
+	}
+	oldest := int64(math.MaxInt64)
+	for _, c := range l.running {
+		oldest = min(oldest, int64(c.At))
+	}
+	for cell, end := range replaced { // No future read can reveal it.
+		l.known[cell] = l.known[cell] || end < oldest
+	}
+}
+
+// initialDoubt explains why the inferred initial values cannot be trusted, or returns "". Starting
+// with 0, "" or false is as plausible as starting empty. Any other value that no client wrote, or
+// keys with different initial values, may be left from an earlier run, or may be a bug.
+func (s *Source) initialDoubt() string {
+	believed := s.Model == ModelBank || s.Model == ModelKV && s.file == nil // See TxnRecorder.
+	if believed || len(s.assumed) == 0 {
+		return ""
+	}
+	first, differ := s.assumed[0], s.beganEmpty
+	each := map[string]json.RawMessage{}
+	for _, a := range s.assumed {
+		differ = differ || a.value != first.value
+		each[s.Cells[a.cell]] = s.initialText(a.value)
+	}
+	value := string(s.initialText(first.value))
+	if !differ && slices.Contains([]string{"0", `""`, "false"}, value) {
+		return ""
+	}
+	seen := fmt.Sprintf("the first read of %s saw %s (line %d), which no client had written",
+		events.Clip(s.cellName(first.cell), events.ShortText), events.Clip(value, events.ShortText),
+		first.line)
+	switch {
+	case !differ:
+		return fmt.Sprintf("%s: pass --initial %s if that was its initial value, or else --initial null",
+			seen, s.initialFlag(first))
+	case len(each) <= shownAssumptions:
+		return fmt.Sprintf("%s, and other keys had other initial values: pass --initial %s if these "+
+			"are right, or else --initial null", seen, events.ShellWord(string(events.Marshal(each))))
+	default:
+		return seen + ", and other keys had other initial values: pass --initial null if they were " +
+			"empty, or else give the values in \"open\" events"
+	}
+}
+
+// initialFlag returns the argument of --initial for an assumption, quoted for a shell. An object is
+// nested under its key, because --initial reads an object as a value for each key.
+func (s *Source) initialFlag(a assumption) string {
+	value := s.initialText(a.value)
+	if value[0] == '{' {
+		value = events.Marshal(map[string]json.RawMessage{s.Cells[a.cell]: value})
+	}
+	return events.ShellWord(string(value))
+}
+
+// wrote reports whether an operation wrote the cell of its instruction at in an earlier
+// instruction.
+func wrote(o *search.Operation, at int) bool {
+	return slices.ContainsFunc(o.Program[:at], func(in search.Instruction) bool {
+		return in.Code == search.Assign && in.Cell == o.Program[at].Cell
+	})
+}
+
+// failedBefore reports whether an operation had failed before the given time.
+func failedBefore(o *search.Operation, time int64) bool {
+	return o.Open && 0 < o.Return && o.Return < time
+}
+
+// alternativeInitial looks for an initial value under which the violated partition is linearizable.
+// The candidates are values that a read observed while they were also being written.
+func alternativeInitial(h *search.History, r search.Result, budget int) (assumption, bool) {
+	violated := map[int32]bool{}
+	part := search.ViolatedPartition(r)
+	for c := range part.Initial {
+		violated[part.CellInFile(int32(c))] = true
+	}
+	again := h.With(slices.DeleteFunc(slices.Clone(h.Ops), func(o search.Operation) bool {
+		return !violated[o.Program[0].Cell]
+	}))
+	for round := 0; ; round++ { // Each round tries the next candidate of each cell.
+		again.Initial = slices.Clone(h.Initial)
+		var other *assumption
+		count := map[int32]int{}
+		for i, a := range SourceOf(h).possible {
+			if violated[a.cell] && h.Initial[a.cell] != a.value {
+				if count[a.cell] == round {
+					again.Initial[a.cell], other = a.value, &SourceOf(h).possible[i]
+				}
+				count[a.cell]++
+			}
+		}
+		if other == nil {
+			return assumption{}, false
+		}
+		if checkHistory(again, budget).Verdict != mc.Violated {
+			return *other, true
+		}
+	}
+}

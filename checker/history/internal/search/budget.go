@@ -1,0 +1,95 @@
+package search
+
+import (
+	"paxoscommit/checker/mc"
+)
+
+const (
+	// porcupineShare is the cost of a Porcupine step, in steps of the other checkers.
+	porcupineShare = 5
+	// minSteps is the least budget of a confirming or explaining search.
+	minSteps = 20_000
+
+	outOfSteps = "the step budget ran out"
+	outOfSpace = "the search exceeded its memory limit (too many concurrent orders), so a larger " +
+		"budget does not help"
+)
+
+// A Meter counts the steps of a checker. The checker decrements left, and polls canContinue.
+type Meter struct {
+	left    int
+	given   int
+	expired func() bool // Reports whether the deadline has passed; nil without one.
+}
+
+// NewMeter returns a meter with a budget of steps.
+func NewMeter(steps int) *Meter { return &Meter{left: steps, given: steps} }
+
+// meter returns a meter that also stops at the deadline of the history.
+func (h *History) meter(steps int) *Meter {
+	m := NewMeter(steps)
+	if h.ctx != nil && h.ctx.Done() != nil {
+		m.expired = h.expired
+	}
+	return m
+}
+
+// canContinue reports whether steps and time remain. Once false, it stays false.
+func (m *Meter) canContinue() bool { return m.left >= 0 && (m.expired == nil || !m.expired()) }
+
+func (m *Meter) spent() int { return m.given - max(m.left, 0) }
+
+// A Checker checks one partition.
+type Checker struct {
+	Name string
+	run  func(*History, *Meter) Result
+}
+
+// Check checks a partition within budget steps, and also returns the checker's name.
+func (j Checker) Check(p *History, budget int) (Result, string) {
+	m := p.meter(budget)
+	r := j.run(p, m)
+	r.Steps = m.spent()
+	return r, j.Name
+}
+
+// DirectChecker returns the direct checker.
+func DirectChecker() Checker { return Checker{"direct", (*History).direct} }
+
+// PorcupineChecker returns the Porcupine library as a checker.
+func PorcupineChecker() Checker { return Checker{"porcupine", (*History).porcupine} }
+
+// ZonesChecker returns the zone algorithm.
+func ZonesChecker() Checker { return Checker{"zones", (*History).Zones} }
+
+// Checkers returns all checkers.
+func Checkers() []Checker { return []Checker{DirectChecker(), PorcupineChecker(), ZonesChecker()} }
+
+// manyOps is the length from which the zone algorithm runs first. On shorter histories the direct
+// checker is as fast, and its counterexample has more context.
+const manyOps = 1000
+
+// runCheckers runs the checkers in turn on a partition, until one reaches a verdict. The first
+// round uses a fraction of the budget, which is enough for most histories.
+func (h *History) runCheckers(budget int) (r Result, by string) {
+	checkers := []Checker{DirectChecker(), ZonesChecker(), PorcupineChecker()}
+	if len(h.Ops) > manyOps {
+		checkers = []Checker{ZonesChecker(), DirectChecker(), PorcupineChecker()}
+	}
+	spent, reason := 0, outOfSpace
+	for _, steps := range [...]int{min(budget, max(budget/50, len(h.Ops)+1)), budget} {
+		for _, j := range checkers {
+			if j.Name == PorcupineChecker().Name {
+				steps /= porcupineShare
+			}
+			if r, by = j.Check(h, steps); r.Verdict != mc.Unknown {
+				return r, by
+			}
+			spent = max(spent, r.Steps)
+			if r.Reason == outOfSteps && steps >= budget/porcupineShare {
+				reason = outOfSteps
+			}
+		}
+	}
+	return Result{Reason: reason, Steps: spent, Stuck: -1}, ""
+}

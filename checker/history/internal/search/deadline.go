@@ -1,0 +1,65 @@
+package search
+
+import (
+	"context"
+	"time" //nolint:depguard // People wait for a verdict in real time.
+
+	"paxoscommit/checker/mc"
+)
+
+// OutOfTime is the reason if the deadline passed before a verdict.
+const OutOfTime = "the check timed out"
+
+// Until returns a copy of h with a deadline. See history.History.Until.
+func (h *History) Until(ctx context.Context) *History {
+	other := *h
+	other.ctx = ctx
+	if h.User != nil && h.User.given.StepContext != nil {
+		user := &User{Model: h.User.given, Ops: h.User.Ops, Open: h.User.Open, ctx: ctx}
+		if user.FillDefaults() == nil { // It succeeded before, so it cannot fail.
+			other.User = user
+		}
+	}
+	return &other
+}
+
+// WithDeadlineOf returns a copy of h with the deadline of other.
+func (h *History) WithDeadlineOf(other *History) *History { return h.Until(other.ctx) }
+
+// expired reports whether the deadline has passed.
+func (h *History) expired() bool { return h.ctx != nil && h.ctx.Err() != nil }
+
+// Within returns the result of work. ok is false if the deadline of h passes first.
+func Within[T any](h *History, work func() T) (result T, ok bool) {
+	if h.ctx == nil || h.ctx.Done() == nil {
+		return work(), true
+	}
+	done := make(chan T, 1)
+	go func() { done <- work() }()
+	select {
+	case result = <-done:
+		return result, true
+	case <-h.ctx.Done():
+	}
+	select { // It may notice the deadline itself, and return a better result.
+	case result = <-done:
+		return result, true
+	case <-time.After(graceTime): //nolint:forbidigo // A deadline is in real time.
+		return result, false
+	}
+}
+
+// graceTime is how long a checker may take to notice the deadline.
+const graceTime = 100 * time.Millisecond
+
+// WithDeadline returns the result of a check, or Unknown if the deadline passes first.
+func (h *History) WithDeadline(check func() Result) Result {
+	r, ok := Within(h, check)
+	if !ok {
+		r = Result{Stuck: -1}
+	}
+	if r.Verdict == mc.Unknown && h.expired() {
+		r.Reason = OutOfTime
+	}
+	return r
+}

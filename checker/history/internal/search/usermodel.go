@@ -1,0 +1,244 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"reflect"
+	"sync/atomic"
+
+	"github.com/anishathalye/porcupine"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// A User is a user's porcupine.Model with its defaults filled in, and its operations.
+type User struct {
+	Model porcupine.Model
+	Ops   []porcupine.Operation
+	Open  []bool                // By operation: it is indeterminate.
+	given porcupine.Model       // The model before FillDefaults.
+	ctx   context.Context       // For its StepContext; nil for none.
+	Panic atomic.Pointer[error] // Set if a function of the model panicked.
+}
+
+// guard wraps the functions of the model to recover from panics. Otherwise a panic would crash the
+// test with the stack of a checker's goroutine, which does not show the operation.
+func (o *User) guard() {
+	m := &o.Model
+	start, step, equal, hash := m.Init, m.Step, m.Equal, m.Hash
+	m.Init = func() any {
+		defer o.recovered("Init")
+		return start()
+	}
+	m.Step = func(state, input, output any) (bool, any) {
+		defer o.recovered("Step", state, input, output)
+		return step(state, input, output)
+	}
+	m.Equal = func(a, b any) bool {
+		defer o.recovered("Equal", a, b)
+		return equal(a, b)
+	}
+	if hash != nil {
+		m.Hash = func(state any) uint64 {
+			defer o.recovered("Hash", state)
+			return hash(state)
+		}
+	}
+}
+
+// recovered records a panic of a model function, if there is one.
+func (o *User) recovered(function string, args ...any) {
+	if cause := recover(); cause != nil {
+		err := fmt.Errorf("history: the model's %s panicked on arguments %v: %v", function, args, cause)
+		o.Panic.CompareAndSwap(nil, &err)
+	}
+}
+
+// FromPorcupine implements history.FromPorcupine.
+func FromPorcupine(model porcupine.Model, ops []porcupine.Operation) (*History, error) {
+	return NewUser(&User{Model: model, Ops: ops, Open: make([]bool, len(ops))})
+}
+
+// NewUser returns the history of a user's operations.
+func NewUser(o *User) (*History, error) {
+	if err := o.FillDefaults(); err != nil {
+		return nil, err
+	}
+	parts, err := o.partition()
+	if err != nil {
+		return nil, err
+	}
+	all := make([]Operation, 0, len(o.Ops))
+	args := map[[2]any]int64{}
+	for cell, part := range parts {
+		for _, i := range part {
+			op := &o.Ops[i]
+			span := events.Span{Process: op.ClientId, Call: op.Call, Return: op.Return, Open: o.Open[i]}
+			if err := CheckSpan(i, span); err != nil {
+				return nil, err
+			}
+			// Operations with equal inputs and outputs share a program, which enables the reductions of the
+			// direct checker.
+			arg := int64(i)
+			if reflect.ValueOf(&op.Input).Elem().Comparable() &&
+				reflect.ValueOf(&op.Output).Elem().Comparable() {
+				key := [2]any{op.Input, op.Output}
+				if first, known := args[key]; known {
+					arg = first
+				} else {
+					args[key] = arg
+				}
+			}
+			all = append(all, Operation{span, i, []Instruction{Step.On(int32(cell), arg)}})
+		}
+	}
+	h := NewHistory(make([]int64, len(parts)), all)
+	h.User = o
+	return h, nil
+}
+
+// FillDefaults fills in the optional fields of the model, as Porcupine does.
+func (o *User) FillDefaults() error {
+	o.given = o.Model
+	m := &o.Model
+	if m.Init == nil || m.Step == nil && m.StepContext == nil {
+		return errors.New("history: the model needs Init and Step")
+	}
+	if withContext := m.StepContext; withContext != nil {
+		ctx := o.ctx
+		if ctx == nil {
+			ctx = context.Background()
+		}
+		m.Step = func(state, input, output any) (bool, any) {
+			return withContext(ctx, state, input, output)
+		}
+	}
+	m.StepContext = nil // Step now covers it.
+	if m.Equal == nil {
+		m.Equal = func(a, b any) bool { return a == b }
+	}
+	if m.DescribeOperation == nil {
+		m.DescribeOperation = func(input, output any) string {
+			return fmt.Sprintf("%v -> %v", input, output)
+		}
+	}
+	if m.DescribeState == nil {
+		m.DescribeState = func(state any) string { return fmt.Sprint(state) }
+	}
+	o.guard()
+	return nil
+}
+
+// partition returns the operation indexes of each partition, by the model's Partition.
+func (o *User) partition() ([][]int, error) {
+	marked := make([]porcupine.Operation, len(o.Ops))
+	for i, op := range o.Ops {
+		op.Metadata = i // Partition preserves it.
+		marked[i] = op
+	}
+	split := [][]porcupine.Operation{marked}
+	if o.Model.Partition != nil {
+		split = o.Model.Partition(marked)
+	}
+	seen := make([]bool, len(o.Ops))
+	parts := make([][]int, len(split))
+	for p := range split {
+		for _, op := range split[p] {
+			i, ok := op.Metadata.(int)
+			if !ok || seen[i] {
+				return nil, errors.New("history: the model's Partition must return each operation " +
+					"that it was given at most once, with its Metadata")
+			}
+			seen[i] = true
+			parts[p] = append(parts[p], i)
+		}
+	}
+	return parts, nil
+}
+
+// porcupineModel adapts the user's model to take an *Operation instead of an input and an output.
+func (o *User) porcupineModel() porcupine.Model {
+	m := o.Model
+	m.Partition, m.PartitionEvent = nil, nil // The history is already partitioned.
+	m.Step = func(state, input, _ any) (bool, any) {
+		op := &o.Ops[input.(*Operation).Program[0].Arg]
+		return o.Model.Step(state, op.Input, op.Output)
+	}
+	return m
+}
+
+// Label describes an operation.
+func (o *User) Label(id int) string {
+	text := o.Model.DescribeOperation(o.Ops[id].Input, o.Ops[id].Output)
+	if o.Open[id] {
+		text += ", indeterminate"
+	}
+	return text
+}
+
+// A stateTable interns the states of a porcupine.Model, so that they fit into cells. Number 0 is
+// the initial state. Without a Hash, two equal states that print differently get two numbers, which
+// costs time and does not change the verdict.
+type stateTable struct {
+	user   *User
+	states []any
+	byHash map[uint64][]int64
+	next   map[[2]int64]int64 // By state and operation: the next state, or rejected.
+	seed   maphash.Seed
+}
+
+// maxNext bounds the cache of transitions.
+const maxNext = 1 << 20
+
+// rejected is the next state of an operation that does not apply.
+const rejected int64 = -1
+
+// newStateTable returns nil for a history without a porcupine.Model.
+func newStateTable(o *User) *stateTable {
+	if o == nil {
+		return nil
+	}
+	n := &stateTable{
+		user: o, byHash: map[uint64][]int64{}, next: map[[2]int64]int64{}, seed: maphash.MakeSeed(),
+	}
+	n.number(o.Model.Init())
+	return n
+}
+
+// step returns the state after operation op, or rejected.
+func (n *stateTable) step(state, op int64) int64 {
+	at := [2]int64{state, op}
+	if next, known := n.next[at]; known {
+		return next
+	}
+	next := rejected
+	do := &n.user.Ops[op]
+	if ok, after := n.user.Model.Step(n.states[state], do.Input, do.Output); ok {
+		next = n.number(after)
+	}
+	if len(n.next) >= maxNext {
+		clear(n.next)
+	}
+	n.next[at] = next
+	return next
+}
+
+func (n *stateTable) number(state any) int64 {
+	var hash uint64
+	if n.user.Model.Hash != nil {
+		hash = n.user.Model.Hash(state)
+	} else {
+		hash = maphash.String(n.seed, fmt.Sprint(state))
+	}
+	for _, known := range n.byHash[hash] {
+		if n.user.Model.Equal(n.states[known], state) {
+			return known
+		}
+	}
+	number := int64(len(n.states))
+	n.states = append(n.states, state)
+	n.byHash[hash] = append(n.byHash[hash], number)
+	return number
+}
