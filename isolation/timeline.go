@@ -206,12 +206,12 @@ func draw(w io.Writer, s Store, lanes []lane, title string, sentences []string) 
 			x, 2*rowHeight+8, bottom-rowHeight/2)
 	}
 	for i, r := range all {
-		x, y, colour := 20+r.lane*laneWidth, rowHeight*(i+3), "#222"
+		x, y, color := 20+r.lane*laneWidth, rowHeight*(i+3), "#222"
 		if r.marked {
-			colour = "#b00020"
+			color = "#b00020"
 		}
-		fmt.Fprintf(&b, `<circle cx="%d" cy="%d" r="4" fill="%s"/>`+"\n", x, y-4, colour)
-		text(x+12, y, fmt.Sprintf(`fill="%s"`, colour), clip(r.text))
+		fmt.Fprintf(&b, `<circle cx="%d" cy="%d" r="4" fill="%s"/>`+"\n", x, y-4, color)
+		text(x+12, y, fmt.Sprintf(`fill="%s"`, color), clip(r.text))
 	}
 	for i, sentence := range sentences {
 		text(10, bottom+rowHeight*(i+1), "", sentence)

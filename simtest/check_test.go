@@ -430,7 +430,12 @@ func TestChildExitsWithParent(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "run")
 	require.NoError(t, os.Mkdir(dir, 0o777))
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestOrphan$", "-test.timeout=1m")
+	cmd := exec.CommandContext(
+		t.Context(),
+		os.Args[0],
+		"-test.run=^TestChildExitsWithParent$",
+		"-test.timeout=1m",
+	)
 	cmd.Env = append(os.Environ(), envPlan+"=seed 1 on 2026-01-31", envDir+"="+dir,
 		envMode+"=1")
 	require.Error(t, cmd.Run()) // its input is closed at once

@@ -120,7 +120,8 @@ func (w *World) awaitRecovery() {
 	select {
 	case <-returned:
 	case <-time.After(2 * w.recoveryTimeout()):
-		w.fail(ruleRequestsEnd, "%v after the last fault healed, %s", 2*w.recoveryTimeout(), w.stuckClients())
+		w.fail(ruleRequestsEnd, "%v after the last fault healed, %s",
+			2*w.recoveryTimeout(), w.stuckClients())
 	}
 	for !w.areProcessesStable() {
 		time.Sleep(time.Second)
@@ -147,7 +148,8 @@ func (w *World) areProcessesStable() bool {
 			w.failLocked(ruleProcessesRecover, fmt.Sprintf("%s did not recover: %v after the last fault "+
 				"healed, it still exits: %v", p.name, (p.exitAt-healed).Round(time.Second), p.exitErr))
 			return true
-		case !p.isUp, now < p.startedAt+stableUptime, p.exitAt > healed && now < healed+w.recoveryTimeout():
+		case !p.isUp, now < p.startedAt+stableUptime,
+			p.exitAt > healed && now < healed+w.recoveryTimeout():
 			isStable = false
 		}
 	}
@@ -183,7 +185,8 @@ func (w *World) checkProgress() (rule, text string) {
 		case p.Successes == 0 && isFaultFree && (name.key == "" || p.Calls >= minFailures):
 			return ruleSetup, fmt.Sprintf("operation %q failed in all %d calls without any fault: %v\n"+
 				"Check its address; %s.", name, p.Calls, p.lastErr, mayFailRemedy)
-		case w.sim.Since() > healed+w.recoveryTimeout() && (failures >= minFailures || spent > w.recoveryTimeout()/2):
+		case w.sim.Since() > healed+w.recoveryTimeout() &&
+			(failures >= minFailures || spent > w.recoveryTimeout()/2):
 			return ruleClientsRecover, fmt.Sprintf("operation %q did not recover: all %d calls failed "+
 				"after the last fault healed. The last error: %v", name, failures, p.lastErr)
 		case failures > 0:

@@ -39,15 +39,15 @@ func BenchmarkCommand(b *testing.B) {
 					said, err := write.CombinedOutput()
 					require.NoError(b, err, "%s", said)
 					for b.Loop() {
-						judge := exec.Command(command, "history", "--model", model.String(), "--timeout", "300s",
+						cmd := exec.Command(command, "history", "--model", model.String(), "--timeout", "300s",
 							file)
-						said, _ := judge.Output()
+						said, _ := cmd.Output()
 						b.Logf("%s", said)
-						used := judge.ProcessState.SysUsage().(*syscall.Rusage)
-						seconds := (judge.ProcessState.UserTime() + judge.ProcessState.SystemTime()).Seconds()
+						used := cmd.ProcessState.SysUsage().(*syscall.Rusage)
+						seconds := (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 						b.ReportMetric(seconds, "cpu-s")
 						b.ReportMetric(float64(used.Maxrss)/1000, "MB")
-						b.ReportMetric(float64(judge.ProcessState.ExitCode()), "exit")
+						b.ReportMetric(float64(cmd.ProcessState.ExitCode()), "exit")
 					}
 				})
 			}
@@ -82,7 +82,9 @@ func longHistory(model models.Model, ops, lost int) []events.Event {
 	case models.ModelBank:
 		opening := `{"a":1000000,"b":1000000,"c":1000000,"d":1000000,"e":1000000}`
 		all := busy(ops, clientsAtScale, lost, transfers())
-		return append([]events.Event{{Type: events.OK, F: "open", Value: json.RawMessage(opening)}}, all...)
+		return append(
+			[]events.Event{{Type: events.OK, F: "open", Value: json.RawMessage(opening)}},
+			all...)
 	case models.ModelKV:
 		next = txns(false)
 	case models.ModelAppend:
@@ -134,7 +136,8 @@ func gathered(add, take string, ops, lost int) []events.Event {
 			return value
 		}
 	})
-	return ended(all, events.Event{F: take, Marks: events.Marks{Final: true}}, func() any { return held })
+	return ended(all, events.Event{F: take, Marks: events.Marks{Final: true}},
+		func() any { return held })
 }
 
 // counted adds 1 to a counter, or reads it.
@@ -207,7 +210,8 @@ func members() caller {
 			}
 		}
 		value := 1 + rng.IntN(n+1)
-		return events.Event{F: "contains", Value: events.Marshal(value)}, func() any { return held[value] }
+		return events.Event{F: "contains", Value: events.Marshal(value)},
+			func() any { return held[value] }
 	}
 }
 
@@ -302,9 +306,10 @@ func messages() caller {
 		}
 		n++
 		value := n
-		return events.Event{F: "send", Value: events.Marshal([]any{[]any{"send", key, value}})}, func() any {
-			logs[client] = append(logs[client], value)
-			return []any{[]any{"send", key, []int{len(logs[client]) - 1, value}}}
-		}
+		return events.Event{F: "send", Value: events.Marshal([]any{[]any{"send", key, value}})},
+			func() any {
+				logs[client] = append(logs[client], value)
+				return []any{[]any{"send", key, []int{len(logs[client]) - 1, value}}}
+			}
 	}
 }

@@ -330,7 +330,9 @@ func BenchmarkModels(b *testing.B) {
 		all := busy(w.ops, w.clients, w.lost, w.caller)
 		if w.model == models.ModelBank {
 			opening := `{"a":1000000,"b":1000000,"c":1000000,"d":1000000,"e":1000000}`
-			all = append([]events.Event{{Type: events.OK, F: "open", Value: json.RawMessage(opening)}}, all...)
+			all = append(
+				[]events.Event{{Type: events.OK, F: "open", Value: json.RawMessage(opening)}},
+				all...)
 		}
 		h := load(b, w.model, all)
 		name := fmt.Sprintf("%s/lost=%d%%/clients=%d/ops=%d/", w.name, w.lost, w.clients, w.ops)
@@ -381,7 +383,7 @@ func BenchmarkFile(b *testing.B) {
 	for name, run := range map[string]func(){
 		"parse": func() { _, _ = Parse(bytes.NewReader(text.Bytes())) },
 		"load":  func() { load(b, models.ModelRegister, all) },
-		"judge": func() { require.Equal(b, checker.Holds, models.Judge(h, DefaultBudget).Verdict) },
+		"check": func() { require.Equal(b, checker.Holds, models.Judge(h, DefaultBudget).Verdict) },
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

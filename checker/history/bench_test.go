@@ -18,7 +18,9 @@ func bankOps(n int) (opening []int64, ops []models.BankOp) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	now := append([]int64{}, opening...)
 	for i := range n {
-		op := models.BankOp{Span: events.Span{Process: i % 3, Call: int64(10*i - 25), Return: int64(10*i + 5)}}
+		op := models.BankOp{
+			Span: events.Span{Process: i % 3, Call: int64(10*i - 25), Return: int64(10*i + 5)},
+		}
 		if i%2 == 0 {
 			op.From, op.To, op.Amount = rng.IntN(3), rng.IntN(3), 1
 			if op.Open = i == 0; !op.Open {
@@ -36,7 +38,7 @@ func bankOps(n int) (opening []int64, ops []models.BankOp) {
 func BenchmarkBank(b *testing.B) {
 	for _, n := range []int{2, 6, 10} {
 		opening, ops := bankOps(n)
-		for _, judge := range []struct {
+		for _, impl := range []struct {
 			name string
 			run  func(*search.History) checker.Verdict
 		}{
@@ -45,11 +47,11 @@ func BenchmarkBank(b *testing.B) {
 				return Porcupine(h, testBudget).Verdict
 			}},
 		} {
-			b.Run(fmt.Sprintf("ops=%d/%s", n, judge.name), func(b *testing.B) {
+			b.Run(fmt.Sprintf("ops=%d/%s", n, impl.name), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
 					h, err := bankHistory(opening, ops)
-					if err != nil || judge.run(h) != checker.Holds {
+					if err != nil || impl.run(h) != checker.Holds {
 						b.Fatal(err)
 					}
 				}

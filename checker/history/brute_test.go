@@ -53,10 +53,12 @@ func bruteOps(all []events.Event) (ops []*bruteOp, opening map[string]any) {
 
 func bruteCheck(model models.Model, all []events.Event) checker.Verdict {
 	ops, opening := bruteOps(all)
-	vacuous := slices.ContainsFunc(all, isRead) && !slices.ContainsFunc(all, func(e events.Event) bool {
-		return e.Type == events.OK && (isRead(e) || e.F == "cas" || e.F == "remove" || e.F == "transfer" ||
-			e.F == "propose" || e.F == "decide")
-	})
+	vacuous := slices.ContainsFunc(all, isRead) && !slices.ContainsFunc(all,
+		func(e events.Event) bool {
+			return e.Type == events.OK && (isRead(e) || e.F == "cas" || e.F == "remove" ||
+				e.F == "transfer" ||
+				e.F == "propose" || e.F == "decide")
+		})
 	ops = slices.DeleteFunc(ops, func(op *bruteOp) bool { return op.failed })
 	if vacuous || !slices.ContainsFunc(ops, func(op *bruteOp) bool { return !op.open }) {
 		return checker.Unknown

@@ -63,8 +63,8 @@ func TestTextsThatAreNotUTF8StayDifferent(t *testing.T) {
 			with := func(a, b string) string {
 				return strings.NewReplacer("A", "M"+a+"ller", "B", "M"+b+"ller").Replace(text)
 			}
-			_, want := judgedAs(t, with("ü", "ö"))
-			_, same := judgedAs(t, with("ü", "ü"))
+			_, want := readVerdict(t, with("ü", "ö"))
+			_, same := readVerdict(t, with("ü", "ü"))
 			require.NotEqual(t, same, want)
 			h, err := models.Read(0, strings.NewReader(with("\xfc", "\xf6")))
 			if !strings.HasPrefix(name, "table") {
@@ -144,5 +144,6 @@ func TestTruncatedLastCellIsAmbiguous(t *testing.T) {
 	}
 	_, err := models.Read(0, strings.NewReader("client,op,value,start,end\n"+
 		"a,put,1,10,15\na,put,2,20,2"))
-	require.EqualError(t, err, "line 3: the operation ends at 2, before its start at 20: was the file cut off?")
+	require.EqualError(t, err,
+		"line 3: the operation ends at 2, before its start at 20: was the file cut off?")
 }

@@ -64,8 +64,8 @@ func TestLogsOfOtherTools(t *testing.T) {
 		{"logs/whole-second-first.csv", "", "^Illegal"},
 
 		// The OpenTelemetry SDK wrote these. See testdata/spans/generate.
-		{"spans/healthy.otlp.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 indeterminate`},
-		{"spans/healthy.stdout.json", "", `^Ok: register history of 6 operations \(5 ok, 0 failed, 1 indet`},
+		{"spans/healthy.otlp.json", "", `^Ok: register .* \(5 ok, 0 failed, 1 indeterminate`},
+		{"spans/healthy.stdout.json", "", `^Ok: register .* \(5 ok, 0 failed, 1 indeterminate`},
 		{"spans/lost-write.otlp.json", "", "(?s)^Illegal.*cannot be linearized:.*read x -> null"},
 		{"spans/lost-write.stdout.json", "", "(?s)^Illegal.*cannot be linearized:.*read x -> null"},
 		{"spans/wrong-mismatch.otlp.json", "", "(?s)^Illegal.*cannot be linearized:.* -> false"},
@@ -276,7 +276,10 @@ func TestRolesOfColumns(t *testing.T) {
 		{short, "duration=latency", "^Illegal"},
 		{header + "end,latency 1,put,1,10,12,2 1,put,2,20,,2 2,get,1,30,32,2", "", "^Illegal"},
 		{header + "end 1,put,1,-9,-8 1,put,2,-7,0 2,get,1,3,4", "", "^Illegal"},
-		{header + "end 1,put,a,2026-01-01T10:00:00Z,0001-01-01T00:00:00Z", "", "^Unknown.* 1 indeterminate"},
+		{
+			header + "end 1,put,a,2026-01-01T10:00:00Z,0001-01-01T00:00:00Z", "",
+			"^Unknown.* 1 indeterminate",
+		},
 		{"Client\tID,Op,Value,Start\tTime,End\tTime 1,put,a,1,2 2,get,b,3,4", "", "^Illegal"},
 		{header + "latency 1,put,1,10,2000 1,put,2,20,2000 2,get,1,30,2000", "", "^Unknown.*overlap"},
 		{
@@ -339,13 +342,14 @@ func TestNoFractionOfATimeIsDropped(t *testing.T) {
 	require.Regexp(t, "(?s)^Illegal.*and were sorted", textReport(t, unsorted, ReadOptions{}))
 }
 
-// The second write completes with more fields. Its client goes on, and reads the first value.
+// The second write completes with more fields. Its client continues, and reads the first value.
 func TestCompletionsHonorOutcomeFields(t *testing.T) {
 	for completion, want := range map[string]string{
 		`"type":"return"`: "^Illegal", `"type":"ok","status":200,"error":null`: "^Illegal",
 		`"type":"ok","status":"leader"`: "^Illegal", `"type":"return","result":"ok"`: "^Illegal",
-		`"type":"return","status":"leader"`: "^refused.*--field status=-",
-		`"type":"return","error":"reset"`:   "^Ok.* 1 indeterminate", `"type":"ok","status":503`: "^Ok.* 1 indeterminate",
+		`"type":"return","status":"leader"`:  "^refused.*--field status=-",
+		`"type":"return","error":"reset"`:    "^Ok.* 1 indeterminate",
+		`"type":"ok","status":503`:           "^Ok.* 1 indeterminate",
 		`"type":"response","ok":false`:       "^Ok.* 1 indeterminate",
 		`"type":"return","status":"timeout"`: "^Ok.* 1 indeterminate",
 		`"type":"fail","error":"timed out"`:  "^Ok.* 1 indeterminate",

@@ -18,7 +18,7 @@ import (
 )
 
 // readVerdict reads a history without a model, and returns the first words of its report.
-func judgedAs(t *testing.T, text string) (models.Model, checker.Verdict) {
+func readVerdict(t *testing.T, text string) (models.Model, checker.Verdict) {
 	t.Helper()
 	h := read(t, 0, text)
 	r := check(t, h)
@@ -52,7 +52,7 @@ func TestEveryFormatIsParsed(t *testing.T) {
 	for _, f := range forms(t) {
 		t.Run(f.name, func(t *testing.T) {
 			text := strings.NewReplacer("<", "", ">", "").Replace(f.text)
-			model, verdict := judgedAs(t, text)
+			model, verdict := readVerdict(t, text)
 			require.Equal(t, f.model, model)
 			require.Equal(t, checker.Holds, verdict)
 			if f.name == "clients one after the other" {
@@ -68,7 +68,7 @@ func TestEveryFormatIsParsed(t *testing.T) {
 				f.text = f.text[:from+at] + f.wrong + f.text[from+at+end+1:]
 				from += at
 			}
-			_, verdict = judgedAs(t, f.text)
+			_, verdict = readVerdict(t, f.text)
 			require.Equal(t, checker.Violated, verdict, f.text)
 		})
 	}
@@ -104,7 +104,7 @@ func TestEncodingsAndEndsOfLinesDoNotMatter(t *testing.T) {
 			}
 			t.Run(name+"/"+f.name, func(t *testing.T) {
 				text := strings.TrimSpace(strings.NewReplacer("<", "", ">", "").Replace(f.text))
-				model, verdict := judgedAs(t, rewrite(text))
+				model, verdict := readVerdict(t, rewrite(text))
 				require.Equal(t, f.model, model)
 				require.Equal(t, checker.Holds, verdict)
 			})
@@ -153,6 +153,6 @@ func TestManyRecordsKeepTheirValues(t *testing.T) {
 			{"client":0,"op":"read","result":"v%d","call":%d,"return":%d}`+"\n",
 			i, 4*i+1, 4*i+2, i, 4*i+3, 4*i+4)
 	}
-	_, verdict := judgedAs(t, text.String())
+	_, verdict := readVerdict(t, text.String())
 	require.Equal(t, checker.Holds, verdict)
 }

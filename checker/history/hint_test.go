@@ -15,8 +15,9 @@ func TestHintSaysWhereAValueComesFrom(t *testing.T) {
 		"0 write 5, 0 fail, 1 read, 1 ok 5": "5 was written only by the failed operation of line 1",
 		`0 write 4, 0 ok, 1 read, 1 ok "4"`: `only the type differs: line 1 wrote 4, ` +
 			`but this operation observed "4"`,
-		"0 write 4, 0 ok, 0 write 5, 0 ok, 1 read, 1 ok 4":     "",
-		"0 write 3, 0 ok, 0 cas [1,7], 0 fail, 1 read, 1 ok 7": "7 was written only by the failed operation of line 3",
+		"0 write 4, 0 ok, 0 write 5, 0 ok, 1 read, 1 ok 4": "",
+		"0 write 3, 0 ok, 0 cas [1,7], 0 fail, 1 read, 1 ok 7": "7 was written only by the failed " +
+			"operation of line 3",
 	} {
 		h, r := assumed(t, models.ModelRegister, register(t, all))
 		var text strings.Builder

@@ -18,7 +18,11 @@ import (
 )
 
 // assumed checks events without a given initial state.
-func assumed(t testing.TB, model models.Model, all []events.Event) (*search.History, search.Result) {
+func assumed(
+	t testing.TB,
+	model models.Model,
+	all []events.Event,
+) (*search.History, search.Result) {
 	t.Helper()
 	l, err := models.NewLoader(model)
 	require.NoError(t, err)
@@ -50,7 +54,10 @@ func register(t testing.TB, text string) (all []events.Event) {
 		switch word {
 		case "ok", "fail", "info":
 			e.F = calls[process].F
-			e.Type = map[string]events.EventType{"ok": events.OK, "fail": events.Fail, "info": events.Info}[word]
+			e.Type = map[string]events.EventType{
+				"ok": events.OK, "fail": events.Fail,
+				"info": events.Info,
+			}[word]
 		default:
 			e.F, e.Type = word, events.Invoke
 			calls[process] = e
@@ -139,7 +146,8 @@ func TestAssumedRegistersHaveTheRightVerdict(t *testing.T) {
 			other := false
 			for v := range 4 {
 				told[0].Value = events.Marshal(v)
-				other = other || Direct(load(t, models.ModelRegister, told), testBudget).Verdict == checker.Holds
+				other = other || Direct(load(t, models.ModelRegister, told),
+					testBudget).Verdict == checker.Holds
 			}
 			told[0].Value = events.Null()
 			require.True(t, other || Direct(load(t, models.ModelRegister, told), testBudget).Verdict ==

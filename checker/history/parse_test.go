@@ -58,12 +58,21 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			`line 1: duplicate field "value"`,
 		},
 		{
-			"a field twice", models.ModelRegister, `{"process":0,"process":1,"type":"ok","f":"read","time":4}`,
+			"a field twice", models.ModelRegister,
+			`{"process":0,"process":1,"type":"ok","f":"read","time":4}`,
 			`line 1: duplicate field "process"`,
 		},
-		{"truncated", models.ModelRegister, `{"process":0`, "line 1: unexpected end: was the file cut off?"},
-		{"array", models.ModelRegister, "[1]", `line 1: not JSON and not EDN: "1]"; ` + reader.WantEvents},
-		{"null", models.ModelRegister, "null", `line 1: not JSON and not EDN: "null"; ` + reader.WantEvents},
+		{
+			"truncated", models.ModelRegister, `{"process":0`,
+			"line 1: unexpected end: was the file cut off?",
+		},
+		{
+			"array", models.ModelRegister, "[1]", `line 1: not JSON and not EDN: "1]"; ` + reader.WantEvents,
+		},
+		{
+			"null", models.ModelRegister, "null",
+			`line 1: not JSON and not EDN: "null"; ` + reader.WantEvents,
+		},
 		{
 			"not UTF-8", models.ModelRegister,
 			lines(`"process":0,"type":"invoke","f":"write","value":"` + "\xff\""),
@@ -108,14 +117,19 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{
 			"time backwards", models.ModelRegister,
 			`{"time":5,` + invoke + "}\n\n" + `{"time":4,` + ok + "}",
-			"line 3: timestamps decrease by 1ns: pass a file instead of a pipe, so that the events can be sorted",
+			"line 3: timestamps decrease by 1ns: pass a file instead of a pipe, so that the events can " +
+				"be sorted",
 		},
 		{
-			"long event", models.ModelRegister, lines(invoke) + `{"x":"` + strings.Repeat("x", 2*MaxLineBytes),
+			"long event", models.ModelRegister, lines(invoke) + `{"x":"` + strings.Repeat("x",
+				2*MaxLineBytes),
 			"line 2: this event is longer than 16777216 bytes: want a sequence of separate events",
 		},
 
-		{"no call", models.ModelRegister, lines(ok, invoke), "line 1: ok event of process 0 has no invocation"},
+		{
+			"no call", models.ModelRegister, lines(ok, invoke),
+			"line 1: ok event of process 0 has no invocation",
+		},
 		{
 			"a bank", models.ModelRegister, lines(`"process":0,"type":"ok","f":"open","value":{"a":1}`),
 			`line 1: unknown f "open" in a register history: try --model bank`,
@@ -129,8 +143,10 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			"line 2: process 0 invokes an operation while its operation of line 1 is pending",
 		},
 		{
-			"after info", models.ModelRegister, lines(invoke, `"process":0,"type":"info","f":"read"`, invoke),
-			"line 3: process 0 invokes an operation after its info event of line 2: that operation may still be running, so use a new process number",
+			"after info", models.ModelRegister, lines(invoke, `"process":0,"type":"info","f":"read"`,
+				invoke),
+			"line 3: process 0 invokes an operation after its info event of line 2: that operation may " +
+				"still be running, so use a new process number",
 		},
 		{
 			"other f", models.ModelRegister, lines(invoke, `"process":0,"type":"ok","f":"write"`),
@@ -165,7 +181,8 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			`line 1: this write has no "value": add what it wrote, or pass --field value=COLUMN`,
 		},
 		{
-			"append a number", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"append","value":1`),
+			"append a number", models.ModelRegister,
+			lines(`"process":0,"type":"invoke","f":"append","value":1`),
 			"line 1: value of append must be a string",
 		},
 		{
@@ -178,12 +195,14 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			"line 1: value of cas must be [old,new]",
 		},
 		{
-			"cas null", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"cas","value":[1,null]`),
+			"cas null", models.ModelRegister,
+			lines(`"process":0,"type":"invoke","f":"cas","value":[1,null]`),
 			"line 1: value of cas must be [old,new]",
 		},
 
 		{
-			"write-once f", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"write","value":1`),
+			"write-once f", models.ModelWriteOnce,
+			lines(`"process":0,"type":"invoke","f":"write","value":1`),
 			`line 1: unknown f "write" in a write-once history: try --model register`,
 		},
 		{
@@ -191,11 +210,15 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			"line 1: value of propose must be a string, a number, true or false",
 		},
 		{
-			"decide argument", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"decide","value":1`),
+			"decide argument", models.ModelWriteOnce,
+			lines(`"process":0,"type":"invoke","f":"decide","value":1`),
 			"line 1: value of decide must be null",
 		},
-		{"decide answer", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"decide"`,
-			`"process":0,"type":"ok","f":"decide","value":null`), "line 2: the result of decide must be the outcome"},
+		{
+			"decide answer", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"decide"`,
+				`"process":0,"type":"ok","f":"decide","value":null`),
+			"line 2: the result of decide must be the outcome",
+		},
 
 		{
 			"bank f", models.ModelBank, lines(`"process":0,"type":"invoke","f":"deposit"`),
@@ -203,7 +226,8 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 				"the models are " + ModelNames(),
 		},
 		{
-			"late open", models.ModelBank, lines(invoke, `"process":1,"type":"ok","f":"open","value":{"a":1}`),
+			"late open", models.ModelBank, lines(invoke,
+				`"process":1,"type":"ok","f":"open","value":{"a":1}`),
 			"line 2: an \"open\" event must have type ok, and precede all operations",
 		},
 		{
@@ -212,12 +236,14 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"open negative", models.ModelBank, lines(`"process":1,"type":"ok","f":"open","value":{"a":-1}`),
-			"line 1: initial balances must not be negative, and their total must be at most 9007199254740992",
+			"line 1: initial balances must not be negative, and their total must be at most " +
+				"9007199254740992",
 		},
 		{
 			"open too much", models.ModelBank,
 			lines(`"process":1,"type":"ok","f":"open","value":{"a":1,"b":9007199254740992}`),
-			"line 1: initial balances must not be negative, and their total must be at most 9007199254740992",
+			"line 1: initial balances must not be negative, and their total must be at most " +
+				"9007199254740992",
 		},
 		{
 			"transfer", models.ModelBank,
@@ -249,7 +275,8 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"drain without an end", models.ModelQueue, lines(`"process":0,"type":"invoke","f":"drain"`),
-			"line 1: this drain is indeterminate, so the contents of the queue are unknown: end the history before it",
+			"line 1: this drain is indeterminate, so the contents of the queue are unknown: end the " +
+				"history before it",
 		},
 		{
 			"txn", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["x","y",1]]`),
@@ -266,7 +293,8 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			"line 2: the result of a txn must repeat the list of line 1, with its reads filled in",
 		},
 		{
-			"txn answer", models.ModelKV, lines(`"process":0,"type":"invoke","f":"txn","value":[["r","y",null]]`,
+			"txn answer", models.ModelKV,
+			lines(`"process":0,"type":"invoke","f":"txn","value":[["r","y",null]]`,
 				`"process":0,"type":"ok","f":"txn","value":[["r","x",1]]`),
 			"line 2: the result of a txn must repeat the list of line 1, with its reads filled in",
 		},
@@ -389,7 +417,10 @@ func TestWriteJSONRoundTrips(t *testing.T) {
 }
 
 func TestWriteJSONRejectsInvalidValue(t *testing.T) {
-	require.Error(t, writeJSON(io.Discard, []events.Event{{Type: events.Invoke, F: "read", Value: []byte("{")}}))
+	require.Error(
+		t,
+		writeJSON(io.Discard, []events.Event{{Type: events.Invoke, F: "read", Value: []byte("{")}}),
+	)
 }
 
 func FuzzParse(f *testing.F) {

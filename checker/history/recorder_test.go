@@ -55,6 +55,8 @@ func store() porcupine.Model {
 }
 
 // Add one line before each request, one after its response, and one at the end.
+//
+//nolint:lll // The output cannot be wrapped.
 func ExampleRecorder() {
 	var rec history.Recorder
 

@@ -60,7 +60,7 @@ func TestSharedCellsKeepTheVerdict(t *testing.T) {
 	require.Zero(t, verdicts[checker.Unknown])
 }
 
-// The search for an order of the writes stops with the budget, and goes on with a larger one.
+// The search for a version order stops at the budget, and continues with a larger one.
 func TestBudgetBoundsVersionOrderSearch(t *testing.T) {
 	for seed := uint64(0); seed < 50; seed++ {
 		text, _ := simFile("kv", 0, retiringKeys(rand.New(rand.NewPCG(seed, 3)), 400, 0))

@@ -27,7 +27,10 @@ func answersOf(all []events.Event, told func(call, end int64) string) string {
 			continue
 		}
 		delete(calls, e.Process)
-		value, how := call.Value, map[events.EventType]string{events.OK: "success", events.Fail: "failed", events.Info: "timeout"}
+		value, how := call.Value, map[events.EventType]string{
+			events.OK: "success", events.Fail: "failed",
+			events.Info: "timeout",
+		}
 		if e.F == "read" && e.Type == events.OK {
 			value = e.Value
 		}
@@ -108,7 +111,7 @@ func TestThirdPartyTablesAreChecked(t *testing.T) {
 			"w1;put;x;2;0,12;0,13;VRAI\nw2;get;x;SAW;1\u202f000,14;1\u202f000,15;VRAI\n",
 	} {
 		for saw, want := range map[string]checker.Verdict{"2": checker.Holds, "1": checker.Violated} {
-			_, got := judgedAs(t, strings.ReplaceAll(table, "SAW", saw))
+			_, got := readVerdict(t, strings.ReplaceAll(table, "SAW", saw))
 			require.Equal(t, want, got, name)
 		}
 	}

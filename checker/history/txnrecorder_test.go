@@ -39,7 +39,8 @@ func TestRecordedTransactions(t *testing.T) {
 		require.NoError(t, err)
 		var file bytes.Buffer
 		require.NoError(t, WriteJSON(&file, all))
-		h, err := models.Read(models.Model(map[bool]Model{false: ModelKV, true: ModelAppend}[lists]), &file)
+		h, err := models.Read(models.Model(map[bool]Model{false: ModelKV, true: ModelAppend}[lists]),
+			&file)
 		require.NoError(t, err)
 		r := check(t, h)
 		require.Equal(t, failure.Why, r.Why)
@@ -72,8 +73,12 @@ func TestTxnRecorderRejectsMisuse(t *testing.T) {
 	for want, wrong := range map[string]func(*RecordedTxn){
 		"ended twice":                 func(txn *RecordedTxn) { txn.End(OK) },
 		"after its transaction ended": func(txn *RecordedTxn) { txn.Write("x", 1) },
-		"invalid read value":          func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd([]int{1}) },
-		"unsupported":                 func(txn *RecordedTxn) { txn.recorder.Begin().readAndEnd(make(chan int)) },
+		"invalid read value": func(txn *RecordedTxn) {
+			txn.recorder.Begin().readAndEnd([]int{1})
+		},
+		"unsupported": func(txn *RecordedTxn) {
+			txn.recorder.Begin().readAndEnd(make(chan int))
+		},
 		"must be a list": func(txn *RecordedTxn) {
 			both := txn.recorder.Begin()
 			both.Write("x", 1)

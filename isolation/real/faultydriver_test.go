@@ -32,27 +32,27 @@ type faultyConnector struct {
 
 func (p *faultyConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	c, err := p.Connector.Connect(ctx)
-	return &plantedConn{c, p}, err
+	return &faultyConn{c, p}, err
 }
 
-type plantedConn struct {
+type faultyConn struct {
 	driver.Conn
 	p *faultyConnector
 }
 
-type plantedTx struct {
+type faultyTx struct {
 	driver.Tx
-	c *plantedConn
+	c *faultyConn
 }
 
-func (c *plantedConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
+func (c *faultyConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	tx, err := c.Conn.(driver.ConnBeginTx).BeginTx(ctx, o)
-	return &plantedTx{tx, c}, err
+	return &faultyTx{tx, c}, err
 }
 
 // Commit retries a failed COMMIT, as a faulty proxy does. PostgreSQL responds to the retry with a
 // warning, because there is no transaction.
-func (x *plantedTx) Commit() error {
+func (x *faultyTx) Commit() error {
 	err := x.Tx.Commit()
 	if err != nil && x.c.p.wrong == "repeated COMMIT" {
 		_, err = x.c.ExecContext(context.Background(), "COMMIT", nil)
@@ -60,7 +60,7 @@ func (x *plantedTx) Commit() error {
 	return err
 }
 
-func (c *plantedConn) ExecContext(
+func (c *faultyConn) ExecContext(
 	ctx context.Context, q string, args []driver.NamedValue,
 ) (driver.Result, error) {
 	if c.p.wrong == "lost write" && strings.HasPrefix(q, "UPDATE") && rand.IntN(10) == 0 {
@@ -69,7 +69,7 @@ func (c *plantedConn) ExecContext(
 	return c.Conn.(driver.ExecerContext).ExecContext(ctx, q, args)
 }
 
-func (c *plantedConn) QueryContext(
+func (c *faultyConn) QueryContext(
 	ctx context.Context, q string, args []driver.NamedValue,
 ) (driver.Rows, error) {
 	if c.p.wrong == "stale replica" && rand.IntN(20) == 0 {

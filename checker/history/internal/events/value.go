@@ -30,7 +30,8 @@ func IsMicroOps(value json.RawMessage) bool {
 		return false
 	}
 	items, _ := Items(nil, ops[0])
-	return len(items) == 3 && MicroOpName(items[0]) != "" || len(items) == 2 && MicroOpName(items[0]) == "r"
+	return len(items) == 3 && MicroOpName(items[0]) != "" || len(items) == 2 &&
+		MicroOpName(items[0]) == "r"
 }
 
 // KeyName returns the name of a register, key or account: a string, or the digits of an integer.

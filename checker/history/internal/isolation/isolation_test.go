@@ -310,7 +310,8 @@ x:1 x+3
 x:1,2
 --
 x:1,3`,
-			"T5 read [1 3] from x, where 2 is lost, as T4 read [1 2]. Another append was concurrent: if clients append by read-modify-write, this is a lost update.",
+			"T5 read [1 3] from x, where 2 is lost, as T4 read [1 2]. Another append was concurrent: if " +
+				"clients append by read-modify-write, this is a lost update.",
 		},
 	} {
 		t.Run(c.anomaly, func(t *testing.T) {

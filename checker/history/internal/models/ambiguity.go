@@ -46,7 +46,9 @@ func checkInterpretations(h *search.History, budget int) search.Result {
 }
 
 // compareInterpretations returns as much of a result as all other interpretations confirm.
-func (s *Source) compareInterpretations(h *search.History, r search.Result, budget int) search.Result {
+func (s *Source) compareInterpretations(
+	h *search.History, r search.Result, budget int,
+) search.Result {
 	for _, a := range s.alternatives(r) {
 		other := search.Result{} // Unknown, if there is no history to check.
 		if a.history != nil {

@@ -29,7 +29,7 @@ func (l *Loader) normalizeInvocation(c *Call) {
 	}
 	switch {
 	case l.Model.txns():
-		if c.F == "" || c.F != "txn" && events.IsMicroOps(c.Value) { // Its f may only tell reads from writes.
+		if c.F == "" || c.F != "txn" && events.IsMicroOps(c.Value) { // f may just mark it as read-only.
 			c.F = "txn"
 		}
 	case l.Form != reader.FormJepsen:

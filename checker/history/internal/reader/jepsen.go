@@ -50,7 +50,8 @@ func eventInLine(line []byte) int {
 	for _, word := range eventWords {
 		at := bytes.Index(line, []byte(word))
 		end := at + len(word)
-		if at < 1 || end == len(line) || !events.IsSeparator(line[at-1]) || !events.IsSeparator(line[end]) {
+		if at < 1 || end == len(line) || !events.IsSeparator(line[at-1]) ||
+			!events.IsSeparator(line[end]) {
 			continue
 		}
 		before := bytes.TrimRight(line[:at], " \t,")

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"paxoscommit/checker/history/internal/events"
-
 	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker/history/internal/events"
 )
 
 // collected keeps the events of a file.
@@ -197,7 +197,7 @@ func TestSpreadsheetArtifactIsRejected(t *testing.T) {
 	}
 	err := Scan(strings.NewReader("client,op,value,start,end\n"+
 		"1,get,1,2026-03-01 10:00,2026-03-01 10:00\n"), &collected{}, Options{})
-	require.ErrorContains(t, err, `cannot be the string "2026-03-01 10:00"`) // Its seconds were cut off.
+	require.ErrorContains(t, err, `cannot be the string "2026-03-01 10:00"`) // No seconds.
 }
 
 func TestCellWithoutAValueIsNull(t *testing.T) {

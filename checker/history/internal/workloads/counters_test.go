@@ -173,15 +173,19 @@ func TestCounter(t *testing.T) {
 			0 ok
 			1 read
 			1 ok 4`, mc.Violated,
-			"Line 4 read 4, but the additions acknowledged before its invocation on line 3 give a lower bound of 5.",
+			"Line 4 read 4, but the additions acknowledged before its invocation on line 3 give a lower " +
+				"bound of 5.",
 		},
-		{"too high", `
+		{
+			"too high", `
 			0 add 5
 			0 ok
 			1 read
 			1 ok 6
 			0 add 1
-			0 ok`, mc.Violated, "Line 4 read 6, but the additions invoked until then give an upper bound of 5."},
+			0 ok`, mc.Violated,
+			"Line 4 read 6, but the additions invoked until then give an upper bound of 5.",
+		},
 		{"an addition that fails later", `
 			0 add 5
 			0 ok

@@ -24,7 +24,8 @@ var delivery = []verdict{
 		0 ok
 		1 read
 		1 ok [2]`, mc.Violated,
-		"Line 2 acknowledged 1 before the read of line 5 began, but its result on line 6 is missing it.\nNo read contains 1.",
+		"Line 2 acknowledged 1 before the read of line 5 began, but its result on line 6 is missing " +
+			"it.\nNo read contains 1.",
 	},
 	{"late, and there in the end", `
 		0 add 1
@@ -123,7 +124,8 @@ var delivery = []verdict{
 		2 ok [2]
 		1 read!
 		1 ok [1,2]`, mc.Violated,
-		"Line 5 read 1 before the read of line 6 began, but its result on line 7 is missing it.\nThe read of line 9",
+		"Line 5 read 1 before the read of line 6 began, but its result on line 7 is missing it.\nThe " +
+			"read of line 9",
 	},
 	{"the same, but the add fails in the end", `
 		0 add 1
@@ -136,7 +138,8 @@ var delivery = []verdict{
 		1 read!
 		1 ok [2]
 		0 fail`, mc.Holds, "Reads contain 1 value that no operation added"},
-	{"many lost", `
+	{
+		"many lost", `
 		0 add 1
 		0 ok
 		0 add 2
@@ -144,7 +147,9 @@ var delivery = []verdict{
 		0 add 3
 		0 ok
 		1 read!
-		1 ok [2]`, mc.Violated, "This read is missing 2 of the 3 values that were known before it began."},
+		1 ok [2]`, mc.Violated,
+		"This read is missing 2 of the 3 values that were known before it began.",
+	},
 }
 
 func TestGSet(t *testing.T) { check(t, "g-set", delivery) }

@@ -59,7 +59,8 @@ func TestKafka(t *testing.T) {
 			"polled again", sent + polled + `
 			9 poll [["poll"]]
 			9 ok [["poll",{"k":[[2,12]]}]]`, mc.Violated,
-			"Nonmonotonic poll: line 10 polled offset 2 of key k, but the same client already reached offset 2 on line 8.",
+			"Nonmonotonic poll: line 10 polled offset 2 of key k, but the same client already reached " +
+				"offset 2 on line 8.",
 		},
 		{"an assign that keeps the key", sent + polled + `
 			9 assign ["k","l"]
@@ -102,7 +103,8 @@ func TestKafka(t *testing.T) {
 			2 ok
 			2 poll [["poll"]]
 			2 ok [["poll",{"k":[[2,12]]}]]`, mc.Violated,
-			"Lost write: line 3 sent 11 to offset 1 of key k, but no client polled it, although line 14 polled offset 2.",
+			"Lost write: line 3 sent 11 to offset 1 of key k, but no client polled it, although line 14 " +
+				"polled offset 2.",
 		},
 		{
 			"the last one never polled", sent + `
@@ -110,7 +112,8 @@ func TestKafka(t *testing.T) {
 			1 ok
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[0,10],[1,11]]}]]`, mc.Violated,
-			"Unseen message: line 5 sent 12 to key k, but no client polled it, although there were later polls.",
+			"Unseen message: line 5 sent 12 to key k, but no client polled it, although there were " +
+				"later polls.",
 		},
 		{
 			"sent when the last poll had begun", sent + polled + `
@@ -193,7 +196,8 @@ func TestKafka(t *testing.T) {
 			0 ok [["send","k",[0,11]]]
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[0,11],[1,10]]}]]`, mc.Violated,
-			"Nonmonotonic send: line 4 sent to offset 0 of key k, but the same client already got offset 1 on line 2.",
+			"Nonmonotonic send: line 4 sent to offset 0 of key k, but the same client already got " +
+				"offset 1 on line 2.",
 		},
 		{"one message sent twice", sent + polled + `
 			0 send [["send","k",10]]
