@@ -56,7 +56,7 @@ func (s service) find(t *testing.T, runs int) error {
 		func(w *simtest.World) { s.setup(w, false) })
 }
 
-func (s service) checkTwin(t *testing.T, runs int) {
+func (s service) checkFixed(t *testing.T, runs int) {
 	simtest.Check(t, simtest.Options{Model: s.model, Runs: runs},
 		func(w *simtest.World) { s.setup(w, true) })
 }
@@ -77,19 +77,19 @@ func TestBugIsFound(t *testing.T) {
 // TestFixedServicePasses takes SIMTEST_RUNS=1000 for a full measurement.
 func TestFixedServicePasses(t *testing.T) {
 	for _, s := range slices.Concat(services, heldOut) {
-		t.Run(s.name, func(t *testing.T) { s.checkTwin(t, 5) })
+		t.Run(s.name, func(t *testing.T) { s.checkFixed(t, 5) })
 	}
 }
 
-func TestPastedTestFailsWithBugAndPassesWithTwin(t *testing.T) {
+func TestPastedTestFailsWithBugAndPassesWithFix(t *testing.T) {
 	for _, s := range services {
 		t.Run(s.name+"-bug", func(t *testing.T) {
 			simtest.Replay(t, func(t *testing.T) {
 				require.ErrorContains(t, s.find(t, 0), "Illegal")
 			}, "", s.plan)
 		})
-		t.Run(s.name+"-twin", func(t *testing.T) {
-			simtest.Replay(t, func(t *testing.T) { s.checkTwin(t, 0) }, "", s.plan)
+		t.Run(s.name+"-fixed", func(t *testing.T) {
+			simtest.Replay(t, func(t *testing.T) { s.checkFixed(t, 0) }, "", s.plan)
 		})
 	}
 }
@@ -115,11 +115,11 @@ func TestDetectionRate(t *testing.T) {
 						t.Log(err)
 					}
 				})
-				t.Run(fmt.Sprint("twin", i), func(t *testing.T) {
+				t.Run(fmt.Sprint("fixed", i), func(t *testing.T) {
 					if plan == nil && !isChild() {
 						t.Skip("the bug was not found")
 					}
-					simtest.Replay(t, func(t *testing.T) { s.checkTwin(t, 0) }, "", append(plan, "", "")[1])
+					simtest.Replay(t, func(t *testing.T) { s.checkFixed(t, 0) }, "", append(plan, "", "")[1])
 				})
 			}
 			t.Logf("%s: found in %d of %d invocations", s.name, found, *invocations)

@@ -61,8 +61,10 @@ const ExplainSteps = 1_000_000
 func (h *History) withPrefix(r Result) Result {
 	again := NewDirect(h, h.meter(ExplainSteps), 0, true).Search()
 	if again.Verdict == mc.Holds {
-		return Result{Reason: "internal error: a history that was rejected has a linearization",
-			Steps: r.Steps, Stuck: -1}
+		return Result{
+			Reason: "internal error: a history that was rejected has a linearization",
+			Steps:  r.Steps, Stuck: -1,
+		}
 	}
 	r.Prefix, r.Stuck, r.State = again.Prefix, again.Stuck, again.State
 	return r
