@@ -1,0 +1,200 @@
+package cut
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/xid"
+)
+
+const (
+	// lockedLimit is when a reader that is slow, but not silent, gives its gates up. It exceeds
+	// GateLimit, so that a lock wait ends with an error, and not with the loss of the turn.
+	lockedLimit = GateLimit * 3 / 2
+	// pauseFactor is how many times longer than a gate was locked it then stays unlocked.
+	pauseFactor = 4
+)
+
+// attempt is one pass through the steps in the package comment.
+type attempt struct {
+	config    *Config
+	members   core.Set
+	gated     core.Set
+	gates     [core.MaxRMs + 1]Gate
+	snapshots Snapshots
+	markers   []Marker  // of the members, before the gates were locked
+	undecided []xid.XID // prepared, and ignored by the drain
+	pauseEnd  time.Time // zero unless a gate was locked
+}
+
+// run takes the snapshots. Once it locks the gates, only closing can interrupt it: a canceled
+// statement closes its connection, and impatient callers would skip the pause that way (V9).
+func (a *attempt) run(caller, closing context.Context) error {
+	ctx, cancel := context.WithTimeout(caller, a.config.Timeout)
+	defer cancel()
+	defer context.AfterFunc(closing, cancel)()
+	if err := a.connect(ctx); err != nil {
+		return err
+	}
+	// Not needed for safety: a branch that recovery has yet to resolve would fail the real drain,
+	// after writers have waited for it (mutant view-locks-for-stuck-branch).
+	if err := a.drain(ctx, time.Now()); err != nil {
+		return err
+	}
+	a.config.Stage("ready")
+	if err := a.snapshotBehindGates(closing); err != nil {
+		return err
+	}
+	ctx, cancel = context.WithTimeout(closing, a.config.Timeout)
+	defer cancel()
+	return a.verify(ctx)
+}
+
+// connect takes all connections before any gate is locked, because writers that wait at a gate may
+// fill the pools. It takes them in ascending order, as transactions do. A last resource has a
+// higher number than its participants, so the loop reaches each one that it discovers.
+//
+// V1: every member is gated, because no marker row tells what a database decides for itself (mutant
+// view-gates-only-markers). So is every last resource of a member.
+func (a *attempt) connect(ctx context.Context) error {
+	token := int64(a.config.Random(1 << 62))
+	a.gated = a.members
+	for n := uint8(1); n <= core.MaxRMs; n++ {
+		if !a.gated.Has(n) {
+			continue
+		}
+		switch err := a.connectTo(ctx, n, token); {
+		case err != nil && !a.members.Has(n):
+			return fmt.Errorf("database %d, a last resource of these databases: %w", n, err)
+		case err != nil:
+			return inDatabase(n, err)
+		}
+	}
+	return nil
+}
+
+func (a *attempt) connectTo(ctx context.Context, n uint8, token int64) error {
+	db, id, err := a.config.Database(n)
+	if err != nil {
+		return err
+	}
+	shared := Attempt{Cluster: a.config.Cluster, Token: token, DatabaseID: id}
+	if a.gates[n], err = db.TakeTurn(ctx, shared); err != nil {
+		return err
+	}
+	if !a.members.Has(n) {
+		return a.checkIdentity(n, id)
+	}
+	markers, err := a.gates[n].Markers(ctx, a.gated)
+	if err != nil {
+		return err
+	}
+	a.markers, a.gated = append(a.markers, markers...), a.gated|Deciders(markers)
+	a.snapshots[n], err = db.BeginSnapshot(ctx, shared)
+	return err
+}
+
+// checkIdentity refuses a database that only has the number of a last resource. The application
+// reads nothing there, so nothing else would reveal a wrong address (mutant view-gates-namesake).
+func (a *attempt) checkIdentity(n uint8, id string) error {
+	for _, m := range a.markers {
+		if m.Decider == n && m.DatabaseID != "" && !slices.Contains(strings.Fields(id), m.DatabaseID) {
+			return Permanent(fmt.Errorf("it has the database ID %s, but writers use one with the ID %s: "+
+				"check its address", id, m.DatabaseID))
+		}
+	}
+	return nil
+}
+
+// snapshotBehindGates is the only part during which writers wait.
+func (a *attempt) snapshotBehindGates(closing context.Context) error {
+	begun := time.Now()
+	ctx, cancel := context.WithTimeout(closing, lockedLimit)
+	defer cancel()
+	err := each(a.gated, func(n uint8) error { return a.gates[n].Lock(ctx) })
+	if err != nil {
+		err = fmt.Errorf("cannot lock the gate: %w", err)
+	} else {
+		a.config.Stage("locked")
+		err = a.drain(ctx, begun)
+	}
+	if err == nil {
+		err = each(a.members, func(n uint8) error {
+			a.config.Stage(fmt.Sprint("before snapshot ", n))
+			defer a.config.Stage(fmt.Sprint("after snapshot ", n))
+			return a.snapshots[n].Take(ctx)
+		})
+	}
+	ctx, cancel = context.WithTimeout(closing, a.config.Timeout)
+	defer cancel()
+	// V3: a gate that has expired fails here (mutant view-skips-confirmation).
+	expired := each(a.gated, func(n uint8) error { return a.gates[n].Unlock(ctx) })
+	a.pauseEnd = time.Now().Add(pauseFactor * min(time.Since(begun), GateLimit))
+	if err == nil && expired != nil {
+		return fmt.Errorf("the gate has expired before all snapshots were taken: %w", expired)
+	}
+	return err
+}
+
+// verify checks, while writers run again, that the snapshots can be trusted.
+func (a *attempt) verify(ctx context.Context) error {
+	return each(a.gated, func(n uint8) error {
+		if a.members.Has(n) {
+			// V4: a marker row precedes its transactions, so a snapshot that has one of them also names
+			// its decider (mutant view-skips-recheck).
+			markers, err := a.snapshots[n].Markers(ctx, a.gated)
+			if err != nil {
+				return err
+			}
+			if ungated := Deciders(markers) &^ a.gated; ungated != 0 {
+				return fmt.Errorf("database %d has just become a last resource for it", ungated.First())
+			}
+		}
+		if err := a.checkRanges(ctx, n); err != nil {
+			return err
+		}
+		// V7: a replaced primary still answers reads (mutant view-skips-barrier).
+		if err := a.gates[n].Barrier(ctx); err != nil {
+			return fmt.Errorf("a write was not confirmed, as on a replica or a replaced primary: %w", err)
+		}
+		return nil
+	})
+}
+
+// pause keeps the turn, and with it all other readers away from these gates (V9).
+func (a *attempt) pause(closing context.Context) {
+	sleep(closing, time.Until(a.pauseEnd))
+	ctx, cancel := context.WithTimeout(context.Background(), a.config.Timeout)
+	defer cancel()
+	_ = each(a.gated, func(n uint8) error {
+		if a.gates[n] != nil {
+			a.gates[n].Release(ctx)
+		}
+		return nil
+	})
+}
+
+// each calls f for all databases at once, and returns the error of the lowest one that fails.
+func each(databases core.Set, f func(n uint8) error) error {
+	var errs [core.MaxRMs + 1]error
+	var group sync.WaitGroup
+	for s := databases; s != 0; s &= s - 1 {
+		n := s.First()
+		group.Go(func() { errs[n] = inDatabase(n, f(n)) })
+	}
+	group.Wait()
+	return cmp.Or(errs[:]...)
+}
+
+func inDatabase(n uint8, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("database %d: %w", n, err)
+}

@@ -1,0 +1,140 @@
+package cut
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"paxoscommit/core"
+)
+
+const (
+	// pollTime is the mean time between two requests for the turn.
+	pollTime = 80 * time.Millisecond
+	// retryTime is the mean time between a failed attempt and the next.
+	retryTime = 250 * time.Millisecond
+)
+
+// ErrClosed says that the Reader is closed.
+var ErrClosed = errors.New("the reader is closed")
+
+// Config is what a Reader needs to know. All fields are required.
+type Config struct {
+	Cluster string
+	// Database returns the database with this number and its ID, or why it cannot take part.
+	Database func(number uint8) (db Database, id string, err error)
+	// Timeout limits each group of requests while no gate is locked.
+	Timeout time.Duration
+	// RetryFor is how long after its first failed attempt Take begins others. Waiting for the turn is
+	// not a failure.
+	RetryFor time.Duration
+	Random   func(n time.Duration) time.Duration
+	// Stage is called at points where tests interfere.
+	Stage func(name string)
+}
+
+// Reader takes the cuts of one client, one at a time. Its methods may be called concurrently.
+type Reader struct {
+	config Config
+	// slot is held from the start of an attempt to the end of its pause. Callers wait for it without
+	// a connection (V9).
+	slot    chan struct{}
+	closing context.Context
+	close   func()
+}
+
+// NewReader returns a Reader, which must be closed.
+func NewReader(config Config) *Reader {
+	r := &Reader{config: config, slot: make(chan struct{}, 1)}
+	closing, cancel := context.WithCancel(context.Background())
+	r.closing, r.close = closing, sync.OnceFunc(func() {
+		cancel()
+		r.slot <- struct{}{}
+	})
+	return r
+}
+
+// Close ends the running attempt, and waits until its connections are given up. Snapshots that Take
+// has returned stay valid.
+func (r *Reader) Close() { r.close() }
+
+// Take returns a consistent cut of these databases. The caller must release it.
+func (r *Reader) Take(ctx context.Context, members core.Set) (*Snapshots, error) {
+	var reason error // of the latest failure, or else ErrBusy
+	var firstFailure time.Time
+	for {
+		snapshots, err := r.try(ctx, members)
+		wait := pollTime
+		switch {
+		case err == nil:
+			return snapshots, nil
+		case r.closing.Err() != nil:
+			return nil, ErrClosed
+		case ctx.Err() != nil && reason != nil:
+			return nil, fmt.Errorf("%w: %w", ctx.Err(), reason)
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case errors.As(err, new(permanentError)):
+			return nil, err
+		case errors.Is(err, ErrBusy):
+			if firstFailure.IsZero() {
+				reason = err
+			}
+		case firstFailure.IsZero():
+			reason, wait, firstFailure = err, retryTime, time.Now()
+		case time.Since(firstFailure) > r.config.RetryFor:
+			return nil, err
+		default:
+			reason, wait = err, retryTime
+		}
+		sleep(ctx, wait/2+r.config.Random(wait))
+	}
+}
+
+// try runs one attempt. That outlives the call by its pause, and by its rest if ctx ends first.
+func (r *Reader) try(ctx context.Context, members core.Set) (*Snapshots, error) {
+	if err := errors.Join(ctx.Err(), r.closing.Err()); err != nil {
+		return nil, err
+	}
+	select {
+	case r.slot <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-r.closing.Done():
+		return nil, ErrClosed
+	}
+	a, result := &attempt{config: &r.config, members: members}, make(chan error)
+	go func() {
+		defer func() { <-r.slot }()
+		err := a.run(ctx, r.closing)
+		if err != nil {
+			a.snapshots.Release(r.config.Timeout)
+		}
+		select {
+		case result <- err:
+		case <-ctx.Done():
+			if err == nil {
+				a.snapshots.Release(r.config.Timeout)
+			}
+		}
+		a.pause(r.closing)
+		if !a.pauseEnd.IsZero() { // so that the polls of other clients can find the turn free
+			sleep(r.closing, r.config.Random(pollTime/2))
+		}
+	}()
+	select {
+	case err := <-result:
+		return &a.snapshots, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
