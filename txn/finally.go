@@ -37,6 +37,8 @@ import (
 func (t *Tx) Finally(db Database, f func(ctx context.Context) error) error {
 	var err error
 	switch {
+	case t.isView:
+		return errInView
 	case t.ended && !t.final.isRunning():
 		return errTxEnded
 	case db == nil || f == nil:

@@ -43,6 +43,10 @@ func (c *simClient) work(ctx context.Context, service, n int) {
 
 // do runs a transaction.
 func (c *simClient) do(ctx context.Context, q *simRequest) {
+	if q.kind == "view" {
+		c.view(ctx, q)
+		return
+	}
 	beginning, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	databases := []Database{c.dbs[0], c.dbs[1]}

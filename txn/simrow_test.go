@@ -27,6 +27,9 @@ func (d *simDB) decision(tx core.TxID) string {
 
 // keep writes a decision if there is none, and returns the one that there is. Callers hold mu.
 func (d *simDB) keep(tx core.TxID, v core.Value) (core.Value, error) {
+	if err := d.awaitGate(); err != nil {
+		return core.NoValue, err
+	}
 	source, _ := xid.RecordKey(tx)
 	row := simDecision(tx)
 	switch {
@@ -109,6 +112,9 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	a, err := simWitness{t.p, t.conn}.ask(ctx, func(s *simSession) simAnswer {
 		d := t.p.simDB
 		d.mu.Lock()
+		if s.failed == nil {
+			s.failed = d.awaitGate()
+		}
 		if s.failed == nil && s.stale {
 			s.failed = errors.New("could not serialize access")
 		}

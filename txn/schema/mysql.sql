@@ -25,7 +25,8 @@ create table if not exists paxoscommit.source (
     id      bigint primary key,
     cluster varchar(20) not null,
     members varchar(4000) not null,
-    begun   timestamp not null default current_timestamp
+    begun   timestamp not null default current_timestamp,
+    index source_deciders (cluster, members(3))
 ) engine = InnoDB;
 
 -- Never delete these rows by hand: recovery would roll back half of a committed transaction.
@@ -37,4 +38,5 @@ create table if not exists paxoscommit.decision (
     primary key (source, seq)
 ) engine = InnoDB;
 
-grant select, insert, update, delete on paxoscommit.* to app;
+-- Only Client.View needs LOCK TABLES.
+grant select, insert, update, delete, lock tables on paxoscommit.* to app;

@@ -26,6 +26,8 @@ create table if not exists paxoscommit.source (
     begun   timestamptz not null default now()
 );
 
+create index if not exists source_deciders on paxoscommit.source (cluster, members) where id < 0;
+
 -- Never delete these rows by hand: recovery would roll back half of a committed transaction.
 create table if not exists paxoscommit.decision (
     source    bigint,

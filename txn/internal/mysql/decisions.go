@@ -17,7 +17,8 @@ import (
 var createDecisionLogSQL = []string{
 	"create table if not exists paxoscommit.source (id bigint primary key, " +
 		"cluster varchar(20) not null, members varchar(4000) not null, " +
-		"begun timestamp not null default current_timestamp) engine = InnoDB",
+		"begun timestamp not null default current_timestamp, " +
+		"index source_deciders (cluster, members(3))) engine = InnoDB",
 	"create table if not exists paxoscommit.decision (source bigint, seq int, " +
 		"committed int not null, asked int not null default 0, primary key (source, seq)) " +
 		"engine = InnoDB",

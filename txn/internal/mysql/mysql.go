@@ -139,27 +139,32 @@ func literal(text string) string { return fmt.Sprintf("_ascii x'%x'", text) }
 
 func (m *Manager) Query(ctx context.Context, statement string) (all [][]string, err error) {
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
-		rows, err := conn.QueryContext(ctx, statement)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		columns, err := rows.Columns()
-		for err == nil && rows.Next() {
-			texts, row := make([]sql.NullString, len(columns)), make([]string, len(columns))
-			into := make([]any, len(columns))
-			for i := range texts {
-				into[i] = &texts[i]
-			}
-			err = rows.Scan(into...)
-			for i := range texts {
-				row[i] = texts[i].String
-			}
-			all = append(all, row)
-		}
-		return errors.Join(err, rows.Err())
+		all, err = queryText(ctx, conn, statement)
+		return err
 	})
 	return all, err
+}
+
+func queryText(ctx context.Context, conn *sql.Conn, statement string) (all [][]string, err error) {
+	rows, err := conn.QueryContext(ctx, statement)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	columns, err := rows.Columns()
+	for err == nil && rows.Next() {
+		texts, row := make([]sql.NullString, len(columns)), make([]string, len(columns))
+		into := make([]any, len(columns))
+		for i := range texts {
+			into[i] = &texts[i]
+		}
+		err = rows.Scan(into...)
+		for i := range texts {
+			row[i] = texts[i].String
+		}
+		all = append(all, row)
+	}
+	return all, errors.Join(err, rows.Err())
 }
 
 // The client finds the optional interfaces by type assertion, so the compiler must check them here.

@@ -1,0 +1,115 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/cut"
+)
+
+// View calls f with a read-only transaction whose snapshots of these databases form a consistent
+// cut. Each transaction of the cluster is in all of them or in none, and each one whose Commit has
+// returned before the call is included. View is for reports, audits and backups: the clients of a
+// cluster take one cut at a time, and commits across databases wait for a few round trips during
+// each. They do not wait while f runs.
+//
+// View calls f at most once, and returns its error. Use the results of f only if View returns nil.
+// In f, Commit and Finally return errors, Rollback does nothing, and ID returns "".
+//
+// View needs last-resource mode in all services of the cluster. Config.Databases must include the
+// last resource of every transaction that has used one of these databases within about a day. A
+// custom resource, a replica, a primary that its synchronous standby has replaced, or an in-doubt
+// transaction that is or may be committed gives an error that names it. View waits for its turn as
+// long as ctx allows, and retries a failed cut for Config.Grace plus Config.AnswerTime.
+//
+// View cannot detect these exceptions:
+//
+//   - Transactions that write one database are not ordered with those that write another. A View
+//     may have the later one without the earlier one, unless the later one has called Tx.ID.
+//   - In MariaDB and MySQL, LOCK IN SHARE MODE and FOR SHARE read the latest row, and not the
+//     snapshot's.
+//   - In PostgreSQL, a table looks empty after a concurrent TRUNCATE or table rewrite.
+//   - An asynchronous failover or a restore can lose one side of a transaction, and a replaced
+//     primary that still accepts writes passes for the real one.
+//
+// A reader that is paused during its cut delays commits by about a second. A writer whose lock
+// timeout is below three seconds can abort then. docs/transactions/views.md has all limits, and a
+// recipe for backups.
+func (c *Client) View(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
+	members, err := c.viewMembers(databases)
+	if err != nil {
+		return err
+	}
+	snapshots, err := c.cuts.Take(ctx, members)
+	switch {
+	case errors.Is(err, cut.ErrClosed):
+		return ErrClosed
+	case err != nil:
+		return fmt.Errorf("txn: no consistent cut: %w", err)
+	}
+	defer snapshots.Release(c.config.AnswerTime)
+	t := &Tx{client: c, txState: txState{participants: members}, isView: true, ended: true}
+	for s := members; s != 0; s &= s - 1 {
+		t.branches[s.First()] = newBranchState(snapshots[s.First()].Branch())
+	}
+	if err = f(t); err != nil {
+		return err
+	}
+	if err = snapshots.Check(ctx); err != nil { // V8, mutant view-skips-final-check
+		return fmt.Errorf("txn: the results of View are invalid: %w", err)
+	}
+	return nil
+}
+
+var errInView = errors.New("txn: the transaction of View is read-only, and ends with its function")
+
+func (c *Client) viewMembers(databases []Database) (members core.Set, err error) {
+	for _, db := range databases {
+		if db == nil {
+			return 0, errors.New("txn: a database of View is nil")
+		}
+		switch n := db.manager().Number(); {
+		case isIsolated(db):
+			return 0, fmt.Errorf("txn: database %d has an isolation level: that is for Begin and Do", n)
+		case n < 1 || n > core.MaxRMs || c.databases.managers[uint8(n)] != db.manager():
+			return 0, fmt.Errorf("txn: database %d is not in Config.Databases: pass the same value", n)
+		default:
+			members = members.With(uint8(n))
+		}
+	}
+	switch {
+	case members == 0:
+		return 0, errors.New("txn: View needs a database")
+	case c.config.hasServers():
+		return 0, fmt.Errorf("txn: %w", cut.ErrServers)
+	}
+	return members, nil
+}
+
+func (c *Client) newCutReader(timeout, retryFor time.Duration) *cut.Reader {
+	return cut.NewReader(cut.Config{
+		Cluster: c.config.Cluster, Database: c.databases.cutDatabase,
+		Timeout: timeout, RetryFor: retryFor, Random: c.config.random, Stage: c.config.reachStage,
+	})
+}
+
+// cutDatabase is cut.Config.Database.
+func (r *registry) cutDatabase(num uint8) (cut.Database, string, error) {
+	db, hasSnapshots := r.managers[num].(cut.Database)
+	_, id := r.identity(num)
+	err := r.downError(num)
+	switch {
+	case r.managers[num] == nil:
+		err = errors.New("it is not in Config.Databases: add it")
+	case !hasSnapshots:
+		err = errors.New("it has no snapshots: View supports only PostgreSQL, MariaDB and MySQL")
+	case err != nil:
+		err = fmt.Errorf("it has been unavailable since Open: %w", err)
+	default:
+		return db, id, nil
+	}
+	return nil, "", cut.Permanent(err)
+}
