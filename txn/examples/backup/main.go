@@ -1,0 +1,95 @@
+// Command backup dumps several PostgreSQL databases at one consistent cut, while services keep
+// committing. It runs pg_dump on the snapshots of a txn.Client.View:
+//
+//	backup CLUSTER DIRECTORY 1=postgres://app@host1/stock 2=postgres://app@host2/orders
+//
+// It creates DIRECTORY with 1.sql and 2.sql, and only if the whole backup has succeeded. Name every
+// last resource of these databases. The URLs must not lead through a transaction pooler. Keep
+// passwords in ~/.pgpass, because other users can see the arguments of pg_dump.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"paxoscommit/txn"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+func main() {
+	if err := run(context.Background(), os.Args[1:]); err != nil {
+		log.Fatal(err)
+	}
+}
+
+type source struct {
+	db        *txn.Postgres
+	url, file string
+}
+
+func run(ctx context.Context, args []string) error {
+	if len(args) < 3 {
+		return errors.New("usage: backup CLUSTER DIRECTORY NUMBER=URL [NUMBER=URL ...]")
+	}
+	config, dir := txn.Config{Cluster: args[0]}, filepath.Clean(args[1])
+	if _, err := os.Stat(dir); err == nil {
+		return fmt.Errorf("%s exists: name a new directory", dir)
+	}
+	partial, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".partial-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(partial)
+	var sources []source
+	for i, arg := range args[2:] {
+		text, url, _ := strings.Cut(arg, "=")
+		number, err := strconv.Atoi(text)
+		if err != nil || url == "" {
+			return fmt.Errorf("argument %d: want NUMBER=URL", i+3)
+		}
+		pool, err := pgxpool.New(ctx, url)
+		if err != nil {
+			return err
+		}
+		defer pool.Close()
+		db := txn.PostgreSQL(number, pool)
+		config.Databases = append(config.Databases, db)
+		sources = append(sources, source{db, url, filepath.Join(partial, text+".sql")})
+	}
+	client, err := txn.Open(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer client.Close(ctx)
+	if err = dump(ctx, client, config.Databases, sources); err != nil {
+		return err
+	}
+	return os.Rename(partial, dir)
+}
+
+// dump runs pg_dump inside the View, because an exported snapshot ends with its transaction.
+func dump(ctx context.Context, client *txn.Client, all []txn.Database, sources []source) error {
+	return client.View(ctx, all, func(tx *txn.Tx) error {
+		for _, s := range sources {
+			var snapshot string
+			err := s.db.In(tx).QueryRow(ctx, "select pg_export_snapshot()").Scan(&snapshot)
+			if err != nil {
+				return err
+			}
+			out, err := exec.CommandContext(ctx, "pg_dump",
+				"--snapshot", snapshot, "--file", s.file, "--dbname", s.url).CombinedOutput()
+			if err != nil {
+				return fmt.Errorf("pg_dump: %w: %s", err, out)
+			}
+		}
+		return nil
+	})
+}
