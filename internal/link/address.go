@@ -1,9 +1,19 @@
 package link
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 )
+
+// CheckAddress validates a HOST:PORT address. Without TLS it must be a loopback address.
+func CheckAddress(address string, secure *tls.Config) error {
+	if secure == nil {
+		return CheckLoopback(address)
+	}
+	_, err := hostOf(address)
+	return err
+}
 
 // CheckLoopback returns an error unless address is a loopback address. The only host name that it
 // accepts is localhost.

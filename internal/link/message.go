@@ -8,7 +8,7 @@ import (
 )
 
 // ErrFrame means that a peer has sent something that this version cannot parse.
-var ErrFrame = errors.New("link: not a frame")
+var ErrFrame = errors.New("link: malformed frame")
 
 // parseMessages appends the messages of a frame to list.
 func parseMessages(b []byte, list []core.Message) ([]core.Message, error) {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"paxoscommit/internal/link"
-	"paxoscommit/node/server"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -25,19 +24,6 @@ type queryFlags struct {
 	json    bool
 	secure  *tls.Config
 }
-
-// tlsFlags name the files with which servers and those that ask them know each other.
-type tlsFlags struct{ cert, key, ca string }
-
-func (f *tlsFlags) add(cmd *cobra.Command) {
-	flags := cmd.Flags()
-	flags.StringVar(&f.cert, "cert", "", "certificate to show, in PEM")
-	flags.StringVar(&f.key, "key", "", "its key, in PEM")
-	flags.StringVar(&f.ca, "ca", "", "certificate of the authority, in PEM")
-}
-
-// read returns nil without files.
-func (f *tlsFlags) read() (*tls.Config, error) { return server.TLS(f.cert, f.key, f.ca) }
 
 func (f *queryFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()

@@ -33,7 +33,7 @@ func newServeCommand() *cobra.Command {
 	f := serveFlags{}
 	cmd := &cobra.Command{
 		Use:   "serve",
-		Short: "Run a server that decides transactions over real databases",
+		Short: "Run a server of a Paxos Commit cluster",
 		Example: "  paxoscommit serve --dev\n" +
 			"  paxoscommit serve --cluster shop --id 1 --data /var/lib/paxoscommit \\\n" +
 			"    --servers 10.0.0.1:7501,10.0.0.2:7501,10.0.0.3:7501 \\\n" +
@@ -42,21 +42,22 @@ func newServeCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return runServe(cmd, &f) },
 	}
 	c, flags := &f.config, cmd.Flags()
-	flags.BoolVar(&f.dev, "dev", false, "three servers in one process, on this machine")
+	flags.BoolVar(&f.dev, "dev", false, "run three servers in one process, on 127.0.0.1")
 	flags.IntVar(&f.port, "port", 7501, "with --dev: the first of three ports")
-	flags.StringVar(&c.Cluster, "cluster", "dev", "name of the system: 1 to 20 of a-z, 0-9 and -")
+	flags.StringVar(&c.Cluster, "cluster", "dev", "cluster name: 1 to 20 of a-z, 0-9 and -")
 	flags.IntVar(&c.ID, "id", 0, "number of this server, from 1")
-	flags.StringSliceVar(&c.Servers, "servers", nil, "addresses of all servers, by commas")
-	flags.StringVar(&c.Data, "data", "paxoscommit-data", "folder of the log, made if need be")
+	flags.StringSliceVar(&c.Servers, "servers", nil, "addresses of all servers, comma-separated")
+	flags.StringVar(&c.Listen, "listen", "", "address to bind, if not this server's entry of --servers")
+	flags.StringVar(&c.Data, "data", "paxoscommit-data", "data directory; created if missing")
 	flags.BoolVar(&c.New, "new", false,
-		"only when a cluster starts for the first time: a majority is enough")
+		"only for the first start of a cluster: wait for a majority, not for all peers")
 	flags.BoolVar(&c.Replace, "replace", false,
-		"the folder of this server is lost for good, and an empty --data takes its place")
+		"replace this server's permanently lost data directory by an empty --data")
 	flags.BoolVar(&f.forget, "forget", false,
-		"remember no finished transactions, so that an older version can open the folder next")
+		"retain no outcomes of finished transactions, to prepare for a downgrade")
 	f.tls.add(cmd)
-	flags.StringVar(&f.http, "http", "", "address for health checks and metrics, as 127.0.0.1:7500")
-	flags.BoolVar(&f.quiet, "quiet", false, "write only warnings and errors to standard error")
+	flags.StringVar(&f.http, "http", "", "address for health checks and metrics, such as 127.0.0.1:7500")
+	flags.BoolVar(&f.quiet, "quiet", false, "log only warnings and errors")
 	return cmd
 }
 
@@ -78,10 +79,11 @@ func runServe(cmd *cobra.Command, f *serveFlags) error {
 		c.Keep = 1
 	}
 	if _, err := os.Stat(filepath.Join(c.Data, "log")); errors.Is(err, syscall.ENOTDIR) {
-		return fmt.Errorf("--data must name a folder: %s is a file, or below one", c.Data)
+		return fmt.Errorf("--data must name a directory: %s is a file, or is inside one", c.Data)
 	}
 	if f.dev {
-		if err := cli.Exclusive(cmd, "dev", "id", "servers", "replace", "cert", "key", "ca"); err != nil {
+		err := cli.Exclusive(cmd, "dev", "id", "servers", "listen", "replace", "cert", "key", "ca")
+		if err != nil {
 			return err
 		}
 		return serveDev(ctx, cmd, f)
@@ -90,13 +92,13 @@ func runServe(cmd *cobra.Command, f *serveFlags) error {
 		return err
 	}
 	if c.Replace && c.New {
-		return errors.New("--replace and --new exclude each other")
+		return errors.New("--replace and --new are mutually exclusive")
 	}
 	if len(c.Servers) == 0 {
-		return errors.New("--servers is missing; --dev runs three servers for a first try")
+		return errors.New("--servers is missing: list all servers, or use --dev for a local cluster")
 	}
 	if c.ID == 0 {
-		return errors.New("--id is missing: which of --servers this one is, from 1")
+		return errors.New("--id is missing: give this server's position in --servers, from 1")
 	}
 	for i, a := range c.Servers {
 		c.Servers[i] = strings.TrimSpace(a)
@@ -107,12 +109,12 @@ func runServe(cmd *cobra.Command, f *serveFlags) error {
 	if err := f.monitor(ctx); err != nil {
 		return err
 	}
-	// Everything happens in one goroutine, so more threads would only be woken in turns.
+	// The event loop does nearly all the work, so more threads would only add wakeups.
 	runtime.GOMAXPROCS(1)
-	return endOfServer(server.Run(ctx, *c))
+	return withExitCode(server.Run(ctx, *c))
 }
 
-// monitor answers health checks at the address of --http, if there is one.
+// monitor serves health checks and metrics if --http is set.
 func (f *serveFlags) monitor(ctx context.Context) error {
 	if f.http == "" {
 		return nil
@@ -124,8 +126,8 @@ func (f *serveFlags) monitor(ctx context.Context) error {
 	return nil
 }
 
-// endOfServer makes the failure of a log the exit code for a lost write.
-func endOfServer(err error) error {
+// withExitCode gives a failed log its own exit code, so that a supervisor can retry it.
+func withExitCode(err error) error {
 	if errors.Is(err, server.ErrLog) {
 		return cli.Exit(cli.ExitUnknown, err)
 	}
@@ -143,7 +145,7 @@ func serveDev(ctx context.Context, cmd *cobra.Command, f *serveFlags) error {
 	if err := f.monitor(ctx); err != nil {
 		return err
 	}
-	var sockets [n]net.Listener // All are there before a server looks for the others.
+	var sockets [n]net.Listener // Bind all ports before any server dials its peers.
 	for i := range n {
 		address := fmt.Sprintf("127.0.0.1:%d", f.port+i)
 		socket, err := net.Listen("tcp", address)
@@ -153,11 +155,11 @@ func serveDev(ctx context.Context, cmd *cobra.Command, f *serveFlags) error {
 		defer socket.Close()
 		sockets[i], f.config.Servers = socket, append(f.config.Servers, address)
 	}
-	ended := make(chan error, n)
+	exited := make(chan error, n)
 	for i := range n {
 		c := f.config
 		c.ID, c.Data, c.Listener = i+1, filepath.Join(f.config.Data, strconv.Itoa(i+1)), sockets[i]
-		go func() { ended <- server.Run(ctx, c) }()
+		go func() { exited <- server.Run(ctx, c) }()
 	}
 	if _, err := fmt.Fprintf(cmd.OutOrStdout(), "cluster %s, servers %s, logs in %s\n",
 		f.config.Cluster, strings.Join(f.config.Servers, ","), f.config.Data); err != nil {
@@ -165,10 +167,10 @@ func serveDev(ctx context.Context, cmd *cobra.Command, f *serveFlags) error {
 	}
 	var first error
 	for range n {
-		if err := <-ended; err != nil && first == nil {
+		if err := <-exited; err != nil && first == nil {
 			first = err
 		}
 		cancel()
 	}
-	return endOfServer(first)
+	return withExitCode(first)
 }

@@ -35,10 +35,10 @@ func (s *server) readStartPosition(isNew bool) error {
 // passed for the current one.
 func (s *server) rejoin(ctx context.Context) error {
 	if s.Replace {
-		s.Log.Info("--replace changes nothing, because this folder is not empty", "data", s.Data)
+		s.Log.Info("ignoring --replace: the data directory is not empty", "data", s.Data)
 	}
 	if len(s.Servers) > 1 {
-		s.Log.Info("waits for another server, which knows whether this folder is an older copy")
+		s.Log.Info("waiting for a peer to verify the data directory")
 		select {
 		case <-s.verifiedBy:
 		case <-ctx.Done():
@@ -54,14 +54,14 @@ func (s *server) rejoin(ctx context.Context) error {
 // join starts a server with an empty data directory, once all peers have recorded its store ID (M1)
 // and it has copied their ID ranges (M5). A cluster that has never run has no ranges to copy.
 func (s *server) join(ctx context.Context) error {
-	wanted, hint := len(s.Servers)-1, "--new: the cluster has never worked, a majority is enough"
+	wanted, hint := len(s.Servers)-1, "if the cluster has never run, --new waits only for a majority"
 	switch {
 	case s.members.IsReplacement():
-		hint = "--replace: all others must run"
+		hint = "a replacement needs all peers"
 	case s.New: // a majority, which includes this server
-		wanted, hint = wanted/2, "a majority is enough, because of --new"
+		wanted, hint = wanted/2, "--new: a majority is enough"
 	}
-	s.Log.Info("first start: waits for other servers", "wanted", wanted, "hint", hint)
+	s.Log.Info("first start: waiting for peers", "wanted", wanted, "hint", hint)
 	for range wanted {
 		select {
 		case number := <-s.verifiedBy:

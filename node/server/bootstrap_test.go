@@ -66,7 +66,7 @@ func TestStaleDataDirectoryIsRejected(t *testing.T) {
 		third.start()
 		third.requireNotAdmitted()
 		require.Contains(t, third.output(), ErrLost.Error())
-		require.Contains(t, third.output(), "that is an older copy")
+		require.Contains(t, third.output(), "has log position")
 
 		third.setup.Data = latest
 		third.start()

@@ -25,7 +25,7 @@ const (
 	catchUpPageBytes = 40_000 // bytes of acceptor states in a response
 )
 
-var errNoCatchUp = errors.New("its version is too old to tell")
+var errNoCatchUp = errors.New("its version does not support outcome catch-up: upgrade it")
 
 // catchUpPage responds to a peer's catch-up request.
 func (s *server) catchUpPage(ctx context.Context, asks *link.Ended) (answer link.Ended) {
@@ -102,7 +102,7 @@ func (s *server) catchUpLoop(ctx context.Context, cursors []uint32) {
 		wait = min(wait, 10*time.Second)
 		if ctx.Err() == nil && err.Error() != reported {
 			reported = err.Error()
-			s.Log.Warn("cannot ask yet how older transactions have ended", "why", err)
+			s.Log.Warn("outcome catch-up failed; retrying", "why", err)
 		}
 	}
 }
@@ -142,7 +142,7 @@ func (s *server) catchUp(ctx context.Context, cursors []uint32) error {
 		})
 	}
 	if copy(cursors, last); len(outcomes) > 0 {
-		s.Log.Info("the others have told how older transactions have ended",
+		s.Log.Info("outcome catch-up complete",
 			"transactions", len(outcomes))
 	}
 	return nil
@@ -204,7 +204,7 @@ func (s *server) requestCatchUpPage(ctx context.Context, number int, asks link.E
 	// Wait for dialPeers to connect: its handshake must be the first to report this server's position.
 	for tries := 0; !s.peers[number-1].Up(); tries++ {
 		if tries == 100 || ctx.Err() != nil {
-			return nil, errors.New("it is away")
+			return nil, errors.New("unreachable")
 		}
 		time.Sleep(10 * time.Millisecond)
 	}

@@ -63,7 +63,7 @@ func TestReplacementCatchesUpOnOutcomes(t *testing.T) {
 	s := connect(t, all, nil)
 	s.finish(t, all, many)
 	all[2].replace()
-	all[2].awaitLog("how older transactions have ended\" cluster=shop server=3 transactions=" +
+	all[2].awaitLog("outcome catch-up complete\" cluster=shop server=3 transactions=" +
 		strconv.Itoa(many))
 	t.Log(all[2].output())
 	all[2].awaitLog("msg=ready")

@@ -51,16 +51,16 @@ func (c *clientSet) checkDatabases(h *link.Hello) error {
 		}
 		for n, name := range h.Databases {
 			if other := l.Hello.Databases[n]; name != "" && other != "" && name != other {
-				return fmt.Errorf("database %d is %s here, and %s for other services: "+
-					"each database has one number in all of them", n, name, other)
+				return fmt.Errorf("database %d is %.80s for this client, and %.80s for others: give each "+
+					"database the same number in all services", n, name, other)
 			}
 		}
 		for n, bits := range h.Bits {
 			own, other := membership.DatabaseID(bits), membership.DatabaseID(l.Hello.Bits[n])
 			if own != "" && other != "" && own != other {
-				return fmt.Errorf("database %d is a copy of the one that other services use (its bits are "+
-					"%s, not %s): connect all services to the same one, or give the copy a number that no "+
-					"database has had", n, own, other)
+				return fmt.Errorf("database %d is a copy of the one that other services use (its ID is "+
+					"%.80s, not %.80s): connect all services to the same one, or give the copy an unused "+
+					"number", n, own, other)
 			}
 		}
 	}

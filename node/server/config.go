@@ -23,6 +23,9 @@ type Config struct {
 	// Servers are the advertised addresses (HOST:PORT) of all servers, in the order of their numbers.
 	// Their count is odd, and is fixed for the life of the cluster.
 	Servers []string
+	// Listen is the address to bind, such as ":7501", if it differs from this server's advertised
+	// address in Servers. Use it behind NAT, port mapping or a DNS name that resolves late.
+	Listen string
 	// Data is the data directory. It is created if it does not exist.
 	Data string
 	// New declares that the cluster has never run. A server with an empty data directory then waits
@@ -51,7 +54,7 @@ type Config struct {
 	// that the replacement takes below quorum. It should be at least 7 seconds plus the longest
 	// txn.Config.Grace of any client. The default is 10 seconds.
 	Quiet time.Duration
-	// Listener, if not nil, accepts the server's connections. Run closes it.
+	// Listener, if not nil, accepts the server's connections in place of Listen. Run closes it.
 	Listener net.Listener
 
 	// The remaining fields are for deterministic simulation.
@@ -84,18 +87,23 @@ func (c *Config) Check() error {
 	if err := link.CheckServers(c.Servers, c.TLS); err != nil {
 		return err
 	}
+	if c.Listen != "" {
+		if err := link.CheckAddress(c.Listen, c.TLS); err != nil {
+			return fmt.Errorf("listen %w", err)
+		}
+	}
 	switch n := len(c.Servers); {
 	case c.ID < 1 || c.ID > n:
 		return fmt.Errorf("server %d: want 1 to %d", c.ID, n)
 	case c.Data == "":
-		return errors.New("a server needs a folder for its log")
+		return errors.New("no data directory is configured")
 	}
 	return nil
 }
 
 // TLS returns a value for Config.TLS from PEM files: the server's certificate, its private key, and
-// the certificate authorities (CA) that sign the certificates of all servers and clients. It
-// returns nil if all three names are empty.
+// the certificate authorities (CA) that sign the certificates of all servers and clients. Each new
+// connection rereads the files. TLS returns nil if all three names are empty.
 func TLS(certificate, key, authority string) (*tls.Config, error) {
 	return link.TLS(certificate, key, authority)
 }

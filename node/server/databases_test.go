@@ -37,8 +37,8 @@ func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 	require.NoError(t, greet("old", "3f"))
 	err := greet("new", "a5")
 	require.ErrorIs(t, err, link.ErrRefused)
-	require.ErrorContains(t, err, "number 1 belongs to another database: old with the bits 3f, and "+
-		"this is new with the bits a5")
+	require.ErrorContains(t, err, "number 1 belongs to another database: old with ID 3f, "+
+		"not new with ID a5")
 	require.NoError(t, greet("new", ""), "a client of an older version")
 	command := regexp.MustCompile(`set bits = '(.*)'`).FindStringSubmatch(err.Error())
 	require.NotNil(t, command)

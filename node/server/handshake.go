@@ -22,13 +22,13 @@ type request struct {
 
 // errRetry closes a connection without a response. A client then reconnects at once, whereas a
 // rejection tells it that retrying is useless.
-var errRetry = errors.New("this server is not ready")
+var errRetry = errors.New("retry the handshake")
 
 // serve handles one incoming connection.
 func (s *server) serve(ctx context.Context, conn net.Conn) {
 	l, err := link.Accept(conn)
 	if err != nil {
-		s.report(err)
+		s.Log.Warn("handshake failed", "err", err)
 		return
 	}
 	defer l.Close()
@@ -40,7 +40,7 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 	case errors.Is(err, errRetry):
 		return
 	case err != nil:
-		s.Log.Warn("refused", "from", conn.RemoteAddr(), "err", err)
+		s.Log.Warn("rejected connection", "from", conn.RemoteAddr(), "err", err)
 		l.Refuse(r.response, err)
 		return
 	case l.Greet(&r.response) != nil:
@@ -56,12 +56,15 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 			}
 		})
 	})
-	s.Log.Debug("closed", "from", conn.RemoteAddr(), "err", err)
+	s.Log.Debug("connection closed", "from", conn.RemoteAddr(), "err", err)
 }
 
 // handle fills in the response to a request, or returns the reason to reject it.
 func (s *server) handle(ctx context.Context, r *request) error {
 	if err := r.response.Check(r.hello); err != nil {
+		return err
+	}
+	if err := s.authenticate(r.link); err != nil {
 		return err
 	}
 	switch r.hello.Kind() {
@@ -128,6 +131,7 @@ func (s *server) handleClient(ctx context.Context, r *request) (err error) {
 		err = s.members.BindDatabases(h)
 	}
 	r.response.Source, r.response.Silent = h.Source, s.members.Abstains(h.Source)
+	r.response.QuietMillis = s.Quiet.Milliseconds()
 	// The client is registered by now, so it either sees a new address here or is disconnected.
 	r.response.Addresses = s.members.Addresses()
 	return err

@@ -18,9 +18,10 @@ import (
 // Monitor serves health checks and metrics for the servers that have it in their Config. The zero
 // value is ready to use.
 //
-//	/healthz  200 while the process runs
-//	/readyz   200 if all servers vote, otherwise 503 and the reason
-//	/metrics  metrics in the Prometheus text format
+//	/healthz           200 while the process runs
+//	/readyz            200 if the servers vote, otherwise 503 and the reason
+//	/readyz?peers=all  the same, and they must be connected to all their peers
+//	/metrics           metrics in the Prometheus text format
 type Monitor struct {
 	mu      sync.Mutex
 	servers []monitored
@@ -60,7 +61,7 @@ func (m *Monitor) serve(
 	if secure != nil {
 		secure = secure.Clone()
 		secure.ClientAuth = tls.VerifyClientCertIfGiven
-		socket = tls.NewListener(socket, secure)
+		socket = link.NewTLSListener(socket, secure)
 	}
 	web := http.Server{
 		Handler: m.handler(), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute,
@@ -68,16 +69,21 @@ func (m *Monitor) serve(
 	}
 	context.AfterFunc(ctx, func() { web.Close() })
 	go web.Serve(socket) //nolint:errcheck // it returns when ctx is done
-	log.Info("monitoring", "address", socket.Addr())
+	log.Info("serving health checks and metrics", "address", socket.Addr())
 }
 
 func (m *Monitor) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, "it lives")
+		fmt.Fprintln(w, "ok")
 	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if why := m.whyNotReady(); why != "" {
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		peers := r.URL.Query().Get("peers")
+		if peers != "" && peers != "all" {
+			http.Error(w, "parameter peers: want all, or no value", http.StatusBadRequest)
+			return
+		}
+		if why := m.whyNotReady(peers == "all"); why != "" {
 			http.Error(w, why, http.StatusServiceUnavailable)
 			return
 		}
@@ -85,7 +91,7 @@ func (m *Monitor) handler() http.Handler {
 	})
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil && len(r.TLS.VerifiedChains) == 0 {
-			http.Error(w, "show a certificate of the cluster's authority", http.StatusForbidden)
+			http.Error(w, "client certificate required", http.StatusForbidden)
 			return
 		}
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
@@ -100,12 +106,16 @@ func (m *Monitor) all() []monitored {
 	return m.servers
 }
 
-// whyNotReady returns the servers that do not vote, with the reasons, or "" if all do.
-func (m *Monitor) whyNotReady() string {
+// whyNotReady returns the servers that are not ready, with the reasons, or "" if all are.
+func (m *Monitor) whyNotReady(needsAllPeers bool) string {
 	var why []string
 	for _, s := range m.all() {
-		if now := s.status(); !now.Ready {
+		switch now := s.status(); {
+		case !now.Ready:
 			why = append(why, fmt.Sprintf("server %d is not ready: %s", s.id, now.Why))
+		case needsAllPeers && now.Connected < s.servers-1:
+			why = append(why, fmt.Sprintf("server %d is connected to %d of %d peers",
+				s.id, now.Connected, s.servers-1))
 		}
 	}
 	if len(m.all()) == 0 {

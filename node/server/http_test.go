@@ -60,7 +60,7 @@ func TestMonitor(t *testing.T) {
 	all[1].runInProcess(m)
 	eventually(t, func() bool {
 		code, text = get(m, "/readyz")
-		return strings.Contains(text, "server 2 is not ready: it starts for the first time")
+		return strings.Contains(text, "server 2 is not ready: first start")
 	})
 	require.Equal(t, http.StatusServiceUnavailable, code)
 	_, text = get(m, "/metrics")
@@ -97,13 +97,52 @@ func TestMonitor(t *testing.T) {
 		return strings.Contains(text, `open_transactions{cluster="shop",server="1"} 0`) &&
 			strings.Contains(text, `decided_total{cluster="shop",server="1",outcome="committed"} 1`)
 	})
+	require.Contains(t, text, `build_info{cluster="shop",server="1",version="v7",goversion="go`)
+	require.Regexp(t, `log_sync_duration_seconds_count\{cluster="shop",server="1"\} [1-9]`, text)
 	checkMetrics(t, text)
+}
+
+// A rollout must not stop the next server while one is down, although the others are ready.
+func TestReadinessCanRequireAllPeers(t *testing.T) {
+	t.Parallel()
+	m, all := &Monitor{}, newMachines(t)
+	all[0].runInProcess(m)
+	all[1].start()
+	all[2].start()
+	responds := func(path string, code int, text string) func() bool {
+		return func() bool {
+			gotCode, gotText := get(m, path)
+			return gotCode == code && strings.Contains(gotText, text)
+		}
+	}
+	eventually(t, responds("/readyz?peers=all", http.StatusOK, "ready"))
+	all[2].kill()
+	eventually(t, responds("/readyz?peers=all", http.StatusServiceUnavailable, "1 of 2 peers"))
+	eventually(t, responds("/readyz", http.StatusOK, "ready"))
+	require.True(t, responds("/readyz?peers=al", http.StatusBadRequest, "want all")())
+}
+
+func TestHistogramIsCumulative(t *testing.T) {
+	t.Parallel()
+	var h histogram
+	for _, d := range []time.Duration{time.Millisecond, 1500 * time.Microsecond, time.Minute} {
+		h.observe(d)
+	}
+	require.Subset(t, h.samples(), []sample{
+		{"_bucket", `,le="0.0005"`, 0},
+		{"_bucket", `,le="0.001"`, 1},
+		{"_bucket", `,le="0.002"`, 2},
+		{"_bucket", `,le="8.192"`, 2},
+		{"_bucket", `,le="+Inf"`, 3},
+		{"_sum", "", 60.0025},
+		{"_count", "", 3},
+	})
 }
 
 // checkMetrics checks the rules of the text format: each name has its help and type once, in front
 // of all its lines.
 func checkMetrics(t *testing.T, text string) {
-	line := regexp.MustCompile(`^([a-z_]+)\{[a-z]+="[^"]*"(,[a-z]+="[^"]*")*\} \d+$`)
+	line := regexp.MustCompile(`^([a-z_]+)\{[a-z]+="[^"]*"(,[a-z]+="[^"]*")*\} [\d.]+$`)
 	seen, last := map[string]bool{}, ""
 	for l := range strings.Lines(text) {
 		if name, ok := strings.CutPrefix(l, "# HELP "); ok {
@@ -113,10 +152,10 @@ func checkMetrics(t *testing.T, text string) {
 		} else if !strings.HasPrefix(l, "# TYPE "+last+" ") {
 			found := line.FindStringSubmatch(strings.TrimSuffix(l, "\n"))
 			require.NotNil(t, found, l)
-			require.Equal(t, last, found[1])
+			require.Regexp(t, "^"+last+"(_bucket|_sum|_count)?$", found[1])
 		}
 	}
-	require.Len(t, seen, 8)
+	require.Len(t, seen, 11)
 }
 
 // A non-loopback address requires TLS, and /metrics then requires a client certificate.

@@ -16,8 +16,8 @@ import (
 // one out only after a majority has registered it as new. It keeps a pool of registered ranges, so
 // that a client does not wait for this.
 
-var errNoQuorum = errors.New("too few servers run: a new service gets its ids from a majority of " +
-	"them, and this one has none in stock")
+var errNoQuorum = errors.New("no quorum to allocate an ID range, and this server has none left: " +
+	"start a majority of the servers")
 
 // takeRange returns an ID range for a new client, or 0 if the server must allocate a legacy range.
 // It discards pooled ranges that are older than a replacement.

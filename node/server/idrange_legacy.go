@@ -20,8 +20,8 @@ const (
 // exhausted, it restarts the state machine, which increments the start count.
 func (s *server) allocateLegacyRange() (uint32, error) {
 	if s.members.IsReplacement() { // only the lost data directory knew which were allocated
-		return 0, errors.New("this server has replaced a lost one, and the others are too old to draw " +
-			"ids with it: upgrade them")
+		return 0, errors.New("this server is a replacement, and its peers are too old to allocate ID " +
+			"ranges with it: upgrade them")
 	}
 	if s.clients.legacyCount == maxLegacyCount {
 		if err := errors.Join(s.process.Crash(), s.process.Start()); err != nil {
@@ -32,7 +32,7 @@ func (s *server) allocateLegacyRange() (uint32, error) {
 	}
 	starts := s.process.Starts()
 	if starts > maxStarts {
-		return 0, fmt.Errorf("server %d has started %d times, and has no ids left for new services",
+		return 0, fmt.Errorf("server %d has no legacy ID ranges left after %d starts: upgrade its peers",
 			s.ID, starts)
 	}
 	s.clients.legacyCount++

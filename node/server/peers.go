@@ -83,9 +83,9 @@ func (s *server) checkPosition(h *link.Hello) error {
 	if h.KnowsPosition <= s.startPosition {
 		return nil
 	}
-	err := fmt.Errorf("%w: server %d knows that %s has come further than it is, so that is an older "+
-		"copy. Start it with the latest folder, or with --replace and an empty one",
-		ErrLost, h.Server, s.Data)
+	err := fmt.Errorf("%w: %s has log position %d, but server %d has seen %d. Start this server with "+
+		"its latest data directory, or with --replace and an empty one",
+		ErrLost, s.Data, s.startPosition, h.Server, h.KnowsPosition)
 	s.stop(err)
 	return err
 }
@@ -102,21 +102,21 @@ func (s *server) checkStoreIDs(h *link.Hello) error {
 	known, replaced := s.members.StoreIDs()[int(h.Server)], s.members.Replaced()
 	switch {
 	case known != "" && h.Folder != "" && h.Folder != known && slices.Contains(h.Gone, known):
-		err := fmt.Errorf("%w: %s is older than the folder of server %d, so it is an older copy. Start "+
-			"it with the latest folder, or with --replace and an empty one", ErrLost, s.Data, h.Server)
+		err := fmt.Errorf("%w: %s predates the replacement of server %d. Start this server with its "+
+			"latest data directory, or with --replace and an empty one", ErrLost, s.Data, h.Server)
 		s.stop(err)
 		return err
 	case known != "" && h.Folder != "" && h.Folder != known:
-		return fmt.Errorf("%w: server %d has another folder than this one knows", link.ErrRefused,
+		return fmt.Errorf("%w: server %d has an unknown store ID", link.ErrRefused,
 			h.Server)
 	case h.Knows == "" || h.Knows == s.members.ID():
 		return nil
 	case slices.Contains(replaced, h.Knows):
-		return fmt.Errorf("server %d has an older copy of its folder", h.Server)
+		return fmt.Errorf("server %d has a stale data directory", h.Server)
 	}
-	err := fmt.Errorf("%w: server %d knows server %d by another folder than %s. Start it with that "+
-		"one. If that is lost for good, start this one with --replace and an empty folder", ErrLost,
-		h.Server, s.ID, s.Data)
+	err := fmt.Errorf("%w: server %d knows server %d by another store ID than that of %s. Start this "+
+		"server with its own data directory. If that is permanently lost, start it with --replace and "+
+		"an empty one", ErrLost, h.Server, s.ID, s.Data)
 	if s.Replace && !s.Disk.Has(s.Data) {
 		err = fmt.Errorf("%w: another process has replaced server %d first. Leave that one running, and "+
 			"delete %s", ErrLost, s.ID, s.Data)

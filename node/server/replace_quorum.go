@@ -54,23 +54,22 @@ func (s *server) checkDrained(h *link.Hello) error {
 	for l := range s.clients.links {
 		if s.members.BelowQuorum(l.Hello.Source, o.number) {
 			o.resetIdle()
-			return errors.New("another server was replaced before, and a service still commits what began " +
-				"before that. If this stays, restart the services")
+			return errors.New("a client still uses an ID range from before the previous replacement. If " +
+				"this persists, restart the services")
 		}
 	}
 	if time.Since(o.idleSince) < s.Quiet {
-		return fmt.Errorf("another server was replaced before: it waits for %v, in which no service may "+
-			"use what is older", s.Quiet)
+		return fmt.Errorf("waiting for the quiet period of %v, in which no client may use an ID range "+
+			"from before the previous replacement", s.Quiet)
 	}
 	for _, n := range s.databases() {
 		switch held, isKnown := o.prepared[uint8(n)]; {
 		case !isKnown:
-			return fmt.Errorf("another server was replaced before, and no service has looked yet whether "+
-				"database %d holds something older. If this stays, start that database, and a service that "+
-				"uses it", n)
+			return fmt.Errorf("no client has scanned database %d for branches from before the previous "+
+				"replacement. If this persists, start that database and a service that uses it", n)
 		case held != "":
-			return fmt.Errorf("database %d holds %s, which began before another server was replaced. If "+
-				"this stays for a minute, two servers were lost too soon one after the other", n, held)
+			return fmt.Errorf("database %d holds %.80s prepared, which began before the previous "+
+				"replacement. If this persists for a minute, the quorum for it is lost", n, held)
 		}
 	}
 	return nil

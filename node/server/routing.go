@@ -11,7 +11,7 @@ import (
 
 func (s *server) fromPeer(l *link.Link, m *core.Message) {
 	if m.From.Kind != core.Acceptor && m.From.Kind != core.Leader || m.From.ID != l.Hello.Server {
-		s.report(fmt.Errorf("server %d sent %v", l.Hello.Server, m))
+		s.report(fmt.Errorf("server %d sent a message of another role: %v", l.Hello.Server, m))
 		return
 	}
 	s.recordDropped(m)
@@ -86,7 +86,7 @@ func (s *server) fromClient(l *link.Link, m *core.Message) {
 			return
 		}
 	case m.From.Kind != core.RM:
-		s.report(fmt.Errorf("a service sent %v", m))
+		s.report(fmt.Errorf("a client sent a message of another role: %v", m))
 		return
 	case link.Source(m.Tx) != l.Hello.Source:
 		addRoute(s.clients.recovering, m.Tx, l)

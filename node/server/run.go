@@ -3,7 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -29,7 +28,8 @@ func Run(ctx context.Context, c Config) error {
 	s := newServer(c)
 	ctx, s.stop = context.WithCancelCause(ctx)
 	c.Monitor.add(monitored{
-		cluster: c.Cluster, id: c.ID, status: func() link.Status { return s.status(ctx) },
+		cluster: c.Cluster, id: c.ID, servers: len(c.Servers), syncs: &s.syncs,
+		status: func() link.Status { return s.status(ctx) },
 	})
 	var group sync.WaitGroup
 	err := s.start(ctx, &group)
@@ -56,12 +56,16 @@ func (s *server) start(ctx context.Context, group *sync.WaitGroup) error {
 		return err
 	}
 	s.isNew = !s.Disk.Has(s.Data)
+	if err := s.checkOwnCertificate(); err != nil {
+		return err
+	}
 	if err := s.openMembership(s.isNew); err != nil {
 		return err
 	}
 	if err := s.readStartPosition(s.isNew); err != nil {
 		return err
 	}
+	group.Go(func() { link.WatchCertificate(ctx, s.TLS, s.Log) })
 	group.Go(func() { s.accept(ctx, group, socket) })
 	if s.isNew && s.members.IsReplacement() {
 		// Before dialPeers, whose errors would hide why the replacement was rejected.
@@ -90,7 +94,6 @@ func (s *server) vote(ctx context.Context, group *sync.WaitGroup) error {
 	}
 	close(s.ready)
 	group.Go(func() { s.fillRangePool(ctx) })
-	group.Go(func() { link.WatchCertificate(ctx, s.TLS, s.Log) })
 	group.Go(func() { s.tick(ctx) })
 	s.Log.Info("ready", "address", s.Servers[s.ID-1], "starts", s.process.Starts())
 	if err := s.host.Run(ctx); err != nil {
@@ -103,7 +106,7 @@ func newServer(c Config) *server {
 	if c.Log == nil {
 		c.Log = link.DefaultLog()
 	}
-	c.Quiet = cmp.Or(c.Quiet, 10*time.Second)
+	c.Quiet = cmp.Or(c.Quiet, link.DefaultQuietPeriod)
 	c.Log = link.Quiet(c.Log).With("cluster", c.Cluster, "server", c.ID)
 	s := &server{
 		Config: c, layout: link.NewLayout(len(c.Servers)), host: process.NewHost(),
@@ -148,13 +151,13 @@ func (s *server) close() (err error) {
 // listen opens the socket, which is closed when ctx is done.
 func (s *server) listen(ctx context.Context) (socket net.Listener, err error) {
 	if socket = s.Listener; socket == nil {
-		if socket, err = net.Listen("tcp", s.Servers[s.ID-1]); err != nil {
+		if socket, err = net.Listen("tcp", cmp.Or(s.Listen, s.Servers[s.ID-1])); err != nil {
 			return nil, err
 		}
 	}
 	context.AfterFunc(ctx, func() { socket.Close() })
 	if s.TLS != nil {
-		return tls.NewListener(socket, s.TLS), nil
+		return link.NewTLSListener(socket, s.TLS), nil
 	}
 	return socket, nil
 }
@@ -167,7 +170,7 @@ func (s *server) accept(ctx context.Context, group *sync.WaitGroup, socket net.L
 			return
 		}
 		if err != nil { // possibly transient, such as too many open files
-			s.report(err)
+			s.Log.Warn("accept failed", "err", err)
 			time.Sleep(50 * time.Millisecond)
 			continue
 		}
@@ -188,7 +191,7 @@ func (s *server) openForReplay(each func([]byte) error) (process.Log, error) {
 		return nil, err
 	}
 	s.txLog.Store(&log)
-	return log, nil
+	return timedLog{log, &s.syncs}, nil
 }
 
 // openMembership opens the membership store. isNew means that there is no transaction log.

@@ -44,7 +44,7 @@ func TestStatus(t *testing.T) {
 		require.NoError(t, s.dial(t.Context(), m, nil))
 	}
 	_, err := all[0].query("x")
-	require.ErrorContains(t, err, `"x" is no id of a transaction`)
+	require.ErrorContains(t, err, `"x" is not a transaction ID`)
 
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	id := link.ID(tx, core.SetOf(1))

@@ -39,10 +39,10 @@ func (s *Store) BindDatabases(h *link.Hello) error {
 			continue
 		}
 		if known.ID != "" && !slices.Contains(strings.Fields(bits), known.ID) {
-			return fmt.Errorf("number %d belongs to another database: %s with the bits %s, and this is %s "+
-				"with the bits %s. Connect to that one, or give this one a number that no database has had. "+
-				"If this one replaces it for ever, start the services again after this statement in it: "+
-				"update paxoscommit.identity set bits = '%s %s'",
+			return fmt.Errorf("number %d belongs to another database: %.80s with ID %.80s, not %.80s "+
+				"with ID %.80s. Connect to that database, or give this one an unused number. If this one "+
+				"replaces it permanently, run this statement in it and restart the services: "+
+				"update paxoscommit.identity set bits = '%.300s %.80s'",
 				n, known.Name, known.ID, own.Name, own.ID, bits, known.ID)
 		}
 		if err := s.persist(record{Database: n, database: own}); err != nil {

@@ -19,8 +19,8 @@ import (
 
 // Errors after which a server must stop. Package server exports and documents them.
 var (
-	ErrLost = errors.New("this server has lost its log")
-	ErrLog  = errors.New("the log failed")
+	ErrLost = errors.New("data directory is lost or stale")
+	ErrLog  = errors.New("write-ahead log failed")
 )
 
 // Log is the write-ahead log that holds the records of a Store.
@@ -122,8 +122,8 @@ func Open(c Config) (*Store, error) {
 	joined, replace := !c.Empty, c.Empty && c.Replace
 	switch {
 	case s.joined && !joined:
-		err = fmt.Errorf("%w: there is none in %s. If it is lost for good, start this server with "+
-			"--replace and an empty folder", ErrLost, c.Dir)
+		err = fmt.Errorf("%w: %s has no transaction log. If the log is permanently lost, start this "+
+			"server with --replace and an empty data directory", ErrLost, c.Dir)
 	case s.storeIDs[s.self] == "" || joined && !s.joined || replace && !s.isReplacement:
 		id := cmp.Or(s.storeIDs[s.self], rand.Text())
 		err = s.persist(record{Server: s.self, StoreID: id, Joined: joined, IsReplacement: replace})

@@ -25,8 +25,8 @@ const (
 const MaxFrame = 1 << 28
 
 var (
-	errShort = errors.New("wal: the frame goes on behind the end")
-	errBad   = errors.New("wal: not a frame")
+	errShort = errors.New("wal: truncated frame")
+	errBad   = errors.New("wal: invalid frame")
 )
 
 // isNewer reports whether b starts with the magic of a later format, whose layout is unknown.

@@ -26,5 +26,5 @@ func TestOtherFilesAreLeftAlone(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(dir, logName)))
 	require.NoError(t, syscall.Mkfifo(filepath.Join(dir, logName), 0o666))
 	_, err = Open(dir, "rm1", collect(&[]string{}))
-	require.ErrorContains(t, err, "is no file")
+	require.ErrorContains(t, err, "is not a regular file")
 }
