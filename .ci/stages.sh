@@ -55,7 +55,7 @@ stage_lint() { make lint; }
 stage_vet() { make vet; }
 
 stage_workflows() {
-	shellcheck .ci/run .ci/runner.sh .ci/stages.sh
+	shellcheck .ci/run .ci/runner.sh .ci/stages.sh deploy/certs.sh
 	local bin
 	bin=$(from_conda_forge actionlint=1.7)
 	"$bin/actionlint" .github/workflows/*.yml
@@ -75,7 +75,24 @@ stage_test() { make test; }
 
 stage_test_all() { make test-all; }
 
-stage_examples() { make examples; }
+# The examples, and the files in deploy/. Debian's prometheus package is only unpacked, because
+# installing it would start a server.
+stage_examples() {
+	make examples
+	local promtool
+	if ! promtool=$(command -v promtool); then
+		promtool=bin/prometheus/usr/bin/promtool
+		if [[ ! -x $promtool ]]; then
+			local as_root=()
+			((EUID == 0)) || as_root=(sudo)
+			"${as_root[@]}" apt-get update -qq
+			mkdir -p bin/prometheus
+			(cd bin/prometheus && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb .)
+		fi
+	fi
+	"$promtool" check rules --lint-fatal deploy/alerts.yml
+	"$promtool" test rules deploy/alerts_test.yml
+}
 
 # Protocol mutants of each property and protocol, with an equivalent one, and mutants of each layer of
 # the production code. The nightly run has all of them.

@@ -1,0 +1,116 @@
+# Prometheus alerting rules. docs/operations/monitor.md explains each alert and what to do.
+# The scrape job of the servers must be named "paxoscommit".
+groups:
+  - name: paxoscommit-servers
+    rules:
+      - alert: PaxosCommitServerDown
+        expr: up{job="paxoscommit"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Server {{ $labels.instance }} cannot be scraped.
+          runbook: docs/operations/monitor.md
+
+      - alert: PaxosCommitServerNotReady
+        expr: paxoscommit_ready == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Server {{ $labels.server }} of cluster {{ $labels.cluster }} does not vote.
+          runbook: docs/operations/monitor.md
+
+      - alert: PaxosCommitPeerUnreachable
+        expr: paxoscommit_connected_servers < paxoscommit_cluster_size - 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Server {{ $labels.server }} of cluster {{ $labels.cluster }} cannot reach a peer.
+          runbook: docs/operations/monitor.md
+
+      - alert: PaxosCommitNoQuorum
+        expr: 2 * sum by (cluster) (paxoscommit_ready) < max by (cluster) (paxoscommit_cluster_size)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has no quorum; commits are blocked.
+          runbook: docs/operations/monitor.md
+
+      - alert: PaxosCommitNoServers
+        expr: absent(paxoscommit_ready)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: No server reports metrics.
+          runbook: docs/operations/monitor.md
+
+      - alert: PaxosCommitTransactionStuck
+        expr: max by (cluster) (paxoscommit_oldest_transaction_seconds) > 30
+        labels: {severity: critical}
+        annotations:
+          summary: A transaction of cluster {{ $labels.cluster }} has been open for over 30 seconds.
+          runbook: docs/operations/monitor.md
+
+      - alert: PaxosCommitSlowDisk
+        expr: histogram_quantile(0.99, rate(paxoscommit_log_sync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Log syncs of server {{ $labels.server }} of cluster {{ $labels.cluster }} are slow.
+          runbook: docs/operations/monitor.md
+
+      - alert: PaxosCommitServerRestarting
+        expr: increase(paxoscommit_starts_total[1h]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: Server {{ $labels.server }} of cluster {{ $labels.cluster }} keeps restarting.
+          runbook: docs/operations/monitor.md
+
+      - alert: PaxosCommitCertificateExpiring
+        expr: paxoscommit_certificate_end_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of server {{ $labels.server }} of cluster {{ $labels.cluster }} expires within 14 days.
+          runbook: docs/operations/monitor.md
+
+  # Services that use txn, with the collector of txn/telemetry/txnprom. See
+  # docs/transactions/observability.md.
+  - name: paxoscommit-services
+    rules:
+      - alert: TxnInDoubt
+        expr: paxoscommit_txn_oldest_in_doubt_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sees an in-doubt transaction, which keeps its locks"
+          runbook: docs/operations/in-doubt.md
+
+      - alert: TxnRecoveryScanStale
+        # Ten times the default Config.Grace.
+        expr: time() - paxoscommit_txn_last_scan_timestamp_seconds > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot scan database {{ $labels.database }} for in-doubt transactions"
+          runbook: docs/transactions/recovery.md
+
+      - alert: TxnRecoveryFailing
+        expr: paxoscommit_txn_recovery_failing == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Recovery fails in database {{ $labels.database }}; the log of {{ $labels.instance }} has the error"
+          runbook: docs/transactions/recovery.md
+
+      - alert: TxnHeuristicOutcome
+        # Not increase(): the first scan after a start can precede the first scrape.
+        expr: paxoscommit_txn_heuristic_outcomes_total > 0 unless paxoscommit_txn_heuristic_outcomes_total == paxoscommit_txn_heuristic_outcomes_total offset 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "A branch was resolved against its transaction's outcome; the log of {{ $labels.instance }} has the ID"
+          runbook: docs/transactions/failures.md
+
+      - alert: TxnHeuristicHazard
+        expr: paxoscommit_txn_heuristic_hazards_total > 0 unless paxoscommit_txn_heuristic_hazards_total == paxoscommit_txn_heuristic_hazards_total offset 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "A failover may have lost a committed branch; the log of {{ $labels.instance }} has the ID"
+          runbook: docs/transactions/failures.md

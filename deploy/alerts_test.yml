@@ -1,0 +1,177 @@
+# promtool test rules deploy/alerts_test.yml
+rule_files: [alerts.yml]
+evaluation_interval: 30s
+tests:
+  - name: an unreachable server, and not a target of another job
+    interval: 1m
+    input_series:
+      - {series: 'up{job="paxoscommit",instance="a"}', values: 1x4 0x9}
+      - {series: 'up{job="other",instance="b"}', values: 0x14}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: PaxosCommitServerDown, exp_alerts: []}
+      - eval_time: 7m
+        alertname: PaxosCommitServerDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: paxoscommit, instance: a}
+            exp_annotations:
+              summary: Server a cannot be scraped.
+              runbook: docs/operations/monitor.md
+
+  - name: one server is not ready, then a second one disappears, then the last one
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_ready{cluster="shop",server="1"}', values: 1x19 stale}
+      - {series: 'paxoscommit_ready{cluster="shop",server="2"}', values: 1x9 stale}
+      - {series: 'paxoscommit_ready{cluster="shop",server="3"}', values: 1x4 0x4 stale}
+      - {series: 'paxoscommit_cluster_size{cluster="shop",server="1"}', values: 3x19 stale}
+      - {series: 'paxoscommit_connected_servers{cluster="shop",server="1"}', values: 2x9 0x9 stale}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: PaxosCommitServerNotReady, exp_alerts: []}
+      - eval_time: 7m
+        alertname: PaxosCommitServerNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop, server: "3"}
+            exp_annotations:
+              summary: Server 3 of cluster shop does not vote.
+              runbook: docs/operations/monitor.md
+      - {eval_time: 9m, alertname: PaxosCommitNoQuorum, exp_alerts: []}
+      - eval_time: 12m
+        alertname: PaxosCommitNoQuorum
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: shop}
+            exp_annotations:
+              summary: Cluster shop has no quorum; commits are blocked.
+              runbook: docs/operations/monitor.md
+      - {eval_time: 12m, alertname: PaxosCommitPeerUnreachable, exp_alerts: []}
+      - eval_time: 16m
+        alertname: PaxosCommitPeerUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop, server: "1"}
+            exp_annotations:
+              summary: Server 1 of cluster shop cannot reach a peer.
+              runbook: docs/operations/monitor.md
+      - {eval_time: 19m, alertname: PaxosCommitNoServers, exp_alerts: []}
+      - eval_time: 22m
+        alertname: PaxosCommitNoServers
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: No server reports metrics.
+              runbook: docs/operations/monitor.md
+
+  - name: a transaction stays open
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_oldest_transaction_seconds{cluster="shop",server="1"}', values: 0 1 61}
+      - {series: 'paxoscommit_oldest_transaction_seconds{cluster="shop",server="2"}', values: 0 1 61}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: PaxosCommitTransactionStuck, exp_alerts: []}
+      - eval_time: 2m
+        alertname: PaxosCommitTransactionStuck
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: shop}
+            exp_annotations:
+              summary: A transaction of cluster shop has been open for over 30 seconds.
+              runbook: docs/operations/monitor.md
+
+  - name: the disk of server 2 is slow
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_log_sync_duration_seconds_bucket{cluster="shop",server="1",le="0.064"}', values: 0+100x20}
+      - {series: 'paxoscommit_log_sync_duration_seconds_bucket{cluster="shop",server="1",le="0.256"}', values: 0+100x20}
+      - {series: 'paxoscommit_log_sync_duration_seconds_bucket{cluster="shop",server="1",le="+Inf"}', values: 0+100x20}
+      - {series: 'paxoscommit_log_sync_duration_seconds_bucket{cluster="shop",server="2",le="0.064"}', values: 0+90x20}
+      - {series: 'paxoscommit_log_sync_duration_seconds_bucket{cluster="shop",server="2",le="0.256"}', values: 0+100x20}
+      - {series: 'paxoscommit_log_sync_duration_seconds_bucket{cluster="shop",server="2",le="+Inf"}', values: 0+100x20}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: PaxosCommitSlowDisk, exp_alerts: []}
+      - eval_time: 15m
+        alertname: PaxosCommitSlowDisk
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop, server: "2"}
+            exp_annotations:
+              summary: Log syncs of server 2 of cluster shop are slow.
+              runbook: docs/operations/monitor.md
+
+  - name: server 1 restarts once, and server 2 every minute
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_starts_total{cluster="shop",server="1"}', values: 5x9 6x9}
+      - {series: 'paxoscommit_starts_total{cluster="shop",server="2"}', values: 5+1x19}
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: PaxosCommitServerRestarting
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop, server: "2"}
+            exp_annotations:
+              summary: Server 2 of cluster shop keeps restarting.
+              runbook: docs/operations/monitor.md
+
+  - name: a certificate expires 14 days and 5 minutes after the start
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_certificate_end_seconds{cluster="shop",server="1"}', values: 1209900x10}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: PaxosCommitCertificateExpiring, exp_alerts: []}
+      - eval_time: 6m
+        alertname: PaxosCommitCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop, server: "1"}
+            exp_annotations:
+              summary: The certificate of server 1 of cluster shop expires within 14 days.
+              runbook: docs/operations/monitor.md
+
+  - name: recovery of a service fails from the third minute on
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_txn_oldest_in_doubt_seconds{instance="a"}', values: 0 0 5 65+60x3}
+      - {series: 'paxoscommit_txn_last_scan_timestamp_seconds{instance="a",database="1"}', values: 0 60 120x4}
+      - {series: 'paxoscommit_txn_recovery_failing{instance="a",database="1"}', values: 0 0 0 1x3}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: TxnInDoubt, exp_alerts: []}
+      - {eval_time: 2m, alertname: TxnRecoveryScanStale, exp_alerts: []}
+      - {eval_time: 2m, alertname: TxnRecoveryFailing, exp_alerts: []}
+      - eval_time: 5m
+        alertname: TxnInDoubt
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: a sees an in-doubt transaction, which keeps its locks
+              runbook: docs/operations/in-doubt.md
+      - eval_time: 5m
+        alertname: TxnRecoveryScanStale
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, database: "1"}
+            exp_annotations:
+              summary: a cannot scan database 1 for in-doubt transactions
+              runbook: docs/transactions/recovery.md
+      - eval_time: 5m
+        alertname: TxnRecoveryFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, database: "1"}
+            exp_annotations:
+              summary: Recovery fails in database 1; the log of a has the error
+              runbook: docs/transactions/recovery.md
+
+  - name: heuristic counters alert for an hour, also if the first scrape sees them
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_txn_heuristic_outcomes_total{instance="a"}', values: 1x70}
+      - {series: 'paxoscommit_txn_heuristic_hazards_total{instance="a"}', values: 0x4 1x65}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: TxnHeuristicOutcome
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: A branch was resolved against its transaction's outcome; the log of a has the ID
+              runbook: docs/transactions/failures.md
+      - {eval_time: 1m, alertname: TxnHeuristicHazard, exp_alerts: []}
+      - {eval_time: 62m, alertname: TxnHeuristicOutcome, exp_alerts: []}
+      - eval_time: 62m
+        alertname: TxnHeuristicHazard
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: A failover may have lost a committed branch; the log of a has the ID
+              runbook: docs/transactions/failures.md
