@@ -1,37 +1,32 @@
 package servercmd
 
 import (
-	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"paxoscommit/internal/cli/clitest"
+
 	"github.com/stretchr/testify/require"
 )
 
-// TestDeployedCommands: the files for systemd and Kubernetes, and the page for the person on call,
-// use commands that exist, with flags that these commands have.
-func TestDeployedCommands(t *testing.T) {
-	call := regexp.MustCompile(`(?m)paxoscommit ((?:serve|status|outcome) -.*)$`)
-	for file, want := range map[string]int{
-		"../../deploy/paxoscommit@.service": 1, "../../deploy/kubernetes.yaml": 1,
-		"../../docs/operations/runbook.md": 4,
-	} {
-		page, err := os.ReadFile(file)
-		require.NoError(t, err)
-		text := strings.ReplaceAll(string(page), "\\\n", " ")
-		text = regexp.MustCompile(`args:\n +- serve`).ReplaceAllString(text, "paxoscommit serve")
-		text = regexp.MustCompile(`\n +- --`).ReplaceAllString(text, " --")
-		calls := call.FindAllStringSubmatch(text, -1)
-		require.GreaterOrEqual(t, len(calls), want, file)
-		for _, c := range calls {
-			line := regexp.MustCompile("[`;].*").ReplaceAllString(c[1], "")
-			line = regexp.MustCompile(`%i|\$\(NUMBER\)`).ReplaceAllString(line, "1")
-			command, args, err := app().Find(strings.Fields(line))
+// The operations pages use only flags that serve, status and outcome have. deploy/validate runs the
+// commands of the deployment files.
+func TestDocumentedCommandsParse(t *testing.T) {
+	call := regexp.MustCompile("paxoscommit(?:-ops)? ((?:serve|status|outcome) -[^`;\n]*)")
+	pages, err := filepath.Glob("../../docs/operations/*.md")
+	require.NoError(t, err)
+	found := 0
+	for _, page := range pages {
+		text := strings.ReplaceAll(clitest.ReadFile(t, page), "\\\n", " ")
+		for _, c := range call.FindAllStringSubmatch(text, -1) {
+			found++
+			command, args, err := app().Find(strings.Fields(c[1]))
 			require.NoError(t, err)
-			if !strings.Contains(line, "--help") {
-				require.NoError(t, command.ParseFlags(args), "%s: %s", file, line)
-			}
+			command.InitDefaultHelpFlag()
+			require.NoError(t, command.ParseFlags(args), "%s: %s", page, c[1])
 		}
 	}
+	require.GreaterOrEqual(t, found, 6, "the search for commands is broken")
 }

@@ -42,7 +42,7 @@ func TestStatusOfServers(t *testing.T) {
 	text := app.Exits(t, cli.ExitViolated, "", "status", "--servers", addresses)
 	require.Contains(t, text, "  waiting  ")
 	require.Contains(t, text, "  silent  ")
-	require.Contains(t, text, "server 1: it starts for the first time")
+	require.Contains(t, text, "server 1: first start")
 	require.Contains(t, text, "connection refused")
 
 	socket, err := net.Listen("tcp", all[2].Addr().String())
@@ -66,7 +66,7 @@ func TestStatusOfServers(t *testing.T) {
 		require.Contains(t, text, want)
 	}
 	text = app.Exits(t, cli.ExitViolated, "", "status", "--cluster", "shop", "--servers", addresses)
-	require.Contains(t, text, `refused: it belongs to cluster "dev", not to "shop"`)
+	require.Contains(t, text, `refused: peer belongs to cluster "dev", not "shop"`)
 }
 
 // Older servers mistake a status query for the handshake of an unknown client.

@@ -40,7 +40,7 @@ func (s *server) authenticate(l *link.Link) error {
 		return link.ErrStillRunning
 	}
 	if h.Replaces == "" {
-		s.Log.Warn("peer has an address that is not in the server list; update the list",
+		s.Log.Warn("peer connected from a new address; update the server list",
 			"number", peer, "address", claimed)
 	}
 	return nil
