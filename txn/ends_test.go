@@ -165,7 +165,7 @@ func TestOpenSaysWhy(t *testing.T) {
 		}
 		require.NotContains(t, err.Error(), "\n")
 	}
-	names(open("other", cluster.addrs), `it belongs to cluster "`+cluster.name+`", not to "other"`)
+	names(open("other", cluster.addrs), `peer belongs to cluster "`+cluster.name+`", not "other"`)
 	require.ErrorContains(t, open(cluster.name, []string{"shop"}), "want HOST:PORT")
 
 	cluster.stops[0]()

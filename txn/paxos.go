@@ -37,6 +37,8 @@ type paxosMode struct {
 
 	queries   map[*outcomeQuery]core.TxID
 	forgotten map[core.TxID]bool // no longer retained by some server; true while recall runs
+
+	warnedOfGrace bool
 }
 
 func newPaxosMode(d *dispatcher) *paxosMode {
@@ -232,6 +234,10 @@ func (p *paxosMode) handleHello(h *link.Hello, number int) error {
 		if address := h.Addresses[i+1]; address != "" {
 			p.moved[i].Set(address)
 		}
+	}
+	if !p.warnedOfGrace { // see T14
+		window := disconnectDetection + prepareLease + p.config.Grace
+		p.warnedOfGrace = h.CheckQuietPeriod(window, p.config.Log)
 	}
 	p.storeIDs[number-1] = h.Folder
 	if len(h.Gone) > len(p.replaced) { // a catalog may know the cluster only by these

@@ -362,7 +362,7 @@ func TestServersMove(t *testing.T) {
 		cluster.addrs = slices.Clone(cluster.addrs)
 		cluster.addrs[i] = reserveAddress(t)
 		cluster.replaceFor(client, i)
-		require.True(t, said.says("put that into the list of servers", cluster.addrs[i]))
+		require.True(t, said.says("update the server list", cluster.addrs[i]))
 		finishMany(t, client, 1, a, b)
 		if cluster.addrs = slices.Concat(first[:1], cluster.addrs[1:]); i > 0 {
 			continue

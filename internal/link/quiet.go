@@ -13,7 +13,7 @@ const DefaultQuietPeriod = 10 * time.Second
 // then overlook such a branch, which would stay prepared (docs/internals/membership.md, M9).
 //
 // An older server announces no quiet period; its command always uses the default.
-func (h *Hello) CheckQuietPeriod(window time.Duration, log *slog.Logger) {
+func (h *Hello) CheckQuietPeriod(window time.Duration, log *slog.Logger) (warned bool) {
 	quiet := DefaultQuietPeriod
 	if h.QuietMillis > 0 {
 		quiet = time.Duration(h.QuietMillis) * time.Millisecond
@@ -23,4 +23,5 @@ func (h *Hello) CheckQuietPeriod(window time.Duration, log *slog.Logger) {
 			"stop this service while a second server is replaced",
 			"quiet_period", quiet, "excess", window-quiet)
 	}
+	return window > quiet
 }
