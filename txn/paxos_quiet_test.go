@@ -1,5 +1,3 @@
-//go:build unix
-
 package txn
 
 import (
@@ -13,13 +11,13 @@ import (
 // The default Grace just fits into the servers' default quiet period.
 func TestGraceBeyondQuietPeriodIsLoggedOnce(t *testing.T) {
 	t.Parallel()
-	cluster := newCluster(t)
+	cluster, db := newCluster(t), newShelf(1)
 	for grace, want := range map[time.Duration]int{0: 0, 4 * time.Second: 1} {
 		log := &logs{}
 		cluster.open(func(c *Config) {
 			c.Grace = grace
 			log.use(c)
-		}, newShelf(1))
+		}, db)
 		require.Eventually(t, func() bool {
 			return strings.Count(log.String(), `msg="connected to server"`) >= len(cluster.addrs)
 		}, patience, 10*time.Millisecond)

@@ -95,10 +95,10 @@ func runServe(cmd *cobra.Command, f *serveFlags) error {
 		return errors.New("--replace and --new are mutually exclusive")
 	}
 	if len(c.Servers) == 0 {
-		return errors.New("--servers is missing: list all servers, or use --dev for a local cluster")
+		return errors.New("--servers is required: list all servers, or use --dev for a local cluster")
 	}
 	if c.ID == 0 {
-		return errors.New("--id is missing: give this server's position in --servers, from 1")
+		return errors.New("--id is required: give this server's position in --servers, from 1")
 	}
 	for i, a := range c.Servers {
 		c.Servers[i] = strings.TrimSpace(a)
