@@ -287,7 +287,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 			`line 1: value of txn must be a list of ["r",key,null] and ["w",key,value]`,
 		},
 		{
-			"txn without an answer", models.ModelKV, lines(
+			"txn without a result", models.ModelKV, lines(
 				`"process":0,"type":"invoke","f":"txn","value":[["r","y"]]`,
 				`"process":0,"type":"ok","f":"txn","value":[["r","y"]]`),
 			"line 2: the result of a txn must repeat the list of line 1, with its reads filled in",

@@ -30,7 +30,7 @@ var finalSums = []verdict{
 		2 ok 6`, mc.Violated,
 		"The final read of line 6 returned 6, but the acknowledged additions sum to 5.",
 	},
-	{"without an answer", `
+	{"indeterminate", `
 		0 add 4
 		0 info
 		1 add 2
@@ -85,14 +85,14 @@ var finalSums = []verdict{
 		2 ok
 		3 read!
 		3 ok 6`, mc.Violated, "to between 1 and 5"},
-	{"added after the last read", `
+	{"added after the final read", `
 		0 add 1
 		0 ok
 		1 read!
 		1 ok 1
 		0 add 4
 		0 ok`, mc.Violated, "Line 5 added 4 after that read."},
-	{"no last read", `
+	{"no final read", `
 		0 add 1
 		0 ok
 		1 read
@@ -136,7 +136,7 @@ func TestAnyCounter(t *testing.T) {
 			0 ok
 			1 read
 			1 ok 0`, mc.Violated, "Line 4 read 0"},
-		{"late reads, and a last one without an answer", `
+		{"late reads, and a last one with an indeterminate outcome", `
 			0 add 1
 			0 ok
 			1 read
@@ -200,7 +200,7 @@ func TestCounter(t *testing.T) {
 			0 add 1
 			0 ok
 			1 ok 6`, mc.Holds, ""},
-		{"goes back while one has no answer", `
+		{"goes back while one is indeterminate", `
 			0 add 5
 			0 ok
 			0 add 1

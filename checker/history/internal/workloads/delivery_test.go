@@ -80,7 +80,7 @@ var delivery = []verdict{
 		0 fail
 		1 read
 		1 ok [2]`, mc.Holds, "Reads contain 1 value that no operation added, such as 1 on line 5."},
-	{"acknowledged while the last read ran", `
+	{"acknowledged while the final read ran", `
 		0 add 1
 		1 read
 		0 ok

@@ -28,7 +28,7 @@ func TestEcho(t *testing.T) {
 			0 ok {"text":"a","of":{"echo":"a"}}`, mc.Violated,
 			`line 2 to the request on line 1 has no field "echo"`,
 		},
-		{"a refused call has no answer", `
+		{"a failed request has no response", `
 			0 echo "a"
 			0 fail "a"`, mc.Unknown, "no operation succeeded"},
 		{"a refused call is no wrong answer", `

@@ -37,7 +37,7 @@ func TestFinalSet(t *testing.T) {
 			0 ok
 			1 read
 			1 ok [1,2]`, mc.Violated, "The final read, of line 4, contains 2, which no client added."},
-		{"refused or without an answer", `
+		{"refused or with an indeterminate outcome", `
 			0 add 1
 			0 ok
 			0 add 2

@@ -176,7 +176,7 @@ func TestKafka(t *testing.T) {
 			0 ok [["send","k",[3,13]]]
 			1 poll [["poll"]]
 			1 ok [["poll",{"k":[[0,10],[1,11],[2,12],[3,13]]}]]`, mc.Holds, ""},
-		{"sent without an answer", sent + `
+		{"sent with an indeterminate outcome", sent + `
 			0 send [["send","k",13]]
 			0 info
 			2 send [["send","k",14]]

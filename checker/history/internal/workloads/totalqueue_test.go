@@ -40,12 +40,12 @@ func TestTotalQueue(t *testing.T) {
 			0 ok
 			1 drain
 			1 ok [1,2]`, mc.Violated, "Line 4 dequeued 2, which no client enqueued."},
-		{"taken without an answer", `
+		{"taken with an indeterminate outcome", `
 			0 enqueue 1
 			0 ok
 			1 dequeue
 			1 info`, mc.Violated, "1 dequeue with an indeterminate outcome may have taken values"},
-		{"drained without an answer", `
+		{"drained with an indeterminate outcome", `
 			0 enqueue 1
 			0 ok
 			1 drain
