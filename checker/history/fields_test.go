@@ -124,7 +124,7 @@ func TestRolesOfColumns(t *testing.T) {
 		{header + "response_time 1,put,1,1,50ms 2,get,1,20,60ms", "start_ms=start", "^Ok"},
 		{stamped + "2,105,106", "", "^Ok"},
 
-		// A write with a condition is a compare-and-swap, but a sender is no condition.
+		// A write with a condition is a compare-and-swap, but a sender is not a condition.
 		{ifMatch + "a,c,6,7", "", "^Unknown.*--field old=if_match"},
 		{ifMatch + "a,c,6,7", "old=if_match", "^Illegal"},
 		{ifMatch + "b,c,6,7", "", "^Ok"},

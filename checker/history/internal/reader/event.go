@@ -122,8 +122,8 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 // complete applies the result and the outcome columns of a completion to its event.
 func (p *parser) complete(r *row, f string, e *events.Event) error {
 	for _, c := range r.cells {
-		// A stream cannot look ahead. A result is no value from the first read on that has an outcome
-		// in it and its value elsewhere, or that has an outcome in it as writes had.
+		// A stream cannot look ahead. A result column becomes a status at the first read that has an
+		// outcome in it, if that read has its value elsewhere or writes had outcomes there too.
 		if c.isResult() && !c.explicit && (isRead(f) || f == "txn") &&
 			!events.SameJSON(c.value, e.Value) {
 			c.isStatus = c.isStatus ||

@@ -203,7 +203,7 @@ func inferResults(rows []row) {
 					returned[c.column] = map[string]bool{}
 				}
 				if !said || isQuery(f) && f != "txn" {
-					c.value = nil // Stands for any value that is no outcome.
+					c.value = nil // Stands for any value that is not an outcome.
 				}
 				returned[c.column][string(c.value)] = true
 			}
