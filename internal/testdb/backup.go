@@ -18,7 +18,7 @@ func (s *Server) Copy() (*Server, error) {
 		return nil, errors.Join(err, c.Stop())
 	}
 	if out, err := exec.Command("cp", "-a", s.data(), c.data()).CombinedOutput(); err != nil {
-		return nil, errors.Join(fmt.Errorf("servers: cp: %w\n%s", err, out), c.Stop())
+		return nil, errors.Join(fmt.Errorf("testdb: cp: %w\n%s", err, out), c.Stop())
 	}
 	_ = os.Remove(filepath.Join(c.data(), "auto.cnf")) // only MySQL has it, with its server_uuid
 	return c.startOrStop()

@@ -13,20 +13,20 @@ import (
 	"paxoscommit/internal/subprocess"
 )
 
-// run runs a program of the server until it ends.
+// run runs a server binary to completion.
 func (s *Server) run(name string, args ...string) error {
 	cmd, err := s.command(name, args...)
 	if err != nil {
 		return err
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("servers: %s: %w\n%s", name, err, out)
+		return fmt.Errorf("testdb: %s: %w\n%s", name, err, out)
 	}
 	return nil
 }
 
-// command is a program of the server, run in its folder. PostgreSQL refuses to run as root, so root
-// runs it as the server's own user.
+// command returns a command that runs a server binary in the server's directory. PostgreSQL refuses
+// to run as root, so root runs it under the server's account.
 func (s *Server) command(name string, args ...string) (*exec.Cmd, error) {
 	path, err := s.find(name)
 	if err != nil {
@@ -46,8 +46,8 @@ func (s *Server) command(name string, args ...string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// give makes a user the owner of a folder, if the caller is root.
-func give(dir, name string) error {
+// chown makes a user the owner of a file or directory, if the caller is root.
+func chown(dir, name string) error {
 	if os.Getuid() != 0 {
 		return nil
 	}
@@ -61,7 +61,7 @@ func give(dir, name string) error {
 func ids(name string) (uid, gid int, err error) {
 	u, err := user.Lookup(name)
 	if err != nil {
-		return 0, 0, fmt.Errorf("servers: %w", err)
+		return 0, 0, fmt.Errorf("testdb: %w", err)
 	}
 	if uid, err = strconv.Atoi(u.Uid); err == nil {
 		gid, err = strconv.Atoi(u.Gid)

@@ -48,7 +48,7 @@ func (s *Server) client(input []byte, name string, args ...string) ([]byte, erro
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("servers: %s: %w\n%s", name, err, tail(stderr.Bytes()))
+		return nil, fmt.Errorf("testdb: %s: %w\n%s", name, err, tail(stderr.Bytes()))
 	}
 	return out, nil
 }

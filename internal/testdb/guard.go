@@ -18,9 +18,8 @@ free_shared_memory() {
 }
 `
 
-// script reads the numbers of processes, a line each, until this program ends. Then it ends the
-// last process, unless that is 0, and removes the folder $1, if there is one. The other processes
-// of the server may write there a moment longer.
+// script reads one PID per line until its input closes. It then kills the last one, unless that is
+// 0, and removes the directory $1, if given. It retries because backends may still write there.
 const script = freeSharedMemory + `
 while read -r line; do process=$line; done
 [ "${process:-0}" = 0 ] || kill -9 "$process"
@@ -32,37 +31,37 @@ for try in 1 2 3 4 5 6 7 8 9; do
 done
 exit 1`
 
-// guard is a shell that outlives this program by a moment. If the program is killed, or a test runs
-// into its limit, it does not call Stop, and the shell ends the server.
+// guard is a watchdog shell that kills the server when this process exits. A process that is killed
+// or times out never calls Stop.
 type guard struct {
-	folder string
-	shell  *subprocess.Program
+	shell *subprocess.Program
+	dir   string
 }
 
-// newGuard starts a guard. It removes the folder too, unless that is "".
-func newGuard(folder string) (*guard, error) {
-	shell, err := subprocess.Start([]string{"sh", "-c", script, "sh", folder}, "", nil)
+// newGuard starts a guard. It also removes dir, unless that is empty.
+func newGuard(dir string) (*guard, error) {
+	shell, err := subprocess.Start([]string{"sh", "-c", script, "sh", dir}, "", nil)
 	if err != nil {
-		return nil, fmt.Errorf("servers: %w", err)
+		return nil, fmt.Errorf("testdb: %w", err)
 	}
-	return &guard{folder, shell}, nil
+	return &guard{shell, dir}, nil
 }
 
-// watch names the process that must not outlive this program; 0 is none.
+// watch sets the PID to kill, or none if it is 0.
 func (g *guard) watch(process int) error {
 	if _, err := fmt.Fprintln(g.shell.Stdin, process); err != nil {
-		return fmt.Errorf("servers: the shell that ends the server has ended: %w", err)
+		return fmt.Errorf("testdb: the watchdog shell has exited: %w", err)
 	}
 	return nil
 }
 
-// end lets the guard do its work now, and waits for it.
+// end triggers the cleanup, and waits for it.
 func (g *guard) end() error {
 	if err := g.shell.Stdin.Close(); err != nil {
-		return fmt.Errorf("servers: %w", err)
+		return fmt.Errorf("testdb: %w", err)
 	}
 	if err := g.shell.Wait(); err != nil {
-		return fmt.Errorf("servers: cannot remove %s: %w", g.folder, err)
+		return fmt.Errorf("testdb: cannot remove %s: %w", g.dir, err)
 	}
 	return nil
 }

@@ -8,9 +8,8 @@ import (
 	"os"
 )
 
-// Standby returns a new PostgreSQL that is a hot standby of this one, as it is at this moment. It
-// gets nothing that s writes later, like a standby that is far behind. `select pg_promote()` makes
-// it a primary.
+// Standby starts a PostgreSQL hot standby from a base backup of s. It receives no later WAL, like a
+// standby that lags. `select pg_promote()` promotes it.
 func (s *Server) Standby() (*Server, error) {
 	b := &Server{kind: s.kind, settings: s.settings, path: s.path}
 	if err := b.reserve(); err != nil {
@@ -23,10 +22,10 @@ func (s *Server) Standby() (*Server, error) {
 	}
 	signal := b.data() + "/standby.signal"
 	if err := os.WriteFile(signal, nil, 0o600); err != nil {
-		return nil, fmt.Errorf("servers: %w", err)
+		return nil, fmt.Errorf("testdb: %w", err)
 	}
-	if err := give(signal, b.user()); err != nil {
-		return nil, fmt.Errorf("servers: %w", err)
+	if err := chown(signal, b.user()); err != nil {
+		return nil, fmt.Errorf("testdb: %w", err)
 	}
 	return b, b.Restart()
 }

@@ -1,8 +1,8 @@
 //go:build unix
 
 // Package testdb starts real PostgreSQL and MariaDB servers for tests and demonstrations. Each
-// has a folder of its own and listens on loopback only. It can be killed and started again, as a
-// machine that loses power and comes back. It ends with the program that has started it:
+// server has its own data directory and listens on loopback only. It can be killed and restarted,
+// and it never outlives the process that started it:
 //
 //	s, err := testdb.Start(testdb.PostgreSQL, "", "max_prepared_transactions=100")
 //	db, err := sql.Open("pgx", s.URL())
@@ -10,9 +10,9 @@
 //	err = s.Restart()
 //	err = s.Stop()
 //
-// The programs must be installed, for example by `apt-get install postgresql mariadb-server`. The
-// variable SERVERS_PATH names folders that are searched before: for example one with the programs
-// of another version, or of MySQL, which then takes the place of MariaDB.
+// The server binaries must be installed, for example with `apt-get install postgresql
+// mariadb-server`. The environment variable SERVERS_PATH lists directories to search first. Use it
+// to select another version, or MySQL in place of MariaDB.
 package testdb
 
 import (
@@ -29,13 +29,13 @@ import (
 	"paxoscommit/internal/loopback"
 )
 
-// ErrMissing says which program is not installed, and which package has it.
-var ErrMissing = errors.New("program is missing")
+// ErrMissing means that a server binary is not installed. The wrapping error names its package.
+var ErrMissing = errors.New("program not found")
 
-// patience is how long a server may take to answer. Recovery on a busy machine takes a while.
-const patience = 2 * time.Minute
+// startupTimeout limits a server's startup, which includes crash recovery on a busy machine.
+const startupTimeout = 2 * time.Minute
 
-// inUse is what PostgreSQL says as long as a process of its killed predecessor lives.
+// inUse is in PostgreSQL's startup error while a backend of its killed predecessor still runs.
 const inUse = "is still in use"
 
 // mariaLogSize shrinks the redo log, which every new server would fill with 96 MB of zeros.
@@ -50,7 +50,7 @@ const (
 	MariaDB
 )
 
-// String returns the name that people use.
+// String returns the product name.
 func (k Kind) String() string {
 	if k == MariaDB {
 		return "MariaDB"
@@ -58,23 +58,23 @@ func (k Kind) String() string {
 	return "PostgreSQL"
 }
 
-// Server is a running server, or a killed one that Restart brings back.
+// Server is a running server, or a killed one that Restart can start again.
 type Server struct {
 	kind      Kind
 	dir       string // data, log and socket
 	temporary bool   // Stop removes dir
 	port      *loopback.Port
 	settings  []string // name=value
-	path      string   // SERVERS_PATH when it was made
+	path      string   // SERVERS_PATH at creation
 	process   *exec.Cmd
-	ended     chan struct{} // closed when process has ended
+	exited    chan struct{} // closed when process has exited
 	guard     *guard
 }
 
-// Start makes the data of a new server in dir and starts it. With an empty dir it takes a new
-// temporary folder, which Stop removes. Each setting is name=value, as in the server's own
-// configuration. If the caller is root, the server runs as its own user (postgres or mysql), which
-// must be able to reach dir.
+// Start initializes a data directory in dir and starts a server on it. If dir is empty, Start uses
+// a temporary directory, which Stop removes. Each setting is name=value, as in the server's
+// configuration file. If the caller is root, the server runs as postgres or mysql, and that user
+// needs access to dir.
 func Start(kind Kind, dir string, settings ...string) (*Server, error) {
 	s, err := Create(kind, dir, settings...)
 	if err != nil {
@@ -100,7 +100,7 @@ func Create(kind Kind, dir string, settings ...string) (*Server, error) {
 	}
 	err := s.reserve()
 	if err == nil {
-		err = s.prepare()
+		err = s.initialize()
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Stop())
@@ -116,29 +116,29 @@ func (s *Server) startOrStop() (*Server, error) {
 	return s, nil
 }
 
-// reserve chooses a port and makes the folder.
+// reserve chooses a port and creates the directory.
 func (s *Server) reserve() (err error) {
-	folder := "" // to remove
+	remove := "" // the directory that the guard removes
 	if s.port, err = loopback.Reserve(); err == nil && s.dir == "" {
 		s.dir, err = os.MkdirTemp("", "db")
-		s.temporary, folder = err == nil, s.dir
+		s.temporary, remove = err == nil, s.dir
 	}
 	if err == nil {
-		s.guard, err = newGuard(folder)
+		s.guard, err = newGuard(remove)
 	}
 	if err == nil {
-		err = errors.Join(os.MkdirAll(s.dir, 0o755), give(s.dir, s.user()))
+		err = errors.Join(os.MkdirAll(s.dir, 0o755), chown(s.dir, s.user()))
 	}
 	if err != nil {
-		return fmt.Errorf("servers: %w", err)
+		return fmt.Errorf("testdb: %w", err)
 	}
 	return nil
 }
 
-// prepare makes the files of an empty database.
-func (s *Server) prepare() error {
+// initialize initializes the data directory.
+func (s *Server) initialize() error {
 	if s.isMySQL() {
-		return s.prepareMySQL()
+		return s.initializeMySQL()
 	}
 	name, args := "initdb", []string{
 		"-D", s.data(), "-A", "trust", "-U", "postgres", "-E", "UTF8", "--no-sync",
@@ -153,12 +153,12 @@ func (s *Server) prepare() error {
 	return s.run(name, args...)
 }
 
-// Restart starts the server, after Kill too, and waits until it answers.
+// Restart starts a new or killed server, and waits until it accepts connections.
 func (s *Server) Restart() error {
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(startupTimeout)
 	for {
 		err := s.launch(deadline)
-		// Processes of a killed PostgreSQL can live a moment longer, and keep the new one away.
+		// Backends of a killed PostgreSQL can outlive it briefly, and block the new server.
 		if err == nil || !strings.Contains(err.Error(), inUse) || time.Now().After(deadline) {
 			return err
 		}
@@ -166,8 +166,7 @@ func (s *Server) Restart() error {
 	}
 }
 
-// launch starts the server once. It returns an error if the server ends, or does not answer in
-// time.
+// launch makes one attempt to start the server. It fails if the server exits or misses deadline.
 func (s *Server) launch(deadline time.Time) error {
 	name, args := "postgres", []string{
 		"-D", s.data(), "-p", fmt.Sprint(s.port.Number), "-k", s.dir,
@@ -200,40 +199,40 @@ func (s *Server) launch(deadline time.Time) error {
 	}
 	log, err := os.OpenFile(s.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
-		return fmt.Errorf("servers: %w", err)
+		return fmt.Errorf("testdb: %w", err)
 	}
 	defer log.Close()
 	process.Stdout, process.Stderr = log, log
 	if err := process.Start(); err != nil {
-		return fmt.Errorf("servers: %w", err)
+		return fmt.Errorf("testdb: %w", err)
 	}
 	ended := make(chan struct{})
-	s.process, s.ended = process, ended
+	s.process, s.exited = process, ended
 	go func() {
-		_ = process.Wait()   // how it ended is in the log
-		_ = s.guard.watch(0) // another process may get its number; an error shows at the next start
+		_ = process.Wait()   // the log has the cause
+		_ = s.guard.watch(0) // the PID may be reused; an error surfaces at the next start
 		close(ended)
 	}()
 	if err := s.guard.watch(process.Process.Pid); err != nil {
 		s.Kill()
 		return err
 	}
-	for !s.answers() {
+	for !s.isReady() {
 		select {
 		case <-ended:
-			return s.failed("ended")
+			return s.failed("exited during startup")
 		case <-time.After(50 * time.Millisecond):
 		}
 		if time.Now().After(deadline) {
 			s.Kill()
-			return s.failed("did not answer within " + patience.String())
+			return s.failed("accepted no connection within " + startupTimeout.String())
 		}
 	}
 	return nil
 }
 
-// answers tells whether the server takes connections.
-func (s *Server) answers() bool {
+// isReady reports whether the server accepts connections.
+func (s *Server) isReady() bool {
 	if s.kind == PostgreSQL {
 		ready, err := s.command("pg_isready", "--quiet", "--dbname", s.URL())
 		return err == nil && ready.Run() == nil
@@ -243,17 +242,16 @@ func (s *Server) answers() bool {
 		return false
 	}
 	defer conn.Close()
-	greeting := make([]byte, 5) // the length of the packet, its number, and the protocol
+	greeting := make([]byte, 5) // packet length, sequence number, protocol version
 	_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
 	n, _ := conn.Read(greeting)
 	return n == 5 && greeting[4] == 10
 }
 
-// Address is host and port.
+// Address returns host:port.
 func (s *Server) Address() string { return s.port.Address() }
 
-// URL is what database/sql takes to connect as the administrator: with pgx for PostgreSQL, and
-// with go-sql-driver/mysql for MariaDB.
+// URL returns the superuser's connection string, for pgx or go-sql-driver/mysql.
 func (s *Server) URL() string {
 	if s.kind == MariaDB {
 		return "root@tcp(" + s.Address() + ")/mysql"
@@ -261,22 +259,22 @@ func (s *Server) URL() string {
 	return "postgres://postgres@" + s.Address() + "/postgres?sslmode=disable"
 }
 
-// Kill ends the server as kill -9 does, and returns when it has ended.
+// Kill sends SIGKILL to the server, and waits until it has exited.
 func (s *Server) Kill() {
 	if s.process != nil {
 		_ = s.process.Process.Kill() // it may have ended by itself
-		<-s.ended
+		<-s.exited
 	}
 }
 
-// Stop kills the server, and removes its folder if Start has made it. A server that is not stopped
-// ends with this program, however that ends, and its folder goes too.
+// Stop kills the server, and removes its directory if that is temporary. Without Stop the same
+// happens when this process exits, even by a signal.
 func (s *Server) Stop() error {
 	s.Kill()
 	if s.port != nil {
 		s.port.Release()
 	}
-	if s.guard == nil { // it has never got a folder, or was stopped before
+	if s.guard == nil { // never created, or already stopped
 		return nil
 	}
 	err := s.guard.end()
@@ -288,7 +286,7 @@ func (s *Server) data() string { return filepath.Join(s.dir, "data") }
 
 func (s *Server) log() string { return filepath.Join(s.dir, "log") }
 
-// user is the one as whom the server runs if the caller is root.
+// user returns the account that runs the server if the caller is root.
 func (s *Server) user() string {
 	if s.kind == MariaDB {
 		return "mysql"
@@ -298,7 +296,7 @@ func (s *Server) user() string {
 
 func (s *Server) failed(how string) error {
 	log, _ := os.ReadFile(s.log()) // without a log the message is shorter
-	return fmt.Errorf("servers: %v %s\n%s", s.kind, how, tail(log))
+	return fmt.Errorf("testdb: %v %s\n%s", s.kind, how, tail(log))
 }
 
 // tail returns the last lines of an output.
@@ -307,9 +305,9 @@ func tail(out []byte) []byte {
 	return bytes.Join(lines[max(0, len(lines)-10):], []byte("\n"))
 }
 
-// find returns the path of a program of a server. Debian keeps those of PostgreSQL out of PATH.
+// find returns the path of a server binary. Debian keeps those of PostgreSQL out of PATH.
 func (s *Server) find(name string) (string, error) {
-	if path := s.given(name); path != "" {
+	if path := s.findInServersPath(name); path != "" {
 		return path, nil
 	}
 	if found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name); len(found) > 0 {
@@ -321,10 +319,10 @@ func (s *Server) find(name string) (string, error) {
 	if path, err := exec.LookPath("/usr/sbin/" + name); err == nil {
 		return path, nil
 	}
-	have := "postgresql"
+	pkg := "postgresql"
 	if strings.HasPrefix(name, "mariadb") {
-		have = "mariadb-server"
+		pkg = "mariadb-server"
 	}
-	return "", fmt.Errorf("servers: %w: %s; install it, for example with: apt-get install %s",
-		ErrMissing, name, have)
+	return "", fmt.Errorf("testdb: %w: %s; install it, for example with: apt-get install %s",
+		ErrMissing, name, pkg)
 }

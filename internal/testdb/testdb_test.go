@@ -18,11 +18,11 @@ import (
 	"paxoscommit/internal/testdb"
 )
 
-// variable says that this process starts a server, and forgets to stop it.
-const variable = "SERVERS_TEST_FORGETS"
+// leakVariable makes the test binary start a server and never stop it.
+const leakVariable = "TESTDB_LEAK_SERVER"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(variable) == "" {
+	if os.Getenv(leakVariable) == "" {
 		os.Exit(m.Run())
 	}
 	s, err := testdb.Start(testdb.PostgreSQL, "")
@@ -45,13 +45,13 @@ func start(t *testing.T, kind testdb.Kind) *testdb.Server {
 	return s
 }
 
-func TestKilledServerComesBack(t *testing.T) {
+func TestKilledServerRestarts(t *testing.T) {
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			s := start(t, kind)
 			s.Kill()
 			_, err := net.Dial("tcp", s.Address())
-			require.Error(t, err, "a killed server takes no connection")
+			require.Error(t, err, "a killed server accepts no connection")
 			require.NoError(t, s.Restart())
 			conn, err := net.Dial("tcp", s.Address())
 			require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestKilledServerComesBack(t *testing.T) {
 	}
 }
 
-func TestServerThatCannotStartSaysWhy(t *testing.T) {
+func TestStartupErrorIncludesServerLog(t *testing.T) {
 	_, err := testdb.Start(testdb.PostgreSQL, "", "max_connections=many")
 	if testing.Short() && err != nil {
 		t.Skip(err)
@@ -68,8 +68,7 @@ func TestServerThatCannotStartSaysWhy(t *testing.T) {
 	require.ErrorContains(t, err, "max_connections")
 }
 
-// A MariaDB that starts removes all temporary tables in its folder for them. Those of another
-// server must not be there.
+// At startup MariaDB deletes all temporary tables in its TMPDIR, so servers must not share one.
 func TestServersKeepTemporaryTablesApart(t *testing.T) {
 	dir := shared(t)
 	t.Setenv("TMPDIR", dir)
@@ -79,7 +78,7 @@ func TestServersKeepTemporaryTablesApart(t *testing.T) {
 	require.FileExists(t, other)
 }
 
-// shared returns a folder that the servers' own users reach.
+// shared returns a directory that the servers' accounts can write.
 func shared(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "shared")
@@ -89,10 +88,10 @@ func shared(t *testing.T) string {
 	return dir
 }
 
-// TestServerEndsWithItsProgram: a test that runs into its limit, or is killed, leaves nothing.
-func TestServerEndsWithItsProgram(t *testing.T) {
+// A test binary that times out or is killed leaves no server and no directory.
+func TestServerDoesNotOutliveItsParent(t *testing.T) {
 	program, dir := exec.CommandContext(t.Context(), os.Args[0]), shared(t)
-	program.Env = append(os.Environ(), variable+"=1", "TMPDIR="+dir)
+	program.Env = append(os.Environ(), leakVariable+"=1", "TMPDIR="+dir)
 	out, err := program.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, program.Start())
@@ -100,7 +99,7 @@ func TestServerEndsWithItsProgram(t *testing.T) {
 	require.NoError(t, err)
 	address = strings.TrimSpace(address)
 	if !strings.HasPrefix(address, "127.") && testing.Short() {
-		t.Skip(address) // it says what is missing
+		t.Skip(address) // the error names the missing binary
 	}
 	conn, err := net.Dial("tcp", address)
 	require.NoError(t, err)
@@ -114,5 +113,5 @@ func TestServerEndsWithItsProgram(t *testing.T) {
 		}
 		left, _ := os.ReadDir(dir)
 		return err != nil && len(left) == 0
-	}, time.Minute, 10*time.Millisecond, "the server or its folder is left")
+	}, time.Minute, 10*time.Millisecond, "the server or its directory remains")
 }

@@ -21,20 +21,20 @@ import (
 // steps is the budget of each checker.
 const steps = 50_000_000
 
-// judge lets the services come to an end, and returns the exit code.
-func (s *system) judge(keep string, prompt bool) int {
-	waited, wrong := s.awaitHealed()
+// check shuts the services down, checks the result, and returns the exit code.
+func (s *system) check(keep string, prompt bool) int {
+	waited, violation := s.awaitRecovery()
 	for _, p := range s.services {
-		p.Stdin.Close() // it ends what it has begun
+		p.Stdin.Close() // it completes its transactions and exits
 		p.read.Wait()
 	}
-	if wrong == "" {
-		wrong = s.count()
+	if violation == "" {
+		violation = s.checkBalances()
 	}
-	fmt.Println(s.figures())
-	fmt.Printf("nothing was prepared any more %v after the last fault\n",
+	fmt.Println(s.summary())
+	fmt.Printf("recovery was complete %v after the last fault\n",
 		waited.Round(10*time.Millisecond))
-	slow := s.judgeWaits(s.setup.Grace)
+	slow := s.checkLatencies(s.setup.Grace)
 	text := s.history()
 	if keep != "" {
 		if err := os.WriteFile(keep, text, 0o644); err != nil {
@@ -52,11 +52,11 @@ func (s *system) judge(keep string, prompt bool) int {
 	switch {
 	case s.committed() == 0:
 		return fail(3, errors.New("unknown: nothing was committed"))
-	case wrong != "":
-		fmt.Println("Violated:", wrong)
+	case violation != "":
+		fmt.Println("Violated:", violation)
 		return 1
 	case result.Verdict == checker.Violated:
-		fmt.Println("Violated: the clients have seen what has no order")
+		fmt.Println("Violated: the history is not linearizable")
 		return 1
 	case result.Verdict != checker.Holds:
 		return fail(3, fmt.Errorf("unknown: %s", result.Reason))
@@ -64,14 +64,14 @@ func (s *system) judge(keep string, prompt bool) int {
 		fmt.Println("Violated:", slow)
 		return 1
 	}
-	fmt.Printf("Holds: all money is there, nothing is prepared, and what the clients have seen is "+
-		"linearizable, by %s and %s\n", result.Checked, result.Confirmed)
+	fmt.Printf("Holds: the total balance is unchanged, no branch is prepared, and the history is "+
+		"linearizable (checkers: %s and %s)\n", result.Checked, result.Confirmed)
 	return 0
 }
 
-// awaitHealed waits until nothing is left of what is prepared now. It returns how long that took,
-// and what is wrong after a minute. Services go on: what they prepare meanwhile does not count.
-func (s *system) awaitHealed() (took time.Duration, wrong string) {
+// awaitRecovery waits until all branches that are prepared now are resolved. It returns how long that
+// took, and a violation if some remain after a minute. It ignores branches that are prepared later.
+func (s *system) awaitRecovery() (took time.Duration, violation string) {
 	var old []string
 	known := false
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
@@ -86,12 +86,12 @@ func (s *system) awaitHealed() (took time.Duration, wrong string) {
 		case err == nil && len(old) == 0:
 			return took, ""
 		case took > time.Minute:
-			return took, fmt.Sprintf("%d transactions stay prepared (%v)", len(old), err)
+			return took, fmt.Sprintf("%d branches are still prepared (%v)", len(old), err)
 		}
 	}
 }
 
-// prepared returns the names of all that is prepared.
+// prepared returns the XIDs of the prepared branches in both databases.
 func (s *system) prepared() (names []string, err error) {
 	for i, db := range s.direct {
 		query := "select 1, 1, 1, gid from pg_prepared_xacts"
@@ -119,11 +119,11 @@ func (s *system) prepared() (names []string, err error) {
 	return names, nil
 }
 
-// count reads all accounts, when the services have ended, and returns what is wrong. The history
-// gets a last read of each pair, so that no committed transfer can be missing at the end.
-func (s *system) count() string {
-	if _, wrong := s.awaitHealed(); wrong != "" {
-		return wrong
+// checkBalances reads all accounts after the services have exited, and returns a violation or "". It adds a
+// final read of each pair to the history, so that the checkers notice a lost transfer.
+func (s *system) checkBalances() string {
+	if _, violation := s.awaitRecovery(); violation != "" {
+		return violation
 	}
 	sum, versions := 0, [2][pairs + 1]int{}
 	for i, db := range s.direct {
@@ -145,12 +145,12 @@ func (s *system) count() string {
 			event{0, "invoke", "read", fmt.Sprint(id), nil, now(), 0},
 			event{0, "ok", "read", fmt.Sprint(id), versions[0][id], now(), 0})
 		if versions[0][id] != versions[1][id] {
-			return fmt.Sprintf("accounts %d have seen %d transfers in one database, and %d in the other",
+			return fmt.Sprintf("atomicity: account %d has %d transfers in one database and %d in the other",
 				id, versions[0][id], versions[1][id])
 		}
 	}
-	if want := 2 * pairs * opening; sum != want {
-		return fmt.Sprintf("%d is there, and not %d", sum, want)
+	if want := 2 * pairs * initialBalance; sum != want {
+		return fmt.Sprintf("the total balance is %d, want %d", sum, want)
 	}
 	return ""
 }

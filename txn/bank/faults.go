@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// A fault happens, lasts a while, and is over when do returns.
+// A fault is one kind of injected failure. It is over when do returns.
 type fault struct {
 	name string
 	odds int // of 16
@@ -23,16 +23,16 @@ var faults = []fault{
 	{"services killed", 3, (*system).killService},
 	{"servers killed", 3, (*system).killServer},
 	{"databases killed", 2, (*system).killDatabase},
-	{"processes stopped for a while", 1, (*system).stopProcess},
-	{"cuts", 4, (*system).cut},
+	{"processes paused", 1, (*system).pauseProcess},
+	{"partitions", 4, (*system).partition},
 	{"delays", 3, (*system).slow},
 }
 
-// disturb lets the bank work for a moment, and then one fault happen.
-func (s *system) disturb() error {
+// injectFault waits for a random fault-free interval, and then injects one fault.
+func (s *system) injectFault() error {
 	calm := now()
-	pause(1500 * time.Millisecond)
-	s.quiet = append(s.quiet, round{window{calm, now()}, calm})
+	sleepUpTo(1500 * time.Millisecond)
+	s.faultFree = append(s.faultFree, round{window{calm, now()}, calm})
 	n := rand.IntN(16)
 	for _, f := range faults {
 		if n -= f.odds; n < 0 {
@@ -48,17 +48,17 @@ func (s *system) disturb() error {
 	panic("the odds do not add up to 16")
 }
 
-// pause lasts up to this long.
-func pause(most time.Duration) { time.Sleep(rand.N(most)) }
+// sleepUpTo sleeps for a random time below most.
+func sleepUpTo(most time.Duration) { time.Sleep(rand.N(most)) }
 
 func oneOf[T any](list []T) T { return list[rand.IntN(len(list))] }
 
-// killService measures how long another one needs to finish what the dead one has left.
+// killService kills a service, and measures how long the other one takes to recover for it.
 func (s *system) killService() error {
 	p := oneOf(s.services)
 	p.kill()
-	waited, _ := s.awaitHealed() // what stays prepared is found again at the end
-	s.healed = append(s.healed, waited)
+	waited, _ := s.awaitRecovery() // the final check reports what stays prepared
+	s.recoveries = append(s.recoveries, waited)
 	return s.start(p)
 }
 
@@ -66,36 +66,36 @@ func (s *system) killServer() error {
 	p := oneOf(s.servers)
 	p.kill()
 	died := now()
-	pause(2 * time.Second)
-	s.dead = append(s.dead, round{window{died, now()}, s.quiet[len(s.quiet)-1].calm})
+	sleepUpTo(2 * time.Second)
+	s.serverDown = append(s.serverDown, round{window{died, now()}, s.faultFree[len(s.faultFree)-1].calm})
 	return s.start(p)
 }
 
 func (s *system) killDatabase() error {
 	db := oneOf(s.databases)
 	db.Kill()
-	pause(time.Second)
+	sleepUpTo(time.Second)
 	return db.Restart()
 }
 
-// stopProcess has a process hang, and then go on.
-func (s *system) stopProcess() error {
+// pauseProcess pauses a process with SIGSTOP, and resumes it.
+func (s *system) pauseProcess() error {
 	p := oneOf(slices.Concat(s.services, s.servers))
 	if err := p.Signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
-	pause(5 * time.Second)
+	sleepUpTo(5 * time.Second)
 	return p.Signal(syscall.SIGCONT)
 }
 
-// some returns one cable, or all of one process or database.
-func (s *system) some() []*cable {
-	one := oneOf(s.cables)
+// randomLinks returns one random link, or all links of one process or database.
+func (s *system) randomLinks() []*proxy {
+	one := oneOf(s.proxies)
 	if rand.IntN(2) == 0 {
-		return []*cable{one}
+		return []*proxy{one}
 	}
-	end, all := oneOf([]string{one.from, one.to}), []*cable(nil)
-	for _, w := range s.cables {
+	end, all := oneOf([]string{one.from, one.to}), []*proxy(nil)
+	for _, w := range s.proxies {
 		if w.from == end || w.to == end {
 			all = append(all, w)
 		}
@@ -103,41 +103,41 @@ func (s *system) some() []*cable {
 	return all
 }
 
-// cut cuts connections for a while. Meanwhile a process may die too.
-func (s *system) cut() error {
-	cables, reset := s.some(), rand.IntN(2) == 0
-	for _, w := range cables {
-		w.cut()
+// partition partitions some links for a while. It may also kill a process meanwhile.
+func (s *system) partition() error {
+	proxies, reset := s.randomLinks(), rand.IntN(2) == 0
+	for _, w := range proxies {
+		w.partition()
 	}
 	var err error
 	if rand.IntN(3) == 0 {
-		pause(time.Second)
+		sleepUpTo(time.Second)
 		p := oneOf(slices.Concat(s.services, s.servers))
 		p.kill()
 		err = s.start(p)
 	}
-	pause(5 * time.Second)
-	for _, w := range cables {
-		w.mend(reset)
+	sleepUpTo(5 * time.Second)
+	for _, w := range proxies {
+		w.heal(reset)
 	}
 	return err
 }
 
-// slow slows connections down for a while.
+// slow adds latency to some links for a while.
 func (s *system) slow() error {
-	cables, delay := s.some(), rand.N(200*time.Millisecond)
-	for _, w := range cables {
+	proxies, delay := s.randomLinks(), rand.N(200*time.Millisecond)
+	for _, w := range proxies {
 		w.slow(delay)
 	}
-	pause(3 * time.Second)
-	for _, w := range cables {
+	sleepUpTo(3 * time.Second)
+	for _, w := range proxies {
 		w.slow(0)
 	}
 	return nil
 }
 
-// happened says how often each fault has.
-func (s *system) happened() string {
+// faultCounts lists how often each fault was injected.
+func (s *system) faultCounts() string {
 	var list []string
 	for _, f := range faults {
 		if n := s.counts[f.name]; n > 0 {
@@ -147,8 +147,8 @@ func (s *system) happened() string {
 	return strings.Join(list, ", ")
 }
 
-// killOnce kills the service that has clients. The other one has none, and the default time of
-// grace.
+// killOnce kills the service that has clients, and times the recovery by the other one, which is
+// idle and has the default Config.Grace.
 func (s *system) killOnce() int {
 	for start := time.Now(); s.committed() < 500 && time.Since(start) < time.Minute; {
 		time.Sleep(10 * time.Millisecond)
@@ -160,15 +160,15 @@ func (s *system) killOnce() int {
 		return fail(3, fmt.Errorf("unknown: %w", err))
 	}
 	if len(names) == 0 {
-		return fail(3, errors.New("unknown: nothing was prepared at that moment"))
+		return fail(3, errors.New("unknown: no branch was prepared at the time of the kill"))
 	}
-	wrong := s.count()
-	fmt.Printf("%s\nkilled with %d branches prepared; another service finished them in %.1f s\n",
-		s.figures(), len(names), time.Since(died).Seconds())
-	if wrong != "" {
-		fmt.Println("Violated:", wrong)
+	violation := s.checkBalances()
+	fmt.Printf("%s\nkilled with %d branches prepared; another service recovered them in %.1f s\n",
+		s.summary(), len(names), time.Since(died).Seconds())
+	if violation != "" {
+		fmt.Println("Violated:", violation)
 		return 1
 	}
-	fmt.Println("Holds: all money is there")
+	fmt.Println("Holds: the total balance is unchanged")
 	return 0
 }

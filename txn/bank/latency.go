@@ -11,50 +11,50 @@ import (
 // window is a period, in nanoseconds since 1970.
 type window struct{ from, to int64 }
 
-// round is a window, and when the fault before it was over.
+// round is a window, with the time at which the previous fault ended.
 type round struct {
 	window
 	calm int64
 }
 
-// waits are what people had to wait for.
-type waits struct {
-	commits []window        // also those that aborted or stayed unknown
-	quiet   []round         // nothing was wrong
-	dead    []round         // one server was dead
-	healed  []time.Duration // until nothing was left of a dead service
+// latencies are the measured commit and recovery times.
+type latencies struct {
+	commits    []window        // also those that aborted or stayed unknown
+	faultFree  []round         // without a fault
+	serverDown []round         // with one server down
+	recoveries []time.Duration // from the kill of a service until recovery was complete
 }
 
-// judgeWaits prints the longest waits, and returns what was too slow. On a busy machine single
-// commits take long without a reason. So it judges the median, and allows as much more as commits
-// take here while nothing is wrong.
-func (w *waits) judgeWaits(grace time.Duration) (wrong string) {
-	quiet, dead := median(w.longest(w.quiet)), w.longest(w.dead)
+// checkLatencies prints the worst latencies, and returns a violation if a limit was exceeded. A busy
+// machine causes outliers, so it checks the median, and raises each limit by twice the fault-free
+// latency.
+func (w *latencies) checkLatencies(grace time.Duration) (violation string) {
+	quiet, dead := median(w.longest(w.faultFree)), w.longest(w.serverDown)
 	for _, c := range []struct {
 		what  string
 		took  []time.Duration
 		limit time.Duration
 	}{
-		{"after the death of a server the longest commit took", dead, 500 * time.Millisecond},
-		{"what a dead service left was gone after", w.healed, grace + 2*time.Second},
+		{"slowest commit after a server crash", dead, 500 * time.Millisecond},
+		{"recovery after a service crash", w.recoveries, grace + 2*time.Second},
 	} {
 		if len(c.took) == 0 {
 			continue
 		}
 		usual := median(c.took)
-		fmt.Printf("%s %v at the most, usually %v; want %v\n", c.what, rounded(slices.Max(c.took)),
+		fmt.Printf("%s: maximum %v, median %v, limit %v\n", c.what, rounded(slices.Max(c.took)),
 			rounded(usual), c.limit)
 		if len(c.took) > 2 && usual > c.limit+2*quiet {
-			wrong = fmt.Sprintf("%s %v, and not %v", c.what, rounded(usual), c.limit)
+			violation = fmt.Sprintf("%s: median %v exceeds the limit of %v", c.what, rounded(usual), c.limit)
 		}
 	}
-	fmt.Printf("while nothing was wrong the longest commit usually took %v\n", rounded(quiet))
-	return wrong
+	fmt.Printf("slowest commit without a fault: median %v\n", rounded(quiet))
+	return violation
 }
 
-// longest returns for each round how long the slowest commit took in it. One that began before the
-// last fault was over may still wait for that.
-func (w *waits) longest(rounds []round) (all []time.Duration) {
+// longest returns the duration of the slowest commit in each round. It ignores commits that began
+// during the previous fault.
+func (w *latencies) longest(rounds []round) (all []time.Duration) {
 	for _, r := range rounds {
 		most := int64(0)
 		for _, c := range w.commits {

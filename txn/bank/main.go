@@ -1,26 +1,18 @@
 //go:build unix
 
-// Command bank moves money between two real databases while it kills everything around it, and
-// cuts and slows down the connections: of services, the servers that decide, and the databases.
-// Then it counts the money, looks for what is still prepared, and has two checkers judge what the
-// clients have seen. From the repository:
+// Command bank is a fault injection test of txn, in the style of Jepsen's bank workload. Services
+// transfer money between two real databases while bank kills and pauses processes, partitions the
+// network and adds latency. At the end it checks that the total balance is unchanged, that no
+// branch is still prepared, and that the clients' history is linearizable. From the repository:
 //
 //	make bank
 //	cd txn && go run ./bank --rounds 200 --databases postgresql,postgresql
-//	cd txn && go run ./bank --servers 0  # the second database decides
-//	cd txn && go run ./bank --mutant R08 # with a bug planted in the core, which it must find
+//	cd txn && go run ./bank --servers 0  # last-resource mode
+//	cd txn && go run ./bank --mutant R08 # with a mutant of the core, which it must detect
 //
-// It needs PostgreSQL and MariaDB, and starts them in folders of its own, on this machine.
+// It starts its own PostgreSQL and MariaDB on loopback, so both must be installed.
 //
-//	main.go     flags, and what happens when
-//	system.go   the processes: databases, servers, services
-//	service.go  what a service does: transfers and reads
-//	faults.go   what happens to them
-//	cable.go    the connections between them
-//	judge.go    what must hold at the end
-//	waits.go    how long people may wait
-//
-// Exit codes: 0 holds; 1 a violation; 2 bad usage, or a program is missing; 3 unknown.
+// Exit codes: 0 all properties hold; 1 violation; 2 bad usage or missing program; 3 unknown.
 package main
 
 import (
@@ -55,24 +47,24 @@ type options struct {
 }
 
 func main() {
-	if len(os.Args) == 3 && strings.HasPrefix(os.Args[1], "play-") {
-		play(os.Args[1], os.Args[2])
+	if len(os.Args) == 3 && strings.HasPrefix(os.Args[1], "run-") {
+		runRole(os.Args[1], os.Args[2])
 		return
 	}
 	var o options
-	flag.DurationVar(&o.period, "for", time.Minute, "how long to move money, with faults")
-	flag.IntVar(&o.rounds, "rounds", 0, "how many faults there are, in place of a time")
+	flag.DurationVar(&o.period, "for", time.Minute, "how long to run transfers and inject faults")
+	flag.IntVar(&o.rounds, "rounds", 0, "number of faults to inject; overrides -for")
 	flag.StringVar(&o.databases, "databases", "postgresql,mariadb", "two of postgresql and mariadb")
-	flag.IntVar(&o.clients, "clients", 4, "clients in each of the two services that move money")
-	flag.IntVar(&o.servers, "servers", 3, "how many decide: an odd number, or 0 if the second "+
-		"database does")
-	flag.StringVar(&o.mutant, "mutant", "", "plant this bug in the core, such as R08; needs Go")
-	flag.StringVar(&o.keep, "history", "", "file for what the clients have seen")
-	flag.StringVar(&o.log, "log", "", "file for what servers and services write to standard error")
-	flag.BoolVar(&o.once, "once", false, "kill one service with 32 clients, and time how long "+
-		"another one needs to finish what it has left")
-	flag.BoolVar(&o.prompt, "prompt", false, "fail if people wait too long; for a machine that has "+
-		"nothing else to do")
+	flag.IntVar(&o.clients, "clients", 4, "concurrent clients in each of the two services")
+	flag.IntVar(&o.servers, "servers", 3, "number of Paxos Commit servers: odd, or 0 for "+
+		"last-resource mode")
+	flag.StringVar(&o.mutant, "mutant", "", "run this mutant of the core, such as R08; needs Go")
+	flag.StringVar(&o.keep, "history", "", "write the clients' history to this file")
+	flag.StringVar(&o.log, "log", "", "write the logs of servers and services to this file")
+	flag.BoolVar(&o.once, "once", false, "kill one service with 32 clients, and time the "+
+		"recovery of its transactions by another")
+	flag.BoolVar(&o.prompt, "prompt", false, "also fail if commits or recovery are too slow; "+
+		"needs an idle machine")
 	flag.Parse()
 	os.Exit(run(&o))
 }
@@ -106,33 +98,33 @@ func run(o *options) int {
 	if o.once {
 		return s.killOnce()
 	}
-	deciding := fmt.Sprint(o.servers, " servers decide")
+	mode := fmt.Sprintf("Paxos Commit mode with %d servers", o.servers)
 	if o.servers == 0 {
-		deciding = "the second one decides"
+		mode = "last-resource mode"
 	}
-	fmt.Printf("2 services with %d clients each move money between %s; %s\n", o.clients,
-		strings.ReplaceAll(o.databases, ",", " and "), deciding)
-	go s.watch()
+	fmt.Printf("2 services with %d clients each transfer money between %s; %s\n", o.clients,
+		strings.ReplaceAll(o.databases, ",", " and "), mode)
+	go s.printProgress()
 	end := time.Now().Add(o.period)
 	for round := 0; ctx.Err() == nil; round++ {
 		if o.rounds > 0 && round == o.rounds || o.rounds == 0 && time.Now().After(end) {
 			break
 		}
-		if err := s.disturb(); err != nil {
+		if err := s.injectFault(); err != nil {
 			return fail(3, fmt.Errorf("unknown: %w", err))
 		}
 	}
 	if ctx.Err() != nil {
 		return fail(3, errors.New("unknown: interrupted"))
 	}
-	return s.judge(o.keep, o.prompt)
+	return s.check(o.keep, o.prompt)
 }
 
-// setAside makes room for a file: no two runs see the same, so that of an earlier one stays.
+// setAside renames the output file of an earlier run, because a run cannot be reproduced.
 func setAside(file string) error {
 	earlier, err := textfile.SetAside(file, nil)
 	if earlier != "" {
-		fmt.Printf("%s of an earlier run is called %s now\n", file, earlier)
+		fmt.Printf("renamed the existing %s to %s\n", file, earlier)
 	}
 	return err
 }
@@ -142,14 +134,14 @@ func fail(code int, err error) int {
 	return code
 }
 
-// buildMutant builds this program with a planted bug. Servers and services run it.
+// buildMutant builds this program with a mutant, for the servers and services to run.
 func buildMutant(ctx context.Context, id string) (program string, remove func(), err error) {
 	remove = func() {}
 	bug, err := mutants.Find(id)
 	if err != nil {
 		return "", remove, err
 	}
-	fmt.Printf("planted bug %s: %s\n", bug.ID, bug.Title)
+	fmt.Printf("mutant %s: %s\n", bug.ID, bug.Title)
 	root, err := mutants.Root(ctx)
 	if err != nil {
 		return "", remove, err

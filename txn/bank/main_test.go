@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNoRunReplacesAnother: no two runs see the same.
-func TestNoRunReplacesAnother(t *testing.T) {
+func TestOutputOfEarlierRunIsKept(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, file := range []string{"bank.log", "bank.jsonl"} {
 		require.NoError(t, os.WriteFile(file, []byte("an earlier run"), 0o600))

@@ -9,27 +9,27 @@ import (
 	"time"
 )
 
-// cable is a port of this machine that leads to another one. The bank leads all connections of its
-// own processes through cables, which it can cut and slow down as a network does.
-type cable struct {
+// proxy is a loopback TCP proxy for one network link. All connections between the processes pass
+// through one, so that bank can partition and delay them.
+type proxy struct {
 	from, to string // such as "service 1" and "database 2"
 	target   string
 	socket   net.Listener
 
-	mu    sync.Mutex
-	whole chan struct{} // closed while the cable is not cut
-	delay time.Duration
-	life  context.Context // of the connections; a reset begins another one
-	reset context.CancelFunc
+	mu        sync.Mutex
+	connected chan struct{} // closed unless the link is partitioned
+	delay     time.Duration
+	life      context.Context // of the current connections; a reset replaces it
+	reset     context.CancelFunc
 }
 
-func newCable(from, to, target string) (*cable, error) {
+func newProxy(from, to, target string) (*proxy, error) {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	c := &cable{from: from, to: to, target: target, socket: socket, whole: make(chan struct{})}
-	close(c.whole)
+	c := &proxy{from: from, to: to, target: target, socket: socket, connected: make(chan struct{})}
+	close(c.connected)
 	c.life, c.reset = context.WithCancel(context.Background())
 	go func() {
 		for {
@@ -43,30 +43,30 @@ func newCable(from, to, target string) (*cable, error) {
 	return c, nil
 }
 
-func (c *cable) address() string { return c.socket.Addr().String() }
+func (c *proxy) address() string { return c.socket.Addr().String() }
 
-// close ends the cable and its connections.
-func (c *cable) close() {
+// close closes the listener and all connections.
+func (c *proxy) close() {
 	c.socket.Close()
-	c.mend(true)
+	c.heal(true)
 }
 
-// cut lets nothing pass until mend. Neither side is told.
-func (c *cable) cut() {
+// partition holds back all traffic until heal. Neither side gets an error.
+func (c *proxy) partition() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.whole = make(chan struct{})
+	c.connected = make(chan struct{})
 }
 
-// slow makes whatever passes take this much longer.
-func (c *cable) slow(delay time.Duration) {
+// slow adds a delay to each read that the proxy forwards.
+func (c *proxy) slow(delay time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.delay = delay
 }
 
-// mend lets everything pass again. The connections go on, or break if they are reset.
-func (c *cable) mend(reset bool) {
+// heal ends a partition. If reset is true, it also closes the existing connections.
+func (c *proxy) heal(reset bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if reset {
@@ -74,16 +74,16 @@ func (c *cable) mend(reset bool) {
 		c.life, c.reset = context.WithCancel(context.Background())
 	}
 	select {
-	case <-c.whole:
+	case <-c.connected:
 	default:
-		close(c.whole)
+		close(c.connected)
 	}
 }
 
-// pass waits as long as the cable is cut or slow. It returns false if the connection was reset.
-func (c *cable) pass(life context.Context) bool {
+// pass waits out the delay and any partition. It returns false if the connection was reset.
+func (c *proxy) pass(life context.Context) bool {
 	c.mu.Lock()
-	whole, delay := c.whole, c.delay
+	whole, delay := c.connected, c.delay
 	c.mu.Unlock()
 	time.Sleep(delay)
 	select {
@@ -93,9 +93,8 @@ func (c *cable) pass(life context.Context) bool {
 	return life.Err() == nil
 }
 
-// serve leads one connection to the target. When one side closes it, the other one hears of that as
-// late as of anything else.
-func (c *cable) serve(near net.Conn) {
+// serve forwards one connection to the target. A close is delayed like data.
+func (c *proxy) serve(near net.Conn) {
 	defer near.Close()
 	c.mu.Lock()
 	life := c.life
@@ -109,7 +108,7 @@ func (c *cable) serve(near net.Conn) {
 	}
 	defer far.Close()
 	ended := make(chan struct{}, 2)
-	lead := func(from, to net.Conn) {
+	forward := func(from, to net.Conn) {
 		defer func() { ended <- struct{}{} }()
 		for b := make([]byte, 1<<16); ; {
 			n, err := from.Read(b)
@@ -121,8 +120,8 @@ func (c *cable) serve(near net.Conn) {
 			}
 		}
 	}
-	go lead(near, far)
-	go lead(far, near)
+	go forward(near, far)
+	go forward(far, near)
 	select {
 	case <-ended:
 	case <-life.Done():

@@ -24,8 +24,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// event is a line of the history of a register for each pair of accounts: its version, which both
-// databases hold, and each transfer raises.
+// event is a line of the history. Each pair of accounts is one register, whose value is a version
+// that both databases store and each transfer increments.
 type event struct {
 	Process int    `json:"process"`
 	Type    string `json:"type"`
@@ -36,8 +36,8 @@ type event struct {
 	Took    int64  `json:"took,omitempty"`
 }
 
-// play is a server or a service, until its input ends.
-func play(role, text string) {
+// runRole runs a server or a service until its standard input closes.
+func runRole(role, text string) {
 	var s setup
 	must(json.Unmarshal([]byte(text), &s))
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
@@ -46,7 +46,7 @@ func play(role, text string) {
 		_, _ = io.Copy(io.Discard, os.Stdin) // the parent closes it, also by dying
 		cancel()
 	}()
-	if role == "play-server" {
+	if role == "run-server" {
 		runtime.GOMAXPROCS(1)
 		must(server.Run(ctx, server.Config{
 			Cluster: s.Cluster, ID: s.ID, Servers: s.Servers, Data: s.Data, Log: log,
@@ -65,7 +65,7 @@ func play(role, text string) {
 			return
 		}
 		if err != nil { // a database or servers are down
-			log.Warn("open", "err", err)
+			log.Warn("txn.Open failed; retrying", "err", err)
 			time.Sleep(100 * time.Millisecond)
 		}
 	}
@@ -74,7 +74,7 @@ func play(role, text string) {
 		group.Go(func() { b.work(ctx) })
 	}
 	if s.Clients == 0 {
-		<-ctx.Done() // it only finishes what others leave
+		<-ctx.Done() // it only runs recovery
 	}
 	group.Wait()
 	ending, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -97,13 +97,13 @@ type bankService struct {
 	out    sync.Mutex
 }
 
-// side is one database, whatever it is.
+// side hides the driver of one database.
 type side struct {
 	txn.Database
-	// run runs a statement in a transaction, and ask reads one number.
-	run func(ctx context.Context, t *txn.Tx, query string) error
-	ask func(ctx context.Context, t *txn.Tx, query string) (int, error)
-	// share makes a select wait for transfers that are under way.
+	// exec runs a statement in a transaction, and queryInt reads one number.
+	exec     func(ctx context.Context, t *txn.Tx, query string) error
+	queryInt func(ctx context.Context, t *txn.Tx, query string) (int, error)
+	// share is the clause that makes a select take a shared lock.
 	share string
 }
 
@@ -144,7 +144,7 @@ func (b *bankService) connect(s *setup) (all []txn.Database, err error) {
 	return all, nil
 }
 
-// work is one client. Its number in the history changes when an outcome stays unknown.
+// work runs one client. After an indeterminate operation it takes a new process ID, as in Jepsen.
 func (b *bankService) work(ctx context.Context) {
 	id := int(b.ids.Add(1))
 	for ctx.Err() == nil {
@@ -157,7 +157,7 @@ func (b *bankService) work(ctx context.Context) {
 			id = int(b.ids.Add(1))
 		}
 		if err != nil {
-			b.log.Info("failed", "err", err)
+			b.log.Info("operation failed", "err", err)
 			time.Sleep(20 * time.Millisecond)
 		}
 	}
@@ -174,23 +174,23 @@ func (b *bankService) transfer(id, pair int) (known bool, err error) {
 	defer tx.Rollback()
 	amount := 1 + rand.IntN(20)
 	version := 0
-	for i, s := range b.sides { // in this order everywhere, or transfers wait for each other
-		if err := s.run(ctx, tx, fmt.Sprintf("update accounts set balance = balance + (%d), "+
+	for i, s := range b.sides { // a fixed order avoids deadlocks across databases
+		if err := s.exec(ctx, tx, fmt.Sprintf("update accounts set balance = balance + (%d), "+
 			"version = version + 1 where id = %d", amount*(1-2*i), pair)); err != nil {
 			return true, err
 		}
-		n, err := s.ask(ctx, tx, fmt.Sprintf("select version from accounts where id = %d", pair))
+		n, err := s.queryInt(ctx, tx, fmt.Sprintf("select version from accounts where id = %d", pair))
 		if err != nil {
 			return true, err
 		}
 		if i == 1 && n != version {
-			b.say(event{id, "invoke", "read", fmt.Sprint(pair), nil, now(), 0})
-			b.say(event{id, "ok", "read", fmt.Sprint(pair), fmt.Sprintf("%d and %d", version, n), now(), 0})
+			b.emit(event{id, "invoke", "read", fmt.Sprint(pair), nil, now(), 0})
+			b.emit(event{id, "ok", "read", fmt.Sprint(pair), fmt.Sprintf("%d and %d", version, n), now(), 0})
 		}
 		version = n
 	}
 	e := event{id, "invoke", "cas", fmt.Sprint(pair), []int{version - 1, version}, now(), 0}
-	b.say(e)
+	b.emit(e)
 	err = tx.Commit(ctx)
 	began := e.Time
 	e.Time = now()
@@ -203,11 +203,11 @@ func (b *bankService) transfer(id, pair int) (known bool, err error) {
 	default:
 		e.Type = "info"
 	}
-	b.say(e)
+	b.emit(e)
 	return e.Type != "info", err
 }
 
-// read sees the version in both databases. If they differ, what it says is no version at all.
+// read reads the version in both databases. If they differ, it records a value that no write made.
 func (b *bankService) read(id, pair int) (known bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -220,7 +220,7 @@ func (b *bankService) read(id, pair int) (known bool, err error) {
 	var saw [2]int
 	for i, s := range b.sides {
 		query := fmt.Sprintf("select version from accounts where id = %d%s", pair, s.share)
-		if saw[i], err = s.ask(ctx, tx, query); err != nil {
+		if saw[i], err = s.queryInt(ctx, tx, query); err != nil {
 			return true, err
 		}
 	}
@@ -228,15 +228,15 @@ func (b *bankService) read(id, pair int) (known bool, err error) {
 	if saw[0] != saw[1] {
 		value = fmt.Sprintf("%d and %d", saw[0], saw[1])
 	}
-	b.say(event{id, "invoke", "read", fmt.Sprint(pair), nil, began, 0})
-	b.say(event{id, "ok", "read", fmt.Sprint(pair), value, now(), 0})
+	b.emit(event{id, "invoke", "read", fmt.Sprint(pair), nil, began, 0})
+	b.emit(event{id, "ok", "read", fmt.Sprint(pair), value, now(), 0})
 	return true, nil
 }
 
 func now() int64 { return time.Now().UnixNano() }
 
-// say writes an event with one write, which is there even if the process dies next.
-func (b *bankService) say(e event) {
+// emit emits an event in one unbuffered write, so that a kill cannot lose it.
+func (b *bankService) emit(e event) {
 	text, err := json.Marshal(e)
 	must(err)
 	b.out.Lock()

@@ -28,10 +28,10 @@ import (
 // pairs is how many accounts there are in each database. Money moves between the two of one number.
 const pairs = 100
 
-// opening is the balance of each account.
-const opening = 1000
+// initialBalance is the initial balance of each account.
+const initialBalance = 1000
 
-// setup is what a server or a service needs to know.
+// setup is the configuration of a server or a service.
 type setup struct {
 	Cluster string
 	Servers []string
@@ -41,22 +41,22 @@ type setup struct {
 	URLs    []string
 	Clients int
 	Grace   time.Duration
-	First   int // of the numbers that its clients have in the history
+	First   int // process ID of its clients in the history
 }
 
-// system is everything that runs.
+// system is the system under test.
 type system struct {
-	program   string
-	dir       string
-	databases []*testdb.Server
-	direct    []*sql.DB
-	servers   []*process
-	services  []*process
-	cables    []*cable
-	setup     setup
-	life      int // counts services that have been started
-	log       *os.File
-	waits
+	program       string
+	dir           string
+	databases     []*testdb.Server
+	direct        []*sql.DB
+	servers       []*process
+	services      []*process
+	proxies       []*proxy
+	setup         setup
+	serviceStarts int // counts services that have been started
+	log           *os.File
+	latencies
 
 	mu     sync.Mutex
 	events []event
@@ -65,10 +65,10 @@ type system struct {
 
 // process is a server or a service, which can be started again.
 type process struct {
-	*subprocess.Program // nil while it is dead
+	*subprocess.Program // nil after a kill
 	role                string
 	setup               setup
-	read                sync.WaitGroup // until its output has ended
+	read                sync.WaitGroup // until its output is closed
 }
 
 func newSystem(program string, o *options) (*system, error) {
@@ -108,7 +108,7 @@ func newSystem(program string, o *options) (*system, error) {
 	return s, s.startAll(o)
 }
 
-// freeAddresses returns addresses of this machine that nothing uses.
+// freeAddresses returns unused loopback addresses.
 func freeAddresses(n int) (all []string, err error) {
 	for range n {
 		free, err := net.Listen("tcp", "127.0.0.1:0")
@@ -140,20 +140,20 @@ func (s *system) addDatabase(kind testdb.Kind) error {
 	s.setup.Kinds, s.setup.URLs = append(s.setup.Kinds, kind), append(s.setup.URLs, db.URL())
 	_, err = direct.Exec("create table accounts (id int primary key, balance int, version int)")
 	for i := 1; i <= pairs && err == nil; i++ {
-		_, err = direct.Exec(fmt.Sprintf("insert into accounts values (%d, %d, 0)", i, opening))
+		_, err = direct.Exec(fmt.Sprintf("insert into accounts values (%d, %d, 0)", i, initialBalance))
 	}
 	return err
 }
 
 func (s *system) startAll(o *options) error {
 	for i := range s.setup.Servers {
-		p := &process{role: "play-server", setup: s.setup}
+		p := &process{role: "run-server", setup: s.setup}
 		p.setup.ID, p.setup.Data = i+1, filepath.Join(s.dir, fmt.Sprint(i+1))
 		s.servers = append(s.servers, p)
 		s.connect(p, fmt.Sprint("server ", i+1))
 	}
 	for i := range 2 {
-		p := &process{role: "play-service", setup: s.setup}
+		p := &process{role: "run-service", setup: s.setup}
 		if o.once && i > 0 {
 			p.setup.Clients = 0
 		}
@@ -168,34 +168,34 @@ func (s *system) startAll(o *options) error {
 	return nil
 }
 
-// connect leads what a process connects to through cables.
+// connect routes the outgoing connections of a process through proxies.
 func (s *system) connect(p *process, name string) {
-	lead := func(to, target string) string {
-		w, err := newCable(name, to, target)
+	route := func(to, target string) string {
+		w, err := newProxy(name, to, target)
 		must(err)
-		s.cables = append(s.cables, w)
+		s.proxies = append(s.proxies, w)
 		return w.address()
 	}
 	p.setup.Servers, p.setup.URLs = slices.Clone(s.setup.Servers), slices.Clone(s.setup.URLs)
 	for i, target := range s.setup.Servers {
 		if p.setup.ID != i+1 { // a server listens at its own address
-			p.setup.Servers[i] = lead(fmt.Sprint("server ", i+1), target)
+			p.setup.Servers[i] = route(fmt.Sprint("server ", i+1), target)
 		}
 	}
 	for i, db := range s.databases {
 		if p.setup.ID == 0 {
 			p.setup.URLs[i] = strings.Replace(s.setup.URLs[i], db.Address(),
-				lead(fmt.Sprint("database ", i+1), db.Address()), 1)
+				route(fmt.Sprint("database ", i+1), db.Address()), 1)
 		}
 	}
 }
 
-// start starts a process, and waits until a server takes connections. What a service has seen comes
-// on its standard output.
+// start starts a process. It waits until a server accepts connections, and collects the history of
+// a service from its standard output.
 func (s *system) start(p *process) error {
-	if p.role == "play-service" {
-		s.life++
-		p.setup.First = s.life * 1_000_000
+	if p.role == "run-service" {
+		s.serviceStarts++
+		p.setup.First = s.serviceStarts * 1_000_000
 	}
 	text, err := json.Marshal(p.setup)
 	if err != nil {
@@ -207,17 +207,17 @@ func (s *system) start(p *process) error {
 	}
 	p.read.Go(func() {
 		for lines := bufio.NewScanner(p.Stdout); lines.Scan(); {
-			s.take(lines.Bytes())
+			s.record(lines.Bytes())
 		}
 	})
-	if p.role == "play-server" {
-		return answers(s.setup.Servers[p.setup.ID-1])
+	if p.role == "run-server" {
+		return awaitListener(s.setup.Servers[p.setup.ID-1])
 	}
 	return nil
 }
 
-// answers waits until an address takes connections.
-func answers(address string) error {
+// awaitListener waits until an address accepts connections.
+func awaitListener(address string) error {
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		conn, err := net.Dial("tcp", address)
 		if err == nil {
@@ -229,7 +229,7 @@ func answers(address string) error {
 	}
 }
 
-// kill ends a process as kill -9 does.
+// kill sends SIGKILL, and waits for the process.
 func (p *process) kill() {
 	if p.Program != nil {
 		p.Kill()
@@ -239,12 +239,12 @@ func (p *process) kill() {
 	}
 }
 
-// stop ends everything.
+// stop kills all processes and removes their files.
 func (s *system) stop() {
 	for _, p := range slices.Concat(s.services, s.servers) {
 		p.kill()
 	}
-	for _, w := range s.cables {
+	for _, w := range s.proxies {
 		w.close()
 	}
 	for _, db := range s.direct {
@@ -261,8 +261,8 @@ func (s *system) stop() {
 	os.RemoveAll(s.dir)
 }
 
-// take notes an event of a service. A line that its death has cut is no event.
-func (s *system) take(line []byte) {
+// record records an event of a service. It ignores a line that a kill has truncated.
+func (s *system) record(line []byte) {
 	var e event
 	if json.Unmarshal(line, &e) != nil {
 		return
@@ -278,11 +278,11 @@ func (s *system) take(line []byte) {
 	}
 }
 
-// watch shows live figures.
-func (s *system) watch() {
+// printProgress prints progress every 5 seconds.
+func (s *system) printProgress() {
 	for start := time.Now(); ; {
 		time.Sleep(5 * time.Second)
-		fmt.Printf("%4.0f s  %s\n", time.Since(start).Seconds(), s.figures())
+		fmt.Printf("%4.0f s  %s\n", time.Since(start).Seconds(), s.summary())
 	}
 }
 
@@ -292,9 +292,9 @@ func (s *system) committed() int {
 	return s.counts["cas ok"]
 }
 
-func (s *system) figures() string {
+func (s *system) summary() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return fmt.Sprintf("%d committed, %d aborted, %d unknown; %d reads; %s", s.counts["cas ok"],
-		s.counts["cas fail"], s.counts["cas info"], s.counts["read ok"], s.happened())
+		s.counts["cas fail"], s.counts["cas info"], s.counts["read ok"], s.faultCounts())
 }

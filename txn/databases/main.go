@@ -1,7 +1,7 @@
 //go:build unix
 
-// Command databases starts a PostgreSQL and a MariaDB for a first try, on this machine, and prints
-// how to connect. They are gone when it ends.
+// Command databases starts a temporary PostgreSQL and MariaDB on loopback for the quickstart, and
+// prints their connection strings. It deletes both when it exits.
 package main
 
 import (
@@ -34,7 +34,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer first.Stop() //nolint:errcheck // a folder may be left in the temporary one
+	defer first.Stop() //nolint:errcheck // at worst a temporary directory remains
 	second, err := testdb.Start(testdb.MariaDB, "", "idle-transaction-timeout=10",
 		"innodb-lock-wait-timeout=2")
 	if err != nil {

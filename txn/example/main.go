@@ -1,4 +1,5 @@
-// Command example orders one thing: a row in PostgreSQL and a smaller stock in MariaDB, or neither.
+// Command example is the program of the quickstart. In one transaction it decrements the stock in
+// MariaDB and inserts an order in PostgreSQL.
 package main
 
 import (
@@ -17,7 +18,7 @@ import (
 
 func main() {
 	if len(os.Args) != 3 {
-		log.Fatal("want the addresses of a PostgreSQL and a MariaDB, as go run ./databases prints them")
+		log.Fatal("usage: example POSTGRESQL_URL MARIADB_DSN (go run ./databases prints both)")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
@@ -29,7 +30,7 @@ func main() {
 	client, err := txn.Open(ctx, txn.Config{Cluster: "dev", Databases: []txn.Database{stock, orders}})
 	check(err)
 	defer client.Close(ctx)
-	makeTables(ctx, pool, db)
+	createTables(ctx, pool, db)
 
 	check(client.Do(ctx, []txn.Database{stock, orders}, func(tx *txn.Tx) error {
 		_, err := stock.In(tx).ExecContext(ctx, "update stock set n = n - 1 where item = ?", "book")
@@ -42,9 +43,9 @@ func main() {
 	fmt.Println("committed in both databases")
 }
 
-// makeTables comes after txn.Open: it may have to wait for what a dead service has left prepared,
-// and the client finishes that.
-func makeTables(ctx context.Context, pool *pgxpool.Pool, db *sql.DB) {
+// createTables runs after txn.Open, because DDL can wait for the locks of an orphaned prepared
+// transaction until the client has recovered it.
+func createTables(ctx context.Context, pool *pgxpool.Pool, db *sql.DB) {
 	_, err := pool.Exec(ctx, "create table if not exists orders (item text)")
 	check(err)
 	_, err = db.ExecContext(ctx, "create table if not exists stock (item varchar(20), n int)")

@@ -26,7 +26,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 )
 
-// serve starts a server, and returns the address of a database.
+// serve starts a server, and returns its connection string.
 func serve(t *testing.T, kind testdb.Kind, settings ...string) string {
 	t.Helper()
 	s, err := testdb.Start(kind, "", settings...)
@@ -46,18 +46,18 @@ func start(t *testing.T, kind testdb.Kind, driver, table string) *sql.DB {
 	return db
 }
 
-// open returns a client that ends with the test.
+// open returns a client that is closed after the test.
 func open(t *testing.T, databases ...txn.Database) *txn.Client {
 	t.Helper()
 	client, err := txn.Open(t.Context(), txn.Config{Cluster: "examples", Databases: databases})
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = client.Close(context.Background()) }) // the databases end too
+	t.Cleanup(func() { _ = client.Close(context.Background()) }) // the databases are stopped next
 	return client
 }
 
-// TestExamples: each package inserts an order while the stock gets smaller. What is rolled back
-// leaves neither.
-func TestExamples(t *testing.T) {
+// Each library inserts an order in the transaction that decrements the stock. A rollback undoes
+// both.
+func TestLibrariesJoinTheTransaction(t *testing.T) {
 	shop := start(t, testdb.PostgreSQL, "pgx",
 		"create table orders (id serial primary key, item text)")
 	store := start(t, testdb.MariaDB, "mysql",
@@ -86,7 +86,7 @@ func TestExamples(t *testing.T) {
 				_, err := stock.In(tx).ExecContext(ctx, "update stock set n = n - 1 where item = 'book'")
 				return err
 			}
-			holds := func() {
+			requireConsistent := func() {
 				t.Helper()
 				var n, sold int
 				require.NoError(t, store.QueryRowContext(ctx, "select n from stock").Scan(&n))
@@ -97,17 +97,16 @@ func TestExamples(t *testing.T) {
 				require.NoError(t, sell(tx))
 				return context.Canceled
 			}), context.Canceled)
-			holds()
+			requireConsistent()
 			require.NoError(t, client.Do(ctx, both, sell))
 			left--
-			holds()
+			requireConsistent()
 		})
 	}
 }
 
-// TestGormTransaction: in a transaction of txn, one of gorm is a savepoint. The *gorm.DB of the
-// service stays outside.
-func TestGormTransaction(t *testing.T) {
+// Inside a branch, a gorm transaction is a savepoint. The service's *gorm.DB stays outside.
+func TestGormTransactionIsSavepoint(t *testing.T) {
 	const table = "create table orders (id serial primary key, item text)"
 	shop := start(t, testdb.PostgreSQL, "pgx", table)
 	store := start(t, testdb.MariaDB, "mysql", table)
@@ -156,7 +155,7 @@ func TestGormTransaction(t *testing.T) {
 					in = in.Session(&gorm.Session{PrepareStmt: true})
 					require.NoError(t, in.Create(&GormOrder{Item: "ruler"}).Error)
 					require.Equal(t, []string{"book", "pen", "ruler"}, items(in))
-					require.Equal(t, []string{"book", "pen"}, items(db), "it has left the transaction")
+					require.Equal(t, []string{"book", "pen"}, items(db), "a statement bypassed the branch")
 					return want
 				}), want)
 			}
@@ -165,9 +164,8 @@ func TestGormTransaction(t *testing.T) {
 	}
 }
 
-// TestSecondDatabase: a service sells with one database, and with two after its stock has moved.
-// The guide shows the difference.
-func TestSecondDatabase(t *testing.T) {
+// The quickstart shows the diff between packages one and two, and both work.
+func TestQuickstartAddsSecondDatabase(t *testing.T) {
 	page, err := os.ReadFile("../../docs/transactions/quickstart.md")
 	require.NoError(t, err)
 	_, diff, _ := strings.Cut(string(page), "```diff\n")
@@ -181,7 +179,7 @@ func TestSecondDatabase(t *testing.T) {
 		for _, part := range regexp.MustCompile(`(?m)^(?:`+line+`)?\n`).FindAllStringSubmatch(diff, -1) {
 			shown.WriteString(part[1] + "\n")
 		}
-		require.Equal(t, want, shown.String(), "the guide shows another program")
+		require.Equal(t, want, shown.String(), "the quickstart shows another program")
 	}
 
 	ctx := t.Context()

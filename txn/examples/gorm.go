@@ -8,13 +8,13 @@ import (
 	"gorm.io/gorm"
 )
 
-// GormOrder is a row.
+// GormOrder is a row of the table orders.
 type GormOrder struct {
 	ID   int64
 	Item string
 }
 
-// TableName is for gorm.
+// TableName implements gorm's schema.Tabler.
 func (GormOrder) TableName() string { return "orders" }
 
 // GormIn returns a copy of the service's *gorm.DB, with its settings and hooks, that runs in a

@@ -7,7 +7,7 @@ import (
 	"paxoscommit/txn/examples/sqlc"
 )
 
-// Sqlc gives the transaction to what sqlc has generated.
+// Sqlc passes the branch to the queries that sqlc generated.
 func Sqlc(ctx context.Context, orders *txn.PostgresDB, tx *txn.Tx) error {
 	return sqlc.New(orders.In(tx)).AddOrder(ctx, "book")
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/jmoiron/sqlx"
 )
 
-// Sqlx makes a *sqlx.DB for the transaction, with the mapper of the service.
+// Sqlx wraps the branch in a *sqlx.DB that has the field mapper of db.
 func Sqlx(ctx context.Context, db *sqlx.DB, orders *txn.PostgresDB, tx *txn.Tx) error {
 	in := sqlx.NewDb(orders.DB(tx), db.DriverName())
 	in.Mapper = db.Mapper

@@ -8,12 +8,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Shop sells things.
+// Shop sells items.
 type Shop struct {
 	Pool *pgxpool.Pool
 }
 
-// Sell takes a thing from the stock, and orders it.
+// Sell decrements the stock of an item and records the order.
 func (s *Shop) Sell(ctx context.Context, item string) error {
 	return pgx.BeginFunc(ctx, s.Pool, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, "update stock set n = n - 1 where item = $1", item)

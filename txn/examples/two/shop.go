@@ -7,14 +7,14 @@ import (
 	"paxoscommit/txn"
 )
 
-// Shop sells things.
+// Shop sells items.
 type Shop struct {
 	Client *txn.Client
 	Stock  *txn.MariaSQL
 	Orders *txn.Postgres
 }
 
-// Sell takes a thing from the stock, and orders it.
+// Sell decrements the stock of an item and records the order.
 func (s *Shop) Sell(ctx context.Context, item string) error {
 	return s.Client.Do(ctx, []txn.Database{s.Stock, s.Orders}, func(tx *txn.Tx) error {
 		_, err := s.Stock.In(tx).ExecContext(ctx, "update stock set n = n - 1 where item = ?", item)
