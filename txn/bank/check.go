@@ -69,8 +69,8 @@ func (s *system) check(keep string, prompt bool) int {
 	return 0
 }
 
-// awaitRecovery waits until all branches that are prepared now are resolved. It returns how long that
-// took, and a violation if some remain after a minute. It ignores branches that are prepared later.
+// awaitRecovery waits until all branches that are prepared now are resolved. It returns how long
+// that took, and a violation if some remain after a minute. It ignores later branches.
 func (s *system) awaitRecovery() (took time.Duration, violation string) {
 	var old []string
 	known := false
@@ -119,8 +119,8 @@ func (s *system) prepared() (names []string, err error) {
 	return names, nil
 }
 
-// checkBalances reads all accounts after the services have exited, and returns a violation or "". It adds a
-// final read of each pair to the history, so that the checkers notice a lost transfer.
+// checkBalances reads all accounts after the services have exited, and returns a violation or "".
+// It adds a final read of each pair to the history, so that the checkers notice a lost transfer.
 func (s *system) checkBalances() string {
 	if _, violation := s.awaitRecovery(); violation != "" {
 		return violation

@@ -67,7 +67,8 @@ func (s *system) killServer() error {
 	p.kill()
 	died := now()
 	sleepUpTo(2 * time.Second)
-	s.serverDown = append(s.serverDown, round{window{died, now()}, s.faultFree[len(s.faultFree)-1].calm})
+	calm := s.faultFree[len(s.faultFree)-1].calm
+	s.serverDown = append(s.serverDown, round{window{died, now()}, calm})
 	return s.start(p)
 }
 

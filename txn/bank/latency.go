@@ -25,9 +25,9 @@ type latencies struct {
 	recoveries []time.Duration // from the kill of a service until recovery was complete
 }
 
-// checkLatencies prints the worst latencies, and returns a violation if a limit was exceeded. A busy
-// machine causes outliers, so it checks the median, and raises each limit by twice the fault-free
-// latency.
+// checkLatencies prints the worst latencies, and returns a violation if a limit was exceeded. A
+// busy machine causes outliers, so it checks the median, and raises each limit by twice the
+// fault-free latency.
 func (w *latencies) checkLatencies(grace time.Duration) (violation string) {
 	quiet, dead := median(w.longest(w.faultFree)), w.longest(w.serverDown)
 	for _, c := range []struct {
