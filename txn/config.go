@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"time"
 
 	"paxoscommit/core"
@@ -56,6 +57,15 @@ type Config struct {
 	// innodb_lock_wait_timeout instead.
 	LockTimeout time.Duration
 
+	// MaxAttempts is how many times Do and Run try a transaction that fails with a deadlock, a lock
+	// timeout or a serialization failure. 1 disables retries; that one attempt keeps its LockTimeout.
+	// 0 means 10.
+	MaxAttempts int
+
+	// Hooks observe each phase of a commit, each retry and each recovery, for tracing and metrics.
+	// They are called in order when a phase starts, and in reverse order when it ends.
+	Hooks []Hook
+
 	// Log receives recovery events, heuristic outcomes and warnings about database settings. Repeats
 	// of a message are counted instead of logged. If it is nil, the client uses slog.Default.
 	Log *slog.Logger
@@ -90,6 +100,12 @@ func (c *Config) validate() (map[uint8]rm.Manager, error) {
 	}
 	if err := link.CheckCluster(c.Cluster); err != nil {
 		return nil, fmt.Errorf("txn: %w", err)
+	}
+	if c.MaxAttempts < 0 {
+		return nil, fmt.Errorf("txn: Config.MaxAttempts is %d: want 0 or more", c.MaxAttempts)
+	}
+	if slices.ContainsFunc(c.Hooks, func(h Hook) bool { return h == nil }) {
+		return nil, errors.New("txn: Config.Hooks has a nil element")
 	}
 	if c.hasServers() {
 		if err := link.CheckServers(c.Servers, c.TLS); err != nil {

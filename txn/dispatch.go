@@ -52,6 +52,7 @@ type dispatcher struct {
 	protocol     protocol // of new transactions
 	lastResource protocol
 	counters     counters
+	tracer       *tracer
 	awaited      sync.Map // the IDs of the transactions for which Client.Finish waits
 
 	ctx     context.Context // of background work
@@ -87,6 +88,7 @@ func newDispatcher(config *Config, databases *registry) *dispatcher {
 		config: config, databases: databases, stopped: make(chan struct{}),
 		txs: map[core.TxID]*txState{}, busy: map[branchID]bool{}, queues: map[uint8]*recoveryQueue{},
 	}
+	d.tracer = newTracer(config.Hooks)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.timers = timerSet{
 		lock: &d.mu, random: config.random, armed: map[core.Timer]*time.Timer{},
@@ -271,7 +273,9 @@ func (d *dispatcher) run(op *operation) (next *operation) {
 	op.own.awaitFinally()
 	t, m := op.t, &op.request
 	reply := core.Message{From: m.To, To: m.From, Tx: m.Tx, Members: m.Members}
+	span := d.tracer.startOperation(op)
 	err := d.protocolOf(m.Tx).execute(op, &reply)
+	d.tracer.endOperation(op, span, err)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()

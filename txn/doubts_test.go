@@ -63,7 +63,7 @@ func TestDoubtsWithoutServers(t *testing.T) {
 				_, err := Doubts(limited(t), Config{
 					Cluster: cluster.name, Databases: []Database{only.Database}, Grace: time.Millisecond,
 				})
-				require.ErrorContains(t, err, fmt.Sprintf("database %d takes part too", 2-i))
+				require.ErrorContains(t, err, fmt.Sprintf("database %d is a participant but was not", 2-i))
 			}
 		})
 	}
@@ -124,7 +124,7 @@ func TestDoubtsWithoutAll(t *testing.T) {
 	config := Config{Cluster: cluster.name, Servers: cluster.addrs}
 	config.Databases = []Database{PostgreSQL(2, pool(t, b.server))}
 	_, err := Doubts(limited(t), config)
-	require.ErrorContains(t, err, "database 1 takes part too, and may hold something: name it")
+	require.ErrorContains(t, err, "database 1 is a participant but was not scanned")
 	config.Databases = append(config.Databases, PostgreSQL(1, pool(t, a.server)))
 	_, err = Doubts(limited(t), config)
 	require.NoError(t, err)

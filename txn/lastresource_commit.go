@@ -40,10 +40,13 @@ func newLastResourceMode(d *dispatcher) *lastResourceMode {
 	return l
 }
 
-// start registers an ID range in each database, because each can be a last resource.
+// start registers an ID range in each database that can be a last resource.
 func (l *lastResourceMode) start(ctx context.Context) (err error) {
 	l.config.Log.Info("no servers are named: the last database of each transaction decides")
-	for num := range l.d.databases.managers {
+	for num, db := range l.d.databases.managers {
+		if isCustomResource(db) {
+			continue
+		}
 		if !l.d.databases.isUp(num) { // its first transaction registers the range
 			continue
 		}

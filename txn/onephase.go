@@ -70,7 +70,7 @@ func (t *Tx) commitOnePhase(ctx context.Context, writer core.Set) error {
 	commit := func(num uint8) error {
 		if idle.Has(num) { // it may have to undo an early BEGIN, which shares the writer's round trip
 			_ = t.endBranches(ctx, core.SetOf(num), rollbackBranch)
-		} else if err := t.branches[num].CommitOnePhase(ctx); err != nil {
+		} else if err := t.commitBranch(ctx, num, t.branches[num].Branch); err != nil {
 			return fmt.Errorf("database %d: %w", num, err)
 		}
 		return nil
@@ -95,11 +95,22 @@ func (t *Tx) commitOnePhase(ctx context.Context, writer core.Set) error {
 	return &UnknownError{Err: err}
 }
 
+func (t *Tx) commitBranch(ctx context.Context, num uint8, b rm.Branch) error {
+	var s *span
+	if t.trace != nil { // ctx may lack the values of Commit's context
+		_, s = t.client.dispatcher.tracer.start(t.trace.commit.ctx,
+			Event{Phase: PhaseCommitOnePhase, Database: int(num)})
+	}
+	err := b.CommitOnePhase(ctx)
+	s.end(err)
+	return err
+}
+
 // commitReaders commits read-only branches after the commit point. It only logs their errors: the
 // transaction is committed, so an error would be false, and a retry would apply it twice.
 func (t *Tx) commitReaders(ctx context.Context, readers core.Set) {
 	_ = t.endBranches(ctx, readers, func(ctx context.Context, num uint8, b rm.Branch) error {
-		if err := b.CommitOnePhase(ctx); err != nil {
+		if err := t.commitBranch(ctx, num, b); err != nil {
 			t.client.config.Log.Warn("transaction committed, but a branch without writes failed to "+
 				"commit: its locks may have ended early, and its notifications may be lost",
 				"database", num, "err", err)

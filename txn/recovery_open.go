@@ -32,6 +32,7 @@ const (
 type openRecovery struct {
 	config    *Config
 	databases *registry
+	tracer    *tracer
 }
 
 // orphan is a prepared branch that Open may resolve.
@@ -76,11 +77,12 @@ func (r openRecovery) resolveOrphans(ctx context.Context, num uint8) error {
 	if err != nil {
 		return err
 	}
+	defer r.tracer.abandonRecoveries(num, errStillInDoubt)
 	var decided []orphan
 	var undecided []string
 	var failed error
 	for _, o := range orphans {
-		switch o.outcome, err = r.decisionOf(ctx, o); {
+		switch o.outcome, err = r.lookUp(ctx, o); {
 		case err != nil:
 			failed = err
 		case o.outcome == core.NoValue:
@@ -97,13 +99,19 @@ func (r openRecovery) resolveOrphans(ctx context.Context, num uint8) error {
 	}
 
 	// T19: an earlier XA COMMIT can succeed without committing (mutant open-ignores-detach-delay).
+	all := slices.Clone(decided)
 	decided, err = r.stillPrepared(ctx, num, decided, listed.Add(decided[0].Quarantine))
 	if err != nil {
 		return err
 	}
+	for _, o := range all {
+		if !slices.Contains(decided, o) { // another client has resolved it
+			r.tracer.endRecovery(branchID{o.parsed.Tx, num}, nil)
+		}
+	}
 	ids := map[core.Value][]string{}
 	for _, o := range decided {
-		if err = r.databases.managers[num].Resolve(ctx, o.XID, o.outcome == core.Committed); err == nil {
+		if err = r.resolve(ctx, o); err == nil {
 			ids[o.outcome] = append(ids[o.outcome], o.parsed.ID())
 		} else if !errors.Is(err, rm.ErrFateUnknown) { // it is gone: another process was faster
 			failed = err
@@ -112,6 +120,29 @@ func (r openRecovery) resolveOrphans(ctx context.Context, num uint8) error {
 	logIDs(log.Warn, "recovery committed in-doubt transactions", num, ids[core.Committed])
 	logIDs(log.Warn, "recovery rolled back in-doubt transactions", num, ids[core.Aborted])
 	return failed
+}
+
+// lookUp starts the recovery of a branch for the hooks, and calls decisionOf.
+func (r openRecovery) lookUp(ctx context.Context, o orphan) (core.Value, error) {
+	r.tracer.startRecovery(ctx, o.parsed, o.XID)
+	last := o.parsed
+	last.Database = lastResourceOf(last.Participants)
+	span := r.tracer.startRecoveryStep(last, PhaseDecide)
+	v, err := r.decisionOf(ctx, o)
+	span.end(err)
+	return v, err
+}
+
+func (r openRecovery) resolve(ctx context.Context, o orphan) error {
+	phase, commit := PhaseRollback, o.outcome == core.Committed
+	if commit {
+		phase = PhaseCommitPrepared
+	}
+	span := r.tracer.startRecoveryStep(o.parsed, phase)
+	err := r.databases.managers[o.parsed.Database].Resolve(ctx, o.XID, commit)
+	span.end(err)
+	r.tracer.endRecovery(branchID{o.parsed.Tx, o.parsed.Database}, err)
+	return err
 }
 
 // listOrphans returns a sample of the branches whose last resource this client reaches. It is

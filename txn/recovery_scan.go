@@ -106,6 +106,7 @@ func (s *scanner) scan(ctx context.Context) (hasBacklog bool, err error) {
 		return false, err
 	}
 	s.logNew(xids)
+	s.dispatcher.tracer.sweepRecoveries(s.num, xids, s.config.Grace+s.config.AnswerTime)
 	batch, hasBacklog := s.chooseBatch(xids)
 	for _, text := range batch {
 		s.recoverBranch(text)
@@ -122,6 +123,7 @@ func (s *scanner) recoverBranch(text string) {
 		return
 	}
 	s.config.Log.Debug("recovering in-doubt branch", "database", s.num, "tx", x.ID())
+	s.dispatcher.tracer.startRecovery(context.Background(), x, text)
 	s.dispatcher.mu.Lock()
 	defer s.dispatcher.mu.Unlock()
 	s.dispatcher.step(&core.Input{Type: core.InputMessage, Msg: core.Message{

@@ -39,7 +39,8 @@ type Doubt struct {
 	Seconds int `json:"seconds"`
 	// Databases lists its participants.
 	Databases []int `json:"databases"`
-	// Prepared lists the participants that hold a prepared branch.
+	// Prepared lists the participants that hold a prepared branch. It omits those that were not
+	// scanned, because they are down or not in Config.Databases.
 	Prepared []int `json:"prepared"`
 	// Outcome is committed, aborted, open (undecided), forgotten (no longer retained) or unknown. It
 	// is unknown if the servers or the database that may know it have not responded.
@@ -51,13 +52,15 @@ type Doubt struct {
 // Doubts lists the transactions that have been in doubt for longer than Config.Grace, oldest first.
 // It changes nothing. The error names the databases that have not responded, and says if the
 // servers have no quorum. With an error, the list still has what the others have reported.
+// It sees only the databases of Config.Databases.
 func (c *Client) Doubts(ctx context.Context) ([]Doubt, error) {
 	return listDoubts(ctx, c.config.scanOptions(c.databases.managers))
 }
 
 // Doubts is like Client.Doubts, but needs no Client, so it works when Open fails because a database
 // or the servers are down. An empty list comes with an error if the cluster uses a database that
-// config does not name.
+// config does not name. That includes custom resources, whose branches only their own
+// ResourceManager can list.
 func Doubts(ctx context.Context, config Config) ([]Doubt, error) {
 	managers, err := config.validate()
 	if err != nil {

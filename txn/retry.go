@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,8 +13,8 @@ import (
 )
 
 const (
-	// maxAttempts is how often Do runs a function whose transactions conflict with others.
-	maxAttempts = 10
+	maxAttempts = 10 // the default of Config.MaxAttempts
+	maxBackoff  = 1280 * time.Millisecond
 
 	defaultLockTimeout = 5 * time.Second
 	maxLockTimeout     = math.MaxInt32 * time.Millisecond // so that doubling cannot overflow
@@ -27,9 +28,12 @@ var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and
 // error of Commit. An error that comes from a database names that database.
 //
 // Do retries the function, with a new transaction, after a deadlock, a lock timeout or a
-// serialization failure. It makes at most ten attempts, and only as long as ctx allows. So the
-// function must change nothing except through tx; even a nested Do commits on its own in each
-// attempt. Do never retries after an *UnknownError or a *LostError.
+// serialization failure. It makes at most Config.MaxAttempts attempts, and only as long as ctx
+// allows. So the function must change nothing except through tx. Do never retries after an
+// *UnknownError or a *LostError.
+//
+// A Do inside the function of a Do or Run does not join that transaction. It commits on its own,
+// again in each attempt of the outer one, and can deadlock with it. To nest calls, use Run.
 //
 // Do detects a deadlock, a serialization failure and an expiry of Config.LockTimeout even if the
 // function hides the error. It detects a failed NOWAIT, or a lock timeout that the application has
@@ -37,21 +41,28 @@ var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and
 // into its own "busy" error is not retried. In PostgreSQL Do does not see the errors of a
 // connection from In(tx).Conn: return or wrap these.
 func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
+	return c.retry(ctx, databases, func(ctx context.Context, tx *Tx) (context.Context, error) {
+		return ctx, f(tx)
+	})
+}
+
+// txFunc is the application's part of an attempt. It returns the context for Commit.
+type txFunc func(ctx context.Context, tx *Tx) (context.Context, error)
+
+// retry is the loop of Do and Run.
+func (c *Client) retry(ctx context.Context, databases []Database, f txFunc) error {
 	expiries, isLimited := 0, true
-	for backoff, attempt := 5*time.Millisecond, 1; ; backoff, attempt = 2*backoff, attempt+1 {
+	for backoff, attempt := 5*time.Millisecond, 1; ; attempt++ {
 		var lockTimeout time.Duration
 		if isLimited {
 			lockTimeout = c.config.lockTimeoutOf(attempt, expiries)
 		}
-		err := c.attempt(ctx, databases, lockTimeout, func(tx *Tx) error {
-			tx.final.isSerial = attempt > 1 // so that Config.Grace does not limit a long lock wait again
-			return f(tx)
-		})
+		err := c.attempt(ctx, attempt, databases, lockTimeout, f)
 		switch {
 		case err == nil || !isRetryable(err):
 			return err
-		case attempt == maxAttempts:
-			return fmt.Errorf("%w (tried %d times)", err, attempt)
+		case attempt == c.config.attemptLimit():
+			return fmt.Errorf("%w (gave up after attempt %d)", err, attempt)
 		case errors.Is(err, rm.ErrMaybeLockTimeout): // one more attempt shows whether it was
 			isLimited = false
 		case errors.Is(err, rm.ErrLockTimeout), classify(err).Has(rm.LockTimeout):
@@ -60,37 +71,47 @@ func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) er
 		if !sleep(ctx, backoff/2+c.config.random(backoff)) {
 			return err
 		}
+		backoff = min(2*backoff, maxBackoff)
 	}
 }
+
+func (c *Config) attemptLimit() int { return cmp.Or(c.MaxAttempts, maxAttempts) }
 
 // lockTimeoutOf returns the limit for an attempt that follows this many expiries, or 0 for none.
 //
 // No database sees a deadlock that spans two of them, so only a lock timeout ends it, and
 // PostgreSQL has none by default. An ordinary long wait must still succeed, so the limit doubles
-// after each expiry, and the last attempt has none. The jitter lets one side give up first.
+// after each expiry, and the last retry has none. The jitter lets one side give up first.
 func (c *Config) lockTimeoutOf(attempt, expiries int) time.Duration {
 	limit := c.LockTimeout
 	switch {
-	case limit < 0, attempt == maxAttempts:
+	case limit < 0, attempt > 1 && attempt == c.attemptLimit():
 		return 0
 	case limit == 0:
 		limit = defaultLockTimeout
 	}
-	limit = min(limit, maxLockTimeout) << expiries
+	limit = min(limit, maxLockTimeout)
+	for range expiries {
+		limit = min(2*limit, maxLockTimeout)
+	}
 	return limit + c.random(limit/4+1)
 }
 
 // attempt runs f in one transaction.
 func (c *Client) attempt(
-	ctx context.Context, databases []Database, lockTimeout time.Duration, f func(tx *Tx) error,
-) error {
+	ctx context.Context, attempt int, databases []Database, lockTimeout time.Duration, f txFunc,
+) (result error) {
+	ctx, span := c.dispatcher.tracer.start(ctx, Event{Phase: PhaseAttempt, Attempt: attempt})
+	result = errPanicked
+	defer func() { span.end(result) }()
 	tx, err := c.begin(ctx, databases, lockTimeout)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
 	tx.inDo, tx.retriesLockTimeouts = true, true
-	err = f(tx)
+	tx.final.isSerial = attempt > 1 // so that Config.Grace does not limit a long lock wait again
+	ctx, err = f(ctx, tx)
 	tx.inDo = false
 	if err != nil {
 		return tx.diagnose(ctx, tx.participants, err)

@@ -14,6 +14,7 @@ type txState struct {
 	id           core.TxID
 	participants core.Set
 	branches     [core.MaxRMs + 1]*branchState // by database number
+	trace        *commitTrace                  // nil without hooks, and before Commit
 
 	// Guarded by dispatcher.mu.
 	preparing  core.Set      // participants that have not voted

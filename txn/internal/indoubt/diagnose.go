@@ -62,6 +62,12 @@ func List(ctx context.Context, options Options) ([]Report, error) {
 // Diagnose reports what is known of a transaction, and what happens next.
 func (s *Scan) Diagnose(ctx context.Context, c *Candidate) Report {
 	outcome, next := s.outcome(ctx, c)
+	for set := c.Participants; set != 0 && c.isOurs; set &= set - 1 {
+		if s.options.Databases[set.First()] == nil {
+			next += fmt.Sprintf("; database %d was not scanned (not listed, or a custom resource)",
+				set.First())
+		}
+	}
 	return Report{
 		ID: c.ID(), Cluster: c.cluster, Seconds: c.seconds,
 		Databases: numbers(c.Participants), Prepared: numbers(c.prepared()),

@@ -1,0 +1,237 @@
+package txn_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"os"
+
+	"paxoscommit/txn"
+	"paxoscommit/txn/internal/memstore"
+
+	_ "github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// The examples that end with "Prints" need databases, so go test cannot run them by itself.
+// TestExamples starts the databases, runs each of them, and checks what it prints.
+
+// Commit one transaction in MariaDB and PostgreSQL.
+func Example() {
+	ctx := context.Background()
+	db, err := sql.Open("mysql", os.Getenv("STOCK_DSN"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer db.Close()
+	pool, err := pgxpool.New(ctx, os.Getenv("ORDERS_URL"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer pool.Close()
+
+	stock, orders := txn.MariaDB(1, db), txn.PostgreSQL(2, pool)
+	both := []txn.Database{stock, orders}
+	client, err := txn.Open(ctx, txn.Config{Cluster: "shop", Databases: both})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close(ctx)
+
+	err = client.Do(ctx, both, func(tx *txn.Tx) error {
+		_, err := stock.In(tx).ExecContext(ctx, "update stock set n = n - 1 where item = ?", "book")
+		if err != nil {
+			return err
+		}
+		_, err = orders.In(tx).Exec(ctx, "insert into orders values ($1)", "book")
+		return err
+	})
+	fmt.Println("error:", err)
+	// Prints: error: <nil>
+}
+
+// Control a transaction explicitly, and handle each result of Commit.
+func ExampleClient_Begin() {
+	ctx := context.Background()
+	client, stock, orders := openShop(ctx)
+	defer client.Close(ctx)
+
+	tx, err := client.Begin(ctx, stock, orders)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer tx.Rollback()
+	if _, err = stock.In(tx).ExecContext(ctx, "update stock set n = n - 1"); err != nil {
+		return
+	}
+	if _, err = orders.In(tx).Exec(ctx, "insert into orders values ('book')"); err != nil {
+		return
+	}
+
+	err = tx.Commit(ctx)
+	var unknown *txn.UnknownError
+	if errors.As(err, &unknown) && unknown.ID != "" {
+		err = client.Outcome(ctx, unknown.ID) // also later, or from another service
+	}
+	switch {
+	case err == nil:
+		fmt.Println("committed")
+	case errors.Is(err, txn.ErrAborted):
+		fmt.Println("rolled back, and safe to retry")
+	default:
+		fmt.Println("do not retry:", err)
+	}
+	// Prints: committed
+}
+
+// A repository function commits by itself, or joins the transaction of its caller.
+func ExampleClient_Run() {
+	ctx := context.Background()
+	client, stock, orders := openShop(ctx)
+	defer client.Close(ctx)
+
+	addOrder := func(ctx context.Context, item string) error {
+		return client.Run(ctx, []txn.Database{orders}, func(ctx context.Context, tx *txn.Tx) error {
+			_, err := orders.In(tx).Exec(ctx, "insert into orders values ($1)", item)
+			return err
+		})
+	}
+	err := client.Run(ctx, []txn.Database{stock, orders}, func(ctx context.Context, _ *txn.Tx) error {
+		if err := addOrder(ctx, "pen"); err != nil {
+			return err
+		}
+		return errors.New("out of stock") // rolls back the order too
+	})
+	fmt.Println(err)
+	// Prints: out of stock
+}
+
+// Run the last statement while the other database prepares.
+func ExampleTx_Finally() {
+	ctx := context.Background()
+	client, stock, orders := openShop(ctx)
+	defer client.Close(ctx)
+
+	err := client.Do(ctx, []txn.Database{stock, orders}, func(tx *txn.Tx) error {
+		if _, err := stock.In(tx).ExecContext(ctx, "update stock set n = n - 1"); err != nil {
+			return err
+		}
+		return tx.Finally(orders, func(ctx context.Context) error {
+			_, err := orders.In(tx).Exec(ctx, "insert into orders values ('book')")
+			return err
+		})
+	})
+	fmt.Println("error:", err)
+	// Prints: error: <nil>
+}
+
+// Print the requests of a commit, with a custom resource beside PostgreSQL.
+func ExampleHook() {
+	ctx := context.Background()
+	pool, err := pgxpool.New(ctx, os.Getenv("ORDERS_URL"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer pool.Close()
+
+	printPhase := func(ctx context.Context, start txn.Event) (context.Context, func(txn.Event)) {
+		if start.Database == 0 {
+			return ctx, nil
+		}
+		return ctx, func(end txn.Event) { fmt.Println(end.Phase, end.Database, end.Err) }
+	}
+	carts, orders := txn.NewResource(1, memstore.New()), txn.PostgreSQL(2, pool)
+	both := []txn.Database{carts, orders}
+	client, err := txn.Open(ctx, txn.Config{
+		Cluster: "carts", Databases: both, Hooks: []txn.Hook{printPhase},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close(ctx)
+
+	err = client.Do(ctx, both, func(tx *txn.Tx) error {
+		if err := carts.In(tx).Put("cart/7", "ordered"); err != nil {
+			return err
+		}
+		_, err := orders.In(tx).Exec(ctx, "insert into orders values ('book')")
+		return err
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Prints:
+	// prepare 1 <nil>
+	// decide 2 <nil>
+	// commit_prepared 1 <nil>
+}
+
+// Commit a store of your own together with PostgreSQL.
+func ExampleNewResource() {
+	ctx := context.Background()
+	pool, err := pgxpool.New(ctx, os.Getenv("ORDERS_URL"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer pool.Close()
+
+	store := memstore.New() // any txn.ResourceManager
+	carts, orders := txn.NewResource(1, store), txn.PostgreSQL(2, pool)
+	both := []txn.Database{carts, orders}
+	client, err := txn.Open(ctx, txn.Config{Cluster: "checkout", Databases: both})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close(ctx)
+
+	err = client.Do(ctx, both, func(tx *txn.Tx) error {
+		if err := carts.In(tx).Put("cart/7", "ordered"); err != nil { // a method of your branch type
+			return err
+		}
+		_, err := orders.In(tx).Exec(ctx, "insert into orders values ('book')")
+		return err
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(store.Read(ctx, "cart/7"))
+	// Prints: ordered <nil>
+}
+
+// A custom resource cannot store the decision, so last-resource mode needs an SQL database too.
+func ExampleNewResource_withoutDatabase() {
+	ctx := context.Background()
+	carts := txn.NewResource(1, memstore.New()) // any txn.ResourceManager
+	client, err := txn.Open(ctx, txn.Config{
+		Cluster: "shop", Databases: []txn.Database{carts}, Log: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close(ctx)
+
+	_, err = client.Begin(ctx, carts)
+	fmt.Printf("%.71s\n", err)
+	// Output: txn: database 1 is a custom resource, which cannot be the last resource
+}
+
+// openShop connects as the first example does.
+func openShop(ctx context.Context) (*txn.Client, *txn.MariaSQL, *txn.Postgres) {
+	db, err := sql.Open("mysql", os.Getenv("STOCK_DSN"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	pool, err := pgxpool.New(ctx, os.Getenv("ORDERS_URL"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	stock, orders := txn.MariaDB(1, db), txn.PostgreSQL(2, pool)
+	client, err := txn.Open(ctx, txn.Config{Cluster: "shop", Databases: []txn.Database{stock, orders}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	return client, stock, orders
+}

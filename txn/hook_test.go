@@ -1,0 +1,223 @@
+package txn
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxoscommit/txn/internal/memstore"
+	"paxoscommit/txn/internal/xid"
+
+	"github.com/stretchr/testify/require"
+)
+
+func withHook(hook Hook) func(*Config) {
+	return func(c *Config) { c.Hooks = append(c.Hooks, hook) }
+}
+
+type pathKey struct{}
+
+// phases records each phase that ends as a path, such as "attempt 1/commit/prepare 2 failed".
+type phases struct {
+	client atomic.Pointer[Client]
+
+	mu      sync.Mutex
+	running int
+	ended   []string
+	ids     map[string]bool
+}
+
+func (p *phases) hook(ctx context.Context, e Event) (context.Context, func(Event)) {
+	path, _ := ctx.Value(pathKey{}).(string)
+	path = strings.TrimSuffix(fmt.Sprintf("%s/%s %d", path, e.Phase, e.Database+e.Attempt), " 0")
+	p.update(func() { p.running++ })
+	return context.WithValue(ctx, pathKey{}, path), func(e Event) {
+		p.update(func() {
+			if p.running--; e.Err != nil {
+				path += " failed"
+			}
+			if p.ended = append(p.ended, path); e.ID != "" {
+				p.ids[e.ID] = true
+			}
+		})
+	}
+}
+
+func (p *phases) update(f func()) {
+	if c := p.client.Load(); c != nil {
+		c.dispatcher.isRecovering() // deadlocks if this goroutine holds the dispatcher's lock
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f()
+}
+
+// take waits until no phase runs, and returns and resets the recorded phases and IDs.
+func (p *phases) take(t *testing.T) (ended, ids []string) {
+	require.Eventually(t, func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.running == 0 && len(p.ended) > 0
+	}, patience, time.Millisecond)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for id := range p.ids {
+		ids = append(ids, id)
+	}
+	ended, p.ended, p.ids = p.ended, nil, map[string]bool{}
+	return slices.Compact(slices.Sorted(slices.Values(ended))), ids
+}
+
+func (s *shop) openTraced(store *memstore.Store, changes ...func(*Config)) (*till, *phases) {
+	p := &phases{ids: map[string]bool{}}
+	c := s.open(store, append(changes, withHook(p.hook))...)
+	p.client.Store(c.Client)
+	return c, p
+}
+
+const serializationFailure = "do $$ begin raise serialization_failure; end $$"
+
+func TestHookReportsPhasesInCallersContext(t *testing.T) {
+	inBothCommitModes(t, func(t *testing.T, s *shop) {
+		c, p := s.openTraced(memstore.New())
+		ctx, attempts := context.WithValue(limited(t), pathKey{}, "request"), 0
+		require.NoError(t, c.Do(ctx, c.both, func(tx *Tx) error {
+			if attempts++; attempts == 1 {
+				_, err := c.pg.In(tx).Exec(ctx, serializationFailure)
+				return err
+			}
+			return c.write(ctx, tx)
+		}))
+		const commit = "request/attempt 2/commit"
+		want := []string{
+			"request/attempt 1 failed", "request/attempt 1/begin", "request/attempt 2",
+			"request/attempt 2/begin", commit, commit + "/prepare 1", commit + "/commit_prepared 1",
+		}
+		if len(s.cluster.addrs) == 0 {
+			want = append(want, commit+"/decide 2")
+		} else {
+			want = append(want, commit+"/prepare 2", commit+"/decide", commit+"/commit_prepared 2")
+		}
+		got, ids := p.take(t)
+		require.ElementsMatch(t, want, got)
+		require.Len(t, ids, 1)
+		require.NoError(t, c.Outcome(ctx, ids[0]))
+
+		c.store.Fail("Prepare", ErrRolledBack)
+		require.ErrorIs(t, c.sell(ctx), ErrAborted)
+		got, ids = p.take(t)
+		require.Subset(t, got, []string{
+			"request/attempt 1/commit failed", "request/attempt 1/commit/prepare 1 failed",
+			"request/attempt 1/commit/rollback 2",
+		})
+		require.ErrorIs(t, c.Outcome(ctx, ids[0]), ErrAborted)
+	})
+}
+
+// Outcome would call such a transaction aborted.
+func TestHookReportsNoIDForOnePhaseCommit(t *testing.T) {
+	t.Parallel()
+	c, p := newShop(t, withoutServers(t)).openTraced(memstore.New())
+	ctx := limited(t)
+	tx, err := c.Begin(ctx, c.pg)
+	require.NoError(t, err)
+	_, err = c.pg.In(tx).Exec(ctx, "insert into sales values ('book')")
+	require.NoError(t, err)
+	require.NoError(t, tx.Commit(ctx))
+	got, ids := p.take(t)
+	require.Equal(t, []string{"/begin", "/commit", "/commit/commit_one_phase 2"}, got)
+	require.Empty(t, ids)
+}
+
+func TestHookSeesPanicAsFailure(t *testing.T) {
+	t.Parallel()
+	c, p := newShop(t, withoutServers(t)).openTraced(memstore.New())
+	require.Panics(t, func() {
+		_ = c.Do(limited(t), c.both, func(tx *Tx) error {
+			return tx.Finally(c.pg, func(context.Context) error { panic("bug") })
+		})
+	})
+	got, _ := p.take(t)
+	require.Equal(t,
+		[]string{"/attempt 1 failed", "/attempt 1/begin", "/attempt 1/commit failed"}, got)
+}
+
+func TestHookReportsRecovery(t *testing.T) {
+	inBothCommitModes(t, func(t *testing.T, s *shop) {
+		store, id := s.crashAfterCommitPoint()
+		stuck := store.Copy()
+		stuck.Fail("CommitPrepared", errStoreDown)
+		c, p := s.openTraced(stuck, recoversSoon)
+		require.Eventually(t, func() bool {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			return slices.Contains(p.ended, "/recover 1/commit_prepared 1 failed")
+		}, patience, time.Millisecond)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		_ = c.Close(ctx)
+		got, _ := p.take(t)
+		require.Contains(t, got, "/recover 1 failed")
+		require.NotContains(t, got, "/recover 1")
+
+		_, p = s.openTraced(store, recoversSoon)
+		s.requireRecovered(store)
+		if len(s.cluster.addrs) > 0 { // the servers may push the outcome before a scan
+			return
+		}
+		got, ids := p.take(t)
+		require.Equal(t,
+			[]string{"/recover 1", "/recover 1/commit_prepared 1", "/recover 1/decide 2"}, got)
+		require.Equal(t, []string{id}, ids)
+	})
+}
+
+func TestSlowHookDoesNotStallOtherTransactions(t *testing.T) {
+	inBothCommitModes(t, func(t *testing.T, s *shop) {
+		type slowKey struct{}
+		entered, resume := make(chan Phase), make(chan struct{})
+		slow := func(ctx context.Context, e Event) (context.Context, func(Event)) {
+			pause := func(Event) {
+				if ctx.Value(slowKey{}) != nil {
+					entered <- e.Phase
+					<-resume
+				}
+			}
+			pause(e)
+			return ctx, pause
+		}
+		c := s.open(memstore.New(), withHook(slow))
+		done := make(chan error, 1)
+		go func() { done <- c.sell(context.WithValue(limited(t), slowKey{}, true)) }()
+		for pauses := 0; ; pauses++ {
+			select {
+			case phase := <-entered:
+				require.NoError(t, c.sell(limited(t)), "while a hook blocks in %s", phase)
+				resume <- struct{}{}
+			case err := <-done:
+				require.NoError(t, err)
+				require.GreaterOrEqual(t, pauses, 12)
+				return
+			}
+		}
+	})
+}
+
+func TestNoHookAllocatesNothing(t *testing.T) {
+	tr, ctx, op := newTracer(nil), t.Context(), &operation{}
+	require.Zero(t, testing.AllocsPerRun(100, func() {
+		_, s := tr.start(ctx, Event{Phase: PhaseBegin})
+		s.end(nil)
+		_, commit := tr.startCommit(ctx)
+		commit.startProtocol(op.t)
+		tr.endOperation(op, tr.startOperation(op), nil)
+		commit.end(nil)
+		tr.startRecovery(ctx, xid.XID{}, "")
+		tr.sweepRecoveries(1, nil, 0)
+	}))
+}
