@@ -15,7 +15,11 @@ type Package struct {
 
 // Offered returns the public packages.
 func Offered() []Module {
-	return []Module{{Dir: "txn", Packages: []Package{{Path: "."}}}, {Dir: ".", Packages: []Package{
+	txn := Module{Dir: "txn", Packages: []Package{{Path: "."}, {Path: "txntest"}}}
+	telemetry := Module{
+		Dir: "txn/telemetry", Packages: []Package{{Path: "txnotel"}, {Path: "txnprom"}},
+	}
+	return []Module{txn, telemetry, {Dir: ".", Packages: []Package{
 		{Path: "core"},
 		{Path: "fuzz"},
 		{Path: "cmd"},
