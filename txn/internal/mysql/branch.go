@@ -15,25 +15,21 @@ import (
 	gomysql "github.com/go-sql-driver/mysql"
 )
 
-// Branch is the branch of a transaction in a MariaDB or MySQL.
-//
-// When a statement fails, MariaDB undoes that statement and would prepare the rest. So a failed
-// statement aborts the whole transaction, as in PostgreSQL, unless it ran in a transaction of DB
-// that was then rolled back. After a call of Conn there is no such exception.
+// Branch is an XA transaction branch. txn.MariaTx describes how it treats a failed statement.
 type Branch struct {
 	gate        *sqlconn.Gate
 	db          *Manager
 	conn        *sql.Conn
-	ended       bool // the session is closed, or back in its pool
+	ended       bool // the connection is closed, or back in its pool
 	xid         string
 	level       sql.IsolationLevel
 	isStartSent bool // XA START may have been sent
-	begun       bool // it has succeeded; if not, another program may have the name
+	begun       bool // it has succeeded; if not, another program may have the XID
 
-	// Until seal returns, only calls inside the gate may use these.
+	// Until Seal returns, only calls inside the gate may use these.
 	failed  error // of a statement
 	exposed bool  // the application has the connection itself, so statements go unseen
-	undone  int64 // the session's count of undone statements at that time
+	undone  int64 // the session's count of rolled-back statements at that time
 }
 
 func (m *Manager) Begin(ctx context.Context, xid string) (rm.Branch, error) {
@@ -86,15 +82,15 @@ func (o observer) OnSavepoint() func() {
 	return func() { o.t.failed = before }
 }
 
-// BeforeExpose notes how many statements the session has undone so far. check compares the count
-// later, and so detects failures that bypass the gate.
+// BeforeExpose records how many statements the session has rolled back so far. verify compares the
+// count later, and so detects failures that bypass the gate.
 func (o observer) BeforeExpose(ctx context.Context) (err error) {
 	o.t.undone, err = o.t.countUndone(ctx)
 	o.t.exposed = err == nil
 	return err
 }
 
-// OnConnClosed can report an abort, because XA refuses a COMMIT by the pool's next user.
+// OnConnClosed can report an abort, because XA rejects a COMMIT by the pool's next user.
 func (observer) OnConnClosed(c driver.Conn) error {
 	sqlconn.Evict(c)
 	return sqlconn.ErrConnClosed
@@ -112,7 +108,7 @@ func (t *Branch) Seal(ctx context.Context) error {
 	return err
 }
 
-// exec runs a statement of the commit protocol. Call it after seal.
+// exec runs a statement of the commit protocol. Call it after Seal.
 func (t *Branch) exec(ctx context.Context, query string) (driver.Result, error) {
 	return sqlconn.Exec(ctx, t.conn, query)
 }
@@ -146,11 +142,11 @@ func (t *Branch) end(ctx context.Context) error {
 	return err
 }
 
-// endWith sends XA END and then last, which prepares or commits. It returns a refusedError, and has
-// rolled back, if last has surely not run. After any other error the caller must find out.
+// endWith sends XA END and then last, which prepares or commits. It rolls back and votes to abort
+// only if last has certainly not run (T18). After any other error the caller must find out.
 //
-// MariaDB gets both in one compound statement, unless the connection may have ended: the outcome
-// would then be unknown, although the branch has surely rolled back (mutant
+// MariaDB gets both in one compound statement, unless the connection may be closed: the outcome
+// would then be unknown, although the branch has certainly rolled back (mutant
 // maria-commits-on-closed-connection). MySQL has no compound statements.
 func (t *Branch) endWith(ctx context.Context, last string) (err error) {
 	if t.db.IsMySQL || t.Seal(ctx) != nil || t.failed != nil || t.exposed || !t.isQuiet() {
@@ -165,7 +161,7 @@ func (t *Branch) endWith(ctx context.Context, last string) (err error) {
 			return err
 		}
 	}
-	_ = t.Rollback(ctx) // nothing is prepared, so a closed session rolls back too
+	_ = t.Rollback(ctx) // nothing is prepared, so closing the connection rolls back too
 	return rm.RolledBack(err)
 }
 
@@ -181,8 +177,8 @@ func (t *Branch) isQuiet() bool {
 
 func (t *Branch) IsExposed() bool { return t.exposed }
 
-// Prepare keeps the session, because in MariaDB no other session may finish the branch while this
-// one lives.
+// Prepare keeps the connection, because in MariaDB no other session may resolve the branch while
+// this one lives.
 func (t *Branch) Prepare(ctx context.Context) error {
 	err := t.endWith(ctx, "XA PREPARE '"+t.xid+"'")
 	if err == nil || rm.IsRolledBack(err) {
@@ -201,8 +197,8 @@ func (t *Branch) Prepare(ctx context.Context) error {
 	return err
 }
 
-// Resolve uses the session that has prepared. After an error it closes that session, so that other
-// sessions may finish the branch. MySQL lets them do so even while the session lives.
+// Resolve uses the connection that has prepared. After an error it closes that connection, so that
+// other sessions may resolve the branch. MySQL lets them do so even while the session lives.
 func (t *Branch) Resolve(ctx context.Context, commit bool) error {
 	if t.ended {
 		return t.db.Resolve(ctx, t.xid, commit)
@@ -223,7 +219,8 @@ func (t *Branch) Resolve(ctx context.Context, commit bool) error {
 	return t.db.Resolve(ctx, t.xid, commit)
 }
 
-// Release closes the session, because no other session can finish the branch while this one lives.
+// Release closes the connection, because no other session can resolve the branch while it lives
+// (mutant maria-keeps-prepared).
 func (t *Branch) Release() {
 	if !t.ended {
 		t.Discard()
@@ -245,7 +242,7 @@ func (t *Branch) CommitOnePhase(ctx context.Context) error {
 	return err
 }
 
-// Rollback drops everything.
+// Rollback implements rm.Branch.
 func (t *Branch) Rollback(ctx context.Context) error {
 	if !t.isStartSent {
 		return t.returnToPool()
@@ -262,7 +259,7 @@ func (t *Branch) Rollback(ctx context.Context) error {
 	return t.returnToPool()
 }
 
-// returnToPool returns the session to its pool. Call it only when the XA transaction has ended.
+// returnToPool must be called only after the XA transaction has ended.
 func (t *Branch) returnToPool() error {
 	t.ended = true
 	return t.conn.Close()
@@ -295,7 +292,7 @@ func (t *Branch) Gate() *sqlconn.Gate { return t.gate }
 // HasRejectedCall implements rm.Guarded.
 func (t *Branch) HasRejectedCall() bool { return t.gate.HasRefused() }
 
-// xaRollback rolls back, and logs an error if a table without transactions keeps its changes. MariaDB
+// xaRollback rolls back, and logs an error if a non-transactional table keeps its changes. MariaDB
 // warns of this only at the rollback.
 func (m *Manager) xaRollback(ctx context.Context, conn *sql.Conn, name string) error {
 	if _, err := sqlconn.Exec(ctx, conn, resolveSQL(false)+name+"'"); err != nil {

@@ -11,8 +11,8 @@ import (
 	"paxoscommit/txn/internal/tables"
 )
 
-// The two tables of identity.go in a MariaDB. They are in a database of their own, because what is
-// prepared belongs to the whole server. The column writes is for confirm.
+// createCatalogSQL creates the catalog's tables. They are in a database of their own, because XA
+// transactions belong to the whole server. The column writes is for barrier.
 var createCatalogSQL = []string{
 	"create database if not exists paxoscommit",
 	"create table if not exists paxoscommit.identity (one int primary key, " +
@@ -27,7 +27,7 @@ var createCatalogSQL = []string{
 func (m *Manager) Register(
 	ctx context.Context, cluster string, change func(*catalog.Catalog) error,
 ) error {
-	var changeErr error // an error of change, after which the session is still good
+	var changeErr error // of change, after which the connection is still usable
 	recording := func(r *catalog.Catalog) error {
 		changeErr = change(r)
 		return changeErr
@@ -67,8 +67,8 @@ func execAll(ctx context.Context, conn *sql.Conn, queries []string) error {
 	return nil
 }
 
-// writeCatalog writes the rows. It takes a lock, because several services may start at the same time
-// with a new database.
+// writeCatalog writes the rows. It takes a lock, because several clients may start concurrently on
+// a new database.
 func writeCatalog(
 	ctx context.Context, conn *sql.Conn, cluster string, change func(*catalog.Catalog) error,
 ) (r catalog.Catalog, err error) {
@@ -99,7 +99,7 @@ func writeCatalog(
 	return r, err
 }
 
-// loadCatalog reads the tables, and calls change. Config.check has validated the cluster's name.
+// loadCatalog reads the tables, and calls change. txn.Config has validated the cluster's name.
 func loadCatalog(
 	ctx context.Context, conn *sql.Conn, cluster string, change func(*catalog.Catalog) error,
 ) (r catalog.Catalog, err error) {
@@ -121,8 +121,8 @@ func loadCatalog(
 	return r, err
 }
 
-// explainDenied returns an error that names the missing right. MariaDB does not tell this user
-// whether the database paxoscommit exists.
+// explainDenied returns an error that names the missing privilege. The server does not tell this
+// user whether the database paxoscommit exists.
 func explainDenied(ctx context.Context, conn *sql.Conn) (missing, err error) {
 	user, err := currentUser(ctx, conn)
 	if err != nil {
@@ -132,7 +132,7 @@ func explainDenied(ctx context.Context, conn *sql.Conn) (missing, err error) {
 		"grant all on paxoscommit.* to " + user}, nil
 }
 
-// currentUser returns the session's account as GRANT wants it.
+// currentUser returns the session's account in the syntax of GRANT.
 func currentUser(ctx context.Context, conn *sql.Conn) (user string, err error) {
 	if err = conn.QueryRowContext(ctx, "select current_user()").Scan(&user); err != nil {
 		return "", err

@@ -13,7 +13,7 @@ import (
 	"paxoscommit/txn/internal/xid"
 )
 
-// The two tables of source.go in a MariaDB.
+// createDecisionLogSQL creates the tables of rm.DecisionLog.
 var createDecisionLogSQL = []string{
 	"create table if not exists paxoscommit.source (id bigint primary key, " +
 		"cluster varchar(20) not null, members varchar(4000) not null, " +
@@ -24,8 +24,8 @@ var createDecisionLogSQL = []string{
 		"engine = InnoDB",
 }
 
-// InsertDecisionSQL returns the statement that writes a decision. The statement locks the source, so that
-// the source is not dropped before the decision has committed.
+// InsertDecisionSQL returns the statement that inserts a decision record. It locks the range row,
+// so that the range is not deleted before the record has committed (T3).
 func InsertDecisionSQL(tx core.TxID, committed int, condition string) string {
 	rangeID, seq := xid.RecordKey(tx)
 	return fmt.Sprintf("insert into paxoscommit.decision (source, seq, committed) select id, %d, %d "+
@@ -46,8 +46,8 @@ func (m *Manager) Decision(
 	return v, err
 }
 
-// readDecision reads a decision only after a write to its row has committed. A decision never
-// changes, so the read needs no lock. MariaDB takes all statements in one request.
+// readDecision reads a decision only after a write to its record has committed (T4). A decision
+// never changes, so the read needs no lock. MariaDB takes all statements in one request.
 //
 // The COMMIT is for a pooled connection on which the application has left a transaction open.
 func (m *Manager) readDecision(
@@ -90,7 +90,7 @@ func (m *Manager) readDecision(
 	return core.Aborted, nil
 }
 
-// inTx runs f in a transaction of the spare session.
+// inTx runs f in a transaction on the recovery connection.
 func (m *Manager) inTx(ctx context.Context, f func(t *sql.Tx) error) error {
 	return m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
 		t, err := conn.BeginTx(ctx, nil)
@@ -120,7 +120,7 @@ func createTables(ctx context.Context, conn *sql.Conn) error {
 func (m *Manager) AddRange(ctx context.Context, s rm.Range) (err error) {
 	insert := fmt.Sprintf("insert into paxoscommit.source (id, cluster, members) values (%d, %s, %s)",
 		s.ID, literal(s.Cluster), literal(s.Participants))
-	var why error // an error after which the session is still good
+	var why error // an error after which the connection is still usable
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
 		_, err := conn.ExecContext(ctx, insert)
 		if hasNumber(err, noDatabase, noTable) {
@@ -159,7 +159,7 @@ func (m *Manager) ExpiredRanges(
 		}
 		return rows.Err()
 	})
-	if hasNumber(err, noDatabase, noTable) { // no service has used this database without servers
+	if hasNumber(err, noDatabase, noTable) { // no client has used this database in last-resource mode
 		err = nil
 	}
 	return old, err
@@ -189,12 +189,12 @@ func (m *Manager) DeleteRange(ctx context.Context, id int64, confirmUnused func(
 	})
 }
 
-// CommitWithDecision commits together with the decision row. The branch is an XA transaction although it never
-// prepares, because XA refuses statements that would commit a part of it early, and statements
-// after a deadlock.
+// CommitWithDecision commits together with the commit record (T1). The branch is an XA transaction
+// although it never prepares, because XA rejects statements that would commit a part of it early,
+// and statements after a deadlock.
 func (t *Branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	if err := t.verify(ctx); err != nil {
-		_ = t.Rollback(ctx) // on an error the session ends, which rolls back too
+		_ = t.Rollback(ctx) // on an error it closes the connection, which rolls back too
 		return rm.RolledBack(err)
 	}
 	if t.db.IsMySQL {
@@ -206,7 +206,7 @@ func (t *Branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	return t.returnToPool()
 }
 
-// decisionFailed rolls back, and returns a refusedError if that proves that nothing has committed.
+// decisionFailed rolls back, and votes to abort if that proves that nothing has committed (T18).
 func (t *Branch) decisionFailed(ctx context.Context, err error) error {
 	switch {
 	case hasNumber(err, duplicateKey):
@@ -220,8 +220,8 @@ func (t *Branch) decisionFailed(ctx context.Context, err error) error {
 	return err
 }
 
-// sendDecision writes the row and commits, with MariaDB in one message. If a proxy repeats that
-// message in a fresh session, the condition @@in_transaction keeps it from writing the row.
+// sendDecision inserts the record and commits, with MariaDB in one request. If a proxy repeats that
+// request in a new session, the condition @@in_transaction keeps it from inserting the record.
 func (t *Branch) sendDecision(ctx context.Context, tx core.TxID) error {
 	if !t.db.IsMySQL {
 		_, err := t.exec(ctx, "begin not atomic "+InsertDecisionSQL(tx, 1, "@@in_transaction")+"; "+

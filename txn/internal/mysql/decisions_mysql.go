@@ -11,10 +11,11 @@ import (
 	"paxoscommit/txn/internal/sqlconn"
 )
 
-// MySQL has no compound statements, so its decision takes several requests. If the client is cut
-// off after the first, the session keeps the uncommitted decision record locked. Recovery can then
-// write no abort record, and the other databases keep their locks until TCP gives up. MySQL has no
-// timeout for idle transactions, so the session gets a short wait_timeout during the decision.
+// MySQL has no compound statements, so its decision takes several requests. If the client is
+// partitioned after the first, the session keeps the uncommitted decision record locked. Recovery
+// can then write no abort record, and the other databases keep their locks until TCP times out.
+// MySQL has no timeout for idle transactions, so the session gets a short wait_timeout during the
+// decision (mutant mysql-decision-has-no-timeout).
 
 const (
 	limitIdleSQL = "set @paxoscommit_wait_timeout = @@session.wait_timeout, " +
@@ -24,8 +25,8 @@ const (
 	maxIdleSeconds = 60
 )
 
-// decideInMySQL is decide for a branch that has passed check. MySQL ends the session once it has
-// been idle for as long as this client waits.
+// decideInMySQL is CommitWithDecision for a branch that has passed verify. MySQL ends the session
+// once it has been idle for as long as this client waits.
 func (t *Branch) decideInMySQL(ctx context.Context, tx core.TxID) error {
 	seconds := maxIdleSeconds
 	if deadline, ok := ctx.Deadline(); ok {

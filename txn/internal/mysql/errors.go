@@ -10,7 +10,7 @@ import (
 	gomysql "github.com/go-sql-driver/mysql"
 )
 
-// Errors of MariaDB.
+// Error numbers of MariaDB and MySQL.
 const (
 	checkRead      = 1020 // a row has changed since the snapshot, from MariaDB 11.6 on
 	deniedDatabase = 1044
@@ -38,8 +38,8 @@ func hasNumber(err error, numbers ...uint16) bool {
 	return errors.As(err, &e) && slices.Contains(numbers, e.Number)
 }
 
-// isDeadlockVictim tells whether a statement has failed because a deadlock has ended its transaction
-// before.
+// isDeadlockVictim reports whether a statement has failed because an earlier deadlock has rolled
+// its transaction back.
 func isDeadlockVictim(err error) bool {
 	return hasNumber(err, xaDeadlock) ||
 		hasNumber(err, wrongState) && strings.Contains(err.Error(), "ROLLBACK ONLY")

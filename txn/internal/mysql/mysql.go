@@ -18,7 +18,7 @@ import (
 	gomysql "github.com/go-sql-driver/mysql"
 )
 
-// Manager is a MariaDB or MySQL server.
+// Manager is the resource manager for one MariaDB or MySQL server.
 type Manager struct {
 	tables.Portable
 
@@ -30,20 +30,17 @@ type Manager struct {
 	recovery   sqlconn.Recovery
 	reconnects sqlconn.ReconnectLimiter
 
-	// Only the holder of the spare session may use these.
-	databaseID string // of its row, if it has one; see identity.go
+	// Only the holder of the recovery connection may use these.
+	databaseID string // from the catalog, if there is one
 	seen       rm.Sightings
 
 	restoring sync.WaitGroup // see decideInMySQL
 
 	mu       sync.Mutex
-	detached map[string]time.Time // by name: when this process closed the transaction's session
+	detached map[string]time.Time // by XID: when this process closed the branch's connection
 }
 
-// MariaDB gives a database its number for Config.Databases. The service still owns the pool, whose
-// driver must be github.com/go-sql-driver/mysql. A Client keeps one connection of the pool for
-// recovery: see WithRecoveryPool. Prepared transactions belong to the whole server, so all
-// databases of one server must share one number.
+// New returns the manager behind txn.MariaDB.
 func New(number int, db *sql.DB) *Manager {
 	m := &Manager{
 		Num: number, db: db, recovery: sqlconn.NewRecovery(db, nil), log: link.DefaultLog(),
@@ -53,20 +50,15 @@ func New(number int, db *sql.DB) *Manager {
 	return m
 }
 
-// WithRecoveryPool makes recovery use one connection of a separate pool, and returns m. Call it
-// before Open. The pool must have the same driver, user and database; Open checks the database
-// unless the main pool is full. The application still owns the pool.
-//
-// Without it recovery keeps one connection of the main pool. If that connection breaks while the
-// pool is full, recovery raises the pool's MaxOpenConns for 10 ms at a time, by at most 4.
+// SetRecoveryPool implements txn.MariaSQL.WithRecoveryPool.
 func (m *Manager) SetRecoveryPool(db *sql.DB) {
 	m.recovery = sqlconn.NewRecovery(m.db, db)
 }
 
 func (m *Manager) Number() int { return m.Num }
 
-// withRecoveryConn waits for the recovery connection, and calls f with it. After an error it replaces the
-// connection: at once, or soon if the error is an answer of MariaDB.
+// withRecoveryConn waits for the recovery connection, and calls f with it. After an error it
+// replaces the connection: at once, or soon if the error is a response of the server.
 func (m *Manager) withRecoveryConn(ctx context.Context, f func(conn *sql.Conn) error) error {
 	lease, err := m.recovery.Acquire(ctx)
 	if err != nil {
@@ -84,8 +76,8 @@ func (m *Manager) withRecoveryConn(ctx context.Context, f func(conn *sql.Conn) e
 	return err
 }
 
-// initRecoveryConn refuses a demoted server, on which a recovery scan would succeed and find
-// nothing. It turns autocommit on, because confirm would otherwise commit nothing and keep a lock.
+// initRecoveryConn rejects a demoted server, on which a recovery scan would succeed and find
+// nothing. It turns autocommit on, because barrier would otherwise commit nothing and keep a lock.
 func initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
 	var autocommit, readOnly string
 	err := lease.QueryRowContext(ctx, "select @@autocommit, @@global.read_only").
@@ -109,9 +101,9 @@ func (m *Manager) Close() {
 	m.recovery.Close()
 }
 
-// barrier commits a small write, which makes durable what this session has seen. That is needed
-// because MariaDB shows changes that it has not synced yet, and a crash undoes them. confirm does
-// nothing if the service has no right to make the table.
+// barrier commits a small write, which makes durable what this session has seen (T4). MariaDB shows
+// changes that it has not synced yet, and a crash undoes them. barrier does nothing if the client
+// has no catalog.
 func (m *Manager) barrier(ctx context.Context, conn *sql.Conn) error {
 	if m.databaseID == "" {
 		return nil

@@ -30,9 +30,9 @@ func (m *Manager) Recover(
 	return old, err
 }
 
-// ListPrepared also asks InnoDB, because XA RECOVER tells no time. InnoDB does not know the XA names, so
-// shows gives each transaction the age of the youngest. It counts only transactions without a
-// session (trx_mysql_thread_id = 0), and gives no age unless that count equals the number of names.
+// ListPrepared also asks InnoDB, because XA RECOVER has no times. InnoDB does not know the XIDs, so
+// each branch gets the age of the youngest. It counts only transactions without a session
+// (trx_mysql_thread_id = 0), and gives no age unless that count equals the number of XIDs.
 func (m *Manager) ListPrepared(ctx context.Context) (all []rm.PreparedBranch, err error) {
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
 		names, err := xaRecover(ctx, conn)
@@ -46,7 +46,7 @@ func (m *Manager) ListPrepared(ctx context.Context) (all []rm.PreparedBranch, er
 	}
 	rows, err := m.Query(ctx, `select count(*), timestampdiff(second, max(trx_started), now())
 		from information_schema.innodb_trx where trx_mysql_thread_id = 0`)
-	if err == nil && tables.Int(rows[0][0]) == len(all) { // reading innodb_trx needs a right
+	if err == nil && tables.Int(rows[0][0]) == len(all) { // innodb_trx needs a privilege
 		for i := range all {
 			all[i].Seconds = tables.Int(rows[0][1])
 		}
@@ -54,7 +54,7 @@ func (m *Manager) ListPrepared(ctx context.Context) (all []rm.PreparedBranch, er
 	return all, nil
 }
 
-// xaRecover returns the names of all prepared transactions.
+// xaRecover returns the XIDs of all prepared branches.
 func xaRecover(ctx context.Context, conn *sql.Conn) (names []string, err error) {
 	rows, err := conn.QueryContext(ctx, "XA RECOVER")
 	if err != nil {
@@ -72,9 +72,9 @@ func xaRecover(ctx context.Context, conn *sql.Conn) (names []string, err error) 
 	return names, rows.Err()
 }
 
-// Resolve believes that a transaction is gone only if XA RECOVER does not list it. The errors are
-// ambiguous. MariaDB also says "unknown" while the session that prepared the transaction lives, and
-// "rolled back" if the transaction changed nothing.
+// Resolve treats a branch as resolved only if XA RECOVER does not list it, because the errors are
+// ambiguous. MariaDB also returns XAER_NOTA while the session that prepared the branch lives
+// (mutant maria-unknown-is-done), and XA_RBROLLBACK if the branch changed nothing.
 func (m *Manager) Resolve(ctx context.Context, xid string, commit bool) error {
 	if m.isDetaching(xid) {
 		return errors.New("the session that has begun it is just ending")
@@ -102,12 +102,14 @@ func resolveSQL(commit bool) string {
 	return "XA ROLLBACK '"
 }
 
-// DetachDelay is how long MariaDB gets to end a session. While the session is ending, XA COMMIT in
-// another session can succeed and commit nothing. Then the transaction stays prepared until MariaDB
+// DetachDelay is how long MariaDB gets to detach a prepared branch from a closing session.
+//
+// Invariant T19: no other session resolves a branch sooner. While the session is closing, XA COMMIT
+// in another one can succeed and commit nothing. The branch then stays prepared until MariaDB
 // restarts.
 const DetachDelay = time.Second
 
-// noteDetach notes that the session of a transaction ends now.
+// noteDetach records that the connection of a branch closes now.
 func (m *Manager) noteDetach(xid string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 // longLockWait is the innodb_lock_wait_timeout, in seconds, above which Check warns.
 const longLockWait = 10
 
-// Check also refuses a replica, which lists what is prepared on its primary.
+// Check also rejects a replica, which lists the prepared branches of its primary.
 func (m *Manager) Check(
 	ctx context.Context, log *slog.Logger, role rm.Role,
 ) (name string, err error) {
@@ -108,7 +108,7 @@ func checkUsable(version, readOnly, binLog string) error {
 
 func isOn(setting string) bool { return setting != "0" && setting != "OFF" }
 
-// checkDurability looks for settings that can lose what is committed when the machine loses power.
+// checkDurability looks for settings that can lose a commit in a power failure.
 func (m *Manager) checkDurability(
 	ctx context.Context, conn *sql.Conn, log *slog.Logger, role rm.Role,
 ) error {
@@ -140,7 +140,7 @@ func (m *Manager) checkDurability(
 	return nil
 }
 
-// missingDurabilitySetting returns which setting a server needs to keep what it has committed, or "".
+// missingDurabilitySetting returns the setting that a server needs for durable commits, or "".
 func missingDurabilitySetting(set map[string]string) (setting string) {
 	flush := set["innodb_flush_log_at_trx_commit"]
 	switch {

@@ -14,8 +14,8 @@ import (
 	"paxoscommit/txn/internal/sqlconn"
 )
 
-// branch is the part of a transaction in a PostgreSQL, whichever driver runs its statements.
-// Until seal returns, only calls inside the driver's gate may use the session and these fields.
+// branch is a transaction branch in PostgreSQL, whichever driver runs its statements. Until Seal
+// returns, only calls inside the driver's gate may use the connection and these fields.
 type branch struct {
 	DB    *Manager
 	c     driverConn // nil when it is back in its pool
@@ -24,12 +24,12 @@ type branch struct {
 	gate  interface{ Seal(context.Context) error }
 
 	state        branchState
-	early        *time.Timer // not nil while no statement has followed BEGIN: see earlybegin.go
+	early        *time.Timer // not nil while no statement has followed BEGIN: see SQLBranch.Start
 	lockLimit    lockLimit
-	preparedAt   WALPosition // when it was prepared, or before
-	changed      bool        // the result of a statement has shown a change
-	serializable bool        // set by wrote
-	hasRole      bool        // a statement may have taken another role
+	preparedAt   WALPosition // at its PREPARE, or earlier
+	changed      bool        // a statement's result has shown a write
+	serializable bool        // set by Wrote
+	hasRole      bool        // a statement may have changed the role
 	failed       error       // of a statement, if it is known
 	exposed      atomic.Bool // the application has the connection itself, so statements go unseen
 }
@@ -43,7 +43,7 @@ var _ interface {
 	rm.WriteTracker
 } = (*branch)(nil)
 
-// branchState tells how far a branch has come. BEGIN is usually sent with its first statement.
+// branchState is how far a branch has progressed. BEGIN is usually sent with its first statement.
 type branchState int
 
 const (
@@ -58,7 +58,7 @@ func (t *branch) mayBeOpen() bool { return t.state == active || t.state == begin
 // ProbeSQL fails outside of a transaction, and in a failed one.
 const ProbeSQL = "savepoint paxoscommit; release savepoint paxoscommit"
 
-// attach gives the branch a session of the service. If it cannot, it gives the session back.
+// attach gives the branch a connection of the application's pool, or releases that on an error.
 func (t *branch) attach(ctx context.Context, s driverConn) error {
 	if err := t.DB.loadSession(ctx, s); err != nil {
 		s.release()
@@ -165,13 +165,13 @@ func (t *branch) Seal(ctx context.Context) error {
 	return err
 }
 
-// inspectSQL tells whether a transaction that can commit has an xid, whether it is serializable, and
-// whether the database has foreign tables.
+// inspectSQL returns whether a transaction that can commit has a transaction ID, whether it is
+// serializable, and whether the database has foreign tables.
 const inspectSQL = ProbeSQL + "; select pg_current_xact_id_if_assigned() is not null, " +
 	"current_setting('transaction_isolation') = 'serializable', exists (select from pg_foreign_table)"
 
 // wroteForeignTableSQL finds a write through a foreign table by its lock, because such a write
-// assigns no xid, and any SELECT may call a function that does it.
+// assigns no transaction ID, and any SELECT may call a function that does it.
 const wroteForeignTableSQL = "select exists (select from pg_locks join pg_foreign_table " +
 	"on ftrelid = relation where pid = pg_backend_pid() " +
 	"and mode not in ('AccessShareLock', 'RowShareLock'))"
@@ -208,14 +208,14 @@ func (t *branch) Wrote(ctx context.Context) bool {
 
 func (t *branch) CommitsFirst() bool { return t.serializable }
 
-// Prepare keeps the session for finish. Otherwise finish might wait for a free session behind
+// Prepare keeps the connection for Resolve, which might otherwise wait for a free connection behind
 // transactions that wait for this branch's locks.
 func (t *branch) Prepare(ctx context.Context) error {
 	return t.end(ctx, "PREPARE TRANSACTION", t.sendPrepare)
 }
 
 // end calls send to prepare or commit. tag is the command tag of the statement that cannot be
-// undone. end returns a refusedError if that statement has surely not succeeded.
+// undone. end votes to abort only if that statement has certainly not succeeded (T18).
 func (t *branch) end(
 	ctx context.Context, tag string, send func(context.Context) (queryResult, error),
 ) error {
@@ -244,7 +244,7 @@ func (t *branch) end(
 	return err
 }
 
-// sendPrepare also notes where the log is afterwards, if a standby may take over.
+// sendPrepare also records the WAL position afterwards, if a standby may be promoted.
 func (t *branch) sendPrepare(ctx context.Context) (a queryResult, err error) {
 	s, _ := sessionOf(t.c)
 	queries := []string{durablySQL + t.restoreRole(s) + "PREPARE TRANSACTION '" + t.gid + "'"}
@@ -272,8 +272,8 @@ func (t *branch) restoreRole(s sessionInfo) string {
 	return "set constraints all immediate; set local role " + quote(s.role) + "; "
 }
 
-// mayEnd returns an error if the session is in no transaction that can commit. Outside of one
-// PREPARE would prepare nothing, and a decision would commit without its work.
+// mayEnd returns an error if the session is in no transaction that can commit. Outside of one,
+// PREPARE would prepare nothing, and a commit record would commit without its work (T1).
 func (t *branch) mayEnd(ctx context.Context) (err error) {
 	if err = t.checkOpen(ctx, false); err == nil {
 		t.preparedAt, err = t.DB.recentPosition(ctx, t.c)
@@ -283,12 +283,12 @@ func (t *branch) mayEnd(ctx context.Context) (err error) {
 
 // checkOpen returns an error if the session is in no transaction that can commit.
 //
-// Invariant: COMMIT is not sent on a connection that has visibly ended, for example in a restart or
-// an idle timeout. The outcome would be unknown, although the branch has surely rolled back (mutant
+// COMMIT is not sent on a connection that is visibly closed, for example after a restart or an idle
+// timeout. The outcome would be unknown, although the branch has certainly rolled back (mutant
 // pg-commits-on-closed-connection). A healthy connection costs no round trip.
 //
 // If pgx's socket is hidden, checkOpen asks only before a one-phase commit. In the other cases the
-// decision record or the servers can tell the outcome.
+// decision record or the servers have the outcome.
 func (t *branch) checkOpen(ctx context.Context, isOnePhase bool) error {
 	if s, ok := t.c.(pgxConn); ok {
 		pg := s.conn.PgConn()
@@ -319,7 +319,7 @@ func (t *branch) isKnownOpen() bool {
 	return ok && !t.IsExposed() && s.isIdleInTransaction()
 }
 
-// Resolve uses the session that has prepared. A later call, after an error, uses a spare session.
+// Resolve uses the connection that has prepared. A retry uses a recovery connection.
 func (t *branch) Resolve(ctx context.Context, commit bool) error {
 	if t.c == nil {
 		return t.DB.resolveDetached(ctx, t.gid, commit, t.preparedAt)
@@ -336,8 +336,9 @@ func (t *branch) Resolve(ctx context.Context, commit bool) error {
 	return t.DB.resolveAsOwner(ctx, t.c, t.gid, commit, t.preparedAt)
 }
 
-// Release returns the session to its pool only outside of a transaction, and otherwise closes it. The
-// pool's next user would commit the branch along with its own work (mutant pg-leaks-open-branch).
+// Release returns the connection to its pool only outside of a transaction, and otherwise closes it
+// (T11). The pool's next user would commit the branch along with its own work (mutant
+// pg-leaks-open-branch).
 func (t *branch) Release() {
 	_ = t.Seal(context.Background()) // the error matters only for a commit
 	if t.c == nil {
@@ -373,8 +374,8 @@ func (t *branch) CommitOnePhase(ctx context.Context) error {
 	return err
 }
 
-// Rollback always succeeds, because a session that ends rolls back too. PostgreSQL does not know
-// the name before PREPARE, so the name is free again.
+// Rollback always succeeds, because closing the connection rolls back too. PostgreSQL does not know
+// the GID before PREPARE, so it is free again.
 func (t *branch) Rollback(ctx context.Context) error {
 	_ = t.Seal(ctx) // the error matters only for a commit
 	if t.c != nil && t.mayBeOpen() {
@@ -385,8 +386,8 @@ func (t *branch) Rollback(ctx context.Context) error {
 	return nil
 }
 
-// EndedByStatement tells whether the session has left its transaction. A failed transaction still counts
-// as one. lib/pq does not expose this state, so there isOutside asks PostgreSQL.
+// EndedByStatement reports whether the session has left its transaction. A failed transaction still
+// counts as one. lib/pq does not expose this state, so there it costs a round trip.
 func (t *branch) EndedByStatement(ctx context.Context) bool {
 	if t.state != active || t.c == nil || t.isKnownOpen() {
 		return false
@@ -399,7 +400,7 @@ func (t *branch) EndedByStatement(ctx context.Context) bool {
 	return hasState(err, "25P01")
 }
 
-// Failure ignores an error that the function has undone by going back to a savepoint.
+// Failure ignores an error that the application has undone by rolling back to a savepoint.
 func (t *branch) Failure(ctx context.Context) error {
 	if t.failed == nil || t.c != nil && t.c.isOpen(ctx) {
 		return nil
@@ -407,9 +408,9 @@ func (t *branch) Failure(ctx context.Context) error {
 	return t.failed
 }
 
-// HasFailed also detects errors that came while the caller read rows, because the transaction is no
-// longer open then. That test is skipped if ctx has ended, and misses a failure that the function
-// has rolled back itself.
+// HasFailed also detects errors that came while the application read rows, because the transaction
+// is no longer open then. That test is skipped if ctx has ended, and misses a failure that the
+// application has rolled back itself.
 func (t *branch) HasFailed(ctx context.Context) bool {
 	return t.failed != nil || t.state == active && t.c != nil && !t.c.isOpen(ctx) && ctx.Err() == nil
 }

@@ -9,11 +9,11 @@ import (
 	"paxoscommit/txn/internal/tables"
 )
 
-// The two tables of identity.go in a PostgreSQL. The lock is for services that start at the same
-// time with a new database. The commit is local, so that Open does not wait for a standby that is
-// away. If a failover loses these rows, services write them again.
+// createCatalogSQL creates the catalog's tables. The lock is for clients that start concurrently on
+// a new database. The commit is local, so that Open does not wait for an unavailable standby. If a
+// failover loses these rows, clients write them again.
 //
-// It reads pg_namespace, because to_regnamespace may answer from a cache older than the lock.
+// It reads pg_namespace, because to_regnamespace may use a cache that is older than the lock.
 const createCatalogSQL = `do $$ begin
 	set local synchronous_commit = local;
 	perform pg_advisory_xact_lock(5710293846);
@@ -96,9 +96,9 @@ func loadCatalog(
 	return r, change(&r)
 }
 
-// explainDenied returns an error that names the missing right. If there is no schema yet, the service can
-// do without it. If there is one, the service must be able to read it, because it could otherwise
-// finish what another cluster has prepared.
+// explainDenied returns an error that names the missing privilege. If there is no schema yet, the
+// client can do without it. If there is one, the client must be able to read it, because it could
+// otherwise resolve another cluster's branches.
 func (p *Manager) explainDenied(ctx context.Context, err error) error {
 	a, late := p.queryRecovery(ctx, "select to_regnamespace('paxoscommit') is null, "+
 		"quote_ident(session_user)")

@@ -5,29 +5,29 @@ import (
 	"strings"
 )
 
-// driverConn is a session of a PostgreSQL.
+// driverConn is a connection of pgx or lib/pq.
 type driverConn interface {
-	// query runs statements without arguments. The driver may send each of the texts on its own. An
-	// answer that comes with an error has the tag of the last statement that has succeeded.
+	// query runs statements without arguments. The driver may send each text separately. After an
+	// error the result has the tag of the last statement that succeeded.
 	query(ctx context.Context, queries ...string) (queryResult, error)
 	// queryAs runs a statement outside of a transaction, under another role.
 	queryAs(ctx context.Context, role roleSwitch, query string) (queryResult, error)
-	// isOpen tells whether the session is in a transaction that can commit.
+	// isOpen reports whether the session is in a transaction that can commit.
 	isOpen(ctx context.Context) bool
-	// data is what the adapter knows of the session. It lasts as long as the session.
+	// data holds the adapter's own values. It lasts as long as the connection.
 	data() map[string]any
-	// rollback rolls back any open transaction. If that fails, it closes the session.
+	// rollback rolls back any open transaction. If that fails, it closes the connection.
 	rollback(ctx context.Context)
-	// close closes the session, and cancels a statement that may still be running.
+	// close closes the connection, and cancels a statement that may still be running.
 	close()
-	// release gives the session back to its pool.
+	// release returns the connection to its pool.
 	release()
 }
 
-// roleSwitch has the statements that take a role and give it up.
+// roleSwitch has the statements that set a role and restore the previous one.
 type roleSwitch struct{ set, restore string }
 
-// queryResult is what PostgreSQL says to simple queries.
+// queryResult is the response to one or more simple queries.
 type queryResult struct {
 	tag    string     // of the last statement
 	rows   [][]string // of all statements; null is ""
@@ -42,7 +42,7 @@ func (a queryResult) row() []string {
 	return a.rows[len(a.rows)-1]
 }
 
-// quote returns a literal, for every setting of standard_conforming_strings.
+// quote returns a string literal that is valid for either value of standard_conforming_strings.
 func quote(text string) string {
 	text = strings.ReplaceAll(text, "'", "''")
 	if strings.Contains(text, `\`) {
@@ -51,11 +51,11 @@ func quote(text string) string {
 	return "'" + text + "'"
 }
 
-// sessionInfo is what the adapter knows of a session since its first use.
+// sessionInfo is what the adapter has read from a session at its first use.
 type sessionInfo struct {
 	position        WALPosition
-	skipsStandbys   bool // it does not wait for standbys, or hides warnings
-	hasSyncStandbys bool // there are standbys that PostgreSQL waits for
+	skipsStandbys   bool // it does not wait for synchronous standbys, or hides warnings
+	hasSyncStandbys bool // synchronous_standby_names is set
 	role            string
 
 	hasLockTimeout bool

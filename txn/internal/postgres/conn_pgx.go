@@ -12,10 +12,10 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// pgxConn is a session of pgx, from a pgxpool.Pool or from database/sql.
+// pgxConn is a connection of pgx, from a pgxpool.Pool or from database/sql.
 type pgxConn struct {
 	conn *pgx.Conn
-	done func() // gives it back to its pool
+	done func() // returns it to its pool
 }
 
 func (s pgxConn) release() { s.done() }
@@ -53,9 +53,9 @@ func (s pgxConn) queryAs(ctx context.Context, role roleSwitch, query string) (qu
 	})
 }
 
-// exchange sends messages, among which are this many simple queries or Syncs. It reads the answer
-// itself, because pgx gives warnings only to a callback in the configuration of the pool, and the
-// service owns that configuration.
+// exchange sends messages, among which are this many simple queries or Syncs. It reads the response
+// itself, because pgx gives warnings only to a callback in the pool's configuration, which the
+// application owns.
 func (s pgxConn) exchange(
 	ctx context.Context, requests int, send func(to *pgproto3.Frontend),
 ) (a queryResult, err error) {
@@ -102,7 +102,7 @@ func (s pgxConn) exchange(
 	return a, err
 }
 
-// close also sends a cancel request, because PostgreSQL would not notice a closed session before
+// close also sends a cancel request, because PostgreSQL would not notice a closed connection before
 // the statement ends.
 func (s pgxConn) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -113,11 +113,11 @@ func (s pgxConn) close() {
 	}()
 }
 
-// planKey is the key in a session's memory of whether askPlanned may be used.
+// planKey is the key in a connection's data for the result of cachesStatements.
 const planKey = "paxoscommit plan"
 
-// cachesStatements tells whether askPlanned may be used. It follows the setting for pgx's own statement
-// cache, because some poolers cannot keep plans.
+// cachesStatements reports whether queryPrepared may be used. It follows the setting of pgx's own
+// statement cache, because some poolers do not support prepared statements.
 func (s pgxConn) cachesStatements() bool {
 	keeps, ok := s.data()[planKey].(bool)
 	if !ok {
@@ -127,13 +127,13 @@ func (s pgxConn) cachesStatements() bool {
 	return keeps
 }
 
-// queryPrepared runs query and second in one round trip. The session keeps the plan of query, so query
-// must be the same in every call.
+// queryPrepared runs query and second in one round trip. The session keeps query as a prepared
+// statement, so it must be the same in every call.
 func (s pgxConn) queryPrepared(
 	ctx context.Context, query string, numbers []int64, second string,
 ) (a queryResult, err error) {
 	defer func() {
-		if hasState(err, "26000") || hasState(err, "42P05") { // a pooler, or SQL, changes the plans
+		if hasState(err, "26000") || hasState(err, "42P05") { // a pooler, or SQL, changes the statements
 			s.data()[planKey] = false
 		}
 	}()

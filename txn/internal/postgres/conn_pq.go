@@ -14,7 +14,7 @@ import (
 	"paxoscommit/txn/internal/sqlconn"
 )
 
-// pqConn is a session of lib/pq.
+// pqConn is a connection of lib/pq.
 type pqConn struct {
 	pool     *SQLManager
 	conn     *sql.Conn
@@ -40,7 +40,7 @@ func (s *pqConn) rollback(ctx context.Context) {
 	}
 }
 
-// isOpen asks, because lib/pq does not tell. Outside of a transaction a savepoint is an error.
+// isOpen costs a round trip, because lib/pq does not expose the transaction status.
 func (s *pqConn) isOpen(ctx context.Context) bool {
 	_, err := s.query(ctx, ProbeSQL)
 	return err == nil
@@ -60,8 +60,8 @@ func (s *pqConn) isIdleInTransaction() (is bool) {
 	return is
 }
 
-// data clears the memories of all sessions when most belong to closed ones. greet then asks the
-// live sessions again.
+// data clears the values of all connections when most belong to closed ones. loadSession then reads
+// the live sessions again.
 func (s *pqConn) data() map[string]any {
 	s.pool.connDataMu.Lock()
 	defer s.pool.connDataMu.Unlock()
@@ -75,7 +75,8 @@ func (s *pqConn) data() map[string]any {
 	return all[s.driver]
 }
 
-// notSentError says that a statement never reached PostgreSQL. isError detects it by SafeToRetry.
+// notSentError means that a statement never reached PostgreSQL. hadNoEffect detects it by
+// SafeToRetry.
 type notSentError struct{ error }
 
 func (e notSentError) Unwrap() error     { return e.error }
@@ -99,8 +100,8 @@ func (s *pqConn) query(ctx context.Context, queries ...string) (a queryResult, e
 	return a, errors.Join(err, late)
 }
 
-// queryAs needs three round trips, because lib/pq cannot pipeline. A transaction pooler may send them
-// to different server connections. So askAs refuses to run behind a pooler, unless the application
+// queryAs needs three round trips, because lib/pq cannot pipeline. A transaction pooler may send
+// them to different server connections. So queryAs fails behind a pooler, unless the application
 // itself changes the role of this session.
 func (s *pqConn) queryAs(ctx context.Context, role roleSwitch, query string) (queryResult, error) {
 	if k, _ := sessionOf(s); !k.roleVaries {
@@ -115,8 +116,8 @@ func (s *pqConn) queryAs(ctx context.Context, role roleSwitch, query string) (qu
 	return a, err
 }
 
-// checkDirect returns an error if the session leads through a pooler. A pooler announces a process
-// ID of its own, which lib/pq keeps in a private field.
+// checkDirect returns an error if the connection goes through a pooler. A pooler announces a
+// process ID of its own, which lib/pq keeps in a private field.
 func (s *pqConn) checkDirect(ctx context.Context) error {
 	announced := reflect.ValueOf(s.driver).Elem().FieldByName("pid")
 	a, err := s.query(ctx, "select pg_backend_pid()")
@@ -127,7 +128,7 @@ func (s *pqConn) checkDirect(ctx context.Context) error {
 	return err
 }
 
-// read adds the answer to one text.
+// read runs one text, and adds its response.
 func (a *queryResult) read(ctx context.Context, from driver.QueryerContext, query string) error {
 	rows, err := from.QueryContext(ctx, query, nil)
 	if err != nil {
@@ -160,7 +161,7 @@ func (a *queryResult) read(ctx context.Context, from driver.QueryerContext, quer
 	return nil
 }
 
-// textOf writes a value as PostgreSQL does.
+// textOf formats a value as PostgreSQL does.
 func textOf(v driver.Value) string {
 	switch v := v.(type) {
 	case nil:

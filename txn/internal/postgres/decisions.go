@@ -13,7 +13,7 @@ import (
 	"paxoscommit/txn/internal/xid"
 )
 
-// The two tables of source.go in a PostgreSQL.
+// createDecisionLogSQL creates the tables of rm.DecisionLog. See createCatalogSQL.
 const createDecisionLogSQL = `do $$ begin
 	set local synchronous_commit = local;
 	perform pg_advisory_xact_lock(5710293846);
@@ -30,8 +30,8 @@ const createDecisionLogSQL = `do $$ begin
 	end if;
 end $$`
 
-// beginWriteSQL begins a transaction that sees what other services have committed, whatever the pool
-// has set.
+// beginWriteSQL begins a transaction that sees what other clients have committed, whatever the
+// pool's defaults are.
 const beginWriteSQL = "begin isolation level read committed read write; "
 
 // raiseSyncSQL is an SQL expression that raises synchronous_commit to on for this transaction. It
@@ -39,14 +39,15 @@ const beginWriteSQL = "begin isolation level read committed read write; "
 const raiseSyncSQL = "set_config('synchronous_commit', case current_setting('synchronous_commit') " +
 	"when 'remote_apply' then 'remote_apply' else 'on' end, true)"
 
-// durablySQL goes before statements that must be durable when PostgreSQL answers. It is needed
-// because the service may have told its session not to wait for standbys, or to hide warnings. It
-// returns no row.
+// durablySQL precedes statements that must be durable when PostgreSQL responds (T4). The
+// application may have told its session not to wait for standbys, or to hide warnings. It returns
+// no row.
 const durablySQL = "select 1 where " + raiseSyncSQL + " is null; " +
 	"set local client_min_messages = warning; "
 
-// insertDecisionSQL writes a decision: its number, its value and its source. The source stays locked, so
-// that it is not dropped before the decision has committed.
+// insertDecisionSQL inserts a decision record, given its sequence number, value and range. It locks
+// the range row, so that the range is not deleted before the record has committed (T3, mutant
+// pg-range-not-locked).
 const insertDecisionSQL = "insert into paxoscommit.decision select id, %v, %d from paxoscommit.source " +
 	"where id = %v for key share"
 
@@ -71,7 +72,8 @@ func (p *Manager) runDurably(ctx context.Context, query string) (row []string, e
 	return row, err
 }
 
-// readDecisionSQL returns the statement that reads a decision by writing to it: see keeper.decided.
+// readDecisionSQL returns the statement of Decision. It reads a record by writing to it, because a
+// record that is merely visible may not have reached the standbys (T4, mutant pg-trusts-a-read).
 func readDecisionSQL(tx core.TxID, abortIfAbsent bool) string {
 	if abortIfAbsent {
 		return InsertDecisionSQL(tx, 0) + " on conflict (source, seq) do update set asked = decision.asked + 1 " +
@@ -140,7 +142,7 @@ func (p *Manager) ExpiredRanges(
 		}
 		old = append(old, rm.Range{ID: id, Cluster: row[1], Participants: row[2]})
 	}
-	if isNoTable(err) { // no service has used this database without servers
+	if isNoTable(err) { // no client has used this database in last-resource mode
 		err = nil
 	}
 	return old, err
@@ -167,9 +169,9 @@ func (p *Manager) DeleteRange(ctx context.Context, id int64, confirmUnused func(
 	})
 }
 
-// commitRecordSQL writes the row "committed". It divides by the number of rows written, so it fails if
-// the source is missing: a transaction must not commit without its row. It also does what pgSafely
-// does. Its result is a row that begins with pgRecorded.
+// commitRecordSQL inserts a commit record. It divides by the number of rows inserted, so it fails
+// if the range is missing: a transaction must not commit without its record (T1). It also does what
+// durablySQL does. Its result is a row that begins with recordedTag.
 const commitRecordSQL = "with kept as (" + insertDecisionSQL + " returning 1) select '" + recordedTag + "', " +
 	"1 / count(*), " + raiseSyncSQL + ", set_config('client_min_messages', 'warning', true) from kept"
 
@@ -177,7 +179,7 @@ const recordedTag = "decision recorded"
 
 var preparedCommitRecordSQL = fmt.Sprintf(commitRecordSQL, "$1::int", 1, "$2::bigint")
 
-// CommitWithDecision commits with the row, in one round trip.
+// CommitWithDecision inserts the commit record and commits, in one round trip (T1).
 func (t *branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	defer t.Release()
 	return t.end(ctx, "COMMIT", func(ctx context.Context) (a queryResult, err error) {
@@ -194,8 +196,8 @@ func (t *branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	})
 }
 
-// sendDecision writes the row and commits. It reuses the plan of the insert if it can, because
-// planning costs as much as writing.
+// sendDecision uses a prepared statement for the insert if it can, because planning costs as much
+// as writing.
 func (t *branch) sendDecision(ctx context.Context, tx core.TxID) (queryResult, error) {
 	rangeID, seq := xid.RecordKey(tx)
 	if s, ok := t.c.(pgxConn); ok && !t.mayHaveRole() && s.cachesStatements() {
@@ -208,9 +210,9 @@ func (t *branch) sendDecision(ctx context.Context, tx core.TxID) (queryResult, e
 	return t.c.query(ctx, row+"COMMIT")
 }
 
-// inSessionRole wraps a query so that it runs in the session's original role, because the transaction's
-// role may have no right to our tables. Afterwards it restores the transaction's role, which checks
-// and triggers that are deferred until COMMIT need.
+// inSessionRole wraps a query so that it runs in the session's original role, because the
+// transaction's role may have no privilege on our tables. Afterwards it restores the transaction's
+// role, which deferred constraints and triggers need at COMMIT.
 func (t *branch) inSessionRole(query string) string {
 	s, _ := sessionOf(t.c)
 	return "select set_config('paxoscommit.role', current_setting('role'), true); " +

@@ -30,7 +30,7 @@ func Classify(err error) rm.ErrorClass {
 	return rm.FromServer
 }
 
-// SQLState returns the SQLSTATE of an error of a PostgreSQL, or "".
+// SQLState returns the SQLSTATE of a PostgreSQL error, or "".
 func SQLState(err error) string {
 	var e interface{ SQLState() string }
 	if errors.As(err, &e) {
@@ -41,9 +41,9 @@ func SQLState(err error) string {
 
 func hasState(err error, code string) bool { return SQLState(err) == code }
 
-// hadNoEffect tells whether a statement has surely done nothing: the database has refused it and goes
-// on, or it was not sent, for example because the caller has not closed the rows before it. After a
-// fatal error it is not known what the statement did; lib/pq returns another error then.
+// hadNoEffect reports whether a statement has certainly done nothing: the server has rejected it
+// and continues, or it was not sent, for example because rows were still open. After a fatal error
+// its effect is unknown; lib/pq returns another error then.
 func hadNoEffect(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) {

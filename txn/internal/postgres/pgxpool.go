@@ -13,25 +13,23 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// PgxManager is a database of a PostgreSQL server with max_prepared_transactions above 0.
+// PgxManager is a Manager on a pgxpool.Pool.
 type PgxManager struct {
 	Manager
 	pool *pgxpool.Pool
 
 	recoveryMu sync.Mutex
-	recovery   *pgxpool.Pool // see healers
+	recovery   *pgxpool.Pool // see RecoveryPool
 }
 
-// PostgreSQL gives a database its number for Config.Databases. The service still owns the pool. A
-// service with a *sql.DB calls PostgreSQLDB. All services of a cluster must use the same database
-// user, because PostgreSQL does not let one ordinary user finish what another has prepared.
+// NewPgx returns the manager behind txn.PostgreSQL.
 func NewPgx(number int, pool *pgxpool.Pool) *PgxManager {
 	p := &PgxManager{pool: pool}
 	p.init(number, p)
 	return p
 }
 
-// RecoveryPool is a small pool of spare sessions.
+// RecoveryPool returns the manager's own small pool, and opens it if necessary.
 func (p *PgxManager) RecoveryPool() *pgxpool.Pool {
 	p.recoveryMu.Lock()
 	defer p.recoveryMu.Unlock()
@@ -40,7 +38,7 @@ func (p *PgxManager) RecoveryPool() *pgxpool.Pool {
 		config.MaxConns, config.MinConns, config.MinIdleConns = recoveryPoolSize, 0, 0
 		var err error
 		if p.recovery, err = pgxpool.NewWithConfig(context.Background(), config); err != nil {
-			panic(err) // the pool of the service has the same configuration
+			panic(err) // the application's pool has the same configuration
 		}
 	}
 	return p.recovery
@@ -86,7 +84,7 @@ func (p *PgxManager) BeginAt(
 	return t, nil
 }
 
-// PgxBranch is a branch for statements through pgx. See pgxbegin.go for how it begins.
+// PgxBranch is a branch for statements through pgx. pgxpool_begin.go shows how it begins.
 type PgxBranch struct {
 	branch
 	calls pgxGate
@@ -116,7 +114,7 @@ func (t *PgxBranch) guard(call func() error) error {
 	return err
 }
 
-// tx returns the transaction, and begins it if need be. If that fails, tx returns a closed one.
+// tx returns pgx's transaction, and begins it if necessary. If that fails, it returns a closed one.
 func (t *PgxBranch) tx(ctx context.Context) pgx.Tx {
 	if t.in == nil {
 		var err error

@@ -13,8 +13,8 @@ import (
 // With pgxpool, BEGIN and the lock timeout travel in one batch with the branch's first statement,
 // which saves a round trip.
 
-// canBeginWithExec tells whether a batch would run a statement as Exec does. A text without
-// arguments may hold several statements, which a batch refuses. And pgx parses a new text before it
+// canBeginWithExec reports whether a batch would run a statement as Exec does. A text without
+// arguments may hold several statements, which a batch rejects. And pgx parses a new text before it
 // sends the batch, so the parser would wait for table locks without the lock timeout.
 func (t *PgxBranch) canBeginWithExec(sql string, args []any) bool {
 	if t.in != nil || len(args) == 0 || hasQueryOption(args) {
@@ -26,7 +26,7 @@ func (t *PgxBranch) canBeginWithExec(sql string, args []any) bool {
 	return t.lockLimit.millis == 0 || t.markParsed(sql)
 }
 
-// canBeginWithQuery tells the same for Query and QueryRow. Setting the lock timeout in a batch
+// canBeginWithQuery reports the same for Query and QueryRow. Setting the lock timeout in a batch
 // takes the snapshot, which must not precede a statement such as LOCK TABLE.
 func (t *PgxBranch) canBeginWithQuery(sql string, args []any) bool {
 	if t.in != nil || hasQueryOption(args) ||
@@ -37,7 +37,7 @@ func (t *PgxBranch) canBeginWithQuery(sql string, args []any) bool {
 	return parsed != nil && t.canEncode(parsed, args)
 }
 
-// cachedStatement returns what pgx remembers of a text on this connection, or nil.
+// cachedStatement returns pgx's cached description of a statement on this connection, or nil.
 func (t *PgxBranch) cachedStatement(sql string) *pgconn.StatementDescription {
 	type cache interface {
 		Get(sql string) *pgconn.StatementDescription
@@ -52,7 +52,7 @@ func (t *PgxBranch) cachedStatement(sql string) *pgconn.StatementDescription {
 	return nil
 }
 
-// canEncode reports whether pgx accepts the arguments. If it refuses one, such as a number that is
+// canEncode reports whether pgx accepts the arguments. If it rejects one, such as a number that is
 // out of range, a single statement just fails, but a batch closes the connection.
 func (t *PgxBranch) canEncode(parsed *pgconn.StatementDescription, args []any) bool {
 	return new(pgx.ExtendedQueryBuilder).Build(t.conn.TypeMap(), parsed, args) == nil
@@ -72,13 +72,13 @@ func hasQueryOption(args []any) bool {
 	return false
 }
 
-// parsedKey is the key in a session's memory of the first statements that pgx has parsed.
+// parsedKey is the key in a connection's data for the first statements that pgx has parsed.
 const (
 	parsedKey = "paxoscommit parsed"
 	maxParsed = 512 // the default size of pgx's statement cache
 )
 
-// markParsed notes that the session is about to run sql, and reports whether it has done so before.
+// markParsed records that the connection is about to run sql, and reports whether it has before.
 func (t *PgxBranch) markParsed(sql string) (before bool) {
 	parsed, _ := t.c.data()[parsedKey].(map[string]bool)
 	if parsed[sql] {

@@ -12,7 +12,7 @@ import (
 
 // pgxGate is for pgx what sqlconn.Gate is for database/sql.
 //
-// Invariant: every call of every handle holds mu and has seen that the gate is not sealed.
+// Invariant T11: every call of every handle holds mu and has seen that the gate is not sealed.
 // Otherwise a deferred Rollback of a nested transaction could run in the transaction of the pool's
 // next user (mutant pgx-gate-stays-open).
 type pgxGate struct {
@@ -24,7 +24,7 @@ type pgxGate struct {
 
 var ErrConnBusy = errors.New("txn: conn busy: another call of this branch is running")
 
-// enter takes mu. As pgx does, it refuses a call during another. It must not wait, because the call
+// enter takes mu. As pgx does, it rejects a call during another. It must not wait, because the call
 // may come from a callback of the running one.
 func (g *pgxGate) enter() error {
 	locked := g.mu.TryLock()
@@ -41,7 +41,7 @@ func (g *pgxGate) enter() error {
 	return nil
 }
 
-// Seal refuses new calls, and waits for the running one. If ctx ends first, it closes the socket.
+// Seal rejects new calls, and waits for the running one. If ctx ends first, it closes the socket.
 func (g *pgxGate) Seal(ctx context.Context) error {
 	if first := !g.sealed.Swap(true); !g.mu.TryLock() {
 		if first {

@@ -12,29 +12,30 @@ import (
 	"paxoscommit/txn/internal/tables"
 )
 
-// Manager has the rules for a PostgreSQL, whichever driver reaches it. It speaks to the server
-// only through pgSession.
+// Manager is the part of the resource manager that is the same for all drivers. It reaches the
+// server only through driverConn.
 type Manager struct {
 	tables.Portable
 
 	Num         int
 	conns       connSource
-	positionSQL string // the expression that tells where its log is
+	positionSQL string // the expression that returns the WAL position
 
 	Resolver   Resolver
 	reconnects sqlconn.ReconnectLimiter
 
 	mu         sync.Mutex
-	latest     WALPosition // where look last saw the log
-	latestAt   time.Time   // when that was
-	databaseID string      // of its row, if it has one; see identity.go
+	latest     WALPosition // from the latest scan
+	latestAt   time.Time   // when that was read
+	databaseID string      // from the catalog, if there is one
 	seen       rm.Sightings
 }
 
-// connSource gives out sessions.
+// connSource is the part of a manager that depends on its driver.
 type connSource interface {
-	// acquireRecovery returns a session for finishing what other services have prepared. It cannot be an
-	// ordinary one, because transactions that wait for those locks may have taken the whole pool.
+	// acquireRecovery returns a recovery connection. It must be reserved, because transactions that
+	// wait for the locks of an in-doubt branch may have taken the whole pool (mutant
+	// pg-recovers-through-main-pool).
 	acquireRecovery(ctx context.Context) (driverConn, error)
 }
 
@@ -44,8 +45,8 @@ func (p *Manager) init(number int, conns connSource) {
 
 func (p *Manager) Number() int { return p.Num }
 
-// withRecoveryConn calls f with a spare session. After an error no transaction stays open in it, and the
-// session is soon replaced: it may lead to a server that has become a standby.
+// withRecoveryConn calls f with a recovery connection. After an error no transaction stays open on
+// it, and it is soon replaced: it may lead to a server that has become a standby.
 func (p *Manager) withRecoveryConn(ctx context.Context, f func(s driverConn) error) error {
 	s, err := p.conns.acquireRecovery(ctx)
 	if err != nil {
@@ -60,7 +61,7 @@ func (p *Manager) withRecoveryConn(ctx context.Context, f func(s driverConn) err
 	return err
 }
 
-// queryRecovery runs a query in a spare session.
+// queryRecovery runs a query on a recovery connection.
 func (p *Manager) queryRecovery(ctx context.Context, query string) (a queryResult, err error) {
 	err = p.withRecoveryConn(ctx, func(s driverConn) error {
 		a, err = s.query(ctx, query)
@@ -69,8 +70,8 @@ func (p *Manager) queryRecovery(ctx context.Context, query string) (a queryResul
 	return a, err
 }
 
-// inTx calls f in a read-write transaction at read committed, whatever the pool has set. It needs
-// that level because each service must see what the service before it has written.
+// inTx calls f in a read-write transaction at read committed, whatever the pool's defaults are. It
+// needs that level because each client must see what the previous one has written.
 func (p *Manager) inTx(ctx context.Context, f func(s driverConn) error) error {
 	return p.withRecoveryConn(ctx, func(s driverConn) error {
 		_, err := s.query(ctx, beginWriteSQL)
@@ -113,13 +114,13 @@ func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (st
 	return "PostgreSQL " + a.row()[2], err
 }
 
-// oldPrimaryWindow is how long a primary that has been replaced may live on. After that an older
-// timeline means that the database has come back from a copy.
+// oldPrimaryWindow is how long an old primary may keep running after a failover. After that an
+// earlier timeline means that the database was restored.
 const oldPrimaryWindow = time.Minute
 
 var ErrOldPrimary = errors.New("this session leads to a PostgreSQL that has been replaced")
 
-// ReadPosition notes where the database is now.
+// ReadPosition reads and records the current WAL position.
 func (p *Manager) ReadPosition(ctx context.Context) error {
 	return p.withRecoveryConn(ctx, func(s driverConn) error {
 		a, err := s.query(ctx, "select "+p.positionSQL)
@@ -130,7 +131,7 @@ func (p *Manager) ReadPosition(ctx context.Context) error {
 	})
 }
 
-// notePosition takes the value of Manager.moment that a session has just read.
+// notePosition records the value of positionSQL that a connection has just read.
 func (p *Manager) notePosition(s driverConn, text string) error {
 	now, err := parsePosition(text)
 	p.mu.Lock()
@@ -138,7 +139,7 @@ func (p *Manager) notePosition(s driverConn, text string) error {
 	switch {
 	case err != nil:
 	case now.Timeline < p.latest.Timeline && time.Since(p.latestAt) < oldPrimaryWindow:
-		s.close() // the next look opens a session to the new primary
+		s.close() // the next scan connects to the new primary
 		return ErrOldPrimary
 	default:
 		p.latest, p.latestAt = now, time.Now()
@@ -147,10 +148,10 @@ func (p *Manager) notePosition(s driverConn, text string) error {
 	return err
 }
 
-// loadSession reads the log position and the settings of a session at its first use. Once is enough,
-// because a primary that is demoted ends its sessions. A session of a standby gets an error and is
-// asked again, because the standby may become a primary. Behind a pooler a session can outlive its
-// primary: see Manager.now.
+// loadSession reads the WAL position and the settings of a session at its first use. Once is
+// enough, because a demoted primary ends its sessions. A standby's session gets an error and is
+// read again, because the standby may be promoted. Behind a pooler a connection can outlive its
+// primary: see recentPosition.
 func (p *Manager) loadSession(ctx context.Context, s driverConn) error {
 	if _, ok := sessionOf(s); ok {
 		return nil
@@ -175,9 +176,9 @@ func (p *Manager) loadSession(ctx context.Context, s driverConn) error {
 	return err
 }
 
-// recentPosition returns a recent moment of the session's PostgreSQL, without a query if possible. It returns
-// an error if the session leads to a primary that has been replaced. Such a primary may live on for
-// some seconds, and what it prepares is lost.
+// recentPosition returns a recent WAL position of the connection's server, without a query if
+// possible. It returns ErrOldPrimary if another server has been promoted since. The old primary may
+// keep running for some seconds, and what it prepares is lost.
 func (p *Manager) recentPosition(ctx context.Context, s driverConn) (WALPosition, error) {
 	p.mu.Lock()
 	latest := p.latest

@@ -14,15 +14,15 @@ import (
 	"paxoscommit/txn/internal/tables"
 )
 
-// listPreparedSQL lists this database only, because only a session of the same database can finish a
-// prepared transaction. pg_prepared_xacts shows only the lower 32 bits of an xid, so the query adds
-// the upper ones.
+// listPreparedSQL lists this database only, because only a session of the same database can resolve
+// a prepared transaction. pg_prepared_xacts shows only the lower 32 bits of a transaction ID, so
+// the query adds the upper ones.
 const listPreparedSQL = `select gid, (next - ((next - transaction::text::bigint) & 4294967295))
 	from pg_prepared_xacts, (select pg_snapshot_xmax(pg_current_snapshot())::text::bigint as next) s
 	where database = current_database()`
 
-// Recover reads the log position, the database ID and the list in one request. It notes the xids,
-// so that a ROLLBACK PREPARED by hand is noticed.
+// Recover reads the WAL position, the database ID and the list in one request. It records the
+// transaction IDs, so that an operator's ROLLBACK PREPARED is detected.
 func (p *Manager) Recover(
 	ctx context.Context, age time.Duration, prefixes ...string,
 ) (old []string, err error) {
@@ -32,7 +32,7 @@ func (p *Manager) Recover(
 		if err != nil {
 			return err
 		}
-		if a.rows[0][1] != bits { // its log position would pass for a restore
+		if a.rows[0][1] != bits { // its WAL position would look like a restore
 			s.close()
 			return catalog.ErrOtherDatabase
 		}
@@ -50,7 +50,7 @@ func (p *Manager) Recover(
 		if len(old) == 0 {
 			return nil
 		}
-		now, _, err := p.barrier(ctx, s, "") // the list includes PREPAREs that no standby has yet
+		now, _, err := p.barrier(ctx, s, "") // the list may include PREPAREs that no standby has (T4)
 		if err != nil {
 			return err
 		}
@@ -83,8 +83,7 @@ func (p *Manager) Resolve(ctx context.Context, gid string, commit bool) error {
 	return p.resolveDetached(ctx, gid, commit, WALPosition{})
 }
 
-// resolveDetached finishes a prepared transaction in a spare session. then is the moment of the PREPARE, or
-// zero if that is unknown.
+// resolveDetached resolves a branch on a recovery connection. preparedAt is zero if it is unknown.
 func (p *Manager) resolveDetached(ctx context.Context, gid string, commit bool, preparedAt WALPosition) error {
 	return p.withRecoveryConn(ctx, func(s driverConn) error {
 		if err := p.loadSession(ctx, s); err != nil {
@@ -98,9 +97,9 @@ func (p *Manager) resolveDetached(ctx context.Context, gid string, commit bool, 
 	})
 }
 
-// resolveAsOwner finishes a prepared transaction that belongs to another role than the session's.
-// That happens if the application sets roles for whole sessions, or if an older client has prepared
-// it after SET LOCAL ROLE.
+// resolveAsOwner resolves a branch that belongs to another role than the session's. That happens if
+// the application sets roles for whole sessions, or if an older client has prepared it after SET
+// LOCAL ROLE.
 func (p *Manager) resolveAsOwner(
 	ctx context.Context, s driverConn, gid string, commit bool, preparedAt WALPosition,
 ) error {
@@ -141,8 +140,8 @@ func (w connProbe) Barrier(ctx context.Context, xactID string) (now WALPosition,
 	return w.db.barrier(ctx, w.s, xactID)
 }
 
-// StandbyReceived tells whether a standby that has taken over had received the PREPARE of this moment.
-// pg_last_wal_replay_lsn is the end of what it received, unless it has been restarted since.
+// StandbyReceived implements Probe. pg_last_wal_replay_lsn is the end of what the promoted standby
+// had received, unless it has been restarted since.
 func (w connProbe) StandbyReceived(ctx context.Context, m WALPosition) (bool, error) {
 	if m.PrepareLSN == 0 {
 		return false, nil
@@ -153,7 +152,7 @@ func (w connProbe) StandbyReceived(ctx context.Context, m WALPosition) (bool, er
 	return err == nil && a.row()[0] == "t", err
 }
 
-// resolveSQL returns the statement up to the name of the transaction.
+// resolveSQL returns the statement up to the GID.
 func resolveSQL(commit bool) string {
 	if commit {
 		return "COMMIT PREPARED '"

@@ -8,19 +8,22 @@ import (
 	"paxoscommit/txn/internal/catalog"
 )
 
+// Invariant T4: the adapter trusts only a response without a warning, on the connection that ran
+// the statement. For anything else it runs a durability barrier: it writes a small WAL record of
+// its own, and waits until the synchronous standbys have it, and thus everything that it saw
+// before.
+//
 // PostgreSQL can show a change that its standbys do not have yet, because it writes first and waits
-// for them afterwards. A statement_timeout, an administrator or a broken connection can cut that
-// wait short. Then COMMIT PREPARED answers with success and a warning, or another session sees the
-// effect. So the adapter believes only an answer without a warning, in the session that ran the
-// statement. In all other cases it writes a small record of its own, and waits until the standbys
-// have that record. Then they also have everything that the adapter saw before.
+// for them afterwards. A statement_timeout, an administrator or a broken connection can cancel that
+// wait. Then COMMIT PREPARED returns success with a warning, or another session sees the effect
+// (mutants pg-unreplicated-is-done and pg-warning-ignored).
 
 var ErrStandbyUnavailable = errors.New("a synchronous standby is away")
 
 // barrier returns when the synchronous standbys have everything that was written before the call.
-// It returns the current moment and, if xid is not empty, the status of that transaction. It uses
-// the caller's session, because two callers that each needed a second session from a pool of two
-// would wait for each other.
+// It returns the current WAL position and, if xactID is not empty, the status of that transaction.
+// It uses the caller's connection, because two callers that each needed a second one from a pool of
+// two would deadlock.
 func (p *Manager) barrier(
 	ctx context.Context, s driverConn, xactID string,
 ) (now WALPosition, status string, err error) {
@@ -39,10 +42,10 @@ func (p *Manager) barrier(
 	return now, a.row()[1], err
 }
 
-// barrierQuery returns the query of confirm, and the database ID that it must read.
+// barrierQuery returns the query of barrier, and the database ID that it must read.
 func (p *Manager) barrierQuery(xactID string) (query, id string) {
 	status := "''"
-	if xactID != "" { // after a failover the xid may not be assigned yet
+	if xactID != "" { // after a failover the ID may not be assigned yet
 		status = fmt.Sprintf("case when '%s'::xid8 < pg_snapshot_xmax(pg_current_snapshot()) "+
 			"then pg_xact_status('%[1]s'::xid8) end", xactID)
 	}
@@ -52,7 +55,7 @@ func (p *Manager) barrierQuery(xactID string) (query, id string) {
 		"pg_logical_emit_message(true, 'paxoscommit', '')", id
 }
 
-// expectedID returns the ID that register has read, and an SQL expression that reads it again.
+// expectedID returns the ID that Register has read, and an SQL expression that reads it again.
 func (p *Manager) expectedID() (id, expression string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

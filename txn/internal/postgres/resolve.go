@@ -10,29 +10,29 @@ import (
 	"paxoscommit/txn/internal/rm"
 )
 
-// prepareRecord is what this service needs to find out later what became of a transaction that it found
-// prepared.
+// prepareRecord is the evidence from which a client later infers the fate of a missing branch.
 type prepareRecord struct {
-	xactID string // the number of the transaction
+	xactID string // PostgreSQL's transaction ID
 	at     WALPosition
 	stored time.Time
-	missed time.Time // when miss first saw that it is gone
+	missed time.Time // when the branch was first found missing
 }
 
-// Resolver holds the proofs of one database, by the name of the transaction.
+// Resolver resolves the branches of one database, and detects heuristic outcomes. The zero value is
+// ready for use.
 type Resolver struct {
 	mu        sync.Mutex
 	records   map[string]prepareRecord
-	latest    WALPosition // where the database was when this service has last looked
-	firstSeen time.Time   // when this service first looked
-	lostAt    time.Time   // when this service last saw that the database had gone back
+	latest    WALPosition // the latest position that this client has observed
+	firstSeen time.Time   // when it observed the first
+	lostAt    time.Time   // when it last observed a failover or a restore
 }
 
-// recordRetention is how long proofs are kept, and how long a transaction may wait for its end after its
-// database has gone back.
+// recordRetention is how long prepare records are kept, and how long after a failover or a restore
+// a missing branch counts as possibly lost.
 const recordRetention = time.Hour
 
-// ObservePosition notes where the database is.
+// ObservePosition records the database's current WAL position.
 func (p *Resolver) ObservePosition(now WALPosition) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,15 +44,15 @@ func (p *Resolver) ObservePosition(now WALPosition) {
 	}
 }
 
-// mayHaveMissedFailover tells whether the database has failed over at some time, and this service
-// had only just begun to watch it when it first missed a transaction.
+// mayHaveMissedFailover reports whether the database has failed over at some time, and this client
+// had only just begun to watch it when it first found the branch missing.
 func (p *Resolver) mayHaveMissedFailover(rec prepareRecord, now WALPosition) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return now.Timeline > FirstTimeline && cmp.Or(rec.missed, time.Now()).Sub(p.firstSeen) < UnseenDelay
 }
 
-// mayHaveLostWrites tells whether the database may lack what was prepared in the last hour.
+// mayHaveLostWrites reports whether the database may lack branches prepared in the last hour.
 func (p *Resolver) mayHaveLostWrites(now WALPosition) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +66,7 @@ func (p *Resolver) record(gid string) prepareRecord {
 	return p.records[gid]
 }
 
-// store keeps a proof.
+// store stores a record, and deletes expired ones.
 func (p *Resolver) store(gid string, rec prepareRecord) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -82,9 +82,9 @@ func (p *Resolver) store(gid string, rec prepareRecord) {
 	p.records[gid] = rec
 }
 
-// ObservePrepared notes that a transaction was listed at a moment, which is therefore after its
-// PREPARE. A sighting after a failover replaces the proof, because the transaction has survived
-// that failover (mutant proof-stays-stale).
+// ObservePrepared records that a branch was listed at a position, which is therefore after its
+// PREPARE. A sighting after a failover replaces the record, because the branch has survived that
+// failover (mutant prepare-record-stays-stale).
 func (p *Resolver) ObservePrepared(gid, xactID string, now WALPosition) {
 	if rec := p.record(gid); rec.at == (WALPosition{}) || rec.xactID != xactID || rec.at.mayHaveLost(now) {
 		now.PrepareLSN, now.preparedAt = now.LSN, time.Now()
@@ -92,19 +92,21 @@ func (p *Resolver) ObservePrepared(gid, xactID string, now WALPosition) {
 	}
 }
 
-// Resolve commits or rolls back a transaction that was prepared at the moment then. If the
-// transaction is gone, finish works out why: another service has finished it, a failover has lost
-// it, or a person has finished it by hand. For a commit:
+// Resolve commits or rolls back a branch. preparedAt is zero unless this client has prepared it.
 //
-//	this service knows                          xid status  result
-//	that it was prepared on this timeline       aborted     errUndone
-//	                                            other       nil
-//	that the standby which took over had it     aborted     errUndone
-//	                                            other       nil
-//	that it was prepared before a failover      any         errFailover, after othersTime
-//	only that there was a failover              none        errUnseen, after unseenTime
-//	nothing, and it may have missed a failover  none        nil, after newcomerTime
-//	nothing                                     none        nil
+// Invariant T15: a missing branch counts as committed only if this client has no evidence of a
+// loss. It may be missing because another client has resolved it, a failover has lost it, or an
+// operator has resolved it with SQL. For a commit:
+//
+//	this client knows                           pg_xact_status  result
+//	that it was prepared on this timeline       aborted         ErrHeuristicRollback
+//	                                            other           nil
+//	that the promoted standby had it            aborted         ErrHeuristicRollback
+//	                                            other           nil
+//	that it was prepared before a failover      any             ErrMaybeLost, after OwnerDelay
+//	only that there was a failover              none            ErrMaybeLostUnseen, after UnseenDelay
+//	nothing, and it may have missed a failover  none            nil, after NewClientDelay
+//	nothing                                     none            nil
 func (p *Resolver) Resolve(
 	ctx context.Context, probe Probe, gid string, commit bool, preparedAt WALPosition,
 ) error {
@@ -113,7 +115,7 @@ func (p *Resolver) Resolve(
 		return nil
 	}
 	rec := p.record(gid)
-	if rec.at == (WALPosition{}) && preparedAt != (WALPosition{}) { // a retry may come after the branch was dropped
+	if rec.at == (WALPosition{}) && preparedAt != (WALPosition{}) { // a retry may not pass it
 		rec.at = preparedAt
 		p.store(gid, rec)
 	}
@@ -134,16 +136,16 @@ func (p *Resolver) Resolve(
 	case !isGone:
 		return nil
 	case preparedAt == (WALPosition{}) && p.mayHaveLostWrites(now):
-		// Only the service that prepared the transaction can know whether it was lost. This service must
-		// not report success in its place.
+		// Only the client that prepared the branch can know whether it was lost. This one must not report
+		// success in its place (mutant pg-others-say-done).
 		return p.afterDelay(gid, rec, UnseenDelay, rm.ErrMaybeLostUnseen)
 	case preparedAt == (WALPosition{}) && p.mayHaveMissedFailover(rec, now):
-		// Those that know more go first (mutant newcomer-says-done).
+		// Clients that know more go first (mutant new-client-says-done).
 		if p.afterDelay(gid, rec, NewClientDelay, nil) != nil {
 			return rm.ErrFateUnknown
 		}
 	case preparedAt.mayHaveLost(now):
-		// If the standby had the PREPARE, the xid is valid on the new timeline, and its status tells.
+		// If the standby had the PREPARE, the transaction ID is valid on the new timeline.
 		has, err := probe.StandbyReceived(ctx, preparedAt)
 		if err != nil {
 			return err
@@ -158,20 +160,20 @@ func (p *Resolver) Resolve(
 	return nil
 }
 
-// OwnerDelay is how long the service that prepared a transaction waits, when the transaction is
-// gone, for another service to report that it has committed it.
+// OwnerDelay is how long a client that knows where a missing branch was prepared waits for another
+// client to report that it has committed it.
 const OwnerDelay = 3 * time.Second
 
-// UnseenDelay is the same for a service that has never seen the transaction prepared.
+// UnseenDelay is the same for a client that has never seen the branch prepared.
 const UnseenDelay = time.Minute
 
-// NewClientDelay is the same for a service that has just started, and so knows of no failover. It
-// exceeds unseenTime, because its "done" silences a service that does know of one.
+// NewClientDelay is the same for a client that has just started, and so knows of no failover. It
+// exceeds UnseenDelay, because its "done" silences a client that does know of one.
 const NewClientDelay = UnseenDelay + 15*time.Second
 
-// afterDelay returns verdict once the transaction has been gone for patience, and until then an error
-// that leads to a retry. It waits because after an ordinary failover the standby had the
-// transaction, and another service may have committed it there.
+// afterDelay returns verdict once the branch has been missing for delay, and until then an error
+// that causes a retry. It waits because after an ordinary failover the standby had the branch, and
+// another client may have committed it there.
 func (p *Resolver) afterDelay(gid string, rec prepareRecord, delay time.Duration, verdict error) error {
 	if rec.missed.IsZero() {
 		rec.missed = time.Now()
@@ -183,13 +185,13 @@ func (p *Resolver) afterDelay(gid string, rec prepareRecord, delay time.Duration
 	return verdict
 }
 
-// Probe is a session of a PostgreSQL that can tell what became of a prepared transaction.
+// Probe is a connection on which a Resolver works.
 type Probe interface {
-	// Resolve commits or rolls back. isSure is false if the transaction is not there, or if the
-	// standbys may lack the effect.
+	// Resolve commits or rolls back. isDurable is false if the branch is missing, or if the standbys
+	// may lack the effect.
 	Resolve(ctx context.Context, gid string, commit bool) (isGone, isDurable bool, err error)
 	Barrier(ctx context.Context, xactID string) (now WALPosition, status string, err error)
-	// StandbyReceived tells whether a standby that has taken over had the PREPARE of a moment.
+	// StandbyReceived reports whether the promoted standby had received the PREPARE at m.
 	StandbyReceived(ctx context.Context, m WALPosition) (bool, error)
 }
 

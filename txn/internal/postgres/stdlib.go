@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// SQLManager is a database of a PostgreSQL server that a service reaches through database/sql.
+// SQLManager is a Manager on a *sql.DB, with the driver pgx/stdlib or lib/pq.
 type SQLManager struct {
 	Manager
 	db       *sql.DB
@@ -24,16 +24,14 @@ type SQLManager struct {
 	// may use it.
 	recoveryRole string
 
-	// listen makes a session of lib/pq call heard for each warning. It is nil with pgx.
+	// listen makes a connection of lib/pq call a function for each warning. It is nil with pgx.
 	listen func(c driver.Conn, heard func())
 
 	connDataMu sync.Mutex
-	connData   map[driver.Conn]map[string]any // of sessions of lib/pq
+	connData   map[driver.Conn]map[string]any // for lib/pq
 }
 
-// PostgreSQLDB gives a database its number for Config.Databases, as PostgreSQL does. The driver of
-// the pool is github.com/jackc/pgx/v5/stdlib. A service with github.com/lib/pq calls LibPQ. A
-// Client keeps one connection of the pool for recovery: see WithRecoveryPool.
+// NewSQL returns the manager behind txn.PostgreSQLDB and txn.LibPQ. listen may be nil.
 func NewSQL(number int, db *sql.DB, listen func(c driver.Conn, onNotice func())) *SQLManager {
 	p := &SQLManager{
 		db: db, listen: listen,
@@ -44,12 +42,7 @@ func NewSQL(number int, db *sql.DB, listen func(c driver.Conn, onNotice func()))
 	return p
 }
 
-// WithRecoveryPool makes recovery use one connection of a separate pool, and returns p. Call it
-// before Open. The pool must have the same driver, user and database; Open checks the database
-// unless the main pool is full. The application still owns the pool.
-//
-// Without it recovery keeps one connection of the main pool. If that connection breaks while the
-// pool is full, recovery raises the pool's MaxOpenConns for 10 ms at a time, by at most 4.
+// SetRecoveryPool implements txn.PostgresDB.WithRecoveryPool.
 func (p *SQLManager) SetRecoveryPool(db *sql.DB) {
 	p.recovery = sqlconn.NewRecovery(p.db, db)
 }
@@ -116,8 +109,8 @@ func (p *SQLManager) acquire(
 	return s, lease, err
 }
 
-// unwrap returns the driver's own session behind conn. A tracing driver, such as otelsql, wraps
-// that session, and returns it from a method Raw.
+// unwrap returns the driver's own connection behind conn. A tracing driver, such as otelsql, wraps
+// that connection, and returns it from a method Raw.
 func (p *SQLManager) unwrap(conn *sql.Conn, done func(isClosed bool)) (s driverConn, err error) {
 	err = conn.Raw(func(c any) error {
 		c = sqlconn.Unwrap(c.(driver.Conn))
@@ -175,7 +168,7 @@ func (p *SQLManager) BeginAt(
 	return t, nil
 }
 
-// SQLBranch is the branch of a transaction in a PostgreSQL, for statements through database/sql.
+// SQLBranch is a branch for statements through database/sql.
 type SQLBranch struct {
 	branch
 	calls *sqlconn.Gate
@@ -198,7 +191,7 @@ func (o observer) BeforeStatement(ctx context.Context, query string) error {
 
 func (o observer) AfterExec(query string, result driver.Result) {
 	if !o.t.changed && isWrite(query) {
-		n, _ := result.RowsAffected() // after an error n is 0, and wrote asks the database
+		n, _ := result.RowsAffected() // after an error n is 0, and Wrote asks the database
 		o.t.changed = n > 0
 	}
 }
@@ -216,7 +209,7 @@ func (o observer) BeforeExpose(ctx context.Context) error {
 	return o.t.begin(ctx)
 }
 
-// OnConnClosed gives the session up. The pool of pgx/stdlib discards a connection that is in a
+// OnConnClosed gives the connection up. The pool of pgx/stdlib discards a connection that is in a
 // transaction. That of lib/pq hands it out, so its next user may have committed the branch.
 func (o observer) OnConnClosed(driver.Conn) error {
 	s := o.t.c
