@@ -113,16 +113,17 @@ func (c *Config) validate() (map[uint8]rm.Manager, error) {
 		}
 	}
 	if len(c.Databases) == 0 {
-		return nil, errors.New("txn: no databases")
+		return nil, errors.New("txn: Config.Databases is empty")
 	}
 	managers := map[uint8]rm.Manager{}
 	for _, db := range c.Databases {
 		if p, ok := db.(pooled); db == nil || ok && !p.hasPool() {
-			return nil, errors.New("txn: one of the databases, or its pool, is nil")
+			return nil, errors.New("txn: Config.Databases has a nil database, or one with a nil pool")
 		}
 		n := db.manager().Number()
 		if isIsolated(db) {
-			return nil, fmt.Errorf("txn: database %d has an isolation level: that is for Begin and Do", n)
+			return nil, fmt.Errorf("txn: database %d in Config.Databases has an isolation level: pass "+
+				"the result of Isolated to Begin or Do instead", n)
 		}
 		if n < 1 || n > core.MaxRMs {
 			return nil, fmt.Errorf("txn: database number %d: want 1 to %d", n, core.MaxRMs)

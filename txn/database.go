@@ -61,7 +61,7 @@ func beginBranch(ctx context.Context, db Database, xid string) (rm.Branch, error
 	i, wantsLevel := db.(isolated)
 	switch {
 	case wantsLevel && (!hasLevels || !isSupportedLevel(i.level)):
-		return nil, fmt.Errorf("it has no isolation level %q", i.level)
+		return nil, fmt.Errorf("unsupported isolation level %q", i.level)
 	case hasLevels:
 		return isolator.BeginAt(ctx, xid, i.level)
 	}

@@ -180,7 +180,7 @@ func TestWrongDecider(t *testing.T) {
 			c.serviceDies(t, "decided", 1, a, b)
 			var log logs
 			c.open(log.use, a.Database, db)
-			require.Eventually(t, log.has("What stays prepared"), time.Minute, 10*time.Millisecond)
+			require.Eventually(t, log.has("branch stays prepared"), time.Minute, 10*time.Millisecond)
 			c.open(nil, PostgreSQL(1, pool(t, a.server)), b.Database)
 			require.Equal(t, 1, settled(t, c, a, b))
 		})
@@ -259,7 +259,7 @@ func TestFirstServices(t *testing.T) {
 		Cluster: c.name, Databases: []Database{a.Database, MariaDB(3, b.direct)}, Log: c.logger,
 		allowUnsynced: true,
 	})
-	require.ErrorContains(t, err, "it is database 2 of cluster")
+	require.ErrorContains(t, err, "registered as database 2 of cluster")
 }
 
 // TestDecisionThatMayBeLost: the decider has committed, and a person or a time-out has cut its wait

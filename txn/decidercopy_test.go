@@ -97,7 +97,7 @@ func TestDatabaseGoneForGood(t *testing.T) {
 				log.use(c)
 				c.hour = 10 * time.Millisecond
 			}, b.Database)
-			require.Eventually(t, log.has("A database never comes back"), time.Minute, 10*time.Millisecond)
+			require.Eventually(t, log.has("decision records retained for over a week"), time.Minute, 10*time.Millisecond)
 			isKnown, err := next.databases.decisionLog(2).HasRange(limited(t), sourceOf(client))
 			require.NoError(t, err)
 			require.True(t, isKnown)
@@ -124,7 +124,7 @@ func TestFirstDatabaseWithoutSchema(t *testing.T) {
 		Cluster: c.name, Databases: []Database{PostgreSQL(1, p), b.Database}, Log: c.logger,
 		allowUnsynced: true,
 	})
-	require.ErrorContains(t, err, "database 1: it has no schema paxoscommit")
+	require.ErrorContains(t, err, "database 1: no schema paxoscommit")
 }
 
 // TestDeciderWithoutTables: it comes back from a backup that is older than our tables. Services

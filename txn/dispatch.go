@@ -329,11 +329,11 @@ func (d *dispatcher) handleResult(t *txState, m, reply *core.Message, err error)
 		d.reportHeuristic(t, m, err)
 	case err != nil && t == nil: // without the ID, so that the log counts repeats in one line
 		log.Warn("recovery of a branch failed; retrying", "database", num, "err", err)
-		log.Debug("recovery job failed", "tx", link.ID(m.Tx, m.Members), "database", num, "job", m.Type)
+		log.Debug("recovery operation failed", "tx", link.ID(m.Tx, m.Members), "database", num, "operation", m.Type)
 		d.databases.health[num].noteFailedOperation()
 		return
 	case err != nil:
-		log.Warn("branch operation failed; retrying", "what", m.Type, "tx", link.ID(m.Tx, m.Members),
+		log.Warn("branch operation failed; retrying", "operation", m.Type, "tx", link.ID(m.Tx, m.Members),
 			"database", num, "err", err)
 		return
 	}
@@ -388,14 +388,14 @@ func (d *dispatcher) executeTwoPhase(op *operation, reply *core.Message) (err er
 // have found the branches of faster databases, and it does not wait for a slow one.
 func (d *dispatcher) prepare(own *branchState) error {
 	if own.closed {
-		return rm.RolledBack(errors.New("given up"))
+		return rm.RolledBack(errors.New("the branch was rolled back before the commit"))
 	}
 	timeout := min(d.config.AnswerTime, d.config.Grace)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	err := own.Prepare(ctx)
 	if own.closed = rm.IsRolledBack(err); err != nil && !own.closed && ctx.Err() != nil {
-		err = fmt.Errorf("it has not prepared within %v", timeout)
+		err = fmt.Errorf("prepare timed out after %v", timeout)
 	}
 	d.config.reachStage("prepared")
 	return err

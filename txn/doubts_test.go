@@ -96,8 +96,8 @@ func TestDoubtsOfOthers(t *testing.T) {
 	id := cluster.doubts(nil, a.Database, b.Database)[0].ID
 	swapped := []Database{PostgreSQL(2, pool(t, a.server)), PostgreSQL(1, pool(t, b.server))}
 	_, err := Doubts(limited(t), Config{Cluster: cluster.name, Databases: swapped})
-	require.ErrorContains(t, err, "database 1: it is database 2 of cluster doubtsofothers")
-	require.ErrorContains(t, err, "database 2: it is database 1 of cluster doubtsofothers")
+	require.ErrorContains(t, err, "database 1: registered as database 2 of cluster doubtsofothers")
+	require.ErrorContains(t, err, "database 2: registered as database 1 of cluster doubtsofothers")
 	require.False(t, swapped[0].(*Postgres).adapter.HasRecoveryPool(), "its sessions stay open")
 
 	ours := cluster.name
@@ -108,7 +108,7 @@ func TestDoubtsOfOthers(t *testing.T) {
 	i := slices.IndexFunc(list, func(d Doubt) bool { return d.ID == id })
 	require.Equal(t, [...]string{ours, "unknown"}, [...]string{list[i].Cluster, list[i].Outcome})
 	err = client.Finish(limited(t), id, never)
-	require.ErrorContains(t, err, "another cluster has prepared")
+	require.ErrorContains(t, err, "belongs to another cluster")
 	cluster.name = ours
 	cluster.open(nil, a.Database, b.Database)
 	require.Zero(t, settled(t, cluster, a, b))
@@ -142,7 +142,7 @@ func TestDoubtsOfSilent(t *testing.T) {
 	_, err = Doubts(limited(t), Config{
 		Cluster: "dev", Databases: []Database{MariaDB(1, db)}, AnswerTime: 50 * time.Millisecond,
 	})
-	require.ErrorContains(t, err, "database 1: no answer in 50ms")
+	require.ErrorContains(t, err, "database 1: no response in 50ms")
 }
 
 // TestForgottenWithoutServers: the last database has come back without its decisions. A person
@@ -161,7 +161,7 @@ func TestForgottenWithoutServers(t *testing.T) {
 			require.NoError(t, adapterOf(b).DeleteRange(limited(t), source, func() error { return nil }))
 			d := cluster.doubts(nil, a.Database, b.Database)[0]
 			require.Equal(t, "forgotten", d.Outcome)
-			require.Contains(t, d.Next, "see in the data of database 2 whether it is committed there")
+			require.Contains(t, d.Next, "check in the data of database 2 whether it committed there")
 			client := cluster.open(nil, a.Database, b.Database)
 			require.ErrorContains(t, client.Finish(limited(t), d.ID, never), "nobody should be asked")
 			isCommitted, err := recordHeuristic(limited(t), client.databases.decisionLog(2), tx, false) // and then this person is gone
@@ -172,7 +172,7 @@ func TestForgottenWithoutServers(t *testing.T) {
 			require.False(t, isCommitted, "the first person has decided")
 			d = cluster.doubts(nil, a.Database, b.Database)[0]
 			require.Equal(t, "aborted", d.Outcome)
-			require.Contains(t, d.Next, "a person has decided it")
+			require.Contains(t, d.Next, "heuristic decision recorded")
 			for range 2 { // the second time it is over
 				require.ErrorIs(t, client.Finish(limited(t), d.ID, never), ErrAborted)
 			}
@@ -191,11 +191,11 @@ func TestLostServers(t *testing.T) {
 	list, err := Doubts(limited(t), Config{
 		Cluster: cluster.name, Servers: cluster.addrs, Databases: []Database{a.Database, b.Database},
 	})
-	require.ErrorContains(t, err, "no server has answered", "so an empty list would prove nothing")
+	require.ErrorContains(t, err, "no server has responded", "so an empty list would prove nothing")
 	i := slices.IndexFunc(list, func(d Doubt) bool { return d.Cluster == cluster.name })
 	d := list[i]
 	require.Equal(t, "unknown", d.Outcome)
-	require.Contains(t, d.Next, "too few of them answer")
+	require.Contains(t, d.Next, "too few servers respond")
 	client := withoutServers(t).open(nil, a.Database, b.Database)
 	require.ErrorIs(t, client.Finish(limited(t), d.ID, func(d Doubt) (bool, error) {
 		require.Equal(t, d.Databases, d.Prepared)

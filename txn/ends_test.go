@@ -158,7 +158,7 @@ func TestOpenSaysWhy(t *testing.T) {
 	}
 	names := func(err error, reason string) {
 		t.Helper()
-		require.ErrorContains(t, err, "txn: no server answers: ")
+		require.ErrorContains(t, err, "txn: no server is reachable: ")
 		require.Equal(t, 3, strings.Count(err.Error(), reason), err)
 		for _, a := range cluster.addrs {
 			require.ErrorContains(t, err, a)

@@ -13,10 +13,10 @@ var ErrAborted = errors.New("txn: aborted")
 
 // ErrForgotten means that the outcome of a transaction is no longer retained, by the servers or by
 // its last resource.
-var ErrForgotten = errors.New("txn: over, and nothing remembers how it ended")
+var ErrForgotten = errors.New("txn: outcome no longer retained")
 
 // ErrClosed means that the client is closed.
-var ErrClosed = errors.New("txn: the client is closed")
+var ErrClosed = errors.New("txn: client is closed")
 
 // UnknownError means that the outcome was not known in time. The transaction still has one outcome,
 // the same in each database, which Client.Outcome returns.
@@ -31,9 +31,9 @@ type UnknownError struct {
 
 // Error names the transaction and the cause.
 func (e *UnknownError) Error() string {
-	text := "txn: the outcome is not known yet"
+	text := "txn: outcome unknown"
 	if e.ID != "" {
-		text += ": ask for " + e.ID
+		text += ": call Client.Outcome for " + e.ID
 	}
 	if e.Err != nil {
 		text += ": " + e.Err.Error()

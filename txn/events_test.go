@@ -214,7 +214,7 @@ func TestRollbackByHand(t *testing.T) {
 	err := begin(t, client, 1, 1, a, b).Commit(limited(t))
 	var lost *LostError
 	require.ErrorAs(t, err, &lost)
-	require.ErrorContains(t, err, "database 2 has lost it: a person has rolled it back by hand")
+	require.ErrorContains(t, err, "database 2 has lost its branch: an operator rolled it back")
 	stats := client.Stats()
 	require.Equal(t, [...]uint64{0, 1, 1}, [...]uint64{stats.Committed, stats.Lost, stats.ByHand})
 }
@@ -264,7 +264,7 @@ func TestRollbackByHandWhileServersAreDown(t *testing.T) {
 	require.NoError(t, err)
 	cluster.start(0)
 	cluster.start(1)
-	require.Eventually(t, log.has("rolled it back by hand"), time.Minute, 10*time.Millisecond)
+	require.Eventually(t, log.has("heuristic rollback"), time.Minute, 10*time.Millisecond)
 }
 
 // TestOrdinaryFailover: a synchronous standby takes over, and has everything. Another service is
@@ -551,7 +551,7 @@ func TestNobodyGuesses(t *testing.T) {
 	require.NoError(t, err)
 	var log logs
 	cluster.open(func(c *Config) { log.use(c) }, a.Database, PostgreSQL(2, p))
-	require.Eventually(t, log.has("it stays prepared until a server knows the outcome"), time.Minute,
+	require.Eventually(t, log.has("no server knows its outcome"), time.Minute,
 		50*time.Millisecond)
 	var n int
 	require.NoError(t, p.QueryRow(limited(t), "select count(*) from pg_prepared_xacts").Scan(&n))
@@ -651,7 +651,7 @@ func TestSlowPrepare(t *testing.T) {
 			}
 			require.ErrorIs(t, err, c.want)
 			if c.want != nil { // either this service gives up first, or another one
-				require.Regexp(t, "database 2(: it has not prepared within 3s| was still preparing)", err)
+				require.Regexp(t, "database 2(: prepare timed out after 3s| did not prepare within)", err)
 			}
 			settled(t, cluster, a, b)
 		})

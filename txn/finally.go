@@ -44,7 +44,8 @@ func (t *Tx) Finally(db Database, f func(ctx context.Context) error) error {
 	case db == nil || f == nil:
 		err = errors.New("a call of Finally needs a database and a function")
 	case isIsolated(db):
-		err = errors.New("a call of Finally has an isolation level: that is for Begin and Do")
+		err = errors.New("the database of Finally has an isolation level: pass the result of Isolated " +
+			"to Begin or Do instead")
 	case !t.has(db):
 		err = fmt.Errorf("database %d of Finally is not part of the transaction: name it in Begin or Do",
 			db.manager().Number())

@@ -214,7 +214,7 @@ func TestServerDies(t *testing.T) {
 	defer cancel()
 	err := hasty.Commit(short)
 	require.ErrorIs(t, err, ErrAborted)
-	require.ErrorContains(t, err, "no majority of the servers can be reached")
+	require.ErrorContains(t, err, "a majority of the servers is unreachable")
 	waits := make(chan error, 1)
 	go func() { waits <- late.Commit(limited(t)) }()
 	select {

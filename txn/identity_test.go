@@ -160,7 +160,7 @@ func TestCopyForStaging(t *testing.T) {
 		log.use(c)
 		c.Grace = 50 * time.Millisecond
 	}, PostgreSQL(2, p))
-	require.Eventually(t, log.has("another cluster has prepared this"), 2*time.Minute,
+	require.Eventually(t, log.has("orphaned branch of another cluster"), 2*time.Minute,
 		50*time.Millisecond)
 	require.Regexp(t, `^px1_copyforstaging\.[a-z0-9]{2}_$`, client.databases.namespace(2).PaxosPrefix())
 	var n int
@@ -239,7 +239,7 @@ func TestOneDatabaseTwice(t *testing.T) {
 			Cluster: c.name, Servers: c.addrs, Log: c.logger, allowUnsynced: true,
 			Databases: []Database{a.Database, PostgreSQL(2, pool(t, a.server))},
 		})
-		require.ErrorContains(t, err, "database 2: this service also calls it 1")
+		require.ErrorContains(t, err, "database 2: same database as number 1")
 		c.open(nil, a.Database)
 	}
 }
@@ -402,7 +402,7 @@ func TestMariaDBWithoutItsRow(t *testing.T) {
 	require.NoError(t, s.Resolve(limited(t), "px1_conform_nothing", true))
 	_, err := s.direct.Exec("delete from paxoscommit.identity")
 	require.NoError(t, err)
-	require.ErrorContains(t, s.Resolve(limited(t), "px1_conform_nothing", true), "it has lost its row")
+	require.ErrorContains(t, s.Resolve(limited(t), "px1_conform_nothing", true), "has lost its row")
 }
 
 // TestDumpOfADatabase: a dump is loaded into another database. It has the same rows, so it is taken
@@ -445,7 +445,7 @@ func TestRefusedServiceLeavesNoNumber(t *testing.T) {
 		Cluster: c.name, Log: c.logger, allowUnsynced: true,
 		Databases: []Database{PostgreSQL(1, pool(t, b.server)), PostgreSQL(2, pool(t, a.server))},
 	})
-	require.ErrorContains(t, err, "it is database 1 of cluster")
+	require.ErrorContains(t, err, "registered as database 1 of cluster")
 	c.open(nil, PostgreSQL(1, pool(t, a.server)), b.Database)
 }
 

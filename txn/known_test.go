@@ -76,7 +76,7 @@ func TestVitess16576(t *testing.T) {
 	s := newSubject(t, testdb.MariaDB, "1")
 	b := s.prepareAdd(t, "v")
 	err := s.Resolve(limited(t), "px1_conform_v", true)
-	require.ErrorContains(t, err, "another session still has it")
+	require.ErrorContains(t, err, "still attached to another session")
 	require.NoError(t, b.Resolve(limited(t), true))
 	require.NoError(t, s.Resolve(limited(t), "px1_conform_v", true))
 	s.holds(t, 1)

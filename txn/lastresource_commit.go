@@ -42,7 +42,7 @@ func newLastResourceMode(d *dispatcher) *lastResourceMode {
 
 // start registers an ID range in each database that can be a last resource.
 func (l *lastResourceMode) start(ctx context.Context) (err error) {
-	l.config.Log.Info("no servers are named: the last database of each transaction decides")
+	l.config.Log.Info("using last-resource mode, because Config.Servers is empty")
 	for num, db := range l.d.databases.managers {
 		if isCustomResource(db) {
 			continue
@@ -119,7 +119,7 @@ func (l *lastResourceMode) isBusy(tx core.TxID) bool {
 func (l *lastResourceMode) stepOnce(in *core.Input) {
 	l.out.Reset()
 	if err := l.machine.Step(in, &l.out); err != nil {
-		l.config.Log.Error("dropped", "err", err)
+		l.config.Log.Error("state machine rejected input", "err", err)
 		return
 	}
 	l.d.noteOutcomes(l.out.Decided)
@@ -168,7 +168,8 @@ func (l *lastResourceMode) execute(op *operation, reply *core.Message) error {
 	}
 	var err error
 	if reply.Val, err = log.Decision(ctx, m.Tx, true); errors.Is(err, rm.ErrUnknownRange) {
-		l.config.Log.Error("what is prepared stays so: read \"What stays prepared\" in docs/transactions/quickstart.md",
+		l.config.Log.Error("branch stays prepared: the last resource has no record of its ID range; "+
+			"see docs/operations/in-doubt.md",
 			"tx", link.ID(m.Tx, m.Members), "database", m.To.ID, "err", ErrForgotten)
 		reply.Type, err = core.MsgRowGone, nil
 	}
@@ -202,9 +203,10 @@ func (l *lastResourceMode) outcome(
 	last := lastResourceOf(participants)
 	switch {
 	case !xid.IsLastResource(tx):
-		return &UnknownError{id, errors.New("servers have decided it: name them in Config.Servers")}
+		return &UnknownError{id, errors.New("the transaction used Paxos Commit mode: set Config.Servers")}
 	case l.d.databases.managers[last] == nil:
-		return &UnknownError{id, fmt.Errorf("database %d has decided it: name it in Config.Databases",
+		return &UnknownError{id, fmt.Errorf("its last resource is database %d: add that to "+
+			"Config.Databases",
 			last)}
 	}
 	log := l.d.databases.decisionLog(last)

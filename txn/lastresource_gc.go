@@ -48,9 +48,9 @@ func (c rangeCollector) collect(ctx context.Context, num uint8) error {
 	log := c.databases.decisionLog(num)
 	stale, err := log.ExpiredRanges(ctx, c.config.Cluster, 7*24*c.config.hour, rm.NoLimit)
 	if len(stale) > 0 {
-		c.config.Log.Error("keeps old decisions for databases that no service reaches, or that were restored: "+
-			"read \"A database never comes back\" in docs/operations/runbook.md", "database", num,
-			"sources", len(stale), "for", stale[0].Participants)
+		c.config.Log.Error("decision records retained for over a week, for participants that are "+
+			"unreachable or were restored; see docs/operations/retire-database.md", "database", num,
+			"ranges", len(stale), "participants", stale[0].Participants)
 	}
 	return err
 }

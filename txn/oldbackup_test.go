@@ -122,7 +122,7 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	require.Eventually(t, func() bool {
 		held, err = cluster.prepared(b)
 		return err == nil && !slices.ContainsFunc(held, func(name string) bool {
-			return !log.says("it stays prepared until", idIn(name))
+			return !log.says("no server knows its outcome", idIn(name))
 		})
 	}, 2*time.Minute, 100*time.Millisecond, "what stays prepared is reported")
 	t.Logf("%d were prepared in the backup: %d have ended, %d stay prepared; after %v", many,

@@ -128,7 +128,7 @@ func TestMaybeLostOnlyIfNoServiceAccountsForBranch(t *testing.T) {
 			awaitRest(t, other)
 			require.Equal(t, want, other.Stats().MaybeLost)
 			require.Zero(t, other.Stats().ByHand)
-			require.Equal(t, ownerCommits, log.has("another service has reported it resolved")())
+			require.Equal(t, ownerCommits, log.has("another client has reported it resolved")())
 		})
 	}
 }

@@ -93,7 +93,7 @@ func (p *paxosMode) unreachableError(err error) error {
 	for i := range p.peers {
 		cause := p.session.peers[i].Err()
 		if cause == nil {
-			cause = fmt.Errorf("%s: no answer yet", p.config.Servers[i])
+			cause = fmt.Errorf("%s: no response yet", p.config.Servers[i])
 		}
 		if err == nil {
 			err = cause
@@ -101,7 +101,7 @@ func (p *paxosMode) unreachableError(err error) error {
 			err = fmt.Errorf("%w; %w", err, cause)
 		}
 	}
-	return fmt.Errorf("no server answers: %w", err)
+	return fmt.Errorf("no server is reachable: %w", err)
 }
 
 // knownStoreIDs is registry.servers.
@@ -228,7 +228,7 @@ func (p *paxosMode) handleHello(h *link.Hello, number int) error {
 	defer p.d.mu.Unlock()
 	s := p.sessionOf(h.Source)
 	if s.idRange != 0 && h.Source != s.idRange {
-		return errors.New("two servers have named a source of ids at the same time")
+		return errors.New("two servers have allocated an ID range for this client at the same time")
 	}
 	for i := range p.moved {
 		if address := h.Addresses[i+1]; address != "" {
@@ -266,7 +266,7 @@ func (p *paxosMode) nextID(context.Context, core.Set) (core.TxID, error) {
 	}
 	if p.seq++; p.seq == 0 {
 		p.seq-- // so that every later call fails too
-		return core.TxID{}, errors.New("txn: this client has no ids left: open a new one")
+		return core.TxID{}, errors.New("txn: the client's ID range is exhausted: open a new client")
 	}
 	p.session.active++
 	return link.TxOf(uint64(p.session.idRange)<<32 | uint64(p.seq)), nil

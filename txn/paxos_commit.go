@@ -17,7 +17,7 @@ import (
 // before it, if a client has asked for the outcome, and after it, if a recovery scan has listed a
 // branch just before it was resolved.
 
-var errQueriedEarly = errors.New("its outcome was asked for before Commit, so the servers aborted it")
+var errQueriedEarly = errors.New("its outcome was queried before Commit, so the servers aborted it")
 
 func (p *paxosMode) checkQuorum(tx core.TxID) error {
 	s := p.sessionOf(link.Source(tx))
@@ -78,7 +78,7 @@ func (p *paxosMode) step(in *core.Input) {
 		return
 	}
 	if err := p.node.Step(in, &p.out); err != nil {
-		p.config.Log.Error("dropped", "err", err)
+		p.config.Log.Error("state machine rejected input", "err", err)
 		return
 	}
 	isRetry := in.Type == core.InputTimer
@@ -131,7 +131,7 @@ func (p *paxosMode) sendVote(m *core.Message) {
 func (p *paxosMode) execute(op *operation, reply *core.Message) error {
 	err, m := p.d.executeTwoPhase(op, reply), &op.request
 	if op.own == nil && errors.Is(err, rm.ErrMaybeLostUnseen) && p.isAccountedFor(p.d.ctx, m) {
-		p.config.Log.Warn("branch is gone after a failover; another service has reported it resolved",
+		p.config.Log.Warn("branch missing after a failover; another client has reported it resolved",
 			"tx", link.ID(m.Tx, m.Members), "database", m.To.ID)
 		return nil
 	}

@@ -132,8 +132,8 @@ func (p *paxosMode) recall(found core.Message) {
 		case errors.Is(err, ErrAborted):
 			outcome.Type = core.MsgAbort
 		case err != nil:
-			p.config.Log.Error("it stays prepared until a server knows the outcome: read \"What stays "+
-				"prepared\" in docs/transactions/quickstart.md", "tx", id, "database", found.To.ID, "err", err)
+			p.config.Log.Error("branch stays prepared: no server knows its outcome; see "+
+				"docs/operations/in-doubt.md", "tx", id, "database", found.To.ID, "err", err)
 			return
 		}
 		for _, m := range []core.Message{found, outcome} {

@@ -33,7 +33,8 @@ func (p *paxosMode) followReplacements(ctx context.Context) {
 			continue
 		}
 		if err := p.renewSession(ctx, abstaining.First()); err != nil && ctx.Err() == nil {
-			p.config.Log.Warn("a server that was replaced does not help yet", "number", abstaining.First(), "err", err)
+			p.config.Log.Warn("replacement server has not joined the "+
+				"quorum yet", "server", abstaining.First(), "err", err)
 		}
 	}
 }
@@ -55,7 +56,7 @@ func (p *paxosMode) renewSession(ctx context.Context, server uint8) error {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
 	p.useSession(next)
-	p.config.Log.Info("a server that was replaced helps from now on", "number", server)
+	p.config.Log.Info("replacement server joined the quorum", "server", server)
 	return nil
 }
 
@@ -65,7 +66,7 @@ func (p *paxosMode) allocateRange(ctx context.Context, server uint8) (uint32, er
 	h.Source, h.Reaches = 0, 0 // so that the server sends no messages on this connection
 	response, err := p.dialer(int(server)).Exchange(ctx, &h)
 	if err == nil && response.Silent {
-		err = errors.New("it is silent about the ids that it gives")
+		err = errors.New("the server abstains for the ID range that it allocated")
 	}
 	if err != nil {
 		return 0, err

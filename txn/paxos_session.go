@@ -25,7 +25,7 @@ const (
 	prepareLease        = 4 * time.Second
 )
 
-var errNoQuorum = errors.New("no majority of the servers can be reached")
+var errNoQuorum = errors.New("no quorum: a majority of the servers is unreachable")
 
 // clusterSession is a client's use of one ID range in Paxos Commit mode. It has its own connection
 // to each server, which is how servers learn that the range is still active. The client opens a new
@@ -99,7 +99,7 @@ func (s *clusterSession) checkQuorum(majority int, isOld bool) error {
 	case voters >= majority:
 		return nil
 	case isOld || s.isBelowQuorum(majority):
-		return errors.New("most servers were replaced since it began, or are away: begin it again")
+		return errors.New("no quorum for this transaction (servers replaced or unreachable): retry it")
 	}
 	return errNoQuorum
 }

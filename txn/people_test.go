@@ -81,7 +81,7 @@ func TestPostgreSQLThatHidesItsLog(t *testing.T) {
 		var log logs
 		y := &subject{Database: PostgreSQL(2, p), kind: b.kind}
 		client := c.open(log.patient, a.Database, y.Database)
-		require.True(t, log.has("does not tell where its log is")())
+		require.True(t, log.has("WAL position unavailable")())
 		require.NoError(t, begin(t, client, 1, 1, a, y).Commit(limited(t)))
 		b.holds(t, -i-1)
 		require.NoError(t, client.Close(limited(t)))
@@ -98,7 +98,7 @@ func TestTableWithoutTransactions(t *testing.T) {
 	}
 	var log logs
 	client := withoutServers(t).open(log.patient, a.Database, b.Database)
-	const said = "keeps what was rolled back"
+	const said = "rollback left changes"
 	for i, end := range []func(*Tx){
 		func(tx *Tx) { tx.Rollback() },
 		func(tx *Tx) {
@@ -172,7 +172,7 @@ func TestDatabaseIsDownAtTheStart(t *testing.T) {
 					})
 				}
 				require.NoError(t, move(a))
-				require.ErrorContains(t, move(a, y), "database 2 is down since this service has started")
+				require.ErrorContains(t, move(a, y), "database 2 has been unavailable since Open")
 				lead(b.server.Address())
 				require.Eventually(t, func() bool { return move(a, y) == nil }, time.Minute, time.Millisecond)
 				a.holds(t, 2)

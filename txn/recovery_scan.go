@@ -118,8 +118,8 @@ func (s *scanner) scan(ctx context.Context) (hasBacklog bool, err error) {
 func (s *scanner) recoverBranch(text string) {
 	x, ok := s.databases.parseXID(text)
 	if !ok || x.Database != s.num {
-		s.config.Log.Error("prepared under a name that cannot be: finish it by hand", "database", s.num,
-			"name", text)
+		s.config.Log.Error("prepared branch has a malformed XID; resolve it with SQL", "database", s.num,
+			"xid", text)
 		return
 	}
 	s.config.Log.Debug("recovering in-doubt branch", "database", s.num, "tx", x.ID())
@@ -187,9 +187,8 @@ func (s *scanner) logForeign(ctx context.Context) error {
 	xids, err := db.Recover(ctx, 20*s.config.Grace, xid.PaxosPrefix, xid.LastResourcePrefix)
 	for _, text := range xids {
 		if !rm.HasAnyPrefix(text, s.databases.recoveryPrefixes(s.num)) {
-			s.config.Log.Warn("another cluster has prepared this, and does not finish it. It may be committed in "+
-				"another database, so do not roll it back before you have read \"What stays prepared\" in "+
-				"docs/transactions/quickstart.md", "database", s.num, "name", text)
+			s.config.Log.Warn("orphaned branch of another cluster; its transaction may be committed, so "+
+				"read docs/operations/in-doubt.md before you roll it back", "database", s.num, "xid", text)
 		}
 	}
 	return err

@@ -69,7 +69,7 @@ func (r *registry) isUp(num uint8) bool { return r.managers[num] != nil && r.dow
 func (r *registry) checkUp(set core.Set) error {
 	for s := set; s != 0; s &= s - 1 {
 		if err := r.downError(s.First()); err != nil {
-			return fmt.Errorf("database %d is down since this service has started: %w", s.First(), err)
+			return fmt.Errorf("database %d has been unavailable since Open: %w", s.First(), err)
 		}
 	}
 	return nil
@@ -164,7 +164,7 @@ func (r *registry) admitAll(ctx context.Context) error {
 		return errors.Join(down...)
 	}
 	for _, num := range slices.Sorted(maps.Keys(r.down)) {
-		r.config.Log.Error("a database is down: transactions that need it fail until it is back",
+		r.config.Log.Error("database unavailable; transactions that need it fail until it is back",
 			"database", num, "err", r.down[num])
 	}
 	return nil
@@ -183,7 +183,7 @@ func (r *registry) admitLate(ctx context.Context, num uint8) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.down, num)
-	r.config.Log.Info("a database is back", "database", num)
+	r.config.Log.Info("database available again", "database", num)
 	return nil
 }
 
@@ -330,8 +330,8 @@ func (r *registry) register(ctx context.Context, num uint8) error {
 		return err
 	})
 	if err == nil && hasSuffix && now.Own.Suffix != suffix {
-		err = fmt.Errorf("it knows this cluster by the mark %q now, and not by %q: start this service "+
-			"again", now.Own.Suffix, suffix)
+		err = fmt.Errorf("this cluster's XID suffix (paxoscommit.clusters.mark) is now %q, not %q: "+
+			"restart this service", now.Own.Suffix, suffix)
 	}
 
 	r.mu.Lock()
@@ -339,8 +339,8 @@ func (r *registry) register(ctx context.Context, num uint8) error {
 	switch {
 	case errors.As(err, new(*catalog.NoSchemaError)):
 		r.noSchema = r.noSchema.With(num)
-		r.config.Log.Warn("it stays unnoticed if this database gets another number in another service, or if "+
-			"another cluster of this name uses it", "database", num, "err", err)
+		r.config.Log.Warn("running without a catalog: a wrong database number, or a second cluster of "+
+			"this name, will not be detected", "database", num, "err", err)
 		return nil
 	case err != nil:
 		return r.explainDuplicate(num, now.DatabaseID, err)
@@ -357,8 +357,8 @@ func (r *registry) register(ctx context.Context, num uint8) error {
 func (r *registry) explainDuplicate(num uint8, ids string, err error) error {
 	for other := range r.managers {
 		if other != num && r.ids[other] == ids && errors.As(err, new(*catalog.WrongNumberError)) {
-			return fmt.Errorf("this service also calls it %d: want one number and one pool for a "+
-				"database, and for all databases of one MariaDB server", other)
+			return fmt.Errorf("same database as number %d: want one number and one pool for a database, "+
+				"and for all databases of one MariaDB server", other)
 		}
 	}
 	return err

@@ -213,7 +213,7 @@ func restoreUnderLoad(t *testing.T, later, keep int) {
 	cluster.open(log.use, a, b)
 	require.Eventually(t, func() bool {
 		n, _ := a.left(backup)
-		return n == 0 || keep > 0 && log.count("it stays prepared until") >= many
+		return n == 0 || keep > 0 && log.count("no server knows its outcome") >= many
 	}, time.Minute, 10*time.Millisecond)
 	n, wrong := a.left(backup)
 	require.Empty(t, wrong, "half of each is lost")

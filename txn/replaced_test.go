@@ -130,7 +130,7 @@ func TestMostServersAreNew(t *testing.T) {
 		client.paxos.session.abstaining = core.SetOf(1, 2)
 	})
 	require.ErrorIs(t, err, ErrAborted)
-	require.ErrorContains(t, err, "most servers were replaced")
+	require.ErrorContains(t, err, "servers replaced or unreachable")
 	require.Eventually(t, func() bool { return run(func() {}) == nil }, time.Minute, time.Second)
 }
 
@@ -199,7 +199,7 @@ func TestOldIdsDoNotWait(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond)
 	err = tx.Commit(limited(t))
 	require.ErrorIs(t, err, ErrAborted)
-	require.ErrorContains(t, err, "begin it again")
+	require.ErrorContains(t, err, "retry it")
 	require.Eventually(t, func() bool {
 		client.dispatcher.mu.Lock()
 		defer client.dispatcher.mu.Unlock()

@@ -143,7 +143,7 @@ func (c *Client) Finish(
 			return outcome
 		}
 		if !sleep(ctx, 200*time.Millisecond) {
-			return fmt.Errorf("txn: it is not over in time: %w", errors.Join(ctx.Err(), err))
+			return fmt.Errorf("txn: branches are still unresolved: %w", errors.Join(ctx.Err(), err))
 		}
 	}
 }
@@ -159,7 +159,8 @@ func completeHeuristically(
 ) error {
 	for s := found.Participants; s != 0; s &= s - 1 {
 		if databases.managers[s.First()] == nil {
-			return fmt.Errorf("txn: database %d takes part, and may have committed it: name it too",
+			return fmt.Errorf("txn: database %d is a participant, and may have committed its branch: add "+
+				"it to the databases",
 				s.First())
 		}
 	}
@@ -175,17 +176,17 @@ func completeHeuristically(
 	for num := uint8(core.MaxRMs); num > 0 && err == nil; num-- {
 		if log, ok := databases.managers[num].(rm.DecisionLog); ok && found.Participants.Has(num) {
 			if commit, err = recordHeuristic(ctx, log, found.Tx, commit); err != nil {
-				err = fmt.Errorf("txn: database %d does not write the decision down: %w", num, err)
+				err = fmt.Errorf("txn: database %d cannot record the heuristic decision: %w", num, err)
 			}
 		}
 	}
 	if err != nil {
 		return err
 	}
-	databases.config.Log.Warn("a person ends what nothing remembers", "tx", found.ID(), "commit", commit)
+	databases.config.Log.Warn("heuristic completion by an operator", "tx", found.ID(), "commit", commit)
 	for num, text := range found.XIDs {
 		if err = databases.managers[num].Resolve(ctx, text, commit); err != nil {
-			return fmt.Errorf("txn: database %d has not finished it, try again: %w", num, err)
+			return fmt.Errorf("txn: database %d has not resolved its branch; try again: %w", num, err)
 		}
 	}
 	if !commit {

@@ -24,7 +24,7 @@ func isRetired(m rm.Manager) bool {
 	return ok
 }
 
-var errRetired = errors.New("it is retired")
+var errRetired = errors.New("retired: it cannot participate in new transactions")
 
 func (r retired) manager() rm.Manager { return r }
 

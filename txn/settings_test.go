@@ -88,13 +88,13 @@ func TestWrongPools(t *testing.T) {
 		db   Database
 		want string
 	}{
-		{nil, "or its pool, is nil"},
-		{PostgreSQL(1, nil), "or its pool, is nil"},
-		{PostgreSQLDB(1, nil), "or its pool, is nil"},
-		{MariaDB(1, nil), "or its pool, is nil"},
-		{MariaDB(1, pg.direct), "database 1: its pool leads to a PostgreSQL: want txn.PostgreSQLDB"},
-		{MariaDB(1, libPQ), "database 1: its pool leads to a PostgreSQL"},
-		{PostgreSQLDB(1, maria.direct), "database 1: its driver has sessions of type *mysql.mysqlConn"},
+		{nil, "or one with a nil pool"},
+		{PostgreSQL(1, nil), "or one with a nil pool"},
+		{PostgreSQLDB(1, nil), "or one with a nil pool"},
+		{MariaDB(1, nil), "or one with a nil pool"},
+		{MariaDB(1, pg.direct), "database 1: the pool is connected to PostgreSQL: want txn.PostgreSQLDB"},
+		{MariaDB(1, libPQ), "database 1: the pool is connected to PostgreSQL"},
+		{PostgreSQLDB(1, maria.direct), "database 1: the driver's connections have type *mysql.mysqlConn"},
 		{LibPQ[*pq.Error](1, libPQ, nil), "want txn.LibPQ(1, db, pq.SetNoticeHandler)"},
 	} {
 		config := Config{Cluster: "pools", Databases: []Database{c.db}}

@@ -42,11 +42,12 @@ type Registration struct {
 
 var (
 	// ErrOtherDatabase means that a database lacks the ID that this client read from it earlier.
-	ErrOtherDatabase = errors.New("this is another database, or it has lost its row")
+	ErrOtherDatabase = errors.New("database ID mismatch: the address leads to another database, or " +
+		"paxoscommit.identity has lost its row")
 
 	// ErrNoQuorum means that too few servers have responded to tell whether a cluster is new.
-	ErrNoQuorum = errors.New("the database does not know these servers, and a majority has not " +
-		"answered yet")
+	ErrNoQuorum = errors.New("these servers are not registered in the database, and no majority of " +
+		"them has responded yet")
 )
 
 // NoSchemaError means that the schema paxoscommit is missing and the user may not create it. In
@@ -54,19 +55,19 @@ var (
 type NoSchemaError struct{ Remedy string }
 
 func (e *NoSchemaError) Error() string {
-	return "it has no schema paxoscommit that this service may use, or make: have an administrator " +
-		"run once: " + e.Remedy + ". Then start the services again. " +
-		"For a migration tool, txn/schema has the DDL"
+	return "no schema paxoscommit that this user may use or create: have an administrator " +
+		"run once: " + e.Remedy + ". Then restart the services. For a migration tool, txn/schema " +
+		"has the DDL"
 }
 
 // WrongNumberError means that the database is registered under another number.
 type WrongNumberError struct{ error }
 
 func wrongNumber(cluster string, r Registration, number int) error {
-	return &WrongNumberError{fmt.Errorf("it is database %d of cluster %q, and this service calls it "+
-		"%d: give it the number that it has in all other services. If nothing is prepared, and %[3]d "+
-		"is right from now on: update paxoscommit.clusters set number = %[3]d where "+
-		"cluster = '%[2]s' and mark = '%[4]s'", r.Number, cluster, number, r.Suffix)}
+	return &WrongNumberError{fmt.Errorf("registered as database %d of cluster %q, but configured "+
+		"as %d: give it the number that it has in all other services. To renumber it while no branch "+
+		"is prepared: update paxoscommit.clusters set number = %[3]d where cluster = '%[2]s' and mark "+
+		"= '%[4]s'", r.Number, cluster, number, r.Suffix)}
 }
 
 // Add adds a row that was read. It skips number 0, which the outer join returns if there is none.
@@ -85,7 +86,7 @@ func (c *Catalog) Identify(name, id string) error {
 	case c.DatabaseID == "":
 		c.Name, c.DatabaseID, c.Dirty = name, id, true
 	case id != "" && strings.Fields(c.DatabaseID)[0] != strings.Fields(id)[0]:
-		return fmt.Errorf("this is another database than before: %s, and not %s", c.Name, name)
+		return fmt.Errorf("the address leads to another database than before: %s, not %s", c.Name, name)
 	}
 	return nil
 }
@@ -151,6 +152,6 @@ func (c *Catalog) chooseSuffix(cluster string) error {
 		n := (first + i) % all
 		c.Own.Suffix = string([]byte{digits[n/len(digits)], digits[n%len(digits)]})
 	}
-	return fmt.Errorf("too many clusters are called %q: remove the old ones from "+
-		"paxoscommit.clusters, by their column since", cluster)
+	return fmt.Errorf("too many clusters are named %q: delete the old ones from "+
+		"paxoscommit.clusters, by the column since", cluster)
 }

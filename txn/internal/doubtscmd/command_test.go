@@ -68,7 +68,7 @@ func TestFinishAndRetire(t *testing.T) {
 	require.Equal(t, "nothing is in doubt\n", doubts(t, exitDone, "", list...))
 	down := hangsUp(t)
 	text := doubts(t, exitUnknown, "", append(list, "--servers", down)...)
-	require.Contains(t, text, "no server has answered: "+down)
+	require.Contains(t, text, "no server has responded: "+down)
 
 	do("begin", "create table a (n int)", "prepare transaction 'pd1_dev_800000000010001_3_1'")
 	text = doubts(t, exitDoubts, "", list...)
@@ -87,7 +87,7 @@ func TestFinishAndRetire(t *testing.T) {
 	require.Contains(t, doubts(t, exitUsage, "", append(list, "retire", "2")...),
 		"database 2 responds")
 	require.NoError(t, os.WriteFile(file, []byte("1 "+s.URL()), 0o600))
-	require.Contains(t, doubts(t, exitDoubts, "", list...), "database 2 decides it")
+	require.Contains(t, doubts(t, exitDoubts, "", list...), "its last resource, database 2")
 	text = doubts(t, exitDone, "2\nrollback\n", append(list, "retire", "2")...)
 	require.Contains(t, text, "database 1: prepared\n  database 2: lost; it may have")
 	require.Contains(t, text, "\nCommit if a caller may have been told that it committed.\n")

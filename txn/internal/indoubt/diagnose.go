@@ -77,14 +77,15 @@ func (s *Scan) Diagnose(ctx context.Context, c *Candidate) Report {
 
 func (s *Scan) outcome(ctx context.Context, c *Candidate) (outcome link.Became, next string) {
 	if !c.isOurs {
-		return link.BecameUnknown, "it is of cluster " + c.cluster + ": ask with its name and servers"
+		return link.BecameUnknown, "belongs to cluster " + c.cluster + ": list it with that cluster's " +
+			"name and servers"
 	}
 	finish := "doubts finish " + c.ID()
 	outcome, isHeuristic, err := s.DecisionRecord(ctx, c)
 	switch {
 	case err != nil:
 	case isHeuristic:
-		return outcome, "a person has decided it, and not finished: " + finish
+		return outcome, "heuristic decision recorded, but not applied everywhere: run " + finish
 	case outcome != "":
 	case xid.IsLastResource(c.Tx):
 		outcome, err = s.outcomeWithoutRecord(ctx, c)
@@ -93,18 +94,18 @@ func (s *Scan) outcome(ctx context.Context, c *Candidate) (outcome link.Became, 
 	}
 	switch outcome {
 	case link.BecameCommitted:
-		next = "a running service commits it in database " + s.describePending(c)
+		next = "recovery commits it in database " + s.describePending(c)
 	case link.BecameAborted:
-		next = "a running service rolls it back in database " + s.describePending(c)
+		next = "recovery rolls it back in database " + s.describePending(c)
 	case link.BecameOpen:
-		if next = "a running service ends it"; !xid.IsLastResource(c.Tx) && !s.hasQuorum() {
-			next = "it is decided when a majority of the servers runs"
+		if next = "recovery decides it, once a service is running"; !xid.IsLastResource(c.Tx) && !s.hasQuorum() {
+			next = "it is decided once the servers have a quorum"
 		}
 	case link.BecameForgotten:
-		next = "nothing remembers it, and no database has committed it: roll it back with " + finish
+		next = "outcome no longer retained, and no participant has committed: roll it back with " + finish
 		if missing := c.Participants &^ c.prepared(); missing != 0 {
-			next = fmt.Sprintf("nothing remembers it: see in the data of database %s whether it is "+
-				"committed there, and then type %s", join(missing), finish)
+			next = fmt.Sprintf("outcome no longer retained: check in the data of database %s whether it "+
+				"committed there, then run %s", join(missing), finish)
 		}
 	default:
 		outcome, next = link.BecameUnknown, err.Error()
@@ -134,7 +135,7 @@ func (s *Scan) describePending(c *Candidate) string {
 	pending := s.mayBePending(c)
 	for set := pending; set != 0; set &= set - 1 {
 		if s.down[set.First()] != nil {
-			return join(pending) + ", when that answers again"
+			return join(pending) + ", once that is reachable"
 		}
 	}
 	return join(pending)
@@ -180,7 +181,7 @@ func (s *Scan) hasRange(ctx context.Context, num uint8, tx core.TxID) (bool, err
 func (s *Scan) outcomeWithoutRecord(ctx context.Context, c *Candidate) (link.Became, error) {
 	last := lastresource.Decider(c.Participants).ID
 	if !s.isVisible(last) {
-		return "", fmt.Errorf("database %d decides it, and has not answered", last)
+		return "", fmt.Errorf("its last resource, database %d, has not responded", last)
 	}
 	switch hasRange, err := s.hasRange(ctx, last, c.Tx); {
 	case err != nil:
@@ -197,7 +198,7 @@ func (s *Scan) outcomeAtServers(ctx context.Context, c *Candidate) (link.Became,
 		return link.Became(c.open.Outcome), nil
 	}
 	if len(s.servers) == 0 {
-		return "", errors.New("servers decide it: name them")
+		return "", errors.New("it uses Paxos Commit mode: specify the servers")
 	}
 	responses, _ := s.askServers(ctx, c.ID())
 	return combine(responses)
@@ -222,13 +223,13 @@ func combine(responses []*link.Status) (link.Became, error) {
 		outcome == link.BecameForgotten:
 		return outcome, nil
 	case !canDecide && abstaining != 0:
-		return "", fmt.Errorf("it began before server %s was replaced, and too few others answer: "+
-			"read \"A disk is lost\" in docs/operations/runbook.md", join(abstaining))
+		return "", fmt.Errorf("it began before server %s was replaced, and too few other servers "+
+			"respond: see docs/operations/replace-server.md", join(abstaining))
 	// A majority that has not heard of a transaction decides it as soon as a client asks.
 	case outcome != link.BecameUnknown, canDecide && !slices.Contains(outcomes, link.BecameForgotten):
 		return link.BecameOpen, nil
 	}
-	return "", errors.New("the servers decide it, and too few of them answer")
+	return "", errors.New("it uses Paxos Commit mode, and too few servers respond")
 }
 
 func numbers(set core.Set) []int {

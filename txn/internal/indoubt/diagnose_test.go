@@ -25,7 +25,7 @@ func TestTooFewServersProveNothing(t *testing.T) {
 	ready, waits := &link.Status{Ready: true}, &link.Status{Why: "it waits for others"}
 	gone := errors.New("connection refused")
 	v := Scan{servers: []*link.Status{ready, nil, waits}, serverErrs: []error{nil, gone, nil}}
-	require.EqualError(t, v.QuorumError(), "txn: too few servers take part; "+
+	require.EqualError(t, v.QuorumError(), "txn: the servers have no quorum; "+
 		"server 2: connection refused; server 3: it waits for others")
 	v.servers[2] = ready
 	require.NoError(t, v.QuorumError())
@@ -47,8 +47,8 @@ func TestAnswersOfServers(t *testing.T) {
 		{[]*link.Status{unheard, unheard, unheard}, link.BecameOpen, ""},
 		{[]*link.Status{nil, unheard, unheard}, link.BecameOpen, ""},
 		{[]*link.Status{nil, nil, open}, link.BecameOpen, ""},
-		{[]*link.Status{nil, nil, unheard}, "", "too few of them answer"},
-		{[]*link.Status{nil, forgotten, unheard}, "", "too few of them answer"},
+		{[]*link.Status{nil, nil, unheard}, "", "too few servers respond"},
+		{[]*link.Status{nil, forgotten, unheard}, "", "too few servers respond"},
 		{[]*link.Status{forgotten, unheard, replaced}, link.BecameForgotten, ""},
 		{[]*link.Status{open, open, replaced}, link.BecameOpen, ""},
 		{[]*link.Status{open, nil, replaced}, "", "before server 3 was replaced"},

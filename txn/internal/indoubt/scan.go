@@ -102,7 +102,7 @@ func (s *Scan) Find(ctx context.Context, tx core.TxID, participants core.Set) (*
 	}
 	for _, c := range s.candidates {
 		if c.Tx == tx && c.Participants == participants && !c.isOurs {
-			return nil, fmt.Errorf("txn: another cluster has prepared %s: %s", c.ID(), c.cluster)
+			return nil, fmt.Errorf("txn: transaction %s belongs to another cluster: %s", c.ID(), c.cluster)
 		}
 	}
 	return s.candidate(s.options.Cluster, true, tx, participants), nil
@@ -196,9 +196,9 @@ func (s *Scan) QuorumError() error {
 	case len(s.servers) == 0 || s.hasQuorum():
 		return nil
 	case !slices.ContainsFunc(s.servers, hasResponded):
-		return fmt.Errorf("txn: no server has answered: %w", s.serverErrs[0])
+		return fmt.Errorf("txn: no server has responded: %w", s.serverErrs[0])
 	}
-	err := errors.New("txn: too few servers take part")
+	err := errors.New("txn: the servers have no quorum")
 	for i, st := range s.servers {
 		switch {
 		case st == nil:
@@ -246,7 +246,7 @@ func (s *Scan) scanOnce(ctx context.Context) error {
 			defer cancel()
 			err := s.scanDatabase(ctx, num)
 			if err != nil && ctx.Err() != nil {
-				err = fmt.Errorf("no answer in %v: %w", s.options.Timeout, err)
+				err = fmt.Errorf("no response in %v: %w", s.options.Timeout, err)
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -311,7 +311,7 @@ func (s *Scan) scanDatabase(ctx context.Context, num uint8) error {
 		cluster, isOurs := x.Cluster, s.isOurs(x.Cluster, registrations, b.XID)
 		if isOurs {
 			if cluster = s.options.Cluster; x.Database != num {
-				return fmt.Errorf("it holds %s, so it is database %d of cluster %s", b.XID, x.Database,
+				return fmt.Errorf("holds branch %s, so it is database %d of cluster %s", b.XID, x.Database,
 					cluster)
 			}
 		}
@@ -329,7 +329,7 @@ func (s *Scan) registrations(ctx context.Context, num uint8) ([]catalog.Registra
 	all, err := peek(ctx, s, num, rm.Inspector.PeekRegistrations, s.options.Cluster)
 	for _, r := range all {
 		if r.Number != int(num) && s.matchesServers(r) {
-			return nil, fmt.Errorf("it is database %d of cluster %s", r.Number, s.options.Cluster)
+			return nil, fmt.Errorf("registered as database %d of cluster %s", r.Number, s.options.Cluster)
 		}
 	}
 	return all, err

@@ -249,7 +249,7 @@ func (t *Branch) Rollback(ctx context.Context) error {
 	}
 	if !t.begun {
 		t.Discard()
-		return errors.New("the name may be in use")
+		return errors.New("XA START has failed, so the XID may be in use")
 	}
 	_ = t.end(ctx) // an error if a statement has failed, or the work has ended already
 	if err := t.db.xaRollback(ctx, t.conn, t.xid); err != nil {
@@ -307,8 +307,8 @@ func (m *Manager) xaRollback(ctx context.Context, conn *sql.Conn, name string) e
 		var level, message string
 		var number uint16
 		if rows.Scan(&level, &number, &message) == nil && number == notRolledBack {
-			m.log.Error("a table without transactions, such as one of MyISAM, keeps what was rolled back",
-				"database", m.Num, "name", name, "warning", message)
+			m.log.Error("rollback left changes in a non-transactional table, such as MyISAM",
+				"database", m.Num, "xid", name, "warning", message)
 		}
 	}
 	return nil

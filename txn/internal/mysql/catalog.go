@@ -75,7 +75,7 @@ func writeCatalog(
 	var got sql.NullInt64
 	err = conn.QueryRowContext(ctx, "select get_lock('paxoscommit', 10)").Scan(&got)
 	if err == nil && got.Int64 != 1 {
-		err = errors.New("another service keeps the lock paxoscommit")
+		err = errors.New("timed out waiting for the lock paxoscommit, which another client holds")
 	}
 	if err != nil {
 		return r, err

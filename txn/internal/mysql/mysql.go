@@ -84,7 +84,7 @@ func initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
 		Scan(&autocommit, &readOnly)
 	switch {
 	case errors.As(err, new(interface{ SQLState() string })):
-		return errors.New("its pool leads to a PostgreSQL: want txn.PostgreSQLDB or txn.LibPQ")
+		return errors.New("the pool is connected to PostgreSQL: want txn.PostgreSQLDB or txn.LibPQ")
 	case err != nil:
 		return err
 	case isOn(readOnly):

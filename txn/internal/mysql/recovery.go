@@ -77,7 +77,7 @@ func xaRecover(ctx context.Context, conn *sql.Conn) (names []string, err error) 
 // (mutant maria-unknown-is-done), and XA_RBROLLBACK if the branch changed nothing.
 func (m *Manager) Resolve(ctx context.Context, xid string, commit bool) error {
 	if m.isDetaching(xid) {
-		return errors.New("the session that has begun it is just ending")
+		return errors.New("the branch is still being detached from its session")
 	}
 	return m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
 		_, err := conn.ExecContext(ctx, resolveSQL(commit)+xid+"'")
@@ -89,7 +89,7 @@ func (m *Manager) Resolve(ctx context.Context, xid string, commit bool) error {
 			return listErr
 		}
 		if slices.Contains(names, xid) {
-			return fmt.Errorf("another session still has it: %w", err)
+			return fmt.Errorf("the branch is still attached to another session: %w", err)
 		}
 		return m.barrier(ctx, conn)
 	})

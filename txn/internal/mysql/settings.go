@@ -88,7 +88,7 @@ func (m *Manager) checkLockWait(ctx context.Context, q rowQuerier, role rm.Role)
 	return err
 }
 
-var errReadOnly = errors.New("this MariaDB is read-only: want the primary")
+var errReadOnly = errors.New("the server is read-only: want the primary")
 
 // checkUsable returns an error if the version or the settings rule a server out. The settings are 0
 // or 1, but since MariaDB 12.0 read_only is OFF or another word.
@@ -100,8 +100,8 @@ func checkUsable(version, readOnly, binLog string) error {
 	n, _ := fmt.Sscanf(version, "%d.%d.%d", &v[0], &v[1], &v[2])
 	isMySQL := n == 3 && !strings.Contains(version, "MariaDB")
 	if isMySQL && slices.Compare(v[:], []int{8, 0, 30}) < 0 && isOn(binLog) {
-		return fmt.Errorf("MySQL %s with a binary log forgets what it has prepared when it is killed: "+
-			"want 8.0.30 or later, or the setting skip-log-bin", version)
+		return fmt.Errorf("MySQL %s with a binary log loses prepared branches in a crash: want 8.0.30 "+
+			"or later, or the setting skip-log-bin", version)
 	}
 	return nil
 }

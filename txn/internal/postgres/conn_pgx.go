@@ -97,7 +97,7 @@ func (s pgxConn) exchange(
 	}
 	s.close()
 	if err == nil { // not with %w: pgx calls it safe to retry, because it knows of no query
-		err = fmt.Errorf("no answer: %v", broken) //nolint:errorlint // see above
+		err = fmt.Errorf("no response: %v", broken) //nolint:errorlint // see above
 	}
 	return a, err
 }

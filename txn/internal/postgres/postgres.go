@@ -96,9 +96,9 @@ func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (st
 	case err != nil:
 		return "", err
 	case a.row()[0] == "0" && role.Prepares:
-		return "", errors.New("PostgreSQL prepares nothing while max_prepared_transactions is 0: " +
-			"set it to at least max_connections, and restart PostgreSQL. Without servers the database " +
-			"with the highest number need not prepare")
+		return "", errors.New("max_prepared_transactions is 0, so PostgreSQL cannot prepare: set it " +
+			"to at least max_connections, and restart PostgreSQL. In last-resource mode the " +
+			"highest-numbered database does not need it")
 	}
 	if a.row()[1] != "on" {
 		if err = role.RejectUnsynced(log, p.Num, "fsync = on"); err != nil {
@@ -106,8 +106,8 @@ func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (st
 		}
 	}
 	if err = p.ReadPosition(ctx); hadNoEffect(err) {
-		log.Warn("this PostgreSQL does not tell where its log is, so a failover that loses what "+
-			"was prepared stays unnoticed", "err", err)
+		log.Warn("WAL position unavailable: a failover that loses a prepared branch will not be "+
+			"detected", "err", err)
 		p.positionSQL = noPositionSQL
 		err = p.ReadPosition(ctx)
 	}
@@ -118,7 +118,7 @@ func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (st
 // earlier timeline means that the database was restored.
 const oldPrimaryWindow = time.Minute
 
-var ErrOldPrimary = errors.New("this session leads to a PostgreSQL that has been replaced")
+var ErrOldPrimary = errors.New("connected to an old primary: another server has been promoted")
 
 // ReadPosition reads and records the current WAL position.
 func (p *Manager) ReadPosition(ctx context.Context) error {

@@ -109,7 +109,7 @@ func (p *Manager) resolveAsOwner(
 		return err
 	}
 	if len(a.rows) == 0 {
-		return errors.New("another service has just finished it")
+		return errors.New("another client has just resolved the branch")
 	}
 	role := roleSwitch{"set role " + quote(a.row()[0]), "set role " + quote(a.row()[1])}
 	return p.Resolver.Resolve(ctx, connProbe{p, s, role}, gid, commit, preparedAt)

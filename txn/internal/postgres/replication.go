@@ -18,7 +18,7 @@ import (
 // wait. Then COMMIT PREPARED returns success with a warning, or another session sees the effect
 // (mutants pg-unreplicated-is-done and pg-warning-ignored).
 
-var ErrStandbyUnavailable = errors.New("a synchronous standby is away")
+var ErrStandbyUnavailable = errors.New("a synchronous standby is unavailable")
 
 // barrier returns when the synchronous standbys have everything that was written before the call.
 // It returns the current WAL position and, if xactID is not empty, the status of that transaction.

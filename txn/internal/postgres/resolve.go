@@ -132,7 +132,7 @@ func (p *Resolver) Resolve(
 	case err != nil || !commit:
 		return err
 	case !isGone && preparedAt.mayHaveLost(now):
-		return errors.New("it has failed over just now")
+		return errors.New("the database has just failed over")
 	case !isGone:
 		return nil
 	case preparedAt == (WALPosition{}) && p.mayHaveLostWrites(now):
@@ -180,7 +180,7 @@ func (p *Resolver) afterDelay(gid string, rec prepareRecord, delay time.Duration
 		p.store(gid, rec)
 	}
 	if time.Since(rec.missed) < delay {
-		return errors.New("it has failed over, and another service may have committed there")
+		return errors.New("the branch is missing after a failover; another client may have committed it")
 	}
 	return verdict
 }

@@ -121,10 +121,10 @@ func (p *SQLManager) unwrap(conn *sql.Conn, done func(isClosed bool)) (s driverC
 			x := inner.Conn()
 			s = pgxConn{x, func() { done(x.IsClosed()) }}
 		case name != "*pq.conn":
-			return fmt.Errorf("its driver has sessions of type %s: want those of pgx/v5/stdlib or lib/pq",
+			return fmt.Errorf("the driver's connections have type %s: want pgx/v5/stdlib or lib/pq",
 				name)
 		case p.listen == nil:
-			return fmt.Errorf("its driver is lib/pq: want txn.LibPQ(%d, db, pq.SetNoticeHandler)", p.Num)
+			return fmt.Errorf("the driver is lib/pq: want txn.LibPQ(%d, db, pq.SetNoticeHandler)", p.Num)
 		default:
 			s = &pqConn{pool: p, conn: conn, driver: c.(driver.Conn), done: done}
 		}

@@ -46,7 +46,7 @@ const (
 )
 
 // ErrStandby means that the server is a standby, which does not list prepared transactions.
-var ErrStandby = errors.New("this PostgreSQL is a standby")
+var ErrStandby = errors.New("the server is a standby: want the primary")
 
 func parsePosition(text string) (m WALPosition, err error) {
 	switch text {

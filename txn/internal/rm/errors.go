@@ -9,11 +9,12 @@ import (
 // Reasons why a branch cannot commit.
 var (
 	// ErrStatementFailed means that a statement of the application has failed.
-	ErrStatementFailed = errors.New("a statement has failed before")
+	ErrStatementFailed = errors.New("an earlier statement has failed")
 
 	// ErrEndedByStatement means that the application's own COMMIT or ROLLBACK has ended the branch.
 	// Only the data in that database shows what has committed.
-	ErrEndedByStatement = errors.New("a statement was a COMMIT or ROLLBACK: look at the data there")
+	ErrEndedByStatement = errors.New("a COMMIT or ROLLBACK statement has ended the branch: check " +
+		"the data in that database")
 
 	// ErrLockTimeout means that the limit of LockLimiter has expired.
 	ErrLockTimeout = errors.New("lock wait exceeded Config.LockTimeout")
@@ -30,30 +31,32 @@ var ErrBranchEnd = errors.New("txn: Commit and Rollback are methods of the whole
 // "database 2 ..." of a txn.LostError.
 var (
 	// ErrMaybeLost is a heuristic hazard: a failover or a restore may have lost the branch.
-	ErrMaybeLost = errors.New("may have lost it in a failover or a restore: " +
-		"check the data there before you repair it")
+	ErrMaybeLost = errors.New("may have lost its branch in a failover or a restore: check the data " +
+		"there before you repair it")
 
 	// ErrMaybeLostUnseen is ErrMaybeLost from a client that has never seen the branch prepared.
-	ErrMaybeLostUnseen = fmt.Errorf("%w (this service has never seen the branch)", ErrMaybeLost)
+	ErrMaybeLostUnseen = fmt.Errorf("%w (this client has never seen the branch)", ErrMaybeLost)
 
 	// ErrHeuristicRollback means that an operator has rolled back a branch that was to commit.
-	ErrHeuristicRollback = errors.New("has lost it: a person has rolled it back by hand")
+	ErrHeuristicRollback = errors.New("has lost its branch: an operator rolled it back (heuristic " +
+		"rollback)")
 
 	// ErrHeuristicCommit means that an operator has committed a branch that was to roll back.
-	ErrHeuristicCommit = errors.New("a person has committed it by hand")
+	ErrHeuristicCommit = errors.New("an operator committed the branch (heuristic commit)")
 
 	// ErrFateUnknown makes a client retry while it is too new to know of an earlier failover.
-	ErrFateUnknown = errors.New("the branch is gone; another service may know whether it was lost")
+	ErrFateUnknown = errors.New("the branch is missing; another client may know whether it was lost")
 )
 
 // Errors of the decision log.
 var (
 	// ErrUnknownRange means that the database lacks the ID range, so it has no decision and can
 	// write none.
-	ErrUnknownRange = errors.New("the database does not know the service that began the transaction")
+	ErrUnknownRange = errors.New("the transaction's ID range is not registered in this database")
 
 	// ErrFenced means that a commit came after recovery had written an abort record.
-	ErrFenced = errors.New("others have waited for long enough")
+	ErrFenced = errors.New("fenced by the abort record of recovery: the commit took longer than " +
+		"Config.Grace")
 
 	// ErrRangeExists means that the database already has a range or marker row with this ID.
 	ErrRangeExists = errors.New("the ID range exists already")
@@ -88,7 +91,8 @@ func IsUnrecoverable(err error) bool { return errors.As(err, new(*UnrecoverableE
 // ExplainPoolTimeout adds the likely causes to a timeout while waiting for a pool's connection.
 func ExplainPoolTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("its pool is too small, or the database does not answer: %w", err)
+		return fmt.Errorf("no connection: the pool is too small, or the database does not "+
+			"respond: %w", err)
 	}
 	return err
 }

@@ -57,9 +57,10 @@ type Role struct {
 // database decides, and otherwise logs a warning. setting is the remedy.
 func (r Role) RejectUnsynced(log *slog.Logger, number int, setting string) error {
 	if r.Decides {
-		return errors.New("it can lose what it has decided when its machine loses power: set " + setting)
+		return errors.New("commits are not durable, so a power failure can lose decision " +
+			"records: set " + setting)
 	}
-	log.Warn("this database can lose what it has prepared when its machine loses power",
+	log.Warn("commits are not durable, so a power failure can lose prepared branches",
 		"database", number, "set", setting)
 	return nil
 }
