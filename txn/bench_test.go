@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// decisions is the log of a coordinator of two-phase commit. One sync serves all that wait for it.
+// decisions is the log of a two-phase commit coordinator, with group commit.
 type decisions struct {
 	file *os.File
 	mu   sync.Mutex
@@ -52,11 +52,11 @@ func (d *decisions) write(name string) error {
 	return err
 }
 
-// BenchmarkTransfer compares a transfer between two PostgreSQL servers, with three servers and
-// without, with the same one by two-phase commit with a synced log in this process. They take turns
-// of half a second. It reports how many a second each makes, and the median ratio of a round to
-// two-phase commit, with the quartiles. The processor time of one transfer is that of this process,
-// with the three servers, and that of the databases.
+// BenchmarkTransfer compares a transfer between two PostgreSQL servers, in both commit modes, with
+// two-phase commit with a synced log in this process. They alternate every half second. It reports
+// the throughput of each, and the median ratio to two-phase commit, with the quartiles. The
+// processor time of a transfer is that of this process, including the three servers, and that of
+// the databases.
 func BenchmarkTransfer(b *testing.B) {
 	for _, clients := range []int{1, 8, 32, 320} {
 		b.Run(fmt.Sprintf("clients=%d", clients), func(b *testing.B) { compare(b, clients) })
@@ -146,7 +146,7 @@ func processorTime() float64 {
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano()).Seconds()
 }
 
-// databaseTime is how many seconds the processes of the databases have used, as Linux tells it.
+// databaseTime is how many seconds the databases' processes have used, as Linux reports it.
 func databaseTime(b *testing.B, dbs [2]*Postgres) (seconds float64) {
 	processes, err := filepath.Glob("/proc/[0-9]*")
 	require.NoError(b, err)
@@ -156,7 +156,7 @@ func databaseTime(b *testing.B, dbs [2]*Postgres) (seconds float64) {
 			"select split_part(pg_read_file('postmaster.pid'), chr(10), 1)::int").Scan(&mains[i]))
 	}
 	for _, process := range processes {
-		text, _ := os.ReadFile(process + "/stat") // or the process has ended
+		text, _ := os.ReadFile(process + "/stat") // or the process has exited
 		_, text, _ = bytes.Cut(text, []byte(") "))
 		var parent, user, system, none int
 		var state string

@@ -17,11 +17,11 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// The tests of this file are ways in which a database that decides without servers could commit
-// half of a transaction, or tell a wrong outcome.
+// These tests cover the ways in which a last resource could violate atomicity, or report a wrong
+// outcome.
 
-// TestMariaDBCommitsNothingEarly: DDL, and a procedure with a COMMIT of its own, would commit what
-// the service then gives up. XA refuses both.
+// TestMariaDBCommitsNothingEarly: DDL, or a procedure with its own COMMIT, would commit work that
+// the application then rolls back. XA rejects both.
 func TestMariaDBCommitsNothingEarly(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -38,8 +38,8 @@ func TestMariaDBCommitsNothingEarly(t *testing.T) {
 	}
 }
 
-// TestMariaDBAfterADeadlock has rolled back all. What the service does next must not commit, even
-// if the service does not see that a statement has failed.
+// TestMariaDBAfterADeadlock: the deadlock has rolled everything back. Later statements must not
+// commit, even if the application ignores the error.
 func TestMariaDBAfterADeadlock(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -90,8 +90,8 @@ func TestMariaDBAfterADeadlock(t *testing.T) {
 			err := b.direct.QueryRow("select count(*) from information_schema.innodb_trx " +
 				"where trx_state = 'LOCK WAIT'").Scan(&n)
 			return err == nil && n > 0
-		}, time.Minute, 150*time.Millisecond) // MariaDB looks once in 100 ms
-		_ = meet(b.Database.(*MariaSQL).In(tx)) // the service does not look at it
+		}, time.Minute, 150*time.Millisecond) // MariaDB refreshes this every 100 ms
+		_ = meet(b.Database.(*MariaSQL).In(tx)) // the application ignores the error
 		require.NoError(t, wait(t, "the other transaction", done))
 		require.NoError(t, other.Rollback())
 		_ = b.run(tx.branchIn(b.Database), "update things set n = n - 1 where id = 1")
@@ -100,7 +100,7 @@ func TestMariaDBAfterADeadlock(t *testing.T) {
 	}
 }
 
-// TestPostgreSQLOutsideOfATransaction would commit the decision alone.
+// TestPostgreSQLOutsideOfATransaction: the commit record would commit without its work.
 func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -120,7 +120,7 @@ func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
 	}
 }
 
-// TestLateRefusal: the last database refuses its COMMIT, when the other one has prepared.
+// TestLateRefusal: the last resource's COMMIT fails after the other participant has prepared.
 func TestLateRefusal(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -137,8 +137,8 @@ func TestLateRefusal(t *testing.T) {
 	require.Zero(t, settled(t, c, a, b))
 }
 
-// TestNoRowIsNoAbort: a trigger keeps no decisions, for example to freeze a schema. Then nothing
-// commits, and nothing that is prepared is rolled back.
+// TestNoRowIsNoAbort: a trigger suppresses decision records, for example to freeze a schema. Then
+// nothing commits, and no prepared branch is rolled back.
 func TestNoRowIsNoAbort(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -150,14 +150,14 @@ func TestNoRowIsNoAbort(t *testing.T) {
 		for each row execute function frozen()`)
 	require.NoError(t, err)
 	require.ErrorIs(t, begin(t, client, 2, 1, a, b).Commit(limited(t)), ErrAborted)
-	time.Sleep(2 * time.Second) // twice as long as others wait
+	time.Sleep(2 * time.Second) // twice the recovery delay
 	_, err = b.direct.Exec("drop function frozen cascade")
 	require.NoError(t, err)
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestWrongDecider: a service means another database by number 2. It leaves alone what it finds,
-// until one comes that means the right one.
+// TestWrongDecider: a client's database 2 is another database. It leaves the in-doubt branch alone
+// until a client with the right one recovers it.
 func TestWrongDecider(t *testing.T) {
 	t.Parallel()
 	for kind, options := range map[testdb.Kind]string{
@@ -187,8 +187,8 @@ func TestWrongDecider(t *testing.T) {
 	}
 }
 
-// TestSecondClusterOfThatName shares the last database. Although its days pass, it does not drop
-// what the first one needs.
+// TestSecondClusterOfThatName: it shares the last resource, and must not collect decisions that the
+// first cluster needs.
 func TestSecondClusterOfThatName(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -203,7 +203,7 @@ func TestSecondClusterOfThatName(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestOutcomeIsNotTooEarly: a decision is written, but its COMMIT is still to come, and may fail.
+// TestOutcomeIsNotTooEarly: the record is inserted, but its COMMIT is pending and may fail.
 func TestOutcomeIsNotTooEarly(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -231,7 +231,7 @@ func TestOutcomeIsNotTooEarly(t *testing.T) {
 	}
 }
 
-// TestFirstServices start at once, and no database has the tables.
+// TestFirstServices: no database has the tables yet.
 func TestFirstServices(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -262,8 +262,8 @@ func TestFirstServices(t *testing.T) {
 	require.ErrorContains(t, err, "registered as database 2 of cluster")
 }
 
-// TestDecisionThatMayBeLost: the decider has committed, and a person or a time-out has cut its wait
-// for its standby. Only a warning says so, and the outcome is unknown until the standby is back.
+// TestDecisionThatMayBeLost: the last resource has committed, and its wait for the standby was
+// canceled. Only a warning shows that, and the outcome is unknown until the standby is back.
 func TestDecisionThatMayBeLost(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -288,7 +288,7 @@ func TestDecisionThatMayBeLost(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestSettingsThatLoseDecisions: a database that does not sync may decide nothing.
+// TestSettingsThatLoseDecisions: Open rejects a database that does not sync.
 func TestSettingsThatLoseDecisions(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -301,7 +301,8 @@ func TestSettingsThatLoseDecisions(t *testing.T) {
 	}
 }
 
-// TestLastDatabaseNeedNotPrepare: a PostgreSQL as it comes decides. As the first one it is refused.
+// TestLastDatabaseNeedNotPrepare: PostgreSQL with default settings can be the last resource, and no
+// other participant.
 func TestLastDatabaseNeedNotPrepare(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, testdb.PostgreSQL)
@@ -327,7 +328,7 @@ func TestLastDatabaseNeedNotPrepare(t *testing.T) {
 	require.NotEqual(t, none, v)
 }
 
-// hanging is a database that does not say what is prepared, if old decisions depend on it.
+// hanging is a participant whose Recover hangs during garbage collection.
 type hanging struct {
 	quick
 	rm.DecisionLog
@@ -349,8 +350,8 @@ func (h *hanging) Recover(ctx context.Context, age time.Duration, _ ...string) (
 	return nil, ctx.Err()
 }
 
-// TestOldDecisionsWhileADatabaseHangs: the one that keeps them has one session to finish what
-// others have left, and that stays free.
+// TestOldDecisionsWhileADatabaseHangs: the last resource has one recovery connection, which must
+// stay free.
 func TestOldDecisionsWhileADatabaseHangs(t *testing.T) {
 	t.Parallel()
 	last := newSubject(t, testdb.MariaDB, "2")

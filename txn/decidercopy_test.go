@@ -10,11 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The tests of this file have copies of databases, and databases that are gone, while another one
-// keeps the decisions.
+// These tests restore, copy or lose a database while another one holds the decisions.
 
-// TestRestoredDecider: the last database comes back from a backup that is older than a decision. It
-// does not take for aborted what it has forgotten.
+// TestRestoredDecider: its backup is older than a decision, which it must not report as an abort.
 func TestRestoredDecider(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -30,7 +28,7 @@ func TestRestoredDecider(t *testing.T) {
 				c.hour = 6 * time.Second // so a minute is a tenth of a second
 			}, a.Database, b.Database)
 			transfer := func() (id string) {
-				require.Eventually(t, func() bool { // the pool has dead sessions
+				require.Eventually(t, func() bool { // the pool has broken connections
 					tx, err := client.Begin(limited(t), a.Database, b.Database)
 					if err != nil {
 						return false
@@ -48,7 +46,7 @@ func TestRestoredDecider(t *testing.T) {
 			require.NoError(t, b.server.Restore())
 			transfer()
 			var last Database = MariaDB(2, b.direct)
-			if b.direct.SetMaxIdleConns(0); kind == testdb.PostgreSQL { // they are dead
+			if b.direct.SetMaxIdleConns(0); kind == testdb.PostgreSQL { // they are broken
 				last = PostgreSQL(2, pool(t, b.server))
 			}
 			next := c.open(nil, PostgreSQL(1, pool(t, a.server)), last)
@@ -58,15 +56,15 @@ func TestRestoredDecider(t *testing.T) {
 	}
 }
 
-// TestCopyOfAMember: a service of a test environment has a copy of the first database and, by
-// mistake, the real last one. Nothing is prepared in the copy, and its days pass. It must not drop
-// what the real first database needs.
+// TestCopyOfAMember: a staging service has a copy of the first database and, by mistake, the real
+// last resource. The copy has no prepared branch. Garbage collection must not delete decisions that
+// the real first database needs.
 func TestCopyOfAMember(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	wrong := newSubject(t, testdb.PostgreSQL, "wrong")
 	c := withoutServers(t)
-	require.NoError(t, c.open(nil, wrong.Database).Close(limited(t))) // makes its tables
+	require.NoError(t, c.open(nil, wrong.Database).Close(limited(t))) // creates its tables
 	defer wrong.direct.Exec("drop schema paxoscommit cascade")        //nolint:errcheck // a test
 	c.serviceDies(t, "decided", 1, a, b)
 	var name, bits string
@@ -81,8 +79,7 @@ func TestCopyOfAMember(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestDatabaseGoneForGood: the last database keeps what the first one may need, and says so when
-// that has taken a week.
+// TestDatabaseGoneForGood: the last resource retains its decisions, and logs that after a week.
 func TestDatabaseGoneForGood(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -105,8 +102,8 @@ func TestDatabaseGoneForGood(t *testing.T) {
 	}
 }
 
-// TestFirstDatabaseWithoutSchema: the last database could not tell it from another one, and would
-// drop decisions that it needs.
+// TestFirstDatabaseWithoutSchema: without a database ID, garbage collection could not tell it from
+// another database, and would delete decisions that it needs.
 func TestFirstDatabaseWithoutSchema(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -127,8 +124,8 @@ func TestFirstDatabaseWithoutSchema(t *testing.T) {
 	require.ErrorContains(t, err, "database 1: no schema paxoscommit")
 }
 
-// TestDeciderWithoutTables: it comes back from a backup that is older than our tables. Services
-// make them again, and go on.
+// TestDeciderWithoutTables: it is restored from a backup that is older than the schema. Clients
+// create the tables again, and continue.
 func TestDeciderWithoutTables(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -149,8 +146,8 @@ func TestDeciderWithoutTables(t *testing.T) {
 	}
 }
 
-// TestSessionOfWhatIsForgotten: the last database gives no answer, and then does not know the
-// service. What the other one has prepared stays, and its session goes back to its pool.
+// TestSessionOfWhatIsForgotten: the last resource does not respond, and then lacks the ID range.
+// The other branch stays prepared, and its connection returns to the pool.
 func TestSessionOfWhatIsForgotten(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -181,7 +178,7 @@ func TestSessionOfWhatIsForgotten(t *testing.T) {
 	require.NoError(t, a.Resolve(limited(t), names[0], false))
 }
 
-// TestSessionForgetsPlans: a pooler, or the service, has a session forget its prepared statements.
+// TestSessionForgetsPlans: a pooler or the application deallocates a session's prepared statements.
 // That aborts one transaction, and later ones do without.
 func TestSessionForgetsPlans(t *testing.T) {
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// doubts returns what a program without a client sees.
+// doubts returns the result of Doubts, which needs no client.
 func (c *cluster) doubts(servers []string, databases ...Database) []Doubt {
 	c.t.Helper()
 	list, err := Doubts(limited(c.t), Config{
@@ -28,10 +28,10 @@ func (c *cluster) doubts(servers []string, databases ...Database) []Doubt {
 	return list
 }
 
-// never is for what needs no person.
+// never is a choose function for transactions that need no operator.
 func never(Doubt) (bool, error) { return false, errors.New("nobody should be asked") }
 
-// TestDoubtsWithoutServers: a service dies before and after the last database has decided.
+// TestDoubtsWithoutServers: a service crashes before and after the commit point.
 func TestDoubtsWithoutServers(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -69,8 +69,8 @@ func TestDoubtsWithoutServers(t *testing.T) {
 	}
 }
 
-// TestMigration: a change of a table waits for what a dead service has left prepared. The client of
-// the next service finishes that, so it must be opened before.
+// TestMigration: DDL waits for the locks of an orphaned branch. The next service's client recovers
+// that, so it must be opened first.
 func TestMigration(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -86,8 +86,8 @@ func TestMigration(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestDoubtsOfOthers: what another cluster has prepared is shown, and left alone. Numbers that are
-// mixed up are refused, because a database would seem to hold nothing.
+// TestDoubtsOfOthers: another cluster's branch is listed, and left alone. Swapped numbers are
+// rejected, because a database would seem to have no branch.
 func TestDoubtsOfOthers(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -114,8 +114,8 @@ func TestDoubtsOfOthers(t *testing.T) {
 	require.Zero(t, settled(t, cluster, a, b))
 }
 
-// TestDoubtsWithoutAll: servers know which databases take part, also when no service runs. The one
-// that is not named may hold something of which no server has heard.
+// TestDoubtsWithoutAll: the servers know the cluster's databases even when no service runs. One
+// that is not configured may hold a branch of which no server has heard.
 func TestDoubtsWithoutAll(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -130,7 +130,7 @@ func TestDoubtsWithoutAll(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestDoubtsOfSilent: a database takes the connection, and says nothing.
+// TestDoubtsOfSilent: the database accepts the connection, and never responds.
 func TestDoubtsOfSilent(t *testing.T) {
 	t.Parallel()
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
@@ -145,8 +145,8 @@ func TestDoubtsOfSilent(t *testing.T) {
 	require.ErrorContains(t, err, "database 1: no response in 50ms")
 }
 
-// TestForgottenWithoutServers: the last database has come back without its decisions. A person
-// decides once, and a second one hears what the first has said.
+// TestForgottenWithoutServers: the last resource was restored without its decisions. One operator
+// decides, and a second one gets the first one's decision.
 func TestForgottenWithoutServers(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -164,7 +164,7 @@ func TestForgottenWithoutServers(t *testing.T) {
 			require.Contains(t, d.Next, "check in the data of database 2 whether it committed there")
 			client := cluster.open(nil, a.Database, b.Database)
 			require.ErrorContains(t, client.Finish(limited(t), d.ID, never), "nobody should be asked")
-			isCommitted, err := recordHeuristic(limited(t), client.databases.decisionLog(2), tx, false) // and then this person is gone
+			isCommitted, err := recordHeuristic(limited(t), client.databases.decisionLog(2), tx, false) // and then this operator crashes
 			require.NoError(t, err)
 			require.False(t, isCommitted)
 			isCommitted, err = recordHeuristic(limited(t), client.databases.decisionLog(2), tx, true)
@@ -173,7 +173,7 @@ func TestForgottenWithoutServers(t *testing.T) {
 			d = cluster.doubts(nil, a.Database, b.Database)[0]
 			require.Equal(t, "aborted", d.Outcome)
 			require.Contains(t, d.Next, "heuristic decision recorded")
-			for range 2 { // the second time it is over
+			for range 2 { // the second time it is complete
 				require.ErrorIs(t, client.Finish(limited(t), d.ID, never), ErrAborted)
 			}
 			require.Zero(t, settled(t, cluster, a, b))
@@ -181,7 +181,7 @@ func TestForgottenWithoutServers(t *testing.T) {
 	}
 }
 
-// TestLostServers: all servers have lost their folders, and both databases hold a transaction.
+// TestLostServers: all servers have lost their data directories, and both branches are prepared.
 func TestLostServers(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -206,13 +206,13 @@ func TestLostServers(t *testing.T) {
 	require.Zero(t, settled(t, cluster, a, b))
 }
 
-// TestRetired: a database never comes back, and the servers forget what they had kept for it.
+// TestRetired: the servers drop the transactions that they had retained for it.
 func TestRetired(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
 	cluster.serviceDies(t, "finish", 1, a, b)
-	client := cluster.open(nil, a.Database) // finishes the first half
+	client := cluster.open(nil, a.Database) // resolves the first branch
 	require.Eventually(t, func() bool {
 		list := cluster.doubts(cluster.addrs, a.Database)
 		return len(list) == 1 && list[0].Outcome == "committed" && len(list[0].Prepared) == 0
@@ -229,7 +229,7 @@ func TestRetired(t *testing.T) {
 	}
 }
 
-// TestRetiredWithoutServers: no database keeps decisions for one that never comes back.
+// TestRetiredWithoutServers: no last resource retains decisions for it.
 func TestRetiredWithoutServers(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {

@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// deaf is a database that never answers, not even when a context ends.
+// deaf is a database that never responds, not even when a context ends.
 type deaf struct {
 	rm.Manager
 	n      int
@@ -71,7 +71,7 @@ func (d *deafBranch) Prepare(context.Context) error {
 
 func (d *deafBranch) Rollback(ctx context.Context) error { return d.Prepare(ctx) }
 
-// TestContextsEnd: each call returns when its context ends, whatever the databases do.
+// TestContextsEnd, whatever the databases do.
 func TestContextsEnd(t *testing.T) {
 	t.Parallel()
 	wakes := make(chan struct{})
@@ -95,7 +95,7 @@ func TestContextsEnd(t *testing.T) {
 	begin := func() *Tx {
 		tx, err := client.Begin(limited(t), a)
 		require.NoError(t, err)
-		tx.ID() // so that the servers take part
+		tx.ID() // so that the commit goes through the servers
 		return tx
 	}
 	var unknown *UnknownError
@@ -136,8 +136,8 @@ func TestContextsEnd(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
-// TestOpenSaysWhy no server answers, for each of them, and does not wait for its context if none
-// runs or all refuse. One that refuses is not in the way of the others.
+// TestOpenSaysWhy: Open does not wait for its context if every server is down or rejects it. One
+// that rejects it does not block the others.
 func TestOpenSaysWhy(t *testing.T) {
 	t.Parallel()
 	awake := make(chan struct{})
@@ -189,7 +189,7 @@ func TestOpenSaysWhy(t *testing.T) {
 	names(open(cluster.name, cluster.addrs), "connection refused")
 }
 
-// TestClosed: after Close each method answers at once, and a second Close is none.
+// TestClosed: each method returns at once, and a second Close does nothing.
 func TestClosed(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
@@ -223,8 +223,8 @@ func TestClosed(t *testing.T) {
 	}
 }
 
-// TestCloseDuringCommit: the client ends just before it asks the databases to prepare. They roll
-// back, and their sessions go back to the pools.
+// TestCloseDuringCommit: the client stops just before phase one. The branches roll back, and their
+// connections return to the pools.
 func TestCloseDuringCommit(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -239,7 +239,7 @@ func TestCloseDuringCommit(t *testing.T) {
 	require.Zero(t, b.Database.(*Postgres).pool.Stat().AcquiredConns())
 }
 
-// stuck is a database that holds what dead services have left, and waits for its standby.
+// stuck is a database that has orphaned branches, and waits for its standby.
 type stuck struct {
 	quick
 	names    []string
@@ -258,8 +258,7 @@ func (s *stuck) Resolve(ctx context.Context, _ string, _ bool) error {
 	return ctx.Err()
 }
 
-// TestCloseWaitsForNoOthers: what dead services have left, and cannot be finished now, is for the
-// services that stay.
+// TestCloseWaitsForNoOthers: orphans that cannot be resolved now are left to other clients.
 func TestCloseWaitsForNoOthers(t *testing.T) {
 	t.Parallel()
 	c, db := newCluster(t), &stuck{quick: quick{n: 1}}
@@ -274,7 +273,7 @@ func TestCloseWaitsForNoOthers(t *testing.T) {
 	require.NoError(t, client.Close(limited(t)))
 }
 
-// strange is a database that does not know the cluster.
+// strange is a database in which the cluster is not registered.
 type strange struct {
 	quick
 	asked func()
@@ -292,7 +291,7 @@ func (s *strange) Register(
 	return err
 }
 
-// TestOpenWantsAMajority where the cluster may be a new one, and says so when its context ends.
+// TestOpenWantsAMajority, and reports that when its context ends.
 func TestOpenWantsAMajority(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -74,8 +74,8 @@ func TestConflictBeforeBeginIsRetried(t *testing.T) {
 	d.holds(t, 1, 0)
 }
 
-// TestDeferredErrorsAreTheApplications: their SQLSTATEs are also those of a fenced decision and of
-// a missing ID range, and must not be explained as these.
+// TestDeferredErrorsAreTheApplications: their SQLSTATEs are also those of a fenced commit and of a
+// missing ID range, and must not be reported as these.
 func TestDeferredErrorsAreTheApplications(t *testing.T) {
 	t.Parallel()
 	forRoles(t, firstIfShort(postgresDrivers), func(t *testing.T, driver, role string) {

@@ -25,18 +25,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The tests of this file are everyday events that have lost half of a committed transaction.
+// These tests cover failovers, restores and operator actions that can lose one branch of a
+// committed transaction.
 
-// TestSynchronousStandbyIsAway from some moment on, and takes over later. It has all of what Commit
-// has called committed, and nothing of what is aborted, whatever cuts the wait for it.
+// TestSynchronousStandbyIsAway: it is partitioned at some stage, and promoted later. It must have
+// every transaction that Commit has reported as committed, and no aborted one, whatever cancels the
+// wait for it.
 func TestSynchronousStandbyIsAway(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name, stage     string            // when it goes away
+		name, stage     string            // when it is partitioned
 		driver          string            // of database/sql, or none
 		session         map[string]string // settings of the pool
 		statement       string            // of the transaction, before that
-		isMadeImpatient bool              // a person cancels what waits
+		isMadeImpatient bool              // an operator cancels the wait
 	}{
 		{name: "before the commit", stage: "finish"},
 		{name: "a time-out", stage: "finish", session: map[string]string{"statement_timeout": "500ms"}},
@@ -94,7 +96,7 @@ func TestSynchronousStandbyIsAway(t *testing.T) {
 			err := tx.Commit(ctx)
 			t.Logf("Commit says %v", err)
 			time.Sleep(2 * time.Second) // until all could have forgotten it
-			cluster.restart()           // the servers remember only what is in their logs
+			cluster.restart()           // the servers retain only what is in their logs
 			sum := takesOver(t, cluster, a, b, other)
 			require.Equal(t, a.sum(t), -sum, "money is missing")
 			require.Equal(t, err == nil, sum == -1)
@@ -102,7 +104,7 @@ func TestSynchronousStandbyIsAway(t *testing.T) {
 	}
 }
 
-// TestStandbyComesBack after it was away for a while, with many transactions in doubt.
+// TestStandbyComesBack, with many transactions in doubt.
 func TestStandbyComesBack(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -147,8 +149,8 @@ func TestStandbyComesBack(t *testing.T) {
 	require.GreaterOrEqual(t, came, int(nils.Load()))
 }
 
-// TestStandbyMissesPrepare: the standby is cut off before the PREPARE, and the service dies while
-// that waits. Another service finds the transaction prepared, and must not vote for it.
+// TestStandbyMissesPrepare: the standby is partitioned before the PREPARE, and the service crashes
+// while that waits. Another client finds the branch prepared, and must not vote for it.
 func TestStandbyMissesPrepare(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -158,7 +160,7 @@ func TestStandbyMissesPrepare(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, b.Register(limited(t), c.name, func(r *catalog.Catalog) error {
 		r.Random = rand.N[time.Duration]
-		return r.Identify(name, "") // a standby without this row would pass for another database
+		return r.Identify(name, "") // a standby without this row would look like another database
 	}))
 	cut()
 	c.forsaken(func(c *Config) { c.Grace = time.Second }, a.Database, b.Database) // does not wait
@@ -168,8 +170,8 @@ func TestStandbyMissesPrepare(t *testing.T) {
 	require.Equal(t, a.sum(t), -sum, "money is missing")
 }
 
-// TestPgBouncerAndFailover: the sessions of a service with a pooler outlive a failover that loses a
-// PREPARE. So the session that has prepared is no proof of anything.
+// TestPgBouncerAndFailover: connections to a pooler outlive a failover that loses a PREPARE. So the
+// connection that has prepared proves nothing.
 func TestPgBouncerAndFailover(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -192,9 +194,9 @@ func TestPgBouncerAndFailover(t *testing.T) {
 	require.ErrorIs(t, err, rm.ErrMaybeLost)
 }
 
-// rollBackByHand what has been prepared for so long that the service has noted it.
+// rollBackByHand rolls back a branch once the recovery scan has recorded it.
 func rollBackByHand(t *testing.T, db *subject) {
-	require.Eventually(t, func() bool { // after a restart some sessions of the pool are dead
+	require.Eventually(t, func() bool { // after a restart some pooled connections are broken
 		var name string
 		err := db.direct.QueryRow("select gid from pg_prepared_xacts").Scan(&name)
 		if err != nil || db.Database.(*Postgres).adapter.Resolver.XactID(name) == "" {
@@ -205,7 +207,7 @@ func rollBackByHand(t *testing.T, db *subject) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
-// TestRollbackByHand while a commit is under way, and takes long enough for a person to see it.
+// TestRollbackByHand: the commit takes long enough for an operator to see the branch.
 func TestRollbackByHand(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -219,7 +221,7 @@ func TestRollbackByHand(t *testing.T) {
 	require.Equal(t, [...]uint64{0, 1, 1}, [...]uint64{stats.Committed, stats.Lost, stats.ByHand})
 }
 
-// TestCommitByHand: a person commits what is aborted everywhere else.
+// TestCommitByHand: an operator commits a branch of an aborted transaction.
 func TestCommitByHand(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
@@ -236,8 +238,8 @@ func TestCommitByHand(t *testing.T) {
 	require.ErrorIs(t, a.Resolve(limited(t), name, false), rm.ErrHeuristicCommit)
 }
 
-// TestRollbackByHandWhileServersAreDown: nobody can finish what a dead service has left, so a
-// person does it by hand. Only the log can say that this was wrong.
+// TestRollbackByHandWhileServersAreDown: recovery is blocked, so an operator rolls an orphan back.
+// Only the log can report that this was wrong.
 func TestRollbackByHandWhileServersAreDown(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -267,8 +269,8 @@ func TestRollbackByHandWhileServersAreDown(t *testing.T) {
 	require.Eventually(t, log.has("heuristic rollback"), time.Minute, 10*time.Millisecond)
 }
 
-// TestOrdinaryFailover: a synchronous standby takes over, and has everything. Another service is
-// faster to commit there. A LostError would make people pay a second time.
+// TestOrdinaryFailover: a synchronous standby is promoted, and has everything. Another client
+// commits there first. A LostError would make an operator apply the branch twice.
 func TestOrdinaryFailover(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -323,7 +325,7 @@ func TestOrdinaryFailover(t *testing.T) {
 	for _, tx := range txs {
 		group.Go(func() {
 			err := tx.Commit(limited(t))
-			if unknown := (*UnknownError)(nil); errors.As(err, &unknown) { // others have finished it
+			if unknown := (*UnknownError)(nil); errors.As(err, &unknown) { // others have resolved it
 				err = client.Outcome(limited(t), unknown.ID)
 			}
 			switch {
@@ -346,8 +348,8 @@ func TestOrdinaryFailover(t *testing.T) {
 	require.False(t, log.has("heuristic")(), "nothing is lost")
 }
 
-// TestFailoverDuringCommit: a synchronous standby has the commit, and takes over before the service
-// has heard of it. Nothing is lost.
+// TestFailoverDuringCommit: a synchronous standby has the commit, and is promoted before the client
+// gets the response. Nothing is lost.
 func TestFailoverDuringCommit(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -374,7 +376,7 @@ func TestFailoverDuringCommit(t *testing.T) {
 	a.holds(t, 1)
 }
 
-// TestFailoverToTheWrongStandby: a synchronous standby has all, and another one takes over.
+// TestFailoverToTheWrongStandby: the synchronous standby has everything, but another is promoted.
 func TestFailoverToTheWrongStandby(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -400,8 +402,8 @@ func TestFailoverToTheWrongStandby(t *testing.T) {
 	require.ErrorIs(t, lost, rm.ErrMaybeLost)
 }
 
-// TestOldPrimaryLivesOn: a standby takes over, and the old primary lives for some seconds more.
-// The service has seen the new timeline in one session, and prepares in another one, on the old.
+// TestOldPrimaryLivesOn: it keeps running for some seconds after the failover. The client has seen
+// the new timeline on one connection, and prepares on another, to the old primary.
 func TestOldPrimaryLivesOn(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -436,8 +438,8 @@ func TestOldPrimaryLivesOn(t *testing.T) {
 	}
 }
 
-// TestOldPrimaryIsNotTheLatest: the client has a session to the new primary, and another one still
-// leads to the old primary. What that one says does not count.
+// TestOldPrimaryIsNotTheLatest: the client has one connection to the new primary, and one to the
+// old. The position of the old one must be ignored.
 func TestOldPrimaryIsNotTheLatest(t *testing.T) {
 	t.Parallel()
 	b := second(t)
@@ -460,7 +462,7 @@ func TestOldPrimaryIsNotTheLatest(t *testing.T) {
 	require.Equal(t, latest, p.adapter.LatestPosition().Timeline)
 }
 
-// TestPostgreSQLFromSnapshot: a snapshot of its disk brings it back, on the same timeline.
+// TestPostgreSQLFromSnapshot: a disk snapshot restores it, on the same timeline.
 func TestPostgreSQLFromSnapshot(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -476,7 +478,7 @@ func TestPostgreSQLFromSnapshot(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 	var end int64
 	require.NoError(t, b.direct.QueryRow("select pg_current_wal_lsn() - '0/0'").Scan(&end))
-	require.Eventually(t, func() bool { // the service has looked
+	require.Eventually(t, func() bool { // the client has scanned
 		p := b.Database.(*Postgres)
 		return p.adapter.LatestPosition().LSN >= end
 	}, time.Minute, 10*time.Millisecond)
@@ -486,8 +488,8 @@ func TestPostgreSQLFromSnapshot(t *testing.T) {
 	require.ErrorAs(t, err, &lost)
 }
 
-// TestRollbackByHandLater: after 4 billion transactions pg_prepared_xacts shows only half of their
-// numbers.
+// TestRollbackByHandLater: after 4 billion transactions pg_prepared_xacts shows only the lower half
+// of a transaction ID.
 func TestRollbackByHandLater(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -517,8 +519,8 @@ func TestRollbackByHandLater(t *testing.T) {
 	require.ErrorAs(t, err, &lost)
 }
 
-// TestNobodyGuesses: a standby that was behind takes over, and no server remembers how the
-// transaction ended. It stays prepared, and the log says so.
+// TestNobodyGuesses: a lagging standby is promoted, and no server retains the outcome. The branch
+// stays prepared, and the log reports it.
 func TestNobodyGuesses(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -538,12 +540,12 @@ func TestNobodyGuesses(t *testing.T) {
 	for range 5 {
 		require.NoError(t, begin(t, client, 1, 0, a, b).Commit(limited(t)))
 	}
-	require.Eventually(t, func() bool { // until the servers have finished all of them
+	require.Eventually(t, func() bool { // until the servers have completed all of them
 		client.dispatcher.mu.Lock()
 		defer client.dispatcher.mu.Unlock()
 		return len(client.dispatcher.timers.armed) == 0
 	}, time.Minute, 100*time.Millisecond)
-	cluster.restart() // what is in memory only is gone
+	cluster.restart() // drops what is only in memory
 	require.ErrorIs(t, client.Outcome(limited(t), id), ErrForgotten)
 	b.server.Kill()
 	p := pool(t, behind)
@@ -558,7 +560,7 @@ func TestNobodyGuesses(t *testing.T) {
 	require.Equal(t, 1, n)
 }
 
-// TestRestoredMariaDB is the same with a copy of its folder.
+// TestRestoredMariaDB is the same with a copy of its data directory.
 func TestRestoredMariaDB(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
@@ -574,8 +576,8 @@ func TestRestoredMariaDB(t *testing.T) {
 	require.Equal(t, 1, settled(t, cluster, a, b))
 }
 
-// TestStandbyWithoutTheCommit: the new primary still has prepared what was committed. So does a
-// database that was restored from a backup.
+// TestStandbyWithoutTheCommit: a committed branch is still prepared on the new primary, as it is in
+// a database that was restored from a backup.
 func TestStandbyWithoutTheCommit(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -595,8 +597,8 @@ func TestStandbyWithoutTheCommit(t *testing.T) {
 	require.NoError(t, client.Outcome(limited(t), id))
 }
 
-// TestAbortedWhileAway: a database has prepared and dies, and the transaction is aborted. When the
-// database is back, no server remembers it. Its locks must not stay.
+// TestAbortedWhileAway: a database prepares and crashes, and the transaction aborts. When it is
+// back, the servers have restarted. The branch must not keep its locks.
 func TestAbortedWhileAway(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -609,14 +611,14 @@ func TestAbortedWhileAway(t *testing.T) {
 	tx := begin(t, client, 1, 1, a, b)
 	require.Error(t, a.run(tx.branchIn(a.Database), "insert into things values (1, 1)"))
 	require.ErrorIs(t, tx.Commit(ctx), ErrAborted)
-	cluster.restart() // what is in memory only is gone
+	cluster.restart() // drops what is only in memory
 	require.NoError(t, b.server.Restart())
 	cluster.open(nil, a.Database, b.Database)
 	require.Zero(t, settled(t, cluster, a, b))
 }
 
-// TestSlowPrepare: a deferred constraint, a disk or a standby takes longer than the others. The
-// limits are settings, and the error names the database.
+// TestSlowPrepare: a deferred constraint, a disk or a standby delays one prepare. The limits are
+// configurable, and the error names the database.
 func TestSlowPrepare(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -650,7 +652,7 @@ func TestSlowPrepare(t *testing.T) {
 				}
 			}
 			require.ErrorIs(t, err, c.want)
-			if c.want != nil { // either this service gives up first, or another one
+			if c.want != nil { // either this client times out first, or another recovers
 				require.Regexp(t, "database 2(: prepare timed out after 3s| did not prepare within)", err)
 			}
 			settled(t, cluster, a, b)
@@ -658,8 +660,8 @@ func TestSlowPrepare(t *testing.T) {
 	}
 }
 
-// TestRole: a transaction takes another role, as services with row security do. Only that role may
-// finish what it has prepared.
+// TestRole: a transaction sets a role, as services with row security do. Only a branch's owner may
+// resolve it.
 func TestRole(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -695,8 +697,8 @@ func TestRole(t *testing.T) {
 	}
 }
 
-// TestForeignTable: what is written through one gives the transaction no number. It must not count
-// as read, because then it would commit before the other database has agreed.
+// TestForeignTable: such a write assigns no transaction ID. It must not count as read-only, because
+// then it would commit before the other database has voted.
 func TestForeignTable(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -737,8 +739,8 @@ func TestForeignTable(t *testing.T) {
 	b.holds(t, 1)
 }
 
-// TestOutcomeOfOne: a transaction has written to one database only, and the answer to its COMMIT is
-// lost. It has no id, because no server knows of it.
+// TestOutcomeOfOne: the response to a one-phase COMMIT is lost. The error has no ID, because no
+// server knows the transaction.
 func TestOutcomeOfOne(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)

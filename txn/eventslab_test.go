@@ -23,9 +23,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What the tests of events need: standbys, poolers, and addresses that lead elsewhere.
+// Fixtures for failover tests: standbys, poolers, and addresses that can be redirected.
 
-// logs is where a client writes.
+// logs captures a client's log.
 type logs struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -81,14 +81,14 @@ func atFinish(f func()) func(*Config) {
 	}
 }
 
-// decision returns a context for a Commit that cannot end by itself, and a function that has it end
-// three seconds later. Call that when the outcome is known.
+// decision returns a context for a Commit that cannot return by itself, and a function that cancels
+// it three seconds later. Call that when the outcome is known.
 func decision(t *testing.T) (ctx context.Context, decided func()) {
 	ctx, cancel := context.WithCancel(limited(t))
 	return ctx, sync.OnceFunc(func() { time.AfterFunc(3*time.Second, cancel) })
 }
 
-// standby returns a synchronous one, and functions that cut it off and connect it again.
+// standby returns a synchronous standby, and functions that partition and reconnect it.
 func standby(t *testing.T, s *subject) (other *pgxpool.Pool, cut, back func()) {
 	t.Helper()
 	server, err := s.server.Standby()
@@ -125,8 +125,8 @@ func standby(t *testing.T, s *subject) (other *pgxpool.Pool, cut, back func()) {
 	return other, func() { receive("", 0) }, back
 }
 
-// takesOver kills the primary of database 2, and returns what the standby has when nothing is
-// prepared there any more.
+// takesOver kills the primary of database 2, and returns the promoted standby's sum once it has no
+// prepared branch.
 func takesOver(t *testing.T, c *cluster, a, b *subject, other *pgxpool.Pool) (sum int) {
 	t.Helper()
 	b.server.Kill()
@@ -142,7 +142,7 @@ func takesOver(t *testing.T, c *cluster, a, b *subject, other *pgxpool.Pool) (su
 	return sum
 }
 
-// forsaken opens a client whose database dies, so that it cannot end well.
+// forsaken opens a client whose database will crash, so that Close cannot succeed.
 func (c *cluster) forsaken(change func(*Config), databases ...Database) *Client {
 	config := Config{
 		Cluster: c.name, Servers: c.addrs, Databases: databases, Log: c.logger, allowUnsynced: true,
@@ -160,8 +160,7 @@ func (c *cluster) forsaken(change func(*Config), databases ...Database) *Client 
 	return client
 }
 
-// bouncer starts PgBouncer in front of a server, with more lines for its settings. The function
-// leads it to another one.
+// bouncer starts PgBouncer in front of a server, with extra settings. The function redirects it.
 func bouncer(
 	t *testing.T, s *testdb.Server, settings ...string,
 ) (*pgxpool.Pool, func(*testdb.Server)) {
@@ -211,7 +210,7 @@ func bouncer(
 	}
 }
 
-// through returns a pool that reaches an address.
+// through returns a pool that connects to an address.
 func through(t *testing.T, address string) *pgxpool.Pool {
 	t.Helper()
 	p, err := pgxpool.New(limited(t), "postgres://postgres@"+address+
@@ -221,8 +220,8 @@ func through(t *testing.T, address string) *pgxpool.Pool {
 	return p
 }
 
-// wire is a name in a DNS, or a virtual address: new connections go to the new primary, and those
-// that are there stay where they are. It can also lose all answers.
+// wire is like a DNS name or a virtual IP: new connections go to the new primary, and existing ones
+// stay where they are. It can also drop all responses.
 type wire struct {
 	address string
 
@@ -262,7 +261,7 @@ func (w *wire) connect(in net.Conn) {
 	go func() { io.Copy(answers{w, in}, out); in.Close() }() //nolint:errcheck // it ends
 }
 
-// answers go to a service, unless they are lost.
+// answers forwards responses, unless they are dropped.
 type answers struct {
 	*wire
 	service net.Conn
@@ -278,21 +277,21 @@ func (a answers) Write(b []byte) (int, error) {
 	return a.service.Write(b)
 }
 
-// lose loses all answers from now on.
+// lose drops all responses from now on.
 func (w *wire) lose() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.isMute = true
 }
 
-// lead leads new connections to another server.
+// lead redirects new connections to another server.
 func (w *wire) lead(to string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.to = to
 }
 
-// cut ends all connections. The answers of new ones can be heard.
+// cut closes all connections. New ones get their responses.
 func (w *wire) cut() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -302,7 +301,7 @@ func (w *wire) cut() {
 	w.isMute, w.conns = false, nil
 }
 
-// door is a wire that loses nothing.
+// door is a wire that drops nothing.
 func door(t *testing.T, to string) (string, func(to string)) {
 	w := newWire(t, to)
 	return w.address, w.lead

@@ -266,7 +266,7 @@ func TestCloseDuringFinally(t *testing.T) {
 	release := make(chan struct{})
 	d := newDuo(t, "pgxpool", lastResource, func(c *Config) {
 		c.stage = func(name string) {
-			if name == "prepared" { // so that no job waits for the last resource
+			if name == "prepared" { // so that no operation waits for the last resource
 				<-release
 			}
 		}

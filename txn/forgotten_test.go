@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// quick is a database that does at once whatever it is told.
+// quick is a fake database in which every operation succeeds at once.
 type quick struct {
 	n    int
 	open atomic.Int64 // transactions
@@ -62,8 +62,8 @@ func (b *quickBranch) Rollback(context.Context) error {
 	return nil
 }
 
-// TestForgottenRollback: what was begun and no database holds is rolled back and reported, and its
-// id is used again. What is held, or has ended, is left alone.
+// TestForgottenRollback: it is logged, and its ID is reused. A Tx that is still referenced, or has
+// ended, is left alone.
 func TestForgottenRollback(t *testing.T) {
 	t.Parallel()
 	a, b, said := &quick{n: 1}, &quick{n: 2}, &logs{}
@@ -103,8 +103,8 @@ func TestForgottenRollback(t *testing.T) {
 	require.Equal(t, 1, strings.Count(said.String(), "neither"))
 }
 
-// TestLongTransactionCostsNothing: the memory of the client does not grow with the transactions
-// that end while it is open. Each has two of three databases, so no resource manager hears of all.
+// TestLongTransactionCostsNothing: the client's memory does not grow with the transactions that
+// complete meanwhile. Each has two of three databases, so no state machine sees all of them.
 func TestLongTransactionCostsNothing(t *testing.T) {
 	t.Parallel()
 	all := [...]Database{&quick{n: 1}, &quick{n: 2}, &quick{n: 3}}
@@ -138,11 +138,11 @@ func TestLongTransactionCostsNothing(t *testing.T) {
 	require.LessOrEqual(t, len(facts), len(all), "what each resource manager knows: %v", facts)
 }
 
-// slow is a quick database that prepares when it is told to.
+// slow is a quick database that prepares when the test allows it.
 type slow struct {
 	*quick
 	prepares chan bool
-	left     atomic.Bool // its session has gone back to the pool
+	left     atomic.Bool // its connection has been released
 }
 
 func (s *slow) manager() rm.Manager { return s }
@@ -165,7 +165,7 @@ func (b *slowBranch) Prepare(context.Context) error {
 }
 
 // TestForgottenWhileADatabasePrepares: servers of older versions forget an aborted transaction at
-// once. A session must not go back to its pool in the middle of a statement.
+// once. A connection must not return to its pool in the middle of a statement.
 func TestForgottenWhileADatabasePrepares(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &slow{quick: &quick{n: 2}, prepares: make(chan bool)}

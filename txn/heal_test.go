@@ -21,7 +21,7 @@ func pair(t *testing.T, kind testdb.Kind) (a, b *subject) {
 	return a, b
 }
 
-// call gives a database another number.
+// call renumbers a database.
 func (s *subject) call(n int) {
 	switch db := s.Database.(type) {
 	case *Postgres:
@@ -32,7 +32,7 @@ func (s *subject) call(n int) {
 }
 
 // begin opens a transaction that moves an amount from the second database to the first, in the row
-// of that id.
+// with that ID.
 func begin(t *testing.T, client *Client, id, amount int, a, b *subject) *Tx {
 	t.Helper()
 	tx, err := client.Begin(limited(t), a.Database, b.Database)
@@ -44,8 +44,8 @@ func begin(t *testing.T, client *Client, id, amount int, a, b *subject) *Tx {
 	return tx
 }
 
-// settled waits until nothing of a cluster is prepared, and returns what the first account has come
-// to. The second one must have come to the opposite.
+// settled waits until the cluster has no prepared branch, and returns the first account's balance.
+// The second must have the opposite.
 func settled(t *testing.T, c *cluster, a, b *subject) int {
 	t.Helper()
 	require.Eventually(t, func() bool {
@@ -62,15 +62,15 @@ func settled(t *testing.T, c *cluster, a, b *subject) int {
 	return came
 }
 
-// TestServiceDies: a service kills itself in the middle of a commit, and another one, which knows
-// nothing of it, finishes what it left.
+// TestServiceDies: a service kills itself during a commit, and another one recovers its
+// transaction.
 func TestServiceDies(t *testing.T) {
 	t.Parallel()
 	either := []int{0, 1}
 	for _, c := range []struct {
 		name, stage string
 		pass        int
-		want        []int // what the first account may have come to
+		want        []int // the first account's possible balances
 	}{
 		{"BeforeAnyPrepare", "prepare", 1, []int{0}},
 		{"WhenOneHasPrepared", "prepared", 1, either},
@@ -93,8 +93,8 @@ func TestServiceDies(t *testing.T) {
 	}
 }
 
-// TestFullPoolHeals: what a dead service left is finished although transactions have taken all
-// sessions of the pool, perhaps to wait for just that.
+// TestFullPoolHeals: transactions have taken the whole pool, perhaps to wait for the orphan's
+// locks.
 func TestFullPoolHeals(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -113,8 +113,8 @@ func TestFullPoolHeals(t *testing.T) {
 	}, time.Minute, 50*time.Millisecond)
 }
 
-// TestServiceHangs: a service stops when both databases have prepared. Others finish its
-// transaction. When it goes on it may hear that the outcome is unknown, but nothing wrong.
+// TestServiceHangs: a service stops when both databases have prepared, and others recover its
+// transaction. When it resumes it may get an unknown outcome, but no wrong one.
 func TestServiceHangs(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
@@ -144,8 +144,8 @@ func TestServiceHangs(t *testing.T) {
 	}
 }
 
-// TestHealerEnds: a service is slow, but lives. Another one has found its transaction, and asks no
-// more once it is over.
+// TestHealerEnds: a service is slow, but alive. Another one has found its transaction, and stops
+// retrying once that is complete.
 func TestHealerEnds(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -166,15 +166,15 @@ func TestHealerEnds(t *testing.T) {
 			}
 		}
 	}, a.Database, b.Database)
-	if err := begin(t, slow, 1, 0, a, b).Commit(limited(t)); err != nil { // the healer was quicker
+	if err := begin(t, slow, 1, 0, a, b).Commit(limited(t)); err != nil { // recovery was faster
 		require.ErrorIs(t, err, ErrAborted)
 	}
 	require.True(t, found.Load())
 	require.Eventually(t, func() bool { return !asks() }, time.Minute, 10*time.Millisecond)
 }
 
-// TestServerDies: with one server dead transactions go on. With two, what is being committed waits
-// until one is back, and soon nothing more is prepared until then.
+// TestServerDies: with one server down, transactions continue. With two, commits in progress wait
+// until one is back, and soon nothing more is prepared.
 func TestServerDies(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -230,7 +230,7 @@ func TestServerDies(t *testing.T) {
 	settled(t, cluster, a, b)
 }
 
-// TestDatabaseDies when it has prepared: the transaction commits there as soon as it is back.
+// TestDatabaseDies: it has prepared, and commits as soon as it is back.
 func TestDatabaseDies(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// TestServicesStartAtOnce with databases that know nothing yet. Their pool has repeatable read, as
-// those of money often have. All services of a cluster get the same mark.
+// TestServicesStartAtOnce: the databases are new, and their pools default to repeatable read. All
+// clients of a cluster get the same XID suffix.
 func TestServicesStartAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, mark := range []string{"none", "another cluster has the name"} {
@@ -55,8 +55,8 @@ func TestServicesStartAtOnce(t *testing.T) {
 	}
 }
 
-// TestSwappedNumbers: a service calls databases by other numbers than those that ran before it. It
-// would ask the wrong one for what is prepared, and take "does not exist" for done.
+// TestSwappedNumbers: a client numbers the databases differently from its predecessors. It would
+// look for a branch in the wrong one, and treat "does not exist" as resolved.
 func TestSwappedNumbers(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
@@ -79,8 +79,8 @@ func TestSwappedNumbers(t *testing.T) {
 	}
 }
 
-// TestNumberInTheDatabase: it refuses another number than the one that it has in this cluster. Any
-// of its servers is enough to know the cluster.
+// TestNumberInTheDatabase: any one of its servers identifies a cluster's registration, and another
+// number is rejected.
 func TestNumberInTheDatabase(t *testing.T) {
 	t.Parallel()
 	row := registration("", 1, "f1 f2")
@@ -120,7 +120,6 @@ func TestNumberInTheDatabase(t *testing.T) {
 }
 
 // TestSecondClusterOfTheSameName, such as two developers with "serve --dev" and one test database.
-// Neither touches what the other one has prepared.
 func TestSecondClusterOfTheSameName(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
@@ -135,15 +134,15 @@ func TestSecondClusterOfTheSameName(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, names, 1)
 			require.False(t, strings.HasPrefix(names[0], healer.databases.namespace(1).PaxosPrefix()))
-			time.Sleep(2 * time.Second) // it looks ten times
+			time.Sleep(2 * time.Second) // it scans ten times
 			c.open(nil, a.Database, b.Database)
 			require.Equal(t, 1, settled(t, c, a, b), "the other cluster has rolled it back")
 		})
 	}
 }
 
-// TestCopyForStaging: a clone of a database, with something prepared in it, is used by a cluster of
-// the same name that has servers of its own. What production has prepared stays as it is in both.
+// TestCopyForStaging: a cluster of the same name, with its own servers, uses a clone of a database
+// that has a prepared branch. Production's branch stays prepared in both.
 func TestCopyForStaging(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -170,8 +169,8 @@ func TestCopyForStaging(t *testing.T) {
 	require.Equal(t, 1, settled(t, production, a, b))
 }
 
-// TestTwoDatabasesOfOneSnapshot have the same identifier of PostgreSQL, and bits of their own. One
-// number cannot mean both.
+// TestTwoDatabasesOfOneSnapshot: they share PostgreSQL's system identifier, but have their own
+// database IDs. One number cannot mean both.
 func TestTwoDatabasesOfOneSnapshot(t *testing.T) {
 	t.Parallel()
 	image := second(t)
@@ -191,8 +190,8 @@ func TestTwoDatabasesOfOneSnapshot(t *testing.T) {
 	require.ErrorContains(t, err, "database 2 is a copy")
 }
 
-// TestRestoredWithoutItsRows: the databases come back from a backup that is older than the tables,
-// or than a row. A service that runs writes the same again, and goes on.
+// TestRestoredWithoutItsRows: the backup is older than the catalog, or than one of its rows. A
+// running client writes the same rows again, and continues.
 func TestRestoredWithoutItsRows(t *testing.T) {
 	t.Parallel()
 	for name, queries := range map[string][2]string{
@@ -227,10 +226,10 @@ func TestRestoredWithoutItsRows(t *testing.T) {
 	}
 }
 
-// hello is what a client says to servers.
+// hello returns a client's handshake.
 func hello(c *Client) link.Hello { return c.paxos.hello(nil) }
 
-// TestOneDatabaseTwice: it has one number, and keeps the first one.
+// TestOneDatabaseTwice: it keeps its first number.
 func TestOneDatabaseTwice(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
@@ -244,8 +243,8 @@ func TestOneDatabaseTwice(t *testing.T) {
 	}
 }
 
-// TestClusterIsForgotten by a database, for example one that comes back from a backup. The row is
-// written again, while transactions read the marks without a lock.
+// TestClusterIsForgotten, for example after a restore, while transactions read the XID suffixes
+// without a lock.
 func TestClusterIsForgotten(t *testing.T) {
 	t.Parallel()
 	a, c := newSubject(t, testdb.PostgreSQL, "1"), withoutServers(t)
@@ -259,8 +258,8 @@ func TestClusterIsForgotten(t *testing.T) {
 	require.Equal(t, before, after)
 }
 
-// TestRightsForDecisions: a service without a right hears what an administrator has to type. That
-// lets it make the tables, if only services with servers were there, and drop old decisions.
+// TestRightsForDecisions: the error has the GRANT statements. They let the client create the
+// tables, if only Paxos Commit mode was used before, and delete old decisions.
 func TestRightsForDecisions(t *testing.T) {
 	t.Parallel()
 	for name, before := range map[string]string{
@@ -299,9 +298,8 @@ func TestRightsForDecisions(t *testing.T) {
 	}
 }
 
-// TestNoRightToMakeTables: a service works as before, and says once what an administrator has to
-// type. If there are tables that it may not read, it could finish what another cluster has
-// prepared.
+// TestNoRightToMakeTables: the client works without a catalog, and logs the remedy once. If there
+// are tables that it may not read, Open fails, because it could resolve another cluster's branches.
 func TestNoRightToMakeTables(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -365,8 +363,8 @@ func TestNoRightToMakeTables(t *testing.T) {
 	require.ErrorContains(t, err, `grant usage, create on schema paxoscommit to app;`)
 }
 
-// TestWrongAddress: two databases restart, and for a while the name of one leads to the other one,
-// as with pods. Nothing is prepared there, which must not pass for done.
+// TestWrongAddress: two databases restart, and for a while the name of one leads to the other, as
+// with pods. The branch is not prepared there, which must not count as resolved.
 func TestWrongAddress(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
@@ -390,7 +388,7 @@ func TestWrongAddress(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestMariaDBWithoutItsRow: what it shows is not yet durable, and there is nothing to write to.
+// TestMariaDBWithoutItsRow: the durability barrier has no row to write.
 func TestMariaDBWithoutItsRow(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, testdb.MariaDB, "1")
@@ -405,8 +403,8 @@ func TestMariaDBWithoutItsRow(t *testing.T) {
 	require.ErrorContains(t, s.Resolve(limited(t), "px1_conform_nothing", true), "has lost its row")
 }
 
-// TestDumpOfADatabase: a dump is loaded into another database. It has the same rows, so it is taken
-// for the original by services that reach it.
+// TestDumpOfADatabase: the dump includes the catalog, so clients take the new database for the
+// original.
 func TestDumpOfADatabase(t *testing.T) {
 	t.Parallel()
 	a, c := newSubject(t, testdb.PostgreSQL, "1"), newCluster(t)
@@ -424,8 +422,8 @@ func TestDumpOfADatabase(t *testing.T) {
 	require.Equal(t, hello(client).Databases, hello(next).Databases, "or the servers refuse it")
 }
 
-// TestFirstServersNeedAMajority to take over the row of services that had none. Otherwise two
-// services that each know another server would take their own cluster for two.
+// TestFirstServersNeedAMajority to adopt the registration of last-resource mode. Otherwise two
+// clients that each know another server would register their cluster twice.
 func TestFirstServersNeedAMajority(t *testing.T) {
 	t.Parallel()
 	r := catalog.Catalog{Registrations: []catalog.Registration{{Number: 1}}}
@@ -434,8 +432,8 @@ func TestFirstServersNeedAMajority(t *testing.T) {
 	require.Equal(t, catalog.Registration{Number: 1, Servers: "a b"}, r.Own)
 }
 
-// TestRefusedServiceLeavesNoNumber: a service swaps a known database with a new one. The operator
-// corrects that, and the new database takes its right number.
+// TestRefusedServiceLeavesNoNumber: a client swaps a known database with a new one. The operator
+// corrects that, and the new database gets its right number.
 func TestRefusedServiceLeavesNoNumber(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)

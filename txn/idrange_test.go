@@ -18,7 +18,7 @@ import (
 type rangeWrites struct {
 	mu              sync.Mutex // because of renewals in the background
 	ranges, markers map[int64]time.Time
-	fails           bool // the answer to the write of a range is lost
+	fails           bool // the response to the write of a range is lost
 }
 
 // watch counts rows of transactions over both databases.

@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The tests of this file are named after bugs that other transaction managers have had.
+// These tests are named after bugs of other transaction managers.
 
-// TestPgDog1175: the log of the coordinator was synced once a second, and a decision could be lost
-// (https://github.com/pgdogdev/pgdog/issues/1175). Here all servers and the service die when the
+// TestPgDog1175: the coordinator's log was synced once a second, so a decision could be lost
+// (https://github.com/pgdogdev/pgdog/issues/1175). Here all servers and the service crash when the
 // outcome is known and no database has applied it.
 func TestPgDog1175(t *testing.T) {
 	t.Parallel()
@@ -27,9 +27,9 @@ func TestPgDog1175(t *testing.T) {
 	require.Equal(t, 1, settled(t, cluster, a, b))
 }
 
-// TestPgDog1271: after a restart the coordinator asked for names that it had never used, and took
-// "does not exist" for done (https://github.com/pgdogdev/pgdog/pull/1271). Here another service
-// finds the transaction by its name in each database, although nothing but the servers knows of it.
+// TestPgDog1271: after a restart the coordinator resolved XIDs that it had never used, and treated
+// "does not exist" as success (https://github.com/pgdogdev/pgdog/pull/1271). Here another client
+// finds the transaction by its XID in each database, although only the servers know of it.
 func TestPgDog1271(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -45,7 +45,7 @@ func TestPgDog1271(t *testing.T) {
 	require.NoError(t, client.Outcome(limited(t), x.ID()))
 }
 
-// TestPgDog1535: segments of the log were removed that a transaction in doubt still needed
+// TestPgDog1535: log segments were removed that an in-doubt transaction still needed
 // (https://github.com/pgdogdev/pgdog/issues/1535). Here the logs are compacted many times while one
 // transaction is in doubt, and then all servers restart.
 func TestPgDog1535(t *testing.T) {
@@ -68,9 +68,9 @@ func TestPgDog1535(t *testing.T) {
 	require.Equal(t, 1, settled(t, cluster, a, b))
 }
 
-// TestVitess16576: a commit found nothing prepared, because another process had taken it away, and
-// took that for done (https://github.com/vitessio/vitess/pull/16576). Here the service that has
-// begun the transaction still has the session, so that MariaDB tells all others "unknown".
+// TestVitess16576: a commit found no prepared branch, because another process had taken it, and
+// treated that as success (https://github.com/vitessio/vitess/pull/16576). Here the client that
+// began the transaction still has its session, so MariaDB returns XAER_NOTA to all others.
 func TestVitess16576(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, testdb.MariaDB, "1")
@@ -82,9 +82,9 @@ func TestVitess16576(t *testing.T) {
 	s.holds(t, 1)
 }
 
-// TestVitess2320: after a restart a participant gave the names of prepared transactions to new ones
-// (https://github.com/vitessio/vitess/pull/2320). Here servers and services restart, and the
-// prepared one of an earlier life stays as it is.
+// TestVitess2320: after a restart a participant reused the IDs of prepared transactions
+// (https://github.com/vitessio/vitess/pull/2320). Here servers and clients restart, and a branch
+// from before the restart stays as it is.
 func TestVitess2320(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -106,10 +106,10 @@ func TestVitess2320(t *testing.T) {
 	settled(t, cluster, a, b)
 }
 
-// TestAtomikos168: the name of a new transaction was in use
+// TestAtomikos168: the XID of a new transaction was in use
 // (https://github.com/atomikos/transactions-essentials/issues/168). Here only a foreign program can
 // have taken it. The new transaction aborts and leaves the foreign one alone, and the next ones
-// have other names. Later the foreign one is rolled back, because all names with this prefix belong
+// have other XIDs. Later the foreign one is rolled back, because all XIDs with this prefix belong
 // to the cluster.
 func TestAtomikos168(t *testing.T) {
 	t.Parallel()
@@ -148,9 +148,9 @@ func TestAtomikos168(t *testing.T) {
 	}
 }
 
-// TestSeata4073: an absent transaction was taken for a committed one
+// TestSeata4073: a missing transaction was treated as committed
 // (https://github.com/apache/incubator-seata/issues/4073). Here one database has prepared and the
-// other one never did. What is not there is no vote, so the first one rolls back.
+// other never did. A missing branch is no vote, so the first one rolls back.
 func TestSeata4073(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -167,8 +167,8 @@ func TestSeata4073(t *testing.T) {
 	require.ErrorIs(t, client.Outcome(limited(t), link.ID(tx, 3)), ErrAborted)
 }
 
-// TestGreenplum10393: a slow PREPARE came after recovery had rolled everything back, and stayed for
-// ever (https://github.com/greenplum-db/gpdb/pull/10393).
+// TestGreenplum10393: a slow PREPARE arrived after recovery had rolled everything back, and stayed
+// forever (https://github.com/greenplum-db/gpdb/pull/10393).
 func TestGreenplum10393(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEachCallTakesTheLock: all transactions of a service share what its client knows. Two that
-// take an id at the same moment would otherwise get the same one now and then.
-// It reads the stacks of all goroutines, so it must not run in parallel with other tests.
+// TestEachCallTakesTheLock: all transactions share the client's state. Two that take an ID
+// concurrently would otherwise sometimes get the same one. It reads the stacks of all goroutines,
+// so it must not run in parallel with other tests.
 func TestEachCallTakesTheLock(t *testing.T) {
 	client, err := newClient(Config{
 		Cluster: "locks", Servers: []string{"127.0.0.1:1"}, Databases: []Database{&quick{n: 1}},
@@ -58,7 +58,7 @@ func TestEachCallTakesTheLock(t *testing.T) {
 	}
 }
 
-// isLocked tells whether a goroutine waits for a lock in this method.
+// isLocked reports whether a goroutine waits for a lock in this method.
 func isLocked(method string) bool {
 	all := make([]byte, 1<<24)
 	for g := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {

@@ -20,17 +20,16 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// A fault is what happens to one statement on its way.
+// A fault is what happens to one statement in transit.
 type fault int
 
 const (
 	lost       fault = 1 + iota // the connection breaks before the database gets it
-	unanswered                  // the connection breaks before the answer comes
-	late                        // the database gets it when the caller has given up
+	unanswered                  // the connection breaks before the response arrives
+	late                        // the database gets it after the caller has timed out
 )
 
-// tap stands between an adapter and its database, and lets a fault happen to the first statement
-// that has a text in it.
+// tap is a proxy that injects a fault into the first statement that contains a text.
 type tap struct {
 	*subject
 	address string // of the database
@@ -38,10 +37,10 @@ type tap struct {
 	mu    sync.Mutex
 	text  string
 	fault fault
-	over  chan struct{} // closed when the caller has given up
+	over  chan struct{} // closed when the caller has timed out
 }
 
-// newTap has the adapter of a subject reach its database through a tap.
+// newTap connects the adapter of a subject through a tap.
 func newTap(t *testing.T, s *subject) *tap {
 	t.Helper()
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
@@ -80,7 +79,7 @@ func (p *tap) arm(text string, f fault) {
 	p.text, p.fault = text, f
 }
 
-// take returns the fault that happens to a packet, if any. It happens once.
+// take returns the fault for a packet, if any. It happens once.
 func (p *tap) take(packet []byte) (f fault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -129,7 +128,7 @@ func (p *tap) serve(near net.Conn) {
 		case unanswered:
 			answers <- false
 			_, _ = far.Write(buf[:n])
-			_, _ = io.Copy(io.Discard, near) // until the answer has come and is dropped
+			_, _ = io.Copy(io.Discard, near) // until the response has arrived and is dropped
 			return
 		case late:
 			<-p.over
@@ -140,9 +139,9 @@ func (p *tap) serve(near net.Conn) {
 	}
 }
 
-// TestBadMoments has each call of an adapter lose its statement or the answer, or time out and take
-// effect later. An adapter must not say more than it knows: refused means that nothing has happened
-// and nothing will, and nil that it has. Others can finish whatever it leaves.
+// TestBadMoments: each call of an adapter loses its request or response, or times out and takes
+// effect later. An adapter must not claim more than it knows: a vote to abort means that nothing
+// has happened and nothing will, and nil that it has. Recovery can resolve whatever it leaves.
 func TestBadMoments(t *testing.T) {
 	t.Parallel()
 	const name = "px1_conform_moment"
@@ -208,8 +207,8 @@ func TestBadMoments(t *testing.T) {
 	}
 }
 
-// TestReaderThatCannotCommit: a serializable branch that only read does not say whether the reads
-// hold. What was written because of them must not be committed.
+// TestReaderThatCannotCommit: the COMMIT of a serializable read-only branch fails, so its reads may
+// be invalid. Writes that depend on them must not commit.
 func TestReaderThatCannotCommit(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -224,8 +223,7 @@ func TestReaderThatCannotCommit(t *testing.T) {
 	b.holds(t, 0)
 }
 
-// TestHealsWithAFullPool: what a dead service has left is finished although all sessions of the
-// pool wait for just that.
+// TestHealsWithAFullPool: all connections of the pool wait for the orphan's locks.
 func TestHealsWithAFullPool(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -258,9 +256,8 @@ func TestHealsWithAFullPool(t *testing.T) {
 	require.NoError(t, group.Wait())
 }
 
-// TestMariaDBLetsGoOfWhatItHasPrepared: as long as the session lives that has prepared it, no other
-// one can finish it, and by default a MariaDB ends no session that does nothing. So it must not go
-// back to its pool.
+// TestMariaDBLetsGoOfWhatItHasPrepared: while the preparing session lives, no other can resolve the
+// branch, and by default MariaDB keeps idle sessions. So it must not return to its pool.
 func TestMariaDBLetsGoOfWhatItHasPrepared(t *testing.T) {
 	t.Parallel()
 	const name = "px1_conform_left"
@@ -268,7 +265,7 @@ func TestMariaDBLetsGoOfWhatItHasPrepared(t *testing.T) {
 	db, err := sql.Open("mysql", s.server.URL())
 	require.NoError(t, err)
 	t.Cleanup(func() { db.Close() })
-	b, err := MariaDB(1, db).adapter.Begin(limited(t), name) // the healer has sessions of another pool
+	b, err := MariaDB(1, db).adapter.Begin(limited(t), name) // recovery uses another pool
 	require.NoError(t, err)
 	require.NoError(t, s.run(b, add))
 	require.NoError(t, b.Prepare(limited(t)))

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Services keep these texts in their own rows, and ask about them years later.
+// Services store transaction IDs in their own rows, and query them years later.
 func TestTextsOfIDsStay(t *testing.T) {
 	t.Parallel()
 	const stored = "10002000003e9_3"

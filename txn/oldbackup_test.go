@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOldBackup: a real database comes back from a backup of its folder, in which transactions are
-// prepared. They have ended since, and so have OLD others; then all servers have started again.
-// What the servers still know ends as it did. The rest stays prepared, and the log and Doubts say
-// so.
+// TestOldBackup: a real database is restored from a backup of its data directory that has prepared
+// branches. Their transactions have completed since, and so have OLD others; then all servers have
+// restarted. Branches whose outcome is retained end as before. The rest stay prepared, and the log
+// and Doubts report them.
 //
 //	OLD=50000 go test -run TestOldBackup/PostgreSQL -timeout 1h -v .
 func TestOldBackup(t *testing.T) {
@@ -42,8 +42,8 @@ func TestOldBackup(t *testing.T) {
 	}
 }
 
-// comeBackAfter lets so many transactions end between the backup and its return. Each server keeps
-// the latest ones.
+// comeBackAfter completes this many transactions between the backup and the restore. Each server
+// retains the latest ones.
 func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	const many = 16 // are prepared in the backup
 	a, b := pair(t, kind)
@@ -59,8 +59,8 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	cluster.keep = keep
 	cluster.restart()
 
-	// Each transaction inserts a row in both databases, which tells how it has ended. Half of them
-	// abort, because the first database refuses.
+	// Each transaction inserts a row in both databases, which shows its outcome. Half of them abort,
+	// because the first database votes no.
 	waiting, saved := make(chan bool, 2*many), make(chan struct{})
 	client := cluster.open(func(c *Config) {
 		patient(c)
@@ -111,7 +111,7 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	begun = time.Now()
 	var held []string
 	var err error
-	require.Eventually(t, func() bool { // the pool has dead sessions
+	require.Eventually(t, func() bool { // the pool has broken connections
 		held, err = cluster.prepared(b)
 		return err == nil
 	}, time.Minute, 10*time.Millisecond)
@@ -133,13 +133,13 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	case old > keep+keep/64+many:
 		require.Len(t, held, many)
 	}
-	require.Eventually(t, func() bool { // a busy server may not answer in time
+	require.Eventually(t, func() bool { // a busy server may not respond in time
 		doubts, err := healer.Doubts(limited(t))
 		return err == nil && len(doubts) == len(held) && !slices.ContainsFunc(doubts, func(d Doubt) bool {
 			return d.Outcome != string(link.BecameForgotten)
 		})
 	}, 2*time.Minute, 100*time.Millisecond, "doubts do not say that nothing remembers them")
-	for _, name := range held { // a person looks at the first database
+	for _, name := range held { // an operator looks at the first database
 		require.Eventually(t, func() bool {
 			return b.Resolve(t.Context(), name, ids[idIn(name)]) == nil
 		}, time.Minute, time.Millisecond)
@@ -147,7 +147,7 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	require.Equal(t, a.ended(t), b.ended(t), "half of a transaction is lost")
 }
 
-// transferMany commits so many transfers, in rows that are there.
+// transferMany commits this many transfers, in existing rows.
 func transferMany(t *testing.T, client *Client, many int, a, b *subject) {
 	t.Helper()
 	var begun atomic.Int64
@@ -156,7 +156,7 @@ func transferMany(t *testing.T, client *Client, many int, a, b *subject) {
 		group.Go(func() {
 			for begun.Add(1) <= int64(many) {
 				var err error
-				for start := time.Now(); time.Since(start) < patience; { // the pool has dead sessions
+				for start := time.Now(); time.Since(start) < patience; { // the pool has broken connections
 					if err = moveOne(t.Context(), client, 10+row, a, b); err == nil {
 						break
 					}
@@ -195,26 +195,26 @@ func (s *subject) allowSessions(t *testing.T, many int32) {
 	s.Database = PostgreSQL(db.adapter.Num, p)
 }
 
-// ended returns the rows from 100 on, which tell how transactions have ended.
+// ended returns the rows from 100 on, which show the outcomes.
 func (s *subject) ended(t *testing.T) (ids string) {
 	t.Helper()
 	concat := "string_agg(id::text, ' ' order by id)"
 	if s.kind == testdb.MariaDB {
 		concat = "group_concat(id order by id separator ' ')"
 	}
-	require.Eventually(t, func() bool { // the pool has dead sessions
+	require.Eventually(t, func() bool { // the pool has broken connections
 		return s.direct.QueryRow("select "+concat+" from things where id >= 100").Scan(&ids) == nil
 	}, time.Minute, time.Millisecond)
 	return ids
 }
 
-// idIn returns the id in the name of something prepared, such as px1_shop_1000100100000007_3_1.
+// idIn returns the transaction ID in an XID, such as px1_shop_1000100100000007_3_1.
 func idIn(name string) string {
 	parts := strings.Split(name, "_")
 	return parts[2] + "_" + parts[3]
 }
 
-// says tells whether one line has both.
+// says reports whether one line has both texts.
 func (l *logs) says(what, id string) bool {
 	for line := range strings.Lines(l.String()) {
 		if strings.Contains(line, what) && strings.Contains(line, id) {

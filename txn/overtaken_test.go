@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// awaitRest waits until a client keeps nothing and repeats nothing.
+// awaitRest waits until a client has no transaction, operation or timer.
 func awaitRest(t *testing.T, c *Client) {
 	t.Helper()
 	require.Eventually(t, func() bool {
@@ -75,11 +75,11 @@ func TestClusterOfOneServer(t *testing.T) {
 	require.NoError(t, tx.Commit(limited(t)))
 }
 
-// failedOver is a database in which a service finds every branch gone after a failover.
+// failedOver is a database in which a client finds every branch missing after a failover.
 type failedOver struct {
 	*shelf
 	asked   atomic.Bool
-	release chan struct{} // closed when the service has waited for unseenTime
+	release chan struct{} // closed when the client has waited for postgres.UnseenDelay
 }
 
 func (f *failedOver) manager() rm.Manager { return f }
@@ -90,7 +90,7 @@ func (f *failedOver) Resolve(context.Context, string, bool) error {
 	return rm.ErrMaybeLostUnseen
 }
 
-// TestMaybeLostOnlyIfNoServiceAccountsForBranch: a second service is told to commit a branch too.
+// TestMaybeLostOnlyIfNoServiceAccountsForBranch: a second client is told to commit a branch too.
 func TestMaybeLostOnlyIfNoServiceAccountsForBranch(t *testing.T) {
 	t.Parallel()
 	for _, ownerCommits := range []bool{true, false} {

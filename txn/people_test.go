@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// TestPgBouncerWithFewSessions: transactions that wait for a row hold all sessions of the pooler,
-// and the one that has the row needs a session to commit. A lock_timeout ends that.
+// TestPgBouncerWithFewSessions: transactions that wait for a row hold all server connections of the
+// pooler, and the row's holder needs one to commit. A lock_timeout ends that.
 func TestPgBouncerWithFewSessions(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -58,8 +58,8 @@ func (l *logs) patient(c *Config) {
 	l.use(c)
 }
 
-// TestPostgreSQLThatHidesItsLog stands in for Aurora, whose functions for the log fail. It commits,
-// and the log says what nobody will notice.
+// TestPostgreSQLThatHidesItsLog stands in for Aurora, whose WAL functions fail. Commits work, and a
+// warning says what will not be detected.
 func TestPostgreSQLThatHidesItsLog(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -88,7 +88,7 @@ func TestPostgreSQLThatHidesItsLog(t *testing.T) {
 	}
 }
 
-// TestTableWithoutTransactions keeps what is rolled back, and the log names it.
+// TestTableWithoutTransactions: it keeps rolled-back changes.
 func TestTableWithoutTransactions(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -113,7 +113,7 @@ func TestTableWithoutTransactions(t *testing.T) {
 	}
 }
 
-// hangsUp returns an address where each connection ends at once.
+// hangsUp returns an address that closes each connection at once.
 func hangsUp(t *testing.T) string {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -130,8 +130,8 @@ func hangsUp(t *testing.T) string {
 	return socket.Addr().String()
 }
 
-// TestDatabaseIsDownAtTheStart of a service, which works with the other one, and with both as soon
-// as the second one is back.
+// TestDatabaseIsDownAtTheStart: the client works with the other database, and with both as soon as
+// the second is back.
 func TestDatabaseIsDownAtTheStart(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
@@ -182,7 +182,7 @@ func TestDatabaseIsDownAtTheStart(t *testing.T) {
 	}
 }
 
-// TestMariaDB12 has a server of an earlier version answer as 12.3 does, whose read_only is a word.
+// TestMariaDB12 makes an earlier version respond as 12.3 does, whose read_only is a word.
 func TestMariaDB12(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -229,8 +229,8 @@ func TestMariaDB12(t *testing.T) {
 	b.holds(t, -1)
 }
 
-// TestNewUser finishes what the one before has prepared, if an administrator has granted it that
-// one. Otherwise it stays prepared, and does not pass for done.
+// TestNewUser: that works if an administrator has granted it the old role. Otherwise the branch
+// stays prepared, and does not count as resolved.
 func TestNewUser(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, testdb.PostgreSQL, "1")

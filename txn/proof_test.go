@@ -12,9 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOthersDoNotSayDone: a failover loses what a service has prepared. Another service is told to
-// commit it too, and knows nothing of it. If that one said that all is well, no caller would hear
-// of the loss.
+// TestOthersDoNotSayDone: a failover loses a prepared branch. A client that has never seen it is
+// told to commit it too. If that one reported success, no caller would learn of the loss.
 func TestOthersDoNotSayDone(t *testing.T) {
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {
 		s, stop := newSimSubject(false)
@@ -46,8 +45,8 @@ func TestOthersDoNotSayDone(t *testing.T) {
 	}))
 }
 
-// TestSecondFailover: the first one loses what was prepared. Then more is written than there was
-// before, and a standby that has all of it takes over. It does not have the transaction.
+// TestSecondFailover: the first failover loses the branch. Then the WAL grows past its LSN, and a
+// standby that has all of it is promoted. That standby does not have the branch.
 func TestSecondFailover(t *testing.T) {
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {
 		s, stop := newSimSubject(false)
@@ -71,8 +70,8 @@ func TestSecondFailover(t *testing.T) {
 	}))
 }
 
-// TestStandbyThatIsAway: PostgreSQL answers all the same if something cuts the wait for a standby.
-// That is no answer, because the standby may take over.
+// TestStandbyThatIsAway: PostgreSQL reports success if the wait for a standby is canceled. That
+// must not count, because the standby may be promoted.
 func TestStandbyThatIsAway(t *testing.T) {
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {
 		s, stop := newSimSubject(false)
@@ -116,7 +115,7 @@ func TestNewServiceLetsOwnerReportLoss(t *testing.T) {
 		require.ErrorIs(t, newcomer.Resolve(limited(t), name, true), rm.ErrFateUnknown)
 		time.Sleep(postgres.OwnerDelay)
 		require.ErrorIs(t, s.Resolve(limited(t), name, true), rm.ErrMaybeLost, "also without its branch")
-		time.Sleep(postgres.UnseenDelay) // if the owner is dead, a service that has seen the failover reports now
+		time.Sleep(postgres.UnseenDelay) // if the owner has crashed, a client that has seen the failover reports now
 		require.ErrorIs(t, newcomer.Resolve(limited(t), name, true), rm.ErrFateUnknown)
 		time.Sleep(postgres.NewClientDelay - postgres.UnseenDelay)
 		require.NoError(t, newcomer.Resolve(limited(t), name, true))
@@ -126,7 +125,7 @@ func TestNewServiceLetsOwnerReportLoss(t *testing.T) {
 	}))
 }
 
-// TestBranchThatSurvivedFailoverIsNotReportedLost: a service has seen it prepared, and another one
+// TestBranchThatSurvivedFailoverIsNotReportedLost: a client has seen it prepared, and another one
 // commits it on the new primary.
 func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
 	for name, seenAgain := range map[string]bool{"seen again": true, "the standby had it": false} {

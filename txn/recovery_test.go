@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Recovery in real databases. simrecovery_test.go has the rules that need no SQL.
+// Recovery in real databases. sim_recovery_test.go has the rules that need no SQL.
 
 var oneDriverEach = []string{"pgxpool", "mysql"}
 
@@ -162,7 +162,7 @@ func TestOpenChecksPrivilegesOfRecovery(t *testing.T) {
 		}
 		patient(&config)
 		var remedy string
-		for range 2 { // a refusal must not make the database one that is in use
+		for range 2 { // a rejection must not register the cluster
 			_, err := Open(limited(t), config)
 			require.ErrorContains(t, err, "database 1: recovery cannot work")
 			_, remedy, _ = strings.Cut(err.Error(), "run once: ")

@@ -123,7 +123,8 @@ func insertInBoth(client *Client, id int) *Tx {
 	return tx
 }
 
-// leaveOrphans builds what a crash leaves. Without servers every other branch has a commit record.
+// leaveOrphans builds what a crash leaves. In last-resource mode every other branch has a commit
+// record.
 func (d *benchDatabases) leaveOrphans(c *cluster, n int) {
 	ctx, client := context.Background(), c.open(patient, d.connect(d.direct(), 4)...)
 	for id := range n {
@@ -222,7 +223,7 @@ func BenchmarkRecovery(b *testing.B) {
 				services = d.openServices(cluster, c.services, log)
 			}
 			d.measureRecovery(services[0], begun)
-			time.Sleep(2 * time.Second) // for the jobs that come too late
+			time.Sleep(2 * time.Second) // for operations that come too late
 			b.ReportMetric(float64(d.network.requests.Load()-requests), "requests")
 			b.ReportMetric(float64(d.network.dials.Load()-dials), "connections")
 			b.ReportMetric(float64(log.count("\n")), "log-lines")

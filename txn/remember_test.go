@@ -16,15 +16,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// shelf is a quick database that can go back in time.
+// shelf is a quick database that can be restored from a backup.
 type shelf struct {
 	*quick
-	refuses atomic.Bool // what others have prepared is then aborted
+	refuses atomic.Bool // it votes to abort
 
 	mu    sync.Mutex
-	held  map[string]bool // what is prepared
-	ended map[string]bool // which of it was committed
-	wrong []string        // what has ended in both ways
+	held  map[string]bool // prepared branches
+	ended map[string]bool // resolved branches: whether they committed
+	wrong []string        // branches that were resolved both ways
 	seen  rm.Sightings
 	rows  catalog.Catalog
 }
@@ -66,14 +66,15 @@ func (s *shelf) Recover(
 	return s.seen.Update(slices.Collect(maps.Keys(s.held)), age, prefixes), nil
 }
 
-// restore has the database hold what a backup holds. Its other transactions do not matter.
+// restore makes the branches of a backup prepared again. Other transactions do not matter.
 func (s *shelf) restore(backup map[string]bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.Copy(s.held, backup)
 }
 
-// left returns how many transactions of a backup are still prepared, and what has ended wrongly.
+// left returns how many branches of a backup are still prepared, and those that were resolved
+// wrongly.
 func (s *shelf) left(backup map[string]bool) (n int, wrong []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,10 +108,9 @@ func (b *shelfBranch) Resolve(ctx context.Context, commit bool) error {
 
 func (b *shelfBranch) Rollback(context.Context) error { return nil }
 
-// TestRestoredUnderLoad: a database comes back from a backup in which many transactions are
-// prepared. Some were committed since, and others aborted. Thousands of others have ended too, and
-// all servers have restarted. What they still know ends as it did before. The rest stays prepared,
-// and the log names each.
+// TestRestoredUnderLoad: the backup has many prepared branches. Some have committed since, and
+// others aborted. Thousands of other transactions have completed, and all servers have restarted.
+// Branches whose outcome is retained end as before. The rest stay prepared, and the log names each.
 func TestRestoredUnderLoad(t *testing.T) {
 	t.Parallel()
 	later := 50_000

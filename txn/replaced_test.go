@@ -22,7 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// replace starts a server whose folder is lost, or one that does not wait long for services.
+// replace starts a replacement for a server, optionally with a short Config.Quiet.
 func (c *cluster) replace(i int, isLost bool) {
 	c.stops[i]()
 	data := filepath.Join(c.data, fmt.Sprint(i+1))
@@ -49,8 +49,8 @@ func (c *cluster) replace(i int, isLost bool) {
 	}, 2*time.Minute, 10*time.Millisecond)
 }
 
-// TestReplaceAllUnderLoad: one server after the other loses its folder while a service goes on. It
-// works with each new one without a restart, and at the end nothing is prepared.
+// TestReplaceAllUnderLoad: each server in turn loses its data directory while a client commits. The
+// client works with each replacement without a restart, and at the end no branch is prepared.
 func TestReplaceAllUnderLoad(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -109,8 +109,8 @@ func TestReplaceAllUnderLoad(t *testing.T) {
 	require.EqualValues(t, committed.Load(), settled(t, cluster, a, b))
 }
 
-// TestMostServersAreNew: they know nothing of what began before, and could not decide it. So the
-// service prepares none of it, and goes on with new ids.
+// TestMostServersAreNew: replacements abstain for the old ID range, so its transactions could not
+// be decided. The client prepares none of them, and continues with a new range.
 func TestMostServersAreNew(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -134,8 +134,8 @@ func TestMostServersAreNew(t *testing.T) {
 	require.Eventually(t, func() bool { return run(func() {}) == nil }, time.Minute, time.Second)
 }
 
-// TestReplacedServersKnowWhatHasEnded: each server is replaced once, and then a database comes back
-// from a backup that is older. What it holds prepared ends as it did before.
+// TestReplacedServersKnowWhatHasEnded: each server is replaced once, and then a database is
+// restored from an older backup. Its prepared branches end as they did before.
 func TestReplacedServersKnowWhatHasEnded(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -178,7 +178,7 @@ func TestReplacedServersKnowWhatHasEnded(t *testing.T) {
 	require.NoError(t, later.Outcome(limited(t), tx.ID()))
 }
 
-// TestOldIdsDoNotWait for a server that is away: the one that replaces it waits for their end.
+// TestOldIdsDoNotWait: the replacement of the missing server waits for the old session to end.
 func TestOldIdsDoNotWait(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
@@ -207,7 +207,7 @@ func TestOldIdsDoNotWait(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
-// TestCommitsInVain leave nothing to end, however many there are while the servers are away.
+// TestCommitsInVain, however many there are while the servers are down.
 func TestCommitsInVain(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
@@ -231,7 +231,7 @@ func TestCommitsInVain(t *testing.T) {
 	require.Empty(t, client.dispatcher.txs)
 }
 
-// keepingTen returns a cluster whose servers keep ten finished transactions.
+// keepingTen returns a cluster whose servers retain ten outcomes.
 func keepingTen(t *testing.T) *cluster {
 	if testing.Short() {
 		t.Skip("waits for replaced servers: make test-all runs it")
@@ -244,7 +244,7 @@ func keepingTen(t *testing.T) *cluster {
 	return c
 }
 
-// replaceFor replaces a server, and waits until a service works with the new one.
+// replaceFor replaces a server, and waits until a client works with the replacement.
 func (c *cluster) replaceFor(client *Client, i int) {
 	c.replace(i, true)
 	require.Eventually(c.t, func() bool {
@@ -255,7 +255,7 @@ func (c *cluster) replaceFor(client *Client, i int) {
 	}, time.Minute, 10*time.Millisecond, "the service takes no new ids")
 }
 
-// finishMany commits transactions, waits until the servers have finished them, and returns the id
+// finishMany commits transactions, waits until the servers have completed them, and returns the ID
 // of the last one.
 func finishMany(t *testing.T, client *Client, many int, databases ...Database) (id string) {
 	for range many {
@@ -269,8 +269,8 @@ func finishMany(t *testing.T, client *Client, many int, databases ...Database) (
 	return id
 }
 
-// TestOldOutcomesPushOutNoNewOnes: server 3 is mostly idle, so it still keeps what it was told when
-// it was replaced. The others ask for that again when they start.
+// TestOldOutcomesPushOutNoNewOnes: server 3 is mostly idle, so it still retains the outcomes of its
+// catch-up. The others request those again when they start.
 func TestOldOutcomesPushOutNoNewOnes(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
@@ -286,12 +286,12 @@ func TestOldOutcomesPushOutNoNewOnes(t *testing.T) {
 	for i := range cluster.stops {
 		cluster.replace(i, false)
 	}
-	time.Sleep(3 * time.Second) // each server asks the others, and says nothing if it takes nothing
+	time.Sleep(3 * time.Second) // each server catches up, and logs nothing if it gains nothing
 	require.NoError(t, client.Outcome(limited(t), last), "after all have started again")
 }
 
-// TestForgottenAfterAReplacement: a replaced server takes no part in the search for an old outcome.
-// Outcome must still come to an end.
+// TestForgottenAfterAReplacement: the replacement abstains for the old transaction. Outcome must
+// still return.
 func TestForgottenAfterAReplacement(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
@@ -325,11 +325,11 @@ func TestForgottenAfterAReplacement(t *testing.T) {
 	require.ErrorIs(t, client.Outcome(limited(t), old), ErrForgotten)
 	cluster.replaceFor(client, 1)
 	require.ErrorIs(t, client.Outcome(limited(t), never), ErrForgotten)
-	finishMany(t, client, 0) // the question has opened nothing
+	finishMany(t, client, 0) // the query has opened no transaction
 }
 
-// TestLateOutcomeIsHeard: a transaction with an old id commits long after a replacement. The new
-// server hears its outcome at once, and not at its next turn to ask.
+// TestLateOutcomeIsHeard: a transaction of an old range commits long after a replacement. The new
+// server learns its outcome at once, and not at its next catch-up.
 func TestLateOutcomeIsHeard(t *testing.T) {
 	t.Parallel() // it mostly sleeps
 	a, b := &quick{n: 1}, &quick{n: 2}
@@ -339,7 +339,7 @@ func TestLateOutcomeIsHeard(t *testing.T) {
 	require.NoError(t, err)
 	id := tx.ID()
 	cluster.replace(0, true)
-	time.Sleep(16 * time.Second) // its next turn comes 15 seconds later
+	time.Sleep(16 * time.Second) // its next catch-up is 15 seconds later
 	require.NoError(t, tx.Commit(limited(t)))
 	require.Eventually(t, func() bool {
 		st, err := client.paxos.dialer(1).Ask(t.Context(), cluster.name, 3, id)
@@ -348,7 +348,7 @@ func TestLateOutcomeIsHeard(t *testing.T) {
 }
 
 // TestServersMove: each server is replaced at another address, and no running process gets a new
-// list. Even the list of a new server has the old address of server 1.
+// list. Even a replacement's list has the old address of server 1.
 func TestServersMove(t *testing.T) {
 	t.Parallel()
 	a, b, said := newShelf(1), newShelf(2), &logs{}
@@ -369,7 +369,7 @@ func TestServersMove(t *testing.T) {
 		}
 		scan := indoubt.NewScan(limited(t), client.config.scanOptions(client.databases.managers))
 		require.NoError(t, scan.ServerError(1), "doubts and status find it too")
-		cluster.replace(1, false) // it has written the address down, and tells it to a new service
+		cluster.replace(1, false) // it has persisted the address, and tells a new client
 		cluster.stops[2]()
 		later := cluster.open(patient, a, b)
 		tx, err := later.Begin(limited(t), a, b)
@@ -380,7 +380,7 @@ func TestServersMove(t *testing.T) {
 	}
 }
 
-// crowded is a database whose pool has no free session.
+// crowded is a database whose pool has no free connection.
 type crowded struct{ *quick }
 
 func (c crowded) manager() rm.Manager { return c }
@@ -390,7 +390,7 @@ func (crowded) Begin(ctx context.Context, _ string) (rm.Branch, error) {
 	return nil, ctx.Err()
 }
 
-// TestBeginsInVain leave nothing to end either.
+// TestBeginsInVain either.
 func TestBeginsInVain(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, crowded{&quick{n: 2}}

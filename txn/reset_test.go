@@ -195,7 +195,7 @@ func TestResetLeavesNothingForTheNextTest(t *testing.T) {
 			require.Same(t, server, s.Server)
 			for range 2 { // the second time, any leftover makes a statement fail
 				require.NoError(t, run(c.restored))
-				// MariaDB lets go of a branch a moment after its session has ended.
+				// MariaDB detaches a branch a moment after its session has ended.
 				require.Eventually(t, func() bool { return s.reset() == nil }, patience, time.Millisecond)
 			}
 			require.NoError(t, run(c.lasting))

@@ -66,7 +66,7 @@ func isTxOver(err error) bool {
 }
 
 // TestStatementsRacingWithTheEnd: exactly the statements that returned nil are committed, or none,
-// and all others report that the transaction is over. The seed fixes the handles and the kind and
+// and all others report that the transaction has ended. The seed fixes the handles and the kind and
 // time of the end, but not the scheduler.
 func TestStatementsRacingWithTheEnd(t *testing.T) {
 	t.Parallel()

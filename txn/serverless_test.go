@@ -17,15 +17,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Without servers the second database of a pair decides.
+// In these tests the second database of a pair is the last resource.
 var deciders = []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB}
 
-// TestServiceWithoutServersDies, and another one, which knows nothing of it, finishes what it left.
+// TestServiceWithoutServersDies: a service kills itself during a commit, and another one recovers
+// its transaction.
 func TestServiceWithoutServersDies(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name, stage string
-		want        int // what the first account has come to
+		want        int // the first account's balance
 	}{
 		{"before any prepares", "prepare", 0},
 		{"when the other has prepared", "prepared", 0},
@@ -46,7 +47,8 @@ func TestServiceWithoutServersDies(t *testing.T) {
 	}
 }
 
-// TestServiceWithoutServersHangs between the prepare and the decision, longer than others wait.
+// TestServiceWithoutServersHangs: a service stops between the prepare and the commit point, for
+// longer than Grace.
 func TestServiceWithoutServersHangs(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -73,7 +75,7 @@ func TestServiceWithoutServersHangs(t *testing.T) {
 	}
 }
 
-// TestThreeDatabasesWithoutServers: the last one of each transaction decides it.
+// TestThreeDatabasesWithoutServers: each transaction has its own last resource.
 func TestThreeDatabasesWithoutServers(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -100,8 +102,7 @@ func TestThreeDatabasesWithoutServers(t *testing.T) {
 	}
 }
 
-// TestServersCome: a service with servers finishes what one without them has left, and knows what
-// became of it.
+// TestServersCome, and knows their outcomes.
 func TestServersCome(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -121,8 +122,8 @@ func TestServersCome(t *testing.T) {
 	}
 }
 
-// TestOldSource: a service hangs for a day with an open transaction. The row "aborted" is gone
-// with its source, and it cannot commit. Then it takes a new source.
+// TestOldSource: a service stops for a day with an open transaction. The abort record is deleted
+// with its range, and the transaction still cannot commit. Then the client registers a new range.
 func TestOldSource(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -156,10 +157,10 @@ func TestOldSource(t *testing.T) {
 	}
 }
 
-// sourceOf returns the source of a client for transactions of databases 1 and 2.
+// sourceOf returns a client's ID range for transactions over databases 1 and 2.
 func sourceOf(c *Client) int64 { return c.lastResource.allocatorFor(core.FullSet(2)).id }
 
-// TestDaysPass while transfers go on: sources are dropped as soon as nothing needs them.
+// TestDaysPass: while transfers continue, ranges are deleted as soon as no participant needs them.
 func TestDaysPass(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -189,7 +190,7 @@ func TestDaysPass(t *testing.T) {
 	}
 }
 
-// TestPreparedDatabaseDies when the other one has decided. It commits when it is back.
+// TestPreparedDatabaseDies: it crashes after the commit point, and commits when it is back.
 func TestPreparedDatabaseDies(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
@@ -210,8 +211,8 @@ func TestPreparedDatabaseDies(t *testing.T) {
 	require.Equal(t, 1, settled(t, cluster, a, b))
 }
 
-// TestDeciderIsDown: eight transactions are just being committed when the last database dies. This
-// is what servers are for.
+// TestDeciderIsDown: the highest-numbered database crashes during eight commits. Their other
+// branches keep their locks in last-resource mode, and not in Paxos Commit mode.
 func TestDeciderIsDown(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

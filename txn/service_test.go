@@ -22,7 +22,7 @@ import (
 
 const serviceVariable = "TXN_TEST_SERVICE"
 
-// service is a process of its own that does one transfer, and may kill or stop itself at a stage.
+// service is a child process that does one transfer, and may kill or stop itself at a stage.
 type service struct {
 	Cluster string
 	Servers []string
@@ -30,7 +30,7 @@ type service struct {
 	URLs    []string
 	Numbers []int
 	Stage   string
-	Pass    int // how many times the stage has come
+	Pass    int // how often the stage has been reached
 	Signal  syscall.Signal
 }
 
@@ -63,7 +63,7 @@ func (c *cluster) serviceDies(t *testing.T, stage string, pass int, dbs ...*subj
 	require.False(t, exit.Exited(), "it has failed before that stage: %s", exit.Stderr)
 }
 
-// runService is the whole process. It writes what Commit has told it.
+// runService is the child's main function. It prints the result of Commit.
 func runService(text string) {
 	var s service
 	must(json.Unmarshal([]byte(text), &s))

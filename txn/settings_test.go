@@ -12,8 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSettingsOfPools: a pool has settings that change what its sessions do. A transfer works, and
-// so does the healing of what a dead service has left.
+// TestSettingsOfPools: a transfer and its recovery work whatever session defaults a pool has.
 func TestSettingsOfPools(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -77,7 +76,7 @@ func TestSettingsOfPools(t *testing.T) {
 	}
 }
 
-// TestWrongPools: a pool is nil, or is one of another kind of database.
+// TestWrongPools: a pool is nil, or belongs to another kind of database.
 func TestWrongPools(t *testing.T) {
 	t.Parallel()
 	maria, pg := newSubject(t, testdb.MariaDB, "2"), newSubject(t, testdb.PostgreSQL, "1")

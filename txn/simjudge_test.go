@@ -12,7 +12,8 @@ import (
 func firstRow(row int) int  { return 100 + row }
 func secondRow(row int) int { return 200 + row }
 
-// newClient returns a number for the history. A client that does not know an outcome is a new one.
+// newClient returns a client number for the history. A client with an indeterminate operation
+// continues as a new one.
 func (r *simRun) newClient() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -142,13 +143,13 @@ func (c *simClient) change(
 	return saw, err
 }
 
-// simFast is how long a commit may take when nothing goes wrong: five messages and two syncs.
+// simFast is how long a commit may take without faults: five messages and two syncs.
 const simFast = 20 * time.Millisecond
 
-// hurry commits in a row that no other service uses. Sessions of the pool may have died before, as
-// Begin and the statements notice.
+// hurry commits in a row that no other service uses. Pooled connections may have broken earlier,
+// which Begin and the statements detect.
 func (c *simClient) hurry(ctx context.Context, service int) {
-	// A service that has started without a database looks for it some times a second.
+	// A client that has started without a database retries several times a second.
 	for tries := 0; tries < 20 && c.client.databases.checkUp(core.SetOf(1, 2)) != nil; tries++ {
 		time.Sleep(50 * time.Millisecond)
 	}
@@ -160,7 +161,7 @@ func (c *simClient) hurry(ctx context.Context, service int) {
 		defer tx.Rollback()
 		q := simRequest{kind: "move"}
 		if _, err = c.change(ctx, tx, &q, &simOp{row: simRows + service}); err != nil {
-			tx.Rollback() // the next try needs its sessions
+			tx.Rollback() // the next attempt needs its connections
 			continue
 		}
 		begun := time.Now()
@@ -177,7 +178,7 @@ func (c *simClient) hurry(ctx context.Context, service int) {
 	c.fail("calm commits are fast", "service %d cannot begin", service+1)
 }
 
-// commit ends a transaction, and asks again if its outcome is not known.
+// commit commits a transaction, and queries its outcome if that is unknown.
 func (c *simClient) commit(ctx context.Context, tx *Tx, q *simRequest) error {
 	if q.kind == "drop" {
 		id := ""
@@ -207,7 +208,7 @@ func (c *simClient) commit(ctx context.Context, tx *Tx, q *simRequest) error {
 	return err
 }
 
-// ask returns what the servers say, or else if they do not know it.
+// ask returns the outcome, or a fallback if the servers do not know it.
 func (c *simClient) ask(ctx context.Context, id string, other error) error {
 	c.count("asked")
 	asking, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -218,7 +219,7 @@ func (c *simClient) ask(ctx context.Context, id string, other error) error {
 	return other
 }
 
-// read counts only if it has committed: a session may have ended before, and its locks.
+// read counts only if it has committed, because its session, and its locks, may have ended early.
 func (c *simClient) read(ctx context.Context, tx *Tx, op simOp) {
 	pending := c.record.Call(c.id, op)
 	var saw [2]int

@@ -11,24 +11,24 @@ import (
 	"paxoscommit/txn/internal/postgres"
 )
 
-// simLog is what a database has written, and how much of it others have. A PostgreSQL has a standby
-// that it waits for, until something cuts the wait. Then it answers all the same, with a warning.
+// simLog is a database's WAL, and how much of it is replicated. PostgreSQL waits for a synchronous
+// standby until the wait is canceled. Then it reports success with a warning.
 type simLog struct {
 	log      []simRecord
-	standby  int // so many records are there too
-	line     int // timeline: how often another server has taken over
-	replayed int // how many records that one had, unless it has been started again
+	standby  int // records that the standby has
+	line     int // timeline: the number of failovers
+	replayed int // records that the promoted standby had, unless it has restarted
 	alive    context.Context
 
-	isOld    bool                // an older copy has taken over once
+	isOld    bool                // it was restored at some time
 	lost     map[int]bool        // rows that may have missed a transaction since then
-	reopened map[string]bool     // transactions whose end it has lost, by name
-	from     map[string]*simPool // which service has prepared a transaction, by its id
+	reopened map[string]bool     // branches whose resolution it has lost, by XID
+	from     map[string]*simPool // the client that has prepared a transaction, by ID
 }
 
-// simRecord says that something was prepared, or has ended, or was committed at once.
+// simRecord is a prepare, a resolution or a one-phase commit.
 type simRecord struct {
-	name  string // "" if it was committed at once
+	name  string // "" for a one-phase commit
 	held  *simHeld
 	isEnd bool
 	old   map[int]int // what the rows were before
@@ -46,7 +46,8 @@ func (d *simDB) write(r simRecord, rows map[int]int) {
 
 func (d *simDB) standbyName() string { return d.host() + "-standby" }
 
-// replicate waits until the standby has all that was written, or patience ends, and tells which.
+// replicate waits for up to patience until the standby has the whole log, and reports whether it
+// does.
 func (d *simDB) replicate(patience time.Duration) bool {
 	for end := time.Now().Add(patience); ; {
 		d.mu.Lock()
@@ -67,18 +68,18 @@ func (d *simDB) replicate(patience time.Duration) bool {
 	}
 }
 
-// impatience is the time after which a statement_timeout or a person cuts the wait for a standby.
+// impatience is the time after which a statement_timeout or an operator cancels the wait.
 func (d *simDB) impatience() time.Duration { return d.w.Random(d.host()+" waits", 2*time.Second) }
 
-// now tells where the log is.
+// now returns the WAL position.
 func (d *simDB) now() postgres.WALPosition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return postgres.WALPosition{Timeline: fmt.Sprintf("%08X", 1+d.line), LSN: int64(len(d.log))}
 }
 
-// comeBack begins a life of the database. After a crash it may be another server: the standby, or a
-// copy that is older than what was answered.
+// comeBack begins an incarnation of the database. After a crash it may be the standby, or a
+// restored copy that lacks acknowledged writes.
 func (d *simDB) comeBack(ctx context.Context, h *simtime.Host) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -103,10 +104,10 @@ func (d *simDB) comeBack(ctx context.Context, h *simtime.Host) {
 	}
 }
 
-// old returns how many records an older copy has. It lacks only what services can notice: not a
-// whole transaction, and nothing prepared in MariaDB, which has no timelines. Callers hold mu.
+// old returns how many records a restored copy has. It lacks only what clients can detect: not a
+// whole transaction, and no prepare in MariaDB, which has no timelines. Callers hold mu.
 func (d *simDB) old(h *simtime.Host) int {
-	open := maps.Clone(d.reopened) // two older copies must not lose a whole transaction either
+	open := maps.Clone(d.reopened) // two restores must not lose a whole transaction either
 	for n := len(d.log); n > 0; n-- {
 		r := &d.log[n-1]
 		if r.name == "" || !r.isEnd && (d.maria || open[r.name]) || h.Random(8) == 0 {
@@ -117,7 +118,7 @@ func (d *simDB) old(h *simtime.Host) int {
 	return 0
 }
 
-// takeOver goes on with the first n records. Callers hold mu.
+// takeOver continues with the first n records. Callers hold mu.
 func (d *simDB) takeOver(n int) {
 	for i, r := range slices.Backward(d.log) {
 		if i < n {
@@ -131,7 +132,7 @@ func (d *simDB) takeOver(n int) {
 		default:
 			delete(d.held, r.name)
 			d.used[r.name] = "rolled back"
-			if i < d.standby { // it was answered
+			if i < d.standby { // it was acknowledged
 				d.used[r.name] = "lost"
 				for row := range r.held.writes {
 					d.lost[row] = true

@@ -32,7 +32,7 @@ type simPlan struct {
 	seed     uint64
 	faults   []simtime.Fault
 	requests []simRequest
-	// without has the services that know no servers, so that the last database decides.
+	// without selects last-resource mode.
 	without []string
 	moves   []string // servers that are replaced, one after the other
 }
@@ -47,20 +47,20 @@ type simRequest struct {
 	client  int
 	at      time.Duration
 	within  time.Duration // how long Commit may take, unless it is 0
-	named   bool          // the service asks for the id first
+	named   bool          // the application calls Tx.ID first
 }
 
-// simKinds has the kinds of requests, each as often as it shall be drawn.
+// simKinds has the kinds of requests, each repeated by its weight.
 var simKinds = []string{
 	"move", "move", "move", "move", // adds 1 to a row of both databases
 	"read", "read", // reads that row in both
 	"alone",   // adds 1 in the second database, and only reads in the first one
-	"stale",   // the same, but the first one refuses at the end
+	"stale",   // the same, but the first one's COMMIT fails
 	"drop",    // adds 1 in both, and rolls back
 	"one",     // adds 1 in the first database, and does not use the other one
 	"finally", // a move whose second part is in Tx.Finally
 	"regret",  // the same, but that function fails after its write
-	"early",   // a move whose outcome is asked for before its Commit
+	"early",   // a move whose outcome is queried before its Commit
 }
 
 func drawSimPlan(seed uint64) simPlan {
@@ -127,8 +127,8 @@ func (p simPlan) wiped() string {
 	return ""
 }
 
-// postgres returns the index of the database that is a PostgreSQL, and has a standby. The other one
-// is a MariaDB. Without servers each kind decides in some runs.
+// postgres returns the index of the PostgreSQL database, which has a standby. The other one is
+// MariaDB. Each is the last resource in some runs.
 func (p *simPlan) postgres() int {
 	if p.without == nil {
 		return 0
@@ -214,7 +214,7 @@ func parseSimPlan(text string) (p simPlan, err error) {
 	return p, nil
 }
 
-// shorten leaves out what a failure does not need.
+// shorten minimizes a failing plan.
 func (p simPlan) shorten(fails func(simPlan) bool) simPlan {
 	p.moves = simtime.Shorten(p.moves, func(some []string) bool {
 		return fails(simPlan{p.seed, p.faults, p.requests, p.without, some})

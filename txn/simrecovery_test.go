@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// recoveryLab is two simulated databases in virtual time, without servers. So its tests may assert
-// durations. The second database is the last resource.
+// recoveryLab is two simulated databases in last-resource mode. It runs in virtual time, so its
+// tests may assert durations. The second database is the last resource.
 type recoveryLab struct {
 	t     *testing.T
 	w     *simtime.World
@@ -37,8 +37,8 @@ const labDelay = 10 * time.Millisecond
 type labPool struct {
 	*simPool
 	conn       chan struct{}
-	afterWrite func(rm.Range) error  // replaces the result of a successful addSource
-	failure    atomic.Pointer[error] // of decided and checkRecovery
+	afterWrite func(rm.Range) error  // replaces the result of a successful AddRange
+	failure    atomic.Pointer[error] // of Decision and CheckRecovery
 }
 
 func (p *labPool) manager() rm.Manager { return p }
@@ -253,7 +253,7 @@ func TestScanChecksIdentityBeforeItActs(t *testing.T) {
 	})
 }
 
-// TestPrivilegeRevokedWhileClientRuns: a failing job makes the client check again.
+// TestPrivilegeRevokedWhileClientRuns: a failed recovery operation makes the client check again.
 func TestPrivilegeRevokedWhileClientRuns(t *testing.T) {
 	runRecoveryLab(t, false, func(t *testing.T, l *recoveryLab) {
 		var last *labPool

@@ -17,16 +17,16 @@ import (
 
 // simMachine is where a server runs.
 type simMachine struct {
-	data    string // its folder, if that is not the first one
+	data    string // its data directory, if that is not the first one
 	isReady bool
-	isLost  bool // others know the server by another folder
+	isLost  bool // its peers know the server by another store ID
 }
 
 // simMoving is how long a run lasts in which servers are replaced one after the other.
 const simMoving = 2 * time.Minute
 
-// drawMoves has all servers replaced in some runs, while services go on and the network fails. No
-// database goes back in time then: new servers hear a little later how the latest have ended.
+// drawMoves replaces all servers in some runs, while services continue and the network fails. No
+// database is restored in those runs, because replacements learn the latest outcomes with a delay.
 func (p *simPlan) drawMoves(r *rand.Rand, choice simtime.Choice) {
 	if r.IntN(20) > 0 && os.Getenv("SIM_MOVES") == "" || p.wiped() != "" {
 		return
@@ -65,8 +65,8 @@ func (r *simRun) operate() {
 	}
 }
 
-// move starts a server with an empty folder. If the others do not agree in time it starts again
-// with the folder that it had.
+// move starts a server with an empty data directory. If its peers do not admit it in time, it
+// restarts with its old directory.
 func (r *simRun) move(name string) (done bool) {
 	if !r.areReady(time.Minute, simServers...) {
 		return false
@@ -78,13 +78,13 @@ func (r *simRun) move(name string) (done bool) {
 	}
 	r.startWith(name, old)
 	for !r.areReady(time.Second, name) {
-		if r.machine(name).isLost { // some have agreed already
+		if r.machine(name).isLost { // some have admitted it already
 			r.startWith(name, old+"+")
 			return r.areReady(time.Minute, name)
 		}
 	}
 	r.count("moved back")
-	time.Sleep(10 * time.Second) // what was open then can end
+	time.Sleep(10 * time.Second) // transactions that were open then can complete
 	return false
 }
 
@@ -110,7 +110,7 @@ func (r *simRun) machine(name string) simMachine {
 	return r.machines[name]
 }
 
-// note changes what is known of a machine, unless the server has another folder by now.
+// note updates a machine's state, unless the server has another data directory by now.
 func (r *simRun) note(name string, m simMachine) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -119,7 +119,7 @@ func (r *simRun) note(name string, m simMachine) {
 	}
 }
 
-// openAtServers returns which transactions servers take for open.
+// openAtServers returns the transactions that the servers list as open.
 func (c *paxosMode) openAtServers() (open string) {
 	for i := range c.peers {
 		st, err := c.dialer(i+1).Ask(context.Background(), c.config.Cluster, len(c.peers), link.AskStatus)
@@ -130,7 +130,7 @@ func (c *paxosMode) openAtServers() (open string) {
 	return open
 }
 
-// simReady notes when a server says that it is ready.
+// simReady records when a server reports that it is ready.
 type simReady struct {
 	slog.Handler
 	note func()
@@ -156,7 +156,7 @@ func (s simReady) Handle(ctx context.Context, r slog.Record) error {
 func (r *simRun) server(ctx context.Context, h *simtime.Host, id int) {
 	l, err := h.Listen("tcp", ":7")
 	if err != nil {
-		return // it has died already
+		return // it has crashed already
 	}
 	m := r.machine(h.Name)
 	m.isReady, m.isLost = false, false

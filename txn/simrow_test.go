@@ -14,18 +14,18 @@ import (
 	"paxoscommit/txn/internal/xid"
 )
 
-// A database in memory has the tables of source.go among its rows, under numbers below 0. So a copy
-// that is older lacks their latest rows too.
+// A simulated database keeps its decision log among its rows, under negative numbers. So a restored
+// copy lacks the latest records too.
 
 func simDecision(tx core.TxID) (row int)  { return -int(tx.Word()) }
 func simSourceRow(source int64) (row int) { return -xid.LastResourceBit - int(source) }
 
-// decision tells what a database has decided.
+// decision returns the decision record of a transaction, as text.
 func (d *simDB) decision(tx core.TxID) string {
 	return [...]string{"", "", "rolled back", "committed"}[d.rows[simDecision(tx)]]
 }
 
-// keep writes a decision if there is none, and returns the one that there is. Callers hold mu.
+// keep inserts a decision unless there is one, and returns the one that holds. Callers hold mu.
 func (d *simDB) keep(tx core.TxID, v core.Value) (core.Value, error) {
 	if err := d.awaitGate(); err != nil {
 		return core.NoValue, err
@@ -41,7 +41,7 @@ func (d *simDB) keep(tx core.TxID, v core.Value) (core.Value, error) {
 	return core.Value(d.rows[row]), nil
 }
 
-// safely has the spare session do something, which the standby must have too.
+// safely runs f on the recovery connection, and waits for the standby.
 func (p *simPool) safely(ctx context.Context, f func(d *simDB) error) error {
 	a, err := alone(ctx, p, func(*simSession) simAnswer {
 		p.simDB.mu.Lock()
@@ -68,7 +68,7 @@ func (p *simPool) AddRange(ctx context.Context, s rm.Range) error {
 func (p *simPool) Decision(
 	ctx context.Context, tx core.TxID, must bool,
 ) (v core.Value, err error) {
-	later := new(core.Value) // the answer may come after this call has returned
+	later := new(core.Value) // the response may come after this call has returned
 	err = p.safely(ctx, func(d *simDB) (err error) {
 		if *later = core.Value(d.rows[simDecision(tx)]); must {
 			*later, err = d.keep(tx, core.Aborted)
@@ -98,7 +98,7 @@ func (p *simPool) CheckRecovery(ctx context.Context, _ bool) error {
 	return err
 }
 
-// ExpiredRanges and dropSource are for days, which no simulated run has.
+// ExpiredRanges and DeleteRange matter only after days, which no simulated run lasts.
 func (p *simPool) ExpiredRanges(context.Context, string, time.Duration, int) ([]rm.Range, error) {
 	return nil, nil
 }
@@ -133,7 +133,7 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 		d.mu.Unlock()
 		t.p.w.Event("decided " + d.host())
 		isSure := failed == nil && d.replicate(d.impatience())
-		d.rollback(s) // gives back its locks
+		d.rollback(s) // releases its locks
 		return simAnswer{err: failed, isSure: isSure}
 	})
 	t.back(err != nil)
@@ -148,7 +148,8 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	return nil
 }
 
-// ListPrepared tells ages as the real databases do. The clock of PostgreSQL is an hour off in some lives.
+// ListPrepared reports ages as the real databases do. In some incarnations PostgreSQL's clock is an
+// hour off.
 func (p *simPool) ListPrepared(ctx context.Context) ([]rm.PreparedBranch, error) {
 	return alone(ctx, p, func(*simSession) (all []rm.PreparedBranch) {
 		p.simDB.mu.Lock()

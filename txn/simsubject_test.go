@@ -13,7 +13,7 @@ import (
 // simSubject is a database in memory for the conformance tests.
 type simSubject struct{ *simPool }
 
-// newSimSubject returns it with a function that ends its world.
+// newSimSubject also returns a function that stops the simulation.
 func newSimSubject(maria bool) (s simSubject, stop func() error) {
 	w, hosts := simtime.New(1, 0, nil), make(chan *simtime.Host, 1)
 	db := newSimDB(w, 1, maria)

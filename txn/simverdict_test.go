@@ -21,13 +21,13 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// simVerdict is the first rule that a run has broken, if there is one.
+// simVerdict is the first property that a run has violated, if any.
 type simVerdict struct {
 	rule, text  string
-	reported    map[string]bool // ids that no server knows
-	lost        map[string]bool // ids that are committed, and a database has lost its part
-	falseAlarms []string        // ids among them whose part is not lost
-	slowest     time.Duration   // commit in calm times
+	reported    map[string]bool // IDs that no server knows
+	lost        map[string]bool // IDs of committed transactions with a branch reported lost
+	falseAlarms []string        // those among them whose branch is not lost
+	slowest     time.Duration   // commits without faults
 	record      history.Recorder
 	clients     int
 }
@@ -46,7 +46,7 @@ type simOp struct {
 	from, to int // to is 0 for a read
 }
 
-// simModel says that each row is a register, unless a database has lost a part of what was written.
+// simModel models each row as a register, unless a database has lost a branch that wrote it.
 func simModel(isLost func(row int) bool) porcupine.Model {
 	return porcupine.Model{
 		Partition: func(all []porcupine.Operation) (parts [][]porcupine.Operation) {
@@ -82,11 +82,11 @@ func simModel(isLost func(row int) bool) porcupine.Model {
 	}
 }
 
-// rest looks for what is left in a service that has nothing to do.
+// rest looks for leaks in an idle service.
 func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atomic.Int32) {
 	hasFailedOver := r.dbs[r.postgres()].now().Timeline != postgres.FirstTimeline
 	if hasFailedOver && len(r.moves) > 0 {
-		time.Sleep(postgres.NewClientDelay) // services may still wait for a missing branch, and ask the servers
+		time.Sleep(postgres.NewClientDelay) // clients may still wait for a missing branch, and query the servers
 	}
 	left := func() string {
 		c.dispatcher.mu.Lock()
@@ -119,28 +119,28 @@ func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atom
 		r.await("servers at rest keep nothing", func() string { return s.openAtServers() })
 		before := dials.Load()
 		time.Sleep(20 * time.Second)
-		if n := dials.Load() - before; n > 2*2*3 { // two looks at three servers, if they still want them
+		if n := dials.Load() - before; n > 2*2*3 { // two scans for three servers, if they still want them
 			r.fail("a service at rest leaves servers alone", "%s has dialled %d times in 20s", h.Name, n)
 		}
 	}
 }
 
-// simID returns the id of a transaction from the beginning of its name.
+// simID returns the transaction ID in the prefix of an XID.
 func simID(name string) string { return name[len("px1_sim_"):] }
 
-// isLeft tells whether people must finish a transaction: a database holds it again, because it has
-// gone back in time, and the one that has decided it has lost its row. Servers remember each one.
+// isLeft reports whether a transaction needs heuristic completion: a restored database has its
+// branch again, and the last resource has lost its record. Servers retain every outcome here.
 func (r *simRun) isLeft(id string) bool {
 	return r.reported[simID(id)] && (r.dbs[0].isOld || r.dbs[1].isOld) && !isServed(simID(id))
 }
 
-// isServed tells whether servers have decided a transaction.
+// isServed reports whether a transaction used Paxos Commit mode.
 func isServed(id string) bool {
 	tx, _, err := link.ParseID(id)
 	return err == nil && !xid.IsLastResource(tx)
 }
 
-// hasLost tells whether a database has lost a change of a row.
+// hasLost reports whether a database has lost a write to a row.
 func (r *simRun) hasLost(row int) bool {
 	for _, d := range r.dbs {
 		d.mu.Lock()
@@ -152,8 +152,8 @@ func (r *simRun) hasLost(row int) bool {
 	return false
 }
 
-// isOrphan tells whether the service has died that has prepared a transaction. Others cannot know
-// whether a database has lost it before they have seen it there.
+// isOrphan reports whether the service that prepared a transaction has crashed. Other clients
+// cannot know of a lost branch unless they have seen it prepared.
 func (r *simRun) isOrphan(id string) bool {
 	for _, d := range r.dbs {
 		if p := d.from[id]; p != nil && p.isDead {
@@ -163,8 +163,8 @@ func (r *simRun) isOrphan(id string) bool {
 	return false
 }
 
-// judgeLoss tells whether a database has lost its part of a transaction that may be committed. If
-// the other one has committed, the service that has prepared it must say so, unless it is dead.
+// judgeLoss checks a branch that a database has lost. If the other one has committed, the service
+// that prepared it must report the loss, unless it has crashed.
 func (r *simRun) judgeLoss(id string, how [2]string) bool {
 	i := slices.Index(how[:], "lost")
 	told := r.lost[simID(id)]
@@ -172,7 +172,7 @@ func (r *simRun) judgeLoss(id string, how [2]string) bool {
 	case told && (i < 0 || how[1-i] == "rolled back") && !r.isOrphan(id) &&
 		r.dbs[0].line+r.dbs[1].line == 0:
 		r.fail("no false alarm", "%s is called lost, and it is %q", id, how)
-	case told && i < 0: // after a failover a service cannot always tell
+	case told && i < 0: // after a failover a client cannot always tell
 		r.count("false alarm")
 		r.falseAlarms = append(r.falseAlarms, simID(id))
 		return false
@@ -186,7 +186,7 @@ func (r *simRun) judgeLoss(id string, how [2]string) bool {
 	return true
 }
 
-// judge looks at the databases and at what the clients have seen, when all is over.
+// judge checks the databases and the clients' history at the end of a run.
 func (r *simRun) judge() {
 	if r.rule != "" {
 		return
@@ -210,7 +210,7 @@ func (r *simRun) judge() {
 		if tx, members, err := link.ParseID(simID(id)); err == nil && xid.IsLastResource(tx) && members == 3 {
 			how[1] = b.decision(tx) // it has not prepared
 		}
-		both := strings.HasSuffix(id, "_3") // the set of its members
+		both := strings.HasSuffix(id, "_3") // its participants
 		if r.isLeft(id) {
 			r.count("left to people")
 			continue
@@ -223,7 +223,7 @@ func (r *simRun) judge() {
 		}
 	}
 	for row := range simRows {
-		if a.locks[row] != nil || b.locks[row] != nil || r.hasLost(row) { // by what is left to people
+		if a.locks[row] != nil || b.locks[row] != nil || r.hasLost(row) { // by transactions that need an operator
 			continue
 		}
 		if a.rows[row] != b.rows[row] {
@@ -249,9 +249,9 @@ func (r *simRun) judge() {
 	}
 }
 
-// simReports notes the prepared transactions that a log leaves to people, because no server knows
-// how they ended, and what databases have lost. When nothing goes wrong, no service may take over
-// what another one is just committing.
+// simReports collects from the logs the branches that need an operator, because no server knows
+// their outcome, and the lost branches. Without faults, no client may recover a transaction that
+// another one is just committing.
 type simReports struct {
 	slog.Handler
 	run *simRun
@@ -281,7 +281,7 @@ func (s simReports) Handle(ctx context.Context, r slog.Record) error {
 	var unknown *UnknownError
 	switch {
 	case errors.Is(why, ErrForgotten),
-		// The lost folder might know.
+		// The lost data directory might have had it.
 		errors.As(why, &unknown) && s.run.wiped() != "":
 		s.run.reported[tx] = true
 	case errors.Is(why, rm.ErrMaybeLost):
@@ -310,7 +310,8 @@ func (r *simRun) isCalm() bool {
 	}
 }
 
-// unreported returns what stays prepared, and no log says so. What servers decide may not stay.
+// unreported returns the branches that stay prepared without a log message. In Paxos Commit mode
+// none may stay.
 func (r *simRun) unreported() (left string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// inUse returns how many sessions of the service's pool are taken.
+// inUse returns how many connections of the application's pool are taken.
 func (s *subject) inUse() int {
 	if p, ok := s.Database.(*Postgres); ok {
 		return int(p.pool.Stat().AcquiredConns())
@@ -19,16 +19,16 @@ func (s *subject) inUse() int {
 	return s.Database.(*MariaSQL).db.Stats().InUse
 }
 
-// TestPrepareSlowerThanTheAbort: the servers give up a transaction, while its databases
-// still prepare. When their answers come, everything is rolled back, and the sessions go
-// back to their pools. No other session may help: in MariaDB none can.
+// TestPrepareSlowerThanTheAbort: the servers abort a transaction while its databases still prepare.
+// When they respond, the branches are rolled back, and the connections return to their pools. No
+// other session may help: in MariaDB none can.
 func TestPrepareSlowerThanTheAbort(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
-			if kind == testdb.MariaDB { // by default it never ends a session that does nothing
+			if kind == testdb.MariaDB { // by default it keeps idle sessions
 				db, err := sql.Open("mysql", b.server.URL())
 				require.NoError(t, err)
 				t.Cleanup(func() { require.NoError(t, db.Close()) })
@@ -49,7 +49,7 @@ func TestPrepareSlowerThanTheAbort(t *testing.T) {
 			slow, outcome := begin(t, client, 1, 1, a, b), make(chan error, 1)
 			id := slow.ID()
 			go func() { outcome <- slow.Commit(limited(t)) }()
-			// Who asks has the servers decide. Otherwise they hear nothing before all have prepared.
+			// A query makes the servers decide. Otherwise they get no message before all have prepared.
 			require.ErrorIs(t, client.Outcome(limited(t), id), ErrAborted)
 			require.Eventually(t, func() bool { return prepared.Load() == 2 }, time.Minute, time.Millisecond)
 			for range 10 {

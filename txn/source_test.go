@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The tests of this file are the rules for sources and decisions, which source.go explains.
+// These tests cover the rules of rm.DecisionLog.
 
 // TestToAskIsToWrite: MariaDB shows a commit before it is durable, and PostgreSQL before its
-// standby has it. So a service believes a decision only after it has written to its row.
+// standby has it. So a client trusts a decision only after it has written to its record.
 func TestToAskIsToWrite(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -39,8 +39,8 @@ func TestToAskIsToWrite(t *testing.T) {
 	}
 }
 
-// TestOutcomeAbortsNothingYoung: a service asks about a transaction that another one is about to
-// commit. The question does not abort it.
+// TestOutcomeAbortsNothingYoung: a client queries a transaction that another one is about to
+// commit.
 func TestOutcomeAbortsNothingYoung(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -54,8 +54,8 @@ func TestOutcomeAbortsNothingYoung(t *testing.T) {
 	require.NoError(t, tx.Commit(limited(t)))
 }
 
-// TestSourceStaysWhileItIsNeeded: a source is old, and the first database still holds one of its
-// transactions. The decision stays until that database has heard it.
+// TestSourceStaysWhileItIsNeeded: the range has expired, and the first database still has a
+// prepared branch of it. The decision is retained until that branch is resolved.
 func TestSourceStaysWhileItIsNeeded(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
@@ -77,8 +77,8 @@ func TestSourceStaysWhileItIsNeeded(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestNoCommitWhileItsSourceIsDropped: a service has seen that nothing of a source is prepared, and
-// drops it. A commit in this moment would lose its decision at once, so it waits, and then aborts.
+// TestNoCommitWhileItsSourceIsDropped: garbage collection has found no prepared branch of a range,
+// and deletes it. A concurrent commit would lose its record at once, so it waits, and then aborts.
 func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
@@ -100,8 +100,8 @@ func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
 	}
 }
 
-// TestFullSource: a source has numbers for 65,535 transactions. The next one gets a new source,
-// because its id would otherwise belong to a source that no database knows.
+// TestFullSource: a range has 65,535 IDs. The next transaction gets a new range, because its ID
+// would otherwise belong to one that no database knows.
 func TestFullSource(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)

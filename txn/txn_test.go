@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// TestTransfer moves things from one database to another: committed, rolled back, refused.
+// TestTransfer covers a commit, a rollback and a vote to abort.
 func TestTransfer(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
@@ -73,8 +73,7 @@ func transfer(t *testing.T, c *cluster, kind testdb.Kind) {
 	}
 }
 
-// TestSmallPools: more transactions at once than there are sessions wait for each other, and not
-// for themselves.
+// TestSmallPools: there are more concurrent transactions than connections.
 func TestSmallPools(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMarks: each cluster has one that is free, until there are too many.
+// TestMarks, until there are too many clusters.
 func TestMarks(t *testing.T) {
 	t.Parallel()
 	r := Catalog{Random: rand.N[time.Duration]}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAppliedEverywhere is not in doubt, though a server may still wait to hear so.
+// TestAppliedEverywhere, although a server may not know that yet.
 func TestAppliedEverywhere(t *testing.T) {
 	t.Parallel()
 	s := Candidate{open: &link.Open{Databases: []int{1, 2}}}
@@ -31,8 +31,8 @@ func TestTooFewServersProveNothing(t *testing.T) {
 	require.NoError(t, v.QuorumError())
 }
 
-// TestAnswersOfServers: two of three servers can decide what they have not heard of, unless one of
-// them is younger than the transaction.
+// TestAnswersOfServers: two of three servers can decide a transaction that they have not heard of,
+// unless one of them abstains for its range.
 func TestAnswersOfServers(t *testing.T) {
 	t.Parallel()
 	unheard := &link.Status{Became: link.BecameUnheard}

@@ -7,8 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSyncsOfMariaDB: a binary log that is not synced loses commits too, because InnoDB relies on
-// it.
+// TestSyncsOfMariaDB: an unsynced binary log loses commits too, because InnoDB relies on it.
 func TestSyncsOfMariaDB(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ set, cure string }{
@@ -39,7 +38,6 @@ func TestSyncsOfMariaDB(t *testing.T) {
 	}
 }
 
-// TestServersThatAreUsable, by what they say of themselves.
 func TestServersThatAreUsable(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ version, readOnly, binLog, err string }{

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// missingProbe is a PostgreSQL, after one failover, in which a branch is gone.
+// missingProbe is a database, after one failover, in which a branch is missing.
 type missingProbe struct {
 	status     string
 	standbyHad bool
@@ -29,12 +29,12 @@ func (w missingProbe) StandbyReceived(context.Context, WALPosition) (bool, error
 	return w.standbyHad, nil
 }
 
-// TestVerdictOnMissingBranch is the table in the comment of proofs.finish.
+// TestVerdictOnMissingBranch checks the table in the comment of Resolver.Resolve.
 func TestVerdictOnMissingBranch(t *testing.T) {
 	before, after := WALPosition{Timeline: FirstTimeline}, WALPosition{Timeline: "00000002"}
 	for name, c := range map[string]struct {
-		first, listed WALPosition   // what the service has seen
-		age           time.Duration // of the service
+		first, listed WALPosition   // what the client has observed
+		age           time.Duration // of the client
 		w             missingProbe
 		waits         time.Duration
 		want          error
