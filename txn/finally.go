@@ -172,7 +172,8 @@ func (t *Tx) commitOverlapped(ctx context.Context) error {
 	return t.awaitOutcome(ctx)
 }
 
-// endOverlap lets the protocol go on. After a veto it waits for the rollback, as rollbackBriefly does.
+// endOverlap lets the protocol go on. After a veto it waits for the rollback, as rollbackBriefly
+// does.
 func (t *Tx) endOverlap(o *overlap) {
 	t.client.dispatcher.mu.Lock()
 	if close(o.returned); o.mustRelease {

@@ -199,8 +199,8 @@ func TestFinallyRefusesBadArguments(t *testing.T) {
 	d.holds(t, 0, 0)
 }
 
-// TestDoRepeatsFinally after a hidden conflict or lock timeout, and then without overlap.
-func TestDoRepeatsFinally(t *testing.T) {
+// TestDoRetriesFinally after a hidden conflict or lock timeout, and then without overlap.
+func TestDoRetriesFinally(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
 	for name, fail := range map[string]func(context.Context, *duo, *Tx) error{
@@ -234,8 +234,8 @@ func TestDoRepeatsFinally(t *testing.T) {
 	}
 }
 
-// TestSlowFinallyIsRepeated: its context ends after Grace, and hiding that does not commit.
-func TestSlowFinallyIsRepeated(t *testing.T) {
+// TestSlowFinallyIsRetried: its context ends after Grace, and hiding that does not commit.
+func TestSlowFinallyIsRetried(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
 	d, ctx := newDuo(t, "pgxpool", lastResource, func(c *Config) { c.Grace = time.Second }), limited(t)

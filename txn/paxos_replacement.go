@@ -13,7 +13,8 @@ import (
 // A server that has lost its data directory is replaced by an empty one. The replacement cannot
 // know what its predecessor promised, so it votes only on ID ranges that are newer than itself. A
 // client that learns of this opens a session with a new range. So the replacement joins the quorum
-// within seconds, and no service has to restart. docs/internals/membership.md has the servers' side.
+// within seconds, and no service has to restart. docs/internals/membership.md has the servers'
+// side.
 
 // followReplacements checks every second whether a server was replaced, and closes old sessions.
 func (p *paxosMode) followReplacements(ctx context.Context) {
@@ -60,7 +61,8 @@ func (p *paxosMode) renewSession(ctx context.Context, server uint8) error {
 	return nil
 }
 
-// allocateRange asks a server for an ID range. A replacement allocates only ranges that it votes on.
+// allocateRange asks a server for an ID range. A replacement allocates only ranges that it votes
+// on.
 func (p *paxosMode) allocateRange(ctx context.Context, server uint8) (uint32, error) {
 	h := p.hello(nil)
 	h.Source, h.Reaches = 0, 0 // so that the server sends no messages on this connection

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMarks, until there are too many clusters.
-func TestMarks(t *testing.T) {
+// TestEachClusterGetsFreeSuffix, until there are too many clusters.
+func TestEachClusterGetsFreeSuffix(t *testing.T) {
 	t.Parallel()
 	r := Catalog{Random: rand.N[time.Duration]}
 	for range 36*36 + 1 {
@@ -21,4 +21,44 @@ func TestMarks(t *testing.T) {
 	}
 	require.Empty(t, r.Registrations[0].Suffix)
 	require.ErrorContains(t, r.chooseSuffix("dev"), "too many clusters")
+}
+
+// TestJoinFindsRegistrationByStoreID: any one of its servers identifies a cluster's registration,
+// and another number is rejected.
+func TestJoinFindsRegistrationByStoreID(t *testing.T) {
+	t.Parallel()
+	row := Registration{"", 1, "f1 f2"}
+	for _, c := range []struct {
+		name      string
+		want      Registration
+		hasQuorum bool
+		got       Registration // number 0 for an error
+		writes    bool
+		err       string
+	}{
+		{name: "known", want: Registration{"", 1, "f2"}, got: row},
+		{name: "a new server", want: Registration{"", 1, "f2 f3"}, got: Registration{"", 1, "f1 f2 f3"}, writes: true},
+		{name: "another number", want: Registration{"", 2, "f2"}, err: "set number = 2 where cluster = 'shop'"},
+		{name: "too few servers", want: Registration{"", 1, "f4"}, err: ErrNoQuorum.Error()},
+		{
+			name: "another cluster", want: Registration{"", 2, "f4 f5"}, hasQuorum: true,
+			got: Registration{"00", 2, "f4 f5"}, writes: true,
+		},
+		{
+			name: "one that has its suffix", want: Registration{"k3", 2, "f4 f5"}, hasQuorum: true,
+			got: Registration{"k3", 2, "f4 f5"}, writes: true,
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := Catalog{Registrations: []Registration{row}, Random: func(time.Duration) time.Duration { return 0 }}
+			err := r.Join("shop", c.want, c.hasQuorum)
+			if c.err != "" {
+				require.ErrorContains(t, err, c.err)
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, c.got, r.Own)
+			require.Equal(t, c.writes, r.Dirty)
+		})
+	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAppliedEverywhere, although a server may not know that yet.
-func TestAppliedEverywhere(t *testing.T) {
+// TestAppliedOutcomeIsNotInDoubt, although a server may not know that yet.
+func TestAppliedOutcomeIsNotInDoubt(t *testing.T) {
 	t.Parallel()
 	s := Candidate{open: &link.Open{Databases: []int{1, 2}}}
 	require.False(t, s.isComplete(), "it has no outcome")
@@ -20,7 +20,7 @@ func TestAppliedEverywhere(t *testing.T) {
 	require.False(t, s.isComplete())
 }
 
-func TestTooFewServersProveNothing(t *testing.T) {
+func TestScanWithoutQuorumIsAnError(t *testing.T) {
 	t.Parallel()
 	ready, waits := &link.Status{Ready: true}, &link.Status{Why: "it waits for others"}
 	gone := errors.New("connection refused")
@@ -31,9 +31,9 @@ func TestTooFewServersProveNothing(t *testing.T) {
 	require.NoError(t, v.QuorumError())
 }
 
-// TestAnswersOfServers: two of three servers can decide a transaction that they have not heard of,
-// unless one of them abstains for its range.
-func TestAnswersOfServers(t *testing.T) {
+// TestCombineServerResponses: two of three servers can decide a transaction that they have not
+// heard of, unless one of them abstains for its range.
+func TestCombineServerResponses(t *testing.T) {
 	t.Parallel()
 	unheard := &link.Status{Became: link.BecameUnheard}
 	replaced := &link.Status{Became: link.BecameUnheard, Silent: true}

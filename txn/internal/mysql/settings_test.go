@@ -7,8 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSyncsOfMariaDB: an unsynced binary log loses commits too, because InnoDB relies on it.
-func TestSyncsOfMariaDB(t *testing.T) {
+// TestMissingDurabilitySetting: an unsynced binary log loses commits too, because InnoDB relies on
+// it.
+func TestMissingDurabilitySetting(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ set, cure string }{
 		{"", ""},
@@ -38,7 +39,7 @@ func TestSyncsOfMariaDB(t *testing.T) {
 	}
 }
 
-func TestServersThatAreUsable(t *testing.T) {
+func TestCheckUsable(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ version, readOnly, binLog, err string }{
 		{"10.11.19-MariaDB-0+deb12u1", "0", "1", ""},

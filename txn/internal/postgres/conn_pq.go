@@ -82,7 +82,8 @@ type notSentError struct{ error }
 func (e notSentError) Unwrap() error     { return e.error }
 func (e notSentError) SafeToRetry() bool { return true }
 
-// query sends the texts one after the other, because an error hides the tag of what comes before it.
+// query sends the texts one after the other, because an error hides the tag of what comes before
+// it.
 func (s *pqConn) query(ctx context.Context, queries ...string) (a queryResult, err error) {
 	if ctx.Err() != nil {
 		return a, notSentError{ctx.Err()}

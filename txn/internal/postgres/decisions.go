@@ -56,7 +56,8 @@ func InsertDecisionSQL(tx core.TxID, committed int) string {
 	return fmt.Sprintf(insertDecisionSQL, seq, committed, rangeID)
 }
 
-// runDurably runs statements in one transaction, and returns the last row once the commit is durable.
+// runDurably runs statements in one transaction, and returns the last row once the commit is
+// durable.
 func (p *Manager) runDurably(ctx context.Context, query string) (row []string, err error) {
 	err = p.withRecoveryConn(ctx, func(s driverConn) error {
 		if _, err := p.recentPosition(ctx, s); err != nil {

@@ -29,8 +29,8 @@ func (w missingProbe) StandbyReceived(context.Context, WALPosition) (bool, error
 	return w.standbyHad, nil
 }
 
-// TestVerdictOnMissingBranch checks the table in the comment of Resolver.Resolve.
-func TestVerdictOnMissingBranch(t *testing.T) {
+// TestFateOfMissingBranch checks the table in the comment of Resolver.Resolve.
+func TestFateOfMissingBranch(t *testing.T) {
 	before, after := WALPosition{Timeline: FirstTimeline}, WALPosition{Timeline: "00000002"}
 	for name, c := range map[string]struct {
 		first, listed WALPosition   // what the client has observed

@@ -12,9 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOthersDoNotSayDone: a failover loses a prepared branch. A client that has never seen it is
-// told to commit it too. If that one reported success, no caller would learn of the loss.
-func TestOthersDoNotSayDone(t *testing.T) {
+// TestUnseenLostBranchIsNotAcknowledged: a failover loses a prepared branch. A client that has
+// never seen it is told to commit it too. If that one reported success, no caller would learn of
+// the loss.
+func TestUnseenLostBranchIsNotAcknowledged(t *testing.T) {
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {
 		s, stop := newSimSubject(false)
 		const name = "px1_conform_a"
@@ -45,9 +46,10 @@ func TestOthersDoNotSayDone(t *testing.T) {
 	}))
 }
 
-// TestSecondFailover: the first failover loses the branch. Then the WAL grows past its LSN, and a
-// standby that has all of it is promoted. That standby does not have the branch.
-func TestSecondFailover(t *testing.T) {
+// TestLostBranchIsDetectedAfterSecondFailover: the first failover loses the branch. Then the WAL
+// grows past its LSN, and a standby that has all of it is promoted. That standby does not have the
+// branch.
+func TestLostBranchIsDetectedAfterSecondFailover(t *testing.T) {
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {
 		s, stop := newSimSubject(false)
 		takeOver := func(records int) {
@@ -70,9 +72,9 @@ func TestSecondFailover(t *testing.T) {
 	}))
 }
 
-// TestStandbyThatIsAway: PostgreSQL reports success if the wait for a standby is canceled. That
-// must not count, because the standby may be promoted.
-func TestStandbyThatIsAway(t *testing.T) {
+// TestUnreplicatedResponseIsNotTrusted: PostgreSQL reports success if the wait for a standby is
+// canceled. That must not count, because the standby may be promoted.
+func TestUnreplicatedResponseIsNotTrusted(t *testing.T) {
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {
 		s, stop := newSimSubject(false)
 		leave := func() {

@@ -73,8 +73,8 @@ func transfer(t *testing.T, c *cluster, kind testdb.Kind) {
 	}
 }
 
-// TestSmallPools: there are more concurrent transactions than connections.
-func TestSmallPools(t *testing.T) {
+// TestSmallPoolsDoNotDeadlock: there are more concurrent transactions than connections.
+func TestSmallPoolsDoNotDeadlock(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	for _, db := range []*subject{a, b} {

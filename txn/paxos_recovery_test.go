@@ -62,9 +62,9 @@ func settled(t *testing.T, c *cluster, a, b *subject) int {
 	return came
 }
 
-// TestServiceDies: a service kills itself during a commit, and another one recovers its
-// transaction.
-func TestServiceDies(t *testing.T) {
+// TestRecoveryAfterServiceCrash: a service kills itself during a commit, and another one recovers
+// its transaction.
+func TestRecoveryAfterServiceCrash(t *testing.T) {
 	t.Parallel()
 	either := []int{0, 1}
 	for _, c := range []struct {
@@ -93,9 +93,9 @@ func TestServiceDies(t *testing.T) {
 	}
 }
 
-// TestFullPoolHeals: transactions have taken the whole pool, perhaps to wait for the orphan's
-// locks.
-func TestFullPoolHeals(t *testing.T) {
+// TestRecoveryWorksWithExhaustedPool: transactions have taken the whole pool, perhaps to wait for
+// the orphan's locks.
+func TestRecoveryWorksWithExhaustedPool(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
@@ -113,9 +113,9 @@ func TestFullPoolHeals(t *testing.T) {
 	}, time.Minute, 50*time.Millisecond)
 }
 
-// TestServiceHangs: a service stops when both databases have prepared, and others recover its
-// transaction. When it resumes it may get an unknown outcome, but no wrong one.
-func TestServiceHangs(t *testing.T) {
+// TestRecoveryAfterServicePause: a service stops when both databases have prepared, and others
+// recover its transaction. When it resumes it may get an unknown outcome, but no wrong one.
+func TestRecoveryAfterServicePause(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -144,9 +144,9 @@ func TestServiceHangs(t *testing.T) {
 	}
 }
 
-// TestHealerEnds: a service is slow, but alive. Another one has found its transaction, and stops
-// retrying once that is complete.
-func TestHealerEnds(t *testing.T) {
+// TestRecoveryStopsWhenOwnerCompletes: a service is slow, but alive. Another one has found its
+// transaction, and stops retrying once that is complete.
+func TestRecoveryStopsWhenOwnerCompletes(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
@@ -173,9 +173,9 @@ func TestHealerEnds(t *testing.T) {
 	require.Eventually(t, func() bool { return !asks() }, time.Minute, 10*time.Millisecond)
 }
 
-// TestServerDies: with one server down, transactions continue. With two, commits in progress wait
-// until one is back, and soon nothing more is prepared.
-func TestServerDies(t *testing.T) {
+// TestCommitsNeedServerQuorum: with one server down, transactions continue. With two, commits in
+// progress wait until one is back, and soon nothing more is prepared.
+func TestCommitsNeedServerQuorum(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
@@ -230,8 +230,8 @@ func TestServerDies(t *testing.T) {
 	settled(t, cluster, a, b)
 }
 
-// TestDatabaseDies: it has prepared, and commits as soon as it is back.
-func TestDatabaseDies(t *testing.T) {
+// TestCrashedParticipantCommitsAfterRestart: it has prepared, and commits as soon as it is back.
+func TestCrashedParticipantCommitsAfterRestart(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {

@@ -31,8 +31,8 @@ func (c *cluster) doubts(servers []string, databases ...Database) []Doubt {
 // never is a choose function for transactions that need no operator.
 func never(Doubt) (bool, error) { return false, errors.New("nobody should be asked") }
 
-// TestDoubtsWithoutServers: a service crashes before and after the commit point.
-func TestDoubtsWithoutServers(t *testing.T) {
+// TestDoubtsInLastResourceMode: a service crashes before and after the commit point.
+func TestDoubtsInLastResourceMode(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -69,9 +69,9 @@ func TestDoubtsWithoutServers(t *testing.T) {
 	}
 }
 
-// TestMigration: DDL waits for the locks of an orphaned branch. The next service's client recovers
-// that, so it must be opened first.
-func TestMigration(t *testing.T) {
+// TestRecoveryUnblocksMigration: DDL waits for the locks of an orphaned branch. The next service's
+// client recovers that, so it must be opened first.
+func TestRecoveryUnblocksMigration(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := withoutServers(t)
@@ -86,9 +86,9 @@ func TestMigration(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestDoubtsOfOthers: another cluster's branch is listed, and left alone. Swapped numbers are
-// rejected, because a database would seem to have no branch.
-func TestDoubtsOfOthers(t *testing.T) {
+// TestDoubtsListsOtherClusters: another cluster's branch is listed, and left alone. Swapped numbers
+// are rejected, because a database would seem to have no branch.
+func TestDoubtsListsOtherClusters(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := withoutServers(t)
@@ -96,8 +96,8 @@ func TestDoubtsOfOthers(t *testing.T) {
 	id := cluster.doubts(nil, a.Database, b.Database)[0].ID
 	swapped := []Database{PostgreSQL(2, pool(t, a.server)), PostgreSQL(1, pool(t, b.server))}
 	_, err := Doubts(limited(t), Config{Cluster: cluster.name, Databases: swapped})
-	require.ErrorContains(t, err, "database 1: registered as database 2 of cluster doubtsofothers")
-	require.ErrorContains(t, err, "database 2: registered as database 1 of cluster doubtsofothers")
+	require.ErrorContains(t, err, "database 1: registered as database 2 of cluster "+cluster.name)
+	require.ErrorContains(t, err, "database 2: registered as database 1 of cluster "+cluster.name)
 	require.False(t, swapped[0].(*Postgres).adapter.HasRecoveryPool(), "its sessions stay open")
 
 	ours := cluster.name
@@ -114,9 +114,9 @@ func TestDoubtsOfOthers(t *testing.T) {
 	require.Zero(t, settled(t, cluster, a, b))
 }
 
-// TestDoubtsWithoutAll: the servers know the cluster's databases even when no service runs. One
-// that is not configured may hold a branch of which no server has heard.
-func TestDoubtsWithoutAll(t *testing.T) {
+// TestDoubtsReportsUnconfiguredDatabase: the servers know the cluster's databases even when no
+// service runs. One that is not configured may hold a branch of which no server has heard.
+func TestDoubtsReportsUnconfiguredDatabase(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
@@ -130,8 +130,8 @@ func TestDoubtsWithoutAll(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestDoubtsOfSilent: the database accepts the connection, and never responds.
-func TestDoubtsOfSilent(t *testing.T) {
+// TestDoubtsReportsUnresponsiveDatabase: the database accepts the connection, and never responds.
+func TestDoubtsReportsUnresponsiveDatabase(t *testing.T) {
 	t.Parallel()
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -145,9 +145,9 @@ func TestDoubtsOfSilent(t *testing.T) {
 	require.ErrorContains(t, err, "database 1: no response in 50ms")
 }
 
-// TestForgottenWithoutServers: the last resource was restored without its decisions. One operator
-// decides, and a second one gets the first one's decision.
-func TestForgottenWithoutServers(t *testing.T) {
+// TestHeuristicDecisionIsRecordedOnce: the last resource was restored without its decisions. One
+// operator decides, and a second one gets the first one's decision.
+func TestHeuristicDecisionIsRecordedOnce(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -181,8 +181,9 @@ func TestForgottenWithoutServers(t *testing.T) {
 	}
 }
 
-// TestLostServers: all servers have lost their data directories, and both branches are prepared.
-func TestLostServers(t *testing.T) {
+// TestHeuristicCompletionAfterLossOfAllServers: all servers have lost their data directories, and
+// both branches are prepared.
+func TestHeuristicCompletionAfterLossOfAllServers(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
@@ -206,8 +207,9 @@ func TestLostServers(t *testing.T) {
 	require.Zero(t, settled(t, cluster, a, b))
 }
 
-// TestRetired: the servers drop the transactions that they had retained for it.
-func TestRetired(t *testing.T) {
+// TestRetiredDatabaseReleasesServers: the servers drop the transactions that they had retained for
+// it.
+func TestRetiredDatabaseReleasesServers(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
@@ -229,8 +231,8 @@ func TestRetired(t *testing.T) {
 	}
 }
 
-// TestRetiredWithoutServers: no last resource retains decisions for it.
-func TestRetiredWithoutServers(t *testing.T) {
+// TestRetiredDatabaseReleasesDecisions: no last resource retains decisions for it.
+func TestRetiredDatabaseReleasesDecisions(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {

@@ -28,10 +28,10 @@ import (
 // These tests cover failovers, restores and operator actions that can lose one branch of a
 // committed transaction.
 
-// TestSynchronousStandbyIsAway: it is partitioned at some stage, and promoted later. It must have
-// every transaction that Commit has reported as committed, and no aborted one, whatever cancels the
-// wait for it.
-func TestSynchronousStandbyIsAway(t *testing.T) {
+// TestUnavailableStandbyLosesNoCommit: it is partitioned at some stage, and promoted later. It must
+// have every transaction that Commit has reported as committed, and no aborted one, whatever
+// cancels the wait for it.
+func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name, stage     string            // when it is partitioned
@@ -104,8 +104,8 @@ func TestSynchronousStandbyIsAway(t *testing.T) {
 	}
 }
 
-// TestStandbyComesBack, with many transactions in doubt.
-func TestStandbyComesBack(t *testing.T) {
+// TestCommitsCompleteWhenStandbyReturns, with many transactions in doubt.
+func TestCommitsCompleteWhenStandbyReturns(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	for _, db := range []*subject{a, b} {
@@ -149,9 +149,10 @@ func TestStandbyComesBack(t *testing.T) {
 	require.GreaterOrEqual(t, came, int(nils.Load()))
 }
 
-// TestStandbyMissesPrepare: the standby is partitioned before the PREPARE, and the service crashes
-// while that waits. Another client finds the branch prepared, and must not vote for it.
-func TestStandbyMissesPrepare(t *testing.T) {
+// TestRecoveryIgnoresUnreplicatedPrepare: the standby is partitioned before the PREPARE, and the
+// service crashes while that waits. Another client finds the branch prepared, and must not vote for
+// it.
+func TestRecoveryIgnoresUnreplicatedPrepare(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	other, cut, _ := standby(t, b)
@@ -170,9 +171,9 @@ func TestStandbyMissesPrepare(t *testing.T) {
 	require.Equal(t, a.sum(t), -sum, "money is missing")
 }
 
-// TestPgBouncerAndFailover: connections to a pooler outlive a failover that loses a PREPARE. So the
-// connection that has prepared proves nothing.
-func TestPgBouncerAndFailover(t *testing.T) {
+// TestLostBranchIsDetectedBehindPgBouncer: connections to a pooler outlive a failover that loses a
+// PREPARE. So the connection that has prepared proves nothing.
+func TestLostBranchIsDetectedBehindPgBouncer(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	behind, err := b.server.Standby()
@@ -207,8 +208,8 @@ func rollBackByHand(t *testing.T, db *subject) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
-// TestRollbackByHand: the commit takes long enough for an operator to see the branch.
-func TestRollbackByHand(t *testing.T) {
+// TestHeuristicRollbackIsReported: the commit takes long enough for an operator to see the branch.
+func TestHeuristicRollbackIsReported(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
@@ -221,8 +222,8 @@ func TestRollbackByHand(t *testing.T) {
 	require.Equal(t, [...]uint64{0, 1, 1}, [...]uint64{stats.Committed, stats.Lost, stats.ByHand})
 }
 
-// TestCommitByHand: an operator commits a branch of an aborted transaction.
-func TestCommitByHand(t *testing.T) {
+// TestHeuristicCommitIsReported: an operator commits a branch of an aborted transaction.
+func TestHeuristicCommitIsReported(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	const name = "px1_byhand_a"
@@ -238,9 +239,9 @@ func TestCommitByHand(t *testing.T) {
 	require.ErrorIs(t, a.Resolve(limited(t), name, false), rm.ErrHeuristicCommit)
 }
 
-// TestRollbackByHandWhileServersAreDown: recovery is blocked, so an operator rolls an orphan back.
+// TestHeuristicRollbackOfOrphanIsLogged: recovery is blocked, so an operator rolls an orphan back.
 // Only the log can report that this was wrong.
-func TestRollbackByHandWhileServersAreDown(t *testing.T) {
+func TestHeuristicRollbackOfOrphanIsLogged(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
@@ -269,9 +270,9 @@ func TestRollbackByHandWhileServersAreDown(t *testing.T) {
 	require.Eventually(t, log.has("heuristic rollback"), time.Minute, 10*time.Millisecond)
 }
 
-// TestOrdinaryFailover: a synchronous standby is promoted, and has everything. Another client
-// commits there first. A LostError would make an operator apply the branch twice.
-func TestOrdinaryFailover(t *testing.T) {
+// TestSynchronousFailoverReportsNoLoss: a synchronous standby is promoted, and has everything.
+// Another client commits there first. A LostError would make an operator apply the branch twice.
+func TestSynchronousFailoverReportsNoLoss(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	for _, db := range []*subject{a, b} {
@@ -348,9 +349,9 @@ func TestOrdinaryFailover(t *testing.T) {
 	require.False(t, log.has("heuristic")(), "nothing is lost")
 }
 
-// TestFailoverDuringCommit: a synchronous standby has the commit, and is promoted before the client
-// gets the response. Nothing is lost.
-func TestFailoverDuringCommit(t *testing.T) {
+// TestFailoverDuringCommitReportsNoLoss: a synchronous standby has the commit, and is promoted
+// before the client gets the response. Nothing is lost.
+func TestFailoverDuringCommitReportsNoLoss(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	other, _, _ := standby(t, b)
@@ -376,8 +377,9 @@ func TestFailoverDuringCommit(t *testing.T) {
 	a.holds(t, 1)
 }
 
-// TestFailoverToTheWrongStandby: the synchronous standby has everything, but another is promoted.
-func TestFailoverToTheWrongStandby(t *testing.T) {
+// TestFailoverToLaggingStandbyIsReported: the synchronous standby has everything, but another is
+// promoted.
+func TestFailoverToLaggingStandbyIsReported(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	standby(t, b)
@@ -402,9 +404,9 @@ func TestFailoverToTheWrongStandby(t *testing.T) {
 	require.ErrorIs(t, lost, rm.ErrMaybeLost)
 }
 
-// TestOldPrimaryLivesOn: it keeps running for some seconds after the failover. The client has seen
-// the new timeline on one connection, and prepares on another, to the old primary.
-func TestOldPrimaryLivesOn(t *testing.T) {
+// TestNoPrepareOnOldPrimary: it keeps running for some seconds after the failover. The client has
+// seen the new timeline on one connection, and prepares on another, to the old primary.
+func TestNoPrepareOnOldPrimary(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	behind, err := b.server.Standby()
@@ -438,9 +440,9 @@ func TestOldPrimaryLivesOn(t *testing.T) {
 	}
 }
 
-// TestOldPrimaryIsNotTheLatest: the client has one connection to the new primary, and one to the
-// old. The position of the old one must be ignored.
-func TestOldPrimaryIsNotTheLatest(t *testing.T) {
+// TestPositionOfOldPrimaryIsIgnored: the client has one connection to the new primary, and one to
+// the old. The position of the old one must be ignored.
+func TestPositionOfOldPrimaryIsIgnored(t *testing.T) {
 	t.Parallel()
 	b := second(t)
 	behind, err := b.server.Standby()
@@ -462,8 +464,8 @@ func TestOldPrimaryIsNotTheLatest(t *testing.T) {
 	require.Equal(t, latest, p.adapter.LatestPosition().Timeline)
 }
 
-// TestPostgreSQLFromSnapshot: a disk snapshot restores it, on the same timeline.
-func TestPostgreSQLFromSnapshot(t *testing.T) {
+// TestSnapshotRestoreIsDetected: a disk snapshot restores it, on the same timeline.
+func TestSnapshotRestoreIsDetected(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	c := newCluster(t)
@@ -488,9 +490,9 @@ func TestPostgreSQLFromSnapshot(t *testing.T) {
 	require.ErrorAs(t, err, &lost)
 }
 
-// TestRollbackByHandLater: after 4 billion transactions pg_prepared_xacts shows only the lower half
-// of a transaction ID.
-func TestRollbackByHandLater(t *testing.T) {
+// TestHeuristicRollbackAfterWraparound: after 4 billion transactions pg_prepared_xacts shows only
+// the lower half of a transaction ID.
+func TestHeuristicRollbackAfterWraparound(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	var dir string
@@ -519,9 +521,9 @@ func TestRollbackByHandLater(t *testing.T) {
 	require.ErrorAs(t, err, &lost)
 }
 
-// TestNobodyGuesses: a lagging standby is promoted, and no server retains the outcome. The branch
-// stays prepared, and the log reports it.
-func TestNobodyGuesses(t *testing.T) {
+// TestRecoveryLeavesBranchPreparedIfOutcomeExpired: a lagging standby is promoted, and no server
+// retains the outcome. The branch stays prepared, and the log reports it.
+func TestRecoveryLeavesBranchPreparedIfOutcomeExpired(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
@@ -560,8 +562,8 @@ func TestNobodyGuesses(t *testing.T) {
 	require.Equal(t, 1, n)
 }
 
-// TestRestoredMariaDB is the same with a copy of its data directory.
-func TestRestoredMariaDB(t *testing.T) {
+// TestRestoredMariaDBCommitsBranchAgain is the same with a copy of its data directory.
+func TestRestoredMariaDBCommitsBranchAgain(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	b := newSubject(t, testdb.MariaDB, "2")
@@ -576,9 +578,9 @@ func TestRestoredMariaDB(t *testing.T) {
 	require.Equal(t, 1, settled(t, cluster, a, b))
 }
 
-// TestStandbyWithoutTheCommit: a committed branch is still prepared on the new primary, as it is in
-// a database that was restored from a backup.
-func TestStandbyWithoutTheCommit(t *testing.T) {
+// TestPromotedStandbyCommitsBranchAgain: a committed branch is still prepared on the new primary,
+// as it is in a database that was restored from a backup.
+func TestPromotedStandbyCommitsBranchAgain(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
@@ -597,9 +599,9 @@ func TestStandbyWithoutTheCommit(t *testing.T) {
 	require.NoError(t, client.Outcome(limited(t), id))
 }
 
-// TestAbortedWhileAway: a database prepares and crashes, and the transaction aborts. When it is
-// back, the servers have restarted. The branch must not keep its locks.
-func TestAbortedWhileAway(t *testing.T) {
+// TestAbortReachesRestartedDatabase: a database prepares and crashes, and the transaction aborts.
+// When it is back, the servers have restarted. The branch must not keep its locks.
+func TestAbortReachesRestartedDatabase(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
@@ -617,9 +619,9 @@ func TestAbortedWhileAway(t *testing.T) {
 	require.Zero(t, settled(t, cluster, a, b))
 }
 
-// TestSlowPrepare: a deferred constraint, a disk or a standby delays one prepare. The limits are
-// configurable, and the error names the database.
-func TestSlowPrepare(t *testing.T) {
+// TestSlowPrepareTimesOut: a deferred constraint, a disk or a standby delays one prepare. The
+// limits are configurable, and the error names the database.
+func TestSlowPrepareTimesOut(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	for _, c := range []struct {
@@ -660,9 +662,9 @@ func TestSlowPrepare(t *testing.T) {
 	}
 }
 
-// TestRole: a transaction sets a role, as services with row security do. Only a branch's owner may
-// resolve it.
-func TestRole(t *testing.T) {
+// TestCommitUnderAnotherRole: a transaction sets a role, as services with row security do. Only a
+// branch's owner may resolve it.
+func TestCommitUnderAnotherRole(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	for _, q := range []string{
@@ -697,9 +699,9 @@ func TestRole(t *testing.T) {
 	}
 }
 
-// TestForeignTable: such a write assigns no transaction ID. It must not count as read-only, because
-// then it would commit before the other database has voted.
-func TestForeignTable(t *testing.T) {
+// TestForeignTableWriteIsAtomic: such a write assigns no transaction ID. It must not count as
+// read-only, because then it would commit before the other database has voted.
+func TestForeignTableWriteIsAtomic(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	host, port, _ := net.SplitHostPort(a.server.Address())
@@ -739,9 +741,9 @@ func TestForeignTable(t *testing.T) {
 	b.holds(t, 1)
 }
 
-// TestOutcomeOfOne: the response to a one-phase COMMIT is lost. The error has no ID, because no
-// server knows the transaction.
-func TestOutcomeOfOne(t *testing.T) {
+// TestLostOnePhaseCommitHasNoID: the response to a one-phase COMMIT is lost. The error has no ID,
+// because no server knows the transaction.
+func TestLostOnePhaseCommitHasNoID(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	_, err := b.direct.Exec(`create or replace function slow() returns trigger language plpgsql as

@@ -20,9 +20,9 @@ import (
 // These tests cover the ways in which a last resource could violate atomicity, or report a wrong
 // outcome.
 
-// TestMariaDBCommitsNothingEarly: DDL, or a procedure with its own COMMIT, would commit work that
+// TestMariaDBRejectsImplicitCommit: DDL, or a procedure with its own COMMIT, would commit work that
 // the application then rolls back. XA rejects both.
-func TestMariaDBCommitsNothingEarly(t *testing.T) {
+func TestMariaDBRejectsImplicitCommit(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	_, err := b.direct.Exec("create or replace procedure reserve() begin " +
@@ -38,9 +38,9 @@ func TestMariaDBCommitsNothingEarly(t *testing.T) {
 	}
 }
 
-// TestMariaDBAfterADeadlock: the deadlock has rolled everything back. Later statements must not
-// commit, even if the application ignores the error.
-func TestMariaDBAfterADeadlock(t *testing.T) {
+// TestMariaDBCommitsNothingAfterDeadlock: the deadlock has rolled everything back. Later statements
+// must not commit, even if the application ignores the error.
+func TestMariaDBCommitsNothingAfterDeadlock(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	_, err := b.direct.Exec("create or replace procedure reserve() begin " +
@@ -100,8 +100,8 @@ func TestMariaDBAfterADeadlock(t *testing.T) {
 	}
 }
 
-// TestPostgreSQLOutsideOfATransaction: the commit record would commit without its work.
-func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
+// TestNoCommitRecordOutsideOfTransaction: the commit record would commit without its work.
+func TestNoCommitRecordOutsideOfTransaction(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	for _, driver := range []string{"", "pgx", "postgres"} {
@@ -120,8 +120,9 @@ func TestPostgreSQLOutsideOfATransaction(t *testing.T) {
 	}
 }
 
-// TestLateRefusal: the last resource's COMMIT fails after the other participant has prepared.
-func TestLateRefusal(t *testing.T) {
+// TestFailedCommitOfLastResourceAborts: the last resource's COMMIT fails after the other
+// participant has prepared.
+func TestFailedCommitOfLastResourceAborts(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
@@ -137,9 +138,9 @@ func TestLateRefusal(t *testing.T) {
 	require.Zero(t, settled(t, c, a, b))
 }
 
-// TestNoRowIsNoAbort: a trigger suppresses decision records, for example to freeze a schema. Then
-// nothing commits, and no prepared branch is rolled back.
-func TestNoRowIsNoAbort(t *testing.T) {
+// TestMissingRecordIsNotAnAbort: a trigger suppresses decision records, for example to freeze a
+// schema. Then nothing commits, and no prepared branch is rolled back.
+func TestMissingRecordIsNotAnAbort(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
@@ -156,9 +157,9 @@ func TestNoRowIsNoAbort(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestWrongDecider: a client's database 2 is another database. It leaves the in-doubt branch alone
-// until a client with the right one recovers it.
-func TestWrongDecider(t *testing.T) {
+// TestWrongLastResourceLeavesBranchPrepared: a client's database 2 is another database. It leaves
+// the in-doubt branch alone until a client with the right one recovers it.
+func TestWrongLastResourceLeavesBranchPrepared(t *testing.T) {
 	t.Parallel()
 	for kind, options := range map[testdb.Kind]string{
 		testdb.PostgreSQL: "", testdb.MariaDB: "?foreign_key_checks=0&default_storage_engine=MyISAM",
@@ -187,9 +188,9 @@ func TestWrongDecider(t *testing.T) {
 	}
 }
 
-// TestSecondClusterOfThatName: it shares the last resource, and must not collect decisions that the
-// first cluster needs.
-func TestSecondClusterOfThatName(t *testing.T) {
+// TestNamesakeClusterKeepsDecisionsOfFirst: it shares the last resource, and must not collect
+// decisions that the first cluster needs.
+func TestNamesakeClusterKeepsDecisionsOfFirst(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
@@ -203,8 +204,9 @@ func TestSecondClusterOfThatName(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestOutcomeIsNotTooEarly: the record is inserted, but its COMMIT is pending and may fail.
-func TestOutcomeIsNotTooEarly(t *testing.T) {
+// TestOutcomeIgnoresUncommittedRecord: the record is inserted, but its COMMIT is pending and may
+// fail.
+func TestOutcomeIgnoresUncommittedRecord(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -231,8 +233,8 @@ func TestOutcomeIsNotTooEarly(t *testing.T) {
 	}
 }
 
-// TestFirstServices: no database has the tables yet.
-func TestFirstServices(t *testing.T) {
+// TestConcurrentOpensCreateDecisionLog: no database has the tables yet.
+func TestConcurrentOpensCreateDecisionLog(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	for _, s := range []*subject{a, b} {
@@ -262,9 +264,9 @@ func TestFirstServices(t *testing.T) {
 	require.ErrorContains(t, err, "registered as database 2 of cluster")
 }
 
-// TestDecisionThatMayBeLost: the last resource has committed, and its wait for the standby was
-// canceled. Only a warning shows that, and the outcome is unknown until the standby is back.
-func TestDecisionThatMayBeLost(t *testing.T) {
+// TestUnreplicatedDecisionIsUnknown: the last resource has committed, and its wait for the standby
+// was canceled. Only a warning shows that, and the outcome is unknown until the standby is back.
+func TestUnreplicatedDecisionIsUnknown(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	_, cut, back := standby(t, b)
@@ -288,8 +290,8 @@ func TestDecisionThatMayBeLost(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestSettingsThatLoseDecisions: Open rejects a database that does not sync.
-func TestSettingsThatLoseDecisions(t *testing.T) {
+// TestLastResourceMustSync: Open rejects a database that does not sync.
+func TestLastResourceMustSync(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		s := newSubject(t, kind, "1")
@@ -301,9 +303,9 @@ func TestSettingsThatLoseDecisions(t *testing.T) {
 	}
 }
 
-// TestLastDatabaseNeedNotPrepare: PostgreSQL with default settings can be the last resource, and no
+// TestLastResourceNeedNotPrepare: PostgreSQL with default settings can be the last resource, and no
 // other participant.
-func TestLastDatabaseNeedNotPrepare(t *testing.T) {
+func TestLastResourceNeedNotPrepare(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, testdb.PostgreSQL)
 	defer func() { require.NoError(t, s.Stop()) }()
@@ -350,9 +352,9 @@ func (h *hanging) Recover(ctx context.Context, age time.Duration, _ ...string) (
 	return nil, ctx.Err()
 }
 
-// TestOldDecisionsWhileADatabaseHangs: the last resource has one recovery connection, which must
-// stay free.
-func TestOldDecisionsWhileADatabaseHangs(t *testing.T) {
+// TestGarbageCollectionDoesNotBlockRecovery: the last resource has one recovery connection, which
+// must stay free.
+func TestGarbageCollectionDoesNotBlockRecovery(t *testing.T) {
 	t.Parallel()
 	last := newSubject(t, testdb.MariaDB, "2")
 	last.Database.(*MariaSQL).adapter.Num = 2

@@ -12,8 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSettingsOfPools: a transfer and its recovery work whatever session defaults a pool has.
-func TestSettingsOfPools(t *testing.T) {
+// TestSessionDefaultsOfPools: a transfer and its recovery work whatever session defaults a pool
+// has.
+func TestSessionDefaultsOfPools(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name     string
@@ -76,8 +77,8 @@ func TestSettingsOfPools(t *testing.T) {
 	}
 }
 
-// TestWrongPools: a pool is nil, or belongs to another kind of database.
-func TestWrongPools(t *testing.T) {
+// TestWrongPoolIsRejected: a pool is nil, or belongs to another kind of database.
+func TestWrongPoolIsRejected(t *testing.T) {
 	t.Parallel()
 	maria, pg := newSubject(t, testdb.MariaDB, "2"), newSubject(t, testdb.PostgreSQL, "1")
 	libPQ, err := sql.Open("postgres", pg.server.URL())

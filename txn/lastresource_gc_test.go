@@ -15,9 +15,9 @@ import (
 
 // These tests cover the rules of rm.DecisionLog.
 
-// TestToAskIsToWrite: MariaDB shows a commit before it is durable, and PostgreSQL before its
-// standby has it. So a client trusts a decision only after it has written to its record.
-func TestToAskIsToWrite(t *testing.T) {
+// TestDecisionLookupForcesDurability: MariaDB shows a commit before it is durable, and PostgreSQL
+// before its standby has it. So a client trusts a decision only after it has written to its record.
+func TestDecisionLookupForcesDurability(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -39,9 +39,9 @@ func TestToAskIsToWrite(t *testing.T) {
 	}
 }
 
-// TestOutcomeAbortsNothingYoung: a client queries a transaction that another one is about to
-// commit.
-func TestOutcomeAbortsNothingYoung(t *testing.T) {
+// TestOutcomeDoesNotAbortYoungTransaction: a client queries a transaction that another one is about
+// to commit.
+func TestOutcomeDoesNotAbortYoungTransaction(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	client := withoutServers(t).open(patient, a.Database, b.Database)
@@ -54,9 +54,9 @@ func TestOutcomeAbortsNothingYoung(t *testing.T) {
 	require.NoError(t, tx.Commit(limited(t)))
 }
 
-// TestSourceStaysWhileItIsNeeded: the range has expired, and the first database still has a
-// prepared branch of it. The decision is retained until that branch is resolved.
-func TestSourceStaysWhileItIsNeeded(t *testing.T) {
+// TestRangeIsRetainedWhileBranchIsPrepared: the range has expired, and the first database still has
+// a prepared branch of it. The decision is retained until that branch is resolved.
+func TestRangeIsRetainedWhileBranchIsPrepared(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
@@ -77,9 +77,9 @@ func TestSourceStaysWhileItIsNeeded(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestNoCommitWhileItsSourceIsDropped: garbage collection has found no prepared branch of a range,
+// TestNoCommitWhileRangeIsDeleted: garbage collection has found no prepared branch of a range,
 // and deletes it. A concurrent commit would lose its record at once, so it waits, and then aborts.
-func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
+func TestNoCommitWhileRangeIsDeleted(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -100,9 +100,9 @@ func TestNoCommitWhileItsSourceIsDropped(t *testing.T) {
 	}
 }
 
-// TestFullSource: a range has 65,535 IDs. The next transaction gets a new range, because its ID
-// would otherwise belong to one that no database knows.
-func TestFullSource(t *testing.T) {
+// TestExhaustedRangeIsReplaced: a range has 65,535 IDs. The next transaction gets a new range,
+// because its ID would otherwise belong to one that no database knows.
+func TestExhaustedRangeIsReplaced(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	client := withoutServers(t).open(patient, a.Database, b.Database)

@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// TestServicesStartAtOnce: the databases are new, and their pools default to repeatable read. All
-// clients of a cluster get the same XID suffix.
-func TestServicesStartAtOnce(t *testing.T) {
+// TestConcurrentOpensAgreeOnSuffix: the databases are new, and their pools default to repeatable
+// read. All clients of a cluster get the same XID suffix.
+func TestConcurrentOpensAgreeOnSuffix(t *testing.T) {
 	t.Parallel()
 	for _, mark := range []string{"none", "another cluster has the name"} {
 		t.Run(mark, func(t *testing.T) {
@@ -55,9 +55,9 @@ func TestServicesStartAtOnce(t *testing.T) {
 	}
 }
 
-// TestSwappedNumbers: a client numbers the databases differently from its predecessors. It would
-// look for a branch in the wrong one, and treat "does not exist" as resolved.
-func TestSwappedNumbers(t *testing.T) {
+// TestSwappedNumbersAreRejected: a client numbers the databases differently from its predecessors.
+// It would look for a branch in the wrong one, and treat "does not exist" as resolved.
+func TestSwappedNumbersAreRejected(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -79,48 +79,9 @@ func TestSwappedNumbers(t *testing.T) {
 	}
 }
 
-// TestNumberInTheDatabase: any one of its servers identifies a cluster's registration, and another
-// number is rejected.
-func TestNumberInTheDatabase(t *testing.T) {
-	t.Parallel()
-	row := registration("", 1, "f1 f2")
-	for _, c := range []struct {
-		name       string
-		want       catalog.Registration
-		isMajority bool
-		got        catalog.Registration // number 0 for an error
-		writes     bool
-		err        string
-	}{
-		{name: "known", want: registration("", 1, "f2"), got: row},
-		{name: "a new server", want: registration("", 1, "f2 f3"), got: registration("", 1, "f1 f2 f3"), writes: true},
-		{name: "another number", want: registration("", 2, "f2"), err: "set number = 2 where cluster = 'shop'"},
-		{name: "too few servers", want: registration("", 1, "f4"), err: catalog.ErrNoQuorum.Error()},
-		{
-			name: "another cluster", want: registration("", 2, "f4 f5"), isMajority: true,
-			got: registration("00", 2, "f4 f5"), writes: true,
-		},
-		{
-			name: "one that has its mark", want: registration("k3", 2, "f4 f5"), isMajority: true,
-			got: registration("k3", 2, "f4 f5"), writes: true,
-		},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			r := catalog.Catalog{Registrations: []catalog.Registration{row}, Random: func(time.Duration) time.Duration { return 0 }}
-			err := r.Join("shop", c.want, c.isMajority)
-			if c.err != "" {
-				require.ErrorContains(t, err, c.err)
-				return
-			}
-			require.NoError(t, err)
-			require.Equal(t, c.got, r.Own)
-			require.Equal(t, c.writes, r.Dirty)
-		})
-	}
-}
-
-// TestSecondClusterOfTheSameName, such as two developers with "serve --dev" and one test database.
-func TestSecondClusterOfTheSameName(t *testing.T) {
+// TestNamesakeClustersIgnoreEachOther, such as two developers with "serve --dev" and one test
+// database.
+func TestNamesakeClustersIgnoreEachOther(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -141,9 +102,9 @@ func TestSecondClusterOfTheSameName(t *testing.T) {
 	}
 }
 
-// TestCopyForStaging: a cluster of the same name, with its own servers, uses a clone of a database
-// that has a prepared branch. Production's branch stays prepared in both.
-func TestCopyForStaging(t *testing.T) {
+// TestClonedDatabaseKeepsBranchOfOriginal: a cluster of the same name, with its own servers, uses a
+// clone of a database that has a prepared branch. Production's branch stays prepared in both.
+func TestClonedDatabaseKeepsBranchOfOriginal(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	production, staging := newCluster(t), newCluster(t)
@@ -161,7 +122,8 @@ func TestCopyForStaging(t *testing.T) {
 	}, PostgreSQL(2, p))
 	require.Eventually(t, log.has("orphaned branch of another cluster"), 2*time.Minute,
 		50*time.Millisecond)
-	require.Regexp(t, `^px1_copyforstaging\.[a-z0-9]{2}_$`, client.databases.namespace(2).PaxosPrefix())
+	require.Regexp(t, `^px1_`+client.config.Cluster+`\.[a-z0-9]{2}_$`,
+		client.databases.namespace(2).PaxosPrefix())
 	var n int
 	require.NoError(t, p.QueryRow(limited(t), "select count(*) from pg_prepared_xacts").Scan(&n))
 	require.Equal(t, 1, n)
@@ -169,9 +131,9 @@ func TestCopyForStaging(t *testing.T) {
 	require.Equal(t, 1, settled(t, production, a, b))
 }
 
-// TestTwoDatabasesOfOneSnapshot: they share PostgreSQL's system identifier, but have their own
+// TestClonesHaveOwnDatabaseIDs: they share PostgreSQL's system identifier, but have their own
 // database IDs. One number cannot mean both.
-func TestTwoDatabasesOfOneSnapshot(t *testing.T) {
+func TestClonesHaveOwnDatabaseIDs(t *testing.T) {
 	t.Parallel()
 	image := second(t)
 	_, err := image.direct.Exec("drop schema if exists paxoscommit cascade")
@@ -190,9 +152,9 @@ func TestTwoDatabasesOfOneSnapshot(t *testing.T) {
 	require.ErrorContains(t, err, "database 2 is a copy")
 }
 
-// TestRestoredWithoutItsRows: the backup is older than the catalog, or than one of its rows. A
-// running client writes the same rows again, and continues.
-func TestRestoredWithoutItsRows(t *testing.T) {
+// TestCatalogIsRewrittenAfterRestore: the backup is older than the catalog, or than one of its
+// rows. A running client writes the same rows again, and continues.
+func TestCatalogIsRewrittenAfterRestore(t *testing.T) {
 	t.Parallel()
 	for name, queries := range map[string][2]string{
 		"rows": {
@@ -229,8 +191,8 @@ func TestRestoredWithoutItsRows(t *testing.T) {
 // hello returns a client's handshake.
 func hello(c *Client) link.Hello { return c.paxos.hello(nil) }
 
-// TestOneDatabaseTwice: it keeps its first number.
-func TestOneDatabaseTwice(t *testing.T) {
+// TestDatabaseWithTwoNumbersIsRejected: it keeps its first number.
+func TestDatabaseWithTwoNumbersIsRejected(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	for _, c := range []*cluster{newCluster(t), withoutServers(t)} {
@@ -243,9 +205,9 @@ func TestOneDatabaseTwice(t *testing.T) {
 	}
 }
 
-// TestClusterIsForgotten, for example after a restore, while transactions read the XID suffixes
-// without a lock.
-func TestClusterIsForgotten(t *testing.T) {
+// TestLostRegistrationIsRewritten, for example after a restore, while transactions read the XID
+// suffixes without a lock.
+func TestLostRegistrationIsRewritten(t *testing.T) {
 	t.Parallel()
 	a, c := newSubject(t, testdb.PostgreSQL, "1"), withoutServers(t)
 	c.open(nil, a.Database)
@@ -258,9 +220,9 @@ func TestClusterIsForgotten(t *testing.T) {
 	require.Equal(t, before, after)
 }
 
-// TestRightsForDecisions: the error has the GRANT statements. They let the client create the
-// tables, if only Paxos Commit mode was used before, and delete old decisions.
-func TestRightsForDecisions(t *testing.T) {
+// TestMissingPrivilegeErrorHasRemedy: the error has the GRANT statements. They let the client
+// create the tables, if only Paxos Commit mode was used before, and delete old decisions.
+func TestMissingPrivilegeErrorHasRemedy(t *testing.T) {
 	t.Parallel()
 	for name, before := range map[string]string{
 		"others decide there": "",
@@ -298,9 +260,10 @@ func TestRightsForDecisions(t *testing.T) {
 	}
 }
 
-// TestNoRightToMakeTables: the client works without a catalog, and logs the remedy once. If there
-// are tables that it may not read, Open fails, because it could resolve another cluster's branches.
-func TestNoRightToMakeTables(t *testing.T) {
+// TestOpenWithoutCreatePrivilege: the client works without a catalog, and logs the remedy once. If
+// there are tables that it may not read, Open fails, because it could resolve another cluster's
+// branches.
+func TestOpenWithoutCreatePrivilege(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	for _, q := range []string{
@@ -363,9 +326,10 @@ func TestNoRightToMakeTables(t *testing.T) {
 	require.ErrorContains(t, err, `grant usage, create on schema paxoscommit to app;`)
 }
 
-// TestWrongAddress: two databases restart, and for a while the name of one leads to the other, as
-// with pods. The branch is not prepared there, which must not count as resolved.
-func TestWrongAddress(t *testing.T) {
+// TestBranchIsNotResolvedAtWrongAddress: two databases restart, and for a while the name of one
+// leads to the other, as with pods. The branch is not prepared there, which must not count as
+// resolved.
+func TestBranchIsNotResolvedAtWrongAddress(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	addr, lead := door(t, b.server.Address())
@@ -388,8 +352,8 @@ func TestWrongAddress(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestMariaDBWithoutItsRow: the durability barrier has no row to write.
-func TestMariaDBWithoutItsRow(t *testing.T) {
+// TestMariaDBBarrierNeedsIdentityRow: the durability barrier has no row to write.
+func TestMariaDBBarrierNeedsIdentityRow(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, testdb.MariaDB, "1")
 	identify := func(r *catalog.Catalog) error {
@@ -403,9 +367,9 @@ func TestMariaDBWithoutItsRow(t *testing.T) {
 	require.ErrorContains(t, s.Resolve(limited(t), "px1_conform_nothing", true), "has lost its row")
 }
 
-// TestDumpOfADatabase: the dump includes the catalog, so clients take the new database for the
+// TestDumpKeepsDatabaseID: the dump includes the catalog, so clients take the new database for the
 // original.
-func TestDumpOfADatabase(t *testing.T) {
+func TestDumpKeepsDatabaseID(t *testing.T) {
 	t.Parallel()
 	a, c := newSubject(t, testdb.PostgreSQL, "1"), newCluster(t)
 	client := c.open(nil, a.Database)
@@ -422,9 +386,9 @@ func TestDumpOfADatabase(t *testing.T) {
 	require.Equal(t, hello(client).Databases, hello(next).Databases, "or the servers refuse it")
 }
 
-// TestFirstServersNeedAMajority to adopt the registration of last-resource mode. Otherwise two
+// TestFirstServersNeedQuorum to adopt the registration of last-resource mode. Otherwise two
 // clients that each know another server would register their cluster twice.
-func TestFirstServersNeedAMajority(t *testing.T) {
+func TestFirstServersNeedQuorum(t *testing.T) {
 	t.Parallel()
 	r := catalog.Catalog{Registrations: []catalog.Registration{{Number: 1}}}
 	require.ErrorIs(t, r.Join("dev", catalog.Registration{Number: 1, Servers: "a"}, false), catalog.ErrNoQuorum)
@@ -432,9 +396,9 @@ func TestFirstServersNeedAMajority(t *testing.T) {
 	require.Equal(t, catalog.Registration{Number: 1, Servers: "a b"}, r.Own)
 }
 
-// TestRefusedServiceLeavesNoNumber: a client swaps a known database with a new one. The operator
+// TestRejectedClientRegistersNoNumber: a client swaps a known database with a new one. The operator
 // corrects that, and the new database gets its right number.
-func TestRefusedServiceLeavesNoNumber(t *testing.T) {
+func TestRejectedClientRegistersNoNumber(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
@@ -445,8 +409,4 @@ func TestRefusedServiceLeavesNoNumber(t *testing.T) {
 	})
 	require.ErrorContains(t, err, "registered as database 1 of cluster")
 	c.open(nil, PostgreSQL(1, pool(t, a.server)), b.Database)
-}
-
-func registration(suffix string, number int, servers string) catalog.Registration {
-	return catalog.Registration{Suffix: suffix, Number: number, Servers: servers}
 }

@@ -12,8 +12,9 @@ import (
 
 // These tests restore, copy or lose a database while another one holds the decisions.
 
-// TestRestoredDecider: its backup is older than a decision, which it must not report as an abort.
-func TestRestoredDecider(t *testing.T) {
+// TestRestoredLastResourceReportsNoFalseAbort: its backup is older than a decision, which it must
+// not report as an abort.
+func TestRestoredLastResourceReportsNoFalseAbort(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("copies databases: make test-all runs it")
@@ -56,10 +57,10 @@ func TestRestoredDecider(t *testing.T) {
 	}
 }
 
-// TestCopyOfAMember: a staging service has a copy of the first database and, by mistake, the real
-// last resource. The copy has no prepared branch. Garbage collection must not delete decisions that
-// the real first database needs.
-func TestCopyOfAMember(t *testing.T) {
+// TestGarbageCollectionDetectsCopyOfParticipant: a staging service has a copy of the first database
+// and, by mistake, the real last resource. The copy has no prepared branch. Garbage collection must
+// not delete decisions that the real first database needs.
+func TestGarbageCollectionDetectsCopyOfParticipant(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	wrong := newSubject(t, testdb.PostgreSQL, "wrong")
@@ -79,8 +80,9 @@ func TestCopyOfAMember(t *testing.T) {
 	require.Equal(t, 1, settled(t, c, a, b))
 }
 
-// TestDatabaseGoneForGood: the last resource retains its decisions, and logs that after a week.
-func TestDatabaseGoneForGood(t *testing.T) {
+// TestDecisionsAreRetainedForMissingParticipant: the last resource retains its decisions, and logs
+// that after a week.
+func TestDecisionsAreRetainedForMissingParticipant(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -102,9 +104,9 @@ func TestDatabaseGoneForGood(t *testing.T) {
 	}
 }
 
-// TestFirstDatabaseWithoutSchema: without a database ID, garbage collection could not tell it from
-// another database, and would delete decisions that it needs.
-func TestFirstDatabaseWithoutSchema(t *testing.T) {
+// TestParticipantWithoutSchemaIsRejected: without a database ID, garbage collection could not tell
+// it from another database, and would delete decisions that it needs.
+func TestParticipantWithoutSchemaIsRejected(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	for _, q := range []string{"drop owned by porter", "drop role porter"} {
@@ -124,9 +126,9 @@ func TestFirstDatabaseWithoutSchema(t *testing.T) {
 	require.ErrorContains(t, err, "database 1: no schema paxoscommit")
 }
 
-// TestDeciderWithoutTables: it is restored from a backup that is older than the schema. Clients
-// create the tables again, and continue.
-func TestDeciderWithoutTables(t *testing.T) {
+// TestLastResourceRecreatesLostTables: it is restored from a backup that is older than the schema.
+// Clients create the tables again, and continue.
+func TestLastResourceRecreatesLostTables(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -146,9 +148,9 @@ func TestDeciderWithoutTables(t *testing.T) {
 	}
 }
 
-// TestSessionOfWhatIsForgotten: the last resource does not respond, and then lacks the ID range.
-// The other branch stays prepared, and its connection returns to the pool.
-func TestSessionOfWhatIsForgotten(t *testing.T) {
+// TestConnectionIsReleasedIfOutcomeExpired: the last resource does not respond, and then lacks the
+// ID range. The other branch stays prepared, and its connection returns to the pool.
+func TestConnectionIsReleasedIfOutcomeExpired(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	toLast, c := newTap(t, b), withoutServers(t)
@@ -178,9 +180,9 @@ func TestSessionOfWhatIsForgotten(t *testing.T) {
 	require.NoError(t, a.Resolve(limited(t), names[0], false))
 }
 
-// TestSessionForgetsPlans: a pooler or the application deallocates a session's prepared statements.
-// That aborts one transaction, and later ones do without.
-func TestSessionForgetsPlans(t *testing.T) {
+// TestCommitSurvivesDeallocatedStatements: a pooler or the application deallocates a session's
+// prepared statements. That aborts one transaction, and later ones do without.
+func TestCommitSurvivesDeallocatedStatements(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	config := b.Database.(*Postgres).pool.Config()

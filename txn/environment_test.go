@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// TestPgBouncerWithFewSessions: transactions that wait for a row hold all server connections of the
-// pooler, and the row's holder needs one to commit. A lock_timeout ends that.
-func TestPgBouncerWithFewSessions(t *testing.T) {
+// TestLockTimeoutEndsPoolerDeadlock: transactions that wait for a row hold all server connections
+// of the pooler, and the row's holder needs one to commit. A lock_timeout ends that.
+func TestLockTimeoutEndsPoolerDeadlock(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	p, _ := bouncer(t, b.server, "default_pool_size = 2")
@@ -58,9 +58,9 @@ func (l *logs) patient(c *Config) {
 	l.use(c)
 }
 
-// TestPostgreSQLThatHidesItsLog stands in for Aurora, whose WAL functions fail. Commits work, and a
-// warning says what will not be detected.
-func TestPostgreSQLThatHidesItsLog(t *testing.T) {
+// TestPostgreSQLWithoutWALFunctions stands in for Aurora, whose WAL functions fail. Commits work,
+// and a warning says what will not be detected.
+func TestPostgreSQLWithoutWALFunctions(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	const hidden = "function pg_current_wal_flush_lsn(), pg_walfile_name(pg_lsn)"
@@ -88,8 +88,8 @@ func TestPostgreSQLThatHidesItsLog(t *testing.T) {
 	}
 }
 
-// TestTableWithoutTransactions: it keeps rolled-back changes.
-func TestTableWithoutTransactions(t *testing.T) {
+// TestNonTransactionalTableIsLogged: it keeps rolled-back changes.
+func TestNonTransactionalTableIsLogged(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	_, err := b.direct.Exec("create or replace table words (word text) engine = MyISAM")
@@ -130,9 +130,9 @@ func hangsUp(t *testing.T) string {
 	return socket.Addr().String()
 }
 
-// TestDatabaseIsDownAtTheStart: the client works with the other database, and with both as soon as
-// the second is back.
-func TestDatabaseIsDownAtTheStart(t *testing.T) {
+// TestOpenWithUnavailableDatabase: the client works with the other database, and with both as soon
+// as the second is back.
+func TestOpenWithUnavailableDatabase(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		for _, hasServers := range []bool{false, true} {
@@ -182,8 +182,9 @@ func TestDatabaseIsDownAtTheStart(t *testing.T) {
 	}
 }
 
-// TestMariaDB12 makes an earlier version respond as 12.3 does, whose read_only is a word.
-func TestMariaDB12(t *testing.T) {
+// TestReadOnlySettingOfMariaDB12 makes an earlier version respond as 12.3 does, whose read_only is
+// a word.
+func TestReadOnlySettingOfMariaDB12(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	const asked, answer = "version(), @@global.read_only", "'12.3.2-MariaDB', 'OFF'      "
@@ -229,9 +230,9 @@ func TestMariaDB12(t *testing.T) {
 	b.holds(t, -1)
 }
 
-// TestNewUser: that works if an administrator has granted it the old role. Otherwise the branch
-// stays prepared, and does not count as resolved.
-func TestNewUser(t *testing.T) {
+// TestNewUserRecoversBranchesOfOldUser: that works if an administrator has granted it the old role.
+// Otherwise the branch stays prepared, and does not count as resolved.
+func TestNewUserRecoversBranchesOfOldUser(t *testing.T) {
 	t.Parallel()
 	s := newSubject(t, testdb.PostgreSQL, "1")
 	for _, q := range []string{

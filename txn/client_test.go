@@ -71,8 +71,8 @@ func (d *deafBranch) Prepare(context.Context) error {
 
 func (d *deafBranch) Rollback(ctx context.Context) error { return d.Prepare(ctx) }
 
-// TestContextsEnd, whatever the databases do.
-func TestContextsEnd(t *testing.T) {
+// TestCallsReturnWhenContextEnds, whatever the databases do.
+func TestCallsReturnWhenContextEnds(t *testing.T) {
 	t.Parallel()
 	wakes := make(chan struct{})
 	defer close(wakes)
@@ -136,9 +136,9 @@ func TestContextsEnd(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
-// TestOpenSaysWhy: Open does not wait for its context if every server is down or rejects it. One
-// that rejects it does not block the others.
-func TestOpenSaysWhy(t *testing.T) {
+// TestOpenReportsErrorOfEachServer: Open does not wait for its context if every server is down or
+// rejects it. One that rejects it does not block the others.
+func TestOpenReportsErrorOfEachServer(t *testing.T) {
 	t.Parallel()
 	awake := make(chan struct{})
 	close(awake)
@@ -189,8 +189,8 @@ func TestOpenSaysWhy(t *testing.T) {
 	names(open(cluster.name, cluster.addrs), "connection refused")
 }
 
-// TestClosed: each method returns at once, and a second Close does nothing.
-func TestClosed(t *testing.T) {
+// TestClosedClientRejectsCalls: each method returns at once, and a second Close does nothing.
+func TestClosedClientRejectsCalls(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -258,8 +258,8 @@ func (s *stuck) Resolve(ctx context.Context, _ string, _ bool) error {
 	return ctx.Err()
 }
 
-// TestCloseWaitsForNoOthers: orphans that cannot be resolved now are left to other clients.
-func TestCloseWaitsForNoOthers(t *testing.T) {
+// TestCloseDoesNotWaitForRecovery: orphans that cannot be resolved now are left to other clients.
+func TestCloseDoesNotWaitForRecovery(t *testing.T) {
 	t.Parallel()
 	c, db := newCluster(t), &stuck{quick: quick{n: 1}}
 	for i := range 20 {
@@ -291,8 +291,8 @@ func (s *strange) Register(
 	return err
 }
 
-// TestOpenWantsAMajority, and reports that when its context ends.
-func TestOpenWantsAMajority(t *testing.T) {
+// TestOpenNeedsQuorumForNewCluster, and reports that when its context ends.
+func TestOpenNeedsQuorumForNewCluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.open(nil, &quick{n: 1}) // the servers work

@@ -18,13 +18,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOldBackup: a real database is restored from a backup of its data directory that has prepared
+// TestRestoreFromOldBackup: a real database is restored from a backup of its data directory that has prepared
 // branches. Their transactions have completed since, and so have OLD others; then all servers have
 // restarted. Branches whose outcome is retained end as before. The rest stay prepared, and the log
 // and Doubts report them.
 //
-//	OLD=50000 go test -run TestOldBackup/PostgreSQL -timeout 1h -v .
-func TestOldBackup(t *testing.T) {
+//	OLD=50000 go test -run TestRestoreFromOldBackup/PostgreSQL -timeout 1h -v .
+func TestRestoreFromOldBackup(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("copies databases: make test-all runs it")

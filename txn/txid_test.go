@@ -10,7 +10,7 @@ import (
 )
 
 // Services store transaction IDs in their own rows, and query them years later.
-func TestTextsOfIDsStay(t *testing.T) {
+func TestTransactionIDFormatIsStable(t *testing.T) {
 	t.Parallel()
 	const stored = "10002000003e9_3"
 	tx, members := core.TxID{Origin: 1, Epoch: 2, Seq: 1001}, core.Set(3)

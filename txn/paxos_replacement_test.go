@@ -49,9 +49,10 @@ func (c *cluster) replace(i int, isLost bool) {
 	}, 2*time.Minute, 10*time.Millisecond)
 }
 
-// TestReplaceAllUnderLoad: each server in turn loses its data directory while a client commits. The
-// client works with each replacement without a restart, and at the end no branch is prepared.
-func TestReplaceAllUnderLoad(t *testing.T) {
+// TestReplaceAllServersUnderLoad: each server in turn loses its data directory while a client
+// commits. The client works with each replacement without a restart, and at the end no branch is
+// prepared.
+func TestReplaceAllServersUnderLoad(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for 15 seconds")
@@ -109,9 +110,9 @@ func TestReplaceAllUnderLoad(t *testing.T) {
 	require.EqualValues(t, committed.Load(), settled(t, cluster, a, b))
 }
 
-// TestMostServersAreNew: replacements abstain for the old ID range, so its transactions could not
-// be decided. The client prepares none of them, and continues with a new range.
-func TestMostServersAreNew(t *testing.T) {
+// TestNoPrepareInRangeBelowQuorum: replacements abstain for the old ID range, so its transactions
+// could not be decided. The client prepares none of them, and continues with a new range.
+func TestNoPrepareInRangeBelowQuorum(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	client := newCluster(t).open(nil, a.Database, b.Database)
@@ -134,9 +135,9 @@ func TestMostServersAreNew(t *testing.T) {
 	require.Eventually(t, func() bool { return run(func() {}) == nil }, time.Minute, time.Second)
 }
 
-// TestReplacedServersKnowWhatHasEnded: each server is replaced once, and then a database is
+// TestReplacementsRetainOldOutcomes: each server is replaced once, and then a database is
 // restored from an older backup. Its prepared branches end as they did before.
-func TestReplacedServersKnowWhatHasEnded(t *testing.T) {
+func TestReplacementsRetainOldOutcomes(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for 15 seconds")
@@ -178,8 +179,9 @@ func TestReplacedServersKnowWhatHasEnded(t *testing.T) {
 	require.NoError(t, later.Outcome(limited(t), tx.ID()))
 }
 
-// TestOldIdsDoNotWait: the replacement of the missing server waits for the old session to end.
-func TestOldIdsDoNotWait(t *testing.T) {
+// TestOldSessionDoesNotWaitForQuorum: the replacement of the missing server waits for the old
+// session to end.
+func TestOldSessionDoesNotWaitForQuorum(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	client := newCluster(t).open(nil, a, b)
@@ -207,8 +209,8 @@ func TestOldIdsDoNotWait(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
-// TestCommitsInVain, however many there are while the servers are down.
-func TestCommitsInVain(t *testing.T) {
+// TestFailedCommitsLeaveNoState, however many there are while the servers are down.
+func TestFailedCommitsLeaveNoState(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := newCluster(t)
@@ -269,9 +271,9 @@ func finishMany(t *testing.T, client *Client, many int, databases ...Database) (
 	return id
 }
 
-// TestOldOutcomesPushOutNoNewOnes: server 3 is mostly idle, so it still retains the outcomes of its
+// TestCatchUpEvictsNoNewerOutcome: server 3 is mostly idle, so it still retains the outcomes of its
 // catch-up. The others request those again when they start.
-func TestOldOutcomesPushOutNoNewOnes(t *testing.T) {
+func TestCatchUpEvictsNoNewerOutcome(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
@@ -290,9 +292,9 @@ func TestOldOutcomesPushOutNoNewOnes(t *testing.T) {
 	require.NoError(t, client.Outcome(limited(t), last), "after all have started again")
 }
 
-// TestForgottenAfterAReplacement: the replacement abstains for the old transaction. Outcome must
-// still return.
-func TestForgottenAfterAReplacement(t *testing.T) {
+// TestOutcomeReturnsAfterReplacement: the replacement abstains for the old transaction. Outcome
+// must still return.
+func TestOutcomeReturnsAfterReplacement(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
@@ -328,9 +330,9 @@ func TestForgottenAfterAReplacement(t *testing.T) {
 	finishMany(t, client, 0) // the query has opened no transaction
 }
 
-// TestLateOutcomeIsHeard: a transaction of an old range commits long after a replacement. The new
-// server learns its outcome at once, and not at its next catch-up.
-func TestLateOutcomeIsHeard(t *testing.T) {
+// TestReplacementLearnsLateOutcome: a transaction of an old range commits long after a replacement.
+// The new server learns its outcome at once, and not at its next catch-up.
+func TestReplacementLearnsLateOutcome(t *testing.T) {
 	t.Parallel() // it mostly sleeps
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
@@ -347,9 +349,9 @@ func TestLateOutcomeIsHeard(t *testing.T) {
 	}, 12*time.Second, 50*time.Millisecond)
 }
 
-// TestServersMove: each server is replaced at another address, and no running process gets a new
-// list. Even a replacement's list has the old address of server 1.
-func TestServersMove(t *testing.T) {
+// TestServersChangeAddresses: each server is replaced at another address, and no running process
+// gets a new list. Even a replacement's list has the old address of server 1.
+func TestServersChangeAddresses(t *testing.T) {
 	t.Parallel()
 	a, b, said := newShelf(1), newShelf(2), &logs{}
 	cluster := keepingTen(t)
@@ -390,8 +392,8 @@ func (crowded) Begin(ctx context.Context, _ string) (rm.Branch, error) {
 	return nil, ctx.Err()
 }
 
-// TestBeginsInVain either.
-func TestBeginsInVain(t *testing.T) {
+// TestFailedBeginsLeaveNoState either.
+func TestFailedBeginsLeaveNoState(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, crowded{&quick{n: 2}}
 	cluster := newCluster(t)

@@ -108,10 +108,10 @@ func (b *shelfBranch) Resolve(ctx context.Context, commit bool) error {
 
 func (b *shelfBranch) Rollback(context.Context) error { return nil }
 
-// TestRestoredUnderLoad: the backup has many prepared branches. Some have committed since, and
+// TestRestoreUnderLoad: the backup has many prepared branches. Some have committed since, and
 // others aborted. Thousands of other transactions have completed, and all servers have restarted.
 // Branches whose outcome is retained end as before. The rest stay prepared, and the log names each.
-func TestRestoredUnderLoad(t *testing.T) {
+func TestRestoreUnderLoad(t *testing.T) {
 	t.Parallel()
 	later := 50_000
 	if testing.Short() {

@@ -24,7 +24,7 @@ func awaitRest(t *testing.T, c *Client) {
 	}, patience, time.Millisecond, "the client repeats a message forever")
 }
 
-func TestCommitAfterOutcomeWasAskedFor(t *testing.T) {
+func TestCommitAfterOutcomeQueryAborts(t *testing.T) {
 	t.Parallel()
 	c, a, b := newCluster(t), &quick{n: 1}, &quick{n: 2}
 	client, asker := c.open(patient, a, b), c.open(patient, &quick{n: 3})

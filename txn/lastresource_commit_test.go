@@ -20,9 +20,9 @@ import (
 // In these tests the second database of a pair is the last resource.
 var deciders = []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB}
 
-// TestServiceWithoutServersDies: a service kills itself during a commit, and another one recovers
-// its transaction.
-func TestServiceWithoutServersDies(t *testing.T) {
+// TestLastResourceRecoveryAfterCrash: a service kills itself during a commit, and another one
+// recovers its transaction.
+func TestLastResourceRecoveryAfterCrash(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name, stage string
@@ -47,9 +47,9 @@ func TestServiceWithoutServersDies(t *testing.T) {
 	}
 }
 
-// TestServiceWithoutServersHangs: a service stops between the prepare and the commit point, for
+// TestAbortRecordFencesDelayedCommit: a service stops between the prepare and the commit point, for
 // longer than Grace.
-func TestServiceWithoutServersHangs(t *testing.T) {
+func TestAbortRecordFencesDelayedCommit(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -75,8 +75,8 @@ func TestServiceWithoutServersHangs(t *testing.T) {
 	}
 }
 
-// TestThreeDatabasesWithoutServers: each transaction has its own last resource.
-func TestThreeDatabasesWithoutServers(t *testing.T) {
+// TestLastResourceAmongThreeDatabases: each transaction has its own last resource.
+func TestLastResourceAmongThreeDatabases(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	c := newSubject(t, testdb.PostgreSQL, "2")
@@ -102,8 +102,8 @@ func TestThreeDatabasesWithoutServers(t *testing.T) {
 	}
 }
 
-// TestServersCome, and knows their outcomes.
-func TestServersCome(t *testing.T) {
+// TestPaxosClientRecoversLastResourceBranches, and knows their outcomes.
+func TestPaxosClientRecoversLastResourceBranches(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -122,9 +122,10 @@ func TestServersCome(t *testing.T) {
 	}
 }
 
-// TestOldSource: a service stops for a day with an open transaction. The abort record is deleted
-// with its range, and the transaction still cannot commit. Then the client registers a new range.
-func TestOldSource(t *testing.T) {
+// TestNoCommitAfterRangeIsDeleted: a service stops for a day with an open transaction. The abort
+// record is deleted with its range, and the transaction still cannot commit. Then the client
+// registers a new range.
+func TestNoCommitAfterRangeIsDeleted(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -160,8 +161,9 @@ func TestOldSource(t *testing.T) {
 // sourceOf returns a client's ID range for transactions over databases 1 and 2.
 func sourceOf(c *Client) int64 { return c.lastResource.allocatorFor(core.FullSet(2)).id }
 
-// TestDaysPass: while transfers continue, ranges are deleted as soon as no participant needs them.
-func TestDaysPass(t *testing.T) {
+// TestDecisionLogGarbageCollection: while transfers continue, ranges are deleted as soon as no
+// participant needs them.
+func TestDecisionLogGarbageCollection(t *testing.T) {
 	t.Parallel()
 	for _, kind := range deciders {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -190,8 +192,9 @@ func TestDaysPass(t *testing.T) {
 	}
 }
 
-// TestPreparedDatabaseDies: it crashes after the commit point, and commits when it is back.
-func TestPreparedDatabaseDies(t *testing.T) {
+// TestParticipantCrashAfterCommitPoint: it crashes after the commit point, and commits when it is
+// back.
+func TestParticipantCrashAfterCommitPoint(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := withoutServers(t)
@@ -211,9 +214,9 @@ func TestPreparedDatabaseDies(t *testing.T) {
 	require.Equal(t, 1, settled(t, cluster, a, b))
 }
 
-// TestDeciderIsDown: the highest-numbered database crashes during eight commits. Their other
-// branches keep their locks in last-resource mode, and not in Paxos Commit mode.
-func TestDeciderIsDown(t *testing.T) {
+// TestOnlyLastResourceModeBlocks: the highest-numbered database crashes during eight commits. Their
+// other branches keep their locks in last-resource mode, and not in Paxos Commit mode.
+func TestOnlyLastResourceModeBlocks(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name      string

@@ -139,10 +139,11 @@ func (p *tap) serve(near net.Conn) {
 	}
 }
 
-// TestBadMoments: each call of an adapter loses its request or response, or times out and takes
-// effect later. An adapter must not claim more than it knows: a vote to abort means that nothing
-// has happened and nothing will, and nil that it has. Recovery can resolve whatever it leaves.
-func TestBadMoments(t *testing.T) {
+// TestAdapterUnderLostRequestsAndResponses: each call of an adapter loses its request or response,
+// or times out and takes effect later. An adapter must not claim more than it knows: a vote to
+// abort means that nothing has happened and nothing will, and nil that it has. Recovery can resolve
+// whatever it leaves.
+func TestAdapterUnderLostRequestsAndResponses(t *testing.T) {
 	t.Parallel()
 	const name = "px1_conform_moment"
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
@@ -207,9 +208,9 @@ func TestBadMoments(t *testing.T) {
 	}
 }
 
-// TestReaderThatCannotCommit: the COMMIT of a serializable read-only branch fails, so its reads may
-// be invalid. Writes that depend on them must not commit.
-func TestReaderThatCannotCommit(t *testing.T) {
+// TestFailedSerializableReaderAbortsWriter: the COMMIT of a serializable read-only branch fails, so
+// its reads may be invalid. Writes that depend on them must not commit.
+func TestFailedSerializableReaderAbortsWriter(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	p := newTap(t, a)
@@ -223,8 +224,8 @@ func TestReaderThatCannotCommit(t *testing.T) {
 	b.holds(t, 0)
 }
 
-// TestHealsWithAFullPool: all connections of the pool wait for the orphan's locks.
-func TestHealsWithAFullPool(t *testing.T) {
+// TestResolveDoesNotUseMainPool: all connections of the pool wait for the orphan's locks.
+func TestResolveDoesNotUseMainPool(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := newCluster(t)
@@ -256,9 +257,9 @@ func TestHealsWithAFullPool(t *testing.T) {
 	require.NoError(t, group.Wait())
 }
 
-// TestMariaDBLetsGoOfWhatItHasPrepared: while the preparing session lives, no other can resolve the
-// branch, and by default MariaDB keeps idle sessions. So it must not return to its pool.
-func TestMariaDBLetsGoOfWhatItHasPrepared(t *testing.T) {
+// TestMariaDBReleaseDetachesPreparedBranch: while the preparing session lives, no other can resolve
+// the branch, and by default MariaDB keeps idle sessions. So it must not return to its pool.
+func TestMariaDBReleaseDetachesPreparedBranch(t *testing.T) {
 	t.Parallel()
 	const name = "px1_conform_left"
 	s := newSubject(t, testdb.MariaDB, "1")

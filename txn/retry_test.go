@@ -83,9 +83,9 @@ func TestDo(t *testing.T) {
 	})
 }
 
-// TestStatementsThatEnd: after such a statement in PostgreSQL the outcome is unknown, and Do does
-// not retry. MariaDB and MySQL reject them, including implicit commits.
-func TestStatementsThatEnd(t *testing.T) {
+// TestCommitStatementMakesOutcomeUnknown: after such a statement in PostgreSQL the outcome is
+// unknown, and Do does not retry. MariaDB and MySQL reject them, including implicit commits.
+func TestCommitStatementMakesOutcomeUnknown(t *testing.T) {
 	t.Parallel()
 	maria, pg := newSubject(t, testdb.MariaDB, "2"), newSubject(t, testdb.PostgreSQL, "1")
 	failed := errors.New("failed afterwards")
@@ -138,9 +138,9 @@ func TestStatementsThatEnd(t *testing.T) {
 	}
 }
 
-// TestDoRepeats: the transactions read a row and then write it. At these levels one of two
-// concurrent ones must fail, or an increment is lost.
-func TestDoRepeats(t *testing.T) {
+// TestDoRetriesSerializationFailures: the transactions read a row and then write it. At these
+// levels one of two concurrent ones must fail, or an increment is lost.
+func TestDoRetriesSerializationFailures(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	client := withoutServers(t).open(patient, a.Database, b.Database)
@@ -199,8 +199,8 @@ func increment(ctx context.Context, s *subject, tx *Tx) error {
 	return err
 }
 
-// TestDoRepeatsWhatIsHidden: the function returns "not found" instead of PostgreSQL's error.
-func TestDoRepeatsWhatIsHidden(t *testing.T) {
+// TestDoRetriesHiddenConflict: the function returns "not found" instead of PostgreSQL's error.
+func TestDoRetriesHiddenConflict(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	db, client := a.Database.(*Postgres), withoutServers(t).open(patient, a.Database)
@@ -277,9 +277,9 @@ func TestDoRepeatsWhatIsHidden(t *testing.T) {
 	}
 }
 
-// TestWhyItCannotBegin: in PostgreSQL the first statement begins the branch. If that fails, it and
-// all later statements return the cause.
-func TestWhyItCannotBegin(t *testing.T) {
+// TestFailedBeginIsReportedByEveryStatement: in PostgreSQL the first statement begins the branch.
+// If that fails, it and all later statements return the cause.
+func TestFailedBeginIsReportedByEveryStatement(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	client := withoutServers(t).open(patient, a.Database)
@@ -333,8 +333,8 @@ func TestIsolated(t *testing.T) {
 	}
 }
 
-// TestOnlyConflictsAreRepeated: a transaction that may have committed never is, whatever the cause.
-func TestOnlyConflictsAreRepeated(t *testing.T) {
+// TestOnlyConflictsAreRetried: a transaction that may have committed never is, whatever the cause.
+func TestOnlyConflictsAreRetried(t *testing.T) {
 	t.Parallel()
 	deadlock, full := &pgconn.PgError{Code: "40P01"}, &pgconn.PgError{Code: "53100"}
 	require.True(t, isRetryable(fmt.Errorf("%w: %w", ErrAborted, deadlock)))
@@ -346,9 +346,9 @@ func TestOnlyConflictsAreRepeated(t *testing.T) {
 	require.False(t, isRetryable(ErrAborted))
 }
 
-// TestDoRepeatsADeadlockInRows: MariaDB sends the error of a locking read with its rows, where only
+// TestDoRetriesDeadlockInRows: MariaDB sends the error of a locking read with its rows, where only
 // the function sees it.
-func TestDoRepeatsADeadlockInRows(t *testing.T) {
+func TestDoRetriesDeadlockInRows(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.MariaDB, "2")
 	db, client := a.Database.(*MariaSQL), withoutServers(t).open(patient, a.Database)
@@ -415,8 +415,8 @@ func TestDoEndsItsTransaction(t *testing.T) {
 	}
 }
 
-// TestDoNamesWhereItHasWaited when its context ends.
-func TestDoNamesWhereItHasWaited(t *testing.T) {
+// TestDoNamesBlockedDatabase when its context ends.
+func TestDoNamesBlockedDatabase(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
 	db, client := a.Database.(*Postgres), withoutServers(t).open(patient, a.Database)
@@ -430,8 +430,8 @@ func TestDoNamesWhereItHasWaited(t *testing.T) {
 	require.ErrorContains(t, err, "database 1: ")
 }
 
-// TestStatementOfThePool runs in the transaction, and fails after its end.
-func TestStatementOfThePool(t *testing.T) {
+// TestPoolStatementJoinsTransaction runs in the transaction, and fails after its end.
+func TestPoolStatementJoinsTransaction(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.MariaDB, "2")
 	db, client := a.Database.(*MariaSQL), withoutServers(t).open(patient, a.Database)

@@ -62,9 +62,9 @@ func (b *quickBranch) Rollback(context.Context) error {
 	return nil
 }
 
-// TestForgottenRollback: it is logged, and its ID is reused. A Tx that is still referenced, or has
-// ended, is left alone.
-func TestForgottenRollback(t *testing.T) {
+// TestLeakedTransactionIsRolledBack: it is logged, and its ID is reused. A Tx that is still
+// referenced, or has ended, is left alone.
+func TestLeakedTransactionIsRolledBack(t *testing.T) {
 	t.Parallel()
 	a, b, said := &quick{n: 1}, &quick{n: 2}, &logs{}
 	client := newCluster(t).open(func(c *Config) {
@@ -88,7 +88,7 @@ func TestForgottenRollback(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 	require.Contains(t, said.String(), "neither Commit nor Rollback was called")
 	require.Contains(t, said.String(), id)
-	require.Contains(t, said.String(), "forgotten_test.go:")
+	require.Contains(t, said.String(), "dispatch_test.go:")
 	require.NoError(t, held.Commit(t.Context()))
 	require.Eventually(t, func() bool {
 		client.dispatcher.mu.Lock()
@@ -164,9 +164,9 @@ func (b *slowBranch) Prepare(context.Context) error {
 	return nil
 }
 
-// TestForgottenWhileADatabasePrepares: servers of older versions forget an aborted transaction at
+// TestConnectionIsKeptDuringPrepare: servers of older versions forget an aborted transaction at
 // once. A connection must not return to its pool in the middle of a statement.
-func TestForgottenWhileADatabasePrepares(t *testing.T) {
+func TestConnectionIsKeptDuringPrepare(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &slow{quick: &quick{n: 2}, prepares: make(chan bool)}
 	client := newCluster(t).open(patient, a, b)
@@ -187,8 +187,8 @@ func TestForgottenWhileADatabasePrepares(t *testing.T) {
 	require.Eventually(t, b.left.Load, time.Minute, time.Millisecond)
 }
 
-// TestForgetCoversAllUpToItsMark, because their own messages may be lost, and no others.
-func TestForgetCoversAllUpToItsMark(t *testing.T) {
+// TestForgetCoversAllUpToLowWaterMark, because their own messages may be lost, and no others.
+func TestForgetCoversAllUpToLowWaterMark(t *testing.T) {
 	t.Parallel()
 	client := newCluster(t).open(patient, &quick{n: 1})
 	client.dispatcher.mu.Lock()
