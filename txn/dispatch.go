@@ -329,7 +329,8 @@ func (d *dispatcher) handleResult(t *txState, m, reply *core.Message, err error)
 		d.reportHeuristic(t, m, err)
 	case err != nil && t == nil: // without the ID, so that the log counts repeats in one line
 		log.Warn("recovery of a branch failed; retrying", "database", num, "err", err)
-		log.Debug("recovery operation failed", "tx", link.ID(m.Tx, m.Members), "database", num, "operation", m.Type)
+		log.Debug("recovery operation failed", "tx", link.ID(m.Tx, m.Members), "database", num,
+			"operation", m.Type)
 		d.databases.health[num].noteFailedOperation()
 		return
 	case err != nil:

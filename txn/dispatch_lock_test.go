@@ -32,7 +32,7 @@ func TestEachCallTakesTheLock(t *testing.T) {
 		"(*paxosMode).nextID":      func() { s.nextID(t.Context(), 1) }, //nolint:errcheck // not wanted
 		"(*paxosMode).receive":     func() { s.receive(nil) },
 		"(*paxosMode).hello":       func() { s.hello(nil) },
-		"(*paxosMode).handleHello": func() { s.handleHello(&link.Hello{}, 1) }, //nolint:errcheck // it is refused
+		"(*paxosMode).handleHello": func() { _ = s.handleHello(&link.Hello{}, 1) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.mu.Lock()

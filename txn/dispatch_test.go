@@ -194,16 +194,16 @@ func TestForgetCoversAllUpToLowWaterMark(t *testing.T) {
 	client.dispatcher.mu.Lock()
 	defer client.dispatcher.mu.Unlock()
 	defer clear(client.dispatcher.txs)
-	way := client.paxos
-	id := func(seq uint32) core.TxID { return link.TxOf(uint64(way.session.idRange)<<32 | uint64(seq)) }
+	p := client.paxos
+	id := func(seq uint32) core.TxID { return link.TxOf(uint64(p.session.idRange)<<32 | uint64(seq)) }
 	for _, seq := range []uint32{3, 1, 6, 5, 2, 4} {
 		client.dispatcher.txs[id(seq)] = &txState{participants: 1, remembered: 1}
-		way.session.remember(seq)
+		p.session.remember(seq)
 	}
-	way.forget(&core.Message{
+	p.forget(&core.Message{
 		Type: core.MsgForget, From: core.Role{Kind: core.Leader, ID: 1},
 		To: core.Role{Kind: core.RM, ID: 1}, Tx: id(5), Members: 1, Low: 3,
 	})
-	require.Equal(t, []uint32{4, 6}, way.session.remembered)
+	require.Equal(t, []uint32{4, 6}, p.session.remembered)
 	require.Len(t, client.dispatcher.txs, 2)
 }

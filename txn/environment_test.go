@@ -257,7 +257,8 @@ func TestNewUserRecoversBranchesOfOldUser(t *testing.T) {
 	require.NoError(t, b.Prepare(limited(t)))
 	b.Release()
 	after := as("new")
-	require.ErrorContains(t, after.adapter.Resolve(limited(t), "px1_conform_user", true), "permission denied")
+	require.ErrorContains(t, after.adapter.Resolve(limited(t), "px1_conform_user", true),
+		"permission denied")
 	require.Equal(t, []string{"px1_conform_user"}, s.list(t))
 	_, err = s.direct.Exec("grant old to new")
 	require.NoError(t, err)

@@ -35,10 +35,12 @@ func TestUnseenLostBranchIsNotAcknowledged(t *testing.T) {
 		look()
 		time.Sleep(postgres.OwnerDelay)
 		require.ErrorIs(t, b.Resolve(limited(t), true), rm.ErrMaybeLost)
-		require.NotErrorIs(t, other.Resolve(limited(t), name, true), rm.ErrMaybeLost, "the first one says so")
+		require.NotErrorIs(t, other.Resolve(limited(t), name, true), rm.ErrMaybeLost,
+			"the first one says so")
 		require.Error(t, other.Resolve(limited(t), name, true))
 		time.Sleep(time.Minute)
-		require.ErrorIs(t, other.Resolve(limited(t), name, true), rm.ErrMaybeLost, "the first one is dead")
+		require.ErrorIs(t, other.Resolve(limited(t), name, true), rm.ErrMaybeLost,
+			"the first one is dead")
 		require.NoError(t, other.Resolve(limited(t), name, false), "an abort loses nothing")
 		other.end()
 		other.Close()
@@ -117,7 +119,8 @@ func TestNewServiceLetsOwnerReportLoss(t *testing.T) {
 		require.ErrorIs(t, newcomer.Resolve(limited(t), name, true), rm.ErrFateUnknown)
 		time.Sleep(postgres.OwnerDelay)
 		require.ErrorIs(t, s.Resolve(limited(t), name, true), rm.ErrMaybeLost, "also without its branch")
-		time.Sleep(postgres.UnseenDelay) // if the owner has crashed, a client that has seen the failover reports now
+		// If the owner has crashed, a client that has seen the failover reports now.
+		time.Sleep(postgres.UnseenDelay)
 		require.ErrorIs(t, newcomer.Resolve(limited(t), name, true), rm.ErrFateUnknown)
 		time.Sleep(postgres.NewClientDelay - postgres.UnseenDelay)
 		require.NoError(t, newcomer.Resolve(limited(t), name, true))

@@ -95,7 +95,8 @@ func runService(text string) {
 	tx, err := client.Begin(ctx, config.Databases...)
 	must(err)
 	for i, db := range config.Databases {
-		must((&subject{}).run(tx.branchIn(db), fmt.Sprintf("update things set n = %d where id = 1", 1-2*i)))
+		must((&subject{}).run(tx.branchIn(db), fmt.Sprintf("update things set n = %d where id = 1",
+			1-2*i)))
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

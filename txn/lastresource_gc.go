@@ -142,7 +142,9 @@ func (c rangeCollector) forgetRetired(ctx context.Context) error {
 	return nil
 }
 
-func (c rangeCollector) removeParticipant(ctx context.Context, log rm.DecisionLog, gone uint8) error {
+func (c rangeCollector) removeParticipant(
+	ctx context.Context, log rm.DecisionLog, gone uint8,
+) error {
 	all, err := log.ExpiredRanges(ctx, c.config.Cluster, rm.AnyAge, rm.NoLimit)
 	for _, r := range all {
 		var rest string

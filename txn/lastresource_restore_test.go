@@ -36,7 +36,8 @@ func TestRestoredLastResourceReportsNoFalseAbort(t *testing.T) {
 					}
 					defer tx.Rollback()
 					id = tx.ID()
-					return a.run(tx.branchIn(a.Database), add) == nil && b.run(tx.branchIn(b.Database), add) == nil &&
+					return a.run(tx.branchIn(a.Database), add) == nil &&
+						b.run(tx.branchIn(b.Database), add) == nil &&
 						tx.Commit(limited(t)) == nil
 				}, time.Minute, 10*time.Millisecond)
 				return id
@@ -96,7 +97,8 @@ func TestDecisionsAreRetainedForMissingParticipant(t *testing.T) {
 				log.use(c)
 				c.hour = 10 * time.Millisecond
 			}, b.Database)
-			require.Eventually(t, log.has("decision records retained for over a week"), time.Minute, 10*time.Millisecond)
+			require.Eventually(t, log.has("decision records retained for over a week"), time.Minute,
+				10*time.Millisecond)
 			isKnown, err := next.databases.decisionLog(2).HasRange(limited(t), sourceOf(client))
 			require.NoError(t, err)
 			require.True(t, isKnown)
@@ -162,7 +164,8 @@ func TestConnectionIsReleasedIfOutcomeExpired(t *testing.T) {
 			case "decide":
 				toLast.arm("commit\x00", lost)
 			case "decided":
-				require.NoError(t, adapterOf(b).DeleteRange(limited(t), sourceOf(client), func() error { return nil }))
+				require.NoError(t, adapterOf(b).DeleteRange(limited(t), sourceOf(client),
+					func() error { return nil }))
 			}
 		}
 	}, a.Database, b.Database)

@@ -14,6 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// findFirstBranch makes a client's recovery scan find the branch of tx in database 1.
+func findFirstBranch(c *Client, tx *Tx) {
+	newScanner(c.dispatcher, 1).recoverBranch(c.databases.formatXID(tx.id, tx.participants, 1))
+}
+
 // awaitRest waits until a client has no transaction, operation or timer.
 func awaitRest(t *testing.T, c *Client) {
 	t.Helper()
@@ -59,7 +64,7 @@ func TestScanListsOwnBranchJustBeforeItEnds(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(limited(t)))
 	awaitRest(t, client)
-	newScanner(client.dispatcher, 1).recoverBranch(client.databases.formatXID(tx.id, tx.participants, 1))
+	findFirstBranch(client, tx)
 	awaitRest(t, client)
 }
 
@@ -110,7 +115,7 @@ func TestMaybeLostOnlyIfNoServiceAccountsForBranch(t *testing.T) {
 				defer owner.dispatcher.mu.Unlock()
 				return tx.outcome != 0
 			}, patience, time.Millisecond)
-			newScanner(other.dispatcher, 1).recoverBranch(other.databases.formatXID(tx.id, tx.participants, 1))
+			findFirstBranch(other, tx)
 			require.Eventually(t, db.asked.Load, patience, time.Millisecond)
 			want := uint64(1)
 			if ownerCommits {

@@ -138,7 +138,9 @@ func (p *paxosMode) samplePrepared(ctx context.Context) map[uint8][]string {
 	return all
 }
 
-func samplePreparedIn(ctx context.Context, databases *registry, num uint8) (ids []string, err error) {
+func samplePreparedIn(
+	ctx context.Context, databases *registry, num uint8,
+) (ids []string, err error) {
 	if err = databases.downError(num); err == nil {
 		err = databases.register(ctx, num) // the address may lead to another database by now (T16)
 	}

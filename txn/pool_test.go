@@ -94,7 +94,9 @@ func TestWrongPoolIsRejected(t *testing.T) {
 		{MariaDB(1, nil), "or one with a nil pool"},
 		{MariaDB(1, pg.direct), "database 1: the pool is connected to PostgreSQL: want txn.PostgreSQLDB"},
 		{MariaDB(1, libPQ), "database 1: the pool is connected to PostgreSQL"},
-		{PostgreSQLDB(1, maria.direct), "database 1: the driver's connections have type *mysql.mysqlConn"},
+		{
+			PostgreSQLDB(1, maria.direct), "database 1: the driver's connections have type *mysql.mysqlConn",
+		},
 		{LibPQ[*pq.Error](1, libPQ, nil), "want txn.LibPQ(1, db, pq.SetNoticeHandler)"},
 	} {
 		config := Config{Cluster: "pools", Databases: []Database{c.db}}

@@ -53,7 +53,9 @@ func newRegistry(config *Config, managers map[uint8]rm.Manager) *registry {
 // numbers returns the database numbers in order, so that Open is deterministic.
 func (r *registry) numbers() []uint8 { return slices.Sorted(maps.Keys(r.managers)) }
 
-func (r *registry) decisionLog(num uint8) rm.DecisionLog { return rm.DecisionLogOf(r.managers[num]) }
+func (r *registry) decisionLog(num uint8) rm.DecisionLog {
+	return rm.DecisionLogOf(r.managers[num])
+}
 
 // downError returns why a database has been down since Open, or nil.
 func (r *registry) downError(num uint8) error {
@@ -315,7 +317,8 @@ func (r *registry) register(ctx context.Context, num uint8) error {
 		return nil
 	}
 
-	want := catalog.Registration{Suffix: suffix, Number: int(num), Servers: strings.Join(storeIDs, " ")}
+	want := catalog.Registration{Suffix: suffix, Number: int(num),
+		Servers: strings.Join(storeIDs, " ")}
 	var now catalog.Catalog
 	err := r.updateCatalog(ctx, num, func(c *catalog.Catalog) error {
 		err := c.Identify(name, ids)

@@ -40,7 +40,7 @@ func TestConcurrentOpensAgreeOnSuffix(t *testing.T) {
 						Databases: []Database{PostgreSQL(1, p), MariaDB(2, b.direct)},
 					})
 					if err == nil {
-						prefixes[i] = client.databases.namespace(1).PaxosPrefix() + client.databases.namespace(2).PaxosPrefix()
+						prefixes[i] = prefix(client, 1) + prefix(client, 2)
 						err = client.Close(limited(t))
 					}
 					return err
@@ -123,7 +123,7 @@ func TestClonedDatabaseKeepsBranchOfOriginal(t *testing.T) {
 	require.Eventually(t, log.has("orphaned branch of another cluster"), 2*time.Minute,
 		50*time.Millisecond)
 	require.Regexp(t, `^px1_`+client.config.Cluster+`\.[a-z0-9]{2}_$`,
-		client.databases.namespace(2).PaxosPrefix())
+		prefix(client, 2))
 	var n int
 	require.NoError(t, p.QueryRow(limited(t), "select count(*) from pg_prepared_xacts").Scan(&n))
 	require.Equal(t, 1, n)
@@ -169,7 +169,7 @@ func TestCatalogIsRewrittenAfterRestore(t *testing.T) {
 			first, c := newCluster(t), newCluster(t)
 			require.NoError(t, first.open(nil, a.Database, b.Database).Close(limited(t)))
 			client := c.open(nil, PostgreSQL(1, pool(t, a.server)), MariaDB(2, b.direct))
-			marks := [2]string{client.databases.namespace(1).PaxosPrefix(), client.databases.namespace(2).PaxosPrefix()}
+			marks := [2]string{prefix(client, 1), prefix(client, 2)}
 			require.Contains(t, marks[0], ".")
 			for i, db := range []*subject{a, b} {
 				_, err := db.direct.Exec(queries[i])
@@ -182,11 +182,13 @@ func TestCatalogIsRewrittenAfterRestore(t *testing.T) {
 				return n > 0 && m > 0
 			}, time.Minute, 10*time.Millisecond)
 			next := c.open(nil, PostgreSQL(1, pool(t, a.server)), MariaDB(2, b.direct))
-			require.Equal(t, marks, [2]string{next.databases.namespace(1).PaxosPrefix(), next.databases.namespace(2).PaxosPrefix()})
+			require.Equal(t, marks, [2]string{prefix(next, 1), prefix(next, 2)})
 			require.Equal(t, hello(client).Bits, hello(next).Bits)
 		})
 	}
 }
+
+func prefix(c *Client, num uint8) string { return c.databases.namespace(num).PaxosPrefix() }
 
 // hello returns a client's handshake.
 func hello(c *Client) link.Hello { return c.paxos.hello(nil) }
@@ -391,7 +393,8 @@ func TestDumpKeepsDatabaseID(t *testing.T) {
 func TestFirstServersNeedQuorum(t *testing.T) {
 	t.Parallel()
 	r := catalog.Catalog{Registrations: []catalog.Registration{{Number: 1}}}
-	require.ErrorIs(t, r.Join("dev", catalog.Registration{Number: 1, Servers: "a"}, false), catalog.ErrNoQuorum)
+	require.ErrorIs(t, r.Join("dev", catalog.Registration{Number: 1, Servers: "a"}, false),
+		catalog.ErrNoQuorum)
 	require.NoError(t, r.Join("dev", catalog.Registration{Number: 1, Servers: "a b"}, true))
 	require.Equal(t, catalog.Registration{Number: 1, Servers: "a b"}, r.Own)
 }

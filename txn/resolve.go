@@ -183,7 +183,8 @@ func completeHeuristically(
 	if err != nil {
 		return err
 	}
-	databases.config.Log.Warn("heuristic completion by an operator", "tx", found.ID(), "commit", commit)
+	databases.config.Log.Warn("heuristic completion by an operator", "tx", found.ID(), "commit",
+		commit)
 	for num, text := range found.XIDs {
 		if err = databases.managers[num].Resolve(ctx, text, commit); err != nil {
 			return fmt.Errorf("txn: database %d has not resolved its branch; try again: %w", num, err)

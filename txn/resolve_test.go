@@ -164,7 +164,8 @@ func TestHeuristicDecisionIsRecordedOnce(t *testing.T) {
 			require.Contains(t, d.Next, "check in the data of database 2 whether it committed there")
 			client := cluster.open(nil, a.Database, b.Database)
 			require.ErrorContains(t, client.Finish(limited(t), d.ID, never), "nobody should be asked")
-			isCommitted, err := recordHeuristic(limited(t), client.databases.decisionLog(2), tx, false) // and then this operator crashes
+			// And then this operator crashes.
+			isCommitted, err := recordHeuristic(limited(t), client.databases.decisionLog(2), tx, false)
 			require.NoError(t, err)
 			require.False(t, isCommitted)
 			isCommitted, err = recordHeuristic(limited(t), client.databases.decisionLog(2), tx, true)
@@ -239,11 +240,13 @@ func TestRetiredDatabaseReleasesDecisions(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
-			_, err := cluster.open(nil, a.Database, b.Database).dispatcher.nextID(limited(t), core.FullSet(2))
+			_, err := cluster.open(nil, a.Database, b.Database).dispatcher.nextID(limited(t),
+				core.FullSet(2))
 			require.NoError(t, err)
 			waits := func() (n int) {
-				rows, err := adapterOf(b).Query(limited(t), "select members from paxoscommit.source where cluster = '"+
-					cluster.name+"' and members like '%1=%'")
+				rows, err := adapterOf(b).Query(limited(t),
+					"select members from paxoscommit.source where cluster = '"+
+						cluster.name+"' and members like '%1=%'")
 				require.NoError(t, err)
 				return len(rows)
 			}

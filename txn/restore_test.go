@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRestoreFromOldBackup: a real database is restored from a backup of its data directory that has prepared
-// branches. Their transactions have completed since, and so have OLD others; then all servers have
-// restarted. Branches whose outcome is retained end as before. The rest stay prepared, and the log
-// and Doubts report them.
+// TestRestoreFromOldBackup: a real database is restored from a backup of its data directory that
+// has prepared branches. Their transactions have completed since, and so have OLD others; then all
+// servers have restarted. Branches whose outcome is retained end as before. The rest stay prepared,
+// and the log and Doubts report them.
 //
 //	OLD=50000 go test -run TestRestoreFromOldBackup/PostgreSQL -timeout 1h -v .
 func TestRestoreFromOldBackup(t *testing.T) {

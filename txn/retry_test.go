@@ -54,7 +54,8 @@ func TestDo(t *testing.T) {
 			runs := 0
 			again := func(tx *Tx) error {
 				runs++
-				return errors.Join(move(tx), db.run(tx.branchIn(db.Database), "insert into things values (1, 1)"))
+				return errors.Join(move(tx), db.run(tx.branchIn(db.Database),
+					"insert into things values (1, 1)"))
 			}
 			err := client.Do(limited(t), both, again)
 			require.ErrorContains(t, err, []string{"database 1: ", "database 2: "}[i])

@@ -86,7 +86,8 @@ func simModel(isLost func(row int) bool) porcupine.Model {
 func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atomic.Int32) {
 	hasFailedOver := r.dbs[r.postgres()].now().Timeline != postgres.FirstTimeline
 	if hasFailedOver && len(r.moves) > 0 {
-		time.Sleep(postgres.NewClientDelay) // clients may still wait for a missing branch, and query the servers
+		// Clients may still wait for a missing branch, and query the servers.
+		time.Sleep(postgres.NewClientDelay)
 	}
 	left := func() string {
 		c.dispatcher.mu.Lock()
@@ -207,7 +208,8 @@ func (r *simRun) judge() {
 		}
 	}
 	for id, how := range became {
-		if tx, members, err := link.ParseID(simID(id)); err == nil && xid.IsLastResource(tx) && members == 3 {
+		if tx, members, err := link.ParseID(simID(id)); err == nil && xid.IsLastResource(tx) &&
+			members == 3 {
 			how[1] = b.decision(tx) // it has not prepared
 		}
 		both := strings.HasSuffix(id, "_3") // its participants
@@ -223,7 +225,8 @@ func (r *simRun) judge() {
 		}
 	}
 	for row := range simRows {
-		if a.locks[row] != nil || b.locks[row] != nil || r.hasLost(row) { // by transactions that need an operator
+		// By transactions that need an operator.
+		if a.locks[row] != nil || b.locks[row] != nil || r.hasLost(row) {
 			continue
 		}
 		if a.rows[row] != b.rows[row] {

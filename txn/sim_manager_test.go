@@ -141,7 +141,9 @@ func (p *simPool) Check(ctx context.Context, _ *slog.Logger, _ rm.Role) (string,
 }
 
 // Register retries if another client has written meanwhile.
-func (p *simPool) Register(ctx context.Context, _ string, change func(*catalog.Catalog) error) error {
+func (p *simPool) Register(
+	ctx context.Context, _ string, change func(*catalog.Catalog) error,
+) error {
 	type version struct {
 		catalog.Catalog
 		wrote int
@@ -233,7 +235,9 @@ func (w simWitness) Resolve(
 	return false, a.isSure, errors.Join(a.err, err)
 }
 
-func (w simWitness) Barrier(ctx context.Context, _ string) (now postgres.WALPosition, status string, err error) {
+func (w simWitness) Barrier(
+	ctx context.Context, _ string,
+) (now postgres.WALPosition, status string, err error) {
 	a, err := w.ask(ctx, func(*simSession) simAnswer {
 		return simAnswer{isSure: w.p.replicate(w.p.impatience())}
 	})
@@ -261,7 +265,9 @@ func (p *simPool) finishOn(
 	return err
 }
 
-func (p *simPool) heal(ctx context.Context, name string, commit bool, then postgres.WALPosition) error {
+func (p *simPool) heal(
+	ctx context.Context, name string, commit bool, then postgres.WALPosition,
+) error {
 	return p.borrow(ctx, func(conn net.Conn) error {
 		return p.finishOn(ctx, conn, name, commit, then)
 	})

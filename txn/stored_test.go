@@ -108,7 +108,8 @@ func (c crash) store(t *testing.T, kinds [2]testdb.Kind, dir string) {
 	if c.hasServers {
 		cluster.startAll()
 	}
-	if c.hasServers && kinds[0] == testdb.MariaDB { // an earlier cluster of this name would put a suffix into the XIDs
+	// An earlier cluster of this name would put a suffix into the XIDs.
+	if c.hasServers && kinds[0] == testdb.MariaDB {
 		earlier := withoutServers(t)
 		earlier.name = cluster.name
 		earlier.startAll()

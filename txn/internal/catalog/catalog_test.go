@@ -16,7 +16,9 @@ func TestEachClusterGetsFreeSuffix(t *testing.T) {
 	for range 36*36 + 1 {
 		r.Own = Registration{}
 		require.NoError(t, r.chooseSuffix("dev"))
-		require.False(t, slices.ContainsFunc(r.Registrations, func(u Registration) bool { return u.Suffix == r.Own.Suffix }))
+		require.False(t, slices.ContainsFunc(r.Registrations, func(u Registration) bool {
+			return u.Suffix == r.Own.Suffix
+		}))
 		r.Registrations = append(r.Registrations, r.Own)
 	}
 	require.Empty(t, r.Registrations[0].Suffix)
@@ -37,8 +39,14 @@ func TestJoinFindsRegistrationByStoreID(t *testing.T) {
 		err       string
 	}{
 		{name: "known", want: Registration{"", 1, "f2"}, got: row},
-		{name: "a new server", want: Registration{"", 1, "f2 f3"}, got: Registration{"", 1, "f1 f2 f3"}, writes: true},
-		{name: "another number", want: Registration{"", 2, "f2"}, err: "set number = 2 where cluster = 'shop'"},
+		{
+			name: "a new server", want: Registration{"", 1, "f2 f3"},
+			got: Registration{"", 1, "f1 f2 f3"}, writes: true,
+		},
+		{
+			name: "another number", want: Registration{"", 2, "f2"},
+			err: "set number = 2 where cluster = 'shop'",
+		},
 		{name: "too few servers", want: Registration{"", 1, "f4"}, err: ErrNoQuorum.Error()},
 		{
 			name: "another cluster", want: Registration{"", 2, "f4 f5"}, hasQuorum: true,
@@ -50,7 +58,8 @@ func TestJoinFindsRegistrationByStoreID(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := Catalog{Registrations: []Registration{row}, Random: func(time.Duration) time.Duration { return 0 }}
+			r := Catalog{Registrations: []Registration{row},
+				Random: func(time.Duration) time.Duration { return 0 }}
 			err := r.Join("shop", c.want, c.hasQuorum)
 			if c.err != "" {
 				require.ErrorContains(t, err, c.err)

@@ -98,7 +98,8 @@ func (s *Scan) outcome(ctx context.Context, c *Candidate) (outcome link.Became, 
 	case link.BecameAborted:
 		next = "recovery rolls it back in database " + s.describePending(c)
 	case link.BecameOpen:
-		if next = "recovery decides it, once a service is running"; !xid.IsLastResource(c.Tx) && !s.hasQuorum() {
+		next = "recovery decides it, once a service is running"
+		if !xid.IsLastResource(c.Tx) && !s.hasQuorum() {
 			next = "it is decided once the servers have a quorum"
 		}
 	case link.BecameForgotten:

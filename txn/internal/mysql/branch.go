@@ -157,7 +157,8 @@ func (t *Branch) endWith(ctx context.Context, last string) (err error) {
 	}
 	if err == nil {
 		_, err = t.exec(ctx, last)
-		if !isDeadlockVictim(err) && !errors.Is(err, driver.ErrBadConn) { // with ErrBadConn nothing was sent
+		// With ErrBadConn nothing was sent.
+		if !isDeadlockVictim(err) && !errors.Is(err, driver.ErrBadConn) {
 			return err
 		}
 	}

@@ -113,7 +113,9 @@ const DetachDelay = time.Second
 func (m *Manager) noteDetach(xid string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.detached, func(_ string, at time.Time) bool { return time.Since(at) > DetachDelay })
+	maps.DeleteFunc(m.detached, func(_ string, at time.Time) bool {
+		return time.Since(at) > DetachDelay
+	})
 	m.detached[xid] = time.Now()
 }
 

@@ -329,7 +329,8 @@ func (t *branch) Resolve(ctx context.Context, commit bool) error {
 	if !hasState(err, "42501") {
 		return err
 	}
-	if s, ok := sessionOf(t.c); ok { // the session's role is no longer the one that restoreRole has set
+	// The session's role is no longer the one that restoreRole has set.
+	if s, ok := sessionOf(t.c); ok {
 		s.roleVaries = true
 		t.c.data()[sessionKey] = s
 	}

@@ -36,8 +36,9 @@ const beginWriteSQL = "begin isolation level read committed read write; "
 
 // raiseSyncSQL is an SQL expression that raises synchronous_commit to on for this transaction. It
 // keeps remote_apply, the only stronger value, on which reads from a standby may rely.
-const raiseSyncSQL = "set_config('synchronous_commit', case current_setting('synchronous_commit') " +
-	"when 'remote_apply' then 'remote_apply' else 'on' end, true)"
+const raiseSyncSQL = "set_config('synchronous_commit', " +
+	"case current_setting('synchronous_commit') when 'remote_apply' then 'remote_apply' " +
+	"else 'on' end, true)"
 
 // durablySQL precedes statements that must be durable when PostgreSQL responds (T4). The
 // application may have told its session not to wait for standbys, or to hide warnings. It returns
@@ -48,8 +49,8 @@ const durablySQL = "select 1 where " + raiseSyncSQL + " is null; " +
 // insertDecisionSQL inserts a decision record, given its sequence number, value and range. It locks
 // the range row, so that the range is not deleted before the record has committed (T3, mutant
 // pg-range-not-locked).
-const insertDecisionSQL = "insert into paxoscommit.decision select id, %v, %d from paxoscommit.source " +
-	"where id = %v for key share"
+const insertDecisionSQL = "insert into paxoscommit.decision select id, %v, %d " +
+	"from paxoscommit.source where id = %v for key share"
 
 func InsertDecisionSQL(tx core.TxID, committed int) string {
 	rangeID, seq := xid.RecordKey(tx)
@@ -63,7 +64,8 @@ func (p *Manager) runDurably(ctx context.Context, query string) (row []string, e
 		if _, err := p.recentPosition(ctx, s); err != nil {
 			return err
 		}
-		a, err := s.query(ctx, beginWriteSQL+durablySQL+"set local lock_timeout = '1s'; "+query+"; commit")
+		const begin = beginWriteSQL + durablySQL + "set local lock_timeout = '1s'; "
+		a, err := s.query(ctx, begin+query+"; commit")
 		if err == nil && a.warned {
 			err = ErrStandbyUnavailable
 		}
@@ -77,15 +79,17 @@ func (p *Manager) runDurably(ctx context.Context, query string) (row []string, e
 // record that is merely visible may not have reached the standbys (T4, mutant pg-trusts-a-read).
 func readDecisionSQL(tx core.TxID, abortIfAbsent bool) string {
 	if abortIfAbsent {
-		return InsertDecisionSQL(tx, 0) + " on conflict (source, seq) do update set asked = decision.asked + 1 " +
-			"returning committed"
+		return InsertDecisionSQL(tx, 0) + " on conflict (source, seq) " +
+			"do update set asked = decision.asked + 1 returning committed"
 	}
 	rangeID, seq := xid.RecordKey(tx)
 	return fmt.Sprintf("update paxoscommit.decision set asked = asked + 1 "+
 		"where source = %d and seq = %d returning committed", rangeID, seq)
 }
 
-func (p *Manager) Decision(ctx context.Context, tx core.TxID, abortIfAbsent bool) (core.Value, error) {
+func (p *Manager) Decision(
+	ctx context.Context, tx core.TxID, abortIfAbsent bool,
+) (core.Value, error) {
 	row, err := p.runDurably(ctx, readDecisionSQL(tx, abortIfAbsent))
 	switch {
 	case isNoTable(err):
@@ -173,8 +177,9 @@ func (p *Manager) DeleteRange(ctx context.Context, id int64, confirmUnused func(
 // commitRecordSQL inserts a commit record. It divides by the number of rows inserted, so it fails
 // if the range is missing: a transaction must not commit without its record (T1). It also does what
 // durablySQL does. Its result is a row that begins with recordedTag.
-const commitRecordSQL = "with kept as (" + insertDecisionSQL + " returning 1) select '" + recordedTag + "', " +
-	"1 / count(*), " + raiseSyncSQL + ", set_config('client_min_messages', 'warning', true) from kept"
+const commitRecordSQL = "with kept as (" + insertDecisionSQL + " returning 1) " +
+	"select '" + recordedTag + "', 1 / count(*), " + raiseSyncSQL +
+	", set_config('client_min_messages', 'warning', true) from kept"
 
 const recordedTag = "decision recorded"
 

@@ -84,7 +84,9 @@ func (p *Manager) Resolve(ctx context.Context, gid string, commit bool) error {
 }
 
 // resolveDetached resolves a branch on a recovery connection. preparedAt is zero if it is unknown.
-func (p *Manager) resolveDetached(ctx context.Context, gid string, commit bool, preparedAt WALPosition) error {
+func (p *Manager) resolveDetached(
+	ctx context.Context, gid string, commit bool, preparedAt WALPosition,
+) error {
 	return p.withRecoveryConn(ctx, func(s driverConn) error {
 		if err := p.loadSession(ctx, s); err != nil {
 			return err
@@ -136,7 +138,9 @@ func (w connProbe) Resolve(
 	return false, !a.warned && !skipsStandbys(w.s), err
 }
 
-func (w connProbe) Barrier(ctx context.Context, xactID string) (now WALPosition, status string, err error) {
+func (w connProbe) Barrier(
+	ctx context.Context, xactID string,
+) (now WALPosition, status string, err error) {
 	return w.db.barrier(ctx, w.s, xactID)
 }
 
@@ -171,7 +175,8 @@ func (p *Manager) CheckRecovery(ctx context.Context, decisions bool) error {
 	if err == nil && decisions {
 		grant = "have an administrator run once: grant usage on schema paxoscommit to %s; " +
 			"grant select, insert, update, delete on all tables in schema paxoscommit to %[1]s"
-		query := beginWriteSQL + readDecisionSQL(core.TxID{}, true) + "; " + readDecisionSQL(core.TxID{}, false) +
+		query := beginWriteSQL + readDecisionSQL(core.TxID{}, true) + "; " +
+			readDecisionSQL(core.TxID{}, false) +
 			"; " + strings.Join(tables.DeleteNoRange(), "; ") + "; rollback"
 		if _, err = p.queryRecovery(ctx, query); isNoTable(err) {
 			if p.CreateTables(ctx) != nil {

@@ -49,7 +49,8 @@ func (p *Resolver) ObservePosition(now WALPosition) {
 func (p *Resolver) mayHaveMissedFailover(rec prepareRecord, now WALPosition) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return now.Timeline > FirstTimeline && cmp.Or(rec.missed, time.Now()).Sub(p.firstSeen) < UnseenDelay
+	return now.Timeline > FirstTimeline && cmp.Or(rec.missed,
+		time.Now()).Sub(p.firstSeen) < UnseenDelay
 }
 
 // mayHaveLostWrites reports whether the database may lack branches prepared in the last hour.
@@ -86,7 +87,8 @@ func (p *Resolver) store(gid string, rec prepareRecord) {
 // PREPARE. A sighting after a failover replaces the record, because the branch has survived that
 // failover (mutant prepare-record-stays-stale).
 func (p *Resolver) ObservePrepared(gid, xactID string, now WALPosition) {
-	if rec := p.record(gid); rec.at == (WALPosition{}) || rec.xactID != xactID || rec.at.mayHaveLost(now) {
+	rec := p.record(gid)
+	if rec.at == (WALPosition{}) || rec.xactID != xactID || rec.at.mayHaveLost(now) {
 		now.PrepareLSN, now.preparedAt = now.LSN, time.Now()
 		p.store(gid, prepareRecord{xactID: xactID, at: now})
 	}
@@ -174,7 +176,9 @@ const NewClientDelay = UnseenDelay + 15*time.Second
 // afterDelay returns verdict once the branch has been missing for delay, and until then an error
 // that causes a retry. It waits because after an ordinary failover the standby had the branch, and
 // another client may have committed it there.
-func (p *Resolver) afterDelay(gid string, rec prepareRecord, delay time.Duration, verdict error) error {
+func (p *Resolver) afterDelay(
+	gid string, rec prepareRecord, delay time.Duration, verdict error,
+) error {
 	if rec.missed.IsZero() {
 		rec.missed = time.Now()
 		p.store(gid, rec)

@@ -39,10 +39,14 @@ func TestFateOfMissingBranch(t *testing.T) {
 		waits         time.Duration
 		want          error
 	}{
-		"committed":             {first: before, listed: after, w: missingProbe{status: "committed"}},
-		"rolled back":           {before, after, 0, missingProbe{status: "aborted"}, 0, rm.ErrHeuristicRollback},
-		"survived, committed":   {before, before, 0, missingProbe{"committed", true}, 0, nil},
-		"survived, rolled back": {before, before, 0, missingProbe{"aborted", true}, 0, rm.ErrHeuristicRollback},
+		"committed": {first: before, listed: after, w: missingProbe{status: "committed"}},
+		"rolled back": {
+			before, after, 0, missingProbe{status: "aborted"}, 0, rm.ErrHeuristicRollback,
+		},
+		"survived, committed": {before, before, 0, missingProbe{"committed", true}, 0, nil},
+		"survived, rolled back": {
+			before, before, 0, missingProbe{"aborted", true}, 0, rm.ErrHeuristicRollback,
+		},
 		"xid reused": {
 			before, before, 0, missingProbe{status: "aborted"}, OwnerDelay, rm.ErrMaybeLost,
 		},

@@ -23,4 +23,6 @@ func RecordKey(tx core.TxID) (rangeID, seq int64) {
 }
 
 // FromRecordKey is the inverse of RecordKey.
-func FromRecordKey(rangeID, seq int64) core.TxID { return link.TxOf(uint64(rangeID<<SeqBits | seq)) }
+func FromRecordKey(rangeID, seq int64) core.TxID {
+	return link.TxOf(uint64(rangeID<<SeqBits | seq))
+}
