@@ -104,7 +104,7 @@ func (p *process) Step(in *core.Input, out *core.Output) error {
 		}
 	case core.InputTimer:
 		if t := p.txs.Get(in.Timer.Tx); t != nil && t.outcome == core.NoValue {
-			p.timeOut(in.Timer, t, out)
+			p.handleTimer(in.Timer, t, out)
 		}
 	case core.InputRecord: // log replay after a restart
 		t := p.txs.Put(in.Rec.Tx)
@@ -218,8 +218,8 @@ func (p *process) decide(v core.Value, tx core.TxID, t *state, out *core.Output)
 	}
 }
 
-// timeOut handles a timer of a transaction that has no outcome yet.
-func (p *process) timeOut(timer core.Timer, t *state, out *core.Output) {
+// handleTimer handles a timer of a transaction that has no outcome yet.
+func (p *process) handleTimer(timer core.Timer, t *state, out *core.Output) {
 	switch {
 	case p.me != coordinator:
 		p.sendVote(timer.Tx, t, out)

@@ -136,7 +136,7 @@ func TestMalformedDiffErrorsNameTheLine(t *testing.T) {
 		{"no property", "# X01: is wrong\n--- a/f.go\n", "want either"},
 		{
 			"unknown property", "# X01: is wrong\n# caught by: Luck\n--- a/f.go\n",
-			`X01.diff:2: no property is called "Luck"`,
+			`X01.diff:2: unknown property "Luck"`,
 		},
 		{"no diff", "# X01: is wrong\n# caught by: Agreement\n", "want a diff"},
 	} {
