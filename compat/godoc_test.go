@@ -2,6 +2,7 @@ package compat
 
 import (
 	"go/ast"
+	"go/doc"
 	"go/parser"
 	"go/token"
 	"go/types"
@@ -94,6 +95,14 @@ func TestOfferedPackagesExportNoAliasOfInternalType(t *testing.T) {
 				t.Errorf("%s.%s is an alias of an internal type, so go doc hides its members: "+
 					"define it in %[1]s", dir, name)
 			}
+		}
+	})
+}
+
+func TestOfferedPackagesHaveExamples(t *testing.T) {
+	parseOffered(t, func(dir string, _, tests []*ast.File) {
+		if len(doc.Examples(tests...)) == 0 {
+			t.Errorf("%s has no Example function", dir)
 		}
 	})
 }
