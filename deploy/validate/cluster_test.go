@@ -152,7 +152,9 @@ func (c *cluster) eventually(condition func() bool) {
 func (c *cluster) awaitHealthy() {
 	c.t.Helper()
 	args := append([]string{"status", "--cluster", "shop"}, c.localFlags("operator")...)
-	c.eventually(func() bool { return exec.CommandContext(c.t.Context(), program, args...).Run() == nil })
+	c.eventually(func() bool {
+		return exec.CommandContext(c.t.Context(), program, args...).Run() == nil
+	})
 }
 
 // get returns the HTTP status of a path on a server, or 0 if there is no response.

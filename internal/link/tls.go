@@ -80,16 +80,17 @@ func TLS(cert, key, authority string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	pair := func() (*tls.Certificate, error) {
+	pair := func() *tls.Certificate {
 		pair, _ := f.loadPair() // WatchCertificate logs the error
-		return pair, nil
+		return pair
 	}
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, RootCAs: f.initialRoots, ClientCAs: f.initialRoots,
-		ClientAuth:           tls.RequireAndVerifyClientCert,
-		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return pair() },
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair() },
-
+		ClientAuth:     tls.RequireAndVerifyClientCert,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return pair(), nil },
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return pair(), nil
+		},
 		SessionTicketsDisabled: true, ClientSessionCache: f,
 	}, nil
 }
@@ -128,8 +129,8 @@ func (l *Link) VerifyServer(config *tls.Config, address string) error {
 	return verify(config, chain, address, x509.ExtKeyUsageServerAuth)
 }
 
-// CheckOwnCertificate returns an error if peers that trust the same CA would reject this side as the
-// server at address. A server also dials its peers, so it needs both extended key usages.
+// CheckOwnCertificate returns an error if peers that trust the same CA would reject this side as
+// the server at address. A server also dials its peers, so it needs both extended key usages.
 func CheckOwnCertificate(config *tls.Config, address string) error {
 	chain := ownChain(config)
 	if err := verify(config, chain, address, x509.ExtKeyUsageServerAuth); err != nil {

@@ -47,7 +47,8 @@ func newServeCommand() *cobra.Command {
 	flags.StringVar(&c.Cluster, "cluster", "dev", "cluster name: 1 to 20 of a-z, 0-9 and -")
 	flags.IntVar(&c.ID, "id", 0, "number of this server, from 1")
 	flags.StringSliceVar(&c.Servers, "servers", nil, "addresses of all servers, comma-separated")
-	flags.StringVar(&c.Listen, "listen", "", "address to bind, if not this server's entry of --servers")
+	flags.StringVar(&c.Listen, "listen", "",
+		"address to bind, if not this server's entry of --servers")
 	flags.StringVar(&c.Data, "data", "paxoscommit-data", "data directory; created if missing")
 	flags.BoolVar(&c.New, "new", false,
 		"only for the first start of a cluster: wait for a majority, not for all peers")
@@ -56,7 +57,8 @@ func newServeCommand() *cobra.Command {
 	flags.BoolVar(&f.forget, "forget", false,
 		"retain no outcomes of finished transactions, to prepare for a downgrade")
 	f.tls.add(cmd)
-	flags.StringVar(&f.http, "http", "", "address for health checks and metrics, such as 127.0.0.1:7500")
+	flags.StringVar(&f.http, "http", "",
+		"address for health checks and metrics, such as 127.0.0.1:7500")
 	flags.BoolVar(&f.quiet, "quiet", false, "log only warnings and errors")
 	return cmd
 }

@@ -46,9 +46,9 @@ func (s *server) authenticate(l *link.Link) error {
 	return nil
 }
 
-// checkOwnCertificate returns an error if this server is about to replace another one, and its peers
-// could not connect to it. Any other server only warns, because its peers may dial it by another
-// name, such as that of a proxy.
+// checkOwnCertificate returns an error if this server is about to replace another one, and its
+// peers could not connect to it. Any other server only warns, because its peers may dial it by
+// another name, such as that of a proxy.
 func (s *server) checkOwnCertificate() error {
 	if s.TLS == nil {
 		return nil

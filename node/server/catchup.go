@@ -28,13 +28,13 @@ const (
 var errNoCatchUp = errors.New("its version does not support outcome catch-up: upgrade it")
 
 // catchUpPage responds to a peer's catch-up request.
-func (s *server) catchUpPage(ctx context.Context, asks *link.Ended) (answer link.Ended) {
+func (s *server) catchUpPage(ctx context.Context, query *link.Ended) (answer link.Ended) {
 	s.do(ctx, func() {
-		if len(asks.List) == 0 {
-			answer.List, answer.Last = s.finishedAfter(asks.After)
+		if len(query.List) == 0 {
+			answer.List, answer.Last = s.finishedAfter(query.After)
 			return
 		}
-		for _, tx := range asks.List {
+		for _, tx := range query.List {
 			m, ok := paxoscommit.Recall(s.process.Machine(), s.acceptor(), link.TxOf(tx))
 			if !ok {
 				m.Type = core.MsgForgotten
@@ -200,7 +200,9 @@ func (s *server) eachPeer(do func(number int) error) error {
 }
 
 // requestCatchUpPage sends one catch-up request to a peer.
-func (s *server) requestCatchUpPage(ctx context.Context, number int, asks link.Ended) (*link.Ended, error) {
+func (s *server) requestCatchUpPage(
+	ctx context.Context, number int, query link.Ended,
+) (*link.Ended, error) {
 	// Wait for dialPeers to connect: its handshake must be the first to report this server's position.
 	for tries := 0; !s.peers[number-1].Up(); tries++ {
 		if tries == 100 || ctx.Err() != nil {
@@ -209,7 +211,7 @@ func (s *server) requestCatchUpPage(ctx context.Context, number int, asks link.E
 		time.Sleep(10 * time.Millisecond)
 	}
 	h := s.hello()
-	h.Ended = &asks
+	h.Ended = &query
 	answer, err := s.dialer(number).Exchange(ctx, &h)
 	if err == nil && answer.Ended == nil {
 		err = errNoCatchUp

@@ -158,7 +158,8 @@ func (m *machine) wait() error {
 	m.t.Helper()
 	late := time.AfterFunc(time.Minute, func() { _ = m.cmd.Process.Kill() })
 	err := m.cmd.Wait()
-	require.True(m.t, late.Stop(), "server %d has not exited within a minute: %s", m.setup.ID, m.output())
+	require.True(m.t, late.Stop(), "server %d has not exited within a minute: %s",
+		m.setup.ID, m.output())
 	return err
 }
 

@@ -169,7 +169,8 @@ func (s *server) requestRangeSync() {
 // awaitRange waits up to 250 ms until the ID range of a connecting client is on record.
 func (s *server) awaitRange(ctx context.Context, idRange uint32) {
 	for range 50 {
-		if idRange == 0 || membership.IsLegacy(idRange) || s.members.HasRange(idRange) || ctx.Err() != nil {
+		if idRange == 0 || membership.IsLegacy(idRange) || s.members.HasRange(idRange) ||
+			ctx.Err() != nil {
 			return
 		}
 		s.requestRangeSync()

@@ -186,7 +186,7 @@ func TestRangesStayUniqueUnderReplacementAndFaults(t *testing.T) {
 			faults := choice.Faults(rand.New(rand.NewPCG(seed, 0)), 40)
 			c.w = simtime.New(seed, 10*time.Minute, faults)
 			for i, name := range c.names {
-				c.machines[i].data = "folder" + name
+				c.machines[i].data = "data" + name
 				c.w.Process(name, func(ctx context.Context, h *simtime.Host) { c.server(ctx, h, i) })
 			}
 			for i := range 3 {

@@ -37,11 +37,11 @@ func TestConcurrentAllocationsAreUnique(t *testing.T) {
 	}
 	var mu sync.Mutex
 	seen := map[uint32]bool{}
-	for i, away := range all {
+	for i, down := range all {
 		for _, m := range all {
 			m.awaitLog("msg=ready")
 		}
-		away.kill()
+		down.kill()
 		var clients sync.WaitGroup
 		for k := range 2 * each {
 			clients.Go(func() {
@@ -58,7 +58,7 @@ func TestConcurrentAllocationsAreUnique(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		away.start()
+		down.start()
 	}
 }
 

@@ -42,7 +42,8 @@ func (s *server) checkQuorumLoss(ctx context.Context, h *link.Hello) error {
 // checkDrained is the part of checkQuorumLoss that runs in the event loop.
 func (s *server) checkDrained(h *link.Hello) error {
 	o := &s.pending
-	if o.number == int(h.Server) && o.storeID != h.Folder && time.Since(o.lastRequest) < 3*time.Second {
+	if o.number == int(h.Server) && o.storeID != h.Folder &&
+		time.Since(o.lastRequest) < 3*time.Second {
 		return fmt.Errorf("another process is replacing server %d too: stop one of the two", o.number)
 	}
 	if o.storeID != h.Folder || !o.isActive() {

@@ -242,7 +242,9 @@ func TestRecordFormatIsStable(t *testing.T) {
 	_, addressErr := s.SetAddress(2, "new:7501")
 	require.NoError(t, errors.Join(peerErr, positionErr, addressErr,
 		s.AddReplaced([]string{"OLD"}), s.AddRanges([]uint32{7}), s.Join(),
-		s.BindDatabases(&link.Hello{Databases: map[uint8]string{1: "pg"}, Bits: map[uint8]string{1: "3f"}}),
+		s.BindDatabases(&link.Hello{
+			Databases: map[uint8]string{1: "pg"}, Bits: map[uint8]string{1: "3f"},
+		}),
 		s.BindDatabases(&link.Hello{Retired: core.SetOf(1)})))
 	require.Equal(t, []string{
 		`{"server":1,"folder":"` + s.ID() + `","replaces":true}`,

@@ -12,7 +12,7 @@ type Host struct {
 	// Idle is called when no event and no sync is left, so that only a timer can cause the next
 	// event.
 	Idle func()
-	// Pause is called before the host waits for anything, and when it ends. It may call Fail.
+	// Pause is called before the host waits for anything, and when Run returns. It may call Fail.
 	Pause func()
 	// LogSize is the size in bytes above which a process compacts its log. The default is 1 MiB.
 	LogSize int64

@@ -282,8 +282,8 @@ func TestTimersBackOff(t *testing.T) {
 	require.GreaterOrEqual(t, timing.delay(retry, 0), 3*timing.TakeOver)
 }
 
-// TestCrashCancelsPendingEventsAndTimers: a message that a process sent to itself before the crash must not
-// arrive after it, and the timers of the earlier incarnation are stopped.
+// TestCrashCancelsPendingEventsAndTimers: a message that a process sent to itself before the crash
+// must not arrive after it, and the timers of the earlier incarnation are stopped.
 func TestCrashCancelsPendingEventsAndTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLab(t, &lab{lost: true})
