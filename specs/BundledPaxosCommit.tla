@@ -1,10 +1,10 @@
 ------------------------- MODULE BundledPaxosCommit -------------------------
-\* Paxos Commit as the machines of core/paxoscommit run it, with what section 4 of the paper allows
+\* Paxos Commit as core/paxoscommit implements it, with what section 4 of the paper allows
 \* beyond PaxosCommit: bundles, relayed votes, the abort short-circuit, Faster Paxos Commit; and
 \* with forgetting.
 \*
-\* All instances of a transaction share its ballots. A leader's phase 1a and 2a speak for every
-\* instance at once, and so do an acceptor's answers; only ballot 0, in which each resource manager
+\* All instances of a transaction share its ballots. A leader's phase 1a and 2a cover every
+\* instance at once, and so do an acceptor's responses; only ballot 0, in which each resource manager
 \* proposes for itself, is accepted piece by piece, in bundles. So an acceptor has one promise, and
 \* one ballot in which it has accepted, for all instances: OneBallot.
 \*
@@ -37,9 +37,9 @@ BundledPhase1a(bal) ==
   /\ SendAll({[type |-> "phase1a", ins |-> ins, bal |-> bal] : ins \in RM})
   /\ UNCHANGED <<rmState, aState, forgotten>>
 
-\* Propose in every instance, with the promises of one majority. Where these leave the choice, a
-\* leader that has heard the vote of the resource manager may propose that vote: the option relayed.
-\* In told are such instances whose resource manager is prepared.
+\* Propose in every instance, with the promises of one majority. In a free instance, a
+\* leader that has received the vote of the resource manager may propose that vote: the option relayed.
+\* told is the set of such instances whose resource manager is prepared.
 BundledPhase2a(bal) ==
   /\ ~ \E m \in msgs : m.type = "phase2a" /\ m.bal = bal
   /\ \E MS \in Majority :
@@ -75,8 +75,8 @@ Accepts(acc, bal, bundle) ==
   {[type |-> "phase2b", ins |-> ins, bal |-> bal, val |-> Proposed(ins, bal), acc |-> acc] :
      ins \in bundle}
 
-\* Promise, in every instance. The votes of ballot 0 that acc was holding for a bundle it accepts
-\* first: the promise reports them.
+\* Promise, in every instance. acc first accepts the votes of ballot 0 that it has buffered for a
+\* bundle, and the promise reports them.
 BundledPhase1b(acc) ==
   \E bal \in Ballot \ {0}, bundle \in SUBSET Acceptable(acc) :
     /\ acc \notin forgotten
@@ -89,7 +89,7 @@ BundledPhase1b(acc) ==
            val |-> Accepted(acc, ins, bundle).val, acc |-> acc] : ins \in RM})
     /\ UNCHANGED <<rmState, forgotten>>
 
-\* Accept in ballot 0 a bundle of the votes that have come.
+\* Accept in ballot 0 a bundle of the votes that have arrived.
 BundledPhase2bVotes(acc) ==
   \E bundle \in SUBSET Acceptable(acc) \ {{}} :
     /\ acc \notin forgotten

@@ -1,9 +1,9 @@
-; Small numbers of everything, so that z3 finds examples. It reads this after PaxosCommit.smt2,
-; without the questions there, for two purposes:
+; Small finite sorts, so that z3 finds models. It reads this after PaxosCommit.smt2,
+; without that file's queries, for two purposes:
 ;
-; - For an error that is planted in PaxosCommit.smt2, a step that breaks the invariant.
-; - For each question below, a state that the invariant allows ("sat"): it would prove everything
-;   if it allowed none.
+; - For a mutant of PaxosCommit.smt2, a step that violates the invariant.
+; - For each query below, a state that the invariant allows ("sat"). An unsatisfiable invariant
+;   would prove everything.
 
 (declare-fun r1 () RM)
 (declare-fun r2 () RM)

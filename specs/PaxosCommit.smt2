@@ -1,13 +1,13 @@
 ; Paxos Commit is atomic with any number of resource managers, acceptors and ballots. This file is
-; the proof: `z3 PaxosCommit.smt2` answers "unsat" to every question at its end. Go reads the same
-; file (proof.go), and holds what the machines do against it.
+; the proof: `z3 PaxosCommit.smt2` answers "unsat" to every query at its end. Go reads the same
+; file (proof.go), and checks the steps of the state machines against it.
 ;
 ; A step is a relation between the state s before it and the state t after it. It is a step of
 ; PaxosCommit.tla or BundledPaxosCommit.tla, taken in any set of instances at once: in one, or in
 ; all. Guards that safety does not need are left out, so more is proved than those modules say.
 ;
 ; A ballot that may be -1 is given by comparisons, "mbal > b" and "bal >= b". So no function leads
-; from acceptors to ballots, although one leads from ballots to acceptors, and every question but
+; from acceptors to ballots, although one leads from ballots to acceptors, and every query but
 ; TCNext is in a decidable fragment of logic (EPR).
 
 (declare-sort RM 0)        ; the resource managers, which also name the instances
@@ -28,7 +28,7 @@
 (assert (forall ((b Ballot) (c Ballot)) (=> (and (le b c) (le c b)) (= b c))))
 (assert (forall ((b Ballot) (c Ballot) (d Ballot)) (=> (and (le b c) (le c d)) (le b d))))
 
-; Where membership is dynamic, one more instance decides which resource managers take part (section
+; Where membership is dynamic, one more instance decides which resource managers participate (section
 ; 6 of the paper). It is the registrar's, and "prepared" stands for the set that the registrar has
 ; closed.
 (declare-fun dynamic () Bool)
@@ -54,7 +54,7 @@
 ; rmState[i]: what the database of resource manager i has done with the transaction
 (declare-fun rmState. (Part RM) Stage)
 (define-fun rmState ((s State) (i RM)) Stage (rmState. (rms s) i))
-; Resource manager i takes part: all do, unless membership is dynamic
+; Resource manager i participates: all do, unless membership is dynamic
 (declare-fun joined. (Part RM) Bool)
 (define-fun joined ((s State) (i RM)) Bool (joined. (members s) i))
 ; aState[i][a].mbal > b;  .bal >= b;  .bal = b and .val = v
@@ -85,7 +85,7 @@
 (declare-fun sent2b. (Part RM Acceptor Ballot Vote) Bool)
 (define-fun sent2b ((s State) (i RM) (a Acceptor) (b Ballot) (v Vote)) Bool
   (sent2b. (msgs2b s) i a b v))
-; Commit and Abort; "forget it, it is over"
+; Commit, Abort and Forget
 (declare-fun sentCommit. (Part) Bool)
 (define-fun sentCommit ((s State)) Bool (sentCommit. (outcome s)))
 (declare-fun sentAbort. (Part) Bool)
@@ -133,9 +133,9 @@
   (forall ((i RM)) (=> (joined s i) (joined t i)))
   (= (rms t) (rms s)) (sameLeaders s t) (sameAcceptors s t)))
 
-; A database prepares, or refuses for good: RMPrepare, RMChooseToAbort. That is the vote of its
+; A database prepares, or votes to abort: RMPrepare, RMChooseToAbort. That is the vote of its
 ; resource manager, and from here on it counts as sent: every process that reaches the database may
-; send it, two at once, or again after a restart, and none needs a memory of its own.
+; send it, two at once, or again after a restart, and none needs a log of its own.
 (define-fun RMVote ((s State) (t State) (rm RM) (v Vote)) Bool (and
   (= (rmState s rm) Working)
   (joined s rm)
@@ -154,8 +154,8 @@
     (=> (sent1a t i c) (or (sent1a s i c) (= c b)))))
   (= (msgs2a t) (msgs2a s)) (= (outcome t) (outcome s)) (sameRMs s t) (sameAcceptors s t)))
 
-; With the promises of majority q in ballot b, a leader may propose v in instance i: what they say
-; was accepted in the highest ballot. If they report nothing, it is "aborted", or the vote of i
+; With the promises of majority q in ballot b, a leader may propose v in instance i: the value
+; that they report for the highest ballot. If they report nothing, it is "aborted", or the vote of i
 ; itself.
 (define-fun mayPropose ((s State) (i RM) (b Ballot) (q Majority) (v Vote)) Bool (and
   (forall ((a Acceptor)) (=> (in a q) (sent1b s i a b)))
@@ -167,7 +167,7 @@
       (forall ((a Acceptor) (c Ballot)) (=> (in a q) (not (reportFrom s i a b c))))
       (or (= v aborted) (sent2a s i zero v))))))
 
-; A leader proposes, once in a ballot of an instance.
+; A leader proposes, once per ballot and instance.
 (define-fun Phase2a ((s State) (t State) (b Ballot)) Bool (and
   (lt zero b)
   (forall ((i RM)) (or
@@ -230,7 +230,7 @@
     (reportsNothing s t i a))))
   (= (forgetful t) (forgetful s)) (sameRMs s t) (sameLeaders s t)))
 
-; An acceptor forgets, and takes part in nothing after that.
+; An acceptor forgets, and participates in no ballot after that.
 (define-fun Forget ((s State) (t State) (acc Acceptor)) Bool (and
   (forall ((a Acceptor)) (= (forgotten t a) (or (forgotten s a) (= a acc))))
   (forall ((i RM) (a Acceptor) (b Ballot)) (and
@@ -240,15 +240,15 @@
     (= (accepted t i a b v) (and (accepted s i a b v) (not (= a acc)))))
   (= (msgs1b t) (msgs1b s)) (= (msgs2b t) (msgs2b s)) (sameRMs s t) (sameLeaders s t)))
 
-; A process says the outcome (Decide, ShortCircuit), or that the transaction is over and to be
-; forgotten.
+; A process announces the outcome (Decide, ShortCircuit), or that the transaction is finished and
+; may be forgotten.
 (define-fun Decide ((s State) (t State)) Bool (and
   (=> (sentCommit t) (or (sentCommit s) (isCommit s)))
   (=> (sentAbort t) (or (sentAbort s) (isAbort s)))
   (=> (sentForget t) (or (sentForget s) (isOver s)))
   (= (msgs1a t) (msgs1a s)) (= (msgs2a t) (msgs2a s)) (sameRMs s t) (sameAcceptors s t)))
 
-; A database applies the outcome, of which its resource manager was told (RMRcvCommitMsg,
+; A database applies the outcome, which its resource manager received (RMRcvCommitMsg,
 ; RMRcvAbortMsg), or which it learned from the acceptors (RMLearn). What it still holds when the
 ; transaction is forgotten was aborted. A database that holds nothing when it is told to abort need
 ; not change: it may still prepare later.
@@ -269,7 +269,7 @@
   (or (Forget s t a) (exists ((b Ballot)) (or (Phase1b s t a b) (Phase2b s t a b))))))
 (define-fun Next ((s State) (t State)) Bool (or (RMStep s t) (LeaderStep s t) (AcceptorStep s t)))
 
-; ---- The invariant -------------------------------------------------------------------------------
+; ---- The inductive invariant ---------------------------------------------------------------------
 
 (define-fun OneProposal ((s State)) Bool  ; in a ballot of an instance
   (forall ((i RM) (b Ballot)) (not (and (sent2a s i b prepared) (sent2a s i b aborted)))))
@@ -291,8 +291,8 @@
   (forall ((i RM) (a Acceptor) (m Ballot) (c Ballot) (v Vote)) (and
     (=> (reported s i a m c v) (sent2b s i a c v))
     (=> (and (sent1b s i a m) (lt c m) (sent2b s i a c v)) (reportFrom s i a m c)))))
-; Nothing but what is proposed can have been chosen in a lower ballot, or ever will be: this is
-; Paxos.
+; The key invariant of Paxos: no value other than the proposed one has been chosen in a lower
+; ballot, or ever will be.
 (define-fun ProposalIsSafe ((s State)) Bool
   (forall ((i RM) (b Ballot) (v Vote) (c Ballot) (w Vote) (q Majority))
     (=> (and (sent2a s i b v) (lt c b) (not (= v w)))
@@ -312,7 +312,7 @@
   (MemoryIsLast s) (PromisesAreKept s) (ReportIsLast s) (ProposalIsSafe s) (RegistrarHasJoined s)
   (CommitIsChosen s) (AbortIsChosen s) (ForgottenIsOver s)))
 
-; What it is for: TCommit.tla, of the resource managers that take part.
+; The goal: TCommit.tla, for the participating resource managers.
 (define-fun TCConsistent ((s State)) Bool (not
   (exists ((a RM) (c RM)) (and (= (rmState s a) Aborted) (= (rmState s c) Committed)))))
 (define-fun TCNext ((s State) (t State)) Bool (exists ((rm RM)) (and
@@ -364,8 +364,8 @@
 (assert (not (=> (and (CommitHasVotes s) (RegistrarHasJoined s) (Next s t)) (CommitClosesSet s t))))
 (check-sat) (pop 1)
 
-; The invariant holds at first, and each of its facts after every step, by the facts named before
-; it.
+; Induction: the invariant holds initially, and every step preserves each conjunct, given the
+; premises listed with it.
 (push 1) (echo "Init")
 (assert (not (=> (Init s) (Inv s)))) (check-sat) (pop 1)
 (push 1) (echo "OneProposal'")

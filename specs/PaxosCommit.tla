@@ -22,7 +22,7 @@ ASSUME
   /\ \A P, Q \in Majority : P \cap Q # {}
 
 VARIABLES
-  rmState,  \* rmState[rm]: how far resource manager rm is
+  rmState,  \* rmState[rm]: the state of resource manager rm
   aState,   \* aState[ins][acc]: what acceptor acc knows of instance ins
   msgs      \* all messages ever sent
 
@@ -127,7 +127,7 @@ Phase1b(acc) ==
              bal |-> aState[m.ins][acc].bal, val |-> aState[m.ins][acc].val, acc |-> acc])
     /\ UNCHANGED rmState
 
-\* Accept a proposal, unless a higher ballot has its promise.
+\* Accept a proposal, unless a higher ballot has been promised.
 Phase2b(acc) ==
   \E m \in msgs :
     /\ m.type = "phase2a"

@@ -1,16 +1,16 @@
 ; Two-phase commit between replicated groups is atomic with any number of groups, replicas and
 ; ballots. This file is the proof, as PaxosCommit.smt2 is for Paxos Commit: z3 answers "unsat" to
-; every question.
+; every query.
 ;
 ; Each resource manager is a group of replicas, and so is the coordinator (core/replicated). A group
-; has a log with places, and Paxos among its replicas decides what stands in each place. A replica
-; keeps one ballot for all places of its log, and a leader may fill a place long after phase 1. So,
-; unlike in PaxosCommit.smt2, a replica may accept a ballot in which a place is still empty, and
+; has a log of slots (Place), and Paxos among its replicas chooses each slot's value. A replica
+; keeps one ballot for all slots of its log, and a leader may fill a slot long after phase 1. So,
+; unlike in PaxosCommit.smt2, a replica may accept a ballot in which a slot is still empty, and
 ; then no longer knows what it had accepted there before.
 
 (declare-sort RM 0)        ; the groups that are resource managers
 (declare-sort Place 0)
-(declare-sort Replica 0)   ; of the group whose log has the place
+(declare-sort Replica 0)   ; of the group whose log has the slot
 (declare-sort Majority 0)
 (declare-sort Ballot 0)
 (declare-datatypes ((Value 0)) (((yes) (no))))  ; prepared or aborted; commit or abort
@@ -69,7 +69,7 @@
 (declare-fun reported. (Part Place Replica Ballot Ballot Value) Bool)
 (define-fun reported ((s State) (p Place) (a Replica) (m Ballot) (b Ballot) (v Value)) Bool
   (reported. (msgs1b s) p a m b v))
-; The leader of ballot b found the place empty; it proposes v there
+; The leader of ballot b found the slot empty; it proposes v there
 (declare-fun empty. (Part Place Ballot) Bool)
 (define-fun empty ((s State) (p Place) (b Ballot)) Bool (empty. (msgs2a s) p b))
 (declare-fun sent2a. (Part Place Ballot Value) Bool)
@@ -78,7 +78,7 @@
 (define-fun sent2b ((s State) (p Place) (a Replica) (b Ballot) (v Value)) Bool
   (sent2b. (msgs2b s) p a b v))
 
-; Ballot zero has a leader from the start, which finds every place empty.
+; Ballot zero has a leader from the start, which finds every slot empty.
 (define-fun Init ((s State)) Bool (and
   (forall ((i RM)) (= (rmState s i) Working))
   (forall ((p Place) (b Ballot)) (= (empty s p b) (= b zero)))
@@ -97,7 +97,7 @@
 (define-fun sameReplicas ((s State) (t State)) Bool (and
   (= (memory t) (memory s)) (= (msgs1b t) (msgs1b s)) (= (msgs2b t) (msgs2b s))))
 
-; A database prepares. A refusal changes nothing: it may prepare when it is asked again.
+; A database prepares. A vote to abort changes nothing: it may prepare when it is asked again.
 (define-fun Prepare ((s State) (t State) (rm RM)) Bool (and
   (= (rmState s rm) Working)
   (forall ((i RM)) (= (rmState t i) (ite (= i rm) Prepared (rmState s i))))
@@ -110,7 +110,7 @@
     (and (= (rmState t rm) Aborted) (chosen s (result rm) no)))
   (= (msgs2a t) (msgs2a s)) (sameReplicas s t)))
 
-; What a leader may write into an empty place: a vote to commit if its database is prepared, the
+; What a leader may write into an empty slot: a vote to commit if its database is prepared, the
 ; decision to commit if every group has chosen that vote, and the result that the coordinator's
 ; group has chosen. It may always vote and decide to abort.
 (define-fun mayWrite ((s State) (p Place) (v Value)) Bool (and
@@ -123,7 +123,7 @@
   (forall ((a Replica)) (=> (in a q) (and (sent1b s p a b) (not (reportAbove s p a b c)))))
   (exists ((a Replica)) (and (in a q) (reportFrom s p a b c)))))
 
-; Then either v stands in the place, or the place is empty.
+; Then either the slot has the value v, or is empty.
 (define-fun finds ((s State) (p Place) (b Ballot) (v Value)) Bool
   (exists ((q Majority) (c Ballot) (a Replica))
     (and (isLast s p b q c) (in a q) (reported s p a b c v))))
@@ -146,7 +146,7 @@
         (or (sent2a s p c w) (and (= c b) (= w v)))))))))
   (= (rms t) (rms s)) (sameReplicas s t)))
 
-; It writes into an empty place, once.
+; It writes into an empty slot, once.
 (define-fun Write ((s State) (t State) (p Place) (b Ballot) (v Value)) Bool (and
   (empty s p b) (mayWrite s p v)
   (forall ((w Value)) (not (sent2a s p b w)))
@@ -160,7 +160,7 @@
     (= (balFrom t p a b) (balFrom s p a b)) (= (balAbove t p a b) (balAbove s p a b))))
   (forall ((b Ballot) (v Value)) (= (accepted t p a b v) (accepted s p a b v)))))
 
-; A replica promises ballot b for the places of its log, and reports what it has accepted last.
+; A replica promises ballot b for the slots of its log, and reports what it has accepted last.
 (define-fun Promise ((s State) (t State) (replica Replica) (b Ballot)) Bool (and
   (forall ((p Place) (a Replica)) (and (sameMemory s t p a) (or
     (and (forall ((c Ballot)) (= (mbalAbove t p a c) (mbalAbove s p a c)))
@@ -178,7 +178,7 @@
         (or (reported s p a m c v) (and (= m b) (accepted s p a c v)))))))))
   (= (rms t) (rms s)) (= (msgs2a t) (msgs2a s)) (= (msgs2b t) (msgs2b s))))
 
-; A replica accepts ballot b: in some places a value, and others are empty there.
+; A replica accepts ballot b: in some slots a value, and others are empty there.
 (define-fun Accept ((s State) (t State) (replica Replica) (b Ballot)) Bool (and
   (forall ((p Place) (a Replica)) (or
     (and (sameMemory s t p a) (forall ((c Ballot)) (= (mbalAbove t p a c) (mbalAbove s p a c)))
@@ -200,9 +200,9 @@
     (exists ((a Replica)) (or (Promise s t a b) (Accept s t a b)))
     (exists ((p Place) (v Value)) (Write s t p b v))))))
 
-; ---- The invariant -------------------------------------------------------------------------------
+; ---- The inductive invariant ---------------------------------------------------------------------
 
-(define-fun OneProposal ((s State)) Bool  ; in a ballot of a place
+(define-fun OneProposal ((s State)) Bool  ; per ballot and slot
   (forall ((p Place) (b Ballot)) (not (and (sent2a s p b yes) (sent2a s p b no)))))
 (define-fun AcceptedIsProposed ((s State)) Bool
   (forall ((p Place) (a Replica) (b Ballot) (v Value)) (=> (sent2b s p a b v) (sent2a s p b v))))
@@ -213,7 +213,7 @@
     (=> (and (le b c) (reportAbove s p a m c)) (and (reportAbove s p a m b) (reportFrom s p a m c)))
     (=> (and (lt b c) (reportFrom s p a m c)) (reportAbove s p a m b)))))
 ; The last ballot of a replica is the one above which it has accepted nothing. There it has the
-; value that it has accepted, or the place was empty.
+; value that it has accepted, or the slot was empty.
 (define-fun MemoryIsLast ((s State)) Bool (forall ((p Place) (a Replica) (b Ballot) (v Value)) (and
   (=> (accepted s p a b v) (and (sent2b s p a b v) (balFrom s p a b)))
   (=> (sent2b s p a b v) (or (balAbove s p a b) (accepted s p a b v)))
@@ -255,7 +255,7 @@
   (PromisesAreKept s) (ReportIsLast s) (EmptyIsSafe s) (ProposalIsSafe s) (VotesAreInDatabases s)
   (DecisionHasVotes s) (ResultIsDecision s) (ResultIsChosen s)))
 
-; What it is for: TCommit.tla.
+; The goal: TCommit.tla.
 (define-fun TCConsistent ((s State)) Bool (not
   (exists ((a RM) (c RM)) (and (= (rmState s a) Aborted) (= (rmState s c) Committed)))))
 (define-fun TCNext ((s State) (t State)) Bool (exists ((rm RM)) (and
@@ -283,12 +283,12 @@
 (define-fun Grows ((s State) (t State)) Bool (and
   (forall ((i RM)) (=> (= (rmState t i) Working) (= (rmState s i) Working)))
   (forall ((p Place) (a Replica) (b Ballot) (v Value)) (=> (sent2b s p a b v) (sent2b t p a b v)))))
-; A replica that refuses a value in a ballot always will.
+; A replica that rejects a value in a ballot always will.
 (define-fun Refuses ((s State) (t State)) Bool
   (forall ((p Place) (a Replica) (b Ballot) (v Value)) (=>
     (and (mbalAbove s p a b) (not (sent2b s p a b v)))
     (and (mbalAbove t p a b) (not (sent2b t p a b v))))))
-; What is new in a ballot was found there, or written into an empty place.
+; What is new in a ballot was found there, or written into an empty slot.
 (define-fun FindsEmpty ((s State) (t State)) Bool (forall ((p Place) (b Ballot))
   (=> (empty t p b) (or (empty s p b) (findsEmpty s p b)))))
 (define-fun Finds ((s State) (t State)) Bool (forall ((p Place) (b Ballot) (v Value))
@@ -298,7 +298,7 @@
 (define-fun FoundIsSafe ((s State)) Bool
   (forall ((p Place) (b Ballot) (v Value) (c Ballot) (w Value))
     (=> (and (finds s p b v) (lt c b) (not (= v w))) (unchosen s p c w))))
-; A leader writes what it may write, or again what stood there.
+; A leader writes what it may write, or the value that it found.
 (define-fun Writes ((s State) (t State)) Bool (forall ((p Place) (v Value))
   (=> (isWritten t p v) (or (isWritten s p v) (mayWrite s p v)))))
 (push 1) (echo "OneDecision")
@@ -328,8 +328,8 @@
 (assert (not (=> (and (AcceptedIsProposed s) (ReportIsLast s) (Next s t)) (Writes s t))))
 (check-sat) (pop 1)
 
-; The invariant holds at first, and each of its facts after every step, by the facts named before
-; it.
+; Induction: the invariant holds initially, and every step preserves each conjunct, given the
+; premises listed with it.
 (push 1) (echo "Init")
 (assert (not (=> (Init s) (Inv s)))) (check-sat) (pop 1)
 (push 1) (echo "OneProposal'")

@@ -3,9 +3,9 @@
 \* After section 2 of Gray and Lamport, Consensus on Transaction Commit (2006).
 \* It says what may happen, not what must.
 
-CONSTANT RM  \* the resource managers that take part
+CONSTANT RM  \* the participating resource managers
 
-VARIABLE rmState  \* rmState[rm]: how far resource manager rm is
+VARIABLE rmState  \* rmState[rm]: the state of resource manager rm
 
 TCTypeOK == rmState \in [RM -> {"working", "prepared", "committed", "aborted"}]
 

@@ -1,6 +1,6 @@
 -------------------------- MODULE TracePaxosCommit --------------------------
-\* Does BundledPaxosCommit allow what the machines did in a run? Trace has what could be seen of one
-\* transaction: one event a step, in order. A module that extends this one defines Trace, and the
+\* Trace validation: does BundledPaxosCommit allow a run of the code? Trace has the events of one
+\* transaction: one per step, in order. A module that extends this one defines Trace, and the
 \* constants of PaxosCommit. A step of the machines that shows none of these events is a stutter.
 \*
 \*   [type |-> "vote", rm, val]        the vote of rm is durable

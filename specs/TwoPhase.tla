@@ -10,8 +10,8 @@
 CONSTANT RM  \* the resource managers
 
 VARIABLES
-  rmState,     \* rmState[rm]: how far resource manager rm is
-  tmState,     \* how far the TM is
+  rmState,     \* rmState[rm]: the state of resource manager rm
+  tmState,     \* the state of the TM
   tmPrepared,  \* the resource managers that the TM knows to be prepared
   msgs         \* all messages ever sent
 

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCountsAreThoseOfTLC also checks all properties: consistency in every state, and a step of
-// TCommit or a stutter in every step.
+// This also checks all properties: atomicity in every state, and a TCommit step or a stutter in
+// every step.
 func TestCountsAreThoseOfTLC(t *testing.T) {
 	golden, err := ReadGolden()
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestCountsAreThoseOfTLC(t *testing.T) {
 	}
 }
 
-// TestReachableStatesAreReachedAsSoonAsInTLC covers every MCReach*.cfg.
+// This covers every MCReach*.cfg.
 func TestReachableStatesAreReachedAsSoonAsInTLC(t *testing.T) {
 	golden, err := ReadGolden()
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestReachableStatesAreReachedAsSoonAsInTLC(t *testing.T) {
 	require.ElementsMatch(t, files, cfgs)
 }
 
-// TestSymmetryLosesNothing: the orbits of a reduced exploration add up to the unreduced one.
+// The orbits of a symmetry-reduced search add up to the unreduced state count.
 func TestSymmetryLosesNothing(t *testing.T) {
 	orbits := []uint64{1: 12, 2: 34, 3: 80, 4: 166, 5: 314, 6: 553, 7: 920}
 	for rms := 1; rms <= 7; rms++ {
@@ -77,7 +77,7 @@ func TestSymmetryLosesNothing(t *testing.T) {
 	}
 }
 
-// TestOrbitSizeCountsPermutations by making them all.
+// The test enumerates all permutations.
 func TestOrbitSizeCountsPermutations(t *testing.T) {
 	m, err := newTwoPhase(4)
 	require.NoError(t, err)

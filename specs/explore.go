@@ -7,7 +7,7 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// errSpec is a specification that is not known, or does not have what the configuration asks for.
+// errSpec reports an unknown specification, or one that does not support the configuration.
 var errSpec = errors.New("specs: no such specification")
 
 // The names of the specifications.
@@ -28,12 +28,12 @@ func HasBallots(spec string) bool { return spec == SpecPaxosCommit || spec == Sp
 type Config struct {
 	Spec      string `json:"spec"`
 	RMs       int    `json:"rms"`
-	Acceptors int    `json:"acceptors,omitempty"` // 0 if HasBallots says no
-	Ballots   int    `json:"ballots,omitempty"`   // {0..Ballots-1}; 0 if HasBallots says no
-	Symmetry  bool   `json:"symmetry,omitempty"`  // of two-phase only: up to the names of the RMs
+	Acceptors int    `json:"acceptors,omitempty"` // 0 unless HasBallots
+	Ballots   int    `json:"ballots,omitempty"`   // {0..Ballots-1}; 0 unless HasBallots
+	Symmetry  bool   `json:"symmetry,omitempty"`  // two-phase only: symmetry reduction over the RMs
 }
 
-// String is the configuration as flags write it.
+// String returns the configuration in the form of command-line flags.
 func (c Config) String() string {
 	s := fmt.Sprintf("%s rms=%d", c.Spec, c.RMs)
 	if HasBallots(c.Spec) {
@@ -45,8 +45,8 @@ func (c Config) String() string {
 	return s
 }
 
-// Explore explores a specification with all its properties. The error is [ErrSize], or says that no
-// specification has this name, or that it has no symmetry, acceptors or ballots.
+// Explore model-checks a specification with all its properties. It returns [ErrSize], or an error
+// if the specification is unknown or does not support symmetry, acceptors or ballots.
 func Explore(c Config, o mc.Options) (mc.Stats, []mc.Finding, error) {
 	if c.Symmetry && c.Spec != SpecTwoPhase {
 		return mc.Stats{}, nil, fmt.Errorf("%w with symmetry: %q", errSpec, c.Spec)

@@ -11,8 +11,8 @@ import (
 //go:embed *.tla *.cfg *.smt2 counts.json
 var Files embed.FS
 
-// A Count is what an exploration of a configuration must count, by TLC's conventions: an initial
-// state counts as generated, a step gives one successor a witness, and the initial states have
+// A Count is the expected result of model checking a configuration, by TLC's conventions: an
+// initial state counts as generated, a step has one successor per witness, and initial states have
 // depth 1.
 type Count struct {
 	Config
@@ -22,7 +22,7 @@ type Count struct {
 	Source    string `json:"source"` // a key of "sources" in counts.json
 }
 
-// A Reach is a state that can be reached, and a TLC model that claims otherwise and must fail.
+// A Reach is a reachable state, with a TLC model that claims the opposite and must fail.
 type Reach struct {
 	Config
 	CFG      string `json:"cfg"`

@@ -5,15 +5,15 @@ import (
 	"errors"
 )
 
-// ErrInv is a state that the invariant of the proof does not allow.
+// ErrInv is returned for a state that violates the inductive invariant.
 var ErrInv = errors.New("specs: not a state of PaxosCommit.smt2")
 
 //go:embed PaxosCommit.smt2
 var proofText string
 
-// A Proof holds states and steps against PaxosCommit.smt2: the formulas that z3 proves are also
-// those that judge here. It has two states, s before a step and t after it, and the caller fills
-// their tables. Not for use by several goroutines.
+// A Proof checks states and steps against PaxosCommit.smt2, by evaluating the formulas that z3
+// proves. It has two states, s before a step and t after it, whose tables the caller fills. It is
+// not safe for concurrent use.
 type Proof struct {
 	formulas *formulas
 	steps    map[string]func(args ...int) bool
@@ -63,8 +63,8 @@ func (p *Proof) broken() string {
 	return ""
 }
 
-// start sets the sizes, and makes s a state of Init in which these resource managers take part.
-// With a registrar its instance is the last one.
+// start sets the sizes, and makes s an initial state with the given participants. The registrar's
+// instance, if any, is the last one.
 func (p *Proof) start(rms, acceptors, ballots int, joined uint64, dynamic bool) {
 	p.formulas.resize(rms, acceptors, ballots)
 	*p.formulas.consts["dynamic"].at = 0

@@ -85,8 +85,8 @@ func stepOf(a pcAction) (string, []int) {
 	}
 }
 
-// judged are two properties of a model of Paxos Commit: each state is one of Inv, and each step is
-// one of the proof.
+// proofProperties returns two properties of a Paxos Commit model: each state satisfies Inv, and
+// each step is a step of the proof.
 func judged[S comparable](
 	pc *paxosCommit, state func(S) bundledState,
 ) []mc.Property[S, pcAction] {
@@ -131,10 +131,9 @@ func judged[S comparable](
 	}
 }
 
-var large = flag.Bool("large", false, "also the worlds that take minutes")
+var large = flag.Bool("large", false, "also check the models that take minutes")
 
-// TestEveryStepOfTheSpecificationIsProved holds the small worlds of both TLA+ modules against the
-// formulas that z3 proves.
+// Small models of both TLA+ modules are checked against the formulas that z3 proves.
 func TestEveryStepOfTheSpecificationIsProved(t *testing.T) {
 	worlds := [][3]int{{1, 1, 3}, {2, 1, 2}, {1, 3, 2}, {1, 2, 3}}
 	if *large {
@@ -156,9 +155,9 @@ func holds[S, A any](t *testing.T, m mc.Model[S, A], ps []mc.Property[S, A]) {
 	t.Logf("%T: %d states, %d steps", m, r.Distinct, r.Generated)
 }
 
-// TestEveryLemmaIsProved reads the questions in the order of the file. Each must follow from parts
-// of the invariant, or from what questions before it have proved; and each part of the invariant
-// must be proved. So no edit can drop a lemma that another one needs.
+// Each proof obligation, in file order, must follow from conjuncts of the invariant or from earlier
+// obligations, and each conjunct must be proved. So no edit can drop a lemma that another one
+// needs.
 func TestEveryLemmaIsProved(t *testing.T) {
 	for name, axioms := range map[string]int{"PaxosCommit.smt2": 5, "ReplicatedCommit.smt2": 6} {
 		text, err := Files.ReadFile(name)
@@ -167,7 +166,7 @@ func TestEveryLemmaIsProved(t *testing.T) {
 	}
 }
 
-// everyLemmaIsProved also counts the axioms: what a file assumes of majorities, ballots and places.
+// everyLemmaIsProved also counts the axioms about majorities, ballots and slots.
 func everyLemmaIsProved(t *testing.T, text string, axioms int) {
 	f := newFormulas(text)
 	known := map[string]bool{"(Next s t)": true}
@@ -211,7 +210,8 @@ func everyLemmaIsProved(t *testing.T, text string, axioms int) {
 	}
 	require.Zero(t, axioms)
 	for _, part := range inv {
-		require.True(t, proved[strings.Replace(part, " s)", " t)", 1)], "%s has no question", part)
+		require.True(t, proved[strings.Replace(part, " s)", " t)", 1)],
+			"%s has no proof obligation", part)
 	}
 	for _, theorem := range []string{"Init", "(TCConsistent s)", "(TCNext s t)"} {
 		require.True(t, proved[theorem], theorem)

@@ -12,7 +12,7 @@ type sexp struct {
 	list []sexp
 }
 
-// parseSMT reads the commands of a file. Texts in quotes hold no blanks and parentheses.
+// parseSMT reads the commands of a file. Quoted strings must contain no spaces or parentheses.
 func parseSMT(text string) []sexp {
 	stack := [][]sexp{nil}
 	for line := range strings.Lines(text) {
@@ -34,11 +34,11 @@ func parseSMT(text string) []sexp {
 	return stack[0]
 }
 
-// A formulas evaluates the functions that an SMT-LIB file defines in two finite states, s and t.
-// The file declares what a state consists of: functions of a Part of it, each with a table here.
+// A formulas evaluates the functions of an SMT-LIB file on two finite states, s and t. The file
+// declares a state as functions of its Parts, each of which has a table here.
 //
-// A truth value is a word with a bit for each resource manager, so that "for every resource
-// manager" is one operation. A formula that does not speak of one has the same value in every bit.
+// A truth value is a word with one bit per resource manager, so quantifying over them is one
+// operation. A formula that mentions no resource manager has the same value in every bit.
 type formulas struct {
 	defs     map[string][]sexp // the parameters, the sort and the body of a defined function
 	declared map[string]*table
@@ -110,7 +110,7 @@ func newFormulas(text string) *formulas {
 	return f
 }
 
-// assign notes of the definition "(f. (part s) ...)" that f. belongs to the part.
+// assign records, from a definition "(f. (part s) ...)", that f. belongs to the part.
 func (f *formulas) assign(body sexp) {
 	if t := f.declared[body.list[0].atom]; t != nil {
 		part := body.list[1].list[0].atom

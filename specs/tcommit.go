@@ -12,11 +12,12 @@ import (
 
 // Errors of this package.
 var (
-	// ErrSize is a number of resource managers, acceptors or ballots that a model cannot hold.
+	// ErrSize is returned if a model cannot hold the number of resource managers, acceptors or
+	// ballots.
 	ErrSize = errors.New("specs: size out of range")
-	// errInconsistent is one resource manager committed and another aborted: TCConsistent is false.
+	// errInconsistent reports an atomicity violation: TCConsistent is false.
 	errInconsistent = errors.New("specs: one resource manager committed, another aborted")
-	// errNotTCommit is a step that is neither a step of TCNext nor a stutter.
+	// errNotTCommit reports a step that is neither a step of TCNext nor a stutter.
 	errNotTCommit = errors.New("specs: not a step of TCommit")
 )
 
@@ -39,7 +40,7 @@ func (s RMState) String() string {
 // maxRMs is the greatest number of resource managers in a model: 20! orbits still fit into 64 bits.
 const maxRMs = 20
 
-// RMStates is rmState: two bits a resource manager, the first in the lowest.
+// RMStates is rmState: two bits per resource manager, the first in the lowest.
 type RMStates uint64
 
 // Of is rmState[rm].
@@ -50,9 +51,9 @@ func (r RMStates) With(rm int, s RMState) RMStates {
 	return r&^(3<<(2*rm)) | RMStates(s)<<(2*rm)
 }
 
-// anyIs says whether one of the first n resource managers is in state s.
+// anyIs reports whether one of the first n resource managers is in state s.
 func (r RMStates) anyIs(n int, s RMState) bool {
-	const low = 0x5555555555555555 // one bit a resource manager
+	const low = 0x5555555555555555 // one bit per resource manager
 	diff := uint64(r) ^ low*uint64(s)
 	return ^(diff|diff>>1)&low&(1<<(2*n)-1) != 0
 }
@@ -80,8 +81,8 @@ func (r RMStates) Consistent(n int) error {
 	return nil
 }
 
-// TCommitStep holds a step of n resource managers against [TCNext]_rmState: nil if it is a step of
-// TCNext or leaves rmState unchanged, else [errNotTCommit] with both states.
+// TCommitStep checks a step of n resource managers against [TCNext]_rmState. It returns nil for a
+// step of TCNext or a stutter, and otherwise [errNotTCommit] with both states.
 func TCommitStep(n int, before, after RMStates) error {
 	if tcNext(n, before).allows(after) {
 		return nil
@@ -117,7 +118,7 @@ func (s tcSteps) allows(after RMStates) bool {
 // tCommit is the specification that commit protocols refine, with rms resource managers.
 type tCommit struct{ rms int }
 
-// newTCommit makes the model; rms is in 1..maxRMs, or the error is [ErrSize].
+// newTCommit returns the model, or [ErrSize] unless rms is in 1..maxRMs.
 func newTCommit(rms int) (*tCommit, error) {
 	if err := inRange("resource managers", rms, maxRMs); err != nil {
 		return nil, err
@@ -175,7 +176,7 @@ func (m *tCommit) AppendKey(dst []byte, s RMStates) []byte {
 	return appendWord(dst, uint64(s), 8)
 }
 
-// Properties are consistency, refinement, and that both outcomes are reachable for all.
+// Properties returns atomicity, refinement, and the reachability of both outcomes.
 func (m *tCommit) Properties() []mc.Property[RMStates, tcAction] {
 	return properties[RMStates, tcAction](m.rms, func(s RMStates) RMStates { return s },
 		func(s RMStates, next []RMStates) bool {
@@ -184,9 +185,9 @@ func (m *tCommit) Properties() []mc.Property[RMStates, tcAction] {
 		})
 }
 
-// properties is what holds in every specification, of the states rm that it gives its resource
-// managers. steps tells whether TCommitStep is nil from s to each of next; it runs too often to go
-// through rm.
+// properties returns the properties that all specifications share, over the resource manager states
+// that rm extracts. steps reports whether TCommitStep is nil from s to each of next; it runs too
+// often to go through rm.
 func properties[S, A any](
 	n int, rm func(S) RMStates, steps func(s S, next []S) bool,
 ) []mc.Property[S, A] {

@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// errTrace is an event of a trace that is no step of Paxos Commit.
-var errTrace = errors.New("no step of PaxosCommit.smt2")
+// errTrace reports a trace event that is not a step of Paxos Commit.
+var errTrace = errors.New("not a step of PaxosCommit.smt2")
 
-// A Trace is what could be seen of one transaction in a run: TracePaxosCommit.tla says what the
-// events mean, and has TLC hold them against BundledPaxosCommit. [Proof.Check] holds them against
+// A Trace is the observable behavior of one transaction in a run. TracePaxosCommit.tla defines the
+// events, and TLC validates them against BundledPaxosCommit. [Proof.Check] validates them against
 // the proof.
 type Trace struct {
 	Tx        string // names the transaction, for the reader
 	RMs       uint64 // its resource managers, bit i-1 for number i
-	Registrar bool   // there is one, of which TracePaxosCommit.tla knows nothing
+	Registrar bool   // a registrar is used, which TracePaxosCommit.tla does not model
 	Acceptors int
 	Events    []TraceEvent
 }
@@ -35,7 +35,7 @@ const (
 	TracePhase2a
 	TraceDecide
 	TraceJoin // the registrar's set is durable
-	TraceOver // a process has said that the transaction is finished and to be forgotten
+	TraceOver // a process has declared the transaction finished
 )
 
 // String is the type as TLA+ writes it, without the quotes.
@@ -158,9 +158,8 @@ INVARIANTS BundledTypeOK OneBallot Consistent
 PROPERTY Refinement
 `
 
-// CheckState holds the state that the events of a trace lead to against the invariant, whether or
-// not each event is a step. The error is [ErrInv] with the lemma that does not hold there, or
-// [ErrSize].
+// CheckState checks the final state of a trace against the invariant, whether or not each event is
+// a valid step. The error is [ErrInv] with the violated lemma, or [ErrSize].
 func (p *Proof) CheckState(t *Trace) error {
 	r, err := p.begin(t)
 	if err != nil {
@@ -176,8 +175,8 @@ func (p *Proof) CheckState(t *Trace) error {
 	return nil
 }
 
-// Check holds every event of a trace against the proof. The error is [errTrace] with the event that
-// is no step, and the lemma that it breaks, or [ErrSize].
+// Check validates every event of a trace against the proof. The error is [errTrace] with the
+// invalid event and the lemma that it violates, or [ErrSize].
 func (p *Proof) Check(t *Trace) error {
 	r, err := p.begin(t)
 	if err != nil {
@@ -185,7 +184,7 @@ func (p *Proof) Check(t *Trace) error {
 	}
 	for i := range t.Events {
 		e := &t.Events[i]
-		own := *e // an abort that a resource manager has told only its database: rmChooseToAbort
+		own := *e // an abort sent only to the database: rmChooseToAbort
 		own.Type = TraceVote
 		if !r.explains(e) && (e.Type != TraceOutcome || e.To != Aborted || !r.explains(&own)) {
 			r.explains(e)
@@ -218,15 +217,15 @@ func (r *reader) explains(e *TraceEvent) bool {
 	return step != "" && r.steps[step](args...)
 }
 
-// follows describes the harm of an event that is no step: the lemma that it breaks, or that a later
-// event breaks.
+// follows describes the consequence of an invalid event: the lemma that it or a later event
+// violates.
 func (r *reader) follows(rest []TraceEvent) string {
 	for i := 0; ; i++ {
 		r.swap()
 		if name := r.broken(); name != "" && i == 0 {
-			return ", which breaks " + name
+			return ", which violates " + name
 		} else if name != "" {
-			return fmt.Sprintf(", which leads to a state without %s, %d events later", name, i)
+			return fmt.Sprintf(", which leads to a state that violates %s, %d events later", name, i)
 		}
 		if i == len(rest) {
 			return ""
@@ -322,7 +321,7 @@ func (r *reader) votes(e *TraceEvent) (votes [2]uint64, ok bool) {
 	return votes, r.compress(e.Joined)|1<<r.rms == *r.members.at(0)
 }
 
-// acceptor has an acceptor know this, and say it: a promise, or what it has accepted last.
+// acceptor sets an acceptor's state, and sends its promise or its latest acceptance.
 func (r *reader) acceptor(acc, mbal, bal int, votes [2]uint64) {
 	r.remembers(acc, mbal, bal, votes)
 	for v, ins := range votes {

@@ -1,8 +1,8 @@
 #!/bin/bash
-# Writes random runs of the real core as TLA+ traces and has TLC accept every one, and runs of planted
-# bugs, each of which TLC must reject; TRACES=8 runs from SEED=1, half of Faster Paxos Commit.
+# Trace validation. TLC must accept random runs of the real core, and reject runs of mutants.
+# It checks TRACES=8 runs from SEED=1, half of them of Faster Paxos Commit.
 #
-# Exit codes: 0 as it should be, 1 not, 3 TLC cannot be had.
+# Exit codes: 0 success, 1 failure, 3 TLC is unavailable.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=bin/traces
@@ -21,7 +21,7 @@ for ((run = 0; run < ${TRACES:-8}; run++)); do
 done
 bin/tlc "${good[@]}"
 for bug in A03 L01 L09 D01; do
-	echo "planted bug $bug"
+	echo "mutant $bug"
 	for ((seed = 1; ; seed++)); do
 		bin/paxoscommit fuzz --mutant $bug --seed $seed --save $dir/$bug.schedule >/dev/null || [ $? = 1 ]
 		grep -q '^node .*reg1' $dir/$bug.schedule || break # the modules know no registrar

@@ -47,7 +47,7 @@ func TestDivergenceIsNamed(t *testing.T) {
 		change func(*Trace)
 		at     string
 	}{
-		{"an acceptor accepts what nobody voted", func(t *Trace) {
+		{"an acceptor accepts a value without a vote", func(t *Trace) {
 			t.Events[3].Prepared, t.Events[3].Aborted = 1<<0, 1<<2
 		}, `event 4 is no step of PaxosCommit.smt2: [type |-> "acceptor", acc |-> 1, mbal |-> 0, ` +
 			`bal |-> 0, prepared |-> {1}, aborted |-> {3}, at |-> "d"], which breaks AcceptedIsProposed`},
@@ -76,7 +76,7 @@ func TestDivergenceIsNamed(t *testing.T) {
 		{"a resource manager aborts what is committed", func(t *Trace) {
 			t.Events[11].To = Aborted
 		}, "event 12 "},
-		{"a leader says too early that it is over", func(t *Trace) {
+		{"a leader declares it finished too early", func(t *Trace) {
 			t.Events = slices.Delete(t.Events, 11, 12)
 		}, "event 12 "},
 		{"an acceptor forgets, and promises again", func(t *Trace) {
@@ -105,7 +105,7 @@ func TestTraceOfOtherActionsIsAccepted(t *testing.T) {
 			{Type: TraceOutcome, ID: 1, To: Aborted},
 			{Type: TraceOutcome, ID: 2, To: Aborted},
 		}},
-		{"Faster: nobody sends the outcome", []TraceEvent{
+		{"Faster: no process sends the outcome", []TraceEvent{
 			{Type: TraceVote, ID: 1, To: Prepared},
 			{Type: TraceVote, ID: 2, To: Prepared},
 			{Type: TraceAcceptor, ID: 1, Prepared: 1},

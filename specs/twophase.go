@@ -24,7 +24,7 @@ const (
 	msgPrepared // of the first resource manager; that of the next one is twice as high
 )
 
-// tmInit: tmState = "init".
+// tmInit reports whether tmState = "init".
 func (s tpState) tmInit() bool { return s.Msgs&(msgCommit|msgAbort) == 0 }
 
 // sentPrepared: [type |-> "Prepared", rm |-> rm] \in msgs.
@@ -69,7 +69,7 @@ func (a tpAction) String() string {
 // twoPhase is Two-Phase Commit with rms resource managers.
 type twoPhase struct{ rms int }
 
-// newTwoPhase makes the model; rms is in 1..maxRMs, or the error is [ErrSize].
+// newTwoPhase returns the model, or [ErrSize] unless rms is in 1..maxRMs.
 func newTwoPhase(rms int) (*twoPhase, error) {
 	if err := inRange("resource managers", rms, maxRMs); err != nil {
 		return nil, err
@@ -126,10 +126,11 @@ func (m *twoPhase) Next(s tpState, a tpAction) tpState {
 	return s
 }
 
-// KeyIsWord is so up to 15 resource managers: each takes 4 bits, and the transaction manager 2.
+// KeyIsWord is true for up to 15 resource managers: each takes 4 bits, and the transaction manager
+// 2.
 func (m *twoPhase) KeyIsWord() bool { return m.rms <= 15 }
 
-// WordKey is the variables side by side.
+// WordKey packs the variables into one word.
 func (m *twoPhase) WordKey(s tpState) uint64 {
 	return uint64(s.RM) | uint64(s.TMPrepared)<<(2*m.rms) | uint64(s.Msgs)<<(3*m.rms)
 }
@@ -149,16 +150,17 @@ func (m *twoPhase) Properties() []mc.Property[tpState, tpAction] {
 		})
 }
 
-// twoPhaseSymmetric is TwoPhase up to the names of the resource managers. All have the same part
-// in the protocol, so every permutation of them is an automorphism.
+// twoPhaseSymmetric is TwoPhase with symmetry reduction. All resource managers behave alike, so
+// every permutation of them is an automorphism.
 type twoPhaseSymmetric struct{ *twoPhase }
 
-// local is all that a state says of one resource manager, in 4 bits.
+// local returns the state of one resource manager, in 4 bits.
 func (s tpState) local(rm int) uint8 {
 	return uint8(s.RM.Of(rm)) | uint8(s.TMPrepared>>rm&1)<<2 | uint8(s.Msgs/msgPrepared>>rm&1)<<3
 }
 
-// least is the state of the orbit whose resource managers are sorted by what they are.
+// least returns the canonical state of the orbit, in which the resource managers are sorted by
+// their local state.
 func (m twoPhaseSymmetric) least(s tpState) tpState {
 	var locals [maxRMs]uint8
 	for rm := range m.rms {
@@ -191,7 +193,7 @@ func (m twoPhaseSymmetric) OrbitSize(s tpState) uint64 {
 	size := uint64(1)
 	for rm := range m.rms {
 		same[s.local(rm)]++
-		size = size * uint64(rm+1) / same[s.local(rm)] // whole: it is such a coefficient again
+		size = size * uint64(rm+1) / same[s.local(rm)] // exact: the result is again a multinomial coefficient
 	}
 	return size
 }

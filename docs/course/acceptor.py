@@ -1,6 +1,6 @@
 import json, os, sys
 
-def save():  # a promise is on the disk before it is told
+def save():  # a promise is durable before it is sent
     with open("new.json", "w") as f:
         json.dump(state, f)
         f.flush()

@@ -1,6 +1,6 @@
 import json, os, sys
 
-def save():  # what must not be forgotten is on the disk before anybody hears of it
+def save():  # state is durable before any message reveals it
     with open("new.json", "w") as f:
         json.dump(state, f)
         f.flush()
@@ -58,7 +58,7 @@ def answered(msg, body):  # by a participant or an acceptor
         if len(t["votes"]) == len(t["participants"]):
             prepare(txn)
     if t["stops"] or t["outcome"] or body.get("proposal_id") != t.get("number"):
-        return  # an answer to an older proposal counts for nothing
+        return  # ignore a response to an older proposal
     p = body.get("participant")
     if kind == "rejected":
         state["number"] = max(state["number"], body["promised_id"])

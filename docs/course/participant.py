@@ -1,6 +1,6 @@
 import json, os, sys
 
-def save():  # a vote is on the disk before it is told
+def save():  # a vote is durable before it is sent
     with open("new.json", "w") as f:
         json.dump(votes, f)
         f.flush()

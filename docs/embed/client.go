@@ -9,7 +9,7 @@ import (
 	"paxoscommit/core/driver"
 )
 
-// clientTimeout is how long the client waits before it asks again.
+// clientTimeout is how long the client waits before it retries.
 const clientTimeout = 4 * retryAfter
 
 // client commits one transaction at a time.
@@ -18,8 +18,8 @@ type client struct {
 	net    *network
 }
 
-// commit returns the outcome of a transaction whose work is staged at all members. recovered says
-// that the client heard "forgotten" first. After an error the outcome is unknown.
+// commit returns the outcome of a transaction whose work is staged at all participants. recovered
+// reports that the first response was "forgotten". After an error the outcome is unknown.
 func (c *client) commit(
 	ctx context.Context, tx core.TxID, members core.Set,
 ) (outcome core.Value, recovered bool, err error) {

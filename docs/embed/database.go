@@ -11,7 +11,7 @@ type database struct {
 	id       uint8
 	mu       sync.Mutex
 	staged   map[core.TxID]bool       // work that is not prepared yet, and whether it can be
-	prepared map[core.TxID]core.Set   // with the members of the transaction
+	prepared map[core.TxID]core.Set   // with the transaction's participants
 	outcomes map[core.TxID]core.Value // stands for the data; the protocol never reads it
 }
 
@@ -35,8 +35,8 @@ func (d *database) applied(tx core.TxID) core.Value {
 	return d.outcomes[tx]
 }
 
-// handle takes a message of the resource manager, and returns the answers. What an answer says must
-// be durable.
+// handle executes a message from the resource manager, and returns the responses. Their effects
+// must be durable first.
 func (d *database) handle(m *core.Message) []core.Message {
 	d.mu.Lock()
 	defer d.mu.Unlock()

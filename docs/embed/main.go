@@ -35,7 +35,7 @@ func main() {
 	}
 	fmt.Printf("%d committed, %d aborted; both databases agree with every answer\n",
 		r.committed, r.aborted)
-	fmt.Printf("%d times the client heard \"forgotten\" first, and got the outcome from a leader\n",
+	fmt.Printf("%d times the first response was \"forgotten\", and a leader looked up the outcome\n",
 		r.recovered)
 }
 
@@ -101,7 +101,7 @@ func transact(ctx context.Context, c *client, tx core.TxID, holders []*node, r *
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for i, n := range holders {
-		n.db.stage(tx, i == 0 || tx.Seq%7 != 0) // the second database refuses every seventh
+		n.db.stage(tx, i == 0 || tx.Seq%7 != 0) // the second database votes to abort every seventh
 	}
 	outcome, recovered, err := c.commit(ctx, tx, core.FullSet(participants))
 	if err != nil {

@@ -39,7 +39,7 @@ type node struct {
 	scanAt  time.Time
 }
 
-// query is a client's question for an outcome. It expires, because there may never be an answer.
+// query is a client's outcome query. It expires, because it may never be answered.
 type query struct {
 	client  core.Role
 	expires time.Time
@@ -158,8 +158,8 @@ func (n *node) sync() {
 	n.carryOut()
 }
 
-// carryOut does what the last call of the driver has asked for. It ignores Gated: the driver holds
-// those messages, and returns them in Send when the log is durable.
+// carryOut executes the driver's last output. It ignores Gated: the driver holds those messages,
+// and returns them in Send once the log is durable.
 func (n *node) carryOut() {
 	n.out.Log(n.log.append)
 	for i := range n.out.Send {

@@ -14,8 +14,7 @@ func phase(id int, kind string, proposal int64, more string) string {
 		kind, id, proposal, more)
 }
 
-// TestCourseAcceptor: a promise names the accepted ballot, is made for each participant separately,
-// and survives a restart.
+// A promise reports the accepted ballot, is per participant, and survives a restart.
 func TestCourseAcceptor(t *testing.T) {
 	const p1 = `,"participant":"p1"`
 	dir := t.TempDir()
@@ -47,8 +46,7 @@ func TestCourseAcceptor(t *testing.T) {
 	}
 }
 
-// TestCourseAcceptorPromisesANumberToOneProposer, also after a restart. If an acceptor promised one
-// number to two proposers, they could choose different values.
+// This holds after a restart too. Two proposers with the same number could choose different values.
 func TestCourseAcceptorPromisesANumberToOneProposer(t *testing.T) {
 	const p1 = `,"participant":"p1"`
 	start := strings.Replace(courseInit, `"dest":"n1"`, `"dest":"a1"`, 1)

@@ -17,18 +17,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// disk is how long a sync takes, in simulated time.
+// disk is the duration of a sync, in virtual time.
 const disk = 100 * time.Millisecond
 
-// town is several nodes, and the goroutines that carry lines from one to another.
+// network is several nodes, and the goroutines that carry lines between them.
 type town struct {
 	mu     sync.Mutex
 	inputs map[string]chan string
 	told   chan string
 }
 
-// Write takes lines that a node writes. A line that has no room is lost,
-// because the node must not wait for a reader that has ended.
+// Write routes a node's output. A line for a full queue is dropped, because the node must not wait
+// for a reader that has exited.
 func (w *town) Write(text []byte) (int, error) {
 	for line := range bytes.Lines(text) {
 		l, _, err := wire.Parse(line)
@@ -49,7 +49,7 @@ func (w *town) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// live starts a node with the given body of an init.
+// startNode starts a node with the given init body.
 func (w *town) live(
 	ctx context.Context, t *testing.T, group *sync.WaitGroup, name, dir string, apart bool,
 	init string,
@@ -76,10 +76,10 @@ func (w *town) live(
 	}()
 	go func() {
 		defer group.Done()
-		defer r.Close() // writing to a node that has ended is an error
+		defer r.Close() // writing to a node that has exited is an error
 		if err := Run(ctx, Options{
 			Data: dir, Apart: apart, Find: find, In: r, Out: w, Err: io.Discard, Delay: disk,
-			LogSize: 1, // so that each log is compacted as often as that can be
+			LogSize: 1, // compact each log as often as possible
 		}); err != nil {
 			t.Error(err)
 		}
@@ -88,9 +88,9 @@ func (w *town) live(
 		init)
 }
 
-// TestCourseNodesApart: coordinator, participants and acceptors are nodes of their own. In the end
-// all nodes are stopped when a participant is prepared and the coordinator has written nothing.
-// After a restart they must finish that transaction without a further request.
+// Coordinator, participants and acceptors are separate nodes. Finally all are stopped while a
+// participant is prepared and the coordinator has logged nothing. After a restart they must
+// complete that transaction without a request.
 func TestCourseNodesApart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &town{inputs: map[string]chan string{}, told: make(chan string, 1000)}

@@ -38,7 +38,7 @@ func (s *server) newCourse(name string, body *initBody, blanks bool) (*course.Se
 			return func(each func(entry []byte) error) (process.Log, error) {
 				log, err := open(each)
 				if errors.Is(err, wal.ErrOlder) { // format 1 did not keep the names of accounts
-					err = fmt.Errorf("%w. Only the version that wrote it reads it", err)
+					err = fmt.Errorf("%w. Only the version that wrote it can read it", err)
 				}
 				return log, err
 			}
@@ -59,12 +59,12 @@ func (s *server) newCourse(name string, body *initBody, blanks bool) (*course.Se
 	})
 }
 
-// missesNames returns an error if a folder has the logs of processes but not its own log, which
-// says what the numbers in them mean. Without this the money of one account would belong to the
-// next one that a client names.
+// checkNamesLog returns an error if a data directory has process logs but lacks its top-level log,
+// which maps names to the numbers in them. One account's money would otherwise go to the next
+// account that a client names.
 func missesNames(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "log")); dir == "" || !errors.Is(err, os.ErrNotExist) {
-		return nil // Open reports what else is wrong with it
+		return nil // Open reports any other problem
 	}
 	for _, logs := range []string{"acceptor/log", "*-????????????????/*/log"} {
 		if found, _ := fs.Glob(os.DirFS(dir), logs); len(found) > 0 {

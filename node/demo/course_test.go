@@ -85,8 +85,8 @@ func TestCourseTransactions(t *testing.T) {
 	}
 }
 
-// TestCourseGoesOnAfterACrash: whenever the proposer crashes, another one finishes the transaction,
-// with or without a request to do so, and later transactions work.
+// Wherever the proposer crashes, another one completes the transaction, with or without a request,
+// and later transactions work.
 func TestCourseGoesOnAfterACrash(t *testing.T) {
 	for _, moment := range []string{"prepare", "promise", "accept", "accepted"} {
 		for _, recovery := range [][]string{nil, {ask(9, "recover_proposer", "")}} {
@@ -113,7 +113,7 @@ func TestCourseGoesOnAfterACrash(t *testing.T) {
 	}
 }
 
-// TestCourseBlocksWithoutAMajorityOnly: one acceptor that is down or cut off makes no difference.
+// One crashed or partitioned acceptor makes no difference.
 func TestCourseBlocksWithoutAMajorityOnly(t *testing.T) {
 	for _, fault := range []string{"crash_acceptor", "partition_acceptor"} {
 		out, report := serveSlowly(t, courseInit, ask(2, fault, `,"acceptor":"a3"`),
@@ -132,7 +132,7 @@ func TestCourseBlocksWithoutAMajorityOnly(t *testing.T) {
 	}
 }
 
-// TestCourseRequestThatComesTwiceMovesMoneyOnce: the client gets the same answer again.
+// The client gets the same response again.
 func TestCourseRequestThatComesTwiceMovesMoneyOnce(t *testing.T) {
 	pay := begin(`,"operations":[{"transfer":600,"from":"a","to":"b"}]`)
 	out, report := serveSlowly(t, courseInit, pay, pay, "", pay, "",
@@ -145,7 +145,7 @@ func TestCourseRequestThatComesTwiceMovesMoneyOnce(t *testing.T) {
 	require.NotContains(t, all, "txn3")
 }
 
-// TestCourseSaysWhyATransactionIsAborted: the answer to the client and the vote give the reason.
+// Both the response to the client and the vote give the reason.
 func TestCourseSaysWhyATransactionIsAborted(t *testing.T) {
 	transfer := func(id, amount int, from, to string) string {
 		return ask(id, "paxos_commit_begin", fmt.Sprintf(
@@ -171,8 +171,7 @@ func TestCourseSaysWhyATransactionIsAborted(t *testing.T) {
 	}
 }
 
-// TestCourseRestartKeepsWhatWasDone: a restart undoes no transfer, and no transaction gets the name
-// of an earlier one.
+// A restart undoes no transfer, and reuses no transaction ID.
 func TestCourseRestartKeepsWhatWasDone(t *testing.T) {
 	dir := t.TempDir()
 	all := `,"operations":[{"transfer":1000,"from":"a","to":"b"}]`
@@ -182,7 +181,7 @@ func TestCourseRestartKeepsWhatWasDone(t *testing.T) {
 	require.Contains(t, strings.Join(out, "\n"), `"txn_id": "txn1.1", "outcome": "aborted"`)
 }
 
-// inDoubt returns how many transactions the databases of a folder hold prepared.
+// inDoubt returns the number of prepared transactions in a data directory.
 func inDoubt(t *testing.T, dir string) int {
 	t.Helper()
 	logs, err := filepath.Glob(filepath.Join(dir, "*", "rm*"))
@@ -204,8 +203,8 @@ func inDoubt(t *testing.T, dir string) int {
 	return held
 }
 
-// TestCourseRestartEndsWhatWasInDoubt: both participants have voted when two of three acceptors are
-// down, and then the node ends. The next life gets only an init, and ends the transaction.
+// Both participants have voted while two of three acceptors are down, and then the node exits. The
+// next incarnation gets only an init, and resolves the transaction.
 func TestCourseRestartEndsWhatWasInDoubt(t *testing.T) {
 	dir := t.TempDir()
 	out, _ := serve(t, dir, courseInit, ask(3, "crash_acceptor", `,"acceptor":"a1"`),
@@ -228,8 +227,7 @@ func TestCourseRestartEndsWhatWasInDoubt(t *testing.T) {
 	require.NoError(t, <-ended)
 }
 
-// TestCourseAccountsKeepTheirNames: an account keeps its money, although the first requests after a
-// restart name other accounts.
+// An account keeps its money, although the first requests after a restart name other accounts.
 func TestCourseAccountsKeepTheirNames(t *testing.T) {
 	dir := t.TempDir()
 	pay := func(from, to string, amount int, want string) {
@@ -322,8 +320,7 @@ func TestCourseTwoPhaseCommit(t *testing.T) {
 	}
 }
 
-// TestCourseCoordinatorIsBackWithTheNextRequest: a coordinator that crashed starts again with the
-// next request, and then two-phase commit no longer blocks.
+// A crashed coordinator restarts with the next request, which unblocks two-phase commit.
 func TestCourseCoordinatorIsBackWithTheNextRequest(t *testing.T) {
 	start := strings.Replace(courseInit, `"msg_id":1`, `"msg_id":1,"protocol":"2pc"`, 1)
 	crash := `,"crash_coordinator_after":"can_commit"`
@@ -337,7 +334,7 @@ func TestCourseCoordinatorIsBackWithTheNextRequest(t *testing.T) {
 	require.Contains(t, all, `"txn_id": "txn2", "outcome": "committed"`)
 }
 
-// TestCourseBenchmarkMeasures: by rounds of messages two-phase commit is the faster.
+// Two-phase commit is faster, because it has fewer round trips.
 func TestCourseBenchmarkMeasures(t *testing.T) {
 	out, report := serve(t, "", courseInit, `{"src":"c1","dest":"n1","body":{"type":"benchmark",`+
 		`"msg_id":2,"protocols":["2pc","paxos-commit"],"participants":3,"transactions":5}}`)
@@ -364,7 +361,7 @@ func TestCourseCompareBlockingRunsTheScenarios(t *testing.T) {
 		"the second proposer takes over")
 }
 
-// TestCourseFolderIsRefusedAtInit, and not only at the first write.
+// The error comes at init, not at the first write.
 func TestCourseFolderIsRefusedAtInit(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o666))
@@ -380,8 +377,7 @@ func TestCourseFolderIsRefusedAtInit(t *testing.T) {
 	}
 }
 
-// TestCourseStopsAtALogThatIsDamaged: a process that has lost a part of its state must not take
-// part.
+// A process that has lost part of its state must not participate.
 func TestCourseStopsAtALogThatIsDamaged(t *testing.T) {
 	dir := t.TempDir()
 	serve(t, dir, courseInit, begin(""))
@@ -399,8 +395,7 @@ func TestCourseStopsAtALogThatIsDamaged(t *testing.T) {
 	require.ErrorIs(t, err, wal.ErrCorrupt)
 }
 
-// TestCourseNamesOfAnyLength: folders are not named after participants, so the names may have any
-// length.
+// Directories are not named after participants, so names may have any length.
 func TestCourseNamesOfAnyLength(t *testing.T) {
 	out, report := serve(t, t.TempDir(), courseInit,
 		begin(`,"participants":["../x","`+strings.Repeat("y", 300)+`"]`))
@@ -408,9 +403,8 @@ func TestCourseNamesOfAnyLength(t *testing.T) {
 	require.Contains(t, strings.Join(out, "\n"), `"outcome": "committed"`)
 }
 
-// TestCourseTransactionsHaveDifferentNames, also if they have another protocol or other
-// participants. Transactions of an earlier life keep their names. In that life ["p1"] was the
-// second list of participants.
+// IDs are unique across protocols and participant lists, and those of an earlier incarnation stay
+// valid. In that incarnation ["p1"] was the second list.
 func TestCourseTransactionsHaveDifferentNames(t *testing.T) {
 	start := strings.Replace(courseInit, `"msg_id":1`, `"msg_id":1,"protocol":"2pc"`, 1)
 	dir := t.TempDir()
@@ -425,8 +419,8 @@ func TestCourseTransactionsHaveDifferentNames(t *testing.T) {
 	require.Contains(t, strings.Join(out, "\n"), `"txn_id": "txn2.1.1", "outcome": "committed"`)
 }
 
-// TestCourseMissesALogThatWasDeleted: a node notices that the log is gone of an acceptor that
-// serves proposers elsewhere, or of a process that the node plays.
+// A node notices a deleted log, both as an acceptor for external proposers and for a hosted
+// process.
 func TestCourseMissesALogThatWasDeleted(t *testing.T) {
 	for _, tc := range []struct{ name, line, log string }{
 		{"a1", phase(2, "accept", 2, `,"participant":"p1","value":"commit"`), "acceptor"},
@@ -450,9 +444,8 @@ func TestCourseMissesALogThatWasDeleted(t *testing.T) {
 	}
 }
 
-// TestCourseAccountIsSpentByOneSystem: each list of participants is a system of its own, but the
-// money of an account can be spent in only one of them. After a restart the node still knows which
-// one.
+// Each participant list is its own system, but an account's money can be spent in only one. After a
+// restart the node still knows which.
 func TestCourseAccountIsSpentByOneSystem(t *testing.T) {
 	const (
 		all   = `,"operations":[{"transfer":1000,"from":"a","to":"b"}]`
@@ -469,8 +462,7 @@ func TestCourseAccountIsSpentByOneSystem(t *testing.T) {
 	require.Equal(t, 1, strings.Count(strings.Join(out, "\n"), `"outcome": "committed"`))
 }
 
-// TestCourseProcessesAreLimited: each process has open files, and the operating system limits their
-// number.
+// Each process has open files, which the operating system limits.
 func TestCourseProcessesAreLimited(t *testing.T) {
 	lines := []string{courseInit}
 	for i := range 168 {

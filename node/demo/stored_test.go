@@ -19,14 +19,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// With -store, TestStoredFoldersOpen first adds the folders of this version.
+// With -store, TestStoredDataDirectoriesOpen first adds the directories of this version.
 var store = flag.String("store", "", "name of the version whose folders to add to compat/testdata")
 
-// archive has the folders that nodes of each version have left, as VERSION/PROTOCOL/NODE. Transfers
-// of 10, 20 and 30 went from account 1 to account 2, and then all nodes were killed.
+// archive holds the data directories of each version, as VERSION/PROTOCOL/NODE. Transfers of 10, 20
+// and 30 went from account 1 to account 2, and then all nodes were killed.
 const archive = "../../compat/testdata/nodes"
 
-// systems are the init messages of the nodes in a folder, by protocol.
+// systems returns the init messages of the archived nodes, by protocol.
 func systems() map[string]string {
 	all := map[string]string{"course": `"participants":["p1","p2"],"acceptors":["a1","a2","a3"]`}
 	for _, protocol := range []string{
@@ -42,7 +42,7 @@ func systems() map[string]string {
 	return all
 }
 
-// client moves money between two accounts. It asks the nodes in a folder.
+// client transfers money between two accounts.
 type client struct {
 	t        *testing.T
 	town     *town
@@ -50,7 +50,7 @@ type client struct {
 	seq      int
 }
 
-// visit starts the nodes in a folder, calls do with a client, and stops the nodes as a crash does.
+// visit starts the nodes of a directory, calls do with a client, and crashes the nodes.
 func visit(t *testing.T, dir, protocol string, seq int, do func(c *client)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &town{inputs: map[string]chan string{}, told: make(chan string, 1000)}
@@ -99,8 +99,8 @@ func (c *client) move(from, to, amount int) bool {
 	}
 }
 
-// TestStoredFoldersOpen: this version finds everything that each earlier version has stored. A
-// cluster opens with 100 in each account, the course with 1000.
+// This version reads everything that each earlier version stored. A cluster starts with 100 in each
+// account, and a course node with 1000.
 func TestStoredFoldersOpen(t *testing.T) {
 	if *store != "" {
 		for _, protocol := range slices.Sorted(maps.Keys(systems())) {
@@ -153,8 +153,8 @@ func TestStoredFoldersOpen(t *testing.T) {
 	}
 }
 
-// refused checks that a node refuses a folder of the course in format 1, says why, and changes
-// nothing in it.
+// refused checks that a node rejects a course directory of format 1, says why, and does not modify
+// it.
 func refused(t *testing.T, dir string) {
 	t.Helper()
 	before, err := os.ReadFile(filepath.Join(dir, "n1", "log"))

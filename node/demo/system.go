@@ -73,7 +73,7 @@ func (s *server) newSystem(name string, body *initBody) (*system, error) {
 			"want %d node_ids, %q among them", layout.Nodes, name)
 	}
 	y := &system{server: s, layout: layout, nodes: body.NodeIDs, me: core.NodeID(me + 1)}
-	// Format 1 did not say its number.
+	// The identity of format 1 had no format number.
 	first := fmt.Sprintf("%s of %s, %d accounts with %d each, %s %s", name,
 		strings.Join(body.NodeIDs, " "), b.Accounts, b.Opening, b.Protocol,
 		strings.Join(b.Options, " "))
@@ -85,7 +85,7 @@ func (s *server) newSystem(name string, body *initBody) (*system, error) {
 	return y, nil
 }
 
-// open returns how a process of this node opens its log. The arguments are those of wal.Open.
+// open returns the function that opens a process's log. The arguments are those of wal.Open.
 func (s *server) open(
 	dir, identity string, older ...string,
 ) func(each func(entry []byte) error) (process.Log, error) {
@@ -98,7 +98,7 @@ func (s *server) open(
 			return nil, err
 		}
 		if n := log.Cut(); n > 0 {
-			s.report(fmt.Errorf("%s: cut off %d bytes that the last crash has left unfinished", dir, n))
+			s.report(fmt.Errorf("%s: truncated %d bytes of an incomplete write from the last crash", dir, n))
 		}
 		return slowLog{log, s.options.Delay}, nil
 	}
@@ -128,21 +128,20 @@ func (y *system) send(m work.Message) {
 	y.server.write(work.Encode(y.server.name, dest, &m))
 }
 
-// Handle takes a message of package core for this process.
+// Handle handles a message of package core for this process.
 func (y *system) Handle(l *wire.Line, h *wire.Head) error {
 	if l.Dest != y.server.name {
 		return wire.Errorf(wire.NodeNotFound, "this is %s, not %.40q", y.server.name, l.Dest)
 	}
 	if !wire.IsCore(h.Type) {
-		return wire.Errorf(wire.NotSupported, "no message of type %.40q", h.Type)
+		return wire.Errorf(wire.NotSupported, "unknown message type %.40q", h.Type)
 	}
 	e, err := work.Parse(l.Body)
 	if err != nil {
 		return err
 	}
-	// Each database obeys the resource manager beside it, and no other process. Without this check a
-	// client could commit at one database alone, and a message for one that is elsewhere would end
-	// this node with a panic.
+	// A database obeys only its own resource manager. Otherwise a client could commit at one database
+	// alone, and a message for a remote one would panic this node.
 	if e.Msg.To.Kind == core.Resource || y.layout.NodeOf(e.Msg.To) != y.me {
 		return wire.Errorf(wire.NodeNotFound, "%v takes no messages at %s", e.Msg.To, l.Dest)
 	}
@@ -154,7 +153,7 @@ func (y *system) Handle(l *wire.Line, h *wire.Head) error {
 	return nil
 }
 
-// Busy says that no message waits for an answer.
+// Busy returns false: no message awaits a response.
 func (y *system) Busy() bool { return false }
 
 // Close stops the process.

@@ -11,7 +11,7 @@
 #
 # TLC is found as `go run ./specs/tlc` finds it. SPIN needs gcc, and Stateright cargo, which fetches
 # it; what they build is in the user's cache directory. Exit codes: 0 every goal is met, 1 one is not,
-# 3 a peer cannot be had, and then the table is without it.
+# 3 a model checker is unavailable, and is left out of the table.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 runs=${RUNS:-3}
@@ -75,7 +75,7 @@ beside() {
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/paxoscommit
 
 # pan RMS runs what SPIN has made of the model: its fastest build that visits every state, on one core.
-# Hash compaction would be faster, and loses a quarter of the states without a word.
+# Hash compaction would be faster, and silently misses a quarter of the states.
 pan() {
 	"$cache/spin$1/pan" -n -m1000 -w$((16 + $1)) | sed -n 's/^pan: elapsed time \([0-9.]*\).*/\1/p'
 }

@@ -1,19 +1,18 @@
-// Command prove has z3 prove that Paxos Commit, and two-phase commit between replicated groups, are
-// atomic with any number of processes and ballots.
+// Command prove runs z3 on the proofs that Paxos Commit, and two-phase commit between replicated
+// groups, are atomic for any number of processes and ballots.
 //
 //	make prove, or bin/prove [-seeds n] [-only text]
 //
-// It asks three kinds of questions, and prints each with its answer and the solver's processor
-// time:
+// It runs three kinds of query, and prints each with its answer and the solver's CPU time:
 //
-//   - Those of PaxosCommit.smt2 and ReplicatedCommit.smt2, with each of the solver's seeds from 1
-//     to n. The answer must be "unsat": there is no counterexample.
-//   - Those of the two files that begin with MC. The answer must be "sat": the invariant allows
+//   - The proof obligations of PaxosCommit.smt2 and ReplicatedCommit.smt2, with each solver seed
+//     from 1 to n. The answer must be "unsat": there is no counterexample.
+//   - The vacuity checks of the two MC*.smt2 files. The answer must be "sat": the invariant allows
 //     such a state.
-//   - One for each error in errors.txt. With the error planted in the steps, the answer must be
-//     "sat": a step breaks the lemma that errors.txt names.
+//   - One query for each mutant of the specification in errors.txt. The answer must be "sat": a
+//     mutated step violates the lemma that errors.txt names.
 //
-// The exit code is 0 if all answers are as they must be, 1 if one is not, 2 for bad usage, and 3 if
+// The exit code is 0 if all answers are as expected, 1 if one is not, 2 for a usage error, and 3 if
 // z3 is not installed.
 package main
 
@@ -33,8 +32,8 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr, "z3")) }
 func run(args []string, stdout, stderr io.Writer, solver string) int {
 	set := flag.NewFlagSet("prove", flag.ContinueOnError)
 	set.SetOutput(stderr)
-	seeds := set.Int("seeds", 5, "ask the questions of the proof with so many seeds of the solver")
-	only := set.String("only", "", "ask only the questions whose title contains this text")
+	seeds := set.Int("seeds", 5, "number of solver seeds for each proof obligation")
+	only := set.String("only", "", "run only the queries whose title contains this text")
 	err := set.Parse(args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -80,7 +79,7 @@ func run(args []string, stdout, stderr io.Writer, solver string) int {
 		}
 		fmt.Fprintf(stdout, "%-5s %6.1f s  %s: %s\n", a.text, a.seconds, q.title, says)
 	}
-	fmt.Fprintf(stdout, "%d questions, %d wrong answers\n", asked, wrong)
+	fmt.Fprintf(stdout, "%d queries, %d wrong answers\n", asked, wrong)
 	if wrong > 0 || asked == 0 {
 		return 1
 	}
@@ -92,7 +91,7 @@ type answer struct {
 	seconds float64
 }
 
-// ask runs the solver on one question. Its limit counts what it does, not seconds, so that a busy
+// ask runs the solver on one query. Its limit is in resource units, not seconds, so that a busy
 // machine gets the same answer.
 func ask(solver string, q *question) answer {
 	cmd := exec.Command(solver, "-in", fmt.Sprintf("rlimit=%d", maxWork),

@@ -27,9 +27,9 @@ func TestWrongAnswersFail(t *testing.T) {
 		{"an error in the file", "-only proved", "echo '(error)'; echo unsat", 1, "(error) unsat"},
 		{"a crash", "-only proved", "exit 1", 1, "exit status 1"},
 		{"all proved", "-only proved", "echo unsat", 0, ", 0 wrong answers"},
-		{"an error that nothing notices", "-only error:", "echo unsat", 1, "WRONG, not sat"},
+		{"a mutant that survives", "-only error:", "echo unsat", 1, "WRONG, not sat"},
 		{"an invariant that allows nothing", "-only possible", "echo unsat", 1, "WRONG, not sat"},
-		{"no question", "-only none", "echo unsat", 1, "0 questions"},
+		{"no query", "-only none", "echo unsat", 1, "0 queries"},
 		{"no seed", "-seeds 0", "", 2, ""},
 		{"an argument", "all", "", 2, ""},
 	} {
@@ -55,7 +55,7 @@ func TestWithoutSolverNothingIsProved(t *testing.T) {
 	require.Contains(t, stderr.String(), "z3 is not installed")
 }
 
-// TestErrorsCanBePlanted: otherwise an edit of the proof would leave an error out.
+// Otherwise an edit of the proof could silently disable a mutant.
 func TestErrorsCanBePlanted(t *testing.T) {
 	list, err := questions(1)
 	require.NoError(t, err)

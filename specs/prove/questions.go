@@ -9,15 +9,15 @@ import (
 	"paxoscommit/specs"
 )
 
-// maxWork is the solver's rlimit for one question. None has needed a tenth of it.
+// maxWork is the solver's rlimit for one query. None needs a tenth of it.
 const maxWork = 200_000_000
 
-// errorTable names the proofs, and for each the errors to plant in it.
+// errorTable names the proofs, and lists the mutants of each.
 //
 //go:embed errors.txt
 var errorTable string
 
-// A question is a text for the solver, and the answer that it must give.
+// A query is an input for the solver, and its expected answer.
 type question struct {
 	title, text, want string
 	seed              int
@@ -26,7 +26,7 @@ type question struct {
 // A proof is a file such as PaxosCommit.smt2, and beside it MCPaxosCommit.smt2.
 type proof struct {
 	name, file      string
-	steps, small    string // what the two files say, without their questions
+	steps, small    string // the contents of the two files, without their queries
 	asked, examples []question
 }
 
@@ -45,8 +45,8 @@ func readProof(name string) (*proof, error) {
 	return p, nil
 }
 
-// split takes the questions out of an SMT-LIB file. Each keeps its push: after one, z3 takes
-// another way, on which these questions are quicker.
+// split extracts the queries from an SMT-LIB file. Each keeps its push, which selects z3's
+// incremental solver. That is faster on these queries.
 func split(file string) (rest string, asked []question) {
 	block := regexp.MustCompile(`(?s)\(push 1\) \(echo "([^"]*)"\)(.*?)\(pop 1\)\n`)
 	for _, b := range block.FindAllStringSubmatch(file, -1) {
@@ -55,7 +55,7 @@ func split(file string) (rest string, asked []question) {
 	return block.ReplaceAllString(file, ""), asked
 }
 
-// questions lists all that is to be asked.
+// queries lists all queries to run.
 func questions(seeds int) (list []question, err error) {
 	var p *proof
 	for line := range strings.Lines(errorTable) {
@@ -79,7 +79,7 @@ func questions(seeds int) (list []question, err error) {
 	return list, nil
 }
 
-// questions are those of the two files.
+// queries returns those of the two files.
 func (p *proof) questions(seeds int) (list []question) {
 	for _, q := range p.asked {
 		for seed := 1; seed <= seeds; seed++ {
@@ -94,8 +94,8 @@ func (p *proof) questions(seeds int) (list []question) {
 	return list
 }
 
-// plant replaces a text in a definition, and asks for a counterexample to the lemma that this must
-// break. The fields are those of a line of errors.txt.
+// mutate replaces a text in a definition, and returns the query for a counterexample to the lemma
+// that this must violate. The fields are those of a line of errors.txt.
 func (p *proof) plant(fields []string) (question, error) {
 	if len(fields) != 5 {
 		return question{}, fmt.Errorf("%d fields, not 5", len(fields))
@@ -115,5 +115,5 @@ func (p *proof) plant(fields []string) (question, error) {
 			return question{title, steps + p.small + q.text, "sat", 1}, nil
 		}
 	}
-	return question{}, fmt.Errorf("there is no question %s", lemma)
+	return question{}, fmt.Errorf("no proof obligation is named %s", lemma)
 }

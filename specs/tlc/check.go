@@ -31,7 +31,7 @@ var (
 	traceLine  = regexp.MustCompile(`(?m)^State \d+:`)
 )
 
-// A checker runs the models one after the other and writes a line on each.
+// A checker runs the models in turn, and prints a line for each.
 type checker struct {
 	out     io.Writer
 	most    uint64
@@ -149,7 +149,7 @@ func (c *checker) checkReach(row specs.Reach) (ok bool, err error) {
 	return ok, nil
 }
 
-// verdict writes whether a check passed, and if not, what came instead.
+// verdict prints whether a check passed and, if not, the actual result.
 func (c *checker) verdict(who string, ok bool, start time.Time, got ...any) bool {
 	if !ok {
 		fmt.Fprintf(c.out, "  %s: FAILED: %s", who, strings.TrimSpace(fmt.Sprintln(got...)))
@@ -182,7 +182,7 @@ func parseCounts(output string) counts {
 	return c
 }
 
-// lastError is the line in which TLC says what went wrong, with its exit code.
+// lastError returns TLC's error line, with its exit code.
 func lastError(output string, code int) string {
 	for line := range strings.Lines(output) {
 		if strings.HasPrefix(line, "Error:") {

@@ -24,7 +24,7 @@ type tool struct {
 	workers  int
 }
 
-// findTLC makes a tool that works in dir. The error says what to do to get one.
+// findTLC returns a tool that works in dir. The error explains how to install TLC.
 func findTLC(dir string, workers int) (tool, error) {
 	if _, err := exec.LookPath("java"); err != nil {
 		return tool{}, errors.New("java is not installed")

@@ -13,16 +13,16 @@ import (
 	"paxoscommit/specs"
 )
 
-// TLC's exit codes for a trace that is not a behaviour: no event more, a broken property of a step.
+// TLC's exit codes for a trace that is not a behavior: a deadlock, or a violated action property.
 const (
 	codeDeadlock = 11
 	codeLiveness = 13
 )
 
 var (
-	// errNoTraces is a folder without what paxoscommit replay --tla writes.
+	// errNoTraces reports a directory without the output of paxoscommit replay --tla.
 	errNoTraces = errors.New("no Trace_*.tla")
-	// errUndecided is a trace that TLC neither accepts nor rejects.
+	// errUndecided reports a trace that TLC neither accepts nor rejects.
 	errUndecided = errors.New("TLC does not decide")
 )
 
@@ -31,8 +31,8 @@ var (
 	eventLine = regexp.MustCompile(`(?m)^  \[type \|-> .*\]`)
 )
 
-// checkTraces has TLC hold every trace in these folders against TracePaxosCommit, and returns how
-// many it rejects. dir is where TLC runs.
+// checkTraces has TLC validate every trace in these directories against TracePaxosCommit, and
+// returns the number rejected. TLC runs in dir.
 func (c *checker) checkTraces(dir string, folders []string) (rejected int, err error) {
 	for _, folder := range folders {
 		files, err := filepath.Glob(filepath.Join(folder, "Trace_*.tla"))
@@ -84,7 +84,7 @@ func rejectedAt(events int, output string, code int) (at int, err error) {
 	}
 	switch code {
 	case codeDeadlock:
-	case codeViolation, codeLiveness: // the step to that state is the one that breaks a property
+	case codeViolation, codeLiveness: // the step into that state violates a property
 		at--
 	default:
 		at = 0

@@ -10,21 +10,21 @@ import (
 	"paxoscommit/checker"
 )
 
-// requests is how many an acceptor gets in one game.
+// requests is the number of requests in one acceptor trial.
 const requests = 40
 
-// promised is what an acceptor must remember of one instance.
+// promised is the state that an acceptor must keep for one instance.
 type promised struct {
 	number   int    // the highest that it has promised or accepted
-	proposer string // has this promise
-	accepted int    // the proposal in which it has accepted; 0: nothing
+	proposer string // the holder of this promise
+	accepted int    // the accepted proposal, or 0
 	value    string
-	kills    int      // how many there had been at the last answer
-	promise  []string // the question, and the answer that promised
-	accept   []string // the question, and the answer that accepted
+	kills    int      // the number of kills at the last response
+	promise  []string // the request and response of the promise
+	accept   []string // the request and response of the acceptance
 }
 
-// ask is a prepare or an accept.
+// ask is a prepare or accept request.
 type ask struct {
 	kind        string // prepare or accept
 	proposer    string
@@ -34,10 +34,10 @@ type ask struct {
 	text        string
 }
 
-// answers are those of an acceptor that does what it is asked.
+// answers maps each request to its positive response.
 var answers = map[string]string{"prepare": "promise", "accept": "accepted"}
 
-// highest is the number in words.
+// highest formats the promised number.
 func (s *promised) highest() string {
 	if s.number == 0 {
 		return "none"
@@ -45,8 +45,8 @@ func (s *promised) highest() string {
 	return strconv.Itoa(s.number)
 }
 
-// playAcceptor is two proposers that follow no plan: they prepare and propose with any number, and
-// kill the program now and then. In each proposal there is one value. Sometimes the second one uses
+// testAcceptor acts as two proposers that send prepare and accept with random numbers, and
+// occasionally kills the program. Each proposal has one value. Sometimes the second proposer reuses
 // a number of the first.
 func playAcceptor(g *game) error {
 	if err := g.init("a1"); err != nil {
@@ -58,7 +58,7 @@ func playAcceptor(g *game) error {
 		if g.config.Restarts && i > 0 && g.rng.IntN(10) == 0 {
 			g.killed = true
 			g.program.kill()
-			if err := a.await(0, g.must()); err != nil { // what it had written before
+			if err := a.await(0, g.must()); err != nil { // its output before the kill
 				return err
 			}
 			if err := g.restart(); err != nil {
@@ -73,16 +73,16 @@ func playAcceptor(g *game) error {
 	return a.another()
 }
 
-// acceptorGame is a game with an acceptor.
+// acceptorTrial is a trial of an acceptor.
 type acceptorGame struct {
 	*game
-	asks   map[int]ask // without an answer, by msg_id
+	asks   map[int]ask // pending requests, by msg_id
 	state  map[string]*promised
 	shared bool // the second proposer has used a number of the first
 }
 
-// request asks something, and waits for the answer if the acceptor must give one. Other answers may
-// come later.
+// request sends a random request, and waits for the response if one is required. Optional responses
+// may arrive later.
 func (a *acceptorGame) request(i int) error {
 	participant := participants[a.rng.IntN(2)]
 	s := a.state[participant]
@@ -92,8 +92,8 @@ func (a *acceptorGame) request(i int) error {
 	}
 	least := s.number + 1
 	switch {
-	// If a value were accepted in this proposal, the second proposer would hear of it, and all
-	// would be well.
+	// Reuse only a number without an accepted value. The second proposer would learn that value, and
+	// no harm could follow.
 	case s.number > s.accepted && (!a.shared || a.rng.IntN(5) == 0):
 		q.number, q.proposer, a.shared = s.number, "c2", true
 	case i > 0 && a.rng.IntN(2) == 0:
@@ -122,13 +122,13 @@ func (a *acceptorGame) request(i int) error {
 		return err
 	}
 	if _, open := a.asks[id]; open {
-		return a.silent("%s, the answer to %s with proposal %d for %s: the highest that it has "+
-			"promised is %s", answers[q.kind], q.kind, q.number, participant, s.highest())
+		return a.silent("%s in response to %s with proposal %d for %s (highest promise: "+
+			"%s)", answers[q.kind], q.kind, q.number, participant, s.highest())
 	}
 	return nil
 }
 
-// await judges what the program answers until it has answered a message, or for so long.
+// await checks the program's responses until it has answered request id, or wait has elapsed.
 func (a *acceptorGame) await(id int, wait time.Duration) error {
 	for deadline := time.Now().Add(wait); ; {
 		if _, open := a.asks[id]; !open && id != 0 {
@@ -152,8 +152,8 @@ func (a *acceptorGame) await(id int, wait time.Duration) error {
 	}
 }
 
-// blame returns the property that is broken if the acceptor contradicts what it has said:
-// Durability if it was killed since then.
+// blame returns the property that a contradiction violates: Durability if the acceptor was killed
+// in between, and otherwise Agreement.
 func (a *acceptorGame) blame(s *promised) checker.Property {
 	if s.kills < a.report.Kills {
 		return checker.Durability
@@ -161,23 +161,23 @@ func (a *acceptorGame) blame(s *promised) checker.Property {
 	return checker.Agreement
 }
 
-// judge compares an answer with what the program has said before.
+// check compares a response with the program's earlier ones.
 func (a *acceptorGame) judge(q *ask, h *heard) error {
 	s := a.state[q.participant]
 	does := map[string]string{"promise": "promises", "accepted": "accepts"}[h.Type]
 	switch {
 	case h.Type == "error" && s.number == 0:
-		return a.silent("%s, the answer to %s, and has heard an error", answers[q.kind], q.kind)
-	case does == "": // it has rejected
+		return a.silent("%s in response to %s, and received an error", answers[q.kind], q.kind)
+	case does == "": // a rejection
 		if q.number > s.number || q.kind == "accept" && q.number == s.number {
 			a.plays()
 			return a.contradicts(slices.Concat(s.promise, s.accept), checker.NonBlocking,
-				"it answers %s of proposal %d for %s with %q, and the highest that it has promised is %d",
+				"it answered %s of proposal %d for %s with %q, but its highest promise is %d",
 				q.kind, q.number, q.participant, h.Type, s.number)
 		}
 		return nil
 	case h.Type != answers[q.kind]:
-		return a.broken(checker.Contract, "it answers %s with %q", q.kind, h.Type)
+		return a.broken(checker.Contract, "it answered %s with %q", q.kind, h.Type)
 	}
 	a.plays()
 	switch {
@@ -185,7 +185,8 @@ func (a *acceptorGame) judge(q *ask, h *heard) error {
 		return a.contradicts(s.promise, a.blame(s), "it %s proposal %d of %s, having promised %d", does,
 			q.number, q.participant, s.number)
 	case h.Proposal != q.number:
-		return a.broken(checker.Contract, "its answer to proposal %d says %d", q.number, h.Proposal)
+		return a.broken(checker.Contract,
+			"its response to proposal %d has proposal_id %d", q.number, h.Proposal)
 	case q.number == s.number && q.proposer != s.proposer:
 		return a.contradicts(s.promise, a.blame(s), "it %s proposal %d of %s to %s, having promised "+
 			"it to %s: if others do so too, one proposer commits and the other aborts", does, q.number,
@@ -196,10 +197,11 @@ func (a *acceptorGame) judge(q *ask, h *heard) error {
 	return a.promised(q, h, s)
 }
 
-// accepted takes the answer to an accept.
+// accepted checks the response to an accept.
 func (a *acceptorGame) accepted(q *ask, h *heard, s *promised) error {
 	if h.Value != q.value {
-		return a.broken(checker.Contract, "it accepts %q in proposal %d, asked for %q", h.Value,
+		return a.broken(checker.Contract,
+			"it accepted %q in proposal %d, but the request had %q", h.Value,
 			q.number, q.value)
 	}
 	said := []string{q.text, h.text}
@@ -210,7 +212,7 @@ func (a *acceptorGame) accepted(q *ask, h *heard, s *promised) error {
 	return nil
 }
 
-// quoted is an accepted value in words.
+// quoted formats an accepted value.
 func quoted(value string) string {
 	if value == "" {
 		return "nothing"
@@ -226,28 +228,27 @@ func reported(h *heard) string {
 	return ""
 }
 
-// promised takes the answer to a prepare.
+// promised checks the response to a prepare.
 func (a *acceptorGame) promised(q *ask, h *heard, s *promised) error {
 	value := reported(h)
 	switch {
 	case value != s.value:
-		return a.contradicts(s.accept, a.blame(s), "its promise says that %s is accepted for %s, and "+
-			"it had accepted %s", quoted(value), q.participant, quoted(s.value))
+		return a.contradicts(s.accept, a.blame(s), "its promise reports %s as accepted for %s, but it "+
+			"had accepted %s", quoted(value), q.participant, quoted(s.value))
 	case value != "" && h.AcceptID == nil:
-		a.remark("its promises have no accepted_proposal_id: a proposer that hears of two values " +
+		a.remark("its promises have no accepted_proposal_id: a proposer that receives two values " +
 			"cannot tell which one to propose")
 	case value != "" && *h.AcceptID != s.accepted:
-		return a.contradicts(s.accept, a.blame(s), "its promise says that proposal %d is accepted for "+
-			"%s, and it was %d", *h.AcceptID, q.participant, s.accepted)
+		return a.contradicts(s.accept, a.blame(s), "its promise reports proposal %d as accepted for "+
+			"%s, but it had accepted %d", *h.AcceptID, q.participant, s.accepted)
 	}
 	s.number, s.proposer, s.kills = q.number, q.proposer, a.report.Kills
 	s.promise = []string{q.text, h.text}
 	return nil
 }
 
-// another sends an acceptor an unknown message, and asks for a promise in another transaction. An
-// acceptor that follows the course's text knows no transactions. That gives a remark, and is no
-// violation.
+// trySecondTransaction sends an unknown message, and then a prepare for a second transaction. An
+// acceptor that follows the course's text ignores txn_id, which earns a remark and not a violation.
 func (a *acceptorGame) another() error {
 	a.say("c1", a.self, "no_such_message", nil)
 	id, _ := a.say("c1", a.self, "prepare", map[string]any{
@@ -259,8 +260,8 @@ func (a *acceptorGame) another() error {
 			return err
 		}
 		if h == nil || h.answers(id) && (h.Type != "promise" || reported(h) != "") {
-			a.remark("it keeps one promise for a participant, not one for each txn_id: a second " +
-				"transaction gets the outcome of the first, or none")
+			a.remark("it keeps one promise per participant, not per txn_id: a second transaction gets the " +
+				"outcome of the first, or none")
 		}
 		if h == nil || h.answers(id) {
 			return nil

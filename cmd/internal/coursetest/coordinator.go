@@ -8,18 +8,18 @@ import (
 	"paxoscommit/checker"
 )
 
-// plan says what happens to a transaction. In each transaction one acceptor is silent, unless two
-// proposers are to have the same number.
+// plan is the fault scenario of one transaction. One acceptor is down in each, unless two proposers
+// are to share a number.
 type plan struct {
-	name    string // how the report names it if no transaction went so
-	refused bool   // the last participant votes no: it cannot pay
-	rivals  bool   // another proposer comes between prepare and accept
-	same    bool   // another proposer has prepared with the same number at one acceptor
-	leaves  bool   // the program is asked to stop after its first phase, until recover_proposer
+	name    string // listed in the report if the plan was never completed
+	refused bool   // the last participant votes no: insufficient funds
+	rivals  bool   // a competing proposer acts between prepare and accept
+	same    bool   // a competing proposer has prepared the same number at one acceptor
+	leaves  bool   // the program must pause after phase 1, until recover_proposer
 	kill    bool
 }
 
-// plans are the transactions of a game, in this order: the first ones matter most.
+// plans lists the transactions of a trial, most important first.
 var plans = []plan{
 	{name: "one of three acceptors down"},
 	{name: "another proposer, which aborts", rivals: true},
@@ -33,7 +33,7 @@ var plans = []plan{
 // opening is what each account of the course has at the start.
 const opening = 1000
 
-// playCoordinator is a client that begins transactions, one for each plan.
+// testCoordinator acts as a client that begins one transaction for each plan.
 func playCoordinator(g *game) error {
 	if err := g.init("paxos_coord"); err != nil {
 		return err
@@ -50,12 +50,12 @@ func playCoordinator(g *game) error {
 	return nil
 }
 
-// isLong tells whether a game may end before all plans were played. That is so if the time for new
-// games is over, and this one has lasted for minutes. It does not end earlier: on a busy machine
-// all programs are slow, and only the later plans tell right ones from wrong ones.
+// isLong reports whether a trial may skip its remaining plans: the test's time is over, and this
+// trial has run for minutes. It never stops earlier, because on a busy machine all programs are
+// slow, and only the later plans distinguish correct ones from incorrect ones.
 func (g *game) isLong() bool { return g.isOver() && time.Since(g.begun) > 3*time.Minute }
 
-// play is one transaction.
+// runPlan runs one transaction.
 func (o *others) play(i int, p plan) error {
 	amount := 10 * (i + 1)
 	if p.refused {
@@ -103,8 +103,8 @@ func (o *others) play(i int, p plan) error {
 	return nil
 }
 
-// interrupt makes the program leave its transaction: it is killed, or stops by itself. It tells
-// whether there was something to leave.
+// interrupt kills the program during its transaction, or lets it pause. It reports whether the
+// transaction was still undecided.
 func (o *others) interrupt(t *txn) (bool, error) {
 	lines := 1 + o.rng.IntN(20)
 	if t.leaves {
@@ -118,7 +118,7 @@ func (o *others) interrupt(t *txn) (bool, error) {
 		t.trouble = ", in which it was killed, also after recover_proposer"
 		o.killed = true
 		o.program.kill()
-		if err := o.listen(t, maxQueue, o.must()); err != nil { // what it had written before
+		if err := o.listen(t, maxQueue, o.must()); err != nil { // its output before the kill
 			return false, err
 		}
 		o.asked = nil
@@ -142,7 +142,7 @@ func (o *others) up() []string {
 	return slices.DeleteFunc(slices.Clone(acceptors), func(a string) bool { return a == o.down })
 }
 
-// finish listens until a transaction is over.
+// finish waits for a transaction to complete.
 func (o *others) finish(t *txn) error {
 	if err := o.listen(t, maxQueue, 0); err != nil {
 		return err
@@ -154,17 +154,17 @@ func (o *others) finish(t *txn) error {
 		}
 		return nil
 	case t.answered == "" && t.kill:
-		return nil // it was killed before it had heard of it
+		return nil // it was killed before it read the request
 	case t.answered == "":
 		return o.silent("an answer to paxos_commit_begin")
 	case t.kill && !o.outside:
-		o.remark("after a kill it does not say what became of a transaction that it had begun")
+		o.remark("after a kill it does not report the outcome of a transaction that it had begun")
 		return nil
 	}
 	return o.silent("%s%s", o.missing(t), t.trouble)
 }
 
-// waits returns a participant that keeps its locks, because only others have heard the outcome.
+// waits returns a prepared participant that has not received the outcome, although others have.
 func (o *others) waits(t *txn) string {
 	for _, p := range participants {
 		if o.outside && len(t.said) > 0 && t.votes[p] == "can_commit_yes" && !t.told[p] {
@@ -174,12 +174,12 @@ func (o *others) waits(t *txn) string {
 	return ""
 }
 
-// missing says what the program has to say next.
+// missing describes the next message that the program must send.
 func (o *others) missing(t *txn) string {
 	const outcome = `do_commit or do_abort to the participants, or an "outcome" of "committed" or ` +
 		`"aborted" to the client`
 	if !o.outside {
-		return fmt.Sprintf("what becomes of %s: can_commit to the participants, %s", t.id, outcome)
+		return fmt.Sprintf("the progress of %s: can_commit to the participants, %s", t.id, outcome)
 	}
 	for _, p := range participants {
 		if t.votes[p] == "" {
@@ -196,15 +196,15 @@ func (o *others) missing(t *txn) string {
 		"participant: %s", t.id, outcome)
 }
 
-// listen hears what becomes of a transaction, and answers for the others. It ends when all
-// participants have been told, when the program has written so many lines, or when it has been
-// silent for the time wait. If wait is 0, that is as long as the program may be silent.
+// listen processes the program's output, and responds for its peers. It returns when the program
+// has written the given number of lines, or has been silent for wait. If wait is 0, the timeout
+// depends on the transaction's progress; see readTimeout.
 func (o *others) listen(t *txn, lines int, wait time.Duration) error {
 	greeting := 0
 	if len(o.txns) == 1 {
 		greeting = o.greetAgain()
 	}
-	// This also ends if the program talks for ever.
+	// The deadline also stops a program that never stops writing.
 	for end := time.Now().Add(20 * o.must()); lines > 0 && time.Now().Before(end); {
 		q, when := o.next()
 		h, err := o.hear(o.patience(t, q, when, wait, greeting))
@@ -230,15 +230,15 @@ func (o *others) listen(t *txn, lines int, wait time.Duration) error {
 	return nil
 }
 
-// patience is how long to wait for the next line of the program.
+// readTimeout returns how long to wait for the program's next line.
 func (o *others) patience(
 	t *txn, q *question, when urgency, wait time.Duration, greeting int,
 ) time.Duration {
 	switch {
 	case o.killed:
-		return o.must() // it ends at once
+		return o.must() // its output closes at once
 	case q != nil && !o.outside:
-		return o.grace() // perhaps it answers for the others itself
+		return o.grace() // it may simulate its peers itself
 	case q != nil && when == now:
 		return 0
 	case q != nil:
@@ -254,20 +254,20 @@ func (o *others) patience(
 	return o.must()
 }
 
-// line takes a line of the program.
+// line handles a line of the program.
 func (o *others) line(h *heard) error {
 	for _, t := range o.txns {
 		if !h.answers(t.begin) || h.Type == "error" && t != o.txns[0] {
 			continue
 		}
 		if h.Type == "error" {
-			return o.silent("paxos_commit_begin_ok, and has heard an error")
+			return o.silent("paxos_commit_begin_ok, and received an error")
 		}
 		o.plays()
 		for _, other := range o.txns {
 			if other != t && h.TxnID != "" && other.id == h.TxnID {
 				return o.contradicts([]string{other.answered}, checker.Contract,
-					"it calls two transactions %s: keep on the disk how many there were", h.TxnID)
+					"it used the ID %s for two transactions: keep the transaction counter on disk", h.TxnID)
 			}
 		}
 		t.answered, t.id = h.text, h.TxnID
@@ -278,7 +278,7 @@ func (o *others) line(h *heard) error {
 	return o.take(h)
 }
 
-// outcome takes a line that may say what became of a transaction.
+// outcome handles a line that may announce an outcome.
 func (o *others) outcome(h *heard) error {
 	committed := false
 	switch {
@@ -291,15 +291,15 @@ func (o *others) outcome(h *heard) error {
 	o.plays()
 	t := o.txn(h)
 	if other := t.said[!committed]; other != nil {
-		return o.contradicts(other, checker.Consistency, "%s to %s says %s, of a transaction with "+
-			"another outcome", h.src, h.dest, h.Type)
+		return o.contradicts(other, checker.Consistency,
+			"%s sent %s %s, but the transaction has the opposite outcome", h.src, h.dest, h.Type)
 	}
 	t.said[committed] = []string{h.text}
 	if slices.Contains(participants, h.dest) {
 		t.told[h.dest] = true
 	}
 	if committed && t.refused && !o.outside {
-		return o.broken(checker.Validity, "a transfer of 999999 is committed, and each account has %d",
+		return o.broken(checker.Validity, "it committed a transfer of 999999, but each account has %d",
 			opening)
 	}
 	if o.outside {
@@ -308,7 +308,7 @@ func (o *others) outcome(h *heard) error {
 	return nil
 }
 
-// follows checks that an outcome follows from what the program has heard.
+// follows checks that an outcome is justified by the responses that the program has received.
 func (o *others) follows(t *txn, h *heard, committed bool) error {
 	if !committed && (t.no || len(t.votes) == 0) {
 		return nil // no proposer can commit it
@@ -318,14 +318,14 @@ func (o *others) follows(t *txn, h *heard, committed bool) error {
 		case !committed && known == "abort":
 			return nil
 		case committed && known != "commit":
-			return o.broken(checker.Validity, "it says %s to %s, and has not heard of a majority of "+
-				"acceptors that has accepted \"commit\" for %s", h.Type, h.dest, p)
+			return o.broken(checker.Validity, "it sent %s to %s before it knew that a majority had "+
+				"accepted \"commit\" for %s", h.Type, h.dest, p)
 		}
 	}
 	if committed {
 		return nil
 	}
-	return o.broken(checker.Consistency, "it says %s to %s, and no participant has voted no, and it "+
-		"has not heard of a majority of acceptors that has accepted \"abort\" for one: another proposer "+
-		"may commit", h.Type, h.dest)
+	return o.broken(checker.Consistency, "it sent %s to %s, but no participant voted no, and it "+
+		"does not know that a majority has accepted \"abort\" for one: another proposer may "+
+		"commit", h.Type, h.dest)
 }

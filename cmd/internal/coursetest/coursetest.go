@@ -15,23 +15,23 @@ import (
 	"paxoscommit/checker"
 )
 
-// Config says which program to test, and how long.
+// Config specifies which program to test, and for how long.
 type Config struct {
-	Command  []string // each process runs in a folder of its own, where it may keep what it likes
-	Roles    []string // to judge it in, from RoleNames; empty: each that it plays
-	Restarts bool     // kill it with SIGKILL and start it again in the same folder
+	Command  []string // each process runs in its own directory, where it may keep files
+	Roles    []string // the roles to test, from RoleNames; empty: all that it implements
+	Restarts bool     // kill it with SIGKILL, and restart it in the same directory
 	Seed     uint64
-	// For is how long to begin new games. A transaction that has begun may end, however long it takes.
+	// For is how long to keep starting new trials. A transaction in progress may always complete.
 	For      time.Duration
 	Dir      string
 	Stderr   io.Writer
-	patience time.Duration // how long a fast program may be silent when it has to say something
-	start    time.Duration // how long it may take to start, and to answer init
+	patience time.Duration // response timeout for a fast program
+	start    time.Duration // timeout for starting and answering init
 }
 
-// Report says how the tests went.
+// Report is the result of a test.
 type Report struct {
-	Games     int // as an acceptor
+	Games     int // trials as an acceptor
 	Requests  int // in these
 	Kills     int
 	Votes     int // as a participant
@@ -42,16 +42,16 @@ type Report struct {
 	Verdict   checker.Verdict
 	Violation *checker.Violation
 	Reason    string   // why the verdict is unknown
-	Roles     []string // those that it plays
-	Absent    []string // those that it does not play, each with what it did not answer
-	Samples   []string // the samples of the course that it fails, each with the difference
-	Remarks   []string // what is not wrong, and may surprise
-	Untested  []string // what the test could not see
-	Earlier   []string // the lines that the end of Talk contradicts
-	Talk      []string // the lines of the game that broke something, or was not answered
+	Roles     []string // the roles that it implements
+	Absent    []string // the roles that it lacks, each with the missing response
+	Samples   []string // the course's samples that it fails, each with the difference
+	Remarks   []string // surprising behavior that is not a violation
+	Untested  []string // what the test could not cover
+	Earlier   []string // earlier lines that the end of Talk contradicts
+	Talk      []string // the transcript of the trial that failed or timed out
 }
 
-// roles are what a program can play.
+// roles lists the roles that a program can implement.
 var roles = []struct {
 	name string
 	play func(*game) error
@@ -59,7 +59,7 @@ var roles = []struct {
 	{"acceptor", playAcceptor}, {"participant", playParticipant}, {"coordinator", playCoordinator},
 }
 
-// RoleNames returns the roles in which a program can be judged.
+// RoleNames returns the roles that a program can be tested in.
 func RoleNames() (names []string) {
 	for _, role := range roles {
 		names = append(names, role.name)
@@ -67,18 +67,17 @@ func RoleNames() (names []string) {
 	return names
 }
 
-// Errors that end a game.
+// Errors that end a trial.
 var (
-	errBroken  = errors.New("coursetest: the program broke a property")
-	errSilent  = errors.New("coursetest: the program is silent")
-	errAbsent  = errors.New("coursetest: the program does not play this role")
-	errStopped = errors.New("coursetest: interrupted before the answer")
+	errBroken  = errors.New("coursetest: the program violated a property")
+	errSilent  = errors.New("coursetest: the program does not respond")
+	errAbsent  = errors.New("coursetest: the program does not implement this role")
+	errStopped = errors.New("coursetest: interrupted")
 )
 
-// Run gives a program the course's samples, and tests it in each role that it plays. The verdict is
-// unknown if the program plays no role, is silent where it has to say something, never commits, or
-// fails a sample. It is also unknown if the context is done. The error says that the program could
-// not be run.
+// Run gives a program the course's samples, and tests each role that it implements. The verdict is
+// Unknown if the program implements no role, omits a required response, never commits or fails a
+// sample, or if ctx is done. An error means that the program could not be run.
 func Run(ctx context.Context, c Config) (*Report, error) {
 	t := &test{
 		ctx: ctx, config: c, begin: time.Now(), planned: map[string]bool{}, report: &Report{},
@@ -96,18 +95,18 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	case errors.Is(err, errBroken):
 		r.Verdict = checker.Violated
 	case errors.Is(err, errStopped):
-		r.Reason = "interrupted before the answer"
-	case errors.Is(err, errSilent): // and Reason says what it has not said
+		r.Reason = "interrupted before a verdict"
+	case errors.Is(err, errSilent): // Reason names the missing response
 	case err != nil:
 		return r, err
 	case len(r.Roles) == 0:
-		r.Reason = "it answers init, and plays no role"
+		r.Reason = "it answers init, but implements no role"
 	case slices.Contains(r.Roles, "coordinator") && r.Committed == 0:
-		r.Reason = fmt.Sprintf("it has committed none of %d transactions, also where every participant "+
-			"votes yes", r.Txns)
+		r.Reason = fmt.Sprintf(
+			"it has committed none of %d transactions, even when every participant voted yes", r.Txns)
 	case len(r.Samples) > 0:
-		r.Reason = "as " + strings.Join(r.Roles, ", ") + " nothing wrong was seen, but it fails " +
-			"samples of the course"
+		r.Reason = "no violation " +
+			"as " + strings.Join(r.Roles, ", ") + ", but it fails samples of the course"
 	default:
 		r.Verdict = checker.Holds
 	}
@@ -121,9 +120,9 @@ type test struct {
 	config  Config
 	begin   time.Time
 	report  *Report
-	planned map[string]bool // by plan of a transaction: it has come to its end as planned
-	inside  bool            // the program plays participants and acceptors itself
-	outside bool            // the test has played them
+	planned map[string]bool // the plans that were completed as intended
+	inside  bool            // the program simulates participants and acceptors itself
+	outside bool            // the test has acted as them
 }
 
 func (t *test) run() error {
@@ -156,23 +155,23 @@ func (t *test) run() error {
 	return nil
 }
 
-// isOver tells whether no more games are to begin.
+// isOver reports whether the time for new trials has elapsed.
 func (t *test) isOver() bool { return time.Since(t.begin) > t.config.For }
 
-// untested says what the test could not see.
+// untested lists what the test could not cover.
 func (t *test) untested() (list []string) {
 	if t.report.Verdict != checker.Holds {
 		return nil
 	}
 	if !t.config.Restarts {
-		list = append(list, "what it keeps when it is killed")
+		list = append(list, "durability across a kill")
 	}
 	if !slices.Contains(t.report.Roles, "coordinator") {
 		return list
 	}
 	if t.inside {
-		return append(list, "whether its coordinator waits for a majority, and respects what others "+
-			"have proposed: it plays the acceptors itself")
+		return append(list, "whether its coordinator waits for a majority, and respects other "+
+			"proposals: it simulates the acceptors itself")
 	}
 	var missing []string
 	for _, p := range plans {
@@ -186,7 +185,7 @@ func (t *test) untested() (list []string) {
 	return list
 }
 
-// run plays one game in a new folder.
+// run runs one trial in a new directory.
 func (g *game) run(play func(*game) error) error {
 	if err := os.MkdirAll(g.dir, 0o777); err != nil {
 		return fmt.Errorf("coursetest: %w", err)

@@ -19,7 +19,7 @@ var (
 	acceptors    = []string{"a1", "a2", "a3"}
 )
 
-// game is a program under test in one role, from its start to its end.
+// trial is one run of the program under test in one role.
 type game struct {
 	*test
 	rng     *rand.Rand
@@ -32,13 +32,13 @@ type game struct {
 	spoke   bool // it has written a line
 	talk    []string
 	msgID   int
-	sent    map[int]sent  // questions without an answer, by msg_id
-	owed    int           // lines that it was sent since its last one
-	recent  time.Duration // how long the last answer took
+	sent    map[int]sent  // pending requests, by msg_id
+	owed    int           // lines sent to it since its last output
+	recent  time.Duration // the latency of the last response
 	slowest time.Duration
 }
 
-// sent is a question to the program.
+// sent is a request to the program.
 type sent struct {
 	kind string
 	at   time.Time
@@ -50,29 +50,29 @@ func (g *game) start() (err error) {
 	return err
 }
 
-// restart starts the program again, killed or not, in the same folder.
+// restart kills the program if it still runs, and starts it in the same directory.
 func (g *game) restart() error {
 	g.program.stop()
 	g.report.Kills++
-	g.talk = append(g.talk, "# SIGKILL, and started again in the same folder")
+	g.talk = append(g.talk, "# SIGKILL, and restarted in the same directory")
 	if err := g.start(); err != nil {
 		return err
 	}
 	return g.init(g.self)
 }
 
-// must is how long the program may be silent when it has to say something.
+// timeout returns how long to wait for a required response.
 func (g *game) must() time.Duration {
 	return g.config.patience + 3*time.Duration(g.owed)*g.slowest
 }
 
-// moment is how long the test waits for a line that should not come. A program that is about as
-// fast as it was last has written the line by then.
+// settleTime returns how long to wait for a line that should not come. A program with its recent
+// latency has written the line by then.
 func (g *game) moment() time.Duration {
 	return min(max(20*time.Millisecond, 4*g.recent), 3*time.Second)
 }
 
-// broken reports a violation.
+// violation reports a violation.
 func (g *game) broken(p checker.Property, format string, args ...any) error {
 	g.report.Violation = &checker.Violation{
 		Property: p, Detail: fmt.Sprintf(format, args...), Step: len(g.talk),
@@ -80,40 +80,40 @@ func (g *game) broken(p checker.Property, format string, args ...any) error {
 	return errBroken
 }
 
-// contradicts reports a violation of what the program has said or heard before, in lines.
+// contradicts reports a violation, with the earlier lines that it contradicts.
 func (g *game) contradicts(lines []string, p checker.Property, format string, args ...any) error {
 	g.report.Earlier = lines
 	return g.broken(p, format, args...)
 }
 
-// silent reports that the program has not said what it must. If it has never spoken in this role,
-// it does not play it.
+// silent reports a missing response. If the program has never responded in this role, it is
+// considered not to implement the role.
 func (g *game) silent(format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
 	if len(g.config.Roles) > 0 || slices.Contains(g.report.Roles, g.role) {
-		g.report.Reason = fmt.Sprintf("as %s it is silent. The test has waited %v for %s", g.role,
+		g.report.Reason = fmt.Sprintf("no response as %s: the test waited %v for %s", g.role,
 			g.must().Round(time.Second), text)
 		return errSilent
 	}
-	g.report.Absent = append(g.report.Absent, g.role+": the test has waited for "+text)
+	g.report.Absent = append(g.report.Absent, g.role+": the test waited for "+text)
 	return errAbsent
 }
 
-// plays notes that the program plays the role of this game.
+// markImplemented records that the program implements this trial's role.
 func (g *game) plays() {
 	if !slices.Contains(g.report.Roles, g.role) {
 		g.report.Roles = append(g.report.Roles, g.role)
 	}
 }
 
-// remark notes what is not wrong, once.
+// remark adds a remark to the report, once.
 func (g *game) remark(text string) {
 	if !slices.Contains(g.report.Remarks, text) {
 		g.report.Remarks = append(g.report.Remarks, text)
 	}
 }
 
-// say sends a message, whose fields come after its type and msg_id, and returns its line.
+// send sends a message with the given type and fields, and returns its msg_id and its line.
 func (g *game) say(src, dest, kind string, fields map[string]any) (id int, text string) {
 	g.msgID++
 	body := map[string]any{"type": kind, "msg_id": g.msgID}
@@ -122,7 +122,7 @@ func (g *game) say(src, dest, kind string, fields map[string]any) (id int, text 
 	}
 	line, err := wire.Encode(src, dest, body, false)
 	if err != nil {
-		panic(err) // texts and numbers are JSON
+		panic(err) // strings and numbers always encode
 	}
 	text = "> " + string(line)
 	g.sent[g.msgID] = sent{kind, time.Now()}
@@ -132,9 +132,9 @@ func (g *game) say(src, dest, kind string, fields map[string]any) (id int, text 
 	return g.msgID, text
 }
 
-// heard is a line of the program: what may be in its body.
+// message is a line of the program's output, with all known body fields.
 type heard struct {
-	text        string // the line, as the talk has it
+	text        string // the line as it appears in the transcript
 	src, dest   string
 	Type        string          `json:"type"`
 	MsgID       *int            `json:"msg_id"`
@@ -148,15 +148,15 @@ type heard struct {
 	AcceptID    *int            `json:"accepted_proposal_id"`
 }
 
-// answers tells whether a line answers a message.
+// answers reports whether h is the response to request id.
 func (h *heard) answers(id int) bool { return h.InReplyTo != nil && *h.InReplyTo == id }
 
-// hear returns the next message of the program, nil if none has come in time or none will.
+// receive returns the program's next message, or nil on a timeout or after a kill.
 func (g *game) hear(wait time.Duration) (*heard, error) {
 	select {
 	case text, ok := <-g.program.lines:
 		return g.take(text, ok)
-	default: // without this a line that is there may lose against a wait of no time
+	default: // a buffered line must win over a zero timeout
 	}
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
@@ -170,7 +170,7 @@ func (g *game) hear(wait time.Duration) (*heard, error) {
 	}
 }
 
-// take takes a line of the program, or its end.
+// take parses a line of the program, or handles its exit.
 func (g *game) take(text []byte, ok bool) (*heard, error) {
 	switch {
 	case !ok && g.killed:
@@ -188,15 +188,15 @@ func (g *game) take(text []byte, ok bool) (*heard, error) {
 		err = json.Unmarshal(l.Body, h)
 	}
 	if err != nil {
-		return nil, g.broken(checker.Contract, "it wrote %.80q: %v; what is no message "+
-			"belongs on standard error", text, err)
+		return nil, g.broken(checker.Contract,
+			"it wrote %.80q: %v; write anything but messages to standard error", text, err)
 	}
-	if !strings.HasPrefix(h.dest, "c") { // between those that it plays itself, with numbers of its own
+	if !strings.HasPrefix(h.dest, "c") { // between its simulated peers, which have their own IDs
 		h.InReplyTo = nil
 	}
 	if h.InReplyTo != nil {
 		if q, asked := g.sent[*h.InReplyTo]; asked {
-			if q.kind != "init" { // an answer to init also takes the time to start
+			if q.kind != "init" { // its latency includes the startup time
 				g.recent = time.Since(q.at)
 				g.slowest = max(g.slowest, g.recent)
 			}
@@ -206,7 +206,7 @@ func (g *game) take(text []byte, ok bool) (*heard, error) {
 	return h, nil
 }
 
-// ended reports that the program has ended by itself.
+// exited reports that the program has exited on its own.
 func (g *game) ended() error {
 	how := "exit status 0"
 	if g.program.ended != nil {
@@ -217,10 +217,10 @@ func (g *game) ended() error {
 		g.talk = append(g.talk, "! "+strings.ReplaceAll(string(said), "\n", "\n  ! "))
 	}
 	if !g.spoke { // perhaps the command is wrong
-		g.report.Reason = "the program did not answer init, it ended: " + how
+		g.report.Reason = "the program exited before it answered init: " + how
 		return errSilent
 	}
-	return g.broken(checker.Contract, "the program ended by itself: %s", how)
+	return g.broken(checker.Contract, "the program exited unexpectedly: %s", how)
 }
 
 // init tells the program its name, the participants and the acceptors.
@@ -232,13 +232,13 @@ func (g *game) init(name string) error {
 		case err != nil:
 			return err
 		case h == nil && g.spoke:
-			g.report.Reason = fmt.Sprintf(`no line of it answers init: that has "in_reply_to": %d`, id)
+			g.report.Reason = fmt.Sprintf(`no output line answers init: want "in_reply_to": %d`, id)
 			return errSilent
 		case h == nil:
 			g.report.Reason = fmt.Sprintf("the program did not answer init within %v", g.config.start)
 			return errSilent
 		case h.answers(id) && h.Type != "init_ok":
-			return g.broken(checker.Contract, "it answers init with %q", h.Type)
+			return g.broken(checker.Contract, "it answered init with %q", h.Type)
 		case h.answers(id):
 			g.self = name
 			return nil
@@ -252,8 +252,8 @@ func (g *game) greet(name string) (id int, text string) {
 	})
 }
 
-// greetAgain sends another init after the first question of a role. A program that answers it has
-// read the question, so one that does not play the role is soon known.
+// sendProbe sends a second init after a role's first request. A program that answers it has read
+// the request, so a missing role is detected without a long timeout.
 func (g *game) greetAgain() (id int) {
 	if len(g.config.Roles) == 0 && !slices.Contains(g.report.Roles, g.role) {
 		id, _ = g.greet(g.self)
@@ -261,5 +261,5 @@ func (g *game) greetAgain() (id int) {
 	return id
 }
 
-// grace is how long to wait for an answer once a later question has been answered.
+// grace returns how long to wait for a response once a later request has been answered.
 func (g *game) grace() time.Duration { return max(500*time.Millisecond, g.moment()) }

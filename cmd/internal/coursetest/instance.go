@@ -8,32 +8,32 @@ import (
 	"strings"
 )
 
-// majority is how many of the three acceptors are a majority.
+// majority is the quorum size for three acceptors.
 const majority = 2
 
-// instance is the consensus on the vote of one participant: what the acceptors believe, and what
-// the program has been told of that. The program may propose and conclude only what follows from
-// what it has been told.
+// instance is the Paxos instance for one participant's vote: the acceptors' state, and the
+// responses that the program has received. Its proposals and outcomes must follow from those
+// responses.
 type instance struct {
 	acceptors map[string]*belief
-	promises  map[int]map[string]answer // that the program has heard, by proposal and acceptor
-	accepted  map[int]map[string]answer // values that it has heard are accepted
+	promises  map[int]map[string]answer // received by the program, by proposal and acceptor
+	accepted  map[int]map[string]answer // acceptances that the program knows of
 	proposed  map[int]answer            // what it has proposed
-	newest    int                       // proposal that it has made
-	before    int                       // the newest when it was killed
+	newest    int                       // its latest proposal
+	before    int                       // its latest proposal before it was killed
 }
 
-// belief is what an acceptor has promised and accepted.
+// acceptorState is what an acceptor has promised and accepted.
 type belief struct {
 	number int
-	rival  bool // promised to another proposer than the program
-	bal    int  // the proposal in which it has accepted; 0: nothing
+	rival  bool // promised to a competing proposer
+	bal    int  // the accepted proposal, or 0
 	value  string
 }
 
-// answer is what an acceptor has told the program.
+// answer is an acceptor's response to the program.
 type answer struct {
-	bal   int // the proposal in which the value was accepted; 0: nothing is
+	bal   int // the proposal in which the value was accepted, or 0
 	value string
 	lines []string
 }
@@ -49,7 +49,7 @@ func newInstance() *instance {
 	return i
 }
 
-// hear notes the answer of an acceptor that the program has got.
+// recordAnswer records an acceptor's response that the program has received.
 func hear(where map[int]map[string]answer, proposal int, acceptor string, a answer) {
 	if where[proposal] == nil {
 		where[proposal] = map[string]answer{}
@@ -57,8 +57,8 @@ func hear(where map[int]map[string]answer, proposal int, acceptor string, a answ
 	where[proposal][acceptor] = a
 }
 
-// prepare is what an acceptor does with a prepare of the program. It returns the type of the answer
-// and its fields.
+// prepare executes the program's prepare at an acceptor, and returns the type and fields of the
+// response.
 func (i *instance) prepare(acceptor string, n int) (string, map[string]any, answer) {
 	b := i.acceptors[acceptor]
 	if n < b.number || n == b.number && b.rival {
@@ -72,7 +72,7 @@ func (i *instance) prepare(acceptor string, n int) (string, map[string]any, answ
 		answer{bal: b.bal, value: b.value}
 }
 
-// accept is what an acceptor does with an accept of the program.
+// accept executes the program's accept at an acceptor.
 func (i *instance) accept(acceptor string, n int, value string) (string, map[string]any) {
 	b := i.acceptors[acceptor]
 	if n < b.number || n == b.number && b.rival {
@@ -82,8 +82,8 @@ func (i *instance) accept(acceptor string, n int, value string) (string, map[str
 	return "accepted", map[string]any{"value": value}
 }
 
-// rival is another proposer that follows the rules. It reaches two acceptors, and aborts if they
-// have accepted nothing.
+// rival runs a correct competing proposer on a quorum. It proposes abort if nothing is accepted
+// there.
 func (i *instance) rival(quorum []string) {
 	next, found := 1, belief{value: "abort"}
 	for _, a := range quorum {
@@ -97,9 +97,9 @@ func (i *instance) rival(quorum []string) {
 	}
 }
 
-// allows tells whether a proposal may have a value, after the promises that the program has heard
-// for it. The program may choose any majority of these promises. If they report values, the one of
-// the highest proposal counts. If they report none, the vote counts, and abort is always right.
+// allows reports whether proposal n may have this value, given the promises that the program has
+// received. The program may use any quorum of them. If they report values, it must propose that of
+// the highest proposal. Otherwise it may propose the vote, or abort.
 func (i *instance) allows(n int, value, vote string) bool {
 	heard := slices.Collect(maps.Values(i.promises[n]))
 	for set := 1; set < 1<<len(heard); set++ {
@@ -120,7 +120,7 @@ func (i *instance) allows(n int, value, vote string) bool {
 	return false
 }
 
-// lines are those in which the program has heard the promises for a proposal.
+// lines returns the transcript lines of the promises for a proposal.
 func (i *instance) lines(n int) (list []string) {
 	for _, a := range acceptors {
 		list = append(list, i.promises[n][a].lines...)
@@ -141,7 +141,7 @@ func (i *instance) knows() string {
 	return ""
 }
 
-// next says what the program has to do next for a participant, in words; empty: nothing.
+// next describes the program's next step for a participant, or returns "" if there is none.
 func (i *instance) next(participant string) string {
 	names := func(all map[string]answer) string {
 		return strings.Join(slices.Sorted(maps.Keys(all)), " and ")

@@ -7,34 +7,34 @@ import (
 	"paxoscommit/checker"
 )
 
-// txn is a transaction that the program coordinates, and what has been said of it.
+// txn is a transaction that the program coordinates.
 type txn struct {
 	plan
 	begin     int    // msg_id of its paxos_commit_begin
 	answered  string // the line that answers it
-	id        string // its txn_id, once the program has said it
-	trouble   string // what happened to it, as the end of a sentence
+	id        string // its txn_id, once the program has sent it
+	trouble   string // its faults, as the end of a sentence
 	said      map[bool][]string
-	told      map[string]bool   // participants that have heard the outcome
-	votes     map[string]string // that the program has heard
+	told      map[string]bool   // participants that have received the outcome
+	votes     map[string]string // received by the program
 	no        bool              // one of these is no
 	instances map[string]*instance
 	rejected  map[string][]string // by participant: the last rejected proposal, and its answer
-	met       bool                // another proposer has come between
+	met       bool                // a competing proposer has acted
 }
 
-// question is what the program has asked a participant or an acceptor.
+// peerRequest is a request from the program to a participant or an acceptor.
 type question struct {
 	*heard
 	txn *txn
 }
 
-// others plays the participants and acceptors for a coordinator that does not play them itself.
+// peers acts as the participants and acceptors for a coordinator that does not simulate them.
 type others struct {
 	*game
 	txns  []*txn
 	asked []*question
-	down  string // the acceptor that is silent
+	down  string // the acceptor that does not respond
 }
 
 // txn returns the transaction that a message is about: the last one, if the message does not say.
@@ -49,7 +49,7 @@ func (o *others) txn(h *heard) *txn {
 	return last
 }
 
-// take takes a line that the program has written to one of the others, or in the name of one.
+// take handles a line that the program has written to a peer, or in a peer's name.
 func (o *others) take(h *heard) error {
 	all := slices.Concat(participants, acceptors)
 	switch {
@@ -68,8 +68,8 @@ func (o *others) take(h *heard) error {
 	return nil
 }
 
-// judge compares a prepare or an accept with what the program has heard. The instance is nil if
-// there is no such participant.
+// check validates a prepare or an accept against the responses that the program has received. i is
+// nil for an unknown participant.
 func (o *others) judge(t *txn, i *instance, h *heard) error {
 	n := h.Proposal
 	if i == nil || n < 1 || h.Type == "accept" && h.Value != "commit" && h.Value != "abort" {
@@ -79,8 +79,8 @@ func (o *others) judge(t *txn, i *instance, h *heard) error {
 	}
 	if h.Type == "prepare" {
 		if n <= i.before {
-			o.remark("after a kill its proposals are not higher than before: an answer to an old one " +
-				"could count for the new one")
+			o.remark("after a kill it reuses proposal numbers: a response to an old proposal could count " +
+				"for a new one")
 		}
 		i.newest = max(i.newest, n)
 		return nil
@@ -89,29 +89,29 @@ func (o *others) judge(t *txn, i *instance, h *heard) error {
 	switch {
 	case before.value != "" && before.value != h.Value:
 		return o.contradicts(before.lines, checker.Agreement,
-			"it proposes %q for %s in proposal %d, and has proposed %q in it", h.Value, h.Participant, n,
+			"it proposed %q for %s in proposal %d, after proposing %q in it", h.Value, h.Participant, n,
 			before.value)
 	case before.value != "":
 		return nil
 	case len(i.promises[n]) < majority:
-		return o.contradicts(i.lines(n), checker.Agreement, "it proposes %q for %s in proposal %d, and "+
-			"has heard %d of 3 promises for that one: no majority", h.Value, h.Participant, n,
+		return o.contradicts(i.lines(n), checker.Agreement, "it proposed %q for %s in proposal %d with "+
+			"only %d of 3 promises: no majority", h.Value, h.Participant, n,
 			len(i.promises[n]))
 	case !i.allows(n, h.Value, t.votes[h.Participant]):
 		if vote := t.votes[h.Participant]; vote != "can_commit_yes" && h.Value == "commit" {
-			return o.contradicts(i.lines(n), checker.Validity, "it proposes \"commit\" for %s, whose vote "+
-				"is %s", h.Participant, cmp.Or(vote, "not there yet"))
+			return o.contradicts(i.lines(n), checker.Validity,
+				"it proposed \"commit\" for %s, whose vote is %s", h.Participant, cmp.Or(vote, "missing"))
 		}
-		return o.contradicts(i.lines(n), checker.Agreement, "it proposes %q for %s, and the promises "+
-			"that it has heard report another value in the highest proposal", h.Value, h.Participant)
+		return o.contradicts(i.lines(n), checker.Agreement, "it proposed %q for %s, but the promises "+
+			"that it received report another value in the highest proposal", h.Value, h.Participant)
 	}
 	i.proposed[n] = answer{value: h.Value, lines: []string{h.text}}
 	return nil
 }
 
-// urgency says when a question is answered. now is at once. decisive is for an answer that
-// completes a majority: before it the program gets a moment, in which a wrong one acts too early.
-// last is for an answer without which the program must do nothing.
+// urgency specifies when a request is answered. now is at once. decisive is for a response that
+// completes a quorum: it is delayed briefly, so that an incorrect program acts too early. last is
+// for a response that the program must not proceed without.
 type urgency int
 
 const (
@@ -121,14 +121,14 @@ const (
 	never
 )
 
-// urgency returns when a question is answered.
+// urgency returns when a request is answered.
 func (o *others) urgency(q *question) urgency {
 	t := q.txn
 	i := t.instances[q.Participant]
 	switch {
 	case q.Type == "can_commit":
 		if len(t.votes) == len(participants)-1 && t.votes[q.dest] == "" {
-			return last // a program that takes silence for yes goes on without it
+			return last // exposes a program that treats a missing vote as yes
 		}
 		return now
 	case !slices.Contains(acceptors, q.dest) || i == nil:
@@ -137,7 +137,7 @@ func (o *others) urgency(q *question) urgency {
 		return never
 	case q.Type == "prepare" && t.same:
 		if b := i.acceptors[q.dest]; q.Proposal < i.newest || b.rival {
-			return now // late: the program has a newer proposal, which this answer does not count for
+			return now // stale: it must not count for the program's newer proposal
 		}
 		return last
 	case q.Type == "prepare" && len(i.promises[q.Proposal]) == majority-1,
@@ -147,7 +147,7 @@ func (o *others) urgency(q *question) urgency {
 	return now
 }
 
-// next returns the question to answer next, and when; nil if there is none.
+// next returns the request to answer next and its urgency, or nil.
 func (o *others) next() (*question, urgency) {
 	var list []*question
 	first := never
@@ -165,7 +165,7 @@ func (o *others) next() (*question, urgency) {
 	return list[o.rng.IntN(len(list))], first
 }
 
-// answer answers a question.
+// answer responds to a request.
 func (o *others) answer(q *question) {
 	o.asked = slices.DeleteFunc(o.asked, func(other *question) bool { return other == q })
 	t, i := q.txn, q.txn.instances[q.Participant]
@@ -213,7 +213,7 @@ func (o *others) answer(q *question) {
 	o.note(q, kind, told)
 }
 
-// note notes what the program has been told.
+// note records a response that the program was sent.
 func (o *others) note(q *question, kind string, told answer) {
 	t, i := q.txn, q.txn.instances[q.Participant]
 	switch kind {

@@ -8,12 +8,11 @@ import (
 	"paxoscommit/checker"
 )
 
-// transfers is how many transactions a participant is asked about in one game.
+// transfers is the number of transactions in one participant trial.
 const transfers = 8
 
-// playParticipant is a coordinator that asks for votes and says outcomes, each once more than it
-// has to, and kills the program now and then. A participant may vote as it likes, and then keeps
-// to what it has said.
+// testParticipant acts as a coordinator that sends each vote request and each outcome twice, and
+// occasionally kills the program. A participant may vote either way, but must not change its vote.
 func playParticipant(g *game) error {
 	if err := g.init("p1"); err != nil {
 		return err
@@ -36,7 +35,7 @@ func playParticipant(g *game) error {
 	return nil
 }
 
-// answerTo waits for the answer to a message, nil if there is none.
+// answerTo waits for the response to a request, and returns nil on a timeout.
 func (g *game) answerTo(id int) (*heard, error) {
 	wait := g.must()
 	greeting := g.greetAgain()
@@ -51,7 +50,7 @@ func (g *game) answerTo(id int) (*heard, error) {
 	}
 }
 
-// twice asks something, perhaps kills the program, and asks again. Both answers must be the same,
+// twice sends a request, may restart the program, and sends it again. Both responses must be equal,
 // and one of wanted.
 func (g *game) twice(id, kind string, wanted []string) (first string, err error) {
 	var said []string
@@ -64,20 +63,20 @@ func (g *game) twice(id, kind string, wanted []string) (first string, err error)
 		case err != nil:
 			return "", err
 		case h == nil || h.Type == "error" && first == "":
-			return "", g.silent("%s, the answer to %s of %s", strings.Join(wanted, " or "), kind, id)
+			return "", g.silent("%s in response to %s of %s", strings.Join(wanted, " or "), kind, id)
 		case h.Type != wanted[0] && h.Type != wanted[len(wanted)-1]:
 			p := checker.Contract
 			if strings.HasPrefix(h.Type, "have_") {
 				p = checker.Consistency
 			}
-			return "", g.broken(p, "it answers %s of %s with %q, not with %s", kind, id, h.Type,
+			return "", g.broken(p, "it answered %s of %s with %q, want %s", kind, id, h.Type,
 				strings.Join(wanted, " or "))
 		case first != "" && h.Type != first:
 			p := checker.Agreement
 			if kills < g.report.Kills {
 				p = checker.Durability
 			}
-			return "", g.contradicts(said, p, "it says %s of %s, having said %s", h.Type, id, first)
+			return "", g.contradicts(said, p, "it answered %s for %s, after answering %s", h.Type, id, first)
 		case first != "":
 			return first, nil
 		}

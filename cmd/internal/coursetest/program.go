@@ -9,22 +9,22 @@ import (
 	"paxoscommit/internal/wire"
 )
 
-// tested is the program under test, which runs.
+// tested is the running program under test.
 type tested struct {
 	*subprocess.Program
 	input chan []byte
-	// lines are those that it writes, nil for one that is too long. The channel is closed when the
-	// process has ended.
+	// lines carries its output, with nil for a line that is too long. It is closed when the process
+	// has exited.
 	lines  chan []byte
 	gone   chan struct{} // closed before lines
-	ended  error         // how, once gone is closed
+	ended  error         // the exit status, once gone is closed
 	errors tail
 }
 
-// maxQueue is how many lines may wait for a program that does not read, or for the test.
+// maxQueue is the capacity of the input and output queues, in lines.
 const maxQueue = 1 << 12
 
-// start starts a command in a folder.
+// start starts a command in a directory.
 func start(command []string, dir string, stderr io.Writer) (*tested, error) {
 	p := &tested{
 		input: make(chan []byte, maxQueue), lines: make(chan []byte, maxQueue),
@@ -38,7 +38,7 @@ func start(command []string, dir string, stderr io.Writer) (*tested, error) {
 		defer p.Stdin.Close()
 		for line := range p.input {
 			if _, err := p.Stdin.Write(line); err != nil {
-				return // it is dying
+				return // it is exiting
 			}
 		}
 	}()
@@ -58,7 +58,7 @@ func start(command []string, dir string, stderr io.Writer) (*tested, error) {
 	return p, nil
 }
 
-// say gives the program a line. One that has not read thousands of lines gets no more.
+// send queues a line for the program, or drops it if the queue is full.
 func (p *tested) say(line []byte) {
 	select {
 	case p.input <- append(line, '\n'):
@@ -66,16 +66,16 @@ func (p *tested) say(line []byte) {
 	}
 }
 
-// kill ends the program and what it has started. What it had written can still be heard.
+// kill kills the program and its children. Its earlier output can still be read.
 func (p *tested) kill() {
 	select {
-	case <-p.gone: // its number may belong to another process by now
+	case <-p.gone: // its PID may have been reused
 	default:
 		p.Kill()
 	}
 }
 
-// stop kills the program, and returns when it has ended.
+// stop kills the program, and waits for it to exit.
 func (p *tested) stop() {
 	p.kill()
 	for range p.lines {
@@ -83,13 +83,13 @@ func (p *tested) stop() {
 	close(p.input)
 }
 
-// tail passes on what is written, and keeps the end of it.
+// tail is a Writer that also keeps the last bytes written.
 type tail struct {
 	io.Writer
 	text []byte
 }
 
-// Write takes more.
+// Write implements io.Writer.
 func (t *tail) Write(p []byte) (int, error) {
 	t.text = append(t.text, p...)
 	t.text = t.text[max(0, len(t.text)-500):]

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// sample is a sample case of the course: what comes in, all at once, and the line that must come
-// out first.
+// sample is a sample case of the course: its whole input, and the first line of the expected
+// output.
 type sample struct{ name, input, want string }
 
 const sampleInit = `{"src":"c0","dest":"paxos_coord","body":{"type":"init","msg_id":1,` +
@@ -56,7 +56,7 @@ func (t *test) samples() error {
 			return errStopped
 		}
 		if first == nil {
-			return nil // the first game says what is wrong
+			return nil // the first trial reports the problem
 		}
 		var got, want any
 		if err := json.Unmarshal([]byte(s.want), &want); err != nil {

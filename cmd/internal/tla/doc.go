@@ -1,20 +1,19 @@
-// Package tla turns runs of Paxos Commit into traces, one of each transaction. [specs.Proof.Check]
-// holds each event of a trace against the steps that z3 proves safe, and TLC against
-// BundledPaxosCommit.tla.
+// Package tla converts runs of Paxos Commit into traces for trace validation, one per transaction.
+// [specs.Proof.Check] checks each event against the steps that z3 proves safe, and TLC checks it
+// against BundledPaxosCommit.tla.
 //
-//	in a run                                         event
-//	record vote, outcome of a resource manager       vote, outcome
-//	record join, vote of the registrar               join, vote of resource manager 0
-//	record of an acceptor                            acceptor
-//	record forget of an acceptor                     forget
-//	phase 1a leaves                                  phase1a
-//	phase 2a of a ballot above 0 leaves              phase2a
-//	Commit or Abort leaves a resource manager or
-//	leader, and goes to any role but a database      decide
-//	Forget or Forgotten leaves any role              over
+//	in a run                                        event
+//	record vote, outcome of a resource manager      vote, outcome
+//	record join, vote of the registrar              join, vote of resource manager 0
+//	record of an acceptor                           acceptor
+//	record forget of an acceptor                    forget
+//	phase 1a is sent                                phase1a
+//	phase 2a of a ballot above 0 is sent            phase2a
+//	a resource manager or leader sends Commit or
+//	Abort to any role but a database                decide
+//	any role sends Forget or Forgotten              over
 //
-// A record counts when it is durable, because until then a crash undoes what the machine did. A
-// step of a run that shows none of these events changes nothing in the specification. A message
-// that is sent again is no new event. An acceptor forgets a transaction again when it is told of a
-// low-water mark above it, and that is no new event either.
+// A record counts once it is durable, because until then a crash undoes it. A step without any of
+// these events is a stuttering step of the specification. A retransmission is not a new event, and
+// neither is forgetting a transaction again under a higher low-water mark.
 package tla

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/specs"
 )
 
-// ErrProtocol is a protocol other than Paxos Commit, classic or Faster.
+// ErrProtocol is returned for a protocol other than Paxos Commit, classic or Faster.
 var ErrProtocol = errors.New("tla: only Paxos Commit has a specification")
 
 // Traces replays a schedule and returns the traces of its transactions, in their order. A
@@ -61,7 +61,7 @@ func (r *recorder) observe(s *harness.Step) {
 	}
 }
 
-// record takes a record that has become durable.
+// record handles a record that has become durable.
 func (r *recorder) record(rec *core.Record) {
 	e := specs.TraceEvent{ID: rec.Role.ID}
 	switch rec.Type {
@@ -86,7 +86,8 @@ func (r *recorder) record(rec *core.Record) {
 	r.add(rec.Tx, e)
 }
 
-// ballot returns a ballot as TLC can count it. Those of Layout.LateBallots begin at 1 there.
+// ballot returns a ballot number that is small enough for TLC. Those of Layout.LateBallots are
+// shifted to start at 1.
 func ballot(b core.Ballot) uint32 {
 	if b > core.LateBallot {
 		b -= core.LateBallot
@@ -112,7 +113,7 @@ func (r *recorder) upTo(last core.TxID, low uint32, e specs.TraceEvent) {
 	}
 }
 
-// message takes a message that has left its role.
+// message handles a message that has been sent.
 func (r *recorder) message(m *core.Message) {
 	e := specs.TraceEvent{Bal: ballot(m.Bal)}
 	switch {

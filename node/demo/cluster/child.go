@@ -10,16 +10,16 @@ import (
 	"paxoscommit/internal/wire"
 )
 
-// running is a process that runs.
+// running is a running process.
 type running struct {
 	stdin  io.WriteCloser
 	stdout io.Reader
-	end    func()       // at once
-	wait   func() error // waits for its end, once stdout has been read, and returns how it ended
+	end    func()       // kills it
+	wait   func() error // waits for its exit, after stdout has been read
 }
 
-// launcher starts a command in a folder. If it is nil, launch does. Tests use another one: it runs
-// the node inside the test, where time can be simulated.
+// launcher starts a command in a directory. A nil launcher means launch. Tests substitute one that
+// runs the node in-process, in virtual time.
 type launcher func(command []string, dir string, stderr io.Writer) (*running, error)
 
 // launch starts a program.
@@ -31,17 +31,17 @@ func launch(command []string, dir string, stderr io.Writer) (*running, error) {
 	return &running{p.Stdin, p.Stdout, p.Kill, p.Wait}, nil
 }
 
-// child is a process, and the lines that wait for it.
+// child is a process with its input queue.
 type child struct {
 	*running
 	mu    sync.Mutex
 	queue []byte
 	wake  chan struct{}
-	gone  chan struct{} // closed when the process is
+	gone  chan struct{} // closed when the process has exited
 }
 
-// start starts a command. Another goroutine passes the lines that it writes to heard, and nil for a
-// line that is too long. After the last line it calls ended with how the command ended.
+// start starts a command. A goroutine passes its output lines to heard, with nil for a line that is
+// too long, and finally its exit status to ended.
 func (l launcher) start(
 	command []string, dir string, stderr io.Writer, heard func(lines [][]byte), ended func(error),
 ) (*child, error) {
@@ -75,7 +75,7 @@ func (l launcher) start(
 	return c, nil
 }
 
-// feed writes the queued lines to the process. All that have gathered go in one write.
+// feed writes the queued lines to the process, in batches.
 func (c *child) feed() {
 	defer c.stdin.Close()
 	var lines []byte
@@ -89,12 +89,12 @@ func (c *child) feed() {
 		lines, c.queue = c.queue, lines[:0]
 		c.mu.Unlock()
 		if _, err := c.stdin.Write(lines); err != nil {
-			return // it is dying
+			return // it is exiting
 		}
 	}
 }
 
-// say queues a line for the process.
+// send queues a line for the process.
 func (c *child) say(line []byte) {
 	c.mu.Lock()
 	c.queue = append(append(c.queue, line...), '\n')
@@ -105,10 +105,10 @@ func (c *child) say(line []byte) {
 	}
 }
 
-// kill ends the process at once, and the processes that it has started.
+// kill kills the process and its children.
 func (c *child) kill() {
 	select {
-	case <-c.gone: // its number may belong to another process by now
+	case <-c.gone: // its PID may have been reused
 	default:
 		c.end()
 	}

@@ -13,27 +13,27 @@ import (
 const MaxClients = 64
 
 const (
-	// asksAgain is how long a client waits before it asks again.
+	// retryAfter is how long a client waits before it retries.
 	asksAgain = 400 * time.Millisecond
-	// givesUp is how long it waits before it goes on; its transaction stays open.
+	// giveUpAfter is how long it waits before it moves on, leaving the outcome unknown.
 	givesUp = 8 * time.Second
 )
 
-// client asks for one transaction after the other. Clients beyond core.MaxClients share their
-// numbers with others.
+// client submits transactions one at a time. Clients beyond core.MaxClients share their IDs with
+// others.
 type client struct {
 	role    core.Role
-	next    int // the transactions still to be asked for are next, next+step, ...
+	next    int // the remaining transactions are next, next+step, ...
 	step    int
 	end     int
-	txn     int // the last one asked for
+	txn     int // the last one submitted
 	waiting bool
 	since   time.Time
 	asked   time.Time
 	asks    int
 }
 
-// exhausted tells whether clients have asked for all that they had to.
+// exhausted reports whether all clients have completed their transactions.
 func (r *round) exhausted() bool {
 	for _, c := range r.clients {
 		if c.waiting || c.next < c.end {
@@ -43,7 +43,7 @@ func (r *round) exhausted() bool {
 	return true
 }
 
-// drawTxns draws what clients will ask for.
+// drawTxns generates the clients' transactions.
 func (r *round) drawTxns() {
 	txns := each
 	if !r.config.Faults {
@@ -76,7 +76,7 @@ func (r *round) drawTxns() {
 	}
 }
 
-// drawWork draws a transfer, or a read of three accounts.
+// drawWork generates a transfer, or a read of three accounts.
 func (r *round) drawWork() bank.Work {
 	if r.rng.IntN(5) == 0 {
 		a := bank.Account(1 + r.rng.IntN(r.world.Accounts-2))
@@ -92,8 +92,8 @@ func (r *round) drawWork() bank.Work {
 // pairs is how many pairs of accounts each client has for itself, without faults.
 const pairs = 8
 
-// ownWork is the i-th transfer of a client that competes with no other client, and not with its own
-// last transfer. It goes through the pairs of its accounts, in one direction and then in the other.
+// ownWork returns a client's i-th transfer, which conflicts neither with other clients nor with its
+// own previous transfer. It cycles through the client's account pairs, alternating direction.
 func (r *round) ownWork(client, i int) bank.Work {
 	a := bank.Account(client*pairs+i%pairs) * 2
 	w := bank.Work{From: a + 1, To: a + 2, Amount: 1}
@@ -103,7 +103,7 @@ func (r *round) ownWork(client, i int) bank.Work {
 	return w
 }
 
-// advance makes a client begin its next transaction, ask again, or give up.
+// advance makes a client begin its next transaction, retry, or give up.
 func (r *round) advance(c *client) {
 	switch {
 	case !c.waiting && c.next < c.end && !r.healing:
@@ -123,8 +123,8 @@ func (r *round) advance(c *client) {
 	}
 }
 
-// ask asks the resource manager. From the second time on it also asks a coordinator, if the
-// protocol has any: another one each time.
+// ask sends the request to the resource manager. A retry also queries a coordinator, if the
+// protocol has any, and a different one each time.
 func (r *round) ask(c *client) {
 	t := &r.world.Txns[c.txn]
 	c.asked = time.Now()
@@ -150,7 +150,7 @@ func (r *round) post(e *work.Message) {
 	r.carry(m.From.String(), dest, work.Encode(m.From.String(), dest, e))
 }
 
-// answered takes what a client is told.
+// answered handles a response to a client.
 func (r *round) answered(m *core.Message) {
 	for _, c := range r.clients {
 		if c.role != m.To || !c.waiting || r.world.Txns[c.txn].ID != m.Tx {
@@ -169,7 +169,7 @@ func (r *round) answered(m *core.Message) {
 			r.report.Open++
 			r.judge(func() { r.monitor.Forgotten(txn, from) })
 		default:
-			text := "a message that no client takes: " + m.String()
+			text := "unexpected message to a client: " + m.String()
 			r.judge(func() { r.monitor.Broken(checker.Contract, text) })
 		}
 		r.advance(c)

@@ -14,15 +14,15 @@ import (
 	"paxoscommit/core"
 )
 
-// Config says what to run.
+// Config specifies a cluster run.
 type Config struct {
-	Command  []string // a node of this module; --data and its folder are appended
+	Command  []string // a node of this module; --data and its directory are appended
 	Protocol core.Protocol
 	Options  []string // of the protocol
 	Sizes    core.Sizes
 	Seed     uint64
 	For      time.Duration // no round begins after this time
-	Round    time.Duration // how long faults and new transactions go on in one
+	Round    time.Duration // how long faults and new transactions continue in one round
 	Clients  int
 	Kills    int           // how many, for RunCourse
 	Patience time.Duration // how long nodes may take to finish after the faults
@@ -33,28 +33,28 @@ type Config struct {
 	launch   launcher
 }
 
-// Report says what has happened so far.
+// Report holds the results so far.
 type Report struct {
 	Rounds     int
 	Begun      int // transactions
-	Committed  int // as clients were told
+	Committed  int // as reported to clients
 	Aborted    int
 	Open       int // never answered, or answered "forgotten"
 	Kills      int // of nodes
 	Partitions int
 	Lost       int // lines
 	Repeated   int
-	InDoubt    int           // after the round had healed
+	InDoubt    int           // after the faults of the round had stopped
 	Elapsed    time.Duration // of the rounds
 	Working    time.Duration // of these, the time in which transactions were begun
 	Verdict    checker.Verdict
 	Violation  *checker.Violation // of the last round
 	Reason     string             // why the verdict is unknown
-	Logs       string             // the folder with the logs of a round that broke something
+	Logs       string             // the directory with the logs of a failed round
 }
 
-// Run runs rounds until the time is over or a property breaks. If the context is done before, the
-// verdict is unknown. The error says that a system could not be run.
+// Run runs rounds until c.For has elapsed or a property is violated. If ctx is done first, the
+// verdict is Unknown. An error means that the cluster could not be run.
 func Run(ctx context.Context, c Config) (*Report, error) {
 	begin := time.Now()
 	total := &Report{}
@@ -79,7 +79,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 			total.Logs = dir
 			return total, nil
 		case total.Verdict != checker.Holds:
-			total.Reason = "a budget ran out before the answer"
+			total.Reason = "a checker exhausted its budget before a verdict"
 			return total, nil
 		}
 		if err := os.RemoveAll(dir); err != nil {
@@ -94,4 +94,4 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 // errStopped means that the context was done before the end.
 var errStopped = errors.New("cluster: " + interrupted)
 
-const interrupted = "interrupted before the answer"
+const interrupted = "interrupted before a verdict"

@@ -45,7 +45,7 @@ func config(t *testing.T, program string) Config {
 // runner is Run or RunCourse.
 type runner func(context.Context, Config) (*Report, error)
 
-// holds requires that some nodes were killed and no property was broken.
+// holds requires that some nodes were killed, and no property was violated.
 func holds(t *testing.T, c Config, run runner) {
 	t.Helper()
 	r, err := run(t.Context(), c)
@@ -79,8 +79,8 @@ func TestRealProcessesAreMeasured(t *testing.T) {
 	holdsWithoutFaults(t, config(t, build(t)))
 }
 
-// TestThreePhaseCommitIsMeasured, which sends values that the other protocols do not have. It may
-// split when a process is slow, so its time is simulated.
+// Three-phase commit sends values that the other protocols lack. A slow process can make it violate
+// atomicity, so the test uses virtual time.
 func TestThreePhaseCommitIsMeasured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer time.Sleep(disk) // a sync may be under way
@@ -108,8 +108,7 @@ func TestProgramThatIsNotThereIsAnError(t *testing.T) {
 	require.ErrorContains(t, err, "no such file")
 }
 
-// TestInterruptedIsUnknown: if the judge is interrupted, the verdict is unknown, whatever the nodes
-// do.
+// After an interrupt the verdict is unknown, whatever the nodes do.
 func TestInterruptedIsUnknown(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -13,15 +13,15 @@ import (
 	"paxoscommit/internal/wire"
 )
 
-// must is how long the node may take to answer what it has to answer: as long as in the course.
+// responseTimeout is how long the node may take for a required response, as in the course.
 const must = 10 * time.Second
 
 var (
-	errBroken = errors.New("cluster: the node broke a property")
+	errBroken = errors.New("cluster: the node violated a property")
 	errSilent = errors.New("cluster: the node did not answer init")
 )
 
-// courseNode is a node of the course, which is killed and started again in the same folder.
+// courseNode is a course node that is killed and restarted in the same directory.
 type courseNode struct {
 	ctx       context.Context // of the call of RunCourse
 	command   []string
@@ -30,8 +30,8 @@ type courseNode struct {
 	dir       string
 	rng       *rand.Rand
 	child     *child
-	lines     chan []byte // what it writes; closed when it has ended
-	ended     error       // how, once lines is closed
+	lines     chan []byte // its output; closed when it has exited
+	ended     error       // the exit status, once lines is closed
 	msgID     int
 	violation *checker.Violation
 }
@@ -57,7 +57,7 @@ func (n *courseNode) stop() {
 		return
 	}
 	n.child.kill()
-	for range n.lines { // until it has ended
+	for range n.lines { // until it has exited
 	}
 }
 
@@ -67,7 +67,7 @@ func (n *courseNode) broken(p checker.Property, format string, args ...any) erro
 	return errBroken
 }
 
-// say sends a message, whose fields come after its type and msg_id.
+// send sends a message with the given type and fields.
 func (n *courseNode) say(src, dest, kind string, fields map[string]any) (id int) {
 	n.msgID++
 	body := map[string]any{"type": kind, "msg_id": n.msgID}
@@ -76,13 +76,13 @@ func (n *courseNode) say(src, dest, kind string, fields map[string]any) (id int)
 	}
 	line, err := wire.Encode(src, dest, body, false)
 	if err != nil {
-		panic(err) // texts and numbers are JSON
+		panic(err) // strings and numbers always encode
 	}
 	n.child.say(line)
 	return n.msgID
 }
 
-// heard is a line of the node: what may be in its body.
+// message is a line of the node's output, with all known body fields.
 type heard struct {
 	dest      string
 	Type      string `json:"type"`
@@ -92,12 +92,12 @@ type heard struct {
 	Text      string `json:"text"` // of an error
 }
 
-// hear returns the next message of the node, nil if none has come in time.
+// receive returns the node's next message, or nil on a timeout.
 func (n *courseNode) hear(wait time.Duration) (*heard, error) {
 	select {
 	case text, ok := <-n.lines:
 		if !ok {
-			return nil, n.broken(checker.Contract, "the node ended by itself: %v", n.ended)
+			return nil, n.broken(checker.Contract, "the node exited unexpectedly: %v", n.ended)
 		}
 		h, err := parse(text)
 		if err != nil {
@@ -132,7 +132,7 @@ func (n *courseNode) init(name string, fields map[string]any) error {
 			return fmt.Errorf("%w within %v", errSilent, must)
 		case h.InReplyTo == nil || *h.InReplyTo != id:
 		case h.Type != "init_ok":
-			return n.broken(checker.Contract, "it answers init with %q", h.Type)
+			return n.broken(checker.Contract, "it answered init with %q", h.Type)
 		default:
 			return nil
 		}

@@ -17,11 +17,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// disk is how long a sync takes, in simulated time.
+// disk is the duration of a sync, in virtual time.
 const disk = 3 * time.Millisecond
 
-// inside returns a launcher that runs nodes in this process. A node that is killed loses what it
-// has not synced, as in a loss of power.
+// inside returns a launcher that runs nodes in this process. A killed node loses its unsynced
+// writes, as in a power failure.
 func inside(p core.Protocol) launcher {
 	return func(command []string, dir string, stderr io.Writer) (*running, error) {
 		in, stdin := io.Pipe()
@@ -50,8 +50,8 @@ func inside(p core.Protocol) launcher {
 	}
 }
 
-// holdsInside is holds with nodes in this process. Their time is simulated, so a slow machine makes
-// no difference.
+// holdsInside is holds with in-process nodes. They run in virtual time, so a slow machine makes no
+// difference.
 func holdsInside(t *testing.T, p core.Protocol, change func(c *Config), run runner) {
 	t.Helper()
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {

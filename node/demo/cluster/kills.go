@@ -20,8 +20,8 @@ import (
 // namedAccounts is how many accounts the clients of a node of the course use: k1, k2, ...
 const namedAccounts = 40
 
-// victim is a node of the course that is killed again and again. It also holds what the clients of
-// that node know, and what its databases hold.
+// victim is a course node that is killed repeatedly, with the state of its clients and a mirror of
+// its databases.
 type victim struct {
 	courseNode
 	config       *Config
@@ -32,30 +32,30 @@ type victim struct {
 	tails        []wal.Tail
 	fates        map[string]*fate // by txn_id
 	fresh        map[string]bool  // the fates that have changed since the last restart
-	asked        map[int]*fate    // in this life, by msg_id
+	asked        map[int]*fate    // in this incarnation, by msg_id
 	waiting      []*fate          // by client; nil if the client waits for nothing
 }
 
-// fate is what has become of a transaction.
+// fate is the observed state of a transaction.
 type fate struct {
 	client    int
 	work      bank.Work
-	told      core.Value // what a client was told
+	told      core.Value // the outcome reported to the client
 	committed core.Set   // the participants that have applied a commit
 }
 
-// RunCourse runs one node of the course, which plays every process, and kills it with SIGKILL
-// c.Kills times while clients move money. After each kill it starts the node again and sends it an
-// init and nothing else. Then no account may stay locked, no money may be missing, and every
-// outcome that a client was told must be applied. The error says that the node could not be run.
+// RunCourse runs one course node, which hosts every role, and kills it with SIGKILL c.Kills times
+// while clients transfer money. After each kill it restarts the node, and sends only an init. Then
+// no account may stay locked, no money may be missing, and every outcome reported to a client must
+// be applied. An error means that the node could not be run.
 func RunCourse(ctx context.Context, c Config) (*Report, error) {
 	v := &victim{
 		config: &c, begin: time.Now(), tails: make([]wal.Tail, c.Sizes.RMs), fates: map[string]*fate{},
 		fresh: map[string]bool{},
 		courseNode: courseNode{
 			ctx: ctx, rng: rand.New(rand.NewPCG(c.Seed, 0)), dir: c.Dir,
-			// The log of a database is compacted every ten kills or so, and not twice in one life, because
-			// it is read between two lives.
+			// A database's log is compacted about every ten kills. It must not be compacted twice in one
+			// incarnation, because it is read only between incarnations.
 			command: append(slices.Clone(c.Command), "--data", "state", "--log-size", "8192"),
 			stderr:  c.Stderr, launch: c.launch,
 		},
@@ -80,7 +80,7 @@ func RunCourse(ctx context.Context, c Config) (*Report, error) {
 	case err != nil:
 		return r, err
 	case r.Committed == 0:
-		r.Reason = "no client was told that its transaction is committed"
+		r.Reason = "no transaction was reported as committed"
 	default:
 		r.Verdict = checker.Holds
 	}
@@ -119,7 +119,7 @@ func (v *victim) run() error {
 		v.sum.Working += time.Since(began)
 		v.child.kill()
 		v.sum.Kills++
-		for text := range v.lines { // what it has written before; the last line may be cut short
+		for text := range v.lines { // its output before the kill; the last line may be truncated
 			if h, err := parse(text); err == nil {
 				if err := v.listen(h); err != nil {
 					return err
@@ -129,8 +129,8 @@ func (v *victim) run() error {
 	}
 }
 
-// load lets clients ask for transfers until a random moment. In the first life that is not before
-// each account has been named.
+// load submits transfers until a random moment. The first incarnation runs at least until every
+// account has been named.
 func (v *victim) load() error {
 	v.asked, v.waiting = map[int]*fate{}, make([]*fate, v.config.Clients)
 	for n := v.rng.IntN(8 * v.config.Clients); n > 0 || len(v.fates) < namedAccounts/2; n-- {
@@ -141,7 +141,7 @@ func (v *victim) load() error {
 		}
 		h, err := v.hear(must)
 		if err == nil && h == nil {
-			err = v.broken(checker.NonBlocking, "it says nothing for %v", must)
+			err = v.broken(checker.NonBlocking, "no response for %v", must)
 		}
 		if err == nil {
 			err = v.listen(h)
@@ -154,8 +154,8 @@ func (v *victim) load() error {
 	return nil
 }
 
-// ask begins a transfer. The first ones name the accounts in their order, so that account i is ki
-// in every life, whatever later lives name first.
+// ask begins a transfer. The first transfers name the accounts in order, so that account i is ki in
+// every incarnation.
 func (v *victim) ask(client int) {
 	from, to := v.rng.IntN(namedAccounts), v.rng.IntN(namedAccounts)
 	if v.sum.Begun < namedAccounts/2 {
@@ -180,23 +180,23 @@ func (v *victim) ask(client int) {
 
 func clientName(client int) string { return fmt.Sprintf("c%d", client+1) }
 
-// listen takes what a client is told.
+// listen handles a response to a client.
 func (v *victim) listen(h *heard) error {
 	switch h.Type {
 	case "error":
-		return v.broken(checker.Contract, "it answers a transfer with an error: %s", h.Text)
+		return v.broken(checker.Contract, "it answered a transfer with an error: %s", h.Text)
 	case "paxos_commit_begin_ok", "txn_begin_ok":
 		if h.InReplyTo == nil || v.asked[*h.InReplyTo] == nil || v.fates[h.TxnID] != nil {
-			return v.broken(checker.Contract, "it begins %q, which is not new", h.TxnID)
+			return v.broken(checker.Contract, "it began %q, which is not a new transaction", h.TxnID)
 		}
 		v.fates[h.TxnID] = v.asked[*h.InReplyTo]
 	case "txn_outcome", "txn_blocked":
 		f := v.fates[h.TxnID]
 		if f == nil {
-			return v.broken(checker.Contract, "it tells the outcome of %q, which it has not begun", h.TxnID)
+			return v.broken(checker.Contract, "it reported the outcome of %q, which it never began", h.TxnID)
 		}
 		if h.dest != clientName(f.client) {
-			return v.broken(checker.Contract, "it tells %s the outcome of %q, and %s has asked", h.dest,
+			return v.broken(checker.Contract, "it sent %s the outcome of %q, which %s requested", h.dest,
 				h.TxnID, clientName(f.client))
 		}
 		if v.waiting[f.client] == f {
@@ -220,7 +220,7 @@ func (v *victim) watch() error {
 	for i := range v.banks {
 		logs, err := filepath.Glob(filepath.Join(v.dir, "state", "*", fmt.Sprintf("rm%d", i+1)))
 		if err != nil || len(logs) == 0 {
-			continue // the first transaction makes them
+			continue // the first transaction creates them
 		}
 		if err := v.tails[i].Next(logs[0], func(text []byte) error {
 			e, err := bank.ParseEntry(text)
@@ -237,18 +237,18 @@ func (v *victim) watch() error {
 	return nil
 }
 
-// entry takes an entry of a database.
+// entry handles a log entry of a database.
 func (v *victim) entry(participant int, e *bank.Entry) error {
 	name := course.TxnName(e.Tx)
 	bank.Replay(v.banks[participant], e)
 	f := v.fates[name]
-	if f == nil { // the node was killed before it had said the name
+	if f == nil { // the node was killed before it reported the ID
 		f = &fate{work: e.Work}
 		v.fates[name] = f
 	}
 	switch {
 	case e.Type == bank.EntryHeld && e.Work != f.work:
-		return v.broken(checker.History, "%s prepares %v for %s, and a client asked for %v",
+		return v.broken(checker.History, "%s prepared %v for %s, but the client requested %v",
 			v.participants[participant], e.Work, name, f.work)
 	case e.Type == bank.EntryApplied && e.Val == core.Committed:
 		f.committed = f.committed.With(uint8(participant + 1))
@@ -257,7 +257,7 @@ func (v *victim) entry(participant int, e *bank.Entry) error {
 	return nil
 }
 
-// awaitOutcomes waits until nothing is in doubt, and judges what the databases hold then.
+// awaitOutcomes waits until nothing is in doubt, and then checks the balances.
 func (v *victim) awaitOutcomes() error {
 	for deadline := time.Now().Add(v.config.Patience); ; {
 		if err := v.watch(); err != nil {
@@ -281,13 +281,13 @@ func (v *victim) awaitOutcomes() error {
 		sum += v.banks[a%len(v.banks)].Balance(bank.Account(a + 1))
 	}
 	if sum != namedAccounts*course.Opening {
-		return v.broken(checker.History, "all accounts together hold %d, and held %d", sum,
+		return v.broken(checker.History, "the total balance is %d, want %d", sum,
 			namedAccounts*course.Opening)
 	}
 	return nil
 }
 
-// undecided says what still has to happen, and which property is broken if it does not.
+// undecided describes what is still pending, and the property that is violated if it stays so.
 func (v *victim) undecided() (checker.Property, string) {
 	for i, b := range v.banks {
 		if tx := lastHeld(b); tx != (core.TxID{}) {
@@ -300,7 +300,7 @@ func (v *victim) undecided() (checker.Property, string) {
 		case f.committed == all && f.told != core.Aborted, f.committed == 0 && f.told != core.Committed:
 		default:
 			return checker.Durability, fmt.Sprintf(
-				"participants %q have committed %s, of which a client was told %q", f.committed, name, f.told)
+				"participants %q have committed %s, whose client was told %q", f.committed, name, f.told)
 		}
 	}
 	return checker.NoProperty, ""

@@ -20,8 +20,7 @@ func TestCourseNodeHoldsThroughKills(t *testing.T) {
 	holds(t, c, RunCourse)
 }
 
-// TestCourseJudgeSeesWhatIsWrong plants a mistake in the node each time, and the judge must find
-// it.
+// Each case builds the node with a mutant, which RunCourse must detect.
 func TestCourseJudgeSeesWhatIsWrong(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds three programs with planted bugs")

@@ -7,7 +7,7 @@ import (
 	"paxoscommit/internal/wire/work"
 )
 
-// carry decides what becomes of a line.
+// carry delivers a line, and may drop, duplicate or delay it.
 func (r *round) carry(src, dest string, text []byte) {
 	// The answers to the first inits are not lost: a round begins when all have come.
 	faulty := r.config.Faults && !r.healing && !r.began.IsZero()
@@ -38,7 +38,7 @@ func (r *round) carry(src, dest string, text []byte) {
 	}
 }
 
-// arrive gives a line to its receiver, if that is there and on the same side.
+// arrive delivers a line if its receiver is up and not partitioned from the sender.
 func (r *round) arrive(src, dest string, text []byte) {
 	to, from := r.find(dest), r.find(src)
 	if to == nil {
@@ -52,7 +52,7 @@ func (r *round) arrive(src, dest string, text []byte) {
 	to.child.say(text)
 }
 
-// answer takes a line for a client. It ignores a wrong one, because the monitor reports that.
+// answer handles a line for a client. It ignores a malformed one, which the monitor reports.
 func (r *round) answer(text []byte) {
 	l, h, err := wire.Parse(text)
 	if h.Type == "init_ok" {

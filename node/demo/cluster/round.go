@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	accounts = 24 // so few that clients compete; without faults each has accounts of its own
+	accounts = 24 // few enough for contention; without faults each client has its own
 	opening  = 100
-	// each is how many transactions one client has for a round.
+	// each is the number of transactions per client and round.
 	each = 100
-	// measured is how many all clients have together, without faults.
+	// measured is the total number of transactions in a round without faults.
 	measured = 4000
-	// tick is how often a round decides whether to hurt a node.
+	// tick is how often a round decides whether to inject a fault.
 	tick = 50 * time.Millisecond
 )
 
@@ -46,10 +46,9 @@ type node struct {
 	banks     map[uint8]*bank.Bank // as its log has them
 }
 
-// round is one system from its start to its verdict. Everything happens in one goroutine, and other
-// goroutines pass events to it. The monitor hears of the events in their order, but later. Without
-// faults it hears of them only after the clients have ended, so that its work does not lower the
-// rate that is measured.
+// round is one cluster from its start to its verdict. One goroutine owns all state, and others send
+// it events. The monitor sees the events in order, but later. Without faults it runs only after the
+// clients have finished, so that it does not lower the measured throughput.
 type round struct {
 	config   *Config
 	rng      *rand.Rand
@@ -147,14 +146,15 @@ func (r *round) run(ctx context.Context, progress func()) (checker.Verdict, erro
 			return r.finish()
 		case time.Since(begin) > r.config.Round+r.config.Patience:
 			r.report.InDoubt++
-			r.monitor.Broken(checker.NonBlocking, fmt.Sprintf("%v after the last fault: %s",
+			r.monitor.Broken(checker.NonBlocking, fmt.Sprintf(
+				"liveness violation %v after faults stopped: %s",
 				r.config.Patience, r.undecided()))
 			return checker.Violated, nil
 		}
 	}
 }
 
-// judge queues a call of the monitor, to be made with the number of this step.
+// enqueueCheck queues a call of the monitor, tagged with the current step.
 func (r *round) judge(f func()) {
 	step := r.step
 	r.unjudged = append(r.unjudged, func() {
@@ -163,7 +163,7 @@ func (r *round) judge(f func()) {
 	})
 }
 
-// catchUp tells the monitor all that has happened.
+// catchUp runs the queued calls of the monitor.
 func (r *round) catchUp() {
 	for _, f := range r.unjudged {
 		if r.monitor.Violation() == nil {
@@ -173,11 +173,11 @@ func (r *round) catchUp() {
 	r.unjudged = nil
 }
 
-// tick hurts a node now and then, and ends the faults when it is time.
+// tick injects random faults, and stops them when the round's time is over.
 func (r *round) tick() {
 	if r.healing && r.step == r.heardAt {
-		// No node has written a line since the last tick. Without this, what a node logs last is never
-		// read if it says nothing after it, and its database seems to hold locks for ever.
+		// No node has written a line since the last tick, so read the logs. Otherwise a record that no
+		// message follows is never seen, and its database seems to hold locks forever.
 		for _, m := range r.nodes {
 			go r.follow(m, func() {})
 		}
@@ -223,11 +223,11 @@ func (r *round) tick() {
 	}
 }
 
-// start starts a node and tells it its name and its system.
+// start starts a node, and sends it its init.
 func (r *round) start(m *node) error {
 	command := append(slices.Clone(r.config.Command), "--data", m.dir)
 	if r.config.Faults {
-		command = append(command, "--log-size", "1000") // so that it is compacted again and again
+		command = append(command, "--log-size", "1000") // so that it is compacted often
 	}
 	var self *child
 	c, err := r.config.launch.start(command, "", r.config.Stderr,
@@ -268,7 +268,7 @@ func (r *round) initLine(m *node) ([]byte, error) {
 	}}, false)
 }
 
-// kill ends a node with SIGKILL; what it has written before still arrives.
+// kill kills a node with SIGKILL. Its earlier output still arrives.
 func (r *round) kill(m *node) {
 	if m.up {
 		m.up, m.killed = false, true
@@ -276,14 +276,14 @@ func (r *round) kill(m *node) {
 	}
 }
 
-// ended takes the end of a process, after all that it wrote.
+// exited handles the exit of a process, after all its output.
 func (r *round) ended(m *node, c *child, err error) {
 	if m.child != c || r.stopping {
 		return
 	}
 	if !m.killed {
 		r.judge(func() {
-			r.monitor.Broken(checker.Contract, fmt.Sprintf("%s ended by itself: %v", m.name, err))
+			r.monitor.Broken(checker.Contract, fmt.Sprintf("%s exited unexpectedly: %v", m.name, err))
 		})
 		return
 	}
@@ -292,7 +292,7 @@ func (r *round) ended(m *node, c *child, err error) {
 	r.judge(func() { r.monitor.Crashed(m.id, false) })
 }
 
-// heard takes lines that a node wrote.
+// handleOutput handles lines that a node wrote.
 func (r *round) heard(m *node, lines [][]byte) {
 	for _, text := range lines {
 		r.judge(func() { r.line(m, text) })
@@ -303,7 +303,7 @@ func (r *round) heard(m *node, lines [][]byte) {
 	}
 }
 
-// line tells the monitor what a node wrote.
+// line passes a node's output line to the monitor.
 func (r *round) line(m *node, text []byte) {
 	l, h, err := wire.Parse(text)
 	var e work.Message
@@ -312,7 +312,7 @@ func (r *round) line(m *node, text []byte) {
 		err = wire.ErrTooLong
 	case err != nil || h.Type == "init_ok":
 	case !wire.IsCore(h.Type):
-		err = errors.New("no message of package core")
+		err = errors.New("not a message of package core")
 	default:
 		e, err = work.Parse(l.Body)
 	}
@@ -324,7 +324,7 @@ func (r *round) line(m *node, text []byte) {
 	}
 }
 
-// stop ends every node.
+// stop kills every node.
 func (r *round) stop() {
 	r.stopping = true
 	for _, m := range r.nodes {
@@ -363,7 +363,7 @@ func (r *round) undecided() string {
 	}
 	for _, c := range r.clients {
 		if c.waiting {
-			return fmt.Sprintf("%v has no answer about %v", c.role, r.world.Txns[c.txn].ID)
+			return fmt.Sprintf("%v has no response for %v", c.role, r.world.Txns[c.txn].ID)
 		}
 	}
 	return ""

@@ -15,9 +15,9 @@ import (
 // budget is how many steps of a model each checker may take for the history of a round.
 const budget = 20_000_000
 
-// follow reads the new entries of a node's log. It queues one event, which judges them and then
-// calls then. The log is read when a line arrives and not when it is judged, because by then the
-// node may have compacted its log.
+// follow reads the new entries of a node's log. It queues one event, which checks them and then
+// calls then. The log is read when a line arrives, not when it is checked, because the node may
+// compact it in between.
 func (r *round) follow(m *node, then func()) {
 	m.following.Lock()
 	defer m.following.Unlock()
@@ -32,7 +32,7 @@ func (r *round) follow(m *node, then func()) {
 	}
 }
 
-// watch tells the monitor what is new in a node's log.
+// watch passes a node's new log entries to the monitor.
 func (r *round) watch(m *node, entries [][]byte, err error) {
 	for i := 0; i < len(entries) && err == nil; i++ {
 		var e bank.Entry
@@ -56,7 +56,7 @@ func (r *round) entry(m *node, e *bank.Entry) error {
 	}
 	i := r.index(e.Tx)
 	if i < 0 {
-		return fmt.Errorf("%w: of %v, which no client asked for", driver.ErrEntry, e.Tx)
+		return fmt.Errorf("%w: entry for %v, which no client submitted", driver.ErrEntry, e.Tx)
 	}
 	r.monitor.Logged(i, e, b)
 	return nil
@@ -72,7 +72,7 @@ func (r *round) index(tx core.TxID) int {
 	return i
 }
 
-// finish judges a round in which every process has decided.
+// finish runs the final checks of a round in which every process has decided.
 func (r *round) finish() (checker.Verdict, error) {
 	r.monitor.Finish()
 	if r.monitor.Violation() != nil {
@@ -87,7 +87,7 @@ func (r *round) finish() (checker.Verdict, error) {
 		},
 	})
 	if err != nil {
-		return checker.Unknown, fmt.Errorf("cluster: what clients saw: %w", err)
+		return checker.Unknown, fmt.Errorf("cluster: check the client history: %w", err)
 	}
 	return verdict, nil
 }

@@ -11,9 +11,9 @@ import (
 	"paxoscommit/node/internal/process"
 )
 
-// acceptor is a node that init names among the acceptors. Proposers in other programs run Paxos
-// with it, with an instance for each participant. For the machine inside, each instance is a
-// transaction with one resource manager, and all proposals come from one leader.
+// acceptor is a node that init lists among the acceptors. External proposers run Paxos with it,
+// with one instance per participant. For the state machine, each instance is a transaction with one
+// resource manager, and all proposals come from one leader.
 type acceptor struct {
 	session *Session
 	process *process.Process
@@ -22,21 +22,21 @@ type acceptor struct {
 	promised map[core.TxID]proposal
 }
 
-// proposal is a number and the proposer that was the first to use it here. The log does not have
-// the proposer: it is empty for what was promised in an earlier life.
+// proposal is a number, and the first proposer that used it here. The proposer is not logged, so it
+// is empty for promises from before a restart.
 type proposal struct {
 	number   core.Ballot
 	proposer string
 }
 
-// question says which question an answer belongs to.
+// requestKey matches a response to its request.
 type question struct {
 	tx  core.TxID
 	t   core.MsgType
 	bal core.Ballot
 }
 
-// asked is the message that has asked a question, and its instance.
+// pendingRequest is a request that awaits its response, with its instance.
 type asked struct {
 	line        wire.Line
 	head        wire.Head
@@ -88,7 +88,7 @@ type phase struct {
 	Value       string `json:"value"`
 }
 
-// handle takes a prepare or an accept.
+// handle handles a prepare or an accept.
 func (a *acceptor) handle(l *wire.Line, h *wire.Head) error {
 	var b phase
 	if err := wire.Fields(h.Type, l.Body, &b); err != nil {
@@ -114,8 +114,8 @@ func (a *acceptor) handle(l *wire.Line, h *wire.Head) error {
 			h.Type)
 	}
 	ask := asked{*l, *h, b.TxnID, b.Participant}
-	// Two proposers may not have the same number. If one acceptor promised it to both, each could have
-	// a majority, and then one would commit and the other abort.
+	// A number is promised to only one proposer. Otherwise two could each have a quorum for it, and
+	// one could commit while the other aborts.
 	switch last := a.promised[m.Tx]; {
 	case m.Bal > last.number,
 		m.Bal == last.number && last.proposer == "" && m.Type == core.MsgPhase2a:
@@ -129,8 +129,8 @@ func (a *acceptor) handle(l *wire.Line, h *wire.Head) error {
 	return nil
 }
 
-// instance returns the id of the transaction that stands for an instance. It is a hash, because the
-// messages of the course contain no number.
+// instance returns the transaction ID that represents an instance. It is a hash, because the
+// course's messages have no numeric ID.
 func instance(txn, participant string) core.TxID {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%q %q", txn, participant) // quoted, so that ("t", "p q") and ("t p", "q") differ
@@ -138,7 +138,7 @@ func instance(txn, participant string) core.TxID {
 	return core.TxID{Origin: uint16(sum >> 48), Epoch: uint16(sum >> 32), Seq: uint32(sum) | 1}
 }
 
-// answer passes on what the machine answers.
+// answer translates and sends the state machine's response.
 func (a *acceptor) answer(m core.Message) {
 	q := question{m.Tx, core.MsgPhase1a, m.MBal}
 	if m.Type == core.MsgPhase2b || m.Type == core.MsgRejected {

@@ -9,14 +9,14 @@ import (
 	"paxoscommit/internal/wire/work"
 )
 
-// Nodes that are apart play one part each and send each other the messages of package core. All of
-// them get an init with the same participants, acceptors and protocol. If init names no protocol,
-// that is Paxos Commit. The node that is neither participant nor acceptor is the coordinator.
+// With Config.Apart each node has one role, and the nodes exchange the messages of package core.
+// All get an init with the same participants, acceptors and protocol, which defaults to Paxos
+// Commit. The node that is neither a participant nor an acceptor is the coordinator.
 
-// together is the protocol that all nodes run.
+// sharedProtocol returns the protocol that all nodes run.
 func (s *Session) together() string { return cmp.Or(s.config.Protocol, paxosCommit) }
 
-// toElsewhere sends a message to the node that plays its receiver.
+// sendRemote sends a message to the node that hosts its receiver.
 func (s *Session) toElsewhere(p *play, e *work.Message) {
 	dest := p.name(e.Msg.To)
 	if dest == "" {
@@ -25,7 +25,7 @@ func (s *Session) toElsewhere(p *play, e *work.Message) {
 	s.config.Send(dest, e)
 }
 
-// fromElsewhere takes a message of another node.
+// receiveRemote handles a message from another node.
 func (s *Session) fromElsewhere(l *wire.Line) error {
 	e, err := work.Parse(l.Body)
 	if err != nil {

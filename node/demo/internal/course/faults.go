@@ -13,20 +13,20 @@ import (
 // faults are the failures that a request asks for.
 type faults struct {
 	crashAfter     core.MsgType
-	crashBefore    core.MsgType // MsgCommit: before it tells the outcome, whichever that is
+	crashBefore    core.MsgType // MsgCommit: before it sends either outcome
 	partitionAfter core.MsgType
 	partitioned    core.Set
 	wait           time.Duration // until another proposer takes over
 }
 
-// moment is when a coordinator crashes, or a partition begins.
+// faultPoint is a protocol step at which a coordinator crashes, or a partition begins.
 type moment struct {
 	name          string
 	after, before core.MsgType
 }
 
-// The moments that a request can name. A proposer that crashes after the promises has a majority of
-// them and proposes nothing. One that crashes after accepted has told no process the outcome.
+// The fault points that a request can name. A proposer that crashes after promise has a quorum of
+// promises, and proposes nothing. One that crashes after accepted has sent no outcome.
 var (
 	coordinatorMoments = []moment{
 		{"can_commit", core.MsgPrepare, core.NoMsg},
@@ -41,7 +41,7 @@ var (
 	}
 )
 
-// find returns the moment that a field names; none if it is empty.
+// find returns the fault point that a field names, or the zero value if the field is empty.
 func find(moments []moment, field, value string) (moment, error) {
 	if value == "" {
 		return moment{}, nil
@@ -76,22 +76,23 @@ func (r *request) faults(members []string) (faults, error) {
 	for _, name := range r.PartitionedParticipants {
 		i := slices.Index(members, name)
 		if i < 0 {
-			return f, wire.Errorf(wire.MalformedRequest, "%.40q is partitioned, and no participant", name)
+			return f, wire.Errorf(wire.MalformedRequest,
+				"partitioned_participants: %.40q is not a participant", name)
 		}
 		f.partitioned = f.partitioned.With(uint8(i + 1))
 	}
 	return f, nil
 }
 
-// The requests that make an acceptor fail, and bring it back.
+// The requests that fail and recover an acceptor.
 const (
 	crashAcceptor     = "crash_acceptor"
 	partitionAcceptor = "partition_acceptor"
 	recoverAcceptor   = "recover_acceptor"
 )
 
-// failAcceptor makes an acceptor fail in every system that it belongs to, also in those that begin
-// later, until a request brings it back.
+// failAcceptor fails an acceptor in every deployment that includes it, also future ones, until a
+// request recovers it.
 func (s *Session) failAcceptor(l *wire.Line, h *wire.Head, r *request) error {
 	if s.config.Apart {
 		return wire.Errorf(wire.NotSupported, "%s: with --apart, stop the node of the acceptor", h.Type)
@@ -102,7 +103,7 @@ func (s *Session) failAcceptor(l *wire.Line, h *wire.Head, r *request) error {
 	}
 	if !slices.Contains(known, r.Acceptor) {
 		slices.Sort(known)
-		return wire.Errorf(wire.MalformedRequest, "%s: no acceptor is called %.40q: want one of %.200s",
+		return wire.Errorf(wire.MalformedRequest, "%s: unknown acceptor %.40q: want one of %.200s",
 			h.Type, r.Acceptor, strings.Join(slices.Compact(known), ", "))
 	}
 	for _, p := range s.plays {
@@ -117,8 +118,7 @@ func (s *Session) failAcceptor(l *wire.Line, h *wire.Head, r *request) error {
 	return nil
 }
 
-// fail does what a request says to an acceptor, if there is one of that name. The error comes from
-// its log.
+// fail applies a fault request to the named acceptor, if it exists. Errors come from its log.
 func (p *play) fail(acceptor, request string) error {
 	for i, name := range p.acceptors {
 		r := core.Role{Kind: core.Acceptor, ID: uint8(i + 1)}
@@ -146,7 +146,7 @@ func (p *play) fail(acceptor, request string) error {
 	return nil
 }
 
-// strike makes the faults of a transaction happen. For example, "after prepare" is when the
+// injectFaults triggers the faults of a transaction. For example, "after prepare" is when the
 // coordinator has sent the last prepare.
 func (p *play) strike(t *txn, m *core.Message) {
 	all := t.members.Len()
@@ -168,9 +168,9 @@ func (p *play) strike(t *txn, m *core.Message) {
 	}
 }
 
-// crashCoordinator crashes the coordinator after this event. When the participants have waited for
-// long enough, the second proposer takes over, unless a request has started it before. Without this
-// a transaction would wait for one process, with all acceptors alive.
+// crashCoordinator crashes the coordinator after this event. After the participants' timeout the
+// second proposer takes over, unless a request has started it earlier. Otherwise a transaction
+// would block on one process, with all acceptors alive.
 func (p *play) crashCoordinator(t *txn) {
 	p.host.Do(func() {
 		proc := p.procs[p.coordinator()-1]
@@ -193,10 +193,9 @@ func (p *play) crashCoordinator(t *txn) {
 	})
 }
 
-// backToWork starts a coordinator that has crashed, for the next transaction. Without this one
-// crash would put the node out of service. The error comes from its log, or is a *wire.Error:
-// participants of 2pc and 3pc first have to hear of the new start, because the coordinator would
-// abort what they vote on before that.
+// restartCoordinator restarts a crashed coordinator for the next transaction, so that one crash
+// does not disable the node. An error comes from its log, or is a *wire.Error: in 2pc and 3pc the
+// participants must first learn of the new incarnation, or the coordinator would abort their votes.
 func (p *play) backToWork() error {
 	first := p.procs[p.coordinator()-1]
 	if first.Up() || !p.mine(p.layout.Coordinator(0)) {
@@ -206,10 +205,10 @@ func (p *play) backToWork() error {
 		return err
 	}
 	return wire.Errorf(wire.TemporarilyUnavailable,
-		"the coordinator has crashed, and starts again: ask again in a few seconds")
+		"the coordinator is restarting after a crash: retry in a few seconds")
 }
 
-// isLost tells whether a partition is between sender and receiver, or an acceptor is cut off.
+// isLost reports whether a partition separates the sender and the receiver.
 func (p *play) isLost(t *txn, m *core.Message) bool {
 	for _, r := range []core.Role{m.From, m.To} {
 		if r.Kind == core.Acceptor && p.cutOff.Has(r.ID) {

@@ -13,28 +13,28 @@ import (
 	"paxoscommit/node/internal/process"
 )
 
-// maxProcesses limits the processes that one node plays, each of which keeps two files open.
+// maxProcesses limits the processes that one node hosts, each of which keeps two files open.
 const maxProcesses = 400
 
-// Errors of a folder.
+// Errors of a data directory.
 var (
-	ErrLost     = errors.New("course: a log that this node has written is no longer there")
-	ErrTooOften = errors.New("course: the node has started so often that names would come again")
+	ErrLost     = errors.New("course: a log of this node is missing")
+	ErrTooOften = errors.New("course: too many restarts: transaction IDs would repeat")
 )
 
-// note is an entry of the folder's own log. It says one thing: the node has started, there is a new
-// system, a system has a new account, this node has been an acceptor, or which node coordinates
-// nodes that are apart.
+// note is an entry of the data directory's top-level log. It records one event: a start of the
+// node, a new system, a new account, that this node is an acceptor, or the coordinator's name with
+// Config.Apart.
 type note struct {
 	Life        int     `json:"life,omitempty"`
 	Play        *system `json:"play,omitempty"`
 	Account     string  `json:"account,omitempty"`
-	Of          int     `json:"of,omitempty"` // the system of Account, by its place in names.plays
+	Of          int     `json:"of,omitempty"` // the system of Account, as a position in names.deployments
 	Acceptor    bool    `json:"acceptor,omitempty"`
 	Coordinator string  `json:"coordinator,omitempty"`
 }
 
-// system is what a play is known by in the next life.
+// system is the durable description of a deployment.
 type system struct {
 	Protocol     string       `json:"protocol"`
 	Participants []string     `json:"participants"`
@@ -42,7 +42,7 @@ type system struct {
 	accounts     bank.Account // how many have names
 }
 
-// account says what a name stands for: an account of a system, by its place in names.plays.
+// account identifies an account by its system, as an index of names.deployments, and its number.
 type account struct {
 	play   int
 	number bank.Account
@@ -53,9 +53,9 @@ func (y *system) key() string {
 	return fmt.Sprintf("%s %q %q", y.Protocol, y.Participants, y.Acceptors)
 }
 
-// names is what the folder's own log keeps: what the numbers in the other logs mean, and which logs
-// there are. Suppose that a second life numbered accounts anew and heard of bob before alice: then
-// bob would get the money of alice.
+// names is the state in the top-level log: what the numbers in the other logs mean, and which logs
+// exist. It must be durable. If a restarted node renumbered accounts, and saw bob before alice, bob
+// would get alice's money.
 type names struct {
 	log         process.Log
 	life        int // from 1
@@ -66,7 +66,7 @@ type names struct {
 	isNew       bool // a note is not durable yet
 }
 
-// openNames reads the log and begins a new life.
+// openNames reads the log, and begins a new incarnation.
 func openNames(open func(each func(entry []byte) error) (process.Log, error)) (*names, error) {
 	n := &names{accounts: map[string]account{}}
 	var err error
@@ -77,7 +77,7 @@ func openNames(open func(each func(entry []byte) error) (process.Log, error)) (*
 		switch {
 		case json.Unmarshal(entry, &e) != nil, e.Account != "" && (e.Of < 1 || e.Of > len(n.plays)):
 			return fmt.Errorf("%w: %.80q", driver.ErrEntry, entry)
-		case known.Decode(&note{}) != nil: // without the unknown field the note would mean something else
+		case known.Decode(&note{}) != nil: // ignoring an unknown field would change the meaning
 			return fmt.Errorf("%w: %.80q", driver.ErrNewer, entry)
 		}
 		n.take(&e)
@@ -144,8 +144,8 @@ func (n *names) sync() error {
 // noAccount is the number of an account that no name gets. Transactions without operations read it.
 const noAccount = bank.MaxAccounts
 
-// account returns the number of an account in a system, a new one for a new name, which is durable
-// after sync. An account is in one system only: otherwise its money could be spent in each.
+// account returns the number of an account in a system. A new name gets a new number, which is
+// durable after sync. An account belongs to one system, or its money could be spent in each.
 func (n *names) account(play int, name string) (bank.Account, error) {
 	a, ok := n.accounts[name]
 	switch y := n.plays[a.play]; {
@@ -171,8 +171,8 @@ func (n *names) of(play int, a bank.Account) string {
 	return "a key"
 }
 
-// first returns the first transaction that a play begins in this life. No other play and no other
-// life has the same.
+// first returns a deployment's first transaction ID in this incarnation. It is unique across
+// deployments and incarnations.
 func (n *names) first(play int) core.TxID {
 	life := n.life - 1
 	return core.TxID{Origin: uint16(play + 1 + maxProcesses*(life>>16)), Epoch: uint16(life), Seq: 1}

@@ -7,23 +7,22 @@ import (
 	"paxoscommit/internal/wire"
 )
 
-// answers are what a client was told about the transaction that its request has begun.
+// answers holds the responses sent for a request that began a transaction.
 type answers struct {
 	told []func()
 }
 
-// tell tells a client something, and again each time it repeats its request. What tell holds stays
-// in memory, so it must not hold the transaction.
+// send sends a response, and keeps it for repeated requests. The closure stays in memory, so it
+// must not reference the transaction.
 func (a *answers) tell(tell func()) {
 	a.told = append(a.told, tell)
 	tell()
 }
 
-// handler takes a request.
+// handler handles a request.
 type handler func(l *wire.Line, h *wire.Head, r *request) error
 
-// once lets a request begin one transaction, however often it comes. A client that has heard no
-// answer asks again: without this its money would move twice.
+// once makes a request idempotent: it begins one transaction, however often a client retries it.
 func (s *Session) once(begin handler) handler {
 	return func(l *wire.Line, h *wire.Head, r *request) error {
 		key := sha256.Sum256(fmt.Appendf(nil, "%q %s", l.Src, l.Body))

@@ -24,28 +24,28 @@ const (
 // Opening is what every account holds at the start.
 const Opening = 1000
 
-// play is a system inside this node.
+// deployment is a set of processes that runs one protocol inside this node.
 type play struct {
 	playConfig
 	layout  *core.Layout
 	procs   []*toy.Process // by node
-	standby core.NodeID    // of the second proposer, which starts when it is told to; 0: none
+	standby core.NodeID    // the second proposer, which starts on demand; 0 if there is none
 	txns    map[core.TxID]*txn
-	wire    []func() // messages on their way, if link is not 0
-	cutOff  core.Set // acceptors
+	wire    []func() // messages in flight, if link is not 0
+	cutOff  core.Set // partitioned acceptors
 }
 
-// say takes a message between processes that are played here; nil if it is not to be written.
+// tracer receives the messages between hosted processes, for printing. It may be nil.
 type say func(t *txn, src, dest string, b body)
 
-// txn is what this life knows of a transaction that it has begun, until each participant has
+// txn is the state of a transaction that this incarnation began, until every participant has
 // applied the outcome.
 type txn struct {
 	id        core.TxID
 	members   core.Set
 	faults    faults
 	sent      map[core.MsgType]int // by the coordinator
-	votes     core.Votes           // those that the coordinator has heard
+	votes     core.Votes           // received by the coordinator
 	outcomes  core.Votes           // of participants; committed is Prepared here
 	outcome   core.Value           // the first that a process has learned
 	told      core.Set             // the participants that were sent the outcome
@@ -59,7 +59,7 @@ type txn struct {
 	partition bool
 }
 
-// playConfig says what a play consists of.
+// deploymentConfig configures a deployment.
 type playConfig struct {
 	next      core.TxID // transaction to begin
 	number    int       // among those of the node
@@ -76,10 +76,11 @@ type playConfig struct {
 	report    func(error)
 	account   func(a bank.Account) string    // its name; nil if no reasons are given
 	link      time.Duration                  // of every message
-	remote    func(p *play, m *work.Message) // nil if every role is played here
+	remote    func(p *play, m *work.Message) // nil if every role is hosted here
 }
 
-// newPlay returns a system whose processes are to be started. The error is a *wire.Error.
+// newDeployment returns a deployment whose processes are not started yet. The error is a
+// *wire.Error.
 func newPlay(c playConfig) (*play, error) {
 	least, most := c.protocol.Limits()
 	if len(c.acceptors) > max(most.Acceptors, 15) { // a protocol without acceptors needs none of them
@@ -103,9 +104,9 @@ func newPlay(c playConfig) (*play, error) {
 	return p, nil
 }
 
-// start starts every process that is played here. The second proposer then stops until it is told
-// to take over; Its log then shows that it has run, so a later life notices if that log was
-// deleted. The error comes from a log.
+// start starts every hosted process. The second proposer stops again until it has to take over. Its
+// log then shows that it has run, so a later incarnation notices if that log was deleted. Errors
+// come from a log.
 func (p *play) start() error {
 	for i, r := range p.layout.AppendRoles(nil) {
 		if !p.mine(r) {
@@ -123,7 +124,7 @@ func (p *play) start() error {
 	return nil
 }
 
-// mine tells whether a role is played here.
+// mine reports whether a role is hosted here.
 func (p *play) mine(r core.Role) bool { return p.remote == nil || p.name(r) == p.here }
 
 // name returns the name of the node that has a role.
@@ -138,8 +139,8 @@ func (p *play) name(r core.Role) string {
 	}
 }
 
-// TxnName is the name of a transaction. In the first life of the first system it is short, as in
-// the course.
+// TxnName returns the course's name for a transaction. It is short in the first incarnation of the
+// first system, as in the course's samples.
 func TxnName(tx core.TxID) string {
 	switch {
 	case tx.Origin > 1:
@@ -153,7 +154,7 @@ func TxnName(tx core.TxID) string {
 // coordinator returns the node that begins transactions.
 func (p *play) coordinator() core.NodeID { return p.layout.NodeOf(p.layout.Coordinator(0)) }
 
-// begin lets all participants take part in a transaction.
+// begin begins a transaction of all participants.
 func (p *play) begin(w bank.Work, f faults) *txn {
 	t := &txn{
 		id: p.next, members: core.FullSet(len(p.members)), faults: f, sent: map[core.MsgType]int{},
@@ -171,8 +172,8 @@ func (p *play) begin(w bank.Work, f faults) *txn {
 	return t
 }
 
-// recover starts the second proposer, so that it finishes what the first one has left. There must
-// be one. The error comes from its log.
+// recover starts the second proposer, which must exist, to recover the first one's transactions.
+// Errors come from its log.
 func (p *play) recover() error {
 	proc := p.procs[p.standby-1]
 	if !proc.Up() {
@@ -181,7 +182,7 @@ func (p *play) recover() error {
 		}
 	}
 	for _, tx := range slices.SortedFunc(maps.Keys(p.txns), core.TxID.Compare) {
-		if t := p.txns[tx]; t.done != t.members { // the first may not have told what it knew
+		if t := p.txns[tx]; t.done != t.members { // the first may not have sent the outcome
 			proc.Deliver(&work.Message{Msg: core.Message{
 				Type: core.MsgQuery, From: core.Role{Kind: core.Client, ID: 1},
 				To: core.Role{Kind: core.Leader, ID: 2}, Tx: tx, Members: t.members,
@@ -203,9 +204,9 @@ func (p *play) close() error {
 	return nil
 }
 
-// send is the network. It also carries messages about transactions of earlier lives, for which t is
-// nil. Without that, a participant that was in doubt when the node was killed would get no answer,
-// and would keep its accounts locked for ever.
+// send is the network. It also carries messages about transactions of earlier incarnations, for
+// which t is nil. Otherwise a participant that was in doubt when the node was killed would keep its
+// locks forever.
 func (p *play) send(e work.Message) {
 	m := &e.Msg
 	if p.layout.NodeOf(m.To) == 0 {
@@ -236,8 +237,8 @@ func (p *play) send(e work.Message) {
 	})
 }
 
-// watch writes a message in the course's words, and makes the faults of its transaction happen. It
-// tells whether the message leaves.
+// watch prints a message in the course's format, and injects its transaction's faults. It reports
+// whether the message is sent.
 func (p *play) watch(t *txn, m *core.Message) bool {
 	fromCoordinator := p.layout.NodeOf(m.From) == p.coordinator()
 	kind := m.Type
@@ -263,7 +264,7 @@ func (p *play) watch(t *txn, m *core.Message) bool {
 	return true
 }
 
-// deliver lets a message arrive, unless a partition is between sender and receiver.
+// deliver delivers a message, unless a partition separates the sender and the receiver.
 func (p *play) deliver(t *txn, e *work.Message) {
 	if p.isLost(t, &e.Msg) {
 		return
@@ -280,13 +281,13 @@ func (p *play) deliver(t *txn, e *work.Message) {
 	}
 	t.changed()
 	if t.done == t.members {
-		// Without this the node would remember each transaction for ever: 20 KB.
+		// Each transaction would otherwise leak 20 KB.
 		delete(p.txns, t.id)
 	}
 }
 
-// arrived keeps what a message says, if its receiver is up. A participant has applied the outcome
-// even if the coordinator is down, and does not hear of it.
+// arrived records a message, if its receiver is up. A MsgDone counts even if the coordinator is
+// down, because the participant has applied the outcome.
 func (t *txn) arrived(m *core.Message, up bool) {
 	switch {
 	case m.Type == core.MsgDone:
@@ -302,7 +303,7 @@ func (t *txn) arrived(m *core.Message, up bool) {
 	}
 }
 
-// learned takes an outcome that a process has learned.
+// learned records an outcome that a process has learned.
 func (p *play) learned(d core.Decision) {
 	t := p.txns[d.Tx]
 	if t == nil {
@@ -318,7 +319,7 @@ func (p *play) learned(d core.Decision) {
 	t.changed()
 }
 
-// ended takes the outcome that a participant has.
+// ended records a participant's outcome.
 func (t *txn) ended(rm uint8, v core.Value) {
 	if v == core.Committed {
 		v = core.Prepared

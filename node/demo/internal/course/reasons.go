@@ -9,14 +9,14 @@ import (
 	"paxoscommit/core/bank"
 )
 
-// votesNo tells whether a message is a participant's vote *aborted*.
+// votesNo reports whether a message is a participant's vote to abort.
 func votesNo(m *core.Message) bool {
 	return m.From.Kind == core.RM && (m.Type == core.MsgVote && m.Val == core.Aborted ||
 		m.Type == core.MsgRelay && m.Votes.Of(m.From.ID) == core.Aborted)
 }
 
-// reason returns why a participant votes no, at the moment when it does. Its database refuses for
-// two reasons: see bank.Bank.Prepare.
+// reason returns why a participant is voting no. There are two possible reasons; see
+// bank.Bank.Prepare.
 func (p *play) reason(t *txn, rm uint8) string {
 	here := func(a bank.Account) bool { return bank.Home(a, len(p.members)) == rm }
 	for _, id := range slices.SortedFunc(maps.Keys(p.txns), core.TxID.Compare) {
@@ -41,8 +41,8 @@ func (p *play) reason(t *txn, rm uint8) string {
 	return "a transaction before the last start has locked an account"
 }
 
-// reasons returns the participants that voted no on a transaction that is aborted, and why. If
-// there is none, it returns those whose votes have not come.
+// reasons returns the participants that voted no on an aborted transaction, and why. If there are
+// none, it returns those whose votes are missing.
 func (p *play) reasons(t *txn) (no map[string]string, silent []string) {
 	no = map[string]string{}
 	for s := t.members; s != 0; s &= s - 1 {

@@ -6,7 +6,7 @@ import (
 	"paxoscommit/core"
 )
 
-// body is a message between participants, coordinator and acceptors in the course's words.
+// body is a message between participants, coordinator and acceptors, in the course's format.
 type body struct {
 	Type string `json:"type"`
 	content
@@ -36,8 +36,7 @@ func (c *content) accept(value string, bal core.Ballot) {
 	}
 }
 
-// render returns a message in the words of the course, or nothing if the course has no such
-// message.
+// render returns a message in the course's format, or nothing if the course has no such message.
 func (p *play) render(t *txn, m *core.Message) []body {
 	b := body{content: content{TxnID: TxnName(m.Tx)}}
 	switch m.Type {

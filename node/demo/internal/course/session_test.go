@@ -34,7 +34,7 @@ func session(t *testing.T, own *process.MemoryLog) (*Session, error) {
 	})
 }
 
-// TestFinishedTransactionsAreForgotten, whether they commit or abort.
+// This holds for both commits and aborts.
 func TestFinishedTransactionsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := session(t, &process.MemoryLog{})
@@ -56,8 +56,7 @@ func TestFinishedTransactionsAreForgotten(t *testing.T) {
 	})
 }
 
-// TestNamesNeverComeAgain, although the names of transactions have only 16 bits for the number of
-// the life.
+// A transaction ID has only 16 bits for the incarnation number.
 func TestNamesNeverComeAgain(t *testing.T) {
 	seen := map[core.TxID]bool{}
 	for _, life := range []int{1, 2, 65_536, 65_537, 131_072, 163 << 16} {

@@ -1,4 +1,5 @@
-// Package toy puts a toy bank beside the machine of a process, for nodes that have no database.
+// Package toy combines a process's state machine with the in-memory bank, for nodes without a
+// database.
 package toy
 
 import (
@@ -14,8 +15,8 @@ type Process struct {
 	node bank.Node
 }
 
-// NewProcess returns a process to Start. Each account opens with the given balance. send takes the
-// place of Config.Send, and gets the work of the transaction with each message.
+// NewProcess returns a process that is ready to Start. Each account has the given initial balance.
+// send replaces Config.Send, and receives the transaction's work with each message.
 func NewProcess(
 	h *process.Host, c process.Config, opening int64, send func(m work.Message),
 ) *Process {
@@ -33,7 +34,7 @@ func NewProcess(
 	return p
 }
 
-// Deliver takes a message for a role of this process, and learns what its transaction does.
+// Deliver delivers a message to a role of this process, and registers its transaction's work.
 func (p *Process) Deliver(m *work.Message) {
 	if m.Work != (bank.Work{}) {
 		p.node.Know(m.Msg.Tx, m.Work)
@@ -41,5 +42,5 @@ func (p *Process) Deliver(m *work.Message) {
 	p.Process.Deliver(&m.Msg)
 }
 
-// Balance returns what is in an account of a resource manager of this process.
+// Balance returns an account's balance at a resource manager of this process.
 func (p *Process) Balance(rm uint8, a bank.Account) int64 { return p.node.Bank(rm).Balance(a) }
