@@ -12,7 +12,7 @@ import (
 
 // This also checks all properties: atomicity in every state, and a TCommit step or a stutter in
 // every step.
-func TestCountsAreThoseOfTLC(t *testing.T) {
+func TestCountsMatchTLC(t *testing.T) {
 	golden, err := ReadGolden()
 	require.NoError(t, err)
 	require.Len(t, golden.Counts, 7+8+18+13)

@@ -21,7 +21,7 @@ const (
 // Names lists the specifications.
 func Names() []string { return []string{SpecTCommit, SpecTwoPhase, SpecPaxosCommit, SpecBundled} }
 
-// HasBallots tells whether a specification has acceptors and ballots.
+// HasBallots reports whether a specification has acceptors and ballots.
 func HasBallots(spec string) bool { return spec == SpecPaxosCommit || spec == SpecBundled }
 
 // A Config is a specification and the sizes of its constants.

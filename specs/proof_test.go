@@ -87,7 +87,7 @@ func stepOf(a pcAction) (string, []int) {
 
 // proofProperties returns two properties of a Paxos Commit model: each state satisfies Inv, and
 // each step is a step of the proof.
-func judged[S comparable](
+func proofProperties[S comparable](
 	pc *paxosCommit, state func(S) bundledState,
 ) []mc.Property[S, pcAction] {
 	p := NewProof()
@@ -142,9 +142,9 @@ func TestEveryStepOfTheSpecificationIsProved(t *testing.T) {
 	for _, size := range worlds {
 		m, err := newBundled(size[0], size[1], size[2])
 		require.NoError(t, err)
-		holds(t, m, judged(m.pc, func(s bundledState) bundledState { return s }))
+		holds(t, m, proofProperties(m.pc, func(s bundledState) bundledState { return s }))
 		alone := func(s pcState) bundledState { return bundledState{PC: s} }
-		holds(t, m.pc, judged(m.pc, alone))
+		holds(t, m.pc, proofProperties(m.pc, alone))
 	}
 }
 

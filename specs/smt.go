@@ -188,7 +188,7 @@ func (f *formulas) compile(name string) func(args ...int) bool {
 	}
 }
 
-// all tells whether a formula holds for every resource manager.
+// all reports whether a formula holds for every resource manager.
 func (f *formulas) all(v uint64) bool { return ^v<<f.spare == 0 }
 
 func (f *formulas) term(e sexp, scope map[string]term) term {
@@ -386,7 +386,7 @@ func (f *formulas) quantifier(all bool, vars []sexp, body sexp, scope map[string
 	}}
 }
 
-// quantifiesRM tells whether an expression, or a definition that it uses, has a quantifier over
+// quantifiesRM reports whether an expression, or a definition that it uses, has a quantifier over
 // resource managers.
 func (f *formulas) quantifiesRM(e sexp) bool {
 	if e.list == nil {

@@ -210,7 +210,7 @@ func (p *Proof) begin(t *Trace) (*reader, error) {
 	return r, nil
 }
 
-// explains makes t the state after an event, and tells whether that is a step of the proof.
+// explains makes t the state after an event, and reports whether that is a step of the proof.
 func (r *reader) explains(e *TraceEvent) bool {
 	r.copyState()
 	step, args := r.read(e)

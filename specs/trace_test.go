@@ -49,8 +49,8 @@ func TestDivergenceIsNamed(t *testing.T) {
 	}{
 		{"an acceptor accepts a value without a vote", func(t *Trace) {
 			t.Events[3].Prepared, t.Events[3].Aborted = 1<<0, 1<<2
-		}, `event 4 is no step of PaxosCommit.smt2: [type |-> "acceptor", acc |-> 1, mbal |-> 0, ` +
-			`bal |-> 0, prepared |-> {1}, aborted |-> {3}, at |-> "d"], which breaks AcceptedIsProposed`},
+		}, `event 4 is not a step of PaxosCommit.smt2: [type |-> "acceptor", acc |-> 1, mbal |-> 0, ` +
+			`bal |-> 0, prepared |-> {1}, aborted |-> {3}, at |-> "d"], which violates AcceptedIsProposed`},
 		{"an acceptor accepts below its promise", func(t *Trace) {
 			t.Events[4], t.Events[3] = t.Events[3], TraceEvent{Type: TraceAcceptor, ID: 1, MBal: 4}
 		}, "event 5 "},

@@ -21,7 +21,7 @@ import (
 const disk = 100 * time.Millisecond
 
 // network is several nodes, and the goroutines that carry lines between them.
-type town struct {
+type network struct {
 	mu     sync.Mutex
 	inputs map[string]chan string
 	told   chan string
@@ -29,7 +29,7 @@ type town struct {
 
 // Write routes a node's output. A line for a full queue is dropped, because the node must not wait
 // for a reader that has exited.
-func (w *town) Write(text []byte) (int, error) {
+func (w *network) Write(text []byte) (int, error) {
 	for line := range bytes.Lines(text) {
 		l, _, err := wire.Parse(line)
 		if err != nil {
@@ -50,7 +50,7 @@ func (w *town) Write(text []byte) (int, error) {
 }
 
 // startNode starts a node with the given init body.
-func (w *town) live(
+func (w *network) startNode(
 	ctx context.Context, t *testing.T, group *sync.WaitGroup, name, dir string, apart bool,
 	init string,
 ) {
@@ -93,13 +93,13 @@ func (w *town) live(
 // complete that transaction without a request.
 func TestCourseNodesApart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &town{inputs: map[string]chan string{}, told: make(chan string, 1000)}
+		w := &network{inputs: map[string]chan string{}, told: make(chan string, 1000)}
 		dir := t.TempDir()
 		start := func() (stop func()) {
 			ctx, cancel := context.WithCancel(t.Context())
 			var group sync.WaitGroup
 			for _, name := range []string{"coord", "p1", "p2", "a1", "a2", "a3"} {
-				w.live(ctx, t, &group, name, filepath.Join(dir, name), true,
+				w.startNode(ctx, t, &group, name, filepath.Join(dir, name), true,
 					`"participants":["p1","p2"],"acceptors":["a1","a2","a3"]`)
 			}
 			return func() {

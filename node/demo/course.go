@@ -26,7 +26,7 @@ func (s *server) newCourse(name string, body *initBody, blanks bool) (*course.Se
 			}
 		}
 	}
-	if err := missesNames(s.options.Data); err != nil {
+	if err := checkNamesLog(s.options.Data); err != nil {
 		return nil, err
 	}
 	return course.New(course.Config{
@@ -62,7 +62,7 @@ func (s *server) newCourse(name string, body *initBody, blanks bool) (*course.Se
 // checkNamesLog returns an error if a data directory has process logs but lacks its top-level log,
 // which maps names to the numbers in them. One account's money would otherwise go to the next
 // account that a client names.
-func missesNames(dir string) error {
+func checkNamesLog(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "log")); dir == "" || !errors.Is(err, os.ErrNotExist) {
 		return nil // Open reports any other problem
 	}

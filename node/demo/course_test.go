@@ -87,7 +87,7 @@ func TestCourseTransactions(t *testing.T) {
 
 // Wherever the proposer crashes, another one completes the transaction, with or without a request,
 // and later transactions work.
-func TestCourseGoesOnAfterACrash(t *testing.T) {
+func TestCourseRecoversFromProposerCrash(t *testing.T) {
 	for _, moment := range []string{"prepare", "promise", "accept", "accepted"} {
 		for _, recovery := range [][]string{nil, {ask(9, "recover_proposer", "")}} {
 			transfer := func(id int, amount int, more string) string {
@@ -114,7 +114,7 @@ func TestCourseGoesOnAfterACrash(t *testing.T) {
 }
 
 // One crashed or partitioned acceptor makes no difference.
-func TestCourseBlocksWithoutAMajorityOnly(t *testing.T) {
+func TestCourseBlocksOnlyWithoutQuorum(t *testing.T) {
 	for _, fault := range []string{"crash_acceptor", "partition_acceptor"} {
 		out, report := serveSlowly(t, courseInit, ask(2, fault, `,"acceptor":"a3"`),
 			ask(3, "paxos_commit_begin", ""), "",
@@ -133,7 +133,7 @@ func TestCourseBlocksWithoutAMajorityOnly(t *testing.T) {
 }
 
 // The client gets the same response again.
-func TestCourseRequestThatComesTwiceMovesMoneyOnce(t *testing.T) {
+func TestCourseRequestsAreIdempotent(t *testing.T) {
 	pay := begin(`,"operations":[{"transfer":600,"from":"a","to":"b"}]`)
 	out, report := serveSlowly(t, courseInit, pay, pay, "", pay, "",
 		ask(3, "paxos_commit_begin", `,"operations":[{"transfer":1600,"from":"b","to":"a"}]`))
@@ -172,7 +172,7 @@ func TestCourseSaysWhyATransactionIsAborted(t *testing.T) {
 }
 
 // A restart undoes no transfer, and reuses no transaction ID.
-func TestCourseRestartKeepsWhatWasDone(t *testing.T) {
+func TestCourseStateSurvivesRestart(t *testing.T) {
 	dir := t.TempDir()
 	all := `,"operations":[{"transfer":1000,"from":"a","to":"b"}]`
 	out, _ := serve(t, dir, courseInit, begin(all))
@@ -205,7 +205,7 @@ func inDoubt(t *testing.T, dir string) int {
 
 // Both participants have voted while two of three acceptors are down, and then the node exits. The
 // next incarnation gets only an init, and resolves the transaction.
-func TestCourseRestartEndsWhatWasInDoubt(t *testing.T) {
+func TestCourseRestartResolvesInDoubtTransactions(t *testing.T) {
 	dir := t.TempDir()
 	out, _ := serve(t, dir, courseInit, ask(3, "crash_acceptor", `,"acceptor":"a1"`),
 		ask(4, "partition_acceptor", `,"acceptor":"a2"`), begin(`,"timeout_ms":1`))
@@ -252,10 +252,10 @@ func TestCourseWritesOfOneKeyExcludeEachOther(t *testing.T) {
 	}
 }
 
-func TestCourseRequestsThatAreWrong(t *testing.T) {
+func TestCourseRejectsInvalidRequests(t *testing.T) {
 	for body, want := range map[string]string{
 		`"type":"BEGIN"`:                                             `BEGIN without msg_id`,
-		`"type":"what","msg_id":2`:                                   `no message of type "what"`,
+		`"type":"what","msg_id":2`:                                   `unknown message type "what"`,
 		`"type":"promise","msg_id":2,"in_reply_to":1`:                `answers nothing`,
 		`"type":"recover_proposer","msg_id":2`:                       `nothing has been`,
 		`"type":"3pc_prepare","msg_id":2`:                            `3pc_prepare without tx_id`,
@@ -321,7 +321,7 @@ func TestCourseTwoPhaseCommit(t *testing.T) {
 }
 
 // A crashed coordinator restarts with the next request, which unblocks two-phase commit.
-func TestCourseCoordinatorIsBackWithTheNextRequest(t *testing.T) {
+func TestCourseCoordinatorRestartsOnNextRequest(t *testing.T) {
 	start := strings.Replace(courseInit, `"msg_id":1`, `"msg_id":1,"protocol":"2pc"`, 1)
 	crash := `,"crash_coordinator_after":"can_commit"`
 	out, report := serveSlowly(t, start, ask(2, "txn_begin", crash),
@@ -362,7 +362,7 @@ func TestCourseCompareBlockingRunsTheScenarios(t *testing.T) {
 }
 
 // The error comes at init, not at the first write.
-func TestCourseFolderIsRefusedAtInit(t *testing.T) {
+func TestCourseRejectsDataDirectoryAtInit(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o666))
 	other := t.TempDir()
@@ -378,7 +378,7 @@ func TestCourseFolderIsRefusedAtInit(t *testing.T) {
 }
 
 // A process that has lost part of its state must not participate.
-func TestCourseStopsAtALogThatIsDamaged(t *testing.T) {
+func TestCourseStopsOnCorruptLog(t *testing.T) {
 	dir := t.TempDir()
 	serve(t, dir, courseInit, begin(""))
 	logs, err := filepath.Glob(filepath.Join(dir, "*", "acc1", "log"))
@@ -421,7 +421,7 @@ func TestCourseTransactionsHaveDifferentNames(t *testing.T) {
 
 // A node notices a deleted log, both as an acceptor for external proposers and for a hosted
 // process.
-func TestCourseMissesALogThatWasDeleted(t *testing.T) {
+func TestCourseDetectsDeletedLog(t *testing.T) {
 	for _, tc := range []struct{ name, line, log string }{
 		{"a1", phase(2, "accept", 2, `,"participant":"p1","value":"commit"`), "acceptor"},
 		{"n1", begin(""), filepath.Join("*", "acc1")},

@@ -20,7 +20,7 @@ import (
 )
 
 // With -store, TestStoredDataDirectoriesOpen first adds the directories of this version.
-var store = flag.String("store", "", "name of the version whose folders to add to compat/testdata")
+var store = flag.String("store", "", "name of the version whose data directories to add to compat/testdata")
 
 // archive holds the data directories of each version, as VERSION/PROTOCOL/NODE. Transfers of 10, 20
 // and 30 went from account 1 to account 2, and then all nodes were killed.
@@ -45,7 +45,7 @@ func systems() map[string]string {
 // client transfers money between two accounts.
 type client struct {
 	t        *testing.T
-	town     *town
+	town     *network
 	protocol string
 	seq      int
 }
@@ -53,13 +53,13 @@ type client struct {
 // visit starts the nodes of a directory, calls do with a client, and crashes the nodes.
 func visit(t *testing.T, dir, protocol string, seq int, do func(c *client)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &town{inputs: map[string]chan string{}, told: make(chan string, 1000)}
+		w := &network{inputs: map[string]chan string{}, told: make(chan string, 1000)}
 		c := &client{t, w, protocol, seq}
 		ctx, cancel := context.WithCancel(t.Context())
 		var group sync.WaitGroup
 		for n := range max(1, strings.Count(systems()[protocol], `"n`)-1) {
 			name := fmt.Sprint("n", n+1)
-			c.town.live(ctx, t, &group, name, filepath.Join(dir, name), false, systems()[protocol])
+			c.town.startNode(ctx, t, &group, name, filepath.Join(dir, name), false, systems()[protocol])
 		}
 		defer func() { // also if the test has failed, so that the next one runs
 			cancel()
@@ -70,7 +70,7 @@ func visit(t *testing.T, dir, protocol string, seq int, do func(c *client)) {
 	})
 }
 
-// move transfers money, and tells whether that was committed.
+// move transfers money, and reports whether that was committed.
 func (c *client) move(from, to, amount int) bool {
 	c.seq++
 	ask := fmt.Sprintf(`{"src":"cl1","dest":"n1","body":{"type":"core/request","from":"cl1",`+
@@ -101,7 +101,7 @@ func (c *client) move(from, to, amount int) bool {
 
 // This version reads everything that each earlier version stored. A cluster starts with 100 in each
 // account, and a course node with 1000.
-func TestStoredFoldersOpen(t *testing.T) {
+func TestStoredDataDirectoriesOpen(t *testing.T) {
 	if *store != "" {
 		for _, protocol := range slices.Sorted(maps.Keys(systems())) {
 			visit(t, filepath.Join(archive, *store, protocol), protocol, 0, func(c *client) {
@@ -165,7 +165,7 @@ func refused(t *testing.T, dir string) {
 	})
 	require.ErrorIs(t, err, wal.ErrOlder)
 	require.ErrorContains(t, err,
-		"it has format 1; this program has 2. Only the version that wrote it reads it")
+		"it has format 1; this program has 2. Only the version that wrote it can read it")
 	after, err := os.ReadFile(filepath.Join(dir, "n1", "log"))
 	require.NoError(t, err)
 	require.Equal(t, before, after)

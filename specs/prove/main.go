@@ -49,7 +49,7 @@ func run(args []string, stdout, stderr io.Writer, solver string) int {
 			"Debian and Ubuntu have it: apt-get install z3")
 		return 3
 	}
-	list, err := questions(*seeds)
+	list, err := queries(*seeds)
 	if err != nil {
 		fmt.Fprintln(stderr, "prove:", err)
 		return 1
@@ -93,7 +93,7 @@ type answer struct {
 
 // ask runs the solver on one query. Its limit is in resource units, not seconds, so that a busy
 // machine gets the same answer.
-func ask(solver string, q *question) answer {
+func ask(solver string, q *query) answer {
 	cmd := exec.Command(solver, "-in", fmt.Sprintf("rlimit=%d", maxWork),
 		fmt.Sprintf("smt.random_seed=%d", q.seed), fmt.Sprintf("sat.random_seed=%d", q.seed))
 	cmd.Stdin = strings.NewReader(q.text)

@@ -56,8 +56,8 @@ func TestWithoutSolverNothingIsProved(t *testing.T) {
 }
 
 // Otherwise an edit of the proof could silently disable a mutant.
-func TestErrorsCanBePlanted(t *testing.T) {
-	list, err := questions(1)
+func TestEveryMutantApplies(t *testing.T) {
+	list, err := queries(1)
 	require.NoError(t, err)
 	errors := 0
 	for _, q := range list {
@@ -67,6 +67,6 @@ func TestErrorsCanBePlanted(t *testing.T) {
 	}
 	require.Equal(t, 22+10, errors)
 	p := proof{file: "\n(define-fun f () Bool a)\n(define-fun g () Bool b)"}
-	_, err = p.plant([]string{"", "", "f", "b", ""})
+	_, err = p.mutate([]string{"", "", "f", "b", ""})
 	require.ErrorContains(t, err, "f does not have the text")
 }

@@ -18,7 +18,7 @@ const maxWork = 200_000_000
 var errorTable string
 
 // A query is an input for the solver, and its expected answer.
-type question struct {
+type query struct {
 	title, text, want string
 	seed              int
 }
@@ -27,7 +27,7 @@ type question struct {
 type proof struct {
 	name, file      string
 	steps, small    string // the contents of the two files, without their queries
-	asked, examples []question
+	asked, examples []query
 }
 
 func readProof(name string) (*proof, error) {
@@ -47,16 +47,16 @@ func readProof(name string) (*proof, error) {
 
 // split extracts the queries from an SMT-LIB file. Each keeps its push, which selects z3's
 // incremental solver. That is faster on these queries.
-func split(file string) (rest string, asked []question) {
+func split(file string) (rest string, asked []query) {
 	block := regexp.MustCompile(`(?s)\(push 1\) \(echo "([^"]*)"\)(.*?)\(pop 1\)\n`)
 	for _, b := range block.FindAllStringSubmatch(file, -1) {
-		asked = append(asked, question{title: b[1], text: "(push 1)" + b[2]})
+		asked = append(asked, query{title: b[1], text: "(push 1)" + b[2]})
 	}
 	return block.ReplaceAllString(file, ""), asked
 }
 
 // queries lists all queries to run.
-func questions(seeds int) (list []question, err error) {
+func queries(seeds int) (list []query, err error) {
 	var p *proof
 	for line := range strings.Lines(errorTable) {
 		line = strings.TrimSpace(line)
@@ -67,9 +67,9 @@ func questions(seeds int) (list []question, err error) {
 			if p, err = readProof(line); err != nil {
 				return nil, err
 			}
-			list = append(list, p.questions(seeds)...)
+			list = append(list, p.queries(seeds)...)
 		default:
-			q, err := p.plant(fields)
+			q, err := p.mutate(fields)
 			if err != nil {
 				return nil, fmt.Errorf("errors.txt: %w: %s", err, line)
 			}
@@ -80,40 +80,40 @@ func questions(seeds int) (list []question, err error) {
 }
 
 // queries returns those of the two files.
-func (p *proof) questions(seeds int) (list []question) {
+func (p *proof) queries(seeds int) (list []query) {
 	for _, q := range p.asked {
 		for seed := 1; seed <= seeds; seed++ {
 			title := fmt.Sprintf("%s, seed %d, proved: %s", p.name, seed, q.title)
-			list = append(list, question{title, p.steps + q.text, "unsat", seed})
+			list = append(list, query{title, p.steps + q.text, "unsat", seed})
 		}
 	}
 	for _, q := range p.examples {
 		title := fmt.Sprintf("%s, possible: %s", p.name, q.title)
-		list = append(list, question{title, p.steps + p.small + q.text, "sat", 1})
+		list = append(list, query{title, p.steps + p.small + q.text, "sat", 1})
 	}
 	return list
 }
 
 // mutate replaces a text in a definition, and returns the query for a counterexample to the lemma
 // that this must violate. The fields are those of a line of errors.txt.
-func (p *proof) plant(fields []string) (question, error) {
+func (p *proof) mutate(fields []string) (query, error) {
 	if len(fields) != 5 {
-		return question{}, fmt.Errorf("%d fields, not 5", len(fields))
+		return query{}, fmt.Errorf("%d fields, not 5", len(fields))
 	}
 	title, lemma, right, wrong := fields[0], fields[1], fields[3], fields[4]
 	head := "\n(define-fun " + fields[2] + " "
 	before, after, ok := strings.Cut(p.file, head)
 	definition, rest, _ := strings.Cut(after, "\n(define-fun ")
 	if !ok || !strings.Contains(definition, right) {
-		return question{}, fmt.Errorf("%s does not have the text", fields[2])
+		return query{}, fmt.Errorf("%s does not have the text", fields[2])
 	}
 	definition = strings.Replace(definition, right, wrong, 1)
 	steps, asked := split(before + head + definition + "\n(define-fun " + rest)
 	for _, q := range asked {
 		if q.title == lemma {
 			title := fmt.Sprintf("%s, error: %s: %s", p.name, title, lemma)
-			return question{title, steps + p.small + q.text, "sat", 1}, nil
+			return query{title, steps + p.small + q.text, "sat", 1}, nil
 		}
 	}
-	return question{}, fmt.Errorf("no proof obligation is named %s", lemma)
+	return query{}, fmt.Errorf("no proof obligation is named %s", lemma)
 }

@@ -33,14 +33,14 @@ var (
 
 // checkTraces has TLC validate every trace in these directories against TracePaxosCommit, and
 // returns the number rejected. TLC runs in dir.
-func (c *checker) checkTraces(dir string, folders []string) (rejected int, err error) {
-	for _, folder := range folders {
-		files, err := filepath.Glob(filepath.Join(folder, "Trace_*.tla"))
+func (c *checker) checkTraces(dir string, dirs []string) (rejected int, err error) {
+	for _, traceDir := range dirs {
+		files, err := filepath.Glob(filepath.Join(traceDir, "Trace_*.tla"))
 		if err != nil {
 			return rejected, err
 		}
 		if len(files) == 0 {
-			return rejected, fmt.Errorf("%s: %w", folder, errNoTraces)
+			return rejected, fmt.Errorf("%s: %w", traceDir, errNoTraces)
 		}
 		for _, file := range files {
 			text, err := os.ReadFile(file)

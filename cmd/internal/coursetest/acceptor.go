@@ -48,17 +48,17 @@ func (s *promised) highest() string {
 // testAcceptor acts as two proposers that send prepare and accept with random numbers, and
 // occasionally kills the program. Each proposal has one value. Sometimes the second proposer reuses
 // a number of the first.
-func playAcceptor(g *game) error {
+func testAcceptor(g *trial) error {
 	if err := g.init("a1"); err != nil {
 		return err
 	}
 	g.report.Games++
-	a := &acceptorGame{game: g, asks: map[int]ask{}, state: map[string]*promised{"p1": {}, "p2": {}}}
+	a := &acceptorTrial{trial: g, asks: map[int]ask{}, state: map[string]*promised{"p1": {}, "p2": {}}}
 	for i := range requests {
 		if g.config.Restarts && i > 0 && g.rng.IntN(10) == 0 {
 			g.killed = true
 			g.program.kill()
-			if err := a.await(0, g.must()); err != nil { // its output before the kill
+			if err := a.await(0, g.timeout()); err != nil { // its output before the kill
 				return err
 			}
 			if err := g.restart(); err != nil {
@@ -70,12 +70,12 @@ func playAcceptor(g *game) error {
 			return err
 		}
 	}
-	return a.another()
+	return a.trySecondTransaction()
 }
 
 // acceptorTrial is a trial of an acceptor.
-type acceptorGame struct {
-	*game
+type acceptorTrial struct {
+	*trial
 	asks   map[int]ask // pending requests, by msg_id
 	state  map[string]*promised
 	shared bool // the second proposer has used a number of the first
@@ -83,7 +83,7 @@ type acceptorGame struct {
 
 // request sends a random request, and waits for the response if one is required. Optional responses
 // may arrive later.
-func (a *acceptorGame) request(i int) error {
+func (a *acceptorTrial) request(i int) error {
 	participant := participants[a.rng.IntN(2)]
 	s := a.state[participant]
 	q := ask{
@@ -106,13 +106,13 @@ func (a *acceptorGame) request(i int) error {
 	if q.value != "" {
 		fields["value"] = q.value
 	}
-	id, text := a.say(q.proposer, a.self, q.kind, fields)
+	id, text := a.send(q.proposer, a.self, q.kind, fields)
 	q.text = text
 	if a.asks[id] = q; q.number < least {
 		return nil
 	}
-	wait := a.must()
-	if again := a.greetAgain(); again > 0 {
+	wait := a.timeout()
+	if again := a.sendProbe(); again > 0 {
 		if err := a.await(again, wait); err != nil {
 			return err
 		}
@@ -129,14 +129,14 @@ func (a *acceptorGame) request(i int) error {
 }
 
 // await checks the program's responses until it has answered request id, or wait has elapsed.
-func (a *acceptorGame) await(id int, wait time.Duration) error {
+func (a *acceptorTrial) await(id int, wait time.Duration) error {
 	for deadline := time.Now().Add(wait); ; {
 		if _, open := a.asks[id]; !open && id != 0 {
 			if _, open := a.sent[id]; !open {
 				return nil
 			}
 		}
-		h, err := a.hear(time.Until(deadline))
+		h, err := a.receive(time.Until(deadline))
 		if err != nil || h == nil {
 			return err
 		}
@@ -145,7 +145,7 @@ func (a *acceptorGame) await(id int, wait time.Duration) error {
 		}
 		q, asked := a.asks[*h.InReplyTo]
 		if delete(a.asks, *h.InReplyTo); asked {
-			if err := a.judge(&q, h); err != nil {
+			if err := a.check(&q, h); err != nil {
 				return err
 			}
 		}
@@ -154,7 +154,7 @@ func (a *acceptorGame) await(id int, wait time.Duration) error {
 
 // blame returns the property that a contradiction violates: Durability if the acceptor was killed
 // in between, and otherwise Agreement.
-func (a *acceptorGame) blame(s *promised) checker.Property {
+func (a *acceptorTrial) blame(s *promised) checker.Property {
 	if s.kills < a.report.Kills {
 		return checker.Durability
 	}
@@ -162,7 +162,7 @@ func (a *acceptorGame) blame(s *promised) checker.Property {
 }
 
 // check compares a response with the program's earlier ones.
-func (a *acceptorGame) judge(q *ask, h *heard) error {
+func (a *acceptorTrial) check(q *ask, h *message) error {
 	s := a.state[q.participant]
 	does := map[string]string{"promise": "promises", "accepted": "accepts"}[h.Type]
 	switch {
@@ -170,22 +170,22 @@ func (a *acceptorGame) judge(q *ask, h *heard) error {
 		return a.silent("%s in response to %s, and received an error", answers[q.kind], q.kind)
 	case does == "": // a rejection
 		if q.number > s.number || q.kind == "accept" && q.number == s.number {
-			a.plays()
+			a.markImplemented()
 			return a.contradicts(slices.Concat(s.promise, s.accept), checker.NonBlocking,
 				"it answered %s of proposal %d for %s with %q, but its highest promise is %d",
 				q.kind, q.number, q.participant, h.Type, s.number)
 		}
 		return nil
 	case h.Type != answers[q.kind]:
-		return a.broken(checker.Contract, "it answered %s with %q", q.kind, h.Type)
+		return a.violation(checker.Contract, "it answered %s with %q", q.kind, h.Type)
 	}
-	a.plays()
+	a.markImplemented()
 	switch {
 	case q.number < s.number:
 		return a.contradicts(s.promise, a.blame(s), "it %s proposal %d of %s, having promised %d", does,
 			q.number, q.participant, s.number)
 	case h.Proposal != q.number:
-		return a.broken(checker.Contract,
+		return a.violation(checker.Contract,
 			"its response to proposal %d has proposal_id %d", q.number, h.Proposal)
 	case q.number == s.number && q.proposer != s.proposer:
 		return a.contradicts(s.promise, a.blame(s), "it %s proposal %d of %s to %s, having promised "+
@@ -198,9 +198,9 @@ func (a *acceptorGame) judge(q *ask, h *heard) error {
 }
 
 // accepted checks the response to an accept.
-func (a *acceptorGame) accepted(q *ask, h *heard, s *promised) error {
+func (a *acceptorTrial) accepted(q *ask, h *message, s *promised) error {
 	if h.Value != q.value {
-		return a.broken(checker.Contract,
+		return a.violation(checker.Contract,
 			"it accepted %q in proposal %d, but the request had %q", h.Value,
 			q.number, q.value)
 	}
@@ -221,7 +221,7 @@ func quoted(value string) string {
 }
 
 // reported is the value that a promise reports; empty: none.
-func reported(h *heard) string {
+func reported(h *message) string {
 	if value := strings.Trim(string(h.Accepted), `"`); value != "null" {
 		return value
 	}
@@ -229,7 +229,7 @@ func reported(h *heard) string {
 }
 
 // promised checks the response to a prepare.
-func (a *acceptorGame) promised(q *ask, h *heard, s *promised) error {
+func (a *acceptorTrial) promised(q *ask, h *message, s *promised) error {
 	value := reported(h)
 	switch {
 	case value != s.value:
@@ -249,13 +249,13 @@ func (a *acceptorGame) promised(q *ask, h *heard, s *promised) error {
 
 // trySecondTransaction sends an unknown message, and then a prepare for a second transaction. An
 // acceptor that follows the course's text ignores txn_id, which earns a remark and not a violation.
-func (a *acceptorGame) another() error {
-	a.say("c1", a.self, "no_such_message", nil)
-	id, _ := a.say("c1", a.self, "prepare", map[string]any{
+func (a *acceptorTrial) trySecondTransaction() error {
+	a.send("c1", a.self, "no_such_message", nil)
+	id, _ := a.send("c1", a.self, "prepare", map[string]any{
 		"txn_id": "txn2", "participant": "p1", "proposal_id": 1,
 	})
-	for deadline := time.Now().Add(a.must()); ; {
-		h, err := a.hear(time.Until(deadline))
+	for deadline := time.Now().Add(a.timeout()); ; {
+		h, err := a.receive(time.Until(deadline))
 		if err != nil {
 			return err
 		}

@@ -34,16 +34,16 @@ var plans = []plan{
 const opening = 1000
 
 // testCoordinator acts as a client that begins one transaction for each plan.
-func playCoordinator(g *game) error {
+func testCoordinator(g *trial) error {
 	if err := g.init("paxos_coord"); err != nil {
 		return err
 	}
-	o := &others{game: g}
+	o := &peers{trial: g}
 	for i, p := range plans {
 		if i > 0 && g.isLong() || p.kill && !g.config.Restarts {
 			continue
 		}
-		if err := o.play(i, p); err != nil {
+		if err := o.runPlan(i, p); err != nil {
 			return err
 		}
 	}
@@ -53,10 +53,10 @@ func playCoordinator(g *game) error {
 // isLong reports whether a trial may skip its remaining plans: the test's time is over, and this
 // trial has run for minutes. It never stops earlier, because on a busy machine all programs are
 // slow, and only the later plans distinguish correct ones from incorrect ones.
-func (g *game) isLong() bool { return g.isOver() && time.Since(g.begun) > 3*time.Minute }
+func (g *trial) isLong() bool { return g.isOver() && time.Since(g.begun) > 3*time.Minute }
 
 // runPlan runs one transaction.
-func (o *others) play(i int, p plan) error {
+func (o *peers) runPlan(i int, p plan) error {
 	amount := 10 * (i + 1)
 	if p.refused {
 		amount = 999_999
@@ -79,7 +79,7 @@ func (o *others) play(i int, p plan) error {
 		t.instances[name] = newInstance()
 	}
 	o.report.Txns++
-	t.begin, _ = o.say("c1", o.self, "paxos_commit_begin", fields)
+	t.begin, _ = o.send("c1", o.self, "paxos_commit_begin", fields)
 	o.txns = append(o.txns, t)
 	planned := true
 	if p.leaves || p.kill {
@@ -105,7 +105,7 @@ func (o *others) play(i int, p plan) error {
 
 // interrupt kills the program during its transaction, or lets it pause. It reports whether the
 // transaction was still undecided.
-func (o *others) interrupt(t *txn) (bool, error) {
+func (o *peers) interrupt(t *txn) (bool, error) {
 	lines := 1 + o.rng.IntN(20)
 	if t.leaves {
 		lines = maxQueue
@@ -118,7 +118,7 @@ func (o *others) interrupt(t *txn) (bool, error) {
 		t.trouble = ", in which it was killed, also after recover_proposer"
 		o.killed = true
 		o.program.kill()
-		if err := o.listen(t, maxQueue, o.must()); err != nil { // its output before the kill
+		if err := o.listen(t, maxQueue, o.timeout()); err != nil { // its output before the kill
 			return false, err
 		}
 		o.asked = nil
@@ -133,17 +133,17 @@ func (o *others) interrupt(t *txn) (bool, error) {
 		t.met = true
 		t.instances[participants[0]].rival(append([]string{o.down}, o.up()[0]))
 	}
-	o.say("c2", o.self, "recover_proposer", nil)
+	o.send("c2", o.self, "recover_proposer", nil)
 	return left, nil
 }
 
 // up returns the acceptors that answer.
-func (o *others) up() []string {
+func (o *peers) up() []string {
 	return slices.DeleteFunc(slices.Clone(acceptors), func(a string) bool { return a == o.down })
 }
 
 // finish waits for a transaction to complete.
-func (o *others) finish(t *txn) error {
+func (o *peers) finish(t *txn) error {
 	if err := o.listen(t, maxQueue, 0); err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func (o *others) finish(t *txn) error {
 }
 
 // waits returns a prepared participant that has not received the outcome, although others have.
-func (o *others) waits(t *txn) string {
+func (o *peers) waits(t *txn) string {
 	for _, p := range participants {
 		if o.outside && len(t.said) > 0 && t.votes[p] == "can_commit_yes" && !t.told[p] {
 			return p
@@ -175,7 +175,7 @@ func (o *others) waits(t *txn) string {
 }
 
 // missing describes the next message that the program must send.
-func (o *others) missing(t *txn) string {
+func (o *peers) missing(t *txn) string {
 	const outcome = `do_commit or do_abort to the participants, or an "outcome" of "committed" or ` +
 		`"aborted" to the client`
 	if !o.outside {
@@ -199,15 +199,15 @@ func (o *others) missing(t *txn) string {
 // listen processes the program's output, and responds for its peers. It returns when the program
 // has written the given number of lines, or has been silent for wait. If wait is 0, the timeout
 // depends on the transaction's progress; see readTimeout.
-func (o *others) listen(t *txn, lines int, wait time.Duration) error {
+func (o *peers) listen(t *txn, lines int, wait time.Duration) error {
 	greeting := 0
 	if len(o.txns) == 1 {
-		greeting = o.greetAgain()
+		greeting = o.sendProbe()
 	}
 	// The deadline also stops a program that never stops writing.
-	for end := time.Now().Add(20 * o.must()); lines > 0 && time.Now().Before(end); {
+	for end := time.Now().Add(20 * o.timeout()); lines > 0 && time.Now().Before(end); {
 		q, when := o.next()
-		h, err := o.hear(o.patience(t, q, when, wait, greeting))
+		h, err := o.receive(o.readTimeout(t, q, when, wait, greeting))
 		switch {
 		case err != nil:
 			return err
@@ -231,31 +231,31 @@ func (o *others) listen(t *txn, lines int, wait time.Duration) error {
 }
 
 // readTimeout returns how long to wait for the program's next line.
-func (o *others) patience(
-	t *txn, q *question, when urgency, wait time.Duration, greeting int,
+func (o *peers) readTimeout(
+	t *txn, q *peerRequest, when urgency, wait time.Duration, greeting int,
 ) time.Duration {
 	switch {
 	case o.killed:
-		return o.must() // its output closes at once
+		return o.timeout() // its output closes at once
 	case q != nil && !o.outside:
 		return o.grace() // it may simulate its peers itself
 	case q != nil && when == now:
 		return 0
 	case q != nil:
-		return o.moment()
+		return o.settleTime()
 	case len(t.said) > 0 && (o.inside || len(t.told) == len(participants)):
-		return o.moment()
+		return o.settleTime()
 	case len(t.said) > 0 && o.waits(t) == "", t.answered == "" && greeting < 0,
 		t.kill && o.inside && wait == 0:
 		return o.grace()
 	case wait > 0:
 		return wait
 	}
-	return o.must()
+	return o.timeout()
 }
 
 // line handles a line of the program.
-func (o *others) line(h *heard) error {
+func (o *peers) line(h *message) error {
 	for _, t := range o.txns {
 		if !h.answers(t.begin) || h.Type == "error" && t != o.txns[0] {
 			continue
@@ -263,7 +263,7 @@ func (o *others) line(h *heard) error {
 		if h.Type == "error" {
 			return o.silent("paxos_commit_begin_ok, and received an error")
 		}
-		o.plays()
+		o.markImplemented()
 		for _, other := range o.txns {
 			if other != t && h.TxnID != "" && other.id == h.TxnID {
 				return o.contradicts([]string{other.answered}, checker.Contract,
@@ -279,7 +279,7 @@ func (o *others) line(h *heard) error {
 }
 
 // outcome handles a line that may announce an outcome.
-func (o *others) outcome(h *heard) error {
+func (o *peers) outcome(h *message) error {
 	committed := false
 	switch {
 	case slices.Contains([]string{"do_commit", "have_committed"}, h.Type), h.Outcome == "committed":
@@ -288,7 +288,7 @@ func (o *others) outcome(h *heard) error {
 	default:
 		return nil
 	}
-	o.plays()
+	o.markImplemented()
 	t := o.txn(h)
 	if other := t.said[!committed]; other != nil {
 		return o.contradicts(other, checker.Consistency,
@@ -299,7 +299,7 @@ func (o *others) outcome(h *heard) error {
 		t.told[h.dest] = true
 	}
 	if committed && t.refused && !o.outside {
-		return o.broken(checker.Validity, "it committed a transfer of 999999, but each account has %d",
+		return o.violation(checker.Validity, "it committed a transfer of 999999, but each account has %d",
 			opening)
 	}
 	if o.outside {
@@ -309,7 +309,7 @@ func (o *others) outcome(h *heard) error {
 }
 
 // follows checks that an outcome is justified by the responses that the program has received.
-func (o *others) follows(t *txn, h *heard, committed bool) error {
+func (o *peers) follows(t *txn, h *message, committed bool) error {
 	if !committed && (t.no || len(t.votes) == 0) {
 		return nil // no proposer can commit it
 	}
@@ -318,14 +318,14 @@ func (o *others) follows(t *txn, h *heard, committed bool) error {
 		case !committed && known == "abort":
 			return nil
 		case committed && known != "commit":
-			return o.broken(checker.Validity, "it sent %s to %s before it knew that a majority had "+
+			return o.violation(checker.Validity, "it sent %s to %s before it knew that a majority had "+
 				"accepted \"commit\" for %s", h.Type, h.dest, p)
 		}
 	}
 	if committed {
 		return nil
 	}
-	return o.broken(checker.Consistency, "it sent %s to %s, but no participant voted no, and it "+
+	return o.violation(checker.Consistency, "it sent %s to %s, but no participant voted no, and it "+
 		"does not know that a majority has accepted \"abort\" for one: another proposer may "+
 		"commit", h.Type, h.dest)
 }

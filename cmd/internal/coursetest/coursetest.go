@@ -54,9 +54,9 @@ type Report struct {
 // roles lists the roles that a program can implement.
 var roles = []struct {
 	name string
-	play func(*game) error
+	play func(*trial) error
 }{
-	{"acceptor", playAcceptor}, {"participant", playParticipant}, {"coordinator", playCoordinator},
+	{"acceptor", testAcceptor}, {"participant", testParticipant}, {"coordinator", testCoordinator},
 }
 
 // RoleNames returns the roles that a program can be tested in.
@@ -69,10 +69,10 @@ func RoleNames() (names []string) {
 
 // Errors that end a trial.
 var (
-	errBroken  = errors.New("coursetest: the program violated a property")
-	errSilent  = errors.New("coursetest: the program does not respond")
-	errAbsent  = errors.New("coursetest: the program does not implement this role")
-	errStopped = errors.New("coursetest: interrupted")
+	errViolated = errors.New("coursetest: the program violated a property")
+	errSilent   = errors.New("coursetest: the program does not respond")
+	errAbsent   = errors.New("coursetest: the program does not implement this role")
+	errStopped  = errors.New("coursetest: interrupted")
 )
 
 // Run gives a program the course's samples, and tests each role that it implements. The verdict is
@@ -92,7 +92,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	r := t.report
 	r.Elapsed = time.Since(t.begin)
 	switch {
-	case errors.Is(err, errBroken):
+	case errors.Is(err, errViolated):
 		r.Verdict = checker.Violated
 	case errors.Is(err, errStopped):
 		r.Reason = "interrupted before a verdict"
@@ -136,13 +136,13 @@ func (t *test) run() error {
 				i > 0 && !slices.Contains(r.Roles, role.name) {
 				continue
 			}
-			g := &game{
+			g := &trial{
 				test: t, rng: rand.New(rand.NewPCG(t.config.Seed, i)), role: role.name,
 				dir: filepath.Join(t.config.Dir, fmt.Sprint(role.name, i)),
 			}
 			err := g.run(role.play)
-			if errors.Is(err, errBroken) || errors.Is(err, errSilent) {
-				r.Talk = g.talk
+			if errors.Is(err, errViolated) || errors.Is(err, errSilent) {
+				r.Talk = g.transcript
 			}
 			if err != nil && !errors.Is(err, errAbsent) {
 				return err
@@ -186,7 +186,7 @@ func (t *test) untested() (list []string) {
 }
 
 // run runs one trial in a new directory.
-func (g *game) run(play func(*game) error) error {
+func (g *trial) run(play func(*trial) error) error {
 	if err := os.MkdirAll(g.dir, 0o777); err != nil {
 		return fmt.Errorf("coursetest: %w", err)
 	}
@@ -198,7 +198,7 @@ func (g *game) run(play func(*game) error) error {
 	if g.program != nil {
 		g.program.stop()
 	}
-	if errors.Is(err, errBroken) {
+	if errors.Is(err, errViolated) {
 		return err
 	}
 	return errors.Join(err, os.RemoveAll(g.dir))

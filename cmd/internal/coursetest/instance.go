@@ -15,7 +15,7 @@ const majority = 2
 // responses that the program has received. Its proposals and outcomes must follow from those
 // responses.
 type instance struct {
-	acceptors map[string]*belief
+	acceptors map[string]*acceptorState
 	promises  map[int]map[string]answer // received by the program, by proposal and acceptor
 	accepted  map[int]map[string]answer // acceptances that the program knows of
 	proposed  map[int]answer            // what it has proposed
@@ -24,7 +24,7 @@ type instance struct {
 }
 
 // acceptorState is what an acceptor has promised and accepted.
-type belief struct {
+type acceptorState struct {
 	number int
 	rival  bool // promised to a competing proposer
 	bal    int  // the accepted proposal, or 0
@@ -40,17 +40,17 @@ type answer struct {
 
 func newInstance() *instance {
 	i := &instance{
-		acceptors: map[string]*belief{}, promises: map[int]map[string]answer{},
+		acceptors: map[string]*acceptorState{}, promises: map[int]map[string]answer{},
 		accepted: map[int]map[string]answer{}, proposed: map[int]answer{},
 	}
 	for _, a := range acceptors {
-		i.acceptors[a] = &belief{}
+		i.acceptors[a] = &acceptorState{}
 	}
 	return i
 }
 
 // recordAnswer records an acceptor's response that the program has received.
-func hear(where map[int]map[string]answer, proposal int, acceptor string, a answer) {
+func recordAnswer(where map[int]map[string]answer, proposal int, acceptor string, a answer) {
 	if where[proposal] == nil {
 		where[proposal] = map[string]answer{}
 	}
@@ -78,14 +78,14 @@ func (i *instance) accept(acceptor string, n int, value string) (string, map[str
 	if n < b.number || n == b.number && b.rival {
 		return "rejected", map[string]any{"promised_id": b.number}
 	}
-	*b = belief{number: n, bal: n, value: value}
+	*b = acceptorState{number: n, bal: n, value: value}
 	return "accepted", map[string]any{"value": value}
 }
 
 // rival runs a correct competing proposer on a quorum. It proposes abort if nothing is accepted
 // there.
 func (i *instance) rival(quorum []string) {
-	next, found := 1, belief{value: "abort"}
+	next, found := 1, acceptorState{value: "abort"}
 	for _, a := range quorum {
 		b := i.acceptors[a]
 		if next = max(next, b.number+1); b.bal > found.bal {
@@ -93,7 +93,7 @@ func (i *instance) rival(quorum []string) {
 		}
 	}
 	for _, a := range quorum {
-		*i.acceptors[a] = belief{number: next, rival: true, bal: next, value: found.value}
+		*i.acceptors[a] = acceptorState{number: next, rival: true, bal: next, value: found.value}
 	}
 }
 

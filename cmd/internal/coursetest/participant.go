@@ -13,7 +13,7 @@ const transfers = 8
 
 // testParticipant acts as a coordinator that sends each vote request and each outcome twice, and
 // occasionally kills the program. A participant may vote either way, but must not change its vote.
-func playParticipant(g *game) error {
+func testParticipant(g *trial) error {
 	if err := g.init("p1"); err != nil {
 		return err
 	}
@@ -36,11 +36,11 @@ func playParticipant(g *game) error {
 }
 
 // answerTo waits for the response to a request, and returns nil on a timeout.
-func (g *game) answerTo(id int) (*heard, error) {
-	wait := g.must()
-	greeting := g.greetAgain()
+func (g *trial) answerTo(id int) (*message, error) {
+	wait := g.timeout()
+	greeting := g.sendProbe()
 	for deadline := time.Now().Add(wait); ; {
-		h, err := g.hear(time.Until(deadline))
+		h, err := g.receive(time.Until(deadline))
 		if err != nil || h == nil || h.answers(id) {
 			return h, err
 		}
@@ -52,10 +52,10 @@ func (g *game) answerTo(id int) (*heard, error) {
 
 // twice sends a request, may restart the program, and sends it again. Both responses must be equal,
 // and one of wanted.
-func (g *game) twice(id, kind string, wanted []string) (first string, err error) {
+func (g *trial) twice(id, kind string, wanted []string) (first string, err error) {
 	var said []string
 	for kills := g.report.Kills; ; {
-		question, text := g.say("c1", g.self, kind, map[string]any{
+		question, text := g.send("c1", g.self, kind, map[string]any{
 			"txn_id": id, "operations": []map[string]any{{"transfer": 10, "from": "a", "to": "b"}},
 		})
 		h, err := g.answerTo(question)
@@ -69,7 +69,7 @@ func (g *game) twice(id, kind string, wanted []string) (first string, err error)
 			if strings.HasPrefix(h.Type, "have_") {
 				p = checker.Consistency
 			}
-			return "", g.broken(p, "it answered %s of %s with %q, want %s", kind, id, h.Type,
+			return "", g.violation(p, "it answered %s of %s with %q, want %s", kind, id, h.Type,
 				strings.Join(wanted, " or "))
 		case first != "" && h.Type != first:
 			p := checker.Agreement
@@ -80,7 +80,7 @@ func (g *game) twice(id, kind string, wanted []string) (first string, err error)
 		case first != "":
 			return first, nil
 		}
-		g.plays()
+		g.markImplemented()
 		first, said = h.Type, []string{text, h.text}
 		if g.config.Restarts && g.rng.IntN(10) == 0 {
 			if err := g.restart(); err != nil {

@@ -24,21 +24,21 @@ type txn struct {
 }
 
 // peerRequest is a request from the program to a participant or an acceptor.
-type question struct {
-	*heard
+type peerRequest struct {
+	*message
 	txn *txn
 }
 
 // peers acts as the participants and acceptors for a coordinator that does not simulate them.
-type others struct {
-	*game
+type peers struct {
+	*trial
 	txns  []*txn
-	asked []*question
+	asked []*peerRequest
 	down  string // the acceptor that does not respond
 }
 
 // txn returns the transaction that a message is about: the last one, if the message does not say.
-func (o *others) txn(h *heard) *txn {
+func (o *peers) txn(h *message) *txn {
 	last := o.txns[len(o.txns)-1]
 	for _, t := range o.txns {
 		if h.TxnID != "" && h.TxnID == t.id {
@@ -50,7 +50,7 @@ func (o *others) txn(h *heard) *txn {
 }
 
 // take handles a line that the program has written to a peer, or in a peer's name.
-func (o *others) take(h *heard) error {
+func (o *peers) take(h *message) error {
 	all := slices.Concat(participants, acceptors)
 	switch {
 	case slices.Contains(all, h.src) && !o.outside:
@@ -59,21 +59,21 @@ func (o *others) take(h *heard) error {
 	default:
 		t := o.txn(h)
 		if h.Type == "prepare" || h.Type == "accept" {
-			if err := o.judge(t, t.instances[h.Participant], h); err != nil {
+			if err := o.check(t, t.instances[h.Participant], h); err != nil {
 				return err
 			}
 		}
-		o.asked = append(o.asked, &question{h, t})
+		o.asked = append(o.asked, &peerRequest{h, t})
 	}
 	return nil
 }
 
 // check validates a prepare or an accept against the responses that the program has received. i is
 // nil for an unknown participant.
-func (o *others) judge(t *txn, i *instance, h *heard) error {
+func (o *peers) check(t *txn, i *instance, h *message) error {
 	n := h.Proposal
 	if i == nil || n < 1 || h.Type == "accept" && h.Value != "commit" && h.Value != "abort" {
-		return o.broken(checker.Contract, "its %s has participant %q, proposal_id %d, value %q: want "+
+		return o.violation(checker.Contract, "its %s has participant %q, proposal_id %d, value %q: want "+
 			"one of the participants, a number from 1, and in accept commit or abort", h.Type,
 			h.Participant, n, h.Value)
 	}
@@ -122,7 +122,7 @@ const (
 )
 
 // urgency returns when a request is answered.
-func (o *others) urgency(q *question) urgency {
+func (o *peers) urgency(q *peerRequest) urgency {
 	t := q.txn
 	i := t.instances[q.Participant]
 	switch {
@@ -148,13 +148,13 @@ func (o *others) urgency(q *question) urgency {
 }
 
 // next returns the request to answer next and its urgency, or nil.
-func (o *others) next() (*question, urgency) {
-	var list []*question
+func (o *peers) next() (*peerRequest, urgency) {
+	var list []*peerRequest
 	first := never
 	for _, q := range o.asked {
 		switch u := o.urgency(q); {
 		case u < first:
-			first, list = u, []*question{q}
+			first, list = u, []*peerRequest{q}
 		case u == first && u != never:
 			list = append(list, q)
 		}
@@ -166,8 +166,8 @@ func (o *others) next() (*question, urgency) {
 }
 
 // answer responds to a request.
-func (o *others) answer(q *question) {
-	o.asked = slices.DeleteFunc(o.asked, func(other *question) bool { return other == q })
+func (o *peers) answer(q *peerRequest) {
+	o.asked = slices.DeleteFunc(o.asked, func(other *peerRequest) bool { return other == q })
 	t, i := q.txn, q.txn.instances[q.Participant]
 	fields := map[string]any{}
 	kind := ""
@@ -185,7 +185,7 @@ func (o *others) answer(q *question) {
 	case q.Type == "prepare":
 		if t.same && !t.met {
 			t.met = true
-			*i.acceptors[q.dest] = belief{number: q.Proposal, rival: true}
+			*i.acceptors[q.dest] = acceptorState{number: q.Proposal, rival: true}
 		}
 		kind, fields, told = i.prepare(q.dest, q.Proposal)
 	case q.Type == "accept":
@@ -208,26 +208,26 @@ func (o *others) answer(q *question) {
 	if q.MsgID != nil {
 		fields["in_reply_to"] = *q.MsgID
 	}
-	_, text := o.say(q.dest, q.src, kind, fields)
+	_, text := o.send(q.dest, q.src, kind, fields)
 	told.lines = []string{q.text, text}
 	o.note(q, kind, told)
 }
 
 // note records a response that the program was sent.
-func (o *others) note(q *question, kind string, told answer) {
+func (o *peers) note(q *peerRequest, kind string, told answer) {
 	t, i := q.txn, q.txn.instances[q.Participant]
 	switch kind {
 	case "can_commit_yes", "can_commit_no":
 		t.votes[q.dest] = kind
 		t.no = t.no || kind == "can_commit_no"
 	case "promise":
-		hear(i.promises, q.Proposal, q.dest, told)
+		recordAnswer(i.promises, q.Proposal, q.dest, told)
 		if told.bal > 0 {
-			hear(i.accepted, told.bal, q.dest, told)
+			recordAnswer(i.accepted, told.bal, q.dest, told)
 		}
 	case "accepted":
 		told.value = q.Value
-		hear(i.accepted, q.Proposal, q.dest, told)
+		recordAnswer(i.accepted, q.Proposal, q.dest, told)
 	case "rejected":
 		t.rejected[q.Participant] = told.lines
 	}

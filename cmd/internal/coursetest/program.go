@@ -59,7 +59,7 @@ func start(command []string, dir string, stderr io.Writer) (*tested, error) {
 }
 
 // send queues a line for the program, or drops it if the queue is full.
-func (p *tested) say(line []byte) {
+func (p *tested) send(line []byte) {
 	select {
 	case p.input <- append(line, '\n'):
 	default:

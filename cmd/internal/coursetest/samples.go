@@ -44,7 +44,7 @@ func (t *test) samples() error {
 		if err != nil {
 			return err
 		}
-		p.say([]byte(s.input))
+		p.send([]byte(s.input))
 		var first []byte
 		select {
 		case first = <-p.lines:

@@ -20,22 +20,22 @@ var (
 )
 
 // trial is one run of the program under test in one role.
-type game struct {
+type trial struct {
 	*test
-	rng     *rand.Rand
-	role    string
-	dir     string
-	begun   time.Time
-	self    string // the name of the program
-	program *tested
-	killed  bool
-	spoke   bool // it has written a line
-	talk    []string
-	msgID   int
-	sent    map[int]sent  // pending requests, by msg_id
-	owed    int           // lines sent to it since its last output
-	recent  time.Duration // the latency of the last response
-	slowest time.Duration
+	rng        *rand.Rand
+	role       string
+	dir        string
+	begun      time.Time
+	self       string // the name of the program
+	program    *tested
+	killed     bool
+	spoke      bool // it has written a line
+	transcript []string
+	msgID      int
+	sent       map[int]sent  // pending requests, by msg_id
+	owed       int           // lines sent to it since its last output
+	recent     time.Duration // the latency of the last response
+	slowest    time.Duration
 }
 
 // sent is a request to the program.
@@ -44,17 +44,17 @@ type sent struct {
 	at   time.Time
 }
 
-func (g *game) start() (err error) {
+func (g *trial) start() (err error) {
 	g.killed, g.sent, g.owed = false, map[int]sent{}, 0
 	g.program, err = start(g.config.Command, g.dir, g.config.Stderr)
 	return err
 }
 
 // restart kills the program if it still runs, and starts it in the same directory.
-func (g *game) restart() error {
+func (g *trial) restart() error {
 	g.program.stop()
 	g.report.Kills++
-	g.talk = append(g.talk, "# SIGKILL, and restarted in the same directory")
+	g.transcript = append(g.transcript, "# SIGKILL, and restarted in the same directory")
 	if err := g.start(); err != nil {
 		return err
 	}
@@ -62,37 +62,37 @@ func (g *game) restart() error {
 }
 
 // timeout returns how long to wait for a required response.
-func (g *game) must() time.Duration {
+func (g *trial) timeout() time.Duration {
 	return g.config.patience + 3*time.Duration(g.owed)*g.slowest
 }
 
 // settleTime returns how long to wait for a line that should not come. A program with its recent
 // latency has written the line by then.
-func (g *game) moment() time.Duration {
+func (g *trial) settleTime() time.Duration {
 	return min(max(20*time.Millisecond, 4*g.recent), 3*time.Second)
 }
 
 // violation reports a violation.
-func (g *game) broken(p checker.Property, format string, args ...any) error {
+func (g *trial) violation(p checker.Property, format string, args ...any) error {
 	g.report.Violation = &checker.Violation{
-		Property: p, Detail: fmt.Sprintf(format, args...), Step: len(g.talk),
+		Property: p, Detail: fmt.Sprintf(format, args...), Step: len(g.transcript),
 	}
-	return errBroken
+	return errViolated
 }
 
 // contradicts reports a violation, with the earlier lines that it contradicts.
-func (g *game) contradicts(lines []string, p checker.Property, format string, args ...any) error {
+func (g *trial) contradicts(lines []string, p checker.Property, format string, args ...any) error {
 	g.report.Earlier = lines
-	return g.broken(p, format, args...)
+	return g.violation(p, format, args...)
 }
 
 // silent reports a missing response. If the program has never responded in this role, it is
 // considered not to implement the role.
-func (g *game) silent(format string, args ...any) error {
+func (g *trial) silent(format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
 	if len(g.config.Roles) > 0 || slices.Contains(g.report.Roles, g.role) {
 		g.report.Reason = fmt.Sprintf("no response as %s: the test waited %v for %s", g.role,
-			g.must().Round(time.Second), text)
+			g.timeout().Round(time.Second), text)
 		return errSilent
 	}
 	g.report.Absent = append(g.report.Absent, g.role+": the test waited for "+text)
@@ -100,21 +100,21 @@ func (g *game) silent(format string, args ...any) error {
 }
 
 // markImplemented records that the program implements this trial's role.
-func (g *game) plays() {
+func (g *trial) markImplemented() {
 	if !slices.Contains(g.report.Roles, g.role) {
 		g.report.Roles = append(g.report.Roles, g.role)
 	}
 }
 
 // remark adds a remark to the report, once.
-func (g *game) remark(text string) {
+func (g *trial) remark(text string) {
 	if !slices.Contains(g.report.Remarks, text) {
 		g.report.Remarks = append(g.report.Remarks, text)
 	}
 }
 
 // send sends a message with the given type and fields, and returns its msg_id and its line.
-func (g *game) say(src, dest, kind string, fields map[string]any) (id int, text string) {
+func (g *trial) send(src, dest, kind string, fields map[string]any) (id int, text string) {
 	g.msgID++
 	body := map[string]any{"type": kind, "msg_id": g.msgID}
 	for k, v := range fields {
@@ -127,13 +127,13 @@ func (g *game) say(src, dest, kind string, fields map[string]any) (id int, text 
 	text = "> " + string(line)
 	g.sent[g.msgID] = sent{kind, time.Now()}
 	g.owed++
-	g.talk = append(g.talk, text)
-	g.program.say(line)
+	g.transcript = append(g.transcript, text)
+	g.program.send(line)
 	return g.msgID, text
 }
 
 // message is a line of the program's output, with all known body fields.
-type heard struct {
+type message struct {
 	text        string // the line as it appears in the transcript
 	src, dest   string
 	Type        string          `json:"type"`
@@ -149,10 +149,10 @@ type heard struct {
 }
 
 // answers reports whether h is the response to request id.
-func (h *heard) answers(id int) bool { return h.InReplyTo != nil && *h.InReplyTo == id }
+func (h *message) answers(id int) bool { return h.InReplyTo != nil && *h.InReplyTo == id }
 
 // receive returns the program's next message, or nil on a timeout or after a kill.
-func (g *game) hear(wait time.Duration) (*heard, error) {
+func (g *trial) receive(wait time.Duration) (*message, error) {
 	select {
 	case text, ok := <-g.program.lines:
 		return g.take(text, ok)
@@ -171,24 +171,24 @@ func (g *game) hear(wait time.Duration) (*heard, error) {
 }
 
 // take parses a line of the program, or handles its exit.
-func (g *game) take(text []byte, ok bool) (*heard, error) {
+func (g *trial) take(text []byte, ok bool) (*message, error) {
 	switch {
 	case !ok && g.killed:
 		return nil, nil
 	case !ok:
-		return nil, g.ended()
+		return nil, g.exited()
 	case text == nil:
-		return nil, g.broken(checker.Contract, "it wrote a line of more than %d bytes", wire.MaxLine)
+		return nil, g.violation(checker.Contract, "it wrote a line of more than %d bytes", wire.MaxLine)
 	}
 	g.spoke, g.owed = true, 0
-	g.talk = append(g.talk, "< "+string(text))
+	g.transcript = append(g.transcript, "< "+string(text))
 	l, _, err := wire.Parse(text)
-	h := &heard{text: g.talk[len(g.talk)-1], src: l.Src, dest: l.Dest}
+	h := &message{text: g.transcript[len(g.transcript)-1], src: l.Src, dest: l.Dest}
 	if err == nil {
 		err = json.Unmarshal(l.Body, h)
 	}
 	if err != nil {
-		return nil, g.broken(checker.Contract,
+		return nil, g.violation(checker.Contract,
 			"it wrote %.80q: %v; write anything but messages to standard error", text, err)
 	}
 	if !strings.HasPrefix(h.dest, "c") { // between its simulated peers, which have their own IDs
@@ -207,27 +207,27 @@ func (g *game) take(text []byte, ok bool) (*heard, error) {
 }
 
 // exited reports that the program has exited on its own.
-func (g *game) ended() error {
+func (g *trial) exited() error {
 	how := "exit status 0"
 	if g.program.ended != nil {
 		how = g.program.ended.Error()
 	}
 	if said := bytes.TrimSpace(g.program.errors.text); len(said) > 0 {
 		how += fmt.Sprintf(": %s", said[bytes.LastIndexByte(said, '\n')+1:])
-		g.talk = append(g.talk, "! "+strings.ReplaceAll(string(said), "\n", "\n  ! "))
+		g.transcript = append(g.transcript, "! "+strings.ReplaceAll(string(said), "\n", "\n  ! "))
 	}
 	if !g.spoke { // perhaps the command is wrong
 		g.report.Reason = "the program exited before it answered init: " + how
 		return errSilent
 	}
-	return g.broken(checker.Contract, "the program exited unexpectedly: %s", how)
+	return g.violation(checker.Contract, "the program exited unexpectedly: %s", how)
 }
 
 // init tells the program its name, the participants and the acceptors.
-func (g *game) init(name string) error {
-	id, _ := g.greet(name)
+func (g *trial) init(name string) error {
+	id, _ := g.sendInit(name)
 	for deadline := time.Now().Add(g.config.start); ; {
-		h, err := g.hear(time.Until(deadline))
+		h, err := g.receive(time.Until(deadline))
 		switch {
 		case err != nil:
 			return err
@@ -238,7 +238,7 @@ func (g *game) init(name string) error {
 			g.report.Reason = fmt.Sprintf("the program did not answer init within %v", g.config.start)
 			return errSilent
 		case h.answers(id) && h.Type != "init_ok":
-			return g.broken(checker.Contract, "it answered init with %q", h.Type)
+			return g.violation(checker.Contract, "it answered init with %q", h.Type)
 		case h.answers(id):
 			g.self = name
 			return nil
@@ -246,20 +246,20 @@ func (g *game) init(name string) error {
 	}
 }
 
-func (g *game) greet(name string) (id int, text string) {
-	return g.say("c0", name, "init", map[string]any{
+func (g *trial) sendInit(name string) (id int, text string) {
+	return g.send("c0", name, "init", map[string]any{
 		"participants": participants, "acceptors": acceptors,
 	})
 }
 
 // sendProbe sends a second init after a role's first request. A program that answers it has read
 // the request, so a missing role is detected without a long timeout.
-func (g *game) greetAgain() (id int) {
+func (g *trial) sendProbe() (id int) {
 	if len(g.config.Roles) == 0 && !slices.Contains(g.report.Roles, g.role) {
-		id, _ = g.greet(g.self)
+		id, _ = g.sendInit(g.self)
 	}
 	return id
 }
 
 // grace returns how long to wait for a response once a later request has been answered.
-func (g *game) grace() time.Duration { return max(500*time.Millisecond, g.moment()) }
+func (g *trial) grace() time.Duration { return max(500*time.Millisecond, g.settleTime()) }

@@ -68,7 +68,7 @@ func TestMutantIsKilledAndReplayed(t *testing.T) {
 	require.Contains(t, source, "func TestLateVote(t *testing.T) {")
 
 	// The specification does not allow it either.
-	require.Regexp(t, `is no step of PaxosCommit.smt2: \[type .* at \|-> "step \d+: sync n2"\]`,
+	require.Regexp(t, `is not a step of PaxosCommit.smt2: \[type .* at \|-> "step \d+: sync n2"\]`,
 		onMutant(cli.ExitViolated, "replay", "-", "--tla", t.TempDir()))
 }
 

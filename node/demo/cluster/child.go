@@ -95,7 +95,7 @@ func (c *child) feed() {
 }
 
 // send queues a line for the process.
-func (c *child) say(line []byte) {
+func (c *child) send(line []byte) {
 	c.mu.Lock()
 	c.queue = append(append(c.queue, line...), '\n')
 	c.mu.Unlock()

@@ -14,9 +14,9 @@ const MaxClients = 64
 
 const (
 	// retryAfter is how long a client waits before it retries.
-	asksAgain = 400 * time.Millisecond
+	retryAfter = 400 * time.Millisecond
 	// giveUpAfter is how long it waits before it moves on, leaving the outcome unknown.
-	givesUp = 8 * time.Second
+	giveUpAfter = 8 * time.Second
 )
 
 // client submits transactions one at a time. Clients beyond core.MaxClients share their IDs with
@@ -111,10 +111,10 @@ func (r *round) advance(c *client) {
 		c.next += c.step
 		r.report.Begun++
 		txn := c.txn
-		r.judge(func() { r.monitor.Invoked(txn) })
+		r.enqueueCheck(func() { r.monitor.Invoked(txn) })
 		r.ask(c)
-	case c.waiting && time.Since(c.asked) > asksAgain:
-		if !r.healing && time.Since(c.since) > givesUp {
+	case c.waiting && time.Since(c.asked) > retryAfter:
+		if !r.healing && time.Since(c.since) > giveUpAfter {
 			c.waiting = false
 			r.report.Open++
 			return
@@ -146,7 +146,7 @@ func (r *round) ask(c *client) {
 func (r *round) post(e *work.Message) {
 	dest := r.nodes[r.world.Layout.NodeOf(e.Msg.To)-1].name
 	m := e.Msg
-	r.judge(func() { r.monitor.Sent(&m) })
+	r.enqueueCheck(func() { r.monitor.Sent(&m) })
 	r.carry(m.From.String(), dest, work.Encode(m.From.String(), dest, e))
 }
 
@@ -161,16 +161,16 @@ func (r *round) answered(m *core.Message) {
 		switch m.Type {
 		case core.MsgCommit:
 			r.report.Committed++
-			r.judge(func() { r.monitor.Returned(txn, core.Committed) })
+			r.enqueueCheck(func() { r.monitor.Returned(txn, core.Committed) })
 		case core.MsgAbort:
 			r.report.Aborted++
-			r.judge(func() { r.monitor.Returned(txn, core.Aborted) })
+			r.enqueueCheck(func() { r.monitor.Returned(txn, core.Aborted) })
 		case core.MsgForgotten:
 			r.report.Open++
-			r.judge(func() { r.monitor.Forgotten(txn, from) })
+			r.enqueueCheck(func() { r.monitor.Forgotten(txn, from) })
 		default:
 			text := "unexpected message to a client: " + m.String()
-			r.judge(func() { r.monitor.Broken(checker.Contract, text) })
+			r.enqueueCheck(func() { r.monitor.Broken(checker.Contract, text) })
 		}
 		r.advance(c)
 	}

@@ -91,18 +91,18 @@ func TestThreePhaseCommitIsMeasured(t *testing.T) {
 	})
 }
 
-func TestNodeThatDiesByItselfBreaksTheContract(t *testing.T) {
+func TestUnexpectedNodeExitViolatesContract(t *testing.T) {
 	c := config(t, "")
 	c.Command = []string{"sh", "-c", "exit 3"}
 	r, err := Run(t.Context(), c)
 	require.NoError(t, err)
 	require.Equal(t, checker.Violated, r.Verdict)
 	require.Equal(t, checker.Contract, r.Violation.Property)
-	require.Contains(t, r.Violation.Detail, "ended by itself: exit status 3")
+	require.Contains(t, r.Violation.Detail, "exited unexpectedly: exit status 3")
 	require.DirExists(t, filepath.Dir(r.Logs))
 }
 
-func TestProgramThatIsNotThereIsAnError(t *testing.T) {
+func TestMissingProgramIsAnError(t *testing.T) {
 	c := config(t, "/nonexistent/program")
 	_, err := Run(t.Context(), c)
 	require.ErrorContains(t, err, "no such file")

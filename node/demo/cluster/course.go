@@ -14,11 +14,11 @@ import (
 )
 
 // responseTimeout is how long the node may take for a required response, as in the course.
-const must = 10 * time.Second
+const responseTimeout = 10 * time.Second
 
 var (
-	errBroken = errors.New("cluster: the node violated a property")
-	errSilent = errors.New("cluster: the node did not answer init")
+	errViolated = errors.New("cluster: the node violated a property")
+	errSilent   = errors.New("cluster: the node did not answer init")
 )
 
 // courseNode is a course node that is killed and restarted in the same directory.
@@ -64,11 +64,11 @@ func (n *courseNode) stop() {
 // broken reports a violation.
 func (n *courseNode) broken(p checker.Property, format string, args ...any) error {
 	n.violation = &checker.Violation{Property: p, Detail: fmt.Sprintf(format, args...)}
-	return errBroken
+	return errViolated
 }
 
 // send sends a message with the given type and fields.
-func (n *courseNode) say(src, dest, kind string, fields map[string]any) (id int) {
+func (n *courseNode) send(src, dest, kind string, fields map[string]any) (id int) {
 	n.msgID++
 	body := map[string]any{"type": kind, "msg_id": n.msgID}
 	for k, v := range fields {
@@ -78,12 +78,12 @@ func (n *courseNode) say(src, dest, kind string, fields map[string]any) (id int)
 	if err != nil {
 		panic(err) // strings and numbers always encode
 	}
-	n.child.say(line)
+	n.child.send(line)
 	return n.msgID
 }
 
 // message is a line of the node's output, with all known body fields.
-type heard struct {
+type message struct {
 	dest      string
 	Type      string `json:"type"`
 	InReplyTo *int   `json:"in_reply_to"`
@@ -93,7 +93,7 @@ type heard struct {
 }
 
 // receive returns the node's next message, or nil on a timeout.
-func (n *courseNode) hear(wait time.Duration) (*heard, error) {
+func (n *courseNode) receive(wait time.Duration) (*message, error) {
 	select {
 	case text, ok := <-n.lines:
 		if !ok {
@@ -111,9 +111,9 @@ func (n *courseNode) hear(wait time.Duration) (*heard, error) {
 	}
 }
 
-func parse(text []byte) (*heard, error) {
+func parse(text []byte) (*message, error) {
 	l, _, err := wire.Parse(text)
-	h := heard{dest: l.Dest}
+	h := message{dest: l.Dest}
 	if err == nil {
 		err = json.Unmarshal(l.Body, &h)
 	}
@@ -122,14 +122,14 @@ func parse(text []byte) (*heard, error) {
 
 // init sends an init with these fields, and waits for the answer.
 func (n *courseNode) init(name string, fields map[string]any) error {
-	id := n.say("c0", name, "init", fields)
-	for deadline := time.Now().Add(must); ; {
-		h, err := n.hear(time.Until(deadline))
+	id := n.send("c0", name, "init", fields)
+	for deadline := time.Now().Add(responseTimeout); ; {
+		h, err := n.receive(time.Until(deadline))
 		switch {
 		case err != nil:
 			return err
 		case h == nil:
-			return fmt.Errorf("%w within %v", errSilent, must)
+			return fmt.Errorf("%w within %v", errSilent, responseTimeout)
 		case h.InReplyTo == nil || *h.InReplyTo != id:
 		case h.Type != "init_ok":
 			return n.broken(checker.Contract, "it answered init with %q", h.Type)

@@ -71,7 +71,7 @@ func RunCourse(ctx context.Context, c Config) (*Report, error) {
 	r := &v.sum
 	r.Elapsed, r.Violation = time.Since(v.begin), v.violation
 	switch {
-	case errors.Is(err, errBroken):
+	case errors.Is(err, errViolated):
 		r.Verdict, r.Logs = checker.Violated, c.Dir
 	case errors.Is(err, errStopped):
 		r.Reason = interrupted
@@ -139,9 +139,9 @@ func (v *victim) load() error {
 				v.ask(client)
 			}
 		}
-		h, err := v.hear(must)
+		h, err := v.receive(responseTimeout)
 		if err == nil && h == nil {
-			err = v.broken(checker.NonBlocking, "no response for %v", must)
+			err = v.broken(checker.NonBlocking, "no response for %v", responseTimeout)
 		}
 		if err == nil {
 			err = v.listen(h)
@@ -170,7 +170,7 @@ func (v *victim) ask(client int) {
 	if v.config.Protocol.Name() != "paxos-commit" {
 		kind = "txn_begin"
 	}
-	id := v.say(clientName(client), "coord", kind, map[string]any{
+	id := v.send(clientName(client), "coord", kind, map[string]any{
 		"operations": []map[string]any{{
 			"transfer": f.work.Amount, "from": fmt.Sprintf("k%d", from+1), "to": fmt.Sprintf("k%d", to+1),
 		}},
@@ -181,7 +181,7 @@ func (v *victim) ask(client int) {
 func clientName(client int) string { return fmt.Sprintf("c%d", client+1) }
 
 // listen handles a response to a client.
-func (v *victim) listen(h *heard) error {
+func (v *victim) listen(h *message) error {
 	switch h.Type {
 	case "error":
 		return v.broken(checker.Contract, "it answered a transfer with an error: %s", h.Text)
@@ -228,7 +228,7 @@ func (v *victim) watch() error {
 				return err
 			}
 			return v.entry(i, &e)
-		}); errors.Is(err, errBroken) {
+		}); errors.Is(err, errViolated) {
 			return err
 		} else if err != nil {
 			return v.broken(checker.Contract, "the log of %s: %v", v.participants[i], err)
@@ -271,7 +271,7 @@ func (v *victim) awaitOutcomes() error {
 			v.sum.InDoubt++
 			return v.broken(property, "%v after a restart %s", v.config.Patience, text)
 		}
-		if _, err := v.hear(time.Millisecond); err != nil {
+		if _, err := v.receive(time.Millisecond); err != nil {
 			return err
 		}
 	}

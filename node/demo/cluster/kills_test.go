@@ -21,7 +21,7 @@ func TestCourseNodeHoldsThroughKills(t *testing.T) {
 }
 
 // Each case builds the node with a mutant, which RunCourse must detect.
-func TestCourseJudgeSeesWhatIsWrong(t *testing.T) {
+func TestRunCourseDetectsMutants(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds three programs with planted bugs")
 	}

@@ -27,7 +27,7 @@ func (r *round) follow(m *node, then func()) {
 		return nil
 	})
 	r.events <- func() {
-		r.judge(func() { r.watch(m, entries, err) })
+		r.enqueueCheck(func() { r.watch(m, entries, err) })
 		then()
 	}
 }

@@ -49,7 +49,7 @@ func (r *round) arrive(src, dest string, text []byte) {
 		r.report.Lost++
 		return
 	}
-	to.child.say(text)
+	to.child.send(text)
 }
 
 // answer handles a line for a client. It ignores a malformed one, which the monitor reports.

@@ -50,23 +50,23 @@ type node struct {
 // it events. The monitor sees the events in order, but later. Without faults it runs only after the
 // clients have finished, so that it does not lower the measured throughput.
 type round struct {
-	config   *Config
-	rng      *rand.Rand
-	world    harness.Config
-	nodes    []*node
-	clients  []*client
-	monitor  checker.Monitor
-	events   chan func()
-	step     int
-	unjudged []func()
-	heardAt  int          // the step at the last tick
-	ready    int          // answers to init
-	began    time.Time    // when every node had answered
-	far      core.NodeSet // behind the partition
-	healing  bool
-	stopping bool
-	report   *Report // of all rounds
-	failed   error
+	config        *Config
+	rng           *rand.Rand
+	world         harness.Config
+	nodes         []*node
+	clients       []*client
+	monitor       checker.Monitor
+	events        chan func()
+	step          int
+	pendingChecks []func()
+	heardAt       int          // the step at the last tick
+	ready         int          // answers to init
+	began         time.Time    // when every node had answered
+	far           core.NodeSet // behind the partition
+	healing       bool
+	stopping      bool
+	report        *Report // of all rounds
+	failed        error
 }
 
 func newRound(c *Config, rng *rand.Rand, dir string, report *Report) (*round, error) {
@@ -155,9 +155,9 @@ func (r *round) run(ctx context.Context, progress func()) (checker.Verdict, erro
 }
 
 // enqueueCheck queues a call of the monitor, tagged with the current step.
-func (r *round) judge(f func()) {
+func (r *round) enqueueCheck(f func()) {
 	step := r.step
-	r.unjudged = append(r.unjudged, func() {
+	r.pendingChecks = append(r.pendingChecks, func() {
 		r.monitor.Step(step)
 		f()
 	})
@@ -165,12 +165,12 @@ func (r *round) judge(f func()) {
 
 // catchUp runs the queued calls of the monitor.
 func (r *round) catchUp() {
-	for _, f := range r.unjudged {
+	for _, f := range r.pendingChecks {
 		if r.monitor.Violation() == nil {
 			f()
 		}
 	}
-	r.unjudged = nil
+	r.pendingChecks = nil
 }
 
 // tick injects random faults, and stops them when the round's time is over.
@@ -214,7 +214,7 @@ func (r *round) tick() {
 		r.far = core.NodeSet{}
 	case r.far.Empty() && r.rng.IntN(30) == 0:
 		r.report.Partitions++
-		r.judge(r.monitor.Partitioned)
+		r.enqueueCheck(r.monitor.Partitioned)
 		for _, m := range r.nodes {
 			if r.rng.IntN(3) == 0 {
 				r.far.Add(m.id)
@@ -231,21 +231,21 @@ func (r *round) start(m *node) error {
 	}
 	var self *child
 	c, err := r.config.launch.start(command, "", r.config.Stderr,
-		func(lines [][]byte) { r.follow(m, func() { r.heard(m, lines) }) },
-		func(err error) { r.follow(m, func() { r.ended(m, self, err) }) })
+		func(lines [][]byte) { r.follow(m, func() { r.handleOutput(m, lines) }) },
+		func(err error) { r.follow(m, func() { r.exited(m, self, err) }) })
 	if err != nil {
 		return err
 	}
 	self = c
 	m.child, m.up = c, true
 	if m.restarts++; m.restarts > 1 {
-		r.judge(func() { r.monitor.Restarted(m.id) })
+		r.enqueueCheck(func() { r.monitor.Restarted(m.id) })
 	}
 	line, err := r.initLine(m)
 	if err != nil {
 		return err
 	}
-	c.say(line)
+	c.send(line)
 	return nil
 }
 
@@ -277,25 +277,25 @@ func (r *round) kill(m *node) {
 }
 
 // exited handles the exit of a process, after all its output.
-func (r *round) ended(m *node, c *child, err error) {
+func (r *round) exited(m *node, c *child, err error) {
 	if m.child != c || r.stopping {
 		return
 	}
 	if !m.killed {
-		r.judge(func() {
+		r.enqueueCheck(func() {
 			r.monitor.Broken(checker.Contract, fmt.Sprintf("%s exited unexpectedly: %v", m.name, err))
 		})
 		return
 	}
 	r.report.Kills++
 	m.child, m.up, m.killed = nil, false, false
-	r.judge(func() { r.monitor.Crashed(m.id, false) })
+	r.enqueueCheck(func() { r.monitor.Crashed(m.id, false) })
 }
 
 // handleOutput handles lines that a node wrote.
-func (r *round) heard(m *node, lines [][]byte) {
+func (r *round) handleOutput(m *node, lines [][]byte) {
 	for _, text := range lines {
-		r.judge(func() { r.line(m, text) })
+		r.enqueueCheck(func() { r.line(m, text) })
 		// The nodes write src and dest first, and their names need no escapes.
 		_, rest, _ := bytes.Cut(text, []byte(`"dest":"`))
 		dest, _, _ := bytes.Cut(rest, []byte(`"`))

@@ -17,7 +17,7 @@ import (
 type acceptor struct {
 	session *Session
 	process *process.Process
-	asked   map[question]asked
+	asked   map[requestKey]pendingRequest
 	// promised is the highest proposal of each instance.
 	promised map[core.TxID]proposal
 }
@@ -30,14 +30,14 @@ type proposal struct {
 }
 
 // requestKey matches a response to its request.
-type question struct {
+type requestKey struct {
 	tx  core.TxID
 	t   core.MsgType
 	bal core.Ballot
 }
 
 // pendingRequest is a request that awaits its response, with its instance.
-type asked struct {
+type pendingRequest struct {
 	line        wire.Line
 	head        wire.Head
 	txn         string
@@ -55,13 +55,13 @@ func (s *Session) startAcceptor() error {
 		return err
 	}
 	a := &acceptor{
-		session: s, asked: map[question]asked{}, promised: map[core.TxID]proposal{},
+		session: s, asked: map[requestKey]pendingRequest{}, promised: map[core.TxID]proposal{},
 	}
 	open := s.openLog("acceptor", s.names.acceptor)
 	a.process = process.NewProcess(s.config.Host, process.Config{
 		Protocol: protocol, Layout: layout, Node: layout.NodeOf(acceptorRole()),
 		Around: &bank.Node{}, // which reads logs of older versions too
-		Timing: timing(patience), Send: a.answer, Report: s.config.Report,
+		Timing: timing(defaultTimeout), Send: a.answer, Report: s.config.Report,
 		Open: func(each func(entry []byte) error) (process.Log, error) {
 			return open(func(entry []byte) error {
 				if e, err := bank.ParseEntry(entry); err == nil && e.Type == driver.EntryRecord {
@@ -113,7 +113,7 @@ func (a *acceptor) handle(l *wire.Line, h *wire.Head) error {
 		return wire.Errorf(wire.MalformedRequest, "%s: want a participant and a proposal_id from 1",
 			h.Type)
 	}
-	ask := asked{*l, *h, b.TxnID, b.Participant}
+	ask := pendingRequest{*l, *h, b.TxnID, b.Participant}
 	// A number is promised to only one proposer. Otherwise two could each have a quorum for it, and
 	// one could commit while the other aborts.
 	switch last := a.promised[m.Tx]; {
@@ -124,7 +124,7 @@ func (a *acceptor) handle(l *wire.Line, h *wire.Head) error {
 		a.reply(&ask, body{Type: "rejected", content: content{ProposalID: m.Bal, PromisedID: m.Bal}})
 		return nil
 	}
-	a.asked[question{m.Tx, m.Type, m.Bal}] = ask
+	a.asked[requestKey{m.Tx, m.Type, m.Bal}] = ask
 	a.process.Deliver(&m)
 	return nil
 }
@@ -140,9 +140,9 @@ func instance(txn, participant string) core.TxID {
 
 // answer translates and sends the state machine's response.
 func (a *acceptor) answer(m core.Message) {
-	q := question{m.Tx, core.MsgPhase1a, m.MBal}
+	q := requestKey{m.Tx, core.MsgPhase1a, m.MBal}
 	if m.Type == core.MsgPhase2b || m.Type == core.MsgRejected {
-		q = question{m.Tx, core.MsgPhase2a, m.Bal}
+		q = requestKey{m.Tx, core.MsgPhase2a, m.Bal}
 	}
 	ask, ok := a.asked[q]
 	if !ok && m.Type == core.MsgRejected {
@@ -167,7 +167,7 @@ func (a *acceptor) answer(m core.Message) {
 }
 
 // reply answers a proposer.
-func (a *acceptor) reply(ask *asked, b body) {
+func (a *acceptor) reply(ask *pendingRequest, b body) {
 	b.Acceptor, b.TxnID, b.Participant = a.session.config.Self, ask.txn, ask.participant
 	if ask.head.MsgID == nil {
 		a.session.config.Write(a.session.config.Self, ask.line.Src, b)

@@ -25,8 +25,8 @@ const (
 const Opening = 1000
 
 // deployment is a set of processes that runs one protocol inside this node.
-type play struct {
-	playConfig
+type deployment struct {
+	deploymentConfig
 	layout  *core.Layout
 	procs   []*toy.Process // by node
 	standby core.NodeID    // the second proposer, which starts on demand; 0 if there is none
@@ -36,7 +36,7 @@ type play struct {
 }
 
 // tracer receives the messages between hosted processes, for printing. It may be nil.
-type say func(t *txn, src, dest string, b body)
+type tracer func(t *txn, src, dest string, b body)
 
 // txn is the state of a transaction that this incarnation began, until every participant has
 // applied the outcome.
@@ -60,7 +60,7 @@ type txn struct {
 }
 
 // deploymentConfig configures a deployment.
-type playConfig struct {
+type deploymentConfig struct {
 	next      core.TxID // transaction to begin
 	number    int       // among those of the node
 	host      *process.Host
@@ -72,16 +72,16 @@ type playConfig struct {
 	acceptors []string
 	timing    process.Timing
 	open      func(process string) func(each func(entry []byte) error) (process.Log, error)
-	say       say
+	trace     tracer
 	report    func(error)
-	account   func(a bank.Account) string    // its name; nil if no reasons are given
-	link      time.Duration                  // of every message
-	remote    func(p *play, m *work.Message) // nil if every role is hosted here
+	account   func(a bank.Account) string          // its name; nil if no reasons are given
+	link      time.Duration                        // of every message
+	remote    func(p *deployment, m *work.Message) // nil if every role is hosted here
 }
 
 // newDeployment returns a deployment whose processes are not started yet. The error is a
 // *wire.Error.
-func newPlay(c playConfig) (*play, error) {
+func newDeployment(c deploymentConfig) (*deployment, error) {
 	least, most := c.protocol.Limits()
 	if len(c.acceptors) > max(most.Acceptors, 15) { // a protocol without acceptors needs none of them
 		return nil, wire.Errorf(wire.MalformedRequest, "%d acceptors: want at most 15", len(c.acceptors))
@@ -91,7 +91,7 @@ func newPlay(c playConfig) (*play, error) {
 	if err != nil {
 		return nil, wire.Errorf(wire.MalformedRequest, "%v", err)
 	}
-	p := &play{playConfig: c, layout: layout, txns: map[core.TxID]*txn{}}
+	p := &deployment{deploymentConfig: c, layout: layout, txns: map[core.TxID]*txn{}}
 	if layout.Leaders > 1 {
 		p.standby = layout.NodeOf(core.Role{Kind: core.Leader, ID: 2})
 	}
@@ -107,7 +107,7 @@ func newPlay(c playConfig) (*play, error) {
 // start starts every hosted process. The second proposer stops again until it has to take over. Its
 // log then shows that it has run, so a later incarnation notices if that log was deleted. Errors
 // come from a log.
-func (p *play) start() error {
+func (p *deployment) start() error {
 	for i, r := range p.layout.AppendRoles(nil) {
 		if !p.mine(r) {
 			continue
@@ -125,10 +125,10 @@ func (p *play) start() error {
 }
 
 // mine reports whether a role is hosted here.
-func (p *play) mine(r core.Role) bool { return p.remote == nil || p.name(r) == p.here }
+func (p *deployment) mine(r core.Role) bool { return p.remote == nil || p.name(r) == p.here }
 
 // name returns the name of the node that has a role.
-func (p *play) name(r core.Role) string {
+func (p *deployment) name(r core.Role) string {
 	switch r.Kind {
 	case core.RM:
 		return p.members[r.ID-1]
@@ -152,10 +152,10 @@ func TxnName(tx core.TxID) string {
 }
 
 // coordinator returns the node that begins transactions.
-func (p *play) coordinator() core.NodeID { return p.layout.NodeOf(p.layout.Coordinator(0)) }
+func (p *deployment) coordinator() core.NodeID { return p.layout.NodeOf(p.layout.Coordinator(0)) }
 
 // begin begins a transaction of all participants.
-func (p *play) begin(w bank.Work, f faults) *txn {
+func (p *deployment) begin(w bank.Work, f faults) *txn {
 	t := &txn{
 		id: p.next, members: core.FullSet(len(p.members)), faults: f, sent: map[core.MsgType]int{},
 		said: map[line]int64{}, changed: func() {}, decided: func() {}, work: w, no: map[uint8]string{},
@@ -174,7 +174,7 @@ func (p *play) begin(w bank.Work, f faults) *txn {
 
 // recover starts the second proposer, which must exist, to recover the first one's transactions.
 // Errors come from its log.
-func (p *play) recover() error {
+func (p *deployment) recover() error {
 	proc := p.procs[p.standby-1]
 	if !proc.Up() {
 		if err := proc.Start(); err != nil {
@@ -193,7 +193,7 @@ func (p *play) recover() error {
 }
 
 // close stops every process.
-func (p *play) close() error {
+func (p *deployment) close() error {
 	for _, proc := range p.procs {
 		if proc.Up() {
 			if err := proc.Crash(); err != nil {
@@ -207,7 +207,7 @@ func (p *play) close() error {
 // send is the network. It also carries messages about transactions of earlier incarnations, for
 // which t is nil. Otherwise a participant that was in doubt when the node was killed would keep its
 // locks forever.
-func (p *play) send(e work.Message) {
+func (p *deployment) send(e work.Message) {
 	m := &e.Msg
 	if p.layout.NodeOf(m.To) == 0 {
 		return // the client sees outcomes as they are learned
@@ -239,7 +239,7 @@ func (p *play) send(e work.Message) {
 
 // watch prints a message in the course's format, and injects its transaction's faults. It reports
 // whether the message is sent.
-func (p *play) watch(t *txn, m *core.Message) bool {
+func (p *deployment) watch(t *txn, m *core.Message) bool {
 	fromCoordinator := p.layout.NodeOf(m.From) == p.coordinator()
 	kind := m.Type
 	if kind == core.MsgAbort {
@@ -252,20 +252,20 @@ func (p *play) watch(t *txn, m *core.Message) bool {
 	if p.account != nil && votesNo(m) && t.no[m.From.ID] == "" {
 		t.no[m.From.ID] = p.reason(t, m.From.ID)
 	}
-	if p.say != nil {
+	if p.trace != nil {
 		for _, b := range p.render(t, m) {
-			p.say(t, p.name(m.From), p.name(m.To), b)
+			p.trace(t, p.name(m.From), p.name(m.To), b)
 		}
 	}
 	if fromCoordinator {
 		t.sent[m.Type]++
-		p.strike(t, m)
+		p.injectFaults(t, m)
 	}
 	return true
 }
 
 // deliver delivers a message, unless a partition separates the sender and the receiver.
-func (p *play) deliver(t *txn, e *work.Message) {
+func (p *deployment) deliver(t *txn, e *work.Message) {
 	if p.isLost(t, &e.Msg) {
 		return
 	}
@@ -304,7 +304,7 @@ func (t *txn) arrived(m *core.Message, up bool) {
 }
 
 // learned records an outcome that a process has learned.
-func (p *play) learned(d core.Decision) {
+func (p *deployment) learned(d core.Decision) {
 	t := p.txns[d.Tx]
 	if t == nil {
 		return
@@ -328,7 +328,7 @@ func (t *txn) ended(rm uint8, v core.Value) {
 }
 
 // blocked returns the participants that know no outcome.
-func (p *play) blocked(t *txn) []string {
+func (p *deployment) blocked(t *txn) []string {
 	var names []string
 	for s := t.members &^ t.outcomes.Instances(); s != 0; s &= s - 1 {
 		names = append(names, p.members[s.First()-1])

@@ -20,7 +20,7 @@ type faults struct {
 }
 
 // faultPoint is a protocol step at which a coordinator crashes, or a partition begins.
-type moment struct {
+type faultPoint struct {
 	name          string
 	after, before core.MsgType
 }
@@ -28,12 +28,12 @@ type moment struct {
 // The fault points that a request can name. A proposer that crashes after promise has a quorum of
 // promises, and proposes nothing. One that crashes after accepted has sent no outcome.
 var (
-	coordinatorMoments = []moment{
+	coordinatorFaultPoints = []faultPoint{
 		{"can_commit", core.MsgPrepare, core.NoMsg},
 		{"prepare", core.MsgPrepare, core.NoMsg},
 		{"pre_commit", core.MsgPreCommit, core.NoMsg},
 	}
-	proposerMoments = []moment{
+	proposerFaultPoints = []faultPoint{
 		{"prepare", core.MsgPhase1a, core.NoMsg},
 		{"promise", core.NoMsg, core.MsgPhase2a},
 		{"accept", core.MsgPhase2a, core.NoMsg},
@@ -42,9 +42,9 @@ var (
 )
 
 // find returns the fault point that a field names, or the zero value if the field is empty.
-func find(moments []moment, field, value string) (moment, error) {
+func find(moments []faultPoint, field, value string) (faultPoint, error) {
 	if value == "" {
-		return moment{}, nil
+		return faultPoint{}, nil
 	}
 	var names []string
 	for _, m := range moments {
@@ -53,20 +53,20 @@ func find(moments []moment, field, value string) (moment, error) {
 		}
 		names = append(names, m.name)
 	}
-	return moment{}, wire.Errorf(wire.NotSupported, "%s %.40q: want %s", field, value,
+	return faultPoint{}, wire.Errorf(wire.NotSupported, "%s %.40q: want %s", field, value,
 		strings.Join(names, ", "))
 }
 
 // faults reads the failures that a request asks for.
 func (r *request) faults(members []string) (faults, error) {
-	crash, err := find(coordinatorMoments, "crash_coordinator_after", r.CrashCoordinatorAfter)
+	crash, err := find(coordinatorFaultPoints, "crash_coordinator_after", r.CrashCoordinatorAfter)
 	if err == nil && r.CrashProposerAfter != "" {
-		crash, err = find(proposerMoments, "crash_proposer_after", r.CrashProposerAfter)
+		crash, err = find(proposerFaultPoints, "crash_proposer_after", r.CrashProposerAfter)
 	}
 	if err != nil {
 		return faults{}, err
 	}
-	partition, err := find(coordinatorMoments, "partition_after", r.PartitionAfter)
+	partition, err := find(coordinatorFaultPoints, "partition_after", r.PartitionAfter)
 	if err != nil {
 		return faults{}, err
 	}
@@ -98,7 +98,7 @@ func (s *Session) failAcceptor(l *wire.Line, h *wire.Head, r *request) error {
 		return wire.Errorf(wire.NotSupported, "%s: with --apart, stop the node of the acceptor", h.Type)
 	}
 	known := slices.Clone(s.acceptors(nil))
-	for _, p := range s.plays {
+	for _, p := range s.deployments {
 		known = append(known, p.acceptors...)
 	}
 	if !slices.Contains(known, r.Acceptor) {
@@ -106,7 +106,7 @@ func (s *Session) failAcceptor(l *wire.Line, h *wire.Head, r *request) error {
 		return wire.Errorf(wire.MalformedRequest, "%s: unknown acceptor %.40q: want one of %.200s",
 			h.Type, r.Acceptor, strings.Join(slices.Compact(known), ", "))
 	}
-	for _, p := range s.plays {
+	for _, p := range s.deployments {
 		if err := p.fail(r.Acceptor, h.Type); err != nil {
 			return err
 		}
@@ -119,7 +119,7 @@ func (s *Session) failAcceptor(l *wire.Line, h *wire.Head, r *request) error {
 }
 
 // fail applies a fault request to the named acceptor, if it exists. Errors come from its log.
-func (p *play) fail(acceptor, request string) error {
+func (p *deployment) fail(acceptor, request string) error {
 	for i, name := range p.acceptors {
 		r := core.Role{Kind: core.Acceptor, ID: uint8(i + 1)}
 		if name != acceptor || p.layout.NodeOf(r) == 0 { // 2pc has none
@@ -148,7 +148,7 @@ func (p *play) fail(acceptor, request string) error {
 
 // injectFaults triggers the faults of a transaction. For example, "after prepare" is when the
 // coordinator has sent the last prepare.
-func (p *play) strike(t *txn, m *core.Message) {
+func (p *deployment) injectFaults(t *txn, m *core.Message) {
 	all := t.members.Len()
 	switch m.Type {
 	case core.MsgPrepare:
@@ -171,7 +171,7 @@ func (p *play) strike(t *txn, m *core.Message) {
 // crashCoordinator crashes the coordinator after this event. After the participants' timeout the
 // second proposer takes over, unless a request has started it earlier. Otherwise a transaction
 // would block on one process, with all acceptors alive.
-func (p *play) crashCoordinator(t *txn) {
+func (p *deployment) crashCoordinator(t *txn) {
 	p.host.Do(func() {
 		proc := p.procs[p.coordinator()-1]
 		if !proc.Up() {
@@ -196,7 +196,7 @@ func (p *play) crashCoordinator(t *txn) {
 // restartCoordinator restarts a crashed coordinator for the next transaction, so that one crash
 // does not disable the node. An error comes from its log, or is a *wire.Error: in 2pc and 3pc the
 // participants must first learn of the new incarnation, or the coordinator would abort their votes.
-func (p *play) backToWork() error {
+func (p *deployment) restartCoordinator() error {
 	first := p.procs[p.coordinator()-1]
 	if first.Up() || !p.mine(p.layout.Coordinator(0)) {
 		return nil
@@ -209,7 +209,7 @@ func (p *play) backToWork() error {
 }
 
 // isLost reports whether a partition separates the sender and the receiver.
-func (p *play) isLost(t *txn, m *core.Message) bool {
+func (p *deployment) isLost(t *txn, m *core.Message) bool {
 	for _, r := range []core.Role{m.From, m.To} {
 		if r.Kind == core.Acceptor && p.cutOff.Has(r.ID) {
 			return true

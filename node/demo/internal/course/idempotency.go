@@ -14,9 +14,9 @@ type answers struct {
 
 // send sends a response, and keeps it for repeated requests. The closure stays in memory, so it
 // must not reference the transaction.
-func (a *answers) tell(tell func()) {
-	a.told = append(a.told, tell)
-	tell()
+func (a *answers) send(send func()) {
+	a.told = append(a.told, send)
+	send()
 }
 
 // handler handles a request.

@@ -59,7 +59,7 @@ func (y *system) key() string {
 type names struct {
 	log         process.Log
 	life        int // from 1
-	plays       []*system
+	deployments []*system
 	accounts    map[string]account
 	acceptor    bool
 	coordinator string
@@ -75,7 +75,7 @@ func openNames(open func(each func(entry []byte) error) (process.Log, error)) (*
 		known := json.NewDecoder(bytes.NewReader(entry))
 		known.DisallowUnknownFields()
 		switch {
-		case json.Unmarshal(entry, &e) != nil, e.Account != "" && (e.Of < 1 || e.Of > len(n.plays)):
+		case json.Unmarshal(entry, &e) != nil, e.Account != "" && (e.Of < 1 || e.Of > len(n.deployments)):
 			return fmt.Errorf("%w: %.80q", driver.ErrEntry, entry)
 		case known.Decode(&note{}) != nil: // ignoring an unknown field would change the meaning
 			return fmt.Errorf("%w: %.80q", driver.ErrNewer, entry)
@@ -100,9 +100,9 @@ func (n *names) take(e *note) {
 	case e.Life > 0:
 		n.life = e.Life
 	case e.Play != nil:
-		n.plays = append(n.plays, e.Play)
+		n.deployments = append(n.deployments, e.Play)
 	case e.Account != "":
-		y := n.plays[e.Of-1]
+		y := n.deployments[e.Of-1]
 		y.accounts++
 		n.accounts[e.Account] = account{e.Of - 1, y.accounts}
 	case e.Acceptor:
@@ -148,13 +148,13 @@ const noAccount = bank.MaxAccounts
 // durable after sync. An account belongs to one system, or its money could be spent in each.
 func (n *names) account(play int, name string) (bank.Account, error) {
 	a, ok := n.accounts[name]
-	switch y := n.plays[a.play]; {
+	switch y := n.deployments[a.play]; {
 	case ok && a.play == play:
 		return a.number, nil
 	case ok:
 		return 0, wire.Errorf(wire.NotSupported, "account %.40q is held by %q with %s and "+
 			"the acceptors %q", name, y.Participants, y.Protocol, y.Acceptors)
-	case n.plays[play].accounts == noAccount-1:
+	case n.deployments[play].accounts == noAccount-1:
 		return 0, wire.Errorf(wire.NotSupported, "more than %d accounts", noAccount-1)
 	}
 	err := n.add(&note{Account: name, Of: play + 1})

@@ -17,7 +17,7 @@ func votesNo(m *core.Message) bool {
 
 // reason returns why a participant is voting no. There are two possible reasons; see
 // bank.Bank.Prepare.
-func (p *play) reason(t *txn, rm uint8) string {
+func (p *deployment) reason(t *txn, rm uint8) string {
 	here := func(a bank.Account) bool { return bank.Home(a, len(p.members)) == rm }
 	for _, id := range slices.SortedFunc(maps.Keys(p.txns), core.TxID.Compare) {
 		other := p.txns[id]
@@ -43,7 +43,7 @@ func (p *play) reason(t *txn, rm uint8) string {
 
 // reasons returns the participants that voted no on an aborted transaction, and why. If there are
 // none, it returns those whose votes are missing.
-func (p *play) reasons(t *txn) (no map[string]string, silent []string) {
+func (p *deployment) reasons(t *txn) (no map[string]string, silent []string) {
 	no = map[string]string{}
 	for s := t.members; s != 0; s &= s - 1 {
 		rm := s.First()

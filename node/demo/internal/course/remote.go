@@ -14,10 +14,10 @@ import (
 // Commit. The node that is neither a participant nor an acceptor is the coordinator.
 
 // sharedProtocol returns the protocol that all nodes run.
-func (s *Session) together() string { return cmp.Or(s.config.Protocol, paxosCommit) }
+func (s *Session) sharedProtocol() string { return cmp.Or(s.config.Protocol, paxosCommit) }
 
 // sendRemote sends a message to the node that hosts its receiver.
-func (s *Session) toElsewhere(p *play, e *work.Message) {
+func (s *Session) sendRemote(p *deployment, e *work.Message) {
 	dest := p.name(e.Msg.To)
 	if dest == "" {
 		return // to the coordinator, whose name is not known yet
@@ -26,12 +26,12 @@ func (s *Session) toElsewhere(p *play, e *work.Message) {
 }
 
 // receiveRemote handles a message from another node.
-func (s *Session) fromElsewhere(l *wire.Line) error {
+func (s *Session) receiveRemote(l *wire.Line) error {
 	e, err := work.Parse(l.Body)
 	if err != nil {
 		return err
 	}
-	p, err := s.play(s.together(), s.config.Participants, s.config.Acceptors)
+	p, err := s.deployment(s.sharedProtocol(), s.config.Participants, s.config.Acceptors)
 	if err != nil {
 		return err
 	}

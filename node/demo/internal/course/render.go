@@ -37,7 +37,7 @@ func (c *content) accept(value string, bal core.Ballot) {
 }
 
 // render returns a message in the course's format, or nothing if the course has no such message.
-func (p *play) render(t *txn, m *core.Message) []body {
+func (p *deployment) render(t *txn, m *core.Message) []body {
 	b := body{content: content{TxnID: TxnName(m.Tx)}}
 	switch m.Type {
 	case core.MsgPhase1a, core.MsgPhase1b, core.MsgPhase2a, core.MsgPhase2b, core.MsgRejected:
@@ -77,7 +77,7 @@ func (p *play) render(t *txn, m *core.Message) []body {
 }
 
 // renderPhase returns a line for each instance of a message of Paxos.
-func (p *play) renderPhase(m *core.Message, b body) []body {
+func (p *deployment) renderPhase(m *core.Message, b body) []body {
 	types := map[core.MsgType]string{
 		core.MsgPhase1a: "prepare", core.MsgPhase1b: "promise", core.MsgPhase2a: "accept",
 		core.MsgPhase2b: "accepted", core.MsgRejected: "rejected",

@@ -49,15 +49,15 @@ func TestFinishedTransactionsAreForgotten(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		require.Equal(t, uint32(101), s.plays[0].next.Seq)
-		require.Empty(t, s.plays[0].txns)
+		require.Equal(t, uint32(101), s.deployments[0].next.Seq)
+		require.Empty(t, s.deployments[0].txns)
 		require.Empty(t, s.lines)
 		require.False(t, s.Busy())
 	})
 }
 
 // A transaction ID has only 16 bits for the incarnation number.
-func TestNamesNeverComeAgain(t *testing.T) {
+func TestTransactionIDsAreNeverReused(t *testing.T) {
 	seen := map[core.TxID]bool{}
 	for _, life := range []int{1, 2, 65_536, 65_537, 131_072, 163 << 16} {
 		for _, play := range []int{0, 1, maxProcesses - 1} {
