@@ -263,13 +263,13 @@ func TestCourseRejectsInvalidRequests(t *testing.T) {
 		`"type":"compare_blocking","msg_id":2`:                       `without protocols`,
 		`"type":"BEGIN","msg_id":"2"`:                                `msg_id: want a whole number`,
 		`"type":"BEGIN","msg_id":2,"operations":[{"transfer":1.5}]`:  `a whole number, and is 1.5`,
-		`"type":"BEGIN","msg_id":2,"operations":[{}]`:                `no key, and is no transfer of`,
+		`"type":"BEGIN","msg_id":2,"operations":[{}]`:                `want a key, or a positive`,
 		`"type":"BEGIN","msg_id":2,"participants":["a","a"]`:         `different names`,
 		`"type":"BEGIN","msg_id":2,"participants":[]`:                `different names`,
 		`"type":"BEGIN","msg_id":2,"participants":3`:                 `want a list of names`,
 		`"type":"BEGIN","msg_id":2,"crash_proposer_after":"x"`:       `want prepare, promise, accept`,
 		`"type":"crash_acceptor","msg_id":2,"acceptor":"x"`:          `want one of a1, a2, a3`,
-		`"type":"BEGIN","msg_id":2,"partitioned_participants":["x"]`: `no participant`,
+		`"type":"BEGIN","msg_id":2,"partitioned_participants":["x"]`: `not a participant`,
 	} {
 		body = strings.Replace(body, "BEGIN", "paxos_commit_begin", 1)
 		want = strings.Replace(want, "BEGIN", "paxos_commit_begin", 1)
@@ -327,7 +327,7 @@ func TestCourseCoordinatorRestartsOnNextRequest(t *testing.T) {
 	out, report := serveSlowly(t, start, ask(2, "txn_begin", crash),
 		"", ask(3, "txn_begin", ""), "", ask(3, "txn_begin", ""))
 	require.Len(t, report, 1)
-	require.Contains(t, report[0], "starts again: ask again in a few seconds")
+	require.Contains(t, report[0], "after a crash: retry in a few seconds")
 	all := strings.Join(out, "\n")
 	require.Contains(t, all, `"txn_id": "txn1", "blocked": ["p1", "p2"]`)
 	require.Contains(t, all, `"txn_id": "txn1", "outcome": "aborted"`)
