@@ -171,7 +171,7 @@ func TestLeaderKeepsBallotAfterRestart(t *testing.T) {
 	p.fire(t, p.me, core.TimerRetry)
 	require.Contains(t, texts(p.sent),
 		"rm1.1->rm1.3 phase2a tx=c1.1 bal=0 ins=1 val=prepared entry=aborted",
-		"on a time-out all are asked")
+		"on a timeout all are asked")
 }
 
 func TestAReplicaThatRestartsStillPromisesToItself(t *testing.T) {

@@ -134,7 +134,7 @@ func TestCourseNodesApart(t *testing.T) {
 		await(`"txn_id": "txn2", "outcome": "aborted"`)
 		w.inputs["coord"] <- `{"src":"c1","dest":"coord","body":{"type":"paxos_commit_begin",` +
 			`"msg_id":2,"participants":["p1"]}}` + "\n"
-		await(`nodes that are apart run paxos-commit with the participants`)
+		await(`nodes run paxos-commit with the participants`)
 		w.inputs["p1"] <- `{"src":"c1","dest":"p1","body":{"type":"core/commit","from":"ldr1",` +
 			`"to":"rm2","tx":"c1.1","msg_id":3}}` + "\n"
 		await(`no message from ldr1 at`)

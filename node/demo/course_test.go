@@ -58,7 +58,7 @@ func TestCourseTransactions(t *testing.T) {
 			`blocked`,
 		},
 		{
-			"participant is cut off before it votes",
+			"participant is partitioned before it votes",
 			`,"partition_after":"can_commit","partitioned_participants":["p2"],"timeout_ms":50`,
 			[]string{
 				`"outcome": "aborted"`, `"blocked": ["p2"]`, `"participant": "p2", "value": "abort"`,
@@ -256,8 +256,8 @@ func TestCourseRejectsInvalidRequests(t *testing.T) {
 	for body, want := range map[string]string{
 		`"type":"BEGIN"`:                                             `BEGIN without msg_id`,
 		`"type":"what","msg_id":2`:                                   `unknown message type "what"`,
-		`"type":"promise","msg_id":2,"in_reply_to":1`:                `answers nothing`,
-		`"type":"recover_proposer","msg_id":2`:                       `nothing has been`,
+		`"type":"promise","msg_id":2,"in_reply_to":1`:                `unexpected reply`,
+		`"type":"recover_proposer","msg_id":2`:                       `no Paxos Commit transaction`,
 		`"type":"3pc_prepare","msg_id":2`:                            `3pc_prepare without tx_id`,
 		`"type":"benchmark","msg_id":2`:                              `without protocols`,
 		`"type":"compare_blocking","msg_id":2`:                       `without protocols`,

@@ -46,8 +46,8 @@ func TestTerminationRulesOnTimeout(t *testing.T) {
 	}{
 		{"course, waiting", Commits, false, nil},
 		{"course, pre-committed", Commits, true, []string{"rm1 outcome tx=c1.1 val=committed"}},
-		{"time-outs, waiting", Decides, false, []string{"rm1 outcome tx=c1.1 val=aborted"}},
-		{"time-outs, pre-committed", Decides, true, []string{"rm1 outcome tx=c1.1 val=committed"}},
+		{"timeouts, waiting", Decides, false, []string{"rm1 outcome tx=c1.1 val=aborted"}},
+		{"timeouts, pre-committed", Decides, true, []string{"rm1 outcome tx=c1.1 val=committed"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newFixture(t, threePhase(c.inDoubt), rmRole(1))

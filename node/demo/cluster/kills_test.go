@@ -23,15 +23,15 @@ func TestCourseNodeHoldsThroughKills(t *testing.T) {
 // Each case builds the node with a mutant, which RunCourse must detect.
 func TestRunCourseDetectsMutants(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds three programs with planted bugs")
+		t.Skip("builds three programs with mutants")
 	}
 	t.Parallel()
 	for _, tc := range []struct {
-		name, file, old, planted string
+		name, file, old, mutated string
 		want                     []checker.Property
 	}{
 		{
-			"messages about earlier lives are dropped", "internal/course/play.go",
+			"messages about earlier incarnations are dropped", "internal/course/deployment.go",
 			"if t != nil && !p.watch(t, m) {", "if t == nil || !p.watch(t, m) {",
 			[]checker.Property{checker.NonBlocking},
 		},
@@ -56,7 +56,7 @@ func TestRunCourseDetectsMutants(t *testing.T) {
 			require.Equal(t, 1, strings.Count(string(text), tc.old))
 			wrong := filepath.Join(t.TempDir(), "wrong.go")
 			require.NoError(t, os.WriteFile(wrong,
-				[]byte(strings.Replace(string(text), tc.old, tc.planted, 1)), 0o666))
+				[]byte(strings.Replace(string(text), tc.old, tc.mutated, 1)), 0o666))
 			overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{path: wrong}})
 			require.NoError(t, err)
 			list := filepath.Join(t.TempDir(), "overlay.json")
