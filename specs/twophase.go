@@ -193,7 +193,7 @@ func (m twoPhaseSymmetric) OrbitSize(s tpState) uint64 {
 	size := uint64(1)
 	for rm := range m.rms {
 		same[s.local(rm)]++
-		size = size * uint64(rm+1) / same[s.local(rm)] // exact: the result is again a multinomial coefficient
+		size = size * uint64(rm+1) / same[s.local(rm)] // exact: again a multinomial coefficient
 	}
 	return size
 }

@@ -6,7 +6,9 @@ import "paxoscommit/core"
 type rows = core.Table[core.Value]
 
 // handleDecision executes a MsgDecide or a MsgBar.
-func (b *Bank) handleDecision(m *core.Message, w *Work, answer core.Message) (did Effect, _ core.Message) {
+func (b *Bank) handleDecision(
+	m *core.Message, w *Work, answer core.Message,
+) (did Effect, _ core.Message) {
 	answer.Type, answer.Val = core.MsgDecided, core.Aborted
 	row := b.rows.Get(m.Tx)
 	switch {

@@ -15,7 +15,7 @@ func TestConclude(t *testing.T) {
 		m.Members = core.SetOf(1, 2)
 		return m
 	}
-	never := core.Message{Type: core.MsgPhase1b, From: accRole(2), Tx: txID(1)} // it never saw the transaction
+	never := core.Message{Type: core.MsgPhase1b, From: accRole(2), Tx: txID(1)} // never saw it
 	told := msg(core.MsgAbort, ldrRole(1), accRole(2))
 	for name, c := range map[string]struct {
 		said []core.Message

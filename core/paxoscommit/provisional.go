@@ -30,7 +30,8 @@ func isFinishNotice(m *core.Message) bool {
 
 // mayGuess reports whether the participant set in m may be provisional.
 func (l *leader) mayGuess(m *core.Message) bool {
-	return m.From.Kind == core.Client || isFinishNotice(m) || m.Type == core.MsgDone && m.Val == core.Aborted ||
+	return m.From.Kind == core.Client || isFinishNotice(m) ||
+		m.Type == core.MsgDone && m.Val == core.Aborted ||
 		m.From.Kind == core.Acceptor && l.isGuess(m.Members, m.Votes, m.Val)
 }
 

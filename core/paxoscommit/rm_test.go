@@ -98,7 +98,7 @@ func TestVoteIsCastOnce(t *testing.T) {
 
 func TestFoundTransactionIsVotedOn(t *testing.T) {
 	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
-	out := p.get(valued(core.MsgFound, 2, rmRole(2), core.Prepared)) // prepared by an earlier incarnation
+	out := p.get(valued(core.MsgFound, 2, rmRole(2), core.Prepared)) // prepared before a restart
 	require.Equal(t, "rm2->acc1 phase2a tx=c1.1 bal=0 ins=2 val=prepared", out.Gated[0].String())
 	p = newFixture(t, Protocol{}, apart(t, 2, 3, 1), rmRole(2))
 	out = p.get(valued(core.MsgVote, 2, rmRole(2), core.Aborted)) // for an incarnation that is gone

@@ -20,7 +20,7 @@ import (
 )
 
 // With -store, TestStoredDataDirectoriesOpen first adds the directories of this version.
-var store = flag.String("store", "", "name of the version whose data directories to add to compat/testdata")
+var store = flag.String("store", "", "add data directories to compat/testdata under this version")
 
 // archive holds the data directories of each version, as VERSION/PROTOCOL/NODE. Transfers of 10, 20
 // and 30 went from account 1 to account 2, and then all nodes were killed.

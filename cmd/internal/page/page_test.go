@@ -164,7 +164,7 @@ func TestWhatIfAnalysisIsIncremental(t *testing.T) {
 		return strings.Count(query[tile](t, p, "rows", q, text).SVG, `<rect class="split"`)
 	}
 	require.Zero(t, shaded(request{}))
-	require.Equal(t, 1, shaded(request{WhatIf: "cut", Until: 8}), "only rm1 can break atomicity so early")
+	require.Equal(t, 1, shaded(request{WhatIf: "cut", Until: 8}), "only rm1 is critical so early")
 	require.Equal(t, 2, shaded(request{WhatIf: "cut", Until: 38}))
 	require.Zero(t, shaded(request{WhatIf: "die", Until: 38}))
 	harm := func(failure string) bool {

@@ -18,7 +18,9 @@ const (
 )
 
 // String returns the failure as a verb phrase, such as "crashes".
-func (f Failure) String() string { return [...]string{"keeps running", "crashes", "is partitioned"}[f] }
+func (f Failure) String() string {
+	return [...]string{"keeps running", "crashes", "is partitioned"}[f]
+}
 
 // Failures returns the failures by their command-line names. The empty name means none.
 func Failures() map[string]Failure { return map[string]Failure{"": 0, "die": Dies, "cut": CutOff} }

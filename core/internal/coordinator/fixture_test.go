@@ -145,8 +145,8 @@ func valued(t core.MsgType, from, to core.Role, v core.Value) core.Message {
 	return m
 }
 
-// inIncarnation returns a message to or from a transaction manager that has restarted the given number of
-// times.
+// inIncarnation returns a message to or from a transaction manager that has restarted the given
+// number of times.
 func inIncarnation(life core.Ballot, m core.Message) core.Message {
 	m.Bal = life
 	return m

@@ -10,9 +10,9 @@ import (
 // forget.
 type tm struct {
 	role
-	// incarnation is the incarnation number: a durable count of restarts, carried by every message. A vote
-	// names the incarnation that its resource manager knew, and counts only in that one. So a delayed
-	// vote cannot turn an unlogged abort from before a crash into a commit.
+	// incarnation is a durable count of restarts, carried by every message. A vote names the
+	// incarnation that its resource manager knew, and counts only in that one. So a delayed vote
+	// cannot turn an unlogged abort from before a crash into a commit.
 	incarnation core.Ballot
 	txs         core.Table[tmTx]
 }

@@ -83,7 +83,8 @@ func TestAbortIsPresumedAfterCrash(t *testing.T) {
 	require.Equal(t, []string{"tm1 ballot tx=c0.0 bal=1"}, texts(out.Records))
 	out = p.votes(core.Prepared, 3)
 	require.Equal(t, []string{"tm1->rm3 abort tx=c1.1 bal=1"}, texts(out.Gated))
-	p.fails(inIncarnation(2, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared)), core.ErrProtocol)
+	future := inIncarnation(2, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared))
+	p.fails(future, core.ErrProtocol)
 	// A vote for the current incarnation begins the transaction, and one for an earlier incarnation
 	// aborts it.
 	p.get(inIncarnation(1, valued(core.MsgVote, rmRole(1), theTM(), core.Prepared)))

@@ -69,9 +69,9 @@ func TestTheWholeLessonByKeyboard(t *testing.T) {
 	r.hears("Both wait forever. You said: both abort.")
 
 	for _, screen := range []struct{ title, begin, hears, next string }{
-		{"One failure", "Crash all", "Three-phase commit: Both abort. You can try again.", "Now partition"},
+		{"One failure", "Crash all", "Three-phase commit: Both abort.", "Now partition"},
 		{"No crash", "Isolate the bank", "The shop commits. The bank aborts.", "Now both"},
-		{"And now both", "Crash the", "Paxos Commit: Both commit once the partition", "Why is a majority"},
+		{"And now both", "Crash the", "Paxos Commit: Both commit once the", "Why is a majority"},
 	} {
 		r.press(kb.Enter)
 		r.at(screen.title)

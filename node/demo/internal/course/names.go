@@ -29,7 +29,7 @@ type note struct {
 	Life        int     `json:"life,omitempty"`
 	Play        *system `json:"play,omitempty"`
 	Account     string  `json:"account,omitempty"`
-	Of          int     `json:"of,omitempty"` // the system of Account, as a position in names.deployments
+	Of          int     `json:"of,omitempty"` // Account's system, counted from 1
 	Acceptor    bool    `json:"acceptor,omitempty"`
 	Coordinator string  `json:"coordinator,omitempty"`
 }
