@@ -109,7 +109,7 @@ func TestTheWholeLessonByKeyboard(t *testing.T) {
 	r.hears("any two quorums share an acceptor")
 	r.at("What to remember")
 	r.press(kb.Enter)
-	r.at("Two-phase commit waits.")
+	r.at("Two-phase commit blocks.")
 	r.press(kb.Tab)
 	r.at("Four more questions")
 	for _, next := range []string{"Next question", "Next question", "Next question", "What to"} {
@@ -119,5 +119,5 @@ func TestTheWholeLessonByKeyboard(t *testing.T) {
 		r.until(kb.ArrowRight, next)
 	}
 	r.press(kb.Enter)
-	r.at("Two-phase commit waits.")
+	r.at("Two-phase commit blocks.")
 }
