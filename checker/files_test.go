@@ -15,7 +15,7 @@ func TestEachPropertyIsCheckedInItsOwnFile(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
 	report := regexp.MustCompile(`(?:violatef|contradicted)\((?:[a-z][^,"]*, )?([A-Z]\w+),`)
-	judged := map[string]bool{}
+	checked := map[string]bool{}
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
@@ -25,9 +25,9 @@ func TestEachPropertyIsCheckedInItsOwnFile(t *testing.T) {
 		for _, call := range report.FindAllStringSubmatch(string(text), -1) {
 			if call[1] != Contract.String() {
 				require.Equal(t, strings.ToLower(call[1])+".go", file)
-				judged[call[1]] = true
+				checked[call[1]] = true
 			}
 		}
 	}
-	require.Len(t, judged, int(NonBlocking-Agreement))
+	require.Len(t, checked, int(NonBlocking-Agreement))
 }

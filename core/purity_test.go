@@ -48,9 +48,9 @@ func TestCoreIsPure(t *testing.T) {
 	fset := token.NewFileSet()
 	imports := sources(t, fset)
 	checked := 0
-	folders := coreFiles(t, fset)
-	for _, dir := range slices.Sorted(maps.Keys(folders)) {
-		files := folders[dir]
+	byDir := coreFiles(t, fset)
+	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
+		files := byDir[dir]
 		found, err := findImpure(fset, imports, path.Join(module, dir), files)
 		require.NoError(t, err)
 		require.Empty(t, found, strings.Join(found, "\n"))
@@ -63,7 +63,7 @@ func TestCoreIsPure(t *testing.T) {
 // not part of the core.
 func coreFiles(t *testing.T, fset *token.FileSet) map[string][]*ast.File {
 	t.Helper()
-	folders := map[string][]*ast.File{}
+	byDir := map[string][]*ast.File{}
 	require.NoError(t, filepath.WalkDir(".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -80,10 +80,10 @@ func coreFiles(t *testing.T, fset *token.FileSet) map[string][]*ast.File {
 		}
 		file, err := parser.ParseFile(fset, name, nil, parser.SkipObjectResolution)
 		dir := filepath.ToSlash(filepath.Dir(name))
-		folders[dir] = append(folders[dir], file)
+		byDir[dir] = append(byDir[dir], file)
 		return err
 	}))
-	return folders
+	return byDir
 }
 
 // purity walks one type-checked package, and reports each construct that makes a machine depend on

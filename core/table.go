@@ -2,8 +2,8 @@ package core
 
 import "slices"
 
-// Table maps transaction IDs to values of type T. It uses only slices, so a snapshot is a plain
-// copy. The zero value is an empty table. Pointers into it are valid until the next Put or Delete.
+// Table maps transaction IDs to values of type T. It uses only slices, so CopyFrom is cheap.
+// The zero value is an empty table. Pointers into it are valid until the next Put or Delete.
 type Table[T any] struct {
 	ids   ids
 	slots []T // one for each of ids.list
@@ -38,7 +38,7 @@ func (t *Table[T]) Get(tx TxID) *T {
 	return nil
 }
 
-// Put returns the state of a transaction, a zero one if it is new.
+// Put returns the state of a transaction. It inserts the zero value if the transaction is absent.
 func (t *Table[T]) Put(tx TxID) *T {
 	if i := t.ids.find(tx); i >= 0 {
 		return &t.slots[i]
@@ -59,7 +59,7 @@ func (t *Table[T]) Delete(tx TxID) {
 	}
 }
 
-// Sorted appends to buf the positions for At in the order of transaction IDs.
+// Sorted appends to buf the positions of all transactions, sorted by ID. At takes a position.
 func (t *Table[T]) Sorted(buf []int32) []int32 {
 	sorted := true // the usual case: IDs increase
 	for i := range t.ids.list {
@@ -76,13 +76,13 @@ func (t *Table[T]) Sorted(buf []int32) []int32 {
 // one gets an open-addressing index, which stays until the list is cleared.
 type ids struct {
 	list  []TxID
-	index []int32 // 0 free, else place in list + 1; length 0 or a power of two, at most half full
+	index []int32 // position in list + 1, or 0 if free; size 0 or a power of two, at most half full
 }
 
-// maxSearched is how long a list may be without an index.
+// maxSearched is the maximum length of a list without an index.
 const maxSearched = 8
 
-// find returns the place of a transaction in the list, or -1.
+// find returns the position of a transaction in the list, or -1.
 func (d *ids) find(tx TxID) int {
 	last := len(d.list) - 1
 	if last >= 0 && d.list[last] == tx { // the only one, or the latest
@@ -109,7 +109,7 @@ func (d *ids) add(tx TxID) {
 	}
 }
 
-// remove takes the i-th transaction out and fills its place with the last.
+// remove deletes the i-th transaction, and moves the last one to its position.
 func (d *ids) remove(i int) {
 	last := len(d.list) - 1
 	if len(d.index) > 0 {
@@ -122,12 +122,13 @@ func (d *ids) remove(i int) {
 	d.list = d.list[:last]
 }
 
+// home returns the slot at which linear probing for tx starts, by Fibonacci hashing.
 func (d *ids) home(tx TxID) int {
 	h := tx.Word() * 0x9e3779b97f4a7c15
 	return int(h>>32) & (len(d.index) - 1)
 }
 
-// slot returns where a transaction is in the index, or the free place that it would take.
+// slot returns the slot of a transaction in the index, or the free slot that it would take.
 func (d *ids) slot(tx TxID) int {
 	mask := len(d.index) - 1
 	i := d.home(tx)

@@ -55,5 +55,5 @@ func benchmarkRun(b *testing.B, o *Options) {
 	b.ReportMetric(float64(steps)/b.Elapsed().Seconds(), "steps/s")
 	b.ReportMetric(float64(steps)/float64(i), "steps/run")
 	b.ReportMetric(float64(i)/b.Elapsed().Seconds(), "runs/s")
-	b.ReportMetric(float64(r.judge.Histories())/float64(i), "judged/run")
+	b.ReportMetric(float64(r.judge.Histories())/float64(i), "checked/run")
 }

@@ -78,15 +78,15 @@ func (w *World) replace(n core.NodeID) {
 // checkCatchUp checks that a replaced acceptor has learned the finished transactions that the
 // others know, up to its retention limit.
 func (w *World) checkCatchUp(r core.Role) {
-	heard, missed := 0, -1
+	learned, missed := 0, -1
 	for i := range w.cfg.Txns {
 		if w.readAcceptorLog(r, i).finished {
-			heard++
+			learned++
 		} else if w.othersKnowOutcome(w.cfg.Layout.NodeOf(r), i) {
 			missed = i
 		}
 	}
-	if missed >= 0 && heard < w.cfg.retention() {
+	if missed >= 0 && learned < w.cfg.retention() {
 		w.monitor.Broken(checker.NonBlocking, fmt.Sprintf("%v is finished and the other acceptors "+
 			"know its outcome, but the replacement %v never learns it", w.cfg.Txns[missed].ID, r))
 	}
@@ -115,17 +115,16 @@ func (w *World) catchUp(n core.NodeID, records []core.Record) []core.Record {
 		if r.Kind != core.Acceptor {
 			continue
 		}
-		for _, told := range p.Inherit(&w.cfg.Layout, r, others) {
+		for _, msg := range p.Inherit(&w.cfg.Layout, r, others) {
 			var out core.Output
-			if err := m.Step(&core.Input{Type: core.InputMessage, Msg: told}, &out); err != nil {
+			if err := m.Step(&core.Input{Type: core.InputMessage, Msg: msg}, &out); err != nil {
 				w.monitor.Broken(checker.Contract, err.Error())
 			}
 			records = append(records, out.Records...)
-			v := w.monitor.Outcome(w.cfg.txn(told.Tx))
-			if v != core.NoValue && told.Type != core.OutcomeMsg(v) {
+			v := w.monitor.Outcome(w.cfg.txn(msg.Tx))
+			if v != core.NoValue && msg.Type != core.OutcomeMsg(v) {
 				w.monitor.Broken(checker.Agreement, fmt.Sprintf("%v is %v, but the replacement %v is told: %v",
-					told.Tx, v, r,
-					told))
+					msg.Tx, v, r, msg))
 			}
 		}
 	}
@@ -154,40 +153,40 @@ type acceptorMemory struct {
 // readAcceptorLog interprets an acceptor's log independently of the protocol's code.
 func (w *World) readAcceptorLog(acc core.Role, i int) acceptorMemory {
 	n, tx := w.cfg.Layout.NodeOf(acc), w.cfg.Txns[i].ID
-	is := acceptorMemory{known: true}
+	state := acceptorMemory{known: true}
 	for _, r := range w.nodes.list[n-1].records {
 		upTo := r.Tx
 		upTo.Seq = r.Low
 		switch {
 		case r.Role != acc:
 		case r.Type != core.RecordForget && r.Tx == tx:
-			is = acceptorMemory{true, r.Low > 0}
+			state = acceptorMemory{true, r.Low > 0}
 		case r.Type == core.RecordForget && (r.Tx == tx ||
 			upTo.Origin == tx.Origin && upTo.Epoch == tx.Epoch && upTo.Seq >= tx.Seq):
-			is = acceptorMemory{}
+			state = acceptorMemory{}
 		}
 	}
-	return is
+	return state
 }
 
 // othersKnowOutcome reports whether the nodes other than n can determine the outcome of a finished
 // transaction: a quorum of acceptors retains it, or one acceptor learned it by catch-up.
 func (w *World) othersKnowOutcome(n core.NodeID, i int) bool {
-	able, finished, told := 0, false, false
+	retaining, finished, caughtUp := 0, false, false
 	for id := range w.cfg.Layout.Acceptors {
 		r := core.Role{Kind: core.Acceptor, ID: uint8(id + 1)}
 		at := w.cfg.Layout.NodeOf(r)
 		if at == n || w.Dead(at) {
 			continue
 		}
-		is := w.readAcceptorLog(r, i)
-		if is.known {
-			able++
+		state := w.readAcceptorLog(r, i)
+		if state.known {
+			retaining++
 		}
-		finished = finished || is.finished
-		told = told || is.finished && w.abstains(at, i)
+		finished = finished || state.finished
+		caughtUp = caughtUp || state.finished && w.abstains(at, i)
 	}
-	return told || finished && able >= w.cfg.Layout.Majority()
+	return caughtUp || finished && retaining >= w.cfg.Layout.Majority()
 }
 
 // hasCaughtUp reports whether a replaced node can answer a query for a transaction from which it

@@ -16,7 +16,7 @@ type memory struct {
 
 	mu    sync.Mutex
 	state map[int]int64
-	dirty map[int]int64 // Of level 0.
+	dirty map[int]int64 // Uncommitted writes, at level 0.
 }
 
 type memoryTxn struct {

@@ -24,8 +24,8 @@ const clientsAtScale = 10
 //
 //	go test -run '^$' -bench Command -benchtime 1x -timeout 2h ./checker/history
 func BenchmarkCommand(b *testing.B) {
-	folder := b.TempDir()
-	command, file := filepath.Join(folder, "paxoscommit"), filepath.Join(folder, "history.jsonl")
+	dir := b.TempDir()
+	command, file := filepath.Join(dir, "paxoscommit"), filepath.Join(dir, "history.jsonl")
 	build := exec.Command("go", "build", "-o", command, "paxoscommit/cmd/paxoscommit")
 	said, err := build.CombinedOutput()
 	require.NoError(b, err, "%s", said)

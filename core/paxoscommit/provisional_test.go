@@ -42,7 +42,7 @@ func TestQueryDoesNotDetermineParticipants(t *testing.T) {
 							require.NotEqual(t, core.MsgCommit, m.Type)
 						}
 					}
-					require.Empty(t, c.held, "locks stay for ever")
+					require.Empty(t, c.held, "locks stay forever")
 					require.Empty(t, c.armed, "it never ends")
 				})
 			}

@@ -76,7 +76,7 @@ func TestOnlyAMajorityOfAcceptorsIsUsed(t *testing.T) {
 		"rm1->acc3 phase2a tx=c1.1 bal=0 ins=1 val=prepared",
 	}, texts(out.Gated))
 	out = p.fire(rmRole(1), core.TimerRetry)
-	require.Len(t, out.Gated, 5+2, "all acceptors on a time-out, and a question to every leader")
+	require.Len(t, out.Gated, 5+2, "all acceptors on a timeout, and a query to every leader")
 	require.Equal(t, "rm1->acc5 phase2a tx=c1.1 bal=0 ins=1 val=prepared", out.Gated[4].String())
 	require.Equal(t, "rm1->ldr2 query tx=c1.1", out.Gated[6].String())
 	out = p.get(msg(core.MsgPrepare, ldrRole(1), rmRole(1)))

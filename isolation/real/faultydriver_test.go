@@ -27,7 +27,7 @@ type faultyConnector struct {
 	mu      sync.Mutex
 	healthy *sql.DB
 	replica map[string]driver.Value // By query: a stale result.
-	answers int                     // Of the replica.
+	answers int                     // Responses from the replica.
 }
 
 func (p *faultyConnector) Connect(ctx context.Context) (driver.Conn, error) {

@@ -9,6 +9,8 @@ import (
 // as well.
 const searchSteps = 50_000_000
 
+// A place, in this file, is a node paired with how it was entered; see graph.steps.
+
 // A proof is the evidence that a level is violated. Either waits marks the places on or after
 // cycles, which the topological sort left over, or late lists transactions that violate real-time
 // order.
@@ -103,7 +105,7 @@ func (s *search) onCycles() (ends []int32) {
 		}
 		stack = stack[:height-1]
 	}
-	for p := range int32(len(low)) { // Most edges lead back in time, so the recursion stays shallow.
+	for p := range int32(len(low)) { // Most edges lead to earlier nodes, so recursion stays shallow.
 		if low[p] == 0 {
 			visit(p)
 		}

@@ -83,11 +83,11 @@ type Reason struct {
 	From, To   int
 	key        int32
 	value      int32   // What was written, or -1.
-	after      int32   // Of ww: the value that From wrote.
-	basis      basis   // Of ww and rw.
+	after      int32   // For a ww edge: the value that From wrote.
+	basis      basis   // Set for ww and rw edges.
 	saw, other []int32 // What From and To read.
 	lists      bool
-	raced      bool // Of a lostElement: the element in its place was appended concurrently.
+	raced      bool // For a lostElement: the element in its place was appended concurrently.
 }
 
 // Names maps the numbers of a history to text.

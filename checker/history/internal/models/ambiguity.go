@@ -25,7 +25,7 @@ const (
 // An alternative is another interpretation of the same file.
 type alternative struct {
 	question    string
-	speculative bool                   // It counts only if it passes.
+	speculative bool                   // See reader.Ambiguity.Speculative.
 	history     func() *search.History // Returns nil if the file is invalid under it.
 }
 
@@ -120,8 +120,8 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 	return all
 }
 
-// loadFileAlternatives returns the reader's interpretations that could overturn a violation, or
-// else a pass.
+// loadFileAlternatives returns the reader's interpretations that could overturn a violation if
+// violated is set, and otherwise a pass.
 func (s *Source) loadFileAlternatives(violated bool) (all []alternative) {
 	o := s.options
 	o.Model = s.Model

@@ -53,7 +53,7 @@ func (l *Loader) normalizeCompletion(c *Call, e *events.Event) {
 	if l.Model.txns() && c.F == "txn" {
 		e.F = ""
 	}
-	if l.Model == ModelMutex && e.Type == events.OK && string(e.Value) == "false" { // Of a try-lock.
+	if l.Model == ModelMutex && e.Type == events.OK && string(e.Value) == "false" { // Try-lock failed.
 		l.Counts[events.OK]--
 		l.Counts[events.Fail]++
 		e.Type = events.Fail

@@ -8,23 +8,26 @@ import (
 	"strings"
 )
 
-// maxCandidates bounds the columns that are tried in another role. Each costs a whole check.
+// maxCandidates bounds how many columns are reinterpreted. Each costs a check of the whole history.
 const maxCandidates = 16
 
-// An Ambiguity is another interpretation of a file. If it changes the verdict, that is Unknown.
+// An Ambiguity is an alternative interpretation of a file. If the verdict differs under it, the
+// checker reports Unknown.
 type Ambiguity struct {
 	Question string // What the verdict would depend on, and how to resolve it.
 
-	// Speculative marks an interpretation with little evidence, which counts only if it passes.
+	// Speculative marks an interpretation with little evidence. It is ignored unless the history
+	// passes under it, or reaches an isolation level that it otherwise violates.
 	Speculative bool
 
-	// An interpretation edits the buffered operations, or parses the text again with more options.
-	// With neither, its operations cannot be determined.
+	// Either change edits the buffered operations, or the text is reparsed with additional options.
+	// If neither is set, the interpretation cannot be checked, and Replay fails.
 	change  func(ops []operation)
 	options Options
 }
 
-// Replay feeds a sink the events under an interpretation. It fails if they cannot be determined.
+// Replay sends the file's events, as interpreted by a, to a sink. It fails if a defines no events,
+// or needs text that was not retained.
 func (f *File) Replay(a *Ambiguity, to Sink) error {
 	switch o := a.options; {
 	case a.change != nil:
@@ -41,19 +44,19 @@ func (f *File) Replay(a *Ambiguity, to Sink) error {
 	}
 }
 
-// question asks whether something is true of a column, and names the role to pass for each answer.
+// question builds a yes-or-no Question about a column, with the --field flag for each answer.
 func (c *column) question(whether, ifSo, ifNot string) string {
 	return fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo), c.as(ifNot))
 }
 
 // rereadAs returns the interpretation in which a column has another role, or none if role is empty.
-// For buffered operations prefer a change: it cannot fail, and needs no text.
+// For buffered operations prefer Ambiguity.change, which cannot fail, and needs no text.
 func (c *column) rereadAs(role, question string) *Ambiguity {
 	return &Ambiguity{Question: question, options: Options{Fields: c.assignment(role)}}
 }
 
-// each returns an interpretation that changes one operation at a time.
-func each(question string, change func(*operation)) *Ambiguity {
+// mapOps returns an interpretation that changes one operation at a time.
+func mapOps(question string, change func(*operation)) *Ambiguity {
 	return &Ambiguity{Question: question, change: func(ops []operation) {
 		for i := range ops {
 			change(&ops[i])
@@ -63,18 +66,19 @@ func each(question string, change func(*operation)) *Ambiguity {
 
 // indeterminateIf returns the interpretation in which some operations are indeterminate.
 func indeterminateIf(question string, is func(*operation) bool) *Ambiguity {
-	return each(question, func(op *operation) {
+	return mapOps(question, func(op *operation) {
 		if is(op) {
 			op.markIndeterminate()
 		}
 	})
 }
 
-// Ambiguities returns the interpretations that could overturn a violation, or else a pass.
-// Transactions contain their keys, so for them no column can be a key.
+// Ambiguities returns the interpretations that could overturn the verdict: a violation if violated
+// is set, and otherwise a pass. Set txns if the operations are transactions. Those contain their
+// keys, so no column is tried as a key.
 func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
-	add := func(speculative bool, readings ...*Ambiguity) {
-		for _, a := range readings {
+	add := func(speculative bool, candidates ...*Ambiguity) {
+		for _, a := range candidates {
 			if a != nil {
 				own := *a // Two checks of one history may run at once.
 				own.Speculative = speculative
@@ -104,10 +108,10 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 		add(true, f.suspectedFailure(true), f.expiry(), f.missingStatus(), f.duplicates(),
 			f.spellings(), f.truncation(), f.rounded())
 		if lenient := all[strict:]; len(lenient) > 1 {
-			add(true, together(lenient))
+			add(true, combine(lenient))
 		}
 	}
-	if violated && !txns { // Last, because any column, even a status, may separate what conflicts.
+	if violated && !txns { // Last: partitioning by any column, even a status, may hide a conflict.
 		add(true, f.keyCandidates(false)...)
 	}
 	return all
@@ -127,8 +131,8 @@ func (f *File) wrappedResults() *Ambiguity {
 	return &Ambiguity{Question: c.question("only wraps what was read", "output", "result")}
 }
 
-// together combines interpretations. Each must have a change.
-func together(all []*Ambiguity) *Ambiguity {
+// combine merges interpretations. Each must have its change field set.
+func combine(all []*Ambiguity) *Ambiguity {
 	var questions []string
 	for _, r := range all {
 		questions = append(questions, r.Question)
@@ -150,7 +154,8 @@ func (f *File) first(is func(*operation) bool) *operation {
 	return nil
 }
 
-// Limits of the text that is kept for reparsing. A buffered row costs more than its allowance.
+// The text is retained for reparsing up to maxRescanBytes, plus rescanBytesPerRow for each buffered
+// row. The row itself takes more memory than that.
 const (
 	maxRescanBytes    = 16 << 20
 	rescanBytesPerRow = 512
@@ -159,7 +164,7 @@ const (
 // A recording keeps what is written to it, up to a limit.
 type recording struct {
 	chunks  [][]byte
-	size    int // Minus the allowances of the buffered rows.
+	size    int // Bytes written, minus rescanBytesPerRow for each buffered row.
 	dropped bool
 }
 

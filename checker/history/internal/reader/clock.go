@@ -18,7 +18,7 @@ const maxLate = int64(time.Second)
 // concurrent, and a stale read would pass (mutant history-drops-fractions).
 type instant struct {
 	ns       int64
-	fraction float64 // Of a nanosecond.
+	fraction float64 // The part below one nanosecond.
 }
 
 // never is the end of an operation without a response.
@@ -30,7 +30,7 @@ func (t instant) compare(u instant) int {
 
 // A clock parses the timestamps of a file.
 type clock struct {
-	unit    int64   // Of numbers in a column that names none, in nanoseconds. 0 if all are integers.
+	unit    int64   // Nanoseconds per unit, if a column names no unit. 0 if all are integers.
 	seconds bool    // They are seconds since 1970, with fractions.
 	latest  float64 // The number that was read last.
 	zone    string  // Whether dates have "a" zone or "no" zone; empty before the first.

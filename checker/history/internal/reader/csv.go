@@ -111,7 +111,7 @@ func (p *parser) tableRows() error {
 	}
 }
 
-// tableRow reads one row. Only a last row without a line break can have been cut off.
+// tableRow reads one row. Only a last row without a line break can be truncated.
 func (p *parser) tableRow(line int, cells []string) error {
 	t := p.table
 	isName := func(cell string, c *column) bool { return cellText(cell) == c.name }

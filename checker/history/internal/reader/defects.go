@@ -88,7 +88,7 @@ func (f *File) spellings() *Ambiguity {
 	if odd == nil || !mixed {
 		return nil
 	}
-	return each(fmt.Sprintf("whether %s and %s are the same value: write each value in one way",
+	return mapOps(fmt.Sprintf("whether %s and %s are the same value: write each value in one way",
 		clip(odd), clip(plain)),
 		func(op *operation) {
 			op.invoke.Value = canonicalSpelling(op.invoke.Value)

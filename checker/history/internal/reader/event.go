@@ -21,9 +21,9 @@ const (
 // A client is the state of one process of a file of events.
 type client struct {
 	process int    // Its current number.
-	f       string // Of its last invocation.
+	f       string // The function of its last invocation.
 	invoked int64
-	toFalse bool // That is a cas whose new value is false.
+	toFalse bool // That invocation is a cas whose new value is false.
 }
 
 // lacksInvocations reports whether the first event of a client is a completion.

@@ -163,7 +163,7 @@ func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	} else if role := hintedRoles[c.hint]; role != roleNone {
 		ifSo = "pass " + c.as(role.String())
 	}
-	return each(fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if it "+
+	return mapOps(fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if it "+
 		"does, or else pass %s", c.column, op.invoke.Line, ifSo, ifNot), func(op *operation) {
 		if i := find(op); i >= 0 && violated {
 			op.markIndeterminate()
@@ -185,7 +185,7 @@ func (f *File) expiry() *Ambiguity {
 		return nil
 	}
 	col := firstOf(op.row.cells, expires).column
-	return each(fmt.Sprintf("what had expired according to %v, which no model represents: pass %s "+
+	return mapOps(fmt.Sprintf("what had expired according to %v, which no model represents: pass %s "+
 		"if nothing had", col, col.as("")), func(op *operation) {
 		switch f := op.invoke.F; {
 		case f == "acquire": // As if each had a lock of its own.
@@ -207,7 +207,7 @@ func (f *File) resultElsewhere() *Ambiguity {
 	if c == nil {
 		return nil
 	}
-	return each(c.question("is what the reads returned", "result", ""), func(op *operation) {
+	return mapOps(c.question("is what the reads returned", "result", ""), func(op *operation) {
 		if value := op.row.in(c); isRead(op.invoke.F) && op.done.Type == events.OK && json.Valid(value) {
 			op.done.Value = value
 		}

@@ -35,7 +35,7 @@ func (r *row) noteKeys(invoke *events.Event, result json.RawMessage) {
 		c.filled, c.keyless, c.repeats = c.filled+1, c.keyless || key == "", c.repeats || values != nil
 		if first := values[key]; first != "" {
 			c.changes = c.changes || len(value) > 0 && first != string(value)
-		} else if c.samples < maxSamples || values == nil && len(c.keys) == 1 { // That it varies.
+		} else if c.samples < maxSamples || values == nil && len(c.keys) == 1 { // A second value.
 			if c.keys == nil {
 				c.keys = map[string]map[string]string{}
 			}
@@ -86,7 +86,7 @@ func (f *File) keyCandidates(named bool) (all []*Ambiguity) {
 		}
 		a := &Ambiguity{options: Options{Fields: fields}}
 		if f.ops != nil { // The key may come from a path, which no --field can join to a column.
-			a = each("", func(op *operation) {
+			a = mapOps("", func(op *operation) {
 				op.invoke.Key, op.done.Key = op.invoke.Key+"\x00"+events.Unquoted(op.row.in(c)), ""
 			})
 		}

@@ -46,7 +46,7 @@ func (f *File) otherDuration(violated bool) *Ambiguity {
 	} else if op.timing == startOrEnd {
 		flags += " " + op.row.find(roleTime).as("start")
 	}
-	return each(fmt.Sprintf("whether %v is a duration or the %s of an operation: pass %s or %s",
+	return mapOps(fmt.Sprintf("whether %v is a duration or the %s of an operation: pass %s or %s",
 		c.column, role, c.as("duration"), flags), func(op *operation) {
 		op.timing = exact
 		switch {
@@ -64,7 +64,7 @@ func (f *File) otherDuration(violated bool) *Ambiguity {
 // be sequential. A violation is, if they would not overlap in a coarser unit either.
 func (f *File) otherUnit(c *column, violated bool) *Ambiguity {
 	scaled := func(factor float64, why, role string) *Ambiguity {
-		return each(fmt.Sprintf("whether %v is in the unit of the start, as %s: pass %s if it is, or "+
+		return mapOps(fmt.Sprintf("whether %v is in the unit of the start, as %s: pass %s if it is, or "+
 			"else name both units, as in --field start_ms=COLUMN %s", c, why, c.as("duration"),
 			c.as(role)), func(op *operation) {
 			if !op.lasts() {

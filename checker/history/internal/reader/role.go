@@ -22,7 +22,7 @@ const (
 	roleFinal // This one and the next two are the events.Marks.
 	roleSeek
 	roleRebalance
-	roleAmount // Of a transfer, whose accounts are in old and new.
+	roleAmount // A transfer's amount. Its accounts are in old and new.
 	roleOld
 	roleNew
 	rolePath // The URL of a request, which is its key if it has no other.

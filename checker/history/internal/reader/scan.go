@@ -62,7 +62,7 @@ type File struct {
 	writes        int        // How many writes were invoked.
 	overlaps      int        // How many operations ended after their client began the next.
 	unknownSpan   *Ambiguity // For an ignored span that has an operation's key.
-	truncated     *column    // That of the last cell of a table, if the cell may be cut off.
+	truncated     *column    // The column of a table's last cell, if that may be truncated.
 	windows1252   int        // The first line of a table that is not UTF-8, or 0.
 	leftOut       int        // The number of ignored spans.
 }
@@ -144,7 +144,7 @@ type parser struct {
 	to     Sink
 	file   *File
 	schema *schema
-	form   Form      // Of the first row.
+	form   Form      // The form of the first row.
 	open   []bracket // The open brackets around the current row.
 	log    bool      // The events are in a log, among other lines.
 	text   bool      // Each event is a line of text.
@@ -210,7 +210,7 @@ func (p *parser) values() error {
 	for len(p.in.rest()) > 0 || p.in.more() {
 		text := p.in.rest()
 		used, err := events.SkipBlank(text, 0), error(nil)
-		if bytes.HasPrefix(text, []byte(byteOrderMark)) { // Of a file that was appended.
+		if bytes.HasPrefix(text, []byte(byteOrderMark)) { // Files were concatenated.
 			used = len(byteOrderMark)
 		} else if used == 0 {
 			used, err = p.value(text)

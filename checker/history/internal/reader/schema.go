@@ -23,7 +23,7 @@ type column struct {
 
 	role      role
 	lostRole  role  // The role that it had until another column outranked it.
-	unit      int64 // Of a time, in nanoseconds; 0 if its name does not say.
+	unit      int64 // Nanoseconds per unit of a time column; 0 if its name has no unit.
 	rank      int   // Of two columns with one role in one row, the higher rank keeps the role.
 	explicit  bool  // --field gave it its role, or none.
 	isStatus  bool  // A result that says how a read ended, and not what it returned.

@@ -13,9 +13,9 @@ type timing uint8
 
 const (
 	exact      timing = iota
-	endOnly           // Its end, which start holds too.
-	sometime          // Some instant between its invocation and its response, which start holds.
-	startOrEnd        // Its duration, and an instant that is its start or its end.
+	endOnly           // Only the end is known, and start equals it.
+	sometime          // start is some instant between the invocation and the response.
+	startOrEnd        // The duration is known, and one instant that is the start or the end.
 )
 
 // An operation is an invocation and its completion, buffered until all times are known.
@@ -24,7 +24,7 @@ type operation struct {
 	start, end   instant
 	took         instant // Its duration, if a column has it.
 	row          *row
-	status       *column // That in which its row says that it got a response, or nil.
+	status       *column // The column that shows that it got a response, or nil.
 	timing       timing
 	anonymous    bool // It does not name its client.
 	single       bool // It is only its invoke event: a fault, or the initial state.

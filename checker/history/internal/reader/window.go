@@ -92,7 +92,7 @@ func (w *window) failed() error {
 	switch {
 	case w.err == nil || errors.Is(w.err, io.EOF):
 		return nil
-	case errors.Is(w.err, io.ErrUnexpectedEOF): // Of a compressed stream.
+	case errors.Is(w.err, io.ErrUnexpectedEOF): // A compressed stream is truncated.
 		return events.Errorf(w.line, "%v", errCut)
 	case errors.Is(w.err, gzip.ErrChecksum):
 		return events.Errorf(w.line, "corrupt gzip data: %v", w.err)

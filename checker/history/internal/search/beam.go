@@ -34,7 +34,7 @@ type checkpoint struct {
 	rows         []int64
 	order        []*linearization // By row, if traced.
 	live         []int32
-	predecessors []int32 // Of live.
+	predecessors []int32 // The predecessors of live.
 	open         []int   // Invocations so far of each kind of indeterminate operation.
 }
 

@@ -22,7 +22,7 @@ type log struct {
 type message struct {
 	offset         int64
 	placed         Line // The line that gives the offset, or 0.
-	end            End  // Of its send; 0 if there is none.
+	end            End  // How its send completed; 0 if there is no send.
 	call, returned int32
 	asked          Line  // The line of the send.
 	polled         int32 // When the first poll that has it returned; 0 if none has.

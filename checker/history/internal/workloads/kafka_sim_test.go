@@ -16,7 +16,7 @@ type broker struct {
 	r      *rand.Rand
 	bug    string
 	struck bool
-	log    []string // Of one key: [offset,message].
+	log    []string // One key's [offset,message] pairs.
 	next   int      // The next offset. Some offsets stay free.
 	text   strings.Builder
 }

@@ -16,12 +16,12 @@ import (
 type event struct {
 	process int
 	add     bool
-	value   int   // Of an add.
-	saw     []int // Of a read.
+	value   int   // The value added.
+	saw     []int // The values read.
 	call    int
 	end     int // When it completed; after everything else if it is indeterminate.
 	how     string
-	final   bool // Of a read.
+	final   bool // It is a final read.
 }
 
 // random returns a history of a few clients, and its text for runChecker. Each value is added once.
