@@ -1,5 +1,5 @@
-// Package mutants holds planted bugs: known bugs of real implementations of Paxos and of commit
-// protocols, each a small diff against the sources of the core, which has no switches for them.
+// Package mutants holds the mutants for mutation testing: known bugs of real implementations of
+// Paxos and of commit protocols. Each is a small diff, so the core needs no flags for them.
 //
 // A file <ID>.diff begins with a header:
 //
@@ -9,8 +9,8 @@
 //	# protocol: faster-paxos-commit
 //	# with: --registrars 1
 //
-// "caught by" names the properties one of which must catch the bug; "control"
-// stands there instead for a change that the protocol allows. The protocol is paxos-commit unless
-// it is named, and "with" are more flags for its campaign. A program with the bug is built with
-// go build -overlay, and the sources stay as they are.
+// "caught by" lists the properties that may kill the mutant; one of them must. An equivalent
+// mutant, a change that the protocol allows, has "control" instead. "protocol" defaults to
+// paxos-commit, and "with" adds flags to the campaign. A mutant is built with go build -overlay,
+// which leaves the sources unchanged.
 package mutants

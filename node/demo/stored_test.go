@@ -114,14 +114,14 @@ func TestStoredDataDirectoriesOpen(t *testing.T) {
 			})
 		}
 	}
-	folders, err := filepath.Glob(filepath.Join(archive, "*", "*"))
+	stored, err := filepath.Glob(filepath.Join(archive, "*", "*"))
 	require.NoError(t, err)
-	require.GreaterOrEqual(t, len(folders), 16)
-	for _, folder := range folders {
-		version, protocol := filepath.Base(filepath.Dir(folder)), filepath.Base(folder)
+	require.GreaterOrEqual(t, len(stored), 16)
+	for _, source := range stored {
+		version, protocol := filepath.Base(filepath.Dir(source)), filepath.Base(source)
 		t.Run(version+"/"+protocol, func(t *testing.T) {
 			dir := t.TempDir()
-			require.NoError(t, os.CopyFS(dir, os.DirFS(folder)))
+			require.NoError(t, os.CopyFS(dir, os.DirFS(source)))
 			if version == "eb496bf" && protocol == "course" {
 				refused(t, dir)
 				return

@@ -37,12 +37,12 @@ func TestTraceIsAcceptedOnlyToItsEnd(t *testing.T) {
 		{"crash", "Error: no memory\n", 1, 0, "", errUndecided},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			folder, dir := t.TempDir(), t.TempDir()
+			traces, dir := t.TempDir(), t.TempDir()
 			module := []byte(trace.Module("Trace_c1_1"))
-			require.NoError(t, os.WriteFile(filepath.Join(folder, "Trace_c1_1.tla"), module, 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(traces, "Trace_c1_1.tla"), module, 0o600))
 			var out strings.Builder
 			c := checker{out: &out, tlc: fake(test.output, test.code)}
-			rejected, err := c.checkTraces(dir, []string{folder})
+			rejected, err := c.checkTraces(dir, []string{traces})
 			require.ErrorIs(t, err, test.err)
 			require.Equal(t, test.rejected, rejected)
 			require.Contains(t, out.String(), test.says)

@@ -163,8 +163,8 @@ func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	} else if role := hintedRoles[c.hint]; role != roleNone {
 		ifSo = "pass " + c.as(role.String())
 	}
-	return mapOps(fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if it "+
-		"does, or else pass %s", c.column, op.invoke.Line, ifSo, ifNot), func(op *operation) {
+	return mapOps(fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if "+
+		"it does, or else pass %s", c.column, op.invoke.Line, ifSo, ifNot), func(op *operation) {
 		if i := find(op); i >= 0 && violated {
 			op.markIndeterminate()
 		} else if i >= 0 {
