@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"paxoscommit/internal/cli"
-	"paxoscommit/txn/internal/doubtscmd"
+	"paxoscommit/txn/cmd/internal/doubtscmd"
 )
 
 func main() {

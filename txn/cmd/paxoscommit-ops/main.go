@@ -9,7 +9,7 @@ import (
 
 	"paxoscommit/internal/cli"
 	"paxoscommit/internal/servercmd"
-	"paxoscommit/txn/internal/doubtscmd"
+	"paxoscommit/txn/cmd/internal/doubtscmd"
 	"paxoscommit/txn/schema"
 
 	"github.com/spf13/cobra"

@@ -19,7 +19,7 @@ import (
 // page returns the named pages of docs/operations, with continued shell lines joined.
 func page(t *testing.T, names ...string) (text string) {
 	for _, name := range names {
-		text += clitest.ReadFile(t, "../../../docs/operations/"+name+".md")
+		text += clitest.ReadFile(t, "../../../../docs/operations/"+name+".md")
 	}
 	return strings.ReplaceAll(text, "\\\n", " ")
 }
@@ -60,7 +60,7 @@ func TestDocumentedOutputAndSQL(t *testing.T) {
 		require.NoError(t, err, statement)
 	}
 	do("create role app")
-	last(clitest.ReadFile(t, "../../schema/postgresql.sql"))
+	last(clitest.ReadFile(t, "../../../schema/postgresql.sql"))
 	last(`insert into paxoscommit.source values (x'80000000001'::bigint, 'shop', '1= '),
 		(1, 'shop', '1=2c90fd1b7a3e5d46 ');
 		insert into paxoscommit.decision values (x'80000000001'::bigint, 1, 1)`)
@@ -86,7 +86,7 @@ func TestDocumentedOutputAndSQL(t *testing.T) {
 func TestRunbookQuotesRealLogMessages(t *testing.T) {
 	t.Parallel()
 	var source strings.Builder
-	require.NoError(t, filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir("../../..", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
