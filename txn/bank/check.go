@@ -32,6 +32,7 @@ func (s *system) check(keep string, prompt bool) int {
 		violation = s.checkBalances()
 	}
 	fmt.Println(s.summary())
+	hasAudits := s.printAudits()
 	fmt.Printf("recovery was complete %v after the last fault\n",
 		waited.Round(10*time.Millisecond))
 	slow := s.checkLatencies(s.setup.Grace)
@@ -60,6 +61,8 @@ func (s *system) check(keep string, prompt bool) int {
 		return 1
 	case result.Verdict != checker.Holds:
 		return fail(3, fmt.Errorf("unknown: %s", result.Reason))
+	case len(s.setup.Servers) == 0 && !hasAudits:
+		return fail(3, errors.New("unknown: no View has succeeded"))
 	case prompt && slow != "":
 		fmt.Println("Violated:", slow)
 		return 1

@@ -73,6 +73,9 @@ func runRole(role, text string) {
 	for range s.Clients {
 		group.Go(func() { b.work(ctx) })
 	}
+	if s.Clients > 0 && len(s.Servers) == 0 {
+		group.Go(func() { b.audit(ctx) })
+	}
 	if s.Clients == 0 {
 		<-ctx.Done() // it only runs recovery
 	}

@@ -269,6 +269,9 @@ func (s *system) record(line []byte) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.countAudit(&e) {
+		return
+	}
 	s.events = append(s.events, e)
 	if e.Type != "invoke" {
 		s.counts[e.F+" "+e.Type]++
