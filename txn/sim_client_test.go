@@ -31,12 +31,18 @@ type simClient struct {
 
 func (c *simClient) work(ctx context.Context, service, n int) {
 	for q := c.next(service, n); q != nil; q = c.next(service, n) {
+		overdue := 0 // counts as busy, or calm times could begin in the middle of a backlog
+		if q.at < c.w.Since() {
+			overdue = 1
+		}
+		c.add(&c.busy, overdue)
 		select {
 		case <-time.After(max(q.at-c.w.Since(), time.Millisecond)):
 		case <-ctx.Done():
+			c.add(&c.busy, -overdue)
 			return
 		}
-		c.add(&c.busy, 1)
+		c.add(&c.busy, 1-overdue)
 		c.do(ctx, q)
 		c.add(&c.busy, -1)
 	}

@@ -198,11 +198,6 @@ func (c *simCutConn) Release(ctx context.Context) {
 
 // view records a View as a read of one row, and compares the databases in all shared rows.
 func (c *simClient) view(ctx context.Context, q *simRequest) {
-	select {
-	case <-c.calm: // commits are timed from now on
-		return
-	default:
-	}
 	ctx, cancel := context.WithTimeout(ctx, max(q.within, time.Second))
 	defer cancel()
 	pending := c.record.Call(c.id, simOp{row: q.row})

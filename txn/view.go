@@ -17,7 +17,8 @@ import (
 // each. They do not wait while f runs.
 //
 // View calls f at most once, and returns its error. Use the results of f only if View returns nil.
-// In f, Commit and Finally return errors, Rollback does nothing, and ID returns "".
+// In f, Commit and Finally return errors, Rollback does nothing, and ID returns "". Only
+// statements through tx see the cut: a Do or Run in f begins a transaction of its own.
 //
 // View needs last-resource mode in all services of the cluster. Config.Databases must include the
 // last resource of every transaction that has used one of these databases within about a day. A

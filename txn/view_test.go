@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/memstore"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -460,6 +461,27 @@ func TestViewRejectsUnusableDatabases(t *testing.T) {
 	} {
 		require.ErrorContains(t, c.View(limited(t), dbs, func(*Tx) error { return nil }), want)
 	}
+}
+
+func TestViewRejectsCustomResourceButCoversItsTransactions(t *testing.T) {
+	t.Parallel()
+	l, ctx := newViewLab(t), limited(t)
+	for _, n := range []int{2, 3} {
+		l.add(n, "pgxpool", database(t, testdb.PostgreSQL, fmt.Sprint(n)))
+	}
+	store := NewResource(1, memstore.New())
+	writer := l.openWith(func(c *Config) { c.Databases = append(c.Databases, store) })
+	all, reader := append(writer.list(), store), l.open()
+	require.ErrorContains(t, writer.View(ctx, all, func(*Tx) error { return nil }),
+		"database 1: it has no snapshots")
+	join := reader.race(2, 3, func() error {
+		return writer.Do(ctx, all, func(tx *Tx) error {
+			return errors.Join(store.In(tx).Put("book", "sold"), writer.move(ctx, tx, 0, 2, 3))
+		})
+	})
+	sums := reader.view(2, 3)
+	join()
+	require.Zero(t, sums[0]+sums[1], "fractured read")
 }
 
 func TestViewSurvivesIdleTransactionLimit(t *testing.T) {
