@@ -1,5 +1,5 @@
-// Package schema embeds the DDL files of this directory, for "paxoscommit-ops schema". The files
-// are published for migration tools; this package is not a supported API.
+// Package schema embeds the DDL files of this directory, for the adapters and for "paxoscommit-ops
+// schema". The files are published for migration tools; this package is not a supported API.
 package schema
 
 import "embed"

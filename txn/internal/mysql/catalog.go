@@ -13,16 +13,8 @@ import (
 
 // createCatalogSQL creates the catalog's tables. They are in a database of their own, because XA
 // transactions belong to the whole server. The column writes is for barrier.
-var createCatalogSQL = []string{
-	"create database if not exists paxoscommit",
-	"create table if not exists paxoscommit.identity (one int primary key, " +
-		"name varchar(80) not null, bits varchar(200) not null, writes bigint not null default 0) " +
-		"engine = InnoDB",
-	"create table if not exists paxoscommit.clusters (cluster varchar(20), mark varchar(2), " +
-		"number int not null, servers varchar(2000) not null, " +
-		"since timestamp not null default current_timestamp, primary key (cluster, mark)) " +
-		"engine = InnoDB",
-}
+var createCatalogSQL = tables.DDL("mysql.sql",
+	"paxoscommit", "paxoscommit.identity", "paxoscommit.clusters")
 
 func (m *Manager) Register(
 	ctx context.Context, cluster string, change func(*catalog.Catalog) error,

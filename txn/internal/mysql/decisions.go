@@ -10,19 +10,12 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/tables"
 	"paxoscommit/txn/internal/xid"
 )
 
 // createDecisionLogSQL creates the tables of rm.DecisionLog.
-var createDecisionLogSQL = []string{
-	"create table if not exists paxoscommit.source (id bigint primary key, " +
-		"cluster varchar(20) not null, members varchar(4000) not null, " +
-		"begun timestamp not null default current_timestamp, " +
-		"index source_deciders (cluster, members(3))) engine = InnoDB",
-	"create table if not exists paxoscommit.decision (source bigint, seq int, " +
-		"committed int not null, asked int not null default 0, primary key (source, seq)) " +
-		"engine = InnoDB",
-}
+var createDecisionLogSQL = tables.DDL("mysql.sql", "paxoscommit.source", "paxoscommit.decision")
 
 // InsertDecisionSQL returns the statement that inserts a decision record. It locks the range row,
 // so that the range is not deleted before the record has committed (T3).

@@ -18,11 +18,11 @@ func (m *Manager) Recover(
 	ctx context.Context, age time.Duration, prefixes ...string,
 ) (old []string, err error) {
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
-		names, err := xaRecover(ctx, conn)
+		xids, err := xaRecover(ctx, conn)
 		if err != nil {
 			return err
 		}
-		if old = m.seen.Update(names, age, prefixes); len(old) > 0 {
+		if old = m.seen.Update(xids, age, prefixes); len(old) > 0 {
 			err = m.barrier(ctx, conn)
 		}
 		return err
@@ -35,8 +35,8 @@ func (m *Manager) Recover(
 // (trx_mysql_thread_id = 0), and gives no age unless that count equals the number of XIDs.
 func (m *Manager) ListPrepared(ctx context.Context) (all []rm.PreparedBranch, err error) {
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
-		names, err := xaRecover(ctx, conn)
-		for _, xid := range names {
+		xids, err := xaRecover(ctx, conn)
+		for _, xid := range xids {
 			all = append(all, rm.PreparedBranch{XID: xid, Quarantine: DetachDelay})
 		}
 		return err
@@ -55,7 +55,7 @@ func (m *Manager) ListPrepared(ctx context.Context) (all []rm.PreparedBranch, er
 }
 
 // xaRecover returns the XIDs of all prepared branches.
-func xaRecover(ctx context.Context, conn *sql.Conn) (names []string, err error) {
+func xaRecover(ctx context.Context, conn *sql.Conn) (xids []string, err error) {
 	rows, err := conn.QueryContext(ctx, "XA RECOVER")
 	if err != nil {
 		return nil, err
@@ -67,9 +67,9 @@ func xaRecover(ctx context.Context, conn *sql.Conn) (names []string, err error) 
 		if err := rows.Scan(&format, &gtrid, &bqual, &data); err != nil {
 			return nil, err
 		}
-		names = append(names, data)
+		xids = append(xids, data)
 	}
-	return names, rows.Err()
+	return xids, rows.Err()
 }
 
 // Resolve treats a branch as resolved only if XA RECOVER does not list it, because the errors are
@@ -84,11 +84,11 @@ func (m *Manager) Resolve(ctx context.Context, xid string, commit bool) error {
 		if !hasNumber(err, unknownXID, rolledBack) {
 			return err
 		}
-		names, listErr := xaRecover(ctx, conn)
+		xids, listErr := xaRecover(ctx, conn)
 		if listErr != nil {
 			return listErr
 		}
-		if slices.Contains(names, xid) {
+		if slices.Contains(xids, xid) {
 			return fmt.Errorf("the branch is still attached to another session: %w", err)
 		}
 		return m.barrier(ctx, conn)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"paxoscommit/txn/internal/catalog"
 	"paxoscommit/txn/internal/tables"
@@ -14,21 +15,21 @@ import (
 // failover loses these rows, clients write them again.
 //
 // It reads pg_namespace, because to_regnamespace may use a cache that is older than the lock.
-const createCatalogSQL = `do $$ begin
+var createCatalogSQL = `do $$ begin
 	set local synchronous_commit = local;
 	perform pg_advisory_xact_lock(5710293846);
 	if not exists (select from pg_namespace where nspname = 'paxoscommit') then
 		create schema paxoscommit;
 	end if;
 	if to_regclass('paxoscommit.clusters') is null then
-		create table if not exists paxoscommit.identity
-			(one int primary key check (one = 1), name text not null, bits text not null);
-		create table paxoscommit.clusters
-			(cluster text, mark text, number int not null, servers text not null,
-			since timestamptz not null default now(), primary key (cluster, mark));
-		` + refuseIfPublishedSQL + `
+		` + ddl("paxoscommit.identity", "paxoscommit.clusters") + refuseIfPublishedSQL + `
 	end if;
 end $$`
+
+// ddl returns the statements that create these objects, each with its semicolon.
+func ddl(objects ...string) string {
+	return strings.Join(tables.DDL("postgresql.sql", objects...), "; ") + "; "
+}
 
 // refuseIfPublishedSQL undoes the creation of tables that a publication would include. Subscribers
 // lack them, so our first row would stop all logical replication (mutant pg-creates-published).

@@ -14,19 +14,14 @@ import (
 )
 
 // createDecisionLogSQL creates the tables of rm.DecisionLog. See createCatalogSQL.
-const createDecisionLogSQL = `do $$ begin
+var createDecisionLogSQL = `do $$ begin
 	set local synchronous_commit = local;
 	perform pg_advisory_xact_lock(5710293846);
 	if to_regclass('paxoscommit.source') is null or to_regclass('paxoscommit.decision') is null then
 		if to_regclass('paxoscommit.source') is null then
-			create table if not exists paxoscommit.source (id bigint primary key, cluster text not null,
-				members text not null, begun timestamptz not null default now());
-			create index if not exists source_deciders on paxoscommit.source (cluster, members)
-				where id < 0;
+			` + ddl("paxoscommit.source", "source_deciders") + `
 		end if;
-		create table if not exists paxoscommit.decision (source bigint, seq int, committed int not null,
-			asked int not null default 0, primary key (source, seq));
-		` + refuseIfPublishedSQL + `
+		` + ddl("paxoscommit.decision") + refuseIfPublishedSQL + `
 	end if;
 end $$`
 

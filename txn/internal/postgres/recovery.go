@@ -27,25 +27,25 @@ func (p *Manager) Recover(
 	ctx context.Context, age time.Duration, prefixes ...string,
 ) (old []string, err error) {
 	err = p.withRecoveryConn(ctx, func(s driverConn) error {
-		bits, readBits := p.expectedID()
-		a, err := s.query(ctx, "select "+p.positionSQL+", "+readBits+"; "+listPreparedSQL)
+		id, readID := p.expectedID()
+		a, err := s.query(ctx, "select "+p.positionSQL+", "+readID+"; "+listPreparedSQL)
 		if err != nil {
 			return err
 		}
-		if a.rows[0][1] != bits { // its WAL position would look like a restore
+		if a.rows[0][1] != id { // its WAL position would look like a restore
 			s.close()
 			return catalog.ErrOtherDatabase
 		}
 		if err = p.notePosition(s, a.rows[0][0]); err != nil {
 			return err
 		}
-		xids, names := map[string]string{}, []string{}
+		xactIDs, gids := map[string]string{}, []string{}
 		for _, row := range a.rows[1:] {
-			xids[row[0]], names = row[1], append(names, row[0])
+			xactIDs[row[0]], gids = row[1], append(gids, row[0])
 		}
-		slices.Sort(names)
+		slices.Sort(gids)
 		p.mu.Lock()
-		old = p.seen.Update(names, age, prefixes)
+		old = p.seen.Update(gids, age, prefixes)
 		p.mu.Unlock()
 		if len(old) == 0 {
 			return nil
@@ -55,7 +55,7 @@ func (p *Manager) Recover(
 			return err
 		}
 		for _, gid := range old {
-			p.Resolver.ObservePrepared(gid, xids[gid], now)
+			p.Resolver.ObservePrepared(gid, xactIDs[gid], now)
 		}
 		return nil
 	})

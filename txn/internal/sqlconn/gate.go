@@ -59,7 +59,7 @@ type Observer interface {
 
 // Gate lets an application use a connection until Seal.
 //
-// Invariant: every call of every handle holds mu and has seen that the gate is not sealed.
+// Invariant T11: every call of every handle holds mu and has seen that the gate is not sealed.
 // Otherwise a statement could run after the owner's ROLLBACK, and autocommit (mutant
 // gate-stays-open).
 type Gate struct {

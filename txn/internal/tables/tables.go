@@ -1,5 +1,5 @@
 // Package tables has the statements on the schema paxoscommit that are the same in PostgreSQL and
-// MySQL. Each adapter has the DDL, and every statement whose locking or durability matters.
+// MySQL. Each adapter has every statement whose locking or durability matters.
 //
 // Cluster names are not quoted, because txn.Config allows only letters, digits and hyphens.
 package tables
