@@ -20,63 +20,67 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// deaf is a database that never responds, not even when a context ends.
-type deaf struct {
+// unresponsive is a database that never responds, not even when a context ends.
+type unresponsive struct {
 	rm.Manager
 	n      int
 	begins bool
 	wakes  chan struct{}
 }
 
-func (d *deaf) manager() rm.Manager { return d }
+func (d *unresponsive) manager() rm.Manager { return d }
 
-func (d *deaf) Number() int { return d.n }
+func (d *unresponsive) Number() int { return d.n }
 
-func (d *deaf) Close() { <-d.wakes }
+func (d *unresponsive) Close() { <-d.wakes }
 
-func (d *deaf) Check(context.Context, *slog.Logger, rm.Role) (string, error) { return "", nil }
+func (d *unresponsive) Check(context.Context, *slog.Logger, rm.Role) (string, error) {
+	return "", nil
+}
 
-func (d *deaf) CheckRecovery(context.Context, bool) error { return nil }
+func (d *unresponsive) CheckRecovery(context.Context, bool) error { return nil }
 
-func (d *deaf) Register(_ context.Context, _ string, change func(*catalog.Catalog) error) error {
+func (d *unresponsive) Register(
+	_ context.Context, _ string, change func(*catalog.Catalog) error,
+) error {
 	return change(&catalog.Catalog{})
 }
 
-func (d *deaf) Recover(context.Context, time.Duration, ...string) ([]string, error) {
+func (d *unresponsive) Recover(context.Context, time.Duration, ...string) ([]string, error) {
 	<-d.wakes
 	return nil, nil
 }
 
-func (d *deaf) Begin(ctx context.Context, _ string) (rm.Branch, error) {
+func (d *unresponsive) Begin(ctx context.Context, _ string) (rm.Branch, error) {
 	if d.begins {
-		return &deafBranch{wakes: d.wakes}, nil
+		return &unresponsiveBranch{wakes: d.wakes}, nil
 	}
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
 
-type deafBranch struct {
+type unresponsiveBranch struct {
 	rm.Branch
 	wakes chan struct{}
 }
 
-func (d *deafBranch) Seal(context.Context) error { return nil }
+func (d *unresponsiveBranch) Seal(context.Context) error { return nil }
 
-func (d *deafBranch) Release() {}
+func (d *unresponsiveBranch) Release() {}
 
-func (d *deafBranch) Prepare(context.Context) error {
+func (d *unresponsiveBranch) Prepare(context.Context) error {
 	<-d.wakes
-	return errors.New("deaf")
+	return errors.New("unresponsive")
 }
 
-func (d *deafBranch) Rollback(ctx context.Context) error { return d.Prepare(ctx) }
+func (d *unresponsiveBranch) Rollback(ctx context.Context) error { return d.Prepare(ctx) }
 
 // TestCallsReturnWhenContextEnds, whatever the databases do.
 func TestCallsReturnWhenContextEnds(t *testing.T) {
 	t.Parallel()
 	wakes := make(chan struct{})
 	defer close(wakes)
-	a, b := &deaf{n: 1, begins: true, wakes: wakes}, &deaf{n: 2, wakes: wakes}
+	a, b := &unresponsive{n: 1, begins: true, wakes: wakes}, &unresponsive{n: 2, wakes: wakes}
 	cluster, preparing := newCluster(t), func() {}
 	client, err := Open(limited(t), Config{
 		Cluster: cluster.name, Servers: cluster.addrs, Databases: []Database{a, b}, Log: cluster.logger,
@@ -147,7 +151,7 @@ func TestOpenReportsErrorOfEachServer(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		client, err := Open(ctx, Config{
-			Cluster: name, Servers: addresses, Databases: []Database{&deaf{n: 1, wakes: awake}},
+			Cluster: name, Servers: addresses, Databases: []Database{&unresponsive{n: 1, wakes: awake}},
 			Log: cluster.logger,
 		})
 		if err == nil {

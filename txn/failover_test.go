@@ -41,7 +41,7 @@ func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 		isMadeImpatient bool              // an operator cancels the wait
 	}{
 		{name: "before the commit", stage: "finish"},
-		{name: "a time-out", stage: "finish", session: map[string]string{"statement_timeout": "500ms"}},
+		{name: "a timeout", stage: "finish", session: map[string]string{"statement_timeout": "500ms"}},
 		{name: "hidden warnings", stage: "finish", session: map[string]string{
 			"statement_timeout": "500ms", "client_min_messages": "error",
 		}},
@@ -60,7 +60,7 @@ func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 			isMadeImpatient: true,
 		},
 		{
-			name: "a time-out, lib/pq", driver: "postgres", stage: "finish",
+			name: "a timeout, lib/pq", driver: "postgres", stage: "finish",
 			session: map[string]string{"statement_timeout": "500ms"},
 		},
 	} {
@@ -71,7 +71,7 @@ func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 			cluster := newCluster(t)
 			ctx, decided := decision(t)
 			once := sync.OnceFunc(cut)
-			client := cluster.forsaken(func(config *Config) {
+			client := cluster.openDoomed(func(config *Config) {
 				config.AnswerTime = 2 * time.Second
 				config.stage = func(name string) {
 					if name == c.stage {
@@ -164,7 +164,7 @@ func TestRecoveryIgnoresUnreplicatedPrepare(t *testing.T) {
 		return r.Identify(name, "") // a standby without this row would look like another database
 	}))
 	cut()
-	c.forsaken(func(c *Config) { c.Grace = time.Second }, a.Database, b.Database) // does not wait
+	c.openDoomed(func(c *Config) { c.Grace = time.Second }, a.Database, b.Database) // does not wait
 	c.serviceDies(t, "prepared", 1, a, b)
 	time.Sleep(5 * time.Second)
 	sum := takesOver(t, c, a, b, other)
@@ -178,10 +178,10 @@ func TestLostBranchIsDetectedBehindPgBouncer(t *testing.T) {
 	a, b := failoverPair(t)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
-	defer behind.Stop() //nolint:errcheck // a folder may be left
+	defer behind.Stop() //nolint:errcheck // a directory may be left
 	p, lead := bouncer(t, b.server)
 	cluster := newCluster(t)
-	client := cluster.forsaken(atFinish(func() {
+	client := cluster.openDoomed(atFinish(func() {
 		b.server.Kill()
 		_, err := pool(t, behind).Exec(limited(t), "select pg_promote()")
 		require.NoError(t, err)
@@ -195,8 +195,8 @@ func TestLostBranchIsDetectedBehindPgBouncer(t *testing.T) {
 	require.ErrorIs(t, err, rm.ErrMaybeLost)
 }
 
-// rollBackByHand rolls back a branch once the recovery scan has recorded it.
-func rollBackByHand(t *testing.T, db *subject) {
+// rollBackAsOperator rolls back a branch once the recovery scan has recorded it.
+func rollBackAsOperator(t *testing.T, db *subject) {
 	require.Eventually(t, func() bool { // after a restart some pooled connections are broken
 		var name string
 		err := db.direct.QueryRow("select gid from pg_prepared_xacts").Scan(&name)
@@ -213,7 +213,7 @@ func TestHeuristicRollbackIsReported(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
-	client := cluster.open(atFinish(func() { rollBackByHand(t, b) }), a.Database, b.Database)
+	client := cluster.open(atFinish(func() { rollBackAsOperator(t, b) }), a.Database, b.Database)
 	err := begin(t, client, 1, 1, a, b).Commit(limited(t))
 	var lost *LostError
 	require.ErrorAs(t, err, &lost)
@@ -356,7 +356,7 @@ func TestFailoverDuringCommitReportsNoLoss(t *testing.T) {
 	a, b := failoverPair(t)
 	other, _, _ := standby(t, b)
 	wire := newWire(t, b.server.Address())
-	client := newCluster(t).forsaken(atFinish(wire.lose), a.Database,
+	client := newCluster(t).openDoomed(atFinish(wire.lose), a.Database,
 		PostgreSQL(2, through(t, wire.address)))
 	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	go func() {
@@ -385,9 +385,9 @@ func TestFailoverToLaggingStandbyIsReported(t *testing.T) {
 	standby(t, b)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
-	defer behind.Stop() //nolint:errcheck // a folder may be left
+	defer behind.Stop() //nolint:errcheck // a directory may be left
 	addr, lead := door(t, b.server.Address())
-	client := newCluster(t).forsaken(atFinish(func() {
+	client := newCluster(t).openDoomed(atFinish(func() {
 		b.server.Kill()
 		p := pool(t, behind)
 		_, err := p.Exec(limited(t), "select pg_promote()")
@@ -411,11 +411,11 @@ func TestNoPrepareOnOldPrimary(t *testing.T) {
 	a, b := failoverPair(t)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
-	defer behind.Stop() //nolint:errcheck // a folder may be left
+	defer behind.Stop() //nolint:errcheck // a directory may be left
 	addr, lead := door(t, b.server.Address())
 	p := through(t, addr)
 	c := newCluster(t)
-	client := c.forsaken(atFinish(b.server.Kill), a.Database, PostgreSQL(2, p)) // fenced at last
+	client := c.openDoomed(atFinish(b.server.Kill), a.Database, PostgreSQL(2, p)) // fenced at last
 	seen := func() postgres.WALPosition {
 		return client.databases.managers[2].(*postgres.PgxManager).LatestPosition()
 	}
@@ -447,7 +447,7 @@ func TestPositionOfOldPrimaryIsIgnored(t *testing.T) {
 	b := second(t)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
-	defer behind.Stop() //nolint:errcheck // a folder may be left
+	defer behind.Stop() //nolint:errcheck // a directory may be left
 	addr, lead := door(t, b.server.Address())
 	p := PostgreSQL(2, through(t, addr))
 	defer p.adapter.Close()
@@ -473,7 +473,7 @@ func TestSnapshotRestoreIsDetected(t *testing.T) {
 	b.Database.(*Postgres).pool.Reset()
 	b.Database.(*Postgres).adapter.RecoveryPool().Reset()
 	restore := func() { require.NoError(t, b.server.Restore()) }
-	client := c.forsaken(atFinish(restore), a.Database, b.Database)
+	client := c.openDoomed(atFinish(restore), a.Database, b.Database)
 	require.Eventually(t, func() bool { // the work of a day
 		_, err := b.direct.Exec("create table day as select generate_series(1, 200000)")
 		return err == nil
@@ -514,7 +514,7 @@ func TestHeuristicRollbackAfterWraparound(t *testing.T) {
 	b.Database.(*Postgres).pool.Reset()
 	b.Database.(*Postgres).adapter.RecoveryPool().Reset()
 	cluster := newCluster(t)
-	client := cluster.open(atFinish(func() { rollBackByHand(t, b) }), a.Database, b.Database)
+	client := cluster.open(atFinish(func() { rollBackAsOperator(t, b) }), a.Database, b.Database)
 	err = begin(t, client, 1, 1, a, b).Commit(limited(t))
 	t.Log("Commit said:", err, "and the databases hold", a.sum(t), b.sum(t))
 	var lost *LostError
@@ -530,7 +530,7 @@ func TestRecoveryLeavesBranchPreparedIfOutcomeExpired(t *testing.T) {
 	cluster.keep = 1
 	cluster.restart()
 	var behind *testdb.Server
-	client := cluster.forsaken(atFinish(func() {
+	client := cluster.openDoomed(atFinish(func() {
 		var err error
 		behind, err = b.server.Standby()
 		require.NoError(t, err)
@@ -585,7 +585,7 @@ func TestPromotedStandbyCommitsBranchAgain(t *testing.T) {
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
 	var behind *testdb.Server
-	client := cluster.forsaken(atFinish(func() {
+	client := cluster.openDoomed(atFinish(func() {
 		var err error
 		behind, err = b.server.Standby()
 		require.NoError(t, err)
@@ -606,7 +606,7 @@ func TestAbortReachesRestartedDatabase(t *testing.T) {
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
 	ctx, decided := decision(t)
-	client := cluster.forsaken(atFinish(func() {
+	client := cluster.openDoomed(atFinish(func() {
 		b.server.Kill()
 		decided()
 	}), a.Database, b.Database)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -110,7 +111,9 @@ func TestIsolationAcrossDatabases(t *testing.T) {
 			}
 		})
 	}
-	lines := strings.Split(page(t), "\n")
+	guide, err := os.ReadFile("../docs/transactions/isolation.md")
+	require.NoError(t, err)
+	lines := strings.Split(string(guide), "\n")
 	for i, g := range isolationGuards {
 		row := "| " + g.row + " |" + rows[i]
 		require.True(t, slices.Contains(lines, row), "the guide lacks the row\n%s", row)

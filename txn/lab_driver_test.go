@@ -203,7 +203,7 @@ type duo struct {
 // openDuo opens a client that is patient, unless a change says otherwise.
 func openDuo(c *cluster, a, b *account, changes ...func(*Config)) *duo {
 	d := &duo{cluster: c, a: a, b: b, both: []Database{a.Database, b.Database}}
-	d.Client = c.forsaken(func(config *Config) {
+	d.Client = c.openDoomed(func(config *Config) {
 		patient(config)
 		for _, change := range changes {
 			change(config)

@@ -142,8 +142,8 @@ func takesOver(t *testing.T, c *cluster, a, b *subject, other *pgxpool.Pool) (su
 	return sum
 }
 
-// forsaken opens a client whose database will crash, so that Close cannot succeed.
-func (c *cluster) forsaken(change func(*Config), databases ...Database) *Client {
+// openDoomed opens a client whose database will crash, so that Close cannot succeed.
+func (c *cluster) openDoomed(change func(*Config), databases ...Database) *Client {
 	config := Config{
 		Cluster: c.name, Servers: c.addrs, Databases: databases, Log: c.logger, allowUnsynced: true,
 	}

@@ -141,7 +141,7 @@ func TestNoCommitAfterRangeIsDeleted(t *testing.T) {
 						return
 					}
 					hangs = false
-					id := sourceOf(client)
+					id := rangeOf(client)
 					v, err := b.Decision(limited(t), xid.FromRecordKey(id, 1), true)
 					require.NoError(t, err)
 					require.Equal(t, core.Aborted, v)
@@ -158,8 +158,8 @@ func TestNoCommitAfterRangeIsDeleted(t *testing.T) {
 	}
 }
 
-// sourceOf returns a client's ID range for transactions over databases 1 and 2.
-func sourceOf(c *Client) int64 { return c.lastResource.allocatorFor(core.FullSet(2)).id }
+// rangeOf returns a client's ID range for transactions over databases 1 and 2.
+func rangeOf(c *Client) int64 { return c.lastResource.allocatorFor(core.FullSet(2)).id }
 
 // TestDecisionLogGarbageCollection: while transfers continue, ranges are deleted as soon as no
 // participant needs them.

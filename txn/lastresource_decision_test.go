@@ -364,7 +364,7 @@ func TestGarbageCollectionDoesNotBlockRecovery(t *testing.T) {
 	_, err := client.lastResource.nextID(limited(t), core.FullSet(2))
 	require.NoError(t, err)
 	_, err = last.direct.Exec("update paxoscommit.source set begun = begun - interval 2 day "+
-		"where id = ?", sourceOf(client))
+		"where id = ?", rangeOf(client))
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	dropped := make(chan error, 1)

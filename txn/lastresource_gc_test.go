@@ -89,7 +89,7 @@ func TestNoCommitWhileRangeIsDeleted(t *testing.T) {
 			client := c.open(patient, a.Database, b.Database)
 			tx := begin(t, client, 1, 1, a, b)
 			done := make(chan error, 1)
-			require.NoError(t, adapterOf(b).DeleteRange(limited(t), sourceOf(client), func() error {
+			require.NoError(t, adapterOf(b).DeleteRange(limited(t), rangeOf(client), func() error {
 				go func() { done <- tx.Commit(limited(t)) }()
 				time.Sleep(500 * time.Millisecond) // enough for a commit that does not wait
 				return nil

@@ -99,7 +99,7 @@ func TestDecisionsAreRetainedForMissingParticipant(t *testing.T) {
 			}, b.Database)
 			require.Eventually(t, log.has("decision records retained for over a week"), time.Minute,
 				10*time.Millisecond)
-			isKnown, err := next.databases.decisionLog(2).HasRange(limited(t), sourceOf(client))
+			isKnown, err := next.databases.decisionLog(2).HasRange(limited(t), rangeOf(client))
 			require.NoError(t, err)
 			require.True(t, isKnown)
 		})
@@ -164,7 +164,7 @@ func TestConnectionIsReleasedIfOutcomeExpired(t *testing.T) {
 			case "decide":
 				toLast.arm("commit\x00", lost)
 			case "decided":
-				require.NoError(t, adapterOf(b).DeleteRange(limited(t), sourceOf(client),
+				require.NoError(t, adapterOf(b).DeleteRange(limited(t), rangeOf(client),
 					func() error { return nil }))
 			}
 		}

@@ -150,11 +150,11 @@ func TestRecoveryStopsWhenOwnerCompletes(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
-	healer := cluster.open(nil, a.Database, b.Database)
+	recoverer := cluster.open(nil, a.Database, b.Database)
 	asks := func() bool {
-		healer.dispatcher.mu.Lock()
-		defer healer.dispatcher.mu.Unlock()
-		return len(healer.dispatcher.timers.armed) > 0
+		recoverer.dispatcher.mu.Lock()
+		defer recoverer.dispatcher.mu.Unlock()
+		return len(recoverer.dispatcher.timers.armed) > 0
 	}
 	var found atomic.Bool
 	slow := cluster.open(func(c *Config) {

@@ -32,7 +32,7 @@ func TestSessionDefaultsOfPools(t *testing.T) {
 			postgres: map[string]string{"default_transaction_isolation": "serializable"},
 		},
 		{
-			name: "short time-outs", maria: "max_statement_time=5&innodb_lock_wait_timeout=1",
+			name: "short timeouts", maria: "max_statement_time=5&innodb_lock_wait_timeout=1",
 			postgres: map[string]string{
 				"statement_timeout": "5s", "lock_timeout": "1s", "idle_in_transaction_session_timeout": "5s",
 			},

@@ -104,7 +104,7 @@ func (d *benchDatabases) openServices(c *cluster, n int, log *logs) []*Client {
 	for i := range all {
 		databases := d.connect(d.proxied, 4)
 		group.Go(func() {
-			all[i] = c.forsaken(func(c *Config) {
+			all[i] = c.openDoomed(func(c *Config) {
 				c.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 			}, databases...)
 		})

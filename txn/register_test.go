@@ -89,12 +89,12 @@ func TestNamesakeClustersIgnoreEachOther(t *testing.T) {
 			a, b := pair(t, kind)
 			c, other := newCluster(t), newCluster(t)
 			quick := func(c *Config) { c.Grace = 200 * time.Millisecond }
-			healer := other.open(quick, a.Database, b.Database)
+			recoverer := other.open(quick, a.Database, b.Database)
 			c.serviceDies(t, "finish", 1, a, b)
 			names, err := c.prepared(a)
 			require.NoError(t, err)
 			require.Len(t, names, 1)
-			require.False(t, strings.HasPrefix(names[0], healer.databases.namespace(1).PaxosPrefix()))
+			require.False(t, strings.HasPrefix(names[0], recoverer.databases.namespace(1).PaxosPrefix()))
 			time.Sleep(2 * time.Second) // it scans ten times
 			c.open(nil, a.Database, b.Database)
 			require.Equal(t, 1, settled(t, c, a, b), "the other cluster has rolled it back")
@@ -293,7 +293,7 @@ func TestOpenWithoutCreatePrivilege(t *testing.T) {
 		Cluster: "shop", Databases: []Database{PostgreSQL(1, p), MariaDB(2, db)}, allowUnsynced: true,
 	})
 	require.ErrorContains(t, err, "database 1: ")
-	require.ErrorContains(t, err, "database 2: ", "a person can mend both at once")
+	require.ErrorContains(t, err, "database 2: ", "an operator can fix both at once")
 	x, y := &subject{Database: PostgreSQL(1, p)}, &subject{Database: MariaDB(2, db)}
 	c := newCluster(t)
 	open := func() (*Client, string) {

@@ -29,7 +29,7 @@ func (c *cluster) doubts(servers []string, databases ...Database) []Doubt {
 }
 
 // never is a choose function for transactions that need no operator.
-func never(Doubt) (bool, error) { return false, errors.New("nobody should be asked") }
+func never(Doubt) (bool, error) { return false, errors.New("no operator should be asked") }
 
 // TestDoubtsInLastResourceMode: a service crashes before and after the commit point.
 func TestDoubtsInLastResourceMode(t *testing.T) {
@@ -163,7 +163,7 @@ func TestHeuristicDecisionIsRecordedOnce(t *testing.T) {
 			require.Equal(t, "forgotten", d.Outcome)
 			require.Contains(t, d.Next, "check in the data of database 2 whether it committed there")
 			client := cluster.open(nil, a.Database, b.Database)
-			require.ErrorContains(t, client.Finish(limited(t), d.ID, never), "nobody should be asked")
+			require.ErrorContains(t, client.Finish(limited(t), d.ID, never), "no operator should be asked")
 			// And then this operator crashes.
 			isCommitted, err := recordHeuristic(limited(t), client.databases.decisionLog(2), tx, false)
 			require.NoError(t, err)

@@ -33,18 +33,18 @@ func TestRestoreFromOldBackup(t *testing.T) {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			if old := int(envInt("OLD", 0)); old > 0 {
-				comeBackAfter(t, kind, old, 100_000)
+				restoreAfter(t, kind, old, 100_000)
 				return
 			}
-			comeBackAfter(t, kind, 200, 100_000)
-			comeBackAfter(t, kind, 200, 100)
+			restoreAfter(t, kind, 200, 100_000)
+			restoreAfter(t, kind, 200, 100)
 		})
 	}
 }
 
-// comeBackAfter completes this many transactions between the backup and the restore. Each server
+// restoreAfter completes this many transactions between the backup and the restore. Each server
 // retains the latest ones.
-func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
+func restoreAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	const many = 16 // are prepared in the backup
 	a, b := pair(t, kind)
 	a.allowSessions(t, 2*many)
@@ -118,7 +118,7 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	require.Len(t, held, many)
 
 	var log logs
-	healer := cluster.open(log.use, a.Database, b.Database)
+	recoverer := cluster.open(log.use, a.Database, b.Database)
 	require.Eventually(t, func() bool {
 		held, err = cluster.prepared(b)
 		return err == nil && !slices.ContainsFunc(held, func(name string) bool {
@@ -134,7 +134,7 @@ func comeBackAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 		require.Len(t, held, many)
 	}
 	require.Eventually(t, func() bool { // a busy server may not respond in time
-		doubts, err := healer.Doubts(limited(t))
+		doubts, err := recoverer.Doubts(limited(t))
 		return err == nil && len(doubts) == len(held) && !slices.ContainsFunc(doubts, func(d Doubt) bool {
 			return d.Outcome != string(link.BecameForgotten)
 		})

@@ -143,7 +143,7 @@ func (d *simDB) free(locks map[int]bool) {
 }
 
 // errSimLock is a lock wait timeout.
-var errSimLock = errors.New("lock wait time-out")
+var errSimLock = errors.New("lock wait timeout")
 
 // lock waits for a row, for at most a second.
 func (d *simDB) lock(s *simSession, row int) error {

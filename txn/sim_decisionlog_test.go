@@ -17,8 +17,8 @@ import (
 // A simulated database keeps its decision log among its rows, under negative numbers. So a restored
 // copy lacks the latest records too.
 
-func simDecision(tx core.TxID) (row int)  { return -int(tx.Word()) }
-func simSourceRow(source int64) (row int) { return -xid.LastResourceBit - int(source) }
+func simDecision(tx core.TxID) (row int) { return -int(tx.Word()) }
+func simRangeRow(source int64) (row int) { return -xid.LastResourceBit - int(source) }
 
 // decision returns the decision record of a transaction, as text.
 func (d *simDB) decision(tx core.TxID) string {
@@ -33,7 +33,7 @@ func (d *simDB) keep(tx core.TxID, v core.Value) (core.Value, error) {
 	source, _ := xid.RecordKey(tx)
 	row := simDecision(tx)
 	switch {
-	case d.rows[simSourceRow(source)] == 0:
+	case d.rows[simRangeRow(source)] == 0:
 		return core.NoValue, rm.ErrUnknownRange
 	case d.rows[row] == 0:
 		d.write(simRecord{}, map[int]int{row: int(v)})
@@ -57,10 +57,10 @@ func (p *simPool) safely(ctx context.Context, f func(d *simDB) error) error {
 
 func (p *simPool) AddRange(ctx context.Context, s rm.Range) error {
 	return p.safely(ctx, func(d *simDB) error {
-		if d.rows[simSourceRow(s.ID)] != 0 {
+		if d.rows[simRangeRow(s.ID)] != 0 {
 			return rm.ErrRangeExists
 		}
-		d.write(simRecord{}, map[int]int{simSourceRow(s.ID): int(time.Now().Unix())})
+		d.write(simRecord{}, map[int]int{simRangeRow(s.ID): int(time.Now().Unix())})
 		return nil
 	})
 }
@@ -89,7 +89,7 @@ func (p *simPool) HasRange(ctx context.Context, id int64) (bool, error) {
 	return alone(ctx, p, func(*simSession) bool {
 		p.simDB.mu.Lock()
 		defer p.simDB.mu.Unlock()
-		return p.rows[simSourceRow(id)] != 0
+		return p.rows[simRangeRow(id)] != 0
 	})
 }
 
@@ -109,7 +109,7 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	if t.conn == nil {
 		return rm.RolledBack(errSimGone)
 	}
-	a, err := simWitness{t.p, t.conn}.ask(ctx, func(s *simSession) simAnswer {
+	a, err := simProbe{t.p, t.conn}.ask(ctx, func(s *simSession) simAnswer {
 		d := t.p.simDB
 		d.mu.Lock()
 		if s.failed == nil {
@@ -121,7 +121,7 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 		if s.failed == nil && d.rows[simDecision(tx)] != 0 {
 			s.failed = rm.ErrFenced
 		}
-		if source, _ := xid.RecordKey(tx); s.failed == nil && d.rows[simSourceRow(source)] == 0 {
+		if source, _ := xid.RecordKey(tx); s.failed == nil && d.rows[simRangeRow(source)] == 0 {
 			s.failed = rm.ErrUnknownRange
 		}
 		failed := s.failed

@@ -199,8 +199,8 @@ func (p *simPool) end() {
 	}
 }
 
-// simWitness is a postgres.Probe.
-type simWitness struct {
+// simProbe is a postgres.Probe.
+type simProbe struct {
 	p    *simPool
 	conn net.Conn
 }
@@ -213,7 +213,7 @@ type simAnswer struct {
 	now    postgres.WALPosition
 }
 
-func (w simWitness) ask(ctx context.Context, f func(*simSession) simAnswer) (simAnswer, error) {
+func (w simProbe) ask(ctx context.Context, f func(*simSession) simAnswer) (simAnswer, error) {
 	return request(ctx, w.p.simDB, w.conn, func(s *simSession) simAnswer {
 		a := f(s)
 		a.now = w.p.now()
@@ -221,7 +221,7 @@ func (w simWitness) ask(ctx context.Context, f func(*simSession) simAnswer) (sim
 	})
 }
 
-func (w simWitness) Resolve(
+func (w simProbe) Resolve(
 	ctx context.Context, name string, commit bool,
 ) (isGone, isSure bool, err error) {
 	a, err := w.ask(ctx, func(s *simSession) simAnswer {
@@ -235,19 +235,19 @@ func (w simWitness) Resolve(
 	return false, a.isSure, errors.Join(a.err, err)
 }
 
-func (w simWitness) Barrier(
+func (w simProbe) Barrier(
 	ctx context.Context, _ string,
 ) (now postgres.WALPosition, status string, err error) {
 	a, err := w.ask(ctx, func(*simSession) simAnswer {
 		return simAnswer{isSure: w.p.replicate(w.p.impatience())}
 	})
 	if err == nil && !a.isSure {
-		err = errors.New("a synchronous standby is away")
+		err = errors.New("a synchronous standby is unavailable")
 	}
 	return a.now, "", err
 }
 
-func (w simWitness) StandbyReceived(_ context.Context, m postgres.WALPosition) (bool, error) {
+func (w simProbe) StandbyReceived(_ context.Context, m postgres.WALPosition) (bool, error) {
 	w.p.simDB.mu.Lock()
 	defer w.p.simDB.mu.Unlock()
 	return m.PrepareLSN > 0 && int64(w.p.replayed) >= m.PrepareLSN, nil
@@ -257,7 +257,7 @@ func (w simWitness) StandbyReceived(_ context.Context, m postgres.WALPosition) (
 func (p *simPool) finishOn(
 	ctx context.Context, conn net.Conn, name string, commit bool, then postgres.WALPosition,
 ) error {
-	w := simWitness{p, conn}
+	w := simProbe{p, conn}
 	if !p.maria {
 		return p.proofs.Resolve(ctx, w, name, commit, then)
 	}
@@ -265,7 +265,7 @@ func (p *simPool) finishOn(
 	return err
 }
 
-func (p *simPool) heal(
+func (p *simPool) resolveDetached(
 	ctx context.Context, name string, commit bool, then postgres.WALPosition,
 ) error {
 	return p.borrow(ctx, func(conn net.Conn) error {
@@ -274,7 +274,7 @@ func (p *simPool) heal(
 }
 
 func (p *simPool) Resolve(ctx context.Context, name string, commit bool) error {
-	return p.heal(ctx, name, commit, postgres.WALPosition{})
+	return p.resolveDetached(ctx, name, commit, postgres.WALPosition{})
 }
 
 func (p *simPool) Recover(
@@ -296,7 +296,7 @@ func (p *simPool) Recover(
 		if len(old) == 0 || p.maria {
 			return nil
 		}
-		now, _, err := simWitness{p, conn}.Barrier(ctx, "")
+		now, _, err := simProbe{p, conn}.Barrier(ctx, "")
 		if err != nil {
 			old = nil
 			return err
@@ -424,7 +424,7 @@ func (t *simTx) Prepare(ctx context.Context) error {
 	if t.conn == nil {
 		return rm.RolledBack(errSimGone)
 	}
-	w := simWitness{t.p, t.conn}
+	w := simProbe{t.p, t.conn}
 	a, err := w.ask(ctx, func(s *simSession) simAnswer {
 		if err := t.p.prepare(s, t.name, t.p); err != nil {
 			return simAnswer{err: err}
@@ -451,7 +451,7 @@ func (t *simTx) Prepare(ctx context.Context) error {
 
 func (t *simTx) Resolve(ctx context.Context, commit bool) error {
 	if t.conn == nil {
-		return t.p.heal(ctx, t.name, commit, t.then)
+		return t.p.resolveDetached(ctx, t.name, commit, t.then)
 	}
 	err := t.p.finishOn(ctx, t.conn, t.name, commit, t.then)
 	t.back(err != nil)

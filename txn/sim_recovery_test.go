@@ -159,7 +159,7 @@ func (l *recoveryLab) dropRange(tx core.TxID) {
 	l.dbs[1].mu.Lock()
 	defer l.dbs[1].mu.Unlock()
 	id, _ := xid.RecordKey(tx)
-	delete(l.dbs[1].rows, simSourceRow(id))
+	delete(l.dbs[1].rows, simRangeRow(id))
 }
 
 // branches counts the branches of the first database by their state.

@@ -145,7 +145,7 @@ func (c *simCutConn) Committed(ctx context.Context, keys []cut.Key) ([]cut.Key, 
 func (c *simCutConn) Ranges(ctx context.Context, ids []int64) ([]int64, error) {
 	return onCutConn(ctx, c, func(d *simDB, _ *simSession) []int64 {
 		return slices.DeleteFunc(slices.Clone(ids), func(id int64) bool {
-			return d.rows[simSourceRow(id)] == 0
+			return d.rows[simRangeRow(id)] == 0
 		})
 	})
 }

@@ -93,7 +93,7 @@ func (c *Catalog) Identify(name, id string) error {
 
 // Join finds or creates the registration of a cluster in Paxos Commit mode. It recognizes the row
 // by a server's store ID, which no two clusters share. A new row gets want.Suffix unless another
-// cluster has that. hasQuorum tells whether want.Servers includes a majority.
+// cluster has that. hasQuorum is whether want.Servers includes a majority.
 func (c *Catalog) Join(cluster string, want Registration, hasQuorum bool) error {
 	storeIDs := strings.Fields(want.Servers)
 	for _, r := range c.Registrations {

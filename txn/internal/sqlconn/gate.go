@@ -9,7 +9,7 @@
 //	gate.go                                              admits one call at a time, until Seal
 //	the pinned *sql.Conn                                 after Seal, only its owner uses it
 //
-// BeginTx on the application's pool cannot serve instead: MySQL refuses it together with XA START,
+// BeginTx on the application's pool cannot serve instead: MySQL rejects it together with XA START,
 // and its Commit would commit one branch alone.
 //
 // Recovery keeps the connection that resolves in-doubt transactions.
@@ -219,7 +219,7 @@ func (g *Gate) watch(ctx context.Context) (_ context.Context, stop func()) {
 	return ctx, func() { unlink(); unwatch(); cancel() }
 }
 
-// Seal refuses new calls, waits for the running one, and closes rows and statements. If ctx ends
+// Seal rejects new calls, waits for the running one, and closes rows and statements. If ctx ends
 // first, it interrupts the driver. It returns an error if the branch must not commit. Later calls
 // return the same.
 func (g *Gate) Seal(ctx context.Context) error {
