@@ -1,0 +1,103 @@
+package docs_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	codeBlock    = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	markdownLink = regexp.MustCompile(`\]\(([^)#\s:]*)(?:#([^)\s]+))?\)`)
+	heading      = regexp.MustCompile(`(?m)^#+ (.*)`)
+	punctuation  = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	pagePath     = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+)
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	return string(text)
+}
+
+// trackedFiles returns the files of the repository that match git pathspecs.
+func trackedFiles(t *testing.T, pathspecs string) (files []string) {
+	t.Helper()
+	for name := range strings.FieldsSeq(bash(t, "..", "git ls-files "+pathspecs)) {
+		file := filepath.Join("..", name)
+		if _, err := os.Stat(file); err == nil { // not deleted since the last commit
+			files = append(files, file)
+		}
+	}
+	require.NotEmpty(t, files)
+	return files
+}
+
+// hasAnchor reports whether a page has a heading for which GitHub generates the anchor.
+func hasAnchor(t *testing.T, page, anchor string) bool {
+	t.Helper()
+	for _, h := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(read(t, page), ""), -1) {
+		if anchor == strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") {
+			return true
+		}
+	}
+	return false
+}
+
+func checkLink(t *testing.T, from, target, anchor string) {
+	t.Helper()
+	if _, err := os.Stat(target); err != nil {
+		t.Errorf("%s: broken link to %s", from, target)
+	} else if anchor != "" && !hasAnchor(t, target, anchor) {
+		t.Errorf("%s: %s has no heading #%s", from, target, anchor)
+	}
+}
+
+func TestLinksResolve(t *testing.T) {
+	t.Parallel()
+	for _, page := range trackedFiles(t, "'*.md'") {
+		prose := codeBlock.ReplaceAllString(read(t, page), "")
+		for _, m := range markdownLink.FindAllStringSubmatch(prose, -1) {
+			target := page
+			if m[1] != "" {
+				target = filepath.Join(filepath.Dir(page), m[1])
+			}
+			checkLink(t, page, target, m[2])
+		}
+	}
+}
+
+// Error messages, help texts and comments send readers to pages too. The programs in compat/guides
+// must stay as they were written.
+func TestPagesNamedInCodeExist(t *testing.T) {
+	t.Parallel()
+	const sources = "'*.go' '*.sql' '*/help/*' deploy Makefile ':!compat/guides'"
+	for _, file := range trackedFiles(t, sources) {
+		for _, m := range pagePath.FindAllStringSubmatch(read(t, file), -1) {
+			checkLink(t, file, filepath.Join("..", m[1]), m[2])
+		}
+	}
+}
+
+// Messages of released binaries name these headings.
+func TestHeadingsNamedByReleasedBinariesExist(t *testing.T) {
+	checkLink(t, "txn", "transactions.md", "what-stays-prepared")
+	checkLink(t, "txn", "runbook.md", "a-database-never-comes-back")
+	checkLink(t, "serve", "runbook.md", "a-disk-is-lost")
+}
+
+func TestManualListsAllPages(t *testing.T) {
+	pages, err := filepath.Glob("*/*.md")
+	require.NoError(t, err)
+	require.NotEmpty(t, pages)
+	for _, page := range pages {
+		if !strings.Contains(read(t, "README.md"), "]("+page+")") {
+			t.Errorf("docs/README.md does not list %s", page)
+		}
+	}
+}
