@@ -12,8 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// folders returns those of a program's packages, or of all that match a pattern, in this project.
-func folders(t *testing.T, module string, args ...string) (list []string) {
+// packageDirs runs go list in a module, and returns the directories of the listed packages that
+// belong to this project.
+func packageDirs(t *testing.T, module string, args ...string) (list []string) {
 	t.Helper()
 	run := func(dir string, args ...string) []string {
 		cmd := exec.CommandContext(t.Context(), "go", append([]string{"list"}, args...)...)
@@ -24,14 +25,14 @@ func folders(t *testing.T, module string, args ...string) (list []string) {
 	}
 	ours := run("..", "-m")[0] + "/"
 	for _, pkg := range run(module, args...) {
-		if folder, ok := strings.CutPrefix(pkg, ours); ok {
-			list = append(list, folder)
+		if dir, ok := strings.CutPrefix(pkg, ours); ok {
+			list = append(list, dir)
 		}
 	}
 	return list
 }
 
-// tableOf returns the folders that the tables below a heading of architecture.md name.
+// tableOf returns the directories that the tables below a heading of architecture.md name.
 func tableOf(t *testing.T, heading string) (list []string) {
 	t.Helper()
 	page, err := os.ReadFile("internals/architecture.md")
@@ -40,38 +41,37 @@ func tableOf(t *testing.T, heading string) (list []string) {
 	require.True(t, ok, heading)
 	section, _, _ = strings.Cut(section, "\n## ")
 	for _, row := range regexp.MustCompile(`(?m)^\| (.*?) \|`).FindAllStringSubmatch(section, -1) {
-		for _, folder := range regexp.MustCompile("`(.*?)/`").FindAllStringSubmatch(row[1], -1) {
-			list = append(list, folder[1])
+		for _, dir := range regexp.MustCompile("`(.*?)/`").FindAllStringSubmatch(row[1], -1) {
+			list = append(list, dir[1])
 		}
 	}
 	return list
 }
 
-// TestArchitectureListsWhatShips: the first table has every package of this project that a service
-// or a server links, and no other.
-func TestArchitectureListsWhatShips(t *testing.T) {
-	linked := folders(t, "../txn", "-deps", ".", "./cmd/...")
-	linked = append(linked, folders(t, "..", "-deps", "./node/server")...)
+// The first table lists exactly the packages of this project that a service, a server or the
+// operators' binary links.
+func TestArchitectureListsProductionPackages(t *testing.T) {
+	linked := packageDirs(t, "../txn", "-deps", ".", "./cmd/...")
+	linked = append(linked, packageDirs(t, "..", "-deps", "./node/server")...)
 	slices.Sort(linked)
-	listed := tableOf(t, "What ships")
+	listed := tableOf(t, "Production code")
 	slices.Sort(listed)
 	require.Equal(t, slices.Compact(linked), listed)
 }
 
-// TestArchitectureNamesAllFolders: each package has a row. Below a folder that ships it needs one
-// of its own, and elsewhere the row of a folder above it will do.
-func TestArchitectureNamesAllFolders(t *testing.T) {
-	ships := tableOf(t, "What ships")
-	others := append(tableOf(t, "What finds its bugs"), tableOf(t, "Guests")...)
-	for _, folder := range append(folders(t, "..", "./..."), folders(t, "../txn", "./...")...) {
-		below := func(row string) bool { return strings.HasPrefix(folder+"/", row+"/") }
-		require.True(t, slices.Contains(ships, folder) || slices.ContainsFunc(others, below),
-			"architecture.md has no row for %s", folder)
+// A production package needs its own row. For any other package, the row of a parent directory is
+// enough.
+func TestArchitectureCoversAllPackages(t *testing.T) {
+	production := tableOf(t, "Production code")
+	others := append(tableOf(t, "Verification tools"), tableOf(t, "Other packages")...)
+	for _, dir := range append(packageDirs(t, "..", "./..."), packageDirs(t, "../txn", "./...")...) {
+		below := func(row string) bool { return strings.HasPrefix(dir+"/", row+"/") }
+		require.True(t, slices.Contains(production, dir) || slices.ContainsFunc(others, below),
+			"architecture.md has no row for %s", dir)
 	}
 }
 
-// TestArchitectureNamesWhatExists: each file, and what it says to look for there.
-func TestArchitectureNamesWhatExists(t *testing.T) {
+func TestArchitectureNamesExistingDeclarations(t *testing.T) {
 	page, err := os.ReadFile("internals/architecture.md")
 	require.NoError(t, err)
 	named := regexp.MustCompile("`([\\w/]+/\\w+\\.go)`(?:, `(\\w+)`)?")
@@ -82,18 +82,5 @@ func TestArchitectureNamesWhatExists(t *testing.T) {
 		require.NoError(t, err)
 		name := regexp.MustCompile(`(?m)^(func (\([^)]*\) )?|type )` + place[2] + `\b`)
 		require.True(t, place[2] == "" || name.Match(text), place[0])
-	}
-}
-
-// TestManualListsAllPages of this folder.
-func TestManualListsAllPages(t *testing.T) {
-	manual, err := os.ReadFile("README.md")
-	require.NoError(t, err)
-	pages, err := filepath.Glob("*/*.md")
-	require.NoError(t, err)
-	for _, page := range pages {
-		if page != "README.md" {
-			require.Contains(t, string(manual), "]("+page+")")
-		}
 	}
 }

@@ -29,12 +29,12 @@ func definedStages(t *testing.T) []string {
 	return column(t, "../.ci/stages.sh", "", "\x00", `^stage_(\w+)\(\)`)
 }
 
-// documentedStages returns the rows of a table in CONTRIBUTING.md, without its head.
+// documentedStages returns the rows of a table in CONTRIBUTING.md, without its header.
 func documentedStages(t *testing.T, run string) []string {
 	return column(t, "../CONTRIBUTING.md", "### Stages of the "+run, "\n#", `^\| (\w[\w-]*) \|`)[1:]
 }
 
-// runCI runs the real .ci/run with stages that only say that they ran, except those that are
+// runCI runs the real .ci/run with stub stages, except those that are
 // redefined. It returns the stages that ran to their end, and the summary with the exit code.
 func runCI(t *testing.T, args, redefined string) (ran []string, summary string) {
 	t.Helper()
@@ -79,7 +79,7 @@ func TestSummaryRepeatsWhyAStageFailed(t *testing.T) {
 	require.Contains(t, summary, "ci: causes\nrace: panic: nil map\n\n")
 }
 
-func TestFailedStaticCheckEndsTheGateAfterTheOthers(t *testing.T) {
+func TestFailedStaticCheckStopsTheGateAfterTheOthers(t *testing.T) {
 	t.Parallel()
 	ran, summary := runCI(t, "", "stage_tidy() { false; }")
 	require.Equal(t, "selections", ran[len(ran)-1])

@@ -14,12 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "write what the commands print into the pages")
+var update = flag.Bool("update", false, "rewrite generated pages and command output")
 
-// block is a part of a page that shows commands, each after a dollar, and what they print.
+// block matches a console block: commands after a dollar sign, each followed by its output.
 var block = regexp.MustCompile("(?s)```console\n(.*?)```")
 
-// masks replace what differs from run to run: times, speeds and the names of temporary folders.
+// masks replace output that differs between runs, such as durations and speeds.
 var masks = []struct {
 	find *regexp.Regexp
 	with string
@@ -28,17 +28,16 @@ var masks = []struct {
 	{regexp.MustCompile(`(?m)^((?:ok  |FAIL)\t\S+\t)(\d+\.\d+s|\(cached\))`), "${1}0.00s"},
 	{regexp.MustCompile(`(?m)^(  (?:seconds|runs/s|steps/s|generated/s)  +).*`), "${1}..."},
 	{regexp.MustCompile(`(?m) +$`), ""},
-	// What a command says of its progress, if it takes long enough.
+	// Progress lines, which appear only if a command runs long enough.
 	{regexp.MustCompile(`(?m)^(\S+, seed .* workers?| *\d+ % .* left)\n`), ""},
 	{regexp.MustCompile(`(?m)^([\d,]+ states  .*|enumerating .*)\n`), ""},
 	{regexp.MustCompile(`(?m)^go: downloading .*\n`), ""}, // where the module cache is new
 }
 
-// counts are numbers that change whenever runs are drawn in another way. Pages show them, and the
-// test does not compare them.
+// counts matches numbers that change with the random generator. The test does not compare them.
 var counts = regexp.MustCompile(`\d+ steps|\brun [\d,]+|minimized from \d+`)
 
-// slow finds pages that make campaigns, or build programs with planted bugs or in other modules.
+// slow matches pages that run long campaigns, or build mutants or other modules.
 var slow = regexp.MustCompile(`(?m)^\$ .*(--runs \d{5}|--mutant|--protocol replicated|go test)`)
 
 func masked(text string) string {
@@ -48,9 +47,9 @@ func masked(text string) string {
 	return text
 }
 
-// TestPages runs the commands of each page in one folder, from the first to the last, and compares
-// what they print. The folder holds links to what is in this module, and the command is on the
-// PATH. A page that starts from an empty folder finds the module in the folder paxoscommit instead.
+// TestPages runs the commands of each page in order, and compares their output. They run in a
+// temporary directory with links to the files of this module, and paxoscommit on the PATH. The page
+// that creates its own module gets one link to the module instead.
 func TestPages(t *testing.T) {
 	root, err := filepath.Abs("..")
 	require.NoError(t, err)
@@ -91,12 +90,12 @@ func TestPages(t *testing.T) {
 				return
 			}
 			want, got := counts.ReplaceAllString(string(text), "..."), counts.ReplaceAllString(now, "...")
-			require.Equal(t, want, got, "write it again with: go test ./docs -update")
+			require.Equal(t, want, got, "regenerate it with: go test ./docs -update")
 		})
 	}
 }
 
-// link puts a link to each entry of a folder into another one.
+// link creates a symbolic link in the directory to for each entry of the directory from.
 func link(t *testing.T, from, to string) {
 	t.Helper()
 	entries, err := os.ReadDir(from)
@@ -106,9 +105,8 @@ func link(t *testing.T, from, to string) {
 	}
 }
 
-// output runs a command in a shell, and returns all that it prints. That a check fails is no
-// mistake of the page: its text says so. The next command begins in the folder in which this one
-// ends.
+// output runs a command in a shell, and returns its combined output. It ignores the exit code,
+// because pages show failing checks too. The working directory carries over to the next command.
 func output(t *testing.T, dir, command string) string {
 	t.Helper()
 	place := filepath.Join(dir, ".place")

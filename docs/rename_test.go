@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// bash runs a script in a folder, which must succeed, and returns all that it prints.
+// bash runs a script in dir, requires it to succeed, and returns its combined output.
 func bash(t *testing.T, dir, script string, env ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "bash", "-euc", script)
@@ -43,8 +43,7 @@ func checkout(t *testing.T) string {
 	return dir
 }
 
-// TestRename gives a copy of the module another path. Then every import is found under that path,
-// and none under the old one.
+// TestRename changes the module path in a copy. Every import must then use the new path.
 func TestRename(t *testing.T) {
 	if testing.Short() {
 		t.Skip("copies the repository")
@@ -57,8 +56,8 @@ func TestRename(t *testing.T) {
 	module, _, _ := bytes.Cut(bytes.TrimPrefix(old, []byte("module ")), []byte("\n"))
 	// Comments name packages too.
 	bash(t, dir, "! git grep -E '(from |package |\\[)"+string(module)+"/'")
-	for _, folder := range []string{".", "fuzz/outside", "docs/shop"} {
-		imports := bash(t, filepath.Join(dir, folder), "go list -deps -test ./...")
+	for _, sub := range []string{".", "fuzz/outside", "docs/shop"} {
+		imports := bash(t, filepath.Join(dir, sub), "go list -deps -test ./...")
 		require.Contains(t, imports, path+"/core\n")
 		require.NotContains(t, "\n"+imports, "\n"+string(module)+"/")
 	}
