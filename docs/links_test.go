@@ -41,8 +41,9 @@ func trackedFiles(t *testing.T, pathspecs string) (files []string) {
 // hasAnchor reports whether a page has a heading for which GitHub generates the anchor.
 func hasAnchor(t *testing.T, page, anchor string) bool {
 	t.Helper()
-	for _, h := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(read(t, page), ""), -1) {
-		if anchor == strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") {
+	prose := codeBlock.ReplaceAllString(read(t, page), "")
+	for _, h := range heading.FindAllStringSubmatch(strings.ToLower(prose), -1) {
+		if anchor == strings.ReplaceAll(punctuation.ReplaceAllString(h[1], ""), " ", "-") {
 			return true
 		}
 	}

@@ -21,7 +21,7 @@ var (
 // a CI script matches a test. Without this, a rename is noticed only when the command next runs,
 // and plain go test passes even then.
 func TestPatternsNameExistingTests(t *testing.T) {
-	tests := []string{"TestHistoryStaleRead"} // history --go-test generates it in docs/testing/histories.md
+	tests := []string{"TestHistoryStaleRead"} // generated in docs/testing/histories.md
 	patterns := map[string]string{}           // a file that has each
 	files := bash(t, "..", "git ls-files '*.go' '*.md' Makefile .ci .github ':!internal/gotest'")
 	for file := range strings.FieldsSeq(files) {
@@ -44,7 +44,7 @@ func TestPatternsNameExistingTests(t *testing.T) {
 			}
 		}
 	}
-	require.Contains(t, patterns, "TestMutantsAreKilled", "the search for patterns is broken")
+	require.Contains(t, patterns, "TestMutantsAreKilled", "no patterns found")
 	for pattern, file := range patterns {
 		matches := func(name string) bool { return strings.Contains(name, pattern) }
 		if !slices.ContainsFunc(tests, matches) {
