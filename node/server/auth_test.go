@@ -4,6 +4,7 @@ package server
 
 import (
 	"crypto/x509"
+	"errors"
 	"net"
 	"slices"
 	"strings"
@@ -78,13 +79,14 @@ func TestClientCertificateCannotActAsServer(t *testing.T) {
 			for _, claimed := range []string{"", all[0].setup.Servers[2], ":7501"} {
 				h.Version, h.Oldest, h.Cluster, h.Servers = link.Version, link.Oldest, "shop", 3
 				h.Server, h.Folder, h.Addresses = 3, "OTHER", map[int]string{3: claimed}
-				_, err := d.Exchange(t.Context(), &h)
+				err := exchange(t, &d, h)
 				require.ErrorContains(t, err, "certificate is not valid for server 3", "%s: %+v", name, h)
 			}
 		}
-		_, err := d.Ask(t.Context(), "shop", 3, link.AskStatus)
-		require.NoError(t, err, "operator commands accept any certificate of the CA")
-		require.NoError(t, newClient().dial(t.Context(), all[0], d.TLS), "and so do clients")
+		status := newClient().Hello
+		status.Asks = link.AskStatus
+		require.NoError(t, exchange(t, &d, status), "operator commands accept any certificate of the CA")
+		require.NoError(t, greet(t, all[0], d.TLS), "and so do clients")
 	}
 	all[2].start()
 	all[2].awaitLog("msg=ready")
@@ -96,11 +98,10 @@ func TestNewAddressIsAcceptedOnlyWhileOldOneIsUnreachable(t *testing.T) {
 	all := startTLS(t, a)
 	third := all[2]
 	d := link.Dialer{Address: third.setup.Servers[0], TLS: a.config("moved", forLocalhost)}
-	for server, step := range map[int]string{1: link.Replaces, 2: link.Replaces, 3: ""} {
+	for server, step := range map[int]string{1: link.Replaces, 2: link.MayReplace, 3: ""} {
 		h := newClient().Hello
 		h.Server, h.Replaces, h.Addresses = uint8(server), step, map[int]string{server: "localhost:1"}
-		_, err := d.Exchange(t.Context(), &h)
-		require.ErrorIs(t, err, link.ErrStillRunning, "server %d", server)
+		eventually(t, func() bool { return errors.Is(exchange(t, &d, h), link.ErrStillRunning) })
 	}
 
 	third.kill() // it moves with its data directory, before its peers get the new list
@@ -153,6 +154,6 @@ func TestReplacementMustHoldCertificateForClaimedAddress(t *testing.T) {
 	h.Server, h.Folder, h.Replaces = 3, "OTHER", link.Replaces
 	h.Addresses = map[int]string{3: net.JoinHostPort("localhost", "1")}
 	d := link.Dialer{Address: all[0].setup.Servers[0], TLS: a.config("old-host")}
-	_, err := d.Exchange(t.Context(), &h)
+	err := exchange(t, &d, h)
 	require.ErrorContains(t, err, "certificate is not valid for server 3 at localhost:1")
 }

@@ -20,7 +20,7 @@ import (
 func TestStaleDataDirectoryIsRejected(t *testing.T) {
 	t.Parallel()
 	all := start(t)
-	s, third := connect(t, all, nil), all[2]
+	s, third := connect(t, all), all[2]
 	ask := func(m *machine, h link.Hello) *link.Hello {
 		d := link.Dialer{Address: m.setup.Servers[m.setup.ID-1]}
 		answer, err := d.Exchange(t.Context(), &h)

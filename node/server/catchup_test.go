@@ -60,7 +60,7 @@ func TestReplacementCatchesUpOnOutcomes(t *testing.T) {
 		require.NoError(t, err)
 	}
 	all := start(t)
-	s := connect(t, all, nil)
+	s := connect(t, all)
 	s.finish(t, all, many)
 	all[2].replace()
 	all[2].awaitLog("outcome catch-up complete\" cluster=shop server=3 transactions=" +

@@ -5,7 +5,6 @@ package server
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -213,12 +212,12 @@ func newClient() *client {
 }
 
 // dial stays connected to a server until ctx is done, and returns the result of the first attempt.
-func (s *client) dial(ctx context.Context, m *machine, secure *tls.Config) error {
+func (s *client) dial(ctx context.Context, m *machine) error {
 	hello, i := s.Hello, m.setup.ID-1
 	var idRange atomic.Uint32 // Dial reconnects concurrently with the test
 	changed := make(chan error, 1000)
 	go s.peers[i].Dial(ctx, &link.Dialer{
-		Address: m.setup.Servers[i], TLS: secure, Changed: func(err error) { changed <- err },
+		Address: m.setup.Servers[i], Changed: func(err error) { changed <- err },
 		Greet: func() link.Hello { return hello },
 		Welcome: func(h *link.Hello) error {
 			hello.Source = h.Source
@@ -243,12 +242,12 @@ func (s *client) dial(ctx context.Context, m *machine, secure *tls.Config) error
 }
 
 // connect returns a client that is connected to all servers.
-func connect(t *testing.T, all [3]*machine, secure *tls.Config) *client {
+func connect(t *testing.T, all [3]*machine) *client {
 	t.Helper()
 	s := newClient()
 	for _, m := range all {
 		m.awaitLog("msg=ready")
-		require.NoError(t, s.dial(t.Context(), m, secure))
+		require.NoError(t, s.dial(t.Context(), m))
 	}
 	return s
 }

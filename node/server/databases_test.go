@@ -20,7 +20,7 @@ import (
 func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	all := start(t)
-	connect(t, all, nil)
+	connect(t, all)
 	greet := func(name, bits string) error { // each time as the only client
 		all[0].kill()
 		all[0].start()
@@ -32,7 +32,7 @@ func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 		if bits != "" {
 			s.Bits = map[uint8]string{1: bits}
 		}
-		return s.dial(ctx, all[0], nil)
+		return s.dial(ctx, all[0])
 	}
 	require.NoError(t, greet("old", "3f"))
 	err := greet("new", "a5")

@@ -76,7 +76,7 @@ func TestMonitor(t *testing.T) {
 	})
 	s := newClient()
 	for _, m := range all {
-		require.NoError(t, s.dial(t.Context(), m, nil))
+		require.NoError(t, s.dial(t.Context(), m))
 	}
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	s.vote(tx)

@@ -46,7 +46,7 @@ func TestConcurrentAllocationsAreUnique(t *testing.T) {
 		for k := range 2 * each {
 			clients.Go(func() {
 				s := newClient()
-				if err := s.dial(t.Context(), all[(i+1+k%2)%3], nil); err != nil {
+				if err := s.dial(t.Context(), all[(i+1+k%2)%3]); err != nil {
 					t.Error(err)
 				}
 				mu.Lock()
@@ -68,15 +68,15 @@ func TestRangeAllocationNeedsQuorum(t *testing.T) {
 	for _, m := range all {
 		m.awaitLog("msg=ready")
 	}
-	require.NoError(t, newClient().dial(t.Context(), all[2], nil))
+	require.NoError(t, newClient().dial(t.Context(), all[2]))
 	all[0].kill()
 	all[1].kill()
 	for range rangePoolSize - 1 {
-		require.NoError(t, newClient().dial(t.Context(), all[2], nil), "from the pool")
+		require.NoError(t, newClient().dial(t.Context(), all[2]), "from the pool")
 	}
 	var err error
 	for range 3 * rangePoolSize {
-		if err = newClient().dial(t.Context(), all[2], nil); errors.Is(err, link.ErrRefused) {
+		if err = newClient().dial(t.Context(), all[2]); errors.Is(err, link.ErrRefused) {
 			break
 		}
 	}
@@ -115,7 +115,7 @@ func fakeLegacyServer(t *testing.T, m *machine, others ...*machine) {
 	for _, other := range others {
 		s := newClient()
 		s.Hello = own
-		go s.dial(t.Context(), other, nil) //nolint:errcheck // Dial retries
+		go s.dial(t.Context(), other) //nolint:errcheck // Dial retries
 	}
 	socket, err := net.FileListener(m.socket)
 	require.NoError(t, err)
@@ -149,7 +149,7 @@ func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	all[2].start()
 	s := newClient()
 	all[2].awaitLog("msg=ready")
-	require.NoError(t, s.dial(t.Context(), all[2], nil))
+	require.NoError(t, s.dial(t.Context(), all[2]))
 	require.Equal(t, uint32(3<<startsBits|1)<<legacyCountBits|1, s.Source)
 
 	all = newMachines(t)
@@ -158,6 +158,6 @@ func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	all[2].start()
 	s = newClient()
 	all[2].awaitLog("msg=ready")
-	require.NoError(t, s.dial(t.Context(), all[2], nil))
+	require.NoError(t, s.dial(t.Context(), all[2]))
 	require.Less(t, s.Source, uint32(1<<membership.RangeBits))
 }

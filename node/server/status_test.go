@@ -41,7 +41,7 @@ func TestStatus(t *testing.T) {
 	}
 	s := newClient()
 	for _, m := range all {
-		require.NoError(t, s.dial(t.Context(), m, nil))
+		require.NoError(t, s.dial(t.Context(), m))
 	}
 	_, err := all[0].query("x")
 	require.ErrorContains(t, err, `"x" is not a transaction ID`)
@@ -98,7 +98,7 @@ func TestOutcomeAfterARestart(t *testing.T) {
 		m.start()
 	}
 	for _, m := range all {
-		require.NoError(t, s.dial(t.Context(), m, nil))
+		require.NoError(t, s.dial(t.Context(), m))
 	}
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	s.vote(tx)
