@@ -21,7 +21,8 @@ func (s *Server) findInServersPath(name string) string {
 
 // isMySQL reports whether SERVERS_PATH selects MySQL. MariaDB may ship a mysqld too.
 func (s *Server) isMySQL() bool {
-	return s.kind == MariaDB && s.findInServersPath("mariadbd") == "" && s.findInServersPath("mysqld") != ""
+	return s.kind == MariaDB && s.findInServersPath("mariadbd") == "" &&
+		s.findInServersPath("mysqld") != ""
 }
 
 // initializeMySQL initializes a MySQL data directory, with a root account for TCP connections.

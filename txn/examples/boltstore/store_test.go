@@ -185,7 +185,9 @@ func (s service) restart(t *testing.T) int {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, s.open(ctx, 200*time.Millisecond))
-	defer func() { require.NoError(t, errors.Join(s.client.Close(ctx), s.store.Close(), s.db.Close())) }()
+	defer func() {
+		require.NoError(t, errors.Join(s.client.Close(ctx), s.store.Close(), s.db.Close()))
+	}()
 	require.Eventually(t, func() bool {
 		// The lock also waits for a statement of the killed process that is still running.
 		_, err := s.db.ExecContext(ctx, "select from counter for update")
