@@ -170,7 +170,7 @@ func TestHeuristicDecisionIsRecordedOnce(t *testing.T) {
 			require.False(t, isCommitted)
 			isCommitted, err = recordHeuristic(limited(t), client.databases.decisionLog(2), tx, true)
 			require.NoError(t, err)
-			require.False(t, isCommitted, "the first person has decided")
+			require.False(t, isCommitted, "the first operator has decided")
 			d = cluster.doubts(nil, a.Database, b.Database)[0]
 			require.Equal(t, "aborted", d.Outcome)
 			require.Contains(t, d.Next, "heuristic decision recorded")

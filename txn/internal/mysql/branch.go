@@ -32,6 +32,7 @@ type Branch struct {
 	undone  int64 // the session's count of rolled-back statements at that time
 }
 
+// Begin implements rm.Manager.
 func (m *Manager) Begin(ctx context.Context, xid string) (rm.Branch, error) {
 	b, err := m.BeginAt(ctx, xid, sql.LevelDefault)
 	if err == nil {
@@ -53,6 +54,7 @@ func (m *Manager) BeginAt(
 	return t, nil
 }
 
+// Start implements rm.Starter.
 func (t *Branch) Start(ctx context.Context, _ bool, _ time.Duration) (err error) {
 	if t.isStartSent = true; t.level != sql.LevelDefault {
 		_, err = t.conn.ExecContext(ctx, "set transaction isolation level "+t.level.String())
@@ -100,6 +102,7 @@ func (t *Branch) countUndone(ctx context.Context) (int64, error) {
 	return sqlconn.QueryInt(ctx, t.conn, "show session status like 'Handler_rollback'")
 }
 
+// Seal implements rm.Branch.
 func (t *Branch) Seal(ctx context.Context) error {
 	err := t.gate.Seal(ctx)
 	if err != nil && t.failed != nil { // for example a deadlock, which has destroyed a savepoint
@@ -176,6 +179,7 @@ func (t *Branch) isQuiet() bool {
 	return state == sqlconn.Quiet
 }
 
+// IsExposed implements rm.Guarded.
 func (t *Branch) IsExposed() bool { return t.exposed }
 
 // Prepare keeps the connection, because in MariaDB no other session may resolve the branch while
@@ -266,6 +270,7 @@ func (t *Branch) returnToPool() error {
 	return t.conn.Close()
 }
 
+// Discard closes the connection. A prepared branch stays prepared.
 func (t *Branch) Discard() {
 	_ = t.Seal(context.Background()) // the error matters only for a commit
 	t.ended = true
@@ -282,6 +287,7 @@ func (t *Branch) Failure(ctx context.Context) error {
 	return t.end(ctx)
 }
 
+// HasFailed implements rm.Diagnoser.
 func (t *Branch) HasFailed(context.Context) bool { return t.failed != nil }
 
 // EndedByStatement is always false, because XA rejects COMMIT and ROLLBACK inside a branch.

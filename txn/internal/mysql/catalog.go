@@ -16,6 +16,7 @@ import (
 var createCatalogSQL = tables.DDL("mysql.sql",
 	"paxoscommit", "paxoscommit.identity", "paxoscommit.clusters")
 
+// Register implements rm.Catalog.
 func (m *Manager) Register(
 	ctx context.Context, cluster string, change func(*catalog.Catalog) error,
 ) error {

@@ -26,6 +26,7 @@ func InsertDecisionSQL(tx core.TxID, committed int, condition string) string {
 		condition)
 }
 
+// Decision implements rm.DecisionLog.
 func (m *Manager) Decision(
 	ctx context.Context, tx core.TxID, abortIfAbsent bool,
 ) (v core.Value, err error) {
@@ -98,10 +99,12 @@ func (m *Manager) inTx(ctx context.Context, f func(t *sql.Tx) error) error {
 	})
 }
 
+// Barrier implements rm.DecisionLog.
 func (m *Manager) Barrier(ctx context.Context) error {
 	return m.withRecoveryConn(ctx, func(conn *sql.Conn) error { return m.barrier(ctx, conn) })
 }
 
+// CreateTables implements tables.Dialect.
 func (m *Manager) CreateTables(ctx context.Context) error {
 	return m.withRecoveryConn(ctx, func(conn *sql.Conn) error { return createTables(ctx, conn) })
 }
@@ -110,6 +113,7 @@ func createTables(ctx context.Context, conn *sql.Conn) error {
 	return execAll(ctx, conn, slices.Concat(createCatalogSQL, createDecisionLogSQL))
 }
 
+// AddRange implements rm.DecisionLog.
 func (m *Manager) AddRange(ctx context.Context, s rm.Range) (err error) {
 	insert := fmt.Sprintf("insert into paxoscommit.source (id, cluster, members) values (%d, %s, %s)",
 		s.ID, literal(s.Cluster), literal(s.Participants))
@@ -132,6 +136,7 @@ func (m *Manager) AddRange(ctx context.Context, s rm.Range) (err error) {
 	return errors.Join(why, err)
 }
 
+// ExpiredRanges implements rm.DecisionLog.
 func (m *Manager) ExpiredRanges(
 	ctx context.Context, cluster string, age time.Duration, limit int,
 ) (old []rm.Range, err error) {
@@ -158,6 +163,7 @@ func (m *Manager) ExpiredRanges(
 	return old, err
 }
 
+// HasRange implements rm.DecisionLog.
 func (m *Manager) HasRange(ctx context.Context, id int64) (isKnown bool, err error) {
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
 		return conn.QueryRowContext(ctx, "select exists (select * from paxoscommit.source where id = ?)",
@@ -169,6 +175,7 @@ func (m *Manager) HasRange(ctx context.Context, id int64) (isKnown bool, err err
 	return isKnown, err
 }
 
+// DeleteRange implements rm.DecisionLog.
 func (m *Manager) DeleteRange(ctx context.Context, id int64, confirmUnused func() error) error {
 	return m.inTx(ctx, func(t *sql.Tx) error {
 		_, err := t.ExecContext(ctx, "delete from paxoscommit.source where id = ?", id)

@@ -1,3 +1,5 @@
+// Package mysql is the resource manager for MariaDB and MySQL, through go-sql-driver/mysql. A
+// branch is an XA transaction. Invariant numbers refer to docs/internals/txn.md.
 package mysql
 
 import (
@@ -55,6 +57,7 @@ func (m *Manager) SetRecoveryPool(db *sql.DB) {
 	m.recovery = sqlconn.NewRecovery(m.db, db)
 }
 
+// Number implements rm.Manager.
 func (m *Manager) Number() int { return m.Num }
 
 // withRecoveryConn waits for the recovery connection, and calls f with it. After an error it
@@ -96,6 +99,7 @@ func initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
 	return err
 }
 
+// Close implements rm.Manager.
 func (m *Manager) Close() {
 	m.restoring.Wait()
 	m.recovery.Close()
@@ -129,6 +133,7 @@ func barrierSQL(bits string) string {
 // round trip.
 func literal(text string) string { return fmt.Sprintf("_ascii x'%x'", text) }
 
+// Query implements tables.Dialect.
 func (m *Manager) Query(ctx context.Context, statement string) (all [][]string, err error) {
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
 		all, err = queryText(ctx, conn, statement)

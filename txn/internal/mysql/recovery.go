@@ -14,6 +14,7 @@ import (
 	"paxoscommit/txn/internal/tables"
 )
 
+// Recover implements rm.Manager.
 func (m *Manager) Recover(
 	ctx context.Context, age time.Duration, prefixes ...string,
 ) (old []string, err error) {
@@ -125,6 +126,7 @@ func (m *Manager) isDetaching(xid string) bool {
 	return time.Since(m.detached[xid]) < DetachDelay
 }
 
+// CheckRecovery implements rm.RecoveryChecker.
 func (m *Manager) CheckRecovery(ctx context.Context, decisions bool) error {
 	if _, err := m.Recover(ctx, 0); err != nil {
 		return err

@@ -41,6 +41,7 @@ const refuseIfPublishedSQL = `if exists (select from pg_publication where puball
 		(select min(pubname::text) from pg_publication where puballtables));
 	end if;`
 
+// Register implements rm.Catalog.
 func (p *Manager) Register(
 	ctx context.Context, cluster string, change func(*catalog.Catalog) error,
 ) (err error) {

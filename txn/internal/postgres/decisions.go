@@ -47,6 +47,7 @@ const durablySQL = "select 1 where " + raiseSyncSQL + " is null; " +
 const insertDecisionSQL = "insert into paxoscommit.decision select id, %v, %d " +
 	"from paxoscommit.source where id = %v for key share"
 
+// InsertDecisionSQL returns the statement that inserts a decision record for tx.
 func InsertDecisionSQL(tx core.TxID, committed int) string {
 	rangeID, seq := xid.RecordKey(tx)
 	return fmt.Sprintf(insertDecisionSQL, seq, committed, rangeID)
@@ -82,6 +83,7 @@ func readDecisionSQL(tx core.TxID, abortIfAbsent bool) string {
 		"where source = %d and seq = %d returning committed", rangeID, seq)
 }
 
+// Decision implements rm.DecisionLog.
 func (p *Manager) Decision(
 	ctx context.Context, tx core.TxID, abortIfAbsent bool,
 ) (core.Value, error) {
@@ -99,6 +101,7 @@ func (p *Manager) Decision(
 	return core.Aborted, nil
 }
 
+// Barrier implements rm.DecisionLog.
 func (p *Manager) Barrier(ctx context.Context) error {
 	return p.withRecoveryConn(ctx, func(s driverConn) error {
 		_, _, err := p.barrier(ctx, s, "")
@@ -106,11 +109,13 @@ func (p *Manager) Barrier(ctx context.Context) error {
 	})
 }
 
+// CreateTables implements tables.Dialect.
 func (p *Manager) CreateTables(ctx context.Context) error {
 	_, err := p.queryRecovery(ctx, beginWriteSQL+createCatalogSQL+"; "+createDecisionLogSQL+"; commit")
 	return err
 }
 
+// AddRange implements rm.DecisionLog.
 func (p *Manager) AddRange(ctx context.Context, s rm.Range) error {
 	insert := fmt.Sprintf(beginWriteSQL+"insert into paxoscommit.source (id, cluster, members) "+
 		"values (%d, %s, %s); commit", s.ID, quote(s.Cluster), quote(s.Participants))
@@ -129,6 +134,7 @@ func (p *Manager) AddRange(ctx context.Context, s rm.Range) error {
 	return err
 }
 
+// ExpiredRanges implements rm.DecisionLog.
 func (p *Manager) ExpiredRanges(
 	ctx context.Context, cluster string, age time.Duration, limit int,
 ) (old []rm.Range, err error) {
@@ -148,6 +154,7 @@ func (p *Manager) ExpiredRanges(
 	return old, err
 }
 
+// HasRange implements rm.DecisionLog.
 func (p *Manager) HasRange(ctx context.Context, id int64) (isKnown bool, err error) {
 	a, err := p.queryRecovery(ctx, fmt.Sprintf("select 1 from paxoscommit.source where id = %d", id))
 	if isNoTable(err) {
@@ -156,6 +163,7 @@ func (p *Manager) HasRange(ctx context.Context, id int64) (isKnown bool, err err
 	return len(a.rows) > 0, err
 }
 
+// DeleteRange implements rm.DecisionLog.
 func (p *Manager) DeleteRange(ctx context.Context, id int64, confirmUnused func() error) error {
 	return p.inTx(ctx, func(s driverConn) error {
 		_, err := s.query(ctx, fmt.Sprintf("delete from paxoscommit.source where id = %d", id))

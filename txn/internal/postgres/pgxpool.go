@@ -52,6 +52,7 @@ func (p *PgxManager) acquireRecovery(ctx context.Context) (driverConn, error) {
 	return pgxConn{conn.Conn(), conn.Release}, nil
 }
 
+// Close implements rm.Manager.
 func (p *PgxManager) Close() {
 	p.recoveryMu.Lock()
 	own := p.recovery
@@ -62,10 +63,12 @@ func (p *PgxManager) Close() {
 	}
 }
 
+// Begin implements rm.Manager.
 func (p *PgxManager) Begin(ctx context.Context, gid string) (rm.Branch, error) {
 	return p.BeginAt(ctx, gid, sql.LevelDefault)
 }
 
+// BeginAt implements rm.Isolator.
 func (p *PgxManager) BeginAt(
 	ctx context.Context, gid string, level sql.IsolationLevel,
 ) (rm.Branch, error) {
@@ -92,6 +95,7 @@ type PgxBranch struct {
 	in    pgx.Tx // nil before the first statement
 }
 
+// HasRejectedCall implements rm.Guarded.
 func (t *PgxBranch) HasRejectedCall() bool { return t.calls.rejected.Load() }
 
 // guard runs a call of a handle inside the gate, and notes its error if that comes from PostgreSQL.

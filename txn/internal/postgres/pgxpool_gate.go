@@ -22,6 +22,7 @@ type pgxGate struct {
 	rejected atomic.Bool // a call has come after Seal
 }
 
+// ErrConnBusy is returned for a call on a branch during another one.
 var ErrConnBusy = errors.New("txn: conn busy: another call of this branch is running")
 
 // enter takes mu. As pgx does, it rejects a call during another. It must not wait, because the call

@@ -1,3 +1,6 @@
+// Package postgres is the resource manager for PostgreSQL, through pgxpool, pgx/stdlib or lib/pq.
+// A branch is a prepared transaction, whose GID is its XID. Invariant numbers refer to
+// docs/internals/txn.md.
 package postgres
 
 import (
@@ -43,6 +46,7 @@ func (p *Manager) init(number int, conns connSource) {
 	p.Portable, p.Num, p.conns, p.positionSQL = tables.NewPortable(p), number, conns, positionSQL
 }
 
+// Number implements rm.Manager.
 func (p *Manager) Number() int { return p.Num }
 
 // withRecoveryConn calls f with a recovery connection. After an error no transaction stays open on
@@ -89,6 +93,7 @@ func (p *Manager) inTx(ctx context.Context, f func(s driverConn) error) error {
 const identitySQL = "(select system_identifier from pg_control_system()) || '/' || " +
 	"current_database()"
 
+// Check implements rm.Manager.
 func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (string, error) {
 	a, err := p.queryRecovery(ctx, `select current_setting('max_prepared_transactions'),
 		current_setting('fsync'), `+identitySQL)
@@ -118,6 +123,7 @@ func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (st
 // earlier timeline means that the database was restored.
 const oldPrimaryWindow = time.Minute
 
+// ErrOldPrimary means that a connection leads to a primary whose standby has been promoted.
 var ErrOldPrimary = errors.New("connected to an old primary: another server has been promoted")
 
 // ReadPosition reads and records the current WAL position.
@@ -198,6 +204,7 @@ func (p *Manager) recentPosition(ctx context.Context, s driverConn) (WALPosition
 	return k.position, nil
 }
 
+// Query implements tables.Dialect.
 func (p *Manager) Query(ctx context.Context, statement string) ([][]string, error) {
 	a, err := p.queryRecovery(ctx, statement)
 	return a.rows, err

@@ -62,6 +62,7 @@ func (p *Manager) Recover(
 	return old, err
 }
 
+// ListPrepared implements rm.Manager.
 func (p *Manager) ListPrepared(ctx context.Context) (list []rm.PreparedBranch, err error) {
 	rows, err := p.Query(ctx, `select coalesce(gid, ''), pg_is_in_recovery()::text,
 			coalesce(extract(epoch from clock_timestamp() - prepared) * 1000, 0)::bigint
@@ -79,6 +80,7 @@ func (p *Manager) ListPrepared(ctx context.Context) (list []rm.PreparedBranch, e
 	return list, err
 }
 
+// Resolve implements rm.Manager.
 func (p *Manager) Resolve(ctx context.Context, gid string, commit bool) error {
 	return p.resolveDetached(ctx, gid, commit, WALPosition{})
 }

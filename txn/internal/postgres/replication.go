@@ -18,6 +18,7 @@ import (
 // wait. Then COMMIT PREPARED returns success with a warning, or another session sees the effect
 // (mutants pg-unreplicated-is-done and pg-warning-ignored).
 
+// ErrStandbyUnavailable means that a commit has not been confirmed by the synchronous standbys.
 var ErrStandbyUnavailable = errors.New("a synchronous standby is unavailable")
 
 // barrier returns when the synchronous standbys have everything that was written before the call.

@@ -194,6 +194,7 @@ type Probe interface {
 	// Resolve commits or rolls back. isDurable is false if the branch is missing, or if the standbys
 	// may lack the effect.
 	Resolve(ctx context.Context, gid string, commit bool) (isGone, isDurable bool, err error)
+	// Barrier is a durability barrier. It also returns the status of xactID, unless that is empty.
 	Barrier(ctx context.Context, xactID string) (now WALPosition, status string, err error)
 	// StandbyReceived reports whether the promoted standby had received the PREPARE at m.
 	StandbyReceived(ctx context.Context, m WALPosition) (bool, error)

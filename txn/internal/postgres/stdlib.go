@@ -47,6 +47,7 @@ func (p *SQLManager) SetRecoveryPool(db *sql.DB) {
 	p.recovery = sqlconn.NewRecovery(p.db, db)
 }
 
+// Check implements rm.Manager.
 func (p *SQLManager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (string, error) {
 	if err := p.recovery.Check(); err != nil {
 		return "", err
@@ -72,6 +73,7 @@ func (p *SQLManager) Check(ctx context.Context, log *slog.Logger, role rm.Role) 
 	return name, sqlconn.CheckSameDatabase(a.row()[0], name)
 }
 
+// Close implements rm.Manager.
 func (p *SQLManager) Close() { p.recovery.Close() }
 
 func (p *SQLManager) acquireRecovery(ctx context.Context) (driverConn, error) {
@@ -133,10 +135,12 @@ func (p *SQLManager) unwrap(conn *sql.Conn, done func(isClosed bool)) (s driverC
 	return s, err
 }
 
+// Begin implements rm.Manager.
 func (p *SQLManager) Begin(ctx context.Context, name string) (rm.Branch, error) {
 	return p.BeginAt(ctx, name, sql.LevelDefault)
 }
 
+// BeginAt implements rm.Isolator.
 func (p *SQLManager) BeginAt(
 	ctx context.Context, name string, level sql.IsolationLevel,
 ) (rm.Branch, error) {
