@@ -358,8 +358,10 @@ func TestGarbageCollectionDoesNotBlockRecovery(t *testing.T) {
 	t.Parallel()
 	last := newSubject(t, testdb.MariaDB, "2")
 	last.Database.(*MariaSQL).adapter.Num = 2
-	hangs := &hanging{quick: quick{n: 1}, DecisionLog: rm.DecisionLogOf(nil),
-		asked: make(chan struct{})}
+	hangs := &hanging{
+		quick: quick{n: 1}, DecisionLog: rm.DecisionLogOf(nil),
+		asked: make(chan struct{}),
+	}
 	client := withoutServers(t).open(nil, hangs, last.Database)
 	_, err := client.lastResource.nextID(limited(t), core.FullSet(2))
 	require.NoError(t, err)

@@ -106,8 +106,10 @@ func TestRecoveryReplacesBrokenConnection(t *testing.T) {
 func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
-	for _, trigger := range []string{"update things", "select n", "PREPARE TRANSACTION",
-		postgres.ProbeSQL} {
+	for _, trigger := range []string{
+		"update things", "select n", "PREPARE TRANSACTION",
+		postgres.ProbeSQL,
+	} {
 		t.Run(trigger, func(t *testing.T) {
 			t.Parallel()
 			c, a, b := newAccounts(t, "postgres", prepares)

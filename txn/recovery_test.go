@@ -306,8 +306,10 @@ func TestAbortRecordIsCommitted(t *testing.T) {
 func TestExistingIDRangeIsReported(t *testing.T) {
 	t.Parallel()
 	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
-		a, row := newAccount(t, 1, driver), rm.Range{ID: 7, Cluster: "shop",
-			Participants: fmt.Sprintf("1=%x ", 1<<40)}
+		a, row := newAccount(t, 1, driver), rm.Range{
+			ID: 7, Cluster: "shop",
+			Participants: fmt.Sprintf("1=%x ", 1<<40),
+		}
 		defer a.Close()
 		require.NoError(t, a.AddRange(limited(t), row))
 		require.ErrorIs(t, a.AddRange(limited(t), row), rm.ErrRangeExists)

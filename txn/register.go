@@ -317,8 +317,10 @@ func (r *registry) register(ctx context.Context, num uint8) error {
 		return nil
 	}
 
-	want := catalog.Registration{Suffix: suffix, Number: int(num),
-		Servers: strings.Join(storeIDs, " ")}
+	want := catalog.Registration{
+		Suffix: suffix, Number: int(num),
+		Servers: strings.Join(storeIDs, " "),
+	}
 	var now catalog.Catalog
 	err := r.updateCatalog(ctx, num, func(c *catalog.Catalog) error {
 		err := c.Identify(name, ids)

@@ -225,7 +225,7 @@ func (w simProbe) Resolve(
 	ctx context.Context, name string, commit bool,
 ) (isGone, isSure bool, err error) {
 	a, err := w.ask(ctx, func(s *simSession) simAnswer {
-		isSure, err := w.p.simDB.finish(s, name, commit)
+		isSure, err := w.p.finish(s, name, commit)
 		w.p.w.Event("finished " + w.p.host())
 		return simAnswer{err: err, isSure: isSure}
 	})

@@ -260,8 +260,10 @@ func TestPrivilegeRevokedWhileClientRuns(t *testing.T) {
 		client := l.open(func(pools [2]*labPool) { last = pools[1] })
 		l.crash(1, 0)
 		time.Sleep(time.Second)
-		for _, err := range []error{&rm.UnrecoverableError{Err: errSimLock, Remedy: "grant it"},
-			errSimGone} {
+		for _, err := range []error{
+			&rm.UnrecoverableError{Err: errSimLock, Remedy: "grant it"},
+			errSimGone,
+		} {
 			last.failure.Store(&err)
 			time.Sleep(20 * time.Second)
 			require.ErrorContains(t, client.DatabaseStats()[1].Err, "grant it")

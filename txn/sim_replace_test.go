@@ -120,9 +120,9 @@ func (r *simRun) note(name string, m simMachine) {
 }
 
 // openAtServers returns the transactions that the servers list as open.
-func (c *paxosMode) openAtServers() (open string) {
-	for i := range c.peers {
-		st, err := c.dialer(i+1).Ask(context.Background(), c.config.Cluster, len(c.peers), link.AskStatus)
+func (p *paxosMode) openAtServers() (open string) {
+	for i := range p.peers {
+		st, err := p.dialer(i+1).Ask(context.Background(), p.config.Cluster, len(p.peers), link.AskStatus)
 		if err != nil || !st.Ready || st.Open > 0 {
 			open += fmt.Sprintf("server %d: %+v %v; ", i+1, st, err)
 		}

@@ -58,8 +58,10 @@ func TestJoinFindsRegistrationByStoreID(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := Catalog{Registrations: []Registration{row},
-				Random: func(time.Duration) time.Duration { return 0 }}
+			r := Catalog{
+				Registrations: []Registration{row},
+				Random:        func(time.Duration) time.Duration { return 0 },
+			}
 			err := r.Join("shop", c.want, c.hasQuorum)
 			if c.err != "" {
 				require.ErrorContains(t, err, c.err)
