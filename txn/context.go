@@ -16,112 +16,109 @@ import (
 // the error: there is no savepoint. It must return before the outermost function does, and fails if
 // the transaction has ended or belongs to another client.
 //
-// Do and Begin ignore the transaction in a context, and start an independent one.
+// Only Run and Tx.Finally put a transaction into a context. So a Run inside the function of Do does
+// not join that transaction. Do and Begin ignore the one in a context, and start their own.
 func (c *Client) Run(
 	ctx context.Context, databases []Database, f func(ctx context.Context, tx *Tx) error,
 ) error {
-	if s, ok := ctx.Value(scopeKey{}).(*scope); ok {
-		return s.join(ctx, c, databases, f)
+	if tx, ok := FromContext(ctx); ok {
+		return tx.join(ctx, c, databases, f)
 	}
-	return c.retry(ctx, databases, func(ctx context.Context, tx *Tx) (context.Context, error) {
-		s := &scope{tx: tx, databases: databases}
-		ctx = context.WithValue(ctx, scopeKey{}, s) // also for Commit, and so for Finally
-		defer s.close()
-		return ctx, f(ctx, tx)
+	return c.retry(ctx, databases, func(ctx context.Context, tx *Tx) error {
+		return tx.callInScope(ctx, func(ctx context.Context) error { return f(ctx, tx) })
 	})
 }
 
-// FromContext returns the transaction that Run has put into ctx. It does so even after the
-// transaction has ended, so that a late statement fails instead of committing on its own.
+// FromContext returns the transaction that Run or Tx.Finally has put into ctx. It does so even
+// after the transaction has ended, so that a late statement fails instead of committing on its own.
 func FromContext(ctx context.Context) (tx *Tx, ok bool) {
-	if s, ok := ctx.Value(scopeKey{}).(*scope); ok {
-		return s.tx, true
-	}
-	return nil, false
+	tx, ok = ctx.Value(txKey{}).(*Tx)
+	return tx, ok
 }
 
-type scopeKey struct{}
+type txKey struct{}
 
-// scope is one attempt of an outermost Run.
+// scope tracks the nested calls of Run in a transaction. It is open while the function of the
+// outermost Run or of Finally runs.
 //
 // Invariant: the transaction commits only if every nested Run has returned nil. Otherwise it could
-// commit half of a nested function's work (mutants nested-error-ignored and nested-run-outlives).
+// commit half of a nested function's work (mutants nested-error-ignored, nested-run-outlives and
+// finally-outside-scope).
 type scope struct {
-	tx        *Tx
-	databases []Database
-
 	mu     sync.Mutex
-	nested int  // calls that are running
-	closed bool // the outermost function has returned
+	isOpen bool
+	nested int // calls that are running
 }
 
 var (
-	errScopeClosed    = errors.New("txn: the transaction in the context has ended")
+	errScopeClosed = errors.New("txn: the transaction in the context has ended: for later work, " +
+		"use a context from outside Run")
 	errNestedPanicked = errors.New("its function did not return")
-	errNestedOutlives = errors.New("a nested Run was still running when the outermost function " +
+	errNestedOutlives = errors.New("a nested Run was still running when the outer function " +
 		"returned: wait for its goroutine")
 )
 
-func (s *scope) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed = true; s.nested > 0 {
-		s.tx.final.forbid(errNestedOutlives)
+// callInScope calls f with a context in which Run joins the transaction.
+func (t *Tx) callInScope(ctx context.Context, f func(context.Context) error) error {
+	t.setScopeOpen(true)
+	defer t.setScopeOpen(false)
+	return f(context.WithValue(ctx, txKey{}, t))
+}
+
+func (t *Tx) setScopeOpen(isOpen bool) {
+	t.scope.mu.Lock()
+	defer t.scope.mu.Unlock()
+	if t.scope.isOpen = isOpen; t.scope.nested > 0 {
+		t.final.forbid(errNestedOutlives)
 	}
 }
 
-func (s *scope) enter() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed && !s.tx.final.isRunning() {
-		return false
+func (t *Tx) enterScope() bool {
+	t.scope.mu.Lock()
+	defer t.scope.mu.Unlock()
+	if t.scope.isOpen {
+		t.scope.nested++
 	}
-	s.nested++
-	return true
+	return t.scope.isOpen
 }
 
-func (s *scope) leave(err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.nested--; err != nil {
-		s.tx.final.forbid(fmt.Errorf("a nested Run failed: %w", err))
+func (t *Tx) leaveScope(err error) {
+	t.scope.mu.Lock()
+	defer t.scope.mu.Unlock()
+	if t.scope.nested--; err != nil {
+		t.final.forbid(fmt.Errorf("a nested Run failed: %w", err))
 	}
 }
 
-func (s *scope) join(
+// join is a nested Run.
+func (t *Tx) join(
 	ctx context.Context, c *Client, databases []Database, f func(context.Context, *Tx) error,
 ) (err error) {
-	if !s.enter() {
+	if !t.enterScope() {
 		return errScopeClosed
 	}
 	err = errNestedPanicked
-	defer func() { s.leave(err) }()
-	if mismatch := s.check(c, databases); mismatch != nil {
+	defer func() { t.leaveScope(err) }()
+	if mismatch := t.checkJoin(c, databases); mismatch != nil {
 		return mismatch
 	}
-	return f(ctx, s.tx)
+	return f(ctx, t)
 }
 
-// check returns an error unless the transaction provides what a nested Run asks for.
-func (s *scope) check(c *Client, databases []Database) error {
-	if c != s.tx.client {
+// checkJoin returns an error unless the transaction provides what a nested Run asks for.
+func (t *Tx) checkJoin(c *Client, databases []Database) error {
+	if c != t.client {
 		return errors.New("txn: the transaction in the context belongs to another client: " +
-			"use one client, or Do for an independent transaction")
+			"use one client, or a context from outside Run for an independent transaction")
 	}
 	for _, db := range databases {
-		var outer Database
-		for _, candidate := range s.databases {
-			if candidate.manager() == db.manager() {
-				outer = candidate
-			}
-		}
-		switch {
-		case outer == nil:
+		switch n := db.manager().Number(); {
+		case !t.has(db):
 			return fmt.Errorf("txn: database %d is not part of the transaction in the context: "+
-				"name it in the outermost Run", db.manager().Number())
-		case isIsolated(db) && db != outer:
+				"name it in the outermost Run", n)
+		case isIsolated(db) && db != t.branches[n].database:
 			return fmt.Errorf("txn: database %d lacks the requested isolation level in the "+
-				"transaction in the context: set it in the outermost Run", db.manager().Number())
+				"transaction in the context: set it in the outermost Run", n)
 		}
 	}
 	return nil

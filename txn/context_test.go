@@ -21,6 +21,18 @@ func (c *till) addSale(ctx context.Context) error {
 	})
 }
 
+// leakRun starts a Run that lasts until the test ends.
+func (c *till) leakRun(ctx context.Context) error {
+	started := make(chan struct{})
+	go c.Run(ctx, []Database{c.pg}, func(context.Context, *Tx) error { //nolint:errcheck // leaked
+		close(started)
+		<-c.t.Context().Done()
+		return nil
+	})
+	wait(c.t, "the nested call", started)
+	return nil
+}
+
 func TestNestedRunJoinsOuterTransaction(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, withoutServers(t))
@@ -75,15 +87,7 @@ func TestFailedNestedRunAbortsEvenIfIgnored(t *testing.T) {
 			_ = c.Run(ctx, []Database{Isolated(c.pg, sql.LevelSerializable)}, succeed)
 		},
 		"another client": func(ctx context.Context) { _ = other.Run(ctx, onlyPG, succeed) },
-		"still running": func(ctx context.Context) {
-			started := make(chan struct{})
-			go c.Run(ctx, onlyPG, func(context.Context, *Tx) error { //nolint:errcheck // it is leaked
-				close(started)
-				<-t.Context().Done()
-				return nil
-			})
-			wait(t, "the nested call", started)
-		},
+		"still running": func(ctx context.Context) { _ = c.leakRun(ctx) },
 	} {
 		err := c.Run(limited(t), onlyPG, func(ctx context.Context, _ *Tx) error {
 			require.NoError(t, c.addSale(ctx))
@@ -94,6 +98,29 @@ func TestFailedNestedRunAbortsEvenIfIgnored(t *testing.T) {
 		require.ErrorContains(t, err, want)
 		require.Zero(t, s.sales())
 	}
+}
+
+func TestRunInFinallyJoinsItsTransaction(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, withoutServers(t))
+	c, ctx := s.open(memstore.New()), limited(t)
+	sellAnd := func(ctx context.Context, then func(context.Context) error) error {
+		return c.Do(ctx, []Database{c.pg}, func(tx *Tx) error {
+			return tx.Finally(c.pg, func(ctx context.Context) error {
+				return errors.Join(c.addSale(ctx), then(ctx))
+			})
+		})
+	}
+	require.ErrorIs(t, sellAnd(ctx, func(context.Context) error { return errStoreDown }), ErrAborted)
+	require.Zero(t, s.sales())
+	require.ErrorIs(t, sellAnd(ctx, c.leakRun), errNestedOutlives)
+	require.Zero(t, s.sales())
+
+	require.ErrorIs(t, c.Run(ctx, []Database{c.pg}, func(ctx context.Context, _ *Tx) error {
+		require.NoError(t, sellAnd(ctx, c.addSale))
+		return errStoreDown
+	}), errStoreDown)
+	require.Equal(t, 2, s.sales(), "they belong to the inner Do, and not to the outer Run")
 }
 
 func TestNestedRunAcceptsOuterIsolationLevel(t *testing.T) {

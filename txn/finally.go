@@ -16,6 +16,7 @@ import (
 // Finally registers the last statements of the transaction, which use only db. Commit calls f, in
 // Do after that function has returned. Unlike a deferred call, f does not run on a rollback. If f
 // returns an error, Commit returns ErrAborted together with it. A panic aborts too, and continues.
+// The context of f carries the transaction, so a Client.Run with that context joins it.
 //
 // If db is the last resource, f overlaps with the prepares of the other databases. That saves one
 // round trip, and a row that f writes stays locked for one round trip instead of two. Then:
@@ -101,7 +102,7 @@ var (
 func (t *Tx) callFinally(ctx context.Context) error {
 	t.final.running.Store(true)
 	defer t.final.running.Store(false)
-	err := t.final.f(ctx)
+	err := t.callInScope(ctx, t.final.f)
 	for s := t.participants; s != 0; s &= s - 1 {
 		if b, ok := t.branches[s.First()].Branch.(rm.Guarded); ok && b.HasRejectedCall() {
 			t.final.noteUse(s.First())

@@ -32,8 +32,9 @@ var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and
 // allows. So the function must change nothing except through tx. Do never retries after an
 // *UnknownError or a *LostError.
 //
-// A Do inside the function of a Do or Run does not join that transaction. It commits on its own,
-// again in each attempt of the outer one, and can deadlock with it. To nest calls, use Run.
+// A Do or Run inside the function of Do does not join that transaction, and neither does a Do
+// inside Run. It commits on its own, again in each attempt of the outer one, and can deadlock with
+// it. To nest calls, use Run for both.
 //
 // Do detects a deadlock, a serialization failure and an expiry of Config.LockTimeout even if the
 // function hides the error. It detects a failed NOWAIT, or a lock timeout that the application has
@@ -41,13 +42,11 @@ var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and
 // into its own "busy" error is not retried. In PostgreSQL Do does not see the errors of a
 // connection from In(tx).Conn: return or wrap these.
 func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
-	return c.retry(ctx, databases, func(ctx context.Context, tx *Tx) (context.Context, error) {
-		return ctx, f(tx)
-	})
+	return c.retry(ctx, databases, func(_ context.Context, tx *Tx) error { return f(tx) })
 }
 
-// txFunc is the application's part of an attempt. It returns the context for Commit.
-type txFunc func(ctx context.Context, tx *Tx) (context.Context, error)
+// txFunc is the application's part of an attempt.
+type txFunc func(ctx context.Context, tx *Tx) error
 
 // retry is the loop of Do and Run.
 func (c *Client) retry(ctx context.Context, databases []Database, f txFunc) error {
@@ -111,7 +110,7 @@ func (c *Client) attempt(
 	defer tx.Rollback()
 	tx.inDo, tx.retriesLockTimeouts = true, true
 	tx.final.isSerial = attempt > 1 // so that Config.Grace does not limit a long lock wait again
-	ctx, err = f(ctx, tx)
+	err = f(ctx, tx)
 	tx.inDo = false
 	if err != nil {
 		return tx.diagnose(ctx, tx.participants, err)

@@ -60,8 +60,9 @@ func (t *txState) release(num uint8) {
 // branchState is a branch that this client has begun.
 type branchState struct {
 	rm.Branch
-	closed  bool     // it has ended without being prepared, so no operation may use it
-	overlap *overlap // nil unless the function of Finally overlaps with the protocol
+	database Database // as passed to Begin, with its isolation level
+	closed   bool     // it has ended without being prepared, so no operation may use it
+	overlap  *overlap // nil unless the function of Finally overlaps with the protocol
 
 	handle struct{ sqlHandle } // a PostgresTx or MariaTx, if the branch uses database/sql
 }
