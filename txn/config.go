@@ -58,8 +58,8 @@ type Config struct {
 	LockTimeout time.Duration
 
 	// MaxAttempts is how many times Do and Run try a transaction that fails with a deadlock, a lock
-	// timeout or a serialization failure. 1 disables retries; that one attempt keeps its LockTimeout.
-	// 0 means 10.
+	// timeout or a serialization failure. 1 disables retries. Below 10, the last attempt keeps its
+	// LockTimeout too. 0 means 10.
 	MaxAttempts int
 
 	// Hooks observe each phase of a commit, each retry and each recovery, for tracing and metrics.

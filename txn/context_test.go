@@ -87,7 +87,7 @@ func TestFailedNestedRunAbortsEvenIfIgnored(t *testing.T) {
 			_ = c.Run(ctx, []Database{Isolated(c.pg, sql.LevelSerializable)}, succeed)
 		},
 		"another client": func(ctx context.Context) { _ = other.Run(ctx, onlyPG, succeed) },
-		"still running": func(ctx context.Context) { _ = c.leakRun(ctx) },
+		"still running":  func(ctx context.Context) { _ = c.leakRun(ctx) },
 	} {
 		err := c.Run(limited(t), onlyPG, func(ctx context.Context, _ *Tx) error {
 			require.NoError(t, c.addSale(ctx))
@@ -160,7 +160,9 @@ func TestLockTimeoutFollowsMaxAttempts(t *testing.T) {
 	}{
 		{1, 1, time.Second}, // without a timeout, a deadlock across databases would never end
 		{3, 2, 2 * time.Second},
-		{3, 3, 0},
+		{2, 2, 2 * time.Second}, // two transactions are easily in their second attempts together
+		{10, 10, 0},
+		{11, 10, 512 * time.Second},
 		{1000, 999, maxLockTimeout},
 	} {
 		c.MaxAttempts = row.max

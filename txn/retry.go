@@ -80,11 +80,14 @@ func (c *Config) attemptLimit() int { return cmp.Or(c.MaxAttempts, maxAttempts) 
 //
 // No database sees a deadlock that spans two of them, so only a lock timeout ends it, and
 // PostgreSQL has none by default. An ordinary long wait must still succeed, so the limit doubles
-// after each expiry, and the last retry has none. The jitter lets one side give up first.
+// after each expiry, and the last attempt has none. The jitter lets one side give up first.
+//
+// Two last attempts can deadlock forever. That is remote only after many attempts, so with fewer
+// than the default each one has a limit.
 func (c *Config) lockTimeoutOf(attempt, expiries int) time.Duration {
 	limit := c.LockTimeout
 	switch {
-	case limit < 0, attempt > 1 && attempt == c.attemptLimit():
+	case limit < 0, attempt >= maxAttempts && attempt == c.attemptLimit():
 		return 0
 	case limit == 0:
 		limit = defaultLockTimeout
