@@ -88,7 +88,7 @@ func newDispatcher(config *Config, databases *registry) *dispatcher {
 		config: config, databases: databases, stopped: make(chan struct{}),
 		txs: map[core.TxID]*txState{}, busy: map[branchID]bool{}, queues: map[uint8]*recoveryQueue{},
 	}
-	d.tracer = newTracer(config.Hooks)
+	d.tracer = newTracer(config.Hooks, config.Log)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.timers = timerSet{
 		lock: &d.mu, random: config.random, armed: map[core.Timer]*time.Timer{},

@@ -13,8 +13,8 @@ import "context"
 // Commit. A phase can outlast that call, because the protocol continues if the caller gives up.
 //
 // Hooks are called concurrently, and never under the client's lock, so they may call Client.Stats.
-// They run on the commit path while rows are locked: they must be fast, and must not panic or run
-// transactions.
+// They run on the commit path while rows are locked: they must be fast, and must not run
+// transactions. The client logs a hook's panic, and continues.
 type Hook func(ctx context.Context, start Event) (context.Context, func(end Event))
 
 // Event describes a phase to a Hook.

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -147,6 +148,25 @@ func TestHookSeesPanicAsFailure(t *testing.T) {
 		[]string{"/attempt 1 failed", "/attempt 1/begin", "/attempt 1/commit failed"}, got)
 }
 
+func TestPanickingHookIsLoggedAndChangesNothing(t *testing.T) {
+	t.Parallel()
+	s, ctx := newShop(t, withoutServers(t)), limited(t)
+	var log strings.Builder
+	c, p := s.openTraced(memstore.New(),
+		func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) },
+		withHook(func(context.Context, Event) (context.Context, func(Event)) { panic("bug") }),
+		withHook(func(ctx context.Context, _ Event) (context.Context, func(Event)) {
+			return ctx, func(Event) { panic("bug") }
+		}))
+	require.NoError(t, c.addSale(ctx))
+	require.NoError(t, c.sell(ctx))
+	require.Equal(t, 2, s.sales())
+	got, _ := p.take(t)
+	require.Contains(t, got, "/attempt 1/commit/prepare 1", "the other hooks still run")
+	require.NoError(t, c.Close(ctx))
+	require.Contains(t, log.String(), "hook panicked")
+}
+
 func TestHookReportsRecovery(t *testing.T) {
 	inBothCommitModes(t, func(t *testing.T, s *shop) {
 		store, id := s.crashAfterCommitPoint()
@@ -209,7 +229,7 @@ func TestSlowHookDoesNotStallOtherTransactions(t *testing.T) {
 }
 
 func TestNoHookAllocatesNothing(t *testing.T) {
-	tr, ctx, op := newTracer(nil), t.Context(), &operation{}
+	tr, ctx, op := newTracer(nil, nil), t.Context(), &operation{}
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		_, s := tr.start(ctx, Event{Phase: PhaseBegin})
 		s.end(nil)

@@ -3,7 +3,9 @@ package txn
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -19,23 +21,25 @@ import (
 // or deadlock the state machines.
 type tracer struct {
 	hooks []Hook
+	log   *slog.Logger
 
 	mu         sync.Mutex
 	recoveries map[branchID]recoverySpan
 }
 
-func newTracer(hooks []Hook) *tracer {
+func newTracer(hooks []Hook, log *slog.Logger) *tracer {
 	if len(hooks) == 0 {
 		return nil
 	}
-	return &tracer{hooks: slices.Clone(hooks), recoveries: map[branchID]recoverySpan{}}
+	return &tracer{hooks: slices.Clone(hooks), log: log, recoveries: map[branchID]recoverySpan{}}
 }
 
 // span is a phase that has started. A nil span does nothing.
 type span struct {
-	ctx   context.Context // for nested phases
-	event Event
-	ends  []func(Event)
+	tracer *tracer
+	ctx    context.Context // for nested phases
+	event  Event
+	ends   []func(Event)
 }
 
 // start calls the hooks, and returns the context for nested phases.
@@ -43,12 +47,14 @@ func (tr *tracer) start(ctx context.Context, e Event) (context.Context, *span) {
 	if tr == nil {
 		return ctx, nil
 	}
-	s := &span{ctx: ctx, event: e}
+	s := &span{tracer: tr, ctx: ctx, event: e}
 	for _, hook := range tr.hooks {
-		var end func(Event)
-		if s.ctx, end = hook(s.ctx, e); end != nil {
-			s.ends = append(s.ends, end)
-		}
+		tr.guard(e.Phase, func() {
+			var end func(Event)
+			if s.ctx, end = hook(s.ctx, e); end != nil {
+				s.ends = append(s.ends, end)
+			}
+		})
 	}
 	return s.ctx, s
 }
@@ -60,8 +66,20 @@ func (s *span) end(err error) {
 	e := s.event
 	e.Err = err
 	for _, end := range slices.Backward(s.ends) {
-		end(e)
+		s.tracer.guard(e.Phase, func() { end(e) })
 	}
+}
+
+// guard calls a hook, and logs its panic. A panic in the middle of Begin or Commit would skip the
+// rollback, so a service that recovers it would keep the connections and the locks forever.
+func (tr *tracer) guard(phase Phase, call func()) {
+	defer func() {
+		if value := recover(); value != nil {
+			tr.log.Error("hook panicked; continuing", "phase", phase, "panic", value,
+				"stack", string(debug.Stack()))
+		}
+	}()
+	call()
 }
 
 // errPanicked ends a phase through which a panic of the application passes.
