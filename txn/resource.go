@@ -17,8 +17,8 @@ import (
 // must survive a crash and a failover of the store.
 type ResourceManager[B Branch] interface {
 	// Begin starts a branch. If it is prepared, it is prepared under xid, which has at most 64 ASCII
-	// characters. The xid of a branch that was never prepared may be used again. The branch must
-	// outlive ctx. After an error, Begin must hold nothing.
+	// characters. After Rollback or CommitOnePhase another transaction may get the same xid, so it is
+	// no idempotency key. The branch must outlive ctx. After an error, Begin must hold nothing.
 	Begin(ctx context.Context, xid string) (B, error)
 	// CommitPrepared commits the branch that is prepared under xid, whichever process prepared it. It
 	// is idempotent: it returns nil, and changes nothing, if no such branch is prepared.

@@ -53,6 +53,7 @@ func rules[B txn.Branch]() []rule[B] {
 	return []rule[B]{
 		{"CommitOnePhaseIsDurable", (*suite[B]).commitOnePhaseIsDurable},
 		{"RollbackDiscardsBranch", (*suite[B]).rollbackDiscardsBranch},
+		{"UnpreparedXIDIsReusable", (*suite[B]).unpreparedXIDIsReusable},
 		{"UnpreparedBranchVanishes", (*suite[B]).unpreparedBranchVanishes},
 		{"BranchOutlivesContextOfBegin", (*suite[B]).branchOutlivesContextOfBegin},
 		{"EndedBranchRejectsWrites", (*suite[B]).endedBranchRejectsWrites},
@@ -147,8 +148,20 @@ func (s *suite[B]) commitOnePhaseIsDurable() {
 func (s *suite[B]) rollbackDiscardsBranch() {
 	s.must("Rollback", s.write(1, "k", "discarded").Rollback(s.ctx))
 	s.expect("after Rollback", "")
-	s.must("CommitOnePhase with a reused XID", s.write(1, "k", "v").CommitOnePhase(s.ctx))
-	s.expect("after reusing the XID of a branch that was rolled back", "v")
+	s.must("CommitOnePhase", s.write(2, "k", "v").CommitOnePhase(s.ctx))
+}
+
+// In Paxos Commit mode the next transaction takes over the ID of one that has not prepared. A store
+// that remembers finished XIDs, to be idempotent, would drop its writes.
+func (s *suite[B]) unpreparedXIDIsReusable() {
+	s.must("Rollback", s.write(1, "k", "discarded").Rollback(s.ctx))
+	for _, value := range []string{"first", "second"} {
+		s.must("CommitOnePhase with a reused XID", s.write(1, "k", value).CommitOnePhase(s.ctx))
+		s.expect("after CommitOnePhase with a reused XID", value)
+	}
+	s.prepare(1, "k", "third")
+	s.must("CommitPrepared with a reused XID", s.store.CommitPrepared(s.ctx, xid(1)))
+	s.expect("after CommitPrepared with a reused XID", "third")
 }
 
 func (s *suite[B]) unpreparedBranchVanishes() {

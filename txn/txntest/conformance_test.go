@@ -25,6 +25,7 @@ func TestBrokenStoresAreRejected(t *testing.T) {
 	caughtBy := map[string]string{
 		"one-phase commit is volatile":     "CommitOnePhaseIsDurable",
 		"rollback commits":                 "RollbackDiscardsBranch",
+		"commits are deduplicated by XID":  "UnpreparedXIDIsReusable",
 		"writes apply at once":             "UnpreparedBranchVanishes",
 		"branch ends with context":         "BranchOutlivesContextOfBegin",
 		"late write is ignored":            "EndedBranchRejectsWrites",
@@ -77,6 +78,7 @@ type broken struct {
 	bug     string
 	durable *memstore.Store      // the state before the first volatile change
 	written map[string][2]string // key and value by XID
+	lastXID string               // of the latest one-phase commit
 }
 
 func (s *broken) volatileIf(bug string) {
@@ -177,6 +179,10 @@ func (b *brokenBranch) Prepare(ctx context.Context) error {
 
 func (b *brokenBranch) CommitOnePhase(ctx context.Context) error {
 	b.store.volatileIf("one-phase commit is volatile")
+	if b.store.bug == "commits are deduplicated by XID" && b.store.lastXID == b.xid {
+		return b.Branch.Rollback(ctx)
+	}
+	b.store.lastXID = b.xid
 	return b.Branch.CommitOnePhase(ctx)
 }
 
