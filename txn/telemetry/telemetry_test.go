@@ -146,6 +146,14 @@ func TestTraceOfCommit(t *testing.T) {
 	requireInGuide(t, s.tree())
 }
 
+func TestSpanStatusIsValidUTF8(t *testing.T) {
+	spans := tracetest.NewInMemoryExporter()
+	hook := txnotel.Hook(sdktrace.NewTracerProvider(sdktrace.WithSyncer(spans)))
+	_, end := hook(t.Context(), txn.Event{Phase: txn.PhaseAttempt})
+	end(txn.Event{Phase: txn.PhaseAttempt, Err: errors.New("no key \xff")})
+	require.Equal(t, "no key \uFFFD", spans.GetSpans()[0].Status.Description)
+}
+
 func TestTraceOfRecovery(t *testing.T) {
 	pool, store := newPool(t), memstore.New()
 	crashed := open(t, pool, store, time.Minute)

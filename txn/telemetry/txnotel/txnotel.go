@@ -17,6 +17,7 @@ package txnotel
 
 import (
 	"context"
+	"strings"
 
 	"paxoscommit/txn"
 	"paxoscommit/txn/telemetry/internal/outcome"
@@ -42,8 +43,8 @@ func Hook(provider trace.TracerProvider) txn.Hook {
 			if end.Phase == txn.PhaseCommit {
 				span.SetAttributes(attribute.String("txn.outcome", outcome.Of(end.Err)))
 			}
-			if end.Err != nil {
-				span.SetStatus(codes.Error, end.Err.Error())
+			if end.Err != nil { // a protobuf string, as in OTLP, must be valid UTF-8
+				span.SetStatus(codes.Error, strings.ToValidUTF8(end.Err.Error(), "\uFFFD"))
 			}
 			span.End()
 		}
