@@ -75,8 +75,9 @@ func (s *span) end(err error) {
 func (tr *tracer) guard(phase Phase, call func()) {
 	defer func() {
 		if value := recover(); value != nil {
-			tr.log.Error("hook panicked; continuing", "phase", phase, "panic", value,
-				"stack", string(debug.Stack()))
+			tr.log.Error("hook panicked; continuing", "phase", phase, "panic", value)
+			// Stacks differ, so in the same line they would keep the log from counting repeats.
+			tr.log.Debug("stack of the hook's panic", "stack", string(debug.Stack()))
 		}
 	}()
 	call()
