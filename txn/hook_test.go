@@ -197,6 +197,40 @@ func TestHookReportsRecovery(t *testing.T) {
 	})
 }
 
+func TestScanEndsRecoveryPhaseThatAnotherClientResolved(t *testing.T) {
+	inBothCommitModes(t, func(t *testing.T, s *shop) {
+		store, _ := s.crashAfterCommitPoint()
+		store.Fail("CommitPrepared", errStoreDown)
+		_, p := s.openTraced(store, recoversSoon)
+		isRunning := func() bool { // the phase that a scan has started, and not that of Open
+			return len(p.client.Load().dispatcher.tracer.recoveriesIn(1)) > 0
+		}
+		require.Eventually(t, isRunning, patience, time.Millisecond)
+		resolved := store.Copy()
+		require.NoError(t, resolved.CommitPrepared(t.Context(), xidsIn(t, store)[0]))
+		store.Replace(resolved)
+		require.Eventually(t, func() bool {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			return slices.Contains(p.ended, "/recover 1")
+		}, patience, time.Millisecond)
+		store.Fail("CommitPrepared", nil)
+	})
+}
+
+func TestHooksEndInReverseOrder(t *testing.T) {
+	var calls []string
+	named := func(name string) Hook {
+		return func(ctx context.Context, _ Event) (context.Context, func(Event)) {
+			calls = append(calls, name)
+			return ctx, func(Event) { calls = append(calls, "end "+name) }
+		}
+	}
+	_, s := newTracer([]Hook{named("a"), named("b")}, nil).start(t.Context(), Event{})
+	s.end(nil)
+	require.Equal(t, []string{"a", "b", "end b", "end a"}, calls)
+}
+
 func TestSlowHookDoesNotStallOtherTransactions(t *testing.T) {
 	inBothCommitModes(t, func(t *testing.T, s *shop) {
 		type slowKey struct{}

@@ -250,7 +250,7 @@ func (m *resourceMetadata) DeleteRange(
 }
 
 // Barrier has nothing to wait for, because a ResourceManager reports only what is durable. It
-// confirms that the reports came from the right store.
+// confirms that the reports came from the right store (mutant resource-barrier-skips-identity).
 func (m *resourceMetadata) Barrier(ctx context.Context) error {
 	_, err := m.identify(ctx)
 	return err

@@ -11,6 +11,7 @@ import (
 
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn/internal/memstore"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -336,6 +337,58 @@ func TestClustersOfOneNameGetSeparateXIDsInResource(t *testing.T) {
 		prefixes[cluster.open(patient, kv).databases.namespace(1).PaxosPrefix()] = true
 	}
 	require.Len(t, prefixes, 2)
+}
+
+// The application's branch may hold locks, which only a call of one of its methods releases.
+func TestAbandonedBranchOfResourceIsRolledBack(t *testing.T) {
+	store, ctx := memstore.New(), t.Context()
+	for name, abandon := range map[string]func(rm.Branch){
+		"close":                rm.Branch.Release,
+		"abort before prepare": func(b rm.Branch) { require.NoError(t, b.Resolve(ctx, false)) },
+	} {
+		b, err := NewResource(1, store).manager().Begin(ctx, "xid")
+		require.NoError(t, err)
+		abandon(b)
+		require.Eventually(t, func() bool { return store.OpenBranches() == 0 },
+			patience, time.Millisecond, name)
+	}
+}
+
+func TestFinallyRunsBeforePrepareOfResource(t *testing.T) {
+	t.Parallel()
+	c := newShop(t, withoutServers(t)).open(memstore.New())
+	require.NoError(t, c.Do(limited(t), c.both, func(tx *Tx) error {
+		branch := c.kv.In(tx)
+		return tx.Finally(c.pg, func(context.Context) error {
+			time.Sleep(100 * time.Millisecond) // an overlapping prepare would end the branch
+			return branch.Put("book", "sold")
+		})
+	}))
+	require.Equal(t, "sold", valueIn(t, c.store))
+}
+
+// A marker that is deleted before its range is written keeps that range forever.
+func TestMarkerOfResourceExpiresByAgeAndCluster(t *testing.T) {
+	log, ctx := NewResource(1, memstore.New()).adapter, t.Context()
+	marker := rm.Range{ID: -7, Cluster: "shop", Participants: "2=a "}
+	require.NoError(t, log.AddRange(ctx, marker))
+	require.NoError(t, log.AddRange(ctx, rm.Range{ID: -8, Cluster: "other"}))
+	require.ErrorIs(t, log.AddRange(ctx, rm.Range{ID: -7}), rm.ErrRangeExists)
+	for age, want := range map[time.Duration][]rm.Range{time.Hour: nil, rm.AnyAge: {marker}} {
+		got, err := log.ExpiredRanges(ctx, "shop", age, rm.NoLimit)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
+
+// Otherwise garbage collection could take the marker from one store, and the empty list of
+// prepared branches from another.
+func TestBarrierDetectsReplacedStore(t *testing.T) {
+	store := memstore.New()
+	log := NewResource(1, store).adapter
+	require.NoError(t, log.Barrier(t.Context()))
+	store.Replace(memstore.New())
+	require.ErrorContains(t, log.Barrier(t.Context()), "reconnect the original store")
 }
 
 // Later versions must read these entries.
