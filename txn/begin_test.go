@@ -23,7 +23,7 @@ func TestEarlyBeginIsUndoneIfUnused(t *testing.T) {
 				require.Eventually(t, func() bool {
 					return d.b.value(t, "select count(*) from pg_stat_activity "+
 						"where state = 'idle in transaction'") == "0"
-				}, patience, 50*time.Millisecond)
+				}, waitTimeout, 50*time.Millisecond)
 				require.NoError(t, d.b.change(limited(t), tx, 1, -1))
 				return result
 			}), result)
@@ -65,7 +65,7 @@ func TestEveryHandleUsesEarlyBegunBranch(t *testing.T) {
 func TestQueryWithBeginFreesConnection(t *testing.T) {
 	t.Parallel()
 	a, ctx := newAccount(t, 1, "pgxpool"), limited(t)
-	client, db := withoutServers(t).open(patient, a.Database), a.Database.(*Postgres)
+	client, db := withoutServers(t).open(longTimeouts, a.Database), a.Database.(*Postgres)
 	const query = "select n from things where id >= $1"
 	for name, first := range map[string]func(in pgx.Tx){
 		"read to the end": func(in pgx.Tx) {
@@ -110,7 +110,7 @@ func TestQueryWithBeginFailsAsPlainQuery(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
 	a, ctx := newAccount(t, 1, "pgxpool"), limited(t)
-	client, db := withoutServers(t).open(patient, a.Database), a.Database.(*Postgres)
+	client, db := withoutServers(t).open(longTimeouts, a.Database), a.Database.(*Postgres)
 	for _, n := range []int{1, 0} {
 		err := client.Do(ctx, []Database{db}, func(tx *Tx) error {
 			rows, err := db.In(tx).Query(ctx, "select 1 / (n + $1) from things", n)

@@ -87,8 +87,8 @@ func benchPools(b *testing.B, clients int) (pools [2]*pgxpool.Pool) {
 func compare(b *testing.B, clients int) {
 	pools := benchPools(b, clients)
 	dbs := [2]*Postgres{PostgreSQL(1, pools[0]), PostgreSQL(2, pools[1])}
-	served := newCluster(b).open(patient, dbs[0], dbs[1])
-	serverless := withoutServers(b).open(patient, dbs[0], dbs[1])
+	served := newCluster(b).open(longTimeouts, dbs[0], dbs[1])
+	serverless := withoutServers(b).open(longTimeouts, dbs[0], dbs[1])
 	file, err := os.Create(filepath.Join(b.TempDir(), "log"))
 	require.NoError(b, err)
 	defer file.Close()

@@ -200,7 +200,7 @@ func TestClosedClientRejectsCalls(t *testing.T) {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
-			client, ctx := newCluster(t).open(patient, a.Database, b.Database), t.Context()
+			client, ctx := newCluster(t).open(longTimeouts, a.Database, b.Database), t.Context()
 			begin := func() *Tx {
 				tx, err := client.Begin(ctx, a.Database, b.Database)
 				require.NoError(t, err)

@@ -22,7 +22,7 @@ func (d *closeCounter) Close() { d.closes.Add(1) }
 func TestRepeatedCloseReleasesDatabasesOnce(t *testing.T) {
 	t.Parallel()
 	db := &closeCounter{quick: &quick{n: 1}}
-	client := newCluster(t).open(patient, db)
+	client := newCluster(t).open(longTimeouts, db)
 	require.NoError(t, client.Close(limited(t)))
 	require.NoError(t, client.Close(limited(t)))
 	require.EqualValues(t, 1, db.closes.Load())

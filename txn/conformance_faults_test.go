@@ -229,7 +229,7 @@ func TestResolveDoesNotUseMainPool(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := newCluster(t)
-	c.serviceDies(t, "prepared", 2, a, b)
+	c.crashService(t, "prepared", 2, a, b)
 	for _, db := range []*subject{a, b} {
 		config := db.Database.(*Postgres).pool.Config()
 		config.MaxConns = 2

@@ -70,7 +70,7 @@ func TestNestedRunJoinsOuterTransaction(t *testing.T) {
 func TestFailedNestedRunAbortsEvenIfIgnored(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, withoutServers(t))
-	c, other := s.open(memstore.New()), s.cluster.open(patient, PostgreSQL(2, s.pool))
+	c, other := s.open(memstore.New()), s.cluster.open(longTimeouts, PostgreSQL(2, s.pool))
 	succeed := func(context.Context, *Tx) error { return nil }
 	onlyPG := []Database{c.pg}
 	for want, nested := range map[string]func(ctx context.Context){

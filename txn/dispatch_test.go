@@ -68,7 +68,7 @@ func TestLeakedTransactionIsRolledBack(t *testing.T) {
 	t.Parallel()
 	a, b, said := &quick{n: 1}, &quick{n: 2}, &logs{}
 	client := newCluster(t).open(func(c *Config) {
-		patient(c)
+		longTimeouts(c)
 		said.use(c)
 	}, a, b)
 	held, err := client.Begin(t.Context(), a, b)
@@ -108,7 +108,7 @@ func TestLeakedTransactionIsRolledBack(t *testing.T) {
 func TestLongTransactionCostsNothing(t *testing.T) {
 	t.Parallel()
 	all := [...]Database{&quick{n: 1}, &quick{n: 2}, &quick{n: 3}}
-	client := newCluster(t).open(patient, all[:]...)
+	client := newCluster(t).open(longTimeouts, all[:]...)
 	long, err := client.Begin(t.Context(), all[:]...)
 	require.NoError(t, err)
 	defer long.Rollback()
@@ -169,7 +169,7 @@ func (b *slowBranch) Prepare(context.Context) error {
 func TestConnectionIsKeptDuringPrepare(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &slow{quick: &quick{n: 2}, prepares: make(chan bool)}
-	client := newCluster(t).open(patient, a, b)
+	client := newCluster(t).open(longTimeouts, a, b)
 	tx, err := client.Begin(t.Context(), a, b)
 	require.NoError(t, err)
 	ended := make(chan error, 1)
@@ -190,7 +190,7 @@ func TestConnectionIsKeptDuringPrepare(t *testing.T) {
 // TestForgetCoversAllUpToLowWaterMark, because their own messages may be lost, and no others.
 func TestForgetCoversAllUpToLowWaterMark(t *testing.T) {
 	t.Parallel()
-	client := newCluster(t).open(patient, &quick{n: 1})
+	client := newCluster(t).open(longTimeouts, &quick{n: 1})
 	client.dispatcher.mu.Lock()
 	defer client.dispatcher.mu.Unlock()
 	defer clear(client.dispatcher.txs)

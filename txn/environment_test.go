@@ -22,10 +22,10 @@ import (
 func TestLockTimeoutEndsPoolerDeadlock(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
-	p, _ := bouncer(t, b.server, "default_pool_size = 2")
+	p, _ := startPgBouncer(t, b.server, "default_pool_size = 2")
 	y := &subject{Database: PostgreSQL(2, p), kind: b.kind}
-	client := withoutServers(t).open(patient, a.Database, y.Database)
-	prepares := newCluster(t).open(patient, a.Database, y.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database, y.Database)
+	prepares := newCluster(t).open(longTimeouts, a.Database, y.Database)
 	var group errgroup.Group
 	for i := range 8 {
 		group.Go(func() error {
@@ -54,7 +54,7 @@ func TestLockTimeoutEndsPoolerDeadlock(t *testing.T) {
 }
 
 func (l *logs) patient(c *Config) {
-	patient(c)
+	longTimeouts(c)
 	l.use(c)
 }
 
@@ -113,8 +113,8 @@ func TestNonTransactionalTableIsLogged(t *testing.T) {
 	}
 }
 
-// hangsUp returns an address that closes each connection at once.
-func hangsUp(t *testing.T) string {
+// closingAddress returns an address that closes each connection at once.
+func closingAddress(t *testing.T) string {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { socket.Close() })
@@ -139,8 +139,8 @@ func TestOpenWithUnavailableDatabase(t *testing.T) {
 			t.Run(fmt.Sprint(kind, " servers ", hasServers), func(t *testing.T) {
 				t.Parallel()
 				a, b := pair(t, kind)
-				addr, lead := door(t, hangsUp(t))
-				y := &subject{Database: PostgreSQL(2, through(t, addr)), kind: kind}
+				addr, lead := redirectable(t, closingAddress(t))
+				y := &subject{Database: PostgreSQL(2, poolAt(t, addr)), kind: kind}
 				if kind == testdb.MariaDB {
 					db, err := sql.Open("mysql", strings.Replace(b.server.URL(), b.server.Address(), addr, 1))
 					require.NoError(t, err)
@@ -224,7 +224,7 @@ func TestReadOnlySettingOfMariaDB12(t *testing.T) {
 	require.NoError(t, err)
 	defer db.Close()
 	y := &subject{Database: MariaDB(2, db), kind: b.kind}
-	client := withoutServers(t).open(patient, a.Database, y.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database, y.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, y).Commit(limited(t)))
 	require.True(t, changed.Load(), "it has asked in another way")
 	b.holds(t, -1)

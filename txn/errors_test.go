@@ -130,7 +130,7 @@ func TestSynchronousCommitIsOnlyRaised(t *testing.T) {
 // TestRemoteApplyMakesCommitVisibleOnStandby, which applies commits late.
 func TestRemoteApplyMakesCommitVisibleOnStandby(t *testing.T) {
 	t.Parallel()
-	last := &account{subject: second(t), driver: "pgxpool"}
+	last := &account{subject: newFailoverSubject(t), driver: "pgxpool"}
 	replica, _, _ := standby(t, last.subject)
 	last = last.connect(t, 2, last.url("synchronous_commit=remote_apply"))
 	d, ctx := openDuo(withoutServers(t), last, newAccount(t, 1, "pgxpool")), limited(t)

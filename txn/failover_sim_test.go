@@ -28,7 +28,7 @@ func TestUnseenLostBranchIsNotAcknowledged(t *testing.T) {
 		require.NoError(t, other.Resolve(limited(t), name, true), "it has been committed before")
 		b := preparedAdd(t, s, "a")
 		s.simDB.mu.Lock()
-		s.takeOver(0)
+		s.startTimeline(0)
 		s.simDB.mu.Unlock()
 		require.Error(t, b.Resolve(limited(t), true))
 		require.Error(t, other.Resolve(limited(t), name, true), "before it has looked")
@@ -57,7 +57,7 @@ func TestLostBranchIsDetectedAfterSecondFailover(t *testing.T) {
 		takeOver := func(records int) {
 			s.simDB.mu.Lock()
 			defer s.simDB.mu.Unlock()
-			s.takeOver(records)
+			s.startTimeline(records)
 		}
 		b := preparedAdd(t, s, "a")
 		takeOver(0)
@@ -111,7 +111,7 @@ func TestNewServiceLetsOwnerReportLoss(t *testing.T) {
 		const name = "px1_conform_a"
 		b := preparedAdd(t, s, "a")
 		s.simDB.mu.Lock()
-		s.takeOver(0)
+		s.startTimeline(0)
 		s.simDB.mu.Unlock()
 		newcomer := newSimPool(s.simDB, s.h, 2)
 		require.NoError(t, newcomer.CheckRecovery(limited(t), false))
@@ -145,7 +145,7 @@ func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
 				}
 				scan()
 				s.simDB.mu.Lock()
-				if s.takeOver(1); seenAgain {
+				if s.startTimeline(1); seenAgain {
 					s.replayed = 0 // it was restarted, so its position proves nothing
 				}
 				s.simDB.mu.Unlock()

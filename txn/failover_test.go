@@ -97,7 +97,7 @@ func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 			t.Logf("Commit says %v", err)
 			time.Sleep(2 * time.Second) // until all could have forgotten it
 			cluster.restart()           // the servers retain only what is in their logs
-			sum := takesOver(t, cluster, a, b, other)
+			sum := failOver(t, cluster, a, b, other)
 			require.Equal(t, a.sum(t), -sum, "money is missing")
 			require.Equal(t, err == nil, sum == -1)
 		})
@@ -165,9 +165,9 @@ func TestRecoveryIgnoresUnreplicatedPrepare(t *testing.T) {
 	}))
 	cut()
 	c.openDoomed(func(c *Config) { c.Grace = time.Second }, a.Database, b.Database) // does not wait
-	c.serviceDies(t, "prepared", 1, a, b)
+	c.crashService(t, "prepared", 1, a, b)
 	time.Sleep(5 * time.Second)
-	sum := takesOver(t, c, a, b, other)
+	sum := failOver(t, c, a, b, other)
 	require.Equal(t, a.sum(t), -sum, "money is missing")
 }
 
@@ -179,9 +179,9 @@ func TestLostBranchIsDetectedBehindPgBouncer(t *testing.T) {
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
 	defer behind.Stop() //nolint:errcheck // a directory may be left
-	p, lead := bouncer(t, b.server)
+	p, lead := startPgBouncer(t, b.server)
 	cluster := newCluster(t)
-	client := cluster.openDoomed(atFinish(func() {
+	client := cluster.openDoomed(beforePhaseTwo(func() {
 		b.server.Kill()
 		_, err := pool(t, behind).Exec(limited(t), "select pg_promote()")
 		require.NoError(t, err)
@@ -213,7 +213,7 @@ func TestHeuristicRollbackIsReported(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := newCluster(t)
-	client := cluster.open(atFinish(func() { rollBackAsOperator(t, b) }), a.Database, b.Database)
+	client := cluster.open(beforePhaseTwo(func() { rollBackAsOperator(t, b) }), a.Database, b.Database)
 	err := begin(t, client, 1, 1, a, b).Commit(limited(t))
 	var lost *LostError
 	require.ErrorAs(t, err, &lost)
@@ -253,7 +253,7 @@ func TestHeuristicRollbackOfOrphanIsLogged(t *testing.T) {
 		return err == nil && len(strings.Fields(servers)) == 3
 	}, time.Minute, 10*time.Millisecond)
 	require.NoError(t, client.Close(limited(t)))
-	cluster.serviceDies(t, "finish", 1, a, b)
+	cluster.crashService(t, "finish", 1, a, b)
 	cluster.stops[0]()
 	cluster.stops[1]()
 	var log logs
@@ -280,7 +280,7 @@ func TestSynchronousFailoverReportsNoLoss(t *testing.T) {
 		require.NoError(t, err)
 	}
 	other, _, _ := standby(t, b)
-	addr, lead := door(t, b.server.Address())
+	addr, lead := redirectable(t, b.server.Address())
 	c := newCluster(t)
 	var prepared atomic.Int32
 	takeOver := sync.OnceFunc(func() {
@@ -312,9 +312,9 @@ func TestSynchronousFailoverReportsNoLoss(t *testing.T) {
 				takeOver()
 			}
 		}
-	}, x.Database, PostgreSQL(2, through(t, addr)))
+	}, x.Database, PostgreSQL(2, poolAt(t, addr)))
 	for range 2 {
-		c.open(log.use, PostgreSQL(1, pool(t, a.server)), PostgreSQL(2, through(t, addr)))
+		c.open(log.use, PostgreSQL(1, pool(t, a.server)), PostgreSQL(2, poolAt(t, addr)))
 	}
 	var group sync.WaitGroup
 	var committed, alarms atomic.Int32
@@ -355,13 +355,13 @@ func TestFailoverDuringCommitReportsNoLoss(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	other, _, _ := standby(t, b)
-	wire := newWire(t, b.server.Address())
-	client := newCluster(t).openDoomed(atFinish(wire.lose), a.Database,
-		PostgreSQL(2, through(t, wire.address)))
+	wire := newVirtualIP(t, b.server.Address())
+	client := newCluster(t).openDoomed(beforePhaseTwo(wire.dropResponses), a.Database,
+		PostgreSQL(2, poolAt(t, wire.address)))
 	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	go func() {
 		defer wire.cut()
-		wire.lead("127.0.0.1:" + strconv.Itoa(int(other.Config().ConnConfig.Port)))
+		wire.redirect("127.0.0.1:" + strconv.Itoa(int(other.Config().ConnConfig.Port)))
 		for sum := 0; sum == 0 && t.Context().Err() == nil; time.Sleep(10 * time.Millisecond) {
 			_ = other.QueryRow(t.Context(), "select sum(n) from things").Scan(&sum)
 		}
@@ -386,8 +386,8 @@ func TestFailoverToLaggingStandbyIsReported(t *testing.T) {
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
 	defer behind.Stop() //nolint:errcheck // a directory may be left
-	addr, lead := door(t, b.server.Address())
-	client := newCluster(t).openDoomed(atFinish(func() {
+	addr, lead := redirectable(t, b.server.Address())
+	client := newCluster(t).openDoomed(beforePhaseTwo(func() {
 		b.server.Kill()
 		p := pool(t, behind)
 		_, err := p.Exec(limited(t), "select pg_promote()")
@@ -397,7 +397,7 @@ func TestFailoverToLaggingStandbyIsReported(t *testing.T) {
 		_, err = p.Exec(limited(t), "select pg_reload_conf()")
 		require.NoError(t, err)
 		lead(behind.Address())
-	}), a.Database, PostgreSQL(2, through(t, addr)))
+	}), a.Database, PostgreSQL(2, poolAt(t, addr)))
 	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	var lost *LostError
 	require.ErrorAs(t, tx.Commit(limited(t)), &lost)
@@ -412,10 +412,10 @@ func TestNoPrepareOnOldPrimary(t *testing.T) {
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
 	defer behind.Stop() //nolint:errcheck // a directory may be left
-	addr, lead := door(t, b.server.Address())
-	p := through(t, addr)
+	addr, lead := redirectable(t, b.server.Address())
+	p := poolAt(t, addr)
 	c := newCluster(t)
-	client := c.openDoomed(atFinish(b.server.Kill), a.Database, PostgreSQL(2, p)) // fenced at last
+	client := c.openDoomed(beforePhaseTwo(b.server.Kill), a.Database, PostgreSQL(2, p)) // fenced at last
 	seen := func() postgres.WALPosition {
 		return client.databases.managers[2].(*postgres.PgxManager).LatestPosition()
 	}
@@ -444,12 +444,12 @@ func TestNoPrepareOnOldPrimary(t *testing.T) {
 // the old. The position of the old one must be ignored.
 func TestPositionOfOldPrimaryIsIgnored(t *testing.T) {
 	t.Parallel()
-	b := second(t)
+	b := newFailoverSubject(t)
 	behind, err := b.server.Standby()
 	require.NoError(t, err)
 	defer behind.Stop() //nolint:errcheck // a directory may be left
-	addr, lead := door(t, b.server.Address())
-	p := PostgreSQL(2, through(t, addr))
+	addr, lead := redirectable(t, b.server.Address())
+	p := PostgreSQL(2, poolAt(t, addr))
 	defer p.adapter.Close()
 	old, err := p.adapter.RecoveryPool().Acquire(limited(t))
 	require.NoError(t, err)
@@ -473,7 +473,7 @@ func TestSnapshotRestoreIsDetected(t *testing.T) {
 	b.Database.(*Postgres).pool.Reset()
 	b.Database.(*Postgres).adapter.RecoveryPool().Reset()
 	restore := func() { require.NoError(t, b.server.Restore()) }
-	client := c.openDoomed(atFinish(restore), a.Database, b.Database)
+	client := c.openDoomed(beforePhaseTwo(restore), a.Database, b.Database)
 	require.Eventually(t, func() bool { // the work of a day
 		_, err := b.direct.Exec("create table day as select generate_series(1, 200000)")
 		return err == nil
@@ -514,7 +514,7 @@ func TestHeuristicRollbackAfterWraparound(t *testing.T) {
 	b.Database.(*Postgres).pool.Reset()
 	b.Database.(*Postgres).adapter.RecoveryPool().Reset()
 	cluster := newCluster(t)
-	client := cluster.open(atFinish(func() { rollBackAsOperator(t, b) }), a.Database, b.Database)
+	client := cluster.open(beforePhaseTwo(func() { rollBackAsOperator(t, b) }), a.Database, b.Database)
 	err = begin(t, client, 1, 1, a, b).Commit(limited(t))
 	t.Log("Commit said:", err, "and the databases hold", a.sum(t), b.sum(t))
 	var lost *LostError
@@ -530,7 +530,7 @@ func TestRecoveryLeavesBranchPreparedIfOutcomeExpired(t *testing.T) {
 	cluster.keep = 1
 	cluster.restart()
 	var behind *testdb.Server
-	client := cluster.openDoomed(atFinish(func() {
+	client := cluster.openDoomed(beforePhaseTwo(func() {
 		var err error
 		behind, err = b.server.Standby()
 		require.NoError(t, err)
@@ -570,7 +570,7 @@ func TestRestoredMariaDBCommitsBranchAgain(t *testing.T) {
 	b.Database.(*MariaSQL).adapter.Num = 2
 	cluster := newCluster(t)
 	client := cluster.open(func(c *Config) {
-		atFinish(func() { require.NoError(t, b.server.Save()) })(c)
+		beforePhaseTwo(func() { require.NoError(t, b.server.Save()) })(c)
 	}, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	b.holds(t, -1)
@@ -585,7 +585,7 @@ func TestPromotedStandbyCommitsBranchAgain(t *testing.T) {
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
 	var behind *testdb.Server
-	client := cluster.openDoomed(atFinish(func() {
+	client := cluster.openDoomed(beforePhaseTwo(func() {
 		var err error
 		behind, err = b.server.Standby()
 		require.NoError(t, err)
@@ -594,7 +594,7 @@ func TestPromotedStandbyCommitsBranchAgain(t *testing.T) {
 	id := tx.ID()
 	require.NoError(t, tx.Commit(limited(t)))
 	defer func() { require.NoError(t, behind.Stop()) }()
-	require.Equal(t, -1, takesOver(t, cluster, a, b, pool(t, behind)), "it was committed")
+	require.Equal(t, -1, failOver(t, cluster, a, b, pool(t, behind)), "it was committed")
 	a.holds(t, 1)
 	require.NoError(t, client.Outcome(limited(t), id))
 }
@@ -606,7 +606,7 @@ func TestAbortReachesRestartedDatabase(t *testing.T) {
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
 	ctx, decided := decision(t)
-	client := cluster.openDoomed(atFinish(func() {
+	client := cluster.openDoomed(beforePhaseTwo(func() {
 		b.server.Kill()
 		decided()
 	}), a.Database, b.Database)
@@ -686,7 +686,7 @@ func TestCommitUnderAnotherRole(t *testing.T) {
 	require.NoError(t, err)
 	y := &subject{Database: PostgreSQL(2, p)}
 	for i, cluster := range []func(testing.TB) *cluster{newCluster, withoutServers} {
-		client := cluster(t).open(patient, a.Database, y.Database)
+		client := cluster(t).open(longTimeouts, a.Database, y.Database)
 		tx, err := client.Begin(limited(t), a.Database, y.Database)
 		require.NoError(t, err)
 		require.NoError(t, a.run(tx.branchIn(a.Database), add))
@@ -713,7 +713,7 @@ func TestForeignTableWriteIsAtomic(t *testing.T) {
 		host, port))
 	require.NoError(t, err)
 	defer a.direct.Exec("drop server far cascade") //nolint:errcheck // a test
-	client := newCluster(t).open(patient, a.Database, b.Database)
+	client := newCluster(t).open(longTimeouts, a.Database, b.Database)
 	const change = "update far_things set n = n + 1 where id = 1 returning n"
 	for _, c := range []struct {
 		query    string

@@ -32,7 +32,7 @@ func (d *duo) awaitPrepared(t *testing.T, want string) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		return d.b.value(t, "select count(*) from pg_prepared_xacts") == want
-	}, patience, 5*time.Millisecond)
+	}, waitTimeout, 5*time.Millisecond)
 }
 
 // TestFinallyIsAtomic in each role, whether it overlaps with the prepares or not.
@@ -282,7 +282,7 @@ func TestCloseDuringFinally(t *testing.T) {
 	require.ErrorIs(t, err, ErrClosed)
 	require.Eventually(t, func() bool {
 		return d.a.Database.(*Postgres).pool.Stat().AcquiredConns() == 0
-	}, patience, time.Millisecond)
+	}, waitTimeout, time.Millisecond)
 	d.b.admin(t, "rollback prepared '"+d.b.value(t, "select gid from pg_prepared_xacts")+"'")
 	d.holds(t, 0, 0)
 }

@@ -64,7 +64,7 @@ func (p *phases) take(t *testing.T) (ended, ids []string) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return p.running == 0 && len(p.ended) > 0
-	}, patience, time.Millisecond)
+	}, waitTimeout, time.Millisecond)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id := range p.ids {
@@ -177,7 +177,7 @@ func TestHookReportsRecovery(t *testing.T) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			return slices.Contains(p.ended, "/recover 1/commit_prepared 1 failed")
-		}, patience, time.Millisecond)
+		}, waitTimeout, time.Millisecond)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		_ = c.Close(ctx)

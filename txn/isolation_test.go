@@ -53,7 +53,7 @@ func (g isolationGuard) interleave(t *testing.T, d *duo, before, second, after f
 	ctx, result := limited(t), make(chan error, 1)
 	start := sync.OnceFunc(func() {
 		go func() { result <- g.do(ctx, d, second) }()
-		require.Eventually(t, func() bool { return len(result) > 0 || isWaiting(t, d.a) }, patience,
+		require.Eventually(t, func() bool { return len(result) > 0 || isWaiting(t, d.a) }, waitTimeout,
 			5*time.Millisecond)
 	})
 	require.NoError(t, g.do(ctx, d, func(tx *Tx) error {
@@ -130,7 +130,7 @@ func TestLockGuardsOtherDatabaseUnlessInLastResource(t *testing.T) {
 			// At this stage a prepared branch is about to commit.
 			var d *duo
 			var free, stale bool
-			d = newDuo(t, "pgxpool", role, atFinish(func() {
+			d = newDuo(t, "pgxpool", role, beforePhaseTwo(func() {
 				free = d.a.value(t, "select pg_try_advisory_xact_lock(7)") == "true"
 				stale = d.b.sum(t) == 0
 			}))

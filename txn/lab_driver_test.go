@@ -204,7 +204,7 @@ type duo struct {
 func openDuo(c *cluster, a, b *account, changes ...func(*Config)) *duo {
 	d := &duo{cluster: c, a: a, b: b, both: []Database{a.Database, b.Database}}
 	d.Client = c.openDoomed(func(config *Config) {
-		patient(config)
+		longTimeouts(config)
 		for _, change := range changes {
 			change(config)
 		}

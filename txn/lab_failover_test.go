@@ -51,8 +51,8 @@ func (l *logs) has(text string) func() bool {
 
 func (l *logs) use(c *Config) { c.Log = slog.New(slog.NewTextHandler(l, nil)) }
 
-// second returns database 2, a PostgreSQL for tests that fail it over to a standby.
-func second(t *testing.T) *subject {
+// newFailoverSubject returns database 2, a PostgreSQL for tests that fail it over to a standby.
+func newFailoverSubject(t *testing.T) *subject {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("waits for databases that fail over: make test-all runs it")
@@ -65,12 +65,12 @@ func second(t *testing.T) *subject {
 // failoverPair returns databases 1 and 2, of which the second will fail over.
 func failoverPair(t *testing.T) (a, b *subject) {
 	t.Helper()
-	b = second(t) // first, so that a short test skips before it leases a server
+	b = newFailoverSubject(t) // first, so that a short test skips before it leases a server
 	return newSubject(t, testdb.PostgreSQL, "1"), b
 }
 
-// atFinish calls f once, when all databases have prepared and none has committed.
-func atFinish(f func()) func(*Config) {
+// beforePhaseTwo calls f once, when all databases have prepared and none has committed.
+func beforePhaseTwo(f func()) func(*Config) {
 	once := sync.OnceFunc(f)
 	return func(c *Config) {
 		c.stage = func(name string) {
@@ -125,9 +125,9 @@ func standby(t *testing.T, s *subject) (other *pgxpool.Pool, cut, back func()) {
 	return other, func() { receive("", 0) }, back
 }
 
-// takesOver kills the primary of database 2, and returns the promoted standby's sum once it has no
+// failOver kills the primary of database 2, and returns the promoted standby's sum once it has no
 // prepared branch.
-func takesOver(t *testing.T, c *cluster, a, b *subject, other *pgxpool.Pool) (sum int) {
+func failOver(t *testing.T, c *cluster, a, b *subject, other *pgxpool.Pool) (sum int) {
 	t.Helper()
 	b.server.Kill()
 	_, err := other.Exec(limited(t), "select pg_promote()")
@@ -160,8 +160,8 @@ func (c *cluster) openDoomed(change func(*Config), databases ...Database) *Clien
 	return client
 }
 
-// bouncer starts PgBouncer in front of a server, with extra settings. The function redirects it.
-func bouncer(
+// startPgBouncer starts PgBouncer in front of a server, with extra settings. The function redirects it.
+func startPgBouncer(
 	t *testing.T, s *testdb.Server, settings ...string,
 ) (*pgxpool.Pool, func(*testdb.Server)) {
 	t.Helper()
@@ -210,8 +210,8 @@ func bouncer(
 	}
 }
 
-// through returns a pool that connects to an address.
-func through(t *testing.T, address string) *pgxpool.Pool {
+// poolAt returns a pool that connects to an address.
+func poolAt(t *testing.T, address string) *pgxpool.Pool {
 	t.Helper()
 	p, err := pgxpool.New(limited(t), "postgres://postgres@"+address+
 		"/postgres?sslmode=disable&pool_max_conns=20")
@@ -220,22 +220,22 @@ func through(t *testing.T, address string) *pgxpool.Pool {
 	return p
 }
 
-// wire is like a DNS name or a virtual IP: new connections go to the new primary, and existing ones
+// virtualIP is like a DNS name or a virtual IP: new connections go to the new primary, and existing ones
 // stay where they are. It can also drop all responses.
-type wire struct {
+type virtualIP struct {
 	address string
 
-	mu     sync.Mutex
-	to     string
-	isMute bool
-	conns  []net.Conn
+	mu         sync.Mutex
+	to         string
+	isDropping bool
+	conns      []net.Conn
 }
 
-func newWire(t *testing.T, to string) *wire {
+func newVirtualIP(t *testing.T, to string) *virtualIP {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { socket.Close() })
-	w := &wire{address: socket.Addr().String(), to: to}
+	w := &virtualIP{address: socket.Addr().String(), to: to}
 	go func() {
 		for {
 			in, err := socket.Accept()
@@ -248,7 +248,7 @@ func newWire(t *testing.T, to string) *wire {
 	return w
 }
 
-func (w *wire) connect(in net.Conn) {
+func (w *virtualIP) connect(in net.Conn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	out, err := net.Dial("tcp", w.to)
@@ -257,19 +257,19 @@ func (w *wire) connect(in net.Conn) {
 		return
 	}
 	w.conns = append(w.conns, in, out)
-	go func() { io.Copy(out, in); out.Close() }()            //nolint:errcheck // it ends
-	go func() { io.Copy(answers{w, in}, out); in.Close() }() //nolint:errcheck // it ends
+	go func() { io.Copy(out, in); out.Close() }()                   //nolint:errcheck // it ends
+	go func() { io.Copy(responseWriter{w, in}, out); in.Close() }() //nolint:errcheck // it ends
 }
 
-// answers forwards responses, unless they are dropped.
-type answers struct {
-	*wire
+// responseWriter forwards responses, unless they are dropped.
+type responseWriter struct {
+	*virtualIP
 	service net.Conn
 }
 
-func (a answers) Write(b []byte) (int, error) {
+func (a responseWriter) Write(b []byte) (int, error) {
 	a.mu.Lock()
-	isMute := a.isMute
+	isMute := a.isDropping
 	a.mu.Unlock()
 	if isMute {
 		return len(b), nil
@@ -277,32 +277,32 @@ func (a answers) Write(b []byte) (int, error) {
 	return a.service.Write(b)
 }
 
-// lose drops all responses from now on.
-func (w *wire) lose() {
+// dropResponses drops all responses from now on.
+func (w *virtualIP) dropResponses() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.isMute = true
+	w.isDropping = true
 }
 
-// lead redirects new connections to another server.
-func (w *wire) lead(to string) {
+// redirect redirects new connections to another server.
+func (w *virtualIP) redirect(to string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.to = to
 }
 
 // cut closes all connections. New ones get their responses.
-func (w *wire) cut() {
+func (w *virtualIP) cut() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.conns {
 		c.Close()
 	}
-	w.isMute, w.conns = false, nil
+	w.isDropping, w.conns = false, nil
 }
 
-// door is a wire that drops nothing.
-func door(t *testing.T, to string) (string, func(to string)) {
-	w := newWire(t, to)
-	return w.address, w.lead
+// redirectable is a wire that drops nothing.
+func redirectable(t *testing.T, to string) (string, func(to string)) {
+	w := newVirtualIP(t, to)
+	return w.address, w.redirect
 }

@@ -177,7 +177,7 @@ func (n *slowNetwork) requireRounds(
 ) *exchangeTrace {
 	t.Helper()
 	defer n.setRTT(time.Duration(n.rtt.Load()))
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for try := 0; ; try++ {
 		n.setRTT(2 * time.Millisecond << (try % 7)) // in cycles, because a long run meets more timers
 		if trace := run(); trace.rounds <= want || time.Now().After(deadline) {

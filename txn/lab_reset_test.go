@@ -122,7 +122,7 @@ func (s *reusableServer) administer(f func(context.Context, *sql.DB) error) erro
 	}
 	defer db.Close()
 	db.SetMaxOpenConns(1)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	return f(ctx, db)
 }
@@ -196,7 +196,7 @@ func TestResetLeavesNothingForTheNextTest(t *testing.T) {
 			for range 2 { // the second time, any leftover makes a statement fail
 				require.NoError(t, run(c.restored))
 				// MariaDB detaches a branch a moment after its session has ended.
-				require.Eventually(t, func() bool { return s.reset() == nil }, patience, time.Millisecond)
+				require.Eventually(t, func() bool { return s.reset() == nil }, waitTimeout, time.Millisecond)
 			}
 			require.NoError(t, run(c.lasting))
 			require.ErrorContains(t, s.reset(), "has changed")

@@ -53,8 +53,8 @@ func (s *service) start(t *testing.T, c *cluster, dbs ...*subject) *exec.Cmd {
 	return cmd
 }
 
-// serviceDies lets a service kill itself at a stage of its transfer.
-func (c *cluster) serviceDies(t *testing.T, stage string, pass int, dbs ...*subject) {
+// crashService lets a service kill itself at a stage of its transfer.
+func (c *cluster) crashService(t *testing.T, stage string, pass int, dbs ...*subject) {
 	t.Helper()
 	dying := &service{Stage: stage, Pass: pass, Signal: syscall.SIGKILL}
 	out, err := dying.start(t, c, dbs...).Output()
@@ -71,7 +71,7 @@ func runService(text string) {
 	config := Config{
 		Cluster: s.Cluster, Servers: s.Servers, Log: slog.New(slog.DiscardHandler), allowUnsynced: true,
 	}
-	patient(&config)
+	longTimeouts(&config)
 	for i, url := range s.URLs {
 		if s.Kinds[i] == testdb.MariaDB {
 			db, err := sql.Open("mysql", url)
@@ -98,7 +98,7 @@ func runService(text string) {
 		must((&subject{}).run(tx.branchIn(db), fmt.Sprintf("update things set n = %d where id = 1",
 			1-2*i)))
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	var unknown *UnknownError
 	switch err := tx.Commit(ctx); {

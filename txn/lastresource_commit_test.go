@@ -40,7 +40,7 @@ func TestLastResourceRecoveryAfterCrash(t *testing.T) {
 				a, b := pair(t, kind)
 				cluster := withoutServers(t)
 				cluster.open(nil, a.Database, b.Database)
-				cluster.serviceDies(t, c.stage, 1, a, b)
+				cluster.crashService(t, c.stage, 1, a, b)
 				require.Equal(t, c.want, settled(t, cluster, a, b))
 			})
 		}
@@ -81,7 +81,7 @@ func TestLastResourceAmongThreeDatabases(t *testing.T) {
 	a, b := pair(t, testdb.MariaDB)
 	c := newSubject(t, testdb.PostgreSQL, "2")
 	c.Database.(*Postgres).adapter.Num = 3
-	client := withoutServers(t).open(patient, a.Database, b.Database, c.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database, b.Database, c.Database)
 	for _, set := range [][]*subject{{a, b, c}, {a, b}, {a, c}, {b, c}} {
 		var list []Database
 		for _, s := range set {
@@ -110,10 +110,10 @@ func TestPaxosClientRecoversLastResourceBranches(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			before := withoutServers(t)
-			tx := begin(t, before.open(patient, a.Database, b.Database), 2, 5, a, b)
+			tx := begin(t, before.open(longTimeouts, a.Database, b.Database), 2, 5, a, b)
 			id := tx.ID()
 			require.NoError(t, tx.Commit(limited(t)))
-			before.serviceDies(t, "decided", 1, a, b)
+			before.crashService(t, "decided", 1, a, b)
 			client := newCluster(t).open(nil, a.Database, b.Database)
 			require.Equal(t, 6, settled(t, before, a, b))
 			require.NoError(t, client.Outcome(limited(t), id))
@@ -135,7 +135,7 @@ func TestNoCommitAfterRangeIsDeleted(t *testing.T) {
 			hangs := true
 			var client *Client
 			client = cluster.open(func(c *Config) {
-				patient(c)
+				longTimeouts(c)
 				c.stage = func(name string) {
 					if name != "decide" || !hangs {
 						return
@@ -200,7 +200,7 @@ func TestParticipantCrashAfterCommitPoint(t *testing.T) {
 	cluster := withoutServers(t)
 	ctx, decided := decision(t)
 	client := cluster.open(func(c *Config) {
-		patient(c)
+		longTimeouts(c)
 		c.stage = func(name string) {
 			if name == "decided" {
 				a.server.Kill()
@@ -243,7 +243,7 @@ func TestOnlyLastResourceModeBlocks(t *testing.T) {
 			dead := make(chan struct{})
 			ctx, killed := decision(t)
 			client := cluster.open(func(config *Config) {
-				patient(config)
+				longTimeouts(config)
 				config.stage = func(name string) {
 					if name == "prepared" && c.keepLocks == 0 {
 						prepared.Add(1)
@@ -260,7 +260,7 @@ func TestOnlyLastResourceModeBlocks(t *testing.T) {
 				tx := begin(t, client, id+1, 1, a, b)
 				group.Go(func() { _ = tx.Commit(ctx) }) // counted below
 			}
-			require.Eventually(t, isCommitting, patience, time.Millisecond)
+			require.Eventually(t, isCommitting, waitTimeout, time.Millisecond)
 			b.server.Kill()
 			close(dead)
 			killed()

@@ -29,7 +29,7 @@ func TestMariaDBRejectsImplicitCommit(t *testing.T) {
 		"start transaction; update things set n = n where id = 2; commit; end")
 	require.NoError(t, err)
 	c := withoutServers(t)
-	client := c.open(patient, a.Database, b.Database)
+	client := c.open(longTimeouts, a.Database, b.Database)
 	for _, query := range []string{"create table if not exists archive (id int)", "call reserve()"} {
 		tx := begin(t, client, 1, 1, a, b)
 		require.Error(t, b.run(tx.branchIn(b.Database), query))
@@ -47,7 +47,7 @@ func TestMariaDBCommitsNothingAfterDeadlock(t *testing.T) {
 		"declare continue handler for 1213 begin end; update things set n = n where id = 2; end")
 	require.NoError(t, err)
 	c := withoutServers(t)
-	client := c.open(patient, a.Database, b.Database)
+	client := c.open(longTimeouts, a.Database, b.Database)
 	for name, meet := range map[string]func(in *MariaTx) error{
 		"a statement": func(in *MariaTx) error {
 			_, err := in.ExecContext(limited(t), "update things set n = n where id = 2")
@@ -107,7 +107,7 @@ func TestNoCommitRecordOutsideOfTransaction(t *testing.T) {
 	for _, driver := range []string{"", "pgx", "postgres"} {
 		y := &subject{Database: reach(t, b.server, driver, nil), kind: b.kind}
 		c := withoutServers(t)
-		client := c.open(patient, a.Database, y.Database)
+		client := c.open(longTimeouts, a.Database, y.Database)
 		for query, want := range map[string]error{
 			"rollback": rm.ErrEndedByStatement, "update nothing set n = 1": ErrAborted,
 		} {
@@ -126,7 +126,7 @@ func TestFailedCommitOfLastResourceAborts(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
-	client := c.open(patient, a.Database, b.Database)
+	client := c.open(longTimeouts, a.Database, b.Database)
 	_, err := b.direct.Exec("drop table if exists later; create table later (id int unique " +
 		"deferrable initially deferred)")
 	require.NoError(t, err)
@@ -145,7 +145,7 @@ func TestMissingRecordIsNotAnAbort(t *testing.T) {
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
 	client := c.open(nil, a.Database, b.Database)
-	c.serviceDies(t, "decided", 1, a, b)
+	c.crashService(t, "decided", 1, a, b)
 	_, err := b.direct.Exec(`create or replace function frozen() returns trigger language plpgsql as
 		'begin return null; end'; create trigger frozen before insert or update on paxoscommit.decision
 		for each row execute function frozen()`)
@@ -178,7 +178,7 @@ func TestWrongLastResourceLeavesBranchPrepared(t *testing.T) {
 				db = MariaDB(2, p)
 			}
 			c := withoutServers(t)
-			c.serviceDies(t, "decided", 1, a, b)
+			c.crashService(t, "decided", 1, a, b)
 			var log logs
 			c.open(log.use, a.Database, db)
 			require.Eventually(t, log.has("branch stays prepared"), time.Minute, 10*time.Millisecond)
@@ -194,7 +194,7 @@ func TestNamesakeClusterKeepsDecisionsOfFirst(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
-	c.serviceDies(t, "decided", 1, a, b)
+	c.crashService(t, "decided", 1, a, b)
 	other := newSubject(t, testdb.PostgreSQL, "wrong")
 	second := c.open(func(c *Config) { c.Grace, c.hour = time.Hour, time.Millisecond }, other.Database,
 		PostgreSQL(2, pool(t, b.server)))
@@ -213,7 +213,7 @@ func TestOutcomeIgnoresUncommittedRecord(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			c := withoutServers(t)
-			one, two := c.open(patient, a.Database, b.Database), c.open(nil, a.Database, b.Database)
+			one, two := c.open(longTimeouts, a.Database, b.Database), c.open(nil, a.Database, b.Database)
 			tx := begin(t, one, 1, 1, a, b)
 			defer tx.Rollback()
 			held, err := b.direct.Begin()
@@ -317,7 +317,7 @@ func TestLastResourceNeedNotPrepare(t *testing.T) {
 	})
 	require.ErrorContains(t, err, "max_prepared_transactions is 0")
 	last := PostgreSQL(2, pool(t, s))
-	tx, err := c.open(patient, a.Database, last).Begin(limited(t), a.Database, last)
+	tx, err := c.open(longTimeouts, a.Database, last).Begin(limited(t), a.Database, last)
 	require.NoError(t, err)
 	require.NoError(t, a.run(tx.branchIn(a.Database), add))
 	_, err = last.In(tx).Exec(limited(t), "create table orders (id int)")

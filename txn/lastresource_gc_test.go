@@ -23,7 +23,7 @@ func TestDecisionLookupForcesDurability(t *testing.T) {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
-			tx := begin(t, withoutServers(t).open(patient, a.Database, b.Database), 1, 1, a, b)
+			tx := begin(t, withoutServers(t).open(longTimeouts, a.Database, b.Database), 1, 1, a, b)
 			require.NoError(t, tx.Commit(limited(t)))
 			source, seq := xid.RecordKey(tx.id)
 			for i, must := range []bool{false, true} {
@@ -44,7 +44,7 @@ func TestDecisionLookupForcesDurability(t *testing.T) {
 func TestOutcomeDoesNotAbortYoungTransaction(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
-	client := withoutServers(t).open(patient, a.Database, b.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database, b.Database)
 	tx := begin(t, client, 1, 1, a, b)
 	defer tx.Rollback()
 	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
@@ -61,7 +61,7 @@ func TestRangeIsRetainedWhileBranchIsPrepared(t *testing.T) {
 	a, b := pair(t, testdb.PostgreSQL)
 	c := withoutServers(t)
 	cleaner := c.open(func(c *Config) { c.Grace = time.Hour }, a.Database, b.Database)
-	c.serviceDies(t, "decided", 1, a, b)
+	c.crashService(t, "decided", 1, a, b)
 	_, err := b.direct.Exec("update paxoscommit.source set begun = begun - interval '2 days' "+
 		"where cluster = $1", c.name)
 	require.NoError(t, err)
@@ -86,7 +86,7 @@ func TestNoCommitWhileRangeIsDeleted(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			c := withoutServers(t)
-			client := c.open(patient, a.Database, b.Database)
+			client := c.open(longTimeouts, a.Database, b.Database)
 			tx := begin(t, client, 1, 1, a, b)
 			done := make(chan error, 1)
 			require.NoError(t, adapterOf(b).DeleteRange(limited(t), rangeOf(client), func() error {
@@ -105,7 +105,7 @@ func TestNoCommitWhileRangeIsDeleted(t *testing.T) {
 func TestExhaustedRangeIsReplaced(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
-	client := withoutServers(t).open(patient, a.Database, b.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	client.lastResource.allocatorFor(core.FullSet(2)).seq = 1<<xid.SeqBits - 2
 	for range 3 {

@@ -39,7 +39,7 @@ func (w *rangeWrites) watch(pools [2]*labPool) {
 			w.ranges[s.ID] = time.Now()
 		}
 		if w.fails {
-			return errSimGone
+			return errSimBrokenConn
 		}
 		return nil
 	}
@@ -138,7 +138,7 @@ func TestIDRangeWithLostAnswerIsNotAdopted(t *testing.T) {
 		client := l.open(w.watch)
 		w.fails = true
 		_, err := client.dispatcher.nextID(context.Background(), core.FullSet(2))
-		require.ErrorIs(t, err, errSimGone)
+		require.ErrorIs(t, err, errSimBrokenConn)
 		w.fails = false
 		for range 2 {
 			time.Sleep(40 * time.Second)

@@ -25,7 +25,7 @@ func TestRestoredLastResourceReportsNoFalseAbort(t *testing.T) {
 			a, b := pair(t, kind)
 			c := withoutServers(t)
 			client := c.open(func(c *Config) {
-				patient(c)
+				longTimeouts(c)
 				c.hour = 6 * time.Second // so a minute is a tenth of a second
 			}, a.Database, b.Database)
 			transfer := func() (id string) {
@@ -68,7 +68,7 @@ func TestGarbageCollectionDetectsCopyOfParticipant(t *testing.T) {
 	c := withoutServers(t)
 	require.NoError(t, c.open(nil, wrong.Database).Close(limited(t))) // creates its tables
 	defer wrong.direct.Exec("drop schema paxoscommit cascade")        //nolint:errcheck // a test
-	c.serviceDies(t, "decided", 1, a, b)
+	c.crashService(t, "decided", 1, a, b)
 	var name, bits string
 	require.NoError(t, a.direct.QueryRow("select name, bits from paxoscommit.identity").
 		Scan(&name, &bits))
@@ -90,7 +90,7 @@ func TestDecisionsAreRetainedForMissingParticipant(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			c := withoutServers(t)
-			client := c.open(patient, a.Database, b.Database)
+			client := c.open(longTimeouts, a.Database, b.Database)
 			require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 			var log logs
 			next := c.open(func(c *Config) {
@@ -158,7 +158,7 @@ func TestConnectionIsReleasedIfOutcomeExpired(t *testing.T) {
 	toLast, c := newTap(t, b), withoutServers(t)
 	var client *Client
 	client = c.open(func(config *Config) {
-		patient(config)
+		longTimeouts(config)
 		config.stage = func(name string) {
 			switch name {
 			case "decide":
@@ -194,7 +194,7 @@ func TestCommitSurvivesDeallocatedStatements(t *testing.T) {
 	require.NoError(t, err)
 	b.Database = PostgreSQL(2, p)
 	c := withoutServers(t)
-	client := c.open(patient, a.Database, b.Database)
+	client := c.open(longTimeouts, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
 	tx := begin(t, client, 1, 1, a, b)
 	require.NoError(t, b.run(tx.branchIn(b.Database), "deallocate paxoscommit"))

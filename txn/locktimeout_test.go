@@ -22,7 +22,7 @@ func crossDeadlock(t *testing.T, d *duo, lock func(context.Context, *account, *T
 	t.Helper()
 	var locked sync.WaitGroup
 	locked.Add(2)
-	ctx, results := within(t, patience/2), make(chan error, 2)
+	ctx, results := within(t, waitTimeout/2), make(chan error, 2)
 	for _, order := range [][2]*account{{d.a, d.b}, {d.b, d.a}} {
 		meet := sync.OnceFunc(func() { locked.Done(); locked.Wait() })
 		go func() {

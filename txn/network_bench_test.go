@@ -92,7 +92,7 @@ func throughClient(
 	c *cluster, pools [2]*pgxpool.Pool, isFinally bool,
 ) func(context.Context, [2]int) error {
 	first, last := PostgreSQL(1, pools[0]), PostgreSQL(2, pools[1])
-	client := c.open(patient, first, last)
+	client := c.open(longTimeouts, first, last)
 	return func(ctx context.Context, rows [2]int) error {
 		return client.Do(ctx, []Database{first, last}, func(tx *Tx) error {
 			if _, err := first.In(tx).Exec(ctx, addToRow, 1, rows[0]); err != nil {

@@ -104,7 +104,7 @@ func TestReaderHoldsLocksUntilWriterCommits(t *testing.T) {
 				for each row execute function look()`)
 		require.NoError(t, err)
 		writer := PostgreSQL(2, p)
-		client := withoutServers(t).open(patient, a.Database, writer)
+		client := withoutServers(t).open(longTimeouts, a.Database, writer)
 		require.NoError(t, client.Do(ctx, []Database{a.Database, writer}, func(tx *Tx) error {
 			_, err := writer.In(tx).Exec(ctx, "insert into seen values (0)")
 			return errors.Join(err, a.exec(ctx, tx, "select pg_advisory_xact_lock(7)"),
@@ -199,7 +199,7 @@ func (a *account) withHiddenSocket(t *testing.T) *account {
 }
 
 func testClosedConnection(t *testing.T, a *account) {
-	client, ctx, driver := withoutServers(t).open(patient, a.Database), limited(t), a.driver
+	client, ctx, driver := withoutServers(t).open(longTimeouts, a.Database), limited(t), a.driver
 	whoAmI, kill := "select pg_backend_pid()", "select pg_terminate_backend(%d)"
 	count := "select count(*) from pg_stat_activity where pid = %d"
 	if driver == "mysql" {
@@ -213,7 +213,7 @@ func testClosedConnection(t *testing.T, a *account) {
 			require.NoError(t, shapes[work].run(ctx, a, tx.branchIn(a.Database)))
 			a.admin(t, fmt.Sprintf(kill, id))
 			require.Eventually(t, func() bool { return a.value(t, fmt.Sprintf(count, id)) == "0" },
-				patience, time.Millisecond)
+				waitTimeout, time.Millisecond)
 			return nil
 		}), ErrAborted, work)
 	}

@@ -26,13 +26,13 @@ func awaitRest(t *testing.T, c *Client) {
 		c.dispatcher.mu.Lock()
 		defer c.dispatcher.mu.Unlock()
 		return len(c.dispatcher.txs)+len(c.dispatcher.busy)+len(c.dispatcher.timers.armed) == 0
-	}, patience, time.Millisecond, "the client repeats a message forever")
+	}, waitTimeout, time.Millisecond, "the client repeats a message forever")
 }
 
 func TestCommitAfterOutcomeQueryAborts(t *testing.T) {
 	t.Parallel()
 	c, a, b := newCluster(t), &quick{n: 1}, &quick{n: 2}
-	client, asker := c.open(patient, a, b), c.open(patient, &quick{n: 3})
+	client, asker := c.open(longTimeouts, a, b), c.open(longTimeouts, &quick{n: 3})
 	for _, isForgotten := range []bool{false, true} {
 		for _, commits := range []bool{true, false} {
 			t.Run(fmt.Sprint("forgotten=", isForgotten, ",commits=", commits), func(t *testing.T) {
@@ -41,7 +41,7 @@ func TestCommitAfterOutcomeQueryAborts(t *testing.T) {
 				require.ErrorIs(t, asker.Outcome(limited(t), tx.ID()), ErrAborted)
 				if isForgotten {
 					require.Eventually(t, func() bool { return client.paxos.openAtServers() == "" },
-						patience, 10*time.Millisecond)
+						waitTimeout, 10*time.Millisecond)
 					awaitRest(t, client)
 				}
 				if commits {
@@ -50,7 +50,7 @@ func TestCommitAfterOutcomeQueryAborts(t *testing.T) {
 				tx.Rollback()
 				awaitRest(t, client)
 				require.Eventually(t, func() bool { return a.open.Load() <= 0 && b.open.Load() <= 0 },
-					patience, time.Millisecond, "a branch stays open")
+					waitTimeout, time.Millisecond, "a branch stays open")
 			})
 		}
 	}
@@ -59,7 +59,7 @@ func TestCommitAfterOutcomeQueryAborts(t *testing.T) {
 func TestScanListsOwnBranchJustBeforeItEnds(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
-	client := newCluster(t).open(patient, a, b)
+	client := newCluster(t).open(longTimeouts, a, b)
 	tx, err := client.Begin(limited(t), a, b)
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(limited(t)))
@@ -74,7 +74,7 @@ func TestClusterOfOneServer(t *testing.T) {
 	c.addrs = []string{reserveAddress(t)}
 	c.start(0)
 	t.Cleanup(c.stops[0])
-	client := c.open(patient, a, b)
+	client := c.open(longTimeouts, a, b)
 	tx, err := client.Begin(limited(t), a, b)
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(limited(t)))
@@ -103,9 +103,9 @@ func TestMaybeLostOnlyIfNoServiceAccountsForBranch(t *testing.T) {
 			t.Parallel()
 			c, a, b := newCluster(t), newShelf(1), newShelf(2)
 			db, log := &failedOver{shelf: a, release: make(chan struct{})}, &logs{}
-			other := c.open(func(c *Config) { patient(c); log.use(c) }, db)
+			other := c.open(func(c *Config) { longTimeouts(c); log.use(c) }, db)
 			resume := make(chan struct{})
-			owner := c.open(func(c *Config) { patient(c); atFinish(func() { <-resume })(c) }, a, b)
+			owner := c.open(func(c *Config) { longTimeouts(c); beforePhaseTwo(func() { <-resume })(c) }, a, b)
 			tx, err := owner.Begin(limited(t), a, b)
 			require.NoError(t, err)
 			done := make(chan error, 1)
@@ -114,19 +114,19 @@ func TestMaybeLostOnlyIfNoServiceAccountsForBranch(t *testing.T) {
 				owner.dispatcher.mu.Lock()
 				defer owner.dispatcher.mu.Unlock()
 				return tx.outcome != 0
-			}, patience, time.Millisecond)
+			}, waitTimeout, time.Millisecond)
 			findFirstBranch(other, tx)
-			require.Eventually(t, db.asked.Load, patience, time.Millisecond)
+			require.Eventually(t, db.asked.Load, waitTimeout, time.Millisecond)
 			want := uint64(1)
 			if ownerCommits {
 				want = 0
 				close(resume)
 				require.Eventually(t, func() bool { return owner.paxos.openAtServers() == "" },
-					patience, 10*time.Millisecond)
+					waitTimeout, 10*time.Millisecond)
 			}
 			close(db.release)
 			if !ownerCommits {
-				require.Eventually(t, log.has("its branch may be lost"), patience, time.Millisecond)
+				require.Eventually(t, log.has("its branch may be lost"), waitTimeout, time.Millisecond)
 				close(resume)
 			}
 			require.NoError(t, wait(t, "Commit", done))
@@ -161,12 +161,12 @@ func TestServerMayAwaitBranch(t *testing.T) {
 func TestOnlyAMajorityAccountsForForeignBranch(t *testing.T) {
 	t.Parallel()
 	c, a, b := newCluster(t), newShelf(1), newShelf(2)
-	owner, other := c.open(patient, a, b), c.open(patient, a, b)
+	owner, other := c.open(longTimeouts, a, b), c.open(longTimeouts, a, b)
 	tx, members, err := link.ParseID(finishMany(t, owner, 1, a, b))
 	require.NoError(t, err)
 	m := &core.Message{Tx: tx, Members: members, To: core.Role{Kind: core.Resource, ID: 1}}
 	accounts := func(c *Client) bool { return c.paxos.isAccountedFor(limited(t), m) }
-	require.Eventually(t, func() bool { return accounts(other) }, patience, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return accounts(other) }, waitTimeout, 10*time.Millisecond)
 	require.False(t, accounts(owner), "a service that knows of no failover may have said done")
 	awaitRest(t, owner)
 	c.stops[1]()

@@ -20,7 +20,7 @@ func TestGraceBeyondQuietPeriodIsLoggedOnce(t *testing.T) {
 		}, db)
 		require.Eventually(t, func() bool {
 			return strings.Count(log.String(), `msg="connected to server"`) >= len(cluster.addrs)
-		}, patience, 10*time.Millisecond)
+		}, waitTimeout, 10*time.Millisecond)
 		require.Equal(t, want, strings.Count(log.String(), "quiet period"), log.String())
 	}
 }

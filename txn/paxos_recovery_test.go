@@ -83,7 +83,7 @@ func TestRecoveryAfterServiceCrash(t *testing.T) {
 				t.Parallel()
 				a, b := pair(t, kind)
 				cluster := newCluster(t)
-				cluster.serviceDies(t, c.stage, c.pass, a, b)
+				cluster.crashService(t, c.stage, c.pass, a, b)
 				cluster.open(nil, a.Database, b.Database)
 				died := time.Now()
 				require.Contains(t, c.want, settled(t, cluster, a, b))
@@ -106,7 +106,7 @@ func TestRecoveryWorksWithExhaustedPool(t *testing.T) {
 		require.NoError(t, err)
 		defer taken.Close()
 	}
-	cluster.serviceDies(t, "prepared", 2, a, b)
+	cluster.crashService(t, "prepared", 2, a, b)
 	require.Eventually(t, func() bool {
 		names, err := cluster.prepared(b)
 		return err == nil && len(names) == 0
@@ -181,7 +181,7 @@ func TestCommitsNeedServerQuorum(t *testing.T) {
 	cluster := newCluster(t)
 	var twoDie atomic.Bool
 	client := cluster.open(func(c *Config) {
-		patient(c)
+		longTimeouts(c)
 		c.stage = func(name string) {
 			if name == "prepare" && twoDie.CompareAndSwap(true, false) {
 				cluster.stops[0]()

@@ -149,7 +149,7 @@ func TestReplacementsRetainOldOutcomes(t *testing.T) {
 	}
 	var backup map[string]bool
 	client := cluster.open(func(c *Config) {
-		patient(c)
+		longTimeouts(c)
 		c.stage = func(name string) {
 			if name == "prepared" {
 				a.mu.Lock()
@@ -277,7 +277,7 @@ func TestCatchUpEvictsNoNewerOutcome(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
-	client := cluster.open(patient, a, b)
+	client := cluster.open(longTimeouts, a, b)
 	finishMany(t, client, 10, a, b)
 	cluster.replaceFor(client, 2)
 	between := finishMany(t, client, 12, a, b)
@@ -298,7 +298,7 @@ func TestOutcomeReturnsAfterReplacement(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
-	client := cluster.open(patient, a, b)
+	client := cluster.open(longTimeouts, a, b)
 	old := finishMany(t, client, 1, a, b)
 	unused, err := client.Begin(limited(t), a, b)
 	require.NoError(t, err)
@@ -336,7 +336,7 @@ func TestReplacementLearnsLateOutcome(t *testing.T) {
 	t.Parallel() // it mostly sleeps
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
-	client := cluster.open(patient, a, b)
+	client := cluster.open(longTimeouts, a, b)
 	tx, err := client.Begin(t.Context(), a, b)
 	require.NoError(t, err)
 	id := tx.ID()
@@ -357,7 +357,7 @@ func TestServersChangeAddresses(t *testing.T) {
 	cluster := keepingTen(t)
 	first := cluster.addrs
 	client := cluster.open(func(c *Config) {
-		patient(c)
+		longTimeouts(c)
 		said.use(c)
 	}, a, b)
 	for i := range cluster.stops {
@@ -373,7 +373,7 @@ func TestServersChangeAddresses(t *testing.T) {
 		require.NoError(t, scan.ServerError(1), "doubts and status find it too")
 		cluster.replace(1, false) // it has persisted the address, and tells a new client
 		cluster.stops[2]()
-		later := cluster.open(patient, a, b)
+		later := cluster.open(longTimeouts, a, b)
 		tx, err := later.Begin(limited(t), a, b)
 		require.NoError(t, err)
 		require.NoError(t, tx.Commit(limited(t)))

@@ -138,7 +138,7 @@ func restoreUnderLoad(t *testing.T, later, keep int) {
 	}
 	prepared, saved := make(chan bool, 2*many), make(chan struct{})
 	client := cluster.open(func(c *Config) {
-		patient(c)
+		longTimeouts(c)
 		c.stage = func(name string) {
 			if name == "prepared" {
 				select {
@@ -205,7 +205,7 @@ func restoreUnderLoad(t *testing.T, later, keep int) {
 	defer close(stop)
 	for next := 1000; next <= later; next += 1000 { // a busy machine is slow, but makes progress
 		reached := func() bool { return int(count.Load()) >= next }
-		require.Eventually(t, reached, patience, time.Millisecond)
+		require.Eventually(t, reached, waitTimeout, time.Millisecond)
 	}
 	cluster.restart()
 	a.restore(backup)

@@ -66,7 +66,7 @@ func TestSessionDefaultsOfPools(t *testing.T) {
 			require.NoError(t, x.run(tx.branchIn(x.Database), add))
 			require.NoError(t, y.run(tx.branchIn(y.Database), "update things set n = n - 1 where id = 1"))
 			require.NoError(t, tx.Commit(limited(t)))
-			cluster.serviceDies(t, "finish", 1, a, b)
+			cluster.crashService(t, "finish", 1, a, b)
 			settled(t, cluster, a, b)
 			conn, err := b.direct.Conn(limited(t))
 			require.NoError(t, err)

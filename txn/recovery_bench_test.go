@@ -126,7 +126,7 @@ func insertInBoth(client *Client, id int) *Tx {
 // leaveOrphans builds what a crash leaves. In last-resource mode every other branch has a commit
 // record.
 func (d *benchDatabases) leaveOrphans(c *cluster, n int) {
-	ctx, client := context.Background(), c.open(patient, d.connect(d.direct(), 4)...)
+	ctx, client := context.Background(), c.open(longTimeouts, d.connect(d.direct(), 4)...)
 	for id := range n {
 		tx := insertInBoth(client, id)
 		tx.ended = true
@@ -166,13 +166,13 @@ func runVictim(b *testing.B, fields []string) {
 	c.name = fields[0]
 	var deciding, held atomic.Int64
 	client := c.open(func(c *Config) {
-		patient(c)
+		longTimeouts(c)
 		c.stage = func(name string) {
 			if name == "decided" || name == "decide" && deciding.Add(1)%2 == 0 {
 				if held.Add(1) == victimCommits {
 					must(syscall.Kill(os.Getpid(), syscall.SIGKILL))
 				}
-				time.Sleep(patience)
+				time.Sleep(waitTimeout)
 			}
 		}
 	}, d.connect([2]string(fields[1:]), victimCommits)...)
@@ -248,7 +248,7 @@ func (d *benchDatabases) measureRecovery(healthy *Client, begun time.Time) {
 		}
 	})
 	goroutines := 0
-	for ; d.prepared() > 0 && time.Since(begun) < 2*patience; time.Sleep(50 * time.Millisecond) {
+	for ; d.prepared() > 0 && time.Since(begun) < 2*waitTimeout; time.Sleep(50 * time.Millisecond) {
 		goroutines = max(goroutines, runtime.NumGoroutine())
 	}
 	d.b.ReportMetric(time.Since(begun).Seconds(), "s")
@@ -289,7 +289,7 @@ func BenchmarkMultixacts(b *testing.B) {
 			d, c := newBenchDatabases(b, [2]string{"pgxpool", "pgxpool"}), withoutServers(b)
 			databases, clients := d.connect(d.direct(), workers), make([]*Client, ranges)
 			for i := range clients {
-				clients[i] = c.open(patient, databases...)
+				clients[i] = c.open(longTimeouts, databases...)
 			}
 			var group sync.WaitGroup
 			for w := range workers {
@@ -300,7 +300,7 @@ func BenchmarkMultixacts(b *testing.B) {
 				})
 			}
 			group.Wait()
-			cleaner := c.open(patient, d.connect(d.proxied, 1)...)
+			cleaner := c.open(longTimeouts, d.connect(d.proxied, 1)...)
 			for _, db := range d.admin {
 				_, err := db.Exec("update paxoscommit.source set begun = '2001-01-01' " +
 					"where members <> ''; checkpoint")
@@ -326,7 +326,7 @@ func BenchmarkServerGrowth(b *testing.B) {
 	size := func() int64 { return logSize(b, c.data+"/1") + logSize(b, c.data+"/1/servers") }
 	before := size()
 	for range opens {
-		client := c.open(patient, first, second)
+		client := c.open(longTimeouts, first, second)
 		tx, err := client.Begin(context.Background(), first, second)
 		must(err)
 		must(tx.Commit(context.Background()))

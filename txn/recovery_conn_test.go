@@ -35,38 +35,38 @@ func TestRecoveryFollowsMariaDBSwitchover(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
 	old, next := newAccount(t, 1, "mysql"), newAccount(t, 2, "mysql")
-	name := newWire(t, old.server.Address())
+	name := newVirtualIP(t, old.server.Address())
 	db := old.connect(t, 1, old.urlVia(name.address))
 	defer db.Close()
 	require.Empty(t, listed(t, db))
 	old.admin(t, "set global read_only = 1")
 	defer old.admin(t, "set global read_only = 0")
-	name.lead(next.server.Address())
+	name.redirect(next.server.Address())
 	b := next.prepareAdd(t, "moved")
 	defer func() { require.NoError(t, b.Resolve(limited(t), false)) }()
 	require.Eventually(t, func() bool {
 		names, _ := db.Recover(limited(t), 0, "px1_conform_")
 		return len(names) == 1
-	}, patience, 100*time.Millisecond)
+	}, waitTimeout, 100*time.Millisecond)
 }
 
 // TestRecoveryLeavesStandby: for a moment the address leads to a standby.
 func TestRecoveryLeavesStandby(t *testing.T) {
 	t.Parallel()
-	primary := second(t)
+	primary := newFailoverSubject(t)
 	standby, err := primary.server.Standby()
 	require.NoError(t, err)
 	defer func() { require.NoError(t, standby.Stop()) }()
 	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
-		name, a := newWire(t, standby.Address()), &account{subject: primary, driver: driver}
+		name, a := newVirtualIP(t, standby.Address()), &account{subject: primary, driver: driver}
 		db := a.connect(t, 1, a.urlVia(name.address))
 		defer db.Close()
 		for range 2 {
 			_, err := db.Recover(limited(t), 0, xid.PaxosPrefix)
 			require.ErrorIs(t, err, postgres.ErrStandby)
 		}
-		name.lead(primary.server.Address())
-		require.Eventually(t, scans(t, db.Database), patience, 100*time.Millisecond)
+		name.redirect(primary.server.Address())
+		require.Eventually(t, scans(t, db.Database), waitTimeout, 100*time.Millisecond)
 	})
 }
 
@@ -82,7 +82,7 @@ func TestRecoveryReplacesFrozenConnection(t *testing.T) {
 		defer proxy.cut()
 		require.Empty(t, listed(t, db))
 		proxy.freeze()
-		require.Eventually(t, scans(t, db.Database), patience, 10*time.Millisecond)
+		require.Eventually(t, scans(t, db.Database), waitTimeout, 10*time.Millisecond)
 	})
 }
 
@@ -132,11 +132,11 @@ func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 						d.b.change(ctx, tx, 1, -1))
 				})
 			}()
-			require.Eventually(t, func() bool { return proxy.trigger.Load() == nil }, patience,
+			require.Eventually(t, func() bool { return proxy.trigger.Load() == nil }, waitTimeout,
 				time.Millisecond)
 			cancel()
 			require.Error(t, wait(t, "Do", result))
-			require.Eventually(t, func() bool { return d.a.pool.Stats().InUse <= 1 }, patience,
+			require.Eventually(t, func() bool { return d.a.pool.Stats().InUse <= 1 }, waitTimeout,
 				10*time.Millisecond, "only recovery keeps a connection")
 		})
 	}
@@ -172,7 +172,7 @@ func TestRecoveryReconnectsWhilePoolIsFull(t *testing.T) {
 				})
 			}
 			isFull := func() bool { return db.pool.Stats().InUse >= 4 }
-			require.Eventually(t, isFull, patience, time.Millisecond)
+			require.Eventually(t, isFull, waitTimeout, time.Millisecond)
 			proxy.cut()
 			require.Eventually(t, func() bool {
 				require.True(t, !dedicated || db.pool.Stats().MaxOpenConnections == 4)
@@ -183,7 +183,7 @@ func TestRecoveryReconnectsWhilePoolIsFull(t *testing.T) {
 			db.Close()
 			a.holds(t, 1)
 			require.Eventually(t, func() bool { return db.pool.Stats().MaxOpenConnections == 4 },
-				patience, time.Millisecond)
+				waitTimeout, time.Millisecond)
 		}
 	})
 }
@@ -201,7 +201,7 @@ func TestRecoveryPoolMustLeadToSameDatabase(t *testing.T) {
 		busy, err := a.pool.Conn(limited(t))
 		require.NoError(t, err)
 		defer busy.Close()
-		require.NoError(t, d.databases.check(within(t, patience/2), 1), "with a full main pool")
+		require.NoError(t, d.databases.check(within(t, waitTimeout/2), 1), "with a full main pool")
 		if driver == "mysql" {
 			skipShort(t) // it needs a second MariaDB
 		}

@@ -33,7 +33,7 @@ func TestShortProcessCommitsDecidedBranch(t *testing.T) {
 	for _, role := range []string{prepares, lastResource} {
 		t.Run("mysql-"+role, func(t *testing.T) {
 			c, a, b := newAccounts(t, "mysql", role)
-			c.serviceDies(t, "decided", 1, a.subject, b.subject)
+			c.crashService(t, "decided", 1, a.subject, b.subject)
 			runBriefly(t, c, a, b)
 			require.Empty(t, append(preparedXIDs(t, a.subject), preparedXIDs(t, b.subject)...))
 			require.Equal(t, 1, settled(t, c, a.subject, b.subject))
@@ -45,7 +45,7 @@ func TestShortProcessAbortsByAgeInPostgreSQL(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
 	c, a, b := newAccounts(t, "pgxpool", prepares)
-	c.serviceDies(t, "decide", 1, a.subject, b.subject)
+	c.crashService(t, "decide", 1, a.subject, b.subject)
 	runBriefly(t, c, a, b, func(c *Config) { c.Grace = time.Hour })
 	require.Len(t, preparedXIDs(t, a.subject), 1)
 	require.Equal(t, "0", b.value(t, "select count(*) from paxoscommit.decision"))
@@ -92,7 +92,7 @@ func TestRecoveryWithSafeUpdates(t *testing.T) {
 	d := openDuo(c, a.connect(t, 1, a.url("sql_safe_updates=1")), b,
 		func(c *Config) { c.Grace = mysqlrm.DetachDelay })
 	require.NoError(t, d.DatabaseStats()[0].Err)
-	c.serviceDies(t, "decide", 1, a.subject, b.subject)
+	c.crashService(t, "decide", 1, a.subject, b.subject)
 	require.Zero(t, settled(t, c, a.subject, b.subject))
 }
 
@@ -160,7 +160,7 @@ func TestOpenChecksPrivilegesOfRecovery(t *testing.T) {
 		config := Config{
 			Cluster: c.name, Databases: []Database{app.Database}, Log: c.logger, allowUnsynced: true,
 		}
-		patient(&config)
+		longTimeouts(&config)
 		var remedy string
 		for range 2 { // a rejection must not register the cluster
 			_, err := Open(limited(t), config)
@@ -179,18 +179,18 @@ func TestOpenChecksPrivilegesOfRecovery(t *testing.T) {
 		_, err := Open(limited(t), config)
 		require.ErrorContains(t, err, remedy)
 		grant()
-		require.NoError(t, c.open(patient, app.Database).Close(limited(t)))
+		require.NoError(t, c.open(longTimeouts, app.Database).Close(limited(t)))
 
 		a.admin(t, revoke)
 		var log logs
 		client := c.open(func(c *Config) {
 			log.use(c)
-			c.Grace, c.AnswerTime = 100*time.Millisecond, patience
+			c.Grace, c.AnswerTime = 100*time.Millisecond, waitTimeout
 		}, app.Database)
 		require.Contains(t, log.String(), `level=ERROR msg="recovery cannot work`)
 		require.ErrorContains(t, client.DatabaseStats()[0].Err, remedy)
 		grant()
-		require.Eventually(t, func() bool { return client.DatabaseStats()[0].Err == nil }, patience,
+		require.Eventually(t, func() bool { return client.DatabaseStats()[0].Err == nil }, waitTimeout,
 			10*time.Millisecond)
 	})
 }
@@ -211,13 +211,13 @@ func TestOpenCreatesNoTablesUnderPublication(t *testing.T) {
 			a.value(t, "select count(*) from pg_tables where schemaname = 'paxoscommit'"))
 	}
 	refuses("0")
-	require.NoError(t, c.open(patient, migrate(t, a).Database).Close(limited(t)))
+	require.NoError(t, c.open(longTimeouts, migrate(t, a).Database).Close(limited(t)))
 	a.admin(t, "drop table paxoscommit.source, paxoscommit.decision") // as in Paxos Commit mode
 	refuses("2")
 	script, err := os.ReadFile("schema/postgresql.sql")
 	require.NoError(t, err)
 	require.NoError(t, a.server.RunScript(script))
-	c.open(patient, a.Database)
+	c.open(longTimeouts, a.Database)
 }
 
 // nearDeadline always has five seconds left, and so does not expire on a busy machine.
@@ -254,7 +254,7 @@ func TestCutOffMySQLLastResource(t *testing.T) {
 	result := make(chan error, 1)
 	go func() { result <- tx.branches[2].commitWithDecision(nearDeadline{deciding}, tx.id) }()
 	require.Eventually(t, func() bool { return proxy.trigger.Load() == nil || len(result) > 0 },
-		patience, time.Millisecond)
+		waitTimeout, time.Millisecond)
 	cancel()
 	require.Error(t, wait(t, "decide", result))
 	require.Nil(t, proxy.trigger.Load(), "the connection was not cut")
@@ -269,7 +269,7 @@ func TestIdleScanTakesOneRequest(t *testing.T) {
 		var network slowNetwork
 		a := newAccount(t, 1, driver)
 		a = a.connect(t, 1, a.urlVia(network.proxy(t, driver, a.server.Address())))
-		client := withoutServers(t).open(func(c *Config) { c.Grace, c.AnswerTime = time.Hour, patience },
+		client := withoutServers(t).open(func(c *Config) { c.Grace, c.AnswerTime = time.Hour, waitTimeout },
 			a.Database)
 		s := newScanner(client.dispatcher, 1)
 		s.verified = time.Now()

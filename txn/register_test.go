@@ -64,7 +64,7 @@ func TestSwappedNumbersAreRejected(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			c := newCluster(t)
-			c.serviceDies(t, "finish", 1, a, b) // the outcome is known: it is committed
+			c.crashService(t, "finish", 1, a, b) // the outcome is known: it is committed
 			wrong := []Database{PostgreSQL(2, pool(t, a.server)), MariaDB(1, b.direct)}
 			if kind == testdb.PostgreSQL {
 				wrong[1] = PostgreSQL(1, pool(t, b.server))
@@ -90,7 +90,7 @@ func TestNamesakeClustersIgnoreEachOther(t *testing.T) {
 			c, other := newCluster(t), newCluster(t)
 			quick := func(c *Config) { c.Grace = 200 * time.Millisecond }
 			recoverer := other.open(quick, a.Database, b.Database)
-			c.serviceDies(t, "finish", 1, a, b)
+			c.crashService(t, "finish", 1, a, b)
 			names, err := c.prepared(a)
 			require.NoError(t, err)
 			require.Len(t, names, 1)
@@ -108,7 +108,7 @@ func TestClonedDatabaseKeepsBranchOfOriginal(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	production, staging := newCluster(t), newCluster(t)
-	production.serviceDies(t, "finish", 1, a, b)
+	production.crashService(t, "finish", 1, a, b)
 	clone, err := b.server.Standby()
 	require.NoError(t, err)
 	defer func() { require.NoError(t, clone.Stop()) }()
@@ -135,7 +135,7 @@ func TestClonedDatabaseKeepsBranchOfOriginal(t *testing.T) {
 // database IDs. One number cannot mean both.
 func TestClonesHaveOwnDatabaseIDs(t *testing.T) {
 	t.Parallel()
-	image := second(t)
+	image := newFailoverSubject(t)
 	_, err := image.direct.Exec("drop schema if exists paxoscommit cascade")
 	require.NoError(t, err)
 	copied, err := image.server.Standby()
@@ -334,11 +334,11 @@ func TestOpenWithoutCreatePrivilege(t *testing.T) {
 func TestBranchIsNotResolvedAtWrongAddress(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
-	addr, lead := door(t, b.server.Address())
-	p := through(t, addr)
+	addr, lead := redirectable(t, b.server.Address())
+	p := poolAt(t, addr)
 	c := newCluster(t)
 	ctx, decided := decision(t)
-	client := c.open(atFinish(func() {
+	client := c.open(beforePhaseTwo(func() {
 		b.server.Kill()
 		lead(a.server.Address())
 		decided()

@@ -40,7 +40,7 @@ func TestDoubtsInLastResourceMode(t *testing.T) {
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
 			for i, want := range []string{"open", "committed"} {
-				cluster.serviceDies(t, []string{"decide", "decided"}[i], 1, a, b)
+				cluster.crashService(t, []string{"decide", "decided"}[i], 1, a, b)
 				list := cluster.doubts(nil, a.Database, b.Database)
 				require.Len(t, list, 1)
 				d := list[0]
@@ -75,7 +75,7 @@ func TestRecoveryUnblocksMigration(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := withoutServers(t)
-	cluster.serviceDies(t, "decided", 1, a, b)
+	cluster.crashService(t, "decided", 1, a, b)
 	const migrate = "alter table things add m int"
 	soon, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
@@ -92,7 +92,7 @@ func TestDoubtsListsOtherClusters(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	cluster := withoutServers(t)
-	cluster.serviceDies(t, "decide", 1, a, b)
+	cluster.crashService(t, "decide", 1, a, b)
 	id := cluster.doubts(nil, a.Database, b.Database)[0].ID
 	swapped := []Database{PostgreSQL(2, pool(t, a.server)), PostgreSQL(1, pool(t, b.server))}
 	_, err := Doubts(limited(t), Config{Cluster: cluster.name, Databases: swapped})
@@ -154,7 +154,7 @@ func TestHeuristicDecisionIsRecordedOnce(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t, kind)
 			cluster := withoutServers(t)
-			cluster.serviceDies(t, "decide", 1, a, b)
+			cluster.crashService(t, "decide", 1, a, b)
 			tx, _, err := link.ParseID(cluster.doubts(nil, a.Database, b.Database)[0].ID)
 			require.NoError(t, err)
 			source, _ := xid.RecordKey(tx)
@@ -188,7 +188,7 @@ func TestHeuristicCompletionAfterLossOfAllServers(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
-	cluster.serviceDies(t, "prepared", 2, a, b)
+	cluster.crashService(t, "prepared", 2, a, b)
 	cluster.stopAll()
 	list, err := Doubts(limited(t), Config{
 		Cluster: cluster.name, Servers: cluster.addrs, Databases: []Database{a.Database, b.Database},
@@ -214,7 +214,7 @@ func TestRetiredDatabaseReleasesServers(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := newCluster(t)
-	cluster.serviceDies(t, "finish", 1, a, b)
+	cluster.crashService(t, "finish", 1, a, b)
 	client := cluster.open(nil, a.Database) // resolves the first branch
 	require.Eventually(t, func() bool {
 		list := cluster.doubts(cluster.addrs, a.Database)

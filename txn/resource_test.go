@@ -65,7 +65,7 @@ func (s *shop) open(store *memstore.Store, changes ...func(*Config)) *till {
 	c := &till{t: s.t, store: store, kv: NewResource(1, store), pg: PostgreSQL(2, s.pool)}
 	c.both = []Database{c.kv, c.pg}
 	c.Client = s.cluster.open(func(config *Config) {
-		patient(config)
+		longTimeouts(config)
 		for _, change := range changes {
 			change(config)
 		}
@@ -73,7 +73,7 @@ func (s *shop) open(store *memstore.Store, changes ...func(*Config)) *till {
 	return c
 }
 
-func recoversSoon(c *Config) { c.Grace, c.AnswerTime = 100*time.Millisecond, patience }
+func recoversSoon(c *Config) { c.Grace, c.AnswerTime = 100*time.Millisecond, waitTimeout }
 
 func (c *till) write(ctx context.Context, tx *Tx) error {
 	_, err := c.pg.In(tx).Exec(ctx, "insert into sales values ('book')")
@@ -106,7 +106,7 @@ func (s *shop) crashAfterCommitPoint() (store *memstore.Store, id string) {
 	id = tx.ID()
 	var committing sync.WaitGroup
 	committing.Go(func() { _ = tx.Commit(ctx) })
-	require.Eventually(s.t, func() bool { return s.sales() == 1 }, patience, time.Millisecond)
+	require.Eventually(s.t, func() bool { return s.sales() == 1 }, waitTimeout, time.Millisecond)
 	cancel()
 	committing.Wait()
 	_ = c.Close(ctx)
@@ -116,7 +116,7 @@ func (s *shop) crashAfterCommitPoint() (store *memstore.Store, id string) {
 
 func (s *shop) requireRecovered(store *memstore.Store) {
 	require.Eventually(s.t, func() bool { return len(xidsIn(s.t, store)) == 0 },
-		patience, time.Millisecond)
+		waitTimeout, time.Millisecond)
 	require.Equal(s.t, "sold", valueIn(s.t, store))
 }
 
@@ -128,7 +128,7 @@ func TestResourceCommitsAtomicallyWithDatabase(t *testing.T) {
 			require.ErrorIs(t, err, cause)
 			require.Eventually(t, func() bool {
 				return len(xidsIn(t, c.store))+c.store.OpenBranches() == 0
-			}, patience, time.Millisecond)
+			}, waitTimeout, time.Millisecond)
 			require.Empty(t, valueIn(t, c.store))
 			require.Zero(t, s.sales())
 		}
@@ -176,7 +176,7 @@ func TestBeginRejectsResourceAsLastResource(t *testing.T) {
 	inBothCommitModes(t, func(t *testing.T, s *shop) {
 		store, ctx := memstore.New(), limited(t)
 		pg, kv := PostgreSQL(1, s.pool), NewResource(2, store)
-		c := s.cluster.open(patient, pg, kv)
+		c := s.cluster.open(longTimeouts, pg, kv)
 		for _, databases := range [][]Database{{pg, kv}, {kv}} {
 			err := c.Do(ctx, databases, func(tx *Tx) error {
 				tx.ID() // forces two-phase commit
@@ -287,7 +287,7 @@ func TestDoubtsSaysThatItCannotSeeResource(t *testing.T) {
 		store, id := s.crashAfterCommitPoint()
 		config := Config{
 			Cluster: s.cluster.name, Servers: s.cluster.addrs, Grace: 50 * time.Millisecond,
-			AnswerTime: patience, Databases: []Database{PostgreSQL(2, s.pool)},
+			AnswerTime: waitTimeout, Databases: []Database{PostgreSQL(2, s.pool)},
 		}
 		list, err := Doubts(limited(t), config)
 		if err == nil { // the servers know the transaction
@@ -334,7 +334,7 @@ func TestClustersOfOneNameGetSeparateXIDsInResource(t *testing.T) {
 	first, second := newCluster(t), newCluster(t)
 	for _, cluster := range []*cluster{first, second, first} {
 		kv := NewResource(1, store)
-		prefixes[cluster.open(patient, kv).databases.namespace(1).PaxosPrefix()] = true
+		prefixes[cluster.open(longTimeouts, kv).databases.namespace(1).PaxosPrefix()] = true
 	}
 	require.Len(t, prefixes, 2)
 }

@@ -63,7 +63,7 @@ func restoreAfter(t *testing.T, kind testdb.Kind, old, keep int) {
 	// because the first database votes no.
 	waiting, saved := make(chan bool, 2*many), make(chan struct{})
 	client := cluster.open(func(c *Config) {
-		patient(c)
+		longTimeouts(c)
 		c.stage = func(name string) {
 			if name == "finish" {
 				select {
@@ -156,7 +156,7 @@ func transferMany(t *testing.T, client *Client, many int, a, b *subject) {
 		group.Go(func() {
 			for begun.Add(1) <= int64(many) {
 				var err error
-				for start := time.Now(); time.Since(start) < patience; { // the pool has broken connections
+				for start := time.Now(); time.Since(start) < waitTimeout; { // the pool has broken connections
 					if err = moveOne(t.Context(), client, 10+row, a, b); err == nil {
 						break
 					}

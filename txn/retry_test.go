@@ -21,7 +21,7 @@ import (
 func TestDo(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
-	client := withoutServers(t).open(patient, a.Database, b.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database, b.Database)
 	both := []Database{a.Database, b.Database}
 	move := func(tx *Tx) error {
 		return errors.Join(a.run(tx.branchIn(a.Database), add), b.run(tx.branchIn(b.Database), add))
@@ -93,7 +93,7 @@ func TestCommitStatementMakesOutcomeUnknown(t *testing.T) {
 	for _, driver := range []string{"", "pgx", "postgres"} {
 		pg.Database = reach(t, pg.server, driver, nil)
 		t.Cleanup(pg.Close)
-		client := withoutServers(t).open(patient, maria.Database, pg.Database)
+		client := withoutServers(t).open(longTimeouts, maria.Database, pg.Database)
 		do := func(db *subject, statement string, returned error) (err, said error) {
 			runs := 0
 			err = client.Do(limited(t), []Database{maria.Database, pg.Database}, func(tx *Tx) error {
@@ -144,7 +144,7 @@ func TestCommitStatementMakesOutcomeUnknown(t *testing.T) {
 func TestDoRetriesSerializationFailures(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
-	client := withoutServers(t).open(patient, a.Database, b.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database, b.Database)
 	for name, c := range map[string]struct {
 		db    *subject
 		level sql.IsolationLevel
@@ -204,7 +204,7 @@ func increment(ctx context.Context, s *subject, tx *Tx) error {
 func TestDoRetriesHiddenConflict(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
-	db, client := a.Database.(*Postgres), withoutServers(t).open(patient, a.Database)
+	db, client := a.Database.(*Postgres), withoutServers(t).open(longTimeouts, a.Database)
 	notFound := errors.New("not found")
 	const write = "update things set n = n + 1 where id = 1 returning n"
 	for name, c := range map[string]struct {
@@ -283,7 +283,7 @@ func TestDoRetriesHiddenConflict(t *testing.T) {
 func TestFailedBeginIsReportedByEveryStatement(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
-	client := withoutServers(t).open(patient, a.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database)
 	tx, err := client.Begin(limited(t), a.Database)
 	require.NoError(t, err)
 	defer tx.Rollback()
@@ -311,7 +311,7 @@ func TestIsolated(t *testing.T) {
 		all[reach(t, a.server, driver, nil)] = "select current_setting('transaction_isolation')"
 	}
 	for db, ask := range all {
-		client := withoutServers(t).open(patient, db)
+		client := withoutServers(t).open(longTimeouts, db)
 		level := func(db Database) (name string) {
 			require.NoError(t, client.Do(limited(t), []Database{db}, func(tx *Tx) error {
 				b := handleOf(tx.branchIn(unwrap(db))).(interface {
@@ -352,7 +352,7 @@ func TestOnlyConflictsAreRetried(t *testing.T) {
 func TestDoRetriesDeadlockInRows(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.MariaDB, "2")
-	db, client := a.Database.(*MariaSQL), withoutServers(t).open(patient, a.Database)
+	db, client := a.Database.(*MariaSQL), withoutServers(t).open(longTimeouts, a.Database)
 	for i, instead := range []error{errors.New("not found"), nil, errors.New("with a session")} {
 		other, err := a.direct.BeginTx(limited(t), nil)
 		require.NoError(t, err)
@@ -398,7 +398,7 @@ func TestDoRetriesDeadlockInRows(t *testing.T) {
 func TestDoEndsItsTransaction(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
-	client := withoutServers(t).open(patient, a.Database, b.Database)
+	client := withoutServers(t).open(longTimeouts, a.Database, b.Database)
 	for want, end := range map[error]func(tx *Tx) error{
 		errCommitInDo: func(tx *Tx) error { return tx.Commit(limited(t)) },
 		ErrAborted: func(tx *Tx) error {
@@ -420,7 +420,7 @@ func TestDoEndsItsTransaction(t *testing.T) {
 func TestDoNamesBlockedDatabase(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.PostgreSQL, "1")
-	db, client := a.Database.(*Postgres), withoutServers(t).open(patient, a.Database)
+	db, client := a.Database.(*Postgres), withoutServers(t).open(longTimeouts, a.Database)
 	err := client.Do(limited(t), []Database{db}, func(tx *Tx) error {
 		short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
@@ -435,7 +435,7 @@ func TestDoNamesBlockedDatabase(t *testing.T) {
 func TestPoolStatementJoinsTransaction(t *testing.T) {
 	t.Parallel()
 	a := newSubject(t, testdb.MariaDB, "2")
-	db, client := a.Database.(*MariaSQL), withoutServers(t).open(patient, a.Database)
+	db, client := a.Database.(*MariaSQL), withoutServers(t).open(longTimeouts, a.Database)
 	stmt, err := a.direct.Prepare(add)
 	require.NoError(t, err)
 	defer stmt.Close()

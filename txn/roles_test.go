@@ -95,7 +95,7 @@ func TestRecoveryLeaksNoRoleThroughPgBouncer(t *testing.T) {
 	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
 		a := newAccount(t, 1, driver)
 		addTenants(t, a)
-		pooled, _ := bouncer(t, a.server, "ignore_startup_parameters = extra_float_digits")
+		pooled, _ := startPgBouncer(t, a.server, "ignore_startup_parameters = extra_float_digits")
 		a.admin(t, "alter role postgres set role tenant_app") // for PgBouncer's sessions
 		_, err := pooled.Exec(limited(t), "select pg_terminate_backend(pg_backend_pid())")
 		require.Error(t, err)

@@ -116,7 +116,7 @@ func TestRoundTripsWithOneDatabase(t *testing.T) {
 	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
 		var n slowNetwork
 		a := newAccount(t, 1, driver).behind(t, &n)
-		client, want := withoutServers(t).open(patient, a.Database), 3
+		client, want := withoutServers(t).open(longTimeouts, a.Database), 3
 		switch {
 		case driver == "pgxpool":
 			want = 2 // BEGIN travels with the statement
@@ -262,7 +262,7 @@ func TestRoundTripsOfCommitOverTwentyDatabases(t *testing.T) {
 		require.NoError(t, err)
 		all = append(all, PostgreSQL(i+1, p))
 	}
-	client := withoutServers(t).open(patient, all...)
+	client := withoutServers(t).open(longTimeouts, all...)
 	for work, want := range map[string]int{"exec": 3, "sqlc-returning": 3, "hidden-write": 4} {
 		n.requireRounds(t, want, func() *exchangeTrace {
 			tx, err := client.Begin(limited(t), all...)

@@ -231,7 +231,7 @@ func TestEndInterruptsRunningStatement(t *testing.T) {
 			go func() { result <- d.a.exec(context.Background(), tx, query) }()
 			require.Eventually(t, func() bool {
 				return d.a.value(t, "select count(*) from "+running+" = '"+query+"'") == "1"
-			}, patience, 10*time.Millisecond)
+			}, waitTimeout, 10*time.Millisecond)
 			end(tx)
 			require.Error(t, wait(t, "the statement", result), name)
 			d.holds(t, 0, 0)

@@ -82,10 +82,10 @@ func simModel(isLost func(row int) bool) porcupine.Model {
 	}
 }
 
-// rest looks for leaks in an idle service.
-func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atomic.Int32) {
-	hasFailedOver := r.dbs[r.postgres()].now().Timeline != postgres.FirstTimeline
-	if hasFailedOver && len(r.moves) > 0 {
+// checkIdle looks for leaks in an idle service.
+func (r *simRun) checkIdle(h *simtime.Host, c *Client, pools [2]*simPool, dials *atomic.Int32) {
+	hasFailedOver := r.dbs[r.postgres()].walPosition().Timeline != postgres.FirstTimeline
+	if hasFailedOver && len(r.replacements) > 0 {
 		// Clients may still wait for a missing branch, and query the servers.
 		time.Sleep(postgres.NewClientDelay)
 	}
@@ -116,7 +116,7 @@ func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atom
 		}
 		return ""
 	})
-	if s := c.paxos; s != nil && len(r.moves) > 0 {
+	if s := c.paxos; s != nil && len(r.replacements) > 0 {
 		r.await("servers at rest keep nothing", func() string { return s.openAtServers() })
 		before := dials.Load()
 		time.Sleep(20 * time.Second)
@@ -129,14 +129,14 @@ func (r *simRun) rest(h *simtime.Host, c *Client, pools [2]*simPool, dials *atom
 // simID returns the transaction ID in the prefix of an XID.
 func simID(name string) string { return name[len("px1_sim_"):] }
 
-// isLeft reports whether a transaction needs heuristic completion: a restored database has its
+// needsOperator reports whether a transaction needs heuristic completion: a restored database has its
 // branch again, and the last resource has lost its record. Servers retain every outcome here.
-func (r *simRun) isLeft(id string) bool {
-	return r.reported[simID(id)] && (r.dbs[0].isOld || r.dbs[1].isOld) && !isServed(simID(id))
+func (r *simRun) needsOperator(id string) bool {
+	return r.reported[simID(id)] && (r.dbs[0].wasRestored || r.dbs[1].wasRestored) && !isPaxosID(simID(id))
 }
 
-// isServed reports whether a transaction used Paxos Commit mode.
-func isServed(id string) bool {
+// isPaxosID reports whether a transaction used Paxos Commit mode.
+func isPaxosID(id string) bool {
 	tx, _, err := link.ParseID(id)
 	return err == nil && !xid.IsLastResource(tx)
 }
@@ -157,71 +157,71 @@ func (r *simRun) hasLost(row int) bool {
 // cannot know of a lost branch unless they have seen it prepared.
 func (r *simRun) isOrphan(id string) bool {
 	for _, d := range r.dbs {
-		if p := d.from[id]; p != nil && p.isDead {
+		if p := d.preparedBy[id]; p != nil && p.hasCrashed {
 			return true
 		}
 	}
 	return false
 }
 
-// judgeLoss checks a branch that a database has lost. If the other one has committed, the service
+// checkLostBranch checks a branch that a database has lost. If the other one has committed, the service
 // that prepared it must report the loss, unless it has crashed.
-func (r *simRun) judgeLoss(id string, how [2]string) bool {
-	i := slices.Index(how[:], "lost")
-	told := r.lost[simID(id)]
+func (r *simRun) checkLostBranch(id string, states [2]string) bool {
+	i := slices.Index(states[:], "lost")
+	isReported := r.lost[simID(id)]
 	switch {
-	case told && (i < 0 || how[1-i] == "rolled back") && !r.isOrphan(id) &&
-		r.dbs[0].line+r.dbs[1].line == 0:
-		r.fail("no false alarm", "%s is called lost, and it is %q", id, how)
-	case told && i < 0: // after a failover a client cannot always tell
+	case isReported && (i < 0 || states[1-i] == "rolled back") && !r.isOrphan(id) &&
+		r.dbs[0].timeline+r.dbs[1].timeline == 0:
+		r.fail("no false alarm", "%s is called lost, and it is %q", id, states)
+	case isReported && i < 0: // after a failover a client cannot always tell
 		r.count("false alarm")
 		r.falseAlarms = append(r.falseAlarms, simID(id))
 		return false
 	case i < 0:
 		return false
-	case told:
+	case isReported:
 		r.count("lost")
-	case how[1-i] == "committed" && !r.isOrphan(id):
-		r.fail("a loss is told", "%s is %q, and no service says so", id, how)
+	case states[1-i] == "committed" && !r.isOrphan(id):
+		r.fail("a loss is told", "%s is %q, and no service says so", id, states)
 	}
 	return true
 }
 
-// judge checks the databases and the clients' history at the end of a run.
-func (r *simRun) judge() {
+// checkFinalState checks the databases and the clients' history at the end of a run.
+func (r *simRun) checkFinalState() {
 	if r.rule != "" {
 		return
 	}
 	a, b := r.dbs[0], r.dbs[1]
 	for _, d := range r.dbs {
-		if d.wrong != nil {
-			r.fail("databases are used as they allow", "%v", d.wrong)
+		if d.misuse != nil {
+			r.fail("databases are used as they allow", "%v", d.misuse)
 		}
 	}
-	became := map[string][2]string{}
+	outcomes := map[string][2]string{}
 	for i, d := range r.dbs {
-		for name, how := range d.used {
+		for name, states := range d.used {
 			id := name[:strings.LastIndexByte(name, '_')]
-			both := became[id]
-			both[i] = how
-			became[id] = both
+			both := outcomes[id]
+			both[i] = states
+			outcomes[id] = both
 		}
 	}
-	for id, how := range became {
+	for id, states := range outcomes {
 		if tx, members, err := link.ParseID(simID(id)); err == nil && xid.IsLastResource(tx) &&
 			members == 3 {
-			how[1] = b.decision(tx) // it has not prepared
+			states[1] = b.decision(tx) // it has not prepared
 		}
 		both := strings.HasSuffix(id, "_3") // its participants
-		if r.isLeft(id) {
+		if r.needsOperator(id) {
 			r.count("left to people")
 			continue
 		}
-		if r.judgeLoss(id, how) {
+		if r.checkLostBranch(id, states) {
 			continue
 		}
-		if both && (how[0] == "committed") != (how[1] == "committed") {
-			r.fail("databases agree", "%s is %q in db1, and %q in db2", id, how[0], how[1])
+		if both && (states[0] == "committed") != (states[1] == "committed") {
+			r.fail("databases agree", "%s is %q in db1, and %q in db2", id, states[0], states[1])
 		}
 	}
 	for row := range simRows {
@@ -268,7 +268,7 @@ func (s simReports) WithAttrs(all []slog.Attr) slog.Handler {
 
 func (s simReports) Handle(ctx context.Context, r slog.Record) error {
 	var tx string
-	var why error
+	var cause error
 	r.Attrs(func(a slog.Attr) bool {
 		switch v := a.Value.Any().(type) {
 		case string:
@@ -276,26 +276,26 @@ func (s simReports) Handle(ctx context.Context, r slog.Record) error {
 				tx = v
 			}
 		case error:
-			why = v
+			cause = v
 		}
 		return true
 	})
 	s.run.mu.Lock()
 	var unknown *UnknownError
 	switch {
-	case errors.Is(why, ErrForgotten),
+	case errors.Is(cause, ErrForgotten),
 		// The lost data directory might have had it.
-		errors.As(why, &unknown) && s.run.wiped() != "":
+		errors.As(cause, &unknown) && s.run.wiped() != "":
 		s.run.reported[tx] = true
-	case errors.Is(why, rm.ErrMaybeLost):
+	case errors.Is(cause, rm.ErrMaybeLost):
 		s.run.lost[tx] = true
 	}
 	if r.Message == "recovery committed in-doubt transactions" {
 		s.run.counts["recovered in Open"]++
 	}
-	isLeft := s.run.reported[tx]
+	needsOperator := s.run.reported[tx]
 	s.run.mu.Unlock()
-	if r.Message == "recovering in-doubt branch" && s.run.isCalm() && !isLeft {
+	if r.Message == "recovering in-doubt branch" && s.run.isFaultFree() && !needsOperator {
 		s.run.fail("services leave each other alone", "%s is taken over although nothing is wrong", tx)
 	}
 	if !s.Handler.Enabled(ctx, r.Level) {
@@ -304,9 +304,9 @@ func (s simReports) Handle(ctx context.Context, r slog.Record) error {
 	return s.Handler.Handle(ctx, r)
 }
 
-func (r *simRun) isCalm() bool {
+func (r *simRun) isFaultFree() bool {
 	select {
-	case <-r.calm:
+	case <-r.faultFree:
 		return true
 	default:
 		return false
@@ -320,9 +320,9 @@ func (r *simRun) unreported() (left string) {
 	defer r.mu.Unlock()
 	for _, d := range r.dbs {
 		d.mu.Lock()
-		for name := range d.held {
+		for name := range d.prepared {
 			id := simID(name[:strings.LastIndexByte(name, '_')])
-			if !r.reported[id] || isServed(id) {
+			if !r.reported[id] || isPaxosID(id) {
 				left += " " + name
 			}
 		}

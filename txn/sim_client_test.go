@@ -84,7 +84,7 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 	}
 	op.from, op.to = saw[0], saw[0]+1
 	pending := c.record.Call(c.id, op)
-	isAborted := q.kind == "early" && errors.Is(c.ask(ctx, tx.ID(), nil), ErrAborted)
+	isAborted := q.kind == "early" && errors.Is(c.queryOutcome(ctx, tx.ID(), nil), ErrAborted)
 	if isAborted {
 		c.count("asked early")
 	}
@@ -149,12 +149,12 @@ func (c *simClient) change(
 	return saw, err
 }
 
-// simFast is how long a commit may take without faults: five messages and two syncs.
-const simFast = 20 * time.Millisecond
+// simMaxCommitLatency is how long a commit may take without faults: five messages and two syncs.
+const simMaxCommitLatency = 20 * time.Millisecond
 
-// hurry commits in a row that no other service uses. Pooled connections may have broken earlier,
+// limitLockWait commits in a row that no other service uses. Pooled connections may have broken earlier,
 // which Begin and the statements detect.
-func (c *simClient) hurry(ctx context.Context, service int) {
+func (c *simClient) limitLockWait(ctx context.Context, service int) {
 	// A client that has started without a database retries several times a second.
 	for tries := 0; tries < 20 && c.client.databases.checkUp(core.SetOf(1, 2)) != nil; tries++ {
 		time.Sleep(50 * time.Millisecond)
@@ -173,7 +173,7 @@ func (c *simClient) hurry(ctx context.Context, service int) {
 		begun := time.Now()
 		err = tx.Commit(ctx)
 		took := time.Since(begun)
-		if err != nil || took > simFast {
+		if err != nil || took > simMaxCommitLatency {
 			c.fail("calm commits are fast", "service %d needs %v: %v", service+1, took, err)
 		}
 		c.mu.Lock()
@@ -195,13 +195,13 @@ func (c *simClient) commit(ctx context.Context, tx *Tx, q *simRequest) error {
 		if id == "" {
 			return ErrAborted
 		}
-		return c.ask(ctx, id, ErrAborted)
+		return c.queryOutcome(ctx, id, ErrAborted)
 	}
-	patience := q.within
-	if patience == 0 {
-		patience = 30 * time.Second
+	timeout := q.within
+	if timeout == 0 {
+		timeout = 30 * time.Second
 	}
-	committing, cancel := context.WithTimeout(ctx, patience)
+	committing, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := tx.Commit(committing)
 	if q.kind == "stale" && errors.Is(err, ErrAborted) {
@@ -209,20 +209,20 @@ func (c *simClient) commit(ctx context.Context, tx *Tx, q *simRequest) error {
 	}
 	var u *UnknownError
 	if errors.As(err, &u) && u.ID != "" && ctx.Err() == nil {
-		return c.ask(ctx, u.ID, err)
+		return c.queryOutcome(ctx, u.ID, err)
 	}
 	return err
 }
 
-// ask returns the outcome, or a fallback if the servers do not know it.
-func (c *simClient) ask(ctx context.Context, id string, other error) error {
+// queryOutcome returns the outcome, or a fallback if the servers do not know it.
+func (c *simClient) queryOutcome(ctx context.Context, id string, fallback error) error {
 	c.count("asked")
 	asking, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if err := c.client.Outcome(asking, id); err == nil || errors.Is(err, ErrAborted) {
 		return err
 	}
-	return other
+	return fallback
 }
 
 // read counts only if it has committed, because its session, and its locks, may have ended early.

@@ -45,9 +45,9 @@ func (s simSubject) fail(b rm.Branch) error {
 	})
 }
 
-func (s simSubject) hurry(rm.Branch) error { return nil }
+func (s simSubject) limitLockWait(rm.Branch) error { return nil }
 
-func (s simSubject) end(b rm.Branch) { b.(*simTx).back(true) }
+func (s simSubject) end(b rm.Branch) { b.(*simTx).releaseConn(true) }
 
 func (s simSubject) sum(*testing.T) int {
 	s.simDB.mu.Lock()
@@ -55,7 +55,7 @@ func (s simSubject) sum(*testing.T) int {
 	return s.rows[1] + s.rows[2]
 }
 
-func (s simSubject) shares() bool { return !s.maria }
+func (s simSubject) sharesPreparedBranches() bool { return !s.maria }
 
 func (s simSubject) kill() {
 	s.w.Begin(simtime.Fault{Kind: "crash", Who: []string{s.host()}, For: time.Second})

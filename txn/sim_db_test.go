@@ -22,18 +22,18 @@ type simDB struct {
 	maria bool
 	w     *simtime.World
 
-	mu     sync.Mutex
-	rows   map[int]int
-	locks  map[int]*simSession
-	held   map[string]*simHeld // prepared branches, by XID
-	used   map[string]string   // the state of each XID that was ever prepared
-	freed  chan struct{}       // closed when a lock is free again
-	calls  map[uint64]func(*simSession)
-	last   uint64 // call
-	asking map[net.Conn]bool
-	wrong  error
-	own    catalog.Catalog // its catalog, which one cluster uses
-	wrote  int             // how often that was written
+	mu       sync.Mutex
+	rows     map[int]int
+	locks    map[int]*simSession
+	prepared map[string]*simPrepared // prepared branches, by XID
+	used     map[string]string       // the state of each XID that was ever prepared
+	freed    chan struct{}           // closed when a lock is free again
+	calls    map[uint64]func(*simSession)
+	last     uint64 // call
+	inFlight map[net.Conn]bool
+	misuse   error
+	own      catalog.Catalog // its catalog, which one cluster uses
+	wrote    int             // how often that was written
 	simLog
 
 	turn, gate simLease // of View
@@ -41,17 +41,17 @@ type simDB struct {
 
 // simSession is what the database knows of a connection.
 type simSession struct {
-	name   string // of the transaction, in MariaDB
-	writes map[int]int
-	locks  map[int]bool
-	failed error // of a statement
-	stale  bool  // a serializable reader whose COMMIT will fail
-	held   *simHeld
-	ended  bool
+	name     string // of the transaction, in MariaDB
+	writes   map[int]int
+	locks    map[int]bool
+	failed   error // of a statement
+	stale    bool  // a serializable reader whose COMMIT will fail
+	prepared *simPrepared
+	ended    bool
 }
 
-// simHeld is a prepared transaction.
-type simHeld struct {
+// simPrepared is a prepared transaction.
+type simPrepared struct {
 	writes map[int]int
 	locks  map[int]bool
 	at     time.Time
@@ -61,9 +61,9 @@ type simHeld struct {
 func newSimDB(w *simtime.World, n int, maria bool) *simDB {
 	return &simDB{
 		n: n, maria: maria, w: w, rows: map[int]int{}, locks: map[int]*simSession{},
-		held: map[string]*simHeld{}, used: map[string]string{}, freed: make(chan struct{}),
-		calls: map[uint64]func(*simSession){}, asking: map[net.Conn]bool{},
-		simLog: simLog{lost: map[int]bool{}, from: map[string]*simPool{}},
+		prepared: map[string]*simPrepared{}, used: map[string]string{}, freed: make(chan struct{}),
+		calls: map[uint64]func(*simSession){}, inFlight: map[net.Conn]bool{},
+		simLog: simLog{lost: map[int]bool{}, preparedBy: map[string]*simPool{}},
 	}
 }
 
@@ -75,7 +75,7 @@ func (d *simDB) run(ctx context.Context, h *simtime.Host) {
 	if err != nil {
 		return // it has crashed already
 	}
-	d.comeBack(ctx, h)
+	d.startIncarnation(ctx, h)
 	stop := context.AfterFunc(ctx, func() { l.Close() })
 	defer stop()
 	var sessions sync.WaitGroup
@@ -97,12 +97,12 @@ func (d *simDB) serve(ctx context.Context, conn net.Conn) {
 	s := &simSession{}
 	defer d.end(s)
 	s.begin("")
-	for question := make([]byte, 8); ; {
-		if _, err := io.ReadFull(conn, question); err != nil {
+	for requestID := make([]byte, 8); ; {
+		if _, err := io.ReadFull(conn, requestID); err != nil {
 			return
 		}
 		d.mu.Lock()
-		id := binary.BigEndian.Uint64(question)
+		id := binary.BigEndian.Uint64(requestID)
 		call := d.calls[id]
 		delete(d.calls, id)
 		d.mu.Unlock()
@@ -124,8 +124,8 @@ func (d *simDB) end(s *simSession) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.free(s.locks)
-	if s.held != nil {
-		s.held.by = nil
+	if s.prepared != nil {
+		s.prepared.by = nil
 	}
 	s.begin("")
 	s.ended = true
@@ -171,7 +171,7 @@ func (d *simDB) prepare(s *simSession, name string, from *simPool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
-	case s.failed == nil && d.held[name] != nil:
+	case s.failed == nil && d.prepared[name] != nil:
 		s.failed = errors.New("the name is in use")
 	case s.failed == nil && s.stale:
 		s.failed = errors.New("could not serialize access")
@@ -181,30 +181,30 @@ func (d *simDB) prepare(s *simSession, name string, from *simPool) error {
 		s.begin("")
 		return err
 	}
-	if was := d.used[name]; was != "" && d.wrong == nil {
-		d.wrong = fmt.Errorf("%s: %s is prepared again after it was %s", d.host(), name, was)
+	if was := d.used[name]; was != "" && d.misuse == nil {
+		d.misuse = fmt.Errorf("%s: %s is prepared again after it was %s", d.host(), name, was)
 	}
-	h := &simHeld{writes: s.writes, locks: s.locks, at: time.Now()}
-	d.from[name[:strings.LastIndexByte(name, '_')]] = from
-	d.held[name], d.used[name] = h, "prepared"
-	d.log = append(d.log, simRecord{name: name, held: h})
+	h := &simPrepared{writes: s.writes, locks: s.locks, at: time.Now()}
+	d.preparedBy[name[:strings.LastIndexByte(name, '_')]] = from
+	d.prepared[name], d.used[name] = h, "prepared"
+	d.log = append(d.log, simRecord{name: name, branch: h})
 	s.begin("")
 	if d.maria {
-		s.held, h.by = h, s
+		s.prepared, h.by = h, s
 	}
 	return nil
 }
 
-// errSimNone means that no branch has this XID.
-var errSimNone = errors.New("there is no such transaction")
+// errSimUnknownXID means that no branch has this XID.
+var errSimUnknownXID = errors.New("there is no such transaction")
 
-// finish commits or rolls back a prepared branch, and reports whether the standby has the effect.
-func (d *simDB) finish(s *simSession, name string, commit bool) (isSure bool, err error) {
+// resolve commits or rolls back a prepared branch, and reports whether the standby has the effect.
+func (d *simDB) resolve(s *simSession, name string, commit bool) (isReplicated bool, err error) {
 	d.mu.Lock()
-	h := d.held[name]
+	h := d.prepared[name]
 	switch {
 	case h == nil:
-		err = errSimNone
+		err = errSimUnknownXID
 	case h.by != nil && h.by != s:
 		err = errors.New("another session still has it")
 	}
@@ -212,22 +212,22 @@ func (d *simDB) finish(s *simSession, name string, commit bool) (isSure bool, er
 		d.mu.Unlock()
 		return false, err
 	}
-	delete(d.held, name)
-	if s.held == h {
-		s.held = nil
+	delete(d.prepared, name)
+	if s.prepared == h {
+		s.prepared = nil
 	}
 	if d.used[name] = "rolled back"; commit {
 		d.used[name] = "committed"
-		d.write(simRecord{name: name, held: h, isEnd: true}, h.writes)
+		d.write(simRecord{name: name, branch: h, isResolution: true}, h.writes)
 	} else {
-		d.write(simRecord{name: name, held: h, isEnd: true}, nil)
+		d.write(simRecord{name: name, branch: h, isResolution: true}, nil)
 	}
 	d.mu.Unlock()
-	isSure = d.replicate(d.impatience())
+	isReplicated = d.replicate(d.cancelDelay())
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.free(h.locks)
-	return isSure, nil
+	return isReplicated, nil
 }
 
 // commit commits without preparing.

@@ -25,8 +25,8 @@ func (d *simDB) decision(tx core.TxID) string {
 	return [...]string{"", "", "rolled back", "committed"}[d.rows[simDecision(tx)]]
 }
 
-// keep inserts a decision unless there is one, and returns the one that holds. Callers hold mu.
-func (d *simDB) keep(tx core.TxID, v core.Value) (core.Value, error) {
+// insertDecision inserts a decision unless there is one, and returns the one that holds. Callers hold mu.
+func (d *simDB) insertDecision(tx core.TxID, v core.Value) (core.Value, error) {
 	if err := d.awaitGate(); err != nil {
 		return core.NoValue, err
 	}
@@ -41,22 +41,22 @@ func (d *simDB) keep(tx core.TxID, v core.Value) (core.Value, error) {
 	return core.Value(d.rows[row]), nil
 }
 
-// safely runs f on the recovery connection, and waits for the standby.
-func (p *simPool) safely(ctx context.Context, f func(d *simDB) error) error {
-	a, err := alone(ctx, p, func(*simSession) simAnswer {
+// runReplicated runs f on the recovery connection, and waits for the standby.
+func (p *simPool) runReplicated(ctx context.Context, f func(d *simDB) error) error {
+	a, err := recoveryRequest(ctx, p, func(*simSession) simResponse {
 		p.simDB.mu.Lock()
 		err := f(p.simDB)
 		p.simDB.mu.Unlock()
-		return simAnswer{err: err, isSure: p.replicate(p.impatience())}
+		return simResponse{err: err, isReplicated: p.replicate(p.cancelDelay())}
 	})
-	if err == nil && a.err == nil && !a.isSure {
+	if err == nil && a.err == nil && !a.isReplicated {
 		err = postgres.ErrStandbyUnavailable
 	}
 	return errors.Join(a.err, err)
 }
 
 func (p *simPool) AddRange(ctx context.Context, s rm.Range) error {
-	return p.safely(ctx, func(d *simDB) error {
+	return p.runReplicated(ctx, func(d *simDB) error {
 		if d.rows[simRangeRow(s.ID)] != 0 {
 			return rm.ErrRangeExists
 		}
@@ -66,12 +66,12 @@ func (p *simPool) AddRange(ctx context.Context, s rm.Range) error {
 }
 
 func (p *simPool) Decision(
-	ctx context.Context, tx core.TxID, must bool,
+	ctx context.Context, tx core.TxID, abortIfAbsent bool,
 ) (v core.Value, err error) {
 	later := new(core.Value) // the response may come after this call has returned
-	err = p.safely(ctx, func(d *simDB) (err error) {
-		if *later = core.Value(d.rows[simDecision(tx)]); must {
-			*later, err = d.keep(tx, core.Aborted)
+	err = p.runReplicated(ctx, func(d *simDB) (err error) {
+		if *later = core.Value(d.rows[simDecision(tx)]); abortIfAbsent {
+			*later, err = d.insertDecision(tx, core.Aborted)
 		}
 		return err
 	})
@@ -82,11 +82,11 @@ func (p *simPool) Decision(
 }
 
 func (p *simPool) Barrier(ctx context.Context) error {
-	return p.safely(ctx, func(*simDB) error { return nil })
+	return p.runReplicated(ctx, func(*simDB) error { return nil })
 }
 
 func (p *simPool) HasRange(ctx context.Context, id int64) (bool, error) {
-	return alone(ctx, p, func(*simSession) bool {
+	return recoveryRequest(ctx, p, func(*simSession) bool {
 		p.simDB.mu.Lock()
 		defer p.simDB.mu.Unlock()
 		return p.rows[simRangeRow(id)] != 0
@@ -107,9 +107,9 @@ func (p *simPool) DeleteRange(context.Context, int64, func() error) error { retu
 
 func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	if t.conn == nil {
-		return rm.RolledBack(errSimGone)
+		return rm.RolledBack(errSimBrokenConn)
 	}
-	a, err := simProbe{t.p, t.conn}.ask(ctx, func(s *simSession) simAnswer {
+	a, err := simProbe{t.p, t.conn}.send(ctx, func(s *simSession) simResponse {
 		d := t.p.simDB
 		d.mu.Lock()
 		if s.failed == nil {
@@ -132,17 +132,17 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 		}
 		d.mu.Unlock()
 		t.p.w.Event("decided " + d.host())
-		isSure := failed == nil && d.replicate(d.impatience())
+		isReplicated := failed == nil && d.replicate(d.cancelDelay())
 		d.rollback(s) // releases its locks
-		return simAnswer{err: failed, isSure: isSure}
+		return simResponse{err: failed, isReplicated: isReplicated}
 	})
-	t.back(err != nil)
+	t.releaseConn(err != nil)
 	switch {
 	case err != nil:
 		return err
 	case a.err != nil:
 		return rm.RolledBack(a.err)
-	case !a.isSure:
+	case !a.isReplicated:
 		return postgres.ErrStandbyUnavailable
 	}
 	return nil
@@ -151,13 +151,13 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 // ListPrepared reports ages as the real databases do. In some incarnations PostgreSQL's clock is an
 // hour off.
 func (p *simPool) ListPrepared(ctx context.Context) ([]rm.PreparedBranch, error) {
-	return alone(ctx, p, func(*simSession) (all []rm.PreparedBranch) {
+	return recoveryRequest(ctx, p, func(*simSession) (all []rm.PreparedBranch) {
 		p.simDB.mu.Lock()
 		defer p.simDB.mu.Unlock()
-		for _, name := range slices.Sorted(maps.Keys(p.held)) {
+		for _, name := range slices.Sorted(maps.Keys(p.prepared)) {
 			h := rm.PreparedBranch{XID: name, Quarantine: mysqlrm.DetachDelay}
 			if !p.maria {
-				h = rm.PreparedBranch{XID: name, PreparedFor: time.Since(p.held[name].at) + p.clockJump}
+				h = rm.PreparedBranch{XID: name, PreparedFor: time.Since(p.prepared[name].at) + p.clockJump}
 			}
 			all = append(all, h)
 		}

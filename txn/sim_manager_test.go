@@ -23,29 +23,29 @@ import (
 // and one recovery connection.
 type simPool struct {
 	*simDB
-	h    *simtime.Host
-	idle chan net.Conn // nil: to be opened
-	own  chan net.Conn
-	size int
+	h            *simtime.Host
+	idle         chan net.Conn // nil: to be opened
+	recoveryConn chan net.Conn
+	size         int
 
 	clockJump time.Duration // of the database, as this pool sees it
 
-	proofs postgres.Resolver
-	mu     sync.Mutex
-	seen   rm.Sightings
-	isDead bool // its service has crashed
+	resolver   postgres.Resolver
+	mu         sync.Mutex
+	seen       rm.Sightings
+	hasCrashed bool // its service has crashed
 }
 
 func (p *simPool) manager() rm.Manager { return p }
 
 func newSimPool(d *simDB, h *simtime.Host, size int) *simPool {
 	p := &simPool{
-		simDB: d, h: h, size: size, idle: make(chan net.Conn, size), own: make(chan net.Conn, 1),
+		simDB: d, h: h, size: size, idle: make(chan net.Conn, size), recoveryConn: make(chan net.Conn, 1),
 	}
 	for range size {
 		p.idle <- nil
 	}
-	p.own <- nil
+	p.recoveryConn <- nil
 	return p
 }
 
@@ -70,15 +70,15 @@ func (p *simPool) take(ctx context.Context, from chan net.Conn) (net.Conn, error
 	}
 }
 
-// errSimGone means that a connection is broken. Its request may have taken effect, or may still.
-var errSimGone = errors.New("the session is broken")
+// errSimBrokenConn means that a connection is broken. Its request may have taken effect, or may still.
+var errSimBrokenConn = errors.New("the session is broken")
 
 // request makes the database call f, and waits for the response.
 func request[T any](
 	ctx context.Context, d *simDB, conn net.Conn, f func(*simSession) T,
-) (answer T, err error) {
+) (response T, err error) {
 	if ctx.Err() != nil {
-		return answer, ctx.Err()
+		return response, ctx.Err()
 	}
 	later := new(T) // f may run after this call has returned
 	d.mu.Lock()
@@ -86,12 +86,12 @@ func request[T any](
 	id := d.last
 	d.calls[id] = func(s *simSession) { *later = f(s) }
 	d.use(conn)
-	d.asking[conn] = true
+	d.inFlight[conn] = true
 	d.mu.Unlock()
 	defer func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		delete(d.asking, conn)
+		delete(d.inFlight, conn)
 	}()
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Now()) })
 	defer stop()
@@ -99,15 +99,15 @@ func request[T any](
 		_, err = io.ReadFull(conn, make([]byte, 1))
 	}
 	if err != nil {
-		return answer, fmt.Errorf("%w: %w", errSimGone, err)
+		return response, fmt.Errorf("%w: %w", errSimBrokenConn, err)
 	}
 	return *later, nil
 }
 
 // use detects concurrent use of a connection. Callers hold mu.
 func (d *simDB) use(conn net.Conn) {
-	if d.asking[conn] && d.wrong == nil {
-		d.wrong = fmt.Errorf("%s: a session that is at work is used for something else", d.host())
+	if d.inFlight[conn] && d.misuse == nil {
+		d.misuse = fmt.Errorf("%s: a session that is at work is used for something else", d.host())
 	}
 }
 
@@ -115,29 +115,29 @@ func (p *simPool) Number() int { return p.n }
 
 // borrow calls f with the recovery connection.
 func (p *simPool) borrow(ctx context.Context, f func(conn net.Conn) error) error {
-	conn, err := p.take(ctx, p.own)
+	conn, err := p.take(ctx, p.recoveryConn)
 	if err != nil {
 		return err
 	}
-	if err = f(conn); errors.Is(err, errSimGone) {
+	if err = f(conn); errors.Is(err, errSimBrokenConn) {
 		conn.Close()
 		conn = nil
 	}
-	p.own <- conn
+	p.recoveryConn <- conn
 	return err
 }
 
-// alone is borrow for one request.
-func alone[T any](ctx context.Context, p *simPool, f func(*simSession) T) (answer T, err error) {
+// recoveryRequest is borrow for one request.
+func recoveryRequest[T any](ctx context.Context, p *simPool, f func(*simSession) T) (response T, err error) {
 	err = p.borrow(ctx, func(conn net.Conn) (err error) {
-		answer, err = request(ctx, p.simDB, conn, f)
+		response, err = request(ctx, p.simDB, conn, f)
 		return err
 	})
-	return answer, err
+	return response, err
 }
 
 func (p *simPool) Check(ctx context.Context, _ *slog.Logger, _ rm.Role) (string, error) {
-	return alone(ctx, p, func(*simSession) string { return "simulated " + p.host() })
+	return recoveryRequest(ctx, p, func(*simSession) string { return "simulated " + p.host() })
 }
 
 // Register retries if another client has written meanwhile.
@@ -149,7 +149,7 @@ func (p *simPool) Register(
 		wrote int
 	}
 	for {
-		now, err := alone(ctx, p, func(*simSession) version {
+		now, err := recoveryRequest(ctx, p, func(*simSession) version {
 			p.simDB.mu.Lock()
 			defer p.simDB.mu.Unlock()
 			return version{p.simDB.own, p.wrote}
@@ -160,7 +160,7 @@ func (p *simPool) Register(
 		if err != nil || !now.Dirty {
 			return err
 		}
-		done, err := alone(ctx, p, func(*simSession) bool {
+		done, err := recoveryRequest(ctx, p, func(*simSession) bool {
 			p.simDB.mu.Lock()
 			defer p.simDB.mu.Unlock()
 			if p.wrote != now.wrote {
@@ -180,10 +180,10 @@ func (p *simPool) Register(
 }
 
 func (p *simPool) Close() {
-	if conn := <-p.own; conn != nil {
+	if conn := <-p.recoveryConn; conn != nil {
 		conn.Close()
 	}
-	p.own <- nil
+	p.recoveryConn <- nil
 }
 
 // end closes the pool, as an exiting service does.
@@ -205,43 +205,43 @@ type simProbe struct {
 	conn net.Conn
 }
 
-// simAnswer is a response, with the WAL position at that time. isSure is false if the standby may
+// simResponse is a response, with the WAL position at that time. isSure is false if the standby may
 // lack the effect.
-type simAnswer struct {
-	err    error
-	isSure bool
-	now    postgres.WALPosition
+type simResponse struct {
+	err          error
+	isReplicated bool
+	now          postgres.WALPosition
 }
 
-func (w simProbe) ask(ctx context.Context, f func(*simSession) simAnswer) (simAnswer, error) {
-	return request(ctx, w.p.simDB, w.conn, func(s *simSession) simAnswer {
+func (w simProbe) send(ctx context.Context, f func(*simSession) simResponse) (simResponse, error) {
+	return request(ctx, w.p.simDB, w.conn, func(s *simSession) simResponse {
 		a := f(s)
-		a.now = w.p.now()
+		a.now = w.p.walPosition()
 		return a
 	})
 }
 
 func (w simProbe) Resolve(
 	ctx context.Context, name string, commit bool,
-) (isGone, isSure bool, err error) {
-	a, err := w.ask(ctx, func(s *simSession) simAnswer {
-		isSure, err := w.p.finish(s, name, commit)
+) (isGone, isReplicated bool, err error) {
+	a, err := w.send(ctx, func(s *simSession) simResponse {
+		isReplicated, err := w.p.resolve(s, name, commit)
 		w.p.w.Event("finished " + w.p.host())
-		return simAnswer{err: err, isSure: isSure}
+		return simResponse{err: err, isReplicated: isReplicated}
 	})
-	if errors.Is(a.err, errSimNone) {
+	if errors.Is(a.err, errSimUnknownXID) {
 		return true, false, nil
 	}
-	return false, a.isSure, errors.Join(a.err, err)
+	return false, a.isReplicated, errors.Join(a.err, err)
 }
 
 func (w simProbe) Barrier(
 	ctx context.Context, _ string,
 ) (now postgres.WALPosition, status string, err error) {
-	a, err := w.ask(ctx, func(*simSession) simAnswer {
-		return simAnswer{isSure: w.p.replicate(w.p.impatience())}
+	a, err := w.send(ctx, func(*simSession) simResponse {
+		return simResponse{isReplicated: w.p.replicate(w.p.cancelDelay())}
 	})
-	if err == nil && !a.isSure {
+	if err == nil && !a.isReplicated {
 		err = errors.New("a synchronous standby is unavailable")
 	}
 	return a.now, "", err
@@ -253,23 +253,23 @@ func (w simProbe) StandbyReceived(_ context.Context, m postgres.WALPosition) (bo
 	return m.PrepareLSN > 0 && int64(w.p.replayed) >= m.PrepareLSN, nil
 }
 
-// finishOn resolves a branch as the adapters do. The simulated MariaDB has no standby.
-func (p *simPool) finishOn(
-	ctx context.Context, conn net.Conn, name string, commit bool, then postgres.WALPosition,
+// resolveOn resolves a branch as the adapters do. The simulated MariaDB has no standby.
+func (p *simPool) resolveOn(
+	ctx context.Context, conn net.Conn, name string, commit bool, preparedAt postgres.WALPosition,
 ) error {
 	w := simProbe{p, conn}
 	if !p.maria {
-		return p.proofs.Resolve(ctx, w, name, commit, then)
+		return p.resolver.Resolve(ctx, w, name, commit, preparedAt)
 	}
 	_, _, err := w.Resolve(ctx, name, commit)
 	return err
 }
 
 func (p *simPool) resolveDetached(
-	ctx context.Context, name string, commit bool, then postgres.WALPosition,
+	ctx context.Context, name string, commit bool, preparedAt postgres.WALPosition,
 ) error {
 	return p.borrow(ctx, func(conn net.Conn) error {
-		return p.finishOn(ctx, conn, name, commit, then)
+		return p.resolveOn(ctx, conn, name, commit, preparedAt)
 	})
 }
 
@@ -282,10 +282,10 @@ func (p *simPool) Recover(
 ) (old []string, err error) {
 	err = p.borrow(ctx, func(conn net.Conn) error {
 		names, err := request(ctx, p.simDB, conn, func(*simSession) []string {
-			p.proofs.ObservePosition(p.now())
+			p.resolver.ObservePosition(p.walPosition())
 			p.simDB.mu.Lock()
 			defer p.simDB.mu.Unlock()
-			return slices.Sorted(maps.Keys(p.held))
+			return slices.Sorted(maps.Keys(p.prepared))
 		})
 		if err != nil {
 			return err
@@ -302,7 +302,7 @@ func (p *simPool) Recover(
 			return err
 		}
 		for _, name := range old {
-			p.proofs.ObservePrepared(name, "", now)
+			p.resolver.ObservePrepared(name, "", now)
 		}
 		return nil
 	})
@@ -317,7 +317,7 @@ type simTx struct {
 	inUse bool     // the XID, in MariaDB
 
 	changed, isPrepared, isSerializable bool
-	then                                postgres.WALPosition // when it was prepared
+	preparedAt                          postgres.WALPosition // when it was prepared
 }
 
 func (p *simPool) Begin(ctx context.Context, name string) (rm.Branch, error) {
@@ -332,7 +332,7 @@ func (p *simPool) Begin(ctx context.Context, name string) (rm.Branch, error) {
 	inUse, err := request(ctx, p.simDB, conn, func(s *simSession) error { // XA START
 		p.simDB.mu.Lock()
 		defer p.simDB.mu.Unlock()
-		if p.held[name] != nil {
+		if p.prepared[name] != nil {
 			return errors.New("the name is in use")
 		}
 		s.begin(name)
@@ -342,8 +342,8 @@ func (p *simPool) Begin(ctx context.Context, name string) (rm.Branch, error) {
 	return t, errors.Join(inUse, err)
 }
 
-// back returns the connection to its pool, and closes a broken one.
-func (t *simTx) back(broken bool) {
+// releaseConn returns the connection to its pool, and closes a broken one.
+func (t *simTx) releaseConn(broken bool) {
 	if t.conn == nil {
 		return
 	}
@@ -361,7 +361,7 @@ func (t *simTx) back(broken bool) {
 // do runs a statement. A failure dooms the whole transaction.
 func (t *simTx) do(ctx context.Context, f func(*simSession) error) error {
 	if t.conn == nil {
-		return errSimGone
+		return errSimBrokenConn
 	}
 	failed, err := request(ctx, t.p.simDB, t.conn, func(s *simSession) error {
 		if s.failed == nil {
@@ -422,27 +422,27 @@ func (t *simTx) Wrote(context.Context) bool { return t.p.maria || t.changed }
 
 func (t *simTx) Prepare(ctx context.Context) error {
 	if t.conn == nil {
-		return rm.RolledBack(errSimGone)
+		return rm.RolledBack(errSimBrokenConn)
 	}
 	w := simProbe{t.p, t.conn}
-	a, err := w.ask(ctx, func(s *simSession) simAnswer {
+	a, err := w.send(ctx, func(s *simSession) simResponse {
 		if err := t.p.prepare(s, t.name, t.p); err != nil {
-			return simAnswer{err: err}
+			return simResponse{err: err}
 		}
 		t.p.w.Event("prepared " + t.p.host())
-		return simAnswer{isSure: t.p.replicate(t.p.impatience())}
+		return simResponse{isReplicated: t.p.replicate(t.p.cancelDelay())}
 	})
-	t.then = a.now
-	t.then.PrepareLSN = t.then.LSN
-	if err == nil && a.err == nil && !a.isSure {
+	t.preparedAt = a.now
+	t.preparedAt.PrepareLSN = t.preparedAt.LSN
+	if err == nil && a.err == nil && !a.isReplicated {
 		_, _, err = w.Barrier(ctx, "")
 	}
 	switch {
 	case err != nil:
-		t.back(true)
+		t.releaseConn(true)
 		return err
 	case a.err != nil:
-		t.back(false)
+		t.releaseConn(false)
 		return rm.RolledBack(a.err)
 	}
 	t.isPrepared = true
@@ -451,23 +451,23 @@ func (t *simTx) Prepare(ctx context.Context) error {
 
 func (t *simTx) Resolve(ctx context.Context, commit bool) error {
 	if t.conn == nil {
-		return t.p.resolveDetached(ctx, t.name, commit, t.then)
+		return t.p.resolveDetached(ctx, t.name, commit, t.preparedAt)
 	}
-	err := t.p.finishOn(ctx, t.conn, t.name, commit, t.then)
-	t.back(err != nil)
+	err := t.p.resolveOn(ctx, t.conn, t.name, commit, t.preparedAt)
+	t.releaseConn(err != nil)
 	return err
 }
 
 // Release returns the connection. It closes one that is in a transaction, and any in MariaDB, where
 // no other session may resolve its branch while it lives.
-func (t *simTx) Release() { t.back(t.p.maria || !t.isPrepared) }
+func (t *simTx) Release() { t.releaseConn(t.p.maria || !t.isPrepared) }
 
 func (t *simTx) CommitOnePhase(ctx context.Context) error {
 	if t.conn == nil {
-		return rm.RolledBack(errSimGone)
+		return rm.RolledBack(errSimBrokenConn)
 	}
 	why, err := request(ctx, t.p.simDB, t.conn, t.p.commit)
-	t.back(err != nil)
+	t.releaseConn(err != nil)
 	if err == nil && why != nil {
 		return rm.RolledBack(why)
 	}
@@ -476,7 +476,7 @@ func (t *simTx) CommitOnePhase(ctx context.Context) error {
 
 func (t *simTx) Rollback(ctx context.Context) error {
 	if t.inUse {
-		t.back(true)
+		t.releaseConn(true)
 		return errors.New("the name may be in use")
 	}
 	if t.conn == nil {
@@ -486,7 +486,7 @@ func (t *simTx) Rollback(ctx context.Context) error {
 		t.p.rollback(s)
 		return nil
 	})
-	if t.back(err != nil); !t.p.maria {
+	if t.releaseConn(err != nil); !t.p.maria {
 		return nil // closing the connection rolls back too, and the XID is not used yet
 	}
 	return err

@@ -22,9 +22,9 @@ var (
 )
 
 const (
-	simRows    = 3 // that transactions of all services share
-	simClients = 3 // of a service
-	simTrouble = 5 * time.Second
+	simRows        = 3 // that transactions of all services share
+	simClients     = 3 // of a service
+	simFaultPeriod = 5 * time.Second
 )
 
 // simPlan is what happens in a run, apart from what follows from the seed.
@@ -32,9 +32,9 @@ type simPlan struct {
 	seed     uint64
 	faults   []simtime.Fault
 	requests []simRequest
-	// without selects last-resource mode.
-	without []string
-	moves   []string // servers that are replaced, one after the other
+	// lastResource selects last-resource mode.
+	lastResource []string
+	replacements []string // servers that are replaced, one after the other
 }
 
 // simRequest is a transaction that a client begins. As text it is, for example,
@@ -63,11 +63,11 @@ var simKinds = []string{
 	"early",   // a move whose outcome is queried before its Commit
 }
 
-func drawSimPlan(seed uint64) simPlan {
+func randomSimPlan(seed uint64) simPlan {
 	r := rand.New(rand.NewPCG(seed, 1<<40))
 	choice := simtime.Choice{
 		Processes: slices.Concat(simServers, simServices, simDBs), Events: map[string]int{},
-		Until: simTrouble, Longest: 4 * time.Second,
+		Until: simFaultPeriod, Longest: 4 * time.Second,
 	}
 	for i, s := range simServers {
 		choice.Events["sync "+s] = 100
@@ -82,8 +82,8 @@ func drawSimPlan(seed uint64) simPlan {
 			choice.Links = append(choice.Links, [2]string{service, d}, [2]string{service, d})
 		}
 	}
-	p := simPlan{seed: seed, without: [][]string{nil, nil, simServices, simServices[:1]}[seed%4]}
-	if p.without != nil {
+	p := simPlan{seed: seed, lastResource: [][]string{nil, nil, simServices, simServices[:1]}[seed%4]}
+	if p.lastResource != nil {
 		choice.Events["decided db2"] = 50
 	}
 	for range 2 {
@@ -100,7 +100,7 @@ func drawSimPlan(seed uint64) simPlan {
 	}
 	for s := range simServices {
 		for c := range simClients {
-			for at := time.Duration(0); at < simTrouble; {
+			for at := time.Duration(0); at < simFaultPeriod; {
 				at += time.Duration(r.Int64N(400)) * time.Millisecond
 				q := simRequest{
 					kind: simKinds[r.IntN(len(simKinds))], row: r.IntN(simRows), service: s, client: c, at: at,
@@ -113,7 +113,7 @@ func drawSimPlan(seed uint64) simPlan {
 			}
 		}
 	}
-	p.drawMoves(r, choice)
+	p.addReplacements(r, choice)
 	return p
 }
 
@@ -130,7 +130,7 @@ func (p simPlan) wiped() string {
 // postgres returns the index of the PostgreSQL database, which has a standby. The other one is
 // MariaDB. Each is the last resource in some runs.
 func (p *simPlan) postgres() int {
-	if p.without == nil {
+	if p.lastResource == nil {
 		return 0
 	}
 	return int(p.seed / 4 % 2)
@@ -171,10 +171,10 @@ func parseSimRequest(text string) (q simRequest, err error) {
 // String returns the plan as parseSimPlan reads it.
 func (p simPlan) String() string {
 	lines := []string{"seed " + strconv.FormatUint(p.seed, 10)}
-	for _, s := range p.without {
+	for _, s := range p.lastResource {
 		lines = append(lines, "without servers: "+s)
 	}
-	for _, s := range p.moves {
+	for _, s := range p.replacements {
 		lines = append(lines, "replace "+s)
 	}
 	for _, f := range p.faults {
@@ -195,9 +195,9 @@ func parseSimPlan(text string) (p simPlan, err error) {
 		case word == "seed":
 			p.seed, err = strconv.ParseUint(rest, 10, 64)
 		case word == "without":
-			p.without = append(p.without, strings.TrimPrefix(line, "without servers: "))
+			p.lastResource = append(p.lastResource, strings.TrimPrefix(line, "without servers: "))
 		case word == "replace":
-			p.moves = append(p.moves, rest)
+			p.replacements = append(p.replacements, rest)
 		case slices.Contains(simKinds, word):
 			var q simRequest
 			q, err = parseSimRequest(line)
@@ -214,16 +214,16 @@ func parseSimPlan(text string) (p simPlan, err error) {
 	return p, nil
 }
 
-// shorten minimizes a failing plan.
-func (p simPlan) shorten(fails func(simPlan) bool) simPlan {
-	p.moves = simtime.Shorten(p.moves, func(some []string) bool {
-		return fails(simPlan{p.seed, p.faults, p.requests, p.without, some})
+// minimize minimizes a failing plan.
+func (p simPlan) minimize(fails func(simPlan) bool) simPlan {
+	p.replacements = simtime.Shorten(p.replacements, func(some []string) bool {
+		return fails(simPlan{p.seed, p.faults, p.requests, p.lastResource, some})
 	})
 	p.faults = simtime.Shorten(p.faults, func(some []simtime.Fault) bool {
-		return fails(simPlan{p.seed, some, p.requests, p.without, p.moves})
+		return fails(simPlan{p.seed, some, p.requests, p.lastResource, p.replacements})
 	})
 	p.requests = simtime.Shorten(p.requests, func(some []simRequest) bool {
-		return fails(simPlan{p.seed, p.faults, some, p.without, p.moves})
+		return fails(simPlan{p.seed, p.faults, some, p.lastResource, p.replacements})
 	})
 	return p
 }
@@ -231,7 +231,7 @@ func (p simPlan) shorten(fails func(simPlan) bool) simPlan {
 func TestSimPlanText(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(100) {
-		p := drawSimPlan(seed)
+		p := randomSimPlan(seed)
 		again, err := parseSimPlan(strings.ReplaceAll(p.String(), "\n", "; "))
 		require.NoError(t, err)
 		require.Equal(t, p.String(), again.String())

@@ -262,7 +262,7 @@ func TestPrivilegeRevokedWhileClientRuns(t *testing.T) {
 		time.Sleep(time.Second)
 		for _, err := range []error{
 			&rm.UnrecoverableError{Err: errSimLock, Remedy: "grant it"},
-			errSimGone,
+			errSimBrokenConn,
 		} {
 			last.failure.Store(&err)
 			time.Sleep(20 * time.Second)
@@ -359,8 +359,8 @@ func TestOpenWaitsForMariaDBSessionToEnd(t *testing.T) {
 func TestOpenDoesNotWaitForHealthyBranches(t *testing.T) {
 	runRecoveryLab(t, true, func(t *testing.T, l *recoveryLab) {
 		l.crash(1, 0)
-		name := slices.Collect(maps.Keys(l.dbs[0].held))[0]
-		time.AfterFunc(80*time.Millisecond, func() { _, _ = l.dbs[0].finish(&simSession{}, name, true) })
+		name := slices.Collect(maps.Keys(l.dbs[0].prepared))[0]
+		time.AfterFunc(80*time.Millisecond, func() { _, _ = l.dbs[0].resolve(&simSession{}, name, true) })
 		begun := time.Now()
 		l.open()
 		require.Less(t, time.Since(begun), 80*time.Millisecond+2*pollInterval)

@@ -22,27 +22,27 @@ type simMachine struct {
 	isLost  bool // its peers know the server by another store ID
 }
 
-// simMoving is how long a run lasts in which servers are replaced one after the other.
-const simMoving = 2 * time.Minute
+// simReplacementPeriod is how long a run lasts in which servers are replaced one after the other.
+const simReplacementPeriod = 2 * time.Minute
 
-// drawMoves replaces all servers in some runs, while services continue and the network fails. No
+// addReplacements replaces all servers in some runs, while services continue and the network fails. No
 // database is restored in those runs, because replacements learn the latest outcomes with a delay.
-func (p *simPlan) drawMoves(r *rand.Rand, choice simtime.Choice) {
+func (p *simPlan) addReplacements(r *rand.Rand, choice simtime.Choice) {
 	if r.IntN(20) > 0 && os.Getenv("SIM_MOVES") == "" || p.wiped() != "" {
 		return
 	}
 	for _, i := range r.Perm(len(simServers)) {
-		p.moves = append(p.moves, simServers[i])
+		p.replacements = append(p.replacements, simServers[i])
 	}
 	choice.Processes, choice.Events = slices.Concat(simServers, simServices), nil
-	choice.Until = simMoving - simTrouble
+	choice.Until = simReplacementPeriod - simFaultPeriod
 	for _, f := range choice.Faults(r, r.IntN(16)) {
-		f.At += simTrouble
+		f.At += simFaultPeriod
 		p.faults = append(p.faults, f)
 	}
 	for service := range simServices {
 		for client := range simClients {
-			for at := simTrouble; at < simMoving; at += time.Duration(r.Int64N(int64(4 * time.Second))) {
+			for at := simFaultPeriod; at < simReplacementPeriod; at += time.Duration(r.Int64N(int64(4 * time.Second))) {
 				p.requests = append(p.requests, simRequest{
 					kind: simKinds[r.IntN(len(simKinds))], row: r.IntN(simRows), service: service,
 					client: client, at: at, named: r.IntN(2) == 0,
@@ -52,10 +52,10 @@ func (p *simPlan) drawMoves(r *rand.Rand, choice simtime.Choice) {
 	}
 }
 
-// operate replaces servers as the runbook says, each when all are ready.
-func (r *simRun) operate() {
-	for _, name := range r.moves {
-		for tries := 0; !r.move(name); tries++ {
+// replaceServers replaces servers as the runbook says, each when all are ready.
+func (r *simRun) replaceServers() {
+	for _, name := range r.replacements {
+		for tries := 0; !r.replaceServer(name); tries++ {
 			if tries == 20 {
 				r.fail("each server can be replaced", "%s is not", name)
 				return
@@ -65,9 +65,9 @@ func (r *simRun) operate() {
 	}
 }
 
-// move starts a server with an empty data directory. If its peers do not admit it in time, it
+// replaceServer starts a server with an empty data directory. If its peers do not admit it in time, it
 // restarts with its old directory.
-func (r *simRun) move(name string) (done bool) {
+func (r *simRun) replaceServer(name string) (done bool) {
 	if !r.areReady(time.Minute, simServers...) {
 		return false
 	}
@@ -110,8 +110,8 @@ func (r *simRun) machine(name string) simMachine {
 	return r.machines[name]
 }
 
-// note updates a machine's state, unless the server has another data directory by now.
-func (r *simRun) note(name string, m simMachine) {
+// setMachine updates a machine's state, unless the server has another data directory by now.
+func (r *simRun) setMachine(name string, m simMachine) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.machines[name].data == m.data {
@@ -133,18 +133,18 @@ func (p *paxosMode) openAtServers() (open string) {
 // simReady records when a server reports that it is ready.
 type simReady struct {
 	slog.Handler
-	note func()
+	onReady func()
 }
 
 func (s simReady) Enabled(context.Context, slog.Level) bool { return true }
 
 func (s simReady) WithAttrs(all []slog.Attr) slog.Handler {
-	return simReady{s.Handler.WithAttrs(all), s.note}
+	return simReady{s.Handler.WithAttrs(all), s.onReady}
 }
 
 func (s simReady) Handle(ctx context.Context, r slog.Record) error {
 	if r.Message == "ready" {
-		s.note()
+		s.onReady()
 	}
 	if !s.Handler.Enabled(ctx, r.Level) {
 		return nil
@@ -160,7 +160,7 @@ func (r *simRun) server(ctx context.Context, h *simtime.Host, id int) {
 	}
 	m := r.machine(h.Name)
 	m.isReady, m.isLost = false, false
-	r.note(h.Name, m)
+	r.setMachine(h.Name, m)
 	losesDisk := r.wiped() == h.Name
 	if losesDisk && h.Life > 1 && !h.HasLog("log") && m.data == "" {
 		r.count("replaced")
@@ -171,15 +171,15 @@ func (r *simRun) server(ctx context.Context, h *simtime.Host, id int) {
 		Cluster: "sim", ID: id, Servers: simAddresses(), Data: "log" + m.data, LogSize: 4000,
 		New:      h.Life == 1 || !losesDisk, // an operator does not start such a server as a new one
 		Replace:  h.Life > 1 && losesDisk || m.data != "",
-		Log:      slog.New(simReady{r.log.Handler(), func() { r.note(h.Name, ready) }}),
+		Log:      slog.New(simReady{r.log.Handler(), func() { r.setMachine(h.Name, ready) }}),
 		Listener: l, Dial: simDial(h), Disk: simDisk{h}, Random: h.Random,
 	})
 	switch {
 	case ctx.Err() != nil:
-	case len(r.moves) > 0 && errors.Is(err, server.ErrLost):
+	case len(r.replacements) > 0 && errors.Is(err, server.ErrLost):
 		m.isLost = true
 		r.log.Error("ended", "server", id, "why", err)
-		r.note(h.Name, m)
+		r.setMachine(h.Name, m)
 	default:
 		r.fail("servers go on", "server %d: %v", id, err)
 	}

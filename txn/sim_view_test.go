@@ -34,7 +34,7 @@ func (d *simDB) awaitGate() error {
 		d.mu.Unlock()
 		time.Sleep(time.Millisecond)
 		if d.mu.Lock(); alive.Err() != nil {
-			return errSimGone
+			return errSimBrokenConn
 		}
 	}
 	return nil
@@ -55,7 +55,7 @@ func onCutConn[T any](
 	ctx context.Context, c *simCutConn, f func(*simDB, *simSession) T,
 ) (result T, err error) {
 	if c.isBroken {
-		return result, errSimGone
+		return result, errSimBrokenConn
 	}
 	d := c.p.simDB
 	result, err = request(ctx, d, c.conn, func(s *simSession) T {
@@ -111,7 +111,7 @@ func (c *simCutConn) Lock(ctx context.Context) error {
 	}
 	return c.do(ctx, func(d *simDB, s *simSession) error {
 		if d.turn.session != s {
-			return errSimGone
+			return errSimBrokenConn
 		}
 		d.gate = simLease{s, time.Now().Add(limit)}
 		return nil
@@ -130,7 +130,7 @@ func (c *simCutConn) Unlock(ctx context.Context) error {
 
 func (c *simCutConn) Prepared(ctx context.Context) ([]string, error) {
 	return onCutConn(ctx, c, func(d *simDB, _ *simSession) []string {
-		return slices.Sorted(maps.Keys(d.held))
+		return slices.Sorted(maps.Keys(d.prepared))
 	})
 }
 
@@ -154,7 +154,7 @@ func (c *simCutConn) Barrier(ctx context.Context) error {
 	return c.do(ctx, func(d *simDB, _ *simSession) error {
 		d.mu.Unlock()
 		defer d.mu.Lock()
-		if !d.replicate(d.impatience()) {
+		if !d.replicate(d.cancelDelay()) {
 			return errors.New("the standby is unavailable")
 		}
 		return nil
@@ -226,11 +226,11 @@ func (c *simClient) view(ctx context.Context, q *simRequest) {
 
 // TestSimulationWithViews runs the plans in last-resource mode, with Views instead of reads.
 func TestSimulationWithViews(t *testing.T) {
-	defer alikeRuns()()
+	defer stabilizeScheduling()()
 	counts := map[string]int{}
 	for seed, runs := envInt("SIM_SEED", 1), envInt("SIM_RUNS", 40); runs > 0; seed++ {
-		p := drawSimPlan(seed)
-		if len(p.without) < len(simServices) || len(p.moves) > 0 {
+		p := randomSimPlan(seed)
+		if len(p.lastResource) < len(simServices) || len(p.replacements) > 0 {
 			continue
 		}
 		for i, q := range p.requests {
@@ -238,7 +238,7 @@ func TestSimulationWithViews(t *testing.T) {
 				p.requests[i].kind = "view"
 			}
 		}
-		r := playSim(t, p, slog.New(slog.DiscardHandler))
+		r := runSim(t, p, slog.New(slog.DiscardHandler))
 		require.Empty(t, r.rule, "seed %d: %s", seed, r.text)
 		for what, n := range r.counts {
 			counts[what] += n

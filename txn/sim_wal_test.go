@@ -16,22 +16,22 @@ import (
 type simLog struct {
 	log      []simRecord
 	standby  int // records that the standby has
-	line     int // timeline: the number of failovers
+	timeline int // timeline: the number of failovers
 	replayed int // records that the promoted standby had, unless it has restarted
 	alive    context.Context
 
-	isOld    bool                // it was restored at some time
-	lost     map[int]bool        // rows that may have missed a transaction since then
-	reopened map[string]bool     // branches whose resolution it has lost, by XID
-	from     map[string]*simPool // the client that has prepared a transaction, by ID
+	wasRestored bool                // it was restored at some time
+	lost        map[int]bool        // rows that may have missed a transaction since then
+	reopened    map[string]bool     // branches whose resolution it has lost, by XID
+	preparedBy  map[string]*simPool // the client that has prepared a transaction, by ID
 }
 
 // simRecord is a prepare, a resolution or a one-phase commit.
 type simRecord struct {
-	name  string // "" for a one-phase commit
-	held  *simHeld
-	isEnd bool
-	old   map[int]int // what the rows were before
+	name         string // "" for a one-phase commit
+	branch       *simPrepared
+	isResolution bool
+	old          map[int]int // what the rows were before
 }
 
 // write changes rows. Callers hold mu.
@@ -48,39 +48,39 @@ func (d *simDB) standbyName() string { return d.host() + "-standby" }
 
 // replicate waits for up to patience until the standby has the whole log, and reports whether it
 // does.
-func (d *simDB) replicate(patience time.Duration) bool {
-	for end := time.Now().Add(patience); ; {
+func (d *simDB) replicate(timeout time.Duration) bool {
+	for end := time.Now().Add(timeout); ; {
 		d.mu.Lock()
-		away, alive := d.w.Stopped(d.host(), d.standbyName()), d.alive
-		if away <= 0 {
+		outage, alive := d.w.Stopped(d.host(), d.standbyName()), d.alive
+		if outage <= 0 {
 			d.standby = len(d.log)
 		}
 		d.mu.Unlock()
 		left := time.Until(end)
-		if away <= 0 || left <= 0 {
-			return away <= 0
+		if outage <= 0 || left <= 0 {
+			return outage <= 0
 		}
 		select {
-		case <-time.After(min(away, left)):
+		case <-time.After(min(outage, left)):
 		case <-alive.Done():
 			return false
 		}
 	}
 }
 
-// impatience is the time after which a statement_timeout or an operator cancels the wait.
-func (d *simDB) impatience() time.Duration { return d.w.Random(d.host()+" waits", 2*time.Second) }
+// cancelDelay is the time after which a statement_timeout or an operator cancels the wait.
+func (d *simDB) cancelDelay() time.Duration { return d.w.Random(d.host()+" waits", 2*time.Second) }
 
-// now returns the WAL position.
-func (d *simDB) now() postgres.WALPosition {
+// walPosition returns the WAL position.
+func (d *simDB) walPosition() postgres.WALPosition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return postgres.WALPosition{Timeline: fmt.Sprintf("%08X", 1+d.line), LSN: int64(len(d.log))}
+	return postgres.WALPosition{Timeline: fmt.Sprintf("%08X", 1+d.timeline), LSN: int64(len(d.log))}
 }
 
-// comeBack begins an incarnation of the database. After a crash it may be the standby, or a
+// startIncarnation begins an incarnation of the database. After a crash it may be the standby, or a
 // restored copy that lacks acknowledged writes.
-func (d *simDB) comeBack(ctx context.Context, h *simtime.Host) {
+func (d *simDB) startIncarnation(ctx context.Context, h *simtime.Host) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.alive, d.replayed = ctx, 0
@@ -90,13 +90,13 @@ func (d *simDB) comeBack(ctx context.Context, h *simtime.Host) {
 	}
 	switch choice := h.Random(4); {
 	case choice == 0 && !d.maria:
-		d.takeOver(d.standby)
+		d.startTimeline(d.standby)
 	case choice < 2:
-		d.isOld = true
-		d.takeOver(d.old(h))
+		d.wasRestored = true
+		d.startTimeline(d.restorePoint(h))
 	}
 	d.locks = map[int]*simSession{}
-	for _, held := range d.held {
+	for _, held := range d.prepared {
 		held.by = nil
 		for row := range held.locks {
 			d.locks[row] = &simSession{}
@@ -104,22 +104,22 @@ func (d *simDB) comeBack(ctx context.Context, h *simtime.Host) {
 	}
 }
 
-// old returns how many records a restored copy has. It lacks only what clients can detect: not a
+// restorePoint returns how many records a restored copy has. It lacks only what clients can detect: not a
 // whole transaction, and no prepare in MariaDB, which has no timelines. Callers hold mu.
-func (d *simDB) old(h *simtime.Host) int {
+func (d *simDB) restorePoint(h *simtime.Host) int {
 	open := maps.Clone(d.reopened) // two restores must not lose a whole transaction either
 	for n := len(d.log); n > 0; n-- {
 		r := &d.log[n-1]
-		if r.name == "" || !r.isEnd && (d.maria || open[r.name]) || h.Random(8) == 0 {
+		if r.name == "" || !r.isResolution && (d.maria || open[r.name]) || h.Random(8) == 0 {
 			return n
 		}
-		open[r.name] = r.isEnd
+		open[r.name] = r.isResolution
 	}
 	return 0
 }
 
-// takeOver continues with the first n records. Callers hold mu.
-func (d *simDB) takeOver(n int) {
+// startTimeline continues with the first n records. Callers hold mu.
+func (d *simDB) startTimeline(n int) {
 	for i, r := range slices.Backward(d.log) {
 		if i < n {
 			break
@@ -127,19 +127,19 @@ func (d *simDB) takeOver(n int) {
 		maps.Copy(d.rows, r.old)
 		switch {
 		case r.name == "":
-		case r.isEnd:
-			d.held[r.name], d.used[r.name], d.reopened[r.name] = r.held, "prepared", true
+		case r.isResolution:
+			d.prepared[r.name], d.used[r.name], d.reopened[r.name] = r.branch, "prepared", true
 		default:
-			delete(d.held, r.name)
+			delete(d.prepared, r.name)
 			d.used[r.name] = "rolled back"
 			if i < d.standby { // it was acknowledged
 				d.used[r.name] = "lost"
-				for row := range r.held.writes {
+				for row := range r.branch.writes {
 					d.lost[row] = true
 				}
 			}
 		}
 	}
 	d.log, d.standby, d.replayed = d.log[:n], n, n
-	d.line++
+	d.timeline++
 }

@@ -96,7 +96,7 @@ func (c crash) recover(t *testing.T, kinds [2]testdb.Kind, dir string) {
 	require.ErrorIs(t, outcome, []error{ErrAborted, nil}[c.want])
 	require.NoError(t, recovering.Close(limited(t)))
 
-	client := cluster.open(patient, a.Database, b.Database)
+	client := cluster.open(longTimeouts, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 10, a, b).Commit(limited(t)))
 	require.Equal(t, c.want+10, settled(t, cluster, a, b))
 }
@@ -115,7 +115,7 @@ func (c crash) store(t *testing.T, kinds [2]testdb.Kind, dir string) {
 		earlier.startAll()
 		require.NoError(t, earlier.open(nil, dbs[0].Database, dbs[1].Database).Close(limited(t)))
 	}
-	cluster.serviceDies(t, c.stage, 1, dbs...)
+	cluster.crashService(t, c.stage, 1, dbs...)
 	require.NoDirExists(t, dir, "stored data is never replaced")
 	require.NoError(t, os.MkdirAll(dir, 0o755))
 	if c.hasServers {

@@ -30,7 +30,7 @@ func TestTransfer(t *testing.T) {
 
 func transfer(t *testing.T, c *cluster, kind testdb.Kind) {
 	a, b := pair(t, kind)
-	client, ctx := c.open(patient, a.Database, b.Database), t.Context()
+	client, ctx := c.open(longTimeouts, a.Database, b.Database), t.Context()
 	move := func() *Tx { return begin(t, client, 1, -30, a, b) }
 	tx := move()
 	require.NoError(t, tx.Commit(ctx))
@@ -85,7 +85,7 @@ func TestSmallPoolsDoNotDeadlock(t *testing.T) {
 		t.Cleanup(func() { closePool(t, small) })
 		db.Database = PostgreSQL(db.Number(), small)
 	}
-	client := newCluster(t).open(patient, a.Database, b.Database)
+	client := newCluster(t).open(longTimeouts, a.Database, b.Database)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var group errgroup.Group

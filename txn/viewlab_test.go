@@ -129,14 +129,14 @@ func (l *viewLab) openWith(change func(*Config), numbers ...int) *viewClient {
 	}
 	config := Config{
 		Cluster: "view", Databases: c.list(), Log: slog.New(slog.DiscardHandler),
-		Grace: patience, AnswerTime: patience, allowUnsynced: true, stage: c.pass,
+		Grace: waitTimeout, AnswerTime: waitTimeout, allowUnsynced: true, stage: c.pass,
 	}
 	change(&config)
 	var err error
 	c.Client, err = Open(limited(l.t), config)
 	require.NoError(l.t, err)
 	l.t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		require.NoError(l.t, c.Close(ctx))
 	})
@@ -289,7 +289,7 @@ func (c *viewClient) move(ctx context.Context, tx *Tx, row, from, to int) error 
 // transfer moves 1 from the first database to the second. Further ones take part without a write.
 // It does not retry, so that tests see every abort.
 func (c *viewClient) transfer(row int, numbers ...int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	tx, err := c.Begin(ctx, c.list(numbers...)...)
 	if err != nil {
@@ -331,8 +331,8 @@ func (c *viewClient) viewError() error {
 	})
 }
 
-// hurry makes View give up after two attempts with this timeout.
-func (c *viewClient) hurry(timeout time.Duration) {
+// limitLockWait makes View give up after two attempts with this timeout.
+func (c *viewClient) limitLockWait(timeout time.Duration) {
 	c.cuts.Close()
 	c.cuts = c.newCutReader(timeout, 0)
 }

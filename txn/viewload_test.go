@@ -94,7 +94,7 @@ func TestViewsShareSmallPoolerWithWriters(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
 	l := newViewLab(t, "pgxpool", "pgxpool")
-	pooled, _ := bouncer(t, l.servers[2], "default_pool_size = 6")
+	pooled, _ := startPgBouncer(t, l.servers[2], "default_pool_size = 6")
 	l.urls[2] = pooled.Config().ConnString()
 	writer, reader := l.open(), l.open()
 	repeat(t, writer.writers(viewRows)...)
@@ -162,7 +162,7 @@ func TestCloseEndsCut(t *testing.T) {
 	require.ErrorIs(t, c.viewError(), ErrClosed)
 	require.Eventually(t, func() bool {
 		return c.inUse()+c.pools[2].(*sql.DB).Stats().InUse == 0
-	}, patience, time.Millisecond)
+	}, waitTimeout, time.Millisecond)
 	require.NoError(t, l.open().transfer(0, 1, 2))
 }
 
@@ -185,7 +185,7 @@ func TestCanceledViewsLeaveConnectionsAsTheyWere(t *testing.T) {
 	}
 	stop()
 	reader.view(1, 2)
-	require.Eventually(t, func() bool { return reader.inUse() == 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return reader.inUse() == 0 }, waitTimeout, time.Millisecond)
 	pool := reader.pools[2].(*sql.DB)
 	require.NotZero(t, pool.Stats().Idle)
 	for range pool.Stats().Idle {
