@@ -53,7 +53,7 @@ func TestLockTimeoutEndsPoolerDeadlock(t *testing.T) {
 	b.holds(t, 24)
 }
 
-func (l *logs) patient(c *Config) {
+func (l *logs) withLongTimeouts(c *Config) {
 	longTimeouts(c)
 	l.use(c)
 }
@@ -80,7 +80,7 @@ func TestPostgreSQLWithoutWALFunctions(t *testing.T) {
 	for i, c := range []*cluster{newCluster(t), withoutServers(t)} {
 		var log logs
 		y := &subject{Database: PostgreSQL(2, p), kind: b.kind}
-		client := c.open(log.patient, a.Database, y.Database)
+		client := c.open(log.withLongTimeouts, a.Database, y.Database)
 		require.True(t, log.has("WAL position unavailable")())
 		require.NoError(t, begin(t, client, 1, 1, a, y).Commit(limited(t)))
 		b.holds(t, -i-1)
@@ -97,7 +97,7 @@ func TestNonTransactionalTableIsLogged(t *testing.T) {
 		t.Skip(err)
 	}
 	var log logs
-	client := withoutServers(t).open(log.patient, a.Database, b.Database)
+	client := withoutServers(t).open(log.withLongTimeouts, a.Database, b.Database)
 	const said = "rollback left changes"
 	for i, end := range []func(*Tx){
 		func(tx *Tx) { tx.Rollback() },

@@ -415,7 +415,7 @@ func TestNoPrepareOnOldPrimary(t *testing.T) {
 	addr, lead := redirectable(t, b.server.Address())
 	p := poolAt(t, addr)
 	c := newCluster(t)
-	client := c.openDoomed(beforePhaseTwo(b.server.Kill), a.Database, PostgreSQL(2, p)) // fenced at last
+	client := c.openDoomed(beforePhaseTwo(b.server.Kill), a.Database, PostgreSQL(2, p)) // fences it
 	seen := func() postgres.WALPosition {
 		return client.databases.managers[2].(*postgres.PgxManager).LatestPosition()
 	}

@@ -200,7 +200,7 @@ type duo struct {
 	both    []Database
 }
 
-// openDuo opens a client that is patient, unless a change says otherwise.
+// openDuo opens a client with long timeouts, unless a change overrides them.
 func openDuo(c *cluster, a, b *account, changes ...func(*Config)) *duo {
 	d := &duo{cluster: c, a: a, b: b, both: []Database{a.Database, b.Database}}
 	d.Client = c.openDoomed(func(config *Config) {

@@ -160,7 +160,8 @@ func (c *cluster) openDoomed(change func(*Config), databases ...Database) *Clien
 	return client
 }
 
-// startPgBouncer starts PgBouncer in front of a server, with extra settings. The function redirects it.
+// startPgBouncer starts PgBouncer in front of a server, with extra settings. The function redirects
+// it.
 func startPgBouncer(
 	t *testing.T, s *testdb.Server, settings ...string,
 ) (*pgxpool.Pool, func(*testdb.Server)) {
@@ -220,8 +221,8 @@ func poolAt(t *testing.T, address string) *pgxpool.Pool {
 	return p
 }
 
-// virtualIP is like a DNS name or a virtual IP: new connections go to the new primary, and existing ones
-// stay where they are. It can also drop all responses.
+// virtualIP is like a DNS name or a virtual IP: new connections go to the new primary, and existing
+// ones stay where they are. It can also drop all responses.
 type virtualIP struct {
 	address string
 
@@ -284,7 +285,7 @@ func (w *virtualIP) dropResponses() {
 	w.isDropping = true
 }
 
-// redirect redirects new connections to another server.
+// redirect sends new connections to another server.
 func (w *virtualIP) redirect(to string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -301,7 +302,7 @@ func (w *virtualIP) cut() {
 	w.isDropping, w.conns = false, nil
 }
 
-// redirectable is a wire that drops nothing.
+// redirectable returns the address of a new virtualIP, and the function that redirects it.
 func redirectable(t *testing.T, to string) (string, func(to string)) {
 	w := newVirtualIP(t, to)
 	return w.address, w.redirect

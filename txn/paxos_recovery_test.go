@@ -87,7 +87,7 @@ func TestRecoveryAfterServiceCrash(t *testing.T) {
 				cluster.open(nil, a.Database, b.Database)
 				died := time.Now()
 				require.Contains(t, c.want, settled(t, cluster, a, b))
-				t.Logf("finished %v after the death", time.Since(died).Round(time.Millisecond))
+				t.Logf("recovered %v after the crash", time.Since(died).Round(time.Millisecond))
 			})
 		}
 	}

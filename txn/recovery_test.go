@@ -269,7 +269,8 @@ func TestIdleScanTakesOneRequest(t *testing.T) {
 		var network slowNetwork
 		a := newAccount(t, 1, driver)
 		a = a.connect(t, 1, a.urlVia(network.proxy(t, driver, a.server.Address())))
-		client := withoutServers(t).open(func(c *Config) { c.Grace, c.AnswerTime = time.Hour, waitTimeout },
+		client := withoutServers(t).open(
+			func(c *Config) { c.Grace, c.AnswerTime = time.Hour, waitTimeout },
 			a.Database)
 		s := newScanner(client.dispatcher, 1)
 		s.verified = time.Now()

@@ -93,7 +93,7 @@ func (r *simRun) checkIdle(h *simtime.Host, c *Client, pools [2]*simPool, dials 
 		c.dispatcher.mu.Lock()
 		defer c.dispatcher.mu.Unlock()
 		if n := pools[0].inUse() + pools[1].inUse(); n > 0 {
-			return fmt.Sprint(n, " sessions")
+			return fmt.Sprint(n, " connections")
 		}
 		n := len(c.dispatcher.txs) + len(c.dispatcher.busy)
 		if !hasFailedOver {
@@ -101,27 +101,27 @@ func (r *simRun) checkIdle(h *simtime.Host, c *Client, pools [2]*simPool, dials 
 		}
 		if s := c.paxos; s != nil {
 			if s.session.abstaining != 0 {
-				return fmt.Sprint("no help of servers ", s.session.abstaining)
+				return fmt.Sprint("abstaining servers ", s.session.abstaining)
 			}
 			n += len(s.queries) + len(s.sessions) - 1
 		}
 		if n > 0 {
-			return fmt.Sprint(n, " entries of tables")
+			return fmt.Sprint(n, " map entries")
 		}
 		return ""
 	}
-	r.await("a service at rest keeps nothing", func() string {
+	r.await("an idle service leaks nothing", func() string {
 		if what := left(); what != "" {
 			return h.Name + " still has " + what
 		}
 		return ""
 	})
 	if s := c.paxos; s != nil && len(r.replacements) > 0 {
-		r.await("servers at rest keep nothing", func() string { return s.openAtServers() })
+		r.await("idle servers leak nothing", func() string { return s.openAtServers() })
 		before := dials.Load()
 		time.Sleep(20 * time.Second)
 		if n := dials.Load() - before; n > 2*2*3 { // two scans for three servers, if they still want them
-			r.fail("a service at rest leaves servers alone", "%s has dialled %d times in 20s", h.Name, n)
+			r.fail("an idle service does not reconnect", "%s has dialed %d times in 20s", h.Name, n)
 		}
 	}
 }
@@ -129,10 +129,11 @@ func (r *simRun) checkIdle(h *simtime.Host, c *Client, pools [2]*simPool, dials 
 // simID returns the transaction ID in the prefix of an XID.
 func simID(name string) string { return name[len("px1_sim_"):] }
 
-// needsOperator reports whether a transaction needs heuristic completion: a restored database has its
-// branch again, and the last resource has lost its record. Servers retain every outcome here.
+// needsOperator reports whether a transaction needs heuristic completion: a restored database has
+// its branch again, and the last resource has lost its record. Servers retain every outcome here.
 func (r *simRun) needsOperator(id string) bool {
-	return r.reported[simID(id)] && (r.dbs[0].wasRestored || r.dbs[1].wasRestored) && !isPaxosID(simID(id))
+	wasRestored := r.dbs[0].wasRestored || r.dbs[1].wasRestored
+	return r.reported[simID(id)] && wasRestored && !isPaxosID(simID(id))
 }
 
 // isPaxosID reports whether a transaction used Paxos Commit mode.
@@ -164,15 +165,15 @@ func (r *simRun) isOrphan(id string) bool {
 	return false
 }
 
-// checkLostBranch checks a branch that a database has lost. If the other one has committed, the service
-// that prepared it must report the loss, unless it has crashed.
+// checkLostBranch checks a branch that a database has lost. If the other one has committed, the
+// service that prepared it must report the loss, unless it has crashed.
 func (r *simRun) checkLostBranch(id string, states [2]string) bool {
 	i := slices.Index(states[:], "lost")
 	isReported := r.lost[simID(id)]
 	switch {
 	case isReported && (i < 0 || states[1-i] == "rolled back") && !r.isOrphan(id) &&
 		r.dbs[0].timeline+r.dbs[1].timeline == 0:
-		r.fail("no false alarm", "%s is called lost, and it is %q", id, states)
+		r.fail("no false alarm", "%s is reported lost, but it is %q", id, states)
 	case isReported && i < 0: // after a failover a client cannot always tell
 		r.count("false alarm")
 		r.falseAlarms = append(r.falseAlarms, simID(id))
@@ -182,7 +183,7 @@ func (r *simRun) checkLostBranch(id string, states [2]string) bool {
 	case isReported:
 		r.count("lost")
 	case states[1-i] == "committed" && !r.isOrphan(id):
-		r.fail("a loss is told", "%s is %q, and no service says so", id, states)
+		r.fail("lost branches are reported", "%s is %q, and no service reports it", id, states)
 	}
 	return true
 }
@@ -195,7 +196,7 @@ func (r *simRun) checkFinalState() {
 	a, b := r.dbs[0], r.dbs[1]
 	for _, d := range r.dbs {
 		if d.misuse != nil {
-			r.fail("databases are used as they allow", "%v", d.misuse)
+			r.fail("no misuse of a database", "%v", d.misuse)
 		}
 	}
 	outcomes := map[string][2]string{}
@@ -214,23 +215,23 @@ func (r *simRun) checkFinalState() {
 		}
 		both := strings.HasSuffix(id, "_3") // its participants
 		if r.needsOperator(id) {
-			r.count("left to people")
+			r.count("needs an operator")
 			continue
 		}
 		if r.checkLostBranch(id, states) {
 			continue
 		}
 		if both && (states[0] == "committed") != (states[1] == "committed") {
-			r.fail("databases agree", "%s is %q in db1, and %q in db2", id, states[0], states[1])
+			r.fail("atomicity", "%s is %q in db1, and %q in db2", id, states[0], states[1])
 		}
 	}
 	for row := range simRows {
-		// By transactions that need an operator.
+		// Skip rows that are lost, or locked by transactions that need an operator.
 		if a.locks[row] != nil || b.locks[row] != nil || r.hasLost(row) {
 			continue
 		}
 		if a.rows[row] != b.rows[row] {
-			r.fail("databases agree", "row %d is %d in db1 and %d in db2", row, a.rows[row], b.rows[row])
+			r.fail("atomicity", "row %d is %d in db1 and %d in db2", row, a.rows[row], b.rows[row])
 		}
 		r.record.Call(0, simOp{row: row}).Return(a.rows[row])
 	}
@@ -246,9 +247,9 @@ func (r *simRun) checkFinalState() {
 	}
 	var f *history.Failure
 	if err := r.record.Check(simModel(r.hasLost)); errors.As(err, &f) && f.Verdict == checker.Unknown {
-		r.count("not judged")
+		r.count("linearizability unknown")
 	} else if err != nil {
-		r.fail("what clients see has an order", "%v", err)
+		r.fail("linearizability", "%v", err)
 	}
 }
 
@@ -296,7 +297,7 @@ func (s simReports) Handle(ctx context.Context, r slog.Record) error {
 	needsOperator := s.run.reported[tx]
 	s.run.mu.Unlock()
 	if r.Message == "recovering in-doubt branch" && s.run.isFaultFree() && !needsOperator {
-		s.run.fail("services leave each other alone", "%s is taken over although nothing is wrong", tx)
+		s.run.fail("no recovery without faults", "%s is recovered although its client is healthy", tx)
 	}
 	if !s.Handler.Enabled(ctx, r.Level) {
 		return nil

@@ -31,7 +31,7 @@ type simClient struct {
 
 func (c *simClient) work(ctx context.Context, service, n int) {
 	for q := c.next(service, n); q != nil; q = c.next(service, n) {
-		overdue := 0 // counts as busy, or calm times could begin in the middle of a backlog
+		overdue := 0 // counts as busy, or the fault-free phase could begin during a backlog
 		if q.at < c.w.Since() {
 			overdue = 1
 		}
@@ -62,7 +62,7 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 	}
 	tx, err := c.client.Begin(beginning, databases...)
 	if errors.Is(err, context.DeadlineExceeded) {
-		c.fail("sessions come back", "%v: Begin has waited for a minute: %v", q, err)
+		c.fail("connections are released", "%v: Begin has waited for a minute: %v", q, err)
 	}
 	if err != nil {
 		c.count("Begin failed")
@@ -86,16 +86,16 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 	pending := c.record.Call(c.id, op)
 	isAborted := q.kind == "early" && errors.Is(c.queryOutcome(ctx, tx.ID(), nil), ErrAborted)
 	if isAborted {
-		c.count("asked early")
+		c.count("queried early")
 	}
 	err = c.commit(ctx, tx, q)
 	switch {
 	case err == nil && isAborted:
 		c.fail("an outcome is final", "%v: committed after Outcome has said aborted", q)
 	case err == nil && (q.kind == "stale" || q.kind == "regret"):
-		c.fail("refusals count", "%v: committed, although a database has refused", q)
+		c.fail("validity", "%v: committed, although a database has voted to abort", q)
 	case err == nil && saw[0] != saw[1] && !c.hasLost(op.row):
-		c.fail("databases agree", "%v has seen %d and %d, and has committed", q, saw[0], saw[1])
+		c.fail("atomicity", "%v has seen %d and %d, and has committed", q, saw[0], saw[1])
 	}
 	var lost *LostError
 	switch {
@@ -152,9 +152,9 @@ func (c *simClient) change(
 // simMaxCommitLatency is how long a commit may take without faults: five messages and two syncs.
 const simMaxCommitLatency = 20 * time.Millisecond
 
-// limitLockWait commits in a row that no other service uses. Pooled connections may have broken earlier,
-// which Begin and the statements detect.
-func (c *simClient) limitLockWait(ctx context.Context, service int) {
+// checkCommitLatency commits in a row that no other service uses. Pooled connections may have
+// broken earlier, which Begin and the statements detect.
+func (c *simClient) checkCommitLatency(ctx context.Context, service int) {
 	// A client that has started without a database retries several times a second.
 	for tries := 0; tries < 20 && c.client.databases.checkUp(core.SetOf(1, 2)) != nil; tries++ {
 		time.Sleep(50 * time.Millisecond)
@@ -174,14 +174,14 @@ func (c *simClient) limitLockWait(ctx context.Context, service int) {
 		err = tx.Commit(ctx)
 		took := time.Since(begun)
 		if err != nil || took > simMaxCommitLatency {
-			c.fail("calm commits are fast", "service %d needs %v: %v", service+1, took, err)
+			c.fail("fault-free commits are fast", "service %d needs %v: %v", service+1, took, err)
 		}
 		c.mu.Lock()
 		c.slowest = max(c.slowest, took)
 		c.mu.Unlock()
 		return
 	}
-	c.fail("calm commits are fast", "service %d cannot begin", service+1)
+	c.fail("fault-free commits are fast", "service %d cannot begin", service+1)
 }
 
 // commit commits a transaction, and queries its outcome if that is unknown.
@@ -205,7 +205,7 @@ func (c *simClient) commit(ctx context.Context, tx *Tx, q *simRequest) error {
 	defer cancel()
 	err := tx.Commit(committing)
 	if q.kind == "stale" && errors.Is(err, ErrAborted) {
-		c.count("refused")
+		c.count("voted to abort")
 	}
 	var u *UnknownError
 	if errors.As(err, &u) && u.ID != "" && ctx.Err() == nil {
@@ -216,7 +216,7 @@ func (c *simClient) commit(ctx context.Context, tx *Tx, q *simRequest) error {
 
 // queryOutcome returns the outcome, or a fallback if the servers do not know it.
 func (c *simClient) queryOutcome(ctx context.Context, id string, fallback error) error {
-	c.count("asked")
+	c.count("queried")
 	asking, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if err := c.client.Outcome(asking, id); err == nil || errors.Is(err, ErrAborted) {
@@ -246,7 +246,7 @@ func (c *simClient) read(ctx context.Context, tx *Tx, op simOp) {
 	}
 	c.count("read")
 	if saw[0] != saw[1] && !c.hasLost(op.row) {
-		c.fail("databases agree", "a transaction reads %d and %d in row %d", saw[0], saw[1], op.row)
+		c.fail("atomicity", "a transaction reads %d and %d in row %d", saw[0], saw[1], op.row)
 	}
 	pending.Return(saw[0])
 }

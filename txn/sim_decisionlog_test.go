@@ -25,7 +25,8 @@ func (d *simDB) decision(tx core.TxID) string {
 	return [...]string{"", "", "rolled back", "committed"}[d.rows[simDecision(tx)]]
 }
 
-// insertDecision inserts a decision unless there is one, and returns the one that holds. Callers hold mu.
+// insertDecision inserts a decision unless there is one, and returns the one that holds. Callers
+// hold mu.
 func (d *simDB) insertDecision(tx core.TxID, v core.Value) (core.Value, error) {
 	if err := d.awaitGate(); err != nil {
 		return core.NoValue, err

@@ -70,8 +70,9 @@ func (p *simPool) take(ctx context.Context, from chan net.Conn) (net.Conn, error
 	}
 }
 
-// errSimBrokenConn means that a connection is broken. Its request may have taken effect, or may still.
-var errSimBrokenConn = errors.New("the session is broken")
+// errSimBrokenConn means that a connection is broken. Its request may have taken effect, or may
+// still.
+var errSimBrokenConn = errors.New("the connection is broken")
 
 // request makes the database call f, and waits for the response.
 func request[T any](
@@ -107,7 +108,7 @@ func request[T any](
 // use detects concurrent use of a connection. Callers hold mu.
 func (d *simDB) use(conn net.Conn) {
 	if d.inFlight[conn] && d.misuse == nil {
-		d.misuse = fmt.Errorf("%s: a session that is at work is used for something else", d.host())
+		d.misuse = fmt.Errorf("%s: concurrent use of a connection", d.host())
 	}
 }
 
@@ -128,7 +129,9 @@ func (p *simPool) borrow(ctx context.Context, f func(conn net.Conn) error) error
 }
 
 // recoveryRequest is borrow for one request.
-func recoveryRequest[T any](ctx context.Context, p *simPool, f func(*simSession) T) (response T, err error) {
+func recoveryRequest[T any](
+	ctx context.Context, p *simPool, f func(*simSession) T,
+) (response T, err error) {
 	err = p.borrow(ctx, func(conn net.Conn) (err error) {
 		response, err = request(ctx, p.simDB, conn, f)
 		return err
@@ -205,8 +208,8 @@ type simProbe struct {
 	conn net.Conn
 }
 
-// simResponse is a response, with the WAL position at that time. isSure is false if the standby may
-// lack the effect.
+// simResponse is a response, with the WAL position at that time. isReplicated is false if the
+// standby may lack the effect.
 type simResponse struct {
 	err          error
 	isReplicated bool

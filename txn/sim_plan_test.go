@@ -150,7 +150,7 @@ func (q simRequest) String() string {
 
 func parseSimRequest(text string) (q simRequest, err error) {
 	var service, at string
-	wrong := fmt.Errorf("no request of a client: %q", text)
+	wrong := fmt.Errorf("invalid request: %q", text)
 	n, _ := fmt.Sscanf(text, "%s row %d by %s client %d at %s", &q.kind, &q.row, &service,
 		&q.client, &at)
 	q.service = slices.Index(simServices, service)
@@ -214,7 +214,7 @@ func parseSimPlan(text string) (p simPlan, err error) {
 	return p, nil
 }
 
-// minimize minimizes a failing plan.
+// minimize returns a smaller plan that still fails.
 func (p simPlan) minimize(fails func(simPlan) bool) simPlan {
 	p.replacements = simtime.Shorten(p.replacements, func(some []string) bool {
 		return fails(simPlan{p.seed, p.faults, p.requests, p.lastResource, some})

@@ -25,8 +25,9 @@ type simMachine struct {
 // simReplacementPeriod is how long a run lasts in which servers are replaced one after the other.
 const simReplacementPeriod = 2 * time.Minute
 
-// addReplacements replaces all servers in some runs, while services continue and the network fails. No
-// database is restored in those runs, because replacements learn the latest outcomes with a delay.
+// addReplacements replaces all servers in some runs, while services continue and the network fails.
+// No database is restored in those runs, because replacements learn the latest outcomes with a
+// delay.
 func (p *simPlan) addReplacements(r *rand.Rand, choice simtime.Choice) {
 	if r.IntN(20) > 0 && os.Getenv("SIM_MOVES") == "" || p.wiped() != "" {
 		return
@@ -42,7 +43,8 @@ func (p *simPlan) addReplacements(r *rand.Rand, choice simtime.Choice) {
 	}
 	for service := range simServices {
 		for client := range simClients {
-			for at := simFaultPeriod; at < simReplacementPeriod; at += time.Duration(r.Int64N(int64(4 * time.Second))) {
+			const maxGap = int64(4 * time.Second)
+			for at := simFaultPeriod; at < simReplacementPeriod; at += time.Duration(r.Int64N(maxGap)) {
 				p.requests = append(p.requests, simRequest{
 					kind: simKinds[r.IntN(len(simKinds))], row: r.IntN(simRows), service: service,
 					client: client, at: at, named: r.IntN(2) == 0,
@@ -65,8 +67,8 @@ func (r *simRun) replaceServers() {
 	}
 }
 
-// replaceServer starts a server with an empty data directory. If its peers do not admit it in time, it
-// restarts with its old directory.
+// replaceServer starts a server with an empty data directory. If its peers do not admit it in time,
+// it restarts with its old directory.
 func (r *simRun) replaceServer(name string) (done bool) {
 	if !r.areReady(time.Minute, simServers...) {
 		return false
@@ -181,6 +183,6 @@ func (r *simRun) server(ctx context.Context, h *simtime.Host, id int) {
 		r.log.Error("ended", "server", id, "why", err)
 		r.setMachine(h.Name, m)
 	default:
-		r.fail("servers go on", "server %d: %v", id, err)
+		r.fail("servers keep running", "server %d: %v", id, err)
 	}
 }

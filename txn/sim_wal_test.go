@@ -46,7 +46,7 @@ func (d *simDB) write(r simRecord, rows map[int]int) {
 
 func (d *simDB) standbyName() string { return d.host() + "-standby" }
 
-// replicate waits for up to patience until the standby has the whole log, and reports whether it
+// replicate waits for up to timeout until the standby has the whole log, and reports whether it
 // does.
 func (d *simDB) replicate(timeout time.Duration) bool {
 	for end := time.Now().Add(timeout); ; {
@@ -104,8 +104,8 @@ func (d *simDB) startIncarnation(ctx context.Context, h *simtime.Host) {
 	}
 }
 
-// restorePoint returns how many records a restored copy has. It lacks only what clients can detect: not a
-// whole transaction, and no prepare in MariaDB, which has no timelines. Callers hold mu.
+// restorePoint returns how many records a restored copy has. It lacks only what clients can detect:
+// not a whole transaction, and no prepare in MariaDB, which has no timelines. Callers hold mu.
 func (d *simDB) restorePoint(h *simtime.Host) int {
 	open := maps.Clone(d.reopened) // two restores must not lose a whole transaction either
 	for n := len(d.log); n > 0; n-- {

@@ -280,7 +280,7 @@ func TestViewRefusesReplacedPrimary(t *testing.T) {
 	require.NoError(t, writer.transfer(0, 1, 2))
 	require.NoError(t, writer.Close(limited(t)))
 	for timeout := time.Second / 2; ; timeout *= 2 { // on a busy machine an earlier step times out
-		reader.limitLockWait(timeout)
+		reader.setCutTimeout(timeout)
 		err := reader.viewError()
 		require.Error(t, err)
 		if strings.Contains(err.Error(), "database 2: a write was not confirmed") {
@@ -372,7 +372,7 @@ func TestViewNamesReplica(t *testing.T) {
 		r := newRouter(t, l.servers[1].Address())
 		l.urls[1] = strings.Replace(l.urls[1], l.servers[1].Address(), r.address, 1)
 		reader := l.open()
-		reader.limitLockWait(waitTimeout)
+		reader.setCutTimeout(waitTimeout)
 		copied, demote, promote := l.copyOf(t)
 		admin := l.openSQL(l.drivers[1], copied.URL())
 		_, err := admin.Exec(demote)

@@ -109,7 +109,7 @@ type viewClient struct {
 	passes map[string]int
 }
 
-// open starts a patient service with these databases, or with all.
+// open starts a service with long timeouts and these databases, or with all.
 func (l *viewLab) open(numbers ...int) *viewClient {
 	l.t.Helper()
 	return l.openWith(func(*Config) {}, numbers...)
@@ -331,8 +331,8 @@ func (c *viewClient) viewError() error {
 	})
 }
 
-// limitLockWait makes View give up after two attempts with this timeout.
-func (c *viewClient) limitLockWait(timeout time.Duration) {
+// setCutTimeout makes View give up after two attempts with this timeout.
+func (c *viewClient) setCutTimeout(timeout time.Duration) {
 	c.cuts.Close()
 	c.cuts = c.newCutReader(timeout, 0)
 }

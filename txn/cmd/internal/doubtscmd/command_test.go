@@ -66,7 +66,7 @@ func TestFinishAndRetire(t *testing.T) {
 	file := databasesFile(t, "# ours\n1 "+s.URL()+"\n\n2 "+second+"\n")
 	list := []string{"--databases", file}
 	require.Equal(t, "nothing is in doubt\n", doubts(t, exitDone, "", list...))
-	down := hangsUp(t)
+	down := closingAddress(t)
 	text := doubts(t, exitUnknown, "", append(list, "--servers", down)...)
 	require.Contains(t, text, "no server has responded: "+down)
 
@@ -139,7 +139,7 @@ func TestUnlistedParticipantIsReported(t *testing.T) {
 
 func TestBadUsage(t *testing.T) {
 	t.Parallel()
-	down := "1 secret@tcp(" + hangsUp(t) + ")/"
+	down := "1 secret@tcp(" + closingAddress(t) + ")/"
 	for _, c := range []struct{ file, args, want string }{
 		{"", "", ":1: want the number of the database"},
 		{"1 secret", "", "want postgres://USER:PASSWORD@HOST/DATABASE"},
@@ -184,8 +184,8 @@ func TestBadUsage(t *testing.T) {
 	require.Contains(t, doubts(t, exitDone, "", "--help"), "Exit codes")
 }
 
-// hangsUp returns an address that closes each connection at once.
-func hangsUp(t *testing.T) string {
+// closingAddress returns an address that closes each connection at once.
+func closingAddress(t *testing.T) string {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { socket.Close() })

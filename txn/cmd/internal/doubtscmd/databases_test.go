@@ -14,7 +14,7 @@ import (
 // The file may come from a Windows editor, and an address may be quoted as for a shell.
 func TestReadDatabases(t *testing.T) {
 	t.Parallel()
-	down := hangsUp(t)
+	down := closingAddress(t)
 	file := databasesFile(t, "\ufeff1\t'root:p@s/s@tcp("+down+")/mysql'\r\n\r\n"+
 		"2  postgres://a:p%40s%2Fs@"+down+"/b?application_name=me@home\r\n")
 	all, err := readDatabases(t.Context(), file)
