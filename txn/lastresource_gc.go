@@ -17,7 +17,7 @@ import (
 // delete a range too early, transactions abort, but no data is lost.
 //
 // Invariant T5: a range is deleted only if every other participant has its marker row and no
-// prepared branch of the range. Otherwise a database that comes back after days would never learn
+// prepared branch of the range. Otherwise a database that restarts after days would never learn
 // that it must commit (mutants range-deleted-early and gc-trusts-a-copy).
 type rangeCollector struct {
 	config    *Config

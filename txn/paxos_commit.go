@@ -13,9 +13,9 @@ import (
 // In Paxos Commit mode every participant prepares, and its vote goes to a majority of the servers.
 // The commit point is when a majority has accepted a "prepared" vote of every participant.
 //
-// The state machines can also hear of one of this client's transactions outside of its Commit:
-// before it, if a client has asked for the outcome, and after it, if a recovery scan has listed a
-// branch just before it was resolved.
+// The state machines can also receive messages for one of this client's transactions outside of its
+// Commit: before it, if a client has queried the outcome, and after it, if a recovery scan has
+// listed a branch just before it was resolved.
 
 var errQueriedEarly = errors.New("its outcome was queried before Commit, so the servers aborted it")
 
@@ -39,9 +39,9 @@ func (p *paxosMode) commit(t *txState) {
 
 // requestPrepare asks a participant's state machine to prepare its branch.
 //
-// The machine ignores that if the servers have begun to decide the transaction. Then the branch is
-// never prepared, so no vote for it can be "prepared", and the outcome is an abort (mutant
-// overtaken-commit-waits).
+// The state machine ignores the request if the servers have begun to decide the transaction. Then
+// the branch is never prepared, so no vote for it can be "prepared", and the outcome is an abort
+// (mutant overtaken-commit-waits).
 func (p *paxosMode) requestPrepare(t *txState, num uint8) {
 	id := branchID{t.id, num}
 	wasBusy := p.d.busy[id]
@@ -100,16 +100,17 @@ func (p *paxosMode) step(in *core.Input) {
 
 // isPreparing reports whether this client began a transaction, a participant has yet to vote, and
 // none has voted to abort. Meanwhile step sends no retries, because the servers would soon abort
-// for the missing vote. If this client crashes or hangs, others recover after Config.Grace.
+// the transaction for lack of that vote. If this client crashes or hangs, other clients recover the
+// transaction after Config.Grace.
 func (p *paxosMode) isPreparing(tx core.TxID) bool {
 	t := p.d.txs[tx]
 	return t != nil && t.outcome == core.NoValue && t.preparing != 0 && t.abortCause == nil
 }
 
 // sendVote sends a phase 2a message. It holds votes back until all participants have voted or one
-// has voted to abort, because a server does nothing with fewer. The state machine addresses the
-// first majority of the acceptors. If one of those is unavailable, sendVote picks another at once,
-// as the retry timer would later.
+// has voted to abort, because no outcome can be decided before that. The state machine addresses
+// the first majority of the acceptors. If one of those is unavailable, sendVote picks another at
+// once, as the retry timer would later.
 func (p *paxosMode) sendVote(m *core.Message) {
 	s := p.sessionOf(link.Source(m.Tx))
 	cannotVote := func(id uint8) bool { return !s.peers[id-1].Up() || s.abstaining.Has(id) }
@@ -117,7 +118,7 @@ func (p *paxosMode) sendVote(m *core.Message) {
 		m.To.ID = uint8(i + 1)
 	}
 	peer, t := &s.peers[m.To.ID-1], p.d.txs[m.Tx]
-	if t == nil { // not Ask, because the response may go to the client that began it
+	if t == nil { // Ask expects a response, which may go to the transaction's own client instead
 		peer.Put(m, false)
 		return
 	}
@@ -161,8 +162,9 @@ func (p *paxosMode) receive(list []core.Message) {
 	}
 }
 
-// forgetOwn applies a server's "forget" for a transaction of this client. A state machine for which
-// no Commit waits must get it too, or it repeats "done" forever (mutant late-forget-dropped).
+// forgetOwn applies a server's "forget" for a transaction of this client. The state machine gets
+// the message even if no Commit waits for it. Otherwise it would repeat "done" forever (mutant
+// late-forget-dropped).
 func (p *paxosMode) forgetOwn(m *core.Message) {
 	t := p.d.txs[m.Tx]
 	isAwaited := t != nil && t.remembered.Has(m.To.ID)
@@ -172,7 +174,7 @@ func (p *paxosMode) forgetOwn(m *core.Message) {
 	}
 }
 
-// forget applies m to its own transaction, and to all of the same range up to the low-water mark
+// forget applies m to m.Tx, and to all transactions of the same ID range up to the low-water mark
 // m.Low. Its cost does not grow with the number of other transactions.
 func (p *paxosMode) forget(m *core.Message) {
 	s, tx := p.sessionOf(link.Source(m.Tx)), m.Tx
@@ -204,8 +206,9 @@ func (p *paxosMode) forgetBranch(tx core.TxID, m core.Message) {
 }
 
 // forgetInNonParticipants tells the other databases' state machines that a transaction is complete.
-// The servers do so only when all earlier transactions are. Without this, one long transaction
-// would make each machine remember a gap for every later one in which it did not participate.
+// The servers send that only once all earlier transactions are complete too. Without this, one long
+// transaction would make each state machine keep a gap in its sequence numbers for every later
+// transaction in which it did not participate.
 func (p *paxosMode) forgetInNonParticipants(tx core.TxID, participants core.Set) {
 	for num := range p.d.databases.managers {
 		if !participants.Has(num) {

@@ -14,7 +14,7 @@ import (
 // Invariant T14: a client prepares only while it reaches, or has lately reached, a majority of the
 // servers that can decide the transaction (mutant prepare-without-quorum).
 //
-// Suppose that server 1 was replaced, a client was partitioned before it heard of that, and now
+// Suppose that server 1 was replaced, a client was partitioned before it learned that, and now
 // server 2 is replaced. No transaction of the client's ID range can be decided then. Before the
 // servers admit the new server 2, they wait for server.Config.Quiet, 10 seconds by default, and
 // then have clients scan the databases for branches of the range. The partitioned client must have

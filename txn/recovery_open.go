@@ -183,7 +183,7 @@ func (r openRecovery) stillPrepared(
 
 // decisionOf returns the decision for a branch, or NoValue.
 //
-// It writes an abort record only if the database says that the branch has been prepared for
+// It writes an abort record only if the database shows that the branch has been prepared for
 // Config.Grace (mutant open-aborts-young-branch). That clock may jump, so it decides only when to
 // ask: a jump can abort a healthy transaction or delay recovery, and cannot violate atomicity.
 //

@@ -68,7 +68,7 @@ func (h *sqlHandle) Rollback() error { return rm.ErrBranchEnd }
 
 // StmtContext returns a statement of the pool for this transaction. Unlike sql.Tx.StmtContext it
 // prepares each text once, because gorm calls it for every execution, and MariaDB limits the number
-// of prepared statements. So callers share the result, also with PrepareContext: leave closing it
+// of prepared statements. So callers share the result, even with PrepareContext: leave closing it
 // to the end of the transaction, or close it only when no other goroutine uses this handle.
 func (h *sqlHandle) StmtContext(ctx context.Context, stmt *sql.Stmt) *sql.Stmt {
 	var query string

@@ -46,7 +46,7 @@ func (t *txState) stopWaiting() {
 	}
 }
 
-// release gives up a branch's connection, because the service may want to close its pool.
+// release returns a branch's connection, because the service may want to close its pool.
 func (t *txState) release(num uint8) {
 	switch b := t.branches[num]; {
 	case b == nil || b.closed:

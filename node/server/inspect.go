@@ -25,7 +25,7 @@ func (s *server) trackOpen() {
 }
 
 // snapshot is a copy of the state machine, for queries. Querying the live one could change an
-// outcome: a leader aborts a transaction that it first hears of in a query, although its client may
+// outcome: a leader aborts a transaction that it first sees in a query, although its client may
 // still be preparing it.
 type snapshot struct {
 	core.Machine

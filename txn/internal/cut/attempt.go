@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// lockedLimit is when a reader that is slow, but not silent, gives its gates up. It exceeds
+	// lockedLimit is how long a slow, but responsive, reader keeps its gates locked. It exceeds
 	// GateLimit, so that a lock wait ends with an error, and not with the loss of the turn.
 	lockedLimit = GateLimit * 3 / 2
 	// pauseFactor is how many times longer than a gate was locked it then stays unlocked.

@@ -36,14 +36,14 @@ const (
 )
 
 var (
-	// ErrBusy says that another reader has the turn.
+	// ErrBusy means that another reader has the turn.
 	ErrBusy = errors.New("another View has the turn")
-	// ErrServers says that transactions are decided where there is no gate.
+	// ErrServers means that the cluster uses Paxos Commit mode, whose commit point no gate blocks.
 	ErrServers = Permanent(errors.New("a service of this cluster uses Paxos Commit servers, and " +
 		"View needs last-resource mode: see docs/transactions/views.md"))
-	// ErrEnded says that the application has ended a snapshot's transaction.
+	// ErrEnded means that the application has ended a snapshot's transaction.
 	ErrEnded = errors.New("a statement has ended the transaction, so later ones saw no snapshot")
-	// ErrOtherServer says that a snapshot connection does not see the token of the gate.
+	// ErrOtherServer means that a snapshot connection does not see the token of the gate.
 	ErrOtherServer = errors.New("the gate has expired, or the pool leads to more than one server: " +
 		"send all of its connections to the primary")
 )
@@ -81,7 +81,7 @@ type Database interface {
 	// TakeTurn takes a connection and the database's turn. It returns ErrBusy instead of waiting for
 	// the turn. After an error it holds nothing.
 	TakeTurn(ctx context.Context, a Attempt) (Gate, error)
-	// BeginSnapshot takes a connection, also behind a pooler, and begins a read-only transaction that
+	// BeginSnapshot takes a connection, even behind a pooler, and begins a read-only transaction that
 	// has no snapshot yet. After an error it holds nothing.
 	BeginSnapshot(ctx context.Context, a Attempt) (Snapshot, error)
 }

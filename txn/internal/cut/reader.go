@@ -17,21 +17,23 @@ const (
 	retryTime = 250 * time.Millisecond
 )
 
-// ErrClosed says that the Reader is closed.
+// ErrClosed is returned by Take after Close.
 var ErrClosed = errors.New("the reader is closed")
 
-// Config is what a Reader needs to know. All fields are required.
+// Config configures a Reader. All fields are required.
 type Config struct {
 	Cluster string
 	// Database returns the database with this number and its ID, or why it cannot take part.
 	Database func(number uint8) (db Database, id string, err error)
-	// Timeout limits each group of requests while no gate is locked.
+	// Timeout limits each phase of an attempt other than the one that holds the gates: connecting,
+	// unlocking, verifying and releasing.
 	Timeout time.Duration
-	// RetryFor is how long after its first failed attempt Take begins others. Waiting for the turn is
+	// RetryFor is how long Take keeps retrying after its first failed attempt. Waiting for the turn is
 	// not a failure.
 	RetryFor time.Duration
-	Random   func(n time.Duration) time.Duration
-	// Stage is called at points where tests interfere.
+	// Random returns a random duration in [0, n).
+	Random func(n time.Duration) time.Duration
+	// Stage is a test hook, which is called at named points of an attempt.
 	Stage func(name string)
 }
 
@@ -56,13 +58,13 @@ func NewReader(config Config) *Reader {
 	return r
 }
 
-// Close ends the running attempt, and waits until its connections are given up. Snapshots that Take
-// has returned stay valid.
+// Close cancels the running attempt, and waits until it has released its connections. Snapshots
+// that Take has returned stay valid.
 func (r *Reader) Close() { r.close() }
 
 // Take returns a consistent cut of these databases. The caller must release it.
 func (r *Reader) Take(ctx context.Context, members core.Set) (*Snapshots, error) {
-	var reason error // of the latest failure, or else ErrBusy
+	var reason error // the latest failure, or ErrBusy if no attempt has failed
 	var firstFailure time.Time
 	for {
 		snapshots, err := r.try(ctx, members)
@@ -93,7 +95,8 @@ func (r *Reader) Take(ctx context.Context, members core.Set) (*Snapshots, error)
 	}
 }
 
-// try runs one attempt. That outlives the call by its pause, and by its rest if ctx ends first.
+// try runs one attempt in a goroutine, which outlives the call: it keeps the turn during the pause.
+// If ctx ends first, try returns at once, and the goroutine finishes the attempt and releases it.
 func (r *Reader) try(ctx context.Context, members core.Set) (*Snapshots, error) {
 	if err := errors.Join(ctx.Err(), r.closing.Err()); err != nil {
 		return nil, err

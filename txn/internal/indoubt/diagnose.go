@@ -226,7 +226,7 @@ func combine(responses []*link.Status) (link.Became, error) {
 	case !canDecide && abstaining != 0:
 		return "", fmt.Errorf("it began before server %s was replaced, and too few other servers "+
 			"respond: see docs/operations/replace-server.md", join(abstaining))
-	// A majority that has not heard of a transaction decides it as soon as a client asks.
+	// A majority that has no record of a transaction decides it as soon as a client asks.
 	case outcome != link.BecameUnknown, canDecide && !slices.Contains(outcomes, link.BecameForgotten):
 		return link.BecameOpen, nil
 	}

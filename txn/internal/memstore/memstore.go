@@ -145,7 +145,7 @@ func (s *Store) Restart(context.Context) error { return nil }
 type Branch struct {
 	store  *Store
 	xid    string
-	writes map[string]string // nil after the end; guarded by Store.mu
+	writes map[string]string // nil once the branch has ended; guarded by Store.mu
 }
 
 var errEnded = errors.New("memstore: the branch has ended")

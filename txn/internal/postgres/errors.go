@@ -70,5 +70,5 @@ func isNoTable(err error) bool { return hasState(err, "42P01") || hasState(err, 
 // IsNoTable implements tables.Dialect.
 func (*Manager) IsNoTable(err error) bool { return isNoTable(err) }
 
-// IsHidden implements tables.Dialect. PostgreSQL always tells whether a table exists.
+// IsHidden implements tables.Dialect. PostgreSQL always reveals whether a table exists.
 func (*Manager) IsHidden(error) bool { return false }

@@ -12,8 +12,8 @@ import (
 )
 
 // pgxHandle is the pgx.Tx of a branch, or a nested transaction in it. It passes every call through
-// the branch's gate, and so do the rows, batch results and large objects that it returns. pgx's own
-// transaction would not do, because it has no lock.
+// the branch's sqlconn.Gate, and so do the rows, batch results and large objects that it returns.
+// So no call runs after the branch is sealed (T11). pgx's own transaction has no lock to ensure it.
 type pgxHandle struct {
 	t      *PgxBranch
 	nested pgx.Tx // nil for the branch itself
@@ -120,8 +120,9 @@ func (h pgxHandle) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults
 	return &pgxBatch{BatchResults: results, t: h.t}
 }
 
-// LargeObjects sets the transaction inside pgx's struct to h, because pgx has no constructor for
-// it. If a later pgx has no such field, all calls fail with pgx.ErrTxClosed.
+// LargeObjects returns a pgx.LargeObjects that uses h. pgx has no constructor for that type, so
+// this sets its unexported field. If a later pgx has no such field, all calls fail with
+// pgx.ErrTxClosed.
 func (h pgxHandle) LargeObjects() pgx.LargeObjects {
 	objects := closedTx(pgx.ErrTxClosed).LargeObjects()
 	fields := reflect.ValueOf(&objects).Elem()
@@ -133,20 +134,21 @@ func (h pgxHandle) LargeObjects() pgx.LargeObjects {
 	return objects
 }
 
-// Conn returns nil after the end. As in pgx, nothing guards a *pgx.Conn that the caller keeps.
+// Conn returns the branch's connection, or nil once the branch is sealed. As in pgx, nothing guards
+// a *pgx.Conn that the caller keeps.
 func (h pgxHandle) Conn() *pgx.Conn {
 	h.t.exposed.Store(true)
 	conn, err := guarded(h.t, func() (*pgx.Conn, error) {
 		return h.inner(context.Background()).Conn(), nil
 	})
-	if errors.Is(err, ErrConnBusy) { // a callback of the running call wants it
+	if errors.Is(err, ErrConnBusy) { // called from a callback of the call that holds the gate
 		return h.t.conn
 	}
 	return conn
 }
 
-// guardRows never returns nil rows, because callers of pgx may ignore the error. isWrite says that
-// a returned row proves a write.
+// guardRows never returns nil rows, because callers of pgx may ignore the error. If isWrite is
+// true, the statement is a write, and a returned row marks the branch as having written.
 func guardRows(t *PgxBranch, isWrite bool, query func() (pgx.Rows, error)) (pgx.Rows, error) {
 	rows, err := guarded(t, query)
 	if rows == nil {
@@ -164,7 +166,7 @@ func guardRow(t *PgxBranch, isWrite bool, query func() pgx.Row) pgx.Row {
 }
 
 // pgxRows guards the methods that may use the connection. Err and a second Close do not, so they
-// work after the end.
+// work after the branch is sealed.
 type pgxRows struct {
 	pgx.Rows
 	t       *PgxBranch

@@ -170,7 +170,7 @@ const OwnerDelay = 3 * time.Second
 const UnseenDelay = time.Minute
 
 // NewClientDelay is the same for a client that has just started, and so knows of no failover. It
-// exceeds UnseenDelay, because its "done" silences a client that does know of one.
+// exceeds UnseenDelay, because its "done" suppresses the report of a client that knows of one.
 const NewClientDelay = UnseenDelay + 15*time.Second
 
 // afterDelay returns verdict once the branch has been missing for delay, and until then an error

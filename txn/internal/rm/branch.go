@@ -31,7 +31,7 @@ type Branch interface {
 	// Rollback discards a branch that was not prepared. After an error its XID may still be in use.
 	Rollback(ctx context.Context) error
 
-	// Release gives up the connection, so that other sessions can resolve a prepared branch. It may
+	// Release detaches the connection, so that other sessions can resolve a prepared branch. It may
 	// be called in any state, and repeatedly. The caller may hold the client's lock.
 	Release()
 }

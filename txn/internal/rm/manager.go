@@ -30,7 +30,7 @@ type Manager interface {
 	Begin(ctx context.Context, xid string) (Branch, error)
 
 	// Resolve commits or rolls back a prepared branch. It returns nil once the effect is durable,
-	// also if nothing is prepared under xid, because the caller knows the outcome. It may return the
+	// even if nothing is prepared under xid, because the caller knows the outcome. It may return the
 	// heuristic errors of Branch.Resolve. After any other error the caller retries.
 	Resolve(ctx context.Context, xid string, commit bool) error
 
