@@ -205,7 +205,7 @@ func TestScanEndsRecoveryPhaseThatAnotherClientResolved(t *testing.T) {
 		isRunning := func() bool { // the phase that a scan has started, and not that of Open
 			return len(p.client.Load().dispatcher.tracer.recoveriesIn(1)) > 0
 		}
-		require.Eventually(t, isRunning, patience, time.Millisecond)
+		require.Eventually(t, isRunning, waitTimeout, time.Millisecond)
 		resolved := store.Copy()
 		require.NoError(t, resolved.CommitPrepared(t.Context(), xidsIn(t, store)[0]))
 		store.Replace(resolved)
@@ -213,7 +213,7 @@ func TestScanEndsRecoveryPhaseThatAnotherClientResolved(t *testing.T) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			return slices.Contains(p.ended, "/recover 1")
-		}, patience, time.Millisecond)
+		}, waitTimeout, time.Millisecond)
 		store.Fail("CommitPrepared", nil)
 	})
 }

@@ -350,7 +350,7 @@ func TestAbandonedBranchOfResourceIsRolledBack(t *testing.T) {
 		require.NoError(t, err)
 		abandon(b)
 		require.Eventually(t, func() bool { return store.OpenBranches() == 0 },
-			patience, time.Millisecond, name)
+			waitTimeout, time.Millisecond, name)
 	}
 }
 
