@@ -37,7 +37,7 @@ func (s *server) authenticate(l *link.Link) error {
 		return err
 	}
 	if s.isRunning(peer) {
-		return link.ErrStillRunning
+		return link.StillRunning(peer)
 	}
 	if h.Replaces == "" {
 		s.Log.Warn("peer connected from a new address; update the server list",

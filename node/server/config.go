@@ -37,7 +37,9 @@ type Config struct {
 	// server has joined the cluster.
 	Replace bool
 	// TLS configures mutual TLS for incoming and outgoing connections: see the function TLS. If it is
-	// nil, all addresses must be loopback addresses.
+	// nil, all addresses must be loopback addresses. In a configuration of your own, the certificate
+	// for outgoing connections must also be a server certificate for this server's host, which the
+	// peers verify with their RootCAs.
 	TLS *tls.Config
 	// Log receives the server's events. The default is slog.Default.
 	Log *slog.Logger

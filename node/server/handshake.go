@@ -33,6 +33,7 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 	}
 	defer l.Close()
 	r := request{link: l, hello: &l.Hello, response: s.hello(), closed: func() {}}
+	r.response.Addresses = nil // only a request has the sender's own address
 	err = s.handle(ctx, &r)
 	defer r.closed()
 	s.stopIfLogFailed(err)
@@ -47,7 +48,11 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	err = l.Messages(func(list []core.Message) {
-		if r.receive == nil || !s.awaitVoter(ctx) {
+		if r.receive == nil { // M12: a status request, for example, may name any server as its sender
+			l.Close()
+			return
+		}
+		if !s.awaitVoter(ctx) {
 			return // the state machines retransmit
 		}
 		s.do(ctx, func() {

@@ -9,7 +9,7 @@
 // that package server contributes.
 //
 //   - M1: a peer's store ID changes only through ReplacePeer.
-//   - M2: no method reports a fact before its record is durable.
+//   - M2: no method reports a fact before its record is durable, except a peer's log position.
 //   - M3: a store that has joined the cluster does not open without its transaction log.
 //   - M4: a peer's log position only grows, until the peer is replaced.
 //   - M5: an ID range is registered at most once.
