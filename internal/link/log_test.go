@@ -11,7 +11,7 @@ import (
 func TestDefaultLogFollowsSetDefault(t *testing.T) {
 	before := slog.Default()
 	t.Cleanup(func() { slog.SetDefault(before) })
-	log := Quiet(DefaultLog()).With("cluster", "shop")
+	log := RateLimited(DefaultLog()).With("cluster", "shop")
 	var text bytes.Buffer
 	slog.SetDefault(slog.New(slog.NewTextHandler(&text, nil)))
 	log.WithGroup("of").Warn("a server is silent", "number", 2)

@@ -61,9 +61,9 @@ type rateLimitHandler struct {
 	limiter *rateLimiter
 }
 
-// Quiet returns a logger that writes a repeated warning or error once a minute, with the number of
-// occurrences. Any record at level Info, such as a reconnection, resets the limit.
-func Quiet(log *slog.Logger) *slog.Logger {
+// RateLimited returns a logger that writes a repeated warning or error once a minute, with a count.
+// Any record at level Info, such as a reconnection, resets the limit.
+func RateLimited(log *slog.Logger) *slog.Logger {
 	return slog.New(&rateLimitHandler{log.Handler(), "", &rateLimiter{}})
 }
 

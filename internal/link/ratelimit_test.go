@@ -18,7 +18,7 @@ import (
 func TestRepeatedWarningIsRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
-		log := Quiet(slog.New(slog.NewTextHandler(&text, nil))).With("server", 1)
+		log := RateLimited(slog.New(slog.NewTextHandler(&text, nil))).With("server", 1)
 		lines := func() []string {
 			defer text.Reset()
 			return strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n")

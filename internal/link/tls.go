@@ -243,8 +243,8 @@ func ownChain(config *tls.Config) (chain []*x509.Certificate) {
 	return chain
 }
 
-// Ends returns when the certificate of config expires, or nil if there is none.
-func Ends(config *tls.Config) *time.Time {
+// CertificateExpiry returns when the certificate of config expires, or nil if there is none.
+func CertificateExpiry(config *tls.Config) *time.Time {
 	if config == nil {
 		return nil
 	}

@@ -107,7 +107,7 @@ func newServer(c Config) *server {
 		c.Log = link.DefaultLog()
 	}
 	c.Quiet = cmp.Or(c.Quiet, link.DefaultQuietPeriod)
-	c.Log = link.Quiet(c.Log).With("cluster", c.Cluster, "server", c.ID)
+	c.Log = link.RateLimited(c.Log).With("cluster", c.Cluster, "server", c.ID)
 	s := &server{
 		Config: c, layout: link.NewLayout(len(c.Servers)), host: process.NewHost(),
 		peers: make([]link.Peer, len(c.Servers)), clients: newClientSet(),
