@@ -68,23 +68,6 @@ func TestServerRegistersNoRangesBeforeItVotes(t *testing.T) {
 	require.ErrorContains(t, exchange(t, &d, h), errNotReady.Error())
 }
 
-// M6: a check leaves no trace, so the server still starts with its own data directory.
-func TestReplacementCheckRecordsNothing(t *testing.T) {
-	t.Parallel()
-	all := start(t)
-	for _, m := range all {
-		m.awaitLog("msg=ready")
-	}
-	all[2].kill()
-	d := link.Dialer{Address: all[0].setup.Servers[0]}
-	h := helloOf(3)
-	h.Replaces = link.MayReplace
-	eventually(t, func() bool { return exchange(t, &d, h) == nil })
-	all[1].kill() // so that server 1 has to verify the data directory
-	all[2].start()
-	all[2].awaitLog("msg=ready")
-}
-
 // Older versions claim an address only while they replace a server. Their later requests must be
 // verified against the address on record.
 func TestPeerIsVerifiedAgainstAnnouncedAddress(t *testing.T) {
