@@ -5,6 +5,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 
 	"paxoscommit/internal/cli"
@@ -21,7 +22,16 @@ const examples = `  # List the in-doubt transactions of cluster shop.
   paxoscommit serve --dev`
 
 func main() {
-	os.Exit(cli.Execute(newRootCommand(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+}
+
+func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	root := newRootCommand()
+	if err := cli.RejectPasswords(args); err != nil {
+		fmt.Fprintf(stderr, "%s: %v\n", root.Name(), err)
+		return cli.ExitUsage
+	}
+	return cli.Execute(root, args, stdin, stdout, stderr)
 }
 
 func newRootCommand() *cobra.Command {

@@ -43,6 +43,16 @@ func TestCommands(t *testing.T) {
 	app.Rejects(t, "paxoscommit-ops doubts: --databases is required", "", "doubts", "-json")
 }
 
+func TestMisplacedAddressIsNotEchoed(t *testing.T) {
+	for _, args := range []string{"", "schema", "status --servers", "doubts finish"} {
+		var out strings.Builder
+		code := run(append(strings.Fields(args), "postgres://app:hush@db/shop"), nil, &out, &out)
+		require.Equal(t, cli.ExitUsage, code)
+		require.Contains(t, out.String(), "an argument is a database address")
+		require.NotContains(t, out.String(), "hush")
+	}
+}
+
 func TestSchemaPrintsThePublishedDDL(t *testing.T) {
 	for arg, file := range map[string]string{
 		"postgresql": "postgresql.sql", "mysql": "mysql.sql", "mariadb": "mysql.sql",

@@ -89,6 +89,9 @@ func (c *command) warnf(format string, args ...any) {
 
 // parse reads the flags, which may stand anywhere, and returns the other arguments.
 func (c *command) parse(ctx context.Context, args []string) (words []string, err error) {
+	if err := cli.RejectPasswords(args); err != nil {
+		return nil, err
+	}
 	var servers, file, cert, key, ca string
 	flags := flag.NewFlagSet(c.name, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)

@@ -30,6 +30,11 @@ func TestReadDatabases(t *testing.T) {
 	require.Contains(t, text, "no database responds, so nothing can be resolved")
 }
 
+func TestAddressInPlaceOfTheFileIsNotEchoed(t *testing.T) {
+	t.Parallel()
+	require.NotContains(t, doubts(t, exitUsage, "", "--databases", "host=db password=hush"), "hush")
+}
+
 // For every password with up to three delimiters, in well-formed and in truncated addresses, the
 // real drivers' errors and the fields that they print when they connect are free of the password.
 // Nothing connects.
