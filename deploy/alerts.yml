@@ -36,7 +36,9 @@ groups:
           runbook: docs/operations/monitor.md
 
       - alert: PaxosCommitNoServers
-        expr: absent(paxoscommit_ready)
+        # Silent without a scrape job for servers, as in last-resource mode. The day of history
+        # covers service discovery that drops all targets.
+        expr: absent(paxoscommit_ready) and on () count(last_over_time(up{job="paxoscommit"}[1d]))
         for: 30s
         labels: {severity: critical}
         annotations:

@@ -23,6 +23,7 @@ tests:
       - {series: 'paxoscommit_ready{cluster="shop",server="1"}', values: 1x19 stale}
       - {series: 'paxoscommit_ready{cluster="shop",server="2"}', values: 1x9 stale}
       - {series: 'paxoscommit_ready{cluster="shop",server="3"}', values: 1x4 0x4 stale}
+      - {series: 'up{job="paxoscommit",instance="a"}', values: 1x19 stale}
       - {series: 'paxoscommit_cluster_size{cluster="shop",server="1"}', values: 3x19 stale}
       - {series: 'paxoscommit_connected_servers{cluster="shop",server="1"}', values: 2x9 0x9 stale}
     alert_rule_test:
@@ -58,6 +59,13 @@ tests:
             exp_annotations:
               summary: No server reports metrics.
               runbook: docs/operations/monitor.md
+
+  - name: last-resource mode has no servers
+    interval: 1m
+    input_series:
+      - {series: 'up{job="shop",instance="a"}', values: 1x9}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: PaxosCommitNoServers, exp_alerts: []}
 
   - name: a transaction stays open
     interval: 1m
