@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
@@ -223,4 +224,18 @@ func TestRecoveryReturnsNoModifiedConnection(t *testing.T) {
 	var autocommit bool
 	require.NoError(t, db.pool.QueryRow("select @@autocommit").Scan(&autocommit))
 	require.False(t, autocommit)
+}
+
+// With completion_type=CHAIN a COMMIT begins the next transaction. After garbage collection, ID
+// ranges and barriers would then stay uncommitted.
+func TestRecoveryCommitsDespiteChainedTransactions(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	a, ctx := newAccount(t, 1, "mysql"), limited(t)
+	db := a.connect(t, 1, a.url("completion_type=CHAIN"))
+	defer db.Close()
+	require.NoError(t, db.AddRange(ctx, rm.Range{ID: 7, Cluster: "shop"}))
+	require.NoError(t, adapterOf(db).DeleteRange(ctx, 7, func() error { return nil }))
+	require.NoError(t, db.AddRange(ctx, rm.Range{ID: 8, Cluster: "shop"}))
+	require.Equal(t, "1", a.value(t, "select count(*) from paxoscommit.source where id = 8"))
 }

@@ -81,10 +81,11 @@ func (m *Manager) withRecoveryConn(ctx context.Context, f func(conn *sql.Conn) e
 
 // initRecoveryConn rejects a demoted server, on which a recovery scan would succeed and find
 // nothing. It turns autocommit on, because barrier would otherwise commit nothing and keep a lock.
+// So it would after a COMMIT that begins another transaction (mutant maria-commit-chains).
 func initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
-	var autocommit, readOnly string
-	err := lease.QueryRowContext(ctx, "select @@autocommit, @@global.read_only").
-		Scan(&autocommit, &readOnly)
+	var autocommit, completion, readOnly string
+	err := lease.QueryRowContext(ctx, "select @@autocommit, @@completion_type, @@global.read_only").
+		Scan(&autocommit, &completion, &readOnly)
 	switch {
 	case errors.As(err, new(interface{ SQLState() string })):
 		return errors.New("the pool is connected to PostgreSQL: want txn.PostgreSQLDB or txn.LibPQ")
@@ -92,9 +93,9 @@ func initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
 		return err
 	case isOn(readOnly):
 		return errReadOnly
-	case !isOn(autocommit):
+	case !isOn(autocommit), completion != "NO_CHAIN":
 		lease.Modified = true
-		_, err = lease.ExecContext(ctx, "set autocommit = 1")
+		_, err = lease.ExecContext(ctx, "set autocommit = 1, completion_type = 0")
 	}
 	return err
 }
