@@ -16,13 +16,20 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"paxoscommit/txn"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/errgroup"
 )
+
+// grace must be at least the Config.Grace of the services. Every client runs recovery, so this one
+// would otherwise abort their slow transactions.
+const grace = time.Minute
 
 func main() {
 	if err := run(context.Background(), os.Args[1:]); err != nil {
@@ -39,7 +46,7 @@ func run(ctx context.Context, args []string) error {
 	if len(args) < 3 {
 		return errors.New("usage: backup CLUSTER DIRECTORY NUMBER=URL [NUMBER=URL ...]")
 	}
-	config, dir := txn.Config{Cluster: args[0]}, filepath.Clean(args[1])
+	config, dir := txn.Config{Cluster: args[0], Grace: grace}, filepath.Clean(args[1])
 	if _, err := os.Stat(dir); err == nil {
 		return fmt.Errorf("%s exists: name a new directory", dir)
 	}
@@ -60,6 +67,9 @@ func run(ctx context.Context, args []string) error {
 			return err
 		}
 		defer pool.Close()
+		if err = checkCluster(ctx, pool, config.Cluster); err != nil {
+			return fmt.Errorf("database %d: %w", number, err)
+		}
 		db := txn.PostgreSQL(number, pool)
 		config.Databases = append(config.Databases, db)
 		sources = append(sources, source{db, url, filepath.Join(partial, text+".sql")})
@@ -75,21 +85,39 @@ func run(ctx context.Context, args []string) error {
 	return os.Rename(partial, dir)
 }
 
-// dump runs pg_dump inside the View, because an exported snapshot ends with its transaction.
+// checkCluster refuses a misspelled name. Open would register it as a new cluster, and the cut of
+// that cluster could split the transactions of the real one.
+func checkCluster(ctx context.Context, pool *pgxpool.Pool, cluster string) error {
+	var known []string
+	err := pool.QueryRow(ctx, "select array_agg(distinct cluster) from paxoscommit.clusters").
+		Scan(&known)
+	if err == nil && !slices.Contains(known, cluster) {
+		err = fmt.Errorf("cluster %q does not use it: want one of %q", cluster, known)
+	}
+	return err
+}
+
+// dump runs pg_dump inside the View, because an exported snapshot ends with its transaction. The
+// dumps start together: until one has locked its tables, a TRUNCATE would empty them in it too.
 func dump(ctx context.Context, client *txn.Client, all []txn.Database, sources []source) error {
 	return client.View(ctx, all, func(tx *txn.Tx) error {
+		dumps, ctx := errgroup.WithContext(ctx)
 		for _, s := range sources {
-			var snapshot string
-			err := s.db.In(tx).QueryRow(ctx, "select pg_export_snapshot()").Scan(&snapshot)
-			if err != nil {
-				return err
-			}
-			out, err := exec.CommandContext(ctx, "pg_dump",
-				"--snapshot", snapshot, "--file", s.file, "--dbname", s.url).CombinedOutput()
-			if err != nil {
-				return fmt.Errorf("pg_dump: %w: %s", err, out)
-			}
+			branch := s.db.In(tx)
+			dumps.Go(func() error {
+				var snapshot string
+				err := branch.QueryRow(ctx, "select pg_export_snapshot()").Scan(&snapshot)
+				if err != nil {
+					return err
+				}
+				out, err := exec.CommandContext(ctx, "pg_dump",
+					"--snapshot", snapshot, "--file", s.file, "--dbname", s.url).CombinedOutput()
+				if err != nil {
+					return fmt.Errorf("pg_dump: %w: %s", err, out)
+				}
+				return nil
+			})
 		}
-		return nil
+		return dumps.Wait()
 	})
 }

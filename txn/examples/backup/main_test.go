@@ -15,6 +15,7 @@ import (
 	"paxoscommit/txn"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 )
@@ -82,16 +83,21 @@ func startServers(t *testing.T) (servers [2]*testdb.Server) {
 	return servers
 }
 
-// backUpUnderLoad returns the directories of several backups, and how many transfers had returned
-// before each began.
-func backUpUnderLoad(ctx context.Context, t *testing.T) (dirs []string, before []int) {
+func startBank(ctx context.Context, t *testing.T) (*bank, [2]*testdb.Server) {
+	t.Helper()
 	servers := startServers(t)
 	for _, s := range servers {
 		require.NoError(t, s.RunScript(fmt.Appendf(nil,
 			"create table money (id int primary key, n int); "+
 				"insert into money select generate_series(0, %d), 0", accounts-1)))
 	}
-	b := openBank(ctx, t, servers)
+	return openBank(ctx, t, servers), servers
+}
+
+// backUpUnderLoad returns the directories of several backups, and how many transfers had returned
+// before each began.
+func backUpUnderLoad(ctx context.Context, t *testing.T) (dirs []string, before []int) {
+	b, servers := startBank(ctx, t)
 	var stop atomic.Bool
 	var transfers atomic.Int64
 	var writers errgroup.Group
@@ -126,6 +132,7 @@ func TestBackupUnderLoadRestoresConsistently(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts four database servers")
 	}
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	dirs, before := backUpUnderLoad(ctx, t)
@@ -151,6 +158,52 @@ func TestBackupUnderLoadRestoresConsistently(t *testing.T) {
 			require.Equal(t, restored, b.balances(ctx, t))
 		})
 	}
+}
+
+func TestBackupBesideServices(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts two database servers")
+	}
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	b, servers := startBank(ctx, t)
+	first := b.dbs[0].(*txn.Postgres)
+	backUp := func(cluster, parent string) error {
+		return run(ctx, []string{
+			cluster, filepath.Join(parent, "backup"), "1=" + servers[0].URL(), "2=" + servers[1].URL(),
+		})
+	}
+
+	t.Run("refuses an unknown cluster", func(t *testing.T) {
+		require.ErrorContains(t, backUp("bnak", t.TempDir()), `want one of ["bank"]`)
+	})
+
+	t.Run("lets a slow transaction commit", func(t *testing.T) {
+		require.NoError(t, b.Do(ctx, b.dbs, func(tx *txn.Tx) error {
+			_, err := first.In(tx).Exec(ctx, "update money set n = 0")
+			return errors.Join(err, tx.Finally(b.dbs[1], func(context.Context) error {
+				time.Sleep(4 * time.Second) // database 1 stays prepared beyond the default Grace
+				return backUp("bank", t.TempDir())
+			}))
+		}))
+	})
+
+	t.Run("does not delay one dump for another", func(t *testing.T) {
+		tx, err := b.Begin(ctx, first)
+		require.NoError(t, err)
+		defer tx.Rollback()
+		_, err = first.In(tx).Exec(ctx, "lock table money")
+		require.NoError(t, err)
+		parent, done := t.TempDir(), make(chan error, 1)
+		go func() { done <- backUp("bank", parent) }()
+		assert.Eventually(t, func() bool {
+			files, _ := filepath.Glob(filepath.Join(parent, "*", "2.sql"))
+			return len(files) > 0
+		}, time.Minute, 10*time.Millisecond)
+		tx.Rollback()
+		require.NoError(t, <-done)
+	})
 }
 
 func TestFailedBackupLeavesNoDirectory(t *testing.T) {
