@@ -30,9 +30,10 @@ import (
 //
 //   - Transactions that write one database are not ordered with those that write another. A View
 //     may have the later one without the earlier one, unless the later one has called Tx.ID.
-//   - In MariaDB and MySQL, LOCK IN SHARE MODE and FOR SHARE read the latest row, and not the
-//     snapshot's.
-//   - In PostgreSQL, a table looks empty after a concurrent TRUNCATE or table rewrite.
+//   - In MariaDB and MySQL, locking reads return the latest row, and not the snapshot's. They are
+//     LOCK IN SHARE MODE, FOR SHARE, and a subquery in SET, also in a stored procedure.
+//   - DDL is not part of a snapshot. A table can lack rows after a concurrent TRUNCATE, rewrite or
+//     rename, or after a partition is dropped.
 //   - An asynchronous failover or a restore can lose one side of a transaction, and a replaced
 //     primary that still accepts writes passes for the real one.
 //

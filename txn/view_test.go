@@ -162,6 +162,55 @@ func TestViewNoticesNewLastResource(t *testing.T) {
 	})
 }
 
+// Database 1 becomes number 3, and keeps a marker row that names database 2.
+func TestViewIgnoresMarkerFromBeforeRenumbering(t *testing.T) {
+	t.Parallel()
+	l := newViewLab(t, "pgxpool", "pgxpool")
+	before := l.open()
+	require.NoError(t, before.transfer(0, 1, 2))
+	require.NoError(t, before.Close(limited(t)))
+	l.admin(1, "update paxoscommit.clusters set number = 3")
+	l.drivers[3], l.urls[3] = l.drivers[1], l.urls[1]
+	c := l.open(2, 3)
+	require.Equal(t, [2]int{-1, -1}, c.view(3, 3))
+	require.Equal(t, [2]int{1, -1}, c.view(2, 3))
+}
+
+// The exceptions that the guide lists for statements and DDL. If one of these starts to fail or to
+// read the snapshot, the guide can promise more.
+func TestViewLimitsAreAsDocumented(t *testing.T) {
+	skipShort(t)
+	forViewDrivers(t, viewDialects, func(t *testing.T, l *viewLab) {
+		c, ctx := l.open(), limited(t)
+		read := func(concurrent, prepare, query string) (n int, err error) {
+			err = c.View(ctx, c.list(), func(tx *Tx) (err error) {
+				l.admin(1, concurrent)
+				require.NoError(t, c.exec(ctx, tx, 1, prepare))
+				n, err = c.number(ctx, tx, 1, query)
+				return err
+			})
+			return n, err
+		}
+		if l.drivers[1] == "mysql" {
+			for i, statements := range [][2]string{
+				{"select 1", "select max(n) from money lock in share mode"},
+				{"set @n = (select max(n) from money)", "select @n"},
+			} {
+				n, err := read("update money set n = n + 1", statements[0], statements[1])
+				require.NoError(t, err)
+				require.Equal(t, i+1, n, "a locking read sees the latest rows")
+			}
+		}
+		n, err := read("truncate money", "select 1", "select count(*) from money")
+		if l.drivers[1] == "mysql" {
+			require.ErrorContains(t, err, "Table definition has changed")
+		} else {
+			require.NoError(t, err)
+			require.Zero(t, n)
+		}
+	})
+}
+
 func TestViewWaitsForCommittedBranch(t *testing.T) {
 	forViewDrivers(t, viewDrivers, func(t *testing.T, l *viewLab) {
 		writer, reader := l.open(), l.open()

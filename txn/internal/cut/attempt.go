@@ -91,13 +91,20 @@ func (a *attempt) connectTo(ctx context.Context, n uint8, token int64) error {
 	if !a.members.Has(n) {
 		return a.checkIdentity(n, id)
 	}
-	markers, err := a.gates[n].Markers(ctx, a.gated)
+	markers, err := a.readMarkers(ctx, n, a.gates[n])
 	if err != nil {
 		return err
 	}
 	a.markers, a.gated = append(a.markers, markers...), a.gated|Deciders(markers)
 	a.snapshots[n], err = db.BeginSnapshot(ctx, shared)
 	return err
+}
+
+// readMarkers returns the markers of member n that name a higher number. Any other one was written
+// before the databases were renumbered, and describes no current writer.
+func (a *attempt) readMarkers(ctx context.Context, n uint8, from Catalog) ([]Marker, error) {
+	markers, err := from.Markers(ctx, a.gated)
+	return slices.DeleteFunc(markers, func(m Marker) bool { return m.Decider <= n }), err
 }
 
 // checkIdentity refuses a database that only has the number of a last resource. The application
@@ -148,7 +155,7 @@ func (a *attempt) verify(ctx context.Context) error {
 		if a.members.Has(n) {
 			// V4: a marker row precedes its transactions, so a snapshot that has one of them also names
 			// its decider (mutant view-skips-recheck).
-			markers, err := a.snapshots[n].Markers(ctx, a.gated)
+			markers, err := a.readMarkers(ctx, n, a.snapshots[n])
 			if err != nil {
 				return err
 			}
