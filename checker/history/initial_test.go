@@ -166,7 +166,7 @@ func TestAssumedBanksHaveTheRightVerdict(t *testing.T) {
 	count := map[checker.Verdict]int{}
 	for range 1500 {
 		data := make([]byte, 20+rng.IntN(150))
-		randomise(rng, data)
+		randomize(rng, data)
 		all := generate(models.ModelBank, data, 1+rng.IntN(4), 12)
 		if len(all) < 2 {
 			continue
@@ -373,7 +373,7 @@ func TestInitialValueDoesNotChangeLevels(t *testing.T) {
 	count := map[checker.Verdict]int{}
 	data := make([]byte, 80)
 	for range 1500 {
-		randomise(rng, data)
+		randomize(rng, data)
 		all := generate(models.ModelKV, data, 3, 6)
 		if len(all) == 0 {
 			continue

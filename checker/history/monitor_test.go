@@ -24,7 +24,7 @@ func TestMonitorsDecideMostHistories(t *testing.T) {
 		known := map[checker.Verdict]int{}
 		data := make([]byte, 80)
 		for range runs {
-			randomise(rng, data)
+			randomize(rng, data)
 			all := generate(model, data, 3, 6)
 			r := models.Table[model].Monitor(load(t, model, all), testBudget)
 			known[r.Verdict]++

@@ -49,7 +49,7 @@ func TestCompletionOnlyLogsNeverGetWrongVerdict(t *testing.T) {
 	var verdicts []checker.Verdict
 	rng, data := rand.New(rand.NewPCG(5, 5)), make([]byte, 40)
 	for range max(350, short(700)) {
-		randomise(rng, data)
+		randomize(rng, data)
 		all := generate(models.ModelRegister, data, 3, 8)
 		exact, err := models.ReadOpened(models.ModelRegister, "null", strings.NewReader(answersOf(all,
 			func(a, b int64) string { return fmt.Sprintf(`"start":%d,"end":%d`, a, b) })))

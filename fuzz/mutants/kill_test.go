@@ -112,7 +112,8 @@ func (h *trial) campaign() (property string) {
 	head, actions, _ := strings.Cut(string(text), "\nexpect ")
 	property, actions, _ = strings.Cut(actions, "\n")
 	h.checkCounterexample(program, saved, head, property, actions)
-	h.Logf("%s: %s; %d actions: %s", h.mutant.ID, result, strings.Count(actions, "\n")-1, h.mutant.Title)
+	h.Logf("%s: %s; %d actions: %s", h.mutant.ID, result, strings.Count(actions, "\n")-1,
+		h.mutant.Title)
 	if h.mutant.Explore != nil {
 		explore := append([]string{"explore", "--protocol", h.mutant.Protocol}, h.mutant.Explore...)
 		out, code := h.command("", h.dir, program, explore...)
