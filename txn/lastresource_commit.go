@@ -170,7 +170,7 @@ func (l *lastResourceMode) execute(op *operation, reply *core.Message) error {
 	if reply.Val, err = log.Decision(ctx, m.Tx, true); errors.Is(err, rm.ErrUnknownRange) {
 		l.config.Log.Error("branch stays prepared: the last resource has no record of its ID range; "+
 			"see docs/operations/in-doubt.md",
-			"tx", link.ID(m.Tx, m.Members), "database", m.To.ID, "err", ErrForgotten)
+			"tx", link.ID(m.Tx, m.Members), "last_resource", m.To.ID, "err", ErrForgotten)
 		reply.Type, err = core.MsgRowGone, nil
 	}
 	return err
