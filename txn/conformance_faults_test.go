@@ -277,3 +277,27 @@ func TestMariaDBReleaseDetachesPreparedBranch(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond, "its session keeps it")
 	s.holds(t, 1)
 }
+
+// TestMariaDBWaitsForReleasedSessionToEnd: the client that has closed a branch's session sends no
+// XA COMMIT for it within DetachDelay (T19).
+func TestMariaDBWaitsForReleasedSessionToEnd(t *testing.T) {
+	t.Parallel()
+	const name = "px1_conform_closing"
+	s := newSubject(t, testdb.MariaDB, "1")
+	adapter := s.manager()
+	b, err := adapter.Begin(limited(t), name)
+	require.NoError(t, err)
+	require.NoError(t, s.run(b, add))
+	require.NoError(t, b.Prepare(limited(t)))
+	released := time.Now()
+	b.Release()
+	err = adapter.Resolve(within(t, 0), name, true) // the expired context sends nothing in any case
+	if time.Since(released) < mysqlrm.DetachDelay { // unless the machine has stalled
+		require.ErrorContains(t, err, "still being detached")
+	}
+	time.Sleep(mysqlrm.DetachDelay)
+	require.Eventually(t, func() bool {
+		return adapter.Resolve(limited(t), name, true) == nil
+	}, time.Minute, 10*time.Millisecond)
+	s.holds(t, 1)
+}

@@ -207,3 +207,34 @@ func TestForgetCoversAllUpToLowWaterMark(t *testing.T) {
 	require.Equal(t, []uint32{4, 6}, p.session.remembered)
 	require.Len(t, client.dispatcher.txs, 2)
 }
+
+// TestNoOperationRunsInUnregisteredDatabase: until a database is registered, the client knows
+// neither its identity nor the XID suffix. It would find no branch, and report that as resolved.
+func TestNoOperationRunsInUnregisteredDatabase(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name   string
+		joined bool
+		down   error
+		runs   bool
+	}{
+		{name: "during Open"},
+		{name: "unavailable since Open", joined: true, down: context.DeadlineExceeded},
+		{name: "registered", joined: true, runs: true},
+	} {
+		client, err := newClient(Config{Cluster: "shop", Databases: []Database{&quick{n: 1}}})
+		require.NoError(t, err)
+		client.databases.joined, client.databases.down[1] = c.joined, c.down
+		d := client.dispatcher
+		d.mu.Lock()
+		d.dispatch(core.Message{
+			Type: core.MsgCommit, Tx: link.TxOf(1), Members: core.SetOf(1, 2),
+			To: core.Role{Kind: core.Resource, ID: 1},
+		})
+		runs := len(d.busy) > 0
+		d.draining = true // discards the queued operation
+		d.mu.Unlock()
+		require.NoError(t, client.Close(limited(t)))
+		require.Equal(t, c.runs, runs, c.name)
+	}
+}

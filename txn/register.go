@@ -77,7 +77,8 @@ func (r *registry) checkUp(set core.Set) error {
 	return nil
 }
 
-// isRegistered reports whether operations may run in a database.
+// isRegistered reports whether operations may run in a database (T16). Before its registration the
+// XID suffix is unknown, so Resolve would miss the branch and count it as resolved.
 func (r *registry) isRegistered(num uint8) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -302,6 +302,8 @@ func TestOpenWithoutCreatePrivilege(t *testing.T) {
 	}
 	client, text := open()
 	require.NoError(t, begin(t, client, 1, 1, x, y).Commit(limited(t)))
+	_, err = client.Doubts(limited(t))
+	require.NoError(t, err, "tables that MariaDB denies count as empty")
 	require.NoError(t, client.Close(limited(t)))
 	require.Equal(t, 2, strings.Count(text, "run once: "), text)
 	for i, direct := range []*sql.DB{a.direct, b.direct} {

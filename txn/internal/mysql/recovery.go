@@ -105,9 +105,10 @@ func resolveSQL(commit bool) string {
 
 // DetachDelay is how long MariaDB gets to detach a prepared branch from a closing session.
 //
-// Invariant T19: no other session resolves a branch sooner. While the session is closing, XA COMMIT
-// in another one can succeed and commit nothing. The branch then stays prepared until MariaDB
-// restarts.
+// Invariant T19: the client that closes a branch's session does not resolve the branch sooner, and
+// Open watches a branch for this long. While the session is closing, XA COMMIT in another one can
+// succeed and commit nothing. The branch then stays prepared until MariaDB restarts. The scan of
+// another client cannot see the session close, so it can still hit that moment.
 const DetachDelay = time.Second
 
 // noteDetach records that the connection of a branch closes now.

@@ -18,9 +18,9 @@ import (
 //	           resource
 //	decision   one record for each transaction that this database or an operator has decided
 //
-// A decision is written only while its range exists (T3). So a database that lacks the range, such
-// as a restored one or another one at the same address, decides nothing. And once a range is
-// deleted, no delayed commit can bring a decision back.
+// A decision, except an operator's, is written only while its range exists (T3). So a database that
+// lacks the range, such as a restored one or another one at the same address, decides nothing. And
+// once a range is deleted, no delayed commit can bring a decision back.
 //
 // A Manager without a DecisionLog cannot be the last resource. It holds no marker rows, so garbage
 // collection assumes that it is never replaced by an older copy.
@@ -79,8 +79,9 @@ func ParseParticipant(field string) (number uint8, databaseID string, hasMarker 
 }
 
 // Inspector is a Manager whose catalog and decision log can be read without a write, for operators.
-// Results may not be durable, so no recovery may rely on them. A table that is missing or may not
-// be read counts as empty, and so do the tables of a Manager that is no Inspector.
+// Results may not be durable, so no recovery may rely on them. A table that is missing counts as
+// empty. So does one that MySQL denies, because it may be missing, and so do the tables of a
+// Manager that is no Inspector.
 type Inspector interface {
 	PeekRegistrations(ctx context.Context, cluster string) ([]catalog.Registration, error)
 	PeekDecision(ctx context.Context, tx core.TxID) (core.Value, error)
