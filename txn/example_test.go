@@ -109,6 +109,28 @@ func ExampleClient_Run() {
 	// Prints: out of stock
 }
 
+// Read two databases at one consistent cut, so that a sale is in both results or in neither.
+func ExampleClient_View() {
+	ctx := context.Background()
+	client, stock, orders := openShop(ctx)
+	defer client.Close(ctx)
+
+	var inStock, sold int
+	err := client.View(ctx, []txn.Database{stock, orders}, func(tx *txn.Tx) error {
+		err := stock.In(tx).QueryRowContext(ctx, "select sum(n) from stock").Scan(&inStock)
+		if err != nil {
+			return err
+		}
+		return orders.In(tx).QueryRow(ctx, "select count(*) from orders").Scan(&sold)
+	})
+	if err != nil {
+		fmt.Println(err) // inStock and sold are valid only if View returns nil
+		return
+	}
+	fmt.Println("books:", inStock+sold)
+	// Prints: books: 10
+}
+
 // Run the last statement while the other database prepares.
 func ExampleTx_Finally() {
 	ctx := context.Background()

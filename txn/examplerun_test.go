@@ -23,7 +23,7 @@ func TestExamples(t *testing.T) {
 		map[string]func(){
 			"Example": Example, "ExampleClient_Begin": ExampleClient_Begin, "ExampleHook": ExampleHook,
 			"ExampleClient_Run": ExampleClient_Run, "ExampleTx_Finally": ExampleTx_Finally,
-			"ExampleNewResource": ExampleNewResource,
+			"ExampleNewResource": ExampleNewResource, "ExampleClient_View": ExampleClient_View,
 		}[name]()
 		return
 	}

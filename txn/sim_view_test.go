@@ -227,8 +227,11 @@ func (c *simClient) view(ctx context.Context, q *simRequest) {
 // TestSimulationWithViews runs the plans in last-resource mode, with Views instead of reads.
 func TestSimulationWithViews(t *testing.T) {
 	defer stabilizeScheduling()()
-	counts := map[string]int{}
-	for seed, runs := envInt("SIM_SEED", 1), envInt("SIM_RUNS", 40); runs > 0; seed++ {
+	counts, defaultRuns := map[string]int{}, uint64(40)
+	if testing.Short() {
+		defaultRuns = 10
+	}
+	for seed, runs := envInt("SIM_SEED", 1), envInt("SIM_RUNS", defaultRuns); runs > 0; seed++ {
 		p := randomSimPlan(seed)
 		if len(p.lastResource) < len(simServices) || len(p.replacements) > 0 {
 			continue

@@ -40,14 +40,16 @@ var (
 
 func TestViewDelaysCommitBetweenSnapshots(t *testing.T) {
 	forViewDrivers(t, viewDrivers, func(t *testing.T, l *viewLab) {
-		writer, reader := l.open(), l.open()
+		writer := l.open()
 		for i, order := range [][2]int{{1, 2}, {2, 1}} {
+			reader := l.open()
 			require.NoError(t, writer.transfer(0, 1, 2))
 			join := reader.race(order[0], order[1], func() error { return writer.transfer(0, 1, 2) })
 			sums := reader.view(1, 2)
 			join()
 			require.Zero(t, sums[0]+sums[1], "fractured read")
 			require.GreaterOrEqual(t, sums[1], 2*i+1, "an earlier commit is missing")
+			reader.cuts.Close() // ends the pause, for which the next View would wait
 		}
 	})
 }
@@ -116,6 +118,7 @@ func TestViewOfSubsetGatesItsOwnDatabases(t *testing.T) {
 
 func TestViewOrdersSingleDatabaseWriteThatHasAnID(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	l := newViewLab(t, "pgxpool", "pgxpool")
 	writer, reader, ctx := l.open(), l.open(), limited(t)
 	const add = "update money set n = n + 1 where id = 0"
@@ -223,6 +226,7 @@ func TestViewWaitsForCommittedBranch(t *testing.T) {
 
 func TestViewNamesCommittedBranchThatStaysPrepared(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	l := newViewLab(t, "pgxpool", "pgxpool")
 	reader := l.open()
 	id, resume := l.open().stall("finish", 1, 2)
@@ -276,6 +280,7 @@ func TestViewRefusesBranchWhoseOutcomeExpired(t *testing.T) {
 
 func TestViewRetriesIfGateIsLost(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	for driver, kill := range map[string][2]string{
 		"pgxpool": {
 			"select min(pid) from pg_locks where locktype = 'advisory'", "select pg_terminate_backend(%s)",
@@ -286,8 +291,11 @@ func TestViewRetriesIfGateIsLost(t *testing.T) {
 			l := newViewLab(t, "pgxpool", "pgxpool", driver)
 			writer, reader := l.open(), l.open()
 			require.NoError(t, writer.transfer(0, 1, 2, 3))
+			var session string
+			reader.at("ready", func() { session = l.value(3, kill[0]) })
 			reader.between(1, 2, func() {
-				l.admin(3, fmt.Sprintf(kill[1], l.value(3, kill[0])))
+				// On a busy machine the gate may have expired already, and its session is gone.
+				_, _ = l.admins[3].Exec(fmt.Sprintf(kill[1], session))
 				assert.NoError(t, writer.transfer(0, 1, 2, 3))
 			})
 			require.Equal(t, [2]int{-2, 2}, reader.view(1, 2))
@@ -433,6 +441,21 @@ func TestViewNamesReplica(t *testing.T) {
 	})
 }
 
+// The address of database 1 begins to lead to database 2, which has the same tables.
+func TestViewRefusesAddressOfAnotherDatabase(t *testing.T) {
+	skipShort(t)
+	forViewDrivers(t, []string{"pgx", "mysql"}, func(t *testing.T, l *viewLab) {
+		r := newRouter(t, l.servers[1].Address())
+		l.urls[1] = strings.Replace(l.urls[1], l.servers[1].Address(), r.address, 1)
+		reader := l.open()
+		reader.setCutTimeout(waitTimeout)
+		reader.pools[1].(*sql.DB).SetMaxIdleConns(0)
+		r.route.Store(&[]string{l.servers[2].Address()})
+		err := reader.View(limited(t), reader.list(1), func(*Tx) error { return nil })
+		require.ErrorContains(t, err, "database ID mismatch")
+	})
+}
+
 func TestViewRefusesWritesAndEndedSnapshots(t *testing.T) {
 	forViewDrivers(t, viewDrivers, func(t *testing.T, l *viewLab) {
 		c, ctx := l.open(), limited(t)
@@ -456,6 +479,7 @@ func TestViewRefusesWritesAndEndedSnapshots(t *testing.T) {
 
 func TestViewRefusesSnapshotLeftInPool(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	l := newViewLab(t, "postgres", "pgxpool") // only lib/pq hands such a connection out again
 	writer, reader := l.open(), l.open()
 	var conns []*sql.Conn
@@ -514,6 +538,7 @@ func TestViewRejectsUnusableDatabases(t *testing.T) {
 
 func TestViewRejectsCustomResourceButCoversItsTransactions(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	l, ctx := newViewLab(t), limited(t)
 	for _, n := range []int{2, 3} {
 		l.add(n, "pgxpool", database(t, testdb.PostgreSQL, fmt.Sprint(n)))

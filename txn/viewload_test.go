@@ -16,6 +16,7 @@ import (
 
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/cut"
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/assert"
@@ -40,26 +41,62 @@ func TestPausedViewLetsWritersCommit(t *testing.T) {
 	})
 }
 
+// requireSometimes checks a claim about the pause, which is best effort (V9): on a busy machine a
+// reader can lose its turn. It passes if one of a few rounds reports true.
+func requireSometimes(t *testing.T, claim string, round func() bool) {
+	t.Helper()
+	for range 5 {
+		if round() {
+			return
+		}
+	}
+	require.Fail(t, "no round has shown that "+claim)
+}
+
 func TestViewPauseIsClusterWide(t *testing.T) {
+	skipShort(t)
 	forViewDrivers(t, viewDialects, func(t *testing.T, l *viewLab) {
 		first, second := l.open(), l.open()
 		const locked = 100 * time.Millisecond
-		ctx, cancel := context.WithCancel(limited(t))
-		pauseEnd := make(chan time.Time, 1)
-		first.at("locked", func() {
-			cancel() // a caller that gives up must not skip the pause
-			time.Sleep(locked)
-			pauseEnd <- time.Now().Add(4 * locked)
+		requireSometimes(t, "the second client waits for the pause", func() bool {
+			ctx, cancel := context.WithCancel(limited(t))
+			pauseEnd := make(chan time.Time, 1)
+			first.at("locked", func() {
+				cancel() // a caller that gives up must not skip the pause
+				time.Sleep(locked)
+				pauseEnd <- time.Now().Add(4 * locked)
+			})
+			_, err := first.sums(ctx, first.View, 1, 2)
+			require.ErrorIs(t, err, context.Canceled)
+			second.view(1, 2)
+			return time.Now().After(wait(t, "the first cut", pauseEnd))
 		})
-		_, err := first.sums(ctx, first.View, 1, 2)
-		require.ErrorIs(t, err, context.Canceled)
-		second.view(1, 2)
-		require.Positive(t, time.Since(wait(t, "the first cut", pauseEnd)))
+	})
+}
+
+// The limit for a silent reader is short only while the gate is locked, or the pause would end with
+// the reader's session.
+func TestViewTurnOutlastsGateLimit(t *testing.T) {
+	skipShort(t)
+	forViewDrivers(t, viewDialects, func(t *testing.T, l *viewLab) {
+		db, ctx := l.open(1).dbs[1].manager().(cut.Database), limited(t)
+		requireSometimes(t, "the session survives the pause", func() bool {
+			gate, err := db.TakeTurn(ctx, cut.Attempt{Cluster: "view", Token: rand.Int64()})
+			if err != nil {
+				return false
+			}
+			defer gate.Release(ctx)
+			err = errors.Join(gate.Lock(ctx), gate.Unlock(ctx))
+			time.Sleep(2 * cut.GateLimit)
+			_, late := gate.Prepared(ctx)
+			return err == nil && late == nil
+		})
 	})
 }
 
 func TestWaitingViewsHoldNoConnection(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	l := newViewLab(t, "pgxpool", "pgx")
 	c := l.open()
 	var waiting sync.WaitGroup
@@ -80,6 +117,7 @@ func TestWaitingViewsHoldNoConnection(t *testing.T) {
 // Garbage collection holds the recovery connection of one database while it waits for another.
 func TestViewDoesNotNeedRecoveryConnection(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	c := newViewLab(t, "pgx", "pgx").open()
 	viewInside := func(*catalog.Catalog) error {
 		c.view(1, 2)
@@ -117,35 +155,38 @@ func TestViewsLeaveWritersTimeWhileDumpBlocksGate(t *testing.T) {
 	l := newViewLab(t, "pgxpool", "mysql")
 	writer := l.open()
 	require.NoError(t, writer.transfer(0, 1, 2))
-	readers := []*viewClient{l.open(), l.open(), l.open()}
 	dump, err := l.admins[2].Begin()
 	require.NoError(t, err)
 	defer dump.Rollback()
 	_, err = dump.Exec("select count(*) from paxoscommit.decision")
 	require.NoError(t, err)
-	stop := repeat(t, func() error {
+	repeat(t, func() error {
 		time.Sleep(10 * time.Millisecond)
 		return writer.transfer(0, 1, 2)
 	})
-	var views sync.WaitGroup
-	ctx := within(t, 4*time.Second)
-	for _, r := range readers {
-		views.Go(func() {
-			_, err := r.sums(ctx, r.View, 1, 2)
-			assert.ErrorIs(t, err, context.DeadlineExceeded)
-		})
-	}
-	views.Wait()
-	stop()
-	waits := 0
-	for _, r := range readers {
-		waits += r.passed("ready")
-	}
-	require.LessOrEqual(t, waits, 1, "one wait of a second earns writers four")
+	requireSometimes(t, "one wait of a second earns writers four", func() bool {
+		readers := []*viewClient{l.open(), l.open(), l.open()}
+		var views sync.WaitGroup
+		ctx := within(t, 4*time.Second)
+		for _, r := range readers {
+			views.Go(func() {
+				_, err := r.sums(ctx, r.View, 1, 2)
+				assert.ErrorIs(t, err, context.DeadlineExceeded)
+			})
+		}
+		views.Wait()
+		waits := 0
+		for _, r := range readers {
+			waits += r.passed("ready")
+			r.cuts.Close()
+		}
+		return waits == 1
+	})
 }
 
 func TestCloseEndsCut(t *testing.T) {
 	t.Parallel()
+	skipShort(t)
 	l := newViewLab(t, "pgxpool", "mysql")
 	c, closed := l.open(), make(chan error, 1)
 	c.at("locked", func() {

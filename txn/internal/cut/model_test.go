@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"math/bits"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +17,9 @@ import (
 // The model has three databases, two writers and one attempt of a reader, each over any subset of
 // the databases. Nothing is forced to take a step, so every crash and pause is included. It has no
 // clock: a gate can expire at any moment. It is written by hand, and shares no code with Take.
+//
+// Each writer has a decision record, so one with a single database stands for a transaction that
+// has called Tx.ID. Only the first writer can lose its ID range.
 
 // dbSet has bit i for database i+1.
 type dbSet uint8
@@ -76,12 +80,12 @@ type phase uint8
 const (
 	idle phase = iota
 	discovering
-	closing
+	locking
 	listing
 	classifying
 	draining
 	snapshotting
-	opening
+	unlocking
 	verifying
 	returned
 	failed
@@ -90,7 +94,7 @@ const (
 type reader struct {
 	phase         phase
 	members, todo dbSet
-	gated, closed dbSet
+	gated, locked dbSet
 	listed, saw   [2]dbSet // by writer: where it was found prepared; which snapshots have it
 	ignored       [2]bool  // by writer: it was prepared and undecided
 	isUncovered   bool     // a snapshot names a decider without a gate
@@ -125,6 +129,8 @@ func (a step) String() string {
 // model is the protocol. Each field removes one rule.
 type model struct {
 	noMemberGates, noOutsideGates, noDrain, noConfirmation, noRecheck, noRangeCheck bool
+
+	onePhase bool // a writer with one database commits without a decision record
 
 	only []state // if set, the initial states
 }
@@ -165,7 +171,7 @@ func (model) AppendKey(key []byte, s state) []byte {
 			flags |= 1 << i
 		}
 	}
-	return append(key, byte(r.phase)|flags<<4, byte(r.members|r.todo<<3), byte(r.gated|r.closed<<4),
+	return append(key, byte(r.phase)|flags<<4, byte(r.members|r.todo<<3), byte(r.gated|r.locked<<4),
 		r.instants)
 }
 
@@ -175,7 +181,7 @@ func (m model) Actions(s state, steps []step) []step {
 	}
 	first := len(steps)
 	for i := range s.writers {
-		steps = writerSteps(s, i, steps)
+		steps = m.writerSteps(s, i, steps)
 	}
 	steps = m.readerSteps(s, steps)
 	for i := first; i < len(steps); i++ {
@@ -200,7 +206,7 @@ func (s state) committedSet() (set uint8) {
 }
 
 // writerSteps appends what a service, recovery or an operator can do with one transaction.
-func writerSteps(s state, i int, steps []step) []step {
+func (m model) writerSteps(s state, i int, steps []step) []step {
 	w := s.writers[i]
 	add := func(name string, db dbSet, change func(*writer)) {
 		next := s
@@ -217,7 +223,8 @@ func writerSteps(s state, i int, steps []step) []step {
 	for db := range (w.participants() &^ w.prepared).each() {
 		add("prepares", db, func(w *writer) { w.prepared |= db })
 	}
-	isOpen, isReady := s.reader.closed&w.decider == 0, w.prepared == w.participants()
+	isOpen := s.reader.locked&w.decider == 0 || m.onePhase && w.participants() == 0
+	isReady := w.prepared == w.participants()
 	switch w.outcome {
 	case undecided:
 		if isOpen && isReady {
@@ -244,16 +251,16 @@ func writerSteps(s state, i int, steps []step) []step {
 }
 
 var phaseNames = map[phase]string{
-	idle: "View is called", discovering: "discover", closing: "close gate", listing: "list",
+	idle: "View is called", discovering: "discover", locking: "lock gate", listing: "list",
 	classifying: "read decisions", draining: "drained", snapshotting: "snapshot",
-	opening: "open gate", verifying: "verify",
+	unlocking: "unlock gate", verifying: "verify",
 }
 
 // readerSteps appends the reader's requests, which reach the databases of a phase in any order.
 func (m model) readerSteps(s state, steps []step) []step {
-	for db := range s.reader.closed.each() {
+	for db := range s.reader.locked.each() {
 		next := s
-		next.reader.closed &^= db
+		next.reader.locked &^= db
 		steps = append(steps, step{"gate expires in", 0, db, next})
 	}
 	request := func(db dbSet) {
@@ -278,7 +285,7 @@ func (r *reader) advance() {
 	switch r.phase++; r.phase {
 	case discovering, listing, draining, snapshotting:
 		r.todo = r.members
-	case closing, classifying, opening:
+	case locking, classifying, unlocking:
 		r.todo = r.gated
 	default:
 	}
@@ -297,8 +304,8 @@ func (m model) request(s *state, db dbSet) bool {
 			r.gated &= r.members | servers
 		}
 		fails = r.gated&servers != 0
-	case closing:
-		r.closed |= db
+	case locking:
+		r.locked |= db
 	case listing, classifying, draining:
 		return m.noDrain || s.drain(db)
 	case snapshotting:
@@ -307,9 +314,9 @@ func (m model) request(s *state, db dbSet) bool {
 		}
 		missing := s.decidersIn(db) &^ r.gated
 		r.isUncovered = r.isUncovered || missing != 0 && !m.noOutsideGates
-	case opening:
-		fails = r.closed&db != db && !m.noConfirmation
-		r.closed &^= db
+	case unlocking:
+		fails = r.locked&db != db && !m.noConfirmation
+		r.locked &^= db
 	case verifying:
 		fails = r.isUncovered && !m.noRecheck
 		for i, w := range s.writers {
@@ -418,7 +425,11 @@ func TestModelNeedsEveryRule(t *testing.T) {
 	}
 	// Money moves from database 2 to 1, and from 1 to 3. No marker in 2 or 3 names a decider.
 	chain := start(0b011, 0b101, 0b110)
-	outside := start(0b111, 0b001, 0b011)
+	outside, separate := start(0b111, 0b001, 0b011), start(0b001, 0b010, 0b011)
+	all := model{only: slices.Concat(chain, outside, separate)}
+	report, err := mc.Explore(all, []property{oneInstant}, mc.Options{})
+	require.NoError(t, err)
+	require.Equal(t, mc.Holds, report.Verdict, "with all rules")
 	for name, m := range map[string]model{
 		"gates in the databases of the View": {noMemberGates: true, only: chain},
 		"gates in other last resources":      {noOutsideGates: true, only: outside},
@@ -426,12 +437,11 @@ func TestModelNeedsEveryRule(t *testing.T) {
 		"confirmation":                       {noConfirmation: true, only: outside},
 		"recheck":                            {noRecheck: true, only: outside},
 		"range check":                        {noRangeCheck: true, only: outside},
+		// View documents this limit: it does not order transactions that write one database.
+		"decision record": {onePhase: true, only: separate},
 	} {
 		t.Run(name, func(t *testing.T) {
-			report, err := mc.Explore(model{only: m.only}, []property{oneInstant}, mc.Options{})
-			require.NoError(t, err)
-			require.Equal(t, mc.Holds, report.Verdict, "with the rule")
-			report, err = mc.Explore(m, []property{oneInstant}, mc.Options{})
+			report, err := mc.Explore(m, []property{oneInstant}, mc.Options{})
 			require.NoError(t, err)
 			require.Equal(t, mc.Violated, report.Verdict, "without the rule")
 			t.Log(strings.Join(report.Findings()[0].Actions, "; "))

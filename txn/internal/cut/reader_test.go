@@ -1,0 +1,263 @@
+package cut
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/xid"
+
+	"github.com/stretchr/testify/require"
+)
+
+// These tests run a Reader against stubs in virtual time, so their durations are exact. Package txn
+// tests the SQL.
+
+var errInjected = errors.New("injected failure")
+
+// stubDB is a database whose requests succeed at once, unless a test intercepts them.
+type stubDB struct {
+	intercept map[string]func(context.Context) error // by method
+	prepared  []string                               // all of them are committed
+
+	mu    sync.Mutex
+	conns int
+	calls map[string][]time.Time // by method
+}
+
+func (d *stubDB) call(ctx context.Context, method string) error {
+	d.mu.Lock()
+	d.calls[method] = append(d.calls[method], time.Now())
+	d.mu.Unlock()
+	if f := d.intercept[method]; f != nil {
+		return f(ctx)
+	}
+	return ctx.Err()
+}
+
+func (d *stubDB) times(method string) []time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.calls[method]
+}
+
+func (d *stubDB) addConns(n int) int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.conns += n
+	return d.conns
+}
+
+func (d *stubDB) connect(ctx context.Context, method, name string) (*stubConn, error) {
+	if err := d.call(ctx, method); err != nil {
+		return nil, err
+	}
+	d.addConns(1)
+	return &stubConn{d, name}, nil
+}
+
+func (d *stubDB) TakeTurn(ctx context.Context, _ Attempt) (Gate, error) {
+	c, err := d.connect(ctx, "TakeTurn", "Gate")
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+func (d *stubDB) BeginSnapshot(ctx context.Context, _ Attempt) (Snapshot, error) {
+	c, err := d.connect(ctx, "BeginSnapshot", "Snapshot")
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// stubConn is a Gate or a Snapshot, as its name says.
+type stubConn struct {
+	*stubDB
+	name string
+}
+
+func (c *stubConn) Lock(ctx context.Context) error    { return c.call(ctx, "Lock") }
+func (c *stubConn) Unlock(ctx context.Context) error  { return c.call(ctx, "Unlock") }
+func (c *stubConn) Barrier(ctx context.Context) error { return c.call(ctx, "Barrier") }
+func (c *stubConn) Take(ctx context.Context) error    { return c.call(ctx, "Take") }
+func (c *stubConn) Check(ctx context.Context) error   { return c.call(ctx, "Check") }
+func (c *stubConn) Branch() rm.Branch                 { return nil }
+
+func (c *stubConn) Markers(ctx context.Context, _ core.Set) ([]Marker, error) {
+	return nil, c.call(ctx, c.name+".Markers")
+}
+
+func (c *stubConn) Prepared(ctx context.Context) ([]string, error) {
+	return c.prepared, c.call(ctx, "Prepared")
+}
+
+func (c *stubConn) Committed(_ context.Context, keys []Key) ([]Key, error) { return keys, nil }
+func (c *stubConn) Ranges(_ context.Context, ids []int64) ([]int64, error) { return ids, nil }
+
+func (c *stubConn) Release(ctx context.Context) {
+	if c.call(ctx, c.name+".Release") == nil {
+		c.addConns(-1)
+	}
+}
+
+func members() core.Set { return core.Set(0).With(1).With(2) }
+
+// withReader calls test with a Reader of databases 1 and 2, and with database 2. Afterwards no
+// connection may be left, and synctest checks that no goroutine is.
+func withReader(t *testing.T, test func(t *testing.T, r *Reader, db *stubDB)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		dbs := map[uint8]*stubDB{}
+		for n := uint8(1); n <= 2; n++ {
+			dbs[n] = &stubDB{
+				intercept: map[string]func(context.Context) error{}, calls: map[string][]time.Time{},
+			}
+		}
+		r := NewReader(Config{
+			Cluster: "shop", Timeout: time.Minute, Stage: func(string) {},
+			Database: func(n uint8) (Database, string, error) { return dbs[n], "", nil },
+			Random:   func(n time.Duration) time.Duration { return n / 2 },
+		})
+		defer r.Close()
+		test(t, r, dbs[2])
+		r.Close()
+		for n, db := range dbs {
+			require.Zero(t, db.addConns(0), "connections to database %d", n)
+			require.Len(t, db.times("Unlock"), len(db.times("Lock")), "database %d", n)
+		}
+	})
+}
+
+// takes returns a request that lasts this long.
+func takes(d time.Duration) func(context.Context) error {
+	return func(ctx context.Context) error { sleep(ctx, d); return ctx.Err() }
+}
+
+func take(ctx context.Context, r *Reader) error {
+	snapshots, err := r.Take(ctx, members())
+	if err == nil {
+		snapshots.Release(time.Minute)
+	}
+	return err
+}
+
+func within(t *testing.T, d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// prepare gives database 2 a prepared branch that this last resource decides, and returns its ID.
+func (d *stubDB) prepare(decider uint8) string {
+	tx := xid.FromRecordKey(xid.LastResourceBit>>xid.SeqBits, 1)
+	x := xid.XID{Tx: tx, Participants: members().With(decider)}
+	d.prepared = []string{xid.Namespace{Cluster: "shop"}.Format(tx, x.Participants, 2)}
+	return x.ID()
+}
+
+func requests() []string {
+	return []string{
+		"TakeTurn", "Gate.Markers", "BeginSnapshot", "Prepared", "Lock", "Take", "Unlock",
+		"Snapshot.Markers", "Barrier",
+	}
+}
+
+func TestAnyFailedRequestFailsTheCut(t *testing.T) {
+	for _, method := range requests() {
+		t.Run(method, func(t *testing.T) {
+			withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+				db.intercept[method] = func(context.Context) error { return errInjected }
+				err := take(t.Context(), r)
+				require.ErrorIs(t, err, errInjected)
+				require.ErrorContains(t, err, "database 2")
+				require.Len(t, db.times(method), 2, "one retry")
+			})
+		})
+	}
+}
+
+func TestCanceledCallerReturnsAtOnceAndLeaksNothing(t *testing.T) {
+	for _, method := range requests() {
+		t.Run(method, func(t *testing.T) {
+			withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+				db.intercept[method] = takes(GateLimit / 2)
+				begun := time.Now()
+				require.ErrorIs(t, take(within(t, time.Millisecond), r), context.DeadlineExceeded)
+				require.Equal(t, time.Millisecond, time.Since(begun))
+				time.Sleep(TurnLimit)
+				require.Zero(t, db.addConns(0))
+			})
+		})
+	}
+}
+
+func TestCloseInterruptsCutAndWaitingCallers(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		db.intercept["Take"] = takes(GateLimit)
+		errs, begun := make(chan error, 8), time.Now()
+		for range cap(errs) {
+			go func() { errs <- take(t.Context(), r) }()
+		}
+		synctest.Wait()
+		require.Equal(t, 2, db.addConns(0), "waiting callers hold no connection")
+		r.Close()
+		require.Zero(t, db.addConns(0))
+		for range cap(errs) {
+			require.ErrorIs(t, <-errs, ErrClosed)
+		}
+		require.Zero(t, time.Since(begun))
+	})
+}
+
+func TestTurnIsKeptForThePauseEvenIfCallerLeaves(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		const locked = 100 * time.Millisecond
+		db.intercept["Take"] = takes(locked)
+		require.ErrorIs(t, take(within(t, locked/2), r), context.DeadlineExceeded)
+		require.NoError(t, take(t.Context(), r))
+		require.Equal(t, 4*locked, db.times("Gate.Release")[0].Sub(db.times("Unlock")[0]))
+	})
+}
+
+func TestSlowReaderUnlocksItsGates(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		db.intercept["Take"] = takes(time.Hour)
+		require.Error(t, take(t.Context(), r))
+		unlocked := db.times("Unlock")[0]
+		require.Equal(t, 1500*time.Millisecond, unlocked.Sub(db.times("Lock")[0]))
+		require.Less(t, db.times("Gate.Release")[0].Sub(unlocked), TurnLimit/2)
+	})
+}
+
+func TestBusyTurnIsAwaitedUntilTheDeadline(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		db.intercept["TakeTurn"] = func(context.Context) error { return ErrBusy }
+		err := take(within(t, time.Second), r)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorIs(t, err, ErrBusy)
+	})
+}
+
+func TestStuckBranchFailsTheCutBeforeWritersWait(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		id := db.prepare(2)
+		require.ErrorContains(t, take(t.Context(), r), id+" is committed, but still prepared")
+		require.Empty(t, db.times("Lock"))
+	})
+}
+
+// Without a marker row nothing else shows that database 3 decides for database 2.
+func TestBranchOfUngatedLastResourceFailsTheCut(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		id := db.prepare(3)
+		require.ErrorContains(t, take(t.Context(), r),
+			id+" is in doubt, and its last resource, database 3")
+	})
+}
