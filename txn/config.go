@@ -145,8 +145,8 @@ func (c *Config) reachStage(name string) {
 	}
 }
 
-// bestEffortContext returns the context for a step of Open whose timeout is no error. The step gets
-// AnswerTime, but at most two thirds of the time that the caller has left.
+// bestEffortContext returns the context for a step of Open whose timeout is not an error. The step
+// gets AnswerTime, but at most two thirds of the time that the caller has left.
 func (c *Config) bestEffortContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	limit := c.AnswerTime
 	if deadline, ok := ctx.Deadline(); ok {

@@ -16,8 +16,9 @@ import (
 // the error: there is no savepoint. It must return before the outermost function does, and fails if
 // the transaction has ended or belongs to another client.
 //
-// Only Run and Tx.Finally put a transaction into a context. So a Run inside the function of Do does
-// not join that transaction. Do and Begin ignore the one in a context, and start their own.
+// Only Run and Tx.Finally put a transaction into a context. So a Run inside the function passed to
+// Do does not join that transaction. Do and Begin ignore any transaction in the context, and start
+// their own.
 func (c *Client) Run(
 	ctx context.Context, databases []Database, f func(ctx context.Context, tx *Tx) error,
 ) error {
@@ -38,8 +39,8 @@ func FromContext(ctx context.Context) (tx *Tx, ok bool) {
 
 type txKey struct{}
 
-// scope tracks the nested calls of Run in a transaction. It is open while the function of the
-// outermost Run or of Finally runs.
+// scope tracks the nested calls of Run in a transaction. It is open while the function passed to
+// the outermost Run, or to Finally, is running.
 //
 // Invariant: the transaction commits only if every nested Run has returned nil. Otherwise it could
 // commit half of a nested function's work (mutants nested-error-ignored, nested-run-outlives and

@@ -54,8 +54,8 @@ func unwrap(db Database) Database {
 	return db
 }
 
-// beginBranch takes a connection of a database that may come from Isolated. It may leave a round
-// trip to rm.Starter.
+// beginBranch takes a connection of a database that may come from Isolated. The round trip that
+// begins the branch may be deferred to rm.Starter.Start.
 func beginBranch(ctx context.Context, db Database, xid string) (rm.Branch, error) {
 	isolator, hasLevels := db.manager().(rm.Isolator)
 	i, wantsLevel := db.(isolated)

@@ -22,8 +22,8 @@ type protocol interface {
 	// nextID returns an unused ID, and returnID takes back one that no database has seen.
 	nextID(ctx context.Context, participants core.Set) (core.TxID, error)
 	returnID(id core.TxID)
-	// abandonID leaves an ID that no database has prepared without an outcome. It returns false if
-	// the ID needs one.
+	// abandonID drops an ID that no database has prepared, and records no outcome for it. It
+	// returns false if the ID needs an outcome.
 	abandonID(id core.TxID) bool
 
 	// checkQuorum returns an error if a transaction could not be decided: errNoQuorum if waiting may
@@ -33,8 +33,8 @@ type protocol interface {
 
 	// step gives the state machine an input, and dispatches its output.
 	step(in *core.Input)
-	// execute performs an operation, and fills in the reply for the state machine. After any error
-	// but a vote to abort or a heuristic outcome, the reply is not valid.
+	// execute performs an operation, and fills in the reply for the state machine. The reply is
+	// invalid after an error, unless that error is a vote to abort or a heuristic outcome.
 	execute(op *operation, reply *core.Message) error
 
 	// outcome is Client.Outcome.
@@ -348,7 +348,7 @@ func (d *dispatcher) handleResult(t *txState, m, reply *core.Message, err error)
 	}
 }
 
-// reportHeuristic reports a branch that has not ended as its transaction did, or may not have
+// reportHeuristic reports a branch whose outcome differs, or may differ, from its transaction's
 // (T15). An operator who repairs a branch that was in fact committed applies it twice, so the two
 // cases have different messages and counters.
 func (d *dispatcher) reportHeuristic(t *txState, m *core.Message, err error) {

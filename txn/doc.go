@@ -2,7 +2,7 @@
 // MariaDB. A transaction commits in all of its databases or in none. Services keep their connection
 // pools and their SQL.
 //
-//	stock := txn.MariaDB(1, db)         // a *sql.DB, also of MySQL
+//	stock := txn.MariaDB(1, db)         // a *sql.DB, for MariaDB or MySQL
 //	orders := txn.PostgreSQL(2, pool)   // a *pgxpool.Pool; PostgreSQLDB and LibPQ take a *sql.DB
 //	client, err := txn.Open(ctx, txn.Config{
 //		Cluster: "shop", Databases: []txn.Database{stock, orders},

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrAborted means that a transaction is rolled back in every database. If a database has voted to
-// abort, the error of Commit also wraps its reason.
+// abort, Commit's error also wraps that database's reason.
 var ErrAborted = errors.New("txn: aborted")
 
 // ErrForgotten means that the outcome of a transaction is no longer retained, by the servers or by
@@ -21,9 +21,10 @@ var ErrClosed = errors.New("txn: client is closed")
 // UnknownError means that the outcome was not known in time. The transaction still has one outcome,
 // the same in each database, which Client.Outcome returns.
 type UnknownError struct {
-	// ID identifies the transaction. It is empty if only the data of one database shows the outcome.
-	// Either no other database was written, or a statement there was a COMMIT or ROLLBACK and the
-	// other databases have rolled back.
+	// ID identifies the transaction. It is empty if the outcome can be learned only by inspecting
+	// the data in one database. That happens if no other database was written, or if the
+	// application has run its own COMMIT or ROLLBACK in that database and the others have rolled
+	// back.
 	ID string
 	// Err is the cause, if it is known.
 	Err error
@@ -45,16 +46,16 @@ func (e *UnknownError) Error() string {
 func (e *UnknownError) Unwrap() error { return e.Err }
 
 // LostError is a heuristic outcome: the transaction is committed, but a database has lost its
-// branch, or may have. The text says which. The branch is lost if an operator has rolled it back
-// with SQL. It may be lost if the database has failed over or was restored, and the client cannot
-// tell whether the branch had committed. Check the data then, because a blind repair could apply
-// the branch twice.
+// branch, or may have. The error message distinguishes the two cases. The branch is lost if an
+// operator has rolled it back with SQL. It may be lost if the database has failed over or was
+// restored, and the client cannot tell whether the branch had committed. In that case check the
+// data first, because a blind repair could apply the branch twice.
 type LostError struct {
 	// ID identifies the transaction.
 	ID string
 	// Database is the number of the database.
 	Database int
-	// Err says how the branch was lost.
+	// Err describes how the branch was lost.
 	Err error
 }
 

@@ -13,25 +13,27 @@ import (
 	"paxoscommit/txn/internal/xid"
 )
 
-// Finally registers the last statements of the transaction, which use only db. Commit calls f, in
-// Do after that function has returned. Unlike a deferred call, f does not run on a rollback. If f
-// returns an error, Commit returns ErrAborted together with it. A panic aborts too, and continues.
-// The context of f carries the transaction, so a Client.Run with that context joins it.
+// Finally registers the last statements of the transaction, which use only db. Commit calls f; with
+// Do, that happens after the function passed to Do has returned. Unlike a deferred call, f does not
+// run on a rollback. If f returns an error, Commit returns ErrAborted together with it. A panic in
+// f also aborts the transaction, and then propagates. The context of f carries the transaction, so
+// a Client.Run with that context joins it.
 //
 // If db is the last resource, f overlaps with the prepares of the other databases. That saves one
 // round trip, and a row that f writes stays locked for one round trip instead of two. Then:
 //
-//   - f must end within Config.Grace, lock waits included, and use its context, because the others
-//     are prepared. Otherwise the transaction aborts, and Do tries again without overlap.
+//   - f must use its context and return within Config.Grace, lock waits included, because the other
+//     branches are prepared. Otherwise the transaction aborts, and Do tries again without overlap.
 //   - db counts as written, so it must not be read-only.
-//   - Another participant that is MariaDB may release its shared locks before f has taken its own.
-//     Use SELECT FOR UPDATE there, or the level serializable.
+//   - Another participant, if it is MariaDB, may release its shared locks before f has taken its
+//     own. Use SELECT FOR UPDATE there, or serializable isolation.
 //
-// There is no overlap in Paxos Commit mode, if no other database is known to be written, or after
-// In(tx).Conn of another one. f then runs before any prepare, with the context of Commit.
+// There is no overlap in Paxos Commit mode, if no other database is known to be written, or if
+// In(tx).Conn was called for another database. f then runs before any prepare, with the context of
+// Commit.
 //
-// In either case the other branches end before f runs. Asking for one, or a call on what In has
-// returned for it, aborts the transaction. Their other handles return errors.
+// With or without overlap, f cannot use the other branches. Requesting one of them, or using the
+// value that In has returned for it, aborts the transaction. Their other handles return errors.
 //
 // Finally returns an error, and the transaction can only abort, if db is not part of it or Finally
 // was called before.
@@ -60,7 +62,7 @@ func (t *Tx) Finally(db Database, f func(ctx context.Context) error) error {
 	return fmt.Errorf("txn: %w", err)
 }
 
-// finalWork is what Finally has registered.
+// finalWork holds the function that was passed to Finally, and its state.
 type finalWork struct {
 	f        func(context.Context) error
 	in       core.Set // its database, or empty
@@ -82,8 +84,8 @@ func (w *finalWork) err() error {
 	return nil
 }
 
-// noteUse is called when the application has used a branch. f could hide the errors of an ended
-// one, and the transaction would commit without that work (mutant finally-hides-refused-call).
+// noteUse is called when the application has used a branch. f could hide the errors from a sealed
+// branch, and the transaction would commit without that work (mutant finally-hides-refused-call).
 func (w *finalWork) noteUse(num uint8) {
 	if w.isRunning() && !w.in.Has(num) {
 		w.forbid(fmt.Errorf("the function of Finally may use only database %d, and has used "+
@@ -98,7 +100,7 @@ var (
 	errFinallyTooSlow  = errors.New("the function of Finally has exceeded Config.Grace")
 )
 
-// callFinally calls f, and returns its error or its misuse of the transaction.
+// callFinally calls f. It returns f's error, or an error if f has misused the transaction.
 func (t *Tx) callFinally(ctx context.Context) error {
 	t.final.running.Store(true)
 	defer t.final.running.Store(false)
@@ -111,11 +113,12 @@ func (t *Tx) callFinally(ctx context.Context) error {
 	return cmp.Or(t.final.err(), err)
 }
 
-// runFinally calls f with limited, and seals its branch. It returns what Commit reports if the
-// transaction must abort. It sends nothing to other branches, because those may be preparing.
+// runFinally calls f with the context limited, and seals f's branch. If the transaction must abort,
+// it returns the error for Commit. It sends nothing to other branches, because those may be
+// preparing.
 func (t *Tx) runFinally(ctx, limited context.Context) error {
 	err := t.callFinally(limited)
-	if limited.Err() != nil && ctx.Err() == nil { // even after nil: it might have done more
+	if limited.Err() != nil && ctx.Err() == nil { // even after nil, f may have stopped early
 		t.client.config.Log.Warn("the function of Finally has exceeded Config.Grace; aborting",
 			"database", t.final.in.First(), "grace", t.client.config.Grace)
 		err = fmt.Errorf("%w of %v, so run its statements before Commit: %w", errFinallyTooSlow,
@@ -173,7 +176,7 @@ func (t *Tx) commitOverlapped(ctx context.Context) error {
 	return t.awaitOutcome(ctx)
 }
 
-// endOverlap lets the protocol go on. After a veto it waits for the rollback, as rollbackBriefly
+// endOverlap lets the protocol continue. After a veto it waits for the rollback, as rollbackBriefly
 // does.
 func (t *Tx) endOverlap(o *overlap) {
 	t.client.dispatcher.mu.Lock()

@@ -10,7 +10,8 @@ import "context"
 // or a context that only adds values to it. Nested phases get that context.
 //
 // The phases of a transaction get the values of the context that was passed to Do, Run, Begin or
-// Commit. A phase can outlast that call, because the protocol continues if the caller gives up.
+// Commit. A phase can outlast that call, because the protocol continues if the caller stops
+// waiting.
 //
 // Hooks are called concurrently, and never under the client's lock, so they may call Client.Stats.
 // They run on the commit path while rows are locked: they must be fast, and must not run
@@ -21,8 +22,8 @@ type Hook func(ctx context.Context, start Event) (context.Context, func(end Even
 type Event struct {
 	Phase Phase
 	// ID is the transaction's ID, as Client.Outcome takes it. It is empty unless the transaction uses
-	// two-phase commit, because nothing records the outcome of a one-phase commit. PhaseCommit has it
-	// only at its end, and PhaseAttempt and PhaseBegin never do.
+	// two-phase commit, because nothing records the outcome of a one-phase commit. In PhaseCommit
+	// it is set only when the phase ends. In PhaseAttempt and PhaseBegin it is never set.
 	ID string
 	// Database is the number of the participant, or 0 if the phase has no single participant.
 	Database int

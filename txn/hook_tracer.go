@@ -15,7 +15,7 @@ import (
 )
 
 // tracer turns the client's work into nested phases for Config.Hooks. It is nil without hooks, and
-// then all methods in this file return at once and allocate nothing.
+// then all methods in this file return immediately and allocate nothing.
 //
 // Invariant: no hook is called under a lock that another transaction needs, so a hook cannot stall
 // or deadlock the state machines.
@@ -71,12 +71,14 @@ func (s *span) end(err error) {
 }
 
 // guard calls a hook, and logs its panic. A panic in the middle of Begin or Commit would skip the
-// rollback, so a service that recovers it would keep the connections and the locks forever.
+// rollback, so a service that recovers from the panic would keep the connections and the locks
+// forever.
 func (tr *tracer) guard(phase Phase, call func()) {
 	defer func() {
 		if value := recover(); value != nil {
 			tr.log.Error("hook panicked; continuing", "phase", phase, "panic", value)
-			// Stacks differ, so in the same line they would keep the log from counting repeats.
+			// Log the stack separately: stacks differ, which would defeat the suppression of
+			// repeats.
 			tr.log.Debug("stack of the hook's panic", "stack", string(debug.Stack()))
 		}
 	}()
@@ -216,9 +218,9 @@ func (tr *tracer) startRecovery(ctx context.Context, x xid.XID, text string) {
 	tr.recoveries[id] = recoverySpan{s, text, time.Now()}
 }
 
-// startRecoveryStep starts a phase within the recovery of branch x. Failing that, it uses the
-// recovery of another branch of the transaction: that is how a lookup in the last resource belongs
-// to one. It returns nil if the transaction is not being recovered.
+// startRecoveryStep starts a phase within the recovery of branch x. If x is not being recovered, it
+// uses the recovery of another branch of the transaction, so that a lookup in the last resource
+// also has a parent phase. It returns nil if the transaction is not being recovered.
 func (tr *tracer) startRecoveryStep(x xid.XID, phase Phase) *span {
 	if tr == nil {
 		return nil
@@ -248,7 +250,8 @@ func (tr *tracer) endRecovery(id branchID, err error) {
 }
 
 // sweepRecoveries takes the result of a scan. It ends the recoveries of branches that another
-// client has resolved, and those that have lasted for limit, so that no phase stays open forever.
+// client has resolved, and those that have run for at least limit, so that no phase stays open
+// forever.
 func (tr *tracer) sweepRecoveries(num uint8, inDoubt []string, limit time.Duration) {
 	for id, r := range tr.recoveriesIn(num) {
 		if !slices.Contains(inDoubt, r.text) {

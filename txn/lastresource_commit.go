@@ -15,7 +15,7 @@ import (
 
 // lastResourceMode is last-resource commit. All participants but the highest-numbered one prepare.
 // That one, the last resource, then commits its work together with a commit record (T1). This
-// client runs the state machines of all participants, also during recovery.
+// client runs the state machines of all participants, even during recovery.
 type lastResourceMode struct {
 	config *Config
 	d      *dispatcher
@@ -86,8 +86,8 @@ func (l *lastResourceMode) commit(t *txState) {
 }
 
 // step also delivers the messages between the participants' machines, so none of them is lost. A
-// retry is therefore needed only after an operation has failed. While one runs for the transaction,
-// step just rearms the timer.
+// retry is therefore needed only after an operation has failed. While an operation is running for
+// the transaction, step just rearms the timer.
 func (l *lastResourceMode) step(in *core.Input) {
 	managers := l.d.databases.managers
 	switch {
@@ -142,8 +142,8 @@ func (l *lastResourceMode) stepOnce(in *core.Input) {
 // the commit had no clear result, or this is recovery, it consults the decision log.
 //
 // Invariant T2: a missing record never counts as an abort. Recovery inserts an abort record, which
-// fences a delayed commit. Without the ID range it cannot, and the branches stay prepared (T3,
-// mutant unknown-range-is-abort).
+// fences a delayed commit. If the ID range is missing, recovery cannot insert the record, and the
+// branches stay prepared (T3, mutant unknown-range-is-abort).
 func (l *lastResourceMode) execute(op *operation, reply *core.Message) error {
 	m, own := &op.request, op.own
 	if lastResourceOf(m.Members) != m.To.ID {
@@ -196,7 +196,7 @@ func (l *lastResourceMode) commitLastResource(
 }
 
 // outcome reads the decision record. It waits for Config.Grace before it aborts a transaction that
-// has none, because a client may be about to commit it (mutant outcome-aborts-at-once).
+// has no record, because a client may be about to commit it (mutant outcome-aborts-at-once).
 func (l *lastResourceMode) outcome(
 	ctx context.Context, id string, tx core.TxID, participants core.Set,
 ) error {

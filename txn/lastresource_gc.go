@@ -27,7 +27,7 @@ type rangeCollector struct {
 var errRangeNeeded = errors.New("a participant may still need the decisions of this ID range")
 
 // run collects until ctx ends. One goroutine serves all databases, because it holds the only
-// recovery connection of one database while it queries another. Two of them could deadlock.
+// recovery connection of one database while it queries another. Two such goroutines could deadlock.
 func (c rangeCollector) run(ctx context.Context) {
 	for sleep(ctx, c.config.random(2*c.config.hour)) {
 		for num := range c.databases.managers {
@@ -40,7 +40,7 @@ func (c rangeCollector) run(ctx context.Context) {
 	}
 }
 
-// collect deletes a database's expired ranges, and reports those that have stayed for a week.
+// collect deletes a database's expired ranges, and reports those that still exist after a week.
 func (c rangeCollector) collect(ctx context.Context, num uint8) error {
 	if err := c.deleteExpired(ctx, num, 24*c.config.hour, rm.NoLimit); err != nil {
 		return err
@@ -77,7 +77,7 @@ func (c rangeCollector) deleteExpired(
 	return firstErr
 }
 
-// checkUnused returns nil if no other database needs a row of database owner.
+// checkUnused returns nil if no other database needs row r, which is stored in database owner.
 func (c rangeCollector) checkUnused(ctx context.Context, owner uint8, r rm.Range) error {
 	for field := range strings.FieldsSeq(r.Participants) {
 		num, databaseID, hasMarker := rm.ParseParticipant(field)

@@ -13,7 +13,7 @@ import (
 	"paxoscommit/txn/internal/xid"
 )
 
-// renewAhead is the share of a range's lifetime, or of its IDs, after which it is renewed in the
+// renewAhead is the fraction of a range's lifetime, or of its IDs, after which it is renewed in the
 // background.
 const renewAhead = 5.0 / 6
 
@@ -115,8 +115,8 @@ func (a *idAllocator) install(r idRange) {
 	a.isUnknown.Store(false)
 }
 
-// renewInBackground replaces the range unless that is under way. After a failure the current range
-// serves until it expires, and then Begin reports the error.
+// renewInBackground replaces the range unless a renewal is in progress. After a failure the current
+// range stays in use until it expires, and then Begin reports the error.
 func (a *idAllocator) renewInBackground() {
 	select {
 	case a.writing <- struct{}{}:
@@ -139,13 +139,13 @@ func (a *idAllocator) renewInBackground() {
 // writeRange records a new range.
 //
 // Invariant T6: IDs are not reused. The range ID is random, because a restored database would
-// repeat the values of a counter. A row that exists already is never adopted: it belongs to another
-// client, or to an earlier attempt whose response was lost, and then its minute began with that
-// attempt (mutant range-adopted).
+// repeat the values of a counter. An existing row is never reused. Either it belongs to another
+// client, or it comes from an earlier attempt whose response was lost, in which case its one-minute
+// lifetime began with that attempt (mutant range-adopted).
 func (a *idAllocator) writeRange(ctx context.Context) (r idRange, err error) {
 	for range 2 {
-		// A marker row proves that a participant is no older copy, so it must be about as young as its
-		// range (mutant range-keeps-old-marker).
+		// A marker row proves that a participant is not an older copy, so it must be about as
+		// recent as its range (mutant range-keeps-old-marker).
 		if a.next.id == 0 || time.Since(a.next.chosen) > a.lifetime() {
 			id := (xid.LastResourceBit + int64(a.config.random(xid.LastResourceBit))) >> xid.SeqBits
 			a.next = pendingRange{id: id, chosen: time.Now()}

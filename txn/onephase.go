@@ -46,10 +46,10 @@ func (t *Tx) writers(ctx context.Context) core.Set {
 
 // commitOnePhase commits without preparing, because at most one database was written.
 //
-// Invariant T12: the writer's COMMIT is the commit point, and a read-only branch ends as the writer
-// did, after it. Such a branch can still have effects: it may hold an advisory or table lock that
-// guards the write, or have queued a NOTIFY (mutant readers-commit-first). rm.WriteTracker.Wrote
-// has checked that it has not failed.
+// Invariant T12: the writer's COMMIT is the commit point, and each read-only branch then commits or
+// rolls back to match the writer. Such a branch can still have effects: it may hold an advisory or
+// table lock that guards the write, or have queued a NOTIFY (mutant readers-commit-first).
+// rm.WriteTracker.Wrote has checked that it has not failed.
 //
 // A serializable branch is the exception. Its COMMIT may report that its reads were invalid, so it
 // commits before the writer (mutant reader-ignored).

@@ -29,8 +29,8 @@ func each(set core.Set, f func(num uint8) error) error {
 }
 
 // growStack enlarges the stack of a new goroutine while that is cheap, because it has few frames.
-// Growing it in steps deep inside a driver took 12% of the processor time in Paxos Commit mode,
-// which starts four goroutines for a transfer.
+// In one profile, growing it in steps deep inside a driver took 12% of the CPU time in Paxos Commit
+// mode, which starts four goroutines for a transfer.
 //
 //go:noinline
 func growStack() {
@@ -51,7 +51,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// acquire takes a lock that is a channel, unless ctx ends first.
+// acquire locks a channel that serves as a mutex, unless ctx ends first.
 func acquire(ctx context.Context, lock chan<- struct{}) error {
 	select {
 	case lock <- struct{}{}:

@@ -57,7 +57,7 @@ func newPaxosMode(d *dispatcher) *paxosMode {
 // startupWait is how long a client waits for servers that were started at the same time.
 const startupWait = time.Second
 
-// start waits until a server has responded, none will respond soon, or ctx ends.
+// start waits until a server has responded, no server is likely to respond soon, or ctx is done.
 func (p *paxosMode) start(ctx context.Context) error {
 	p.dial(p.d.ctx, p.session)
 	p.d.running.Go(func() { link.WatchCertificate(p.d.ctx, p.config.TLS, p.config.Log) })
@@ -240,7 +240,7 @@ func (p *paxosMode) handleHello(h *link.Hello, number int) error {
 		p.warnedOfGrace = h.CheckQuietPeriod(window, p.config.Log)
 	}
 	p.storeIDs[number-1] = h.Folder
-	if len(h.Gone) > len(p.replaced) { // a catalog may know the cluster only by these
+	if len(h.Gone) > len(p.replaced) { // a catalog may list only these store IDs
 		p.replaced = h.Gone
 	}
 	s.abstaining = s.abstaining.Without(uint8(number))

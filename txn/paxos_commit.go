@@ -109,8 +109,8 @@ func (p *paxosMode) isPreparing(tx core.TxID) bool {
 
 // sendVote sends a phase 2a message. It holds votes back until all participants have voted or one
 // has voted to abort, because no outcome can be decided before that. The state machine addresses
-// the first majority of the acceptors. If one of those is unavailable, sendVote picks another at
-// once, as the retry timer would later.
+// the lowest-numbered acceptors that form a majority. If one of those is unavailable, sendVote
+// picks another immediately, as the retry timer would later.
 func (p *paxosMode) sendVote(m *core.Message) {
 	s := p.sessionOf(link.Source(m.Tx))
 	cannotVote := func(id uint8) bool { return !s.peers[id-1].Up() || s.abstaining.Has(id) }

@@ -18,7 +18,7 @@ import (
 // (mutant hazard-ignores-servers). It needs the responses of a majority.
 //
 // It is false for this client's own transactions. The other client may have started after the
-// failover, and then only this one knows that there was one (T15).
+// failover, and then only this one knows about that failover (T15).
 func (p *paxosMode) isAccountedFor(ctx context.Context, m *core.Message) bool {
 	p.d.mu.Lock()
 	isOwn := p.isOwn(m.Tx)
@@ -37,7 +37,7 @@ func (p *paxosMode) isAccountedFor(ctx context.Context, m *core.Message) bool {
 	})
 }
 
-// listedByServer is how many of its oldest open transactions a server lists in its status.
+// listedByServer is the maximum number of open transactions in a server's status, oldest first.
 const listedByServer = 100
 
 // mayAwait reports whether a server may still wait for a branch. A list that may be incomplete

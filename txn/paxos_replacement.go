@@ -11,10 +11,10 @@ import (
 )
 
 // A server that has lost its data directory is replaced by an empty one. The replacement cannot
-// know what its predecessor promised, so it votes only on ID ranges that are newer than itself. A
-// client that learns of this opens a session with a new range. So the replacement joins the quorum
-// within seconds, and no service has to restart. docs/internals/membership.md has the servers'
-// side.
+// know what its predecessor promised, so it votes only on ID ranges that were allocated after it
+// joined. A client that learns of this opens a session with a new range. So the replacement joins
+// the quorum within seconds, and no service has to restart. docs/internals/membership.md describes
+// the server side.
 
 // followReplacements checks every second whether a server was replaced, and closes old sessions.
 func (p *paxosMode) followReplacements(ctx context.Context) {

@@ -11,8 +11,8 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// Invariant T14: a client prepares only while it reaches, or has lately reached, a majority of the
-// servers that can decide the transaction (mutant prepare-without-quorum).
+// Invariant T14: a client prepares only while it is, or recently was, connected to a majority of
+// the servers that can decide the transaction (mutant prepare-without-quorum).
 //
 // Suppose that server 1 was replaced, a client was partitioned before it learned that, and now
 // server 2 is replaced. No transaction of the client's ID range can be decided then. Before the
@@ -42,15 +42,15 @@ type clusterSession struct {
 	disconnected []time.Time
 
 	active int // transactions that have an ID and have not begun to commit
-	// remembered has, in order, the sequence numbers of its transactions that have begun to commit,
-	// and that a participant's state machine has not forgotten.
+	// remembered lists, in order, the sequence numbers of the session's transactions that have
+	// begun to commit and that some participant's state machine still tracks.
 	remembered []uint32
 
 	secondsBelowQuorum int
 }
 
 // setRange sets the session's ID range. All servers count as connected at first, because the server
-// that allocated the range knows that a majority votes on it.
+// that allocated the range knows that a majority of the servers vote in that range.
 func (s *clusterSession) setRange(idRange uint32) {
 	s.idRange = idRange
 	for i := range s.disconnected {
@@ -86,8 +86,8 @@ func (s *clusterSession) isBelowQuorum(majority int) bool {
 }
 
 // checkQuorum returns an error if a transaction of this session could not be decided: errNoQuorum
-// if waiting may help. It does not help in an old session, because the missing server may be lost,
-// and its replacement waits for that session to end.
+// if waiting may help. Waiting does not help in an old session, because the missing server may be
+// lost, and its replacement waits for that session to end.
 func (s *clusterSession) checkQuorum(majority int, isOld bool) error {
 	voters := 0
 	for i, since := range s.disconnected {
@@ -104,7 +104,7 @@ func (s *clusterSession) checkQuorum(majority int, isOld bool) error {
 	return errNoQuorum
 }
 
-// currentPeer leads to a server through the session in which new transactions begin.
+// currentPeer is the connection to a server in the session in which new transactions begin.
 type currentPeer struct{ peer atomic.Pointer[link.Peer] }
 
 func (c *currentPeer) Up() bool { return c.peer.Load().Up() }

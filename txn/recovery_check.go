@@ -14,7 +14,7 @@ var errNotChecked = errors.New("the statements of recovery have not run yet")
 
 // recoveryHealth tracks whether recovery works in one database.
 //
-// Recovery sends statements that no commit sends, so a missing privilege would first show after a
+// Recovery sends statements that no commit sends, so a missing privilege would go unnoticed until a
 // crash. The client therefore runs them when it admits a database, on rows that do not exist.
 type recoveryHealth struct {
 	config *Config
@@ -36,7 +36,7 @@ func (h *recoveryHealth) requireCheck() {
 	h.checkErr = errNotChecked
 }
 
-// check runs the statements of recovery, and keeps the result for Stats.
+// check runs the statements that recovery needs, and keeps the result for Stats.
 func (h *recoveryHealth) check(ctx context.Context) (err error) {
 	if checker, ok := h.db.(rm.RecoveryChecker); ok {
 		err = checker.CheckRecovery(ctx, !h.config.hasServers())
@@ -48,13 +48,13 @@ func (h *recoveryHealth) check(ctx context.Context) (err error) {
 	switch {
 	case err == nil: // the statements include a scan
 		h.checkErr, h.lastScan = nil, time.Now()
-	case rm.IsUnrecoverable(err) || !rm.IsUnrecoverable(h.checkErr): // a timeout hides no remedy
+	case rm.IsUnrecoverable(err) || !rm.IsUnrecoverable(h.checkErr): // keep an earlier remedy
 		h.checkErr = err
 	}
 	return err
 }
 
-// recheck repeats the check if it or a recovery operation has failed.
+// recheck repeats the check if the previous check or a recovery operation has failed.
 func (h *recoveryHealth) recheck(ctx context.Context) {
 	h.mu.Lock()
 	hasFailed := h.checkErr != nil || h.hasFailedOperation

@@ -15,8 +15,8 @@ const (
 	// openBranches is how many branches Open resolves in each database.
 	openBranches = 32
 
-	// openRanges is how many expired range and marker rows Open deletes in each database. A short run
-	// leaves one, and one more for each set of databases that it uses.
+	// openRanges is how many expired range and marker rows Open deletes in each database. A
+	// short-lived process leaves one row, plus one for each set of databases that it uses.
 	openRanges = 8
 
 	// settleTime is how long Open watches a branch before it looks for a decision. The branch of a
@@ -26,9 +26,9 @@ const (
 
 // openRecovery is recovery during Open, in last-resource mode.
 //
-// The recovery scan acts on what this process has watched for Config.Grace, and garbage collection
-// begins within two hours. A short-lived process exits before either, so Open does a bounded share
-// of both.
+// The recovery scan acts only on branches that this process has watched for Config.Grace, and
+// garbage collection begins within two hours. A short-lived process exits before either, so Open
+// does a bounded amount of both.
 type openRecovery struct {
 	config    *Config
 	databases *registry
@@ -162,7 +162,8 @@ func (r openRecovery) listOrphans(ctx context.Context, num uint8) (orphans []orp
 	return orphans[:min(len(orphans), openBranches)], err
 }
 
-// stillPrepared returns the branches that stay prepared until a time. It returns early if none do.
+// stillPrepared returns the branches that are still prepared at the given time. It returns early if
+// none do.
 func (r openRecovery) stillPrepared(
 	ctx context.Context, num uint8, orphans []orphan, until time.Time,
 ) ([]orphan, error) {
@@ -184,11 +185,12 @@ func (r openRecovery) stillPrepared(
 // decisionOf returns the decision for a branch, or NoValue.
 //
 // It writes an abort record only if the database shows that the branch has been prepared for
-// Config.Grace (mutant open-aborts-young-branch). That clock may jump, so it decides only when to
-// ask: a jump can abort a healthy transaction or delay recovery, and cannot violate atomicity.
+// Config.Grace (mutant open-aborts-young-branch). The database's clock may jump, so it determines
+// only when the abort is attempted: a jump can abort a healthy transaction or delay recovery, and
+// cannot violate atomicity.
 //
-// A record without its ID range is left to Client.Finish. It may be a heuristic decision that not
-// all participants have recorded yet (T9).
+// A decision record whose ID range is missing is left to Client.Finish. It may be a heuristic
+// decision that not all participants have recorded yet (T9).
 func (r openRecovery) decisionOf(ctx context.Context, o orphan) (core.Value, error) {
 	log := r.databases.decisionLog(lastResourceOf(o.parsed.Participants))
 	isOld := o.PreparedFor >= r.config.Grace

@@ -37,7 +37,8 @@ func (d *dispatcher) enqueue(op *operation) {
 	})
 }
 
-// dequeue returns the next operation, or nil. A client that is closing leaves its queue to others.
+// dequeue returns the next operation, or nil. A client that is closing leaves the queued work to
+// other clients.
 func (d *dispatcher) dequeue(q *recoveryQueue) *operation {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -15,8 +15,8 @@ const (
 	// foreignScanInterval is how often a client looks for orphaned branches of other clusters.
 	foreignScanInterval = time.Minute
 
-	// scanBatch is how many branches one scan hands to the state machine. Each client takes another
-	// sample, so clients share a long list instead of each working through all of it.
+	// scanBatch is how many branches one scan hands to the state machine. Each client takes a
+	// different sample, so clients share a long list instead of each working through all of it.
 	scanBatch = 32
 
 	// loggedIDs is how many transactions a log line names.
@@ -26,8 +26,8 @@ const (
 )
 
 // scanner is the recovery scan of one database. It finds branches that have been prepared for
-// Config.Grace, and reports them to the state machine. This client then resolves them in place of
-// the one that began them.
+// Config.Grace, and reports them to the state machine. This client then resolves them on behalf of
+// the client that began them.
 type scanner struct {
 	config     *Config
 	databases  *registry
@@ -81,7 +81,7 @@ func (s *scanner) pause(ctx context.Context, hasBacklog bool) bool {
 //
 // Invariant T16: recovery acts only after it has verified the database's identity, because the
 // address may lead to another database by now (mutant scan-skips-identity). scan also verifies it
-// after an error, and otherwise once in five times Config.Grace.
+// after an error, and otherwise at intervals of five times Config.Grace.
 func (s *scanner) scan(ctx context.Context) (hasBacklog bool, err error) {
 	if err = s.databases.admitLate(ctx, s.num); err != nil {
 		return false, err

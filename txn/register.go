@@ -21,7 +21,7 @@ import (
 //
 // Invariant T16: no operation runs in a database before it is registered, and its XID suffix does
 // not change afterwards. A client starts even if a database is down, so that it can use and recover
-// the others; the recovery scan admits that database when it is back.
+// the others; the recovery scan admits that database once it is reachable again.
 type registry struct {
 	config   *Config
 	managers map[uint8]rm.Manager      // by number; constant
@@ -133,8 +133,9 @@ func (r *registry) recoveryPrefixes(num uint8) []string {
 }
 
 // admitAll returns an error if a database cannot participate, or none can be reached. The error
-// names all such databases, so that an operator can fix them at once. The numbers are written into
-// the catalogs only after all checks have passed, because the operator may still change them.
+// names all such databases, so that an operator can fix them all in one pass. The numbers are
+// written into the catalogs only after all checks have passed, because the operator may still
+// change them.
 func (r *registry) admitAll(ctx context.Context) error {
 	var down []error
 	for _, step := range []func(context.Context, uint8) error{
@@ -253,7 +254,7 @@ func (r *registry) updateCatalog(
 }
 
 // checkNumber returns an error if the catalog has another number for a database. It writes nothing.
-// It is for last-resource mode, because servers reject such a client by themselves.
+// It is for last-resource mode, because in Paxos Commit mode the servers reject such a client.
 func (r *registry) checkNumber(ctx context.Context, num uint8) (mismatch error) {
 	if r.config.hasServers() {
 		return nil
@@ -264,7 +265,7 @@ func (r *registry) checkNumber(ctx context.Context, num uint8) (mismatch error) 
 			return nil
 		}
 	}
-	// register meets any other error again, and explains it.
+	// Any other error recurs in register, which explains it.
 	_ = r.updateCatalog(ctx, num, func(c *catalog.Catalog) error {
 		mismatch = c.JoinLastResource(r.config.Cluster, int(num))
 		return errors.New("write nothing")
@@ -287,7 +288,7 @@ func (r *registry) checkRecovery(ctx context.Context, num uint8) error {
 		return c.Identify(name, ids)
 	})
 	if err != nil && (!r.config.hasServers() || !errors.As(err, new(*catalog.NoSchemaError))) {
-		return nil // a later step of Open reports it if it lasts, and otherwise the first scan checks
+		return nil // if the error persists, Open reports it later; otherwise the first scan checks
 	}
 	isNew = isNew && err == nil
 	if err = health.check(ctx); isNew && rm.IsUnrecoverable(err) {
@@ -302,8 +303,8 @@ func (r *registry) checkRecovery(ctx context.Context, num uint8) error {
 }
 
 // register verifies a database's ID and the cluster's registration there, and writes them if they
-// are missing. Until a server has responded it can handle only the ID. A client that may not create
-// the schema continues without both.
+// are missing. Until a server has responded, it can verify and write only the ID. A client that
+// lacks the privilege to create the schema continues without either.
 func (r *registry) register(ctx context.Context, num uint8) error {
 	storeIDs, hasQuorum := []string(nil), true
 	if r.servers != nil {

@@ -45,21 +45,21 @@ type Doubt struct {
 	// Outcome is committed, aborted, open (undecided), forgotten (no longer retained) or unknown. It
 	// is unknown if the servers or the database that may know it have not responded.
 	Outcome string `json:"outcome"`
-	// Next says what happens next, or what an operator must do.
+	// Next describes what happens next, or what an operator must do.
 	Next string `json:"next"`
 }
 
 // Doubts lists the transactions that have been in doubt for longer than Config.Grace, oldest first.
-// It changes nothing. The error names the databases that have not responded, and says if the
-// servers have no quorum. With an error, the list still has what the others have reported.
-// It sees only the databases of Config.Databases.
+// It changes nothing. The error names the databases that have not responded, and states whether the
+// servers lack a quorum. Even with an error, the list contains the transactions that the others
+// have reported. It sees only the databases of Config.Databases.
 func (c *Client) Doubts(ctx context.Context) ([]Doubt, error) {
 	return listDoubts(ctx, c.config.scanOptions(c.databases.managers))
 }
 
 // Doubts is like Client.Doubts, but needs no Client, so it works when Open fails because a database
-// or the servers are down. An empty list comes with an error if the cluster uses a database that
-// config does not name. That includes custom resources, whose branches only their own
+// or the servers are down. If the list is empty and the cluster uses a database that config does
+// not name, Doubts returns an error. That includes custom resources, whose branches only their own
 // ResourceManager can list.
 func Doubts(ctx context.Context, config Config) ([]Doubt, error) {
 	managers, err := config.validate()
@@ -100,9 +100,9 @@ func listDoubts(ctx context.Context, options indoubt.Options) ([]Doubt, error) {
 //
 // If the outcome is no longer retained, Finish performs heuristic completion: it asks choose
 // whether to commit or to roll back. Every participant records the choice before any of them
-// applies it. So all branches end alike, even if this process crashes or a second operator chooses
-// otherwise. After a failure, call Finish again. All participants must respond; use Retired for one
-// that is permanently gone.
+// applies it. So all branches get the same outcome, even if this process crashes or a second
+// operator chooses differently. After a failure, call Finish again. All participants must respond;
+// use Retired for one that is permanently gone.
 //
 // A client without Config.Servers assumes that the servers of a Paxos Commit transaction are
 // permanently gone, and asks choose.
@@ -151,8 +151,8 @@ func (c *Client) Finish(
 // completeHeuristically resolves a transaction as an operator chooses, or has chosen before.
 //
 // Invariant T9: the decision is recorded in all participants, highest number first, before any
-// branch is resolved. If the first has a decision already, the others get that one (mutant
-// heuristic-overrides-record).
+// branch is resolved. If the first participant already has a decision, the others get that decision
+// (mutant heuristic-overrides-record).
 func completeHeuristically(
 	ctx context.Context, databases *registry, scan *indoubt.Scan, found *indoubt.Candidate,
 	choose func(Doubt) (bool, error),

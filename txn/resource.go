@@ -11,14 +11,15 @@ import (
 // does. Implement it to enlist a store of your own, pass it to NewResource, and test it with
 // txntest.CheckResourceManager. docs/transactions/resources.md is the guide.
 //
-// Its methods are called concurrently, also by the clients of other processes that reach the store.
-// They must return when their context ends. After an error the operation may or may not have taken
-// effect, and the client retries it. Everything that a method reports must already be durable: it
-// must survive a crash and a failover of the store.
+// Its methods are called concurrently, including by clients in other processes that reach the
+// store. They must return when their context ends. After an error the operation may or may not have
+// taken effect, and the client retries it. Everything that a method reports must already be
+// durable: it must survive a crash and a failover of the store.
 type ResourceManager[B Branch] interface {
 	// Begin starts a branch. If it is prepared, it is prepared under xid, which has at most 64 ASCII
-	// characters. After Rollback or CommitOnePhase another transaction may get the same xid, so it is
-	// no idempotency key. The branch must outlive ctx. After an error, Begin must hold nothing.
+	// characters. After Rollback or CommitOnePhase another transaction may get the same xid, so do
+	// not use it as an idempotency key. The branch must outlive ctx. If Begin returns an error, it
+	// must not hold any resources.
 	Begin(ctx context.Context, xid string) (B, error)
 	// CommitPrepared commits the branch that is prepared under xid, whichever process prepared it. It
 	// is idempotent: it returns nil, and changes nothing, if no such branch is prepared.
@@ -32,10 +33,10 @@ type ResourceManager[B Branch] interface {
 	// AddMetadata stores value under key unless key exists, as one atomic step. It returns the value
 	// that key has afterwards.
 	//
-	// Metadata is what the schema paxoscommit holds in an SQL database. With it the client tells the
-	// store from an empty replacement or an older copy. It must be kept with the store's data, through
-	// every backup, restore and failover. Keys and values are non-empty ASCII strings, and a key has
-	// at most 100 characters.
+	// Metadata is the equivalent of the schema paxoscommit in an SQL database. The client uses it
+	// to distinguish the store from an empty replacement or an older copy. It must be kept with the
+	// store's data, through every backup, restore and failover. Keys and values are non-empty ASCII
+	// strings, and a key has at most 100 characters.
 	AddMetadata(ctx context.Context, key, value string) (stored string, err error)
 	// ListMetadata returns all entries whose key starts with prefix.
 	ListMetadata(ctx context.Context, prefix string) (map[string]string, error)
@@ -55,10 +56,10 @@ type Branch interface {
 	// RollbackPrepared. It must never resolve the branch on its own.
 	//
 	// Any error aborts the transaction. Wrap ErrRolledBack if the branch is certainly not prepared.
-	// After another error the client calls RollbackPrepared.
+	// After any other error the client calls RollbackPrepared.
 	Prepare(ctx context.Context) error
 	// CommitOnePhase commits the branch durably, if no other participant was written. Wrap
-	// ErrRolledBack if it has certainly not committed. After another error Tx.Commit returns an
+	// ErrRolledBack if it has certainly not committed. After any other error Tx.Commit returns an
 	// *UnknownError.
 	CommitOnePhase(ctx context.Context) error
 	// Rollback discards the branch.
@@ -77,8 +78,8 @@ var ErrRolledBack = errors.New("txn: branch rolled back")
 // outcomes are retained. The doubts command cannot open it: use Client.Doubts and Client.Finish.
 type Resource[B Branch] struct{ adapter *resourceManager[B] }
 
-// NewResource gives a resource manager its number for Config.Databases. The service still owns the
-// store, and closes it after the client.
+// NewResource returns a Resource with the given number, for Config.Databases. The service still
+// owns the store, and closes it after the client.
 func NewResource[B Branch](number int, store ResourceManager[B]) *Resource[B] {
 	return &Resource[B]{&resourceManager[B]{
 		resourceMetadata: resourceMetadata{number: number, metadata: store}, store: store,

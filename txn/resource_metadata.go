@@ -87,7 +87,7 @@ func parseMetadata(key, text string, into any) error {
 func resourceName(id string) string { return "resource " + id }
 
 // identify returns the store's ID. It creates one only at a client's first contact: later, a store
-// without an ID is an empty replacement, and must not inherit the original's.
+// without an ID is an empty replacement, and must not inherit the original's ID.
 func (m *resourceMetadata) identify(ctx context.Context) (string, error) {
 	id, err := m.get(ctx, identityKey)
 	if err == nil && id == "" && m.storeID.Load() == nil {
@@ -188,8 +188,8 @@ func (m *resourceMetadata) AddRange(ctx context.Context, r rm.Range) error {
 	return err
 }
 
-// HasRange is how garbage collection tells the store from an older copy, which lacks the marker and
-// the prepared branches of the range (mutant resource-marker-assumed).
+// HasRange lets garbage collection distinguish the store from an older copy, which lacks the marker
+// and the prepared branches of the range (mutant resource-marker-assumed).
 func (m *resourceMetadata) HasRange(ctx context.Context, id int64) (bool, error) {
 	marker, err := m.get(ctx, markerKey(id))
 	return marker != "", err
@@ -199,14 +199,14 @@ func (m *resourceMetadata) PeekRange(ctx context.Context, id int64) (bool, error
 	return m.HasRange(ctx, id)
 }
 
-// SetRangeParticipants is called when the last resource that a marker names is retired. Nothing
-// needs the marker any more, so it deletes it.
+// SetRangeParticipants is called when the last resource that a marker names is retired. The marker
+// is no longer needed, so SetRangeParticipants deletes it.
 func (m *resourceMetadata) SetRangeParticipants(ctx context.Context, id int64, _ string) error {
 	return m.metadata.DeleteMetadata(ctx, markerKey(id))
 }
 
-// ExpiredRanges goes by the clients' clocks. A wrong clock is harmless, because a marker is deleted
-// only after its range, and a range without its marker is kept.
+// ExpiredRanges relies on the clients' clocks. A wrong clock is harmless, because a marker is
+// deleted only after its range, and a range without its marker is kept.
 func (m *resourceMetadata) ExpiredRanges(
 	ctx context.Context, cluster string, age time.Duration, limit int,
 ) (expired []rm.Range, err error) {

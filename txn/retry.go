@@ -20,27 +20,27 @@ const (
 	maxLockTimeout     = math.MaxInt32 * time.Millisecond // so that doubling cannot overflow
 )
 
-// errCommitInDo is what Commit returns inside Do, which could otherwise not report the outcome.
+// errCommitInDo is returned by Commit inside Do. Otherwise Do could not report the outcome.
 var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and Do commits")
 
 // Do runs a function in a transaction over these databases, and commits. If the function returns an
-// error or panics, Do rolls everything back. It returns the error of the function, or else the
-// error of Commit. An error that comes from a database names that database.
+// error or panics, Do rolls everything back. It returns the function's error if there is one, and
+// otherwise Commit's. An error that comes from a database names that database.
 //
 // Do retries the function, with a new transaction, after a deadlock, a lock timeout or a
 // serialization failure. It makes at most Config.MaxAttempts attempts, and only as long as ctx
 // allows. So the function must change nothing except through tx. Do never retries after an
 // *UnknownError or a *LostError.
 //
-// A Do or Run inside the function of Do does not join that transaction, and neither does a Do
-// inside Run. It commits on its own, again in each attempt of the outer one, and can deadlock with
-// it. To nest calls, use Run for both.
+// A Do or Run inside the function passed to Do does not join the outer transaction, and neither
+// does a Do inside Run. The inner transaction commits independently, once for each attempt of the
+// outer one, and can deadlock with it. To nest calls, use Run for both.
 //
 // Do detects a deadlock, a serialization failure and an expiry of Config.LockTimeout even if the
 // function hides the error. It detects a failed NOWAIT, or a lock timeout that the application has
 // set, only if the function returns or wraps that error. So a function that turns a failed NOWAIT
-// into its own "busy" error is not retried. In PostgreSQL Do does not see the errors of a
-// connection from In(tx).Conn: return or wrap these.
+// into its own "busy" error is not retried. In PostgreSQL, Do does not see errors on a connection
+// from In(tx).Conn, so the function must return or wrap them.
 func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
 	return c.retry(ctx, databases, func(_ context.Context, tx *Tx) error { return f(tx) })
 }
@@ -76,14 +76,15 @@ func (c *Client) retry(ctx context.Context, databases []Database, f txFunc) erro
 
 func (c *Config) attemptLimit() int { return cmp.Or(c.MaxAttempts, maxAttempts) }
 
-// lockTimeoutOf returns the limit for an attempt that follows this many expiries, or 0 for none.
+// lockTimeoutOf returns the lock timeout for an attempt, given the number of earlier expiries. It
+// returns 0 for no limit.
 //
 // No database sees a deadlock that spans two of them, so only a lock timeout ends it, and
 // PostgreSQL has none by default. An ordinary long wait must still succeed, so the limit doubles
-// after each expiry, and the last attempt has none. The jitter lets one side give up first.
+// after each expiry, and the last attempt has none. The jitter makes one side time out first.
 //
-// Two last attempts can deadlock forever. That is remote only after many attempts, so with fewer
-// than the default each one has a limit.
+// Two transactions that are both in their last attempt can deadlock forever. That is unlikely only
+// if many attempts come first, so if MaxAttempts is below the default, every attempt has a limit.
 func (c *Config) lockTimeoutOf(attempt, expiries int) time.Duration {
 	limit := c.LockTimeout
 	switch {
@@ -139,8 +140,8 @@ func isRetryable(err error) bool {
 		errors.Is(err, rm.ErrMaybeLockTimeout) || errors.Is(err, errFinallyTooSlow)
 }
 
-// diagnose returns what an attempt reports if it ends with err before the commit. It seals and
-// examines these branches.
+// diagnose returns the error to report for an attempt that fails with err before the commit. It
+// seals and examines the branches in set.
 func (t *Tx) diagnose(ctx context.Context, set core.Set, err error) error {
 	limited, cancel := context.WithTimeout(ctx, t.client.config.AnswerTime)
 	defer cancel()
@@ -149,7 +150,7 @@ func (t *Tx) diagnose(ctx context.Context, set core.Set, err error) error {
 		ended = t.endedByStatement(ctx, set)
 	}
 	if ended != nil {
-		if err != ErrAborted { //nolint:errorlint // from attempt, and not true any more
+		if err != ErrAborted { //nolint:errorlint // set by attempt, and no longer true
 			ended = fmt.Errorf("%w: %w", ended, err)
 		}
 		return &UnknownError{Err: ended}
@@ -174,7 +175,7 @@ func (t *Tx) endedByStatement(ctx context.Context, set core.Set) error {
 	return nil
 }
 
-// lockTimeoutError returns an error if the client's lock timeout has expired in one of these.
+// lockTimeoutError returns an error if the client's lock timeout has expired in a branch in set.
 func (t *Tx) lockTimeoutError(ctx context.Context, set core.Set, returned error) error {
 	for s := set; s != 0; s &= s - 1 {
 		if b, ok := t.branches[s.First()].Branch.(rm.LockLimiter); ok {

@@ -56,20 +56,22 @@ func (h *sqlHandle) PrepareContext(ctx context.Context, query string) (*sql.Stmt
 //
 // Never close it: that hands the open branch to the pool, and the writes of its next user are lost
 // when the transaction aborts. Do not begin or commit on it. Close its rows, and finish all calls,
-// before the transaction ends: a statement that races with the end can commit on its own.
+// before the transaction ends: a statement that races with Commit or Rollback can commit on its
+// own.
 func (h *sqlHandle) Conn(ctx context.Context) (*sql.Conn, error) { return h.gate.Expose(ctx) }
 
-// Commit always returns an error: call Tx.Commit. Commit and Rollback exist so that gorm takes this
-// value for a transaction, in which gorm's Transaction makes a savepoint.
+// Commit always returns an error: call Tx.Commit. Commit and Rollback exist so that gorm treats
+// this value as a transaction, and its Transaction method creates a savepoint.
 func (h *sqlHandle) Commit() error { return rm.ErrBranchEnd }
 
 // Rollback always returns an error: call Tx.Rollback.
 func (h *sqlHandle) Rollback() error { return rm.ErrBranchEnd }
 
-// StmtContext returns a statement of the pool for this transaction. Unlike sql.Tx.StmtContext it
-// prepares each text once, because gorm calls it for every execution, and MariaDB limits the number
-// of prepared statements. So callers share the result, even with PrepareContext: leave closing it
-// to the end of the transaction, or close it only when no other goroutine uses this handle.
+// StmtContext returns a transaction-specific statement for one that was prepared on the pool.
+// Unlike sql.Tx.StmtContext it prepares each text once, because gorm calls it for every execution,
+// and MariaDB limits the number of prepared statements. So callers share the result, even with
+// PrepareContext: let the end of the transaction close it, or close it only when no other goroutine
+// uses this handle.
 func (h *sqlHandle) StmtContext(ctx context.Context, stmt *sql.Stmt) *sql.Stmt {
 	var query string
 	var own *sql.Stmt
@@ -94,8 +96,8 @@ func (h *sqlHandle) StmtContext(ctx context.Context, stmt *sql.Stmt) *sql.Stmt {
 	return own
 }
 
-// stmtText reads a field for which database/sql has no method. If a later Go renames it, or the
-// field of isStmtClosed, stmtText returns an error.
+// stmtText reads a field for which database/sql has no method. If a later Go version renames that
+// field, or the one that isStmtClosed reads, stmtText returns an error.
 func stmtText(stmt *sql.Stmt) (string, error) {
 	fields := reflect.ValueOf(stmt).Elem()
 	text, closed := fields.FieldByName("query"), fields.FieldByName("closed")

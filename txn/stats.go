@@ -16,11 +16,12 @@ type Stats struct {
 	CommitTime time.Duration
 
 	// ByHand counts heuristic outcomes: branches that an operator has certainly resolved against the
-	// outcome, with SQL. The log has the IDs. Some cases go undetected, above all in MariaDB.
+	// outcome, with SQL. The log has the IDs. Some cases go undetected, especially in MariaDB.
 	ByHand uint64
 	// MaybeLost counts heuristic hazards: branches of committed transactions that a failover or a
-	// restore may have lost. Only the data can tell. Like ByHand it includes the transactions that
-	// this client has recovered, while Lost counts its own calls of Commit in either case.
+	// restore may have lost. Inspect the data to find out. Like ByHand, it includes transactions
+	// that this client has recovered. Lost counts only this client's own calls of Commit, whether
+	// the loss is certain or possible.
 	MaybeLost uint64
 
 	// Prepared is the number of in-doubt branches: those that had been prepared for longer than
@@ -41,9 +42,10 @@ type DatabaseStats struct {
 	// Number is the database number.
 	Number int
 	// LastScan is when a recovery scan last succeeded, or zero if none has. Scans run four or five
-	// times in each Config.Grace. While they fail, Stats.Prepared may be too low.
+	// times per Config.Grace. While they fail, Stats.Prepared may be too low.
 	LastScan time.Time
-	// Err is why the statements of recovery fail, or why the latest scan has. Otherwise it is nil.
+	// Err is the error from the statements that recovery needs, or from the latest scan. It is nil
+	// if both succeed.
 	Err error
 }
 

@@ -78,7 +78,7 @@ func newBranchState(b rm.Branch) *branchState {
 // overlap is the state of the last resource's branch while the function of Finally and the commit
 // protocol both run.
 //
-// Invariant T13: the protocol does not touch the branch before the function has returned, and does
+// Invariant T13: the protocol does not use the branch before the function has returned, and does
 // not commit it after a veto. Otherwise it would commit a part of the function's work (mutants
 // finally-not-awaited and finally-veto-ignored).
 type overlap struct {
@@ -96,7 +96,7 @@ func (o *overlap) isRunning() bool {
 	}
 }
 
-// awaitFinally returns when an operation may use the branch, which is nil during recovery.
+// awaitFinally returns when an operation may use the branch. b is nil during recovery.
 func (b *branchState) awaitFinally() {
 	if b != nil && b.overlap != nil {
 		<-b.overlap.returned

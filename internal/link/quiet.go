@@ -8,9 +8,9 @@ import (
 // DefaultQuietPeriod is the default of server.Config.Quiet.
 const DefaultQuietPeriod = 10 * time.Second
 
-// CheckQuietPeriod logs a warning if a client can go on preparing branches, after it has lost its
-// servers, for longer than the quiet period of the server that sent h. A second replacement could
-// then overlook such a branch, which would stay prepared (docs/internals/membership.md, M9).
+// CheckQuietPeriod logs a warning if a client can continue preparing branches, after it has lost
+// its servers, for longer than the quiet period of the server that sent h. A second replacement
+// could then overlook such a branch, which would stay prepared (docs/internals/membership.md, M9).
 //
 // An older server announces no quiet period; its command always uses the default.
 func (h *Hello) CheckQuietPeriod(window time.Duration, log *slog.Logger) (warned bool) {

@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// tlsFiles are the PEM files behind a configuration of TLS. They are read for each connection, so
-// that certificates and the CA can be rotated without a restart. While a file is unusable, its last
-// valid content stays in use.
+// tlsFiles are the PEM files behind a configuration that the function TLS returned. They are read
+// for each connection, so that certificates and the CA can be rotated without a restart. While a
+// file is unusable, its last valid content stays in use.
 //
 // A tls.Config has callbacks for certificates, but none for RootCAs. So it carries its tlsFiles in
 // ClientSessionCache, which survives Clone and is unused while session tickets are disabled.
@@ -60,7 +60,7 @@ func (f *tlsFiles) loadRoots() (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// TLS returns a configuration of mutual TLS for both ends of a link, from PEM files: this side's
+// TLS returns a mutual TLS configuration for both ends of a link, from PEM files: this side's
 // certificate, its private key, and the certificate authorities (CA) that it trusts. It returns nil
 // if all three names are empty. Connections of this package reread the files.
 func TLS(cert, key, authority string) (*tls.Config, error) {
@@ -95,8 +95,8 @@ func TLS(cert, key, authority string) (*tls.Config, error) {
 	}, nil
 }
 
-// current returns a copy of config that trusts the present content of the CA file. If config is not
-// from TLS, or the caller has set other roots, the copy is unchanged.
+// current returns a copy of config that trusts the current contents of the CA file. If config did
+// not come from the function TLS, or the caller has set other roots, the copy is unchanged.
 func current(config *tls.Config) *tls.Config {
 	fresh := config.Clone()
 	f, ok := config.ClientSessionCache.(*tlsFiles)

@@ -7,11 +7,12 @@ import (
 )
 
 // authenticate enforces M12: only the holder of a server certificate can act as a server. Without
-// it, any client of the CA could replace a stopped server, which evicts that server permanently.
+// it, any holder of a certificate from the CA could replace a stopped server, which evicts that
+// server permanently.
 //
 // The certificate must be valid for an address at which this server knows the sender. A server that
-// has moved, or a replacement, may claim another address. Its certificate must then be valid for
-// that one, and the server must be unreachable at its known addresses.
+// has moved, or a replacement, may claim a new address. Its certificate must then be valid for the
+// new address, and the server must be unreachable at its known addresses.
 func (s *server) authenticate(l *link.Link) error {
 	h := &l.Hello
 	if s.TLS == nil || !h.Kind().FromServer() {

@@ -29,10 +29,10 @@ func (s *server) readStartPosition(isNew bool) error {
 	return log.Close()
 }
 
-// rejoin starts a server with an existing data directory, once a peer has responded and knows no
-// higher position. The wait costs nothing, because a lone server is no quorum. Until then the
-// server writes nothing. Otherwise each start would advance a stale directory's position, until it
-// passed for the current one.
+// rejoin starts a server with an existing data directory, once a peer has responded and has not
+// seen a higher log position for this server. The wait costs nothing, because a lone server is not
+// a quorum. Until then the server writes nothing. Otherwise each start would advance a stale
+// directory's position, until it passed for the current one.
 func (s *server) rejoin(ctx context.Context) error {
 	if s.Replace {
 		s.Log.Info("ignoring --replace: the data directory is not empty", "data", s.Data)

@@ -15,8 +15,8 @@ import (
 
 // Outcome catch-up: a replacement server does not vote in older ID ranges, but it answers queries
 // about their finished transactions. So it copies their outcomes from its peers: before it becomes
-// ready, and whenever it learns that another one has finished. It also polls with exponential
-// backoff, in case that message is lost.
+// ready, and whenever it learns that another such transaction has finished. It also polls with
+// exponential backoff, in case that message is lost.
 //
 // Invariant M10: it copies only an outcome that the peers' acceptor states prove to be chosen.
 

@@ -41,9 +41,9 @@ func addRoute(m map[core.TxID]route, tx core.TxID, l *link.Link) {
 	}
 }
 
-// checkDatabases rejects a client if one of its database numbers denotes another database than in a
-// connected client (M11). Otherwise it would scan the wrong database for prepared branches, find
-// none, and report them as resolved.
+// checkDatabases rejects a client if one of its database numbers refers to a different database
+// than it does for a connected client (M11). Otherwise it would scan the wrong database for
+// prepared branches, find none, and report them as resolved.
 func (c *clientSet) checkDatabases(h *link.Hello) error {
 	for l := range c.links {
 		if l.Hello.Source == h.Source {

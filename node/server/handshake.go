@@ -20,7 +20,7 @@ type request struct {
 	closed  func()
 }
 
-// errRetry closes a connection without a response. A client then reconnects at once, whereas a
+// errRetry closes a connection without a response. A client then reconnects immediately, whereas a
 // rejection tells it that retrying is useless.
 var errRetry = errors.New("retry the handshake")
 

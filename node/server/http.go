@@ -15,7 +15,7 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// Monitor serves health checks and metrics for the servers that have it in their Config. The zero
+// Monitor serves health checks and metrics for the servers whose Config refers to it. The zero
 // value is ready to use.
 //
 //	/healthz           200 while the process runs

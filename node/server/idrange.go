@@ -22,7 +22,7 @@ var errNoQuorum = errors.New("no quorum to allocate an ID range, and this server
 // takeRange returns an ID range for a new client, or 0 if the server must allocate a legacy range.
 // It discards pooled ranges that are older than a replacement.
 func (s *server) takeRange(ctx context.Context) (uint32, error) {
-	for late := time.After(2 * time.Second); ; { // the client gives up after 3 seconds
+	for late := time.After(2 * time.Second); ; { // the client times out after 3 seconds
 		select {
 		case idRange := <-s.rangePool:
 			if s.members.Abstainers(idRange) == 0 {
@@ -72,9 +72,9 @@ func (s *server) fillRangePool(ctx context.Context) {
 	}
 }
 
-// allocateRanges returns random ID ranges that a majority has registered as new, this server last.
-// If it returns none, isOld reports whether a peer ignored the request because its version is too
-// old.
+// allocateRanges returns random ID ranges that a majority has registered as new. This server
+// registers them last. If it returns none, isOld reports whether a peer ignored the request because
+// its version is too old.
 func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld bool, err error) {
 	h := s.hello()
 	h.Folders = s.members.StoreIDs()
@@ -143,8 +143,8 @@ func (s *server) copyRanges(ctx context.Context, number int) error {
 			}
 			continue
 		}
-		// Record the store ID now. Otherwise this server could first meet that peer's replacement, and
-		// not recognize it as one.
+		// Record the store ID now. Otherwise this server could first connect to that peer's
+		// replacement, and not recognize it as a replacement.
 		if _, err := s.members.AddPeer(number, answer.Folder); err != nil || len(answer.Sources) == 0 {
 			return err
 		}
@@ -166,7 +166,7 @@ func (s *server) requestRangeSync() {
 	}
 }
 
-// awaitRange waits up to 250 ms until the ID range of a connecting client is on record.
+// awaitRange waits up to 250 ms for the ID range of a connecting client to be registered here.
 func (s *server) awaitRange(ctx context.Context, idRange uint32) {
 	for range 50 {
 		if idRange == 0 || membership.IsLegacy(idRange) || s.members.HasRange(idRange) ||

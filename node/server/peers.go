@@ -11,7 +11,8 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// dialPeers maintains a connection to each peer. Only this server sends messages on it.
+// dialPeers maintains a connection to each peer. Messages flow only from this server to the peer on
+// that connection.
 func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
 	for i := range s.Servers {
 		if i+1 == s.ID {

@@ -30,8 +30,8 @@ func (s *server) send(m *core.Message) {
 
 // deliver passes a message to the state machine only if its ID range is on record (M8). Suppose
 // that server 3 was replaced while it was partitioned, and still runs. Without the check, a client
-// that reaches it would count the promises of two servers 3. The range may also have been
-// registered while this server was down, so deliver asks the peers for it.
+// that reaches it would count promises from both the old and the new server 3. The range may also
+// have been registered while this server was down, so deliver asks the peers for it.
 func (s *server) deliver(m *core.Message) {
 	idRange := link.Source(m.Tx)
 	if s.members.HasRange(idRange) || membership.IsLegacy(idRange) && !s.members.IsReplacement() {

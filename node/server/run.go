@@ -208,8 +208,8 @@ func (s *server) openMembership(isNew bool) (err error) {
 }
 
 // tick does the periodic work: it tracks the age of open transactions, and stops the server if its
-// data directory is gone. No failed write would reveal that. While the other servers form a quorum,
-// this one may write nothing, and would seem ready until one of them stops.
+// data directory is gone. The server cannot rely on a failed write to reveal that: while the other
+// servers form a quorum, this one may write nothing, and would seem ready until one of them stops.
 func (s *server) tick(ctx context.Context) {
 	for {
 		select {

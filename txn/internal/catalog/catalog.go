@@ -8,9 +8,9 @@
 //	clusters   one row for each cluster that uses the database: the database's number, the store
 //	           IDs of the cluster's servers, and the cluster's XID suffix
 //
-// The first cluster of a name has no suffix, so most XIDs begin with px1_shop_. A second cluster of
-// that name, with its own servers, gets one, as in px1_shop.k3_. So neither cluster recovers the
-// other's branches (invariant T16 of docs/internals/txn.md).
+// The first cluster to use a name has no suffix, so most XIDs begin with px1_shop_. A second
+// cluster with the same name, with its own servers, gets one, as in px1_shop.k3_. So neither
+// cluster recovers the other's branches (invariant T16 of docs/internals/txn.md).
 package catalog
 
 import (
@@ -70,7 +70,8 @@ func wrongNumber(cluster string, r Registration, number int) error {
 		"= '%[4]s'", r.Number, cluster, number, r.Suffix)}
 }
 
-// Add adds a row that was read. It skips number 0, which the outer join returns if there is none.
+// Add adds a row that was read. It skips number 0, which the outer join returns if no cluster is
+// registered.
 func (c *Catalog) Add(r Registration) {
 	if r.Number > 0 {
 		c.Registrations = append(c.Registrations, r)
@@ -93,7 +94,7 @@ func (c *Catalog) Identify(name, id string) error {
 
 // Join finds or creates the registration of a cluster in Paxos Commit mode. It recognizes the row
 // by a server's store ID, which no two clusters share. A new row gets want.Suffix unless another
-// cluster has that. hasQuorum is whether want.Servers includes a majority.
+// cluster already uses that suffix. hasQuorum reports whether want.Servers includes a majority.
 func (c *Catalog) Join(cluster string, want Registration, hasQuorum bool) error {
 	storeIDs := strings.Fields(want.Servers)
 	for _, r := range c.Registrations {
@@ -123,8 +124,8 @@ func (c *Catalog) Join(cluster string, want Registration, hasQuorum bool) error 
 	return c.chooseSuffix(cluster)
 }
 
-// JoinLastResource creates a registration without servers, unless the name has one. The first
-// servers of that name adopt the row later.
+// JoinLastResource creates a registration without servers, unless the cluster name is already
+// registered. The first cluster of servers with that name later takes over the row.
 func (c *Catalog) JoinLastResource(cluster string, number int) error {
 	if len(c.Registrations) == 0 {
 		c.Own, c.Dirty = Registration{Number: number}, true

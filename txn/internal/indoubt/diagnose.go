@@ -28,7 +28,8 @@ type Report struct {
 }
 
 // List reports the transactions that have been in doubt for longer than Options.Grace, oldest
-// first. With an error, the list still has what the other databases and servers have reported.
+// first. Even with an error, the list contains the transactions that the other databases and
+// servers have reported.
 func List(ctx context.Context, options Options) ([]Report, error) {
 	s := NewScan(ctx, options)
 	candidates, err := s.scanOld(ctx)
@@ -119,8 +120,8 @@ func (s *Scan) isVisible(num uint8) bool {
 	return s.options.Databases[num] != nil && s.down[num] == nil
 }
 
-// mayBePending returns the databases that have not applied the outcome or, if none is known, the
-// participants that the scan cannot see.
+// mayBePending returns the databases that have not applied the outcome or, if no such database is
+// known, the participants that the scan cannot see.
 func (s *Scan) mayBePending(c *Candidate) core.Set {
 	unseen := core.Set(0)
 	for set := c.Participants; set != 0; set &= set - 1 {
@@ -131,7 +132,7 @@ func (s *Scan) mayBePending(c *Candidate) core.Set {
 	return cmp.Or(c.Pending(), unseen)
 }
 
-// describePending lists those databases, and notes if one of them is down.
+// describePending lists the databases of mayBePending, and notes if one of them is down.
 func (s *Scan) describePending(c *Candidate) string {
 	pending := s.mayBePending(c)
 	for set := pending; set != 0; set &= set - 1 {
@@ -205,7 +206,8 @@ func (s *Scan) outcomeAtServers(ctx context.Context, c *Candidate) (link.Became,
 	return combine(responses)
 }
 
-// combine derives an outcome from the servers' responses. A server that has not responded is nil.
+// combine derives an outcome from the servers' responses. The entry of a server that has not
+// responded is nil.
 func combine(responses []*link.Status) (link.Became, error) {
 	var outcomes []link.Became
 	var abstaining core.Set

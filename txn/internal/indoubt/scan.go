@@ -21,7 +21,7 @@ import (
 	"paxoscommit/txn/internal/xid"
 )
 
-// Options say where to look. See txn.Config.
+// Options specify the databases and servers to scan. See txn.Config.
 type Options struct {
 	Cluster   string
 	Databases map[uint8]rm.Manager
@@ -94,7 +94,7 @@ func NewScan(ctx context.Context, options Options) *Scan {
 	return s
 }
 
-// Find reads the databases, and returns what they and the servers have of one transaction. It
+// Find reads the databases, and returns the state of one transaction in them and in the servers. It
 // returns an error if another cluster has prepared it, because the caller must not resolve it then.
 func (s *Scan) Find(ctx context.Context, tx core.TxID, participants core.Set) (*Candidate, error) {
 	if err := s.scanOnce(ctx); err != nil {
@@ -108,8 +108,8 @@ func (s *Scan) Find(ctx context.Context, tx core.TxID, participants core.Set) (*
 	return s.candidate(s.options.Cluster, true, tx, participants), nil
 }
 
-// CheckComplete returns an error if the servers or an ID range name a database that the options
-// lack. That database may hold a prepared branch of which no server has heard.
+// CheckComplete returns an error if the servers or an ID range name a database that is missing from
+// the options. That database may hold a prepared branch that no server knows about.
 func CheckComplete(ctx context.Context, options Options) (err error) {
 	s := NewScan(ctx, options)
 	for _, st := range s.servers {
@@ -188,7 +188,7 @@ func (s *Scan) hasQuorum() bool {
 	return ready > len(s.servers)/2
 }
 
-// QuorumError returns an error if no majority of the servers is ready. An empty list then proves
+// QuorumError returns an error unless a majority of the servers is ready. An empty list then proves
 // nothing, because the other servers may know of more transactions.
 func (s *Scan) QuorumError() error {
 	hasResponded := func(st *link.Status) bool { return st != nil }
@@ -211,7 +211,7 @@ func (s *Scan) QuorumError() error {
 }
 
 // scanOld returns the transactions that are older than Options.Grace. If it finds a younger one, it
-// waits that long and scans again, because most young transactions are simply committing.
+// waits for Options.Grace and scans again, because most young transactions are simply committing.
 func (s *Scan) scanOld(ctx context.Context) (map[string]*Candidate, error) {
 	err := s.scanOnce(ctx)
 	first, isYoung := s.candidates, false

@@ -28,8 +28,8 @@ type Branch struct {
 
 	// Until Seal returns, only calls inside the gate may use these.
 	failed  error // of a statement
-	exposed bool  // the application has the connection itself, so statements go unseen
-	undone  int64 // the session's count of rolled-back statements at that time
+	exposed bool  // the application has the connection itself, so statements bypass the gate
+	undone  int64 // the session's count of rolled-back statements when it was exposed
 }
 
 // Begin implements rm.Manager.
@@ -148,8 +148,8 @@ func (t *Branch) end(ctx context.Context) error {
 // endWith sends XA END and then last, which prepares or commits. It rolls back and votes to abort
 // only if last has certainly not run (T18). After any other error the caller must find out.
 //
-// MariaDB gets both in one compound statement, unless the connection may be closed: the outcome
-// would then be unknown, although the branch has certainly rolled back (mutant
+// With MariaDB both are sent in one compound statement, unless the connection may be closed: the
+// outcome would then be unknown, although the branch has certainly rolled back (mutant
 // maria-commits-on-closed-connection). MySQL has no compound statements.
 func (t *Branch) endWith(ctx context.Context, last string) (err error) {
 	if t.db.IsMySQL || t.Seal(ctx) != nil || t.failed != nil || t.exposed || !t.isQuiet() {
@@ -202,8 +202,9 @@ func (t *Branch) Prepare(ctx context.Context) error {
 	return err
 }
 
-// Resolve uses the connection that has prepared. After an error it closes that connection, so that
-// other sessions may resolve the branch. MySQL lets them do so even while the session lives.
+// Resolve uses the connection that prepared the branch. After an error it closes that connection,
+// so that other sessions may resolve the branch. MySQL lets them do so even while the session
+// lives.
 func (t *Branch) Resolve(ctx context.Context, commit bool) error {
 	if t.ended {
 		return t.db.Resolve(ctx, t.xid, commit)

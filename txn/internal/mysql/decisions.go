@@ -41,7 +41,7 @@ func (m *Manager) Decision(
 }
 
 // readDecision reads a decision only after a write to its record has committed (T4). A decision
-// never changes, so the read needs no lock. MariaDB takes all statements in one request.
+// never changes, so the read needs no lock. With MariaDB all statements are sent in one request.
 //
 // The COMMIT is for a pooled connection on which the application has left a transaction open.
 func (m *Manager) readDecision(

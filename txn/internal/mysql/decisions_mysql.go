@@ -25,8 +25,8 @@ const (
 	maxIdleSeconds = 60
 )
 
-// decideInMySQL is CommitWithDecision for a branch that has passed verify. MySQL ends the session
-// once it has been idle for as long as this client waits.
+// decideInMySQL is CommitWithDecision for a branch that has passed verify. MySQL closes the session
+// once it has been idle for as long as this client is willing to wait.
 func (t *Branch) decideInMySQL(ctx context.Context, tx core.TxID) error {
 	seconds := maxIdleSeconds
 	if deadline, ok := ctx.Deadline(); ok {

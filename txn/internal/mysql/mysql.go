@@ -61,7 +61,8 @@ func (m *Manager) SetRecoveryPool(db *sql.DB) {
 func (m *Manager) Number() int { return m.Num }
 
 // withRecoveryConn waits for the recovery connection, and calls f with it. After an error it
-// replaces the connection: at once, or soon if the error is a response of the server.
+// replaces the connection: immediately, or at most once a second if the server itself returned the
+// error.
 func (m *Manager) withRecoveryConn(ctx context.Context, f func(conn *sql.Conn) error) error {
 	lease, err := m.recovery.Acquire(ctx)
 	if err != nil {
@@ -81,7 +82,8 @@ func (m *Manager) withRecoveryConn(ctx context.Context, f func(conn *sql.Conn) e
 
 // initRecoveryConn rejects a demoted server, on which a recovery scan would succeed and find
 // nothing. It turns autocommit on, because barrier would otherwise commit nothing and keep a lock.
-// So it would after a COMMIT that begins another transaction (mutant maria-commit-chains).
+// The same would happen after a chained COMMIT, which begins another transaction (mutant
+// maria-commit-chains).
 func initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
 	var autocommit, completion, readOnly string
 	err := lease.QueryRowContext(ctx, "select @@autocommit, @@completion_type, @@global.read_only").
@@ -106,9 +108,9 @@ func (m *Manager) Close() {
 	m.recovery.Close()
 }
 
-// barrier commits a small write, which makes durable what this session has seen (T4). MariaDB shows
-// changes that it has not synced yet, and a crash undoes them. barrier does nothing if the client
-// has no catalog.
+// barrier commits a small write, which makes everything that this session has read durable (T4).
+// MariaDB shows changes that it has not synced yet, and a crash undoes them. barrier does nothing
+// if the client has no catalog.
 func (m *Manager) barrier(ctx context.Context, conn *sql.Conn) error {
 	if m.databaseID == "" {
 		return nil

@@ -103,7 +103,7 @@ func resolveSQL(commit bool) string {
 	return "XA ROLLBACK '"
 }
 
-// DetachDelay is how long MariaDB gets to detach a prepared branch from a closing session.
+// DetachDelay is the time allowed for MariaDB to detach a prepared branch from a closing session.
 //
 // Invariant T19: the client that closes a branch's session does not resolve the branch sooner, and
 // Open watches a branch for this long. While the session is closing, XA COMMIT in another one can
@@ -139,7 +139,7 @@ func (m *Manager) CheckRecovery(ctx context.Context, decisions bool) error {
 		if err == nil && decisions {
 			if err = m.tryDecisions(ctx, conn); hasNumber(err, noDatabase, noTable) {
 				if createTables(ctx, conn) != nil {
-					return nil //nolint:nilerr // addSource reports it, with its own remedy
+					return nil //nolint:nilerr // AddRange reports it, with its own remedy
 				}
 				err = m.tryDecisions(ctx, conn)
 			}

@@ -65,7 +65,7 @@ type rowQuerier interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// serverIdentity returns a text that differs between servers, or "" before MariaDB 10.6.
+// serverIdentity returns a string that differs between servers, or "" before MariaDB 10.6.
 func serverIdentity(ctx context.Context, q rowQuerier) (string, error) {
 	var name, id string
 	err := q.QueryRowContext(ctx, "show variables where variable_name in "+
@@ -147,8 +147,8 @@ func missingDurabilitySetting(set map[string]string) (setting string) {
 	case flush != "1" && flush != "3":
 		return "innodb_flush_log_at_trx_commit = 1"
 	case set["log_bin"] == "on" && set["sync_binlog"] != "1" && flush != "3":
-		// InnoDB then leaves the last sync to the binary log, and after a crash rolls back what the
-		// binary log lacks.
+		// InnoDB then relies on the binary log for the last sync, and after a crash rolls back the
+		// transactions that are missing from the binary log.
 		return "sync_binlog = 1"
 	case set["innodb_flush_method"] == "nosync", set["innodb_flush_method"] == "littlesync":
 		return "innodb_flush_method = fsync"

@@ -31,7 +31,7 @@ type branch struct {
 	serializable bool        // set by Wrote
 	hasRole      bool        // a statement may have changed the role
 	failed       error       // of a statement, if it is known
-	exposed      atomic.Bool // the application has the connection itself, so statements go unseen
+	exposed      atomic.Bool // the application has the connection itself, and bypasses the gate
 }
 
 // The client finds the optional interfaces by type assertion, so the compiler must check them here.
@@ -58,7 +58,8 @@ func (t *branch) mayBeOpen() bool { return t.state == active || t.state == begin
 // ProbeSQL fails outside of a transaction, and in a failed one.
 const ProbeSQL = "savepoint paxoscommit; release savepoint paxoscommit"
 
-// attach gives the branch a connection of the application's pool, or releases that on an error.
+// attach gives the branch a connection of the application's pool, and releases the connection on an
+// error.
 func (t *branch) attach(ctx context.Context, s driverConn) error {
 	if err := t.DB.loadSession(ctx, s); err != nil {
 		s.release()
@@ -132,7 +133,7 @@ func (t *branch) begin(ctx context.Context) error {
 }
 
 // noteBegin records the result of BEGIN. After a failure the session is in no transaction, which
-// must not be mistaken for a COMMIT of the application.
+// must not be mistaken for a COMMIT by the application.
 func (t *branch) noteBegin(err error) {
 	if t.state = active; err != nil {
 		t.state = beginFailed
@@ -141,7 +142,7 @@ func (t *branch) noteBegin(err error) {
 }
 
 // beginSQL takes no snapshot, so that the application can still run SET TRANSACTION or LOCK TABLE.
-// before runs before the lock timeout is set, if there is one.
+// The SQL in the argument before runs ahead of the statement that sets the lock timeout, if any.
 func (t *branch) beginSQL(before string) string {
 	if t.lockLimit.millis == 0 {
 		return beginStatement(t.level)
@@ -260,11 +261,12 @@ func (t *branch) sendPrepare(ctx context.Context) (a queryResult, err error) {
 }
 
 // restoreRole returns statements that undo SET LOCAL ROLE before PREPARE, after the deferred checks
-// that need the role. Only its owner may resolve a prepared transaction, and taking that role later
-// would need session state, which a pooler shares with other clients (mutant pg-prepares-as-role).
+// that need the role. Only the role that owns a prepared transaction may resolve it, and assuming
+// that role later would need session state, which a pooler shares with other clients (mutant
+// pg-prepares-as-role).
 //
-// Any function may have set the role, so the statements are sent always. The exception is a session
-// whose own role the application changes, so that s.role is out of date.
+// Any function may have set the role, so the statements are always sent. The exception is when the
+// application changes the role of the session itself, because s.role is then out of date.
 func (t *branch) restoreRole(s sessionInfo) string {
 	if s.roleVaries {
 		return ""
@@ -272,7 +274,7 @@ func (t *branch) restoreRole(s sessionInfo) string {
 	return "set constraints all immediate; set local role " + quote(s.role) + "; "
 }
 
-// mayEnd returns an error if the session is in no transaction that can commit. Outside of one,
+// mayEnd returns an error unless the session is in a transaction that can commit. Outside of one,
 // PREPARE would prepare nothing, and a commit record would commit without its work (T1).
 func (t *branch) mayEnd(ctx context.Context) (err error) {
 	if err = t.checkOpen(ctx, false); err == nil {
@@ -281,14 +283,14 @@ func (t *branch) mayEnd(ctx context.Context) (err error) {
 	return err
 }
 
-// checkOpen returns an error if the session is in no transaction that can commit.
+// checkOpen returns an error unless the session is in a transaction that can commit.
 //
 // COMMIT is not sent on a connection that is visibly closed, for example after a restart or an idle
 // timeout. The outcome would be unknown, although the branch has certainly rolled back (mutant
 // pg-commits-on-closed-connection). A healthy connection costs no round trip.
 //
-// If pgx's socket is hidden, checkOpen asks only before a one-phase commit. In the other cases the
-// decision record or the servers have the outcome.
+// If pgx's socket cannot be inspected, checkOpen queries the server only before a one-phase commit.
+// In the other cases the decision record or the servers have the outcome.
 func (t *branch) checkOpen(ctx context.Context, isOnePhase bool) error {
 	if s, ok := t.c.(pgxConn); ok {
 		pg := s.conn.PgConn()
@@ -313,13 +315,14 @@ func (t *branch) checkOpen(ctx context.Context, isOnePhase bool) error {
 var errRowsOpen = errors.New("conn busy, because rows are open: close them, or scan the result " +
 	"of QueryRow")
 
-// isKnownOpen saves lib/pq a round trip. False proves nothing.
+// isKnownOpen reports whether the transaction is known to be open, which saves a round trip with
+// lib/pq. A false result is inconclusive.
 func (t *branch) isKnownOpen() bool {
 	s, ok := t.c.(*pqConn)
 	return ok && !t.IsExposed() && s.isIdleInTransaction()
 }
 
-// Resolve uses the connection that has prepared. A retry uses a recovery connection.
+// Resolve uses the connection that prepared the branch. A retry uses a recovery connection.
 func (t *branch) Resolve(ctx context.Context, commit bool) error {
 	if t.c == nil {
 		return t.DB.resolveDetached(ctx, t.gid, commit, t.preparedAt)
@@ -376,7 +379,7 @@ func (t *branch) CommitOnePhase(ctx context.Context) error {
 }
 
 // Rollback always succeeds, because closing the connection rolls back too. PostgreSQL does not know
-// the GID before PREPARE, so it is free again.
+// the GID before PREPARE, so the GID can be reused.
 func (t *branch) Rollback(ctx context.Context) error {
 	_ = t.Seal(ctx) // the error matters only for a commit
 	if t.c != nil && t.mayBeOpen() {
@@ -409,9 +412,9 @@ func (t *branch) Failure(ctx context.Context) error {
 	return t.failed
 }
 
-// HasFailed also detects errors that came while the application read rows, because the transaction
-// is no longer open then. That test is skipped if ctx has ended, and misses a failure that the
-// application has rolled back itself.
+// HasFailed also detects errors that occurred while the application read rows, because the
+// transaction is no longer open then. That test is skipped if ctx has ended, and misses a failure
+// that the application has rolled back itself.
 func (t *branch) HasFailed(ctx context.Context) bool {
 	return t.failed != nil || t.state == active && t.c != nil && !t.c.isOpen(ctx) && ctx.Err() == nil
 }

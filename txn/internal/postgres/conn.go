@@ -14,7 +14,7 @@ type driverConn interface {
 	queryAs(ctx context.Context, role roleSwitch, query string) (queryResult, error)
 	// isOpen reports whether the session is in a transaction that can commit.
 	isOpen(ctx context.Context) bool
-	// data holds the adapter's own values. It lasts as long as the connection.
+	// data returns the adapter's per-connection values, which last as long as the connection.
 	data() map[string]any
 	// rollback rolls back any open transaction. If that fails, it closes the connection.
 	rollback(ctx context.Context)

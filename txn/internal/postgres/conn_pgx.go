@@ -53,9 +53,9 @@ func (s pgxConn) queryAs(ctx context.Context, role roleSwitch, query string) (qu
 	})
 }
 
-// exchange sends messages, among which are this many simple queries or Syncs. It reads the response
-// itself, because pgx gives warnings only to a callback in the pool's configuration, which the
-// application owns.
+// exchange sends messages that include the given number of simple queries or Syncs. It reads the
+// response itself, because pgx gives warnings only to a callback in the pool's configuration, which
+// the application owns.
 func (s pgxConn) exchange(
 	ctx context.Context, requests int, send func(to *pgproto3.Frontend),
 ) (a queryResult, err error) {
@@ -96,7 +96,7 @@ func (s pgxConn) exchange(
 		}
 	}
 	s.close()
-	if err == nil { // not with %w: pgx calls it safe to retry, because it knows of no query
+	if err == nil { // no %w: pgx never saw the query, so it marks the error as safe to retry
 		err = fmt.Errorf("no response: %v", broken) //nolint:errorlint // see above
 	}
 	return a, err

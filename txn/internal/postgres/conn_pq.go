@@ -47,8 +47,8 @@ func (s *pqConn) isOpen(ctx context.Context) bool {
 }
 
 // isIdleInTransaction reports, without a round trip, that the transaction can commit and that the
-// connection looks healthy. False proves nothing: it is also the result if a later lib/pq renames
-// these private fields. Rows must not be open.
+// connection looks healthy. A false result is inconclusive: it is also returned if a later version
+// of lib/pq renames these private fields. Rows must not be open.
 func (s *pqConn) isIdleInTransaction() (is bool) {
 	_ = sqlconn.Raw(s.conn, func(driver.Conn) error {
 		status := reflect.ValueOf(s.driver).Elem().FieldByName("txnStatus")
@@ -82,8 +82,8 @@ type notSentError struct{ error }
 func (e notSentError) Unwrap() error     { return e.error }
 func (e notSentError) SafeToRetry() bool { return true }
 
-// query sends the texts one after the other, because an error hides the tag of what comes before
-// it.
+// query sends the texts one after the other, because an error hides the command tags of earlier
+// statements in the same text.
 func (s *pqConn) query(ctx context.Context, queries ...string) (a queryResult, err error) {
 	if ctx.Err() != nil {
 		return a, notSentError{ctx.Err()}
@@ -129,7 +129,7 @@ func (s *pqConn) checkDirect(ctx context.Context) error {
 	return err
 }
 
-// read runs one text, and adds its response.
+// read runs one query string, and adds the response to a.
 func (a *queryResult) read(ctx context.Context, from driver.QueryerContext, query string) error {
 	rows, err := from.QueryContext(ctx, query, nil)
 	if err != nil {

@@ -36,8 +36,8 @@ const raiseSyncSQL = "set_config('synchronous_commit', " +
 	"else 'on' end, true)"
 
 // durablySQL precedes statements that must be durable when PostgreSQL responds (T4). The
-// application may have told its session not to wait for standbys, or to hide warnings. It returns
-// no row.
+// application may have configured its session not to wait for standbys, or to hide warnings. It
+// returns no row.
 const durablySQL = "select 1 where " + raiseSyncSQL + " is null; " +
 	"set local client_min_messages = warning; "
 
@@ -195,7 +195,8 @@ func (t *branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 		a, err = t.sendDecision(ctx, tx)
 		switch {
 		case slices.ContainsFunc(a.rows, func(row []string) bool { return row[0] == recordedTag }):
-			// An error comes from COMMIT, so from the application's deferred constraints or triggers.
+			// Any error comes from COMMIT, and therefore from the application's deferred
+			// constraints or triggers.
 		case hasState(err, "22012") || isNoTable(err):
 			err = fmt.Errorf("%w: %w", rm.ErrUnknownRange, err)
 		case hasState(err, "23505"):

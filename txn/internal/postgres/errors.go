@@ -42,8 +42,8 @@ func SQLState(err error) string {
 func hasState(err error, code string) bool { return SQLState(err) == code }
 
 // hadNoEffect reports whether a statement has certainly done nothing: the server has rejected it
-// and continues, or it was not sent, for example because rows were still open. After a fatal error
-// its effect is unknown; lib/pq returns another error then.
+// with a non-fatal error, or it was not sent, for example because rows were still open. After a
+// fatal error its effect is unknown; lib/pq returns another error then.
 func hadNoEffect(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) {

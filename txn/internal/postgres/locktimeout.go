@@ -32,8 +32,8 @@ func (t *branch) LimitLockWaits(limit time.Duration) {
 	}
 }
 
-// restoreOwnLockTimeout is for a limit that the application has given the session since its first
-// use. It costs a round trip once.
+// restoreOwnLockTimeout restores a lock_timeout that the application has set on the session since
+// the session's first use. It costs a round trip once.
 func (t *branch) restoreOwnLockTimeout(ctx context.Context, own string) error {
 	t.lockLimit = lockLimit{}
 	if s, ok := sessionOf(t.c); ok {
@@ -55,5 +55,5 @@ func (t *branch) LockTimeoutError(ctx context.Context, returned error) error {
 	return nil
 }
 
-// hidesCause reports whether err leaves open why a PostgreSQL transaction has failed.
+// hidesCause reports whether err conceals why a PostgreSQL transaction has failed.
 func hidesCause(err error) bool { return SQLState(err) == "" || hasState(err, "25P02") }

@@ -26,8 +26,8 @@ func (t *PgxBranch) canBeginWithExec(sql string, args []any) bool {
 	return t.lockLimit.millis == 0 || t.markParsed(sql)
 }
 
-// canBeginWithQuery reports the same for Query and QueryRow. Setting the lock timeout in a batch
-// takes the snapshot, which must not precede a statement such as LOCK TABLE.
+// canBeginWithQuery is like canBeginWithExec, for Query and QueryRow. Setting the lock timeout in a
+// batch takes the snapshot, which must not precede a statement such as LOCK TABLE.
 func (t *PgxBranch) canBeginWithQuery(sql string, args []any) bool {
 	if t.in != nil || hasQueryOption(args) ||
 		!isWrite(sql) && !startsWithKeyword(sql, "select", "with") {

@@ -19,14 +19,14 @@ type pgxGate struct {
 	socket   io.Closer
 	mu       sync.Mutex
 	sealed   atomic.Bool
-	rejected atomic.Bool // a call has come after Seal
+	rejected atomic.Bool // a call was made after Seal
 }
 
-// ErrConnBusy is returned for a call on a branch during another one.
+// ErrConnBusy is returned for a call on a branch while another call is running.
 var ErrConnBusy = errors.New("txn: conn busy: another call of this branch is running")
 
-// enter takes mu. As pgx does, it rejects a call during another. It must not wait, because the call
-// may come from a callback of the running one.
+// enter takes mu. Like pgx, it rejects a call while another is running. It must not wait, because
+// the call may come from a callback of the running one.
 func (g *pgxGate) enter() error {
 	locked := g.mu.TryLock()
 	switch {

@@ -12,8 +12,9 @@ import (
 )
 
 // pgxHandle is the pgx.Tx of a branch, or a nested transaction in it. It passes every call through
-// the branch's sqlconn.Gate, and so do the rows, batch results and large objects that it returns.
-// So no call runs after the branch is sealed (T11). pgx's own transaction has no lock to ensure it.
+// the branch's gate (pgxGate), and so do the rows, batch results and large objects that it returns.
+// So no call runs after the branch is sealed (T11). pgx's own transaction has no lock that would
+// guarantee this.
 type pgxHandle struct {
 	t      *PgxBranch
 	nested pgx.Tx // nil for the branch itself

@@ -154,10 +154,10 @@ func (p *Manager) notePosition(s driverConn, text string) error {
 	return err
 }
 
-// loadSession reads the WAL position and the settings of a session at its first use. Once is
-// enough, because a demoted primary ends its sessions. A standby's session gets an error and is
-// read again, because the standby may be promoted. Behind a pooler a connection can outlive its
-// primary: see recentPosition.
+// loadSession reads the WAL position and the settings of a session at its first use. Reading them
+// once is enough, because a demoted primary terminates its sessions. A standby's session gets an
+// error and is read again, because the standby may be promoted. Behind a pooler a connection can
+// outlive its primary: see recentPosition.
 func (p *Manager) loadSession(ctx context.Context, s driverConn) error {
 	if _, ok := sessionOf(s); ok {
 		return nil

@@ -101,7 +101,7 @@ func (p *Manager) resolveDetached(
 	})
 }
 
-// resolveAsOwner resolves a branch that belongs to another role than the session's. That happens if
+// resolveAsOwner resolves a branch that belongs to a role other than the session's. That happens if
 // the application sets roles for whole sessions, or if an older client has prepared it after SET
 // LOCAL ROLE.
 func (p *Manager) resolveAsOwner(
@@ -158,7 +158,7 @@ func (w connProbe) StandbyReceived(ctx context.Context, m WALPosition) (bool, er
 	return err == nil && a.row()[0] == "t", err
 }
 
-// resolveSQL returns the statement up to the GID.
+// resolveSQL returns the part of the statement that precedes the GID.
 func resolveSQL(commit bool) string {
 	if commit {
 		return "COMMIT PREPARED '"
@@ -182,7 +182,7 @@ func (p *Manager) CheckRecovery(ctx context.Context, decisions bool) error {
 			"; " + strings.Join(tables.DeleteNoRange(), "; ") + "; rollback"
 		if _, err = p.queryRecovery(ctx, query); isNoTable(err) {
 			if p.CreateTables(ctx) != nil {
-				return nil //nolint:nilerr // addSource reports it, with its own remedy
+				return nil //nolint:nilerr // AddRange reports it, with its own remedy
 			}
 			_, err = p.queryRecovery(ctx, query)
 		}

@@ -9,9 +9,9 @@ import (
 )
 
 // Invariant T4: the adapter trusts only a response without a warning, on the connection that ran
-// the statement. For anything else it runs a durability barrier: it writes a small WAL record of
-// its own, and waits until the synchronous standbys have it, and thus everything that it saw
-// before.
+// the statement. In every other case it runs a durability barrier: it writes a small WAL record of
+// its own, and waits until the synchronous standbys have it, and therefore everything that the
+// adapter has read earlier.
 //
 // PostgreSQL can show a change that its standbys do not have yet, because it writes first and waits
 // for them afterwards. A statement_timeout, an administrator or a broken connection can cancel that
@@ -35,7 +35,7 @@ func (p *Manager) barrier(
 		return now, "", err
 	case a.warned:
 		return now, "", ErrStandbyUnavailable
-	case a.row()[2] != id: // the address leads to another database for now
+	case a.row()[2] != id: // the address currently leads to another database
 		s.close()
 		return now, "", catalog.ErrOtherDatabase
 	}

@@ -138,11 +138,11 @@ func (p *Resolver) Resolve(
 	case !isGone:
 		return nil
 	case preparedAt == (WALPosition{}) && p.mayHaveLostWrites(now):
-		// Only the client that prepared the branch can know whether it was lost. This one must not report
-		// success in its place (mutant pg-others-say-done).
+		// Only the client that prepared the branch can know whether it was lost. This client must
+		// not report success on its behalf (mutant pg-others-say-done).
 		return p.afterDelay(gid, rec, UnseenDelay, rm.ErrMaybeLostUnseen)
 	case preparedAt == (WALPosition{}) && p.mayHaveMissedFailover(rec, now):
-		// Clients that know more go first (mutant new-client-says-done).
+		// Let clients with more evidence report first (mutant new-client-says-done).
 		if p.afterDelay(gid, rec, NewClientDelay, nil) != nil {
 			return rm.ErrFateUnknown
 		}
@@ -166,11 +166,12 @@ func (p *Resolver) Resolve(
 // client to report that it has committed it.
 const OwnerDelay = 3 * time.Second
 
-// UnseenDelay is the same for a client that has never seen the branch prepared.
+// UnseenDelay is like OwnerDelay, for a client that has never seen the branch prepared.
 const UnseenDelay = time.Minute
 
-// NewClientDelay is the same for a client that has just started, and so knows of no failover. It
-// exceeds UnseenDelay, because its "done" suppresses the report of a client that knows of one.
+// NewClientDelay is like OwnerDelay, for a client that has just started, and so knows of no
+// failover. It exceeds UnseenDelay, because this client's "done" message would suppress the report
+// of a client that knows about a failover.
 const NewClientDelay = UnseenDelay + 15*time.Second
 
 // afterDelay returns verdict once the branch has been missing for delay, and until then an error

@@ -213,8 +213,8 @@ func (o observer) BeforeExpose(ctx context.Context) error {
 	return o.t.begin(ctx)
 }
 
-// OnConnClosed gives the connection up. The pool of pgx/stdlib discards a connection that is in a
-// transaction. That of lib/pq hands it out, so its next user may have committed the branch.
+// OnConnClosed abandons the connection. The pool of pgx/stdlib discards a connection that is in a
+// transaction. With lib/pq the pool reuses it, so its next user may have committed the branch.
 func (o observer) OnConnClosed(driver.Conn) error {
 	s := o.t.c
 	o.t.c = nil

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// earlyBeginTime is how long a branch stays begun without a statement.
+// earlyBeginTime is how long a branch may stay open after BEGIN without running a statement.
 const earlyBeginTime = time.Second
 
 // Start leaves BEGIN to the first statement if no other branch shares the round trip.
 //
-// A branch without statements must hold nothing for long. Otherwise a long lock wait in another
-// database would run into this one's idle_in_transaction_session_timeout, and two transactions
-// could each hold the last server connection of one pooler and wait for the other's (mutant
-// early-begin-stays).
+// A branch without statements must not keep a transaction open for long. Otherwise a long lock wait
+// in another database would run into this one's idle_in_transaction_session_timeout, and two
+// transactions could each hold the last server connection of one pooler and wait for the other's
+// (mutant early-begin-stays).
 func (t *SQLBranch) Start(ctx context.Context, isAlone bool, timeout time.Duration) error {
 	if isAlone {
 		return nil

@@ -21,8 +21,8 @@ type Branch interface {
 	Prepare(ctx context.Context) error
 
 	// Resolve is phase two. After an error it may be called again, and other clients may resolve the
-	// branch. It returns ErrMaybeLost, ErrHeuristicRollback or ErrHeuristicCommit if the branch has
-	// not ended as the transaction did, or may not have (T15).
+	// branch. It returns ErrMaybeLost, ErrHeuristicRollback or ErrHeuristicCommit if the branch's
+	// outcome differs, or may differ, from the transaction's (T15).
 	Resolve(ctx context.Context, commit bool) error
 
 	// CommitOnePhase commits without preparing.
@@ -44,14 +44,14 @@ type Decider interface {
 	CommitWithDecision(ctx context.Context, tx core.TxID) error
 }
 
-// Activity is what a sealed branch knows of its writes without a round trip.
+// Activity describes whether a sealed branch has written, as far as is known without a round trip.
 type Activity int
 
 // The activities.
 const (
 	Unused       Activity = iota + 1 // it has run no statement
 	MaybeWritten                     // WriteTracker.Wrote finds out
-	Written                          // or it may be unable to commit
+	Written                          // it has written, or may be unable to commit
 )
 
 // WriteTracker is a Branch that can be read-only. Any other branch counts as Written.

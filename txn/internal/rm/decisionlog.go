@@ -52,7 +52,7 @@ type DecisionLog interface {
 	// range can commit while confirmUnused runs.
 	DeleteRange(ctx context.Context, id int64, confirmUnused func() error) error
 
-	// Barrier returns when everything that the database has shown so far is durable.
+	// Barrier returns when everything that has been read from the database so far is durable.
 	Barrier(ctx context.Context) error
 }
 
@@ -81,7 +81,7 @@ func ParseParticipant(field string) (number uint8, databaseID string, hasMarker 
 // Inspector is a Manager whose catalog and decision log can be read without a write, for operators.
 // Results may not be durable, so no recovery may rely on them. A table that is missing counts as
 // empty. So does one that MySQL denies, because it may be missing, and so do the tables of a
-// Manager that is no Inspector.
+// Manager that is not an Inspector.
 type Inspector interface {
 	PeekRegistrations(ctx context.Context, cluster string) ([]catalog.Registration, error)
 	PeekDecision(ctx context.Context, tx core.TxID) (core.Value, error)

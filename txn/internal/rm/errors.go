@@ -44,7 +44,8 @@ var (
 	// ErrHeuristicCommit means that an operator has committed a branch that was to roll back.
 	ErrHeuristicCommit = errors.New("an operator committed the branch (heuristic commit)")
 
-	// ErrFateUnknown makes a client retry while it is too new to know of an earlier failover.
+	// ErrFateUnknown makes a client retry if it started too recently to know about an earlier
+	// failover.
 	ErrFateUnknown = errors.New("the branch is missing; another client may know whether it was lost")
 )
 
@@ -54,7 +55,7 @@ var (
 	// write none.
 	ErrUnknownRange = errors.New("the transaction's ID range is not registered in this database")
 
-	// ErrFenced means that a commit came after recovery had written an abort record.
+	// ErrFenced means that a commit was attempted after recovery had written an abort record.
 	ErrFenced = errors.New("fenced by the abort record of recovery: the commit took longer than " +
 		"Config.Grace")
 

@@ -15,14 +15,15 @@ import (
 	"paxoscommit/txn/internal/catalog"
 )
 
-// Manager is a resource manager. Its methods may be called concurrently, also by other processes.
-// Its dynamic type must be comparable.
+// Manager is a resource manager. Its methods may be called concurrently, including by other
+// processes. Its dynamic type must be comparable.
 type Manager interface {
 	// Number returns the database number.
 	Number() int
 
-	// Check returns an error if the database cannot take this role, and otherwise a name that differs
-	// between databases, or "" if it has none. It logs a warning about settings that can lose data.
+	// Check returns an error if the database cannot take this role. Otherwise it returns a name
+	// that distinguishes this database from others, or "" if there is no such name. It logs a
+	// warning about settings that can lose data.
 	Check(ctx context.Context, log *slog.Logger, role Role) (name string, err error)
 
 	// Begin starts a branch on a connection of its own, to be prepared under xid. If it returns a
@@ -100,7 +101,7 @@ type ConcurrentRecoverer interface {
 
 // Isolator is a Manager with isolation levels. The client calls BeginAt instead of Begin.
 type Isolator interface {
-	// BeginAt is like Begin, but may leave a round trip to Starter.Start. sql.LevelDefault means the
-	// session's level.
+	// BeginAt is like Begin, but may defer a round trip to Starter.Start. sql.LevelDefault means
+	// the session's level.
 	BeginAt(ctx context.Context, xid string, level sql.IsolationLevel) (Branch, error)
 }

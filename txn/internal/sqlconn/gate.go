@@ -35,8 +35,8 @@ var (
 		"not close it, or use DB(tx).Conn")
 )
 
-// Observer is the dialect's view of what passes a Gate. Its methods are called one at a time, and
-// never after Seal has returned.
+// Observer lets a database adapter see the calls that pass through a Gate. Its methods are called
+// one at a time, and never after Seal has returned.
 type Observer interface {
 	// BeforeStatement is called before a statement is prepared or run. An error cancels it.
 	BeforeStatement(ctx context.Context, query string) error
@@ -49,7 +49,7 @@ type Observer interface {
 	// OnSavepoint is called at a savepoint. restore is called after a rollback to it.
 	OnSavepoint() (restore func())
 	// BeforeExpose is called before the application gets the connection itself, whose statements
-	// the observer does not see. An error cancels that.
+	// the observer does not see. If it returns an error, the connection is not exposed.
 	BeforeExpose(ctx context.Context) error
 	// OnConnClosed is called by Seal if that connection is no longer pinned. It may be back in its
 	// pool, inside the transaction, and another request may be using it. The observer must end the
@@ -122,7 +122,7 @@ func (g *Gate) DB() *sql.DB {
 }
 
 // ExecContext is Tx().ExecContext. While no handle exists it uses the pinned connection, because a
-// *sql.Tx starts two goroutines, which add about 10% to the processor time of a transfer.
+// *sql.Tx starts two goroutines, which added about 10% to the CPU time of a transfer when measured.
 func (g *Gate) ExecContext(
 	ctx context.Context, query string, args ...any,
 ) (result sql.Result, err error) {
@@ -196,7 +196,7 @@ func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 	})
 }
 
-// Report shows the observer an error that may not have come from the driver, and returns it.
+// Report passes an error to the observer, and returns it. The error need not come from the driver.
 func (g *Gate) Report(err error) error {
 	if err != nil && g.Guard(func() error { g.observer.OnError(err); return nil }) != nil {
 		g.refused.Store(true)
@@ -221,7 +221,7 @@ func (g *Gate) watch(ctx context.Context) (_ context.Context, stop func()) {
 
 // Seal rejects new calls, waits for the running one, and closes rows and statements. If ctx ends
 // first, it interrupts the driver. It returns an error if the branch must not commit. Later calls
-// return the same.
+// return the same result.
 func (g *Gate) Seal(ctx context.Context) error {
 	g.sealOnce.Do(func() {
 		g.awaitCanceledSavepoint(ctx)
@@ -240,7 +240,7 @@ func (g *Gate) Seal(ctx context.Context) error {
 	return g.veto
 }
 
-// closeDriverObjects leaves the connection idle, and completes the veto.
+// closeDriverObjects leaves the connection idle, and sets veto if the branch must not commit.
 func (g *Gate) closeDriverObjects() {
 	if g.veto == nil && g.savepoint != nil {
 		g.veto = ErrSavepoint

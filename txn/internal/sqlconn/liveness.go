@@ -7,12 +7,12 @@ import (
 	"syscall"
 )
 
-// SocketState is what an idle connection shows without a round trip.
+// SocketState is the state of an idle connection, as far as it is visible without a round trip.
 type SocketState int
 
 // The states of a socket.
 const (
-	Hidden   SocketState = iota // there is none to look at, as with some dialers and on Windows
+	Hidden   SocketState = iota // no socket is accessible, as with some dialers and on Windows
 	Quiet                       // nothing has arrived
 	Readable                    // the server has sent something, or the connection is closed
 )
@@ -36,7 +36,7 @@ func Peek(c net.Conn) (state SocketState) {
 	}
 }
 
-// Unwrap returns the connection inside those of tracing drivers, such as otelsql.
+// Unwrap returns the underlying connection if a tracing driver, such as otelsql, has wrapped it.
 func Unwrap(c driver.Conn) driver.Conn {
 	for {
 		outer, ok := c.(interface{ Raw() driver.Conn })

@@ -34,7 +34,7 @@ func tryRaw(c *sql.Conn, f func(any) error) (err error) {
 }
 
 // Exec runs a statement without arguments on a pinned connection. Unlike c.ExecContext it never
-// waits for the application's rows, and never gives the connection up: its owner does that.
+// waits for the application's rows, and never releases the connection: its owner does that.
 func Exec(ctx context.Context, c *sql.Conn, query string) (result driver.Result, err error) {
 	err = Raw(c, func(inner driver.Conn) (err error) {
 		result, err = exec(ctx, inner, query)
@@ -91,7 +91,7 @@ func Evict(c driver.Conn) (wasUsable bool) {
 	return true
 }
 
-// cancelTime is how long a driver gets to return after its context has ended.
+// cancelTime is the time allowed for a driver to return after its context has ended.
 const cancelTime = time.Second
 
 // WatchContext calls closeSocket unless stop is called within cancelTime after ctx ends. It is for

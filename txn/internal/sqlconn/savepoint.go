@@ -50,8 +50,8 @@ func (g *Gate) awaitCanceledSavepoint(ctx context.Context) {
 	}
 }
 
-// rootTx ends nothing in the database. Either method vetoes the commit, and Commit fails: its
-// caller would otherwise act on work that may still abort.
+// rootTx backs Gate.Tx, and sends nothing to the database. Both of its methods veto the commit, and
+// Commit fails: its caller would otherwise act on work that may still abort.
 type rootTx struct{ gate *Gate }
 
 func (r rootTx) Rollback() error { return r.veto(ErrRollback) }
