@@ -8,8 +8,8 @@ import (
 	"paxoscommit/harness"
 )
 
-// saveArtifact saves a failing schedule in the test's artifact directory, which exists from Go 1.26
-// on.
+// saveArtifact saves a failing schedule in the test's artifact directory, which exists in Go 1.26
+// and later.
 func saveArtifact(t testing.TB, s *harness.Schedule) {
 	t.Helper()
 	a, ok := t.(interface{ ArtifactDir() string })

@@ -20,7 +20,7 @@ const maxOptions = 32
 // ErrUsage means that the options are invalid.
 var ErrUsage = errors.New("fuzz: bad options")
 
-// blockRuns is the number of runs that a worker takes at once. It affects no result.
+// blockRuns is the number of runs that a worker takes at a time. It does not affect the results.
 const blockRuns = 128
 
 // Campaign is a batch of random runs. A run depends only on Seed and its index, so a campaign can
@@ -52,10 +52,10 @@ type Report struct {
 	Unknown    uint64 // runs whose check exceeded its budget; never a success
 	Seed       uint64
 	First      uint64
-	Digest     uint64 // sum over runs of a hash of index and World.Hash; shards add up; 0 with For
+	Digest     uint64 // sum of hash(run index, World.Hash); additive over shards; 0 with For
 	HasDigest  bool
 	Elapsed    time.Duration
-	Reached    [checker.NumMilestones]uint64  // runs that reached each milestone
+	Reached    [checker.NumMilestones]uint64  // runs that reached each milestone (coverage point)
 	Injected   [harness.NumActionTypes]uint64 // runs in which each type of fault occurred
 	Histories  int                            // distinct histories checked, up to 262,144
 	Failure    *Failure                       // the violation with the lowest index
@@ -65,8 +65,8 @@ type Report struct {
 	Vacuous error `json:"-"`
 }
 
-// Verdict is Violated if a run was. Otherwise it is Unknown if a run could not be checked, if there
-// was no run, or if the campaign is Vacuous. Otherwise it is Holds.
+// Verdict is Violated if any run violated a property. Otherwise it is Unknown if a run could not be
+// checked, if there was no run, or if the campaign is Vacuous. Otherwise it is Holds.
 func (r *Report) Verdict() checker.Verdict {
 	switch {
 	case r.Violations > 0:
@@ -112,7 +112,7 @@ type campaign struct {
 	failed    atomic.Uint64 // lowest failing run, or the maximum value if none
 	mu        sync.Mutex
 	total     Report           // sum of the merged blocks
-	merged    uint64           // number of blocks in total
+	merged    uint64           // number of blocks merged into total
 	ahead     map[uint64]block // blocks that finished before an earlier one
 	cut       bool             // the last merged block was interrupted
 	histories harness.Judge    // checked by the workers that have finished

@@ -85,7 +85,7 @@ type contractMachine struct {
 	node      core.NodeID
 	inputs    []core.Input // since Reset
 	responses map[stateInput]response
-	broken    error // its first breach since Reset
+	broken    error // this machine's first breach since Reset
 }
 
 // stateInput is an input together with the key of the state that receives it.
@@ -97,7 +97,7 @@ type stateInput struct {
 // response is a machine's reaction to an input.
 type response struct {
 	out    core.Output
-	key    string // of the resulting state
+	key    string // key of the resulting state
 	failed bool
 }
 

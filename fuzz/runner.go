@@ -21,7 +21,7 @@ type runner struct {
 	plan    plan
 	world   harness.World
 	judge   harness.Judge
-	reseeds []byte      // of a fuzz input: see Target
+	reseeds []byte      // from a fuzz input: see Target
 	stop    atomic.Bool // interrupts the current run, whose verdict is then Unknown
 
 	follower  *explore.Follower // nil without Options.Coverage
@@ -44,8 +44,8 @@ func (r *runner) done() {
 	}
 }
 
-// One run in readLogs checks logs for state leaks. That suffices, because a leak shows up in many
-// runs.
+// One run out of every readLogs checks logs for state leaks. That suffices, because a leak shows up
+// in many runs.
 const readLogs = 4
 
 // run executes and checks run i of a campaign, which depends only on the seed and i. It passes each
@@ -192,7 +192,8 @@ func (r *runner) choose() (harness.ActionType, int) {
 	return late, i
 }
 
-// mostDraws limits the draws of choose. A draw yields four cards and a position.
+// mostDraws limits the number of draws that choose makes. A draw yields four cards (see deck) and a
+// position.
 const mostDraws = 8
 
 // deck holds action types in proportion to their weights. A card is an index into it.
@@ -211,7 +212,7 @@ func (p *plan) isLate(net []core.Message, at uint32) bool {
 	return uint8(at)&15 < p.lateness(net[uint64(at)*uint64(len(net))>>32].Type)
 }
 
-// allows reports whether the coverage's model has the action.
+// allows reports whether the model of Options.Coverage has the action.
 func (r *runner) allows(t harness.ActionType, i int) bool {
 	a := r.world.Candidate(t, i)
 	return r.follower.Allows(&a)
@@ -230,7 +231,8 @@ func (p *plan) biasToNewest(at uint32) uint32 {
 	return ^uint32(rest)
 }
 
-// trapped returns the index of a crashable node that has just sent a message of a trap type, or -1.
+// trapped returns the index of a crashable node that has just sent a message whose type is in
+// plan.trap, or -1.
 func (r *runner) trapped() int {
 	net := r.world.InFlight()
 	if len(net) == 0 {
@@ -268,8 +270,8 @@ func isRemote(m *core.Message) bool {
 }
 
 // isDeferred reports whether an action must wait, given a random draw from 0 to 15. A deferred
-// action still happens when little else can. The exception is the crash of a node that is not
-// crashable in this run.
+// action still happens when few other actions are enabled. The exception is the crash of a node
+// that is not crashable in this run.
 func (r *runner) isDeferred(t harness.ActionType, i int, draw uint8) bool {
 	p := &r.plan
 	switch t {

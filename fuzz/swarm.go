@@ -19,7 +19,7 @@ type plan struct {
 	crashable   core.Set                       // nodes that may crash, by bitOf
 	slow        core.Set                       // nodes whose deliveries are mostly deferred, by bitOf
 	slowTypes   core.Set                       // message types for which they are slow; 0 means all
-	phaseLength int                            // if positive, steps per phase of a duel
+	phaseLength int                            // if positive, steps per duel phase: see drawDuel
 	late        [core.NumMsgTypes]uint8        // deliveries deferred, out of 16, by message type
 	remote      bool                           // clients have high latency: see runner.isBusy
 	idle        [core.NumRoleKinds]uint8       // retry timers deferred, out of 16, by role
@@ -40,7 +40,7 @@ const (
 	largeBalances        // balances above the maximum amount
 	manyAccounts         // 200 accounts
 	longClient           // one client with many transactions
-	fewBallots           // six ballots are left
+	fewBallots           // only six ballot numbers are left
 	manyRMs              // 33 resource managers
 )
 
@@ -81,12 +81,13 @@ func (p *plan) customTypeBits(t core.MsgType) uint64 { return digest(uint64(t), 
 // share a bit.
 func bitOf(n core.NodeID) uint8 { return uint8((n-1)%64) + 1 }
 
-// drawer draws the runs of a campaign. It caches what the protocol reports.
+// drawer draws the runs of a campaign. It caches the limits and capabilities that the protocol
+// reports.
 type drawer struct {
 	*Options
 	counts      [5]size
 	least, most core.Sizes // the limits of the protocol
-	numOptions  int        // of the protocol
+	numOptions  int        // the protocol's number of options
 	mayLog      bool       // databases may be stored in their nodes' logs
 	maySwitch   bool       // a resource manager may fail over to a second process
 }

@@ -40,9 +40,9 @@ const (
 //	}
 //
 // An input is a run number and a byte string. The number selects a run of a campaign. The bytes are
-// reseeds of two bytes each: a step, and the seed for the random choices from that step on. A
-// mutated input therefore keeps the run's prefix up to its first new reseed, and an input without
-// bytes is exactly the campaign's run.
+// a list of reseeds. A reseed has two bytes: a step, and the seed for the random choices from that
+// step on. A mutated input therefore keeps the run's prefix up to its first new reseed, and an
+// input without bytes is exactly the campaign's run.
 //
 // Each input expands to RunsOfInput runs, or fewer if they are long. The first is the run described
 // above. Half of the others add one more reseed to it. The rest are campaign runs whose numbers are
@@ -81,7 +81,7 @@ func Target(f *testing.F, o Options) {
 type target struct {
 	options  *Options
 	runner   *runner
-	inWorker bool // of go test -fuzz
+	inWorker bool // this process is a worker of go test -fuzz
 }
 
 // check executes the runs of an input and fails t if one violates a property.
@@ -161,7 +161,7 @@ func (r *runner) checkInput(number uint64, reseeds []byte, briefly bool) (string
 }
 
 // search executes the runs of an input and returns the first that violates a property. It stops
-// early when more returns false or the step budget is spent.
+// early when the callback more returns false or the step budget is spent.
 func (r *runner) search(
 	number uint64, reseeds []byte, more func() bool,
 ) (run uint64, verdict checker.Verdict, err error) {

@@ -31,7 +31,8 @@ const hangPolls = 12
 var errDeadline = errors.New("unknown: the input could not be checked within the 10 s limit of " +
 	"go test -fuzz; the host is too busy")
 
-// checkWithDeadline is check for a worker of go test -fuzz. It skips an inconclusive input.
+// checkWithDeadline is like check, but for a worker of go test -fuzz. It skips an inconclusive
+// input.
 func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) {
 	start, r := time.Now(), g.runner
 	var run uint64
@@ -87,9 +88,9 @@ func (g *target) explainWithDeadline(
 	return problem
 }
 
-// withDeadline calls f, and stops the runner's run once last has elapsed since start. f then
-// returns as soon as the machine returns from Step. If the machine does not, the error is ErrHangs
-// with its stack. If f is still running at replyDeadline, the error is errDeadline.
+// withDeadline calls f, and stops the runner's run once the duration last has elapsed since start.
+// f then returns as soon as the machine returns from Step. If the machine does not, the error is
+// ErrHangs with its stack. If f is still running at replyDeadline, the error is errDeadline.
 func (r *runner) withDeadline(start time.Time, last time.Duration, f func()) error {
 	r.stop.Store(false)
 	done := spawn(f)

@@ -20,7 +20,7 @@ type Kind struct {
 	Budget ActionType // the type whose budget it spends, usually its own
 	Fault  string     // its name in --faults; "" if it spends another type's budget
 	Means  string     // one-line description
-	Most   int        // maximum per run in a campaign
+	Most   int        // maximum count per run in a campaign
 	Slow   bool       // it models a slow process, which the synchronous timing rules out
 	Rare   bool       // campaigns inject it only on request
 
@@ -248,7 +248,7 @@ func (b Budget) unlimited() Budget {
 	return b
 }
 
-// AnyFaults returns a practically unlimited budget for every fault that the timing allows.
+// AnyFaults returns a practically unlimited budget for every fault that the timing model allows.
 func (t Timing) AnyFaults() Budget {
 	var b Budget
 	for i := range actionTable {

@@ -11,8 +11,8 @@ import (
 )
 
 // databases are the simulated databases of the resource managers. They survive the crashes of their
-// nodes. With Config.InLog the nodes run their own databases, and these only mirror the durable log
-// entries.
+// nodes. With Config.InLog the nodes run their own databases, and the simulated ones only mirror
+// the durable log entries.
 type databases struct {
 	*shared
 	banks    []bank.Bank // by resource manager, from 0
@@ -49,7 +49,7 @@ func (s *databases) deliver(m *core.Message) {
 	done = true
 }
 
-// handle is deliver without the panic handler.
+// handle is like deliver, but without the panic handler.
 func (s *databases) handle(m *core.Message) {
 	b := &s.banks[m.To.ID-1]
 	tx := b.Named(m)
@@ -83,7 +83,7 @@ func (s *databases) handle(m *core.Message) {
 }
 
 // dropRow garbage-collects the decision record of the i-th transaction once no branch of it is or
-// can still become prepared. It does so only for every other transaction, because real services
+// can still become prepared. It does so only for every second transaction, because real services
 // collect late.
 func (s *databases) dropRow(i int, m *core.Message) {
 	if !s.keepRows || i%2 == 0 {
@@ -133,7 +133,7 @@ func (s *databases) refuse(m *core.Message) {
 	})
 }
 
-// answer sends a database's response to its resource manager, unless that is down.
+// answer sends a database's response to its resource manager, unless the resource manager is down.
 func (s *databases) answer(m *core.Message) {
 	if m.Val != core.NoValue && s.net.up.Has(s.cfg.Layout.NodeOf(m.To)) {
 		s.net.put(m)
@@ -187,8 +187,8 @@ func (s *databases) goBack(n core.NodeID) {
 
 // armReportTimer arms a timer on which a database reports a prepared transaction again, which
 // models a periodic recovery scan. Two cases need it. If several processes act as one resource
-// manager, one may have missed the response without ever restarting. And a core.Keeper may forget a
-// transaction that is still prepared in a database.
+// manager, one may have missed the response without ever restarting. Also, a core.Keeper may forget
+// a transaction that is still prepared in a database.
 func (s *databases) armReportTimer(r core.Role, tx core.TxID) {
 	replicas := core.FullSet(s.cfg.Layout.Replicas)
 	if replicas != 0 || s.cfg.retention() > 0 || s.standbys.Has(s.cfg.Layout.NodeOf(r)) {

@@ -87,8 +87,8 @@ func (w *World) candidates(t ActionType) int {
 }
 
 // Possible returns a mask with bit 1<<t set for each type t that may have an enabled action. It is
-// a fast over-approximation of Find. It excludes types whose budget is spent and types that lack a
-// subject, such as Deliver when no message is in flight.
+// a fast over-approximation of Find. It excludes types whose budget is spent and types that have
+// nothing to act on, such as Deliver when no message is in flight.
 func (w *World) Possible() uint32 {
 	s := w.open
 	without := func(types uint32, missing bool) {
@@ -124,9 +124,9 @@ func (w *World) canDie(n core.NodeID) bool {
 	return w.net.up.Has(n) && w.cfg.CanLose(&gone)
 }
 
-// canLose reports whether a message may be dropped. Messages between nodes may be, and so may a
-// message to a database whose sender has crashed. In the synchronous timing, only messages from the
-// last step of a crashed process may be.
+// canLose reports whether a message may be dropped. Messages between nodes may be dropped, and so
+// may a message to a database whose sender has crashed. In the synchronous timing, only messages
+// from the last step of a crashed process may be dropped.
 func (w *World) canLose(i int) bool {
 	m := &w.net.msgs[i]
 	return (!w.net.local(m) || w.net.stranded(m)) &&

@@ -7,8 +7,9 @@ import (
 	"paxoscommit/core"
 )
 
-// ErrVacuous means that permanent crashes were requested, but the coordinator cannot suffer one.
-// Even two-phase commit never blocks then, so the test cannot show that a protocol is non-blocking.
+// ErrVacuous means that permanent crashes were requested, but the coordinator cannot crash
+// permanently. Even two-phase commit never blocks then, so the test cannot show that a protocol is
+// non-blocking.
 var ErrVacuous = errors.New("non-blocking was not tested")
 
 // mortalKinds are the kinds that Config.MayDie can name.
@@ -64,9 +65,9 @@ func (c *Config) CanLose(gone *core.NodeSet) bool {
 	return l.Acceptors == 0 || l.Acceptors-lost[core.Acceptor] >= l.Majority()
 }
 
-// CheckDeaths returns ErrVacuous if the budget has permanent crashes but no coordinator can suffer
-// one. If MayDie excludes the coordinators, that is a stated assumption, and it suffices that any
-// node can die.
+// CheckDeaths returns ErrVacuous if the budget has permanent crashes but no coordinator can crash
+// permanently. If MayDie excludes the coordinators, that is a stated assumption, and it suffices
+// that any node can die.
 //
 // Not for users: only this module needs it, and it may change.
 func (c *Config) CheckDeaths() error {

@@ -144,9 +144,9 @@ func (w *World) read(n core.NodeID, records []core.Record) core.Machine {
 	return m
 }
 
-// acceptorMemory is what an acceptor's log says about a transaction.
+// acceptorMemory is the state that an acceptor's log records about a transaction.
 type acceptorMemory struct {
-	known    bool // the log has what was accepted, which may be nothing
+	known    bool // the log records the accepted value, which may be none
 	finished bool // the log also marks the transaction as finished
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // standby is the second process for the resource managers of a node, with its own memory and
-// timers. It is paused until the action switch activates it.
+// timers. It is paused until the switch action activates it.
 type standby struct {
 	machine core.Machine
 	timers  timers

@@ -253,7 +253,7 @@ func (k *lowWaterMarks) wrote(r core.Role, tx core.TxID) {
 
 // checkLog compacts the log of a node and checks two things:
 //
-//   - The log says nothing about a finished transaction except that it is finished.
+//   - The log records nothing about a finished transaction except that it is finished.
 //   - Finished transactions share one entry. If a role learns that transactions 1 to 7 are finished
 //     and then writes an entry, that entry must cover all seven. If it has written nothing since,
 //     several entries may remain.

@@ -4,7 +4,7 @@ import "paxoscommit/checker"
 
 // isSymptom reports whether a violation of p is often the symptom of an earlier bug. Suppose that a
 // process announces a decision before it is durable. An immediate crash violates Durability, which
-// is the root cause. A later crash shows only as contradictory responses to clients.
+// is the root cause. A later crash appears only as contradictory responses to clients.
 func isSymptom(p checker.Property) bool {
 	return p == checker.Consistency || p == checker.Linearizability || p == checker.NonBlocking
 }
@@ -15,7 +15,7 @@ const maxCause = 64
 // Cause searches for the root cause of a minimized violation. It tries a crash of each node after
 // each step of s, including the liveness phase, until one violates a property that is more than a
 // symptom, such as Durability. It returns the minimized schedule of that violation. It returns s if
-// there is none, or if faults allows no crash.
+// there is none, or if the faults budget allows no crash.
 func Cause(s *Schedule, faults Budget, budgetReplays int) *Schedule {
 	if !isSymptom(s.Expect) || faults[Crash] == 0 {
 		return s

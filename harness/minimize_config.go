@@ -17,7 +17,7 @@ type configChange struct {
 	replicas [core.MaxReplicas + 1]uint8 // new replica number by old number, for all roles
 
 	merges bool // several roles are merged into one
-	split  int  // if nonzero, a new client takes over from this transaction on
+	split  int  // if nonzero, a new client takes over starting at this transaction
 }
 
 // newChange returns the identity change.
@@ -42,8 +42,8 @@ func newChange(c *Config) *configChange {
 }
 
 // setWork replaces the work of every transaction with the result of f, which receives its index and
-// old work. A transaction for which f returns false is removed, and so is a client that has none
-// left.
+// old work. A transaction for which f returns false is removed, and so is a client that has no
+// transactions left.
 func (g *configChange) setWork(f func(i int, w bank.Work) (bank.Work, bool)) {
 	g.cfg.Txns = nil
 	g.txns = g.txns[:0]
@@ -135,8 +135,8 @@ func within(w bank.Work, account func(bank.Account) bank.Account) (bank.Work, bo
 	return bank.Work{From: from, To: to, Amount: w.Amount}, from != 0
 }
 
-// dropRoles removes roles of one kind from the layout. Their actions move to the role numbered
-// into, or are removed if into is 0.
+// dropRoles removes roles of one kind from the layout. Their actions move to the role whose number
+// is the argument into, or are removed if into is 0.
 func dropRoles(c *Config, kind core.RoleKind, gone core.Set, into uint8) *configChange {
 	g := newChange(c)
 	g.merges = into != 0

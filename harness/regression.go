@@ -21,7 +21,8 @@ import (
 //     happen if every message waits for the log. The bug is located at the first action after which
 //     one of a few fixed continuations violates a property.
 //
-// These stay optional, because the bug is often among them, long before it shows:
+// The following actions stay optional, because the bug is often among them, long before it becomes
+// visible:
 //
 //   - The rest of recovery, and everything that happens to a transaction once it has an outcome.
 //   - Drops of a machine's messages, and its timeouts. The bug may be that the message was sent or
@@ -32,7 +33,8 @@ import (
 //   - Messages with an explicit branch name, which the fix may change.
 //
 // No outcome is required, because the fix may change it. A later change to the optional part can
-// therefore disarm the test. Calling Demand on the fixed protocol yields a test that detects this.
+// therefore make the test ineffective. Calling Demand on the fixed protocol yields a test that
+// detects this.
 func Demand(s *Schedule) *Schedule {
 	d := *s
 	d.Actions = slices.Clone(s.Actions)

@@ -50,8 +50,8 @@ type parser struct {
 }
 
 // ParseSchedule reads a schedule in the format of Schedule.AppendText. It ignores blank lines and
-// comments, which start with #. A syntax error has the form "name:line: description". An error of r
-// is wrapped.
+// comments, which start with #. A syntax error has the form "name:line: description". An error from
+// r is wrapped.
 func ParseSchedule(name string, r io.Reader, protocols []core.Protocol) (*Schedule, error) {
 	p := &parser{protocols: protocols, s: &Schedule{}}
 	lines := bufio.NewScanner(r)

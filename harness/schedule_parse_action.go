@@ -107,7 +107,7 @@ func (c *Config) parseKnownTx(text string) (core.TxID, core.Set, error) {
 }
 
 // parseMessage parses the format of Message.String. It accepts fields that the message type does
-// not have. The caller detects those by formatting the message again.
+// not have. The caller detects such fields by formatting the message again.
 func (c *Config) parseMessage(words []string) (core.Message, error) {
 	var m core.Message
 	if len(words) < 3 {

@@ -24,8 +24,8 @@ type fairScheduler struct {
 	remember          func(core.Role, core.TxID) // checkRemembered, bound once to avoid allocation
 }
 
-// rounds runs rounds until more returns false. It calls more after the deliveries of each round,
-// before timers fire.
+// rounds runs rounds until the callback more returns false. It calls more after the deliveries of
+// each round, before timers fire.
 func (f *fairScheduler) rounds(more func(*fairScheduler) bool) {
 	for f.round = 0; ; f.round++ {
 		f.drain(f.start)
@@ -60,7 +60,7 @@ func (f *fairScheduler) do(t ActionType, i int) bool {
 // drain delivers messages and syncs logs until the system is quiescent. It uses the cheapest order,
 // which is roughly newest first. That order starves old messages if processes send endlessly, as in
 // a gossip protocol. So after a quarter of SettleBound steps from start it switches to
-// drainInRounds, and after all of them it gives up.
+// drainInRounds, and after SettleBound steps it stops.
 func (f *fairScheduler) drain(start int) {
 	bound := f.cfg.SettleBound()
 	for f.steps <= start+bound/4 {
@@ -77,7 +77,7 @@ func (f *fairScheduler) drain(start int) {
 
 // drainInRounds repeatedly delivers the messages that are in flight at the start of a round, then
 // syncs all logs. It delivers one of several identical messages per round, because messages that
-// each cause two more would multiply exponentially. After 32 rounds it gives up, and timers fire
+// each cause two more would multiply exponentially. After 32 rounds it stops, and timers fire
 // although messages are in flight. Campaigns of the built-in protocols need at most 23.
 func (f *fairScheduler) drainInRounds(end int) {
 	for range 32 {

@@ -38,10 +38,10 @@ func (w *World) undecided() undecidedRole {
 	return undecidedRole{}
 }
 
-// mayBlock reports whether the protocol is allowed to block. It is if the ballot numbers are
-// exhausted. In the synchronous timing, a protocol without acceptors or replicas may also block if
-// one process has crashed permanently and another has restarted. The dead process may have decided
-// while the other was down.
+// mayBlock reports whether the protocol is allowed to block. Blocking is allowed if the ballot
+// numbers are exhausted. In the synchronous timing, a protocol without acceptors or replicas may
+// also block if one process has crashed permanently and another has restarted. The dead process may
+// have decided while the other was down.
 func (f *fairScheduler) mayBlock() bool {
 	l := &f.cfg.Layout
 	return f.ballotsRanOut() || f.cfg.Timing == Synchronous && l.Acceptors+l.Replicas == 0 &&

@@ -19,7 +19,7 @@ var ErrRefused = errors.New("refused")
 // and anything else is history.Info: the transaction is indeterminate. Info can hide an anomaly,
 // but never reports a false one.
 //
-// After an error of an earlier statement, roll back and record history.Fail.
+// If an earlier statement failed, roll back and record history.Fail.
 //
 // Outcome recognizes the errors of pgx, lib/pq, go-sql-driver/mysql and go-redis without importing
 // them. In go-redis, set MaxRetries to -1. Otherwise it resends a command that may have taken
@@ -70,7 +70,7 @@ func abortedBySQLState(err error) bool {
 		slices.Contains(abortClasses, code[:2]) && !slices.Contains(ambiguous, code)
 }
 
-// mysqlError returns the fields of a *mysql.MySQLError, which has no methods for them.
+// mysqlError returns the fields of a *mysql.MySQLError, which has no accessor methods.
 func mysqlError(err error) (state string, number uint64) {
 	for ; err != nil; err = errors.Unwrap(err) {
 		v := reflect.Indirect(reflect.ValueOf(err))

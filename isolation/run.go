@@ -16,7 +16,7 @@ import (
 const (
 	// keys is the number of keys. It is small, so that transactions conflict.
 	keys = 4
-	// progressTimeout is how long the test waits for a commit before it gives up. It allows for a busy
+	// progressTimeout is how long the test waits for a commit before it fails. It allows for a busy
 	// machine, or a restart of the database.
 	progressTimeout = time.Minute
 	// retryDelay is how long a client waits after BEGIN fails, so that it does not starve a restarting
@@ -101,7 +101,7 @@ func (r *run) runWorkload(ctx context.Context, enough int64) error {
 	return nil
 }
 
-// await waits for that many more commits.
+// await waits for the given number of additional commits.
 func (r *run) await(ctx context.Context, commits int) error {
 	for until := r.committed.Load() + int64(commits); r.committed.Load() < until; {
 		select {
@@ -129,7 +129,7 @@ func randomTxn() (steps []step, abandon bool) {
 	}
 	slices.Sort(read)
 	for _, k := range read {
-		for n := rand.IntN(8); n >= 4; n -= 3 { // Half of them are written, and one in eight twice.
+		for n := rand.IntN(8); n >= 4; n -= 3 { // Half of the keys are written, and one in eight twice.
 			steps = append(steps, step{key: k, write: true})
 		}
 	}

@@ -10,7 +10,7 @@ type Store interface {
 }
 
 // A Txn is a transaction of a [Store]. It ends with Commit or Rollback, and always with Rollback
-// after an error of Read or Write.
+// after an error from Read or Write.
 type Txn interface {
 	// Read returns the value of a key, and 0 if nothing was written to it yet.
 	Read(ctx context.Context, key int) (int64, error)

@@ -116,7 +116,8 @@ func pairs(lanes []lane) (all [][2]*statement) {
 	return all
 }
 
-// writes returns the write that a read of another transaction saw, and the last one of its key.
+// writes returns the write of t that a read in another transaction observed, and t's last write to
+// the same key.
 func (t *txn) writes(read *statement) (saw, last *statement) {
 	for i := range t.statements {
 		if s := &t.statements[i]; s.write && s.key == read.key {
@@ -128,14 +129,14 @@ func (t *txn) writes(read *statement) (saw, last *statement) {
 	return saw, last
 }
 
-// wroteBefore reports whether a read only saw a write of its own transaction.
+// wroteBefore reports whether a read observed only a write by its own transaction.
 func wroteBefore(l lane, s *statement) bool {
 	return !s.write && slices.ContainsFunc(l.txn.statements, func(o statement) bool {
 		return o.write && o.key == s.key && o.to < s.from
 	})
 }
 
-// longest is the most characters shown of a statement and its result.
+// longest is the maximum number of characters shown for a statement and its result.
 const longest = 60
 
 func clip(text string) string {

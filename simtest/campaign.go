@@ -20,13 +20,13 @@ type campaign struct {
 	*runner
 	t          *testing.T
 	options    Options
-	seed       uint64 // the first one
+	seed       uint64 // the first seed
 	runs       int
 	hasOverlay bool
 	day        time.Time
 	summary    summary
-	// shrinkRuns limits the runs that minimize a plan, and replays is how many then measure how
-	// reliably it fails.
+	// shrinkRuns limits the runs that minimize a plan, and replays is the number of runs that then
+	// measure how reliably it fails.
 	shrinkRuns, replays int
 }
 
@@ -52,7 +52,7 @@ func newCampaign(t *testing.T, o Options) (*campaign, error) {
 	return c, err
 }
 
-// extraRuns is how many runs are added while no fault has taken effect.
+// extraRuns is the number of runs that are added as long as no fault has taken effect.
 const extraRuns = 20
 
 // search runs the system once without faults, and then with them. It returns the first failure.

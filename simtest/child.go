@@ -53,13 +53,13 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 		operations: map[operation]*progress{},
 		testFailed: func() bool { return t.Failed() && !hadFailed },
 	}
-	t.Cleanup(func() { w.journal.write(record{Kind: cleanedRecord}) }) // after those of setup
+	t.Cleanup(func() { w.journal.write(record{Kind: cleanedRecord}) }) // runs after setup's cleanups
 	config := simtime.Config{
 		MaxDown: o.MaxDown, CrashMode: simtime.CrashMode(mode), StableDelays: true,
 		SlowSync: simtime.IsExact(t),
 	}
 	leaked := simtime.Bubble(t, func(*testing.T) {
-		time.Sleep(time.Until(p.day)) // the bubble's clock starts in 2000, before certificates are valid
+		time.Sleep(time.Until(p.day)) // the synctest clock starts in 2000, before certificates are valid
 		var tick func()
 		tick = func() {
 			_, _ = clock.WriteString(".")
@@ -67,7 +67,7 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 		}
 		tick()
 		w.start(config)
-		rand.Seed(int64(p.seed)) //nolint:staticcheck // many programs draw their timeouts from there
+		rand.Seed(int64(p.seed)) //nolint:staticcheck // many programs draw their timeouts from math/rand
 		cryptorand.Reader = seededReader{w.sim}
 		w.run(setup)
 	})

@@ -8,8 +8,8 @@ import (
 
 var errExitZero = errors.New("exit status 0")
 
-// conclude completes the verdict with what the child could not report itself: a stall, its own
-// exit, or a failure in a cleanup.
+// conclude completes the verdict with the events that the child could not report itself: a stall,
+// its own exit, or a failure in a cleanup.
 func (r *result) conclude(test string, stalled bool, exit error) {
 	testFailed := strings.Contains(r.output, "--- FAIL: "+test+" (")
 	switch {
@@ -50,8 +50,8 @@ var (
 )
 
 // explains reports whether a crash or the shutdown may have caused a failure: a crashed incarnation
-// was still running, or the text quotes an error that they cause, as in log.Fatal(http.Serve(l,
-// h)). Such a run is repeated.
+// was still running, or the text quotes an error that a crash or shutdown causes, as in
+// log.Fatal(http.Serve(l, h)). Such a run is repeated.
 func (p phase) explains(text string) bool {
 	return p.isReacting || p.isShuttingDown && shutdownError.MatchString(text) ||
 		p.hasCrashed && crashError.MatchString(text)

@@ -30,14 +30,14 @@ func (h *Host) Listen(network, address string) (net.Listener, error) {
 // DialContext is like net.Dialer.DialContext. The network must be TCP. The address is the name of a
 // process and a port; localhost is the host itself.
 //
-// Connections behave like a *net.TCPConn on Linux, and have its method CloseWrite.
+// Connections behave like a *net.TCPConn on Linux, and have its CloseWrite method.
 func (h *Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	h.w.mu.Lock()
 	h.lastDial = h.w.sim.Since()
 	h.w.mu.Unlock()
 	to, port, err := net.SplitHostPort(address)
 	if err != nil || !strings.HasPrefix(network, "tcp") {
-		return h.sim.DialContext(ctx, network, address) // it returns the error
+		return h.sim.DialContext(ctx, network, address) // this call returns the error
 	}
 	if ip := net.ParseIP(to); to == "" || to == "localhost" || ip != nil && ip.IsLoopback() {
 		to = h.Name
@@ -55,7 +55,7 @@ func (h *Host) DialContext(ctx context.Context, network, address string) (net.Co
 // and with the same modes. Use [Host.FS] to test durability.
 //
 // Real files cannot be fenced off from a crashed process. A process that uses Dir therefore
-// restarts only when its previous main has returned, or a minute late.
+// restarts only when its previous main has returned, or after an extra minute.
 func (h *Host) Dir() string {
 	dir, err := h.sim.Dir(h.w.root)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"paxoscommit/internal/simtime"
 )
 
-// The journal is how a child reports to its parent. Each record is written at once, so the parent
-// also has the timeline of a run that ends in a panic.
+// The journal is how a child reports to its parent. Each record is written immediately, so the
+// parent also has the timeline of a run that ends in a panic.
 type journal struct{ file *os.File }
 
 type recordKind int
@@ -23,7 +23,7 @@ const (
 	hostRecord                            // a restart or an exit
 	messageRecord
 	reactingRecord // crashed incarnations are still running
-	quietRecord    // they have stopped
+	quietRecord    // those incarnations have stopped
 	shutdownRecord // the processes are asked to return
 	failureRecord  // the first violation of a rule
 	verdictRecord
@@ -46,7 +46,7 @@ type verdict struct {
 	Rule, Text         string // which rule was violated, and how; "" if none was
 	Processes, Clients []string
 	Events             map[string]int
-	Effective          []simtime.Fault // those that crashed a process or affected a packet
+	Effective          []simtime.Fault // the faults that crashed a process or affected a packet
 	Operations         map[string]tally
 	// These count the operations that began in the first Options.Length.
 	SuccessesInFaultPhase, FailuresInFaultPhase int
@@ -64,14 +64,14 @@ func (v *verdict) hosts() []string { return slices.Concat(v.Processes, v.Clients
 type result struct {
 	verdict
 	timeline []record
-	requests []request                // that have begun, in order
+	requests []request                // the requests that have begun, in order
 	began    map[string]time.Duration // by the text of the fault
 	output   string
 
 	hasVerdict, isCleaned bool
-	failedIn              phase // of the first failure, or else at the end of the journal
+	failedIn              phase // the phase of the first failure, or else at the end of the journal
 	isSuspect             bool  // a crashed incarnation may have caused the failure
-	wasRepeated           bool  // with crashed incarnations silenced or frozen
+	wasRepeated           bool  // rerun with crashed incarnations silenced or frozen
 }
 
 // phase is the state of the run at a point of the journal.

@@ -15,14 +15,15 @@ import (
 //  2. Every client that has called Do completes a new operation successfully.
 //  3. No operation keeps failing while others succeed, even for a single key.
 //
-// Client.Next continues until 2 and 3 hold, or until recoveryTimeout. Operations in Options.MayFail
-// are exempt. A minimized plan lists its requests, so only 1 applies to it.
+// Client.Next continues until conditions 2 and 3 hold, or until recoveryTimeout. Operations in
+// Options.MayFail are exempt. A minimized plan lists its requests, so only condition 1 applies to
+// it.
 
 const (
 	// stableUptime is how long a process must have run before the run may end.
 	stableUptime = 5 * time.Second
-	// minFailures is how often an operation must fail to violate 3, unless its failures take half of
-	// recoveryTimeout. For a rare operation the result is unknown.
+	// minFailures is how often an operation must fail to violate condition 3, unless its failures take
+	// half of recoveryTimeout. For a rare operation the result is unknown.
 	minFailures = 10
 
 	mayFailRemedy = "if it is meant to fail, list it in Options.MayFail"
@@ -37,7 +38,7 @@ func (w *World) healed() time.Duration { return max(w.sim.Healed(), w.options.Le
 // process is the state of a process across its incarnations.
 type process struct {
 	name              string
-	isUp              bool // false after it has returned by itself
+	isUp              bool // false after main has returned without a crash
 	startedAt, exitAt time.Duration
 	exitErr           error
 }
@@ -81,8 +82,8 @@ func (p *progress) complete(began, ended time.Duration, err error) {
 	p.lastSuccess, p.failures = max(p.lastSuccess, began), nil
 }
 
-// failuresSince counts the calls that have failed since a time, and sums up their durations, if
-// none has succeeded since then.
+// failuresSince counts the calls that have failed since the given time, and sums their durations,
+// if none has succeeded since then.
 func (p *progress) failuresSince(t time.Duration) (n int, spent time.Duration) {
 	for _, call := range p.failures {
 		if call[0] >= t && p.lastSuccess < t {
@@ -133,8 +134,8 @@ func (w *World) awaitRecovery() {
 	}
 }
 
-// areProcessesStable reports whether the run can end. A process that exited by itself is watched
-// until recoveryTimeout, and must not exit in the second half of that time.
+// areProcessesStable reports whether the run can end. A process that exited without an injected
+// crash is watched until recoveryTimeout, and must not exit in the second half of that time.
 func (w *World) areProcessesStable() bool {
 	now, healed := w.sim.Since(), w.healed()
 	w.mu.Lock()

@@ -13,9 +13,10 @@ import (
 	"paxoscommit/internal/simtime"
 )
 
-// Replay is a regression test. It calls test, in which [Check] or [Find] runs this plan instead of
-// random ones. subtest names the subtest that calls Check, or is ""; checks in other subtests are
-// skipped. A failure prints the call of Replay to paste.
+// Replay is a regression test. It calls test, in which [Check] or [Find] runs the given plan
+// instead of random ones. A plan is a seed with the faults and requests of one run. subtest names
+// the subtest that calls Check, or is ""; checks in other subtests are skipped. A failure prints a
+// Replay call that can be pasted into a test.
 //
 // The test also fails if a step of the plan does not happen, because it would then be vacuous.
 func Replay(t *testing.T, test func(*testing.T), subtest, plan string) {
@@ -48,7 +49,7 @@ type regression struct {
 var regressions sync.Map
 
 // planToReplay returns the plan that Replay or the environment gives to a test, or "". It skips a
-// test that runs under Replay only because it is a sibling of the wanted one.
+// test that runs under Replay only because it is a sibling of the requested subtest.
 func planToReplay(t *testing.T) string {
 	plan := os.Getenv("SIMTEST_PLAY")
 	for name := t.Name(); name != ""; name = name[:max(0, strings.LastIndexByte(name, '/'))] {
@@ -73,7 +74,7 @@ const (
 	identicalReplays = 4
 )
 
-// replay runs a plan. It passes only if no run fails, and in one of them every step has happened.
+// replay runs a plan. It passes only if no run fails, and every step happens in at least one run.
 func (c *campaign) replay(text string) error {
 	c.t.Helper()
 	p, err := parsePlan(text)

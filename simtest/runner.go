@@ -27,8 +27,8 @@ type runner struct {
 	program string
 	args    []string
 	inputs  *inputs
-	// failsWithoutRun reports whether an enclosing test fails in a child that runs nothing. It may
-	// check the results of its subtests, which only the parent has.
+	// failsWithoutRun reports whether an enclosing test fails in a child that runs nothing. Such a
+	// test may check the results of its subtests, which only the parent has.
 	failsWithoutRun func() bool
 	// maxStall is how long virtual time may stand still, in real time.
 	maxStall time.Duration
@@ -40,7 +40,7 @@ type runner struct {
 var errLate = errors.New("the go test timeout is near, and not all runs are done: raise " +
 	"-timeout, or lower Options.Runs or SIMTEST_RUNS")
 
-// runPattern returns the -run flag of go test for one test alone.
+// runPattern returns the -run flag of go test that selects exactly one test.
 func runPattern(test string) string {
 	names := strings.Split(test, "/")
 	for i := range names {
@@ -91,8 +91,8 @@ func newRunner(t *testing.T) (*runner, error) {
 //
 // What a process does after its crash is not a failure, because a real one would be gone. But Go
 // cannot kill goroutines, and their panic or exit terminates the whole child. A suspect failure
-// therefore counts only if the run also fails when crashed incarnations get no errors, and then
-// when they get no sign of the crash.
+// therefore counts only if the run also fails in two reruns: one in which crashed incarnations
+// receive no errors, and one in which they receive no sign of the crash.
 func (p *runner) run(plan plan, trace bool) (r result, err error) {
 	for mode := simtime.Abandon; mode <= simtime.Freeze; mode++ {
 		earlier := r
@@ -135,7 +135,7 @@ func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error)
 	if _, err = cmd.StdinPipe(); err != nil { // the pipe closes when this process exits
 		return r, err
 	}
-	cmd.WaitDelay = 5 * time.Second // a program that the service has started may keep them open
+	cmd.WaitDelay = 5 * time.Second // a program that the service has started may keep the pipes open
 	if err = cmd.Start(); err != nil {
 		return r, cmp.Or(context.Cause(ctx), err)
 	}
@@ -170,7 +170,7 @@ func (p *runner) watch(cmd *exec.Cmd, dir string) (stalled bool, exit error) {
 			size, last = f.Size(), time.Now()
 		}
 		if size > 0 && time.Since(last) > p.maxStall { // outside the run, -test.timeout applies
-			if cmd.Process.Signal(syscall.SIGQUIT) != nil { // Windows has none
+			if cmd.Process.Signal(syscall.SIGQUIT) != nil { // Windows has no SIGQUIT
 				_ = cmd.Process.Kill()
 			}
 			// With the overlay an endless loop is not preempted.

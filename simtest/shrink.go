@@ -12,8 +12,8 @@ import (
 type shrinker struct {
 	c      *campaign
 	plan   plan
-	result result // of plan
-	tries  int    // for each candidate, because the scheduler can hide a failure
+	result result // the result of plan
+	tries  int    // runs per candidate, because the scheduler can hide a failure
 	budget int
 }
 
@@ -26,9 +26,9 @@ func (c *campaign) shrink(p plan, r result) (plan, result) {
 	}
 	simtime.Shorten(s.plan.faults, s.failsWithFaults)
 	retrigger(s.plan.faults, s.result.began, afterTime, s.failsWithFaults)
-	if r.Rule != ruleClientsRecover { // which only the full set of requests can show
+	if r.Rule != ruleClientsRecover { // that rule needs the full set of requests
 		s.shrinkRequests()
-		// Some faults were needed only for others, or for requests that are gone.
+		// Some faults were needed only by other faults, or by requests that have been removed.
 		simtime.Shorten(s.plan.faults, s.failsWithFaults)
 	}
 	retrigger(s.plan.faults, s.result.began, timed, s.failsWithFaults)
@@ -51,8 +51,8 @@ func (s *shrinker) shrinkRequests() {
 		return
 	}
 	simtime.Shorten(s.plan.only, s.failsWithRequests)
-	// Most failures need only two requests. But Shorten may end with more, because a run can pass
-	// without one request, and fail again without two.
+	// Most failures need only two requests. But Shorten may end with more, because a run can pass when
+	// one request is removed, and fail again when two are.
 	if n := len(s.plan.only); n > 2 && n <= 8 {
 		s.budget += n * n
 		firstPair(s.plan.only, s.failsWithRequests)
@@ -113,8 +113,8 @@ func retrigger(
 	}
 }
 
-// afterTime makes a fault wait for the first event after a time. A fault in the 14th message needs
-// the 13 before it, while a fault in the first message after 2.1 s needs none.
+// afterTime makes a fault wait for the first event after a given time. A fault in the 14th message
+// needs the 13 earlier messages, while a fault in the first message after 2.1 s needs none.
 func afterTime(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 	for unit := 100 * time.Millisecond; unit >= time.Microsecond; unit /= 10 {
 		f.N, f.At = 1, at.Truncate(unit)
@@ -127,10 +127,10 @@ func afterTime(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 }
 
 // timed makes a fault begin at a fixed time, which is easier to read, and still happens if the fix
-// removes the event. It tries the instant before the event, and then a few after it, when a message
-// is in flight. How much of that message arrives is random.
+// removes the event. It tries the instant before the event, and then a few instants after it, when
+// a message is in flight. How much of that message arrives is random.
 func timed(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
-	if f.Kind == "hold" { // its event says which write is held
+	if f.Kind == "hold" { // its event specifies which write is held
 		return nil
 	}
 	f.Event, f.N, f.At = "", 0, max(0, at-1).Truncate(time.Microsecond)

@@ -8,17 +8,17 @@ import (
 	"paxoscommit/internal/simtime"
 )
 
-// An FS is the simulated file system of a host. Every call is a crash point. A crash keeps what was
-// synced, and of the rest:
+// An FS is the simulated file system of a host. Every call is a crash point. A crash keeps all
+// synced data. Of the unsynced changes, it keeps:
 //
 //   - a random prefix of each file's writes, the last of which may be torn at any byte;
 //   - a random subset of the creations, renames and removals. To make these durable, open their
 //     directory and sync it. Syncing a file does not sync its name.
 //
-// Its methods behave like their namesakes in package os on Linux. Paths use slashes, and the
-// working directory is the root. fs.ReadFile, fs.ReadDir and fs.Stat work, even with paths that
-// fs.ValidPath rejects. There are no permissions, links or locks. Files are in memory, and limited
-// to 256 MiB each.
+// Its methods behave like the functions of the same name in package os on Linux. Paths use slashes,
+// and the working directory is the root. fs.ReadFile, fs.ReadDir and fs.Stat work, even with paths
+// that fs.ValidPath rejects. There are no permissions, links or locks. Files are in memory, and
+// limited to 256 MiB each.
 type FS struct{ sim *simtime.Host }
 
 // FS returns the file system of the host. It is separate from Dir and from the logs.
@@ -73,7 +73,8 @@ func (f *File) Seek(offset int64, whence int) (int64, error) { return f.sim.Seek
 func (f *File) Truncate(size int64) error { return f.sim.Truncate(size) }
 
 // Sync is fsync: it makes the data of a file, or the entries of a directory, durable. It takes no
-// virtual time, so a program may hold a mutex meanwhile. With the overlay it takes up to 2 ms.
+// virtual time, so a program may hold a mutex during the call. With the overlay it takes up to 2
+// ms.
 func (f *File) Sync() error { return f.sim.Sync() }
 
 // Stat describes the file.
@@ -85,15 +86,15 @@ func (f *File) ReadDir(n int) ([]fs.DirEntry, error) { return f.sim.ReadDir(n) }
 // Close closes the file. It does not sync.
 func (f *File) Close() error { return f.sim.Close() }
 
-// Log opens an append-only log on the disk of the host. After a crash it has all that was synced,
-// and a random prefix of the later writes.
+// Log opens an append-only log on the disk of the host. After a crash it has all synced data, and a
+// random prefix of the later writes.
 func (h *Host) Log(name string) *Log {
 	file, content := h.sim.OpenLogFile(name)
 	return &Log{file, content}
 }
 
 // A Log is a file that a process appends to, and reads after a crash. It cannot be truncated. A
-// program that repairs a torn record that way needs an FS.
+// program that repairs a torn record by truncation needs an FS.
 type Log struct {
 	sim    *simtime.File
 	unread []byte

@@ -12,10 +12,10 @@ type tally struct{ Calls, Successes int }
 
 func (t tally) hasSuccess() bool { return t.Successes > 0 }
 
-// summary is what the passing runs of a campaign have exercised.
+// summary records what the passing runs of a campaign have exercised.
 type summary struct {
 	runs, restarts, exits int
-	faults                map[string]int // that took effect, by kind
+	faults                map[string]int // faults that took effect, by kind
 	operations            map[string]tally
 	digests               map[uint64]uint64 // by seed
 	unknown               int               // runs with verdict.IsRecoveryUnknown

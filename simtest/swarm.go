@@ -13,7 +13,7 @@ import (
 // al. 2012). In a uniform mix a crash often erases the state that a long delay has built up.
 type swarm struct {
 	options            Options
-	kinds              []string // those that can occur in this system
+	kinds              []string // the fault kinds that can occur in this system
 	processes, clients []string
 	links              [][2]string // dialer and listener, in the run without faults
 	failoverLinks      [][2]string // all other links, which a failover may use
@@ -25,7 +25,7 @@ type faultKind struct {
 	weight     int
 	isPossible func(s *swarm) bool
 	aim        func(s *swarm, r *rand.Rand, f *simtime.Fault) // sets the hosts and the event
-	duration   func(r *rand.Rand) float64                     // as a share of the longest one
+	duration   func(r *rand.Rand) float64                     // as a fraction of the longest duration
 }
 
 var faultKinds = map[string]faultKind{
@@ -46,7 +46,7 @@ func oftenShort(r *rand.Rand) float64 { return r.Float64() * r.Float64() }
 func oftenLong(r *rand.Rand) float64  { return max(r.Float64(), r.Float64()) }
 
 // newSwarm learns the system from a run without faults. It uses only which events occur, and not
-// how often, so that a seed draws the same faults although the scheduler varies the counts.
+// how often, so that a seed draws the same faults even if the scheduler varies the counts.
 func newSwarm(o Options, r result) (*swarm, error) {
 	s := &swarm{options: o, processes: r.Processes, clients: r.Clients, events: r.Events}
 	for _, from := range r.hosts() {
@@ -83,7 +83,7 @@ func (s *swarm) hasPeers() bool {
 	})
 }
 
-// maxFaults is the most faults of a run, not counting those on failover links.
+// maxFaults is the maximum number of faults in a run, not counting those on failover links.
 const maxFaults = 7
 
 func pick[T any](r *rand.Rand, all []T) T { return all[r.IntN(len(all))] }
@@ -127,7 +127,7 @@ func (s *swarm) drawKinds(r *rand.Rand) []string {
 }
 
 // drawFault draws when a fault begins and how long it lasts. One in four begins as the previous one
-// ends, and so hits the recovery from it.
+// ends, and so hits the recovery from that fault.
 func (s *swarm) drawFault(r *rand.Rand, kind string, earlier []simtime.Fault) simtime.Fault {
 	length := s.options.Length
 	f := simtime.Fault{Kind: kind, At: time.Duration(r.Int64N(int64(length)))}
@@ -202,7 +202,7 @@ func (s *swarm) aimAtGroups(r *rand.Rand, f *simtime.Fault) {
 	}
 	groups := make([][]string, min(len(hosts), 2+r.IntN(4)/3))
 	for i, name := range hosts {
-		if i >= len(groups) { // the first ones make sure that no group is empty
+		if i >= len(groups) { // the first processes ensure that no group is empty
 			i = r.IntN(len(groups))
 		}
 		groups[i] = append(groups[i], name)

@@ -20,7 +20,7 @@ func newInputs() *inputs {
 	return &inputs{isCached: log != nil && log.Value.String() != ""}
 }
 
-// flags returns those that make a child log its inputs in dir.
+// flags returns the flags that make a child log its inputs in dir.
 func (in *inputs) flags(dir string) []string {
 	if !in.isCached {
 		return nil
@@ -28,7 +28,7 @@ func (in *inputs) flags(dir string) []string {
 	return []string{"-test.testlogfile=" + filepath.Join(dir, "inputs")}
 }
 
-// touch repeats what a child has logged in dir.
+// touch repeats the accesses that a child has logged in dir.
 func (in *inputs) touch(dir string) {
 	text, err := os.ReadFile(filepath.Join(dir, "inputs"))
 	if err != nil { // a child that died has failed, and a failure is not cached

@@ -28,7 +28,7 @@ func labelRequests(all []record) (kept []record) {
 }
 
 // abridge shortens a long timeline. It drops messages first, and then all but the faults, what
-// follows each of them, and the end. A zero record stands for the gaps.
+// follows each of them, and the end. A zero record marks each gap.
 func abridge(all []record) (kept []record) {
 	if all = labelRequests(all); len(all) > maxTimeline {
 		all = slices.DeleteFunc(all, func(x record) bool { return x.Kind == messageRecord })

@@ -23,13 +23,13 @@ const MaxLineBytes = reader.MaxLineBytes
 // Read parses a history in any format of docs/testing/history-formats.md, such as JSON lines or the
 // EDN of Jepsen and Maelstrom. The input may be gzip-compressed, and may be UTF-16. If model is 0,
 // Read infers it from the operations, and [History.Model] returns it. A history of events may have
-// any length, because Read keeps only what it needs.
+// any length, because Read keeps only the operations that it needs.
 //
-// Errors of r are returned unchanged. Malformed input yields an [*InputError], for example if:
+// Errors from r are returned unchanged. Malformed input yields an [*InputError], for example if:
 //
 //   - a completion has no invocation, or a process has two pending operations;
 //   - a process continues after an info event, although its operation may still be running;
-//   - f is unknown, or a value has the wrong shape;
+//   - the operation name f is unknown, or a value has the wrong shape;
 //   - the history is empty, so that it would pass vacuously.
 //
 // If the events are not in time order, as in concatenated client logs, Read rewinds and sorts them.
@@ -95,7 +95,7 @@ func (h *History) Check(budget int) (Result, error) {
 
 // Judge checks the history without a cross-check, and returns the first verdict that any checker
 // reaches. A checker that is specialized for the model runs first, then the general searches in
-// turn. Each may take budget steps, and budget more for every 20,000 operations.
+// turn. Each may take budget steps, plus the same amount again for every 20,000 operations.
 //
 // A vacuous pass is Unknown: no operation succeeded, or reads were invoked and none succeeded. The
 // verdict is also Unknown if another plausible interpretation of the file changes it. A history
@@ -114,8 +114,8 @@ func (h *History) Confirm(r Result) (Result, error) {
 // because it was overwritten long before. [History.ReadAgain] recovers the write.
 func (h *History) LacksWrites(r Result) bool { return models.LacksWrites(h.ops, r.internal()) }
 
-// Anomalies counts each kind of isolation anomaly, and its opportunities. It returns nil for models
-// without transactions.
+// Anomalies counts each kind of isolation anomaly, and its opportunities: the cases in which it
+// could have occurred. It returns nil for models without transactions.
 func (h *History) Anomalies() []Anomaly {
 	return convertAll(models.Anomalies(h.ops), publicAnomaly)
 }

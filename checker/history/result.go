@@ -22,7 +22,7 @@ type Result struct {
 	Verdict mc.Verdict
 	// Steps is the number of steps that the checkers took.
 	Steps int
-	// Reason explains an Unknown verdict, or a pass that shows little. Otherwise it is empty.
+	// Reason explains an Unknown verdict, or a pass that is weak evidence. Otherwise it is empty.
 	Reason string
 	// Checked names the checkers that reached the verdict: "direct", "zones", "porcupine",
 	// "cycles", "monitor", or "its rule" for a workload. Several are joined by " or ".
@@ -38,7 +38,7 @@ type Result struct {
 	// State describes the state after Prefix. It is empty for a history from [Bank].
 	State string
 
-	// Why explains a violation, one sentence a line, if its checker finds no prefix. For
+	// Why explains a violation, one sentence per line, if its checker finds no prefix. For
 	// transactions it describes the dependency cycle.
 	Why []string
 	// About lists the operations that Why mentions.
@@ -105,9 +105,9 @@ type Report struct {
 	// Hint suggests where the value that Stuck observed came from.
 	Hint string `json:"hint,omitempty"`
 
-	// Short is a minimized counterexample, if one is no longer than the prefix.
+	// Short is a minimized counterexample, if one exists that is not longer than the prefix.
 	Short []string `json:"short,omitempty"`
-	// Why explains the violation, one sentence a line. See [Result.Why].
+	// Why explains the violation, one sentence per line. See [Result.Why].
 	Why []string `json:"why,omitempty"`
 
 	// Levels maps the name of each isolation level to its verdict, for transactions.

@@ -162,8 +162,8 @@ func (r *TxnRecorder) model() Model {
 }
 
 // Check returns nil if the transactions satisfy the level. It returns a [*Failure] if they do not,
-// or if the verdict is Unknown. Any other error is one of [TxnRecorder.Events], or a bug in a
-// checker.
+// or if the verdict is Unknown. Any other error comes from [TxnRecorder.Events], or indicates a bug
+// in a checker.
 func (r *TxnRecorder) Check(level Level) error {
 	h, err := r.History()
 	if err != nil {

@@ -67,7 +67,8 @@ func mysqlDSN(address string) (string, error) {
 	return config.FormatDSN() + "?" + u.RawQuery, nil
 }
 
-// openMySQL keeps the driver from logging each broken connection: Measure gets the errors.
+// openMySQL keeps the driver from logging each broken connection: Measure already receives those
+// errors.
 func openMySQL(dsn string) (*sql.DB, error) {
 	config, err := dbaddr.Parse(dsn, mysql.ParseDSN)
 	if err != nil {

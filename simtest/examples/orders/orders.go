@@ -13,12 +13,12 @@ import (
 	"time"
 )
 
-// Shop takes an order for a book, and responds with how many are left.
+// Shop takes an order for a book, and responds with the number of books left.
 type Shop struct {
 	Stock  string // its URL
 	Client *http.Client
-	// Careless omits the idempotency key. If the stock's response is lost, the retry takes another
-	// book.
+	// Careless omits the idempotency key. If the stock service's response is lost, the retry takes
+	// another book.
 	Careless bool
 }
 

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// The most characters that a message shows of an operation or a state (LongText), and of a name or
-// a value (ShortText).
+// The maximum number of characters that a message shows of an operation or a state (LongText), and
+// of a name or a value (ShortText).
 const (
 	LongText  = 240
 	ShortText = 40
@@ -48,8 +48,8 @@ func Quoted(text string) string {
 }
 
 // ShellWord quotes an argument of a suggested command, so that a shell passes it on unchanged. An
-// argument with unprintable characters takes the $'...' form of bash, zsh and POSIX 2024. One that
-// is too long to show becomes a placeholder.
+// argument with unprintable characters takes the $'...' form of bash, zsh and POSIX 2024. An
+// argument that is too long to show becomes a placeholder.
 func ShellWord(s string) string {
 	special := func(r rune) bool {
 		return r > unicode.MaxASCII ||

@@ -15,10 +15,10 @@ import (
 	"paxoscommit/checker/history/internal/search"
 )
 
-// maxDrawnOps is the most operations that a timeline shows.
+// maxDrawnOps is the maximum number of operations that a timeline shows.
 const maxDrawnOps = 30
 
-// minBarText is the least number of characters that a bar shows.
+// minBarText is the minimum number of characters that a bar shows.
 const minBarText = 50
 
 // page is a format string for the title, the timeline, the legend and the report. Its colors follow
@@ -162,7 +162,7 @@ func bars(h *search.History, r search.Result) []bar {
 	return bars
 }
 
-// faults returns the nemesis events that were in force during the drawn operations.
+// faults returns the nemesis events that were active during the drawn operations.
 func faults(h *search.History, during []bar) []bar {
 	if models.SourceOf(h) == nil {
 		return nil

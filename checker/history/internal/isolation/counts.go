@@ -10,7 +10,7 @@ type Kind uint8
 
 // The kinds.
 const (
-	DirtyRead  Kind = iota + 1 // It read an aborted or intermediate write.
+	DirtyRead  Kind = iota + 1 // A transaction read an aborted or intermediate write.
 	ReadSkew                   // It observed one write of another transaction, and missed another.
 	LostUpdate                 // It overwrote a write that it had not observed.
 	WriteSkew                  // Two transactions each missed what the other one wrote.
@@ -36,7 +36,7 @@ var rows = [...]struct {
 // String returns the name of the kind, such as "lost update".
 func (k Kind) String() string { return rows[k].name }
 
-// Level returns the weakest level that forbids the kind, and 0 if every database must.
+// Level returns the weakest level that forbids the kind, and 0 if every database must prevent it.
 func (k Kind) Level() Level { return rows[k].level }
 
 // A Count has the occurrences of a kind of anomaly, and its opportunities (Chances): pairs of
@@ -61,7 +61,7 @@ type Miss struct {
 	Key, Value     int32
 }
 
-// pairSteps bounds the pairs that are examined, so that a long history stays fast.
+// pairSteps bounds the number of pairs that are examined, so that a long history stays fast.
 const pairSteps = 5_000_000
 
 // A counter counts the anomalies of a history. Unlike Check, it does not stop at the first.
@@ -252,7 +252,7 @@ func (s *counter) unsafe(t int32) bool {
 	})
 }
 
-// common counts the touches of keys that others touch too.
+// common counts the touches whose keys are also in others.
 func common(all, others []touch) (n int) {
 	for _, a := range all {
 		if find(others, a.key) >= 0 {

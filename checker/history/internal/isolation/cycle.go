@@ -9,7 +9,8 @@ import (
 // as well.
 const searchSteps = 50_000_000
 
-// A place, in this file, is a node paired with how it was entered; see graph.steps.
+// A place, in this file, is a node paired with the kind of edge by which it was entered; see
+// graph.steps.
 
 // A proof is the evidence that a level is violated. Either waits marks the places on or after
 // cycles, which the topological sort left over, or late lists transactions that violate real-time
@@ -125,8 +126,8 @@ func (s *search) begins(place, end int32) bool {
 
 // cycle returns the transactions of a shortest cycle through end, and its length, if that is at
 // most radius. Each place has an edge to the next. The last has a dependency or a real-time edge to
-// the first. A shortest cycle needs only one real-time edge: of two, the one with the earlier
-// response precedes both invocations.
+// the first. A shortest cycle needs only one real-time edge: if it has two, the one with the
+// earlier response precedes both invocations.
 func (s *search) cycle(end int32, radius int) ([]int32, int) {
 	s.number++
 	border := []int32{end}

@@ -75,8 +75,8 @@ func (g *graph) propagate(l Level, steps *int) (_ mc.Verdict, _ *proof, conflict
 	}
 }
 
-// greedy reports whether it found an order. Each pass scans the whole history, and a long one has
-// hundreds of unrelated cycles, so a pass reverses one guess on all of them. It never backtracks
+// greedy reports whether it found an order. Each pass scans the whole history, and a long history
+// has hundreds of unrelated cycles, so a pass reverses one guess on each cycle. It never backtracks
 // over a pass, so its failure proves nothing.
 func (g *graph) greedy(l Level, conflicts [][]guess, steps *int) bool {
 	verdict := mc.Unknown
@@ -86,8 +86,8 @@ func (g *graph) greedy(l Level, conflicts [][]guess, steps *int) bool {
 	return verdict == mc.Holds
 }
 
-// opposeEach opposes the first guess of each cycle whose opposite is not refuted at once, and
-// reports whether each has one. It finds the refuted ones by bisection.
+// opposeEach reverses, on each cycle, the first guess whose opposite is not immediately refuted,
+// and reports whether each cycle has such a guess. It finds the refuted ones by bisection.
 func (g *graph) opposeEach(l Level, conflicts [][]guess, steps *int) bool {
 	known, half := len(g.trail), len(conflicts)/2
 	for _, conflict := range conflicts {
@@ -154,8 +154,8 @@ func (g *graph) branch(l Level, conflicts [][]guess, steps *int) (mc.Verdict, *p
 	return mc.Violated, last
 }
 
-// learn examines short cycles of a guessed order. It opposes each guess that is the only one on its
-// cycle. If there is no such guess, it returns the guesses of each cycle.
+// learn examines short cycles of a guessed order. It reverses each guess that is the only one on
+// its cycle. If there is no such guess, it returns the guesses of each cycle.
 func (g *graph) learn(s *search, full *ordered) (conflicts [][]guess) {
 	wrong := 0
 	for radius := 2; wrong == 0 && conflicts == nil && radius < 4*len(s.found); radius *= 2 {

@@ -45,7 +45,7 @@ func checkInterpretations(h *search.History, budget int) search.Result {
 	return r
 }
 
-// compareInterpretations returns as much of a result as all other interpretations confirm.
+// compareInterpretations returns the part of a result that all other interpretations confirm.
 func (s *Source) compareInterpretations(
 	h *search.History, r search.Result, budget int,
 ) search.Result {
@@ -120,8 +120,8 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 	return all
 }
 
-// loadFileAlternatives returns the reader's interpretations that could overturn a violation if
-// violated is set, and otherwise a pass.
+// loadFileAlternatives returns the reader's interpretations that could overturn the verdict.
+// violated specifies whether that verdict is a violation or a pass.
 func (s *Source) loadFileAlternatives(violated bool) (all []alternative) {
 	o := s.options
 	o.Model = s.Model
@@ -154,8 +154,8 @@ func (l *Loader) readNil(cell int32) bool {
 func (l *Loader) emptyMayBeMissing() bool { return l.sawDelete && l.sawEmpty && !l.sawNull }
 
 // prepareAlternatives builds the interpretations of a register history that the reader cannot
-// detect. If the registers started as "", a delete restores that. It must run before NewHistory
-// drops unobserved operations.
+// detect. If the registers started as "", a delete restores that value. It must run before
+// NewHistory drops unobserved operations.
 func (l *Loader) prepareAlternatives() {
 	if l.nilReads == nil && !l.emptyMayBeMissing() {
 		return

@@ -79,8 +79,8 @@ func (s *Source) unchecked() string {
 	return "no read succeeded, so nothing was checked"
 }
 
-// withDoubt weakens a result whose inferred initial values may be a bug: neither the history nor
-// any isolation level is then known to hold.
+// withDoubt weakens a result whose inferred initial values may result from a bug: neither the
+// history nor any isolation level is then known to hold.
 func withDoubt(r search.Result, doubt string) search.Result {
 	levels := search.LevelsOf(r)
 	if levels != nil {

@@ -38,7 +38,7 @@ func (l *Loader) inferInitial(ops []search.Operation) {
 func (l *Loader) inferValues(h *search.History) {
 	l.known = append(l.known, make([]bool, len(l.Cells)-len(l.known))...)
 	replaced := slices.Repeat([]int64{math.MaxInt64}, len(l.Cells)) // When a write first returned.
-	tried := map[search.Content]int32{}                             // The first to write it.
+	tried := map[search.Content]int32{}                             // The first operation to write it.
 	var certain, possible []assumption
 	for _, m := range h.Endpoints {
 		o := &h.Ops[m.Op]
@@ -90,7 +90,8 @@ func (l *Loader) inferValues(h *search.History) {
 
 // initialDoubt explains why the inferred initial values cannot be trusted, or returns "". Starting
 // with 0, "" or false is as plausible as starting empty. Any other value that no client wrote, or
-// keys with different initial values, may be left from an earlier run, or may be a bug.
+// keys with different initial values, may be left over from an earlier run, or may result from a
+// bug.
 func (s *Source) initialDoubt() string {
 	believed := s.Model == ModelBank || s.Model == ModelKV && s.file == nil // See TxnRecorder.
 	if believed || len(s.assumed) == 0 {
@@ -132,8 +133,8 @@ func (s *Source) initialFlag(a assumption) string {
 	return events.ShellWord(string(value))
 }
 
-// wrote reports whether an operation wrote the cell of its instruction at in an earlier
-// instruction.
+// wrote reports whether an earlier instruction of an operation wrote the cell of the instruction
+// with index at.
 func wrote(o *search.Operation, at int) bool {
 	return slices.ContainsFunc(o.Program[:at], func(in search.Instruction) bool {
 		return in.Code == search.Assign && in.Cell == o.Program[at].Cell

@@ -215,7 +215,7 @@ func (w *pairings) assignIndeterminate(h *search.History) explanation {
 		slices.Reverse(lost[cell])
 		slices.Reverse(elements) // The elements are now in the order of their enqueues.
 		slices.SortStableFunc(elements, func(a, b missing) int {
-			return cmp.Compare(a.before.Return, b.before.Return) // among equals that order stays
+			return cmp.Compare(a.before.Return, b.before.Return) // ties keep that order
 		})
 		for i, e := range elements {
 			if i == len(lost[cell]) || lost[cell][i].Call >= e.before.Return {
@@ -236,8 +236,8 @@ func (w *pairings) assignIndeterminate(h *search.History) explanation {
 // linearizable unless a value is dequeued that is not in the queue, two values are dequeued out of
 // order, or a nonempty queue is found empty (Henzinger, Sezgin and Vafeiadis, CONCUR 2013).
 //
-// With repeated values, a linearization for one pairing is one of the history. But if that pairing
-// has none, another may, so the verdict is Unknown.
+// With repeated values, a linearization for one pairing is a linearization of the history. But if
+// that pairing has none, another may, so the verdict is Unknown.
 func queueMonitor(h *search.History, _ int) search.Result {
 	q := SourceOf(h).notes.(*queued)
 	w := pairingsOf(h, q)
@@ -291,8 +291,8 @@ type queueSweep struct {
 }
 
 // findFIFOViolation looks for elements that were dequeued out of order or before their enqueue, and
-// for an empty result from a queue that was never empty. If taken, it ignores elements that were
-// never dequeued.
+// for an empty result from a queue that was never empty. If taken is set, it ignores elements that
+// were never dequeued.
 func findFIFOViolation(h *search.History, w *pairings, taken bool) explanation {
 	sweeps := make([]queueSweep, len(h.Initial))
 	earlier := make([]*pairing, len(w.all)) // By element: latest at the call of its enqueue.

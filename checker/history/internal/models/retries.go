@@ -13,8 +13,8 @@ import (
 //
 // A retry writes the same values again. If all attempts but one failed, that one is the writer. If
 // two may have taken effect, a read does not identify its writer. The value is then omitted from
-// all writes and reads, and doubt says so. A level that fails without the value also fails with it.
-// The same applies to an initial value that a transaction may have written again.
+// all writes and reads, and doubt reports the omission. A level that fails without the value also
+// fails with it. The same applies to an initial value that a transaction may have written again.
 func (t *transactions) history(initial []int64) (h *isolation.History, doubt string) {
 	h = &isolation.History{
 		Lists: t.l.Model == ModelAppend, Keys: len(t.l.Cells), Values: len(t.all), Txns: t.txns,

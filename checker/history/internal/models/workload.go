@@ -47,8 +47,8 @@ func (l *Loader) addToWorkload(c *Call, end *events.Event) error {
 	return err
 }
 
-// message returns the result of a call. Maelstrom stores that of an echo as a whole message, while
-// in JSON it may be the bare value.
+// message returns the result of a call. Maelstrom stores the result of an echo as a whole message,
+// while in JSON it may be the bare value.
 func (l *Loader) message(c *Call, end *events.Event) json.RawMessage {
 	value := end.Value
 	if l.Model != ModelEcho || l.Form == reader.FormJepsen || events.IsNull(value) ||

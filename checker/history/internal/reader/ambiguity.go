@@ -20,8 +20,9 @@ type Ambiguity struct {
 	// passes under it, or reaches an isolation level that it otherwise violates.
 	Speculative bool
 
-	// Either change edits the buffered operations, or the text is reparsed with additional options.
-	// If neither is set, the interpretation cannot be checked, and Replay fails.
+	// An interpretation is defined either by change, which edits the buffered operations, or by
+	// options, with which the text is reparsed. If neither is set, the interpretation cannot be
+	// checked, and Replay fails.
 	change  func(ops []operation)
 	options Options
 }
@@ -49,8 +50,9 @@ func (c *column) question(whether, ifSo, ifNot string) string {
 	return fmt.Sprintf("whether %v %s: pass %s if so, or else %s", c, whether, c.as(ifSo), c.as(ifNot))
 }
 
-// rereadAs returns the interpretation in which a column has another role, or none if role is empty.
-// For buffered operations prefer Ambiguity.change, which cannot fail, and needs no text.
+// rereadAs returns the interpretation in which a column has another role, or no role if role is
+// empty. For buffered operations it is better to set Ambiguity.change, which cannot fail, and needs
+// no text.
 func (c *column) rereadAs(role, question string) *Ambiguity {
 	return &Ambiguity{Question: question, options: Options{Fields: c.assignment(role)}}
 }
@@ -73,9 +75,9 @@ func indeterminateIf(question string, is func(*operation) bool) *Ambiguity {
 	})
 }
 
-// Ambiguities returns the interpretations that could overturn the verdict: a violation if violated
-// is set, and otherwise a pass. Set txns if the operations are transactions. Those contain their
-// keys, so no column is tried as a key.
+// Ambiguities returns the interpretations that could overturn the verdict. violated specifies
+// whether that verdict is a violation or a pass. Set txns if the operations are transactions.
+// Transactions contain their own keys, so no column is tried as a key.
 func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 	add := func(speculative bool, candidates ...*Ambiguity) {
 		for _, a := range candidates {
@@ -155,7 +157,7 @@ func (f *File) first(is func(*operation) bool) *operation {
 }
 
 // The text is retained for reparsing up to maxRescanBytes, plus rescanBytesPerRow for each buffered
-// row. The row itself takes more memory than that.
+// row. The row itself takes more memory than its allowance of text.
 const (
 	maxRescanBytes    = 16 << 20
 	rescanBytesPerRow = 512

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// maxLate is how far the timestamps of a stream may decrease.
+// maxLate is the most by which the timestamps of a stream may decrease.
 const maxLate = int64(time.Second)
 
 // An instant is an exact timestamp. No digit may be dropped: consecutive operations would become
@@ -31,12 +31,12 @@ func (t instant) compare(u instant) int {
 // A clock parses the timestamps of a file.
 type clock struct {
 	unit    int64   // Nanoseconds per unit, if a column names no unit. 0 if all are integers.
-	seconds bool    // They are seconds since 1970, with fractions.
+	seconds bool    // Timestamps are seconds since 1970, with fractions.
 	latest  float64 // The number that was read last.
 	zone    string  // Whether dates have "a" zone or "no" zone; empty before the first.
 	now     int64   // In a stream, the time of the latest event.
-	ticking bool    // There was a time.
-	isDate  bool    // The last one was a date.
+	ticking bool    // A timestamp has been read.
+	isDate  bool    // The last timestamp was a date.
 
 	timeDigit, durationDigit float64 // The finest last digit so far, in nanoseconds; 0 for none.
 	bareDurations            bool    // Some duration has no unit, in its column's name or in its cell.
@@ -123,7 +123,8 @@ func (c *clock) read(r *row, cell cell) (instant, error) {
 	return t, c.sameUnit(r, cell, number)
 }
 
-// sameUnit returns an error if a time since 1970 is about 1000^k times the one before.
+// sameUnit returns an error if a Unix timestamp is about 1000^k times the previous one, which
+// indicates a change of unit.
 func (c *clock) sameUnit(r *row, cell cell, number float64) error {
 	small, large := min(number, c.latest), max(number, c.latest)
 	for c.latest = number; small > 1e9 && large > 2*small && cell.unit == 0; {
@@ -180,7 +181,7 @@ func (c *clock) interval(r *row, op *operation) (err error) {
 }
 
 // end parses the time of the response. Null, 0, a negative number, Go's zero time and the end of
-// time mean that there was none.
+// time mean that there was no response.
 func (c *clock) end(r *row, start, end cell, began instant) (instant, error) {
 	number, err := strconv.ParseFloat(events.Unquoted(end.value), 64)
 	if events.IsNull(end.value) || bytes.HasPrefix(end.value, []byte(`"0001-01-01`)) ||
@@ -200,7 +201,8 @@ func (c *clock) end(r *row, start, end cell, began instant) (instant, error) {
 	return t, err
 }
 
-// duration reads how long an operation took. beside is its time, whose unit it shares by default.
+// duration reads how long an operation took. beside is the operation's timestamp, whose unit the
+// duration shares by default.
 func (c *clock) duration(r *row, d, beside cell) (instant, error) {
 	text, unit := events.Unquoted(d.value), d.unit
 	if _, err := strconv.ParseFloat(text, 64); err != nil {
@@ -256,7 +258,7 @@ func parseDecimal(text string, unit int64) (t instant, number float64, ok bool) 
 	return t, number, err == nil
 }
 
-// parseDate reads a date as RFC 3339, Python's isoformat and PostgreSQL write it.
+// parseDate reads a date in the format of RFC 3339, Python's isoformat or PostgreSQL.
 func parseDate(text string) (date time.Time, zone string, ok bool) {
 	const minutes = len("2006-01-02 15:04")
 	if len(text) < minutes || text[4] != '-' || len(text) == minutes && text[10] == ' ' {
@@ -276,7 +278,7 @@ func parseDate(text string) (date time.Time, zone string, ok bool) {
 	return date, "", false
 }
 
-// lastDigit returns what the last digit of a number or a date stands for: 0.01 in 0.25.
+// lastDigit returns the place value of the last digit of a number or a date: 0.01 for 0.25.
 func lastDigit(text string) float64 {
 	number, exponent, _ := strings.Cut(strings.ToLower(text), "e")
 	shift, _ := strconv.Atoi(exponent)
@@ -285,7 +287,7 @@ func lastDigit(text string) float64 {
 	return math.Pow10(shift - len(strings.TrimRight(fraction[:n], "0")))
 }
 
-// finer returns the smaller of two digits, of which the first is 0 if there is none yet.
+// finer returns the smaller of two place values. The first is 0 if none has been seen yet.
 func finer(known, digit float64) float64 { return min(cmp.Or(known, digit), digit) }
 
 func formatInt(n int64) string { return strconv.FormatInt(n, 10) }

@@ -13,15 +13,15 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// headerRows is how many lines are searched for the header. A title may stand above it.
+// headerRows is how many lines are searched for the header. A title may precede it.
 const headerRows = 10
 
 // A table is a CSV file: a header, and then a row for each event or operation.
 type table struct {
 	columns []*column
 	comma   rune
-	fewest  int  // How many cells the shortest row has.
-	widest  int  // How long the longest last cell of a row is.
+	fewest  int  // The number of cells in the shortest row.
+	widest  int  // The maximum length of a row's last cell.
 	isUTF8  bool // Some cells have multi-byte characters of UTF-8.
 }
 
@@ -117,7 +117,7 @@ func (p *parser) tableRow(line int, cells []string) error {
 	isName := func(cell string, c *column) bool { return cellText(cell) == c.name }
 	if isEmpty(cells) || strings.TrimSpace(cells[0]) == "```" ||
 		slices.EqualFunc(cells, t.columns, isName) {
-		return nil // Spreadsheets end with empty rows, reports with a fence; joined tables repeat names.
+		return nil // Skip empty rows, a report's code fence, and the repeated header of joined tables.
 	}
 	if len(cells) > len(t.columns) && !isEmpty(cells[len(t.columns):]) {
 		return events.Errorf(line, "this row has %d values, but the header has %d columns", len(cells),
@@ -148,7 +148,7 @@ func isEmpty(cells []string) bool {
 	return !slices.ContainsFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
 }
 
-// tableCell adds a cell to the current row, as the JSON value that it stands for.
+// tableCell adds a cell to the current row, as the JSON value that it represents.
 func (p *parser) tableCell(line int, c *column, cell string) error {
 	text := cellText(cell)
 	if c.role.isData() {
@@ -195,7 +195,7 @@ var (
 	booleans = newVocabulary[int]("",
 		"true wahr vrai vero verdadero verdadeiro waar sant sand prawda истина",
 		"false falsch faux falso onwaar falskt falsk fałsz ложь")
-	// nullCells is what MySQL, Python, Go, JavaScript and R print for no value.
+	// nullCells lists how MySQL, Python, Go, JavaScript and R print a missing value.
 	nullCells = []string{
 		"NULL", "null", `\N`, "NaN", "nan", "None", "nil", "<nil>", "undefined", "NA", "N/A", "n/a",
 		"<NA>",
@@ -203,7 +203,8 @@ var (
 	// decimalComma is a number such as 1 000,5 or 1.000,5.
 	decimalComma = regexp.MustCompile(`^([+-]?\d+|[+-]?\d{1,3}([. '’\x{a0}\x{202f}]\d{3})+),(\d+)$`)
 	nonDigits    = regexp.MustCompile(`[^\d-]`)
-	// spreadsheetDamage is a failed formula, a column too narrow, or a rounded number like 1.76E+12.
+	// spreadsheetDamage matches a formula error, the filler of a too-narrow column, or a rounded
+	// number like 1.76E+12.
 	spreadsheetDamage = regexp.MustCompile(
 		`^(#(#+|.*[!?]|\p{Lu}/\p{Lu}.*|NV)|Err:\d+|[+-]?\d([.,]\d{1,5})?E\+\d+)$`)
 )

@@ -10,10 +10,11 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// These interpretations cover common defects of logs. Each can only excuse a violation.
+// These interpretations cover common defects of logs. Each can explain away a violation, but cannot
+// create one.
 
-// missingStatus handles a row without the status that other successful rows of its operation have.
-// A client that got no response may have omitted it.
+// missingStatus handles a row that has no status, although other successful rows of the same
+// operation do. A client that got no response may have omitted it.
 func (f *File) missingStatus() *Ambiguity {
 	usual := map[string]*column{} // By operation.
 	for i := range f.ops {
@@ -55,8 +56,8 @@ func (f *File) duplicates() *Ambiguity {
 	return indeterminateIf(question, func(op *operation) bool { return repeated[op.row] })
 }
 
-// Redis answers "7" where 7 was stored, Go prints <nil> and a web server "-", and a response may
-// end with a line break.
+// Redis returns "7" where 7 was stored, a missing value is <nil> in Go and "-" in a web server's
+// log, and a response may end with a line break.
 var (
 	lineBreaks   = regexp.MustCompile(`(\\r|\\n)+"`)
 	quotedNull   = regexp.MustCompile(`"(<nil>|\(nil\)|None|null|-)"`)
@@ -96,8 +97,8 @@ func (f *File) spellings() *Ambiguity {
 		})
 }
 
-// truncation handles a table whose last cell may be truncated. A time may have been later, and a
-// written value may be a prefix of one that a read returned.
+// truncation handles a table whose last cell may be truncated. The real timestamp may be later, and
+// a written value may be only a prefix of the value that a read returned.
 func (f *File) truncation() *Ambiguity {
 	if f.truncated == nil {
 		return nil

@@ -12,15 +12,16 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// EDN is what Clojure programs write, Jepsen and Maelstrom among them. An event looks like this:
+// EDN is the data format of Clojure programs such as Jepsen and Maelstrom. An event looks like
+// this:
 //
 //	{:process 0, :type :invoke, :f :write, :value 3, :time 10, :index 0}
 //
 // The values of its fields are turned into JSON. Vectors, lists and sets become arrays. A keyword,
-// a symbol and a character become the strings :a, 'a and \a. A string of EDN that looks like one of
-// these gets quotes.
+// a symbol and a character become the strings :a, 'a and \a. An EDN string that looks like one of
+// these gets extra quotes.
 
-// maxDepth is how deep values may be nested in EDN.
+// maxDepth is the maximum nesting depth of EDN values.
 const maxDepth = 1000
 
 // A lexer parses EDN values, and skips JSON values.
@@ -119,7 +120,7 @@ func (r *lexer) tagged(depth int) error {
 	case '{':
 		r.text = r.text[1:]
 		return r.items('[', '}', depth)
-	case '#': // If it passed for a tag, the next value would be lost.
+	case '#': // If this were parsed as a tag, the next value would be lost.
 		return errors.New("##NaN and ##Inf cannot be values")
 	case '\'':
 		tag = 2
@@ -140,7 +141,7 @@ func (r *lexer) items(open, end byte, depth int) error {
 		case r.text[0] == end && open == '{' && !isKey:
 			return errors.New("map with a key without a value")
 		case r.text[0] == end:
-			r.text, r.json = r.text[1:], append(r.json, open+2) // Its counterpart in ASCII.
+			r.text, r.json = r.text[1:], append(r.json, open+2) // The matching ASCII closing bracket.
 			return nil
 		case open == '{' && !isKey:
 			r.json = append(r.json, ':')
@@ -157,7 +158,7 @@ func (r *lexer) items(open, end byte, depth int) error {
 	}
 }
 
-// jsonKey returns the key of a map as JSON has it, where all keys are strings.
+// jsonKey returns the key of a map as a JSON key, which is always a string.
 func jsonKey(key json.RawMessage) json.RawMessage {
 	switch string(key) {
 	case `":from"`, `":to"`, `":amount"`: // The fields of a transfer.
@@ -204,10 +205,10 @@ func scalar(dst, word []byte) ([]byte, error) {
 	}
 }
 
-// ednNumber converts a number to JSON. One with an M or a ratio is not an integer in EDN, even 1M
-// or 2/2, so it becomes a string.
+// ednNumber converts a number to JSON. A number with the suffix M, or a ratio, is not an integer in
+// EDN, even 1M or 2/2, so it becomes a string.
 func ednNumber(word string) (string, error) {
-	plain := strings.TrimSuffix(strings.TrimPrefix(word, "+"), "N") // N: of any length.
+	plain := strings.TrimSuffix(strings.TrimPrefix(word, "+"), "N") // N marks a big integer.
 	if json.Valid([]byte(plain)) {
 		return plain, nil
 	}
@@ -227,8 +228,8 @@ func ednNumber(word string) (string, error) {
 	}
 }
 
-// ednString appends a string, which may have control characters. One that looks like a keyword, a
-// symbol or a character gets quotes.
+// ednString appends a string, which may have control characters. A string that looks like a
+// keyword, a symbol or a character gets extra quotes.
 func ednString(dst, text []byte) ([]byte, error) {
 	const marks = `:'"\`
 	if isPlain(text) && (len(text) == 0 || strings.IndexByte(marks, text[0]) < 0) {

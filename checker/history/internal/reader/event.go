@@ -36,8 +36,8 @@ func (p *parser) lacksInvocations(r *row) bool {
 	return p.completionOnly
 }
 
-// stream passes the event of a row to the sink. File order counts, but timestamps may decrease
-// slightly: a client reads the clock, and then waits for its turn to write.
+// stream passes the event of a row to the sink. The file order is the real-time order, but
+// timestamps may decrease slightly: a client reads the clock, and then waits for its turn to write.
 func (p *parser) stream(r *row) error {
 	e := &p.event
 	stated, err := p.decodeEvent(r, e)
@@ -122,8 +122,9 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 // complete applies the result and the outcome columns of a completion to its event.
 func (p *parser) complete(r *row, f string, e *events.Event) error {
 	for _, c := range r.cells {
-		// A stream cannot look ahead. A result column becomes a status at the first read that has an
-		// outcome in it, if that read has its value elsewhere or writes had outcomes there too.
+		// A stream cannot look ahead. A result column becomes a status column at the first read that has
+		// an outcome in that column, provided that the read's value is in another column, or that writes
+		// had outcomes in this column too.
 		if c.isResult() && !c.explicit && (isRead(f) || f == "txn") &&
 			!events.SameJSON(c.value, e.Value) {
 			c.isStatus = c.isStatus ||
@@ -160,7 +161,7 @@ func (p *parser) pairs() (ops []operation, err error) {
 				return nil, err
 			}
 		} else if !p.clock.ticking {
-			at.ns = int64(i) // Without times, the order of the file counts.
+			at.ns = int64(i) // Without timestamps, use the file order.
 		}
 		op := operation{invoke: e, done: e, start: at, end: never, row: r}
 		j, open := running[e.Process]
@@ -242,8 +243,8 @@ func (p *parser) decodeHead(r *row, t events.EventType, e *events.Event) (err er
 	return err
 }
 
-// argument returns the value of a row. In a table, an empty cell is null only for a read: what a
-// write wrote may have been null or "".
+// argument returns the value of a row. In a table, an empty cell is null only for a read: for a
+// write, it could mean either null or "".
 func (p *parser) argument(r *row, f string) json.RawMessage {
 	value := r.get(roleValue)
 	if p.table != nil && events.IsNull(value) && f != "read" && f != "dequeue" {
@@ -255,7 +256,7 @@ func (p *parser) argument(r *row, f string) json.RawMessage {
 // operation returns the name of the operation of a row.
 func (r *row) operation() string { return operationName(r.get(roleF)) }
 
-// keyEscaper keeps the parts of a key apart.
+// keyEscaper escapes the parts of a key, so that they stay distinct when joined.
 var keyEscaper = strings.NewReplacer("/", "%2F", "%", "%25")
 
 // key returns the key of a row. It has several parts if --field names several.
@@ -277,8 +278,8 @@ func (p *parser) key(r *row) (string, error) {
 	return "", r.errorf("key must be a string or an integer")
 }
 
-// process returns the number of a client, or Nemesis. A name that first appears in an info is that
-// of a fault injector.
+// process returns the number of a client, or Nemesis. A name that first appears in an info event
+// belongs to a fault injector.
 func (p *parser) process(r *row, raw json.RawMessage, t events.EventType) (int, error) {
 	if len(raw) > 0 && len(raw) < 10 && digits(raw) {
 		return strconv.Atoi(string(raw))

@@ -78,8 +78,8 @@ func mentionsFailure(value []byte, aboutOutcome bool) bool {
 	})
 }
 
-// mentionsOutage reports whether a text says that a request was not served. Unlike a word such as
-// "error" in KeyError, that rules out a missing key.
+// mentionsOutage reports whether a text reports that a request was not served. Unlike a word such
+// as "error" in KeyError, such a report rules out a missing key.
 func mentionsOutage(value []byte) bool {
 	return slices.ContainsFunc(word.FindAllString(string(value), -1), isOutage)
 }
@@ -90,7 +90,7 @@ func isOutage(w string) bool {
 }
 
 // claim returns the outcome that a cell suggests without deciding it, or 0: the cell is unused, or
-// it is a result that may be an error in disguise. written has the values that operations wrote.
+// it is a result that may be an error message. written has the values that operations wrote.
 func (op *operation) claim(c cell, written map[string]bool) outcome {
 	f, role, suspect := op.invoke.F, hintedRoles[c.hint], false
 	switch {
@@ -107,7 +107,7 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 	case c.isResult() && f == "cas": // It may be the value that the cas found.
 		suspect = outcomeOfStatus(c.value, f) <= blank
 	case isQuery(f), written[string(c.value)]:
-	case isRead(f) && !c.isStatus: // Such as "ERR timeout". In a value, one word may be a value.
+	case isRead(f) && !c.isStatus: // Such as "ERR timeout". A single word may be a real value.
 		suspect = c.isResult() && isText(c.value) && outcomeOfWord(events.Unquoted(c.value)) > blank ||
 			(c.isResult() || c.role == roleValue) && slices.Contains(c.value, ' ') &&
 				mentionsFailure(c.value, true)
@@ -122,9 +122,10 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 	return 0
 }
 
-// suspectedFailure handles cells that suggest that their operations did not succeed. Against a
-// violation, these operations become indeterminate. Against a pass, a definite outcome is trusted.
-// A column that suggests it for every row is about something else, such as the name of a test.
+// suspectedFailure handles cells that suggest that their operations did not succeed. To challenge a
+// violation, it makes these operations indeterminate. To challenge a pass, it trusts a definite
+// outcome. A column that suggests failure for every row is about something else, such as the name
+// of a test.
 func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	var written map[string]bool
 	if violated {
@@ -196,8 +197,8 @@ func (f *File) expiry() *Ambiguity {
 	})
 }
 
-// resultElsewhere handles an unused column that is filled only for reads. It may be their result if
-// they all returned null, or if it holds only written values.
+// resultElsewhere handles an unused column that is filled only for reads. The column may be their
+// result if they all returned null, or if it holds only written values.
 func (f *File) resultElsewhere() *Ambiguity {
 	written := sync.OnceValue(f.written)
 	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
@@ -214,8 +215,9 @@ func (f *File) resultElsewhere() *Ambiguity {
 	})
 }
 
-// conditionalWrites handles a column such as expected or if_match, in which writes have only
-// written values. They may be compare-and-swaps, and as plain writes a lost update would pass.
+// conditionalWrites handles a column such as expected or if_match, in which write rows hold only
+// values that some operation wrote. These writes may be compare-and-swaps. If they were checked as
+// plain writes, a lost update would pass.
 func (f *File) conditionalWrites() *Ambiguity {
 	written := sync.OnceValue(f.written)
 	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {

@@ -12,7 +12,7 @@ import (
 // inferRole looks at its name, inferFromValues at its values if the name fits two roles, and
 // resolve at the other columns of its rows.
 
-// Of two columns with one role in one row, the higher rank keeps the role.
+// Of two columns with one role in one row, the one with the higher rank keeps the role.
 const (
 	rankOwnName    = 2   // Such as "process".
 	rankUsualName  = 1   // "client" and "op", which the documentation uses.
@@ -40,10 +40,10 @@ func (s *schema) inferRole(c *column, name string) {
 	nested := c.parent != &s.json && c.parent != &s.edn
 	switch {
 	case c.parent == &s.edn && (c.rank < rankOwnName || c.role > roleRebalance):
-		// Jepsen's names are fixed.
+		// Jepsen's field names are fixed.
 		c.role, c.hint = roleNone, hintNone
 	case c.role == roleTime && c.unit > 0, // Only --field gives a time a unit.
-		nested && c.role.isTime(), // What a server measured is shorter than what its client saw.
+		nested && c.role.isTime(), // A server measures a shorter interval than its client observes.
 		nested && c.parent != &s.attributes && c.parent.role == roleNone:
 		c.role = roleNone
 	case c.parent.role == roleInput && c.role == roleType:
@@ -57,7 +57,8 @@ func (s *schema) inferRole(c *column, name string) {
 	}
 }
 
-// resolve leaves each role with one column of a row. The loser has no role in any row.
+// resolve assigns each role to only one column of a row. A column that is outranked loses its role
+// in every row.
 func (s *schema) resolve(r *row) error {
 	var holder [numRoles]*column
 	used := 0
@@ -99,7 +100,7 @@ func (s *schema) resolve(r *row) error {
 }
 
 // outranks reports whether a keeps a role that b also has. Two durations may measure different
-// things, so only JMeter's pair is decided: its latency is the time to the first byte.
+// things, so it ranks only JMeter's two durations: JMeter's latency is the time to the first byte.
 func outranks(a, b *column) bool {
 	if a.role == roleDuration {
 		return strings.EqualFold(a.name, "elapsed") && strings.EqualFold(b.name, "latency")
@@ -107,7 +108,7 @@ func outranks(a, b *column) bool {
 	return a.rank > b.rank
 }
 
-// dropRecordRoles takes the role from columns of an event that only a record has a use for.
+// dropRecordRoles clears the roles of an event's columns if those roles apply only to records.
 func dropRecordRoles(r *row) {
 	for _, c := range r.cells {
 		if !c.explicit && (c.role.isForRecords() || c.parent.parent != nil) {
@@ -118,7 +119,7 @@ func dropRecordRoles(r *row) {
 	}
 }
 
-// dropRedundant takes the role from columns that others make unnecessary in every row.
+// dropRedundant clears the roles of columns that other columns make unnecessary in every row.
 func dropRedundant(rows []row) {
 	needed := map[*column]bool{}
 	for i := range rows {
@@ -168,7 +169,7 @@ func (s *schema) inferFromValues(rows []row) error {
 			c.role = roleF
 		}
 	}
-	for i := range 2 * len(rows) { // The second pass sees the columns that lost in the first.
+	for i := range 2 * len(rows) { // The second pass sees the columns outranked in the first.
 		if err := s.resolve(&rows[i%len(rows)]); err != nil {
 			return err
 		}
@@ -182,9 +183,10 @@ func (s *schema) inferFromValues(rows []row) error {
 	return nil
 }
 
-// inferResults decides whether a result column has what reads returned, or how they ended. It is a
-// status if no read has anything but an outcome in it, and if writes have outcomes in it too or
-// reads have their values in another column. An outcome that some operation wrote is a value.
+// inferResults decides whether a result column holds the values that reads returned, or their
+// status. It is a status column if it holds only outcomes for reads, and if either it holds
+// outcomes for writes too, or reads have their values in another column. An outcome word that some
+// operation wrote counts as a value.
 func inferResults(rows []row) {
 	evidence, returned := map[*column]bool{}, map[*column]map[string]bool{}
 	for i := range rows {

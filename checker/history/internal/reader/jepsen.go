@@ -11,7 +11,8 @@ import (
 //
 //	0	:invoke	:write	3
 //
-// So do its logs, after a date and other words. Old files have such an event in each vector.
+// Its logs use the same form, after a date and other words. Old files have one such event in each
+// vector.
 
 // eventWords are the event types in such a line.
 var eventWords = [...]string{":invoke", ":ok", ":fail", ":info"}
@@ -64,7 +65,7 @@ func eventInLine(line []byte) int {
 	return -1
 }
 
-// jepsenLine reads an event of four values. Others may follow them, such as an error.
+// jepsenLine reads an event of four values. Other values may follow them, such as an error.
 func (p *parser) jepsenLine(text []byte) error {
 	r := lexer{text: append(bytes.Clone(text), '\n')}
 	p.cells = p.cells[:0]

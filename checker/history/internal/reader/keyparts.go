@@ -7,16 +7,18 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// maxSamples bounds the values that are remembered of a column, because each may be different.
+// maxSamples bounds the number of values that are sampled from a column, because they may all be
+// distinct.
 const maxSamples = 1000
 
-// keyEvidence is what the values of an unused column say about whether it is part of the key.
+// keyEvidence is the evidence from an unused column's values on whether the column is part of the
+// key.
 type keyEvidence struct {
-	keys    map[string]map[string]string // By its value and by key: the first value of the key.
-	samples int                          // How many first values that is.
-	filled  int                          // How many operations have it.
-	keyless bool                         // One of them has no key.
-	repeats bool                         // Two of them have the same value in it.
+	keys    map[string]map[string]string // By column value and by key: the key's first value.
+	samples int                          // The number of first values in keys.
+	filled  int                          // The number of operations that fill the column.
+	keyless bool                         // One of those operations has no key.
+	repeats bool                         // Two of them have the same value in the column.
 	changes bool                         // They also have the same key, which has two values.
 }
 
@@ -54,9 +56,10 @@ func (f *File) noteResult(name string, e *events.Event) {
 	f.sawValue = f.sawValue || isRead(name) && e.Type == events.OK && !events.IsNull(e.Value)
 }
 
-// mayBeKey reports whether a column could be the key or a part of it. Beside a key, one whose name
-// does not suggest it needs more evidence: a revision would excuse any stale read, and a column
-// that only separates reads from writes would excuse any loss.
+// mayBeKey reports whether a column could be the key or a part of it. If the file already has a
+// key, a column whose name does not suggest a key needs more evidence: a revision column would
+// explain away any stale read, and a column that only separates reads from writes would explain
+// away any lost write.
 func (f *File) mayBeKey(c *column) bool {
 	switch {
 	case len(c.keys) < 2 || !c.isUnused():
@@ -70,8 +73,8 @@ func (f *File) mayBeKey(c *column) bool {
 	}
 }
 
-// keyCandidates returns an interpretation for each column that may be part of the key, among those
-// whose name suggests it or among the others.
+// keyCandidates returns an interpretation for each column that may be part of the key, either among
+// the columns whose names suggest a key, or among the others.
 func (f *File) keyCandidates(named bool) (all []*Ambiguity) {
 	key := f.schema.find(roleKey)
 	for _, c := range f.schema.columns {

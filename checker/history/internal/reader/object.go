@@ -131,7 +131,7 @@ func (p *parser) add(col *column, value []byte, depth int) (err error) {
 	case value[0] == '"' && value[1] == '#' && formulaError.Match(value):
 		return damaged(p.in.line, col, string(value))
 	case col.role > roleNew && col.role != roleResult:
-	case string(value) == "NaN": // As Python writes it where a table has nothing.
+	case string(value) == "NaN": // Python writes NaN for an empty table cell.
 		value = events.Null()
 	case isText(value) && isPlain(value), digits(value) && value[0] != '0': // Valid, and most common.
 	case !json.Valid(value):
@@ -144,7 +144,8 @@ func (p *parser) add(col *column, value []byte, depth int) (err error) {
 	return err
 }
 
-// formulaError is what a spreadsheet writes for a failed formula, after a conversion to JSON.
+// formulaError matches the text that a spreadsheet writes for a failed formula, after a conversion
+// to JSON.
 var formulaError = regexp.MustCompile(`^"#(N/A|NV|REF!|VALUE!|DIV/0!|NAME\?|NUM!|NULL!)"$`)
 
 // syntaxError returns the input error for an error of the lexer.

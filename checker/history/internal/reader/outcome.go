@@ -10,15 +10,16 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// An outcome is what a cell says about how its operation ended. The greatest one of a row counts.
+// An outcome is the result of an operation as one cell reports it. The greatest outcome in a row
+// takes precedence.
 type outcome uint8
 
 const (
 	unrecognized  outcome = iota
-	blank                 // The cell says nothing.
+	blank                 // The cell reports no outcome.
 	succeeded             // The operation took effect.
 	denied                // The result was false. For a cas, the comparison failed.
-	rejected              // A cas did nothing. Another operation may have taken effect.
+	rejected              // A cas did nothing. Any other kind of operation may have taken effect.
 	notFound              // A read returned null.
 	indeterminate         // The operation may or may not have taken effect.
 	mismatch              // The comparison of a cas failed. Otherwise like aborted.
@@ -44,7 +45,7 @@ var (
 	// statusLine is an HTTP status with words, such as "HTTP/1.1 500 Internal Server Error".
 	statusLine = regexp.MustCompile(`^(?:HTTP(?:/[\d.]+)? )?([1-5]\d\d)(?: [A-Z][A-Za-z' -]*)?$`)
 	yes        = regexp.MustCompile(`(?i)^"?(1|1\.0|true|yes|y)"?$`)
-	// noResponse is a text that reports a timeout, or what JMeter writes if no response came.
+	// noResponse is a text that reports a timeout, or JMeter's text for a missing response.
 	noResponse = regexp.MustCompile(`(?i)time[d _-]*out|deadline[ _-]*exceeded|^"?Non HTTP response`)
 )
 
@@ -62,8 +63,8 @@ func (o outcome) eventType(f string) events.EventType {
 	}
 }
 
-// outcomeOfWord returns what a word means. Web servers write "-" for nothing, Go writes <nil>, and
-// Redis (nil).
+// outcomeOfWord returns the outcome that a word denotes. For a missing value, web servers write
+// "-", Go writes <nil>, and Redis writes (nil).
 func outcomeOfWord(word string) outcome {
 	if word == "" || word == "-" {
 		return blank
@@ -108,10 +109,11 @@ func outcomeOfStatus(value json.RawMessage, f string) outcome {
 	}
 }
 
-// isOutcome reports whether a value is a word or a code that says how an operation ended.
+// isOutcome reports whether a value is a word or a code that denotes an outcome.
 func isOutcome(value json.RawMessage) bool { return outcomeOfStatus(value, "") > blank }
 
-// outcomeAs returns what a value says about an operation in a column with a role.
+// outcomeAs returns the outcome that a value denotes for an operation, given the role of its
+// column.
 func outcomeAs(role role, value json.RawMessage, f string) outcome {
 	flag := outcomeOfFlag(value)
 	switch {
@@ -119,7 +121,7 @@ func outcomeAs(role role, value json.RawMessage, f string) outcome {
 		return flag
 	case role == roleOK, role == roleStatus:
 		return outcomeOfStatus(value, f)
-	case flag == blank, flag == denied: // From here on, the role is one in which true is bad.
+	case flag == blank, flag == denied: // For the remaining roles, true indicates a problem.
 		return blank
 	case role == roleError && flag == succeeded && !yes.Match(value): // Such as "OK".
 		return blank
@@ -165,7 +167,7 @@ func (r *row) outcomeIn(c cell, f string) (outcome, bool) {
 	case !c.isResult(), !c.isStatus && (isRead(f) || isQuery(f)):
 		return 0, false
 	}
-	// The result of a write may acknowledge it, but it may also be what the write replaced.
+	// The result of a write may acknowledge it, but it may also be the value that the write replaced.
 	o := outcomeOfStatus(c.value, f)
 	if o == denied {
 		return o, c.role == roleOutput || f != "write" && f != "delete" && f != "append" && f != "enqueue"
@@ -174,9 +176,10 @@ func (r *row) outcomeIn(c cell, f string) (outcome, bool) {
 		isText(c.value) && !events.SameJSON(c.value, r.get(roleValue)))
 }
 
-// definiteOutcome returns what a cell that leaves its operation indeterminate may mean instead, or
-// 0. A read's error may say that the key is missing, unless it reports a known failure or a write
-// had it too. A write whose precondition failed did nothing, unless its client retried it.
+// definiteOutcome returns the definite outcome that a cell may denote, although it leaves its
+// operation indeterminate, or 0. A read's error may mean that the key is missing, unless it reports
+// a known failure or a write had the same error. A write whose precondition failed did nothing,
+// unless its client retried it.
 func (c cell) definiteOutcome(f string) outcome {
 	switch {
 	case c.explicit:
@@ -189,7 +192,7 @@ func (c cell) definiteOutcome(f string) outcome {
 	return 0
 }
 
-// decideOutcome returns how the operation f of a row ended, and updates the usage of its columns.
+// decideOutcome returns the outcome of a row's operation f, and updates the usage of its columns.
 // stated is the type of an event, and 0 for a record. An unrecognized word is an error, because a
 // guess could decide the verdict.
 func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) {
@@ -198,7 +201,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 	if stated == events.Fail {
 		worst = failed
 	}
-	// Unlike "return", the types "ok" and "fail" say by themselves how the operation ended.
+	// Unlike "return", the types "ok" and "fail" determine the outcome without another column.
 	certain := stated == events.Fail ||
 		stated != 0 && normalize(events.Unquoted(r.get(roleType))) == "ok"
 	answered := isRead(f) && !events.IsZero(r.get(roleValue))
@@ -236,7 +239,8 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		c.deniesWrite = c.deniesWrite || o == denied && isWrite(f)
 		c.deniesCAS = c.deniesCAS || o == denied && f == "cas" && c.role == roleOK
 	}
-	// Many clients say "failed" after a timeout, and one without a response has no status to write.
+	// Many clients report "failed" after a timeout, and a client without a response has no status to
+	// write.
 	if timedOut && (stated != events.Fail || !isRead(f)) || noStatus && worst == blank && stated == 0 {
 		worst = indeterminate
 	}
@@ -251,7 +255,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 	return worst, nil
 }
 
-// status returns the column in which a row says that it got a response, or nil.
+// status returns the column that shows that a row's operation got a response, or nil.
 func (r *row) status() *column {
 	return firstOf(r.cells, func(c cell) bool {
 		return (c.role == roleStatus || c.role == roleOK || c.role == roleSwapped || c.isStatus) &&

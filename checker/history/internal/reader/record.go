@@ -102,7 +102,7 @@ func (p *parser) record(r *row, op *operation) (err error) {
 	}
 	if op.done.Type = o.eventType(e.F); op.done.Type == events.OK {
 		if c := r.find(roleValue); c.value != nil && c.parent.role == roleInput {
-			value = nil // An input does not say what was returned.
+			value = nil // An input does not hold the result.
 		}
 		if op.done.Value, err = r.returned(e.F, o, value); err != nil {
 			return err
@@ -138,8 +138,8 @@ func (r *row) request(f string, value json.RawMessage) json.RawMessage {
 	}
 }
 
-// returned returns what a successful operation returned according to its result and its outcome,
-// or nil if they do not say. A cas whose comparison failed returns false.
+// returned returns the value that a successful operation returned, according to its result and
+// outcome columns, or nil if they do not determine it. A cas whose comparison failed returns false.
 func (r *row) returned(f string, o outcome, value json.RawMessage) (json.RawMessage, error) {
 	found := outcomeOfFlag(r.get(roleFound))
 	switch {
@@ -159,7 +159,7 @@ func (r *row) returned(f string, o outcome, value json.RawMessage) (json.RawMess
 		case !c.isResult() || c.isStatus:
 		case !json.Valid(c.value):
 			return nil, r.errorf("field %v: not JSON", c.column)
-		case events.IsNull(result.value), c.explicit && isRead(f): // Also if it is null: data is lost.
+		case events.IsNull(result.value), c.explicit && isRead(f): // Even if null: data was lost.
 			result = c
 		case !events.IsNull(c.value) && !events.SameJSON(result.value, c.value):
 			if c.explicit || c.parent.role == roleOutput && result.role == roleValue {
@@ -173,7 +173,7 @@ func (r *row) returned(f string, o outcome, value json.RawMessage) (json.RawMess
 	return result.value, nil
 }
 
-// isResult reports whether a cell has what its operation returned.
+// isResult reports whether a cell holds the value that its operation returned.
 func (c cell) isResult() bool {
 	return c.role == roleResult || c.role == roleOutput && c.value[0] != '{'
 }

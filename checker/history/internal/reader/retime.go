@@ -10,7 +10,7 @@ import (
 // These interpretations give the operations other intervals.
 
 // otherTimes handles operations whose timing is not exact. A violation under the widest intervals
-// is one under all others.
+// is also a violation under all narrower ones.
 func (f *File) otherTimes(violated bool) *Ambiguity {
 	question := `when the operations began and ended: add a "start" and an "end", or name them with ` +
 		"--field start=COLUMN,end=COLUMN"
@@ -28,8 +28,9 @@ func (f *File) otherTimes(violated bool) *Ambiguity {
 	return &Ambiguity{Question: question, change: func(ops []operation) { place(ops, true) }}
 }
 
-// otherDuration handles a column such as response_time that is never less than the start. It may be
-// the end, and as a duration it would let nearly any history pass. Else it tries other units.
+// otherDuration handles a column such as response_time that is never less than the start. The
+// column may be the end time, and reading it as a duration would let nearly any history pass. For
+// any other duration column, it tries other units.
 func (f *File) otherDuration(violated bool) *Ambiguity {
 	op := f.first((*operation).lasts)
 	if op == nil || op.row.find(roleDuration).explicit {
@@ -61,7 +62,7 @@ func (f *File) otherDuration(violated bool) *Ambiguity {
 }
 
 // otherUnit handles a duration without a unit. A pass is suspect if operations overlap that should
-// be sequential. A violation is, if they would not overlap in a coarser unit either.
+// be sequential. A violation is suspect if they would not overlap in a coarser unit either.
 func (f *File) otherUnit(c *column, violated bool) *Ambiguity {
 	scaled := func(factor float64, why, role string) *Ambiguity {
 		return mapOps(fmt.Sprintf("whether %v is in the unit of the start, as %s: pass %s if it is, or "+
@@ -93,7 +94,7 @@ func (f *File) otherUnit(c *column, violated bool) *Ambiguity {
 }
 
 // crowding returns how many more operations overlap their client's next one than do not, under r if
-// it is not nil. If no client has two, the next one of any client counts.
+// it is not nil. If no client has two operations, it uses the next operation of any client.
 func (f *File) crowding(r *Ambiguity) int {
 	ops, pairs, overlaps := slices.Clone(f.ops), 0, 0
 	if r != nil {
@@ -117,9 +118,10 @@ func (f *File) crowding(r *Ambiguity) int {
 }
 
 // programOrder handles a client that began an operation at the instant at which its previous one on
-// that key ended. They count as concurrent, but most clients wait for each response. This orders
-// them within the instant, for one client only: intervals cannot order the operations of two
-// clients without also ordering some of one before some of the other.
+// that key ended. They count as concurrent, but most clients wait for each response. The
+// interpretation orders them within the instant, for one client only: intervals cannot order the
+// operations of two clients without also ordering some operations of one client before some of the
+// other.
 func (f *File) programOrder(violated bool) *Ambiguity {
 	if violated {
 		return nil
@@ -142,7 +144,7 @@ func (f *File) programOrder(violated bool) *Ambiguity {
 	}
 	return &Ambiguity{Question: question, change: func(ops []operation) {
 		var pairs [][2]*operation
-		client := map[instant]int{} // The one whose operations are ordered at an instant.
+		client := map[instant]int{} // The client whose operations are ordered at an instant.
 		successive(ops, func(op, next *operation) {
 			if c, taken := client[op.end]; touch(op, next) && (!taken || c == op.invoke.Process) {
 				client[op.end], pairs = op.invoke.Process, append(pairs, [2]*operation{op, next})

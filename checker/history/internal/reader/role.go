@@ -17,9 +17,9 @@ const (
 	roleType
 	roleF
 	roleKey
-	roleValue // The argument. For a read, the value returned, unless a result has it.
+	roleValue // The argument. For a read, the value returned, unless there is a result column.
 	roleTime
-	roleFinal // This one and the next two are the events.Marks.
+	roleFinal // This role and the next two are the events.Marks.
 	roleSeek
 	roleRebalance
 	roleAmount // A transfer's amount. Its accounts are in old and new.
@@ -77,7 +77,8 @@ var roleNames = [numRoles]string{
 	roleFound:    "found exists",
 }
 
-// unitNames has the suffixes of a time column, as in start_ms. Each unit is 1000 times the last.
+// unitNames has the suffixes of a time column, as in start_ms. Each unit is 1000 times the previous
+// one.
 var unitNames = [...]string{
 	"ns nanos nanoseconds unixnano",
 	"us micros microseconds", "ms millis milliseconds", "_s sec secs seconds",
@@ -127,7 +128,7 @@ func roleOf(name string) (r role, unit int64) {
 	return roleNone, 0
 }
 
-// operationName returns the name that the models have for an operation.
+// operationName returns the name that the models use for an operation.
 func operationName(value []byte) string {
 	if i := operations.ofJSON(value); i > 0 {
 		return firstWord(operationNames[i])
@@ -149,7 +150,7 @@ func isQuery(f string) bool {
 		f == "send" || f == "poll"
 }
 
-// A vocabulary maps normalized words to the index of the list that has them.
+// A vocabulary maps normalized words to the index of the list that contains them.
 type vocabulary[T ~uint8 | ~int] map[string]T
 
 func newVocabulary[T ~uint8 | ~int](lists ...string) vocabulary[T] {

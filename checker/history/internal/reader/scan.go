@@ -23,8 +23,8 @@ const (
 	FormJepsen
 	// FormRecords has a whole operation in each JSON object, table row or span.
 	FormRecords
-	// FormSessions has transactions by session, without timestamps. Each gets its own process, and all
-	// are concurrent, so at most serializability can be shown.
+	// FormSessions has transactions by session, without timestamps. Each transaction gets its own
+	// process, and all are concurrent, so at most serializability can be shown.
 	FormSessions
 )
 
@@ -62,7 +62,7 @@ type File struct {
 	writes        int        // How many writes were invoked.
 	overlaps      int        // How many operations ended after their client began the next.
 	unknownSpan   *Ambiguity // For an ignored span that has an operation's key.
-	truncated     *column    // The column of a table's last cell, if that may be truncated.
+	truncated     *column    // The column of a table's last cell, if that cell may be truncated.
 	windows1252   int        // The first line of a table that is not UTF-8, or 0.
 	leftOut       int        // The number of ignored spans.
 }
@@ -79,7 +79,7 @@ func (f *File) First(process int) int {
 	return process
 }
 
-// Client returns the name of the client that a process stands for. In most files that is a number.
+// Client returns the name of the client that a process represents. In most files that is a number.
 func (f *File) Client(process int) string {
 	process = f.First(process)
 	for name, number := range f.clients {
@@ -135,10 +135,10 @@ type Options struct {
 	Fields string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
 	ByTime bool   // Sort events by time, instead of trusting the order of the file.
 
-	definite *column // When reparsing: the column that gets definite outcomes.
+	definite *column // When reparsing: the column that is read with definite outcomes.
 }
 
-// A parser reads a file, value after value.
+// A parser reads a file, one value at a time.
 type parser struct {
 	in     window
 	to     Sink
@@ -150,10 +150,10 @@ type parser struct {
 	text   bool      // Each event is a line of text.
 	maps   bool      // There were EDN maps that are not events.
 
-	cells    []cell      // Those of the current row.
+	cells    []cell      // The cells of the current row.
 	json     []byte      // The values of the current row, if they are not in the window.
-	previous []fieldName // The names in the object before.
-	table    *table      // If the file is one.
+	previous []fieldName // The names in the previous object.
+	table    *table      // Set if the file is a table.
 	sessions sessions
 	trace    trace
 
@@ -164,7 +164,7 @@ type parser struct {
 	clock          clock
 	clients        map[int]*client
 	started        bool // There was an event of a client.
-	completionOnly bool // The first one was a completion, so the file has no invocations.
+	completionOnly bool // The first event was a completion, so the file has no invocations.
 	event          events.Event
 }
 
@@ -266,7 +266,7 @@ func (p *parser) value(text []byte) (used int, err error) {
 			return tag, nil
 		}
 		return line, nil
-	case c == ';' || c == '/' || c == '`': // The last one is around a block of code in a report.
+	case c == ';' || c == '/' || c == '`': // A backtick starts a report's code fence.
 		return line, nil
 	default:
 		return line, p.line(bytes.TrimSpace(text[:line]))
@@ -275,7 +275,7 @@ func (p *parser) value(text []byte) (used int, err error) {
 
 func isOpen(c byte) bool { return c == '{' || c == '[' || c == '(' }
 
-// begin sets the form of the file at its first row. All other rows must have the same.
+// begin sets the form of the file at its first row. All other rows must have the same form.
 func (p *parser) begin(f Form) error {
 	if p.form == 0 {
 		p.form, p.file.Form = f, f
@@ -316,7 +316,8 @@ func (p *parser) row(line int, form Form) error {
 	return nil
 }
 
-// keep copies a row out of the window. That lets the file keep more of its text too.
+// keep copies a row out of the window. It also raises the limit on the text that is retained for
+// reparsing.
 func (p *parser) keep(r row) row {
 	p.file.text.size -= rescanBytesPerRow
 	r.cells = slices.Clone(r.cells)

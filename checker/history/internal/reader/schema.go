@@ -25,12 +25,12 @@ type column struct {
 	lostRole  role  // The role that it had until another column outranked it.
 	unit      int64 // Nanoseconds per unit of a time column; 0 if its name has no unit.
 	rank      int   // Of two columns with one role in one row, the higher rank keeps the role.
-	explicit  bool  // --field gave it its role, or none.
-	isStatus  bool  // A result that says how a read ended, and not what it returned.
+	explicit  bool  // --field assigned its role, or told the reader to ignore it.
+	isStatus  bool  // A result column that holds the status of a read, not its value.
 	displaced bool  // A result beside the one that --field names. It can only be a status.
 	hasHTTP   bool  // Some cell is an HTTP status of success, so 0 stands for no response.
-	definite  bool  // Its cells have their definiteOutcome.
-	hint      hint  // What its name suggests if it has no role.
+	definite  bool  // Its cells are read as their definiteOutcome.
+	hint      hint  // What its name suggests if the column has no role.
 
 	usage
 	keyEvidence
@@ -176,7 +176,7 @@ func (s *schema) missing() error {
 	return nil
 }
 
-// describe says which role each column has. It is empty for events with the standard names.
+// describe lists the role of each column. The text is empty for events with the standard names.
 func (s *schema) describe(form Form) string {
 	var used, unused []string
 	standard := form != FormRecords && len(s.explicit) == 0
@@ -219,13 +219,14 @@ func list(names []string) string {
 	return text
 }
 
-// isUnused reports whether a column has no role, although the user has not dismissed it.
+// isUnused reports whether a column has no role, although the user has not told the reader to
+// ignore it.
 func (c *column) isUnused() bool { return c.role == roleNone && !c.explicit }
 
 // String returns the name of the column in quotes, for a message.
 func (c *column) String() string { return events.Quoted(c.name) }
 
-// assignment returns the item of --field that gives the column a role, or none if role is empty.
+// assignment returns the item of --field that gives the column a role, or no role if role is empty.
 func (c *column) assignment(role string) string {
 	if role == "" {
 		return c.name + "=-"

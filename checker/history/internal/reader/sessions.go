@@ -10,13 +10,14 @@ import (
 )
 
 // Research isolation checkers write transactions by session, without timestamps. A line is one read
-// or write, with the key, the value, the session and the transaction. An aborted transaction is -1:
+// or write, with the key, the value, the session and the transaction. An aborted transaction has
+// the number -1:
 //
 //	w(1,7,0,3)
 //	r(2,0,0,3)
 //
-// Or a step has a key and a value, and lines separate transactions (---) and sessions (===). If 0
-// is never written to a key, a read of 0 means that the key is empty.
+// In a second format, a step has a key and a value, and lines separate transactions (---) and
+// sessions (===). If 0 is never written to a key, a read of 0 means that the key is empty.
 
 // sessions collects the steps of such a file.
 type sessions struct {
@@ -55,7 +56,7 @@ func (p *parser) sessionLine(text []byte) (bool, error) {
 	for i, word := range words[1:] {
 		var err error
 		if n[i], err = strconv.ParseInt(word, 10, 64); err != nil {
-			return false, nil //nolint:nilerr // It is another line.
+			return false, nil //nolint:nilerr // The line is not a step.
 		}
 	}
 	s.steps = append(s.steps, sessionStep{

@@ -25,7 +25,7 @@ type export struct {
 
 type scope struct{ Spans []json.RawMessage }
 
-// An exportedSpan has the fields of all three formats. Those with one meaning share a line.
+// An exportedSpan has the fields of all three formats. Fields with the same meaning share a line.
 type exportedSpan struct {
 	Name, OperationName  string
 	Kind, SpanKind       any
@@ -85,7 +85,7 @@ func attributeName(key string) string {
 	}
 }
 
-// A span is a row with its place in a trace.
+// A span is a row with its position in a trace.
 type span struct {
 	row
 	id, parent string
@@ -128,7 +128,7 @@ func (p *parser) spans(text []byte) (end int, err error) {
 }
 
 // span turns a span into a row. Its operation is the first known one among its attributes, its name
-// and its HTTP method. A specific HTTP or gRPC code overrules its status, which is Error also for a
+// and its HTTP method. A specific HTTP or gRPC code overrules its status, which is Error even for a
 // read that found nothing.
 func (p *parser) span(text []byte) (err error) {
 	var e exportedSpan
@@ -207,7 +207,8 @@ func (e *exportedSpan) failed() bool {
 }
 
 // operations returns a row for each client operation. It ignores unrelated spans, and those that
-// are part of another operation. A part supplies the values that its operation lacks.
+// are part of another operation. Such a nested span supplies any values that are missing from its
+// operation.
 func (t trace) operations(f *File) (rows []row, err error) {
 	hasKey := func(s span) bool { return s.get(roleKey) != nil }
 	keyed := slices.ContainsFunc(t, hasKey)

@@ -8,7 +8,7 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// A timing is what a file says about when an operation ran.
+// A timing is the kind of information that a file gives about when an operation ran.
 type timing uint8
 
 const (
@@ -22,7 +22,7 @@ const (
 type operation struct {
 	invoke, done events.Event
 	start, end   instant
-	took         instant // Its duration, if a column has it.
+	took         instant // Its duration, if a column gives it.
 	row          *row
 	status       *column // The column that shows that it got a response, or nil.
 	timing       timing
@@ -30,7 +30,7 @@ type operation struct {
 	single       bool // It is only its invoke event: a fault, or the initial state.
 }
 
-// finish sets the end of an operation. One that is indeterminate never ends, and vice versa.
+// finish sets the end of an operation. An operation has no end if and only if it is indeterminate.
 func (op *operation) finish(end instant) {
 	if op.end = end; op.done.Type == events.Info || end == never {
 		op.markIndeterminate()
@@ -40,10 +40,10 @@ func (op *operation) finish(end instant) {
 // length returns the duration of an operation in whole nanoseconds, rounded up.
 func (op *operation) length() int64 { return op.took.ns + int64(math.Ceil(op.took.fraction)) }
 
-// lasts reports whether a duration says when the operation ended.
+// lasts reports whether a duration determines when the operation ended.
 func (op *operation) lasts() bool { return op.length() > 0 && op.end != never }
 
-// isVague reports whether the file does not say how long an operation took.
+// isVague reports whether the file does not specify how long an operation took.
 func (op *operation) isVague() bool { return op.timing == endOnly || op.timing == sometime }
 
 func (op *operation) markIndeterminate() { op.done.Type, op.end = events.Info, never }
@@ -73,8 +73,8 @@ func successive(ops []operation, visit func(op, next *operation)) {
 }
 
 // place gives an interval to each operation whose timing is not exact: the widest that the file
-// allows, or else the narrowest. If each has a duration, the two choices are instead that its time
-// is its start, and that it is its end.
+// allows, or else the narrowest. If each operation has a duration, the choice is instead whether
+// its timestamp is its start or its end.
 func place(ops []operation, narrow bool) {
 	first, last, vague := int64(math.MaxInt64), int64(math.MinInt64), false
 	for i := range ops {

@@ -4,19 +4,20 @@ import (
 	"fmt"
 )
 
-// usage is what the rows so far show of a column. It raises ambiguities, and decides nothing.
+// usage summarizes how the rows so far have used a column. It raises ambiguities, and decides
+// nothing.
 type usage struct {
-	onWrites         bool // It has the outcome of a write.
+	onWrites         bool // The column holds the outcome of a write.
 	overrules        bool // It makes an event of type ok or fail indeterminate.
 	suspect          bool // It is unused, and suggests that an event did not succeed.
-	affirms, ignored bool // Beside found, it is true, and false, for a read or a write.
-	erases           bool // It says that a read with a value found nothing.
+	affirms, ignored bool // Beside found, it is true (affirms) or false (ignored) for a read or write.
+	erases           bool // It reports that a read with a value found nothing.
 
 	deniesRead, deniesWrite, deniesCAS bool // It is false for such an operation.
 
 	lost       int    // How many operations it has made indeterminate.
 	lostWrites int    // How many of them are writes that did not time out.
-	sample     string // The first value that did.
+	sample     string // The first value that made an operation indeterminate.
 
 	writeErrors map[string]bool // The first values with which it made a write indeterminate.
 	unclear     *Ambiguity      // The interpretation with the definiteOutcome of its cells.

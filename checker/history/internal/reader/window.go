@@ -24,7 +24,7 @@ var (
 // A window is a sliding buffer over the input.
 type window struct {
 	in   io.Reader
-	buf  bytes.Buffer // Read, and not yet consumed.
+	buf  bytes.Buffer // Input that is read but not yet consumed.
 	line int          // The line on which buf starts, from 1.
 	err  error        // Why the input ended.
 
@@ -61,13 +61,13 @@ func (w *window) more() bool {
 		}
 	}
 	if errors.Is(w.err, io.EOF) {
-		w.buf.WriteByte('\n') // So that each word has an end.
+		w.buf.WriteByte('\n') // Terminate the last word.
 	}
 	return w.buf.Len() > before
 }
 
-// Read implements io.Reader for encoding/csv. It never reads past the end of a line, so that line
-// stays exact, and it drops the byte-order mark of a file that was appended to another.
+// Read implements io.Reader for encoding/csv. It never reads past the end of a line, so that the
+// line number stays exact, and it drops the byte-order mark of a file that was appended to another.
 func (w *window) Read(p []byte) (int, error) {
 	if len(w.rest()) == 0 && !w.more() {
 		return 0, cmp.Or(w.failed(), io.EOF)

@@ -8,10 +8,10 @@ import (
 	"paxoscommit/checker/history/internal/events"
 )
 
-// Unless asked for UTF-8, spreadsheets in most countries save CSV as Windows-1252.
+// Unless the user selects UTF-8, spreadsheets in most countries save CSV as Windows-1252.
 
-// windows has the characters of Windows-1252 from 0x80 to 0x9f, and undefined the unassigned ones.
-// Higher bytes equal their Unicode code points.
+// windows has the characters of Windows-1252 from 0x80 to 0x9f, and undefined has the unassigned
+// ones. Higher bytes equal their Unicode code points.
 var windows = []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ")
 
 const undefined = "\u0081\u008d\u008f\u0090\u009d"

@@ -10,7 +10,7 @@ const (
 	MaxWidth = 4096
 	// checkpointEvery is the number of responses between two checkpoints.
 	checkpointEvery = 15
-	// wideWindow is for how many endpoints the beam stays slightly wider after a dead end.
+	// wideWindow is the number of endpoints for which the beam stays slightly wider after a dead end.
 	wideWindow = 1000
 )
 
@@ -19,7 +19,7 @@ const (
 type beam struct {
 	width       int       // Configurations kept after each response; 0 for all.
 	first       []int64   // The initial configuration.
-	MaxBeam     int       // The width at which it gives up.
+	MaxBeam     int       // The width at which the search stops widening.
 	cut         bool      // Some configurations were dropped.
 	best        configSet // Scratch space for truncateBeam.
 	checkpoints []checkpoint

@@ -7,7 +7,7 @@ import (
 const (
 	// porcupineShare is the cost of a Porcupine step, in steps of the other checkers.
 	porcupineShare = 5
-	// minSteps is the least budget of a confirming or explaining search.
+	// minSteps is the minimum budget of a confirming or explaining search.
 	minSteps = 20_000
 
 	outOfSteps = "the step budget ran out"
@@ -65,8 +65,8 @@ func ZonesChecker() Checker { return Checker{"zones", (*History).Zones} }
 // Checkers returns all checkers.
 func Checkers() []Checker { return []Checker{DirectChecker(), PorcupineChecker(), ZonesChecker()} }
 
-// manyOps is the length from which the zone algorithm runs first. On shorter histories the direct
-// checker is as fast, and its counterexample has more context.
+// manyOps is the history length at which the zone algorithm runs first. On shorter histories the
+// direct checker is as fast, and its counterexample has more context.
 const manyOps = 1000
 
 // runCheckers runs the checkers in turn on a partition, until one reaches a verdict. The first

@@ -22,7 +22,8 @@ type Result struct {
 	Checked   string
 	Confirmed string
 
-	// Prefix omits operations that share no cell with Stuck. Stuck is -1 if it is not known.
+	// Prefix omits operations that share no cell with Stuck, the operation that cannot be linearized.
+	// Stuck is -1 if it is not known.
 	Prefix []int
 	Stuck  int
 	State  string
@@ -71,7 +72,8 @@ func WithLevels(r Result, levels *isolation.Result) Result {
 	return r
 }
 
-// Budget returns the step limit of a checker: budget, plus budget for every 20,000 operations.
+// Budget returns the step limit of a checker: budget, plus the same amount again for every 20,000
+// operations.
 func (h *History) Budget(budget int) int {
 	shares := 1 + len(h.Ops)/20_000
 	return min(budget, math.MaxInt/shares) * shares
@@ -113,7 +115,7 @@ func (h *History) confirm(r Result) (Result, error) {
 		}
 		budget := max(minSteps, j.steps)
 		if budget < 2*len(j.Part.Ops) {
-			return r, nil // It could not finish.
+			return r, nil // The second checker could not finish.
 		}
 		again := j.Part.EachPartition(budget, second.Check)
 		r.Steps += again.Steps

@@ -39,8 +39,8 @@ func newConfigSet(width, counts, reads int, traced bool) configSet {
 	}
 }
 
-// reset empties the set and keeps its memory, unless the table is far too large for what it held:
-// clearing it each time would cost more than growing it again.
+// reset empties the set and keeps its memory, unless the table is far too large for the rows that
+// it held: clearing such a table each time would cost more than growing it again.
 func (s *configSet) reset() {
 	if len(s.table) > minTable && len(s.table) > 16*s.size {
 		s.table = make([]int32, max(minTable, len(s.table)/4))
@@ -61,9 +61,10 @@ func (s *configSet) order(i int) *linearization {
 	return s.orders[i]
 }
 
-// add copies row into the set, unless an existing row subsumes it. That row has the same cells, has
-// used no more indeterminate operations of any kind, and has linearized at least the same reads. So
-// every continuation of row is also one of it. add returns the number of comparisons.
+// add copies row into the set, unless an existing row subsumes it. A subsuming row has the same
+// cells, has used no more indeterminate operations of any kind, and has linearized at least the
+// same reads. So every continuation of row is also a continuation of the existing row. add returns
+// the number of comparisons.
 func (s *configSet) add(row []int64, order *linearization) (compared int) {
 	if 2*(s.size+1) > len(s.table) {
 		s.grow()
@@ -105,7 +106,7 @@ func (s *configSet) covers(have, want []int64) bool {
 	return true
 }
 
-// hash covers the words that must be equal for one row to subsume another.
+// hash hashes only the words that must be equal for one row to subsume another.
 func (s *configSet) hash(row []int64) uint64 { return HashCells(row[s.counts+s.reads:]) }
 
 func (s *configSet) grow() {

@@ -16,7 +16,7 @@ func (h *History) Until(ctx context.Context) *History {
 	other.ctx = ctx
 	if h.User != nil && h.User.given.StepContext != nil {
 		user := &User{Model: h.User.given, Ops: h.User.Ops, Open: h.User.Open, ctx: ctx}
-		if user.FillDefaults() == nil { // It succeeded before, so it cannot fail.
+		if user.FillDefaults() == nil { // This call succeeded before, so it cannot fail.
 			other.User = user
 		}
 	}
@@ -41,7 +41,7 @@ func Within[T any](h *History, work func() T) (result T, ok bool) {
 		return result, true
 	case <-h.ctx.Done():
 	}
-	select { // It may notice the deadline itself, and return a better result.
+	select { // work may notice the deadline itself, and return a better result.
 	case result = <-done:
 		return result, true
 	case <-time.After(graceTime): //nolint:forbidigo // A deadline is in real time.

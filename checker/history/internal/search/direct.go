@@ -19,7 +19,7 @@ const maxWords = 1 << 21
 //
 // Four reductions drop most configurations without changing the verdict:
 //
-//   - A read that matches the state is linearized at once, because it changes nothing.
+//   - A read that matches the state is linearized immediately, because it changes nothing.
 //   - Identical operations are linearized in the order of their responses. Indeterminate ones have
 //     no response, so only their number matters.
 //   - An indeterminate write is linearized only when some operation observes it.
@@ -30,8 +30,8 @@ const maxWords = 1 << 21
 //
 // The checker starts as a beam search that keeps only the best configuration after each response,
 // which is fast for any number of clients. At a dead end it backtracks and widens the beam. A beam
-// search that reaches the end has found a linearization. If it gives up, an exhaustive search
-// decides.
+// search that reaches the end has found a linearization. If it reaches its width limit, an
+// exhaustive search determines the verdict.
 //
 // Memory depends on concurrency, not on the length of the history. A step of the meter is one
 // application of an operation, or one comparison of two configurations. The verdict is Unknown if
@@ -74,10 +74,10 @@ func (h *History) withPrefix(r Result) Result {
 type Direct struct {
 	h           *History
 	meter       *Meter
-	reason      string        // Why it gave up, or empty.
+	reason      string        // Why the search stopped early, or empty.
 	kinds       [][]int32     // By kind of indeterminate operation: those invoked so far.
 	kindOf      []int32       // By operation: its kind if it is indeterminate, else its bit.
-	expected    []Instruction // What indeterminate operations expect.
+	expected    []Instruction // The values that indeterminate operations expect.
 	live        []int32       // Pending operations that will return, in invocation order.
 	predecessor []int32       // By live operation: the identical one that precedes it, or -1.
 	now         configSet     // The current configurations.
@@ -155,7 +155,7 @@ func (d *Direct) Search() Result {
 // operations.
 func (d *Direct) number() (counts, reads, others int) {
 	var kinds map[string]int32
-	var free [2][]int32 // Bits of reads, and of others.
+	var free [2][]int32 // Free bits for reads, and for other operations.
 	var bits [2]int
 	for _, m := range d.h.Endpoints {
 		o := &d.h.Ops[m.Op]
@@ -268,8 +268,8 @@ func (d *Direct) linearize(target int32) {
 	}
 }
 
-// expand adds the successors of the i-th configuration: by target, and by every other operation
-// that applies.
+// expand adds the successors of the i-th configuration: those reached by applying target, or any
+// other applicable operation.
 func (d *Direct) expand(i int, target int32) {
 	copy(d.scratch, d.now.row(i))
 	if order, more := d.applyReads(d.now.order(i)); more {
@@ -302,7 +302,7 @@ func (d *Direct) expand(i int, target int32) {
 }
 
 // worthTrying reports whether the k-th kind of indeterminate operation must be tried in the i-th
-// configuration. It need not be if an identical operation is live, or if it only writes a value
+// configuration. It can be skipped if an identical operation is live, or if it only writes a value
 // that no operation observes. A pending Differ observes any value.
 func (d *Direct) worthTrying(i, k int) bool {
 	program := d.h.Ops[d.kinds[k][0]].Program

@@ -48,7 +48,7 @@ func (h *History) maxSteps() int {
 	return porcupineBytes / (entryBytes + len(h.Ops)/8 + 8*len(h.Initial))
 }
 
-// Operations converts the history for Porcupine. It rejects a call without a return, so
+// Operations converts the history for Porcupine. Porcupine rejects a call without a return, so
 // indeterminate operations return at the end of time.
 func (h *History) Operations() []porcupine.Operation {
 	ops := make([]porcupine.Operation, len(h.Ops))

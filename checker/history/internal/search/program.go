@@ -26,11 +26,11 @@ type Opcode uint8
 const (
 	Expect  Opcode = iota + 1 // The cell must hold arg.
 	Assign                    // The cell becomes arg.
-	Add                       // The cell grows by arg, and must not fall below zero.
+	Add                       // The cell increases by arg, and must not fall below zero.
 	Propose                   // The cell becomes arg if it is unset.
-	Push                      // The cell, which hashes a list, gets arg appended.
+	Push                      // Append arg to the list whose hash the cell holds.
 	Learn                     // Like Expect, but it also determines an Unlearned balance.
-	Step                      // The cell, a state of a porcupine.Model, steps by operation arg.
+	Step                      // Apply operation arg to the cell, a porcupine.Model state.
 	Shift                     // The first half of a string append. See AppendText.
 	Attach                    // The second half: arg is the hash of the suffix.
 	Differ                    // The cell must not hold arg: the comparison of a cas failed.
@@ -59,7 +59,7 @@ type Program = []Instruction
 // On returns the instruction with this opcode for a cell.
 func (c Opcode) On(cell int32, arg int64) Instruction { return Instruction{c, cell, arg} }
 
-// Content is what the cell holds after an Assign, or must hold for an Expect.
+// Content is the value that the cell holds after an Assign, or must hold for an Expect.
 func (in *Instruction) Content() Content { return Content{in.Cell, in.Arg} }
 
 // Observes reports whether an instruction only tests its cell.
@@ -156,7 +156,7 @@ type endpoint struct {
 // An Origin is the source of a history. It knows the names of cells and values.
 type Origin interface {
 	DescribeCell(cell int32, value int64) string
-	InitialUnknown() bool // The initial value of a cell was not given, so it may be any.
+	InitialUnknown() bool // The initial value of a cell was not given, so any value is possible.
 }
 
 // A History is a set of operations on a vector of cells. Checking does not modify it, so it is safe
@@ -166,7 +166,7 @@ type History struct {
 	GlobalCells []int32 // In a partition: the index of each cell in the whole history.
 	Ops         []Operation
 	Endpoints   []endpoint // In time order. Indeterminate operations have no response.
-	From        Origin     // nil unless it was loaded from events.
+	From        Origin     // nil unless the history was loaded from events.
 	User        *User      // nil unless its model is a porcupine.Model.
 
 	ctx context.Context // The deadline of checks, or nil.
@@ -200,7 +200,7 @@ func NewHistory(initial []int64, ops []Operation) *History {
 }
 
 // dropUnobserved removes empty programs, and indeterminate operations that no other operation can
-// have observed: those that are read-only, or write only values that nobody expects. A
+// have observed: those that are read-only, or write only values that no operation expects. A
 // linearization stays valid without such a write, because nothing reads the cell before it changes
 // again. The verdict is the same, and a history with many timeouts stays small. A Differ observes
 // every value of its cell.
@@ -262,7 +262,8 @@ func appendProgram(dst []byte, program []Instruction) []byte {
 
 // Partitions splits a history into histories that share no cell, ordered by their first cell.
 // Linearizability is local (Herlihy and Wing 1990, theorem 1): the whole is linearizable if and
-// only if each partition is, and partitions are far cheaper to check. There is at least one.
+// only if each partition is, and partitions are far cheaper to check. The result has at least one
+// partition.
 func (h *History) Partitions() []*History {
 	parent := make([]int32, len(h.Initial))
 	for c := range parent {
@@ -302,7 +303,7 @@ func (h *History) split(root func(int32) int32) []*History {
 	cellIn := make([]int32, len(h.Initial)) // The index of each cell in its partition.
 	for c, v := range h.Initial {
 		r := root(int32(c))
-		if r == int32(c) { // A root is the least cell of its set, so it comes first.
+		if r == int32(c) { // A root is the lowest cell of its set, so it comes first.
 			partOf[r] = int32(len(parts))
 			parts = append(parts, &History{From: h.From, User: h.User, ctx: h.ctx})
 		}

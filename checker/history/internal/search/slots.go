@@ -5,17 +5,18 @@ import (
 	"slices"
 )
 
-// manyCells is the number of cells from which sharing them pays off.
+// manyCells is the number of cells at which sharing slots pays off.
 const manyCells = 64
 
 // withSharedCells returns a history with the same verdict and fewer cells, or h if it has few.
 //
 // A long test retires its keys and starts new ones. A configuration of the direct checker would
 // carry them all, and two that differ only in a retired key would both be kept. So cells whose
-// lifetimes do not overlap share a slot, as variables share a register. Between two cells, an
-// extra operation resets the slot. Real time orders it after all operations on the first cell, and
-// before all on the second. That doubles the times, so they must be a file's, which count events.
-// Mutant history-cell-shared-early frees a slot too soon.
+// lifetimes do not overlap share a slot, as variables do in a compiler's register allocation.
+// Between two cells, an extra operation resets the slot. Real time orders it after all operations
+// on the first cell, and before all on the second. Making room for the resets doubles all times, so
+// the times must be event positions, as in a history read from a file. Mutant
+// history-cell-shared-early frees a slot too soon.
 func (h *History) withSharedCells() *History {
 	if len(h.Initial) < manyCells || h.User != nil || h.From == nil {
 		return h

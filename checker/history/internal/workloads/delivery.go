@@ -106,7 +106,7 @@ func (a *delivery) read(op *Op) error {
 	return nil
 }
 
-// missing reports the values that were known before a final read began, and that it lacks.
+// missing reports the values that were known before a final read began, but are absent from it.
 func (a *delivery) missing(r read, has func(*deliveryState) bool) {
 	known, lacks, first := 0, 0, 0
 	for i := range a.of {

@@ -57,7 +57,7 @@ func (s *finalSet) Result() Result {
 		return unknown("no read succeeded")
 	}
 	var wrong findings
-	shown, later := false, 0 // Whether the check is not vacuous.
+	shown, later := false, 0 // shown: the check is not vacuous.
 	for i := range s.of {
 		e := &s.of[i]
 		has := e.in == s.last.returned

@@ -42,7 +42,7 @@ func (s *finalSum) Add(op *Op) error {
 	return nil
 }
 
-// amount returns what an add adds.
+// amount returns the amount of an add operation.
 func amount(op *Op) (int64, error) {
 	delta, ok := integer(op.Input)
 	if !ok {
@@ -51,7 +51,7 @@ func amount(op *Op) (int64, error) {
 	return delta, nil
 }
 
-// readingOf returns what a read returned, if that is known.
+// readingOf returns the number that a read returned, if it is known.
 func readingOf(op *Op) (r reading, answered bool, err error) {
 	if op.End != OK || isNull(op.Output) {
 		return r, false, nil

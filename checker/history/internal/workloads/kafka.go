@@ -105,7 +105,7 @@ func (k *kafka) assign(c *client, op *Op) error {
 	return nil
 }
 
-// leave records until when a client polled its keys.
+// leave records the time until which a client polled its keys.
 func (k *kafka) leave(c *client) {
 	if !c.chosen {
 		k.polled = max(k.polled, c.polled)

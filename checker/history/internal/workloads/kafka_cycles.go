@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// A txn is an operation that both sends and polls. It depends on the senders of what it polled.
+// A txn is an operation that both sends and polls. It depends on the senders of the messages that
+// it polled.
 type txn struct {
 	call   int32
 	line   Line

@@ -18,18 +18,18 @@ type log struct {
 	moved  findings // Messages at two offsets.
 }
 
-// A message is one that was sent or polled.
+// A message is the state of a message that was sent or polled.
 type message struct {
 	offset         int64
 	placed         Line // The line that gives the offset, or 0.
 	end            End  // How its send completed; 0 if there is no send.
 	call, returned int32
 	asked          Line  // The line of the send.
-	polled         int32 // When the first poll that has it returned; 0 if none has.
+	polled         int32 // When the first poll that contains it returned; 0 if none has.
 	polledBy       Line  // The line of its return.
-	txn            int32 // The operation that sent it, from 1, if it polled too.
+	txn            int32 // The sending operation, from 1, if that operation also polled.
 
-	// Of an indeterminate send: the offset that it reported, and that line or 0.
+	// For an indeterminate send: the offset that it reported, and the line of that report, or 0.
 	tentative   int64
 	tentativeBy Line
 }

@@ -19,7 +19,7 @@ type sums struct {
 
 // add records a successful or an indeterminate addition.
 func (s *sums) add(op *Op, delta int64) error {
-	const bound = math.MaxInt64 / 4 // So no sum here overflows.
+	const bound = math.MaxInt64 / 4 // Keeps the sums here from overflowing.
 	if delta < -bound || delta > bound || s.least < -bound || s.most > bound {
 		return inputErrorf(op.Line, "the sum of the additions overflows 64 bits")
 	}
@@ -48,7 +48,8 @@ func (s sumSet) has(sum int64) bool {
 	return found
 }
 
-// all returns the possible sums. It stops, incomplete, above about a million.
+// all returns the possible sums. Above about a million sums, it stops and reports that the set is
+// incomplete.
 //
 // Of n equal additions, any number from 0 to n may have taken effect. Groups of 1, 2, 4 and so on,
 // plus the remainder, yield each such number in O(log n) steps.

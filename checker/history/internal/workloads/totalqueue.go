@@ -21,7 +21,7 @@ type totalQueue struct {
 
 // An item is what is known of a value.
 type item struct {
-	tried, acked, taken int32 // How often.
+	tried, acked, taken int32 // How often each happened.
 	in, out             Line  // The lines where it was acknowledged and taken last.
 }
 

@@ -106,7 +106,7 @@ func shown(value json.RawMessage) string {
 }
 
 // itemsOf yields the items of a JSON array, or the names and the values of an object in turn. It
-// yields nothing of other values.
+// yields nothing for other values.
 func itemsOf(value json.RawMessage) iter.Seq[json.RawMessage] {
 	return func(yield func(json.RawMessage) bool) {
 		if len(value) == 0 || value[0] != '[' && value[0] != '{' {

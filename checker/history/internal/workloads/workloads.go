@@ -31,7 +31,7 @@ const (
 // A Line is a line of the file, from 1.
 type Line int32
 
-// An Op is a client operation. A Checker copies what it keeps of it.
+// An Op is a client operation. A Checker must copy any part that it retains.
 type Op struct {
 	F       string // The name of the operation, such as "read".
 	Process int
@@ -61,7 +61,7 @@ type Result struct {
 
 // A Checker checks one history.
 type Checker interface {
-	// Add receives a completed operation. Those that never completed come last. It returns an
+	// Add receives a completed operation. Operations that never completed come last. It returns an
 	// *InputError for a value of the wrong type.
 	Add(op *Op) error
 	// Result returns the verdict, after all operations were added.

@@ -1,5 +1,5 @@
-// Command generate writes the span files in the directory above with the OpenTelemetry SDK. It is a
-// module of its own, so that the project does not depend on the SDK. Run it with "go run .".
+// Command generate writes the span files in the parent directory with the OpenTelemetry SDK. It is
+// a module of its own, so that the project does not depend on the SDK. Run it with "go run .".
 //
 // A client talks to a key-value server through otelhttp, in one process and without a socket. Each
 // scenario is written twice: by the stdout exporter, and as OTLP in JSON.
@@ -82,7 +82,7 @@ func (c *collector) UploadTraces(_ context.Context, spans []*otlp.ResourceSpans)
 	return err
 }
 
-// A network passes requests to a handler. It loses those with the value "times out".
+// A network passes requests to a handler. It drops requests with the value "times out".
 type network struct{ http.Handler }
 
 func (n network) RoundTrip(r *http.Request) (*http.Response, error) {
