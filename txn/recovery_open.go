@@ -56,11 +56,12 @@ func (r openRecovery) run(ctx context.Context, collector rangeCollector) {
 			return
 		}
 	}
-	for _, num := range slices.Backward(up) { // a marker row can go only after its range
+	for _, num := range slices.Backward(up) { // delete a range before its marker rows
 		if ctx.Err() != nil {
 			return
 		}
-		// Younger ranges are left to long-running clients, whose ranges hold many more records.
+		// Long-running clients delete ranges after 24 hours. Open waits two hours longer, to leave
+		// younger ranges to those clients, whose ranges hold many more records.
 		if err := collector.deleteExpired(ctx, num, 26*r.config.hour, openRanges); err != nil {
 			r.config.Log.Warn("cannot delete expired decision records", "database", num, "err", err)
 		}
@@ -98,7 +99,9 @@ func (r openRecovery) resolveOrphans(ctx context.Context, num uint8) error {
 		return failed
 	}
 
-	// T19: an earlier XA COMMIT can succeed without committing (mutant open-ignores-detach-delay).
+	// Wait until MariaDB has detached the branch from its closed session. Before that, XA COMMIT
+	// can succeed without committing (invariant T19 in docs/internals/txn.md; mutant
+	// open-ignores-detach-delay).
 	all := slices.Clone(decided)
 	decided, err = r.stillPrepared(ctx, num, decided, listed.Add(decided[0].Quarantine))
 	if err != nil {
@@ -122,7 +125,7 @@ func (r openRecovery) resolveOrphans(ctx context.Context, num uint8) error {
 	return failed
 }
 
-// lookUp starts the recovery of a branch for the hooks, and calls decisionOf.
+// lookUp calls decisionOf, and reports the start of the branch's recovery to the tracing hooks.
 func (r openRecovery) lookUp(ctx context.Context, o orphan) (core.Value, error) {
 	r.tracer.startRecovery(ctx, o.parsed, o.XID)
 	last := o.parsed
@@ -163,7 +166,7 @@ func (r openRecovery) listOrphans(ctx context.Context, num uint8) (orphans []orp
 }
 
 // stillPrepared returns the branches that are still prepared at the given time. It returns early if
-// none do.
+// none remain.
 func (r openRecovery) stillPrepared(
 	ctx context.Context, num uint8, orphans []orphan, until time.Time,
 ) ([]orphan, error) {

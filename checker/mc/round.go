@@ -10,16 +10,17 @@ import (
 	"unsafe"
 )
 
-// Sizes, tuned on two cores with the models of package specs. A round bounds the buffered
-// successors. A chunk is a worker's unit of work. A worker's recent fingerprints fit in its L2
-// cache.
+// Sizes, tuned on two cores with the models of package specs. The breadth-first search expands each
+// level (the frontier: all states at one depth) in rounds, to limit how many successors are
+// buffered. A round is split into chunks, a worker's unit of work. A worker's recent fingerprints
+// fit in its L2 cache.
 const (
 	roundStates = 1 << 14
 	chunkStates = 1 << 8
 	recentLen   = 1 << 14
 )
 
-// An edge is the number of a state and the index of an action in it.
+// An edge identifies a transition by its source state's number and the index of the action taken.
 type edge struct {
 	parent uint32
 	action uint16
@@ -51,9 +52,9 @@ type tally struct {
 
 // A chunk is a range of the frontier and its successors, in frontier order.
 type chunk[S, A any] struct {
-	first, last int // in the level
+	first, last int // indexes into the current level
 	candidates  []candidate[S]
-	byShard     []shardEntry // those of shard i from starts[i] to starts[i+1]
+	byShard     []shardEntry // shard i's entries are byShard[starts[i]:starts[i+1]]
 	starts      [shards + 1]uint32
 	fresh       []byte // by candidate: 1 if its state is new, else 0
 	n           int    // fresh candidates
@@ -116,7 +117,7 @@ type worker[S, A any] struct {
 	next    []S // the successor for each action
 	key     []byte
 	recent  recent
-	warm    uint64 // keeps the loads of touch alive
+	warm    uint64 // sums shard.touch's results, so the compiler keeps its prefetching loads
 	hashed  bool   // some key was longer than exactBytes
 }
 
@@ -132,8 +133,9 @@ func newRecent(words bool) recent {
 }
 
 // has reports whether f is cached, and caches it. A worker takes chunks in frontier order, so a
-// state that it drops as recent is never the first occurrence. The assignment of chunks to workers
-// is nondeterministic, however, so the cycle proviso must not consult this cache.
+// cache hit is always a duplicate of an earlier candidate, and dropping it cannot change the order
+// of new states. The assignment of chunks to workers is nondeterministic, however, so the cycle
+// proviso must not consult this cache.
 func (r *recent) has(f fingerprint) bool {
 	i := f.hi >> 32 % recentLen
 	if r.his[i] == f.hi && (r.los == nil || r.los[i] == f.lo) {
@@ -207,7 +209,8 @@ func (e *explorer[S, A]) round() {
 	e.advance()
 }
 
-// listUndecided lists the properties that this round must check.
+// listUndecided lists the properties that this round must check: those for which no counterexample
+// or witness has been found yet.
 func (e *explorer[S, A]) listUndecided() {
 	e.states, e.steps = e.states[:0], e.steps[:0]
 	for p := range e.ps {

@@ -232,8 +232,8 @@ func (r *rm) askOutcome(tx core.TxID, st *rmTx, out *core.Output) {
 	}
 }
 
-// isPreparedAgain reports whether the database holds a finished transaction. It must have been
-// restored, so the resource manager starts over.
+// isPreparedAgain reports whether the database holds a finished transaction as prepared. The
+// database must have been restored, so the resource manager starts over.
 func (r *rm) isPreparedAgain(m *core.Message) bool {
 	return r.keeps && m.From.Kind == core.Resource && m.Val == core.Prepared
 }
@@ -241,8 +241,8 @@ func (r *rm) isPreparedAgain(m *core.Message) bool {
 // forgetUnlessHeld is handleForget with retention, where "forgotten" is not an outcome. The
 // database is sent nothing; mutant K01 rolls back. A transaction that the database may hold stays
 // in the table, or any later low-water mark would end its outcome lookup, as in mutant K09. It
-// stays until the outcome is applied, or a leader reports that it is no longer retained. If the
-// database still holds it then, it reports it again.
+// stays until the outcome is applied, or a leader reports that it is no longer retained. A database
+// that still holds the transaction at that point reports it again.
 func (r *rm) forgetUnlessHeld(m *core.Message, out *core.Output) {
 	isLost := m.Type == core.MsgForgotten && m.From.Kind == core.Leader
 	var buf [8]core.TxID
@@ -268,7 +268,8 @@ func (r *rm) forgetUnlessHeld(m *core.Message, out *core.Output) {
 
 // finishCandidates appends, in order, the transactions in r.txs that are finished once m is
 // applied. Usually these are m.Tx and the few by which the low-water mark rises, so the work does
-// not grow with the number of open transactions. It does while a database holds a finished one.
+// not grow with the number of open transactions. The cost does grow while a database holds a
+// finished transaction.
 func (r *rm) finishCandidates(list []core.TxID, m *core.Message) []core.TxID {
 	low := r.finished.Low(m.Tx)
 	if r.holdsFinished || uint64(m.Low) > uint64(low)+uint64(r.txs.Len()) {
