@@ -155,7 +155,7 @@ func (p *simPool) Register(
 		now, err := recoveryRequest(ctx, p, func(*simSession) version {
 			p.simDB.mu.Lock()
 			defer p.simDB.mu.Unlock()
-			return version{p.simDB.own, p.wrote}
+			return version{p.own, p.wrote}
 		})
 		if err == nil {
 			err = change(&now.Catalog)
@@ -169,9 +169,9 @@ func (p *simPool) Register(
 			if p.wrote != now.wrote {
 				return false
 			}
-			p.simDB.own = catalog.Catalog{Name: now.Name, DatabaseID: now.DatabaseID}
+			p.own = catalog.Catalog{Name: now.Name, DatabaseID: now.DatabaseID}
 			if now.Own.Number > 0 {
-				p.simDB.own.Registrations = []catalog.Registration{now.Own}
+				p.own.Registrations = []catalog.Registration{now.Own}
 			}
 			p.wrote++
 			return true
