@@ -21,7 +21,7 @@ const payload = "0123456789abcdef"
 // BenchmarkRawNodeProposal commits one proposal an iteration in a cluster of three nodes in one
 // process: messages are handed over by pointer, the log is a MemoryStorage, and a proposal is
 // done when all three nodes have applied it and nothing is left in flight. The figures are
-// therefore those of the state machine alone, without serialising, disk, network or goroutines.
+// therefore those of the state machine alone, without serializing, disk, network or goroutines.
 // With async=true the storage answers by messages, as [raft.Config.AsyncStorageWrites] says;
 // with inflight=64 the leader takes 64 proposals before any message is delivered, so that raft
 // may batch them.
