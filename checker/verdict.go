@@ -3,7 +3,7 @@ package checker
 import "paxoscommit/checker/mc"
 
 // A Verdict is the result of a check. The zero value is Unknown, so a missing result never counts
-// as success. Only Holds does.
+// as success. Only Holds counts as success.
 type Verdict = mc.Verdict
 
 // The verdicts: the check was inconclusive, the property holds, or there is a counterexample.

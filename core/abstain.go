@@ -5,7 +5,7 @@ package core
 // participates only for later ones. Its log starts with a Stranger record for each client that may
 // have begun earlier.
 
-// lastSeq is the last number that a TxID can have. No client uses it.
+// lastSeq is the highest sequence number that a TxID can have. No client uses it.
 const lastSeq = 1<<32 - 1
 
 // Stranger returns the abstention record that makes an acceptor or a leader ignore all transactions

@@ -20,7 +20,7 @@ const (
 )
 
 // NodeID identifies a node: a process with one log, which hosts any set of roles and crashes as a
-// unit. Nodes are numbered from 1. Clients run on no node, which is 0.
+// unit. Nodes are numbered from 1. Clients do not run on a node, so their NodeID is 0.
 type NodeID uint16
 
 // String returns the name that schedules use: n1, n2, ...
@@ -172,7 +172,7 @@ func (s *NodeSet) Remove(n NodeID) {
 // Len returns the number of members.
 func (s *NodeSet) Len() int { return s.len }
 
-// First returns the least member, or 0 of the empty set.
+// First returns the smallest member, or 0 if the set is empty.
 func (s *NodeSet) First() NodeID {
 	for i, w := range s.words {
 		if w != 0 {
@@ -206,7 +206,7 @@ type TxID struct {
 	Seq    uint32
 }
 
-// String returns c1.2 for the second transaction of client 1, and c1e3.2 where its epoch is 3.
+// String returns c1.2 for the second transaction of client 1, or c1e3.2 if the client's epoch is 3.
 func (t TxID) String() string {
 	var buf [24]byte
 	return string(t.appendText(buf[:0]))
@@ -253,7 +253,8 @@ func (t TxID) AppendKey(dst []byte) []byte {
 	return binary.AppendUvarint(dst, uint64(t.Seq))
 }
 
-// source packs origin and epoch into a number. One client counts up Seq in each of its epochs.
+// source packs origin and epoch into a number. A client increments Seq separately in each of its
+// epochs.
 func (t TxID) source() uint32 { return uint32(t.Origin)<<16 | uint32(t.Epoch) }
 
 // Ballot numbers the rounds of every instance of a transaction. Ballot 0 of an instance belongs to
@@ -272,7 +273,7 @@ const (
 	Prepared     Value = 1
 	Aborted      Value = 2
 	Committed    Value = 3
-	Precommitted Value = 4 // three-phase commit: prepared, and knows that all participants are
+	Precommitted Value = 4 // three-phase commit: knows that all participants are prepared
 
 	numValues Value = 5 // the next number
 )
@@ -326,8 +327,8 @@ func (s Set) Without(id uint8) Set { return s &^ (1 << (id - 1)) }
 // Len returns the number of members.
 func (s Set) Len() int { return bits.OnesCount64(uint64(s)) }
 
-// First returns the least member, or 65 of the empty set. All members in order:
-// "for r := s; r != 0; r &= r - 1 { r.First() }".
+// First returns the smallest member, or 65 if the set is empty. To visit all members in order: "for
+// r := s; r != 0; r &= r - 1 { r.First() }".
 func (s Set) First() uint8 { return uint8(bits.TrailingZeros64(uint64(s)) + 1) }
 
 // String lists the members: 1,2,3.
@@ -383,7 +384,7 @@ func (v Votes) String() string {
 // Instances returns the instances that have a value.
 func (v Votes) Instances() Set { return v.Prepared | v.Aborted }
 
-// Union returns the votes of both, which must not contradict each other.
+// Union returns the votes of v and w together, which must not contradict each other.
 func (v Votes) Union(w Votes) Votes { return Votes{v.Prepared | w.Prepared, v.Aborted | w.Aborted} }
 
 // AppendKey appends a canonical encoding.

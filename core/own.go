@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// typed are the kinds of type to which a protocol can add its own; see Own.
+// typed lists the enumerations to which a protocol can add custom values; see Own.
 type typed interface {
 	MsgType | RecordType | TimerKind
 	String() string

@@ -25,7 +25,7 @@ type Rules interface {
 	// CheckMessage returns ErrMalformed for a message with invalid fields. Process has already made
 	// the checks that are common to all protocols.
 	CheckMessage(m *Message, l *Layout) error
-	// Writes reports whether the record's role can have written it.
+	// Writes reports whether the record's role could have written it.
 	Writes(rec *Record, l *Layout) bool
 }
 
@@ -142,7 +142,7 @@ func (p *Process) Open(do func(Role, TxID)) {
 	p.words = words{}
 }
 
-// Part returns the role of that name, or nil if it is not here.
+// Part returns the state machine of the given role, or nil if this process does not host it.
 func (p *Process) Part(id Role) Part {
 	for i := range p.places {
 		if p.places[i].id == id {
@@ -152,8 +152,9 @@ func (p *Process) Part(id Role) Part {
 	return nil
 }
 
-// Step processes one input. It returns ErrMisrouted if the role is not here or does not accept the
-// input, ErrMalformed for invalid fields, and ErrProtocol for a message that no correct peer sends.
+// Step processes one input. It returns ErrMisrouted if the role is not on this node or does not
+// accept the input, ErrMalformed for invalid fields, and ErrProtocol for a message that no correct
+// peer sends.
 func (p *Process) Step(in *Input, out *Output) error {
 	switch in.Type {
 	case InputMessage:

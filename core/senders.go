@@ -5,7 +5,7 @@ import "fmt"
 // From is a set of kinds of role that may send a message to a receiver.
 type From uint8
 
-// The members of such a set. The bit of a kind of role is that of its RoleKind.
+// The members of a From set. Each kind of role k has the bit 1<<k.
 const (
 	FromPeer      From = 1 << NoRole // another replica of the receiver
 	FromRM        From = 1 << RM
@@ -51,8 +51,8 @@ func (s *Senders) check(m *Message, l *Layout, members Set) error {
 	return nil
 }
 
-// senderOf returns what the sender of a message is to its receiver, or 0 if there is no such
-// sender.
+// senderOf classifies the sender of a message relative to its receiver. It returns 0 if the sender
+// does not exist or is the receiver itself.
 func senderOf(m *Message, l *Layout) From {
 	switch {
 	case l.NodeOf(m.From) != 0:

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// String returns the message by content, in the form that schedules use: "rm1->acc2 phase2a tx=c1.1
+// String returns the message as text, in the form that schedules use: "rm1->acc2 phase2a tx=c1.1
 // bal=0 ins=1 val=prepared". Members are left out: they follow from the transaction.
 func (m Message) String() string { return string(m.AppendText(nil)) }
 
@@ -37,7 +37,7 @@ func (m *Message) appendFields(b []byte, s show) []byte {
 		b = fmt.Appendf(b, " entry=%v", m.Val)
 	}
 	n := m.Numbers()
-	for f := fieldJoined; f < NumFields; f++ { // each field that has no place of its own above
+	for f := fieldJoined; f < NumFields; f++ { // the fields that are not handled above
 		if n[f] != 0 {
 			name, _ := f.Row()
 			b = fmt.Appendf(b, " %s=%s", name, f.Text(n[f]))
@@ -63,14 +63,14 @@ func (v Votes) appendText(b []byte) []byte {
 	return b
 }
 
-// String returns the record by content.
+// String returns the record as text.
 func (r Record) String() string {
 	m := r.AsMessage()
 	b := fmt.Appendf(nil, "%v %v tx=%v", r.Role, r.Type, r.Tx)
 	return string(m.appendFields(b, r.Type.row().show))
 }
 
-// FieldKind says what a field holds.
+// FieldKind is the kind of value that a field holds.
 type FieldKind uint8
 
 // The kinds of field.
@@ -84,7 +84,7 @@ const (
 	ValueField
 )
 
-// Max returns the highest number that a field can be.
+// Max returns the highest numeric value that the field can have.
 func (f Field) Max() uint64 {
 	switch _, holds := f.Row(); holds {
 	case NumberField:
@@ -100,8 +100,8 @@ func (f Field) Max() uint64 {
 	}
 }
 
-// Text returns a field, which Message.Numbers has returned as n, as text: for example, a role as
-// "acc2", a set as "1,2", and a flag that is set as "true".
+// Text formats n, the field's value from Message.Numbers. For example, it formats a role as "acc2",
+// a set as "1,2", and a flag that is set as "true".
 func (f Field) Text(n uint64) string { return string(f.AppendText(nil, n)) }
 
 // AppendText appends what Text returns.

@@ -62,5 +62,5 @@ func (a Await) Any(f func(Role) bool) bool {
 	return false
 }
 
-// String returns the timer by content: "ldr1 takeover tx=c1.1".
+// String returns the timer as text, such as "ldr1 takeover tx=c1.1".
 func (t Timer) String() string { return fmt.Sprintf("%v %v tx=%v", t.Role, t.Kind, t.Tx) }

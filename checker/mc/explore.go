@@ -11,8 +11,8 @@ import (
 // ErrActions means that a state has more than [MaxActions] actions.
 var ErrActions = errors.New("mc: too many actions")
 
-// maxDistinct leaves room in a 32-bit state number for what one round can add: MaxActions
-// successors per state.
+// maxDistinct leaves room in a 32-bit state number for the states that one round can add: up to
+// MaxActions successors for each state that it expands.
 const maxDistinct = 3 << 30
 
 // The explorer runs the garbage collector when discarded tables exceed both minGarbage bytes and a
@@ -33,9 +33,10 @@ type Options struct {
 	Progress func(Progress) (stop bool)
 }
 
-// Explore visits the reachable states of m. While a property is undecided, its Check or Goal is
-// called once per state, and its Step once per transition. Violations are in the report. An error
-// wraps [ErrProperty] or [ErrActions] and means that ps or m is invalid.
+// Explore visits the reachable states of m. Until a counterexample or witness has been found for a
+// property, its Check or Goal is called once per state, and its Step once per transition.
+// Violations are in the report. An error wraps [ErrProperty] or [ErrActions] and means that ps or m
+// is invalid.
 func Explore[S, A any](m Model[S, A], ps []Property[S, A], o Options) (Report[S, A], error) {
 	e := newExplorer(m, ps, o)
 	for i := range ps {
@@ -68,7 +69,7 @@ type explorer[S, A any] struct {
 
 	seen         *set
 	predecessors predecessors
-	inits        uint64                   // number of distinct initial states, which come first
+	inits        uint64                   // number of distinct initial states (numbered first)
 	level        frontier[hashedState[S]] // the level being expanded
 	pos          int                      // index in level at which the next round starts
 	base         uint64                   // number of the first state of level
@@ -128,7 +129,7 @@ func newExplorer[S, A any](m Model[S, A], ps []Property[S, A], o Options) *explo
 	return e
 }
 
-// start inserts the initial states as the candidates of a round that expands nothing.
+// start inserts the initial states, by treating them as the successors found in a first round.
 func (e *explorer[S, A]) start() {
 	e.listUndecided()
 	c, w := &e.chunks[0], &e.workers[0]

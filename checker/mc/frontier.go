@@ -7,7 +7,8 @@ const (
 	blockStates = 1 << blockLog
 )
 
-// A frontier is a list of states. One phase fills it at disjoint indices, and the next reads it.
+// A frontier is a list of states. Workers fill it concurrently at disjoint indices, and read it
+// only in a later phase.
 type frontier[S any] struct {
 	blocks [][]S
 	free   [][]S
@@ -29,7 +30,7 @@ func (f *frontier[S]) extend(n int) {
 	}
 }
 
-// release hands the blocks before the one that holds i to another frontier for reuse.
+// release hands the blocks before the one that holds index i to another frontier for reuse.
 func (f *frontier[S]) release(i int, to *frontier[S]) {
 	for b := i>>blockLog - 1; b >= 0 && f.blocks[b] != nil; b-- {
 		clear(f.blocks[b]) // drops the states' references

@@ -1,6 +1,6 @@
 package mc
 
-// A Model is a state machine to explore. Its methods are called concurrently and must be pure
+// A Model is a state machine to be explored. Its methods are called concurrently and must be pure
 // functions.
 //
 // S is the state type, whose values are treated as immutable. A is the action type, which is
@@ -34,8 +34,8 @@ type OrbitSizer[S any] interface {
 //     For example, if rm1 and rm2 write to different logs, the write of rm1 can go first.
 //
 // The explorer enforces the cycle proviso itself: it expands all actions unless an ample one leads
-// to a new state. An AlwaysStep property without Stutters disables the reduction, because it must
-// see every transition.
+// to a new state. An AlwaysStep property that does not set Property.Stutters disables the
+// reduction, because it must see every transition.
 type Reducer[S, A any] interface {
 	Ample(s S, actions []A) int
 }

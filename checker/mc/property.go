@@ -13,9 +13,9 @@ type Kind uint8
 
 // The kinds of property.
 const (
-	Always     Kind = iota + 1 // Check is nil in every reachable state
-	AlwaysStep                 // Step is nil for every step from a reachable state
-	Sometimes                  // Goal is true in some reachable state
+	Always     Kind = iota + 1 // Check returns nil in every reachable state
+	AlwaysStep                 // Step returns nil for every step from a reachable state
+	Sometimes                  // Goal returns true in some reachable state
 )
 
 // String returns the kind in lower case.
@@ -41,7 +41,7 @@ type Property[S, A any] struct {
 	Step  func(s S, a A, t S) error // AlwaysStep: t is Next(s, a)
 
 	// Steps is an optional fast path for an AlwaysStep. It reports whether Step returns nil from s to
-	// every state in next. Step is called only if it does not.
+	// every state in next. Step is called only if Steps returns false.
 	Steps func(s S, next []S) bool
 
 	// Stutters allows partial-order reduction for an AlwaysStep. The Reducer must then guarantee that

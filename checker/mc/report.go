@@ -11,7 +11,7 @@ const (
 	LimitStates
 	LimitBytes
 	LimitDepth
-	Stopped // by Progress
+	Stopped // stopped by Options.Progress
 )
 
 // String returns the name of the limit.
@@ -35,7 +35,7 @@ func (l Limit) String() string {
 type Progress struct {
 	Distinct  uint64 // states visited
 	Generated uint64 // initial states and successors
-	Depth     int    // levels, the initial states being level 1
+	Depth     int    // levels reached; the initial states are level 1
 	Queue     uint64 // states visited and not yet expanded
 	Bytes     uint64 // memory of the visited set, predecessors, frontier, buffers and model
 }
@@ -48,7 +48,7 @@ type Stats struct {
 	// no properties and the exploration is incomplete. Otherwise it is Holds.
 	Verdict  Verdict
 	Complete bool  // every reachable state was expanded
-	Limit    Limit // why an incomplete exploration stopped, unless by a violation
+	Limit    Limit // why an incomplete exploration stopped; NoLimit if a violation stopped it
 	// Orbit holds the counts without symmetry reduction if the model is an [OrbitSizer], and is zero
 	// otherwise. With partial-order reduction it covers only the orbits of visited states.
 	Orbit Orbit
@@ -71,7 +71,7 @@ type Finding struct {
 	Kind     Kind
 	Verdict  Verdict
 	Err      error
-	Actions  []string // of the trace
+	Actions  []string // the actions of the trace
 }
 
 // Findings returns the results as text.
@@ -100,8 +100,8 @@ type Result[S, A any] struct {
 	Verdict  Verdict
 	Err      error // the error of Check or Step, if violated
 	// Trace is the counterexample of an Always or the witness of a Sometimes. For an AlwaysStep its
-	// last step is the failing one. It is a shortest such path, and the first of those in action
-	// order.
+	// last step is the failing one. It is a shortest path, and among the shortest paths it is the
+	// first in action order.
 	Trace *Trace[S, A]
 }
 

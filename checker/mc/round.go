@@ -38,13 +38,13 @@ type candidate[S any] struct {
 	edge edge
 }
 
-// shardEntry holds all that inserting a candidate needs. The entries of one shard are contiguous.
+// shardEntry holds the data needed to insert a candidate. The entries of one shard are contiguous.
 type shardEntry struct {
 	fp    fingerprint
 	index uint32
 }
 
-// A tally is what a chunk adds to the report.
+// A tally holds the counts that a chunk adds to the report.
 type tally struct {
 	generated uint64
 	orbit     Orbit
@@ -164,7 +164,8 @@ func (e *explorer[S, A]) fingerprint(w *worker[S, A], s S) fingerprint {
 }
 
 // parallel calls task once for each i in [0, n), on all workers. If the model exits a worker's
-// goroutine, as t.Fatal does, parallel exits the caller's too, because states would be missing.
+// goroutine, as t.Fatal does, parallel also exits the caller's goroutine, because the search would
+// otherwise miss states.
 func (e *explorer[S, A]) parallel(n int, task func(w *worker[S, A], i int)) {
 	var at atomic.Int64
 	run := func(w *worker[S, A]) {
@@ -188,7 +189,7 @@ func (e *explorer[S, A]) parallel(n int, task func(w *worker[S, A], i int)) {
 	}
 }
 
-// round expands the next range of the level.
+// round expands the next roundStates states of the current level, or all that remain.
 func (e *explorer[S, A]) round() {
 	e.listUndecided()
 	n := 0

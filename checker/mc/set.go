@@ -93,7 +93,8 @@ func (s *shard) place(i uint64, f fingerprint) bool {
 func (s *shard) slack() uint64 { return uint64(len(s.his)) - s.homes }
 
 // resize moves to a table with at least as many home slots and as much slack. Everything fits,
-// because more home slots move each home further from the last one.
+// because adding home slots only increases the distance between an entry's home slot and the end of
+// the table.
 func (s *shard) resize(homes, slack uint64) {
 	t := newShard(homes, slack, s.los == nil)
 	next := uint64(0)

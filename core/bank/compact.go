@@ -61,9 +61,9 @@ func (s *Summary) Each(put func(Entry)) {
 	}
 }
 
-// summarize emits the entries that restore a database. Finished transactions come first, because
-// such an entry would roll back a prepared transaction that precedes it. Mutant N15 reverses the
-// order.
+// summarize emits the entries that restore a database. The entries for finished transactions come
+// first, because replaying one can roll back a prepared transaction that was restored earlier.
+// Mutant N15 reverses the order.
 func (s *Summary) summarize(b *Bank, put func(Entry)) {
 	// Mutant N13 omits this entry, so all accounts return to the opening balance.
 	put(Entry{Entry: driver.Entry{Type: EntryBalances}, RM: b.RM, Reads: b.Balances()})
@@ -71,7 +71,8 @@ func (s *Summary) summarize(b *Bank, put func(Entry)) {
 		put(Entry{Entry: driver.Entry{Type: EntryDropped, Last: last}, RM: b.RM, Tx: tx, Low: low})
 	})
 	b.Found(func(m core.Message) {
-		// A commit needs the work, or it moves no money. Mutant N16 omits it.
+		// The entry must include the work, or a later commit would move no money. Mutant N16 omits the
+		// work.
 		put(Entry{
 			Entry: driver.Entry{Type: EntryHeld}, RM: b.RM, Tx: m.Tx, Members: m.Members, Bal: m.Bal,
 			Branch: m.Branch, Work: b.Work(m.Tx),

@@ -16,7 +16,7 @@ func (b *Bank) handleDecision(
 		answer.Type = core.MsgRowGone
 	case row != nil: // a delayed commit violates the primary key
 		answer.Val = *row
-	case m.Type == core.MsgBar: // the lookup fences a delayed commit; mutant B02 does not
+	case m.Type == core.MsgBar: // the lookup fences a delayed commit; mutant B02 skips the fence
 		*b.rows.Put(m.Tx), did = core.Aborted, Barred
 	case w == nil: // an earlier incarnation may have done the work
 		answer.Val = core.NoValue
@@ -33,7 +33,7 @@ func (b *Bank) handleDecision(
 // no response, and the resource manager must look the decision up.
 func (b *Bank) decide(m *core.Message, w Work, answer core.Message) (did Effect, _ core.Message) {
 	switch answer.Val = b.Prepare(m, w); answer.Val {
-	case core.Prepared: // what could be prepared can be committed
+	case core.Prepared: // a transaction that can prepare can also commit
 		b.Finish(m.Tx, core.Committed)
 		b.standby.catchUp() // the standby has the record too
 		*b.rows.Put(m.Tx), answer.Val, did = core.Committed, core.Committed, Decided
@@ -48,7 +48,7 @@ func (b *Bank) decide(m *core.Message, w Work, answer core.Message) (did Effect,
 func (b *Bank) HasRow(tx core.TxID) bool { return b.rows.Get(tx) != nil }
 
 // Drop garbage-collects the decision record of a transaction, unless some database still has a
-// prepared branch of it. Mutant B01 removes that condition.
+// prepared branch of it. Mutant B01 drops the record regardless.
 func (b *Bank) Drop(tx core.TxID, prepared core.Set) {
 	if row := b.rows.Get(tx); row != nil && prepared == 0 {
 		*row = core.NoValue

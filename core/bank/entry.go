@@ -114,7 +114,7 @@ func (e *Entry) readHeld(r *driver.Reader) {
 	e.Work.From, e.Work.To, e.Work.Amount = readAccount(r), readAccount(r), int64(r.Number(1<<63-1))
 }
 
-// readShort reads the fields of the other types, which are the same in each version.
+// readShort reads the fields of the other types, which are the same in every format version.
 func (e *Entry) readShort(r *driver.Reader) {
 	switch e.RM = r.Byte(); e.Type {
 	case EntryApplied:

@@ -55,7 +55,7 @@ func (e *Entry) readV1Held(r *driver.Reader) {
 // restoreLegacyVote consumes a resource manager's record that the state machine rejects. In version
 // 1 the resource managers of Paxos Commit and two-phase commit logged their votes and outcomes.
 // Only the votes to abort still matter: without them a database could prepare a transaction that it
-// voted to abort.
+// had already voted to abort.
 func (d *databases) restoreLegacyVote(r *core.Record) error {
 	d.remembers = true
 	if r.Type != core.RecordVote || r.Val != core.Aborted || !d.InLog {

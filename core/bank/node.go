@@ -67,7 +67,7 @@ func extend[T any](list *[]T) *T {
 	return &(*list)[i]
 }
 
-// Bank returns the database of a resource manager, or nil if it is not here.
+// Bank returns the database of a resource manager, or nil if it is not on this node.
 func (d *databases) Bank(rm uint8) *Bank {
 	for i := range d.banks {
 		if d.banks[i].RM == rm {
@@ -118,8 +118,8 @@ func (d *databases) forget(in *core.Input, out *core.Output) {
 	for i := range out.Gated {
 		d.observe(&out.Gated[i])
 	}
-	// After a restart only the state machine knows which transactions are finished. The work that
-	// comes with a delayed message would otherwise leak.
+	// After a restart only the state machine knows which transactions are finished. Without this loop,
+	// the work registered for a delayed message would leak.
 	for _, x := range out.Dropped {
 		if x.Reason == core.DropFinished {
 			d.work.Delete(x.Tx)
@@ -134,7 +134,8 @@ func (d *databases) observe(m *core.Message) {
 	}
 }
 
-// end discards what m declares finished. Most messages add nothing new, and return early.
+// end discards the transactions that m declares finished. It returns early if they are already
+// known to be finished, which is the usual case.
 func (d *databases) end(m *core.Message) {
 	if d.over.Has(m.Tx) && m.Low <= d.over.Low(m.Tx) {
 		return
@@ -226,7 +227,7 @@ func (d *databases) take(m *core.Message, out *driver.Output) error {
 	w, ended := d.Work(m.Tx), b.Named(m)
 	did, answer, err := b.Take(m, w)
 	if answer.Val != core.NoValue {
-		out.Gated = append(out.Gated, answer) // mutant N01 sends it at once
+		out.Gated = append(out.Gated, answer) // mutant N01 sends it before the sync
 	}
 	e := Entry{RM: b.RM, Tx: m.Tx}
 	switch did {
@@ -243,19 +244,19 @@ func (d *databases) take(m *core.Message, out *driver.Output) error {
 		e.Type = EntryDropped
 	case Applied: // mutant N03 does not log it
 		e.Type, e.Tx, e.Val = EntryApplied, ended, answer.Val
-	case RolledBack: // or it is prepared again after a restart (mutant N08)
+	case RolledBack: // unless logged, it is prepared again after a restart (mutant N08)
 		e.Type, e.Tx = EntryDropped, ended
 	default:
 		return err
 	}
-	// The low-water mark covers transactions that never came here. Such a gap would otherwise keep its
-	// neighbors in the log forever.
+	// The low-water mark covers transactions that never reached this database. Otherwise each of them
+	// would leave a gap, and the entries above the gap would stay in the log forever.
 	e.Low = b.Low(e.Tx)
 	out.Entry = e.Append(out.Entry)
 	return nil
 }
 
-// AppendKey appends the state of the machine and of the databases beside it.
+// AppendKey appends the state of the machine and of the node's databases.
 func (n *Node) AppendKey(dst []byte) []byte {
 	for i := range n.banks {
 		dst = n.banks[i].AppendKey(dst)

@@ -7,7 +7,7 @@ import (
 )
 
 // standby models the state that a bank can be restored to: an asynchronous standby or a backup. It
-// has every PREPARE, and may lack the outcomes applied since the last one.
+// has every PREPARE, and may be missing the outcomes applied since the last PREPARE.
 type standby struct {
 	exists bool
 	lacks  []applied // oldest first
@@ -31,7 +31,7 @@ func (s *standby) miss(tx core.TxID, st *held, outcome core.Value) {
 	}
 }
 
-// catchUp replicates everything to the standby. A PREPARE waits for that.
+// catchUp replicates everything to the standby. A PREPARE waits for this replication.
 func (s *standby) catchUp() { s.lacks = s.lacks[:0] }
 
 // HasStandby sets whether the bank has a standby, which GoBack needs.

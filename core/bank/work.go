@@ -45,7 +45,7 @@ func (s Set) Has(a Account) bool { return strings.ContainsRune(string(s), a) }
 func (s Set) Len() int { return len([]rune(s)) }
 
 // All iterates over the accounts with their indexes: for i, a := range s.All. Ranging over s itself
-// yields byte offsets, which differ once an account above 127 is in the set.
+// yields byte offsets, which differ from the indexes once an account above 127 is in the set.
 func (s Set) All(yield func(i int, a Account) bool) {
 	i := 0
 	for _, a := range s {
@@ -80,7 +80,7 @@ func (w *Work) Writes(a Account) bool {
 }
 
 // locks reports whether a prepared transaction blocks writes to an account. MariaDB releases read
-// locks at the prepare.
+// locks at prepare time.
 func (w *Work) locks(a Account, mariaDB bool) bool {
 	return w.Writes(a) || !mariaDB && w.Touches(a)
 }
@@ -100,5 +100,5 @@ func (w *Work) Accounts(yield func(Account) bool) {
 	}
 }
 
-// Home returns the resource manager whose bank has an account.
+// Home returns the resource manager whose bank stores the given account.
 func Home(a Account, rms int) uint8 { return uint8((int(a)-1)%rms) + 1 }

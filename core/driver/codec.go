@@ -9,16 +9,16 @@ import (
 	"paxoscommit/core"
 )
 
-// Version is the format version of encoded messages and log entries, and their first byte. Raise it
-// if an older program would misread them. A new message field or type needs no new version, because
-// an older program detects what it does not know.
+// Version is the format version of encoded messages and log entries. It is stored in their first
+// byte. Increment it if an older program would misread them. A new message field or type needs no
+// new version, because an older program detects unknown fields and types.
 const Version = 2
 
 var (
 	// ErrMessage is returned for bytes that are not a valid message.
 	ErrMessage = errors.New("driver: malformed message")
-	// ErrNewer is returned for a well-formed message or entry that uses something that this version
-	// does not know.
+	// ErrNewer is returned for a well-formed message or entry that uses a format version, field, type
+	// or value that this version does not know.
 	ErrNewer = errors.New("driver: written by a newer version of this program")
 )
 
@@ -133,8 +133,8 @@ func (r *Reader) Tx() core.TxID {
 	return core.TxID{Origin: uint16(w >> 48), Epoch: uint16(w >> 32), Seq: uint32(w)}
 }
 
-// fields decodes the fields of a message or a record. A field that is lost from a record shows only
-// after a crash. Mutant N07 loses one.
+// fields decodes the fields of a message or a record. If decoding drops a field of a record, the
+// bug shows only after a crash. Mutant N07 drops a field.
 func (r *Reader) fields() core.Message {
 	var numbers [core.NumFields]uint64
 	there := r.Number(1<<64 - 1)

@@ -2,9 +2,9 @@ package driver
 
 import "paxoscommit/core"
 
-// Node is the I/O-free half of a node. Its exported fields are plain data, which the model checker
-// compares and builds nodes from. A type that embeds it can write to its log too, as bank.Node
-// does.
+// Node is the I/O-free half of a node. Its exported fields are plain data, so that the model
+// checker can compare nodes and construct them. A type that embeds it can write to its log too, as
+// bank.Node does.
 type Node struct {
 	Machine core.Machine
 	Written int // entries in the log, durable or not
@@ -27,9 +27,9 @@ type Waiting struct {
 	Msg core.Message
 }
 
-// Output holds the effects of one call, which resets it first. The caller may send everything in
-// Send at once. Gated is only for observers: its messages are also in Send if the log is durable,
-// and otherwise wait in the node.
+// Output holds the effects of one call. Each call resets it first. The caller may send everything
+// in Send immediately. Gated is only for observers: its messages are also in Send if the log is
+// durable, and otherwise wait in the node.
 type Output struct {
 	core.Output
 	Entry []byte // one more entry for the log, or none
@@ -53,7 +53,7 @@ func (o *Output) Log(write func(entry []byte)) {
 	}
 }
 
-// Base returns the node itself, also through a type that embeds it.
+// Base returns n. It gives access to the Node inside a type that embeds it.
 func (n *Node) Base() *Node { return n }
 
 // Reset makes n a node with an empty log.
@@ -84,7 +84,7 @@ func (n *Node) Step(in *core.Input, out *Output) error {
 }
 
 // Gate holds the gated messages of out until every entry written so far is durable, including those
-// of out. Mutant N06 does not wait for the last one.
+// of out. Mutant N06 does not wait for the last entry.
 func (n *Node) Gate(out *Output) {
 	n.Written += len(out.Records)
 	if len(out.Entry) > 0 {
@@ -99,9 +99,9 @@ func (n *Node) Gate(out *Output) {
 	}
 }
 
-// Synced reports that the given number of entries is durable, and releases the messages that waited
-// for them. Mutant N05 releases later ones too. After a restart, Synced also sets the length of the
-// log.
+// Synced records that the given number of entries is durable, and releases the messages that waited
+// for them. Mutant N05 also releases messages that wait for later entries. After a restart, Synced
+// also sets the length of the log.
 func (n *Node) Synced(entries int, out *Output) {
 	out.Reset()
 	n.Durable, n.Written = entries, max(entries, n.Written)
@@ -159,7 +159,7 @@ func (n *Node) Start(out *Output) {
 	n.Written++
 }
 
-// Starts returns how often the node has started, this time included. It is 0 before Start.
+// Starts returns how many times the node has started, including this start. It is 0 before Start.
 func (n *Node) Starts() int { return n.starts }
 
 // Restart resumes the open transactions of the log. It does nothing on the first start.

@@ -105,7 +105,7 @@ func (t step) handle(m *core.Message) {
 	case core.MsgAbort:
 		t.learn(core.Aborted)
 	case core.MsgRowGone, core.MsgForgotten:
-		// An outcome that is no longer retained is not an abort. Mutant B06 treats it as one.
+		// An outcome that is no longer retained may have been a commit. Mutant B06 treats it as an abort.
 		t.broadcast(core.MsgForgotten)
 		t.answerClient(core.MsgForgotten)
 		t.end()
@@ -153,7 +153,7 @@ func (t step) decide() {
 
 // resolve handles a timeout or a query. If the outcome is known, it resends it to the database.
 // Otherwise it queries the last resource, which writes an abort record unless a decision exists. A
-// prepared participant never aborts unilaterally. Mutant B05 does.
+// prepared participant never aborts unilaterally. Mutant B05 lets it abort.
 func (t step) resolve() {
 	t.wait(core.TimerRetry)
 	switch {

@@ -7,11 +7,12 @@ import (
 	"paxoscommit/core"
 )
 
-// Outcome catch-up. An acceptor that has lost its log abstains for clients that began earlier
-// (core.Stranger). It can still learn the outcomes of their finished transactions, because an
-// outcome is a fact and not a promise. It derives each outcome from the accepted state of enough
-// other acceptors to intersect every quorum. It can then answer alone, and pass the outcome to the
-// next replacement. The colocated leader answers queries from these outcomes.
+// Outcome catch-up. An acceptor that has lost its log abstains from the transactions of clients
+// that started before the loss (core.Stranger). It can still learn the outcomes of their finished
+// transactions, because an outcome is a fact and not a promise. It derives each outcome from the
+// accepted state of enough other acceptors to intersect every quorum. It can then report the
+// outcome without a quorum, and pass it on to the next replacement server. The colocated leader
+// answers queries from these outcomes.
 
 // Ended calls do for each finished transaction that an acceptor retains. number gives the order in
 // which the acceptor saw them finish. Open transactions have no outcome to transfer. Mutant K21
@@ -26,8 +27,8 @@ func Ended(m core.Machine, acc core.Role, do func(tx core.TxID, number uint32)) 
 }
 
 // Recall returns an acceptor's report on a transaction that another acceptor lists as finished: the
-// outcome, if it learned that by catch-up, and otherwise a phase 1b with its accepted state. ok is
-// false if the acceptor no longer retains the transaction.
+// outcome, if the acceptor learned it by catch-up, and otherwise a phase 1b with its accepted
+// state. ok is false if the acceptor no longer retains the transaction.
 func Recall(m core.Machine, acc core.Role, tx core.TxID) (said core.Message, ok bool) {
 	if a, isHere := m.(*core.Process).Part(acc).(*acceptor); isHere {
 		return a.recall(tx)
@@ -57,8 +58,8 @@ func Conclude(l *core.Layout, to core.Role, said []core.Message) (m core.Message
 		}
 	}
 	if !ok {
-		// A commit was accepted by a quorum, which intersects these acceptors. So a transaction that they
-		// do not show as committed was aborted. Mutant K17 trusts a single report.
+		// A commit was accepted by a quorum, which intersects these acceptors. So if their reports do not
+		// show a commit, the transaction was aborted. Mutant K17 trusts a single report.
 		m.Type = core.MsgAbort
 		if outcome(all.Votes, entryOf(&all), all.Members, l) == core.Committed {
 			m.Type, m.Joined = core.MsgCommit, all.Joined
@@ -126,7 +127,7 @@ func (a *acceptor) recall(tx core.TxID) (said core.Message, ok bool) {
 	return said, true
 }
 
-// handleOutcome stores an outcome from catch-up, if this acceptor abstains for the transaction.
+// handleOutcome stores an outcome from catch-up, if this acceptor abstains from the transaction.
 func (a *acceptor) handleOutcome(m *core.Message, out *core.Output) {
 	if !a.finished.IsStranger(m.Tx) || a.txs.Get(m.Tx) != nil {
 		a.drop(core.DropFinished, m.Tx, out)
@@ -151,8 +152,9 @@ func (a *acceptor) transferredOutcome(st *acceptorTx) (v core.Value, set core.Se
 	return outcome(st.votes, st.entry, st.members, a.layout), st.entry.joined
 }
 
-// answerFromCatchUp answers for a client that this leader abstains for, if the colocated acceptor
-// learned the outcome by catch-up. It starts no ballot, and reports whether it handled m.
+// answerFromCatchUp answers a message about a transaction from which this leader abstains, if the
+// colocated acceptor learned the outcome by catch-up. It starts no ballot, and reports whether it
+// handled m.
 func (l *leader) answerFromCatchUp(m *core.Message, out *core.Output) bool {
 	a := l.localAcceptor()
 	if !l.keeps || a == nil || !l.finished.IsStranger(m.Tx) {

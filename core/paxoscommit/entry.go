@@ -30,7 +30,8 @@ func (e entry) describe(f core.Fields, name, of string) core.Fields {
 // outcome returns the outcome that these chosen values decide, or NoValue. A transaction is
 // committed when the registrar's instance chose a set and every resource manager in it is prepared.
 // It is aborted when any instance chose aborted (section 6). Only a resource manager that has
-// joined votes, so an abort need not wait for the set. Without a registrar the members are the set.
+// joined votes, so an abort need not wait for the set. Without a registrar, the set consists of all
+// members.
 func outcome(v core.Votes, e entry, members core.Set, l *core.Layout) core.Value {
 	switch {
 	case l.Registrars == 0:
@@ -43,6 +44,6 @@ func outcome(v core.Votes, e entry, members core.Set, l *core.Layout) core.Value
 		return core.Aborted
 	}
 	// Prepared votes decide nothing without the set, whose instance may choose aborted. Mutant G03
-	// commits on them.
+	// commits on the votes alone.
 	return core.NoValue
 }

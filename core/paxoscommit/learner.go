@@ -36,8 +36,8 @@ func (l *learner) learn(m *core.Message, layout *core.Layout) (core.Votes, entry
 		prepared.add(v.Prepared)
 		aborted.add(v.Aborted)
 	}
-	// A value is chosen only by a quorum, because the next leader could miss a smaller set. Mutant D01
-	// settles for F acceptors.
+	// A value is chosen only by a quorum, because the next leader's phase 1 could miss a smaller set
+	// of acceptors. Mutant D01 settles for F acceptors.
 	chosen := core.Votes{
 		Prepared: prepared.atLeast(layout.Majority()),
 		Aborted:  aborted.atLeast(layout.Majority()),

@@ -10,8 +10,8 @@ import (
 
 // Bits of core.Layout.Options.
 const (
-	// OptMergeBegin sends BeginCommit along with the first phase 2a, if an acceptor that gets one
-	// is on the leader's node (section 5).
+	// OptMergeBegin sends BeginCommit along with the first phase 2a, if an acceptor that receives that
+	// phase 2a is on the leader's node (section 5).
 	OptMergeBegin = iota
 	// OptShortCircuit lets a resource manager announce its vote to abort directly, because that vote
 	// decides the outcome (section 4.2).
@@ -25,9 +25,9 @@ const (
 // Protocol is Paxos Commit or, with Faster, Faster Paxos Commit, in which acceptors send phase 2b
 // of ballot 0 directly to the resource managers (section 4.3).
 //
-// Keep is the number of finished transactions that an acceptor retains. With 0 it forgets each one
-// at once, and a database must never lose committed writes. See "Outcome retention" in the package
-// comment.
+// Keep is the number of finished transactions that an acceptor retains. If Keep is 0, an acceptor
+// forgets each transaction as soon as it is finished, and a database must never lose committed
+// writes. See "Outcome retention" in the package comment.
 type Protocol struct {
 	Faster bool
 	Keep   int
@@ -45,7 +45,7 @@ func (p Protocol) Name() string {
 	return name
 }
 
-// Variant returns the protocol with the number in a name such as paxos-commit-keep3: see
+// Variant returns the protocol whose Keep is the number in a name such as paxos-commit-keep3; see
 // core.Varied.
 func (p Protocol) Variant(name string) core.Protocol {
 	p.Keep = 0

@@ -22,8 +22,8 @@ func (r *role) isGuess(members core.Set, v core.Votes, registrars core.Value) bo
 		(v == core.Votes{} || v == core.Votes{Aborted: all})
 }
 
-// isFinishNotice reports whether m declares its transaction finished. That holds whichever
-// participants m names.
+// isFinishNotice reports whether m declares its transaction finished. Such a notice is valid
+// regardless of which participants m names.
 func isFinishNotice(m *core.Message) bool {
 	return m.Type == core.MsgForget || m.Type == core.MsgForgotten
 }
@@ -53,8 +53,8 @@ func (st *leaderTx) adoptMembers(m *core.Message) {
 }
 
 // isMistyped reports whether an acceptor's message shows that a finished transaction has different
-// participants than the query, which may therefore mean another transaction. If queries named
-// different sets, the lookup continues for the correct one.
+// participants than the query, so the query may have been meant for another transaction. If queries
+// named different sets, the lookup continues for the correct one.
 func (st *leaderTx) isMistyped(m *core.Message) bool {
 	return st.isLookup && m.From.Kind == core.Acceptor && st.asked != 0 && m.Members != st.asked
 }

@@ -72,8 +72,9 @@ func (a *acceptor) maybeEvict(out *core.Output) {
 }
 
 // retain keeps the promise and the accepted votes of a finished transaction. Aborts are retained
-// too, or a delayed vote could commit one. Mutant K06 retains only commits. The record marks the
-// transaction finished, so that a restarted acceptor does not query the leaders about it.
+// too, because otherwise a delayed vote could commit an aborted transaction. Mutant K06 retains
+// only commits. The record marks the transaction finished, so that a restarted acceptor does not
+// query the leaders about it.
 func (a *acceptor) retain(tx core.TxID, st *acceptorTx, out *core.Output) {
 	if st.isHolding() { // these votes were never reported
 		st.held, st.holds = core.Votes{}, entry{}
@@ -142,7 +143,7 @@ func (l *leader) Open() (open []core.TxID) {
 }
 
 // isFinished reports whether any leader is known to have finished the transaction. The colocated
-// acceptor learns what other leaders finish, and has most of that in its log.
+// acceptor learns which transactions other leaders have finished, and has most of them in its log.
 func (l *leader) isFinished(tx core.TxID) bool {
 	if !l.keeps || l.finished.Has(tx) {
 		return l.finished.Has(tx)
@@ -184,8 +185,9 @@ func (st *leaderTx) lacksQuorum() bool {
 }
 
 // noteQuery records that a database holds the transaction, even if it applied the outcome before.
-// The outcome of a finished transaction goes only to such databases. Another one may have been
-// restored too, and hold nothing; a commit would make it report a lost branch.
+// The outcome of a finished transaction goes only to such databases. Another database may also have
+// been restored, and no longer hold the transaction. Sending it a commit would make it report a
+// lost branch.
 func (st *leaderTx) noteQuery(m *core.Message) {
 	switch {
 	case m.From.Kind == core.RM && m.Val == core.Prepared:
@@ -197,8 +199,8 @@ func (st *leaderTx) noteQuery(m *core.Message) {
 
 // handleEvicted handles an acceptor's report that it has evicted a transaction. That acceptor
 // counts as failed: eviction is neither a vote nor a free instance. Mutant K07 treats it as free.
-// While the other acceptors form a quorum, they still know the outcome. Mutant K08 gives up at
-// once. Without a quorum the outcome is no longer retained.
+// While the other acceptors form a quorum, they still know the outcome. Mutant K08 abandons the
+// lookup at the first eviction. Without a quorum the outcome is no longer retained.
 func (l *leader) handleEvicted(st *leaderTx, m *core.Message, out *core.Output) {
 	st.evicted = st.evicted.With(m.From.ID)
 	if st.phase >= decided || l.layout.Acceptors-st.evicted.Len() >= l.layout.Majority() {
@@ -222,8 +224,8 @@ func (st *rmTx) mayBeHeld() bool {
 }
 
 // askOutcome queries every leader for the outcome. With retention the query carries the vote: a
-// leader must not simply answer "forgotten" to a prepared participant. That answer is enough for
-// one that has not voted, such as one that only wants to join.
+// leader must not simply answer "forgotten" to a prepared participant. That answer is enough for a
+// resource manager that has not voted, such as one that only wants to join.
 func (r *rm) askOutcome(tx core.TxID, st *rmTx, out *core.Output) {
 	first := len(out.Gated)
 	r.askLeaders(tx, st.members, out)
@@ -240,9 +242,9 @@ func (r *rm) isPreparedAgain(m *core.Message) bool {
 
 // forgetUnlessHeld is handleForget with retention, where "forgotten" is not an outcome. The
 // database is sent nothing; mutant K01 rolls back. A transaction that the database may hold stays
-// in the table, or any later low-water mark would end its outcome lookup, as in mutant K09. It
-// stays until the outcome is applied, or a leader reports that it is no longer retained. A database
-// that still holds the transaction at that point reports it again.
+// in the table. Otherwise any later low-water mark would end its outcome lookup, as in mutant K09.
+// The transaction stays until the outcome is applied, or a leader reports that it is no longer
+// retained. A database that still holds the transaction at that point reports it again.
 func (r *rm) forgetUnlessHeld(m *core.Message, out *core.Output) {
 	isLost := m.Type == core.MsgForgotten && m.From.Kind == core.Leader
 	var buf [8]core.TxID

@@ -109,8 +109,8 @@ func checkSet(m *core.Message, role core.Role, v core.Value, l *core.Layout) err
 }
 
 // isSetOf reports whether a message about outcome v, to or from rm, can carry this joined set. A
-// commit carries a set that contains rm. An abort carries none, and without a registrar no message
-// does.
+// commit carries a set that contains rm. An abort carries no set, and neither does any message if
+// there is no registrar.
 func isSetOf(set core.Set, rm uint8, members core.Set, v core.Value, l *core.Layout) bool {
 	if l.Registrars == 0 || v == core.Aborted {
 		return set == 0
@@ -176,7 +176,7 @@ func areValues(v core.Votes, e entry, members core.Set, l *core.Layout) bool {
 	}
 }
 
-// Writes reports whether the record's role can have written it.
+// Writes reports whether the record's role could have written it.
 func (*rules) Writes(rec *core.Record, l *core.Layout) bool {
 	ok := false
 	switch rec.Type {

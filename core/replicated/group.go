@@ -21,20 +21,21 @@ type entries struct {
 	val  core.Value // Outcome or Decision entry: Committed or Aborted
 }
 
-// log is the state of the group's log for one transaction, as one replica knows it. Members, mbal,
-// bal and accepted are durable. Whether this replica leads follows from these and promised.
+// log is the state of the group's log for one transaction, as one replica knows it. The fields
+// members, mbal, bal and accepted are durable. Whether this replica leads follows from those
+// fields, seen and promised.
 type log struct {
 	members  core.Set
 	mbal     core.Ballot // promised: nothing below it will be accepted
-	bal      core.Ballot // the ballot in which accepted was accepted
+	bal      core.Ballot // the ballot of the accepted entries
 	accepted entries
 	chosen   entries     // what is known here to be chosen
 	seen     core.Ballot // the highest promise seen
 	promised core.Set    // replicas that have promised mbal, which this replica owns
-	reported core.Ballot // the highest ballot that these have accepted something in
-	found    entries     // what they have accepted in it
-	voteBy   core.Set    // replicas that have accepted the vote in bal, this one's own ballot
-	valBy    core.Set    // replicas that have accepted the value in it
+	reported core.Ballot // the highest ballot in which those replicas accepted entries
+	found    entries     // the entries that they accepted in that ballot
+	voteBy   core.Set    // replicas that have accepted the vote in bal, which this replica owns
+	valBy    core.Set    // replicas that have accepted the outcome or decision in bal
 }
 
 func (r *replica) reset(l *core.Layout, id core.Role) {
@@ -58,7 +59,7 @@ func (r *replica) peers() core.Set {
 func (r *replica) owns(b core.Ballot) bool { return owner(r.layout, b) == r.id.Replica }
 
 // owner returns the replica that a ballot belongs to, in any group. Ballot 0 belongs to the first
-// replica. For those above, the replicas take turns.
+// replica. Higher ballots are assigned round-robin.
 func owner(l *core.Layout, b core.Ballot) uint8 {
 	if b == 0 {
 		return 1
@@ -73,8 +74,8 @@ func (r *replica) leads(l *log) bool {
 		(l.bal == l.mbal || l.promised.Len() >= r.majority())
 }
 
-// takeOver starts a ballot above all that this replica has seen. Its own promise is durable before
-// phase 1a is sent, so a restart never reuses the ballot. It returns false if ballots are
+// takeOver starts a ballot higher than any that this replica has seen. Its own promise is durable
+// before phase 1a is sent, so a restart never reuses the ballot. It returns false if ballots are
 // exhausted.
 func (r *replica) takeOver(tx core.TxID, l *log, out *core.Output) bool {
 	next := r.layout.NextBallot(r.id.Replica, max(l.mbal, l.seen))
@@ -97,7 +98,7 @@ func (r *replica) sendPhase1a(tx core.TxID, l *log, out *core.Output) {
 
 // propose asks the group to accept entries in the ballot that this replica leads. The replica
 // accepts them itself first, so that no restart forgets what it has proposed. In ballot 0 it asks
-// as many replicas as it needs. Within a ballot later proposals add to earlier ones.
+// only enough replicas for a quorum. Within a ballot later proposals add to earlier ones.
 func (r *replica) propose(tx core.TxID, l *log, e entries, out *core.Output) {
 	if l.bal != l.mbal {
 		l.voteBy, l.valBy = 0, 0
@@ -239,7 +240,8 @@ func (r *replica) handlePhase2b(l *log, m *core.Message, out *core.Output) {
 	r.accept(l, m.From.Replica, r.entriesOf(m))
 }
 
-// handleRejected records that a replica has promised a higher ballot, which ends this replica's.
+// handleRejected records that a replica has promised a higher ballot, which ends this replica's
+// ballot.
 func (r *replica) handleRejected(l *log, m *core.Message, out *core.Output) {
 	if m.MBal <= max(l.mbal, l.seen) {
 		r.drop(core.DropStale, m.Tx, out)
@@ -253,8 +255,8 @@ func (r *replica) reject(l *log, m *core.Message, out *core.Output) {
 	answer.MBal, answer.Bal = l.mbal, m.Bal
 }
 
-// retransmit resends the messages of a leader or candidate to its group. It returns false if none
-// awaits a response, in which case they are only heartbeats.
+// retransmit resends the messages of a leader or candidate to its group. It returns false if no
+// response is outstanding, in which case any messages sent are only heartbeats.
 func (r *replica) retransmit(tx core.TxID, l *log, out *core.Output) bool {
 	switch {
 	case !r.owns(l.mbal) || l.seen > l.mbal:
@@ -325,7 +327,7 @@ func (r *replica) record(tx core.TxID, l *log, out *core.Output) {
 }
 
 // instance returns the index of the group's vote in core.Votes. The coordinator's group has no
-// vote. It reads that of resource manager 1, which is empty in every message that it receives.
+// vote. It reads the vote of resource manager 1, which is empty in every message that it receives.
 func (r *replica) instance() uint8 { return r.id.ID }
 
 func (r *replica) votes(e entries) core.Votes {
@@ -358,8 +360,8 @@ func (r *replica) arm(kind core.TimerKind, tx core.TxID, await core.Await, out *
 	core.PutTimer(&out.Arm, kind, r.id, tx, await)
 }
 
-// watch arms a follower's takeover timer. Only messages from the group reset it, or a client that
-// queries often would keep it from firing.
+// watch arms a follower's takeover timer. Only messages from the group reset it. Otherwise a client
+// that queries often would keep it from firing.
 func (r *replica) watch(tx core.TxID, l *log, out *core.Output) {
 	await := core.Await{Kind: r.id.Kind, IDs: core.SetOf(r.id.ID), Replicas: r.peers()}
 	if leader := owner(r.layout, max(l.mbal, l.seen)); leader != r.id.Replica {
@@ -368,8 +370,8 @@ func (r *replica) watch(tx core.TxID, l *log, out *core.Output) {
 	r.arm(core.TimerTakeOver, tx, await, out)
 }
 
-// watchUnlessDone calls watch, unless this replica leads or knows the outcome, when another ballot
-// would be useless.
+// watchUnlessDone calls watch, unless this replica leads or knows the outcome, in which case
+// another ballot would be useless.
 func (r *replica) watchUnlessDone(tx core.TxID, l *log, out *core.Output) {
 	if l.chosen.val == core.NoValue && !r.leads(l) {
 		r.watch(tx, l, out)

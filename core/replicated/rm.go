@@ -232,7 +232,7 @@ func (p *rm) lead(tx core.TxID, st *rmTx, out *core.Output) {
 	p.add(tx, st, e, out)
 }
 
-// add proposes entries, and proceeds at once if this replica alone is a quorum.
+// add proposes entries, and proceeds immediately if this replica alone is a quorum.
 func (p *rm) add(tx core.TxID, st *rmTx, e entries, out *core.Output) {
 	before := st.chosen
 	p.propose(tx, &st.log, e, out)

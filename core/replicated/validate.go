@@ -73,7 +73,7 @@ func checkEntries(m *core.Message) error {
 	return nil
 }
 
-// areEntries reports whether such values can be in the log of a role's group.
+// areEntries reports whether these values can be in the log of a role's group.
 func areEntries(r core.Role, v core.Votes, val core.Value) bool {
 	if val != core.NoValue && !isOutcome(val) || v.Prepared&v.Aborted != 0 {
 		return false
@@ -83,7 +83,7 @@ func areEntries(r core.Role, v core.Votes, val core.Value) bool {
 
 func isOutcome(v core.Value) bool { return v == core.Committed || v == core.Aborted }
 
-// Writes reports whether a replica can have written the record.
+// Writes reports whether a replica could have written the record.
 func (*rules) Writes(rec *core.Record, l *core.Layout) bool {
 	ok := rec.Type == core.RecordForget || rec.Type == core.RecordAcceptor &&
 		rec.Bal <= rec.MBal && areEntries(rec.Role, rec.Votes, rec.Val)

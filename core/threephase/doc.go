@@ -22,6 +22,7 @@
 //	               violates atomicity.
 //
 // A process waits for its peers one at a time, so that a timeout identifies the failed one, and it
-// ignores only that one. A restarted resource manager suspects no one, because the others may have
-// proceeded without it. For the same reason it asks the transaction manager before it aborts.
+// stops waiting only for that peer. A restarted resource manager suspects no one, because the
+// others may have proceeded without it. For the same reason it asks the transaction manager before
+// it aborts.
 package threephase

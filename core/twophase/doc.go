@@ -23,15 +23,19 @@
 //	ballot    at the transaction manager, on each restart: the incarnation number
 //	forget    before any message reports the transaction as forgotten
 //
+// A resource manager writes these records only with the option cooperative. Otherwise it logs
+// nothing, and the prepared transaction in its database is its vote.
+//
 // # Presumed abort
 //
 // The transaction manager does not log an abort, and needs no acknowledgment of one, because after
-// a crash no information means abort. It keeps a commit until every resource manager has
-// acknowledged it. Messages can be duplicated and delayed, so a vote from before a crash must not
-// begin the transaction anew. The transaction manager therefore counts its incarnations, and puts
-// the number in each message. A vote names the incarnation that its sender knew, and counts only in
-// that one. An in-doubt resource manager repeats its vote to query the outcome. One kind of abort
-// is logged: that of a transaction that a client queried before any vote arrived.
+// a crash a transaction with no record is presumed to be aborted. It keeps a commit until every
+// resource manager has acknowledged it. Messages can be duplicated and delayed, so a vote from
+// before a crash must not begin the transaction anew. The transaction manager therefore counts its
+// incarnations, and puts the number in each message. A vote names the incarnation that its sender
+// knew, and is valid only in that incarnation. An in-doubt resource manager repeats its vote to
+// query the outcome. One kind of abort is logged: the abort of a transaction that was queried
+// before any vote arrived.
 //
 // # Cooperative termination
 //

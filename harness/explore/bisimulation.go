@@ -66,9 +66,9 @@ func (l *lookahead) classes() []uint32 {
 }
 
 // appendLabel appends the initial partition label of a part: what other parts and the monitors
-// observe of it, and its spent budgets. Spent budgets matter because the transitions that need them
-// were never computed. The label also separates parts before and after the last crash. Soundness
-// does not require that, but merging them would make fewer actions independent.
+// observe of it, and its spent budgets. Spent budgets matter because a transition that needs a
+// spent budget was never computed. The label also separates parts before and after the last crash.
+// Soundness does not require that, but merging them would make fewer actions independent.
 func (l *lookahead) appendLabel(key []byte, id uint32, _ []uint32) []byte {
 	p := l.m.part(id)
 	look := byte(p.data.Node()) << 2

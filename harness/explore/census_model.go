@@ -10,7 +10,7 @@ import (
 	"paxoscommit/harness/internal/synchronous"
 )
 
-// Flags of step.action besides isLocal.
+// Flags of step.action, in addition to isLocal.
 const (
 	isLast = 1 << 14 // the node dies during the action, and loses some of its messages
 	isCut  = 1 << 13 // a partition begins; the other bits are the failure's index
@@ -85,7 +85,7 @@ func (k *censusModel) interrupted(s *censusState, a step, buf []step) []step {
 
 // interruption is one way in which a node can die during an action.
 type interruption struct {
-	edge        // to the dead part, with the messages that got out
+	edge        // to the dead part, with the messages that were sent
 	syncs int   // writes synced before the crash
 	lost  []int // messages that are lost
 }
@@ -131,7 +131,8 @@ func (m *model) interruptions(p *part, action uint16) []interruption {
 	return list
 }
 
-// lastSubsets returns d, and a variant of it for each subset of last that is lost.
+// lastSubsets returns d, and one variant of d for each nonempty subset of last, in which the
+// messages of that subset are lost.
 func (m *model) lastSubsets(d interruption, last []core.Message) []interruption {
 	list := []interruption{d}
 	for i := range last {
@@ -205,8 +206,8 @@ func (k *censusModel) send(s *censusState, out uint32) {
 	}
 }
 
-// strand removes the messages that can never arrive, because the receiver is dead or partitioned
-// away.
+// strand removes the messages that can never arrive, because the receiver is dead or on the other
+// side of the partition.
 func (k *censusModel) strand(s *censusState) {
 	for id := range s.messages() {
 		r := &k.receiver[id]

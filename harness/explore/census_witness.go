@@ -15,8 +15,8 @@ var errCounted = errors.New("explore: counted")
 // Example returns a witness for a census: a schedule that leads, in the fewest model steps, to a
 // state that is blocked or violates atomicity under failure f. The schedule expects Consistency for
 // an atomicity violation, and NonBlocking if a process died. For a partition it expects nothing,
-// because the blocked processes would learn the outcome once it healed. It continues with fair
-// scheduling instead, until nothing changes.
+// because the blocked processes would learn the outcome once it healed. Instead, the schedule
+// continues with fair scheduling until nothing changes.
 //
 // Example returns nil if it finds no such state within the limits. Errors are those of TakeCensus,
 // and ErrDisagree.
@@ -41,7 +41,8 @@ func Example(c *Config, f Failure, o mc.Options) (*harness.Schedule, error) {
 	return k.show(r.Results[0].Trace)
 }
 
-// show converts the trace to a counted state into a schedule that demonstrates why it is counted.
+// show takes a trace that ends in a blocked or non-atomic state, and converts it into a schedule
+// that demonstrates the problem.
 func (k *censusModel) show(t *mc.Trace[censusState, step]) (*harness.Schedule, error) {
 	last := t.Last()
 	split, _ := k.classify(last)

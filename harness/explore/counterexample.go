@@ -22,8 +22,8 @@ const (
 
 // path converts a trace into simulator actions, followed by the given ending, and returns them with
 // the violation that they produce. A message stays deliverable forever in the model, so the
-// simulator needs a duplicate for each delivery but the last. A fused step expands into the step
-// and its syncs.
+// simulator needs a duplicate for each delivery except the last. A step that the model fused with
+// its syncs expands into the step and its syncs.
 func (m *model) path(t *mc.Trace[state, step], then end) ([]harness.Action, *checker.Violation) {
 	copies := map[int]int{}      // by step: duplicates to create before the delivery
 	for range len(t.Steps) + 1 { // each attempt adds one duplicate

@@ -14,7 +14,7 @@ import (
 // another version of the protocol wrote the space, or this package has a bug.
 var ErrOutside = errors.New("explore: the run left the state space")
 
-// Coverage measures which states and transitions of a Space random runs visit.
+// Coverage measures which states and transitions of a Space are visited by random runs.
 type Coverage struct {
 	space *Space
 	model *model
@@ -33,7 +33,7 @@ func (s *Space) unvisited() visited {
 }
 
 // NewCoverage returns an empty coverage of s. It returns the errors of NewConfig, or ErrOlder if
-// the space lacks the initial state of its configuration.
+// the space does not contain the initial state of its configuration.
 func NewCoverage(s *Space) (*Coverage, error) {
 	c, err := NewConfig(s.Protocol, s.Size)
 	if err != nil {
@@ -127,8 +127,8 @@ func (f *Follower) Allows(a *harness.Action) bool {
 	return f.left || c == free || f.state.left[c] > 0
 }
 
-// Took follows one executed action. A run that takes an action which Allows rejects, as the
-// liveness phase does, leaves the model, and its later actions are ignored. The error wraps
+// Took follows one executed action. If a run takes an action that Allows rejects, as the liveness
+// phase does, the run has left the model, and its later actions are ignored. The error wraps
 // ErrOutside.
 func (f *Follower) Took(a harness.Action) error {
 	if f.left || a.Type == harness.Drop || a.Type == harness.Duplicate || a.Type == harness.Settle {

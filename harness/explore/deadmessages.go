@@ -6,7 +6,8 @@ import "math/bits"
 // vector of remaining budgets.
 const maxReach = 1 << 19
 
-// haltEvery is the number of parts between two cancellation checks of the preparation.
+// haltEvery is the number of parts that the preparation phase processes between checks for
+// cancellation.
 const haltEvery = 16
 
 // canceler polls for cancellation periodically, and latches a positive answer.
@@ -35,8 +36,9 @@ type reach struct {
 
 // reachability is the static analysis behind the dead-message reduction. It over-approximates each
 // node in isolation, by delivering to each of its parts every message that any node was found to
-// send. It tracks only the budgets: after a delivery, a budget is at most what the receiver had,
-// and at most what can remain once the message is sent.
+// send. The only global state that it tracks is the budgets. After a delivery, each budget is the
+// smaller of the receiver's remaining budget and the most that can remain once the message has been
+// sent.
 //
 // A message is dead at a part if it affects neither that part nor any successor. States that differ
 // only in dead messages are equivalent.

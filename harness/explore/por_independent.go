@@ -15,15 +15,15 @@ import (
 //
 //   - It spends no budget.
 //   - It is invisible: it adds no evidence (checker.Monitor.AppendEvidence).
-//   - It commutes with every event that can still happen to the part, so that both orders give the
-//     same part and the same messages, or else that event cancels it.
+//   - Every event that can still happen to the part either cancels the action or commutes with it,
+//     so that both orders give the same part and the same messages.
 //
 // Actions of different nodes always commute, because a sent message stays deliverable. An
 // independent action is therefore a singleton persistent set (Godefroid, "Partial-Order Methods for
 // the Verification of Concurrent Systems", 1996), and the explorer takes only that action. This
 // hides no violation. Every run from the state has an equivalent run that starts with the action
 // and shows the same evidence in the same order. The action may add other facts, such as a
-// decision, but a violation that they cause also shows when they come early.
+// decision, but any violation that those facts cause is still detected if they are added early.
 //
 // Which events can still happen depends on which messages can still arrive. Before the search, the
 // explorer computes for each action the set of conflicting messages:
@@ -32,8 +32,8 @@ import (
 //     parts that each node could reach (see reachability).
 //  2. For each part and action it lists the messages that do not commute with the action. For
 //     example, an abort that overtakes PREPARE leads to a different state than one that follows it.
-//  3. An action must stay independent after any other event, so it propagates the conflicts of
-//     successor parts backward to a fixed point.
+//  3. An action must stay independent after any other event, so the explorer propagates the
+//     conflicts of successor parts backward to a fixed point.
 //
 // It repeats this for each set of unspent budgets. During the search, an action is independent if
 // none of its conflicting messages has been sent or can still be sent (persistentSets.mayArrive).
@@ -298,7 +298,8 @@ func (l *lookahead) solve(mask budgetSet) {
 
 func (mask budgetSet) allows(c budget) bool { return c == free || mask>>c&1 == 1 }
 
-// need is a propagation constraint: event is independent only if event on is, at its own part.
+// need is a propagation constraint: the event numbered event is independent only if the event
+// numbered on is independent at its own part.
 type need struct {
 	event, on uint32
 	mask      budgetSet // selects the solution for on; small, because there are many needs

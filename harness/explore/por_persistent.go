@@ -2,14 +2,15 @@ package explore
 
 import "sync"
 
-// persistentSets finds a node whose enabled actions form a persistent set. They do if no other node
-// can send it anything new before it acts. For example, that holds for an acceptor while its leader
-// waits for its response. It does not hold for a leader while another acceptor has yet to respond.
+// persistentSets finds a node whose enabled actions form a persistent set. They form one if no
+// other node can send that node anything new before it acts. For example, that holds for an
+// acceptor while its leader waits for its response. It does not hold for a leader while another
+// acceptor has yet to respond.
 //
-// Whatever such a node does next, it can do now, and actions of different nodes commute. Every run
-// from the state therefore has an equivalent run that starts with one of the node's actions, and
-// the explorer takes only those. The rule does not apply if one of them spends a budget or adds
-// evidence. See also lookahead.
+// Any action that such a node can take next is already enabled, and actions of different nodes
+// commute. Every run from the state therefore has an equivalent run that starts with one of the
+// node's actions, and the explorer takes only those. The rule does not apply if one of those
+// actions spends a budget or adds evidence. See also lookahead.
 type persistentSets struct {
 	graph
 	m     *model

@@ -11,9 +11,10 @@ import (
 // than an unreduced search. For example, an acceptor that ignores its promises accepts ballots in
 // any order, and each order yields a different log.
 //
-// When the parts reach this many bytes, the preparation pauses for a presearch of this many states.
-// Both limits are counts rather than times, so the result is the same on every host. The
-// exploration ends if a presearch finds a violation, or if the last presearch visits all states.
+// Each entry of presearches gives two limits. When the memory of the parts reaches the first
+// (bytes), the preparation pauses for a presearch that is bounded by the second (states). Both
+// limits are counts rather than times, so the result is the same on every host. The exploration
+// ends if a presearch finds a violation, or if the last presearch visits all states.
 var presearches = [...]struct{ bytes, states uint64 }{
 	{1 << 26, 1 << 13}, // at 12,000 parts; costs a twentieth of their preparation
 	{3 << 27, 1 << 19}, // at 75,000 parts; only the largest model of ladder.txt has more
@@ -38,8 +39,8 @@ func (g *presearcher) progress(p mc.Progress) (stop bool) {
 	return g.report != nil || g.err != nil || g.options.Progress != nil && g.options.Progress(p)
 }
 
-// presearch explores up to the given number of states, within the memory that the parts leave. It
-// uses one worker, which finds a shortest counterexample.
+// presearch explores up to the given number of states, within the memory that the parts do not
+// already use. It uses one worker, which finds a shortest counterexample.
 func (g *presearcher) presearch(held, states uint64) {
 	o := g.options
 	o.Workers = 1

@@ -79,7 +79,7 @@ func (m *model) checkInvariant(s state) error {
 
 // canDecide checks that every process can still decide from s, even if all messages in flight are
 // lost. It composes a World from the parts and runs its liveness phase. The verdict depends only on
-// the parts, so it is cached by them.
+// the parts, so they are the cache key.
 func (m *model) canDecide(s state) error {
 	m.decided.mu.Lock()
 	known := m.decided.good[s.parts]
@@ -231,8 +231,8 @@ func (m *model) participants(s *state, i int) core.Set {
 func (m *model) isLeftOut(s state) bool { return m.registrar(&s).LeftOut(0) != 0 }
 
 // refine checks that a transition is a step of TCommit.tla over the participants. The last crash
-// also syncs the logs of all other nodes. That counts as one step per resource manager, votes
-// first.
+// also syncs the logs of all other nodes. Such a transition counts as one step per resource
+// manager, with all votes ordered before the outcomes.
 func (m *model) refine(s state, a step, t state) error {
 	if a.budget == rewind { // TCommit.tla has no such step
 		return nil

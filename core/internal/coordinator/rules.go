@@ -38,7 +38,7 @@ func (r *Rules) NewPart(k core.RoleKind, _ *core.Process) core.Part {
 // talk only to the transaction manager, their databases hold enough state.
 func (r *Rules) keepLogs() bool { return r.ThreePhase || r.InDoubt != Blocks }
 
-// with returns the rules with a layout's options.
+// with returns a copy of the rules with the layout's options applied.
 func (r *Rules) with(l *core.Layout) Rules {
 	rules := *r
 	if l.Has(0) && r.Optionally != Blocks {
@@ -77,8 +77,8 @@ func (r *role) drop(why core.DropReason, tx core.TxID, out *core.Output) {
 	out.Drop(why, r.id, tx)
 }
 
-// answerForgotten answers a query about a finished transaction, whose outcome every participant
-// has.
+// answerForgotten answers a query about a finished transaction, whose outcome no longer needs to be
+// delivered.
 func (r *role) answerForgotten(m *core.Message, out *core.Output) *core.Message {
 	answer := r.send(&out.Gated, m.From, core.MsgForgotten, m.Tx, m.Members)
 	answer.Low = r.finished.Low(m.Tx)

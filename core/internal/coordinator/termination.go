@@ -54,8 +54,9 @@ func (r *rm) takeOver(tx core.TxID, out *core.Output) {
 	}
 }
 
-// elect follows the next participant, because the current coordinator has timed out. If that is r,
-// it leads. Otherwise r queries it for the outcome.
+// elect follows the next participant, because the current coordinator has timed out. If that
+// participant is r itself, r becomes the coordinator. Otherwise r queries the new coordinator for
+// the outcome.
 func (r *rm) elect(tx core.TxID, st *rmTx, out *core.Output) {
 	above := st.members &^ core.FullSet(int(st.follows))
 	if above == 0 {
@@ -98,7 +99,8 @@ func (r *rm) waitForNext(tx core.TxID, st *rmTx, out *core.Output) {
 // before any commits, because this coordinator may fail too. Mutant P04 skips that round.
 //
 // If all participants were down, the transaction manager may have committed without them. So a
-// restarted participant also asks the transaction manager before it aborts. Mutant P12 does not.
+// restarted participant also asks the transaction manager before it aborts. Mutant P12 aborts
+// without asking.
 func (r *rm) proceed(tx core.TxID, st *rmTx, out *core.Output) {
 	switch {
 	case st.heard != st.members:
@@ -164,14 +166,15 @@ func (r *rm) abortUnlessVoted(st *rmTx, m *core.Message, out *core.Output) *rmTx
 }
 
 // handleState handles another participant's state. r adopts an outcome, and broadcasts it if r
-// leads. An in-doubt state informs only a coordinator: a participant that has not responded may
-// have voted to abort. Mutant T08 commits on it.
+// leads. Only a coordinator can use a report of an in-doubt state. That report does not imply a
+// commit, because a participant that has not responded may have voted to abort. Mutant T08 commits
+// on such a report.
 func (r *rm) handleState(st *rmTx, m *core.Message, out *core.Output) error {
 	leads := st.inDoubt() && r.rules.InDoubt == Terminates && st.follows == r.id.ID
 	switch {
 	case st == nil:
 		r.drop(core.DropUnknown, m.Tx, out)
-	case leads && !st.telling && m.From.Kind == core.TM: // which is pre-committed
+	case leads && !st.telling && m.From.Kind == core.TM: // the TM is pre-committed
 		st.someReady = true
 		r.proceed(m.Tx, st, out)
 	case m.Val == core.Committed || m.Val == core.Aborted:

@@ -11,8 +11,8 @@ import (
 type tm struct {
 	role
 	// incarnation is a durable count of restarts, carried by every message. A vote names the
-	// incarnation that its resource manager knew, and counts only in that one. So a delayed vote
-	// cannot turn an unlogged abort from before a crash into a commit.
+	// incarnation that its resource manager knew, and is valid only in that incarnation. So a delayed
+	// vote cannot turn an unlogged abort from before a crash into a commit.
 	incarnation core.Ballot
 	txs         core.Table[tmTx]
 }
@@ -181,7 +181,7 @@ func (t *tm) takeOver(tx core.TxID, out *core.Output) {
 //
 // An abort is normally not logged (presumed abort): the votes received so far are valid only in
 // this incarnation. The exception is an abort before any vote, because the first vote after a crash
-// would begin the transaction again. Mutant T19 does not log that one.
+// would begin the transaction again. Mutant T19 does not log that abort.
 func (t *tm) decide(tx core.TxID, st *tmTx, v core.Value, out *core.Output) {
 	st.outcome = v
 	if v == core.Committed || st.votes.Instances() == 0 {
@@ -223,8 +223,9 @@ func (t *tm) handleDone(st *tmTx, m *core.Message, out *core.Output) error {
 	}
 	st.done = st.done.With(m.From.ID)
 	switch {
-	// The outcome is kept until every participant is done. One that asks later would hear "forgotten",
-	// and abort a committed transaction. Mutant T10 forgets after the first.
+	// The outcome is kept until every participant is done. Otherwise a participant that asks later
+	// would receive "forgotten", and abort a committed transaction. Mutant T10 forgets the outcome
+	// after the first participant is done.
 	case st.done != st.members:
 	case t.rules.keepLogs():
 		t.startForgetting(m.Tx, st, out)

@@ -53,7 +53,7 @@ func (r *Rules) CheckMessage(m *core.Message, _ *core.Layout) error {
 	return nil
 }
 
-// Writes reports whether the record's role can have written it.
+// Writes reports whether the record's role could have written it.
 func (r *Rules) Writes(rec *core.Record, l *core.Layout) bool {
 	ok := false
 	if rules := r.with(l); rec.Role.Kind == core.RM && !rules.keepLogs() {
