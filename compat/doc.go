@@ -1,9 +1,9 @@
 // Package compat checks this version against the compatibility guarantees of earlier ones
 // (docs/reference/compatibility.md).
 //
-//   - promised lists the public interface: api.txt the exported names, command.txt and doubts.txt
-//     the flags, exit codes and JSON fields of the commands, and server.txt what a running server
-//     reports, metrics included.
+//   - promised lists the public interface. api.txt has the exported names. command.txt and
+//     doubts.txt have the flags, exit codes and JSON fields of the commands. server.txt has what a
+//     running server reports, metrics included.
 //   - guides is a separate module with programs that follow the guides of earlier versions, and
 //     with tests that those versions generated.
 //   - testdata holds files that earlier versions stored. Their database contents are in

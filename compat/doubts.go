@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// doubtsSamples need no database: the only one in their file is unreachable. The fields of a listed
-// transaction are the JSON keys of txn.Doubt in api.txt.
+// doubtsSamples need no database: the only database in their --databases file is unreachable. The
+// fields of a listed transaction are the JSON keys of txn.Doubt in api.txt.
 var doubtsSamples = []string{
 	"--help",
 	"--json",

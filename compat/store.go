@@ -13,8 +13,8 @@ import (
 const (
 	violated = "schedules/violated" // minimized; they must keep violating the same property
 	runs     = "schedules/runs"     // whole runs, whose replay may diverge
-	spaces   = "spaces"             // of explore --write
-	parts    = "parts"              // of a campaign, of fuzz --part
+	spaces   = "spaces"             // state spaces, from explore --write
+	parts    = "parts"              // campaign shards, from fuzz --part
 )
 
 // Store writes the files that users keep (schedules, state spaces and campaign parts) under the

@@ -34,7 +34,7 @@ func parseSMT(text string) []sexp {
 	return stack[0]
 }
 
-// A formulas evaluates the functions of an SMT-LIB file on two finite states, s and t. The file
+// formulas evaluates the functions of an SMT-LIB file on two finite states, s and t. The file
 // declares a state as functions of its Parts, each of which has a table here.
 //
 // A truth value is a word with one bit per resource manager, so quantifying over them is one
@@ -49,8 +49,9 @@ type formulas struct {
 	majority []uint64 // each element of Majority, as a set of acceptors
 }
 
-// table holds a declared function in both states: for each combination of the arguments, except the
-// resource manager, a word; a function with values other than Bool has a word for each value.
+// table holds a declared function in both states. It has one word for each combination of the
+// arguments other than the resource manager. If the result is not Bool, it has such a word for each
+// possible result.
 type table struct {
 	sorts []*int // the sizes of the sorts of these arguments and values
 	words [2][]uint64
@@ -65,7 +66,7 @@ func (t *table) size() int {
 	return n
 }
 
-// at is the word for some arguments in state s or t, which is 0 or 1.
+// at returns the word for the given arguments. state is 0 for s, and 1 for t.
 func (t *table) at(state int, args ...int) *uint64 {
 	k := 0
 	for i, a := range args {
@@ -74,14 +75,14 @@ func (t *table) at(state int, args ...int) *uint64 {
 	return &t.words[state][k]
 }
 
-// A term is a compiled expression. Which field counts depends on its sort.
+// A term is a compiled expression. Which field is used depends on its sort.
 type term struct {
 	sort  string
 	value func() uint64    // of Bool
 	stage func() [4]uint64 // of a sort with several values: one word for each
 	at    *int             // an element of any other sort, by its number; of State 0 or 1
-	each  bool             // every resource manager at once, one a bit
-	part  string           // of Part, of the state at
+	each  bool             // stands for all resource managers, with one bit each
+	part  string           // of sort Part: its name; at selects the state
 }
 
 func newFormulas(text string) *formulas {
@@ -166,7 +167,8 @@ func (f *formulas) resize(rms, acceptors, ballots int) {
 	}
 }
 
-// compile returns a defined function of s, t and some numbers: the elements of other sorts.
+// compile returns a Go function that evaluates a defined function on s and t. Its arguments are the
+// remaining parameters, as indexes into their sorts.
 func (f *formulas) compile(name string) func(args ...int) bool {
 	scope, slots, states := map[string]term{}, []*int{}, 0
 	for _, p := range f.defs[name][0].list {
@@ -347,8 +349,8 @@ func (f *formulas) equal(a, b term) func() uint64 {
 	return func() uint64 { return truth(*a.at == *b.at) }
 }
 
-// quantifier goes through the elements of a sort, but takes all resource managers at once, except
-// where the body has another quantifier over them.
+// quantifier iterates over the elements of a sort. It evaluates all resource managers in one word,
+// unless the body has another quantifier over them.
 func (f *formulas) quantifier(all bool, vars []sexp, body sexp, scope map[string]term) term {
 	if len(vars) == 0 {
 		return f.term(body, scope)

@@ -91,7 +91,7 @@ func TCommitStep(n int, before, after RMStates) error {
 }
 
 // tcSteps are the steps of [TCNext]_rmState from one state: those in which at most one resource
-// manager changes, and as moves allows.
+// manager changes, in a way that moves allows.
 type tcSteps struct {
 	before RMStates
 	moves  uint16 // bit 4*from+to: a resource manager may go from one state to the other
@@ -186,8 +186,8 @@ func (m *tCommit) Properties() []mc.Property[RMStates, tcAction] {
 }
 
 // properties returns the properties that all specifications share, over the resource manager states
-// that rm extracts. steps reports whether TCommitStep is nil from s to each of next; it runs too
-// often to go through rm.
+// that rm extracts. steps reports whether TCommitStep accepts the step from s to each state in
+// next. It is a separate parameter because it runs too often to call rm indirectly.
 func properties[S, A any](
 	n int, rm func(S) RMStates, steps func(s S, next []S) bool,
 ) []mc.Property[S, A] {

@@ -50,14 +50,15 @@ func (t TraceType) String() string {
 type TraceEvent struct {
 	Type     TraceType
 	ID       uint8   // the number of the resource manager or acceptor, from 1; 0 is the registrar
-	To       RMState // of TraceVote: Prepared or Aborted; of TraceOutcome, TraceDecide: or Committed
+	To       RMState // Prepared or Aborted in TraceVote; the outcome in TraceOutcome and TraceDecide
 	MBal     uint32
 	Bal      uint32
 	Prepared uint64 // sets of resource managers, as Trace.RMs
 	Aborted  uint64
 	At       string // the step of the run that showed it, without quotes and backslashes
 
-	// With a registrar: the value of its instance, and if that is Prepared the set that it stands for.
+	// With a registrar: the value of its instance, and, if that value is Prepared, the set of joined
+	// resource managers.
 	Set    RMState
 	Joined uint64
 }
@@ -235,7 +236,7 @@ func (r *reader) follows(rest []TraceEvent) string {
 	}
 }
 
-// reader turns the events of a trace into states of the proof: t is what s becomes.
+// reader turns the events of a trace into states of the proof: t is the successor of s.
 type reader struct {
 	*Proof
 	t       *Trace
@@ -243,7 +244,7 @@ type reader struct {
 	rms     int
 }
 
-// read fills t, and returns the step of the proof that the event has to be, with its witnesses.
+// read fills t, and returns the step of the proof that the event must match, with its witnesses.
 func (r *reader) read(e *TraceEvent) (step string, args []int) {
 	id := int(e.ID) - 1
 	mbal, _ := slices.BinarySearch(r.ballots, e.MBal)
@@ -262,7 +263,7 @@ func (r *reader) read(e *TraceEvent) (step string, args []int) {
 			rm = bits.OnesCount64(r.t.RMs & (1<<id - 1))
 		}
 		if e.To == Aborted && e.Type == TraceOutcome && *r.stages.at(0, int(Working))>>rm&1 == 1 {
-			*r.sentAbort.at(1) = ^uint64(0) // its database holds nothing, and may still prepare
+			*r.sentAbort.at(1) = ^uint64(0) // its database has not prepared, but still may
 			return "Decide", nil
 		}
 		for to := range RMState(4) {
@@ -307,8 +308,8 @@ func (r *reader) read(e *TraceEvent) (step string, args []int) {
 	return "", nil
 }
 
-// votes returns in which instances an event has prepared, and in which aborted. A set other than
-// the registrar's is no value of its instance.
+// votes returns the instances whose value in an event is prepared, and those whose value is
+// aborted. ok is false if the event names a joined set other than the registrar's.
 func (r *reader) votes(e *TraceEvent) (votes [2]uint64, ok bool) {
 	votes = [2]uint64{r.compress(e.Prepared), r.compress(e.Aborted)}
 	if e.Set == Aborted {
@@ -349,7 +350,7 @@ func (r *reader) remembers(acc, mbal, bal int, votes [2]uint64) {
 	}
 }
 
-// compress numbers the members of a set by their place among the resource managers.
+// compress renumbers the members of a set by their index among the trace's resource managers.
 func (r *reader) compress(s uint64) (c uint64) {
 	for k, rest := 0, r.t.RMs; rest != 0; k, rest = k+1, rest&(rest-1) {
 		c |= s >> bits.TrailingZeros64(rest) & 1 << k

@@ -7,10 +7,11 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// tpState is a state of TwoPhase. Sets of resource managers are bits, the first in the lowest.
+// tpState is a state of TwoPhase. Sets of resource managers are bit sets, with the first in the
+// lowest bit.
 //
-// tmState is left out, because msgs tells it: it is "init" until the transaction manager has sent
-// "Commit" or "Abort".
+// tmState is left out, because it follows from msgs: it is "init" until the transaction manager has
+// sent "Commit" or "Abort".
 type tpState struct {
 	RM         RMStates // rmState
 	TMPrepared uint32   // tmPrepared
@@ -21,7 +22,7 @@ type tpState struct {
 const (
 	msgCommit = 1 << iota
 	msgAbort
-	msgPrepared // of the first resource manager; that of the next one is twice as high
+	msgPrepared // of the first resource manager; the others follow in the next bits
 )
 
 // tmInit reports whether tmState = "init".
@@ -52,7 +53,8 @@ func (t tpActionType) String() string {
 	}[t]
 }
 
-// tpAction is an action; RM counts for those of one resource manager.
+// tpAction is an action; RM is used only by actions that have a resource manager as their
+// parameter.
 type tpAction struct {
 	Type tpActionType
 	RM   uint8
@@ -186,8 +188,8 @@ func (m twoPhaseSymmetric) AppendKey(dst []byte, s tpState) []byte {
 	return m.twoPhase.AppendKey(dst, m.least(s))
 }
 
-// OrbitSize is the number of different states that permuting the resource managers makes of s: a
-// multinomial coefficient.
+// OrbitSize is the number of distinct states that result from permuting the resource managers of s:
+// a multinomial coefficient.
 func (m twoPhaseSymmetric) OrbitSize(s tpState) uint64 {
 	var same [16]uint64
 	size := uint64(1)

@@ -13,33 +13,35 @@ import (
 // View calls f with a read-only transaction whose snapshots of these databases form a consistent
 // cut. Each transaction of the cluster is in all of them or in none, and each one whose Commit has
 // returned before the call is included. View is for reports, audits and backups: the clients of a
-// cluster take one cut at a time, and commits across databases wait for a few round trips during
-// each. They do not wait while f runs.
+// cluster take one cut at a time, and commits across databases wait for a few round trips while a
+// cut is taken. They do not wait while f runs.
 //
 // View calls f at most once, and returns its error. Use the results of f only if View returns nil.
 // In f, Commit and Finally return errors, Rollback does nothing, and ID returns "". Only
 // statements through tx see the cut: a Do or Run in f begins a transaction of its own.
 //
 // View needs last-resource mode in all services of the cluster. Config.Databases must include the
-// last resource of every transaction that has used one of these databases within about a day. A
-// custom resource, a replica, a primary that its synchronous standby has replaced, or an in-doubt
-// transaction that is or may be committed gives an error that names it. View waits for its turn as
-// long as ctx allows, and retries a failed cut for Config.Grace plus Config.AnswerTime.
+// last resource of every transaction that has used one of these databases within about a day. View
+// fails, and names the cause, if it finds a custom resource, a replica, a primary that its
+// synchronous standby has replaced, or an in-doubt transaction that is or may be committed. It
+// waits for its turn as long as ctx allows, and retries a failed cut for Config.Grace plus
+// Config.AnswerTime.
 //
-// View cannot detect these exceptions:
+// The guarantee has these exceptions, which View cannot detect:
 //
-//   - Transactions that write one database are not ordered with those that write another. A View
-//     may have the later one without the earlier one, unless the later one has called Tx.ID.
-//   - In MariaDB and MySQL, locking reads return the latest row, and not the snapshot's. They are
-//     LOCK IN SHARE MODE, FOR SHARE, and a subquery in SET, also in a stored procedure.
-//   - DDL is not part of a snapshot. A table can lack rows after a concurrent TRUNCATE, rewrite or
-//     rename, or after a partition is dropped.
+//   - A transaction that writes only one database is not ordered with one that writes only another.
+//     A View may see the later one without the earlier one, unless the later one has called Tx.ID.
+//   - In MariaDB and MySQL, locking reads return the latest row, and not the snapshot's. This
+//     applies to LOCK IN SHARE MODE, FOR SHARE, and a subquery in SET, even inside a stored
+//     procedure.
+//   - DDL is not part of a snapshot. Rows can be missing from a table after a concurrent TRUNCATE,
+//     rewrite or rename, or after a partition is dropped.
 //   - An asynchronous failover or a restore can lose one side of a transaction, and a replaced
-//     primary that still accepts writes passes for the real one.
+//     primary that still accepts writes is mistaken for the current primary.
 //
-// A reader that is paused during its cut delays commits by about a second. A writer whose lock
-// timeout is below three seconds can abort then. docs/transactions/views.md has all limits, and a
-// recipe for backups.
+// If the calling process stalls while it takes a cut, commits are delayed by about a second. A
+// writer whose lock timeout is below three seconds can abort then. docs/transactions/views.md has
+// all limits, and a recipe for backups.
 func (c *Client) View(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
 	members, err := c.viewMembers(databases)
 	if err != nil {

@@ -89,7 +89,8 @@ func flagError(err error) error {
 	return fmt.Errorf("--%s must be %s, not %q", invalid.GetFlag().Name, want, invalid.GetValue())
 }
 
-// Args accepts least to most positional arguments. what describes them in the error.
+// Args returns a validator that requires between least and most positional arguments. The parameter
+// what describes them in the error.
 func Args(what string, least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		given := Plural(len(args), "argument")

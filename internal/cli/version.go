@@ -23,7 +23,8 @@ func Version() string {
 	own := strings.TrimSuffix(reflect.TypeFor[Group]().PkgPath(), "/internal/cli")
 	text := own + " " + info.Main.Version
 	for _, dep := range info.Deps {
-		// In the program of another module. The txn module is released in lockstep with this one.
+		// This module is a dependency of another module's program. The txn module is released in
+		// lockstep with this one.
 		if dep.Path == own && info.Main.Path != own+"/txn" {
 			text = fmt.Sprintf("%s %s in %s %s", own, versionOf(dep), info.Main.Path, info.Main.Version)
 		}
@@ -36,7 +37,7 @@ func Version() string {
 	return text + ", " + info.GoVersion
 }
 
-// versionOf returns the version of a dependency that is really linked. If go.mod replaces it, the
+// versionOf returns the version of a dependency that is actually linked. If go.mod replaces it, the
 // required version is only a placeholder.
 func versionOf(dep *debug.Module) string {
 	switch r := dep.Replace; {

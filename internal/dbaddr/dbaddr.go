@@ -24,7 +24,7 @@ var (
 	// freeText matches the URL parameters whose values may have an @.
 	freeText = regexp.MustCompile(`[?&](user|password|sslpassword|application_name|options|host|` +
 		`passfile|ssl[a-z]*cert|sslkey)=[^&]*`)
-	// unambiguousURL has at most one @, and that in the authority.
+	// unambiguousURL has at most one @, which must be in the authority.
 	unambiguousURL = regexp.MustCompile(`^[a-z0-9]+://([^@/?#]*@)?[^@]*$`)
 	// dsn is the format of the MySQL driver. The groups are what follows the credentials, and the
 	// parameters.

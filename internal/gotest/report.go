@@ -23,7 +23,7 @@ type report struct {
 	mu       sync.Mutex
 	pending  map[string]map[string][]string // output of unfinished tests, by package and test
 	counts   map[string]int                 // by action
-	selected []string                       // tests that ran, or only lacked a program
+	selected []string                       // tests that ran, or were skipped for a missing program
 	missing  map[string]map[string][]string // skipped tests, by remedy and package
 }
 

@@ -50,5 +50,5 @@ func (p *Port) take() (err error) {
 // Address returns host and port.
 func (p *Port) Address() string { return fmt.Sprint("127.0.0.1:", p.Number) }
 
-// Release gives the port back. It may be called again.
+// Release frees the port. It is idempotent.
 func (p *Port) Release() { p.lock.Close() }

@@ -80,8 +80,8 @@ func writeReasons(w io.Writer, all []response) {
 	}
 }
 
-// queryTimeout bounds a query. It must exceed the second that a new server waits before it rejects
-// a handshake.
+// queryTimeout bounds a query. It must exceed one second, which is how long a new server waits
+// before it rejects a handshake.
 const queryTimeout = 4 * time.Second
 
 // query sends a request to all servers concurrently.

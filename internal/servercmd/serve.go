@@ -128,7 +128,8 @@ func (f *serveFlags) monitor(ctx context.Context) error {
 	return nil
 }
 
-// withExitCode gives a failed log its own exit code, so that a supervisor can retry it.
+// withExitCode gives a failure of the write-ahead log its own exit code, so that a supervisor can
+// restart the server.
 func withExitCode(err error) error {
 	if errors.Is(err, server.ErrLog) {
 		return cli.Exit(cli.ExitUnknown, err)

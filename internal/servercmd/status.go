@@ -43,7 +43,8 @@ func newStatusCommand() *cobra.Command {
 	return cmd
 }
 
-// readiness returns the error for the exit code. An old server that responds counts as ready.
+// readiness returns the error that sets the exit code of status. A server of an old version counts
+// as ready if it responds.
 func readiness(all []response) error {
 	unreachable, ready := 0, 0
 	for _, a := range all {

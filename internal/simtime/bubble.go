@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Run calls f in a new bubble, and waits for it. The error has the stacks of the goroutines that
-// remain a minute after f has returned. They leak for the rest of the test.
+// Run calls f in a new testing/synctest bubble, and waits for it. The error has the stacks of the
+// goroutines that remain a minute after f has returned. They leak for the rest of the test.
 func Run(t *testing.T, f func(t *testing.T)) error {
 	return Bubble(t, func(t *testing.T) {
 		defer time.Sleep(time.Minute) // lets a last timeout expire
@@ -18,7 +18,8 @@ func Run(t *testing.T, f func(t *testing.T)) error {
 	})
 }
 
-// Bubble is Run without that minute, in which goroutines with tickers take a lot of real time.
+// Bubble is like Run, but does not wait the extra minute, which takes a lot of real time if
+// goroutines have tickers.
 func Bubble(t *testing.T, f func(t *testing.T)) (err error) {
 	defer func() {
 		if left := recover(); left != nil {

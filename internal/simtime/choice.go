@@ -16,7 +16,8 @@ type Choice struct {
 	Processes []string
 	// Links are the pairs of processes that talk to each other.
 	Links [][2]string
-	// Events are the names of events, and how many of each a run has. The last word is a process.
+	// Events maps the name of an event to how often it occurs in a run. The last word of each name is
+	// a process.
 	Events map[string]int
 	// Until is the latest start of a fault, and Longest is its maximum duration.
 	Until, Longest time.Duration

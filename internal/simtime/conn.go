@@ -13,9 +13,11 @@ import (
 const (
 	// window is how many bytes a sender may have written that the receiver has not read.
 	window = 1 << 18
-	// maxSegment is the most that arrives at once: ten Ethernet frames, TCP's initial window.
+	// maxSegment is the maximum number of bytes that arrive together: ten Ethernet frames, TCP's
+	// initial window.
 	maxSegment = 14600
-	// keepAlive is when a half-open connection is probed. Package net enables this by default.
+	// keepAlive is the delay before a half-open connection is probed. Package net enables this by
+	// default.
 	keepAlive = 15 * time.Second
 )
 
@@ -123,7 +125,8 @@ func (c *conn) Read(b []byte) (int, error) {
 	}
 }
 
-// Write is two events: "send A to B" before the bytes leave, and "send A" when they are in flight.
+// Write signals two events: "send A to B" before the bytes leave, and "send A" when they are in
+// flight.
 func (c *conn) Write(b []byte) (int, error) {
 	c.host.event("send " + c.host.Name + " to " + c.peer.host.Name)
 	n, err := c.write(b)
@@ -246,7 +249,8 @@ func (c *conn) crash(silent bool) {
 	})
 }
 
-// reset sends a reset to both ends, as a firewall does. It reports whether there was none before.
+// reset sends a reset to both ends, as a firewall does. It reports whether the connection was still
+// intact.
 func (c *conn) reset() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -13,7 +13,7 @@ type realDir struct {
 	path     string
 	life     int    // the incarnation that uses it
 	snapshot string // a copy from when that incarnation crashed; "" if the disk was wiped
-	err      error  // of making the copy
+	err      error  // from creating, copying or restoring the directory
 }
 
 // Dir returns a directory of real files under root, with the same path in every incarnation. The
@@ -22,7 +22,7 @@ type realDir struct {
 func (h *Host) Dir(root string) (string, error) {
 	h.w.mu.Lock()
 	defer h.w.mu.Unlock()
-	if h.dead.Load() { // what it writes now must not last
+	if h.dead.Load() { // what it writes now must not survive
 		path := filepath.Join(root, fmt.Sprint(h.Name, "#crashed", h.Life))
 		if d := h.w.dirs[h.Name]; d != nil && d.life == h.Life {
 			return d.path, nil
@@ -76,7 +76,8 @@ func (h *Host) snapshotDir() {
 	d.err = copyDir(d.snapshot, os.DirFS(d.path))
 }
 
-// copyDir starts over if the crashed process renames or removes a file meanwhile.
+// copyDir copies a directory tree. It starts over if the crashed process renames or removes a file
+// meanwhile.
 func copyDir(to string, from fs.FS) error {
 	for try := 1; ; try++ {
 		if err := os.RemoveAll(to); err != nil {

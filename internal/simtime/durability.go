@@ -108,7 +108,7 @@ type dirChange struct {
 
 // isBarrier reports whether a change survives only with all earlier ones. Otherwise a crash could
 // detach a durable file: by moving it into a directory whose creation is lost, or by removing a
-// directory that it has not left yet.
+// directory from which the file's move is not yet durable.
 func (c dirChange) isBarrier() bool {
 	if c.to.dir == nil {
 		return c.node.isDir()
@@ -131,8 +131,8 @@ func (c dirChange) apply(view func(dir *inode) map[string]*inode) {
 	}
 }
 
-// applySome applies the selected unsynced changes, and all before a selected barrier. It returns
-// the others.
+// applySome applies the selected unsynced changes, and all changes that precede a selected barrier.
+// It returns the others.
 func (s *fileSystem) applySome(
 	selects func(dirChange) bool, view func(dir *inode) map[string]*inode,
 ) (rest []dirChange) {

@@ -79,8 +79,8 @@ func (h *Host) OpenFile(name string, flag int) (f *File, err error) {
 	return f, err
 }
 
-// OpenLogFile opens a file for appending that lies outside the tree. Its name is durable at once,
-// and a write of up to 512 bytes does not tear.
+// OpenLogFile opens a file outside the directory tree, for appending. Its name is durable
+// immediately, and a write of up to 512 bytes does not tear.
 func (h *Host) OpenLogFile(name string) (f *File, content []byte) {
 	h.fs.mu.Lock()
 	defer h.fs.mu.Unlock()
@@ -163,7 +163,7 @@ type File struct {
 
 	// These are guarded by the mutex of the file system.
 	offset   int64
-	lastName string // that ReadDir has returned
+	lastName string // the last name that ReadDir returned
 	closed   bool
 }
 

@@ -60,7 +60,7 @@ func (w *World) hold(f *Fault) {
 	w.holds = append(w.holds, outage{fault: f, end: time.Now().Add(f.For)})
 }
 
-// takeHold returns until when a write is held, or the zero time.
+// takeHold returns the time until which a write is held, or the zero time.
 func (w *World) takeHold(from, to string) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -103,8 +103,9 @@ func (w *World) delay(name, from, to string) time.Duration {
 	return d
 }
 
-// retransmission returns when a packet that the link drops now is tried again, or 0 if it passes.
-// Connections resume in an order that follows from the seed, and not all at the same instant.
+// retransmission returns the delay until a packet that the link drops now is resent, or 0 if the
+// link is up. Connections resume in an order that follows from the seed, and not all at the same
+// instant.
 func (w *World) retransmission(name, from, to string) time.Duration {
 	d := w.Stopped(from, to)
 	if d > 0 {

@@ -19,12 +19,12 @@ const (
 	// Await cancels the context, fails all calls, and restarts only after main has returned. So the
 	// incarnations of a process can share memory.
 	Await CrashMode = iota
-	// Abandon is Await, but the restart does not wait.
+	// Abandon is like Await, but the restart does not wait.
 	Abandon
 	// Silence cancels the context, but no call fails: the network never responds, and disk calls
 	// succeed on a copy. So no error provokes a panic or an exit. Stop crashes all processes.
 	Silence
-	// Freeze is Silence, but the context is never canceled: the process cannot notice its crash.
+	// Freeze is like Silence, but the context is never canceled: the process cannot notice its crash.
 	Freeze
 )
 
@@ -51,7 +51,7 @@ type Host struct {
 	dials     int
 }
 
-// Client is Process for a host that the fault "isolate" does not count as a process.
+// Client is like Process, but the fault "isolate" never drops the packets of this host.
 func (w *World) Client(name string, main func(ctx context.Context, h *Host)) {
 	w.mu.Lock()
 	w.clients[name] = true
@@ -188,7 +188,7 @@ func (w *World) Stop() error {
 // World returns the simulator.
 func (h *Host) World() *World { return h.w }
 
-// Random is World.Random under the name of the process.
+// Random calls World.Random with the name of the process.
 func (h *Host) Random(n time.Duration) time.Duration { return h.w.Random(h.Name, n) }
 
 // Crashed reports whether this incarnation has crashed or exited.
@@ -244,8 +244,9 @@ func (h *Host) crash(down time.Duration, silent bool) bool {
 func (h *Host) failsNetworkCall() bool { return h.failsCall(&h.networkErrors, 10_000) }
 func (h *Host) failsDiskCall() bool    { return h.failsCall(&h.diskErrors, 100) }
 
-// failsCall reports whether a call of a crashed incarnation returns an error. An abandoned one that
-// has ignored many errors is silenced, because a retry loop without a delay would stop the clock.
+// failsCall reports whether a call of a crashed incarnation returns an error. In mode Abandon,
+// calls stop failing after limit errors, as in mode Silence, because a retry loop without a delay
+// would stop the clock.
 func (h *Host) failsCall(count *atomic.Int64, limit int64) bool {
 	mode := h.w.CrashMode
 	if mode >= Silence || mode == Abandon && count.Add(1) > limit {

@@ -148,7 +148,8 @@ func (h *Host) admit(c *conn, port int) bool {
 	return true
 }
 
-// adopt makes a connection crash with its process. It returns false if that has crashed already.
+// adopt makes a connection crash with its process. It returns false if the process has already
+// crashed.
 func (h *Host) adopt(c *conn) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -165,8 +166,8 @@ func (h *Host) forget(c *conn) {
 	h.conns = slices.DeleteFunc(h.conns, func(o *conn) bool { return o == c })
 }
 
-// DialContext is like net.Dialer.DialContext. The address is PROCESS:PORT. It is the event "dial A
-// to B".
+// DialContext is like net.Dialer.DialContext. The address is PROCESS:PORT. It signals the event
+// "dial A to B".
 func (h *Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	to, port, err := parseAddress("dial", network, address)
 	if err != nil {

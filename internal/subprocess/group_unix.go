@@ -10,7 +10,7 @@ import (
 // ownGroup makes the command start in a process group of its own.
 func ownGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// killGroup ends the command, and what it has started.
+// killGroup kills the command's process group.
 func killGroup(cmd *exec.Cmd) {
-	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // that it is gone is no error
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // it may have exited already
 }

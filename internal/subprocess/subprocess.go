@@ -18,7 +18,7 @@ type Program struct {
 }
 
 // Command is exec.Command with a new process group. Ctrl-C then reaches only the caller, which can
-// shut the child down in order.
+// shut the child down gracefully.
 func Command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(name, args...)
 	ownGroup(cmd)

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// Copy starts a new server on a copy of the data of s, which must not run. That takes a tenth of
-// the time of Start. Copies of one PostgreSQL share its system identifier.
+// Copy starts a new server on a copy of the data of s, which must not be running. It is much faster
+// than Start. Copies of one PostgreSQL share its system identifier.
 func (s *Server) Copy() (*Server, error) {
 	c := &Server{kind: s.kind, settings: s.settings, path: s.path}
 	if err := c.reserve(); err != nil {

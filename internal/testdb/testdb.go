@@ -83,7 +83,7 @@ func Start(kind Kind, dir string, settings ...string) (*Server, error) {
 	return s.startOrStop()
 }
 
-// Create is Start, but only initializes the data directory: Restart or Copy starts a server.
+// Create is like Start, but only initializes the data directory: Restart or Copy starts a server.
 func Create(kind Kind, dir string, settings ...string) (*Server, error) {
 	s := &Server{kind: kind, dir: dir, settings: settings, path: os.Getenv("SERVERS_PATH")}
 	programs := []string{"initdb", "postgres", "pg_isready"}
@@ -262,7 +262,7 @@ func (s *Server) URL() string {
 // Kill sends SIGKILL to the server, and waits until it has exited.
 func (s *Server) Kill() {
 	if s.process != nil {
-		_ = s.process.Process.Kill() // it may have ended by itself
+		_ = s.process.Process.Kill() // it may have exited already
 		<-s.exited
 	}
 }

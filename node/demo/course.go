@@ -15,8 +15,8 @@ import (
 	"paxoscommit/node/internal/wal"
 )
 
-// newCourse returns a node of the course. With blanks its lines have spaces, as some samples of the
-// course expect.
+// newCourse returns a course node. If blanks is true, its JSON has a space after each colon and
+// comma, as some of the course's samples expect.
 func (s *server) newCourse(name string, body *initBody, blanks bool) (*course.Session, error) {
 	participants := body.Participants
 	if len(participants) == 0 {

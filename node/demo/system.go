@@ -110,7 +110,7 @@ type slowLog struct {
 	delay time.Duration
 }
 
-// Sync takes longer.
+// Sync sleeps for the delay, and then syncs the log.
 func (l slowLog) Sync() (uint64, error) {
 	time.Sleep(l.delay)
 	return l.Log.Sync()

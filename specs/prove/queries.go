@@ -9,7 +9,7 @@ import (
 	"paxoscommit/specs"
 )
 
-// maxWork is the solver's rlimit for one query. None needs a tenth of it.
+// maxWork is the solver's rlimit for one query. No query needs even a tenth of it.
 const maxWork = 200_000_000
 
 // errorTable names the proofs, and lists the mutants of each.
@@ -79,7 +79,7 @@ func queries(seeds int) (list []query, err error) {
 	return list, nil
 }
 
-// queries returns those of the two files.
+// queries returns the proof obligations, once for each seed, and the vacuity checks.
 func (p *proof) queries(seeds int) (list []query) {
 	for _, q := range p.asked {
 		for seed := 1; seed <= seeds; seed++ {
@@ -95,7 +95,7 @@ func (p *proof) queries(seeds int) (list []query) {
 }
 
 // mutate replaces a text in a definition, and returns the query for a counterexample to the lemma
-// that this must violate. The fields are those of a line of errors.txt.
+// that the mutation must violate. The fields are those of a line of errors.txt.
 func (p *proof) mutate(fields []string) (query, error) {
 	if len(fields) != 5 {
 		return query{}, fmt.Errorf("%d fields, not 5", len(fields))

@@ -40,10 +40,10 @@ type checker struct {
 	tlc     func(module, cfg string) (output string, code int, err error) // nil: none
 }
 
-// errNoRow is a row that counts.json does not have.
+// errNoRow reports a row that is not in counts.json.
 var errNoRow = errors.New("no such row")
 
-// counts are distinct, generated, depth.
+// counts are the numbers of distinct and generated states, and the search depth.
 type counts struct {
 	distinct, generated uint64
 	depth               int

@@ -73,7 +73,8 @@ func (c *checker) checkTraces(dir string, dirs []string) (rejected int, err erro
 	return rejected, nil
 }
 
-// rejectedAt reads at which of the events, counted from 1, TLC rejects a trace; 0 if it accepts it.
+// rejectedAt returns the event, counted from 1, at which TLC rejects a trace, or 0 if TLC accepts
+// the trace.
 func rejectedAt(events int, output string, code int) (at int, err error) {
 	if code == 0 && parseCounts(output).distinct == uint64(events+1) {
 		return 0, nil

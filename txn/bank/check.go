@@ -18,7 +18,7 @@ import (
 	"paxoscommit/internal/testdb"
 )
 
-// steps is the budget of each checker.
+// steps is the search budget of each linearizability checker.
 const steps = 50_000_000
 
 // check shuts the services down, checks the result, and returns the exit code.
@@ -73,7 +73,8 @@ func (s *system) check(keep string, prompt bool) int {
 }
 
 // awaitRecovery waits until all branches that are prepared now are resolved. It returns how long
-// that took, and a violation if some remain after a minute. It ignores later branches.
+// that took, and a violation if some remain after a minute. It ignores branches that are prepared
+// after the call begins.
 func (s *system) awaitRecovery() (took time.Duration, violation string) {
 	var old []string
 	known := false

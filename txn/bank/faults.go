@@ -15,7 +15,7 @@ import (
 // A fault is one kind of injected failure. It is over when do returns.
 type fault struct {
 	name string
-	odds int // of 16
+	odds int // its probability, in sixteenths
 	do   func(s *system) error
 }
 
@@ -53,7 +53,8 @@ func sleepUpTo(most time.Duration) { time.Sleep(rand.N(most)) }
 
 func oneOf[T any](list []T) T { return list[rand.IntN(len(list))] }
 
-// killService kills a service, and measures how long the other one takes to recover for it.
+// killService kills a service, and measures how long the other one takes to resolve the orphaned
+// branches.
 func (s *system) killService() error {
 	p := oneOf(s.services)
 	p.kill()

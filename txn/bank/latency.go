@@ -19,7 +19,7 @@ type round struct {
 
 // latencies are the measured commit and recovery times.
 type latencies struct {
-	commits    []window        // also those that aborted or stayed unknown
+	commits    []window        // including aborted and indeterminate ones
 	faultFree  []round         // without a fault
 	serverDown []round         // with one server down
 	recoveries []time.Duration // from the kill of a service until recovery was complete

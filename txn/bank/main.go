@@ -120,7 +120,8 @@ func run(o *options) int {
 	return s.check(o.keep, o.prompt)
 }
 
-// setAside renames the output file of an earlier run, because a run cannot be reproduced.
+// setAside renames the output file of an earlier run instead of overwriting it, because a run
+// cannot be reproduced.
 func setAside(file string) error {
 	earlier, err := textfile.SetAside(file, nil)
 	if earlier != "" {

@@ -43,7 +43,7 @@ func runRole(role, text string) {
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin) // the parent closes it, also by dying
+		_, _ = io.Copy(io.Discard, os.Stdin) // until the parent closes stdin or exits
 		cancel()
 	}()
 	if role == "run-server" {
@@ -96,7 +96,7 @@ type bankService struct {
 	client *txn.Client
 	log    *slog.Logger
 	sides  [2]side
-	ids    atomic.Int64 // of clients in the history
+	ids    atomic.Int64 // the last process ID used in the history
 	out    sync.Mutex
 }
 
@@ -210,7 +210,8 @@ func (b *bankService) transfer(id, pair int) (known bool, err error) {
 	return e.Type != "info", err
 }
 
-// read reads the version in both databases. If they differ, it records a value that no write made.
+// read reads the version in both databases. If they differ, it records a value that was never
+// written, so that the checkers reject the history.
 func (b *bankService) read(id, pair int) (known bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -238,7 +239,7 @@ func (b *bankService) read(id, pair int) (known bool, err error) {
 
 func now() int64 { return time.Now().UnixNano() }
 
-// emit emits an event in one unbuffered write, so that a kill cannot lose it.
+// emit prints an event with one unbuffered write, so that a kill cannot lose it.
 func (b *bankService) emit(e event) {
 	text, err := json.Marshal(e)
 	must(err)

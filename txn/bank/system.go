@@ -25,7 +25,8 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 )
 
-// pairs is how many accounts there are in each database. Money moves between the two of one number.
+// pairs is the number of accounts in each database. A pair is the two accounts with the same ID,
+// one in each database. A transfer moves money within a pair.
 const pairs = 100
 
 // initialBalance is the initial balance of each account.
@@ -41,7 +42,7 @@ type setup struct {
 	URLs    []string
 	Clients int
 	Grace   time.Duration
-	First   int // process ID of its clients in the history
+	First   int // its clients' process IDs in the history start above this
 }
 
 // system is the system under test.

@@ -34,7 +34,7 @@ func (b *bankService) audit(ctx context.Context) {
 }
 
 // auditOnce reads the version of one pair. If the databases disagree on any pair, it records a
-// value that no write made.
+// value that was never written.
 func (b *bankService) auditOnce(id int, kind string, run runner) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -81,7 +81,7 @@ func (s *system) countAudit(e *event) (isDropped bool) {
 	return isDropped
 }
 
-// printAudits reports whether a View has succeeded, and prints the counts if so.
+// printAudits reports whether any View has succeeded, and prints the counts if so.
 func (s *system) printAudits() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

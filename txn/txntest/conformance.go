@@ -151,8 +151,8 @@ func (s *suite[B]) rollbackDiscardsBranch() {
 	s.must("CommitOnePhase", s.write(2, "k", "v").CommitOnePhase(s.ctx))
 }
 
-// In Paxos Commit mode the next transaction takes over the ID of one that has not prepared. A store
-// that remembers finished XIDs, to be idempotent, would drop its writes.
+// In Paxos Commit mode the next transaction reuses the ID of a transaction that never prepared. A
+// store that remembers finished XIDs, to be idempotent, would drop its writes.
 func (s *suite[B]) unpreparedXIDIsReusable() {
 	s.must("Rollback", s.write(1, "k", "discarded").Rollback(s.ctx))
 	for _, value := range []string{"first", "second"} {
@@ -201,7 +201,8 @@ func (s *suite[B]) preparedBranchSurvivesRestart() {
 	s.expectDurably("after CommitPrepared", "v")
 }
 
-// A rival may wait, fail or commit first. It must not make the prepared branch fail.
+// A conflicting transaction may wait, fail or commit first. It must not make the prepared branch
+// fail.
 func (s *suite[B]) preparedBranchCanAlwaysCommit() {
 	s.prepare(1, "k", "v")
 	s.restart()
@@ -240,7 +241,8 @@ func (s *suite[B]) resolutionIsIdempotent() {
 	s.expect("after a second RollbackPrepared", "new")
 }
 
-// Two clients may resolve one branch at once. The loser may fail, and succeeds when it retries.
+// Two clients may resolve one branch concurrently. The loser may fail, and succeeds when it
+// retries.
 func (s *suite[B]) recoverListsEveryBranch() {
 	const branches = 40 // more than a client resolves in one batch
 	var all []int

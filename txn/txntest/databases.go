@@ -19,8 +19,9 @@ func PostgreSQL(t testing.TB, settings ...string) (url string) {
 	return start(t, testdb.PostgreSQL, append([]string{"max_prepared_transactions=100"}, settings...))
 }
 
-// MariaDB is like PostgreSQL. It returns the DSN of root, for go-sql-driver/mysql. Its default is
-// innodb_lock_wait_timeout=5, so that a deadlock across databases ends soon.
+// MariaDB starts an empty MariaDB server, in the same way as [PostgreSQL]. It returns the DSN of
+// root, for go-sql-driver/mysql. Its default is innodb_lock_wait_timeout=5, so that a deadlock
+// across databases times out quickly.
 func MariaDB(t testing.TB, settings ...string) (dsn string) {
 	t.Helper()
 	return start(t, testdb.MariaDB, append([]string{"innodb_lock_wait_timeout=5"}, settings...))

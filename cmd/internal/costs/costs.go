@@ -41,7 +41,7 @@ func (p Placement) String() string {
 	return [...]string{"none", "apart", "leader-on-acceptor", "co-located"}[p]
 }
 
-// Costs are those of one transaction, as the package comment counts them.
+// Costs are the costs of one transaction, as defined in the package comment.
 type Costs struct {
 	Messages    int
 	Delays      int
@@ -103,7 +103,7 @@ func layout(p core.Protocol, at Placement, rms, faults int) (*core.Layout, error
 	}
 	l := &core.Layout{Sizes: sizes}
 	for _, r := range sizes.AppendRoles(nil) {
-		if r.Kind == core.Resource { // not counted: anywhere
+		if r.Kind == core.Resource { // databases are not counted, so any node will do
 			l.Place(r, 1)
 			continue
 		}

@@ -220,7 +220,7 @@ func quoted(value string) string {
 	return fmt.Sprintf("%q", value)
 }
 
-// reported is the value that a promise reports; empty: none.
+// reported returns the accepted value that a promise reports, or "" if there is none.
 func reported(h *message) string {
 	if value := strings.Trim(string(h.Accepted), `"`); value != "null" {
 		return value

@@ -8,8 +8,8 @@ import (
 	"paxoscommit/checker"
 )
 
-// plan is the fault scenario of one transaction. One acceptor is down in each, unless two proposers
-// are to share a number.
+// plan is the fault scenario of one transaction. One acceptor is down in each plan, unless two
+// proposers are to share a number.
 type plan struct {
 	name    string // listed in the report if the plan was never completed
 	refused bool   // the last participant votes no: insufficient funds
@@ -236,7 +236,7 @@ func (o *peers) readTimeout(
 ) time.Duration {
 	switch {
 	case o.killed:
-		return o.timeout() // its output closes at once
+		return o.timeout() // its output closes immediately
 	case q != nil && !o.outside:
 		return o.grace() // it may simulate its peers itself
 	case q != nil && when == now:

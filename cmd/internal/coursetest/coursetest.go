@@ -32,7 +32,7 @@ type Config struct {
 // Report is the result of a test.
 type Report struct {
 	Games     int // trials as an acceptor
-	Requests  int // in these
+	Requests  int // requests in those trials
 	Kills     int
 	Votes     int // as a participant
 	Txns      int // as a coordinator
@@ -122,7 +122,7 @@ type test struct {
 	report  *Report
 	planned map[string]bool // the plans that were completed as intended
 	inside  bool            // the program simulates participants and acceptors itself
-	outside bool            // the test has acted as them
+	outside bool            // the test has acted as participants and acceptors
 }
 
 func (t *test) run() error {

@@ -37,7 +37,8 @@ type peers struct {
 	down  string // the acceptor that does not respond
 }
 
-// txn returns the transaction that a message is about: the last one, if the message does not say.
+// txn returns the transaction that a message is about: the last one, unless its txn_id names
+// another.
 func (o *peers) txn(h *message) *txn {
 	last := o.txns[len(o.txns)-1]
 	for _, t := range o.txns {
@@ -109,9 +110,9 @@ func (o *peers) check(t *txn, i *instance, h *message) error {
 	return nil
 }
 
-// urgency specifies when a request is answered. now is at once. decisive is for a response that
-// completes a quorum: it is delayed briefly, so that an incorrect program acts too early. last is
-// for a response that the program must not proceed without.
+// urgency specifies when a request is answered. now means immediately. decisive is for a response
+// that completes a quorum: it is delayed briefly, so that an incorrect program acts too early. last
+// is for a response that the program must not proceed without.
 type urgency int
 
 const (

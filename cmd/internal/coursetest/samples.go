@@ -32,8 +32,8 @@ var samples = []sample{
 	},
 }
 
-// samples gives the program the course's samples. The samples do not say what it writes after the
-// first line.
+// samples gives the program the course's samples. The samples specify only the first line of
+// output.
 func (t *test) samples() error {
 	for i, s := range samples {
 		dir := filepath.Join(t.config.Dir, fmt.Sprint("sample", i))

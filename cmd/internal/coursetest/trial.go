@@ -66,8 +66,8 @@ func (g *trial) timeout() time.Duration {
 	return g.config.patience + 3*time.Duration(g.owed)*g.slowest
 }
 
-// settleTime returns how long to wait for a line that should not come. A program with its recent
-// latency has written the line by then.
+// settleTime returns how long to wait for a line that should not arrive. At its recent latency, the
+// program would have written the line by then.
 func (g *trial) settleTime() time.Duration {
 	return min(max(20*time.Millisecond, 4*g.recent), 3*time.Second)
 }

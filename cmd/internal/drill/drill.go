@@ -80,7 +80,8 @@ func (r *Result) Of(far bool) (State, bool) {
 	return state, same
 }
 
-// Splits reports an atomicity violation: one resource manager committed, and another aborted.
+// Splits reports whether atomicity is violated: one resource manager committed, and another
+// aborted.
 func (r *Result) Splits() bool {
 	var committed, aborted bool
 	for _, s := range r.RMs {

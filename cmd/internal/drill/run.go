@@ -11,7 +11,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// runner delivers messages in the order sent, and syncs every write at once.
+// runner delivers messages in the order sent, and syncs every write immediately.
 type runner struct {
 	aborts core.Set // resource managers that have sent their databases an abort
 	world  *harness.World
@@ -69,7 +69,7 @@ func (r *runner) next() *core.Message {
 // do applies an action, and syncs what it wrote.
 func (r *runner) do(a harness.Action) {
 	if err := r.world.Apply(a); err != nil {
-		panic(err) // what is in flight can be delivered
+		panic(err) // a message in flight can always be delivered
 	}
 	r.taken(a)
 	r.queue = append(r.queue, r.world.New()...)

@@ -119,8 +119,8 @@ func before(t core.MsgType) When {
 // afterFailure is the minimum number of actions shown after a failure.
 const afterFailure = 12
 
-// Told returns the length of the schedule's prefix that is worth showing. It ends once no more
-// decisions follow, and each database has received its outcome.
+// Told returns the length of the schedule's prefix that is worth showing. The prefix ends once no
+// more decisions follow, and each database has received its outcome.
 func (r *Result) Told() int {
 	return min(max(r.Last+2, r.Failed+afterFailure), len(r.Schedule.Actions))
 }

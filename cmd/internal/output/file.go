@@ -21,7 +21,7 @@ func OpenInput(file string, stdin io.Reader) (io.ReadCloser, error) {
 	return os.Open(file)
 }
 
-// RejectDash rejects "-" as an output path, which other programs take for standard output.
+// RejectDash rejects "-" as an output path, because in other programs it means standard output.
 func RejectDash(file string) error {
 	if file == "-" {
 		return errors.New(`"-" is not a valid output path: give a file name`)
@@ -37,8 +37,8 @@ func MakeDir(name string) error {
 	return os.MkdirAll(name, 0o755)
 }
 
-// WriteFile writes a file. An existing file with other contents is renamed first, and a line on
-// notes gives its new name.
+// WriteFile writes a file. An existing file with other contents is renamed first, and its new name
+// is printed to notes.
 func WriteFile(notes io.Writer, file string, text []byte) error {
 	renamed, err := textfile.Write(file, text)
 	NoteRenamed(notes, file, renamed)

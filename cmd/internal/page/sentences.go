@@ -12,7 +12,7 @@ import (
 	"paxoscommit/harness"
 )
 
-// thing is what a database gives up in the lesson's transaction.
+// thing is the item that a database hands over in the lesson's transaction.
 type thing struct{ name, gone string }
 
 func goods(rm uint8) thing { return []thing{{"book", "sold"}, {"money", "paid"}}[rm-1] }
@@ -150,7 +150,7 @@ func (t *narrator) isUnanswered() bool {
 	})
 }
 
-// decision returns the sentence for a process that reaches the outcome by itself: it has not
+// decision returns the sentence for a process that reaches the outcome independently: it has not
 // received the outcome, and no coordinator has sent it to another process. In three-phase commit
 // the coordinator knows the votes before it decides.
 func (t *narrator) decision() string {

@@ -29,8 +29,8 @@ const (
 	rowSize = 24
 )
 
-// Fit returns the size at which a picture is at most so many pixels wide, if its lanes are not too
-// many for that.
+// Fit returns the size at which a picture is at most width pixels wide, unless it has too many
+// lanes to fit.
 func (p *Picture) Fit(width int) Size {
 	units := 0.0
 	for i := range p.Lanes {
@@ -157,12 +157,12 @@ func (d *Drawing) placeRows() {
 			y += float64(d.size.Row)
 		}
 	}
-	if d.size.Sketch { // or the last change could not be seen
+	if d.size.Sketch { // otherwise the last change would be invisible
 		d.ys[len(d.Rows)] += float64(d.size.Row)
 	}
 }
 
-// height returns how high all rows are together.
+// height returns the total height of all rows.
 func (d *Drawing) height() float64 { return d.y(len(d.Rows)) - float64(d.size.Row)/2 }
 
 // class is the name of a state in the style sheet.

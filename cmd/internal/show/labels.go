@@ -138,7 +138,7 @@ func (d *Drawing) labelArrow(a *Arrow) {
 		spot{x1 + 11*dir, y1 - 5, dir}, spot{x1 + 11*dir, y1 + 13, dir})
 }
 
-// text is a message in a few characters.
+// text returns a short label for a message.
 func text(m *core.Message) string {
 	name := m.Type.String()
 	switch m.Type {

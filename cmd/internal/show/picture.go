@@ -20,7 +20,7 @@ type Row struct {
 	Action harness.Action
 	Taken  bool // false if the action was not enabled; then it did nothing
 	Fault  bool
-	Step   int    // the number that violations give; -1 if the action was not taken
+	Step   int    // the step number, as violations report it; -1 if the action was not taken
 	Does   string // the text of harness.Step: the action, then one line per effect
 	before int    // how many actions had been taken before
 }
@@ -191,7 +191,7 @@ func (p *Picture) Title() string {
 	return fmt.Sprintf("%s leaves %s in doubt", name, strings.Join(doubt, ", "))
 }
 
-// Before returns the actions that were taken before a row; for the number of rows, all of them.
+// Before returns the actions that were taken before a row, or all of them if row is len(p.Rows).
 func (p *Picture) Before(row int) []harness.Action {
 	if row >= len(p.Rows) {
 		return p.taken
@@ -199,15 +199,15 @@ func (p *Picture) Before(row int) []harness.Action {
 	return p.taken[:p.Rows[row].before]
 }
 
-// World returns the simulator's state before a row, or at the end for the number of rows. Its fault
-// budget is unlimited, so Enabled lists every possible fault.
+// World returns the simulator's state before a row, or the final state if row is len(p.Rows). Its
+// fault budget is unlimited, so Enabled lists every possible fault.
 func (p *Picture) World(row int) *harness.World {
 	c := p.Schedule.Config
 	c.Budget, c.LoseMajority = c.Timing.AnyFaults(), true
 	w := harness.NewWorld(&c)
 	for _, a := range p.Before(row) {
 		if err := w.Apply(a); err != nil {
-			panic(err) // the replay has taken it
+			panic(err) // the replay has already applied this action
 		}
 	}
 	return w

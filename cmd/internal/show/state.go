@@ -40,7 +40,7 @@ func (p *Picture) Knows(row int) []Knowledge {
 	before := p.facts(w)
 	if p.Rows[row].Taken {
 		if err := w.Apply(p.Rows[row].Action); err != nil {
-			panic(err) // the replay has taken it
+			panic(err) // the replay has already applied this action
 		}
 	}
 	now := p.facts(w)

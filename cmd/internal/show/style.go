@@ -79,13 +79,13 @@ text.pill{fill:$paper}
 .doubt{fill:$doubt}.split{fill:$bad}.alone{fill:$faint;opacity:.25}
 `
 
-// Style returns the style sheet of all pictures, for light and dark pages. It says nothing about
-// what is outside an element of class run.
+// Style returns the style sheet of all pictures, for light and dark pages. It affects only the
+// contents of elements of class run.
 func Style() string { return Sheet(".run ", rules) }
 
 // Sheet returns rules as a style sheet in the colors of the pictures, for light and dark pages. In
-// the rules a name such as $ink stands for a color. They hold for what is within the scope, and
-// each is on one line.
+// the rules a name such as $ink stands for a color. Each selector is prefixed with scope. A rule
+// must not span lines.
 func Sheet(scope, rules string) string {
 	var b, dark strings.Builder
 	for line := range strings.Lines(rules) {

@@ -40,8 +40,8 @@ const (
 func (d Danger) String() string { return [...]string{"nothing", "alone", "doubt", "split"}[d] }
 
 // WhatIf computes the consequence of each node's failure after each row in [from, to). It injects
-// the failure, and runs the real protocol on under fair scheduling. Later drawings show the result,
-// unless f is zero.
+// the failure, and continues the real protocol under fair scheduling. Later drawings show the
+// result, unless f is zero.
 func (p *Picture) WhatIf(f Failure, from, to int) {
 	if f != p.failure {
 		p.failure, p.found = f, make([][]Danger, len(p.Rows))
@@ -53,7 +53,7 @@ func (p *Picture) WhatIf(f Failure, from, to int) {
 	for row := from; row < to; row++ {
 		for _, a := range p.taken[len(p.Before(row)):len(p.Before(row+1))] {
 			if err := world.Apply(a); err != nil {
-				panic(err) // the replay has taken it
+				panic(err) // the replay has already applied this action
 			}
 		}
 		if p.found[row] == nil && world.Violation() == nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// options returns the options of the protocol of --protocol, or those of all if it names none.
+// options returns the options of the protocol of --protocol, or those of all protocols if the flag
+// is empty.
 func (known Protocols) options(cmd *cobra.Command, _ string) (names []string) {
 	list, _ := known.only(cmd.Flag("protocol").Value.String()) // an unknown one has no options
 	for _, p := range list {

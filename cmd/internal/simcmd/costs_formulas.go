@@ -57,17 +57,17 @@ func (f formulas) agrees(c costs.Costs) bool {
 // published returns the costs in the literature, which are those of Gray and Lamport, 3.2 and 4.3:
 //
 //   - Delays are known for at least two resource managers, and with acceptors for F at least 1.
-//   - There is one write delay more than in the table of the paper, because there all resource
+//   - There is one more write delay than in the paper's table, which assumes that all resource
 //     managers prepare at the same time.
 //   - The row of replicated-2pc follows from its flow of messages (Corbett et al., "Spanner",
-//     4.2.1). That leaves open how far the writes of a leader and its followers overlap.
+//     4.2.1). That paper does not specify how far the writes of a leader and its followers overlap.
 //   - The row of last-resource is that of 2pc without the log of a coordinator.
 func published(protocol string, at costs.Placement, n, f int) formulas {
 	paxos := func(text string, messages, delays int) formulas {
 		return formulas{text, messages, delays, "N+F+1", n + f + 1, 3}
 	}
-	// Skeen's 5N messages and 5 delays are from the coordinator on. Here rm1 begins, with its vote:
-	// one message for the two that would ask it and answer, and one delay more.
+	// Skeen's 5N messages and 5 delays assume that the coordinator starts the commit. Here rm1 starts
+	// it by sending its vote, which saves one message (the request for that vote) and adds one delay.
 	threePhase := map[costs.Placement]formulas{
 		costs.Apart:     {"5N-1", 5*n - 1, 6, "", -1, -1},
 		costs.CoLocated: {"5N-5", 5*n - 5, 5, "", -1, -1},
@@ -104,7 +104,8 @@ func published(protocol string, at costs.Placement, n, f int) formulas {
 	case n < 2:
 		r.delays, r.writeDelays = -1, -1
 	case f < 1 && tolerates, n == 2 && at == costs.CoLocated && protocol == "paxos-commit":
-		// 3 in the latter: each acceptor has one of the two votes on its node, and needs no Prepare
+		// The second case has 3 delays: each acceptor has one of the two votes on its node, and needs no
+		// Prepare
 		r.delays = -1
 	}
 	return r

@@ -190,7 +190,7 @@ func (f *fuzzFlags) readSpace(cmd *cobra.Command) error {
 	return nil
 }
 
-// faultsHelp has a line for each kind of fault.
+// faultsHelp returns a line for each kind of fault.
 func faultsHelp() string {
 	text := ""
 	for _, t := range harness.Faults() {

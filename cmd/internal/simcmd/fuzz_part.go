@@ -15,7 +15,8 @@ import (
 // maxParts bounds how many parts merge may name as missing.
 const maxParts = 100_000
 
-// campaignPart is part k of n of a campaign, the value of --part. The zero value is all of it.
+// campaignPart is part k of n of a campaign, the value of --part. The zero value is the whole
+// campaign.
 type campaignPart struct{ k, n uint64 }
 
 // String implements pflag.Value.

@@ -25,8 +25,8 @@ func (r *fuzzResult) writeChecked(b *bytes.Buffer) {
 	}
 }
 
-// writeProperties lists the properties by their standard names. Where violations, schedules and
-// JSON have another name, that follows.
+// writeProperties lists the properties by their standard names. If violations, schedules and JSON
+// use another name, it follows in parentheses.
 func (r *fuzzResult) writeProperties(b *bytes.Buffer) {
 	p := r.flags.campaign.Protocol
 	_, most := p.Limits()
@@ -82,8 +82,8 @@ func (r *fuzzResult) requested() []harness.ActionType {
 	})
 }
 
-// injected returns in how many runs each requested fault happened, by name. It is nil for parts of
-// versions that did not count them.
+// injected returns the number of runs in which each requested fault happened, by fault name. It is
+// nil for parts of versions that did not count them.
 func (r *fuzzResult) injected() any {
 	if r.uncounted {
 		return nil

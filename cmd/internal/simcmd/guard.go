@@ -18,7 +18,7 @@ func guarded(alive **atomic.Uint64, run func() error) error {
 	return err
 }
 
-// guard is guarded for a function that returns a value.
+// guard is like guarded, for a function that returns a value.
 func guard[T any](alive **atomic.Uint64, run func() (T, error)) (value T, err error) {
 	err = guarded(alive, func() error {
 		value, err = run()

@@ -37,8 +37,8 @@ func parseMayDie(list string, p core.Protocol, hasDeaths bool) (kinds core.RoleK
 	return kinds, nil
 }
 
-// withRemedy adds the remedy to a harness.ErrVacuous. without says how to disable permanent
-// crashes.
+// withRemedy adds the remedy to a harness.ErrVacuous. The parameter without describes how to
+// disable permanent crashes.
 func withRemedy(vacuous error, p core.Protocol, without string) error {
 	more := "allow more coordinators in the protocol's Limits"
 	switch _, most := p.Limits(); {

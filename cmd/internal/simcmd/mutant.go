@@ -46,7 +46,8 @@ func (m *MutantFlags) Add(cmd *cobra.Command) {
 // RunE is the type of cobra.Command.RunE.
 type RunE = func(cmd *cobra.Command, args []string) error
 
-// Wrap returns run, except that with --mutant it builds the mutant and executes that instead.
+// Wrap returns a function that calls run, or, with --mutant, builds the mutant and executes that
+// instead.
 func (m *MutantFlags) Wrap(run RunE) RunE {
 	return func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("mutant") {
@@ -88,7 +89,7 @@ func (m *MutantFlags) hint(s *harness.Schedule) string {
 	return fmt.Sprintf("; if a mutant violated %v, name it, as in --mutant A03", s.Expect)
 }
 
-// Field names the mutant, if there is one, and says so if it survived.
+// Field names the mutant, if there is one, and notes whether it survived.
 func (m *MutantFlags) Field(killed bool) output.Field {
 	text := m.ID + ", " + m.Title
 	if !killed {

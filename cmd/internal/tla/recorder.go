@@ -65,7 +65,7 @@ func (r *recorder) observe(s *harness.Step) {
 func (r *recorder) record(rec *core.Record) {
 	e := specs.TraceEvent{ID: rec.Role.ID}
 	switch rec.Type {
-	case core.RecordVote: // of the registrar: the others write none
+	case core.RecordVote: // only the registrar writes one
 		e.Type, e.To = specs.TraceVote, rmState(rec.Val)
 		e.ID, e.Set, e.Joined = 0, specs.Prepared, uint64(rec.Joined)
 	case core.RecordAcceptor:
@@ -103,7 +103,8 @@ func entry(v core.Value, joined core.Set) (specs.RMState, uint64) {
 	return rmState(v), uint64(joined)
 }
 
-// upTo adds an event to a transaction, and to all up to the low-water mark.
+// upTo adds an event to a transaction, and to all transactions of the same origin and epoch up to
+// the low-water mark.
 func (r *recorder) upTo(last core.TxID, low uint32, e specs.TraceEvent) {
 	for i := range r.txns {
 		tx := r.txns[i].ID
@@ -151,7 +152,7 @@ func (r *recorder) add(tx core.TxID, e specs.TraceEvent) {
 	}
 }
 
-// addOnce is add, unless the same has been seen before.
+// addOnce is like add, but skips an event that the trace already has.
 func (r *recorder) addOnce(tx core.TxID, e specs.TraceEvent) {
 	for i := range r.txns {
 		seen := func(old specs.TraceEvent) bool { old.At = ""; return old == e }

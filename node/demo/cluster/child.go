@@ -40,8 +40,8 @@ type child struct {
 	gone  chan struct{} // closed when the process has exited
 }
 
-// start starts a command. A goroutine passes its output lines to heard, with nil for a line that is
-// too long, and finally its exit status to ended.
+// start starts a command. A goroutine calls heard with the command's output lines, in which nil
+// stands for a line that is too long. Finally it calls ended with the exit status.
 func (l launcher) start(
 	command []string, dir string, stderr io.Writer, heard func(lines [][]byte), ended func(error),
 ) (*child, error) {

@@ -15,7 +15,7 @@ const MaxClients = 64
 const (
 	// retryAfter is how long a client waits before it retries.
 	retryAfter = 400 * time.Millisecond
-	// giveUpAfter is how long it waits before it moves on, leaving the outcome unknown.
+	// giveUpAfter is how long a client waits before it moves on, leaving the outcome unknown.
 	giveUpAfter = 8 * time.Second
 )
 
@@ -123,8 +123,8 @@ func (r *round) advance(c *client) {
 	}
 }
 
-// ask sends the request to the resource manager. A retry also queries a coordinator, if the
-// protocol has any, and a different one each time.
+// ask sends the request to the resource manager. If the protocol has coordinators, each retry also
+// queries the next one in turn.
 func (r *round) ask(c *client) {
 	t := &r.world.Txns[c.txn]
 	c.asked = time.Now()

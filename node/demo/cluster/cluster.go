@@ -46,7 +46,7 @@ type Report struct {
 	Repeated   int
 	InDoubt    int           // after the faults of the round had stopped
 	Elapsed    time.Duration // of the rounds
-	Working    time.Duration // of these, the time in which transactions were begun
+	Working    time.Duration // the part of Elapsed in which clients began transactions
 	Verdict    checker.Verdict
 	Violation  *checker.Violation // of the last round
 	Reason     string             // why the verdict is unknown

@@ -6,7 +6,7 @@
 // # What is checked
 //
 // Each round is checked by the same checker.Monitor as a simulated run. The monitor sees every
-// message. Before each one it sees the sender's log, because a message may reveal only what is
+// message. Before each message it reads the sender's log, because a message may reveal only what is
 // already logged. So it sees each cause before its effect, as in a simulation. A kill loses the
 // records that the process has not written yet, and the monitor knows whether another process has
 // learned of them. A record that was written but not synced survives a SIGKILL; only a power

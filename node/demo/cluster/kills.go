@@ -17,7 +17,7 @@ import (
 	"paxoscommit/node/internal/wal"
 )
 
-// namedAccounts is how many accounts the clients of a node of the course use: k1, k2, ...
+// namedAccounts is how many accounts the clients of a course node use: k1, k2, ...
 const namedAccounts = 40
 
 // victim is a course node that is killed repeatedly, with the state of its clients and a mirror of
@@ -28,7 +28,7 @@ type victim struct {
 	begin        time.Time
 	sum          Report
 	participants []string
-	banks        []*bank.Bank // by participant, as its log has it
+	banks        []*bank.Bank // by participant, rebuilt from its log
 	tails        []wal.Tail
 	fates        map[string]*fate // by txn_id
 	fresh        map[string]bool  // the fates that have changed since the last restart
@@ -215,7 +215,7 @@ func (v *victim) listen(h *message) error {
 	return nil
 }
 
-// watch reads what is new in the logs of the databases.
+// watch reads the new entries in the databases' logs.
 func (v *victim) watch() error {
 	for i := range v.banks {
 		logs, err := filepath.Glob(filepath.Join(v.dir, "state", "*", fmt.Sprintf("rm%d", i+1)))

@@ -16,8 +16,8 @@ import (
 const budget = 20_000_000
 
 // follow reads the new entries of a node's log. It queues one event, which checks them and then
-// calls then. The log is read when a line arrives, not when it is checked, because the node may
-// compact it in between.
+// runs the callback then. The log is read when a line arrives, not when it is checked, because the
+// node may compact it in between.
 func (r *round) follow(m *node, then func()) {
 	m.following.Lock()
 	defer m.following.Unlock()

@@ -9,7 +9,8 @@ import (
 
 // carry delivers a line, and may drop, duplicate or delay it.
 func (r *round) carry(src, dest string, text []byte) {
-	// The answers to the first inits are not lost: a round begins when all have come.
+	// The responses to the first init messages are never dropped: a round begins when all have
+	// arrived.
 	faulty := r.config.Faults && !r.healing && !r.began.IsZero()
 	if faulty && r.rng.IntN(50) == 0 {
 		r.report.Lost++
@@ -66,7 +67,7 @@ func (r *round) answer(text []byte) {
 	}
 }
 
-// find returns the node of a name, nil if it is a client.
+// find returns the node with this name, or nil for a client.
 func (r *round) find(name string) *node {
 	for _, m := range r.nodes {
 		if m.name == name {

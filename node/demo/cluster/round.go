@@ -43,7 +43,7 @@ type node struct {
 	restarts  int
 	tail      wal.Tail
 	following sync.Mutex           // while tail is read
-	banks     map[uint8]*bank.Bank // as its log has them
+	banks     map[uint8]*bank.Bank // rebuilt from its log
 }
 
 // round is one cluster from its start to its verdict. One goroutine owns all state, and others send
@@ -346,7 +346,7 @@ func (r *round) stop() {
 	}
 }
 
-// undecided names a process that waits, or returns "".
+// undecided describes what the round is still waiting for, or returns "".
 func (r *round) undecided() string {
 	if r.ready < len(r.nodes) {
 		return "not every node has answered its init"

@@ -17,7 +17,7 @@ func DatabaseID(bits string) string {
 }
 
 // Databases returns the numbers of the databases that clients have named and not retired. It is
-// lock-free, so it also answers while the disk hangs.
+// lock-free, so it returns even while the disk hangs.
 func (s *Store) Databases() core.Set { return core.Set(s.active.Load()) }
 
 // BindDatabases records the databases in a client's handshake. It returns an error if one of their

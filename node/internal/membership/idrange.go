@@ -23,9 +23,9 @@ var ErrConflict = errors.New("ID range conflict")
 // and not by a quorum. No server has a list of all legacy ranges.
 func IsLegacy(idRange uint32) bool { return idRange>>RangeBits != 0 }
 
-// Register records ID ranges that a server is allocating. storeIDs are those of the servers that it
-// asks. Register returns ErrConflict if one of the ranges is known already, or if one of these
-// servers has been replaced (M5).
+// Register records ID ranges that a server is allocating. storeIDs are the store IDs of the servers
+// that it asks to register them. Register returns ErrConflict if one of the ranges is known
+// already, or if one of these servers has been replaced (M5).
 //
 // Without the second check, two clients could get the same range:
 //  1. Server 1 registers the range for client A.
@@ -110,9 +110,9 @@ func (s *Store) AbstainedRanges() []uint32 {
 	return slices.Sorted(slices.Values(ranges)) // the state machine loads sorted ranges much faster
 }
 
-// BelowQuorum reports whether, without the server lost, fewer than a majority of the servers hold
-// the acceptor state of an ID range. No transaction of such a range can be decided (M9). It is
-// lock-free.
+// BelowQuorum reports whether, once the server numbered lost is excluded, fewer than a majority of
+// the servers hold the acceptor state of an ID range. No transaction of such a range can be decided
+// (M9). It is lock-free.
 func (s *Store) BelowQuorum(idRange uint32, lost int) bool {
 	return s.servers-s.Abstainers(idRange).With(uint8(lost)).Len() <= s.servers/2
 }

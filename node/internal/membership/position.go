@@ -7,7 +7,7 @@ const persistInterval = 10 * time.Minute
 
 // ObservePosition notes the log position that a peer reports, and returns the highest position
 // that it had reported before. A peer that starts below that position has a stale data directory
-// (M4). Reports from another store ID than the recorded one are ignored, and return 0.
+// (M4). Reports from a store ID other than the recorded one are ignored, and return 0.
 func (s *Store) ObservePosition(server int, id string, position uint64) (known uint64, err error) {
 	defer s.lock()()
 	if id != s.storeIDs[server] {

@@ -39,7 +39,7 @@ type Config struct {
 	Empty   bool   // Dir has no transaction log
 	Replace bool   // if Empty, Dir replaces a lost data directory
 
-	// OpenLog opens or creates the log in dir, and passes its entries to each.
+	// OpenLog opens or creates the log in dir, and calls each for every entry.
 	OpenLog func(dir, identity string, each func(entry []byte) error) (Log, error)
 }
 
@@ -243,7 +243,7 @@ func (s *Store) StoreIDs() map[int]string {
 }
 
 // AddPeer records the store ID of a peer that has none yet, and returns the ID on record. A peer
-// that gets back another ID than its own has lost its data directory (M1).
+// that gets back an ID other than its own has lost its data directory (M1).
 func (s *Store) AddPeer(server int, id string) (known string, err error) {
 	defer s.lock()()
 	if s.storeIDs[server] == "" && id != "" {
@@ -269,7 +269,7 @@ func (s *Store) Replaced() []string {
 	return slices.Clone(s.replaced)
 }
 
-// AddReplaced records store IDs that a peer knows as replaced.
+// AddReplaced records store IDs that a peer reports as replaced.
 func (s *Store) AddReplaced(ids []string) error {
 	defer s.lock()()
 	if !slices.ContainsFunc(ids, func(id string) bool { return !slices.Contains(s.replaced, id) }) {

@@ -20,7 +20,7 @@ type Host struct {
 	mu     sync.Mutex
 	queue  []func()
 	wake   chan struct{}
-	syncs  int // running
+	syncs  int // the number of syncs in progress
 	failed error
 }
 

@@ -12,7 +12,7 @@ type MemoryLog struct {
 	appended  uint64 // since it was opened
 }
 
-// Open passes all entries to each, and returns the log.
+// Open calls each for every entry, and returns the log.
 func (l *MemoryLog) Open(each func(entry []byte) error) (Log, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,7 +59,7 @@ func (l *MemoryLog) Compacted() int64 {
 	return l.compacted
 }
 
-// Compact replaces the entries by those that give writes.
+// Compact rewrites the log: take receives each entry, and give writes equivalent entries.
 func (l *MemoryLog) Compact(
 	take func(entry []byte) error, give func(write func(entry []byte)),
 ) error {

@@ -1,5 +1,5 @@
-// Package wal is the write-ahead log of one process. A sync makes all entries durable that were
-// appended before it (group commit). Opening the log replays them in order. Entries are opaque.
+// Package wal is the write-ahead log of one process. A sync makes all previously appended entries
+// durable (group commit). Opening the log replays them in order. Entries are opaque.
 //
 // # File format
 //

@@ -66,8 +66,8 @@ type frame struct {
 	payload []byte
 }
 
-// parseFrame returns the frame that b starts with. It must have the given number, or if that is 1,
-// be a summary. The errors are errShort and errBad.
+// parseFrame returns the frame that b starts with. Its number must be want, except that a summary
+// may take the place of frame 1. The errors are errShort and errBad.
 func parseFrame(b []byte, want uint64) (frame, error) {
 	if len(b) < headerSize {
 		return frame{}, errShort
@@ -106,8 +106,8 @@ func torn(rest []byte, offset int64) bool {
 	marked := ok && string(rest[:4]) == magic && len(rest) == headerSize+length
 	for b := rest; len(b) > 0; {
 		n := min(len(b), sectorSize-int(offset%sectorSize))
-		// A frame begins with a letter and ends with endMark, so there even a few zeros show that a
-		// sector was never written. Elsewhere a few zeros are normal.
+		// A frame begins with a letter and ends with endMark, so at either end even a few zeros show
+		// that a sector was never written. Elsewhere a few zeros are normal.
 		special := len(b) == len(rest) || n == len(b) && marked
 		if (special || n >= minZeroRun) && len(bytes.Trim(b[:n], "\x00")) == 0 {
 			return !hasFrame(rest[1:])

@@ -16,9 +16,9 @@ type position struct {
 	number uint64 // of the frame that begins there
 }
 
-// scan calls each for every complete frame after the position, and advances the position when each
-// returns. It reads f through r. It returns nil if the log ends after a frame, and otherwise
-// errShort, errBad, ErrNewer, or the error of each or of the operating system.
+// scan calls each for every complete frame after the position, and advances the position after each
+// call. It reads f through r. It returns nil if the log ends after a frame, and otherwise errShort,
+// errBad, ErrNewer, or an error from the callback or the operating system.
 func (p *position) scan(r *bufio.Reader, f io.ReaderAt, each func(frame) error) error {
 	r.Reset(io.NewSectionReader(f, p.offset, 1<<62))
 	var buf []byte
@@ -70,8 +70,8 @@ type Tail struct {
 
 // Next calls each for every entry that was added to the log in dir since the last call. It leaves
 // an incomplete frame for the next call, and never returns one that was torn and truncated. If
-// there is no log, it returns nil. The errors are ErrCorrupt, ErrNewer, ErrMissed, those of each,
-// and those of the operating system.
+// there is no log, it returns nil. The errors are ErrCorrupt, ErrNewer, ErrMissed, those that the
+// callback returns, and those of the operating system.
 func (t *Tail) Next(dir string, each func(entry []byte) error) error {
 	for {
 		newer, err := t.newer(filepath.Join(dir, logName))

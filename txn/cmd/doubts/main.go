@@ -1,5 +1,5 @@
 // Command doubts lists in-doubt transactions and resolves them. It is "paxoscommit-ops doubts" as a
-// program of its own.
+// standalone program.
 package main
 
 import (

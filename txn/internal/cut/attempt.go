@@ -15,9 +15,11 @@ import (
 
 const (
 	// lockedLimit is how long a slow, but responsive, reader keeps its gates locked. It exceeds
-	// GateLimit, so that a lock wait ends with an error, and not with the loss of the turn.
+	// GateLimit, so that the database times out a lock wait first. Canceling the statement would
+	// close the connection, and so lose the turn.
 	lockedLimit = GateLimit * 3 / 2
-	// pauseFactor is how many times longer than a gate was locked it then stays unlocked.
+	// pauseFactor is the length of the pause, as a multiple of the time for which the gates were
+	// locked.
 	pauseFactor = 4
 )
 
@@ -33,8 +35,9 @@ type attempt struct {
 	pauseEnd  time.Time // zero unless a gate was locked
 }
 
-// run takes the snapshots. Once it locks the gates, only closing can interrupt it: a canceled
-// statement closes its connection, and impatient callers would skip the pause that way (V9).
+// run takes the snapshots. Once it locks the gates, only Reader.Close can interrupt it, and the
+// caller's context cannot. A canceled statement closes its connection and so releases the turn,
+// which would let callers with short deadlines skip the pause (V9).
 func (a *attempt) run(caller, closing context.Context) error {
 	ctx, cancel := context.WithTimeout(caller, a.config.Timeout)
 	defer cancel()
@@ -42,8 +45,9 @@ func (a *attempt) run(caller, closing context.Context) error {
 	if err := a.connect(ctx); err != nil {
 		return err
 	}
-	// Not needed for safety: a branch that recovery has yet to resolve would fail the real drain,
-	// after writers have waited for it (mutant view-locks-for-stuck-branch).
+	// This early drain is not needed for safety. Without it, a committed branch that recovery has yet
+	// to resolve would fail the drain behind the locked gates, and writers would have waited in vain
+	// (mutant view-locks-for-stuck-branch).
 	if err := a.drain(ctx, time.Now()); err != nil {
 		return err
 	}
@@ -60,8 +64,9 @@ func (a *attempt) run(caller, closing context.Context) error {
 // fill the pools. It takes them in ascending order, as transactions do. A last resource has a
 // higher number than its participants, so the loop reaches each one that it discovers.
 //
-// V1: every member is gated, because no marker row tells what a database decides for itself (mutant
-// view-gates-only-markers). So is every last resource of a member.
+// V1: every member is gated, because a member may be a last resource itself, and has no marker row
+// for the transactions that it decides (mutant view-gates-only-markers). Every last resource of a
+// member is gated too.
 func (a *attempt) connect(ctx context.Context) error {
 	token := int64(a.config.Random(1 << 62))
 	a.gated = a.members
@@ -100,15 +105,16 @@ func (a *attempt) connectTo(ctx context.Context, n uint8, token int64) error {
 	return err
 }
 
-// readMarkers returns the markers of member n that name a higher number. Any other one was written
-// before the databases were renumbered, and describes no current writer.
+// readMarkers returns the markers of member n that name a last resource with a higher number. Any
+// other marker was written before the databases were renumbered, and describes no current writer.
 func (a *attempt) readMarkers(ctx context.Context, n uint8, from Catalog) ([]Marker, error) {
 	markers, err := from.Markers(ctx, a.gated)
 	return slices.DeleteFunc(markers, func(m Marker) bool { return m.Decider <= n }), err
 }
 
-// checkIdentity refuses a database that only has the number of a last resource. The application
-// reads nothing there, so nothing else would reveal a wrong address (mutant view-gates-namesake).
+// checkIdentity rejects a database that has the number of a last resource, but another database ID.
+// The application reads nothing there, so nothing else would reveal a wrong address (mutant
+// view-gates-namesake).
 func (a *attempt) checkIdentity(n uint8, id string) error {
 	for _, m := range a.markers {
 		if m.Decider == n && m.DatabaseID != "" && !slices.Contains(strings.Fields(id), m.DatabaseID) {
@@ -119,7 +125,8 @@ func (a *attempt) checkIdentity(n uint8, id string) error {
 	return nil
 }
 
-// snapshotBehindGates is the only part during which writers wait.
+// snapshotBehindGates locks the gates, drains, takes the snapshots, and unlocks the gates. It is
+// the only part of an attempt during which writers wait.
 func (a *attempt) snapshotBehindGates(closing context.Context) error {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(closing, lockedLimit)
@@ -153,8 +160,8 @@ func (a *attempt) snapshotBehindGates(closing context.Context) error {
 func (a *attempt) verify(ctx context.Context) error {
 	return each(a.gated, func(n uint8) error {
 		if a.members.Has(n) {
-			// V4: a marker row precedes its transactions, so a snapshot that has one of them also names
-			// its decider (mutant view-skips-recheck).
+			// V4: a marker row is written before the transactions of its ID range, so a snapshot that
+			// contains such a transaction also names its last resource (mutant view-skips-recheck).
 			markers, err := a.readMarkers(ctx, n, a.snapshots[n])
 			if err != nil {
 				return err
@@ -174,7 +181,8 @@ func (a *attempt) verify(ctx context.Context) error {
 	})
 }
 
-// pause keeps the turn, and with it all other readers away from these gates (V9).
+// pause holds the turn until pauseEnd, so that no other reader locks these gates (V9). Then it
+// releases the turn.
 func (a *attempt) pause(closing context.Context) {
 	sleep(closing, time.Until(a.pauseEnd))
 	ctx, cancel := context.WithTimeout(context.Background(), a.config.Timeout)
@@ -187,7 +195,8 @@ func (a *attempt) pause(closing context.Context) {
 	})
 }
 
-// each calls f for all databases at once, and returns the error of the lowest one that fails.
+// each calls f for all databases concurrently, and returns the error of the lowest-numbered one
+// that fails.
 func each(databases core.Set, f func(n uint8) error) error {
 	var errs [core.MaxRMs + 1]error
 	var group sync.WaitGroup

@@ -1,19 +1,23 @@
 // Package cut takes one snapshot in each of several databases, such that together they form a
 // consistent cut: every transaction is in all of them or in none. It sends no SQL.
 //
-// Writers do nothing for it. In last-resource mode a transaction commits by writing a decision
-// record, so a reader can delay all commit points with one lock in each last resource: the gate.
+// Writers need no extra code for this. In last-resource mode a transaction commits by writing a
+// decision record, so a reader can delay all commit points with one lock in each last resource: the
+// gate. Another lock, the turn, admits one reader at a time to a database's gate. The databases
+// whose snapshots form the cut are its members. Decider is the code's name for a last resource. A
+// reader takes these steps:
 //
-//  1. Take the turn in each database of the cut, and in each last resource that decides for one.
+//  1. Take the turn in each member, and in each last resource of a member's transactions.
 //  2. Lock their gates. From now on no transaction of these databases is decided.
 //  3. Drain: wait until no committed transaction has a prepared branch left.
 //  4. Take the snapshots.
 //  5. Unlock the gates, which confirms that they were locked throughout.
 //  6. Verify that nothing could bypass the gates, and that each server is still the primary.
-//  7. Keep the turn for a pause, so that writers have most of the time.
+//  7. Keep the turn for a pause, so that the gates are unlocked most of the time.
 //
-// Time limits only protect writers. If one ends a gate early, step 5 fails, and the reader begins
-// again. docs/internals/views.md states the invariants V1 to V9, which the comments cite.
+// Timeouts only protect writers; safety does not depend on them. If a timeout unlocks a gate early,
+// step 5 fails, and the reader retries. docs/internals/views.md states the invariants V1 to V9,
+// which the comments cite.
 package cut
 
 import (
@@ -27,11 +31,11 @@ import (
 )
 
 const (
-	// GateLimit is how long a database waits for the gate's lock at most, and how long it leaves the
-	// gate locked for a reader that sends nothing. MySQL can express nothing shorter.
+	// GateLimit bounds a reader's wait for the gate's lock, and how long an idle reader can keep the
+	// gate locked. The database enforces both. MySQL has no timeouts below one second.
 	GateLimit = time.Second
-	// TurnLimit is how long a database leaves the turn to a reader that sends nothing. It exceeds the
-	// longest pause.
+	// TurnLimit is how long an idle reader can hold the turn before the database closes its session.
+	// It exceeds the longest pause.
 	TurnLimit = 10 * GateLimit
 )
 
@@ -48,15 +52,15 @@ var (
 		"send all of its connections to the primary")
 )
 
-// Permanent marks an error that another attempt cannot cure.
+// Permanent marks an error that a retry cannot fix.
 func Permanent(err error) error { return permanentError{err} }
 
 type permanentError struct{ error }
 
 func (e permanentError) Unwrap() error { return e.error }
 
-// CheckPool returns an error if a pool's limit leaves writers no connection beside the two of a cut
-// and the reserved ones. A limit of 0 is none.
+// CheckPool returns an error if a pool's limit leaves no connection for writers, after the reserved
+// ones and the two that a cut needs. A limit of 0 means unlimited.
 func CheckPool(limit, reserved int) error {
 	if want := reserved + 3; limit > 0 && limit < want {
 		return Permanent(fmt.Errorf("its pool is limited to %d connections: allow at least %d",
@@ -65,18 +69,19 @@ func CheckPool(limit, reserved int) error {
 	return nil
 }
 
-// Attempt is what the two connections to a database share.
+// Attempt holds the parameters that the Gate and the Snapshot of one database share.
 type Attempt struct {
 	// Cluster is the validated name of the cluster.
 	Cluster string
-	// Token is random. A Gate holds a lock of this name, by which a Snapshot recognizes its server.
+	// Token is random. A Gate holds a lock with this name, so that a Snapshot can verify that it is
+	// on the same database server.
 	Token int64
 	// DatabaseID is the ID that the client has read from this database's catalog.
 	DatabaseID string
 }
 
-// Database is a participant that has snapshots. Neither method may use the connection of recovery,
-// whose users take databases in another order.
+// Database is a participant that supports snapshots. Neither method may use the recovery
+// connection: its users acquire databases in a different order, which could deadlock.
 type Database interface {
 	// TakeTurn takes a connection and the database's turn. It returns ErrBusy instead of waiting for
 	// the turn. After an error it holds nothing.
@@ -86,14 +91,14 @@ type Database interface {
 	BeginSnapshot(ctx context.Context, a Attempt) (Snapshot, error)
 }
 
-// Catalog tells who decides the transactions of a database.
+// Catalog finds the last resources of a database's transactions.
 type Catalog interface {
 	// Markers returns at least one marker row for each last resource that has one and is not in
 	// known. It returns ErrServers if the cluster is registered with servers.
 	Markers(ctx context.Context, known core.Set) ([]Marker, error)
 }
 
-// Marker is what a marker row says about the last resource of its ID range.
+// Marker identifies the last resource that a marker row names for its ID range.
 type Marker struct {
 	Decider    uint8
 	DatabaseID string // empty if the writer did not know it
@@ -129,21 +134,22 @@ type Gate interface {
 	// Barrier commits a write on the gate's server, and returns nil once that is durable and
 	// replicated. It fails on a replica, and on a server with another database ID.
 	Barrier(ctx context.Context) error
-	// Release ends the turn, and gives the connection up.
+	// Release releases the turn and the connection.
 	Release(ctx context.Context)
 }
 
-// Snapshot is a read-only transaction. Its Catalog reads the snapshot.
+// Snapshot is a read-only transaction. Its Markers method reads from the snapshot.
 type Snapshot interface {
 	Catalog
 	// Branch returns the transaction, only for the application's handles.
 	Branch() rm.Branch
-	// Take fixes what the transaction sees. It returns ErrOtherServer unless its server has the lock
-	// of Attempt.Token.
+	// Take establishes the transaction's snapshot. It returns ErrOtherServer unless the lock named by
+	// Attempt.Token is held on the same database server.
 	Take(ctx context.Context) error
-	// Check ends the application's use, and returns nil only if all its statements saw the snapshot.
+	// Check is called when the application is done with the transaction. It returns nil only if all
+	// the application's statements saw the snapshot.
 	Check(ctx context.Context) error
-	// Release ends the transaction, and gives the connection up.
+	// Release ends the transaction, and releases the connection.
 	Release(ctx context.Context)
 }
 
@@ -155,7 +161,7 @@ func (s *Snapshots) Check(ctx context.Context) error {
 	return each(s.members(), func(n uint8) error { return s[n].Check(ctx) })
 }
 
-// Release calls Release of each snapshot, with this much time to finish.
+// Release releases all snapshots within the timeout.
 func (s *Snapshots) Release(timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

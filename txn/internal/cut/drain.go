@@ -23,8 +23,9 @@ func keyOf(x xid.XID) (k Key) {
 }
 
 // drain returns when the members hold no prepared branch of a transaction that was committed before
-// the call (V2, mutant view-skips-drain). One list suffices, because a transaction prepares all its
-// branches before it commits. An undecided branch is visible nowhere, and behind a gate stays so.
+// the call (V2, mutant view-skips-drain). Only the branches in the first listing matter, because a
+// transaction prepares all its branches before it commits. An undecided branch is visible in no
+// snapshot, and stays undecided while its gate is locked.
 func (a *attempt) drain(ctx context.Context, begun time.Time) error {
 	listed, err := a.list(ctx)
 	if err != nil {
@@ -51,7 +52,8 @@ func (a *attempt) drain(ctx context.Context, begun time.Time) error {
 	return nil
 }
 
-// list returns the cluster's prepared branches in the members. Each has a gated last resource.
+// list returns the cluster's prepared branches in the members. It fails unless the last resource of
+// each one is gated.
 func (a *attempt) list(ctx context.Context) ([]xid.XID, error) {
 	var lists [core.MaxRMs + 1][]xid.XID
 	err := each(a.members, func(n uint8) error {
@@ -98,8 +100,9 @@ func (a *attempt) classify(
 	return committed, others, err
 }
 
-// checkRanges refuses an ignored branch whose ID range is gone. An operator resolves such a branch
-// by heuristic completion, which passes no gate (V5, mutant view-ignores-expired-outcome).
+// checkRanges fails if the drain ignored a branch whose ID range has been deleted. An operator
+// resolves such a branch by heuristic completion, which bypasses the gates (V5, mutant
+// view-ignores-expired-outcome).
 func (a *attempt) checkRanges(ctx context.Context, decider uint8) error {
 	var ids []int64
 	for _, x := range a.undecided {

@@ -23,7 +23,8 @@ var ErrClosed = errors.New("the reader is closed")
 // Config configures a Reader. All fields are required.
 type Config struct {
 	Cluster string
-	// Database returns the database with this number and its ID, or why it cannot take part.
+	// Database returns the database with this number and its ID, or an error if it cannot take part
+	// in a cut.
 	Database func(number uint8) (db Database, id string, err error)
 	// Timeout limits each phase of an attempt other than the one that holds the gates: connecting,
 	// unlocking, verifying and releasing.
@@ -96,7 +97,8 @@ func (r *Reader) Take(ctx context.Context, members core.Set) (*Snapshots, error)
 }
 
 // try runs one attempt in a goroutine, which outlives the call: it keeps the turn during the pause.
-// If ctx ends first, try returns at once, and the goroutine finishes the attempt and releases it.
+// If ctx ends first, try returns immediately, and the goroutine finishes the attempt and releases
+// its connections.
 func (r *Reader) try(ctx context.Context, members core.Set) (*Snapshots, error) {
 	if err := errors.Join(ctx.Err(), r.closing.Err()); err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ func (s *Store) Copy() *Store {
 	return c
 }
 
-// Replace gives s the durable state of other, as if its address led there.
+// Replace gives s the durable state of other, as if the address of s now pointed to other.
 func (s *Store) Replace(other *Store) {
 	c := other.Copy()
 	s.mu.Lock()
@@ -47,8 +47,8 @@ func (s *Store) Replace(other *Store) {
 	s.data, s.prepared, s.metadata = c.data, c.prepared, c.metadata
 }
 
-// Fail makes a method return err without any effect, until it is called with nil. With a name such
-// as "after Prepare" the method takes effect first.
+// Fail makes a method return err without any effect, until Fail is called for it with a nil error.
+// With a name such as "after Prepare" the method takes effect first.
 func (s *Store) Fail(method string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,7 +161,8 @@ func (b *Branch) Put(key, value string) error {
 	return nil
 }
 
-// end panics at a second call, which the contract of txn.Branch rules out.
+// end ends the branch, and runs body on its writes. It panics on a second call, which the contract
+// of txn.Branch rules out.
 func (b *Branch) end(method string, body func(writes map[string]string)) error {
 	b.store.mu.Lock()
 	writes := b.writes

@@ -17,7 +17,7 @@ import (
 
 // A gate is LOCK TABLES on the decision log. It is a write lock, because a read lock yields to
 // every writer, and would never be granted under load. Its turn and token are named locks. Only
-// wait_timeout can end a silent session, so the gate changes session variables, and restores them.
+// wait_timeout can close an idle session, so the gate changes session variables, and restores them.
 
 const (
 	turnLock = "'paxoscommit.view'"
@@ -57,8 +57,8 @@ func (c viewConn) exec(ctx context.Context, statement string) error {
 	return err
 }
 
-// require runs a query with a condition, and returns otherwise if that is not true. It also refuses
-// a replica, on which an administrator's account could even write.
+// require evaluates an SQL condition, and returns the given error if it is not true. It also
+// rejects a read-only replica explicitly, because an administrator's account can write even there.
 func (c viewConn) require(ctx context.Context, condition string, otherwise error) error {
 	var readOnly string
 	var holds sql.NullBool
@@ -74,8 +74,9 @@ func (c viewConn) require(ctx context.Context, condition string, otherwise error
 	return nil
 }
 
-// Markers probes the index source_deciders for each higher number that is not known. Only marker
-// rows begin with one. The first condition keeps a scan without that index cheap.
+// Markers probes the index source_deciders for each higher database number that is not in known.
+// Only in a marker row does the column members begin with such a number. The first condition keeps
+// the scan cheap if the index is missing.
 func (c viewConn) Markers(ctx context.Context, known core.Set) (all []cut.Marker, err error) {
 	for {
 		skipped, probes := []string{"''"}, []string{"false"}
@@ -116,7 +117,7 @@ func (m *Manager) TakeTurn(ctx context.Context, a cut.Attempt) (cut.Gate, error)
 	}
 	g := &viewGate{viewConn: m.newViewConn(conn, a)}
 	if err = g.require(ctx, "is_free_lock("+turnLock+")", cut.ErrBusy); errors.Is(err, cut.ErrBusy) {
-		conn.Close() // unchanged, so a poll costs one round trip
+		conn.Close() // the session is unchanged, so a poll costs one round trip
 		return nil, err
 	}
 	if err == nil {

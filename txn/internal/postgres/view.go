@@ -14,10 +14,12 @@ import (
 )
 
 // A gate is one transaction, and changes no session state, so it works behind a pooler. Its turn
-// and token are advisory locks. Its table lock belongs to a savepoint, and so can end before them.
+// and token are advisory locks. Its table lock belongs to a savepoint, and so can be released
+// before them.
 //
-// The lock is on the table source, which every decision reads FOR KEY SHARE. A lock on the table
-// decision would have to wait for each autovacuum of a day's records.
+// The lock is on the table source, which every write of a decision record reads FOR KEY SHARE. A
+// lock on the table decision would have to wait whenever autovacuum processes that table, which
+// holds a day of records.
 
 const (
 	turnKey int64 = 5710293847
@@ -119,7 +121,8 @@ func (g *viewGate) Lock(ctx context.Context) error {
 	return err
 }
 
-// Unlock first runs a statement that fails in an aborted savepoint, which has lost its lock.
+// Unlock first runs an empty SELECT. It fails if the savepoint was aborted, and so has lost the
+// lock.
 func (g *viewGate) Unlock(ctx context.Context) error {
 	_, err := g.s.query(ctx, "select; rollback to savepoint gate")
 	if hadNoEffect(err) {
@@ -136,9 +139,9 @@ func (g *viewGate) Prepared(ctx context.Context) (xids []string, err error) {
 	return xids, err
 }
 
-// Barrier commits the gate's transaction, because a pooler could send another one to another
-// server. The same request takes the turn again, for the pause. If another reader gets in between,
-// only that pause is lost.
+// Barrier writes in the gate's transaction and commits it, because a pooler could route a new
+// transaction to another server. The same request takes the turn again, for the pause. If another
+// reader gets in between, only that pause is lost.
 func (g *viewGate) Barrier(ctx context.Context) error {
 	if _, err := g.db.recentPosition(ctx, g.s); err != nil {
 		return err
@@ -208,8 +211,8 @@ func beginSnapshot(
 
 func (s *snapshot) Branch() rm.Branch { return s.handle }
 
-// Take sends the transaction's first query. It can lock the token only on another server (V7,
-// mutant view-trusts-other-server).
+// Take sends the transaction's first query. The query tries to lock the token, which succeeds only
+// if the gate does not hold it on this server (V7, mutant view-trusts-other-server).
 func (s *snapshot) Take(ctx context.Context) error {
 	probe := fmt.Sprintf("select pg_try_advisory_xact_lock_shared(%d)", s.attempt.Token)
 	a, err := s.t.c.query(ctx, probe)

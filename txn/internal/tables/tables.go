@@ -1,7 +1,7 @@
 // Package tables has the statements on the schema paxoscommit that are the same in PostgreSQL and
-// MySQL. Each adapter has every statement whose locking or durability matters.
+// MySQL. Statements whose locking or durability matters are in the adapters.
 //
-// Cluster names are not quoted, because txn.Config allows only letters, digits and hyphens.
+// Cluster names are not escaped, because txn.Config allows only letters, digits and hyphens.
 package tables
 
 import (
@@ -21,7 +21,8 @@ const SelectCatalog = `select coalesce(i.name, ''), coalesce(i.bits, ''), coales
 	from (select 1 as one) x left join paxoscommit.identity i on i.one = x.one
 	left join paxoscommit.clusters c on c.cluster = `
 
-// SchemaRemedy is for a statement that a database rejects although the user has the privileges.
+// SchemaRemedy is the advice in the error for a statement that a database rejects although the user
+// has the privileges.
 const SchemaRemedy = "compare its tables and settings with \"The schema\" in " +
 	"docs/transactions/recovery.md"
 
@@ -131,7 +132,7 @@ func (p Portable) SetRangeParticipants(ctx context.Context, id int64, participan
 	return err
 }
 
-// Int parses a column of a result. It returns 0, which stands for unknown, if that fails.
+// Int parses a column of a result. If the text is not a number, it returns 0, which means unknown.
 func Int(text string) int {
 	n, _ := strconv.Atoi(text)
 	return n

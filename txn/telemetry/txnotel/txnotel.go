@@ -4,7 +4,7 @@
 // transaction are children of the span in the caller's context. The recovery of a branch starts a
 // trace of its own, unless it runs in txn.Open.
 //
-// A span has those of these attributes that its txn.Event has:
+// A span has each of these attributes if its txn.Event has a value for it:
 //
 //	txn.id         the transaction's ID, which links a recovery to the original trace
 //	txn.database   the number of the participant

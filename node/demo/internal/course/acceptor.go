@@ -22,8 +22,8 @@ type acceptor struct {
 	promised map[core.TxID]proposal
 }
 
-// proposal is a number, and the first proposer that used it here. The proposer is not logged, so it
-// is empty for promises from before a restart.
+// proposal is a proposal number, and the first proposer that used it at this acceptor. The proposer
+// is not logged, so it is empty for promises from before a restart.
 type proposal struct {
 	number   core.Ballot
 	proposer string

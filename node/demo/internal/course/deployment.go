@@ -46,7 +46,7 @@ type txn struct {
 	faults    faults
 	sent      map[core.MsgType]int // by the coordinator
 	votes     core.Votes           // received by the coordinator
-	outcomes  core.Votes           // of participants; committed is Prepared here
+	outcomes  core.Votes           // by participant; Prepared stands for committed
 	outcome   core.Value           // the first that a process has learned
 	told      core.Set             // the participants that were sent the outcome
 	done      core.Set             // the participants that have applied it
@@ -61,8 +61,8 @@ type txn struct {
 
 // deploymentConfig configures a deployment.
 type deploymentConfig struct {
-	next      core.TxID // transaction to begin
-	number    int       // among those of the node
+	next      core.TxID // the ID of the next transaction
+	number    int       // index among the node's deployments
 	host      *process.Host
 	protocol  core.Protocol
 	options   []string
@@ -75,7 +75,7 @@ type deploymentConfig struct {
 	trace     tracer
 	report    func(error)
 	account   func(a bank.Account) string          // its name; nil if no reasons are given
-	link      time.Duration                        // of every message
+	link      time.Duration                        // the latency of every message
 	remote    func(p *deployment, m *work.Message) // nil if every role is hosted here
 }
 

@@ -91,8 +91,8 @@ const (
 	recoverAcceptor   = "recover_acceptor"
 )
 
-// failAcceptor fails an acceptor in every deployment that includes it, also future ones, until a
-// request recovers it.
+// failAcceptor fails an acceptor in every deployment that includes it, including future ones, until
+// a request recovers it.
 func (s *Session) failAcceptor(l *wire.Line, h *wire.Head, r *request) error {
 	if s.config.Apart {
 		return wire.Errorf(wire.NotSupported, "%s: with --apart, stop the node of the acceptor", h.Type)

@@ -141,7 +141,8 @@ func (n *names) sync() error {
 	return err
 }
 
-// noAccount is the number of an account that no name gets. Transactions without operations read it.
+// noAccount is an account number that is never assigned to a name. Transactions without operations
+// read it.
 const noAccount = bank.MaxAccounts
 
 // account returns the number of an account in a system. A new name gets a new number, which is

@@ -10,8 +10,8 @@ import (
 )
 
 // With Config.Apart each node has one role, and the nodes exchange the messages of package core.
-// All get an init with the same participants, acceptors and protocol, which defaults to Paxos
-// Commit. The node that is neither a participant nor an acceptor is the coordinator.
+// All nodes receive an init with the same participants, acceptors and protocol, which defaults to
+// Paxos Commit. The node that is neither a participant nor an acceptor is the coordinator.
 
 // sharedProtocol returns the protocol that all nodes run.
 func (s *Session) sharedProtocol() string { return cmp.Or(s.config.Protocol, paxosCommit) }

@@ -29,7 +29,7 @@ type content struct {
 	Reason       string          `json:"reason,omitempty"`
 }
 
-// accept fills in what a promise says about an accepted value.
+// accept sets the accepted value and its proposal number in a promise.
 func (c *content) accept(value string, bal core.Ballot) {
 	if c.AcceptedText = json.RawMessage("null"); value != "" {
 		c.AcceptedText, c.AcceptedID = json.RawMessage(`"`+value+`"`), &bal

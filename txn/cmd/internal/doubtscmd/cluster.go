@@ -16,11 +16,12 @@ var errUnknownCluster = errors.New("unknown cluster")
 
 // ofCluster returns the databases that belong to the configured cluster, or errUnknownCluster.
 //
-// Invariant: this command writes only to those. txn.Open registers its cluster in every database
-// that it is given, so a forgotten or misspelled --cluster would leave rows of a cluster that does
-// not exist, and retire would report success for it. A database belongs to the cluster if its
-// catalog has the cluster, or if it is a participant of one of the given transactions. Services
-// that may not create the schema leave no catalog; then the servers must confirm the name.
+// Invariant: this command writes only to those databases. txn.Open registers its cluster in every
+// database that it is given, so a forgotten or misspelled --cluster would leave rows of a cluster
+// that does not exist, and retire would report success for it. A database belongs to the cluster if
+// its catalog has the cluster, or if it is a participant of one of the given transactions. If the
+// services lack the privilege to create the schema, there is no catalog, and a Paxos Commit server
+// must confirm the cluster name instead.
 func (c *command) ofCluster(
 	ctx context.Context, up []database, list []txn.Doubt,
 ) (own []database, err error) {

@@ -24,7 +24,7 @@ import (
 //go:embed help.txt
 var help string
 
-// Exit codes. The first two have their own meaning here.
+// Exit codes. Here 0 means success, and 1 means that transactions are still in doubt.
 const (
 	exitDone    = cli.ExitHolds
 	exitDoubts  = cli.ExitViolated
@@ -44,8 +44,8 @@ type command struct {
 	retiring                                 int // the number of the lost database, or 0
 }
 
-// Run executes the command line args, and returns the exit code. name is how the user calls the
-// command, for the help and for errors.
+// Run executes the command line args, and returns the exit code. name is the command's name in the
+// help and in errors.
 func Run(
 	ctx context.Context, name string, args []string, stdin io.Reader, stdout, stderr io.Writer,
 ) int {
@@ -87,7 +87,7 @@ func (c *command) warnf(format string, args ...any) {
 	fmt.Fprintf(c.err, "%s: %s\n", c.name, fmt.Sprintf(format, args...))
 }
 
-// parse reads the flags, which may stand anywhere, and returns the other arguments.
+// parse reads the flags, which may appear anywhere, and returns the other arguments.
 func (c *command) parse(ctx context.Context, args []string) (words []string, err error) {
 	if err := cli.RejectPasswords(args); err != nil {
 		return nil, err

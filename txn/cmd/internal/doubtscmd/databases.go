@@ -44,7 +44,7 @@ func (c *command) close() {
 	}
 }
 
-// readDatabases reads the --databases file. It connects to nothing.
+// readDatabases reads the --databases file. It opens no connection.
 func readDatabases(ctx context.Context, file string) (all []database, err error) {
 	if file == "" {
 		return nil, errors.New("--databases is required: a file with one line per database, such as " +

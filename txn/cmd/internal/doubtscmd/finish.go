@@ -73,8 +73,8 @@ func (c *command) parseIDs(args []string) (ids []string, err error) {
 	return ids, nil
 }
 
-// isResolvable reports whether a transaction belongs to the configured cluster, and whoever knows
-// its outcome has responded or is declared lost.
+// isResolvable reports whether a transaction belongs to the configured cluster, and either the
+// database or servers that store its outcome have responded, or --lost-servers is set.
 func (c *command) isResolvable(d txn.Doubt) bool {
 	return d.Cluster == c.config.Cluster && (d.Outcome != "unknown" || c.lostServers)
 }

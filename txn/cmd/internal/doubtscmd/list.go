@@ -42,7 +42,8 @@ func (c *command) list(ctx context.Context) (int, error) {
 	return exitDone, nil
 }
 
-// writeTable prints the list. An empty list is good news only if it is complete.
+// writeTable prints the list. It prints "nothing is in doubt" for an empty list only if every
+// database was scanned.
 func (c *command) writeTable(list []txn.Doubt, complete bool) error {
 	if len(list) == 0 {
 		if complete {
@@ -71,8 +72,8 @@ func (c *command) ownIDs(list []txn.Doubt) (ids []string) {
 	return ids
 }
 
-// checkListed returns an error if a participant of these transactions is not in the file. Its
-// branch may still be prepared, and this command can neither see nor resolve it.
+// checkListed returns an error if a participant of these transactions is not in the --databases
+// file. Its branch may still be prepared, and this command can neither see nor resolve it.
 func (c *command) checkListed(ids []string) error {
 	var missing core.Set
 	for _, id := range ids {

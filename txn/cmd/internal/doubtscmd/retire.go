@@ -46,8 +46,9 @@ func (c *command) retire(ctx context.Context, arg string) (int, error) {
 	return c.drain(ctx, client)
 }
 
-// confirm makes the operator confirm that the database is lost. If it is not in the file, nothing
-// has verified that: it may be a healthy custom resource manager, which the file cannot name.
+// confirm makes the operator confirm that the database is lost. If the database is not in the
+// --databases file, this command could not check that it is down. It may be a healthy custom
+// resource manager, which the file cannot name.
 func (c *command) confirm(number int, isListed bool) error {
 	if c.yes {
 		return nil

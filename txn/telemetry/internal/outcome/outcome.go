@@ -1,4 +1,4 @@
-// Package outcome names the results of Tx.Commit, alike in spans and in metrics.
+// Package outcome names the results of Tx.Commit, so that spans and metrics use the same names.
 package outcome
 
 import (
