@@ -140,9 +140,14 @@ func TestCourseRequestsAreIdempotent(t *testing.T) {
 	require.Empty(t, report)
 	all := strings.Join(out, "\n")
 	require.Equal(t, 3, strings.Count(all, `"in_reply_to": 2, "msg_id": `))
-	require.Equal(t, 2, strings.Count(all, `"txn_id": "txn1", "outcome": "committed"`))
+	// A retry after the commit gets the outcome again. The immediate retry races with the commit.
+	require.Contains(t, []int{2, 3}, strings.Count(all, `"txn_id": "txn1", "outcome": "committed"`))
 	require.Contains(t, all, `"txn_id": "txn2", "outcome": "committed"`)
 	require.NotContains(t, all, "txn3")
+
+	out, _ = serveSlowly(t, courseInit, pay, "", pay)
+	all = strings.Join(out, "\n")
+	require.Equal(t, 2, strings.Count(all, `"txn_id": "txn1", "outcome": "committed"`))
 }
 
 // Both the response to the client and the vote give the reason.
