@@ -14,8 +14,9 @@ import (
 	"paxoscommit/txn/internal/xid"
 )
 
-// tracer turns the client's work into nested phases for Config.Hooks. It is nil without hooks, and
-// then all methods in this file return immediately and allocate nothing.
+// tracer reports the client's work to Config.Hooks as nested tracing spans, which the API calls
+// phases. It is nil without hooks, and then all methods in this file return immediately and
+// allocate nothing.
 //
 // Invariant: no hook is called under a lock that another transaction needs, so a hook cannot stall
 // or deadlock the state machines.
@@ -77,22 +78,22 @@ func (tr *tracer) guard(phase Phase, call func()) {
 	defer func() {
 		if value := recover(); value != nil {
 			tr.log.Error("hook panicked; continuing", "phase", phase, "panic", value)
-			// Log the stack separately: stacks differ, which would defeat the suppression of
-			// repeats.
+			// Log the stack separately: stacks differ, so the logger could not deduplicate an
+			// error message that included one.
 			tr.log.Debug("stack of the hook's panic", "stack", string(debug.Stack()))
 		}
 	}()
 	call()
 }
 
-// errPanicked ends a phase through which a panic of the application passes.
+// errPanicked is the error of a phase that ends because the application panicked.
 var errPanicked = errors.New("txn: the transaction's function panicked")
 
 // commitTrace holds the spans of one call of Commit. A nil commitTrace does nothing.
 type commitTrace struct {
 	commit *span
 
-	mu        sync.Mutex // orders the start and the end of decide
+	mu        sync.Mutex // serializes starting and ending the decide span
 	preparing int        // branches that have not voted; 0 in last-resource mode
 	decide    *span      // the wait for the servers
 	decided   bool
@@ -106,9 +107,10 @@ func (tr *tracer) startCommit(ctx context.Context) (context.Context, *commitTrac
 	return ctx, &commitTrace{commit: s}
 }
 
-// startProtocol is called before two-phase commit starts. Only then does the ID get an outcome.
-// After a one-phase commit Outcome would report it as aborted, or another transaction would reuse
-// it (mutant hook-reports-unrecorded-id).
+// startProtocol exposes the transaction ID to the hooks, just before two-phase commit starts. Hooks
+// must not see the ID earlier, because a one-phase commit records no outcome for it: Outcome would
+// report the committed transaction as aborted, or another transaction would reuse the ID (mutant
+// hook-reports-unrecorded-id).
 func (c *commitTrace) startProtocol(t *txState) {
 	if c == nil {
 		return
@@ -143,8 +145,8 @@ func (c *commitTrace) end(err error) {
 }
 
 // startOperation starts the phase of an operation that belongs to a call of Commit or to a
-// recovery. It returns nil for the others, which abort the ID of a transaction that was rolled
-// back, or confirm an outcome to a server.
+// recovery. It returns nil for background operations: those that run the abort protocol for a
+// transaction that was already rolled back, and those that confirm an outcome to a server.
 func (tr *tracer) startOperation(op *operation) *span {
 	if tr == nil {
 		return nil
@@ -199,8 +201,8 @@ type recoverySpan struct {
 
 var errStillInDoubt = errors.New("txn: the branch is still in doubt")
 
-// startRecovery starts the recovery phase of a branch, unless it is running. Only one goroutine at
-// a time calls it for a database.
+// startRecovery starts the recovery phase of a branch, unless that phase has already started. Calls
+// for the same database are never concurrent.
 func (tr *tracer) startRecovery(ctx context.Context, x xid.XID, text string) {
 	if tr == nil {
 		return

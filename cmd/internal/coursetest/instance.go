@@ -12,28 +12,28 @@ import (
 const majority = 2
 
 // instance is the Paxos instance for one participant's vote: the acceptors' state, and the
-// responses that the program has received. Its proposals and outcomes must follow from those
-// responses.
+// responses that the program under test has received. The program's proposals and outcomes must
+// follow from those responses. Proposals are identified by their proposal number (ballot).
 type instance struct {
 	acceptors map[string]*acceptorState
 	promises  map[int]map[string]answer // received by the program, by proposal and acceptor
 	accepted  map[int]map[string]answer // acceptances that the program knows of
-	proposed  map[int]answer            // what it has proposed
-	newest    int                       // its latest proposal
-	before    int                       // its latest proposal before it was killed
+	proposed  map[int]answer            // the values that the program has proposed
+	newest    int                       // the program's latest proposal number
+	before    int                       // the value of newest when the program was killed
 }
 
 // acceptorState is what an acceptor has promised and accepted.
 type acceptorState struct {
 	number int
 	rival  bool // promised to a competing proposer
-	bal    int  // the accepted proposal, or 0
+	bal    int  // the ballot of the accepted value, or 0
 	value  string
 }
 
 // answer is an acceptor's response to the program.
 type answer struct {
-	bal   int // the proposal in which the value was accepted, or 0
+	bal   int // the ballot in which the value was accepted, or 0
 	value string
 	lines []string
 }
@@ -98,8 +98,9 @@ func (i *instance) rival(quorum []string) {
 }
 
 // allows reports whether proposal n may have this value, given the promises that the program has
-// received. The program may use any quorum of them. If they report values, it must propose that of
-// the highest proposal. Otherwise it may propose the vote, or abort.
+// received. The program may use any quorum of promises. If that quorum reports accepted values, the
+// program must propose the value with the highest ballot. Otherwise it may propose the
+// participant's vote, or abort.
 func (i *instance) allows(n int, value, vote string) bool {
 	heard := slices.Collect(maps.Values(i.promises[n]))
 	for set := 1; set < 1<<len(heard); set++ {
@@ -128,8 +129,8 @@ func (i *instance) lines(n int) (list []string) {
 	return list
 }
 
-// knows returns the value that the program knows to be chosen: a majority has accepted it in one
-// proposal.
+// knows returns the chosen value if the program has learned that a majority accepted it in one
+// ballot. Otherwise it returns "".
 func (i *instance) knows() string {
 	for _, all := range i.accepted {
 		if len(all) >= majority {

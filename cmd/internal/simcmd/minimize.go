@@ -77,7 +77,8 @@ func (f *minimizeFlags) check(file string, limited bool) error {
 	return nil
 }
 
-// minimize minimizes a schedule and writes it.
+// minimize minimizes a schedule and writes it. A schedule that no longer fails, because its bug is
+// fixed, can only be turned into a test.
 func (f *minimizeFlags) minimize(
 	file string, s *harness.Schedule, stdout, stderr io.Writer,
 ) error {
