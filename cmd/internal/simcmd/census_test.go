@@ -80,7 +80,7 @@ func TestCensusSavesReplayableExamples(t *testing.T) {
 		require.Contains(t, stdout, " 0 skipped")
 		saved[r.Timing+", "+r.Failure], _, _ = strings.Cut(stdout, " at step")
 	}
-	holds := "Holds: the schedule replayed without a violation"
+	holds := "Holds: the schedule was replayed and nothing was broken"
 	for name, text := range saved {
 		if strings.HasPrefix(text, holds) {
 			saved[name] = holds

@@ -96,6 +96,7 @@ func runReplay(
 			return checker.Unknown, err
 		}
 	}
+	// The command has no --json, so scripts match the text of Holds and the labels below.
 	verdict := r.Verdict()
 	switch {
 	case verdict == checker.Violated:
@@ -104,13 +105,13 @@ func runReplay(
 		verdict = checker.Violated
 		fmt.Fprintln(out, "Violated: the run is not a behavior of BundledPaxosCommit")
 	case verdict == checker.Holds:
-		fmt.Fprintln(out, "Holds: the schedule replayed without a violation")
+		fmt.Fprintln(out, "Holds: the schedule was replayed and nothing was broken")
 	default:
 		fmt.Fprintf(out, "Unknown: the replay diverged from the schedule\n%v%s\n", r,
 			r.Remedy())
 	}
 	fmt.Fprintf(out, "\n  %-14s %d taken, %d skipped\n", "actions", len(r.Taken), len(r.Skipped))
-	fmt.Fprintf(out, "  %-14s %s\n", "coverage", listMilestones(r.Reached))
+	fmt.Fprintf(out, "  %-14s %s\n", "milestones", listMilestones(r.Reached))
 	fmt.Fprint(out, traced.String())
 	return verdict, out.Flush()
 }
