@@ -303,7 +303,7 @@ func TestPaxosCommitIsAtomicAndNonBlocking(t *testing.T) {
 	}
 }
 
-// The permanent crash of any other process blocks nobody.
+// Only the permanent crash of the coordinator blocks a participant.
 func TestTwoPhaseCommitBlocksOnItsCoordinator(t *testing.T) {
 	for _, timing := range []harness.Timing{harness.Synchronous, harness.Asynchronous} {
 		r := census(t, twophase.Protocol{}, Size{RMs: 2, Takeovers: 1}, timing, dies(core.TM, 1),
