@@ -35,7 +35,7 @@ func newServeCommand() *cobra.Command {
 		Use:   "serve",
 		Short: "Run a server of a Paxos Commit cluster",
 		Example: "  paxoscommit serve --dev\n" +
-			"  paxoscommit serve --cluster shop --id 1 --data /var/lib/paxoscommit \\\n" +
+			"  paxoscommit serve --cluster shop --id 1 --data /var/lib/paxoscommit/data \\\n" +
 			"    --servers 10.0.0.1:7501,10.0.0.2:7501,10.0.0.3:7501 \\\n" +
 			"    --cert server.pem --key server.key --ca ca.pem",
 		Args: cli.Args("no argument", 0, 0),
