@@ -62,6 +62,19 @@ func (p *fixture) fails(in core.Input, want error) {
 	require.Equal(p.t, core.Output{}, out)
 }
 
+// open returns the transactions that the node does not know to be finished.
+func (p *fixture) open() (open []core.TxID) {
+	p.node.Open(func(_ core.Role, tx core.TxID) { open = append(open, tx) })
+	return open
+}
+
+// retained returns the finished transactions that acc1 retains, each with its position.
+func (p *fixture) retained() map[core.TxID]uint32 {
+	positions := map[core.TxID]uint32{}
+	Ended(p.node.Process, accRole(1), func(tx core.TxID, n uint32) { positions[tx] = n })
+	return positions
+}
+
 // checkOutput checks the invariants of every output: a message that reveals its sender's state is
 // gated, and no timer is both armed and disarmed.
 func checkOutput(t testing.TB, out *core.Output) {
@@ -76,6 +89,8 @@ func checkOutput(t testing.TB, out *core.Output) {
 		case core.MsgCommit, core.MsgAbort, core.MsgDone: // outcomes, which no crash undoes
 		case core.MsgPhase2a: // of a ballot whose phase 1 is over, so its record is durable
 			require.Equal(t, core.Leader, m.From.Kind, "%v is not gated", m)
+		case core.MsgForgotten: // of a leader that answers from catch-up, without a low-water mark
+			require.True(t, m.From.Kind == core.Leader && m.Low == 0, "%v is not gated", m)
 		default:
 			require.Fail(t, "not gated", "%v", m)
 		}
@@ -111,6 +126,21 @@ func client() core.Role          { return core.Role{Kind: core.Client, ID: 1} }
 
 func msg(t core.MsgType, from, to core.Role) core.Message {
 	return core.Message{Type: t, From: from, To: to, Tx: txID(1), Members: core.FullSet(2)}
+}
+
+func withMembers(m core.Message, ids ...uint8) core.Message {
+	m.Members = core.SetOf(ids...)
+	return m
+}
+
+func withVal(m core.Message, v core.Value) core.Message {
+	m.Val = v
+	return m
+}
+
+func withLow(m core.Message, low uint32) core.Message {
+	m.Low = low
+	return m
 }
 
 // valued is a vote, found or done.

@@ -165,6 +165,17 @@ func TestQueryIsAnsweredOnceDecided(t *testing.T) {
 	require.Equal(t, []string{"ldr2->cl1 commit tx=c1.1"}, texts(out.Send))
 }
 
+func TestFirstLeaderAwaitsParticipantsAndOthersAwaitIt(t *testing.T) {
+	for id, want := range map[uint8]core.Await{
+		1: {Kind: core.RM, IDs: core.SetOf(1, 2)},
+		2: {Kind: core.Leader, IDs: core.SetOf(1)},
+	} {
+		p := newFixture(t, Protocol{}, apart(t, 3, 3, 2), ldrRole(id))
+		require.Contains(t, p.get(msg(core.MsgQuery, rmRole(1), ldrRole(id))).Arm,
+			core.Timer{Role: ldrRole(id), Kind: core.TimerTakeOver, Tx: txID(1), Await: want})
+	}
+}
+
 func TestRetryRetransmitsUnansweredMessages(t *testing.T) {
 	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1), ldrRole(1))
 	retry := func() (send, gated []string) {
@@ -202,6 +213,7 @@ func TestLeaderForgets(t *testing.T) {
 	p.get(valued(core.MsgDone, 1, ldrRole(1), core.Committed))
 	out := p.get(valued(core.MsgDone, 2, ldrRole(1), core.Committed))
 	require.Len(t, out.Send, 5, "two members and three acceptors")
+	require.Equal(t, []string{"ldr1 retry tx=c1.1"}, texts(out.Disarm), "its only armed timer")
 	require.Zero(t, p.node.open())
 	out = p.get(valued(core.MsgDone, 1, ldrRole(1), core.Committed))
 	require.Equal(t, []string{"ldr1->rm1 forget tx=c1.1 low=1"}, texts(out.Send))

@@ -119,6 +119,22 @@ func TestFirstRMSkipsOptionalParticipantsOnTimeout(t *testing.T) {
 	require.Empty(t, p.get(msg(core.MsgEnlisted, rmRole(2), rmRole(1))).Send, "in time, and no news")
 }
 
+func TestEnlistedCountsOnceAndOnlyWhileTheFirstRMWaits(t *testing.T) {
+	rm1 := rmRole(1)
+	request, enlisted := msg(core.MsgRequest, client(), rm1), msg(core.MsgEnlisted, rmRole(2), rm1)
+	for name, before := range map[string][]core.Message{
+		"not the first":     {msg(core.MsgEnlist, rmRole(2), rm1)},
+		"already preparing": {request, msg(core.MsgPrepare, theRegistrar(), rm1)},
+		"duplicate":         {request, enlisted},
+	} {
+		p := newFixture(t, Protocol{}, dynamic(t, 1), rm1)
+		for _, m := range before {
+			p.get(m)
+		}
+		require.Equal(t, []core.DropReason{core.DropDuplicate}, reasons(p.get(enlisted).Dropped), name)
+	}
+}
+
 func TestLateJoinerForgetsAndIsRejectedAgain(t *testing.T) {
 	p := newFixture(t, Protocol{Faster: true}, dynamic(t, 1), rmRole(2))
 	enlist := msg(core.MsgEnlist, rmRole(1), rmRole(2))

@@ -49,3 +49,53 @@ func TestQueryDoesNotDetermineParticipants(t *testing.T) {
 		}
 	}
 }
+
+// The participants are rm1 and rm2 of three. A message that names others is a contradiction, unless
+// a query alone can explain one of the two sets.
+func TestOnlyProvisionalParticipantsMayDiffer(t *testing.T) {
+	ldr1, rm1 := ldrRole(1), rmRole(1)
+	begin, voted := msg(core.MsgBeginCommit, rm1, ldr1), phase2a(rm1, 0, prepared(1))
+	prepare, abort := msg(core.MsgPrepare, ldr1, rm1), msg(core.MsgAbort, ldr1, rm1)
+	commit, committed := msg(core.MsgCommit, ldr1, rm1), valued(core.MsgDone, 1, rm1, core.Committed)
+	all := func(m core.Message) core.Message { return withMembers(m, 1, 2, 3) }
+	for _, tc := range []struct {
+		name        string
+		first, then core.Message
+		agrees      bool
+	}{
+		{"leader: query", begin, all(msg(core.MsgQuery, client(), ldr1)), true},
+		{"leader: forgotten", begin, all(msg(core.MsgForgotten, rm1, ldr1)), true},
+		{"leader: abort applied", begin, all(valued(core.MsgDone, 1, ldr1, core.Aborted)), true},
+		{"leader: commit applied", begin, all(valued(core.MsgDone, 1, ldr1, core.Committed)), false},
+		{"acceptor: ballot for all", voted, all(phase1a(1, 1, 1)), true},
+		{"acceptor: ballot for others", voted, withMembers(phase1a(1, 1, 1), 1, 3), false},
+		{"rm: forget", prepare, all(msg(core.MsgForget, ldr1, rm1)), true},
+		{"rm: forgotten", prepare, all(msg(core.MsgForgotten, ldr1, rm1)), true},
+		{"rm: abort", prepare, all(abort), true},
+		{"rm: abort applied", prepare, all(valued(core.MsgDone, 1, rm1, core.Aborted)), true},
+		{"rm: commit applied", commit, all(committed), false},
+		{"rm: vote to abort", prepare, all(valued(core.MsgVote, 1, rm1, core.Aborted)), false},
+		{"rm: prepare after abort", all(abort), prepare, true},
+		{"rm: commit after abort", all(abort), commit, false},
+		{"rm: commit applied after abort", all(abort), committed, false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			p := newFixture(t, Protocol{}, apart(t, 3, 3, 1), tc.first.To)
+			p.get(tc.first)
+			if tc.agrees {
+				p.get(tc.then)
+			} else {
+				p.fails(core.Input{Type: core.InputMessage, Msg: tc.then}, core.ErrProtocol)
+			}
+		})
+	}
+}
+
+// The client may have mistyped the ID, and would take the outcome for that of another transaction.
+func TestQueryWithWrongParticipantsGetsNoOutcome(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 3, 3, 1), ldrRole(1))
+	p.get(valued(core.MsgDone, 1, ldrRole(1), core.Committed))
+	query := msg(core.MsgQuery, client(), ldrRole(1))
+	require.Empty(t, p.get(withMembers(query, 1, 3)).Send)
+	require.Equal(t, []string{"ldr1->cl1 commit tx=c1.1"}, texts(p.get(query).Send))
+}

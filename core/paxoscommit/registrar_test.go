@@ -299,6 +299,7 @@ func TestInvalidRegistrarValuesAreMalformed(t *testing.T) {
 	voted := withEntry(phase2a(rmRole(1), 0, prepared(1)), core.SetOf(1))
 	setless := aborts
 	setless.Val = core.Prepared
+	report := phase1b(1, 1, 1, 0, core.Votes{})
 	for _, tc := range []struct {
 		name   string
 		layout *core.Layout
@@ -310,9 +311,12 @@ func TestInvalidRegistrarValuesAreMalformed(t *testing.T) {
 		{"an empty set", dynamic(t, 1), setless},
 		{"a set of others", dynamic(t, 1), outside},
 		{"a resource manager's set", dynamic(t, 1), voted},
+		{"a reported set without a registrar", apart(t, 2, 3, 1), withEntry(report, core.SetOf(1))},
+		{"a reported abort without a registrar", apart(t, 2, 3, 1), withEntry(report, 0)},
+		{"an abort with a set", dynamic(t, 1), withSet(withEntry(report, 0), core.SetOf(1))},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			p := newFixture(t, Protocol{}, tc.layout, accRole(1))
+			p := newFixture(t, Protocol{}, tc.layout, tc.m.To)
 			p.fails(core.Input{Type: core.InputMessage, Msg: tc.m}, core.ErrMalformed)
 		})
 	}
@@ -320,6 +324,8 @@ func TestInvalidRegistrarValuesAreMalformed(t *testing.T) {
 	for _, rec := range []core.Record{
 		{Type: core.RecordJoin, Role: theRegistrar(), Tx: txID(1), Members: 3},
 		{Type: core.RecordVote, Role: theRegistrar(), Tx: txID(1), Members: 3, Val: core.Aborted},
+		{Type: core.RecordVote, Role: theRegistrar(), Tx: txID(1), Members: 3, Val: core.Prepared},
+		{Type: core.RecordVote, Role: theRegistrar(), Tx: txID(1), Members: 3, Joined: 1},
 	} {
 		p.fails(core.Input{Type: core.InputRecord, Rec: rec}, core.ErrMalformed)
 	}

@@ -92,6 +92,13 @@ func TestVoteThatIsNotRelayedInTimeIsAborted(t *testing.T) {
 		"an acceptor has accepted aborted, so it stays")
 }
 
+func TestVoteRelayedAfterTheOutcomeIsDropped(t *testing.T) {
+	p := newFixture(t, Protocol{}, apart(t, 2, 3, 1, OptRelayed), ldrRole(1))
+	p.get(msg(core.MsgAbort, rmRole(1), ldrRole(1)))
+	out := p.get(relay(2, 1, core.Prepared))
+	require.Equal(t, []core.DropReason{core.DropDuplicate}, reasons(out.Dropped))
+}
+
 func TestRelayedRunCommitsEverywhere(t *testing.T) {
 	c := newCluster(Protocol{}, apart(t, 3, 3, 2, OptRelayed))
 	c.watch = true

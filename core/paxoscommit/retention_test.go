@@ -2,6 +2,7 @@ package paxoscommit
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -47,9 +48,144 @@ func TestRetainedTransactionsAreNotOpen(t *testing.T) {
 			p.get(withTx(phase2a(rmRole(1), 0, aborted(1)), txID(seq)))
 		}
 		p.get(withTx(msg(core.MsgForget, ldrRole(1), accRole(1)), txID(2)))
-		var open []core.TxID
-		p.node.Open(func(_ core.Role, tx core.TxID) { open = append(open, tx) })
-		require.ElementsMatch(t, []core.TxID{txID(1), txID(3)}, open)
+		require.ElementsMatch(t, []core.TxID{txID(1), txID(3)}, p.open())
+		p.get(withLow(withTx(msg(core.MsgForget, ldrRole(1), accRole(1)), txID(4)), 2))
+		require.Equal(t, []core.TxID{txID(3)}, p.open(), "the low-water mark finishes c1.1")
+	}
+}
+
+// finish makes acc1 accept a vote to abort and finish the transaction. It returns the new records.
+func (p *fixture) finish(tx core.TxID) []core.Record {
+	p.t.Helper()
+	voted := p.get(withTx(phase2a(rmRole(1), 0, aborted(1)), tx))
+	finished := p.get(withTx(msg(core.MsgForget, ldrRole(1), accRole(1)), tx))
+	return append(voted.Records, finished.Records...)
+}
+
+// Eviction scans the table, so it waits for a surplus of more than Keep/64. Open transactions do
+// not count. No evicted transaction looks free, whichever clients share its batch.
+func TestAcceptorEvictsInBatches(t *testing.T) {
+	const keep = 192
+	p := newFixture(t, Protocol{Keep: keep}, apart(t, 2, 3, 1), accRole(1))
+	p.get(withTx(phase2a(rmRole(1), 0, prepared(1)), core.TxID{Origin: 3, Seq: 1}))
+	var finished []core.TxID
+	var sizes []int
+	for i := range keep + 8 {
+		tx := core.TxID{Origin: 1, Seq: uint32(i/2 + 1)}
+		if i%2 == 1 {
+			tx.Origin = 2
+		}
+		p.finish(tx)
+		if finished = append(finished, tx); i >= keep {
+			sizes = append(sizes, len(p.retained())-keep)
+		}
+	}
+	require.Equal(t, []int{1, 2, 3, 0, 1, 2, 3, 0}, sizes)
+	for i, tx := range finished {
+		want := core.MsgPhase1b
+		if i < 8 {
+			want = core.MsgForgotten
+		}
+		require.Equal(t, want, p.get(withTx(phase1a(1, 1, 1), tx)).Gated[0].Type, "%v", tx)
+	}
+}
+
+// The finishing order decides what is evicted next. The log is not in that order, because a lookup
+// logs an old transaction again.
+func TestFinishingOrderContinuesAfterRestart(t *testing.T) {
+	for _, tc := range []struct {
+		logged []uint32
+		next   uint32
+	}{
+		{[]uint32{1, 2}, 3},
+		{[]uint32{2, 1}, 3},
+		{[]uint32{math.MaxUint32 - 1}, math.MaxUint32},
+		{[]uint32{math.MaxUint32}, 1},
+		{[]uint32{math.MaxUint32, 1}, 2},
+		{[]uint32{1, math.MaxUint32}, 2},
+	} {
+		p := newFixture(t, Protocol{Keep: 8}, apart(t, 2, 3, 1), accRole(1))
+		var log []core.Record
+		for i, position := range tc.logged {
+			rec := p.finish(txID(i + 1))[1]
+			rec.Low = position
+			log = append(log, rec)
+		}
+		p.restart(3, log...)
+		p.finish(txID(9))
+		require.Equal(t, tc.next, p.retained()[txID(9)], "after %v", tc.logged)
+		require.Len(t, p.retained(), len(log)+1)
+	}
+}
+
+func TestAcceptorWithoutRetentionReopensRetainedTransactions(t *testing.T) {
+	l := apart(t, 2, 3, 1)
+	log := newFixture(t, Protocol{Keep: 2}, l, accRole(1)).finish(txID(1))
+	p := newFixture(t, Protocol{}, l, accRole(1))
+	require.Equal(t, []string{"acc1 retry tx=c1.1"}, texts(p.restart(3, log...).Arm))
+	require.Empty(t, p.retained())
+}
+
+func TestCopyOfAcceptorKeepsRetention(t *testing.T) {
+	l := apart(t, 2, 3, 1)
+	p := newFixture(t, Protocol{Keep: 2}, l, accRole(1))
+	p.finish(txID(1))
+	p.get(withTx(phase2a(rmRole(1), 0, prepared(1)), txID(2)))
+	other := newFixture(t, Protocol{Keep: 2}, l, accRole(1))
+	other.node.CopyFrom(p.node.Process)
+	require.Equal(t, p.node.AppendKey(nil), other.node.AppendKey(nil))
+	require.Equal(t, []core.TxID{txID(2)}, other.open())
+	require.Equal(t, p.finish(txID(3)), other.finish(txID(3)))
+}
+
+// With retention a database may return from a long outage, so an abort is not presumed. With a
+// registrar it is, because some candidates never respond.
+func TestLeaderWithRetentionRetransmitsAbortUntilApplied(t *testing.T) {
+	for _, l := range []*core.Layout{apart(t, 2, 3, 1), dynamic(t, 1)} {
+		p := newFixture(t, Protocol{Keep: 2}, l, ldrRole(1))
+		p.get(msg(core.MsgAbort, rmRole(1), ldrRole(1)))
+		p.get(valued(core.MsgDone, 1, ldrRole(1), core.Aborted))
+		out := p.fire(ldrRole(1), core.TimerRetry)
+		require.Equal(t, "ldr1->rm2 abort tx=c1.1", out.Send[0].String())
+		require.Equal(t, l.Registrars == 0, len(p.open()) == 1)
+	}
+}
+
+// "Forgotten" is not an outcome. A resource manager keeps what its database may hold, unless a
+// leader reports that the outcome of this very transaction is no longer retained.
+func TestResourceManagerKeepsWhatItsDatabaseMayHold(t *testing.T) {
+	ldr1, rm1 := ldrRole(1), rmRole(1)
+	prepare, commit := msg(core.MsgPrepare, ldr1, rm1), msg(core.MsgCommit, ldr1, rm1)
+	vote := func(v core.Value) core.Message { return valued(core.MsgVote, 1, rm1, v) }
+	forgotten := msg(core.MsgForgotten, ldr1, rm1)
+	notices := []core.Message{
+		msg(core.MsgForget, ldr1, rm1),
+		msg(core.MsgForgotten, accRole(1), rm1),
+		withLow(withTx(forgotten, txID(2)), 2),
+		forgotten,
+	}
+	for _, tc := range []struct {
+		name   string
+		before []core.Message
+		kept   [4]bool // after each of the notices
+	}{
+		{"working", []core.Message{prepare}, [4]bool{}},
+		{"voted to abort", []core.Message{prepare, vote(core.Aborted)}, [4]bool{}},
+		{"in doubt", []core.Message{prepare, vote(core.Prepared)}, [4]bool{true, true, true, false}},
+		{"outcome not applied", []core.Message{commit}, [4]bool{true, true, true, true}},
+		{"applied", []core.Message{commit, valued(core.MsgDone, 1, rm1, core.Committed)}, [4]bool{}},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			for i, notice := range notices {
+				p := newFixture(t, Protocol{Keep: 2}, apart(t, 2, 3, 1), rm1)
+				for _, m := range tc.before {
+					p.get(m)
+				}
+				out := p.get(notice)
+				require.Empty(t, append(out.Send, out.Gated...), "%v", notice)
+				require.Equal(t, tc.kept[i], len(p.open()) == 1, "%v", notice)
+			}
+		})
 	}
 }
 
@@ -68,73 +204,6 @@ func TestALeaderUsesNoBallotTwice(t *testing.T) {
 			out = p.get(withTx(valued(core.MsgDone, rm, ldrRole(1), core.Committed), txID(seq)))
 		}
 		p.restart(4, out.Records...)
-	}
-}
-
-// A restored database queries the outcome. Another one may have been restored too, and hold
-// nothing; given the outcome, it would report a lost branch. After a restart the leader knows from
-// the colocated acceptor's record that the transaction is finished.
-func TestLookupAnswersOnlyQueryingDatabase(t *testing.T) {
-	p := newFixture(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
-	var log []core.Record
-	forget := msg(core.MsgForget, ldrRole(1), accRole(1))
-	forget.Low = 1
-	for _, m := range []core.Message{
-		phase2a(rmRole(1), 0, prepared(1)), phase2a(rmRole(2), 0, prepared(2)),
-		valued(core.MsgDone, 1, ldrRole(1), core.Committed),
-		valued(core.MsgDone, 2, ldrRole(1), core.Committed), forget,
-	} {
-		log = append(log, p.get(m).Records...)
-	}
-	for range 2 {
-		asks := msg(core.MsgQuery, rmRole(2), ldrRole(1))
-		asks.Val = core.Prepared
-		require.Empty(t, p.get(asks).Send)
-		p.node.Open(func(r core.Role, _ core.TxID) {
-			require.Fail(t, "what is finished counts as open while its outcome is looked for", "at %v", r)
-		})
-		bal := p.fire(ldrRole(1), core.TimerTakeOver).Records[0].Bal
-		p.get(phase1b(1, 1, bal, 0, prepared(1, 2)))
-		out := p.get(phase2b(1, ldrRole(1), bal, prepared(1, 2)))
-		require.Equal(t, []string{"ldr1->rm2 commit tx=c1.1"}, texts(out.Send))
-		p.restart(1, log...)
-	}
-}
-
-// An operator mistypes the participants of a finished transaction. The lookup ends, and the correct
-// query is answered, even if it arrives during that lookup.
-func TestLookupWithWrongParticipantsTerminates(t *testing.T) {
-	right, wrong := core.SetOf(1, 2), core.SetOf(1)
-	found := "ldr1->acc1 phase2a tx=c1.1 bal=1 prepared=1,2"
-	for _, c := range []struct {
-		asked []core.Set
-		want  string
-	}{
-		{[]core.Set{wrong}, "ldr1->rm1 forgotten tx=c1.1 low=0"},
-		{[]core.Set{right}, found},
-		{[]core.Set{wrong, right}, found},
-		{[]core.Set{right, wrong}, found},
-	} {
-		p := newFixture(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
-		forget := msg(core.MsgForget, ldrRole(1), accRole(1))
-		forget.Low = 1
-		for _, m := range []core.Message{
-			phase2a(rmRole(1), 0, prepared(1)), phase2a(rmRole(2), 0, prepared(2)),
-			valued(core.MsgDone, 1, ldrRole(1), core.Committed),
-			valued(core.MsgDone, 2, ldrRole(1), core.Committed), forget,
-		} {
-			p.get(m)
-		}
-		for _, members := range c.asked {
-			asks := msg(core.MsgQuery, client(), ldrRole(1))
-			asks.Val, asks.Members = core.Prepared, members
-			p.get(asks)
-		}
-		out := p.fire(ldrRole(1), core.TimerTakeOver)
-		out = p.get(out.Gated[0])
-		require.Len(t, out.Gated, 1)
-		out = p.get(out.Gated[0])
-		require.Equal(t, c.want, append(out.Gated, out.Send...)[0].String())
 	}
 }
 

@@ -135,6 +135,24 @@ func TestMergedBegin(t *testing.T) {
 	require.Len(t, out.Gated, 3)
 }
 
+// The leader shares a node with acc1 in each case.
+func TestOnlyFirstRMMergesBeginAndOnlyIntoPhase2a(t *testing.T) {
+	colocated := func(options ...int) *fixture {
+		l := apart(t, 2, 3, 1, options...)
+		l.Place(ldrRole(1), l.NodeOf(accRole(1)))
+		return newFixture(t, Protocol{}, l, rmRole(1))
+	}
+	for _, p := range []*fixture{colocated(), colocated(OptMergeBegin, OptRelayed)} {
+		require.Equal(t, "rm1->ldr1 begin-commit tx=c1.1", p.vote(core.Prepared).Gated[0].String())
+	}
+	p := colocated(OptMergeBegin)
+	p.get(msg(core.MsgPrepare, ldrRole(1), rmRole(1)))
+	require.Equal(t, []string{
+		"rm1->acc1 phase2a tx=c1.1 bal=0 ins=1 val=prepared",
+		"rm1->acc2 phase2a tx=c1.1 bal=0 ins=1 val=prepared",
+	}, texts(p.get(valued(core.MsgVote, 1, rmRole(1), core.Prepared)).Gated))
+}
+
 func withTo(m core.Message, to core.Role) core.Message {
 	m.To = to
 	return m
