@@ -12,13 +12,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"regexp"
+	"runtime"
 	"slices"
 	"time"
 )
@@ -27,7 +26,7 @@ import (
 // the mutated package itself always run first.
 type target struct {
 	dir     string
-	exclude string // a pattern of paths below dir that are not production code
+	exclude string // a pattern of paths below dir that are not part of the target
 	tests   []string
 }
 
@@ -35,9 +34,14 @@ func targets() []target {
 	return []target{
 		{dir: "core/paxoscommit", exclude: `^peers/`, tests: []string{"core", "fuzz", "harness/explore"}},
 		{dir: "internal/link", tests: []string{"node/server", "txn"}},
+		{dir: "node/internal/membership", tests: []string{"node/server", "txn"}},
 		{dir: "node/internal/wal", tests: []string{"node/server"}},
 		{dir: "node/server", tests: []string{"txn"}},
-		{dir: "txn", exclude: `^(bank|cmd|databases|example|examples)/`, tests: []string{"txn"}},
+		{
+			dir:     "txn",
+			exclude: `^(bank|cmd|databases|examples?|internal/memstore|telemetry|txntest)/`,
+			tests:   []string{"txn"},
+		},
 	}
 }
 
@@ -46,60 +50,37 @@ func main() {
 	seed := flag.Uint64("seed", 1, "seed of the sample")
 	size := flag.Int("n", 80, "number of mutants in the sample")
 	only := flag.String("only", "", "sample only mutants whose FILE:LINE:COLUMN matches this pattern")
-	timeout := flag.Duration("timeout", 4*time.Minute, "timeout for the tests of one package")
+	timeout := flag.Duration("timeout", 6*time.Minute, "timeout for the tests of one package")
 	flag.Parse()
-	r := runner{root: ".", timeout: *timeout}
-	if err := run(context.Background(), &r, *gremlins, *only, *seed, *size); err != nil {
+	mutants, err := shuffled(context.Background(), *gremlins, *only, *seed)
+	if err == nil {
+		fmt.Printf("sampling %d of %d mutants, seed %d\n", min(*size, len(mutants)), len(mutants), *seed)
+		r := runner{root: ".", timeout: *timeout}
+		s := sample{runner: &r, size: *size, out: os.Stdout, mutants: mutants}
+		err = s.score(runtime.GOMAXPROCS(0))
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "sample:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, r *runner, gremlins, only string, seed uint64, size int) error {
+// shuffled returns the mutants whose position matches a pattern, in the order that seed determines.
+func shuffled(ctx context.Context, gremlins, only string, seed uint64) ([]mutant, error) {
 	pattern, err := regexp.Compile(only)
 	if err != nil {
-		return fmt.Errorf("-only: %w", err)
+		return nil, fmt.Errorf("-only: %w", err)
 	}
 	var all []mutant
 	for _, t := range targets() {
 		found, err := list(ctx, gremlins, t)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		all = append(all, found...)
 	}
 	all = slices.DeleteFunc(all, func(m mutant) bool { return !pattern.MatchString(m.position()) })
 	random := rand.New(rand.NewPCG(seed, 0))
 	random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	fmt.Printf("sampling %d of %d mutants, seed %d\n", min(size, len(all)), len(all), seed)
-	return score(ctx, r, all, size, os.Stdout)
-}
-
-// score tests mutants in order until size of them have compiled, and prints the results.
-func score(ctx context.Context, r *runner, mutants []mutant, size int, out io.Writer) error {
-	tested, killed := 0, 0
-	for _, m := range mutants {
-		if tested == size {
-			break
-		}
-		line, killer, err := r.test(ctx, m)
-		if errors.Is(err, errBuild) {
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", m.position(), err)
-		}
-		tested++
-		if killer == "" {
-			fmt.Fprintf(out, "SURVIVED %s %s\n\t%s\n", m.position(), m.operator, line)
-			continue
-		}
-		killed++
-		fmt.Fprintf(out, "killed   %s %s by %s\n", m.position(), m.operator, killer)
-	}
-	if tested == 0 {
-		return errors.New("no mutant was selected, or none compiles")
-	}
-	fmt.Fprintf(out, "%d of %d mutants killed (%d%%)\n", killed, tested, 100*killed/tested)
-	return nil
+	return all, nil
 }

@@ -1,31 +1,33 @@
 package main
 
 import (
-	"bytes"
-	"context"
+	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
+	"sync"
 	"time"
+
+	"paxoscommit/internal/subprocess"
 )
 
 var errBuild = errors.New("does not compile")
 
-// A runner runs the short tests of packages against mutants.
+// A runner runs the short tests of packages against mutants. It is safe for concurrent use.
 type runner struct {
-	root    string
-	timeout time.Duration
-	passing []string // packages whose tests passed without a mutant
+	root      string
+	timeout   time.Duration
+	baselines sync.Map // package -> func() error
 }
 
 // test returns the mutated line, and what killed the mutant or "" if it survived.
-func (r *runner) test(ctx context.Context, m mutant) (line, killer string, err error) {
+func (r *runner) test(m mutant) (line, killer string, err error) {
 	dir, err := os.MkdirTemp("", "mutant")
 	if err != nil {
 		return "", "", err
@@ -36,10 +38,10 @@ func (r *runner) test(ctx context.Context, m mutant) (line, killer string, err e
 		return "", "", err
 	}
 	for _, pkg := range slices.Compact(append([]string{path.Dir(m.file)}, m.tests...)) {
-		if err := r.checkBaseline(ctx, pkg); err != nil {
+		if err := r.checkBaseline(pkg); err != nil {
 			return "", "", err
 		}
-		if killer, err = r.goTest(ctx, pkg, "-overlay="+overlay); killer != "" || err != nil {
+		if killer, err = r.goTest(pkg, "-overlay="+overlay); killer != "" || err != nil {
 			break
 		}
 	}
@@ -47,19 +49,18 @@ func (r *runner) test(ctx context.Context, m mutant) (line, killer string, err e
 }
 
 // checkBaseline requires a package to pass unmutated. Otherwise it would kill every mutant.
-func (r *runner) checkBaseline(ctx context.Context, pkg string) error {
-	if slices.Contains(r.passing, pkg) {
+func (r *runner) checkBaseline(pkg string) error {
+	check, _ := r.baselines.LoadOrStore(pkg, sync.OnceValue(func() error {
+		failure, err := r.goTest(pkg)
+		if err != nil {
+			failure = err.Error()
+		}
+		if failure != "" {
+			return fmt.Errorf("%s fails without a mutant: %s", pkg, failure)
+		}
 		return nil
-	}
-	failure, err := r.goTest(ctx, pkg)
-	if err != nil {
-		failure = err.Error()
-	}
-	if failure != "" {
-		return fmt.Errorf("%s fails without a mutant: %s", pkg, failure)
-	}
-	r.passing = append(r.passing, pkg)
-	return nil
+	}))
+	return check.(func() error)()
 }
 
 // writeOverlay writes the mutated file into dir, and returns the argument of go test -overlay.
@@ -81,23 +82,44 @@ func (r *runner) writeOverlay(m mutant, dir string) (overlay, line string, err e
 		os.WriteFile(overlay, text, 0o600))
 }
 
-var failureLine = regexp.MustCompile(`(?m)^--- FAIL: (\S+)|^(panic: .*|fatal error: .*)`)
+var failureLine = regexp.MustCompile(`^--- FAIL: (\S+)|^(panic: .*|fatal error: .*)`)
 
-// goTest runs the short tests of a package, and returns the first failure or "".
-func (r *runner) goTest(ctx context.Context, pkg string, flags ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "go", append([]string{
-		"test", "-short", "-failfast", "-count=1", "-vet=off", "-timeout=" + r.timeout.String(),
-	}, flags...)...)
-	cmd.Dir = filepath.Join(r.root, pkg)
-	out, err := cmd.CombinedOutput()
-	if err == nil {
+// goTest runs the short tests of a package, and returns the first failure or "". It does not wait
+// for the other tests, which a mutant often makes time out.
+func (r *runner) goTest(pkg string, flags ...string) (string, error) {
+	// Killed tests leave their temporary files. Database servers run as other users.
+	tmp, err := os.MkdirTemp("", "test")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(tmp)
+	if err := os.Chmod(tmp, 0o755); err != nil {
+		return "", err
+	}
+	var stderr strings.Builder
+	p, err := subprocess.Start(append([]string{
+		"env", "TMPDIR=" + tmp,
+		"go", "test", "-short", "-count=1", "-vet=off", "-timeout=" + r.timeout.String(),
+	}, flags...), filepath.Join(r.root, pkg), &stderr)
+	if err != nil {
+		return "", err
+	}
+	var out strings.Builder
+	for lines := bufio.NewReader(p.Stdout); err == nil; {
+		var line string
+		line, err = lines.ReadString('\n')
+		if m := failureLine.FindStringSubmatch(line); m != nil {
+			p.Kill()
+			_ = p.Wait() // it reports the signal
+			return pkg + " " + m[1] + m[2], nil
+		}
+		out.WriteString(line)
+	}
+	if err = p.Wait(); err == nil {
 		return "", nil
 	}
-	if bytes.Contains(out, []byte("[build failed]")) {
+	if strings.Contains(out.String(), "[build failed]") {
 		return "", errBuild
 	}
-	if m := failureLine.FindSubmatch(out); m != nil {
-		return pkg + " " + string(m[1]) + string(m[2]), nil
-	}
-	return "", fmt.Errorf("%s in %s: %w\n%s", cmd, pkg, err, out)
+	return "", fmt.Errorf("go test in %s: %w\n%s%s", pkg, err, &out, &stderr)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,23 +34,25 @@ func module(t *testing.T, condition string) *runner {
 func TestScoreSkipsMutantsThatDoNotCompile(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	require.NoError(t, score(t.Context(), module(t, "quorum(3)"), []mutant{
+	s := sample{runner: module(t, "quorum(3)"), size: 2, out: &out, mutants: []mutant{
 		{file: "m.go", line: 3, column: 39, operator: "ARITHMETIC_BASE"},
 		{file: "m.go", line: 2, column: 36, operator: "CONDITIONALS_NEGATION"},
 		{file: "m.go", line: 2, column: 36, operator: "CONDITIONALS_BOUNDARY"},
 		{file: "beyond-the-sample.go"},
-	}, 2, &out))
-	require.Equal(t, `killed   m.go:2:36 CONDITIONALS_NEGATION by . TestQuorum
-SURVIVED m.go:2:36 CONDITIONALS_BOUNDARY
-	func quorum(n int) bool { return n > 2 }
-1 of 2 mutants killed (50%)
-`, out.String())
+	}}
+	require.NoError(t, s.score(3))
+	require.ElementsMatch(t, []string{
+		"killed   m.go:2:36 CONDITIONALS_NEGATION by . TestQuorum\n",
+		"SURVIVED m.go:2:36 CONDITIONALS_BOUNDARY\n",
+		"\tfunc quorum(n int) bool { return n > 2 }\n",
+		"1 of 2 mutants killed (50%)\n",
+	}, slices.Collect(strings.Lines(out.String())))
 }
 
 func TestFailingBaselineKillsNothing(t *testing.T) {
 	t.Parallel()
 	m := mutant{file: "m.go", line: 2, column: 36, operator: "CONDITIONALS_BOUNDARY"}
-	_, _, err := module(t, "quorum(1)").test(t.Context(), m)
+	_, _, err := module(t, "quorum(1)").test(m)
 	require.EqualError(t, err, ". fails without a mutant: . TestQuorum")
 }
 
