@@ -45,6 +45,17 @@ func TestRepeatedWarningIsRateLimited(t *testing.T) {
 	})
 }
 
+// A peer can cause any number of distinct warnings.
+func TestRateLimiterRetainsAtMost1000Messages(t *testing.T) {
+	var r rateLimiter
+	most := 0
+	for i := range 1100 {
+		require.Equal(t, 1, r.count(fmt.Sprint("warning ", i)))
+		most = max(most, len(r.last))
+	}
+	require.Equal(t, 1000, most)
+}
+
 func TestAlternatingDialErrorsAreRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var told []string
