@@ -1,7 +1,9 @@
 package membership
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -29,9 +31,9 @@ func (l *memoryLog) Sync() (uint64, error) {
 	return uint64(len(l.durable)), l.syncErr
 }
 
-// open starts server 1 of 3 on the log, as after a crash.
+// open starts one of 3 servers on the log, as after a crash. The default is server 1.
 func (l *memoryLog) open(c Config) (*Store, error) {
-	c.Cluster, c.Server, c.Servers, c.Dir = "shop", 1, 3, "data"
+	c.Cluster, c.Server, c.Servers, c.Dir = "shop", cmp.Or(c.Server, 1), 3, "data"
 	c.OpenLog = func(_, _ string, each func([]byte) error) (Log, error) {
 		l.pending = nil
 		for _, entry := range l.durable {
@@ -94,6 +96,15 @@ func TestNothingIsReportedBeforeItIsDurable(t *testing.T) {
 	require.False(t, s.HasRange(7))
 }
 
+func TestDatabaseChangeFailsUnlessDurable(t *testing.T) {
+	s, log := newStore(t)
+	require.NoError(t, s.BindDatabases(&link.Hello{Bits: map[uint8]string{1: "3f"}}))
+	log.syncErr = errors.New("disk full")
+	require.ErrorIs(t, s.BindDatabases(&link.Hello{Bits: map[uint8]string{2: "a5"}}), ErrLog)
+	require.ErrorIs(t, s.BindDatabases(&link.Hello{Retired: core.SetOf(1)}), ErrLog)
+	require.Equal(t, core.SetOf(1), s.Databases())
+}
+
 func TestJoinedStoreNeedsItsTransactionLog(t *testing.T) {
 	_, log := newStore(t)
 	for _, replace := range []bool{false, true} {
@@ -105,6 +116,34 @@ func TestJoinedStoreNeedsItsTransactionLog(t *testing.T) {
 	log.restart(t)
 	_, err := log.open(Config{Empty: true})
 	require.ErrorIs(t, err, ErrLost)
+}
+
+// The first start ends before Join. The second one differs in what it finds or is told.
+func TestOpenWritesOnlyWhatIsNew(t *testing.T) {
+	empty, replace, joined := Config{Empty: true}, Config{Empty: true, Replace: true}, Config{}
+	for _, c := range []struct {
+		first, second Config
+		want          string // a key of the new record, if there is one
+	}{
+		{empty, empty, ""},
+		{replace, replace, ""},
+		{replace, empty, ""},
+		{joined, joined, ""},
+		{joined, Config{Replace: true}, ""},
+		{empty, replace, "replaces"},
+		{empty, joined, "began"},
+	} {
+		log := &memoryLog{}
+		first, err := log.open(c.first)
+		require.NoError(t, err)
+		_, err = log.open(c.second)
+		require.NoError(t, err)
+		want := []string{}
+		if c.want != "" {
+			want = append(want, fmt.Sprintf(`{"server":1,"folder":%q,%q:true}`, first.ID(), c.want))
+		}
+		require.Equal(t, want, log.durable[1:], "%+v", c)
+	}
 }
 
 func TestPeerPositionOnlyGrows(t *testing.T) {
@@ -124,7 +163,10 @@ func TestPeerPositionOnlyGrows(t *testing.T) {
 
 		require.NoError(t, s.PersistPosition(2))
 		require.EqualValues(t, 20, observe(log.restart(t), "TWO", 0))
-		time.Sleep(persistInterval + time.Second)
+		time.Sleep(10*time.Minute - time.Second)
+		observe(s, "TWO", 25)
+		require.EqualValues(t, 20, observe(log.restart(t), "TWO", 0))
+		time.Sleep(2 * time.Second)
 		observe(s, "TWO", 30)
 		require.EqualValues(t, 30, observe(log.restart(t), "TWO", 0))
 
@@ -205,16 +247,20 @@ func TestSecondReplacementTakesOlderRangesBelowQuorum(t *testing.T) {
 }
 
 func TestAnnouncedAddressIsDurable(t *testing.T) {
-	s, log := newStore(t)
+	log := &memoryLog{}
+	s, err := log.open(Config{Server: 2})
+	require.NoError(t, err)
 	for _, c := range []struct {
 		server  int
 		changed bool
-	}{{2, true}, {2, false}, {1, false}, {0, false}, {4, false}} {
+	}{{1, true}, {3, true}, {3, false}, {2, false}, {0, false}, {4, false}} {
 		changed, err := s.SetAddress(c.server, "new:7501")
 		require.NoError(t, err)
 		require.Equal(t, c.changed, changed, "server %d", c.server)
 	}
-	require.Equal(t, map[int]string{2: "new:7501"}, log.restart(t).Addresses())
+	s, err = log.open(Config{Server: 2})
+	require.NoError(t, err)
+	require.Equal(t, map[int]string{1: "new:7501", 3: "new:7501"}, s.Addresses())
 }
 
 func TestDatabaseNumberStaysBound(t *testing.T) {
@@ -230,6 +276,19 @@ func TestDatabaseNumberStaysBound(t *testing.T) {
 	require.Equal(t, core.SetOf(1), s.Databases())
 	require.NoError(t, s.BindDatabases(&link.Hello{Retired: core.SetOf(1)}))
 	require.Zero(t, log.restart(t).Databases())
+}
+
+// A client reconnects with one more database each time. It may not know the ID of one that is down.
+func TestHandshakeWritesOnlyNewDatabases(t *testing.T) {
+	s, log := newStore(t)
+	before, bits := len(log.durable), map[uint8]string{}
+	for n := uint8(1); n <= core.MaxRMs; n++ {
+		bits[n] = fmt.Sprint("id", n)
+		require.NoError(t, s.BindDatabases(&link.Hello{Bits: bits}))
+		require.True(t, s.Databases().Has(n))
+		require.Len(t, log.durable, before+int(n))
+		bits[1] = ""
+	}
 }
 
 // Other versions read these records after an upgrade or a downgrade.
