@@ -22,6 +22,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Errors for calls that would break atomicity.
@@ -219,6 +220,10 @@ func (g *Gate) watch(ctx context.Context) (_ context.Context, stop func()) {
 	return ctx, func() { unlink(); unwatch(); cancel() }
 }
 
+// closeTime limits the wait for database/sql to close the handles. After a driver.Valuer has
+// panicked in a query, its *sql.Tx stays locked forever, and the branch must still roll back.
+const closeTime = time.Second
+
 // Seal rejects new calls, waits for the running one, and closes rows and statements. If ctx ends
 // first, it interrupts the driver. It returns an error if the branch must not commit. Later calls
 // return the same result.
@@ -231,10 +236,16 @@ func (g *Gate) Seal(ctx context.Context) error {
 		hadRows := len(g.rows) > 0
 		g.closeDriverObjects()
 		g.mu.Unlock()
-		if hadRows {
-			go g.closeHandles() // database/sql waits for a caller that holds a sql.RawBytes
-		} else {
-			g.closeHandles()
+		if !g.hasTx.Load() && !g.hasDB.Load() {
+			return
+		}
+		closed := make(chan struct{})
+		go func() { g.closeHandles(); close(closed) }()
+		if !hadRows { // database/sql waits for a caller that holds a sql.RawBytes
+			select {
+			case <-closed:
+			case <-time.After(closeTime):
+			}
 		}
 	})
 	return g.veto
