@@ -232,7 +232,7 @@ func (t *branch) end(
 		a, err = send(ctx)
 	}
 	switch {
-	case !sent, hadNoEffect(err) && a.tag != tag:
+	case !sent, didNotEnd(tag, a, err):
 		// PostgreSQL has rolled back, or the failed transaction still needs a ROLLBACK.
 		_ = t.Rollback(ctx)
 		err = rm.RolledBack(err)
@@ -367,14 +367,27 @@ func (t *branch) CommitOnePhase(ctx context.Context) error {
 	default:
 		if err = t.checkOpen(ctx, true); err != nil {
 			err = rm.RolledBack(err)
-		} else if _, err = t.c.query(ctx, "COMMIT"); hadNoEffect(err) {
-			err = rm.RolledBack(err)
+		} else {
+			err = t.sendCommit(ctx)
 		}
 	}
 	if err == nil {
 		t.state = ended
 	}
 	_ = t.Rollback(ctx) // if the transaction is still open
+	return err
+}
+
+// sendCommit trusts no response with a warning (T4). When ctx ends, lib/pq cancels the wait for the
+// standbys, and PostgreSQL then reports success.
+func (t *branch) sendCommit(ctx context.Context) error {
+	a, err := t.c.query(ctx, "COMMIT")
+	if didNotEnd("COMMIT", a, err) {
+		return rm.RolledBack(err)
+	}
+	if err == nil && a.warned {
+		_, _, err = t.DB.barrier(ctx, t.c, "")
+	}
 	return err
 }
 
@@ -391,17 +404,20 @@ func (t *branch) Rollback(ctx context.Context) error {
 }
 
 // EndedByStatement reports whether the session has left its transaction. A failed transaction still
-// counts as one. lib/pq does not expose this state, so there it costs a round trip.
+// counts as one. It costs a round trip only if lib/pq hides the status.
 func (t *branch) EndedByStatement(ctx context.Context) bool {
-	if t.state != active || t.c == nil || t.isKnownOpen() {
-		return false
-	}
-	if s, ok := t.c.(pgxConn); ok {
-		pg := s.conn.PgConn()
-		return !pg.IsClosed() && !pg.IsBusy() && pg.TxStatus() == 'I'
+	if s, ok := t.c.(*pqConn); !ok || t.state != active || s.txStatus() != 0 {
+		return t.hasLeftTransaction()
 	}
 	_, err := t.c.query(ctx, ProbeSQL)
 	return hasState(err, "25P01")
+}
+
+// hasLeftTransaction is EndedByStatement without a round trip. The handles reject statements while
+// it is true. Those would autocommit, or hide the end: after a BEGIN the branch would commit
+// without its earlier work (mutant pg-runs-after-own-commit).
+func (t *branch) hasLeftTransaction() bool {
+	return t.state == active && t.c != nil && t.c.txStatus() == 'I'
 }
 
 // Failure ignores an error that the application has undone by rolling back to a savepoint.

@@ -14,6 +14,9 @@ type driverConn interface {
 	queryAs(ctx context.Context, role roleSwitch, query string) (queryResult, error)
 	// isOpen reports whether the session is in a transaction that can commit.
 	isOpen(ctx context.Context) bool
+	// txStatus returns the session's transaction status without a round trip: 'I' (idle), 'T' (in a
+	// transaction), 'E' (in a failed one), or 0 if it is unknown.
+	txStatus() byte
 	// data returns the adapter's per-connection values, which last as long as the connection.
 	data() map[string]any
 	// rollback rolls back any open transaction. If that fails, it closes the connection.

@@ -28,6 +28,13 @@ func (s pgxConn) isOpen(context.Context) bool {
 	return pg.IsBusy() || pg.TxStatus() == 'T'
 }
 
+func (s pgxConn) txStatus() byte {
+	if pg := s.conn.PgConn(); !pg.IsClosed() && !pg.IsBusy() {
+		return pg.TxStatus()
+	}
+	return 0
+}
+
 func (s pgxConn) rollback(ctx context.Context) {
 	if pg := s.conn.PgConn(); pg.IsClosed() || !pg.IsBusy() && pg.TxStatus() == 'I' {
 		return
@@ -98,6 +105,9 @@ func (s pgxConn) exchange(
 	s.close()
 	if err == nil { // no %w: pgx never saw the query, so it marks the error as safe to retry
 		err = fmt.Errorf("no response: %v", broken) //nolint:errorlint // see above
+		if ctx.Err() != nil {
+			err = fmt.Errorf("%w: %w", ctx.Err(), err)
+		}
 	}
 	return a, err
 }

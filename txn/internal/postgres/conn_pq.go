@@ -46,18 +46,28 @@ func (s *pqConn) isOpen(ctx context.Context) bool {
 	return err == nil
 }
 
+// txStatus reads a private field. It returns 0 if a later version of lib/pq renames it.
+func (s *pqConn) txStatus() (status byte) {
+	_ = sqlconn.Raw(s.conn, func(driver.Conn) error {
+		if field := reflect.ValueOf(s.driver).Elem().FieldByName("txnStatus"); field.CanUint() {
+			status = byte(field.Uint())
+		}
+		return nil
+	})
+	return status
+}
+
 // isIdleInTransaction reports, without a round trip, that the transaction can commit and that the
 // connection looks healthy. A false result is inconclusive: it is also returned if a later version
 // of lib/pq renames these private fields. Rows must not be open.
 func (s *pqConn) isIdleInTransaction() (is bool) {
 	_ = sqlconn.Raw(s.conn, func(driver.Conn) error {
-		status := reflect.ValueOf(s.driver).Elem().FieldByName("txnStatus")
 		validator, ok := s.driver.(driver.Validator)
-		is = ok && validator.IsValid() && status.CanUint() && status.Uint() == 'T' &&
+		is = ok && validator.IsValid() &&
 			sqlconn.Peek(sqlconn.PrivateField[net.Conn](s.driver, "c")) == sqlconn.Quiet
 		return nil
 	})
-	return is
+	return is && s.txStatus() == 'T'
 }
 
 // data clears the values of all connections when most belong to closed ones. loadSession then reads
@@ -82,7 +92,7 @@ type notSentError struct{ error }
 func (e notSentError) Unwrap() error     { return e.error }
 func (e notSentError) SafeToRetry() bool { return true }
 
-// query sends the texts one after the other, because an error hides the command tags of earlier
+// query sends the texts one after the other, because an error can hide the command tags of earlier
 // statements in the same text.
 func (s *pqConn) query(ctx context.Context, queries ...string) (a queryResult, err error) {
 	if ctx.Err() != nil {
@@ -136,6 +146,9 @@ func (a *queryResult) read(ctx context.Context, from driver.QueryerContext, quer
 		return err
 	}
 	defer rows.Close()
+	if t, ok := rows.(interface{ Tag() string }); ok {
+		defer func() { a.tag = t.Tag() }()
+	}
 	for {
 		values := make([]driver.Value, len(rows.Columns()))
 		for err = rows.Next(values); err == nil; err = rows.Next(values) {
@@ -150,16 +163,12 @@ func (a *queryResult) read(ctx context.Context, from driver.QueryerContext, quer
 			return err
 		}
 		if !next.HasNextResultSet() {
-			break
+			return nil
 		}
 		if err = next.NextResultSet(); err != nil {
 			return err
 		}
 	}
-	if t, ok := rows.(interface{ Tag() string }); ok {
-		a.tag = t.Tag()
-	}
-	return nil
 }
 
 // textOf formats a value as PostgreSQL does.

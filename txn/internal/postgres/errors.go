@@ -52,6 +52,16 @@ func hadNoEffect(err error) bool {
 	return SQLState(err) != "" || pgconn.SafeToRetry(err)
 }
 
+// didNotEnd reports whether a PREPARE or COMMIT with this command tag has certainly not succeeded
+// (T18).
+//
+// PostgreSQL defers a cancel request that arrives while it syncs the commit. If it then logs the
+// slow statement, it sends query_canceled after the command tag. lib/pq can drop that tag, so that
+// error proves nothing (mutant pg-cancel-is-abort).
+func didNotEnd(tag string, a queryResult, err error) bool {
+	return hadNoEffect(err) && a.tag != tag && !hasState(err, "57014")
+}
+
 // isLockTimeout reports whether a lock timeout of PostgreSQL has expired. A failed NOWAIT has the
 // same SQLSTATE, and messages are translated, so it looks at the routine that raised the error. The
 // errors of pgx and lib/pq both have that field.

@@ -100,7 +100,7 @@ func (t *PgxBranch) HasRejectedCall() bool { return t.calls.rejected.Load() }
 
 // guard runs a call of a handle inside the gate, and notes its error if that comes from PostgreSQL.
 // Other errors, such as pgx.ErrNoRows, leave the transaction open. If the transaction is closed
-// because it could not begin, guard adds the reason to the error.
+// because it could not begin or has ended, guard adds the reason to the error.
 func (t *PgxBranch) guard(call func() error) error {
 	if err := t.calls.enter(); err != nil {
 		return err
@@ -114,6 +114,8 @@ func (t *PgxBranch) guard(call func() error) error {
 		delete(t.c.data(), parsedKey) // pgx drops statements from its cache after an error
 	case errors.Is(err, pgx.ErrTxClosed) && t.state == beginFailed:
 		return fmt.Errorf("%w: %w", err, t.failed)
+	case errors.Is(err, pgx.ErrTxClosed) && t.hasLeftTransaction():
+		return fmt.Errorf("%w: %w", err, rm.ErrEndedByStatement)
 	}
 	return err
 }

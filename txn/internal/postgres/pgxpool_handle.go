@@ -22,7 +22,10 @@ type pgxHandle struct {
 
 // inner returns pgx's own transaction. Call it inside the gate.
 func (h pgxHandle) inner(ctx context.Context) pgx.Tx {
-	if h.nested != nil {
+	switch {
+	case h.t.hasLeftTransaction():
+		return closedTx(rm.ErrEndedByStatement)
+	case h.nested != nil:
 		return h.nested
 	}
 	return h.t.tx(ctx)
@@ -47,7 +50,7 @@ func (h pgxHandle) endNested(ctx context.Context, end func(pgx.Tx, context.Conte
 	if h.nested == nil {
 		return rm.ErrBranchEnd
 	}
-	return h.t.guard(func() error { return end(h.nested, ctx) })
+	return h.t.guard(func() error { return end(h.inner(ctx), ctx) })
 }
 
 func (h pgxHandle) Begin(ctx context.Context) (pgx.Tx, error) {
@@ -140,7 +143,7 @@ func (h pgxHandle) LargeObjects() pgx.LargeObjects {
 func (h pgxHandle) Conn() *pgx.Conn {
 	h.t.exposed.Store(true)
 	conn, err := guarded(h.t, func() (*pgx.Conn, error) {
-		return h.inner(context.Background()).Conn(), nil
+		return h.t.tx(context.Background()).Conn(), nil
 	})
 	if errors.Is(err, ErrConnBusy) { // called from a callback of the call that holds the gate
 		return h.t.conn

@@ -188,6 +188,10 @@ func (t *SQLBranch) HasRejectedCall() bool { return t.calls.HasRefused() }
 type observer struct{ t *branch }
 
 func (o observer) BeforeStatement(ctx context.Context, query string) error {
+	// During a COPY a goroutine of lib/pq owns the status. lib/pq starts none outside a transaction.
+	if !startsWithKeyword(query, "copy") && o.t.hasLeftTransaction() {
+		return rm.ErrEndedByStatement
+	}
 	o.t.noteUse()
 	o.t.noteStatement(query)
 	return o.t.begin(ctx)

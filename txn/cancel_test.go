@@ -1,0 +1,86 @@
+package txn
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// atCommit makes each commit that has updated things evaluate a condition as its last step.
+func (a *account) atCommit(t *testing.T, condition string) {
+	t.Helper()
+	a.admin(t, `create or replace function at_commit() returns trigger language plpgsql as
+		'begin return case when `+condition+` then new end; end'`,
+		`create constraint trigger at_commit after update on things initially deferred
+		for each row execute function at_commit()`)
+}
+
+// TestCancelDuringCommitIsNoAbort: PostgreSQL defers a cancel request that arrives while it
+// commits, and reports it as an error when it logs the statement.
+func TestCancelDuringCommitIsNoAbort(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
+		d, ctx := newDuo(t, driver, lastResource), limited(t)
+		d.a.atCommit(t, "pg_cancel_backend(pg_backend_pid())")
+		write := func(tx *Tx) error {
+			require.NoError(t, d.a.exec(ctx, tx, "set log_min_duration_statement = 0"))
+			return d.a.change(ctx, tx, 1, 1)
+		}
+		require.ErrorAs(t, d.Do(ctx, d.both, write), new(*UnknownError))
+		d.holds(t, 1, 0)
+
+		require.NoError(t, d.Do(ctx, d.both, func(tx *Tx) error {
+			require.NoError(t, d.b.change(ctx, tx, 1, -1))
+			return write(tx)
+		}))
+		d.holds(t, 2, -1)
+	})
+}
+
+func TestInterruptedCommitWrapsContextError(t *testing.T) {
+	t.Parallel()
+	d := newDuo(t, "pgxpool", lastResource)
+	d.a.atCommit(t, "pg_sleep(60) is null")
+	ctx, cancel := context.WithCancel(limited(t))
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- d.Do(ctx, d.both, func(tx *Tx) error { return d.a.change(ctx, tx, 1, 1) }) }()
+	d.a.awaitCommit(t, "PgSleep")
+	cancel()
+	err := wait(t, "Do", done)
+	require.ErrorAs(t, err, new(*UnknownError))
+	require.ErrorIs(t, err, context.Canceled)
+}
+
+// TestCanceledWaitForStandbyIsNoCommit: lib/pq cancels that wait when the context ends. PostgreSQL
+// then reports success with a warning, although a failover would lose the commit.
+func TestCanceledWaitForStandbyIsNoCommit(t *testing.T) {
+	t.Parallel()
+	d := newDuo(t, "postgres", lastResource)
+	d.a.admin(t, "alter system set synchronous_standby_names = 'gone'", "select pg_reload_conf()")
+	defer d.a.admin(t, "alter system reset synchronous_standby_names", "select pg_reload_conf()")
+	ctx, cancel := context.WithCancel(limited(t))
+	defer cancel()
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		for err == nil && ctx.Err() == nil { // until the setting has taken effect
+			err = d.Do(ctx, d.both, func(tx *Tx) error { return d.a.change(ctx, tx, 1, 1) })
+		}
+		done <- err
+	}()
+	d.a.awaitCommit(t, "SyncRep")
+	cancel()
+	require.ErrorAs(t, wait(t, "Do", done), new(*UnknownError))
+}
+
+// awaitCommit returns when a COMMIT has this wait event.
+func (a *account) awaitCommit(t *testing.T, event string) {
+	t.Helper()
+	query := "select count(*) from pg_stat_activity where query = 'COMMIT' and wait_event = '" +
+		event + "'"
+	for ctx := limited(t); a.value(t, query) == "0"; {
+		require.True(t, sleep(ctx, pollInterval), "no COMMIT waits for "+event)
+	}
+}
