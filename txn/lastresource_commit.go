@@ -20,6 +20,8 @@ type lastResourceMode struct {
 	config *Config
 	d      *dispatcher
 
+	abortRecords chan struct{} // has an element for each running call of recordAbort
+
 	// Guarded by dispatcher.mu.
 	machine    core.Machine
 	out        core.Output
@@ -30,7 +32,7 @@ type lastResourceMode struct {
 func newLastResourceMode(d *dispatcher) *lastResourceMode {
 	l := &lastResourceMode{
 		config: d.config, d: d, machine: lastresource.Protocol{}.New(),
-		allocators: map[core.Set]*idAllocator{},
+		allocators: map[core.Set]*idAllocator{}, abortRecords: make(chan struct{}, maxAbortRecords),
 	}
 	layout := &core.Layout{Sizes: core.Sizes{RMs: core.MaxRMs}}
 	for i := range uint8(core.MaxRMs) {
@@ -159,9 +161,12 @@ func (l *lastResourceMode) execute(op *operation, reply *core.Message) error {
 			own.closed = true
 			_ = own.Rollback(ctx) // a closed connection rolls back too
 		}
-		if own != nil { // so that Outcome need not wait for a commit that may still come
-			_, _ = log.Decision(ctx, m.Tx, true)
+		if own != nil {
+			l.recordAbort(ctx, log, m.Tx)
 		}
+		return nil
+	case own != nil && own.abandoned: // no commit is in flight, so none needs a fence
+		reply.Val = core.Aborted
 		return nil
 	case m.Type == core.MsgDecide && isActive:
 		return l.commitLastResource(ctx, own, m, reply)
@@ -174,6 +179,22 @@ func (l *lastResourceMode) execute(op *operation, reply *core.Message) error {
 		reply.Type, err = core.MsgRowGone, nil
 	}
 	return err
+}
+
+// maxAbortRecords is how many optional abort records may wait for a recovery connection.
+const maxAbortRecords = 16
+
+// recordAbort writes an abort record, so that Outcome need not wait for a commit that may still
+// come. It skips the record under load, because Rollback does not wait for it. The records would
+// pile up, and take the recovery connection from Begin, Outcome and the scan (T17, mutant
+// abort-records-unbounded).
+func (l *lastResourceMode) recordAbort(ctx context.Context, log rm.DecisionLog, tx core.TxID) {
+	select {
+	case l.abortRecords <- struct{}{}:
+		_, _ = log.Decision(ctx, tx, true) // without the record, Outcome writes it after Config.Grace
+		<-l.abortRecords
+	default:
+	}
 }
 
 // commitLastResource is the commit point (T1). After an error other than a vote to abort, only the

@@ -64,6 +64,8 @@ type branchState struct {
 	closed   bool     // it has ended without being prepared, so no operation may use it
 	overlap  *overlap // nil unless the function of Finally overlaps with the protocol
 
+	abandoned bool // it was closed before the protocol began, and so never writes a commit record
+
 	handle struct{ sqlHandle } // a PostgresTx or MariaTx, if the branch uses database/sql
 }
 
