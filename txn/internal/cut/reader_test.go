@@ -3,6 +3,7 @@ package cut
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -23,7 +24,11 @@ var errInjected = errors.New("injected failure")
 // stubDB is a database whose requests succeed at once, unless a test intercepts them.
 type stubDB struct {
 	intercept map[string]func(context.Context) error // by method
-	prepared  []string                               // all of them are committed
+	prepared  []string
+	markers   []Marker
+	// As a last resource, it has every commit record and every ID range, unless these are set.
+	hasNoRecords, hasNoRanges bool
+	highest                   *stubDB // database core.MaxRMs
 
 	mu    sync.Mutex
 	conns int
@@ -91,15 +96,27 @@ func (c *stubConn) Check(ctx context.Context) error   { return c.call(ctx, "Chec
 func (c *stubConn) Branch() rm.Branch                 { return nil }
 
 func (c *stubConn) Markers(ctx context.Context, _ core.Set) ([]Marker, error) {
-	return nil, c.call(ctx, c.name+".Markers")
+	return slices.Clone(c.markers), c.call(ctx, c.name+".Markers")
 }
 
 func (c *stubConn) Prepared(ctx context.Context) ([]string, error) {
-	return c.prepared, c.call(ctx, "Prepared")
+	err := c.call(ctx, "Prepared")
+	return c.prepared, err
 }
 
-func (c *stubConn) Committed(_ context.Context, keys []Key) ([]Key, error) { return keys, nil }
-func (c *stubConn) Ranges(_ context.Context, ids []int64) ([]int64, error) { return ids, nil }
+func (c *stubConn) Committed(ctx context.Context, keys []Key) ([]Key, error) {
+	if c.hasNoRecords {
+		keys = nil
+	}
+	return keys, c.call(ctx, "Committed")
+}
+
+func (c *stubConn) Ranges(_ context.Context, ids []int64) ([]int64, error) {
+	if c.hasNoRanges {
+		ids = nil
+	}
+	return ids, nil
+}
 
 func (c *stubConn) Release(ctx context.Context) {
 	if c.call(ctx, c.name+".Release") == nil {
@@ -115,14 +132,15 @@ func withReader(t *testing.T, test func(t *testing.T, r *Reader, db *stubDB)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		dbs := map[uint8]*stubDB{}
-		for n := uint8(1); n <= 2; n++ {
+		for _, n := range []uint8{1, 2, core.MaxRMs} {
 			dbs[n] = &stubDB{
 				intercept: map[string]func(context.Context) error{}, calls: map[string][]time.Time{},
 			}
 		}
+		dbs[2].highest = dbs[core.MaxRMs]
 		r := NewReader(Config{
 			Cluster: "shop", Timeout: time.Minute, Stage: func(string) {},
-			Database: func(n uint8) (Database, string, error) { return dbs[n], "", nil },
+			Database: func(n uint8) (Database, string, error) { return dbs[n], "id replaced", nil },
 			Random:   func(n time.Duration) time.Duration { return n / 2 },
 		})
 		defer r.Close()
@@ -260,4 +278,99 @@ func TestBranchOfUngatedLastResourceFailsTheCut(t *testing.T) {
 		require.ErrorContains(t, take(t.Context(), r),
 			id+" is in doubt, and its last resource, database 3")
 	})
+}
+
+func TestForeignBranchesAreIgnored(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		db.prepared = []string{"of another program", "px1_other_10002000003e9_3_2"}
+		require.NoError(t, take(t.Context(), r))
+	})
+}
+
+func TestHighestNumberCanBeMember(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		snapshots, err := r.Take(t.Context(), members().With(core.MaxRMs))
+		require.NoError(t, err)
+		defer snapshots.Release(time.Minute)
+		require.NoError(t, snapshots.Check(t.Context()))
+		require.Len(t, db.highest.times("Take"), 1)
+		require.Len(t, db.highest.times("Check"), 1)
+	})
+}
+
+// A marker may have the ID of a database that the last resource has replaced, or none.
+func TestLastResourceOfMemberIsGatedIfItsIDMatches(t *testing.T) {
+	for id, matches := range map[string]bool{"id": true, "replaced": true, "": true, "other": false} {
+		withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+			db.markers = []Marker{{core.MaxRMs, id}}
+			if err := take(t.Context(), r); matches {
+				require.NoError(t, err, id)
+				require.Len(t, db.highest.times("Lock"), 1)
+				require.Empty(t, db.highest.times("BeginSnapshot"))
+			} else {
+				require.ErrorContains(t, err, "writers use one with the ID other")
+			}
+		})
+	}
+}
+
+// V5: an operator may resolve such a branch at any time, whatever the gates say.
+func TestUndecidedBranchFailsTheCutOnlyIfItsRangeIsDeleted(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		id := db.prepare(core.MaxRMs)
+		db.markers, db.highest.hasNoRecords = []Marker{{Decider: core.MaxRMs}}, true
+		require.NoError(t, take(t.Context(), r))
+		db.highest.hasNoRanges = true
+		require.ErrorContains(t, take(t.Context(), r), id+" is in doubt, and its outcome is no longer")
+	})
+}
+
+func TestDrainPollsWithBackoffForHalfASecond(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		db.prepare(2)
+		require.Error(t, take(t.Context(), r))
+		polls := db.times("Prepared")
+		polls = polls[:len(polls)/2] // of the first attempt
+		last := len(polls) - 1
+		require.Equal(t, time.Millisecond/4, polls[2].Sub(polls[0]))
+		require.Equal(t, 20*time.Millisecond, polls[last].Sub(polls[last-1]))
+		require.WithinRange(t, polls[last],
+			polls[0].Add(500*time.Millisecond), polls[0].Add(520*time.Millisecond))
+	})
+}
+
+func TestDrainLooksAgainEvenIfLockingUsedUpItsTime(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		db.intercept["Lock"] = func(ctx context.Context) error {
+			db.prepare(2)
+			return takes(GateLimit)(ctx)
+		}
+		db.intercept["Committed"] = func(context.Context) error { db.prepared = nil; return nil }
+		require.NoError(t, take(t.Context(), r))
+		require.Len(t, db.times("Lock"), 1)
+	})
+}
+
+// The stub's random numbers are the means.
+func TestReaderWaitsBetweenRequestsForTheTurn(t *testing.T) {
+	for err, want := range map[error]time.Duration{
+		ErrBusy:     80 * time.Millisecond,
+		errInjected: 250 * time.Millisecond,
+		nil:         20 * time.Millisecond, // so that other clients get the turn
+	} {
+		withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+			db.intercept["TakeTurn"] = func(context.Context) error { return err }
+			for range 2 {
+				require.ErrorIs(t, take(within(t, time.Second), r), err)
+			}
+			requests := db.times("TakeTurn")
+			require.Equal(t, want, requests[1].Sub(requests[0]))
+		})
+	}
+}
+
+func TestPoolMustLeaveOneConnectionForWriters(t *testing.T) {
+	require.NoError(t, CheckPool(0, 1))
+	require.NoError(t, CheckPool(4, 1))
+	require.ErrorContains(t, CheckPool(3, 1), "allow at least 4")
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/link"
 
 	"github.com/stretchr/testify/require"
@@ -59,4 +60,72 @@ func TestCombineServerResponses(t *testing.T) {
 			require.ErrorContains(t, err, c.why)
 		}
 	}
+}
+
+// Database 2 holds a branch, and database 3 is the last resource.
+func TestDiagnosisSaysWhatHappensNext(t *testing.T) {
+	t.Parallel()
+	const heuristic = "heuristic decision recorded, but not applied everywhere: run doubts finish "
+	const undecided = "recovery decides it, once a service is running"
+	open := &link.Status{Ready: true, Became: link.BecameOpen}
+	committed := stubDB{decision: core.Committed, hasRange: true}
+	for name, c := range map[string]struct {
+		tx      core.TxID
+		cluster stubCluster
+		next    string
+	}{
+		"committed": {
+			lastResourceTx(),
+			stubCluster{dbs: [4]stubDB{3: committed}},
+			"recovery commits it in database 2",
+		},
+		"another participant is down": {
+			lastResourceTx(),
+			stubCluster{dbs: [4]stubDB{1: {isDown: true}, 3: committed}},
+			"recovery commits it in database 2",
+		},
+		"last resource is down": {
+			lastResourceTx(),
+			stubCluster{dbs: [4]stubDB{3: {isDown: true}}},
+			"its last resource, database 3, has not responded",
+		},
+		"no record": {lastResourceTx(), stubCluster{dbs: [4]stubDB{3: {hasRange: true}}}, undecided},
+		"record outside the last resource": {
+			lastResourceTx(),
+			stubCluster{dbs: [4]stubDB{1: committed}},
+			heuristic + idOf(lastResourceTx()),
+		},
+		"record without its range": {
+			lastResourceTx(),
+			stubCluster{dbs: [4]stubDB{3: {decision: core.Aborted}}},
+			heuristic + idOf(lastResourceTx()),
+		},
+		"record in Paxos Commit mode": {
+			paxosTx(1), stubCluster{dbs: [4]stubDB{3: committed}}, heuristic + idOf(paxosTx(1)),
+		},
+		"quorum": {paxosTx(1), stubCluster{servers: []*link.Status{open, open, nil}}, undecided},
+		"no quorum": {
+			paxosTx(1),
+			stubCluster{servers: []*link.Status{open, nil, nil}},
+			"it is decided once the servers have a quorum",
+		},
+	} {
+		c.cluster.prepare(2, c.tx, 1)
+		reports, _ := c.cluster.list(t) // the error names what is down
+		require.Len(t, reports, 1, name)
+		require.Equal(t, c.next, reports[0].Next, name)
+	}
+}
+
+func TestDiagnosisNamesEachParticipantThatWasNotScanned(t *testing.T) {
+	t.Parallel()
+	c := stubCluster{dbs: [4]stubDB{3: {decision: core.Aborted, hasRange: true}}}
+	c.prepare(1, lastResourceTx(), 1)
+	options := c.options()
+	delete(options.Databases, 2)
+	reports, err := List(t.Context(), options)
+	require.NoError(t, err)
+	require.Len(t, reports, 1)
+	require.Equal(t, "recovery rolls it back in database 1; database 2 was not scanned (not listed, "+
+		"or a custom resource)", reports[0].Next)
 }

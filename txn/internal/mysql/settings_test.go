@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"paxoscommit/txn/internal/rm"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -43,6 +45,7 @@ func TestCheckUsable(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ version, readOnly, binLog, err string }{
 		{"10.11.19-MariaDB-0+deb12u1", "0", "1", ""},
+		{"5.5.5-10.11.19-MariaDB", "0", "1", ""}, // as a proxy may report it
 		{"12.3.2-MariaDB", "OFF", "ON", ""},
 		{"12.3.2-MariaDB", "NO_LOCK", "0", "read-only"},
 		{"10.11.19-MariaDB", "1", "0", "read-only"},
@@ -58,4 +61,63 @@ func TestCheckUsable(t *testing.T) {
 			require.ErrorContains(t, err, c.err, c.version)
 		}
 	}
+}
+
+func TestCheckRejectsUnsafeServer(t *testing.T) {
+	for want, r := range map[string]reply{
+		"want 8.0.30": {to: "select version()", rows: row("8.0.15", "0", "1")},
+		"not durable": {to: "show global variables", rows: row("innodb_flush_log_at_trx_commit", "2")},
+	} {
+		withScript(t, want, mariaDB, func(t *testing.T, m *Manager, s *script) {
+			s.on(r)
+			_, err := m.Check(t.Context(), m.log, rm.Role{Decides: true})
+			require.ErrorContains(t, err, want)
+		})
+	}
+	failEachStatement(t, mariaDB, func(t *testing.T, m *Manager, _ *script) error {
+		_, err := m.Check(t.Context(), m.log, rm.Role{Decides: true})
+		return err
+	})
+}
+
+func TestCheckWarnsOfLongLockWaitInMainPool(t *testing.T) {
+	for name, c := range map[string]struct {
+		seconds                         string
+		mayDeadlock, isDedicated, warns bool
+	}{
+		"at the limit":       {"10", true, false, false},
+		"above it":           {"11", true, false, true},
+		"no deadlocks":       {"11", false, false, false},
+		"with recovery pool": {"11", true, true, true},
+	} {
+		withScript(t, name, mariaDB, func(t *testing.T, m *Manager, s *script) {
+			if c.isDedicated {
+				recovery := newScript(t)
+				recovery.on(reply{to: "innodb_lock_wait_timeout", rows: row("50")})
+				m.SetRecoveryPool(recovery.pool)
+			}
+			s.on(reply{to: "innodb_lock_wait_timeout", rows: row(c.seconds)})
+			_, err := m.Check(t.Context(), m.log, rm.Role{MayDeadlock: c.mayDeadlock})
+			require.NoError(t, err)
+			if c.warns {
+				require.Contains(t, s.log.String(), "seconds="+c.seconds)
+				require.Equal(t, 1, strings.Count(s.log.String(), "\n"))
+			} else {
+				require.Empty(t, s.log.String())
+			}
+		})
+	}
+}
+
+func TestCheckComparesRecoveryPoolWithMainPool(t *testing.T) {
+	check := func(t *testing.T, m *Manager, _ *script) error {
+		m.SetRecoveryPool(newScript(t).pool)
+		_, err := m.Check(t.Context(), m.log, rm.Role{})
+		return err
+	}
+	failEachStatement(t, mariaDB, check)
+	withScript(t, "another server", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		s.on(reply{to: "server_uid", rows: row("server_uid", "b")})
+		require.ErrorContains(t, check(t, m, s), "leads to MariaDB a, and the main pool to MariaDB b")
+	})
 }

@@ -30,3 +30,12 @@ func TestPeekSeesClosedConnectionThroughTLS(t *testing.T) {
 	require.NoError(t, client.Close())
 	require.Equal(t, Readable, Peek(secure))
 }
+
+func TestPrivateFieldIsZeroUnlessStructHasIt(t *testing.T) {
+	type conn struct{ id int }
+	require.Equal(t, 7, PrivateField[int](&conn{id: 7}, "id"))
+	require.Zero(t, PrivateField[string](&conn{id: 7}, "id"))
+	for _, other := range []any{conn{id: 7}, new(int), (*conn)(nil), nil} {
+		require.Zero(t, PrivateField[int](other, "id"), "%T", other)
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -128,4 +130,64 @@ func TestRecoveryDoesNotWaitForDriverThatIgnoresContext(t *testing.T) {
 		synctest.Wait()
 		require.Zero(t, pool.Stats().InUse, "the late connection goes back to the pool")
 	})
+}
+
+func TestRecoveryQueuesBeforeItRaisesTheLimitForAMoment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := sql.OpenDB(&fakeServer{})
+		defer pool.Close()
+		pool.SetMaxOpenConns(2)
+		fill(t, pool, 2)
+		r := NewRecovery(pool, nil)
+		defer r.Close()
+		begun := time.Now()
+		usePrimary(t, r)
+		require.Equal(t, 100*time.Millisecond, time.Since(begun))
+		time.Sleep(9 * time.Millisecond)
+		require.Equal(t, 3, pool.Stats().MaxOpenConnections)
+		time.Sleep(2 * time.Millisecond)
+		require.Equal(t, 2, pool.Stats().MaxOpenConnections)
+	})
+}
+
+// The application may close connections, or change the limit, just before it would be raised.
+func TestLimitOfPoolWithRoomIsLeftAlone(t *testing.T) {
+	pool := sql.OpenDB(&fakeServer{})
+	defer pool.Close()
+	for limit := range 3 {
+		pool.SetMaxOpenConns(limit)
+		require.False(t, raiseLimit(pool))
+		require.Equal(t, limit, pool.Stats().MaxOpenConnections)
+	}
+}
+
+func TestReconnectIsAllowedOnceASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var limiter ReconnectLimiter
+		for range 2 {
+			require.True(t, limiter.Allow())
+			time.Sleep(time.Second - time.Millisecond)
+			require.False(t, limiter.Allow())
+			time.Sleep(2 * time.Millisecond)
+		}
+	})
+}
+
+func TestDedicatedPoolIsComparedUnlessMainPoolIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		main, dedicated := sql.OpenDB(&fakeServer{}), sql.OpenDB(&fakeServer{})
+		defer main.Close()
+		defer dedicated.Close()
+		var text strings.Builder
+		log := slog.New(slog.NewTextHandler(&text, nil))
+		require.True(t, MustComparePools(NewRecovery(main, dedicated), main, log))
+		main.SetMaxOpenConns(1)
+		fill(t, main, 1)
+		require.False(t, MustComparePools(NewRecovery(main, nil), main, log))
+		require.Empty(t, text.String())
+		require.False(t, MustComparePools(NewRecovery(main, dedicated), main, log))
+		require.Contains(t, text.String(), "main pool is full")
+	})
+	require.NoError(t, CheckSameDatabase("a", "a"))
+	require.ErrorContains(t, CheckSameDatabase("a", "b"), "leads to b, and the main pool to a")
 }

@@ -43,3 +43,10 @@ func TestParseRejectsForeignXIDs(t *testing.T) {
 		require.False(t, ok, text)
 	}
 }
+
+func TestRecordKeyHasSixteenBitSequenceNumber(t *testing.T) {
+	const firstRange = LastResourceBit >> SeqBits
+	require.Equal(t, 65535, MaxSeq)
+	rangeID, seq := RecordKey(FromRecordKey(firstRange+1, MaxSeq))
+	require.Equal(t, [2]int64{firstRange + 1, MaxSeq}, [2]int64{rangeID, seq})
+}

@@ -1,0 +1,71 @@
+package mysql
+
+import (
+	"slices"
+	"testing"
+
+	"paxoscommit/txn/internal/catalog"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	readCatalog = "select coalesce(i.name"
+	lockCatalog = "select get_lock("
+)
+
+func join(c *catalog.Catalog) error { return c.JoinLastResource("shop", 3) }
+
+func TestRegisterWritesOnlyWhatHasChanged(t *testing.T) {
+	write := []string{lockCatalog, readCatalog, "insert ignore into paxoscommit.identity"}
+	for name, c := range map[string]struct {
+		change func(*catalog.Catalog) error
+		then   []string
+	}{
+		"nothing": {func(*catalog.Catalog) error { return nil }, nil},
+		"identity": {
+			func(c *catalog.Catalog) error { return c.Identify("db", "id") },
+			slices.Concat(write, []string{"do release_lock"}),
+		},
+		"registration": {
+			join, slices.Concat(write, []string{"insert into paxoscommit.clusters", "do release_lock"}),
+		},
+	} {
+		withScript(t, name, mariaDB, func(t *testing.T, m *Manager, s *script) {
+			require.NoError(t, m.Register(t.Context(), "shop", c.change))
+			s.requireSent(t, append([]string{initSession, readCatalog}, c.then...)...)
+		})
+	}
+}
+
+func TestRegisterWritesNothingWithoutTheLock(t *testing.T) {
+	withScript(t, "MariaDB", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		s.on(reply{to: lockCatalog, rows: row("0")})
+		require.ErrorContains(t, m.Register(t.Context(), "shop", join), "timed out waiting")
+		s.requireSent(t, initSession, readCatalog, lockCatalog)
+	})
+}
+
+func TestRegisterInNewDatabaseReportsEachFailure(t *testing.T) {
+	failEachStatement(t, mariaDB, func(t *testing.T, m *Manager, s *script) error {
+		s.on(failsOnce(readCatalog, noDatabase))
+		return m.Register(t.Context(), "shop", join)
+	}, "do release_lock")
+}
+
+func TestDeniedSchemaIsExplainedWithTheGrant(t *testing.T) {
+	withScript(t, "MariaDB", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		s.on(fails(readCatalog, deniedTable))
+		err := m.Register(t.Context(), "shop", join)
+		require.ErrorAs(t, err, new(*catalog.NoSchemaError))
+		require.ErrorContains(t, err, "grant all on paxoscommit.* to 'app'@'%'")
+	})
+}
+
+func TestRegisterRejectsDatabaseWithAnotherNumber(t *testing.T) {
+	withScript(t, "MariaDB", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		s.on(reply{to: readCatalog, rows: row("db", "id", "", "2", "")})
+		require.ErrorAs(t, m.Register(t.Context(), "shop", join), new(*catalog.WrongNumberError))
+		require.Zero(t, s.closedConns(), "the connection is still usable")
+	})
+}
