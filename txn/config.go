@@ -117,8 +117,8 @@ func (c *Config) validate() (map[uint8]rm.Manager, error) {
 	}
 	managers := map[uint8]rm.Manager{}
 	for _, db := range c.Databases {
-		if p, ok := db.(pooled); db == nil || ok && !p.hasPool() {
-			return nil, errors.New("txn: Config.Databases has a nil database, or one with a nil pool")
+		if isMissing(db) {
+			return nil, fmt.Errorf("txn: Config.Databases has %w", errMissingDatabase)
 		}
 		n := db.manager().Number()
 		if isIsolated(db) {

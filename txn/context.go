@@ -113,6 +113,9 @@ func (t *Tx) checkJoin(c *Client, databases []Database) error {
 			"use one client, or a context from outside Run for an independent transaction")
 	}
 	for _, db := range databases {
+		if isMissing(db) {
+			return fmt.Errorf("txn: the nested Run names %w", errMissingDatabase)
+		}
 		switch n := db.manager().Number(); {
 		case !t.has(db):
 			return fmt.Errorf("txn: database %d is not part of the transaction in the context: "+

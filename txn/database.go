@@ -25,6 +25,17 @@ type Database interface {
 // pooled is a Database on a connection pool of the application.
 type pooled interface{ hasPool() bool }
 
+// isMissing reports whether db is nil, a zero value, or has a nil pool. Its manager must not be
+// used then.
+func isMissing(db Database) bool {
+	db = unwrap(db)
+	p, ok := db.(pooled)
+	return db == nil || ok && !p.hasPool()
+}
+
+var errMissingDatabase = errors.New("a nil or zero database, or one with a nil pool: want the " +
+	"result of PostgreSQL, PostgreSQLDB, LibPQ, MariaDB or NewResource")
+
 // Isolated returns a database with an isolation level, for Begin and Do:
 //
 //	client.Do(ctx, []txn.Database{stock, txn.Isolated(orders, sql.LevelSerializable)}, ...)
@@ -84,5 +95,6 @@ func isUnavailable(err error) bool {
 		return class.Has(rm.Unavailable)
 	}
 	return errors.As(err, new(net.Error)) || errors.Is(err, context.DeadlineExceeded) ||
-		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, driver.ErrBadConn)
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, driver.ErrBadConn)
 }

@@ -50,7 +50,7 @@ func TestDriverErrorsAreClassified(t *testing.T) {
 	}
 	for _, err := range []error{
 		&net.OpError{Op: "dial", Err: io.EOF}, context.DeadlineExceeded, io.ErrUnexpectedEOF,
-		driver.ErrBadConn,
+		driver.ErrBadConn, io.EOF, // lib/pq behind a proxy whose database is down
 	} {
 		assert.True(t, isUnavailable(fmt.Errorf("database 1: %w", err)), "%v", err)
 	}

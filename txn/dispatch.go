@@ -67,6 +67,7 @@ type dispatcher struct {
 	handoff  **operation // where dispatch leaves an operation for the goroutine in run, or nil
 	timers   timerSet
 	queues   map[uint8]*recoveryQueue // by database
+	aborts   abortQueue
 }
 
 // branchID identifies the branch of one transaction in one database.
@@ -114,7 +115,7 @@ func (d *dispatcher) stop(force bool) bool {
 	switch {
 	case d.isStopped():
 		return true
-	case !force && len(d.txs)+len(d.busy) > 0:
+	case !force && len(d.txs)+len(d.busy)+len(d.aborts.waiting) > 0:
 		return false
 	}
 	close(d.stopped)
@@ -165,12 +166,6 @@ func (d *dispatcher) returnID(id core.TxID) {
 	d.protocol.returnID(id)
 }
 
-func (d *dispatcher) abandonID(id core.TxID) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.protocol.abandonID(id)
-}
-
 // awaitQuorum returns an error if a transaction could not be decided. It waits for a majority of
 // the servers as long as ctx allows, before anything is prepared (T14).
 func (d *dispatcher) awaitQuorum(ctx context.Context, tx core.TxID) error {
@@ -199,10 +194,15 @@ func (d *dispatcher) commit(t *txState) bool {
 	if d.isStopped() {
 		return false
 	}
+	d.enter(t)
+	return true
+}
+
+// enter hands a transaction to the state machine. The caller holds mu.
+func (d *dispatcher) enter(t *txState) {
 	d.txs[t.id] = t
 	t.preparing, t.pending, t.remembered = t.participants, t.participants, t.participants
 	d.protocol.commit(t)
-	return true
 }
 
 // protocolOf returns the mode in which a transaction commits. A client in Paxos Commit mode must
@@ -308,6 +308,9 @@ func (d *dispatcher) dropIfComplete(tx core.TxID) {
 		}
 	}
 	delete(d.txs, tx)
+	if t.isRolledBack {
+		d.aborts.running--
+	}
 	for s := t.participants; s != 0; s &= s - 1 {
 		t.release(s.First()) // a branch whose outcome no server knows stays prepared
 	}

@@ -26,7 +26,7 @@ func TestEachCallTakesTheLock(t *testing.T) {
 	for name, call := range map[string]func(){
 		"(*dispatcher).nextID":     func() { c.nextID(t.Context(), 1) }, //nolint:errcheck // it is closed
 		"(*dispatcher).returnID":   func() { c.returnID(core.TxID{}) },
-		"(*dispatcher).abandonID":  func() { c.abandonID(core.TxID{}) },
+		"(*dispatcher).abortID":    func() { c.abortID(core.TxID{}, 1) },
 		"(*dispatcher).commit":     func() { c.commit(&txState{}) },
 		"(*dispatcher).stop":       func() { c.stop(false) },
 		"(*paxosMode).nextID":      func() { s.nextID(t.Context(), 1) }, //nolint:errcheck // not wanted

@@ -46,6 +46,8 @@ func (t *Tx) Finally(db Database, f func(ctx context.Context) error) error {
 		return errTxEnded
 	case db == nil || f == nil:
 		err = errors.New("a call of Finally needs a database and a function")
+	case isMissing(db):
+		err = fmt.Errorf("the call of Finally names %w", errMissingDatabase)
 	case isIsolated(db):
 		err = errors.New("the database of Finally has an isolation level: pass the result of Isolated " +
 			"to Begin or Do instead")

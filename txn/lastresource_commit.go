@@ -131,7 +131,10 @@ func (l *lastResourceMode) stepOnce(in *core.Input) {
 		case core.Resource:
 			l.d.dispatch(m)
 		case core.RM:
-			l.internal = append(l.internal, m)
+			// The machine of a database that this client lacks would retry forever.
+			if l.d.databases.managers[m.To.ID] != nil {
+				l.internal = append(l.internal, m)
+			}
 		default: // for the client; an outcome is also in Decided
 			if t := l.d.txs[m.Tx]; t != nil && m.Type == core.MsgForgotten {
 				t.stopWaiting()
@@ -234,7 +237,9 @@ func (l *lastResourceMode) outcome(
 	for begun := time.Now(); ; {
 		v, err := l.localOutcome(tx), error(nil)
 		if v == core.NoValue {
-			v, err = log.Decision(ctx, tx, time.Since(begun) > l.config.Grace)
+			limited, cancel := context.WithTimeout(ctx, l.config.AnswerTime) // see retryOnTimeout
+			v, err = log.Decision(limited, tx, time.Since(begun) > l.config.Grace)
+			cancel()
 		}
 		switch {
 		case errors.Is(err, rm.ErrUnknownRange):

@@ -82,7 +82,7 @@ func (a *idAllocator) nextID(ctx context.Context) (core.TxID, error) {
 	if id, ok := a.takeFromCurrent(); ok { // another goroutine has renewed it
 		return id, nil
 	}
-	r, err := a.writeRange(ctx)
+	r, err := retryOnTimeout(ctx, a.config.AnswerTime, a.writeRange)
 	if err != nil {
 		return core.TxID{}, err
 	}

@@ -21,7 +21,7 @@ func MariaDB(number int, db *sql.DB) *MariaSQL { return &MariaSQL{mysql.New(numb
 
 func (m *MariaSQL) manager() rm.Manager { return m.adapter }
 
-func (m *MariaSQL) hasPool() bool { return m.db != nil }
+func (m *MariaSQL) hasPool() bool { return m != nil && m.db != nil }
 
 // In returns the transaction's branch in this database, to run statements. It works with sqlc, gorm
 // and bun.
@@ -52,7 +52,9 @@ func (m *MariaSQL) DB(t *Tx) *sql.DB { return m.In(t).gate.DB() }
 // breaks while the pool is full, recovery raises the pool's MaxOpenConns for 10 ms at a time, by at
 // most 4.
 func (m *MariaSQL) WithRecoveryPool(db *sql.DB) *MariaSQL {
-	m.adapter.SetRecoveryPool(db)
+	if m.hasPool() { // otherwise Open rejects m
+		m.adapter.SetRecoveryPool(db)
+	}
 	return m
 }
 

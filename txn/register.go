@@ -226,9 +226,10 @@ func (r *registry) roleOf(num uint8) rm.Role {
 	return role
 }
 
-// check validates a database's settings, and learns its name.
+// check validates a database's settings, and learns its name. It leaves a part of the caller's
+// time, so that Open can continue without a database that does not respond.
 func (r *registry) check(ctx context.Context, num uint8) error {
-	ctx, cancel := context.WithTimeout(ctx, r.config.AnswerTime)
+	ctx, cancel := r.config.bestEffortContext(ctx)
 	defer cancel()
 	name, err := r.managers[num].Check(ctx, r.config.Log, r.roleOf(num))
 	if err == nil {

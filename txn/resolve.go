@@ -19,7 +19,8 @@ import (
 // ends or the client is closed first.
 //
 // In last-resource mode Outcome waits up to Config.Grace for a decision. Then it aborts the
-// transaction, so that it cannot commit later.
+// transaction, so that it cannot commit later. In Paxos Commit mode it does not wait that long: a
+// query aborts a transaction whose Commit has not begun.
 func (c *Client) Outcome(ctx context.Context, id string) error {
 	tx, participants, err := link.ParseID(id)
 	if err != nil {
@@ -175,7 +176,9 @@ func completeHeuristically(
 	}
 	for num := uint8(core.MaxRMs); num > 0 && err == nil; num-- {
 		if log, ok := databases.managers[num].(rm.DecisionLog); ok && found.Participants.Has(num) {
-			if commit, err = recordHeuristic(ctx, log, found.Tx, commit); err != nil {
+			limited, cancel := context.WithTimeout(ctx, databases.config.AnswerTime)
+			commit, err = recordHeuristic(limited, log, found.Tx, commit)
+			if cancel(); err != nil {
 				err = fmt.Errorf("txn: database %d cannot record the heuristic decision: %w", num, err)
 			}
 		}
@@ -186,7 +189,9 @@ func completeHeuristically(
 	databases.config.Log.Warn("heuristic completion by an operator", "tx", found.ID(), "commit",
 		commit)
 	for num, text := range found.XIDs {
-		if err = databases.managers[num].Resolve(ctx, text, commit); err != nil {
+		limited, cancel := context.WithTimeout(ctx, databases.config.AnswerTime)
+		err = databases.managers[num].Resolve(limited, text, commit)
+		if cancel(); err != nil {
 			return fmt.Errorf("txn: database %d has not resolved its branch; try again: %w", num, err)
 		}
 	}

@@ -88,7 +88,9 @@ func NewResource[B Branch](number int, store ResourceManager[B]) *Resource[B] {
 
 func (r *Resource[B]) manager() rm.Manager { return r.adapter }
 
-func (r *Resource[B]) hasPool() bool { return r.adapter.store != nil }
+func (r *Resource[B]) hasPool() bool {
+	return r != nil && r.adapter != nil && r.adapter.store != nil
+}
 
 // In returns the transaction's branch in this resource, as ResourceManager.Begin returned it. It
 // panics if the transaction does not include the resource. Do not call the methods of Branch on it.

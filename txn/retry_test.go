@@ -79,7 +79,7 @@ func TestDo(t *testing.T) {
 		holds(t, 1)
 	})
 	t.Run("another value with the same number", func(t *testing.T) {
-		err := client.Do(limited(t), []Database{PostgreSQL(1, nil), b.Database}, move)
+		err := client.Do(limited(t), []Database{&quick{n: 1}, b.Database}, move)
 		require.ErrorContains(t, err, "want the same value")
 	})
 }

@@ -61,7 +61,7 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 		databases = databases[:1]
 	}
 	tx, err := c.client.Begin(beginning, databases...)
-	if errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(beginning.Err(), context.DeadlineExceeded) { // err may wrap a timeout of Open
 		c.fail("connections are released", "%v: Begin has waited for a minute: %v", q, err)
 	}
 	if err != nil {

@@ -15,6 +15,7 @@ type txState struct {
 	participants core.Set
 	branches     [core.MaxRMs + 1]*branchState // by database number
 	trace        *commitTrace                  // nil without hooks, and before Commit
+	isRolledBack bool                          // it only aborts its ID: see abortQueue
 
 	// Guarded by dispatcher.mu.
 	preparing  core.Set      // participants that have not voted

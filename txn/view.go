@@ -72,8 +72,8 @@ var errInView = errors.New("txn: the transaction of View is read-only, and ends 
 
 func (c *Client) viewMembers(databases []Database) (members core.Set, err error) {
 	for _, db := range databases {
-		if db == nil {
-			return 0, errors.New("txn: a database of View is nil")
+		if isMissing(db) {
+			return 0, fmt.Errorf("txn: View names %w", errMissingDatabase)
 		}
 		switch n := db.manager().Number(); {
 		case isIsolated(db):

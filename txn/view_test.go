@@ -525,7 +525,7 @@ func TestViewRejectsUnusableDatabases(t *testing.T) {
 	stranger, _ := l.connect(1)
 	for want, dbs := range map[string][]Database{
 		"needs a database":                     nil,
-		"is nil":                               {nil},
+		"a nil or zero database":               {nil},
 		"not in Config.Databases":              {stranger},
 		"isolation level":                      {Isolated(c.dbs[1], 0)},
 		"database 1: its pool is limited to 2": c.list(1),

@@ -57,7 +57,7 @@ var (
 
 	// ErrFenced means that a commit was attempted after recovery had written an abort record.
 	ErrFenced = errors.New("fenced by the abort record of recovery: the commit took longer than " +
-		"Config.Grace")
+		"Config.Grace, or Client.Outcome was called that long before it")
 
 	// ErrRangeExists means that the database already has a range or marker row with this ID.
 	ErrRangeExists = errors.New("the ID range exists already")
