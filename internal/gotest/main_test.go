@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -42,7 +45,37 @@ func TestExitCodeAndOutput(t *testing.T) {
 	}
 }
 
+// Two packages have the same name. A kept binary runs again, until its source changes.
+func TestKeptBinariesFollowTheirSources(t *testing.T) {
+	if testing.Short() {
+		t.Skip("links test binaries")
+	}
+	t.Chdir(t.TempDir())
+	write := func(name, text string) {
+		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o777))
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o666))
+	}
+	const source = "package p\nimport \"testing\"\nfunc TestP(t *testing.T) { %s }\n"
+	write("go.mod", "module m\n")
+	write("a/p/p_test.go", fmt.Sprintf(source, ""))
+	write("b/p/p_test.go", fmt.Sprintf(source, ""))
+	test := func(code int, want string) string {
+		var out strings.Builder
+		require.Equal(t, code, run(strings.Fields(". -keep bin -vet=off -x ./..."), &out), "%s", &out)
+		require.Contains(t, out.String(), want)
+		return out.String()
+	}
+	const link = "-buildmode=exe -buildid="
+	require.Equal(t, 2, strings.Count(test(0, "2 passed, 0 failed"), link))
+	require.NotContains(t, test(0, "2 passed, 0 failed"), link)
+	write("b/p/p_test.go", fmt.Sprintf(source, "t.Fail()"))
+	require.Equal(t, 1, strings.Count(test(1, "1 passed, 1 failed"), link))
+}
+
 func TestResultsAreNeverCached(t *testing.T) {
+	if testing.Short() {
+		t.Skip("links test binaries")
+	}
 	for range 2 {
 		var out strings.Builder
 		require.Zero(t, run(strings.Fields("testdata/sample -run Passes -vet=off ."), &out), "%s", &out)
