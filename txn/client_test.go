@@ -256,8 +256,11 @@ func (s *stuck) Recover(context.Context, time.Duration, ...string) ([]string, er
 	return s.names, nil
 }
 
+// Resolve times out. Branches take turns, so the first round does not wait for its deadlines.
 func (s *stuck) Resolve(ctx context.Context, _ string, _ bool) error {
-	s.finishes.Add(1)
+	if s.finishes.Add(1) <= int64(len(s.names)) {
+		return context.DeadlineExceeded
+	}
 	<-ctx.Done()
 	return ctx.Err()
 }

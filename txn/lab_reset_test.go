@@ -55,14 +55,23 @@ type reusableServer struct {
 	*testdb.Server
 	kind    testdb.Kind
 	initial []string // the result of fingerprint
+	admin   *sql.DB  // see administer
 }
 
-func copyServer(kind testdb.Kind, template *testdb.Server) (*reusableServer, error) {
-	server, err := template.Copy()
+func copyServer(typ serverType, template *testdb.Server) (*reusableServer, error) {
+	server, err := template.Copy(typ.settings()...)
 	if err != nil {
 		return nil, err
 	}
-	s := &reusableServer{Server: server, kind: kind}
+	driver := "pgx"
+	if typ.kind == testdb.MariaDB {
+		driver = "mysql"
+	}
+	s := &reusableServer{Server: server, kind: typ.kind}
+	if s.admin, err = sql.Open(driver, s.URL()); err != nil {
+		return nil, err
+	}
+	s.admin.SetMaxOpenConns(1)
 	return s, s.administer(func(ctx context.Context, db *sql.DB) (err error) {
 		s.initial, err = s.fingerprint(ctx, db)
 		return err
@@ -110,21 +119,20 @@ func (s *reusableServer) fingerprint(ctx context.Context, db *sql.DB) (all []str
 	return all, nil
 }
 
-// administer calls f with one connection of the administrator.
+// Stop closes the administrator's connection, and stops the server.
+func (s *reusableServer) Stop() error { return errors.Join(s.admin.Close(), s.Server.Stop()) }
+
+// administer calls f with one connection of the administrator. In PostgreSQL it stays open, because
+// a new backend spends more time on loading the catalog than on a reset.
 func (s *reusableServer) administer(f func(context.Context, *sql.DB) error) error {
-	driver := "pgx"
-	if s.kind == testdb.MariaDB {
-		driver = "mysql"
-	}
-	db, err := sql.Open(driver, s.URL())
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	db.SetMaxOpenConns(1)
 	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
-	return f(ctx, db)
+	if s.kind == testdb.MariaDB {
+		s.admin.SetMaxIdleConns(1)
+		defer s.admin.SetMaxIdleConns(0)
+	}
+	_ = s.admin.PingContext(ctx) // discards a connection that a restart or the test has ended
+	return f(ctx, s.admin)
 }
 
 // runGenerated runs each row of a query as a statement.

@@ -307,7 +307,7 @@ func TestLastResourceMustSync(t *testing.T) {
 // other participant.
 func TestLastResourceNeedNotPrepare(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, testdb.PostgreSQL)
+	s := startCopy(t, testdb.PostgreSQL)
 	defer func() { require.NoError(t, s.Stop()) }()
 	a := newSubject(t, testdb.MariaDB, "1")
 	c := withoutServers(t)

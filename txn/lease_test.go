@@ -37,6 +37,14 @@ type serverType struct {
 	name string
 }
 
+func typeOf(kind testdb.Kind, name string) serverType {
+	typ := serverType{kind: kind, path: os.Getenv("SERVERS_PATH")}
+	if kind == testdb.PostgreSQL {
+		typ.name = name
+	}
+	return typ
+}
+
 type leaseKey struct {
 	test, name string
 	kind       testdb.Kind
@@ -46,11 +54,7 @@ type leaseKey struct {
 // for the same name. A server whose name begins with "bench" syncs its log.
 func database(t testing.TB, kind testdb.Kind, name string) *testdb.Server {
 	t.Helper()
-	key := leaseKey{t.Name(), name, kind}
-	typ := serverType{kind: kind, path: os.Getenv("SERVERS_PATH")}
-	if kind == testdb.PostgreSQL {
-		typ.name = name
-	}
+	key, typ := leaseKey{t.Name(), name, kind}, typeOf(kind, name)
 	s, isHeld := leases.take(key, typ)
 	if isHeld {
 		return s.Server
@@ -58,7 +62,7 @@ func database(t testing.TB, kind testdb.Kind, name string) *testdb.Server {
 	if s == nil {
 		template, err := leases.template(typ)
 		requireInstalled(t, err)
-		s, err = copyServer(kind, template)
+		s, err = copyServer(typ, template)
 		require.NoError(t, err)
 	}
 	leases.hold(key, s)
@@ -80,6 +84,16 @@ func startServer(t testing.TB, kind testdb.Kind, settings ...string) *testdb.Ser
 	return s
 }
 
+// startCopy is a cheaper startServer, for a test that has no other server of this kind.
+func startCopy(t testing.TB, kind testdb.Kind, settings ...string) *testdb.Server {
+	t.Helper()
+	template, err := leases.template(typeOf(kind, "1"))
+	requireInstalled(t, err)
+	s, err := template.Copy(settings...)
+	require.NoError(t, err)
+	return s
+}
+
 // requireInstalled is require.NoError, but skips a short test if the database is not installed.
 func requireInstalled(t testing.TB, err error) {
 	t.Helper()
@@ -95,6 +109,8 @@ func (typ serverType) settings() []string {
 			"loose-max-statement-time=60", "innodb-lock-wait-timeout=1", "innodb-flush-log-at-trx-commit=2",
 			// DROP TABLE fails if another thread writes persistent statistics for a second.
 			"innodb-stats-persistent=0",
+			// Small caches start faster.
+			"innodb-buffer-pool-size=16M", "key-buffer-size=128K", "loose-aria-pagecache-buffer-size=1M",
 		}
 	}
 	settings := []string{"max_prepared_transactions=50", "statement_timeout=60s"}
@@ -124,7 +140,7 @@ func (p *serverPool) template(typ serverType) (*testdb.Server, error) {
 	p.mu.Lock()
 	if p.templates[typ] == nil {
 		p.templates[typ] = sync.OnceValues(func() (*testdb.Server, error) {
-			return testdb.Create(typ.kind, "", typ.settings()...)
+			return testdb.Create(typ.kind, "")
 		})
 	}
 	create := p.templates[typ]

@@ -11,9 +11,10 @@ import (
 )
 
 // Copy starts a new server on a copy of the data of s, which must not be running. It is much faster
-// than Start. Copies of one PostgreSQL share its system identifier.
-func (s *Server) Copy() (*Server, error) {
-	c := &Server{kind: s.kind, settings: s.settings, path: s.path}
+// than Start. Copies of one PostgreSQL share its system identifier. Settings are as for Start: the
+// copy inherits none.
+func (s *Server) Copy(settings ...string) (*Server, error) {
+	c := &Server{kind: s.kind, settings: settings, path: s.path}
 	if err := c.reserve(); err != nil {
 		return nil, errors.Join(err, c.Stop())
 	}

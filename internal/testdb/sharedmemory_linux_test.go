@@ -1,7 +1,6 @@
 package testdb
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,10 +31,11 @@ func segmentExists(id string) bool {
 }
 
 func TestKilledPostgreSQLLeaksNoSharedMemory(t *testing.T) {
-	s, err := Start(PostgreSQL, "")
-	if testing.Short() && errors.Is(err, ErrMissing) {
-		t.Skip(err)
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("initializes a database")
 	}
+	s, err := Start(PostgreSQL, "")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Stop()) })
 	require.NoError(t, s.Save())

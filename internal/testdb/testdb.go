@@ -86,7 +86,7 @@ func Start(kind Kind, dir string, settings ...string) (*Server, error) {
 // Create is like Start, but only initializes the data directory: Restart or Copy starts a server.
 func Create(kind Kind, dir string, settings ...string) (*Server, error) {
 	s := &Server{kind: kind, dir: dir, settings: settings, path: os.Getenv("SERVERS_PATH")}
-	programs := []string{"initdb", "postgres", "pg_isready"}
+	programs := []string{"initdb", "postgres"}
 	switch {
 	case s.isMySQL():
 		programs = []string{"mysqld"}
@@ -221,7 +221,7 @@ func (s *Server) launch(deadline time.Time) error {
 		select {
 		case <-ended:
 			return s.failed("exited during startup")
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(20 * time.Millisecond):
 		}
 		if time.Now().After(deadline) {
 			s.Kill()
@@ -234,8 +234,12 @@ func (s *Server) launch(deadline time.Time) error {
 // isReady reports whether the server accepts connections.
 func (s *Server) isReady() bool {
 	if s.kind == PostgreSQL {
-		ready, err := s.command("pg_isready", "--quiet", "--dbname", s.URL())
-		return err == nil && ready.Run() == nil
+		// As pg_ctl does, read the PID and the status from the lock file. A killed server leaves its
+		// own behind.
+		lock, _ := os.ReadFile(filepath.Join(s.data(), "postmaster.pid")) // it may not exist yet
+		lines := strings.Split(string(lock), "\n")
+		return len(lines) > 7 && lines[0] == fmt.Sprint(s.process.Process.Pid) &&
+			strings.TrimSpace(lines[7]) == "ready"
 	}
 	conn, err := net.DialTimeout("tcp", s.Address(), time.Second)
 	if err != nil {

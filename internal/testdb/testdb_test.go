@@ -46,6 +46,7 @@ func start(t *testing.T, kind testdb.Kind) *testdb.Server {
 }
 
 func TestKilledServerRestarts(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []testdb.Kind{testdb.PostgreSQL, testdb.MariaDB} {
 		t.Run(kind.String(), func(t *testing.T) {
 			s := start(t, kind)
@@ -61,15 +62,19 @@ func TestKilledServerRestarts(t *testing.T) {
 }
 
 func TestStartupErrorIncludesServerLog(t *testing.T) {
-	_, err := testdb.Start(testdb.PostgreSQL, "", "max_connections=many")
-	if testing.Short() && err != nil {
-		t.Skip(err)
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("initializes a database")
 	}
+	_, err := testdb.Start(testdb.PostgreSQL, "", "max_connections=many")
 	require.ErrorContains(t, err, "max_connections")
 }
 
 // At startup MariaDB deletes all temporary tables in its TMPDIR, so servers must not share one.
 func TestServersKeepTemporaryTablesApart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("initializes a database")
+	}
 	dir := shared(t)
 	t.Setenv("TMPDIR", dir)
 	other := filepath.Join(dir, "#sql-temptable-1-1-1.MAI")
@@ -90,6 +95,9 @@ func shared(t *testing.T) string {
 
 // A test binary that times out or is killed leaves no server and no directory.
 func TestServerDoesNotOutliveItsParent(t *testing.T) {
+	if testing.Short() {
+		t.Skip("initializes a database")
+	}
 	program, dir := exec.CommandContext(t.Context(), os.Args[0]), shared(t)
 	program.Env = append(os.Environ(), leakVariable+"=1", "TMPDIR="+dir)
 	out, err := program.StdoutPipe()
@@ -98,9 +106,6 @@ func TestServerDoesNotOutliveItsParent(t *testing.T) {
 	address, err := bufio.NewReader(out).ReadString('\n')
 	require.NoError(t, err)
 	address = strings.TrimSpace(address)
-	if !strings.HasPrefix(address, "127.") && testing.Short() {
-		t.Skip(address) // the error names the missing binary
-	}
 	conn, err := net.Dial("tcp", address)
 	require.NoError(t, err)
 	require.NoError(t, conn.Close())

@@ -36,13 +36,20 @@ func doubts(t *testing.T, want int, typed string, args ...string) string {
 	return out.String()
 }
 
+// template is the data directory that each server copies. It is removed when the process exits.
+var template = sync.OnceValues(func() (*testdb.Server, error) {
+	return testdb.Create(testdb.PostgreSQL, "")
+})
+
 // postgres starts a server, and returns a function that runs statements there.
 func postgres(t *testing.T) (s *testdb.Server, do func(statements ...string)) {
 	t.Helper()
-	s, err := testdb.Start(testdb.PostgreSQL, "", "max_prepared_transactions=10")
+	s, err := template()
 	if errors.Is(err, testdb.ErrMissing) && testing.Short() {
 		t.Skip(err)
 	}
+	require.NoError(t, err)
+	s, err = s.Copy("max_prepared_transactions=10", "shared_buffers=8MB", "wal_init_zero=off")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Stop()) })
 	conn, err := pgx.Connect(t.Context(), s.URL())
