@@ -3,13 +3,14 @@ package core_test
 import (
 	"fmt"
 	"go/ast"
-	"go/build"
 	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io"
 	"io/fs"
 	"maps"
+	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -32,21 +33,28 @@ func allowedImports() []string {
 	}
 }
 
-// sources returns an importer of the standard library. Go's own does not find it in a test that was
-// built with -trimpath.
-func sources(t *testing.T, fset *token.FileSet) types.Importer {
+// exportData returns an importer of the packages that match the patterns, and of their imports. It
+// reads what the compiler has left in the build cache.
+func exportData(t *testing.T, fset *token.FileSet, patterns ...string) types.Importer {
 	t.Helper()
-	root, err := exec.CommandContext(t.Context(), "go", "env", "GOROOT").Output()
+	args := []string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}
+	list, err := exec.CommandContext(t.Context(), "go", append(args, patterns...)...).Output()
 	require.NoError(t, err)
-	build.Default.GOROOT = strings.TrimSpace(string(root))
-	return importer.ForCompiler(fset, "source", nil)
+	files := map[string]string{}
+	for line := range strings.Lines(string(list)) {
+		pkg, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		files[pkg] = file
+	}
+	return importer.ForCompiler(fset, "gc", func(pkg string) (io.ReadCloser, error) {
+		return os.Open(files[pkg])
+	})
 }
 
 // TestCoreIsPure enforces determinism: everything that affects a state machine is an input, so a
 // run can be replayed from its inputs alone.
 func TestCoreIsPure(t *testing.T) {
 	fset := token.NewFileSet()
-	imports := sources(t, fset)
+	imports := exportData(t, fset, "./...")
 	checked := 0
 	byDir := coreFiles(t, fset)
 	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
@@ -285,7 +293,7 @@ func (p *purity) use(name *ast.Ident) {
 // reported.
 func TestPurityFindsEachBannedConstruct(t *testing.T) {
 	fset := token.NewFileSet()
-	imports := sources(t, fset)
+	imports := exportData(t, fset, "fmt", "maps", "math/rand/v2", "time")
 	tests := []struct {
 		name, source string
 		want         string // the rules broken
