@@ -25,6 +25,9 @@ exec bash -c "$2"
 // install puts the command on the PATH and returns its directory.
 func install(t *testing.T) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("starts a process for each shard")
+	}
 	bin := t.TempDir()
 	// go run caches the linked binary.
 	text, err := exec.CommandContext(t.Context(), "go", "run", "-exec", "cp",

@@ -24,6 +24,7 @@ func TestBisimulationPreservesVerdict(t *testing.T) {
 		{"switches", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Switches: 2}},
 	}) {
 		t.Run(w.name, func(t *testing.T) {
+			skipShortIf(t, w.size.Switches > 0 || w.size.Crashes > 0 && w.name != "crash")
 			c := newConfig(t, w.protocol, w.size)
 			got, merged := facts(t, c)
 			c.noBisimulation = true

@@ -16,6 +16,9 @@ import (
 
 // Each example survives a round trip through text, and its replay violates the expected property.
 func TestExampleReplaysToCountedState(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a large model")
+	}
 	protocols := []core.Protocol{
 		twophase.Protocol{},
 		threephase.Protocol{},

@@ -265,6 +265,7 @@ func TestMutantsYieldShortestCounterexamples(t *testing.T) {
 		},
 	} {
 		t.Run(b.name, func(t *testing.T) {
+			skipShortIf(t, b.size.Crashes > 0)
 			p := &mutant{Protocol: paxoscommit.Protocol{}, mutate: b.mutate}
 			for _, unreduced := range []bool{true, false} {
 				c := newConfig(t, p, b.size)

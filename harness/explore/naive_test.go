@@ -197,6 +197,7 @@ func TestUnreducedModelMatchesNaiveSearch(t *testing.T) {
 		{RMs: 1, Acceptors: 1, Leaders: 1, Switches: 1},
 	}) {
 		t.Run(z.String(), func(t *testing.T) {
+			skipShortIf(t, z.Takeovers+z.Rewinds > 0)
 			c := newConfig(t, paxoscommit.Protocol{Keep: z.Rewinds + z.Replacements}, z)
 			c.Unreduced = true
 			x := &naive{cfg: c}

@@ -12,6 +12,9 @@ import (
 // The mutant acceptor recreates forgotten transactions. Its parts would need more than four times
 // this memory limit.
 func TestPresearchFindsBugBeforePreparationFinishes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a large model")
+	}
 	size := Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 2, Crashes: 1}
 	c := newConfig(t, &mutant{correct, writesForgotten}, size)
 	r, err := Explore(c, mc.Options{MaxBytes: 1 << 27})

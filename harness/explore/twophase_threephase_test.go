@@ -30,6 +30,7 @@ func TestCountsOfOneCoordinator(t *testing.T) {
 		{threephase.Protocol{Rules: threephase.Course}, Size{RMs: 2, Takeovers: 1}, 414, 647, 30},
 	} {
 		t.Run(w.protocol.Name()+" "+w.size.String(), func(t *testing.T) {
+			skipShortIf(t, w.size.Crashes > 0)
 			c := newConfig(t, w.protocol, w.size)
 			requireCounts(t, c, w.distinct, w.generated, w.depth)
 		})

@@ -61,6 +61,9 @@ func (m *hoarder) Step(in *core.Input, out *core.Output) error {
 }
 
 func TestUnboundedStateIsDiagnosedAtEachLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a large model")
+	}
 	c := newConfig(t, hoarding{twophase.Protocol{}}, Size{RMs: 1})
 	for _, tc := range []struct {
 		limit mc.Limit

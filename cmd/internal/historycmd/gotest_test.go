@@ -13,6 +13,9 @@ import (
 
 // Two generated tests compile in one directory, beside the user's own package.
 func TestGeneratedTestsShareAPackage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the generated tests")
+	}
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "shop.go"), []byte("package shop\n"), 0o666))
 	for _, name := range []string{"stale_read_test.go", "a-b_test.go"} {

@@ -21,6 +21,9 @@ import (
 // The fuzzer kills a mutant and saves a minimized schedule, which fails on the mutant and not on
 // the original.
 func TestMutantIsKilledAndReplayed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the command with a mutant")
+	}
 	file := filepath.Join(t.TempDir(), "a03.schedule")
 	o := object(t, cli.ExitViolated, "fuzz", "--mutant", "A03", "--save", file)
 	require.Equal(t, "violated", o["verdict"])
