@@ -67,6 +67,9 @@ func TestCIRunsTheDocumentedStages(t *testing.T) {
 
 func TestFailedStageDoesNotStopLaterStages(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts a shell for each stage")
+	}
 	ran, summary := runCI(t, "", "stage_test() { false | true; echo ran test; }")
 	require.NotContains(t, ran, "test")
 	require.Len(t, ran, len(documentedStages(t, "gate"))-1)
@@ -75,6 +78,9 @@ func TestFailedStageDoesNotStopLaterStages(t *testing.T) {
 
 func TestSummaryRepeatsWhyAStageFailed(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts a shell for each stage")
+	}
 	_, summary := runCI(t, "", `stage_race() { echo noise; echo "panic: nil map" >&2; false; }`)
 	require.Contains(t, summary, "ci: causes\nrace: panic: nil map\n\n")
 }
@@ -88,6 +94,9 @@ func TestFailedStaticCheckStopsTheGateAfterTheOthers(t *testing.T) {
 
 func TestStageThatCannotRunFailsOnlyTheNightlyRun(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts a shell for each stage")
+	}
 	const absent = "stage_versions() { needs no-such-program; echo ran versions; }"
 	for args, end := range map[string]string{
 		"gate": "passed, 1 not run\nexit 0\n", "nightly": "FAILED, 1 not run\nexit 1\n",

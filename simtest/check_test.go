@@ -293,6 +293,9 @@ func TestLostWriteIsMinimized(t *testing.T) {
 // Connections break in the middle of a message. The minimized failure drops the requests that only
 // advance the message count.
 func TestMinimizationDropsUnrelatedRequests(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process for each of many runs")
+	}
 	t.Setenv("SIMTEST_SEED", "7")
 	err := Find(t, Options{Faults: []string{"reset"}}, func(w *World) {
 		w.Process("echo", func(_ context.Context, h *Host) error {
@@ -325,6 +328,9 @@ func TestMinimizationDropsUnrelatedRequests(t *testing.T) {
 // A service responds just before its log is durable, so only a crash during the sync exposes it.
 // The minimized failure drops the requests that only advance the sync count.
 func TestCrashDuringSyncIsMinimized(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process for each of many runs")
+	}
 	t.Setenv("SIMTEST_SEED", "20")
 	err := Find(t, Options{Faults: []string{"crash"}}, func(w *World) {
 		w.Process("numbers", func(_ context.Context, h *Host) error {

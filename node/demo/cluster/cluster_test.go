@@ -76,6 +76,9 @@ func holdsWithoutFaults(t *testing.T, c Config) {
 
 func TestRealProcessesAreMeasured(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("runs a cluster for seconds")
+	}
 	holdsWithoutFaults(t, config(t, build(t)))
 }
 

@@ -84,6 +84,9 @@ func TestNodesHoldThroughKills(t *testing.T) {
 }
 
 func TestCourseNodeHoldsThroughManyKills(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a cluster for seconds")
+	}
 	kills := 20
 	if testing.Short() {
 		kills = 5
