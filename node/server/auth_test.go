@@ -3,8 +3,11 @@
 package server
 
 import (
+	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -156,4 +159,65 @@ func TestReplacementMustHoldCertificateForClaimedAddress(t *testing.T) {
 	d := link.Dialer{Address: all[0].setup.Servers[0], TLS: a.config("old-host")}
 	err := exchange(t, &d, h)
 	require.ErrorContains(t, err, "certificate is not valid for server 3 at localhost:1")
+}
+
+// acceptTLS returns the server's end of a connection from the holder of a certificate.
+func acceptTLS(t *testing.T, own, peer *tls.Config) (l *link.Link) {
+	require.NoError(t, verdict(func() (err error) {
+		near, far := net.Pipe()
+		defer far.Close()
+		d := link.Dialer{
+			Address: "127.0.0.1:1", TLS: peer,
+			Net: func(context.Context, string, string) (net.Conn, error) { return near, nil },
+		}
+		go d.Exchange(t.Context(), &link.Hello{}) //nolint:errcheck // it gets no response
+		l, err = link.Accept(tls.Server(far, own))
+		return err
+	}))
+	return l
+}
+
+// M12, while server 3 is down. Its certificate is valid either for its listed host or for another.
+func TestPeerCertificateMustMatchKnownOrClaimedAddress(t *testing.T) {
+	t.Parallel()
+	const listed, other = "127.0.0.1:3", "localhost:3"
+	a := newAuthority(t)
+	own := a.config("server")
+	links := map[string]*link.Link{
+		listed: acceptTLS(t, own, own), other: acceptTLS(t, own, a.config("moved", forLocalhost)),
+	}
+	for _, tc := range []struct {
+		validFor, announced, claimed, step string
+		invalidAt                          string
+		warns                              bool
+	}{
+		{validFor: listed},
+		{validFor: listed, announced: other},
+		{validFor: listed, claimed: other},
+		{validFor: listed, step: link.Replaces},
+		{validFor: listed, claimed: listed, step: link.Replaces},
+		{validFor: listed, claimed: other, step: link.Replaces, invalidAt: other},
+		{validFor: other, invalidAt: listed},
+		{validFor: other, announced: other},
+		{validFor: other, claimed: other, warns: true},
+		{validFor: other, claimed: other, step: link.Replaces},
+	} {
+		var log strings.Builder
+		s := newServer(Config{
+			Cluster: "shop", ID: 1, Servers: []string{"127.0.0.1:1", "127.0.0.1:2", listed}, TLS: own,
+			Disk: &memoryDisk{}, Log: slog.New(slog.NewTextHandler(&log, nil)),
+		})
+		require.NoError(t, s.checkOwnCertificate())
+		require.NoError(t, s.openMembership(true))
+		_, err := s.members.SetAddress(3, tc.announced)
+		require.NoError(t, err)
+		l := links[tc.validFor]
+		l.Hello = link.Hello{Server: 3, Replaces: tc.step, Addresses: map[int]string{3: tc.claimed}}
+		if err := s.authenticate(l); tc.invalidAt == "" {
+			require.NoError(t, err, "%+v", tc)
+		} else {
+			require.ErrorContains(t, err, "not valid for server 3 at "+tc.invalidAt, "%+v", tc)
+		}
+		require.Equal(t, tc.warns, log.Len() > 0, "%+v: %s", tc, &log)
+	}
 }

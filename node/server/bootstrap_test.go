@@ -73,3 +73,63 @@ func TestStaleDataDirectoryIsRejected(t *testing.T) {
 		third.awaitLog("msg=ready")
 	}
 }
+
+// The peers accept the data directory one after the other. Unless the cluster has never run, the
+// server copies their ID ranges before it votes (M1, M5).
+func TestFirstStartWaitsForAllPeersOrForMajorityIfNew(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		servers, needs int
+		isNew, replace bool
+	}{
+		{servers: 3, needs: 2},
+		{servers: 5, needs: 4},
+		{servers: 3, needs: 1, isNew: true},
+		{servers: 5, needs: 2, isNew: true},
+		{servers: 5, needs: 4, replace: true},
+		{servers: 5, needs: 4, replace: true, isNew: true},
+	} {
+		runScripted(t, tc.servers, func(t *testing.T, c *scriptedCluster) {
+			c.config.New, c.config.Replace = tc.isNew, tc.replace
+			for n, p := range c.peers {
+				p.ranges, p.respond = []uint32{uint32(n)}, rejectKind(link.KindPeer)
+			}
+			c.start()
+			var copied []uint32
+			for _, n := range []int{1, 3, 4, 5}[:tc.needs] {
+				require.False(t, c.status().Ready, "%+v: before server %d", tc, n)
+				c.peers[n].script(nil)
+				copied = append(copied, uint32(n))
+				elapse(time.Second)
+			}
+			require.True(t, c.status().Ready, "%+v", tc)
+			if !tc.isNew || tc.replace {
+				require.Equal(t, copied, c.ranges(1)[:tc.needs], "%+v", tc)
+				require.Equal(t, copied[1], c.ranges(2)[0], "%+v", tc)
+			}
+		})
+	}
+}
+
+// An interrupted first start must not leave a directory that passes for a member's (M5).
+func TestServerDoesNotJoinBeforeItHasCopiedAllRanges(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		last := c.peers[3]
+		last.isDown, last.ranges, last.respond = true, []uint32{4, 5, 6}, rejectKind(link.KindListRanges)
+		c.start()
+		require.Contains(t, c.status().Why, "waiting for peers; server 3: connection refused")
+		last.setDown(false)
+		elapse(time.Second)
+		require.InDelta(t, 20, len(last.takeRequests(link.KindListRanges)), 3, "retries in a second")
+		require.NoError(t, c.stop())
+		require.False(t, c.disk.Has("data"))
+
+		c.start()
+		require.False(t, c.status().Ready)
+		last.script(nil)
+		elapse(50 * time.Millisecond)
+		require.True(t, c.status().Ready)
+		require.Equal(t, []uint32{oldRange, 4, 5, 6}, c.ranges(1)[:4])
+	})
+}

@@ -12,11 +12,14 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/internal/loopback"
 
 	"github.com/stretchr/testify/require"
 )
@@ -187,4 +190,43 @@ func TestMonitorNeedsTLS(t *testing.T) {
 		require.NoError(t, answer.Body.Close())
 		require.Equal(t, c.code, answer.StatusCode, c.path)
 	}
+}
+
+func TestMonitorListsServersInOrder(t *testing.T) {
+	t.Parallel()
+	var m Monitor
+	for _, id := range []int{2, 3, 1} {
+		m.add(monitored{id: id, status: func() link.Status { return link.Status{} }})
+	}
+	_, text := get(&m, "/readyz")
+	require.Regexp(t, `^server 1 .*\nserver 2 .*\nserver 3 `, text)
+}
+
+func TestMonitorServesPlainHTTPOnLoopbackUnlessPortIsTaken(t *testing.T) {
+	t.Parallel()
+	port, err := loopback.Reserve()
+	require.NoError(t, err)
+	defer port.Release()
+	m, log := &Monitor{}, slog.New(slog.DiscardHandler)
+	require.NoError(t, m.Listen(t.Context(), port.Address(), &tls.Config{}, log))
+	require.ErrorIs(t, m.Listen(t.Context(), port.Address(), nil, log), syscall.EADDRINUSE)
+	client := http.Client{Transport: &http.Transport{}, Timeout: time.Minute}
+	answer, err := client.Get("http://" + port.Address() + "/healthz")
+	require.NoError(t, err)
+	require.NoError(t, answer.Body.Close())
+	require.Equal(t, http.StatusOK, answer.StatusCode)
+}
+
+func TestMonitorClosesSilentConnection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		socket, begin := newPipeListener(), time.Now()
+		new(Monitor).serve(t.Context(), socket, nil, slog.New(slog.DiscardHandler))
+		conn, err := socket.dial(t.Context(), "", "")
+		require.NoError(t, err)
+		require.NoError(t, conn.SetReadDeadline(begin.Add(time.Hour)))
+		_, err = io.Copy(io.Discard, conn)
+		require.NoError(t, err)
+		require.Equal(t, 5*time.Second, time.Since(begin))
+	})
 }

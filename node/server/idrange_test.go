@@ -4,12 +4,16 @@ package server
 
 import (
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"paxoscommit/core"
+	"paxoscommit/core/driver"
 	"paxoscommit/internal/link"
 	"paxoscommit/node/internal/membership"
 
@@ -160,4 +164,120 @@ func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	all[2].awaitLog("msg=ready")
 	require.NoError(t, s.dial(t.Context(), all[2]))
 	require.Less(t, s.Source, uint32(1<<membership.RangeBits))
+}
+
+// M5 with five servers: two peers complete a majority, whether the others reject or are down.
+func TestRangeIsAllocatedOnceMajorityHasRegisteredIt(t *testing.T) {
+	t.Parallel()
+	for _, areDown := range []bool{false, true} {
+		runScripted(t, 5, func(t *testing.T, c *scriptedCluster) {
+			for _, p := range c.peers {
+				p.respond = rejectKind(link.KindRegisterRanges)
+			}
+			c.start()
+			for _, n := range []int{3, 4, 5} {
+				c.peers[n].setDown(areDown)
+			}
+			c.peers[1].script(nil)
+			c.peers[1].takeRequests(link.KindRegisterRanges)
+			begin := time.Now()
+			_, err := c.request(c.hello(0))
+			require.ErrorContains(t, err, errNoQuorum.Error())
+			require.Equal(t, 2*time.Second, time.Since(begin), "within the client's timeout")
+			require.LessOrEqual(t, len(c.peers[1].takeRequests(link.KindRegisterRanges)), 41)
+
+			c.peers[4].script(nil)
+			c.peers[4].setDown(false)
+			idRange := c.mustRequest(c.hello(0)).Source
+			requests := c.peers[4].takeRequests(link.KindRegisterRanges)
+			i := slices.IndexFunc(requests, func(r timedRequest) bool {
+				return slices.Contains(r.Drawn, idRange)
+			})
+			require.GreaterOrEqual(t, i, 0)
+			require.Len(t, requests[i].Drawn, rangePoolSize)
+			asked := []int{1, 2, 3, 4, 5}
+			if areDown {
+				asked = []int{1, 2, 4}
+			}
+			require.Equal(t, asked, slices.Sorted(maps.Keys(requests[i].Folders)))
+		})
+	}
+}
+
+func TestBurstOfNewClientsDoesNotWait(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		elapse(time.Second)
+		begin := time.Now()
+		for range 4 * rangePoolSize {
+			c.mustRequest(c.hello(0))
+		}
+		require.Zero(t, time.Since(begin))
+	})
+}
+
+// Range 0 requests a range, and a range with higher bits is a legacy range.
+func TestAllocatedRangesSpanExactlyTheRandomBits(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		var draws atomic.Int64
+		c.config.Random = func(n time.Duration) time.Duration { // the extremes come first
+			i := time.Duration(draws.Add(1) - 1)
+			return []time.Duration{i / 2, n - 1 - i/2}[i%2]
+		}
+		c.start()
+		require.EqualValues(t, 1, c.mustRequest(c.hello(0)).Source)
+		require.EqualValues(t, 1<<membership.RangeBits-1, c.mustRequest(c.hello(0)).Source)
+	})
+}
+
+func TestClientWaitsBrieflyOnlyIfItsRangeIsUnknown(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		for _, p := range c.peers {
+			p.respond = func(_, h *link.Hello) error { // an older version
+				h.Drawn = nil
+				return nil
+			}
+		}
+		c.start()
+		elapse(3 * time.Second)
+		const missed, unregistered, legacy = 5, 6, 1<<28 | 1<<12 | 1
+		c.peers[3].change(func() { c.peers[3].ranges = []uint32{oldRange, missed} })
+		for _, tc := range []struct {
+			idRange uint32
+			wait    time.Duration
+		}{
+			{0, 0},
+			{oldRange, 0},
+			{legacy, 0},
+			{missed, 5 * time.Millisecond},
+			{unregistered, 250 * time.Millisecond},
+		} {
+			begin := time.Now()
+			c.mustRequest(c.hello(tc.idRange))
+			require.Equal(t, tc.wait, time.Since(begin), "range %#x", tc.idRange)
+		}
+	})
+}
+
+// One more start would overflow into the server number.
+func TestLegacyRangesEndAtHighestStartCount(t *testing.T) {
+	t.Parallel()
+	s := newServer(Config{Cluster: "shop", ID: 1, Servers: make([]string, 3), Disk: &memoryDisk{}})
+	require.NoError(t, s.openMembership(true))
+	log, err := s.openLog(func([]byte) error { return nil })
+	require.NoError(t, err)
+	start := driver.Entry{Type: driver.EntryStart, Starts: 0xfffe}
+	log.Append(start.Append(nil))
+	require.NoError(t, s.process.Start())
+	var last uint32
+	for range 0xfff {
+		last, err = s.allocateLegacyRange()
+		require.NoError(t, err)
+	}
+	require.EqualValues(t, 0x1_ffff_fff, last)
+	_, err = s.allocateLegacyRange()
+	require.ErrorContains(t, err, "no legacy ID ranges left after 65536 starts")
 }

@@ -4,6 +4,7 @@ package server
 
 import (
 	"testing"
+	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
@@ -58,6 +59,7 @@ func TestStatus(t *testing.T) {
 		eventually(t, func() bool { return m.mustQuery(id).Became == link.BecameCommitted })
 		st := m.mustQuery(link.AskStatus)
 		require.Equal(t, 1, st.Open)
+		require.Positive(t, st.LogBytes)
 		require.Equal(t, []link.Open{{
 			ID: id, Outcome: "committed", Databases: []int{1}, Missing: []int{1},
 			Seconds: st.Transactions[0].Seconds,
@@ -116,5 +118,52 @@ func TestOutcomeAfterARestart(t *testing.T) {
 	eventually(t, func() bool {
 		st, err := all[0].query(link.ID(tx, core.SetOf(1)))
 		return err == nil && st.Became == link.BecameCommitted
+	})
+}
+
+func TestStatusCountsOutcomesAndAnswersFromCacheWithoutBallot(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		c.connect(c.hello(oldRange, 1)).send(doneMsg(txIn(oldRange, 1), core.Committed),
+			doneMsg(txIn(oldRange, 2), core.Committed), doneMsg(txIn(oldRange, 3), core.Aborted))
+		st := c.status()
+		require.Equal(t, []int{2, 1}, []int{st.Committed, st.Aborted})
+		for seq, want := range map[uint32]link.Became{1: link.BecameCommitted, 4: link.BecameUnheard} {
+			require.Equal(t, want, c.ask(link.ID(txIn(oldRange, seq), core.SetOf(1))).Became)
+		}
+		elapse(3 * time.Second)
+		require.NotContains(t, c.peers[1].take(), core.MsgPhase1a)
+	})
+}
+
+// No peer answers the ballot. The second query arrives while the leader is recovering the outcome.
+func TestFinishedTransactionIsNeverReportedAsUnheard(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		first, second := txIn(oldRange, 1), txIn(oldRange, 2)
+		c.finishElsewhere(first, second)
+		begin := time.Now()
+		require.Equal(t, link.BecameForgotten, c.ask(link.ID(first, core.SetOf(1))).Became)
+		require.InDelta(t, 2, time.Since(begin).Seconds(), 0.1)
+		c.connect(c.hello(oldRange)).send(queryMsg(second))
+		require.Equal(t, link.BecameForgotten, c.ask(link.ID(second, core.SetOf(1))).Became)
+	})
+}
+
+func TestBlockedEventLoopIsNotReady(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		elapse(time.Second)
+		client := c.connect(c.hello(oldRange, 1))
+		c.disk.delay.Store(int64(2500 * time.Millisecond))
+		client.send(voteMsg(txIn(oldRange, 1)))
+		c.disk.delay.Store(0)
+		st := c.status()
+		require.False(t, st.Ready)
+		require.Equal(t, "event loop blocked for more than 2s", st.Why)
+		require.True(t, c.status().Ready)
 	})
 }

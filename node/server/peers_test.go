@@ -1,0 +1,192 @@
+//go:build unix
+
+package server
+
+import (
+	"testing"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+
+	"github.com/stretchr/testify/require"
+)
+
+// M1: the server compares the store IDs in each response of a peer with its records.
+func TestStoreIDMismatchRejectsPeerOrStopsServer(t *testing.T) {
+	t.Parallel()
+	const own, known, lost = "own", "STORE3", "STORE1"
+	for name, tc := range map[string]struct {
+		response        link.Hello
+		rejected, fatal string
+	}{
+		"all match":           {response: link.Hello{Folder: known, Knows: own}},
+		"peer has no record":  {response: link.Hello{Folder: known}},
+		"peer has no ID":      {response: link.Hello{Gone: []string{known}}},
+		"peer is still there": {response: link.Hello{Folder: known, Gone: []string{known}}},
+		"peer has another ID": {
+			response: link.Hello{Folder: "X", Gone: []string{"Y"}}, rejected: "3 has an unknown store ID",
+		},
+		"peer missed a replacement": {
+			response: link.Hello{Folder: known, Knows: lost}, rejected: "3 has a stale data directory",
+		},
+		"server missed a replacement": {
+			response: link.Hello{Folder: "X", Gone: []string{known}},
+			fatal:    "data predates the replacement of server 3",
+		},
+		"server has another ID": {
+			response: link.Hello{Folder: known, Knows: "X"}, fatal: "3 knows server 2 by another store ID",
+		},
+	} {
+		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+			c.start()
+			c.peers[1].replace()
+			c.peers[3].script(func(request, h *link.Hello) error {
+				h.Folder, h.Knows, h.Gone = tc.response.Folder, tc.response.Knows, tc.response.Gone
+				if h.Knows == own {
+					h.Knows = request.Folder
+				}
+				return nil
+			})
+			c.peers[3].setDown(false)
+			require.Equal(t, tc.fatal != "", c.hasExited(), name)
+			switch {
+			case tc.fatal != "":
+				err := c.stop()
+				require.ErrorIs(t, err, ErrLost, name)
+				require.ErrorContains(t, err, tc.fatal, name)
+			case tc.rejected != "":
+				require.Equal(t, 1, c.status().Connected, name)
+				require.Contains(t, c.output(), tc.rejected, name)
+			default:
+				require.Equal(t, 2, c.status().Connected, name)
+			}
+		})
+	}
+}
+
+// The remedy differs: the loser of a race between two replacements must not try again.
+func TestServerWithUnknownStoreIDNamesTheRemedy(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		replace, hasJoined bool
+		remedy             string
+	}{
+		{false, false, "start it with --replace"},
+		{true, true, "start it with --replace"},
+		{true, false, "another process has replaced server 2 first"},
+	} {
+		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+			if c.config.Replace = tc.replace; tc.hasJoined {
+				c.start()
+				require.NoError(t, c.stop())
+			}
+			c.peers[1].setDown(tc.hasJoined)
+			c.peers[3].script(func(_, h *link.Hello) error {
+				h.Knows = "X"
+				return nil
+			})
+			c.start()
+			require.ErrorContains(t, c.stop(), tc.remedy, "%+v", tc)
+		})
+	}
+}
+
+// M4: a write is reported within a second, also after a failure. An idle server reports nothing.
+func TestPositionIsReportedOnlyWhenItChanges(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		p := c.peers[3]
+		for seq := range uint32(2) {
+			elapse(3 * time.Second)
+			p.takeRequests(link.KindListRanges)
+			elapse(3 * time.Second)
+			require.Empty(t, p.takeRequests(link.KindListRanges))
+
+			p.script(rejectKind(link.KindListRanges))
+			c.finishElsewhere(txIn(oldRange, seq+1))
+			elapse(2 * time.Second)
+			require.Len(t, p.takeRequests(link.KindListRanges), 2)
+			p.script(nil)
+			elapse(time.Second)
+			reports := p.takeRequests(link.KindListRanges)
+			require.Len(t, reports, 1)
+			require.Equal(t, c.mustRequest(p.hello()).Position, reports[0].Position)
+		}
+	})
+}
+
+// The first report must be the position at startup, which only the lasting connection sends (M4).
+func TestPositionIsNotReportedToUnconnectedPeer(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.config.New, c.peers[3].respond = true, rejectKind(link.KindPeer)
+		c.start()
+		elapse(3 * time.Second)
+		require.True(t, c.status().Ready)
+		require.Empty(t, c.peers[3].takeRequests(link.KindListRanges))
+	})
+}
+
+func TestServerFetchesRangesThatItHasMissed(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		p := c.peers[3]
+		p.ranges = []uint32{1, 2, 3, 4}
+		c.start()
+		require.NoError(t, c.stop())
+		p.change(func() { p.ranges = append(p.ranges, 5) })
+		c.start()
+		elapse(5 * time.Second)
+		require.Contains(t, c.ranges(1), uint32(5), "it comes after pages without news")
+
+		p.change(func() { p.ranges = append(p.ranges, 6) })
+		client := c.connect(c.hello(oldRange, 1))
+		client.send(voteMsg(txIn(6, 1)))
+		require.Empty(t, client.take())
+		client.send(voteMsg(txIn(6, 1)))
+		require.Equal(t, []core.MsgType{core.MsgPhase2b}, client.take())
+	})
+}
+
+// M4: a peer may be restored while it is down, and while this server restarts.
+func TestPeerPositionIsDurableAfterDisconnectAndShutdown(t *testing.T) {
+	t.Parallel()
+	for _, number := range []int{1, 3} {
+		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+			p := c.peers[number]
+			report := func(position uint64) {
+				h := p.hello()
+				h.Position = position
+				c.mustRequest(h)
+			}
+			durable := func() uint64 {
+				s := &server{Config: c.config}
+				require.NoError(t, s.openMembership(false))
+				position, err := s.members.ObservePosition(number, p.hello().Folder, 0)
+				require.NoError(t, err)
+				return position
+			}
+			c.start()
+			report(10)
+			report(20)
+			require.EqualValues(t, 10, durable(), "a report does not usually cost a sync")
+			p.setDown(true)
+			require.EqualValues(t, 20, durable())
+			report(30)
+			require.NoError(t, c.stop())
+			require.EqualValues(t, 30, durable())
+
+			c.peers[4-number].setDown(true)
+			c.start()
+			report(40)
+			report(50)
+			before := durable()
+			p.script(rejectKind(link.KindPeer))
+			p.setDown(false)
+			require.NoError(t, c.stop())
+			require.Equal(t, before, durable(), "an unverified directory is left alone")
+		})
+	}
+}

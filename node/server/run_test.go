@@ -1,0 +1,82 @@
+//go:build unix
+
+package server
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestConfigNeedsServerNumberInListAndDataDirectory(t *testing.T) {
+	t.Parallel()
+	c := Config{Cluster: "shop", Servers: []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}}
+	for _, c.ID = range []int{-1, 0, 4} {
+		require.ErrorContains(t, c.Check(), "want 1 to 3")
+	}
+	for _, c.ID = range []int{1, 3} {
+		c.Data = ""
+		require.ErrorContains(t, c.Check(), "no data directory")
+		c.Data = "data"
+		require.NoError(t, c.Check())
+	}
+}
+
+// For example, when the process has too many open files.
+func TestServerKeepsAcceptingAfterErrors(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		c.socket.failures.Store(3)
+		c.status() // an Accept is under way
+		begin := time.Now()
+		require.True(t, c.status().Ready)
+		require.Equal(t, 150*time.Millisecond, time.Since(begin), "it pauses after each error")
+	})
+}
+
+func TestServerStopsIfEitherLogFails(t *testing.T) {
+	t.Parallel()
+	for name, write := range map[string]func(c *scriptedCluster){
+		"transaction": func(c *scriptedCluster) {
+			c.connect(c.hello(oldRange, 1)).send(voteMsg(txIn(oldRange, 1)))
+		},
+		"membership": func(c *scriptedCluster) {
+			h := c.peers[1].hello()
+			h.Drawn = []uint32{middleRange}
+			_, err := c.request(h)
+			require.Error(c.t, err)
+		},
+	} {
+		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+			c.start()
+			elapse(time.Second)
+			require.Equal(t, 2, c.status().Connected)
+			c.disk.isBroken.Store(true)
+			write(c)
+			require.True(t, c.hasExited(), name)
+			require.ErrorIs(t, c.stop(), ErrLog, name)
+		})
+	}
+}
+
+// The server closes the transaction log briefly when its legacy ranges are exhausted.
+func TestDeletedLogIsAFailureAndClosedOneIsNot(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	open := func() Log {
+		log, err := realDisk{}.Open(dir, "test", func([]byte) error { return nil })
+		require.NoError(t, err)
+		return log
+	}
+	log := open()
+	require.NoError(t, log.Close())
+	require.NoError(t, checkLog(log))
+	log = open()
+	require.NoError(t, checkLog(log))
+	require.NoError(t, os.RemoveAll(dir))
+	require.ErrorIs(t, checkLog(log), ErrLog)
+	require.NoError(t, log.Close())
+}
