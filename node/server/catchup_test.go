@@ -132,7 +132,8 @@ func TestCatchUpPrefersRecentOutcomesIfCapacityIsShort(t *testing.T) {
 			c.restart()
 			elapse(time.Second)
 			require.Equal(t, want, c.knownCommits(), "an old outcome evicts nothing")
-			require.Equal(t, 1, strings.Count(c.output(), "outcome catch-up complete"))
+			require.Equal(t, []string{strconv.Itoa(keep)},
+				matches(`catch-up complete.* transactions=(\d+)`, c.output()))
 			c.reportCommit(5)
 			elapse(2 * time.Second)
 			require.Equal(t, append(want[:keep-1], 5), c.knownCommits())
