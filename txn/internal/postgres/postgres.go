@@ -189,15 +189,20 @@ func (p *Manager) recentPosition(ctx context.Context, s driverConn) (WALPosition
 	p.mu.Lock()
 	latest := p.latest
 	p.mu.Unlock()
-	k, _ := sessionOf(s)
-	if k.position.Timeline == latest.Timeline {
+	old, isKnown := sessionOf(s)
+	if old.position.Timeline == latest.Timeline {
 		return latest, nil
 	}
 	delete(s.data(), sessionKey) // with a pooler it may lead elsewhere by now
 	if err := p.loadSession(ctx, s); err != nil {
 		return latest, err
 	}
-	k, _ = sessionOf(s)
+	k, _ := sessionOf(s)
+	if isKnown { // a transaction may be open, whose SET LOCAL says nothing about the session
+		k.role, k.roleVaries, k.hasLockTimeout = old.role, old.roleVaries, old.hasLockTimeout
+		k.skipsStandbys = k.skipsStandbys || old.skipsStandbys
+		s.data()[sessionKey] = k
+	}
 	if k.position.Timeline < latest.Timeline {
 		return latest, ErrOldPrimary
 	}
