@@ -48,11 +48,11 @@ func TestFateOfMissingBranch(t *testing.T) {
 			before, before, 0, missingProbe{"aborted", true}, 0, rm.ErrHeuristicRollback,
 		},
 		"xid reused": {
-			before, before, 0, missingProbe{status: "aborted"}, OwnerDelay, rm.ErrMaybeLost,
+			before, before, 0, missingProbe{status: "aborted"}, 3 * time.Second, rm.ErrMaybeLost,
 		},
-		"never seen":        {first: before, waits: UnseenDelay, want: rm.ErrMaybeLostUnseen},
-		"new service":       {first: after, waits: NewClientDelay},
-		"failover long ago": {first: after, age: 2 * UnseenDelay},
+		"never seen":        {first: before, waits: time.Minute, want: rm.ErrMaybeLostUnseen},
+		"new service":       {first: after, waits: 75 * time.Second},
+		"failover long ago": {first: after, age: UnseenDelay},
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, simtime.Run(t, func(t *testing.T) {
@@ -72,4 +72,124 @@ func TestFateOfMissingBranch(t *testing.T) {
 			}))
 		})
 	}
+}
+
+// stubProbe is a database with fixed responses.
+type stubProbe struct {
+	isGone, isDurable bool
+	err, barrierErr   error
+	now               WALPosition
+	status            string
+	received          int64 // the LSN up to which the promoted standby had the WAL
+}
+
+func (w stubProbe) Resolve(context.Context, string, bool) (isGone, isDurable bool, err error) {
+	return w.isGone, w.isDurable, w.err
+}
+
+func (w stubProbe) Barrier(context.Context, string) (WALPosition, string, error) {
+	return w.now, w.status, w.barrierErr
+}
+
+func (w stubProbe) StandbyReceived(_ context.Context, m WALPosition) (bool, error) {
+	return m.PrepareLSN != 0 && m.PrepareLSN <= w.received, nil
+}
+
+func TestResolveReportsFailuresAndHeuristicCommit(t *testing.T) {
+	const commit, rollback = true, false
+	for name, c := range map[string]struct {
+		commit bool
+		w      stubProbe
+		want   error
+	}{
+		"durable":        {commit, stubProbe{isDurable: true, barrierErr: errBroken}, nil},
+		"fails":          {commit, stubProbe{isDurable: true, err: errBroken}, errBroken},
+		"barrier fails":  {commit, stubProbe{barrierErr: errBroken}, errBroken},
+		"barrier passes": {commit, stubProbe{status: "aborted"}, nil},
+		"rolled back":    {rollback, stubProbe{isGone: true, status: "aborted"}, nil},
+		"ID reused":      {rollback, stubProbe{status: "committed"}, nil},
+		"committed":      {rollback, stubProbe{isGone: true, status: "committed"}, rm.ErrHeuristicCommit},
+		"status in doubt": {
+			rollback, stubProbe{isGone: true, status: "committed", barrierErr: errBroken}, errBroken,
+		},
+	} {
+		err := new(Resolver).Resolve(t.Context(), c.w, "it", c.commit, WALPosition{})
+		require.ErrorIs(t, err, c.want, name)
+	}
+}
+
+func TestCommitIsRetriedIfBarrierRanOnAnotherTimeline(t *testing.T) {
+	w := stubProbe{now: at(t, "00000002 9")}
+	err := new(Resolver).Resolve(t.Context(), w, "it", true, at(t, "00000001 5"))
+	require.ErrorContains(t, err, "just failed over")
+}
+
+// TestMissingBranchIsJudgedByBestEvidence has a promoted standby that had the WAL up to LSN 5.
+func TestMissingBranchIsJudgedByBestEvidence(t *testing.T) {
+	early := WALPosition{Timeline: FirstTimeline, LSN: 5, PrepareLSN: 5}
+	late := WALPosition{Timeline: FirstTimeline, LSN: 8, PrepareLSN: 8}
+	second, third := at(t, "00000002 9"), at(t, "00000003 9")
+	listed := func(positions ...WALPosition) func(*Resolver) {
+		return func(p *Resolver) {
+			for _, m := range positions {
+				p.ObservePrepared("it", "7", m)
+			}
+		}
+	}
+	failover := func(ago time.Duration) func(*Resolver) {
+		return func(p *Resolver) { p.ObservePosition(early); p.ObservePosition(second); time.Sleep(ago) }
+	}
+	failedAttempt := func(p *Resolver) {
+		_ = p.Resolve(context.Background(), stubProbe{err: errBroken}, "it", true, late)
+	}
+	reused := func(p *Resolver) { listed(early)(p); p.ObservePrepared("it", "8", late) }
+	var unknown WALPosition
+	for name, c := range map[string]struct {
+		history         func(*Resolver)
+		preparedAt, now WALPosition
+		waits           time.Duration
+		want            error
+	}{
+		"never failed over":       {listed(), unknown, late, 0, nil},
+		"listed early and late":   {listed(early, late), unknown, second, 0, nil},
+		"listed after failover":   {listed(late, second), late, second, 0, nil},
+		"prepared early":          {listed(late), early, second, 0, nil},
+		"prepared late":           {listed(), late, second, OwnerDelay, rm.ErrMaybeLost},
+		"prepared after failover": {failover(0), second, second, 0, nil},
+		"two failovers":           {listed(), early, third, OwnerDelay, rm.ErrMaybeLost},
+		"retry without position":  {failedAttempt, unknown, second, OwnerDelay, rm.ErrMaybeLost},
+		"GID reused":              {reused, unknown, second, OwnerDelay, rm.ErrMaybeLost},
+		"failover an hour ago":    {failover(time.Hour), unknown, second, 0, nil},
+		"failover within this hour": {
+			failover(58 * time.Minute), unknown, second, UnseenDelay, rm.ErrMaybeLostUnseen,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.NoError(t, simtime.Run(t, func(t *testing.T) {
+				var p Resolver
+				c.history(&p)
+				w := stubProbe{isGone: true, now: c.now, received: 5}
+				if c.waits > 0 {
+					require.ErrorContains(t, p.Resolve(t.Context(), w, "it", true, c.preparedAt),
+						"another client may have committed it")
+					time.Sleep(c.waits)
+				}
+				require.ErrorIs(t, p.Resolve(t.Context(), w, "it", true, c.preparedAt), c.want)
+			}))
+		})
+	}
+}
+
+func TestPrepareRecordIsKeptForOneHour(t *testing.T) {
+	require.NoError(t, simtime.Run(t, func(t *testing.T) {
+		var p Resolver
+		now := at(t, "00000001 5")
+		p.ObservePrepared("it", "7", now)
+		time.Sleep(time.Hour)
+		p.ObservePrepared("second", "8", now)
+		require.Equal(t, "7", p.XactID("it"))
+		time.Sleep(1)
+		p.ObservePrepared("third", "9", now)
+		require.Empty(t, p.XactID("it"))
+	}))
 }

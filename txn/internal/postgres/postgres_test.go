@@ -1,0 +1,102 @@
+package postgres
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/simtime"
+	"paxoscommit/txn/internal/rm"
+
+	"github.com/stretchr/testify/require"
+)
+
+var noLog = slog.New(slog.DiscardHandler)
+
+func TestCheckRejectsOnlySettingsThatRoleNeeds(t *testing.T) {
+	for _, c := range []struct {
+		settings string // max_prepared_transactions and fsync
+		role     rm.Role
+		want     string
+	}{
+		{"9|on", rm.Role{Prepares: true, Decides: true}, ""},
+		{"0|on", rm.Role{Decides: true}, ""},
+		{"0|on", rm.Role{Prepares: true}, "max_prepared_transactions is 0"},
+		{"9|off", rm.Role{Prepares: true}, ""},
+		{"9|off", rm.Role{Decides: true}, "set fsync = on"},
+	} {
+		p, s := scripted(t, answer("fsync", c.settings+"|7/shop"))
+		if c.want == "" {
+			s.steps = append(s.steps, answer(positionSQL, "00000001 5"))
+		}
+		name, err := p.Check(t.Context(), noLog, c.role)
+		if c.want != "" {
+			require.ErrorContains(t, err, c.want)
+			continue
+		}
+		require.NoError(t, err)
+		require.Equal(t, "PostgreSQL 7/shop", name)
+	}
+}
+
+func TestEarlierTimelineIsOldPrimaryForOneMinuteAndThenRestore(t *testing.T) {
+	require.NoError(t, simtime.Run(t, func(t *testing.T) {
+		p, s := scripted(t)
+		read := func(position string) error {
+			s.steps = []step{answer(positionSQL, position)}
+			return p.ReadPosition(t.Context())
+		}
+		for _, position := range []string{"00000001 5", "00000002 6", "00000002 7"} {
+			require.NoError(t, read(position))
+		}
+		time.Sleep(time.Minute - 1)
+		require.ErrorIs(t, read("00000001 8"), ErrOldPrimary)
+		require.True(t, s.isClosed)
+		require.Equal(t, at(t, "00000002 7"), p.LatestPosition())
+		time.Sleep(1)
+		require.NoError(t, read("00000001 8"))
+		require.Equal(t, at(t, "00000001 8"), p.LatestPosition())
+	}))
+}
+
+// Behind a pooler, the connection of a session on timeline 1 may lead anywhere after a failover.
+func TestBranchDoesNotPrepareOnOldPrimary(t *testing.T) {
+	for now, want := range map[string]error{
+		"00000001 9": ErrOldPrimary, "standby": ErrStandby, "00000002 9": nil, "00000003 9": nil,
+	} {
+		b, s := scriptedBranch(t, answer(sessionRequest, "00000001 5|f|f|none|f"),
+			answer(sessionRequest, now+"|f|f|none|f"))
+		if want == nil {
+			s.steps = append(s.steps, answer("PREPARE"))
+		}
+		require.NoError(t, b.attach(t.Context(), s))
+		require.NoError(t, b.DB.notePosition(s, "00000002 6"))
+		err := b.Prepare(t.Context())
+		require.ErrorIs(t, err, want, now)
+		require.Equal(t, want != nil, rm.IsRolledBack(err), now)
+	}
+}
+
+// The manager has read no position yet, so the session's timeline is news to it, as it is between a
+// failover and the next scan.
+func TestSessionDoesNotInheritLocalSettingsAfterFailover(t *testing.T) {
+	eachDriver(t, "", func(t *testing.T, f *fixture) {
+		b := f.begin()
+		b.LimitLockWaits(time.Minute)
+		require.NoError(t, b.exec("set local role tenant; insert into t values (1)").Prepare(f.ctx))
+		require.Equal(t, []string{"app"}, f.admin("select owner from pg_prepared_xacts"))
+		require.NoError(t, b.Resolve(f.ctx, true))
+		require.Equal(t, "2s", lockTimeoutIn(f, 2*time.Second))
+	})
+}
+
+func TestSessionSkipsStandbysIfItDidOnEitherServer(t *testing.T) {
+	for _, skips := range [][2]string{{"t", "f"}, {"f", "t"}} {
+		p, s := scripted(t, answer(sessionRequest, "00000001 5|"+skips[0]+"|t|none|f"),
+			answer(sessionRequest, "00000002 6|"+skips[1]+"|t|none|f"))
+		require.NoError(t, p.loadSession(t.Context(), s))
+		_, err := p.recentPosition(t.Context(), s)
+		require.NoError(t, err)
+		require.True(t, skipsStandbys(s))
+	}
+}

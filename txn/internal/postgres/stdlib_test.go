@@ -1,0 +1,63 @@
+package postgres
+
+import (
+	"testing"
+	"time"
+
+	"paxoscommit/txn/internal/rm"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCheckComparesRecoveryPoolWithMainPool(t *testing.T) {
+	f := newFixture(t, "stdlib", "")
+	check := func(main, recovery string) error {
+		p := f.useSQL(f.openDB(main, ""))
+		if recovery != "" {
+			p.SetRecoveryPool(f.openDB(recovery, ""))
+		}
+		defer p.Close()
+		_, err := p.Check(f.ctx, noLog, rm.Role{})
+		return err
+	}
+	require.NoError(t, check("postgres", ""))
+	require.EqualValues(t, 1, f.wire.sessions.Load())
+	require.NoError(t, check("postgres", "postgres"))
+	require.ErrorContains(t, check("postgres", "template1"), "the same database")
+	require.ErrorContains(t, check("postgres", "missing"), "through the pool of WithRecoveryPool")
+	for _, recovery := range []string{"", "postgres"} {
+		err := check("missing", recovery)
+		require.Equal(t, "3D000", SQLState(err))
+		require.NotContains(t, err.Error(), "WithRecoveryPool")
+	}
+}
+
+func TestLibPQNeedsNoticeHandler(t *testing.T) {
+	f := newFixture(t, "pq", "")
+	_, err := NewSQL(1, f.openDB("postgres", ""), nil).Begin(f.ctx, "it")
+	require.ErrorContains(t, err, "want txn.LibPQ(1,")
+}
+
+func TestRecoveryResetsRoleThatApplicationLeftInPool(t *testing.T) {
+	f := newFixture(t, "stdlib", "")
+	for range 2 {
+		rows, err := f.Query(f.ctx, "select current_user")
+		require.NoError(t, err)
+		require.Equal(t, [][]string{{"app"}}, rows)
+		f.manager.Close() // returns the connection to the pool
+		require.NoError(t, f.begin().exec("set role guest").CommitOnePhase(f.ctx))
+	}
+}
+
+func TestEarlyBeginIsUndoneOnlyBeforeFirstStatement(t *testing.T) {
+	f := newFixture(t, "stdlib", "")
+	b := f.begin()
+	require.NoError(t, b.sql.Start(f.ctx, false, time.Minute))
+	b.sql.undoEarlyBegin(time.Minute)
+	require.False(t, b.c.isOpen(f.ctx))
+	require.NoError(t, b.sql.Start(f.ctx, false, time.Minute))
+	b.exec("insert into t values (1)")
+	b.sql.undoEarlyBegin(time.Minute)
+	require.NoError(t, b.CommitOnePhase(f.ctx))
+	require.Equal(t, []string{"1"}, f.committed())
+}
