@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/sqlconn"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
@@ -50,11 +51,17 @@ func TestNextUserOfPoolDoesNotCommitReleasedBranch(t *testing.T) {
 func TestCommitOnTerminatedSessionVotesToAbort(t *testing.T) {
 	eachDriver(t, "", func(t *testing.T, f *fixture) {
 		for _, f.wire.hidesSocket = range []bool{false, true} {
+			require.NoError(t, f.begin().exec("select").CommitOnePhase(f.ctx))
 			b := f.begin().exec("insert into t values (1)")
 			pid := b.value("select pg_backend_pid()::text")
 			f.admin("select pg_terminate_backend(" + pid + ")")
 			for len(f.admin("select 1 from pg_stat_activity where pid = "+pid)) > 0 {
 				time.Sleep(time.Millisecond)
+			}
+			if s, ok := b.c.(pgxConn); ok { // its background reader may have taken the error message
+				require.Eventually(t, func() bool {
+					return sqlconn.Peek(s.conn.PgConn().Conn()) != sqlconn.Quiet
+				}, time.Minute, time.Millisecond)
 			}
 			err := b.CommitOnePhase(f.ctx)
 			require.True(t, rm.IsRolledBack(err), "hidden socket: %v: %v", f.wire.hidesSocket, err)

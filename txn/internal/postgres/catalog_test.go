@@ -16,6 +16,9 @@ func TestRegisterWritesOnlyWhatHasChanged(t *testing.T) {
 		require.ErrorIs(t, f.Register(f.ctx, "shop", func(c *catalog.Catalog) error {
 			reads++
 			c.Name, c.DatabaseID, c.Own, c.Dirty = "orders", "id", own, isDirty
+			if result != nil {
+				c.DatabaseID = "rejected"
+			}
 			return result
 		}), result)
 		return reads

@@ -57,7 +57,6 @@ func TestFirstStatementBehavesAsInPgx(t *testing.T) {
 	}{
 		{"select generate_series(1, $1::int)", []any{3}},
 		{"select generate_series(1, $1::int)", []any{0}},
-		{"select generate_series(1, $1::int)", []any{int64(1) << 40}},
 		{"select generate_series(1, $1::int)", []any{pgx.QueryExecModeSimpleProtocol, 2}},
 		{"select generate_series(1, @n::int)", []any{pgx.NamedArgs{"n": 2}}},
 		{"select 1 / $1::int", []any{1}},
@@ -66,7 +65,8 @@ func TestFirstStatementBehavesAsInPgx(t *testing.T) {
 		{"insert into t values ($1) returning n", []any{1}},
 		{"select 1; select 2", nil},
 	} {
-		for name, call := range pgxCalls {
+		for _, name := range []string{"Exec", "QueryRow", "Query"} { // Exec fills pgx's cache
+			call := pgxCalls[name]
 			for _, limit := range []time.Duration{0, time.Minute} {
 				// The second call shows whether the transaction and the connection are still usable.
 				run := func(tx pgx.Tx) string {
@@ -86,6 +86,41 @@ func TestFirstStatementBehavesAsInPgx(t *testing.T) {
 		}
 	}
 	require.EqualValues(t, 2, f.wire.sessions.Load())
+}
+
+func TestBadArgumentOfCachedFirstStatementLeavesBranchUsable(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	const query = "select $1::int"
+	for name, call := range pgxCalls {
+		require.NoError(t, f.begin().exec(query, 1).Rollback(f.ctx))
+		b := f.begin()
+		require.Contains(t, call(f.ctx, b.pgx, query, []any{int64(1) << 40}), "failed to encode", name)
+		require.NoError(t, b.exec("select").CommitOnePhase(f.ctx), name)
+	}
+}
+
+func TestFirstQueryReportsErrorOfExecutionThroughRows(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	const query = "select 1 / $1::int"
+	require.NoError(t, f.begin().exec(query, 1).Rollback(f.ctx))
+	rows, err := f.begin().pgx.Query(f.ctx, query, 0)
+	require.NoError(t, err)
+	require.False(t, rows.Next())
+	require.Equal(t, "22012", SQLState(rows.Err()))
+}
+
+func TestFirstStatementFailsIfItsResponseIsIncomplete(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	const query = "select $1::int"
+	for name, call := range pgxCalls {
+		for range 2 { // pgx parses all statements of the batch
+			require.NoError(t, f.begin().exec(query, 1).Rollback(f.ctx))
+		}
+		b := f.begin()
+		f.wire.dropsReady.Store(true)
+		require.Contains(t, call(f.ctx, b.pgx, query, []any{1}), "EOF", name)
+		require.True(t, rm.IsRolledBack(b.CommitOnePhase(f.ctx)), name)
+	}
 }
 
 func TestBeginSharesRoundTripWithFirstStatement(t *testing.T) {
@@ -162,12 +197,14 @@ func TestCallsAfterFailedBeginNameItsCause(t *testing.T) {
 func TestNestedTransactionIsSavepoint(t *testing.T) {
 	f := newFixture(t, "pgxpool", "")
 	b := f.begin().exec("insert into t values (1)")
+	const cached = "select 'x'"
+	b.value(cached)
 	nested, err := b.pgx.Begin(f.ctx)
 	require.NoError(t, err)
 	_, err = nested.Exec(f.ctx, "insert into t values (2)")
 	require.NoError(t, err)
 	require.NoError(t, nested.Rollback(f.ctx))
-	require.Equal(t, pgx.ErrTxClosed, nested.QueryRow(f.ctx, "select").Scan())
+	require.Equal(t, pgx.ErrTxClosed, nested.QueryRow(f.ctx, cached).Scan())
 	require.ErrorIs(t, b.pgx.Commit(f.ctx), rm.ErrBranchEnd)
 	require.False(t, b.HasFailed(f.ctx))
 	require.NoError(t, b.CommitOnePhase(f.ctx))

@@ -49,11 +49,11 @@ func TestEarlierTimelineIsOldPrimaryForOneMinuteAndThenRestore(t *testing.T) {
 		for _, position := range []string{"00000001 5", "00000002 6", "00000002 7"} {
 			require.NoError(t, read(position))
 		}
-		time.Sleep(time.Minute - 1)
+		time.Sleep(time.Minute - time.Nanosecond)
 		require.ErrorIs(t, read("00000001 8"), ErrOldPrimary)
 		require.True(t, s.isClosed)
 		require.Equal(t, at(t, "00000002 7"), p.LatestPosition())
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		require.NoError(t, read("00000001 8"))
 		require.Equal(t, at(t, "00000001 8"), p.LatestPosition())
 	}))

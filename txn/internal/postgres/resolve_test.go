@@ -188,7 +188,7 @@ func TestPrepareRecordIsKeptForOneHour(t *testing.T) {
 		time.Sleep(time.Hour)
 		p.ObservePrepared("second", "8", now)
 		require.Equal(t, "7", p.XactID("it"))
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		p.ObservePrepared("third", "9", now)
 		require.Empty(t, p.XactID("it"))
 	}))

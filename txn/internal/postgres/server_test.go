@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -228,13 +229,13 @@ func (b testBranch) exec(query string, args ...any) testBranch {
 }
 
 // value returns the only value of a query, or "" if there is no row.
-func (b testBranch) value(query string, args ...any) (value string) {
+func (b testBranch) value(query string) (value string) {
 	b.f.t.Helper()
 	var err error
 	if b.pgx != nil {
-		err = b.pgx.QueryRow(b.f.ctx, query, args...).Scan(&value)
+		err = b.pgx.QueryRow(b.f.ctx, query).Scan(&value)
 	} else {
-		err = b.sql.Gate().Tx().QueryRowContext(b.f.ctx, query, args...).Scan(&value)
+		err = b.sql.Gate().Tx().QueryRowContext(b.f.ctx, query).Scan(&value)
 	}
 	if !errors.Is(err, sql.ErrNoRows) {
 		require.NoError(b.f.t, err)
@@ -246,6 +247,8 @@ func (b testBranch) value(query string, args ...any) (value string) {
 type wire struct {
 	sessions, requests atomic.Int64
 	hidesSocket        bool // as some dialers do
+	// dropsReady breaks the next connection that reports an open transaction, just before that.
+	dropsReady atomic.Bool
 }
 
 func (w *wire) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
@@ -274,6 +277,15 @@ func (c countingConn) NetConn() net.Conn {
 		return nil
 	}
 	return c.Conn
+}
+
+func (c countingConn) Read(into []byte) (int, error) {
+	n, err := c.Conn.Read(into)
+	rest, isReady := bytes.CutSuffix(into[:n], []byte("Z\x00\x00\x00\x05T")) // ReadyForQuery
+	if isReady && c.w.dropsReady.Swap(false) {
+		return len(rest), c.Conn.(*net.TCPConn).CloseRead()
+	}
+	return n, err
 }
 
 func (c countingConn) Write(message []byte) (int, error) {

@@ -46,10 +46,12 @@ func TestSnapshotNeedsTokenOfGateAndItsOwnTransaction(t *testing.T) {
 		require.ErrorIs(t, s.Take(f.ctx), cut.ErrOtherServer)
 		s.Release(f.ctx)
 
-		_, err := f.acquire().query(f.ctx, "select pg_advisory_lock(7)")
-		require.NoError(t, err)
 		s = begin("")
-		require.NoError(t, s.Take(f.ctx))
+		g, err := f.manager.TakeTurn(f.ctx, viewAttempt)
+		require.NoError(t, err)
+		err = s.Take(f.ctx)
+		g.Release(f.ctx)
+		require.NoError(t, err)
 		require.NoError(t, s.Check(f.ctx))
 		s.Release(f.ctx)
 
