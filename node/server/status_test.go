@@ -95,13 +95,8 @@ func TestOutcomeQueryDoesNotDecideTransaction(t *testing.T) {
 // The acceptors retain the outcome, and an operator's query recovers it as a client's does.
 func TestOutcomeAfterARestart(t *testing.T) {
 	t.Parallel()
-	all, s := newMachines(t), newClient()
-	for _, m := range all {
-		m.start()
-	}
-	for _, m := range all {
-		require.NoError(t, s.dial(t.Context(), m))
-	}
+	all := start(t)
+	s := connect(t, all)
 	tx := link.TxOf(uint64(s.Source)<<32 | 1)
 	s.vote(tx)
 	s.await(t, tx, core.MsgCommit)
