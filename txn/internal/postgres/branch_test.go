@@ -233,3 +233,33 @@ func TestContainsFoldAgreesWithLowercasing(t *testing.T) {
 		require.Equal(t, want, containsFold(text, "role"), text)
 	}
 }
+
+func TestOnePhaseCommitIsUnknownIfCanceledOrUnreplicated(t *testing.T) {
+	canceled, warned := serverError("57014"), answer("COMMIT").withWarning()
+	for _, c := range []struct {
+		steps []step
+		want  error
+	}{
+		{[]step{fail("COMMIT", canceled)}, canceled},
+		{[]step{fail("COMMIT", errBroken).withWarning()}, errBroken},
+		{[]step{warned, answer(barrierRequest).withWarning()}, ErrStandbyUnavailable},
+		{[]step{warned, answer(barrierRequest, "||")}, nil},
+	} {
+		b, _ := scriptedBranch(t, c.steps...)
+		err := b.CommitOnePhase(t.Context())
+		require.ErrorIs(t, err, c.want)
+		require.False(t, rm.IsRolledBack(err))
+	}
+}
+
+func TestEndByStatementIsDetectedWithoutRoundTrip(t *testing.T) {
+	eachDriver(t, "", func(t *testing.T, f *fixture) {
+		b := f.begin()
+		require.Zero(t, f.roundTrips(func() { require.False(t, b.EndedByStatement(f.ctx)) }))
+		b.exec("commit")
+		require.Zero(t, f.roundTrips(func() {
+			require.True(t, b.EndedByStatement(f.ctx))
+			require.ErrorIs(t, b.try("insert into t values (1)"), rm.ErrEndedByStatement)
+		}))
+	})
+}

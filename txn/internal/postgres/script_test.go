@@ -95,3 +95,10 @@ func (s *script) data() map[string]any        { return s.values }
 func (s *script) rollback(context.Context)    {}
 func (s *script) close()                      { s.isClosed = true }
 func (s *script) release()                    {}
+
+func (s *script) txStatus() byte {
+	if s.isFailed {
+		return 'E'
+	}
+	return 'T'
+}
