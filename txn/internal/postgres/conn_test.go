@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
 )
 
@@ -62,6 +63,18 @@ func TestQueryThatIsNotSentHasNoEffect(t *testing.T) {
 			requireNotSent(f.ctx, f, s)
 		}
 	})
+}
+
+func TestInterruptedQueryOfPgxHasUnknownEffectAndNamesCause(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	_, err := f.acquire().(pgxConn).exchange(ctx, 1, func(to *pgproto3.Frontend) {
+		to.SendQuery(&pgproto3.Query{String: "select pg_sleep(60)"})
+		cancel()
+	})
+	require.ErrorIs(t, err, context.Canceled)
+	require.False(t, hadNoEffect(err))
 }
 
 func TestRollbackKeepsConnection(t *testing.T) {

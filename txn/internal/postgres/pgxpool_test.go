@@ -251,3 +251,15 @@ func TestRowsAndBatchResultsShowWrites(t *testing.T) {
 		require.NoError(t, b.Rollback(f.ctx))
 	}
 }
+
+// Until the rows are closed, pgx still has the transaction status from before BEGIN.
+func TestOpenRowsOfFirstQueryDoNotLookLikeOwnCommit(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	const query = "select $1::int"
+	require.NoError(t, f.begin().exec(query, 1).Rollback(f.ctx))
+	b := f.begin()
+	rows, err := b.pgx.Query(f.ctx, query, 1)
+	require.NoError(t, err)
+	defer rows.Close()
+	require.False(t, b.EndedByStatement(f.ctx))
+}
