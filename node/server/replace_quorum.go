@@ -109,6 +109,32 @@ func (s *server) recordScan(h *link.Hello) (mark string) {
 	return ""
 }
 
+// endRecoveryBelowQuorum answers a client that recovers a transaction of a range below quorum, if
+// this server abstains and has no outcome from catch-up. No leader can answer, so the client would
+// retry forever (mutant server-recovery-never-ends). If a database holds a branch, the client then
+// asks all servers for the outcome, so one answer of "forgotten" loses nothing.
+//
+// The client that began the transaction needs no answer: it abandons its session.
+func (s *server) endRecoveryBelowQuorum(l *link.Link, m *core.Message) {
+	idRange := link.Source(m.Tx)
+	if !s.members.Abstains(idRange) || !s.members.BelowQuorum(idRange, s.ID) ||
+		!s.isUnrecoverable(m.Tx) {
+		return
+	}
+	answer := core.Message{From: m.To, To: m.From, Tx: m.Tx, Members: m.Members}
+	switch m.Type {
+	case core.MsgQuery:
+		answer.Type = core.MsgForgotten
+	case core.MsgDone:
+		answer.Type = core.MsgForget
+	default:
+		return
+	}
+	if canHandle(l, &answer) {
+		l.Put(&answer, false)
+	}
+}
+
 // forgetUndecidable forgets the open transactions of ranges that are below quorum. No ballot can
 // decide them, and by M9 no database holds a branch of them. They are open only because this server
 // missed their completion, and would keep an alert firing forever.

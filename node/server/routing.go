@@ -90,6 +90,7 @@ func (s *server) fromClient(l *link.Link, m *core.Message) {
 		return
 	case link.Source(m.Tx) != l.Hello.Source:
 		addRoute(s.clients.recovering, m.Tx, l)
+		s.endRecoveryBelowQuorum(l, m)
 	}
 	if m.Type == core.MsgQuery && (m.From.Kind == core.Client || presumesAbort(l)) {
 		// Val = Prepared makes a leader recover the outcome of a transaction that it has finished.
