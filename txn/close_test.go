@@ -1,8 +1,11 @@
 package txn
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"paxoscommit/txn/internal/rm"
 
@@ -26,4 +29,42 @@ func TestRepeatedCloseReleasesDatabasesOnce(t *testing.T) {
 	require.NoError(t, client.Close(limited(t)))
 	require.NoError(t, client.Close(limited(t)))
 	require.EqualValues(t, 1, db.closes.Load())
+}
+
+func TestCloseWaitsForCommitInProgress(t *testing.T) {
+	t.Parallel()
+	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		l.open()
+		l.delay("prepare 1", time.Second)
+		tx, result := l.begin(), make(chan error, 1)
+		go func() { result <- tx.Commit(limited(t)) }()
+		synctest.Wait()
+		begun := time.Now()
+		require.NoError(t, l.Close(limited(t)))
+		require.InDelta(t, 1, time.Since(begun).Seconds(), 0.1)
+		require.NoError(t, <-result)
+	})
+}
+
+// nil would tell the service that it may close its pools.
+func TestCloseFailsWhileConnectionIsStillOpen(t *testing.T) {
+	t.Parallel()
+	withStubs(t, []int{1}, func(t *testing.T, l *stubLab) {
+		l.open()
+		l.delay("close 1", 2*time.Second)
+		require.ErrorIs(t, l.Close(within(t, time.Second)), context.DeadlineExceeded)
+		wait(t, "the cleanup in the background", l.released)
+	})
+}
+
+func TestFailedOpenClosesDatabases(t *testing.T) {
+	t.Parallel()
+	withStubs(t, []int{1}, func(t *testing.T, l *stubLab) {
+		isClosed := false
+		l.on("close 1", func(context.Context) error { isClosed = true; return nil })
+		l.fail("add range 1", errStoreDown)
+		_, err := Open(limited(t), l.config())
+		require.ErrorIs(t, err, errStoreDown)
+		require.True(t, isClosed)
+	})
 }

@@ -160,3 +160,17 @@ func TestCommitAfterDeallocateAll(t *testing.T) {
 	require.NoError(t, d.transfer(ctx, 1))
 	d.holds(t, 2, -2)
 }
+
+func TestOutcomeErrorsNameTransactionAndCause(t *testing.T) {
+	t.Parallel()
+	for want, err := range map[string]error{
+		"txn: outcome unknown":                             &UnknownError{},
+		"txn: outcome unknown: call Client.Outcome for 7a": &UnknownError{ID: "7a"},
+		"txn: outcome unknown: context canceled":           &UnknownError{Err: context.Canceled},
+		"txn: 7a is committed, but database 2 has lost it": &LostError{
+			"7a", 2, errors.New("has lost it"),
+		},
+	} {
+		require.EqualError(t, err, want)
+	}
+}

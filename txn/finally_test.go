@@ -175,28 +175,28 @@ func TestFinallyAndOtherBranch(t *testing.T) {
 
 func TestFinallyRefusesBadArguments(t *testing.T) {
 	t.Parallel()
-	skipShort(t)
-	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
-	never := func(context.Context) error { panic("it must not run") }
-	for want, register := range map[string]func(*Tx) error{
-		"not part of the transaction": func(tx *Tx) error { return tx.Finally(d.a.Database, never) },
-		"needs a database":            func(tx *Tx) error { return tx.Finally(nil, never) },
-		"and a function":              func(tx *Tx) error { return tx.Finally(d.b.Database, nil) },
-		"isolation level": func(tx *Tx) error {
-			return tx.Finally(Isolated(d.b.Database, sql.LevelSerializable), never)
-		},
-		"called twice": func(tx *Tx) error {
-			return errors.Join(tx.Finally(d.b.Database, never), tx.Finally(d.b.Database, never))
-		},
-	} {
-		tx, err := d.Begin(ctx, d.b.Database)
-		require.NoError(t, err)
-		require.NoError(t, d.b.change(ctx, tx, 1, 1))
-		require.ErrorContains(t, register(tx), want)
-		require.ErrorIs(t, tx.Commit(ctx), ErrAborted, "although the caller has ignored the error")
-		require.ErrorIs(t, tx.Finally(d.b.Database, never), errTxEnded)
-	}
-	d.holds(t, 0, 0)
+	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		l.open()
+		l.all = l.all[:1]
+		db, never := l.db[1], func(context.Context) error { panic("it must not run") }
+		for want, register := range map[string]func(*Tx) error{
+			"not part of the transaction": func(tx *Tx) error { return tx.Finally(l.db[2], never) },
+			"needs a database":            func(tx *Tx) error { return tx.Finally(nil, never) },
+			"and a function":              func(tx *Tx) error { return tx.Finally(db, nil) },
+			"isolation level": func(tx *Tx) error {
+				return tx.Finally(Isolated(db, sql.LevelSerializable), never)
+			},
+			"called twice": func(tx *Tx) error {
+				return errors.Join(tx.Finally(db, never), tx.Finally(db, never))
+			},
+		} {
+			tx := l.begin()
+			require.ErrorContains(t, register(tx), want)
+			require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted, "although the error was ignored")
+			require.ErrorIs(t, tx.Finally(db, never), errTxEnded)
+			require.Equal(t, "rollback 1", l.rounds())
+		}
+	})
 }
 
 // TestDoRetriesFinally after a hidden conflict or lock timeout, and then without overlap.

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
 	"paxoscommit/txn/internal/memstore"
 	"paxoscommit/txn/internal/xid"
 
@@ -274,4 +276,119 @@ func TestNoHookAllocatesNothing(t *testing.T) {
 		tr.startRecovery(ctx, xid.XID{}, "")
 		tr.sweepRecoveries(1, nil, 0)
 	}))
+}
+
+// The protocol aborts their IDs in the background, which is not part of any call.
+func TestHookReportsNoPrepareForRolledBackTransaction(t *testing.T) {
+	t.Parallel()
+	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		p := &phases{ids: map[string]bool{}}
+		l.open(withHook(p.hook))
+		first, second := l.begin(), l.begin()
+		require.NotEqual(t, first.ID(), second.ID())
+		first.Rollback()
+		require.ErrorIs(t, second.Commit(within(t, 0)), ErrAborted)
+		require.NoError(t, l.Close(limited(t)))
+		got, ids := p.take(t)
+		require.Equal(t, []string{"/begin", "/commit failed"}, got)
+		require.Empty(t, ids)
+	})
+}
+
+// recoveryEnd is the end of a PhaseRecover.
+type recoveryEnd struct {
+	database int
+	took     time.Duration
+	err      error
+}
+
+func reportRecoveries(ends chan<- recoveryEnd) func(*Config) {
+	return withHook(func(ctx context.Context, _ Event) (context.Context, func(Event)) {
+		begun := time.Now()
+		return ctx, func(e Event) {
+			if e.Phase == PhaseRecover {
+				ends <- recoveryEnd{e.Database, time.Since(begun), e.Err}
+			}
+		}
+	})
+}
+
+func TestRecoveryPhaseEndsAsSoonAsBranchIsResolved(t *testing.T) {
+	t.Parallel()
+	for outcome, step := range map[core.Value]string{
+		core.Committed: "/recover 2/commit_prepared 2", core.Aborted: "/recover 2/rollback 2",
+	} {
+		withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+			p, ends := &phases{ids: map[string]bool{}}, make(chan recoveryEnd, 100)
+			l.open(withHook(p.hook), reportRecoveries(ends))
+			l.orphan(2, outcome)
+			require.Equal(t, recoveryEnd{2, stubRoundTrip, nil}, wait(t, "recovery", ends))
+			got, _ := p.take(t)
+			require.Subset(t, got, []string{"/recover 2/decide 3", step})
+		})
+	}
+}
+
+// A tracing backend exports a span only when it ends.
+func TestRecoveryPhaseOfStuckBranchEndsAndStartsAgain(t *testing.T) {
+	t.Parallel()
+	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		ends := make(chan recoveryEnd, 100)
+		l.open(reportRecoveries(ends))
+		l.fail("commit prepared 1", errStoreDown)
+		l.orphan(1, core.Committed)
+		for range 2 {
+			end := wait(t, "recovery", ends)
+			require.ErrorIs(t, end.err, errStillInDoubt)
+			require.InDelta(t, 8.5, end.took.Seconds(), 0.5, "Grace plus AnswerTime, until a scan")
+		}
+	})
+}
+
+// Each step is the end of an operation in Paxos Commit mode, and the phases that it has led to.
+func TestDecidePhaseLastsFromLastVoteToOutcome(t *testing.T) {
+	t.Parallel()
+	type step struct {
+		request core.MsgType
+		to      uint8
+		want    string
+	}
+	for name, steps := range map[string][]step{
+		"commit": {
+			{core.MsgPrepare, 1, "prepare end"},
+			{core.MsgPrepare, 2, "prepare end decide"},
+			{core.MsgCommit, 1, "end commit_prepared end"},
+		},
+		"the abort overtakes a vote": {
+			{core.MsgPrepare, 1, "prepare end"},
+			{core.MsgAbort, 1, "rollback end"},
+			{core.MsgPrepare, 2, "prepare end"},
+		},
+		"recovery has found the branch meanwhile": {
+			{core.MsgPrepare, 1, "prepare end"},
+			{core.MsgFound, 1, "recover"},
+			{core.MsgAbort, 1, "rollback end end"},
+		},
+	} {
+		var calls []string
+		tr := newTracer([]Hook{func(ctx context.Context, e Event) (context.Context, func(Event)) {
+			calls = append(calls, string(e.Phase))
+			return ctx, func(Event) { calls = append(calls, "end") }
+		}}, nil)
+		tx := &txState{id: link.TxOf(1), participants: core.SetOf(1).With(2)}
+		_, tx.trace = tr.startCommit(t.Context())
+		tx.trace.startProtocol(tx)
+		for _, s := range steps {
+			calls = nil
+			op := &operation{t: tx, request: core.Message{
+				Type: s.request, Tx: tx.id, Members: tx.participants, To: core.Role{ID: s.to},
+			}}
+			if s.request == core.MsgFound {
+				tr.startRecovery(t.Context(), xid.XID{Tx: tx.id, Database: s.to}, "")
+			} else {
+				tr.endOperation(op, tr.startOperation(op), nil)
+			}
+			require.Equal(t, s.want, strings.Join(calls, " "), name)
+		}
+	}
 }

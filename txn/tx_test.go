@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -113,4 +115,117 @@ func TestSmallPoolsDoNotDeadlock(t *testing.T) {
 	require.NoError(t, group.Wait())
 	a.holds(t, 40)
 	b.holds(t, -40)
+}
+
+func TestFailedBeginRollsBackEveryBranch(t *testing.T) {
+	t.Parallel()
+	const all = "start 1, start 2, start 3; rollback 1, rollback 2, rollback 3"
+	for request, want := range map[string]string{
+		"connect 1": "", "connect 2": "rollback 1", "connect 3": "rollback 1, rollback 2",
+		"start 1": all, "start 2": all, "start 3": all,
+	} {
+		for _, rollbackErr := range []error{nil, errGaveUp} {
+			withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+				l.open()
+				l.fail(request, errStoreDown)
+				l.fail("rollback 1", rollbackErr)
+				require.EqualError(t, l.Do(limited(t), l.all, nil),
+					"txn: database "+request[len(request)-1:]+": the store is down")
+				require.NoError(t, l.Close(limited(t)))
+				require.Equal(t, want, l.rounds(), request)
+			})
+		}
+	}
+}
+
+// An ID that the application knows, or that a database may still use, must never commit later.
+func TestRollbackAbortsIDUnlessItIsUnused(t *testing.T) {
+	t.Parallel()
+	for _, isKnown := range []bool{false, true} {
+		for _, rollbackErr := range []error{nil, errStoreDown} {
+			withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+				l.open()
+				l.fail("rollback 2", rollbackErr)
+				tx := l.begin()
+				id, want := tx.id, core.NoValue
+				if isKnown {
+					tx.ID()
+				}
+				if tx.Rollback(); isKnown || rollbackErr != nil {
+					want = core.Aborted
+				}
+				require.NoError(t, l.Close(limited(t)))
+				require.Equal(t, want, l.decide(id, core.NoValue))
+				require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
+			})
+		}
+	}
+}
+
+// The first cause is reported, unless a later one makes the outcome unknown.
+func TestCommitPreparesNothingAfterFailedStatement(t *testing.T) {
+	t.Parallel()
+	failed, ended := rm.ErrStatementFailed, rm.ErrEndedByStatement
+	withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+		l.open()
+		for want, errs := range map[string][]error{
+			"txn: aborted: database 1: " + failed.Error():        {failed, errStoreDown, nil},
+			"txn: aborted: database 3: " + failed.Error():        {nil, nil, failed},
+			"txn: outcome unknown: database 2: " + ended.Error(): {failed, ended, failed},
+		} {
+			tx := l.begin()
+			for i, err := range errs {
+				l.in(tx, i+1).sealErr = err
+			}
+			require.EqualError(t, tx.Commit(limited(t)), want)
+			require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
+		}
+		require.EqualError(t, l.begin().Commit(within(t, 0)), "txn: aborted: context deadline exceeded")
+		require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
+	})
+}
+
+// Neither a slow prepare nor an error of the last resource shows that the transaction aborts.
+func TestCommitThatStopsWaitingDoesNotGuess(t *testing.T) {
+	t.Parallel()
+	for want, hinder := range map[error]func(*stubLab){
+		nil: func(l *stubLab) { l.delay("prepare 1", 2*time.Second) },
+		ErrAborted: func(l *stubLab) {
+			l.fail("decide 2", errStoreDown)
+			l.delay("read decision 2", 2*time.Second)
+		},
+	} {
+		withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+			l.open()
+			hinder(l)
+			var unknown *UnknownError
+			require.ErrorAs(t, l.begin().Commit(within(t, time.Second)), &unknown)
+			require.ErrorIs(t, unknown, context.DeadlineExceeded)
+			require.ErrorIs(t, l.Outcome(limited(t), unknown.ID), want)
+		})
+	}
+}
+
+func TestAbortWithoutVoteNamesSlowDatabase(t *testing.T) {
+	t.Parallel()
+	client := &Client{dispatcher: &dispatcher{}}
+	for preparing, want := range map[core.Set]string{
+		0:             "txn: aborted",
+		core.SetOf(2): "txn: aborted by recovery: database 2 did not prepare within Config.Grace",
+	} {
+		tx := &Tx{client: client, txState: txState{outcome: core.Aborted, preparing: preparing}}
+		require.ErrorIs(t, tx.result(errNoOutcome), ErrAborted)
+		require.EqualError(t, tx.result(errNoOutcome), want)
+	}
+}
+
+func TestCommitReturnsOnceLastResourceHasLostItsRange(t *testing.T) {
+	t.Parallel()
+	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		l.open()
+		l.fail("decide 2", errStoreDown)
+		l.fail("read decision 2", rm.ErrUnknownRange)
+		require.ErrorIs(t, l.begin().Commit(limited(t)), errNoOutcome)
+		require.Equal(t, "prepare 1; decide 2", l.rounds(), "the branch stays prepared")
+	})
 }

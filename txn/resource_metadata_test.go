@@ -1,0 +1,212 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/txn/internal/memstore"
+	"paxoscommit/txn/internal/rm"
+
+	"github.com/stretchr/testify/require"
+)
+
+func metadataIn(t *testing.T, store *memstore.Store, prefix string) map[string]string {
+	entries, err := store.Copy().ListMetadata(t.Context(), prefix)
+	require.NoError(t, err)
+	return entries
+}
+
+func registerAs(own catalog.Registration) func(*catalog.Catalog) error {
+	return func(c *catalog.Catalog) error {
+		c.Own, c.Dirty = own, true
+		return nil
+	}
+}
+
+func TestConcurrentRegistrationsInResourceAreAllKept(t *testing.T) {
+	t.Parallel()
+	store, ctx := memstore.New(), t.Context()
+	a, b := NewResource(1, store).adapter, NewResource(1, store).adapter
+	own, rival := catalog.Registration{Number: 1}, catalog.Registration{Suffix: "k3", Number: 1}
+	race := func(ctx context.Context) error { // the rival writes after the first read
+		isFirst := true
+		own.Servers += "a"
+		rival.Servers += "b"
+		return a.Register(ctx, "shop", func(c *catalog.Catalog) error {
+			if isFirst {
+				isFirst = false
+				require.NoError(t, b.Register(t.Context(), "shop", registerAs(rival)))
+			}
+			return registerAs(own)(c)
+		})
+	}
+	for range 2 {
+		require.NoError(t, race(ctx))
+		rows, err := b.PeekRegistrations(ctx, "shop")
+		require.NoError(t, err)
+		require.ElementsMatch(t, []catalog.Registration{own, rival}, rows)
+	}
+	require.ErrorIs(t, race(within(t, 0)), context.DeadlineExceeded)
+	require.ErrorContains(t, NewResource(2, store).adapter.Register(ctx, "shop", nil),
+		`the store is resource 1 of cluster "shop", but this service numbers it 2`)
+}
+
+// Versions are never deleted, and recovery verifies the registration every few seconds.
+func TestResourceStoresOnlyChangedRegistration(t *testing.T) {
+	t.Parallel()
+	own := catalog.Registration{Number: 1}
+	for _, c := range []struct {
+		after catalog.Catalog
+		err   error
+	}{
+		{catalog.Catalog{Own: own}, nil},
+		{catalog.Catalog{Dirty: true}, nil},
+		{catalog.Catalog{Own: own, Dirty: true}, errGaveUp},
+	} {
+		store := memstore.New()
+		require.ErrorIs(t, NewResource(1, store).adapter.Register(t.Context(), "shop",
+			func(now *catalog.Catalog) error { *now = c.after; return c.err }), c.err)
+		require.Empty(t, metadataIn(t, store, clusterPrefix), "%+v", c)
+	}
+}
+
+func TestResourceGetsIDOnlyAtFirstContact(t *testing.T) {
+	t.Parallel()
+	store, ctx := memstore.New(), t.Context()
+	r := NewResource(1, store).adapter
+	store.Fail("ListMetadata", errStoreDown)
+	require.ErrorIs(t, r.Barrier(ctx), errStoreDown)
+	require.Empty(t, metadataIn(t, store, ""))
+	store.Fail("ListMetadata", nil)
+	require.NoError(t, r.Barrier(ctx))
+	store.Fail("AddMetadata", errStoreDown)
+	require.NoError(t, NewResource(1, store).adapter.Barrier(ctx), "later clients only read it")
+	store.Fail("AddMetadata", nil)
+
+	store.Replace(memstore.New())
+	require.ErrorContains(t, r.Barrier(ctx), "reconnect the original store")
+	require.Empty(t, metadataIn(t, store, ""))
+	r.Close()
+	require.NoError(t, r.Barrier(ctx), "the next client accepts the replacement")
+}
+
+func TestResourceReportsOnlyDecisionOfOperator(t *testing.T) {
+	t.Parallel()
+	store, ctx := memstore.New(), t.Context()
+	log := NewResource(1, store).adapter
+	for i, want := range []core.Value{core.Committed, core.Aborted} {
+		tx := link.TxOf(uint64(i + 1))
+		v, err := log.Decision(ctx, tx, false)
+		require.NoError(t, err)
+		require.Equal(t, core.NoValue, v)
+		_, err = log.Decision(ctx, tx, true)
+		require.ErrorIs(t, err, rm.ErrUnknownRange)
+
+		require.NoError(t, log.InsertHeuristic(ctx, tx, want == core.Committed))
+		require.NoError(t, log.InsertHeuristic(ctx, tx, want != core.Committed), "which is ignored")
+		for _, abortIfAbsent := range []bool{false, true} {
+			v, err = log.Decision(ctx, tx, abortIfAbsent)
+			require.NoError(t, err)
+			require.Equal(t, want, v)
+		}
+	}
+	require.ErrorIs(t, log.AddRange(ctx, rm.Range{ID: 1}), errCannotDecide)
+}
+
+// A failure must not pass for an entry that is missing, or that exists already.
+func TestResourceReportsEachFailureOfItsStore(t *testing.T) {
+	t.Parallel()
+	store, ctx, tx := memstore.New(), t.Context(), link.TxOf(1)
+	r := NewResource(1, store).adapter
+	require.NoError(t, r.Barrier(ctx))
+	second := func(_ any, err error) error { return err }
+	addMarker := func() error { return r.AddRange(ctx, rm.Range{ID: -1}) }
+	register := func() error {
+		return r.Register(ctx, "shop", registerAs(catalog.Registration{Number: 1}))
+	}
+	for method, calls := range map[string][]func() error{
+		"AddMetadata": {addMarker, register, func() error { return r.InsertHeuristic(ctx, tx, true) }},
+		"ListMetadata": {
+			addMarker, register,
+			func() error { return second(r.Decision(ctx, tx, true)) },
+			func() error { return second(r.HasRange(ctx, -1)) },
+			func() error { return second(r.PeekRegistrations(ctx, "shop")) },
+			func() error { return second(r.PeekParticipants(ctx, "shop")) },
+			func() error { return r.Resolve(ctx, "xid", true) },
+		},
+		"DeleteMetadata": {func() error { return r.DeleteRange(ctx, -1, func() error { return nil }) }},
+		"Recover": {
+			func() error { return second(r.Recover(ctx, 0)) },
+			func() error { return second(r.ListPrepared(ctx)) },
+		},
+	} {
+		store.Fail(method, errStoreDown)
+		for i, call := range calls {
+			require.ErrorIs(t, call(), errStoreDown, "%s in call %d", method, i)
+		}
+		store.Fail(method, nil)
+	}
+}
+
+func TestResourceNamesCorruptEntry(t *testing.T) {
+	t.Parallel()
+	ctx, tx := t.Context(), link.TxOf(1)
+	for key, value := range map[string]string{
+		"cluster/shop/1": "{", "marker/7": "{", "marker/seven": "{}", decisionKey(tx): "maybe",
+	} {
+		store := memstore.New()
+		_, err := store.AddMetadata(ctx, key, value)
+		require.NoError(t, err)
+		r := NewResource(1, store).adapter
+		_, registrations := r.PeekRegistrations(ctx, "shop")
+		_, markers := r.PeekParticipants(ctx, "shop")
+		_, decision := r.PeekDecision(ctx, tx)
+		require.ErrorContains(t, errors.Join(registrations, markers, decision), key+`" is corrupt`)
+	}
+}
+
+func TestOpenDeletesMarkersOfRetiredLastResource(t *testing.T) {
+	t.Parallel()
+	withStubs(t, nil, func(t *testing.T, l *stubLab) {
+		kv, ctx := NewResource(1, memstore.New()), t.Context()
+		for id, last := range map[int64]string{-2: "2=a ", -3: "3=b "} {
+			marker := rm.Range{ID: id, Cluster: "stub", Participants: last}
+			require.NoError(t, kv.adapter.AddRange(ctx, marker))
+		}
+		l.all = []Database{kv, Retired(2)}
+		l.open()
+		for id, want := range map[int64]bool{-2: false, -3: true} {
+			exists, err := kv.adapter.PeekRange(ctx, id)
+			require.NoError(t, err)
+			require.Equal(t, want, exists)
+		}
+	})
+}
+
+// hungBranch is a Branch whose store does not respond to a rollback.
+type hungBranch struct {
+	Branch
+	gaveUp chan time.Time
+}
+
+func (b hungBranch) Rollback(ctx context.Context) error {
+	<-ctx.Done()
+	b.gaveUp <- time.Now()
+	return ctx.Err()
+}
+
+func TestAbandonedBranchGetsFiveSecondsToRollBack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := &resourceBranch[hungBranch]{branch: hungBranch{gaveUp: make(chan time.Time)}}
+		begun := time.Now()
+		b.Release()
+		require.Equal(t, 5*time.Second, (<-b.branch.gaveUp).Sub(begun))
+	})
+}

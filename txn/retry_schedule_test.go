@@ -1,0 +1,137 @@
+package txn
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"paxoscommit/txn/internal/memstore"
+	"paxoscommit/txn/internal/rm"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	errStubDeadlock    = &pgconn.PgError{Code: "40P01"}
+	errStubNowait      = &pgconn.PgError{Code: "55P03"}
+	errStubLockTimeout = &pgconn.PgError{Code: "55P03", Routine: "ProcessInterrupts"}
+	errStubDuplicate   = &pgconn.PgError{Code: "23505"}
+)
+
+// withLargestJitter leaves only the large numbers random, which are IDs.
+func withLargestJitter(c *Config) {
+	c.random = func(n time.Duration) time.Duration {
+		if n > time.Hour {
+			return rand.N(n)
+		}
+		return n - 1
+	}
+}
+
+func TestDoBacksOffExponentiallyUntilMaxAttempts(t *testing.T) {
+	t.Parallel()
+	withStubs(t, []int{1}, func(t *testing.T, l *stubLab) {
+		l.open(withLargestJitter, func(c *Config) { c.MaxAttempts = 12 })
+		var pauses []float64
+		last := time.Now()
+		err := l.Do(limited(t), l.all, func(*Tx) error {
+			pause := time.Since(last) - 2*stubRoundTrip // the rollback and the next begin
+			pauses, last = append(pauses, pause.Seconds()*1000), time.Now()
+			return errStubDeadlock
+		})
+		require.ErrorIs(t, err, errStubDeadlock)
+		require.ErrorContains(t, err, "gave up after attempt 12")
+		require.Len(t, pauses, 12)
+		require.InDeltaSlice(t, []float64{7.5, 15, 30, 60, 120, 240, 480, 960, 1920, 1920, 1920},
+			pauses[1:], 0.001)
+	})
+}
+
+func TestDoRaisesLockTimeoutOnlyAfterItExpires(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		failures []error
+		want     string // the limit in each attempt
+	}{
+		{[]error{errStubDeadlock, errStubNowait}, "[[6.25s] [6.25s] [6.25s]]"},
+		{[]error{rm.ErrLockTimeout, errStubLockTimeout}, "[[6.25s] [12.5s] [25s]]"},
+		{[]error{rm.ErrMaybeLockTimeout, errStubDeadlock}, "[[6.25s] [] []]"},
+	} {
+		withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+			l.open(withLargestJitter)
+			var limits [][]time.Duration
+			require.NoError(t, l.Do(limited(t), l.all, func(tx *Tx) error {
+				if limits = append(limits, l.in(tx, 2).lockLimits); len(limits) > len(c.failures) {
+					return nil
+				}
+				return c.failures[len(limits)-1]
+			}))
+			require.Equal(t, c.want, fmt.Sprint(limits))
+		})
+	}
+}
+
+// One database detects its own deadlocks, and has no other BEGIN to share a round trip with.
+func TestBranchKnowsWhetherItIsAlone(t *testing.T) {
+	t.Parallel()
+	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		l.open(func(c *Config) { c.LockTimeout = time.Second })
+		b := l.in(l.begin(), 1)
+		require.Equal(t, []time.Duration{time.Second}, b.lockLimits)
+		require.False(t, b.isAlone)
+		l.all = l.all[:1]
+		b = l.in(l.begin(), 1)
+		require.Empty(t, b.lockLimits)
+		require.True(t, b.isAlone)
+	})
+}
+
+// The cause may be in any branch. Database 1 is a custom resource, which can explain nothing.
+func TestDoFindsCauseOfFailureInEachDatabase(t *testing.T) {
+	t.Parallel()
+	expire := func(b *stubBranch) { b.lockErr = rm.ErrLockTimeout }
+	end := func(b *stubBranch) { b.endedByStatement = true }
+	fail := func(err error) func(*stubBranch) { return func(b *stubBranch) { b.failure = err } }
+	unknown := "txn: outcome unknown: database N: " + rm.ErrEndedByStatement.Error()
+	for _, c := range []struct {
+		harm     func(*stubBranch)
+		returned error
+		want     string
+	}{
+		{fail(errStubDuplicate), errStubDuplicate, fmt.Sprintf("database N: %v", errStubDuplicate)},
+		{fail(errStoreDown), context.DeadlineExceeded, "database N: context deadline exceeded"},
+		{fail(errStubDuplicate), errGaveUp, errGaveUp.Error()},
+		{fail(nil), errStubDuplicate, errStubDuplicate.Error()},
+		{
+			fail(errStubDeadlock), errGaveUp,
+			fmt.Sprintf("database N: %v: %v (gave up after attempt 1)", errStubDeadlock, errGaveUp),
+		},
+		{
+			expire, errGaveUp,
+			fmt.Sprintf("database N: %v: %v (gave up after attempt 1)", rm.ErrLockTimeout, errGaveUp),
+		},
+		{
+			expire, nil,
+			fmt.Sprintf("database N: %v: txn: aborted (gave up after attempt 1)", rm.ErrLockTimeout),
+		},
+		{end, errStubDeadlock, fmt.Sprintf("%s: %v", unknown, errStubDeadlock)},
+		{func(b *stubBranch) { expire(b); end(b) }, nil, unknown},
+	} {
+		withStubs(t, []int{2, 3}, func(t *testing.T, l *stubLab) {
+			l.all = append(l.all, NewResource(1, memstore.New()))
+			l.open(func(c *Config) { c.MaxAttempts = 1 })
+			for n := range l.db {
+				err := l.Do(limited(t), l.all, func(tx *Tx) error {
+					c.harm(l.in(tx, n))
+					return c.returned
+				})
+				require.EqualError(t, err, strings.Replace(c.want, "N:", fmt.Sprint(n, ":"), 1))
+				require.Equal(t, "start 2, start 3; rollback 2, rollback 3", l.rounds())
+			}
+		})
+	}
+}
