@@ -96,7 +96,7 @@ func (s *server) catchUpLoop(ctx context.Context, cursors []uint32) {
 		}
 		err := s.catchUp(ctx, cursors)
 		if err == nil {
-			wait *= 2
+			wait, reported = 2*wait, ""
 			continue
 		}
 		wait = min(wait, 10*time.Second)

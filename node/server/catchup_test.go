@@ -162,6 +162,9 @@ func TestCatchUpPollsWithBackoffAndSurvivesFailures(t *testing.T) {
 		c.peers[3].script(nil)
 		elapse(10 * time.Second)
 		require.Equal(t, []uint32{1}, c.knownCommits())
+		c.peers[3].script(rejectKind(link.KindCatchUp))
+		elapse(time.Minute)
+		require.Equal(t, 2, strings.Count(c.output(), "outcome catch-up failed"), "once per outage")
 	})
 }
 
