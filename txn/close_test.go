@@ -31,9 +31,9 @@ func TestRepeatedCloseReleasesDatabasesOnce(t *testing.T) {
 	require.EqualValues(t, 1, db.closes.Load())
 }
 
-func TestCloseWaitsForCommitInProgress(t *testing.T) {
+func TestCloseReturnsSoonAfterLastCommit(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		l.delay("prepare 1", time.Second)
 		tx, result := l.begin(), make(chan error, 1)
@@ -49,7 +49,7 @@ func TestCloseWaitsForCommitInProgress(t *testing.T) {
 // nil would tell the service that it may close its pools.
 func TestCloseFailsWhileConnectionIsStillOpen(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		l.delay("close 1", 2*time.Second)
 		require.ErrorIs(t, l.Close(within(t, time.Second)), context.DeadlineExceeded)
@@ -59,7 +59,7 @@ func TestCloseFailsWhileConnectionIsStillOpen(t *testing.T) {
 
 func TestFailedOpenClosesDatabases(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
 		isClosed := false
 		l.on("close 1", func(context.Context) error { isClosed = true; return nil })
 		l.fail("add range 1", errStoreDown)

@@ -58,7 +58,7 @@ func TestOpenNamesInvalidSetting(t *testing.T) {
 
 func TestLowestAndHighestDatabaseNumbersWork(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 64}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 64}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		require.NoError(t, l.Run(limited(t), l.all, func(ctx context.Context, _ *Tx) error {
 			return l.Run(ctx, l.all, func(context.Context, *Tx) error { return nil })
@@ -71,7 +71,7 @@ func TestLowestAndHighestDatabaseNumbersWork(t *testing.T) {
 // A database is identified by its value. Another one with its number may be on another server.
 func TestDatabaseOutsideConfigIsRejected(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 64}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 64}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		for _, n := range []int{-255, 0, 1, 2, 64, 65, 257} {
 			stranger, ctx := l.newDB(n), limited(t)
@@ -88,7 +88,7 @@ func TestDatabaseOutsideConfigIsRejected(t *testing.T) {
 
 func TestOnlyStandardIsolationLevelsReachDatabase(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		standard := []sql.IsolationLevel{
 			sql.LevelReadUncommitted, sql.LevelReadCommitted, sql.LevelRepeatableRead,
@@ -126,7 +126,7 @@ func TestOptionalStepOfOpenLeavesThirdOfCallersTime(t *testing.T) {
 // Recovery resolves a stuck branch within that time, and the cut can then succeed.
 func TestViewRetriesForGracePlusAnswerTime(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		begun := time.Now()
 		require.ErrorIs(t, l.View(limited(t), l.all, nil), errStoreDown)

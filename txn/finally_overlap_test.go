@@ -13,15 +13,15 @@ import (
 )
 
 // finally registers one statement in database n, which is the request "finally n".
-func (l *stubLab) finally(tx *Tx, n int) error {
+func (l *scriptedLab) finally(tx *Tx, n int) error {
 	return tx.Finally(l.db[n], func(ctx context.Context) error { return l.send(ctx, "finally", n) })
 }
 
-// See stubLab.use for the letters.
+// See scriptedLab.use for the letters.
 func TestFinallyOverlapsOnlyWhereThatIsSafeAndFaster(t *testing.T) {
 	t.Parallel()
 	const rest = "prepare 1, prepare 2; decide 3; commit prepared 1, commit prepared 2"
-	withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		for _, c := range []struct {
 			uses string
@@ -45,7 +45,7 @@ func TestFinallyOverlapsOnlyWhereThatIsSafeAndFaster(t *testing.T) {
 
 func TestFinallyThatExceedsGraceIsRepeatedWithoutOverlap(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		l.delay("finally 2", l.Client.config.Grace)
 		require.NoError(t, l.Do(limited(t), l.all, func(tx *Tx) error { return l.finally(tx, 2) }))
@@ -64,24 +64,24 @@ func TestFinallyThatExceedsGraceIsRepeatedWithoutOverlap(t *testing.T) {
 // When Commit returns, the locks are released, so that a retry does not wait for them.
 func TestFailureInFinallyRollsBackBeforeCommitReturns(t *testing.T) {
 	t.Parallel()
-	for want, harm := range map[string]func(*stubLab, *Tx) error{
-		errGaveUp.Error(): func(*stubLab, *Tx) error { return errGaveUp },
-		"has used database 1": func(l *stubLab, tx *Tx) error {
+	for want, harm := range map[string]func(*scriptedLab, *Tx) error{
+		errGaveUp.Error(): func(*scriptedLab, *Tx) error { return errGaveUp },
+		"has used database 1": func(l *scriptedLab, tx *Tx) error {
 			tx.branchIn(l.db[1])
 			return nil
 		},
-		"has used database 2": func(l *stubLab, tx *Tx) error {
+		"has used database 2": func(l *scriptedLab, tx *Tx) error {
 			l.in(tx, 2).hasRejectedCall = true
 			return nil
 		},
-		"database 3: an earlier statement has failed": func(l *stubLab, tx *Tx) error {
+		"database 3: an earlier statement has failed": func(l *scriptedLab, tx *Tx) error {
 			l.in(tx, 3).sealErr = rm.ErrStatementFailed
 			return nil
 		},
-		"has called Rollback": func(_ *stubLab, tx *Tx) error { tx.Rollback(); return nil },
+		"has called Rollback": func(_ *scriptedLab, tx *Tx) error { tx.Rollback(); return nil },
 	} {
 		for _, uses := range []string{"www", "xww"} { // with overlap and without
-			withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+			withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 				l.open()
 				tx, begun := l.begin(), time.Now()
 				l.use(tx, uses)
@@ -89,7 +89,7 @@ func TestFailureInFinallyRollsBackBeforeCommitReturns(t *testing.T) {
 				err := tx.Commit(limited(t))
 				require.ErrorIs(t, err, ErrAborted)
 				require.ErrorContains(t, err, want)
-				require.Less(t, time.Since(begun), 10*stubRoundTrip)
+				require.Less(t, time.Since(begun), 10*scriptedTrip)
 				for _, db := range l.db {
 					require.Zero(t, db.store.OpenBranches())
 					require.Empty(t, xidsIn(t, db.store))
@@ -101,21 +101,21 @@ func TestFailureInFinallyRollsBackBeforeCommitReturns(t *testing.T) {
 
 func TestFailureInFinallyWaitsOneSecondForRollback(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		l.delay("prepare 1", 2*time.Second)
 		l.fail("finally 2", errGaveUp)
 		tx, begun := l.begin(), time.Now()
 		require.NoError(t, l.finally(tx, 2))
 		require.ErrorIs(t, tx.Commit(limited(t)), errGaveUp)
-		require.Equal(t, stubRoundTrip+time.Second, time.Since(begun))
+		require.Equal(t, scriptedTrip+time.Second, time.Since(begun))
 	})
 }
 
 // Only Do sets a lock timeout that the application has not asked for.
 func TestLockTimeoutThatFinallyHidesAbortsOnlyInDo(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open(func(c *Config) { c.MaxAttempts = 1 })
 		hide := func(tx *Tx) error {
 			return tx.Finally(l.db[2], func(context.Context) error {
@@ -131,7 +131,7 @@ func TestLockTimeoutThatFinallyHidesAbortsOnlyInDo(t *testing.T) {
 
 func TestCommitStatementWithFinallyMakesOutcomeUnknown(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		for n := range l.db {
 			tx := l.begin()
@@ -146,7 +146,7 @@ func TestCommitStatementWithFinallyMakesOutcomeUnknown(t *testing.T) {
 
 func TestCloseReleasesConnectionOnlyAfterFinallyReturns(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		l.delay("prepare 1", time.Second) // so that no operation waits for the function
 		l.delay("finally 2", 2*time.Second)

@@ -175,7 +175,7 @@ func TestFinallyAndOtherBranch(t *testing.T) {
 
 func TestFinallyRefusesBadArguments(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		l.all = l.all[:1]
 		db, never := l.db[1], func(context.Context) error { panic("it must not run") }

@@ -281,7 +281,7 @@ func TestNoHookAllocatesNothing(t *testing.T) {
 // The protocol aborts their IDs in the background, which is not part of any call.
 func TestHookReportsNoPrepareForRolledBackTransaction(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		p := &phases{ids: map[string]bool{}}
 		l.open(withHook(p.hook))
 		first, second := l.begin(), l.begin()
@@ -318,11 +318,11 @@ func TestRecoveryPhaseEndsAsSoonAsBranchIsResolved(t *testing.T) {
 	for outcome, step := range map[core.Value]string{
 		core.Committed: "/recover 2/commit_prepared 2", core.Aborted: "/recover 2/rollback 2",
 	} {
-		withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+		withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 			p, ends := &phases{ids: map[string]bool{}}, make(chan recoveryEnd, 100)
 			l.open(withHook(p.hook), reportRecoveries(ends))
 			l.orphan(2, outcome)
-			require.Equal(t, recoveryEnd{2, stubRoundTrip, nil}, wait(t, "recovery", ends))
+			require.Equal(t, recoveryEnd{2, scriptedTrip, nil}, wait(t, "recovery", ends))
 			got, _ := p.take(t)
 			require.Subset(t, got, []string{"/recover 2/decide 3", step})
 		})
@@ -332,7 +332,7 @@ func TestRecoveryPhaseEndsAsSoonAsBranchIsResolved(t *testing.T) {
 // A tracing backend exports a span only when it ends.
 func TestRecoveryPhaseOfStuckBranchEndsAndStartsAgain(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		ends := make(chan recoveryEnd, 100)
 		l.open(reportRecoveries(ends))
 		l.fail("commit prepared 1", errStoreDown)

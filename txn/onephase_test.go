@@ -237,11 +237,11 @@ func TestReturningWithoutRowsIsNoWrite(t *testing.T) {
 	})
 }
 
-// See stubLab.use for the letters.
+// See scriptedLab.use for the letters.
 func TestCommitTakesFewestRoundsThatAreSafe(t *testing.T) {
 	t.Parallel()
 	const twoPhase = "prepare 1, prepare 2; decide 3; commit prepared 1, commit prepared 2"
-	withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		for uses, want := range map[string]string{
 			"---": "rollback 1, rollback 2, rollback 3",
@@ -284,7 +284,7 @@ func TestOnePhaseCommitReportsOutcomeOfWriter(t *testing.T) {
 		{"commit 2", errStoreDown, "txn: outcome unknown: database 2", "commit 2; rollback 3"},
 		{"commit 3", refusal, "", "commit 2; commit 3"},
 	} {
-		withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+		withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 			var log strings.Builder
 			l.open(func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 			l.fail(c.request, c.err)

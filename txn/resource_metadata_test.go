@@ -173,7 +173,7 @@ func TestResourceNamesCorruptEntry(t *testing.T) {
 
 func TestOpenDeletesMarkersOfRetiredLastResource(t *testing.T) {
 	t.Parallel()
-	withStubs(t, nil, func(t *testing.T, l *stubLab) {
+	withScripted(t, nil, func(t *testing.T, l *scriptedLab) {
 		kv, ctx := NewResource(1, memstore.New()), t.Context()
 		for id, last := range map[int64]string{-2: "2=a ", -3: "3=b "} {
 			marker := rm.Range{ID: id, Cluster: "stub", Participants: last}

@@ -16,10 +16,10 @@ import (
 )
 
 var (
-	errStubDeadlock    = &pgconn.PgError{Code: "40P01"}
-	errStubNowait      = &pgconn.PgError{Code: "55P03"}
-	errStubLockTimeout = &pgconn.PgError{Code: "55P03", Routine: "ProcessInterrupts"}
-	errStubDuplicate   = &pgconn.PgError{Code: "23505"}
+	errPgDeadlock    = &pgconn.PgError{Code: "40P01"}
+	errPgNowait      = &pgconn.PgError{Code: "55P03"}
+	errPgLockTimeout = &pgconn.PgError{Code: "55P03", Routine: "ProcessInterrupts"}
+	errPgDuplicate   = &pgconn.PgError{Code: "23505"}
 )
 
 // withLargestJitter leaves only the large numbers random, which are IDs.
@@ -34,16 +34,16 @@ func withLargestJitter(c *Config) {
 
 func TestDoBacksOffExponentiallyUntilMaxAttempts(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
 		l.open(withLargestJitter, func(c *Config) { c.MaxAttempts = 12 })
 		var pauses []float64
 		last := time.Now()
 		err := l.Do(limited(t), l.all, func(*Tx) error {
-			pause := time.Since(last) - 2*stubRoundTrip // the rollback and the next begin
+			pause := time.Since(last) - 2*scriptedTrip // the rollback and the next begin
 			pauses, last = append(pauses, pause.Seconds()*1000), time.Now()
-			return errStubDeadlock
+			return errPgDeadlock
 		})
-		require.ErrorIs(t, err, errStubDeadlock)
+		require.ErrorIs(t, err, errPgDeadlock)
 		require.ErrorContains(t, err, "gave up after attempt 12")
 		require.Len(t, pauses, 12)
 		require.InDeltaSlice(t, []float64{7.5, 15, 30, 60, 120, 240, 480, 960, 1920, 1920, 1920},
@@ -57,11 +57,11 @@ func TestDoRaisesLockTimeoutOnlyAfterItExpires(t *testing.T) {
 		failures []error
 		want     string // the limit in each attempt
 	}{
-		{[]error{errStubDeadlock, errStubNowait}, "[[6.25s] [6.25s] [6.25s]]"},
-		{[]error{rm.ErrLockTimeout, errStubLockTimeout}, "[[6.25s] [12.5s] [25s]]"},
-		{[]error{rm.ErrMaybeLockTimeout, errStubDeadlock}, "[[6.25s] [] []]"},
+		{[]error{errPgDeadlock, errPgNowait}, "[[6.25s] [6.25s] [6.25s]]"},
+		{[]error{rm.ErrLockTimeout, errPgLockTimeout}, "[[6.25s] [12.5s] [25s]]"},
+		{[]error{rm.ErrMaybeLockTimeout, errPgDeadlock}, "[[6.25s] [] []]"},
 	} {
-		withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 			l.open(withLargestJitter)
 			var limits [][]time.Duration
 			require.NoError(t, l.Do(limited(t), l.all, func(tx *Tx) error {
@@ -78,7 +78,7 @@ func TestDoRaisesLockTimeoutOnlyAfterItExpires(t *testing.T) {
 // One database detects its own deadlocks, and has no other BEGIN to share a round trip with.
 func TestBranchKnowsWhetherItIsAlone(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open(func(c *Config) { c.LockTimeout = time.Second })
 		b := l.in(l.begin(), 1)
 		require.Equal(t, []time.Duration{time.Second}, b.lockLimits)
@@ -93,22 +93,22 @@ func TestBranchKnowsWhetherItIsAlone(t *testing.T) {
 // The cause may be in any branch. Database 1 is a custom resource, which can explain nothing.
 func TestDoFindsCauseOfFailureInEachDatabase(t *testing.T) {
 	t.Parallel()
-	expire := func(b *stubBranch) { b.lockErr = rm.ErrLockTimeout }
-	end := func(b *stubBranch) { b.endedByStatement = true }
-	fail := func(err error) func(*stubBranch) { return func(b *stubBranch) { b.failure = err } }
+	expire := func(b *scriptedBranch) { b.lockErr = rm.ErrLockTimeout }
+	end := func(b *scriptedBranch) { b.endedByStatement = true }
+	fail := func(err error) func(*scriptedBranch) { return func(b *scriptedBranch) { b.failure = err } }
 	unknown := "txn: outcome unknown: database N: " + rm.ErrEndedByStatement.Error()
 	for _, c := range []struct {
-		harm     func(*stubBranch)
+		harm     func(*scriptedBranch)
 		returned error
 		want     string
 	}{
-		{fail(errStubDuplicate), errStubDuplicate, fmt.Sprintf("database N: %v", errStubDuplicate)},
+		{fail(errPgDuplicate), errPgDuplicate, fmt.Sprintf("database N: %v", errPgDuplicate)},
 		{fail(errStoreDown), context.DeadlineExceeded, "database N: context deadline exceeded"},
-		{fail(errStubDuplicate), errGaveUp, errGaveUp.Error()},
-		{fail(nil), errStubDuplicate, errStubDuplicate.Error()},
+		{fail(errPgDuplicate), errGaveUp, errGaveUp.Error()},
+		{fail(nil), errPgDuplicate, errPgDuplicate.Error()},
 		{
-			fail(errStubDeadlock), errGaveUp,
-			fmt.Sprintf("database N: %v: %v (gave up after attempt 1)", errStubDeadlock, errGaveUp),
+			fail(errPgDeadlock), errGaveUp,
+			fmt.Sprintf("database N: %v: %v (gave up after attempt 1)", errPgDeadlock, errGaveUp),
 		},
 		{
 			expire, errGaveUp,
@@ -118,10 +118,10 @@ func TestDoFindsCauseOfFailureInEachDatabase(t *testing.T) {
 			expire, nil,
 			fmt.Sprintf("database N: %v: txn: aborted (gave up after attempt 1)", rm.ErrLockTimeout),
 		},
-		{end, errStubDeadlock, fmt.Sprintf("%s: %v", unknown, errStubDeadlock)},
-		{func(b *stubBranch) { expire(b); end(b) }, nil, unknown},
+		{end, errPgDeadlock, fmt.Sprintf("%s: %v", unknown, errPgDeadlock)},
+		{func(b *scriptedBranch) { expire(b); end(b) }, nil, unknown},
 	} {
-		withStubs(t, []int{2, 3}, func(t *testing.T, l *stubLab) {
+		withScripted(t, []int{2, 3}, func(t *testing.T, l *scriptedLab) {
 			l.all = append(l.all, NewResource(1, memstore.New()))
 			l.open(func(c *Config) { c.MaxAttempts = 1 })
 			for n := range l.db {

@@ -23,7 +23,7 @@ func TestStatsCountEachResultOfCommit(t *testing.T) {
 		{"ww", "commit prepared 1", rm.ErrHeuristicRollback, Stats{Lost: 1, ByHand: 1}},
 		{"ww", "commit prepared 1", rm.ErrMaybeLost, Stats{Lost: 1, MaybeLost: 1}},
 	} {
-		withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 			l.open()
 			l.fail(c.request, c.err)
 			tx := l.begin()
@@ -39,7 +39,7 @@ func TestStatsCountEachResultOfCommit(t *testing.T) {
 
 func TestStatsSumInDoubtBranchesAndFailingDatabases(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		l.fail("read decision 3", errStoreDown)
 		l.orphan(1, core.Committed)

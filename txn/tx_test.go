@@ -125,7 +125,7 @@ func TestFailedBeginRollsBackEveryBranch(t *testing.T) {
 		"start 1": all, "start 2": all, "start 3": all,
 	} {
 		for _, rollbackErr := range []error{nil, errGaveUp} {
-			withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+			withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 				l.open()
 				l.fail(request, errStoreDown)
 				l.fail("rollback 1", rollbackErr)
@@ -143,7 +143,7 @@ func TestRollbackAbortsIDUnlessItIsUnused(t *testing.T) {
 	t.Parallel()
 	for _, isKnown := range []bool{false, true} {
 		for _, rollbackErr := range []error{nil, errStoreDown} {
-			withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+			withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 				l.open()
 				l.fail("rollback 2", rollbackErr)
 				tx := l.begin()
@@ -166,7 +166,7 @@ func TestRollbackAbortsIDUnlessItIsUnused(t *testing.T) {
 func TestCommitPreparesNothingAfterFailedStatement(t *testing.T) {
 	t.Parallel()
 	failed, ended := rm.ErrStatementFailed, rm.ErrEndedByStatement
-	withStubs(t, []int{1, 2, 3}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		for want, errs := range map[string][]error{
 			"txn: aborted: database 1: " + failed.Error():        {failed, errStoreDown, nil},
@@ -188,14 +188,14 @@ func TestCommitPreparesNothingAfterFailedStatement(t *testing.T) {
 // Neither a slow prepare nor an error of the last resource shows that the transaction aborts.
 func TestCommitThatStopsWaitingDoesNotGuess(t *testing.T) {
 	t.Parallel()
-	for want, hinder := range map[error]func(*stubLab){
-		nil: func(l *stubLab) { l.delay("prepare 1", 2*time.Second) },
-		ErrAborted: func(l *stubLab) {
+	for want, hinder := range map[error]func(*scriptedLab){
+		nil: func(l *scriptedLab) { l.delay("prepare 1", 2*time.Second) },
+		ErrAborted: func(l *scriptedLab) {
 			l.fail("decide 2", errStoreDown)
 			l.delay("read decision 2", 2*time.Second)
 		},
 	} {
-		withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+		withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 			l.open()
 			hinder(l)
 			var unknown *UnknownError
@@ -221,7 +221,7 @@ func TestAbortWithoutVoteNamesSlowDatabase(t *testing.T) {
 
 func TestCommitReturnsOnceLastResourceHasLostItsRange(t *testing.T) {
 	t.Parallel()
-	withStubs(t, []int{1, 2}, func(t *testing.T, l *stubLab) {
+	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
 		l.open()
 		l.fail("decide 2", errStoreDown)
 		l.fail("read decision 2", rm.ErrUnknownRange)

@@ -22,15 +22,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// stubRoundTrip is how long each request to a stubDB takes.
-const stubRoundTrip = time.Millisecond
+// scriptedTrip is how long each request to a scriptedDB takes.
+const scriptedTrip = time.Millisecond
 
-// stubLab is a client in last-resource mode on stub databases, for use in a synctest bubble. A test
-// scripts the responses, and checks which requests the client sends in which round trip.
-type stubLab struct {
+// scriptedLab is a client in last-resource mode on fake databases, for use in a synctest bubble. A
+// test scripts the responses, and checks which requests the client sends in which round trip.
+type scriptedLab struct {
 	*Client
 	t   *testing.T
-	db  map[int]*stubDB
+	db  map[int]*scriptedDB
 	all []Database
 
 	mu        sync.Mutex
@@ -40,12 +40,12 @@ type stubLab struct {
 	decisions map[core.TxID]core.Value
 }
 
-// withStubs runs test in a bubble, with databases of these numbers. The test opens the client.
-func withStubs(t *testing.T, numbers []int, test func(t *testing.T, l *stubLab)) {
+// withScripted runs test in a bubble, with databases of these numbers. The test opens the client.
+func withScripted(t *testing.T, numbers []int, test func(t *testing.T, l *scriptedLab)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := &stubLab{
-			t: t, db: map[int]*stubDB{}, requests: map[time.Duration][]string{}, epoch: time.Now(),
+		l := &scriptedLab{
+			t: t, db: map[int]*scriptedDB{}, requests: map[time.Duration][]string{}, epoch: time.Now(),
 			script: map[string]func(context.Context) error{}, decisions: map[core.TxID]core.Value{},
 		}
 		for _, n := range numbers {
@@ -56,11 +56,11 @@ func withStubs(t *testing.T, numbers []int, test func(t *testing.T, l *stubLab))
 	})
 }
 
-func (l *stubLab) config() Config {
+func (l *scriptedLab) config() Config {
 	return Config{Cluster: "stub", Databases: l.all, Log: slog.New(slog.DiscardHandler)}
 }
 
-func (l *stubLab) open(changes ...func(*Config)) {
+func (l *scriptedLab) open(changes ...func(*Config)) {
 	config := l.config()
 	for _, change := range changes {
 		change(&config)
@@ -76,7 +76,7 @@ func (l *stubLab) open(changes ...func(*Config)) {
 }
 
 // begin returns a transaction over all databases.
-func (l *stubLab) begin() *Tx {
+func (l *scriptedLab) begin() *Tx {
 	tx, err := l.Begin(limited(l.t), l.all...)
 	require.NoError(l.t, err)
 	l.t.Cleanup(tx.Rollback) // the finalizer must not do it, outside the bubble
@@ -85,24 +85,26 @@ func (l *stubLab) begin() *Tx {
 }
 
 // in returns a branch without counting as a use of it.
-func (l *stubLab) in(tx *Tx, n int) *stubBranch { return tx.branches[n].Branch.(*stubBranch) }
+func (l *scriptedLab) in(tx *Tx, n int) *scriptedBranch {
+	return tx.branches[n].Branch.(*scriptedBranch)
+}
 
 // on makes a request, such as "prepare 2", call f first. If f fails, the request has no effect.
-func (l *stubLab) on(request string, f func(context.Context) error) {
+func (l *scriptedLab) on(request string, f func(context.Context) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.script[request] = f
 }
 
-func (l *stubLab) fail(request string, err error) {
+func (l *scriptedLab) fail(request string, err error) {
 	l.on(request, func(context.Context) error { return err })
 }
 
-func (l *stubLab) delay(request string, d time.Duration) {
+func (l *scriptedLab) delay(request string, d time.Duration) {
 	l.on(request, func(context.Context) error { time.Sleep(d); return nil })
 }
 
-func (l *stubLab) respond(ctx context.Context, verb string, n int) error {
+func (l *scriptedLab) respond(ctx context.Context, verb string, n int) error {
 	l.mu.Lock()
 	f := l.script[fmt.Sprint(verb, " ", n)]
 	l.mu.Unlock()
@@ -113,18 +115,18 @@ func (l *stubLab) respond(ctx context.Context, verb string, n int) error {
 }
 
 // send records a request, and takes one round trip.
-func (l *stubLab) send(ctx context.Context, verb string, n int) error {
+func (l *scriptedLab) send(ctx context.Context, verb string, n int) error {
 	l.mu.Lock()
 	now := time.Since(l.epoch)
 	l.requests[now] = append(l.requests[now], fmt.Sprint(verb, " ", n))
 	l.mu.Unlock()
-	time.Sleep(stubRoundTrip)
+	time.Sleep(scriptedTrip)
 	return l.respond(ctx, verb, n)
 }
 
 // rounds returns the requests since its last call. Commas separate those that were sent at the same
 // time, as in "prepare 1, prepare 2; decide 3".
-func (l *stubLab) rounds() string {
+func (l *scriptedLab) rounds() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var rounds []string
@@ -136,7 +138,7 @@ func (l *stubLab) rounds() string {
 }
 
 // decide records v unless the transaction has a decision, and returns the one that holds.
-func (l *stubLab) decide(tx core.TxID, v core.Value) core.Value {
+func (l *scriptedLab) decide(tx core.TxID, v core.Value) core.Value {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.decisions[tx] = cmp.Or(l.decisions[tx], v)
@@ -144,7 +146,7 @@ func (l *stubLab) decide(tx core.TxID, v core.Value) core.Value {
 }
 
 // orphan leaves a prepared branch in database n, of a transaction over all databases.
-func (l *stubLab) orphan(n int, outcome core.Value) {
+func (l *scriptedLab) orphan(n int, outcome core.Value) {
 	var participants core.Set
 	for num := range l.db {
 		participants = participants.With(uint8(num))
@@ -157,56 +159,56 @@ func (l *stubLab) orphan(n int, outcome core.Value) {
 	require.NoError(l.t, b.Prepare(limited(l.t)))
 }
 
-// stubDB keeps its catalog and its prepared branches in a memstore. Unlike a Resource it can be the
-// last resource, and its branches implement all optional interfaces of package rm.
-type stubDB struct {
+// scriptedDB keeps its catalog and its prepared branches in a memstore. Unlike a Resource it can be
+// the last resource, and its branches implement all optional interfaces of package rm.
+type scriptedDB struct {
 	rm.Manager
 	rm.Catalog
 	rm.DecisionLog
 	cut.Database
-	lab   *stubLab
+	lab   *scriptedLab
 	store *memstore.Store
 }
 
-func (l *stubLab) newDB(n int) *stubDB {
+func (l *scriptedLab) newDB(n int) *scriptedDB {
 	store := memstore.New()
 	adapter := NewResource(n, store).adapter
-	return &stubDB{Manager: adapter, Catalog: adapter, DecisionLog: adapter, lab: l, store: store}
+	return &scriptedDB{Manager: adapter, Catalog: adapter, DecisionLog: adapter, lab: l, store: store}
 }
 
-func (d *stubDB) manager() rm.Manager { return d }
+func (d *scriptedDB) manager() rm.Manager { return d }
 
-func (d *stubDB) Close() { _ = d.lab.respond(context.Background(), "close", d.Number()) }
+func (d *scriptedDB) Close() { _ = d.lab.respond(context.Background(), "close", d.Number()) }
 
-func (d *stubDB) BeginAt(
+func (d *scriptedDB) BeginAt(
 	ctx context.Context, xid string, level sql.IsolationLevel,
 ) (rm.Branch, error) {
 	if err := d.lab.respond(ctx, "connect", d.Number()); err != nil {
 		return nil, err
 	}
 	b, err := d.Begin(ctx, xid)
-	return &stubBranch{Branch: b, db: d, level: level, activity: rm.Written}, err
+	return &scriptedBranch{Branch: b, db: d, level: level, activity: rm.Written}, err
 }
 
-func (d *stubDB) Resolve(ctx context.Context, xid string, commit bool) error {
-	if err := d.lab.send(ctx, stubResolveVerb(commit), d.Number()); err != nil {
+func (d *scriptedDB) Resolve(ctx context.Context, xid string, commit bool) error {
+	if err := d.lab.send(ctx, resolveRequest(commit), d.Number()); err != nil {
 		return err
 	}
 	return d.Manager.Resolve(ctx, xid, commit)
 }
 
-func stubResolveVerb(commit bool) string {
+func resolveRequest(commit bool) string {
 	if commit {
 		return "commit prepared"
 	}
 	return "rollback prepared"
 }
 
-func (d *stubDB) AddRange(ctx context.Context, _ rm.Range) error {
+func (d *scriptedDB) AddRange(ctx context.Context, _ rm.Range) error {
 	return d.lab.respond(ctx, "add range", d.Number())
 }
 
-func (d *stubDB) Decision(ctx context.Context, tx core.TxID, abort bool) (core.Value, error) {
+func (d *scriptedDB) Decision(ctx context.Context, tx core.TxID, abort bool) (core.Value, error) {
 	if err := d.lab.respond(ctx, "read decision", d.Number()); err != nil {
 		return core.NoValue, err
 	}
@@ -216,15 +218,15 @@ func (d *stubDB) Decision(ctx context.Context, tx core.TxID, abort bool) (core.V
 	return d.lab.decide(tx, core.NoValue), nil
 }
 
-// TakeTurn always fails, because a stubDB has no snapshots.
-func (d *stubDB) TakeTurn(context.Context, cut.Attempt) (cut.Gate, error) {
+// TakeTurn always fails, because a scriptedDB has no snapshots.
+func (d *scriptedDB) TakeTurn(context.Context, cut.Attempt) (cut.Gate, error) {
 	return nil, errStoreDown
 }
 
-// stubBranch reports what a test has stored in its fields.
-type stubBranch struct {
+// scriptedBranch reports what a test has stored in its fields.
+type scriptedBranch struct {
 	rm.Branch
-	db *stubDB
+	db *scriptedDB
 
 	// Set by the client.
 	level      sql.IsolationLevel
@@ -238,7 +240,7 @@ type stubBranch struct {
 	sealErr, lockErr, failure                    error
 }
 
-func (b *stubBranch) send(ctx context.Context, verb string, do func(context.Context) error) error {
+func (b *scriptedBranch) send(ctx context.Context, verb string, do func(context.Context) error) error {
 	if err := b.db.lab.send(ctx, verb, b.db.Number()); err != nil {
 		b.Release()
 		return err
@@ -246,34 +248,34 @@ func (b *stubBranch) send(ctx context.Context, verb string, do func(context.Cont
 	return do(ctx)
 }
 
-func (b *stubBranch) Start(ctx context.Context, isAlone bool, _ time.Duration) error {
+func (b *scriptedBranch) Start(ctx context.Context, isAlone bool, _ time.Duration) error {
 	b.isAlone = isAlone
 	return b.db.lab.send(ctx, "start", b.db.Number())
 }
 
-func (b *stubBranch) Wrote(ctx context.Context) bool {
+func (b *scriptedBranch) Wrote(ctx context.Context) bool {
 	return b.db.lab.send(ctx, "ask", b.db.Number()) != nil || b.wrote
 }
 
-func (b *stubBranch) Prepare(ctx context.Context) error {
+func (b *scriptedBranch) Prepare(ctx context.Context) error {
 	return b.send(ctx, "prepare", b.Branch.Prepare)
 }
 
-func (b *stubBranch) CommitOnePhase(ctx context.Context) error {
+func (b *scriptedBranch) CommitOnePhase(ctx context.Context) error {
 	return b.send(ctx, "commit", b.Branch.CommitOnePhase)
 }
 
-func (b *stubBranch) Rollback(ctx context.Context) error {
+func (b *scriptedBranch) Rollback(ctx context.Context) error {
 	return b.send(ctx, "rollback", b.Branch.Rollback)
 }
 
-func (b *stubBranch) Resolve(ctx context.Context, commit bool) error {
-	return b.send(ctx, stubResolveVerb(commit), func(ctx context.Context) error {
+func (b *scriptedBranch) Resolve(ctx context.Context, commit bool) error {
+	return b.send(ctx, resolveRequest(commit), func(ctx context.Context) error {
 		return b.Branch.Resolve(ctx, commit)
 	})
 }
 
-func (b *stubBranch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
+func (b *scriptedBranch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	return b.send(ctx, "decide", func(ctx context.Context) error {
 		if b.db.lab.decide(tx, core.Committed) != core.Committed {
 			b.Release()
@@ -283,17 +285,17 @@ func (b *stubBranch) CommitWithDecision(ctx context.Context, tx core.TxID) error
 	})
 }
 
-func (b *stubBranch) LimitLockWaits(d time.Duration) { b.lockLimits = append(b.lockLimits, d) }
+func (b *scriptedBranch) LimitLockWaits(d time.Duration) { b.lockLimits = append(b.lockLimits, d) }
 
-func (b *stubBranch) Seal(context.Context) error                    { return b.sealErr }
-func (b *stubBranch) Activity() rm.Activity                         { return b.activity }
-func (b *stubBranch) CommitsFirst() bool                            { return b.commitsFirst }
-func (b *stubBranch) LockTimeoutError(context.Context, error) error { return b.lockErr }
-func (b *stubBranch) IsExposed() bool                               { return b.isExposed }
-func (b *stubBranch) HasRejectedCall() bool                         { return b.hasRejectedCall }
-func (b *stubBranch) EndedByStatement(context.Context) bool         { return b.endedByStatement }
-func (b *stubBranch) HasFailed(context.Context) bool                { return b.failure != nil }
-func (b *stubBranch) Failure(context.Context) error                 { return b.failure }
+func (b *scriptedBranch) Seal(context.Context) error                    { return b.sealErr }
+func (b *scriptedBranch) Activity() rm.Activity                         { return b.activity }
+func (b *scriptedBranch) CommitsFirst() bool                            { return b.commitsFirst }
+func (b *scriptedBranch) LockTimeoutError(context.Context, error) error { return b.lockErr }
+func (b *scriptedBranch) IsExposed() bool                               { return b.isExposed }
+func (b *scriptedBranch) HasRejectedCall() bool                         { return b.hasRejectedCall }
+func (b *scriptedBranch) EndedByStatement(context.Context) bool         { return b.endedByStatement }
+func (b *scriptedBranch) HasFailed(context.Context) bool                { return b.failure != nil }
+func (b *scriptedBranch) Failure(context.Context) error                 { return b.failure }
 
 // use describes what the application has done in databases 1, 2 and so on, with one letter each:
 //
@@ -303,7 +305,7 @@ func (b *stubBranch) Failure(context.Context) error                 { return b.f
 //     m  it has written, but only the database knows that
 //     w  it has written
 //     x  it has written, and has taken the connection itself
-func (l *stubLab) use(tx *Tx, letters string) {
+func (l *scriptedLab) use(tx *Tx, letters string) {
 	for i, letter := range letters {
 		b := l.in(tx, i+1)
 		b.wrote, b.commitsFirst, b.isExposed = letter == 'm', letter == 's', letter == 'x'
