@@ -95,7 +95,9 @@ func TestDoFindsCauseOfFailureInEachDatabase(t *testing.T) {
 	t.Parallel()
 	expire := func(b *scriptedBranch) { b.lockErr = rm.ErrLockTimeout }
 	end := func(b *scriptedBranch) { b.endedByStatement = true }
-	fail := func(err error) func(*scriptedBranch) { return func(b *scriptedBranch) { b.failure = err } }
+	fail := func(err error) func(*scriptedBranch) {
+		return func(b *scriptedBranch) { b.failure = err }
+	}
 	unknown := "txn: outcome unknown: database N: " + rm.ErrEndedByStatement.Error()
 	for _, c := range []struct {
 		harm     func(*scriptedBranch)

@@ -240,7 +240,9 @@ type scriptedBranch struct {
 	sealErr, lockErr, failure                    error
 }
 
-func (b *scriptedBranch) send(ctx context.Context, verb string, do func(context.Context) error) error {
+func (b *scriptedBranch) send(
+	ctx context.Context, verb string, do func(context.Context) error,
+) error {
 	if err := b.db.lab.send(ctx, verb, b.db.Number()); err != nil {
 		b.Release()
 		return err
@@ -293,9 +295,10 @@ func (b *scriptedBranch) CommitsFirst() bool                            { return
 func (b *scriptedBranch) LockTimeoutError(context.Context, error) error { return b.lockErr }
 func (b *scriptedBranch) IsExposed() bool                               { return b.isExposed }
 func (b *scriptedBranch) HasRejectedCall() bool                         { return b.hasRejectedCall }
-func (b *scriptedBranch) EndedByStatement(context.Context) bool         { return b.endedByStatement }
-func (b *scriptedBranch) HasFailed(context.Context) bool                { return b.failure != nil }
-func (b *scriptedBranch) Failure(context.Context) error                 { return b.failure }
+
+func (b *scriptedBranch) EndedByStatement(context.Context) bool { return b.endedByStatement }
+func (b *scriptedBranch) HasFailed(context.Context) bool        { return b.failure != nil }
+func (b *scriptedBranch) Failure(context.Context) error         { return b.failure }
 
 // use describes what the application has done in databases 1, 2 and so on, with one letter each:
 //
