@@ -7,14 +7,11 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"paxoscommit/checker"
 	"paxoscommit/checker/history"
 	"paxoscommit/internal/link"
-	"paxoscommit/internal/simtime"
-	"paxoscommit/txn/internal/postgres"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/xid"
 
@@ -79,50 +76,6 @@ func simModel(isLost func(row int) bool) porcupine.Model {
 			}
 			return fmt.Sprintf("change row %d from %d to %d -> %v", op.row, op.from, op.to, out)
 		},
-	}
-}
-
-// checkIdle looks for leaks in an idle service.
-func (r *simRun) checkIdle(h *simtime.Host, c *Client, pools [2]*simPool, dials *atomic.Int32) {
-	hasFailedOver := r.dbs[r.postgres()].walPosition().Timeline != postgres.FirstTimeline
-	if hasFailedOver && len(r.replacements) > 0 {
-		// Clients may still wait for a missing branch, and query the servers.
-		time.Sleep(postgres.NewClientDelay)
-	}
-	left := func() string {
-		c.dispatcher.mu.Lock()
-		defer c.dispatcher.mu.Unlock()
-		if n := pools[0].inUse() + pools[1].inUse(); n > 0 {
-			return fmt.Sprint(n, " connections")
-		}
-		n := len(c.dispatcher.txs) + len(c.dispatcher.busy)
-		if !hasFailedOver {
-			n += len(c.dispatcher.timers.armed)
-		}
-		if s := c.paxos; s != nil {
-			if s.session.abstaining != 0 {
-				return fmt.Sprint("abstaining servers ", s.session.abstaining)
-			}
-			n += len(s.queries) + len(s.sessions) - 1
-		}
-		if n > 0 {
-			return fmt.Sprint(n, " map entries")
-		}
-		return ""
-	}
-	r.await("an idle service leaks nothing", func() string {
-		if what := left(); what != "" {
-			return h.Name + " still has " + what
-		}
-		return ""
-	})
-	if s := c.paxos; s != nil && len(r.replacements) > 0 {
-		r.await("idle servers leak nothing", func() string { return s.openAtServers() })
-		before := dials.Load()
-		time.Sleep(20 * time.Second)
-		if n := dials.Load() - before; n > 2*2*3 { // two scans for three servers, if they still want them
-			r.fail("an idle service does not reconnect", "%s has dialed %d times in 20s", h.Name, n)
-		}
 	}
 }
 

@@ -24,9 +24,10 @@ func (r *simRun) newClient() int {
 // simClient is a client of a service.
 type simClient struct {
 	*simRun
-	client *Client
-	dbs    [2]*simPool
-	id     int
+	client  *Client
+	dbs     [2]*simPool
+	results *simResults
+	id      int
 }
 
 func (c *simClient) work(ctx context.Context, service, n int) {
@@ -171,7 +172,7 @@ func (c *simClient) checkCommitLatency(ctx context.Context, service int) {
 			continue
 		}
 		begun := time.Now()
-		err = tx.Commit(ctx)
+		err = c.results.commit(ctx, tx)
 		took := time.Since(begun)
 		if err != nil || took > simMaxCommitLatency {
 			c.fail("fault-free commits are fast", "service %d needs %v: %v", service+1, took, err)
@@ -203,7 +204,7 @@ func (c *simClient) commit(ctx context.Context, tx *Tx, q *simRequest) error {
 	}
 	committing, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	err := tx.Commit(committing)
+	err := c.results.commit(committing, tx)
 	if q.kind == "stale" && errors.Is(err, ErrAborted) {
 		c.count("voted to abort")
 	}
@@ -236,7 +237,7 @@ func (c *simClient) read(ctx context.Context, tx *Tx, op simOp) {
 		}
 	}
 	if err == nil {
-		err = tx.Commit(ctx)
+		err = c.results.commit(ctx, tx)
 	}
 	if err != nil {
 		c.count("read failed")

@@ -35,6 +35,7 @@ type simPlan struct {
 	// lastResource selects last-resource mode.
 	lastResource []string
 	replacements []string // servers that are replaced, one after the other
+	poolSize     int      // of each service and database; 0 means 2
 }
 
 // simRequest is a transaction that a client begins. As text it is, for example,
@@ -177,6 +178,9 @@ func (p simPlan) String() string {
 	for _, s := range p.replacements {
 		lines = append(lines, "replace "+s)
 	}
+	if p.poolSize > 0 {
+		lines = append(lines, "pool "+strconv.Itoa(p.poolSize))
+	}
 	for _, f := range p.faults {
 		lines = append(lines, f.String())
 	}
@@ -194,6 +198,8 @@ func parseSimPlan(text string) (p simPlan, err error) {
 		case line == "":
 		case word == "seed":
 			p.seed, err = strconv.ParseUint(rest, 10, 64)
+		case word == "pool":
+			p.poolSize, err = strconv.Atoi(rest)
 		case word == "without":
 			p.lastResource = append(p.lastResource, strings.TrimPrefix(line, "without servers: "))
 		case word == "replace":
@@ -217,13 +223,13 @@ func parseSimPlan(text string) (p simPlan, err error) {
 // minimize returns a smaller plan that still fails.
 func (p simPlan) minimize(fails func(simPlan) bool) simPlan {
 	p.replacements = simtime.Shorten(p.replacements, func(some []string) bool {
-		return fails(simPlan{p.seed, p.faults, p.requests, p.lastResource, some})
+		return fails(simPlan{p.seed, p.faults, p.requests, p.lastResource, some, p.poolSize})
 	})
 	p.faults = simtime.Shorten(p.faults, func(some []simtime.Fault) bool {
-		return fails(simPlan{p.seed, some, p.requests, p.lastResource, p.replacements})
+		return fails(simPlan{p.seed, some, p.requests, p.lastResource, p.replacements, p.poolSize})
 	})
 	p.requests = simtime.Shorten(p.requests, func(some []simRequest) bool {
-		return fails(simPlan{p.seed, p.faults, some, p.lastResource, p.replacements})
+		return fails(simPlan{p.seed, p.faults, some, p.lastResource, p.replacements, p.poolSize})
 	})
 	return p
 }
@@ -232,6 +238,7 @@ func TestSimPlanText(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(100) {
 		p := randomSimPlan(seed)
+		p.poolSize = int(seed % 2)
 		again, err := parseSimPlan(strings.ReplaceAll(p.String(), "\n", "; "))
 		require.NoError(t, err)
 		require.Equal(t, p.String(), again.String())
