@@ -1,0 +1,232 @@
+package txn
+
+import (
+	"testing"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestClientStopsPreparingWithoutQuorum pins the times that T14 assumes.
+func TestClientStopsPreparingWithoutQuorum(t *testing.T) {
+	type outage struct {
+		sinceOpen bool
+		lease     time.Duration
+	}
+	runScriptCases(t, 3, map[string]outage{
+		"disconnected": {false, 4 * time.Second}, "never connected": {true, 7 * time.Second},
+	}, func(t *testing.T, l *scriptLab, c outage) {
+		l.open()
+		l.server(2).restart(errConnRefused)
+		l.server(3).restart(errConnRefused)
+		if c.sinceOpen {
+			l.abandon()
+			l.open()
+		}
+		l.sleep(c.lease - time.Millisecond)
+		l.commit(1, 2)
+		require.Len(t, l.times(l.db(1), "Prepare"), 1)
+		l.sleep(time.Millisecond)
+		l.reset()
+		l.commit(1, 2)
+		l.sleep(time.Second + time.Millisecond)
+		require.Empty(t, l.times(l.db(1), "Prepare"))
+		l.server(3).restart(nil)
+		l.sleep(100 * time.Millisecond)
+		require.Len(t, l.times(l.db(1), "Prepare"), 1, "a majority is enough")
+	})
+}
+
+func TestCommitWaitsForQuorumOnlyIfOneCanReturn(t *testing.T) {
+	for name, c := range map[string]struct {
+		down, abstaining core.Set
+		isOld            bool
+		want             string
+	}{
+		"one is down":          {down: core.SetOf(1), isOld: true},
+		"one abstains":         {abstaining: core.SetOf(3), isOld: true},
+		"it is the same one":   {down: core.SetOf(2), abstaining: core.SetOf(2)},
+		"it is another one":    {down: core.SetOf(1), abstaining: core.SetOf(3), want: "unreachable$"},
+		"two are down":         {down: core.SetOf(1, 3), want: "unreachable$"},
+		"two abstain":          {abstaining: core.SetOf(1, 3), want: "retry it$"},
+		"the session is older": {down: core.SetOf(1, 3), isOld: true, want: "retry it$"},
+	} {
+		s := clusterSession{
+			peers: make([]link.Peer, 3), disconnected: make([]time.Time, 3), abstaining: c.abstaining,
+		}
+		for set := c.down; set != 0; set &= set - 1 {
+			s.disconnected[set.First()-1] = time.Now().Add(-time.Hour)
+		}
+		if err := s.checkQuorum(2, c.isOld); c.want == "" {
+			require.NoError(t, err, name)
+		} else {
+			require.Regexp(t, c.want, err, name)
+		}
+	}
+}
+
+func TestClientOpensSessionWithReplacement(t *testing.T) {
+	runScriptCases(t, 3, map[string]time.Duration{
+		"all are up": 1010 * time.Millisecond, "one is down": 2 * time.Second,
+	}, func(t *testing.T, l *scriptLab, switches time.Duration) {
+		l.open()
+		if switches == 2*time.Second {
+			l.server(3).restart(errConnRefused)
+		}
+		l.server(2).replace()
+		rangeOfNext := func() uint32 {
+			tx := l.begin(1)
+			defer tx.Rollback()
+			return link.Source(tx.id)
+		}
+		l.sleep(switches - 11*time.Millisecond - l.elapsed())
+		require.EqualValues(t, 1, rangeOfNext())
+		l.sleep(11 * time.Millisecond)
+		require.EqualValues(t, 2, rangeOfNext())
+		l.sleep(5 * time.Second)
+		require.Equal(t, []uint32{2}, l.server(1).sessions())
+		require.Equal(t, 1, l.log.count("replacement server joined"))
+		require.NotContains(t, l.log.String(), "has not joined")
+	})
+}
+
+func TestClientRetriesUntilReplacementAllocatesRange(t *testing.T) {
+	type failure struct {
+		refused string
+		silent  bool
+		says    string
+	}
+	runScriptCases(t, 3, map[string]failure{
+		"rejects":  {refused: "not ready", says: "not ready"},
+		"abstains": {silent: true, says: "the server abstains"},
+	}, func(t *testing.T, l *scriptLab, c failure) {
+		l.open()
+		l.server(1).respond = func(request, response *link.Hello) {
+			if request.Source == 0 && l.elapsed() < 3*time.Second {
+				response.Refused, response.Silent = c.refused, c.silent
+			}
+		}
+		l.server(1).replace()
+		l.sleep(2500 * time.Millisecond)
+		require.Regexp(t, "has not joined the quorum yet.*"+c.says, l.log.String())
+		require.Equal(t, []uint32{1}, l.server(2).sessions())
+		l.sleep(2 * time.Second)
+		require.Equal(t, []uint32{4}, l.server(2).sessions())
+	})
+}
+
+func TestCloseInterruptsRangeAllocationSilently(t *testing.T) {
+	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+		l.open()
+		l.server(1).replace()
+		l.locked(func() { l.server(1).respond = respondAfter(2 * time.Second) })
+		l.sleep(time.Second)
+		l.abandon()
+		require.NotContains(t, l.log.String(), "has not joined")
+	})
+}
+
+// TestOldSessionEndsWithItsLastTransaction, however that ends. Its ID has been used before.
+func TestOldSessionEndsWithItsLastTransaction(t *testing.T) {
+	runScriptCases(t, 3, map[string]func(*scriptLab, *Tx){
+		"rollback": func(_ *scriptLab, tx *Tx) { tx.Rollback() },
+		"rollback of a known ID": func(_ *scriptLab, tx *Tx) {
+			tx.ID()
+			tx.Rollback()
+		},
+		"commit": func(l *scriptLab, tx *Tx) {
+			x, commit := scriptTx{tx.id, tx.participants}, l.start(tx.Commit)
+			l.sleep(20 * time.Second)
+			require.Equal(l.t, []uint32{1, 2}, l.server(2).sessions())
+			l.server(2).tell(core.MsgCommit, x)
+			require.NoError(l.t, commit.result())
+			l.server(2).tell(core.MsgForget, x)
+		},
+	}, func(t *testing.T, l *scriptLab, end func(*scriptLab, *Tx)) {
+		l.open()
+		l.begin(1, 2).Rollback()
+		tx := l.begin(1, 2)
+		defer tx.Rollback()
+		l.server(1).replace()
+		l.sleep(3 * time.Second)
+		newer, _ := l.commit(1, 2)
+		require.Equal(t, link.TxOf(2<<32|1), newer.id)
+		require.Equal(t, []uint32{1, 2}, l.server(2).sessions())
+		end(l, tx)
+		l.sleep(time.Second)
+		require.Equal(t, []uint32{2}, l.server(2).sessions())
+		next, _ := l.commit(1, 2)
+		require.Equal(t, link.TxOf(2<<32|2), next.id)
+	})
+}
+
+// TestSessionBelowQuorumIsAbandoned after ten seconds, in which a replacement may still learn the
+// outcome. The branches stay prepared.
+func TestSessionBelowQuorumIsAbandoned(t *testing.T) {
+	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+		l.open()
+		_, old := l.commit(1, 2, 3)
+		l.server(1).replace()
+		l.server(2).replace()
+		l.sleep(1400 * time.Millisecond) // the new session began at 1s
+		_, newer := l.commit(1, 2)
+		l.sleep(10 * time.Second)
+		require.ErrorIs(t, old.result(), errStillWaiting)
+		l.sleep(time.Second)
+		require.ErrorAs(t, old.result(), new(*UnknownError))
+		require.Equal(t, []uint32{2}, l.server(3).sessions())
+		require.ErrorIs(t, newer.result(), errStillWaiting)
+		for _, db := range l.dbs {
+			require.Empty(t, l.times(db, "Resolve"))
+			require.Len(t, l.times(db, "Release"), 1)
+		}
+	})
+}
+
+func TestClientOffersScansOnlyAfterReplacement(t *testing.T) {
+	type cluster struct {
+		gone      []string
+		oneIsDown bool
+		want      []time.Duration
+	}
+	runScriptCases(t, 3, map[string]cluster{
+		"never replaced": {oneIsDown: true},
+		"replaced":       {gone: []string{"old"}, want: millis(10_000)},
+		"replaced, and one is down": {
+			gone: []string{"old"}, oneIsDown: true, want: millis(2000, 4000, 6000, 8000, 10_000, 12_000),
+		},
+	}, func(t *testing.T, l *scriptLab, c cluster) {
+		l.server(1).respond = func(_, h *link.Hello) { h.Gone = c.gone }
+		require.NoError(t, l.tryOpen())
+		if l.sleep(time.Millisecond); c.oneIsDown {
+			l.server(2).restart(errConnRefused)
+		}
+		l.sleep(12 * time.Second)
+		require.Equal(t, c.want, l.times(l.server(1), link.AskLook))
+		require.Equal(t, c.want, l.times(l.server(3), link.AskLook))
+	})
+}
+
+// TestScanForServersOmitsDatabaseThatFails: an empty entry would say that nothing is prepared.
+func TestScanForServersOmitsDatabaseThatFails(t *testing.T) {
+	runScriptCases(t, 3, map[string]string{
+		"scan": "Recover 0s", "identity": "Register",
+	}, func(t *testing.T, l *scriptLab, failing string) {
+		var held map[uint8][]string
+		l.server(1).respond = func(request, response *link.Hello) {
+			response.Gone, response.Look = []string{"old"}, "token"
+			if request.Look != "" {
+				held = request.Held
+			}
+		}
+		l.open()
+		db, a, b := l.db(1), foreignTx(1, 1), foreignTx(2, 1)
+		db.plant(0, "px1_stub_", db.xidOf(a), db.xidOf(foreignTx(1, 2)), db.xidOf(b))
+		l.db(3).on(failing, takes(0, errScript))
+		l.sleep(10 * time.Second)
+		require.Equal(t, map[uint8][]string{1: {a.String(), b.String()}, 2: nil}, held)
+	})
+}

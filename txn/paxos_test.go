@@ -1,0 +1,146 @@
+package txn
+
+import (
+	"context"
+	"math"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/catalog"
+
+	"github.com/stretchr/testify/require"
+)
+
+// respondAfter delays a server's handshakes.
+func respondAfter(d time.Duration) func(_, _ *link.Hello) {
+	return func(_, _ *link.Hello) { time.Sleep(d) }
+}
+
+// TestOpenGivesUpEarlyOnlyIfAllServersRefuse: servers 1 and 2 refuse the connection.
+func TestOpenGivesUpEarlyOnlyIfAllServersRefuse(t *testing.T) {
+	type third struct {
+		dialErr error
+		respond func(_, _ *link.Hello)
+		refuses bool
+		says    string
+	}
+	runScriptCases(t, 3, map[string]third{
+		"connection refused": {dialErr: errConnRefused, refuses: true, says: "connection refused"},
+		"client rejected": {
+			respond: func(_, h *link.Hello) { h.Refused = "go away" }, refuses: true, says: "go away",
+		},
+		"dial timeout": {
+			dialErr: &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}, says: "i/o timeout",
+		},
+		"connection broken": {dialErr: &net.OpError{Op: "read", Err: errScript}, says: "injected"},
+		"other error":       {dialErr: errScript, says: "injected"},
+		"slow handshake":    {respond: respondAfter(5 * time.Second), says: "handshake failed"},
+	}, func(t *testing.T, l *scriptLab, c third) {
+		l.server(1).dialErr, l.server(2).dialErr = errConnRefused, errConnRefused
+		l.server(3).dialErr, l.server(3).respond = c.dialErr, c.respond
+		err := l.tryOpen()
+		require.ErrorIs(t, err, errConnRefused)
+		require.ErrorContains(t, err, c.says)
+		if c.refuses {
+			require.ErrorContains(t, err, "no server is reachable: dial tcp: connection refused; ")
+			require.Equal(t, time.Second, l.elapsed())
+		} else {
+			require.ErrorContains(t, err, "no server is reachable: context deadline exceeded; ")
+			require.Equal(t, 30*time.Second, l.elapsed())
+		}
+	})
+}
+
+func TestOpenWaitsForServersThatAreStarting(t *testing.T) {
+	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+		for _, s := range l.servers {
+			s.dialErr = errConnRefused
+			time.AfterFunc(890*time.Millisecond, func() { l.locked(func() { s.dialErr = nil }) })
+		}
+		require.NoError(t, l.tryOpen())
+	})
+}
+
+// TestNextServerIsAskedForRangeIfOneIsSlow: the late response of server 1 has a second ID range,
+// which the client must not use.
+func TestNextServerIsAskedForRangeIfOneIsSlow(t *testing.T) {
+	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+		l.server(1).respond, l.server(2).dialErr = respondAfter(time.Second), errConnRefused
+		require.NoError(t, l.tryOpen())
+		l.sleep(2 * time.Second)
+		require.Equal(t, millis(0, 1050), l.times(l.server(1), "dial"))
+		require.Equal(t, millis(300), l.times(l.server(2), "dial")[:1])
+		require.Equal(t, millis(600), l.times(l.server(3), "dial"))
+		require.Contains(t, l.log.String(), "two servers have allocated an ID range")
+		require.Equal(t, []uint32{2}, l.server(1).sessions())
+		require.Equal(t, []uint32{2}, l.server(3).sessions())
+		require.Equal(t, 2, l.client.Stats().Servers)
+	})
+}
+
+func TestClientTakesOneRangeFromHealthyServers(t *testing.T) {
+	runScriptLab(t, 5, func(t *testing.T, l *scriptLab) {
+		require.Equal(t, 5, l.open().Stats().Servers)
+		require.EqualValues(t, 1, l.ranges)
+	})
+}
+
+func TestNewClusterRegistersOnlyWithMajority(t *testing.T) {
+	runScriptLab(t, 5, func(t *testing.T, l *scriptLab) {
+		l.db(1).catalog = catalog.Catalog{}
+		for _, s := range l.servers[2:] {
+			s.dialErr = errConnRefused
+		}
+		require.ErrorIs(t, l.tryOpen(), catalog.ErrNoQuorum)
+		l.server(5).restart(nil)
+		l.open()
+		require.Equal(t, "store1 store2 store5", l.db(1).catalog.Registrations[0].Servers)
+	})
+}
+
+// TestClusterIsRecognizedByReplacedServers: only the first server to respond knows of them.
+func TestClusterIsRecognizedByReplacedServers(t *testing.T) {
+	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+		l.db(1).catalog = catalog.Catalog{
+			DatabaseID: "id", Registrations: []catalog.Registration{{Number: 1, Servers: "old"}},
+		}
+		l.server(1).respond = func(_, h *link.Hello) { h.Gone = []string{"old"} }
+		require.Empty(t, l.open().databases.namespace(1).Suffix)
+		l.sleep(scriptScan)
+		require.ElementsMatch(t, []string{"old", "store1", "store2", "store3"},
+			strings.Fields(l.db(1).catalog.Registrations[0].Servers))
+	})
+}
+
+// TestClientFollowsAnnouncedAddress, although server 3 has not heard of it.
+func TestClientFollowsAnnouncedAddress(t *testing.T) {
+	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+		const moved = "127.0.0.9:7"
+		l.server(1).respond = func(_, h *link.Hello) { h.Addresses = map[int]string{2: moved} }
+		client := l.open()
+		l.locked(func() { l.server(2).address = moved })
+		l.server(2).restart(nil)
+		l.sleep(time.Second)
+		require.Equal(t, 3, client.Stats().Servers)
+		require.Contains(t, l.log.String(), "number=2 address="+moved)
+	})
+}
+
+func TestExhaustedRangeStaysExhausted(t *testing.T) {
+	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		client.paxos.seq = math.MaxUint32 - 1
+		last := l.begin(1)
+		defer last.Rollback()
+		require.EqualValues(t, uint32(math.MaxUint32), last.id.Seq)
+		for range 3 {
+			_, err := client.dispatcher.nextID(context.Background(), core.SetOf(1))
+			require.ErrorContains(t, err, "ID range is exhausted")
+		}
+	})
+}
