@@ -57,7 +57,7 @@ func (f *fuzzFlags) command() *cobra.Command {
 		}),
 	}
 	c, set := &f.campaign, cmd.Flags()
-	set.StringVar(&f.protocol, "protocol", f.known[0].Name(), f.known.Names(" or "))
+	set.StringVar(&f.protocol, "protocol", f.known[0].Name(), f.known.Names())
 	set.Uint64Var(&c.Runs, "runs", defaultRuns, "number of runs")
 	set.DurationVar(&c.For, "for", 0, "run for this duration instead, such as 30s")
 	set.Uint64Var(&c.First, "first", 0, "index of the first run")

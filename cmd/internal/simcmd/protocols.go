@@ -10,13 +10,13 @@ import (
 // Protocols are the protocols that the program offers. The first is the default.
 type Protocols []core.Protocol
 
-// Names joins the names of the protocols.
-func (known Protocols) Names(separator string) string {
+// Names returns the names of the protocols, separated by commas.
+func (known Protocols) Names() string {
 	var names []string
 	for _, p := range known {
 		names = append(names, p.Name())
 	}
-	return strings.Join(names, separator)
+	return strings.Join(names, ", ")
 }
 
 // Find returns the named protocol. The error lists the valid names.
@@ -24,7 +24,7 @@ func (known Protocols) Find(name string) (core.Protocol, error) {
 	if p := core.Named(known, name); p != nil {
 		return p, nil
 	}
-	return nil, fmt.Errorf("unknown protocol %q: want one of %s", name, known.Names(", "))
+	return nil, fmt.Errorf("unknown protocol %q: want one of %s", name, known.Names())
 }
 
 // only returns the protocol of that name as a list. Without a name it returns all.
