@@ -38,7 +38,8 @@ var masks = []struct {
 var counts = regexp.MustCompile(`\d+ steps|\brun [\d,]+|minimized from \d+`)
 
 // slow matches pages that run long campaigns, or build mutants or other modules.
-var slow = regexp.MustCompile(`(?m)^\$ .*(--runs \d{5}|--mutant|--bin|--protocol replicated|go test)`)
+var slow = regexp.MustCompile(
+	`(?m)^\$ .*(--runs \d{5}|--mutant|--bin|--protocol replicated|go test)`)
 
 func masked(text string) string {
 	for _, m := range masks {
