@@ -84,3 +84,15 @@ func (a *account) awaitCommit(t *testing.T, event string) {
 		require.True(t, sleep(ctx, pollInterval), "no COMMIT waits for "+event)
 	}
 }
+
+// TestCanceledPrepareLeavesNoTransactionInPool: the cancel arrives while a deferred trigger runs,
+// as with a statement_timeout, and leaves the session in a failed transaction.
+func TestCanceledPrepareLeavesNoTransactionInPool(t *testing.T) {
+	t.Parallel()
+	d := newDuo(t, "postgres", prepares)
+	d.a.atCommit(t, "pg_cancel_backend(pg_backend_pid()) and pg_sleep(60) is null")
+	require.ErrorIs(t, d.transfer(limited(t), 1), ErrAborted)
+	require.Equal(t, "0", d.a.value(t, "select count(*) from pg_stat_activity where "+
+		"datname = current_database() and state = 'idle in transaction (aborted)'"))
+	d.holds(t, 0, 0)
+}

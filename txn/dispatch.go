@@ -95,8 +95,8 @@ func newDispatcher(config *Config, databases *registry) *dispatcher {
 		lock: &d.mu, random: config.random, armed: map[core.Timer]*time.Timer{},
 		fire: func(t core.Timer) { d.step(&core.Input{Type: core.InputTimer, Timer: t}) },
 	}
-	for num := range databases.managers {
-		d.queues[num] = &recoveryQueue{}
+	for num, db := range databases.managers {
+		d.queues[num] = newRecoveryQueue(db)
 	}
 	return d
 }
@@ -274,7 +274,7 @@ func (d *dispatcher) run(op *operation) (next *operation) {
 	t, m := op.t, &op.request
 	reply := core.Message{From: m.To, To: m.From, Tx: m.Tx, Members: m.Members}
 	span := d.tracer.startOperation(op)
-	err := d.protocolOf(m.Tx).execute(op, &reply)
+	err := d.execute(op, &reply)
 	d.tracer.endOperation(op, span, err)
 
 	d.mu.Lock()
@@ -337,6 +337,9 @@ func (d *dispatcher) handleResult(t *txState, m, reply *core.Message, err error)
 		d.databases.health[num].noteFailedOperation()
 		return
 	case err != nil:
+		if own := t.branches[num]; own != nil {
+			own.hasFailed = true
+		}
 		log.Warn("branch operation failed; retrying", "operation", m.Type, "tx", link.ID(m.Tx, m.Members),
 			"database", num, "err", err)
 		return

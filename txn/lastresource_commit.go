@@ -233,13 +233,10 @@ func (l *lastResourceMode) outcome(
 			"Config.Databases",
 			last)}
 	}
-	log := l.d.databases.decisionLog(last)
 	for begun := time.Now(); ; {
 		v, err := l.localOutcome(tx), error(nil)
 		if v == core.NoValue {
-			limited, cancel := context.WithTimeout(ctx, l.config.AnswerTime) // see retryOnTimeout
-			v, err = log.Decision(limited, tx, time.Since(begun) > l.config.Grace)
-			cancel()
+			v, err = l.d.queryDecision(ctx, last, tx, time.Since(begun) > l.config.Grace)
 		}
 		switch {
 		case errors.Is(err, rm.ErrUnknownRange):
@@ -252,7 +249,10 @@ func (l *lastResourceMode) outcome(
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-ctx.Done():
-			return &UnknownError{id, errors.Join(ctx.Err(), err)}
+			if !errors.Is(err, ctx.Err()) {
+				err = errors.Join(ctx.Err(), err)
+			}
+			return &UnknownError{id, err}
 		case <-l.d.stopped:
 			return &UnknownError{id, ErrClosed}
 		}

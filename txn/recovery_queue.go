@@ -1,6 +1,11 @@
 package txn
 
-import "paxoscommit/txn/internal/rm"
+import (
+	"context"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
+)
 
 // recoveryQueue holds the recovery operations that wait for one database. dispatcher.mu guards it.
 //
@@ -11,6 +16,16 @@ import "paxoscommit/txn/internal/rm"
 type recoveryQueue struct {
 	waiting []*operation // dispatcher.busy allows one for each branch
 	workers int
+
+	// Requests from outside the queue also wait their turn before their timeout starts. Each kind
+	// has its own semaphore, so that queries do not delay the release of locks.
+	retries chan struct{} // operations on this client's branches that have lost their connections
+	queries chan struct{} // requests of Outcome
+}
+
+func newRecoveryQueue(db rm.Manager) *recoveryQueue {
+	n := recoveryConns(db)
+	return &recoveryQueue{retries: make(chan struct{}, n), queries: make(chan struct{}, n)}
 }
 
 func recoveryConns(db rm.Manager) int {
@@ -54,6 +69,52 @@ func (d *dispatcher) dequeue(q *recoveryQueue) *operation {
 	q.waiting = nil
 	q.workers--
 	return nil
+}
+
+// execute is protocol.execute. After a failure the branch uses a recovery connection, so a retry
+// waits for its turn. Otherwise the retries after an outage time out in mid-statement, and each one
+// closes that connection (mutant retries-unbounded).
+func (d *dispatcher) execute(op *operation, reply *core.Message) error {
+	if op.own != nil && op.own.hasFailed {
+		turn := d.queues[op.request.To.ID].retries
+		if err := acquire(d.ctx, turn); err != nil {
+			return err
+		}
+		defer func() { <-turn }()
+	}
+	return d.protocolOf(op.request.Tx).execute(op, reply)
+}
+
+// queryDecision is rm.DecisionLog.Decision for Outcome. The request outlives ctx, because an
+// interrupted statement closes the recovery connection, and a caller that has waited for its turn
+// may have no time left. Close waits for the request.
+func (d *dispatcher) queryDecision(
+	ctx context.Context, num uint8, tx core.TxID, abortIfAbsent bool,
+) (core.Value, error) {
+	turn := d.queues[num].queries
+	if err := acquire(ctx, turn); err != nil {
+		return core.NoValue, err
+	}
+	var v core.Value
+	done := make(chan error, 1)
+	isStarted := d.spawn(func(ctx context.Context) {
+		defer func() { <-turn }()
+		ctx, cancel := context.WithTimeout(ctx, d.config.AnswerTime)
+		defer cancel()
+		var err error
+		v, err = d.databases.decisionLog(num).Decision(ctx, tx, abortIfAbsent)
+		done <- err
+	})
+	if !isStarted {
+		<-turn
+		return core.NoValue, ErrClosed
+	}
+	select {
+	case err := <-done:
+		return v, err
+	case <-ctx.Done():
+		return core.NoValue, ctx.Err()
+	}
 }
 
 // isRecovering reports whether any database has a recovery operation.

@@ -53,8 +53,11 @@ type Doubt struct {
 // Doubts lists the transactions that have been in doubt for longer than Config.Grace, oldest first.
 // It changes nothing. The error names the databases that have not responded, and states whether the
 // servers lack a quorum. Even with an error, the list contains the transactions that the others
-// have reported. It sees only the databases of Config.Databases.
+// have reported. It sees only the databases of Config.Databases. After Close it returns ErrClosed.
 func (c *Client) Doubts(ctx context.Context) ([]Doubt, error) {
+	if c.dispatcher.isStopped() { // nothing would close the recovery connections
+		return nil, ErrClosed
+	}
 	return listDoubts(ctx, c.config.scanOptions(c.databases.managers))
 }
 
@@ -113,6 +116,9 @@ func (c *Client) Finish(
 	tx, participants, err := link.ParseID(id)
 	if err != nil {
 		return fmt.Errorf("txn: %w", err)
+	}
+	if c.dispatcher.isStopped() {
+		return &UnknownError{id, ErrClosed}
 	}
 	c.dispatcher.awaited.Store(tx, true)
 	defer c.dispatcher.awaited.Delete(tx)

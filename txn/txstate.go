@@ -66,6 +66,7 @@ type branchState struct {
 	overlap  *overlap // nil unless the function of Finally overlaps with the protocol
 
 	abandoned bool // it was closed before the protocol began, and so never writes a commit record
+	hasFailed bool // an operation has failed without a vote to abort, and is retried
 
 	handle struct{ sqlHandle } // a PostgresTx or MariaTx, if the branch uses database/sql
 }

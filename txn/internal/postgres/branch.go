@@ -233,15 +233,16 @@ func (t *branch) end(
 	}
 	switch {
 	case !sent, didNotEnd(tag, a, err):
-		// PostgreSQL has rolled back, or the failed transaction still needs a ROLLBACK.
-		_ = t.Rollback(ctx)
 		err = rm.RolledBack(err)
 	case err == nil && a.warned:
 		_, _, err = t.DB.barrier(ctx, t.c, "")
 	}
-	if t.state = ended; err != nil {
-		t.Release()
+	if err != nil {
+		// Whatever the outcome, the session may be in a failed transaction, which lib/pq would hand
+		// to the pool's next user (T11). ROLLBACK does not affect a branch that has prepared.
+		_ = t.Rollback(ctx)
 	}
+	t.state = ended
 	return err
 }
 
