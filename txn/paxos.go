@@ -35,7 +35,7 @@ type paxosMode struct {
 	seq      uint32
 	unused   []core.TxID // returned and used again, because IDs must leave no gap
 
-	queries   map[*outcomeQuery]core.TxID
+	queries   map[core.TxID][]*outcomeQuery
 	forgotten map[core.TxID]bool // no longer retained by some server; true while recall runs
 
 	warnedOfGrace bool
@@ -46,7 +46,7 @@ func newPaxosMode(d *dispatcher) *paxosMode {
 	p := &paxosMode{
 		config: d.config, d: d, layout: link.NewLayout(n), peers: make([]currentPeer, n),
 		moved: make([]link.Moved, n), ready: make(chan struct{}), storeIDs: make([]string, n),
-		queries: map[*outcomeQuery]core.TxID{}, forgotten: map[core.TxID]bool{},
+		queries: map[core.TxID][]*outcomeQuery{}, forgotten: map[core.TxID]bool{},
 	}
 	p.useSession(p.addSession(0))
 	p.node.Machine = link.Protocol().New()

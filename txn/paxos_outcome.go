@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"paxoscommit/core"
@@ -25,12 +26,15 @@ func (p *paxosMode) outcome(
 	if t := p.d.txs[tx]; t != nil {
 		q.outcome = t.outcome
 	}
-	p.queries[q] = tx
+	p.queries[tx] = append(p.queries[tx], q)
 	p.d.mu.Unlock()
 	defer func() {
 		p.d.mu.Lock()
 		defer p.d.mu.Unlock()
-		delete(p.queries, q)
+		i := slices.Index(p.queries[tx], q)
+		if p.queries[tx] = slices.Delete(p.queries[tx], i, i+1); len(p.queries[tx]) == 0 {
+			delete(p.queries, tx)
+		}
 	}()
 
 	retry := time.NewTicker(200 * time.Millisecond)
@@ -70,10 +74,7 @@ func (p *paxosMode) queryServers(tx core.TxID, participants core.Set) {
 
 // handleOutcome passes a server's response to the queries that wait for it.
 func (p *paxosMode) handleOutcome(m *core.Message) {
-	for q, tx := range p.queries {
-		if tx != m.Tx {
-			continue
-		}
+	for _, q := range p.queries[m.Tx] {
 		switch m.Type {
 		case core.MsgCommit:
 			q.outcome = core.Committed
