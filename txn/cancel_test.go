@@ -58,6 +58,7 @@ func TestInterruptedCommitWrapsContextError(t *testing.T) {
 func TestCanceledWaitForStandbyIsNoCommit(t *testing.T) {
 	t.Parallel()
 	d := newDuo(t, "postgres", lastResource)
+	require.NoError(t, d.transfer(limited(t), 1)) // otherwise Begin could wait, for its ID range
 	d.a.admin(t, "alter system set synchronous_standby_names = 'gone'", "select pg_reload_conf()")
 	defer d.a.admin(t, "alter system reset synchronous_standby_names", "select pg_reload_conf()")
 	ctx, cancel := context.WithCancel(limited(t))
@@ -95,4 +96,32 @@ func TestCanceledPrepareLeavesNoTransactionInPool(t *testing.T) {
 	require.Equal(t, "0", d.a.value(t, "select count(*) from pg_stat_activity where "+
 		"datname = current_database() and state = 'idle in transaction (aborted)'"))
 	d.holds(t, 0, 0)
+}
+
+// TestInterruptedRollbackDoesNotFreeXID: MariaDB keeps the XID until it notices that the connection
+// is closed.
+func TestInterruptedRollbackDoesNotFreeXID(t *testing.T) {
+	t.Parallel()
+	c, a, b := newAccounts(t, "mysql", withServers)
+	proxy, trigger := newBlackHole(t, a.server.Address()), "XA END"
+	d := openDuo(c, a.connect(t, 1, a.urlVia(proxy.address)), b)
+	defer proxy.cut()
+	d.a.pool.SetMaxIdleConns(0) // they would freeze too
+	ctx, cancel := context.WithCancel(limited(t))
+	defer cancel()
+	tx, err := d.Begin(ctx, d.a.Database)
+	require.NoError(t, err)
+	require.Error(t, d.a.exec(ctx, tx, "select missing"))
+	proxy.trigger.Store(&trigger)
+	go func() {
+		for proxy.epoch.Load() == 0 && ctx.Err() == nil {
+			sleep(ctx, pollInterval)
+		}
+		cancel()
+	}()
+	require.ErrorIs(t, tx.Commit(ctx), ErrAborted)
+
+	tx, err = d.Begin(limited(t), d.a.Database)
+	require.NoError(t, err)
+	tx.Rollback()
 }

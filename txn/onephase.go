@@ -86,7 +86,11 @@ func (t *Tx) commitOnePhase(ctx context.Context, writer core.Set) error {
 		return nil
 	}
 	_ = t.rollbackBriefly(ctx, after) // they have not used their XIDs
-	if rm.IsRolledBack(err) {
+	switch {
+	case rm.IsRollingBack(err): // the next transaction could not start with this XID
+		t.releaseID(err)
+		return aborted(err)
+	case rm.IsRolledBack(err):
 		t.releaseID(nil)
 		return aborted(err)
 	}

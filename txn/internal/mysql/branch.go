@@ -165,7 +165,9 @@ func (t *Branch) endWith(ctx context.Context, last string) (err error) {
 			return err
 		}
 	}
-	_ = t.Rollback(ctx) // nothing is prepared, so closing the connection rolls back too
+	if t.Rollback(ctx) != nil { // nothing is prepared, so closing the connection rolls back too
+		return rm.RollingBack(err)
+	}
 	return rm.RolledBack(err)
 }
 

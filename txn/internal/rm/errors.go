@@ -63,13 +63,26 @@ var (
 	ErrRangeExists = errors.New("the ID range exists already")
 )
 
-type rolledBackError struct{ err error }
+type rolledBackError struct {
+	err       error
+	isPending bool
+}
 
 func (e *rolledBackError) Error() string { return e.err.Error() }
 func (e *rolledBackError) Unwrap() error { return e.err }
 
 // RolledBack marks err as a vote to abort, like XA_RBROLLBACK.
-func RolledBack(err error) error { return &rolledBackError{err} }
+func RolledBack(err error) error { return &rolledBackError{err: err} }
+
+// RollingBack is RolledBack for a branch that rolls back only when the database notices its closed
+// connection. Until then its XID is in use.
+func RollingBack(err error) error { return &rolledBackError{err: err, isPending: true} }
+
+// IsRollingBack reports whether err comes from RollingBack.
+func IsRollingBack(err error) bool {
+	var e *rolledBackError
+	return errors.As(err, &e) && e.isPending
+}
 
 // IsRolledBack reports whether err is a vote to abort.
 func IsRolledBack(err error) bool { return errors.As(err, new(*rolledBackError)) }
