@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
@@ -31,40 +31,63 @@ func TestRepeatedCloseReleasesDatabasesOnce(t *testing.T) {
 	require.EqualValues(t, 1, db.closes.Load())
 }
 
-func TestCloseReturnsSoonAfterLastCommit(t *testing.T) {
-	t.Parallel()
-	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
-		l.open()
-		l.delay("prepare 1", time.Second)
-		tx, result := l.begin(), make(chan error, 1)
-		go func() { result <- tx.Commit(limited(t)) }()
-		synctest.Wait()
-		begun := time.Now()
-		require.NoError(t, l.Close(limited(t)))
-		require.InDelta(t, 1, time.Since(begun).Seconds(), 0.1)
-		require.NoError(t, <-result)
-	})
-}
-
 // nil would tell the service that it may close its pools.
 func TestCloseFailsWhileConnectionIsStillOpen(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
 		l.open()
-		l.delay("close 1", 2*time.Second)
-		require.ErrorIs(t, l.Close(within(t, time.Second)), context.DeadlineExceeded)
-		wait(t, "the cleanup in the background", l.released)
+		l.db(1).on("Close", takes(2*time.Second, nil))
+		require.ErrorIs(t, l.client.Close(within(t, time.Second)), context.DeadlineExceeded)
+		wait(t, "the cleanup in the background", l.client.released)
 	})
 }
 
 func TestFailedOpenClosesDatabases(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
-		isClosed := false
-		l.on("close 1", func(context.Context) error { isClosed = true; return nil })
-		l.fail("add range 1", errStoreDown)
-		_, err := Open(limited(t), l.config())
-		require.ErrorIs(t, err, errStoreDown)
-		require.True(t, isClosed)
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("AddRange", errStoreDown)
+		require.ErrorIs(t, l.tryOpen(), errStoreDown)
+		require.Equal(t, 1, l.db(1).count("Close"))
+	})
+}
+
+func TestCloseWaitsForCommitInProgress(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(1).on("prepare", takes(time.Second, nil))
+		_, commit := l.commit(1, 2)
+		require.NoError(t, client.Close(limited(t)))
+		require.NoError(t, commit.result())
+		require.Equal(t, millis(1000), l.times(l.db(1), "commit prepared"))
+		require.InDelta(t, time.Second, l.elapsed(), float64(10*time.Millisecond))
+	})
+}
+
+func TestCloseWaitsForQueuedAborts(t *testing.T) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		for range 2 * maxRunningAborts {
+			tx := l.begin(1)
+			tx.ID()
+			tx.Rollback()
+		}
+		require.ErrorIs(t, l.start(client.Close).result(), errStillWaiting)
+	})
+}
+
+func TestClosingClientStartsNoRecovery(t *testing.T) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		x, commit := l.commit(1, 2)
+		closing := l.start(client.Close)
+		l.server(1).tell(core.MsgCommit, foreignTx(1, 1))
+		l.server(1).tell(core.MsgCommit, x)
+		require.NoError(t, commit.result())
+		l.sleep(time.Second)
+		require.ErrorIs(t, closing.result(), errStillWaiting)
+		l.server(1).tell(core.MsgForget, x)
+		l.sleep(10 * time.Millisecond)
+		require.NoError(t, closing.result())
+		require.Empty(t, l.times(l.db(1), "Resolve(commit)"))
 	})
 }

@@ -58,45 +58,46 @@ func TestOpenNamesInvalidSetting(t *testing.T) {
 
 func TestLowestAndHighestDatabaseNumbersWork(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1, 64}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withRoundTrips(1, 63, 64), func(t *testing.T, l *scriptLab) {
 		l.open()
-		require.NoError(t, l.Run(limited(t), l.all, func(ctx context.Context, _ *Tx) error {
-			return l.Run(ctx, l.all, func(context.Context, *Tx) error { return nil })
+		require.NoError(t, l.client.Run(limited(t), l.all, func(ctx context.Context, _ *Tx) error {
+			return l.client.Run(ctx, l.all, func(context.Context, *Tx) error { return nil })
 		}))
-		require.Equal(t, "start 1, start 64; prepare 1; decide 64; commit prepared 1", l.rounds())
-		require.ErrorIs(t, l.View(limited(t), l.all, nil), errStoreDown, "it reaches the databases")
+		require.Equal(t, "start 1, start 63, start 64; prepare 1, prepare 63; decide 64; "+
+			"commit prepared 1, commit prepared 63", l.rounds())
+		require.ErrorIs(t, l.client.View(limited(t), l.all, nil), errScript, "it reaches the databases")
 	})
 }
 
 // A database is identified by its value. Another one with its number may be on another server.
 func TestDatabaseOutsideConfigIsRejected(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1, 64}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withDatabases(1, 64), func(t *testing.T, l *scriptLab) {
 		l.open()
 		for _, n := range []int{-255, 0, 1, 2, 64, 65, 257} {
 			stranger, ctx := l.newDB(n), limited(t)
 			want := fmt.Sprintf("database %d is not in Config.Databases", n)
-			require.ErrorContains(t, l.Do(ctx, []Database{stranger}, nil), want)
-			require.ErrorContains(t, l.View(ctx, []Database{stranger}, nil), want)
+			require.ErrorContains(t, l.client.Do(ctx, []Database{stranger}, nil), want)
+			require.ErrorContains(t, l.client.View(ctx, []Database{stranger}, nil), want)
 			tx := l.begin()
 			require.PanicsWithValue(t, fmt.Sprint("txn: the transaction was begun without database ", n),
 				func() { tx.branchIn(stranger) })
 		}
-		require.ErrorContains(t, l.Do(limited(t), nil, nil), "needs a database")
+		require.ErrorContains(t, l.client.Do(limited(t), nil, nil), "needs a database")
 	})
 }
 
 func TestOnlyStandardIsolationLevelsReachDatabase(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
 		l.open()
 		standard := []sql.IsolationLevel{
 			sql.LevelReadUncommitted, sql.LevelReadCommitted, sql.LevelRepeatableRead,
 			sql.LevelSerializable,
 		}
 		for level := range sql.LevelLinearizable + 1 {
-			err := l.Do(limited(t), []Database{Isolated(l.db[1], level)}, func(tx *Tx) error {
-				require.Equal(t, level, l.in(tx, 1).level)
+			err := l.client.Do(limited(t), []Database{Isolated(l.db(1), level)}, func(tx *Tx) error {
+				require.Equal(t, level, branchOf(tx, 1).level)
 				return nil
 			})
 			if slices.Contains(standard, level) {
@@ -126,10 +127,10 @@ func TestOptionalStepOfOpenLeavesThirdOfCallersTime(t *testing.T) {
 // Recovery resolves a stuck branch within that time, and the cut can then succeed.
 func TestViewRetriesForGracePlusAnswerTime(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
 		l.open()
 		begun := time.Now()
-		require.ErrorIs(t, l.View(limited(t), l.all, nil), errStoreDown)
+		require.ErrorIs(t, l.client.View(limited(t), l.all, nil), errScript)
 		require.WithinRange(t, time.Now(), begun.Add(8*time.Second), begun.Add(9*time.Second))
 	})
 }

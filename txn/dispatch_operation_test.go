@@ -11,61 +11,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestCloseWaitsForCommitInProgress(t *testing.T) {
-	runScriptLab(t, 0, func(t *testing.T, l *scriptLab) {
-		client := l.open()
-		l.db(1).on("Prepare", takes(time.Second, nil))
-		_, commit := l.commit(1, 2)
-		require.NoError(t, client.Close(limited(t)))
-		require.NoError(t, commit.result())
-		require.Equal(t, millis(1000), l.times(l.db(1), "Resolve"))
-		require.InDelta(t, time.Second, l.elapsed(), float64(10*time.Millisecond))
-	})
-}
-
-func TestCloseWaitsForQueuedAborts(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
-		client := l.open()
-		for range 2 * maxRunningAborts {
-			tx := l.begin(1)
-			tx.ID()
-			tx.Rollback()
-		}
-		require.ErrorIs(t, l.start(client.Close).result(), errStillWaiting)
-	})
-}
-
-func TestClosingClientStartsNoRecovery(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
-		client := l.open()
-		x, commit := l.commit(1, 2)
-		closing := l.start(client.Close)
-		l.server(1).tell(core.MsgCommit, foreignTx(1, 1))
-		l.server(1).tell(core.MsgCommit, x)
-		require.NoError(t, commit.result())
-		l.sleep(time.Second)
-		require.ErrorIs(t, closing.result(), errStillWaiting)
-		l.server(1).tell(core.MsgForget, x)
-		l.sleep(10 * time.Millisecond)
-		require.NoError(t, closing.result())
-		require.Empty(t, l.times(l.db(1), "commit orphan"))
-	})
-}
-
 // TestAbandonedBranchesAreReleasedOnce, and none during its operation (T10).
 func TestAbandonedBranchesAreReleasedOnce(t *testing.T) {
 	type end struct {
 		do   func(*scriptLab, scriptTx)
 		idle []time.Duration // when the other branches are released
 	}
-	runScriptCases(t, 3, map[string]end{
+	runScriptCases(t, withPaxos(3), map[string]end{
 		"closed": {func(l *scriptLab, _ scriptTx) { l.abandon() }, millis(0)},
 		"forgotten": {
 			func(l *scriptLab, x scriptTx) { l.server(1).tell(core.MsgForgotten, x) }, millis(900),
 		},
 	}, func(t *testing.T, l *scriptLab, c end) {
 		l.open()
-		l.db(2).on("Prepare", takes(900*time.Millisecond, nil))
+		l.db(2).on("prepare", takes(900*time.Millisecond, nil))
 		x, commit := l.commit(1, 2, 3)
 		c.do(l, x)
 		require.ErrorAs(t, commit.result(), new(*UnknownError))
@@ -78,17 +37,17 @@ func TestAbandonedBranchesAreReleasedOnce(t *testing.T) {
 
 // TestPhaseTwoIsRetriedButNeverConcurrently: Commit returns when the last database has committed.
 func TestPhaseTwoIsRetriedButNeverConcurrently(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
-		l.db(2).on("Resolve", takes(600*time.Millisecond, errScript))
+		l.db(2).on("commit prepared", takes(600*time.Millisecond, errScript))
 		x, commit := l.commit(1, 2)
 		l.server(1).tell(core.MsgCommit, x)
 		l.sleep(time.Second)
-		l.db(2).on("Resolve", nil)
+		l.db(2).on("commit prepared", nil)
 		require.ErrorIs(t, commit.result(), errStillWaiting)
 		l.sleep(time.Second)
 		require.NoError(t, commit.result())
-		require.Equal(t, millis(0, 750, 1500), l.times(l.db(2), "Resolve"))
+		require.Equal(t, millis(0, 750, 1500), l.times(l.db(2), "commit prepared"))
 		require.Contains(t, l.log.String(), "branch operation failed; retrying")
 		require.NotContains(t, l.log.String(), "recovery of a branch failed")
 	})
@@ -97,15 +56,15 @@ func TestPhaseTwoIsRetriedButNeverConcurrently(t *testing.T) {
 // TestServersCannotRequestWhatClientCannotDo: to prepare before Commit or for another client, or to
 // use a database that it does not have.
 func TestServersCannotRequestWhatClientCannotDo(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		tx := l.begin(1, 2)
 		defer tx.Rollback()
-		l.server(1).tell(core.MsgPrepare, scriptTx{tx.id, tx.participants})
+		l.server(1).tell(core.MsgPrepare, scriptTxOf(tx))
 		l.server(1).tell(core.MsgPrepare, foreignTx(1, 1))
 		l.server(1).tell(core.MsgCommit, scriptTx{foreignTx(1, 2).id, core.SetOf(4)})
 		l.sleep(time.Second)
-		require.Empty(t, l.times(l.db(1), "Prepare"))
+		require.Empty(t, l.times(l.db(1), "prepare"))
 		require.Empty(t, l.times(l.server(1), core.MsgPhase2a))
 		require.Empty(t, l.times(l.server(1), core.MsgDone))
 		require.ErrorIs(t, l.start(tx.Commit).result(), errQueriedEarly)
@@ -118,7 +77,7 @@ func TestAbortNamesFirstCause(t *testing.T) {
 		first, second, resolve scriptHook
 		want                   string
 	}
-	runScriptCases(t, 3, map[string]failure{
+	runScriptCases(t, withPaxos(3), map[string]failure{
 		"error":   {second: takes(0, errScript), want: "database 2: injected failure"},
 		"timeout": {first: hangs, want: "database 1: prepare timed out after 3s"},
 		"late vote to abort": {
@@ -132,13 +91,13 @@ func TestAbortNamesFirstCause(t *testing.T) {
 		"failed rollback":     {resolve: takes(0, errScript)},
 	}, func(t *testing.T, l *scriptLab, c failure) {
 		l.open()
-		l.db(1).on("Prepare", c.first)
-		l.db(2).on("Prepare", c.second)
-		l.db(2).on("Resolve", c.resolve)
+		l.db(1).on("prepare", c.first)
+		l.db(2).on("prepare", c.second)
+		l.db(2).on("rollback prepared", c.resolve)
 		x, commit := l.commit(1, 2)
 		l.sleep(late)
 		l.server(1).tell(core.MsgAbort, x)
-		l.db(2).on("Resolve", nil)
+		l.db(2).on("rollback prepared", nil)
 		l.sleep(scriptRetry)
 		if require.ErrorIs(t, commit.result(), ErrAborted); c.want == "" {
 			require.Equal(t, ErrAborted, commit.result())
@@ -150,11 +109,11 @@ func TestAbortNamesFirstCause(t *testing.T) {
 
 // TestAbortByLastResourceWaitsForAllDatabases: for the rollback, and for the abort record.
 func TestAbortByLastResourceWaitsForAllDatabases(t *testing.T) {
-	runScriptCases(t, 0, map[string]string{
-		"rollback": "Resolve", "abort record": "Decision",
+	runScriptCases(t, scriptSetup{}, map[string]string{
+		"rollback": "rollback prepared", "abort record": "Decision",
 	}, func(t *testing.T, l *scriptLab, slow string) {
 		l.open()
-		l.db(2).on("CommitWithDecision", takes(0, rm.RolledBack(errScript)))
+		l.db(2).fail("decide", rm.RolledBack(errScript))
 		for _, db := range l.dbs {
 			db.on(slow, takes(time.Second, nil))
 		}
@@ -175,7 +134,7 @@ func TestHeuristicOutcomesAreCounted(t *testing.T) {
 		want    Stats
 		says    string
 	}
-	runScriptCases(t, 3, map[string]heuristic{
+	runScriptCases(t, withPaxos(3), map[string]heuristic{
 		"rollback": {rm.ErrHeuristicRollback, core.MsgCommit, Stats{Lost: 1, ByHand: 2}, "is lost"},
 		"commit": {
 			rm.ErrHeuristicCommit, core.MsgAbort, Stats{Aborted: 1, ByHand: 2}, "was committed",
@@ -184,7 +143,7 @@ func TestHeuristicOutcomesAreCounted(t *testing.T) {
 	}, func(t *testing.T, l *scriptLab, c heuristic) {
 		client := l.open()
 		x, _ := l.commit(1, 2)
-		l.db(2).on("", takes(0, c.err))
+		l.db(2).fail("", c.err)
 		l.server(1).tell(c.outcome, x)
 		l.server(1).tell(c.outcome, foreignTx(1, 1))
 		l.sleep(scriptRetry)
@@ -199,7 +158,7 @@ func TestMissingBranchCountsAsResolvedOnlyIfOperatorWaits(t *testing.T) {
 		err                   error
 		isAwaited, isResolved bool
 	}
-	runScriptCases(t, 3, map[string]missing{
+	runScriptCases(t, withPaxos(3), map[string]missing{
 		"awaited":       {rm.ErrFateUnknown, true, true},
 		"not awaited":   {rm.ErrFateUnknown, false, false},
 		"another error": {errScript, true, false},
@@ -208,20 +167,20 @@ func TestMissingBranchCountsAsResolvedOnlyIfOperatorWaits(t *testing.T) {
 		if c.isAwaited {
 			client.dispatcher.awaited.Store(x.id, true)
 		}
-		l.db(1).on("commit orphan", takes(0, c.err))
+		l.db(1).fail("Resolve(commit)", c.err)
 		l.server(1).tell(core.MsgCommit, x)
 		l.sleep(scriptRetry)
-		require.Equal(t, c.isResolved, len(l.times(l.db(1), "commit orphan")) == 1)
+		require.Equal(t, c.isResolved, len(l.times(l.db(1), "Resolve(commit)")) == 1)
 		require.Equal(t, !c.isResolved, l.log.has("recovery of a branch failed")())
 	})
 }
 
 // TestRecoveryUsesAllItsConnectionsAndNoMore is T17.
 func TestRecoveryUsesAllItsConnectionsAndNoMore(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		db := l.db(1)
 		db.conns = 2
-		db.on("commit orphan", takes(30*time.Millisecond, nil))
+		db.on("Resolve(commit)", takes(30*time.Millisecond, nil))
 		l.open()
 		for round := range 2 {
 			l.reset()
@@ -229,20 +188,20 @@ func TestRecoveryUsesAllItsConnectionsAndNoMore(t *testing.T) {
 				l.server(1).tell(core.MsgCommit, foreignTx(round, 1+seq))
 			}
 			l.sleep(100 * time.Millisecond)
-			require.Equal(t, millis(0, 0, 30, 30, 60), l.times(db, "commit orphan"))
+			require.Equal(t, millis(0, 0, 30, 30, 60), l.times(db, "Resolve(commit)"))
 		}
 		l.reset()
 		for seq := range 5 {
 			l.server(1).tell(core.MsgCommit, foreignTx(2, 1+seq))
 		}
 		require.NoError(t, l.client.Close(limited(t)))
-		require.Equal(t, millis(0, 0), l.times(db, "commit orphan"), "Close leaves the queue to others")
+		require.Equal(t, millis(0, 0), l.times(db, "Resolve(commit)"), "the queue is left to others")
 	})
 }
 
 // TestBackgroundWorkOutlastsAnOutage of all databases and servers.
 func TestBackgroundWorkOutlastsAnOutage(t *testing.T) {
-	runScriptCases(t, 3, map[string]scriptHook{
+	runScriptCases(t, withPaxos(3), map[string]scriptHook{
 		"errors": takes(0, errScript), "no responses": hangs,
 	}, func(t *testing.T, l *scriptLab, failure scriptHook) {
 		client := l.open(func(c *Config) { c.hour = 10 * time.Second })
@@ -252,7 +211,8 @@ func TestBackgroundWorkOutlastsAnOutage(t *testing.T) {
 		for _, s := range l.servers {
 			s.restart(errConnRefused)
 		}
-		l.db(1).plant(0, l.db(1).xidOf(foreignLastResourceTx(1)))
+		l.db(2).addRange(foreignRange, "", 0)
+		l.db(1).plant(time.Hour, l.db(1).xidOf(foreignLastResourceTx(1)))
 		l.sleep(15 * time.Second)
 		require.Equal(t, 3, client.Stats().RecoveryErrors)
 		require.Zero(t, client.Stats().Servers)
@@ -268,7 +228,7 @@ func TestBackgroundWorkOutlastsAnOutage(t *testing.T) {
 		require.Equal(t, Stats{Servers: 3}, client.Stats())
 		require.Empty(t, l.db(1).prepared())
 		for _, db := range l.dbs {
-			require.NotEmpty(t, l.times(db, "ExpiredRanges 4m0s"), "garbage collection")
+			require.NotEmpty(t, l.times(db, "ExpiredRanges(4m0s)"), "garbage collection")
 		}
 		l.server(1).replace()
 		l.sleep(2 * time.Second)
@@ -278,7 +238,7 @@ func TestBackgroundWorkOutlastsAnOutage(t *testing.T) {
 }
 
 func TestRetiredDatabaseAppliesEveryOutcome(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		retired := Retired(4)
 		client := l.open(func(c *Config) { c.Databases = append(c.Databases, retired) })
 		l.server(1).tell(core.MsgCommit, scriptTx{foreignTx(1, 1).id, core.SetOf(4)})

@@ -175,12 +175,11 @@ func TestFinallyAndOtherBranch(t *testing.T) {
 
 func TestFinallyRefusesBadArguments(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withRoundTrips(1, 2), func(t *testing.T, l *scriptLab) {
 		l.open()
-		l.all = l.all[:1]
-		db, never := l.db[1], func(context.Context) error { panic("it must not run") }
+		db, never := l.db(1), func(context.Context) error { panic("it must not run") }
 		for want, register := range map[string]func(*Tx) error{
-			"not part of the transaction": func(tx *Tx) error { return tx.Finally(l.db[2], never) },
+			"not part of the transaction": func(tx *Tx) error { return tx.Finally(l.db(2), never) },
 			"needs a database":            func(tx *Tx) error { return tx.Finally(nil, never) },
 			"and a function":              func(tx *Tx) error { return tx.Finally(db, nil) },
 			"isolation level": func(tx *Tx) error {
@@ -190,7 +189,7 @@ func TestFinallyRefusesBadArguments(t *testing.T) {
 				return errors.Join(tx.Finally(db, never), tx.Finally(db, never))
 			},
 		} {
-			tx := l.begin()
+			tx := l.begin(1)
 			require.ErrorContains(t, register(tx), want)
 			require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted, "although the error was ignored")
 			require.ErrorIs(t, tx.Finally(db, never), errTxEnded)

@@ -281,14 +281,14 @@ func TestNoHookAllocatesNothing(t *testing.T) {
 // The protocol aborts their IDs in the background, which is not part of any call.
 func TestHookReportsNoPrepareForRolledBackTransaction(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 		p := &phases{ids: map[string]bool{}}
 		l.open(withHook(p.hook))
 		first, second := l.begin(), l.begin()
 		require.NotEqual(t, first.ID(), second.ID())
 		first.Rollback()
 		require.ErrorIs(t, second.Commit(within(t, 0)), ErrAborted)
-		require.NoError(t, l.Close(limited(t)))
+		require.NoError(t, l.client.Close(limited(t)))
 		got, ids := p.take(t)
 		require.Equal(t, []string{"/begin", "/commit failed"}, got)
 		require.Empty(t, ids)
@@ -318,11 +318,11 @@ func TestRecoveryPhaseEndsAsSoonAsBranchIsResolved(t *testing.T) {
 	for outcome, step := range map[core.Value]string{
 		core.Committed: "/recover 2/commit_prepared 2", core.Aborted: "/recover 2/rollback 2",
 	} {
-		withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
+		runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
 			p, ends := &phases{ids: map[string]bool{}}, make(chan recoveryEnd, 100)
 			l.open(withHook(p.hook), reportRecoveries(ends))
 			l.orphan(2, outcome)
-			require.Equal(t, recoveryEnd{2, scriptedTrip, nil}, wait(t, "recovery", ends))
+			require.Equal(t, recoveryEnd{2, scriptTrip, nil}, wait(t, "recovery", ends))
 			got, _ := p.take(t)
 			require.Subset(t, got, []string{"/recover 2/decide 3", step})
 		})
@@ -332,10 +332,10 @@ func TestRecoveryPhaseEndsAsSoonAsBranchIsResolved(t *testing.T) {
 // A tracing backend exports a span only when it ends.
 func TestRecoveryPhaseOfStuckBranchEndsAndStartsAgain(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 		ends := make(chan recoveryEnd, 100)
 		l.open(reportRecoveries(ends))
-		l.fail("commit prepared 1", errStoreDown)
+		l.db(1).fail("Resolve(commit)", errStoreDown)
 		l.orphan(1, core.Committed)
 		for range 2 {
 			end := wait(t, "recovery", ends)

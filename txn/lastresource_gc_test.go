@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxoscommit/core"
@@ -110,5 +111,149 @@ func TestExhaustedRangeIsReplaced(t *testing.T) {
 	client.lastResource.allocatorFor(core.FullSet(2)).seq = 1<<xid.SeqBits - 2
 	for range 3 {
 		require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
+	}
+}
+
+const oneDay = 24 * time.Hour
+
+// collector returns the garbage collector of a client that runs nothing else.
+func (l *scriptLab) collector(databases ...Database) rangeCollector {
+	r := l.registry(nil, databases...)
+	require.NoError(l.t, r.admitAll(limited(l.t)))
+	return rangeCollector{r.config, r}
+}
+
+// addSharedRange adds a range to database 2, and its marker row to database 1.
+func (l *scriptLab) addSharedRange(id int64, age time.Duration) {
+	l.db(1).addRange(-id, "2="+l.db(2).databaseID+" ", age)
+	l.db(2).addRange(id, "1="+l.db(1).databaseID+" ", age)
+}
+
+// TestExpiredRangeIsDeletedUnlessNeeded covers invariant T5.
+func TestExpiredRangeIsDeletedUnlessNeeded(t *testing.T) {
+	const id = foreignRange
+	orphan := func(rangeID int64, participants core.Set) func(*scriptLab) {
+		x := scriptTx{xid.FromRecordKey(rangeID, 1), participants}
+		return func(l *scriptLab) { l.db(1).plant(0, l.db(1).xidOf(x)) }
+	}
+	sharedWith := func(participants string) func(*scriptLab) {
+		return func(l *scriptLab) { l.db(2).addRange(id, participants, 2*oneDay) }
+	}
+	fail := func(method string) func(*scriptLab) {
+		return func(l *scriptLab) { l.db(1).fail(method, errScript) }
+	}
+	for name, c := range map[string]struct {
+		arrange func(*scriptLab)
+		isKept  bool
+		err     error
+	}{
+		"unused": {arrange: func(*scriptLab) {}},
+		"not quite a day": {isKept: true, arrange: func(l *scriptLab) {
+			l.addSharedRange(id, oneDay-time.Second)
+		}},
+		"prepared branch":   {orphan(id, core.SetOf(1, 2)), true, nil},
+		"of another range":  {arrange: orphan(id+1, core.SetOf(1, 2))},
+		"decided elsewhere": {arrange: orphan(id, core.SetOf(1, 3))},
+		"malformed XID":     {func(l *scriptLab) { l.db(1).plant(0, "pd1_shop_?") }, true, nil},
+		"older copy":        {func(l *scriptLab) { delete(l.db(1).ranges, -id) }, true, nil},
+		"another database":  {sharedWith("1=other "), true, nil},
+		"not configured":    {sharedWith("3=other "), true, nil},
+		"written by a version without markers": {arrange: func(l *scriptLab) {
+			delete(l.db(1).ranges, -id)
+			l.db(2).addRange(id, "1:"+l.db(1).databaseID+" ", 2*oneDay)
+		}},
+		"marker is unreadable": {fail("HasRange"), true, errScript},
+		"scan fails":           {fail("Recover"), true, errScript},
+		"scan is not durable":  {fail("Barrier"), true, errScript},
+	} {
+		runScriptCase(t, name, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			gc := l.collector(l.db(1), l.db(2))
+			l.addSharedRange(id, oneDay+time.Second)
+			c.arrange(l)
+			hasMarker := l.db(1).hasRange(-id)
+			require.NoError(t, gc.collect(limited(t), 1))
+			require.Equal(t, hasMarker, l.db(1).hasRange(-id), "a marker outlives its range")
+			require.ErrorIs(t, gc.collect(limited(t), 2), c.err)
+			require.Equal(t, c.isKept, l.db(2).hasRange(id))
+			require.NoError(t, gc.collect(limited(t), 1))
+			require.Equal(t, hasMarker && c.isKept, l.db(1).hasRange(-id))
+		})
+	}
+}
+
+func TestRangeThatIsRetainedForAWeekIsReported(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		gc := l.collector(l.db(2))
+		l.db(2).addRange(foreignRange, "1=gone ", 7*oneDay-time.Second)
+		require.NoError(t, gc.collect(limited(t), 2))
+		require.Empty(t, l.log.String())
+		time.Sleep(2 * time.Second)
+		require.NoError(t, gc.collect(limited(t), 2))
+		require.Regexp(t, `retained for over a week.* ranges=1 participants="1=gone "`, l.log.String())
+	})
+}
+
+func TestGarbageCollectorWarnsOnlyOfFailures(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		gc := l.collector(l.db(1))
+		ctx, stop := context.WithCancel(t.Context())
+		go gc.run(ctx)
+		time.Sleep(time.Hour + time.Second)
+		require.Empty(t, l.log.String())
+
+		l.db(1).addRange(foreignRange, "", 2*oneDay)
+		l.db(1).fail("DeleteRange", errScript)
+		time.Sleep(time.Hour)
+		warning := l.log.String()
+		require.Contains(t, warning, `cannot delete expired decision records" database=1`)
+		l.db(1).fail("DeleteRange", nil)
+		time.Sleep(time.Hour)
+		require.False(t, l.db(1).hasRange(foreignRange))
+
+		l.db(1).on("ExpiredRanges", hangs)
+		time.Sleep(time.Hour)
+		stop()
+		synctest.Wait()
+		require.Equal(t, warning, l.log.String(), "an interrupted collection has not failed")
+	})
+}
+
+func TestGarbageCollectionStopsAtItsDeadline(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		gc := l.collector(l.db(1), l.db(2))
+		for i := range int64(3) {
+			l.addSharedRange(foreignRange+i, 2*oneDay)
+		}
+		l.db(1).on("HasRange", hangs)
+		require.ErrorIs(t, gc.collect(limited(t), 2), context.DeadlineExceeded)
+		require.Equal(t, 1, l.db(1).count("HasRange"))
+	})
+}
+
+func TestOpenRemovesRetiredDatabasesFromRanges(t *testing.T) {
+	arrange := func(l *scriptLab) (last *scriptDB) {
+		last = l.newDB(5)
+		for i, participants := range []string{"2=b 3=c 4=d ", "3=c ", "4=d "} {
+			last.addRange(foreignRange+int64(i), participants, 0)
+		}
+		l.db(1).fail("Check", errScriptDown)
+		l.all = []Database{l.db(1), Retired(2), l.db(3), Retired(4), last}
+		return last
+	}
+	runScriptCase(t, "success", scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		last := arrange(l)
+		require.NoError(t, l.tryOpen())
+		for i, want := range []string{"3=c ", "3=c ", ""} {
+			require.Equal(t, want, last.ranges[foreignRange+int64(i)].Participants)
+		}
+		require.Equal(t, 3, last.count("SetRangeParticipants"), "other rows are not rewritten")
+		require.Zero(t, l.db(1).count("ExpiredRanges"), "it is down")
+	})
+	for _, method := range []string{"ExpiredRanges", "SetRangeParticipants"} {
+		runScriptCase(t, method+" fails", scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			last := arrange(l)
+			last.fail(method, errScript)
+			require.EqualError(t, l.tryOpen(), fmt.Sprint("txn: database 5: ", errScript))
+		})
 	}
 }

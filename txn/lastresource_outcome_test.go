@@ -6,32 +6,20 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/link"
 	"paxoscommit/txn/internal/rm"
-	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestLowestAndHighestDatabaseNumbersCommit(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		high, highest := newStubDB(core.MaxRMs-1), newStubDB(core.MaxRMs)
-		tx := l.begin(l.open(l.a, high, highest), l.a, high, highest)
-		require.NoError(t, tx.Commit(l.ctx()))
-		require.Equal(t, core.Committed, l.a.branch(tx.id, tx.participants))
-		require.Equal(t, core.Committed, high.branch(tx.id, tx.participants))
-		require.Equal(t, core.Committed, highest.decision(tx.id))
-	})
-}
-
 // TestCommitRetriesPhaseTwoUntilItIsApplied: the outage is too short for recovery to step in.
 func TestCommitRetriesPhaseTwoUntilItIsApplied(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		tx, begun := l.begin(l.open(l.a, l.b), l.a, l.b), time.Now()
-		l.a.fail("Resolve", errStubDown)
-		defer time.AfterFunc(time.Second, func() { l.a.fail("Resolve", nil) }).Stop()
-		require.NoError(t, tx.Commit(l.ctx()))
-		require.Equal(t, core.Committed, l.a.branch(tx.id, tx.participants))
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		tx, begun := l.begin(), time.Now()
+		l.db(1).fail("commit prepared", errScriptDown)
+		defer time.AfterFunc(time.Second, func() { l.db(1).fail("commit prepared", nil) }).Stop()
+		require.NoError(t, tx.Commit(limited(t)))
+		require.Equal(t, core.Committed, l.db(1).state(scriptTxOf(tx)))
 		require.Less(t, time.Since(begun), 2*time.Second)
 	})
 }
@@ -39,60 +27,62 @@ func TestCommitRetriesPhaseTwoUntilItIsApplied(t *testing.T) {
 // TestCommitIsUnknownAtOnceIfLastResourceHasLostRange: the response to the commit is lost, and an
 // older copy of the last resource takes over.
 func TestCommitIsUnknownAtOnceIfLastResourceHasLostRange(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		tx := l.begin(l.open(l.a, l.b), l.a, l.b)
-		l.b.fail("CommitWithDecision", errStubDown)
-		l.b.fail("Decision", rm.ErrUnknownRange)
-		require.ErrorIs(t, tx.Commit(l.ctx()), errNoOutcome)
-		require.Equal(t, core.Prepared, l.a.branch(tx.id, tx.participants))
+	runScriptLab(t, withRoundTrips(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		tx := l.begin()
+		l.db(2).fail("decide", errScriptDown)
+		l.db(2).fail("Decision", rm.ErrUnknownRange)
+		require.ErrorIs(t, tx.Commit(limited(t)), errNoOutcome)
+		require.Equal(t, "prepare 1; decide 2", l.rounds())
+		require.Equal(t, core.Prepared, l.db(1).state(scriptTxOf(tx)))
 	})
 }
 
 // TestAbortIsRecordedOnce: with the record, Outcome need not wait for Config.Grace.
 func TestAbortIsRecordedOnce(t *testing.T) {
-	for name, abort := range map[string]func(*stubLab, *Client) *Tx{
-		"failed prepare": func(l *stubLab, client *Client) *Tx {
-			l.a.fail("Prepare", rm.RolledBack(errStubDenied))
-			tx := l.begin(client, l.a, l.b)
-			require.ErrorIs(l.t, tx.Commit(l.ctx()), ErrAborted)
+	for name, abort := range map[string]func(*scriptLab) *Tx{
+		"failed prepare": func(l *scriptLab) *Tx {
+			l.db(1).fail("prepare", rm.RolledBack(errScript))
+			tx := l.begin(1, 2)
+			require.ErrorIs(l.t, tx.Commit(limited(l.t)), ErrAborted)
 			return tx
 		},
-		"rollback": func(l *stubLab, client *Client) *Tx {
-			tx := l.begin(client, l.b)
+		"rollback": func(l *scriptLab) *Tx {
+			tx := l.begin(2)
 			tx.ID()
 			tx.Rollback()
 			return tx
 		},
 	} {
-		runStubCase(t, name, func(t *testing.T, l *stubLab) {
-			client := l.open(l.a, l.b)
-			tx := abort(l, client)
+		runScriptCase(t, name, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+			client := l.open()
+			tx := abort(l)
 			synctest.Wait()
-			require.Equal(t, 1, l.b.count("Decision"))
+			require.Equal(t, 1, l.db(2).count("Decision"))
 			require.ErrorIs(t, client.Outcome(within(t, time.Millisecond), tx.ID()), ErrAborted)
 		})
 	}
 }
 
 func TestOutcomePollsForGraceAndThenAborts(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		client := l.open(l.a, l.b)
-		tx, begun := l.begin(client, l.a, l.b), time.Now()
-		require.ErrorIs(t, client.Outcome(l.ctx(), tx.ID()), ErrAborted)
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		tx, begun := l.begin(1, 2), time.Now()
+		require.ErrorIs(t, client.Outcome(limited(t), tx.ID()), ErrAborted)
 		require.GreaterOrEqual(t, time.Since(begun), client.config.Grace)
 		require.Less(t, time.Since(begun), client.config.Grace+time.Second)
-		require.Less(t, l.b.count("Decision"), 30, "it pauses between queries")
-		require.ErrorIs(t, tx.Commit(l.ctx()), rm.ErrFenced)
+		require.Less(t, l.db(2).count("Decision"), 30, "it pauses between queries")
+		require.ErrorIs(t, tx.Commit(limited(t)), rm.ErrFenced)
 	})
 }
 
 func TestClientWithoutLastResourceLeavesBranchToOthers(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		client, tx, both := l.open(l.a), xid.FromRecordKey(stubRangeID, 1), core.FullSet(2)
-		l.a.orphan(l.a.xidOf(tx, both))
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client, x := l.open(l.only(1)), foreignLastResourceTx(1)
+		l.db(1).plant(0, l.db(1).xidOf(x))
 		time.Sleep(3 * client.config.Grace)
-		require.Equal(t, core.Prepared, l.a.branch(tx, both))
-		require.ErrorContains(t, client.Outcome(l.ctx(), link.ID(tx, both)),
+		require.Equal(t, core.Prepared, l.db(1).state(x))
+		require.ErrorContains(t, client.Outcome(limited(t), x.String()),
 			"its last resource is database 2")
 		client.dispatcher.mu.Lock()
 		defer client.dispatcher.mu.Unlock()

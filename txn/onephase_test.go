@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"strings"
 	"testing"
@@ -237,11 +236,11 @@ func TestReturningWithoutRowsIsNoWrite(t *testing.T) {
 	})
 }
 
-// See scriptedLab.use for the letters.
+// See useBranches for the letters.
 func TestCommitTakesFewestRoundsThatAreSafe(t *testing.T) {
 	t.Parallel()
 	const twoPhase = "prepare 1, prepare 2; decide 3; commit prepared 1, commit prepared 2"
-	withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		for uses, want := range map[string]string{
 			"---": "rollback 1, rollback 2, rollback 3",
@@ -256,17 +255,17 @@ func TestCommitTakesFewestRoundsThatAreSafe(t *testing.T) {
 			"wrw": twoPhase,
 		} {
 			tx := l.begin()
-			l.use(tx, uses)
+			useBranches(tx, uses)
 			require.NoError(t, tx.Commit(limited(t)))
 			require.Equal(t, want, l.rounds(), uses)
 			require.Equal(t, strings.HasSuffix(want, twoPhase), tx.ID() != "", uses)
 
 			tx = l.begin()
-			l.use(tx, uses)
+			useBranches(tx, uses)
 			id := tx.ID()
 			require.NoError(t, tx.Commit(limited(t)))
 			require.Equal(t, twoPhase, l.rounds(), "%s with an ID", uses)
-			require.NoError(t, l.Outcome(limited(t), id))
+			require.NoError(t, l.client.Outcome(limited(t), id))
 		}
 	})
 }
@@ -275,24 +274,23 @@ func TestOnePhaseCommitReportsOutcomeOfWriter(t *testing.T) {
 	t.Parallel()
 	refusal := rm.RolledBack(errStoreDown)
 	for _, c := range []struct {
-		request      string
+		db           int
 		err          error
 		want, rounds string
 	}{
-		{"commit 1", errStoreDown, "txn: aborted: database 1", "rollback 2, rollback 3"},
-		{"commit 2", refusal, "txn: aborted: database 2", "commit 2; rollback 3"},
-		{"commit 2", errStoreDown, "txn: outcome unknown: database 2", "commit 2; rollback 3"},
-		{"commit 3", refusal, "", "commit 2; commit 3"},
+		{1, errStoreDown, "txn: aborted: database 1", "rollback 2, rollback 3"},
+		{2, refusal, "txn: aborted: database 2", "commit 2; rollback 3"},
+		{2, errStoreDown, "txn: outcome unknown: database 2", "commit 2; rollback 3"},
+		{3, refusal, "", "commit 2; commit 3"},
 	} {
-		withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
-			var log strings.Builder
-			l.open(func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
-			l.fail(c.request, c.err)
+		runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
+			l.open()
+			l.db(c.db).fail("commit", c.err)
 			tx := l.begin()
-			l.use(tx, "swr")
+			useBranches(tx, "swr")
 			if err := tx.Commit(limited(t)); c.want == "" {
 				require.NoError(t, err)
-				require.Contains(t, log.String(), "a branch without writes failed to commit")
+				require.Contains(t, l.log.String(), "a branch without writes failed to commit")
 			} else {
 				require.EqualError(t, err, c.want+": the store is down")
 			}

@@ -15,9 +15,9 @@ import (
 // TestMessagesOfCommit: a majority gets the votes when all participants have prepared. "Done" waits
 // for another frame, and retries go to all servers at once.
 func TestMessagesOfCommit(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
-		l.db(2).on("Prepare", takes(900*time.Millisecond, nil))
+		l.db(2).on("prepare", takes(900*time.Millisecond, nil))
 		x, commit := l.commit(1, 2)
 		l.sleep(1200 * time.Millisecond)
 		for _, s := range l.servers[:2] {
@@ -46,14 +46,14 @@ func TestDoomedTransactionDoesNotWaitForSlowPrepare(t *testing.T) {
 		message    core.MsgType
 		want       []time.Duration
 	}
-	runScriptCases(t, 3, map[string]doom{
+	runScriptCases(t, withPaxos(3), map[string]doom{
 		"vote to abort":    {rm.RolledBack(errScript), core.MsgPhase2a, millis(0, 250)},
 		"no vote":          {errScript, core.MsgQuery, millis(250, 250)},
 		"recovery aborted": {nil, core.MsgDone, millis(250)},
 	}, func(t *testing.T, l *scriptLab, c doom) {
 		l.open()
-		l.db(1).on("Prepare", takes(0, c.prepareErr))
-		l.db(2).on("Prepare", takes(time.Second, nil))
+		l.db(1).fail("prepare", c.prepareErr)
+		l.db(2).on("prepare", takes(time.Second, nil))
 		if x, _ := l.commit(1, 2); c.prepareErr == nil {
 			l.server(1).tell(core.MsgAbort, x)
 		}
@@ -64,7 +64,7 @@ func TestDoomedTransactionDoesNotWaitForSlowPrepare(t *testing.T) {
 
 func TestVotesAvoidServersThatCannotVote(t *testing.T) {
 	type cluster struct{ down, abstaining, want core.Set }
-	runScriptCases(t, 5, map[string]cluster{
+	runScriptCases(t, withPaxos(5), map[string]cluster{
 		"all can":         {want: core.SetOf(1, 2, 3)},
 		"one is down":     {down: core.SetOf(1), want: core.SetOf(2, 3, 4)},
 		"one abstains":    {abstaining: core.SetOf(3), want: core.SetOf(1, 2, 4)},
@@ -91,7 +91,7 @@ func TestVotesAvoidServersThatCannotVote(t *testing.T) {
 }
 
 func TestResponseToVotesReleasesNextBatch(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		x, _ := l.commit(1)
 		l.commit(2)
@@ -108,18 +108,18 @@ func TestResponseToVotesReleasesNextBatch(t *testing.T) {
 }
 
 func TestCommitExplainsAbortThatPrecedesIt(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		tx := l.begin(1, 2)
-		l.server(1).tell(core.MsgAbort, scriptTx{tx.id, tx.participants})
+		l.server(1).tell(core.MsgAbort, scriptTxOf(tx))
 		require.ErrorIs(t, l.start(tx.Commit).result(), errQueriedEarly)
-		require.Empty(t, l.times(l.db(1), "Prepare"))
-		require.Len(t, l.times(l.db(1), "Rollback"), 1)
+		require.Empty(t, l.times(l.db(1), "prepare"))
+		require.Len(t, l.times(l.db(1), "rollback"), 1)
 	})
 }
 
 func TestLaterForgetMakesUpForLostOnes(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		var x scriptTx
 		for range 3 {
@@ -136,7 +136,7 @@ func TestLaterForgetMakesUpForLostOnes(t *testing.T) {
 
 // TestNonParticipantsKeepNoGaps, although an open transaction holds back the low-water mark.
 func TestNonParticipantsKeepNoGaps(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		client := l.open()
 		defer l.begin(1).Rollback()
 		for i := range 12 {
@@ -149,10 +149,10 @@ func TestNonParticipantsKeepNoGaps(t *testing.T) {
 }
 
 func TestRecoveryVotesForOrphanUntilItIsDecided(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		x := foreignTx(1, 1)
-		l.db(1).plant(0, l.db(1).xidOf(x))
+		l.db(1).plant(time.Hour, l.db(1).xidOf(x))
 		l.sleep(time.Second)
 		require.Equal(t, millis(675, 925), l.times(l.server(2), core.MsgPhase2a))
 		require.Equal(t, millis(925), l.times(l.server(3), core.MsgPhase2a))
@@ -168,7 +168,7 @@ func (l *scriptLab) outcome(x scriptTx) *scriptCall {
 }
 
 func TestConcurrentQueriesGetTheirOwnOutcomes(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		var calls [3][]*scriptCall
 		for i := range 60 {
@@ -189,7 +189,7 @@ func TestConcurrentQueriesGetTheirOwnOutcomes(t *testing.T) {
 // TestOutcomeIsForgottenOnlyIfAllServersSaySo. A repeated response causes no query, or the client
 // and that server would spin.
 func TestOutcomeIsForgottenOnlyIfAllServersSaySo(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		x := foreignTx(1, 1)
 		call := l.outcome(x)
@@ -207,7 +207,7 @@ func TestOutcomeIsForgottenOnlyIfAllServersSaySo(t *testing.T) {
 }
 
 func TestOutcomeThatClientKnowsNeedsNoServer(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		x, _ := l.commit(1, 2)
 		l.server(1).tell(core.MsgCommit, x)
@@ -221,13 +221,13 @@ func TestRecoveryAsksAllServersAfterOneHasForgotten(t *testing.T) {
 		answer             core.MsgType
 		commits, rollbacks int
 	}
-	runScriptCases(t, 3, map[string]third{
+	runScriptCases(t, withPaxos(3), map[string]third{
 		"committed": {core.MsgCommit, 1, 0}, "aborted": {core.MsgAbort, 0, 1},
 		"forgotten": {core.MsgForgotten, 0, 0},
 	}, func(t *testing.T, l *scriptLab, c third) {
 		l.open()
 		db, x := l.db(1), foreignTx(1, 1)
-		db.plant(0, db.xidOf(x))
+		db.plant(time.Hour, db.xidOf(x))
 		l.sleep(scriptScan)
 		l.server(1).tell(core.MsgForgotten, x)
 		l.server(1).tell(core.MsgForgotten, foreignTx(1, 2))
@@ -237,8 +237,8 @@ func TestRecoveryAsksAllServersAfterOneHasForgotten(t *testing.T) {
 		l.server(1).answer(core.MsgForgotten, x)
 		l.server(2).answer(core.MsgForgotten, x)
 		l.server(3).answer(c.answer, x)
-		require.Len(t, l.times(db, "commit orphan"), c.commits)
-		require.Len(t, l.times(db, "roll back orphan"), c.rollbacks)
+		require.Len(t, l.times(db, "Resolve(commit)"), c.commits)
+		require.Len(t, l.times(db, "Resolve(rollback)"), c.rollbacks)
 		require.Equal(t, c.answer == core.MsgForgotten, l.log.has("branch stays prepared")())
 	})
 }
@@ -260,7 +260,7 @@ func TestHazardIsDismissedOnlyByReadyMajority(t *testing.T) {
 		dismissed bool
 		maybeLost uint64
 	}
-	runScriptCases(t, 3, map[string]hazard{
+	runScriptCases(t, withPaxos(3), map[string]hazard{
 		"majority":     {err: rm.ErrMaybeLostUnseen, second: link.Status{Ready: true}, dismissed: true},
 		"not ready":    {err: rm.ErrMaybeLostUnseen, maybeLost: 1},
 		"seen before":  {err: rm.ErrMaybeLost, second: link.Status{Ready: true}, maybeLost: 1},
@@ -270,7 +270,7 @@ func TestHazardIsDismissedOnlyByReadyMajority(t *testing.T) {
 		l.server(1).respond = func(_, h *link.Hello) { h.Status = &link.Status{Ready: true} }
 		l.server(2).respond = func(_, h *link.Hello) { h.Status = &c.second }
 		l.server(3).respond = respondAfter(10 * time.Second)
-		l.db(1).on("commit orphan", takes(0, c.err))
+		l.db(1).fail("Resolve(commit)", c.err)
 		l.server(1).tell(core.MsgCommit, foreignTx(1, 1))
 		l.sleep(time.Second) // a fifth of Config.AnswerTime
 		require.Equal(t, c.dismissed, l.log.has("another client has reported it resolved")())

@@ -16,7 +16,7 @@ func TestClientStopsPreparingWithoutQuorum(t *testing.T) {
 		sinceOpen bool
 		lease     time.Duration
 	}
-	runScriptCases(t, 3, map[string]outage{
+	runScriptCases(t, withPaxos(3), map[string]outage{
 		"disconnected": {false, 4 * time.Second}, "never connected": {true, 7 * time.Second},
 	}, func(t *testing.T, l *scriptLab, c outage) {
 		l.open()
@@ -28,15 +28,15 @@ func TestClientStopsPreparingWithoutQuorum(t *testing.T) {
 		}
 		l.sleep(c.lease - time.Millisecond)
 		l.commit(1, 2)
-		require.Len(t, l.times(l.db(1), "Prepare"), 1)
+		require.Len(t, l.times(l.db(1), "prepare"), 1)
 		l.sleep(time.Millisecond)
 		l.reset()
 		l.commit(1, 2)
 		l.sleep(time.Second + time.Millisecond)
-		require.Empty(t, l.times(l.db(1), "Prepare"))
+		require.Empty(t, l.times(l.db(1), "prepare"))
 		l.server(3).restart(nil)
 		l.sleep(100 * time.Millisecond)
-		require.Len(t, l.times(l.db(1), "Prepare"), 1, "a majority is enough")
+		require.Len(t, l.times(l.db(1), "prepare"), 1, "a majority is enough")
 	})
 }
 
@@ -69,7 +69,7 @@ func TestCommitWaitsForQuorumOnlyIfOneCanReturn(t *testing.T) {
 }
 
 func TestClientOpensSessionWithReplacement(t *testing.T) {
-	runScriptCases(t, 3, map[string]time.Duration{
+	runScriptCases(t, withPaxos(3), map[string]time.Duration{
 		"all are up": 1010 * time.Millisecond, "one is down": 2 * time.Second,
 	}, func(t *testing.T, l *scriptLab, switches time.Duration) {
 		l.open()
@@ -99,7 +99,7 @@ func TestClientRetriesUntilReplacementAllocatesRange(t *testing.T) {
 		silent  bool
 		says    string
 	}
-	runScriptCases(t, 3, map[string]failure{
+	runScriptCases(t, withPaxos(3), map[string]failure{
 		"rejects":  {refused: "not ready", says: "not ready"},
 		"abstains": {silent: true, says: "the server abstains"},
 	}, func(t *testing.T, l *scriptLab, c failure) {
@@ -119,7 +119,7 @@ func TestClientRetriesUntilReplacementAllocatesRange(t *testing.T) {
 }
 
 func TestCloseInterruptsRangeAllocationSilently(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		l.server(1).replace()
 		l.locked(func() { l.server(1).respond = respondAfter(2 * time.Second) })
@@ -131,14 +131,14 @@ func TestCloseInterruptsRangeAllocationSilently(t *testing.T) {
 
 // TestOldSessionEndsWithItsLastTransaction, however that ends. Its ID has been used before.
 func TestOldSessionEndsWithItsLastTransaction(t *testing.T) {
-	runScriptCases(t, 3, map[string]func(*scriptLab, *Tx){
+	runScriptCases(t, withPaxos(3), map[string]func(*scriptLab, *Tx){
 		"rollback": func(_ *scriptLab, tx *Tx) { tx.Rollback() },
 		"rollback of a known ID": func(_ *scriptLab, tx *Tx) {
 			tx.ID()
 			tx.Rollback()
 		},
 		"commit": func(l *scriptLab, tx *Tx) {
-			x, commit := scriptTx{tx.id, tx.participants}, l.start(tx.Commit)
+			x, commit := scriptTxOf(tx), l.start(tx.Commit)
 			l.sleep(20 * time.Second)
 			require.Equal(l.t, []uint32{1, 2}, l.server(2).sessions())
 			l.server(2).tell(core.MsgCommit, x)
@@ -166,7 +166,7 @@ func TestOldSessionEndsWithItsLastTransaction(t *testing.T) {
 // TestSessionBelowQuorumIsAbandoned after ten seconds, in which a replacement may still learn the
 // outcome. The branches stay prepared.
 func TestSessionBelowQuorumIsAbandoned(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		_, old := l.commit(1, 2, 3)
 		l.server(1).replace()
@@ -180,7 +180,7 @@ func TestSessionBelowQuorumIsAbandoned(t *testing.T) {
 		require.Equal(t, []uint32{2}, l.server(3).sessions())
 		require.ErrorIs(t, newer.result(), errStillWaiting)
 		for _, db := range l.dbs {
-			require.Empty(t, l.times(db, "Resolve"))
+			require.Zero(t, db.count("commit prepared")+db.count("rollback prepared"))
 			require.Len(t, l.times(db, "Release"), 1)
 		}
 	})
@@ -192,7 +192,7 @@ func TestClientOffersScansOnlyAfterReplacement(t *testing.T) {
 		oneIsDown bool
 		want      []time.Duration
 	}
-	runScriptCases(t, 3, map[string]cluster{
+	runScriptCases(t, withPaxos(3), map[string]cluster{
 		"never replaced": {oneIsDown: true},
 		"replaced":       {gone: []string{"old"}, want: millis(10_000)},
 		"replaced, and one is down": {
@@ -212,8 +212,8 @@ func TestClientOffersScansOnlyAfterReplacement(t *testing.T) {
 
 // TestScanForServersOmitsDatabaseThatFails: an empty entry would say that nothing is prepared.
 func TestScanForServersOmitsDatabaseThatFails(t *testing.T) {
-	runScriptCases(t, 3, map[string]string{
-		"scan": "Recover 0s", "identity": "Register",
+	runScriptCases(t, withPaxos(3), map[string]string{
+		"scan": "Recover(0s)", "identity": "Register",
 	}, func(t *testing.T, l *scriptLab, failing string) {
 		var held map[uint8][]string
 		l.server(1).respond = func(request, response *link.Hello) {
@@ -224,8 +224,8 @@ func TestScanForServersOmitsDatabaseThatFails(t *testing.T) {
 		}
 		l.open()
 		db, a, b := l.db(1), foreignTx(1, 1), foreignTx(2, 1)
-		db.plant(0, "px1_stub_", db.xidOf(a), db.xidOf(foreignTx(1, 2)), db.xidOf(b))
-		l.db(3).on(failing, takes(0, errScript))
+		db.plant(time.Hour, "px1_shop_", db.xidOf(a), db.xidOf(foreignTx(1, 2)), db.xidOf(b))
+		l.db(3).fail(failing, errScript)
 		l.sleep(10 * time.Second)
 		require.Equal(t, map[uint8][]string{1: {a.String(), b.String()}, 2: nil}, held)
 	})

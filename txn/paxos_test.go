@@ -29,7 +29,7 @@ func TestOpenGivesUpEarlyOnlyIfAllServersRefuse(t *testing.T) {
 		refuses bool
 		says    string
 	}
-	runScriptCases(t, 3, map[string]third{
+	runScriptCases(t, withPaxos(3), map[string]third{
 		"connection refused": {dialErr: errConnRefused, refuses: true, says: "connection refused"},
 		"client rejected": {
 			respond: func(_, h *link.Hello) { h.Refused = "go away" }, refuses: true, says: "go away",
@@ -57,7 +57,7 @@ func TestOpenGivesUpEarlyOnlyIfAllServersRefuse(t *testing.T) {
 }
 
 func TestOpenWaitsForServersThatAreStarting(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		for _, s := range l.servers {
 			s.dialErr = errConnRefused
 			time.AfterFunc(890*time.Millisecond, func() { l.locked(func() { s.dialErr = nil }) })
@@ -69,7 +69,7 @@ func TestOpenWaitsForServersThatAreStarting(t *testing.T) {
 // TestNextServerIsAskedForRangeIfOneIsSlow: the late response of server 1 has a second ID range,
 // which the client must not use.
 func TestNextServerIsAskedForRangeIfOneIsSlow(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.server(1).respond, l.server(2).dialErr = respondAfter(time.Second), errConnRefused
 		require.NoError(t, l.tryOpen())
 		l.sleep(2 * time.Second)
@@ -84,42 +84,41 @@ func TestNextServerIsAskedForRangeIfOneIsSlow(t *testing.T) {
 }
 
 func TestClientTakesOneRangeFromHealthyServers(t *testing.T) {
-	runScriptLab(t, 5, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(5), func(t *testing.T, l *scriptLab) {
 		require.Equal(t, 5, l.open().Stats().Servers)
 		require.EqualValues(t, 1, l.ranges)
 	})
 }
 
 func TestNewClusterRegistersOnlyWithMajority(t *testing.T) {
-	runScriptLab(t, 5, func(t *testing.T, l *scriptLab) {
-		l.db(1).catalog = catalog.Catalog{}
+	runScriptLab(t, withPaxos(5), func(t *testing.T, l *scriptLab) {
+		l.db(1).registrations = nil
 		for _, s := range l.servers[2:] {
 			s.dialErr = errConnRefused
 		}
 		require.ErrorIs(t, l.tryOpen(), catalog.ErrNoQuorum)
 		l.server(5).restart(nil)
 		l.open()
-		require.Equal(t, "store1 store2 store5", l.db(1).catalog.Registrations[0].Servers)
+		require.Equal(t, "store1 store2 store5", l.db(1).registrations[0].Servers)
 	})
 }
 
 // TestClusterIsRecognizedByReplacedServers: only the first server to respond knows of them.
 func TestClusterIsRecognizedByReplacedServers(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
-		l.db(1).catalog = catalog.Catalog{
-			DatabaseID: "id", Registrations: []catalog.Registration{{Number: 1, Servers: "old"}},
-		}
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
+		l.db(1).databaseID = "id"
+		l.db(1).registrations = []catalog.Registration{{Number: 1, Servers: "old"}}
 		l.server(1).respond = func(_, h *link.Hello) { h.Gone = []string{"old"} }
 		require.Empty(t, l.open().databases.namespace(1).Suffix)
 		l.sleep(scriptScan)
 		require.ElementsMatch(t, []string{"old", "store1", "store2", "store3"},
-			strings.Fields(l.db(1).catalog.Registrations[0].Servers))
+			strings.Fields(l.db(1).registrations[0].Servers))
 	})
 }
 
 // TestClientFollowsAnnouncedAddress, although server 3 has not heard of it.
 func TestClientFollowsAnnouncedAddress(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		const moved = "127.0.0.9:7"
 		l.server(1).respond = func(_, h *link.Hello) { h.Addresses = map[int]string{2: moved} }
 		client := l.open()
@@ -132,7 +131,7 @@ func TestClientFollowsAnnouncedAddress(t *testing.T) {
 }
 
 func TestExhaustedRangeStaysExhausted(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		client := l.open()
 		client.paxos.seq = math.MaxUint32 - 1
 		last := l.begin(1)

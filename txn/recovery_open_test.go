@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const openCollectRequest = "ExpiredRanges 26h0m0s"
+const openCollectRequest = "ExpiredRanges(26h0m0s)"
 
 func TestOpenWithoutOrphansDoesNotWait(t *testing.T) {
-	runScriptLab(t, 0, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		require.NoError(t, l.tryOpen())
 		require.Zero(t, l.elapsed())
 		for _, db := range l.dbs {
@@ -25,7 +25,7 @@ func TestOpenWithoutOrphansDoesNotWait(t *testing.T) {
 
 // TestOpenResolvesOnlyOrphansThatItCanDecide, once they have been prepared for Config.Grace.
 func TestOpenResolvesOnlyOrphansThatItCanDecide(t *testing.T) {
-	runScriptLab(t, 0, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		db := l.db(1)
 		others := []string{
 			"not ours",
@@ -34,6 +34,7 @@ func TestOpenResolvesOnlyOrphansThatItCanDecide(t *testing.T) {
 			db.xidOf(scriptTx{foreignLastResourceTx(3).id, core.SetOf(1, 4)}),
 			db.xidOf(foreignTx(1, 1)),
 		}
+		l.db(2).addRange(foreignRange, "", 0)
 		db.plant(time.Hour, others...)
 		young := db.xidOf(foreignLastResourceTx(4))
 		db.plant(3*time.Second-time.Nanosecond, young)
@@ -53,17 +54,18 @@ func TestOpenSucceedsIfItsRecoveryFails(t *testing.T) {
 		err      error
 		isLogged bool
 	}
-	runScriptCases(t, 0, map[string]failure{
+	runScriptCases(t, scriptSetup{}, map[string]failure{
 		"list":             {1, "ListPrepared", errScript, true},
 		"decision":         {2, "Decision", errScript, true},
 		"range":            {2, "HasRange", errScript, true},
-		"commit":           {1, "commit orphan", errScript, true},
-		"already resolved": {1, "commit orphan", rm.ErrFateUnknown, false},
+		"commit":           {1, "Resolve(commit)", errScript, true},
+		"already resolved": {1, "Resolve(commit)", rm.ErrFateUnknown, false},
 	}, func(t *testing.T, l *scriptLab, c failure) {
 		db, x := l.db(1), foreignLastResourceTx(1)
 		db.plant(0, db.xidOf(x))
-		l.db(2).decisions[x.id] = core.Committed
-		l.db(c.database).on(c.request, takes(0, c.err))
+		l.db(2).addRange(foreignRange, "", 0)
+		l.db(2).decide(x.id, core.Committed)
+		l.db(c.database).fail(c.request, c.err)
 		require.NoError(t, l.tryOpen())
 		require.Len(t, db.prepared(), 1)
 		require.Equal(t, c.isLogged, l.log.has("recovery in Open is incomplete")())
@@ -74,7 +76,7 @@ func TestOpenSucceedsIfItsRecoveryFails(t *testing.T) {
 
 func TestRecoveryInOpenEndsAfterAnswerTime(t *testing.T) {
 	type stall struct{ request, says string }
-	runScriptCases(t, 0, map[string]stall{
+	runScriptCases(t, scriptSetup{}, map[string]stall{
 		"scan":               {"ListPrepared", "recovery in Open is incomplete"},
 		"garbage collection": {openCollectRequest, "cannot delete expired decision records"},
 	}, func(t *testing.T, l *scriptLab, c stall) {

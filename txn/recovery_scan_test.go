@@ -16,14 +16,14 @@ import (
 
 // The requests of a scan, with the default Config.Grace.
 const (
-	scanRequest        = "Recover 3s"
-	foreignScanRequest = "Recover 1m0s"
+	scanRequest        = "Recover(3s)"
+	foreignScanRequest = "Recover(1m0s)"
 )
 
 // TestScheduleOfIdleScans: the identity is checked after five times Config.Grace, and other
 // clusters' branches are listed after a minute.
 func TestScheduleOfIdleScans(t *testing.T) {
-	runScriptLab(t, 0, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		l.open()
 		db := l.db(1)
 		l.sleep(90 * scriptScan)
@@ -43,7 +43,7 @@ func TestFailedScan(t *testing.T) {
 		takes          time.Duration
 		checksIdentity bool
 	}
-	runScriptCases(t, 0, map[string]failure{
+	runScriptCases(t, scriptSetup{}, map[string]failure{
 		"error": {takes(0, errScript), 0, true}, "timeout": {hangs, 4 * time.Second, false},
 	}, func(t *testing.T, l *scriptLab, c failure) {
 		client, db := l.open(), l.db(1)
@@ -54,14 +54,14 @@ func TestFailedScan(t *testing.T) {
 		require.Equal(t, c.checksIdentity, len(l.times(db, "Register")) == 2)
 		require.Equal(t, !c.checksIdentity, len(l.times(db, "Register")) == 0)
 		require.Empty(t, l.times(db, foreignScanRequest))
-		require.Contains(t, l.log.String(), `msg="recovery scan failed" cluster=stub database=1`)
+		require.Contains(t, l.log.String(), `msg="recovery scan failed" cluster=shop database=1`)
 		require.Error(t, client.DatabaseStats()[0].Err)
 		require.Equal(t, opened, client.DatabaseStats()[0].LastScan)
 	})
 }
 
 func TestCloseInterruptsScanSilently(t *testing.T) {
-	runScriptLab(t, 0, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		client := l.open()
 		l.db(1).on(scanRequest, hangs)
 		l.sleep(time.Second)
@@ -72,16 +72,16 @@ func TestCloseInterruptsScanSilently(t *testing.T) {
 
 // TestStatsCountBranchesInDoubt: a failed scan proves that a branch exists, not that it is gone.
 func TestStatsCountBranchesInDoubt(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		client, db := l.open(), l.db(1)
-		db.on(scanRequest, takes(0, errScript))
-		db.plant(0, db.xidOf(foreignTx(1, 1)))
+		db.fail(scanRequest, errScript)
+		db.plant(time.Hour, db.xidOf(foreignTx(1, 1)))
 		l.sleep(scriptScan)
 		want := Stats{Prepared: 1, Oldest: 3 * time.Second, Servers: 3, RecoveryErrors: 1}
 		require.Equal(t, want, client.Stats())
 		require.Empty(t, l.times(l.server(1), core.MsgPhase2a), "the branch may not be durable")
 
-		l.locked(func() { clear(db.orphans) })
+		l.locked(func() { clear(db.preparedAt) })
 		l.sleep(scriptScan)
 		want.Oldest += scriptScan
 		require.Equal(t, want, client.Stats())
@@ -94,14 +94,14 @@ func TestStatsCountBranchesInDoubt(t *testing.T) {
 
 func TestScanOnlyLogsBranchesThatAreNotItsOwn(t *testing.T) {
 	type branch struct{ xid, says string }
-	runScriptCases(t, 3, map[string]branch{
-		"unparsable":       {"px1_stub_x", "malformed XID"},
-		"not canonical":    {"px1_stub_6500000001_3_01", "malformed XID"},
-		"another database": {"px1_stub_6500000001_3_2", "malformed XID"},
+	runScriptCases(t, withPaxos(3), map[string]branch{
+		"unparsable":       {"px1_shop_x", "malformed XID"},
+		"not canonical":    {"px1_shop_6500000001_3_01", "malformed XID"},
+		"another database": {"px1_shop_6500000001_3_2", "malformed XID"},
 		"another cluster":  {"px1_other_6500000001_3_1", "orphaned branch of another cluster"},
 	}, func(t *testing.T, l *scriptLab, c branch) {
 		l.open()
-		l.db(1).plant(0, c.xid)
+		l.db(1).plant(time.Hour, c.xid)
 		l.sleep(time.Second)
 		require.Regexp(t, c.says+".* xid="+c.xid, l.log.String())
 		require.Empty(t, l.times(l.server(1), core.MsgPhase2a))
@@ -109,13 +109,13 @@ func TestScanOnlyLogsBranchesThatAreNotItsOwn(t *testing.T) {
 }
 
 func TestRecoveryPhaseEndsIfBranchStaysInDoubt(t *testing.T) {
-	runScriptLab(t, 3, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open(func(c *Config) {
 			c.Hooks = []Hook{func(ctx context.Context, _ Event) (context.Context, func(Event)) {
 				return ctx, func(e Event) { l.record(e.Phase, e.Err) }
 			}}
 		})
-		l.db(1).plant(0, l.db(1).xidOf(foreignTx(1, 1)))
+		l.db(1).plant(time.Hour, l.db(1).xidOf(foreignTx(1, 1)))
 		l.sleep(10 * time.Second)
 		// It is the first scan after Config.Grace plus Config.AnswerTime.
 		require.Equal(t, []time.Duration{13 * scriptScan}, l.times(PhaseRecover, errStillInDoubt))
@@ -130,16 +130,17 @@ func TestBacklogIsScannedWhenBatchIsDone(t *testing.T) {
 		each     time.Duration
 		want     []time.Duration
 	}
-	runScriptCases(t, 0, map[string]backlog{
+	runScriptCases(t, scriptSetup{}, map[string]backlog{
 		"one batch":  {32, time.Millisecond, millis(675, 1350)},
 		"fast batch": {33, time.Millisecond, millis(675, 715, 1390)},
 		"slow batch": {33, time.Second, millis(675, 1355)},
 	}, func(t *testing.T, l *scriptLab, c backlog) {
 		l.open()
 		db := l.db(1)
-		db.on("roll back orphan", takes(c.each, nil))
+		db.on("Resolve(rollback)", takes(c.each, nil))
+		l.db(2).addRange(foreignRange, "", 0)
 		for seq := range c.branches {
-			db.plant(0, db.xidOf(foreignLastResourceTx(1+seq)))
+			db.plant(time.Hour, db.xidOf(foreignLastResourceTx(1+seq)))
 		}
 		l.sleep(1500 * time.Millisecond)
 		require.Equal(t, c.want, l.times(db, scanRequest))
@@ -179,9 +180,9 @@ func TestShuffleReachesEveryPermutation(t *testing.T) {
 
 // TestRecoveryCheckRepeatsUntilItSucceeds: only a new remedy replaces an earlier one.
 func TestRecoveryCheckRepeatsUntilItSucceeds(t *testing.T) {
-	runScriptLab(t, 0, func(t *testing.T, l *scriptLab) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		db := l.db(1)
-		db.on("CheckRecovery", takes(0, errSimLock))
+		db.fail("CheckRecovery", errSimLock)
 		client := l.open()
 		first := &rm.UnrecoverableError{Err: errScript, Remedy: "grant one"}
 		second := &rm.UnrecoverableError{Err: errScript, Remedy: "grant another"}
@@ -193,7 +194,7 @@ func TestRecoveryCheckRepeatsUntilItSucceeds(t *testing.T) {
 			{nil, nil},
 			{errScript, nil},
 		} {
-			db.on("CheckRecovery", takes(0, step.err))
+			db.fail("CheckRecovery", step.err)
 			l.sleep(23 * scriptScan) // five times Config.Grace
 			require.Equal(t, step.want, client.DatabaseStats()[0].Err)
 		}

@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,11 +35,11 @@ func TestDatabaseIsCheckedForItsRole(t *testing.T) {
 			{Prepares: true, MayDeadlock: true}, {Prepares: true, MayDeadlock: true},
 		}},
 	} {
-		runStubCase(t, name, func(t *testing.T, l *stubLab) {
-			r := l.registry(c.servers, []Database{l.a, l.b}[:len(c.want)]...)
+		runScriptCase(t, name, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			r := l.registry(c.servers, l.all[:len(c.want)]...)
 			r.config.LockTimeout = c.lockTimeout
-			require.NoError(t, r.admitAll(l.ctx()))
-			require.Equal(t, c.want, []rm.Role{l.a.role, l.b.role}[:len(c.want)])
+			require.NoError(t, r.admitAll(limited(t)))
+			require.Equal(t, c.want, []rm.Role{l.db(1).role, l.db(2).role}[:len(c.want)])
 		})
 	}
 }
@@ -50,24 +49,22 @@ func TestOpenNamesEveryUnusableDatabase(t *testing.T) {
 		errs [3]error
 		want string
 	}{
-		"one is rejected": {[3]error{nil, errStubDenied, nil}, "txn: database 2: permission denied"},
+		"one is rejected": {[3]error{nil, errScript, nil}, "txn: database 2: injected failure"},
 		"two are rejected": {
-			[3]error{errStubDenied, errStubDown, errStubDenied},
-			"txn: database 1: permission denied\ndatabase 3: permission denied",
+			[3]error{errScript, errScriptDown, errScript},
+			"txn: database 1: injected failure\ndatabase 3: injected failure",
 		},
 		"all are down": {
-			[3]error{errStubDown, errStubDown, errStubDown},
-			fmt.Sprintf("txn: database 1: %v\ndatabase 2: %[1]v\ndatabase 3: %[1]v", errStubDown),
+			[3]error{errScriptDown, errScriptDown, errScriptDown},
+			fmt.Sprintf("txn: database 1: %v\ndatabase 2: %[1]v\ndatabase 3: %[1]v", errScriptDown),
 		},
 	} {
-		runStubCase(t, name, func(t *testing.T, l *stubLab) {
-			all := []*stubDB{l.a, l.b, l.c}
-			for i, db := range all {
+		runScriptCase(t, name, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			for i, db := range l.dbs {
 				db.fail("Check", c.errs[i])
 			}
-			_, err := l.tryOpen(l.config(l.a, l.b, l.c))
-			require.EqualError(t, err, c.want)
-			for _, db := range all {
+			require.EqualError(t, l.tryOpen(), c.want)
+			for _, db := range l.dbs {
 				require.Empty(t, db.registrations, "the operator may still change the numbers")
 			}
 		})
@@ -76,37 +73,36 @@ func TestOpenNamesEveryUnusableDatabase(t *testing.T) {
 
 func TestOpenReportsFailedWrite(t *testing.T) {
 	for _, method := range []string{"Register", "WriteCatalog", "AddRange"} {
-		runStubCase(t, method, func(t *testing.T, l *stubLab) {
-			l.b.fail(method, errStubDenied)
-			_, err := l.tryOpen(l.config(l.a, l.b))
-			require.EqualError(t, err, "txn: database 2: permission denied")
+		runScriptCase(t, method, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			l.db(2).fail(method, errScript)
+			require.EqualError(t, l.tryOpen(l.only(1, 2)), "txn: database 2: injected failure")
 		})
 	}
 }
 
 func TestOpenStopsWhenItsContextEnds(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		l.a.hang("Check")
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.db(1).on("Check", hangs)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
-		_, err := Open(ctx, l.config(l.a, l.b))
+		_, err := Open(ctx, l.config())
 		require.EqualError(t, err, "txn: database 1: context canceled")
-		require.Zero(t, l.b.count("Check"))
+		require.Zero(t, l.db(2).count("Check"))
 	})
 }
 
 // TestOpenPreparesEveryDatabaseThatIsUp: each has its registration and its ID range, wherever it
 // stands among custom resources and databases that are down.
 func TestOpenPreparesEveryDatabaseThatIsUp(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		var all []Database
-		var up, down []*stubDB
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.all = nil
+		var up, down []*scriptDB
 		for n := 1; n < core.MaxRMs; n += 3 {
-			down, up = append(down, newStubDB(n)), append(up, newStubDB(n+2))
-			down[n/3].fail("Check", errStubDown)
-			all = append(all, down[n/3], NewResource(n+1, memstore.New()), up[n/3])
+			down, up = append(down, l.newDB(n)), append(up, l.newDB(n+2))
+			down[n/3].fail("Check", errScriptDown)
+			l.all = append(l.all, down[n/3], NewResource(n+1, memstore.New()), up[n/3])
 		}
-		l.open(all...)
+		require.NoError(t, l.tryOpen())
 		for i, db := range up {
 			require.Equal(t, []catalog.Registration{{Number: db.number}}, db.registrations)
 			require.Equal(t, 1, db.count("CheckRecovery"))
@@ -117,22 +113,22 @@ func TestOpenPreparesEveryDatabaseThatIsUp(t *testing.T) {
 }
 
 func TestDatabaseIsAdmittedOnceItPassesEveryCheck(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		l.c.fail("Check", errStubDown)
-		l.c.fail("CheckRecovery", &rm.UnrecoverableError{Err: errStubDenied})
-		client := l.open(l.a, l.b, l.c)
-		require.Contains(t, l.logged(), `until it is back" cluster=shop database=3`)
-		require.NoError(t, l.begin(client, l.a, l.b).Commit(l.ctx()))
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.db(3).fail("Check", errScriptDown)
+		l.db(3).fail("CheckRecovery", &rm.UnrecoverableError{Err: errScript})
+		client := l.open()
+		require.Contains(t, l.log.String(), `until it is back" cluster=shop database=3`)
+		require.NoError(t, l.begin(1, 2).Commit(limited(t)))
 		for _, method := range []string{"Check", "CheckRecovery"} {
 			time.Sleep(2 * time.Second)
-			_, err := client.Begin(l.ctx(), l.a, l.b, l.c)
+			_, err := client.Begin(limited(t), l.db(1), l.db(2), l.db(3))
 			require.ErrorContains(t, err, "database 3 has been unavailable since Open")
 			require.False(t, client.databases.isRegistered(3))
-			l.c.fail(method, nil)
+			l.db(3).fail(method, nil)
 		}
 		time.Sleep(2 * time.Second)
-		require.NoError(t, l.begin(client, l.a, l.b, l.c).Commit(l.ctx()))
-		require.Equal(t, 1, strings.Count(l.logged(), "database available again"))
+		require.NoError(t, l.begin(1, 2, 3).Commit(limited(t)))
+		require.Equal(t, 1, l.log.count("database available again"))
 	})
 }
 
@@ -142,61 +138,61 @@ func TestWrongNumberIsExplained(t *testing.T) {
 	for name, servers := range map[string]func() ([]string, bool){
 		"last resource": nil, "Paxos Commit": serversRespond,
 	} {
-		runStubCase(t, name+"/renumbered", func(t *testing.T, l *stubLab) {
-			require.NoError(t, l.registry(servers, l.c).admitAll(l.ctx()))
-			r := l.registry(servers, l.a, &stubDB{l.c.stubTables, 2})
-			require.ErrorContains(t, r.admitAll(l.ctx()), wrong)
+		runScriptCase(t, name+"/renumbered", scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			require.NoError(t, l.registry(servers, l.db(3)).admitAll(limited(t)))
+			r := l.registry(servers, l.db(1), l.db(3).renumbered(2))
+			require.ErrorContains(t, r.admitAll(limited(t)), wrong)
 			if servers == nil {
-				require.Empty(t, l.a.registrations, "its number may be wrong too")
+				require.Empty(t, l.db(1).registrations, "its number may be wrong too")
 			}
 		})
-		runStubCase(t, name+"/two numbers", func(t *testing.T, l *stubLab) {
-			require.NoError(t, l.registry(servers, l.b).admitAll(l.ctx()))
-			r := l.registry(servers, l.a, l.b, &stubDB{l.b.stubTables, 3})
-			require.ErrorContains(t, r.admitAll(l.ctx()), twice)
+		runScriptCase(t, name+"/two numbers", scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			require.NoError(t, l.registry(servers, l.db(2)).admitAll(limited(t)))
+			r := l.registry(servers, l.db(1), l.db(2), l.db(2).renumbered(3))
+			require.ErrorContains(t, r.admitAll(limited(t)), twice)
 		})
 	}
-	runStubCase(t, "other errors stay", func(t *testing.T, l *stubLab) {
-		l.a.fail("Register", errStubDenied)
-		require.ErrorIs(t, l.registry(nil, l.a, l.b).admitAll(l.ctx()), errStubDenied)
+	runScriptCase(t, "other errors stay", scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("Register", errScript)
+		require.ErrorIs(t, l.registry(nil, l.db(1), l.db(2)).admitAll(limited(t)), errScript)
 	})
 }
 
 // TestOnlyUnusedDatabaseIsRejectedForBrokenRecovery: rejecting any other could cause an outage.
 func TestOnlyUnusedDatabaseIsRejectedForBrokenRecovery(t *testing.T) {
 	const broken = "recovery cannot work"
-	noSchema := func(db *stubDB) { db.fail("WriteCatalog", &catalog.NoSchemaError{}) }
+	noSchema := func(db *scriptDB) { db.fail("WriteCatalog", &catalog.NoSchemaError{}) }
 	for name, c := range map[string]struct {
 		servers    func() ([]string, bool)
-		arrange    func(*stubDB)
+		arrange    func(*scriptDB)
 		isRejected bool
 		health     string
 	}{
-		"new":              {arrange: func(*stubDB) {}, isRejected: true, health: broken},
-		"new, has servers": {serversRespond, func(*stubDB) {}, true, broken},
-		"registered": {health: broken, arrange: func(db *stubDB) {
+		"new":              {arrange: func(*scriptDB) {}, isRejected: true, health: broken},
+		"new, has servers": {serversRespond, func(*scriptDB) {}, true, broken},
+		"registered": {health: broken, arrange: func(db *scriptDB) {
 			db.registrations = []catalog.Registration{{Number: 1}}
 		}},
-		"has ID ranges": {health: broken, arrange: func(db *stubDB) {
-			db.addRange(stubRangeID, "", 0)
+		"has ID ranges": {health: broken, arrange: func(db *scriptDB) {
+			db.addRange(foreignRange, "", 0)
 		}},
-		"may have ID ranges": {health: broken, arrange: func(db *stubDB) {
-			db.fail("ExpiredRanges", errStubDenied)
+		"may have ID ranges": {health: broken, arrange: func(db *scriptDB) {
+			db.fail("ExpiredRanges", errScript)
 		}},
-		"transient error": {health: "no response", arrange: func(db *stubDB) {
-			db.fail("CheckRecovery", errStubDown)
+		"transient error": {health: "no response", arrange: func(db *scriptDB) {
+			db.fail("CheckRecovery", errScriptDown)
 		}},
 		"no schema":              {arrange: noSchema, health: errNotChecked.Error()},
 		"no schema, has servers": {servers: serversRespond, arrange: noSchema, health: broken},
-		"catalog is unreadable": {serversRespond, func(db *stubDB) {
-			db.fail("Register", errStubDown)
+		"catalog is unreadable": {serversRespond, func(db *scriptDB) {
+			db.fail("Register", errScriptDown)
 		}, false, errNotChecked.Error()},
 	} {
-		runStubCase(t, name, func(t *testing.T, l *stubLab) {
-			l.a.fail("CheckRecovery", &rm.UnrecoverableError{Err: errStubDenied})
-			c.arrange(l.a)
-			r := l.registry(c.servers, l.a, l.b)
-			if err := r.admitAll(l.ctx()); c.isRejected {
+		runScriptCase(t, name, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			l.db(1).fail("CheckRecovery", &rm.UnrecoverableError{Err: errScript})
+			c.arrange(l.db(1))
+			r := l.registry(c.servers, l.db(1), l.db(2))
+			if err := r.admitAll(limited(t)); c.isRejected {
 				require.ErrorContains(t, err, "database 1: "+broken)
 			} else {
 				require.NoError(t, err)
@@ -208,77 +204,79 @@ func TestOnlyUnusedDatabaseIsRejectedForBrokenRecovery(t *testing.T) {
 }
 
 func TestMissingSchemaIsReportedOnce(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		l.a.fail("Register", &catalog.NoSchemaError{})
-		r := l.registry(serversRespond, l.a)
-		require.NoError(t, r.admitAll(l.ctx()))
-		require.NoError(t, r.joinAll(l.ctx()))
-		require.Equal(t, 1, strings.Count(l.logged(), "running without a catalog"))
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("Register", &catalog.NoSchemaError{})
+		r := l.registry(serversRespond, l.db(1))
+		require.NoError(t, r.admitAll(limited(t)))
+		require.NoError(t, r.joinAll(limited(t)))
+		require.Equal(t, 1, l.log.count("running without a catalog"))
 	})
 }
 
 func TestFirstRegistrationWaitsForQuorum(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		r, quorumAt := l.registry(serversAreSilent, l.a), time.Now().Add(2*time.Second)
-		require.NoError(t, r.admitAll(l.ctx()))
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		r, quorumAt := l.registry(serversAreSilent, l.db(1)), time.Now().Add(2*time.Second)
+		require.NoError(t, r.admitAll(limited(t)))
 		r.servers = func() ([]string, bool) { return []string{"s1"}, time.Now().After(quorumAt) }
 		err := r.joinAll(within(t, time.Second))
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.ErrorIs(t, err, catalog.ErrNoQuorum)
-		require.Less(t, l.a.count("Register"), 100, "it pauses between attempts")
-		require.Empty(t, l.a.registrations)
+		require.Less(t, l.db(1).count("Register"), 100, "it pauses between attempts")
+		require.Empty(t, l.db(1).registrations)
 		require.False(t, r.isRegistered(1))
 
-		require.NoError(t, r.joinAll(l.ctx()))
+		require.NoError(t, r.joinAll(limited(t)))
 		require.WithinDuration(t, quorumAt, time.Now(), 100*time.Millisecond)
-		require.Equal(t, []catalog.Registration{{Number: 1, Servers: "s1"}}, l.a.registrations)
+		require.Equal(t, []catalog.Registration{{Number: 1, Servers: "s1"}}, l.db(1).registrations)
 		require.True(t, r.isRegistered(1))
 	})
 }
 
 // TestXIDSuffixIsFixedAtAdmission covers invariant T16. Another cluster has the name already.
 func TestXIDSuffixIsFixedAtAdmission(t *testing.T) {
-	start := func(l *stubLab, servers func() ([]string, bool)) *registry {
-		l.a.registrations = []catalog.Registration{
+	start := func(l *scriptLab, servers func() ([]string, bool)) *registry {
+		l.db(1).registrations = []catalog.Registration{
 			{Number: 1, Servers: "other"}, {Number: 1, Servers: "s1 s2", Suffix: "k3"},
 		}
-		r := l.registry(serversAreSilent, l.a, l.b)
-		require.NoError(l.t, r.admitAll(l.ctx()))
+		r := l.registry(serversAreSilent, l.db(1), l.db(2))
+		require.NoError(l.t, r.admitAll(limited(l.t)))
 		r.servers = servers
-		require.NoError(l.t, r.joinAll(l.ctx()))
+		require.NoError(l.t, r.joinAll(limited(l.t)))
 		return r
 	}
-	runStubCase(t, "at Open", func(t *testing.T, l *stubLab) {
+	runScriptCase(t, "at Open", scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		r := start(l, serversRespond)
 		require.Equal(t, []string{"px1_shop.k3_", "pd1_shop_"}, r.recoveryPrefixes(1))
-		require.NoError(t, r.register(l.ctx(), 1))
+		require.NoError(t, r.register(limited(t), 1))
+		x := foreignTx(1, 1)
 		for text, isOwn := range map[string]bool{
-			r.formatXID(stubPaxosTx(), core.FullSet(2), 1): true,
-			l.a.xidOf(stubPaxosTx(), core.FullSet(2)):      false,
+			r.formatXID(x.id, x.participants, 1): true,
+			l.db(1).xidOf(x):                     false,
 		} {
 			_, ok := r.parseXID(text)
 			require.Equal(t, isOwn, ok, text)
 		}
 
-		l.a.registrations[1].Suffix = "z9"
-		require.ErrorContains(t, r.register(l.ctx(), 1), `is now "z9", not "k3": restart this service`)
+		l.db(1).registrations[1].Suffix = "z9"
+		require.ErrorContains(t, r.register(limited(t), 1),
+			`is now "z9", not "k3": restart this service`)
 		require.Equal(t, "k3", r.namespace(1).Suffix)
-		l.a.fail("Register", errStubDenied)
-		require.ErrorIs(t, r.register(l.ctx(), 1), errStubDenied)
+		l.db(1).fail("Register", errScript)
+		require.ErrorIs(t, r.register(limited(t), 1), errScript)
 	})
-	runStubCase(t, "after an outage", func(t *testing.T, l *stubLab) {
-		l.a.fail("Check", errStubDown)
+	runScriptCase(t, "after an outage", scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("Check", errScriptDown)
 		r := start(l, serversRespond)
-		require.Equal(t, []catalog.Registration{{Number: 2, Servers: "s1 s2"}}, l.b.registrations)
-		l.a.fail("Check", nil)
-		require.NoError(t, r.admitLate(l.ctx(), 1))
+		require.Equal(t, []catalog.Registration{{Number: 2, Servers: "s1 s2"}}, l.db(2).registrations)
+		l.db(1).fail("Check", nil)
+		require.NoError(t, r.admitLate(limited(t), 1))
 		require.Equal(t, "k3", r.namespace(1).Suffix)
 	})
-	runStubCase(t, "never later", func(t *testing.T, l *stubLab) {
+	runScriptCase(t, "never later", scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		r := start(l, serversAreSilent)
 		before := r.namespace(1)
 		r.servers = serversRespond
-		require.NoError(t, r.register(l.ctx(), 1))
+		require.NoError(t, r.register(limited(t), 1))
 		require.Equal(t, before, r.namespace(1))
 	})
 }

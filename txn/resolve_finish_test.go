@@ -6,133 +6,124 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/link"
-	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
 
-// stubDoubt is a transaction over the databases 1 and 2 whose client has crashed.
-type stubDoubt struct {
-	tx core.TxID
-	id string
-}
-
-func (l *stubLab) doubt(tx core.TxID, preparedIn ...*stubDB) stubDoubt {
+// doubt leaves a transaction prepared in these databases, as if its client had crashed.
+func (l *scriptLab) doubt(x scriptTx, preparedIn ...*scriptDB) scriptTx {
 	for _, db := range preparedIn {
-		db.orphan(db.xidOf(tx, core.FullSet(2)))
+		db.plant(0, db.xidOf(x))
 	}
-	return stubDoubt{tx, link.ID(tx, core.FullSet(2))}
+	return x
 }
-
-func (d stubDoubt) in(db *stubDB) core.Value { return db.branch(d.tx, core.FullSet(2)) }
-
-func stubLastResourceTx() core.TxID { return xid.FromRecordKey(stubRangeID, 1) }
-
-func stubPaxosTx() core.TxID { return link.TxOf(1<<32 | 1) }
 
 func operatorChooses(commit bool) func(Doubt) (bool, error) {
 	return func(Doubt) (bool, error) { return commit, nil }
 }
 
 func TestEmptyDoubtsMeansThatNothingIsInDoubt(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		l.a.addRange(-stubRangeID, "2=b ", 0)
-		list, err := Doubts(l.ctx(), l.config(l.a, l.b))
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.db(1).addRange(-foreignRange, "2=b ", 0)
+		list, err := Doubts(limited(t), l.config())
 		require.NoError(t, err)
 		require.Empty(t, list)
 
-		l.b.fail("ListPrepared", errStubDown)
-		_, err = Doubts(l.ctx(), l.config(l.a, l.b))
-		require.ErrorIs(t, err, errStubDown)
-		_, err = Doubts(l.ctx(), l.config(l.a))
+		l.db(2).fail("ListPrepared", errScriptDown)
+		_, err = Doubts(limited(t), l.config())
+		require.ErrorIs(t, err, errScriptDown)
+		_, err = Doubts(limited(t), l.config(l.only(1)))
 		require.ErrorContains(t, err, "database 2 is a participant but was not scanned")
-		_, err = Doubts(l.ctx(), l.config())
+		_, err = Doubts(limited(t), l.config(func(c *Config) { c.Databases = nil }))
 		require.ErrorContains(t, err, "Config.Databases is empty")
 
-		d := l.doubt(stubLastResourceTx(), l.a)
-		list, err = Doubts(l.ctx(), l.config(l.a))
+		d := l.doubt(foreignLastResourceTx(1), l.db(1))
+		list, err = Doubts(limited(t), l.config(l.only(1)))
 		require.NoError(t, err)
 		require.Len(t, list, 1)
-		require.Equal(t, d.id, list[0].ID)
+		require.Equal(t, d.String(), list[0].ID)
 	})
 }
 
 func TestFinishWaitsForRecovery(t *testing.T) {
-	runStubCase(t, "undecided", func(t *testing.T, l *stubLab) {
-		client := l.open(l.a, l.b)
-		l.b.addRange(stubRangeID, "", 0)
-		d := l.doubt(stubLastResourceTx(), l.a)
-		require.Equal(t, ErrAborted, client.Finish(l.ctx(), d.id, never))
-		require.Equal(t, core.Aborted, d.in(l.a))
+	runScriptCase(t, "undecided", withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(2).addRange(foreignRange, "", 0)
+		d := l.doubt(foreignLastResourceTx(1), l.db(1))
+		require.Equal(t, ErrAborted, client.Finish(limited(t), d.String(), never))
+		require.Equal(t, core.Aborted, l.db(1).state(d))
 	})
-	runStubCase(t, "committed", func(t *testing.T, l *stubLab) {
-		client := l.open(l.a, l.b)
-		l.b.addRange(stubRangeID, "", 0)
-		d := l.doubt(stubLastResourceTx(), l.a)
-		require.NoError(t, stubBranch{db: l.b}.CommitWithDecision(l.ctx(), d.tx))
-		scans := l.a.count("ListPrepared")
-		require.ErrorContains(t, client.Finish(within(t, time.Second), d.id, never), "still unresolved")
-		require.Less(t, l.a.count("ListPrepared")-scans, 10, "it pauses between scans")
+	runScriptCase(t, "committed", withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(2).addRange(foreignRange, "", 0)
+		d := l.doubt(foreignLastResourceTx(1), l.db(1))
+		l.db(2).decide(d.id, core.Committed)
+		scans := l.db(1).count("ListPrepared")
+		require.ErrorContains(t, client.Finish(within(t, time.Second), d.String(), never),
+			"still unresolved")
+		require.Less(t, l.db(1).count("ListPrepared")-scans, 10, "it pauses between scans")
 
-		time.AfterFunc(time.Second/2, func() { l.a.fail("ListPrepared", errStubDenied) })
-		require.ErrorIs(t, client.Finish(within(t, time.Second), d.id, never), errStubDenied)
-		l.a.fail("ListPrepared", nil)
-		require.NoError(t, client.Finish(l.ctx(), d.id, never))
-		require.Equal(t, core.Committed, d.in(l.a))
+		time.AfterFunc(time.Second/2, func() { l.db(1).fail("ListPrepared", errScript) })
+		require.ErrorIs(t, client.Finish(within(t, time.Second), d.String(), never), errScript)
+		l.db(1).fail("ListPrepared", nil)
+		require.NoError(t, client.Finish(limited(t), d.String(), never))
+		require.Equal(t, core.Committed, l.db(1).state(d))
 	})
-	runStubCase(t, "the last resource fails", func(t *testing.T, l *stubLab) {
-		client := l.open(l.a, l.b)
-		l.b.fail("Decision", errStubDenied)
-		d, begun := l.doubt(stubLastResourceTx(), l.a), time.Now()
-		require.ErrorAs(t, client.Finish(l.ctx(), d.id, never), new(*UnknownError))
+	runScriptCase(t, "last resource fails", withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(2).fail("Decision", errScript)
+		d, begun := l.doubt(foreignLastResourceTx(1), l.db(1)), time.Now()
+		require.ErrorAs(t, client.Finish(limited(t), d.String(), never), new(*UnknownError))
 		require.Equal(t, client.config.Grace+client.config.AnswerTime, time.Since(begun))
 	})
 }
 
 func TestFinishAsksNoOperatorIfNothingIsPrepared(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		forgotten, lost := l.doubt(stubLastResourceTx()), l.doubt(stubPaxosTx())
-		require.ErrorIs(t, l.open(l.b).Finish(l.ctx(), forgotten.id, never), ErrForgotten)
-		client := l.open(l.a, l.b)
-		require.ErrorIs(t, client.Finish(l.ctx(), lost.id, never), ErrForgotten)
-		require.Error(t, client.Finish(l.ctx(), "no ID", never))
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		forgotten, lost := foreignLastResourceTx(1), foreignTx(1, 1)
+		client := l.open(l.only(2))
+		require.ErrorIs(t, client.Finish(limited(t), forgotten.String(), never), ErrForgotten)
+		client = l.open()
+		require.ErrorIs(t, client.Finish(limited(t), lost.String(), never), ErrForgotten)
+		require.Error(t, client.Finish(limited(t), "no ID", never))
 	})
 }
 
 func TestHeuristicCompletionAppliesChoiceToParticipants(t *testing.T) {
 	for name, c := range map[string]struct {
-		tx     core.TxID
+		tx     scriptTx
 		commit bool
 		want   error
 	}{
-		"range is gone, commit":       {stubLastResourceTx(), true, nil},
-		"range is gone, roll back":    {stubLastResourceTx(), false, ErrAborted},
-		"servers are gone, commit":    {stubPaxosTx(), true, nil},
-		"servers are gone, roll back": {stubPaxosTx(), false, ErrAborted},
+		"range is gone, commit":       {foreignLastResourceTx(1), true, nil},
+		"range is gone, roll back":    {foreignLastResourceTx(1), false, ErrAborted},
+		"servers are gone, commit":    {foreignTx(1, 1), true, nil},
+		"servers are gone, roll back": {foreignTx(1, 1), false, ErrAborted},
 	} {
-		runStubCase(t, name, func(t *testing.T, l *stubLab) {
-			client := l.open(l.a, l.b, l.c)
-			d, want := l.doubt(c.tx, l.a), stubOutcome(c.commit)
-			require.Equal(t, c.want, client.Finish(l.ctx(), d.id, operatorChooses(c.commit)))
-			require.Equal(t, want, d.in(l.a))
+		runScriptCase(t, name, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			client := l.open()
+			d, want := l.doubt(c.tx, l.db(1)), outcomeFor(c.commit)
+			require.Equal(t, c.want, client.Finish(limited(t), d.String(), operatorChooses(c.commit)))
+			require.Equal(t, want, l.db(1).state(d))
 			require.Equal(t, []core.Value{want, want, core.NoValue},
-				[]core.Value{l.a.decision(c.tx), l.b.decision(c.tx), l.c.decision(c.tx)})
-			require.Equal(t, c.want, client.Finish(l.ctx(), d.id, never), "it can be repeated")
+				[]core.Value{l.db(1).decision(d.id), l.db(2).decision(d.id), l.db(3).decision(d.id)})
+			require.Equal(t, c.want, client.Finish(limited(t), d.String(), never), "it can be repeated")
 		})
 	}
 }
 
 func TestHeuristicCompletionNeedsChoiceAndAllParticipants(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		d := l.doubt(stubPaxosTx(), l.a, l.b)
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		d := l.doubt(foreignTx(1, 1), l.db(1), l.db(2))
 		commit := operatorChooses(true)
-		require.ErrorContains(t, l.open(l.a).Finish(l.ctx(), d.id, commit), "database 2 is a")
-		require.ErrorContains(t, l.open(l.b).Finish(l.ctx(), d.id, commit), "database 1 is a")
-		require.ErrorContains(t, l.open(l.a, l.b).Finish(l.ctx(), d.id, never), "no operator")
-		for _, db := range []*stubDB{l.a, l.b} {
-			require.Equal(t, core.Prepared, d.in(db))
-			require.Equal(t, core.NoValue, db.decision(d.tx))
+		require.ErrorContains(t, l.open(l.only(1)).Finish(limited(t), d.String(), commit),
+			"database 2 is a")
+		require.ErrorContains(t, l.open(l.only(2)).Finish(limited(t), d.String(), commit),
+			"database 1 is a")
+		require.ErrorContains(t, l.open().Finish(limited(t), d.String(), never), "no operator")
+		for _, db := range []*scriptDB{l.db(1), l.db(2)} {
+			require.Equal(t, core.Prepared, db.state(d))
+			require.Equal(t, core.NoValue, db.decision(d.id))
 		}
 	})
 }
@@ -156,46 +147,47 @@ func TestInterruptedHeuristicCompletionStaysAtomic(t *testing.T) {
 		{1, "Resolve", 1, core.Committed},
 		{2, "Resolve", 1, core.Committed},
 	} {
-		runStubCase(t, c.method, func(t *testing.T, l *stubLab) {
-			client := l.open(l.a, l.b)
-			d, calls := l.doubt(stubPaxosTx(), l.a, l.b), 0
-			[]*stubDB{l.a, l.b}[c.db-1].before(c.method, func(context.Context) error {
+		runScriptCase(t, c.method, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+			client := l.open()
+			d, calls := l.doubt(foreignTx(1, 1), l.db(1), l.db(2)), 0
+			l.db(c.db).on(c.method, func(context.Context) error {
 				if calls++; calls == c.nth {
-					return errStubDenied
+					return errScript
 				}
 				return nil
 			})
-			require.ErrorIs(t, client.Finish(l.ctx(), d.id, operatorChooses(true)), errStubDenied)
+			require.ErrorIs(t, client.Finish(limited(t), d.String(), operatorChooses(true)), errScript)
 			if c.method != "Resolve" {
-				require.Zero(t, l.a.count("Resolve")+l.b.count("Resolve"))
+				require.Zero(t, l.db(1).count("Resolve")+l.db(2).count("Resolve"))
 			}
 			want := map[core.Value]error{core.Aborted: ErrAborted}[c.want]
-			require.Equal(t, want, client.Finish(l.ctx(), d.id, operatorChooses(false)))
-			require.Equal(t, []core.Value{c.want, c.want}, []core.Value{d.in(l.a), d.in(l.b)})
+			require.Equal(t, want, client.Finish(limited(t), d.String(), operatorChooses(false)))
+			require.Equal(t, c.want, l.db(1).state(d))
+			require.Equal(t, c.want, l.db(2).state(d))
 		})
 	}
 }
 
 func TestSlowerOperatorAdoptsRecordedDecision(t *testing.T) {
-	runStubLab(t, func(t *testing.T, l *stubLab) {
-		d := l.doubt(stubPaxosTx(), l.a, l.b)
-		require.NoError(t, l.open(l.a, l.b).Finish(l.ctx(), d.id, func(Doubt) (bool, error) {
-			return false, l.b.InsertHeuristic(l.ctx(), d.tx, true)
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		d := l.doubt(foreignTx(1, 1), l.db(1), l.db(2))
+		require.NoError(t, l.open().Finish(limited(t), d.String(), func(Doubt) (bool, error) {
+			return false, l.db(2).InsertHeuristic(limited(t), d.id, true)
 		}))
-		require.Equal(t, core.Committed, d.in(l.a))
-		require.Equal(t, core.Committed, d.in(l.b))
+		require.Equal(t, core.Committed, l.db(1).state(d))
+		require.Equal(t, core.Committed, l.db(2).state(d))
 	})
 }
 
 // TestHeuristicDecisionSurvivesInOneParticipant: database 2 was restored, and has lost its record.
 func TestHeuristicDecisionSurvivesInOneParticipant(t *testing.T) {
 	for commit, want := range map[bool]error{true: nil, false: ErrAborted} {
-		runStubLab(t, func(t *testing.T, l *stubLab) {
-			d := l.doubt(stubPaxosTx(), l.b)
-			require.NoError(t, l.a.InsertHeuristic(l.ctx(), d.tx, commit))
-			require.Equal(t, want, l.open(l.a, l.b).Finish(l.ctx(), d.id, never))
-			require.Equal(t, stubOutcome(commit), l.b.decision(d.tx))
-			require.Equal(t, stubOutcome(commit), d.in(l.b))
+		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+			d := l.doubt(foreignTx(1, 1), l.db(2))
+			require.NoError(t, l.db(1).InsertHeuristic(limited(t), d.id, commit))
+			require.Equal(t, want, l.open().Finish(limited(t), d.String(), never))
+			require.Equal(t, outcomeFor(commit), l.db(2).decision(d.id))
+			require.Equal(t, outcomeFor(commit), l.db(2).state(d))
 		})
 	}
 }

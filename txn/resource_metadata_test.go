@@ -173,10 +173,10 @@ func TestResourceNamesCorruptEntry(t *testing.T) {
 
 func TestOpenDeletesMarkersOfRetiredLastResource(t *testing.T) {
 	t.Parallel()
-	withScripted(t, nil, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		kv, ctx := NewResource(1, memstore.New()), t.Context()
 		for id, last := range map[int64]string{-2: "2=a ", -3: "3=b "} {
-			marker := rm.Range{ID: id, Cluster: "stub", Participants: last}
+			marker := rm.Range{ID: id, Cluster: scriptCluster, Participants: last}
 			require.NoError(t, kv.adapter.AddRange(ctx, marker))
 		}
 		l.all = []Database{kv, Retired(2)}

@@ -34,12 +34,12 @@ func withLargestJitter(c *Config) {
 
 func TestDoBacksOffExponentiallyUntilMaxAttempts(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withRoundTrips(1), func(t *testing.T, l *scriptLab) {
 		l.open(withLargestJitter, func(c *Config) { c.MaxAttempts = 12 })
 		var pauses []float64
 		last := time.Now()
-		err := l.Do(limited(t), l.all, func(*Tx) error {
-			pause := time.Since(last) - 2*scriptedTrip // the rollback and the next begin
+		err := l.client.Do(limited(t), l.all, func(*Tx) error {
+			pause := time.Since(last) - 2*scriptTrip // the rollback and the next begin
 			pauses, last = append(pauses, pause.Seconds()*1000), time.Now()
 			return errPgDeadlock
 		})
@@ -61,11 +61,11 @@ func TestDoRaisesLockTimeoutOnlyAfterItExpires(t *testing.T) {
 		{[]error{rm.ErrLockTimeout, errPgLockTimeout}, "[[6.25s] [12.5s] [25s]]"},
 		{[]error{rm.ErrMaybeLockTimeout, errPgDeadlock}, "[[6.25s] [] []]"},
 	} {
-		withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
+		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 			l.open(withLargestJitter)
 			var limits [][]time.Duration
-			require.NoError(t, l.Do(limited(t), l.all, func(tx *Tx) error {
-				if limits = append(limits, l.in(tx, 2).lockLimits); len(limits) > len(c.failures) {
+			require.NoError(t, l.client.Do(limited(t), l.all, func(tx *Tx) error {
+				if limits = append(limits, branchOf(tx, 2).lockLimits); len(limits) > len(c.failures) {
 					return nil
 				}
 				return c.failures[len(limits)-1]
@@ -78,13 +78,12 @@ func TestDoRaisesLockTimeoutOnlyAfterItExpires(t *testing.T) {
 // One database detects its own deadlocks, and has no other BEGIN to share a round trip with.
 func TestBranchKnowsWhetherItIsAlone(t *testing.T) {
 	t.Parallel()
-	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 		l.open(func(c *Config) { c.LockTimeout = time.Second })
-		b := l.in(l.begin(), 1)
+		b := branchOf(l.begin(), 1)
 		require.Equal(t, []time.Duration{time.Second}, b.lockLimits)
 		require.False(t, b.isAlone)
-		l.all = l.all[:1]
-		b = l.in(l.begin(), 1)
+		b = branchOf(l.begin(1), 1)
 		require.Empty(t, b.lockLimits)
 		require.True(t, b.isAlone)
 	})
@@ -93,14 +92,14 @@ func TestBranchKnowsWhetherItIsAlone(t *testing.T) {
 // The cause may be in any branch. Database 1 is a custom resource, which can explain nothing.
 func TestDoFindsCauseOfFailureInEachDatabase(t *testing.T) {
 	t.Parallel()
-	expire := func(b *scriptedBranch) { b.lockErr = rm.ErrLockTimeout }
-	end := func(b *scriptedBranch) { b.endedByStatement = true }
-	fail := func(err error) func(*scriptedBranch) {
-		return func(b *scriptedBranch) { b.failure = err }
+	expire := func(b *scriptBranch) { b.lockErr = rm.ErrLockTimeout }
+	end := func(b *scriptBranch) { b.endedByStatement = true }
+	fail := func(err error) func(*scriptBranch) {
+		return func(b *scriptBranch) { b.failure = err }
 	}
 	unknown := "txn: outcome unknown: database N: " + rm.ErrEndedByStatement.Error()
 	for _, c := range []struct {
-		harm     func(*scriptedBranch)
+		harm     func(*scriptBranch)
 		returned error
 		want     string
 	}{
@@ -121,14 +120,14 @@ func TestDoFindsCauseOfFailureInEachDatabase(t *testing.T) {
 			fmt.Sprintf("database N: %v: txn: aborted (gave up after attempt 1)", rm.ErrLockTimeout),
 		},
 		{end, errPgDeadlock, fmt.Sprintf("%s: %v", unknown, errPgDeadlock)},
-		{func(b *scriptedBranch) { expire(b); end(b) }, nil, unknown},
+		{func(b *scriptBranch) { expire(b); end(b) }, nil, unknown},
 	} {
-		withScripted(t, []int{2, 3}, func(t *testing.T, l *scriptedLab) {
+		runScriptLab(t, withRoundTrips(2, 3), func(t *testing.T, l *scriptLab) {
 			l.all = append(l.all, NewResource(1, memstore.New()))
 			l.open(func(c *Config) { c.MaxAttempts = 1 })
-			for n := range l.db {
-				err := l.Do(limited(t), l.all, func(tx *Tx) error {
-					c.harm(l.in(tx, n))
+			for n := 2; n <= 3; n++ {
+				err := l.client.Do(limited(t), l.all, func(tx *Tx) error {
+					c.harm(branchOf(tx, n))
 					return c.returned
 				})
 				require.EqualError(t, err, strings.Replace(c.want, "N:", fmt.Sprint(n, ":"), 1))

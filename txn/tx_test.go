@@ -120,19 +120,27 @@ func TestSmallPoolsDoNotDeadlock(t *testing.T) {
 func TestFailedBeginRollsBackEveryBranch(t *testing.T) {
 	t.Parallel()
 	const all = "start 1, start 2, start 3; rollback 1, rollback 2, rollback 3"
-	for request, want := range map[string]string{
-		"connect 1": "", "connect 2": "rollback 1", "connect 3": "rollback 1, rollback 2",
-		"start 1": all, "start 2": all, "start 3": all,
+	for _, c := range []struct {
+		request string
+		db      int
+		want    string
+	}{
+		{"Begin", 1, ""},
+		{"Begin", 2, "rollback 1"},
+		{"Begin", 3, "rollback 1, rollback 2"},
+		{"start", 1, all},
+		{"start", 2, all},
+		{"start", 3, all},
 	} {
 		for _, rollbackErr := range []error{nil, errGaveUp} {
-			withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
+			runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
 				l.open()
-				l.fail(request, errStoreDown)
-				l.fail("rollback 1", rollbackErr)
-				require.EqualError(t, l.Do(limited(t), l.all, nil),
-					"txn: database "+request[len(request)-1:]+": the store is down")
-				require.NoError(t, l.Close(limited(t)))
-				require.Equal(t, want, l.rounds(), request)
+				l.db(c.db).fail(c.request, errStoreDown)
+				l.db(1).fail("rollback", rollbackErr)
+				require.EqualError(t, l.client.Do(limited(t), l.all, nil),
+					fmt.Sprintf("txn: database %d: the store is down", c.db))
+				require.NoError(t, l.client.Close(limited(t)))
+				require.Equal(t, c.want, l.rounds(), c.request)
 			})
 		}
 	}
@@ -143,9 +151,9 @@ func TestRollbackAbortsIDUnlessItIsUnused(t *testing.T) {
 	t.Parallel()
 	for _, isKnown := range []bool{false, true} {
 		for _, rollbackErr := range []error{nil, errStoreDown} {
-			withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
+			runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
 				l.open()
-				l.fail("rollback 2", rollbackErr)
+				l.db(2).fail("rollback", rollbackErr)
 				tx := l.begin()
 				id, want := tx.id, core.NoValue
 				if isKnown {
@@ -154,8 +162,8 @@ func TestRollbackAbortsIDUnlessItIsUnused(t *testing.T) {
 				if tx.Rollback(); isKnown || rollbackErr != nil {
 					want = core.Aborted
 				}
-				require.NoError(t, l.Close(limited(t)))
-				require.Equal(t, want, l.decide(id, core.NoValue))
+				require.NoError(t, l.client.Close(limited(t)))
+				require.Equal(t, want, l.db(3).decision(id))
 				require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
 			})
 		}
@@ -166,7 +174,7 @@ func TestRollbackAbortsIDUnlessItIsUnused(t *testing.T) {
 func TestCommitPreparesNothingAfterFailedStatement(t *testing.T) {
 	t.Parallel()
 	failed, ended := rm.ErrStatementFailed, rm.ErrEndedByStatement
-	withScripted(t, []int{1, 2, 3}, func(t *testing.T, l *scriptedLab) {
+	runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
 		l.open()
 		for want, errs := range map[string][]error{
 			"txn: aborted: database 1: " + failed.Error():        {failed, errStoreDown, nil},
@@ -175,7 +183,7 @@ func TestCommitPreparesNothingAfterFailedStatement(t *testing.T) {
 		} {
 			tx := l.begin()
 			for i, err := range errs {
-				l.in(tx, i+1).sealErr = err
+				branchOf(tx, i+1).sealErr = err
 			}
 			require.EqualError(t, tx.Commit(limited(t)), want)
 			require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
@@ -188,20 +196,20 @@ func TestCommitPreparesNothingAfterFailedStatement(t *testing.T) {
 // Neither a slow prepare nor an error of the last resource shows that the transaction aborts.
 func TestCommitThatStopsWaitingDoesNotGuess(t *testing.T) {
 	t.Parallel()
-	for want, hinder := range map[error]func(*scriptedLab){
-		nil: func(l *scriptedLab) { l.delay("prepare 1", 2*time.Second) },
-		ErrAborted: func(l *scriptedLab) {
-			l.fail("decide 2", errStoreDown)
-			l.delay("read decision 2", 2*time.Second)
+	for want, hinder := range map[error]func(*scriptLab){
+		nil: func(l *scriptLab) { l.db(1).on("prepare", takes(2*time.Second, nil)) },
+		ErrAborted: func(l *scriptLab) {
+			l.db(2).fail("decide", errStoreDown)
+			l.db(2).on("Decision", takes(2*time.Second, nil))
 		},
 	} {
-		withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
+		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 			l.open()
 			hinder(l)
 			var unknown *UnknownError
 			require.ErrorAs(t, l.begin().Commit(within(t, time.Second)), &unknown)
 			require.ErrorIs(t, unknown, context.DeadlineExceeded)
-			require.ErrorIs(t, l.Outcome(limited(t), unknown.ID), want)
+			require.ErrorIs(t, l.client.Outcome(limited(t), unknown.ID), want)
 		})
 	}
 }
@@ -217,15 +225,4 @@ func TestAbortWithoutVoteNamesSlowDatabase(t *testing.T) {
 		require.ErrorIs(t, tx.result(errNoOutcome), ErrAborted)
 		require.EqualError(t, tx.result(errNoOutcome), want)
 	}
-}
-
-func TestCommitReturnsOnceLastResourceHasLostItsRange(t *testing.T) {
-	t.Parallel()
-	withScripted(t, []int{1, 2}, func(t *testing.T, l *scriptedLab) {
-		l.open()
-		l.fail("decide 2", errStoreDown)
-		l.fail("read decision 2", rm.ErrUnknownRange)
-		require.ErrorIs(t, l.begin().Commit(limited(t)), errNoOutcome)
-		require.Equal(t, "prepare 1; decide 2", l.rounds(), "the branch stays prepared")
-	})
 }

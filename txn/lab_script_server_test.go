@@ -1,0 +1,157 @@
+package txn
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+	"testing/synctest"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/catalog"
+)
+
+// scriptServer is a server of a scriptLab. It answers handshakes, and no messages.
+type scriptServer struct {
+	lab     *scriptLab
+	number  uint8
+	address string
+
+	dialErr    error
+	respond    func(request, response *link.Hello) // may change the response, or delay it
+	firstRange uint32                              // it abstains for earlier ones
+	links      map[uint32]*link.Link               // by ID range
+}
+
+// addServers also registers them in the databases, so that Open does not wait for a majority.
+func (l *scriptLab) addServers(count int) {
+	var storeIDs []string
+	for n := 1; n <= count; n++ {
+		storeIDs = append(storeIDs, fmt.Sprint("store", n))
+		l.servers = append(l.servers, &scriptServer{
+			lab: l, number: uint8(n), address: fmt.Sprintf("127.0.0.%d:7", n),
+			links: map[uint32]*link.Link{},
+		})
+	}
+	for _, db := range l.dbs {
+		db.registrations = []catalog.Registration{
+			{Number: db.number, Servers: strings.Join(storeIDs, " ")},
+		}
+	}
+}
+
+func (l *scriptLab) server(number int) *scriptServer { return l.servers[number-1] }
+
+var errConnRefused = &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+
+func (l *scriptLab) dial(_ context.Context, _, address string) (conn net.Conn, err error) {
+	var s *scriptServer
+	l.locked(func() {
+		err = errConnRefused
+		for _, other := range l.servers {
+			if other.address == address {
+				s, err = other, other.dialErr
+			}
+		}
+	})
+	if l.record(s, "dial"); err != nil {
+		return nil, err
+	}
+	conn, accepted := net.Pipe()
+	go s.serve(accepted)
+	return conn, nil
+}
+
+func (s *scriptServer) serve(conn net.Conn) {
+	defer conn.Close()
+	l, err := link.Accept(conn)
+	if err != nil {
+		return
+	}
+	request := &l.Hello
+	response := link.Hello{
+		Version: link.Version, Oldest: link.Oldest, Cluster: scriptCluster, Servers: len(s.lab.servers),
+		Server: s.number, Folder: fmt.Sprint("store", s.number), Source: request.Source,
+	}
+	var respond func(request, response *link.Hello)
+	s.lab.locked(func() {
+		if response.Source == 0 {
+			s.lab.ranges++
+			response.Source = s.lab.ranges
+		}
+		response.Silent, respond = response.Source < s.firstRange, s.respond
+	})
+	if request.Asks != "" {
+		s.lab.record(s, request.Asks)
+	}
+	if respond != nil {
+		respond(request, &response)
+	}
+	if request.Reaches != 0 {
+		s.lab.locked(func() { s.links[response.Source] = l })
+		defer s.lab.locked(func() {
+			maps.DeleteFunc(s.links, func(_ uint32, other *link.Link) bool { return other == l })
+		})
+	}
+	if l.Greet(&response) == nil {
+		_ = l.Messages(func(list []core.Message) { // until either side closes the connection
+			for _, m := range list {
+				s.lab.record(s, m.Type)
+			}
+		})
+	}
+}
+
+// restart closes all connections. New ones fail with dialErr, unless that is nil.
+func (s *scriptServer) restart(dialErr error) {
+	s.lab.locked(func() {
+		s.dialErr = dialErr
+		for _, l := range s.links {
+			l.Close()
+		}
+	})
+	synctest.Wait()
+}
+
+// replace makes the server abstain for the ID ranges so far, and waits for the client to reconnect.
+func (s *scriptServer) replace() {
+	s.lab.locked(func() { s.firstRange = s.lab.ranges + 1 })
+	s.restart(nil)
+	s.lab.sleep(50 * time.Millisecond)
+}
+
+// sessions returns the ID ranges for which the client is connected.
+func (s *scriptServer) sessions() (ranges []uint32) {
+	s.lab.locked(func() { ranges = slices.Sorted(maps.Keys(s.links)) })
+	return ranges
+}
+
+// send sends a message in the client's latest session, and waits until the client has handled it.
+func (s *scriptServer) send(m core.Message) {
+	latest := slices.Max(s.sessions())
+	s.lab.locked(func() { s.links[latest].Put(&m, false) })
+	synctest.Wait()
+}
+
+// tell sends a leader's message to all participants of a transaction.
+func (s *scriptServer) tell(what core.MsgType, x scriptTx) {
+	for set := x.participants; set != 0; set &= set - 1 {
+		s.send(core.Message{
+			Type: what, From: core.Role{Kind: core.Leader, ID: s.number},
+			To: core.Role{Kind: core.RM, ID: set.First()}, Tx: x.id, Members: x.participants,
+		})
+	}
+}
+
+// answer responds to a query for an outcome.
+func (s *scriptServer) answer(what core.MsgType, x scriptTx) {
+	s.send(core.Message{
+		Type: what, From: core.Role{Kind: core.Leader, ID: s.number},
+		To: core.Role{Kind: core.Client, ID: 1}, Tx: x.id, Members: x.participants,
+	})
+}
