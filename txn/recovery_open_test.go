@@ -47,6 +47,17 @@ func TestOpenResolvesOnlyOrphansThatItCanDecide(t *testing.T) {
 	})
 }
 
+// TestOpenIgnoresDecisionWithoutRange covers invariant T9: an operator may still be recording it.
+func TestOpenIgnoresDecisionWithoutRange(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		db, x := l.db(1), foreignLastResourceTx(1)
+		db.plant(0, db.xidOf(x))
+		l.db(2).decide(x.id, core.Committed)
+		require.NoError(t, l.tryOpen())
+		require.Equal(t, core.Prepared, db.state(x))
+	})
+}
+
 func TestOpenSucceedsIfItsRecoveryFails(t *testing.T) {
 	type failure struct {
 		database int
