@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"paxoscommit/core"
@@ -78,6 +79,17 @@ func takes(d time.Duration, err error) scriptHook {
 func hangs(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()
+}
+
+// onCall runs a hook only for the nth request, counting from 1.
+func onCall(n int, hook scriptHook) scriptHook {
+	var calls atomic.Int64
+	return func(ctx context.Context) error {
+		if calls.Add(1) == int64(n) {
+			return hook(ctx)
+		}
+		return nil
+	}
 }
 
 // on sets the hook of a request, or of all others if that is "". A nil hook removes it.

@@ -170,9 +170,12 @@ func (l *scriptLab) config(changes ...func(*Config)) Config {
 	return config
 }
 
-// tryOpen gives Open 30 seconds.
-func (l *scriptLab) tryOpen(changes ...func(*Config)) (err error) {
-	if l.client, err = Open(within(l.t, 30*time.Second), l.config(changes...)); err == nil {
+func (l *scriptLab) tryOpen(changes ...func(*Config)) error {
+	return l.openWithin(30*time.Second, changes...)
+}
+
+func (l *scriptLab) openWithin(d time.Duration, changes ...func(*Config)) (err error) {
+	if l.client, err = Open(within(l.t, d), l.config(changes...)); err == nil {
 		l.clients = append(l.clients, l.client)
 	}
 	return err

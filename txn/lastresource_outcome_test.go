@@ -89,3 +89,15 @@ func TestClientWithoutLastResourceLeavesBranchToOthers(t *testing.T) {
 		require.Empty(t, client.dispatcher.timers.armed, "it would retry forever")
 	})
 }
+
+// TestRecoveryKeepsNoStateForMissingParticipant: the client has two of the three participants.
+func TestRecoveryKeepsNoStateForMissingParticipant(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		client, x := l.open(l.only(1, 3)), scriptTx{foreignLastResourceTx(1).id, core.FullSet(3)}
+		l.db(3).addRange(foreignRange, "", 0)
+		l.db(1).plant(0, l.db(1).xidOf(x))
+		l.sleep(time.Minute)
+		require.Equal(t, core.Aborted, l.db(1).state(x))
+		require.Empty(t, leftovers(client))
+	})
+}

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -149,13 +148,8 @@ func TestInterruptedHeuristicCompletionStaysAtomic(t *testing.T) {
 	} {
 		runScriptCase(t, c.method, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 			client := l.open()
-			d, calls := l.doubt(foreignTx(1, 1), l.db(1), l.db(2)), 0
-			l.db(c.db).on(c.method, func(context.Context) error {
-				if calls++; calls == c.nth {
-					return errScript
-				}
-				return nil
-			})
+			d := l.doubt(foreignTx(1, 1), l.db(1), l.db(2))
+			l.db(c.db).on(c.method, onCall(c.nth, takes(0, errScript)))
 			require.ErrorIs(t, client.Finish(limited(t), d.String(), operatorChooses(true)), errScript)
 			if c.method != "Resolve" {
 				require.Zero(t, l.db(1).count("Resolve")+l.db(2).count("Resolve"))

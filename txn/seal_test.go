@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -295,4 +297,65 @@ func TestExecWhileRowsAreOpenFails(t *testing.T) {
 		require.Error(t, wait(t, "Do", result))
 		d.holds(t, 0, 0)
 	})
+}
+
+// TestStatementAfterOwnRollbackIsRejected: after a BEGIN the branch would commit without its
+// earlier work, and any other statement would autocommit.
+func TestStatementAfterOwnRollbackIsRejected(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
+		d, ctx := newDuo(t, driver, lastResource), limited(t)
+		err := d.Do(ctx, d.both, func(tx *Tx) error {
+			require.NoError(t, d.b.change(ctx, tx, 1, -1))
+			require.NoError(t, d.a.change(ctx, tx, 1, 1))
+			require.NoError(t, d.a.exec(ctx, tx, "rollback"))
+			require.ErrorIs(t, d.a.change(ctx, tx, 2, 5), rm.ErrEndedByStatement)
+			require.ErrorIs(t, d.a.exec(ctx, tx, "begin"), rm.ErrEndedByStatement)
+			return nil
+		})
+		require.ErrorAs(t, err, new(*UnknownError))
+		d.holds(t, 0, 0)
+	})
+}
+
+func TestOwnCommitIsNoAbortAfterContextEnds(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, postgresDrivers, func(t *testing.T, driver string) {
+		d := newDuo(t, driver, lastResource)
+		for i, result := range []error{nil, errGaveUp} {
+			ctx, cancel := context.WithCancel(limited(t))
+			err := d.Do(ctx, d.both, func(tx *Tx) error {
+				defer cancel()
+				require.NoError(t, d.a.change(ctx, tx, 1, 1))
+				require.NoError(t, d.a.exec(ctx, tx, "commit"))
+				return result
+			})
+			require.ErrorAs(t, err, new(*UnknownError))
+			d.holds(t, i+1, 0)
+		}
+	})
+}
+
+type panickingValuer struct{}
+
+func (panickingValuer) Value() (driver.Value, error) { panic(errGaveUp) }
+
+// TestPanicInValuerRollsBack: database/sql leaves its *sql.Tx locked after that panic.
+func TestPanicInValuerRollsBack(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	d, ctx := newDuo(t, "postgres", lastResource), limited(t)
+	recovered := make(chan any, 1)
+	go func() {
+		defer func() { recovered <- recover() }()
+		_ = d.Do(ctx, d.both, func(tx *Tx) error {
+			if err := d.a.change(ctx, tx, 1, 1); err != nil {
+				return err
+			}
+			return d.a.in(tx).QueryRowContext(ctx, "select $1::int", panickingValuer{}).Err()
+		})
+	}()
+	require.Equal(t, errGaveUp, wait(t, "Do", recovered))
+	require.NoError(t, d.transfer(ctx, 1))
+	d.holds(t, 1, -1)
 }

@@ -8,19 +8,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// finishedCommit returns what leader 1 and its acceptor receive until they forget a commit.
+func finishedCommit() []core.Message {
+	forget := msg(core.MsgForget, ldrRole(1), accRole(1))
+	forget.Low = 1
+	return []core.Message{
+		phase2a(rmRole(1), 0, prepared(1)), phase2a(rmRole(2), 0, prepared(2)),
+		valued(core.MsgDone, 1, ldrRole(1), core.Committed),
+		valued(core.MsgDone, 2, ldrRole(1), core.Committed), forget,
+	}
+}
+
 // A restored database queries the outcome. Another one may have been restored too, and hold
 // nothing; given the outcome, it would report a lost branch. After a restart the leader knows from
 // the colocated acceptor's record that the transaction is finished.
 func TestLookupAnswersOnlyQueryingDatabase(t *testing.T) {
 	p := newFixture(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
 	var log []core.Record
-	forget := msg(core.MsgForget, ldrRole(1), accRole(1))
-	forget.Low = 1
-	for _, m := range []core.Message{
-		phase2a(rmRole(1), 0, prepared(1)), phase2a(rmRole(2), 0, prepared(2)),
-		valued(core.MsgDone, 1, ldrRole(1), core.Committed),
-		valued(core.MsgDone, 2, ldrRole(1), core.Committed), forget,
-	} {
+	for _, m := range finishedCommit() {
 		log = append(log, p.get(m).Records...)
 	}
 	for range 2 {
@@ -53,13 +58,7 @@ func TestLookupWithWrongParticipantsTerminates(t *testing.T) {
 		{[]core.Set{right, wrong}, found},
 	} {
 		p := newFixture(t, Protocol{Keep: 2}, together(2, 1, 1), ldrRole(1))
-		forget := msg(core.MsgForget, ldrRole(1), accRole(1))
-		forget.Low = 1
-		for _, m := range []core.Message{
-			phase2a(rmRole(1), 0, prepared(1)), phase2a(rmRole(2), 0, prepared(2)),
-			valued(core.MsgDone, 1, ldrRole(1), core.Committed),
-			valued(core.MsgDone, 2, ldrRole(1), core.Committed), forget,
-		} {
+		for _, m := range finishedCommit() {
 			p.get(m)
 		}
 		for _, members := range c.asked {

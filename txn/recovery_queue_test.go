@@ -1,0 +1,93 @@
+package txn
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxoscommit/core"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+)
+
+// lookupTime is how long a watched lookup of a decision takes.
+const lookupTime = 10 * time.Millisecond
+
+// lookupWatcher counts the lookups that overlap with another, and those that are interrupted.
+type lookupWatcher struct{ running, overlapped, interrupted atomic.Int64 }
+
+func watchLookups(db *scriptDB) *lookupWatcher {
+	w := &lookupWatcher{}
+	db.on("Decision", func(ctx context.Context) error {
+		if w.running.Add(1) > 1 {
+			w.overlapped.Add(1)
+		}
+		defer w.running.Add(-1)
+		if !sleep(ctx, lookupTime) {
+			w.interrupted.Add(1)
+		}
+		return ctx.Err()
+	})
+	return w
+}
+
+// commitAmbiguously commits a transaction in database 1, whose response is lost.
+func (l *scriptLab) commitAmbiguously() (id string, err error) {
+	l.db(1).fail("decide", errScriptDown)
+	err = l.client.Do(limited(l.t), l.databases(1), func(tx *Tx) error {
+		id = tx.ID()
+		l.db(1).decide(tx.id, core.Committed)
+		return nil
+	})
+	return id, err
+}
+
+func TestAmbiguousCommitsTakeTurnsOnRecoveryConnection(t *testing.T) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
+		l.open()
+		w := watchLookups(l.db(1))
+		var g errgroup.Group
+		for range 100 {
+			g.Go(func() error { _, err := l.commitAmbiguously(); return err })
+		}
+		require.NoError(t, g.Wait())
+		require.Equal(t, 100, l.db(1).count("Decision"))
+		require.Zero(t, w.overlapped.Load())
+	})
+}
+
+// TestOutcomeCallsTakeTurnsOnRecoveryConnection: most callers give up, and interrupt no request.
+func TestOutcomeCallsTakeTurnsOnRecoveryConnection(t *testing.T) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
+		const patience = 4*lookupTime + lookupTime/2
+		client, w := l.open(), watchLookups(l.db(1))
+		id, err := l.commitAmbiguously()
+		require.NoError(t, err)
+		l.sleep(time.Second)
+		var g errgroup.Group
+		for range 100 {
+			g.Go(func() error { return client.Outcome(within(t, patience), id) })
+		}
+		require.ErrorIs(t, g.Wait(), context.DeadlineExceeded)
+		require.NoError(t, client.Outcome(within(t, patience), id))
+		require.Zero(t, w.overlapped.Load())
+		require.Zero(t, w.interrupted.Load())
+	})
+}
+
+func TestClosedClientUsesNoRecoveryConnection(t *testing.T) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
+		client, ctx := l.open(), limited(t)
+		id, err := l.commitAmbiguously()
+		require.NoError(t, err)
+		require.NoError(t, client.Close(ctx))
+		l.reset()
+		require.ErrorIs(t, client.Outcome(ctx, id), ErrClosed)
+		require.ErrorIs(t, client.Finish(ctx, id, nil), ErrClosed)
+		_, err = client.Doubts(ctx)
+		require.ErrorIs(t, err, ErrClosed)
+		require.Empty(t, l.events)
+	})
+}
