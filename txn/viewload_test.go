@@ -383,3 +383,21 @@ func viewTurn(
 	stop()
 	return commits, views
 }
+
+func TestViewsThatFillPoolBlockNeitherWritersNorOtherClients(t *testing.T) {
+	t.Parallel()
+	l := newViewLab(t, "pgxpool", "pgx")
+	other := l.open()
+	l.urls[1] += "&pool_max_conns=3"
+	c, ctx := l.open(), limited(t)
+	var third sync.WaitGroup
+	require.NoError(t, c.View(ctx, c.list(), func(*Tx) error {
+		return c.View(ctx, c.list(), func(*Tx) error {
+			third.Go(func() { assert.NoError(t, c.View(ctx, c.list(), func(*Tx) error { return nil })) })
+			time.Sleep(200 * time.Millisecond)
+			other.view(1, 2)
+			return c.transfer(0, 1, 2)
+		})
+	}))
+	third.Wait()
+}

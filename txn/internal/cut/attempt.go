@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxoscommit/core"
@@ -26,6 +27,7 @@ const (
 // attempt is one pass through the steps in the package comment.
 type attempt struct {
 	config    *Config
+	open      *snapshotCounts
 	members   core.Set
 	gated     core.Set
 	gates     [core.MaxRMs + 1]Gate
@@ -90,6 +92,9 @@ func (a *attempt) connectTo(ctx context.Context, n uint8, token int64) error {
 		return err
 	}
 	shared := Attempt{Cluster: a.config.Cluster, Token: token, DatabaseID: id}
+	if a.members.Has(n) {
+		shared.OpenSnapshots = int(a.open[n].Load())
+	}
 	if a.gates[n], err = db.TakeTurn(ctx, shared); err != nil {
 		return err
 	}
@@ -101,8 +106,26 @@ func (a *attempt) connectTo(ctx context.Context, n uint8, token int64) error {
 		return err
 	}
 	a.markers, a.gated = append(a.markers, markers...), a.gated|Deciders(markers)
-	a.snapshots[n], err = db.BeginSnapshot(ctx, shared)
+	snapshot, err := db.BeginSnapshot(ctx, shared)
+	if err == nil {
+		a.open[n].Add(1)
+		a.snapshots[n] = countedSnapshot{snapshot, &a.open[n]}
+	}
 	return err
+}
+
+// snapshotCounts has the number of a Reader's open snapshots in each database.
+type snapshotCounts [core.MaxRMs + 1]atomic.Int32
+
+// countedSnapshot is a Snapshot that counts as open until it is released.
+type countedSnapshot struct {
+	Snapshot
+	open *atomic.Int32
+}
+
+func (s countedSnapshot) Release(ctx context.Context) {
+	s.Snapshot.Release(ctx)
+	s.open.Add(-1)
 }
 
 // readMarkers returns the markers of member n that name a last resource with a higher number. Any

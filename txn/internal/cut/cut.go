@@ -78,6 +78,23 @@ type Attempt struct {
 	Token int64
 	// DatabaseID is the ID that the client has read from this database's catalog.
 	DatabaseID string
+	// OpenSnapshots is how many snapshots of earlier cuts this client has in a member.
+	OpenSnapshots int
+}
+
+// errPoolBusy means that an attempt would wait for connections that this client's readers have.
+var errPoolBusy = errors.New("running Views of this client leave no room in its pool: wait for " +
+	"them, or allow more connections")
+
+// CheckRoom is CheckPool for this attempt. It also fails while open snapshots leave no room for its
+// two connections. The attempt would wait for a report to end, and meanwhile keep the turn from
+// other clients and the pool's last connection from writers (V9).
+func (a Attempt) CheckRoom(limit, reserved int) error {
+	err := CheckPool(limit, reserved)
+	if err == nil && limit > 0 && limit < reserved+a.OpenSnapshots+2 {
+		return errPoolBusy
+	}
+	return err
 }
 
 // Database is a participant that supports snapshots. Neither method may use the recovery

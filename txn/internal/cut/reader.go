@@ -46,6 +46,7 @@ type Reader struct {
 	slot    chan struct{}
 	closing context.Context
 	close   func()
+	open    snapshotCounts
 }
 
 // NewReader returns a Reader, which must be closed.
@@ -81,7 +82,7 @@ func (r *Reader) Take(ctx context.Context, members core.Set) (*Snapshots, error)
 			return nil, ctx.Err()
 		case errors.As(err, new(permanentError)):
 			return nil, err
-		case errors.Is(err, ErrBusy):
+		case errors.Is(err, ErrBusy), errors.Is(err, errPoolBusy):
 			if firstFailure.IsZero() {
 				reason = err
 			}
@@ -110,9 +111,10 @@ func (r *Reader) try(ctx context.Context, members core.Set) (*Snapshots, error) 
 	case <-r.closing.Done():
 		return nil, ErrClosed
 	}
-	a, result := &attempt{config: &r.config, members: members}, make(chan error)
+	a, result := &attempt{config: &r.config, open: &r.open, members: members}, make(chan error)
 	go func() {
 		defer func() { <-r.slot }()
+		begun := time.Now()
 		err := a.run(ctx, r.closing)
 		if err != nil {
 			a.snapshots.Release(r.config.Timeout)
@@ -127,6 +129,8 @@ func (r *Reader) try(ctx context.Context, members core.Set) (*Snapshots, error) 
 		a.pause(r.closing)
 		if !a.pauseEnd.IsZero() { // so that the polls of other clients can find the turn free
 			sleep(r.closing, r.config.Random(pollTime/2))
+		} else { // it may have held one turn while it waited for another database in vain
+			sleep(r.closing, min(time.Since(begun), 2*pollTime))
 		}
 	}()
 	select {

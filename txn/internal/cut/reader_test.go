@@ -374,3 +374,31 @@ func TestPoolMustLeaveOneConnectionForWriters(t *testing.T) {
 	require.NoError(t, CheckPool(4, 1))
 	require.ErrorContains(t, CheckPool(3, 1), "allow at least 4")
 }
+
+func TestOpenSnapshotsMustLeaveRoomForCut(t *testing.T) {
+	require.NoError(t, Attempt{OpenSnapshots: 9}.CheckRoom(0, 1))
+	require.NoError(t, Attempt{OpenSnapshots: 1}.CheckRoom(4, 1))
+	require.ErrorIs(t, Attempt{OpenSnapshots: 2}.CheckRoom(4, 1), errPoolBusy)
+}
+
+func TestBusyPoolIsAwaitedUntilTheDeadline(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		db.intercept["TakeTurn"] = func(context.Context) error { return errPoolBusy }
+		err := take(within(t, time.Second), r)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorIs(t, err, errPoolBusy)
+	})
+}
+
+// Otherwise the queued callers of one client would pass the turn on among themselves.
+func TestTurnStaysFreeForOnePollAfterSlowFailure(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		db.intercept["BeginSnapshot"] = takes(time.Hour)
+		var callers sync.WaitGroup
+		for range 2 {
+			callers.Go(func() { _ = take(t.Context(), r) })
+		}
+		callers.Wait()
+		require.Greater(t, db.times("TakeTurn")[1].Sub(db.times("Gate.Release")[0]), pollTime*3/2)
+	})
+}

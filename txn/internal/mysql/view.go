@@ -108,7 +108,7 @@ var _ cut.Database = (*Manager)(nil)
 
 // TakeTurn implements cut.Database.
 func (m *Manager) TakeTurn(ctx context.Context, a cut.Attempt) (cut.Gate, error) {
-	if err := cut.CheckPool(m.db.Stats().MaxOpenConnections, 1); err != nil {
+	if err := a.CheckRoom(m.db.Stats().MaxOpenConnections, 1); err != nil {
 		return nil, err
 	}
 	conn, err := m.db.Conn(ctx)

@@ -42,7 +42,7 @@ var _ = []cut.Database{(*PgxManager)(nil), (*SQLManager)(nil)}
 
 // TakeTurn implements cut.Database.
 func (p *PgxManager) TakeTurn(ctx context.Context, a cut.Attempt) (cut.Gate, error) {
-	if err := cut.CheckPool(int(p.pool.Stat().MaxConns()), 0); err != nil {
+	if err := a.CheckRoom(int(p.pool.Stat().MaxConns()), 0); err != nil {
 		return nil, err
 	}
 	conn, err := p.pool.Acquire(ctx)
@@ -54,7 +54,7 @@ func (p *PgxManager) TakeTurn(ctx context.Context, a cut.Attempt) (cut.Gate, err
 
 // TakeTurn implements cut.Database.
 func (p *SQLManager) TakeTurn(ctx context.Context, a cut.Attempt) (cut.Gate, error) {
-	if err := cut.CheckPool(p.db.Stats().MaxOpenConnections, 1); err != nil {
+	if err := a.CheckRoom(p.db.Stats().MaxOpenConnections, 1); err != nil {
 		return nil, err
 	}
 	main := sqlconn.NewRecovery(nil, p.db) // as lib/pq could hang in p.db.Conn
