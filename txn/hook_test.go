@@ -392,3 +392,11 @@ func TestDecidePhaseLastsFromLastVoteToOutcome(t *testing.T) {
 		}
 	}
 }
+
+func TestHookWithoutContextChangesNothing(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		hook := func(context.Context, Event) (context.Context, func(Event)) { return nil, nil }
+		client := l.open(func(c *Config) { c.Hooks = []Hook{hook} })
+		require.NoError(t, client.Do(limited(t), l.all, func(*Tx) error { return nil }))
+	})
+}

@@ -51,8 +51,11 @@ func (tr *tracer) start(ctx context.Context, e Event) (context.Context, *span) {
 	s := &span{tracer: tr, ctx: ctx, event: e}
 	for _, hook := range tr.hooks {
 		tr.guard(e.Phase, func() {
-			var end func(Event)
-			if s.ctx, end = hook(s.ctx, e); end != nil {
+			nested, end := hook(s.ctx, e)
+			if nested != nil { // otherwise the client would panic outside the guard
+				s.ctx = nested
+			}
+			if end != nil {
 				s.ends = append(s.ends, end)
 			}
 		})

@@ -14,7 +14,8 @@ import (
 // Its methods are called concurrently, including by clients in other processes that reach the
 // store. They must return when their context ends. After an error the operation may or may not have
 // taken effect, and the client retries it. Everything that a method reports must already be
-// durable: it must survive a crash and a failover of the store.
+// durable: it must survive a crash and a failover of the store. A panic in a method, also of a
+// Branch, counts as an error.
 type ResourceManager[B Branch] interface {
 	// Begin starts a branch. If it is prepared, it is prepared under xid, which has at most 64 ASCII
 	// characters. After Rollback or CommitOnePhase another transaction may get the same xid, so do
@@ -81,6 +82,9 @@ type Resource[B Branch] struct{ adapter *resourceManager[B] }
 // NewResource returns a Resource with the given number, for Config.Databases. The service still
 // owns the store, and closes it after the client.
 func NewResource[B Branch](number int, store ResourceManager[B]) *Resource[B] {
+	if store != nil { // otherwise Open rejects the resource
+		store = guardedStore[B]{store}
+	}
 	return &Resource[B]{&resourceManager[B]{
 		resourceMetadata: resourceMetadata{number: number, metadata: store}, store: store,
 	}}

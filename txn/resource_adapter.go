@@ -103,7 +103,7 @@ func (b *resourceBranch[B]) end(ctx context.Context, method func(B, context.Cont
 	if b.ended.Swap(true) {
 		return errBranchEnded
 	}
-	err := method(b.branch, ctx)
+	err := callGuarded(ctx, b.branch, method)
 	if errors.Is(err, ErrRolledBack) {
 		return rm.RolledBack(err)
 	}
@@ -136,7 +136,7 @@ func (b *resourceBranch[B]) Release() {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 		defer cancel()
-		_ = b.branch.Rollback(ctx) // it is not prepared, so it can never commit
+		_ = callGuarded(ctx, b.branch, B.Rollback) // it is not prepared, so it can never commit
 	}()
 }
 
