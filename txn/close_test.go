@@ -91,3 +91,23 @@ func TestClosingClientStartsNoRecovery(t *testing.T) {
 		require.Empty(t, l.times(l.db(1), "Resolve(commit)"))
 	})
 }
+
+func TestCloseWaitsForOnePhaseCommit(t *testing.T) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(1).on("commit", takes(time.Second, nil))
+		commit := l.start(l.begin().Commit)
+		require.NoError(t, client.Close(limited(t)))
+		require.NoError(t, commit.result())
+	})
+}
+
+func TestCloseEndsBeginThatWaitsForRange(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(2).on("AddRange", hangs)
+		do := l.start(func(context.Context) error { return client.Do(limited(t), l.all, nil) })
+		require.NoError(t, client.Close(limited(t)))
+		require.ErrorIs(t, do.result(), ErrClosed)
+	})
+}

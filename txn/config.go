@@ -45,8 +45,8 @@ type Config struct {
 
 	// AnswerTime is the operation timeout: how long a database may take to prepare, commit or roll
 	// back a branch. A prepare that exceeds it, or Grace, aborts the transaction. Committing or
-	// rolling back a prepared branch is retried. It does not limit the application's statements. 0
-	// means 5 seconds.
+	// rolling back a prepared branch is retried. It does not limit the application's statements,
+	// Begin or a one-phase commit: only their contexts do. 0 means 5 seconds.
 	AnswerTime time.Duration
 
 	// LockTimeout ends deadlocks across databases, which no single database can detect. It is the

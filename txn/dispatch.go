@@ -63,6 +63,7 @@ type dispatcher struct {
 	draining bool          // no new transactions begin
 	stopped  chan struct{} // closed when the machines take no more input
 	txs      map[core.TxID]*txState
+	onePhase int // commits in progress that are not in txs
 	busy     map[branchID]bool
 	handoff  **operation // where dispatch leaves an operation for the goroutine in run, or nil
 	timers   timerSet
@@ -115,7 +116,7 @@ func (d *dispatcher) stop(force bool) bool {
 	switch {
 	case d.isStopped():
 		return true
-	case !force && len(d.txs)+len(d.busy)+len(d.aborts.waiting) > 0:
+	case !force && len(d.txs)+d.onePhase+len(d.busy)+len(d.aborts.waiting) > 0:
 		return false
 	}
 	close(d.stopped)
@@ -196,6 +197,24 @@ func (d *dispatcher) commit(t *txState) bool {
 	}
 	d.enter(t)
 	return true
+}
+
+// enterOnePhase makes Close wait until leaveOnePhase, because the service may exit or close its
+// stores afterwards. It returns false if the dispatcher has stopped.
+func (d *dispatcher) enterOnePhase() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.isStopped() {
+		return false
+	}
+	d.onePhase++
+	return true
+}
+
+func (d *dispatcher) leaveOnePhase() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.onePhase--
 }
 
 // enter hands a transaction to the state machine. The caller holds mu.

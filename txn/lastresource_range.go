@@ -82,13 +82,34 @@ func (a *idAllocator) nextID(ctx context.Context) (core.TxID, error) {
 	if id, ok := a.takeFromCurrent(); ok { // another goroutine has renewed it
 		return id, nil
 	}
-	r, err := retryOnTimeout(ctx, a.config.AnswerTime, a.writeRange)
+	r, err := a.awaitRange(ctx)
 	if err != nil {
 		return core.TxID{}, err
 	}
 	r.seq = 1
 	a.install(r)
 	return xid.FromRecordKey(r.id, r.seq), nil
+}
+
+// awaitRange writes a range for a caller that waits. Close interrupts it, and waits for it.
+// Otherwise it would take a recovery connection again, and nothing would close that.
+func (a *idAllocator) awaitRange(ctx context.Context) (r idRange, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan struct{})
+	isStarted := a.spawn(func(closing context.Context) {
+		defer close(done)
+		defer context.AfterFunc(closing, cancel)()
+		r, err = retryOnTimeout(ctx, a.config.AnswerTime, a.writeRange)
+		if err != nil && closing.Err() != nil {
+			err = ErrClosed
+		}
+	})
+	if !isStarted {
+		return r, ErrClosed
+	}
+	<-done
+	return r, err
 }
 
 // takeFromCurrent returns false if the current range is expired, exhausted or unknown.

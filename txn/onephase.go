@@ -34,6 +34,8 @@ func (t *Tx) writers(ctx context.Context) core.Set {
 	if t.idIsKnown || sure.Len() > 1 || (sure|unsure).Len() < 2 {
 		return sure | unsure
 	}
+	ctx, cancel := context.WithTimeout(ctx, t.client.config.AnswerTime) // as for a prepare
+	defer cancel()
 	var found atomic.Uint64
 	_ = each(unsure, func(num uint8) error {
 		if t.tracker(num).Wrote(ctx) {
@@ -54,6 +56,10 @@ func (t *Tx) writers(ctx context.Context) core.Set {
 // A serializable branch is the exception. Its COMMIT may report that its reads were invalid, so it
 // commits before the writer (mutant reader-ignored).
 func (t *Tx) commitOnePhase(ctx context.Context, writer core.Set) error {
+	if !t.client.dispatcher.enterOnePhase() {
+		return t.abort(ctx, ErrClosed)
+	}
+	defer t.client.dispatcher.leaveOnePhase()
 	var before, after core.Set
 	idle := t.withActivity(t.participants, rm.Unused)
 	for s := t.participants &^ writer &^ idle; s != 0; s &= s - 1 {

@@ -139,7 +139,7 @@ func (r *registry) recoveryPrefixes(num uint8) []string {
 func (r *registry) admitAll(ctx context.Context) error {
 	var down []error
 	for _, step := range []func(context.Context, uint8) error{
-		r.check, r.checkNumber, r.checkRecovery, r.register,
+		r.check, r.checkNumber, r.checkRecovery, r.registerInTime,
 	} {
 		var rejected []error
 		for _, num := range r.numbers() {
@@ -174,6 +174,13 @@ func (r *registry) admitAll(ctx context.Context) error {
 	return nil
 }
 
+// registerInTime is register with the time limit of the other steps of admitAll.
+func (r *registry) registerInTime(ctx context.Context, num uint8) error {
+	ctx, cancel := r.config.bestEffortContext(ctx)
+	defer cancel()
+	return r.register(ctx, num)
+}
+
 // admitLate admits a database that has been down since Open. It does nothing for any other.
 func (r *registry) admitLate(ctx context.Context, num uint8) error {
 	if r.isUp(num) {
@@ -198,10 +205,11 @@ func (r *registry) joinAll(ctx context.Context) error {
 		if !r.isUp(num) {
 			continue
 		}
-		err := r.register(ctx, num)
+		register := func(ctx context.Context) (any, error) { return nil, r.register(ctx, num) }
+		_, err := retryOnTimeout(ctx, r.config.AnswerTime, register)
 		for errors.Is(err, catalog.ErrNoQuorum) && ctx.Err() == nil {
 			time.Sleep(20 * time.Millisecond)
-			err = r.register(ctx, num)
+			_, err = retryOnTimeout(ctx, r.config.AnswerTime, register)
 		}
 		if errors.Is(err, catalog.ErrNoQuorum) {
 			err = fmt.Errorf("%w: %w", ctx.Err(), err)
@@ -266,6 +274,8 @@ func (r *registry) checkNumber(ctx context.Context, num uint8) (mismatch error) 
 			return nil
 		}
 	}
+	ctx, cancel := r.config.bestEffortContext(ctx)
+	defer cancel()
 	// Any other error recurs in register, which explains it.
 	_ = r.updateCatalog(ctx, num, func(c *catalog.Catalog) error {
 		mismatch = c.JoinLastResource(r.config.Cluster, int(num))

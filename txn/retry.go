@@ -146,6 +146,9 @@ func (t *Tx) diagnose(ctx context.Context, set core.Set, err error) error {
 	limited, cancel := context.WithTimeout(ctx, t.client.config.AnswerTime)
 	defer cancel()
 	ended := t.seal(limited, set)
+	// The rollback comes afterwards, so a silent database must not delay it in the others.
+	ctx, cancel = context.WithTimeout(ctx, t.client.config.AnswerTime)
+	defer cancel()
 	if !errors.Is(ended, rm.ErrEndedByStatement) { // err comes before other causes
 		ended = t.endedByStatement(ctx, set)
 	}

@@ -5,6 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/cut"
+	"paxoscommit/txn/internal/rm"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -35,6 +39,79 @@ func TestOpenWithShortDeadlineSkipsSilentDatabase(t *testing.T) {
 		require.ErrorIs(t, l.client.DatabaseStats()[0].Err, context.DeadlineExceeded)
 		l.sleep(2 * time.Second)
 		require.NoError(t, l.client.DatabaseStats()[0].Err)
+	})
+}
+
+func TestOpenOutlastsSilentCatalogRequest(t *testing.T) {
+	for call := range 4 {
+		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+			l.db(1).on("Register", onCall(call+1, hangs))
+			require.NoError(t, l.tryOpen())
+			l.requireTimeouts(1)
+			l.sleep(2 * time.Second)
+			require.NoError(t, l.begin().Commit(limited(t)))
+		})
+	}
+}
+
+// undiagnosable is a branch whose connection goes silent when it is asked for its failure.
+type undiagnosable struct{ *scriptBranch }
+
+func (undiagnosable) Failure(ctx context.Context) error { return hangs(ctx) }
+
+func TestSilentDatabaseDoesNotBlockRollbackOfOthers(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		require.ErrorIs(t, l.open().Do(within(t, time.Hour), l.all, func(tx *Tx) error {
+			tx.branches[1].Branch = undiagnosable{branchOf(tx, 1)}
+			return errScript
+		}), errScript)
+		l.requireTimeouts(1)
+		require.Zero(t, l.db(2).activeBranches())
+	})
+}
+
+func TestQueryForWritesTimesOut(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		l.db(1).on("ask", hangs)
+		l.db(1).fail("prepare", rm.RolledBack(errScript))
+		tx := l.begin()
+		useBranches(tx, "rw")
+		require.ErrorIs(t, tx.Commit(within(t, time.Hour)), ErrAborted)
+		l.requireTimeouts(1)
+	})
+}
+
+// idleDB is a database with snapshots, whose connection goes silent after the cut.
+type idleDB struct{ *scriptDB }
+
+func (d idleDB) manager() rm.Manager { return d }
+
+func (idleDB) TakeTurn(context.Context, cut.Attempt) (cut.Gate, error) { return idleCut{}, nil }
+
+func (idleDB) BeginSnapshot(context.Context, cut.Attempt) (cut.Snapshot, error) {
+	return idleCut{}, nil
+}
+
+// idleCut is a cut.Gate and a cut.Snapshot of an empty database.
+type idleCut struct{ cut.Gate }
+
+func (idleCut) Markers(context.Context, core.Set) ([]cut.Marker, error) { return nil, nil }
+func (idleCut) Prepared(context.Context) ([]string, error)              { return nil, nil }
+func (idleCut) Lock(context.Context) error                              { return nil }
+func (idleCut) Take(context.Context) error                              { return nil }
+func (idleCut) Unlock(context.Context) error                            { return nil }
+func (idleCut) Barrier(context.Context) error                           { return nil }
+func (idleCut) Branch() rm.Branch                                       { return nil }
+func (idleCut) Check(ctx context.Context) error                         { return hangs(ctx) }
+func (idleCut) Release(context.Context)                                 {}
+
+func TestLastCheckOfViewTimesOut(t *testing.T) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
+		l.all[0] = idleDB{l.db(1)}
+		err := l.open().View(within(t, time.Hour), l.all, func(*Tx) error { return nil })
+		require.ErrorContains(t, err, "the results of View are invalid")
+		l.requireTimeouts(1)
 	})
 }
 

@@ -62,6 +62,9 @@ func (c *Client) View(ctx context.Context, databases []Database, f func(tx *Tx) 
 	if err = f(t); err != nil {
 		return err
 	}
+	// A connection that was idle during a long report may have gone silent.
+	ctx, cancel := context.WithTimeout(ctx, c.config.AnswerTime)
+	defer cancel()
 	if err = snapshots.Check(ctx); err != nil { // V8, mutant view-skips-final-check
 		return fmt.Errorf("txn: the results of View are invalid: %w", err)
 	}
