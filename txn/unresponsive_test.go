@@ -21,13 +21,13 @@ func TestCallerCannotKeepSilentRecoveryConnection(t *testing.T) {
 		require.NoError(t, err)
 		id := tx.ID()
 		require.NoError(t, tx.Commit(ctx))
-		l.requireTimeouts(1)
+		l.requireOneTimeout()
 
 		l.sleep(time.Second)
 		l.reset()
 		l.db(2).on("Decision", onCall(1, hangs))
 		require.NoError(t, client.Outcome(ctx, id))
-		l.requireTimeouts(1)
+		l.requireOneTimeout()
 	})
 }
 
@@ -47,7 +47,7 @@ func TestOpenOutlastsSilentCatalogRequest(t *testing.T) {
 		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 			l.db(1).on("Register", onCall(call+1, hangs))
 			require.NoError(t, l.tryOpen())
-			l.requireTimeouts(1)
+			l.requireOneTimeout()
 			l.sleep(2 * time.Second)
 			require.NoError(t, l.begin().Commit(limited(t)))
 		})
@@ -65,7 +65,7 @@ func TestSilentDatabaseDoesNotBlockRollbackOfOthers(t *testing.T) {
 			tx.branches[1].Branch = undiagnosable{branchOf(tx, 1)}
 			return errScript
 		}), errScript)
-		l.requireTimeouts(1)
+		l.requireOneTimeout()
 		require.Zero(t, l.db(2).activeBranches())
 	})
 }
@@ -78,7 +78,7 @@ func TestQueryForWritesTimesOut(t *testing.T) {
 		tx := l.begin()
 		useBranches(tx, "rw")
 		require.ErrorIs(t, tx.Commit(within(t, time.Hour)), ErrAborted)
-		l.requireTimeouts(1)
+		l.requireOneTimeout()
 	})
 }
 
@@ -111,12 +111,12 @@ func TestLastCheckOfViewTimesOut(t *testing.T) {
 		l.all[0] = idleDB{l.db(1)}
 		err := l.open().View(within(t, time.Hour), l.all, func(*Tx) error { return nil })
 		require.ErrorContains(t, err, "the results of View are invalid")
-		l.requireTimeouts(1)
+		l.requireOneTimeout()
 	})
 }
 
-// requireTimeouts checks that this many requests have timed out, one after the other, since reset.
-func (l *scriptLab) requireTimeouts(n int) {
+// requireOneTimeout checks that exactly one request has timed out since reset.
+func (l *scriptLab) requireOneTimeout() {
 	l.t.Helper()
-	require.Equal(l.t, n, int(l.elapsed()/l.client.config.AnswerTime))
+	require.Equal(l.t, 1, int(l.elapsed()/l.client.config.AnswerTime))
 }
