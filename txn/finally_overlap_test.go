@@ -72,11 +72,11 @@ func TestFailureInFinallyRollsBackBeforeCommitReturns(t *testing.T) {
 			tx.branchIn(l.db(1))
 			return nil
 		},
-		"has used database 2": func(l *scriptLab, tx *Tx) error {
+		"has used database 2": func(_ *scriptLab, tx *Tx) error {
 			branchOf(tx, 2).hasRejectedCall = true
 			return nil
 		},
-		"database 3: an earlier statement has failed": func(l *scriptLab, tx *Tx) error {
+		"database 3: an earlier statement has failed": func(_ *scriptLab, tx *Tx) error {
 			branchOf(tx, 3).sealErr = rm.ErrStatementFailed
 			return nil
 		},
