@@ -46,7 +46,7 @@ func TestInterruptedCommitWrapsContextError(t *testing.T) {
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- d.Do(ctx, d.both, func(tx *Tx) error { return d.a.change(ctx, tx, 1, 1) }) }()
-	d.a.awaitCommit(t, "PgSleep")
+	d.a.awaitEvent(t, "COMMIT", "PgSleep")
 	cancel()
 	err := wait(t, "Do", done)
 	require.ErrorAs(t, err, new(*UnknownError))
@@ -63,26 +63,30 @@ func TestCanceledWaitForStandbyIsNoCommit(t *testing.T) {
 	defer d.a.admin(t, "alter system reset synchronous_standby_names", "select pg_reload_conf()")
 	ctx, cancel := context.WithCancel(limited(t))
 	defer cancel()
+	// The setting takes effect when the checkpointer has read it, and a write then blocks.
+	const probe = "update things set n = n where id = 2"
+	go func() {
+		for err := error(nil); err == nil; {
+			_, err = d.a.direct.ExecContext(ctx, probe)
+		}
+	}()
+	d.a.awaitEvent(t, probe, "SyncRep")
 	done := make(chan error, 1)
 	go func() {
-		var err error
-		for err == nil && ctx.Err() == nil { // until the setting has taken effect
-			err = d.Do(ctx, d.both, func(tx *Tx) error { return d.a.change(ctx, tx, 1, 1) })
-		}
-		done <- err
+		done <- d.Do(ctx, d.both, func(tx *Tx) error { return d.a.change(ctx, tx, 1, 1) })
 	}()
-	d.a.awaitCommit(t, "SyncRep")
+	d.a.awaitEvent(t, "COMMIT", "SyncRep")
 	cancel()
 	require.ErrorAs(t, wait(t, "Do", done), new(*UnknownError))
 }
 
-// awaitCommit returns when a COMMIT has this wait event.
-func (a *account) awaitCommit(t *testing.T, event string) {
+// awaitEvent returns when a statement has this wait event.
+func (a *account) awaitEvent(t *testing.T, statement, event string) {
 	t.Helper()
-	query := "select count(*) from pg_stat_activity where query = 'COMMIT' and wait_event = '" +
-		event + "'"
+	query := "select count(*) from pg_stat_activity where query = '" + statement +
+		"' and wait_event = '" + event + "'"
 	for ctx := limited(t); a.value(t, query) == "0"; {
-		require.True(t, sleep(ctx, pollInterval), "no COMMIT waits for "+event)
+		require.True(t, sleep(ctx, pollInterval), "%s does not wait for %s", statement, event)
 	}
 }
 
