@@ -233,7 +233,7 @@ func (l *lastResourceMode) outcome(
 			"Config.Databases",
 			last)}
 	}
-	for begun := time.Now(); ; {
+	for begun, isUndecided := time.Now(), false; ; {
 		v, err := l.localOutcome(tx), error(nil)
 		if v == core.NoValue {
 			v, err = l.d.queryDecision(ctx, last, tx, time.Since(begun) > l.config.Grace)
@@ -245,12 +245,18 @@ func (l *lastResourceMode) outcome(
 			return nil
 		case v == core.Aborted:
 			return ErrAborted
+		case err == nil:
+			isUndecided = true
 		}
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-ctx.Done():
 			if !errors.Is(err, ctx.Err()) {
 				err = errors.Join(ctx.Err(), err)
+			}
+			if isUndecided && time.Since(begun) <= l.config.Grace { // a repeat would fare no better
+				err = fmt.Errorf("%w: database %d has no decision: allow one call more than "+
+					"Config.Grace (%v), so that it aborts the transaction", err, last, l.config.Grace)
 			}
 			return &UnknownError{id, err}
 		case <-l.d.stopped:

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,6 +74,20 @@ func TestOutcomePollsForGraceAndThenAborts(t *testing.T) {
 		require.Less(t, time.Since(begun), client.config.Grace+time.Second)
 		require.Less(t, l.db(2).count("Decision"), 30, "it pauses between queries")
 		require.ErrorIs(t, tx.Commit(limited(t)), rm.ErrFenced)
+	})
+}
+
+func TestOutcomeShorterThanGraceNamesRemedy(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		tx := l.begin(1, 2)
+		ctx, cancel := context.WithTimeout(t.Context(), client.config.Grace/2)
+		defer cancel()
+		err := client.Outcome(ctx, tx.ID())
+		require.ErrorAs(t, err, new(*UnknownError))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "allow one call more than Config.Grace")
+		require.NoError(t, tx.Commit(limited(t)))
 	})
 }
 

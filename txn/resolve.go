@@ -19,8 +19,11 @@ import (
 // ends or the client is closed first.
 //
 // In last-resource mode Outcome waits up to Config.Grace for a decision. Then it aborts the
-// transaction, so that it cannot commit later. In Paxos Commit mode it does not wait that long: a
-// query aborts a transaction whose Commit has not begun.
+// transaction, so that it cannot commit later. Each call waits anew, so ctx must allow more than
+// Config.Grace: shorter calls may never get an outcome. In Paxos Commit mode it does not wait that
+// long: a query aborts a transaction whose Commit has not begun.
+//
+// Unlike Commit, Outcome does not wait until the databases have applied the outcome. Finish does.
 func (c *Client) Outcome(ctx context.Context, id string) error {
 	tx, participants, err := link.ParseID(id)
 	if err != nil {

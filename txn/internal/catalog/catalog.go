@@ -87,7 +87,10 @@ func (c *Catalog) Identify(name, id string) error {
 	case c.DatabaseID == "":
 		c.Name, c.DatabaseID, c.Dirty = name, id, true
 	case id != "" && strings.Fields(c.DatabaseID)[0] != strings.Fields(id)[0]:
-		return fmt.Errorf("the address leads to another database than before: %s, not %s", c.Name, name)
+		return fmt.Errorf("the address leads to another database than before, or the schema "+
+			"paxoscommit was recreated: %s with ID %s, not %s with ID %s. Correct the address, or "+
+			"restart this service if the change is intended",
+			c.Name, strings.Fields(c.DatabaseID)[0], name, strings.Fields(id)[0])
 	}
 	return nil
 }

@@ -25,6 +25,13 @@ func TestEachClusterGetsFreeSuffix(t *testing.T) {
 	require.ErrorContains(t, r.chooseSuffix("dev"), "too many clusters")
 }
 
+// TestMismatchNamesBothDatabaseIDs: the names are equal after the schema was recreated.
+func TestMismatchNamesBothDatabaseIDs(t *testing.T) {
+	t.Parallel()
+	c := Catalog{Name: "shop", DatabaseID: "b2 c3"}
+	require.ErrorContains(t, c.Identify("shop", "a1"), "shop with ID b2, not shop with ID a1.")
+}
+
 // TestJoinFindsRegistrationByStoreID: any one of its servers identifies a cluster's registration,
 // and another number is rejected.
 func TestJoinFindsRegistrationByStoreID(t *testing.T) {
