@@ -89,11 +89,12 @@ func (l *lastResourceMode) commit(t *txState) {
 
 // step also delivers the messages between the participants' machines, so none of them is lost. A
 // retry is therefore needed only after an operation has failed. While an operation is running for
-// the transaction, step just rearms the timer.
+// a transaction without an outcome, step just rearms the timer, which would abort it. After the
+// outcome each branch retries on its own, so that a hung database holds no locks in the others.
 func (l *lastResourceMode) step(in *core.Input) {
 	managers := l.d.databases.managers
 	switch {
-	case in.Type == core.InputTimer && l.isBusy(in.Timer.Tx):
+	case in.Type == core.InputTimer && l.isDeciding(in.Timer.Tx):
 		l.d.timers.arm(in.Timer)
 		return
 	case in.Msg.Type == core.MsgFound && managers[lastResourceOf(in.Msg.Members)] == nil:
@@ -109,7 +110,11 @@ func (l *lastResourceMode) step(in *core.Input) {
 	}
 }
 
-func (l *lastResourceMode) isBusy(tx core.TxID) bool {
+// isDeciding reports whether an operation runs for a transaction that has no known outcome.
+func (l *lastResourceMode) isDeciding(tx core.TxID) bool {
+	if t := l.d.txs[tx]; t != nil && t.outcome != core.NoValue {
+		return false
+	}
 	for num := range l.d.databases.managers {
 		if l.d.busy[branchID{tx, num}] {
 			return true

@@ -25,6 +25,24 @@ func TestCommitRetriesPhaseTwoUntilItIsApplied(t *testing.T) {
 	})
 }
 
+// TestHungDatabaseDoesNotDelayRetryInAnother: database 2 is back long before recovery steps in.
+func TestHungDatabaseDoesNotDelayRetryInAnother(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2, 3), func(t *testing.T, l *scriptLab) {
+		l.open()
+		l.db(1).on("commit prepared", hangs)
+		l.db(2).fail("commit prepared", errScriptDown)
+		x, commit := l.commit(1, 2, 3)
+		l.sleep(time.Second)
+		l.db(2).fail("commit prepared", nil)
+		l.sleep(time.Second)
+		require.Equal(t, core.Committed, l.db(2).state(x))
+		require.Equal(t, 1, l.db(1).count("commit prepared"))
+		l.db(1).on("commit prepared", nil)
+		l.sleep(l.client.config.AnswerTime)
+		require.NoError(t, commit.result())
+	})
+}
+
 // TestCommitIsUnknownAtOnceIfLastResourceHasLostRange: the response to the commit is lost, and an
 // older copy of the last resource takes over.
 func TestCommitIsUnknownAtOnceIfLastResourceHasLostRange(t *testing.T) {
