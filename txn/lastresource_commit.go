@@ -241,7 +241,7 @@ func (l *lastResourceMode) outcome(
 	for begun, isUndecided := time.Now(), false; ; {
 		v, err := l.localOutcome(tx), error(nil)
 		if v == core.NoValue {
-			v, err = l.d.queryDecision(ctx, last, tx, time.Since(begun) > l.config.Grace)
+			v, err = l.d.queryDecision(ctx, last, tx, begun.Add(l.config.Grace))
 		}
 		switch {
 		case errors.Is(err, rm.ErrUnknownRange):

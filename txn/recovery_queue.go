@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/txn/internal/rm"
@@ -88,8 +89,11 @@ func (d *dispatcher) execute(op *operation, reply *core.Message) error {
 // queryDecision is rm.DecisionLog.Decision for Outcome. The request outlives ctx, because an
 // interrupted statement closes the recovery connection, and a caller that has waited for its turn
 // may have no time left. Close waits for the request.
+//
+// A request that starts after abortAt aborts an undecided transaction. The wait for a turn counts,
+// because under load a caller may get only one turn, and no call would ever return an outcome.
 func (d *dispatcher) queryDecision(
-	ctx context.Context, num uint8, tx core.TxID, abortIfAbsent bool,
+	ctx context.Context, num uint8, tx core.TxID, abortAt time.Time,
 ) (core.Value, error) {
 	turn := d.queues[num].queries
 	if err := acquire(ctx, turn); err != nil {
@@ -102,7 +106,7 @@ func (d *dispatcher) queryDecision(
 		ctx, cancel := context.WithTimeout(ctx, d.config.AnswerTime)
 		defer cancel()
 		var err error
-		v, err = d.databases.decisionLog(num).Decision(ctx, tx, abortIfAbsent)
+		v, err = d.databases.decisionLog(num).Decision(ctx, tx, time.Now().After(abortAt))
 		done <- err
 	})
 	if !isStarted {

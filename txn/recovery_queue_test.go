@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -74,6 +75,29 @@ func TestOutcomeCallsTakeTurnsOnRecoveryConnection(t *testing.T) {
 		require.NoError(t, client.Outcome(within(t, patience), id))
 		require.Zero(t, w.overlapped.Load())
 		require.Zero(t, w.interrupted.Load())
+	})
+}
+
+// TestOutcomeAbortsInItsFirstTurnAfterGrace: the queue is so long that no call gets a second turn.
+func TestOutcomeAbortsInItsFirstTurnAfterGrace(t *testing.T) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		tx := l.begin(1)
+		defer tx.Rollback()
+		id, grace := tx.ID(), client.config.Grace
+		l.db(1).on("Decision", takes(grace/10, nil))
+		var g errgroup.Group
+		var aborted atomic.Int64
+		for range 100 {
+			g.Go(func() error {
+				if errors.Is(client.Outcome(within(t, 2*grace), id), ErrAborted) {
+					aborted.Add(1)
+				}
+				return nil
+			})
+		}
+		require.NoError(t, g.Wait())
+		require.Positive(t, aborted.Load())
 	})
 }
 
