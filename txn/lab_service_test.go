@@ -85,7 +85,12 @@ func runService(text string) {
 	}
 	var passed atomic.Int64
 	config.stage = func(name string) {
-		if name == s.Stage && passed.Add(1) == int64(s.Pass) {
+		if name != s.Stage {
+			return
+		}
+		// Branches reach a stage concurrently. A later one must not get past it while the goroutine
+		// that kills the process waits for a processor.
+		if n := int(passed.Add(1)); n == s.Pass || n > s.Pass && s.Signal == syscall.SIGKILL {
 			must(syscall.Kill(os.Getpid(), s.Signal))
 			time.Sleep(time.Second) // a signal may take a moment
 		}
