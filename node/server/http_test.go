@@ -66,8 +66,10 @@ func TestMonitor(t *testing.T) {
 		return strings.Contains(text, "server 2 is not ready: first start")
 	})
 	require.Equal(t, http.StatusServiceUnavailable, code)
-	_, text = get(m, "/metrics")
-	require.Contains(t, text, `paxoscommit_ready{cluster="shop",server="1"} 0`)
+	eventually(t, func() bool { // server 1 may start after server 2
+		_, text = get(m, "/metrics")
+		return strings.Contains(text, `paxoscommit_ready{cluster="shop",server="1"} 0`)
+	})
 	require.NotContains(t, text, "open_transactions", "unknown is not 0")
 	code, _ = get(m, "/healthz")
 	require.Equal(t, http.StatusOK, code)
