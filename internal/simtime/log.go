@@ -27,9 +27,14 @@ func (h *Host) HasLog(name string) bool {
 	return h.w.disks[h.Name][name] != nil
 }
 
-// OpenLog calls each for every entry of a log, and returns the log.
+// OpenLog calls each for every entry of a log, and returns the log. A crashed incarnation gets
+// os.ErrClosed: its goroutines may still run, and must not create a log for the next one.
 func (h *Host) OpenLog(name string, each func(entry []byte) error) (*Log, error) {
 	h.w.mu.Lock()
+	if h.dead.Load() {
+		h.w.mu.Unlock()
+		return nil, os.ErrClosed
+	}
 	disk := h.w.disks[h.Name]
 	if disk == nil {
 		disk = map[string]*file{}
