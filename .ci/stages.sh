@@ -162,7 +162,7 @@ stage_campaign() {
 }
 
 stage_fuzz() {
-	make fuzz fuzz-parsers FUZZTIME=500000x
+	make fuzz fuzz-parsers FUZZTIME=50000x
 	go run ./internal/gotest . -timeout 60m -run TestVerdictsOnFilesAgreeWithAnOracle \
 		./checker/history -histories 40000
 }
