@@ -111,3 +111,38 @@ func TestCloseEndsBeginThatWaitsForRange(t *testing.T) {
 		require.ErrorIs(t, do.result(), ErrClosed)
 	})
 }
+
+func TestCloseInterruptsDoubtsAndFinish(t *testing.T) {
+	x := foreignLastResourceTx(1)
+	for name, call := range map[string]func(context.Context, *Client) error{
+		"Doubts": func(ctx context.Context, c *Client) error { _, err := c.Doubts(ctx); return err },
+		"Finish": func(ctx context.Context, c *Client) error { return c.Finish(ctx, x.String(), never) },
+	} {
+		runScriptCase(t, name, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+			client := l.open()
+			l.db(1).on("ListPrepared", hangs)
+			running := l.start(func(context.Context) error { return call(limited(t), client) })
+			require.ErrorIs(t, running.result(), errStillWaiting)
+			require.NoError(t, client.Close(limited(t)))
+			l.reset()
+			require.ErrorIs(t, running.result(), ErrClosed)
+			l.sleep(time.Minute)
+			require.Empty(t, l.events)
+		})
+	}
+}
+
+func TestCloseWaitsForOperatorsChoice(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		x := l.doubt(foreignTx(1, 1), l.db(1))
+		l.start(func(ctx context.Context) error {
+			return client.Finish(ctx, x.String(), func(Doubt) (bool, error) {
+				time.Sleep(time.Second)
+				return false, errScript
+			})
+		})
+		require.NoError(t, client.Close(limited(t)))
+		require.Equal(t, millis(1000), l.times(l.db(1), "Close"))
+	})
+}

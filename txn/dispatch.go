@@ -151,6 +151,24 @@ func (d *dispatcher) spawn(f func(context.Context)) bool {
 	return true
 }
 
+// runUntilClose calls f with a context that also ends when the client closes. Close waits for f,
+// which could otherwise take a recovery connection that nothing would close. If the dispatcher has
+// stopped, runUntilClose does not call f, and returns false.
+func (d *dispatcher) runUntilClose(ctx context.Context, f func(context.Context)) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	returned := make(chan struct{})
+	defer close(returned)
+	isStarted := d.spawn(func(closing context.Context) {
+		defer context.AfterFunc(closing, cancel)()
+		<-returned
+	})
+	if isStarted {
+		f(ctx)
+	}
+	return isStarted
+}
+
 func (d *dispatcher) nextID(ctx context.Context, participants core.Set) (core.TxID, error) {
 	d.mu.Lock()
 	draining := d.draining

@@ -56,12 +56,24 @@ type Doubt struct {
 // Doubts lists the transactions that have been in doubt for longer than Config.Grace, oldest first.
 // It changes nothing. The error names the databases that have not responded, and states whether the
 // servers lack a quorum. Even with an error, the list contains the transactions that the others
-// have reported. It sees only the databases of Config.Databases. After Close it returns ErrClosed.
-func (c *Client) Doubts(ctx context.Context) ([]Doubt, error) {
-	if c.dispatcher.isStopped() { // nothing would close the recovery connections
+// have reported. It sees only the databases of Config.Databases. After Close, or if Close
+// interrupts it, its error matches ErrClosed.
+func (c *Client) Doubts(ctx context.Context) (list []Doubt, err error) {
+	if !c.dispatcher.runUntilClose(ctx, func(ctx context.Context) {
+		list, err = listDoubts(ctx, c.config.scanOptions(c.databases.managers))
+	}) {
 		return nil, ErrClosed
 	}
-	return listDoubts(ctx, c.config.scanOptions(c.databases.managers))
+	return list, c.explainClose(err)
+}
+
+// explainClose adds ErrClosed to an error that Close may have caused. An outcome stays as it is.
+func (c *Client) explainClose(err error) error {
+	if err == nil || !c.dispatcher.isStopped() || errors.Is(err, ErrClosed) ||
+		errors.Is(err, ErrAborted) || errors.Is(err, ErrForgotten) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrClosed, err)
 }
 
 // Doubts is like Client.Doubts, but needs no Client, so it works when Open fails because a database
@@ -113,6 +125,8 @@ func listDoubts(ctx context.Context, options indoubt.Options) ([]Doubt, error) {
 //
 // A client without Config.Servers assumes that the servers of a Paxos Commit transaction are
 // permanently gone, and asks choose.
+//
+// Close interrupts Finish, whose error then matches ErrClosed. Close waits until choose returns.
 func (c *Client) Finish(
 	ctx context.Context, id string, choose func(Doubt) (commit bool, err error),
 ) error {
@@ -120,9 +134,18 @@ func (c *Client) Finish(
 	if err != nil {
 		return fmt.Errorf("txn: %w", err)
 	}
-	if c.dispatcher.isStopped() {
+	if !c.dispatcher.runUntilClose(ctx, func(ctx context.Context) {
+		err = c.finish(ctx, id, tx, participants, choose)
+	}) {
 		return &UnknownError{id, ErrClosed}
 	}
+	return c.explainClose(err)
+}
+
+func (c *Client) finish(
+	ctx context.Context, id string, tx core.TxID, participants core.Set,
+	choose func(Doubt) (bool, error),
+) error {
 	c.dispatcher.awaited.Store(tx, true)
 	defer c.dispatcher.awaited.Delete(tx)
 	options := c.config.scanOptions(c.databases.managers)
