@@ -7,12 +7,14 @@ import (
 	"database/sql/driver"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"sync"
 
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // SQLManager is a Manager on a *sql.DB, with the driver pgx/stdlib or lib/pq.
@@ -20,6 +22,9 @@ type SQLManager struct {
 	Manager
 	db       *sql.DB
 	recovery sqlconn.Recovery
+	// underlying is not nil if db takes its connections from a pgxpool.Pool. db does not know that
+	// pool's limit, so recovery could not reserve one of them, and uses those of underlying instead.
+	underlying *PgxManager
 	// recoveryRole is the role of the first recovery connection. Only the holder of that connection
 	// may use it.
 	recoveryRole string
@@ -38,8 +43,24 @@ func NewSQL(number int, db *sql.DB, listen func(c driver.Conn, onNotice func()))
 		recovery: sqlconn.NewRecovery(db, nil),
 		connData: map[driver.Conn]map[string]any{},
 	}
+	if pool := underlyingPool(db); pool != nil {
+		p.underlying = NewPgx(number, pool)
+	}
 	p.init(number, p)
 	return p
+}
+
+// underlyingPool returns the argument of stdlib.OpenDBFromPool, which only private fields hold. It
+// returns nil for any other *sql.DB, and if a tracing driver has wrapped the connector.
+func underlyingPool(db *sql.DB) *pgxpool.Pool {
+	connector := reflect.ValueOf(sqlconn.PrivateField[driver.Connector](db, "connector"))
+	if connector.Kind() != reflect.Struct ||
+		connector.Type().PkgPath() != "github.com/jackc/pgx/v5/stdlib" {
+		return nil
+	}
+	addressable := reflect.New(connector.Type())
+	addressable.Elem().Set(connector)
+	return sqlconn.PrivateField[*pgxpool.Pool](addressable.Interface(), "pool")
 }
 
 // SetRecoveryPool implements txn.PostgresDB.WithRecoveryPool.
@@ -74,9 +95,17 @@ func (p *SQLManager) Check(ctx context.Context, log *slog.Logger, role rm.Role) 
 }
 
 // Close implements rm.Manager.
-func (p *SQLManager) Close() { p.recovery.Close() }
+func (p *SQLManager) Close() {
+	p.recovery.Close()
+	if p.underlying != nil {
+		p.underlying.Close()
+	}
+}
 
 func (p *SQLManager) acquireRecovery(ctx context.Context) (driverConn, error) {
+	if p.underlying != nil && !p.recovery.IsDedicated() {
+		return p.underlying.acquireRecovery(ctx)
+	}
 	s, lease, err := p.acquire(ctx, p.recovery)
 	if err != nil || !lease.IsNew {
 		return s, err

@@ -1,11 +1,14 @@
 package postgres
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/cut"
 	"paxoscommit/txn/internal/rm"
 
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 )
 
@@ -30,6 +33,31 @@ func TestCheckComparesRecoveryPoolWithMainPool(t *testing.T) {
 		require.Equal(t, "3D000", SQLState(err))
 		require.NotContains(t, err.Error(), "WithRecoveryPool")
 	}
+}
+
+// A *sql.DB from stdlib.OpenDBFromPool reports no limit, although its pgxpool.Pool has one.
+func TestFullUnderlyingPoolBlocksNeitherRecoveryNorViews(t *testing.T) {
+	f := newFixture(t, "pgxpool", "&pool_max_conns=3")
+	db := stdlib.OpenDBFromPool(f.manager.(*PgxManager).pool)
+	defer db.Close()
+	for range 3 {
+		f.acquire()
+	}
+	p := f.useSQL(db)
+	ctx, cancel := context.WithTimeout(f.ctx, 20*time.Second)
+	defer cancel()
+	_, err := p.ListPrepared(ctx)
+	require.NoError(t, err)
+	_, err = p.TakeTurn(ctx, cut.Attempt{OpenSnapshots: 2})
+	require.ErrorContains(t, err, "no room")
+	p.Close()
+	require.False(t, p.underlying.HasRecoveryPool())
+
+	p.SetRecoveryPool(f.openDB("postgres", ""))
+	defer p.Close()
+	_, err = p.ListPrepared(ctx)
+	require.NoError(t, err)
+	require.False(t, p.underlying.HasRecoveryPool(), "WithRecoveryPool takes precedence")
 }
 
 func TestLibPQNeedsNoticeHandler(t *testing.T) {

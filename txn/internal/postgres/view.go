@@ -54,7 +54,11 @@ func (p *PgxManager) TakeTurn(ctx context.Context, a cut.Attempt) (cut.Gate, err
 
 // TakeTurn implements cut.Database.
 func (p *SQLManager) TakeTurn(ctx context.Context, a cut.Attempt) (cut.Gate, error) {
-	if err := a.CheckRoom(p.db.Stats().MaxOpenConnections, 1); err != nil {
+	err := a.CheckRoom(p.db.Stats().MaxOpenConnections, 1)
+	if err == nil && p.underlying != nil {
+		err = a.CheckRoom(int(p.underlying.pool.Stat().MaxConns()), 0)
+	}
+	if err != nil {
 		return nil, err
 	}
 	main := sqlconn.NewRecovery(nil, p.db) // as lib/pq could hang in p.db.Conn
