@@ -22,6 +22,9 @@ func (GormOrder) TableName() string { return "orders" }
 //
 // The type of branch keeps DB(tx) out at compile time. With PrepareStmt gorm silently replaces any
 // ConnPool that is not a gorm.Tx by its own pool, where statements commit at once.
+//
+// Do not call Session with PrepareStmt on the result. gorm would cache the branch's statements, and
+// its own transactions cannot use them. PrepareStmt in gorm.Config is safe.
 func GormIn(ctx context.Context, db *gorm.DB, branch gorm.Tx) *gorm.DB {
 	in := db.WithContext(ctx)
 	in.Statement.ConnPool = branch
