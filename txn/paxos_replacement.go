@@ -16,12 +16,18 @@ import (
 // the quorum within seconds, and no service has to restart. docs/internals/membership.md describes
 // the server side.
 
-// followReplacements checks every second whether a server was replaced, and closes old sessions.
+// renewAfterSeq is the sequence number after which a client takes a new ID range. It is half of a
+// range, which would last only 50 days at 1,000 transactions a second.
+const renewAfterSeq = 1 << 31
+
+// followReplacements checks every second whether a server was replaced or the ID range is running
+// out, and closes old sessions.
 func (p *paxosMode) followReplacements(ctx context.Context) {
 	for second := 1; sleep(ctx, time.Second); second++ {
 		p.d.mu.Lock()
 		p.sessions = slices.DeleteFunc(p.sessions, p.closeIfIdle)
 		s, abstaining, wasReplaced := p.session, p.session.abstaining, len(p.replaced) > 0
+		isRunningOut := p.seq > renewAfterSeq
 		p.d.mu.Unlock()
 		interval := 10
 		if !s.isConnected() { // a missing server may be lost, and its replacement may be waiting
@@ -30,17 +36,25 @@ func (p *paxosMode) followReplacements(ctx context.Context) {
 		if wasReplaced && second%interval == 0 {
 			p.reportPrepared(ctx)
 		}
+		if isRunningOut {
+			server := uint8(1 + second%len(p.peers)) // each in turn, because one may be down
+			if err := p.renewSession(ctx, server); err != nil && ctx.Err() == nil {
+				p.config.Log.Warn("cannot renew the ID range; retrying", "server", server, "err", err)
+			}
+		}
 		if abstaining == 0 {
 			continue
 		}
-		if err := p.renewSession(ctx, abstaining.First()); err != nil && ctx.Err() == nil {
+		if err := p.renewSession(ctx, abstaining.First()); err == nil {
+			p.config.Log.Info("replacement server joined the quorum", "server", abstaining.First())
+		} else if ctx.Err() == nil {
 			p.config.Log.Warn("replacement server has not joined the "+
 				"quorum yet", "server", abstaining.First(), "err", err)
 		}
 	}
 }
 
-// renewSession opens a session on whose range a replacement server votes. The old session closes
+// renewSession opens a session with a new range, on which this server votes. The old session closes
 // after its last transaction.
 func (p *paxosMode) renewSession(ctx context.Context, server uint8) error {
 	idRange, err := p.allocateRange(ctx, server)
@@ -57,7 +71,6 @@ func (p *paxosMode) renewSession(ctx context.Context, server uint8) error {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
 	p.useSession(next)
-	p.config.Log.Info("replacement server joined the quorum", "server", server)
 	return nil
 }
 

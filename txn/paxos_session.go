@@ -29,8 +29,8 @@ var errNoQuorum = errors.New("no quorum: a majority of the servers is unreachabl
 
 // clusterSession is a client's use of one ID range in Paxos Commit mode. It has its own connection
 // to each server, which is how servers learn that the range is still active. The client opens a new
-// session after a server is replaced, because the replacement abstains for all older ranges.
-// dispatcher.mu guards it.
+// session after a server is replaced, because the replacement abstains for all older ranges,
+// and before its range runs out. dispatcher.mu guards it.
 type clusterSession struct {
 	idRange    uint32 // 0 until a server has allocated one
 	peers      []link.Peer

@@ -130,6 +130,29 @@ func TestClientFollowsAnnouncedAddress(t *testing.T) {
 	})
 }
 
+// TestRangeIsRenewedBeforeItRunsOut, whichever server is down. An open transaction keeps its range.
+func TestRangeIsRenewedBeforeItRunsOut(t *testing.T) {
+	runScriptCases(t, withPaxos(3), map[string]int{
+		"server 1 is down": 1, "server 2 is down": 2, "server 3 is down": 3,
+	}, func(t *testing.T, l *scriptLab, down int) {
+		client, up := l.open(), l.server(1+down%3)
+		l.server(down).restart(errConnRefused)
+		client.dispatcher.mu.Lock()
+		client.paxos.seq = renewAfterSeq
+		client.dispatcher.mu.Unlock()
+		l.sleep(5 * time.Second)
+		require.Equal(t, []uint32{1}, up.sessions())
+
+		old := l.begin(1, 2)
+		l.sleep(5 * time.Second)
+		require.Equal(t, link.TxOf(2<<32|1), l.begin(1, 2).id)
+		require.Equal(t, []uint32{1, 2}, up.sessions())
+		old.Rollback()
+		l.sleep(time.Second)
+		require.Equal(t, []uint32{2}, up.sessions())
+	})
+}
+
 func TestExhaustedRangeStaysExhausted(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		client := l.open()
