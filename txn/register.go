@@ -356,7 +356,9 @@ func (r *registry) register(ctx context.Context, num uint8) error {
 	defer r.mu.Unlock()
 	switch {
 	case errors.As(err, new(*catalog.NoSchemaError)):
-		r.noSchema = r.noSchema.With(num)
+		if ids == "" { // otherwise the catalog has worked, and a revoked privilege may be granted again
+			r.noSchema = r.noSchema.With(num)
+		}
 		r.config.Log.Warn("running without a catalog: a wrong database number, or a second cluster of "+
 			"this name, will not be detected", "database", num, "err", err)
 		return nil

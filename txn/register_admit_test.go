@@ -213,6 +213,21 @@ func TestMissingSchemaIsReportedOnce(t *testing.T) {
 	})
 }
 
+// TestIdentityIsCheckedAgainAfterPrivilegeReturns: MariaDB reports a revoked privilege like a
+// missing schema.
+func TestIdentityIsCheckedAgainAfterPrivilegeReturns(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(1).fail("Register", &catalog.NoSchemaError{})
+		l.sleep(20 * time.Second)
+		require.Equal(t, 1, l.log.count("running without a catalog"))
+		l.db(1).fail("Register", nil)
+		l.locked(func() { l.db(1).databaseID = "other" })
+		l.sleep(20 * time.Second)
+		require.ErrorContains(t, client.DatabaseStats()[0].Err, "another database than before")
+	})
+}
+
 func TestFirstRegistrationWaitsForQuorum(t *testing.T) {
 	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		r, quorumAt := l.registry(serversAreSilent, l.db(1)), time.Now().Add(2*time.Second)
