@@ -46,6 +46,16 @@ func (t *Tx) writers(ctx context.Context) core.Set {
 	return sure | core.Set(found.Load())
 }
 
+// mustPrepare reports whether the only writer must not commit in one phase, because a crash could
+// leave its branch prepared, and recovery would roll that back (T20, mutant reverted-one-phase).
+func (t *Tx) mustPrepare(writer core.Set) bool {
+	if writer == 0 {
+		return false
+	}
+	return t.client.databases.revertsOnePhase(writer.First()) &&
+		(t.client.config.hasServers() || writer.First() != lastResourceOf(t.participants))
+}
+
 // commitOnePhase commits without preparing, because at most one database was written.
 //
 // Invariant T12: the writer's COMMIT is the commit point, and each read-only branch then commits or

@@ -48,6 +48,9 @@ func (r openRecovery) run(ctx context.Context, collector rangeCollector) {
 	defer cancel()
 	up := slices.DeleteFunc(r.databases.numbers(), func(n uint8) bool { return !r.databases.isUp(n) })
 	for _, num := range up {
+		r.commitReverted(ctx, num)
+	}
+	for _, num := range up {
 		if err := r.resolveOrphans(ctx, num); err != nil {
 			r.config.Log.Warn("recovery in Open is incomplete; a later Open or scan continues it",
 				"database", num, "err", err)
@@ -65,6 +68,15 @@ func (r openRecovery) run(ctx context.Context, collector rangeCollector) {
 		if err := collector.deleteExpired(ctx, num, 26*r.config.hour, openRanges); err != nil {
 			r.config.Log.Warn("cannot delete expired decision records", "database", num, "err", err)
 		}
+	}
+}
+
+// commitReverted completes the commits that a crash of a database has reverted (T20). It comes
+// first, because a lookup of their decision records would wait for their locks.
+func (r openRecovery) commitReverted(ctx context.Context, num uint8) {
+	if r.databases.revertsOnePhase(num) { // the scan reports an error that persists
+		_, _ = r.databases.managers[num].Recover(ctx, r.config.Grace,
+			r.databases.recoveryPrefixes(num)...)
 	}
 }
 

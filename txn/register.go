@@ -57,6 +57,11 @@ func (r *registry) decisionLog(num uint8) rm.DecisionLog {
 	return rm.DecisionLogOf(r.managers[num])
 }
 
+func (r *registry) revertsOnePhase(num uint8) bool {
+	db, ok := r.managers[num].(rm.OnePhaseReverter)
+	return ok && db.RevertsOnePhase()
+}
+
 // downError returns why a database has been down since Open, or nil.
 func (r *registry) downError(num uint8) error {
 	r.mu.Lock()

@@ -76,7 +76,8 @@ func (a *attempt) list(ctx context.Context) ([]xid.XID, error) {
 	return slices.Concat(lists[:]...), err
 }
 
-// classify divides branches by whether their last resource has a commit record.
+// classify divides branches by whether their last resource has a commit record. A prepared branch
+// of the last resource itself is committed, and hides its own record (T20).
 func (a *attempt) classify(
 	ctx context.Context, listed []xid.XID,
 ) (committed, others []xid.XID, err error) {
@@ -91,7 +92,7 @@ func (a *attempt) classify(
 		return err
 	})
 	for _, x := range listed {
-		if slices.Contains(keys[deciderOf(x)], keyOf(x)) {
+		if x.IsInLastResource() || slices.Contains(keys[deciderOf(x)], keyOf(x)) {
 			committed = append(committed, x)
 		} else {
 			others = append(others, x)

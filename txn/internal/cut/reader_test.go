@@ -172,11 +172,13 @@ func within(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-// prepare gives database 2 a prepared branch that this last resource decides, and returns its ID.
-func (d *stubDB) prepare(decider uint8) string {
+// prepare lists a branch of database 1 that this last resource decides, and returns its ID.
+func (d *stubDB) prepare(decider uint8) string { return d.prepareIn(1, decider) }
+
+func (d *stubDB) prepareIn(database, decider uint8) string {
 	tx := xid.FromRecordKey(xid.LastResourceBit>>xid.SeqBits, 1)
 	x := xid.XID{Tx: tx, Participants: members().With(decider)}
-	d.prepared = []string{xid.Namespace{Cluster: "shop"}.Format(tx, x.Participants, 2)}
+	d.prepared = []string{xid.Namespace{Cluster: "shop"}.Format(tx, x.Participants, database)}
 	return x.ID()
 }
 
@@ -268,6 +270,15 @@ func TestStuckBranchFailsTheCutBeforeWritersWait(t *testing.T) {
 		id := db.prepare(2)
 		require.ErrorContains(t, take(t.Context(), r), id+" is committed, but still prepared")
 		require.Empty(t, db.times("Lock"))
+	})
+}
+
+// A crash has reverted the last resource's commit, and its record with it (T20).
+func TestPreparedBranchOfLastResourceFailsTheCut(t *testing.T) {
+	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
+		id := db.prepareIn(2, 2)
+		db.hasNoRecords = true
+		require.ErrorContains(t, take(t.Context(), r), id+" is committed, but still prepared")
 	})
 }
 

@@ -29,6 +29,8 @@ type Manager struct {
 	IsMySQL bool
 	log     *slog.Logger
 
+	hasBinLog bool // at Check
+
 	recovery   sqlconn.Recovery
 	reconnects sqlconn.ReconnectLimiter
 
@@ -174,5 +176,6 @@ var _ interface {
 	rm.DecisionLog
 	rm.Inspector
 	rm.Isolator
+	rm.OnePhaseReverter
 	rm.RecoveryChecker
 } = (*Manager)(nil)

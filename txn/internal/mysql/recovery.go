@@ -14,12 +14,15 @@ import (
 	"paxoscommit/txn/internal/tables"
 )
 
-// Recover implements rm.Manager.
+// Recover implements rm.Manager. It also completes the commits that a crash has reverted (T20).
 func (m *Manager) Recover(
 	ctx context.Context, age time.Duration, prefixes ...string,
 ) (old []string, err error) {
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
 		xids, err := xaRecover(ctx, conn)
+		if err == nil {
+			err = m.commitReverted(ctx, conn, xids, prefixes)
+		}
 		if err != nil {
 			return err
 		}

@@ -39,6 +39,7 @@ func (m *Manager) Check(
 			return err
 		}
 		m.IsMySQL = !strings.Contains(version, "MariaDB")
+		m.hasBinLog = isOn(binLog)
 		if _, err := xaRecover(ctx, conn); err != nil {
 			return fmt.Errorf("XA RECOVER, which MySQL allows with XA_RECOVER_ADMIN: %w", err)
 		}

@@ -99,6 +99,13 @@ type ConcurrentRecoverer interface {
 	RecoveryConns() int
 }
 
+// OnePhaseReverter is a Manager in which a crash may turn an acknowledged one-phase commit into a
+// prepared branch. Its Recover commits such a branch if the database is its last resource (T20).
+type OnePhaseReverter interface {
+	// RevertsOnePhase reports whether this database does so. It is valid after Check.
+	RevertsOnePhase() bool
+}
+
 // Isolator is a Manager with isolation levels. The client calls BeginAt instead of Begin.
 type Isolator interface {
 	// BeginAt is like Begin, but may defer a round trip to Starter.Start. sql.LevelDefault means

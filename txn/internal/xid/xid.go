@@ -5,6 +5,7 @@ package xid
 
 import (
 	"fmt"
+	"math/bits"
 	"strings"
 
 	"paxoscommit/core"
@@ -47,6 +48,11 @@ func Parse(text string) (x XID, ok bool) {
 
 // ID returns the transaction ID as users see it.
 func (x XID) ID() string { return link.ID(x.Tx, x.Participants) }
+
+// IsInLastResource reports whether this is the branch of its transaction's last resource.
+func (x XID) IsInLastResource() bool {
+	return IsLastResource(x.Tx) && bits.Len64(uint64(x.Participants)) == int(x.Database)
+}
 
 // Namespace is the set of XIDs that belong to one cluster in one database.
 type Namespace struct {

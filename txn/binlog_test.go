@@ -1,0 +1,52 @@
+package txn
+
+import (
+	"testing"
+	"time"
+
+	"paxoscommit/internal/testdb"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestCommitSurvivesCrashOfMariaDBWithBinaryLog: MariaDB is killed right after Commit has returned
+// nil. It then lists a branch that it had committed in one phase as prepared (T20).
+func TestCommitSurvivesCrashOfMariaDBWithBinaryLog(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	s := startCopy(t, testdb.MariaDB, "log-bin=bin", "sync-binlog=1")
+	t.Cleanup(func() { require.NoError(t, s.Stop()) })
+	other := newSubject(t, testdb.PostgreSQL, "1")
+	maria := &account{subject: &subject{direct: openSQL(t, "mysql", s.URL())}}
+	maria.admin(t, "create table things (id int primary key, n int) select 1 id, 0 n")
+	for name, c := range map[string]struct {
+		cluster   func(testing.TB) *cluster
+		number    int // of MariaDB; PostgreSQL has 2
+		writeBoth bool
+	}{
+		"last resource":             {withoutServers, 3, true},
+		"only writer, last":         {withoutServers, 3, false},
+		"only writer, not last":     {withoutServers, 1, false},
+		"only writer, with servers": {newCluster, 3, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster, before := c.cluster(t), maria.sum(t)
+			maria.Database = MariaDB(c.number, openSQL(t, "mysql", s.URL()))
+			other.call(2)
+			client := cluster.open(longTimeouts, maria.Database, other.Database)
+			require.NoError(t, client.Do(limited(t), client.config.Databases, func(tx *Tx) error {
+				if c.writeBoth {
+					require.NoError(t, other.run(tx.branchIn(other.Database), add))
+				}
+				return maria.run(tx.branchIn(maria.Database), add)
+			}))
+			s.Kill()
+			require.NoError(t, s.Restart())
+			require.NoError(t, client.Close(limited(t)))
+
+			cluster.open(nil, maria.Database, other.Database)
+			require.Eventually(t, func() bool { return maria.sum(t) == before+1 }, 30*time.Second,
+				50*time.Millisecond, "the branch stays prepared, or was rolled back")
+		})
+	}
+}
