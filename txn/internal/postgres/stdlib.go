@@ -198,6 +198,11 @@ func (p *SQLManager) BeginAt(
 	if err = t.attach(ctx, s); err != nil {
 		return nil, err
 	}
+	if p.underlying != nil {
+		// Keep the gate's ExecContext off conn itself. After ErrBadConn, conn would hand the pgx
+		// connection back to pgxpool, which closes it in a goroutine while the branch still uses it.
+		gate.Tx()
+	}
 	return t, nil
 }
 

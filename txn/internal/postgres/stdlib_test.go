@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"database/sql/driver"
 	"testing"
 	"time"
 
@@ -58,6 +59,31 @@ func TestFullUnderlyingPoolBlocksNeitherRecoveryNorViews(t *testing.T) {
 	_, err = p.ListPrepared(ctx)
 	require.NoError(t, err)
 	require.False(t, p.underlying.HasRecoveryPool(), "WithRecoveryPool takes precedence")
+}
+
+// cancelingValue ends the context of its statement before pgx has sent it.
+type cancelingValue struct{ cancel func() }
+
+func (v cancelingValue) Value() (driver.Value, error) { v.cancel(); return int64(2), nil }
+
+func TestUnsentStatementKeepsConnectionOfUnderlyingPool(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	db := stdlib.OpenDBFromPool(f.manager.(*PgxManager).pool)
+	defer db.Close()
+	p := f.useSQL(db)
+	defer p.Close()
+	b, err := p.Begin(f.ctx, "it")
+	require.NoError(t, err)
+	defer b.Release()
+	const insert = "insert into t values ($1)"
+	gate := b.(*SQLBranch).Gate()
+	_, err = gate.ExecContext(f.ctx, insert, 1)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	_, err = gate.ExecContext(ctx, insert, cancelingValue{cancel})
+	require.Error(t, err)
+	require.Equal(t, 1, db.Stats().InUse)
 }
 
 func TestLibPQNeedsNoticeHandler(t *testing.T) {
