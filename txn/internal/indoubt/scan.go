@@ -245,7 +245,7 @@ func (s *Scan) scanOnce(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
 			defer cancel()
 			err := s.scanDatabase(ctx, num)
-			if err != nil && ctx.Err() != nil {
+			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				err = fmt.Errorf("no response in %v: %w", s.options.Timeout, err)
 			}
 			s.mu.Lock()
