@@ -133,8 +133,9 @@ func (p *sqlInterpreter) step(ctx context.Context, c call, amount int) {
 		} else {
 			p.readAll(ctx, c, "select 1; select 'a', 2")
 		}
-	case "failing rows": // at the second row
-		p.readAll(ctx, c, "select (select 1 from things b where b.id <= a.id) from things a")
+	case "failing rows": // at the second row, whatever the physical order of the table
+		p.readAll(ctx, c, "select (select 1 from things b where b.id <= a.id) "+
+			"from (select 1 as id union all select 2) a")
 	case "row":
 		var n int
 		err := p.in.QueryRowContext(ctx, "select n from things where id = "+p.db.mark(), c.Target).
