@@ -50,3 +50,38 @@ func TestCommitSurvivesCrashOfMariaDBWithBinaryLog(t *testing.T) {
 		})
 	}
 }
+
+// TestScanAndLookupEachCompleteRevertedCommit: neither may depend on the other (T20). Lookups can
+// keep the scan from the recovery connection, and recovery makes none before Config.Grace.
+func TestScanAndLookupEachCompleteRevertedCommit(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	s := startCopy(t, testdb.MariaDB, "log-bin=bin", "sync-binlog=1")
+	t.Cleanup(func() { require.NoError(t, s.Stop()) })
+	maria := &account{subject: &subject{direct: openSQL(t, "mysql", s.URL())}}
+	maria.admin(t, "create table things (id int primary key, n int) select 1 id, 0 n")
+	maria.Database = MariaDB(1, openSQL(t, "mysql", s.URL()))
+	client := withoutServers(t).open(func(c *Config) { // it starts no scan during the test
+		c.Grace, c.AnswerTime = time.Hour, time.Minute
+	}, maria.Database)
+	commitAndCrash := func() (id string) {
+		require.NoError(t, client.Do(limited(t), client.config.Databases, func(tx *Tx) error {
+			id = tx.ID()
+			return maria.run(tx.branchIn(maria.Database), add)
+		}))
+		s.Kill()
+		require.NoError(t, s.Restart())
+		return id
+	}
+
+	id := commitAndCrash()
+	require.NoError(t, client.Outcome(limited(t), id))
+	require.EqualValues(t, 1, maria.sum(t))
+
+	commitAndCrash()
+	scan := newScanner(client.dispatcher, 1)
+	_, _ = scan.scan(limited(t)) // its connection has broken
+	_, err := scan.scan(limited(t))
+	require.NoError(t, err)
+	require.EqualValues(t, 2, maria.sum(t))
+}

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"slices"
 
+	"paxoscommit/core"
 	"paxoscommit/txn/internal/xid"
 )
 
@@ -20,8 +21,8 @@ func (m *Manager) RevertsOnePhase() bool { return m.hasBinLog && !m.IsMySQL }
 //
 // Invariant T20: no client prepares such a branch, so a crash has reverted or interrupted its
 // commit. The other participants may have committed. None has rolled back, because the branch holds
-// the lock on the decision record, for which an abort record would wait. That lock also blocks
-// every lookup, so the state machine cannot resolve the branch (mutant maria-reverted-stays).
+// the lock on the decision record, for which an abort record would wait. So the scan need not
+// wait for Config.Grace (mutant maria-reverted-stays).
 func (m *Manager) commitReverted(
 	ctx context.Context, conn *sql.Conn, xids, prefixes []string,
 ) error {
@@ -38,6 +39,26 @@ func (m *Manager) commitReverted(
 				"database", m.Num, "tx", x.ID())
 		} else if !hasNumber(err, unknownXID, rolledBack) { // see Resolve
 			return err
+		}
+	}
+	return nil
+}
+
+// commitIfReverted is commitReverted for one transaction, before a lookup of its decision record.
+// The lookup cannot leave that to the scan: it would wait for the branch's lock on the recovery
+// connection, and lookups that take turns there keep the scan out (mutant lookup-awaits-reverted).
+func (m *Manager) commitIfReverted(ctx context.Context, conn *sql.Conn, tx core.TxID) error {
+	if !m.RevertsOnePhase() {
+		return nil
+	}
+	xids, err := xaRecover(ctx, conn)
+	if err != nil {
+		return err
+	}
+	for _, text := range xids {
+		if x, ok := xid.Parse(text); ok && x.Tx == tx && x.IsInLastResource() {
+			prefix := xid.Namespace{Cluster: x.Cluster}.LastResourcePrefix()
+			return m.commitReverted(ctx, conn, []string{text}, []string{prefix})
 		}
 	}
 	return nil

@@ -31,7 +31,9 @@ func (m *Manager) Decision(
 	ctx context.Context, tx core.TxID, abortIfAbsent bool,
 ) (v core.Value, err error) {
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
-		v, err = m.readDecision(ctx, conn, tx, abortIfAbsent)
+		if err = m.commitIfReverted(ctx, conn, tx); err == nil {
+			v, err = m.readDecision(ctx, conn, tx, abortIfAbsent)
+		}
 		return err
 	})
 	if hasNumber(err, noDatabase, noTable) || err == nil && abortIfAbsent && v == core.NoValue {
