@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
 )
@@ -84,4 +86,33 @@ func TestScanAndLookupEachCompleteRevertedCommit(t *testing.T) {
 	_, err := scan.scan(limited(t))
 	require.NoError(t, err)
 	require.EqualValues(t, 2, maria.sum(t))
+}
+
+// TestDoubtsReportsRevertedCommitAsCommitted: a prepared branch of the last resource has no visible
+// decision record, but recovery can only commit it (T20).
+func TestDoubtsReportsRevertedCommitAsCommitted(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	s := startCopy(t, testdb.MariaDB, "log-bin=bin", "sync-binlog=1")
+	t.Cleanup(func() { require.NoError(t, s.Stop()) })
+	maria := &account{subject: &subject{direct: openSQL(t, "mysql", s.URL())}}
+	maria.admin(t, "create table things (id int primary key, n int) select 1 id, 0 n")
+	maria.Database = MariaDB(1, openSQL(t, "mysql", s.URL()))
+	client := withoutServers(t).open(longTimeouts, maria.Database)
+	config := client.config
+	config.Grace = time.Millisecond
+	require.NoError(t, client.Close(limited(t)))
+
+	// The branch is prepared by hand, because a crash does not always revert a commit.
+	tx := xid.FromRecordKey(xid.LastResourceBit>>xid.SeqBits, 1)
+	b, err := maria.manager().Begin(limited(t), client.databases.formatXID(tx, core.SetOf(1), 1))
+	require.NoError(t, err)
+	defer b.Release()
+	require.NoError(t, maria.run(b, add))
+	require.NoError(t, b.Prepare(limited(t)))
+
+	list, err := Doubts(limited(t), config)
+	require.NoError(t, err)
+	require.Len(t, list, 1)
+	require.Equal(t, "committed", list[0].Outcome)
 }

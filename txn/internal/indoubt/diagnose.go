@@ -185,6 +185,9 @@ func (s *Scan) outcomeWithoutRecord(ctx context.Context, c *Candidate) (link.Bec
 	if !s.isVisible(last) {
 		return "", fmt.Errorf("its last resource, database %d, has not responded", last)
 	}
+	if c.prepared().Has(last) { // a crash has reverted its commit, and hidden the record (T20)
+		return link.BecameCommitted, nil
+	}
 	switch hasRange, err := s.hasRange(ctx, last, c.Tx); {
 	case err != nil:
 		return "", err
