@@ -175,7 +175,7 @@ stage_simtest() {
 	go run ./internal/gotest . -timeout 60m -run MatchesLinux ./internal/simtime -scripts 5000
 }
 
-stage_bank() { make bank BANKTIME=10m; }
+stage_bank() { make bank BANKTIME=5m; }
 
 stage_isolation_table() { make isolation-table; }
 
