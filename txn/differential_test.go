@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,6 +65,7 @@ type observations struct {
 	lines     []string
 	hasFailed bool // a call has returned an error that aborts a MariaDB branch
 	panicked  bool // pgx/stdlib can, after a misuse
+	isEnded   bool // the transaction has committed or rolled back
 }
 
 func (o *observations) add(op string, err error, values ...any) {
@@ -77,6 +79,9 @@ func (o *observations) add(op string, err error, values ...any) {
 	case errors.Is(err, pgx.ErrTxClosed), errors.Is(err, sql.ErrTxDone),
 		class == "sql: statement is closed":
 		class = "closed"
+	case o.isEnded && (strings.HasPrefix(class, "sql: expected ") ||
+		strings.HasPrefix(class, "sql: converting argument")):
+		class = "closed" // a branch with open rows closes its handles in the background
 	case strings.Contains(class, "bad connection"), strings.Contains(class, "busy buffer"):
 		class, o.hasFailed = "broken", true // which of the two depends on timing
 	}
@@ -97,12 +102,11 @@ var sqlOps = []string{
 
 type sqlInterpreter struct {
 	*observations
-	db      *account
-	in      querier
-	strict  bool // errors that do not reach the driver count as failures too, as in In
-	rows    *sql.Rows
-	stmts   []*sql.Stmt
-	isEnded bool
+	db     *account
+	in     querier
+	strict bool // errors that do not reach the driver count as failures too, as in In
+	rows   *sql.Rows
+	stmts  []*sql.Stmt
 }
 
 // ended forgets open rows, because database/sql closes them in the background.
@@ -408,6 +412,9 @@ func TestHandlesMatchPlainTransactions(t *testing.T) {
 			got.add("sum", ctx.Err(), d.a.sum(t))
 			if committed {
 				others++
+			}
+			if !slices.Equal(want.lines, got.lines) { // rapid drops a failure that it cannot repeat
+				t.Logf("plain  %q\nbranch %q", want.lines, got.lines)
 			}
 			require.Equal(rt, want.lines, got.lines)
 			require.Equal(rt, others, d.b.sum(t), "the other database")
