@@ -132,6 +132,24 @@ func TestDatabaseIsAdmittedOnceItPassesEveryCheck(t *testing.T) {
 	})
 }
 
+func TestOutcomeWaitsUntilLastResourceIsAdmitted(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		x := foreignLastResourceTx(1)
+		l.db(2).decide(x.id, core.Committed)
+		l.db(2).fail("Check", errScriptDown)
+		client := l.open()
+		ctx, cancel := context.WithTimeout(t.Context(), 2*client.config.Grace)
+		defer cancel()
+		err := client.Outcome(ctx, x.String())
+		require.ErrorAs(t, err, new(*UnknownError))
+		require.ErrorContains(t, err, "database 2 has been unavailable since Open")
+		require.Zero(t, l.db(2).count("Decision"))
+
+		l.db(2).fail("Check", nil)
+		require.NoError(t, client.Outcome(limited(t), x.String()))
+	})
+}
+
 func TestWrongNumberIsExplained(t *testing.T) {
 	const wrong = "database 2: registered as database 3 of cluster"
 	const twice = "database 3: same database as number 2"
