@@ -31,9 +31,7 @@ var errRangeNeeded = errors.New("a participant may still need the decisions of t
 func (c rangeCollector) run(ctx context.Context) {
 	for sleep(ctx, c.config.random(2*c.config.hour)) {
 		for num := range c.databases.managers {
-			limited, cancel := context.WithTimeout(ctx, time.Minute)
-			err := c.collect(limited, num)
-			if cancel(); err != nil && ctx.Err() == nil {
+			if err := c.collect(ctx, num); err != nil && ctx.Err() == nil {
 				c.config.Log.Warn("cannot delete expired decision records", "database", num, "err", err)
 			}
 		}
@@ -41,8 +39,21 @@ func (c rangeCollector) run(ctx context.Context) {
 }
 
 // collect deletes a database's expired ranges, and reports those that still exist after a week.
-func (c rangeCollector) collect(ctx context.Context, num uint8) error {
-	if err := c.deleteExpired(ctx, num, 24*c.config.hour, rm.NoLimit); err != nil {
+//
+// It gives up after a minute without a deletion. A limit on the whole pass would cap the rate of
+// deletion, and with many sets of participants or distant databases the decision log would grow
+// without bound (mutant gc-stops-after-a-minute).
+func (c rangeCollector) collect(parent context.Context, num uint8) (err error) {
+	ctx, cancel := context.WithCancel(parent)
+	defer cancel()
+	watchdog := time.AfterFunc(time.Minute, cancel)
+	defer func() {
+		if !watchdog.Stop() && err != nil {
+			err = fmt.Errorf("no progress for a minute: %w", err)
+		}
+	}()
+	extend := func() { watchdog.Reset(time.Minute) }
+	if err = c.deleteExpired(ctx, num, 24*c.config.hour, rm.NoLimit, extend); err != nil {
 		return err
 	}
 	log := c.databases.decisionLog(num)
@@ -55,9 +66,10 @@ func (c rangeCollector) collect(ctx context.Context, num uint8) error {
 	return err
 }
 
-// deleteExpired deletes up to limit ranges that are older than age, unless they are needed.
+// deleteExpired deletes up to limit ranges that are older than age, unless they are needed. It
+// calls onDelete after each deletion.
 func (c rangeCollector) deleteExpired(
-	ctx context.Context, num uint8, age time.Duration, limit int,
+	ctx context.Context, num uint8, age time.Duration, limit int, onDelete func(),
 ) error {
 	log := c.databases.decisionLog(num)
 	expired, firstErr := log.ExpiredRanges(ctx, c.config.Cluster, age, limit)
@@ -67,7 +79,9 @@ func (c rangeCollector) deleteExpired(
 		if err == nil {
 			err = log.DeleteRange(ctx, r.ID, func() error { return c.checkUnused(ctx, num, r) })
 		}
-		if !errors.Is(err, errRangeNeeded) {
+		if err == nil {
+			onDelete()
+		} else if !errors.Is(err, errRangeNeeded) {
 			firstErr = cmp.Or(firstErr, err)
 		}
 		if ctx.Err() != nil {

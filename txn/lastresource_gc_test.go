@@ -225,8 +225,28 @@ func TestGarbageCollectionStopsAtItsDeadline(t *testing.T) {
 			l.addSharedRange(foreignRange+i, 2*oneDay)
 		}
 		l.db(1).on("HasRange", hangs)
-		require.ErrorIs(t, gc.collect(limited(t), 2), context.DeadlineExceeded)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorIs(t, gc.collect(ctx, 2), context.DeadlineExceeded)
 		require.Equal(t, 1, l.db(1).count("HasRange"))
+	})
+}
+
+func TestGarbageCollectionContinuesWhileItMakesProgress(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		gc := l.collector(l.db(1), l.db(2))
+		for i := range int64(10) {
+			l.addSharedRange(foreignRange+i, 2*oneDay)
+		}
+		l.db(2).on("DeleteRange", takes(20*time.Second, nil))
+		require.NoError(t, gc.collect(t.Context(), 2))
+		require.Empty(t, l.db(2).ranges)
+
+		l.addSharedRange(foreignRange, 2*oneDay)
+		l.db(1).on("HasRange", hangs)
+		begun := time.Now()
+		require.ErrorContains(t, gc.collect(t.Context(), 2), "no progress for a minute: database 1")
+		require.Equal(t, time.Minute, time.Since(begun))
 	})
 }
 

@@ -65,7 +65,8 @@ func (r openRecovery) run(ctx context.Context, collector rangeCollector) {
 		}
 		// Long-running clients delete ranges after 24 hours. Open waits two hours longer, to leave
 		// younger ranges to those clients, whose ranges hold many more records.
-		if err := collector.deleteExpired(ctx, num, 26*r.config.hour, openRanges); err != nil {
+		err := collector.deleteExpired(ctx, num, 26*r.config.hour, openRanges, func() {})
+		if err != nil {
 			r.config.Log.Warn("cannot delete expired decision records", "database", num, "err", err)
 		}
 	}

@@ -237,7 +237,7 @@ func TestDecisionIsKeptWhileResourceMayNeedIt(t *testing.T) {
 			kv.Fail(fault, errStoreDown)
 		}
 		for _, number := range []uint8{2, 1}[:len(databases)] {
-			_ = c.collector.deleteExpired(limited(t), number, -time.Hour, 1000)
+			_ = c.collector.deleteExpired(limited(t), number, -time.Hour, 1000, func() {})
 		}
 		defer func() { require.NoError(t, c.Close(limited(t))) }()
 		return c.Outcome(limited(t), id)
