@@ -359,6 +359,35 @@ func TestFailoverDuringCommitReportsNoLoss(t *testing.T) {
 	client := newCluster(t).openDoomed(beforePhaseTwo(wire.dropResponses), a.Database,
 		PostgreSQL(2, poolAt(t, wire.address)))
 	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
+	failOverAfterCommit(t, b, other, wire)
+	require.NoError(t, tx.Commit(limited(t)))
+	a.holds(t, 1)
+}
+
+// TestStandbyAddedAfterConnectReportsNoLoss: the pool's connection is older than the setting
+// synchronous_standby_names. That is so after a promotion, until the old primary has rejoined.
+func TestStandbyAddedAfterConnectReportsNoLoss(t *testing.T) {
+	t.Parallel()
+	a, b := failoverPair(t)
+	wire := newVirtualIP(t, b.server.Address())
+	client := newCluster(t).openDoomed(beforePhaseTwo(wire.dropResponses), a.Database,
+		PostgreSQL(2, poolAt(t, wire.address)))
+	second := &subject{Database: client.config.Databases[1], kind: b.kind}
+	begin(t, client, 1, 1, a, second).Rollback()
+	other, _, _ := standby(t, b)
+	for range 2 { // the first scan may have begun before the standby was added
+		since := time.Now()
+		require.Eventually(t, func() bool { return client.DatabaseStats()[1].LastScan.After(since) },
+			time.Minute, 20*time.Millisecond)
+	}
+	tx := begin(t, client, 1, 1, a, second)
+	failOverAfterCommit(t, b, other, wire)
+	require.NoError(t, tx.Commit(limited(t)))
+	a.holds(t, 1)
+}
+
+// failOverAfterCommit promotes the standby in the background, as soon as it shows a commit.
+func failOverAfterCommit(t *testing.T, b *subject, other *pgxpool.Pool, wire *virtualIP) {
 	go func() {
 		defer wire.cut()
 		wire.redirect("127.0.0.1:" + strconv.Itoa(int(other.Config().ConnConfig.Port)))
@@ -373,8 +402,6 @@ func TestFailoverDuringCommitReportsNoLoss(t *testing.T) {
 			_, _ = other.Exec(t.Context(), query) // an error fails the test, because Commit waits
 		}
 	}()
-	require.NoError(t, tx.Commit(limited(t)))
-	a.holds(t, 1)
 }
 
 // TestFailoverToLaggingStandbyIsReported: the synchronous standby has everything, but another is

@@ -32,6 +32,8 @@ type Manager struct {
 	latestAt   time.Time   // when that was read
 	databaseID string      // from the catalog, if there is one
 	seen       rm.Sightings
+
+	hasSyncStandbys bool // at the latest scan
 }
 
 // connSource is the part of a manager that depends on its driver.
@@ -157,7 +159,7 @@ func (p *Manager) notePosition(s driverConn, text string) error {
 // loadSession reads the WAL position and the settings of a session at its first use. Reading them
 // once is enough, because a demoted primary terminates its sessions. A standby's session gets an
 // error and is read again, because the standby may be promoted. Behind a pooler a connection can
-// outlive its primary: see recentPosition.
+// outlive its primary, and a reload can add synchronous standbys: see recentPosition.
 func (p *Manager) loadSession(ctx context.Context, s driverConn) error {
 	if _, ok := sessionOf(s); ok {
 		return nil
@@ -185,12 +187,16 @@ func (p *Manager) loadSession(ctx context.Context, s driverConn) error {
 // recentPosition returns a recent WAL position of the connection's server, without a query if
 // possible. It returns ErrOldPrimary if another server has been promoted since. The old primary may
 // keep running for some seconds, and what it prepares is lost.
+//
+// It also reads the session again if that predates synchronous_standby_names. Otherwise its
+// prepares would record no LSN, and a later failover would be reported as a possible loss (mutant
+// pg-session-predates-standby).
 func (p *Manager) recentPosition(ctx context.Context, s driverConn) (WALPosition, error) {
 	p.mu.Lock()
-	latest := p.latest
+	latest, hasSyncStandbys := p.latest, p.hasSyncStandbys
 	p.mu.Unlock()
 	old, isKnown := sessionOf(s)
-	if old.position.Timeline == latest.Timeline {
+	if old.position.Timeline == latest.Timeline && (old.hasSyncStandbys || !hasSyncStandbys) {
 		return latest, nil
 	}
 	delete(s.data(), sessionKey) // with a pooler it may lead elsewhere by now

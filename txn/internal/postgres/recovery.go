@@ -28,7 +28,8 @@ func (p *Manager) Recover(
 ) (old []string, err error) {
 	err = p.withRecoveryConn(ctx, func(s driverConn) error {
 		id, readID := p.expectedID()
-		a, err := s.query(ctx, "select "+p.positionSQL+", "+readID+"; "+listPreparedSQL)
+		a, err := s.query(ctx, "select "+p.positionSQL+", "+readID+
+			", current_setting('synchronous_standby_names') <> ''; "+listPreparedSQL)
 		if err != nil {
 			return err
 		}
@@ -45,6 +46,7 @@ func (p *Manager) Recover(
 		}
 		slices.Sort(gids)
 		p.mu.Lock()
+		p.hasSyncStandbys = a.rows[0][2] == "t"
 		old = p.seen.Update(gids, age, prefixes)
 		p.mu.Unlock()
 		if len(old) == 0 {
