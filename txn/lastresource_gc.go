@@ -92,14 +92,19 @@ func (c rangeCollector) deleteExpired(
 }
 
 // checkUnused returns nil if no other database needs row r, which is stored in database owner.
+//
+// Each database gets Config.AnswerTime, because the caller may hold the recovery connection of
+// owner. Otherwise one that hangs, or waits for its standby, would stop Begin and recovery in a
+// healthy database (mutant gc-waits-for-hung-participant).
 func (c rangeCollector) checkUnused(ctx context.Context, owner uint8, r rm.Range) error {
 	for field := range strings.FieldsSeq(r.Participants) {
 		num, databaseID, hasMarker := rm.ParseParticipant(field)
 		if !c.databases.isUp(num) || databaseID == "" || c.databases.databaseID(num) != databaseID {
 			return errRangeNeeded // leave the range to a client that has this database
 		}
-		isNeeded, err := c.isNeededBy(ctx, num, owner, r.ID, hasMarker)
-		if err != nil {
+		limited, cancel := context.WithTimeout(ctx, c.config.AnswerTime)
+		isNeeded, err := c.isNeededBy(limited, num, owner, r.ID, hasMarker)
+		if cancel(); err != nil {
 			return fmt.Errorf("database %d: %w", num, err)
 		}
 		if isNeeded {

@@ -243,9 +243,9 @@ func TestGarbageCollectionContinuesWhileItMakesProgress(t *testing.T) {
 		require.Empty(t, l.db(2).ranges)
 
 		l.addSharedRange(foreignRange, 2*oneDay)
-		l.db(1).on("HasRange", hangs)
+		l.db(2).on("DeleteRange", hangs)
 		begun := time.Now()
-		require.ErrorContains(t, gc.collect(t.Context(), 2), "no progress for a minute: database 1")
+		require.ErrorContains(t, gc.collect(t.Context(), 2), "no progress for a minute")
 		require.Equal(t, time.Minute, time.Since(begun))
 	})
 }
@@ -276,4 +276,18 @@ func TestOpenRemovesRetiredDatabasesFromRanges(t *testing.T) {
 			require.EqualError(t, l.tryOpen(), fmt.Sprint("txn: database 5: ", errScript))
 		})
 	}
+}
+
+// TestHungParticipantDoesNotHoldLastResource: the second check of a range runs while DeleteRange
+// holds the recovery connection of the last resource, which Begin and the scan need.
+func TestHungParticipantDoesNotHoldLastResource(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		c := l.collector(l.db(1), l.db(2))
+		l.addSharedRange(foreignRange, 2*oneDay)
+		l.db(1).on("Barrier", onCall(2, hangs))
+		begun := time.Now()
+		require.ErrorIs(t, c.collect(t.Context(), 2), context.DeadlineExceeded)
+		require.Equal(t, c.config.AnswerTime, time.Since(begun))
+		require.Zero(t, l.db(2).count("DeleteRange"))
+	})
 }
