@@ -115,17 +115,22 @@ func (p *Manager) CreateTables(ctx context.Context) error {
 	return err
 }
 
-// AddRange implements rm.DecisionLog.
+// AddRange implements rm.DecisionLog. The standbys must have the row before a branch of the range
+// prepares (T4). After a failover that branch would otherwise stay prepared, because its outcome
+// counts as no longer retained (mutant pg-range-not-replicated).
 func (p *Manager) AddRange(ctx context.Context, s rm.Range) error {
-	insert := fmt.Sprintf(beginWriteSQL+"insert into paxoscommit.source (id, cluster, members) "+
-		"values (%d, %s, %s); commit", s.ID, quote(s.Cluster), quote(s.Participants))
-	_, err := p.queryRecovery(ctx, insert)
+	insert := beginWriteSQL + durablySQL + fmt.Sprintf("insert into paxoscommit.source "+
+		"(id, cluster, members) values (%d, %s, %s); commit",
+		s.ID, quote(s.Cluster), quote(s.Participants))
+	a, err := p.queryRecovery(ctx, insert)
 	if isNoTable(err) {
 		if err = p.CreateTables(ctx); err == nil {
-			_, err = p.queryRecovery(ctx, insert)
+			a, err = p.queryRecovery(ctx, insert)
 		}
 	}
 	switch {
+	case err == nil && a.warned:
+		return ErrStandbyUnavailable
 	case hasState(err, "23505"):
 		return rm.ErrRangeExists
 	case hasState(err, "42501"):

@@ -106,3 +106,10 @@ func TestCommitRecordUsesPreparedStatementOnlyIfPgxDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestAddRangeFailsUnlessStandbysHaveIt(t *testing.T) {
+	insert := answer(durablySQL + "insert into paxoscommit.source")
+	p, _ := scripted(t, insert, insert.withWarning())
+	require.NoError(t, p.AddRange(t.Context(), rm.Range{ID: 1}))
+	require.ErrorIs(t, p.AddRange(t.Context(), rm.Range{ID: 2}), ErrStandbyUnavailable)
+}
