@@ -17,3 +17,5 @@ func Supported() error {
 }
 
 func lockDir(string) (*os.File, error) { return nil, Supported() }
+
+func unlockDir(f *os.File) error { return f.Close() }

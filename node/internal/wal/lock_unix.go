@@ -12,7 +12,7 @@ import (
 // Supported returns nil, because this operating system can store logs.
 func Supported() error { return nil }
 
-// lockDir locks a directory until the file is closed or the process exits. It uses no lock file,
+// lockDir locks a directory until unlockDir is called or the process exits. It uses no lock file,
 // which a cleanup script could delete, letting two processes write one log.
 func lockDir(dir string) (*os.File, error) {
 	f, err := os.Open(dir)
@@ -26,4 +26,11 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, errors.Join(fmt.Errorf("%w: %s", err, dir), f.Close())
 	}
 	return f, nil
+}
+
+// unlockDir releases the lock and closes the file. Closing alone would not do: between fork and
+// exec, a child process shares the file, and would keep the directory locked.
+func unlockDir(f *os.File) error {
+	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) // fails only if f is closed, which Close reports
+	return f.Close()
 }
