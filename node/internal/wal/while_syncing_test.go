@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -40,4 +41,39 @@ func TestAppendWhileSyncing(t *testing.T) {
 		require.True(t, got[0] == long, "the long entry has changed")
 		require.False(t, slices.ContainsFunc(got[1:], func(e string) bool { return e != "short" }))
 	}
+}
+
+// Sync reads its buffer without the lock, so the next entries must go to another one.
+func TestAppendDoesNotModifyBufferOfLatestSync(t *testing.T) {
+	l, _ := newFile(t).restart(t)
+	for _, entry := range []string{"one", "two", "six"} {
+		l.Append([]byte(entry))
+		taken := l.pending
+		want := slices.Clone(taken)
+		_, err := l.Sync()
+		require.NoError(t, err)
+		l.Append([]byte("new " + entry))
+		require.Equal(t, want, taken)
+	}
+}
+
+// The test holds the lock, as an Append in progress does.
+func TestSyncWaitsForAppendInProgress(t *testing.T) {
+	l, _ := newFile(t).restart(t)
+	l.Append([]byte("entry"))
+	l.mu.Lock()
+	synced := make(chan error)
+	go func() {
+		_, err := l.Sync()
+		synced <- err
+	}()
+	for l.fileMu.TryLock() { // until Sync has begun
+		l.fileMu.Unlock()
+		time.Sleep(time.Millisecond)
+	}
+	time.Sleep(100 * time.Millisecond)
+	left := len(l.pending)
+	l.mu.Unlock()
+	require.NoError(t, <-synced)
+	require.NotZero(t, left, "Sync has taken the entries without the lock")
 }
