@@ -199,26 +199,46 @@ func (a *account) withHiddenSocket(t *testing.T) *account {
 	return &account{subject: &s, driver: a.driver}
 }
 
-func testClosedConnection(t *testing.T, a *account) {
-	client, ctx, driver := withoutServers(t).open(longTimeouts, a.Database), limited(t), a.driver
+// killSession ends the session of a's branch, and waits until the server has released its locks.
+func killSession(t *testing.T, a *account, tx *Tx) {
+	t.Helper()
 	whoAmI, kill := "select pg_backend_pid()", "select pg_terminate_backend(%d)"
 	count := "select count(*) from pg_stat_activity where pid = %d"
-	if driver == "mysql" {
+	if a.driver == "mysql" {
 		whoAmI, kill = "select connection_id()", "kill %d"
 		count = "select count(*) from information_schema.processlist where id = %d"
 	}
+	var id int
+	require.NoError(t, a.scan(limited(t), tx, whoAmI, &id))
+	a.admin(t, fmt.Sprintf(kill, id))
+	require.Eventually(t, func() bool { return a.value(t, fmt.Sprintf(count, id)) == "0" },
+		waitTimeout, time.Millisecond)
+}
+
+func testClosedConnection(t *testing.T, a *account) {
+	client, ctx := withoutServers(t).open(longTimeouts, a.Database), limited(t)
 	for _, work := range []string{"read", "exec"} {
 		require.ErrorIs(t, client.Do(ctx, []Database{a.Database}, func(tx *Tx) error {
-			var id int
-			require.NoError(t, a.scan(ctx, tx, whoAmI, &id))
 			require.NoError(t, shapes[work].run(ctx, a, tx.branchIn(a.Database)))
-			a.admin(t, fmt.Sprintf(kill, id))
-			require.Eventually(t, func() bool { return a.value(t, fmt.Sprintf(count, id)) == "0" },
-				waitTimeout, time.Millisecond)
+			killSession(t, a, tx)
 			return nil
 		}), ErrAborted, work)
 	}
 	require.Zero(t, a.sum(t))
+}
+
+// TestReadOnlyTransactionAbortsIfSessionEnded: its locks ended before its last read, so its reads
+// may be fractured. The branch is not the first, whose COMMIT would report the failure anyway.
+func TestReadOnlyTransactionAbortsIfSessionEnded(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, allDrivers, func(t *testing.T, driver string) {
+		d, ctx := newDuo(t, driver, lastResource), limited(t)
+		require.ErrorIs(t, d.Do(ctx, d.both, func(tx *Tx) error {
+			killSession(t, d.a, tx)
+			require.NoError(t, d.b.scan(ctx, tx, "select sum(n) from things", new(int)))
+			return nil
+		}), ErrAborted)
+	})
 }
 
 // TestReturningWithoutRowsIsNoWrite: the branch need not prepare, which its NOTIFY would prevent.

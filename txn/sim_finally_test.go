@@ -3,16 +3,7 @@ package txn
 import (
 	"context"
 	"time"
-
-	"paxoscommit/txn/internal/rm"
 )
-
-func (t *simTx) Activity() rm.Activity {
-	if t.p.maria || t.changed {
-		return rm.Written
-	}
-	return rm.MaybeWritten
-}
 
 // addFinally adds 1 to the request's row of the second database in Tx.Finally, and notes what was
 // there. Some functions ignore their context and outlast Grace, so that recovery overtakes them.

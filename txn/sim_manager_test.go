@@ -421,7 +421,17 @@ func (t *simTx) Seal(context.Context) error { return nil }
 
 func (t *simTx) CommitsFirst() bool { return t.isSerializable }
 
-func (t *simTx) Wrote(context.Context) bool { return t.p.maria || t.changed }
+func (t *simTx) Activity() rm.Activity {
+	if t.p.maria || t.changed {
+		return rm.Written
+	}
+	return rm.MaybeWritten
+}
+
+// Wrote asks the database, and so detects a session that has ended and released its locks.
+func (t *simTx) Wrote(ctx context.Context) bool {
+	return t.Activity() == rm.Written || t.do(ctx, func(*simSession) error { return nil }) != nil
+}
 
 func (t *simTx) Prepare(ctx context.Context) error {
 	if t.conn == nil {
