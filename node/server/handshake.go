@@ -7,6 +7,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/node/internal/membership"
 )
 
 // A request is the first frame of an incoming connection, with the response under construction.
@@ -39,6 +40,9 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 	s.stopIfLogFailed(err)
 	switch {
 	case errors.Is(err, errRetry):
+		return
+	case errors.Is(err, membership.ErrConflict): // routine: the peer retries with other ranges
+		l.Refuse(r.response, err)
 		return
 	case err != nil:
 		s.Log.Warn("rejected connection", "from", conn.RemoteAddr(), "err", err)

@@ -204,6 +204,19 @@ func TestRangeIsAllocatedOnceMajorityHasRegisteredIt(t *testing.T) {
 	}
 }
 
+// A server may copy a range from one peer before another peer's request to register it arrives.
+func TestKnownRangeIsRejectedWithoutWarning(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		h := c.peers[1].hello()
+		h.Drawn = []uint32{oldRange}
+		_, err := c.request(h)
+		require.ErrorContains(t, err, membership.ErrConflict.Error())
+		require.NotContains(t, c.output(), "rejected connection")
+	})
+}
+
 func TestBurstOfNewClientsDoesNotWait(t *testing.T) {
 	t.Parallel()
 	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
