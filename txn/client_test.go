@@ -283,7 +283,8 @@ func TestCloseDoesNotWaitForRecovery(t *testing.T) {
 // strange is a database in which the cluster is not registered.
 type strange struct {
 	quick
-	asked func()
+	asked    func()
+	refusals int
 }
 
 func (s *strange) manager() rm.Manager { return s }
@@ -293,7 +294,10 @@ func (s *strange) Register(
 ) error {
 	err := s.quick.Register(ctx, cluster, change)
 	if errors.Is(err, catalog.ErrNoQuorum) {
-		s.asked()
+		if s.refusals++; s.refusals > 1 { // the context ends during a retry
+			s.asked()
+			return ctx.Err()
+		}
 	}
 	return err
 }

@@ -88,9 +88,16 @@ func (p *paxosMode) isRefusedByAll() bool {
 	return true
 }
 
-// unreachableError adds the error of each server to err, which may be nil.
 func (p *paxosMode) unreachableError(err error) error {
+	return fmt.Errorf("no server is reachable: %w", p.withServerErrors(err))
+}
+
+// withServerErrors adds the error of each disconnected server to err, which may be nil.
+func (p *paxosMode) withServerErrors(err error) error {
 	for i := range p.peers {
+		if p.peers[i].Up() {
+			continue
+		}
 		cause := p.session.peers[i].Err()
 		if cause == nil {
 			cause = fmt.Errorf("%s: no response yet", p.config.Servers[i])
@@ -101,7 +108,7 @@ func (p *paxosMode) unreachableError(err error) error {
 			err = fmt.Errorf("%w; %w", err, cause)
 		}
 	}
-	return fmt.Errorf("no server is reachable: %w", err)
+	return err
 }
 
 // knownStoreIDs is registry.servers.

@@ -96,7 +96,10 @@ func TestNewClusterRegistersOnlyWithMajority(t *testing.T) {
 		for _, s := range l.servers[2:] {
 			s.dialErr = errConnRefused
 		}
-		require.ErrorIs(t, l.tryOpen(), catalog.ErrNoQuorum)
+		err := l.tryOpen()
+		require.ErrorIs(t, err, catalog.ErrNoQuorum)
+		require.Equal(t, 3, strings.Count(err.Error(), errConnRefused.Error()), err)
+		require.NotContains(t, err.Error(), "no response yet")
 		l.server(5).restart(nil)
 		l.open()
 		require.Equal(t, "store1 store2 store5", l.db(1).registrations[0].Servers)

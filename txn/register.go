@@ -210,16 +210,7 @@ func (r *registry) joinAll(ctx context.Context) error {
 		if !r.isUp(num) {
 			continue
 		}
-		register := func(ctx context.Context) (any, error) { return nil, r.register(ctx, num) }
-		_, err := retryOnTimeout(ctx, r.config.AnswerTime, register)
-		for errors.Is(err, catalog.ErrNoQuorum) && ctx.Err() == nil {
-			time.Sleep(20 * time.Millisecond)
-			_, err = retryOnTimeout(ctx, r.config.AnswerTime, register)
-		}
-		if errors.Is(err, catalog.ErrNoQuorum) {
-			err = fmt.Errorf("%w: %w", ctx.Err(), err)
-		}
-		if err != nil {
+		if err := r.join(ctx, num); err != nil {
 			return fmt.Errorf("database %d: %w", num, err)
 		}
 	}
@@ -227,6 +218,19 @@ func (r *registry) joinAll(ctx context.Context) error {
 	defer r.mu.Unlock()
 	r.joined = true
 	return nil
+}
+
+// join retries register until a majority of the servers has responded, or ctx ends.
+func (r *registry) join(ctx context.Context, num uint8) error {
+	register := func(ctx context.Context) (any, error) { return nil, r.register(ctx, num) }
+	_, err := retryOnTimeout(ctx, r.config.AnswerTime, register)
+	for errors.Is(err, catalog.ErrNoQuorum) {
+		time.Sleep(20 * time.Millisecond)
+		if _, err = retryOnTimeout(ctx, r.config.AnswerTime, register); err != nil && ctx.Err() != nil {
+			return fmt.Errorf("%w: %w", ctx.Err(), catalog.ErrNoQuorum)
+		}
+	}
+	return err
 }
 
 // roleOf returns what the client requires of a database. In last-resource mode the highest-numbered
@@ -383,7 +387,8 @@ func (r *registry) explainDuplicate(num uint8, ids string, err error) error {
 	for other := range r.managers {
 		if other != num && r.ids[other] == ids && errors.As(err, new(*catalog.WrongNumberError)) {
 			return fmt.Errorf("same database as number %d: want one number and one pool for a database, "+
-				"and for all databases of one MariaDB server", other)
+				"and for all databases of one MariaDB server. For a new copy of that database, see "+
+				"docs/transactions/databases.md", other)
 		}
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn/internal/catalog"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 )
@@ -371,6 +372,17 @@ func TestMariaDBBarrierNeedsIdentityRow(t *testing.T) {
 	require.ErrorContains(t, s.Resolve(limited(t), "px1_conform_nothing", true), "has lost its row")
 }
 
+// dumpInto restores a dump of the server's default database into an empty one, and connects to it.
+func dumpInto(t *testing.T, s *testdb.Server, name string) *pgxpool.Pool {
+	t.Helper()
+	out, err := exec.Command("sh", "-c", `pg_dump "$1" | psql -q "$2"`, "sh", s.URL(),
+		strings.Replace(s.URL(), "/postgres?", "/"+name+"?", 1)).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	p, err := sqlPool(t, s, name)
+	require.NoError(t, err)
+	return p
+}
+
 // TestDumpKeepsDatabaseID: the dump includes the catalog, so clients take the new database for the
 // original.
 func TestDumpKeepsDatabaseID(t *testing.T) {
@@ -381,13 +393,39 @@ func TestDumpKeepsDatabaseID(t *testing.T) {
 		_, err := a.direct.Exec(q)
 		require.NoError(t, err)
 	}
-	out, err := exec.Command("sh", "-c", `pg_dump "$1" | psql -q "$2"`, "sh", a.server.URL(),
-		strings.Replace(a.server.URL(), "/postgres?", "/moved?", 1)).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	moved, err := sqlPool(t, a.server, "moved")
-	require.NoError(t, err)
-	next := c.open(nil, PostgreSQL(1, moved))
+	next := c.open(nil, PostgreSQL(1, dumpInto(t, a.server, "moved")))
 	require.Equal(t, hello(client).Databases, hello(next).Databases, "or the servers refuse it")
+}
+
+// TestCopyGetsOwnNumberWithoutSchema follows the manual's steps for a shard that begins as a copy.
+func TestCopyGetsOwnNumberWithoutSchema(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	a := newAccount(t, 1, "pgxpool")
+	for rejection, c := range map[string]*cluster{
+		"For a new copy of that database": newCluster(t), "registered as database 1": withoutServers(t),
+	} {
+		c.open(nil, a.Database)
+		a.admin(t, "drop database if exists shard with (force)", "create database shard")
+		shard := dumpInto(t, a.server, "shard")
+		_, err := Open(limited(t), Config{
+			Cluster: c.name, Servers: c.addrs, Log: c.logger, allowUnsynced: true,
+			Databases: []Database{a.Database, PostgreSQL(2, shard)},
+		})
+		require.ErrorContains(t, err, rejection)
+
+		_, err = shard.Exec(limited(t), "drop schema paxoscommit cascade")
+		require.NoError(t, err)
+		both := []Database{a.Database, PostgreSQL(3, shard)} // the servers may have recorded number 2
+		client := c.open(nil, both...)
+		require.NoError(t, client.Do(limited(t), both, func(tx *Tx) error {
+			require.NoError(t, a.change(limited(t), tx, 1, 1))
+			_, err := both[1].(*Postgres).In(tx).Exec(limited(t), "update things set n = n + 1")
+			return err
+		}))
+		require.NoError(t, client.Close(limited(t)))
+	}
+	require.Equal(t, 2, a.sum(t))
 }
 
 // TestFirstServersNeedQuorum to adopt the registration of last-resource mode. Otherwise two
