@@ -5,10 +5,10 @@ package xid
 
 import (
 	"fmt"
-	"math/bits"
 	"strings"
 
 	"paxoscommit/core"
+	"paxoscommit/core/lastresource"
 	"paxoscommit/internal/link"
 )
 
@@ -51,7 +51,7 @@ func (x XID) ID() string { return link.ID(x.Tx, x.Participants) }
 
 // IsInLastResource reports whether this is the branch of its transaction's last resource.
 func (x XID) IsInLastResource() bool {
-	return IsLastResource(x.Tx) && bits.Len64(uint64(x.Participants)) == int(x.Database)
+	return IsLastResource(x.Tx) && lastresource.Decider(x.Participants).ID == x.Database
 }
 
 // Namespace is the set of XIDs that belong to one cluster in one database.
