@@ -19,6 +19,7 @@ type pqConn struct {
 	pool     *SQLManager
 	conn     *sql.Conn
 	driver   driver.Conn
+	values   map[string]any // see data
 	isClosed bool
 	done     func(isClosed bool)
 }
@@ -71,8 +72,14 @@ func (s *pqConn) isIdleInTransaction() (is bool) {
 }
 
 // data clears the values of all connections when most belong to closed ones. loadSession then reads
-// the live sessions again.
+// the live sessions again, at their next use.
+//
+// A connection that is in use keeps its values. Inside a transaction loadSession would mistake SET
+// LOCAL for the session's settings, and later branches would get a wrong role and no lock timeout.
 func (s *pqConn) data() map[string]any {
+	if s.values != nil {
+		return s.values
+	}
 	s.pool.connDataMu.Lock()
 	defer s.pool.connDataMu.Unlock()
 	all := s.pool.connData
@@ -82,7 +89,8 @@ func (s *pqConn) data() map[string]any {
 		}
 		all[s.driver] = map[string]any{}
 	}
-	return all[s.driver]
+	s.values = all[s.driver]
+	return s.values
 }
 
 // notSentError means that a statement never reached PostgreSQL. hadNoEffect detects it by

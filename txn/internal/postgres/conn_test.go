@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
@@ -119,6 +120,23 @@ func TestLibPQSwitchesNoRoleBehindPooler(t *testing.T) {
 	require.NoError(t, err)
 	_, err = s.queryAs(f.ctx, asTenant, "select")
 	require.ErrorContains(t, err, "behind a pooler")
+}
+
+func TestBranchKeepsSessionSettingsWhilePoolReplacesConnections(t *testing.T) {
+	f := newFixture(t, "pq", "")
+	b := f.begin()
+	b.LimitLockWaits(time.Minute)
+	b.exec("set local role tenant; insert into t values (1)")
+	for range 9 {
+		other := f.begin()
+		other.c.close()
+		other.Release()
+	}
+	require.NoError(t, b.Prepare(f.ctx))
+	owners := f.admin("select owner from pg_prepared_xacts")
+	require.NoError(t, b.Resolve(f.ctx, true))
+	require.Equal(t, []string{"app"}, owners)
+	require.Equal(t, "2s", lockTimeoutIn(f, 2*time.Second))
 }
 
 func TestLibPQKeepsDataOfLiveConnectionsOnly(t *testing.T) {
