@@ -52,8 +52,22 @@ func (l *lastResourceMode) start(ctx context.Context) (err error) {
 		if !l.d.databases.isUp(num) { // its first transaction registers the range
 			continue
 		}
-		_, rangeErr := l.nextID(ctx, core.SetOf(num))
-		err = errors.Join(err, rangeErr)
+		err = errors.Join(err, l.registerRange(ctx, num))
+	}
+	return err
+}
+
+// registerRange leaves the range to the database's first transaction if the write takes too long.
+// PostgreSQL passes all checks while its synchronous standby is unavailable, and would otherwise
+// keep the service from starting, and from using and recovering its other databases.
+func (l *lastResourceMode) registerRange(ctx context.Context, num uint8) error {
+	limited, cancel := l.config.bestEffortContext(ctx)
+	defer cancel()
+	_, err := l.nextID(limited, core.SetOf(num))
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		l.config.Log.Warn("database does not complete writes; check its synchronous standbys",
+			"database", num, "err", err)
+		return nil
 	}
 	return err
 }

@@ -42,6 +42,19 @@ func TestOpenWithShortDeadlineSkipsSilentDatabase(t *testing.T) {
 	})
 }
 
+// TestOpenSkipsDatabaseThatCompletesNoWrite, as PostgreSQL without its synchronous standby.
+func TestOpenSkipsDatabaseThatCompletesNoWrite(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.db(1).on("AddRange", hangs)
+		require.NoError(t, l.openWithin(time.Minute))
+		l.requireOneTimeout()
+		require.NoError(t, l.client.Do(limited(t), l.all[1:], func(*Tx) error { return nil }))
+
+		l.db(1).on("AddRange", func(context.Context) error { return nil })
+		require.NoError(t, l.client.Do(limited(t), l.all[:1], func(*Tx) error { return nil }))
+	})
+}
+
 func TestOpenOutlastsSilentCatalogRequest(t *testing.T) {
 	for call := range 4 {
 		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
