@@ -43,6 +43,7 @@ func TestDriverErrorsAreClassified(t *testing.T) {
 		{&mysql.MySQLError{Number: 1399, Message: "in the ROLLBACK ONLY state"}, server | rm.Deadlock},
 		{&mysql.MySQLError{Number: 1399, Message: "in the IDLE state"}, server},
 		{&mysql.MySQLError{Number: 1205}, lock},
+		{&mysql.MySQLError{Number: 3572}, lock},
 		{&mysql.MySQLError{Number: 1045}, server}, // a wrong password
 		{errors.New("an error of the application"), 0},
 	} {

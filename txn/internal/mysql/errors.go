@@ -31,6 +31,7 @@ const (
 	xaDeadlock     = 1614 // XA_RBDEADLOCK
 	signaled       = 1644
 	binlogFormat   = 1665 // STATEMENT, with read committed
+	lockNoWait     = 3572 // MariaDB returns lockTimeout for NOWAIT
 )
 
 func hasNumber(err error, numbers ...uint16) bool {
@@ -53,7 +54,7 @@ func Classify(err error) (class rm.ErrorClass) {
 	switch {
 	case hasNumber(err, deadlock, checkRead), isDeadlockVictim(err):
 		class |= rm.FromServer | rm.Deadlock
-	case hasNumber(err, lockTimeout):
+	case hasNumber(err, lockTimeout, lockNoWait):
 		class |= rm.FromServer | rm.LockUnavailable
 	case errors.As(err, new(*gomysql.MySQLError)):
 		class |= rm.FromServer
