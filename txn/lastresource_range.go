@@ -33,7 +33,8 @@ type idAllocator struct {
 	participants core.Set
 	spawn        func(func(context.Context)) bool // see dispatcher.spawn
 
-	isUnknown atomic.Bool // the last resource does not know the current range
+	isUnknown atomic.Bool   // the last resource does not know the current range
+	awaited   atomic.Uint64 // the core.Set of databases in which a row is being written
 
 	lock chan struct{} // held while an ID is taken; guards idRange and attempted
 	idRange
@@ -75,41 +76,71 @@ func (a *idAllocator) nextID(ctx context.Context) (core.TxID, error) {
 	if id, ok := a.takeFromCurrent(); ok {
 		return id, nil
 	}
-	if err := acquire(ctx, a.writing); err != nil {
-		return core.TxID{}, err
+	for ctx.Err() == nil && acquire(ctx, a.writing) == nil {
+		if id, ok := a.takeFromCurrent(); ok { // another goroutine has renewed it
+			<-a.writing
+			return id, nil
+		}
+		select {
+		case r := <-a.startRenewal():
+			if !r.hasTimedOut {
+				return r.first, r.err
+			}
+		case <-ctx.Done():
+		}
 	}
-	defer func() { <-a.writing }()
-	if id, ok := a.takeFromCurrent(); ok { // another goroutine has renewed it
-		return id, nil
+	if silent := core.Set(a.awaited.Load()); silent != 0 {
+		return core.TxID{}, fmt.Errorf("database %d: no response to the write of an ID range: %w",
+			silent.First(), ctx.Err())
 	}
-	r, err := a.awaitRange(ctx)
+	return core.TxID{}, ctx.Err()
+}
+
+// renewal is the result of startRenewal.
+type renewal struct {
+	first       core.TxID // of the new range; no other caller gets it
+	err         error
+	hasTimedOut bool
+}
+
+// startRenewal replaces the range in the background. The caller holds writing, and startRenewal
+// releases it. Close interrupts the write, and waits for it. Otherwise it would take a recovery
+// connection again, and nothing would close that.
+//
+// The write gets Config.AnswerTime, whatever the deadline of the caller is. Under load an outage
+// leaves a queue of callers, whose first is always about to time out. Each would interrupt its own
+// write, and no transaction would begin until the load ends.
+func (a *idAllocator) startRenewal() <-chan renewal {
+	done := make(chan renewal, 1)
+	finish := func(r renewal) {
+		<-a.writing
+		done <- r
+	}
+	isStarted := a.spawn(func(closing context.Context) {
+		ctx, cancel := context.WithTimeout(closing, a.config.AnswerTime)
+		defer cancel()
+		first, err := a.renew(ctx)
+		if err != nil && closing.Err() != nil {
+			finish(renewal{err: ErrClosed})
+		} else {
+			finish(renewal{first, err, err != nil && ctx.Err() != nil})
+		}
+	})
+	if !isStarted {
+		finish(renewal{err: ErrClosed})
+	}
+	return done
+}
+
+// renew writes and installs a range, and takes its first ID. The caller holds writing, or is Open.
+func (a *idAllocator) renew(ctx context.Context) (core.TxID, error) {
+	r, err := a.writeRange(ctx)
 	if err != nil {
 		return core.TxID{}, err
 	}
 	r.seq = 1
 	a.install(r)
 	return xid.FromRecordKey(r.id, r.seq), nil
-}
-
-// awaitRange writes a range for a caller that waits. Close interrupts it, and waits for it.
-// Otherwise it would take a recovery connection again, and nothing would close that.
-func (a *idAllocator) awaitRange(ctx context.Context) (r idRange, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	done := make(chan struct{})
-	isStarted := a.spawn(func(closing context.Context) {
-		defer close(done)
-		defer context.AfterFunc(closing, cancel)()
-		r, err = retryOnTimeout(ctx, a.config.AnswerTime, a.writeRange)
-		if err != nil && closing.Err() != nil {
-			err = ErrClosed
-		}
-	})
-	if !isStarted {
-		return r, ErrClosed
-	}
-	<-done
-	return r, err
 }
 
 // takeFromCurrent returns false if the current range is expired, exhausted or unknown.
@@ -141,19 +172,8 @@ func (a *idAllocator) install(r idRange) {
 func (a *idAllocator) renewInBackground() {
 	select {
 	case a.writing <- struct{}{}:
+		a.startRenewal()
 	default:
-		return
-	}
-	isStarted := a.spawn(func(ctx context.Context) {
-		defer func() { <-a.writing }()
-		ctx, cancel := context.WithTimeout(ctx, a.config.AnswerTime)
-		defer cancel()
-		if r, err := a.writeRange(ctx); err == nil {
-			a.install(r)
-		}
-	})
-	if !isStarted {
-		<-a.writing
 	}
 }
 
@@ -207,6 +227,8 @@ func (a *idAllocator) writeRow(ctx context.Context, num uint8, id int64, others 
 	for s := others; s != 0; s &= s - 1 {
 		row.Participants += fmt.Sprintf("%d=%s ", s.First(), a.databases.databaseID(s.First()))
 	}
+	a.awaited.Or(uint64(core.SetOf(num)))
+	defer a.awaited.And(^uint64(core.SetOf(num)))
 	if err := a.databases.decisionLog(num).AddRange(ctx, row); err != nil {
 		return fmt.Errorf("database %d: %w", num, err)
 	}

@@ -55,6 +55,27 @@ func TestOpenSkipsDatabaseThatCompletesNoWrite(t *testing.T) {
 	})
 }
 
+// TestWriteOfIDRangeOutlastsCallersDeadline: in the queue that an outage leaves, no caller has
+// enough time for the write.
+func TestWriteOfIDRangeOutlastsCallersDeadline(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(2).on("AddRange", func(ctx context.Context) error {
+			sleep(ctx, 250*time.Millisecond)
+			return ctx.Err()
+		})
+		do := func() error {
+			return client.Do(within(t, 100*time.Millisecond), l.all, func(*Tx) error { return nil })
+		}
+		for range 2 {
+			err := do()
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.ErrorContains(t, err, "database 2")
+		}
+		require.NoError(t, do())
+	})
+}
+
 func TestOpenOutlastsSilentCatalogRequest(t *testing.T) {
 	for call := range 4 {
 		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
