@@ -397,10 +397,8 @@ func TestHandlesMatchPlainTransactions(t *testing.T) {
 				d.a.pool.SetMaxIdleConns(0)
 			}
 		}
-		rapid.Check(t, func(rt *rapid.T) {
-			p := programs(ops, crc32.ChecksumIEEE([]byte(t.Name()))).Draw(rt, "program")
+		compare := func(rt rapid.TB, p program, useIn bool) {
 			ctx := limited(t)
-			useIn := driver == "pgxpool" || rapid.Bool().Draw(rt, "In instead of SQL")
 			reset()
 			want, _ := observe(ctx, p, d.a, beginPlain(ctx, rt, d.a), useIn)
 			if want.panicked {
@@ -418,7 +416,12 @@ func TestHandlesMatchPlainTransactions(t *testing.T) {
 			}
 			require.Equal(rt, want.lines, got.lines)
 			require.Equal(rt, others, d.b.sum(t), "the other database")
+		}
+		compare(t, program{Before: []call{{Op: "exec"}}, Commit: true}, true)
+		require.Equal(t, 1, others, "a simple program commits, even if no random one does")
+		rapid.Check(t, func(rt *rapid.T) {
+			p := programs(ops, crc32.ChecksumIEEE([]byte(t.Name()))).Draw(rt, "program")
+			compare(rt, p, driver == "pgxpool" || rapid.Bool().Draw(rt, "In instead of SQL"))
 		})
-		require.NotZero(t, others, "no program has committed")
 	})
 }
