@@ -83,33 +83,31 @@ func (a *idAllocator) nextID(ctx context.Context) (core.TxID, error) {
 		}
 		select {
 		case r := <-a.startRenewal():
-			if !r.hasTimedOut {
+			if !errors.Is(r.err, errRowTimedOut) {
 				return r.first, r.err
 			}
 		case <-ctx.Done():
 		}
 	}
 	if silent := core.Set(a.awaited.Load()); silent != 0 {
-		return core.TxID{}, fmt.Errorf("database %d: no response to the write of an ID range: %w",
-			silent.First(), ctx.Err())
+		return core.TxID{}, fmt.Errorf("database %d: %w: %w", silent.First(), errRowTimedOut, ctx.Err())
 	}
 	return core.TxID{}, ctx.Err()
 }
 
 // renewal is the result of startRenewal.
 type renewal struct {
-	first       core.TxID // of the new range; no other caller gets it
-	err         error
-	hasTimedOut bool
+	first core.TxID // of the new range; no other caller gets it
+	err   error
 }
 
 // startRenewal replaces the range in the background. The caller holds writing, and startRenewal
 // releases it. Close interrupts the write, and waits for it. Otherwise it would take a recovery
 // connection again, and nothing would close that.
 //
-// The write gets Config.AnswerTime, whatever the deadline of the caller is. Under load an outage
-// leaves a queue of callers, whose first is always about to time out. Each would interrupt its own
-// write, and no transaction would begin until the load ends.
+// The deadline of the caller does not apply to the write. Under load an outage leaves a queue of
+// callers, whose first is always about to time out. Each would interrupt its own write, and no
+// transaction would begin until the load ends.
 func (a *idAllocator) startRenewal() <-chan renewal {
 	done := make(chan renewal, 1)
 	finish := func(r renewal) {
@@ -117,14 +115,11 @@ func (a *idAllocator) startRenewal() <-chan renewal {
 		done <- r
 	}
 	isStarted := a.spawn(func(closing context.Context) {
-		ctx, cancel := context.WithTimeout(closing, a.config.AnswerTime)
-		defer cancel()
-		first, err := a.renew(ctx)
+		first, err := a.renew(closing)
 		if err != nil && closing.Err() != nil {
-			finish(renewal{err: ErrClosed})
-		} else {
-			finish(renewal{first, err, err != nil && ctx.Err() != nil})
+			err = ErrClosed
 		}
+		finish(renewal{first, err})
 	})
 	if !isStarted {
 		finish(renewal{err: ErrClosed})
@@ -222,6 +217,11 @@ func (a *idAllocator) writeRows(ctx context.Context, p *pendingRange) (idRange, 
 	return r, a.writeRow(ctx, last, p.id, others)
 }
 
+var errRowTimedOut = errors.New("no response to the write of an ID range")
+
+// writeRow gives each row Config.AnswerTime, as a prepare and a commit get. If the marker rows and
+// the range shared it, databases that need over half of it for a commit would never get a range:
+// the interrupted row may exist, so each attempt would start over with new marker rows.
 func (a *idAllocator) writeRow(ctx context.Context, num uint8, id int64, others core.Set) error {
 	row := rm.Range{ID: id, Cluster: a.config.Cluster}
 	for s := others; s != 0; s &= s - 1 {
@@ -229,8 +229,14 @@ func (a *idAllocator) writeRow(ctx context.Context, num uint8, id int64, others 
 	}
 	a.awaited.Or(uint64(core.SetOf(num)))
 	defer a.awaited.And(^uint64(core.SetOf(num)))
-	if err := a.databases.decisionLog(num).AddRange(ctx, row); err != nil {
+	ctx, cancel := context.WithTimeout(ctx, a.config.AnswerTime)
+	defer cancel()
+	switch err := a.databases.decisionLog(num).AddRange(ctx, row); {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("database %d: %w: %w", num, errRowTimedOut, err)
+	default:
 		return fmt.Errorf("database %d: %w", num, err)
 	}
-	return nil
 }

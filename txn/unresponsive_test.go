@@ -76,6 +76,23 @@ func TestWriteOfIDRangeOutlastsCallersDeadline(t *testing.T) {
 	})
 }
 
+// TestEachRowOfIDRangeGetsAnswerTime: with distant standbys the marker row and the range together
+// take longer.
+func TestEachRowOfIDRangeGetsAnswerTime(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		for _, num := range []int{1, 2} {
+			l.db(num).on("AddRange", func(ctx context.Context) error {
+				sleep(ctx, client.config.AnswerTime*2/3)
+				return ctx.Err()
+			})
+		}
+		l.reset()
+		require.NoError(t, client.Do(within(t, time.Minute), l.all, func(*Tx) error { return nil }))
+		require.Equal(t, 1, l.db(2).count("AddRange"), "an interrupted write may leave its row")
+	})
+}
+
 func TestOpenOutlastsSilentCatalogRequest(t *testing.T) {
 	for call := range 4 {
 		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
