@@ -42,25 +42,21 @@ func newLastResourceMode(d *dispatcher) *lastResourceMode {
 	return l
 }
 
-// start registers an ID range in each database that can be a last resource.
-func (l *lastResourceMode) start(ctx context.Context) (err error) {
+// start registers an ID range in each database that can be a last resource. It does so
+// concurrently, because the shards of one server all wait for the same standby.
+func (l *lastResourceMode) start(ctx context.Context) error {
 	l.config.Log.Info("using last-resource mode, because Config.Servers is empty")
-	for num, db := range l.d.databases.managers {
-		if isCustomResource(db) {
-			continue
-		}
-		if !l.d.databases.isUp(num) { // its first transaction registers the range
-			continue
-		}
-		err = errors.Join(err, l.registerRange(ctx, num))
-	}
-	return err
+	errs := l.d.databases.runInAll(ctx, l.registerRange)
+	return errors.Join(errs[:]...)
 }
 
 // registerRange leaves the range to the database's first transaction if the write takes too long.
 // PostgreSQL passes all checks while its synchronous standby is unavailable, and would otherwise
 // keep the service from starting, and from using and recovering its other databases.
 func (l *lastResourceMode) registerRange(ctx context.Context, num uint8) error {
+	if isCustomResource(l.d.databases.managers[num]) {
+		return nil
+	}
 	limited, cancel := l.config.bestEffortContext(ctx)
 	defer cancel()
 	_, err := l.allocatorFor(core.SetOf(num)).renew(limited)

@@ -137,14 +137,31 @@ func (r *registry) recoveryPrefixes(num uint8) []string {
 	return []string{n.PaxosPrefix(), n.LastResourcePrefix()}
 }
 
+// runInAll runs a step of Open concurrently in all databases that are up, and returns the errors by
+// number. In sequence, a few databases that do not respond would use up the time of the others.
+func (r *registry) runInAll(
+	ctx context.Context, step func(context.Context, uint8) error,
+) (errs [core.MaxRMs + 1]error) {
+	var group sync.WaitGroup
+	for _, num := range r.numbers() {
+		if r.isUp(num) {
+			group.Go(func() { errs[num] = step(ctx, num) })
+		}
+	}
+	group.Wait()
+	return errs
+}
+
 // admitAll returns an error if a database cannot participate, or none can be reached. The error
 // names all such databases, so that an operator can fix them all in one pass. The numbers are
 // written into the catalogs only after all checks have passed, because the operator may still
 // change them.
 func (r *registry) admitAll(ctx context.Context) error {
 	var down []error
+	checked := r.runInAll(ctx, r.check)
+	checkResult := func(_ context.Context, num uint8) error { return checked[num] }
 	for _, step := range []func(context.Context, uint8) error{
-		r.check, r.checkNumber, r.checkRecovery, r.registerInTime,
+		checkResult, r.checkNumber, r.checkRecovery, r.registerInTime,
 	} {
 		var rejected []error
 		for _, num := range r.numbers() {

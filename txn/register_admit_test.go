@@ -87,7 +87,7 @@ func TestOpenStopsWhenItsContextEnds(t *testing.T) {
 		time.AfterFunc(time.Second, cancel)
 		_, err := Open(ctx, l.config())
 		require.EqualError(t, err, "txn: database 1: context canceled")
-		require.Zero(t, l.db(2).count("Check"))
+		require.Zero(t, l.db(2).count("Register"))
 	})
 }
 

@@ -55,6 +55,20 @@ func TestOpenSkipsDatabaseThatCompletesNoWrite(t *testing.T) {
 	})
 }
 
+// TestOpenWaitsOnceForAllShardsOfSilentServer, or of one without its synchronous standby.
+func TestOpenWaitsOnceForAllShardsOfSilentServer(t *testing.T) {
+	for _, request := range []string{"Check", "AddRange"} {
+		runScriptLab(t, withDatabases(1, 2, 3, 4), func(t *testing.T, l *scriptLab) {
+			for num := range 3 {
+				l.db(num+1).on(request, hangs)
+			}
+			require.NoError(t, l.openWithin(time.Minute))
+			l.requireOneTimeout()
+			require.NoError(t, l.client.Do(limited(t), l.all[3:], func(*Tx) error { return nil }))
+		})
+	}
+}
+
 // TestWriteOfIDRangeOutlastsCallersDeadline: in the queue that an outage leaves, no caller has
 // enough time for the write.
 func TestWriteOfIDRangeOutlastsCallersDeadline(t *testing.T) {
