@@ -112,7 +112,8 @@ func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (st
 			return "", err
 		}
 	}
-	if err = p.ReadPosition(ctx); hadNoEffect(err) {
+	// The fallback is permanent, so a request that was canceled or not sent must not cause it.
+	if err = p.ReadPosition(ctx); hadNoEffect(err) && SQLState(err) != "" && !hasState(err, "57014") {
 		log.Warn("WAL position unavailable: a failover that loses a prepared branch will not be "+
 			"detected", "err", err)
 		p.positionSQL = noPositionSQL
