@@ -55,6 +55,15 @@ func TestOpenSkipsDatabaseThatCompletesNoWrite(t *testing.T) {
 	})
 }
 
+// TestOpenWithShortDeadlineSkipsStalledWrite: the deadline comes before Config.AnswerTime.
+func TestOpenWithShortDeadlineSkipsStalledWrite(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.db(1).on("AddRange", hangs)
+		require.NoError(t, l.openWithin(3*time.Second))
+		require.NoError(t, l.client.Do(limited(t), l.all[1:], func(*Tx) error { return nil }))
+	})
+}
+
 // TestOpenWaitsOnceForAllShardsOfSilentServer, or of one without its synchronous standby.
 func TestOpenWaitsOnceForAllShardsOfSilentServer(t *testing.T) {
 	for _, request := range []string{"Check", "AddRange"} {
