@@ -41,7 +41,7 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 	switch {
 	case errors.Is(err, errRetry):
 		return
-	case errors.Is(err, membership.ErrConflict): // routine: the peer retries with other ranges
+	case errors.Is(err, membership.ErrKnownRange): // routine: the peer retries with other ranges
 		l.Refuse(r.response, err)
 		return
 	case err != nil:

@@ -19,6 +19,9 @@ const RangePageSize = 4000
 // ErrConflict rejects a registration of ID ranges. The sender may retry with other ranges.
 var ErrConflict = errors.New("ID range conflict")
 
+// ErrKnownRange is the ErrConflict for a range that is registered already.
+var ErrKnownRange = fmt.Errorf("%w: already registered", ErrConflict)
+
 // IsLegacy reports whether an ID range was allocated by one server alone, as older versions do,
 // and not by a quorum. No server has a list of all legacy ranges.
 func IsLegacy(idRange uint32) bool { return idRange>>RangeBits != 0 }
@@ -36,7 +39,7 @@ func (s *Store) Register(ranges []uint32, storeIDs map[int]string) error {
 	defer s.lock()()
 	for _, idRange := range ranges {
 		if s.HasRange(idRange) {
-			return fmt.Errorf("%w: %#x is already registered", ErrConflict, idRange)
+			return fmt.Errorf("%w: %#x", ErrKnownRange, idRange)
 		}
 	}
 	for server, id := range storeIDs {
