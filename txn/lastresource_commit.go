@@ -60,7 +60,7 @@ func (l *lastResourceMode) registerRange(ctx context.Context, num uint8) error {
 	limited, cancel := l.config.bestEffortContext(ctx)
 	defer cancel()
 	_, err := l.allocatorFor(core.SetOf(num)).renew(limited)
-	if errors.Is(err, errRowTimedOut) && ctx.Err() == nil {
+	if errors.Is(err, errRangeTimeout) && ctx.Err() == nil {
 		l.config.Log.Warn("database does not complete writes; check its synchronous standbys",
 			"database", num, "err", err)
 		return nil

@@ -83,14 +83,14 @@ func (a *idAllocator) nextID(ctx context.Context) (core.TxID, error) {
 		}
 		select {
 		case r := <-a.startRenewal():
-			if !errors.Is(r.err, errRowTimedOut) {
+			if !errors.Is(r.err, errRangeTimeout) {
 				return r.first, r.err
 			}
 		case <-ctx.Done():
 		}
 	}
 	if silent := core.Set(a.awaited.Load()); silent != 0 {
-		return core.TxID{}, fmt.Errorf("database %d: %w: %w", silent.First(), errRowTimedOut, ctx.Err())
+		return core.TxID{}, fmt.Errorf("database %d: %w: %w", silent.First(), errRangeTimeout, ctx.Err())
 	}
 	return core.TxID{}, ctx.Err()
 }
@@ -217,7 +217,7 @@ func (a *idAllocator) writeRows(ctx context.Context, p *pendingRange) (idRange, 
 	return r, a.writeRow(ctx, last, p.id, others)
 }
 
-var errRowTimedOut = errors.New("no response to the write of an ID range")
+var errRangeTimeout = errors.New("no response to the write of an ID range")
 
 // writeRow gives each row Config.AnswerTime, as a prepare and a commit get. If the marker rows and
 // the range shared it, databases that need over half of it for a commit would never get a range:
@@ -235,7 +235,7 @@ func (a *idAllocator) writeRow(ctx context.Context, num uint8, id int64, others 
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
-		return fmt.Errorf("database %d: %w: %w", num, errRowTimedOut, err)
+		return fmt.Errorf("database %d: %w: %w", num, errRangeTimeout, err)
 	default:
 		return fmt.Errorf("database %d: %w", num, err)
 	}

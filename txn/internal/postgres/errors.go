@@ -52,6 +52,17 @@ func hadNoEffect(err error) bool {
 	return SQLState(err) != "" || pgconn.SafeToRetry(err)
 }
 
+// isTransient reports whether an error depends on the state of the connection or the server, and
+// not on the statement.
+func isTransient(err error) bool {
+	state := SQLState(err)
+	switch state[:min(2, len(state))] {
+	case "", "08", "40", "53", "57", "58": // connection, rollback, resources, operator, system
+		return true
+	}
+	return state == "55P03" // lock_not_available
+}
+
 // didNotEnd reports whether a PREPARE or COMMIT with this command tag has certainly not succeeded
 // (T18).
 //

@@ -112,8 +112,8 @@ func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (st
 			return "", err
 		}
 	}
-	// The fallback is permanent, so a request that was canceled or not sent must not cause it.
-	if err = p.ReadPosition(ctx); hadNoEffect(err) && SQLState(err) != "" && !hasState(err, "57014") {
+	// The fallback is permanent, so a transient error must not cause it.
+	if err = p.ReadPosition(ctx); hadNoEffect(err) && !isTransient(err) {
 		log.Warn("WAL position unavailable: a failover that loses a prepared branch will not be "+
 			"detected", "err", err)
 		p.positionSQL = noPositionSQL
