@@ -71,6 +71,7 @@ func (s pgxConn) exchange(
 		_, err = s.conn.Exec(ctx, "select") // returns the error of pgx, and sends nothing
 		return a, err
 	}
+	isPipelined := requests > 1
 	inTime := context.AfterFunc(ctx, func() { pg.Conn().SetDeadline(time.Unix(1, 0)) })
 	send(pg.Frontend())
 	broken := pg.Frontend().Flush()
@@ -102,6 +103,9 @@ func (s pgxConn) exchange(
 			return a, err
 		}
 	}
+	if ctx.Err() != nil && !isPipelined { // in queryAs it could hit the query that restores the role
+		s.cancelStatement()
+	}
 	s.close()
 	if err == nil { // no %w: pgx never saw the query, so it marks the error as safe to retry
 		err = fmt.Errorf("no response: %v", broken) //nolint:errorlint // see above
@@ -110,6 +114,18 @@ func (s pgxConn) exchange(
 		}
 	}
 	return a, err
+}
+
+// cancelTime is how long a call may outlast its context, if the server does not respond.
+const cancelTime = 250 * time.Millisecond
+
+// cancelStatement must precede close, because PgBouncer drops the cancel request of a closed
+// connection. A backend that waits for a standby would stay, and each retry would add one, until
+// the server has no connections left.
+func (s pgxConn) cancelStatement() {
+	ctx, cancel := context.WithTimeout(context.Background(), cancelTime)
+	defer cancel()
+	_ = s.conn.PgConn().CancelRequest(ctx) // close repeats it, with more time
 }
 
 // close also sends a cancel request, because PostgreSQL would not notice a closed connection before

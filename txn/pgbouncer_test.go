@@ -1,0 +1,48 @@
+package txn
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/testdb"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestInterruptedStatementEndsBehindPgBouncer: like a commit that waits for a standby, pg_sleep
+// does not notice a closed connection. A busy machine may deliver a cancel request too late, so
+// the test makes several attempts.
+func TestInterruptedStatementEndsBehindPgBouncer(t *testing.T) {
+	t.Parallel()
+	a := newSubject(t, testdb.PostgreSQL, "1")
+	p, _ := startPgBouncer(t, a.server)
+	db := PostgreSQL(1, p).adapter
+	defer db.Close()
+	const sleepers = " from pg_stat_activity where wait_event = 'PgSleep'"
+	isSleeping := func() (is bool) {
+		require.NoError(t, a.direct.QueryRow("select count(*) > 0"+sleepers).Scan(&is))
+		return is
+	}
+	for range 10 {
+		ctx, cancel := context.WithCancel(limited(t))
+		done := make(chan error, 1)
+		go func() {
+			_, err := db.Query(ctx, "select pg_sleep(600)")
+			done <- err
+		}()
+		for ctx.Err() == nil && !isSleeping() {
+			time.Sleep(10 * time.Millisecond)
+		}
+		cancel()
+		require.ErrorIs(t, wait(t, "the query", done), context.Canceled)
+		for range 100 {
+			if !isSleeping() {
+				return
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		a.admin(t, "select pg_terminate_backend(pid, 60000)"+sleepers)
+	}
+	require.Fail(t, "no cancel request has reached the backend")
+}
