@@ -42,7 +42,24 @@ func TestInterruptedStatementEndsBehindPgBouncer(t *testing.T) {
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
-		a.admin(t, "select pg_terminate_backend(pid, 60000)"+sleepers)
+		_, err := a.direct.Exec("select pg_terminate_backend(pid, 60000)" + sleepers)
+		require.NoError(t, err)
 	}
 	require.Fail(t, "no cancel request has reached the backend")
+}
+
+// TestOpenSkipsDatabaseThatIsDownBehindPgBouncer: the pooler accepts connections, and ends them
+// with an error of its own.
+func TestOpenSkipsDatabaseThatIsDownBehindPgBouncer(t *testing.T) {
+	t.Parallel()
+	a, b := pair(t, testdb.PostgreSQL)
+	p, _ := startPgBouncer(t, b.server, "query_wait_timeout = 2")
+	b.kill()
+	defer func() { require.NoError(t, b.restart()) }()
+	down := PostgreSQL(2, p)
+	client := withoutServers(t).open(longTimeouts, a.Database, down)
+	nothing := func(*Tx) error { return nil }
+	require.NoError(t, client.Do(limited(t), []Database{a.Database}, nothing))
+	require.ErrorContains(t, client.Do(limited(t), []Database{down}, nothing),
+		"database 2 has been unavailable since Open")
 }

@@ -107,8 +107,8 @@ func (s pgxConn) exchange(
 		s.cancelStatement()
 	}
 	s.close()
-	if err == nil { // no %w: pgx never saw the query, so it marks the error as safe to retry
-		err = fmt.Errorf("no response: %v", broken) //nolint:errorlint // see above
+	if err == nil { // do not wrap: pgx never saw the query, so it marks the error as safe to retry
+		err = fmt.Errorf("%w: %v", errNoResponse, broken) //nolint:errorlint // see above
 		if ctx.Err() != nil {
 			err = fmt.Errorf("%w: %w", ctx.Err(), err)
 		}

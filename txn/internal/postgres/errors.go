@@ -3,22 +3,30 @@ package postgres
 import (
 	"errors"
 	"reflect"
+	"strings"
 
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
+// errNoResponse means that a connection of pgx broke during a request.
+var errNoResponse = errors.New("no response")
+
 // Classify returns the properties of an error of pgx or lib/pq. It returns 0 for other errors.
 func Classify(err error) rm.ErrorClass {
 	switch SQLState(err) {
 	case "":
-		if errors.As(err, new(*pgconn.ConnectError)) {
+		if errors.As(err, new(*pgconn.ConnectError)) || errors.Is(err, errNoResponse) {
 			return rm.Unavailable
 		}
 		return 0
 	case "57P03": // cannot_connect_now: starting or recovering
 		return rm.FromServer | rm.Unavailable
+	case "08P01": // all errors of PgBouncer, including a wrong password
+		if strings.Contains(err.Error(), "server_login_retry") { // it cannot connect to the server
+			return rm.FromServer | rm.Unavailable
+		}
 	case "40001", "40P01": // serialization_failure, deadlock_detected
 		return rm.FromServer | rm.Deadlock
 	case "55P03": // lock_not_available

@@ -27,6 +27,11 @@ func TestClassify(t *testing.T) {
 		{errBroken, 0},
 		{&pgconn.ConnectError{Config: &pgconn.Config{}}, rm.Unavailable},
 		{serverError("57P03"), rm.FromServer | rm.Unavailable},
+		{&pq.Error{Code: "08P01", Message: "password authentication failed"}, rm.FromServer},
+		{
+			&pq.Error{Code: "08P01", Message: "try again later (server_login_retry)"},
+			rm.FromServer | rm.Unavailable,
+		},
 		{serverError("40001"), rm.FromServer | rm.Deadlock},
 		{&pq.Error{Code: "40P01"}, rm.FromServer | rm.Deadlock},
 		{serverError("55P03"), locked},
