@@ -188,6 +188,11 @@ func (l *lastResourceMode) execute(op *operation, reply *core.Message) error {
 		return nil
 	case m.Type == core.MsgDecide && isActive:
 		return l.commitLastResource(ctx, own, m, reply)
+	case isActive:
+		// The abort record would fence this branch anyway. Behind a pooler such branches may hold all
+		// server connections, and the record needs one.
+		own.closed = true
+		_ = own.Rollback(ctx) // a closed connection rolls back too
 	}
 	var err error
 	if reply.Val, err = log.Decision(ctx, m.Tx, true); errors.Is(err, rm.ErrUnknownRange) {

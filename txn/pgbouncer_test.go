@@ -63,3 +63,21 @@ func TestOpenSkipsDatabaseThatIsDownBehindPgBouncer(t *testing.T) {
 	require.ErrorContains(t, client.Do(limited(t), []Database{down}, nothing),
 		"database 2 has been unavailable since Open")
 }
+
+// TestLastResourceRollsBackBeforeAbortRecord: behind a pooler, the record may need the server
+// connection that the branch holds.
+func TestLastResourceRollsBackBeforeAbortRecord(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		l.db(1).on("prepare", hangs)
+		l.db(2).on("Decision", func(ctx context.Context) error {
+			if l.db(2).activeBranches() > 0 {
+				return hangs(ctx)
+			}
+			return nil
+		})
+		_, call := l.commit(1, 2)
+		l.sleep(time.Minute)
+		require.ErrorIs(t, call.result(), ErrAborted)
+	})
+}
