@@ -60,7 +60,8 @@ func (l *lastResourceMode) registerRange(ctx context.Context, num uint8) error {
 	limited, cancel := l.config.bestEffortContext(ctx)
 	defer cancel()
 	_, err := l.allocatorFor(core.SetOf(num)).renew(limited)
-	if errors.Is(err, errRangeTimeout) && ctx.Err() == nil {
+	// A shorter timeout of the driver or of a pooler ends the wait by breaking the connection.
+	if (errors.Is(err, errRangeTimeout) || isUnavailable(err)) && ctx.Err() == nil {
 		l.config.Log.Warn("database does not complete writes; check its synchronous standbys",
 			"database", num, "err", err)
 		return nil

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"io"
 	"testing"
 	"time"
 
@@ -60,6 +61,15 @@ func TestOpenWithShortDeadlineSkipsStalledWrite(t *testing.T) {
 	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 		l.db(1).on("AddRange", hangs)
 		require.NoError(t, l.openWithin(3*time.Second))
+		require.NoError(t, l.client.Do(limited(t), l.all[1:], func(*Tx) error { return nil }))
+	})
+}
+
+// TestOpenSkipsWriteThatDriverTimesOut, as with readTimeout during a backup of MariaDB.
+func TestOpenSkipsWriteThatDriverTimesOut(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("AddRange", io.ErrUnexpectedEOF)
+		require.NoError(t, l.tryOpen())
 		require.NoError(t, l.client.Do(limited(t), l.all[1:], func(*Tx) error { return nil }))
 	})
 }
