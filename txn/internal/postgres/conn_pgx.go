@@ -123,20 +123,35 @@ const cancelTime = 250 * time.Millisecond
 // connection. A backend that waits for a standby would stay, and each retry would add one, until
 // the server has no connections left.
 func (s pgxConn) cancelStatement() {
-	ctx, cancel := context.WithTimeout(context.Background(), cancelTime)
-	defer cancel()
-	_ = s.conn.PgConn().CancelRequest(ctx) // close repeats it, with more time
+	select {
+	case <-s.startCancelRequest():
+	case <-time.After(cancelTime):
+	}
+}
+
+// cancelRequestTime is how long a cancel request waits for its acknowledgment, as those of pgx do.
+// PgBouncer 1.18 crashes if the sender disconnects while PostgreSQL has not acknowledged it.
+const cancelRequestTime = 15 * time.Second
+
+// startCancelRequest returns a channel that is closed when the request has ended.
+func (s pgxConn) startCancelRequest() <-chan struct{} {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		ctx, cancel := context.WithTimeout(context.Background(), cancelRequestTime)
+		defer cancel()
+		_ = s.conn.PgConn().CancelRequest(ctx) // fails if PostgreSQL is gone
+	}()
+	return ended
 }
 
 // close also sends a cancel request, because PostgreSQL would not notice a closed connection before
 // the statement ends.
 func (s pgxConn) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
 	s.conn.Close(ctx) //nolint:errcheck // it is broken already
-	go func() {
-		defer cancel()
-		_ = s.conn.PgConn().CancelRequest(ctx) // fails if PostgreSQL is gone
-	}()
+	s.startCancelRequest()
 }
 
 // planKey is the key in a connection's data for the result of cachesStatements.
