@@ -3,7 +3,7 @@ package postgres
 import (
 	"errors"
 	"reflect"
-	"strings"
+	"regexp"
 
 	"paxoscommit/txn/internal/rm"
 
@@ -12,6 +12,10 @@ import (
 
 // errNoResponse means that a connection of pgx broke during a request.
 var errNoResponse = errors.New("no response")
+
+// poolerHasNoServer matches the errors with which PgBouncer ends a wait for a server connection.
+var poolerHasNoServer = regexp.MustCompile(
+	`server_login_retry|query_wait_timeout|client_login_timeout`)
 
 // Classify returns the properties of an error of pgx or lib/pq. It returns 0 for other errors.
 func Classify(err error) rm.ErrorClass {
@@ -24,7 +28,7 @@ func Classify(err error) rm.ErrorClass {
 	case "57P03": // cannot_connect_now: starting or recovering
 		return rm.FromServer | rm.Unavailable
 	case "08P01": // all errors of PgBouncer, including a wrong password
-		if strings.Contains(err.Error(), "server_login_retry") { // it cannot connect to the server
+		if poolerHasNoServer.MatchString(err.Error()) {
 			return rm.FromServer | rm.Unavailable
 		}
 	case "40001", "40P01": // serialization_failure, deadlock_detected

@@ -32,6 +32,11 @@ func TestClassify(t *testing.T) {
 			&pq.Error{Code: "08P01", Message: "try again later (server_login_retry)"},
 			rm.FromServer | rm.Unavailable,
 		},
+		{&pq.Error{Code: "08P01", Message: "query_wait_timeout"}, rm.FromServer | rm.Unavailable},
+		{
+			&pq.Error{Code: "08P01", Message: "client_login_timeout (server down)"},
+			rm.FromServer | rm.Unavailable,
+		},
 		{serverError("40001"), rm.FromServer | rm.Deadlock},
 		{&pq.Error{Code: "40P01"}, rm.FromServer | rm.Deadlock},
 		{serverError("55P03"), locked},
