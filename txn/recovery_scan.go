@@ -47,9 +47,12 @@ func newScanner(d *dispatcher, num uint8) *scanner {
 func (s *scanner) run(ctx context.Context) {
 	var lastForeignScan time.Time
 	for hasBacklog := false; s.pause(ctx, hasBacklog); {
+		// Admission has the time limits of Open. In a distant database it takes longer than a scan may.
+		err := s.databases.admitLate(ctx, s.num)
 		limited, cancel := context.WithTimeout(ctx, s.config.Grace+time.Second)
-		var err error
-		hasBacklog, err = s.scan(limited)
+		if hasBacklog = false; err == nil {
+			hasBacklog, err = s.scan(limited)
+		}
 		s.databases.health[s.num].noteScan(err)
 		if err == nil && time.Since(lastForeignScan) > foreignScanInterval {
 			lastForeignScan = time.Now()
@@ -83,9 +86,6 @@ func (s *scanner) pause(ctx context.Context, hasBacklog bool) bool {
 // address may lead to another database by now (mutant scan-skips-identity). scan also verifies it
 // after an error, and otherwise at intervals of five times Config.Grace.
 func (s *scanner) scan(ctx context.Context) (hasBacklog bool, err error) {
-	if err = s.databases.admitLate(ctx, s.num); err != nil {
-		return false, err
-	}
 	db, health := s.databases.managers[s.num], s.databases.health[s.num]
 	xids, err := db.Recover(ctx, s.config.Grace, s.databases.recoveryPrefixes(s.num)...)
 	if err == nil || len(xids) > 0 {

@@ -208,7 +208,9 @@ func (r *registry) admitLate(ctx context.Context, num uint8) error {
 	if r.isUp(num) {
 		return nil
 	}
-	for _, step := range []func(context.Context, uint8) error{r.check, r.checkRecovery, r.register} {
+	for _, step := range []func(context.Context, uint8) error{
+		r.check, r.checkRecovery, r.registerInTime,
+	} {
 		if err := step(ctx, num); err != nil {
 			return err
 		}

@@ -43,6 +43,22 @@ func TestOpenWithShortDeadlineSkipsSilentDatabase(t *testing.T) {
 	})
 }
 
+// TestDistantDatabaseIsAdmittedAfterOpen: its checks together take longer than a recovery scan may.
+func TestDistantDatabaseIsAdmittedAfterOpen(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("Check", io.ErrUnexpectedEOF)
+		client := l.open()
+		for _, request := range []string{"Check", "CheckRecovery"} {
+			l.db(1).on(request, func(ctx context.Context) error {
+				sleep(ctx, client.config.AnswerTime*2/3)
+				return ctx.Err()
+			})
+		}
+		l.sleep(time.Minute)
+		require.NoError(t, client.Do(limited(t), l.all, func(*Tx) error { return nil }))
+	})
+}
+
 // TestOpenSkipsDatabaseThatCompletesNoWrite, as PostgreSQL without its synchronous standby.
 func TestOpenSkipsDatabaseThatCompletesNoWrite(t *testing.T) {
 	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
