@@ -13,8 +13,9 @@ import (
 // TestInterruptedCheckKeepsReadingWALPosition: the application may pass the database to Open again.
 func TestInterruptedCheckKeepsReadingWALPosition(t *testing.T) {
 	for _, err := range []error{
-		notSentError{context.Canceled}, serverError("57014"), serverError("53200"),
-		serverError("08006"), serverError("40001"), serverError("55P03"), serverError("58030"),
+		notSentError{context.Canceled},
+		serverError("57014"), serverError("53200"), serverError("08006"),
+		serverError("40001"), serverError("55P03"), serverError("58030"),
 	} {
 		p, _ := scripted(t, answer("fsync", "10|on|1/shop"), fail(positionSQL, err))
 		_, got := p.Check(t.Context(), slog.New(slog.DiscardHandler), rm.Role{})
