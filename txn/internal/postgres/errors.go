@@ -13,9 +13,10 @@ import (
 // errNoResponse means that a connection of pgx broke during a request.
 var errNoResponse = errors.New("no response")
 
-// poolerHasNoServer matches the errors with which PgBouncer ends a wait for a server connection.
+// poolerHasNoServer matches the errors with which PgBouncer 1.18 and 1.24 end a wait for a server
+// connection, or refuse a client after DISABLE or SHUTDOWN.
 var poolerHasNoServer = regexp.MustCompile(
-	`server_login_retry|query_wait_timeout|client_login_timeout`)
+	`server_login_retry|query_wait_timeout|client_login_timeout|" is disabled|server shutting down`)
 
 // Classify returns the properties of an error of pgx or lib/pq. It returns 0 for other errors.
 func Classify(err error) rm.ErrorClass {

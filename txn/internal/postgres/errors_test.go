@@ -37,6 +37,8 @@ func TestClassify(t *testing.T) {
 			&pq.Error{Code: "08P01", Message: "client_login_timeout (server down)"},
 			rm.FromServer | rm.Unavailable,
 		},
+		{&pq.Error{Code: "08P01", Message: `database "a" is disabled`}, rm.FromServer | rm.Unavailable},
+		{&pq.Error{Code: "08P01", Message: "server shutting down"}, rm.FromServer | rm.Unavailable},
 		{serverError("40001"), rm.FromServer | rm.Deadlock},
 		{&pq.Error{Code: "40P01"}, rm.FromServer | rm.Deadlock},
 		{serverError("55P03"), locked},
