@@ -29,8 +29,9 @@ import (
 var (
 	ErrCommit = errors.New("txn: Commit was called on one branch: commit the whole transaction, " +
 		"or give DB(tx) to code that commits by itself")
-	ErrRollback   = errors.New("txn: Rollback was called on one branch")
-	ErrSavepoint  = errors.New("txn: a nested transaction of DB(tx) is open: use it, or end it first")
+	ErrRollback  = errors.New("txn: Rollback was called on one branch")
+	ErrSavepoint = errors.New("txn: a nested transaction of DB(tx) is open: use it, or end it " +
+		"first; if its Rollback has failed, roll back the whole transaction")
 	ErrRowsOpen   = errors.New("txn: rows are open, and a branch has one connection: close them first")
 	ErrConnClosed = errors.New("txn: the connection from In(tx).Conn was closed or has broken: do " +
 		"not close it, or use DB(tx).Conn")
