@@ -59,6 +59,24 @@ func TestDistantDatabaseIsAdmittedAfterOpen(t *testing.T) {
 	})
 }
 
+// TestLateAdmissionOutlastsSilentRequest: the time limit of a scan does not cover the admission, so
+// each step needs its own.
+func TestLateAdmissionOutlastsSilentRequest(t *testing.T) {
+	for _, c := range []struct {
+		request string
+		call    int
+	}{{"Check", 1}, {"Register", 1}, {"CheckRecovery", 1}, {"Register", 2}} {
+		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+			l.db(1).fail("Check", io.ErrUnexpectedEOF)
+			client := l.open()
+			l.db(1).fail("Check", nil)
+			l.db(1).on(c.request, onCall(c.call, hangs))
+			l.sleep(time.Minute)
+			require.NoError(t, client.Do(limited(t), l.all, func(*Tx) error { return nil }), c)
+		})
+	}
+}
+
 // TestOpenSkipsDatabaseThatCompletesNoWrite, as PostgreSQL without its synchronous standby.
 func TestOpenSkipsDatabaseThatCompletesNoWrite(t *testing.T) {
 	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {

@@ -217,6 +217,18 @@ func TestKnownRangeIsRejectedWithoutWarning(t *testing.T) {
 	})
 }
 
+func TestRangeForUnknownStoreIDIsRejectedWithWarning(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		h := c.peers[1].hello()
+		h.Drawn, h.Folders = []uint32{oldRange + 1}, map[int]string{3: "OLD"}
+		_, err := c.request(h)
+		require.ErrorContains(t, err, "server 3 has another store ID")
+		require.Contains(t, c.output(), "rejected connection")
+	})
+}
+
 func TestBurstOfNewClientsDoesNotWait(t *testing.T) {
 	t.Parallel()
 	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {

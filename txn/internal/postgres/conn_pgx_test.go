@@ -13,35 +13,41 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCancelRequestOutlastsInterruptedCall: the server accepts one login, and then never responds.
+// connectToSilentServer returns a connection whose server responds only to the login, and a channel
+// with the lifetime of each cancel request.
+func connectToSilentServer(t *testing.T) (pgxConn, <-chan time.Duration) {
+	t.Helper()
+	lifetimes := make(chan time.Duration, 8)
+	config, err := pgx.ParseConfig("postgres://app@127.0.0.1/shop?sslmode=disable")
+	require.NoError(t, err)
+	config.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+		client, server := net.Pipe()
+		go func() {
+			begun, backend := time.Now(), pgproto3.NewBackend(server, server)
+			first, _ := backend.ReceiveStartupMessage()
+			if _, isLogin := first.(*pgproto3.StartupMessage); isLogin {
+				backend.Send(&pgproto3.AuthenticationOk{})
+				backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+				_ = backend.Flush()
+			} else {
+				defer func() { lifetimes <- time.Since(begun) }()
+			}
+			_, _ = io.Copy(io.Discard, server)
+		}()
+		return client, nil
+	}
+	conn, err := pgx.ConnectConfig(t.Context(), config)
+	require.NoError(t, err)
+	return pgxConn{conn: conn}, lifetimes
+}
+
 func TestCancelRequestOutlastsInterruptedCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lifetimes := make(chan time.Duration, 8) // of the cancel requests
-		config, err := pgx.ParseConfig("postgres://app@127.0.0.1/shop?sslmode=disable")
-		require.NoError(t, err)
-		config.DialFunc = func(context.Context, string, string) (net.Conn, error) {
-			client, server := net.Pipe()
-			go func() {
-				begun, backend := time.Now(), pgproto3.NewBackend(server, server)
-				first, _ := backend.ReceiveStartupMessage()
-				if _, isLogin := first.(*pgproto3.StartupMessage); isLogin {
-					backend.Send(&pgproto3.AuthenticationOk{})
-					backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
-					_ = backend.Flush()
-				} else {
-					defer func() { lifetimes <- time.Since(begun) }()
-				}
-				_, _ = io.Copy(io.Discard, server)
-			}()
-			return client, nil
-		}
-		conn, err := pgx.ConnectConfig(t.Context(), config)
-		require.NoError(t, err)
-
+		conn, lifetimes := connectToSilentServer(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		begun := time.Now()
-		_, err = pgxConn{conn: conn}.query(ctx, "commit")
+		_, err := conn.query(ctx, "commit")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Equal(t, time.Second+cancelTime, time.Since(begun))
 
@@ -50,5 +56,20 @@ func TestCancelRequestOutlastsInterruptedCall(t *testing.T) {
 		for len(lifetimes) > 0 {
 			require.Equal(t, 15*time.Second, <-lifetimes)
 		}
+	})
+}
+
+// TestInterruptedRoleSwitchClosesWithoutAwaitingCancel: a cancel request on the open connection
+// could hit the query that restores the role, and a pooler would pass that session on.
+func TestInterruptedRoleSwitchClosesWithoutAwaitingCancel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, _ := connectToSilentServer(t)
+		defer time.Sleep(time.Minute) // the cancel request of close must end in the bubble
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		begun := time.Now()
+		_, err := conn.queryAs(ctx, roleSwitch{}, "commit prepared 'x'")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, time.Second, time.Since(begun))
 	})
 }
