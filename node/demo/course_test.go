@@ -113,6 +113,16 @@ func TestCourseRecoversFromProposerCrash(t *testing.T) {
 	}
 }
 
+// No acceptor has the votes, so the second proposer needs them from the participants before its
+// timeout. The timers have jitter, and a race between them would show in one run of a hundred.
+func TestCourseCommitsAfterProposerCrashDespiteJitter(t *testing.T) {
+	for range 400 {
+		out, _ := serveSlowly(t, courseInit, begin(`,"crash_proposer_after":"prepare"`))
+		require.Contains(t, out, `{"src": "n1", "dest": "c1", "body": {"type": "txn_outcome", `+
+			`"txn_id": "txn1", "outcome": "committed"}}`)
+	}
+}
+
 // One crashed or partitioned acceptor makes no difference.
 func TestCourseBlocksOnlyWithoutQuorum(t *testing.T) {
 	for _, fault := range []string{"crash_acceptor", "partition_acceptor"} {
