@@ -62,7 +62,7 @@ func (l *lastResourceMode) registerRange(ctx context.Context, num uint8) error {
 	_, err := l.allocatorFor(core.SetOf(num)).renew(limited)
 	// A shorter timeout of the driver or of a pooler ends the wait by breaking the connection.
 	if (errors.Is(err, errRangeTimeout) || isUnavailable(err)) && ctx.Err() == nil {
-		l.config.Log.Warn("database does not complete writes; check its synchronous standbys",
+		l.config.Log.Warn("database does not complete writes; check it and its synchronous standbys",
 			"database", num, "err", err)
 		return nil
 	}

@@ -50,7 +50,8 @@ func (s *scanner) run(ctx context.Context) {
 		// Admission has the time limits of Open. In a distant database it takes longer than a scan may.
 		err := s.databases.admitLate(ctx, s.num)
 		limited, cancel := context.WithTimeout(ctx, s.config.Grace+time.Second)
-		if hasBacklog = false; err == nil {
+		hasBacklog = false
+		if err == nil {
 			hasBacklog, err = s.scan(limited)
 		}
 		s.databases.health[s.num].noteScan(err)

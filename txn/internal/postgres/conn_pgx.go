@@ -116,8 +116,8 @@ func (s pgxConn) exchange(
 	return a, err
 }
 
-// cancelTime is how long a call may outlast its context, if the server does not respond.
-const cancelTime = 250 * time.Millisecond
+// cancelWait is how long a call may outlast its context, if the server does not respond.
+const cancelWait = 250 * time.Millisecond
 
 // cancelStatement must precede close, because PgBouncer drops the cancel request of a closed
 // connection. A backend that waits for a standby would stay, and each retry would add one, until
@@ -125,7 +125,7 @@ const cancelTime = 250 * time.Millisecond
 func (s pgxConn) cancelStatement() {
 	select {
 	case <-s.startCancelRequest():
-	case <-time.After(cancelTime):
+	case <-time.After(cancelWait):
 	}
 }
 

@@ -49,7 +49,7 @@ func TestCancelRequestOutlastsInterruptedCall(t *testing.T) {
 		begun := time.Now()
 		_, err := conn.query(ctx, "commit")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Equal(t, time.Second+cancelTime, time.Since(begun))
+		require.Equal(t, time.Second+cancelWait, time.Since(begun))
 
 		time.Sleep(time.Minute)
 		require.NotEmpty(t, lifetimes)
