@@ -5,9 +5,11 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"reflect"
 	"sync"
 
 	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/sqlconn"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -20,6 +22,7 @@ type PgxManager struct {
 
 	recoveryMu sync.Mutex
 	recovery   *pgxpool.Pool // see RecoveryPool
+	resets     int           // of pool, which recovery has followed
 }
 
 // NewPgx returns the manager behind txn.PostgreSQL.
@@ -30,6 +33,10 @@ func NewPgx(number int, pool *pgxpool.Pool) *PgxManager {
 }
 
 // RecoveryPool returns the manager's own small pool, and opens it if necessary.
+//
+// It follows a Reset of the application's pool, with which a service moves to another server.
+// Otherwise recovery would stay on the old one, and abort transactions that the new one has
+// committed.
 func (p *PgxManager) RecoveryPool() *pgxpool.Pool {
 	p.recoveryMu.Lock()
 	defer p.recoveryMu.Unlock()
@@ -41,7 +48,29 @@ func (p *PgxManager) RecoveryPool() *pgxpool.Pool {
 			panic(err) // the application's pool has the same configuration
 		}
 	}
+	if resets := countResets(p.pool); resets != p.resets {
+		p.resets = resets
+		p.recovery.Reset()
+	}
 	return p.recovery
+}
+
+// countResets returns how often Reset was called, which only private fields hold. It returns 0 if a
+// later version of pgx renames them.
+func countResets(pool *pgxpool.Pool) int {
+	inner := sqlconn.PrivateField[any](pool, "p")
+	fields := reflect.Indirect(reflect.ValueOf(inner))
+	if fields.Kind() != reflect.Struct {
+		return 0
+	}
+	field := fields.FieldByName("mux")
+	if !field.CanAddr() || field.Type() != reflect.TypeFor[sync.Mutex]() {
+		return 0
+	}
+	mu := (*sync.Mutex)(field.Addr().UnsafePointer())
+	mu.Lock()
+	defer mu.Unlock()
+	return sqlconn.PrivateField[int](inner, "resetCount")
 }
 
 func (p *PgxManager) acquireRecovery(ctx context.Context) (driverConn, error) {

@@ -25,6 +25,22 @@ func TestRecoveryPoolIsOpenFromFirstUseUntilClose(t *testing.T) {
 	require.Error(t, pool.Ping(f.ctx))
 }
 
+func TestRecoveryReconnectsAfterPoolReset(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	p := f.manager.(*PgxManager)
+	backend := func() string {
+		rows, err := p.Query(f.ctx, "select pg_backend_pid()")
+		require.NoError(t, err)
+		return rows[0][0]
+	}
+	for range 2 {
+		before := backend()
+		require.Equal(t, before, backend(), "without a reset the connection stays")
+		p.pool.Reset()
+		require.NotEqual(t, before, backend())
+	}
+}
+
 // pgxCalls are the ways to run a statement. Each returns what the application sees.
 var pgxCalls = map[string]func(context.Context, pgx.Tx, string, []any) string{
 	"Exec": func(ctx context.Context, tx pgx.Tx, query string, args []any) string {
