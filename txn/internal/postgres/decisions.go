@@ -60,13 +60,13 @@ func (p *Manager) runDurably(ctx context.Context, query string) (row []string, e
 		if _, err := p.recentPosition(ctx, s); err != nil {
 			return err
 		}
-		const begin = beginWriteSQL + durablySQL + "set local lock_timeout = '1s'; "
+		const begin = beginDecisionSQL + durablySQL + "set local lock_timeout = '1s'; "
 		a, err := s.query(ctx, begin+query+"; commit")
 		if err == nil && a.warned {
 			err = ErrStandbyUnavailable
 		}
 		row = a.row()
-		return err
+		return explainReadOnly(err)
 	})
 	return row, err
 }

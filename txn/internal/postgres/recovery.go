@@ -29,9 +29,12 @@ func (p *Manager) Recover(
 	err = p.withRecoveryConn(ctx, func(s driverConn) error {
 		id, readID := p.expectedID()
 		a, err := s.query(ctx, "select "+p.positionSQL+", "+readID+
-			", current_setting('synchronous_standby_names') <> ''; "+listPreparedSQL)
+			", current_setting('synchronous_standby_names') <> '', "+isReadOnlySQL+"; "+listPreparedSQL)
 		if err != nil {
 			return err
+		}
+		if a.rows[0][3] == "t" {
+			defer s.close() // so that recovery follows the address to a copy
 		}
 		if a.rows[0][1] != id { // its WAL position would look like a restore
 			s.close()
@@ -179,7 +182,7 @@ func (p *Manager) CheckRecovery(ctx context.Context, decisions bool) error {
 	if err == nil && decisions {
 		grant = "have an administrator run once: grant usage on schema paxoscommit to %s; " +
 			"grant select, insert, update, delete on all tables in schema paxoscommit to %[1]s"
-		query := beginWriteSQL + readDecisionSQL(core.TxID{}, true) + "; " +
+		query := beginDecisionSQL + readDecisionSQL(core.TxID{}, true) + "; " +
 			readDecisionSQL(core.TxID{}, false) +
 			"; " + strings.Join(tables.DeleteNoRange(), "; ") + "; rollback"
 		if _, err = p.queryRecovery(ctx, query); isNoTable(err) {
@@ -199,5 +202,5 @@ func (p *Manager) CheckRecovery(ctx context.Context, decisions bool) error {
 	case strings.HasPrefix(state, "42") && !isNoTable(err), state == "0A000":
 		return &rm.UnrecoverableError{Err: err, Remedy: tables.SchemaRemedy}
 	}
-	return err
+	return explainReadOnly(err)
 }

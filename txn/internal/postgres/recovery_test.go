@@ -114,7 +114,7 @@ func TestCheckRecoveryNamesRemedyOnlyIfRetryCannotHelp(t *testing.T) {
 		"no response":    {true, []step{fail("", errBroken)}, errBroken, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, _ := scripted(t, append([]step{answer(listPreparedSQL, "||f")}, c.steps...)...)
+			p, _ := scripted(t, append([]step{answer(listPreparedSQL, "||f|f")}, c.steps...)...)
 			err := p.CheckRecovery(t.Context(), c.decisions)
 			require.ErrorIs(t, err, c.want)
 			require.Equal(t, c.remedy != "", rm.IsUnrecoverable(err))
