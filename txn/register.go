@@ -34,7 +34,7 @@ type registry struct {
 
 	mu         sync.Mutex       // may be taken while dispatcher.mu is held
 	names, ids map[uint8]string // from the catalogs
-	down       map[uint8]error  // databases that have been down since Open
+	down       map[uint8]error  // of databases that are down since Open: the latest cause
 	noSchema   core.Set         // databases in which the catalog cannot be created
 	joined     bool             // the cluster is registered in all databases that are up
 }
@@ -204,19 +204,23 @@ func (r *registry) registerInTime(ctx context.Context, num uint8) error {
 }
 
 // admitLate admits a database that has been down since Open. It does nothing for any other.
-func (r *registry) admitLate(ctx context.Context, num uint8) error {
+func (r *registry) admitLate(ctx context.Context, num uint8) (err error) {
 	if r.isUp(num) {
 		return nil
 	}
 	for _, step := range []func(context.Context, uint8) error{
 		r.check, r.checkRecovery, r.registerInTime,
 	} {
-		if err := step(ctx, num); err != nil {
-			return err
+		if err = step(ctx, num); err != nil {
+			break
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if err != nil {
+		r.down[num] = err // it may be back, and misconfigured
+		return err
+	}
 	delete(r.down, num)
 	r.config.Log.Info("database available again", "database", num)
 	return nil

@@ -77,6 +77,17 @@ func TestLateAdmissionOutlastsSilentRequest(t *testing.T) {
 	}
 }
 
+func TestBeginNamesLatestReasonWhyDatabaseIsNotAdmitted(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("Check", io.ErrUnexpectedEOF)
+		client := l.open()
+		l.db(1).fail("Check", errGaveUp)
+		l.sleep(time.Minute)
+		_, err := client.Begin(limited(t), l.all...)
+		require.ErrorIs(t, err, errGaveUp)
+	})
+}
+
 // TestOpenSkipsDatabaseThatCompletesNoWrite, as PostgreSQL without its synchronous standby.
 func TestOpenSkipsDatabaseThatCompletesNoWrite(t *testing.T) {
 	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
