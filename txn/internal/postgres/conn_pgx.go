@@ -90,7 +90,9 @@ func (s pgxConn) exchange(
 		case *pgproto3.CommandComplete:
 			a.tag = string(m.CommandTag)
 		case *pgproto3.NoticeResponse:
-			a.warned = a.warned || m.SeverityUnlocalized == "WARNING"
+			if m.SeverityUnlocalized == "WARNING" {
+				a.noteWarning(m.Routine)
+			}
 		case *pgproto3.ErrorResponse:
 			err = pgconn.ErrorResponseToPgError(m)
 		case *pgproto3.ReadyForQuery:

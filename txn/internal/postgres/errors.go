@@ -87,16 +87,26 @@ func didNotEnd(tag string, a queryResult, err error) bool {
 }
 
 // isLockTimeout reports whether a lock timeout of PostgreSQL has expired. A failed NOWAIT has the
-// same SQLSTATE, and messages are translated, so it looks at the routine that raised the error. The
-// errors of pgx and lib/pq both have that field.
+// same SQLSTATE, and messages are translated, so it looks at the routine that raised the error.
 func isLockTimeout(err error) bool {
+	return hasState(err, "55P03") && routineOf(err) == "ProcessInterrupts"
+}
+
+// routineOf returns the routine of PostgreSQL that has raised an error or a notice, or "". The
+// errors of pgx and lib/pq both have that field.
+func routineOf(err error) string {
 	var e interface{ SQLState() string }
-	if !errors.As(err, &e) || e.SQLState() != "55P03" {
-		return false
+	if !errors.As(err, &e) {
+		return ""
 	}
 	fields := reflect.Indirect(reflect.ValueOf(e))
-	return fields.Kind() == reflect.Struct &&
-		fields.FieldByName("Routine").String() == "ProcessInterrupts"
+	if fields.Kind() != reflect.Struct {
+		return ""
+	}
+	if routine := fields.FieldByName("Routine"); routine.Kind() == reflect.String {
+		return routine.String()
+	}
+	return ""
 }
 
 func isNoTable(err error) bool { return hasState(err, "42P01") || hasState(err, "3F000") }

@@ -21,6 +21,15 @@ import (
 // ErrStandbyUnavailable means that a commit has not been confirmed by the synchronous standbys.
 var ErrStandbyUnavailable = errors.New("a synchronous standby is unavailable")
 
+// noteWarning records a warning that a routine of PostgreSQL has raised. It ignores those of an
+// approaching wraparound, which say nothing about standbys. Every write gets one, so no barrier
+// would succeed, and recovery could not resolve the prepared branches that hold vacuum back.
+func (a *queryResult) noteWarning(routine string) {
+	if routine != "GetNewTransactionId" && routine != "GetNewMultiXactId" {
+		a.warned = true
+	}
+}
+
 // barrier returns when the synchronous standbys have everything that was written before the call.
 // It returns the current WAL position and, if xactID is not empty, the status of that transaction.
 // It uses the caller's connection, because two callers that each needed a second one from a pool of

@@ -30,14 +30,14 @@ type SQLManager struct {
 	recoveryRole string
 
 	// listen makes a connection of lib/pq call a function for each warning. It is nil with pgx.
-	listen func(c driver.Conn, heard func())
+	listen func(c driver.Conn, heard func(notice error))
 
 	connDataMu sync.Mutex
 	connData   map[driver.Conn]map[string]any // for lib/pq
 }
 
 // NewSQL returns the manager behind txn.PostgreSQLDB and txn.LibPQ. listen may be nil.
-func NewSQL(number int, db *sql.DB, listen func(c driver.Conn, onNotice func())) *SQLManager {
+func NewSQL(number int, db *sql.DB, listen func(c driver.Conn, onNotice func(error))) *SQLManager {
 	p := &SQLManager{
 		db: db, listen: listen,
 		recovery: sqlconn.NewRecovery(db, nil),
