@@ -108,7 +108,12 @@ func (s *pqConn) query(ctx context.Context, queries ...string) (a queryResult, e
 	}
 	defer sqlconn.WatchContext(ctx, s.closeSocket)()
 	late := sqlconn.Raw(s.conn, func(driver.Conn) error {
-		s.pool.listen(s.driver, func(notice error) { a.noteWarning(routineOf(notice)) })
+		s.pool.listen(s.driver, func(notice error) {
+			// Messages below WARNING have this SQLSTATE. The severity that lib/pq reports is translated.
+			if !hasState(notice, "00000") {
+				a.noteWarning(routineOf(notice))
+			}
+		})
 		for _, query := range queries {
 			if err = a.read(ctx, s.driver.(driver.QueryerContext), query); err != nil {
 				break

@@ -149,11 +149,7 @@ func (f *fixture) openDB(database, params string) (db *sql.DB) {
 
 func (f *fixture) useSQL(db *sql.DB) *SQLManager {
 	p := NewSQL(1, db, func(c driver.Conn, heard func(error)) {
-		pq.SetNoticeHandler(c, func(e *pq.Error) {
-			if e.Severity == "WARNING" {
-				heard(e)
-			}
-		})
+		pq.SetNoticeHandler(c, func(e *pq.Error) { heard(e) })
 	})
 	f.Manager, f.manager = &p.Manager, p
 	f.acquire = func() driverConn {

@@ -29,7 +29,7 @@ type SQLManager struct {
 	// may use it.
 	recoveryRole string
 
-	// listen makes a connection of lib/pq call a function for each warning. It is nil with pgx.
+	// listen makes a connection of lib/pq call a function for each notice. It is nil with pgx.
 	listen func(c driver.Conn, heard func(notice error))
 
 	connDataMu sync.Mutex
