@@ -2,11 +2,13 @@ package postgres
 
 import (
 	"testing"
+	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/xid"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 )
 
@@ -35,4 +37,52 @@ func TestRecoveryDecidesNothingInReadOnlyDatabase(t *testing.T) {
 		require.NoError(t, err, "the scan has not replaced the connection")
 		require.Equal(t, core.Aborted, v)
 	})
+}
+
+// Only the defaults that an operator sets for all users stop recovery. Under any other, the scan
+// also keeps its connection, because it might not get another.
+func TestRecoveryRespectsReadOnlyDefaultOnlyForAllUsers(t *testing.T) {
+	const setting = " default_transaction_read_only"
+	for _, c := range []struct {
+		scope   string
+		decides bool
+	}{
+		{"system", false},
+		{"role all", false},
+		{"role app", true},
+		{"role app in database postgres", true},
+	} {
+		t.Run(c.scope, func(t *testing.T) {
+			f := newFixture(t, "pgxpool", "")
+			// The pool of f.admin could reconnect, and would then be read-only too.
+			admin, err := pgx.Connect(f.ctx, shared.server.URL()+"&default_transaction_read_only=off")
+			require.NoError(t, err)
+			defer admin.Close(f.ctx)
+			alter := func(change, want string) {
+				for _, query := range []string{"alter " + c.scope + change, "select pg_reload_conf()"} {
+					_, err := admin.Exec(f.ctx, query)
+					require.NoError(t, err)
+				}
+				require.Eventually(t, func() bool {
+					f.manager.Close()
+					rows, err := f.Query(f.ctx, "show"+setting)
+					return err == nil && rows[0][0] == want
+				}, 30*time.Second, 10*time.Millisecond)
+			}
+			require.NoError(t, f.AddRange(f.ctx, rm.Range{ID: 1, Cluster: "shop"}))
+			defer alter(" reset"+setting, "off")
+			alter(" set"+setting+" = on", "on")
+
+			sessions := f.wire.sessions.Load()
+			_, err = f.Recover(f.ctx, 0)
+			require.NoError(t, err)
+			_, err = f.Decision(f.ctx, xid.FromRecordKey(1, 1), true)
+			if !c.decides {
+				require.ErrorContains(t, err, setting)
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, sessions, f.wire.sessions.Load())
+		})
+	}
 }
