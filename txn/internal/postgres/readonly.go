@@ -8,9 +8,9 @@ import "fmt"
 //
 // A default for the user or the session is the application's own choice, and recovery overrides it.
 
-// isReadOnlySQL is an SQL expression. It reads pg_settings only if the setting is on.
+// isReadOnlySQL is an SQL expression. It avoids the view pg_settings, which may be revoked.
 const isReadOnlySQL = "(current_setting('default_transaction_read_only') = 'on' and exists (" +
-	"select from pg_settings where name = 'default_transaction_read_only' and " +
+	"select from pg_show_all_settings() where name = 'default_transaction_read_only' and " +
 	"source in ('configuration file', 'command line', 'global', 'database')))"
 
 // beginDecisionSQL is beginWriteSQL, except that writes fail in a read-only database.

@@ -39,6 +39,17 @@ func TestRecoveryDecidesNothingInReadOnlyDatabase(t *testing.T) {
 	})
 }
 
+func TestRecoveryNeedsNoPrivilegeOnPgSettings(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	f.admin("revoke select on pg_settings from public")
+	defer f.admin("grant select on pg_settings to public")
+	require.NoError(t, f.AddRange(f.ctx, rm.Range{ID: 1, Cluster: "shop"}))
+	require.NoError(t, f.CheckRecovery(f.ctx, true))
+	v, err := f.Decision(f.ctx, xid.FromRecordKey(1, 1), true)
+	require.NoError(t, err)
+	require.Equal(t, core.Aborted, v)
+}
+
 // Only the defaults that an operator sets for all users stop recovery. Under any other, the scan
 // also keeps its connection, because it might not get another.
 func TestRecoveryRespectsReadOnlyDefaultOnlyForAllUsers(t *testing.T) {
