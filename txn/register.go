@@ -34,7 +34,7 @@ type registry struct {
 
 	mu         sync.Mutex       // may be taken while dispatcher.mu is held
 	names, ids map[uint8]string // from the catalogs
-	down       map[uint8]error  // of databases that are down since Open: the latest cause
+	down       map[uint8]error  // the latest error of each database that is down since Open
 	noSchema   core.Set         // databases in which the catalog cannot be created
 	joined     bool             // the cluster is registered in all databases that are up
 }

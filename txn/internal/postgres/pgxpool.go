@@ -22,7 +22,7 @@ type PgxManager struct {
 
 	recoveryMu sync.Mutex
 	recovery   *pgxpool.Pool // see RecoveryPool
-	resets     int           // of pool, which recovery has followed
+	resets     int           // calls of pool.Reset that recovery has followed
 }
 
 // NewPgx returns the manager behind txn.PostgreSQL.
