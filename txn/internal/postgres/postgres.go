@@ -147,7 +147,7 @@ func (p *Manager) notePosition(s driverConn, text string) error {
 	defer p.mu.Unlock()
 	switch {
 	case err != nil:
-	case now.Timeline < p.latest.Timeline && time.Since(p.latestAt) < oldPrimaryWindow:
+	case now.precedesTimelineOf(p.latest) && time.Since(p.latestAt) < oldPrimaryWindow:
 		s.close() // the next scan connects to the new primary
 		return ErrOldPrimary
 	default:
@@ -197,7 +197,7 @@ func (p *Manager) recentPosition(ctx context.Context, s driverConn) (WALPosition
 	latest, hasSyncStandbys := p.latest, p.hasSyncStandbys
 	p.mu.Unlock()
 	old, isKnown := sessionOf(s)
-	if old.position.Timeline == latest.Timeline && (old.hasSyncStandbys || !hasSyncStandbys) {
+	if old.position.sharesTimeline(latest) && (old.hasSyncStandbys || !hasSyncStandbys) {
 		return latest, nil
 	}
 	delete(s.data(), sessionKey) // with a pooler it may lead elsewhere by now
@@ -210,7 +210,7 @@ func (p *Manager) recentPosition(ctx context.Context, s driverConn) (WALPosition
 		k.skipsStandbys = k.skipsStandbys || old.skipsStandbys
 		s.data()[sessionKey] = k
 	}
-	if k.position.Timeline < latest.Timeline {
+	if k.position.precedesTimelineOf(latest) {
 		return latest, ErrOldPrimary
 	}
 	return k.position, nil

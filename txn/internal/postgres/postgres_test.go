@@ -59,6 +59,28 @@ func TestEarlierTimelineIsOldPrimaryForOneMinuteAndThenRestore(t *testing.T) {
 	}))
 }
 
+// pg_upgrade resets the timeline ID, and changes the system identifier.
+func TestEarlierTimelineOfOtherSystemIsNotOldPrimary(t *testing.T) {
+	p, s := scripted(t, answer(sessionRequest, "00000001 9@8|f|f|none|f"))
+	require.NoError(t, p.notePosition(s, "00000002 6@7"))
+	now, err := p.recentPosition(t.Context(), s)
+	require.NoError(t, err)
+	require.Equal(t, at(t, "00000001 9@8"), now)
+	require.NoError(t, p.notePosition(s, "00000001 9@8"))
+}
+
+// Until the next scan, the latest position is that of the original. A branch that recorded it would
+// be reported as lost if another client committed it.
+func TestBranchOnCopyRecordsPositionOfCopy(t *testing.T) {
+	onCopy := answer(sessionRequest, "00000001 9@8|f|f|none|f")
+	p, s := scripted(t, onCopy, onCopy)
+	require.NoError(t, p.notePosition(s, "00000001 6@7"))
+	require.NoError(t, p.loadSession(t.Context(), s))
+	now, err := p.recentPosition(t.Context(), s)
+	require.NoError(t, err)
+	require.Equal(t, at(t, "00000001 9@8"), now)
+}
+
 // Behind a pooler, the connection of a session on timeline 1 may lead anywhere after a failover.
 func TestBranchDoesNotPrepareOnOldPrimary(t *testing.T) {
 	for now, want := range map[string]error{

@@ -58,7 +58,7 @@ func (p *Resolver) mayHaveLostWrites(now WALPosition) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return time.Since(p.lostAt) < recordRetention ||
-		p.latest.Timeline != "" && p.latest.Timeline != now.Timeline
+		p.latest.Timeline != "" && !p.latest.sharesTimeline(now)
 }
 
 func (p *Resolver) record(gid string) prepareRecord {
@@ -130,6 +130,9 @@ func (p *Resolver) Resolve(
 	}
 	switch {
 	case err == nil && !commit && isGone && status == "committed":
+		if ok, err := survived(ctx, probe, preparedAt, now); !ok {
+			return err // the transaction ID may belong to another transaction
+		}
 		return rm.ErrHeuristicCommit
 	case err != nil || !commit:
 		return err
@@ -146,13 +149,12 @@ func (p *Resolver) Resolve(
 		if p.afterDelay(gid, rec, NewClientDelay, nil) != nil {
 			return rm.ErrFateUnknown
 		}
-	case preparedAt.mayHaveLost(now):
-		// If the standby had the PREPARE, the transaction ID is valid on the new timeline.
-		has, err := probe.StandbyReceived(ctx, preparedAt)
+	default:
+		ok, err := survived(ctx, probe, preparedAt, now)
 		if err != nil {
 			return err
 		}
-		if !has || !preparedAt.isOneFailoverBefore(now) {
+		if !ok {
 			return p.afterDelay(gid, rec, OwnerDelay, rm.ErrMaybeLost)
 		}
 	}
@@ -160,6 +162,16 @@ func (p *Resolver) Resolve(
 		return rm.ErrHeuristicRollback
 	}
 	return nil
+}
+
+// survived reports whether the server at now has the PREPARE at preparedAt, as far as this client
+// can tell. Only then is the branch's transaction ID valid there.
+func survived(ctx context.Context, probe Probe, preparedAt, now WALPosition) (bool, error) {
+	if !preparedAt.mayHaveLost(now) {
+		return true, nil
+	}
+	has, err := probe.StandbyReceived(ctx, preparedAt)
+	return has && preparedAt.isOneFailoverBefore(now), err
 }
 
 // OwnerDelay is how long a client that knows where a missing branch was prepared waits for another

@@ -118,6 +118,31 @@ func TestResolveReportsFailuresAndHeuristicCommit(t *testing.T) {
 	}
 }
 
+func TestHeuristicCommitNeedsValidTransactionID(t *testing.T) {
+	for name, c := range map[string]struct {
+		now      string
+		received int64
+		want     error
+	}{
+		"same timeline":     {"00000001 9@7", 0, rm.ErrHeuristicCommit},
+		"standby had it":    {"00000002 9@7", 5, rm.ErrHeuristicCommit},
+		"standby lacked it": {"00000002 9@7", 4, nil},
+		"copy":              {"00000001 9@8", 5, nil},
+	} {
+		var p Resolver
+		p.ObservePrepared("it", "7", at(t, "00000001 5@7"))
+		w := stubProbe{isGone: true, status: "committed", now: at(t, c.now), received: c.received}
+		require.ErrorIs(t, p.Resolve(t.Context(), w, "it", false, WALPosition{}), c.want, name)
+	}
+}
+
+func TestUnseenBranchThatIsMissingOnCopyIsNotResolved(t *testing.T) {
+	var p Resolver
+	p.ObservePosition(at(t, "00000001 5@7"))
+	w := stubProbe{isGone: true, now: at(t, "00000001 9@8")}
+	require.ErrorContains(t, p.Resolve(t.Context(), w, "it", true, WALPosition{}), "is missing")
+}
+
 func TestCommitIsRetriedIfBarrierRanOnAnotherTimeline(t *testing.T) {
 	w := stubProbe{now: at(t, "00000002 9")}
 	err := new(Resolver).Resolve(t.Context(), w, "it", true, at(t, "00000001 5"))

@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 )
 
 // WALPosition is a timeline ID and an LSN. A failover begins a new timeline. A database that is
-// restored from a disk snapshot is on the same timeline, at a lower LSN.
+// restored from a disk snapshot is on the same timeline, at a lower LSN. A logical subscriber, a
+// restored dump and the result of pg_upgrade have another system identifier, and unrelated WAL.
 type WALPosition struct {
+	System   string // the system identifier
 	Timeline string // "" if unknown
 	LSN      int64
 
@@ -21,11 +24,21 @@ type WALPosition struct {
 // FirstTimeline is the timeline of a database that has never failed over.
 const FirstTimeline = "00000001"
 
+// sharesTimeline reports whether the LSNs of m and other refer to the same WAL. Timeline IDs are
+// unique only within a system (mutant pg-copy-looks-like-original).
+func (m WALPosition) sharesTimeline(other WALPosition) bool {
+	return m.System == other.System && m.Timeline == other.Timeline
+}
+
 // mayHaveLost reports whether a server at now may lack WAL that it had at m: the timeline has
 // changed, or the LSN has decreased.
 func (m WALPosition) mayHaveLost(now WALPosition) bool {
-	return m.Timeline != "" && now.Timeline != "" &&
-		(m.Timeline != now.Timeline || now.LSN < m.LSN)
+	return m.Timeline != "" && now.Timeline != "" && (!m.sharesTimeline(now) || now.LSN < m.LSN)
+}
+
+// precedesTimelineOf reports whether m is on an earlier timeline of the same system.
+func (m WALPosition) precedesTimelineOf(other WALPosition) bool {
+	return m.System == other.System && m.Timeline < other.Timeline
 }
 
 // isOneFailoverBefore reports whether exactly one failover lies between m and now. After two an LSN
@@ -33,7 +46,7 @@ func (m WALPosition) mayHaveLost(now WALPosition) bool {
 func (m WALPosition) isOneFailoverBefore(now WALPosition) bool {
 	before, _ := strconv.ParseUint(m.Timeline, 16, 32) // 0 if it is not known
 	after, _ := strconv.ParseUint(now.Timeline, 16, 32)
-	return before > 0 && after == before+1
+	return m.System == now.System && before > 0 && after == before+1
 }
 
 // SQL expressions that return a WALPosition. noPositionSQL is for Aurora, which lacks the
@@ -41,7 +54,8 @@ func (m WALPosition) isOneFailoverBefore(now WALPosition) bool {
 const (
 	positionSQL = `case when pg_is_in_recovery() then 'standby' else
 		left(pg_walfile_name(pg_current_wal_flush_lsn()), 8) || ' ' ||
-		(pg_current_wal_flush_lsn() - '0/0')::bigint end`
+		(pg_current_wal_flush_lsn() - '0/0')::bigint || '@' ||
+		(select system_identifier from pg_control_system()) end`
 	noPositionSQL = "case when pg_is_in_recovery() then 'standby' else '' end"
 )
 
@@ -55,6 +69,7 @@ func parsePosition(text string) (m WALPosition, err error) {
 	case "standby":
 		return m, ErrStandby
 	}
+	text, m.System, _ = strings.Cut(text, "@")
 	_, err = fmt.Sscan(text, &m.Timeline, &m.LSN)
 	return m, err
 }

@@ -18,6 +18,9 @@ func TestPositionsRevealFailoversAndRestores(t *testing.T) {
 		{"00000009 5", "0000000A 6", true, true},
 		{"00000001 5", "00000003 6", true, false},
 		{"00000002 5", "00000001 6", true, false},
+		{"00000001 5@7", "00000001 6@7", false, false},
+		{"00000001 5@7", "00000001 6@8", true, false},
+		{"00000001 5@7", "00000002 6@8", true, false},
 		{"", "00000001 5", false, false},
 		{"00000001 5", "", false, false},
 	} {

@@ -30,7 +30,8 @@ var ErrBranchEnd = errors.New("txn: Commit and Rollback are methods of the whole
 // Errors of Resolve for a branch that is missing. The first three continue the sentence
 // "database 2 ..." of a txn.LostError.
 var (
-	// ErrMaybeLost is a heuristic hazard: a failover or a restore may have lost the branch.
+	// ErrMaybeLost is a heuristic hazard: a failover, a restore or a move to a copy may have lost the
+	// branch.
 	ErrMaybeLost = errors.New("may have lost its branch in a failover or a restore: check the data " +
 		"there before you repair it")
 
