@@ -113,17 +113,25 @@ func (p *Resolver) Resolve(
 	ctx context.Context, probe Probe, gid string, commit bool, preparedAt WALPosition,
 ) error {
 	isGone, isDurable, err := probe.Resolve(ctx, gid, commit)
-	if err == nil && isDurable {
-		return nil
+	if err == nil && !isDurable {
+		err = p.verify(ctx, probe, gid, commit, isGone, preparedAt)
 	}
+	// A retry may not pass preparedAt. A success stores nothing, because with some settings every
+	// commit needs the barrier, and an hour of records would slow them down.
+	if err != nil && preparedAt != (WALPosition{}) {
+		if rec := p.record(gid); rec.at == (WALPosition{}) {
+			rec.at = preparedAt
+			p.store(gid, rec)
+		}
+	}
+	return err
+}
+
+// verify is the rest of Resolve if the branch is missing, or if its resolution may not be durable.
+func (p *Resolver) verify(
+	ctx context.Context, probe Probe, gid string, commit, isGone bool, preparedAt WALPosition,
+) error {
 	rec := p.record(gid)
-	if rec.at == (WALPosition{}) && preparedAt != (WALPosition{}) { // a retry may not pass it
-		rec.at = preparedAt
-		p.store(gid, rec)
-	}
-	if err != nil {
-		return err
-	}
 	now, status, err := probe.Barrier(ctx, rec.xactID)
 	if preparedAt == (WALPosition{}) || rec.at.Timeline != "" && !rec.at.mayHaveLost(now) {
 		preparedAt = rec.at

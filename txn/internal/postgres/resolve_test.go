@@ -205,6 +205,16 @@ func TestMissingBranchIsJudgedByBestEvidence(t *testing.T) {
 	}
 }
 
+// With client_min_messages = error, no COMMIT PREPARED counts as durable without a barrier.
+func TestResolvedBranchLeavesNoRecord(t *testing.T) {
+	now := at(t, "00000001 5")
+	for _, w := range []stubProbe{{isDurable: true}, {now: now}, {isGone: true, now: now}} {
+		var p Resolver
+		require.NoError(t, p.Resolve(t.Context(), w, "it", true, now))
+		require.Empty(t, p.records, "%+v", w)
+	}
+}
+
 func TestPrepareRecordIsKeptForOneHour(t *testing.T) {
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {
 		var p Resolver
