@@ -219,6 +219,9 @@ func TestFailureMessages(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.stalls && testing.Short() {
+				t.Skip("waits for the stall detector: make test-all runs it")
+			}
 			t.Parallel()
 			err := find(t, c.o, c.setup, func(campaign *campaign) {
 				if c.stalls {

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"database/sql"
-	"errors"
 	"log/slog"
 	"net"
 	"os"
@@ -44,10 +43,10 @@ var template = sync.OnceValues(func() (*testdb.Server, error) {
 // postgres starts a server, and returns a function that runs statements there.
 func postgres(t *testing.T) (s *testdb.Server, do func(statements ...string)) {
 	t.Helper()
-	s, err := template()
-	if errors.Is(err, testdb.ErrMissing) && testing.Short() {
-		t.Skip(err)
+	if testing.Short() {
+		t.Skip("starts database servers: make test-all runs it")
 	}
+	s, err := template()
 	require.NoError(t, err)
 	s, err = s.Copy("max_prepared_transactions=10", "shared_buffers=8MB", "wal_init_zero=off")
 	require.NoError(t, err)
@@ -257,9 +256,6 @@ func TestFinishAcceptsXIDs(t *testing.T) {
 	t.Parallel()
 	s, do := postgres(t)
 	maria, err := testdb.Start(testdb.MariaDB, "")
-	if errors.Is(err, testdb.ErrMissing) && testing.Short() {
-		t.Skip(err)
-	}
 	require.NoError(t, err)
 	defer func() { require.NoError(t, maria.Stop()) }()
 	file := databasesFile(t, "1 "+maria.URL()+"\n2 "+s.URL())
