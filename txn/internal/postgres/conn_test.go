@@ -34,12 +34,24 @@ func TestQueryReportsWarningsButNoNotices(t *testing.T) {
 		s := f.acquire()
 		for body, want := range map[string]bool{
 			"raise notice 'n'": false, "raise warning 'w'; raise notice 'n'": true,
+			"raise warning admin_shutdown": true, // as when a wait for a standby is terminated
 		} {
 			a, err := s.query(f.ctx, "do $$ begin "+body+"; end $$")
 			require.NoError(t, err)
 			require.Equal(t, want, a.warned, body)
 		}
 	})
+}
+
+func TestWraparoundWarningNeitherCountsNorHidesAnother(t *testing.T) {
+	for _, routine := range []string{"GetNewTransactionId", "GetNewMultiXactId"} {
+		var a queryResult
+		a.noteWarning(routine)
+		require.False(t, a.warned, routine)
+		a.noteWarning("SyncRepWaitForLSN")
+		a.noteWarning(routine)
+		require.True(t, a.warned, routine)
+	}
 }
 
 func TestQueryThatIsNotSentHasNoEffect(t *testing.T) {

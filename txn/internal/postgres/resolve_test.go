@@ -81,6 +81,7 @@ type stubProbe struct {
 	now               WALPosition
 	status            string
 	received          int64 // the LSN up to which the promoted standby had the WAL
+	receivedErr       error
 }
 
 func (w stubProbe) Resolve(context.Context, string, bool) (isGone, isDurable bool, err error) {
@@ -92,7 +93,7 @@ func (w stubProbe) Barrier(context.Context, string) (WALPosition, string, error)
 }
 
 func (w stubProbe) StandbyReceived(_ context.Context, m WALPosition) (bool, error) {
-	return m.PrepareLSN != 0 && m.PrepareLSN <= w.received, nil
+	return m.PrepareLSN != 0 && m.PrepareLSN <= w.received, w.receivedErr
 }
 
 func TestResolveReportsFailuresAndHeuristicCommit(t *testing.T) {
@@ -133,6 +134,15 @@ func TestHeuristicCommitNeedsValidTransactionID(t *testing.T) {
 		p.ObservePrepared("it", "7", at(t, "00000001 5@7"))
 		w := stubProbe{isGone: true, status: "committed", now: at(t, c.now), received: c.received}
 		require.ErrorIs(t, p.Resolve(t.Context(), w, "it", false, WALPosition{}), c.want, name)
+	}
+}
+
+func TestResolveFailsIfStandbyPositionCannotBeRead(t *testing.T) {
+	w := stubProbe{isGone: true, status: "committed", now: at(t, "00000002 9"), receivedErr: errBroken}
+	for _, commit := range []bool{true, false} {
+		var p Resolver
+		p.ObservePrepared("it", "7", at(t, "00000001 5"))
+		require.ErrorIs(t, p.Resolve(t.Context(), w, "it", commit, WALPosition{}), errBroken, commit)
 	}
 }
 
@@ -202,6 +212,19 @@ func TestMissingBranchIsJudgedByBestEvidence(t *testing.T) {
 				require.ErrorIs(t, p.Resolve(t.Context(), w, "it", true, c.preparedAt), c.want)
 			}))
 		})
+	}
+}
+
+// A retry might lack the position of the PREPARE. A listing after a failover is better evidence.
+func TestFailedAttemptRecordsPositionUnlessBranchWasListed(t *testing.T) {
+	before, after := at(t, "00000001 5"), at(t, "00000002 9")
+	for _, w := range []stubProbe{{err: errBroken}, {barrierErr: errBroken}} {
+		var p Resolver
+		require.Error(t, p.Resolve(t.Context(), w, "it", true, before))
+		require.Equal(t, before, p.record("it").at)
+		p.ObservePrepared("it", "7", after)
+		require.Error(t, p.Resolve(t.Context(), w, "it", true, before))
+		require.Equal(t, after.Timeline, p.record("it").at.Timeline)
 	}
 }
 

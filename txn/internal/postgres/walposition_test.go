@@ -6,6 +6,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+func TestPositionHasSystemIdentifierOfServer(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	require.NoError(t, f.ReadPosition(f.ctx))
+	want := f.admin("select system_identifier from pg_control_system()")[0]
+	require.Equal(t, want, f.LatestPosition().System)
+}
+
 func TestPositionsRevealFailoversAndRestores(t *testing.T) {
 	for _, c := range []struct {
 		before, now                string
