@@ -109,7 +109,7 @@ func (s *pqConn) query(ctx context.Context, queries ...string) (a queryResult, e
 	defer sqlconn.WatchContext(ctx, s.closeSocket)()
 	late := sqlconn.Raw(s.conn, func(driver.Conn) error {
 		s.pool.listen(s.driver, func(notice error) {
-			// Messages below WARNING have this SQLSTATE. The severity that lib/pq reports is translated.
+			// The default SQLSTATE below WARNING. The severity that lib/pq reports is translated.
 			if !hasState(notice, "00000") {
 				a.noteWarning(routineOf(notice))
 			}

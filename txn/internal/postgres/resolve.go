@@ -116,8 +116,8 @@ func (p *Resolver) Resolve(
 	if err == nil && !isDurable {
 		err = p.verify(ctx, probe, gid, commit, isGone, preparedAt)
 	}
-	// A retry may not pass preparedAt. A success stores nothing, because with some settings every
-	// commit needs the barrier, and an hour of records would slow them down.
+	// A failure stores preparedAt, which a retry might lack. A success stores nothing, because with
+	// some settings every commit needs the barrier, and an hour of records would slow them down.
 	if err != nil && preparedAt != (WALPosition{}) {
 		if rec := p.record(gid); rec.at == (WALPosition{}) {
 			rec.at = preparedAt

@@ -30,8 +30,8 @@ func (m WALPosition) sharesTimeline(other WALPosition) bool {
 	return m.System == other.System && m.Timeline == other.Timeline
 }
 
-// mayHaveLost reports whether a server at now may lack WAL that it had at m: the timeline has
-// changed, or the LSN has decreased.
+// mayHaveLost reports whether a server at now may lack WAL that it had at m: the system or the
+// timeline has changed, or the LSN has decreased.
 func (m WALPosition) mayHaveLost(now WALPosition) bool {
 	return m.Timeline != "" && now.Timeline != "" && (!m.sharesTimeline(now) || now.LSN < m.LSN)
 }
