@@ -32,8 +32,8 @@ var ErrBranchEnd = errors.New("txn: Commit and Rollback are methods of the whole
 var (
 	// ErrMaybeLost is a heuristic hazard: a failover, a restore or a move to a copy may have lost the
 	// branch.
-	ErrMaybeLost = errors.New("may have lost its branch in a failover or a restore: check the data " +
-		"there before you repair it")
+	ErrMaybeLost = errors.New("may have lost its branch in a failover, a restore or a move: " +
+		"check the data there before you repair it")
 
 	// ErrMaybeLostUnseen is ErrMaybeLost from a client that has never seen the branch prepared.
 	ErrMaybeLostUnseen = fmt.Errorf("%w (this client has never seen the branch)", ErrMaybeLost)
