@@ -1,12 +1,14 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
 	"reflect"
 	"sync"
+	"time"
 
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
@@ -43,6 +45,7 @@ func (p *PgxManager) RecoveryPool() *pgxpool.Pool {
 	if p.recovery == nil {
 		config := p.pool.Config() // a copy
 		config.MaxConns, config.MinConns, config.MinIdleConns = recoveryPoolSize, 0, 0
+		config.ConnConfig.ConnectTimeout = cmp.Or(config.ConnConfig.ConnectTimeout, recoveryConnectTime)
 		var err error
 		if p.recovery, err = pgxpool.NewWithConfig(context.Background(), config); err != nil {
 			panic(err) // the application's pool has the same configuration
@@ -175,6 +178,11 @@ func (p *PgxManager) RecoveryConns() int { return recoveryPoolSize }
 
 // recoveryPoolSize is the size of the pool that a manager opens beside the application's.
 const recoveryPoolSize = 2
+
+// recoveryConnectTime is that pool's connect_timeout, unless the application has set one. pgxpool
+// keeps connecting after Acquire has timed out, by default for two minutes. Two attempts that get
+// no response, as during a failover, would stop recovery and Begin long after the database is back.
+const recoveryConnectTime = 10 * time.Second
 
 // HasRecoveryPool reports whether the recovery pool is open.
 func (p *PgxManager) HasRecoveryPool() bool {

@@ -3,12 +3,15 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"net"
 	"testing"
 	"time"
 
+	"paxoscommit/internal/simtime"
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 )
 
@@ -23,6 +26,36 @@ func TestRecoveryPoolIsOpenFromFirstUseUntilClose(t *testing.T) {
 	p.Close()
 	require.False(t, p.HasRecoveryPool())
 	require.Error(t, pool.Ping(f.ctx))
+}
+
+func TestUnansweredConnectionAttemptsDoNotKeepRecoveryPoolFull(t *testing.T) {
+	for option, want := range map[string]time.Duration{
+		"connect_timeout=0": 10 * time.Second, "connect_timeout=30": 30 * time.Second,
+	} {
+		require.NoError(t, simtime.Run(t, func(t *testing.T) {
+			config, err := pgxpool.ParseConfig("host=127.0.0.1 sslmode=disable " + option)
+			require.NoError(t, err)
+			begun := time.Now()
+			config.ConnConfig.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
+				if time.Since(begun) < recoveryPoolSize*time.Second {
+					<-ctx.Done()
+				}
+				return nil, errBroken
+			}
+			pool, err := pgxpool.NewWithConfig(t.Context(), config)
+			require.NoError(t, err)
+			defer pool.Close()
+			p := NewPgx(1, pool)
+			defer p.Close()
+			for range recoveryPoolSize {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				require.ErrorIs(t, p.Barrier(ctx), context.DeadlineExceeded)
+				cancel()
+			}
+			require.ErrorIs(t, p.Barrier(t.Context()), errBroken)
+			require.Equal(t, want, time.Since(begun), option)
+		}))
+	}
 }
 
 func TestRecoveryReconnectsAfterPoolReset(t *testing.T) {
