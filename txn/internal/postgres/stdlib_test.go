@@ -2,7 +2,9 @@ package postgres
 
 import (
 	"context"
+	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"testing"
 	"time"
 
@@ -114,4 +116,32 @@ func TestEarlyBeginIsUndoneOnlyBeforeFirstStatement(t *testing.T) {
 	b.sql.undoEarlyBegin(time.Minute)
 	require.NoError(t, b.CommitOnePhase(f.ctx))
 	require.Equal(t, []string{"1"}, f.committed())
+}
+
+// keptBytes is a sql.Scanner that keeps its argument. That breaks the contract of Scan, but works
+// with a plain sql.Tx of either driver.
+type keptBytes [][]byte
+
+func (k *keptBytes) Scan(value any) error {
+	*k = append(*k, value.([]byte))
+	return nil
+}
+
+func TestScannerKeepsBytesAsInPlainTransaction(t *testing.T) {
+	for _, driver := range []string{"stdlib", "pq"} {
+		f := newFixture(t, driver, "")
+		plain, err := f.openDB("postgres", "").BeginTx(f.ctx, nil)
+		require.NoError(t, err)
+		for _, tx := range []*sql.Tx{plain, f.begin().sql.Gate().Tx()} {
+			rows, err := tx.QueryContext(f.ctx, "values ('one'::bytea), (''), ('two')")
+			require.NoError(t, err)
+			var got keptBytes
+			for rows.Next() {
+				require.NoError(t, rows.Scan(&got))
+			}
+			require.NoError(t, errors.Join(rows.Err(), rows.Close()))
+			require.Equal(t, keptBytes{[]byte("one"), {}, []byte("two")}, got, driver)
+		}
+		require.NoError(t, plain.Rollback())
+	}
 }

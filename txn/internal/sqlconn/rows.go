@@ -15,13 +15,12 @@ type rows struct {
 	hasRow  bool
 	stop    func() // ends the context of the query
 	columns []string
-	buffer  []byte // holds the []byte values of the current row
 }
 
 func (r *rows) Columns() []string { return r.columns }
 
 // Next copies []byte values, because Seal lets the driver reuse its buffer while the caller may
-// still hold a sql.RawBytes.
+// still hold a sql.RawBytes. Each copy is new, as with pgx, because some Scanners keep it.
 func (r *rows) Next(values []driver.Value) error {
 	return r.conn.gate.use(func(driver.Conn) error {
 		if err := r.inner.Next(values); err != nil {
@@ -31,12 +30,9 @@ func (r *rows) Next(values []driver.Value) error {
 			r.hasRow = true
 			r.conn.gate.observer.OnFirstRow(r.query)
 		}
-		r.buffer = r.buffer[:0]
 		for i, v := range values {
-			if b, ok := v.([]byte); ok && b != nil {
-				from := len(r.buffer)
-				r.buffer = append(r.buffer, b...)
-				values[i] = slices.Clip(r.buffer[from:])
+			if b, ok := v.([]byte); ok {
+				values[i] = slices.Clone(b)
 			}
 		}
 		return nil
