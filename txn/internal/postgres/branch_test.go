@@ -220,7 +220,7 @@ func TestPrepareRecordsLSNOnlyIfStandbyMayBePromoted(t *testing.T) {
 	} {
 		position, _, _ := strings.Cut(session, "|")
 		b, s := scriptedBranch(t, answer(sessionRequest, session), answer("PREPARE", "7"))
-		require.NoError(t, b.DB.notePosition(s, position))
+		require.NoError(t, b.DB.notePosition(s, position, time.Now()))
 		require.NoError(t, b.attach(t.Context(), s))
 		require.NoError(t, b.Prepare(t.Context()))
 		require.Equal(t, want, b.preparedAt.PrepareLSN, session)

@@ -132,16 +132,22 @@ var ErrOldPrimary = errors.New("connected to an old primary: another server has 
 // ReadPosition reads and records the current WAL position.
 func (p *Manager) ReadPosition(ctx context.Context) error {
 	return p.withRecoveryConn(ctx, func(s driverConn) error {
+		sent := time.Now()
 		a, err := s.query(ctx, "select "+p.positionSQL)
 		if err != nil {
 			return err
 		}
-		return p.notePosition(s, a.row()[0])
+		return p.notePosition(s, a.row()[0], sent)
 	})
 }
 
-// notePosition records the value of positionSQL that a connection has just read.
-func (p *Manager) notePosition(s driverConn, text string) error {
+// notePosition records the value of positionSQL from a query that was sent at the given time.
+//
+// A lower LSN is evidence of a restore only if its query was sent after the higher one had arrived.
+// The scan and the garbage collector run on two connections with pgxpool, and their responses can
+// overtake each other. For an hour, branches that other clients have committed would then be
+// reported as possibly lost.
+func (p *Manager) notePosition(s driverConn, text string, sent time.Time) error {
 	now, err := parsePosition(text)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -150,6 +156,7 @@ func (p *Manager) notePosition(s driverConn, text string) error {
 	case now.precedesTimelineOf(p.latest) && time.Since(p.latestAt) < oldPrimaryWindow:
 		s.close() // the next scan connects to the new primary
 		return ErrOldPrimary
+	case now.sharesTimeline(p.latest) && now.LSN < p.latest.LSN && sent.Before(p.latestAt):
 	default:
 		p.latest, p.latestAt = now, time.Now()
 		p.Resolver.ObservePosition(now)

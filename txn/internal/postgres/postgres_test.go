@@ -3,6 +3,7 @@ package postgres
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxoscommit/internal/simtime"
@@ -59,14 +60,34 @@ func TestEarlierTimelineIsOldPrimaryForOneMinuteAndThenRestore(t *testing.T) {
 	}))
 }
 
+func TestOvertakenScanIsNotRestore(t *testing.T) {
+	require.NoError(t, simtime.Run(t, func(t *testing.T) {
+		early, late := answer(positionSQL, "00000001 5||f|f"), answer(positionSQL, "00000001 6")
+		early.delay = 2 * time.Second
+		p, _ := scripted(t, early, late, early)
+		scan := func() error { _, err := p.Recover(t.Context(), 0); return err }
+
+		overtaken := make(chan error)
+		go func() { overtaken <- scan() }()
+		synctest.Wait()
+		time.Sleep(time.Second)
+		require.NoError(t, p.ReadPosition(t.Context()))
+		require.NoError(t, <-overtaken)
+		require.False(t, p.Resolver.mayHaveLostWrites(p.LatestPosition()))
+
+		require.NoError(t, scan())
+		require.True(t, p.Resolver.mayHaveLostWrites(p.LatestPosition()), "the LSN has decreased")
+	}))
+}
+
 // pg_upgrade resets the timeline ID, and changes the system identifier.
 func TestEarlierTimelineOfOtherSystemIsNotOldPrimary(t *testing.T) {
 	p, s := scripted(t, answer(sessionRequest, "00000001 9@8|f|f|none|f"))
-	require.NoError(t, p.notePosition(s, "00000002 6@7"))
+	require.NoError(t, p.notePosition(s, "00000002 6@7", time.Now()))
 	now, err := p.recentPosition(t.Context(), s)
 	require.NoError(t, err)
 	require.Equal(t, at(t, "00000001 9@8"), now)
-	require.NoError(t, p.notePosition(s, "00000001 9@8"))
+	require.NoError(t, p.notePosition(s, "00000001 9@8", time.Now()))
 }
 
 // Until the next scan, the latest position is that of the original. A branch that recorded it would
@@ -74,7 +95,7 @@ func TestEarlierTimelineOfOtherSystemIsNotOldPrimary(t *testing.T) {
 func TestBranchOnCopyRecordsPositionOfCopy(t *testing.T) {
 	onCopy := answer(sessionRequest, "00000001 9@8|f|f|none|f")
 	p, s := scripted(t, onCopy, onCopy)
-	require.NoError(t, p.notePosition(s, "00000001 6@7"))
+	require.NoError(t, p.notePosition(s, "00000001 6@7", time.Now()))
 	require.NoError(t, p.loadSession(t.Context(), s))
 	now, err := p.recentPosition(t.Context(), s)
 	require.NoError(t, err)
@@ -92,7 +113,7 @@ func TestBranchDoesNotPrepareOnOldPrimary(t *testing.T) {
 			s.steps = append(s.steps, answer("PREPARE"))
 		}
 		require.NoError(t, b.attach(t.Context(), s))
-		require.NoError(t, b.DB.notePosition(s, "00000002 6"))
+		require.NoError(t, b.DB.notePosition(s, "00000002 6", time.Now()))
 		err := b.Prepare(t.Context())
 		require.ErrorIs(t, err, want, now)
 		require.Equal(t, want != nil, rm.IsRolledBack(err), now)

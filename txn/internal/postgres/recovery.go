@@ -28,6 +28,7 @@ func (p *Manager) Recover(
 ) (old []string, err error) {
 	err = p.withRecoveryConn(ctx, func(s driverConn) error {
 		id, readID := p.expectedID()
+		sent := time.Now()
 		a, err := s.query(ctx, "select "+p.positionSQL+", "+readID+
 			", current_setting('synchronous_standby_names') <> '', "+isReadOnlySQL+"; "+listPreparedSQL)
 		if err != nil {
@@ -40,7 +41,7 @@ func (p *Manager) Recover(
 			s.close()
 			return catalog.ErrOtherDatabase
 		}
-		if err = p.notePosition(s, a.rows[0][0]); err != nil {
+		if err = p.notePosition(s, a.rows[0][0], sent); err != nil {
 			return err
 		}
 		xactIDs, gids := map[string]string{}, []string{}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
@@ -28,6 +29,7 @@ type step struct {
 	request string
 	result  queryResult
 	err     error
+	delay   time.Duration // of the response
 }
 
 // The parts by which steps recognize requests.
@@ -81,6 +83,7 @@ func (s *script) query(_ context.Context, queries ...string) (queryResult, error
 	next := s.steps[0]
 	s.steps = s.steps[1:]
 	require.Contains(s.t, request, next.request)
+	time.Sleep(next.delay)
 	return next.result, next.err
 }
 
