@@ -171,7 +171,7 @@ func TestRoundTripsWithTwoDatabases(t *testing.T) {
 			a, b := newAccount(t, 1, first).behind(t, &n), newAccount(t, 2, last).behind(t, &n)
 			extra := 0 // MySQL has no compound statements
 			if first == "mysql" && a.isMySQL() {
-				extra++
+				extra += 2 // and its binary log is on by default, so read_only is checked
 			}
 			if last == "mysql" && b.isMySQL() {
 				extra += 3

@@ -188,7 +188,10 @@ func (t *Branch) IsExposed() bool { return t.exposed }
 // this one lives.
 func (t *Branch) Prepare(ctx context.Context) error {
 	err := t.endWith(ctx, "XA PREPARE '"+t.xid+"'")
-	if err == nil || rm.IsRolledBack(err) {
+	if err == nil {
+		return t.checkStillPrimary(ctx)
+	}
+	if rm.IsRolledBack(err) {
 		return err
 	}
 	var answer *gomysql.MySQLError

@@ -1,0 +1,33 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+
+	"paxoscommit/txn/internal/sqlconn"
+)
+
+// isReadOnlySQL is isOn(read_only) as a number.
+const isReadOnlySQL = "select concat(@@global.read_only) not in ('0', 'OFF')"
+
+var errDemoted = errors.New("the server has become read-only, so a promoted replica may lack the " +
+	"branch: run the transaction again on the primary")
+
+// checkStillPrimary returns an error if a prepared branch must not vote to commit.
+//
+// Invariant T21: a branch votes to commit only if read_only was still off after its prepare. A
+// switchover sets read_only, lets a replica catch up, and promotes it. From then on the old primary
+// rejects COMMIT, but still accepts XA PREPARE of earlier writes. The transaction would commit in
+// the other databases, and never in the new primary (mutant maria-prepares-on-old-primary).
+//
+// The error is no vote to abort, because the branch is prepared (T18). The protocol rolls it back.
+func (t *Branch) checkStillPrimary(ctx context.Context) error {
+	if !t.db.hasBinLog { // it has no replicas
+		return nil
+	}
+	readOnly, err := sqlconn.QueryInt(ctx, t.conn, isReadOnlySQL)
+	if err == nil && readOnly != 0 {
+		return errDemoted
+	}
+	return err
+}

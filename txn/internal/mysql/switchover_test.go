@@ -1,0 +1,31 @@
+package mysql
+
+import (
+	"testing"
+
+	"paxoscommit/txn/internal/rm"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestBranchVotesToCommitOnlyIfServerIsStillPrimary(t *testing.T) {
+	for name, c := range map[string]struct {
+		reply reply
+		want  error
+	}{
+		"primary":       {reply{to: isReadOnlySQL, rows: row("0")}, nil},
+		"read-only":     {reply{to: isReadOnlySQL, rows: row("1")}, errDemoted},
+		"reply is lost": {reply{to: isReadOnlySQL, err: errNetwork}, errNetwork},
+	} {
+		withScript(t, name, mySQL, func(t *testing.T, m *Manager, s *script) {
+			m.hasBinLog = true
+			s.on(c.reply)
+			b := begin(t, m, s)
+			err := b.Prepare(t.Context())
+			require.ErrorIs(t, err, c.want)
+			require.False(t, rm.IsRolledBack(err), "the branch is prepared")
+			require.NoError(t, b.Resolve(t.Context(), false))
+			s.requireSent(t, xaEnd, xaPrepare, isReadOnlySQL, xaAbort, showWarnings)
+		})
+	}
+}
