@@ -157,6 +157,7 @@ func (p *Manager) notePosition(s driverConn, text string, sent time.Time) error 
 		s.close() // the next scan connects to the new primary
 		return ErrOldPrimary
 	case now.sharesTimeline(p.latest) && now.LSN < p.latest.LSN && sent.Before(p.latestAt):
+		// It was overtaken, so the higher position stays.
 	default:
 		p.latest, p.latestAt = now, time.Now()
 		p.Resolver.ObservePosition(now)

@@ -80,6 +80,30 @@ func TestOvertakenScanIsNotRestore(t *testing.T) {
 	}))
 }
 
+func TestOvertakenPositionIsIgnoredOnlyIfLowerOnSameTimeline(t *testing.T) {
+	const first = "00000001 6@7"
+	for overtaken, want := range map[string]string{
+		"00000001 5@7": first,
+		"00000001 7@7": "00000001 7@7",
+		"00000002 5@7": "00000002 5@7", // a lagging standby was promoted
+		"00000001 5@8": "00000001 5@8", // a copy
+	} {
+		require.NoError(t, simtime.Run(t, func(t *testing.T) {
+			slow := answer(positionSQL, overtaken)
+			slow.delay = 2 * time.Second
+			p, _ := scripted(t, slow, answer(positionSQL, first))
+
+			done := make(chan error)
+			go func() { done <- p.ReadPosition(t.Context()) }()
+			synctest.Wait()
+			time.Sleep(time.Second)
+			require.NoError(t, p.ReadPosition(t.Context()))
+			require.NoError(t, <-done)
+			require.Equal(t, at(t, want), p.LatestPosition(), overtaken)
+		}))
+	}
+}
+
 // pg_upgrade resets the timeline ID, and changes the system identifier.
 func TestEarlierTimelineOfOtherSystemIsNotOldPrimary(t *testing.T) {
 	p, s := scripted(t, answer(sessionRequest, "00000001 9@8|f|f|none|f"))
