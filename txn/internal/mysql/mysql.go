@@ -111,11 +111,14 @@ func (m *Manager) Close() {
 }
 
 // barrier commits a small write, which makes everything that this session has read durable (T4).
-// MariaDB shows changes that it has not synced yet, and a crash undoes them. barrier does nothing
+// MariaDB shows changes that it has not synced yet, and a crash undoes them. barrier writes nothing
 // if the client has no catalog.
+//
+// It fails on a demoted primary even then, and even for a user whom read_only does not restrict. In
+// Paxos Commit mode the scan would otherwise vote for a branch that the new primary lacks (T21).
 func (m *Manager) barrier(ctx context.Context, conn *sql.Conn) error {
-	if m.databaseID == "" {
-		return nil
+	if err := m.rejectDemoted(ctx, conn, errReadOnly); err != nil || m.databaseID == "" {
+		return err
 	}
 	result, err := conn.ExecContext(ctx, barrierSQL(m.databaseID))
 	if err != nil {

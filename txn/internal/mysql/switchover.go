@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 
 	"paxoscommit/txn/internal/sqlconn"
@@ -22,12 +23,17 @@ var errDemoted = errors.New("the server has become read-only, so a promoted repl
 //
 // The error is no vote to abort, because the branch is prepared (T18). The protocol rolls it back.
 func (t *Branch) checkStillPrimary(ctx context.Context) error {
-	if !t.db.hasBinLog { // it has no replicas
+	return t.db.rejectDemoted(ctx, t.conn, errDemoted)
+}
+
+// rejectDemoted returns the error demoted if a switchover may have begun.
+func (m *Manager) rejectDemoted(ctx context.Context, conn *sql.Conn, demoted error) error {
+	if !m.hasBinLog { // it has no replicas
 		return nil
 	}
-	readOnly, err := sqlconn.QueryInt(ctx, t.conn, isReadOnlySQL)
+	readOnly, err := sqlconn.QueryInt(ctx, conn, isReadOnlySQL)
 	if err == nil && readOnly != 0 {
-		return errDemoted
+		return demoted
 	}
 	return err
 }

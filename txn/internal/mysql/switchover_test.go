@@ -29,3 +29,20 @@ func TestBranchVotesToCommitOnlyIfServerIsStillPrimary(t *testing.T) {
 		})
 	}
 }
+
+// In Paxos Commit mode a branch that Recover returns counts as a vote to commit.
+func TestScanFailsOnDemotedPrimary(t *testing.T) {
+	for name, id := range map[string]string{"no catalog": "", "user is exempt": "id"} {
+		withScript(t, name, mySQL, func(t *testing.T, m *Manager, s *script) {
+			m.hasBinLog, m.databaseID = true, id
+			s.on(prepared("ours"), reply{to: isReadOnlySQL, rows: row("0")})
+			old, err := m.Recover(t.Context(), 0, "ours")
+			require.NoError(t, err)
+			require.Equal(t, []string{"ours"}, old)
+
+			s.on(reply{to: isReadOnlySQL, rows: row("1")})
+			_, err = m.Recover(t.Context(), 0, "ours")
+			require.ErrorIs(t, err, errReadOnly)
+		})
+	}
+}
