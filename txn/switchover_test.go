@@ -27,3 +27,27 @@ func TestSwitchoverAbortsBranchThatPreparesOnOldPrimary(t *testing.T) {
 	maria.holds(t, 0)
 	other.holds(t, 0)
 }
+
+// TestFilteredBinaryLogOmitsRangeWithItsDecisions: a replica that had the ID range without its
+// decision records would take committed transactions for aborted ones.
+func TestFilteredBinaryLogOmitsRangeWithItsDecisions(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	s := startCopy(t, testdb.MariaDB,
+		"log-bin=bin", "sync-binlog=1", "binlog-format=MIXED", "binlog-do-db=mysql")
+	t.Cleanup(func() { require.NoError(t, s.Stop()) })
+	db := openSQL(t, "mysql", s.URL()) // its default database is mysql
+	withoutServers(t).open(nil, MariaDB(1, db))
+
+	rows, err := db.QueryContext(limited(t), "show binlog events")
+	require.NoError(t, err)
+	defer rows.Close()
+	var events, info, skipped string
+	for rows.Next() {
+		require.NoError(t, rows.Scan(&skipped, &skipped, &skipped, &skipped, &skipped, &info))
+		events += info + "\n"
+	}
+	require.NoError(t, rows.Err())
+	require.Contains(t, events, "paxoscommit.identity", "statements pass the filter")
+	require.NotContains(t, events, "insert into paxoscommit.source")
+}

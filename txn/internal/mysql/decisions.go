@@ -116,8 +116,14 @@ func createTables(ctx context.Context, conn *sql.Conn) error {
 }
 
 // AddRange implements rm.DecisionLog.
+//
+// The statement reads a system variable, so that binlog_format MIXED logs it as a row, like a
+// decision record. Replication filters judge a row by its table, but a statement by the default
+// database. A filtered replica would otherwise get the range without its decisions, and after its
+// promotion recovery would abort committed transactions. Without the range it decides nothing (T3).
 func (m *Manager) AddRange(ctx context.Context, s rm.Range) (err error) {
-	insert := fmt.Sprintf("insert into paxoscommit.source (id, cluster, members) values (%d, %s, %s)",
+	insert := fmt.Sprintf("insert into paxoscommit.source (id, cluster, members) "+
+		"select %d, %s, %s from dual where @@version is not null",
 		s.ID, literal(s.Cluster), literal(s.Participants))
 	var why error // an error after which the connection is still usable
 	err = m.withRecoveryConn(ctx, func(conn *sql.Conn) error {
