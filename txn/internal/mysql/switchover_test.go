@@ -30,19 +30,35 @@ func TestBranchVotesToCommitOnlyIfServerIsStillPrimary(t *testing.T) {
 	}
 }
 
-// In Paxos Commit mode a branch that Recover returns counts as a vote to commit.
+// In Paxos Commit mode a branch that Recover returns counts as a vote to commit. So the scan reads
+// read_only after XA RECOVER: an earlier read would miss a switchover that begins between the two.
 func TestScanFailsOnDemotedPrimary(t *testing.T) {
-	for name, id := range map[string]string{"no catalog": "", "user is exempt": "id"} {
-		withScript(t, name, mySQL, func(t *testing.T, m *Manager, s *script) {
-			m.hasBinLog, m.databaseID = true, id
+	for name, c := range map[string]struct {
+		isMySQL    bool
+		databaseID string
+	}{
+		"MariaDB, no catalog":     {mariaDB, ""},
+		"MariaDB, user is exempt": {mariaDB, "id"},
+		"MySQL, no catalog":       {mySQL, ""},
+		"MySQL, user is exempt":   {mySQL, "id"},
+	} {
+		withScript(t, name, c.isMySQL, func(t *testing.T, m *Manager, s *script) {
+			m.hasBinLog, m.databaseID = true, c.databaseID
 			s.on(prepared("ours"), reply{to: isReadOnlySQL, rows: row("0")})
 			old, err := m.Recover(t.Context(), 0, "ours")
 			require.NoError(t, err)
 			require.Equal(t, []string{"ours"}, old)
+			s.take()
 
 			s.on(reply{to: isReadOnlySQL, rows: row("1")})
 			_, err = m.Recover(t.Context(), 0, "ours")
 			require.ErrorIs(t, err, errReadOnly)
+			s.requireSent(t, xaList, isReadOnlySQL)
+			require.Equal(t, 1, s.closedConns(), "the next scan must follow the address")
+
+			s.on(reply{to: isReadOnlySQL, err: errNetwork})
+			_, err = m.Recover(t.Context(), 0, "ours")
+			require.ErrorIs(t, err, errNetwork)
 		})
 	}
 }
