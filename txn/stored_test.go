@@ -79,6 +79,10 @@ func (c crash) recover(t *testing.T, kinds [2]testdb.Kind, dir string) {
 		script, err := os.ReadFile(scriptFile(dir, db))
 		require.NoError(t, err)
 		require.NoError(t, db.server.RunScript(script))
+		if !c.hasServers { // Open would delete a decision of over a day ago before Outcome reads it
+			_, err = db.direct.ExecContext(limited(t), "update paxoscommit.source set begun = now()")
+			require.NoError(t, err)
+		}
 		xids = append(xids, preparedXIDs(t, db)...)
 	}
 	require.Len(t, xids, c.prepared)
