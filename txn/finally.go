@@ -25,8 +25,8 @@ import (
 //   - f must use its context and return within Config.Grace, lock waits included, because the other
 //     branches are prepared. Otherwise the transaction aborts, and Do tries again without overlap.
 //   - db counts as written, so it must not be read-only.
-//   - Another participant, if it is MariaDB, may release its shared locks before f has taken its
-//     own. Use SELECT FOR UPDATE there, or serializable isolation.
+//   - Another participant, if it is MariaDB, may release its shared locks and gap locks before f
+//     has taken its own. Use serializable isolation there, or SELECT FOR UPDATE of rows that exist.
 //
 // There is no overlap in Paxos Commit mode, if no other database is known to be written, or if
 // In(tx).Conn was called for another database. f then runs before any prepare, with the context of
