@@ -28,9 +28,9 @@ import (
 //   - Another participant, if it is MariaDB, may release its shared locks and gap locks before f
 //     has taken its own. Use serializable isolation there, or SELECT FOR UPDATE of rows that exist.
 //
-// There is no overlap in Paxos Commit mode, if no other database is known to be written, or if
-// In(tx).Conn was called for another database. f then runs before any prepare, with the context of
-// Commit.
+// There is no overlap in Paxos Commit mode, if no other database is known to be written, if another
+// is MySQL and not known to be written, or if In(tx).Conn was called for another database. f then
+// runs before any prepare, with the context of Commit.
 //
 // With or without overlap, f cannot use the other branches. Requesting one of them, or using the
 // value that In has returned for it, aborts the transaction. Their other handles return errors.
@@ -143,6 +143,7 @@ func (t *Tx) runFinally(ctx, limited context.Context) error {
 // In Paxos Commit mode f's database prepares too, so an overlap would gain nothing. If the others
 // have only read, a one-phase commit is cheaper, and allows NOTIFY. And no gate would keep f from
 // using another branch's exposed connection during its PREPARE (mutant finally-overlaps-exposed).
+// A branch that unlocks at its prepare would leave f unprotected, which allows write skew.
 func (t *Tx) canOverlap() bool {
 	if t.final.f == nil || t.final.isSerial || !xid.IsLastResource(t.id) ||
 		lastResourceOf(t.participants) != t.final.in.First() {
@@ -151,6 +152,9 @@ func (t *Tx) canOverlap() bool {
 	others := t.participants &^ t.final.in
 	for s := others; s != 0; s &= s - 1 {
 		if b, ok := t.branches[s.First()].Branch.(rm.Guarded); ok && b.IsExposed() {
+			return false
+		}
+		if b, ok := t.branches[s.First()].Branch.(rm.EarlyUnlocker); ok && b.MayUnlockAtPrepare() {
 			return false
 		}
 	}

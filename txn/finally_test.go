@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -299,4 +300,20 @@ func TestCommitStatementInFinallyIsUnknown(t *testing.T) {
 		require.NotErrorIs(t, err, ErrAborted)
 	}
 	d.holds(t, 2, 0)
+}
+
+// TestFinallyKeepsLocksOfUnchangedBranch: MySQL releases them at the prepare, and MariaDB does not.
+func TestFinallyKeepsLocksOfUnchangedBranch(t *testing.T) {
+	t.Parallel()
+	d := newDuo(t, "mysql", prepares)
+	const lock = "select n from things where id = 1 for update nowait"
+	require.NoError(t, d.Do(limited(t), d.both, func(tx *Tx) error {
+		require.NoError(t, d.a.scan(limited(t), tx, lock, new(int)))
+		return tx.Finally(d.b.Database, func(ctx context.Context) error {
+			time.Sleep(200 * time.Millisecond) // for a prepare that overlaps
+			err := d.a.direct.QueryRowContext(ctx, lock).Scan(new(int))
+			require.True(t, classify(err).Has(rm.LockUnavailable), "got %v", err)
+			return d.b.change(ctx, tx, 1, 1)
+		})
+	}))
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"paxoscommit/txn/internal/rm"
@@ -28,6 +29,7 @@ type Branch struct {
 
 	// Until Seal returns, only calls inside the gate may use these.
 	failed  error // of a statement
+	changed bool  // in MySQL: a statement's result has shown a write
 	exposed bool  // the application has the connection itself, so statements bypass the gate
 	undone  int64 // the session's count of rolled-back statements when it was exposed
 }
@@ -71,7 +73,16 @@ type observer struct{ t *Branch }
 
 func (observer) BeforeStatement(context.Context, string) error { return nil }
 func (observer) OnFirstRow(string)                             {}
-func (observer) AfterExec(string, driver.Result)               {}
+
+// AfterExec notes a changed row. SELECT ... INTO reports an affected row too, even in a procedure.
+func (o observer) AfterExec(query string, result driver.Result) {
+	if !o.t.MayUnlockAtPrepare() {
+		return
+	}
+	n, _ := result.RowsAffected() // 0 after an error
+	query = strings.ToLower(query)
+	o.t.changed = n > 0 && !strings.Contains(query, "select") && !strings.Contains(query, "call")
+}
 
 func (o observer) OnError(err error) {
 	if o.t.failed == nil {
@@ -183,6 +194,10 @@ func (t *Branch) isQuiet() bool {
 
 // IsExposed implements rm.Guarded.
 func (t *Branch) IsExposed() bool { return t.exposed }
+
+// MayUnlockAtPrepare implements rm.EarlyUnlocker. MySQL releases the locks of a branch that has
+// changed no row, even those of SELECT FOR UPDATE at serializable.
+func (t *Branch) MayUnlockAtPrepare() bool { return t.db.IsMySQL && !t.changed }
 
 // Prepare keeps the connection, because in MariaDB no other session may resolve the branch while
 // this one lives.
@@ -332,6 +347,7 @@ var _ interface {
 	rm.Branch
 	rm.Decider
 	rm.Diagnoser
+	rm.EarlyUnlocker
 	rm.Guarded
 	rm.Starter
 } = (*Branch)(nil)

@@ -94,6 +94,12 @@ type Guarded interface {
 	HasRejectedCall() bool
 }
 
+// EarlyUnlocker is a Branch whose locks may end at its prepare.
+type EarlyUnlocker interface {
+	// MayUnlockAtPrepare reports whether Prepare may release all locks. It is called after Seal.
+	MayUnlockAtPrepare() bool
+}
+
 // Diagnoser is a Branch that can explain why an attempt failed. Its methods are called after Seal
 // and before Rollback.
 type Diagnoser interface {
