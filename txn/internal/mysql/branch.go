@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"time"
+	"unicode"
 
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
@@ -74,14 +75,25 @@ type observer struct{ t *Branch }
 func (observer) BeforeStatement(context.Context, string) error { return nil }
 func (observer) OnFirstRow(string)                             {}
 
-// AfterExec notes a changed row. SELECT ... INTO reports an affected row too, even in a procedure.
+// AfterExec notes a changed row. A rollback to a savepoint need not undo the note: the prepare of a
+// branch that has once changed a row keeps the locks.
 func (o observer) AfterExec(query string, result driver.Result) {
 	if !o.t.MayUnlockAtPrepare() {
 		return
 	}
 	n, _ := result.RowsAffected() // 0 after an error
-	query = strings.ToLower(query)
-	o.t.changed = n > 0 && !strings.Contains(query, "select") && !strings.Contains(query, "call")
+	o.t.changed = n > 0 && !maySelect(query)
+}
+
+// maySelect reports whether query may run a SELECT ... INTO, which reports an affected row too.
+func maySelect(query string) bool {
+	isSeparator := func(r rune) bool { return r != '_' && !unicode.IsLetter(r) }
+	for word := range strings.FieldsFuncSeq(strings.ToLower(query), isSeparator) {
+		if word == "select" || word == "call" || word == "execute" {
+			return true
+		}
+	}
+	return false
 }
 
 func (o observer) OnError(err error) {
