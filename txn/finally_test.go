@@ -303,10 +303,15 @@ func TestCommitStatementInFinallyIsUnknown(t *testing.T) {
 	d.holds(t, 2, 0)
 }
 
-// TestFinallyKeepsLocksOfUnchangedBranch: MySQL releases them at the prepare, and MariaDB does not.
 func TestFinallyKeepsLocksOfUnchangedBranch(t *testing.T) {
 	t.Parallel()
-	d := newDuo(t, "mysql", prepares)
+	newDuo(t, "mysql", prepares).requireLockHeldDuringFinally(t)
+}
+
+// requireLockHeldDuringFinally locks a row of a without changing it. MySQL releases such a lock at
+// the prepare, and MariaDB does not, so TestVersions runs this check too.
+func (d *duo) requireLockHeldDuringFinally(t *testing.T) {
+	t.Helper()
 	const lock = "select n from things where id = 1 for update nowait"
 	require.NoError(t, d.Do(limited(t), d.both, func(tx *Tx) error {
 		require.NoError(t, d.a.scan(limited(t), tx, lock, new(int)))
