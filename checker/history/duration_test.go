@@ -103,7 +103,8 @@ func TestDurationCanReplaceEnd(t *testing.T) {
 		{
 			"a date and no unit", day + `1Z","latency":20`, "", "", 0,
 			`line 1: field "latency" has no unit: pass --field duration_s=latency, ` +
-				"--field duration_ms=latency or the like, or --field end=latency if it is a time",
+				"or the same with _ms, _us or _ns (the unit of Go's time.Duration); or --field " +
+				"end=latency if it is a time",
 		},
 		{
 			"two durations", `"start":100,"latency":20,"rtt":5000`, "", "", 0,

@@ -72,7 +72,8 @@ func TestMalformedEDNErrors(t *testing.T) {
 		`{:value 007}`:             `line 1: not EDN: number "007" has a leading 0`,
 		`{:process 0 :f :read}`: `line 1: missing field "type": want invoke, ok, fail or info; ` +
 			`or "start" and "end", ` +
-			`if each line is a whole operation; or name yours with --field start=COLUMN,end=COLUMN`,
+			`if each line is a whole operation; or name yours with --field type=COLUMN or --field ` +
+			`start=COLUMN,end=COLUMN`,
 		`{:value ` + strings.Repeat("[", 2000) + " ": "line 1: not EDN: nested too deeply",
 		`[{:process 0 :type :invoke :f :x}`:          "line 1: this '[' is never closed: " + cut,
 		`{:process 0 :type :invoke :f :x}]`:          "line 1: unexpected ']'",

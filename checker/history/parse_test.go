@@ -97,9 +97,13 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{
 			"no type", models.ModelRegister, lines(`"process":0,"f":"read"`),
 			`line 1: missing field "type": want invoke, ok, fail or info; or "start" and "end", ` +
-				`if each line is a whole operation; or name yours with --field start=COLUMN,end=COLUMN`,
+				`if each line is a whole operation; or name yours with --field type=COLUMN or --field ` +
+				`start=COLUMN,end=COLUMN`,
 		},
-		{"no f", models.ModelRegister, lines(`"process":0,"type":"invoke"`), `line 1: missing field "f"`},
+		{
+			"no f", models.ModelRegister, lines(`"process":0,"type":"invoke"`),
+			`line 1: missing field "f": name the operation, or pass --field op=COLUMN`,
+		},
 		{
 			"bad time", models.ModelRegister, `{"process":0,"type":"invoke","f":"read","time":"now"}`,
 			`line 1: field "time" cannot be the string "now": want a number in any unit, or a date such ` +
@@ -108,7 +112,7 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{
 			"unknown type", models.ModelRegister, lines(`"process":0,"type":"done","f":"read"`),
 			`line 1: unknown type "done": write invoke, ok, fail or info, or pass --field type=- if ` +
-				`that is not the type of an event`,
+				`each line is a whole operation`,
 		},
 		{
 			"bad key", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"read","key":[]`),
@@ -192,12 +196,14 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"cas", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"cas","value":[1]`),
-			"line 1: value of cas must be [old,new]",
+			"line 1: value of cas must be [old,new], where new is not null: add what is missing, or " +
+				"pass --field old=COLUMN,new=COLUMN",
 		},
 		{
 			"cas null", models.ModelRegister,
 			lines(`"process":0,"type":"invoke","f":"cas","value":[1,null]`),
-			"line 1: value of cas must be [old,new]",
+			"line 1: value of cas must be [old,new], where new is not null: add what is missing, or " +
+				"pass --field old=COLUMN,new=COLUMN",
 		},
 
 		{

@@ -134,7 +134,7 @@ func runHistory(
 		}
 	}
 	if result.Verdict != checker.Unknown {
-		status.Printf("%v by %s; confirming", result.At(level).Verdict, result.Checked)
+		status.Printf("%v; cross-checking with a second checker", result.At(level).Verdict)
 	}
 	result, err = h.Confirm(result)
 	status.Clear()

@@ -25,11 +25,16 @@ type Ambiguity struct {
 	// checked, and Replay fails.
 	change  func(ops []operation)
 	options Options
+
+	null []byte // A sentinel that is read as null. It needs neither change nor options.
 }
 
 // Replay sends the file's events, as interpreted by a, to a sink. It fails if a defines no events,
 // or needs text that was not retained.
 func (f *File) Replay(a *Ambiguity, to Sink) error {
+	if a.null != nil {
+		to = nullSink{to, a.null}
+	}
 	switch o := a.options; {
 	case a.change != nil:
 		ops, other := slices.Clone(f.ops), *f
@@ -37,7 +42,7 @@ func (f *File) Replay(a *Ambiguity, to Sink) error {
 		a.change(ops)
 		to.Begin(&other)
 		return other.emit(ops, to)
-	case o == Options{} || f.text.dropped:
+	case o == Options{} && a.null == nil || f.text.dropped:
 		return errors.New("history: no alternative interpretation")
 	default:
 		o.Fields, o.ByTime = f.options.Fields+","+o.Fields, f.options.ByTime
@@ -90,8 +95,9 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 	}
 	for _, c := range f.schema.columns {
 		add(violated && !f.text.dropped, f.ambiguityOf(c, violated))
+		add(violated && !f.text.dropped, f.answerElsewhere(c))
 		if !violated {
-			add(false, c.unclear)
+			add(false, c.unclear, c.blankStatus())
 		}
 	}
 	all = all[:min(len(all), maxCandidates)]
@@ -114,6 +120,7 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 		}
 	}
 	if violated && !txns { // Last: partitioning by any column, even a status, may hide a conflict.
+		add(true, f.sentinel())
 		add(true, f.keyCandidates(false)...)
 	}
 	return all

@@ -108,8 +108,7 @@ func (c *clock) read(r *row, cell cell) (instant, error) {
 	if date, zone, ok := parseDate(text); ok {
 		if c.zone = cmp.Or(c.zone, zone); c.zone != zone {
 			return instant{}, r.errorf("timestamp %s has %s time zone, unlike earlier ones: use one "+
-				"format for all",
-				events.Quoted(text), zone)
+				"format for all", events.Quoted(text), zone)
 		}
 		c.timeDigit, c.isDate = finer(c.timeDigit, lastDigit(text)*1e9), true
 		return instant{ns: date.UnixNano()}, nil
@@ -129,9 +128,8 @@ func (c *clock) sameUnit(r *row, cell cell, number float64) error {
 	small, large := min(number, c.latest), max(number, c.latest)
 	for c.latest = number; small > 1e9 && large > 2*small && cell.unit == 0; {
 		if large /= 1000; math.Abs(large-small) < small/100 {
-			return r.errorf("timestamp %s is in a different unit than the previous one: use one unit for "+
-				"all",
-				clip(cell.value))
+			return r.errorf("timestamp %s is in a different unit than the previous one: "+
+				"use one unit for all", clip(cell.value))
 		}
 	}
 	return nil
@@ -217,8 +215,8 @@ func (c *clock) duration(r *row, d, beside cell) (instant, error) {
 		return t, r.errorf("field %v cannot be %s: want a duration, or pass %s if it is a timestamp",
 			d.column, kindOf(d.value), d.as("end"))
 	case unit == 0 && (c.isDate || c.seconds && beside.unit == 0 && number >= 1):
-		return t, r.errorf("field %v has no unit: pass %s, %s or the like, or %s if it is a time",
-			d.column, d.as("duration_s"), d.as("duration_ms"), d.as("end"))
+		return t, r.errorf("field %v has no unit: pass %s, or the same with _ms, _us or _ns (the "+
+			"unit of Go's time.Duration); or %s if it is a time", d.column, d.as("duration_s"), d.as("end"))
 	case unit != 0 && !c.isDate && !c.seconds && beside.unit == 0:
 		return t, r.errorf("field %v has a unit, but %v has none: pass %s or the like", d.column,
 			beside.column, beside.as(beside.role.String()+"_ms"))

@@ -126,7 +126,11 @@ func (f *File) truncation() *Ambiguity {
 func (f *File) written() map[string]bool {
 	all := map[string]bool{}
 	for i := range f.ops {
-		all[string(f.ops[i].invoke.Value)], all[string(f.ops[i].row.get(roleNew))] = true, true
+		op := &f.ops[i]
+		all[string(op.invoke.Value)], all[string(op.row.get(roleNew))] = true, true
+		if op.invoke.F == "cas" {
+			all[string(op.row.get(roleValue))] = true
+		}
 	}
 	return all
 }

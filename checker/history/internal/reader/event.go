@@ -24,6 +24,7 @@ type client struct {
 	f       string // The function of its last invocation.
 	invoked int64
 	toFalse bool // That invocation is a cas whose new value is false.
+	joined  bool // Its argument was joined from several columns.
 }
 
 // lacksInvocations reports whether the first event of a client is a completion.
@@ -61,15 +62,8 @@ func (p *parser) stream(r *row) error {
 			p.file.original[c.process] = number
 		}
 	}
-	for _, c := range r.cells {
-		if role := hintedRoles[c.hint]; c.isUnused() && role != roleNone && e.Type == events.OK {
-			c.suspect = c.suspect || outcomeAs(role, c.value, e.F) > succeeded
-		}
-	}
 	if e.Type == events.Invoke {
 		r.noteKeys(e, nil)
-	} else if c != nil {
-		p.file.noteResult(c.f, e)
 	}
 	return p.to.Event(e)
 }
@@ -83,24 +77,20 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 	if err = p.decodeHead(r, stated, e); err != nil {
 		return 0, err
 	}
-	c := p.clients[e.Process]
-	if stated == events.Invoke && e.Process != events.Nemesis {
-		if c == nil {
-			c = &client{process: e.Process}
-			p.clients[e.Process] = c
-		}
-		c.toFalse = e.F == "cas" && bytes.HasSuffix(r.get(roleValue), []byte("false]"))
-		if c.f = e.F; isWrite(e.F) {
-			p.file.writes++
-		}
+	if stated == events.Invoke {
+		p.invoke(r, e)
+		return stated, nil
 	}
-	f := e.F
+	c, f := p.clients[e.Process], e.F
 	if c != nil {
 		f = cmp.Or(f, c.f)
 	}
 	e.Value = p.argument(r, f)
-	if stated != events.Invoke && p.schema.keyParts > 1 {
+	if p.schema.keyParts > 1 {
 		e.Key = "" // A completion may have only some parts of its key.
+	}
+	if c != nil && c.joined && string(e.Value) != "false" {
+		e.Value = nil // It repeats only a part of the argument.
 	}
 	if stated == events.OK && c != nil && c.toFalse && string(e.Value) == "false" &&
 		r.get(roleSwapped) == nil {
@@ -110,13 +100,42 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 	}
 	ends := (stated == events.OK || stated == events.Fail) && f != "open" && c != nil ||
 		p.completionOnly && stated != events.Info
-	if !ends || !slices.ContainsFunc(r.cells, func(c cell) bool { return c.role >= roleOutput }) {
-		if e.Value == nil {
-			e.Value = r.get(roleResult)
-		}
-		return stated, nil
+	if ends && slices.ContainsFunc(r.cells, func(c cell) bool { return c.role >= roleOutput }) {
+		err = p.complete(r, f, e)
+	} else if e.Value == nil {
+		e.Value = r.get(roleResult)
 	}
-	return stated, p.complete(r, f, e)
+	if ends && e.Type == events.OK && r.distrusted(f) {
+		e.Type = events.Info
+	}
+	p.file.noteAnswer(r, f, e)
+	return stated, err
+}
+
+// invoke reads the argument of an invocation, and records the invocation for its completion.
+func (p *parser) invoke(r *row, e *events.Event) {
+	value := p.argument(r, e.F)
+	if e.Value = value; !bytes.HasPrefix(value, []byte("[")) {
+		e.Value = r.request(e.F, value)
+	}
+	joined := !bytes.Equal(e.Value, value)
+	if e.Value == nil {
+		e.Value = r.get(roleResult)
+	}
+	if e.Process == events.Nemesis {
+		return
+	}
+	c := p.clients[e.Process]
+	if c == nil {
+		c = &client{process: e.Process}
+		p.clients[e.Process] = c
+	}
+	c.f, c.joined = e.F, joined
+	c.toFalse = e.F == "cas" && bytes.HasSuffix(e.Value, []byte("false]"))
+	if isWrite(e.F) {
+		p.file.writes++
+	}
+	p.file.sentinels.noteArgument(e)
 }
 
 // complete applies the result and the outcome columns of a completion to its event.
@@ -208,13 +227,14 @@ func (r *row) eventType() (events.EventType, error) {
 		return t, nil
 	case events.IsNull(c.value):
 		return 0, r.errorf(`missing field "type": want invoke, ok, fail or info; or "start" and "end", ` +
-			`if each line is a whole operation; or name yours with --field start=COLUMN,end=COLUMN`)
+			`if each line is a whole operation; or name yours with --field type=COLUMN or --field ` +
+			`start=COLUMN,end=COLUMN`)
 	case !isText(c.value):
 		return 0, r.errorf("field %v cannot be %s: pass %s if it is not the type of an event", c.column,
 			kindOf(c.value), c.as(""))
 	default:
-		return 0, r.errorf("unknown type %s: write invoke, ok, fail or info, or pass %s if that is "+
-			"not the type of an event", events.Quoted(events.Unquoted(c.value)), c.as(""))
+		return 0, r.errorf("unknown type %s: write invoke, ok, fail or info, or pass %s if each "+
+			"line is a whole operation", events.Quoted(events.Unquoted(c.value)), c.as(""))
 	}
 }
 

@@ -1,7 +1,7 @@
 package reader
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -39,7 +39,8 @@ var (
 		hintLevel:     "level severity",
 		hintCondition: "if nx xx condition conditional",
 		hintExpiry:    "ttl expiry expire expires expiration lease",
-		hintTimeout:   "timeout timed timedout lost dropped exhausted unanswered",
+		hintTimeout: "timeout timed timedout lost dropped exhausted unanswered indeterminate " +
+			"uncertain ambiguous maybe doubt",
 	}...)
 	hintedRoles = [hintKey + 1]role{
 		hintError: roleError, hintOK: roleOK, hintStatus: roleStatus, hintTimeout: roleTimeout,
@@ -49,6 +50,7 @@ var (
 		`object|account|register|db|database|schema|column|field)[ _-]?(name)?(id)?$`)
 	codeName   = regexp.MustCompile(`(?i)(code|status)$`) // Such as grpc_status, but not message_id.
 	errorLevel = regexp.MustCompile(`(?i)^"?(error|err|critical|crit|fatal|panic|50|60)"?$`)
+	phrase     = regexp.MustCompile(`^"[\pL _-]+"$`)
 	word       = regexp.MustCompile(`\p{Lu}*\p{Ll}+|\p{Lu}+`) // Also a part of camelCase.
 )
 
@@ -86,7 +88,8 @@ func mentionsOutage(value []byte) bool {
 
 func isOutage(w string) bool {
 	w = strings.ToLower(w)
-	return hints[w] == hintTimeout || w == "unavailable" || w == "refused" || w == "denied"
+	return hints[w] == hintTimeout || w == "unavailable" || w == "refused" || w == "denied" ||
+		w == "connection"
 }
 
 // claim returns the outcome that a cell suggests without deciding it, or 0: the cell is unused, or
@@ -106,6 +109,9 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 		suspect = f != "read" && !events.IsZero(c.value)
 	case c.isResult() && f == "cas": // It may be the value that the cas found.
 		suspect = outcomeOfStatus(c.value, f) <= blank
+	case c.isResult() && f == "acquire": // Such as "busy", but not a fencing token.
+		suspect = string(c.value) == "0" || phrase.Match(c.value) &&
+			outcomeOfStatus(c.value, f) != succeeded && hints.ofJSON(c.value) != hintOK
 	case isQuery(f), written[string(c.value)]:
 	case isRead(f) && !c.isStatus: // Such as "ERR timeout". A single word may be a real value.
 		suspect = c.isResult() && isText(c.value) && outcomeOfWord(events.Unquoted(c.value)) > blank ||
@@ -151,21 +157,13 @@ func (f *File) suspectedFailure(violated bool) *Ambiguity {
 			return count[c.column] > 0 && count[c.column] < len(f.ops) && claims(op, c)
 		})
 	}
-	op := f.first(func(op *operation) bool { return find(op) >= 0 })
+	op := cmp.Or( // A cas comes first, because the remedy for other operations would not check it.
+		f.first(func(op *operation) bool { return op.invoke.F == "cas" && find(op) >= 0 }),
+		f.first(func(op *operation) bool { return find(op) >= 0 }))
 	if op == nil {
 		return nil
 	}
-	c := op.row.cells[find(op)]
-	ifSo, ifNot := `add a "status"`, c.as("")
-	if c.role != roleNone {
-		ifNot = c.as(c.role.String())
-	} else if c.hint == hintOK && op.invoke.F == "cas" { // As ok, false would not be checked.
-		ifSo = "pass " + c.as("swapped")
-	} else if role := hintedRoles[c.hint]; role != roleNone {
-		ifSo = "pass " + c.as(role.String())
-	}
-	return mapOps(fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if "+
-		"it does, or else pass %s", c.column, op.invoke.Line, ifSo, ifNot), func(op *operation) {
+	return mapOps(op.failureQuestion(op.row.cells[find(op)]), func(op *operation) {
 		if i := find(op); i >= 0 && violated {
 			op.markIndeterminate()
 		} else if i >= 0 {
@@ -174,6 +172,43 @@ func (f *File) suspectedFailure(violated bool) *Ambiguity {
 			op.done.Value, _ = op.row.returned(op.invoke.F, o, nil)
 		}
 	})
+}
+
+// failureQuestion returns the Question about a cell that suggests that op did not succeed.
+func (op *operation) failureQuestion(c cell) string {
+	f, role := op.invoke.F, hintedRoles[c.hint]
+	ifSo, ifNot := `add a "status" with ok, fail or timeout`, c.as("")
+	switch {
+	case c.role != roleNone:
+		ifNot = c.as(c.role.String())
+	case c.hint == hintOK && f == "cas": // As ok, false would not be checked.
+		ifSo = "pass " + c.as("swapped")
+	case role != roleNone && outcomeAs(role, c.value, f) != unrecognized:
+		ifSo = "pass " + c.as(role.String())
+	case c.hint == hintNone, role == roleStatus && digits(c.value):
+		ifSo = "pass " + c.as("error")
+	}
+	return fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if it "+
+		"does, or else pass %s", c.column, op.row.line, ifSo, ifNot)
+}
+
+// distrusted is suspectedFailure for a successful completion in a stream. It records the cells that
+// suggest a failure. When reparsing for one of them, it reports that f is indeterminate.
+func (r *row) distrusted(f string) bool {
+	for _, c := range r.cells {
+		hinted := c.isUnused() && hintedRoles[c.hint] != roleNone
+		if !hinted && (f != "acquire" || !c.isResult()) || c.suspect != nil && !c.reinterpreted {
+			continue
+		}
+		op := operation{invoke: events.Event{F: f}, row: r, status: r.status()}
+		if op.claim(c, nil) <= succeeded {
+			continue
+		} else if c.reinterpreted {
+			return true
+		}
+		c.suspect = &Ambiguity{Question: op.failureQuestion(c), options: Options{reinterpret: c.column}}
+	}
+	return false
 }
 
 // expiry handles a column such as ttl: a value or a lock may expire, which no model represents.
@@ -193,24 +228,6 @@ func (f *File) expiry() *Ambiguity {
 			op.invoke.Key, op.done.Key = fmt.Sprint(op.invoke.Line, op.start), ""
 		case f == "release", f == "read" && events.IsNull(op.done.Value):
 			op.markIndeterminate()
-		}
-	})
-}
-
-// resultElsewhere handles an unused column that is filled only for reads. The column may be their
-// result if they all returned null, or if it holds only written values.
-func (f *File) resultElsewhere() *Ambiguity {
-	written := sync.OnceValue(f.written)
-	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
-		counts = c.isUnused() && !isBlank(c.value)
-		return counts, counts && isRead(op.invoke.F) && (!f.sawValue || written()[string(c.value)])
-	})
-	if c == nil {
-		return nil
-	}
-	return mapOps(c.question("is what the reads returned", "result", ""), func(op *operation) {
-		if value := op.row.in(c); isRead(op.invoke.F) && op.done.Type == events.OK && json.Valid(value) {
-			op.done.Value = value
 		}
 	})
 }

@@ -51,11 +51,6 @@ func (r *row) noteKeys(invoke *events.Event, result json.RawMessage) {
 	}
 }
 
-// noteResult records the completion of an operation.
-func (f *File) noteResult(name string, e *events.Event) {
-	f.sawValue = f.sawValue || isRead(name) && e.Type == events.OK && !events.IsNull(e.Value)
-}
-
 // mayBeKey reports whether a column could be the key or a part of it. If the file already has a
 // key, a column whose name does not suggest a key needs more evidence: a revision column would
 // explain away any stale read, and a column that only separates reads from writes would explain

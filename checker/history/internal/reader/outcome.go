@@ -44,6 +44,7 @@ var outcomes = newVocabulary[outcome]([]string{
 var (
 	// statusLine is an HTTP status with words, such as "HTTP/1.1 500 Internal Server Error".
 	statusLine = regexp.MustCompile(`^(?:HTTP(?:/[\d.]+)? )?([1-5]\d\d)(?: [A-Z][A-Za-z' -]*)?$`)
+	conflict   = regexp.MustCompile(`(?i)409|conflict`)
 	yes        = regexp.MustCompile(`(?i)^"?(1|1\.0|true|yes|y)"?$`)
 	// noResponse is a text that reports a timeout, or JMeter's text for a missing response.
 	noResponse = regexp.MustCompile(`(?i)time[d _-]*out|deadline[ _-]*exceeded|^"?Non HTTP response`)
@@ -177,20 +178,35 @@ func (r *row) outcomeIn(c cell, f string) (outcome, bool) {
 }
 
 // definiteOutcome returns the definite outcome that a cell may denote, although it leaves its
-// operation indeterminate, or 0. A read's error may mean that the key is missing, unless it reports
-// a known failure or a write had the same error. A write whose precondition failed did nothing,
-// unless its client retried it.
+// operation unchecked, or 0. An error may be a negative answer, such as a missing key, an empty
+// queue or a failed comparison, unless it reports a known failure or a write had the same error.
+// A write whose precondition failed did nothing, unless its client retried it. The conflict of a
+// cas is a failed comparison in some stores, and an abort under contention in others.
 func (c cell) definiteOutcome(f string) outcome {
 	switch {
 	case c.explicit:
 	case isWrite(f) && outcomeOfStatus(c.value, "cas") == mismatch:
 		return failed
-	case f != "read", c.role != roleError, c.writeErrors[string(c.value)], yes.Match(c.value):
-	case outcomeOfStatus(c.value, f) <= notFound && !mentionsOutage(c.value):
+	case f == "cas" && outcomeOfStatus(c.value, f) == aborted && conflict.Match(c.value):
+		return mismatch
+	case c.writeErrors[string(c.value)]:
+	case c.role == roleOK && outcomeOfFlag(c.value) == denied: // As in Go: v, ok := queue.Pop().
+		if f == "dequeue" || f == "read" && c.parent.hasErrors {
+			return notFound
+		}
+	case c.role != roleError, yes.Match(c.value), outcomeOfStatus(c.value, f) > notFound,
+		mentionsOutage(c.value):
+	case f == "read", f == "dequeue":
 		return notFound
+	case f == "cas":
+		return mismatch
 	}
 	return 0
 }
+
+const unknownOutcome = "field %v is %s, which is not a known outcome of this %s: write ok, fail, " +
+	`timeout, mismatch, "not found" (also for an empty queue) or an HTTP status other than 3xx; or ` +
+	"pass %s to leave such operations indeterminate, or %s if the field is not an outcome"
 
 // decideOutcome returns the outcome of a row's operation f, and updates the usage of its columns.
 // stated is the type of an event, and 0 for a record. An unrecognized word is an error, because a
@@ -218,17 +234,17 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		case !relevant, certain && (o == unrecognized || o == denied && (isRead(f) || isQuery(f))):
 			continue
 		case o == unrecognized:
-			return 0, r.errorf("field %v is %s, which is not a known outcome of a %s: write true, false, "+
-				"ok, fail, timeout or an HTTP status other than 3xx; or pass %s if it names an error, or %s "+
-				"if the field is not an outcome", c.column, clip(c.value), clip(f), c.as("error"), c.as(""))
+			return 0, r.errorf(unknownOutcome, c.column, clip(c.value), clip(f), c.as("error"), c.as(""))
 		}
-		if o.eventType(f) == events.Info && stated != events.Fail && !answered {
-			o = c.noteIndeterminate(f, o)
+		if (o.eventType(f) == events.Info || o == aborted) && stated != events.Fail && !answered {
+			o = r.noteUnchecked(c, f, o)
 		}
 		if o > worst || cause.column == nil {
 			worst, cause = max(worst, o), c
 		}
-		noStatus = noStatus || o == blank && (c.role == roleStatus || c.role == roleOK)
+		if stated == 0 && (c.role == roleStatus || c.role == roleOK) {
+			noStatus = c.noteStatus(f, o) || noStatus
+		}
 		timeout := o == indeterminate && (c.role == roleTimeout ||
 			outcomeOfFlag(c.value) == indeterminate || noResponse.Match(c.value))
 		timedOut = timedOut || timeout
@@ -241,7 +257,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 	}
 	// Many clients report "failed" after a timeout, and a client without a response has no status to
 	// write.
-	if timedOut && (stated != events.Fail || !isRead(f)) || noStatus && worst == blank && stated == 0 {
+	if timedOut && (stated != events.Fail || !isRead(f)) || noStatus && worst == blank {
 		worst = indeterminate
 	}
 	if worst.eventType(f) == events.Info {

@@ -102,7 +102,7 @@ func TestUnknownOutcomeIsRejected(t *testing.T) {
 		`"code":301`: `"code" is 301`, `"ok":"perhaps"`: `"ok" is "perhaps"`,
 		`"timeout":1`: `"timeout" is 1`,
 	} {
-		want := "line 1: field " + word + ", which is not a known outcome of a write"
+		want := "line 1: field " + word + ", which is not a known outcome of this write"
 		require.Contains(t, endOf(t, "write", fields), want, fields)
 	}
 }

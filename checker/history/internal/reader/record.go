@@ -95,6 +95,7 @@ func (p *parser) record(r *row, op *operation) (err error) {
 	value := p.argument(r, e.F)
 	if !isRead(e.F) {
 		e.Value = r.request(e.F, value)
+		p.file.sentinels.noteArgument(e)
 	}
 	o, err := r.decideOutcome(e.F, 0)
 	if err != nil {
@@ -114,7 +115,9 @@ func (p *parser) record(r *row, op *operation) (err error) {
 		}
 		op.done.Value = value
 	}
-	return p.clock.interval(r, op)
+	err = p.clock.interval(r, op)
+	p.file.noteAnswer(r, e.F, &op.done)
+	return err
 }
 
 // request returns the argument of an operation. Its parts may have columns of their own.

@@ -144,6 +144,9 @@ func isRead(f string) bool {
 // isWrite reports whether an operation returns nothing, and cannot fail a comparison.
 func isWrite(f string) bool { return !isRead(f) && !isQuery(f) && f != "cas" }
 
+// isConditional reports whether an operation may answer no: a cas, or a try-lock.
+func isConditional(f string) bool { return f == "cas" || f == "acquire" }
+
 // isQuery reports whether an operation has an argument and also returns a value.
 func isQuery(f string) bool {
 	return f == "contains" || f == "propose" || f == "decide" || f == "txn" || f == "echo" ||

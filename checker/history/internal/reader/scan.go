@@ -54,8 +54,11 @@ type File struct {
 	original map[int]int    // The client of each renumbered process.
 	ops      []operation    // The buffered operations.
 
+	sentinels     sentinelUse
 	anonymous     bool       // Some operations do not name their client.
 	sawValue      bool       // Some read returned more than null.
+	sawMismatch   bool       // The comparison of some cas failed.
+	sawLock       bool       // Some acquire succeeded.
 	bareDurations bool       // Some duration has no unit.
 	timeDigit     float64    // The finest last digit of a time, in nanoseconds.
 	rounding      int64      // How much later than start plus duration an operation may have ended.
@@ -107,7 +110,7 @@ func (f *File) Notes() (notes []string) {
 			notes = append(notes, fmt.Sprintf("Indeterminate because of %v: %s, the first with %s.", c,
 				events.Plural(c.lost, "operation"), c.sample))
 		}
-		if c.role == roleDuration && c.unit == 0 {
+		if c.role == roleDuration && c.unit == 0 && f.bareDurations {
 			notes = append(notes, fmt.Sprintf("A bare number in %v has the unit of the times.", c))
 		}
 	}
@@ -135,7 +138,7 @@ type Options struct {
 	Fields string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
 	ByTime bool   // Sort events by time, instead of trusting the order of the file.
 
-	definite *column // When reparsing: the column that is read with definite outcomes.
+	reinterpret *column // When reparsing: the column whose doubtful cells are read the other way.
 }
 
 // A parser reads a file, one value at a time.
@@ -180,7 +183,7 @@ func Scan(r io.Reader, to Sink, o Options) error {
 	if err != nil {
 		return err
 	}
-	schema.definite = o.definite
+	schema.reinterpret = o.reinterpret
 	text, err := textfile.Decoded(r)
 	if err != nil {
 		return events.Errorf(0, "%v", err)
@@ -356,7 +359,6 @@ func (p *parser) end() (err error) {
 	for i := range p.file.ops {
 		if op := &p.file.ops[i]; op.row != nil {
 			op.row.noteKeys(&op.invoke, op.done.Value)
-			p.file.noteResult(op.invoke.F, &op.done)
 		}
 	}
 	return p.file.emit(p.file.ops, p.to)

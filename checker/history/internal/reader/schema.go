@@ -29,8 +29,11 @@ type column struct {
 	isStatus  bool  // A result column that holds the status of a read, not its value.
 	displaced bool  // A result beside the one that --field names. It can only be a status.
 	hasHTTP   bool  // Some cell is an HTTP status of success, so 0 stands for no response.
-	definite  bool  // Its cells are read as their definiteOutcome.
+	hasErrors bool  // One of its children has the role error.
 	hint      hint  // What its name suggests if the column has no role.
+	fills     fill  // What its values suggest.
+
+	reinterpreted bool // See Options.
 
 	usage
 	keyEvidence
@@ -83,8 +86,9 @@ type schema struct {
 
 	columns  []*column // In order of appearance.
 	explicit []assignment
-	keyParts int     // How many columns --field joins into the key.
-	definite *column // See Options.
+	keyParts int // How many columns --field joins into the key.
+
+	reinterpret *column // See Options.
 }
 
 // newSchema parses a list of ROLE=COLUMN and COLUMN=-.
@@ -138,8 +142,9 @@ func (s *schema) column(parent *column, name string) *column {
 	if parent.parent != nil {
 		c.name = parent.name + "." + name
 	}
-	if first := s.definite; first != nil && first.name == c.name {
-		c.definite, c.writeErrors = true, maps.Clone(first.writeErrors)
+	if first := s.reinterpret; first != nil && first.name == c.name {
+		c.reinterpreted = true
+		c.writeErrors, c.confirms = maps.Clone(first.writeErrors), maps.Clone(first.confirms)
 	}
 	inside := func(a assignment) bool { return strings.HasPrefix(a.column, c.name+".") }
 	if i := s.assigned(c.name); i >= 0 {
@@ -157,6 +162,7 @@ func (s *schema) column(parent *column, name string) *column {
 	if parent.children == nil {
 		parent.children = map[string]*column{}
 	}
+	parent.hasErrors = parent.hasErrors || c.role == roleError
 	parent.children[name], s.columns = c, append(s.columns, c)
 	return c
 }

@@ -2,6 +2,10 @@ package reader
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+
+	"paxoscommit/checker/history/internal/events"
 )
 
 // usage summarizes how the rows so far have used a column. It raises ambiguities, and decides
@@ -9,7 +13,6 @@ import (
 type usage struct {
 	onWrites         bool // The column holds the outcome of a write.
 	overrules        bool // It makes an event of type ok or fail indeterminate.
-	suspect          bool // It is unused, and suggests that an event did not succeed.
 	affirms, ignored bool // Beside found, it is true (affirms) or false (ignored) for a read or write.
 	erases           bool // It reports that a read with a value found nothing.
 
@@ -20,26 +23,31 @@ type usage struct {
 	sample     string // The first value that made an operation indeterminate.
 
 	writeErrors map[string]bool // The first values with which it made a write indeterminate.
+	confirms    map[string]bool // By operation: it reports a success (true), or is blank (false).
 	unclear     *Ambiguity      // The interpretation with the definiteOutcome of its cells.
+	suspect     *Ambiguity      // In a stream, the one in which its suggestions of failure are right.
 }
 
 // maxWriteErrors bounds usage.writeErrors, because each error text may be different.
 const maxWriteErrors = 1000
 
-// noteIndeterminate records that a cell's outcome o leaves the operation f indeterminate. It
+// noteUnchecked records that a cell's outcome o leaves the operation f indeterminate or aborted. It
 // returns o, or when reparsing for this column, its definite outcome.
-func (c cell) noteIndeterminate(f string, o outcome) outcome {
-	if f == "write" && len(c.writeErrors) < maxWriteErrors {
+func (r *row) noteUnchecked(c cell, f string, o outcome) outcome {
+	if c.role == roleOK && !events.IsZero(r.get(roleError)) { // The error explains it.
+		return o
+	}
+	if (f == "write" || f == "enqueue") && len(c.writeErrors) < maxWriteErrors {
 		if c.writeErrors == nil {
 			c.writeErrors = map[string]bool{}
 		}
 		c.writeErrors[string(c.value)] = true
 	}
 	definite := c.definiteOutcome(f)
-	if definite != 0 && c.definite {
+	if definite != 0 && c.reinterpreted {
 		return definite
 	} else if definite != 0 && c.unclear == nil {
-		c.unclear = &Ambiguity{options: Options{definite: c.column}, Question: fmt.Sprintf(
+		c.unclear = &Ambiguity{options: Options{reinterpret: c.column}, Question: fmt.Sprintf(
 			"whether %s in %v means that a %s %s if so, or else pass %s", clip(c.value), c.column,
 			clip(f), definiteAdvice[definite], c.as(c.role.String()))}
 	}
@@ -48,13 +56,44 @@ func (c cell) noteIndeterminate(f string, o outcome) outcome {
 
 var definiteAdvice = [...]string{
 	notFound: `found nothing: write "not found" there`,
+	mismatch: `failed its comparison: write "mismatch" there`,
 	failed:   `did nothing: write "fail" as its status`,
+}
+
+// noteStatus records the outcome o in a status cell of a record, and reports whether the status is
+// missing. When reparsing, a blank is a success if the column confirms no such operation at all.
+func (c cell) noteStatus(f string, o outcome) (missing bool) {
+	if c.confirms == nil {
+		c.confirms = map[string]bool{}
+	}
+	if f != "cas" && o <= succeeded && !c.confirms[f] {
+		c.confirms[f] = o == succeeded
+		return o == blank && !c.reinterpreted
+	}
+	return o == blank
+}
+
+// blankStatus handles a status column that confirms no operation of some kind, such as an "ok"
+// that only a cas fills. If those operations stayed indeterminate, nothing would check them.
+func (c *column) blankStatus() *Ambiguity {
+	for _, f := range slices.Sorted(maps.Keys(c.confirms)) {
+		if c.confirms[f] {
+			continue
+		}
+		ifSo := `write "ok" there`
+		if c.role == roleOK && !slices.Contains(slices.Collect(maps.Values(c.confirms)), true) {
+			ifSo = "pass " + c.as("swapped")
+		}
+		return &Ambiguity{options: Options{reinterpret: c}, Question: fmt.Sprintf("whether a %s with "+
+			`an empty %v succeeded: %s if so, or else write "timeout" there`, clip(f), c, ifSo)}
+	}
+	return nil
 }
 
 // ambiguityOf returns the ambiguity that the usage of a column raises, if any. It reparses the file
 // under another --field, so it also works for a stream.
 func (f *File) ambiguityOf(c *column, violated bool) *Ambiguity {
-	switch hinted := hintedRoles[c.hint].String(); {
+	switch {
 	case c.explicit:
 	case violated && c.deniesCAS && (c.deniesWrite || c.deniesRead || c.onWrites && c.rank <= 0):
 		return c.rereadAs("ok",
@@ -63,9 +102,8 @@ func (f *File) ambiguityOf(c *column, violated bool) *Ambiguity {
 		return c.rereadAs("ok", c.question("is only the answer of a cas", "swapped", "ok"))
 	case violated && c.erases:
 		return c.rereadAs("", c.question("overrules the value of a read", "found", ""))
-	case violated && c.suspect:
-		return c.rereadAs(hinted, c.question("says that an operation did not succeed", hinted, ""))
 	case violated:
+		return c.suspect
 	case c.deniesRead && !c.onWrites:
 		return c.rereadAs("found", c.question("is false for a read that found nothing", "found", "ok"))
 	case c.overrules:

@@ -43,9 +43,8 @@ func (w *window) skip(n int) { w.line += bytes.Count(w.buf.Next(n), []byte("\n")
 func (w *window) more() bool {
 	before := w.buf.Len()
 	if w.err == nil && before > MaxLineBytes {
-		w.err = events.Errorf(w.line, "this event is longer than %d bytes: want a sequence of separate "+
-			"events",
-			MaxLineBytes)
+		w.err = events.Errorf(w.line, "this event is longer than %d bytes: want a sequence of "+
+			"separate events", MaxLineBytes)
 	}
 	if w.err != nil {
 		return false

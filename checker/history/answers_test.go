@@ -1,0 +1,189 @@
+package history
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// An answerCase is a log, and a pattern for its report. In the log a space separates rows, and a
+// tab stands for a space.
+type answerCase struct{ table, fields, want string }
+
+var suggestedFlag = regexp.MustCompile(`--field ([^\s,;]+)`)
+
+// requireReports checks each case. A flag that an Unknown suggests must also be accepted, and must
+// settle its question.
+func requireReports(t *testing.T, cases []answerCase) {
+	t.Helper()
+	for _, tt := range cases {
+		text := strings.NewReplacer(" ", "\n", "\t", " ").Replace(tt.table) + "\n"
+		report := textReport(t, text, ReadOptions{Fields: tt.fields})
+		require.Regexp(t, tt.want, report, "%v", tt)
+		if !strings.HasPrefix(report, "Unknown") {
+			continue
+		}
+		for _, flag := range suggestedFlag.FindAllStringSubmatch(report, -1) {
+			settled := textReport(t, text, ReadOptions{Fields: tt.fields + "," + flag[1]})
+			require.Regexp(t, "^(Ok|Illegal)", settled, "%v with %s", tt, flag[0])
+		}
+	}
+}
+
+// An operation that is left unchecked could hide the violation.
+func TestErrorMayBeANegativeAnswer(t *testing.T) {
+	const (
+		cas   = "client,op,value,start,end,old,error 1,put,1,1,2 2,get,1,5,6 1,cas,2,3,4,"
+		code  = "client,op,value,start,end,old,status 1,put,1,1,2,,ok 2,get,1,5,6,,ok 1,cas,2,3,4,"
+		queue = "client,op,value,start,end,ok,error 1,enq,1,1,2,true 2,deq,1,3,4,true "
+		full  = queue + "1,enq,2,5,6,true 2,deq,,7,8,"
+		read  = "client,op,value,start,end,ok,error 1,put,1,1,2,true 2,get,1,3,4,true 2,get,,5,6,false"
+	)
+	requireReports(t, []answerCase{
+		{cas + "1,cas\tmismatch", "", `^Unknown.*failed its comparison.*--field error=error`},
+		{cas + "7,cas\tmismatch", "", "^Ok"},
+		{cas + "1,mismatch", "", "^Illegal"},
+		{cas + "1,connection\treset", "", "^Ok"},
+		{cas + "1,EOF 1,put,3,7,8,,EOF", "", "^Ok"},
+		{code + "1,409", "", `^Unknown.*409 in "status".*failed its comparison`},
+		{code + "1,conflict", "", "^Unknown.*failed its comparison"},
+		{code + "1,conflict", "status=status", "^Ok.* 1 failed"},
+		{code + "7,conflict", "", "^Ok"},
+		{code + "1,aborted", "", "^Ok"},
+
+		{full + "false,queue\tis\tempty", "", "^Unknown.*dequeue found nothing.*--field error=error"},
+		{full + "false", "", "^Unknown.*dequeue found nothing.*--field ok=ok"},
+		{full + "false 1,enq,3,9,10,false,timeout", "", "^Unknown.*dequeue found nothing"},
+		{full + "false 1,enq,3,9,10,false", "", "^Ok"},
+		{full + "false,timeout", "", "^Ok"},
+		{full + "false,not\tfound", "", "^Illegal"},
+		{queue + "2,deq,,7,8,false", "", "^Ok"},
+		{read, "", "^Unknown.*read found nothing.*--field ok=ok"},
+		{read + ",timeout", "", "^Ok"},
+	})
+}
+
+// A writer of CSV leaves a cell empty if its column does not apply to the operation.
+func TestStatusThatOnlySomeOperationsFill(t *testing.T) {
+	const header = "client,op,value,start,end,old,ok "
+	const casOnly = header + "1,put,1,1,2 1,cas,2,3,4,1,true 2,get,"
+	const writes = header + "1,put,1,1,2,,true 1,cas,2,3,4,1,true 2,get,"
+	blank := strings.NewReplacer("1,2 ", "1,2,, ", "5,6", "5,6,,").Replace
+	requireReports(t, []answerCase{
+		{blank(casOnly + "1,5,6"), "", `^Unknown.*read with an empty "ok".*--field swapped=ok`},
+		{blank(casOnly + "1,5,6"), "swapped=ok", "^Illegal"},
+		{blank(casOnly + "2,5,6"), "", "^Ok"},
+		{blank(writes + "1,5,6"), "", `^Unknown.*read with an empty "ok" succeeded: write "ok"`},
+		{blank(writes + "1,5,6"), "ok=ok", `^Unknown.*read with an empty "ok"`},
+		{blank(writes+"1,5,6") + " 2,get,2,7,8,,true", "", "^Ok.* 1 indeterminate"},
+		{header + "1,put,1,1,2,,true 1,cas,2,3,4,1, 2,get,1,5,6,,true", "", "^Ok.* 1 indeterminate"},
+	})
+}
+
+func TestAnswerInAnUnusedColumn(t *testing.T) {
+	const (
+		cas    = "client,op,value,start,end,old,won 1,put,1,1,2 2,get,"
+		zeros  = "client,op,value,start,end,old,won 1,put,1,1,2,,false 2,get,2,7,8,,false 1,cas,2,3,4,1,"
+		lock   = "client,op,start,end,won 1,lock,1,2,true 1,unlock,5,6 2,lock,3,4,"
+		stream = "client,type,op,value,old,won 1,call,put,1 1,return 1,call,cas,2,1 1,return,,,,false " +
+			"2,call,get 2,return,,"
+		got = `{"op":"put","value":1,"got":0,"start":1,"end":2} ` +
+			`{"op":"cas","old":1,"value":2,"got":0,"start":3,"end":4} ` +
+			`{"op":"get","value":0,"got":2,"start":5,"end":6}`
+		queue = `{"client":1,"type":"call","op":"enq","value":1} {"client":1,"type":"return"} ` +
+			`{"client":1,"type":"call","op":"deq"} {"client":1,"type":"return","value":null,"got":1}`
+		flagged = "client,op,value,start,end,NAME 1,put,1,1,2,NO 2,get,1,5,6,NO 1,put,2,3,4,"
+	)
+	named := func(name, no string) string {
+		return strings.NewReplacer("NAME", name, "NO", no).Replace(flagged)
+	}
+	requireReports(t, []answerCase{
+		{cas + "2,5,6 1,cas,2,3,4,1,false", "", "^Unknown.*--field swapped=won"},
+		{cas + "2,5,6 1,cas,2,3,4,1,false", "swapped=won", "^Illegal"},
+		{cas + "1,5,6 1,cas,2,3,4,7,false", "", "^Unknown.*--field swapped=won"},
+		{cas + "1,5,6 1,cas,2,3,4,7,false", "swapped=won", "^Ok"},
+		{cas + "2,5,6 1,cas,2,3,4,1,true", "", "^Ok"},
+		{cas + "2,5,6,,true 1,cas,2,3,4,1,false", "", "^Ok"},
+		{zeros + "false", "", "^Ok"},
+		{zeros + "true 1,cas,3,5,6,1,false", "", "^Unknown.*--field swapped=won"},
+		{lock + "false", "", "^Unknown.*try-lock.*--field ok=won"},
+		{lock + "true", "", "^Illegal"},
+		{stream + "2", "", "^Unknown.*--field swapped=won"},
+		{got, "", "^Unknown.*--field result=got"},
+		{got, "result=got", "^Ok"},
+		{queue, "", "^Unknown.*--field result=got"},
+		{queue, "result=got", "^Ok"},
+
+		{named("indeterminate", "false") + "true", "", "^Unknown.*--field timeout=indeterminate"},
+		{named("in_doubt", "false") + "false", "", "^Illegal"},
+		{named("exc", "") + "ConnectionResetError", "", "^Unknown.*--field error=exc"},
+		{named("grpc_code", "0") + "4", "", "^Unknown.*--field error=grpc_code"},
+		{
+			"client,op,value,start,end,old,rows_affected 1,del,,1,2,,0 1,put,1,3,4,,1 1,cas,2,5,6,7,0 " +
+				"2,get,1,7,8", "", "^Unknown.*--field swapped=rows_affected",
+		},
+		{
+			"client,type,op,value,grpc_code 1,call,put,1 1,return,,,0 1,call,put,2 1,return,,,4 " +
+				"1,call,get 1,return,,1,0", "", "^Unknown.*line 5.*--field error=grpc_code",
+		},
+	})
+}
+
+func TestResultOfALockMayBeARefusal(t *testing.T) {
+	records := func(yes, no string) string {
+		return "client,op,start,end,result 1,lock,1,2," + yes + " 2,lock,3,4," + no
+	}
+	stream := func(yes, no string) string {
+		return "client,type,op,result 1,call,lock 1,return,," + yes + " 2,call,lock 2,return,," + no
+	}
+	for _, log := range []func(yes, no string) string{records, stream} {
+		requireReports(t, []answerCase{
+			{log("acquired", "busy"), "", "^Unknown.*--field result=result"},
+			{log("1", "0"), "", "^Unknown.*--field result=result"},
+			{log("acquired", "acquired"), "", "^Illegal"},
+			{log("ok", "ok"), "", "^Illegal"},
+			{log("33", "34"), "", "^Illegal"},
+		})
+	}
+}
+
+func TestValueThatNobodyWroteMayStandForNull(t *testing.T) {
+	const (
+		header  = "client,op,value,start,end,old "
+		queue   = header + "1,enq,a,1,2 2,deq,a,3,4 2,deq,"
+		deleted = header + "1,put,5,1,2 1,del,,3,4 2,get,"
+		stream  = "client,type,op,value 1,call,enq,a 1,return 1,call,deq 1,return,,a 1,call,deq 1,return,,"
+	)
+	requireReports(t, []answerCase{
+		{queue + "empty,5,6", "", `^Unknown.*"empty", as in line 4, stands for no value`},
+		{queue + "0,5,6", "", "^Unknown.*--field value=value"},
+		{queue + "0,5,6", "value=value", "^Illegal"},
+		{queue + "b,5,6", "", "^Illegal"},
+		{queue + "0,7,8 1,enq,b,5,6", "", "^Illegal"},
+		{queue + "0,5,6 1,enq,0,7,8", "", "^Illegal"},
+		{stream + "-1", "", "^Unknown.*-1, as in line 7"},
+		{stream + "a", "", "^Illegal"},
+		{deleted + "-1,5,6", "", "^Unknown.*-1, as in line 4"},
+		{deleted + "-1,5,6 1,cas,-1,7,8,5", "", "^Illegal"},
+		{header + "2,get,,1,2 1,cas,5,3,4,0 2,get,5,5,6", "", "^Unknown.*0, as in line 3"},
+	})
+}
+
+func TestEventsHaveColumnsForACAS(t *testing.T) {
+	log := func(header, cas, answer string) string {
+		return "client,type,op,value,swapped," + header + " 1,call,put,1 1,return 1,call,cas," + cas +
+			" 1,return,cas," + answer + " 1,call,get 1,return,get,2"
+	}
+	requireReports(t, []answerCase{
+		{log("old,new", ",,1,2", ",true"), "", "^Ok"},
+		{log("old,new", ",,1,2", ",false"), "", "^Illegal"},
+		{log("old,new", ",,1,2", "false"), "", "^Illegal"},
+		{log("old", "2,,1", "2,,1"), "", "^Ok"},
+		{log("old", `"[1,2]",,7`, ""), "", "^Ok"},
+		{log("expected", "2,,1", ""), "", "^refused: line 4.*--field old=COLUMN"},
+		{log("expected", "2,,1", ""), "old=expected", "^Ok"},
+		{log("expected", "2,,7", ""), "old=expected", "^Illegal"},
+	})
+}

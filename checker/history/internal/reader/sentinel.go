@@ -1,0 +1,76 @@
+package reader
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// sentinels are what clients return in place of null, for a missing key or an empty queue.
+var sentinels = [...]string{`""`, "0", "-1", `"empty"`, `"EMPTY"`}
+
+// sentinelUse has the uses of each of the sentinels in a file.
+type sentinelUse [len(sentinels)]struct {
+	written  bool
+	observed int // The first line on which an operation returned or expected it, or 0.
+}
+
+// noteArgument records the sentinels that an invocation writes or expects.
+func (u *sentinelUse) noteArgument(e *events.Event) {
+	value := e.Value
+	if e.F == "cas" {
+		var buffer [2]json.RawMessage
+		if pair, _ := events.Items(buffer[:0], value); len(pair) == 2 && pair[1][0] != '[' {
+			u.observe(pair[0], e.Line)
+			value = pair[1]
+		}
+	}
+	if i := slices.Index(sentinels[:], string(value)); i >= 0 && !isRead(e.F) {
+		u[i].written = true
+	}
+}
+
+func (u *sentinelUse) observe(value json.RawMessage, line int) {
+	if i := slices.Index(sentinels[:], string(value)); i >= 0 && u[i].observed == 0 {
+		u[i].observed = line
+	}
+}
+
+// sentinel handles a value such as -1 that operations observed, although none wrote it.
+func (f *File) sentinel() *Ambiguity {
+	c := cmp.Or(f.schema.find(roleResult), f.schema.find(roleOutput), f.schema.find(roleValue))
+	for i, use := range f.sentinels {
+		if use.observed == 0 || use.written || c == nil || c.explicit {
+			continue
+		}
+		a := &Ambiguity{null: []byte(sentinels[i]), Question: fmt.Sprintf("whether %s, as in line %d, "+
+			"stands for no value: write null there if so, or else pass %s", sentinels[i], use.observed,
+			c.as(c.role.String()))}
+		if f.ops != nil {
+			a.change = func([]operation) {}
+		}
+		return a
+	}
+	return nil
+}
+
+// A nullSink replaces a sentinel by null, in results and in the old value of a cas.
+type nullSink struct {
+	Sink
+	sentinel []byte
+}
+
+func (s nullSink) Event(e *events.Event) error {
+	if e.Type == events.OK && bytes.Equal(e.Value, s.sentinel) {
+		e.Value = events.Null()
+	}
+	pair, _ := events.Items(nil, e.Value)
+	if (e.F == "cas" || e.F == "") && len(pair) == 2 && bytes.Equal(pair[0], s.sentinel) {
+		e.Value = events.JoinArray(events.Null(), pair[1])
+	}
+	return s.Sink.Event(e)
+}
