@@ -79,6 +79,10 @@ func TestStatusThatOnlySomeOperationsFill(t *testing.T) {
 		{blank(writes + "1,5,6"), "ok=ok", `^Unknown.*read with an empty "ok"`},
 		{blank(writes+"1,5,6") + " 2,get,2,7,8,,true", "", "^Ok.* 1 indeterminate"},
 		{header + "1,put,1,1,2,,true 1,cas,2,3,4,1, 2,get,1,5,6,,true", "", "^Ok.* 1 indeterminate"},
+		{ // A later write is confirmed, so only the delete is questioned.
+			header + "1,put,1,1,2,, 2,get,,3,4,,true 1,put,2,5,6,,true 1,del,,7,8,,",
+			"", "^Ok.* 2 indeterminate",
+		},
 	})
 }
 
@@ -131,6 +135,29 @@ func TestAnswerInAnUnusedColumn(t *testing.T) {
 	})
 }
 
+func TestEvidenceForAnAnswerInAnUnusedColumn(t *testing.T) {
+	const cas = "client,op,value,start,end,old,won,status 1,put,1,1,2,,,ok 1,cas,2,3,4,1,false,ok "
+	requireReports(t, []answerCase{
+		{ // Another column already reports a failed comparison.
+			cas + "2,get,2,5,6,,,ok 1,cas,3,7,8,7,,mismatch", "", "^Ok",
+		},
+		{ // An indeterminate operation is no evidence.
+			cas + "2,get,2,5,6,,,ok 1,put,3,7,8,,unknown,timeout", "", "^Unknown.*--field swapped=won",
+		},
+		{ // A violation stands if the column cannot be read as the answer.
+			cas + "2,get,,5,6,,,ok 1,cas,3,7,8,2,later,timeout", "", "^Illegal",
+		},
+		{ // A Go struct has 0 in the result of an enqueue.
+			"client,type,op,value,got 1,call,enq,1 1,return,,,0 1,call,deq 1,return,,,1",
+			"", "^Unknown.*--field result=got",
+		},
+		{ // It also has 0 in the result of a read that found nothing.
+			"client,op,value,start,end,found,got 1,put,1,1,2 2,get,,3,4,true,1 1,del,,5,6 " +
+				"2,get,,7,8,false,0", "", "^Unknown.*--field result=got",
+		},
+	})
+}
+
 func TestResultOfALockMayBeARefusal(t *testing.T) {
 	records := func(yes, no string) string {
 		return "client,op,start,end,result 1,lock,1,2," + yes + " 2,lock,3,4," + no
@@ -171,6 +198,33 @@ func TestValueThatNobodyWroteMayStandForNull(t *testing.T) {
 	})
 }
 
+func TestSentinelInAFileOfEvents(t *testing.T) {
+	const header = "client,type,op,value "
+	requireReports(t, []answerCase{
+		{header + "1,call,deq 1,return,,0 1,call,enq,0 1,return", "", "^Illegal"},
+		{ // The zero argument of a dequeue is not a write.
+			header + "1,call,enq,1 1,return 1,call,deq,0 1,return,,1 1,call,deq,0 1,return,,0",
+			"", "^Unknown.*0, as in line 7",
+		},
+		{ // The completion of the cas repeats its argument, but not its name.
+			header + `1,call,get 1,return,, 1,call,cas,"[0,5]" 1,return,,"[0,5]"`,
+			"", "^Unknown.*0, as in line 4",
+		},
+		{ // Jepsen's files are not reparsed, so the violation stands.
+			"0\t:invoke\t:write\t1 0\t:ok\t:write\t1 0\t:invoke\t:read\tnil 0\t:ok\t:read\t0",
+			"", "^Illegal",
+		},
+	})
+}
+
+// The operations of a request log are buffered, so a sentinel needs no retained text.
+func TestSentinelInALargeRequestLog(t *testing.T) {
+	body := "," + strings.Repeat("x", 6<<20) + "\n"
+	log := "client,op,value,start,end,body\n1,put,5,1,2" + body + "1,del,,3,4" + body +
+		"2,get,-1,5,6" + body
+	require.Regexp(t, "^Unknown.*-1, as in line 4", textReport(t, log, ReadOptions{Fields: "body=-"}))
+}
+
 func TestEventsHaveColumnsForACAS(t *testing.T) {
 	log := func(header, cas, answer string) string {
 		return "client,type,op,value,swapped," + header + " 1,call,put,1 1,return 1,call,cas," + cas +
@@ -181,9 +235,19 @@ func TestEventsHaveColumnsForACAS(t *testing.T) {
 		{log("old,new", ",,1,2", ",false"), "", "^Illegal"},
 		{log("old,new", ",,1,2", "false"), "", "^Illegal"},
 		{log("old", "2,,1", "2,,1"), "", "^Ok"},
+		{log("old,new", ",,1,false", "false"), "", "^refused.*false may be the new value"},
 		{log("old", `"[1,2]",,7`, ""), "", "^Ok"},
 		{log("expected", "2,,1", ""), "", "^refused: line 4.*--field old=COLUMN"},
 		{log("expected", "2,,1", ""), "old=expected", "^Ok"},
 		{log("expected", "2,,7", ""), "old=expected", "^Illegal"},
 	})
+}
+
+func TestNoteOnBareDurationsNeedsABareDuration(t *testing.T) {
+	const log = "client,op,value,start_ms,latency\n1,put,1,10,2UNIT\n2,get,1,20,2UNIT\n"
+	for unit, noted := range map[string]bool{"": true, "ms": false} {
+		report := textReport(t, strings.ReplaceAll(log, "UNIT", unit), ReadOptions{})
+		require.Regexp(t, "^Ok", report)
+		require.Equal(t, noted, strings.Contains(report, "A bare number"), report)
+	}
 }
