@@ -62,6 +62,13 @@ func TestErrorMayBeANegativeAnswer(t *testing.T) {
 		{queue + "2,deq,,7,8,false", "", "^Ok"},
 		{read, "", "^Unknown.*read found nothing.*--field ok=ok"},
 		{read + ",timeout", "", "^Ok"},
+		{read + ",<nil>", "", "^Unknown.*read found nothing"},
+		{read + " 1,put,2,7,8,false", "", "^Ok"},
+		{strings.Replace(read, ",error", "", 1), "", "^Unknown.*read found nothing"},
+		{cas + "1,context\tcanceled", "", "^Ok"},
+		{ // The conflict is harmless, so the question is about the other column.
+			code + "7,409 1,del,,7,8,, 2,get,1,9,10,,ok", "", `^Unknown.*delete with an empty "status"`,
+		},
 	})
 }
 
@@ -114,6 +121,16 @@ func TestAnswerInAnUnusedColumn(t *testing.T) {
 		{zeros + "true 1,cas,3,5,6,1,false", "", "^Unknown.*--field swapped=won"},
 		{lock + "false", "", "^Unknown.*try-lock.*--field ok=won"},
 		{lock + "true", "", "^Illegal"},
+		{strings.Replace(lock, "true", "false", 1) + "false", "", "^Illegal"},
+		{
+			"client,op,value,start,end,old,swapped,retried 1,put,1,1,2 1,cas,2,3,4,1,true,false " +
+				"2,get,2,5,6", "", "^Ok",
+		},
+		{"op,value,start,end,retries put,1,1,2,0 get,1,3,4,0 put,2,5,6,0 get,2,7,8,1", "", "^Ok"},
+		{
+			"client,type,op,value,area_code 1,call,put,1 1,return,,,49 1,call,put,2 1,return,,,49 " +
+				"1,call,get 1,return,,1", "", "^Illegal",
+		},
 		{stream + "2", "", "^Unknown.*--field swapped=won"},
 		{got, "", "^Unknown.*--field result=got"},
 		{got, "result=got", "^Ok"},
@@ -165,9 +182,11 @@ func TestResultOfALockMayBeARefusal(t *testing.T) {
 	stream := func(yes, no string) string {
 		return "client,type,op,result 1,call,lock 1,return,," + yes + " 2,call,lock 2,return,," + no
 	}
-	for _, log := range []func(yes, no string) string{records, stream} {
+	timedOut := []string{" 3,lock,5,6,timeout", " 3,call,lock 3,return,,timeout"}
+	for i, log := range []func(yes, no string) string{records, stream} {
 		requireReports(t, []answerCase{
 			{log("acquired", "busy"), "", "^Unknown.*--field result=result"},
+			{log("acquired", "busy") + timedOut[i], "", "^Unknown.*--field result=result"},
 			{log("1", "0"), "", "^Unknown.*--field result=result"},
 			{log("acquired", "acquired"), "", "^Illegal"},
 			{log("ok", "ok"), "", "^Illegal"},
@@ -181,7 +200,8 @@ func TestValueThatNobodyWroteMayStandForNull(t *testing.T) {
 		header  = "client,op,value,start,end,old "
 		queue   = header + "1,enq,a,1,2 2,deq,a,3,4 2,deq,"
 		deleted = header + "1,put,5,1,2 1,del,,3,4 2,get,"
-		stream  = "client,type,op,value 1,call,enq,a 1,return 1,call,deq 1,return,,a 1,call,deq 1,return,,"
+		stream  = "client,type,op,value 1,call,enq,a 1,return 1,call,deq 1,return,,a " +
+			"1,call,deq 1,return,,"
 	)
 	requireReports(t, []answerCase{
 		{queue + "empty,5,6", "", `^Unknown.*"empty", as in line 4, stands for no value`},
@@ -195,7 +215,25 @@ func TestValueThatNobodyWroteMayStandForNull(t *testing.T) {
 		{deleted + "-1,5,6", "", "^Unknown.*-1, as in line 4"},
 		{deleted + "-1,5,6 1,cas,-1,7,8,5", "", "^Illegal"},
 		{header + "2,get,,1,2 1,cas,5,3,4,0 2,get,5,5,6", "", "^Unknown.*0, as in line 3"},
+		{header + "1,add,1,1,2 2,get,1,3,4 2,get,0,5,6", "", "^Illegal: counter"},
+		{"client,type,op,value 1,ok,put,0 1,ok,del, 1,ok,get,0", "", "^Illegal"},
 	})
+}
+
+func TestSentinelDoesNotHideAStaleInitialValue(t *testing.T) {
+	const (
+		stale  = "client,op,value,start,end\n2,get,0,1,2\n1,put,1,3,4\n2,get,0,5,6\n"
+		denied = "client,op,value,old,start,end,status\n1,cas,1,0,1,2,mismatch\n"
+		sorted = `{:process 1, :type :invoke, :f :read, :time 1000000000}
+			{:process 1, :type :ok, :f :read, :value 0, :time 2000000000}
+			{:process 1, :type :invoke, :f :read, :time 5000000000}
+			{:process 1, :type :ok, :f :read, :value 0, :time 6000000000}
+			{:process 0, :type :invoke, :f :write, :value 1, :time 3000000000}
+			{:process 0, :type :ok, :f :write, :value 1, :time 4000000000}`
+	)
+	require.Regexp(t, "^Illegal", textReport(t, stale, ReadOptions{Nil: "unknown"}))
+	require.Regexp(t, "^Illegal", textReport(t, denied, ReadOptions{Initial: "0"}))
+	require.Regexp(t, "(?s)^Illegal.*sorted", textReport(t, sorted, ReadOptions{}))
 }
 
 func TestSentinelInAFileOfEvents(t *testing.T) {
@@ -235,6 +273,17 @@ func TestEventsHaveColumnsForACAS(t *testing.T) {
 		{log("old,new", ",,1,2", ",false"), "", "^Illegal"},
 		{log("old,new", ",,1,2", "false"), "", "^Illegal"},
 		{log("old", "2,,1", "2,,1"), "", "^Ok"},
+		{log("old,new", ",,1,2", "0"), "", "^refused: line 5"},
+		{log("old,new", ",,1,2", "mismatch"), "", "^refused: line 5"},
+		{"client,type,op,value,old 1,ok,put,1 1,ok,cas,2,1 1,ok,get,2", "", "^Ok"},
+		{
+			`client,type,op,value,old 1,call,put,[1] 1,return 1,call,cas,"[1,2]",[1] 1,return ` +
+				`1,call,put,3 1,return 1,call,get 1,return,get,3`, "", "^Ok",
+		},
+		{
+			"client,type,op,value,result 1,call,put,1 1,return " + `1,call,cas,"[7,2]" 1,return,,,0 ` +
+				"1,call,get 1,return,,1", "", "^Unknown.*--field result=result",
+		},
 		{log("old,new", ",,1,false", "false"), "", "^refused.*false may be the new value"},
 		{log("old", `"[1,2]",,7`, ""), "", "^Ok"},
 		{log("expected", "2,,1", ""), "", "^refused: line 4.*--field old=COLUMN"},

@@ -190,7 +190,7 @@ func TestRolesOfColumns(t *testing.T) {
 		},
 		{header + "end,ok 1,put,1,1,2 2,get,1,3,4,true 2,get,,5,6,false", "", "^Unknown.*found=ok"},
 		{header + "end,ok 1,put,1,1,2 2,get,1,3,4,true 2,get,,5,6,false", "found=ok", "^Illegal"},
-		{header + "end,ok 1,put,1,1,2,true 2,get,1,3,4,true 2,get,,5,6,false", "", "^Ok"},
+		{header + "end,ok 1,put,1,1,2,true 2,get,1,3,4,true 2,get,,5,6,false", "ok=ok", "^Ok"},
 
 		// A result is a status for all reads, or for none.
 		{header + "end,result 1,put,a,1,2,ok 1,put,b,3,4,ok 2,get,,5,6,a", "", "^Illegal"},

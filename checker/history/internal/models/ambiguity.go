@@ -125,7 +125,11 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 func (s *Source) loadFileAlternatives(violated bool) (all []alternative) {
 	o := s.options
 	o.Model = s.Model
-	for _, a := range s.file.Ambiguities(violated, s.Model.txns()) {
+	ambiguities := s.file.Ambiguities(violated, s.Model.txns())
+	if a := s.file.Sentinel(); a != nil && violated && s.mayHaveSentinel() {
+		ambiguities = slices.Insert(ambiguities, 0, a)
+	}
+	for _, a := range ambiguities {
 		all = append(all, alternative{a.Question, a.Speculative, func() *search.History {
 			h, _ := load(o, func(l *Loader) error { return s.file.Replay(a, l) })
 			return h
@@ -134,10 +138,22 @@ func (s *Source) loadFileAlternatives(violated bool) (all []alternative) {
 	return all
 }
 
+// mayHaveSentinel reports whether a value such as 0 can stand for null. It cannot if it may be the
+// given initial value, or a counter's. It must also not become a read that is ignored.
+func (s *Source) mayHaveSentinel() bool {
+	return s.Model == ModelQueue || s.Model == ModelTotalQueue ||
+		s.Model == ModelRegister && !s.ignoresNil() && !s.initialGiven
+}
+
+// ignoresNil reports whether a register read that returns nil has an unknown result.
+func (s *Source) ignoresNil() bool {
+	return s.options.Nil == nilUnknown || s.options.Nil == "" && s.Form == reader.FormJepsen
+}
+
 // readNil records a register read that returned nil, and reports whether to ignore it. Unless the
 // options select a meaning, such reads in a Jepsen history are kept for a second check.
 func (l *Loader) readNil(cell int32) bool {
-	if l.options.Nil != nilUnknown && (l.options.Nil != "" || l.Form != reader.FormJepsen) {
+	if !l.ignoresNil() {
 		l.sawNull = true
 		return false
 	}

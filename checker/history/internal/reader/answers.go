@@ -15,23 +15,49 @@ import (
 type fill uint8
 
 const (
-	setForRead   fill = 1 << iota // A value other than zero, for a read.
-	setForOther                   // The same, for a write or a query.
-	trueForTest                   // True, for an operation that isConditional.
-	falseForTest                  // False, for such an operation.
-	falseForOther
-	notBoolean
+	setForRead          fill = 1 << iota // A value other than zero, for a read.
+	setForOther                          // The same, for a write or a query.
+	trueForConditional                   // True, for an operation that isConditional.
+	falseForConditional                  // False, for such an operation.
+	falseForOther                        // False, for any other operation.
+	numericZero                          // The number 0, for any operation.
 )
+
+// isOnlyForReads reports whether a column is set for some read, and for nothing else.
+func (f fill) isOnlyForReads() bool { return f&^(falseForOther|numericZero) == setForRead }
+
+// isYesOrNo reports whether a column is both true and false for conditional operations, and at most
+// false for others.
+func (f fill) isYesOrNo() bool { return f&^falseForOther == trueForConditional|falseForConditional }
+
+func fillOf(value json.RawMessage, f string) fill {
+	switch text := string(value); {
+	case text == "true" && isConditional(f):
+		return trueForConditional
+	case text == "false" && isConditional(f):
+		return falseForConditional
+	case text == "false":
+		return falseForOther
+	case text == "0":
+		return numericZero
+	case isRead(f):
+		return setForRead
+	default:
+		return setForOther
+	}
+}
 
 // noteAnswer samples the row r, which completes an operation with the given name.
 func (f *File) noteAnswer(r *row, name string, e *events.Event) {
 	if e.Type != events.OK {
 		return
 	}
-	f.sawValue = f.sawValue || isRead(name) && !events.IsNull(e.Value)
-	f.sawMismatch = f.sawMismatch || name == "cas" && string(e.Value) == "false"
+	f.sawValue = f.sawValue || isRead(name) && !events.IsZero(e.Value)
+	f.casAnswered = f.casAnswered ||
+		name == "cas" && (string(e.Value) == "false" || r.get(roleSwapped) != nil)
 	f.sawLock = f.sawLock || name == "acquire"
-	if name == "dequeue" || name == "read" && string(e.Value) != `""` { // The register model has that.
+	// For a read of "", models.Loader has an interpretation with a better remedy.
+	if name == "dequeue" || name == "read" && string(e.Value) != `""` {
 		f.sentinels.observe(e.Value, e.Line)
 	}
 	for _, c := range r.cells {
@@ -41,46 +67,29 @@ func (f *File) noteAnswer(r *row, name string, e *events.Event) {
 	}
 }
 
-func fillOf(value json.RawMessage, f string) fill {
-	switch text := string(value); {
-	case text == "true" && isConditional(f):
-		return trueForTest
-	case text == "false" && isConditional(f):
-		return falseForTest
-	case text == "false":
-		return falseForOther
-	case text == "0":
-		return notBoolean
-	case isRead(f):
-		return setForRead
-	default:
-		return setForOther
-	}
-}
-
-// answerElsewhere handles an unused column that may hold the answer of each cas or try-lock: it is
-// false for one of them, and true for nothing else. A column that is false in every row is about
-// something else. In a stream, it also handles a column that may hold the results of reads.
+// answerElsewhere handles an unused column that may hold the answer of each cas or try-lock. In a
+// stream, it also handles a column that may hold the results of reads.
 func (f *File) answerElsewhere(c *column) *Ambiguity {
 	switch {
-	case c.fills&^(falseForOther|notBoolean) == setForRead && !f.sawValue && f.Form != FormRecords:
+	case c.fills.isOnlyForReads() && !f.sawValue && f.Form != FormRecords:
 		return c.rereadAs("result", c.question("is what the reads returned", "result", ""))
-	case f.sawMismatch, c.fills != falseForTest && c.fills&^falseForOther != falseForTest|trueForTest:
-		return nil
-	case f.sawLock:
+	case f.sawLock && c.fills.isYesOrNo():
 		return c.rereadAs("ok", c.question("is the answer of a try-lock", "ok", ""))
-	default:
+	case !f.sawLock && !f.casAnswered && (c.fills.isYesOrNo() || c.fills == falseForConditional):
 		return c.rereadAs("swapped", c.question("is the answer of a cas", "swapped", ""))
+	default:
+		return nil
 	}
 }
 
 // resultElsewhere handles an unused column of records that is set only for reads. The column may be
-// their result if they all returned null, or if it holds only written values.
+// their result if they all returned null or zero, or if it holds only written values.
 func (f *File) resultElsewhere() *Ambiguity {
 	written := sync.OnceValue(f.written)
 	c := f.columnWhere(func(op *operation, c cell) (counts, fits bool) {
-		counts = c.isUnused() && !isBlank(c.value) && (!events.IsZero(c.value) || c.fills&setForRead == 0)
-		return counts, counts && isRead(op.invoke.F) && (!f.sawValue || written()[string(c.value)])
+		reads := isRead(op.invoke.F)
+		counts = c.isUnused() && !isBlank(c.value) && (f.sawValue || reads || !events.IsZero(c.value))
+		return counts, counts && reads && (!f.sawValue || written()[string(c.value)])
 	})
 	if c == nil {
 		return nil

@@ -20,11 +20,11 @@ const (
 
 // A client is the state of one process of a file of events.
 type client struct {
-	process int    // Its current number.
-	f       string // The function of its last invocation.
-	invoked int64
-	toFalse bool // That invocation is a cas whose new value is false.
-	joined  bool // Its argument was joined from several columns.
+	process  int    // Its current number.
+	f        string // The function of its last invocation.
+	invoked  int64
+	toFalse  bool   // That invocation is a cas whose new value is false.
+	newValue string // The new value of that cas, if it has a column of its own.
 }
 
 // lacksInvocations reports whether the first event of a client is a completion.
@@ -89,7 +89,7 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 	if p.schema.keyParts > 1 {
 		e.Key = "" // A completion may have only some parts of its key.
 	}
-	if c != nil && c.joined && string(e.Value) != "false" {
+	if c != nil && !c.toFalse && string(e.Value) == c.newValue {
 		e.Value = nil // It repeats only a part of the argument.
 	}
 	if stated == events.OK && c != nil && c.toFalse && string(e.Value) == "false" &&
@@ -114,11 +114,7 @@ func (p *parser) decodeEvent(r *row, e *events.Event) (stated events.EventType, 
 
 // invoke reads the argument of an invocation, and records the invocation for its completion.
 func (p *parser) invoke(r *row, e *events.Event) {
-	value := p.argument(r, e.F)
-	if e.Value = value; !bytes.HasPrefix(value, []byte("[")) {
-		e.Value = r.request(e.F, value)
-	}
-	joined := !bytes.Equal(e.Value, value)
+	newValue := p.joinArgument(r, e)
 	if e.Value == nil {
 		e.Value = r.get(roleResult)
 	}
@@ -130,12 +126,25 @@ func (p *parser) invoke(r *row, e *events.Event) {
 		c = &client{process: e.Process}
 		p.clients[e.Process] = c
 	}
-	c.f, c.joined = e.F, joined
+	c.f, c.newValue = e.F, string(newValue)
 	c.toFalse = e.F == "cas" && bytes.HasSuffix(e.Value, []byte("false]"))
 	if isWrite(e.F) {
 		p.file.writes++
 	}
+}
+
+// joinArgument sets the argument of an invocation. If it joins the old and the new value of a cas
+// from two columns, it returns the new one.
+func (p *parser) joinArgument(r *row, e *events.Event) (newValue json.RawMessage) {
+	e.Value = p.argument(r, e.F)
+	if old := r.get(roleOld); e.F == "cas" && old != nil && (!isList(e.Value) || isList(old)) {
+		if newValue = r.get(roleNew); newValue == nil {
+			newValue = e.Value
+		}
+		e.Value = r.request(e.F, e.Value)
+	}
 	p.file.sentinels.noteArgument(e)
+	return newValue
 }
 
 // complete applies the result and the outcome columns of a completion to its event.
@@ -193,8 +202,10 @@ func (p *parser) pairs() (ops []operation, err error) {
 			return nil, events.NoInvocation(&ops[first].done)
 		case p.completionOnly && (!isQuery(e.F) || e.F == "txn"): // A query lacks its argument.
 			op.invoke.Type, op.timing, op.anonymous = events.Invoke, endOnly, r.get(roleProcess) == nil
-			if op.invoke.Value = p.argument(r, e.F); isRead(e.F) {
+			if newValue := p.joinArgument(r, &op.invoke); isRead(e.F) {
 				op.invoke.Value = nil
+			} else if bytes.Equal(e.Value, newValue) {
+				op.done.Value = nil
 			}
 			op.finish(at)
 		case e.Type == events.Invoke && open:
@@ -347,5 +358,7 @@ func rebalanced(raw json.RawMessage) (names []string) {
 
 // isBlank reports whether a value is missing, null or "", which nginx writes for no value.
 func isBlank(value json.RawMessage) bool { return events.IsNull(value) || string(value) == `""` }
+
+func isList(value json.RawMessage) bool { return bytes.HasPrefix(value, []byte{'['}) }
 
 func isText(value json.RawMessage) bool { return bytes.HasPrefix(value, []byte{'"'}) }

@@ -48,10 +48,11 @@ var (
 
 	keyName = regexp.MustCompile(`^key|key\d*$|^(name|table|tenant|bucket|namespace|collection|item|` +
 		`object|account|register|db|database|schema|column|field)[ _-]?(name)?(id)?$`)
-	codeName   = regexp.MustCompile(`(?i)(code|status)$`) // Such as grpc_status, but not message_id.
-	errorLevel = regexp.MustCompile(`(?i)^"?(error|err|critical|crit|fatal|panic|50|60)"?$`)
-	phrase     = regexp.MustCompile(`^"[\pL _-]+"$`)
-	word       = regexp.MustCompile(`\p{Lu}*\p{Ll}+|\p{Lu}+`) // Also a part of camelCase.
+	codeName    = regexp.MustCompile(`(?i)(code|status)$`) // Such as grpc_status, but not message_id.
+	errorLevel  = regexp.MustCompile(`(?i)^"?(error|err|critical|crit|fatal|panic|50|60)"?$`)
+	interrupted = regexp.MustCompile(`(?i)connection|cancel`)
+	phrase      = regexp.MustCompile(`^"[\pL _-]+"$`)
+	word        = regexp.MustCompile(`\p{Lu}*\p{Ll}+|\p{Lu}+`) // Also a part of camelCase.
 )
 
 // hintOf returns what a name such as http_status_code or errorMessage suggests.
@@ -83,13 +84,27 @@ func mentionsFailure(value []byte, aboutOutcome bool) bool {
 // mentionsOutage reports whether a text reports that a request was not served. Unlike a word such
 // as "error" in KeyError, such a report rules out a missing key.
 func mentionsOutage(value []byte) bool {
-	return slices.ContainsFunc(word.FindAllString(string(value), -1), isOutage)
+	return interrupted.Match(value) ||
+		slices.ContainsFunc(word.FindAllString(string(value), -1), isOutage)
 }
 
 func isOutage(w string) bool {
 	w = strings.ToLower(w)
-	return hints[w] == hintTimeout || w == "unavailable" || w == "refused" || w == "denied" ||
-		w == "connection"
+	return hints[w] == hintTimeout || w == "unavailable" || w == "refused" || w == "denied"
+}
+
+// isErrorCode reports whether a cell is a number other than 0 in a column such as grpc_status.
+func (c cell) isErrorCode() bool {
+	return c.hint == hintStatus && digits(c.value) && string(c.value) != "0" &&
+		outcomeOfStatus(c.value, "") != succeeded && codeName.MatchString(c.name)
+}
+
+// mayRefuse reports whether a cell is the result of a conditional operation, and may mean no: 0 or
+// a word such as "busy", but not a fencing token.
+func (c cell) mayRefuse(f string) bool {
+	return isConditional(f) && c.isResult() && !c.explicit && (string(c.value) == "0" ||
+		phrase.Match(c.value) && !isOutcome(c.value) &&
+			hints.ofJSON(c.value) != hintOK)
 }
 
 // claim returns the outcome that a cell suggests without deciding it, or 0: the cell is unused, or
@@ -101,17 +116,15 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 	case c.role == roleNone && role != roleNone && outcomeAs(role, c.value, f) != unrecognized:
 		return outcomeAs(role, c.value, f)
 	case c.role == roleNone && c.hint != hintCondition:
-		isCode := role == roleStatus && digits(c.value) && codeName.MatchString(c.name)
-		suspect = isCode && string(c.value) != "0" || c.hint == hintLevel && errorLevel.Match(c.value) ||
+		suspect = c.isErrorCode() || c.hint == hintLevel && errorLevel.Match(c.value) ||
 			mentionsFailure(c.value, role != roleNone)
 	case op.status != nil && op.status.role.isOutcome(): // It confirms the outcome.
 	case c.role == roleNone:
 		suspect = f != "read" && !events.IsZero(c.value)
 	case c.isResult() && f == "cas": // It may be the value that the cas found.
 		suspect = outcomeOfStatus(c.value, f) <= blank
-	case c.isResult() && f == "acquire": // Such as "busy", but not a fencing token.
-		suspect = string(c.value) == "0" || phrase.Match(c.value) &&
-			outcomeOfStatus(c.value, f) != succeeded && hints.ofJSON(c.value) != hintOK
+	case c.isResult() && f == "acquire":
+		suspect = c.mayRefuse(f)
 	case isQuery(f), written[string(c.value)]:
 	case isRead(f) && !c.isStatus: // Such as "ERR timeout". A single word may be a real value.
 		suspect = c.isResult() && isText(c.value) && outcomeOfWord(events.Unquoted(c.value)) > blank ||
@@ -163,7 +176,8 @@ func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	if op == nil {
 		return nil
 	}
-	return mapOps(op.failureQuestion(op.row.cells[find(op)]), func(op *operation) {
+	question := op.row.cells[find(op)].failureQuestion(op.invoke.F, op.row.line)
+	return mapOps(question, func(op *operation) {
 		if i := find(op); i >= 0 && violated {
 			op.markIndeterminate()
 		} else if i >= 0 {
@@ -174,9 +188,9 @@ func (f *File) suspectedFailure(violated bool) *Ambiguity {
 	})
 }
 
-// failureQuestion returns the Question about a cell that suggests that op did not succeed.
-func (op *operation) failureQuestion(c cell) string {
-	f, role := op.invoke.F, hintedRoles[c.hint]
+// failureQuestion returns the Question about a cell that suggests that f did not succeed.
+func (c cell) failureQuestion(f string, line int) string {
+	role := hintedRoles[c.hint]
 	ifSo, ifNot := `add a "status" with ok, fail or timeout`, c.as("")
 	switch {
 	case c.role != roleNone:
@@ -189,24 +203,24 @@ func (op *operation) failureQuestion(c cell) string {
 		ifSo = "pass " + c.as("error")
 	}
 	return fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if it "+
-		"does, or else pass %s", c.column, op.row.line, ifSo, ifNot)
+		"does, or else pass %s", c.column, line, ifSo, ifNot)
 }
 
-// distrusted is suspectedFailure for a successful completion in a stream. It records the cells that
-// suggest a failure. When reparsing for one of them, it reports that f is indeterminate.
+// distrusted is suspectedFailure for a successful completion in a stream, which cannot be searched
+// for texts that occur in every row. It records the cells that suggest a failure. Under
+// readWithDistrust, it reports whether one of them makes the operation f indeterminate.
 func (r *row) distrusted(f string) bool {
 	for _, c := range r.cells {
-		hinted := c.isUnused() && hintedRoles[c.hint] != roleNone
-		if !hinted && (f != "acquire" || !c.isResult()) || c.suspect != nil && !c.reinterpreted {
+		role := hintedRoles[c.hint]
+		suspect := c.isUnused() && role != roleNone && (outcomeAs(role, c.value, f) > succeeded ||
+			c.fills&numericZero != 0 && c.isErrorCode())
+		if !suspect && !c.mayRefuse(f) {
 			continue
-		}
-		op := operation{invoke: events.Event{F: f}, row: r, status: r.status()}
-		if op.claim(c, nil) <= succeeded {
-			continue
-		} else if c.reinterpreted {
+		} else if c.reading == readWithDistrust {
 			return true
+		} else if c.suspect == nil {
+			c.suspect = c.rereadWith(readWithDistrust, c.failureQuestion(f, r.line))
 		}
-		c.suspect = &Ambiguity{Question: op.failureQuestion(c), options: Options{reinterpret: c.column}}
 	}
 	return false
 }

@@ -191,7 +191,7 @@ func (c cell) definiteOutcome(f string) outcome {
 		return mismatch
 	case c.writeErrors[string(c.value)]:
 	case c.role == roleOK && outcomeOfFlag(c.value) == denied: // As in Go: v, ok := queue.Pop().
-		if f == "dequeue" || f == "read" && c.parent.hasErrors {
+		if f == "read" || f == "dequeue" {
 			return notFound
 		}
 	case c.role != roleError, yes.Match(c.value), outcomeOfStatus(c.value, f) > notFound,

@@ -56,8 +56,8 @@ type File struct {
 
 	sentinels     sentinelUse
 	anonymous     bool       // Some operations do not name their client.
-	sawValue      bool       // Some read returned more than null.
-	sawMismatch   bool       // The comparison of some cas failed.
+	sawValue      bool       // Some read returned more than null or zero.
+	casAnswered   bool       // A column with a role has the answer of some cas.
 	sawLock       bool       // Some acquire succeeded.
 	bareDurations bool       // Some duration has no unit.
 	timeDigit     float64    // The finest last digit of a time, in nanoseconds.
@@ -138,7 +138,7 @@ type Options struct {
 	Fields string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
 	ByTime bool   // Sort events by time, instead of trusting the order of the file.
 
-	reinterpret *column // When reparsing: the column whose doubtful cells are read the other way.
+	override override
 }
 
 // A parser reads a file, one value at a time.
@@ -183,7 +183,7 @@ func Scan(r io.Reader, to Sink, o Options) error {
 	if err != nil {
 		return err
 	}
-	schema.reinterpret = o.reinterpret
+	schema.override = o.override
 	text, err := textfile.Decoded(r)
 	if err != nil {
 		return events.Errorf(0, "%v", err)

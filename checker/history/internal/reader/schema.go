@@ -29,11 +29,9 @@ type column struct {
 	isStatus  bool  // A result column that holds the status of a read, not its value.
 	displaced bool  // A result beside the one that --field names. It can only be a status.
 	hasHTTP   bool  // Some cell is an HTTP status of success, so 0 stands for no response.
-	hasErrors bool  // One of its children has the role error.
 	hint      hint  // What its name suggests if the column has no role.
 	fills     fill  // What its values suggest.
-
-	reinterpreted bool // See Options.
+	reading   reading
 
 	usage
 	keyEvidence
@@ -87,8 +85,7 @@ type schema struct {
 	columns  []*column // In order of appearance.
 	explicit []assignment
 	keyParts int // How many columns --field joins into the key.
-
-	reinterpret *column // See Options.
+	override override
 }
 
 // newSchema parses a list of ROLE=COLUMN and COLUMN=-.
@@ -142,8 +139,8 @@ func (s *schema) column(parent *column, name string) *column {
 	if parent.parent != nil {
 		c.name = parent.name + "." + name
 	}
-	if first := s.reinterpret; first != nil && first.name == c.name {
-		c.reinterpreted = true
+	if first := s.override.column; first != nil && first.name == c.name {
+		c.reading = s.override.reading
 		c.writeErrors, c.confirms = maps.Clone(first.writeErrors), maps.Clone(first.confirms)
 	}
 	inside := func(a assignment) bool { return strings.HasPrefix(a.column, c.name+".") }
@@ -162,7 +159,6 @@ func (s *schema) column(parent *column, name string) *column {
 	if parent.children == nil {
 		parent.children = map[string]*column{}
 	}
-	parent.hasErrors = parent.hasErrors || c.role == roleError
 	parent.children[name], s.columns = c, append(s.columns, c)
 	return c
 }

@@ -24,7 +24,7 @@ func (u *sentinelUse) noteArgument(e *events.Event) {
 	value := e.Value
 	if e.F == "cas" {
 		var buffer [2]json.RawMessage
-		if pair, _ := events.Items(buffer[:0], value); len(pair) == 2 && pair[1][0] != '[' {
+		if pair, _ := events.Items(buffer[:0], value); len(pair) == 2 && !isList(pair[1]) {
 			u.observe(pair[0], e.Line)
 			value = pair[1]
 		}
@@ -40,16 +40,17 @@ func (u *sentinelUse) observe(value json.RawMessage, line int) {
 	}
 }
 
-// sentinel handles a value such as -1 that operations observed, although none wrote it.
-func (f *File) sentinel() *Ambiguity {
+// Sentinel returns the interpretation in which a value such as -1, which operations observed and
+// none wrote, is null. It can overturn a violation. The result is nil if there is no such value.
+func (f *File) Sentinel() *Ambiguity {
 	c := cmp.Or(f.schema.find(roleResult), f.schema.find(roleOutput), f.schema.find(roleValue))
 	for i, use := range f.sentinels {
 		if use.observed == 0 || use.written || c == nil || c.explicit {
 			continue
 		}
-		a := &Ambiguity{null: []byte(sentinels[i]), Question: fmt.Sprintf("whether %s, as in line %d, "+
-			"stands for no value: write null there if so, or else pass %s", sentinels[i], use.observed,
-			c.as(c.role.String()))}
+		a := &Ambiguity{Speculative: true, null: []byte(sentinels[i]), Question: fmt.Sprintf(
+			"whether %s, as in line %d, stands for no value: write null there if so, or else pass %s",
+			sentinels[i], use.observed, c.as(c.role.String()))}
 		if f.ops != nil {
 			a.change = func([]operation) {}
 		}

@@ -4,12 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"paxoscommit/checker/history/internal/events"
 )
 
-// usage summarizes how the rows so far have used a column. It raises ambiguities, and decides
-// nothing.
+// usage summarizes how the rows so far have used a column. It raises ambiguities, and affects an
+// outcome only under an override.
 type usage struct {
 	onWrites         bool // The column holds the outcome of a write.
 	overrules        bool // It makes an event of type ok or fail indeterminate.
@@ -32,9 +30,9 @@ type usage struct {
 const maxWriteErrors = 1000
 
 // noteUnchecked records that a cell's outcome o leaves the operation f indeterminate or aborted. It
-// returns o, or when reparsing for this column, its definite outcome.
+// returns o, or under readDefinite its definite outcome.
 func (r *row) noteUnchecked(c cell, f string, o outcome) outcome {
-	if c.role == roleOK && !events.IsZero(r.get(roleError)) { // The error explains it.
+	if c.role == roleOK && outcomeAs(roleError, r.get(roleError), f) > blank { // That explains it.
 		return o
 	}
 	if (f == "write" || f == "enqueue") && len(c.writeErrors) < maxWriteErrors {
@@ -44,12 +42,12 @@ func (r *row) noteUnchecked(c cell, f string, o outcome) outcome {
 		c.writeErrors[string(c.value)] = true
 	}
 	definite := c.definiteOutcome(f)
-	if definite != 0 && c.reinterpreted {
+	if definite != 0 && c.reading == readDefinite {
 		return definite
 	} else if definite != 0 && c.unclear == nil {
-		c.unclear = &Ambiguity{options: Options{reinterpret: c.column}, Question: fmt.Sprintf(
+		c.unclear = c.rereadWith(readDefinite, fmt.Sprintf(
 			"whether %s in %v means that a %s %s if so, or else pass %s", clip(c.value), c.column,
-			clip(f), definiteAdvice[definite], c.as(c.role.String()))}
+			clip(f), definiteAdvice[definite], c.as(c.role.String())))
 	}
 	return o
 }
@@ -61,14 +59,14 @@ var definiteAdvice = [...]string{
 }
 
 // noteStatus records the outcome o in a status cell of a record, and reports whether the status is
-// missing. When reparsing, a blank is a success if the column confirms no such operation at all.
+// missing. Under readBlankAsOK, a blank is a success if the column confirms no such operation.
 func (c cell) noteStatus(f string, o outcome) (missing bool) {
 	if c.confirms == nil {
 		c.confirms = map[string]bool{}
 	}
 	if f != "cas" && o <= succeeded && !c.confirms[f] {
 		c.confirms[f] = o == succeeded
-		return o == blank && !c.reinterpreted
+		return o == blank && c.reading != readBlankAsOK
 	}
 	return o == blank
 }
@@ -84,8 +82,8 @@ func (c *column) blankStatus() *Ambiguity {
 		if c.role == roleOK && !slices.Contains(slices.Collect(maps.Values(c.confirms)), true) {
 			ifSo = "pass " + c.as("swapped")
 		}
-		return &Ambiguity{options: Options{reinterpret: c}, Question: fmt.Sprintf("whether a %s with "+
-			`an empty %v succeeded: %s if so, or else write "timeout" there`, clip(f), c, ifSo)}
+		return c.rereadWith(readBlankAsOK, fmt.Sprintf("whether a %s with "+
+			`an empty %v succeeded: %s if so, or else write "timeout" there`, clip(f), c, ifSo))
 	}
 	return nil
 }
