@@ -15,14 +15,14 @@ type answerCase struct{ table, fields, want string }
 var suggestedFlag = regexp.MustCompile(`--field ([^\s,;]+)`)
 
 // requireReports checks each case. A flag that an Unknown suggests must also be accepted, and must
-// settle its question.
+// settle its question, unless there are several.
 func requireReports(t *testing.T, cases []answerCase) {
 	t.Helper()
 	for _, tt := range cases {
 		text := strings.NewReplacer(" ", "\n", "\t", " ").Replace(tt.table) + "\n"
 		report := textReport(t, text, ReadOptions{Fields: tt.fields})
 		require.Regexp(t, tt.want, report, "%v", tt)
-		if !strings.HasPrefix(report, "Unknown") {
+		if !strings.HasPrefix(report, "Unknown") || strings.Contains(report, "; and on ") {
 			continue
 		}
 		for _, flag := range suggestedFlag.FindAllStringSubmatch(report, -1) {
@@ -82,6 +82,10 @@ func TestStatusThatOnlySomeOperationsFill(t *testing.T) {
 		{blank(casOnly + "1,5,6"), "", `^Unknown.*read with an empty "ok".*--field swapped=ok`},
 		{blank(casOnly + "1,5,6"), "swapped=ok", "^Illegal"},
 		{blank(casOnly + "2,5,6"), "", "^Ok"},
+		{ // The violation needs both the write and the failed comparison.
+			header + "1,put,1,1,2,, 1,cas,2,3,4,1,conflict 1,cas,3,5,6,1,true", "",
+			`^Unknown.*failed its comparison.*; and on whether each write with an empty "ok"`,
+		},
 		{blank(writes + "1,5,6"), "", `^Unknown.*read with an empty "ok" succeeded: write "ok"`},
 		{blank(writes + "1,5,6"), "ok=ok", `^Unknown.*read with an empty "ok"`},
 		{blank(writes+"1,5,6") + " 2,get,2,7,8,,true", "", "^Ok.* 1 indeterminate"},
@@ -299,4 +303,41 @@ func TestNoteOnBareDurationsNeedsABareDuration(t *testing.T) {
 		require.Regexp(t, "^Ok", report)
 		require.Equal(t, noted, strings.Contains(report, "A bare number"), report)
 	}
+}
+
+func TestAnswerOfACASInAnotherPlace(t *testing.T) {
+	const (
+		value  = "client,op,old,new,value,start,end 1,put,,,1,1,2 1,get,,,2,5,6 1,cas,1,2,"
+		status = "process,type,f,value,status 0,invoke,put,1 0,ok " + `0,invoke,cas,"[1,2]" 0,ok,,,`
+		lock   = "process,type,f,status 0,invoke,lock 0,ok,,"
+		both   = "client,op,old,value,start,end,got,won 1,put,,1,1,2 1,get,,,7,8,2 "
+		found  = "client,type,op,value,old,result 1,call,put,1 1,return 1,call,cas,2,7 1,return,,,,1 " +
+			"1,call,get 1,return,,1"
+		blankOK = "client,op,old,value,start,end,timeout,ok 1,put,,1,1,2,false, 1,put,,2,3,4,false, " +
+			"1,cas,1,6,5,6,false,false 1,get,,2,7,8,false,"
+	)
+	requireReports(t, []answerCase{
+		{value + "false,3,4", "", "^Illegal"},
+		{value + "true,3,4", "", "^Ok"},
+		{
+			"client,op,old,new,value,start,end 1,put,,,false,1,2 1,cas,false,true,false,3,4 " +
+				"1,get,,,true,5,6", "", "^Ok",
+		},
+		{status + "cas_failed", "", `^refused: line 5: field "status" is "cas_failed"`},
+		{status + "applied", "", "^Ok"},
+		{lock + "busy", "", `^refused: line 3: field "status" is "busy"`},
+		{lock + "acquired", "", "^Ok"},
+		{found, "", "^Unknown.*--field result=result"},
+		{both + "1,cas,5,6,3,4,false 1,cas,1,2,5,6,true", "", "^Unknown.*--field result=got"},
+		{both + "1,cas,5,6,3,4,false 1,cas,1,2,5,6,true", "result=got", "^Ok"},
+		{blankOK, "", `(?s)^Ok.*Indeterminate because of "ok": 3 operations`},
+		{
+			"client,type,op,value,ret 1,call,put,13 1,return 1,call,get 1,return,,,13", "",
+			"^Unknown.*--field result=ret",
+		},
+		{"op,value,status,t0,t1,client contains,4,ok,1,2,1", "", "^refused.*--field start=COLUMN"},
+	})
+	two := strings.ReplaceAll(both+"1,cas,5,6,3,4,,false 1,cas,1,2,5,6,,true ", " ", "\n")
+	require.Regexp(t, "^Unknown.*result=got.*swapped=won", textReport(t, two, ReadOptions{}))
+	require.Regexp(t, "^Ok", textReport(t, two, ReadOptions{Fields: "result=got,swapped=won"}))
 }

@@ -197,13 +197,13 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		{
 			"cas", models.ModelRegister, lines(`"process":0,"type":"invoke","f":"cas","value":[1]`),
 			"line 1: value of cas must be [old,new], where new is not null: add what is missing, or " +
-				"pass --field old=COLUMN,new=COLUMN",
+				"pass --field old=COLUMN",
 		},
 		{
 			"cas null", models.ModelRegister,
 			lines(`"process":0,"type":"invoke","f":"cas","value":[1,null]`),
 			"line 1: value of cas must be [old,new], where new is not null: add what is missing, or " +
-				"pass --field old=COLUMN,new=COLUMN",
+				"pass --field old=COLUMN",
 		},
 
 		{

@@ -29,26 +29,6 @@ type Ambiguity struct {
 	null []byte // A sentinel that is read as null. It needs neither change nor options.
 }
 
-// A reading is an interpretation of a column's cells that no role expresses.
-type reading uint8
-
-const (
-	readDefinite     reading = iota + 1 // A cell has its definiteOutcome.
-	readBlankAsOK                       // See column.blankStatus.
-	readWithDistrust                    // See row.distrusted.
-)
-
-// An override gives one column another reading when the file is reparsed.
-type override struct {
-	column  *column // As the first parse left it.
-	reading reading
-}
-
-// rereadWith returns the interpretation in which a column has another reading.
-func (c *column) rereadWith(r reading, question string) *Ambiguity {
-	return &Ambiguity{Question: question, options: Options{override: override{c, r}}}
-}
-
 // Replay sends the file's events, as interpreted by a, to a sink. It fails if a defines no events,
 // or needs text that was not retained.
 func (f *File) Replay(a *Ambiguity, to Sink) error {
@@ -113,14 +93,14 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 			}
 		}
 	}
+	add(violated && !f.text.dropped, f.answersElsewhere(violated)...)
 	for _, c := range f.schema.columns {
 		add(violated && !f.text.dropped, f.ambiguityOf(c, violated))
-		add(violated && !f.text.dropped, f.answerElsewhere(c))
-		if !violated {
-			add(false, c.unclear, c.blankStatus())
-		}
 	}
 	all = all[:min(len(all), maxCandidates)]
+	if !violated {
+		add(false, f.uncheckedOutcomes()...)
+	}
 	if !txns {
 		all = append(all, f.keyCandidates(true)...)
 	}

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"encoding/json"
 	"sync"
 
@@ -67,19 +68,48 @@ func (f *File) noteAnswer(r *row, name string, e *events.Event) {
 	}
 }
 
-// answerElsewhere handles an unused column that may hold the answer of each cas or try-lock. In a
-// stream, it also handles a column that may hold the results of reads.
-func (f *File) answerElsewhere(c *column) *Ambiguity {
+// answerRole returns the role that the values of an unused column suggest, and what the column
+// would then be. The role is empty if they suggest none.
+func (f *File) answerRole(c *column) (role, meaning string) {
+	conditional := c.fills & (trueForConditional | falseForConditional)
 	switch {
-	case c.fills.isOnlyForReads() && !f.sawValue && f.Form != FormRecords:
-		return c.rereadAs("result", c.question("is what the reads returned", "result", ""))
+	case (c.fills &^ conditional).isOnlyForReads() && !f.sawValue:
+		return "result", "is what the reads returned"
 	case f.sawLock && c.fills.isYesOrNo():
-		return c.rereadAs("ok", c.question("is the answer of a try-lock", "ok", ""))
+		return "ok", "is the answer of a try-lock"
 	case !f.sawLock && !f.casAnswered && (c.fills.isYesOrNo() || c.fills == falseForConditional):
-		return c.rereadAs("swapped", c.question("is the answer of a cas", "swapped", ""))
+		return "swapped", "is the answer of a cas"
 	default:
-		return nil
+		return "", ""
 	}
+}
+
+// answersElsewhere handles unused columns that may hold the answers of operations. If a violation
+// is to be overturned, it also tries the first result column together with the first other one.
+func (f *File) answersElsewhere(violated bool) (all []*Ambiguity) {
+	var result, other *Ambiguity
+	for _, c := range f.schema.columns {
+		role, meaning := f.answerRole(c)
+		if role == "" || len(all) == maxCandidates {
+			continue
+		}
+		a := c.rereadAs(role, c.question(meaning, role, ""))
+		if role == "result" {
+			result = cmp.Or(result, a)
+		} else {
+			other = cmp.Or(other, a)
+		}
+		if role != "result" || f.Form != FormRecords || violated { // Or else see resultElsewhere.
+			all = append(all, a)
+		}
+	}
+	if violated && result != nil && other != nil {
+		all = append(all, &Ambiguity{
+			Question: result.Question + "; and on " + other.Question,
+			options:  Options{Fields: result.options.Fields + "," + other.options.Fields},
+		})
+	}
+	return all
 }
 
 // resultElsewhere handles an unused column of records that is set only for reads. The column may be

@@ -212,6 +212,9 @@ func (p *parser) pairs() (ops []operation, err error) {
 			return nil, events.AlreadyPending(&e, ops[j].invoke.Line)
 		case e.Type == events.Invoke:
 			running[e.Process] = len(ops)
+		case p.completionOnly:
+			return nil, r.errorf("this %s has no invocation: if each line is a whole operation, pass "+
+				"--field start=COLUMN,end=COLUMN", clip(e.F))
 		case !open:
 			return nil, events.NoInvocation(&e)
 		case at.compare(ops[j].start) < 0:

@@ -99,12 +99,13 @@ func (c cell) isErrorCode() bool {
 		outcomeOfStatus(c.value, "") != succeeded && codeName.MatchString(c.name)
 }
 
-// mayRefuse reports whether a cell is the result of a conditional operation, and may mean no: 0 or
-// a word such as "busy", but not a fencing token.
-func (c cell) mayRefuse(f string) bool {
-	return isConditional(f) && c.isResult() && !c.explicit && (string(c.value) == "0" ||
-		phrase.Match(c.value) && !isOutcome(c.value) &&
-			hints.ofJSON(c.value) != hintOK)
+// mayRefuse reports whether a value that is not an outcome may be the answer no. For a lock that is
+// 0 or a word such as "busy", but not a fencing token. A cas may also return the value it found.
+func mayRefuse(f string, value []byte) bool {
+	if !isConditional(f) || isBlank(value) || isOutcome(value) || hints.ofJSON(value) == hintOK {
+		return false
+	}
+	return f == "cas" && !isList(value) || string(value) == "0" || phrase.Match(value)
 }
 
 // claim returns the outcome that a cell suggests without deciding it, or 0: the cell is unused, or
@@ -124,7 +125,7 @@ func (op *operation) claim(c cell, written map[string]bool) outcome {
 	case c.isResult() && f == "cas": // It may be the value that the cas found.
 		suspect = outcomeOfStatus(c.value, f) <= blank
 	case c.isResult() && f == "acquire":
-		suspect = c.mayRefuse(f)
+		suspect = mayRefuse(f, c.value)
 	case isQuery(f), written[string(c.value)]:
 	case isRead(f) && !c.isStatus: // Such as "ERR timeout". A single word may be a real value.
 		suspect = c.isResult() && isText(c.value) && outcomeOfWord(events.Unquoted(c.value)) > blank ||
@@ -214,9 +215,10 @@ func (r *row) distrusted(f string) bool {
 		role := hintedRoles[c.hint]
 		suspect := c.isUnused() && role != roleNone && (outcomeAs(role, c.value, f) > succeeded ||
 			c.fills&numericZero != 0 && c.isErrorCode())
-		if !suspect && !c.mayRefuse(f) {
+		suspect = suspect || c.isResult() && !c.explicit && mayRefuse(f, c.value)
+		if !suspect {
 			continue
-		} else if c.reading == readWithDistrust {
+		} else if c.reading&readWithDistrust != 0 {
 			return true
 		} else if c.suspect == nil {
 			c.suspect = c.rereadWith(readWithDistrust, c.failureQuestion(f, r.line))

@@ -212,8 +212,8 @@ const unknownOutcome = "field %v is %s, which is not a known outcome of this %s:
 // stated is the type of an event, and 0 for a record. An unrecognized word is an error, because a
 // guess could decide the verdict.
 func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) {
-	worst, timedOut, noStatus := blank, false, false
-	var cause cell
+	worst, timedOut := blank, false
+	var cause, noStatus cell
 	if stated == events.Fail {
 		worst = failed
 	}
@@ -231,7 +231,9 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 			c.ignored = c.ignored || outcomeOfFlag(c.value) == denied
 		}
 		switch {
-		case !relevant, certain && (o == unrecognized || o == denied && (isRead(f) || isQuery(f))):
+		case !relevant, certain && o == denied && (isRead(f) || isQuery(f)),
+			certain && o == unrecognized && (stated == events.Fail || !isText(c.value) ||
+				!mayRefuse(f, c.value)):
 			continue
 		case o == unrecognized:
 			return 0, r.errorf(unknownOutcome, c.column, clip(c.value), clip(f), c.as("error"), c.as(""))
@@ -242,8 +244,8 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		if o > worst || cause.column == nil {
 			worst, cause = max(worst, o), c
 		}
-		if stated == 0 && (c.role == roleStatus || c.role == roleOK) {
-			noStatus = c.noteStatus(f, o) || noStatus
+		if stated == 0 && (c.role == roleStatus || c.role == roleOK) && c.noteStatus(f, o) {
+			noStatus = c
 		}
 		timeout := o == indeterminate && (c.role == roleTimeout ||
 			outcomeOfFlag(c.value) == indeterminate || noResponse.Match(c.value))
@@ -255,18 +257,15 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		c.deniesWrite = c.deniesWrite || o == denied && isWrite(f)
 		c.deniesCAS = c.deniesCAS || o == denied && f == "cas" && c.role == roleOK
 	}
-	// Many clients report "failed" after a timeout, and a client without a response has no status to
-	// write.
-	if timedOut && (stated != events.Fail || !isRead(f)) || noStatus && worst == blank {
+	switch {
+	case noStatus.column != nil && worst == blank: // A client without a response has none to write.
 		worst = indeterminate
-	}
-	if worst.eventType(f) == events.Info {
-		if cause.lost++; cause.lost == 1 {
-			cause.sample = clip(cause.value)
-		}
-		if isWrite(f) && !timedOut {
-			cause.lostWrites++
-		}
+		noStatus.noteLost(false)
+	case timedOut && (stated != events.Fail || !isRead(f)): // Even if the client reports "failed".
+		worst = indeterminate
+		cause.noteLost(false)
+	case worst.eventType(f) == events.Info:
+		cause.noteLost(isWrite(f))
 	}
 	return worst, nil
 }

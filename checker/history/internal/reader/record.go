@@ -108,6 +108,9 @@ func (p *parser) record(r *row, op *operation) (err error) {
 		if op.done.Value, err = r.returned(e.F, o, value); err != nil {
 			return err
 		}
+		if e.F == "cas" && r.valueDenies() {
+			op.done.Value = value
+		}
 	}
 	if op.done.Type == events.OK && op.done.Value == nil && (isRead(e.F) || isQuery(e.F)) {
 		if e.F == "echo" || e.F == "propose" && p.table != nil || e.F == "generate" && value == nil {
@@ -118,6 +121,13 @@ func (p *parser) record(r *row, op *operation) (err error) {
 	err = p.clock.interval(r, op)
 	p.file.noteAnswer(r, e.F, &op.done)
 	return err
+}
+
+// valueDenies reports whether the value of a cas is its answer false, and not a value to write.
+func (r *row) valueDenies() bool {
+	next := string(r.get(roleNew))
+	return string(r.get(roleValue)) == "false" && r.find(roleValue).parent.role != roleInput &&
+		r.get(roleSwapped) == nil && next != "" && next != "true" && next != "false"
 }
 
 // request returns the argument of an operation. Its parts may have columns of their own.

@@ -138,7 +138,7 @@ type Options struct {
 	Fields string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
 	ByTime bool   // Sort events by time, instead of trusting the order of the file.
 
-	override override
+	override *override
 }
 
 // A parser reads a file, one value at a time.

@@ -3,7 +3,6 @@ package reader
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -85,7 +84,7 @@ type schema struct {
 	columns  []*column // In order of appearance.
 	explicit []assignment
 	keyParts int // How many columns --field joins into the key.
-	override override
+	override *override
 }
 
 // newSchema parses a list of ROLE=COLUMN and COLUMN=-.
@@ -139,10 +138,7 @@ func (s *schema) column(parent *column, name string) *column {
 	if parent.parent != nil {
 		c.name = parent.name + "." + name
 	}
-	if first := s.override.column; first != nil && first.name == c.name {
-		c.reading = s.override.reading
-		c.writeErrors, c.confirms = maps.Clone(first.writeErrors), maps.Clone(first.confirms)
-	}
+	s.override.apply(c)
 	inside := func(a assignment) bool { return strings.HasPrefix(a.column, c.name+".") }
 	if i := s.assigned(c.name); i >= 0 {
 		c.role, c.unit, c.explicit = s.explicit[i].role, s.explicit[i].unit, true

@@ -17,7 +17,7 @@ type usage struct {
 	deniesRead, deniesWrite, deniesCAS bool // It is false for such an operation.
 
 	lost       int    // How many operations it has made indeterminate.
-	lostWrites int    // How many of them are writes that did not time out.
+	lostWrites int    // How many of them are writes that got a response.
 	sample     string // The first value that made an operation indeterminate.
 
 	writeErrors map[string]bool // The first values with which it made a write indeterminate.
@@ -42,14 +42,25 @@ func (r *row) noteUnchecked(c cell, f string, o outcome) outcome {
 		c.writeErrors[string(c.value)] = true
 	}
 	definite := c.definiteOutcome(f)
-	if definite != 0 && c.reading == readDefinite {
+	if definite != 0 && c.reading&readDefinite != 0 {
 		return definite
 	} else if definite != 0 && c.unclear == nil {
 		c.unclear = c.rereadWith(readDefinite, fmt.Sprintf(
-			"whether %s in %v means that a %s %s if so, or else pass %s", clip(c.value), c.column,
+			"whether %s in %v means that the %s %s if so, or else pass %s", clip(c.value), c.column,
 			clip(f), definiteAdvice[definite], c.as(c.role.String())))
 	}
 	return o
+}
+
+// noteLost records that a cell has made an operation indeterminate. isLostWrite is set for a write
+// that got a response.
+func (c cell) noteLost(isLostWrite bool) {
+	if c.lost++; c.lost == 1 {
+		c.sample = clip(c.value)
+	}
+	if isLostWrite {
+		c.lostWrites++
+	}
 }
 
 var definiteAdvice = [...]string{
@@ -66,7 +77,7 @@ func (c cell) noteStatus(f string, o outcome) (missing bool) {
 	}
 	if f != "cas" && o <= succeeded && !c.confirms[f] {
 		c.confirms[f] = o == succeeded
-		return o == blank && c.reading != readBlankAsOK
+		return o == blank && c.reading&readBlankAsOK == 0
 	}
 	return o == blank
 }
@@ -82,7 +93,7 @@ func (c *column) blankStatus() *Ambiguity {
 		if c.role == roleOK && !slices.Contains(slices.Collect(maps.Values(c.confirms)), true) {
 			ifSo = "pass " + c.as("swapped")
 		}
-		return c.rereadWith(readBlankAsOK, fmt.Sprintf("whether a %s with "+
+		return c.rereadWith(readBlankAsOK, fmt.Sprintf("whether each %s with "+
 			`an empty %v succeeded: %s if so, or else write "timeout" there`, clip(f), c, ifSo))
 	}
 	return nil
