@@ -174,7 +174,7 @@ func (s *NodeSet) Len() int { return s.len }
 
 // First returns the smallest member, or 0 if the set is empty.
 func (s *NodeSet) First() NodeID {
-	for i, w := range s.words {
+	for i, w := range &s.words {
 		if w != 0 {
 			return NodeID(64*i + bits.TrailingZeros64(w))
 		}

@@ -58,7 +58,7 @@ func (p *Process) Reset(l *Layout, node NodeID) {
 	p.layout, p.members = l, FullSet(l.RMs)
 	p.senders = p.rules.Senders(l)
 	p.places = p.places[:0]
-	var buf [64]Role
+	var buf [8]Role
 	for _, id := range l.AppendRolesOf(buf[:0], node) {
 		if id.Kind != Resource {
 			p.add(id).Reset(l, id)

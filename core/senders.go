@@ -27,11 +27,11 @@ type Senders [NumRoleKinds][NumMsgTypes]From
 // must exist, and members are all resource managers of the layout. Rules.CheckMessage validates the
 // fields of particular types.
 func (s *Senders) check(m *Message, l *Layout, members Set) error {
-	senders := s[m.To.Kind][m.Type.Index()]
+	senders, isPlaced := s[m.To.Kind][m.Type.Index()], l.NodeOf(m.From) != 0
 	switch {
 	case senders == 0 || m.Type == NoMsg:
 		return misrouted(m)
-	case senders&senderOf(m, l) == 0:
+	case senders&senderOf(m, isPlaced) == 0:
 		return Malformed(m, "invalid sender")
 	case m.Tx.Seq == 0:
 		return Malformed(m, "transaction sequence numbers start at 1")
@@ -51,11 +51,11 @@ func (s *Senders) check(m *Message, l *Layout, members Set) error {
 	return nil
 }
 
-// senderOf classifies the sender of a message relative to its receiver. It returns 0 if the sender
-// does not exist or is the receiver itself.
-func senderOf(m *Message, l *Layout) From {
+// senderOf classifies the sender of a message relative to its receiver. isPlaced says whether the
+// sender is on a node. It returns 0 if the sender does not exist or is the receiver itself.
+func senderOf(m *Message, isPlaced bool) From {
 	switch {
-	case l.NodeOf(m.From) != 0:
+	case isPlaced:
 		if m.From.Kind != m.To.Kind || m.From.ID != m.To.ID {
 			return 1 << m.From.Kind
 		} else if m.From.Replica != m.To.Replica {

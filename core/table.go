@@ -84,14 +84,15 @@ const maxSearched = 8
 
 // find returns the position of a transaction in the list, or -1.
 func (d *ids) find(tx TxID) int {
-	last := len(d.list) - 1
-	if last >= 0 && d.list[last] == tx { // the only one, or the latest
-		return last
-	}
 	if len(d.index) > 0 {
 		return int(d.index[d.slot(tx)]) - 1
 	}
-	return slices.Index(d.list, tx)
+	for i := len(d.list) - 1; i >= 0; i-- { // the latest is the most likely
+		if id := d.list[i]; id.Seq == tx.Seq && id.Origin == tx.Origin && id.Epoch == tx.Epoch {
+			return i
+		}
+	}
+	return -1
 }
 
 // add appends a transaction that is not in the list.
@@ -130,10 +131,9 @@ func (d *ids) home(tx TxID) int {
 
 // slot returns the slot of a transaction in the index, or the free slot that it would take.
 func (d *ids) slot(tx TxID) int {
-	mask := len(d.index) - 1
 	i := d.home(tx)
 	for d.index[i] != 0 && d.list[d.index[i]-1] != tx {
-		i = (i + 1) & mask
+		i = (i + 1) & (len(d.index) - 1)
 	}
 	return i
 }

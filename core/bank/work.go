@@ -101,4 +101,4 @@ func (w *Work) Accounts(yield func(Account) bool) {
 }
 
 // Home returns the resource manager whose bank stores the given account.
-func Home(a Account, rms int) uint8 { return uint8((int(a)-1)%rms) + 1 }
+func Home(a Account, rms int) uint8 { return uint8((a-1)%Account(rms)) + 1 }

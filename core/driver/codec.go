@@ -52,8 +52,8 @@ func ParseMessage(b []byte) (m core.Message, rest []byte, err error) {
 
 func appendFields(dst []byte, m *core.Message) []byte {
 	numbers, there := m.Numbers(), uint64(0)
-	for f, n := range numbers {
-		there |= min(n, 1) << f
+	for f := len(numbers) - 1; f >= 0; f-- {
+		there = there<<1 | min(numbers[f], 1)
 	}
 	dst = binary.AppendUvarint(dst, there)
 	for ; there != 0; there &= there - 1 {

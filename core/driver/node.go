@@ -109,7 +109,9 @@ func (n *Node) Synced(entries int, out *Output) {
 	for ; free < len(n.Waiting) && n.Waiting[free].At <= entries; free++ {
 		out.Send = append(out.Send, n.Waiting[free].Msg)
 	}
-	if free > 0 {
+	if free == len(n.Waiting) {
+		n.Waiting = n.Waiting[:0]
+	} else if free > 0 {
 		n.Waiting = append(n.Waiting[:0], n.Waiting[free:]...)
 	}
 }
