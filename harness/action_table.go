@@ -95,7 +95,7 @@ var actionTable = [NumActionTypes]Kind{
 	Fire: {
 		Name: "fire", Says: "fires", Odds: 16, Budget: Fire, Fault: "timeouts",
 		Means: "a timer fires", Most: 12, of: aTimer, external: true,
-		can: func(w *World, i int) bool { return w.canFire(&w.timers[i]) },
+		can: func(w *World, i int) bool { return w.canFire(&w.timers.list[i]) },
 		do:  (*World).fire,
 	},
 	Sync: {

@@ -48,13 +48,16 @@ func (w *World) Find(t ActionType, r uint32) int {
 	if w.allEnabled(t) && len(w.net.msgs) > 0 {
 		return int(uint64(r) * uint64(len(w.net.msgs)) >> 32)
 	}
-	n := w.candidates(t)
-	start := int(uint64(r) * uint64(n) >> 32)
-	if n == 0 || w.open>>(t&31)&1 == 0 {
+	if w.open>>(t&31)&1 == 0 {
 		return -1
 	}
 	if t == Sync {
-		return w.nodes.nextUnsynced(start)
+		return w.nodes.nextUnsynced(int(uint64(r) * uint64(len(w.nodes.list)) >> 32))
+	}
+	n := w.candidates(t)
+	start := int(uint64(r) * uint64(n) >> 32)
+	if n == 0 {
+		return -1
 	}
 	can := actionTable[t].can
 	for k := start; ; {
@@ -76,7 +79,7 @@ func (w *World) candidates(t ActionType) int {
 	case aMessage:
 		return len(w.net.msgs)
 	case aTimer:
-		return len(w.timers)
+		return len(w.timers.list)
 	case aClient:
 		return len(w.clients.list)
 	case aNode:
@@ -97,7 +100,7 @@ func (w *World) Possible() uint32 {
 		}
 	}
 	without(ofMessages, len(w.net.msgs) == 0)
-	without(1<<Fire, len(w.timers) == 0)
+	without(1<<Fire, len(w.timers.list) == 0)
 	without(1<<Sync|1<<CrashKeep, w.nodes.unsynced.Empty())
 	without(1<<Restart, w.net.up.Len()+w.net.dead.Len() == len(w.nodes.list))
 	without(1<<Heal, !w.net.split)
@@ -154,7 +157,7 @@ func (w *World) Candidate(t ActionType, i int) Action {
 	case aMessage:
 		return messageAction(t, &w.net.msgs[i])
 	case aTimer:
-		return timerAction(&w.timers[i])
+		return timerAction(&w.timers.list[i])
 	case aNode:
 		return Action{Type: t, Node: nodeAt(i)}
 	default:

@@ -38,14 +38,14 @@ func (w *World) switchTo(n core.NodeID) {
 	x, t := &w.nodes.list[n-1], &w.nodes.list[n-1].standby
 	x.Machine, t.machine = t.machine, x.Machine
 	woken := len(t.timers)
-	w.timers = slices.DeleteFunc(w.timers, func(a core.Timer) bool {
+	w.timers.removeIf(func(a *core.Timer) bool {
 		stops := a.Role.Kind == core.RM && w.cfg.Layout.NodeOf(a.Role) == n
 		if stops {
-			t.timers = append(t.timers, a)
+			t.timers = append(t.timers, *a)
 		}
 		return stops
 	})
-	w.timers = append(w.timers, t.timers[:woken]...)
+	w.timers.add(t.timers[:woken])
 	t.timers = slices.Delete(t.timers, 0, woken)
 	w.databases.of(n, (*bank.Bank).Switch)
 	w.databases.report(n)

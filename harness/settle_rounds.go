@@ -63,7 +63,7 @@ func (f *fairScheduler) do(t ActionType, i int) bool {
 // drainInRounds, and after SettleBound steps it stops.
 func (f *fairScheduler) drain(start int) {
 	bound := f.cfg.SettleBound()
-	for f.steps <= start+bound/4 {
+	for end := start + bound/4; f.steps <= end; {
 		t, i := Deliver, f.net.firstReachable()
 		if i < 0 {
 			t, i = Sync, int(f.nodes.unsynced.First())-1
@@ -101,8 +101,8 @@ func (f *fairScheduler) drainInRounds(end int) {
 func (f *fairScheduler) fireTimers() {
 	takeover := f.round%2 == 1 && !f.takeoverForbidden
 	f.due = f.due[:0]
-	for i := range f.timers {
-		t := &f.timers[i]
+	for i := range f.timers.list {
+		t := &f.timers.list[i]
 		if takeover != (t.Kind == core.TimerTakeOver) || f.isUnresolvable(t.Tx) {
 			continue
 		}

@@ -31,8 +31,8 @@ func (f *fairScheduler) isTurnOf(r core.Role) bool {
 
 // isLowest reports whether no lower-numbered contender is waiting to take over.
 func (f *fairScheduler) isLowest(r core.Role) bool {
-	for i := range f.timers {
-		t := &f.timers[i]
+	for i := range f.timers.list {
+		t := &f.timers.list[i]
 		if t.Kind == core.TimerTakeOver && areContenders(t.Role, r) &&
 			contenderID(t.Role) < contenderID(r) && !f.isUnresolvable(t.Tx) {
 			return false

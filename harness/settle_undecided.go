@@ -24,8 +24,8 @@ func (w *World) undecided() undecidedRole {
 	if rm, tx := w.databases.locked(w.isUnresolvable); rm.ID != 0 {
 		return undecidedRole{rm, "still holds the locks of", tx}
 	}
-	for i := range w.timers { // a member that tries to join must be asked to prepare
-		t := &w.timers[i]
+	for i := range w.timers.list { // a member that tries to join must be asked to prepare
+		t := &w.timers.list[i]
 		if w.cfg.Layout.Registrars == 0 || t.Role.Kind != core.RM || w.cfg.txn(t.Tx) < 0 ||
 			w.isUnresolvable(t.Tx) {
 			continue

@@ -2,48 +2,86 @@ package harness
 
 import "paxoscommit/core"
 
-// timers is the unordered set of armed timers.
+// timers is a list of timers.
 type timers []core.Timer
 
-// find returns the index of the timer with the same role, kind and transaction, or -1.
-func (l timers) find(t *core.Timer) int {
-	role, seq := kindAndID(t.Role), t.Tx.Seq
-	for i := range l {
-		// Most timers differ in one of these three fields. One combined branch predicts better than
-		// three.
-		x := &l[i]
-		if uint64(kindAndID(x.Role)^role)|uint64(x.Kind^t.Kind)|uint64(x.Tx.Seq^seq) == 0 &&
-			x.Tx == t.Tx && x.Role.Replica == t.Role.Replica {
+// timerSet is the unordered set of armed timers. Only its methods change it, so that sums[i] is
+// always sumNamed(&list[i]). A search then compares one word for each timer.
+type timerSet struct {
+	list timers
+	sums []uint64
+}
+
+// sameName reports whether two timers have the same role, kind and transaction.
+func sameName(a, b *core.Timer) bool { return a.Role == b.Role && a.Kind == b.Kind && a.Tx == b.Tx }
+
+func (s *timerSet) clear() { s.list, s.sums = s.list[:0], s.sums[:0] }
+
+// add arms timers that are not armed yet.
+func (s *timerSet) add(list timers) {
+	s.list = append(s.list, list...)
+	for i := range list {
+		s.sums = append(s.sums, sumNamed(&list[i]))
+	}
+}
+
+// find returns the index of the timer with the same name, or -1.
+func (s *timerSet) find(t *core.Timer) int { return s.index(t, sumNamed(t)) }
+
+// index is like find, given sumNamed(t).
+func (s *timerSet) index(t *core.Timer, sum uint64) int {
+	for i, x := range s.sums {
+		if x == sum && sameName(&s.list[i], t) {
 			return i
 		}
 	}
 	return -1
 }
 
-func (l *timers) arm(t *core.Timer) {
-	if i := l.find(t); i >= 0 {
-		(*l)[i] = *t
-		return
+// arm starts or restarts a timer, and returns sumNamed(t).
+func (s *timerSet) arm(t *core.Timer) uint64 {
+	sum := sumNamed(t)
+	if i := s.index(t, sum); i >= 0 {
+		s.list[i].Await = t.Await
+		return sum
 	}
-	push((*[]core.Timer)(l), t)
+	push((*[]core.Timer)(&s.list), t)
+	s.sums = append(s.sums, sum)
+	return sum
 }
 
-func (l *timers) disarm(t *core.Timer) {
-	if i := l.find(t); i >= 0 {
-		l.remove(i)
+// disarm stops a timer if it is armed, and returns sumNamed(t).
+func (s *timerSet) disarm(t *core.Timer) uint64 {
+	sum := sumNamed(t)
+	if i := s.index(t, sum); i >= 0 {
+		s.remove(i)
 	}
+	return sum
 }
 
 // remove deletes the i-th timer by moving the last one into its slot.
-func (l *timers) remove(i int) {
-	last := len(*l) - 1
-	(*l)[i] = (*l)[last]
-	*l = (*l)[:last]
+func (s *timerSet) remove(i int) {
+	last := len(s.list) - 1
+	s.list[i] = s.list[last]
+	s.sums[i] = s.sums[last]
+	s.list, s.sums = s.list[:last], s.sums[:last]
+}
+
+// removeIf deletes the timers for which f returns true, and keeps the order of the others.
+func (s *timerSet) removeIf(f func(*core.Timer) bool) {
+	kept := 0
+	for i := range s.list {
+		if !f(&s.list[i]) {
+			s.list[kept], s.sums[kept] = s.list[i], s.sums[i]
+			kept++
+		}
+	}
+	s.list, s.sums = s.list[:kept], s.sums[:kept]
 }
 
 // take removes the i-th timer and returns it.
-func (l *timers) take(i int) core.Timer {
-	t := (*l)[i]
-	l.remove(i)
+func (s *timerSet) take(i int) core.Timer {
+	t := s.list[i]
+	s.remove(i)
 	return t
 }
