@@ -82,6 +82,74 @@ func TestNonLinearizableHistoryIsNotCached(t *testing.T) {
 	}
 }
 
+// transferred returns a World whose client was told that its transfer committed. If applied is
+// false no balance has changed, so the history is not linearizable.
+func transferred(t *testing.T, applied bool) *World {
+	t.Helper()
+	w := NewWorld(transferConfig(t))
+	if applied {
+		require.True(t, w.Do(Begin, 0))
+		w.Settle(nil)
+	} else {
+		w.monitor.Invoked(0)
+		w.monitor.Returned(0, core.Committed)
+	}
+	return w
+}
+
+// Each postponed history keeps its own verdict, although the Judge reuses its memory.
+func TestPostponedHistorySurvivesLaterRuns(t *testing.T) {
+	want := []checker.Verdict{checker.Violated, checker.Holds, checker.Violated, checker.Holds}
+	var j Judge
+	later := make([]Postponed, len(want))
+	for range 2 { // the second round reuses the memory of the first
+		j.legal = nil
+		for i := range later {
+			verdict, postponed, err := j.JudgeLater(transferred(t, want[i] == checker.Holds), &later[i])
+			require.NoError(t, err)
+			require.True(t, postponed)
+			require.Equal(t, checker.Unknown, verdict)
+		}
+		require.Zero(t, j.Histories(), "nothing is cached before it is checked")
+		for i := range later {
+			verdict, err := j.Resume(&later[i])
+			require.NoError(t, err)
+			require.Equal(t, want[i], verdict)
+		}
+		require.Equal(t, 1, j.Histories())
+	}
+}
+
+// Resume cannot see the monitor, so JudgeLater itself must compare responses with outcomes.
+func TestWrongResponseIsNotPostponed(t *testing.T) {
+	var j Judge
+	for range 2 { // the history is new, and then cached
+		w := transferred(t, true)
+		w.monitor.Returned(0, core.Aborted)
+		w.databases.banks[0].SetBalances(nil)
+		verdict, postponed, err := j.JudgeLater(w, &Postponed{})
+		require.NoError(t, err)
+		require.False(t, postponed)
+		require.Equal(t, checker.Violated, verdict)
+		require.Equal(t, 1, j.Histories())
+	}
+}
+
+func TestForkedJudgesShareTheirCache(t *testing.T) {
+	var j, merged Judge
+	first, second := j.Fork(), j.Fork()
+	_, err := first.Judge(transferred(t, true))
+	require.NoError(t, err)
+	verdict, postponed, err := second.JudgeLater(transferred(t, true), &Postponed{})
+	require.NoError(t, err)
+	require.False(t, postponed)
+	require.Equal(t, checker.Holds, verdict)
+	j.Merge(&first)
+	merged.Merge(&second)
+	require.Equal(t, 1, j.Histories())
+	require.Equal(t, 1, merged.Histories())
+}
+
 func TestClientResponseMustMatchOutcome(t *testing.T) {
 	for _, test := range []struct {
 		told, found core.Value
