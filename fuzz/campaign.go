@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -115,7 +116,7 @@ type campaign struct {
 	merged    uint64           // number of blocks merged into total
 	ahead     map[uint64]block // blocks that finished before an earlier one
 	cut       bool             // the last merged block was interrupted
-	histories harness.Judge    // checked by the workers that have finished
+	histories harness.Judge    // shares its cache with the judges of the workers
 	err       error            // the first error, which aborted the campaign
 }
 
@@ -141,8 +142,9 @@ func (c *Campaign) Run(ctx context.Context) (*Report, error) {
 	s.failed.Store(^uint64(0))
 	var workers sync.WaitGroup
 	for range c.Workers {
+		judge := s.histories.Fork()
 		workers.Go(func() {
-			if err := <-spawn(s.work); err != nil {
+			if err := <-spawn(func() { s.work(judge) }); err != nil {
 				s.abort(err)
 			}
 		})
@@ -175,8 +177,9 @@ func (c *Campaign) validate() error {
 }
 
 // work executes blocks of runs until none remain or an earlier run has failed.
-func (s *campaign) work() {
+func (s *campaign) work(judge harness.Judge) {
 	r := newRunner(&s.Options)
+	r.judge = judge
 	defer s.done(r)
 	defer context.AfterFunc(s.ctx, func() { r.stop.Store(true) })()
 	for s.ctx.Err() == nil {
@@ -201,11 +204,10 @@ func (s *campaign) work() {
 	}
 }
 
-// done merges a worker's checked histories and visited states into the campaign.
+// done merges a worker's visited states into the campaign.
 func (s *campaign) done(r *runner) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.histories.Merge(&r.judge)
 	r.done()
 }
 
@@ -235,45 +237,108 @@ func (s *campaign) merge(k uint64, b block) {
 	}
 }
 
-// runBlock executes count runs starting at from. Without KeepGoing it stops after a violation.
-func (s *campaign) runBlock(r *runner, from, count uint64) (b block, err error) {
-	for i := from; i < from+count; i++ {
-		verdict, err := r.run(i, nil)
-		if err != nil {
-			return b, fmt.Errorf("run %d: %w", i, err)
+// result is what a block counts of a run. It outlives the World of the run.
+type result struct {
+	verdict   checker.Verdict
+	postponed bool // the verdict is Unknown until history is checked
+	history   harness.Postponed
+	steps     int
+	hash      uint64
+	reached   checker.Milestones
+	injected  uint32 // a bit for each type of fault that occurred
+}
+
+// runBlock executes count runs starting at from. Without KeepGoing it ends with the first
+// violation, and ignores an error or an interruption after it.
+func (s *campaign) runBlock(r *runner, from, count uint64) (block, error) {
+	results, stopped, laterErr := s.simulateBlock(r, from, count)
+	b, err := s.judgeBlock(&r.judge, from, results)
+	if err != nil || b.Violations > 0 && !s.KeepGoing {
+		return b, err
+	}
+	b.stopped = stopped
+	return b, laterErr
+}
+
+// judgeBlock checks the postponed histories of a block. It counts a run only once its history is
+// checked, and in index order, so the report is as if no history had been postponed.
+func (s *campaign) judgeBlock(j *harness.Judge, from uint64, runs []result) (b block, err error) {
+	for k := range runs {
+		x, i := &runs[k], from+uint64(k)
+		if x.postponed {
+			if x.verdict, err = j.Resume(&x.history); err != nil {
+				return b, fmt.Errorf("run %d: %w", i, err)
+			}
 		}
-		if verdict != checker.Violated && s.ctx.Err() != nil {
-			b.stopped = true
-			return b, nil
-		}
-		b.Runs++
-		b.Steps += uint64(r.world.Steps())
-		b.Digest += digest(i, r.world.Hash())
-		b.count(&r.world)
-		switch verdict {
-		case checker.Holds:
-		case checker.Violated:
-			b.Violations++
+		b.count(i, x)
+		if x.verdict == checker.Violated {
 			s.fail(i)
 			if !s.KeepGoing {
-				return b, nil
+				break
 			}
-		default:
-			b.Unknown++
 		}
 	}
 	return b, nil
 }
 
-// count adds the milestones and faults of a finished run.
-func (b *block) count(w *harness.World) {
-	for m := uint32(w.Monitor().Reached()); m != 0; m &= m - 1 {
-		b.Reached[bits.TrailingZeros32(m)]++
+// simulateBlock executes the runs of a block, but postpones their new histories. After an
+// error or an interruption it returns the results of the earlier runs.
+func (s *campaign) simulateBlock(
+	r *runner, from, count uint64,
+) (results []result, stopped bool, err error) {
+	results = slices.Grow(r.results[:0], int(count))[:count]
+	r.results = results
+	for k := range results {
+		x, i := &results[k], from+uint64(k)
+		if err := r.runInto(x, i); err != nil {
+			return results[:k], false, fmt.Errorf("run %d: %w", i, err)
+		}
+		if x.verdict != checker.Violated && s.ctx.Err() != nil {
+			return results[:k], true, nil
+		}
+		if x.verdict == checker.Violated && !s.KeepGoing {
+			return results[:k+1], false, nil
+		}
 	}
+	return results, false, nil
+}
+
+// runInto executes run i, and stores its result in x.
+func (r *runner) runInto(x *result, i uint64) (err error) {
+	w := &r.world
+	x.postponed = false
+	if x.verdict, err = r.simulate(i, nil); x.verdict == checker.Holds {
+		x.verdict, x.postponed, err = r.judge.JudgeLater(w, &x.history)
+	}
+	if err != nil {
+		return err
+	}
+	x.steps, x.hash, x.reached, x.injected = w.Steps(), w.Hash(), w.Monitor().Reached(), 0
 	for t := range harness.ActionType(harness.NumActionTypes) {
 		if w.Injected(t) {
-			b.Injected[t]++
+			x.injected |= 1 << t
 		}
+	}
+	return nil
+}
+
+// count adds the result of run i.
+func (b *block) count(i uint64, x *result) {
+	b.Runs++
+	b.Steps += uint64(x.steps)
+	b.Digest += digest(i, x.hash)
+	for m := uint32(x.reached); m != 0; m &= m - 1 {
+		b.Reached[bits.TrailingZeros32(m)]++
+	}
+	for t := x.injected; t != 0; t &= t - 1 {
+		b.Injected[bits.TrailingZeros32(t)]++
+	}
+	switch x.verdict {
+	case checker.Holds:
+	case checker.Violated:
+		b.Violations++
+	default:
+		b.Unknown++
 	}
 }
 

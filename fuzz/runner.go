@@ -21,6 +21,7 @@ type runner struct {
 	plan    plan
 	world   harness.World
 	judge   harness.Judge
+	results []result    // scratch space for campaign.runBlock
 	reseeds []byte      // from a fuzz input: see Target
 	stop    atomic.Bool // interrupts the current run, whose verdict is then Unknown
 
@@ -51,6 +52,14 @@ const readLogs = 4
 // run executes and checks run i of a campaign, which depends only on the seed and i. It passes each
 // action to taken, which may be nil. A panic in a machine violates Contract.
 func (r *runner) run(i uint64, taken func(harness.Action)) (checker.Verdict, error) {
+	if verdict, err := r.simulate(i, taken); verdict != checker.Holds {
+		return verdict, err
+	}
+	return r.judge.Judge(&r.world)
+}
+
+// simulate is like run, but does not check the client history.
+func (r *runner) simulate(i uint64, taken func(harness.Action)) (checker.Verdict, error) {
 	if err := r.resetTo(i); err != nil {
 		return checker.Unknown, err
 	}
@@ -64,7 +73,7 @@ func (r *runner) run(i uint64, taken func(harness.Action)) (checker.Verdict, err
 	if r.leftSpace != nil || r.stop.Load() {
 		return checker.Unknown, r.leftSpace
 	}
-	return r.judge.Judge(&r.world)
+	return checker.Holds, nil
 }
 
 // resetTo draws the configuration and the plan of run i, and resets the world to it.
@@ -98,7 +107,7 @@ func (r *runner) drive(taken func(harness.Action)) {
 	w, interrupts := &r.world, r.options.interrupts()
 	for w.Steps() < r.plan.steps && w.Violation() == nil {
 		r.reseed()
-		if r.plan.phaseLength > 0 && w.Steps()%r.plan.phaseLength == 0 {
+		if n := uint32(r.plan.phaseLength); n > 0 && uint32(w.Steps())%n == 0 { // 32 bits divide faster
 			r.plan.nextDuelPhase(r.rng, &r.config.Layout)
 		}
 		t, i := r.choose()
@@ -277,15 +286,16 @@ func (r *runner) isDeferred(t harness.ActionType, i int, draw uint8) bool {
 	switch t {
 	case harness.Deliver:
 		m := &r.world.InFlight()[i]
-		if draw < p.lateness(m.Type) || p.remote && isRemote(m) && r.isBusy() {
+		if draw < p.lateness(m.Type) {
 			return true
 		}
-		if p.slow == 0 {
-			return false
+		if p.slow != 0 && draw < 15 {
+			n := r.config.Layout.NodeOf(m.To)
+			if n != 0 && p.slow.Has(bitOf(n)) && (p.slowTypes == 0 || p.slowTypes.Has(uint8(m.Type))) {
+				return true
+			}
 		}
-		n := r.config.Layout.NodeOf(m.To)
-		return n != 0 && draw < 15 && p.slow.Has(bitOf(n)) &&
-			(p.slowTypes == 0 || p.slowTypes.Has(uint8(m.Type)))
+		return p.remote && isRemote(m) && r.isBusy()
 	case harness.Fire:
 		switch timer := &r.world.Armed()[i]; timer.Kind {
 		case core.TimerRetry:

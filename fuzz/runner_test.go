@@ -24,6 +24,22 @@ func TestEveryRunBeginsATransaction(t *testing.T) {
 	}
 }
 
+// A run has about 130 steps, and reuses the memory of earlier runs. It allocates about 9 times,
+// so the limit fails if a step, a message or the reset of a node begins to allocate.
+func TestRunAllocatesLittle(t *testing.T) {
+	const runs, limit = 200, 15
+	r := newRunner(&Options{Protocol: Protocols()[0], Faults: AllFaults, Seed: 1})
+	perRun := testing.AllocsPerRun(1, func() { // its warm-up call caches the histories
+		for i := range uint64(runs) {
+			if _, err := r.run(i, nil); err != nil {
+				t.Error(err)
+			}
+		}
+	}) / runs
+	t.Logf("%.1f allocations per run", perRun)
+	require.True(t, perRun <= limit, "%.1f allocations per run: want at most %d", perRun, limit)
+}
+
 // BenchmarkRun measures a complete run with all checks, under the faults that the protocol
 // tolerates. It has 3 resource managers, and up to 3 acceptors, 2 leaders and 3 replicas.
 func BenchmarkRun(b *testing.B) {
