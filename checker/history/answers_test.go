@@ -341,3 +341,40 @@ func TestAnswerOfACASInAnotherPlace(t *testing.T) {
 	require.Regexp(t, "^Unknown.*result=got.*swapped=won", textReport(t, two, ReadOptions{}))
 	require.Regexp(t, "^Ok", textReport(t, two, ReadOptions{Fields: "result=got,swapped=won"}))
 }
+
+func TestFalseInTheValueOfACASIsNotAlwaysItsAnswer(t *testing.T) {
+	const header = "client,op,old,new,value,start,end,swapped "
+	requireReports(t, []answerCase{
+		{header + "1,put,,,1,1,2 1,cas,1,2,false,3,4,true 1,get,,,2,5,6", "", "^Ok"},
+		{header + "1,put,,,true,1,2 1,cas,true,,false,3,4 1,get,,,false,5,6", "", "^Ok"},
+		{header + "1,put,,,true,1,2 1,cas,true,false,false,3,4 1,get,,,false,5,6", "", "^Ok"},
+		{ // A value inside an input must not replace the answer in the status.
+			`{"input":{"op":"put","value":1},"start":1,"end":2,"status":200} ` +
+				`{"input":{"op":"cas","old":7,"new":2,"value":false},"start":3,"end":4,"status":412} ` +
+				`{"input":{"op":"get"},"output":1,"start":5,"end":6,"status":200}`, "", "^Ok",
+		},
+	})
+}
+
+func TestCompletionOfACASWithAnUnrecognizedCell(t *testing.T) {
+	const cas = `process,type,f,value,status,result 0,invoke,put,1 0,ok 0,invoke,cas,"[1,2]" `
+	const read = " 0,invoke,get 0,ok,,"
+	requireReports(t, []answerCase{
+		{cas + "0,fail,,,cas_failed" + read + "1", "", "^Ok.* 1 failed"},
+		{cas + "0,ok,,,0" + read + "2", "", "^Ok"}, // A gRPC code.
+		{ // A result that repeats the argument is no refusal.
+			`{"process":0,"type":"invoke","f":"put","value":1} {"process":0,"type":"ok"} ` +
+				`{"process":0,"type":"invoke","f":"cas","value":[1,2]} ` +
+				`{"process":0,"type":"ok","result":[1,2]} ` +
+				`{"process":0,"type":"invoke","f":"get"} {"process":0,"type":"ok","value":1}`,
+			"", "^Illegal",
+		},
+	})
+}
+
+func TestSentinelInATotalQueue(t *testing.T) {
+	const log = "client,op,value,start,end\n1,enq,a,1,2\n2,deq,a,3,4\n2,deq,-1,5,6\n" +
+		"2,drain,[],7,8\n"
+	report := textReport(t, log, ReadOptions{Model: ModelTotalQueue})
+	require.Regexp(t, "^Unknown.*-1, as in line 4", report)
+}
