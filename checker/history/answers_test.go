@@ -313,6 +313,9 @@ func TestAnswerOfACASInAnotherPlace(t *testing.T) {
 		both   = "client,op,old,value,start,end,got,won 1,put,,1,1,2 1,get,,,7,8,2 "
 		found  = "client,type,op,value,old,result 1,call,put,1 1,return 1,call,cas,2,7 1,return,,,,1 " +
 			"1,call,get 1,return,,1"
+		answered = "process,type,f,value,result,status,swapped 0,invoke,put,1 0,ok " +
+			`0,invoke,cas,"[1,2]" 0,ok,,,`
+		stale   = " 0,invoke,get 0,ok,,1"
 		blankOK = "client,op,old,value,start,end,timeout,ok 1,put,,1,1,2,false, 1,put,,2,3,4,false, " +
 			"1,cas,1,6,5,6,false,false 1,get,,2,7,8,false,"
 	)
@@ -325,8 +328,29 @@ func TestAnswerOfACASInAnotherPlace(t *testing.T) {
 		},
 		{status + "cas_failed", "", `^refused: line 5: field "status" is "cas_failed"`},
 		{status + "applied", "", "^Ok"},
-		{lock + "busy", "", `^refused: line 3: field "status" is "busy"`},
-		{lock + "acquired", "", "^Ok"},
+		{status + "PROCESSED", "", "^Ok"},
+		{status + "not_swapped 0,invoke,get 0,ok,,1", "", "^Unknown.*--field status=status"},
+		{lock + "locked", "", "^Ok"},
+		{lock + "acquired 1,invoke,lock 1,ok,,busy", "", `^Unknown.*line 5.*write "fail"`},
+		{lock + "acquired 1,invoke,lock 1,ok,,acquired", "", "^Illegal"},
+		{answered + "1,,true" + stale, "", "^Illegal"},
+		{answered + ",cas_failed,false" + stale, "", "^Illegal"},
+		{
+			"client,op,old,new,value,start,end 1,put,,,false,1,2 1,cas,false,on,false,3,4 " +
+				"1,get,,,on,5,6", "", "^Ok",
+		},
+		{
+			"op,old,new,value,start,end,result put,,,1,1,2 cas,1,2,false,3,4,true get,,,2,5,6", "", "^Ok",
+		},
+		{
+			`client,type,op,value,old 1,call,put,[1] 1,return 1,call,cas,"[[1],[2]]",[1] 1,return ` +
+				"1,call,get 1,return,,[2]", "", "^Ok",
+		},
+		{"op,value,start,end,replica put,1,1,2 put,0,3,4 get,0,5,6,n1", "", "^Ok"},
+		{ // Only both columns together show that the read saw the value of a failed cas.
+			"op,old,value,start,end,got,won put,,1,1,2 del,,,3,4 put,,5,11,20 cas,5,6,11,20,,false " +
+				"get,,,12,13,6", "", "^Unknown.*result=got.*swapped=won",
+		},
 		{found, "", "^Unknown.*--field result=result"},
 		{both + "1,cas,5,6,3,4,false 1,cas,1,2,5,6,true", "", "^Unknown.*--field result=got"},
 		{both + "1,cas,5,6,3,4,false 1,cas,1,2,5,6,true", "result=got", "^Ok"},

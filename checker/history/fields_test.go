@@ -250,6 +250,7 @@ func TestRolesOfColumns(t *testing.T) {
 		{runs + "1,5,6", "run=-", "^Illegal"},
 		{runs + "1,5,6", "key=run,key=key", "^Ok"},
 		{runs + "2,5,6", "", "^Ok"},
+		{strings.Replace(runs, "x,1,", "x,0,", 1) + "0,5,6", "", "^Unknown.*--field key=run"},
 		{"op,node,key,value,start,end put,a,x,1,1,2 put,a,x,2,3,4 get,b,x,,5,6", "", "^Illegal"},
 		{
 			strings.Replace(stream, "tenant", "run", 1) + "0,invoke,put,x,3,a 0,ok,,x " +

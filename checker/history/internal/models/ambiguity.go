@@ -126,8 +126,10 @@ func (s *Source) loadFileAlternatives(violated bool) (all []alternative) {
 	o := s.options
 	o.Model = s.Model
 	ambiguities := s.file.Ambiguities(violated, s.Model.txns())
-	if a := s.file.Sentinel(); a != nil && violated && s.mayHaveSentinel() {
-		ambiguities = slices.Insert(ambiguities, 0, a)
+	if violated && s.mayHaveSentinel() {
+		if a := s.file.Sentinel(); a != nil {
+			ambiguities = slices.Insert(ambiguities, 0, a)
+		}
 	}
 	for _, a := range ambiguities {
 		all = append(all, alternative{a.Question, a.Speculative, func() *search.History {

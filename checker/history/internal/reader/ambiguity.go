@@ -93,7 +93,7 @@ func (f *File) Ambiguities(violated, txns bool) (all []*Ambiguity) {
 			}
 		}
 	}
-	add(violated && !f.text.dropped, f.answersElsewhere(violated)...)
+	add(violated && !f.text.dropped, f.answersElsewhere()...)
 	for _, c := range f.schema.columns {
 		add(violated && !f.text.dropped, f.ambiguityOf(c, violated))
 	}
@@ -141,15 +141,20 @@ func (f *File) wrappedResults() *Ambiguity {
 
 // combine merges interpretations. Each must have its change field set.
 func combine(all []*Ambiguity) *Ambiguity {
-	var questions []string
-	for _, r := range all {
-		questions = append(questions, r.Question)
-	}
-	return &Ambiguity{Question: strings.Join(questions, "; and on "), change: func(ops []operation) {
+	return &Ambiguity{Question: joinQuestions(all...), change: func(ops []operation) {
 		for _, r := range all {
 			r.change(ops)
 		}
 	}}
+}
+
+// joinQuestions returns the Question of an interpretation that combines others.
+func joinQuestions(all ...*Ambiguity) string {
+	var questions []string
+	for _, a := range all {
+		questions = append(questions, a.Question)
+	}
+	return strings.Join(questions, "; and on ")
 }
 
 // first returns the first operation that satisfies a predicate, or nil.

@@ -24,7 +24,7 @@ const (
 	numericZero                          // The number 0, for any operation.
 )
 
-// isOnlyForReads reports whether a column is set for some read, and for nothing else.
+// isOnlyForReads reports whether a column is set for some read, and at most 0 or false elsewhere.
 func (f fill) isOnlyForReads() bool { return f&^(falseForOther|numericZero) == setForRead }
 
 // isYesOrNo reports whether a column is both true and false for conditional operations, and at most
@@ -53,7 +53,8 @@ func (f *File) noteAnswer(r *row, name string, e *events.Event) {
 	if e.Type != events.OK {
 		return
 	}
-	f.sawValue = f.sawValue || isRead(name) && !events.IsZero(e.Value)
+	f.sawValue = f.sawValue ||
+		isRead(name) && !events.IsNull(e.Value) && !f.sentinels.isUnwrittenZero(e.Value)
 	f.casAnswered = f.casAnswered ||
 		name == "cas" && (string(e.Value) == "false" || r.get(roleSwapped) != nil)
 	f.sawLock = f.sawLock || name == "acquire"
@@ -84,32 +85,29 @@ func (f *File) answerRole(c *column) (role, meaning string) {
 	}
 }
 
-// answersElsewhere handles unused columns that may hold the answers of operations. If a violation
-// is to be overturned, it also tries the first result column together with the first other one.
-func (f *File) answersElsewhere(violated bool) (all []*Ambiguity) {
+// answersElsewhere handles unused columns that may hold the answers of operations. The last
+// interpretation has both the results of reads and the answers of conditional operations.
+func (f *File) answersElsewhere() (all []*Ambiguity) {
 	var result, other *Ambiguity
 	for _, c := range f.schema.columns {
 		role, meaning := f.answerRole(c)
-		if role == "" || len(all) == maxCandidates {
+		if role == "" || len(all) == maxCandidates-1 {
 			continue
 		}
 		a := c.rereadAs(role, c.question(meaning, role, ""))
-		if role == "result" {
+		if all = append(all, a); role == "result" {
 			result = cmp.Or(result, a)
 		} else {
 			other = cmp.Or(other, a)
 		}
-		if role != "result" || f.Form != FormRecords || violated { // Or else see resultElsewhere.
-			all = append(all, a)
-		}
 	}
-	if violated && result != nil && other != nil {
-		all = append(all, &Ambiguity{
-			Question: result.Question + "; and on " + other.Question,
-			options:  Options{Fields: result.options.Fields + "," + other.options.Fields},
-		})
+	if result == nil || other == nil {
+		return all
 	}
-	return all
+	return append(all, &Ambiguity{
+		Question: joinQuestions(result, other),
+		options:  Options{Fields: result.options.Fields + "," + other.options.Fields},
+	})
 }
 
 // resultElsewhere handles an unused column of records that is set only for reads. The column may be

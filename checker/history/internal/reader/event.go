@@ -137,7 +137,7 @@ func (p *parser) invoke(r *row, e *events.Event) {
 // from two columns, it returns the new one.
 func (p *parser) joinArgument(r *row, e *events.Event) (newValue json.RawMessage) {
 	e.Value = p.argument(r, e.F)
-	if old := r.get(roleOld); e.F == "cas" && old != nil && (!isList(e.Value) || isList(old)) {
+	if old := r.get(roleOld); e.F == "cas" && old != nil && !isPair(e.Value, old) {
 		if newValue = r.get(roleNew); newValue == nil {
 			newValue = e.Value
 		}
@@ -361,6 +361,12 @@ func rebalanced(raw json.RawMessage) (names []string) {
 
 // isBlank reports whether a value is missing, null or "", which nginx writes for no value.
 func isBlank(value json.RawMessage) bool { return events.IsNull(value) || string(value) == `""` }
+
+// isPair reports whether the value of a cas is [old,new], and not just a new value beside old.
+func isPair(value, old json.RawMessage) bool {
+	items, _ := events.Items(nil, value)
+	return len(items) == 2 && (!isList(old) || events.SameJSON(items[0], old))
+}
 
 func isList(value json.RawMessage) bool { return bytes.HasPrefix(value, []byte{'['}) }
 

@@ -105,7 +105,7 @@ func mayRefuse(f string, value []byte) bool {
 	if !isConditional(f) || isBlank(value) || isOutcome(value) || hints.ofJSON(value) == hintOK {
 		return false
 	}
-	return f == "cas" && !isList(value) || string(value) == "0" || phrase.Match(value)
+	return f == "cas" && !isOpen(value[0]) || string(value) == "0" || phrase.Match(value)
 }
 
 // claim returns the outcome that a cell suggests without deciding it, or 0: the cell is unused, or
@@ -195,7 +195,9 @@ func (c cell) failureQuestion(f string, line int) string {
 	ifSo, ifNot := `add a "status" with ok, fail or timeout`, c.as("")
 	switch {
 	case c.role != roleNone:
-		ifNot = c.as(c.role.String())
+		if ifNot = c.as(c.role.String()); c.role == roleStatus {
+			ifSo = `write "fail" or "mismatch" there`
+		}
 	case c.hint == hintOK && f == "cas": // As ok, false would not be checked.
 		ifSo = "pass " + c.as("swapped")
 	case role != roleNone && outcomeAs(role, c.value, f) != unrecognized:
@@ -209,19 +211,20 @@ func (c cell) failureQuestion(f string, line int) string {
 
 // distrusted is suspectedFailure for a successful completion in a stream, which cannot be searched
 // for texts that occur in every row. It records the cells that suggest a failure. Under
-// readWithDistrust, it reports whether one of them makes the operation f indeterminate.
+// asDistrusted, it reports whether one of them makes the operation f indeterminate.
 func (r *row) distrusted(f string) bool {
 	for _, c := range r.cells {
 		role := hintedRoles[c.hint]
 		suspect := c.isUnused() && role != roleNone && (outcomeAs(role, c.value, f) > succeeded ||
 			c.fills&numericZero != 0 && c.isErrorCode())
-		suspect = suspect || c.isResult() && !c.explicit && mayRefuse(f, c.value)
+		suspect = suspect || (c.isResult() || c.role == roleStatus && isText(c.value)) && !c.explicit &&
+			mayRefuse(f, c.value) && !r.hasAnswer(f)
 		if !suspect {
 			continue
-		} else if c.reading&readWithDistrust != 0 {
+		} else if c.mode&asDistrusted != 0 {
 			return true
 		} else if c.suspect == nil {
-			c.suspect = c.rereadWith(readWithDistrust, c.failureQuestion(f, r.line))
+			c.suspect = c.rereadWith(asDistrusted, c.failureQuestion(f, r.line))
 		}
 	}
 	return false

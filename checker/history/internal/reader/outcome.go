@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -204,6 +205,19 @@ func (c cell) definiteOutcome(f string) outcome {
 	return 0
 }
 
+// mayBeMismatch reports whether a status such as cas_failed may be the only answer of a cas.
+func (r *row) mayBeMismatch(c cell, f string) bool {
+	return f == "cas" && mentionsFailure(c.value, true) && !r.hasAnswer(f)
+}
+
+// hasAnswer reports whether a status, an ok or a swapped has a known outcome of the operation f.
+func (r *row) hasAnswer(f string) bool {
+	return slices.ContainsFunc(r.cells, func(c cell) bool {
+		return (c.role == roleStatus || c.role == roleOK || c.role == roleSwapped) &&
+			outcomeAs(c.role, c.value, f) > blank
+	})
+}
+
 const unknownOutcome = "field %v is %s, which is not a known outcome of this %s: write ok, fail, " +
 	`timeout, mismatch, "not found" (also for an empty queue) or an HTTP status other than 3xx; or ` +
 	"pass %s to leave such operations indeterminate, or %s if the field is not an outcome"
@@ -232,8 +246,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		}
 		switch {
 		case !relevant, certain && o == denied && (isRead(f) || isQuery(f)),
-			certain && o == unrecognized && (stated == events.Fail || !isText(c.value) ||
-				!mayRefuse(f, c.value)):
+			certain && o == unrecognized && (stated == events.Fail || !r.mayBeMismatch(c, f)):
 			continue
 		case o == unrecognized:
 			return 0, r.errorf(unknownOutcome, c.column, clip(c.value), clip(f), c.as("error"), c.as(""))

@@ -108,7 +108,7 @@ func (p *parser) record(r *row, op *operation) (err error) {
 		if op.done.Value, err = r.returned(e.F, o, value); err != nil {
 			return err
 		}
-		if e.F == "cas" && r.valueDenies() {
+		if e.F == "cas" && string(value) == "false" && r.canOnlyDeny() {
 			op.done.Value = value
 		}
 	}
@@ -123,11 +123,12 @@ func (p *parser) record(r *row, op *operation) (err error) {
 	return err
 }
 
-// valueDenies reports whether the value of a cas is its answer false, and not a value to write.
-func (r *row) valueDenies() bool {
+// canOnlyDeny reports whether false in the value of a cas can only be its answer: the cas has no
+// other answer, and false is neither the value that it wrote nor the one that it found.
+func (r *row) canOnlyDeny() bool {
 	next := string(r.get(roleNew))
-	return string(r.get(roleValue)) == "false" && r.find(roleValue).parent.role != roleInput &&
-		r.get(roleSwapped) == nil && next != "" && next != "true" && next != "false"
+	return next != "" && next != "true" && next != "false" && string(r.get(roleOld)) != "false" &&
+		r.get(roleSwapped) == nil && events.IsNull(r.get(roleResult))
 }
 
 // request returns the argument of an operation. Its parts may have columns of their own.

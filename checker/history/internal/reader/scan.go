@@ -56,7 +56,7 @@ type File struct {
 
 	sentinels     sentinelUse
 	anonymous     bool       // Some operations do not name their client.
-	sawValue      bool       // Some read returned more than null or zero.
+	sawValue      bool       // Some read returned more than null, or a zero that stands for it.
 	casAnswered   bool       // A column with a role has the answer of some cas.
 	sawLock       bool       // Some acquire succeeded.
 	bareDurations bool       // Some duration has no unit.

@@ -30,7 +30,7 @@ type column struct {
 	hasHTTP   bool  // Some cell is an HTTP status of success, so 0 stands for no response.
 	hint      hint  // What its name suggests if the column has no role.
 	fills     fill  // What its values suggest.
-	reading   reading
+	mode      mode
 
 	usage
 	keyEvidence

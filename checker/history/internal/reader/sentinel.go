@@ -40,6 +40,12 @@ func (u *sentinelUse) observe(value json.RawMessage, line int) {
 	}
 }
 
+// isUnwrittenZero reports whether a value is "" or 0, and no operation so far has written it.
+func (u *sentinelUse) isUnwrittenZero(value json.RawMessage) bool {
+	i := slices.Index(sentinels[:], string(value))
+	return i >= 0 && events.IsZero(value) && !u[i].written
+}
+
 // Sentinel returns the interpretation in which a value such as -1, which operations observed and
 // none wrote, is null. It can overturn a violation. The result is nil if there is no such value.
 func (f *File) Sentinel() *Ambiguity {

@@ -30,7 +30,7 @@ type usage struct {
 const maxWriteErrors = 1000
 
 // noteUnchecked records that a cell's outcome o leaves the operation f indeterminate or aborted. It
-// returns o, or under readDefinite its definite outcome.
+// returns o, or under asDefinite its definite outcome.
 func (r *row) noteUnchecked(c cell, f string, o outcome) outcome {
 	if c.role == roleOK && outcomeAs(roleError, r.get(roleError), f) > blank { // That explains it.
 		return o
@@ -42,10 +42,10 @@ func (r *row) noteUnchecked(c cell, f string, o outcome) outcome {
 		c.writeErrors[string(c.value)] = true
 	}
 	definite := c.definiteOutcome(f)
-	if definite != 0 && c.reading&readDefinite != 0 {
+	if definite != 0 && c.mode&asDefinite != 0 {
 		return definite
 	} else if definite != 0 && c.unclear == nil {
-		c.unclear = c.rereadWith(readDefinite, fmt.Sprintf(
+		c.unclear = c.rereadWith(asDefinite, fmt.Sprintf(
 			"whether %s in %v means that the %s %s if so, or else pass %s", clip(c.value), c.column,
 			clip(f), definiteAdvice[definite], c.as(c.role.String())))
 	}
@@ -70,14 +70,14 @@ var definiteAdvice = [...]string{
 }
 
 // noteStatus records the outcome o in a status cell of a record, and reports whether the status is
-// missing. Under readBlankAsOK, a blank is a success if the column confirms no such operation.
+// missing. Under blankAsOK, a blank is a success if the column confirms no such operation.
 func (c cell) noteStatus(f string, o outcome) (missing bool) {
 	if c.confirms == nil {
 		c.confirms = map[string]bool{}
 	}
 	if f != "cas" && o <= succeeded && !c.confirms[f] {
 		c.confirms[f] = o == succeeded
-		return o == blank && c.reading&readBlankAsOK == 0
+		return o == blank && c.mode&blankAsOK == 0
 	}
 	return o == blank
 }
@@ -93,7 +93,7 @@ func (c *column) blankStatus() *Ambiguity {
 		if c.role == roleOK && !slices.Contains(slices.Collect(maps.Values(c.confirms)), true) {
 			ifSo = "pass " + c.as("swapped")
 		}
-		return c.rereadWith(readBlankAsOK, fmt.Sprintf("whether each %s with "+
+		return c.rereadWith(blankAsOK, fmt.Sprintf("whether each %s with "+
 			`an empty %v succeeded: %s if so, or else write "timeout" there`, clip(f), c, ifSo))
 	}
 	return nil
