@@ -45,7 +45,7 @@ type Progress struct {
 
 // Report is the result of a campaign. Without KeepGoing it covers the runs up to the
 // lowest-numbered violation, for any number of workers. Histories is then 0, because workers that
-// were ahead have checked more.
+// were ahead have checked more. After an interruption, Histories includes theirs.
 type Report struct {
 	Runs       uint64
 	Steps      uint64
@@ -53,8 +53,8 @@ type Report struct {
 	Unknown    uint64 // runs whose check exceeded its budget; never a success
 	Seed       uint64
 	First      uint64
-	Digest     uint64 // sum of hash(run index, World.Hash); additive over shards; 0 with For
-	HasDigest  bool
+	Digest     uint64 // sum of hash(run index, World.Hash); additive over shards
+	HasDigest  bool   // false with For, or after an interruption; Digest is then 0
 	Elapsed    time.Duration
 	Reached    [checker.NumMilestones]uint64  // runs that reached each milestone (coverage point)
 	Injected   [harness.NumActionTypes]uint64 // runs in which each type of fault occurred
@@ -79,8 +79,9 @@ func (r *Report) Verdict() checker.Verdict {
 	}
 }
 
-// Add adds the results of another shard of the same campaign. It leaves Histories alone, because
-// two shards may have checked the same history.
+// Add adds the counts and the digest of another shard of the same campaign. It leaves Seed, First,
+// HasDigest and Failure alone, and also Histories, because two shards may have checked the same
+// history.
 func (r *Report) Add(p *Report) {
 	r.Runs += p.Runs
 	r.Steps += p.Steps
@@ -128,6 +129,9 @@ type block struct {
 
 // Run executes the campaign until it completes, ctx is done, or a run violates a property. An error
 // wraps ErrUsage or ErrEnded, or means that a checker failed or a failure did not reproduce.
+//
+// The end of ctx is not an error. The report and its Verdict then cover only the runs that have
+// finished, so compare Report.Runs with Campaign.Runs if all must run.
 func (c *Campaign) Run(ctx context.Context) (*Report, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
@@ -163,10 +167,10 @@ func (c *Campaign) validate() error {
 		return err
 	}
 	if c.Workers < 1 {
-		return fmt.Errorf("%w: %d workers", ErrUsage, c.Workers)
+		return fmt.Errorf("%w: Workers is %d: want at least 1", ErrUsage, c.Workers)
 	}
 	if c.Runs == 0 && c.For <= 0 {
-		return fmt.Errorf("%w: no runs", ErrUsage)
+		return fmt.Errorf("%w: no runs: set Runs or For", ErrUsage)
 	}
 	if c.First+c.Runs < c.First {
 		return fmt.Errorf("%w: %d runs starting at %d overflow the run index", ErrUsage, c.Runs, c.First)

@@ -57,6 +57,7 @@ func TestErrorMayBeANegativeAnswer(t *testing.T) {
 		{full + "false", "", "^Unknown.*dequeue found nothing.*--field ok=ok"},
 		{full + "false 1,enq,3,9,10,false,timeout", "", "^Unknown.*dequeue found nothing"},
 		{full + "false 1,enq,3,9,10,false", "", "^Ok"},
+		{queue + "1,enq,2,5,6,true 2,deq,0.0,7,8,false", "", "^Unknown.*dequeue found nothing"},
 		{full + "false,timeout", "", "^Ok"},
 		{full + "false,not\tfound", "", "^Illegal"},
 		{queue + "2,deq,,7,8,false", "", "^Ok"},

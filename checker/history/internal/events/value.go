@@ -200,5 +200,10 @@ func SameJSON(a, b json.RawMessage) bool {
 
 // IsZero reports whether a value is the JSON of an unset struct field.
 func IsZero(value json.RawMessage) bool {
-	return IsNull(value) || string(value) == `""` || string(value) == "false" || string(value) == "0"
+	switch string(value) {
+	case `""`, "false", "0", "0.0":
+		return true
+	default:
+		return IsNull(value)
+	}
 }
