@@ -174,3 +174,46 @@ func TestClientResponseMustMatchOutcome(t *testing.T) {
 		require.Equal(t, test.want, j.checkOutcomes(w.end()), "%v %v", test.told, test.found)
 	}
 }
+
+// A search that exceeds its budget or fails proves nothing, so its history must not be cached.
+func TestInconclusivePostponedHistoryIsUnknown(t *testing.T) {
+	// The read rules out every subset of the transfers, and there are too many subsets to try.
+	hard := clientHistory{opening: []int64{1 << 40, 0}}
+	for i := range 30 {
+		hard.bank = append(hard.bank, history.BankOp{
+			Span: history.Span{Process: i, Open: true}, From: 0, To: 1, Amount: 2 << i,
+		})
+	}
+	hard.bank = append(hard.bank, history.BankOp{
+		Span:     history.Span{Process: 30, Call: 1, Return: 2},
+		Accounts: []int{0, 1}, Balances: []int64{1<<40 - 12_345_679, 12_345_679},
+	})
+	var j Judge
+	verdict, err := j.Resume(&Postponed{clientHistory: hard, hash: 1})
+	require.NoError(t, err)
+	require.Equal(t, checker.Unknown, verdict)
+
+	verdict, err = j.Resume(&Postponed{clientHistory: clientHistory{opening: []int64{-1}}, hash: 2})
+	require.Error(t, err)
+	require.Equal(t, checker.Unknown, verdict)
+	require.Zero(t, j.Histories())
+}
+
+// A history that is too long to postpone is checked at once.
+func TestLongHistoryIsNotPostponed(t *testing.T) {
+	c := transferConfig(t)
+	for len(c.Txns) < maxPostponedOps { // the final read is one more operation
+		next := c.Txns[len(c.Txns)-1]
+		next.ID.Seq++
+		c.Txns = append(c.Txns, next)
+	}
+	w := NewWorld(c)
+	for i := range c.Txns {
+		w.monitor.Invoked(i)
+		w.monitor.Returned(i, core.Committed) // but no balance has changed
+	}
+	verdict, postponed, err := new(Judge).JudgeLater(w, &Postponed{})
+	require.NoError(t, err)
+	require.False(t, postponed)
+	require.Equal(t, checker.Violated, verdict)
+}

@@ -1,0 +1,135 @@
+package fuzz
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"paxoscommit/checker"
+	"paxoscommit/core"
+	"paxoscommit/fuzz/internal/require"
+)
+
+// hooked is a protocol whose machines call a hook before each step.
+type hooked struct {
+	core.Protocol
+	hook func()
+}
+
+func (p *hooked) New() core.Machine { return hookedMachine{p.Protocol.New(), p} }
+
+type hookedMachine struct {
+	core.Machine
+	protocol *hooked
+}
+
+func (m hookedMachine) Step(in *core.Input, out *core.Output) error {
+	m.protocol.hook()
+	return m.Machine.Step(in, out)
+}
+
+// injections says what goes wrong in which run of a block.
+type injections map[uint64]func(*campaign, *runner)
+
+// The monitor finds most violations first. It has its own copy of the opening balance, so only the
+// search notices badHistory and searchError.
+func badHistory(_ *campaign, r *runner)  { r.config.Opening = 1 << 20 }
+func searchError(_ *campaign, r *runner) { r.config.Opening = -1 }
+
+func badStep(_ *campaign, r *runner)      { r.world.Monitor().Broken(checker.Contract, "injected") }
+func runError(_ *campaign, r *runner)     { r.leftSpace = errors.New("injected") }
+func interruption(s *campaign, _ *runner) { s.cancel() }
+func noVerdict(_ *campaign, r *runner)    { r.stop.Store(true) }
+
+// injectedCampaign returns a campaign and its runner. All histories are short enough to postpone.
+func injectedCampaign(t *testing.T, keepGoing bool, at injections) (*campaign, *runner) {
+	t.Helper()
+	p := &hooked{Protocol: Protocols()[0]}
+	s := &campaign{Campaign: &Campaign{
+		Options: Options{Protocol: p, Clients: 2, Txns: 2, Seed: 1}, KeepGoing: keepGoing,
+	}}
+	s.ctx, s.cancel = context.WithCancel(t.Context())
+	s.failed.Store(^uint64(0))
+	r := newRunner(&s.Options)
+	p.hook = func() {
+		for i, inject := range at {
+			if r.plan.customSeed == digest(^i, s.Seed) { // this is run i
+				inject(s, r)
+			}
+		}
+	}
+	return s, r
+}
+
+// However the simulation of a block ends, the block checks the histories that it has postponed. It
+// then reports what it would have reported if it had checked each at once.
+func TestBlockChecksPostponedHistories(t *testing.T) {
+	const none = ^uint64(0)
+	type counts struct {
+		runs, violations, unknown, failed uint64
+		stopped                           bool
+	}
+	for name, test := range map[string]struct {
+		at        injections
+		keepGoing bool
+		want      counts
+		err       string
+	}{
+		"violation": {at: injections{3: badHistory}, want: counts{4, 1, 0, 3, false}},
+		"violation in the last run": {
+			at: injections{9: badHistory}, want: counts{10, 1, 0, 9, false},
+		},
+		"violation, then another": {
+			at: injections{3: badHistory, 6: badStep}, want: counts{4, 1, 0, 3, false},
+		},
+		"violation, then error": {
+			at: injections{3: badHistory, 6: runError}, want: counts{4, 1, 0, 3, false},
+		},
+		"violation, then interruption": {
+			at: injections{3: badHistory, 6: interruption}, want: counts{4, 1, 0, 3, false},
+		},
+		"keep going": {
+			at: injections{3: badHistory, 6: badStep, 8: badHistory}, keepGoing: true,
+			want: counts{10, 3, 0, 3, false},
+		},
+		"keep going until an interruption": {
+			at: injections{3: badHistory, 6: interruption}, keepGoing: true,
+			want: counts{6, 1, 0, 3, true},
+		},
+		"keep going until an error": {
+			at: injections{3: badHistory, 6: runError}, keepGoing: true, err: "run 6: injected",
+		},
+		"interruption": {at: injections{6: interruption}, want: counts{6, 0, 0, none, true}},
+		"no verdict":   {at: injections{9: noVerdict}, want: counts{10, 0, 1, none, false}},
+		"error":        {at: injections{6: runError}, err: "run 6: injected"},
+		"error of a search": {
+			at: injections{3: searchError, 6: runError}, err: "run 3: harness: build the bank",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, r := injectedCampaign(t, test.keepGoing, test.at)
+			b, err := s.runBlock(r, 0, 10)
+			require.True(t, test.at[3] == nil || r.results[3].postponed, "run 3 was not postponed")
+			if test.err != "" {
+				require.Error(t, err)
+				require.Contains(t, err.Error(), test.err)
+				return
+			}
+			require.NoError(t, err)
+			got := counts{b.Runs, b.Violations, b.Unknown, s.failed.Load(), b.stopped}
+			require.Equal(t, test.want, got)
+		})
+	}
+}
+
+// Blocks reuse their results. A history that the previous block postponed must not replace the
+// verdict of the run that now has its place.
+func TestEarlierHistoryDoesNotHideViolation(t *testing.T) {
+	s, r := injectedCampaign(t, false, injections{10: badStep})
+	_, err := s.runBlock(r, 0, 10)
+	require.NoError(t, err)
+	require.True(t, r.results[0].postponed, "run 0 was not postponed")
+	b, err := s.runBlock(r, 10, 10)
+	require.NoError(t, err)
+	require.Equal(t, []uint64{1, 1, 10}, []uint64{b.Runs, b.Violations, s.failed.Load()})
+}
