@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/bits"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -121,12 +119,6 @@ type campaign struct {
 	err       error            // the first error, which aborted the campaign
 }
 
-// block is the result of one worker's batch of runs.
-type block struct {
-	Report
-	stopped bool // interrupted before its last run
-}
-
 // Run executes the campaign until it completes, ctx is done, or a run violates a property. An error
 // wraps ErrUsage or ErrEnded, or means that a checker failed or a failure did not reproduce.
 //
@@ -146,7 +138,7 @@ func (c *Campaign) Run(ctx context.Context) (*Report, error) {
 	s.failed.Store(^uint64(0))
 	var workers sync.WaitGroup
 	for range c.Workers {
-		judge := s.histories.Fork()
+		judge := s.histories.ShareCache()
 		workers.Go(func() {
 			if err := <-spawn(func() { s.work(judge) }); err != nil {
 				s.abort(err)
@@ -241,111 +233,6 @@ func (s *campaign) merge(k uint64, b block) {
 	}
 }
 
-// result is what a block counts of a run. It outlives the World of the run.
-type result struct {
-	verdict   checker.Verdict
-	postponed bool // the verdict is Unknown until history is checked
-	history   harness.Postponed
-	steps     int
-	hash      uint64
-	reached   checker.Milestones
-	injected  uint32 // a bit for each type of fault that occurred
-}
-
-// runBlock executes count runs starting at from. Without KeepGoing it ends with the first
-// violation, and ignores an error or an interruption after it.
-func (s *campaign) runBlock(r *runner, from, count uint64) (block, error) {
-	results, stopped, laterErr := s.simulateBlock(r, from, count)
-	b, err := s.judgeBlock(&r.judge, from, results)
-	if err != nil || b.Violations > 0 && !s.KeepGoing {
-		return b, err
-	}
-	b.stopped = stopped
-	return b, laterErr
-}
-
-// judgeBlock checks the postponed histories of a block. It counts a run only once its history is
-// checked, and in index order, so the report is as if no history had been postponed.
-func (s *campaign) judgeBlock(j *harness.Judge, from uint64, runs []result) (b block, err error) {
-	for k := range runs {
-		x, i := &runs[k], from+uint64(k)
-		if x.postponed {
-			if x.verdict, err = j.Resume(&x.history); err != nil {
-				return b, fmt.Errorf("run %d: %w", i, err)
-			}
-		}
-		b.count(i, x)
-		if x.verdict == checker.Violated {
-			s.fail(i)
-			if !s.KeepGoing {
-				break
-			}
-		}
-	}
-	return b, nil
-}
-
-// simulateBlock executes the runs of a block, but postpones their new histories. After an
-// error or an interruption it returns the results of the earlier runs.
-func (s *campaign) simulateBlock(
-	r *runner, from, count uint64,
-) (results []result, stopped bool, err error) {
-	results = slices.Grow(r.results[:0], int(count))[:count]
-	r.results = results
-	for k := range results {
-		x, i := &results[k], from+uint64(k)
-		if err := r.runInto(x, i); err != nil {
-			return results[:k], false, fmt.Errorf("run %d: %w", i, err)
-		}
-		if x.verdict != checker.Violated && s.ctx.Err() != nil {
-			return results[:k], true, nil
-		}
-		if x.verdict == checker.Violated && !s.KeepGoing {
-			return results[:k+1], false, nil
-		}
-	}
-	return results, false, nil
-}
-
-// runInto executes run i, and stores its result in x.
-func (r *runner) runInto(x *result, i uint64) (err error) {
-	w := &r.world
-	x.postponed = false
-	if x.verdict, err = r.simulate(i, nil); x.verdict == checker.Holds {
-		x.verdict, x.postponed, err = r.judge.JudgeLater(w, &x.history)
-	}
-	if err != nil {
-		return err
-	}
-	x.steps, x.hash, x.reached, x.injected = w.Steps(), w.Hash(), w.Monitor().Reached(), 0
-	for t := range harness.ActionType(harness.NumActionTypes) {
-		if w.Injected(t) {
-			x.injected |= 1 << t
-		}
-	}
-	return nil
-}
-
-// count adds the result of run i.
-func (b *block) count(i uint64, x *result) {
-	b.Runs++
-	b.Steps += uint64(x.steps)
-	b.Digest += digest(i, x.hash)
-	for m := uint32(x.reached); m != 0; m &= m - 1 {
-		b.Reached[bits.TrailingZeros32(m)]++
-	}
-	for t := x.injected; t != 0; t &= t - 1 {
-		b.Injected[bits.TrailingZeros32(t)]++
-	}
-	switch x.verdict {
-	case checker.Holds:
-	case checker.Violated:
-		b.Violations++
-	default:
-		b.Unknown++
-	}
-}
-
 func digest(i, hash uint64) uint64 {
 	h := (i + 1) * 0x9e3779b97f4a7c15
 	h = (h ^ hash) * 0xff51afd7ed558ccd
@@ -402,6 +289,8 @@ func (s *campaign) finish(start time.Time) (*Report, error) {
 	if failed == ^uint64(0) {
 		return r, nil
 	}
+	// The counts end with the first interrupted block, but a later one may have found the violation.
+	r.Violations = max(r.Violations, 1)
 	var err error
 	r.Failure, err = s.reproduce(failed)
 	return r, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"paxoscommit/checker"
 	"paxoscommit/core"
@@ -94,12 +95,16 @@ func TestBlockChecksPostponedHistories(t *testing.T) {
 		},
 		"keep going until an interruption": {
 			at: injections{3: badHistory, 6: interruption}, keepGoing: true,
-			want: counts{6, 1, 0, 3, true},
+			want: counts{7, 1, 0, 3, true},
 		},
 		"keep going until an error": {
 			at: injections{3: badHistory, 6: runError}, keepGoing: true, err: "run 6: injected",
 		},
-		"interruption": {at: injections{6: interruption}, want: counts{6, 0, 0, none, true}},
+		"interruption of the violating run": {
+			at:   injections{3: func(s *campaign, r *runner) { badHistory(s, r); s.cancel() }},
+			want: counts{4, 1, 0, 3, false},
+		},
+		"interruption": {at: injections{6: interruption}, want: counts{7, 0, 0, none, true}},
 		"no verdict":   {at: injections{9: noVerdict}, want: counts{10, 0, 1, none, false}},
 		"error":        {at: injections{6: runError}, err: "run 6: injected"},
 		"error of a search": {
@@ -120,6 +125,21 @@ func TestBlockChecksPostponedHistories(t *testing.T) {
 			require.Equal(t, test.want, got)
 		})
 	}
+}
+
+// One worker is interrupted, and another one, which is ahead of it, has found a violation.
+func TestViolationAfterAnInterruptedBlockIsNotAPass(t *testing.T) {
+	s, r := injectedCampaign(t, false, nil)
+	s.ahead = map[uint64]block{}
+	s.Protocol.(*hooked).hook = func() { panic("bug") }
+	later, err := s.runBlock(r, blockRuns, 10)
+	require.NoError(t, err)
+	s.merge(1, later)
+	s.merge(0, block{Report: Report{Runs: 6}, stopped: true})
+	report, err := s.finish(time.Now())
+	require.NoError(t, err)
+	require.Equal(t, uint64(blockRuns), report.Failure.Run)
+	require.Equal(t, checker.Violated, report.Verdict())
 }
 
 // Blocks reuse their results. A history that the previous block postponed must not replace the

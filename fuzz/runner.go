@@ -21,7 +21,7 @@ type runner struct {
 	plan    plan
 	world   harness.World
 	judge   harness.Judge
-	results []result    // scratch space for campaign.runBlock
+	results []runResult // scratch space for campaign.runBlock
 	reseeds []byte      // from a fuzz input: see Target
 	stop    atomic.Bool // interrupts the current run, whose verdict is then Unknown
 

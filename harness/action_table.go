@@ -98,7 +98,7 @@ var actionTable = [NumActionTypes]Kind{
 		can: func(w *World, i int) bool { return w.canFire(&w.timers.list[i]) },
 		do:  (*World).fire,
 	},
-	Sync: {
+	Sync: { // World.execute runs Sync and Deliver directly, so they can have no Budget.
 		Name: "sync", Says: "syncs its log", Odds: 30, of: aNode,
 		can: func(w *World, i int) bool { return w.nodes.unsynced.Has(nodeAt(i)) },
 		do:  func(w *World, i int) { w.nodes.sync(nodeAt(i)) },

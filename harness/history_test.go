@@ -112,7 +112,7 @@ func TestPostponedHistorySurvivesLaterRuns(t *testing.T) {
 		}
 		require.Zero(t, j.Histories(), "nothing is cached before it is checked")
 		for i := range later {
-			verdict, err := j.Resume(&later[i])
+			verdict, err := j.JudgePostponed(&later[i])
 			require.NoError(t, err)
 			require.Equal(t, want[i], verdict)
 		}
@@ -120,7 +120,7 @@ func TestPostponedHistorySurvivesLaterRuns(t *testing.T) {
 	}
 }
 
-// Resume cannot see the monitor, so JudgeLater itself must compare responses with outcomes.
+// JudgePostponed cannot see the monitor, so JudgeLater must compare responses with outcomes.
 func TestWrongResponseIsNotPostponed(t *testing.T) {
 	var j Judge
 	for range 2 { // the history is new, and then cached
@@ -135,9 +135,9 @@ func TestWrongResponseIsNotPostponed(t *testing.T) {
 	}
 }
 
-func TestForkedJudgesShareTheirCache(t *testing.T) {
+func TestJudgesShareACache(t *testing.T) {
 	var j, merged Judge
-	first, second := j.Fork(), j.Fork()
+	first, second := j.ShareCache(), j.ShareCache()
 	_, err := first.Judge(transferred(t, true))
 	require.NoError(t, err)
 	verdict, postponed, err := second.JudgeLater(transferred(t, true), &Postponed{})
@@ -189,11 +189,12 @@ func TestInconclusivePostponedHistoryIsUnknown(t *testing.T) {
 		Accounts: []int{0, 1}, Balances: []int64{1<<40 - 12_345_679, 12_345_679},
 	})
 	var j Judge
-	verdict, err := j.Resume(&Postponed{clientHistory: hard, hash: 1})
+	verdict, err := j.JudgePostponed(&Postponed{clientHistory: hard, hash: 1})
 	require.NoError(t, err)
 	require.Equal(t, checker.Unknown, verdict)
 
-	verdict, err = j.Resume(&Postponed{clientHistory: clientHistory{opening: []int64{-1}}, hash: 2})
+	invalid := clientHistory{opening: []int64{-1}}
+	verdict, err = j.JudgePostponed(&Postponed{clientHistory: invalid, hash: 2})
 	require.Error(t, err)
 	require.Equal(t, checker.Unknown, verdict)
 	require.Zero(t, j.Histories())

@@ -38,14 +38,14 @@ func checkCaches(t *testing.T, w *World) (duplicates int) {
 	var want network
 	for i := range w.net.msgs {
 		m := &w.net.msgs[i]
-		want.alike[bucket(sumContent(m))]++
+		want.inBucket[bucket(sumContent(m))]++
 		require.Equal(t, w.cfg.Layout.NodeOf(m.To), w.net.tags[i].to)
 		require.Equal(t, w.net.find(sumContent(m), m), w.net.first(i))
 		if w.net.first(i) != i {
 			duplicates++
 		}
 	}
-	require.Equal(t, want.alike, w.net.alike)
+	require.Equal(t, want.inBucket, w.net.inBucket)
 	require.Len(t, w.timers.sums, len(w.timers.list))
 	for i := range w.timers.list {
 		require.Equal(t, sumNamed(&w.timers.list[i]), w.timers.sums[i])

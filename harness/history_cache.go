@@ -1,0 +1,67 @@
+package harness
+
+import (
+	"maps"
+	"slices"
+	"sync"
+)
+
+// maxCachedHistories is the number of linearizable histories that a Judge caches.
+const maxCachedHistories = 1 << 18
+
+// historyCache holds the hashes of linearizable histories. It is safe for concurrent use, and nil
+// reads as an empty cache.
+type historyCache struct {
+	mu     sync.Mutex
+	hashes map[uint64]struct{}
+}
+
+func (c *historyCache) has(hash uint64) bool {
+	if c == nil {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, ok := c.hashes[hash]
+	return ok
+}
+
+// add caches a hash. A full cache keeps its old entries, because frequent histories appear early.
+func (c *historyCache) add(hash uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.hashes) < maxCachedHistories {
+		c.hashes[hash] = struct{}{}
+	}
+}
+
+func (c *historyCache) all() []uint64 {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Keys(c.hashes))
+}
+
+// cache returns the cache of j, and creates it if necessary.
+func (j *Judge) cache() *historyCache {
+	if j.legal == nil {
+		j.legal = &historyCache{hashes: map[uint64]struct{}{}}
+	}
+	return j.legal
+}
+
+// ShareCache returns a Judge for another goroutine. The two share one cache, so neither checks a
+// history that the other has found linearizable.
+func (j *Judge) ShareCache() Judge { return Judge{legal: j.cache()} }
+
+// Merge adds the cache of another Judge to j.
+func (j *Judge) Merge(other *Judge) {
+	for _, hash := range other.legal.all() {
+		j.cache().add(hash)
+	}
+}
+
+// Histories returns the number of distinct histories found linearizable, up to 262,144.
+func (j *Judge) Histories() int { return len(j.legal.all()) }
