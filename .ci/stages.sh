@@ -137,7 +137,7 @@ stage_production_mutants() { make production-mutants; }
 
 stage_protocol_mutants() {
 	make protocol-mutants
-	go run ./internal/gotest fuzz/outside -timeout 60m -v -run TestMutants ./parallel -all
+	go run ./internal/gotest examples/protocols -timeout 60m -v -run TestMutants ./parallel -all
 }
 
 # TLC on the smaller models, and on traces of runs.
@@ -171,7 +171,7 @@ stage_simulate() { make simulate; }
 
 # Correct services must pass many runs, and simulated TCP must behave as loopback does.
 stage_simtest() {
-	SIMTEST_RUNS=1000 go run ./internal/gotest simtest/examples/bugs -timeout 60m -run TestFixedServicePasses .
+	SIMTEST_RUNS=1000 go run ./internal/gotest examples/simtest/bugs -timeout 60m -run TestFixedServicePasses .
 	go run ./internal/gotest . -timeout 60m -run MatchesLinux ./internal/simtime -scripts 5000
 }
 

@@ -56,7 +56,7 @@ func TestRename(t *testing.T) {
 	module, _, _ := bytes.Cut(bytes.TrimPrefix(old, []byte("module ")), []byte("\n"))
 	// Comments name packages too.
 	bash(t, dir, "! git grep -E '(from |package |\\[)"+string(module)+"/'")
-	for _, sub := range []string{".", "fuzz/outside", "docs/shop"} {
+	for _, sub := range []string{".", "examples/protocols", "examples/shop"} {
 		imports := bash(t, filepath.Join(dir, sub), "go list -deps -test ./...")
 		require.Contains(t, imports, path+"/core\n")
 		require.NotContains(t, "\n"+imports, "\n"+string(module)+"/")

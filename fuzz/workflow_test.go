@@ -25,8 +25,8 @@ type example struct {
 
 func examples() []example {
 	return []example{
-		{"docs/shop", "example.com/shop", "shop", shopBugs()},
-		{"fuzz/outside", "example.com/outside/cornus", "cornus/cornus", cornusBugs()},
+		{"examples/shop", "example.com/shop", "shop", shopBugs()},
+		{"examples/protocols", "example.com/protocols/cornus", "cornus/cornus", cornusBugs()},
 	}
 }
 

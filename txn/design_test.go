@@ -28,11 +28,9 @@ func TestDesignDocument(t *testing.T) {
 		return found
 	}
 	var tests, cited []string
-	require.NoError(t, filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-		case entry.IsDir() && path == "example": // other tests create and delete files there
-			return fs.SkipDir
 		case strings.HasSuffix(path, "_test.go"):
 			tests = append(tests, all(`(?m)^func (Test\w+)`, read(path))...)
 		case strings.HasSuffix(path, ".go"):

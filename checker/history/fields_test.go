@@ -63,7 +63,7 @@ func TestLogsOfOtherTools(t *testing.T) {
 		{"logs/trylock-true.jsonl", "", "^Ok"},
 		{"logs/whole-second-first.csv", "", "^Illegal"},
 
-		// The OpenTelemetry SDK wrote these. See testdata/spans/generate.
+		// The OpenTelemetry SDK wrote these. See internal/devtools/spans.
 		{"spans/healthy.otlp.json", "", `^Ok: register .* \(5 ok, 0 failed, 1 indeterminate`},
 		{"spans/healthy.stdout.json", "", `^Ok: register .* \(5 ok, 0 failed, 1 indeterminate`},
 		{"spans/lost-write.otlp.json", "", "(?s)^Illegal.*cannot be linearized:.*read x -> null"},

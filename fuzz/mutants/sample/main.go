@@ -39,7 +39,7 @@ func targets() []target {
 		{dir: "node/server", tests: []string{"txn"}},
 		{
 			dir:     "txn",
-			exclude: `^(bank|cmd|databases|examples?|internal/memstore|telemetry|txntest)/`,
+			exclude: `^(bank|cmd|databases|examples|internal/memstore|telemetry|txntest)/`,
 			tests:   []string{"txn"},
 		},
 	}

@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"paxoscommit/internal/cli"
-	"paxoscommit/internal/servercmd"
+	"paxoscommit/node/servercmd"
 	"paxoscommit/txn/cmd/internal/doubtscmd"
 	"paxoscommit/txn/schema"
 

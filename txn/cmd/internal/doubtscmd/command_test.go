@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"paxoscommit/internal/cli/clitest"
-	"paxoscommit/internal/servercmd"
 	"paxoscommit/internal/testdb"
 	"paxoscommit/node/server"
+	"paxoscommit/node/servercmd"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"

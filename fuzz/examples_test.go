@@ -1,0 +1,34 @@
+package fuzz
+
+import (
+	"os/exec"
+	"testing"
+
+	"paxoscommit/fuzz/internal/require"
+)
+
+func TestProtocolsOfOtherModulesAreChecked(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds two other modules")
+	}
+	test := func(module string, args ...string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), "go", append([]string{"test", "-v"}, args...)...)
+		cmd.Dir = module
+		text, err := cmd.CombinedOutput()
+		return string(text), err
+	}
+	text, err := test("../examples/protocols", "./...")
+	require.NoError(t, err)
+	require.Contains(t, text, "cornus: 20000 runs")
+	require.Contains(t, text, "deaths=1: ")
+	require.Contains(t, text, "parallel-commits: 20000 runs")
+
+	text, err = test("../examples/shop")
+	require.NoError(t, err)
+	require.Contains(t, text, "shop: 20000 runs")
+
+	text, err = test("../examples/shop", "-deaths", "-run=Rapid", "-rapid.checks=10000",
+		"-rapid.nofailfile", "-rapid.shrinktime=1s")
+	require.Error(t, err)
+	require.Contains(t, text, "NonBlocking at step ")
+}

@@ -1,0 +1,61 @@
+// Command quickstart is the program of that guide. In one transaction it decrements the stock in
+// MariaDB and inserts an order in PostgreSQL.
+package main
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"log"
+	"os"
+	"time"
+
+	"paxoscommit/txn"
+
+	_ "github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+func main() {
+	if len(os.Args) != 3 {
+		log.Fatal("usage: example POSTGRESQL_URL MARIADB_DSN (go run ./databases prints both)")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	pool, err := pgxpool.New(ctx, os.Args[1])
+	check(err)
+	db, err := sql.Open("mysql", os.Args[2])
+	check(err)
+	stock, orders := txn.MariaDB(1, db), txn.PostgreSQL(2, pool)
+	client, err := txn.Open(ctx, txn.Config{Cluster: "dev", Databases: []txn.Database{stock, orders}})
+	check(err)
+	defer client.Close(ctx)
+	createTables(ctx, pool, db)
+
+	check(client.Do(ctx, []txn.Database{stock, orders}, func(tx *txn.Tx) error {
+		_, err := stock.In(tx).ExecContext(ctx, "update stock set n = n - 1 where item = ?", "book")
+		if err != nil {
+			return err
+		}
+		_, err = orders.In(tx).Exec(ctx, "insert into orders values ($1)", "book")
+		return err
+	}))
+	fmt.Println("committed in both databases")
+}
+
+// createTables runs after txn.Open, because DDL can wait for the locks of an orphaned prepared
+// transaction until the client has recovered it.
+func createTables(ctx context.Context, pool *pgxpool.Pool, db *sql.DB) {
+	_, err := pool.Exec(ctx, "create table if not exists orders (item text)")
+	check(err)
+	_, err = db.ExecContext(ctx, "create table if not exists stock (item varchar(20), n int)")
+	check(err)
+	_, err = db.ExecContext(ctx, "insert into stock values ('book', 10)")
+	check(err)
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
