@@ -2,15 +2,24 @@ package txn
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"paxoscommit/internal/testdb"
+
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/lib/pq"
 	"github.com/stretchr/testify/require"
 )
 
@@ -141,5 +150,140 @@ func TestRecoveryLeaksNoRoleThroughPgBouncer(t *testing.T) {
 		}
 		require.Zero(t, leaks.Load())
 		a.holds(t, 10)
+	})
+}
+
+// TestWraparoundWarningIsNoStandbyFailure: during its last 40 million transaction IDs PostgreSQL
+// warns in each transaction that writes.
+func TestWraparoundWarningIsNoStandbyFailure(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a server of its own")
+	}
+	t.Parallel()
+	server, ctx := startNearWraparound(t), limited(t)
+	pool, err := pgxpool.New(ctx, server.URL())
+	require.NoError(t, err)
+	defer pool.Close()
+	db, err := sql.Open("postgres", server.URL())
+	require.NoError(t, err)
+	defer db.Close()
+	for name, d := range map[string]Database{
+		"pgx": PostgreSQL(1, pool), "pq": LibPQ(1, db, pq.SetNoticeHandler),
+	} {
+		t.Run(name, func(t *testing.T) {
+			client, err := Open(ctx, Config{Cluster: "shop", Databases: []Database{d}})
+			require.NoError(t, err)
+			defer client.Close(ctx)
+			var id string
+			require.NoError(t, client.Do(ctx, []Database{d}, func(tx *Tx) error {
+				id = tx.ID()
+				return nil
+			}))
+			require.NoError(t, client.Outcome(ctx, id))
+			require.NoError(t, client.View(ctx, []Database{d}, func(*Tx) error { return nil }))
+		})
+	}
+	var age int
+	require.NoError(t, db.QueryRow("select max(age(datfrozenxid)) from pg_database").Scan(&age))
+	require.Greater(t, age, 1<<31-40_000_000, "PostgreSQL has stopped warning")
+}
+
+// startNearWraparound returns a server that has 21 million transaction IDs left. An abandoned
+// replication slot keeps vacuum from freeing any.
+func startNearWraparound(t *testing.T) *testdb.Server {
+	server, err := testdb.Start(testdb.PostgreSQL, "", "wal_level=logical")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Stop()) })
+	admin, err := sql.Open("pgx", server.URL())
+	require.NoError(t, err)
+	defer admin.Close()
+	var dir, bin string
+	require.NoError(t, admin.QueryRow("select current_setting('data_directory'), setting "+
+		"from pg_config where name = 'BINDIR'").Scan(&dir, &bin))
+	_, err = admin.Exec("select pg_create_logical_replication_slot('cdc', 'pgoutput'); checkpoint")
+	require.NoError(t, err)
+	server.Kill()
+	require.NoError(t, os.Remove(filepath.Join(dir, "postmaster.pid")))
+	const next = 2028 << 20 // begins a file of pg_xact, which PostgreSQL then creates
+	command := []string{filepath.Join(bin, "pg_resetwal"), "-f", "-x", strconv.Itoa(next), dir}
+	if os.Getuid() == 0 { // which it refuses to run as
+		command = append([]string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"},
+			command...)
+	}
+	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.NoError(t, server.Restart())
+	return server
+}
+
+// TestInterruptedStatementEndsBehindPgBouncer: like a commit that waits for a standby, pg_sleep
+// does not notice a closed connection. A busy machine may deliver a cancel request too late, so
+// the test makes several attempts.
+func TestInterruptedStatementEndsBehindPgBouncer(t *testing.T) {
+	t.Parallel()
+	a := newSubject(t, testdb.PostgreSQL, "1")
+	p, _ := startPgBouncer(t, a.server)
+	db := PostgreSQL(1, p).adapter
+	defer db.Close()
+	const sleepers = " from pg_stat_activity where wait_event = 'PgSleep'"
+	isSleeping := func() (is bool) {
+		require.NoError(t, a.direct.QueryRow("select count(*) > 0"+sleepers).Scan(&is))
+		return is
+	}
+	for range 10 {
+		ctx, cancel := context.WithCancel(limited(t))
+		done := make(chan error, 1)
+		go func() {
+			_, err := db.Query(ctx, "select pg_sleep(600)")
+			done <- err
+		}()
+		for ctx.Err() == nil && !isSleeping() {
+			time.Sleep(10 * time.Millisecond)
+		}
+		cancel()
+		require.ErrorIs(t, wait(t, "the query", done), context.Canceled)
+		for range 100 {
+			if !isSleeping() {
+				return
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		_, err := a.direct.Exec("select pg_terminate_backend(pid, 60000)" + sleepers)
+		require.NoError(t, err)
+	}
+	require.Fail(t, "no cancel request has reached the backend")
+}
+
+// TestOpenSkipsDatabaseThatIsDownBehindPgBouncer: the pooler accepts connections, and ends them
+// with an error of its own.
+func TestOpenSkipsDatabaseThatIsDownBehindPgBouncer(t *testing.T) {
+	t.Parallel()
+	a, b := pair(t, testdb.PostgreSQL)
+	p, _ := startPgBouncer(t, b.server, "query_wait_timeout = 2")
+	b.kill()
+	defer func() { require.NoError(t, b.restart()) }()
+	down := PostgreSQL(2, p)
+	client := withoutServers(t).open(longTimeouts, a.Database, down)
+	nothing := func(*Tx) error { return nil }
+	require.NoError(t, client.Do(limited(t), []Database{a.Database}, nothing))
+	require.ErrorContains(t, client.Do(limited(t), []Database{down}, nothing),
+		"database 2 has been unavailable since Open")
+}
+
+// TestLastResourceRollsBackBeforeAbortRecord: behind a pooler, the record may need the server
+// connection that the branch holds.
+func TestLastResourceRollsBackBeforeAbortRecord(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		l.db(1).on("prepare", hangs)
+		l.db(2).on("Decision", func(ctx context.Context) error {
+			if l.db(2).activeBranches() > 0 {
+				return hangs(ctx)
+			}
+			return nil
+		})
+		_, call := l.commit(1, 2)
+		l.sleep(time.Minute)
+		require.ErrorIs(t, call.result(), ErrAborted)
 	})
 }

@@ -1,13 +1,20 @@
 package txn
 
 import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/xid"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 )
 
@@ -161,4 +168,127 @@ func TestDoubtsReportsRevertedCommitAsCommitted(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, list, 1)
 	require.Equal(t, "committed", list[0].Outcome)
+}
+
+// TestCompoundPrepareIsDurable: a branch that MariaDB has prepared inside a compound statement is
+// in the binary log, and survives a kill.
+func TestCompoundPrepareIsDurable(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	s, ctx := startServer(t, testdb.MariaDB, "log-bin=bin", "sync-binlog=1"), limited(t)
+	defer func() { require.NoError(t, s.Stop()) }()
+	a := &account{subject: &subject{direct: openSQL(t, "mysql", s.URL())}}
+	if a.isMySQL() {
+		t.Skip("MySQL has no compound statements")
+	}
+	a.admin(t, "create table things (id int primary key, n int) select 1 id, 0 n")
+	b, err := MariaDB(1, a.direct).adapter.Begin(ctx, "compound")
+	require.NoError(t, err)
+	_, err = sqlOf(b).ExecContext(ctx, "update things set n = 1")
+	require.NoError(t, errors.Join(err, b.Prepare(ctx)))
+	s.Kill()
+	b.Release()
+	require.NoError(t, s.Restart())
+
+	a.direct = openSQL(t, "mysql", s.URL())
+	rows, err := a.direct.QueryContext(ctx, "show binlog events in 'bin.000001'")
+	require.NoError(t, err)
+	defer rows.Close()
+	var events []string
+	for rows.Next() {
+		var kind, other string
+		require.NoError(t, rows.Scan(&other, &other, &kind, &other, &other, &other))
+		events = append(events, kind)
+	}
+	require.Contains(t, events, "XA_prepare")
+	a.admin(t, "xa commit 'compound'")
+	require.Equal(t, "1", a.value(t, "select n from things"))
+}
+
+// TestErrorAfterCompoundCommitIsNoAbort: an interruption may hit the compound statement after its
+// XA COMMIT. Only a rollback that succeeds proves an abort.
+func TestErrorAfterCompoundCommitIsNoAbort(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	a, ctx := newAccount(t, 1, "mysql"), limited(t)
+	connector, err := mysql.MySQLDriver{}.OpenConnector(a.url())
+	require.NoError(t, err)
+	db := sql.OpenDB(interruptingConnector{connector})
+	defer db.Close()
+	m := MariaDB(1, db)
+	m.adapter.IsMySQL = a.isMySQL()
+	b, err := m.adapter.Begin(ctx, "interrupted")
+	require.NoError(t, err)
+	_, err = sqlOf(b).ExecContext(ctx, "update things set n = 1 where id = 1")
+	require.NoError(t, err)
+	err = b.CommitOnePhase(ctx)
+	require.Error(t, err)
+	require.False(t, rm.IsRolledBack(err))
+	require.Equal(t, 1, a.sum(t))
+}
+
+// interruptingConnector reports an interruption after each one-phase commit.
+type interruptingConnector struct{ driver.Connector }
+
+func (c interruptingConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	return interruptingConn{conn}, err
+}
+
+type interruptingConn struct{ driver.Conn }
+
+func (c interruptingConn) Raw() driver.Conn { return c.Conn }
+
+func (c interruptingConn) ExecContext(
+	ctx context.Context, query string, args []driver.NamedValue,
+) (driver.Result, error) {
+	result, err := c.Conn.(driver.ExecerContext).ExecContext(ctx, query, args)
+	if err == nil && strings.Contains(query, "ONE PHASE") {
+		err = &mysql.MySQLError{Number: 1317, Message: "Query execution was interrupted"}
+	}
+	return result, err
+}
+
+// TestSwitchoverAbortsBranchThatPreparesOnOldPrimary: a switchover sets read_only between a
+// transaction's writes and its commit. The promoted replica may never get the prepare (T21).
+func TestSwitchoverAbortsBranchThatPreparesOnOldPrimary(t *testing.T) {
+	t.Parallel()
+	maria := startMariaDBWithBinlog(t)
+	other := newSubject(t, testdb.PostgreSQL, "1")
+	other.call(2)
+	client := withoutServers(t).open(nil, maria.Database, other.Database)
+	err := client.Do(limited(t), client.config.Databases, func(tx *Tx) error {
+		require.NoError(t, maria.run(tx.branchIn(maria.Database), add))
+		require.NoError(t, other.run(tx.branchIn(other.Database), add))
+		maria.admin(t, "set global read_only = 1")
+		return nil
+	})
+	require.ErrorIs(t, err, ErrAborted)
+	require.ErrorContains(t, err, "read-only")
+	maria.holds(t, 0)
+	other.holds(t, 0)
+}
+
+// TestFilteredBinaryLogOmitsRangeWithItsDecisions: a replica that had the ID range without its
+// decision records would take committed transactions for aborted ones.
+func TestFilteredBinaryLogOmitsRangeWithItsDecisions(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	s := startCopy(t, testdb.MariaDB,
+		"log-bin=bin", "sync-binlog=1", "binlog-format=MIXED", "binlog-do-db=mysql")
+	t.Cleanup(func() { require.NoError(t, s.Stop()) })
+	db := openSQL(t, "mysql", s.URL()) // its default database is mysql
+	withoutServers(t).open(nil, MariaDB(1, db))
+
+	rows, err := db.QueryContext(limited(t), "show binlog events")
+	require.NoError(t, err)
+	defer rows.Close()
+	var events, info, skipped string
+	for rows.Next() {
+		require.NoError(t, rows.Scan(&skipped, &skipped, &skipped, &skipped, &skipped, &info))
+		events += info + "\n"
+	}
+	require.NoError(t, rows.Err())
+	require.Contains(t, events, "paxoscommit.identity", "statements pass the filter")
+	require.NotContains(t, events, "insert into paxoscommit.source")
 }
