@@ -173,7 +173,7 @@ func TestStoredServersOpen(t *testing.T) {
 	if *store != "" {
 		run(t, filepath.Join(serverDirs, *store), func(c *cluster) {
 			for i := range c.peers {
-				c.dial(i, &c.peers[i], link.Hello{Source: 0x10001001, Reaches: core.SetOf(1, 2)})
+				c.dial(i, &c.peers[i], link.Hello{IDRange: 0x10001001, Reaches: core.SetOf(1, 2)})
 			}
 			c.decide()
 		})
@@ -195,9 +195,9 @@ func TestStoredServersOpen(t *testing.T) {
 					}
 					require.Len(t, names, 3)
 					other := (i+1)%3 + 1
-					h := c.dial(i, new(link.Peer), link.Hello{Server: uint8(other), Folder: "ANOTHER"})
-					require.Equal(t, names[fmt.Sprint(i+1)], h.Folder, "its own store ID")
-					require.Equal(t, names[fmt.Sprint(other)], h.Knows, "store ID of server %d", other)
+					h := c.dial(i, new(link.Peer), link.Hello{Server: uint8(other), StoreID: "ANOTHER"})
+					require.Equal(t, names[fmt.Sprint(i+1)], h.StoreID, "its own store ID")
+					require.Equal(t, names[fmt.Sprint(other)], h.PeerStoreID, "store ID of server %d", other)
 					c.dial(i, &c.peers[i], link.Hello{})
 				}
 				for seq, want := range outcomes {

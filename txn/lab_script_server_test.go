@@ -76,15 +76,15 @@ func (s *scriptServer) serve(conn net.Conn) {
 	request := &l.Hello
 	response := link.Hello{
 		Version: link.Version, Oldest: link.Oldest, Cluster: scriptCluster, Servers: len(s.lab.servers),
-		Server: s.number, Folder: fmt.Sprint("store", s.number), Source: request.Source,
+		Server: s.number, StoreID: fmt.Sprint("store", s.number), IDRange: request.IDRange,
 	}
 	var respond func(request, response *link.Hello)
 	s.lab.locked(func() {
-		if response.Source == 0 {
+		if response.IDRange == 0 {
 			s.lab.ranges++
-			response.Source = s.lab.ranges
+			response.IDRange = s.lab.ranges
 		}
-		response.Silent, respond = response.Source < s.firstRange, s.respond
+		response.Abstains, respond = response.IDRange < s.firstRange, s.respond
 	})
 	if request.Asks != "" {
 		s.lab.record(s, request.Asks)
@@ -93,7 +93,7 @@ func (s *scriptServer) serve(conn net.Conn) {
 		respond(request, &response)
 	}
 	if request.Reaches != 0 {
-		s.lab.locked(func() { s.links[response.Source] = l })
+		s.lab.locked(func() { s.links[response.IDRange] = l })
 		defer s.lab.locked(func() {
 			maps.DeleteFunc(s.links, func(_ uint32, other *link.Link) bool { return other == l })
 		})

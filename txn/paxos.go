@@ -140,7 +140,7 @@ func (p *paxosMode) sessionOf(idRange uint32) *clusterSession {
 
 // isOwn reports whether a transaction belongs to a session of this client.
 func (p *paxosMode) isOwn(tx core.TxID) bool {
-	return p.sessionOf(link.Source(tx)).idRange == link.Source(tx)
+	return p.sessionOf(link.RangeOf(tx)).idRange == link.RangeOf(tx)
 }
 
 // addSession creates a session, which is not used yet.
@@ -217,9 +217,9 @@ func (p *paxosMode) hello(s *clusterSession) link.Hello {
 	defer p.d.mu.Unlock()
 	h := link.Hello{
 		Version: link.Version, Oldest: link.Oldest, Cluster: p.config.Cluster, Servers: len(p.peers),
-		Source: cmp.Or(s, p.session).idRange,
+		IDRange: cmp.Or(s, p.session).idRange,
 	}
-	h.Databases, h.Bits = p.d.databases.identities()
+	h.Databases, h.DatabaseIDs = p.d.databases.identities()
 	for num, db := range p.d.databases.managers {
 		h.Reaches = h.Reaches.With(num)
 		if isRetired(db) {
@@ -233,8 +233,8 @@ func (p *paxosMode) hello(s *clusterSession) link.Hello {
 func (p *paxosMode) handleHello(h *link.Hello, number int) error {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
-	s := p.sessionOf(h.Source)
-	if s.idRange != 0 && h.Source != s.idRange {
+	s := p.sessionOf(h.IDRange)
+	if s.idRange != 0 && h.IDRange != s.idRange {
 		return errors.New("two servers have allocated an ID range for this client at the same time")
 	}
 	for i := range p.moved {
@@ -246,16 +246,16 @@ func (p *paxosMode) handleHello(h *link.Hello, number int) error {
 		window := disconnectDetection + prepareLease + p.config.Grace
 		p.warnedOfGrace = h.CheckQuietPeriod(window, p.config.Log)
 	}
-	p.storeIDs[number-1] = h.Folder
-	if len(h.Gone) > len(p.replaced) { // a catalog may list only these store IDs
-		p.replaced = h.Gone
+	p.storeIDs[number-1] = h.StoreID
+	if len(h.ReplacedStores) > len(p.replaced) { // a catalog may list only these store IDs
+		p.replaced = h.ReplacedStores
 	}
 	s.abstaining = s.abstaining.Without(uint8(number))
-	if h.Silent {
+	if h.Abstains {
 		s.abstaining = s.abstaining.With(uint8(number))
 	}
 	if s.idRange == 0 {
-		s.setRange(h.Source)
+		s.setRange(h.IDRange)
 		close(p.ready)
 	}
 	s.disconnected[number-1] = time.Time{}
@@ -280,7 +280,7 @@ func (p *paxosMode) nextID(context.Context, core.Set) (core.TxID, error) {
 }
 
 func (p *paxosMode) returnID(id core.TxID) {
-	s := p.sessionOf(link.Source(id))
+	s := p.sessionOf(link.RangeOf(id))
 	if s.active--; s == p.session { // an old session begins no more transactions
 		p.unused = append(p.unused, id)
 	}
@@ -290,7 +290,7 @@ func (p *paxosMode) returnID(id core.TxID) {
 // server replacement may be waiting for that, and a gap in an old range does no harm. Outcome
 // reports such an ID as aborted, or as forgotten once a majority of the servers has been replaced.
 func (p *paxosMode) abandonID(id core.TxID) bool {
-	s := p.sessionOf(link.Source(id))
+	s := p.sessionOf(link.RangeOf(id))
 	if s == p.session {
 		return false
 	}

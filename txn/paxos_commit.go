@@ -20,13 +20,13 @@ import (
 var errQueriedEarly = errors.New("its outcome was queried before Commit, so the servers aborted it")
 
 func (p *paxosMode) checkQuorum(tx core.TxID) error {
-	s := p.sessionOf(link.Source(tx))
+	s := p.sessionOf(link.RangeOf(tx))
 	return s.checkQuorum(p.layout.Majority(), s != p.session)
 }
 
 // commit asks every participant to prepare.
 func (p *paxosMode) commit(t *txState) {
-	session := p.sessionOf(link.Source(t.id))
+	session := p.sessionOf(link.RangeOf(t.id))
 	session.active--
 	for s := t.participants; s != 0; s &= s - 1 {
 		p.requestPrepare(t, s.First())
@@ -91,7 +91,7 @@ func (p *paxosMode) step(in *core.Input) {
 			p.sendVote(m)
 		case isRetry && p.isPreparing(m.Tx), m.To.Kind == core.Client: // see requestPrepare
 		default:
-			p.sessionOf(link.Source(m.Tx)).peers[m.To.ID-1].Put(m, !isRetry && m.Type == core.MsgDone)
+			p.sessionOf(link.RangeOf(m.Tx)).peers[m.To.ID-1].Put(m, !isRetry && m.Type == core.MsgDone)
 		}
 	}
 	p.d.timers.update(p.out.Disarm, p.out.Arm)
@@ -112,7 +112,7 @@ func (p *paxosMode) isPreparing(tx core.TxID) bool {
 // the lowest-numbered acceptors that form a majority. If one of those is unavailable, sendVote
 // picks another immediately, as the retry timer would later.
 func (p *paxosMode) sendVote(m *core.Message) {
-	s := p.sessionOf(link.Source(m.Tx))
+	s := p.sessionOf(link.RangeOf(m.Tx))
 	cannotVote := func(id uint8) bool { return !s.peers[id-1].Up() || s.abstaining.Has(id) }
 	for i := p.layout.Majority(); i < len(p.peers) && cannotVote(m.To.ID); i++ {
 		m.To.ID = uint8(i + 1)
@@ -177,7 +177,7 @@ func (p *paxosMode) forgetOwn(m *core.Message) {
 // forget applies m to m.Tx, and to all transactions of the same ID range up to the low-water mark
 // m.Low. Its cost does not grow with the number of other transactions.
 func (p *paxosMode) forget(m *core.Message) {
-	s, tx := p.sessionOf(link.Source(m.Tx)), m.Tx
+	s, tx := p.sessionOf(link.RangeOf(m.Tx)), m.Tx
 	end, isPresent := slices.BinarySearch(s.remembered, m.Low)
 	if isPresent {
 		end++
@@ -196,7 +196,7 @@ func (p *paxosMode) forgetBranch(tx core.TxID, m core.Message) {
 	m.Tx, m.Members = tx, t.participants
 	p.step(&core.Input{Type: core.InputMessage, Msg: m})
 	if t.remembered = t.remembered.Without(m.To.ID); t.remembered == 0 {
-		p.sessionOf(link.Source(tx)).forget(tx.Seq)
+		p.sessionOf(link.RangeOf(tx)).forget(tx.Seq)
 	}
 	p.d.dropIfComplete(tx)
 	if t.remembered == 0 && m.Low < tx.Seq {

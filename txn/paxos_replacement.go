@@ -78,15 +78,15 @@ func (p *paxosMode) renewSession(ctx context.Context, server uint8) error {
 // on.
 func (p *paxosMode) allocateRange(ctx context.Context, server uint8) (uint32, error) {
 	h := p.hello(nil)
-	h.Source, h.Reaches = 0, 0 // so that the server sends no messages on this connection
+	h.IDRange, h.Reaches = 0, 0 // so that the server sends no messages on this connection
 	response, err := p.dialer(int(server)).Exchange(ctx, &h)
-	if err == nil && response.Silent {
+	if err == nil && response.Abstains {
 		err = errors.New("the server abstains for the ID range that it allocated")
 	}
 	if err != nil {
 		return 0, err
 	}
-	return response.Source, nil
+	return response.IDRange, nil
 }
 
 // closeIfIdle closes s if it is an old session without transactions, and reports whether it did.
@@ -103,7 +103,7 @@ func (p *paxosMode) closeIfIdle(s *clusterSession) bool {
 		return false
 	}
 	for tx := range p.d.txs {
-		if link.Source(tx) == s.idRange {
+		if link.RangeOf(tx) == s.idRange {
 			return false
 		}
 	}
@@ -116,7 +116,7 @@ func (p *paxosMode) closeIfIdle(s *clusterSession) bool {
 // prepared branches stay prepared (T8).
 func (p *paxosMode) abandonSession(s *clusterSession) {
 	for tx, t := range p.d.txs {
-		for set := t.remembered; set != 0 && link.Source(tx) == s.idRange; set &= set - 1 {
+		for set := t.remembered; set != 0 && link.RangeOf(tx) == s.idRange; set &= set - 1 {
 			p.forgetBranch(tx, core.Message{
 				Type: core.MsgForgotten, From: core.Role{Kind: core.Leader, ID: 1},
 				To: core.Role{Kind: core.RM, ID: set.First()},
@@ -130,7 +130,7 @@ func (p *paxosMode) abandonSession(s *clusterSession) {
 func (p *paxosMode) reportPrepared(ctx context.Context) {
 	for i := range p.peers {
 		if p.peers[i].Up() {
-			_ = p.dialer(i+1).Look(ctx, p.config.Cluster, len(p.peers), func() map[uint8][]string {
+			_ = p.dialer(i+1).ReportScan(ctx, p.config.Cluster, len(p.peers), func() map[uint8][]string {
 				return p.samplePrepared(ctx)
 			}) // after an error the server asks again in the next round
 		}
@@ -163,8 +163,8 @@ func samplePreparedIn(
 	xids, err := databases.managers[num].Recover(ctx, 0, databases.namespace(num).PaxosPrefix())
 	seen := map[uint32]bool{}
 	for _, text := range xids {
-		if x, ok := databases.parseXID(text); ok && !seen[link.Source(x.Tx)] {
-			seen[link.Source(x.Tx)] = true
+		if x, ok := databases.parseXID(text); ok && !seen[link.RangeOf(x.Tx)] {
+			seen[link.RangeOf(x.Tx)] = true
 			ids = append(ids, x.ID())
 		}
 	}

@@ -307,7 +307,7 @@ func TestOutcomeReturnsAfterReplacement(t *testing.T) {
 	require.Eventually(t, func() bool {
 		client.dispatcher.mu.Lock()
 		defer client.dispatcher.mu.Unlock()
-		return link.Source(unused.id) != client.paxos.session.idRange
+		return link.RangeOf(unused.id) != client.paxos.session.idRange
 	}, time.Minute, 10*time.Millisecond)
 	unused.Rollback()               // the servers never hear of it
 	for _, i := range []int{1, 2} { // an idle server would keep the old vote, if it ever got one

@@ -81,7 +81,7 @@ func TestClientOpensSessionWithReplacement(t *testing.T) {
 		rangeOfNext := func() uint32 {
 			tx := l.begin(1)
 			defer tx.Rollback()
-			return link.Source(tx.id)
+			return link.RangeOf(tx.id)
 		}
 		l.sleep(switches - 11*time.Millisecond - l.elapsed())
 		require.EqualValues(t, 1, rangeOfNext())
@@ -106,8 +106,8 @@ func TestClientRetriesUntilReplacementAllocatesRange(t *testing.T) {
 	}, func(t *testing.T, l *scriptLab, c failure) {
 		l.open()
 		l.server(1).respond = func(request, response *link.Hello) {
-			if request.Source == 0 && l.elapsed() < 3*time.Second {
-				response.Refused, response.Silent = c.refused, c.silent
+			if request.IDRange == 0 && l.elapsed() < 3*time.Second {
+				response.Refused, response.Abstains = c.refused, c.silent
 			}
 		}
 		l.server(1).replace()
@@ -200,14 +200,14 @@ func TestClientOffersScansOnlyAfterReplacement(t *testing.T) {
 			gone: []string{"old"}, oneIsDown: true, want: millis(2000, 4000, 6000, 8000, 10_000, 12_000),
 		},
 	}, func(t *testing.T, l *scriptLab, c cluster) {
-		l.server(1).respond = func(_, h *link.Hello) { h.Gone = c.gone }
+		l.server(1).respond = func(_, h *link.Hello) { h.ReplacedStores = c.gone }
 		require.NoError(t, l.tryOpen())
 		if l.sleep(time.Millisecond); c.oneIsDown {
 			l.server(2).restart(errConnRefused)
 		}
 		l.sleep(12 * time.Second)
-		require.Equal(t, c.want, l.times(l.server(1), link.AskLook))
-		require.Equal(t, c.want, l.times(l.server(3), link.AskLook))
+		require.Equal(t, c.want, l.times(l.server(1), link.AskScan))
+		require.Equal(t, c.want, l.times(l.server(3), link.AskScan))
 	})
 }
 
@@ -218,8 +218,8 @@ func TestScanForServersOmitsDatabaseThatFails(t *testing.T) {
 	}, func(t *testing.T, l *scriptLab, failing string) {
 		var held map[uint8][]string
 		l.server(1).respond = func(request, response *link.Hello) {
-			response.Gone, response.Look = []string{"old"}, "token"
-			if request.Look != "" {
+			response.ReplacedStores, response.ScanToken = []string{"old"}, "token"
+			if request.ScanToken != "" {
 				held = request.Held
 			}
 		}

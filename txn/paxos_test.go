@@ -111,7 +111,7 @@ func TestClusterIsRecognizedByReplacedServers(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.db(1).databaseID = "id"
 		l.db(1).registrations = []catalog.Registration{{Number: 1, Servers: "old"}}
-		l.server(1).respond = func(_, h *link.Hello) { h.Gone = []string{"old"} }
+		l.server(1).respond = func(_, h *link.Hello) { h.ReplacedStores = []string{"old"} }
 		require.Empty(t, l.open().databases.namespace(1).Suffix)
 		l.sleep(scriptScan)
 		require.ElementsMatch(t, []string{"old", "store1", "store2", "store3"},

@@ -189,7 +189,7 @@ func TestCatalogIsRewrittenAfterRestore(t *testing.T) {
 			}, time.Minute, 10*time.Millisecond)
 			next := c.open(nil, PostgreSQL(1, pool(t, a.server)), MariaDB(2, b.direct))
 			require.Equal(t, marks, [2]string{prefix(next, 1), prefix(next, 2)})
-			require.Equal(t, hello(client).Bits, hello(next).Bits)
+			require.Equal(t, hello(client).DatabaseIDs, hello(next).DatabaseIDs)
 		})
 	}
 }

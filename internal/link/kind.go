@@ -25,7 +25,7 @@ func (h *Hello) Kind() Kind {
 	switch {
 	case h.Asks == AskStatus:
 		return KindStatus
-	case h.Asks == AskLook:
+	case h.Asks == AskScan:
 		return KindScan
 	case h.Asks != "":
 		return KindOutcome
@@ -39,7 +39,7 @@ func (h *Hello) Kind() Kind {
 		return KindCatchUp
 	case h.From > 0:
 		return KindListRanges
-	case h.Drawn != nil:
+	case h.NewRanges != nil:
 		return KindRegisterRanges
 	}
 	return KindPeer

@@ -33,6 +33,6 @@ func TxOf(w uint64) core.TxID {
 	return core.TxID{Origin: uint16(w >> 48), Epoch: uint16(w >> 32), Seq: uint32(w)}
 }
 
-// Source returns the ID range of a transaction: the upper half of its ID. No two clients share a
+// RangeOf returns the ID range of a transaction: the upper half of its ID. No two clients share a
 // range.
-func Source(tx core.TxID) uint32 { return uint32(tx.Word() >> 32) }
+func RangeOf(tx core.TxID) uint32 { return uint32(tx.Word() >> 32) }

@@ -46,15 +46,15 @@ func TestAskAllRetriesOnlyAtNewAddress(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := &pipeNet{servers: map[string]func(*Link){
 					address1: respond(Hello{
-						Folder: "ONE", Status: &Status{}, Addresses: map[int]string{2: c.reported, 3: address3},
+						StoreID: "ONE", Status: &Status{}, Addresses: map[int]string{2: c.reported, 3: address3},
 					}),
-					c.runsAt: respond(Hello{Folder: "TWO", Status: &Status{}}),
+					c.runsAt: respond(Hello{StoreID: "TWO", Status: &Status{}}),
 				}}
 				dialers := []*Dialer{{Address: address1, Net: n.dial}, {Address: address2, Net: n.dial}, nil}
 				all, errs := AskAll(t.Context(), dialers, "shop", AskStatus, time.Second)
 				require.ElementsMatch(t, append(c.retried, address1, address2), n.attempts())
 				require.NoError(t, errs[0])
-				require.Equal(t, "ONE", all[0].Folder)
+				require.Equal(t, "ONE", all[0].StoreID)
 				require.Nil(t, all[2])
 				require.NoError(t, errs[2])
 				if c.want == "" {
@@ -62,7 +62,7 @@ func TestAskAllRetriesOnlyAtNewAddress(t *testing.T) {
 					return
 				}
 				require.NoError(t, errs[1])
-				require.Equal(t, "TWO", all[1].Folder)
+				require.Equal(t, "TWO", all[1].StoreID)
 				require.Equal(t, c.want, dialers[1].Address)
 			})
 		})
@@ -76,13 +76,13 @@ func TestDatabasesAreScannedOnlyOnRequest(t *testing.T) {
 			address1: respond(Hello{}),
 			address2: func(l *Link) {
 				requests <- l.Hello
-				respond(Hello{Look: "token"})(l)
+				respond(Hello{ScanToken: "token"})(l)
 			},
 		}}
 		held, scans := map[uint8][]string{1: {"100000007_3"}}, 0
 		look := func(address string) error {
 			d := &Dialer{Address: address, Net: n.dial}
-			return d.Look(t.Context(), "shop", 3, func() map[uint8][]string {
+			return d.ReportScan(t.Context(), "shop", 3, func() map[uint8][]string {
 				scans++
 				return held
 			})
@@ -93,7 +93,7 @@ func TestDatabasesAreScannedOnlyOnRequest(t *testing.T) {
 		require.NoError(t, look(address2))
 		require.Empty(t, (<-requests).Held)
 		report := <-requests
-		require.Equal(t, "token", report.Look)
+		require.Equal(t, "token", report.ScanToken)
 		require.Equal(t, held, report.Held)
 	})
 }

@@ -77,11 +77,11 @@ func TestClientCertificateCannotActAsServer(t *testing.T) {
 			{Replaces: link.Replaces},
 			{Ended: &link.Ended{}},
 			{From: 1},
-			{Drawn: []uint32{7}},
+			{NewRanges: []uint32{7}},
 		} {
 			for _, claimed := range []string{"", all[0].setup.Servers[2], ":7501"} {
 				h.Version, h.Oldest, h.Cluster, h.Servers = link.Version, link.Oldest, "shop", 3
-				h.Server, h.Folder, h.Addresses = 3, "OTHER", map[int]string{3: claimed}
+				h.Server, h.StoreID, h.Addresses = 3, "OTHER", map[int]string{3: claimed}
 				err := exchange(t, &d, h)
 				require.ErrorContains(t, err, "certificate is not valid for server 3", "%s: %+v", name, h)
 			}
@@ -154,7 +154,7 @@ func TestReplacementMustHoldCertificateForClaimedAddress(t *testing.T) {
 	all := startTLS(t, a)
 	all[2].kill()
 	h := newClient().Hello
-	h.Server, h.Folder, h.Replaces = 3, "OTHER", link.Replaces
+	h.Server, h.StoreID, h.Replaces = 3, "OTHER", link.Replaces
 	h.Addresses = map[int]string{3: net.JoinHostPort("localhost", "1")}
 	d := link.Dialer{Address: all[0].setup.Servers[0], TLS: a.config("old-host")}
 	err := exchange(t, &d, h)

@@ -29,7 +29,7 @@ func TestStaleDataDirectoryIsRejected(t *testing.T) {
 	}
 	latest, copied := third.setup.Data, t.TempDir()
 	require.NoError(t, os.CopyFS(copied, os.DirFS(latest)))
-	tx := link.TxOf(uint64(s.Source)<<32 | 1)
+	tx := link.TxOf(uint64(s.IDRange)<<32 | 1)
 	s.vote(tx)
 	for range all {
 		s.await(t, tx, core.MsgPhase2b)
@@ -38,8 +38,8 @@ func TestStaleDataDirectoryIsRejected(t *testing.T) {
 	self.Server = 3
 	now := ask(third, self)
 	for _, m := range all[:2] {
-		self.Folder = now.Folder
-		require.Eventually(t, func() bool { return ask(m, self).KnowsPosition >= now.Position },
+		self.StoreID = now.StoreID
+		require.Eventually(t, func() bool { return ask(m, self).PeerPosition >= now.Position },
 			time.Minute, 10*time.Millisecond)
 	}
 	for _, event := range []string{"third dies", "then the others die", "all are stopped"} {

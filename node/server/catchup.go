@@ -240,7 +240,7 @@ func (s *server) listFinished(ctx context.Context, last []uint32) (list []uint64
 			isShort = len(page.List) < catchUpPageSize
 			last[number-1] = max(last[number-1], page.Last)
 			for _, tx := range page.List {
-				if abstained[link.Source(link.TxOf(tx))] && !seen[tx] {
+				if abstained[link.RangeOf(link.TxOf(tx))] && !seen[tx] {
 					seen[tx] = true
 					list = append(list, tx)
 				}

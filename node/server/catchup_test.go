@@ -22,7 +22,7 @@ func (s *client) finish(t *testing.T, all [3]*machine, n int) {
 	const together = 500
 	for first := 1; first <= n; first += together {
 		last := min(first+together-1, n)
-		tx := func(i int) core.TxID { return link.TxOf(uint64(s.Source)<<32 | uint64(i)) }
+		tx := func(i int) core.TxID { return link.TxOf(uint64(s.IDRange)<<32 | uint64(i)) }
 		accepted := map[core.TxID]bool{}
 		for i := first; i <= last; i++ {
 			s.vote(tx(i))
@@ -72,7 +72,7 @@ func TestReplacementCatchesUpOnOutcomes(t *testing.T) {
 	all[2].awaitLog("msg=ready")
 	m := core.Message{
 		Type: core.MsgQuery, Val: core.Prepared, From: rm, To: core.Role{Kind: core.Leader, ID: 3},
-		Tx: link.TxOf(uint64(s.Source)<<32 | 1), Members: core.SetOf(1),
+		Tx: link.TxOf(uint64(s.IDRange)<<32 | 1), Members: core.SetOf(1),
 	}
 	for _, other := range all[:2] { // so that no ballot can recover the outcome
 		other.kill()

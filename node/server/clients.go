@@ -46,7 +46,7 @@ func addRoute(m map[core.TxID]route, tx core.TxID, l *link.Link) {
 // prepared branches, find none, and report them as resolved.
 func (c *clientSet) checkDatabases(h *link.Hello) error {
 	for l := range c.links {
-		if l.Hello.Source == h.Source {
+		if l.Hello.IDRange == h.IDRange {
 			continue
 		}
 		for n, name := range h.Databases {
@@ -55,8 +55,8 @@ func (c *clientSet) checkDatabases(h *link.Hello) error {
 					"database the same number in all services", n, name, other)
 			}
 		}
-		for n, bits := range h.Bits {
-			own, other := membership.DatabaseID(bits), membership.DatabaseID(l.Hello.Bits[n])
+		for n, bits := range h.DatabaseIDs {
+			own, other := membership.DatabaseID(bits), membership.DatabaseID(l.Hello.DatabaseIDs[n])
 			if own != "" && other != "" && own != other {
 				return fmt.Errorf("database %d is a copy of the one that other services use (its ID is "+
 					"%.80s, not %.80s): connect all services to the same one, or give the copy an unused "+

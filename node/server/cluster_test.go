@@ -220,8 +220,8 @@ func (s *client) dial(ctx context.Context, m *machine) error {
 		Address: m.setup.Servers[i], Changed: func(err error) { changed <- err },
 		Greet: func() link.Hello { return hello },
 		Welcome: func(h *link.Hello) error {
-			hello.Source = h.Source
-			idRange.Store(h.Source)
+			hello.IDRange = h.IDRange
+			idRange.Store(h.IDRange)
 			return nil
 		},
 		Take: func(list []core.Message) {
@@ -233,7 +233,7 @@ func (s *client) dial(ctx context.Context, m *machine) error {
 	select {
 	case err := <-changed:
 		if err == nil {
-			s.Source = idRange.Load()
+			s.IDRange = idRange.Load()
 		}
 		return err
 	case <-time.After(time.Minute):

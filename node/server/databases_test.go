@@ -30,7 +30,7 @@ func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 		s := newClient()
 		s.Databases = map[uint8]string{1: name}
 		if bits != "" {
-			s.Bits = map[uint8]string{1: bits}
+			s.DatabaseIDs = map[uint8]string{1: bits}
 		}
 		return s.dial(ctx, all[0])
 	}
@@ -50,16 +50,16 @@ func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 	// Versions that do not track databases still read the other records.
 	all[0].kill()
 	type record struct {
-		Server int
-		Folder string
-		Began  bool
+		Server  int
+		StoreID string `json:"folder"`
+		Began   bool
 	}
 	var records []record
 	log, err := wal.Open(filepath.Join(all[0].setup.Data, "servers"), "folders, format 1, shop/1 of 3",
 		func(text []byte) error {
 			var n record
 			err := json.Unmarshal(text, &n)
-			if n.Folder != "" || n.Began {
+			if n.StoreID != "" || n.Began {
 				records = append(records, n)
 			}
 			return err

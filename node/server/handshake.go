@@ -119,7 +119,7 @@ func (s *server) handleScan(ctx context.Context, r *request) error {
 	if !s.awaitVoter(ctx) {
 		return errRetry
 	}
-	s.do(ctx, func() { r.response.Look = s.recordScan(r.hello) })
+	s.do(ctx, func() { r.response.ScanToken = s.recordScan(r.hello) })
 	return nil
 }
 
@@ -128,18 +128,18 @@ func (s *server) handleClient(ctx context.Context, r *request) (err error) {
 		return errRetry
 	}
 	h := r.hello
-	if h.Source == 0 {
-		if h.Source, err = s.takeRange(ctx); err != nil {
+	if h.IDRange == 0 {
+		if h.IDRange, err = s.takeRange(ctx); err != nil {
 			return err
 		}
 	}
-	s.awaitRange(ctx, h.Source)
+	s.awaitRange(ctx, h.IDRange)
 	s.do(ctx, func() { err = s.addClient(r.link) })
 	r.receive, r.closed = s.fromClient, func() { s.do(ctx, func() { s.removeClient(r.link) }) }
 	if err == nil {
 		err = s.members.BindDatabases(h)
 	}
-	r.response.Source, r.response.Silent = h.Source, s.members.Abstains(h.Source)
+	r.response.IDRange, r.response.Abstains = h.IDRange, s.members.Abstains(h.IDRange)
 	r.response.QuietMillis = s.Quiet.Milliseconds()
 	// The client is registered by now, so it either sees a new address here or is disconnected.
 	r.response.Addresses = s.members.Addresses()
@@ -155,10 +155,10 @@ func (s *server) handlePeer(r *request) error {
 // known before. The sender compares them with its own (M1, M4).
 func (s *server) observePeer(r *request) (err error) {
 	h, peer := r.hello, int(r.hello.Server)
-	if r.response.Knows, err = s.members.AddPeer(peer, h.Folder); err != nil {
+	if r.response.PeerStoreID, err = s.members.AddPeer(peer, h.StoreID); err != nil {
 		return err
 	}
-	r.response.KnowsPosition, err = s.members.ObservePosition(peer, h.Folder, h.Position)
+	r.response.PeerPosition, err = s.members.ObservePosition(peer, h.StoreID, h.Position)
 	return err
 }
 
@@ -177,7 +177,7 @@ func (s *server) handleReplaceCommit(ctx context.Context, r *request) error {
 	if err := s.admitReplacement(ctx, h); err != nil {
 		return err
 	}
-	err := errors.Join(s.members.ReplacePeer(int(h.Server), h.Folder), s.announceAddress(ctx, h))
+	err := errors.Join(s.members.ReplacePeer(int(h.Server), h.StoreID), s.announceAddress(ctx, h))
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (s *server) handleReplaceCommit(ctx context.Context, r *request) error {
 // consent responds to a step of a replacement. Echoing the step distinguishes consent from an
 // older server, which ignores the request.
 func (s *server) consent(r *request) {
-	r.response.Replaces, r.response.Gone = r.hello.Replaces, s.members.Replaced()
+	r.response.Replaces, r.response.ReplacedStores = r.hello.Replaces, s.members.Replaced()
 	r.response.Addresses = s.members.Addresses()
 }
 
@@ -208,7 +208,7 @@ func (s *server) handleListRanges(r *request) error {
 	if err := s.observePeer(r); err != nil {
 		return err
 	}
-	r.response.Sources = s.members.RangePage(r.hello.From - 1)
+	r.response.IDRanges = s.members.RangePage(r.hello.From - 1)
 	return nil
 }
 
@@ -219,6 +219,6 @@ func (s *server) handleRegisterRanges(ctx context.Context, r *request) error {
 	if !s.awaitVoter(ctx) {
 		return errNotReady
 	}
-	r.response.Drawn = r.hello.Drawn
-	return s.members.Register(r.hello.Drawn, r.hello.Folders)
+	r.response.NewRanges = r.hello.NewRanges
+	return s.members.Register(r.hello.NewRanges, r.hello.StoreIDs)
 }

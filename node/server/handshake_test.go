@@ -17,7 +17,7 @@ import (
 // helloOf returns a request of a server with an unknown store ID.
 func helloOf(server uint8) link.Hello {
 	h := newClient().Hello
-	h.Server, h.Folder = server, "OTHER"
+	h.Server, h.StoreID = server, "OTHER"
 	return h
 }
 
@@ -26,7 +26,7 @@ func TestOneShotRequestCarriesNoMessages(t *testing.T) {
 	t.Parallel()
 	all := start(t)
 	tx := link.TxOf(7<<32 | 1)
-	for _, asks := range []string{link.AskStatus, link.AskLook, link.ID(tx, core.SetOf(1))} {
+	for _, asks := range []string{link.AskStatus, link.AskScan, link.ID(tx, core.SetOf(1))} {
 		h := helloOf(3)
 		h.Asks = asks
 		var peer link.Peer
@@ -64,7 +64,7 @@ func TestServerRegistersNoRangesBeforeItVotes(t *testing.T) {
 	m.awaitLog("waiting for peers")
 	d := link.Dialer{Address: m.setup.Servers[0]}
 	h := helloOf(2)
-	h.Drawn = []uint32{7}
+	h.NewRanges = []uint32{7}
 	require.ErrorContains(t, exchange(t, &d, h), errNotReady.Error())
 }
 

@@ -83,7 +83,7 @@ func TestMonitor(t *testing.T) {
 	for _, m := range all {
 		require.NoError(t, s.dial(t.Context(), m))
 	}
-	tx := link.TxOf(uint64(s.Source)<<32 | 1)
+	tx := link.TxOf(uint64(s.IDRange)<<32 | 1)
 	s.vote(tx)
 	s.await(t, tx, core.MsgCommit)
 	for _, line := range []string{

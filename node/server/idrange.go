@@ -77,10 +77,10 @@ func (s *server) fillRangePool(ctx context.Context) {
 // its version is too old.
 func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld bool, err error) {
 	h := s.hello()
-	h.Folders = s.members.StoreIDs()
+	h.StoreIDs = s.members.StoreIDs()
 	var up []int
 	for i := range s.peers {
-		if s.peers[i].Up() && h.Folders[i+1] != "" { // or Register could not detect a replacement
+		if s.peers[i].Up() && h.StoreIDs[i+1] != "" { // or Register could not detect a replacement
 			up = append(up, i+1)
 		}
 	}
@@ -90,17 +90,17 @@ func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld boo
 	}
 	// Send only the store IDs of the servers that are asked. If a server lost its disk while the
 	// cluster was created, the others may know different IDs for it, and would reject every range.
-	maps.DeleteFunc(h.Folders, func(n int, _ string) bool {
+	maps.DeleteFunc(h.StoreIDs, func(n int, _ string) bool {
 		return n != s.ID && !slices.Contains(up, n)
 	})
 	random := s.Random
 	if random == nil {
 		random = rand.N[time.Duration]
 	}
-	for len(h.Drawn) < rangePoolSize {
+	for len(h.NewRanges) < rangePoolSize {
 		idRange := 1 + uint32(random(1<<membership.RangeBits-1))
-		if !slices.Contains(h.Drawn, idRange) {
-			h.Drawn = append(h.Drawn, idRange)
+		if !slices.Contains(h.NewRanges, idRange) {
+			h.NewRanges = append(h.NewRanges, idRange)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -118,16 +118,16 @@ func (s *server) allocateRanges(ctx context.Context) (ranges []uint32, isOld boo
 		}
 		switch answer := <-answers; {
 		case answer == nil:
-		case answer.Drawn == nil:
+		case answer.NewRanges == nil:
 			isOld = true
 		default:
 			missing--
 		}
 	}
-	if err = s.members.Register(h.Drawn, h.Folders); errors.Is(err, membership.ErrConflict) {
+	if err = s.members.Register(h.NewRanges, h.StoreIDs); errors.Is(err, membership.ErrConflict) {
 		return nil, false, nil
 	}
-	return h.Drawn, false, err
+	return h.NewRanges, false, err
 }
 
 // copyRanges records a peer's store ID and all ID ranges that it knows. An older version sends
@@ -145,13 +145,13 @@ func (s *server) copyRanges(ctx context.Context, number int) error {
 		}
 		// Record the store ID now. Otherwise this server could first connect to that peer's
 		// replacement, and not recognize it as a replacement.
-		if _, err := s.members.AddPeer(number, answer.Folder); err != nil || len(answer.Sources) == 0 {
+		if _, err := s.members.AddPeer(number, answer.StoreID); err != nil || len(answer.IDRanges) == 0 {
 			return err
 		}
-		if err := s.members.AddRanges(answer.Sources); err != nil {
+		if err := s.members.AddRanges(answer.IDRanges); err != nil {
 			return err
 		}
-		h.From += len(answer.Sources)
+		h.From += len(answer.IDRanges)
 	}
 	return nil
 }

@@ -160,10 +160,10 @@ func (c *simCluster) requestRanges(ctx context.Context, h *simtime.Host) {
 		d := link.Dialer{Number: i + 1, Address: c.addresses()[i], Net: c.dial(h)}
 		if answer, err := d.Exchange(ctx, &hello); err == nil {
 			c.mu.Lock()
-			if c.seen[answer.Source] {
-				c.twice = append(c.twice, answer.Source)
+			if c.seen[answer.IDRange] {
+				c.twice = append(c.twice, answer.IDRange)
 			}
-			c.seen[answer.Source] = true
+			c.seen[answer.IDRange] = true
 			c.mu.Unlock()
 		}
 		time.Sleep(h.Random(10 * time.Second))

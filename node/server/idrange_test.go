@@ -55,10 +55,10 @@ func TestConcurrentAllocationsAreUnique(t *testing.T) {
 				}
 				mu.Lock()
 				defer mu.Unlock()
-				if seen[s.Source] || s.Source < 1 || s.Source > numbers {
-					t.Errorf("range %d is a duplicate or a legacy range", s.Source)
+				if seen[s.IDRange] || s.IDRange < 1 || s.IDRange > numbers {
+					t.Errorf("range %d is a duplicate or a legacy range", s.IDRange)
 				}
-				seen[s.Source] = true
+				seen[s.IDRange] = true
 			})
 		}
 		clients.Wait()
@@ -115,7 +115,7 @@ func TestNewServerCopiesRangesOfAllPeers(t *testing.T) {
 // fakeLegacyServer answers in place of m, as a version that cannot register ID ranges.
 func fakeLegacyServer(t *testing.T, m *machine, others ...*machine) {
 	own := newClient().Hello
-	own.Server, own.Folder = uint8(m.setup.ID), "OLD"
+	own.Server, own.StoreID = uint8(m.setup.ID), "OLD"
 	for _, other := range others {
 		s := newClient()
 		s.Hello = own
@@ -136,7 +136,7 @@ func fakeLegacyServer(t *testing.T, m *machine, others ...*machine) {
 					return
 				}
 				h := own
-				h.Knows = l.Hello.Folder
+				h.PeerStoreID = l.Hello.StoreID
 				if l.Greet(&h) == nil {
 					_ = l.Messages(func([]core.Message) {}) // until the connection closes
 				}
@@ -154,7 +154,7 @@ func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	s := newClient()
 	all[2].awaitLog("msg=ready")
 	require.NoError(t, s.dial(t.Context(), all[2]))
-	require.Equal(t, uint32(3<<startsBits|1)<<legacyCountBits|1, s.Source)
+	require.Equal(t, uint32(3<<startsBits|1)<<legacyCountBits|1, s.IDRange)
 
 	all = newMachines(t)
 	fakeLegacyServer(t, all[0], all[1], all[2])
@@ -163,7 +163,7 @@ func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	s = newClient()
 	all[2].awaitLog("msg=ready")
 	require.NoError(t, s.dial(t.Context(), all[2]))
-	require.Less(t, s.Source, uint32(1<<membership.RangeBits))
+	require.Less(t, s.IDRange, uint32(1<<membership.RangeBits))
 }
 
 // M5 with five servers: two peers complete a majority, whether the others reject or are down.
@@ -188,18 +188,18 @@ func TestRangeIsAllocatedOnceMajorityHasRegisteredIt(t *testing.T) {
 
 			c.peers[4].script(nil)
 			c.peers[4].setDown(false)
-			idRange := c.mustRequest(c.hello(0)).Source
+			idRange := c.mustRequest(c.hello(0)).IDRange
 			requests := c.peers[4].takeRequests(link.KindRegisterRanges)
 			i := slices.IndexFunc(requests, func(r timedRequest) bool {
-				return slices.Contains(r.Drawn, idRange)
+				return slices.Contains(r.NewRanges, idRange)
 			})
 			require.GreaterOrEqual(t, i, 0)
-			require.Len(t, requests[i].Drawn, rangePoolSize)
+			require.Len(t, requests[i].NewRanges, rangePoolSize)
 			asked := []int{1, 2, 3, 4, 5}
 			if areDown {
 				asked = []int{1, 2, 4}
 			}
-			require.Equal(t, asked, slices.Sorted(maps.Keys(requests[i].Folders)))
+			require.Equal(t, asked, slices.Sorted(maps.Keys(requests[i].StoreIDs)))
 		})
 	}
 }
@@ -210,7 +210,7 @@ func TestKnownRangeIsRejectedWithoutWarning(t *testing.T) {
 	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
 		c.start()
 		h := c.peers[1].hello()
-		h.Drawn = []uint32{oldRange}
+		h.NewRanges = []uint32{oldRange}
 		_, err := c.request(h)
 		require.ErrorContains(t, err, membership.ErrConflict.Error())
 		require.NotContains(t, c.output(), "rejected connection")
@@ -222,7 +222,7 @@ func TestRangeForUnknownStoreIDIsRejectedWithWarning(t *testing.T) {
 	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
 		c.start()
 		h := c.peers[1].hello()
-		h.Drawn, h.Folders = []uint32{oldRange + 1}, map[int]string{3: "OLD"}
+		h.NewRanges, h.StoreIDs = []uint32{oldRange + 1}, map[int]string{3: "OLD"}
 		_, err := c.request(h)
 		require.ErrorContains(t, err, "server 3 has another store ID")
 		require.Contains(t, c.output(), "rejected connection")
@@ -252,8 +252,8 @@ func TestAllocatedRangesSpanExactlyTheRandomBits(t *testing.T) {
 			return []time.Duration{i / 2, n - 1 - i/2}[i%2]
 		}
 		c.start()
-		require.EqualValues(t, 1, c.mustRequest(c.hello(0)).Source)
-		require.EqualValues(t, 1<<membership.RangeBits-1, c.mustRequest(c.hello(0)).Source)
+		require.EqualValues(t, 1, c.mustRequest(c.hello(0)).IDRange)
+		require.EqualValues(t, 1<<membership.RangeBits-1, c.mustRequest(c.hello(0)).IDRange)
 	})
 }
 
@@ -262,7 +262,7 @@ func TestClientWaitsBrieflyOnlyIfItsRangeIsUnknown(t *testing.T) {
 	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
 		for _, p := range c.peers {
 			p.respond = func(_, h *link.Hello) error { // an older version
-				h.Drawn = nil
+				h.NewRanges = nil
 				return nil
 			}
 		}

@@ -72,21 +72,21 @@ func (s *server) syncWithPeer(ctx context.Context, number int) {
 		if err != nil {
 			continue
 		}
-		reported, isSynced = h.Position, h.From > 0 && len(answer.Sources) == 0
-		next += len(answer.Sources)
-		s.stopIfLogFailed(s.members.AddRanges(answer.Sources))
+		reported, isSynced = h.Position, h.From > 0 && len(answer.IDRanges) == 0
+		next += len(answer.IDRanges)
+		s.stopIfLogFailed(s.members.AddRanges(answer.IDRanges))
 	}
 }
 
 // checkPosition stops this server if a peer has seen a higher log position than the one with which
 // it started (M4).
 func (s *server) checkPosition(h *link.Hello) error {
-	if h.KnowsPosition <= s.startPosition {
+	if h.PeerPosition <= s.startPosition {
 		return nil
 	}
 	err := fmt.Errorf("%w: %s has log position %d, but server %d has seen %d. Start this server with "+
 		"its latest data directory, or with --replace and an empty one",
-		ErrLost, s.Data, s.startPosition, h.Server, h.KnowsPosition)
+		ErrLost, s.Data, s.startPosition, h.Server, h.PeerPosition)
 	s.stop(err)
 	return err
 }
@@ -102,17 +102,18 @@ func (s *server) checkPosition(h *link.Hello) error {
 func (s *server) checkStoreIDs(h *link.Hello) error {
 	known, replaced := s.members.StoreIDs()[int(h.Server)], s.members.Replaced()
 	switch {
-	case known != "" && h.Folder != "" && h.Folder != known && slices.Contains(h.Gone, known):
+	case known != "" && h.StoreID != "" && h.StoreID != known &&
+		slices.Contains(h.ReplacedStores, known):
 		err := fmt.Errorf("%w: %s predates the replacement of server %d. Start this server with its "+
 			"latest data directory, or with --replace and an empty one", ErrLost, s.Data, h.Server)
 		s.stop(err)
 		return err
-	case known != "" && h.Folder != "" && h.Folder != known:
+	case known != "" && h.StoreID != "" && h.StoreID != known:
 		return fmt.Errorf("%w: server %d has an unknown store ID", link.ErrRefused,
 			h.Server)
-	case h.Knows == "" || h.Knows == s.members.ID():
+	case h.PeerStoreID == "" || h.PeerStoreID == s.members.ID():
 		return nil
-	case slices.Contains(replaced, h.Knows):
+	case slices.Contains(replaced, h.PeerStoreID):
 		return fmt.Errorf("server %d has a stale data directory", h.Server)
 	}
 	err := fmt.Errorf("%w: server %d knows server %d by another store ID than that of %s. Start this "+

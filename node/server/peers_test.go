@@ -20,31 +20,35 @@ func TestStoreIDMismatchRejectsPeerOrStopsServer(t *testing.T) {
 		response        link.Hello
 		rejected, fatal string
 	}{
-		"all match":           {response: link.Hello{Folder: known, Knows: own}},
-		"peer has no record":  {response: link.Hello{Folder: known}},
-		"peer has no ID":      {response: link.Hello{Gone: []string{known}}},
-		"peer is still there": {response: link.Hello{Folder: known, Gone: []string{known}}},
+		"all match":           {response: link.Hello{StoreID: known, PeerStoreID: own}},
+		"peer has no record":  {response: link.Hello{StoreID: known}},
+		"peer has no ID":      {response: link.Hello{ReplacedStores: []string{known}}},
+		"peer is still there": {response: link.Hello{StoreID: known, ReplacedStores: []string{known}}},
 		"peer has another ID": {
-			response: link.Hello{Folder: "X", Gone: []string{"Y"}}, rejected: "3 has an unknown store ID",
+			response: link.Hello{StoreID: "X", ReplacedStores: []string{"Y"}},
+			rejected: "3 has an unknown store ID",
 		},
 		"peer missed a replacement": {
-			response: link.Hello{Folder: known, Knows: lost}, rejected: "3 has a stale data directory",
+			response: link.Hello{StoreID: known, PeerStoreID: lost},
+			rejected: "3 has a stale data directory",
 		},
 		"server missed a replacement": {
-			response: link.Hello{Folder: "X", Gone: []string{known}},
+			response: link.Hello{StoreID: "X", ReplacedStores: []string{known}},
 			fatal:    "data predates the replacement of server 3",
 		},
 		"server has another ID": {
-			response: link.Hello{Folder: known, Knows: "X"}, fatal: "3 knows server 2 by another store ID",
+			response: link.Hello{StoreID: known, PeerStoreID: "X"},
+			fatal:    "3 knows server 2 by another store ID",
 		},
 	} {
 		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
 			c.start()
 			c.peers[1].replace()
 			c.peers[3].script(func(request, h *link.Hello) error {
-				h.Folder, h.Knows, h.Gone = tc.response.Folder, tc.response.Knows, tc.response.Gone
-				if h.Knows == own {
-					h.Knows = request.Folder
+				h.StoreID, h.PeerStoreID = tc.response.StoreID, tc.response.PeerStoreID
+				h.ReplacedStores = tc.response.ReplacedStores
+				if h.PeerStoreID == own {
+					h.PeerStoreID = request.StoreID
 				}
 				return nil
 			})
@@ -83,7 +87,7 @@ func TestServerWithUnknownStoreIDNamesTheRemedy(t *testing.T) {
 			}
 			c.peers[1].setDown(tc.hasJoined)
 			c.peers[3].script(func(_, h *link.Hello) error {
-				h.Knows = "X"
+				h.PeerStoreID = "X"
 				return nil
 			})
 			c.start()
@@ -164,7 +168,7 @@ func TestPeerPositionIsDurableAfterDisconnectAndShutdown(t *testing.T) {
 			durable := func() uint64 {
 				s := &server{Config: c.config}
 				require.NoError(t, s.openMembership(false))
-				position, err := s.members.ObservePosition(number, p.hello().Folder, 0)
+				position, err := s.members.ObservePosition(number, p.hello().StoreID, 0)
 				require.NoError(t, err)
 				return position
 			}

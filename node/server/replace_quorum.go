@@ -42,18 +42,18 @@ func (s *server) checkQuorumLoss(ctx context.Context, h *link.Hello) error {
 // checkDrained is the part of checkQuorumLoss that runs in the event loop.
 func (s *server) checkDrained(h *link.Hello) error {
 	o := &s.pending
-	if o.number == int(h.Server) && o.storeID != h.Folder &&
+	if o.number == int(h.Server) && o.storeID != h.StoreID &&
 		time.Since(o.lastRequest) < 3*time.Second {
 		return fmt.Errorf("another process is replacing server %d too: stop one of the two", o.number)
 	}
-	if o.storeID != h.Folder || !o.isActive() {
+	if o.storeID != h.StoreID || !o.isActive() {
 		*o = pendingReplacement{
-			number: int(h.Server), storeID: h.Folder, idleSince: time.Now(), prepared: map[uint8]string{},
+			number: int(h.Server), storeID: h.StoreID, idleSince: time.Now(), prepared: map[uint8]string{},
 		}
 	}
 	o.lastRequest = time.Now()
 	for l := range s.clients.links {
-		if s.members.BelowQuorum(l.Hello.Source, o.number) {
+		if s.members.BelowQuorum(l.Hello.IDRange, o.number) {
 			o.resetIdle()
 			return errors.New("a client still uses an ID range from before the previous replacement. If " +
 				"this persists, restart the services")
@@ -94,14 +94,14 @@ func (s *server) recordScan(h *link.Hello) (mark string) {
 		return ""
 	}
 	mark = fmt.Sprint(o.storeID, o.idleSince.UnixNano())
-	if h.Look != mark {
+	if h.ScanToken != mark {
 		return mark
 	}
 	for n, ids := range h.Held {
 		o.prepared[n] = ""
 		for _, id := range ids {
 			tx, _, err := link.ParseID(id)
-			if err != nil || s.members.BelowQuorum(link.Source(tx), o.number) {
+			if err != nil || s.members.BelowQuorum(link.RangeOf(tx), o.number) {
 				o.prepared[n] = id
 			}
 		}
@@ -116,7 +116,7 @@ func (s *server) recordScan(h *link.Hello) (mark string) {
 //
 // The client that began the transaction needs no answer: it abandons its session.
 func (s *server) endRecoveryBelowQuorum(l *link.Link, m *core.Message) {
-	idRange := link.Source(m.Tx)
+	idRange := link.RangeOf(m.Tx)
 	if !s.members.Abstains(idRange) || !s.members.BelowQuorum(idRange, s.ID) ||
 		!s.isUnrecoverable(m.Tx) {
 		return
@@ -140,7 +140,7 @@ func (s *server) endRecoveryBelowQuorum(l *link.Link, m *core.Message) {
 // missed their completion, and would keep an alert firing forever.
 func (s *server) forgetUndecidable() {
 	for _, tx := range slices.SortedFunc(maps.Keys(s.openSince), core.TxID.Compare) {
-		if len(s.Servers)-s.members.Abstainers(link.Source(tx)).Len() >= s.layout.Majority() ||
+		if len(s.Servers)-s.members.Abstainers(link.RangeOf(tx)).Len() >= s.layout.Majority() ||
 			time.Since(s.openSince[tx]) < s.Quiet || s.outcomes.values[tx] != core.NoValue {
 			continue
 		}

@@ -20,7 +20,7 @@ func (c *scriptedCluster) startAfterReplacement() {
 	c.start()
 	c.peers[1].replace()
 	h := c.peers[1].hello()
-	h.Drawn = []uint32{middleRange}
+	h.NewRanges = []uint32{middleRange}
 	c.mustRequest(h)
 }
 
@@ -33,8 +33,8 @@ func (c *scriptedCluster) mayReplaceThird(storeID string) error {
 // scan returns the token of the scan that the server requests, after it has reported one.
 func (c *scriptedCluster) scan(token string, held map[uint8][]string) string {
 	h := c.hello(0)
-	h.Asks, h.Look, h.Held = link.AskLook, token, held
-	return c.mustRequest(h).Look
+	h.Asks, h.ScanToken, h.Held = link.AskScan, token, held
+	return c.mustRequest(h).ScanToken
 }
 
 // M9: only clients of the ranges that lose their quorum restart the quiet period.

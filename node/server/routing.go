@@ -33,7 +33,7 @@ func (s *server) send(m *core.Message) {
 // that reaches it would count promises from both the old and the new server 3. The range may also
 // have been registered while this server was down, so deliver asks the peers for it.
 func (s *server) deliver(m *core.Message) {
-	idRange := link.Source(m.Tx)
+	idRange := link.RangeOf(m.Tx)
 	if s.members.HasRange(idRange) || membership.IsLegacy(idRange) && !s.members.IsReplacement() {
 		s.process.Deliver(m)
 	} else {
@@ -47,23 +47,23 @@ func (s *server) addClient(l *link.Link) error {
 	if err := s.clients.checkDatabases(h); err != nil {
 		return err
 	}
-	if h.Source == 0 {
+	if h.IDRange == 0 {
 		idRange, err := s.allocateLegacyRange()
 		if err != nil {
 			return err
 		}
-		h.Source = idRange
+		h.IDRange = idRange
 	}
-	s.clients.links[l], s.clients.owner[h.Source] = true, l
+	s.clients.links[l], s.clients.owner[h.IDRange] = true, l
 	return nil
 }
 
 func (s *server) removeClient(l *link.Link) {
 	delete(s.clients.links, l)
-	if s.clients.owner[l.Hello.Source] == l {
-		delete(s.clients.owner, l.Hello.Source)
+	if s.clients.owner[l.Hello.IDRange] == l {
+		delete(s.clients.owner, l.Hello.IDRange)
 	}
-	if s.pending.isActive() && s.members.BelowQuorum(l.Hello.Source, s.pending.number) {
+	if s.pending.isActive() && s.members.BelowQuorum(l.Hello.IDRange, s.pending.number) {
 		s.pending.resetIdle()
 	}
 }
@@ -88,7 +88,7 @@ func (s *server) fromClient(l *link.Link, m *core.Message) {
 	case m.From.Kind != core.RM:
 		s.report(fmt.Errorf("a client sent a message of another role: %v", m))
 		return
-	case link.Source(m.Tx) != l.Hello.Source:
+	case link.RangeOf(m.Tx) != l.Hello.IDRange:
 		addRoute(s.clients.recovering, m.Tx, l)
 		s.endRecoveryBelowQuorum(l, m)
 	}
@@ -118,7 +118,7 @@ func (s *server) toClients(m *core.Message, canWait bool) {
 		l.Put(&answer, false)
 	}
 	sent := false
-	for _, l := range [...]*link.Link{in.owner[link.Source(m.Tx)], in.recovering[m.Tx].link} {
+	for _, l := range [...]*link.Link{in.owner[link.RangeOf(m.Tx)], in.recovering[m.Tx].link} {
 		if in.links[l] && canHandle(l, m) {
 			l.Put(m, canWait)
 			sent = true
@@ -147,7 +147,7 @@ func presumesAbort(l *link.Link) bool { return l.Hello.Version < link.Remembers 
 //
 // For example, server 1 was replaced and server 2 no longer retains tx. Server 3 is alone.
 func (s *server) isUnrecoverable(tx core.TxID) bool {
-	lost := s.members.Abstainers(link.Source(tx))
+	lost := s.members.Abstainers(link.RangeOf(tx))
 	if lost == 0 {
 		return false
 	}

@@ -193,10 +193,10 @@ func TestReconnectingClientIsComparedWithAllOthers(t *testing.T) {
 	t.Parallel()
 	clients := newClientSet()
 	connect := func(idRange uint32) {
-		h := link.Hello{Source: idRange, Databases: map[uint8]string{1: "stock"}}
+		h := link.Hello{IDRange: idRange, Databases: map[uint8]string{1: "stock"}}
 		clients.links[&link.Link{Hello: h}] = true
 	}
-	h := link.Hello{Source: 1, Databases: map[uint8]string{1: "orders"}}
+	h := link.Hello{IDRange: 1, Databases: map[uint8]string{1: "orders"}}
 	for range 20 {
 		connect(1)
 	}

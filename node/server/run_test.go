@@ -45,7 +45,7 @@ func TestServerStopsIfEitherLogFails(t *testing.T) {
 		},
 		"membership": func(c *scriptedCluster) {
 			h := c.peers[1].hello()
-			h.Drawn = []uint32{middleRange}
+			h.NewRanges = []uint32{middleRange}
 			_, err := c.request(h)
 			require.Error(c.t, err)
 		},

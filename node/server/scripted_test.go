@@ -122,7 +122,7 @@ func (c *scriptedCluster) output() string {
 func (c *scriptedCluster) hello(idRange uint32, databases ...uint8) link.Hello {
 	return link.Hello{
 		Version: link.Version, Oldest: link.Oldest, Cluster: "shop", Servers: len(c.config.Servers),
-		Source: idRange, Reaches: core.SetOf(databases...),
+		IDRange: idRange, Reaches: core.SetOf(databases...),
 	}
 }
 
@@ -156,7 +156,7 @@ func (c *scriptedCluster) status() *link.Status { return c.ask(link.AskStatus) }
 func (c *scriptedCluster) ranges(first int) []uint32 {
 	h := c.peers[1].hello()
 	h.From = first
-	return c.mustRequest(h).Sources
+	return c.mustRequest(h).IDRanges
 }
 
 // scriptedPeer accepts every handshake, unless respond rejects it. It sends no protocol messages.
@@ -225,10 +225,10 @@ func (p *scriptedPeer) handle(request *link.Hello) (link.Hello, error) {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
 	p.requests = append(p.requests, timedRequest{*request, time.Now()})
-	response.Replaces, response.Drawn = request.Replaces, request.Drawn
+	response.Replaces, response.NewRanges = request.Replaces, request.NewRanges
 	if request.From > 0 {
 		page := p.ranges[min(request.From-1, len(p.ranges)):]
-		response.Sources = page[:min(2, len(page))]
+		response.IDRanges = page[:min(2, len(page))]
 	}
 	if request.Ended != nil {
 		response.Ended = p.catchUpPage(request.Ended)
@@ -271,7 +271,7 @@ func (p *scriptedPeer) script(respond func(request, response *link.Hello) error)
 
 func (p *scriptedPeer) hello() link.Hello {
 	h := p.c.hello(0)
-	p.change(func() { h.Server, h.Folder = uint8(p.number), p.storeID })
+	p.change(func() { h.Server, h.StoreID = uint8(p.number), p.storeID })
 	return h
 }
 
@@ -308,20 +308,20 @@ func typesOf(list []core.Message) (types []core.MsgType) {
 // replacement returns a step of the replacement of a peer by a directory with this store ID.
 func (p *scriptedPeer) replacement(step, storeID string) link.Hello {
 	h := p.hello()
-	h.Replaces, h.Folder = step, storeID
+	h.Replaces, h.StoreID = step, storeID
 	return h
 }
 
 // replace replaces the peer, and waits for the quiet period if the server requires that.
 func (p *scriptedPeer) replace() {
 	p.setDown(true)
-	h := p.replacement(link.Replaces, p.hello().Folder+"+")
+	h := p.replacement(link.Replaces, p.hello().StoreID+"+")
 	if _, err := p.c.request(h); err != nil {
 		require.ErrorContains(p.c.t, err, "waiting for the quiet period")
 		elapse(link.DefaultQuietPeriod)
 		p.c.mustRequest(h)
 	}
-	p.change(func() { p.storeID = h.Folder })
+	p.change(func() { p.storeID = h.StoreID })
 	p.setDown(false)
 }
 

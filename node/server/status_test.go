@@ -47,7 +47,7 @@ func TestStatus(t *testing.T) {
 	_, err := all[0].query("x")
 	require.ErrorContains(t, err, `"x" is not a transaction ID`)
 
-	tx := link.TxOf(uint64(s.Source)<<32 | 1)
+	tx := link.TxOf(uint64(s.IDRange)<<32 | 1)
 	id := link.ID(tx, core.SetOf(1))
 	for range 3 { // on the live state machine, the query would open the transaction
 		require.Equal(t, link.BecameUnheard, all[0].mustQuery(id).Became)
@@ -97,7 +97,7 @@ func TestOutcomeAfterARestart(t *testing.T) {
 	t.Parallel()
 	all := start(t)
 	s := connect(t, all)
-	tx := link.TxOf(uint64(s.Source)<<32 | 1)
+	tx := link.TxOf(uint64(s.IDRange)<<32 | 1)
 	s.vote(tx)
 	s.await(t, tx, core.MsgCommit)
 	s.done(tx)

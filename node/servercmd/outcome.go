@@ -29,7 +29,7 @@ func runOutcome(cmd *cobra.Command, f *queryFlags, arg string) error {
 	if err != nil {
 		return err
 	}
-	if tx, _, _ := link.ParseID(id); link.Source(tx)>>27 == 1 { // an ID range of a last resource
+	if tx, _, _ := link.ParseID(id); link.RangeOf(tx)>>27 == 1 { // an ID range of a last resource
 		return fmt.Errorf("transaction %s uses last-resource mode, so no server knows its outcome: "+
 			"use doubts while it is in doubt, or call Client.Outcome in a service", id)
 	}

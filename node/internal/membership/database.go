@@ -9,8 +9,8 @@ import (
 	"paxoscommit/internal/link"
 )
 
-// DatabaseID returns a database's own ID from a value of link.Hello.Bits, without the IDs of the
-// databases that it has replaced.
+// DatabaseID returns a database's own ID from a value of link.Hello.DatabaseIDs, without the IDs of
+// the databases that it has replaced.
 func DatabaseID(bits string) string {
 	own, _, _ := strings.Cut(bits, " ")
 	return own
@@ -33,7 +33,7 @@ func (s *Store) BindDatabases(h *link.Hello) error {
 			}
 		}
 	}
-	for n, bits := range h.Bits {
+	for n, bits := range h.DatabaseIDs {
 		own, known := database{Name: h.Databases[n], ID: DatabaseID(bits)}, s.databases[n]
 		if own.ID == "" || own.ID == known.ID {
 			continue

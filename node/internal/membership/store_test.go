@@ -98,9 +98,9 @@ func TestNothingIsReportedBeforeItIsDurable(t *testing.T) {
 
 func TestDatabaseChangeFailsUnlessDurable(t *testing.T) {
 	s, log := newStore(t)
-	require.NoError(t, s.BindDatabases(&link.Hello{Bits: map[uint8]string{1: "3f"}}))
+	require.NoError(t, s.BindDatabases(&link.Hello{DatabaseIDs: map[uint8]string{1: "3f"}}))
 	log.syncErr = errors.New("disk full")
-	require.ErrorIs(t, s.BindDatabases(&link.Hello{Bits: map[uint8]string{2: "a5"}}), ErrLog)
+	require.ErrorIs(t, s.BindDatabases(&link.Hello{DatabaseIDs: map[uint8]string{2: "a5"}}), ErrLog)
 	require.ErrorIs(t, s.BindDatabases(&link.Hello{Retired: core.SetOf(1)}), ErrLog)
 	require.Equal(t, core.SetOf(1), s.Databases())
 }
@@ -266,7 +266,7 @@ func TestAnnouncedAddressIsDurable(t *testing.T) {
 func TestDatabaseNumberStaysBound(t *testing.T) {
 	s, log := newStore(t)
 	bind := func(bits string) error {
-		return s.BindDatabases(&link.Hello{Bits: map[uint8]string{1: bits}})
+		return s.BindDatabases(&link.Hello{DatabaseIDs: map[uint8]string{1: bits}})
 	}
 	require.NoError(t, bind("3f"))
 	s = log.restart(t)
@@ -284,7 +284,7 @@ func TestHandshakeWritesOnlyNewDatabases(t *testing.T) {
 	before, bits := len(log.durable), map[uint8]string{}
 	for n := uint8(1); n <= core.MaxRMs; n++ {
 		bits[n] = fmt.Sprint("id", n)
-		require.NoError(t, s.BindDatabases(&link.Hello{Bits: bits}))
+		require.NoError(t, s.BindDatabases(&link.Hello{DatabaseIDs: bits}))
 		require.True(t, s.Databases().Has(n))
 		require.Len(t, log.durable, before+int(n))
 		bits[1] = ""
@@ -302,7 +302,7 @@ func TestRecordFormatIsStable(t *testing.T) {
 	require.NoError(t, errors.Join(peerErr, positionErr, addressErr,
 		s.AddReplaced([]string{"OLD"}), s.AddRanges([]uint32{7}), s.Join(),
 		s.BindDatabases(&link.Hello{
-			Databases: map[uint8]string{1: "pg"}, Bits: map[uint8]string{1: "3f"},
+			Databases: map[uint8]string{1: "pg"}, DatabaseIDs: map[uint8]string{1: "3f"},
 		}),
 		s.BindDatabases(&link.Hello{Retired: core.SetOf(1)})))
 	require.Equal(t, []string{

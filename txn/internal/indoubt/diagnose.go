@@ -218,7 +218,7 @@ func combine(responses []*link.Status) (link.Became, error) {
 		if st != nil && st.Became != "" {
 			outcomes = append(outcomes, st.Became)
 		}
-		if st != nil && st.Silent {
+		if st != nil && st.Abstains {
 			abstaining = abstaining.With(uint8(i + 1))
 		}
 	}

@@ -37,7 +37,7 @@ func TestScanWithoutQuorumIsAnError(t *testing.T) {
 func TestCombineServerResponses(t *testing.T) {
 	t.Parallel()
 	unheard := &link.Status{Became: link.BecameUnheard}
-	replaced := &link.Status{Became: link.BecameUnheard, Silent: true}
+	replaced := &link.Status{Became: link.BecameUnheard, Abstains: true}
 	open := &link.Status{Became: link.BecameOpen}
 	forgotten := &link.Status{Became: link.BecameForgotten}
 	for _, c := range []struct {

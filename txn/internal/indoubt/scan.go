@@ -340,9 +340,9 @@ func (s *Scan) registrations(ctx context.Context, num uint8) ([]catalog.Registra
 func (s *Scan) matchesServers(r catalog.Registration) bool {
 	isKnown, hasResponse := r.Servers == "", false
 	for _, st := range s.servers {
-		if st != nil && st.Folder != "" {
+		if st != nil && st.StoreID != "" {
 			hasResponse = true
-			isKnown = isKnown || slices.Contains(strings.Fields(r.Servers), st.Folder)
+			isKnown = isKnown || slices.Contains(strings.Fields(r.Servers), st.StoreID)
 		}
 	}
 	return isKnown || !hasResponse

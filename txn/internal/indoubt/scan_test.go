@@ -86,7 +86,7 @@ func (c *stubCluster) options() Options {
 			if l, err := link.Accept(server); err == nil {
 				defer l.Close()
 				h := l.Hello
-				h.Server, h.Status, h.Folder = uint8(i+1), c.servers[i], c.servers[i].Folder
+				h.Server, h.Status, h.StoreID = uint8(i+1), c.servers[i], c.servers[i].StoreID
 				_ = l.Greet(&h) // the scan reports a failure
 			}
 		}()
@@ -191,7 +191,7 @@ func TestBranchIsOursOnlyIfItsRegistrationMatches(t *testing.T) {
 		{xid.LastResourcePrefix, "shop", "c", two, true},
 		{xid.LastResourcePrefix, "other", "b", two, false},
 	} {
-		s := Scan{options: Options{Cluster: "shop"}, servers: []*link.Status{nil, {Folder: c.storeID}}}
+		s := Scan{options: Options{Cluster: "shop"}, servers: []*link.Status{nil, {StoreID: c.storeID}}}
 		require.Equal(t, c.want, s.isOurs(c.cluster, c.registrations, c.prefix+c.cluster), "%+v", c)
 	}
 }

@@ -140,7 +140,7 @@ func (p *deployment) name(r core.Role) string {
 }
 
 // TxnName returns the course's name for a transaction. It is short in the first incarnation of the
-// first system, as in the course's samples.
+// first deployment, as in the course's samples.
 func TxnName(tx core.TxID) string {
 	switch {
 	case tx.Origin > 1:

@@ -23,34 +23,35 @@ var (
 )
 
 // note is an entry of the data directory's top-level log. It records one event: a start of the
-// node, a new system, a new account, that this node is an acceptor, or the coordinator's name with
-// Config.Apart.
+// node, a new deployment, a new account, that this node is an acceptor, or the coordinator's name
+// with Config.Apart.
 type note struct {
-	Life        int     `json:"life,omitempty"`
-	Play        *system `json:"play,omitempty"`
-	Account     string  `json:"account,omitempty"`
-	Of          int     `json:"of,omitempty"` // Account's system, counted from 1
-	Acceptor    bool    `json:"acceptor,omitempty"`
-	Coordinator string  `json:"coordinator,omitempty"`
+	Life        int               `json:"life,omitempty"`
+	Deployment  *deploymentRecord `json:"play,omitempty"`
+	Account     string            `json:"account,omitempty"`
+	Of          int               `json:"of,omitempty"` // Account's deployment, counted from 1
+	Acceptor    bool              `json:"acceptor,omitempty"`
+	Coordinator string            `json:"coordinator,omitempty"`
 }
 
-// system is the durable description of a deployment.
-type system struct {
+// deploymentRecord is the durable description of a deployment.
+type deploymentRecord struct {
 	Protocol     string       `json:"protocol"`
 	Participants []string     `json:"participants"`
 	Acceptors    []string     `json:"acceptors"`
 	accounts     bank.Account // how many have names
 }
 
-// account identifies an account by its system, as an index of names.deployments, and its number.
+// account identifies an account by its deployment, as an index of names.deployments, and its
+// number.
 type account struct {
-	play   int
-	number bank.Account
+	deployment int
+	number     bank.Account
 }
 
-// key is different for different systems.
-func (y *system) key() string {
-	return fmt.Sprintf("%s %q %q", y.Protocol, y.Participants, y.Acceptors)
+// key is different for different deployments.
+func (rec *deploymentRecord) key() string {
+	return fmt.Sprintf("%s %q %q", rec.Protocol, rec.Participants, rec.Acceptors)
 }
 
 // names is the state in the top-level log: what the numbers in the other logs mean, and which logs
@@ -59,7 +60,7 @@ func (y *system) key() string {
 type names struct {
 	log         process.Log
 	life        int // from 1
-	deployments []*system
+	deployments []*deploymentRecord
 	accounts    map[string]account
 	acceptor    bool
 	coordinator string
@@ -99,12 +100,12 @@ func (n *names) take(e *note) {
 	switch {
 	case e.Life > 0:
 		n.life = e.Life
-	case e.Play != nil:
-		n.deployments = append(n.deployments, e.Play)
+	case e.Deployment != nil:
+		n.deployments = append(n.deployments, e.Deployment)
 	case e.Account != "":
-		y := n.deployments[e.Of-1]
-		y.accounts++
-		n.accounts[e.Account] = account{e.Of - 1, y.accounts}
+		rec := n.deployments[e.Of-1]
+		rec.accounts++
+		n.accounts[e.Account] = account{e.Of - 1, rec.accounts}
 	case e.Acceptor:
 		n.acceptor = true
 	default:
@@ -145,27 +146,27 @@ func (n *names) sync() error {
 // read it.
 const noAccount = bank.MaxAccounts
 
-// account returns the number of an account in a system. A new name gets a new number, which is
-// durable after sync. An account belongs to one system, or its money could be spent in each.
-func (n *names) account(play int, name string) (bank.Account, error) {
+// account returns the number of an account in a deployment. A new name gets a new number, which is
+// durable after sync. An account belongs to one deployment, or its money could be spent in each.
+func (n *names) account(deployment int, name string) (bank.Account, error) {
 	a, ok := n.accounts[name]
-	switch y := n.deployments[a.play]; {
-	case ok && a.play == play:
+	switch rec := n.deployments[a.deployment]; {
+	case ok && a.deployment == deployment:
 		return a.number, nil
 	case ok:
 		return 0, wire.Errorf(wire.NotSupported, "account %.40q is held by %q with %s and "+
-			"the acceptors %q", name, y.Participants, y.Protocol, y.Acceptors)
-	case n.deployments[play].accounts == noAccount-1:
+			"the acceptors %q", name, rec.Participants, rec.Protocol, rec.Acceptors)
+	case n.deployments[deployment].accounts == noAccount-1:
 		return 0, wire.Errorf(wire.NotSupported, "more than %d accounts", noAccount-1)
 	}
-	err := n.add(&note{Account: name, Of: play + 1})
+	err := n.add(&note{Account: name, Of: deployment + 1})
 	return n.accounts[name].number, err
 }
 
-// of returns the name of an account of a system.
-func (n *names) of(play int, a bank.Account) string {
+// of returns the name of an account of a deployment.
+func (n *names) of(deployment int, a bank.Account) string {
 	for name, found := range n.accounts {
-		if found == (account{play, a}) {
+		if found == (account{deployment, a}) {
 			return name
 		}
 	}
@@ -174,7 +175,8 @@ func (n *names) of(play int, a bank.Account) string {
 
 // first returns a deployment's first transaction ID in this incarnation. It is unique across
 // deployments and incarnations.
-func (n *names) first(play int) core.TxID {
+func (n *names) first(deployment int) core.TxID {
 	life := n.life - 1
-	return core.TxID{Origin: uint16(play + 1 + maxProcesses*(life>>16)), Epoch: uint16(life), Seq: 1}
+	origin := deployment + 1 + maxProcesses*(life>>16)
+	return core.TxID{Origin: uint16(origin), Epoch: uint16(life), Seq: 1}
 }

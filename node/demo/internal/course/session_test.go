@@ -60,9 +60,9 @@ func TestFinishedTransactionsAreForgotten(t *testing.T) {
 func TestTransactionIDsAreNeverReused(t *testing.T) {
 	seen := map[core.TxID]bool{}
 	for _, life := range []int{1, 2, 65_536, 65_537, 131_072, 163 << 16} {
-		for _, play := range []int{0, 1, maxProcesses - 1} {
-			tx := (&names{life: life}).first(play)
-			require.False(t, seen[tx], "life %d, system %d: %v", life, play, tx)
+		for _, deployment := range []int{0, 1, maxProcesses - 1} {
+			tx := (&names{life: life}).first(deployment)
+			require.False(t, seen[tx], "life %d, deployment %d: %v", life, deployment, tx)
 			seen[tx] = true
 		}
 	}
