@@ -3,8 +3,6 @@ package txn
 import (
 	"errors"
 	"fmt"
-
-	"paxoscommit/txn/internal/rm"
 )
 
 // ErrAborted means that a transaction is rolled back in every database. If a database has voted to
@@ -66,15 +64,3 @@ func (e *LostError) Error() string {
 
 // Unwrap returns Err.
 func (e *LostError) Unwrap() error { return e.Err }
-
-// aborted returns ErrAborted with its cause. It returns an *UnknownError instead if the
-// application's own COMMIT or ROLLBACK has ended a branch (T18).
-func aborted(cause error) error {
-	if errors.Is(cause, rm.ErrEndedByStatement) {
-		if errors.As(cause, new(*UnknownError)) { // from Tx.diagnose
-			return cause
-		}
-		return &UnknownError{Err: cause}
-	}
-	return fmt.Errorf("%w: %w", ErrAborted, cause)
-}

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/txn/internal/rm"
-	"paxoscommit/txn/internal/xid"
 )
 
 // Finally registers the last statements of the transaction, which use only db. Commit calls f; with
@@ -113,88 +111,4 @@ func (t *Tx) callFinally(ctx context.Context) error {
 		}
 	}
 	return cmp.Or(t.final.err(), err)
-}
-
-// runFinally calls f with the context limited, and seals f's branch. If the transaction must abort,
-// it returns the error for Commit. It sends nothing to other branches, because those may be
-// preparing.
-func (t *Tx) runFinally(ctx, limited context.Context) error {
-	err := t.callFinally(limited)
-	if limited.Err() != nil && ctx.Err() == nil { // even after nil, f may have stopped early
-		t.client.config.Log.Warn("the function of Finally has exceeded Config.Grace; aborting",
-			"database", t.final.in.First(), "grace", t.client.config.Grace)
-		err = fmt.Errorf("%w of %v, so run its statements before Commit: %w", errFinallyTooSlow,
-			t.client.config.Grace, cmp.Or(err, limited.Err()))
-	}
-	if err == nil {
-		err = t.sealForCommit(ctx, t.final.in)
-	}
-	if err == nil && t.retriesLockTimeouts && t.lockTimeoutError(ctx, t.final.in, nil) != nil {
-		err = errors.New("the function of Finally has ignored the error")
-	}
-	if err != nil {
-		return aborted(t.diagnose(ctx, t.final.in, err))
-	}
-	return nil
-}
-
-// canOverlap reports whether f may run while the other databases prepare.
-//
-// In Paxos Commit mode f's database prepares too, so an overlap would gain nothing. If the others
-// have only read, a one-phase commit is cheaper, and allows NOTIFY. And no gate would keep f from
-// using another branch's exposed connection during its PREPARE (mutant finally-overlaps-exposed).
-// A branch that unlocks at its prepare would leave f unprotected, which allows write skew.
-func (t *Tx) canOverlap() bool {
-	if t.final.f == nil || t.final.isSerial || !xid.IsLastResource(t.id) ||
-		lastResourceOf(t.participants) != t.final.in.First() {
-		return false
-	}
-	others := t.participants &^ t.final.in
-	for s := others; s != 0; s &= s - 1 {
-		if b, ok := t.branches[s.First()].Branch.(rm.Guarded); ok && b.IsExposed() {
-			return false
-		}
-		if b, ok := t.branches[s.First()].Branch.(rm.EarlyUnlocker); ok && b.MayUnlockAtPrepare() {
-			return false
-		}
-	}
-	return t.withActivity(others, rm.Written) != 0
-}
-
-// commitOverlapped starts the protocol, and runs f meanwhile. To the state machine the last
-// resource is merely slow. If recovery aborts the transaction first, its abort record fences the
-// commit record (T2).
-func (t *Tx) commitOverlapped(ctx context.Context) error {
-	last := t.branches[t.final.in.First()]
-	last.overlap = &overlap{returned: make(chan struct{}), veto: aborted(errFinallyPanicked)}
-	if err := t.startProtocol(ctx); err != nil {
-		return err
-	}
-	limited, cancel := context.WithTimeout(ctx, t.client.config.Grace)
-	defer cancel()
-	func() {
-		defer t.endOverlap(last.overlap)
-		last.overlap.veto = t.runFinally(ctx, limited)
-	}()
-	if last.overlap.veto != nil { // the outcome is known without the protocol
-		return last.overlap.veto
-	}
-	return t.awaitOutcome(ctx)
-}
-
-// endOverlap lets the protocol continue. After a veto it waits for the rollback, as rollbackBriefly
-// does.
-func (t *Tx) endOverlap(o *overlap) {
-	t.client.dispatcher.mu.Lock()
-	if close(o.returned); o.mustRelease {
-		t.release(t.final.in.First())
-	}
-	t.client.dispatcher.mu.Unlock()
-	if o.veto != nil {
-		select {
-		case <-t.completed:
-		case <-t.client.dispatcher.stopped:
-		case <-time.After(time.Second):
-		}
-	}
 }
