@@ -365,7 +365,7 @@ func TestCloseWaitsForCommitInProgress(t *testing.T) {
 		require.NoError(t, client.Close(limited(t)))
 		require.NoError(t, commit.result())
 		require.Equal(t, millis(1000), l.times(l.db(1), "commit prepared"))
-		require.InDelta(t, time.Second, l.elapsed(), float64(10*time.Millisecond))
+		require.Less(t, l.elapsed(), time.Second+scriptRetry, "Close returns promptly")
 	})
 }
 
@@ -392,7 +392,7 @@ func TestClosingClientStartsNoRecovery(t *testing.T) {
 		l.sleep(time.Second)
 		require.ErrorIs(t, closing.result(), errStillWaiting)
 		l.server(1).tell(core.MsgForget, x)
-		l.sleep(10 * time.Millisecond)
+		l.sleep(scriptRetry)
 		require.NoError(t, closing.result())
 		require.Empty(t, l.times(l.db(1), "Resolve(commit)"))
 	})

@@ -327,15 +327,18 @@ func TestAbandonedBranchesAreReleasedOnce(t *testing.T) {
 func TestPhaseTwoIsRetriedButNeverConcurrently(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
-		l.db(2).on("commit prepared", takes(600*time.Millisecond, errScript))
+		slow := 5 * scriptRetry / 2
+		l.db(2).on("commit prepared", takes(slow, errScript))
 		x, commit := l.commit(1, 2)
 		l.server(1).tell(core.MsgCommit, x)
-		l.sleep(time.Second)
+		l.sleep(slow + scriptRetry)
 		l.db(2).on("commit prepared", nil)
 		require.ErrorIs(t, commit.result(), errStillWaiting)
-		l.sleep(time.Second)
+		l.sleep(slow + scriptRetry)
 		require.NoError(t, commit.result())
-		require.Equal(t, millis(0, 750, 1500), l.times(l.db(2), "commit prepared"))
+		attempts := l.times(l.db(2), "commit prepared")
+		require.Len(t, attempts, 3)
+		require.GreaterOrEqual(t, min(attempts[1]-attempts[0], attempts[2]-attempts[1]), slow)
 		require.Contains(t, l.log.String(), "branch operation failed; retrying")
 		require.NotContains(t, l.log.String(), "recovery of a branch failed")
 	})

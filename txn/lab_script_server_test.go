@@ -122,7 +122,7 @@ func (s *scriptServer) restart(dialErr error) {
 func (s *scriptServer) replace() {
 	s.lab.locked(func() { s.firstRange = s.lab.ranges + 1 })
 	s.restart(nil)
-	s.lab.sleep(50 * time.Millisecond)
+	s.lab.await(time.Second, "the reconnection", func() bool { return len(s.sessions()) > 0 })
 }
 
 // sessions returns the ID ranges for which the client is connected.

@@ -23,7 +23,7 @@ import (
 
 // scriptLab runs real clients against databases and servers in memory, which record requests and do
 // what the test tells them. Time is virtual, and every random pause is half of its range. So a test
-// can assert exactly what a client sends, and when.
+// can assert exactly what a client sends, and in which order.
 type scriptLab struct {
 	t         *testing.T
 	roundTrip time.Duration
@@ -62,10 +62,13 @@ func withRoundTrips(numbers ...int) scriptSetup {
 const (
 	scriptCluster = "shop"
 	scriptTrip    = time.Millisecond
+	scriptGrace   = 3 * time.Second // the default
+)
 
-	// The periods of a client with the default Config.
-	scriptRetry = 250 * time.Millisecond
-	scriptScan  = 675 * time.Millisecond
+// The periods of a client with the default Config.
+var (
+	scriptRetry = retryDelay(halfJitter)
+	scriptScan  = scanInterval(scriptGrace, halfJitter)
 )
 
 var (
@@ -155,7 +158,7 @@ func (l *scriptLab) random(n time.Duration) time.Duration {
 	if n > 24*time.Hour { // it is for an ID, and those must differ
 		return n/2 + time.Duration(l.draws.Add(1)<<xid.SeqBits)
 	}
-	return n / 2
+	return halfJitter(n)
 }
 
 func (l *scriptLab) config(changes ...func(*Config)) Config {
@@ -241,6 +244,17 @@ func (l *scriptLab) rounds() string {
 		clear(l.sent)
 	})
 	return strings.Join(rounds, "; ")
+}
+
+// firstScanAfter returns the time of the first scan after d, if scans take no time.
+func firstScanAfter(d time.Duration) time.Duration { return d.Truncate(scriptScan) + scriptScan }
+
+// await waits until a condition holds, which must take at most limit.
+func (l *scriptLab) await(limit time.Duration, what string, holds func() bool) {
+	l.t.Helper()
+	for begun := time.Now(); !holds(); l.sleep(time.Millisecond) {
+		require.Less(l.t, time.Since(begun), limit, "waiting for %s", what)
+	}
 }
 
 func millis(all ...time.Duration) []time.Duration {

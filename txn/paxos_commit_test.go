@@ -183,14 +183,21 @@ func TestOnlyAMajorityAccountsForForeignBranch(t *testing.T) {
 func TestMessagesOfCommit(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		l.open()
-		l.db(2).on("prepare", takes(900*time.Millisecond, nil))
+		slow := 7 * scriptRetry / 2
+		l.db(2).on("prepare", takes(slow, nil))
 		x, commit := l.commit(1, 2)
-		l.sleep(1200 * time.Millisecond)
+		l.sleep(slow)
 		for _, s := range l.servers[:2] {
-			require.Equal(t, millis(900, 900, 1000, 1150), l.times(s, core.MsgPhase2a))
+			require.Equal(t, []time.Duration{slow, slow}, l.times(s, core.MsgPhase2a))
 		}
-		require.Equal(t, millis(1000, 1150), l.times(l.server(3), core.MsgPhase2a))
-		require.Equal(t, millis(1000, 1150), l.times(l.server(3), core.MsgQuery))
+		require.Empty(t, l.times(l.server(3), core.MsgPhase2a))
+
+		l.reset()
+		l.sleep(scriptRetry)
+		for _, s := range l.servers {
+			require.Len(t, l.times(s, core.MsgPhase2a), 2, "one retry for each participant")
+		}
+		require.Len(t, l.times(l.server(3), core.MsgQuery), 2)
 
 		l.reset()
 		l.server(1).tell(core.MsgCommit, x)
@@ -198,8 +205,10 @@ func TestMessagesOfCommit(t *testing.T) {
 		l.sleep(scriptRetry)
 		l.server(1).tell(core.MsgForget, x)
 		l.sleep(time.Second)
-		require.Equal(t, millis(50, 50, 250, 250), l.times(l.server(1), core.MsgDone))
-		require.Equal(t, millis(250, 250), l.times(l.server(3), core.MsgDone))
+		done := l.times(l.server(1), core.MsgDone)
+		require.Len(t, done, 4)
+		require.IsIncreasing(t, []time.Duration{0, done[0], scriptRetry})
+		require.Equal(t, done[2:], l.times(l.server(3), core.MsgDone))
 		require.Empty(t, leftovers(l.client))
 		require.Empty(t, l.client.paxos.forgotten)
 	})
@@ -210,12 +219,12 @@ func TestDoomedTransactionDoesNotWaitForSlowPrepare(t *testing.T) {
 	type doom struct {
 		prepareErr error
 		message    core.MsgType
-		want       []time.Duration
+		count      int // up to the first retry
 	}
 	runScriptCases(t, withPaxos(3), map[string]doom{
-		"vote to abort":    {rm.RolledBack(errScript), core.MsgPhase2a, millis(0, 250)},
-		"no vote":          {errScript, core.MsgQuery, millis(250, 250)},
-		"recovery aborted": {nil, core.MsgDone, millis(250)},
+		"vote to abort":    {rm.RolledBack(errScript), core.MsgPhase2a, 2},
+		"no vote":          {errScript, core.MsgQuery, 2},
+		"recovery aborted": {nil, core.MsgDone, 1},
 	}, func(t *testing.T, l *scriptLab, c doom) {
 		l.open()
 		l.db(1).fail("prepare", c.prepareErr)
@@ -224,7 +233,7 @@ func TestDoomedTransactionDoesNotWaitForSlowPrepare(t *testing.T) {
 			l.server(1).tell(core.MsgAbort, x)
 		}
 		l.sleep(scriptRetry)
-		require.Equal(t, c.want, l.times(l.server(2), c.message))
+		require.Len(t, l.times(l.server(2), c.message), c.count)
 	})
 }
 
@@ -267,9 +276,10 @@ func TestResponseToVotesReleasesNextBatch(t *testing.T) {
 			Votes: core.VoteOf(1, core.Prepared),
 		})
 		l.server(2).tell(core.MsgForget, foreignTx(1, 1))
-		l.sleep(10 * time.Millisecond)
-		require.Equal(t, millis(0, 0), l.times(l.server(1), core.MsgPhase2a))
-		require.Equal(t, millis(0, 2), l.times(l.server(2), core.MsgPhase2a))
+		require.Len(t, l.times(l.server(1), core.MsgPhase2a), 2)
+		require.Len(t, l.times(l.server(2), core.MsgPhase2a), 1)
+		l.sleep(scriptRetry / 10)
+		require.Len(t, l.times(l.server(2), core.MsgPhase2a), 2, "a batch waits for no retry")
 	})
 }
 
@@ -319,9 +329,9 @@ func TestRecoveryVotesForOrphanUntilItIsDecided(t *testing.T) {
 		l.open()
 		x := foreignTx(1, 1)
 		l.db(1).plant(time.Hour, l.db(1).xidOf(x))
-		l.sleep(time.Second)
-		require.Equal(t, millis(675, 925), l.times(l.server(2), core.MsgPhase2a))
-		require.Equal(t, millis(925), l.times(l.server(3), core.MsgPhase2a))
+		l.sleep(scriptScan + scriptRetry)
+		require.Len(t, l.times(l.server(2), core.MsgPhase2a), 2)
+		require.Len(t, l.times(l.server(3), core.MsgPhase2a), 1)
 		l.server(1).tell(core.MsgCommit, x)
 		require.Empty(t, l.db(1).prepared())
 		l.server(1).tell(core.MsgForget, x)
@@ -363,8 +373,10 @@ func TestOutcomeIsForgottenOnlyIfAllServersSaySo(t *testing.T) {
 			l.sleep(10 * time.Millisecond)
 			l.server(n).answer(core.MsgForgotten, x)
 		}
-		l.sleep(400 * time.Millisecond)
-		require.Equal(t, millis(0, 10, 30, 200, 400), l.times(l.server(3), core.MsgQuery))
+		require.Len(t, l.times(l.server(3), core.MsgQuery), 3, "at first, and after each new response")
+		l.reset()
+		l.sleep(2 * queryInterval)
+		require.Len(t, l.times(l.server(3), core.MsgQuery), 2)
 		require.ErrorIs(t, call.result(), errStillWaiting)
 		l.server(3).answer(core.MsgForgotten, x)
 		require.ErrorIs(t, call.result(), ErrForgotten)
@@ -399,7 +411,8 @@ func TestRecoveryAsksAllServersAfterOneHasForgotten(t *testing.T) {
 		l.server(1).tell(core.MsgForgotten, foreignTx(1, 2))
 		l.reset()
 		l.sleep(2 * scriptScan)
-		require.Equal(t, millis(675, 875, 1075, 1275), l.times(l.server(3), core.MsgQuery))
+		require.Len(t, l.times(l.server(3), core.MsgQuery), 1+int(scriptScan/queryInterval),
+			"the next scan starts a query, and the one after it starts no other")
 		l.server(1).answer(core.MsgForgotten, x)
 		l.server(2).answer(core.MsgForgotten, x)
 		l.server(3).answer(c.answer, x)

@@ -10,6 +10,9 @@ import (
 	"paxoscommit/internal/link"
 )
 
+// queryInterval is how often a client repeats a query for an outcome.
+const queryInterval = 200 * time.Millisecond
+
 // outcomeQuery is a call of Outcome that waits for the servers. dispatcher.mu guards it.
 type outcomeQuery struct {
 	outcome     core.Value
@@ -37,7 +40,7 @@ func (p *paxosMode) outcome(
 		}
 	}()
 
-	retry := time.NewTicker(200 * time.Millisecond)
+	retry := time.NewTicker(queryInterval)
 	defer retry.Stop()
 	for {
 		p.d.mu.Lock()

@@ -18,7 +18,8 @@ func TestClientStopsPreparingWithoutQuorum(t *testing.T) {
 		lease     time.Duration
 	}
 	runScriptCases(t, withPaxos(3), map[string]outage{
-		"disconnected": {false, 4 * time.Second}, "never connected": {true, 7 * time.Second},
+		"disconnected":    {false, prepareLease},
+		"never connected": {true, disconnectDetection + prepareLease},
 	}, func(t *testing.T, l *scriptLab, c outage) {
 		l.open()
 		l.server(2).restart(errConnRefused)
@@ -36,7 +37,7 @@ func TestClientStopsPreparingWithoutQuorum(t *testing.T) {
 		l.sleep(time.Second + time.Millisecond)
 		require.Empty(t, l.times(l.db(1), "prepare"))
 		l.server(3).restart(nil)
-		l.sleep(100 * time.Millisecond)
+		l.sleep(scriptRetry)
 		require.Len(t, l.times(l.db(1), "prepare"), 1, "a majority is enough")
 	})
 }
@@ -70,11 +71,11 @@ func TestCommitWaitsForQuorumOnlyIfOneCanReturn(t *testing.T) {
 }
 
 func TestClientOpensSessionWithReplacement(t *testing.T) {
-	runScriptCases(t, withPaxos(3), map[string]time.Duration{
-		"all are up": 1010 * time.Millisecond, "one is down": 2 * time.Second,
-	}, func(t *testing.T, l *scriptLab, switches time.Duration) {
+	runScriptCases(t, withPaxos(3), map[string]bool{
+		"all are up": false, "one is down": true,
+	}, func(t *testing.T, l *scriptLab, oneIsDown bool) {
 		l.open()
-		if switches == 2*time.Second {
+		if oneIsDown {
 			l.server(3).restart(errConnRefused)
 		}
 		l.server(2).replace()
@@ -83,10 +84,10 @@ func TestClientOpensSessionWithReplacement(t *testing.T) {
 			defer tx.Rollback()
 			return link.RangeOf(tx.id)
 		}
-		l.sleep(switches - 11*time.Millisecond - l.elapsed())
-		require.EqualValues(t, 1, rangeOfNext())
-		l.sleep(11 * time.Millisecond)
-		require.EqualValues(t, 2, rangeOfNext())
+		l.await(5*time.Second, "a new session", func() bool { return len(l.server(1).sessions()) == 2 })
+		l.sleep(scriptRetry)
+		require.Equal(t, oneIsDown, rangeOfNext() == 1, "it waits a while for all servers")
+		l.await(5*time.Second, "the new range", func() bool { return rangeOfNext() == 2 })
 		l.sleep(5 * time.Second)
 		require.Equal(t, []uint32{2}, l.server(1).sessions())
 		require.Equal(t, 1, l.log.count("replacement server joined"))

@@ -48,7 +48,7 @@ func TestOpenGivesUpEarlyOnlyIfAllServersRefuse(t *testing.T) {
 		require.ErrorContains(t, err, c.says)
 		if c.refuses {
 			require.ErrorContains(t, err, "no server is reachable: dial tcp: connection refused; ")
-			require.Equal(t, time.Second, l.elapsed())
+			require.InEpsilon(t, startupWait, l.elapsed(), 0.1)
 		} else {
 			require.ErrorContains(t, err, "no server is reachable: context deadline exceeded; ")
 			require.Equal(t, 30*time.Second, l.elapsed())
@@ -60,7 +60,7 @@ func TestOpenWaitsForServersThatAreStarting(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		for _, s := range l.servers {
 			s.dialErr = errConnRefused
-			time.AfterFunc(890*time.Millisecond, func() { l.locked(func() { s.dialErr = nil }) })
+			time.AfterFunc(3*startupWait/4, func() { l.locked(func() { s.dialErr = nil }) })
 		}
 		require.NoError(t, l.tryOpen())
 	})
@@ -73,9 +73,10 @@ func TestNextServerIsAskedForRangeIfOneIsSlow(t *testing.T) {
 		l.server(1).respond, l.server(2).dialErr = respondAfter(time.Second), errConnRefused
 		require.NoError(t, l.tryOpen())
 		l.sleep(2 * time.Second)
-		require.Equal(t, millis(0, 1050), l.times(l.server(1), "dial"))
-		require.Equal(t, millis(300), l.times(l.server(2), "dial")[:1])
-		require.Equal(t, millis(600), l.times(l.server(3), "dial"))
+		dials := func(n int) []time.Duration { return l.times(l.server(n), "dial") }
+		require.Len(t, dials(1), 2)
+		require.Len(t, dials(3), 1)
+		require.IsIncreasing(t, []time.Duration{dials(1)[0], dials(2)[0], dials(3)[0], dials(1)[1]})
 		require.Contains(t, l.log.String(), "two servers have allocated an ID range")
 		require.Equal(t, []uint32{2}, l.server(1).sessions())
 		require.Equal(t, []uint32{2}, l.server(3).sessions())

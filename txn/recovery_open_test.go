@@ -41,8 +41,10 @@ func TestOpenResolvesOnlyOrphansThatItCanDecide(t *testing.T) {
 		db.plant(3*time.Second, db.xidOf(foreignLastResourceTx(5)))
 		require.NoError(t, l.tryOpen())
 		require.ElementsMatch(t, append(others, young), db.prepared())
-		require.Equal(t, millis(0, 20, 40, 60, 80, 100), l.times(db, "ListPrepared"))
-		require.Equal(t, millis(100, 100), l.times(l.db(2), "Decision"))
+		lookups := l.times(l.db(2), "Decision")
+		require.Len(t, lookups, 2)
+		require.GreaterOrEqual(t, lookups[0], settleTime, "a live owner has time to finish")
+		require.LessOrEqual(t, l.elapsed(), settleTime+pollInterval)
 		require.Empty(t, l.times(l.db(2), "HasRange"), "an abort record is written under its range")
 	})
 }

@@ -65,10 +65,15 @@ func (s *scanner) run(ctx context.Context) {
 	}
 }
 
+// scanInterval is at most a quarter of grace. The jitter keeps services from scanning in step.
+func scanInterval(grace time.Duration, random func(time.Duration) time.Duration) time.Duration {
+	return grace/5 + random(grace/20+1)
+}
+
 // pause waits for the next scan, and returns false if ctx ends. With a backlog it waits only until
 // the last batch is done.
 func (s *scanner) pause(ctx context.Context, hasBacklog bool) bool {
-	interval := s.config.Grace/5 + s.config.random(s.config.Grace/20+1)
+	interval := scanInterval(s.config.Grace, s.config.random)
 	if !hasBacklog {
 		return sleep(ctx, interval)
 	}

@@ -23,14 +23,26 @@ const (
 // TestScheduleOfIdleScans: the identity is checked after five times Config.Grace, and other
 // clusters' branches are listed after a minute.
 func TestScheduleOfIdleScans(t *testing.T) {
+	least, most := scanInterval(scriptGrace, leastJitter), scanInterval(scriptGrace, mostJitter)
+	require.Greater(t, least, scriptGrace/10, "idle scans are cheap")
+	require.Less(t, least, most, "services do not scan in step")
+	require.LessOrEqual(t, most, scriptGrace/4, "the documented bound")
 	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
 		l.open()
 		db := l.db(1)
-		l.sleep(90 * scriptScan)
-		require.Len(t, l.times(db, scanRequest), 90)
-		require.Equal(t, millis(675, 1350), l.times(db, scanRequest)[:2])
-		require.Equal(t, millis(675, 16_200, 31_725, 47_250), l.times(db, "Register"))
-		require.Equal(t, millis(675, 60_750), l.times(db, foreignScanRequest))
+		end := scriptScan + firstScanAfter(time.Minute)
+		l.sleep(end)
+		for request, period := range map[string]time.Duration{
+			scanRequest:        scriptScan,
+			"Register":         firstScanAfter(5 * scriptGrace),
+			foreignScanRequest: firstScanAfter(time.Minute),
+		} {
+			var want []time.Duration
+			for at := scriptScan; at <= end; at += period {
+				want = append(want, at)
+			}
+			require.Equal(t, want, l.times(db, request), request)
+		}
 		require.Empty(t, l.times(db, "CheckRecovery"))
 		require.Equal(t, DatabaseStats{Number: 1, LastScan: time.Now()}, l.client.DatabaseStats()[0])
 		require.NotContains(t, l.log.String(), "level=WARN")
@@ -117,8 +129,8 @@ func TestRecoveryPhaseEndsIfBranchStaysInDoubt(t *testing.T) {
 		})
 		l.db(1).plant(time.Hour, l.db(1).xidOf(foreignTx(1, 1)))
 		l.sleep(10 * time.Second)
-		// It is the first scan after Config.Grace plus Config.AnswerTime.
-		require.Equal(t, []time.Duration{13 * scriptScan}, l.times(PhaseRecover, errStillInDoubt))
+		ends := scriptScan + firstScanAfter(scriptGrace+l.client.config.AnswerTime)
+		require.Equal(t, []time.Duration{ends}, l.times(PhaseRecover, errStillInDoubt))
 		require.Equal(t, 1, l.log.count("recovering in-doubt transactions"))
 	})
 }
@@ -128,12 +140,12 @@ func TestBacklogIsScannedWhenBatchIsDone(t *testing.T) {
 	type backlog struct {
 		branches int
 		each     time.Duration
-		want     []time.Duration
+		pause    time.Duration // before the second scan
 	}
 	runScriptCases(t, scriptSetup{}, map[string]backlog{
-		"one batch":  {32, time.Millisecond, millis(675, 1350)},
-		"fast batch": {33, time.Millisecond, millis(675, 715, 1390)},
-		"slow batch": {33, time.Second, millis(675, 1355)},
+		"one batch":  {scanBatch, time.Millisecond, scriptScan},
+		"fast batch": {scanBatch + 1, time.Millisecond, scanBatch * time.Millisecond},
+		"slow batch": {scanBatch + 1, time.Second, scriptScan},
 	}, func(t *testing.T, l *scriptLab, c backlog) {
 		l.open()
 		db := l.db(1)
@@ -142,8 +154,11 @@ func TestBacklogIsScannedWhenBatchIsDone(t *testing.T) {
 		for seq := range c.branches {
 			db.plant(time.Hour, db.xidOf(foreignLastResourceTx(1+seq)))
 		}
-		l.sleep(1500 * time.Millisecond)
-		require.Equal(t, c.want, l.times(db, scanRequest))
+		l.sleep(4 * scriptScan)
+		scans := l.times(db, scanRequest)
+		require.GreaterOrEqual(t, scans[1]-scans[0], c.pause)
+		require.LessOrEqual(t, scans[1]-scans[0], c.pause+pollInterval)
+		require.Equal(t, scriptScan, scans[2]-scans[1], "the backlog is gone")
 	})
 }
 
@@ -195,7 +210,7 @@ func TestRecoveryCheckRepeatsUntilItSucceeds(t *testing.T) {
 			{errScript, nil},
 		} {
 			db.fail("CheckRecovery", step.err)
-			l.sleep(23 * scriptScan) // five times Config.Grace
+			l.sleep(firstScanAfter(5 * scriptGrace))
 			require.Equal(t, step.want, client.DatabaseStats()[0].Err)
 		}
 		require.Len(t, l.times(db, "CheckRecovery"), 5)

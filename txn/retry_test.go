@@ -469,7 +469,7 @@ func withLargestJitter(c *Config) {
 		if n > time.Hour {
 			return rand.N(n)
 		}
-		return n - 1
+		return mostJitter(n)
 	}
 }
 

@@ -15,10 +15,15 @@ type timerSet struct {
 	armed  map[core.Timer]*time.Timer
 }
 
-// arm starts or restarts a timer. It is shorter than the servers' timers, because a caller waits.
+// retryDelay is shorter than the servers' timers, because a caller waits.
+func retryDelay(random func(time.Duration) time.Duration) time.Duration {
+	return 200*time.Millisecond + random(100*time.Millisecond)
+}
+
+// arm starts or restarts a timer.
 func (s *timerSet) arm(t core.Timer) {
 	t.Await = core.Await{}
-	wait := 200*time.Millisecond + s.random(100*time.Millisecond)
+	wait := retryDelay(s.random)
 	if old := s.armed[t]; old != nil {
 		old.Reset(wait)
 		return
