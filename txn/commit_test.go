@@ -2,7 +2,10 @@ package txn
 
 import (
 	"context"
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -128,4 +131,61 @@ func TestInterruptedRollbackDoesNotFreeXID(t *testing.T) {
 	tx, err = d.Begin(limited(t), d.a.Database)
 	require.NoError(t, err)
 	tx.Rollback()
+}
+
+// The first cause is reported, unless a later one makes the outcome unknown.
+func TestCommitPreparesNothingAfterFailedStatement(t *testing.T) {
+	t.Parallel()
+	failed, ended := rm.ErrStatementFailed, rm.ErrEndedByStatement
+	runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
+		l.open()
+		for want, errs := range map[string][]error{
+			"txn: aborted: database 1: " + failed.Error():        {failed, errStoreDown, nil},
+			"txn: aborted: database 3: " + failed.Error():        {nil, nil, failed},
+			"txn: outcome unknown: database 2: " + ended.Error(): {failed, ended, failed},
+		} {
+			tx := l.begin()
+			for i, err := range errs {
+				branchOf(tx, i+1).sealErr = err
+			}
+			require.EqualError(t, tx.Commit(limited(t)), want)
+			require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
+		}
+		require.EqualError(t, l.begin().Commit(within(t, 0)), "txn: aborted: context deadline exceeded")
+		require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
+	})
+}
+
+// Neither a slow prepare nor an error of the last resource shows that the transaction aborts.
+func TestCommitThatStopsWaitingDoesNotGuess(t *testing.T) {
+	t.Parallel()
+	for want, hinder := range map[error]func(*scriptLab){
+		nil: func(l *scriptLab) { l.db(1).on("prepare", takes(2*time.Second, nil)) },
+		ErrAborted: func(l *scriptLab) {
+			l.db(2).fail("decide", errStoreDown)
+			l.db(2).on("Decision", takes(2*time.Second, nil))
+		},
+	} {
+		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+			l.open()
+			hinder(l)
+			var unknown *UnknownError
+			require.ErrorAs(t, l.begin().Commit(within(t, time.Second)), &unknown)
+			require.ErrorIs(t, unknown, context.DeadlineExceeded)
+			require.ErrorIs(t, l.client.Outcome(limited(t), unknown.ID), want)
+		})
+	}
+}
+
+func TestAbortWithoutVoteNamesSlowDatabase(t *testing.T) {
+	t.Parallel()
+	client := &Client{dispatcher: &dispatcher{}}
+	for preparing, want := range map[core.Set]string{
+		0:             "txn: aborted",
+		core.SetOf(2): "txn: aborted by recovery: database 2 did not prepare within Config.Grace",
+	} {
+		tx := &Tx{client: client, txState: txState{outcome: core.Aborted, preparing: preparing}}
+		require.ErrorIs(t, tx.result(errNoOutcome), ErrAborted)
+		require.EqualError(t, tx.result(errNoOutcome), want)
+	}
 }

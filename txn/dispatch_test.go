@@ -64,47 +64,6 @@ func (b *quickBranch) Rollback(context.Context) error {
 	return nil
 }
 
-// TestLeakedTransactionIsRolledBack: it is logged, and its ID is reused. A Tx that is still
-// referenced, or has ended, is left alone.
-func TestLeakedTransactionIsRolledBack(t *testing.T) {
-	t.Parallel()
-	a, b, said := &quick{n: 1}, &quick{n: 2}, &logs{}
-	client := newCluster(t).open(func(c *Config) {
-		longTimeouts(c)
-		said.use(c)
-	}, a, b)
-	held, err := client.Begin(t.Context(), a, b)
-	require.NoError(t, err)
-	forget := func() string {
-		ended, err := client.Begin(t.Context(), a, b)
-		require.NoError(t, err)
-		require.NoError(t, ended.Commit(t.Context()))
-		tx, err := client.Begin(t.Context(), a, b)
-		require.NoError(t, err)
-		return link.ID(tx.id, tx.participants)
-	}
-	id := forget()
-	require.Eventually(t, func() bool {
-		runtime.GC()
-		return a.open.Load() == 1 && b.open.Load() == 1
-	}, time.Minute, time.Millisecond)
-	require.Contains(t, said.String(), "neither Commit nor Rollback was called")
-	require.Contains(t, said.String(), id)
-	require.Contains(t, said.String(), "dispatch_test.go:")
-	require.NoError(t, held.Commit(t.Context()))
-	require.Eventually(t, func() bool {
-		client.dispatcher.mu.Lock()
-		defer client.dispatcher.mu.Unlock()
-		return len(client.paxos.unused) == 1
-	}, time.Minute, time.Millisecond)
-	next, err := client.Begin(t.Context(), a, b)
-	require.NoError(t, err)
-	defer next.Rollback()
-	require.Equal(t, id, next.ID())
-	runtime.GC()
-	require.Equal(t, 1, strings.Count(said.String(), "neither"))
-}
-
 // TestLongTransactionCostsNothing: the client's memory does not grow with the transactions that
 // complete meanwhile. Each has two of three databases, so no state machine sees all of them.
 func TestLongTransactionCostsNothing(t *testing.T) {

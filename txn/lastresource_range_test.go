@@ -160,3 +160,17 @@ func TestFullIDRangeGivesNoMoreIDs(t *testing.T) {
 		require.Equal(t, 2, w.count(w.ranges))
 	})
 }
+
+func TestCloseWaitsForInterruptedRenewal(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		client := l.open()
+		l.db(2).on("AddRange", func(ctx context.Context) error {
+			defer time.Sleep(time.Second) // the driver is slow to give up
+			return hangs(ctx)
+		})
+		l.start(func(ctx context.Context) error { return client.Do(ctx, l.all, nil) })
+		require.NoError(t, client.Close(limited(t)))
+		l.sleep(time.Second)
+		require.Equal(t, []time.Duration{time.Second}, l.times(l.db(2), "Close"))
+	})
+}

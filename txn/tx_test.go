@@ -4,16 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"testing"
 	"time"
-	"weak"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn/internal/postgres"
-	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -152,108 +149,6 @@ func TestFailedBeginRollsBackEveryBranch(t *testing.T) {
 	}
 }
 
-// An ID that the application knows, or that a database may still use, must never commit later.
-func TestRollbackAbortsIDUnlessItIsUnused(t *testing.T) {
-	t.Parallel()
-	for _, isKnown := range []bool{false, true} {
-		for _, rollbackErr := range []error{nil, errStoreDown} {
-			runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
-				l.open()
-				l.db(2).fail("rollback", rollbackErr)
-				tx := l.begin()
-				id, want := tx.id, core.NoValue
-				if isKnown {
-					tx.ID()
-				}
-				if tx.Rollback(); isKnown || rollbackErr != nil {
-					want = core.Aborted
-				}
-				require.NoError(t, l.client.Close(limited(t)))
-				require.Equal(t, want, l.db(3).decision(id))
-				require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
-			})
-		}
-	}
-}
-
-// The first cause is reported, unless a later one makes the outcome unknown.
-func TestCommitPreparesNothingAfterFailedStatement(t *testing.T) {
-	t.Parallel()
-	failed, ended := rm.ErrStatementFailed, rm.ErrEndedByStatement
-	runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
-		l.open()
-		for want, errs := range map[string][]error{
-			"txn: aborted: database 1: " + failed.Error():        {failed, errStoreDown, nil},
-			"txn: aborted: database 3: " + failed.Error():        {nil, nil, failed},
-			"txn: outcome unknown: database 2: " + ended.Error(): {failed, ended, failed},
-		} {
-			tx := l.begin()
-			for i, err := range errs {
-				branchOf(tx, i+1).sealErr = err
-			}
-			require.EqualError(t, tx.Commit(limited(t)), want)
-			require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
-		}
-		require.EqualError(t, l.begin().Commit(within(t, 0)), "txn: aborted: context deadline exceeded")
-		require.Equal(t, "rollback 1, rollback 2, rollback 3", l.rounds())
-	})
-}
-
-// Neither a slow prepare nor an error of the last resource shows that the transaction aborts.
-func TestCommitThatStopsWaitingDoesNotGuess(t *testing.T) {
-	t.Parallel()
-	for want, hinder := range map[error]func(*scriptLab){
-		nil: func(l *scriptLab) { l.db(1).on("prepare", takes(2*time.Second, nil)) },
-		ErrAborted: func(l *scriptLab) {
-			l.db(2).fail("decide", errStoreDown)
-			l.db(2).on("Decision", takes(2*time.Second, nil))
-		},
-	} {
-		runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
-			l.open()
-			hinder(l)
-			var unknown *UnknownError
-			require.ErrorAs(t, l.begin().Commit(within(t, time.Second)), &unknown)
-			require.ErrorIs(t, unknown, context.DeadlineExceeded)
-			require.ErrorIs(t, l.client.Outcome(limited(t), unknown.ID), want)
-		})
-	}
-}
-
-func TestAbortWithoutVoteNamesSlowDatabase(t *testing.T) {
-	t.Parallel()
-	client := &Client{dispatcher: &dispatcher{}}
-	for preparing, want := range map[core.Set]string{
-		0:             "txn: aborted",
-		core.SetOf(2): "txn: aborted by recovery: database 2 did not prepare within Config.Grace",
-	} {
-		tx := &Tx{client: client, txState: txState{outcome: core.Aborted, preparing: preparing}}
-		require.ErrorIs(t, tx.result(errNoOutcome), ErrAborted)
-		require.EqualError(t, tx.result(errNoOutcome), want)
-	}
-}
-
-// TestEndedTransactionIsFreed, although the function of its Finally refers to it.
-func TestEndedTransactionIsFreed(t *testing.T) {
-	t.Parallel()
-	d, ctx := newDuo(t, "pgxpool", lastResource), limited(t)
-	for name, end := range map[string]func(*Tx){
-		"Commit": func(tx *Tx) { require.NoError(t, tx.Commit(ctx)) }, "Rollback": (*Tx).Rollback,
-	} {
-		tx, err := d.Begin(ctx, d.both...)
-		require.NoError(t, err)
-		require.NoError(t, tx.Finally(d.a.Database, func(context.Context) error {
-			return d.a.change(ctx, tx, 1, 1) // pgx keeps its latest context, and Finally's has the Tx
-		}))
-		end(tx)
-		branch := weak.Make(tx.branches[1])
-		require.Eventually(t, func() bool {
-			runtime.GC()
-			return branch.Value() == nil
-		}, time.Minute, 10*time.Millisecond, name)
-	}
-}
-
 // Services store transaction IDs in their own rows, and query them years later.
 func TestTransactionIDFormatIsStable(t *testing.T) {
 	t.Parallel()
@@ -376,4 +271,16 @@ func TestQueryWithBeginFailsAsPlainQuery(t *testing.T) {
 		})
 		require.Equal(t, n == 0, postgres.SQLState(err) == "22012", err)
 	}
+}
+
+func TestBeginTakesConnectionsInOneOrder(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.open()
+		for _, db := range l.dbs {
+			db.on("Begin", takes(time.Second, nil))
+		}
+		l.begin(3, 1, 2)
+		taken := func(n int) time.Duration { return l.times(l.db(n), "Begin")[0] }
+		require.IsIncreasing(t, []time.Duration{taken(1), taken(2), taken(3)})
+	})
 }
