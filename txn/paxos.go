@@ -22,7 +22,8 @@ type paxosMode struct {
 	d      *dispatcher
 	layout *core.Layout
 	peers  []currentPeer
-	moved  []link.Moved  // by server
+	moved  []link.Moved // by server
+	fence  link.Fence
 	ready  chan struct{} // closed when the first session has an ID range
 
 	// Guarded by dispatcher.mu.
@@ -31,7 +32,6 @@ type paxosMode struct {
 	sessions []*clusterSession
 	session  *clusterSession // of new transactions
 	storeIDs []string        // by server; empty until it has responded
-	replaced []string        // the store IDs of servers that were replaced
 	seq      uint32
 	unused   []core.TxID // returned and used again, because IDs must leave no gap
 
@@ -116,7 +116,7 @@ func (p *paxosMode) knownStoreIDs() (storeIDs []string, hasQuorum bool) {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
 	storeIDs = slices.DeleteFunc(slices.Clone(p.storeIDs), func(id string) bool { return id == "" })
-	return append(storeIDs, p.replaced...), len(storeIDs) > len(p.peers)/2
+	return append(storeIDs, p.fence.Replaced()...), len(storeIDs) > len(p.peers)/2
 }
 
 func (p *paxosMode) connectedServers() (n int) {
@@ -163,7 +163,7 @@ func (p *paxosMode) useSession(s *clusterSession) {
 func (p *paxosMode) dialer(number int) *link.Dialer {
 	return &link.Dialer{
 		Number: number, Address: p.config.Servers[number-1], TLS: p.config.TLS, Net: p.config.dial,
-		Moved: &p.moved[number-1],
+		Moved: &p.moved[number-1], Verify: p.verifyServer,
 	}
 }
 
@@ -247,9 +247,6 @@ func (p *paxosMode) handleHello(h *link.Hello, number int) error {
 		p.warnedOfGrace = h.CheckQuietPeriod(window, p.config.Log)
 	}
 	p.storeIDs[number-1] = h.StoreID
-	if len(h.ReplacedStores) > len(p.replaced) { // a catalog may list only these store IDs
-		p.replaced = h.ReplacedStores
-	}
 	s.abstaining = s.abstaining.Without(uint8(number))
 	if h.Abstains {
 		s.abstaining = s.abstaining.With(uint8(number))

@@ -20,13 +20,29 @@ import (
 // range, which would last only 50 days at 1,000 transactions a second.
 const renewAfterSeq = 1 << 31
 
+// verifyServer checks every response of a server. It rejects a replaced server, and closes the
+// connections to those that h reports as replaced (mutant client-keeps-replaced-server).
+func (p *paxosMode) verifyServer(h *link.Hello) error {
+	if err := p.fence.Check(h); err != nil {
+		return err
+	}
+	p.d.mu.Lock()
+	defer p.d.mu.Unlock()
+	for _, s := range p.sessions {
+		for i := range s.peers {
+			s.peers[i].Reverify(p.fence.Check)
+		}
+	}
+	return nil
+}
+
 // followReplacements checks every second whether a server was replaced or the ID range is running
 // out, and closes old sessions.
 func (p *paxosMode) followReplacements(ctx context.Context) {
 	for second := 1; sleep(ctx, time.Second); second++ {
 		p.d.mu.Lock()
 		p.sessions = slices.DeleteFunc(p.sessions, p.closeIfIdle)
-		s, abstaining, wasReplaced := p.session, p.session.abstaining, len(p.replaced) > 0
+		s, abstaining, wasReplaced := p.session, p.session.abstaining, len(p.fence.Replaced()) > 0
 		isRunningOut := p.seq > renewAfterSeq
 		p.d.mu.Unlock()
 		interval := 10

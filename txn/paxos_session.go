@@ -19,7 +19,8 @@ import (
 // servers admit the new server 2, they wait for server.Config.Quiet, 10 seconds by default, and
 // then have clients scan the databases for branches of the range. The partitioned client must have
 // stopped preparing by then. It needs disconnectDetection to notice the partition, then
-// prepareLease, and up to Config.Grace for a last PREPARE.
+// prepareLease, and up to Config.Grace for a last PREPARE. Grace bounds only how long the client
+// waits: a PREPARE that takes effect later leaves a branch for an operator.
 const (
 	disconnectDetection = 3 * time.Second
 	prepareLease        = 4 * time.Second

@@ -95,6 +95,31 @@ func TestClientOpensSessionWithReplacement(t *testing.T) {
 	})
 }
 
+// The predecessor still runs at the configured address.
+func TestClientLeavesReplacedServer(t *testing.T) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
+		l.open()
+		const address = "127.0.0.9:7"
+		l.locked(func() {
+			l.server(1).respond = func(_, h *link.Hello) {
+				h.ReplacedStores, h.Addresses = []string{"store2"}, map[int]string{2: address}
+			}
+		})
+		require.NotEmpty(t, l.server(2).sessions())
+		l.server(1).restart(nil)
+		l.sleep(5 * time.Second)
+		require.Empty(t, l.server(2).sessions())
+		require.Contains(t, l.log.String(), "this server 2 has been replaced")
+
+		successor := l.server(3) // a lab has no spare machine
+		l.locked(func() { successor.number, successor.address = 2, address })
+		l.locked(func() { successor.respond = func(_, h *link.Hello) { h.StoreID = "new" } })
+		successor.restart(nil)
+		l.sleep(5 * time.Second)
+		require.NotEmpty(t, successor.sessions())
+	})
+}
+
 func TestClientRetriesUntilReplacementAllocatesRange(t *testing.T) {
 	type failure struct {
 		refused string

@@ -69,6 +69,28 @@ func TestAskAllRetriesOnlyAtNewAddress(t *testing.T) {
 	}
 }
 
+func TestAskAllIgnoresReplacedServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &pipeNet{servers: map[string]func(*Link){
+			address1:  respond(Hello{StoreID: "ONE", Status: &Status{}}),
+			announced: respond(Hello{StoreID: "NEW", Status: &Status{}}),
+			address2:  respond(Hello{StoreID: "TWO", Status: &Status{}}),
+			address3: respond(Hello{
+				Status: &Status{}, ReplacedStores: []string{"ONE", "TWO"},
+				Addresses: map[int]string{1: announced},
+			}),
+		}}
+		var dialers []*Dialer
+		for _, address := range []string{address1, address2, address3} {
+			dialers = append(dialers, &Dialer{Address: address, Net: n.dial})
+		}
+		all, errs := AskAll(t.Context(), dialers, "shop", AskStatus, time.Second)
+		require.Equal(t, "NEW", all[0].StoreID)
+		require.Nil(t, all[1])
+		require.ErrorContains(t, errs[1], "has been replaced")
+	})
+}
+
 func TestDatabasesAreScannedOnlyOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		requests := make(chan Hello, 2)

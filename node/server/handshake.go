@@ -33,20 +33,20 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	defer l.Close()
-	r := request{link: l, hello: &l.Hello, response: s.hello(), closed: func() {}}
-	r.response.Addresses = nil // only a request has the sender's own address
+	defer s.incoming.add(l)() // first, so that a replacement either closes it or is in the response
+	r := request{link: l, hello: &l.Hello, response: s.response(), closed: func() {}}
 	err = s.handle(ctx, &r)
 	defer r.closed()
 	s.stopIfLogFailed(err)
 	switch {
 	case errors.Is(err, errRetry):
 		return
-	case errors.Is(err, membership.ErrKnownRange): // routine: the peer retries with other ranges
-		l.Refuse(r.response, err)
+	case errors.Is(err, membership.ErrKnownRange), errors.Is(err, errUnadmitted): // routine
+		s.reject(l, err)
 		return
 	case err != nil:
 		s.Log.Warn("rejected connection", "from", conn.RemoteAddr(), "err", err)
-		l.Refuse(r.response, err)
+		s.reject(l, err)
 		return
 	case l.Greet(&r.response) != nil:
 		return
@@ -76,6 +76,18 @@ func (s *server) handle(ctx context.Context, r *request) error {
 	if err := s.authenticate(r.link); err != nil {
 		return err
 	}
+	if err := s.checkRequest(r.hello); err != nil {
+		return err
+	}
+	if err := s.dispatch(ctx, r); err != nil {
+		return err
+	}
+	// If the sender was replaced meanwhile, the response may hold ID ranges from after that (M14).
+	return s.checkRequest(r.hello)
+}
+
+// dispatch calls the handler of a request.
+func (s *server) dispatch(ctx context.Context, r *request) error {
 	switch r.hello.Kind() {
 	case link.KindStatus:
 		return s.handleStatus(ctx, r)
@@ -177,8 +189,7 @@ func (s *server) handleReplaceCommit(ctx context.Context, r *request) error {
 	if err := s.admitReplacement(ctx, h); err != nil {
 		return err
 	}
-	err := errors.Join(s.members.ReplacePeer(int(h.Server), h.StoreID), s.announceAddress(ctx, h))
-	if err != nil {
+	if err := s.recordReplacement(h); err != nil {
 		return err
 	}
 	s.consent(r)
@@ -208,7 +219,9 @@ func (s *server) handleListRanges(r *request) error {
 	if err := s.observePeer(r); err != nil {
 		return err
 	}
-	r.response.IDRanges = s.members.RangePage(r.hello.From - 1)
+	if s.members.HasJoined() { // until then it has only copies, and may never join (M15)
+		r.response.IDRanges = s.members.RangePage(r.hello.From - 1)
+	}
 	return nil
 }
 

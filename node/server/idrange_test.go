@@ -91,8 +91,16 @@ func TestRangeAllocationNeedsQuorum(t *testing.T) {
 func TestNewServerCopiesRangesOfAllPeers(t *testing.T) {
 	t.Parallel()
 	all := newMachines(t)
+	for _, m := range all[:2] { // only a server that has joined lists its ranges
+		m.setup.New = true
+		m.start()
+	}
+	for _, m := range all[:2] {
+		m.awaitLog("msg=ready")
+	}
 	var want []uint32
 	for _, m := range all[:2] {
+		m.kill()
 		f := openStore(t, m)
 		list := []uint32{1, 2, 3} // both have these
 		for range 2*membership.RangePageSize + 10 {

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,14 +27,15 @@ func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
 			return h
 		}
 		d.Welcome = func(h *link.Hello) error {
-			err := s.checkStoreIDs(h)
-			if err == nil && !checked.Load() {
-				if err = s.checkPosition(h); err == nil {
-					checked.Store(true)
-					s.verifiedBy <- i + 1
-				}
+			if checked.Load() {
+				return nil
 			}
-			return err
+			if err := s.checkPosition(h); err != nil {
+				return err
+			}
+			checked.Store(true)
+			s.verifiedBy <- i + 1
+			return nil
 		}
 		d.Changed = func(err error) {
 			if err != nil && s.isVoter() {
@@ -87,42 +87,6 @@ func (s *server) checkPosition(h *link.Hello) error {
 	err := fmt.Errorf("%w: %s has log position %d, but server %d has seen %d. Start this server with "+
 		"its latest data directory, or with --replace and an empty one",
 		ErrLost, s.Data, s.startPosition, h.Server, h.PeerPosition)
-	s.stop(err)
-	return err
-}
-
-// checkStoreIDs compares the store IDs in a peer's response with those on record (M1). This server
-// stops with ErrLost in two cases:
-//   - The store ID that it knows for the peer has been replaced, so its own data directory is
-//     stale.
-//   - The peer knows this server by a store ID that is neither the current nor a replaced one, so
-//     the data directory has been lost or replaced.
-//
-// After any other mismatch it only rejects the connection.
-func (s *server) checkStoreIDs(h *link.Hello) error {
-	known, replaced := s.members.StoreIDs()[int(h.Server)], s.members.Replaced()
-	switch {
-	case known != "" && h.StoreID != "" && h.StoreID != known &&
-		slices.Contains(h.ReplacedStores, known):
-		err := fmt.Errorf("%w: %s predates the replacement of server %d. Start this server with its "+
-			"latest data directory, or with --replace and an empty one", ErrLost, s.Data, h.Server)
-		s.stop(err)
-		return err
-	case known != "" && h.StoreID != "" && h.StoreID != known:
-		return fmt.Errorf("%w: server %d has an unknown store ID", link.ErrRefused,
-			h.Server)
-	case h.PeerStoreID == "" || h.PeerStoreID == s.members.ID():
-		return nil
-	case slices.Contains(replaced, h.PeerStoreID):
-		return fmt.Errorf("server %d has a stale data directory", h.Server)
-	}
-	err := fmt.Errorf("%w: server %d knows server %d by another store ID than that of %s. Start this "+
-		"server with its own data directory. If that is permanently lost, start it with --replace and "+
-		"an empty one", ErrLost, h.Server, s.ID, s.Data)
-	if s.Replace && !s.Disk.Has(s.Data) {
-		err = fmt.Errorf("%w: another process has replaced server %d first. Leave that one running, and "+
-			"delete %s", ErrLost, s.ID, s.Data)
-	}
 	s.stop(err)
 	return err
 }

@@ -65,9 +65,10 @@ func (s *server) start(ctx context.Context, group *sync.WaitGroup) error {
 	if err := s.readStartPosition(s.isNew); err != nil {
 		return err
 	}
+	s.needsConsent.Store(s.isNew && s.members.IsReplacement())
 	group.Go(func() { link.WatchCertificate(ctx, s.TLS, s.Log) })
 	group.Go(func() { s.accept(ctx, group, socket) })
-	if s.isNew && s.members.IsReplacement() {
+	if s.needsConsent.Load() {
 		// Before dialPeers, whose errors would hide why the replacement was rejected.
 		if err := s.replace(ctx); err != nil {
 			return err

@@ -15,4 +15,5 @@
 //   - M5: an ID range is registered at most once.
 //   - M7: a replacement server abstains for every ID range that is older than its store ID.
 //   - M11: a database number stays bound to one database.
+//   - M14: a replaced store ID is never accepted again.
 package membership

@@ -43,7 +43,7 @@ func (s *Store) Register(ranges []uint32, storeIDs map[int]string) error {
 		}
 	}
 	for server, id := range storeIDs {
-		if known := s.storeIDs[server]; known != "" && known != id {
+		if s.CheckStoreID(server, id) != nil {
 			return fmt.Errorf("%w: server %d has another store ID", ErrConflict, server)
 		}
 	}
@@ -66,11 +66,8 @@ func (s *Store) HasRange(idRange uint32) bool {
 	return ok
 }
 
-// NumRanges returns the number of ID ranges on record. It only grows.
-func (s *Store) NumRanges() uint64 {
-	defer s.lock()()
-	return uint64(len(s.ranges))
-}
+// NumRanges returns the number of ID ranges on record. It only grows, and is lock-free.
+func (s *Store) NumRanges() uint64 { return s.numRanges.Load() }
 
 // RangePage returns up to RangePageSize ID ranges, from the zero-based index first on. The caller
 // must not modify them.

@@ -10,7 +10,7 @@ const persistInterval = 10 * time.Minute
 // (M4). Reports from a store ID other than the recorded one are ignored, and return 0.
 func (s *Store) ObservePosition(server int, id string, position uint64) (known uint64, err error) {
 	defer s.lock()()
-	if id != s.storeIDs[server] {
+	if id != s.StoreID(server) {
 		return 0, nil
 	}
 	known = s.positions[server].latest

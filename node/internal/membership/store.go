@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,12 +57,12 @@ type Store struct {
 	firstRange []atomic.Pointer[int] // by replaced server: the index of its first ID range
 	moved      []link.Moved          // by server
 	active     atomic.Uint64         // a core.Set: see Databases
+	identities atomic.Pointer[identities]
+	numRanges  atomic.Uint64
 
 	sem       chan struct{} // the lock; waiting for a sync.Mutex would stop virtual time
 	log       Log
 	joined    bool
-	storeIDs  map[int]string // by server, including this one
-	replaced  []string       // store IDs that were replaced
 	ranges    []uint32       // in the order in which this server learned them; never pruned
 	positions []peerPosition // by server
 	databases map[uint8]database
@@ -107,11 +105,12 @@ type record struct {
 func Open(c Config) (*Store, error) {
 	s := &Store{
 		self: c.Server, servers: c.Servers, sem: make(chan struct{}, 1),
-		storeIDs: map[int]string{}, databases: map[uint8]database{},
+		databases:  map[uint8]database{},
 		positions:  make([]peerPosition, c.Servers+1),
 		firstRange: make([]atomic.Pointer[int], c.Servers+1),
 		moved:      make([]link.Moved, c.Servers+1),
 	}
+	s.identities.Store(&identities{current: map[int]string{}})
 	var err error
 	s.log, err = c.OpenLog(filepath.Join(c.Dir, "servers"),
 		fmt.Sprintf("folders, format 1, %s/%d of %d", c.Cluster, c.Server, c.Servers), s.apply)
@@ -124,14 +123,14 @@ func Open(c Config) (*Store, error) {
 	case s.joined && !joined:
 		err = fmt.Errorf("%w: %s has no transaction log. If the log is permanently lost, start this "+
 			"server with --replace and an empty data directory", ErrLost, c.Dir)
-	case s.storeIDs[s.self] == "" || joined && !s.joined || replace && !s.isReplacement:
-		id := cmp.Or(s.storeIDs[s.self], rand.Text())
+	case s.StoreID(s.self) == "" || joined && !s.joined || replace && !s.isReplacement:
+		id := cmp.Or(s.StoreID(s.self), rand.Text())
 		err = s.persist(record{Server: s.self, StoreID: id, Joined: joined, IsReplacement: replace})
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.log.Close())
 	}
-	s.id = s.storeIDs[s.self]
+	s.id = s.StoreID(s.self)
 	return s, nil
 }
 
@@ -169,17 +168,12 @@ func (s *Store) apply(entry []byte) error {
 	if r.IsReplacement { // only during Open
 		s.isReplacement = true
 	}
-	if r.StoreID != "" {
-		s.applyStoreID(r.Server, r.StoreID)
+	if r.StoreID != "" || r.Replaced != nil {
+		s.applyStoreIDs(&r)
 	}
 	if r.Joined && !s.joined {
 		if s.joined = true; s.isReplacement {
 			s.abstainForKnownRanges(s.self)
-		}
-	}
-	for _, id := range r.Replaced {
-		if !slices.Contains(s.replaced, id) {
-			s.replaced = append(s.replaced, id)
 		}
 	}
 	if r.Address != "" {
@@ -196,16 +190,8 @@ func (s *Store) apply(entry []byte) error {
 			s.ranges = append(s.ranges, idRange)
 		}
 	}
+	s.numRanges.Store(uint64(len(s.ranges)))
 	return nil
-}
-
-func (s *Store) applyStoreID(server int, id string) {
-	if old := s.storeIDs[server]; old != "" && old != id {
-		s.replaced = append(s.replaced, old)
-		s.abstainForKnownRanges(server)
-	}
-	s.storeIDs[server] = id
-	s.positions[server] = peerPosition{}
 }
 
 // abstainForKnownRanges marks all ID ranges known so far as older than a server's store ID (M7).
@@ -236,44 +222,8 @@ func (s *Store) Join() error {
 	return s.persist(record{Joined: true})
 }
 
-// StoreIDs returns the known store IDs by server number, including this server's.
-func (s *Store) StoreIDs() map[int]string {
+// HasJoined reports whether this data directory has ever voted.
+func (s *Store) HasJoined() bool {
 	defer s.lock()()
-	return maps.Clone(s.storeIDs)
-}
-
-// AddPeer records the store ID of a peer that has none yet, and returns the ID on record. A peer
-// that gets back an ID other than its own has lost its data directory (M1).
-func (s *Store) AddPeer(server int, id string) (known string, err error) {
-	defer s.lock()()
-	if s.storeIDs[server] == "" && id != "" {
-		if err := s.persist(record{Server: server, StoreID: id}); err != nil {
-			return "", err
-		}
-	}
-	return s.storeIDs[server], nil
-}
-
-// ReplacePeer records a new store ID for a peer. It is idempotent.
-func (s *Store) ReplacePeer(server int, id string) error {
-	defer s.lock()()
-	if s.storeIDs[server] == id {
-		return nil
-	}
-	return s.persist(record{Server: server, StoreID: id})
-}
-
-// Replaced returns the store IDs that have been replaced, of all servers.
-func (s *Store) Replaced() []string {
-	defer s.lock()()
-	return slices.Clone(s.replaced)
-}
-
-// AddReplaced records store IDs that a peer reports as replaced.
-func (s *Store) AddReplaced(ids []string) error {
-	defer s.lock()()
-	if !slices.ContainsFunc(ids, func(id string) bool { return !slices.Contains(s.replaced, id) }) {
-		return nil
-	}
-	return s.persist(record{Replaced: ids})
+	return s.joined
 }

@@ -320,3 +320,26 @@ func TestRecordFormatIsStable(t *testing.T) {
 	log.durable = append(log.durable, `{"fromTheFuture":1}`)
 	require.Equal(t, s.ID(), log.restart(t).ID())
 }
+
+func TestReplacedStoreIDIsNeverRecordedAgain(t *testing.T) {
+	s, log := newStore(t)
+	require.NoError(t, s.ReplacePeer(2, "NEW"))
+	for _, s := range []*Store{s, log.restart(t)} {
+		require.ErrorIs(t, s.ReplacePeer(2, "TWO"), link.ErrReplaced)
+		require.Equal(t, "NEW", s.StoreID(2))
+	}
+
+	empty := new(memoryLog).restart(t)
+	require.NoError(t, empty.AddReplaced([]string{"TWO"}))
+	known, err := empty.AddPeer(2, "TWO")
+	require.NoError(t, err)
+	require.Empty(t, known)
+}
+
+func TestStoreIDThatOlderVersionAdmittedAgainStaysValid(t *testing.T) {
+	_, log := newStore(t)
+	log.durable = append(log.durable, `{"server":2,"folder":"NEW"}`, `{"server":2,"folder":"TWO"}`)
+	s := log.restart(t)
+	require.NoError(t, s.CheckStoreID(2, "TWO"))
+	require.Equal(t, []string{"NEW"}, s.Replaced())
+}
