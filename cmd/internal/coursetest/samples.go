@@ -22,11 +22,11 @@ const sampleInit = `{"src":"c0","dest":"paxos_coord","body":{"type":"init","msg_
 const initOK = `{"src":"paxos_coord","dest":"c0",` +
 	`"body":{"type":"init_ok","in_reply_to":1,"msg_id":0}}`
 
-// samples are those of the task "Paxos Commit".
+// samples are those of the task "Paxos Commit" at https://builddistributedsystem.com.
 var samples = []sample{
-	{"Successful Paxos commit", fmt.Sprintf(sampleInit, `["p1","p2","p3"]`, ""), initOK},
+	{"no faults", fmt.Sprintf(sampleInit, `["p1","p2","p3"]`, ""), initOK},
 	{
-		"Proposer crash recovery", fmt.Sprintf(sampleInit, `["p1","p2"]`,
+		"a second ballot", fmt.Sprintf(sampleInit, `["p1","p2"]`,
 			`,"crash_proposer_after":"prepare"`) +
 			"\n" + `{"src":"c2","dest":"paxos_coord","body":{"type":"recover_proposer","msg_id":3}}`, initOK,
 	},
