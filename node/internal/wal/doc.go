@@ -32,9 +32,12 @@
 //
 // # Crash recovery
 //
-// Only the last frame can be torn: the file ends within it, or, after a power failure, one of its
-// sectors was never written and reads as zeros. That frame was never acknowledged as durable, so
-// Open truncates it. Any other damage affects durable data, and Open returns ErrCorrupt with its
-// position. A summary is never torn, because it is durable before the rename. Truncation exactly
-// between two frames cannot be detected.
+// Only the last frame can be torn: the file ends within it, or, after a power failure, some of its
+// sectors were never written and read as zeros. That frame was never acknowledged as durable, so
+// Open truncates it. For any other tail, and for damage before it, Open returns ErrCorrupt with the
+// position. A summary is never torn, because it is durable before the rename.
+//
+// A disk that loses synced data can leave what a crash leaves, which Open cannot detect: a shorter
+// file, zeroed sectors in the last frame alone, or zeros from a frame's length to the end of the
+// file. The function pad keeps lost sectors from causing the last.
 package wal

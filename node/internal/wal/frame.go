@@ -12,13 +12,11 @@ const (
 	oldMagic   = "PXL1" // of frames without an endMark
 	summary    = "PXLS" // of a snapshot of all frames up to its number
 	headerSize = 24
+	// The length is the bytes of a header from lengthAt up to numberAt, where the frame number begins.
+	lengthAt, numberAt = 4, 8
 	// endMark is the last byte of a payload. It is nonzero, so an unwritten last sector can be
 	// distinguished from a corrupt one, however little of the frame it holds.
-	endMark    = 0xff
-	sectorSize = 512
-	// minZeroRun is the number of consecutive zeros that indicate an unwritten sector. It is more than
-	// an entry of a few varints can hold.
-	minZeroRun = 16
+	endMark = 0xff
 )
 
 // MaxFrame limits the payload of one frame, in bytes.
@@ -55,8 +53,8 @@ func header(b []byte) (number uint64, length int, ok bool) {
 		crc32.Checksum(b[:20], table) != binary.LittleEndian.Uint32(b[20:]) {
 		return 0, 0, false
 	}
-	size := binary.LittleEndian.Uint32(b[4:])
-	return binary.LittleEndian.Uint64(b[8:]), int(size), size <= MaxFrame
+	size := binary.LittleEndian.Uint32(b[lengthAt:])
+	return binary.LittleEndian.Uint64(b[numberAt:]), int(size), size <= MaxFrame
 }
 
 // frame is a complete, verified frame.
@@ -97,39 +95,6 @@ func parseFrame(b []byte, want uint64) (frame, error) {
 
 // isSummary reports whether b starts with the magic of a summary.
 func isSummary(b []byte) bool { return bytes.HasPrefix(b, []byte(summary)) }
-
-// torn reports whether rest can be a torn write of the last frame. rest is the tail of the file
-// from offset on, and does not begin with a valid frame. It is torn if one of its sectors was never
-// written, and no frame follows.
-func torn(rest []byte, offset int64) bool {
-	_, length, ok := header(rest)
-	marked := ok && string(rest[:4]) == magic && len(rest) == headerSize+length
-	for b := rest; len(b) > 0; {
-		n := min(len(b), sectorSize-int(offset%sectorSize))
-		// A frame begins with a letter and ends with endMark, so at either end even a few zeros show
-		// that a sector was never written. Elsewhere a few zeros are normal.
-		special := len(b) == len(rest) || n == len(b) && marked
-		if (special || n >= minZeroRun) && len(bytes.Trim(b[:n], "\x00")) == 0 {
-			return !hasFrame(rest[1:])
-		}
-		b, offset = b[n:], offset+int64(n)
-	}
-	return false
-}
-
-// hasFrame reports whether b contains a valid frame header.
-func hasFrame(b []byte) bool {
-	for {
-		i := bytes.Index(b, []byte(magic[:3]))
-		if i < 0 {
-			return false
-		}
-		if _, _, ok := header(b[i:]); ok {
-			return true
-		}
-		b = b[i+1:]
-	}
-}
 
 // appendEntry appends an entry to a payload.
 func appendEntry(dst, entry []byte) []byte {

@@ -93,24 +93,6 @@ func TestWriterAndReaderAgreeOnMaxFrame(t *testing.T) {
 	require.ErrorContains(t, err, "want at most")
 }
 
-// A frame of the first format has no endMark, so it may end with a few zeros of its own.
-func TestFewZerosDoNotMakeFirstFormatFrameTorn(t *testing.T) {
-	for zeros := 1; zeros <= 2*minZeroRun; zeros++ {
-		data := identityFrame()
-		begin := len(data)
-		payload := bytes.Repeat([]byte{1}, sectorSize-begin-headerSize+zeros)
-		data = appendUnmarked(data, oldMagic, 1, payload)
-		clear(data[sectorSize:])
-		_, cut, err := replay(data)
-		if zeros < minZeroRun {
-			require.ErrorIs(t, err, ErrCorrupt, zeros)
-		} else {
-			require.NoError(t, err, zeros)
-			require.EqualValues(t, len(data)-begin, cut)
-		}
-	}
-}
-
 // Only a valid header after an unwritten sector shows that durable data is damaged.
 func TestMagicInEntryIsNoFrame(t *testing.T) {
 	data := identityFrame()
