@@ -10,7 +10,7 @@ import (
 	"paxoscommit/txn/internal/rm"
 )
 
-// In Paxos Commit mode every participant prepares, and its vote goes to a majority of the servers.
+// In Paxos Commit mode every participant prepares, and its vote goes to all servers.
 // The commit point is when a majority has accepted a "prepared" vote of every participant.
 //
 // The state machines can also receive messages for one of this client's transactions outside of its
@@ -88,7 +88,9 @@ func (p *paxosMode) step(in *core.Input) {
 		case m.To.Kind == core.Resource:
 			p.d.dispatch(*m)
 		case m.Type == core.MsgPhase2a && !isRetry:
-			p.sendVote(m)
+			if m.To.ID == 1 { // the state machine repeats it for the other acceptors of a majority
+				p.broadcastVote(*m)
+			}
 		case isRetry && p.isPreparing(m.Tx), m.To.Kind == core.Client: // see requestPrepare
 		default:
 			p.sessionOf(link.RangeOf(m.Tx)).peers[m.To.ID-1].Put(m, !isRetry && m.Type == core.MsgDone)
@@ -107,16 +109,20 @@ func (p *paxosMode) isPreparing(tx core.TxID) bool {
 	return t != nil && t.outcome == core.NoValue && t.preparing != 0 && t.abortCause == nil
 }
 
+// broadcastVote sends a phase 2a message to every server, so that the fastest majority decides. A
+// server with a slow disk answers heartbeats, so no choice of a majority could avoid it (mutant
+// votes-to-majority).
+func (p *paxosMode) broadcastVote(m core.Message) {
+	for i := range p.peers {
+		m.To.ID = uint8(i + 1)
+		p.sendVote(&m)
+	}
+}
+
 // sendVote sends a phase 2a message. It holds votes back until all participants have voted or one
-// has voted to abort, because no outcome can be decided before that. The state machine addresses
-// the lowest-numbered acceptors that form a majority. If one of those is unavailable, sendVote
-// picks another immediately, as the retry timer would later.
+// has voted to abort, because no outcome can be decided before that.
 func (p *paxosMode) sendVote(m *core.Message) {
 	s := p.sessionOf(link.RangeOf(m.Tx))
-	cannotVote := func(id uint8) bool { return !s.peers[id-1].Up() || s.abstaining.Has(id) }
-	for i := p.layout.Majority(); i < len(p.peers) && cannotVote(m.To.ID); i++ {
-		m.To.ID = uint8(i + 1)
-	}
 	peer, t := &s.peers[m.To.ID-1], p.d.txs[m.Tx]
 	if t == nil { // Ask expects a response, which may go to the transaction's own client instead
 		peer.Put(m, false)

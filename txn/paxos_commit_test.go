@@ -178,7 +178,7 @@ func TestOnlyAMajorityAccountsForForeignBranch(t *testing.T) {
 	require.False(t, accounts(other))
 }
 
-// TestMessagesOfCommit: a majority gets the votes when all participants have prepared. "Done" waits
+// TestMessagesOfCommit: all servers get the votes when all participants have prepared. "Done" waits
 // for another frame, and retries go to all servers at once.
 func TestMessagesOfCommit(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
@@ -187,10 +187,9 @@ func TestMessagesOfCommit(t *testing.T) {
 		l.db(2).on("prepare", takes(slow, nil))
 		x, commit := l.commit(1, 2)
 		l.sleep(slow)
-		for _, s := range l.servers[:2] {
+		for _, s := range l.servers {
 			require.Equal(t, []time.Duration{slow, slow}, l.times(s, core.MsgPhase2a))
 		}
-		require.Empty(t, l.times(l.server(3), core.MsgPhase2a))
 
 		l.reset()
 		l.sleep(scriptRetry)
@@ -234,34 +233,6 @@ func TestDoomedTransactionDoesNotWaitForSlowPrepare(t *testing.T) {
 		}
 		l.sleep(scriptRetry)
 		require.Len(t, l.times(l.server(2), c.message), c.count)
-	})
-}
-
-func TestVotesAvoidServersThatCannotVote(t *testing.T) {
-	type cluster struct{ down, abstaining, want core.Set }
-	runScriptCases(t, withPaxos(5), map[string]cluster{
-		"all can":         {want: core.SetOf(1, 2, 3)},
-		"one is down":     {down: core.SetOf(1), want: core.SetOf(2, 3, 4)},
-		"one abstains":    {abstaining: core.SetOf(3), want: core.SetOf(1, 2, 4)},
-		"nor can a spare": {down: core.SetOf(2), abstaining: core.SetOf(4), want: core.SetOf(1, 3, 5)},
-		"no spare can":    {down: core.SetOf(1, 4, 5), want: core.SetOf(2, 3)},
-	}, func(t *testing.T, l *scriptLab, c cluster) {
-		l.open()
-		for _, s := range l.servers {
-			if c.down.Has(s.number) {
-				s.restart(errConnRefused)
-			} else if c.abstaining.Has(s.number) {
-				s.replace()
-			}
-		}
-		l.commit(1, 2)
-		var got core.Set
-		for _, s := range l.servers {
-			if len(l.times(s, core.MsgPhase2a)) == 2 {
-				got = got.With(s.number)
-			}
-		}
-		require.Equal(t, c.want, got)
 	})
 }
 
@@ -331,7 +302,7 @@ func TestRecoveryVotesForOrphanUntilItIsDecided(t *testing.T) {
 		l.db(1).plant(time.Hour, l.db(1).xidOf(x))
 		l.sleep(scriptScan + scriptRetry)
 		require.Len(t, l.times(l.server(2), core.MsgPhase2a), 2)
-		require.Len(t, l.times(l.server(3), core.MsgPhase2a), 1)
+		require.Len(t, l.times(l.server(3), core.MsgPhase2a), 2)
 		l.server(1).tell(core.MsgCommit, x)
 		require.Empty(t, l.db(1).prepared())
 		l.server(1).tell(core.MsgForget, x)
