@@ -60,6 +60,14 @@ groups:
           summary: Log syncs of server {{ $labels.server }} of cluster {{ $labels.cluster }} are slow.
           runbook: docs/operations/monitor.md
 
+      - alert: PaxosCommitDiskStalled
+        # The server exits after a minute, so the rule looks back.
+        expr: max_over_time(paxoscommit_disk_stall_seconds[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of server {{ $labels.server }} of cluster {{ $labels.cluster }} has stalled.
+          runbook: docs/operations/monitor.md
+
       - alert: PaxosCommitServerRestarting
         expr: increase(paxoscommit_starts_total[1h]) > 3
         labels: {severity: warning}

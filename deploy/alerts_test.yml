@@ -17,6 +17,22 @@ tests:
               summary: Server a cannot be scraped.
               runbook: docs/operations/monitor.md
 
+  - name: a disk stalls, and its server exits
+    interval: 30s
+    input_series:
+      - {series: 'paxoscommit_disk_stall_seconds{cluster="shop",server="1"}', values: 0 0 5 35 stale}
+    alert_rule_test:
+      - {eval_time: 30s, alertname: PaxosCommitDiskStalled, exp_alerts: []}
+      - eval_time: 1m
+        alertname: PaxosCommitDiskStalled
+        exp_alerts: &stalled
+          - exp_labels: {severity: warning, cluster: shop, server: "1"}
+            exp_annotations:
+              summary: The disk of server 1 of cluster shop has stalled.
+              runbook: docs/operations/monitor.md
+      - {eval_time: 4m, alertname: PaxosCommitDiskStalled, exp_alerts: *stalled}
+      - {eval_time: 8m, alertname: PaxosCommitDiskStalled, exp_alerts: []}
+
   - name: one server is not ready, then a second one disappears, then the last one
     interval: 1m
     input_series:

@@ -45,7 +45,7 @@ func (s *server) rejoin(ctx context.Context) error {
 			return nil
 		}
 	}
-	if !s.Disk.Has(s.Data) { // a new log would lack this server's promises
+	if !s.hasLog() { // a new log would lack this server's promises
 		return fmt.Errorf("%w: %s: %w", ErrLog, s.Data, wal.ErrDeleted)
 	}
 	return s.process.Start() // each start consumes legacy ranges: see allocateLegacyRange

@@ -73,8 +73,8 @@ type Config struct {
 	stillRunningLimit time.Duration
 }
 
-// ErrLog means that a write to a log failed, or that the log was deleted. The server has stopped,
-// because it cannot know which promises are durable.
+// ErrLog means that a write to a log failed or hung, or that the log was deleted. The server has
+// stopped, because it cannot know which promises are durable.
 var ErrLog = membership.ErrLog
 
 // ErrLost means that the server has made promises that are not in its data directory, which is

@@ -74,7 +74,9 @@ func TestMembershipDocumentMatchesCode(t *testing.T) {
 func TestMetricsAndAlertsAreDocumented(t *testing.T) {
 	t.Parallel()
 	page := readRepoFile(t, "docs/operations/monitor.md")
-	server := monitored{status: func() link.Status { return link.Status{} }, syncs: &histogram{}}
+	server := monitored{
+		status: func() link.Status { return link.Status{} }, syncs: &histogram{}, watchdog: &watchdog{},
+	}
 	var names []string
 	for _, m := range server.metrics() {
 		names = append(names, m.name)

@@ -84,7 +84,7 @@ func (s *server) checkResponse(h *link.Hello) error {
 	err := fmt.Errorf("%w: server %d knows server %d by another store ID than that of %s. Start this "+
 		"server with its own data directory. If that is permanently lost, start it with --replace and "+
 		"an empty one", ErrLost, h.Server, s.ID, s.Data)
-	if s.Replace && !s.Disk.Has(s.Data) {
+	if s.Replace && !s.hasLog() {
 		err = s.supersededError()
 	}
 	s.stop(err)

@@ -41,7 +41,8 @@ func (s *server) serve(ctx context.Context, conn net.Conn) {
 	switch {
 	case errors.Is(err, errRetry):
 		return
-	case errors.Is(err, membership.ErrKnownRange), errors.Is(err, errUnadmitted): // routine
+	case errors.Is(err, membership.ErrKnownRange), errors.Is(err, errUnadmitted),
+		errors.Is(err, errStalled): // the sender is not at fault, and retries
 		s.reject(l, err)
 		return
 	case err != nil:
@@ -77,6 +78,9 @@ func (s *server) handle(ctx context.Context, r *request) error {
 		return err
 	}
 	if err := s.checkRequest(r.hello); err != nil {
+		return err
+	}
+	if err := s.checkDisk(r.hello); err != nil {
 		return err
 	}
 	if err := s.dispatch(ctx, r); err != nil {

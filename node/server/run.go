@@ -18,6 +18,9 @@ import (
 // Run runs a server until ctx is done, and then returns nil. It returns ErrLog if a log fails,
 // ErrLost if the data directory is lost or stale, and another error if the configuration, the data
 // directory or the address cannot be used.
+//
+// Run also returns ErrLog if a disk operation hangs for a minute, or for seconds during shutdown.
+// The data directory then stays locked until that operation returns or the process exits.
 func Run(ctx context.Context, c Config) error {
 	if err := c.Check(); err != nil {
 		return err
@@ -29,8 +32,15 @@ func Run(ctx context.Context, c Config) error {
 	ctx, s.stop = context.WithCancelCause(ctx)
 	c.Monitor.add(monitored{
 		cluster: c.Cluster, id: c.ID, servers: len(c.Servers), syncs: &s.syncs,
-		status: func() link.Status { return s.status(ctx) },
+		status: func() link.Status { return s.status(ctx) }, watchdog: &s.watchdog,
 	})
+	result := make(chan error, 1)
+	go func() { result <- s.run(ctx) }()
+	return s.watchDisk(ctx, result)
+}
+
+// run runs the server, and returns when its goroutines have ended and its logs are closed.
+func (s *server) run(ctx context.Context) error {
 	var group sync.WaitGroup
 	err := s.start(ctx, &group)
 	if err == nil && ctx.Err() == nil {
@@ -55,7 +65,7 @@ func (s *server) start(ctx context.Context, group *sync.WaitGroup) error {
 	if err != nil {
 		return err
 	}
-	s.isNew = !s.Disk.Has(s.Data)
+	s.isNew = !s.hasLog()
 	if err := s.checkOwnCertificate(); err != nil {
 		return err
 	}
@@ -191,7 +201,7 @@ func (s *server) openForReplay(each func([]byte) error) (process.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.txLog.Store(&log)
+	s.txLog.Store(log)
 	return timedLog{log, &s.syncs}, nil
 }
 
@@ -201,7 +211,7 @@ func (s *server) openMembership(isNew bool) (err error) {
 		Cluster: s.Cluster, Server: s.ID, Servers: len(s.Servers), Dir: s.Data,
 		Empty: isNew, Replace: s.Replace,
 		OpenLog: func(dir, identity string, each func([]byte) error) (_ membership.Log, err error) {
-			s.membersLog, err = s.Disk.Open(dir, identity, each)
+			s.membersLog, err = s.openIn(dir, identity, each)
 			return s.membersLog, err
 		},
 	})
@@ -209,16 +219,16 @@ func (s *server) openMembership(isNew bool) (err error) {
 }
 
 // tick does the periodic work: it tracks the age of open transactions, and stops the server if its
-// data directory is gone. The server cannot rely on a failed write to reveal that: while the other
-// servers form a quorum, this one may write nothing, and would seem ready until one of them stops.
+// data directory is gone. The server cannot rely on a failed write to reveal that: an idle server
+// writes nothing, and would seem ready until the next transaction.
 func (s *server) tick(ctx context.Context) {
 	for {
 		select {
 		case <-time.After(time.Second):
 			s.host.Do(s.trackOpen)
 			s.host.Do(s.forgetUndecidable)
-			s.stopIfLogFailed(checkLog(s.membersLog))
-			s.stopIfLogFailed(checkLog(*s.txLog.Load()))
+			s.stopIfLogFailed(s.membersLog.check())
+			s.stopIfLogFailed(s.txLog.Load().check())
 		case <-ctx.Done():
 			return
 		}

@@ -65,18 +65,18 @@ func TestServerStopsIfEitherLogFails(t *testing.T) {
 // The server closes the transaction log briefly when its legacy ranges are exhausted.
 func TestDeletedLogIsAFailureAndClosedOneIsNot(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	open := func() Log {
-		log, err := realDisk{}.Open(dir, "test", func([]byte) error { return nil })
+	s, dir := newServer(Config{Disk: realDisk{}}), t.TempDir()
+	open := func() *watchedLog {
+		log, err := s.openIn(dir, "test", func([]byte) error { return nil })
 		require.NoError(t, err)
 		return log
 	}
 	log := open()
 	require.NoError(t, log.Close())
-	require.NoError(t, checkLog(log))
+	require.NoError(t, log.check())
 	log = open()
-	require.NoError(t, checkLog(log))
+	require.NoError(t, log.check())
 	require.NoError(t, os.RemoveAll(dir))
-	require.ErrorIs(t, checkLog(log), ErrLog)
+	require.ErrorIs(t, log.check(), ErrLog)
 	require.NoError(t, log.Close())
 }

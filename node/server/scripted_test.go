@@ -458,12 +458,27 @@ type memoryDisk struct {
 	logs     sync.Map // *memoryLog by directory
 	isBroken atomic.Bool
 	delay    atomic.Int64 // the duration of an append
+	hung     sync.Map     // by directory, a channel for which its operations wait
 }
 
 type memoryLog struct {
 	process.MemoryLog
 	disk   *memoryDisk
+	dir    string
 	frames atomic.Uint64
+}
+
+// hang blocks the operations on the log in dir until resume is called.
+func (d *memoryDisk) hang(dir string) (resume func()) {
+	resumed := make(chan struct{})
+	d.hung.Store(dir, resumed)
+	return sync.OnceFunc(func() { close(resumed) })
+}
+
+func (d *memoryDisk) await(dir string) {
+	if resumed, ok := d.hung.Load(dir); ok {
+		<-resumed.(chan struct{})
+	}
 }
 
 func (d *memoryDisk) Has(dir string) bool {
@@ -472,7 +487,8 @@ func (d *memoryDisk) Has(dir string) bool {
 }
 
 func (d *memoryDisk) Open(dir, _ string, each func([]byte) error) (Log, error) {
-	stored, _ := d.logs.LoadOrStore(dir, &memoryLog{disk: d})
+	d.await(dir)
+	stored, _ := d.logs.LoadOrStore(dir, &memoryLog{disk: d, dir: dir})
 	l := stored.(*memoryLog)
 	_, err := l.Open(each)
 	return l, err
@@ -485,6 +501,7 @@ func (l *memoryLog) Append(entry []byte) {
 }
 
 func (l *memoryLog) Sync() (uint64, error) {
+	l.disk.await(l.dir)
 	if l.disk.isBroken.Load() {
 		return 0, errScripted
 	}

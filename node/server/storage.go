@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
 	"paxoscommit/node/internal/wal"
 )
@@ -25,11 +26,73 @@ func (realDisk) Open(dir, identity string, each func([]byte) error) (Log, error)
 	return l, nil
 }
 
-// checkLog returns an ErrLog if a log was deleted or moved. It ignores simulated logs.
-func checkLog(log Log) error {
-	if l, ok := log.(*wal.Log); ok {
+// openIn opens the log in a directory, and reports a torn write that it has truncated.
+func (s *server) openIn(dir, identity string, each func([]byte) error) (*watchedLog, error) {
+	defer s.watchdog.begin("open", dir)()
+	log, err := s.Disk.Open(dir, identity, each)
+	if errors.Is(err, wal.ErrCorrupt) {
+		return nil, fmt.Errorf("%w. Never truncate it: start this server with --replace and an empty "+
+			"data directory", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if file, ok := log.(*wal.Log); ok && file.Cut() > 0 {
+		s.Log.Warn("truncated a torn write at the end of a log; if the server did not crash, its disk "+
+			"has lost data: replace the server", "dir", dir, "offset", file.Size(), "bytes", file.Cut())
+	}
+	l := &watchedLog{Log: log, dir: dir, watchdog: &s.watchdog}
+	l.noteEnd()
+	return l, nil
+}
+
+// hasLog reports whether the data directory has a transaction log.
+func (s *server) hasLog() bool {
+	defer s.watchdog.begin("stat", s.Data)()
+	return s.Disk.Has(s.Data)
+}
+
+// watchedLog reports each operation that can wait for the disk to a watchdog. Frames and Size never
+// wait, so a server with a stalled disk can still say so.
+type watchedLog struct {
+	Log
+	dir      string
+	watchdog *watchdog
+	frames   atomic.Uint64
+	size     atomic.Int64
+}
+
+func (l *watchedLog) Frames() uint64 { return l.frames.Load() }
+func (l *watchedLog) Size() int64    { return l.size.Load() }
+
+func (l *watchedLog) noteEnd() {
+	l.frames.Store(l.Log.Frames())
+	l.size.Store(l.Log.Size())
+}
+
+func (l *watchedLog) Sync() (uint64, error) {
+	defer l.watchdog.begin("sync", l.dir)()
+	defer l.noteEnd()
+	return l.Log.Sync()
+}
+
+func (l *watchedLog) Compact(take func([]byte) error, give func(write func([]byte))) error {
+	defer l.watchdog.begin("compaction", l.dir)()
+	defer l.noteEnd()
+	return l.Log.Compact(take, give)
+}
+
+func (l *watchedLog) Close() error {
+	defer l.watchdog.begin("close", l.dir)()
+	return l.Log.Close()
+}
+
+// check returns an ErrLog if the log was deleted or moved. It ignores simulated logs.
+func (l *watchedLog) check() error {
+	if file, ok := l.Log.(*wal.Log); ok {
+		defer l.watchdog.begin("stat", l.dir)()
 		// allocateLegacyRange closes the log briefly.
-		if err := l.Check(); err != nil && !errors.Is(err, os.ErrClosed) {
+		if err := file.Check(); err != nil && !errors.Is(err, os.ErrClosed) {
 			return fmt.Errorf("%w: %w", ErrLog, err)
 		}
 	}

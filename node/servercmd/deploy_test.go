@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The operations pages use only flags that serve, status and outcome have. internal/devtools/deploy runs the
-// commands of the deployment files.
+// The operations pages use only flags that serve, status and outcome have. internal/devtools/deploy
+// runs the commands of the deployment files.
 func TestDocumentedCommandsParse(t *testing.T) {
 	call := regexp.MustCompile("paxoscommit(?:-ops)? ((?:serve|status|outcome) -[^`;\n]*)")
 	pages, err := filepath.Glob("../../docs/operations/*.md")

@@ -1,0 +1,109 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"paxoscommit/internal/link"
+)
+
+// A disk that hangs returns no error, and the other servers hide it until one of them stops too. So
+// a server with a stalled disk acts as if it were down, except that it answers status requests. It
+// keeps its state, and resumes when the operation returns.
+const (
+	stallSeconds      = 4  // after which an operation counts as stalled
+	fatalStallSeconds = 60 // after which the server exits
+)
+
+var errStalled = errors.New("disk stalled")
+
+// watchdog tracks the disk operations in progress. The zero value is ready for concurrent use.
+type watchdog struct {
+	mu      sync.Mutex
+	running []*diskOperation // the oldest first
+}
+
+type diskOperation struct {
+	name, dir string
+	seconds   int // in ticks and not by the clock, so that a paused process does not blame its disk
+}
+
+// begin notes an operation on the log in dir, until end is called.
+func (w *watchdog) begin(name, dir string) (end func()) {
+	op := &diskOperation{name: name, dir: dir}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.running = append(w.running, op)
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.running = slices.DeleteFunc(w.running, func(other *diskOperation) bool { return other == op })
+	}
+}
+
+func (w *watchdog) tick() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, op := range w.running {
+		op.seconds++
+	}
+}
+
+// stall returns the age of the oldest operation and an errStalled, or 0 and nil if none is stalled.
+func (w *watchdog) stall() (seconds int, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.running) == 0 || w.running[0].seconds < stallSeconds {
+		return 0, nil
+	}
+	op := w.running[0]
+	return op.seconds, fmt.Errorf("%w: %s of the log in %s has not returned", errStalled,
+		op.name, op.dir)
+}
+
+// watchDisk returns the result of the server. If the disk stalls for too long, or during shutdown,
+// it stops the server and returns an ErrLog without waiting for it.
+func (s *server) watchDisk(ctx context.Context, result <-chan error) error {
+	for wasStalled := false; ; {
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(time.Second):
+		}
+		s.watchdog.tick()
+		seconds, err := s.watchdog.stall()
+		switch {
+		case seconds >= fatalStallSeconds || err != nil && ctx.Err() != nil:
+			err = fmt.Errorf("%w: %w for %d seconds. Check the disk, and start this server again", ErrLog,
+				err, seconds)
+			s.stop(err)
+			return err
+		case err != nil && !wasStalled:
+			s.Log.Error("not ready until the disk responds", "err", err)
+			s.incoming.closeIf(needsDisk)
+		case err == nil && wasStalled:
+			s.Log.Warn("disk responds again")
+		}
+		wasStalled = err != nil
+	}
+}
+
+// checkDisk rejects a request that would wait for a stalled disk.
+func (s *server) checkDisk(h *link.Hello) error {
+	_, err := s.watchdog.stall()
+	switch {
+	case err == nil || !needsDisk(h):
+		return nil
+	case h.Kind().FromServer():
+		return err
+	}
+	return errRetry // a rejection by all servers would fail txn.Open
+}
+
+func needsDisk(h *link.Hello) bool {
+	return h.Kind() != link.KindStatus && h.Kind() != link.KindOutcome
+}

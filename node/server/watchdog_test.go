@@ -1,0 +1,106 @@
+//go:build unix
+
+package server
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestServerTakesNoWorkWhileItsDiskIsStalled(t *testing.T) {
+	t.Parallel()
+	for _, dir := range []string{"data", "data/servers"} {
+		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+			c.config.Monitor = &Monitor{}
+			metrics := func() string {
+				var text strings.Builder
+				writeMetrics(&text, c.config.Monitor.all())
+				return text.String()
+			}
+			c.start()
+			client, peer := c.connect(c.hello(oldRange, 1)), c.connect(c.peers[1].hello())
+			resume := c.disk.hang(dir)
+			defer resume()
+			client.send(voteMsg(txIn(oldRange, 1)))
+			c.peers[3].change(func() { c.peers[3].ranges = []uint32{oldRange, 77} })
+			elapse(2 * time.Second)
+			require.True(t, c.status().Ready, "it may be only slow")
+
+			elapse(8 * time.Second)
+			why := "disk stalled: sync of the log in " + dir + " has"
+			require.Contains(t, c.status().Why, why)
+			require.Contains(t, c.config.Monitor.whyNotReady(false), why)
+			require.Equal(t, 1, strings.Count(c.output(), why))
+			require.Regexp(t, `disk_stall_seconds\S+ [1-9]`, metrics())
+			require.False(t, client.peer.Up())
+			require.NotErrorIs(t, client.peer.Err(), link.ErrRefused)
+			require.ErrorContains(t, peer.peer.Err(), why)
+
+			resume()
+			elapse(5 * time.Second)
+			require.True(t, c.status().Ready)
+			require.Equal(t, 1, c.status().Open)
+			require.Contains(t, c.output(), "disk responds again")
+			require.Regexp(t, `disk_stall_seconds\S+ 0`, metrics())
+			client.take()
+			client.send(voteMsg(txIn(oldRange, 2)))
+			require.Contains(t, client.take(), core.MsgPhase2b)
+		})
+	}
+}
+
+func TestServerExitsIfStallLasts(t *testing.T) {
+	t.Parallel()
+	for _, operation := range []string{"open", "sync"} {
+		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+			if operation == "open" {
+				defer c.disk.hang("data")()
+				c.start()
+			} else {
+				c.start()
+				defer c.disk.hang("data")()
+				c.connect(c.hello(oldRange, 1)).send(voteMsg(txIn(oldRange, 1)))
+			}
+			elapse(20 * time.Second)
+			require.False(t, c.hasExited())
+			elapse(2 * time.Minute)
+			require.True(t, c.hasExited())
+			err := c.stop()
+			require.ErrorIs(t, err, ErrLog)
+			require.ErrorContains(t, err, "disk stalled: "+operation)
+		})
+	}
+}
+
+func TestCompactionIsWatched(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		s := newServer(c.config)
+		log, err := s.openIn("data", "test", nil)
+		require.NoError(t, err)
+		require.NoError(t, log.Compact(nil, func(func([]byte)) {
+			for range stallSeconds {
+				s.watchdog.tick()
+			}
+			_, err = s.watchdog.stall()
+		}))
+		require.ErrorContains(t, err, "disk stalled: compaction")
+	})
+}
+
+func TestShutdownDoesNotWaitForStalledDisk(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		defer c.disk.hang("data")()
+		c.start()
+		begun := time.Now()
+		require.ErrorIs(t, c.stop(), ErrLog)
+		require.Less(t, time.Since(begun), 10*time.Second)
+	})
+}
