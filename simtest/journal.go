@@ -21,6 +21,7 @@ const (
 	requestRecord                         // Text is a request that begins
 	operationRecord                       // a call of Client.Do, or its return
 	hostRecord                            // a restart or an exit
+	lossRecord                            // what a crash discarded or tore
 	messageRecord
 	reactingRecord // crashed incarnations are still running
 	quietRecord    // those incarnations have stopped
@@ -104,7 +105,7 @@ func readJournal(text []byte) result {
 		case requestRecord:
 			q, _ := parseRequest(x.Text)
 			r.requests, r.timeline = append(r.requests, q), append(r.timeline, x)
-		case operationRecord, hostRecord, messageRecord:
+		case operationRecord, hostRecord, lossRecord, messageRecord:
 			r.timeline = append(r.timeline, x)
 		case reactingRecord, quietRecord:
 			if now := &r.failedIn; r.Rule == "" {

@@ -52,6 +52,17 @@ func (w *World) started(p *process, life int) {
 	}
 }
 
+// logDataLoss records what the previous crash of a host did to its disk.
+func (w *World) logDataLoss(host string, lines []string) {
+	const shown = 20
+	for _, line := range lines[:min(len(lines), shown)] {
+		w.log(lossRecord, host, "the crash "+line)
+	}
+	if len(lines) > shown {
+		w.log(lossRecord, host, "the crash lost "+count(len(lines)-shown, "more change"))
+	}
+}
+
 func (w *World) exited(p *process, err error) {
 	w.log(hostRecord, p.name, fmt.Sprintf("exits: %.200v", err))
 	w.mu.Lock()

@@ -28,7 +28,7 @@ func labelRequests(all []record) (kept []record) {
 }
 
 // abridge shortens a long timeline. It drops messages first, and then all but the faults, what
-// follows each of them, and the end. A zero record marks each gap.
+// follows each of them, lost writes, and the end. A zero record marks each gap.
 func abridge(all []record) (kept []record) {
 	if all = labelRequests(all); len(all) > maxTimeline {
 		all = slices.DeleteFunc(all, func(x record) bool { return x.Kind == messageRecord })
@@ -42,7 +42,7 @@ func abridge(all []record) (kept []record) {
 			lastFault = i
 		}
 		isNotable := i-lastFault < 5 || x.Kind == hostRecord && len(kept) < maxTimeline/2
-		if isNotable || i >= len(all)-6 {
+		if isNotable || x.Kind == lossRecord || i >= len(all)-6 {
 			kept = append(kept, x)
 		} else if len(kept) == 0 || kept[len(kept)-1].Kind != 0 {
 			kept = append(kept, record{})

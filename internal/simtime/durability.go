@@ -3,6 +3,7 @@ package simtime
 import (
 	"maps"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +18,7 @@ type fileSystem struct {
 	logs *inode // a directory outside the tree, whose entries need no sync
 	// unsynced has the changes of directories that are not durable, in order.
 	unsynced []dirChange
+	lost     []string // see Host.DataLoss
 }
 
 func newFileSystem() *fileSystem { return &fileSystem{root: newDirectory(), logs: newDirectory()} }
@@ -68,12 +70,12 @@ func (n *inode) syncData() {
 	n.unsynced = nil
 }
 
-// survivingData returns the content after a crash: the durable data and a prefix of the unsynced
-// changes, the last of which may be torn at any byte.
-func (n *inode) survivingData(r *rand.Rand) []byte {
-	content, kept := slices.Clone(n.durableData), n.unsynced
+// survivingChanges returns the unsynced changes that survive a crash: a prefix, the last of which
+// may be torn at any byte.
+func (n *inode) survivingChanges(r *rand.Rand) []fileChange {
+	kept := n.unsynced
 	if len(kept) == 0 {
-		return content
+		return nil
 	}
 	switch r.IntN(4) {
 	case 0:
@@ -88,10 +90,7 @@ func (n *inode) survivingData(r *rand.Rand) []byte {
 			}
 		}
 	}
-	for _, c := range kept {
-		content = c.apply(content)
-	}
-	return content
+	return kept
 }
 
 // slot is a name in a directory. The zero slot is nowhere.
@@ -118,10 +117,10 @@ func (c dirChange) isBarrier() bool {
 
 // apply makes the change in the entries that view selects, unless it depends on a change that was
 // lost. So an inode never has two names, and loses its name only if the program removed it.
-func (c dirChange) apply(view func(dir *inode) map[string]*inode) {
+func (c dirChange) apply(view func(dir *inode) map[string]*inode) (applied bool) {
 	if c.from.dir != nil && view(c.from.dir)[c.from.name] != c.node ||
 		c.to.dir != nil && view(c.to.dir)[c.to.name] != c.replaced {
-		return
+		return false
 	}
 	if c.from.dir != nil {
 		delete(view(c.from.dir), c.from.name)
@@ -129,13 +128,14 @@ func (c dirChange) apply(view func(dir *inode) map[string]*inode) {
 	if c.to.dir != nil {
 		view(c.to.dir)[c.to.name] = c.node
 	}
+	return true
 }
 
 // applySome applies the selected unsynced changes, and all changes that precede a selected barrier.
-// It returns the others.
+// It returns the others, and all changes that had no effect.
 func (s *fileSystem) applySome(
 	selects func(dirChange) bool, view func(dir *inode) map[string]*inode,
-) (rest []dirChange) {
+) (rest, lost []dirChange) {
 	selected, barrier := make([]bool, len(s.unsynced)), -1
 	for i, c := range s.unsynced {
 		if selected[i] = selects(c); selected[i] && c.isBarrier() {
@@ -143,13 +143,13 @@ func (s *fileSystem) applySome(
 		}
 	}
 	for i, c := range s.unsynced {
-		if selected[i] || i < barrier {
-			c.apply(view)
-		} else {
-			rest = append(rest, c)
+		if !selected[i] && i >= barrier {
+			rest, lost = append(rest, c), append(lost, c)
+		} else if !c.apply(view) {
+			lost = append(lost, c)
 		}
 	}
-	return rest
+	return rest, lost
 }
 
 func (s *fileSystem) change(c dirChange) {
@@ -159,7 +159,7 @@ func (s *fileSystem) change(c dirChange) {
 
 // syncDir makes the changes of a directory durable.
 func (s *fileSystem) syncDir(dir *inode) {
-	s.unsynced = s.applySome(func(c dirChange) bool { return c.from.dir == dir || c.to.dir == dir },
+	s.unsynced, _ = s.applySome(func(c dirChange) bool { return c.from.dir == dir || c.to.dir == dir },
 		func(dir *inode) map[string]*inode { return dir.durableEntries })
 }
 
@@ -176,23 +176,29 @@ func (s *fileSystem) afterCrash(r *rand.Rand) *fileSystem {
 		return surviving[dir]
 	}
 	odds := r.IntN(3)
-	s.applySome(func(dirChange) bool { return r.IntN(2) < odds }, view)
-	var rebuild func(n *inode) *inode
-	rebuild = func(n *inode) *inode {
+	_, lost := s.applySome(func(dirChange) bool { return r.IntN(2) < odds }, view)
+	next := &fileSystem{lost: s.describeLoss(lost)}
+	var rebuild func(n *inode, at string) *inode
+	rebuild = func(n *inode, at string) *inode {
 		if !n.isDir() {
-			data := n.survivingData(r)
+			data, kept := slices.Clone(n.durableData), n.survivingChanges(r)
+			for _, c := range kept {
+				data = c.apply(data)
+			}
+			next.lost = append(next.lost, n.describeLoss(at, kept)...)
 			return &inode{
 				data: data, durableData: slices.Clone(data), modified: n.modified, atomicSize: n.atomicSize,
 			}
 		}
 		dir := newDirectory()
 		for _, name := range slices.Sorted(maps.Keys(view(n))) {
-			dir.entries[name] = rebuild(view(n)[name])
+			dir.entries[name] = rebuild(view(n)[name], path.Join(at, name))
 		}
 		dir.durableEntries = maps.Clone(dir.entries)
 		return dir
 	}
-	return &fileSystem{root: rebuild(s.root), logs: rebuild(s.logs)}
+	next.root, next.logs = rebuild(s.root, ""), rebuild(s.logs, "")
+	return next
 }
 
 // crashFileSystem decides what survives a crash. That depends only on the seed and the downtime, so
