@@ -12,7 +12,10 @@ import (
 // tab stands for a space.
 type answerCase struct{ table, fields, want string }
 
-var suggestedFlag = regexp.MustCompile(`--field ([^\s,;]+)`)
+var (
+	suggestedFlag = regexp.MustCompile(`--field ([^\s,;]+)`)
+	suggestedMap  = regexp.MustCompile(`--map (?:'([^']+)'|([^\s,;]+))`)
+)
 
 // requireReports checks each case. A flag that an Unknown suggests must also be accepted, and must
 // settle its question, unless there are several.
@@ -27,6 +30,10 @@ func requireReports(t *testing.T, cases []answerCase) {
 		}
 		for _, flag := range suggestedFlag.FindAllStringSubmatch(report, -1) {
 			settled := textReport(t, text, ReadOptions{Fields: tt.fields + "," + flag[1]})
+			require.Regexp(t, "^(Ok|Illegal|refused.*--map)", settled, "%v with %s", tt, flag[0])
+		}
+		for _, flag := range suggestedMap.FindAllStringSubmatch(report, -1) {
+			settled := textReport(t, text, ReadOptions{Fields: tt.fields, Map: flag[1] + flag[2]})
 			require.Regexp(t, "^(Ok|Illegal)", settled, "%v with %s", tt, flag[0])
 		}
 	}
@@ -42,7 +49,7 @@ func TestErrorMayBeANegativeAnswer(t *testing.T) {
 		read  = "client,op,value,start,end,ok,error 1,put,1,1,2,true 2,get,1,3,4,true 2,get,,5,6,false"
 	)
 	requireReports(t, []answerCase{
-		{cas + "1,cas\tmismatch", "", `^Unknown.*failed its comparison.*--field error=error`},
+		{cas + "1,cas\tmismatch", "", `^Unknown.*failed its comparison.*--map .error:.*=mismatch`},
 		{cas + "7,cas\tmismatch", "", "^Ok"},
 		{cas + "1,mismatch", "", "^Illegal"},
 		{cas + "1,connection\treset", "", "^Ok"},
@@ -53,46 +60,48 @@ func TestErrorMayBeANegativeAnswer(t *testing.T) {
 		{code + "7,conflict", "", "^Ok"},
 		{code + "1,aborted", "", "^Ok"},
 
-		{full + "false,queue\tis\tempty", "", "^Unknown.*dequeue found nothing.*--field error=error"},
-		{full + "false", "", "^Unknown.*dequeue found nothing.*--field ok=ok"},
+		{full + "false,queue\tis\tempty", "", "^Unknown.*dequeue found nothing.*--map .error:"},
+		{full + "false", "", "^Unknown.*dequeue found nothing.*--map ok:false="},
 		{full + "false 1,enq,3,9,10,false,timeout", "", "^Unknown.*dequeue found nothing"},
 		{full + "false 1,enq,3,9,10,false", "", "^Ok"},
 		{queue + "1,enq,2,5,6,true 2,deq,0.0,7,8,false", "", "^Unknown.*dequeue found nothing"},
 		{full + "false,timeout", "", "^Ok"},
 		{full + "false,not\tfound", "", "^Illegal"},
 		{queue + "2,deq,,7,8,false", "", "^Ok"},
-		{read, "", "^Unknown.*read found nothing.*--field ok=ok"},
+		{read, "", "^Unknown.*read found nothing.*--map ok:false="},
 		{read + ",timeout", "", "^Ok"},
 		{read + ",<nil>", "", "^Unknown.*read found nothing"},
 		{read + " 1,put,2,7,8,false", "", "^Ok"},
 		{strings.Replace(read, ",error", "", 1), "", "^Unknown.*read found nothing"},
 		{cas + "1,context\tcanceled", "", "^Ok"},
 		{ // The conflict is harmless, so the question is about the other column.
-			code + "7,409 1,del,,7,8,, 2,get,1,9,10,,ok", "", `^Unknown.*delete with an empty "status"`,
+			code + "7,409 1,del,,7,8,,- 2,get,1,9,10,,ok", "", `^Unknown.*delete with an empty "status"`,
 		},
 	})
 }
 
-// A writer of CSV leaves a cell empty if its column does not apply to the operation.
+// A log may have a dash in a cell if its column does not apply to the operation.
 func TestStatusThatOnlySomeOperationsFill(t *testing.T) {
 	const header = "client,op,value,start,end,old,ok "
 	const casOnly = header + "1,put,1,1,2 1,cas,2,3,4,1,true 2,get,"
 	const writes = header + "1,put,1,1,2,,true 1,cas,2,3,4,1,true 2,get,"
-	blank := strings.NewReplacer("1,2 ", "1,2,, ", "5,6", "5,6,,").Replace
+	blank := strings.NewReplacer("1,2 ", "1,2,,- ", "5,6", "5,6,,-").Replace
 	requireReports(t, []answerCase{
 		{blank(casOnly + "1,5,6"), "", `^Unknown.*read with an empty "ok".*--field swapped=ok`},
 		{blank(casOnly + "1,5,6"), "swapped=ok", "^Illegal"},
+		{casOnly + "1,5,6,,", "", "^Illegal"},
+		{writes + "2,5,6,,true 1,del,,3,4,,", "", "^Unknown.*line 5 got a response"},
 		{blank(casOnly + "2,5,6"), "", "^Ok"},
 		{ // The violation needs both the write and the failed comparison.
-			header + "1,put,1,1,2,, 1,cas,2,3,4,1,conflict 1,cas,3,5,6,1,true", "",
+			header + "1,put,1,1,2,,- 1,cas,2,3,4,1,conflict 1,cas,3,5,6,1,true", "",
 			`^Unknown.*failed its comparison.*; and on whether each write with an empty "ok"`,
 		},
 		{blank(writes + "1,5,6"), "", `^Unknown.*read with an empty "ok" succeeded: write "ok"`},
 		{blank(writes + "1,5,6"), "ok=ok", `^Unknown.*read with an empty "ok"`},
 		{blank(writes+"1,5,6") + " 2,get,2,7,8,,true", "", "^Ok.* 1 indeterminate"},
-		{header + "1,put,1,1,2,,true 1,cas,2,3,4,1, 2,get,1,5,6,,true", "", "^Ok.* 1 indeterminate"},
+		{header + "1,put,1,1,2,,true 1,cas,2,3,4,1,- 2,get,1,5,6,,true", "", "^Ok.* 1 indeterminate"},
 		{ // A later write is confirmed, so only the delete is questioned.
-			header + "1,put,1,1,2,, 2,get,,3,4,,true 1,put,2,5,6,,true 1,del,,7,8,,",
+			header + "1,put,1,1,2,,- 2,get,,3,4,,true 1,put,2,5,6,,true 1,del,,7,8,,-",
 			"", "^Ok.* 2 indeterminate",
 		},
 	})
@@ -145,14 +154,14 @@ func TestAnswerInAnUnusedColumn(t *testing.T) {
 		{named("indeterminate", "false") + "true", "", "^Unknown.*--field timeout=indeterminate"},
 		{named("in_doubt", "false") + "false", "", "^Illegal"},
 		{named("exc", "") + "ConnectionResetError", "", "^Unknown.*--field error=exc"},
-		{named("grpc_code", "0") + "4", "", "^Unknown.*--field error=grpc_code"},
+		{named("grpc_code", "0") + "4", "", "^Unknown.*--field status=grpc_code"},
 		{
 			"client,op,value,start,end,old,rows_affected 1,del,,1,2,,0 1,put,1,3,4,,1 1,cas,2,5,6,7,0 " +
 				"2,get,1,7,8", "", "^Unknown.*--field swapped=rows_affected",
 		},
 		{
 			"client,type,op,value,grpc_code 1,call,put,1 1,return,,,0 1,call,put,2 1,return,,,4 " +
-				"1,call,get 1,return,,1,0", "", "^Unknown.*line 5.*--field error=grpc_code",
+				"1,call,get 1,return,,1,0", "", "^Unknown.*line 5.*--field status=grpc_code",
 		},
 	})
 }
@@ -317,8 +326,8 @@ func TestAnswerOfACASInAnotherPlace(t *testing.T) {
 		answered = "process,type,f,value,result,status,swapped 0,invoke,put,1 0,ok " +
 			`0,invoke,cas,"[1,2]" 0,ok,,,`
 		stale   = " 0,invoke,get 0,ok,,1"
-		blankOK = "client,op,old,value,start,end,timeout,ok 1,put,,1,1,2,false, 1,put,,2,3,4,false, " +
-			"1,cas,1,6,5,6,false,false 1,get,,2,7,8,false,"
+		blankOK = "client,op,old,value,start,end,timeout,ok 1,put,,1,1,2,false,- 1,put,,2,3,4,false,- " +
+			"1,cas,1,6,5,6,false,false 1,get,,2,7,8,false,-"
 	)
 	requireReports(t, []answerCase{
 		{value + "false,3,4", "", "^Illegal"},

@@ -37,7 +37,9 @@ func TestEDNValues(t *testing.T) {
 		`#_{:a #{1}} 2`:                  `2`,
 		"[1 ; one ]\n 2]":                `[1,2]`,
 		`[\{ \( \" \; \\ \u0041 \é]`:     `["\\{","\\(","\\\"","\\;","\\\\","\\A","\\é"]`,
-		`[+1 -0 -7 1/2 1M 1e3]`:          `[1,-0,-7,"'1/2","'1M",1e3]`,
+		`[+1 -0 -7 1/2 1M 1e3]`:          `[1,0,-7,"'1/2","'1M",1.0e3]`,
+		`[0x1F -0XaN 017 2r101 36rZ]`:    `[31,-10,15,5,35]`,
+		`[4/2 -02/4 1.50M 1. 01.5]`:      `[2,"'-1/2","'1.5M",1.0,1.5]`,
 		`[null trueN nil true]`:          `["'null","'trueN",null,true]`,
 		`[:a "a" ":a" "'a" "\\a" "\"a"]`: `[":a","a","\":a\"","\"'a\"","\"\\\\a\"","\"\\\"a\""]`,
 	} {
@@ -69,7 +71,12 @@ func TestMalformedEDNErrors(t *testing.T) {
 		`{:process 0 :value {:a}}`: "line 1: not EDN: map with a key without a value",
 		`{:process )}`:             "line 1: not EDN: unexpected ')'",
 		`{:value [##NaN 5]}`:       "line 1: not EDN: ##NaN and ##Inf cannot be values",
-		`{:value 007}`:             `line 1: not EDN: number "007" has a leading 0`,
+		`{:value 08}`:              `line 1: not EDN: invalid number "08"`,
+		`{:value 1/0}`:             `line 1: not EDN: invalid number "1/0"`,
+		`{:value 2r2}`:             `line 1: not EDN: invalid number "2r2"`,
+		`{:value 99r1}`:            `line 1: not EDN: invalid number "99r1"`,
+		`{:value 0x1p2}`:           `line 1: not EDN: invalid number "0x1p2"`,
+		`{:value 1_0}`:             `line 1: not EDN: invalid number "1_0"`,
 		`{:process 0 :f :read}`: `line 1: missing field "type": want invoke, ok, fail or info; ` +
 			`or "start" and "end", ` +
 			`if each line is a whole operation; or name yours with --field type=COLUMN or --field ` +

@@ -228,7 +228,7 @@ func TestRolesOfColumns(t *testing.T) {
 		},
 
 		// An outcome that may be definite.
-		{missed + "redis:\tnil", "", `^Unknown.*"redis: nil" in "err".*found nothing.*--field error=err`},
+		{missed + "redis:\tnil", "", `^Unknown.*"redis: nil" in "err".*found nothing.*--map .err:`},
 		{missed + "KeyError", "", "^Unknown.*found nothing"},
 		{missed + "KeyError", "error=err", "^Ok"},
 		{missed + "not\tfound", "", "^Illegal"},
@@ -241,7 +241,7 @@ func TestRolesOfColumns(t *testing.T) {
 				"0,return,,,miss", "", "^Unknown.*found nothing",
 		},
 		{header + "end,err 1,put,a,1,2, 2,get,a,3,4, 2,get,a,5,6,retried", "", "^Ok"},
-		{refused + "b,5,6,200", "", "^Unknown.*412.*did nothing.*--field status=code"},
+		{refused + "b,5,6,200", "", "^Unknown.*412.*did nothing.*--map code:412=fail"},
 		{refused + "b,5,6,200", "status=code", "^Ok"},
 		{refused + "a,5,6,200", "", "^Ok"},
 
@@ -348,7 +348,7 @@ func TestCompletionsHonorOutcomeFields(t *testing.T) {
 	for completion, want := range map[string]string{
 		`"type":"return"`: "^Illegal", `"type":"ok","status":200,"error":null`: "^Illegal",
 		`"type":"ok","status":"leader"`: "^Illegal", `"type":"return","result":"ok"`: "^Illegal",
-		`"type":"return","status":"leader"`:  "^refused.*--field status=-",
+		`"type":"return","status":"leader"`:  "^refused.*--map status:",
 		`"type":"return","error":"reset"`:    "^Ok.* 1 indeterminate",
 		`"type":"ok","status":503`:           "^Ok.* 1 indeterminate",
 		`"type":"response","ok":false`:       "^Ok.* 1 indeterminate",

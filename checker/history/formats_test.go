@@ -141,7 +141,8 @@ func TestRenumberedClientKeepsItsLocks(t *testing.T) {
 		text := "client,op,start,end,status\n" + strings.ReplaceAll(rows, " ", "\n") + "\n"
 		h := read(t, 0, text)
 		require.Equal(t, want, check(t, h).Verdict, rows)
-		require.ErrorContains(t, explain.WriteTest(h, io.Discard), "cannot write a Go test", rows)
+		require.ErrorContains(t, explain.WriteTestAs(h, io.Discard, "main", "TestX"),
+			"cannot write a Go test", rows)
 	}
 }
 

@@ -3,6 +3,9 @@ package history
 import (
 	"context"
 	"io"
+	"path"
+	"runtime"
+	"strings"
 
 	"github.com/anishathalye/porcupine"
 
@@ -56,6 +59,11 @@ type ReadOptions struct {
 	// Nil is the meaning of a register read that returns nil or null: "absent" or "unknown". By
 	// default null in JSON means absent, and a Jepsen history is checked with both meanings.
 	Nil string
+	// OnlyFields ignores every column that Fields does not name, like the flag --only-fields.
+	OnlyFields bool
+	// Map translates values, like the flag --map. It is a list of COLUMN:VALUE=MEANING, such as
+	// "op:Range=read,status:5=not-found".
+	Map string
 }
 
 // ReadWith is [Read] with options. It returns an error if they are invalid, or if Fields names a
@@ -63,6 +71,7 @@ type ReadOptions struct {
 func ReadWith(r io.Reader, o ReadOptions) (*History, error) {
 	return wrap(models.ReadWith(r, models.Options{
 		Model: models.Model(o.Model), Initial: o.Initial, Fields: o.Fields, Nil: o.Nil,
+		OnlyFields: o.OnlyFields, Map: o.Map,
 	}))
 }
 
@@ -75,8 +84,19 @@ func (h *History) ReadAgain(r io.Reader) (*History, error) {
 // FromPorcupine returns the history of ops under a porcupine.Model, including its Partition. It
 // fails if the model lacks Init or Step, if an operation returns before its call, or if Partition
 // returns operations that it was not given.
+//
+// An operation whose Return is math.MaxInt64 never returned: it may take effect at any time after
+// its call, or never. As in Porcupine, partitions are checked concurrently.
 func FromPorcupine(model porcupine.Model, ops []porcupine.Operation) (*History, error) {
 	return wrap(search.FromPorcupine(model, ops))
+}
+
+// FromPorcupineEvents is [FromPorcupine] for events, and uses the model's PartitionEvent.
+// Operations are numbered in the order of their calls, and their times are indexes into events. A
+// call without a return is indeterminate, with the output nil. It fails if an Id is reused, or
+// returns before its call.
+func FromPorcupineEvents(model porcupine.Model, events []porcupine.Event) (*History, error) {
+	return wrap(search.FromPorcupineEvents(model, events))
 }
 
 // Until returns a copy of h that stops checking, minimizing and drawing when ctx is done. The
@@ -131,7 +151,8 @@ func (h *History) Report(r Result) Report {
 
 // Shrink minimizes a counterexample within budget steps. In the returned history the same operation
 // cannot be linearized, and the others are linearizable without it. The write of each value that
-// they read is kept.
+// they read is kept. It stays illegal whichever of the omitted operations are put back, so it stays
+// long if that cannot be proved within the budget.
 func (h *History) Shrink(r Result, budget int) *History {
 	return &History{h.ops.Shrink(r.internal(), budget)}
 }
@@ -139,11 +160,33 @@ func (h *History) Shrink(r Result, budget int) *History {
 // Draw writes an HTML page with the report and a timeline of the conflicting operations, their
 // neighbors and the concurrent faults. Its size does not depend on the length of the history.
 // Without a violation, the timeline shows the first operations.
-func (h *History) Draw(w io.Writer, r Result) error { return explain.Draw(h.ops, w, r.internal()) }
+func (h *History) Draw(w io.Writer, r Result) error {
+	return explain.New(h.ops, r.internal()).Draw(w)
+}
 
-// WriteTest writes a Go test that asserts that the history is not linearizable. The history must
-// have been read from a file.
-func (h *History) WriteTest(w io.Writer) error { return explain.WriteTest(h.ops, w) }
+// WriteTest writes a Go test that asserts that the history is not linearizable. It fails for a
+// workload, and for a history from [Bank].
+//
+// Under a porcupine.Model, the test belongs to the caller's package, and refers to the model as
+// "model". It fails if an input or an output cannot be written as a Go literal there, such as a
+// channel, or an unexported field of another package.
+func (h *History) WriteTest(w io.Writer) error {
+	if h.Model() == 0 {
+		return h.WriteTestAs(w, callerPackage(), defaultTestName)
+	}
+	return h.WriteTestAs(w, "main", defaultTestName)
+}
+
+const defaultTestName = "TestHistoryIsIllegal"
+
+// callerPackage returns the last element of the import path of its caller's caller.
+func callerPackage() string {
+	var pc [1]uintptr
+	runtime.Callers(3, pc[:])
+	frame, _ := runtime.CallersFrames(pc[:]).Next()
+	name, _, _ := strings.Cut(path.Base(frame.Function), ".")
+	return name
+}
 
 // WriteTestAs is [History.WriteTest] with the given package name and test name.
 func (h *History) WriteTestAs(w io.Writer, pkg, test string) error {

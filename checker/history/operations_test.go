@@ -31,7 +31,7 @@ func TestCheckOperationsReportsCounterexample(t *testing.T) {
 	require.Empty(t, f.said)
 	ops[1].Output = "7"
 	history.CheckOperations(f, store(), ops)
-	require.Contains(t, f.said, "and this operation cannot be linearized:\n  client 1: ")
+	require.Contains(t, f.said, "and this operation cannot be linearized:\n  #1 [3, 4] client 1: ")
 	_, page, _ := strings.Cut(f.said, "\npicture: ")
 	picture, err := os.ReadFile(page)
 	require.NoError(t, err)

@@ -68,11 +68,11 @@ func ExampleRecorder() {
 
 	fmt.Println(rec.Check(store()))
 	// Output:
-	// Illegal: test history of 2 operations (2 ok, 0 failed, 0 indeterminate), 4 steps, checked by the built-in search and Porcupine
+	// Illegal: test history of 2 operations (2 ok, 0 failed, 0 indeterminate), 4 steps, checked by depth-first search and Porcupine
 	// longest linearizable prefix, 1 operation:
-	//   client 0: {put x 1} -> <nil>
+	//   #0 [1, 2] client 0: {put x 1} -> <nil>
 	// the state is then 1, and this operation cannot be linearized:
-	//   client 1: {get x } ->
+	//   #1 [3, 4] client 1: {get x } ->
 }
 
 // The clients are concurrent, as in a real test, so that go test -race can find races.
@@ -206,13 +206,14 @@ func TestPanicOfAModelNamesTheOperation(t *testing.T) {
 		// States that Go cannot compare need an Equal.
 		"Equal panicked on arguments [[1] [1]]": func(m *porcupine.Model) {
 			m.Init = func() any { return []int{1} }
-			m.Step = func(state, _, _ any) (bool, any) { return true, state }
+			m.Step = func(state, _, output any) (bool, any) { return output == nil, state }
 		},
 	} {
 		var rec history.Recorder
-		for range 3 {
-			rec.Call(0, request{"put", "x", "1"}).Return(nil)
-		}
+		first := rec.Call(0, request{"put", "x", "1"})
+		rec.Call(1, request{"put", "x", "1"}).Return(nil)
+		first.Return(nil)
+		rec.Call(0, request{"get", "x", ""}).Return("2") // Both orders of the puts are tried.
 		model := store()
 		spoil(&model)
 		require.ErrorContains(t, rec.Check(model), "the model's "+function)
@@ -239,6 +240,10 @@ func TestCounterexampleOfUserModelIsMinimized(t *testing.T) {
 		rec.Call(1, request{"get", "x", ""}).Return("<100>")
 		var failure *history.Failure
 		require.ErrorAs(t, rec.Check(store()), &failure)
+		if f == "append" { // Each subset of the appends has its own state, so there is no short proof.
+			require.Regexp(t, `after .*put x <100>.*\n  until .*append x <102>`, failure)
+			continue
+		}
 		require.Len(t, failure.Report.Short, 3, "%s", failure)
 		require.Contains(t, failure.Report.Short[0], "<100>")
 	}

@@ -25,9 +25,10 @@ type Result struct {
 	// Reason explains an Unknown verdict, or a pass that is weak evidence. Otherwise it is empty.
 	Reason string
 	// Checked names the checkers that reached the verdict: "direct", "zones", "porcupine",
-	// "cycles", "monitor", or "its rule" for a workload. Several are joined by " or ".
+	// "depth-first", "cycles", "monitor", or "its rule" for a workload. Several are joined by " or ".
 	Checked string
-	// Confirmed names the checkers that confirmed the verdict. It is empty if none finished.
+	// Confirmed names the checkers that confirmed the verdict, or is "replay" if the linearization
+	// was replayed. It is empty if none finished.
 	Confirmed string
 
 	// Prefix is the longest linearizable prefix of a violation, up to the return of Stuck. It omits
@@ -107,6 +108,9 @@ type Report struct {
 
 	// Short is a minimized counterexample, if one exists that is not longer than the prefix.
 	Short []string `json:"short,omitempty"`
+	// Window names the operations of a long prefix between which Stuck was last possible. It is set
+	// if Short is missing or long.
+	Window []string `json:"window,omitempty"`
 	// Why explains the violation, one sentence per line. See [Result.Why].
 	Why []string `json:"why,omitempty"`
 

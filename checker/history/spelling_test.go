@@ -74,7 +74,7 @@ func TestReportsAndTimelinesNameClients(t *testing.T) {
 	require.Equal(t, []string{"line 1: process ann: write 1"}, report.Prefix)
 	require.Equal(t, "line 3: process <b>: read -> 2", report.Stuck)
 	var page strings.Builder
-	require.NoError(t, explain.Draw(h, &page, r))
+	require.NoError(t, explain.New(h, r).Draw(&page))
 	require.Contains(t, page.String(), ">process ann</b>")
 	require.Contains(t, page.String(), ">process &lt;b&gt;</b>")
 }
@@ -106,7 +106,7 @@ func TestTimelineHasFullLabels(t *testing.T) {
 			long+`"}{"process":0,"type":"ok","f":"write"}`))
 	require.NoError(t, err)
 	var page strings.Builder
-	require.NoError(t, explain.Draw(h, &page, models.Judge(h, testBudget)))
+	require.NoError(t, explain.New(h, models.Judge(h, testBudget)).Draw(&page))
 	require.Contains(t, page.String(), `<bdi>write &#34;`+long+`&#34;</bdi>`)
 	require.Contains(t, page.String(), `data-least="write &#34;`+long[:43]+`..."`)
 }

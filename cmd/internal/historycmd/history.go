@@ -29,10 +29,12 @@ type historyFlags struct {
 	json   bool
 	level  string
 
-	initial string
-	fields  []string
-	nilRead string
-	timeout time.Duration
+	initial    string
+	fields     []string
+	onlyFields bool
+	values     []string
+	nilRead    string
+	timeout    time.Duration
 }
 
 func newHistoryCommand() *cobra.Command {
@@ -54,7 +56,11 @@ func newHistoryCommand() *cobra.Command {
 				ctx, cancel = context.WithTimeout(ctx, flags.timeout)
 				defer cancel()
 			}
-			return runHistory(ctx, findHistory(args[0]), flags, cmd.InOrStdin(), cmd.OutOrStdout(), status)
+			defer status.Clear()
+			file := findHistory(args[0])
+			return withinMemory(availableMemory(os.DirFS("/")), file, func() error {
+				return runHistory(ctx, file, flags, cmd.InOrStdin(), cmd.OutOrStdout(), status)
+			})
 		},
 	}
 	cmd.Flags().StringVar(&flags.model, "model", "",
@@ -65,6 +71,10 @@ func newHistoryCommand() *cobra.Command {
 		"initial state as JSON: 0, or {\"a\":100,\"b\":0} for a bank or kv")
 	cmd.Flags().StringArrayVar(&flags.fields, "field", nil,
 		"column roles, with - to ignore a column: end=response_time,status=result,node=-")
+	cmd.Flags().BoolVar(&flags.onlyFields, "only-fields", false,
+		"ignore every column that --field does not name")
+	cmd.Flags().StringArrayVar(&flags.values, "map", nil,
+		"meanings of the values of a column: op:Range=read,status:5=not-found")
 	cmd.Flags().StringVar(&flags.nilRead, "nil", "",
 		"meaning of a nil register read: absent or unknown; by default both for Jepsen files")
 	cmd.Flags().StringVar(&flags.html, "html", "", "write an HTML visualization to this file")
@@ -114,6 +124,7 @@ func runHistory(
 	progress := &progressReader{progress: status, ctx: ctx}
 	h, again, err := loadHistory(file, history.ReadOptions{
 		Model: model, Initial: flags.initial, Fields: strings.Join(flags.fields, ","), Nil: flags.nilRead,
+		OnlyFields: flags.onlyFields, Map: strings.Join(flags.values, ","),
 	}, stdin, progress)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return cli.Exit(cli.ExitUnknown,

@@ -13,9 +13,10 @@ import (
 	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/models"
 	"paxoscommit/checker/history/internal/search"
+	"paxoscommit/checker/mc"
 )
 
-// maxDrawnOps is the maximum number of operations that a timeline shows.
+// maxDrawnOps is how many operations a timeline shows, unless more are highlighted.
 const maxDrawnOps = 30
 
 // minBarText is the minimum number of characters that a bar shows.
@@ -37,14 +38,29 @@ type bar struct {
 }
 
 // Draw implements history.History.Draw.
-func Draw(h *search.History, w io.Writer, r search.Result) error {
+func (e *Explanation) Draw(w io.Writer) error {
 	var text strings.Builder
-	if err := ReportOf(h, r).WriteText(&text); err != nil {
+	if err := e.Report().WriteText(&text); err != nil {
 		return err
 	}
 	title, rest, _ := strings.Cut(text.String(), "\n")
-	bars := bars(h, r)
-	from, to := int64(math.MaxInt64), int64(0)
+	legend := ""
+	switch {
+	case e.r.About != nil:
+		legend = "The highlighted operations conflict."
+	case e.r.Stuck >= 0:
+		legend = "The red operation cannot be linearized after the numbered ones."
+	case e.r.Verdict == mc.Violated:
+		legend = "These are the first operations. The report below describes the violation."
+	}
+	_, err := fmt.Fprintf(w, page, html.EscapeString(title), chart(e.h, e.bars()), legend,
+		html.EscapeString(rest))
+	return err
+}
+
+// chart lays out bars as the cells of a CSS grid.
+func chart(h *search.History, bars []bar) string {
+	from, to := int64(math.MaxInt64), int64(math.MinInt64)
 	for _, b := range bars {
 		from, to = min(from, b.from), max(to, b.from+1)
 		if b.to < math.MaxInt64 {
@@ -60,9 +76,10 @@ func Draw(h *search.History, w io.Writer, r search.Result) error {
 	slices.Sort(ends)
 	ends = slices.Compact(ends)
 	var chart strings.Builder
-	row, lane := 0, math.MinInt
+	row, lane, busyUntil := 0, math.MinInt, int64(0)
 	for _, b := range bars {
-		if b.process != lane {
+		// Operations of one client may overlap, and one bar must not cover another.
+		if b.process != lane || b.from < busyUntil {
 			lane = b.process
 			row++
 			name := models.Client(h, lane)
@@ -72,6 +89,7 @@ func Draw(h *search.History, w io.Writer, r search.Result) error {
 			fmt.Fprintf(&chart, `<b style="grid-area:%d/1">%s</b>`, row, html.EscapeString(name))
 			fmt.Fprintf(&chart, `<i style="grid-area:%d/2/auto/%d"></i>`+"\n", row, len(ends)+1)
 		}
+		busyUntil = max(b.to, b.from+1)
 		column := func(time int64) int {
 			i, _ := slices.BinarySearch(ends, time)
 			return i + 2
@@ -83,32 +101,12 @@ func Draw(h *search.History, w io.Writer, r search.Result) error {
 			html.EscapeString(b.title), html.EscapeString(events.Clip(b.text, minBarText)),
 			html.EscapeString(b.text))
 	}
-	legend := ""
-	if r.About != nil {
-		legend = "The highlighted operations conflict."
-	} else if r.Stuck >= 0 {
-		legend = "The red operation cannot be linearized after the numbered ones."
-	}
-	_, err := fmt.Fprintf(w, page, html.EscapeString(title), &chart, legend, html.EscapeString(rest))
-	return err
+	return chart.String()
 }
 
 // bars returns the operations to draw, by process.
-func bars(h *search.History, r search.Result) []bar {
-	about := r.About
-	if about == nil && r.Stuck >= 0 {
-		short, ok := search.Within(h, func() *search.History { return h.Shrink(r, search.ExplainSteps) })
-		if !ok {
-			short = &search.History{Ops: []search.Operation{{ID: r.Stuck}}}
-		}
-		for _, o := range short.Ops {
-			about = append(about, o.ID)
-		}
-		order := append(slices.Clone(r.Prefix), r.Stuck)
-		slices.SortFunc(about, func(a, b int) int {
-			return cmp.Compare(slices.Index(order, a), slices.Index(order, b))
-		})
-	}
+func (e *Explanation) bars() []bar {
+	h, r, about := e.h, e.r, e.highlighted()
 	all := h.Ops
 	if models.SourceOf(h) != nil { // Include the failed operations.
 		all = make([]search.Operation, len(models.SourceOf(h).Calls))
@@ -137,7 +135,7 @@ func bars(h *search.History, r search.Result) []bar {
 	all = slices.SortedStableFunc(slices.Values(all), func(a, b search.Operation) int {
 		return cmp.Compare(far(a), far(b))
 	})
-	bars := make([]bar, min(len(all), maxDrawnOps))
+	bars := make([]bar, min(len(all), max(maxDrawnOps, len(about))))
 	for i := range bars {
 		s := &all[i]
 		b := bar{

@@ -46,6 +46,7 @@ func (f *File) Replay(a *Ambiguity, to Sink) error {
 		return errors.New("history: no alternative interpretation")
 	default:
 		o.Fields, o.ByTime = f.options.Fields+","+o.Fields, f.options.ByTime
+		o.OnlyFields, o.Map, o.isReplay = f.options.OnlyFields, f.options.Map, true
 		return Scan(bytes.NewReader(bytes.Join(f.text.chunks, nil)), to, o)
 	}
 }

@@ -167,7 +167,9 @@ func (p *parser) tableCell(line int, c *column, cell string) error {
 	from := len(p.json)
 	isValue := c.role == roleValue || c.role == roleResult || c.role == roleOld
 	switch {
-	case text == "" && !isValue && c.role != roleStatus && c.role != roleOK:
+	case c.meanings[text] != nil: // Keep the spelling that --map names.
+		p.json = append(p.json, events.Marshal(text)...)
+	case text == "" && !isValue: // Like an absent field. But a table has no other way to write null.
 		return nil
 	case text == "" || isValue && slices.Contains(nullCells, text):
 		p.json = append(p.json, "null"...)

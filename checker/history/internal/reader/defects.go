@@ -2,6 +2,7 @@ package reader
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -22,6 +23,11 @@ func (f *File) missingStatus() *Ambiguity {
 			usual[op.invoke.F] = op.status
 		}
 	}
+	if c := usual["write"]; c != nil && (c.role == roleStatus || c.role == roleOK) {
+		for _, update := range [...]string{"delete", "append", "cas"} { // All of them may have timed out.
+			usual[update] = cmp.Or(usual[update], c)
+		}
+	}
 	lacks := func(op *operation) bool {
 		return op.done.Type == events.OK && usual[op.invoke.F] != nil && op.status == nil
 	}
@@ -29,8 +35,13 @@ func (f *File) missingStatus() *Ambiguity {
 	if op == nil {
 		return nil
 	}
-	return indeterminateIf(fmt.Sprintf("whether line %d got a response, as it has no %v: give it one",
-		op.invoke.Line, usual[op.invoke.F]), lacks)
+	c, remedy := usual[op.invoke.F], "give it one"
+	if c.role == roleStatus || c.role == roleOK {
+		remedy = fmt.Sprintf("pass %s if such operations succeeded, or else %s", c.meaning(nil, "ok"),
+			c.meaning(nil, "timeout"))
+	}
+	return indeterminateIf(fmt.Sprintf("whether line %d got a response, as it has no %v: %s",
+		op.invoke.Line, c, remedy), lacks)
 }
 
 // duplicates handles identical rows: a log collector may deliver a line twice.

@@ -205,29 +205,6 @@ func scalar(dst, word []byte) ([]byte, error) {
 	}
 }
 
-// ednNumber converts a number to JSON. A number with the suffix M, or a ratio, is not an integer in
-// EDN, even 1M or 2/2, so it becomes a string.
-func ednNumber(word string) (string, error) {
-	plain := strings.TrimSuffix(strings.TrimPrefix(word, "+"), "N") // N marks a big integer.
-	if json.Valid([]byte(plain)) {
-		return plain, nil
-	}
-	if digits([]byte(strings.TrimPrefix(plain, "-"))) {
-		return "", fmt.Errorf("number %s has a leading 0", events.Quoted(word))
-	}
-	exact := strings.TrimSuffix(plain, "M")
-	over, under, ratio := strings.Cut(exact, "/")
-	_, err := strconv.ParseFloat(over, 64)
-	switch {
-	case err != nil || ratio && !digits([]byte(under)):
-		return "", fmt.Errorf("invalid number %s", events.Quoted(word))
-	case exact != plain || ratio:
-		return string(events.Marshal("'" + plain)), nil
-	default:
-		return strings.TrimSuffix(plain, "."), nil
-	}
-}
-
 // ednString appends a string, which may have control characters. A string that looks like a
 // keyword, a symbol or a character gets extra quotes.
 func ednString(dst, text []byte) ([]byte, error) {

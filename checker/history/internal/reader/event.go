@@ -244,11 +244,13 @@ func (r *row) eventType() (events.EventType, error) {
 			`if each line is a whole operation; or name yours with --field type=COLUMN or --field ` +
 			`start=COLUMN,end=COLUMN`)
 	case !isText(c.value):
-		return 0, r.errorf("field %v cannot be %s: pass %s if it is not the type of an event", c.column,
-			kindOf(c.value), c.as(""))
+		c.noteUnmapped()
+		return 0, events.UnknownWord(r.line, "field %v cannot be %s: pass %s if it is not the type of "+
+			"an event", c.column, kindOf(c.value), c.as(""))
 	default:
-		return 0, r.errorf("unknown type %s: write invoke, ok, fail or info, or pass %s if each "+
-			"line is a whole operation", events.Quoted(events.Unquoted(c.value)), c.as(""))
+		c.noteUnmapped()
+		return 0, events.UnknownWord(r.line, "unknown type %s: write invoke, ok, fail or info, or pass "+
+			"%s if each line is a whole operation", events.Quoted(events.Unquoted(c.value)), c.as(""))
 	}
 }
 
@@ -260,10 +262,14 @@ func (p *parser) decodeHead(r *row, t events.EventType, e *events.Event) (err er
 	if log := r.get(roleRebalance); log != nil {
 		e.Marks.Rebalanced = rebalanced(log)
 	}
-	if c := r.find(roleF); isText(c.value) {
+	c := r.find(roleF)
+	if t == events.Invoke && r.isUnknownOperation(c) {
+		c.noteUnmapped()
+	}
+	if isText(c.value) {
 		e.F = r.operation()
 	} else if !events.IsNull(c.value) && p.form != FormRecords { // A transaction may have no name.
-		return r.errorf("field %v cannot be %s", c.column, kindOf(c.value))
+		return events.UnknownWord(r.line, "field %v cannot be %s", c.column, kindOf(c.value))
 	}
 	if e.Key, err = p.key(r); err != nil {
 		return err

@@ -202,7 +202,9 @@ func (c cell) failureQuestion(f string, line int) string {
 		ifSo = "pass " + c.as("swapped")
 	case role != roleNone && outcomeAs(role, c.value, f) != unrecognized:
 		ifSo = "pass " + c.as(role.String())
-	case c.hint == hintNone, role == roleStatus && digits(c.value):
+	case role == roleStatus && digits(c.value): // As an error, "not found" would not be checked.
+		ifSo = "pass " + c.as("status")
+	case c.hint == hintNone:
 		ifSo = "pass " + c.as("error")
 	}
 	return fmt.Sprintf("whether %v says that the operation of line %d did not succeed: %s if it "+

@@ -77,7 +77,8 @@ func (p *parser) jepsenLine(text []byte) error {
 			}
 			return p.errorf("not EDN: %v", err)
 		}
-		p.cells = append(p.cells, cell{p.schema.column(&p.schema.edn, name), r.json[from:]})
+		col := p.schema.column(&p.schema.edn, name)
+		p.cells = append(p.cells, cell{col, col.translate(r.json[from:])})
 	}
 	for _, word := range eventWords {
 		if bytes.Contains(r.text, []byte(word+" ")) {

@@ -69,7 +69,7 @@ func (p *parser) members(parent *column, text []byte, depth int) (end int, err e
 			r.json = p.json
 			err = r.value(0)
 			value, p.json = r.json[len(p.json):], r.json
-			p.cells = append(p.cells, cell{col, value})
+			p.cells = append(p.cells, cell{col, col.translate(value)})
 		default:
 			if value, err = r.next(); err == nil && !edn && col != nil {
 				err = p.add(col, value, depth)
@@ -113,6 +113,7 @@ func (p *parser) name(r *lexer, parent *column, n int) (*column, error) {
 // add adds a JSON value to the current row. The fields of an input, an output or an unused object
 // become columns of their own. A value without a role need not be valid.
 func (p *parser) add(col *column, value []byte, depth int) (err error) {
+	value = col.translate(value)
 	container := col.role == roleInput || col.role == roleOutput
 	switch {
 	case value[0] == '{' && (container || col.role == roleNone && !col.explicit):

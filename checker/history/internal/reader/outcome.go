@@ -145,6 +145,8 @@ func outcomeAs(role role, value json.RawMessage, f string) outcome {
 // outcomeIn returns the outcome in a cell, and false if the cell is not about the outcome of f.
 func (r *row) outcomeIn(c cell, f string) (outcome, bool) {
 	switch {
+	case c.isMapped():
+		return c.mappedOutcome(f), true
 	case c.role == roleSwapped && f != "cas", c.role == roleFound,
 		c.role == roleOK && f != "cas" && r.get(roleFound) != nil && !c.explicit: // It is for a cas.
 		return 0, false
@@ -185,7 +187,7 @@ func (r *row) outcomeIn(c cell, f string) (outcome, bool) {
 // cas is a failed comparison in some stores, and an abort under contention in others.
 func (c cell) definiteOutcome(f string) outcome {
 	switch {
-	case c.explicit:
+	case c.explicit, c.isMapped():
 	case isWrite(f) && outcomeOfStatus(c.value, "cas") == mismatch:
 		return failed
 	case f == "cas" && outcomeOfStatus(c.value, f) == aborted && conflict.Match(c.value):
@@ -218,10 +220,6 @@ func (r *row) hasAnswer(f string) bool {
 	})
 }
 
-const unknownOutcome = "field %v is %s, which is not a known outcome of this %s: write ok, fail, " +
-	`timeout, mismatch, "not found" (also for an empty queue) or an HTTP status other than 3xx; or ` +
-	"pass %s to leave such operations indeterminate, or %s if the field is not an outcome"
-
 // decideOutcome returns the outcome of a row's operation f, and updates the usage of its columns.
 // stated is the type of an event, and 0 for a record. An unrecognized word is an error, because a
 // guess could decide the verdict.
@@ -249,7 +247,9 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 			certain && o == unrecognized && (stated == events.Fail || !r.mayBeMismatch(c, f)):
 			continue
 		case o == unrecognized:
-			return 0, r.errorf(unknownOutcome, c.column, clip(c.value), clip(f), c.as("error"), c.as(""))
+			c.noteUnmapped()
+			return 0, events.UnknownWord(r.line, "field %v is %s, which is not a known outcome of this %s",
+				c.column, clip(c.value), clip(f))
 		}
 		if (o.eventType(f) == events.Info || o == aborted) && stated != events.Fail && !answered {
 			o = r.noteUnchecked(c, f, o)

@@ -38,6 +38,9 @@ func (p *parser) records() (ops []operation, err error) {
 			return nil, err
 		}
 	}
+	for i := range p.rows { // A column may first appear in a later row.
+		p.schema.addDefaults(&p.rows[i])
+	}
 	if err := p.schema.inferFromValues(p.rows); err != nil {
 		return nil, err
 	}
@@ -52,6 +55,9 @@ func (p *parser) records() (ops []operation, err error) {
 		if wrong := new(events.InputError); p.file.truncated != nil && i == len(ops)-1 &&
 			errors.As(err, &wrong) {
 			wrong.Msg += ": was the file cut off?"
+		}
+		if events.AsUnknownWord(err) != nil {
+			noteUnknownWords(p.rows)
 		}
 		if err != nil {
 			return nil, err
@@ -74,8 +80,8 @@ func (p *parser) record(r *row, op *operation) (err error) {
 		return err
 	}
 	if c := r.find(roleF); e.F == "" && !events.IsZero(c.value) || string(c.value) == "0" {
-		return r.errorf("field %v is %s: want a word such as write or read, or check your own model in "+
-			"Go with history.FromPorcupine", c.column, kindOf(c.value))
+		return events.UnknownWord(r.line, "field %v is %s: want a word such as write or read", c.column,
+			kindOf(c.value))
 	} else if e.F == "" {
 		return r.errorf(`this row has no operation: want a word such as write or read in the field ` +
 			`"op", or pass --field op=COLUMN; or remove the row`)
@@ -181,7 +187,7 @@ func (r *row) returned(f string, o outcome, value json.RawMessage) (json.RawMess
 				continue
 			}
 			return nil, r.errorf("fields %v and %v could both be what the %s returned: pass %s, %s or %s",
-				result.column, c.column, f, c.as("result"), c.as("error"), c.as(""))
+				result.column, c.column, f, c.as("result"), c.as("status"), c.as(""))
 		}
 	}
 	return result.value, nil

@@ -135,10 +135,13 @@ type Sink interface {
 
 // Options configures Scan.
 type Options struct {
-	Fields string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
-	ByTime bool   // Sort events by time, instead of trusting the order of the file.
+	Fields     string // Explicit roles: ROLE=COLUMN or COLUMN=-, separated by commas.
+	OnlyFields bool   // No other column has a role.
+	Map        string // Explicit meanings: COLUMN:VALUE=MEANING, separated by commas.
+	ByTime     bool   // Sort events by time, instead of trusting the order of the file.
 
 	override *override
+	isReplay bool // This is another interpretation, in which a column of Map may have another role.
 }
 
 // A parser reads a file, one value at a time.
@@ -179,11 +182,10 @@ type bracket struct {
 
 // Scan passes each event of a file to a sink.
 func Scan(r io.Reader, to Sink, o Options) error {
-	schema, err := newSchema(o.Fields)
+	schema, err := newSchema(o)
 	if err != nil {
 		return err
 	}
-	schema.override = o.override
 	text, err := textfile.Decoded(r)
 	if err != nil {
 		return events.Errorf(0, "%v", err)
@@ -294,6 +296,7 @@ func (p *parser) begin(f Form) error {
 // row handles the current cells as a row. It streams an event, and buffers a record.
 func (p *parser) row(line int, form Form) error {
 	r := row{line, p.cells}
+	p.schema.addDefaults(&r)
 	if form == FormJSON && (p.form == FormRecords || p.form == 0 && isRecord(&r)) {
 		form = FormRecords
 	}
@@ -352,6 +355,9 @@ func (p *parser) end() (err error) {
 		p.file.ops, err = p.records()
 	default:
 		p.file.ops, err = p.pairs()
+	}
+	if !p.file.options.isReplay { // The roles are now final.
+		err = cmp.Or(p.schema.checkTranslations(), err)
 	}
 	if err != nil || p.file.ops == nil {
 		return err

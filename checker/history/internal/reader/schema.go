@@ -2,6 +2,7 @@ package reader
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,6 +33,7 @@ type column struct {
 	fills     fill  // What its values suggest.
 	mode      mode
 
+	valueMap
 	usage
 	keyEvidence
 }
@@ -85,13 +87,24 @@ type schema struct {
 	explicit []assignment
 	keyParts int // How many columns --field joins into the key.
 	override *override
+
+	onlyExplicit bool
+	translations []translation
+	defaulted    []*column // The columns in which a missing value has a translation.
 }
 
-// newSchema parses a list of ROLE=COLUMN and COLUMN=-.
-func newSchema(list string) (*schema, error) {
-	s := &schema{}
+// newSchema parses the explicit roles and meanings.
+func newSchema(o Options) (*schema, error) {
+	if o.OnlyFields && o.Fields == "" {
+		return nil, errors.New("--only-fields ignores every column: name some with --field ROLE=COLUMN")
+	}
+	translations, err := parseTranslations(o.Map)
+	if err != nil {
+		return nil, err
+	}
+	s := &schema{override: o.override, onlyExplicit: o.OnlyFields, translations: translations}
 	var items []string
-	for item := range strings.SplitSeq(list, ",") {
+	for item := range strings.SplitSeq(o.Fields, ",") {
 		if n := len(items); n > 0 && item != "" && !strings.Contains(item, "=") {
 			items[n-1] += "," + item // The name of a column may have a comma.
 		} else if item != "" {
@@ -139,9 +152,12 @@ func (s *schema) column(parent *column, name string) *column {
 		c.name = parent.name + "." + name
 	}
 	s.override.apply(c)
+	s.setMeanings(c)
 	inside := func(a assignment) bool { return strings.HasPrefix(a.column, c.name+".") }
 	if i := s.assigned(c.name); i >= 0 {
 		c.role, c.unit, c.explicit = s.explicit[i].role, s.explicit[i].unit, true
+	} else if s.onlyExplicit {
+		c.explicit = true
 	} else if s.inferRole(c, name); c.role.isData() {
 		if slices.ContainsFunc(s.explicit, func(a assignment) bool { return a.role == c.role }) {
 			if c.displaced = c.role == roleResult; !c.displaced {
@@ -161,17 +177,22 @@ func (s *schema) column(parent *column, name string) *column {
 
 // missing returns an error if --field names a column that the file does not have.
 func (s *schema) missing() error {
+	for _, a := range s.explicit {
+		isNamed := func(c *column) bool { return strings.EqualFold(c.name, a.column) }
+		if !slices.ContainsFunc(s.columns, isNamed) {
+			return s.noSuchColumn("--field", a.column)
+		}
+	}
+	return nil
+}
+
+func (s *schema) noSuchColumn(flag, name string) error {
 	var names []string
 	for _, c := range s.columns {
 		names = append(names, c.name)
 	}
-	for _, a := range s.explicit {
-		if !slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, a.column) }) {
-			return events.Errorf(0, "--field names %s, but the file has only these fields: %s",
-				events.Quoted(a.column), list(names))
-		}
-	}
-	return nil
+	return events.Errorf(0, "%s names %s, but the file has only these fields: %s", flag,
+		events.Quoted(name), list(names))
 }
 
 // describe lists the role of each column. The text is empty for events with the standard names.

@@ -46,8 +46,9 @@ func (r *row) noteUnchecked(c cell, f string, o outcome) outcome {
 		return definite
 	} else if definite != 0 && c.unclear == nil {
 		c.unclear = c.rereadWith(asDefinite, fmt.Sprintf(
-			"whether %s in %v means that the %s %s if so, or else pass %s", clip(c.value), c.column,
-			clip(f), definiteAdvice[definite], c.as(c.role.String())))
+			"whether %s in %v means that the %s %s: pass %s if so, or else %s", clip(c.value), c.column,
+			clip(f), definiteAdvice[definite].effect, c.meaning(c.value, definiteAdvice[definite].meaning),
+			c.meaning(c.value, "timeout")))
 	}
 	return o
 }
@@ -63,10 +64,10 @@ func (c cell) noteLost(isLostWrite bool) {
 	}
 }
 
-var definiteAdvice = [...]string{
-	notFound: `found nothing: write "not found" there`,
-	mismatch: `failed its comparison: write "mismatch" there`,
-	failed:   `did nothing: write "fail" as its status`,
+var definiteAdvice = [...]struct{ effect, meaning string }{
+	notFound: {"found nothing", "not-found"},
+	mismatch: {"failed its comparison", "mismatch"},
+	failed:   {"did nothing", "fail"},
 }
 
 // noteStatus records the outcome o in a status cell of a record, and reports whether the status is

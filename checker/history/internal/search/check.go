@@ -41,11 +41,12 @@ type Judged struct {
 	Part  *History
 	By    string
 	steps int
+	order []int // The linearization that the depth-first search found.
 }
 
 // CheckedBy attributes a result to the named monitor.
 func (h *History) CheckedBy(name string, r Result) Result {
-	r.Checked, r.Judged = name, []Judged{{h, name, r.Steps}}
+	r.Checked, r.Judged = name, []Judged{{Part: h, By: name, steps: r.Steps}}
 	return r
 }
 
@@ -81,7 +82,12 @@ func (h *History) Budget(budget int) int {
 
 // Search checks each partition with the general checkers.
 func (h *History) Search(budget int) Result {
-	r := h.EachPartition(h.Budget(budget), (*History).runCheckers)
+	var r Result
+	if h.hasUserModel() {
+		r = h.searchUser(h.Budget(budget))
+	} else {
+		r = h.EachPartition(h.Budget(budget), (*History).runCheckers)
+	}
 	if r.Verdict == mc.Violated && r.Stuck < 0 {
 		r = r.Judged[0].Part.withPrefix(r)
 	}
@@ -109,11 +115,13 @@ func (h *History) Confirm(r Result) (Result, error) {
 func (h *History) confirm(r Result) (Result, error) {
 	var confirmed []Judged
 	for _, j := range r.Judged {
-		second := PorcupineChecker()
-		if j.By != DirectChecker().Name {
+		second, budget := PorcupineChecker(), max(minSteps, j.steps)
+		switch {
+		case j.By == byDepthFirst && r.Verdict == mc.Holds:
+			second, budget = replayChecker(j.order), math.MaxInt
+		case j.By != byDepthFirst && j.By != DirectChecker().Name:
 			second = DirectChecker()
 		}
-		budget := max(minSteps, j.steps)
 		if budget < 2*len(j.Part.Ops) {
 			return r, nil // The second checker could not finish.
 		}
@@ -154,7 +162,7 @@ func (h *History) EachPartition(budget int, check func(*History, int) (Result, s
 	total := Result{Verdict: mc.Holds, Stuck: -1}
 	for _, p := range h.Partitions() {
 		r, by := check(p, budget-total.Steps)
-		this := Judged{p, by, r.Steps}
+		this := Judged{Part: p, By: by, steps: r.Steps}
 		total.Steps += r.Steps
 		if r.Verdict == mc.Violated {
 			if r.Judged != nil {

@@ -2,9 +2,7 @@ package search
 
 import (
 	"slices"
-	"strings"
 
-	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/mc"
 )
 
@@ -54,22 +52,6 @@ func (h *History) DirectWithin(m *Meter, widest int, traced bool) Result {
 	return r
 }
 
-// ExplainSteps bounds the search for the longest linearizable prefix of a violation.
-const ExplainSteps = 1_000_000
-
-// withPrefix adds the longest linearizable prefix to a violation.
-func (h *History) withPrefix(r Result) Result {
-	again := NewDirect(h, h.meter(ExplainSteps), 0, true).Search()
-	if again.Verdict == mc.Holds {
-		return Result{
-			Reason: "internal error: a history that was rejected has a linearization",
-			Steps:  r.Steps, Stuck: -1,
-		}
-	}
-	r.Prefix, r.Stuck, r.State = again.Prefix, again.Stuck, again.State
-	return r
-}
-
 // Direct is the state of the direct checker on one partition.
 type Direct struct {
 	h           *History
@@ -88,6 +70,14 @@ type Direct struct {
 
 	sought []Instruction // The program of an operation outside the history. See shrinker.order.
 	found  bool          // The sought operation could be linearized at some point.
+
+	required map[int]bool // If not nil, the operations with other IDs are optional.
+}
+
+// isOptional reports whether a linearization may omit op. Unlike an indeterminate operation, it
+// cannot take effect after its response.
+func (d *Direct) isOptional(op int32) bool {
+	return d.required != nil && !d.required[d.h.Ops[op].ID]
 }
 
 // NewDirect returns a direct checker with the given beam width; 0 means exhaustive. If traced, it
@@ -133,7 +123,7 @@ func (d *Direct) Search() Result {
 			}
 			r := Result{Verdict: mc.Violated, Stuck: -1}
 			if d.now.traced {
-				d.explain(&r, m.Op)
+				r.Prefix, r.Stuck = d.longestOrder(), d.h.Ops[m.Op].ID
 			}
 			return r
 		}
@@ -144,7 +134,7 @@ func (d *Direct) Search() Result {
 	}
 	r := Result{Verdict: mc.Holds, Stuck: -1}
 	if d.now.traced {
-		r.Prefix, _ = d.longestOrder()
+		r.Prefix = d.longestOrder()
 	}
 	return r
 }
@@ -206,6 +196,7 @@ func (d *Direct) call(op int32) {
 	for _, other := range d.live {
 		switch {
 		case !slices.Equal(ops[other].Program, ops[op].Program):
+		case d.isOptional(other) != d.isOptional(op): // One cannot stand in for the other.
 		case ops[other].Return > ops[op].Return:
 			if after < 0 || ops[other].Return < ops[after].Return {
 				after = other
@@ -276,6 +267,9 @@ func (d *Direct) expand(i int, target int32) {
 		d.charge(d.now.add(d.scratch, order)) // A read was invoked since. Expand the result later.
 		return
 	}
+	if d.isOptional(target) {
+		d.charge(d.next.add(d.scratch, d.now.order(i)))
+	}
 	if order, ok := d.take(i, target); ok {
 		word, bit := d.bit(target)
 		d.scratch[word] &^= bit // Free the bit for the next invocation.
@@ -338,6 +332,9 @@ func (d *Direct) take(i int, op int32) (order *linearization, ok bool) {
 	if !apply(d.states, d.cells(d.scratch), o.Program) {
 		return nil, false
 	}
+	if d.isOptional(op) && slices.Equal(d.cells(d.scratch), d.cells(d.now.row(i))) {
+		return nil, false // Omitting it has the same effect.
+	}
 	d.seek(d.scratch)
 	if o.Open {
 		d.scratch[d.kindOf[op]]++
@@ -397,47 +394,17 @@ func (d *Direct) place(order *linearization, op int32) *linearization {
 	return &linearization{before: order, op: op, length: length}
 }
 
-// longestOrder returns the longest linearization among the current configurations, and the index of
-// its configuration.
-func (d *Direct) longestOrder() (ids []int, at int) {
+// longestOrder returns the longest linearization among the current configurations.
+func (d *Direct) longestOrder() (ids []int) {
 	var longest *linearization
 	for i := range d.now.size {
 		if p := d.now.order(i); p != nil && (longest == nil || p.length > longest.length) {
-			longest, at = p, i
+			longest = p
 		}
 	}
 	for p := longest; p != nil; p = p.before {
 		ids = append(ids, d.h.Ops[p.op].ID)
 	}
 	slices.Reverse(ids)
-	return ids, at
-}
-
-// describeCell formats the contents of a cell. states is needed for a porcupine.Model.
-func (h *History) describeCell(c int, v int64, states *stateTable) string {
-	switch {
-	case h.User != nil:
-		return h.User.Model.DescribeState(states.states[v])
-	case h.From == nil:
-		return ""
-	default:
-		return h.From.DescribeCell(h.CellInFile(int32(c)), v)
-	}
-}
-
-// explain fills in the longest linearizable prefix of a violation, and the state of the cells that
-// the stuck operation accesses.
-func (d *Direct) explain(r *Result, stuck int32) {
-	r.Stuck = d.h.Ops[stuck].ID
-	order, at := d.longestOrder()
-	r.Prefix = order
-	cells := d.cells(d.now.row(at))
-	var held []string
-	for _, in := range d.h.Ops[stuck].Program {
-		text := d.h.describeCell(int(in.Cell), cells[in.Cell], d.states)
-		if !slices.Contains(held, text) {
-			held = append(held, text)
-		}
-	}
-	r.State = events.Clip(strings.Join(held, " "), events.LongText)
+	return ids
 }

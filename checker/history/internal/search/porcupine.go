@@ -63,10 +63,7 @@ func (h *History) Operations() []porcupine.Operation {
 // indeterminate operation that does not apply is a no-op. The model calls allow before each step.
 // Once allow has returned false, a rejection by Porcupine is meaningless.
 func (h *History) Sequential(allow func(*Operation) bool) porcupine.Model {
-	m := h.cellModel()
-	if h.User != nil {
-		m = h.User.porcupineModel()
-	}
+	m := h.model()
 	step := m.Step
 	m.Step = func(state, input, _ any) (bool, any) {
 		o := input.(*Operation)
@@ -79,6 +76,14 @@ func (h *History) Sequential(allow func(*Operation) bool) porcupine.Model {
 		return o.Open, state
 	}
 	return m
+}
+
+// model returns the model of a partition. The input of its Step is an *Operation.
+func (h *History) model() porcupine.Model {
+	if h.User != nil {
+		return h.User.porcupineModel()
+	}
+	return h.cellModel()
 }
 
 // cellModel runs programs on cells.

@@ -8,6 +8,9 @@ import (
 // manyCells is the number of cells at which sharing slots pays off.
 const manyCells = 64
 
+// resetID is the ID of the operations that withSharedCells adds.
+const resetID = -1
+
 // withSharedCells returns a history with the same verdict and fewer cells, or h if it has few.
 //
 // A long test retires its keys and starts new ones. A configuration of the direct checker would
@@ -42,7 +45,7 @@ func (h *History) withSharedCells() *History {
 			case len(free) == 0:
 				slots[c], initial = int32(len(initial)), append(initial, h.Initial[c])
 			default:
-				reset := Operation{ID: -1, Program: Program{Assign.On(slots[free[0]], h.Initial[c])}}
+				reset := Operation{ID: resetID, Program: Program{Assign.On(slots[free[0]], h.Initial[c])}}
 				reset.Call, reset.Return = 2*ends[free[0]]+1, 2*ends[free[0]]+1
 				slots[c], free, ops = slots[free[0]], free[1:], append(ops, reset)
 			}

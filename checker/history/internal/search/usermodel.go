@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"reflect"
+	"math"
+	"slices"
 	"sync/atomic"
 
 	"github.com/anishathalye/porcupine"
@@ -48,55 +49,81 @@ func (o *User) guard() {
 	}
 }
 
-// recovered records a panic of a model function, if there is one.
+// recovered records a panic of a model function, if there is one. It copies args, so that a call
+// without a panic does not allocate them.
 func (o *User) recovered(function string, args ...any) {
 	if cause := recover(); cause != nil {
-		err := fmt.Errorf("history: the model's %s panicked on arguments %v: %v", function, args, cause)
+		err := fmt.Errorf("history: the model's %s panicked on arguments %v: %v", function,
+			append([]any{}, args...), cause)
 		o.Panic.CompareAndSwap(nil, &err)
 	}
 }
 
 // FromPorcupine implements history.FromPorcupine.
 func FromPorcupine(model porcupine.Model, ops []porcupine.Operation) (*History, error) {
-	return NewUser(&User{Model: model, Ops: ops, Open: make([]bool, len(ops))})
-}
-
-// NewUser returns the history of a user's operations.
-func NewUser(o *User) (*History, error) {
-	if err := o.FillDefaults(); err != nil {
-		return nil, err
-	}
-	parts, err := o.partition()
+	parts, err := partition(model, ops)
 	if err != nil {
 		return nil, err
 	}
-	all := make([]Operation, 0, len(o.Ops))
-	args := map[[2]any]int64{}
+	return newUserHistory(model, ops, parts)
+}
+
+// newUserHistory returns the history of a user's operations, given the indexes of each partition.
+func newUserHistory(m porcupine.Model, ops []porcupine.Operation, parts [][]int) (*History, error) {
+	o := &User{Model: m, Ops: ops, Open: make([]bool, len(ops))}
+	if err := o.FillDefaults(); err != nil {
+		return nil, err
+	}
+	for i := range ops {
+		o.Open[i] = ops[i].Return == math.MaxInt64
+	}
+	all := make([]Operation, 0, len(ops))
 	for cell, part := range parts {
 		for _, i := range part {
-			op := &o.Ops[i]
+			op := &ops[i]
 			span := events.Span{Process: op.ClientId, Call: op.Call, Return: op.Return, Open: o.Open[i]}
 			if err := CheckSpan(i, span); err != nil {
 				return nil, err
 			}
-			// Operations with equal inputs and outputs share a program, which enables the reductions of the
-			// direct checker.
-			arg := int64(i)
-			if reflect.ValueOf(&op.Input).Elem().Comparable() &&
-				reflect.ValueOf(&op.Output).Elem().Comparable() {
-				key := [2]any{op.Input, op.Output}
-				if first, known := args[key]; known {
-					arg = first
-				} else {
-					args[key] = arg
-				}
-			}
-			all = append(all, Operation{span, i, []Instruction{Step.On(int32(cell), arg)}})
+			all = append(all, Operation{span, i, Program{Step.On(int32(cell), int64(i))}})
 		}
 	}
 	h := NewHistory(make([]int64, len(parts)), all)
 	h.User = o
 	return h, nil
+}
+
+// hasUserModel reports whether the model is a porcupine.Model that is not built in.
+func (h *History) hasUserModel() bool { return h.User != nil && h.From == nil }
+
+// withSharedPrograms returns a history in which a user's operations with equal inputs and outputs
+// have the same program, which enables the reductions of the direct checker.
+func (h *History) withSharedPrograms() *History {
+	if !h.hasUserModel() {
+		return h
+	}
+	shared, programs := *h, map[[3]any]Program{}
+	shared.Ops = slices.Clone(h.Ops)
+	for i, o := range h.Ops {
+		key := [3]any{o.Program[0].Cell, h.User.Ops[o.ID].Input, h.User.Ops[o.ID].Output}
+		if _, ok := hashComparable(key); !ok {
+			continue
+		}
+		if first, known := programs[key]; known {
+			shared.Ops[i].Program = first
+		} else {
+			programs[key] = o.Program
+		}
+	}
+	return &shared
+}
+
+var hashSeed = maphash.MakeSeed()
+
+// hashComparable returns a hash that agrees with ==. ok is false if == would panic.
+func hashComparable(v any) (hash uint64, ok bool) {
+	defer func() { _ = recover() }()
+	return maphash.Comparable(hashSeed, v), true
 }
 
 // FillDefaults fills in the optional fields of the model, as Porcupine does.
@@ -116,6 +143,12 @@ func (o *User) FillDefaults() error {
 		}
 	}
 	m.StepContext = nil // Step now covers it.
+	if m.Equal == nil && m.Hash == nil {
+		m.Hash = func(state any) uint64 {
+			hash, _ := hashComparable(state)
+			return hash
+		}
+	}
 	if m.Equal == nil {
 		m.Equal = func(a, b any) bool { return a == b }
 	}
@@ -132,17 +165,17 @@ func (o *User) FillDefaults() error {
 }
 
 // partition returns the operation indexes of each partition, by the model's Partition.
-func (o *User) partition() ([][]int, error) {
-	marked := make([]porcupine.Operation, len(o.Ops))
-	for i, op := range o.Ops {
+func partition(model porcupine.Model, ops []porcupine.Operation) ([][]int, error) {
+	marked := make([]porcupine.Operation, len(ops))
+	for i, op := range ops {
 		op.Metadata = i // Partition preserves it.
 		marked[i] = op
 	}
 	split := [][]porcupine.Operation{marked}
-	if o.Model.Partition != nil {
-		split = o.Model.Partition(marked)
+	if model.Partition != nil {
+		split = model.Partition(marked)
 	}
-	seen := make([]bool, len(o.Ops))
+	seen := make([]bool, len(ops))
 	parts := make([][]int, len(split))
 	for p := range split {
 		for _, op := range split[p] {
@@ -186,7 +219,6 @@ type stateTable struct {
 	states []any
 	byHash map[uint64][]int64
 	next   map[[2]int64]int64 // By state and operation: the next state, or rejected.
-	seed   maphash.Seed
 }
 
 // maxNext bounds the cache of transitions.
@@ -200,9 +232,7 @@ func newStateTable(o *User) *stateTable {
 	if o == nil {
 		return nil
 	}
-	n := &stateTable{
-		user: o, byHash: map[uint64][]int64{}, next: map[[2]int64]int64{}, seed: maphash.MakeSeed(),
-	}
+	n := &stateTable{user: o, byHash: map[uint64][]int64{}, next: map[[2]int64]int64{}}
 	n.number(o.Model.Init())
 	return n
 }
@@ -230,7 +260,7 @@ func (n *stateTable) number(state any) int64 {
 	if n.user.Model.Hash != nil {
 		hash = n.user.Model.Hash(state)
 	} else {
-		hash = maphash.String(n.seed, fmt.Sprint(state))
+		hash = maphash.String(hashSeed, fmt.Sprint(state))
 	}
 	for _, known := range n.byHash[hash] {
 		if n.user.Model.Equal(n.states[known], state) {

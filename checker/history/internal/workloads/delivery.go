@@ -81,8 +81,11 @@ func (v *deliveryState) learn(op *Op, read bool) {
 }
 
 func (a *delivery) read(op *Op) error {
-	if op.End != OK || isNull(op.Output) {
+	if op.End != OK {
 		return nil
+	}
+	if isNull(op.Output) { // As in Maelstrom. Go encodes an empty slice as null.
+		op.Output = []byte("[]")
 	}
 	if op.Output[0] != '[' {
 		return inputErrorf(op.Ended, "the result of a read must be a list of values")

@@ -162,3 +162,13 @@ func TestBroadcast(t *testing.T) {
 	}
 	check(t, "broadcast", of)
 }
+
+func TestFinalReadOfNilIsEmpty(t *testing.T) {
+	check(t, "g-set", []verdict{{"after a complete read", `
+		0 add 1
+		0 ok
+		1 read
+		1 ok [1]
+		1 read
+		1 ok null`, mc.Violated, "its result on line 6 is missing it"}})
+}

@@ -13,6 +13,7 @@ type finalSet struct {
 	values values
 	of     []element // By value.
 	last   read
+	null   Line // The line of a read that ended after last, and returned null.
 }
 
 // An element is what is known of a value.
@@ -39,11 +40,13 @@ func (s *finalSet) Add(op *Op) error {
 		if op.End == OK && e.acked == 0 {
 			e.acked, e.line = op.Return, op.Ended
 		}
-	case op.End != OK || isNull(op.Output):
+	case op.End != OK:
+	case isNull(op.Output):
+		s.null = op.Ended
 	case op.Output[0] != '[':
 		return inputErrorf(op.Ended, "the result of a read must be a list of values")
 	default:
-		s.last = readOf(op)
+		s.last, s.null = readOf(op), 0
 		for member := range itemsOf(op.Output) {
 			s.element(s.values.number(member)).in = op.Return
 		}
@@ -51,8 +54,15 @@ func (s *finalSet) Add(op *Op) error {
 	return nil
 }
 
+// nullFinalRead is the reason for a final read that may be an empty set, or no answer.
+const nullFinalRead = "the final read returned nil on line %d: log [] if the set was empty, or " +
+	"the type fail if the read failed"
+
 // Result implements Checker.
 func (s *finalSet) Result() Result {
+	if s.null != 0 {
+		return unknown(nullFinalRead, s.null)
+	}
 	if s.last.call == 0 {
 		return unknown("no read succeeded")
 	}

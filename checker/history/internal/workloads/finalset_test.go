@@ -64,6 +64,13 @@ func TestFinalSet(t *testing.T) {
 			0 add 2
 			0 ok
 			1 read
-			1 ok null`, mc.Unknown, "no read succeeded"},
+			1 fail`, mc.Unknown, "no read succeeded"},
+		{"the final read returns nil", `
+			0 add 2
+			0 ok
+			1 read
+			1 ok [2]
+			1 read
+			1 ok null`, mc.Unknown, "the final read returned nil on line 6"},
 	})
 }

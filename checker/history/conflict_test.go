@@ -1,0 +1,121 @@
+package history
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/anishathalye/porcupine"
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/search"
+)
+
+// asUserModel returns the operations of the brute-force reference under a porcupine.Model.
+func asUserModel(
+	t *testing.T, model models.Model, ops []*bruteOp, opening map[string]any,
+) *search.History {
+	t.Helper()
+	var all []porcupine.Operation
+	for _, op := range ops {
+		o := search.Operation{Span: span(op.process, int64(op.call), int64(op.ret))}
+		o.Open = op.open
+		all = append(all, porcupine.Operation{Input: op, Call: o.Call, Return: o.End()})
+	}
+	h, err := search.FromPorcupine(porcupine.Model{
+		Init: func() any { return []map[string]any{opening} },
+		Step: func(state, input, _ any) (bool, any) {
+			next := bruteSteps(model, state.([]map[string]any), input.(*bruteOp))
+			return len(next) > 0 && !input.(*bruteOp).failed, next
+		},
+		Equal: func(a, b any) bool { return jsonOf(a) == jsonOf(b) },
+	}, all)
+	require.NoError(t, err)
+	return h
+}
+
+// requireConflict puts every subset of the omitted operations back, and returns their number.
+func requireConflict(
+	t *testing.T, model models.Model, ops []*bruteOp, opening map[string]any, short *search.History,
+) int {
+	t.Helper()
+	var kept, omitted []*bruteOp
+	for id, op := range ops {
+		if slices.ContainsFunc(short.Ops, func(o search.Operation) bool { return o.ID == id }) {
+			kept = append(kept, op)
+		} else if !op.failed {
+			omitted = append(omitted, op)
+		}
+	}
+	for subset := range 1 << len(omitted) {
+		some := slices.Clone(kept)
+		for i, op := range omitted {
+			if subset>>i&1 == 1 {
+				some = append(some, op)
+			}
+		}
+		require.False(t, bruteSearch(model, opening, some), "%v: %v with %b", model, short.Ops, subset)
+	}
+	return len(omitted)
+}
+
+func TestOmittedOperationsDoNotExplainCounterexampleAway(t *testing.T) {
+	for _, model := range ordered() {
+		rng, data, omitted := rand.New(rand.NewPCG(7, uint64(model))), make([]byte, 200), 0
+		for range 300 {
+			randomize(rng, data)
+			all := generate(model, data, 1+rng.IntN(3), 8)
+			if bruteCheck(model, all) != checker.Violated {
+				continue
+			}
+			ops, opening := bruteOps(all)
+			for _, h := range []*search.History{load(t, model, all), asUserModel(t, model, ops, opening)} {
+				r := check(t, h)
+				require.Equal(t, checker.Violated, r.Verdict)
+				require.True(t, r.Stuck >= 0 || len(r.About) > 0, "no operation is named")
+				omitted += requireConflict(t, model, ops, opening, h.Shrink(r, testBudget))
+			}
+		}
+		require.Greater(t, omitted, 100, model)
+	}
+}
+
+// With few values, most sets that are not linearizable lack a write that explains them.
+func TestCounterexampleWithRepeatedValuesIsAConflict(t *testing.T) {
+	rng, violations := rand.New(rand.NewPCG(8, 8)), 0
+	for range 400 {
+		ops := workload{clients: 1 + rng.IntN(3), ops: 30, values: 3, cas: 30}.generate(rng.Uint64())
+		ops[15+rng.IntN(15)].seen = ops[rng.IntN(15)].next
+		h := ours(ops)
+		r := models.Judge(h, testBudget)
+		if r.Verdict != checker.Violated {
+			continue
+		}
+		violations++
+		short := h.Shrink(r, testBudget)
+		for odds := range 20 {
+			some := slices.DeleteFunc(slices.Clone(h.Ops), func(o search.Operation) bool {
+				isKept := func(kept search.Operation) bool { return kept.ID == o.ID }
+				return !slices.ContainsFunc(short.Ops, isKept) && rng.IntN(20) >= odds
+			})
+			require.Equal(t, checker.Violated, Porcupine(h.With(some), testBudget).Verdict, short.Ops)
+		}
+	}
+	require.Greater(t, violations, 50)
+}
+
+func TestCounterexampleHasTheWriteThatAStaleReadMissed(t *testing.T) {
+	const log = `op,value,start,end
+delete,,1,2
+put,a,3,4
+delete,,5,6
+put,b,7,8
+delete,,9,10
+put,c,11,12
+get,,13,14
+`
+	require.Regexp(t, `counterexample, 3 operations:\n  line 6:.*\n  line 7:.*\n  line 8:`,
+		textReport(t, log, ReadOptions{}))
+}

@@ -1,0 +1,80 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/search"
+)
+
+// An Explanation presents a result. Its text, its timeline and its test share one minimization.
+type Explanation struct {
+	h *search.History
+	r search.Result
+
+	// Minimized returns the minimized counterexample, or the whole history after the deadline.
+	Minimized func() *search.History
+	window    func() search.Window
+}
+
+// New returns the explanation of a result of h.
+func New(h *search.History, r search.Result) *Explanation {
+	part := h
+	if len(r.Judged) > 0 {
+		part = search.ViolatedPartition(r)
+	}
+	return &Explanation{
+		h: h, r: r,
+		Minimized: sync.OnceValue(func() *search.History {
+			short, _ := search.Within(h, func() *search.History { return h.Shrink(r, search.ExplainSteps) })
+			return cmp.Or(short, h)
+		}),
+		window: sync.OnceValue(func() search.Window {
+			if w, ok := search.Within(h, func() search.Window { return part.Window(r) }); ok {
+				return w
+			}
+			return search.Window{Opened: -1, Closed: -1, Witness: -1}
+		}),
+	}
+}
+
+// highlighted returns the operations that a timeline numbers: the minimized counterexample if it is
+// short, or else the window, or else the end of the prefix. The stuck operation is last.
+func (e *Explanation) highlighted() (ids []int) {
+	r := e.r
+	if r.About != nil || r.Stuck < 0 {
+		return r.About
+	}
+	if short := e.Minimized(); len(short.Ops) <= models.ShownOps {
+		for _, o := range short.Ops {
+			ids = append(ids, o.ID)
+		}
+		order := append(slices.Clone(r.Prefix), r.Stuck)
+		slices.SortFunc(ids, func(a, b int) int {
+			return cmp.Compare(slices.Index(order, a), slices.Index(order, b))
+		})
+		return ids
+	}
+	if ids = e.window().IDs(); len(ids) == 0 {
+		ids = r.Prefix[max(0, len(r.Prefix)-shownPrefix):]
+	}
+	return append(slices.Clone(ids), r.Stuck)
+}
+
+// describeWindow returns Report.Window.
+func (e *Explanation) describeWindow() []string {
+	w := e.window()
+	if w.Closed < 0 {
+		return nil
+	}
+	lines := []string{"from the initial state", "until " + models.Describe(e.h, w.Closed)}
+	if w.Opened >= 0 {
+		lines[0] = "after " + models.Describe(e.h, w.Opened)
+	}
+	if w.Witness >= 0 {
+		lines = append(lines, "but it was invoked after "+models.Describe(e.h, w.Witness))
+	}
+	return lines
+}

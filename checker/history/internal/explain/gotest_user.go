@@ -1,0 +1,68 @@
+package explain
+
+import (
+	"fmt"
+	"go/token"
+	"io"
+	"maps"
+	"path"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"paxoscommit/checker/history/internal/search"
+)
+
+const userTest = `package %s
+
+import (
+%s)
+
+// This history is not linearizable.
+func %s(t *testing.T) {
+	ops := []porcupine.Operation{
+%s	}
+	h, err := history.FromPorcupine(model, ops) // Replace model with your porcupine.Model.
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r, err := h.Check(history.DefaultBudget); err != nil || r.Verdict != checker.Violated {
+		t.Fatalf("want an illegal history, got %%v, %%v", r.Verdict, err)
+	}
+}
+`
+
+// writeUserTest is WriteTestAs for a history under a porcupine.Model.
+func writeUserTest(h *search.History, w io.Writer, pkg, test string) error {
+	p := literalPrinter{pkg: pkg, imports: map[string]string{
+		"testing": "testing", "porcupine": "github.com/anishathalye/porcupine",
+		"checker": "paxoscommit/checker", "history": "paxoscommit/checker/history",
+	}}
+	var ops, imports strings.Builder
+	for _, o := range h.Ops {
+		end := strconv.FormatInt(o.Return, 10)
+		if o.Open {
+			end, p.imports["math"] = "math.MaxInt64", "math"
+		}
+		op := &h.User.Ops[o.ID]
+		fmt.Fprintf(&ops, "\t\t{ClientId: %d, Input: %s, Call: %d, Output: %s, Return: %s},\n", o.Process,
+			p.typed(reflect.ValueOf(op.Input), 0), o.Call, p.typed(reflect.ValueOf(op.Output), 0), end)
+		if p.err != nil {
+			return fmt.Errorf("cannot write operation %d as Go: %w; record plain data instead", o.ID, p.err)
+		}
+	}
+	byPath := func(a, b string) int { return strings.Compare(p.imports[a], p.imports[b]) }
+	for _, name := range slices.SortedFunc(maps.Keys(p.imports), byPath) {
+		if name == path.Base(p.imports[name]) {
+			fmt.Fprintf(&imports, "\t%q\n", p.imports[name])
+		} else {
+			fmt.Fprintf(&imports, "\t%s %q\n", name, p.imports[name])
+		}
+	}
+	if !token.IsIdentifier(p.pkg) {
+		p.pkg = "main"
+	}
+	_, err := fmt.Fprintf(w, userTest, p.pkg, &imports, test, &ops)
+	return err
+}

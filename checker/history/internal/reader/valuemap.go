@@ -1,0 +1,238 @@
+package reader
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// A translation is one item of --map.
+type translation struct{ column, value, meaning string }
+
+// A valueMap has the translations of one column.
+type valueMap struct {
+	meanings map[string]json.RawMessage // By the text of a cell. "" stands for a missing one.
+	unmapped []string                   // The first values that were not understood.
+}
+
+// mappedOutcomes are the meanings that --map can give to a status.
+var mappedOutcomes = []string{"ok", "fail", "timeout", "mismatch", "not-found"}
+
+// parseTranslations parses a list of COLUMN:VALUE=MEANING. A value may have any character: an item
+// ends only at a comma that follows a meaning.
+func parseTranslations(list string) (all []translation, err error) {
+	item := ""
+	for part := range strings.SplitSeq(list, ",") {
+		item += part
+		column, rest, _ := strings.Cut(strings.TrimLeft(item, ": "), ":")
+		at := strings.LastIndexByte(rest, '=')
+		t := translation{column, rest[:max(at, 0)], strings.TrimSpace(rest[at+1:])}
+		switch {
+		case item == "":
+		case at < 0 || !t.fits(roleF) && !t.fits(roleType) && !t.fits(roleOK) && !t.fits(roleValue):
+			item += ","
+		case slices.ContainsFunc(all, t.contradicts):
+			return nil, fmt.Errorf("--map gives %s in %s two meanings: keep one", events.Quoted(t.value),
+				events.Quoted(t.column))
+		case strings.Contains(t.value, ","+t.column+":"): // An earlier item has no valid meaning.
+			return nil, badTranslation(item)
+		default:
+			all, item = append(all, t), ""
+		}
+	}
+	if item != "" {
+		return nil, badTranslation(strings.TrimSuffix(item, ","))
+	}
+	return all, nil
+}
+
+func badTranslation(item string) error {
+	return fmt.Errorf("--map %s: want COLUMN:VALUE=MEANING, where MEANING is an operation such as "+
+		"read, an outcome (%s), an event type, true, false or null", events.Quoted(item),
+		strings.Join(mappedOutcomes, ", "))
+}
+
+func (t translation) contradicts(other translation) bool {
+	return strings.EqualFold(t.column, other.column) && t.value == other.value &&
+		t.meaning != other.meaning
+}
+
+// fits reports whether a column with the given role can have the meaning.
+func (t translation) fits(r role) bool {
+	isFlag := t.meaning == "true" || t.meaning == "false"
+	switch r {
+	case roleF:
+		return operations.of(t.meaning) > 0
+	case roleType:
+		return eventTypes.of(t.meaning) > 0
+	case roleValue, roleResult, roleOutput, roleOld:
+		return t.meaning == "null"
+	case roleStatus, roleError:
+		return slices.Contains(mappedOutcomes, t.meaning)
+	case roleOK:
+		return isFlag || t.fits(roleStatus)
+	default:
+		return isFlag && r.isOutcome()
+	}
+}
+
+// setMeanings gives a new column its translations.
+func (s *schema) setMeanings(c *column) {
+	for _, t := range s.translations {
+		if !strings.EqualFold(t.column, c.name) {
+			continue
+		}
+		if c.meanings == nil {
+			c.meanings = map[string]json.RawMessage{}
+		}
+		meaning := json.RawMessage(t.meaning)
+		if !json.Valid(meaning) {
+			meaning = events.Marshal(t.meaning)
+		}
+		c.meanings[t.value] = meaning
+	}
+	if c.meanings[""] != nil {
+		s.defaulted = append(s.defaulted, c)
+	}
+}
+
+// checkTranslations returns an error for an item of --map that cannot have its intended effect.
+func (s *schema) checkTranslations() error {
+	for _, t := range s.translations {
+		c := firstOf(s.columns, func(c *column) bool { return strings.EqualFold(t.column, c.name) })
+		if c == nil {
+			return s.noSuchColumn("--map", t.column)
+		}
+		if !t.fits(c.role) && (!c.isStatus || !t.fits(roleStatus)) {
+			return events.Errorf(0, "--map: field %v has no role in which it can mean %s: change the "+
+				"meaning, or pass %s", c, t.meaning, c.as("ROLE"))
+		}
+	}
+	return nil
+}
+
+// translate returns the meaning of a value, or else the value.
+func (m *valueMap) translate(value json.RawMessage) json.RawMessage {
+	if m.meanings == nil {
+		return value
+	}
+	text := events.Unquoted(value)
+	if events.IsNull(value) {
+		text = ""
+	}
+	for _, spelling := range [...]string{text, strings.TrimPrefix(text, ":")} { // An EDN keyword.
+		if meaning := m.meanings[spelling]; meaning != nil {
+			return meaning
+		}
+	}
+	return value
+}
+
+// addDefaults adds the cells that a row lacks, if --map gives a missing value a meaning.
+func (s *schema) addDefaults(r *row) {
+	for _, c := range s.defaulted {
+		if r.in(c) == nil {
+			r.cells = append(r.cells, cell{c, c.meanings[""]})
+		}
+	}
+}
+
+// isMapped reports whether a cell holds an outcome that --map has stated.
+func (c cell) isMapped() bool {
+	for _, meaning := range c.meanings {
+		if string(meaning) == string(c.value) {
+			return (c.role.isOutcome() || c.isStatus) && isText(meaning)
+		}
+	}
+	return false
+}
+
+// mappedOutcome returns the outcome of a cell that isMapped. The user has stated that the store
+// answered, so only a timeout is indeterminate. Otherwise a rejected write that took effect would
+// pass. Mutant history-mapped-indeterminate removes this.
+func (c cell) mappedOutcome(f string) outcome {
+	switch o := outcomeOfWord(events.Unquoted(c.value)); {
+	case o == notFound && f == "delete":
+		return succeeded
+	case o == notFound && f == "cas":
+		return mismatch
+	case o != indeterminate && o.eventType(f) == events.Info:
+		return failed
+	default:
+		return o
+	}
+}
+
+// meaning returns the flag that gives a value of the column a meaning, quoted for a shell.
+func (c *column) meaning(value json.RawMessage, meaning string) string {
+	return "--map " + events.ShellWord(c.name+":"+events.Unquoted(value)+"="+meaning)
+}
+
+// maxUnmapped bounds how many values of a column a refusal lists.
+const maxUnmapped = 20
+
+// noteUnmapped records that the value of a cell was not understood.
+func (c cell) noteUnmapped() {
+	text := events.Unquoted(c.value)
+	if len(c.unmapped) < maxUnmapped && !slices.Contains(c.unmapped, text) {
+		c.unmapped = append(c.unmapped, text)
+	}
+}
+
+// noteUnknownWords finds all unknown operations and outcomes, so that one refusal can list them.
+func noteUnknownWords(rows []row) {
+	for i := range rows {
+		r := &rows[i]
+		for _, c := range r.cells {
+			o, relevant := r.outcomeIn(c, r.operation())
+			if relevant && o == unrecognized || r.isUnknownOperation(c) {
+				c.noteUnmapped()
+			}
+		}
+	}
+}
+
+// isUnknownOperation reports whether a cell names an operation that no model has. That includes a
+// transaction without steps, such as etcd's Txn.
+func (r *row) isUnknownOperation(c cell) bool {
+	if isBlank(c.value) || c.role != roleF {
+		return false
+	}
+	known := operations.ofJSON(c.value)
+	return known == 0 || known == operations["txn"] && !isList(r.request("txn", r.get(roleValue)))
+}
+
+// WithMapAdvice adds the remedy to an error about an unknown word: the flags that translate all
+// such words. It leaves their meanings to the user, because a guess could hide a violation.
+func (f *File) WithMapAdvice(err error) error {
+	wrong := events.AsUnknownWord(err)
+	if f == nil || wrong == nil {
+		return err
+	}
+	var flags, legend []string
+	for _, c := range f.schema.columns {
+		placeholder, choices := "FLAG", "true or false"
+		switch c.role {
+		case roleF:
+			placeholder, choices = "OP", "an operation such as read, write, cas or delete"
+		case roleType:
+			placeholder, choices = "TYPE", "invoke, ok, fail or info"
+		case roleStatus, roleOK:
+			placeholder, choices = "OUTCOME", "one of "+strings.Join(mappedOutcomes, ", ")
+		default:
+		}
+		for _, value := range c.unmapped {
+			flags = append(flags, c.meaning(events.Marshal(value), placeholder))
+			legend = append(legend, placeholder+" is "+choices)
+		}
+	}
+	if flags == nil {
+		return err
+	}
+	return events.Errorf(wrong.Line, "%s; to translate, pass %s, where %s (see "+
+		"docs/testing/request-logs.md)", wrong.Msg,
+		strings.Join(flags, " "), strings.Join(slices.Compact(legend), ", and "))
+}

@@ -1,0 +1,119 @@
+package search
+
+import (
+	"math"
+	"slices"
+
+	"paxoscommit/checker/mc"
+)
+
+// A conflict is a set of operations that no choice among the other operations of the history makes
+// linearizable. So every superset of a conflict is a conflict.
+//
+// A set that is merely not linearizable proves nothing about the run. "write 1, write 2, read 1"
+// is such a set, even if the read observed a second "write 1" that the set omits.
+
+// findConflict returns a small conflict that contains the suspects, by ID. The whole history is a
+// conflict, and is the result if the budget allows no proof of a smaller one.
+func (s *shrinker) findConflict(suspects []int) map[int]bool {
+	with := func(others []Operation) map[int]bool {
+		ids := map[int]bool{}
+		for _, id := range suspects {
+			ids[id] = true
+		}
+		for i := range others {
+			ids[others[i].ID] = true
+		}
+		return ids
+	}
+	var others []Operation // In the order of their responses.
+	for _, e := range s.Endpoints {
+		if o := s.Ops[e.Op]; e.IsReturn && !slices.Contains(suspects, o.ID) {
+			others = append(others, o)
+		}
+	}
+	suffices := func(others []Operation) bool { return s.isConflict(with(others)) }
+	for n := 0; n < len(others) && s.canContinue(); n = max(4, 2*n) { // Most conflicts are recent.
+		if recent := others[len(others)-n:]; suffices(recent) {
+			others = recent
+		}
+	}
+	return with(s.minimize(others, suffices))
+}
+
+// isConflict covers all choices in one search, in which the other operations are optional. An
+// exhausted budget proves nothing. Mutant history-conflict-unproved omits them instead.
+func (s *shrinker) isConflict(required map[int]bool) bool {
+	m := s.meter(s.left / 3)
+	d := NewDirect(s.With(s.dropIrrelevant(s.summarizePast(required), required)), m, 0, false)
+	d.required = required
+	verdict := d.Search().Verdict
+	s.left -= m.spent() + 1 + len(s.Ops)/scansPerStep
+	return verdict == mc.Violated
+}
+
+// scansPerStep is how many operations can be filtered in the time of one step.
+const scansPerStep = 8
+
+// summarizePast returns the operations, but shortens the past of a register: the operations that
+// returned before any required one was invoked. All they can do is leave a value behind. So one
+// write stands for each value that a later operation tests, and one for all other values.
+func (h *History) summarizePast(required map[int]bool) []Operation {
+	begin := int64(math.MaxInt64)
+	for i := range h.Ops {
+		o := &h.Ops[i]
+		if _, _, ok := o.readThenWrite(); !ok && !o.IsRead() || len(h.Initial) != 1 {
+			return slices.Clone(h.Ops)
+		}
+		if required[o.ID] && !o.Open {
+			begin = min(begin, o.Call)
+		}
+	}
+	var ops []Operation
+	tested := map[int64]bool{}
+	for _, o := range h.Ops {
+		if o.End() >= begin {
+			ops = append(ops, o)
+			for _, in := range o.Program {
+				tested[in.Arg] = tested[in.Arg] || in.Observes()
+			}
+		}
+	}
+	written, hasOther := map[int64]bool{}, false
+	for _, o := range h.Ops {
+		_, write, _ := o.readThenWrite()
+		if o.End() >= begin || write == nil || written[write.Arg] || hasOther && !tested[write.Arg] {
+			continue
+		}
+		written[write.Arg], hasOther = true, hasOther || !tested[write.Arg]
+		o.Call, o.Program = o.Return, Program{*write}
+		ops = append(ops, o)
+	}
+	return ops
+}
+
+// dropIrrelevant removes the optional operations that no other operation can observe, by the rule
+// for indeterminate ones.
+func (s *shrinker) dropIrrelevant(ops []Operation, required map[int]bool) []Operation {
+	// An append may extend a value that no operation expects.
+	hasAppends := slices.ContainsFunc(ops, func(o Operation) bool {
+		return slices.ContainsFunc(o.Program, func(in Instruction) bool { return in.Code == Attach })
+	})
+	open := map[int]bool{}
+	for i := range ops {
+		o := &ops[i]
+		if o.Open {
+			open[o.ID] = true
+		}
+		o.Open = o.Open || !required[o.ID] && (!hasAppends || o.IsRead())
+	}
+	for before := 0; len(ops) != before && s.canContinue(); { // A removal may remove an observer.
+		before = len(ops)
+		ops = dropUnobserved(ops)
+		s.left -= before / scansPerStep
+	}
+	for i := range ops {
+		ops[i].Open = open[ops[i].ID]
+	}
+	return ops
+}

@@ -1,0 +1,245 @@
+package history_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+	"paxoscommit/checker/history"
+)
+
+// A versionedValue is a state, the output of a get, and the input of a put that expects a version.
+type versionedValue struct{ value, version int }
+
+// versioned is a register in which each state depends on every earlier write. A get has no input.
+func versioned() porcupine.Model {
+	return porcupine.Model{
+		Init: func() any { return versionedValue{} },
+		Step: func(state, input, output any) (bool, any) {
+			switch put, isPut := input.(versionedValue); {
+			case !isPut:
+				return output == state, state
+			case put.version == state.(versionedValue).version:
+				return output != "rejected", versionedValue{put.value, put.version + 1}
+			default:
+				return output != "ok", state
+			}
+		},
+	}
+}
+
+// versionedRun lets clients alternate get and put. The first get that is served after staleAt
+// responses is stale, and stale is its index.
+func versionedRun(clients, n, staleAt int) (ops []porcupine.Operation, stale int) {
+	rng, log := rand.New(rand.NewPCG(1, 1)), []versionedValue{{}}
+	phase, pending := make([]int, clients), make([]porcupine.Operation, clients)
+	for now, begun := 0, 0; len(ops) < n; now++ {
+		c := rng.IntN(clients)
+		op, last := &pending[c], log[len(log)-1]
+		switch put, isPut := op.Input.(versionedValue); {
+		case phase[c] == 0 && begun == n:
+			continue
+		case phase[c] == 0:
+			begun++
+			seen, hasRead := op.Output.(versionedValue)
+			*op = porcupine.Operation{ClientId: c, Call: int64(now)}
+			if hasRead {
+				op.Input = versionedValue{now, seen.version}
+			}
+		case phase[c] == 2:
+			op.Return = int64(now)
+			ops = append(ops, *op)
+		case isPut:
+			op.Output = "rejected"
+			if put.version == last.version {
+				op.Output, log = "ok", append(log, versionedValue{put.value, put.version + 1})
+			}
+			if rng.IntN(10) == 0 {
+				op.Output = "maybe"
+			}
+		case len(ops) > staleAt:
+			op.Output, op.Metadata, staleAt = log[len(log)-8], "stale", n
+		default:
+			op.Output = last
+		}
+		phase[c] = (phase[c] + 1) % 3
+	}
+	return ops, slices.IndexFunc(ops, func(op porcupine.Operation) bool { return op.Metadata != nil })
+}
+
+func checked(
+	t testing.TB, model porcupine.Model, ops []porcupine.Operation, budget int,
+) (*history.History, history.Result) {
+	t.Helper()
+	h, err := history.FromPorcupine(model, ops)
+	require.NoError(t, err)
+	r, err := h.Check(budget)
+	require.NoError(t, err)
+	return h, r
+}
+
+// The budget is the number of steps that the model accepted from Porcupine.
+func TestDecidesWithinTheWorkOfPorcupine(t *testing.T) {
+	for _, tt := range [][3]int{{2, 300, 200}, {8, 300, 200}, {8, 500, 500}, {20, 1000, 1000}} {
+		ops, _ := versionedRun(tt[0], tt[1], tt[2])
+		model, counted, accepted := versioned(), versioned(), 1
+		counted.Step = func(state, input, output any) (bool, any) {
+			ok, next := model.Step(state, input, output)
+			if ok {
+				accepted++
+			}
+			return ok, next
+		}
+		want := checker.Violated
+		if porcupine.CheckOperations(counted, ops) {
+			want = checker.Holds
+		}
+		_, r := checked(t, model, ops, accepted)
+		require.Equal(t, want, r.Verdict, tt)
+		_, r = checked(t, model, ops, 10)
+		require.Equal(t, checker.Unknown, r.Verdict, tt)
+	}
+}
+
+func TestHardPartitionDoesNotHideAViolation(t *testing.T) {
+	var ops []porcupine.Operation
+	for i := range 30 {
+		ops = append(ops, porcupine.Operation{Input: request{"append", "hard", fmt.Sprint(i)}, Return: 1})
+	}
+	for _, key := range []string{"hard", "easy"} {
+		ops = append(ops,
+			porcupine.Operation{Input: request{"get", key, ""}, Call: 2, Output: "?", Return: 3})
+	}
+	_, r := checked(t, store(), ops, history.DefaultBudget)
+	require.Equal(t, len(ops)-1, r.Stuck)
+	require.Less(t, r.Steps, history.DefaultBudget/100)
+}
+
+// Porcupine would try every subset of the puts.
+func TestIdenticalOperationsDoNotExplode(t *testing.T) {
+	ops := slices.Repeat([]porcupine.Operation{{Input: request{"put", "x", "1"}, Return: 1}}, 40)
+	ops = append(ops, porcupine.Operation{Input: request{"get", "x", ""}, Call: 2, Return: 3})
+	for _, budget := range []int{5000, history.DefaultBudget} {
+		_, r := checked(t, store(), ops, budget)
+		require.Equal(t, 40, r.Stuck)
+	}
+}
+
+func TestViolationOfVersionedModelIsNamedAndDrawn(t *testing.T) {
+	ops, stale := versionedRun(4, 3000, 2900)
+	h, r := checked(t, versioned(), ops, history.DefaultBudget)
+	require.Equal(t, stale, r.Stuck)
+	var page strings.Builder
+	require.NoError(t, h.Draw(&page, r))
+	op := ops[stale]
+	require.Regexp(t, fmt.Sprintf(`class="stuck"[^>]*"#%d \[%d, %d\]`, stale, op.Call, op.Return),
+		&page)
+	seen := op.Output.(versionedValue)
+	require.Regexp(t, fmt.Sprintf(`last possible\n  after .*\{%d %d\}.*\n  until .* %d\}`, seen.value,
+		seen.version-1, seen.version), &page)
+}
+
+// ClientId is optional, so the operations of one client may overlap.
+func TestOverlappingOperationsAreDrawnInSeparateRows(t *testing.T) {
+	ops := []porcupine.Operation{{Call: -5, Return: -5}, {Call: -5, Return: -2}, {Call: -3, Return: 9}}
+	h, r := checked(t, versioned(), ops, history.DefaultBudget)
+	var page strings.Builder
+	require.NoError(t, h.Draw(&page, r))
+	rows := regexp.MustCompile(`" style="grid-area:\d+`).FindAllString(page.String(), -1)
+	require.Len(t, slices.Compact(rows), len(ops))
+}
+
+func TestReturnAtMaxInt64IsIndeterminate(t *testing.T) {
+	ops := []porcupine.Operation{{Input: request{"put", "x", "1"}, Return: math.MaxInt64}}
+	h, r := checked(t, store(), ops, history.DefaultBudget)
+	require.Equal(t, checker.Unknown, r.Verdict)
+	require.Equal(t, "#0 [0, never] client 0: {put x 1} -> <nil>, indeterminate", h.Describe(0))
+}
+
+func TestCheckEvents(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	put := porcupine.Event{Id: 7, Value: request{"put", "x", "1"}}
+	get := porcupine.Event{Id: 3, Value: request{"get", "y", ""}}
+	done := porcupine.Event{Kind: porcupine.ReturnEvent, Id: 7}
+	got := porcupine.Event{Kind: porcupine.ReturnEvent, Id: 3, Value: ""}
+	failure := func(model porcupine.Model, events ...porcupine.Event) string {
+		f := &failing{T: t}
+		history.CheckEvents(f, model, events)
+		return f.said
+	}
+	model := store()
+	require.Empty(t, failure(model, put, get, done, got))
+	require.Empty(t, failure(model, put, get, got))
+	require.Regexp(t, `#1 \[2, 3\] .*\nregression test: .*_test.go`,
+		failure(model, put, done, get, got))
+	require.Contains(t, failure(model, done, put), "event 0 returns Id 7")
+	require.Contains(t, failure(model, put, put), "event 1 repeats Id 7")
+	require.Contains(t, failure(model, put, done, done), "event 2 repeats Id 7")
+	model.PartitionEvent = func(all []porcupine.Event) [][]porcupine.Event {
+		return [][]porcupine.Event{all[:2], all[2:]}
+	}
+	require.Empty(t, failure(model, put, done, get, got))
+}
+
+func TestWriteTestPrintsValuesAsGo(t *testing.T) {
+	write := func(input any) (string, error) {
+		h, err := history.FromPorcupine(versioned(), []porcupine.Operation{{Input: input}})
+		require.NoError(t, err)
+		var text strings.Builder
+		err = h.WriteTest(&text)
+		return text.String(), err
+	}
+	for want, value := range map[string]any{ // Each key is the source text of its value.
+		`request{op: "get", key: "\n"}`:  request{op: "get", key: "\n"},
+		`&versionedValue{version: 1}`:    &versionedValue{version: 1},
+		`[]any{1, int64(2), float64(3)}`: []any{1, int64(2), float64(3)},
+		`map[string]int{"a": 1, "b": 2}`: map[string]int{"a": 1, "b": 2},
+		`[2]*int{nil, &[]int{4}[0]}`:     [2]*int{nil, &[]int{4}[0]},
+		`([]uint8)(nil)`:                 ([]uint8)(nil),
+		`time.Duration(5)`:               time.Duration(5),
+	} {
+		text, err := write(value)
+		require.NoError(t, err)
+		require.Contains(t, text, "package history_test\n")
+		require.Contains(t, text, "Input: "+want+", Call: 0, Output: nil, Return: 0}")
+		require.Equal(t, strings.HasPrefix(want, "time."), strings.Contains(text, `"time"`))
+	}
+	cyclic := []any{nil, nil}
+	cyclic[0], cyclic[1] = cyclic, cyclic
+	for _, value := range []any{make(chan int), errors.New("x"), time.Unix(1, 0), math.NaN(), cyclic} {
+		text, err := write(value)
+		require.ErrorContains(t, err, "cannot write operation 0 as Go")
+		require.Empty(t, text)
+	}
+	bank, err := history.Bank([]int64{1}, nil)
+	require.NoError(t, err)
+	require.Error(t, bank.WriteTest(io.Discard))
+}
+
+func BenchmarkUserModel(b *testing.B) {
+	for _, tt := range [][3]int{{2, 2000, 2000}, {20, 2000, 2000}, {10, 2000, 1900}} {
+		ops, stale := versionedRun(tt[0], tt[1], tt[2])
+		name := fmt.Sprintf("clients=%d/stale=%t/", tt[0], stale >= 0)
+		b.Run(name+"history", func(b *testing.B) {
+			for b.Loop() {
+				checked(b, versioned(), ops, history.DefaultBudget)
+			}
+		})
+		b.Run(name+"porcupine", func(b *testing.B) {
+			for b.Loop() {
+				porcupine.CheckOperations(versioned(), ops)
+			}
+		})
+	}
+}
