@@ -131,7 +131,8 @@ func (h *History) Confirm(r Result) (Result, error) {
 }
 
 // LacksWrites reports whether a violation involves a value whose write may have been pruned,
-// because it was overwritten long before. [History.ReadAgain] recovers the write.
+// because it was overwritten long before. [History.ReadAgain] recovers the write. For a workload,
+// it reports that operations were discarded, which only [History.Draw] needs.
 func (h *History) LacksWrites(r Result) bool { return models.LacksWrites(h.ops, r.internal()) }
 
 // Anomalies counts each kind of isolation anomaly, and its opportunities: the cases in which it

@@ -126,6 +126,17 @@ func TestHardPartitionDoesNotHideAViolation(t *testing.T) {
 	require.Less(t, r.Steps, history.DefaultBudget/100)
 }
 
+// The budget limits memory, and a partition that is done needs none.
+func TestPartitionsNeedNotFitInMemoryTogether(t *testing.T) {
+	var ops []porcupine.Operation
+	for i := range int64(1000) {
+		put := request{"put", fmt.Sprint(i % 20), "1"}
+		ops = append(ops, porcupine.Operation{Input: put, Call: i, Return: i})
+	}
+	_, r := checked(t, store(), ops, 100)
+	require.Equal(t, checker.Holds, r.Verdict)
+}
+
 // Porcupine would try every subset of the puts.
 func TestIdenticalOperationsDoNotExplode(t *testing.T) {
 	ops := slices.Repeat([]porcupine.Operation{{Input: request{"put", "x", "1"}, Return: 1}}, 40)

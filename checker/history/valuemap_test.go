@@ -64,6 +64,7 @@ func TestMappedValues(t *testing.T) {
 	for _, tt := range []struct{ log, values, want string }{
 		{head + "put,b,3,4,E\nget,b,5,6,ok\n", "status:E=mismatch", "^Illegal"},
 		{head + "put,b,3,4,E\nget,b,5,6,ok\n", "status:E=timeout", "^Ok"},
+		{head + "get,,3,4,5.0\n", "status:5=not-found", "^Illegal"},
 		{head + "delete,,3,4,5\nget,a,5,6,ok\n", "status:5=not-found", "^Illegal"},
 		{head + `cas,"[""a"",1]",3,4,5` + "\n", "status:5=not-found", "^Illegal"},
 		{head + `get,,3,4,"rpc: a=b, c"` + "\n", "status:rpc: a=b, c=not-found", "^Illegal"},

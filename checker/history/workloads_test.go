@@ -220,3 +220,17 @@ func TestStoreOperations(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) { require.Contains(t, reportOf(t, c.text), c.want) })
 	}
 }
+
+func TestViolationLateInAWorkloadIsDrawn(t *testing.T) {
+	const echo = "{:process 0 :type :invoke :f :echo :value 1}\n" +
+		"{:process 0 :type :ok :f :echo :value {:echo 1}}\n"
+	text := strings.Repeat(echo, 21_000) + strings.Replace(echo, ":echo 1", ":echo 2", 1) + echo
+	h, err := Read(0, strings.NewReader(text))
+	require.NoError(t, err)
+	require.True(t, h.LacksWrites(h.Judge(1)))
+	h, err = h.ReadAgain(strings.NewReader(text))
+	require.NoError(t, err)
+	var page strings.Builder
+	require.NoError(t, h.Draw(&page, h.Judge(1)))
+	require.Regexp(t, `class="part"[^>]*"line 42001:`, page.String())
+}

@@ -138,7 +138,7 @@ func runHistory(
 	}
 	status.Printf("checking")
 	result := h.Judge(flags.budget)
-	if again && h.LacksWrites(result) {
+	if again && h.LacksWrites(result) && (flags.html != "" || !h.Model().HasRule()) {
 		status.Printf("violation found; rereading the file to explain it")
 		if h, result, err = readAgain(ctx, file, h, result, flags.budget); err != nil {
 			return err

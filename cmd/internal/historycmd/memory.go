@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"os"
 	"path"
 	"runtime/debug"
 	"runtime/metrics"
@@ -14,6 +15,13 @@ import (
 
 // unlimited is the available memory if no limit is known, as on systems other than Linux.
 const unlimited = math.MaxInt64
+
+// With more than largeHeap bytes of live data, garbage may add only largeGCPercent. Nearly all of a
+// history stays live, so Go's default would double the peak for little gain.
+const (
+	largeHeap      = 128 << 20
+	largeGCPercent = 30
+)
 
 // availableMemory returns how many more bytes the process may use, according to its resource
 // limits, its control groups and the machine. root is the root of the file system.
@@ -63,9 +71,6 @@ func numberAfter(root fs.FS, file, label string) (int64, bool) {
 // The process must then exit. Go cannot recover from a failed allocation, so half of the memory is
 // kept in reserve, for garbage and for the next large slice.
 func withinMemory(available int64, file string, work func() error) error {
-	if available == unlimited {
-		return work()
-	}
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"}}
 	metrics.Read(samples)
 	maxLive := int64(samples[0].Value.Uint64()) + available/2
@@ -74,6 +79,7 @@ func withinMemory(available int64, file string, work func() error) error {
 	debug.SetMemoryLimit(min(previous, mapped+available/5*3))
 	done := make(chan error, 1)
 	go func() { done <- work() }()
+	isTuned := os.Getenv("GOGC") != ""
 	for tick := time.Tick(5 * time.Millisecond); ; {
 		select {
 		case err := <-done:
@@ -82,8 +88,12 @@ func withinMemory(available int64, file string, work func() error) error {
 		case <-tick:
 		}
 		metrics.Read(samples)
-		if int64(samples[0].Value.Uint64()) > maxLive ||
-			int64(samples[1].Value.Uint64()) > mapped+available/4*3 {
+		live := int64(samples[0].Value.Uint64())
+		if live > largeHeap && !isTuned {
+			debug.SetGCPercent(largeGCPercent)
+			isTuned = true
+		}
+		if live > maxLive || int64(samples[1].Value.Uint64()) > mapped+available/4*3 {
 			return fmt.Errorf("%s: too large for the %d MB of memory available: split it by key, or "+
 				"raise the memory limit", file, available/1_000_000)
 		}

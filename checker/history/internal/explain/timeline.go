@@ -108,6 +108,9 @@ func chart(h *search.History, bars []bar) string {
 func (e *Explanation) bars() []bar {
 	h, r, about := e.h, e.r, e.highlighted()
 	all := h.Ops
+	if r.Stuck >= 0 && len(r.Judged) > 0 { // Other partitions have no part in the violation.
+		all = search.ViolatedPartition(r).Ops
+	}
 	if models.SourceOf(h) != nil { // Include the failed operations.
 		all = make([]search.Operation, len(models.SourceOf(h).Calls))
 		for i, c := range models.SourceOf(h).Calls {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"io"
 	"maps"
 	"slices"
 
@@ -38,13 +39,36 @@ func (l *Loader) addToWorkload(c *Call, end *events.Event) error {
 	if errors.As(err, &wrong) {
 		return events.Errorf(int(wrong.Line), "%s", wrong.Msg)
 	}
-	if l.discarding = len(l.Calls) >= drawnCalls; end != nil {
+	if l.drawn == nil {
+		l.discarding = len(l.Calls) >= drawnCalls
+	}
+	isKept := !l.discarding
+	if len(l.Calls) < drawnCalls && (l.isNearViolation(op.Line) || l.isNearViolation(op.Ended)) {
+		l.Calls, isKept = append(l.Calls, c), true
+	}
+	if end != nil {
 		c.note = end.Line
-		if !l.discarding && end.Type == events.OK {
+		if isKept && end.Type == events.OK {
 			c.Response = bytes.Clone(end.Value[:min(len(end.Value), events.LongText)]) // No more is shown.
 		}
 	}
 	return err
+}
+
+func (l *Loader) isNearViolation(line workloads.Line) bool {
+	return slices.ContainsFunc(l.drawn, func(named workloads.Line) bool {
+		return max(line-named, named-line) <= ShownOps
+	})
+}
+
+// readWorkloadAgain rereads a workload, and keeps the calls around its violation instead of the
+// first ones.
+func (s *Source) readWorkloadAgain(r io.Reader) (*search.History, error) {
+	return load(s.options, func(l *Loader) error {
+		l.drawn, l.byTime = s.notes.(*workloads.Result).Lines, s.byTime
+		l.discarding = l.drawn != nil
+		return reader.Scan(r, l, s.options.forReader(s.byTime))
+	})
 }
 
 // message returns the result of a call. Maelstrom stores the result of an echo as a whole message,
@@ -82,6 +106,7 @@ func (l *Loader) finishWorkload() {
 	if l.checkers == nil {
 		l.checkerFor("")
 	}
+	slices.SortFunc(l.Calls, func(a, b *Call) int { return a.ID - b.ID })
 	all := workloads.Result{Verdict: mc.Holds}
 	for _, key := range slices.Sorted(maps.Keys(l.checkers)) {
 		if c, ok := l.checkers[key].(workloads.CounterChecker); ok {

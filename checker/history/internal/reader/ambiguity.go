@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 )
@@ -47,7 +48,7 @@ func (f *File) Replay(a *Ambiguity, to Sink) error {
 	default:
 		o.Fields, o.ByTime = f.options.Fields+","+o.Fields, f.options.ByTime
 		o.OnlyFields, o.Map, o.isReplay = f.options.OnlyFields, f.options.Map, true
-		return Scan(bytes.NewReader(bytes.Join(f.text.chunks, nil)), to, o)
+		return Scan(f.text.reader(), to, o)
 	}
 }
 
@@ -190,4 +191,12 @@ func (r *recording) Write(p []byte) (int, error) {
 		r.chunks = append(r.chunks, bytes.Clone(p))
 	}
 	return len(p), nil
+}
+
+func (r *recording) reader() io.Reader {
+	readers := make([]io.Reader, len(r.chunks))
+	for i, chunk := range r.chunks {
+		readers[i] = bytes.NewReader(chunk)
+	}
+	return io.MultiReader(readers...)
 }

@@ -284,7 +284,8 @@ func isOpen(c byte) bool { return c == '{' || c == '[' || c == '(' }
 func (p *parser) begin(f Form) error {
 	if p.form == 0 {
 		p.form, p.file.Form = f, f
-		p.file.text.dropped = p.file.text.dropped || f == FormJepsen || f == FormSessions
+		p.file.text.dropped = p.file.text.dropped || f == FormJepsen || f == FormSessions ||
+			p.file.options.isReplay
 		p.to.Begin(p.file)
 	}
 	if p.form != f {
@@ -327,8 +328,14 @@ func (p *parser) row(line int, form Form) error {
 func (p *parser) keep(r row) row {
 	p.file.text.size -= rescanBytesPerRow
 	r.cells = slices.Clone(r.cells)
-	for i := range r.cells {
-		r.cells[i].value = bytes.Clone(r.cells[i].value)
+	size := 0
+	for _, c := range r.cells {
+		size += len(c.value)
+	}
+	values := make([]byte, 0, size)
+	for i, c := range r.cells {
+		values = append(values, c.value...)
+		r.cells[i].value = slices.Clip(values[len(values)-len(c.value):])
 	}
 	return r
 }
@@ -367,5 +374,12 @@ func (p *parser) end() (err error) {
 			op.row.noteKeys(&op.invoke, op.done.Value)
 		}
 	}
-	return p.file.emit(p.file.ops, p.to)
+	ops := p.file.ops
+	if p.file.options.isReplay { // It is not interpreted again, so free its rows before it is loaded.
+		p.file.ops, p.rows = nil, nil
+		for i := range ops {
+			ops[i].row = nil
+		}
+	}
+	return p.file.emit(ops, p.to)
 }

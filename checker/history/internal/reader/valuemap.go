@@ -123,7 +123,9 @@ func (m *valueMap) translate(value json.RawMessage) json.RawMessage {
 	if events.IsNull(value) {
 		text = ""
 	}
-	for _, spelling := range [...]string{text, strings.TrimPrefix(text, ":")} { // An EDN keyword.
+	// EDN has keywords, and pandas writes a column with gaps as floats.
+	spellings := [...]string{text, strings.TrimPrefix(text, ":"), strings.TrimSuffix(text, ".0")}
+	for _, spelling := range spellings {
 		if meaning := m.meanings[spelling]; meaning != nil {
 			return meaning
 		}

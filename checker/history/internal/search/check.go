@@ -84,7 +84,7 @@ func (h *History) Budget(budget int) int {
 func (h *History) Search(budget int) Result {
 	var r Result
 	if h.hasUserModel() {
-		r = h.searchUser(h.Budget(budget))
+		r = h.searchUser(budget)
 	} else {
 		r = h.EachPartition(h.Budget(budget), (*History).runCheckers)
 	}

@@ -31,35 +31,24 @@ type attempt struct {
 
 // searchUser checks a history under a user's model. It decides whatever Porcupine decides with at
 // most budget configurations in memory.
-//
-// All partitions advance together, in rounds of doubling length. Otherwise a hard partition would
-// hide an easy violation in another. Rounds count calls, so the result does not depend on the
-// scheduler.
 func (h *History) searchUser(budget int) Result {
 	var all []*attempt
 	for _, p := range h.Partitions() {
 		all = append(all, &attempt{part: p})
 	}
-	maxVisits := min(budget, math.MaxInt32-1)
-	maxCalls := min(budget, math.MaxInt/(2*callsPerStep)) * callsPerStep
-	open := slices.Clone(all)
-	for calls := min(firstRound, maxCalls); len(open) > 0 && !h.expired(); calls *= 2 {
-		share := maxVisits / len(open)
-		hasRoom := func(a *attempt) bool { return a.result.Steps <= share }
-		if calls <= 0 || calls > maxCalls || !slices.ContainsFunc(open, hasRoom) {
-			break
-		}
-		inParallel(open, func(a *attempt) { a.advance(calls, share, budget/len(open)) })
-		if slices.ContainsFunc(open, (*attempt).isViolated) {
-			return combine(all)
-		}
-		open = slices.DeleteFunc(open, func(a *attempt) bool { return a.result.Verdict == mc.Holds })
+	open := h.runRounds(slices.Clone(all), budget)
+	if slices.ContainsFunc(open, (*attempt).isViolated) {
+		return combine(all)
 	}
+	// Partitions that did not fit into memory together may fit one at a time.
+	mayFit, steps := len(open) > 1, h.Budget(budget)
 	for _, a := range open {
-		a.search = nil
-	}
-	for _, a := range open {
-		budget -= a.tryDirect(budget)
+		if mayFit {
+			mayFit = len(h.runRounds([]*attempt{a}, budget)) == 0
+		}
+		if a.result.Verdict == mc.Unknown {
+			steps -= a.tryDirect(steps)
+		}
 		if a.isViolated() {
 			break
 		}
@@ -67,17 +56,42 @@ func (h *History) searchUser(budget int) Result {
 	return combine(all)
 }
 
+// runRounds searches until a partition is violated or the budget is exhausted, and returns those
+// that have not passed.
+//
+// All partitions advance together, in rounds of doubling length. Otherwise a hard partition would
+// hide an easy violation in another. Rounds count calls, so the result does not depend on the
+// scheduler.
+func (h *History) runRounds(open []*attempt, budget int) []*attempt {
+	maxCalls := min(budget, math.MaxInt/(2*callsPerStep)) * callsPerStep
+	for calls := min(firstRound, maxCalls); calls > 0 && calls <= maxCalls; calls *= 2 {
+		share := min(budget, math.MaxInt32-1) / len(open)
+		inParallel(open, func(a *attempt) { a.advance(calls, share) })
+		open = slices.DeleteFunc(open, func(a *attempt) bool { return a.result.Verdict == mc.Holds })
+		hasRoom := slices.ContainsFunc(open, func(a *attempt) bool {
+			return a.result.Steps <= budget/len(open)
+		})
+		if !hasRoom || h.expired() || slices.ContainsFunc(open, (*attempt).isViolated) {
+			break
+		}
+	}
+	for _, a := range open {
+		a.search = nil
+	}
+	return open
+}
+
 func (a *attempt) isViolated() bool { return a.result.Verdict == mc.Violated }
 
 // advance runs one round. Once the rounds are long, the direct checker gets a share of each: it is
 // slower for each step, but its search does not explode with the number of clients.
-func (a *attempt) advance(calls, maxVisits, maxSteps int) {
+func (a *attempt) advance(calls, budget int) {
 	if a.search == nil {
 		a.search = newDepthFirst(a.part)
 	}
-	a.result, a.by = a.search.resume(a.part.meter(calls), maxVisits), byDepthFirst
+	a.result, a.by = a.search.resume(a.part.meter(calls), budget), byDepthFirst
 	steps := calls / directShare
-	if a.result.Verdict == mc.Unknown && steps >= minSteps+4*len(a.part.Ops) && steps <= maxSteps {
+	if a.result.Verdict == mc.Unknown && steps >= minSteps+4*len(a.part.Ops) && steps <= budget {
 		a.tryDirect(steps)
 	}
 	if a.result.Verdict != mc.Unknown {
