@@ -55,6 +55,11 @@ func (c *simClient) do(ctx context.Context, q *simRequest) {
 		c.view(ctx, q)
 		return
 	}
+	if q.kind == "timed" {
+		c.checkCommitLatency(ctx, q.service)
+		c.count("timed")
+		return
+	}
 	beginning, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	databases := []Database{c.dbs[0], c.dbs[1]}

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -34,8 +35,33 @@ type simPlan struct {
 	requests []simRequest
 	// lastResource selects last-resource mode.
 	lastResource []string
-	replacements []string // servers that are replaced, one after the other
-	poolSize     int      // of each service and database; 0 means 2
+	replacements []string      // servers that are replaced, one after the other
+	poolSize     int           // of each service and database; 0 means 2
+	size         int           // of the cluster; 0 means 3
+	period       time.Duration // of faults; 0 means simFaultPeriod
+}
+
+// servers returns the machines on which the servers first run.
+func (p *simPlan) servers() (names []string) {
+	for i := range cmp.Or(p.size, len(simServers)) {
+		names = append(names, fmt.Sprint("server", i+1))
+	}
+	return names
+}
+
+// machineNames adds the spare machines: server2b and server2c can replace server2.
+func (p *simPlan) machineNames() []string {
+	names := p.servers()
+	for _, f := range p.faults {
+		if f.Kind == "launch" {
+			names = append(names, f.Who[0])
+		}
+	}
+	return names
+}
+
+func (p *simPlan) replacesServers() bool {
+	return len(p.replacements) > 0 || len(p.machineNames()) > len(p.servers())
 }
 
 // simRequest is a transaction that a client begins. As text it is, for example,
@@ -178,6 +204,12 @@ func (p simPlan) String() string {
 	for _, s := range p.replacements {
 		lines = append(lines, "replace "+s)
 	}
+	if p.size > 0 {
+		lines = append(lines, "servers "+strconv.Itoa(p.size))
+	}
+	if p.period > 0 {
+		lines = append(lines, "period "+p.period.String())
+	}
 	if p.poolSize > 0 {
 		lines = append(lines, "pool "+strconv.Itoa(p.poolSize))
 	}
@@ -200,6 +232,10 @@ func parseSimPlan(text string) (p simPlan, err error) {
 			p.seed, err = strconv.ParseUint(rest, 10, 64)
 		case word == "pool":
 			p.poolSize, err = strconv.Atoi(rest)
+		case word == "servers":
+			p.size, err = strconv.Atoi(rest)
+		case word == "period":
+			p.period, err = time.ParseDuration(rest)
 		case word == "without":
 			p.lastResource = append(p.lastResource, strings.TrimPrefix(line, "without servers: "))
 		case word == "replace":
@@ -210,7 +246,7 @@ func parseSimPlan(text string) (p simPlan, err error) {
 			p.requests = append(p.requests, q)
 		default:
 			var f simtime.Fault
-			f, err = simtime.ParseFault(line)
+			f, err = parseSimFault(line)
 			p.faults = append(p.faults, f)
 		}
 		if err != nil {
@@ -222,22 +258,27 @@ func parseSimPlan(text string) (p simPlan, err error) {
 
 // minimize returns a smaller plan that still fails.
 func (p simPlan) minimize(fails func(simPlan) bool) simPlan {
-	p.replacements = simtime.Shorten(p.replacements, func(some []string) bool {
-		return fails(simPlan{p.seed, p.faults, p.requests, p.lastResource, some, p.poolSize})
-	})
-	p.faults = simtime.Shorten(p.faults, func(some []simtime.Fault) bool {
-		return fails(simPlan{p.seed, some, p.requests, p.lastResource, p.replacements, p.poolSize})
-	})
-	p.requests = simtime.Shorten(p.requests, func(some []simRequest) bool {
-		return fails(simPlan{p.seed, p.faults, some, p.lastResource, p.replacements, p.poolSize})
-	})
+	stillFails := func() bool { return fails(p) }
+	shortenField(&p.replacements, stillFails)
+	shortenField(&p.faults, stillFails)
+	shortenField(&p.requests, stillFails)
 	return p
+}
+
+func shortenField[T any](field *[]T, fails func() bool) {
+	*field = simtime.Shorten(*field, func(some []T) bool {
+		*field = some
+		return fails()
+	})
 }
 
 func TestSimPlanText(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(100) {
 		p := randomSimPlan(seed)
+		if seed >= 70 {
+			p = randomServerPlan(seed)
+		}
 		p.poolSize = int(seed % 2)
 		again, err := parseSimPlan(strings.ReplaceAll(p.String(), "\n", "; "))
 		require.NoError(t, err)

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"paxoscommit/internal/link"
@@ -154,8 +156,22 @@ func (s simReady) Handle(ctx context.Context, r slog.Record) error {
 	return s.Handler.Handle(ctx, r)
 }
 
-// server runs a server.
-func (r *simRun) server(ctx context.Context, h *simtime.Host, id int) {
+// awaitLaunch waits until an operator starts a spare machine, and reports whether h is one.
+func (r *simRun) awaitLaunch(ctx context.Context, h *simtime.Host) bool {
+	for _, f := range r.faults {
+		if f.Kind == "launch" && f.Who[0] == h.Name {
+			sleep(ctx, f.At-r.w.Since())
+			r.count("launch")
+			return true
+		}
+	}
+	return false
+}
+
+// server runs the server of a machine.
+func (r *simRun) server(ctx context.Context, h *simtime.Host) {
+	isSpare, id, machines := r.awaitLaunch(ctx, h), int(h.Name[len("server")]-'0'), r.servers()
+	machines[id-1] = h.Name
 	l, err := h.Listen("tcp", ":7")
 	if err != nil {
 		return // it has crashed already
@@ -169,16 +185,27 @@ func (r *simRun) server(ctx context.Context, h *simtime.Host, id int) {
 	}
 	ready := m
 	ready.isReady = true
+	tap := func(frame []byte) error { return r.checkVoter(h.Name+m.data, frame) }
 	err = server.Run(ctx, server.Config{
-		Cluster: "sim", ID: id, Servers: simAddresses(), Data: "log" + m.data, LogSize: 4000,
+		Cluster: "sim", ID: id, Servers: simAddresses(machines), Data: "log" + m.data, LogSize: 4000,
 		New:      h.Life == 1 || !losesDisk, // an operator does not start such a server as a new one
-		Replace:  h.Life > 1 && losesDisk || m.data != "",
+		Replace:  h.Life > 1 && losesDisk || m.data != "" || isSpare,
 		Log:      slog.New(simReady{r.log.Handler(), func() { r.setMachine(h.Name, ready) }}),
-		Listener: l, Dial: simDial(h), Disk: simDisk{h}, Random: h.Random,
+		Listener: tappedListener{l, tap}, Disk: r.disk(ctx, h), Random: h.Random,
+		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
+			conn, err := r.dial(ctx, h, address)
+			return tappedConn{conn, tap}, err
+		},
 	})
 	switch {
-	case ctx.Err() != nil:
-	case len(r.replacements) > 0 && errors.Is(err, server.ErrLost):
+	case ctx.Err() != nil, isSpare && errors.Is(err, link.ErrStillRunning):
+	case errors.Is(err, server.ErrLog) && strings.Contains(err.Error(), "disk stalled"):
+		r.count("exited in a stall")
+		h.Exit(5 * time.Second) // its supervisor restarts it
+	case r.replacesServers() && errors.Is(err, server.ErrLost):
+		if r.machine(h.Name).isReady {
+			r.count("fenced while voting")
+		}
 		m.isLost = true
 		r.log.Error("ended", "server", id, "why", err)
 		r.setMachine(h.Name, m)
