@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,6 +42,13 @@ type decisions struct {
 type batch struct {
 	once sync.Once
 	err  error
+}
+
+func newDecisions(t testing.TB) *decisions {
+	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	require.NoError(t, err)
+	t.Cleanup(func() { file.Close() })
+	return &decisions{file: file, next: &batch{}}
 }
 
 func (d *decisions) write(name string) error {
@@ -98,10 +107,7 @@ func compare(b *testing.B, clients int) {
 	dbs := [2]*Postgres{PostgreSQL(1, pools[0]), PostgreSQL(2, pools[1])}
 	served := newCluster(b).open(longTimeouts, dbs[0], dbs[1])
 	serverless := withoutServers(b).open(longTimeouts, dbs[0], dbs[1])
-	file, err := os.Create(filepath.Join(b.TempDir(), "log"))
-	require.NoError(b, err)
-	defer file.Close()
-	log := &decisions{file: file, next: &batch{}}
+	log := newDecisions(b)
 	commit := func(t *Tx) error { return t.Commit(context.Background()) }
 	ways := []struct {
 		name   string
@@ -246,10 +252,7 @@ type commitMethod struct {
 // commitMethods returns the methods to compare, with everything behind the network. The first three
 // use only pgx.
 func commitMethods(t testing.TB, n *slowNetwork, pools [2]*pgxpool.Pool) []commitMethod {
-	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	require.NoError(t, err)
-	t.Cleanup(func() { file.Close() })
-	log := &decisions{file: file, next: &batch{}}
+	log := newDecisions(t)
 	twoPhase := func(send func(string) error, xid string) error {
 		if err := send("prepare transaction " + xid); err != nil {
 			return err
@@ -265,6 +268,31 @@ func commitMethods(t testing.TB, n *slowNetwork, pools [2]*pgxpool.Pool) []commi
 		{"finally", throughClient(withoutServers(t), pools, true)},
 		{"servers", throughClient(n.cluster(t, newCluster(t)), pools, false)},
 	}
+}
+
+// replicatedTwoPhase syncs each decision in parallel to a local log and to a replica behind the
+// network. That is the least that survives the loss of the coordinator's disk.
+func replicatedTwoPhase(t testing.TB, n *slowNetwork, pools [2]*pgxpool.Pool) commitMethod {
+	local, remote := newDecisions(t), newDecisions(t)
+	replica := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		must(remote.write(r.URL.Path))
+	}))
+	t.Cleanup(replica.Close)
+	client := http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
+	address := n.proxy(t, "replica", replica.Listener.Addr().String())
+	commit := func(send func(string) error, xid string) error {
+		if err := send("prepare transaction " + xid); err != nil {
+			return err
+		}
+		synced := make(chan error, 1)
+		go func() { synced <- local.write(xid) }()
+		response, err := client.Post("http://"+address+"/"+xid, "", nil)
+		if err != nil {
+			return err
+		}
+		return errors.Join(response.Body.Close(), <-synced, send("commit prepared "+xid))
+	}
+	return commitMethod{"replicated-2pc", byHand(pools, true, commit)}
 }
 
 // byHand sends BEGIN together with each update, as the package does, and then calls commit. Its
@@ -360,7 +388,7 @@ func BenchmarkNetwork(b *testing.B) {
 	for i, p := range pools {
 		pools[i] = network.pool(b, fmt.Sprint("database ", i+1), p)
 	}
-	methods := commitMethods(b, &network, pools)
+	methods := append(commitMethods(b, &network, pools), replicatedTwoPhase(b, &network, pools))
 	for _, load := range []struct {
 		name    string
 		clients int
