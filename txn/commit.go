@@ -37,13 +37,14 @@ func (t *Tx) Commit(ctx context.Context) (err error) {
 		return errTxEnded
 	}
 	t.clearFinalizer()
+	t.setScopeOpen(false)
 	ctx, t.trace = t.client.dispatcher.tracer.startCommit(ctx)
 	defer func(begun time.Time) {
 		t.client.dispatcher.counters.countCommit(err, begun)
 		t.trace.end(err)
 	}(time.Now())
 	err = ErrAborted // counted if the function of Finally panics
-	return t.commit(ctx)
+	return t.explainIncompleteRollback(t.commit(ctx))
 }
 
 // commit seals the branches, and chooses among overlapped, one-phase and two-phase commit.
@@ -85,7 +86,7 @@ func (t *Tx) sealForCommit(ctx context.Context, set core.Set) error {
 	case ctx.Err() != nil:
 		cause = ctx.Err()
 	case cause == nil:
-		cause = t.final.err()
+		cause = cmp.Or(t.final.err(), t.checkHandleRollbacks())
 	}
 	return cause
 }

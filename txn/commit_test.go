@@ -2,10 +2,11 @@ package txn
 
 import (
 	"context"
-	"paxoscommit/core"
-	"paxoscommit/txn/internal/rm"
 	"testing"
 	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -86,7 +87,7 @@ func TestCanceledWaitForStandbyIsNoCommit(t *testing.T) {
 // awaitEvent returns when a statement has this wait event.
 func (a *account) awaitEvent(t *testing.T, statement, event string) {
 	t.Helper()
-	query := "select count(*) from pg_stat_activity where query = '" + statement +
+	query := "select count(*) from pg_stat_activity where query like '%" + statement +
 		"' and wait_event = '" + event + "'"
 	for ctx := limited(t); a.value(t, query) == "0"; {
 		require.True(t, sleep(ctx, pollInterval), "%s does not wait for %s", statement, event)

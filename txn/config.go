@@ -13,7 +13,10 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/mysql"
+	"paxoscommit/txn/internal/postgres"
 	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/rules"
 )
 
 // Config configures a Client. Cluster and Databases are required.
@@ -32,6 +35,16 @@ type Config struct {
 	// 64. The client also scans them for in-doubt transactions of the cluster's other services, and
 	// recovers those.
 	Databases []Database
+
+	// Strict is recommended for new programs. It makes Open fail if a setting or a table endangers
+	// atomicity or recovery, and makes In(tx).Rollback abort the transaction. Without it the client
+	// only logs both. A rule that cannot be checked in time does not fail Open, and a finding that
+	// appears later is only logged. docs/transactions/settings.md lists the rules.
+	Strict bool
+
+	// IgnoreRules names the rules whose risk you accept, such as "unlogged-tables". The client does
+	// not check them. It does not override what Open refuses even without Strict.
+	IgnoreRules []string
 
 	// TLS secures the connections to the servers with mutual TLS; the function TLS loads it from PEM
 	// files. If it is nil, all servers must be on this machine. It does not apply to databases.
@@ -70,6 +83,12 @@ type Config struct {
 	// of a message are counted instead of logged. If it is nil, the client uses slog.Default.
 	Log *slog.Logger
 
+	// background is the parent context of all background work. It has the values of Open's context,
+	// which the hooks of a pool may need (mutant background-loses-values), and never ends.
+	background context.Context
+	// unlimitedLog is Log without the rate limit, for messages that the client logs only once.
+	unlimitedLog *slog.Logger
+
 	// The remaining fields are for tests.
 
 	stage         func(string)  // is called before each stage of a commit, to crash there
@@ -106,6 +125,9 @@ func (c *Config) validate() (map[uint8]rm.Manager, error) {
 	}
 	if slices.ContainsFunc(c.Hooks, func(h Hook) bool { return h == nil }) {
 		return nil, errors.New("txn: Config.Hooks has a nil element")
+	}
+	if err := rules.CheckNames(c.IgnoreRules, postgres.Rules(), mysql.Rules()); err != nil {
+		return nil, fmt.Errorf("txn: Config.IgnoreRules: %w", err)
 	}
 	if c.hasServers() {
 		if err := link.CheckServers(c.Servers, c.TLS); err != nil {

@@ -51,7 +51,7 @@ func TestOpenNamesInvalidSetting(t *testing.T) {
 	} {
 		config := Config{Cluster: "shop", Databases: []Database{NewResource(1, memstore.New())}}
 		c.change(&config)
-		_, err := newClient(config)
+		_, err := newClient(t.Context(), config)
 		require.ErrorContains(t, err, c.want)
 	}
 }

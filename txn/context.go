@@ -2,35 +2,44 @@ package txn
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"sync"
+
+	"paxoscommit/txn/internal/callsite"
 )
 
-// Run is like Do, but also passes the transaction to f in a context. If ctx already carries a
-// transaction, Run joins it: it only calls f, and the outermost Run commits and retries. So a
-// repository method that uses Run works both alone and as part of a larger transaction.
+// Run runs f in a transaction over these databases, and commits and retries as Do does. It passes
+// the transaction to f in a context. If ctx already carries a transaction, Run joins it: it only
+// calls f, and the outermost call commits and retries. So a repository method that uses Run works
+// both alone and as part of a larger transaction.
 //
 // A nested Run may name only databases of the outer transaction, and only with no isolation level
 // or the same one. If it fails or panics, the whole transaction aborts, even if the caller ignores
 // the error: there is no savepoint. It must return before the outermost function does, and fails if
 // the transaction has ended or belongs to another client.
 //
-// Only Run and Tx.Finally put a transaction into a context. So a Run inside the function passed to
-// Do does not join that transaction. Do and Begin ignore any transaction in the context, and start
-// their own.
+// To join a transaction of Do, Begin or View, pass the result of Tx.Context. Those three ignore any
+// transaction in their own context, and start an independent one.
 func (c *Client) Run(
 	ctx context.Context, databases []Database, f func(ctx context.Context, tx *Tx) error,
 ) error {
 	if tx, ok := FromContext(ctx); ok {
 		return tx.join(ctx, c, databases, f)
 	}
-	return c.retry(ctx, databases, func(ctx context.Context, tx *Tx) error {
-		return tx.callInScope(ctx, func(ctx context.Context) error { return f(ctx, tx) })
-	})
+	c.warnIfNested(ctx)
+	return c.retry(ctx, databases, f)
 }
 
-// FromContext returns the transaction that Run or Tx.Finally has put into ctx. It does so even
+// Context returns a copy of ctx that carries the transaction, so that a Client.Run with it joins
+// the transaction. It is valid in Do, Run and View until their function returns, and after Begin
+// until Commit or Rollback. A later Run with it fails.
+func (t *Tx) Context(ctx context.Context) context.Context {
+	return context.WithValue(ctx, txKey{}, t)
+}
+
+// FromContext returns the transaction that ctx carries: see Run and Tx.Context. It does so even
 // after the transaction has ended, so that a late statement fails instead of committing on its own.
 func FromContext(ctx context.Context) (tx *Tx, ok bool) {
 	tx, ok = ctx.Value(txKey{}).(*Tx)
@@ -40,7 +49,7 @@ func FromContext(ctx context.Context) (tx *Tx, ok bool) {
 type txKey struct{}
 
 // scope tracks the nested calls of Run in a transaction. It is open while the function passed to
-// the outermost Run, or to Finally, is running.
+// Do, Run, View or Finally is running, and between Begin and the call of Commit or Rollback.
 //
 // Invariant: the transaction commits only if every nested Run has returned nil. Otherwise it could
 // commit half of a nested function's work (mutants nested-error-ignored, nested-run-outlives and
@@ -59,11 +68,35 @@ var (
 		"returned: wait for its goroutine")
 )
 
-// callInScope calls f with a context in which Run joins the transaction.
+// callInScope calls f with a context in which Run joins the transaction. warnIfNested looks for it
+// on the stack.
+//
+//go:noinline
 func (t *Tx) callInScope(ctx context.Context, f func(context.Context) error) error {
 	t.setScopeOpen(true)
 	defer t.setScopeOpen(false)
-	return f(context.WithValue(ctx, txKey{}, t))
+	return f(t.Context(ctx))
+}
+
+// warnIfNested is called by each method that starts a transaction. It warns, once for each call
+// site, if another transaction is open in ctx or its function runs in this goroutine. It does not
+// refuse, because an audit record may have to commit on its own.
+func (c *Client) warnIfNested(ctx context.Context) {
+	outer, ok := FromContext(ctx)
+	if isNested := ok && outer.isScopeOpen() || callsite.IsInside((*Tx).callInScope); !isNested {
+		return
+	}
+	site := callsite.Of(2)
+	if _, isLogged := c.nestedSites.LoadOrStore(site, true); !isLogged {
+		c.config.unlimitedLog.Warn("independent transaction inside another: it reads and commits on "+
+			"its own; to join, call Run with tx.Context(ctx)", "caller", site)
+	}
+}
+
+func (t *Tx) isScopeOpen() bool {
+	t.scope.mu.Lock()
+	defer t.scope.mu.Unlock()
+	return t.scope.isOpen
 }
 
 func (t *Tx) setScopeOpen(isOpen bool) {
@@ -119,10 +152,12 @@ func (t *Tx) checkJoin(c *Client, databases []Database) error {
 		switch n := db.manager().Number(); {
 		case !t.has(db):
 			return fmt.Errorf("txn: database %d is not part of the transaction in the context: "+
-				"name it in the outermost Run", n)
+				"name it in the outermost call", n)
+		case isIsolated(db) && t.isView && db.(isolated).level <= sql.LevelRepeatableRead:
+			// A snapshot is at least as strong.
 		case isIsolated(db) && db != t.branches[n].database:
 			return fmt.Errorf("txn: database %d lacks the requested isolation level in the "+
-				"transaction in the context: set it in the outermost Run", n)
+				"transaction in the context: set it in the outermost call", n)
 		}
 	}
 	return nil

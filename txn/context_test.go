@@ -5,11 +5,13 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"paxoscommit/txn/internal/memstore"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 )
 
@@ -168,4 +170,113 @@ func TestLockTimeoutFollowsMaxAttempts(t *testing.T) {
 		c.MaxAttempts = row.max
 		require.Equal(t, row.want, c.lockTimeoutOf(row.attempt, row.attempt-1), "%+v", row)
 	}
+}
+
+const nestedWarning = "independent transaction inside another"
+
+func TestRunJoinsDoBeginAndViewThroughContext(t *testing.T) {
+	t.Parallel()
+	var log logs
+	d, ctx := newDuo(t, "pgxpool", prepares, log.use), limited(t)
+	deposit := func(ctx context.Context) error {
+		return d.Run(ctx, d.both[:1], func(ctx context.Context, tx *Tx) error {
+			return d.a.change(ctx, tx, 1, 1)
+		})
+	}
+	late, attempts := ctx, 0
+	require.NoError(t, d.Do(ctx, d.both, func(tx *Tx) error {
+		late, attempts = tx.Context(ctx), attempts+1
+		require.NoError(t, deposit(late))
+		if attempts < 3 {
+			return d.b.exec(ctx, tx, serializationFailure)
+		}
+		return d.b.change(ctx, tx, 1, -1)
+	}))
+	require.ErrorIs(t, deposit(late), errScopeClosed)
+	d.holds(t, 1, -1)
+
+	for _, commit := range []bool{false, true} {
+		tx, err := d.Begin(ctx, d.both...)
+		require.NoError(t, err)
+		require.NoError(t, deposit(tx.Context(ctx)))
+		d.holds(t, 1, -1)
+		if commit {
+			require.NoError(t, tx.Commit(ctx))
+		}
+		tx.Rollback()
+		require.ErrorIs(t, deposit(tx.Context(ctx)), errScopeClosed)
+	}
+
+	seen := 0
+	require.NoError(t, d.View(ctx, d.both, func(tx *Tx) error {
+		d.a.admin(t, add)
+		late = tx.Context(ctx)
+		read := func(ctx context.Context, tx *Tx) error {
+			return d.a.scan(ctx, tx, "select n from things where id = 1", &seen)
+		}
+		require.Error(t, d.Run(late, []Database{Isolated(d.both[0], sql.LevelSerializable)}, read))
+		return d.Run(late, []Database{Isolated(d.both[0], sql.LevelRepeatableRead)}, read)
+	}))
+	require.Equal(t, 2, seen)
+	require.ErrorIs(t, deposit(late), errScopeClosed)
+	require.Zero(t, log.count(nestedWarning))
+}
+
+func TestIndependentNestedTransactionIsLoggedOncePerCallSite(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		c, ctx, nothing := l.open(), limited(t), func(*Tx) error { return nil }
+		var descend func(depth int) error
+		descend = func(depth int) error {
+			if depth > 0 {
+				return descend(depth - 1)
+			}
+			return c.Run(ctx, l.all, func(context.Context, *Tx) error { return nil })
+		}
+		require.NoError(t, descend(200))
+		require.Zero(t, l.log.count(nestedWarning))
+		for range 2 {
+			require.NoError(t, c.Do(ctx, l.all, func(tx *Tx) error {
+				inner, err := c.Begin(ctx, l.all...)
+				require.NoError(t, err)
+				inner.Rollback()
+				require.Error(t, c.View(ctx, nil, nothing))
+				elsewhere := make(chan error)
+				go func() { elsewhere <- c.Do(tx.Context(ctx), l.all, nothing) }()
+				return errors.Join(<-elsewhere, descend(200))
+			}))
+		}
+		require.Equal(t, 4, l.log.count(nestedWarning))
+		require.Equal(t, 4, l.log.count("context_test.go:"))
+	})
+}
+
+func TestBackgroundWorkHasValuesOfOpen(t *testing.T) {
+	t.Parallel()
+	type tenantKey struct{}
+	c, a, b := newAccounts(t, "pgxpool", prepares)
+	var missing atomic.Int64
+	var both []Database
+	for _, db := range []*account{a, b} {
+		config := db.Database.(*Postgres).pool.Config()
+		config.PrepareConn = func(ctx context.Context, _ *pgx.Conn) (bool, error) {
+			if ctx.Value(tenantKey{}) == nil {
+				missing.Add(1)
+			}
+			return true, nil
+		}
+		p, err := newPool(t, config)
+		require.NoError(t, err)
+		both = append(both, PostgreSQL(db.Number(), p))
+	}
+	ctx, cancel := context.WithCancel(context.WithValue(limited(t), tenantKey{}, "acme"))
+	client, err := Open(ctx, Config{
+		Cluster: c.name, Databases: both, Grace: time.Second, AnswerTime: waitTimeout, Log: c.logger,
+		allowUnsynced: true,
+	})
+	cancel()
+	require.NoError(t, err)
+	c.crashService(t, "prepared", 1, a.subject, b.subject)
+	settled(t, c, a.subject, b.subject)
+	require.NoError(t, client.Close(limited(t)))
+	require.Zero(t, missing.Load())
 }

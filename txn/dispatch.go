@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxoscommit/core"
@@ -53,7 +54,7 @@ type dispatcher struct {
 	lastResource protocol
 	counters     counters
 	tracer       *tracer
-	awaited      sync.Map // the IDs of the transactions for which Client.Finish waits
+	awaited      sync.Map // by ID, while Client.Finish waits: where to store a failure
 
 	ctx     context.Context // of background work
 	cancel  context.CancelFunc
@@ -91,7 +92,7 @@ func newDispatcher(config *Config, databases *registry) *dispatcher {
 		txs: map[core.TxID]*txState{}, busy: map[branchID]bool{}, queues: map[uint8]*recoveryQueue{},
 	}
 	d.tracer = newTracer(config.Hooks, config.Log)
-	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.ctx, d.cancel = context.WithCancel(config.background)
 	d.timers = timerSet{
 		lock: &d.mu, random: config.random, armed: map[core.Timer]*time.Timer{},
 		fire: func(t core.Timer) { d.step(&core.Input{Type: core.InputTimer, Timer: t}) },
@@ -435,7 +436,7 @@ func (d *dispatcher) prepare(own *branchState) error {
 		return rm.RolledBack(errors.New("the branch was rolled back before the commit"))
 	}
 	timeout := min(d.config.AnswerTime, d.config.Grace)
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(d.config.background, timeout)
 	defer cancel()
 	err := own.Prepare(ctx)
 	if own.closed = rm.IsRolledBack(err); err != nil && !own.closed && ctx.Err() != nil {
@@ -452,15 +453,19 @@ func (d *dispatcher) resolve(op *operation, commit bool) error {
 	}
 	d.config.reachStage("finish")
 	defer d.config.reachStage("finished")
-	ctx, cancel := context.WithTimeout(context.Background(), d.config.AnswerTime)
+	ctx, cancel := context.WithTimeout(d.config.background, d.config.AnswerTime)
 	defer cancel()
 	if op.own != nil {
 		return op.own.Resolve(ctx, commit)
 	}
 	m := &op.request
 	err := op.db.Resolve(ctx, d.databases.formatXID(m.Tx, m.Members, m.To.ID), commit)
-	if _, isAwaited := d.awaited.Load(m.Tx); isAwaited && errors.Is(err, rm.ErrFateUnknown) {
-		return nil // an operator waits, perhaps because no other client runs
+	if failure, isAwaited := d.awaited.Load(m.Tx); isAwaited && err != nil {
+		if errors.Is(err, rm.ErrFateUnknown) {
+			return nil // an operator waits, perhaps because no other client runs
+		}
+		named := fmt.Errorf("database %d: %w", m.To.ID, err)
+		failure.(*atomic.Pointer[error]).Store(&named)
 	}
 	return err
 }

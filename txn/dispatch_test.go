@@ -183,7 +183,9 @@ func TestNoOperationRunsInUnregisteredDatabase(t *testing.T) {
 		{name: "unavailable since Open", joined: true, down: context.DeadlineExceeded},
 		{name: "registered", joined: true, runs: true},
 	} {
-		client, err := newClient(Config{Cluster: "shop", Databases: []Database{&quick{n: 1}}})
+		client, err := newClient(t.Context(), Config{
+			Cluster: "shop", Databases: []Database{&quick{n: 1}},
+		})
 		require.NoError(t, err)
 		client.databases.joined, client.databases.down[1] = c.joined, c.down
 		d := client.dispatcher
@@ -204,7 +206,7 @@ func TestNoOperationRunsInUnregisteredDatabase(t *testing.T) {
 // concurrently would otherwise sometimes get the same one. It reads the stacks of all goroutines,
 // so it must not run in parallel with other tests.
 func TestEachCallTakesTheLock(t *testing.T) {
-	client, err := newClient(Config{
+	client, err := newClient(t.Context(), Config{
 		Cluster: "locks", Servers: []string{"127.0.0.1:1"}, Databases: []Database{&quick{n: 1}},
 	}) // which dials nothing
 	require.NoError(t, err)
@@ -415,7 +417,7 @@ func TestMissingBranchCountsAsResolvedOnlyIfOperatorWaits(t *testing.T) {
 	}, func(t *testing.T, l *scriptLab, c missing) {
 		client, x := l.open(), foreignTx(1, 1)
 		if c.isAwaited {
-			client.dispatcher.awaited.Store(x.id, true)
+			client.dispatcher.awaited.Store(x.id, new(atomic.Pointer[error]))
 		}
 		l.db(1).fail("Resolve(commit)", c.err)
 		l.server(1).tell(core.MsgCommit, x)

@@ -5,10 +5,11 @@
 //	stock := txn.MariaDB(1, db)         // a *sql.DB, for MariaDB or MySQL
 //	orders := txn.PostgreSQL(2, pool)   // a *pgxpool.Pool; PostgreSQLDB and LibPQ take a *sql.DB
 //	client, err := txn.Open(ctx, txn.Config{
-//		Cluster: "shop", Databases: []txn.Database{stock, orders},
+//		Cluster: "shop", Databases: []txn.Database{stock, orders}, Strict: true,
 //	})
 //	...
-//	err = client.Do(ctx, []txn.Database{stock, orders}, func(tx *txn.Tx) error {
+//	both := []txn.Database{stock, orders}
+//	err = client.Run(ctx, both, func(ctx context.Context, tx *txn.Tx) error {
 //		_, err := orders.In(tx).Exec(ctx, "insert into orders values ($1, $2)", order, item)
 //		if err != nil {
 //			return err
@@ -17,7 +18,9 @@
 //		return err
 //	})
 //
-// [Client.Begin], [Tx.Commit] and [Tx.Rollback] do the same without retries. With database/sql,
+// A nested [Client.Run] with that context joins the transaction. [Client.Do] passes no context, and
+// [Client.Begin] leaves the commit and the retries to the caller. With those, and in [Client.View],
+// [Tx.Context] returns the context for a nested Run. With database/sql,
 // stock.SQL(tx) and stock.DB(tx) give existing code a real *sql.Tx or *sql.DB.
 //
 // # Commit modes

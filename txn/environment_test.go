@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -103,7 +104,7 @@ func TestNonTransactionalTableIsLogged(t *testing.T) {
 		func(tx *Tx) { tx.Rollback() },
 		func(tx *Tx) {
 			require.Error(t, b.run(tx.branchIn(b.Database), "insert into things values (1, 1)"))
-			require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted)
+			require.ErrorIs(t, tx.Commit(limited(t)), rm.ErrIncompleteRollback)
 		},
 	} {
 		tx := begin(t, client, 1, 1, a, b)

@@ -22,7 +22,7 @@ type UnknownError struct {
 	// ID identifies the transaction. It is empty if the outcome can be learned only by inspecting
 	// the data in one database. That happens if no other database was written, or if the
 	// application has run its own COMMIT or ROLLBACK in that database and the others have rolled
-	// back.
+	// back. It is also empty if a non-transactional table has kept changes after the rollback.
 	ID string
 	// Err is the cause, if it is known.
 	Err error

@@ -23,12 +23,10 @@ import (
 //   - f must use its context and return within Config.Grace, lock waits included, because the other
 //     branches are prepared. Otherwise the transaction aborts, and Do tries again without overlap.
 //   - db counts as written, so it must not be read-only.
-//   - Another participant, if it is MariaDB, may release its shared locks and gap locks before f
-//     has taken its own. Use serializable isolation there, or SELECT FOR UPDATE of rows that exist.
 //
 // There is no overlap in Paxos Commit mode, if no other database is known to be written, if another
-// is MySQL and not known to be written, or if In(tx).Conn was called for another database. f then
-// runs before any prepare, with the context of Commit.
+// is MariaDB or MySQL, or if In(tx).Conn was called for another database. f then runs before any
+// prepare, with the context of Commit.
 //
 // With or without overlap, f cannot use the other branches. Requesting one of them, or using the
 // value that In has returned for it, aborts the transaction. Their other handles return errors.

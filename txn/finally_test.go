@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"paxoscommit/txn/internal/mysql"
 	"paxoscommit/txn/internal/postgres"
 	"paxoscommit/txn/internal/rm"
 
@@ -325,29 +324,17 @@ func (d *duo) requireLockHeldDuringFinally(t *testing.T) {
 	}))
 }
 
-// earlyUnlocker lets MariaDB stand in for MySQL.
-type earlyUnlocker struct {
-	*mysql.Branch
-	mayUnlock bool
-}
-
-func (b earlyUnlocker) MayUnlockAtPrepare() bool { return b.mayUnlock }
-
-func TestFinallyOverlapsUnlessBranchMayUnlockAtPrepare(t *testing.T) {
+func TestFinallyDoesNotOverlapWithInnoDB(t *testing.T) {
 	t.Parallel()
 	d := newDuo(t, "mysql", prepares)
-	for _, mayUnlock := range []bool{false, true} {
-		require.NoError(t, d.Do(limited(t), d.both, func(tx *Tx) error {
-			require.NoError(t, d.a.change(limited(t), tx, 1, -1))
-			b := tx.branches[1]
-			b.Branch = earlyUnlocker{b.Branch.(*mysql.Branch), mayUnlock}
-			return tx.Finally(d.b.Database, func(ctx context.Context) error {
-				require.Equal(t, !mayUnlock, tx.ended, "the protocol has begun")
-				return d.b.change(ctx, tx, 1, 1)
-			})
-		}))
-	}
-	d.holds(t, -2, 2)
+	require.NoError(t, d.Do(limited(t), d.both, func(tx *Tx) error {
+		require.NoError(t, d.a.change(limited(t), tx, 1, -1))
+		return tx.Finally(d.b.Database, func(ctx context.Context) error {
+			require.False(t, tx.ended, "the protocol has begun")
+			return d.b.change(ctx, tx, 1, 1)
+		})
+	}))
+	d.holds(t, -1, 1)
 }
 
 // finally registers one statement in database n, which is the request "finally".

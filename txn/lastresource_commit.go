@@ -170,7 +170,7 @@ func (l *lastResourceMode) execute(op *operation, reply *core.Message) error {
 	if lastResourceOf(m.Members) != m.To.ID {
 		return l.d.executeTwoPhase(op, reply)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), l.config.AnswerTime)
+	ctx, cancel := context.WithTimeout(l.config.background, l.config.AnswerTime)
 	defer cancel()
 	log, isActive := rm.DecisionLogOf(op.db), own != nil && !own.closed
 	reply.Type = core.MsgDecided

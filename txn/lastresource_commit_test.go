@@ -577,7 +577,7 @@ func TestLastResourceMustSync(t *testing.T) {
 		_, err := Open(limited(t), Config{Cluster: "unsafe", Databases: []Database{s.Database}})
 		require.ErrorContains(t, err, map[testdb.Kind]string{
 			testdb.PostgreSQL: "set fsync = on",
-			testdb.MariaDB:    "set innodb_flush_log_at_trx_commit = 1",
+			testdb.MariaDB:    "set global innodb_flush_log_at_trx_commit = 1",
 		}[kind])
 	}
 }

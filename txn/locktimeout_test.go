@@ -265,6 +265,6 @@ func TestOpenWarnsOfLongLockWait(t *testing.T) {
 		var log logs
 		db := a.connect(t, 1, a.url("innodb_lock_wait_timeout="+test.seconds))
 		openDuo(c, db, b, log.use, lockTimeoutIs(test.limit))
-		require.Equal(t, test.warnings, log.count("long lock wait timeout"), test)
+		require.Equal(t, test.warnings, log.count("rule=lock-wait-timeout"), test)
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -291,4 +293,89 @@ func TestFilteredBinaryLogOmitsRangeWithItsDecisions(t *testing.T) {
 	require.NoError(t, rows.Err())
 	require.Contains(t, events, "paxoscommit.identity", "statements pass the filter")
 	require.NotContains(t, events, "insert into paxoscommit.source")
+}
+
+// limitIdleTo sets the idle limit of prepared branches, without shortening the client's timeouts.
+func (a *account) limitIdleTo(t *testing.T, limit time.Duration) {
+	t.Helper()
+	_, err := a.Check(limited(t), slog.New(slog.DiscardHandler), rm.Role{OutcomeTime: limit})
+	require.NoError(t, err)
+}
+
+// To MariaDB, a service that sends nothing is the same as one whose host is lost.
+func TestSilentServiceDoesNotKeepPreparedBranchInMariaDB(t *testing.T) {
+	t.Parallel()
+	for _, parameters := range []string{"autocommit=1", "idle_write_transaction_timeout=3600"} {
+		a := newAccount(t, 1, "mysql")
+		a = a.connect(t, 1, a.url(parameters))
+		a.limitIdleTo(t, time.Second)
+		defer a.Close()
+		b := a.open(t, "silent")
+		var session string
+		require.NoError(t, sqlOf(b).QueryRowContext(limited(t), "select connection_id()").Scan(&session))
+		require.NoError(t, a.run(b, add))
+		time.Sleep(1200 * time.Millisecond) // there is no limit before the prepare
+		require.NoError(t, b.Prepare(limited(t)))
+		require.Eventually(t, func() bool {
+			return a.value(t, "select count(*) from information_schema.processlist where id = "+
+				session) == "0"
+		}, waitTimeout/2, 100*time.Millisecond, "the session keeps the branch")
+		require.Eventually(t, func() bool { return b.Resolve(limited(t), true) == nil },
+			waitTimeout, 100*time.Millisecond, "a live service still commits")
+		a.holds(t, 1)
+	}
+}
+
+func TestPreparedBranchRestoresIdleTimeouts(t *testing.T) {
+	t.Parallel()
+	a := newAccount(t, 1, "mysql")
+	a = a.connect(t, 1, a.url("idle_write_transaction_timeout=3600"))
+	a.limitIdleTo(t, time.Minute)
+	defer a.Close()
+	session := func() (state string) {
+		require.NoError(t, a.pool.QueryRow("select concat_ws(' ', connection_id(), "+
+			"@@idle_write_transaction_timeout, @@idle_readonly_transaction_timeout)").Scan(&state))
+		return state
+	}
+	before := session()
+	for _, commit := range []bool{true, false} {
+		require.NoError(t, a.prepareAdd(t, "it").Resolve(limited(t), commit))
+		require.Equal(t, before, session())
+	}
+}
+
+func TestRecoveryCommitsBranchOfLostHostInDefaultMariaDB(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	for _, role := range []string{prepares, withServers} {
+		t.Run(role, func(t *testing.T) {
+			t.Parallel()
+			c, a, b := newAccounts(t, "mysql", role)
+			lost, back, result := make(chan struct{}, 9), make(chan struct{}), make(chan error, 1)
+			resume := sync.OnceFunc(func() { close(back) })
+			defer resume()
+			d := openDuo(c, a.connect(t, 1, a.url()), b.connect(t, 2, b.url()), func(c *Config) {
+				c.Grace, c.AnswerTime = 8*time.Second, 8*time.Second
+				c.stage = func(name string) {
+					if name == "finish" {
+						lost <- struct{}{}
+						<-back
+					}
+				}
+			})
+			tx := begin(t, d.Client, 1, 1, d.a.subject, d.b.subject)
+			id := tx.ID()
+			go func() { result <- tx.Commit(limited(t)) }()
+			wait(t, "the decision", lost)
+			healthy := c.open(nil, a.Database, b.Database)
+			if err := healthy.Finish(within(t, 8*time.Second), id, nil); err != nil {
+				require.ErrorContains(t, err, "attached to another session")
+			}
+			require.NoError(t, healthy.Finish(limited(t), id, nil))
+			require.NotZero(t, a.sum(t))
+			resume()
+			require.NoError(t, wait(t, "the commit", result))
+			require.Zero(t, a.sum(t)+b.sum(t))
+		})
+	}
 }

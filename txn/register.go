@@ -13,6 +13,7 @@ import (
 	"paxoscommit/core"
 	"paxoscommit/txn/internal/catalog"
 	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/rules"
 	"paxoscommit/txn/internal/xid"
 )
 
@@ -26,6 +27,7 @@ type registry struct {
 	config   *Config
 	managers map[uint8]rm.Manager      // by number; constant
 	health   map[uint8]*recoveryHealth // by number; constant
+	monitors map[uint8]*rules.Monitor  // of the databases that have rules; constant
 	suffixes sync.Map                  // the cluster's XID suffix, by number
 
 	// servers returns the store IDs of the servers that have responded, and whether those are a
@@ -43,9 +45,14 @@ func newRegistry(config *Config, managers map[uint8]rm.Manager) *registry {
 	r := &registry{
 		config: config, managers: managers, health: map[uint8]*recoveryHealth{},
 		names: map[uint8]string{}, ids: map[uint8]string{}, down: map[uint8]error{},
+		monitors: map[uint8]*rules.Monitor{},
 	}
 	for num, db := range managers {
 		r.health[num] = &recoveryHealth{config: config, db: db}
+		if checked, ok := db.(rules.Checked); ok {
+			r.monitors[num] = rules.NewMonitor(checked, r.roleOf(num), config.IgnoreRules,
+				config.unlimitedLog.With("database", num))
+		}
 	}
 	return r
 }
@@ -209,7 +216,7 @@ func (r *registry) admitLate(ctx context.Context, num uint8) (err error) {
 		return nil
 	}
 	for _, step := range []func(context.Context, uint8) error{
-		r.check, r.checkRecovery, r.registerInTime,
+		r.check, r.checkRecovery, r.registerInTime, r.checkRules,
 	} {
 		if err = step(ctx, num); err != nil {
 			break
@@ -260,6 +267,7 @@ func (r *registry) join(ctx context.Context, num uint8) error {
 // database never prepares, and any database may be the last resource of some transaction.
 func (r *registry) roleOf(num uint8) rm.Role {
 	role := rm.Role{Prepares: true, MayDeadlock: len(r.managers) > 1 && r.config.LockTimeout >= 0}
+	role.ScanInterval, role.OutcomeTime = r.config.Grace/4, r.config.Grace+r.config.AnswerTime
 	if !r.config.hasServers() {
 		role.Prepares, role.Decides = num < slices.Max(r.numbers()), !r.config.allowUnsynced
 	}

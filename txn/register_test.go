@@ -484,6 +484,10 @@ func TestDatabaseIsCheckedForItsRole(t *testing.T) {
 			r := l.registry(c.servers, l.all[:len(c.want)]...)
 			r.config.LockTimeout = c.lockTimeout
 			require.NoError(t, r.admitAll(limited(t)))
+			for i := range c.want {
+				c.want[i].ScanInterval = r.config.Grace / 4
+				c.want[i].OutcomeTime = r.config.Grace + r.config.AnswerTime
+			}
 			require.Equal(t, c.want, []rm.Role{l.db(1).role, l.db(2).role}[:len(c.want)])
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"paxoscommit/core"
@@ -146,7 +147,8 @@ func (c *Client) finish(
 	ctx context.Context, id string, tx core.TxID, participants core.Set,
 	choose func(Doubt) (bool, error),
 ) error {
-	c.dispatcher.awaited.Store(tx, true)
+	var failure atomic.Pointer[error] // of the latest attempt to resolve a branch
+	c.dispatcher.awaited.Store(tx, &failure)
 	defer c.dispatcher.awaited.Delete(tx)
 	options := c.config.scanOptions(c.databases.managers)
 	scan := indoubt.NewScan(ctx, options)
@@ -176,6 +178,9 @@ func (c *Client) finish(
 			return outcome
 		}
 		if !sleep(ctx, 200*time.Millisecond) {
+			if cause := failure.Load(); cause != nil {
+				return fmt.Errorf("txn: branches are still unresolved: %w: %w", ctx.Err(), *cause)
+			}
 			return fmt.Errorf("txn: branches are still unresolved: %w", errors.Join(ctx.Err(), err))
 		}
 	}

@@ -43,7 +43,7 @@ func (r *resourceManager[B]) Begin(ctx context.Context, xid string) (rm.Branch, 
 	if err != nil {
 		return nil, err
 	}
-	return &resourceBranch[B]{branch: b, manager: r, xid: xid}, nil
+	return &resourceBranch[B]{branch: b, manager: r, xid: xid, values: ctx}, nil
 }
 
 // Resolve checks the store's ID afterwards. A store reports success for a branch that it does not
@@ -93,6 +93,7 @@ type resourceBranch[B Branch] struct {
 	branch  B
 	manager *resourceManager[B]
 	xid     string
+	values  context.Context // of Begin, for Release
 	ended   atomic.Bool
 }
 
@@ -134,7 +135,7 @@ func (b *resourceBranch[B]) Release() {
 		return
 	}
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(b.values), releaseTimeout)
 		defer cancel()
 		_ = callGuarded(ctx, b.branch, B.Rollback) // it is not prepared, so it can never commit
 	}()

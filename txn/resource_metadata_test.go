@@ -204,7 +204,9 @@ func (b hungBranch) Rollback(ctx context.Context) error {
 func TestAbandonedBranchGetsFiveSecondsToRollBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := &resourceBranch[hungBranch]{branch: hungBranch{gaveUp: make(chan time.Time)}}
+		b := &resourceBranch[hungBranch]{
+			branch: hungBranch{gaveUp: make(chan time.Time)}, values: t.Context(),
+		}
 		begun := time.Now()
 		b.Release()
 		require.Equal(t, 5*time.Second, (<-b.branch.gaveUp).Sub(begun))

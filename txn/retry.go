@@ -31,9 +31,9 @@ var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and
 // allows. So the function must change nothing except through tx. Do never retries after an
 // *UnknownError or a *LostError.
 //
-// A Do or Run inside the function passed to Do does not join the outer transaction, and neither
-// does a Do inside Run. The inner transaction commits independently, once for each attempt of the
-// outer one, and can deadlock with it. To nest calls, use Run for both.
+// A Run inside the function joins the transaction if it gets tx.Context(ctx). Any other transaction
+// that starts there commits independently, once for each attempt, and can deadlock with this one.
+// The client logs a warning with its call site.
 //
 // Do detects a deadlock, a serialization failure and an expiry of Config.LockTimeout even if the
 // function hides the error. It detects a failed NOWAIT, or a lock timeout that the application has
@@ -41,6 +41,7 @@ var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and
 // into its own "busy" error is not retried. In PostgreSQL, Do does not see errors on a connection
 // from In(tx).Conn, so the function must return or wrap them.
 func (c *Client) Do(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
+	c.warnIfNested(ctx)
 	return c.retry(ctx, databases, func(_ context.Context, tx *Tx) error { return f(tx) })
 }
 
@@ -110,10 +111,11 @@ func (c *Client) attempt(
 	if err != nil {
 		return err
 	}
+	defer func() { result = tx.explainIncompleteRollback(result) }()
 	defer tx.Rollback()
 	tx.inDo, tx.retriesLockTimeouts = true, true
 	tx.final.isSerial = attempt > 1 // so that Config.Grace does not limit a long lock wait again
-	err = f(ctx, tx)
+	err = tx.callInScope(ctx, func(ctx context.Context) error { return f(ctx, tx) })
 	tx.inDo = false
 	if err != nil {
 		return tx.diagnose(ctx, tx.participants, err)

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"runtime"
+	"strings"
 	"time"
 
 	"paxoscommit/core"
@@ -19,6 +21,7 @@ func (t *Tx) Rollback() {
 		t.final.forbid(errors.New("the function of Finally has called Rollback"))
 	} else if !t.ended {
 		t.clearFinalizer()
+		t.setScopeOpen(false)
 		t.ended = true
 		t.releaseID(t.endBranches(context.Background(), t.participants, rollbackBranch))
 	}
@@ -36,7 +39,7 @@ func (t *Tx) endBranches(
 	}
 	branches, done := t.branches, make(chan error, 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), t.client.config.AnswerTime)
+		ctx, cancel := context.WithTimeout(t.client.config.background, t.client.config.AnswerTime)
 		defer cancel()
 		done <- each(set, func(num uint8) error {
 			if b := branches[num]; b != nil {
@@ -51,6 +54,45 @@ func (t *Tx) endBranches(
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// explainIncompleteRollback turns the error of a transaction that has rolled back into an
+// *UnknownError if a database has kept changes. A retry would apply those twice (mutant
+// retries-incomplete-rollback).
+func (t *Tx) explainIncompleteRollback(err error) error {
+	if err == nil || errors.Is(err, rm.ErrIncompleteRollback) {
+		return err
+	}
+	for s := t.participants; s != 0; s &= s - 1 {
+		if b, ok := t.branches[s.First()].Branch.(rm.ChangeKeeper); ok && b.HasKeptChanges() {
+			if errors.Is(err, ErrAborted) { // which promises that nothing remains
+				err = errors.New(err.Error())
+			}
+			return &UnknownError{
+				Err: fmt.Errorf("database %d: %w: %w", s.First(), rm.ErrIncompleteRollback, err),
+			}
+		}
+	}
+	return err
+}
+
+// checkHandleRollbacks handles calls of In(tx).Rollback, which undo nothing, before a commit. With
+// Config.Strict it returns a veto (mutant strict-ignores-rollback). Otherwise it only logs them,
+// because existing programs may defer such a call.
+func (t *Tx) checkHandleRollbacks() error {
+	for s := t.participants; s != 0; s &= s - 1 {
+		switch site := t.branches[s.First()].rollbacks.Take(); {
+		case site == "":
+		case t.client.config.Strict:
+			return fmt.Errorf("database %d: In(tx).Rollback was called at %s", s.First(), site)
+		default:
+			// The rate limit would take ":12" for a port, and merge the call sites of one file.
+			_, line, _ := strings.Cut(filepath.Base(site), ":")
+			t.client.config.Log.Error("In(tx).Rollback is ignored, and the transaction commits: return "+
+				"an error instead, or set Config.Strict", "database", s.First(), "caller", site, "line", line)
+		}
+	}
+	return nil
 }
 
 // discard ends the transaction with rollbackBriefly.

@@ -2,14 +2,17 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 	"weak"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -75,7 +78,7 @@ func TestLeakedTransactionIsRolledBack(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 	require.Contains(t, said.String(), "neither Commit nor Rollback was called")
 	require.Contains(t, said.String(), id)
-	require.Contains(t, said.String(), "dispatch_test.go:")
+	require.Contains(t, said.String(), "rollback_test.go:")
 	require.NoError(t, held.Commit(t.Context()))
 	require.Eventually(t, func() bool {
 		client.dispatcher.mu.Lock()
@@ -109,4 +112,95 @@ func TestEndedTransactionIsFreed(t *testing.T) {
 			return branch.Value() == nil
 		}, time.Minute, 10*time.Millisecond, name)
 	}
+}
+
+func TestRollbackOnHandleVetoesOnlyIfStrict(t *testing.T) {
+	t.Parallel()
+	forDrivers(t, []string{"pgxpool", "mysql"}, func(t *testing.T, driver string) {
+		var log logs
+		d, ctx := newDuo(t, driver, prepares, log.use), limited(t)
+		decline := func(result error) error {
+			return d.Do(ctx, d.both, func(tx *Tx) error {
+				require.NoError(t, errors.Join(d.a.change(ctx, tx, 1, 1), d.b.change(ctx, tx, 1, -1)))
+				if pg, ok := d.a.Database.(*Postgres); ok {
+					require.Error(t, pg.In(tx).Rollback(ctx))
+				} else {
+					require.Error(t, d.a.Database.(*MariaSQL).In(tx).Rollback())
+				}
+				return result
+			})
+		}
+		require.ErrorIs(t, decline(errGaveUp), errGaveUp)
+		require.Zero(t, log.count("Rollback is ignored"))
+		require.NoError(t, decline(nil))
+		require.Regexp(t, `ERROR.*Rollback is ignored.*rollback_test.go:\d+`, log.String())
+		require.NoError(t, d.Close(ctx))
+
+		d = openDuo(d.cluster, d.a, d.b, strict("durable-commits", "non-transactional-tables"))
+		err := decline(nil)
+		require.ErrorIs(t, err, ErrAborted)
+		require.ErrorContains(t, err, "rollback_test.go:")
+		require.NoError(t, d.transfer(ctx, 1))
+		d.holds(t, 2, -2)
+	})
+}
+
+func TestIncompleteRollbackEndsRetries(t *testing.T) {
+	t.Parallel()
+	d, ctx := newDuo(t, "mysql", prepares), limited(t)
+	d.a.admin(t, "create database old", "create table old.log (n int) engine = MyISAM",
+		"create table old.ballast (n int)")
+	d.b.admin(t, "create table once (n int unique deferrable initially deferred)")
+	for name, fail := range map[string]func(*Tx) error{
+		"conflict elsewhere": func(tx *Tx) error { return d.b.exec(ctx, tx, serializationFailure) },
+		"after the prepare": func(tx *Tx) error {
+			return d.b.exec(ctx, tx, "insert into once values (1), (1)")
+		},
+		"deadlock victim": func(tx *Tx) error {
+			// InnoDB prefers a victim without non-transactional changes, and then the smaller one.
+			other, err := d.a.direct.BeginTx(ctx, nil)
+			require.NoError(t, err)
+			defer other.Rollback() //nolint:errcheck // it only holds locks
+			const patiently = "set statement innodb_lock_wait_timeout = 60 for "
+			for _, q := range []string{
+				"insert into old.log values (0)", "insert into old.ballast select seq from seq_1_to_99",
+				"update things set n = 9 where id = 2",
+			} {
+				_, err = other.Exec(q)
+				require.NoError(t, err)
+			}
+			var group sync.WaitGroup
+			defer group.Wait()
+			group.Go(func() { _, _ = other.Exec(patiently + add) })
+			return d.a.exec(ctx, tx, patiently+"update things set n = 9 where id = 2")
+		},
+	} {
+		attempts := 0
+		err := d.Do(ctx, d.both, func(tx *Tx) error {
+			attempts++
+			require.NoError(t, d.a.change(ctx, tx, 1, 1))
+			require.NoError(t, d.a.exec(ctx, tx, "insert into old.log values (1)"))
+			return fail(tx)
+		})
+		require.ErrorIs(t, err, rm.ErrIncompleteRollback, name)
+		require.ErrorAs(t, err, new(*UnknownError), name)
+		require.NotErrorIs(t, err, ErrAborted, name)
+		require.Equal(t, 1, attempts, name)
+	}
+}
+
+func TestRollbackAndChainCommitsNothing(t *testing.T) {
+	t.Parallel()
+	forRoles(t, []string{"pgxpool"}, func(t *testing.T, driver, role string) {
+		d, ctx := newDuo(t, driver, role), limited(t)
+		for _, write := range []string{add, "with w as (" + add + ") select"} {
+			err := d.Do(ctx, d.both, func(tx *Tx) error {
+				return errors.Join(d.b.change(ctx, tx, 1, -1), d.a.exec(ctx, tx, write),
+					d.a.exec(ctx, tx, "rollback and chain"))
+			})
+			require.ErrorIs(t, err, rm.ErrEndedByStatement)
+			require.ErrorAs(t, err, new(*UnknownError))
+			d.holds(t, 0, 0)
+		}
+	})
 }

@@ -157,7 +157,7 @@ func TestRoundTripsWithTwoDatabases(t *testing.T) {
 		"pgx postgres":      {"exec unused": 3, "unused read": 3},
 		"pgx pgxpool":       {"exec exec": 6, "unused exec": 2},
 		"pgxpool pgx":       {"exec exec": 6, "exec exec finally": 5},
-		"mysql pgxpool":     {"exec exec": 6, "read returning": 6, "exec exec finally": 5},
+		"mysql pgxpool":     {"exec exec": 6, "read returning": 6, "exec exec finally": 6},
 		"mysql pgx":         {"exec exec": 6},
 		"pgxpool mysql":     {"exec exec": 6, "exec exec finally": 5},
 		"mysql mysql":       {"exec exec": 6},

@@ -4,9 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"reflect"
-	"slices"
+	"sync"
 
+	"paxoscommit/txn/internal/callsite"
+	"paxoscommit/txn/internal/private"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
 )
@@ -14,8 +15,9 @@ import (
 // sqlHandle has the methods of MariaTx and PostgresTx. They forward to the branch's *sql.Tx, and
 // also report errors that never reach the driver, such as an ended context.
 type sqlHandle struct {
-	gate     *sqlconn.Gate
-	prepared []*sql.Stmt // for StmtContext; guarded by the gate
+	gate      *sqlconn.Gate
+	prepared  sync.Map // for StmtContext: the latest *sql.Stmt of each text
+	rollbacks callsite.Record
 }
 
 // ExecContext is like sql.Tx.ExecContext.
@@ -47,7 +49,7 @@ func (h *sqlHandle) PrepareContext(ctx context.Context, query string) (*sql.Stmt
 	if err != nil {
 		return nil, h.gate.Report(err)
 	}
-	_ = h.gate.Guard(func() error { h.prepared = append(h.prepared, stmt); return nil })
+	h.prepared.Store(query, stmt)
 	return stmt, nil
 }
 
@@ -64,8 +66,12 @@ func (h *sqlHandle) Conn(ctx context.Context) (*sql.Conn, error) { return h.gate
 // this value as a transaction, and its Transaction method creates a savepoint.
 func (h *sqlHandle) Commit() error { return rm.ErrBranchEnd }
 
-// Rollback always returns an error: call Tx.Rollback.
-func (h *sqlHandle) Rollback() error { return rm.ErrBranchEnd }
+// Rollback always returns an error: call Tx.Rollback. With Config.Strict the transaction can then
+// only abort. Otherwise it can still commit, and the client logs an error if it does.
+func (h *sqlHandle) Rollback() error {
+	h.rollbacks.Note()
+	return rm.ErrBranchEnd
+}
 
 // StmtContext returns a transaction-specific statement for one that was prepared on the pool.
 // Unlike sql.Tx.StmtContext it prepares each text once, because gorm calls it for every execution,
@@ -73,50 +79,36 @@ func (h *sqlHandle) Rollback() error { return rm.ErrBranchEnd }
 // PrepareContext: let the end of the transaction close it, or close it only when no other goroutine
 // uses this handle.
 func (h *sqlHandle) StmtContext(ctx context.Context, stmt *sql.Stmt) *sql.Stmt {
-	var query string
-	var own *sql.Stmt
-	err := h.gate.Guard(func() (err error) {
-		if query, err = stmtText(stmt); err != nil {
-			return err
-		}
-		h.prepared = slices.DeleteFunc(h.prepared, isStmtClosed)
-		for _, candidate := range h.prepared {
-			if text, _ := stmtText(candidate); text == query {
-				own = candidate
-			}
-		}
-		return nil
-	})
-	if err == nil && own == nil {
-		own, err = h.PrepareContext(ctx, query)
+	query, ok := private.StmtText(stmt)
+	if !ok {
+		return failingStmt(errors.New("txn: cannot read a prepared statement: use PrepareContext"))
 	}
+	if own, ok := h.prepared.Load(query); ok && isStmtOpen(own.(*sql.Stmt)) {
+		return own.(*sql.Stmt)
+	}
+	own, err := h.PrepareContext(ctx, query)
 	if err != nil {
 		return failingStmt(err)
 	}
 	return own
 }
 
-// stmtText reads a field for which database/sql has no method. If a later Go version renames that
-// field, or the one that isStmtClosed reads, stmtText returns an error.
-func stmtText(stmt *sql.Stmt) (string, error) {
-	fields := reflect.ValueOf(stmt).Elem()
-	text, closed := fields.FieldByName("query"), fields.FieldByName("closed")
-	if text.Kind() != reflect.String || closed.Kind() != reflect.Bool {
-		return "", errors.New("txn: cannot read a prepared statement: use PrepareContext")
-	}
-	return text.String(), nil
+// isStmtOpen runs nothing: a statement rejects a context that has ended, unless it is closed.
+func isStmtOpen(stmt *sql.Stmt) bool {
+	_, err := stmt.ExecContext(endedContext())
+	return errors.Is(err, context.Canceled)
 }
 
-func isStmtClosed(stmt *sql.Stmt) bool {
-	return reflect.ValueOf(stmt).Elem().FieldByName("closed").Bool()
+func endedContext() context.Context {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ended
 }
 
 // failingStmt returns a statement that returns err whenever it runs. Only a sql.Tx can make such a
 // statement, and does so if its context has ended.
 func failingStmt(err error) *sql.Stmt {
-	ended, cancel := context.WithCancel(context.Background())
-	cancel()
-	return new(sql.Tx).StmtContext(endedWith{ended, err}, nil)
+	return new(sql.Tx).StmtContext(endedWith{endedContext(), err}, nil)
 }
 
 // endedWith is a context that has ended with an error of our choice.

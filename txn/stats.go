@@ -47,6 +47,9 @@ type DatabaseStats struct {
 	// Err is the error from the statements that recovery needs, or from the latest scan. It is nil
 	// if both succeed.
 	Err error
+	// Findings is the number of rules that the database violated at their latest check, without
+	// those of Config.IgnoreRules. The log names each, with its remedy.
+	Findings int
 }
 
 // counters holds the cumulative fields of Stats.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"paxoscommit/core"
+	"paxoscommit/txn/internal/callsite"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
 )
@@ -68,11 +69,16 @@ type branchState struct {
 	abandoned bool // it was closed before the protocol began, and so never writes a commit record
 	hasFailed bool // an operation has failed without a vote to abort, and is retried
 
-	handle struct{ sqlHandle } // a PostgresTx or MariaTx, if the branch uses database/sql
+	handle    struct{ sqlHandle } // a PostgresTx or MariaTx, if the branch uses database/sql
+	rollbacks *callsite.Record    // of In(tx).Rollback
 }
 
 func newBranchState(b rm.Branch) *branchState {
 	state := &branchState{Branch: b}
+	state.rollbacks = &state.handle.rollbacks
+	if own, ok := b.(interface{ Rollbacks() *callsite.Record }); ok {
+		state.rollbacks = own.Rollbacks()
+	}
 	if gated, ok := b.(interface{ Gate() *sqlconn.Gate }); ok {
 		state.handle.gate = gated.Gate()
 	}

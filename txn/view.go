@@ -18,7 +18,7 @@ import (
 //
 // View calls f at most once, and returns its error. Use the results of f only if View returns nil.
 // In f, Commit and Finally return errors, Rollback does nothing, and ID returns "". Only
-// statements through tx see the cut: a Do or Run in f begins a transaction of its own.
+// statements through tx see the cut, including those of a Run that gets tx.Context(ctx).
 //
 // View needs last-resource mode in all services of the cluster. Config.Databases must include the
 // last resource of every transaction that has used one of these databases within about a day. View
@@ -43,6 +43,7 @@ import (
 // writer whose lock timeout is below three seconds can abort then. docs/transactions/views.md has
 // all limits, and a recipe for backups.
 func (c *Client) View(ctx context.Context, databases []Database, f func(tx *Tx) error) error {
+	c.warnIfNested(ctx)
 	members, err := c.viewMembers(databases)
 	if err != nil {
 		return err
@@ -59,7 +60,7 @@ func (c *Client) View(ctx context.Context, databases []Database, f func(tx *Tx) 
 	for s := members; s != 0; s &= s - 1 {
 		t.branches[s.First()] = newBranchState(snapshots[s.First()].Branch())
 	}
-	if err = f(t); err != nil {
+	if err = t.callInScope(ctx, func(context.Context) error { return f(t) }); err != nil {
 		return err
 	}
 	// A connection that was idle during a long report may have gone silent.
@@ -98,7 +99,7 @@ func (c *Client) viewMembers(databases []Database) (members core.Set, err error)
 
 func (c *Client) newCutReader(timeout, retryFor time.Duration) *cut.Reader {
 	return cut.NewReader(cut.Config{
-		Cluster: c.config.Cluster, Database: c.databases.cutDatabase,
+		Cluster: c.config.Cluster, Database: c.databases.cutDatabase, Background: c.config.background,
 		Timeout: timeout, RetryFor: retryFor, Random: c.config.random, Stage: c.config.reachStage,
 	})
 }

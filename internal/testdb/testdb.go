@@ -58,6 +58,16 @@ func (k Kind) String() string {
 	return "PostgreSQL"
 }
 
+// Recommended returns the settings with which a new server meets all rules of package txn.
+func (k Kind) Recommended() []string {
+	if k == MariaDB {
+		return []string{"loose-idle-transaction-timeout=10", "innodb-lock-wait-timeout=2"}
+	}
+	return []string{
+		"max_prepared_transactions=100", "idle_in_transaction_session_timeout=10s", "lock_timeout=2s",
+	}
+}
+
 // Server is a running server, or a killed one that Restart can start again.
 type Server struct {
 	kind      Kind

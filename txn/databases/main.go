@@ -29,14 +29,12 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	first, err := testdb.Start(testdb.PostgreSQL, "", "max_prepared_transactions=100",
-		"idle_in_transaction_session_timeout=10s", "lock_timeout=2s")
+	first, err := testdb.Start(testdb.PostgreSQL, "", testdb.PostgreSQL.Recommended()...)
 	if err != nil {
 		return err
 	}
 	defer first.Stop() //nolint:errcheck // at worst a temporary directory remains
-	second, err := testdb.Start(testdb.MariaDB, "", "idle-transaction-timeout=10",
-		"innodb-lock-wait-timeout=2")
+	second, err := testdb.Start(testdb.MariaDB, "", testdb.MariaDB.Recommended()...)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,6 @@
 // Command paxoscommit-ops is the program for operators. It runs and queries the servers of Paxos
-// Commit mode, resolves in-doubt transactions, and prints the schema of package txn. Unlike the
-// command paxoscommit, it links no test tooling.
+// Commit mode, checks databases, resolves in-doubt transactions, and prints the schema of package
+// txn. Unlike the command paxoscommit, it links no test tooling.
 package main
 
 import (
@@ -10,6 +10,7 @@ import (
 
 	"paxoscommit/internal/cli"
 	"paxoscommit/node/servercmd"
+	"paxoscommit/txn/cmd/internal/checkcmd"
 	"paxoscommit/txn/cmd/internal/doubtscmd"
 	"paxoscommit/txn/schema"
 
@@ -39,7 +40,7 @@ func newRootCommand() *cobra.Command {
 		"Operate distributed transactions over PostgreSQL, MySQL and MariaDB", examples,
 		cli.Group{
 			Title:    "Databases, in both commit modes:",
-			Commands: []*cobra.Command{newDoubtsCommand(), newSchemaCommand()},
+			Commands: []*cobra.Command{checkcmd.New(), newDoubtsCommand(), newSchemaCommand()},
 		},
 		cli.Group{Title: "Servers, in Paxos Commit mode:", Commands: servercmd.Commands()})
 }

@@ -27,12 +27,13 @@ func main() {
 	db, err := sql.Open("mysql", os.Args[2])
 	check(err)
 	stock, orders := txn.MariaDB(1, db), txn.PostgreSQL(2, pool)
-	client, err := txn.Open(ctx, txn.Config{Cluster: "dev", Databases: []txn.Database{stock, orders}})
+	both := []txn.Database{stock, orders}
+	client, err := txn.Open(ctx, txn.Config{Cluster: "dev", Databases: both, Strict: true})
 	check(err)
 	defer client.Close(ctx)
 	createTables(ctx, pool, db)
 
-	check(client.Do(ctx, []txn.Database{stock, orders}, func(tx *txn.Tx) error {
+	check(client.Run(ctx, both, func(ctx context.Context, tx *txn.Tx) error {
 		_, err := stock.In(tx).ExecContext(ctx, "update stock set n = n - 1 where item = ?", "book")
 		if err != nil {
 			return err

@@ -16,7 +16,8 @@ type Shop struct {
 
 // Sell decrements the stock of an item and records the order.
 func (s *Shop) Sell(ctx context.Context, item string) error {
-	return s.Client.Do(ctx, []txn.Database{s.Stock, s.Orders}, func(tx *txn.Tx) error {
+	both := []txn.Database{s.Stock, s.Orders}
+	return s.Client.Run(ctx, both, func(ctx context.Context, tx *txn.Tx) error {
 		_, err := s.Stock.In(tx).ExecContext(ctx, "update stock set n = n - 1 where item = ?", item)
 		if err != nil {
 			return err

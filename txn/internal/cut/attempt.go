@@ -209,7 +209,7 @@ func (a *attempt) verify(ctx context.Context) error {
 // releases the turn.
 func (a *attempt) pause(closing context.Context) {
 	sleep(closing, time.Until(a.pauseEnd))
-	ctx, cancel := context.WithTimeout(context.Background(), a.config.Timeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(closing), a.config.Timeout)
 	defer cancel()
 	_ = each(a.gated, func(n uint8) error {
 		if a.gates[n] != nil {

@@ -1,6 +1,7 @@
 package cut
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ var ErrClosed = errors.New("the reader is closed")
 
 // Config configures a Reader. All fields are required.
 type Config struct {
+	// Background has the values for work that outlives its caller. It may be nil.
+	Background context.Context
+
 	Cluster string
 	// Database returns the database with this number and its ID, or an error if it cannot take part
 	// in a cut.
@@ -52,7 +56,7 @@ type Reader struct {
 // NewReader returns a Reader, which must be closed.
 func NewReader(config Config) *Reader {
 	r := &Reader{config: config, slot: make(chan struct{}, 1)}
-	closing, cancel := context.WithCancel(context.Background())
+	closing, cancel := context.WithCancel(cmp.Or(config.Background, context.Background()))
 	r.closing, r.close = closing, sync.OnceFunc(func() {
 		cancel()
 		r.slot <- struct{}{}

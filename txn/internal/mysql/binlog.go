@@ -15,7 +15,7 @@ import (
 // prepared, even if its commit was acknowledged. MySQL completes such branches.
 
 // RevertsOnePhase implements rm.OnePhaseReverter.
-func (m *Manager) RevertsOnePhase() bool { return m.hasBinLog && !m.IsMySQL }
+func (m *Manager) RevertsOnePhase() bool { return m.hasBinLog.Load() && !m.IsMySQL }
 
 // commitReverted commits the listed branches of which this database is the last resource.
 //

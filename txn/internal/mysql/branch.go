@@ -6,11 +6,11 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
+	"sync/atomic"
 	"time"
-	"unicode"
 
+	"paxoscommit/txn/internal/private"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
 
@@ -28,11 +28,14 @@ type Branch struct {
 	isStartSent bool // XA START may have been sent
 	begun       bool // it has succeeded; if not, another program may have the XID
 
+	hasIdleLimit bool // the session may have the limit of idlelimit.go
+	keptChanges  atomic.Bool
+
 	// Until Seal returns, only calls inside the gate may use these.
-	failed  error // of a statement
-	changed bool  // in MySQL: a statement's result has shown a write
-	exposed bool  // the application has the connection itself, so statements bypass the gate
-	undone  int64 // the session's count of rolled-back statements when it was exposed
+	failed      error // of a statement
+	hasConflict bool  // that was a lock conflict, whose warnings are unread
+	exposed     bool  // the application has the connection itself, so statements bypass the gate
+	undone      int64 // the session's count of rolled-back statements when it was exposed
 }
 
 // Begin implements rm.Manager.
@@ -72,33 +75,18 @@ func (t *Branch) Start(ctx context.Context, _ bool, _ time.Duration) (err error)
 // observer keeps the first error of any statement.
 type observer struct{ t *Branch }
 
-func (observer) BeforeStatement(context.Context, string) error { return nil }
-func (observer) OnFirstRow(string)                             {}
-
-// AfterExec notes a changed row. A rollback to a savepoint need not undo the note: the prepare of a
-// branch that has once changed a row keeps the locks.
-func (o observer) AfterExec(query string, result driver.Result) {
-	if !o.t.MayUnlockAtPrepare() {
-		return
-	}
-	n, _ := result.RowsAffected() // 0 after an error
-	o.t.changed = n > 0 && !maySelect(query)
+func (o observer) BeforeStatement(ctx context.Context, _ string) error {
+	o.t.readConflictWarnings(ctx)
+	return nil
 }
 
-// maySelect reports whether query may run a SELECT ... INTO, which reports an affected row too.
-func maySelect(query string) bool {
-	isSeparator := func(r rune) bool { return r != '_' && !unicode.IsLetter(r) }
-	for word := range strings.FieldsFuncSeq(strings.ToLower(query), isSeparator) {
-		if word == "select" || word == "call" || word == "execute" {
-			return true
-		}
-	}
-	return false
-}
+func (observer) AfterExec(string, driver.Result) {}
+func (observer) OnFirstRow(string)               {}
 
 func (o observer) OnError(err error) {
 	if o.t.failed == nil {
 		o.t.failed = err
+		o.t.hasConflict = Classify(err).Has(rm.Deadlock | rm.LockUnavailable)
 	}
 }
 
@@ -158,6 +146,7 @@ func (t *Branch) verify(ctx context.Context) error {
 // the branch must not commit.
 func (t *Branch) end(ctx context.Context) error {
 	err := t.verify(ctx)
+	t.readConflictWarnings(ctx)
 	if _, endErr := t.exec(ctx, "XA END '"+t.xid+"'"); err == nil ||
 		isDeadlockVictim(endErr) && errors.Is(err, rm.ErrStatementFailed) {
 		err = endErr
@@ -174,15 +163,20 @@ func (t *Branch) end(ctx context.Context) error {
 // With MariaDB both are sent in one compound statement, unless the connection may be closed: the
 // outcome would then be unknown, although the branch has certainly rolled back (mutant
 // maria-commits-on-closed-connection). MySQL has no compound statements.
-func (t *Branch) endWith(ctx context.Context, last string) (err error) {
+func (t *Branch) endWith(ctx context.Context, last string, limitsIdle bool) (err error) {
+	var before []string
 	if t.db.IsMySQL || t.Seal(ctx) != nil || t.failed != nil || t.exposed || !t.isQuiet() {
 		err = t.end(ctx)
 	} else {
 		err = ctx.Err()
-		last = "begin not atomic XA END '" + t.xid + "'; " + last + "; end"
+		before = append(before, "XA END '"+t.xid+"'")
 	}
 	if err == nil {
-		_, err = t.exec(ctx, last)
+		if limitsIdle {
+			t.hasIdleLimit = true
+			before = append(before, limitPreparedSQL(t.db.idleLimit))
+		}
+		_, err = t.exec(ctx, compound(append(before, last)...))
 		// With ErrBadConn nothing was sent.
 		if !isDeadlockVictim(err) && !errors.Is(err, driver.ErrBadConn) {
 			return err
@@ -194,11 +188,19 @@ func (t *Branch) endWith(ctx context.Context, last string) (err error) {
 	return rm.RolledBack(err)
 }
 
+// compound returns one request for the statements. Only MariaDB accepts several.
+func compound(statements ...string) string {
+	if len(statements) == 1 {
+		return statements[0]
+	}
+	return "begin not atomic " + strings.Join(statements, "; ") + "; end"
+}
+
 // isQuiet reports, without a round trip, that the connection looks healthy.
 func (t *Branch) isQuiet() bool {
 	state := sqlconn.Hidden
 	_ = sqlconn.Raw(t.conn, func(c driver.Conn) error {
-		state = sqlconn.Peek(sqlconn.PrivateField[net.Conn](sqlconn.Unwrap(c), "netConn"))
+		state = sqlconn.Peek(private.MySQLSocket(sqlconn.Unwrap(c)))
 		return nil
 	})
 	return state == sqlconn.Quiet
@@ -208,13 +210,14 @@ func (t *Branch) isQuiet() bool {
 func (t *Branch) IsExposed() bool { return t.exposed }
 
 // MayUnlockAtPrepare implements rm.EarlyUnlocker. MySQL releases the locks of a branch that has
-// changed no row, even those of SELECT FOR UPDATE at serializable.
-func (t *Branch) MayUnlockAtPrepare() bool { return t.db.IsMySQL && !t.changed }
+// changed no row, even those of SELECT FOR UPDATE, and no result shows reliably whether it has.
+// MariaDB releases shared locks and gap locks (mutant finally-overlaps-innodb).
+func (t *Branch) MayUnlockAtPrepare() bool { return true }
 
 // Prepare keeps the connection, because in MariaDB no other session may resolve the branch while
 // this one lives.
 func (t *Branch) Prepare(ctx context.Context) error {
-	err := t.endWith(ctx, "XA PREPARE '"+t.xid+"'")
+	err := t.endWith(ctx, "XA PREPARE '"+t.xid+"'", !t.db.IsMySQL)
 	if err == nil {
 		return t.checkStillPrimary(ctx)
 	}
@@ -224,7 +227,7 @@ func (t *Branch) Prepare(ctx context.Context) error {
 	var answer *gomysql.MySQLError
 	if errors.As(err, &answer) {
 		_, _ = t.exec(ctx, "XA END '"+t.xid+"'") // in case the compound statement failed before it
-		_, undo := t.exec(ctx, "XA ROLLBACK '"+t.xid+"'")
+		undo := t.xaRollback(ctx)
 		if undo == nil || hasNumber(undo, unknownXID, rolledBack) {
 			t.Discard()
 			return rm.RolledBack(err)
@@ -241,12 +244,7 @@ func (t *Branch) Resolve(ctx context.Context, commit bool) error {
 	if t.ended {
 		return t.db.Resolve(ctx, t.xid, commit)
 	}
-	var err error
-	if commit {
-		_, err = t.exec(ctx, resolveSQL(commit)+t.xid+"'")
-	} else {
-		err = t.db.xaRollback(ctx, t.conn, t.xid)
-	}
+	err := t.resolveAndRestore(ctx, commit)
 	if isGone := t.db.IsMySQL && hasNumber(err, unknownXID); err != nil && !isGone {
 		t.Discard()
 		return err
@@ -267,7 +265,7 @@ func (t *Branch) Release() {
 
 // CommitOnePhase commits without preparing.
 func (t *Branch) CommitOnePhase(ctx context.Context) error {
-	err := t.endWith(ctx, "XA COMMIT '"+t.xid+"' ONE PHASE")
+	err := t.endWith(ctx, "XA COMMIT '"+t.xid+"' ONE PHASE", false)
 	switch {
 	case err == nil:
 		return t.returnToPool()
@@ -290,7 +288,7 @@ func (t *Branch) Rollback(ctx context.Context) error {
 		return errors.New("XA START has failed, so the XID may be in use")
 	}
 	_ = t.end(ctx) // an error if a statement has failed, or the work has ended already
-	if err := t.db.xaRollback(ctx, t.conn, t.xid); err != nil {
+	if err := t.xaRollback(ctx); err != nil {
 		t.Discard()
 		return err
 	}
@@ -299,6 +297,10 @@ func (t *Branch) Rollback(ctx context.Context) error {
 
 // returnToPool must be called only after the XA transaction has ended.
 func (t *Branch) returnToPool() error {
+	if t.hasIdleLimit { // the pool's next user must not inherit it
+		t.Discard()
+		return nil
+	}
 	t.ended = true
 	return t.conn.Close()
 }
@@ -332,31 +334,10 @@ func (t *Branch) Gate() *sqlconn.Gate { return t.gate }
 // HasRejectedCall implements rm.Guarded.
 func (t *Branch) HasRejectedCall() bool { return t.gate.HasRefused() }
 
-// xaRollback rolls back, and logs an error if a non-transactional table keeps its changes. MariaDB
-// warns of this only at the rollback.
-func (m *Manager) xaRollback(ctx context.Context, conn *sql.Conn, name string) error {
-	if _, err := sqlconn.Exec(ctx, conn, resolveSQL(false)+name+"'"); err != nil {
-		return err
-	}
-	rows, err := conn.QueryContext(ctx, "show warnings")
-	if err != nil {
-		return nil //nolint:nilerr // it is rolled back
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var level, message string
-		var number uint16
-		if rows.Scan(&level, &number, &message) == nil && number == notRolledBack {
-			m.log.Error("rollback left changes in a non-transactional table, such as MyISAM",
-				"database", m.Num, "xid", name, "warning", message)
-		}
-	}
-	return nil
-}
-
 // The client finds the optional interfaces by type assertion, so the compiler must check them here.
 var _ interface {
 	rm.Branch
+	rm.ChangeKeeper
 	rm.Decider
 	rm.Diagnoser
 	rm.EarlyUnlocker

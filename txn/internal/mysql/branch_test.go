@@ -110,6 +110,7 @@ func TestOnlyHealthyMariaDBBranchPreparesInOneRequest(t *testing.T) {
 	if sqlconn.Peek(quiet) == sqlconn.Hidden {
 		t.Skip("sockets cannot be inspected on this system")
 	}
+	limit := limitPreparedSQL(0)
 	abort := []string{xaEnd, xaEnd, xaAbort, showWarnings}
 	for name, c := range map[string]struct {
 		isMySQL, isHidden bool
@@ -117,10 +118,10 @@ func TestOnlyHealthyMariaDBBranchPreparesInOneRequest(t *testing.T) {
 		sent              []string
 		err               error
 	}{
-		"healthy":       {sent: []string{"begin not atomic " + xaEnd + "; " + xaPrepare + "; end"}},
+		"healthy":       {sent: []string{compound(xaEnd, limit, xaPrepare)}},
 		"MySQL":         {isMySQL: true, sent: []string{xaEnd, xaPrepare}},
-		"hidden socket": {isHidden: true, sent: []string{xaEnd, xaPrepare}},
-		"exposed":       {use: expose, sent: []string{countUndone, xaEnd, xaPrepare}},
+		"hidden socket": {isHidden: true, sent: []string{xaEnd, compound(limit, xaPrepare)}},
+		"exposed":       {use: expose, sent: []string{countUndone, xaEnd, compound(limit, xaPrepare)}},
 		"failed statement": {
 			use:  func(t *testing.T, b *Branch, s *script) { failStatement(t, b, s, errNetwork) },
 			sent: abort, err: errNetwork,
@@ -239,8 +240,20 @@ func TestBranchResolvesOnItsOwnConnection(t *testing.T) {
 			s.take()
 			s.on(reply{to: xaCommit, err: c.err})
 			require.Equal(t, c.isResolved, b.Resolve(t.Context(), true) == nil)
-			s.requireSent(t, append([]string{xaCommit}, c.then...)...)
+			first := xaCommit
+			if !c.isMySQL {
+				first = compound(xaCommit, restorePreparedSQL)
+			}
+			s.requireSent(t, append([]string{first}, c.then...)...)
 			require.Equal(t, c.isResolved, s.closedConns() == 0)
 		})
 	}
+}
+
+func TestFailedPrepareKeepsIdleLimitOutOfPool(t *testing.T) {
+	withScript(t, "deadlock victim", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		s.on(fails(xaPrepare, xaDeadlock))
+		require.True(t, rm.IsRolledBack(begin(t, m, s).Prepare(t.Context())))
+		require.Equal(t, 1, s.closedConns())
+	})
 }

@@ -130,6 +130,14 @@ func currentUser(ctx context.Context, conn *sql.Conn) (user string, err error) {
 	if err = conn.QueryRowContext(ctx, "select current_user()").Scan(&user); err != nil {
 		return "", err
 	}
-	i := strings.LastIndexByte(user, '@')
-	return "'" + user[:i] + "'@'" + user[i+1:] + "'", nil
+	return quoteAccount(user), nil
+}
+
+// quoteAccount converts a result of current_user().
+func quoteAccount(user string) string {
+	user = strings.ReplaceAll(user, "'", "''")
+	if i := strings.LastIndexByte(user, '@'); i >= 0 {
+		user = user[:i] + "'@'" + user[i+1:]
+	}
+	return "'" + user + "'"
 }

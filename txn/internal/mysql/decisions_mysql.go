@@ -47,7 +47,8 @@ func (t *Branch) decideInMySQL(ctx context.Context, tx core.TxID) error {
 	conn := t.conn
 	t.ended = true
 	t.db.restoring.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Duration(seconds)*time.Second)
+		limit := time.Duration(seconds) * time.Second
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
 		if _, err := sqlconn.Exec(ctx, conn, restoreIdleSQL); err != nil {
 			sqlconn.Discard(conn)

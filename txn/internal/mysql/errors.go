@@ -25,6 +25,8 @@ const (
 	notRolledBack  = 1196
 	lockTimeout    = 1205
 	deadlock       = 1213
+	deniedGlobal   = 1227
+	xaError        = 1401 // XAER_RMERR
 	unknownXID     = 1397 // XAER_NOTA
 	wrongState     = 1399 // XAER_RMFAIL
 	rolledBack     = 1402 // XA_RBROLLBACK

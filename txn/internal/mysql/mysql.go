@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxoscommit/internal/link"
@@ -29,7 +30,8 @@ type Manager struct {
 	IsMySQL bool
 	log     *slog.Logger
 
-	hasBinLog bool // at Check
+	hasBinLog atomic.Bool   // a restart of the server can change it
+	idleLimit time.Duration // of a session with a prepared branch
 
 	recovery   sqlconn.Recovery
 	reconnects sqlconn.ReconnectLimiter
@@ -73,7 +75,7 @@ func (m *Manager) withRecoveryConn(ctx context.Context, f func(conn *sql.Conn) e
 	discard := true
 	defer func() { m.recovery.Release(lease, discard) }()
 	if lease.IsNew {
-		if err = initRecoveryConn(ctx, lease); err != nil {
+		if err = m.initRecoveryConn(ctx, lease); err != nil {
 			return err
 		}
 	}
@@ -86,10 +88,13 @@ func (m *Manager) withRecoveryConn(ctx context.Context, f func(conn *sql.Conn) e
 // nothing. It turns autocommit on, because barrier would otherwise commit nothing and keep a lock.
 // The same would happen after a chained COMMIT, which begins another transaction (mutant
 // maria-commit-chains).
-func initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
-	var autocommit, completion, readOnly string
-	err := lease.QueryRowContext(ctx, "select @@autocommit, @@completion_type, @@global.read_only").
-		Scan(&autocommit, &completion, &readOnly)
+func (m *Manager) initRecoveryConn(ctx context.Context, lease *sqlconn.Lease) error {
+	var autocommit, completion, readOnly, binLog string
+	err := lease.QueryRowContext(ctx, "select @@autocommit, @@completion_type, @@global.read_only, "+
+		"@@global.log_bin").Scan(&autocommit, &completion, &readOnly, &binLog)
+	if err == nil && isOn(binLog) {
+		m.hasBinLog.Store(true)
+	}
 	switch {
 	case errors.As(err, new(interface{ SQLState() string })):
 		return errors.New("the pool is connected to PostgreSQL: want txn.PostgreSQLDB or txn.LibPQ")

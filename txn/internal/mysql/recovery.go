@@ -93,7 +93,9 @@ func (m *Manager) Resolve(ctx context.Context, xid string, commit bool) error {
 			return listErr
 		}
 		if slices.Contains(xids, xid) {
-			return fmt.Errorf("the branch is still attached to another session: %w", err)
+			return fmt.Errorf("the branch is still attached to another session, whose service hangs or "+
+				"has lost its host: wait for that session's idle timeout, or find it in "+
+				"information_schema.innodb_trx and KILL it: %w", err)
 		}
 		return m.barrier(ctx, conn)
 	})

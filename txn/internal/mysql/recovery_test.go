@@ -58,7 +58,7 @@ func TestRecoverySessionAutocommitsAndStaysOutOfPoolIfChanged(t *testing.T) {
 		"chained":       {"1", "CHAIN", []string{initSession, "set autocommit = 1", barrier}, 1},
 	} {
 		withScript(t, name, mariaDB, func(t *testing.T, m *Manager, s *script) {
-			s.on(reply{to: initSession, rows: row(c.autocommit, c.completion, "0")})
+			s.on(reply{to: initSession, rows: row(c.autocommit, c.completion, "0", "0")})
 			require.NoError(t, m.Barrier(t.Context()))
 			s.requireSent(t, c.sent...)
 			m.Close()

@@ -35,6 +35,7 @@ type reply struct {
 	err       error
 	unchanged bool // no row is affected, instead of one
 	once      bool
+	hangs     bool // a query returns only when its context ends
 }
 
 func row(values ...driver.Value) [][]driver.Value { return [][]driver.Value{values} }
@@ -62,11 +63,10 @@ type script struct {
 // newScript returns a healthy server. When the test ends, no connection may be in use.
 func newScript(t *testing.T) *script {
 	s := &script{replies: []reply{
-		{to: "select @@autocommit", rows: row("1", "NO_CHAIN", "0")},
+		{to: "select @@autocommit", rows: row("1", "NO_CHAIN", "0", "0")},
 		{to: "select version()", rows: row("11.4.2-MariaDB", "0", "0")},
 		{to: "show global variables", rows: row("innodb_flush_log_at_trx_commit", "1")},
 		{to: "server_uid", rows: row("server_uid", "a")},
-		{to: "select @@innodb_lock_wait_timeout", rows: row("5")},
 		{to: "select current_user()", rows: row("app@%")},
 		{to: "select get_lock(", rows: row("1")},
 		{to: "select @@global.read_only, ", rows: row("0", "1")},
@@ -181,6 +181,10 @@ func (c *scriptConn) QueryContext(
 	ctx context.Context, query string, _ []driver.NamedValue,
 ) (driver.Rows, error) {
 	r := c.send(ctx, query)
+	if r.hangs {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	return &scriptRows{r.rows}, r.err
 }
 

@@ -28,7 +28,7 @@ func (t *Branch) checkStillPrimary(ctx context.Context) error {
 
 // rejectDemoted returns the error demoted if a switchover may have begun.
 func (m *Manager) rejectDemoted(ctx context.Context, conn *sql.Conn, demoted error) error {
-	if !m.hasBinLog { // it has no replicas
+	if !m.hasBinLog.Load() { // it has no replicas
 		return nil
 	}
 	readOnly, err := sqlconn.QueryInt(ctx, conn, isReadOnlySQL)

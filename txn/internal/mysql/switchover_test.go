@@ -18,7 +18,7 @@ func TestBranchVotesToCommitOnlyIfServerIsStillPrimary(t *testing.T) {
 		"reply is lost": {reply{to: isReadOnlySQL, err: errNetwork}, errNetwork},
 	} {
 		withScript(t, name, mySQL, func(t *testing.T, m *Manager, s *script) {
-			m.hasBinLog = true
+			m.hasBinLog.Store(true)
 			s.on(c.reply)
 			b := begin(t, m, s)
 			err := b.Prepare(t.Context())
@@ -43,7 +43,8 @@ func TestScanFailsOnDemotedPrimary(t *testing.T) {
 		"MySQL, user is exempt":   {mySQL, "id"},
 	} {
 		withScript(t, name, c.isMySQL, func(t *testing.T, m *Manager, s *script) {
-			m.hasBinLog, m.databaseID = true, c.databaseID
+			m.hasBinLog.Store(true)
+			m.databaseID = c.databaseID
 			s.on(prepared("ours"), reply{to: isReadOnlySQL, rows: row("0")})
 			old, err := m.Recover(t.Context(), 0, "ours")
 			require.NoError(t, err)

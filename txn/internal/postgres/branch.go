@@ -29,7 +29,7 @@ type branch struct {
 	preparedAt   WALPosition // at its PREPARE, or earlier
 	changed      bool        // a statement's result has shown a write
 	serializable bool        // set by Wrote
-	hasRole      bool        // a statement may have changed the role
+	isUnmarked   bool        // RESET ALL may have removed the mark of chain.go
 	failed       error       // of a statement, if it is known
 	exposed      atomic.Bool // the application has the connection itself, and bypasses the gate
 }
@@ -71,7 +71,7 @@ func (t *branch) attach(ctx context.Context, s driverConn) error {
 
 // noteStatement records what a statement may do, before it runs.
 func (t *branch) noteStatement(query string) {
-	t.hasRole = t.hasRole || containsFold(query, "role")
+	t.isUnmarked = t.isUnmarked || mayResetAll(query)
 	if l := &t.lockLimit; l.millis > 0 {
 		l.replaced = l.replaced || containsFold(query, "lock_timeout")
 	}
@@ -89,9 +89,6 @@ func containsFold(text, word string) bool {
 
 func (t *branch) IsExposed() bool { return t.exposed.Load() }
 
-// mayHaveRole reports whether the application may have changed the role in this transaction.
-func (t *branch) mayHaveRole() bool { return t.hasRole || t.exposed.Load() }
-
 // noteError keeps the first error, and replaces it with any later error of PostgreSQL except 25P02
 // ("current transaction is aborted"). The later error counts because the caller may have undone the
 // first with a savepoint.
@@ -107,7 +104,7 @@ func (t *branch) noteError(err error) {
 // abortCause returns the reason why the transaction cannot commit.
 func (t *branch) abortCause(ctx context.Context) error {
 	switch {
-	case t.EndedByStatement(ctx):
+	case t.EndedByStatement(ctx), isMarkMissing(t.failed):
 		return rm.ErrEndedByStatement
 	case t.failed != nil:
 		return fmt.Errorf("%w: %w", rm.ErrStatementFailed, t.failed)
@@ -144,10 +141,11 @@ func (t *branch) noteBegin(err error) {
 // beginSQL takes no snapshot, so that the application can still run SET TRANSACTION or LOCK TABLE.
 // The SQL in the argument before runs ahead of the statement that sets the lock timeout, if any.
 func (t *branch) beginSQL(before string) string {
+	begin := beginStatement(t.level) + "; " + markSQL
 	if t.lockLimit.millis == 0 {
-		return beginStatement(t.level)
+		return begin
 	}
-	return beginStatement(t.level) + "; " + before + "set local lock_timeout = " +
+	return begin + "; " + before + "set local lock_timeout = " +
 		strconv.FormatInt(t.lockLimit.millis, 10)
 }
 
@@ -195,7 +193,7 @@ func (t *branch) Wrote(ctx context.Context) bool {
 	if known := t.Activity(); known != rm.MaybeWritten {
 		return known == rm.Written
 	}
-	a, err := t.c.query(ctx, inspectSQL)
+	a, err := t.c.query(ctx, t.requireMarkSQL()+inspectSQL)
 	if err == nil && a.row()[0] == "f" {
 		if t.serializable = a.row()[1] == "t"; a.row()[2] == "t" {
 			a, err = t.c.query(ctx, wroteForeignTableSQL)
@@ -233,7 +231,7 @@ func (t *branch) end(
 	}
 	switch {
 	case !sent, didNotEnd(tag, a, err):
-		err = rm.RolledBack(err)
+		err = rm.RolledBack(explainMissingMark(err))
 	case err == nil && a.warned:
 		_, _, err = t.DB.barrier(ctx, t.c, "")
 	}
@@ -249,7 +247,9 @@ func (t *branch) end(
 // sendPrepare also records the WAL position afterwards, if a standby may be promoted.
 func (t *branch) sendPrepare(ctx context.Context) (a queryResult, err error) {
 	s, _ := sessionOf(t.c)
-	queries := []string{durablySQL + t.restoreRole(s) + "PREPARE TRANSACTION '" + t.gid + "'"}
+	queries := []string{
+		t.requireMarkSQL() + durablySQL + t.restoreRole(s) + "PREPARE TRANSACTION '" + t.gid + "'",
+	}
 	hasLog := s.hasSyncStandbys && s.position.Timeline != ""
 	if hasLog {
 		queries = append(queries, "select (pg_current_wal_flush_lsn() - '0/0')::bigint")
@@ -382,9 +382,9 @@ func (t *branch) CommitOnePhase(ctx context.Context) error {
 // sendCommit trusts no response with a warning (T4). When ctx ends, lib/pq cancels the wait for the
 // standbys, and PostgreSQL then reports success.
 func (t *branch) sendCommit(ctx context.Context) error {
-	a, err := t.c.query(ctx, "COMMIT")
+	a, err := t.c.query(ctx, t.requireMarkSQL()+"COMMIT")
 	if didNotEnd("COMMIT", a, err) {
-		return rm.RolledBack(err)
+		return rm.RolledBack(explainMissingMark(err))
 	}
 	if err == nil && a.warned {
 		_, _, err = t.DB.barrier(ctx, t.c, "")

@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -159,7 +158,7 @@ func (s pgxConn) close() {
 // planKey is the key in a connection's data for the result of cachesStatements.
 const planKey = "paxoscommit plan"
 
-// cachesStatements reports whether queryPrepared may be used. It follows the setting of pgx's own
+// cachesStatements reports whether commitAfter may be used. It follows the setting of pgx's own
 // statement cache, because some poolers do not support prepared statements.
 func (s pgxConn) cachesStatements() bool {
 	keeps, ok := s.data()[planKey].(bool)
@@ -170,10 +169,29 @@ func (s pgxConn) cachesStatements() bool {
 	return keeps
 }
 
-// queryPrepared runs query and second in one round trip. The session keeps query as a prepared
-// statement, so it must be the same in every call.
-func (s pgxConn) queryPrepared(
-	ctx context.Context, query string, numbers []int64, second string,
+// boundQuery is a statement with its arguments in text format.
+type boundQuery struct {
+	text string
+	args [][]byte
+}
+
+func bind(text string, args ...any) boundQuery {
+	q := boundQuery{text: text}
+	for _, arg := range args {
+		q.args = append(q.args, fmt.Append(nil, arg))
+	}
+	return q
+}
+
+// The names of commitAfter's prepared statements. In a connection's data, setupName is the key for
+// pgx's description of setup at the time when main was prepared.
+const setupName, mainName = "paxoscommit_setup", "paxoscommit"
+
+// commitAfter runs setup, main and COMMIT in one round trip. The session keeps the first two as
+// prepared statements, so their texts must be the same in every call. pgx prepares only setup,
+// because parsing main needs the role that setup takes.
+func (s pgxConn) commitAfter(
+	ctx context.Context, setup, main boundQuery,
 ) (a queryResult, err error) {
 	defer func() {
 		if hasState(err, "26000") || hasState(err, "42P05") { // a pooler, or SQL, changes the statements
@@ -181,19 +199,26 @@ func (s pgxConn) queryPrepared(
 		}
 	}()
 	// Prepare sends nothing if pgx knows the statement, and pgx forgets it in DeallocateAll.
-	if _, err = s.conn.Prepare(ctx, "paxoscommit", query); err != nil {
+	described, err := s.conn.Prepare(ctx, setupName, setup.text)
+	if err != nil {
 		return a, err
 	}
-	return s.exchange(ctx, 1, func(to *pgproto3.Frontend) {
-		bind := pgproto3.Bind{PreparedStatement: "paxoscommit"}
-		for _, n := range numbers {
-			bind.Parameters = append(bind.Parameters, strconv.AppendInt(nil, n, 10))
-		}
-		to.SendBind(&bind)
+	a, err = s.exchange(ctx, 1, func(to *pgproto3.Frontend) {
+		to.SendBind(&pgproto3.Bind{PreparedStatement: setupName, Parameters: setup.args})
 		to.SendExecute(&pgproto3.Execute{})
-		to.SendParse(&pgproto3.Parse{Query: second})
+		if s.data()[setupName] != described {
+			to.SendClose(&pgproto3.Close{ObjectType: 'S', Name: mainName}) // a failed call may leave it
+			to.SendParse(&pgproto3.Parse{Name: mainName, Query: main.text})
+		}
+		to.SendBind(&pgproto3.Bind{PreparedStatement: mainName, Parameters: main.args})
+		to.SendExecute(&pgproto3.Execute{})
+		to.SendParse(&pgproto3.Parse{Query: "commit"})
 		to.SendBind(&pgproto3.Bind{})
 		to.SendExecute(&pgproto3.Execute{})
 		to.SendSync(&pgproto3.Sync{})
 	})
+	if err == nil {
+		s.data()[setupName] = described
+	}
+	return a, err
 }

@@ -7,10 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"reflect"
 	"strconv"
 
+	"paxoscommit/txn/internal/private"
 	"paxoscommit/txn/internal/sqlconn"
 )
 
@@ -50,9 +49,7 @@ func (s *pqConn) isOpen(ctx context.Context) bool {
 // txStatus reads a private field. It returns 0 if a later version of lib/pq renames it.
 func (s *pqConn) txStatus() (status byte) {
 	_ = sqlconn.Raw(s.conn, func(driver.Conn) error {
-		if field := reflect.ValueOf(s.driver).Elem().FieldByName("txnStatus"); field.CanUint() {
-			status = byte(field.Uint())
-		}
+		status = private.PQStatus(s.driver)
 		return nil
 	})
 	return status
@@ -65,7 +62,7 @@ func (s *pqConn) isIdleInTransaction() (is bool) {
 	_ = sqlconn.Raw(s.conn, func(driver.Conn) error {
 		validator, ok := s.driver.(driver.Validator)
 		is = ok && validator.IsValid() &&
-			sqlconn.Peek(sqlconn.PrivateField[net.Conn](s.driver, "c")) == sqlconn.Quiet
+			sqlconn.Peek(private.PQSocket(s.driver)) == sqlconn.Quiet
 		return nil
 	})
 	return is && s.txStatus() == 'T'
@@ -141,11 +138,11 @@ func (s *pqConn) queryAs(ctx context.Context, role roleSwitch, query string) (qu
 }
 
 // checkDirect returns an error if the connection goes through a pooler. A pooler announces a
-// process ID of its own, which lib/pq keeps in a private field.
+// process ID of its own, which lib/pq keeps in a private field. Without that field every
+// connection counts as pooled.
 func (s *pqConn) checkDirect(ctx context.Context) error {
-	announced := reflect.ValueOf(s.driver).Elem().FieldByName("pid")
 	a, err := s.query(ctx, "select pg_backend_pid()")
-	if err == nil && announced.CanInt() && strconv.FormatInt(announced.Int(), 10) != a.row()[0] {
+	if err == nil && strconv.FormatInt(private.PQProcessID(s.driver), 10) != a.row()[0] {
 		return errors.New("the branch belongs to another role, which lib/pq cannot take safely " +
 			"behind a pooler: pass a direct connection to WithRecoveryPool")
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"paxoscommit/core"
@@ -187,11 +186,21 @@ func (p *Manager) DeleteRange(ctx context.Context, id int64, confirmUnused func(
 // durablySQL does. Its result is a row that begins with recordedTag.
 const commitRecordSQL = "with kept as (" + insertDecisionSQL + " returning 1) " +
 	"select '" + recordedTag + "', 1 / count(*), " + raiseSyncSQL +
-	", set_config('client_min_messages', 'warning', true) from kept"
+	", set_config('client_min_messages', 'warning', true), " +
+	"set_config('role', current_setting('paxoscommit.role'), true) from kept"
+
+// sessionRoleSQL precedes commitRecordSQL. It takes the session's original role, because any
+// statement may have set one without privileges on our tables (mutant pg-decides-as-role).
+// commitRecordSQL restores the transaction's role, which deferred triggers need at COMMIT.
+const sessionRoleSQL = "select '', " +
+	"set_config('paxoscommit.role', current_setting('role'), true), set_config('role', %s, true)"
 
 const recordedTag = "decision recorded"
 
-var preparedCommitRecordSQL = fmt.Sprintf(commitRecordSQL, "$1::int", 1, "$2::bigint")
+var (
+	preparedSessionRoleSQL  = fmt.Sprintf(sessionRoleSQL, "$1") + ", " + hasMarkSQL
+	preparedCommitRecordSQL = fmt.Sprintf(commitRecordSQL, "$1::int", 1, "$2::bigint")
+)
 
 // CommitWithDecision inserts the commit record and commits, in one round trip (T1).
 func (t *branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
@@ -215,22 +224,11 @@ func (t *branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 // as writing.
 func (t *branch) sendDecision(ctx context.Context, tx core.TxID) (queryResult, error) {
 	rangeID, seq := xid.RecordKey(tx)
-	if s, ok := t.c.(pgxConn); ok && !t.mayHaveRole() && s.cachesStatements() {
-		return s.queryPrepared(ctx, preparedCommitRecordSQL, []int64{seq, rangeID}, "commit")
+	session, _ := sessionOf(t.c)
+	if s, ok := t.c.(pgxConn); ok && !t.isUnmarked && s.cachesStatements() {
+		return s.commitAfter(ctx,
+			bind(preparedSessionRoleSQL, session.role), bind(preparedCommitRecordSQL, seq, rangeID))
 	}
-	row := fmt.Sprintf(commitRecordSQL, seq, 1, rangeID) + "; "
-	if t.mayHaveRole() {
-		row = t.inSessionRole(row)
-	}
-	return t.c.query(ctx, row+"COMMIT")
-}
-
-// inSessionRole wraps a query so that it runs in the session's original role, because the
-// transaction's role may have no privilege on our tables. Afterwards it restores the transaction's
-// role, which deferred constraints and triggers need at COMMIT.
-func (t *branch) inSessionRole(query string) string {
-	s, _ := sessionOf(t.c)
-	return "select set_config('paxoscommit.role', current_setting('role'), true); " +
-		"select set_config('role', '" + strings.ReplaceAll(s.role, "'", "''") + "', true); " + query +
-		"select set_config('role', current_setting('paxoscommit.role'), true); "
+	return t.c.query(ctx, t.requireMarkSQL()+fmt.Sprintf(sessionRoleSQL, quote(session.role))+"; "+
+		fmt.Sprintf(commitRecordSQL, seq, 1, rangeID)+"; COMMIT")
 }

@@ -113,3 +113,18 @@ func TestAddRangeFailsUnlessStandbysHaveIt(t *testing.T) {
 	require.NoError(t, p.AddRange(t.Context(), rm.Range{ID: 1}))
 	require.ErrorIs(t, p.AddRange(t.Context(), rm.Range{ID: 2}), ErrStandbyUnavailable)
 }
+
+func TestDecisionWorksWhateverHasSetTheRole(t *testing.T) {
+	eachDriver(t, "", func(t *testing.T, f *fixture) {
+		_, r := txInRange(1)
+		require.NoError(t, f.AddRange(f.ctx, r))
+		for seq := range int64(3) {
+			tx, _ := txInRange(seq + 1)
+			b := f.begin().exec("select set_config($1, $2, true)", "role", "tenant")
+			if s, ok := b.c.(pgxConn); ok && seq == 2 {
+				require.NoError(t, s.conn.DeallocateAll(f.ctx))
+			}
+			require.NoError(t, b.CommitWithDecision(f.ctx, tx))
+		}
+	})
+}

@@ -6,12 +6,12 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"reflect"
 	"sync"
 	"time"
 
+	"paxoscommit/txn/internal/callsite"
+	"paxoscommit/txn/internal/private"
 	"paxoscommit/txn/internal/rm"
-	"paxoscommit/txn/internal/sqlconn"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -38,7 +38,7 @@ func NewPgx(number int, pool *pgxpool.Pool) *PgxManager {
 //
 // It follows a Reset of the application's pool, with which a service moves to another server.
 // Otherwise recovery would stay on the old one, and abort transactions that the new one has
-// committed.
+// committed. If pgx hides the resets, recovery reconnects for each use.
 func (p *PgxManager) RecoveryPool() *pgxpool.Pool {
 	p.recoveryMu.Lock()
 	defer p.recoveryMu.Unlock()
@@ -51,29 +51,11 @@ func (p *PgxManager) RecoveryPool() *pgxpool.Pool {
 			panic(err) // the application's pool has the same configuration
 		}
 	}
-	if resets := countResets(p.pool); resets != p.resets {
+	if resets, ok := private.PoolResets(p.pool); !ok || resets != p.resets {
 		p.resets = resets
 		p.recovery.Reset()
 	}
 	return p.recovery
-}
-
-// countResets returns how often Reset was called, which only private fields hold. It returns 0 if a
-// later version of pgx renames them.
-func countResets(pool *pgxpool.Pool) int {
-	inner := sqlconn.PrivateField[any](pool, "p")
-	fields := reflect.Indirect(reflect.ValueOf(inner))
-	if fields.Kind() != reflect.Struct {
-		return 0
-	}
-	field := fields.FieldByName("mux")
-	if !field.CanAddr() || field.Type() != reflect.TypeFor[sync.Mutex]() {
-		return 0
-	}
-	mu := (*sync.Mutex)(field.Addr().UnsafePointer())
-	mu.Lock()
-	defer mu.Unlock()
-	return sqlconn.PrivateField[int](inner, "resetCount")
 }
 
 func (p *PgxManager) acquireRecovery(ctx context.Context) (driverConn, error) {
@@ -125,7 +107,12 @@ type PgxBranch struct {
 	calls pgxGate
 	conn  *pgx.Conn
 	in    pgx.Tx // nil before the first statement
+
+	rollbacks callsite.Record
 }
+
+// Rollbacks returns the record of calls of Rollback on the result of Tx.
+func (t *PgxBranch) Rollbacks() *callsite.Record { return &t.rollbacks }
 
 // HasRejectedCall implements rm.Guarded.
 func (t *PgxBranch) HasRejectedCall() bool { return t.calls.rejected.Load() }

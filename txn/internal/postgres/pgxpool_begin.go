@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"paxoscommit/txn/internal/sqlconn"
+	"paxoscommit/txn/internal/private"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -20,10 +20,21 @@ func (t *PgxBranch) canBeginWithExec(sql string, args []any) bool {
 	if t.in != nil || len(args) == 0 || hasQueryOption(args) {
 		return false
 	}
-	if parsed := t.cachedStatement(sql); parsed != nil {
+	if parsed := private.CachedStatement(t.conn, sql); parsed != nil {
 		return t.canEncode(parsed, args)
 	}
-	return t.lockLimit.millis == 0 || t.markParsed(sql)
+	return !t.cachesDescriptions() && (t.lockLimit.millis == 0 || t.markParsed(sql))
+}
+
+// cachesDescriptions reports whether pgx encodes arguments by a cache that canEncode cannot see.
+func (t *PgxBranch) cachesDescriptions() bool {
+	const key = "paxoscommit describes"
+	is, ok := t.c.data()[key].(bool)
+	if !ok { // Config makes a copy
+		is = t.conn.Config().DefaultQueryExecMode == pgx.QueryExecModeCacheDescribe
+		t.c.data()[key] = is
+	}
+	return is
 }
 
 // canBeginWithQuery is like canBeginWithExec, for Query and QueryRow. Setting the lock timeout in a
@@ -33,23 +44,8 @@ func (t *PgxBranch) canBeginWithQuery(sql string, args []any) bool {
 		!isWrite(sql) && !startsWithKeyword(sql, "select", "with") {
 		return false
 	}
-	parsed := t.cachedStatement(sql)
+	parsed := private.CachedStatement(t.conn, sql)
 	return parsed != nil && t.canEncode(parsed, args)
-}
-
-// cachedStatement returns pgx's cached description of a statement on this connection, or nil.
-func (t *PgxBranch) cachedStatement(sql string) *pgconn.StatementDescription {
-	type cache interface {
-		Get(sql string) *pgconn.StatementDescription
-	}
-	for _, field := range []string{"statementCache", "descriptionCache"} {
-		if c := sqlconn.PrivateField[cache](t.conn, field); c != nil {
-			if parsed := c.Get(sql); parsed != nil {
-				return parsed
-			}
-		}
-	}
-	return nil
 }
 
 // canEncode reports whether pgx accepts the arguments. If it rejects one, such as a number that is
@@ -97,6 +93,7 @@ func (t *PgxBranch) markParsed(sql string) (before bool) {
 func (t *PgxBranch) beginWith(ctx context.Context, sql string, args []any) pgx.BatchResults {
 	batch := &pgx.Batch{}
 	batch.BeginTx(pgx.TxOptions{BeginQuery: beginStatement(t.level)})
+	batch.Queue(markSQL)
 	if t.lockLimit.millis > 0 { // as an argument, because pgx would prepare each new text
 		batch.Queue("select set_config('lock_timeout', $1, true)",
 			strconv.FormatInt(t.lockLimit.millis, 10))
@@ -107,7 +104,8 @@ func (t *PgxBranch) beginWith(ctx context.Context, sql string, args []any) pgx.B
 	_, err := results.Exec()
 	if t.noteBegin(err); err != nil {
 		t.in = closedTx(err)
-	} else if batch.Len() > 2 {
+	}
+	for i := 1; i < batch.Len()-1 && err == nil; i++ { // the settings
 		_, err = results.Exec()
 	}
 	if err != nil {

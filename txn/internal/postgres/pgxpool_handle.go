@@ -3,8 +3,8 @@ package postgres
 import (
 	"context"
 	"errors"
-	"reflect"
 
+	"paxoscommit/txn/internal/private"
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5"
@@ -44,7 +44,12 @@ func guarded[T any](t *PgxBranch, f func() (T, error)) (result T, err error) {
 func (h pgxHandle) Commit(ctx context.Context) error { return h.endNested(ctx, pgx.Tx.Commit) }
 
 // Rollback rolls back to a savepoint. For the branch itself it returns an error: call Tx.Rollback.
-func (h pgxHandle) Rollback(ctx context.Context) error { return h.endNested(ctx, pgx.Tx.Rollback) }
+func (h pgxHandle) Rollback(ctx context.Context) error {
+	if h.nested == nil {
+		h.t.rollbacks.Note()
+	}
+	return h.endNested(ctx, pgx.Tx.Rollback)
+}
 
 func (h pgxHandle) endNested(ctx context.Context, end func(pgx.Tx, context.Context) error) error {
 	if h.nested == nil {
@@ -129,12 +134,7 @@ func (h pgxHandle) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults
 // pgx.ErrTxClosed.
 func (h pgxHandle) LargeObjects() pgx.LargeObjects {
 	objects := closedTx(pgx.ErrTxClosed).LargeObjects()
-	fields := reflect.ValueOf(&objects).Elem()
-	for i := range fields.NumField() {
-		if f := fields.Field(i); f.Type() == reflect.TypeFor[pgx.Tx]() {
-			*(*pgx.Tx)(f.Addr().UnsafePointer()) = h
-		}
-	}
+	private.SetTx(&objects, h)
 	return objects
 }
 

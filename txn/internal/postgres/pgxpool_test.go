@@ -189,7 +189,7 @@ func TestBeginSharesRoundTripWithFirstStatement(t *testing.T) {
 		{"cache_statement", "Query", insert, 0, []any{1}, 3, 1},
 		{"cache_statement", "Query", "values (1)", 0, nil, 3, 2},
 		{"cache_statement", "Query", insert, 0, []any{pgx.QueryResultFormats{0}, 1}, 3, 2},
-		{"cache_describe", "QueryRow", "select 1", time.Minute, nil, 3, 1},
+		{"cache_describe", "QueryRow", "select 1", time.Minute, nil, 3, 2},
 	} {
 		f := newFixture(t, "pgxpool", "&default_query_exec_mode="+c.mode)
 		run := func() int {

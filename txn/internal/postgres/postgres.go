@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/rules"
 	"paxoscommit/txn/internal/sqlconn"
 	"paxoscommit/txn/internal/tables"
 )
@@ -96,30 +97,18 @@ const identitySQL = "(select system_identifier from pg_control_system()) || '/' 
 	"current_database()"
 
 // Check implements rm.Manager.
-func (p *Manager) Check(ctx context.Context, log *slog.Logger, role rm.Role) (string, error) {
-	a, err := p.queryRecovery(ctx, `select current_setting('max_prepared_transactions'),
-		current_setting('fsync'), `+identitySQL)
-	switch {
-	case err != nil:
+func (p *Manager) Check(ctx context.Context, _ *slog.Logger, role rm.Role) (string, error) {
+	pass := rules.NewPass(rules.Source{Rules: Rules(), Query: p.Query}, role)
+	err := pass.Admit(ctx)
+	if err != nil {
 		return "", err
-	case a.row()[0] == "0" && role.Prepares:
-		return "", errors.New("max_prepared_transactions is 0, so PostgreSQL cannot prepare: set it " +
-			"to at least max_connections, and restart PostgreSQL. In last-resource mode the " +
-			"highest-numbered database does not need it")
-	}
-	if a.row()[1] != "on" {
-		if err = role.RejectUnsynced(log, p.Num, "fsync = on"); err != nil {
-			return "", err
-		}
 	}
 	// The fallback is permanent, so a transient error must not cause it.
 	if err = p.ReadPosition(ctx); hadNoEffect(err) && !isTransient(err) {
-		log.Warn("WAL position unavailable: a failover that loses a prepared branch will not be "+
-			"detected", "err", err)
-		p.positionSQL = noPositionSQL
+		p.positionSQL = noPositionSQL // the rule wal-position reports it
 		err = p.ReadPosition(ctx)
 	}
-	return "PostgreSQL " + a.row()[2], err
+	return "PostgreSQL " + pass.Rows(serverSQL)[0][identityColumn], err
 }
 
 // oldPrimaryWindow is how long an old primary may keep running after a failover. After that an

@@ -7,14 +7,14 @@ import (
 	"database/sql/driver"
 	"fmt"
 	"log/slog"
-	"reflect"
 	"sync"
+	"sync/atomic"
 
+	"paxoscommit/txn/internal/private"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/sqlconn"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // SQLManager is a Manager on a *sql.DB, with the driver pgx/stdlib or lib/pq.
@@ -30,7 +30,8 @@ type SQLManager struct {
 	recoveryRole string
 
 	// listen makes a connection of lib/pq call a function for each notice. It is nil with pgx.
-	listen func(c driver.Conn, heard func(notice error))
+	listen        func(c driver.Conn, heard func(notice error))
+	lacksPQGuards atomic.Bool
 
 	connDataMu sync.Mutex
 	connData   map[driver.Conn]map[string]any // for lib/pq
@@ -43,24 +44,11 @@ func NewSQL(number int, db *sql.DB, listen func(c driver.Conn, onNotice func(err
 		recovery: sqlconn.NewRecovery(db, nil),
 		connData: map[driver.Conn]map[string]any{},
 	}
-	if pool := underlyingPool(db); pool != nil {
+	if pool, _ := private.UnderlyingPool(db); pool != nil {
 		p.underlying = NewPgx(number, pool)
 	}
 	p.init(number, p)
 	return p
-}
-
-// underlyingPool returns the argument of stdlib.OpenDBFromPool, which only private fields hold. It
-// returns nil for any other *sql.DB, and if a tracing driver has wrapped the connector.
-func underlyingPool(db *sql.DB) *pgxpool.Pool {
-	connector := reflect.ValueOf(sqlconn.PrivateField[driver.Connector](db, "connector"))
-	if connector.Kind() != reflect.Struct ||
-		connector.Type().PkgPath() != "github.com/jackc/pgx/v5/stdlib" {
-		return nil
-	}
-	addressable := reflect.New(connector.Type())
-	addressable.Elem().Set(connector)
-	return sqlconn.PrivateField[*pgxpool.Pool](addressable.Interface(), "pool")
 }
 
 // SetRecoveryPool implements txn.PostgresDB.WithRecoveryPool.
@@ -109,6 +97,9 @@ func (p *SQLManager) acquireRecovery(ctx context.Context) (driverConn, error) {
 	s, lease, err := p.acquire(ctx, p.recovery)
 	if err != nil || !lease.IsNew {
 		return s, err
+	}
+	if pq, ok := s.(*pqConn); ok {
+		p.lacksPQGuards.Store(!private.HasPQGuards(pq.driver))
 	}
 	// The application may have left its own role in the session, which lacks our privileges.
 	a, err := s.query(ctx, "select current_setting('role')")
@@ -223,7 +214,7 @@ type observer struct{ t *branch }
 
 func (o observer) BeforeStatement(ctx context.Context, query string) error {
 	// During a COPY a goroutine of lib/pq owns the status. lib/pq starts none outside a transaction.
-	if !startsWithKeyword(query, "copy") && o.t.hasLeftTransaction() {
+	if !startsWithKeyword(query, "copy") && o.t.EndedByStatement(ctx) {
 		return rm.ErrEndedByStatement
 	}
 	o.t.noteUse()

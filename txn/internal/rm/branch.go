@@ -96,8 +96,14 @@ type Guarded interface {
 
 // EarlyUnlocker is a Branch whose locks may end at its prepare.
 type EarlyUnlocker interface {
-	// MayUnlockAtPrepare reports whether Prepare may release all locks. It is called after Seal.
+	// MayUnlockAtPrepare reports whether Prepare may release locks. It is called after Seal.
 	MayUnlockAtPrepare() bool
+}
+
+// ChangeKeeper is a Branch whose rollback may be incomplete.
+type ChangeKeeper interface {
+	// HasKeptChanges reports whether the database has said so. It may be called at any time.
+	HasKeptChanges() bool
 }
 
 // Diagnoser is a Branch that can explain why an attempt failed. Its methods are called after Seal

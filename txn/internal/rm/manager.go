@@ -8,7 +8,6 @@ package rm
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"log/slog"
 	"time"
 
@@ -22,8 +21,8 @@ type Manager interface {
 	Number() int
 
 	// Check returns an error if the database cannot take this role. Otherwise it returns a name
-	// that distinguishes this database from others, or "" if there is no such name. It logs a
-	// warning about settings that can lose data.
+	// that distinguishes this database from others, or "" if there is no such name. The manager may
+	// keep log.
 	Check(ctx context.Context, log *slog.Logger, role Role) (name string, err error)
 
 	// Begin starts a branch on a connection of its own, to be prepared under xid. If it returns a
@@ -52,18 +51,11 @@ type Role struct {
 	Prepares    bool
 	Decides     bool // it may be the last resource, so it must not lose a commit
 	MayDeadlock bool // it can be part of a deadlock across databases, which should time out soon
-}
 
-// RejectUnsynced handles a database that is configured not to sync. It returns an error if the
-// database decides, and otherwise logs a warning. setting is the remedy.
-func (r Role) RejectUnsynced(log *slog.Logger, number int, setting string) error {
-	if r.Decides {
-		return errors.New("commits are not durable, so a power failure can lose decision " +
-			"records: set " + setting)
-	}
-	log.Warn("commits are not durable, so a power failure can lose prepared branches",
-		"database", number, "set", setting)
-	return nil
+	// ScanInterval is the longest pause between two recovery scans.
+	ScanInterval time.Duration
+	// OutcomeTime is how long a prepared branch waits for its outcome if nothing fails.
+	OutcomeTime time.Duration
 }
 
 // PreparedBranch is an entry of Manager.ListPrepared.

@@ -3,7 +3,6 @@ package sqlconn
 import (
 	"database/sql/driver"
 	"net"
-	"reflect"
 	"syscall"
 )
 
@@ -45,17 +44,4 @@ func Unwrap(c driver.Conn) driver.Conn {
 		}
 		c = outer.Raw()
 	}
-}
-
-// PrivateField reads a field of a driver's struct, for which the driver has no method. It returns
-// the zero T if a later version lacks the field, so callers need a slower way for that case.
-func PrivateField[T any](pointer any, name string) (value T) {
-	owner := reflect.ValueOf(pointer)
-	if owner.Kind() != reflect.Pointer || owner.Elem().Kind() != reflect.Struct {
-		return value
-	}
-	if f := owner.Elem().FieldByName(name); f.IsValid() {
-		value, _ = reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem().Interface().(T)
-	}
-	return value
 }

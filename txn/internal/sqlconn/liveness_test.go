@@ -23,19 +23,10 @@ func TestPeekSeesClosedConnectionThroughTLS(t *testing.T) {
 
 	require.Equal(t, Quiet, Peek(secure))
 	require.Equal(t, Hidden, Peek(struct{ net.Conn }{client}))
-	require.Equal(t, Hidden, Peek(PrivateField[net.Conn](secure, "renamed")))
+	require.Equal(t, Hidden, Peek(nil))
 	require.NoError(t, server.Close())
 	require.Eventually(t, func() bool { return Peek(secure) == Readable }, time.Minute,
 		time.Millisecond)
 	require.NoError(t, client.Close())
 	require.Equal(t, Readable, Peek(secure))
-}
-
-func TestPrivateFieldIsZeroUnlessStructHasIt(t *testing.T) {
-	type conn struct{ id int }
-	require.Equal(t, 7, PrivateField[int](&conn{id: 7}, "id"))
-	require.Zero(t, PrivateField[string](&conn{id: 7}, "id"))
-	for _, other := range []any{conn{id: 7}, new(int), (*conn)(nil), nil} {
-		require.Zero(t, PrivateField[int](other, "id"), "%T", other)
-	}
 }

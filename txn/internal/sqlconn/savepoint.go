@@ -89,7 +89,8 @@ func (s *savepoint) send(ctx context.Context, command string, done func()) error
 }
 
 func (s *savepoint) release() error {
-	return s.send(context.Background(), "release savepoint", func() { s.conn.gate.savepoint = nil })
+	ctx := context.WithoutCancel(s.ctx)
+	return s.send(ctx, "release savepoint", func() { s.conn.gate.savepoint = nil })
 }
 
 func (s *savepoint) Commit() error {
@@ -107,7 +108,7 @@ func (s *savepoint) Rollback() error {
 }
 
 func (s *savepoint) undo() error {
-	if err := s.send(context.Background(), "rollback to savepoint", s.restore); err != nil {
+	if err := s.send(context.WithoutCancel(s.ctx), "rollback to savepoint", s.restore); err != nil {
 		return err
 	}
 	return s.release()

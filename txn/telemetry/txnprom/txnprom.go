@@ -31,9 +31,9 @@ type Collector struct {
 	retries prometheus.Counter
 	build   prometheus.Gauge
 
-	stats             []stat
-	lastScan, failing *prometheus.Desc
-	client            atomic.Pointer[txn.Client]
+	stats                       []stat
+	lastScan, failing, findings *prometheus.Desc
+	client                      atomic.Pointer[txn.Client]
 }
 
 // stat is a metric that comes from txn.Stats.
@@ -70,6 +70,8 @@ func NewCollector() *Collector {
 			"Unix time of the last successful recovery scan, or 0.", []string{"database"}, nil),
 		failing: prometheus.NewDesc(prefix+"recovery_failing",
 			"1 if recovery fails in the database, and otherwise 0.", []string{"database"}, nil),
+		findings: prometheus.NewDesc(prefix+"findings",
+			"Rules for settings and tables that the database violates.", []string{"database"}, nil),
 	}
 	c.build.Set(1)
 	// increase() misses the first event of a series that did not exist before it.
@@ -167,6 +169,7 @@ func (c *Collector) Describe(descs chan<- *prometheus.Desc) {
 	}
 	descs <- c.lastScan
 	descs <- c.failing
+	descs <- c.findings
 }
 
 // Collect implements prometheus.Collector.
@@ -193,5 +196,7 @@ func (c *Collector) Collect(metrics chan<- prometheus.Metric) {
 		number := strconv.Itoa(db.Number)
 		metrics <- prometheus.MustNewConstMetric(c.lastScan, prometheus.GaugeValue, lastScan, number)
 		metrics <- prometheus.MustNewConstMetric(c.failing, prometheus.GaugeValue, failing, number)
+		metrics <- prometheus.MustNewConstMetric(c.findings, prometheus.GaugeValue,
+			float64(db.Findings), number)
 	}
 }

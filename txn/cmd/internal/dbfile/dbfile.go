@@ -1,0 +1,103 @@
+// Package dbfile reads the file that the flag --databases names.
+package dbfile
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"paxoscommit/internal/dbaddr"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+)
+
+const exampleLine = `"2 postgres://app:PASSWORD@10.0.0.6/shop"`
+
+// Database is one line of the file.
+type Database struct {
+	Number int
+	DB     *sql.DB
+	Pool   *pgxpool.Pool // behind DB, or nil for MySQL and MariaDB
+}
+
+// Read reads the --databases file. It opens no connection.
+func Read(ctx context.Context, file string) (all []Database, err error) {
+	if file == "" {
+		return nil, errors.New("--databases is required: a file with one line per database, such as " +
+			exampleLine)
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		if strings.Contains(file, "@") { // do not echo what may be an address with its password
+			err = errors.New("--databases cannot be read: want a file name, not a database address")
+		}
+		return nil, err
+	}
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, fmt.Errorf("%s is not plain text: save it as UTF-8", file)
+	}
+	n := 0
+	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) { // byte order mark
+		n++
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		db, err := parseDatabase(ctx, line)
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", file, n, err)
+		}
+		all = append(all, db)
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%s names no database: want one line for each, such as %s", file,
+			exampleLine)
+	}
+	return all, nil
+}
+
+// parseDatabase parses a line. Its errors show no part of the password.
+func parseDatabase(ctx context.Context, line string) (db Database, err error) {
+	number := strings.Fields(line)[0]
+	address := strings.TrimSpace(line[len(number):])
+	if n := len(address); n > 1 && address[0] == '\'' && address[n-1] == '\'' {
+		address = address[1 : n-1] // copied from a shell command
+	}
+	if db.Number, err = strconv.Atoi(number); err != nil || address == "" {
+		return db, errors.New("want the number of the database, a space, and its address")
+	}
+	switch dbaddr.Scheme(address) {
+	case "postgres", "postgresql":
+		config, err := dbaddr.Parse(address, pgxpool.ParseConfig)
+		if err != nil {
+			return db, err
+		}
+		pool, err := pgxpool.NewWithConfig(ctx, config)
+		if err != nil {
+			return db, err
+		}
+		db.Pool, db.DB = pool, stdlib.OpenDBFromPool(pool)
+	case "":
+		config, err := dbaddr.Parse(address, mysql.ParseDSN)
+		if err != nil {
+			return db, err
+		}
+		config.Logger = &mysql.NopLogger{} // each error is returned too
+		connector, err := mysql.NewConnector(config)
+		if err != nil {
+			return db, err
+		}
+		db.DB = sql.OpenDB(connector)
+	default:
+		return db, errors.New("unsupported URL scheme: want postgres://USER:PASSWORD@HOST/DATABASE " +
+			"for PostgreSQL, or USER:PASSWORD@tcp(HOST:3306)/ for MySQL and MariaDB")
+	}
+	return db, nil
+}

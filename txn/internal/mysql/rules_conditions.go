@@ -1,0 +1,213 @@
+package mysql
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"paxoscommit/txn/internal/rules"
+)
+
+// The queries of the rules. SHOW omits a name that the server lacks.
+const (
+	serverSQL    = "select version(), @@global.read_only, @@global.log_bin"
+	variablesSQL = "show global variables where variable_name in ('innodb_flush_log_at_trx_commit', " +
+		"'sync_binlog', 'innodb_flush_method', 'debug_no_sync', 'wsrep_on') " +
+		"or variable_name like 'rpl_semi_sync%'"
+	statusSQL = "show global status where variable_name = 'Innodb_redo_log_enabled' " +
+		"or variable_name like 'Rpl_semi_sync%'"
+	sessionSQL = "show session variables where variable_name in ('innodb_lock_wait_timeout', " +
+		"'lock_wait_timeout', 'wait_timeout', 'idle_transaction_timeout', " +
+		"'idle_write_transaction_timeout', 'xa_detach_on_prepare')"
+	readCatalogSQL = "select 1 from paxoscommit.identity limit 0"
+
+	// selectTablesSQL has rules.PoolTimeout in both dialects, because a server keeps running the
+	// query of a closed connection.
+	selectTablesSQL = "/*M! set statement max_statement_time = 30 for */ " +
+		"select /*+ MAX_EXECUTION_TIME(30000) */ distinct " +
+		"concat('`', replace(table_schema, '`', '``'), '`.`', replace(table_name, '`', '``'), '`') "
+	isUserTableSQL = "table_schema not in ('mysql', 'sys', 'information_schema', 'performance_schema')"
+	enginesSQL     = selectTablesSQL + "from information_schema.tables where " + isUserTableSQL +
+		" and engine not in (select engine from information_schema.engines where xa = 'YES') order by 1"
+	fulltextSQL = selectTablesSQL + "from information_schema.statistics where " + isUserTableSQL +
+		" and index_type = 'FULLTEXT' order by 1"
+)
+
+// The columns of serverSQL.
+const (
+	versionColumn = iota
+	readOnlyColumn
+	binLogColumn
+)
+
+func isMySQL(in *rules.Input) bool {
+	return !strings.Contains(in.Column(serverSQL, versionColumn), "MariaDB")
+}
+
+func isMySQLBefore(in *rules.Input, version ...int) bool {
+	var v [3]int
+	n, _ := fmt.Sscanf(in.Column(serverSQL, versionColumn), "%d.%d.%d", &v[0], &v[1], &v[2])
+	return n == 3 && isMySQL(in) && slices.Compare(v[:], version) < 0
+}
+
+func hasBinLog(in *rules.Input) bool { return isOn(in.Column(serverSQL, binLogColumn)) }
+
+func account(in *rules.Input) string { return quoteAccount(in.Column("select current_user()", 0)) }
+
+func testPrimary(in *rules.Input) *rules.Finding {
+	err := in.Rejection(func(err error) bool { return errors.Is(err, errReadOnly) })
+	isReadOnly := err != nil || isOn(in.Column(serverSQL, readOnlyColumn))
+	return rules.If(isReadOnly, "the server is read-only")
+}
+
+func testVersion(in *rules.Input) *rules.Finding {
+	return rules.If(isMySQLBefore(in, 8, 0, 30) && hasBinLog(in),
+		"MySQL %s", in.Column(serverSQL, versionColumn))
+}
+
+func testDurability(in *rules.Input) *rules.Finding {
+	found := func(name string) *rules.Finding {
+		return &rules.Finding{Found: name + " is " + in.Text(name)}
+	}
+	flush, method := in.Text("innodb_flush_log_at_trx_commit"), in.Text("innodb_flush_method")
+	switch {
+	case flush != "1" && flush != "3":
+		return found("innodb_flush_log_at_trx_commit").
+			Fix("set global innodb_flush_log_at_trx_commit = 1")
+	case hasBinLog(in) && in.Text("sync_binlog") != "1" && flush != "3":
+		// InnoDB then relies on the binary log for the last sync, and after a crash rolls back the
+		// transactions that are missing from the binary log.
+		return found("sync_binlog").Fix("set global sync_binlog = 1")
+	case method == "nosync", method == "littlesync":
+		return found("innodb_flush_method").Fix("restart with innodb_flush_method = fsync")
+	case in.Text("debug_no_sync") == "on":
+		return found("debug_no_sync").Fix("restart with debug_no_sync = off")
+	}
+	return rules.If(in.Lookup(statusSQL, "innodb_redo_log_enabled") == "off", "the redo log is off").
+		Fix("alter instance enable innodb redo_log")
+}
+
+func testXARecover(in *rules.Input) *rules.Finding {
+	err := in.Rejection(func(err error) bool { return hasNumber(err, deniedGlobal, xaError) })
+	if err == nil {
+		return nil
+	}
+	return &rules.Finding{
+		Found: "XA RECOVER is denied", Remedy: "grant XA_RECOVER_ADMIN on *.* to " + account(in),
+	}
+}
+
+func testSchemaPrivileges(in *rules.Input) *rules.Finding {
+	err := in.Rejection(func(err error) bool {
+		return hasNumber(err, deniedDatabase, deniedTable, noDatabase, noTable)
+	})
+	return rules.If(hasNumber(err, deniedDatabase, deniedTable), "the database paxoscommit is denied").
+		Fix("grant all on paxoscommit.* to " + account(in))
+}
+
+// semisync returns the prefix of the variables of semisynchronous replication, or "" if it is off.
+func semisync(in *rules.Input) string {
+	for _, prefix := range []string{"rpl_semi_sync_master_", "rpl_semi_sync_source_"} {
+		if in.Lookup(variablesSQL, prefix+"enabled") == "on" {
+			return prefix
+		}
+	}
+	return ""
+}
+
+func testWaitPoint(in *rules.Input) *rules.Finding {
+	name := semisync(in) + "wait_point"
+	return rules.If(in.Text(name) == "after_commit", "%s is AFTER_COMMIT", name).
+		Fix("set global " + name + " = AFTER_SYNC")
+}
+
+func testFallback(in *rules.Input) *rules.Finding {
+	prefix := semisync(in)
+	for _, name := range []string{prefix + "wait_no_slave", prefix + "wait_no_replica"} {
+		if in.Text(name) == "off" {
+			return &rules.Finding{Found: name + " is off", Remedy: "set global " + name + " = ON"}
+		}
+	}
+	name := prefix + "timeout"
+	return rules.If(prefix != "" && in.Int(name) < (24*time.Hour).Milliseconds(),
+		"%s is %d ms", name, in.Int(name)).Fix("set global " + name + " = 4294967295")
+}
+
+func testInactive(in *rules.Input) *rules.Finding {
+	prefix := semisync(in)
+	return rules.If(prefix != "" && in.Text(prefix+"status") == "off", "%sstatus is off", prefix)
+}
+
+func testUnacknowledged(in *rules.Input) *rules.Finding {
+	prefix := semisync(in)
+	if prefix == "" {
+		return nil
+	}
+	n, isRecent := in.Increase(prefix + "no_tx")
+	if !isRecent { // the replica may have caught up long ago
+		return rules.If(n > 0, "%sno_tx is %d", prefix, n).As(rules.Note)
+	}
+	return rules.If(n > 0, "%sno_tx has risen by %d", prefix, n)
+}
+
+func testBinLogFilter(in *rules.Input) *rules.Finding {
+	if !hasBinLog(in) {
+		return nil
+	}
+	query := "show master status"
+	if isMySQL(in) && !isMySQLBefore(in, 8, 2) {
+		query = "show binary log status"
+	}
+	hasOurs := func(list string) bool {
+		return slices.Contains(strings.Split(list, ","), "paxoscommit")
+	}
+	only, ignored := in.Column(query, 2), in.Column(query, 3)
+	if only != "" { // the server then disregards the other list
+		return rules.If(!hasOurs(only), "binlog_do_db is %s", only)
+	}
+	return rules.If(hasOurs(ignored), "binlog_ignore_db is %s", ignored)
+}
+
+// testExemption reads SHOW GRANTS, which includes the active roles.
+func testExemption(in *rules.Input) *rules.Finding {
+	if !hasBinLog(in) { // it has no replicas
+		return nil
+	}
+	exempting, severity := []string{"ALL PRIVILEGES", "READ_ONLY ADMIN"}, rules.Unsafe
+	if isMySQL(in) { // a switchover may use super_read_only, which exempts nobody
+		exempting, severity = []string{"ALL PRIVILEGES", "SUPER", "CONNECTION_ADMIN"}, rules.Warning
+	}
+	for _, row := range in.Rows() {
+		list, _, isGlobal := strings.Cut(strings.TrimPrefix(row[0], "GRANT "), " ON *.* TO ")
+		for privilege := range strings.SplitSeq(list, ",") {
+			privilege = strings.TrimSpace(privilege)
+			if isGlobal && slices.Contains(exempting, privilege) {
+				return &rules.Finding{Found: account(in) + " has " + privilege, Severity: severity}
+			}
+		}
+	}
+	return nil
+}
+
+// longIdleSeconds is the longest wait_timeout that can stand in for a timeout of idle transactions.
+const longIdleSeconds = 600
+
+func testIdleTimeout(in *rules.Input) *rules.Finding {
+	isUnlimited := in.Int("idle_transaction_timeout") == 0 &&
+		in.Int("idle_write_transaction_timeout") == 0 && in.Int("wait_timeout") > longIdleSeconds
+	if isMySQL(in) { // its only timeout also closes the idle connections of pools
+		return rules.If(isUnlimited, "wait_timeout is %d s", in.Int("wait_timeout")).
+			Fix(fmt.Sprint("set global wait_timeout = ", longIdleSeconds)).As(rules.Note)
+	}
+	return rules.If(isUnlimited, "idle_transaction_timeout is 0")
+}
+
+// testLockWait finds a timeout above this many seconds. Config.LockTimeout does not apply here,
+// because the setting is session state, and changing it would cost round trips.
+func testLockWait(name string, seconds int64) func(*rules.Input) *rules.Finding {
+	return func(in *rules.Input) *rules.Finding {
+		return rules.If(in.MayDeadlock && in.Int(name) > seconds, "%s is %d s", name, in.Int(name))
+	}
+}

@@ -1,0 +1,153 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/rules"
+	"paxoscommit/txn/internal/sqlconn"
+
+	"github.com/stretchr/testify/require"
+)
+
+// fakeSource is a healthy server with these changes, which have the form "name=value; ...".
+func fakeSource(changes string) rules.Source {
+	set := map[string]string{}
+	for pair := range strings.SplitSeq("version=11.4.2-MariaDB; read_only=OFF; log_bin=1; "+
+		"sync_binlog=1; innodb_flush_log_at_trx_commit=1; wait_timeout=28800; "+
+		"idle_transaction_timeout=10; innodb_lock_wait_timeout=10; "+changes, "; ") {
+		name, value, _ := strings.Cut(strings.Replace(pair, "~", "rpl_semi_sync_", 1), "=")
+		set[name] = value
+	}
+	query := func(_ context.Context, statement string) (rows [][]string, _ error) {
+		switch statement {
+		case serverSQL:
+			return [][]string{{set["version"], set["read_only"], set["log_bin"]}}, nil
+		case "show master status", "show binary log status":
+			return [][]string{{"", "", set["do"], set["ignore"]}}, nil
+		case "show grants":
+			return [][]string{{"GRANT " + set["grant"] + " TO `app`@`%`"}}, nil
+		case "select current_user()":
+			return [][]string{{"app@%"}}, nil
+		case variablesSQL, statusSQL, sessionSQL:
+			for name, value := range set {
+				if strings.Contains(strings.ToLower(statement), "'"+name[:min(len(name), 13)]) {
+					rows = append(rows, []string{name, value})
+				}
+			}
+		}
+		return rows, nil
+	}
+	return rules.Source{Rules: Rules(), Query: query, QueryPool: query}
+}
+
+type fakeServer struct{ changes string }
+
+func (s *fakeServer) RuleSource() rules.Source { return fakeSource(s.changes) }
+
+func monitorOf(s *fakeServer) *rules.Monitor {
+	role := rm.Role{MayDeadlock: true, ScanInterval: time.Second}
+	return rules.NewMonitor(s, role, nil, slog.New(slog.DiscardHandler))
+}
+
+const safeSemisync = "~master_enabled=ON; ~master_timeout=18446744073709551615; "
+
+func TestRulesFindExactlyTheHazard(t *testing.T) {
+	for want, cases := range map[string][]string{
+		"": {
+			"", "version=5.5.5-10.11.19-MariaDB", "version=8.0.30", "version=8.0.15; log_bin=0",
+			"sync_binlog=0; log_bin=0", "sync_binlog=0; innodb_flush_log_at_trx_commit=3",
+			"innodb_flush_method=O_DIRECT", safeSemisync, safeSemisync + "~master_no_tx=5",
+			"~master_enabled=OFF; ~master_wait_point=AFTER_COMMIT; ~master_status=OFF",
+			"do=shop,paxoscommit", "ignore=test", "grant=ALL PRIVILEGES ON `shop`.*",
+			"grant=ALL PRIVILEGES ON *.*; log_bin=0", "version=9.6.0; idle_transaction_timeout=",
+			"idle_transaction_timeout=0; wait_timeout=60",
+		},
+		"fatal primary":       {"read_only=1", "read_only=NO_LOCK"},
+		"fatal mysql-version": {"version=8.0.29"},
+		"unsafe durable-commits": {
+			"innodb_flush_log_at_trx_commit=0", "innodb_flush_log_at_trx_commit=2", "sync_binlog=0",
+			"sync_binlog=100", "innodb_flush_method=nosync", "debug_no_sync=ON",
+			"innodb_redo_log_enabled=OFF",
+		},
+		"unsafe semisync-wait-point": {safeSemisync + "~master_wait_point=AFTER_COMMIT"},
+		"unsafe semisync-fallback": {
+			"~source_enabled=ON; ~source_timeout=10000", safeSemisync + "~master_wait_no_slave=OFF",
+		},
+		"unsafe semisync-inactive": {safeSemisync + "~master_status=OFF"},
+		"unsafe binlog-filter":     {"do=shop", "ignore=test,paxoscommit"},
+		"unsafe read-only-exemption": {
+			"grant=ALL PRIVILEGES ON *.*", "grant=SELECT, READ_ONLY ADMIN ON *.*",
+		},
+		"warning read-only-exemption": {"version=9.6.0; grant=AUDIT_ADMIN,CONNECTION_ADMIN ON *.*"},
+		"warning galera":              {"wsrep_on=ON"},
+		"unsafe xa-detach":            {"xa_detach_on_prepare=OFF"},
+		"warning idle-timeout":        {"idle_transaction_timeout=0"},
+		"warning short-idle-timeout":  {"wait_timeout=1"},
+		"warning lock-wait-timeout":   {"innodb_lock_wait_timeout=11"},
+	} {
+		for _, changes := range cases {
+			monitor, got := monitorOf(&fakeServer{changes}), ""
+			monitor.Check(t.Context())
+			for _, f := range monitor.Findings() {
+				got += string(f.Severity) + " " + f.Rule
+			}
+			require.Equal(t, want, got, changes)
+		}
+	}
+}
+
+func TestUnacknowledgedCommitsAreFindingWhileCounterRises(t *testing.T) {
+	server := &fakeServer{}
+	monitor := monitorOf(server)
+	for _, step := range [][2]int{{5, 0}, {5, 0}, {6, 1}, {6, 0}, {1, 1}, {0, 0}} {
+		server.changes = fmt.Sprint(safeSemisync, "~master_no_tx=", step[0])
+		monitor.Check(t.Context())
+		require.Len(t, monitor.Findings(), step[1], step)
+	}
+}
+
+func TestSessionRulesReadMainPool(t *testing.T) {
+	withScript(t, "MariaDB", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		m.SetRecoveryPool(newScript(t).pool)
+		s.on(reply{to: sessionSQL, rows: row("innodb_lock_wait_timeout", "50")})
+		rules.NewMonitor(m, rm.Role{}, nil, m.log).Check(t.Context())
+		require.Empty(t, s.log.String(), "there are no deadlocks across databases")
+		rules.NewMonitor(m, rm.Role{MayDeadlock: true}, nil, m.log).Check(t.Context())
+		require.Contains(t, s.log.String(), "innodb_lock_wait_timeout is 50 s")
+	})
+}
+
+func TestSlowRuleYieldsLastConnection(t *testing.T) {
+	withScript(t, "MariaDB", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		s.pool.SetMaxOpenConns(1)
+		s.on(reply{to: "slow", hangs: true})
+		result := make(chan error, 1)
+		go func() {
+			_, err := m.querySpare(t.Context(), "slow")
+			result <- err
+		}()
+		time.Sleep(time.Second)
+		require.Empty(t, result)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		b, err := m.Begin(ctx, "x")
+		require.NoError(t, err)
+		defer b.Release()
+		require.ErrorIs(t, <-result, sqlconn.ErrNoSpare)
+	})
+}
+
+func TestBinaryLogIsNoticedAfterOpen(t *testing.T) {
+	withScript(t, "MariaDB", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		s.on(reply{to: initSession, rows: row("1", "NO_CHAIN", "0", "1")})
+		_, err := m.Recover(t.Context(), 0)
+		require.NoError(t, err)
+		require.True(t, m.RevertsOnePhase())
+	})
+}

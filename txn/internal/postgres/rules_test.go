@@ -1,0 +1,88 @@
+package postgres
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/rules"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+)
+
+// evaluate returns the severity of a rule's finding, or "", and its remedy.
+func evaluate(t *testing.T, source rules.Source, name string) (rules.Severity, string) {
+	t.Helper()
+	i := slices.IndexFunc(source.Rules, func(r rules.Rule) bool { return r.Name == name })
+	pass := rules.NewPass(source, rm.Role{Prepares: true, ScanInterval: time.Second})
+	f, err := pass.Evaluate(t.Context(), &source.Rules[i])
+	require.NoError(t, err, name)
+	if f == nil {
+		return "", ""
+	}
+	return f.Severity, f.Remedy
+}
+
+func TestRulesFindHazardsAsOrdinaryUser(t *testing.T) {
+	const other = "create role other login; "
+	const dropOther = "reassign owned by other to app; drop owned by other; drop role other"
+	const owner = other + "alter table paxoscommit.clusters owner to other"
+	const writer = other + "grant insert on paxoscommit.clusters to other"
+	eachDriver(t, "", func(t *testing.T, f *fixture) {
+		require.NoError(t, f.CreateTables(f.ctx))
+		source := f.manager.(rules.Checked).RuleSource()
+		require.Empty(t, source.HiddenDriver)
+		for _, rule := range source.Rules {
+			got, _ := evaluate(t, source, rule.Name)
+			want := slices.Contains([]string{"prepared-slots", "durable-commits", "idle-timeout"}, rule.Name)
+			require.Equal(t, want, got != "", rule.Name)
+		}
+		for _, c := range []struct {
+			rule     string
+			want     rules.Severity
+			do, undo string // an empty undo stands for the remedy
+		}{
+			{"unlogged-tables", rules.Unsafe, "alter table t set unlogged", ""},
+			{"unlogged-tables", "", "create unlogged table hidden ()", "drop table hidden"},
+			{"schema-privileges", rules.Unsafe, "revoke delete on paxoscommit.source from app", ""},
+			{"other-users", rules.Unsafe, writer, dropOther},
+			{"other-users", "", writer + "; grant other to app", dropOther},
+			{"other-users", "", other + "grant pg_read_all_data to other", dropOther},
+			{"other-users", rules.Note, owner, dropOther},
+			{
+				"publication", rules.Fatal,
+				"drop schema paxoscommit cascade; create publication p for all tables", "drop publication p",
+			},
+		} {
+			f.admin(c.do)
+			got, remedy := evaluate(t, source, c.rule)
+			f.admin(cmp.Or(c.undo, remedy))
+			require.Equal(t, c.want, got, c.do)
+			got, _ = evaluate(t, source, c.rule)
+			require.Empty(t, got, c.do)
+		}
+	})
+}
+
+func TestRulesFindSettings(t *testing.T) {
+	for rule, row := range map[string][]string{
+		"primary":            {"in_hot_standby", "on"},
+		"full-page-writes":   {"full_page_writes", "off"},
+		"synchronous-commit": {"synchronous_commit", "off"},
+		"short-idle-timeout": {"idle_session_timeout", "1000"},
+		"track-utility":      {"pg_stat_statements.track_utility", "on"},
+	} {
+		p, _ := scripted(t, answer("'"+row[0]+"'", strings.Join(row, "|")))
+		got, _ := evaluate(t, rules.Source{Rules: Rules(), Query: p.queryRule}, rule)
+		require.NotEmpty(t, got, rule)
+	}
+}
+
+func TestMissingDriverFieldIsFinding(t *testing.T) {
+	got, _ := evaluate(t, NewPgx(1, &pgxpool.Pool{}).RuleSource(), "driver-fields")
+	require.Equal(t, rules.Warning, got)
+}

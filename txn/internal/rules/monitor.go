@@ -1,0 +1,116 @@
+package rules
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"paxoscommit/txn/internal/rm"
+)
+
+const (
+	// quickTimeout limits a rule on the recovery connection, for which other work may wait.
+	quickTimeout = 2 * time.Second
+	// PoolTimeout limits a rule with NeedsPool.
+	PoolTimeout = 30 * time.Second
+	// restFactor keeps such a rule cheap: it rests for this many times its duration, up to maxRest.
+	restFactor = 500
+	maxRest    = time.Hour
+)
+
+// Monitor keeps the findings of one database up to date, and logs each when it appears.
+type Monitor struct {
+	db      Checked
+	role    rm.Role
+	ignored []string
+	log     *slog.Logger
+
+	counters  map[string]int64
+	due       map[string]time.Time // by rule
+	unchecked map[string]bool      // the rules whose failure is logged
+
+	mu       sync.Mutex
+	findings map[string]*Finding // by rule
+}
+
+// NewMonitor returns a monitor that skips notes, and the rules named in ignored.
+func NewMonitor(db Checked, role rm.Role, ignored []string, log *slog.Logger) *Monitor {
+	return &Monitor{
+		db: db, role: role, ignored: slices.Clone(ignored), log: log, counters: map[string]int64{},
+		due: map[string]time.Time{}, unchecked: map[string]bool{}, findings: map[string]*Finding{},
+	}
+}
+
+// Check evaluates the rules that are due. A rule that cannot be evaluated keeps its earlier result.
+// Calls must not overlap.
+func (m *Monitor) Check(ctx context.Context) {
+	pass := NewPass(m.db.RuleSource(), m.role)
+	pass.counters = m.counters
+	var skipped []string
+	var cause error
+	for _, rule := range pass.source.Rules {
+		if rule.Severity == Note || rule.IsProbed || slices.Contains(m.ignored, rule.Name) ||
+			time.Now().Before(m.due[rule.Name]) {
+			continue
+		}
+		f, err := m.evaluate(ctx, pass, &rule)
+		if err == nil {
+			m.record(rule.Name, f)
+		} else if !m.unchecked[rule.Name] {
+			skipped, cause = append(skipped, rule.Name), err
+		}
+		m.unchecked[rule.Name] = err != nil
+	}
+	if cause != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		m.log.Info("database rules not checked", "rules", strings.Join(skipped, " "), "err", cause)
+	}
+}
+
+func (m *Monitor) evaluate(ctx context.Context, pass *Pass, rule *Rule) (*Finding, error) {
+	if ctx.Err() != nil { // a query would cost the recovery connection
+		return nil, ctx.Err()
+	}
+	timeout, begun := quickTimeout, time.Now()
+	if rule.NeedsPool {
+		timeout = PoolTimeout
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	f, err := pass.Evaluate(limited, rule)
+	if rule.NeedsPool && ctx.Err() == nil {
+		m.due[rule.Name] = begun.Add(min(restFactor*time.Since(begun), maxRest))
+	}
+	return f, err
+}
+
+func (m *Monitor) record(name string, f *Finding) {
+	isViolated := f != nil && f.Severity != Note
+	m.mu.Lock()
+	_, wasViolated := m.findings[name]
+	delete(m.findings, name)
+	if isViolated {
+		m.findings[name] = f
+	}
+	m.mu.Unlock()
+	switch {
+	case isViolated && !wasViolated:
+		m.log.Warn("database rule violated", "rule", name, "severity", f.Severity, "found", f.Found,
+			"consequence", f.Consequence, "remedy", f.Remedy)
+	case wasViolated && !isViolated:
+		m.log.Info("database rule holds again", "rule", name)
+	}
+}
+
+// Findings returns the current findings, ordered by rule. It may be called at any time.
+func (m *Monitor) Findings() []*Finding {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.SortedFunc(maps.Values(m.findings), func(a, b *Finding) int {
+		return strings.Compare(a.Rule, b.Rule)
+	})
+}

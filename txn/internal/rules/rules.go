@@ -1,0 +1,125 @@
+// Package rules checks the settings and tables of a database. Each adapter has one table of rules,
+// which drives txn.Open, the client's periodic check, the command "paxoscommit-ops check" and the
+// page docs/transactions/settings.md. No rule writes.
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"paxoscommit/txn/internal/rm"
+)
+
+// Severity determines what follows from a finding.
+type Severity string
+
+// The severities.
+const (
+	Note    Severity = "note"    // it may be intended, so only the command shows it
+	Warning Severity = "warning" // the client logs and counts it
+	Unsafe  Severity = "unsafe"  // it endangers atomicity or recovery, so Config.Strict refuses it too
+	Fatal   Severity = "fatal"   // Open always refuses it
+)
+
+// Rule is one requirement on a database.
+type Rule struct {
+	Name     string // users store it, so it never changes
+	Severity Severity
+	Query    string
+	// Test returns nil if the database meets the requirement.
+	Test        func(*Input) *Finding
+	Consequence string
+	Remedy      string
+
+	// IsFatalIfDeciding raises the severity for a database that may be the last resource.
+	IsFatalIfDeciding bool
+	// NeedsPool keeps Query off the recovery connection, because it may be slow, or reads a setting
+	// of the application's sessions.
+	NeedsPool bool
+	// IsProbed means that Open finds the condition by trying, so only the command runs Query.
+	IsProbed bool
+}
+
+func (r *Rule) severityIn(role rm.Role) Severity {
+	if r.IsFatalIfDeciding && role.Decides {
+		return Fatal
+	}
+	return r.Severity
+}
+
+// Finding is a violation of a rule. The fields that a test leaves empty come from its rule.
+type Finding struct {
+	Rule        string   `json:"rule"`
+	Severity    Severity `json:"severity"`
+	Found       string   `json:"found"`
+	Consequence string   `json:"consequence"`
+	Remedy      string   `json:"remedy"`
+}
+
+// If returns a finding if the condition holds, and otherwise nil.
+func If(condition bool, format string, args ...any) *Finding {
+	if !condition {
+		return nil
+	}
+	return &Finding{Found: fmt.Sprintf(format, args...)}
+}
+
+// Fix replaces the rule's remedy with a more specific one. f may be nil.
+func (f *Finding) Fix(remedy string) *Finding {
+	if f != nil {
+		f.Remedy = remedy
+	}
+	return f
+}
+
+// As replaces the rule's severity. f may be nil.
+func (f *Finding) As(severity Severity) *Finding {
+	if f != nil {
+		f.Severity = severity
+	}
+	return f
+}
+
+// Err returns the finding as an error of Open.
+func (f *Finding) Err() error {
+	return fmt.Errorf("rule %s: %s: %s: %s", f.Rule, f.Found, f.Consequence, f.Remedy)
+}
+
+// maxNamed is how many objects a finding names.
+const maxNamed = 10
+
+// Objects returns a test that finds the quoted names in the first column of its query. fix is a
+// statement in which NAME stands for one of them, or "" for the rule's remedy.
+func Objects(fix string) func(*Input) *Finding {
+	return func(in *Input) *Finding {
+		rows := in.Rows()
+		var names, fixes []string
+		for _, row := range rows[:min(len(rows), maxNamed)] {
+			names = append(names, row[0])
+			if fix != "" {
+				fixes = append(fixes, strings.ReplaceAll(fix, "NAME", row[0]))
+			}
+		}
+		if len(rows) > maxNamed {
+			names = append(names, fmt.Sprintf("and %d more", len(rows)-maxNamed))
+		}
+		return If(len(rows) > 0, "%s", strings.Join(names, ", ")).Fix(strings.Join(fixes, "; "))
+	}
+}
+
+// CheckNames returns an error if a name is in none of the tables.
+func CheckNames(names []string, tables ...[]Rule) error {
+	var known []string
+	for _, rule := range slices.Concat(tables...) {
+		known = append(known, rule.Name)
+	}
+	slices.Sort(known)
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("unknown rule %.40q: want one of %s", name,
+				strings.Join(slices.Compact(known), ", "))
+		}
+	}
+	return nil
+}

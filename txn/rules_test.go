@@ -1,0 +1,117 @@
+package txn
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/rules"
+
+	"github.com/stretchr/testify/require"
+)
+
+func strict(ignored ...string) func(*Config) {
+	return func(c *Config) { c.Strict, c.IgnoreRules = true, ignored }
+}
+
+func TestStrictRefusesUnsafeFindingsUnlessIgnored(t *testing.T) {
+	t.Parallel()
+	c, a, b := newAccounts(t, "mysql", prepares)
+	a.admin(t, "create database old", "create table old.`a``b` (n int) engine = MyISAM")
+	b.admin(t, `create unlogged table "A b" (n int)`)
+	open := func(change func(*Config)) error {
+		config := Config{
+			Cluster: c.name, Databases: []Database{a.Database, b.Database}, Log: c.logger,
+			allowUnsynced: true,
+		}
+		longTimeouts(&config)
+		change(&config)
+		client, err := Open(limited(t), config)
+		if err != nil {
+			return err
+		}
+		return client.Close(limited(t))
+	}
+	require.NoError(t, open(func(*Config) {}))
+	require.ErrorContains(t, open(strict("unloged-tables")), `unknown rule "unloged-tables"`)
+	require.NoError(t, open(strict("durable-commits", "non-transactional-tables", "unlogged-tables")))
+	err := open(strict("durable-commits"))
+	for db, fix := range map[*account]string{
+		a: "alter table `old`.`a``b` engine = InnoDB", b: `alter table public."A b" set logged`,
+	} {
+		require.ErrorContains(t, err, fix)
+		db.admin(t, fix)
+	}
+	require.NoError(t, open(strict("durable-commits")))
+}
+
+// ruledDB is a scripted database with one unsafe rule.
+type ruledDB struct {
+	*scriptDB
+	isViolated, isSlow atomic.Bool
+}
+
+func (d *ruledDB) manager() rm.Manager { return d }
+
+func (d *ruledDB) RuleSource() rules.Source {
+	return rules.Source{
+		Rules: []rules.Rule{
+			{Name: "it", Severity: rules.Unsafe, NeedsPool: true, Test: rules.Objects("")},
+		},
+		QueryPool: func(ctx context.Context, _ string) ([][]string, error) {
+			if d.isSlow.Load() {
+				<-ctx.Done()
+			}
+			if d.isViolated.Load() {
+				return [][]string{{"table"}}, ctx.Err()
+			}
+			return nil, ctx.Err()
+		},
+	}
+}
+
+func TestSlowRuleDoesNotFailOpenAndIsRechecked(t *testing.T) {
+	runScriptLab(t, withDatabases(1), func(t *testing.T, l *scriptLab) {
+		db := &ruledDB{scriptDB: l.db(1)}
+		l.all = []Database{db}
+		db.isViolated.Store(true)
+		require.ErrorContains(t, l.tryOpen(strict()), "database 1: rule it: table")
+		db.isSlow.Store(true)
+		require.NoError(t, l.openWithin(time.Second, strict()))
+		require.Equal(t, 1, l.log.count("rules not checked"))
+		for _, step := range []struct {
+			isViolated, isSlow bool
+			findings, logged   int
+		}{{true, false, 1, 2}, {false, false, 0, 2}, {true, false, 1, 3}, {false, true, 1, 3}} {
+			db.isViolated.Store(step.isViolated)
+			db.isSlow.Store(step.isSlow)
+			time.Sleep(ruleInterval * 9 / 4)
+			require.Equal(t, step.findings, l.client.DatabaseStats()[0].Findings, "%+v", step)
+			require.Equal(t, step.logged, l.log.count("rule violated"), "%+v", step)
+		}
+	})
+}
+
+// requireRulesRun checks that a server answers the queries of all rules, and has the table that
+// this function creates among its findings.
+func requireRulesRun(t *testing.T, s *subject) {
+	t.Helper()
+	a := &account{subject: s}
+	if s.kind == testdb.MariaDB {
+		a.admin(t, "create database old", "create table old.risky (n int) engine = MyISAM")
+	} else {
+		a.admin(t, "create unlogged table risky (n int)")
+	}
+	source := s.manager().(rules.Checked).RuleSource()
+	pass, found := rules.NewPass(source, rm.Role{Prepares: true, MayDeadlock: true}), ""
+	for _, rule := range source.Rules {
+		f, err := pass.Evaluate(limited(t), &rule)
+		require.NoError(t, err, rule.Name)
+		found += fmt.Sprintln(f)
+	}
+	require.Contains(t, found, "risky")
+}
