@@ -11,12 +11,11 @@ MCAcceptor == 1..A
 MCMajority == {MS \in SUBSET MCAcceptor : Cardinality(MS) = A \div 2 + 1}
 MCBallot == 0..(B - 1)
 
-Consistent == TC!TCConsistent
-Refinement == TC!TCSpec
+Consistent == TCConsistent
+Refinement == TCSpec
 
 NeverAllCommitted == \E rm \in RM : rmState[rm] # "committed"
 NeverAllAborted == \E rm \in RM : rmState[rm] # "aborted"
 \* A leader never has to take over the vote of a resource manager that prepared.
-NeverTakenOver ==
-  \A m \in msgs : m.type = "phase2a" => (m.bal > 0 => m.val = "aborted")
+NeverTakenOver == \A r \in RM, b \in Ballot \ {0} : proposal[r][b] # "prepared"
 =============================================================================

@@ -5,8 +5,8 @@ CONSTANT N  \* how many resource managers
 
 MCRM == 1..N
 
-Consistent == TC!TCConsistent
-Refinement == TC!TCSpec
+Consistent == TCConsistent
+Refinement == TCSpec
 
 NeverAllCommitted == \E rm \in RM : rmState[rm] # "committed"
 NeverAllAborted == \E rm \in RM : rmState[rm] # "aborted"

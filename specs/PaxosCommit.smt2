@@ -37,13 +37,13 @@
 
 ; ---- The state -----------------------------------------------------------------------------------
 
-; Each variable of the modules is a Part of the state, and so are the messages of each type.
+; Each variable is a Part of the state, and so are the messages of each type.
 ; UNCHANGED says that a Part is the same.
 (declare-sort State 0)
 (declare-sort Part 0)
 (declare-fun rms (State) Part)        ; rmState
 (declare-fun members (State) Part)
-(declare-fun memory (State) Part)     ; aState
+(declare-fun memory (State) Part)     ; of the acceptors
 (declare-fun forgetful (State) Part)  ; forgotten
 (declare-fun msgs1a (State) Part)
 (declare-fun msgs1b (State) Part)
@@ -57,7 +57,7 @@
 ; Resource manager i participates: all do, unless membership is dynamic
 (declare-fun joined. (Part RM) Bool)
 (define-fun joined ((s State) (i RM)) Bool (joined. (members s) i))
-; aState[i][a].mbal > b;  .bal >= b;  .bal = b and .val = v
+; Acceptor a's memory of instance i: mbal > b;  bal >= b;  bal = b and val = v
 (declare-fun mbalAbove. (Part RM Acceptor Ballot) Bool)
 (define-fun mbalAbove ((s State) (i RM) (a Acceptor) (b Ballot)) Bool (mbalAbove. (memory s) i a b))
 (declare-fun balFrom. (Part RM Acceptor Ballot) Bool)

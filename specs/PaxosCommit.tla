@@ -1,155 +1,124 @@
 ---------------------------- MODULE PaxosCommit ----------------------------
-\* Paxos Commit: for each resource manager one instance of Paxos decides whether it prepared.
-\* After section 4 of Gray and Lamport, Consensus on Transaction Commit (2006).
+\* Paxos Commit: one instance of Paxos for each participant's vote. It refines TCommit.
 \*
-\* As in TwoPhase, msgs holds every message ever sent, and a step that some messages enable may be
-\* taken at any time after they were sent; a message to several is in msgs once. Leaders are not
-\* processes here: any leader may take any step of a leader at any time, as far as ballots
-\* allow. Ballot 0 of an instance belongs to its resource manager and needs no phase 1.
+\* The algorithm and the names of its steps are from section 4 of Gray and Lamport, Consensus on
+\* Transaction Commit (2006). This formulation has no messages and no acceptor memory. The state is
+\* the history of each instance, which only grows, and from which both can be derived. So its states
+\* correspond one-to-one to those of the paper's module.
+\*
+\* A process may act on a fact of the history at any later time, repeatedly, or never. That covers
+\* delay, duplication and loss. Leaders are anonymous. Ballot 0 of an instance belongs to its
+\* participant, and needs no phase 1.
 
-EXTENDS Integers
+EXTENDS TCommit, Integers
 
 CONSTANTS
-  RM,        \* the resource managers, which also name the instances
-  Acceptor,  \* the acceptors, the same ones for all instances
-  Majority,  \* sets of acceptors, any two of which have an acceptor in common
-  Ballot     \* ballot numbers, 0 among them
+  Ballot,    \* natural numbers
+  Acceptor,  \* shared by all instances
+  Majority   \* the quorums
 
-ASSUME
-  /\ Ballot \subseteq Nat
-  /\ 0 \in Ballot
-  /\ Majority \subseteq SUBSET Acceptor
-  /\ \A P, Q \in Majority : P \cap Q # {}
+ASSUME BallotsStartAtZero == Ballot \in SUBSET Nat /\ {0} \subseteq Ballot
+ASSUME QuorumsIntersect == \A p, q \in Majority : \E a \in Acceptor : a \in p \cap q
 
+\* An instance is named after its participant, r.
 VARIABLES
-  rmState,  \* rmState[rm]: the state of resource manager rm
-  aState,   \* aState[ins][acc]: what acceptor acc knows of instance ins
-  msgs      \* all messages ever sent
+  opened,    \* opened[r]: the ballots for which a leader has requested promises (phase 1a)
+  promised,  \* promised[r][a]: the ballots that acceptor a has promised (phase 1b)
+  proposal,  \* proposal[r][b]: the vote proposed in ballot b, or "none" (phase 2a)
+  accepted,  \* accepted[r][a]: the ballots whose proposal a has accepted (phase 2b)
+  announced  \* the outcomes that a leader has sent
 
-vars == <<rmState, aState, msgs>>
-
-Decision == {"prepared", "aborted"}
-
-Message ==
-  [type : {"phase1a"}, ins : RM, bal : Ballot \ {0}]
-    \cup
-  [type : {"phase1b"}, ins : RM, mbal : Ballot, bal : Ballot \cup {-1},
-   val : Decision \cup {"none"}, acc : Acceptor]
-    \cup
-  [type : {"phase2a"}, ins : RM, bal : Ballot, val : Decision]
-    \cup
-  [type : {"phase2b"}, acc : Acceptor, ins : RM, bal : Ballot, val : Decision]
-    \cup
-  [type : {"Commit", "Abort"}]
-
-PCTypeOK ==
-  /\ rmState \in [RM -> {"working", "prepared", "committed", "aborted"}]
-  /\ aState \in [RM -> [Acceptor -> [mbal : Ballot, bal : Ballot \cup {-1},
-                                     val : Decision \cup {"none"}]]]
-  /\ msgs \in SUBSET Message
+leaderVars == <<opened, proposal, announced>>
+acceptorVars == <<promised, accepted>>
 
 PCInit ==
-  /\ rmState = [rm \in RM |-> "working"]
-  /\ aState = [ins \in RM |-> [acc \in Acceptor |-> [mbal |-> 0, bal |-> -1, val |-> "none"]]]
-  /\ msgs = {}
+  /\ TCInit
+  /\ opened = [r \in RM |-> {}]
+  /\ promised = [r \in RM |-> [a \in Acceptor |-> {}]]
+  /\ proposal = [r \in RM |-> [b \in Ballot |-> "none"]]
+  /\ accepted = promised
+  /\ announced = {}
 
-Send(m) == msgs' = msgs \cup {m}
+\* ---- What follows from the history
 
-\* A resource manager.
+Highest(ballots) == CHOOSE b \in ballots : \A c \in ballots : c <= b
 
-RMPrepare(rm) ==
-  /\ rmState[rm] = "working"
-  /\ rmState' = [rmState EXCEPT ![rm] = "prepared"]
-  /\ Send([type |-> "phase2a", ins |-> rm, bal |-> 0, val |-> "prepared"])
-  /\ UNCHANGED aState
+\* The lowest ballot in which a may still accept: mbal in the paper and in the code.
+Floor(r, a) == Highest({0} \cup promised[r][a] \cup accepted[r][a])
 
-RMChooseToAbort(rm) ==
-  /\ rmState[rm] = "working"
-  /\ rmState' = [rmState EXCEPT ![rm] = "aborted"]
-  /\ Send([type |-> "phase2a", ins |-> rm, bal |-> 0, val |-> "aborted"])
-  /\ UNCHANGED aState
+HasPromised(q, r, b) == \A a \in q : b \in promised[r][a]
 
-RMRcvCommitMsg(rm) ==
-  /\ [type |-> "Commit"] \in msgs
-  /\ rmState' = [rmState EXCEPT ![rm] = "committed"]
-  /\ UNCHANGED <<aState, msgs>>
+\* The ballots below b in which a member of q has accepted. Their promises of b freeze this set, so
+\* it is what they reported.
+Reported(q, r, b) == {c \in UNION {accepted[r][a] : a \in q} : c < b}
 
-RMRcvAbortMsg(rm) ==
-  /\ [type |-> "Abort"] \in msgs
-  /\ rmState' = [rmState EXCEPT ![rm] = "aborted"]
-  /\ UNCHANGED <<aState, msgs>>
+\* The vote that the leader of b must propose. Only r itself may claim that it has prepared.
+SafeVote(q, r, b) ==
+  IF Reported(q, r, b) = {} THEN "aborted" ELSE proposal[r][Highest(Reported(q, r, b))]
 
-\* A leader.
+Chosen(r, b, vote) == proposal[r][b] = vote /\ \E q \in Majority : \A a \in q : b \in accepted[r][a]
 
-\* Ask the acceptors for a promise in ballot bal of instance rm; asking again changes nothing.
-Phase1a(bal, rm) ==
-  /\ Send([type |-> "phase1a", ins |-> rm, bal |-> bal])
-  /\ UNCHANGED <<rmState, aState>>
+\* ---- A participant
 
-\* Propose, once in a ballot, with the promises of a majority: the value accepted in the highest
-\* ballot that they report. If they report none, the choice is free, and must be "aborted": only
-\* the resource manager itself may say that it prepared.
-Phase2a(bal, rm) ==
-  /\ ~ \E m \in msgs : m.type = "phase2a" /\ m.bal = bal /\ m.ins = rm
-  /\ \E MS \in Majority :
-       LET promises == {m \in msgs : /\ m.type = "phase1b"
-                                     /\ m.ins = rm
-                                     /\ m.mbal = bal
-                                     /\ m.acc \in MS}
-           highest == CHOOSE m \in promises : \A other \in promises : m.bal >= other.bal
-           free == \A m \in promises : m.bal = -1
-       IN  /\ \A acc \in MS : \E m \in promises : m.acc = acc
-           /\ Send([type |-> "phase2a", ins |-> rm, bal |-> bal,
-                    val |-> IF free THEN "aborted" ELSE highest.val])
-  /\ UNCHANGED <<rmState, aState>>
+Propose(r, b, vote) ==
+  /\ proposal[r][b] = "none"
+  /\ proposal' = [proposal EXCEPT ![r][b] = vote]
+  /\ UNCHANGED <<opened, announced, acceptorVars>>
 
-\* Announce the outcome: commit if every instance chose "prepared", abort if one chose "aborted".
+Vote(r, vote) == rmState[r] = "working" /\ Enter(r, vote) /\ Propose(r, 0, vote)
+RMPrepare(r) == Vote(r, "prepared")
+RMChooseToAbort(r) == Vote(r, "aborted")
+
+Apply(r, outcome) ==
+  outcome \in announced /\ Enter(r, outcome) /\ UNCHANGED <<leaderVars, acceptorVars>>
+RMRcvCommitMsg(r) == Apply(r, "committed")
+RMRcvAbortMsg(r) == Apply(r, "aborted")
+
+RMStep(r) == RMPrepare(r) \/ RMChooseToAbort(r) \/ RMRcvCommitMsg(r) \/ RMRcvAbortMsg(r)
+
+\* ---- A leader
+
+Phase1a(b, r) ==
+  /\ b > 0
+  /\ opened' = [opened EXCEPT ![r] = @ \cup {b}]
+  /\ UNCHANGED <<rmState, proposal, announced, acceptorVars>>
+
+Phase2a(b, r) ==
+  \E q \in Majority : HasPromised(q, r, b) /\ Propose(r, b, SafeVote(q, r, b)) /\ UNCHANGED rmState
+
+Announce(outcome) ==
+  announced' = announced \cup {outcome} /\ UNCHANGED <<rmState, opened, proposal, acceptorVars>>
+
 Decide ==
-  /\ LET Decided(rm, v) ==
-           \E b \in Ballot, MS \in Majority :
-             \A acc \in MS :
-               [type |-> "phase2b", ins |-> rm, bal |-> b, val |-> v, acc |-> acc] \in msgs
-     IN  \/ /\ \A rm \in RM : Decided(rm, "prepared")
-            /\ Send([type |-> "Commit"])
-         \/ /\ \E rm \in RM : Decided(rm, "aborted")
-            /\ Send([type |-> "Abort"])
-  /\ UNCHANGED <<rmState, aState>>
+  \/ (\E r \in RM : \E b \in Ballot : Chosen(r, b, "aborted")) /\ Announce("aborted")
+  \/ (\A r \in RM : \E b \in Ballot : Chosen(r, b, "prepared")) /\ Announce("committed")
 
-\* An acceptor.
+\* ---- An acceptor
 
-\* Promise to take no part in lower ballots of the instance, and report what it accepted.
-Phase1b(acc) ==
-  \E m \in msgs :
-    /\ m.type = "phase1a"
-    /\ aState[m.ins][acc].mbal < m.bal
-    /\ aState' = [aState EXCEPT ![m.ins][acc].mbal = m.bal]
-    /\ Send([type |-> "phase1b", ins |-> m.ins, mbal |-> m.bal,
-             bal |-> aState[m.ins][acc].bal, val |-> aState[m.ins][acc].val, acc |-> acc])
-    /\ UNCHANGED rmState
+Phase1b(a, b, r) ==
+  /\ b \in opened[r] /\ b > Floor(r, a)
+  /\ promised' = [promised EXCEPT ![r][a] = @ \cup {b}]
+  /\ UNCHANGED <<rmState, leaderVars, accepted>>
 
-\* Accept a proposal, unless a higher ballot has been promised.
-Phase2b(acc) ==
-  \E m \in msgs :
-    /\ m.type = "phase2a"
-    /\ aState[m.ins][acc].mbal <= m.bal
-    /\ aState' = [aState EXCEPT ![m.ins][acc] = [mbal |-> m.bal, bal |-> m.bal, val |-> m.val]]
-    /\ Send([type |-> "phase2b", ins |-> m.ins, bal |-> m.bal, val |-> m.val, acc |-> acc])
-    /\ UNCHANGED rmState
+Phase2b(a, b, r) ==
+  /\ proposal[r][b] # "none" /\ b >= Floor(r, a)
+  /\ accepted' = [accepted EXCEPT ![r][a] = @ \cup {b}]
+  /\ UNCHANGED <<rmState, leaderVars, promised>>
 
-PCNext ==
-  \/ \E rm \in RM :
-       \/ RMPrepare(rm)
-       \/ RMChooseToAbort(rm)
-       \/ RMRcvCommitMsg(rm)
-       \/ RMRcvAbortMsg(rm)
-  \/ \E bal \in Ballot \ {0}, rm \in RM : Phase1a(bal, rm) \/ Phase2a(bal, rm)
-  \/ Decide
-  \/ \E acc \in Acceptor : Phase1b(acc) \/ Phase2b(acc)
+\* ---- The protocol
 
-PCSpec == PCInit /\ [][PCNext]_vars
+BallotStep(b, r) ==
+  Phase1a(b, r) \/ Phase2a(b, r) \/ \E a \in Acceptor : Phase1b(a, b, r) \/ Phase2b(a, b, r)
 
-TC == INSTANCE TCommit
+PCNext == Decide \/ \E r \in RM : RMStep(r) \/ \E b \in Ballot : BallotStep(b, r)
 
-THEOREM PCSpec => []PCTypeOK
-THEOREM PCSpec => TC!TCSpec
+PCSpec == PCInit /\ [][PCNext]_<<rmState, leaderVars, acceptorVars>>
+
+PCTypeOK ==
+  /\ TCTypeOK
+  /\ opened \in [RM -> SUBSET Ballot]
+  /\ promised \in [RM -> [Acceptor -> SUBSET Ballot]]
+  /\ proposal \in [RM -> [Ballot -> {"none", "aborted", "prepared"}]]
+  /\ accepted \in [RM -> [Acceptor -> SUBSET Ballot]]
+  /\ announced \subseteq Outcomes
 =============================================================================

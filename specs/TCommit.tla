@@ -1,40 +1,37 @@
 ------------------------------ MODULE TCommit ------------------------------
-\* Transaction commit: what every commit protocol must do, and nothing about how.
-\* After section 2 of Gray and Lamport, Consensus on Transaction Commit (2006).
-\* It says what may happen, not what must.
+\* Atomic commitment, as a safety property that every commit protocol must refine.
+\*
+\* The problem is stated in section 2 of Gray and Lamport, Consensus on Transaction Commit (2006),
+\* and the names of the stages and properties are theirs. This module formulates it as a life cycle
+\* of one participant, and a rule for who blocks each move. It has the same states as theirs.
 
-CONSTANT RM  \* the participating resource managers
+CONSTANT RM      \* the participants: resource managers
+VARIABLE rmState \* the stage of each
 
-VARIABLE rmState  \* rmState[rm]: the state of resource manager rm
+Outcomes == {"aborted", "committed"}
+Stages == Outcomes \cup {"prepared", "working"}
 
-TCTypeOK == rmState \in [RM -> {"working", "prepared", "committed", "aborted"}]
+\* The life cycle: the stages that can follow each stage.
+After == [working |-> {"aborted", "prepared"}, prepared |-> Outcomes,
+          aborted |-> {}, committed |-> {}]
 
-TCInit == rmState = [rm \in RM |-> "working"]
+\* No participant enters a stage while any participant is in a stage that blocks it.
+BlockedBy == [prepared |-> {}, aborted |-> {"committed"}, committed |-> {"aborted", "working"}]
 
-\* The transaction can commit: no resource manager is working any more, and none has aborted.
-canCommit == \A rm \in RM : rmState[rm] \in {"prepared", "committed"}
+Occupied == {rmState[r] : r \in RM}
 
-\* No resource manager has committed, so to abort is still possible.
-notCommitted == \A rm \in RM : rmState[rm] # "committed"
+Enter(r, stage) == rmState' = [rmState EXCEPT ![r] = stage]
 
-Prepare(rm) ==
-  /\ rmState[rm] = "working"
-  /\ rmState' = [rmState EXCEPT ![rm] = "prepared"]
+TCInit == rmState \in [RM -> {"working"}]
 
-Decide(rm) ==
-  \/ /\ rmState[rm] = "prepared"
-     /\ canCommit
-     /\ rmState' = [rmState EXCEPT ![rm] = "committed"]
-  \/ /\ rmState[rm] \in {"working", "prepared"}
-     /\ notCommitted
-     /\ rmState' = [rmState EXCEPT ![rm] = "aborted"]
-
-TCNext == \E rm \in RM : Prepare(rm) \/ Decide(rm)
+TCNext ==
+  \E r \in RM : \E stage \in After[rmState[r]] :
+    BlockedBy[stage] \cap Occupied = {} /\ Enter(r, stage)
 
 TCSpec == TCInit /\ [][TCNext]_rmState
 
-\* Atomicity: never one committed and another aborted.
-TCConsistent == \A a, c \in RM : ~ (rmState[a] = "aborted" /\ rmState[c] = "committed")
+TCTypeOK == DOMAIN rmState = RM /\ Occupied \subseteq Stages
 
-THEOREM TCSpec => [](TCTypeOK /\ TCConsistent)
+\* Atomicity: the two outcomes never occur together.
+TCConsistent == Outcomes \ Occupied # {}
 =============================================================================

@@ -23,46 +23,47 @@ CONSTANT Trace
 
 VARIABLE next  \* the index of the next event
 
-Value(e, ins) ==
-  IF ins \in e.prepared THEN "prepared" ELSE IF ins \in e.aborted THEN "aborted" ELSE "none"
+Value(e, r) ==
+  IF r \in e.prepared THEN "prepared" ELSE IF r \in e.aborted THEN "aborted" ELSE "none"
+
+\* The acceptor's record in event e is the one that follows from its history in instance r.
+MatchesRecord(e, r) ==
+  /\ Floor(r, e.acc) = e.mbal
+  /\ IF accepted[r][e.acc] = {} THEN Value(e, r) = "none"
+     ELSE Highest(accepted[r][e.acc]) = e.bal /\ proposal[r][e.bal] = Value(e, r)
 
 \* A step of the specification that explains event e.
 Explains(e) ==
   \/ /\ e.type = "vote"
-     /\ IF e.val = "prepared" THEN RMPrepare(e.rm) ELSE RMChooseToAbort(e.rm)
-     /\ UNCHANGED forgotten
+     /\ Vote(e.rm, e.val) /\ UNCHANGED forgotten
   \/ /\ e.type = "outcome"
-     /\ \/ (RMRcvCommitMsg(e.rm) \/ RMRcvAbortMsg(e.rm)) /\ UNCHANGED forgotten
-        \/ RMLearn(e.rm)
+     /\ (Apply(e.rm, e.val) /\ UNCHANGED forgotten) \/ RMLearn(e.rm)
      /\ rmState'[e.rm] = e.val
   \/ /\ e.type = "acceptor"
      /\ BundledPhase1b(e.acc) \/ BundledPhase2bVotes(e.acc) \/ BundledPhase2b(e.acc)
-     /\ \A ins \in RM : aState'[ins][e.acc] =
-          [mbal |-> e.mbal, bal |-> IF Value(e, ins) = "none" THEN -1 ELSE e.bal,
-           val |-> Value(e, ins)]
+     /\ \A r \in RM : MatchesRecord(e, r)'
   \/ /\ e.type = "forget"
      /\ Forget(e.acc)
   \/ /\ e.type = "phase1a"
-     /\ BundledPhase1a(e.bal)
+     /\ e.bal > 0 /\ BundledPhase1a(e.bal)
   \/ /\ e.type = "phase2a"
      /\ BundledPhase2a(e.bal)
-     /\ \A ins \in RM :
-          [type |-> "phase2a", ins |-> ins, bal |-> e.bal, val |-> Value(e, ins)] \in msgs'
+     /\ \A r \in RM : proposal'[r][e.bal] = Value(e, r)
   \/ /\ e.type = "decide"
-     /\ (\E bal \in Ballot : BundledDecide(bal)) \/ (\E rm \in RM : ShortCircuit(rm))
-     /\ [type |-> e.msg] \in msgs'
+     /\ (\E b \in Ballot : BundledDecide(b)) \/ (\E r \in RM : ShortCircuit(r))
+     /\ (IF e.msg = "Commit" THEN "committed" ELSE "aborted") \in announced'
 
 TraceInit == BundledInit /\ next = 1
 
 TraceNext ==
   \/ /\ next <= Len(Trace)
      /\ next' = next + 1
-     /\ Explains(Trace[next])
+     /\ \E e \in {Trace[next]} : Explains(e)  \* bound, so that a prime does not reach next
   \/ /\ next > Len(Trace)
      /\ UNCHANGED <<bundledVars, next>>
 
 TraceSpec == TraceInit /\ [][TraceNext]_<<bundledVars, next>>
 
-Consistent == TC!TCConsistent
-Refinement == TC!TCSpec
+Consistent == TCConsistent
+Refinement == TCSpec
 =============================================================================

@@ -1,96 +1,56 @@
 ------------------------------ MODULE TwoPhase ------------------------------
-\* Two-Phase Commit with one transaction manager, the TM.
-\* After section 3 of Gray and Lamport, Consensus on Transaction Commit (2006).
+\* Two-phase commit with one transaction manager (TM). It refines TCommit.
 \*
-\* msgs holds every message ever sent. Nothing is taken out of it: an action that a message
-\* enables may happen at any time after it was sent, again, or never, which covers delay,
-\* reordering, duplication and loss. Two messages are left out. Resource managers prepare without
-\* being asked, and one that aborts does not say so: the TM may abort at any time in any case.
+\* The algorithm and the names of its steps are from section 3 of Gray and Lamport, Consensus on
+\* Transaction Commit (2006). This formulation has no messages. It tracks how far each vote has
+\* come, and a participant may read the TM's decision at any time, repeatedly, or never. That covers
+\* delay, duplication and loss. Its states correspond one-to-one to those of the paper's module.
+\*
+\* Participants prepare unasked. A vote to abort is not sent, because the TM needs no reason to abort.
 
-CONSTANT RM  \* the resource managers
+EXTENDS TCommit
 
 VARIABLES
-  rmState,     \* rmState[rm]: the state of resource manager rm
-  tmState,     \* the state of the TM
-  tmPrepared,  \* the resource managers that the TM knows to be prepared
-  msgs         \* all messages ever sent
+  vote,     \* vote[r]: r's vote to commit is "unsent", "sent", or "counted" by the TM
+  decision  \* of the TM: "open", or an outcome
 
-vars == <<rmState, tmState, tmPrepared, msgs>>
+TPInit == TCInit /\ vote \in [RM -> {"unsent"}] /\ decision = "open"
 
-Message == [type : {"Prepared"}, rm : RM] \cup [type : {"Commit", "Abort"}]
+Advance(r, progress) == vote' = [vote EXCEPT ![r] = progress]
+
+\* ---- A participant
+
+EndWork(r, stage) == rmState[r] = "working" /\ Enter(r, stage) /\ UNCHANGED decision
+RMPrepare(r) == EndWork(r, "prepared") /\ Advance(r, "sent")
+RMChooseToAbort(r) == EndWork(r, "aborted") /\ UNCHANGED vote
+
+Apply(r, outcome) == decision = outcome /\ Enter(r, outcome) /\ UNCHANGED <<vote, decision>>
+RMRcvCommitMsg(r) == Apply(r, "committed")
+RMRcvAbortMsg(r) == Apply(r, "aborted")
+
+RMStep(r) == RMPrepare(r) \/ RMChooseToAbort(r) \/ RMRcvCommitMsg(r) \/ RMRcvAbortMsg(r)
+
+\* ---- The transaction manager, which stops once it has decided
+
+TMRcvPrepared(r) == vote[r] # "unsent" /\ Advance(r, "counted") /\ UNCHANGED decision
+
+Record(outcome) == decision' = outcome /\ UNCHANGED vote
+TMCommit == vote \in [RM -> {"counted"}] /\ Record("committed")
+TMAbort == Record("aborted")
+
+TMStep ==
+  /\ decision = "open"
+  /\ (\E r \in RM : TMRcvPrepared(r)) \/ TMAbort \/ TMCommit
+  /\ UNCHANGED rmState
+
+\* ---- The protocol
+
+TPNext == TMStep \/ \E r \in RM : RMStep(r)
+
+TPSpec == TPInit /\ [][TPNext]_<<rmState, vote, decision>>
 
 TPTypeOK ==
-  /\ rmState \in [RM -> {"working", "prepared", "committed", "aborted"}]
-  /\ tmState \in {"init", "committed", "aborted"}
-  /\ tmPrepared \in SUBSET RM
-  /\ msgs \in SUBSET Message
-
-TPInit ==
-  /\ rmState = [rm \in RM |-> "working"]
-  /\ tmState = "init"
-  /\ tmPrepared = {}
-  /\ msgs = {}
-
-Send(m) == msgs' = msgs \cup {m}
-
-\* The transaction manager.
-
-TMRcvPrepared(rm) ==
-  /\ tmState = "init"
-  /\ [type |-> "Prepared", rm |-> rm] \in msgs
-  /\ tmPrepared' = tmPrepared \cup {rm}
-  /\ UNCHANGED <<rmState, tmState, msgs>>
-
-TMCommit ==
-  /\ tmState = "init"
-  /\ tmPrepared = RM
-  /\ tmState' = "committed"
-  /\ Send([type |-> "Commit"])
-  /\ UNCHANGED <<rmState, tmPrepared>>
-
-TMAbort ==
-  /\ tmState = "init"
-  /\ tmState' = "aborted"
-  /\ Send([type |-> "Abort"])
-  /\ UNCHANGED <<rmState, tmPrepared>>
-
-\* A resource manager.
-
-RMPrepare(rm) ==
-  /\ rmState[rm] = "working"
-  /\ rmState' = [rmState EXCEPT ![rm] = "prepared"]
-  /\ Send([type |-> "Prepared", rm |-> rm])
-  /\ UNCHANGED <<tmState, tmPrepared>>
-
-RMChooseToAbort(rm) ==
-  /\ rmState[rm] = "working"
-  /\ rmState' = [rmState EXCEPT ![rm] = "aborted"]
-  /\ UNCHANGED <<tmState, tmPrepared, msgs>>
-
-RMRcvCommitMsg(rm) ==
-  /\ [type |-> "Commit"] \in msgs
-  /\ rmState' = [rmState EXCEPT ![rm] = "committed"]
-  /\ UNCHANGED <<tmState, tmPrepared, msgs>>
-
-RMRcvAbortMsg(rm) ==
-  /\ [type |-> "Abort"] \in msgs
-  /\ rmState' = [rmState EXCEPT ![rm] = "aborted"]
-  /\ UNCHANGED <<tmState, tmPrepared, msgs>>
-
-TPNext ==
-  \/ TMCommit
-  \/ TMAbort
-  \/ \E rm \in RM :
-       \/ TMRcvPrepared(rm)
-       \/ RMPrepare(rm)
-       \/ RMChooseToAbort(rm)
-       \/ RMRcvCommitMsg(rm)
-       \/ RMRcvAbortMsg(rm)
-
-TPSpec == TPInit /\ [][TPNext]_vars
-
-TC == INSTANCE TCommit
-
-THEOREM TPSpec => []TPTypeOK
-THEOREM TPSpec => TC!TCSpec
+  /\ TCTypeOK
+  /\ vote \in [RM -> {"unsent", "sent", "counted"}]
+  /\ decision \in Outcomes \cup {"open"}
 =============================================================================

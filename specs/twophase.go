@@ -10,25 +10,25 @@ import (
 // tpState is a state of TwoPhase. Sets of resource managers are bit sets, with the first in the
 // lowest bit.
 //
-// tmState is left out, because it follows from msgs: it is "init" until the transaction manager has
+// decision is left out, because it follows from Msgs. It is open until the transaction manager has
 // sent "Commit" or "Abort".
 type tpState struct {
 	RM         RMStates // rmState
-	TMPrepared uint32   // tmPrepared
-	Msgs       uint32   // msgs: the bits below
+	TMPrepared uint32   // the votes that are "counted"
+	Msgs       uint32   // the messages sent: the bits below
 }
 
-// The bits of msgs.
+// The bits of Msgs.
 const (
 	msgCommit = 1 << iota
 	msgAbort
 	msgPrepared // of the first resource manager; the others follow in the next bits
 )
 
-// tmInit reports whether tmState = "init".
+// tmInit reports whether decision = "open".
 func (s tpState) tmInit() bool { return s.Msgs&(msgCommit|msgAbort) == 0 }
 
-// sentPrepared: [type |-> "Prepared", rm |-> rm] \in msgs.
+// sentPrepared: vote[rm] # "unsent".
 func (s tpState) sentPrepared(rm int) bool { return s.Msgs&(msgPrepared<<rm) != 0 }
 
 // tpActionType is a disjunct of TPNext.

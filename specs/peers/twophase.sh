@@ -3,7 +3,7 @@
 # sets of resource managers as bits, and each action an atomic step.
 #
 # rm has rmState in two bits each: 0 working, 1 prepared, 2 committed, 3 aborted. prepared has the
-# senders of "Prepared", received is tmPrepared. tm is 0, 1 once "Commit" is sent, 2 once "Abort" is.
+# senders of "Prepared", received those counted. tm is 0, 1 once "Commit" is sent, 2 once "Abort" is.
 n=$1
 echo 'int rm; short prepared, received; byte tm;'
 echo 'active proctype TwoPhase() { end: do'
