@@ -6,7 +6,7 @@
 \* come, and a participant may read the TM's decision at any time, repeatedly, or never. That covers
 \* delay, duplication and loss. Its states correspond one-to-one to those of the paper's module.
 \*
-\* Participants prepare unasked. A vote to abort is not sent, because the TM needs no reason to abort.
+\* Participants prepare unasked. A vote to abort is not sent: the TM needs no reason to abort.
 
 EXTENDS TCommit
 

@@ -159,17 +159,27 @@ func holds[S, A any](t *testing.T, m mc.Model[S, A], ps []mc.Property[S, A]) {
 // obligations, and each conjunct must be proved. So no edit can drop a lemma that another one
 // needs.
 func TestEveryLemmaIsProved(t *testing.T) {
-	for name, axioms := range map[string]int{"PaxosCommit.smt2": 5, "ReplicatedCommit.smt2": 6} {
+	for name, want := range map[string]struct {
+		axioms   int
+		theorems []string
+	}{
+		"PaxosCommit.smt2":      {5, []string{"(TCConsistent s)", "(TCNext s t)"}},
+		"ReplicatedCommit.smt2": {6, []string{"(TCConsistent s)", "(TCNext s t)"}},
+		"Replacement.smt2":      {1, []string{"(OneVoter s)"}},
+		"LastResource.smt2": {
+			0, []string{"(Atomicity s)", "(AnswersAreTrue s)", "(CommitIsRetained s)"},
+		},
+	} {
 		text, err := Files.ReadFile(name)
 		require.NoError(t, err)
-		everyLemmaIsProved(t, string(text), axioms)
+		everyLemmaIsProved(t, string(text), want.axioms, want.theorems)
 	}
 }
 
 // everyLemmaIsProved also counts the axioms about majorities, ballots and slots.
-func everyLemmaIsProved(t *testing.T, text string, axioms int) {
-	f := newFormulas(text)
-	known := map[string]bool{"(Next s t)": true}
+func everyLemmaIsProved(t *testing.T, text string, axioms int, theorems []string) {
+	f := newInterpreter(text)
+	known := map[string]bool{"(Next s t)": true, "(Inv s)": true}
 	var inv []string
 	for _, part := range f.defs["Inv"][2].list[1:] {
 		known[part.String()] = true
@@ -213,7 +223,7 @@ func everyLemmaIsProved(t *testing.T, text string, axioms int) {
 		require.True(t, proved[strings.Replace(part, " s)", " t)", 1)],
 			"%s has no proof obligation", part)
 	}
-	for _, theorem := range []string{"Init", "(TCConsistent s)", "(TCNext s t)"} {
+	for _, theorem := range append(theorems, "Init") {
 		require.True(t, proved[theorem], theorem)
 	}
 }

@@ -1,14 +1,13 @@
-// Command prove runs z3 on the proofs that Paxos Commit, and two-phase commit between replicated
-// groups, are atomic for any number of processes and ballots.
+// Command prove runs z3 on the proofs in specs, which docs/internals/proof.md describes.
 //
 //	make prove, or bin/prove [-seeds n] [-only text]
 //
 // It runs three kinds of query, and prints each with its answer and the solver's CPU time:
 //
-//   - The proof obligations of PaxosCommit.smt2 and ReplicatedCommit.smt2, with each solver seed
-//     from 1 to n. The answer must be "unsat": there is no counterexample.
-//   - The vacuity checks of the two MC*.smt2 files. The answer must be "sat": the invariant allows
-//     such a state.
+//   - The proof obligations, with each solver seed from 1 to n. The answer must be "unsat": there
+//     is no counterexample.
+//   - The witnesses in MC*.smt2, against vacuity. The answer must be "sat": there is such a state
+//     or run.
 //   - One query for each mutant of the specification in errors.txt. The answer must be "sat": a
 //     mutated step violates the lemma that errors.txt names.
 //

@@ -22,11 +22,11 @@ func TestWrongAnswersFail(t *testing.T) {
 		code               int
 		says               string
 	}{
-		{"unknown is no proof", "-only proved", "echo unknown", 1, "WRONG, not unsat"},
-		{"a counterexample", "-only proved", "echo sat", 1, "WRONG, not unsat"},
-		{"an error in the file", "-only proved", "echo '(error)'; echo unsat", 1, "(error) unsat"},
-		{"a crash", "-only proved", "exit 1", 1, "exit status 1"},
-		{"all proved", "-only proved", "echo unsat", 0, ", 0 wrong answers"},
+		{"unknown is no proof", "-only Init", "echo unknown", 1, "WRONG, not unsat"},
+		{"a counterexample", "-only Init", "echo sat", 1, "WRONG, not unsat"},
+		{"an error in the file", "-only Init", "echo '(error)'; echo unsat", 1, "(error) unsat"},
+		{"a crash", "-only Init", "exit 1", 1, "exit status 1"},
+		{"all proved", "-only Init", "echo unsat", 0, ", 0 wrong answers"},
 		{"a mutant that survives", "-only error:", "echo unsat", 1, "WRONG, not sat"},
 		{"an invariant that allows nothing", "-only possible", "echo unsat", 1, "WRONG, not sat"},
 		{"no query", "-only none", "echo unsat", 1, "0 queries"},
@@ -44,7 +44,7 @@ func TestSolverThatDoesNotStart(t *testing.T) {
 	file := solver(t, "")
 	require.NoError(t, os.WriteFile(file, []byte("#!/no/such/program\n"), 0o700))
 	var stdout, stderr strings.Builder
-	require.Equal(t, 1, run([]string{"-only", "seed 1, proved"}, &stdout, &stderr, file))
+	require.Equal(t, 1, run([]string{"-only", "seed 1, proved: Init"}, &stdout, &stderr, file))
 	require.Contains(t, stdout.String(), "no such file or directory")
 	require.Contains(t, stdout.String(), "WRONG, not unsat")
 }
@@ -65,7 +65,7 @@ func TestEveryMutantApplies(t *testing.T) {
 			errors++
 		}
 	}
-	require.Equal(t, 22+10, errors)
+	require.Equal(t, strings.Count(errorTable, " | ")/4-1, errors, "one line is the legend")
 	p := proof{file: "\n(define-fun f () Bool a)\n(define-fun g () Bool b)"}
 	_, err = p.mutate([]string{"", "", "f", "b", ""})
 	require.ErrorContains(t, err, "f does not have the text")

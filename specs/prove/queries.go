@@ -30,7 +30,16 @@ type proof struct {
 	asked, examples []query
 }
 
-func readProof(name string) (*proof, error) {
+// readProof reads the proof that a heading of errors.txt names. "A extends B" has the definitions
+// of B before those of A, but only the queries of A.
+func readProof(heading string) (p *proof, err error) {
+	name, baseName, hasBase := strings.Cut(heading, " extends ")
+	base := &proof{}
+	if hasBase {
+		if base, err = readProof(baseName); err != nil {
+			return nil, err
+		}
+	}
 	file, err := specs.Files.ReadFile(name + ".smt2")
 	if err != nil {
 		return nil, err
@@ -39,9 +48,9 @@ func readProof(name string) (*proof, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &proof{name: name, file: string(file)}
-	p.steps, p.asked = split(string(file))
-	p.small, p.examples = split(string(small))
+	p = &proof{name: name, file: base.steps + string(file)}
+	p.steps, p.asked = split(p.file)
+	p.small, p.examples = split(base.small + string(small))
 	return p, nil
 }
 
