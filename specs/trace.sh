@@ -1,6 +1,6 @@
 #!/bin/bash
 # Trace validation. TLC must accept random runs of the real core, and reject runs of mutants.
-# It checks TRACES=8 runs from SEED=1, half of them of Faster Paxos Commit.
+# It checks TRACES=8 runs from SEED=1, half of them of Faster Paxos Commit, and half with Keep.
 #
 # Exit codes: 0 success, 1 failure, 3 TLC is unavailable.
 set -euo pipefail
@@ -13,6 +13,7 @@ good=()
 for ((run = 0; run < ${TRACES:-8}; run++)); do
 	protocol=paxos-commit
 	((run % 2)) && protocol=faster-paxos-commit
+	((run / 2 % 2)) && protocol+=-keep1
 	bin/paxoscommit fuzz --protocol $protocol --seed "${SEED:-1}" --first $run --runs 1 \
 		--export-schedule $dir/$run.schedule >/dev/null
 	bin/paxoscommit replay $dir/$run.schedule --tla $dir/$run | sed -n "s/^  c/  run $run c/p"

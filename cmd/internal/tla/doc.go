@@ -11,6 +11,7 @@
 //	phase 2a of a ballot above 0 is sent            phase2a
 //	a resource manager or leader sends Commit or
 //	Abort to any role but a database                decide
+//	a replacement server catches up on an outcome   decide
 //	any role sends Forget or Forgotten              over
 //
 // A record counts once it is durable, because until then a crash undoes it. A step without any of

@@ -9,17 +9,24 @@ import (
 	"paxoscommit/cmd/internal/tla"
 	"paxoscommit/core/paxoscommit"
 	"paxoscommit/fuzz"
+	"paxoscommit/internal/link"
 	"paxoscommit/specs"
 )
 
 var proved = flag.Uint64("proved", 1000, "how many runs of each protocol to hold against the proof")
 
-// Random runs of any size take only steps that z3 proves safe.
+// Random runs of any size take only steps that z3 proves safe, and take each of them. With Keep,
+// as in the servers' protocol, databases are also restored, and servers replaced.
 func TestEveryStepOfARunIsProved(t *testing.T) {
-	for _, p := range []paxoscommit.Protocol{{}, {Faster: true}} {
+	for _, p := range []paxoscommit.Protocol{
+		{}, {Faster: true}, {Keep: 1}, {Faster: true, Keep: 1}, link.Protocol(),
+	} {
 		t.Run(p.Name(), func(t *testing.T) {
 			t.Parallel()
 			o := &fuzz.Options{Protocol: p, Faults: fuzz.AllFaults, Seed: 11}
+			if p.Keep > 0 {
+				o.Faults |= fuzz.Rewinds | fuzz.Replacements
+			}
 			proof := specs.NewProof()
 			runs := *proved
 			if testing.Short() {
@@ -42,6 +49,9 @@ func TestEveryStepOfARunIsProved(t *testing.T) {
 			}
 			t.Logf("%d actions showed %d steps of the protocol; each is proved", actions, steps)
 			for e := specs.TraceVote; e <= specs.TraceOver; e++ {
+				if e == specs.TraceForget && p == link.Protocol() {
+					continue // no run is long enough for an eviction
+				}
 				require.True(t, events[e] > int(runs/10), "%v: %d", e, events[e])
 			}
 		})

@@ -7,6 +7,7 @@ import (
 
 	"paxoscommit/checker"
 	"paxoscommit/core"
+	"paxoscommit/core/paxoscommit"
 	"paxoscommit/harness"
 	"paxoscommit/specs"
 )
@@ -17,10 +18,8 @@ var ErrProtocol = errors.New("tla: only Paxos Commit has a specification")
 // Traces replays a schedule and returns the traces of its transactions, in their order. A
 // transaction without events has none. The error is [ErrProtocol].
 func Traces(s *harness.Schedule) ([]specs.Trace, *harness.ReplayResult, error) {
-	switch name := s.Config.Protocol.Name(); name {
-	case "paxos-commit", "faster-paxos-commit":
-	default:
-		return nil, nil, fmt.Errorf("%w, not %s", ErrProtocol, name)
+	if _, ok := s.Config.Protocol.(paxoscommit.Protocol); !ok {
+		return nil, nil, fmt.Errorf("%w, not %s", ErrProtocol, s.Config.Protocol.Name())
 	}
 	r := newRecorder(&s.Config)
 	result := harness.ReplaySteps(s, r.observe)
@@ -54,11 +53,28 @@ func (r *recorder) observe(s *harness.Step) {
 	r.at = fmt.Sprintf("step %d: %v", r.steps, s.Action)
 	r.steps++
 	for i := range s.Durable {
-		r.record(&s.Durable[i])
+		if s.Action.Type == harness.Replace {
+			r.inherit(&s.Durable[i])
+		} else {
+			r.record(&s.Durable[i])
+		}
 	}
 	for i := range s.Sent {
 		r.message(&s.Sent[i])
 	}
+}
+
+// inherit handles a record with which a replacement server starts. It has accepted nothing: its
+// acceptor records are outcomes from catch-up, which must have been chosen.
+func (r *recorder) inherit(rec *core.Record) {
+	if rec.Type != core.RecordAcceptor {
+		return
+	}
+	e := specs.TraceEvent{Type: specs.TraceDecide, To: specs.Committed}
+	if rec.Votes.Aborted != 0 {
+		e.To = specs.Aborted
+	}
+	r.addOnce(rec.Tx, e)
 }
 
 // record handles a record that has become durable.
@@ -72,10 +88,14 @@ func (r *recorder) record(rec *core.Record) {
 		e.Type, e.MBal, e.Bal = specs.TraceAcceptor, ballot(rec.MBal), ballot(rec.Bal)
 		e.Prepared, e.Aborted = uint64(rec.Votes.Prepared), uint64(rec.Votes.Aborted)
 		e.Set, e.Joined = entry(rec.Val, rec.Joined)
+		if e == r.acceptorState(rec.Tx, e.ID) { // with Keep, it only marks the transaction as finished
+			return
+		}
 	case core.RecordJoin:
 		e.Type, e.Joined = specs.TraceJoin, uint64(rec.Joined)
 	case core.RecordForget:
-		if rec.Role.Kind == core.Acceptor {
+		// To the specification, an acceptor that abstains has crashed. It has not forgotten.
+		if rec.Role.Kind == core.Acceptor && rec.Low != core.Stranger(rec.Role, rec.Tx).Low {
 			e.Type = specs.TraceForget
 			r.upTo(rec.Tx, rec.Low, e)
 		}
@@ -84,6 +104,22 @@ func (r *recorder) record(rec *core.Record) {
 		return
 	}
 	r.add(rec.Tx, e)
+}
+
+// acceptorState returns an acceptor's latest event in a transaction, without At, or else its
+// initial state.
+func (r *recorder) acceptorState(tx core.TxID, id uint8) specs.TraceEvent {
+	state := specs.TraceEvent{Type: specs.TraceAcceptor, ID: id}
+	for i := range r.txns {
+		for _, e := range r.traces[i].Events {
+			if r.txns[i].ID == tx && e.ID == id &&
+				(e.Type == specs.TraceAcceptor || e.Type == specs.TraceForget) {
+				state = e
+			}
+		}
+	}
+	state.At = ""
+	return state
 }
 
 // ballot returns a ballot number that is small enough for TLC. Those of Layout.LateBallots are
