@@ -4,13 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"paxoscommit/txn/internal/rules"
 )
-
-// ruleInterval is the pause between two checks of a database's rules.
-const ruleInterval = time.Minute
 
 // checkAllRules is checkRules for all databases that are up. Its error has all refusals.
 func (r *registry) checkAllRules(ctx context.Context) error {
@@ -46,9 +42,9 @@ func (r *registry) checkRules(ctx context.Context, num uint8) (refusal error) {
 	return refusal
 }
 
-// recheckRules checks a database's rules every minute, until ctx ends.
+// recheckRules checks a database's rules as they become due, until ctx ends.
 func (r *registry) recheckRules(ctx context.Context, num uint8) {
-	for sleep(ctx, ruleInterval) {
+	for sleep(ctx, rules.Tick) {
 		if r.isUp(num) { // until then admitLate has the monitor
 			r.monitors[num].Check(ctx)
 		}

@@ -89,7 +89,7 @@ func TestSlowRuleDoesNotFailOpenAndIsRechecked(t *testing.T) {
 		}{{true, false, 1, 2}, {false, false, 0, 2}, {true, false, 1, 3}, {false, true, 1, 3}} {
 			db.isViolated.Store(step.isViolated)
 			db.isSlow.Store(step.isSlow)
-			time.Sleep(ruleInterval * 9 / 4)
+			time.Sleep(rules.Interval * 9 / 4)
 			require.Equal(t, step.findings, l.client.DatabaseStats()[0].Findings, "%+v", step)
 			require.Equal(t, step.logged, l.log.count("rule violated"), "%+v", step)
 		}

@@ -56,7 +56,7 @@ var ruleTable = []rules.Rule{{
 		"transactions",
 	Remedy: "reconnect the replica, and do not promote it before it has caught up",
 }, {
-	Name: "semisync-unacknowledged", Severity: rules.Warning, Query: statusSQL,
+	Name: "semisync-unacknowledged", Severity: rules.Warning, Query: unackedSQL, IsUrgent: true,
 	Test: testUnacknowledged,
 	Consequence: "commits have succeeded without a replica, as after KILL QUERY, so a failover " +
 		"can split their transactions",

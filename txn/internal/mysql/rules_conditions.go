@@ -18,6 +18,7 @@ const (
 		"or variable_name like 'rpl_semi_sync%'"
 	statusSQL = "show global status where variable_name = 'Innodb_redo_log_enabled' " +
 		"or variable_name like 'Rpl_semi_sync%'"
+	unackedSQL = "show global status like 'Rpl_semi_sync_%_no_tx'"
 	sessionSQL = "show session variables where variable_name in ('innodb_lock_wait_timeout', " +
 		"'lock_wait_timeout', 'wait_timeout', 'idle_transaction_timeout', " +
 		"'idle_write_transaction_timeout', 'xa_detach_on_prepare')"
@@ -141,15 +142,16 @@ func testInactive(in *rules.Input) *rules.Finding {
 }
 
 func testUnacknowledged(in *rules.Input) *rules.Finding {
-	prefix := semisync(in)
-	if prefix == "" {
+	rows := in.Rows()
+	if len(rows) == 0 { // MySQL without the plugin
 		return nil
 	}
-	n, isRecent := in.Increase(prefix + "no_tx")
+	name := rows[0][0]
+	n, isRecent := in.Increase(name)
 	if !isRecent { // the replica may have caught up long ago
-		return rules.If(n > 0, "%sno_tx is %d", prefix, n).As(rules.Note)
+		return rules.If(n > 0, "%s is %d", name, n).As(rules.Note)
 	}
-	return rules.If(n > 0, "%sno_tx has risen by %d", prefix, n)
+	return rules.If(n > 0, "%s has risen by %d", name, n)
 }
 
 func testBinLogFilter(in *rules.Input) *rules.Finding {

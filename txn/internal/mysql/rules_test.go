@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxoscommit/txn/internal/rm"
@@ -30,6 +31,8 @@ func fakeSource(changes string) rules.Source {
 			return [][]string{{set["version"], set["read_only"], set["log_bin"]}}, nil
 		case "show master status", "show binary log status":
 			return [][]string{{"", "", set["do"], set["ignore"]}}, nil
+		case unackedSQL:
+			return [][]string{{"no_tx", set["rpl_semi_sync_master_no_tx"]}}, nil
 		case "show grants":
 			return [][]string{{"GRANT " + set["grant"] + " TO `app`@`%`"}}, nil
 		case "select current_user()":
@@ -103,13 +106,25 @@ func TestRulesFindExactlyTheHazard(t *testing.T) {
 }
 
 func TestUnacknowledgedCommitsAreFindingWhileCounterRises(t *testing.T) {
-	server := &fakeServer{}
-	monitor := monitorOf(server)
-	for _, step := range [][2]int{{5, 0}, {5, 0}, {6, 1}, {6, 0}, {1, 1}, {0, 0}} {
-		server.changes = fmt.Sprint(safeSemisync, "~master_no_tx=", step[0])
-		monitor.Check(t.Context())
-		require.Len(t, monitor.Findings(), step[1], step)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		server := &fakeServer{}
+		monitor := monitorOf(server)
+		for i, step := range []struct {
+			after             time.Duration
+			counter, findings int
+		}{
+			{0, 5, 0},
+			{rules.Tick, 6, 1},
+			{rules.Tick, 6, 1}, // for the next scrape
+			{rules.Interval, 6, 0},
+			{rules.Tick, 1, 1}, // after a restart
+		} {
+			time.Sleep(step.after)
+			server.changes = fmt.Sprint(safeSemisync, "~master_no_tx=", step.counter)
+			monitor.Check(t.Context())
+			require.Len(t, monitor.Findings(), step.findings, i)
+		}
+	})
 }
 
 func TestSessionRulesReadMainPool(t *testing.T) {

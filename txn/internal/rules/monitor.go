@@ -14,6 +14,11 @@ import (
 )
 
 const (
+	// Tick is the pause between two calls of Monitor.Check.
+	Tick = 10 * time.Second
+	// Interval is the pause between two evaluations of a rule that is not urgent.
+	Interval = time.Minute
+
 	// quickTimeout limits a rule on the recovery connection, for which other work may wait.
 	quickTimeout = 2 * time.Second
 	// PoolTimeout limits a rule with NeedsPool.
@@ -82,8 +87,12 @@ func (m *Monitor) evaluate(ctx context.Context, pass *Pass, rule *Rule) (*Findin
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	f, err := pass.Evaluate(limited, rule)
-	if rule.NeedsPool && ctx.Err() == nil {
-		m.due[rule.Name] = begun.Add(min(restFactor*time.Since(begun), maxRest))
+	switch {
+	case ctx.Err() != nil: // Open had no more time
+	case rule.NeedsPool:
+		m.due[rule.Name] = begun.Add(min(max(restFactor*time.Since(begun), Interval), maxRest))
+	case !rule.IsUrgent, f != nil && f.Severity != Note: // a scrape must see the finding
+		m.due[rule.Name] = begun.Add(Interval)
 	}
 	return f, err
 }

@@ -93,15 +93,20 @@ type Input struct {
 func (in *Input) Ask(query string) [][]string {
 	r, ok := in.pass.results[query]
 	if !ok {
-		send := in.pass.source.Query
-		if in.rule.NeedsPool && query == in.rule.Query {
-			send = in.pass.source.QueryPool
-		}
-		r.rows, r.err = send(in.ctx, query)
+		r.rows, r.err = in.send(query)
 		in.pass.results[query] = r
 	}
 	in.err = cmp.Or(in.err, r.err)
 	return r.rows
+}
+
+func (in *Input) send(query string) ([][]string, error) {
+	if query == in.rule.Query && (in.rule.NeedsPool || in.rule.IsUrgent) {
+		if rows, err := in.pass.source.QueryPool(in.ctx, query); err == nil || in.rule.NeedsPool {
+			return rows, err
+		}
+	}
+	return in.pass.source.Query(in.ctx, query)
 }
 
 // Rows returns the rows of the rule's query.

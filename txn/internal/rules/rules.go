@@ -37,6 +37,9 @@ type Rule struct {
 	// NeedsPool keeps Query off the recovery connection, because it may be slow, or reads a setting
 	// of the application's sessions.
 	NeedsPool bool
+	// IsUrgent is for an event that an operator must know of before a failover. The rule runs at
+	// each Tick, and prefers the pool, because the recovery connection may wait for a replica.
+	IsUrgent bool
 	// IsProbed means that Open finds the condition by trying, so only the command runs Query.
 	IsProbed bool
 }
