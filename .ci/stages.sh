@@ -177,6 +177,16 @@ stage_simtest() {
 
 stage_bank() { make bank BANKTIME=5m; }
 
+# Users upgrade drivers without this project's tests. The upgrade goes into a copy of go.mod.
+stage_drivers() {
+	local mod=$PWD/bin/drivers/go.mod
+	mkdir -p bin/drivers
+	cp txn/go.mod txn/go.sum bin/drivers/
+	go -C txn get -modfile "$mod" github.com/jackc/{pgx/v5,puddle/v2}@latest \
+		github.com/{lib/pq,go-sql-driver/mysql}@latest || cannot_run 'cannot get the newest drivers'
+	go -C txn test -modfile "$mod" -mod mod -count 1 -timeout 60m . ./internal/...
+}
+
 stage_isolation_table() { make isolation-table; }
 
 stage_test_386() { make 386; }

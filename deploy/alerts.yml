@@ -110,6 +110,14 @@ groups:
           summary: "Recovery fails in database {{ $labels.database }}; the log of {{ $labels.instance }} has the error"
           runbook: docs/transactions/recovery.md
 
+      - alert: TxnRuleViolated
+        # A finding of unacknowledged commits lasts only until the next check.
+        expr: max_over_time(paxoscommit_txn_findings[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Database {{ $labels.database }} violates a rule; the log of {{ $labels.instance }} has the remedy"
+          runbook: docs/transactions/settings.md
+
       - alert: TxnHeuristicOutcome
         # Not increase(): the first scan after a start can precede the first scrape.
         expr: paxoscommit_txn_heuristic_outcomes_total > 0 unless paxoscommit_txn_heuristic_outcomes_total == paxoscommit_txn_heuristic_outcomes_total offset 1h

@@ -177,6 +177,21 @@ tests:
               summary: Recovery fails in database 1; the log of a has the error
               runbook: docs/transactions/recovery.md
 
+  - name: a finding of one check alerts for ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_txn_findings{instance="a",database="1"}', values: 0 0 1 0x15}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: TxnRuleViolated, exp_alerts: []}
+      - eval_time: 5m
+        alertname: TxnRuleViolated
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, database: "1"}
+            exp_annotations:
+              summary: Database 1 violates a rule; the log of a has the remedy
+              runbook: docs/transactions/settings.md
+      - {eval_time: 15m, alertname: TxnRuleViolated, exp_alerts: []}
+
   - name: heuristic counters alert for an hour, also if the first scrape sees them
     interval: 1m
     input_series:

@@ -62,7 +62,7 @@ func (p *paxosMode) requestPrepare(t *txState, num uint8) {
 	own.closed = true
 	p.d.running.Go(func() {
 		if isActive {
-			ctx, cancel := context.WithTimeout(context.Background(), p.config.AnswerTime)
+			ctx, cancel := context.WithTimeout(p.config.background, p.config.AnswerTime)
 			defer cancel()
 			_ = own.Rollback(ctx) // a closed connection rolls back too
 		}

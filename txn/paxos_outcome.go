@@ -120,7 +120,7 @@ func (p *paxosMode) recall(found core.Message) {
 	p.forgotten[found.Tx] = true
 	p.d.running.Go(func() {
 		id := link.ID(found.Tx, found.Members)
-		ctx, cancel := context.WithTimeout(context.Background(), p.config.AnswerTime)
+		ctx, cancel := context.WithTimeout(p.config.background, p.config.AnswerTime)
 		defer cancel()
 		err := p.outcome(ctx, id, found.Tx, found.Members)
 		outcome := found
