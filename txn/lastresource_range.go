@@ -40,8 +40,9 @@ type idAllocator struct {
 	idRange
 	attempted time.Time // when the latest background renewal began
 
-	writing chan struct{} // held while a range is written, and until it is installed; guards next
-	next    pendingRange
+	writing   chan struct{} // held while a range is written and installed; guards the rest
+	next      pendingRange
+	mustProbe bool // the latest write to the last resource has failed
 }
 
 // idRange is a range that the last resource has recorded.
@@ -51,8 +52,8 @@ type idRange struct {
 	begun time.Time // no later than the write of its row
 }
 
-// pendingRange is a range whose rows are being written. It outlives a failed attempt, so that an
-// outage of one database does not add a marker row to the others for each Begin (mutant
+// pendingRange is a range whose marker rows are being written. It outlives a failed attempt, so
+// that an outage of one database does not add a marker row to the others for each Begin (mutant
 // range-redrawn-after-failure).
 type pendingRange struct {
 	id     int64
@@ -175,46 +176,66 @@ func (a *idAllocator) renewInBackground() {
 // writeRange records a new range.
 //
 // Invariant T6: IDs are not reused. The range ID is random, because a restored database would
-// repeat the values of a counter. An existing row is never reused. Either it belongs to another
-// client, or it comes from an earlier attempt whose response was lost, in which case its one-minute
-// lifetime began with that attempt (mutant range-adopted).
+// repeat the values of a counter. An existing row is never reused, because it may belong to another
+// client (mutant range-adopted).
 func (a *idAllocator) writeRange(ctx context.Context) (r idRange, err error) {
+	if err = a.probe(ctx); err != nil {
+		return idRange{}, err
+	}
 	for range 2 {
 		// A marker row proves that a participant is not an older copy, so it must be about as
 		// recent as its range (mutant range-keeps-old-marker).
 		if a.next.id == 0 || time.Since(a.next.chosen) > a.lifetime() {
-			id := (xid.LastResourceBit + int64(a.config.random(xid.LastResourceBit))) >> xid.SeqBits
-			a.next = pendingRange{id: id, chosen: time.Now()}
+			a.next = pendingRange{id: a.randomRangeID(), chosen: time.Now()}
 		}
-		r, err = a.writeRows(ctx, &a.next)
-		isTaken := errors.Is(err, rm.ErrRangeExists)
-		if err == nil || isTaken {
-			a.next = pendingRange{}
-		}
-		if !isTaken {
+		if r, err = a.writeRows(ctx); !errors.Is(err, rm.ErrRangeExists) {
 			break
 		}
+		a.next = pendingRange{}
 	}
 	return r, err
 }
 
+func (a *idAllocator) randomRangeID() int64 {
+	return (xid.LastResourceBit + int64(a.config.random(xid.LastResourceBit))) >> xid.SeqBits
+}
+
+// probe tests whether a last resource that has failed accepts writes again, with an unused range
+// that needs no marker rows. Each failed write spends its ID, so an outage would otherwise add a
+// marker row to the other participants for each Begin (mutant range-not-probed).
+func (a *idAllocator) probe(ctx context.Context) error {
+	if !a.mustProbe {
+		return nil
+	}
+	err := a.writeRow(ctx, lastResourceOf(a.participants), a.randomRangeID(), 0)
+	a.mustProbe = err != nil
+	return err
+}
+
 // writeRows writes the missing marker rows first, because a range without them is never deleted.
-func (a *idAllocator) writeRows(ctx context.Context, p *pendingRange) (idRange, error) {
+//
+// Invariant T6: the row of a range is sent only once. A request that has failed may still arrive,
+// after a retry has succeeded and the range has been collected. It would revive the range without
+// its abort records, and a delayed commit would pass its fence (mutant range-sent-twice).
+func (a *idAllocator) writeRows(ctx context.Context) (idRange, error) {
 	last := lastResourceOf(a.participants)
 	others := a.participants.Without(last)
 	var marked atomic.Uint64
-	err := each(others&^p.marked, func(num uint8) error {
-		err := a.writeRow(ctx, num, -p.id, core.SetOf(last))
+	err := each(others&^a.next.marked, func(num uint8) error {
+		err := a.writeRow(ctx, num, -a.next.id, core.SetOf(last))
 		if err == nil {
 			marked.Or(uint64(core.SetOf(num)))
 		}
 		return err
 	})
-	if p.marked |= core.Set(marked.Load()); err != nil {
+	a.next.marked |= core.Set(marked.Load())
+	if err != nil {
 		return idRange{}, err
 	}
-	r := idRange{id: p.id, begun: time.Now()}
-	return r, a.writeRow(ctx, last, p.id, others)
+	r := idRange{id: a.next.id, begun: time.Now()}
+	err = a.writeRow(ctx, last, r.id, others)
+	a.next, a.mustProbe = pendingRange{}, err != nil && others != 0
+	return r, err
 }
 
 var errRangeTimeout = errors.New("no response to the write of an ID range")

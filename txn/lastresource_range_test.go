@@ -2,12 +2,12 @@ package txn
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"testing"
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/simtime"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/xid"
 
@@ -108,26 +108,63 @@ func TestRenewedIDRangeExpiresAMinuteAfterItsWrite(t *testing.T) {
 	})
 }
 
+// failBegins tries to begin a transaction once a second, while a database rejects every row.
+func failBegins(l *scriptLab, down, seconds int) {
+	l.db(down).fail("AddRange", errScript)
+	for range seconds {
+		_, err := l.client.Begin(limited(l.t), l.all...)
+		require.ErrorIs(l.t, err, errScript)
+		l.sleep(time.Second)
+	}
+	l.db(down).fail("AddRange", nil)
+}
+
 func TestFailedBeginsShareOneMarkerRow(t *testing.T) {
-	runRecoveryLab(t, false, func(t *testing.T, l *recoveryLab) {
-		var w rangeWrites
-		client := l.open(w.watch)
-		outage := func(seconds int) {
-			down := time.Duration(seconds+1) * time.Second
-			l.w.Begin(simtime.Fault{Kind: "crash", Who: []string{"db2"}, For: down})
-			for range seconds {
-				time.Sleep(time.Second - 5*labDelay)
-				_, err := client.dispatcher.nextID(within(t, 5*labDelay), core.FullSet(2))
-				require.Error(t, err)
-			}
-			time.Sleep(10 * time.Second)
-			w.take(t, client)
-		}
-		outage(40)
-		require.Equal(t, 1, w.count(w.markers))
-		time.Sleep(time.Minute)
-		outage(90)
-		require.Equal(t, 3, w.count(w.markers), "a marker row serves for a minute")
+	runScriptLab(t, withDatabases(1, 2, 3), func(t *testing.T, l *scriptLab) {
+		l.open()
+		failBegins(l, 2, 40)
+		require.Equal(t, 1, l.db(1).count("AddRange"))
+		failBegins(l, 2, 50)
+		l.begin()
+		require.Equal(t, 2, l.db(1).count("AddRange"), "a marker row serves for a minute")
+	})
+}
+
+func TestOutageOfLastResourceWastesOneMarkerRow(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		failBegins(l, 2, 90)
+		l.begin()
+		require.Equal(t, 2, l.db(1).count("AddRange"))
+		l.sleep(2 * time.Minute)
+		l.reset()
+		l.begin()
+		require.Equal(t, 1, l.db(2).count("AddRange"), "a healthy database is not probed")
+	})
+}
+
+// TestIDRangeIsSentOnlyOnce covers T6: the first request may still arrive, at any time.
+func TestIDRangeIsSentOnlyOnce(t *testing.T) {
+	failures := map[string]scriptHook{"timeout": hangs, "error": takes(0, errScript)}
+	runScriptCases(t, withDatabases(1, 2), failures, func(t *testing.T, l *scriptLab, f scriptHook) {
+		allocator := l.open().lastResource.allocatorFor(core.FullSet(2))
+		l.db(2).on("AddRange", onCall(1, f))
+		_, err := allocator.renew(limited(t))
+		require.Error(t, err)
+		var before map[int64]scriptRange
+		l.locked(func() { before = maps.Clone(l.db(1).ranges) })
+		id, _ := xid.RecordKey(l.begin().id)
+		require.True(t, l.db(1).hasRange(-id))
+		require.NotContains(t, before, -id, "it is the range of the first request")
+	})
+}
+
+func TestIDRangeOfAnotherClientIsNotAdopted(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		l.db(2).on("AddRange", onCall(1, takes(0, rm.ErrRangeExists)))
+		id, _ := xid.RecordKey(l.begin().id)
+		require.True(t, l.db(2).hasRange(id), "this client has not written the row")
 	})
 }
 

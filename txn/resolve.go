@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -238,15 +239,21 @@ func completeHeuristically(
 	return nil
 }
 
+var errHeuristicVanished = errors.New("its record has vanished, perhaps in a failover: try again")
+
 // recordHeuristic records an operator's decision, and returns the decision that the database holds
 // afterwards. The two differ if another operator was faster.
+//
+// A missing record is never a decision to roll back. The insert does not wait for a standby, so a
+// failover can lose it while another participant has recorded a commit (mutant
+// vanished-heuristic-is-abort).
 func recordHeuristic(
 	ctx context.Context, log rm.DecisionLog, tx core.TxID, commit bool,
 ) (isCommitted bool, err error) {
 	insertErr := log.InsertHeuristic(ctx, tx, commit)
 	v, err := log.Decision(ctx, tx, false)
 	if err == nil && v == core.NoValue {
-		err = insertErr
+		err = cmp.Or(insertErr, errHeuristicVanished)
 	}
 	return v == core.Committed, err
 }

@@ -410,6 +410,25 @@ func TestInterruptedHeuristicCompletionStaysAtomic(t *testing.T) {
 	}
 }
 
+// TestFinishFailsIfHeuristicRecordVanishes: a failover loses the record before it is read back.
+func TestFinishFailsIfHeuristicRecordVanishes(t *testing.T) {
+	databases := map[string]int{"first record": 2, "second record": 1}
+	runScriptCases(t, withDatabases(1, 2), databases, func(t *testing.T, l *scriptLab, n int) {
+		client := l.open()
+		d := l.doubt(foreignTx(1, 1), l.db(1), l.db(2))
+		l.db(n).on("Decision", onCall(1, func(context.Context) error {
+			l.locked(func() { delete(l.db(n).decisions, d.id) })
+			return nil
+		}))
+		err := client.Finish(limited(t), d.String(), operatorChooses(true))
+		require.ErrorIs(t, err, errHeuristicVanished)
+		require.Zero(t, l.db(1).count("Resolve")+l.db(2).count("Resolve"))
+		require.NoError(t, client.Finish(limited(t), d.String(), operatorChooses(true)))
+		require.Equal(t, core.Committed, l.db(1).state(d))
+		require.Equal(t, core.Committed, l.db(2).state(d))
+	})
+}
+
 func TestSlowerOperatorAdoptsRecordedDecision(t *testing.T) {
 	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 		d := l.doubt(foreignTx(1, 1), l.db(1), l.db(2))
