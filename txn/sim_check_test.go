@@ -27,6 +27,7 @@ type simVerdict struct {
 	slowest     time.Duration   // commits without faults
 	record      history.Recorder
 	clients     int
+	trace       simTrace
 }
 
 func (r *simRun) fail(rule, format string, args ...any) {
@@ -145,6 +146,9 @@ func (r *simRun) checkLostBranch(id string, states [2]string) bool {
 func (r *simRun) checkFinalState() {
 	if r.rule != "" {
 		return
+	}
+	if err := r.trace.validate(r.counts); err != nil {
+		r.fail("trace validation", "%v", err)
 	}
 	a, b := r.dbs[0], r.dbs[1]
 	for _, d := range r.dbs {

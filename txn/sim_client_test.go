@@ -210,6 +210,7 @@ func (c *simClient) commit(ctx context.Context, tx *Tx, q *simRequest) error {
 	committing, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := c.results.commit(committing, tx)
+	c.trace.addAnswer(tx.ID(), err)
 	if q.kind == "stale" && errors.Is(err, ErrAborted) {
 		c.count("voted to abort")
 	}
@@ -226,6 +227,7 @@ func (c *simClient) queryOutcome(ctx context.Context, id string, fallback error)
 	asking, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if err := c.client.Outcome(asking, id); err == nil || errors.Is(err, ErrAborted) {
+		c.trace.addAnswer(id, err)
 		return err
 	}
 	return fallback

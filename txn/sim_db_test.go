@@ -35,6 +35,8 @@ type simDB struct {
 	own      catalog.Catalog // its catalog, which one cluster uses
 	wrote    int             // how often that was written
 	simLog
+	simRanges
+	trace *simTrace // or nil
 
 	turn, gate simLease // of View
 }
@@ -63,7 +65,8 @@ func newSimDB(w *simtime.World, n int, maria bool) *simDB {
 		n: n, maria: maria, w: w, rows: map[int]int{}, locks: map[int]*simSession{},
 		prepared: map[string]*simPrepared{}, used: map[string]string{}, freed: make(chan struct{}),
 		calls: map[uint64]func(*simSession){}, inFlight: map[net.Conn]bool{},
-		simLog: simLog{lost: map[int]bool{}, preparedBy: map[string]*simPool{}},
+		simLog:    simLog{lost: map[int]bool{}, preparedBy: map[string]*simPool{}},
+		simRanges: simRanges{ranges: map[int64]simRange{}, deleting: map[int64]*simSession{}},
 	}
 }
 
@@ -124,6 +127,7 @@ func (d *simDB) end(s *simSession) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.free(s.locks)
+	d.unlockRange(s)
 	if s.prepared != nil {
 		s.prepared.by = nil
 	}
@@ -177,6 +181,7 @@ func (d *simDB) prepare(s *simSession, name string, from *simPool) error {
 		s.failed = errors.New("could not serialize access")
 	}
 	if err := s.failed; err != nil {
+		d.trace.addBranch("Drop", name)
 		d.free(s.locks)
 		s.begin("")
 		return err
@@ -188,6 +193,7 @@ func (d *simDB) prepare(s *simSession, name string, from *simPool) error {
 	d.preparedBy[name[:strings.LastIndexByte(name, '_')]] = from
 	d.prepared[name], d.used[name] = h, "prepared"
 	d.log = append(d.log, simRecord{name: name, branch: h})
+	d.trace.addBranch("Prepare", name)
 	s.begin("")
 	if d.maria {
 		s.prepared, h.by = h, s
@@ -219,8 +225,10 @@ func (d *simDB) resolve(s *simSession, name string, commit bool) (isReplicated b
 	if d.used[name] = "rolled back"; commit {
 		d.used[name] = "committed"
 		d.write(simRecord{name: name, branch: h, isResolution: true}, h.writes)
+		d.trace.addBranch("CommitPrepared", name)
 	} else {
 		d.write(simRecord{name: name, branch: h, isResolution: true}, nil)
+		d.trace.addBranch("RollbackPrepared", name)
 	}
 	d.mu.Unlock()
 	isReplicated = d.replicate(d.cancelDelay())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxoscommit/core"
+	"paxoscommit/txn/internal/catalog"
 	mysqlrm "paxoscommit/txn/internal/mysql"
 	"paxoscommit/txn/internal/postgres"
 	"paxoscommit/txn/internal/rm"
@@ -28,16 +29,17 @@ func (d *simDB) decision(tx core.TxID) string {
 // insertDecision inserts a decision unless there is one, and returns the one that holds. Callers
 // hold mu.
 func (d *simDB) insertDecision(tx core.TxID, v core.Value) (core.Value, error) {
-	if err := d.awaitGate(); err != nil {
+	source, _ := xid.RecordKey(tx)
+	if err := errors.Join(d.awaitGate(), d.awaitRange(source)); err != nil {
 		return core.NoValue, err
 	}
-	source, _ := xid.RecordKey(tx)
 	row := simDecision(tx)
 	switch {
-	case d.rows[simRangeRow(source)] == 0:
+	case !d.hasRange(source):
 		return core.NoValue, rm.ErrUnknownRange
 	case d.rows[row] == 0:
 		d.write(simRecord{}, map[int]int{row: int(v)})
+		d.trace.add(simEvent{kind: "Fence", tx: tx})
 	}
 	return core.Value(d.rows[row]), nil
 }
@@ -57,11 +59,14 @@ func (p *simPool) runReplicated(ctx context.Context, f func(d *simDB) error) err
 }
 
 func (p *simPool) AddRange(ctx context.Context, s rm.Range) error {
+	p.trace.addSendRange(p.n, s)
 	return p.runReplicated(ctx, func(d *simDB) error {
-		if d.rows[simRangeRow(s.ID)] != 0 {
+		if d.hasRange(s.ID) {
 			return rm.ErrRangeExists
 		}
-		d.write(simRecord{}, map[int]int{simRangeRow(s.ID): int(time.Now().Unix())})
+		d.write(simRecord{}, map[int]int{simRangeRow(s.ID): 1})
+		d.ranges[s.ID] = simRange{s, time.Now()}
+		d.trace.add(simEvent{kind: "AddRange", idRange: s.ID})
 		return nil
 	})
 }
@@ -83,15 +88,23 @@ func (p *simPool) Decision(
 }
 
 func (p *simPool) Barrier(ctx context.Context) error {
-	return p.runReplicated(ctx, func(*simDB) error { return nil })
+	return p.runReplicated(ctx, func(*simDB) error {
+		p.trace.add(simEvent{kind: "SendBarrier", db: p.n, by: p.h})
+		return nil
+	})
+}
+
+// lockedRequest runs f on the recovery connection, with the database's mutex held.
+func lockedRequest[T any](ctx context.Context, p *simPool, f func() T) (T, error) {
+	return recoveryRequest(ctx, p, func(*simSession) T {
+		p.simDB.mu.Lock()
+		defer p.simDB.mu.Unlock()
+		return f()
+	})
 }
 
 func (p *simPool) HasRange(ctx context.Context, id int64) (bool, error) {
-	return recoveryRequest(ctx, p, func(*simSession) bool {
-		p.simDB.mu.Lock()
-		defer p.simDB.mu.Unlock()
-		return p.rows[simRangeRow(id)] != 0
-	})
+	return lockedRequest(ctx, p, func() bool { return p.hasRange(id) })
 }
 
 func (p *simPool) CheckRecovery(ctx context.Context, _ bool) error {
@@ -99,22 +112,17 @@ func (p *simPool) CheckRecovery(ctx context.Context, _ bool) error {
 	return err
 }
 
-// ExpiredRanges and DeleteRange matter only after days, which no simulated run lasts.
-func (p *simPool) ExpiredRanges(context.Context, string, time.Duration, int) ([]rm.Range, error) {
-	return nil, nil
-}
-
-func (p *simPool) DeleteRange(context.Context, int64, func() error) error { return nil }
-
 func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	if t.conn == nil {
 		return rm.RolledBack(errSimBrokenConn)
 	}
+	source, _ := xid.RecordKey(tx)
+	t.p.trace.add(simEvent{kind: "SendDecide", tx: tx})
 	a, err := simProbe{t.p, t.conn}.send(ctx, func(s *simSession) simResponse {
 		d := t.p.simDB
 		d.mu.Lock()
 		if s.failed == nil {
-			s.failed = d.awaitGate()
+			s.failed = errors.Join(d.awaitGate(), d.awaitRange(source))
 		}
 		if s.failed == nil && s.stale {
 			s.failed = errors.New("could not serialize access")
@@ -122,7 +130,7 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 		if s.failed == nil && d.rows[simDecision(tx)] != 0 {
 			s.failed = rm.ErrFenced
 		}
-		if source, _ := xid.RecordKey(tx); s.failed == nil && d.rows[simRangeRow(source)] == 0 {
+		if s.failed == nil && !d.hasRange(source) {
 			s.failed = rm.ErrUnknownRange
 		}
 		failed := s.failed
@@ -130,6 +138,9 @@ func (t *simTx) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 			rows := maps.Clone(s.writes)
 			rows[simDecision(tx)] = int(core.Committed)
 			d.write(simRecord{}, rows)
+			d.trace.add(simEvent{kind: "Commit", tx: tx})
+		} else {
+			d.trace.add(simEvent{kind: "Rollback", tx: tx})
 		}
 		d.mu.Unlock()
 		t.p.w.Event("decided " + d.host())
@@ -166,17 +177,46 @@ func (p *simPool) ListPrepared(ctx context.Context) ([]rm.PreparedBranch, error)
 	})
 }
 
-// InsertHeuristic and SetRangeParticipants are for operators, whom no simulated run has.
-func (p *simPool) InsertHeuristic(context.Context, core.TxID, bool) error {
-	return errors.ErrUnsupported
+// InsertHeuristic does not wait for the standby, as in the adapters.
+func (p *simPool) InsertHeuristic(ctx context.Context, tx core.TxID, commit bool) error {
+	failed, err := lockedRequest(ctx, p, func() error {
+		p.trace.add(simEvent{kind: "Heuristic", tx: tx})
+		if p.rows[simDecision(tx)] != 0 {
+			return errors.New("duplicate key")
+		}
+		p.write(simRecord{}, map[int]int{simDecision(tx): int(outcomeFor(commit))})
+		return nil
+	})
+	return errors.Join(failed, err)
 }
 
-func (p *simPool) SetRangeParticipants(context.Context, int64, string) error {
-	return errors.ErrUnsupported
+func (p *simPool) PeekDecision(ctx context.Context, tx core.TxID) (core.Value, error) {
+	return lockedRequest(ctx, p, func() core.Value { return core.Value(p.rows[simDecision(tx)]) })
+}
+
+func (p *simPool) PeekRange(ctx context.Context, id int64) (bool, error) {
+	return p.HasRange(ctx, id)
+}
+
+func (p *simPool) PeekRegistrations(ctx context.Context, _ string) ([]catalog.Registration, error) {
+	return lockedRequest(ctx, p, func() []catalog.Registration { return p.own.Registrations })
+}
+
+func (p *simPool) PeekParticipants(ctx context.Context, _ string) ([]string, error) {
+	return lockedRequest(ctx, p, func() (all []string) {
+		for id, r := range p.ranges {
+			if p.hasRange(id) {
+				all = append(all, r.Participants)
+			}
+		}
+		slices.Sort(all)
+		return slices.Compact(all)
+	})
 }
 
 var (
 	_ rm.DecisionLog  = (*simPool)(nil)
+	_ rm.Inspector    = (*simPool)(nil)
 	_ rm.Decider      = (*simTx)(nil)
 	_ rm.WriteTracker = (*simTx)(nil)
 )

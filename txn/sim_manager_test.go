@@ -288,6 +288,7 @@ func (p *simPool) Recover(
 			p.resolver.ObservePosition(p.walPosition())
 			p.simDB.mu.Lock()
 			defer p.simDB.mu.Unlock()
+			p.trace.add(simEvent{kind: "Recover", db: p.n, by: p.h})
 			return slices.Sorted(maps.Keys(p.prepared))
 		})
 		if err != nil {

@@ -20,6 +20,8 @@ type simLog struct {
 	replayed int // records that the promoted standby had, unless it has restarted
 	alive    context.Context
 
+	isNeverRestored bool // instead PostgreSQL fails over after each crash
+
 	wasRestored bool                // it was restored at some time
 	lost        map[int]bool        // rows that may have missed a transaction since then
 	reopened    map[string]bool     // branches whose resolution it has lost, by XID
@@ -54,6 +56,7 @@ func (d *simDB) replicate(timeout time.Duration) bool {
 		outage, alive := d.w.Stopped(d.host(), d.standbyName()), d.alive
 		if outage <= 0 {
 			d.standby = len(d.log)
+			d.trace.add(simEvent{kind: "Sync", db: d.n})
 		}
 		d.mu.Unlock()
 		left := time.Until(end)
@@ -89,9 +92,11 @@ func (d *simDB) startIncarnation(ctx context.Context, h *simtime.Host) {
 		return
 	}
 	switch choice := h.Random(4); {
-	case choice == 0 && !d.maria:
+	case (choice == 0 || d.isNeverRestored) && !d.maria:
+		d.trace.add(simEvent{kind: "Failover", db: d.n})
 		d.startTimeline(d.standby)
-	case choice < 2:
+	case choice < 2 && !d.isNeverRestored:
+		d.trace.add(simEvent{kind: "Restore", db: d.n})
 		d.wasRestored = true
 		d.startTimeline(d.restorePoint(h))
 	}

@@ -1,0 +1,167 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"paxoscommit/internal/simtime"
+	"paxoscommit/txn/internal/xid"
+)
+
+// shardService is one incarnation of a service.
+type shardService struct {
+	*shardRun
+	h      *simtime.Host
+	client *Client
+	all    []Database
+}
+
+func (r *shardRun) service(ctx context.Context, h *simtime.Host) {
+	s := &shardService{shardRun: r, h: h}
+	for _, d := range r.dbs[1:] {
+		pool := newSimPool(d, h, 2*simClients)
+		defer pool.end()
+		s.all = append(s.all, pool)
+	}
+	if n := int(r.retired.Load()); n != 0 {
+		s.all[n-1] = Retired(n)
+	}
+	for s.client == nil {
+		if !sleep(ctx, 20*time.Millisecond) {
+			return
+		}
+		s.client, _ = Open(ctx, Config{ // it fails during some faults
+			Cluster: "sim", Databases: s.all, Grace: time.Second, AnswerTime: time.Second,
+			Log: slog.New(slog.NewTextHandler(r, nil)), hour: shardScale, random: h.Random,
+		})
+	}
+	var running sync.WaitGroup
+	repeat := func(pause time.Duration, f func(context.Context)) {
+		running.Go(func() {
+			for sleep(ctx, h.Random(pause)) {
+				limited, cancel := context.WithTimeout(ctx, 5*time.Second)
+				f(limited)
+				cancel()
+			}
+		})
+	}
+	for range simClients {
+		repeat(200*time.Millisecond, s.transact)
+	}
+	repeat(time.Second, s.collect)
+	repeat(time.Second, s.operate)
+	running.Wait()
+	s.client.Close(ctx) //nolint:errcheck // it is dead
+}
+
+func (s *shardService) oneIn(n time.Duration) bool { return s.h.Random(n) == 0 }
+
+// collect is a pass of rangeCollector.run, at the pace of the databases' clocks.
+func (s *shardService) collect(ctx context.Context) {
+	for _, num := range s.client.databases.numbers() {
+		_ = s.client.collector.collect(ctx, num) // checkSettled notices a lasting error
+	}
+}
+
+// operate calls Finish for some prepared branch. The operator looks the outcome up in the last
+// resource's data, and tosses a coin for the planted orphans, so operators contradict each other.
+func (s *shardService) operate(ctx context.Context) {
+	branches, _ := s.all[s.h.Random(shardCount)].manager().ListPrepared(ctx) // none on an error
+	if len(branches) == 0 {
+		return
+	}
+	x, _ := xid.Parse(branches[s.h.Random(time.Duration(len(branches)))].XID)
+	s.trace.addAnswer(x.ID(), s.client.Finish(ctx, x.ID(), func(Doubt) (bool, error) {
+		sleep(ctx, s.h.Random(time.Second))
+		commit := s.dbs[lastResourceOf(x.Participants)].hasCommitted(x.Tx)
+		if id, _ := xid.RecordKey(x.Tx); id == foreignRange {
+			commit = s.oneIn(2)
+		}
+		s.count(fmt.Sprint("operator chose ", commit))
+		return commit, nil
+	}))
+}
+
+// transact runs one transaction. Some outlast their range, or ask for their outcome too early.
+func (s *shardService) transact(ctx context.Context) {
+	if s.w.Since() > simFaultPeriod {
+		return
+	}
+	set := s.sets[s.h.Random(time.Duration(len(s.sets)))]
+	var dbs []Database
+	for rest := set; rest != 0; rest &= rest - 1 {
+		dbs = append(dbs, s.all[rest.First()-1])
+	}
+	tx, err := s.client.Begin(ctx, dbs...)
+	if err != nil {
+		return
+	}
+	defer tx.Rollback()
+	id := tx.ID()
+	s.mu.Lock()
+	s.txs[tx.id] = set
+	s.mu.Unlock()
+	if s.write(ctx, tx, dbs) != nil || s.oneIn(20) {
+		return
+	}
+	if s.oneIn(10) {
+		sleep(ctx, s.h.Random(2*time.Second))
+	} else if s.oneIn(20) {
+		s.askOutcome(ctx, id)
+	}
+	err = tx.Commit(ctx)
+	s.trace.addAnswer(id, err)
+	if err == nil {
+		s.count(fmt.Sprint("committed in ", len(dbs)))
+	}
+	if s.oneIn(8) {
+		sleep(ctx, s.h.Random(time.Second))
+		s.askOutcome(ctx, id)
+	}
+}
+
+func (s *shardService) askOutcome(ctx context.Context, id string) {
+	err := s.client.Outcome(ctx, id)
+	s.trace.addAnswer(id, err)
+	if err == nil || errors.Is(err, ErrAborted) {
+		s.count("answer of Outcome")
+	}
+}
+
+// write writes to each database, to the last one sometimes in Finally. Some branches will vote to
+// abort, and some functions of Finally fail, or are so slow that recovery overtakes them.
+func (s *shardService) write(ctx context.Context, tx *Tx, dbs []Database) error {
+	put := func(db Database) error {
+		b := tx.branchIn(db).(*simTx)
+		if err := b.put(ctx, shardRow(tx.id), 1); err != nil || !s.oneIn(30) {
+			return err
+		}
+		return b.readStale(ctx)
+	}
+	last := dbs[len(dbs)-1]
+	for _, db := range dbs[:len(dbs)-1] {
+		if err := put(db); err != nil {
+			return err
+		}
+	}
+	if !s.oneIn(4) {
+		return put(last)
+	}
+	return tx.Finally(last, func(context.Context) error {
+		if tx.branches[last.manager().Number()].overlap != nil {
+			s.count("overlapped")
+		}
+		if s.oneIn(4) {
+			sleep(ctx, s.h.Random(2*time.Second))
+		}
+		if put(last) == nil && !s.oneIn(4) {
+			return nil
+		}
+		s.trace.add(simEvent{kind: "GiveUp", tx: tx.id})
+		return errGaveUp
+	})
+}
