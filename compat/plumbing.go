@@ -13,12 +13,14 @@ import (
 )
 
 // plumbingMark in a doc comment keeps a name, and the members of a type, out of later snapshots.
+// It does not extend to what another type promotes by embedding, or to an interface's method set.
 const plumbingMark = "Not for users"
 
 // declared matches an API line: its package, its name, and its field or method if it has one.
+// For a constant, the last group is its type.
 var declared = regexp.MustCompile(
 	`^pkg (\S+), (?:const |var |func |type |method \(\*?|JSON key of )` +
-		`(\w+)(?:(?: struct, | interface, |\) |\.)(\w+))?`)
+		`(\w+)(?:(?: struct, | interface, |\) |\.)(\w+)| (\w+)$)?`)
 
 // WithoutPlumbing returns the lines of a module's API, except those of names that are marked "Not
 // for users". root is the repository root.
@@ -40,8 +42,9 @@ func WithoutPlumbing(root string, m *Module, lines []string) ([]string, error) {
 	}
 	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool {
 		match := declared.FindStringSubmatch(line)
-		names, name, member := marked[match[1]], match[2], match[3]
-		return slices.Contains(names, name) || slices.Contains(names, name+"."+member)
+		return match != nil && slices.ContainsFunc(marked[match[1]], func(name string) bool {
+			return name == match[2] || name == match[2]+"."+match[3] || name == match[4]
+		})
 	}), nil
 }
 
@@ -61,11 +64,15 @@ func markedNames(file *ast.File) (marked []string) {
 			groupDoc = n.Doc.Text()
 			return true
 		case *ast.TypeSpec:
-			add(groupDoc+n.Doc.Text(), "", n.Name)
+			add(groupDoc+n.Doc.Text()+n.Comment.Text(), "", n.Name)
 			owner = n.Name.Name + "."
 			return true
 		case *ast.Field:
-			add(n.Doc.Text()+n.Comment.Text(), owner, n.Names...)
+			names := n.Names
+			if names == nil { // embedded
+				names = []*ast.Ident{ast.NewIdent(typeName(n.Type))}
+			}
+			add(n.Doc.Text()+n.Comment.Text(), owner, names...)
 		case *ast.ValueSpec:
 			add(groupDoc+n.Doc.Text()+n.Comment.Text(), "", n.Names...)
 		case *ast.FuncDecl:
@@ -83,6 +90,11 @@ func receiverPrefix(f *ast.FuncDecl) string {
 	if f.Recv == nil {
 		return ""
 	}
-	name, _, _ := strings.Cut(types.ExprString(f.Recv.List[0].Type), "[")
-	return strings.TrimPrefix(name, "*") + "."
+	return typeName(f.Recv.List[0].Type) + "."
+}
+
+// typeName returns the T of *p.T[A].
+func typeName(t ast.Expr) string {
+	name, _, _ := strings.Cut(types.ExprString(t), "[")
+	return name[strings.LastIndexAny(name, "*.")+1:]
 }

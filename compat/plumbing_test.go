@@ -25,7 +25,12 @@ type Judge struct{ Runs int }
 
 func (*Judge) Merge() {}
 
+type Phase int // Not for users.
+
+const First Phase = 1
+
 type Options[T any] struct {
+	Phase // Not for users.
 	Runs int
 	// Not for users.
 	Hook int ` + "`json:\"hook\"`" + `

@@ -151,7 +151,8 @@ func (t *Tx) commitOverlapped(ctx context.Context) error {
 // does.
 func (t *Tx) endOverlap(o *overlap) {
 	t.client.dispatcher.mu.Lock()
-	if close(o.returned); o.mustRelease {
+	close(o.returned)
+	if o.mustRelease {
 		t.release(t.final.in.First())
 	}
 	t.client.dispatcher.mu.Unlock()

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -188,5 +189,88 @@ func TestAbortWithoutVoteNamesSlowDatabase(t *testing.T) {
 		tx := &Tx{client: client, txState: txState{outcome: core.Aborted, preparing: preparing}}
 		require.ErrorIs(t, tx.result(errNoOutcome), ErrAborted)
 		require.EqualError(t, tx.result(errNoOutcome), want)
+	}
+}
+
+// See useBranches for the letters.
+func TestCommitTakesFewestRoundsThatAreSafe(t *testing.T) {
+	t.Parallel()
+	const twoPhase = "prepare 1, prepare 2; decide 3; commit prepared 1, commit prepared 2"
+	runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
+		l.open()
+		for uses, want := range map[string]string{
+			"---": "rollback 1, rollback 2, rollback 3",
+			"w--": "commit 1, rollback 2, rollback 3",
+			"-r-": "commit 2, rollback 1, rollback 3",
+			"rw-": "ask 1; commit 2, rollback 3; commit 1",
+			"rr-": "ask 1, ask 2; commit 1, rollback 3; commit 2",
+			"ss-": "ask 1, ask 2; commit 1, commit 2; rollback 3",
+			"rsw": "ask 1, ask 2; commit 2; commit 3; commit 1",
+			"rmr": "ask 1, ask 2, ask 3; commit 2; commit 1, commit 3",
+			"mrw": "ask 1, ask 2; " + twoPhase,
+			"wrw": twoPhase,
+		} {
+			tx := l.begin()
+			useBranches(tx, uses)
+			require.NoError(t, tx.Commit(limited(t)))
+			require.Equal(t, want, l.rounds(), uses)
+			require.Equal(t, strings.HasSuffix(want, twoPhase), tx.ID() != "", uses)
+
+			tx = l.begin()
+			useBranches(tx, uses)
+			id := tx.ID()
+			require.NoError(t, tx.Commit(limited(t)))
+			require.Equal(t, twoPhase, l.rounds(), "%s with an ID", uses)
+			require.NoError(t, l.client.Outcome(limited(t), id))
+		}
+	})
+}
+
+func TestOnePhaseCommitReportsOutcomeOfWriter(t *testing.T) {
+	t.Parallel()
+	refusal := rm.RolledBack(errStoreDown)
+	for _, c := range []struct {
+		db           int
+		err          error
+		want, rounds string
+	}{
+		{1, errStoreDown, "txn: aborted: database 1", "rollback 2, rollback 3"},
+		{2, refusal, "txn: aborted: database 2", "commit 2; rollback 3"},
+		{2, errStoreDown, "txn: outcome unknown: database 2", "commit 2; rollback 3"},
+		{3, refusal, "", "commit 2; commit 3"},
+	} {
+		runScriptLab(t, withRoundTrips(1, 2, 3), func(t *testing.T, l *scriptLab) {
+			l.open()
+			l.db(c.db).fail("commit", c.err)
+			tx := l.begin()
+			useBranches(tx, "swr")
+			if err := tx.Commit(limited(t)); c.want == "" {
+				require.NoError(t, err)
+				require.Contains(t, l.log.String(), "a branch without writes failed to commit")
+			} else {
+				require.EqualError(t, err, c.want+": the store is down")
+			}
+			require.Equal(t, "ask 1, ask 3; commit 1; "+c.rounds, l.rounds())
+			require.Empty(t, tx.ID())
+		})
+	}
+}
+
+// revertingDB is a database in which a crash can turn a one-phase commit into a prepared branch.
+type revertingDB struct{ *scriptDB }
+
+func (d revertingDB) manager() rm.Manager { return d }
+func (revertingDB) RevertsOnePhase() bool { return true }
+
+// TestOnlyLastResourceMayRevertOnePhaseCommit is T20.
+func TestOnlyLastResourceMayRevertOnePhaseCommit(t *testing.T) {
+	for _, servers := range []int{0, 3} {
+		runScriptLab(t, withPaxos(servers), func(t *testing.T, l *scriptLab) {
+			l.all = []Database{revertingDB{l.db(1)}, revertingDB{l.db(2)}}
+			l.open()
+			tx := l.begin()
+			require.False(t, tx.canCommitOnePhase(core.SetOf(1)))
+			require.Equal(t, servers == 0, tx.canCommitOnePhase(core.SetOf(2)))
+		})
 	}
 }

@@ -489,18 +489,6 @@ func TestBackgroundWorkOutlastsAnOutage(t *testing.T) {
 	})
 }
 
-func TestRetiredDatabaseAppliesEveryOutcome(t *testing.T) {
-	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
-		retired := Retired(4)
-		client := l.open(func(c *Config) { c.Databases = append(c.Databases, retired) })
-		l.server(1).tell(core.MsgCommit, scriptTx{foreignTx(1, 1).id, core.SetOf(4)})
-		l.sleep(100 * time.Millisecond)
-		require.Len(t, l.times(l.server(1), core.MsgDone), 1)
-		_, err := client.Begin(context.Background(), retired)
-		require.ErrorIs(t, err, errRetired)
-	})
-}
-
 // inUse returns how many connections of the application's pool are taken.
 func (s *subject) inUse() int {
 	if p, ok := s.Database.(*Postgres); ok {

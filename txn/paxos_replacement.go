@@ -36,10 +36,13 @@ func (p *paxosMode) verifyServer(h *link.Hello) error {
 	return nil
 }
 
-// followReplacements checks every second whether a server was replaced or the ID range is running
+// sessionTick is the period of followReplacements.
+const sessionTick = time.Second
+
+// followReplacements checks periodically whether a server was replaced or the ID range is running
 // out, and closes old sessions.
 func (p *paxosMode) followReplacements(ctx context.Context) {
-	for second := 1; sleep(ctx, time.Second); second++ {
+	for tick := 1; sleep(ctx, sessionTick); tick++ {
 		p.d.mu.Lock()
 		p.sessions = slices.DeleteFunc(p.sessions, p.closeIfIdle)
 		s, abstaining, wasReplaced := p.session, p.session.abstaining, len(p.fence.Replaced()) > 0
@@ -49,11 +52,11 @@ func (p *paxosMode) followReplacements(ctx context.Context) {
 		if !s.isConnected() { // a missing server may be lost, and its replacement may be waiting
 			interval = 2
 		}
-		if wasReplaced && second%interval == 0 {
+		if wasReplaced && tick%interval == 0 {
 			p.reportPrepared(ctx)
 		}
 		if isRunningOut {
-			server := uint8(1 + second%len(p.peers)) // each in turn, because one may be down
+			server := uint8(1 + tick%len(p.peers)) // each in turn, because one may be down
 			if err := p.renewSession(ctx, server); err != nil && ctx.Err() == nil {
 				p.config.Log.Warn("cannot renew the ID range; retrying", "server", server, "err", err)
 			}
@@ -111,7 +114,7 @@ func (p *paxosMode) closeIfIdle(s *clusterSession) bool {
 		return false
 	}
 	if s.isBelowQuorum(p.layout.Majority()) {
-		if s.secondsBelowQuorum++; s.secondsBelowQuorum > 10 { // time for outcome catch-up
+		if s.ticksBelowQuorum++; s.ticksBelowQuorum > 10 { // time for outcome catch-up
 			p.abandonSession(s)
 		}
 	}

@@ -47,7 +47,7 @@ type clusterSession struct {
 	// begun to commit and that some participant's state machine still tracks.
 	remembered []uint32
 
-	secondsBelowQuorum int
+	ticksBelowQuorum int
 }
 
 // setRange sets the session's ID range. All servers count as connected at first, because the server

@@ -132,15 +132,15 @@ func TestClientRetriesUntilReplacementAllocatesRange(t *testing.T) {
 	}, func(t *testing.T, l *scriptLab, c failure) {
 		l.open()
 		l.server(1).respond = func(request, response *link.Hello) {
-			if request.IDRange == 0 && l.elapsed() < 3*time.Second {
+			if request.IDRange == 0 && l.elapsed() < 3*sessionTick {
 				response.Refused, response.Abstains = c.refused, c.silent
 			}
 		}
 		l.server(1).replace()
-		l.sleep(2500 * time.Millisecond)
+		l.sleep(5 * sessionTick / 2)
 		require.Regexp(t, "has not joined the quorum yet.*"+c.says, l.log.String())
 		require.Equal(t, []uint32{1}, l.server(2).sessions())
-		l.sleep(2 * time.Second)
+		l.sleep(2 * sessionTick)
 		require.Equal(t, []uint32{4}, l.server(2).sessions())
 	})
 }
@@ -150,7 +150,7 @@ func TestCloseInterruptsRangeAllocationSilently(t *testing.T) {
 		l.open()
 		l.server(1).replace()
 		l.locked(func() { l.server(1).respond = respondAfter(2 * time.Second) })
-		l.sleep(time.Second)
+		l.sleep(sessionTick)
 		l.abandon()
 		require.NotContains(t, l.log.String(), "has not joined")
 	})
@@ -183,14 +183,14 @@ func TestOldSessionEndsWithItsLastTransaction(t *testing.T) {
 		require.Equal(t, link.TxOf(2<<32|1), newer.id)
 		require.Equal(t, []uint32{1, 2}, l.server(2).sessions())
 		end(l, tx)
-		l.sleep(time.Second)
+		l.sleep(sessionTick)
 		require.Equal(t, []uint32{2}, l.server(2).sessions())
 		next, _ := l.commit(1, 2)
 		require.Equal(t, link.TxOf(2<<32|2), next.id)
 	})
 }
 
-// TestSessionBelowQuorumIsAbandoned after ten seconds, in which a replacement may still learn the
+// TestSessionBelowQuorumIsAbandoned after a while, in which a replacement may still learn the
 // outcome. The branches stay prepared.
 func TestSessionBelowQuorumIsAbandoned(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
@@ -198,11 +198,11 @@ func TestSessionBelowQuorumIsAbandoned(t *testing.T) {
 		_, old := l.commit(1, 2, 3)
 		l.server(1).replace()
 		l.server(2).replace()
-		l.sleep(1400 * time.Millisecond) // the new session began at 1s
+		l.sleep(3 * sessionTick / 2) // the new session has begun
 		_, newer := l.commit(1, 2)
-		l.sleep(10 * time.Second)
+		l.sleep(10 * sessionTick)
 		require.ErrorIs(t, old.result(), errStillWaiting)
-		l.sleep(time.Second)
+		l.sleep(sessionTick)
 		require.ErrorAs(t, old.result(), new(*UnknownError))
 		require.Equal(t, []uint32{2}, l.server(3).sessions())
 		require.ErrorIs(t, newer.result(), errStillWaiting)
@@ -213,6 +213,7 @@ func TestSessionBelowQuorumIsAbandoned(t *testing.T) {
 	})
 }
 
+// TestClientOffersScansOnlyAfterReplacement is the schedule test of sessionTick.
 func TestClientOffersScansOnlyAfterReplacement(t *testing.T) {
 	type cluster struct {
 		gone      []string
@@ -253,7 +254,7 @@ func TestScanForServersOmitsDatabaseThatFails(t *testing.T) {
 		db, a, b := l.db(1), foreignTx(1, 1), foreignTx(2, 1)
 		db.plant(time.Hour, "px1_shop_", db.xidOf(a), db.xidOf(foreignTx(1, 2)), db.xidOf(b))
 		l.db(3).fail(failing, errScript)
-		l.sleep(10 * time.Second)
+		l.sleep(10 * sessionTick)
 		require.Equal(t, map[uint8][]string{1: {a.String(), b.String()}, 2: nil}, held)
 	})
 }

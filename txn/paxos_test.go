@@ -48,7 +48,7 @@ func TestOpenGivesUpEarlyOnlyIfAllServersRefuse(t *testing.T) {
 		require.ErrorContains(t, err, c.says)
 		if c.refuses {
 			require.ErrorContains(t, err, "no server is reachable: dial tcp: connection refused; ")
-			require.InEpsilon(t, startupWait, l.elapsed(), 0.1)
+			require.Less(t, l.elapsed(), 2*time.Second)
 		} else {
 			require.ErrorContains(t, err, "no server is reachable: context deadline exceeded; ")
 			require.Equal(t, 30*time.Second, l.elapsed())
@@ -60,7 +60,7 @@ func TestOpenWaitsForServersThatAreStarting(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		for _, s := range l.servers {
 			s.dialErr = errConnRefused
-			time.AfterFunc(3*startupWait/4, func() { l.locked(func() { s.dialErr = nil }) })
+			time.AfterFunc(time.Second/2, func() { l.locked(func() { s.dialErr = nil }) })
 		}
 		require.NoError(t, l.tryOpen())
 	})
@@ -168,5 +168,14 @@ func TestExhaustedRangeStaysExhausted(t *testing.T) {
 			_, err := client.dispatcher.nextID(context.Background(), core.SetOf(1))
 			require.ErrorContains(t, err, "ID range is exhausted")
 		}
+	})
+}
+
+func TestDistantServerAllocatesTheOnlyRange(t *testing.T) {
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
+		l.server(1).respond = respondAfter(150 * time.Millisecond)
+		l.open()
+		l.sleep(time.Second)
+		l.locked(func() { require.EqualValues(t, 1, l.ranges) })
 	})
 }

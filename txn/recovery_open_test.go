@@ -43,8 +43,8 @@ func TestOpenResolvesOnlyOrphansThatItCanDecide(t *testing.T) {
 		require.ElementsMatch(t, append(others, young), db.prepared())
 		lookups := l.times(l.db(2), "Decision")
 		require.Len(t, lookups, 2)
-		require.GreaterOrEqual(t, lookups[0], settleTime, "a live owner has time to finish")
-		require.LessOrEqual(t, l.elapsed(), settleTime+pollInterval)
+		require.GreaterOrEqual(t, lookups[0], 50*time.Millisecond, "a live owner has time to finish")
+		require.LessOrEqual(t, l.elapsed(), time.Second/4)
 		require.Empty(t, l.times(l.db(2), "HasRange"), "an abort record is written under its range")
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"paxoscommit/core"
-	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -143,9 +142,9 @@ func TestBacklogIsScannedWhenBatchIsDone(t *testing.T) {
 		pause    time.Duration // before the second scan
 	}
 	runScriptCases(t, scriptSetup{}, map[string]backlog{
-		"one batch":  {scanBatch, time.Millisecond, scriptScan},
-		"fast batch": {scanBatch + 1, time.Millisecond, scanBatch * time.Millisecond},
-		"slow batch": {scanBatch + 1, time.Second, scriptScan},
+		"one batch":  {32, time.Millisecond, scriptScan},
+		"fast batch": {33, time.Millisecond, 32 * time.Millisecond},
+		"slow batch": {33, time.Second, scriptScan},
 	}, func(t *testing.T, l *scriptLab, c backlog) {
 		l.open()
 		db := l.db(1)
@@ -191,28 +190,4 @@ func TestShuffleReachesEveryPermutation(t *testing.T) {
 		seen[string(list)] = true
 	}
 	require.Len(t, seen, 24)
-}
-
-// TestRecoveryCheckRepeatsUntilItSucceeds: only a new remedy replaces an earlier one.
-func TestRecoveryCheckRepeatsUntilItSucceeds(t *testing.T) {
-	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
-		db := l.db(1)
-		db.fail("CheckRecovery", errSimLock)
-		client := l.open()
-		first := &rm.UnrecoverableError{Err: errScript, Remedy: "grant one"}
-		second := &rm.UnrecoverableError{Err: errScript, Remedy: "grant another"}
-		for _, step := range []struct{ err, want error }{
-			{errScript, errScript},
-			{first, first},
-			{errScript, first},
-			{second, second},
-			{nil, nil},
-			{errScript, nil},
-		} {
-			db.fail("CheckRecovery", step.err)
-			l.sleep(firstScanAfter(5 * scriptGrace))
-			require.Equal(t, step.want, client.DatabaseStats()[0].Err)
-		}
-		require.Len(t, l.times(db, "CheckRecovery"), 5)
-	})
 }

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -211,4 +212,41 @@ func TestAbandonedBranchGetsFiveSecondsToRollBack(t *testing.T) {
 		b.Release()
 		require.Equal(t, 5*time.Second, (<-b.branch.gaveUp).Sub(begun))
 	})
+}
+
+// A marker that is deleted before its range is written keeps that range forever.
+func TestMarkerOfResourceExpiresByAgeAndCluster(t *testing.T) {
+	log, ctx := NewResource(1, memstore.New()).adapter, t.Context()
+	marker := rm.Range{ID: -7, Cluster: "shop", Participants: "2=a "}
+	require.NoError(t, log.AddRange(ctx, marker))
+	require.NoError(t, log.AddRange(ctx, rm.Range{ID: -8, Cluster: "other"}))
+	require.ErrorIs(t, log.AddRange(ctx, rm.Range{ID: -7}), rm.ErrRangeExists)
+	for age, want := range map[time.Duration][]rm.Range{time.Hour: nil, rm.AnyAge: {marker}} {
+		got, err := log.ExpiredRanges(ctx, "shop", age, rm.NoLimit)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
+
+// Otherwise garbage collection could take the marker from one store, and the empty list of
+// prepared branches from another.
+func TestBarrierDetectsReplacedStore(t *testing.T) {
+	store := memstore.New()
+	log := NewResource(1, store).adapter
+	require.NoError(t, log.Barrier(t.Context()))
+	store.Replace(memstore.New())
+	require.ErrorContains(t, log.Barrier(t.Context()), "reconnect the original store")
+}
+
+// Later versions must read these entries.
+func TestResourceMetadataFormat(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, withoutServers(t))
+	c := s.open(memstore.New())
+	require.NoError(t, c.sell(limited(t)))
+	entries, err := c.store.ListMetadata(t.Context(), "")
+	require.NoError(t, err)
+	require.Regexp(t, `^map\[cluster/`+s.cluster.name+`/1:\[{"suffix":"","number":1,"servers":""}\] `+
+		`identity:[0-9a-f]+ marker/[0-9a-f]+:{"cluster":"\w+","participants":"2=[0-9a-f]+ ",`+
+		`"written":"20[^"]+Z"}\]$`, fmt.Sprint(entries))
 }

@@ -30,7 +30,8 @@ func TestRollbackAbortsIDUnlessItIsUnused(t *testing.T) {
 				if isKnown {
 					tx.ID()
 				}
-				if tx.Rollback(); isKnown || rollbackErr != nil {
+				tx.Rollback()
+				if isKnown || rollbackErr != nil {
 					want = core.Aborted
 				}
 				require.NoError(t, l.client.Close(limited(t)))

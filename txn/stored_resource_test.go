@@ -76,6 +76,9 @@ func (c resourceCrash) recover(t *testing.T, dir string) {
 	require.ErrorContains(t, err, "the store is resource 1", "the registration counts")
 
 	client := s.open(kv, recoversSoon)
+	registrations, err := kv.ListMetadata(t.Context(), clusterPrefix)
+	require.NoError(t, err)
+	require.Subset(t, stored.Metadata, registrations, "Open recognizes its cluster and servers")
 	if c == inMetadata {
 		rollBack := func(Doubt) (bool, error) { return false, nil }
 		require.NoError(t, client.Finish(limited(t), stored.Transaction, rollBack),

@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests check that View never returns nil with a wrong result. viewload_test.go has those of
+// These tests check that View never returns nil with a wrong result. view_load_test.go has those of
 // its effect on writers.
 
 // forViewDrivers runs a subtest for each driver, with a database of that driver as number 1 and 2.

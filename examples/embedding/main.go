@@ -1,6 +1,6 @@
-// Command embedding runs Paxos Commit with a transport, a log and a database of its own: three servers
-// and two participants, each a goroutine. Messages are lost, nodes crash, and one server stops
-// permanently. docs/transactions/embedding.md explains it.
+// Command embedding runs Paxos Commit with a transport, a log and a database of its own: three
+// servers and two participants, each a goroutine. Messages are lost, nodes crash, and one server
+// stops permanently. docs/transactions/embedding.md explains it.
 package main
 
 import (

@@ -1,5 +1,7 @@
 // Package servercmd implements the commands that run and query the decision servers of Paxos Commit
 // mode: serve, status and outcome. It is production code, and links no test tooling.
+//
+// Not for users: only this project's programs need it, and it may change.
 package servercmd
 
 import (

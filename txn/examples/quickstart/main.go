@@ -1,5 +1,5 @@
-// Command quickstart is the program of that guide. In one transaction it decrements the stock in
-// MariaDB and inserts an order in PostgreSQL.
+// Command quickstart is the program of docs/transactions/quickstart.md. In one transaction it
+// decrements the stock in MariaDB and inserts an order in PostgreSQL.
 package main
 
 import (
@@ -18,7 +18,7 @@ import (
 
 func main() {
 	if len(os.Args) != 3 {
-		log.Fatal("usage: example POSTGRESQL_URL MARIADB_DSN (go run ./databases prints both)")
+		log.Fatal("usage: quickstart POSTGRESQL_URL MARIADB_DSN (in txn, go run ./databases prints both)")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
