@@ -249,7 +249,7 @@ type commitMethod struct {
 	transfer func(ctx context.Context, rows [2]int) error
 }
 
-// commitMethods returns the methods to compare, with everything behind the network. The first three
+// commitMethods returns the methods to compare, with everything behind the network. The first four
 // use only pgx.
 func commitMethods(t testing.TB, n *slowNetwork, pools [2]*pgxpool.Pool) []commitMethod {
 	log := newDecisions(t)
@@ -263,6 +263,7 @@ func commitMethods(t testing.TB, n *slowNetwork, pools [2]*pgxpool.Pool) []commi
 	return []commitMethod{
 		{"2pc", byHand(pools, true, twoPhase)},
 		{"sequential-2pc", byHand(pools, false, twoPhase)},
+		replicatedTwoPhase(t, n, pools),
 		{"local", byHand(pools, true, local)},
 		{"last-resource", throughClient(withoutServers(t), pools, false)},
 		{"finally", throughClient(withoutServers(t), pools, true)},
@@ -388,7 +389,7 @@ func BenchmarkNetwork(b *testing.B) {
 	for i, p := range pools {
 		pools[i] = network.pool(b, fmt.Sprint("database ", i+1), p)
 	}
-	methods := append(commitMethods(b, &network, pools), replicatedTwoPhase(b, &network, pools))
+	methods := commitMethods(b, &network, pools)
 	for _, load := range []struct {
 		name    string
 		clients int

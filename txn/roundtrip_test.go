@@ -215,7 +215,7 @@ func TestRoundTripsOfCommitMethods(t *testing.T) {
 		pools[i] = n.pool(t, fmt.Sprint("database ", i+1), direct)
 	}
 	wants := map[string][3]int{ // in all, locked in database 1, locked in database 2
-		"local": {3, 2, 1}, "2pc": {4, 3, 2}, "sequential-2pc": {6, 4, 4},
+		"local": {3, 2, 1}, "2pc": {4, 3, 2}, "sequential-2pc": {6, 4, 4}, "replicated-2pc": {5, 4, 3},
 		"last-resource": {5, 4, 2}, "finally": {4, 3, 1}, "servers": {5, 4, 3},
 	}
 	for _, m := range commitMethods(t, &n, pools) {
