@@ -5,6 +5,11 @@
 ; In state s a peer lists the transaction as finished. Then each acceptor of majority Q reports, in
 ; some state between s and t. In t the replacement server concludes. The set of participants is
 ; fixed and known. An outcome that a peer passes on from its own catch-up is true by the same proof.
+;
+; The theorem is: if (Ended s) and HasReports, then concludesCommit exactly if (isCommit s). z3
+; proves it for an arbitrary instance r. The last step is on paper: after a commit, apply TopIsSafe
+; and CommitIsConcluded to every instance; after an abort, apply TopIsSafe and AbortIsConcluded to
+; the instance that isAbort names.
 
 (declare-fun Q () Majority)
 

@@ -12,12 +12,13 @@
 ;   3. A ready task stays ready until it is done (ReadyIsStable, AbortIsStable, CommitIsStable).
 ;   4. A ready task is enabled: a successor, given explicitly, is a step and does the task (Can...).
 ;
-; Three steps are on paper:
+; Four steps are on paper:
 ;
 ;   a. There are finitely many tasks, so by 1 the rank is eventually constant. If the branch stayed
 ;      prepared, then by 2 to 4 a task would be enabled forever and never done, which is not fair.
 ;   b. The successors of 4 exist, because each only defines the variables of t in terms of s.
 ;   c. A reachable state has finitely many reports, so one of them is the highest (HasHighest).
+;   d. The obligations are chained: what one proves for arbitrary constants, the next uses for all.
 
 (declare-fun B () Ballot)
 (declare-fun Q () Majority)
@@ -93,7 +94,8 @@
       (= (sent2b t i a c v) (or (sent2b s i a c v) (and (isHere i a) new))))))
   (= (msgs1b t) (msgs1b s)) (joinsB s t)))
 
-; The database applies the outcome: rm.handleOutcome.
+; The database learns the chosen outcome, and applies it. RMOutcome does both in one step, so the
+; fairness of this task includes the announcement: leader.announce, and then rm.handleOutcome.
 (define-fun resolved ((s State) (i RM)) Bool
   (or (= (rmState s i) Committed) (= (rmState s i) Aborted)))
 (define-fun readyToResolve ((s State) (i RM)) Bool (or (isAbort s) (and (joined s i) (isCommit s))))

@@ -78,8 +78,12 @@ func run(args []string, stdout, stderr io.Writer, solver string) int {
 		}
 		fmt.Fprintf(stdout, "%-5s %6.1f s  %s: %s\n", a.text, a.seconds, q.title, says)
 	}
+	if asked == 0 {
+		fmt.Fprintf(stderr, "prove: no query matches %q: try a proof, such as LastResource\n", *only)
+		return 2
+	}
 	fmt.Fprintf(stdout, "%d queries, %d wrong answers\n", asked, wrong)
-	if wrong > 0 || asked == 0 {
+	if wrong > 0 {
 		return 1
 	}
 	return 0

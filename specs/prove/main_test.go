@@ -29,7 +29,7 @@ func TestWrongAnswersFail(t *testing.T) {
 		{"all proved", "-only Init", "echo unsat", 0, ", 0 wrong answers"},
 		{"a mutant that survives", "-only error:", "echo unsat", 1, "WRONG, not sat"},
 		{"an invariant that allows nothing", "-only possible", "echo unsat", 1, "WRONG, not sat"},
-		{"no query", "-only none", "echo unsat", 1, "0 queries"},
+		{"no query", "-only none", "echo unsat", 2, ""},
 		{"no seed", "-seeds 0", "", 2, ""},
 		{"an argument", "all", "", 2, ""},
 	} {
