@@ -234,7 +234,8 @@ func (a *idAllocator) writeRows(ctx context.Context) (idRange, error) {
 	}
 	r := idRange{id: a.next.id, begun: time.Now()}
 	err = a.writeRow(ctx, last, r.id, others)
-	a.next, a.mustProbe = pendingRange{}, err != nil && others != 0
+	a.next = pendingRange{}                 // the ID is spent, even after an error
+	a.mustProbe = err != nil && others != 0 // without others there are no marker rows to save
 	return r, err
 }
 

@@ -143,6 +143,31 @@ func TestOutageOfLastResourceWastesOneMarkerRow(t *testing.T) {
 	})
 }
 
+func TestHungLastResourceIsProbedUntilItResponds(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		allocator := l.open().lastResource.allocatorFor(core.FullSet(2))
+		l.db(2).on("AddRange", hangs)
+		for range 3 {
+			_, err := allocator.renew(limited(t))
+			require.ErrorIs(t, err, errRangeTimeout)
+		}
+		require.Equal(t, 1, l.db(1).count("AddRange"))
+		l.db(2).on("AddRange", nil)
+		l.reset()
+		failBegins(l, 1, 3)
+		require.Equal(t, 1, l.db(2).count("AddRange"), "one probe has succeeded")
+	})
+}
+
+func TestBeginSucceedsAfterResponseToMarkerRowIsLost(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(_ *testing.T, l *scriptLab) {
+		allocator := l.open().lastResource.allocatorFor(core.FullSet(2))
+		failBegins(l, 1, 1)
+		l.db(1).addRange(-allocator.next.id, "", 0)
+		l.begin()
+	})
+}
+
 // TestIDRangeIsSentOnlyOnce covers T6: the first request may still arrive, at any time.
 func TestIDRangeIsSentOnlyOnce(t *testing.T) {
 	failures := map[string]scriptHook{"timeout": hangs, "error": takes(0, errScript)}

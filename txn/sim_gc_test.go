@@ -56,7 +56,7 @@ func (p *simPool) ExpiredRanges(
 	if p.day == 0 {
 		return nil, nil
 	}
-	age = time.Duration(float64(p.day) * float64(age) / float64(24*shardScale))
+	age = time.Duration(float64(p.day) * float64(age) / float64(24*gcScale))
 	return recoveryRequest(ctx, p, func(*simSession) (old []rm.Range) {
 		p.simDB.mu.Lock()
 		defer p.simDB.mu.Unlock()
@@ -70,6 +70,7 @@ func (p *simPool) ExpiredRanges(
 	})
 }
 
+// SetRangeParticipants is not logged, so no failover undoes it. That would only retain the range.
 func (p *simPool) SetRangeParticipants(ctx context.Context, id int64, participants string) error {
 	return p.runReplicated(ctx, func(d *simDB) error {
 		r := d.ranges[id]

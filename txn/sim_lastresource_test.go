@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,20 +24,20 @@ import (
 )
 
 const (
-	shardCount = 4
-	shardScale = time.Minute // Config.hour, so that a client uses a range for a second
+	gcDatabases = 4
+	gcScale     = time.Minute // Config.hour, so that a client uses a range for a second
 )
 
-// shardRun simulates the life cycle of the decision log, which takes days, in seconds. Two services
+// gcRun simulates the life cycle of the decision log, which takes days, in seconds. Two services
 // commit in last-resource mode over two to four databases, while ranges expire, collectors delete
 // them, and operators call Finish and retire a database. No database is restored from a backup.
 //
 // Each transaction writes a row of its own, so the data shows its outcome after its record is gone.
-type shardRun struct {
+type gcRun struct {
 	w       *simtime.World
-	dbs     [shardCount + 1]*simDB // by number
-	sets    []core.Set             // of participants
-	retired atomic.Int32           // the number of a database, or 0
+	dbs     [gcDatabases + 1]*simDB // by number
+	sets    []core.Set              // of participants
+	retired atomic.Int32            // the number of a database, or 0
 	trace   simTrace
 
 	mu     sync.Mutex
@@ -43,42 +45,42 @@ type shardRun struct {
 	counts map[string]int
 }
 
-func shardRow(tx core.TxID) int { return int(tx.Word()) }
+func ownRow(tx core.TxID) int { return int(tx.Word()) }
 
 // TestLastResourceSimulation runs SIM_RUNS seeds from SIM_SEED on, and validates each run against
-// the proof. Together they must take every step of it.
+// the proof. By default it continues until the runs have taken every step of the proof, and had
+// every rare event. Go's scheduler varies the run of a seed, so no fixed number would always do.
 func TestLastResourceSimulation(t *testing.T) {
 	defer stabilizeScheduling()()
-	const enough = 100
-	first, runs, counts := envInt("SIM_SEED", 1), envInt("SIM_RUNS", enough), map[string]int{}
-	for seed := first; seed < first+runs; seed++ {
+	var missing []string
+	if os.Getenv("SIM_RUNS") == "" {
+		missing = append([]string{
+			"committed in 2", "committed in 3", "committed in 4", "overlapped", "answer of Outcome",
+			"recovered in Open", "prepared during a collection", "collector asked an old copy",
+			"operator chose true", "operator chose false", "heuristic record vanished",
+		}, specs.LastResource(1).Actions()...)
+	}
+	first, runs, counts := envInt("SIM_SEED", 1), envInt("SIM_RUNS", 100), map[string]int{}
+	for seed := first; seed < first+runs || len(missing) > 0; seed++ {
+		require.Less(t, seed, first+5*runs, "no run has %q", missing)
 		runtime.GC()
-		r := &shardRun{txs: map[core.TxID]core.Set{}, counts: counts}
+		r := &gcRun{txs: map[core.TxID]core.Set{}, counts: counts}
 		var unsettled error
 		leak := simtime.Run(t, func(*testing.T) { unsettled = r.simulate(seed) })
-		replay := fmt.Sprintf("Replay: SIM_SEED=%d SIM_RUNS=1 go test -run %s .", seed, t.Name())
 		for _, err := range []error{r.trace.validate(counts), r.checkOutcomes(), unsettled, leak} {
-			require.NoError(t, err, replay)
+			require.NoError(t, err, "Replay: SIM_SEED=%d SIM_RUNS=1 go test -count 20 -run %s .",
+				seed, t.Name())
 		}
+		missing = slices.DeleteFunc(missing, func(what string) bool { return counts[what] > 0 })
 	}
 	t.Log(counts)
-	if runs < enough {
-		return
-	}
-	for _, what := range append([]string{
-		"committed in 2", "committed in 3", "committed in 4", "overlapped", "answer of Outcome",
-		"recovered in Open", "prepared during a collection", "operator chose true",
-		"operator chose false",
-	}, specs.LastResource(1).Actions()...) {
-		require.NotZero(t, counts[what], "no run has %s", what)
-	}
 }
 
 // simulate returns an error if the databases do not settle after the faults.
-func (r *shardRun) simulate(seed uint64) error {
+func (r *gcRun) simulate(seed uint64) error {
 	random := rand.New(rand.NewPCG(seed, 1<<41))
 	r.w = simtime.New(seed, simFaultPeriod, nil)
-	for n := 1; n <= shardCount; n++ {
+	for n := 1; n <= gcDatabases; n++ {
 		d := newSimDB(r.w, n, random.IntN(4) == 0)
 		d.trace, d.isNeverRestored = &r.trace, true
 		d.day = time.Duration(500+random.IntN(2000)) * time.Millisecond
@@ -87,20 +89,24 @@ func (r *shardRun) simulate(seed uint64) error {
 		r.w.Process(d.host(), d.run)
 	}
 	for len(r.sets) < 3 {
-		if set := core.Set(random.IntN(1 << shardCount)); set.Len() > 1 {
+		if set := core.Set(random.IntN(1 << gcDatabases)); set.Len() > 1 {
 			r.sets = append(r.sets, set)
 		}
 	}
 	for range 1 + random.IntN(6) {
 		r.w.Schedule(r.randomFaults(random))
 	}
-	for _, name := range simServices {
+	services := slices.Clone(simServices)
+	if random.IntN(4) == 0 {
+		services = append(services, strayService)
+	}
+	for _, name := range services {
 		r.w.Process(name, r.service)
 	}
-	restart := simtime.Fault{Kind: "crash", Who: simServices, For: time.Millisecond}
+	restart := simtime.Fault{Kind: "crash", Who: services, For: time.Millisecond}
 	time.Sleep(simFaultPeriod / 2)
 	if random.IntN(3) == 0 {
-		n := 1 + random.IntN(shardCount)
+		n := 1 + random.IntN(gcDatabases)
 		r.trace.add(simEvent{kind: "Retire", db: n})
 		r.retired.Store(int32(n))
 		r.w.Begin(restart)
@@ -117,14 +123,14 @@ func (r *shardRun) simulate(seed uint64) error {
 }
 
 // plantOrphans prepares branches whose range no database has, so that operators may choose freely.
-func (r *shardRun) plantOrphans(d *simDB) {
-	if d.n == shardCount { // their last resource
+func (r *gcRun) plantOrphans(d *simDB) {
+	if d.n == gcDatabases { // their last resource
 		return
 	}
 	for seq := range 2 {
-		tx, all := foreignLastResourceTx(seq+1).id, core.FullSet(shardCount)
-		r.txs[tx] = all.Without(shardCount)
-		s := &simSession{writes: map[int]int{shardRow(tx): 1}}
+		tx, all := foreignLastResourceTx(seq+1).id, core.FullSet(gcDatabases)
+		r.txs[tx] = all.Without(gcDatabases)
+		s := &simSession{writes: map[int]int{ownRow(tx): 1}}
 		d.misuse = d.prepare(s, xid.Namespace{Cluster: "sim"}.Format(tx, all, uint8(d.n)), nil)
 		d.end(s)
 	}
@@ -132,7 +138,7 @@ func (r *shardRun) plantOrphans(d *simDB) {
 }
 
 // randomFaults returns a failover, the crash of a service, or a network fault.
-func (r *shardRun) randomFaults(random *rand.Rand) []simtime.Fault {
+func (r *gcRun) randomFaults(random *rand.Rand) []simtime.Fault {
 	upTo := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d))) }
 	set := r.sets[random.IntN(len(r.sets))]
 	d, event := r.dbs[set.First()], "prepared "
@@ -162,14 +168,14 @@ func (r *shardRun) randomFaults(random *rand.Rand) []simtime.Fault {
 	return []simtime.Fault{f}
 }
 
-func (r *shardRun) count(what string) {
+func (r *gcRun) count(what string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts[what]++
 }
 
 // Write receives the log of the clients.
-func (r *shardRun) Write(line []byte) (int, error) {
+func (r *gcRun) Write(line []byte) (int, error) {
 	if strings.Contains(string(line), "recovery committed in-doubt transactions") {
 		r.count("recovered in Open")
 	}
@@ -177,7 +183,7 @@ func (r *shardRun) Write(line []byte) (int, error) {
 }
 
 // live returns the databases of a set that are not retired.
-func (r *shardRun) live(set core.Set) (dbs []*simDB) {
+func (r *gcRun) live(set core.Set) (dbs []*simDB) {
 	for ; set != 0; set &= set - 1 {
 		if int32(set.First()) != r.retired.Load() {
 			dbs = append(dbs, r.dbs[set.First()])
@@ -190,16 +196,21 @@ func (r *shardRun) live(set core.Set) (dbs []*simDB) {
 func (d *simDB) hasCommitted(tx core.TxID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.rows[shardRow(tx)] != 0
+	return d.rows[ownRow(tx)] != 0
 }
 
-// checkOutcomes compares the data of all participants, and all answers. Unlike trace validation it
-// covers heuristic completion (T9).
-func (r *shardRun) checkOutcomes() error {
+// checkOutcomes compares the data of all participants, their records, and all answers. Unlike trace
+// validation it covers heuristic completion (T9).
+func (r *gcRun) checkOutcomes() error {
 	outcomes := map[core.TxID]bool{}
 	for tx, set := range r.txs {
 		dbs := r.live(set)
 		outcomes[tx] = dbs[0].hasCommitted(tx)
+		for _, d := range r.live(core.FullSet(gcDatabases)) {
+			if record := d.decision(tx); record != "" && (record == "committed") != outcomes[tx] {
+				return fmt.Errorf("%s: the data contradicts the record in %s", link.ID(tx, set), d.host())
+			}
+		}
 		for _, d := range dbs {
 			if d.hasCommitted(tx) != outcomes[tx] {
 				return fmt.Errorf("atomicity: %s has committed in only one of %s and %s",
@@ -217,12 +228,12 @@ func (r *shardRun) checkOutcomes() error {
 
 // checkSettled returns nil if no branch is prepared, and only rows that T5 retains are left: a
 // range whose marker row expired before it was inserted, and its other marker rows.
-func (r *shardRun) checkSettled() error {
+func (r *gcRun) checkSettled() error {
 	for _, d := range r.dbs[1:] {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 	}
-	for _, d := range r.live(core.FullSet(shardCount)) {
+	for _, d := range r.live(core.FullSet(gcDatabases)) {
 		if d.misuse != nil {
 			return d.misuse
 		}

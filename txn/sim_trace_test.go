@@ -197,12 +197,14 @@ func (r *txReplay) apply(e simEvent) {
 	case "Lock":
 		r.collector, r.barriers = e.by, 0
 		r.must("Lock")
-	default:
+	case "Sync", "Failover", "Retire", "Recover", "SendBarrier":
 		if name == "" {
 			r.applyToLastResource(e)
 		} else {
 			r.applyToParticipant(e, name)
 		}
+	default:
+		panic("unknown kind of event: " + e.kind)
 	}
 }
 
