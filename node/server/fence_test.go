@@ -70,6 +70,26 @@ func TestReplacementClosesConnectionsOfPredecessorAndClients(t *testing.T) {
 	})
 }
 
+// M14: the request passes the first check, and then waits while the replacement is recorded.
+func TestRequestOvertakenByReplacementIsRefused(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		s, h := newServer(c.config), c.peers[3].hello()
+		require.NoError(t, s.openMembership(false))
+		h.From = 1
+		list := func() error {
+			return s.handle(t.Context(), &request{link: &link.Link{}, hello: &h, response: s.response()})
+		}
+		require.NoError(t, list())
+		c.disk.delay.Store(int64(time.Second))
+		replaced := make(chan error, 1)
+		go func() { replaced <- s.members.ReplacePeer(3, "X") }()
+		elapse(time.Second / 2)
+		require.ErrorIs(t, list(), link.ErrReplaced)
+		require.NoError(t, <-replaced)
+	})
+}
+
 // M14: the ID ranges of a peer count only if its store ID is right in that very response.
 func TestRangesFromAnotherStoreAreIgnored(t *testing.T) {
 	t.Parallel()

@@ -111,3 +111,13 @@ func TestTailThatNoCrashLeavesIsRefused(t *testing.T) {
 		require.ErrorIs(t, err, ErrCorrupt, name)
 	}
 }
+
+func TestFrameAfterSummaryKeepsItsLength(t *testing.T) {
+	l, _ := open(t, t.TempDir())
+	defer l.Close()
+	put(t, l, "a")
+	// Without padding, the summary would end with its sector.
+	entry := make([]byte, sectorSize-len(identityFrame())-headerSize-3)
+	require.NoError(t, l.Compact(collect(&[]string{}), func(write func([]byte)) { write(entry) }))
+	require.Greater(t, l.Size(), int64(sectorSize))
+}
