@@ -235,7 +235,7 @@ func (p *paxosMode) handleHello(h *link.Hello, number int) error {
 	defer p.d.mu.Unlock()
 	s := p.sessionOf(h.IDRange)
 	if s.idRange != 0 && h.IDRange != s.idRange {
-		return errors.New("two servers have allocated an ID range for this client at the same time")
+		return errors.New("another server responded first; reconnecting with its ID range")
 	}
 	for i := range p.moved {
 		if address := h.Addresses[i+1]; address != "" {

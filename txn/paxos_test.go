@@ -77,7 +77,7 @@ func TestNextServerIsAskedForRangeIfOneIsSlow(t *testing.T) {
 		require.Len(t, dials(1), 2)
 		require.Len(t, dials(3), 1)
 		require.IsIncreasing(t, []time.Duration{dials(1)[0], dials(2)[0], dials(3)[0], dials(1)[1]})
-		require.Contains(t, l.log.String(), "two servers have allocated an ID range")
+		require.Contains(t, l.log.String(), "another server responded first")
 		require.Equal(t, []uint32{2}, l.server(1).sessions())
 		require.Equal(t, []uint32{2}, l.server(3).sessions())
 		require.Equal(t, 2, l.client.Stats().Servers)

@@ -2,6 +2,7 @@ package link
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -20,4 +21,25 @@ func TestReportCountsUntilItsSenderIsReplaced(t *testing.T) {
 	require.ErrorIs(t, check("ONE", "THREE"), ErrRefused)
 	require.NoError(t, check("THREE", "ONE"))
 	require.Equal(t, []string{"ONE"}, fence.Replaced())
+}
+
+func TestServerReplacedDuringHandshakeIsDisconnected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &pipeNet{servers: map[string]func(*Link){address1: func(l *Link) {
+			h := l.Hello
+			h.StoreID = "ONE"
+			if l.Greet(&h) == nil {
+				_ = l.Messages(nil) // until the connection closes
+			}
+		}}}
+		var fence Fence
+		var peer Peer
+		go peer.Dial(t.Context(), &Dialer{
+			Address: address1, Net: n.dial, Greet: func() Hello { return Hello{} }, Verify: fence.Check,
+			Welcome: func(*Hello) error { return fence.Check(&Hello{ReplacedStores: []string{"ONE"}}) },
+		})
+		synctest.Wait()
+		require.NotEmpty(t, fence.Replaced())
+		require.False(t, peer.Up())
+	})
 }

@@ -84,8 +84,13 @@ func (s *server) checkResponse(h *link.Hello) error {
 	err := fmt.Errorf("%w: server %d knows server %d by another store ID than that of %s. Start this "+
 		"server with its own data directory. If that is permanently lost, start it with --replace and "+
 		"an empty one", ErrLost, h.Server, s.ID, s.Data)
-	if s.Replace && !s.hasLog() {
+	switch {
+	case s.Replace && !s.hasLog():
 		err = s.supersededError()
+	case slices.Contains(h.ReplacedStores, s.members.ID()):
+		err = fmt.Errorf("%w: %s has been replaced as server %d. Leave this process stopped, and run "+
+			"the replacement. Only if its directory is lost too, start with --replace and an empty one",
+			ErrLost, s.Data, s.ID)
 	}
 	s.stop(err)
 	return err

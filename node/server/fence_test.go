@@ -174,3 +174,19 @@ func TestSupersededReplacementDoesNotResume(t *testing.T) {
 		})
 	}
 }
+
+// M15: the replacement X reached only server 1 before it was superseded.
+func TestSupersededReplacementCannotEvictSuccessor(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		h := c.peers[1].hello()
+		h.ReplacedStores = []string{"STORE3", "X"}
+		c.mustRequest(h)
+		require.Equal(t, []string{"X"}, c.mustRequest(h).ReplacedStores, "a report evicts no peer")
+		c.peers[3].replace()
+		c.peers[3].setDown(true)
+		_, err := c.request(c.peers[3].replacement(link.Replaces, "X"))
+		require.ErrorIs(t, err, link.ErrReplaced)
+	})
+}

@@ -174,6 +174,13 @@ func (s *server) observePeer(r *request) (err error) {
 	if r.response.PeerStoreID, err = s.members.AddPeer(peer, h.StoreID); err != nil {
 		return err
 	}
+	// A superseded replacement may have reached only the sender. It must not evict its successor here
+	// (M15). An unverified directory learns nothing, because its reports can stop a peer.
+	if s.isVoter() {
+		if err := s.members.AddReplaced(h.ReplacedStores); err != nil {
+			return err
+		}
+	}
 	r.response.PeerPosition, err = s.members.ObservePosition(peer, h.StoreID, h.Position)
 	return err
 }

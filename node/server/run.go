@@ -118,13 +118,14 @@ func newServer(c Config) *server {
 		c.Log = link.DefaultLog()
 	}
 	c.Quiet = cmp.Or(c.Quiet, link.DefaultQuietPeriod)
+	stateLog := c.Log.With("cluster", c.Cluster, "server", c.ID)
 	c.Log = link.RateLimited(c.Log).With("cluster", c.Cluster, "server", c.ID)
 	s := &server{
 		Config: c, layout: link.NewLayout(len(c.Servers)), host: process.NewHost(),
 		peers: make([]link.Peer, len(c.Servers)), clients: newClientSet(),
 		verifiedBy: make(chan int, len(c.Servers)), ready: make(chan struct{}),
 		rangePool: make(chan uint32, rangePoolSize), useLegacyRange: make(chan struct{}),
-		catchUpDue: make(chan struct{}, 1),
+		catchUpDue: make(chan struct{}, 1), stateLog: stateLog,
 	}
 	for range c.Servers {
 		s.rangeSyncDue = append(s.rangeSyncDue, make(chan struct{}, 1))

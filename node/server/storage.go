@@ -29,10 +29,13 @@ func (realDisk) Open(dir, identity string, each func([]byte) error) (Log, error)
 // openIn opens the log in a directory, and reports a torn write that it has truncated.
 func (s *server) openIn(dir, identity string, each func([]byte) error) (*watchedLog, error) {
 	defer s.watchdog.begin("open", dir)()
-	log, err := s.Disk.Open(dir, identity, each)
+	log, err := s.Disk.Open(dir, identity, s.watchdog.reading(dir, each))
 	if errors.Is(err, wal.ErrCorrupt) {
-		return nil, fmt.Errorf("%w. Never truncate it: start this server with --replace and an empty "+
-			"data directory", err)
+		remedy := "start this server with --replace and an empty data directory"
+		if len(s.Servers) == 1 {
+			remedy = "no peer has a copy, so start a new cluster (docs/operations/replace-server.md)"
+		}
+		return nil, fmt.Errorf("%w. Never truncate it: %s", err, remedy)
 	}
 	if err != nil {
 		return nil, err
@@ -66,6 +69,7 @@ func (l *watchedLog) Frames() uint64 { return l.frames.Load() }
 func (l *watchedLog) Size() int64    { return l.size.Load() }
 
 func (l *watchedLog) noteEnd() {
+	l.watchdog.progress(l.dir)
 	l.frames.Store(l.Log.Frames())
 	l.size.Store(l.Log.Size())
 }
@@ -79,7 +83,7 @@ func (l *watchedLog) Sync() (uint64, error) {
 func (l *watchedLog) Compact(take func([]byte) error, give func(write func([]byte))) error {
 	defer l.watchdog.begin("compaction", l.dir)()
 	defer l.noteEnd()
-	return l.Log.Compact(take, give)
+	return l.Log.Compact(l.watchdog.reading(l.dir, take), give)
 }
 
 func (l *watchedLog) Close() error {

@@ -24,12 +24,12 @@ var errStalled = errors.New("disk stalled")
 // watchdog tracks the disk operations in progress. The zero value is ready for concurrent use.
 type watchdog struct {
 	mu      sync.Mutex
-	running []*diskOperation // the oldest first
+	running []*diskOperation
 }
 
 type diskOperation struct {
 	name, dir string
-	seconds   int // in ticks and not by the clock, so that a paused process does not blame its disk
+	seconds   int // without progress; in ticks, so that a paused process does not blame its disk
 }
 
 // begin notes an operation on the log in dir, until end is called.
@@ -45,6 +45,26 @@ func (w *watchdog) begin(name, dir string) (end func()) {
 	}
 }
 
+// progress notes that the log in dir has advanced. A long replay is no stall, nor is a wait behind
+// slow syncs.
+func (w *watchdog) progress(dir string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, op := range w.running {
+		if op.dir == dir {
+			op.seconds = 0
+		}
+	}
+}
+
+// reading makes each entry that is read from the log in dir count as progress.
+func (w *watchdog) reading(dir string, each func([]byte) error) func([]byte) error {
+	return func(entry []byte) error {
+		w.progress(dir)
+		return each(entry)
+	}
+}
+
 func (w *watchdog) tick() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,16 +73,17 @@ func (w *watchdog) tick() {
 	}
 }
 
-// stall returns the age of the oldest operation and an errStalled, or 0 and nil if none is stalled.
+// stall returns the duration of the longest stall and an errStalled, or 0 and nil.
 func (w *watchdog) stall() (seconds int, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.running) == 0 || w.running[0].seconds < stallSeconds {
-		return 0, nil
+	for _, op := range w.running {
+		if op.seconds >= stallSeconds && op.seconds > seconds {
+			seconds = op.seconds
+			err = fmt.Errorf("%w: %s of the log in %s has not returned", errStalled, op.name, op.dir)
+		}
 	}
-	op := w.running[0]
-	return op.seconds, fmt.Errorf("%w: %s of the log in %s has not returned", errStalled,
-		op.name, op.dir)
+	return seconds, err
 }
 
 // watchDisk returns the result of the server. If the disk stalls for too long, or during shutdown,
@@ -83,10 +104,10 @@ func (s *server) watchDisk(ctx context.Context, result <-chan error) error {
 			s.stop(err)
 			return err
 		case err != nil && !wasStalled:
-			s.Log.Error("not ready until the disk responds", "err", err)
+			s.stateLog.Error("not ready until the disk responds", "err", err)
 			s.incoming.closeIf(needsDisk)
 		case err == nil && wasStalled:
-			s.Log.Warn("disk responds again")
+			s.stateLog.Warn("disk responds again")
 		}
 		wasStalled = err != nil
 	}

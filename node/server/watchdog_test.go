@@ -104,3 +104,42 @@ func TestShutdownDoesNotWaitForStalledDisk(t *testing.T) {
 		require.Less(t, time.Since(begun), 10*time.Second)
 	})
 }
+
+func TestEveryStallIsLogged(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		client := c.connect(c.hello(oldRange, 1))
+		for seq := range uint32(3) {
+			resume := c.disk.hang("data")
+			client.send(voteMsg(txIn(oldRange, seq+1)))
+			elapse(10 * time.Second)
+			resume()
+			elapse(3 * time.Second)
+		}
+		require.Equal(t, 3, strings.Count(c.output(), "not ready until the disk responds"))
+		require.Equal(t, 3, strings.Count(c.output(), "disk responds again"))
+	})
+}
+
+func TestSlowProgressIsNoStall(t *testing.T) {
+	t.Parallel()
+	s := newServer(Config{Disk: &memoryDisk{}})
+	takeSecond := func([]byte) error {
+		s.watchdog.tick()
+		_, err := s.watchdog.stall()
+		return err
+	}
+	log, err := s.openIn("data", "test", nil)
+	require.NoError(t, err)
+	defer s.watchdog.begin("stat", "data")() // it waits behind the other operations
+	for range 2 * stallSeconds {
+		log.Append([]byte("entry"))
+		_, err := log.Sync()
+		require.NoError(t, err)
+		require.NoError(t, takeSecond(nil))
+	}
+	_, err = s.openIn("data", "test", takeSecond)
+	require.NoError(t, err)
+	require.NoError(t, log.Compact(takeSecond, func(func([]byte)) {}))
+}

@@ -91,10 +91,13 @@ func (s *Store) ReplacePeer(server int, id string) error {
 	return s.persist(record{Server: server, StoreID: id})
 }
 
-// AddReplaced records store IDs that a peer reports as replaced.
+// AddReplaced records store IDs that a peer reports as replaced. It ignores those on record for a
+// server, because only ReplacePeer changes them (M1).
 func (s *Store) AddReplaced(ids []string) error {
 	defer s.lock()()
-	if !slices.ContainsFunc(ids, func(id string) bool { return !s.isReplaced(id) }) {
+	known := slices.AppendSeq(s.Replaced(), maps.Values(s.StoreIDs()))
+	isKnown := func(id string) bool { return slices.Contains(known, id) }
+	if ids = slices.DeleteFunc(slices.Clone(ids), isKnown); len(ids) == 0 {
 		return nil
 	}
 	return s.persist(record{Replaced: ids})

@@ -39,5 +39,5 @@
 //
 // A disk that loses synced data can leave what a crash leaves, which Open cannot detect: a shorter
 // file, zeroed sectors in the last frame alone, or zeros from a frame's length to the end of the
-// file. The function pad keeps lost sectors from causing the last.
+// file. The function pad keeps zeroed sectors from causing the last, but dropped writes still do.
 package wal

@@ -37,12 +37,16 @@ func (r remainder) isTorn() bool {
 	if bytes.HasPrefix(r.data, []byte(magic)) && r.isWritten(last) && r.data[last] != endMark {
 		return false
 	}
-	for i := 0; i < last; i += sectorSize {
+	return r.hasUnwrittenSector()
+}
+
+func (r remainder) hasUnwrittenSector() bool {
+	for i := 0; i < len(r.data); i += sectorSize {
 		if !r.isWritten(i) {
 			return true
 		}
 	}
-	return !r.isWritten(last)
+	return !r.isWritten(len(r.data) - 1)
 }
 
 // isWritten reports whether byte i has certainly reached the disk: its sector is not all zeros.

@@ -121,3 +121,16 @@ func TestFrameAfterSummaryKeepsItsLength(t *testing.T) {
 	require.NoError(t, l.Compact(collect(&[]string{}), func(write func([]byte)) { write(entry) }))
 	require.Greater(t, l.Size(), int64(sectorSize))
 }
+
+// A documented limit: dropped writes leave the same image as one long frame that was never written.
+func TestDroppedWritesLookLikeCrash(t *testing.T) {
+	disk := newFile(t)
+	l, _ := disk.restart(t)
+	kept := l.Size()
+	put(t, l, "a")
+	put(t, l, "b")
+	clear(disk.saved[kept:])
+	_, cut, err := replay(disk.saved)
+	require.NoError(t, err)
+	require.Equal(t, l.Size()-kept, cut)
+}
