@@ -169,6 +169,16 @@ stage_fuzz() {
 
 stage_simulate() { make simulate; }
 
+# The commit is a version whose servers do not fence a replaced peer.
+stage_upgrade() {
+	local older
+	older=$(mktemp -d)
+	git archive b21eff66 | tar -x -C "$older"
+	go build -C "$older/txn" -o "$PWD/bin/older-ops" ./cmd/paxoscommit-ops
+	rm -r "$older"
+	go run ./internal/gotest txn -run TestOlderServer . -older "$PWD/bin/older-ops"
+}
+
 # Correct services must pass many runs, and simulated TCP must behave as loopback does.
 stage_simtest() {
 	SIMTEST_RUNS=1000 go run ./internal/gotest examples/simtest/bugs -timeout 60m -run TestFixedServicePasses .
