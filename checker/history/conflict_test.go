@@ -3,6 +3,7 @@ package history
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/anishathalye/porcupine"
@@ -118,4 +119,20 @@ get,,13,14
 `
 	require.Regexp(t, `counterexample, 3 operations:\n  line 6:.*\n  line 7:.*\n  line 8:`,
 		textReport(t, log, ReadOptions{}))
+}
+
+// No read returns the value of the put itself, and it is still pending at the stale read.
+func TestCounterexampleKeepsPendingWriteThatAnAppendExtends(t *testing.T) {
+	const log = `op,value,start,end
+put,a,1,100
+append,b,2,3
+get,ab,4,5
+append,c,6,7
+get,ab,8,9
+`
+	h, err := ReadWith(strings.NewReader(log), ReadOptions{Initial: `""`})
+	require.NoError(t, err)
+	r := h.Judge(testBudget)
+	require.Equal(t, 4, r.Stuck)
+	require.Equal(t, r.Stuck, h.Shrink(r, testBudget).Judge(testBudget).Stuck)
 }

@@ -82,11 +82,13 @@ func (h *History) ReadAgain(r io.Reader) (*History, error) {
 }
 
 // FromPorcupine returns the history of ops under a porcupine.Model, including its Partition. It
-// fails if the model lacks Init or Step, if an operation returns before its call, or if Partition
-// returns operations that it was not given.
+// fails if the model lacks Init or Step, or if an operation returns before its call.
+//
+// Operations are checked as Partition returns them. If it splits, copies or adds some, a [Result]
+// numbers the additional ones from len(ops). [History.Describe] accepts those numbers.
 //
 // An operation whose Return is math.MaxInt64 never returned: it may take effect at any time after
-// its call, or never. As in Porcupine, partitions are checked concurrently.
+// its call, or never. A check calls one function of the model at a time.
 func FromPorcupine(model porcupine.Model, ops []porcupine.Operation) (*History, error) {
 	return wrap(search.FromPorcupine(model, ops))
 }

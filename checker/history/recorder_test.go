@@ -186,11 +186,6 @@ func TestInvalidModelsAreRejected(t *testing.T) {
 	var rec history.Recorder
 	rec.Call(0, request{"put", "x", "1"}).Return(nil)
 	require.ErrorContains(t, rec.Check(porcupine.Model{}), "needs Init and Step")
-	forgetful := store()
-	forgetful.Partition = func(ops []porcupine.Operation) [][]porcupine.Operation {
-		return [][]porcupine.Operation{{{Input: ops[0].Input}}}
-	}
-	require.ErrorContains(t, rec.Check(forgetful), "Partition must return each operation")
 	backwards := []porcupine.Operation{{Input: request{}, Call: 2, Return: 1}}
 	_, err := history.FromPorcupine(store(), backwards)
 	require.ErrorContains(t, err, "operation 0 returns at 1, before its call at 2")

@@ -111,6 +111,9 @@ type Report struct {
 	// Window names the operations of a long prefix between which Stuck was last possible. It is set
 	// if Short is missing or long.
 	Window []string `json:"window,omitempty"`
+	// Times maps the description of an operation of a file to its interval, such as "from 10 to 20",
+	// in the unit of the file. It has no entry if the file gives no time.
+	Times map[string]string `json:"times,omitempty"`
 	// Why explains the violation, one sentence per line. See [Result.Why].
 	Why []string `json:"why,omitempty"`
 

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -168,7 +169,8 @@ func TestOverlappingOperationsAreDrawnInSeparateRows(t *testing.T) {
 	var page strings.Builder
 	require.NoError(t, h.Draw(&page, r))
 	rows := regexp.MustCompile(`" style="grid-area:\d+`).FindAllString(page.String(), -1)
-	require.Len(t, slices.Compact(rows), len(ops))
+	require.NotEqual(t, rows[0], rows[1])
+	require.Equal(t, rows[0], rows[2], "a free row is reused")
 }
 
 func TestReturnAtMaxInt64IsIndeterminate(t *testing.T) {
@@ -194,11 +196,17 @@ func TestCheckEvents(t *testing.T) {
 	require.Empty(t, failure(model, put, get, got))
 	require.Regexp(t, `#1 \[2, 3\] .*\nregression test: .*_test.go`,
 		failure(model, put, done, get, got))
+	require.Contains(t, failure(model, put, porcupine.Event{Id: 9, Value: put.Value}, done, get, got),
+		"#1 has no return event")
 	require.Contains(t, failure(model, done, put), "event 0 returns Id 7")
 	require.Contains(t, failure(model, put, put), "event 1 repeats Id 7")
 	require.Contains(t, failure(model, put, done, done), "event 2 repeats Id 7")
 	model.PartitionEvent = func(all []porcupine.Event) [][]porcupine.Event {
 		return [][]porcupine.Event{all[:2], all[2:]}
+	}
+	require.Empty(t, failure(model, put, done, get, got))
+	model.PartitionEvent = func([]porcupine.Event) [][]porcupine.Event {
+		return [][]porcupine.Event{{put, done}, {put, get, got, done}} // It copies and reorders.
 	}
 	require.Empty(t, failure(model, put, done, get, got))
 }
@@ -253,4 +261,101 @@ func BenchmarkUserModel(b *testing.B) {
 			}
 		})
 	}
+}
+
+// A model may have a cache without a lock.
+func TestModelIsNotCalledConcurrently(t *testing.T) {
+	var ops []porcupine.Operation
+	for key := range 20 {
+		ops = append(ops, porcupine.Operation{Input: request{"put", fmt.Sprint(key), "1"}})
+	}
+	var running atomic.Int32
+	model := store()
+	model.Step = func(state, _, _ any) (bool, any) {
+		isAlone := running.Add(1) == 1
+		defer running.Add(-1)
+		time.Sleep(time.Millisecond) //nolint:forbidigo // Another call gets time to overlap.
+		return isAlone, state
+	}
+	history.CheckOperations(t, model, ops)
+}
+
+func TestStepGetsOperationsAsPartitionReturnsThem(t *testing.T) {
+	model := versioned()
+	model.Step = func(state, input, output any) (bool, any) { return input == 2 && output == 2, state }
+	model.Partition = func(all []porcupine.Operation) [][]porcupine.Operation {
+		all[0].Input, all[0].Output = 2, 2
+		return [][]porcupine.Operation{all}
+	}
+	model.PartitionEvent = func(all []porcupine.Event) [][]porcupine.Event {
+		all[0].Value, all[1].Value = 2, 2
+		return [][]porcupine.Event{all}
+	}
+	history.CheckEvents(t, model, []porcupine.Event{{Value: 1}, {Kind: porcupine.ReturnEvent}})
+	ops := []porcupine.Operation{{Input: 1, Output: 1}}
+	h, r := checked(t, model, ops, history.DefaultBudget)
+	require.Equal(t, checker.Holds, r.Verdict)
+	var test strings.Builder
+	require.NoError(t, h.WriteTest(&test))
+	require.Contains(t, test.String(), "Input: 2,")
+	require.True(t, porcupine.CheckOperations(model, ops))
+}
+
+func TestStatesWithEqualHashesStayDistinct(t *testing.T) {
+	model := store()
+	model.Hash = func(any) uint64 { return 0 }
+	history.CheckOperations(t, model, []porcupine.Operation{
+		{Input: request{"put", "x", "1"}, Return: 1},
+		{Input: request{"put", "x", "2"}, Return: 1},
+		{Input: request{"get", "x", ""}, Call: 2, Output: "1", Return: 3},
+	})
+}
+
+func TestStatesThatNeverRepeatNeedNoEqual(t *testing.T) {
+	_, r := checked(t, porcupine.Model{
+		Init: func() any { return []any{} },
+		Step: func(_, input, _ any) (bool, any) { return input != nil, []any{input} },
+	}, []porcupine.Operation{{Input: 1}, {Call: 1, Return: 1}}, history.DefaultBudget)
+	require.Equal(t, 1, r.Stuck)
+}
+
+func TestAnyPartitionAgreesWithPorcupine(t *testing.T) {
+	type ops = []porcupine.Operation
+	for name, partition := range map[string]func(ops) []ops{
+		"reads Metadata": func(all ops) []ops {
+			if all[0].Metadata == all[1].Metadata {
+				return []ops{all}
+			}
+			return []ops{all[:1], all[1:]}
+		},
+		"drops Metadata": func(all ops) []ops { all[1].Metadata = nil; return []ops{all} },
+		"extends":        func(all ops) []ops { all[0].Return = 9; return []ops{all} },
+		"copies":         func(all ops) []ops { return []ops{all, all[1:]} },
+		"reverses":       func(all ops) []ops { return []ops{{all[1], all[0]}} },
+	} {
+		for _, seen := range []string{"", "1"} {
+			model, all := store(), ops{
+				{Input: request{"put", "x", "1"}, Return: 1, Metadata: "shard"},
+				{Input: request{"get", "x", ""}, Call: 2, Output: seen, Return: 3, Metadata: "shard"},
+			}
+			model.Partition = partition
+			h, r := checked(t, model, all, history.DefaultBudget)
+			require.Equal(t, porcupine.CheckOperations(model, all), r.Verdict == checker.Holds, name)
+			if r.Verdict != checker.Holds {
+				require.Contains(t, h.Report(r).Stuck, "#1 [2, 3]", name)
+				require.NoError(t, h.Draw(io.Discard, r))
+			}
+		}
+	}
+}
+
+func TestLongHistoryOfAPlainRegisterIsMinimized(t *testing.T) {
+	var ops []porcupine.Operation
+	for i := range int64(700) {
+		put := request{"put", "x", fmt.Sprint(i)}
+		ops = append(ops, porcupine.Operation{Input: put, Call: i, Return: i})
+	}
+	ops[699].Input, ops[699].Output = request{"get", "x", ""}, "690"
+	h, r := checked(t, store(), ops, history.DefaultBudget)
+	require.Len(t, h.Report(r).Short, 3)
 }

@@ -74,6 +74,7 @@ func TestMappedValues(t *testing.T) {
 			"{:process 0 :type :go :f :load}\n{:process 0 :type :ok :f :load :value 0}\n",
 			"f:load=read,type:go=invoke", "^Ok",
 		},
+		{head, "status:ok=ok,status:4xx=fail", `matched no row: "?status:4xx"?\.`},
 		{head, "status=ok", "^refused.*want COLUMN:VALUE=MEANING"},
 		{head, "status:5=gone,status:0=ok", "^refused.*want COLUMN:VALUE=MEANING"},
 		{head, "status:5=gone,op:0=read", "^refused"},
@@ -100,4 +101,17 @@ func TestEmptyCellIsAnAbsentField(t *testing.T) {
 		require.Regexp(t, want, report)
 		require.Equal(t, textReport(t, lines, ReadOptions{Map: values}), report)
 	}
+}
+
+func TestDefaultOfALateColumnIsNotSkipped(t *testing.T) {
+	const log = `{"process":0,"type":"call","f":"write","value":1}
+{"process":0,"type":"return"}
+{"process":1,"type":"call","f":"read"}
+{"process":1,"type":"return","value":1,"status":"ok"}
+`
+	o := ReadOptions{Map: "status:=fail", Initial: "0"}
+	require.Regexp(t, "^refused: line 2: .*first appears later", textReport(t, log, o))
+	fixed := strings.Replace(log, `"return"}`, `"return","status":null}`, 1)
+	require.Regexp(t, "^Illegal", textReport(t, fixed, o))
+	require.Regexp(t, "^Ok", textReport(t, log, ReadOptions{Map: "status:=ok"}))
 }

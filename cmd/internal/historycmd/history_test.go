@@ -79,12 +79,12 @@ func TestHistoryOfAHundredThousandEvents(t *testing.T) {
 	code, stdout, _ = app.Run(stale, "history", "-")
 	require.Equal(t, 1, code)
 	require.Contains(t, stdout, `longest linearizable prefix, 4 operations:
-  line 1: process 0: write 0
-  line 3: process 0: read -> 0
-  line 5: process 0: write 2
-  line 7: process 0: read -> 2
+  line 1: process 0: write 0  (from 0 to 1)
+  line 3: process 0: read -> 0  (from 2 to 3)
+  line 5: process 0: write 2  (from 4 to 5)
+  line 7: process 0: read -> 2  (from 6 to 7)
 the state is then register=2, and this operation cannot be linearized:
-  line 99999: process 0: read -> 0
+  line 99999: process 0: read -> 0  (from 99998 to 100000)
 `)
 }
 
@@ -101,8 +101,8 @@ func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o666))
 	code, stdout, _ = app.Run("", "history", file)
 	require.Equal(t, cli.ExitViolated, code)
-	require.Contains(t, stdout, "line 5: process 0: write 2\n")
-	require.Contains(t, stdout, "line 136001: process 1: read -> 2\n")
+	require.Contains(t, stdout, "line 5: process 0: write 2  (from 4 to 5)\n")
+	require.Contains(t, stdout, "line 136001: process 1: read -> 2  (from 300000 to 300001)\n")
 	require.NotContains(t, stdout, "pruned")
 }
 

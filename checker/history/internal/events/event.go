@@ -39,6 +39,7 @@ type Event struct {
 	Time    int64
 	Line    int
 	Marks   Marks
+	logged  Timestamp
 }
 
 // Marks are the attributes of an event that only some of Jepsen's workloads use.

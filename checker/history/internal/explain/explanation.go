@@ -28,7 +28,7 @@ func New(h *search.History, r search.Result) *Explanation {
 	return &Explanation{
 		h: h, r: r,
 		Minimized: sync.OnceValue(func() *search.History {
-			short, _ := search.Within(h, func() *search.History { return h.Shrink(r, search.ExplainSteps) })
+			short, _ := search.Within(h, func() *search.History { return h.Minimize(r) })
 			return cmp.Or(short, h)
 		}),
 		window: sync.OnceValue(func() search.Window {
@@ -64,17 +64,16 @@ func (e *Explanation) highlighted() (ids []int) {
 }
 
 // describeWindow returns Report.Window.
-func (e *Explanation) describeWindow() []string {
-	w := e.window()
+func (r *Report) describeWindow(h *search.History, w search.Window) []string {
 	if w.Closed < 0 {
 		return nil
 	}
-	lines := []string{"from the initial state", "until " + models.Describe(e.h, w.Closed)}
+	lines := []string{"from the initial state", "until " + r.describe(h, w.Closed)}
 	if w.Opened >= 0 {
-		lines[0] = "after " + models.Describe(e.h, w.Opened)
+		lines[0] = "after " + r.describe(h, w.Opened)
 	}
 	if w.Witness >= 0 {
-		lines = append(lines, "but it was invoked after "+models.Describe(e.h, w.Witness))
+		lines = append(lines, "but it was invoked after "+r.describe(h, w.Witness))
 	}
 	return lines
 }

@@ -21,9 +21,11 @@ import (
 
 // This history is not linearizable.
 func %s(t *testing.T) {
-	ops := []porcupine.Operation{
-%s	}
-	h, err := history.FromPorcupine(model, ops) // Replace model with your porcupine.Model.
+	parts := [][]porcupine.Operation{{
+%s	}}
+	m := model // Replace model with your porcupine.Model.
+	m.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return parts }
+	h, err := history.FromPorcupine(m, slices.Concat(parts...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,11 +38,14 @@ func %s(t *testing.T) {
 // writeUserTest is WriteTestAs for a history under a porcupine.Model.
 func writeUserTest(h *search.History, w io.Writer, pkg, test string) error {
 	p := literalPrinter{pkg: pkg, imports: map[string]string{
-		"testing": "testing", "porcupine": "github.com/anishathalye/porcupine",
+		"slices": "slices", "testing": "testing", "porcupine": "github.com/anishathalye/porcupine",
 		"checker": "paxoscommit/checker", "history": "paxoscommit/checker/history",
 	}}
 	var ops, imports strings.Builder
-	for _, o := range h.Ops {
+	for i, o := range h.Ops { // They are grouped by partition.
+		if i > 0 && o.Program[0].Cell != h.Ops[i-1].Program[0].Cell {
+			ops.WriteString("\t}, {\n")
+		}
 		end := strconv.FormatInt(o.Return, 10)
 		if o.Open {
 			end, p.imports["math"] = "math.MaxInt64", "math"
@@ -49,7 +54,8 @@ func writeUserTest(h *search.History, w io.Writer, pkg, test string) error {
 		fmt.Fprintf(&ops, "\t\t{ClientId: %d, Input: %s, Call: %d, Output: %s, Return: %s},\n", o.Process,
 			p.typed(reflect.ValueOf(op.Input), 0), o.Call, p.typed(reflect.ValueOf(op.Output), 0), end)
 		if p.err != nil {
-			return fmt.Errorf("cannot write operation %d as Go: %w; record plain data instead", o.ID, p.err)
+			return fmt.Errorf("cannot write operation %d as Go: %w; record plain data instead",
+				h.User.Index(o.ID), p.err)
 		}
 	}
 	byPath := func(a, b string) int { return strings.Compare(p.imports[a], p.imports[b]) }

@@ -64,6 +64,8 @@ func (p *literalPrinter) value(v reflect.Value, depth int) string {
 		return strconv.FormatUint(v.Uint(), 10)
 	case v.CanFloat() && !math.IsNaN(v.Float()) && !math.IsInf(v.Float(), 0):
 		return strconv.FormatFloat(v.Float(), 'g', -1, v.Type().Bits())
+	case v.CanFloat():
+		return p.fail(fmt.Errorf("%v has no literal", v.Float()))
 	case kind == reflect.Interface:
 		return p.typed(v.Elem(), depth+1)
 	case (kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map) && v.IsNil():

@@ -76,12 +76,19 @@ func chart(h *search.History, bars []bar) string {
 	slices.Sort(ends)
 	ends = slices.Compact(ends)
 	var chart strings.Builder
-	row, lane, busyUntil := 0, math.MinInt, int64(0)
+	var busyUntil []int64 // By row.
+	firstRow, lane := 0, math.MinInt
 	for _, b := range bars {
+		if b.process != lane {
+			firstRow, lane = len(busyUntil), b.process
+		}
 		// Operations of one client may overlap, and one bar must not cover another.
-		if b.process != lane || b.from < busyUntil {
-			lane = b.process
+		row := firstRow + 1 // CSS counts from 1.
+		for row <= len(busyUntil) && b.from < busyUntil[row-1] {
 			row++
+		}
+		if row > len(busyUntil) {
+			busyUntil = append(busyUntil, 0)
 			name := models.Client(h, lane)
 			if lane == events.Nemesis {
 				name = "faults"
@@ -89,7 +96,7 @@ func chart(h *search.History, bars []bar) string {
 			fmt.Fprintf(&chart, `<b style="grid-area:%d/1">%s</b>`, row, html.EscapeString(name))
 			fmt.Fprintf(&chart, `<i style="grid-area:%d/2/auto/%d"></i>`+"\n", row, len(ends)+1)
 		}
-		busyUntil = max(b.to, b.from+1)
+		busyUntil[row-1] = max(b.to, b.from+1)
 		column := func(time int64) int {
 			i, _ := slices.BinarySearch(ends, time)
 			return i + 2
@@ -142,8 +149,9 @@ func (e *Explanation) bars() []bar {
 	for i := range bars {
 		s := &all[i]
 		b := bar{
-			process: s.Process, from: s.Call, to: s.End(), title: models.Describe(h, s.ID),
-			text: events.Clip(models.Label(h, s.ID), events.LongText),
+			process: s.Process, from: s.Call, to: s.End(),
+			title: withInterval(models.Describe(h, s.ID), models.Interval(h, s.ID)),
+			text:  events.Clip(models.Label(h, s.ID), events.LongText),
 		}
 		if n := slices.Index(about, s.ID); n >= 0 {
 			b.class = "part"

@@ -122,6 +122,18 @@ func (c *clock) read(r *row, cell cell) (instant, error) {
 	return t, c.sameUnit(r, cell, number)
 }
 
+// logged returns a time in the notation of a cell, which is absent or was read last.
+func (c *clock) logged(ns int64, cell cell) events.Timestamp {
+	switch {
+	case cell.value == nil || ns == never.ns:
+		return events.Timestamp{}
+	case c.isDate:
+		return events.Timestamp{Nanos: ns, Unit: events.DateUnit}
+	default:
+		return events.Timestamp{Nanos: ns, Unit: cmp.Or(cell.unit, c.unit, 1)}
+	}
+}
+
 // sameUnit returns an error if a Unix timestamp is about 1000^k times the previous one, which
 // indicates a change of unit.
 func (c *clock) sameUnit(r *row, cell cell, number float64) error {
@@ -173,6 +185,12 @@ func (c *clock) interval(r *row, op *operation) (err error) {
 		until.ns += op.length()
 	default:
 		until = never
+	}
+	if op.timing == exact {
+		op.invoke.SetLogged(c.logged(op.start.ns, known))
+	}
+	if op.timing == exact || op.timing == endOnly {
+		op.done.SetLogged(c.logged(until.ns, known))
 	}
 	op.finish(until)
 	return err

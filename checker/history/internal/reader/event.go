@@ -45,12 +45,19 @@ func (p *parser) stream(r *row) error {
 	if err != nil {
 		return err
 	}
+	if stated == events.OK || stated == events.Fail {
+		if err := p.schema.checkStreamedDefaults(r); err != nil {
+			return err
+		}
+	}
 	c := p.clients[e.Process]
 	late, err := p.clock.advance(r)
 	if err != nil {
 		return err
 	}
-	if e.Time = p.clock.now; c != nil {
+	e.Time = p.clock.now
+	e.SetLogged(p.clock.logged(p.clock.now-late, r.find(roleTime)))
+	if c != nil {
 		if e.Type == events.Invoke {
 			c.invoked = e.Time
 		} else if e.Time-late < c.invoked {
@@ -181,6 +188,7 @@ func (p *parser) pairs() (ops []operation, err error) {
 	var at instant
 	for i := range p.rows {
 		r, e := &p.rows[i], events.Event{}
+		p.schema.addDefaults(r) // A column may first appear in a later row.
 		if _, err := p.decodeEvent(r, &e); err != nil {
 			return nil, err
 		}
@@ -188,6 +196,7 @@ func (p *parser) pairs() (ops []operation, err error) {
 			if at, err = p.clock.read(r, c); err != nil {
 				return nil, err
 			}
+			e.SetLogged(p.clock.logged(at.ns, c))
 		} else if !p.clock.ticking {
 			at.ns = int64(i) // Without timestamps, use the file order.
 		}
@@ -202,6 +211,7 @@ func (p *parser) pairs() (ops []operation, err error) {
 			return nil, events.NoInvocation(&ops[first].done)
 		case p.completionOnly && (!isQuery(e.F) || e.F == "txn"): // A query lacks its argument.
 			op.invoke.Type, op.timing, op.anonymous = events.Invoke, endOnly, r.get(roleProcess) == nil
+			op.invoke.SetLogged(events.Timestamp{})
 			if newValue := p.joinArgument(r, &op.invoke); isRead(e.F) {
 				op.invoke.Value = nil
 			} else if bytes.Equal(e.Value, newValue) {

@@ -101,6 +101,9 @@ func (f *File) Notes() (notes []string) {
 	if roles := f.schema.describe(f.Form); roles != "" {
 		notes = append(notes, roles)
 	}
+	if unused := f.schema.unusedTranslations(); unused != "" {
+		notes = append(notes, unused)
+	}
 	if f.windows1252 > 0 {
 		notes = append(notes,
 			fmt.Sprintf("Read as Windows-1252, as line %d is not UTF-8.", f.windows1252))

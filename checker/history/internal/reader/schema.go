@@ -91,6 +91,9 @@ type schema struct {
 	onlyExplicit bool
 	translations []translation
 	defaulted    []*column // The columns in which a missing value has a translation.
+
+	firstCompletion int // In a stream, its line.
+	knownDefaults   int // The length of defaulted at that line.
 }
 
 // newSchema parses the explicit roles and meanings.

@@ -15,6 +15,7 @@ type translation struct{ column, value, meaning string }
 // A valueMap has the translations of one column.
 type valueMap struct {
 	meanings map[string]json.RawMessage // By the text of a cell. "" stands for a missing one.
+	matched  map[string]bool            // The keys of meanings that some cell had.
 	unmapped []string                   // The first values that were not understood.
 }
 
@@ -86,7 +87,7 @@ func (s *schema) setMeanings(c *column) {
 			continue
 		}
 		if c.meanings == nil {
-			c.meanings = map[string]json.RawMessage{}
+			c.meanings, c.matched = map[string]json.RawMessage{}, map[string]bool{}
 		}
 		meaning := json.RawMessage(t.meaning)
 		if !json.Valid(meaning) {
@@ -107,11 +108,31 @@ func (s *schema) checkTranslations() error {
 			return s.noSuchColumn("--map", t.column)
 		}
 		if !t.fits(c.role) && (!c.isStatus || !t.fits(roleStatus)) {
+			role := "ROLE"
+			if t.fits(roleStatus) {
+				role = "status"
+			}
 			return events.Errorf(0, "--map: field %v has no role in which it can mean %s: change the "+
-				"meaning, or pass %s", c, t.meaning, c.as("ROLE"))
+				"meaning, or pass %s", c, t.meaning, c.as(role))
 		}
 	}
 	return nil
+}
+
+// unusedTranslations returns a note on the items of --map that matched nothing, or "". That is no
+// error, because one set of flags serves many files.
+func (s *schema) unusedTranslations() string {
+	var unused []string
+	for _, t := range s.translations {
+		uses := func(c *column) bool { return strings.EqualFold(t.column, c.name) && c.matched[t.value] }
+		if t.value != "" && !slices.ContainsFunc(s.columns, uses) {
+			unused = append(unused, t.column+":"+t.value)
+		}
+	}
+	if unused == nil {
+		return ""
+	}
+	return "These values of --map matched no row: " + list(unused) + "."
 }
 
 // translate returns the meaning of a value, or else the value.
@@ -127,6 +148,7 @@ func (m *valueMap) translate(value json.RawMessage) json.RawMessage {
 	spellings := [...]string{text, strings.TrimPrefix(text, ":"), strings.TrimSuffix(text, ".0")}
 	for _, spelling := range spellings {
 		if meaning := m.meanings[spelling]; meaning != nil {
+			m.matched[spelling] = true
 			return meaning
 		}
 	}
@@ -140,6 +162,21 @@ func (s *schema) addDefaults(r *row) {
 			r.cells = append(r.cells, cell{c, c.meanings[""]})
 		}
 	}
+}
+
+// checkStreamedDefaults runs for each completion of a stream. It returns an error if an earlier
+// one missed a default that may change its outcome, because the column had not appeared yet.
+func (s *schema) checkStreamedDefaults(r *row) error {
+	if s.firstCompletion == 0 {
+		s.firstCompletion, s.knownDefaults = r.line, len(s.defaulted)
+	}
+	for _, c := range s.defaulted[s.knownDefaults:] {
+		if meaning := events.Unquoted(c.meanings[""]); c.role.isOutcome() && meaning != "ok" {
+			return events.Errorf(s.firstCompletion, "--map cannot give this event the meaning %s, "+
+				"because field %v first appears later: add it here, with the value null", meaning, c)
+		}
+	}
+	return nil
 }
 
 // isMapped reports whether a cell holds an outcome that --map has stated.

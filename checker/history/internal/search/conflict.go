@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -41,10 +42,37 @@ func (s *shrinker) findConflict(suspects []int) map[int]bool {
 	return with(s.minimize(others, suffices))
 }
 
+// findRecentConflict returns a conflict of fewer than half of size operations, or nil. The past of
+// a user's model cannot be summarized, so a proof takes quadratic time. The reserve pays for one,
+// of a candidate that is found without the operations that precede the suspects.
+func (s *shrinker) findRecentConflict(suspects []int, size int) map[int]bool {
+	if s.reserve == 0 || !s.hasUserModel() || size <= 2*len(suspects) {
+		return nil
+	}
+	own := slices.DeleteFunc(slices.Clone(s.Ops), func(o Operation) bool {
+		return !slices.Contains(suspects, o.ID)
+	})
+	begin := slices.MinFunc(own, func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) }).Call
+	ops := slices.DeleteFunc(slices.Clone(s.Ops), func(o Operation) bool { return o.End() < begin })
+	recent := shrinker{History: s.With(ops), left: s.reserve / 10, stuck: s.stuck}
+	if found, fits := recent.order(own); !found || s.late && !fits {
+		return nil // The suspects depend on the past, as with version numbers.
+	}
+	candidate := recent.findConflict(suspects)
+	if 2*len(candidate) >= size || !s.isConflictWithin(candidate, s.reserve-s.reserve/10) {
+		return nil
+	}
+	return candidate
+}
+
 // isConflict covers all choices in one search, in which the other operations are optional. An
 // exhausted budget proves nothing. Mutant history-conflict-unproved omits them instead.
 func (s *shrinker) isConflict(required map[int]bool) bool {
-	m := s.meter(s.left / 3)
+	return s.isConflictWithin(required, s.left/3)
+}
+
+func (s *shrinker) isConflictWithin(required map[int]bool, steps int) bool {
+	m := s.meter(steps)
 	d := NewDirect(s.With(s.dropIrrelevant(s.summarizePast(required), required)), m, 0, false)
 	d.required = required
 	verdict := d.Search().Verdict

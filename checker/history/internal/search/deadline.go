@@ -15,7 +15,7 @@ func (h *History) Until(ctx context.Context) *History {
 	other := *h
 	other.ctx = ctx
 	if h.User != nil && h.User.given.StepContext != nil {
-		user := &User{Model: h.User.given, Ops: h.User.Ops, Open: h.User.Open, ctx: ctx}
+		user := &User{Model: h.User.given, UserOps: h.User.UserOps, ctx: ctx}
 		if user.FillDefaults() == nil { // This call succeeded before, so it cannot fail.
 			other.User = user
 		}

@@ -2,10 +2,7 @@ package search
 
 import (
 	"math"
-	"runtime"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"paxoscommit/checker/mc"
 )
@@ -59,14 +56,18 @@ func (h *History) searchUser(budget int) Result {
 // runRounds searches until a partition is violated or the budget is exhausted, and returns those
 // that have not passed.
 //
-// All partitions advance together, in rounds of doubling length. Otherwise a hard partition would
-// hide an easy violation in another. Rounds count calls, so the result does not depend on the
-// scheduler.
+// The partitions take turns, in rounds of doubling length. Otherwise a hard partition would hide an
+// easy violation in another. They share one goroutine, because a model may have an unlocked cache.
 func (h *History) runRounds(open []*attempt, budget int) []*attempt {
 	maxCalls := min(budget, math.MaxInt/(2*callsPerStep)) * callsPerStep
 	for calls := min(firstRound, maxCalls); calls > 0 && calls <= maxCalls; calls *= 2 {
 		share := min(budget, math.MaxInt32-1) / len(open)
-		inParallel(open, func(a *attempt) { a.advance(calls, share) })
+		for _, a := range open {
+			a.advance(calls, share)
+			if a.isViolated() {
+				break
+			}
+		}
 		open = slices.DeleteFunc(open, func(a *attempt) bool { return a.result.Verdict == mc.Holds })
 		hasRoom := slices.ContainsFunc(open, func(a *attempt) bool {
 			return a.result.Steps <= budget/len(open)
@@ -128,20 +129,4 @@ func combine(all []*attempt) Result {
 		total.Checked = checkerNames(total.Judged)
 	}
 	return total
-}
-
-// inParallel calls work for each attempt, on all processors.
-func inParallel(all []*attempt, work func(*attempt)) {
-	var taken atomic.Int64
-	worker := func() {
-		for i := taken.Add(1); i <= int64(len(all)); i = taken.Add(1) {
-			work(all[i-1])
-		}
-	}
-	var others sync.WaitGroup
-	for range min(len(all), runtime.GOMAXPROCS(0)) - 1 {
-		others.Go(worker)
-	}
-	worker()
-	others.Wait()
 }

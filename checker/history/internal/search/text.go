@@ -2,6 +2,7 @@ package search
 
 import (
 	"math/bits"
+	"slices"
 	"strconv"
 )
 
@@ -44,8 +45,22 @@ func AppendText(cell int32, text string) Program {
 	}
 }
 
-// Unchanged returns a no-op instruction for a cell that holds a string.
-func Unchanged(cell int32) Instruction { return Shift.On(cell, 1) }
+// KeepExtendedWrites protects indeterminate writes on registers that are appended to. NewHistory
+// drops a write whose value no operation reads, but an append may have extended that value. A no-op
+// instruction keeps the write.
+func KeepExtendedWrites(ops []Operation) {
+	appended := map[int32]bool{}
+	for _, o := range ops {
+		if slices.ContainsFunc(o.Program, func(in Instruction) bool { return in.Code == Attach }) {
+			appended[o.Program[0].Cell] = true
+		}
+	}
+	for i := range ops {
+		if o := &ops[i]; o.Open && !o.IsRead() && appended[o.Program[0].Cell] {
+			o.Program = append(slices.Clip(o.Program), Shift.On(o.Program[0].Cell, 1))
+		}
+	}
+}
 
 // shifted multiplies the hash of a string by the shift of a suffix. An integer counts as the string
 // of its digits.

@@ -3,12 +3,71 @@ package search
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/anishathalye/porcupine"
 )
 
 // FromPorcupineEvents implements history.FromPorcupineEvents.
 func FromPorcupineEvents(model porcupine.Model, all []porcupine.Event) (*History, error) {
+	ops, err := pairEvents(all)
+	if err != nil {
+		return nil, err
+	}
+	model.Partition = nil // As in Porcupine, only PartitionEvent applies to events.
+	if model.PartitionEvent != nil {
+		parts, err := partitionEvents(model, all)
+		if err != nil {
+			return nil, err
+		}
+		model.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return parts }
+	}
+	h, err := FromPorcupine(model, ops)
+	if err != nil {
+		return nil, err
+	}
+	if id := slices.Index(h.User.Open, true); id >= 0 {
+		h.User.Remark = fmt.Sprintf("Operation #%d has no return event, so Step gets the output nil: "+
+			"accept nil as an unknown output, or append a return event.", h.User.Index(id))
+	}
+	return h, nil
+}
+
+// partitionEvents returns the operations of each partition. The time of an event is its index in
+// all, or later if PartitionEvent has moved or added it.
+func partitionEvents(m porcupine.Model, all []porcupine.Event) ([][]porcupine.Operation, error) {
+	type identity struct {
+		id   int
+		kind porcupine.EventKind
+	}
+	index := make(map[identity]int64, len(all))
+	for at, e := range all {
+		index[identity{e.Id, e.Kind}] = int64(at)
+	}
+	var parts [][]porcupine.Operation
+	for p, events := range m.PartitionEvent(slices.Clone(all)) {
+		ops, err := pairEvents(events)
+		if err != nil {
+			return nil, fmt.Errorf("%w (in partition %d of the model's PartitionEvent)", err, p)
+		}
+		times, now := make([]int64, len(events)), int64(-1)
+		for at, e := range events {
+			now = max(now+1, index[identity{e.Id, e.Kind}])
+			times[at] = now
+		}
+		for i := range ops {
+			ops[i].Call = times[ops[i].Call]
+			if ops[i].Return != math.MaxInt64 {
+				ops[i].Return = times[ops[i].Return]
+			}
+		}
+		parts = append(parts, ops)
+	}
+	return parts, nil
+}
+
+// pairEvents returns operations whose times are the indexes of their events.
+func pairEvents(all []porcupine.Event) ([]porcupine.Operation, error) {
 	ops := make([]porcupine.Operation, 0, len(all)/2)
 	index := make(map[int]int, len(all)/2) // By the Id of an event: its operation.
 	for at, e := range all {
@@ -29,26 +88,5 @@ func FromPorcupineEvents(model porcupine.Model, all []porcupine.Event) (*History
 			ops[i].Output, ops[i].Return = e.Value, int64(at)
 		}
 	}
-	model.Partition = nil // As in Porcupine, only PartitionEvent applies to events.
-	if model.PartitionEvent == nil {
-		return FromPorcupine(model, ops)
-	}
-	var parts [][]int
-	for _, events := range model.PartitionEvent(all) {
-		var part []int
-		for _, e := range events {
-			if e.Kind != porcupine.CallEvent {
-				continue
-			}
-			i, known := index[e.Id]
-			if !known {
-				return nil, fmt.Errorf("history: the model's PartitionEvent returned a new or repeated "+
-					"call with Id %d: return each event at most once, with its Id", e.Id)
-			}
-			delete(index, e.Id)
-			part = append(part, i)
-		}
-		parts = append(parts, part)
-	}
-	return newUserHistory(model, ops, parts)
+	return ops, nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"math"
 	"slices"
 	"sync/atomic"
 
@@ -17,8 +16,7 @@ import (
 // A User is a user's porcupine.Model with its defaults filled in, and its operations.
 type User struct {
 	Model porcupine.Model
-	Ops   []porcupine.Operation
-	Open  []bool                // By operation: it is indeterminate.
+	UserOps
 	given porcupine.Model       // The model before FillDefaults.
 	ctx   context.Context       // For its StepContext; nil for none.
 	Panic atomic.Pointer[error] // Set if a function of the model panicked.
@@ -55,34 +53,26 @@ func (o *User) recovered(function string, args ...any) {
 	if cause := recover(); cause != nil {
 		err := fmt.Errorf("history: the model's %s panicked on arguments %v: %v", function,
 			append([]any{}, args...), cause)
+		if o.Remark != "" {
+			err = fmt.Errorf("%w\n%s", err, o.Remark)
+		}
 		o.Panic.CompareAndSwap(nil, &err)
 	}
 }
 
 // FromPorcupine implements history.FromPorcupine.
 func FromPorcupine(model porcupine.Model, ops []porcupine.Operation) (*History, error) {
-	parts, err := partition(model, ops)
-	if err != nil {
-		return nil, err
-	}
-	return newUserHistory(model, ops, parts)
-}
-
-// newUserHistory returns the history of a user's operations, given the indexes of each partition.
-func newUserHistory(m porcupine.Model, ops []porcupine.Operation, parts [][]int) (*History, error) {
-	o := &User{Model: m, Ops: ops, Open: make([]bool, len(ops))}
+	o := &User{Model: model}
 	if err := o.FillDefaults(); err != nil {
 		return nil, err
 	}
-	for i := range ops {
-		o.Open[i] = ops[i].Return == math.MaxInt64
-	}
+	parts := o.partition(model, ops)
 	all := make([]Operation, 0, len(ops))
 	for cell, part := range parts {
 		for _, i := range part {
-			op := &ops[i]
+			op := &o.Ops[i]
 			span := events.Span{Process: op.ClientId, Call: op.Call, Return: op.Return, Open: o.Open[i]}
-			if err := CheckSpan(i, span); err != nil {
+			if err := CheckSpan(o.Index(i), span); err != nil {
 				return nil, err
 			}
 			all = append(all, Operation{span, i, Program{Step.On(int32(cell), int64(i))}})
@@ -145,8 +135,10 @@ func (o *User) FillDefaults() error {
 	m.StepContext = nil // Step now covers it.
 	if m.Equal == nil && m.Hash == nil {
 		m.Hash = func(state any) uint64 {
-			hash, _ := hashComparable(state)
-			return hash
+			if hash, ok := hashComparable(state); ok {
+				return hash
+			}
+			return maphash.String(hashSeed, fmt.Sprint(state)) // Equal would panic, so avoid it.
 		}
 	}
 	if m.Equal == nil {
@@ -162,33 +154,6 @@ func (o *User) FillDefaults() error {
 	}
 	o.guard()
 	return nil
-}
-
-// partition returns the operation indexes of each partition, by the model's Partition.
-func partition(model porcupine.Model, ops []porcupine.Operation) ([][]int, error) {
-	marked := make([]porcupine.Operation, len(ops))
-	for i, op := range ops {
-		op.Metadata = i // Partition preserves it.
-		marked[i] = op
-	}
-	split := [][]porcupine.Operation{marked}
-	if model.Partition != nil {
-		split = model.Partition(marked)
-	}
-	seen := make([]bool, len(ops))
-	parts := make([][]int, len(split))
-	for p := range split {
-		for _, op := range split[p] {
-			i, ok := op.Metadata.(int)
-			if !ok || seen[i] {
-				return nil, errors.New("history: the model's Partition must return each operation " +
-					"that it was given at most once, with its Metadata")
-			}
-			seen[i] = true
-			parts[p] = append(parts[p], i)
-		}
-	}
-	return parts, nil
 }
 
 // porcupineModel adapts the user's model to take an *Operation instead of an input and an output.
