@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"golang.org/x/term"
@@ -27,9 +28,10 @@ func overwrite(out io.Writer, line string) {
 }
 
 // Progress prints a status line for a long-running command. On a terminal it overwrites the line.
-// Elsewhere it prints a new line every few seconds.
+// Elsewhere it prints a new line every few seconds. It is safe for concurrent use.
 type Progress struct {
 	Out   io.Writer
+	mu    sync.Mutex
 	next  time.Time // The earliest time for the next line, so that a short command prints none.
 	shown bool
 }
@@ -50,6 +52,8 @@ func (s *Progress) interval() time.Duration {
 
 // Printf updates the status line, unless the last update was too recent.
 func (s *Progress) Printf(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	now := time.Now()
 	if now.Before(s.next) {
 		return
@@ -64,6 +68,8 @@ func (s *Progress) Printf(format string, args ...any) {
 
 // Clear erases the status line, to make room for the result.
 func (s *Progress) Clear() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.shown {
 		fmt.Fprint(s.Out, "\r\x1b[K")
 	}
