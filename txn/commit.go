@@ -44,7 +44,7 @@ func (t *Tx) Commit(ctx context.Context) (err error) {
 		t.trace.end(err)
 	}(time.Now())
 	err = ErrAborted // counted if the function of Finally panics
-	return t.explainIncompleteRollback(t.commit(ctx))
+	return t.explainIncompleteRollback(ctx, t.commit(ctx))
 }
 
 // commit seals the branches, and chooses among overlapped, one-phase and two-phase commit.

@@ -34,7 +34,11 @@ func (c *Client) Run(
 
 // Context returns a copy of ctx that carries the transaction, so that a Client.Run with it joins
 // the transaction. It is valid in Do, Run and View until their function returns, and after Begin
-// until Commit or Rollback. A later Run with it fails.
+// until Commit or Rollback. A later Run with it fails. In View, which writes nothing, the caller
+// may ignore the error of a nested Run.
+//
+// After Begin, defer Rollback. A driver may retain the context, and the client then cannot detect
+// that the transaction has leaked.
 func (t *Tx) Context(ctx context.Context) context.Context {
 	return context.WithValue(ctx, txKey{}, t)
 }
@@ -83,14 +87,19 @@ func (t *Tx) callInScope(ctx context.Context, f func(context.Context) error) err
 // refuse, because an audit record may have to commit on its own.
 func (c *Client) warnIfNested(ctx context.Context) {
 	outer, ok := FromContext(ctx)
-	if isNested := ok && outer.isScopeOpen() || callsite.IsInside((*Tx).callInScope); !isNested {
+	isInContext := ok && outer.isScopeOpen()
+	if !isInContext && !callsite.IsInside((*Tx).callInScope) {
 		return
 	}
-	site := callsite.Of(2)
-	if _, isLogged := c.nestedSites.LoadOrStore(site, true); !isLogged {
+	if site := callsite.Of(2); c.isNewCallSite(site) {
 		c.config.unlimitedLog.Warn("independent transaction inside another: it reads and commits on "+
 			"its own; to join, call Run with tx.Context(ctx)", "caller", site)
 	}
+}
+
+func (c *Client) isNewCallSite(site string) bool {
+	_, isLogged := c.loggedSites.LoadOrStore(site, true)
+	return !isLogged
 }
 
 func (t *Tx) isScopeOpen() bool {

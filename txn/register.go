@@ -52,6 +52,9 @@ func newRegistry(config *Config, managers map[uint8]rm.Manager) *registry {
 		if checked, ok := db.(rules.Checked); ok {
 			r.monitors[num] = rules.NewMonitor(checked, r.roleOf(num), config.IgnoreRules,
 				config.unlimitedLog.With("database", num))
+			r.monitors[num].WarnsOf = func(err error) bool { // an ordinary user is denied some queries
+				return config.Strict && !classify(err).Has(rm.FromServer)
+			}
 		}
 	}
 	return r

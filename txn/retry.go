@@ -111,7 +111,7 @@ func (c *Client) attempt(
 	if err != nil {
 		return err
 	}
-	defer func() { result = tx.explainIncompleteRollback(result) }()
+	defer func() { result = tx.explainIncompleteRollback(ctx, result) }()
 	defer tx.Rollback()
 	tx.inDo, tx.retriesLockTimeouts = true, true
 	tx.final.isSerial = attempt > 1 // so that Config.Grace does not limit a long lock wait again

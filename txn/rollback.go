@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"runtime"
-	"strings"
+	"slices"
 	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/mysql"
 	"paxoscommit/txn/internal/rm"
 )
 
@@ -59,22 +59,50 @@ func (t *Tx) endBranches(
 // explainIncompleteRollback turns the error of a transaction that has rolled back into an
 // *UnknownError if a database has kept changes. A retry would apply those twice (mutant
 // retries-incomplete-rollback).
-func (t *Tx) explainIncompleteRollback(err error) error {
-	if err == nil || errors.Is(err, rm.ErrIncompleteRollback) {
+func (t *Tx) explainIncompleteRollback(ctx context.Context, err error) error {
+	if err == nil || errors.Is(err, rm.ErrIncompleteRollback) ||
+		slices.Contains(t.client.config.IgnoreRules, mysql.NonTransactionalRule) {
 		return err
 	}
 	for s := t.participants; s != 0; s &= s - 1 {
-		if b, ok := t.branches[s.First()].Branch.(rm.ChangeKeeper); ok && b.HasKeptChanges() {
-			if errors.Is(err, ErrAborted) { // which promises that nothing remains
-				err = errors.New(err.Error())
-			}
-			return &UnknownError{
-				Err: fmt.Errorf("database %d: %w: %w", s.First(), rm.ErrIncompleteRollback, err),
-			}
+		if kept := t.checkRollback(ctx, s.First(), isRetryable(err)); kept != nil {
+			return &UnknownError{Err: fmt.Errorf("database %d: %w: %w", s.First(), kept, notAborted{err})}
 		}
 	}
 	return err
 }
+
+// checkRollback returns an error if a branch has kept changes. Before a retry it waits for a slow
+// rollback. If the database does not tell, it allows the retry unless such tables are known.
+func (t *Tx) checkRollback(ctx context.Context, num uint8, mayRetry bool) error {
+	b, ok := t.branches[num].Branch.(rm.ChangeKeeper)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, t.client.config.AnswerTime)
+	defer cancel()
+	state := b.RollbackState()
+	for mayRetry && state == 0 && sleep(ctx, pollInterval) {
+		state = b.RollbackState()
+	}
+	switch {
+	case state == rm.RollbackIncomplete:
+		return rm.ErrIncompleteRollback
+	case mayRetry && state != rm.RollbackComplete &&
+		t.client.databases.violates(num, mysql.NonTransactionalRule):
+		return fmt.Errorf("cannot rule out that %w", rm.ErrIncompleteRollback)
+	}
+	return nil
+}
+
+// notAborted matches what its error matches, except ErrAborted, which promises a full rollback.
+type notAborted struct{ error }
+
+func (e notAborted) Is(target error) bool {
+	return target != ErrAborted && errors.Is(e.error, target)
+}
+
+func (e notAborted) As(target any) bool { return errors.As(e.error, target) }
 
 // checkHandleRollbacks handles calls of In(tx).Rollback, which undo nothing, before a commit. With
 // Config.Strict it returns a veto (mutant strict-ignores-rollback). Otherwise it only logs them,
@@ -85,11 +113,9 @@ func (t *Tx) checkHandleRollbacks() error {
 		case site == "":
 		case t.client.config.Strict:
 			return fmt.Errorf("database %d: In(tx).Rollback was called at %s", s.First(), site)
-		default:
-			// The rate limit would take ":12" for a port, and merge the call sites of one file.
-			_, line, _ := strings.Cut(filepath.Base(site), ":")
-			t.client.config.Log.Error("In(tx).Rollback is ignored, and the transaction commits: return "+
-				"an error instead, or set Config.Strict", "database", s.First(), "caller", site, "line", line)
+		case t.client.isNewCallSite(site):
+			t.client.config.unlimitedLog.Error("In(tx).Rollback is ignored, and the transaction commits: "+
+				"return an error instead, or set Config.Strict", "database", s.First(), "caller", site)
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/txn/internal/mysql"
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
@@ -203,5 +204,49 @@ func TestRollbackAndChainCommitsNothing(t *testing.T) {
 			require.ErrorAs(t, err, new(*UnknownError))
 			d.holds(t, 0, 0)
 		}
+	})
+}
+
+// slowKeeper reports the state of its rollback only from some time on.
+type slowKeeper struct {
+	rm.Branch
+	from  time.Time
+	state rm.RollbackState
+}
+
+func (b slowKeeper) RollbackState() rm.RollbackState {
+	if time.Now().Before(b.from) {
+		return 0
+	}
+	return b.state
+}
+
+func TestRetryWaitsForStateOfRollback(t *testing.T) {
+	type test struct {
+		state     rm.RollbackState
+		hasTables bool
+		ignored   []string
+		retries   bool
+	}
+	runScriptCases(t, withDatabases(1), map[string]test{
+		"complete":           {rm.RollbackComplete, true, nil, true},
+		"incomplete":         {rm.RollbackIncomplete, false, nil, false},
+		"accepted":           {rm.RollbackIncomplete, true, []string{mysql.NonTransactionalRule}, true},
+		"unverified":         {rm.RollbackUnverified, false, nil, true},
+		"unverified, MyISAM": {rm.RollbackUnverified, true, nil, false},
+		"endless, MyISAM":    {0, true, nil, false},
+	}, func(t *testing.T, l *scriptLab, c test) {
+		db := &ruledDB{scriptDB: l.db(1)}
+		db.isViolated.Store(c.hasTables)
+		l.all[0] = db
+		client, attempts := l.open(func(config *Config) { config.IgnoreRules = c.ignored }), 0
+		err := client.Do(limited(t), l.all, func(tx *Tx) error {
+			attempts++
+			b := tx.branches[1]
+			b.Branch = slowKeeper{b.Branch, time.Now().Add(client.config.AnswerTime / 2), c.state}
+			return rm.ErrLockTimeout
+		})
+		require.ErrorIs(t, err, rm.ErrLockTimeout)
+		require.Equal(t, c.retries, attempts > 1)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"paxoscommit/txn/internal/rules"
 )
@@ -56,4 +57,9 @@ func (r *registry) countFindings(num uint8) int {
 		return len(monitor.Findings())
 	}
 	return 0
+}
+
+func (r *registry) violates(num uint8, rule string) bool {
+	return r.monitors[num] != nil && slices.ContainsFunc(r.monitors[num].Findings(),
+		func(f *rules.Finding) bool { return f.Rule == rule })
 }

@@ -3,11 +3,13 @@ package txn
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/mysql"
 	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/rules"
 
@@ -52,15 +54,25 @@ func TestStrictRefusesUnsafeFindingsUnlessIgnored(t *testing.T) {
 // ruledDB is a scripted database with one unsafe rule.
 type ruledDB struct {
 	*scriptDB
-	isViolated, isSlow atomic.Bool
+	isViolated, isSlow, isDown atomic.Bool
 }
 
 func (d *ruledDB) manager() rm.Manager { return d }
 
+func (d *ruledDB) Check(ctx context.Context, log *slog.Logger, role rm.Role) (string, error) {
+	if d.isDown.Load() {
+		return "", errScriptDown
+	}
+	return d.scriptDB.Check(ctx, log, role)
+}
+
 func (d *ruledDB) RuleSource() rules.Source {
 	return rules.Source{
 		Rules: []rules.Rule{
-			{Name: "it", Severity: rules.Unsafe, NeedsPool: true, Test: rules.Objects("")},
+			{
+				Name: mysql.NonTransactionalRule, Severity: rules.Unsafe, NeedsPool: true,
+				Test: rules.Objects(""),
+			},
 		},
 		QueryPool: func(ctx context.Context, _ string) ([][]string, error) {
 			if d.isSlow.Load() {
@@ -79,10 +91,10 @@ func TestSlowRuleDoesNotFailOpenAndIsRechecked(t *testing.T) {
 		db := &ruledDB{scriptDB: l.db(1)}
 		l.all = []Database{db}
 		db.isViolated.Store(true)
-		require.ErrorContains(t, l.tryOpen(strict()), "database 1: rule it: table")
+		require.ErrorContains(t, l.tryOpen(strict()), "database 1: rule non-transactional-tables: table")
 		db.isSlow.Store(true)
 		require.NoError(t, l.openWithin(time.Second, strict()))
-		require.Equal(t, 1, l.log.count("rules not checked"))
+		require.Equal(t, 1, l.log.count(`WARN msg="database rule not checked"`))
 		for _, step := range []struct {
 			isViolated, isSlow bool
 			findings, logged   int
@@ -114,4 +126,20 @@ func requireRulesRun(t *testing.T, s *subject) {
 		found += fmt.Sprintln(f)
 	}
 	require.Contains(t, found, "risky")
+}
+
+func TestStrictKeepsLateDatabaseUnavailableWhileUnsafe(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		db := &ruledDB{scriptDB: l.db(1)}
+		l.all[0] = db
+		db.isViolated.Store(true)
+		db.isDown.Store(true)
+		c := l.open(strict())
+		db.isDown.Store(false)
+		time.Sleep(2 * scriptScan)
+		require.ErrorContains(t, c.databases.downError(1), "rule non-transactional-tables")
+		db.isViolated.Store(false)
+		time.Sleep(2 * rules.Interval)
+		require.NoError(t, c.databases.downError(1))
+	})
 }

@@ -28,8 +28,8 @@ type Branch struct {
 	isStartSent bool // XA START may have been sent
 	begun       bool // it has succeeded; if not, another program may have the XID
 
-	hasIdleLimit bool // the session may have the limit of idlelimit.go
-	keptChanges  atomic.Bool
+	hasIdleLimit bool         // the session may have the limit of idlelimit.go
+	rollback     atomic.Int32 // an rm.RollbackState
 
 	// Until Seal returns, only calls inside the gate may use these.
 	failed      error // of a statement
@@ -151,6 +151,9 @@ func (t *Branch) end(ctx context.Context) error {
 		isDeadlockVictim(endErr) && errors.Is(err, rm.ErrStatementFailed) {
 		err = endErr
 	}
+	if t.failed == nil && isDeadlockVictim(err) { // the warnings of a hidden deadlock are gone
+		t.noteRollback(rm.RollbackUnverified)
+	}
 	if errors.Is(err, gomysql.ErrBusyBuffer) && t.failed == nil {
 		return errors.New("rows of the connection from In(tx).Conn are open: close them first")
 	}
@@ -162,7 +165,8 @@ func (t *Branch) end(ctx context.Context) error {
 //
 // With MariaDB both are sent in one compound statement, unless the connection may be closed: the
 // outcome would then be unknown, although the branch has certainly rolled back (mutant
-// maria-commits-on-closed-connection). MySQL has no compound statements.
+// maria-commits-on-closed-connection). MySQL has no compound statements. limitsIdle adds the limit
+// of T22 to the request.
 func (t *Branch) endWith(ctx context.Context, last string, limitsIdle bool) (err error) {
 	var before []string
 	if t.db.IsMySQL || t.Seal(ctx) != nil || t.failed != nil || t.exposed || !t.isQuiet() {
@@ -301,6 +305,7 @@ func (t *Branch) returnToPool() error {
 		t.Discard()
 		return nil
 	}
+	t.rollback.CompareAndSwap(0, int32(rm.RollbackUnverified))
 	t.ended = true
 	return t.conn.Close()
 }
@@ -309,6 +314,7 @@ func (t *Branch) returnToPool() error {
 func (t *Branch) Discard() {
 	_ = t.Seal(context.Background()) // the error matters only for a commit
 	t.ended = true
+	t.rollback.CompareAndSwap(0, int32(rm.RollbackUnverified))
 	t.db.noteDetach(t.xid)
 	sqlconn.Discard(t.conn)
 }

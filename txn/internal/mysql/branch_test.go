@@ -3,6 +3,7 @@ package mysql
 import (
 	"database/sql"
 	"database/sql/driver"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -256,4 +257,23 @@ func TestFailedPrepareKeepsIdleLimitOutOfPool(t *testing.T) {
 		require.True(t, rm.IsRolledBack(begin(t, m, s).Prepare(t.Context())))
 		require.Equal(t, 1, s.closedConns())
 	})
+}
+
+func TestWarningsOfDeadlockAreReadBeforeNextStatement(t *testing.T) {
+	for want, warnings := range map[rm.RollbackState]reply{
+		rm.RollbackComplete:   {},
+		rm.RollbackUnverified: {err: errNetwork},
+		rm.RollbackIncomplete: {rows: row("Warning", int64(notRolledBack), "kept")},
+	} {
+		withScript(t, fmt.Sprint(want), mariaDB, func(t *testing.T, m *Manager, s *script) {
+			b := begin(t, m, s)
+			failStatement(t, b, s, serverError(deadlock))
+			warnings.to, warnings.once = showWarnings, true
+			s.on(warnings)
+			_, _ = b.Gate().ExecContext(t.Context(), "next")
+			s.requireSent(t, showWarnings, "next")
+			require.NoError(t, b.Rollback(t.Context()))
+			require.Equal(t, want, b.RollbackState())
+		})
+	}
 }

@@ -3,6 +3,8 @@ package mysql
 import (
 	"context"
 	"strconv"
+
+	"paxoscommit/txn/internal/rm"
 )
 
 // xaRollback rolls back, and notes whether a non-transactional table keeps its changes.
@@ -10,6 +12,7 @@ func (t *Branch) xaRollback(ctx context.Context) error {
 	_, err := t.exec(ctx, resolveSQL(false)+t.xid+"'")
 	if err == nil {
 		t.readWarnings(ctx)
+		t.noteRollback(rm.RollbackComplete)
 	}
 	return err
 }
@@ -17,21 +20,33 @@ func (t *Branch) xaRollback(ctx context.Context) error {
 // readConflictWarnings must precede the next statement after a deadlock. The server has rolled back
 // already, and does not repeat its warning at XA ROLLBACK.
 func (t *Branch) readConflictWarnings(ctx context.Context) {
-	if t.hasConflict && !t.exposed { // an exposed connection may have open rows
-		t.hasConflict = false
+	switch {
+	case !t.hasConflict:
+	case t.exposed: // the connection may have open rows
+		t.noteRollback(rm.RollbackUnverified)
+	default:
 		t.readWarnings(ctx)
 	}
+	t.hasConflict = false
 }
 
 func (t *Branch) readWarnings(ctx context.Context) {
-	warnings, _ := queryText(ctx, t.conn, "show warnings") // a failure does not undo the rollback
+	warnings, err := queryText(ctx, t.conn, "show warnings")
+	if err != nil {
+		t.noteRollback(rm.RollbackUnverified)
+	}
 	for _, w := range warnings {
-		if w[1] == strconv.Itoa(notRolledBack) && !t.keptChanges.Swap(true) {
+		if w[1] == strconv.Itoa(notRolledBack) && t.RollbackState() != rm.RollbackIncomplete {
+			t.noteRollback(rm.RollbackIncomplete)
 			t.db.log.Error("rollback left changes in a non-transactional table, such as MyISAM",
 				"database", t.db.Num, "xid", t.xid, "warning", w[2])
 		}
 	}
 }
 
-// HasKeptChanges implements rm.ChangeKeeper.
-func (t *Branch) HasKeptChanges() bool { return t.keptChanges.Load() }
+func (t *Branch) noteRollback(state rm.RollbackState) {
+	t.rollback.Store(int32(max(state, t.RollbackState())))
+}
+
+// RollbackState implements rm.ChangeKeeper.
+func (t *Branch) RollbackState() rm.RollbackState { return rm.RollbackState(t.rollback.Load()) }

@@ -7,6 +7,9 @@ import (
 	"paxoscommit/txn/internal/rules"
 )
 
+// NonTransactionalRule names the rule for tables that cannot roll back.
+const NonTransactionalRule = "non-transactional-tables"
+
 // Rules returns the requirements on a server. Those that may be slow come last.
 func Rules() []rules.Rule { return slices.Clone(ruleTable) }
 
@@ -131,7 +134,7 @@ var ruleTable = []rules.Rule{{
 		"timeout ends",
 	Remedy: "set global lock_wait_timeout = 60",
 }, {
-	Name: "non-transactional-tables", Severity: rules.Unsafe, Query: enginesSQL, NeedsPool: true,
+	Name: NonTransactionalRule, Severity: rules.Unsafe, Query: enginesSQL, NeedsPool: true,
 	Test: rules.Objects("alter table NAME engine = InnoDB"),
 	Consequence: "MyISAM, Aria and MEMORY tables keep the changes of an aborted transaction, " +
 		"and View has no snapshot of them",

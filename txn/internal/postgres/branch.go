@@ -29,7 +29,7 @@ type branch struct {
 	preparedAt   WALPosition // at its PREPARE, or earlier
 	changed      bool        // a statement's result has shown a write
 	serializable bool        // set by Wrote
-	isUnmarked   bool        // RESET ALL may have removed the mark of chain.go
+	hasSentEnd   bool        // see mayHaveChained
 	failed       error       // of a statement, if it is known
 	exposed      atomic.Bool // the application has the connection itself, and bypasses the gate
 }
@@ -71,7 +71,7 @@ func (t *branch) attach(ctx context.Context, s driverConn) error {
 
 // noteStatement records what a statement may do, before it runs.
 func (t *branch) noteStatement(query string) {
-	t.isUnmarked = t.isUnmarked || mayResetAll(query)
+	t.hasSentEnd = t.hasSentEnd || hasTransactionEnd(query)
 	if l := &t.lockLimit; l.millis > 0 {
 		l.replaced = l.replaced || containsFold(query, "lock_timeout")
 	}
@@ -104,7 +104,7 @@ func (t *branch) noteError(err error) {
 // abortCause returns the reason why the transaction cannot commit.
 func (t *branch) abortCause(ctx context.Context) error {
 	switch {
-	case t.EndedByStatement(ctx), isMarkMissing(t.failed):
+	case t.EndedByStatement(ctx):
 		return rm.ErrEndedByStatement
 	case t.failed != nil:
 		return fmt.Errorf("%w: %w", rm.ErrStatementFailed, t.failed)
@@ -193,7 +193,7 @@ func (t *branch) Wrote(ctx context.Context) bool {
 	if known := t.Activity(); known != rm.MaybeWritten {
 		return known == rm.Written
 	}
-	a, err := t.c.query(ctx, t.requireMarkSQL()+inspectSQL)
+	a, err := t.c.query(ctx, inspectSQL)
 	if err == nil && a.row()[0] == "f" {
 		if t.serializable = a.row()[1] == "t"; a.row()[2] == "t" {
 			a, err = t.c.query(ctx, wroteForeignTableSQL)
@@ -231,7 +231,7 @@ func (t *branch) end(
 	}
 	switch {
 	case !sent, didNotEnd(tag, a, err):
-		err = rm.RolledBack(explainMissingMark(err))
+		err = rm.RolledBack(err)
 	case err == nil && a.warned:
 		_, _, err = t.DB.barrier(ctx, t.c, "")
 	}
@@ -247,9 +247,7 @@ func (t *branch) end(
 // sendPrepare also records the WAL position afterwards, if a standby may be promoted.
 func (t *branch) sendPrepare(ctx context.Context) (a queryResult, err error) {
 	s, _ := sessionOf(t.c)
-	queries := []string{
-		t.requireMarkSQL() + durablySQL + t.restoreRole(s) + "PREPARE TRANSACTION '" + t.gid + "'",
-	}
+	queries := []string{durablySQL + t.restoreRole(s) + "PREPARE TRANSACTION '" + t.gid + "'"}
 	hasLog := s.hasSyncStandbys && s.position.Timeline != ""
 	if hasLog {
 		queries = append(queries, "select (pg_current_wal_flush_lsn() - '0/0')::bigint")
@@ -307,7 +305,7 @@ func (t *branch) checkOpen(ctx context.Context, isOnePhase bool) error {
 			}
 		}
 	}
-	if !t.isKnownOpen() && !t.c.isOpen(ctx) {
+	if !t.isKnownOpen() && !t.c.isOpen(ctx) || t.mayHaveChained(ctx) {
 		return t.abortCause(ctx)
 	}
 	return nil
@@ -382,9 +380,9 @@ func (t *branch) CommitOnePhase(ctx context.Context) error {
 // sendCommit trusts no response with a warning (T4). When ctx ends, lib/pq cancels the wait for the
 // standbys, and PostgreSQL then reports success.
 func (t *branch) sendCommit(ctx context.Context) error {
-	a, err := t.c.query(ctx, t.requireMarkSQL()+"COMMIT")
+	a, err := t.c.query(ctx, "COMMIT")
 	if didNotEnd("COMMIT", a, err) {
-		return rm.RolledBack(explainMissingMark(err))
+		return rm.RolledBack(err)
 	}
 	if err == nil && a.warned {
 		_, _, err = t.DB.barrier(ctx, t.c, "")
@@ -404,9 +402,14 @@ func (t *branch) Rollback(ctx context.Context) error {
 	return nil
 }
 
-// EndedByStatement reports whether the session has left its transaction. A failed transaction still
-// counts as one. It costs a round trip only if lib/pq hides the status.
+// EndedByStatement implements rm.Diagnoser.
 func (t *branch) EndedByStatement(ctx context.Context) bool {
+	return t.isOutsideTransaction(ctx) || t.mayHaveChained(ctx)
+}
+
+// isOutsideTransaction reports whether the session has left its transaction. A failed transaction
+// still counts as one. It costs a round trip only if lib/pq hides the status.
+func (t *branch) isOutsideTransaction(ctx context.Context) bool {
 	if s, ok := t.c.(*pqConn); !ok || t.state != active || s.txStatus() != 0 {
 		return t.hasLeftTransaction()
 	}
@@ -414,7 +417,7 @@ func (t *branch) EndedByStatement(ctx context.Context) bool {
 	return hasState(err, "25P01")
 }
 
-// hasLeftTransaction is EndedByStatement without a round trip. The handles reject statements while
+// hasLeftTransaction is isOutsideTransaction without a query. The handles reject statements while
 // it is true. Those would autocommit, or hide the end: after a BEGIN the branch would commit
 // without its earlier work (mutant pg-runs-after-own-commit).
 func (t *branch) hasLeftTransaction() bool {

@@ -1,50 +1,43 @@
 package postgres
 
-import (
-	"regexp"
-	"strings"
+import "context"
 
-	"paxoscommit/txn/internal/rm"
-)
-
-// Invariant T23: a branch prepares or commits only in the transaction that it has begun. After
-// ROLLBACK AND CHAIN, or "rollback; begin", the session's status is the same as before, and the
-// branch would commit without its earlier work (mutant pg-chain-unnoticed).
+// Invariant T23: a branch commits, or counts as rolled back, only if it is still in the transaction
+// that it has begun. After ROLLBACK AND CHAIN, or "commit; begin", the session's status is the same
+// as before. The branch would commit without its earlier work, or a retry would repeat that work
+// (mutant pg-chain-unnoticed).
 //
-// So BEGIN is sent with a mark, a setting that ends with the transaction. The request that ends the
-// branch first runs a statement that fails without the mark. Neither costs a round trip.
+// So BEGIN is sent with a mark, a setting that ends with the transaction. The mark is read only if
+// the application has sent a statement that ends transactions. Reading it always would mistake
+// RESET ALL for such a statement.
 
-const (
-	markSQL = "set local paxoscommit.branch = on"
+const markSQL = "set local paxoscommit.branch = on"
 
-	// hasMarkSQL is an expression that is true, or fails with an error that quotes missingMark.
-	hasMarkSQL = "coalesce(nullif(current_setting('paxoscommit.branch', true), ''), '" +
-		missingMark + "')::bool"
-	missingMark = "paxoscommit: a statement has ended the branch"
-)
-
-// requireMarkSQL returns a statement without rows that fails if the mark is missing.
-func (t *branch) requireMarkSQL() string {
-	if t.isUnmarked {
-		return ""
+// mayHaveChained is also true if the mark cannot be read, as in a failed transaction.
+func (t *branch) mayHaveChained(ctx context.Context) bool {
+	if !t.hasSentEnd || t.state != active || t.c == nil {
+		return false
 	}
-	return "select 1 where not " + hasMarkSQL + "; "
+	a, err := t.c.query(ctx, "show paxoscommit.branch")
+	return err != nil || a.row()[0] != "on"
 }
 
-func isMarkMissing(err error) bool {
-	return hasState(err, "22P02") && strings.Contains(err.Error(), missingMark)
-}
-
-func explainMissingMark(err error) error {
-	if isMarkMissing(err) {
-		return rm.ErrEndedByStatement
+// hasTransactionEnd reports whether one of the statements in query may end the transaction. No
+// function or procedure can do so inside a transaction block.
+func hasTransactionEnd(query string) bool {
+	for ; query != ""; query = skipStatement(query) {
+		switch _, rest := cutWord(query); {
+		case startsWithKeyword(query, "commit", "end", "abort"),
+			startsWithKeyword(query, "prepare") && startsWithKeyword(rest, "transaction"):
+			return true
+		case startsWithKeyword(query, "rollback"):
+			if startsWithKeyword(rest, "work", "transaction") {
+				_, rest = cutWord(rest)
+			}
+			if !startsWithKeyword(rest, "to") {
+				return true
+			}
+		}
 	}
-	return err
-}
-
-var resetAll = regexp.MustCompile(`(?i)\breset\s+all\s*(;|$)`)
-
-// mayResetAll finds the one statement that removes the mark without ending the transaction.
-func mayResetAll(query string) bool {
-	return containsFold(query, "reset") && resetAll.MatchString(query)
+	return false
 }

@@ -22,8 +22,39 @@ func TestBranchEndsOnlyTheTransactionThatItBegan(t *testing.T) {
 				require.ErrorIs(t, err, rm.ErrEndedByStatement, chain)
 				require.True(t, rm.IsRolledBack(err))
 			}
-			require.NoError(t, end(f.begin().exec("insert into t values ($1)", i).exec("RESET ALL")))
+			require.NoError(t, end(f.begin().exec("insert into t values ($1)", i).exec("reset all --")))
 		}
 		require.Equal(t, []string{"0", "1"}, f.committed())
 	})
+}
+
+func TestChainIsNoticedAfterFailure(t *testing.T) {
+	eachDriver(t, "", func(t *testing.T, f *fixture) {
+		b := f.begin().exec("create function pg_temp.f() returns int begin atomic select 1; end")
+		require.False(t, b.EndedByStatement(f.ctx), "the mark shows that this END is none")
+		require.NoError(t, b.Rollback(f.ctx))
+		b = f.begin().exec("reset all").exec("commit and chain")
+		require.Error(t, b.try("select 1 / 0"))
+		require.True(t, b.EndedByStatement(f.ctx))
+	})
+}
+
+func TestTransactionEndIsFoundAsServerDoes(t *testing.T) {
+	f := newFixture(t, "pgxpool", "")
+	for _, first := range []string{
+		"", "select '; end ''; end';", `select 1 "; end";`, `select e'''\'; end', '\';`,
+		"select $a$ $$; end $a$, 1 a$b$;", "do $$ begin null; end $$;", "select 1--'; end\n;",
+		"select/* /* */ '; end */ case when true then 1 end;;",
+	} {
+		for _, second := range []string{
+			"", "COMMIT AND CHAIN", "end;begin", "/**/abort", "rollback work and chain", "rollback",
+			"rollback to s", "rollback transaction/**/to savepoint s",
+		} {
+			b := f.begin().exec("savepoint s").exec(first + second)
+			a, err := b.c.query(f.ctx, "show paxoscommit.branch")
+			require.NoError(t, err)
+			require.Equal(t, a.row()[0] != "on", hasTransactionEnd(first+second), first+second)
+			require.NoError(t, b.Rollback(f.ctx))
+		}
+	}
 }

@@ -189,16 +189,21 @@ const commitRecordSQL = "with kept as (" + insertDecisionSQL + " returning 1) " 
 	", set_config('client_min_messages', 'warning', true), " +
 	"set_config('role', current_setting('paxoscommit.role'), true) from kept"
 
-// sessionRoleSQL precedes commitRecordSQL. It takes the session's original role, because any
-// statement may have set one without privileges on our tables (mutant pg-decides-as-role).
-// commitRecordSQL restores the transaction's role, which deferred triggers need at COMMIT.
-const sessionRoleSQL = "select '', " +
-	"set_config('paxoscommit.role', current_setting('role'), true), set_config('role', %s, true)"
+// sessionRoleSQL precedes commitRecordSQL. Any statement may have set a role without privileges on
+// our tables, and then it takes the session's original role (mutant pg-decides-as-role). Otherwise
+// it keeps the role, because a pool's hook may set one for each request. commitRecordSQL restores
+// the transaction's role, which deferred triggers need at COMMIT.
+const sessionRoleSQL = `select '', set_config('paxoscommit.role', current_setting('role'), true),
+	set_config('role', case when not has_schema_privilege('paxoscommit', 'usage') then %[1]s
+		when has_table_privilege('paxoscommit.decision', 'insert')
+			and has_table_privilege('paxoscommit.source', 'select')
+			and has_table_privilege('paxoscommit.source', 'update') then current_setting('role')
+		else %[1]s end, true)`
 
 const recordedTag = "decision recorded"
 
 var (
-	preparedSessionRoleSQL  = fmt.Sprintf(sessionRoleSQL, "$1") + ", " + hasMarkSQL
+	preparedSessionRoleSQL  = fmt.Sprintf(sessionRoleSQL, "$1")
 	preparedCommitRecordSQL = fmt.Sprintf(commitRecordSQL, "$1::int", 1, "$2::bigint")
 )
 
@@ -225,10 +230,10 @@ func (t *branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 func (t *branch) sendDecision(ctx context.Context, tx core.TxID) (queryResult, error) {
 	rangeID, seq := xid.RecordKey(tx)
 	session, _ := sessionOf(t.c)
-	if s, ok := t.c.(pgxConn); ok && !t.isUnmarked && s.cachesStatements() {
+	if s, ok := t.c.(pgxConn); ok && s.cachesStatements() {
 		return s.commitAfter(ctx,
 			bind(preparedSessionRoleSQL, session.role), bind(preparedCommitRecordSQL, seq, rangeID))
 	}
-	return t.c.query(ctx, t.requireMarkSQL()+fmt.Sprintf(sessionRoleSQL, quote(session.role))+"; "+
+	return t.c.query(ctx, fmt.Sprintf(sessionRoleSQL, quote(session.role))+"; "+
 		fmt.Sprintf(commitRecordSQL, seq, 1, rangeID)+"; COMMIT")
 }

@@ -128,3 +128,19 @@ func TestDecisionWorksWhateverHasSetTheRole(t *testing.T) {
 		}
 	})
 }
+
+func TestDecisionKeepsPrivilegedRoleThatPoolHasSet(t *testing.T) {
+	eachDriver(t, "", func(t *testing.T, f *fixture) {
+		tx, r := txInRange(1)
+		require.NoError(t, f.AddRange(f.ctx, r))
+		beginAs := func(role string) testBranch {
+			s := f.acquire()
+			_, err := s.query(f.ctx, "set role "+role)
+			require.NoError(t, err)
+			s.release()
+			return f.begin().exec("select")
+		}
+		require.NoError(t, beginAs("guest").Rollback(f.ctx))
+		require.NoError(t, beginAs("app").CommitWithDecision(f.ctx, tx))
+	})
+}

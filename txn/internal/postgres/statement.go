@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -15,19 +17,51 @@ func isWrite(query string) bool {
 // startsWithKeyword reports whether the first word after comments is one of the keywords. sqlc puts
 // a comment before every statement.
 func startsWithKeyword(query string, keywords ...string) bool {
+	word, _ := cutWord(query)
+	return slices.ContainsFunc(keywords, func(k string) bool { return strings.EqualFold(word, k) })
+}
+
+// cutWord returns the keyword or identifier after any comments, which may be empty, and the rest.
+func cutWord(query string) (word, rest string) {
 	query = skipComments(query)
-	end := strings.IndexFunc(query, func(c rune) bool {
-		return c != '_' && !unicode.IsLetter(c) && !unicode.IsDigit(c)
-	})
-	if end < 0 {
-		end = len(query)
-	}
-	for _, keyword := range keywords {
-		if strings.EqualFold(query[:end], keyword) {
-			return true
+	for i, c := range query {
+		if c != '_' && !unicode.IsLetter(c) && !unicode.IsDigit(c) && (c != '$' || i == 0) {
+			return query[:i], query[i:]
 		}
 	}
-	return false
+	return query, ""
+}
+
+var (
+	dollarQuote  = regexp.MustCompile(`^\$([\pL_][\pL\d_]*)?\$`)
+	escapeString = regexp.MustCompile(`(?s)^'(\\.|''|[^'\\])*'?`)
+)
+
+// skipStatement returns what follows the first semicolon outside of quotes and comments. It assumes
+// standard_conforming_strings.
+func skipStatement(query string) string {
+	if !strings.Contains(query, ";") {
+		return ""
+	}
+	for {
+		switch word, rest := cutWord(query); {
+		case rest == "":
+			return ""
+		case rest[0] == ';':
+			return rest[1:]
+		case rest[0] == '\'' && strings.EqualFold(word, "e"):
+			query = rest[len(escapeString.FindString(rest)):]
+		case word != "":
+			query = rest
+		case rest[0] == '\'', rest[0] == '"':
+			_, query, _ = strings.Cut(rest[1:], rest[:1])
+		case rest[0] == '$' && dollarQuote.MatchString(rest):
+			tag := dollarQuote.FindString(rest)
+			_, query, _ = strings.Cut(rest[len(tag):], tag)
+		default:
+			query = rest[1:]
+		}
+	}
 }
 
 // skipComments removes leading white space and comments, by PostgreSQL's rules: a line comment also

@@ -214,7 +214,7 @@ type observer struct{ t *branch }
 
 func (o observer) BeforeStatement(ctx context.Context, query string) error {
 	// During a COPY a goroutine of lib/pq owns the status. lib/pq starts none outside a transaction.
-	if !startsWithKeyword(query, "copy") && o.t.EndedByStatement(ctx) {
+	if !startsWithKeyword(query, "copy") && o.t.isOutsideTransaction(ctx) {
 		return rm.ErrEndedByStatement
 	}
 	o.t.noteUse()

@@ -102,9 +102,19 @@ type EarlyUnlocker interface {
 
 // ChangeKeeper is a Branch whose rollback may be incomplete.
 type ChangeKeeper interface {
-	// HasKeptChanges reports whether the database has said so. It may be called at any time.
-	HasKeptChanges() bool
+	// RollbackState may be called at any time.
+	RollbackState() RollbackState
 }
+
+// RollbackState is what a database has said about a rollback. A branch's state only increases.
+type RollbackState int32
+
+// The states. Zero means that the branch has not ended yet.
+const (
+	RollbackComplete   RollbackState = iota + 1
+	RollbackUnverified               // its warnings could not be read
+	RollbackIncomplete
+)
 
 // Diagnoser is a Branch that can explain why an attempt failed. Its methods are called after Seal
 // and before Rollback.

@@ -26,7 +26,8 @@ var (
 
 // ErrIncompleteRollback means that a branch has rolled back, and some of its changes remain.
 var ErrIncompleteRollback = errors.New("the rollback left changes in a non-transactional table, " +
-	"such as MyISAM: repair the data, and convert the table to InnoDB")
+	"such as MyISAM or a temporary MEMORY table: check the data, and use InnoDB, or put " +
+	"non-transactional-tables into Config.IgnoreRules")
 
 // ErrBranchEnd is returned to an application that tries to commit or roll back a single branch.
 var ErrBranchEnd = errors.New("txn: Commit and Rollback are methods of the whole transaction")

@@ -30,6 +30,9 @@ const (
 
 // Monitor keeps the findings of one database up to date, and logs each when it appears.
 type Monitor struct {
+	// WarnsOf selects the errors for which an unchecked rule is logged as a warning. It may be nil.
+	WarnsOf func(error) bool
+
 	db      Checked
 	role    rm.Role
 	ignored []string
@@ -56,8 +59,6 @@ func NewMonitor(db Checked, role rm.Role, ignored []string, log *slog.Logger) *M
 func (m *Monitor) Check(ctx context.Context) {
 	pass := NewPass(m.db.RuleSource(), m.role)
 	pass.counters = m.counters
-	var skipped []string
-	var cause error
 	for _, rule := range pass.source.Rules {
 		if rule.Severity == Note || rule.IsProbed || slices.Contains(m.ignored, rule.Name) ||
 			time.Now().Before(m.due[rule.Name]) {
@@ -66,13 +67,14 @@ func (m *Monitor) Check(ctx context.Context) {
 		f, err := m.evaluate(ctx, pass, &rule)
 		if err == nil {
 			m.record(rule.Name, f)
-		} else if !m.unchecked[rule.Name] {
-			skipped, cause = append(skipped, rule.Name), err
+		} else if !m.unchecked[rule.Name] && !errors.Is(ctx.Err(), context.Canceled) {
+			log := m.log.Info
+			if m.WarnsOf != nil && m.WarnsOf(err) {
+				log = m.log.Warn
+			}
+			log("database rule not checked", "rule", rule.Name, "err", err)
 		}
 		m.unchecked[rule.Name] = err != nil
-	}
-	if cause != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		m.log.Info("database rules not checked", "rules", strings.Join(skipped, " "), "err", cause)
 	}
 }
 
