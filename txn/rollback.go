@@ -65,7 +65,7 @@ func (t *Tx) explainIncompleteRollback(ctx context.Context, err error) error {
 		return err
 	}
 	for s := t.participants; s != 0; s &= s - 1 {
-		if kept := t.checkRollback(ctx, s.First(), isRetryable(err)); kept != nil {
+		if kept := t.checkRollback(ctx, s.First(), err); kept != nil {
 			return &UnknownError{Err: fmt.Errorf("database %d: %w: %w", s.First(), kept, notAborted{err})}
 		}
 	}
@@ -74,22 +74,27 @@ func (t *Tx) explainIncompleteRollback(ctx context.Context, err error) error {
 
 // checkRollback returns an error if a branch has kept changes. Before a retry it waits for a slow
 // rollback. If the database does not tell, it allows the retry unless such tables are known.
-func (t *Tx) checkRollback(ctx context.Context, num uint8, mayRetry bool) error {
+//
+// If they are known, it also waits before ErrAborted. Only the database's warning replaces that
+// error, because a transaction that has merely lost its connection may never have used them.
+func (t *Tx) checkRollback(ctx context.Context, num uint8, cause error) error {
 	b, ok := t.branches[num].Branch.(rm.ChangeKeeper)
 	if !ok {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.client.config.AnswerTime)
 	defer cancel()
+	mayRetry := isRetryable(cause)
+	hasTables := t.client.databases.violates(num, mysql.NonTransactionalRule)
+	mustWait := mayRetry || hasTables && errors.Is(cause, ErrAborted)
 	state := b.RollbackState()
-	for mayRetry && state == 0 && sleep(ctx, pollInterval) {
+	for mustWait && state == 0 && sleep(ctx, pollInterval) {
 		state = b.RollbackState()
 	}
 	switch {
 	case state == rm.RollbackIncomplete:
 		return rm.ErrIncompleteRollback
-	case mayRetry && state != rm.RollbackComplete &&
-		t.client.databases.violates(num, mysql.NonTransactionalRule):
+	case mayRetry && hasTables && state != rm.RollbackComplete:
 		return fmt.Errorf("cannot rule out that %w", rm.ErrIncompleteRollback)
 	}
 	return nil

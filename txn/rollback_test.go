@@ -250,3 +250,31 @@ func TestRetryWaitsForStateOfRollback(t *testing.T) {
 		require.Equal(t, c.retries, attempts > 1)
 	})
 }
+
+func TestAbortWaitsForStateOfRollbackIfTablesAreKnown(t *testing.T) {
+	type test struct {
+		state     rm.RollbackState
+		hasTables bool
+		want      error
+	}
+	runScriptCases(t, withDatabases(1), map[string]test{
+		"complete":    {rm.RollbackComplete, true, ErrAborted},
+		"incomplete":  {rm.RollbackIncomplete, true, rm.ErrIncompleteRollback},
+		"unverified":  {rm.RollbackUnverified, true, ErrAborted},
+		"only InnoDB": {rm.RollbackComplete, false, ErrAborted},
+	}, func(t *testing.T, l *scriptLab, c test) {
+		db := &ruledDB{scriptDB: l.db(1)}
+		db.isViolated.Store(c.hasTables)
+		l.all[0] = db
+		client, declined := l.open(), errors.New("declined")
+		known := time.Now().Add(client.config.AnswerTime / 2)
+		err := client.Do(limited(t), l.all, func(tx *Tx) error {
+			b := tx.branches[1]
+			b.Branch = slowKeeper{b.Branch, known, c.state}
+			return tx.Finally(db, func(context.Context) error { return declined })
+		})
+		require.ErrorIs(t, err, declined)
+		require.ErrorIs(t, err, c.want)
+		require.Equal(t, c.hasTables, !time.Now().Before(known), "has waited")
+	})
+}

@@ -147,13 +147,11 @@ func (t *Branch) verify(ctx context.Context) error {
 func (t *Branch) end(ctx context.Context) error {
 	err := t.verify(ctx)
 	t.readConflictWarnings(ctx)
-	if _, endErr := t.exec(ctx, "XA END '"+t.xid+"'"); err == nil ||
-		isDeadlockVictim(endErr) && errors.Is(err, rm.ErrStatementFailed) {
+	_, endErr := t.exec(ctx, "XA END '"+t.xid+"'")
+	if err == nil || isDeadlockVictim(endErr) && errors.Is(err, rm.ErrStatementFailed) {
 		err = endErr
 	}
-	if t.failed == nil && isDeadlockVictim(err) { // the warnings of a hidden deadlock are gone
-		t.noteRollback(rm.RollbackUnverified)
-	}
+	t.noteLostWarnings(endErr)
 	if errors.Is(err, gomysql.ErrBusyBuffer) && t.failed == nil {
 		return errors.New("rows of the connection from In(tx).Conn are open: close them first")
 	}

@@ -277,3 +277,28 @@ func TestWarningsOfDeadlockAreReadBeforeNextStatement(t *testing.T) {
 		})
 	}
 }
+
+func TestExposedBranchIsUnverifiedOnlyIfServerHasRolledBack(t *testing.T) {
+	for name, c := range map[string]struct {
+		conflict uint16
+		atEnd    error
+		want     rm.RollbackState
+	}{
+		"timeout":               {lockTimeout, nil, rm.RollbackComplete},
+		"NOWAIT":                {lockNoWait, nil, rm.RollbackComplete},
+		"deadlock":              {deadlock, nil, rm.RollbackUnverified},
+		"rollback on timeout":   {lockTimeout, serverError(xaTimeout), rm.RollbackUnverified},
+		"other rollback":        {lockNoWait, serverError(rolledBack), rm.RollbackUnverified},
+		"later hidden deadlock": {lockTimeout, serverError(xaDeadlock), rm.RollbackUnverified},
+	} {
+		withScript(t, name, mariaDB, func(t *testing.T, m *Manager, s *script) {
+			b := begin(t, m, s)
+			require.NoError(t, observer{b}.BeforeExpose(t.Context()))
+			s.take()
+			failStatement(t, b, s, serverError(c.conflict))
+			s.on(reply{to: "XA END", err: c.atEnd})
+			require.NoError(t, b.Rollback(t.Context()))
+			require.Equal(t, c.want, b.RollbackState())
+		})
+	}
+}

@@ -30,6 +30,7 @@ const (
 	unknownXID     = 1397 // XAER_NOTA
 	wrongState     = 1399 // XAER_RMFAIL
 	rolledBack     = 1402 // XA_RBROLLBACK
+	xaTimeout      = 1613 // XA_RBTIMEOUT
 	xaDeadlock     = 1614 // XA_RBDEADLOCK
 	signaled       = 1644
 	binlogFormat   = 1665 // STATEMENT, with read committed

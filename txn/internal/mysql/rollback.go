@@ -22,12 +22,21 @@ func (t *Branch) xaRollback(ctx context.Context) error {
 func (t *Branch) readConflictWarnings(ctx context.Context) {
 	switch {
 	case !t.hasConflict:
-	case t.exposed: // the connection may have open rows
-		t.noteRollback(rm.RollbackUnverified)
-	default:
+	case !t.exposed: // otherwise the connection may have open rows
 		t.readWarnings(ctx)
+	case Classify(t.failed).Has(rm.Deadlock): // a lock timeout usually undoes only its statement
+		t.noteRollback(rm.RollbackUnverified)
 	}
 	t.hasConflict = false
+}
+
+// noteLostWarnings learns from the error of XA END whether the server has rolled back while nobody
+// read the warnings: after a hidden deadlock, or with innodb_rollback_on_timeout.
+func (t *Branch) noteLostWarnings(endErr error) {
+	hasRolledBack := isDeadlockVictim(endErr) || hasNumber(endErr, xaTimeout, rolledBack)
+	if hasRolledBack && (t.failed == nil || t.exposed) {
+		t.noteRollback(rm.RollbackUnverified)
+	}
 }
 
 func (t *Branch) readWarnings(ctx context.Context) {

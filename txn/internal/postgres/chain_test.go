@@ -31,7 +31,8 @@ func TestBranchEndsOnlyTheTransactionThatItBegan(t *testing.T) {
 func TestChainIsNoticedAfterFailure(t *testing.T) {
 	eachDriver(t, "", func(t *testing.T, f *fixture) {
 		b := f.begin().exec("create function pg_temp.f() returns int begin atomic select 1; end")
-		require.False(t, b.EndedByStatement(f.ctx), "the mark shows that this END is none")
+		require.Error(t, b.try("select 1 / 0"))
+		require.False(t, b.EndedByStatement(f.ctx), "this END closes only the function's body")
 		require.NoError(t, b.Rollback(f.ctx))
 		b = f.begin().exec("reset all").exec("commit and chain")
 		require.Error(t, b.try("select 1 / 0"))
@@ -40,11 +41,17 @@ func TestChainIsNoticedAfterFailure(t *testing.T) {
 }
 
 func TestTransactionEndIsFoundAsServerDoes(t *testing.T) {
+	const function = "create or replace function pg_temp.f() returns int "
 	f := newFixture(t, "pgxpool", "")
 	for _, first := range []string{
 		"", "select '; end ''; end';", `select 1 "; end";`, `select e'''\'; end', '\';`,
 		"select $a$ $$; end $a$, 1 a$b$;", "do $$ begin null; end $$;", "select 1--'; end\n;",
 		"select/* /* */ '; end */ case when true then 1 end;;",
+		"select begin atomic from (select 1 as begin) s;",
+		"create or replace procedure pg_temp.p() begin atomic end;",
+		"create or replace procedure pg_temp.p() BEGIN/**/ATOMIC select 1; select 2;; END;",
+		function + "begin atomic select case when true then 1 end; end;",
+		function + "return (select begin atomic from (select 1 as begin) s);",
 	} {
 		for _, second := range []string{
 			"", "COMMIT AND CHAIN", "end;begin", "/**/abort", "rollback work and chain", "rollback",

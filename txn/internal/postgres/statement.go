@@ -37,18 +37,25 @@ var (
 	escapeString = regexp.MustCompile(`(?s)^'(\\.|''|[^'\\])*'?`)
 )
 
-// skipStatement returns what follows the first semicolon outside of quotes and comments. It assumes
-// standard_conforming_strings.
+// skipStatement returns what follows the first semicolon outside of quotes, comments and the
+// BEGIN ATOMIC body of a routine. It assumes standard_conforming_strings.
 func skipStatement(query string) string {
 	if !strings.Contains(query, ";") {
 		return ""
 	}
+	isRoutine, inBody, parentheses := createsRoutine(query), false, 0
 	for {
 		switch word, rest := cutWord(query); {
 		case rest == "":
 			return ""
+		case rest[0] == ';' && inBody: // unlike the END of a CASE, the body's follows a semicolon
+			query, inBody = rest[1:], !startsWithKeyword(rest[1:], "end")
 		case rest[0] == ';':
 			return rest[1:]
+		case isRoutine && parentheses == 0 && strings.EqualFold(word, "begin") &&
+			startsWithKeyword(rest, "atomic"):
+			_, query = cutWord(rest)
+			inBody = !startsWithKeyword(query, "end")
 		case rest[0] == '\'' && strings.EqualFold(word, "e"):
 			query = rest[len(escapeString.FindString(rest)):]
 		case word != "":
@@ -58,10 +65,22 @@ func skipStatement(query string) string {
 		case rest[0] == '$' && dollarQuote.MatchString(rest):
 			tag := dollarQuote.FindString(rest)
 			_, query, _ = strings.Cut(rest[len(tag):], tag)
+		case rest[0] == '(':
+			query, parentheses = rest[1:], parentheses+1
+		case rest[0] == ')':
+			query, parentheses = rest[1:], parentheses-1
 		default:
 			query = rest[1:]
 		}
 	}
+}
+
+// createsRoutine reports whether query begins with CREATE [OR REPLACE] FUNCTION or PROCEDURE.
+func createsRoutine(query string) bool {
+	for startsWithKeyword(query, "create", "or", "replace") {
+		_, query = cutWord(query)
+	}
+	return startsWithKeyword(query, "function", "procedure")
 }
 
 // skipComments removes leading white space and comments, by PostgreSQL's rules: a line comment also
