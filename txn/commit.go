@@ -23,8 +23,9 @@ import (
 // first, Commit returns the outcome if it is known, and the client completes it in the background.
 //
 // A transaction that has written to at most one database commits there in one phase. If ctx ends
-// before anything is prepared, Commit waits up to one more second for the rollback. Inside Do it
-// returns an error and does nothing.
+// before anything is prepared, Commit waits up to one more second for the rollback. It waits up to
+// Config.AnswerTime for that of a database with non-transactional tables. Inside Do it returns an
+// error and does nothing.
 func (t *Tx) Commit(ctx context.Context) (err error) {
 	switch {
 	case t.isView:
