@@ -199,7 +199,8 @@ func (s *NodeSet) AppendKey(dst []byte) []byte {
 // transaction (Origin), that client's incarnation (Epoch), and a sequence number from 1. Sequence
 // numbers are consecutive, so a low-water mark summarizes the finished ones in bounded space; see
 // Finished. A client that abandons a transaction may leave a permanent gap, so it continues in a
-// new epoch.
+// new epoch. The fuzzer starts some epochs at a high number, as if the earlier transactions had
+// not reached any process.
 type TxID struct {
 	Origin uint16
 	Epoch  uint16

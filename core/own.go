@@ -64,7 +64,16 @@ func ownName[T typed](t T) string {
 }
 
 // isOwn reports whether t is a type that Own returns.
-func isOwn[T typed](t T) bool { return packOwn(ownName(t)) == uint64(t) }
+func isOwn[T typed](t T) bool {
+	const base = uint64(len(ownDigits))
+	n, length := uint64(t), 1
+	for ; n >= base; n, length = n/base, length+1 {
+		if n%base == 0 {
+			return false
+		}
+	}
+	return length >= 2 && length <= ownLongest && ownDigits[n] >= 'a'
+}
 
 // parseType is the inverse of String, for the built-in types below n and for custom types.
 func parseType[T typed](what, text string, n T) (T, error) {

@@ -38,6 +38,10 @@ func suggestAssumption(w io.Writer, s *harness.Schedule, v *checker.Violation) {
 	case v.Property == checker.NonBlocking && slices.ContainsFunc(s.Actions, dies):
 		fmt.Fprint(w, "\nIf the protocol blocks by design when this node crashes permanently, as "+
 			"two-phase commit does, leave out fuzz.Deaths, or restrict them with MayDie.\n")
+	case slices.ContainsFunc(s.Config.Txns, func(t checker.Txn) bool {
+		return uint64(t.ID.Seq) > uint64(len(s.Config.Txns))
+	}):
+		fmt.Fprint(w, "\nIf the protocol needs sequence numbers that start at 1, set Options.Txns.\n")
 	case !fails(own):
 		fmt.Fprintf(w, text, "a quorum of acceptors does not decide the outcome", "OwnCommitRule")
 	case !fails(stateless):

@@ -1,127 +1,55 @@
 package fuzz
 
 import (
-	"fmt"
-	"math/bits"
-	"slices"
-
 	"paxoscommit/checker"
 	"paxoscommit/harness"
 )
 
-// block is the result of one worker's batch of runs.
-type block struct {
-	Report
-	stopped bool // interrupted before its last run
-}
+// The runs of a campaign form fixed blocks, and each block has its own archive (see guidance). So a
+// run depends only on the seed and its index, however workers and shards divide the campaign.
+const (
+	blockRuns = 512
+	// The first runs of a block only fill the archive, which would have little to offer them.
+	unguidedRuns = 64
+)
 
-// runResult is what a block counts of a run. It outlives the World of the run.
-type runResult struct {
-	verdict   checker.Verdict
-	postponed bool // the verdict is Unknown until history is checked
-	history   harness.Postponed
-	steps     int
-	hash      uint64
-	reached   checker.Milestones
-	injected  uint32 // a bit for each type of fault that occurred, as in World.Possible
-}
-
-// runBlock executes count runs starting at from. Without KeepGoing it ends with the first
-// violation, and ignores an error or an interruption after it.
-func (s *campaign) runBlock(r *runner, from, count uint64) (block, error) {
-	results, stopped, laterErr := s.simulateBlock(r, from, count)
-	b, err := s.judgeBlock(&r.judge, from, results)
-	if err != nil || b.Violations > 0 && !s.KeepGoing {
-		return b, err
+// pathOf returns the path of run i of a campaign. That is cheap if the caller has just executed
+// run i-1. Otherwise pathOf may repeat the earlier runs of the block, to rebuild its archive.
+func (r *runner) pathOf(i uint64) (path, error) {
+	first := i - i%blockRuns
+	if i == first || i != r.nextRun {
+		r.archive.clear()
+		r.nextRun = first
 	}
-	b.stopped = stopped
-	return b, laterErr
-}
-
-// judgeBlock checks the postponed histories of a block. It counts a run only once its history is
-// checked, and in index order, so the report is as if no history had been postponed. The
-// exception is a later run that never returns: its hang is reported, and the block is not judged.
-func (s *campaign) judgeBlock(
-	j *harness.Judge, from uint64, runs []runResult,
-) (b block, err error) {
-	for k := range runs {
-		x, i := &runs[k], from+uint64(k)
-		if x.postponed {
-			if x.verdict, err = j.JudgePostponed(&x.history); err != nil {
-				return b, fmt.Errorf("run %d: %w", i, err)
-			}
+	if i != r.nextRun && !branches(i) {
+		return path{root: i}, nil // the next call clears the archive again
+	}
+	for {
+		p := path{root: r.nextRun}
+		if branches(r.nextRun) {
+			p = r.branch(r.nextRun)
 		}
-		b.count(i, x)
-		if x.verdict == checker.Violated {
-			s.fail(i)
-			if !s.KeepGoing {
-				break
-			}
+		r.nextRun++
+		if r.nextRun == i+1 {
+			return p, nil
+		}
+		if err := r.resetTo(p.root); err != nil {
+			return p, err
+		}
+		if r.plan.guided {
+			r.schedule(p, nil)
 		}
 	}
-	return b, nil
 }
 
-// simulateBlock executes the runs of a block, but postpones their new histories. After an
-// error or an interruption it returns the results of the earlier runs.
-func (s *campaign) simulateBlock(
-	r *runner, from, count uint64,
-) (results []runResult, stopped bool, err error) {
-	results = slices.Grow(r.results[:0], int(count))[:count]
-	r.results = results
-	for k := range results {
-		x, i := &results[k], from+uint64(k)
-		if err := r.runInto(x, i); err != nil {
-			return results[:k], false, fmt.Errorf("run %d: %w", i, err)
-		}
-		if x.postponed && s.ctx.Err() != nil { // The run has finished, and may be a violation.
-			return results[:k+1], true, nil
-		}
-		if x.verdict != checker.Violated && s.ctx.Err() != nil {
-			return results[:k], true, nil
-		}
-		if x.verdict == checker.Violated && !s.KeepGoing {
-			return results[:k+1], false, nil
-		}
-	}
-	return results, false, nil
-}
+// branches reports whether run i of a campaign starts from a state in the archive.
+func branches(i uint64) bool { return i%blockRuns >= unguidedRuns && i%2 == 0 }
 
-// runInto executes run i, and stores its result in x.
-func (r *runner) runInto(x *runResult, i uint64) (err error) {
-	w := &r.world
-	x.postponed = false
-	if x.verdict, err = r.simulate(i, nil); x.verdict == checker.Holds {
-		x.verdict, x.postponed, err = r.judge.JudgeLater(w, &x.history)
-	}
+// run executes and checks run i of a campaign, as runPath does.
+func (r *runner) run(i uint64, taken func(harness.Action)) (checker.Verdict, error) {
+	p, err := r.pathOf(i)
 	if err != nil {
-		return err
+		return checker.Unknown, err
 	}
-	x.steps, x.hash, x.reached, x.injected = w.Steps(), w.Hash(), w.Monitor().Reached(), 0
-	for t := range harness.ActionType(harness.NumActionTypes) {
-		if w.Injected(t) {
-			x.injected |= 1 << t
-		}
-	}
-	return nil
-}
-
-// count adds the result of run i.
-func (b *block) count(i uint64, x *runResult) {
-	b.Runs++
-	b.Steps += uint64(x.steps)
-	b.Digest += digest(i, x.hash)
-	for m := uint32(x.reached); m != 0; m &= m - 1 {
-		b.Reached[bits.TrailingZeros32(m)]++
-	}
-	for t := x.injected; t != 0; t &= t - 1 {
-		b.Injected[bits.TrailingZeros32(t)]++
-	}
-	switch x.verdict {
-	case checker.Holds:
-	case checker.Violated:
-		b.Violations++
-	default:
-		b.Unknown++
-	}
+	return r.runPath(p, taken)
 }

@@ -19,8 +19,8 @@ const maxOptions = 32
 // ErrUsage means that the options are invalid.
 var ErrUsage = errors.New("fuzz: bad options")
 
-// blockRuns is the number of runs that a worker takes at a time. It does not affect the results.
-const blockRuns = 128
+// batchRuns is the number of runs that a worker reports at a time. It does not affect the results.
+const batchRuns = 128
 
 // Campaign is a batch of random runs. A run depends only on Seed and its index, so a campaign can
 // be sharded across cores and machines.
@@ -56,6 +56,7 @@ type Report struct {
 	Elapsed    time.Duration
 	Reached    [checker.NumMilestones]uint64  // runs that reached each milestone (coverage point)
 	Injected   [harness.NumActionTypes]uint64 // runs in which each type of fault occurred
+	Sizes      SizeCounts                     // runs of each size
 	Histories  int                            // distinct histories checked, up to 262,144
 	Failure    *Failure                       // the violation with the lowest index
 
@@ -93,6 +94,7 @@ func (r *Report) Add(p *Report) {
 	for t := range p.Injected {
 		r.Injected[t] += p.Injected[t]
 	}
+	r.Sizes.add(&p.Sizes)
 	r.Vacuous = cmp.Or(r.Vacuous, p.Vacuous)
 }
 
@@ -111,10 +113,9 @@ type campaign struct {
 	next      atomic.Uint64 // next block to take
 	failed    atomic.Uint64 // lowest failing run, or the maximum value if none
 	mu        sync.Mutex
-	total     Report           // sum of the merged blocks
-	merged    uint64           // number of blocks merged into total
-	ahead     map[uint64]block // blocks that finished before an earlier one
-	cut       bool             // the last merged block was interrupted
+	total     Report           // sum of the merged batches
+	ahead     map[uint64]batch // batches that finished before an earlier one, by offset from First
+	cut       bool             // the last merged batch was interrupted
 	histories harness.Judge    // shares its cache with the judges of the workers
 	err       error            // the first error, which aborted the campaign
 }
@@ -134,7 +135,7 @@ func (c *Campaign) Run(ctx context.Context) (*Report, error) {
 	if c.For > 0 {
 		defer time.AfterFunc(c.For, cancel).Stop()
 	}
-	s := &campaign{Campaign: c, ctx: ctx, cancel: cancel, ahead: map[uint64]block{}}
+	s := &campaign{Campaign: c, ctx: ctx, cancel: cancel, ahead: map[uint64]batch{}}
 	s.failed.Store(^uint64(0))
 	var workers sync.WaitGroup
 	for range c.Workers {
@@ -168,7 +169,7 @@ func (c *Campaign) validate() error {
 		return fmt.Errorf("%w: %d runs starting at %d overflow the run index", ErrUsage, c.Runs, c.First)
 	}
 	r := newRunner(&c.Options)
-	_, err := r.run(c.First, nil)
+	_, err := r.runPath(path{root: c.First}, nil)
 	return err
 }
 
@@ -178,26 +179,31 @@ func (s *campaign) work(judge harness.Judge) {
 	r.judge = judge
 	defer s.done(r)
 	defer context.AfterFunc(s.ctx, func() { r.stop.Store(true) })()
-	for s.ctx.Err() == nil {
-		k := s.next.Add(1) - 1
-		from := s.First + k*blockRuns
-		count := uint64(blockRuns)
-		if s.For <= 0 {
-			if k*blockRuns >= s.Runs {
-				return
-			}
-			count = min(count, s.Runs-k*blockRuns)
+	for s.runBlock(r, s.next.Add(1)-1) {
+	}
+}
+
+// runBlock executes the runs that the campaign has in its k-th block. It reports whether the worker
+// should take another block.
+func (s *campaign) runBlock(r *runner, k uint64) bool {
+	skipped := s.First % blockRuns
+	at, end := max(k*blockRuns, skipped)-skipped, (k+1)*blockRuns-skipped // relative to First
+	isLast := s.For <= 0 && end >= s.Runs
+	if isLast {
+		end = s.Runs
+	}
+	for ; at < end; at += batchRuns {
+		if s.ctx.Err() != nil || !s.KeepGoing && s.First+at > s.failed.Load() {
+			return false
 		}
-		if !s.KeepGoing && from > s.failed.Load() {
-			return
-		}
-		b, err := s.runBlock(r, from, count)
+		b, err := s.runBatch(r, s.First+at, min(batchRuns, end-at))
 		if err != nil {
 			s.abort(err)
-			return
+			return false
 		}
-		s.merge(k, b)
+		s.merge(at, b)
 	}
+	return !isLast
 }
 
 // done merges a worker's visited states into the campaign.
@@ -215,21 +221,20 @@ func (s *campaign) abort(err error) {
 	s.cancel()
 }
 
-// merge sums the blocks in index order, up to the first interrupted one. Without KeepGoing the sum
-// ends with the block of the first violation.
-func (s *campaign) merge(k uint64, b block) {
+// merge sums the batches in index order, up to the first interrupted one. Without KeepGoing the sum
+// ends with the batch of the first violation.
+func (s *campaign) merge(offset uint64, b batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ahead[k] = b
+	s.ahead[offset] = b
 	for !s.cut && (s.KeepGoing || s.total.Violations == 0) {
-		b, ok := s.ahead[s.merged]
+		b, ok := s.ahead[s.total.Runs]
 		if !ok {
 			return
 		}
-		delete(s.ahead, s.merged)
+		delete(s.ahead, s.total.Runs)
 		s.total.Add(&b.Report)
 		s.cut = b.stopped
-		s.merged++
 	}
 }
 
@@ -289,7 +294,7 @@ func (s *campaign) finish(start time.Time) (*Report, error) {
 	if failed == ^uint64(0) {
 		return r, nil
 	}
-	// The counts end with the first interrupted block, but a later one may have found the violation.
+	// The counts end with the first interrupted batch, but a later one may have found the violation.
 	r.Violations = max(r.Violations, 1)
 	var err error
 	r.Failure, err = s.reproduce(failed)
@@ -323,6 +328,9 @@ func record(s *harness.Schedule) func(harness.Action) {
 
 // Schedule reruns one run of a campaign and returns its schedule. The last action is settle, which
 // starts the liveness phase, unless the run violates a property earlier.
+//
+// A run may branch from earlier ones, so Schedule, Config and History may repeat up to 511 runs. To
+// sample many runs quickly, take run 0 of many seeds.
 func (o *Options) Schedule(run uint64) (*harness.Schedule, error) {
 	s, _, err := o.schedule(run)
 	return s, err

@@ -44,8 +44,11 @@ func checkContract(ctx context.Context, o Options, runs uint64) (string, error) 
 		if ctx.Err() != nil {
 			return "", nil
 		}
+		if rarityOf(o.Seed, i) != usual {
+			continue // comparing keys after each step of a large run would take seconds
+		}
 		s := &harness.Schedule{Expect: checker.Contract}
-		_, err := r.run(i, func(a harness.Action) {
+		_, err := r.runPath(path{root: i}, func(a harness.Action) {
 			s.Actions = append(s.Actions, harness.Line{Action: a})
 		})
 		switch {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"os/exec"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -121,12 +120,28 @@ func TestTargetFailsIfNoCoordinatorCanDie(t *testing.T) {
 
 func TestCheckFailsIfNoNodeDied(t *testing.T) {
 	o := Options{Protocol: twophase.Protocol{}, Faults: AllFaults, Seed: 1, Alive: &atomic.Uint64{}}
-	for o.CheckRuns = 1; ; o.CheckRuns++ { // until both outcomes have occurred
-		if wrong, _, _ := check(t.Context(), &o); !strings.Contains(wrong, "would be vacuous") {
-			require.Contains(t, wrong, "unknown: non-blocking was not tested: no node crashed")
-			return
+	for o.CheckRuns = 4; ; o.Seed++ { // until a campaign has both outcomes, and no death
+		c := Campaign{Options: o, Runs: o.CheckRuns, Workers: 1}
+		r, err := c.Run(t.Context())
+		require.NoError(t, err)
+		if r.Injected[harness.Die] == 0 && r.Reached[checker.SawCommit]*r.Reached[checker.SawAbort] > 0 {
+			break
 		}
 	}
+	wrong, _, _ := check(t.Context(), &o)
+	require.Contains(t, wrong, "unknown: non-blocking was not tested: no node crashed")
+}
+
+// quorateRMs declares that a majority of the participants survives.
+type quorateRMs struct{ twophase.Protocol }
+
+func (quorateRMs) Quorate() []core.RoleKind { return []core.RoleKind{core.RM} }
+
+func TestDeathsOfIdleResourceManagersAreVacuous(t *testing.T) {
+	o := Options{Protocol: quorateRMs{}, Faults: Deaths, MayDie: core.KindsOf(core.RM)}
+	require.NoError(t, o.CheckDeaths())
+	o.Accounts = 2
+	require.ErrorIs(t, o.CheckDeaths(), harness.ErrVacuous)
 }
 
 func TestReportSuggestsLeavingOutDeaths(t *testing.T) {

@@ -20,6 +20,8 @@ func TestProtocolsOfOtherModulesAreChecked(t *testing.T) {
 	text, err := test("../examples/protocols", "./...")
 	require.NoError(t, err)
 	require.Contains(t, text, "cornus: 20000 runs")
+	require.Contains(t, text, "e3pc: 20000 runs")
+	require.Contains(t, text, "presumed-commit: 20000 runs")
 	require.Contains(t, text, "deaths=1: ")
 	require.Contains(t, text, "parallel-commits: 20000 runs")
 

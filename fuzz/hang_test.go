@@ -104,13 +104,13 @@ func TestGoroutineExitInStepFailsCampaign(t *testing.T) {
 }
 
 // A canceled campaign stops at the current run, so a slow protocol cannot delay it for a whole
-// block.
-func TestCanceledCampaignStopsWithinBlock(t *testing.T) {
+// batch.
+func TestCanceledCampaignStopsWithinBatch(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c := Campaign{Options: Options{Protocol: countdown(2000, cancel)}, Runs: 5000, Workers: 1}
 	r, err := c.Run(ctx)
 	require.NoError(t, err)
-	require.True(t, 0 < r.Runs && r.Runs < blockRuns, r.Runs)
+	require.True(t, 0 < r.Runs && r.Runs < batchRuns, r.Runs)
 }
 
 func TestShortenReturnsBestScheduleOnCancel(t *testing.T) {

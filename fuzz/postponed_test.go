@@ -29,7 +29,7 @@ func (m hookedMachine) Step(in *core.Input, out *core.Output) error {
 	return m.Machine.Step(in, out)
 }
 
-// injections says what goes wrong in which run of a block.
+// injections says what goes wrong in which run of a batch.
 type injections map[uint64]func(*campaign, *runner)
 
 // The monitor finds most violations first. It has its own copy of the opening balance, so only the
@@ -62,9 +62,9 @@ func injectedCampaign(t *testing.T, keepGoing bool, at injections) (*campaign, *
 	return s, r
 }
 
-// However the simulation of a block ends, the block checks the histories that it has postponed. It
+// However the simulation of a batch ends, the batch checks the histories that it has postponed. It
 // then reports what it would have reported if it had checked each at once.
-func TestBlockChecksPostponedHistories(t *testing.T) {
+func TestBatchChecksPostponedHistories(t *testing.T) {
 	const none = ^uint64(0)
 	type counts struct {
 		runs, violations, unknown, failed uint64
@@ -113,7 +113,7 @@ func TestBlockChecksPostponedHistories(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, r := injectedCampaign(t, test.keepGoing, test.at)
-			b, err := s.runBlock(r, 0, 10)
+			b, err := s.runBatch(r, 0, 10)
 			require.True(t, test.at[3] == nil || r.results[3].postponed, "run 3 was not postponed")
 			if test.err != "" {
 				require.Error(t, err)
@@ -128,28 +128,28 @@ func TestBlockChecksPostponedHistories(t *testing.T) {
 }
 
 // One worker is interrupted, and another one, which is ahead of it, has found a violation.
-func TestViolationAfterAnInterruptedBlockIsNotAPass(t *testing.T) {
+func TestViolationAfterAnInterruptedBatchIsNotAPass(t *testing.T) {
 	s, r := injectedCampaign(t, false, nil)
-	s.ahead = map[uint64]block{}
+	s.ahead = map[uint64]batch{}
 	s.Protocol.(*hooked).hook = func() { panic("bug") }
-	later, err := s.runBlock(r, blockRuns, 10)
+	later, err := s.runBatch(r, batchRuns, 10)
 	require.NoError(t, err)
-	s.merge(1, later)
-	s.merge(0, block{Report: Report{Runs: 6}, stopped: true})
+	s.merge(batchRuns, later)
+	s.merge(0, batch{Report: Report{Runs: 6}, stopped: true})
 	report, err := s.finish(time.Now())
 	require.NoError(t, err)
-	require.Equal(t, uint64(blockRuns), report.Failure.Run)
+	require.Equal(t, uint64(batchRuns), report.Failure.Run)
 	require.Equal(t, checker.Violated, report.Verdict())
 }
 
-// Blocks reuse their results. A history that the previous block postponed must not replace the
+// Batches reuse their results. A history that the previous batch postponed must not replace the
 // verdict of the run that now has its place.
 func TestEarlierHistoryDoesNotHideViolation(t *testing.T) {
 	s, r := injectedCampaign(t, false, injections{10: badStep})
-	_, err := s.runBlock(r, 0, 10)
+	_, err := s.runBatch(r, 0, 10)
 	require.NoError(t, err)
 	require.True(t, r.results[0].postponed, "run 0 was not postponed")
-	b, err := s.runBlock(r, 10, 10)
+	b, err := s.runBatch(r, 10, 10)
 	require.NoError(t, err)
 	require.Equal(t, []uint64{1, 1, 10}, []uint64{b.Runs, b.Violations, s.failed.Load()})
 }

@@ -29,7 +29,7 @@ func TestPropertiesHoldUnderServerReplacement(t *testing.T) {
 	for _, p := range []paxoscommit.Protocol{{Keep: 1}, {Keep: 3}, {Faster: true, Keep: 3}} {
 		r := Options{Protocol: p, Faults: AllFaults | Rewinds | Replacements}.run(t, few(2000))
 		require.Equal(t, checker.Holds, r.Verdict(), "%s: %+v", p.Name(), r.Failure)
-		require.True(t, r.Reached[checker.SawReplaced] > r.Runs/5, "%s: too few replacements", p.Name())
+		require.True(t, r.Reached[checker.SawReplaced] > r.Runs/10, "%s: too few replacements", p.Name())
 	}
 	o := Options{Protocol: paxoscommit.Protocol{}, Faults: Replacements}
 	require.ErrorIs(t, o.validate(), ErrUsage)

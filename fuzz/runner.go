@@ -1,12 +1,10 @@
 package fuzz
 
 import (
-	"math/bits"
 	"math/rand/v2"
 	"sync/atomic"
 
 	"paxoscommit/checker"
-	"paxoscommit/core"
 	"paxoscommit/harness"
 	"paxoscommit/harness/explore"
 )
@@ -20,18 +18,26 @@ type runner struct {
 	config  harness.Config
 	plan    plan
 	world   harness.World
+	view    harness.View // of world
 	judge   harness.Judge
-	results []runResult // scratch space for campaign.runBlock
-	reseeds []byte      // from a fuzz input: see Target
+	results []runResult // scratch space for campaign.runBatch
 	stop    atomic.Bool // interrupts the current run, whose verdict is then Unknown
+
+	path        path                 // of the current run
+	forks       []fork               // those of path that are still ahead
+	taken       func(harness.Action) // observes the current run; may be nil
+	abstraction abstraction
+	archive     archive
+	nextRun     uint64 // the archive holds the runs of a block before this one: see pathOf
 
 	follower  *explore.Follower // nil without Options.Coverage
 	leftSpace error             // the run has left the coverage's state space
 }
 
 func newRunner(o *Options) *runner {
-	r := &runner{options: o, drawer: newDrawer(o)}
+	r := &runner{options: o}
 	r.rng = rand.New(&r.source)
+	r.drawer, r.view = newDrawer(o, r.rng, &r.config, &r.plan), harness.View{World: &r.world}
 	if o.Coverage != nil {
 		r.follower = o.Coverage.Follow()
 	}
@@ -45,28 +51,27 @@ func (r *runner) done() {
 	}
 }
 
-// One run out of every readLogs checks logs for state leaks. That suffices, because a leak shows up
-// in many runs.
-const readLogs = 4
-
-// run executes and checks run i of a campaign, which depends only on the seed and i. It passes each
-// action to taken, which may be nil. A panic in a machine violates Contract.
-func (r *runner) run(i uint64, taken func(harness.Action)) (checker.Verdict, error) {
-	if verdict, err := r.simulate(i, taken); verdict != checker.Holds {
+// runPath executes and checks a run. It passes each action to taken, which may be nil. A panic in a
+// machine violates Contract.
+func (r *runner) runPath(p path, taken func(harness.Action)) (checker.Verdict, error) {
+	if verdict, err := r.simulate(p, taken); verdict != checker.Holds {
 		return verdict, err
 	}
 	return r.judge.Judge(&r.world)
 }
 
-// simulate is like run, but does not check the client history.
-func (r *runner) simulate(i uint64, taken func(harness.Action)) (checker.Verdict, error) {
-	if err := r.resetTo(i); err != nil {
+// simulate is like runPath, but does not check the client history.
+func (r *runner) simulate(p path, taken func(harness.Action)) (checker.Verdict, error) {
+	if err := r.resetTo(p.root); err != nil {
 		return checker.Unknown, err
 	}
 	if r.follower != nil {
 		taken = r.follow(taken)
 	}
-	r.drive(taken)
+	r.schedule(p, taken)
+	if r.world.Violation() == nil {
+		r.world.Settle(taken)
+	}
 	if r.world.Violation() != nil {
 		return checker.Violated, nil
 	}
@@ -76,15 +81,24 @@ func (r *runner) simulate(i uint64, taken func(harness.Action)) (checker.Verdict
 	return checker.Holds, nil
 }
 
+// schedule takes the actions of a run up to the liveness phase.
+func (r *runner) schedule(p path, taken func(harness.Action)) {
+	r.path, r.forks, r.taken = p, p.forks, taken
+	r.abstraction = abstraction{roles: r.abstraction.roles}
+	if r.plan.schedule != nil {
+		r.plan.schedule(r)
+	} else {
+		r.scheduleByWeight()
+	}
+}
+
 // resetTo draws the configuration and the plan of run i, and resets the world to it.
 func (r *runner) resetTo(i uint64) error {
 	r.source.seed(r.options.Seed, i)
-	r.plan.rare, r.plan.customSeed = rarityOf(r.options.Seed, i), digest(^i, r.options.Seed)
-	if err := r.drawer.draw(r.rng, &r.config, &r.plan); err != nil {
+	if err := r.drawer.draw(i); err != nil {
 		return err
 	}
 	r.config.Alive, r.config.Stop = r.options.Alive, &r.stop
-	r.config.LogsUnread = i%readLogs != 0
 	r.world.Reset(&r.config)
 	return nil
 }
@@ -100,214 +114,5 @@ func (r *runner) follow(taken func(harness.Action)) func(harness.Action) {
 		if taken != nil {
 			taken(a)
 		}
-	}
-}
-
-func (r *runner) drive(taken func(harness.Action)) {
-	w, interrupts := &r.world, r.options.interrupts()
-	for w.Steps() < r.plan.steps && w.Violation() == nil {
-		r.reseed()
-		if n := uint32(r.plan.phaseLength); n > 0 && uint32(w.Steps())%n == 0 { // 32 bits divide faster
-			r.plan.nextDuelPhase(r.rng, &r.config.Layout)
-		}
-		t, i := r.choose()
-		if i < 0 {
-			break
-		}
-		if t == harness.Fire && w.Armed()[i].Kind == core.TimerTakeOver {
-			r.plan.due = false
-		}
-		if taken != nil {
-			taken(w.Candidate(t, i))
-		}
-		if !w.Do(t, i) {
-			if r.stop.Load() {
-				return
-			}
-			panic("fuzz: World.Find and World.Do disagree")
-		}
-		if interrupts && (t == harness.Crash || t == harness.CrashKeep || t == harness.Die) {
-			r.interrupt(taken)
-		}
-	}
-	if w.Violation() == nil {
-		w.Settle(taken)
-	}
-}
-
-// interrupt drops none, some or all of the messages that a process was sending when it crashed.
-// Dropping them later would make no difference.
-func (r *runner) interrupt(taken func(harness.Action)) {
-	w, odds := &r.world, r.rng.IntN(3)
-	for i := len(w.InFlight()) - 1; i >= 0; i-- {
-		n := uint64(len(w.InFlight()))
-		at := uint32((uint64(i+1)<<32 - 1) / n) // the position at which Find starts with i
-		if r.rng.IntN(2) >= odds || w.Find(harness.Drop, at) != i {
-			continue
-		}
-		if taken != nil {
-			taken(w.Candidate(harness.Drop, i))
-		}
-		w.Do(harness.Drop, i)
-	}
-}
-
-// choose draws an enabled action and returns its type and its index, as World.Find numbers them. If
-// repeated draws find none, it takes a deferred action, or else begins the next transaction. The
-// index is negative if nothing is left.
-func (r *runner) choose() (harness.ActionType, int) {
-	if r.plan.trap != 0 {
-		if i := r.trapped(); i >= 0 {
-			return r.plan.stop, i
-		}
-	}
-	deck, possible, net := &r.plan.deck, r.world.Possible(), r.world.InFlight()
-	late, lateAt := harness.NoAction, uint32(0) // the last deferred action
-	for range mostDraws {
-		x := r.source.Uint64()
-		cards, at := uint32(x), uint32(x>>32)
-		for fits := deck.fits(cards, possible); fits != 0; fits &= fits - 1 {
-			t := harness.ActionType(deck[uint8(cards>>(8*bits.TrailingZeros32(fits)&31))])
-			at += 0x9e3779b9 // far from the previous position
-			where := at
-			if t == harness.Deliver {
-				if where = r.plan.biasToNewest(at); r.plan.isLate(net, where) {
-					late, lateAt = t, where
-					continue
-				}
-			}
-			i := r.world.Find(t, where)
-			switch {
-			case i < 0:
-				possible &^= 1 << (t & 31)
-			case r.follower != nil && !r.allows(t, i):
-			case !r.isDeferred(t, i, uint8(where)&15):
-				return t, i
-			case t == harness.Deliver || t == harness.Fire:
-				late, lateAt = t, where
-			}
-		}
-	}
-	i := -1
-	if late != harness.NoAction {
-		i = r.world.Find(late, lateAt)
-	}
-	if i < 0 && late == harness.Deliver { // no message can arrive
-		late, i = harness.Fire, r.world.Find(harness.Fire, lateAt)
-	}
-	if i < 0 { // a run without a transaction would test nothing
-		late, i = harness.Begin, r.world.Find(harness.Begin, 0)
-	}
-	return late, i
-}
-
-// mostDraws limits the number of draws that choose makes. A draw yields four cards (see deck) and a
-// position.
-const mostDraws = 8
-
-// deck holds action types in proportion to their weights. A card is an index into it.
-type deck [256]byte
-
-// fits returns a bit for each of four one-byte cards whose type is possible. It is branch-free,
-// because a loop that stops at the first match mispredicts.
-func (d *deck) fits(cards, possible uint32) uint32 {
-	return possible>>(d[uint8(cards)]&31)&1 | possible>>(d[uint8(cards>>8)]&31)&1<<1 |
-		possible>>(d[uint8(cards>>16)]&31)&1<<2 | possible>>(d[cards>>24]&31)&1<<3
-}
-
-// isLate reports whether the message at a position is deferred because of its type. Most drawn
-// messages are, so this avoids most calls to Find and isDeferred.
-func (p *plan) isLate(net []core.Message, at uint32) bool {
-	return uint8(at)&15 < p.lateness(net[uint64(at)*uint64(len(net))>>32].Type)
-}
-
-// allows reports whether the model of Options.Coverage has the action.
-func (r *runner) allows(t harness.ActionType, i int) bool {
-	a := r.world.Candidate(t, i)
-	return r.follower.Allows(&a)
-}
-
-// biasToNewest skews a position toward the end of the in-flight list, where the newest messages
-// are, so that old messages stay in flight longer.
-func (p *plan) biasToNewest(at uint32) uint32 {
-	rest := uint64(^at)
-	if p.newest > 0 {
-		rest = rest * rest >> 32
-	}
-	if p.newest > 1 {
-		rest = rest * rest >> 32
-	}
-	return ^uint32(rest)
-}
-
-// trapped returns the index of a crashable node that has just sent a message whose type is in
-// plan.trap, or -1.
-func (r *runner) trapped() int {
-	net := r.world.InFlight()
-	if len(net) == 0 {
-		return -1
-	}
-	last := &net[len(net)-1]
-	if !r.plan.traps(last.Type) {
-		return -1
-	}
-	n := r.config.Layout.NodeOf(last.From)
-	if n == 0 || !r.plan.crashable.Has(bitOf(n)) || r.rng.IntN(4) == 0 {
-		return -1
-	}
-	return r.world.Find(r.plan.stop, uint32((uint64(n)<<32-1)/uint64(r.config.Layout.Nodes)))
-}
-
-// isBusy reports whether any node has an unsynced write, or any undelayed message between processes
-// is in flight.
-func (r *runner) isBusy() bool {
-	if r.world.Possible()>>harness.Sync&1 != 0 {
-		return true
-	}
-	net := r.world.InFlight()
-	for i := range net {
-		if m := &net[i]; !isRemote(m) && r.plan.lateness(m.Type) == 0 {
-			return true
-		}
-	}
-	return false
-}
-
-// isRemote reports whether a message is from or to a client.
-func isRemote(m *core.Message) bool {
-	return m.From.Kind == core.Client || m.To.Kind == core.Client
-}
-
-// isDeferred reports whether an action must wait, given a random draw from 0 to 15. A deferred
-// action still happens when few other actions are enabled. The exception is the crash of a node
-// that is not crashable in this run.
-func (r *runner) isDeferred(t harness.ActionType, i int, draw uint8) bool {
-	p := &r.plan
-	switch t {
-	case harness.Deliver:
-		m := &r.world.InFlight()[i]
-		if draw < p.lateness(m.Type) {
-			return true
-		}
-		if p.slow != 0 && draw < 15 {
-			n := r.config.Layout.NodeOf(m.To)
-			if n != 0 && p.slow.Has(bitOf(n)) && (p.slowTypes == 0 || p.slowTypes.Has(uint8(m.Type))) {
-				return true
-			}
-		}
-		return p.remote && isRemote(m) && r.isBusy()
-	case harness.Fire:
-		switch timer := &r.world.Armed()[i]; timer.Kind {
-		case core.TimerRetry:
-			return draw < p.idle[timer.Role.Kind]
-		case core.TimerTakeOver:
-			return p.phaseLength > 0 && !p.due
-		default:
-			return false
-		}
-	case harness.Crash, harness.CrashKeep, harness.Die:
-		return !p.crashable.Has(bitOf(core.NodeID(i + 1)))
-	default:
-		return false
 	}
 }

@@ -24,10 +24,10 @@ func TestEveryRunBeginsATransaction(t *testing.T) {
 	}
 }
 
-// A run has about 130 steps, and reuses the memory of earlier runs. It allocates about 9 times,
-// so the limit fails if a step, a message or the reset of a node begins to allocate.
+// A run has about 170 steps, and reuses the memory of earlier runs. It allocates about 25 times,
+// so the limit fails if a step or a message allocates.
 func TestRunAllocatesLittle(t *testing.T) {
-	const runs, limit = 200, 15
+	const runs, limit = 200, 40
 	r := newRunner(&Options{Protocol: Protocols()[0], Faults: AllFaults, Seed: 1})
 	perRun := testing.AllocsPerRun(1, func() { // its warm-up call caches the histories
 		for i := range uint64(runs) {

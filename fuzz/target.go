@@ -5,6 +5,7 @@ import (
 	"flag"
 	"hash/fnv"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -39,14 +40,13 @@ const (
 //		fuzz.Target(f, fuzz.Options{Protocol: mine.Protocol{}, Faults: fuzz.AllFaults})
 //	}
 //
-// An input is a run number and a byte string. The number selects a run of a campaign. The bytes are
-// a list of reseeds. A reseed has two bytes: a step, and the seed for the random choices from that
-// step on. A mutated input therefore keeps the run's prefix up to its first new reseed, and an
-// input without bytes is exactly the campaign's run.
+// An input is a run number and a byte string. The number selects a random run. The bytes are a
+// list of reseeds. A reseed has two bytes: a step, and the seed for the random choices from that
+// step on. A mutated input therefore keeps the run's prefix up to its first new reseed.
 //
 // Each input expands to RunsOfInput runs, or fewer if they are long. The first is the run described
-// above. Half of the others add one more reseed to it. The rest are campaign runs whose numbers are
-// derived from the input.
+// above. The rest of the first half are random runs whose numbers are derived from the input. The
+// second half branch from the rarest protocol states that the runs before them have reached.
 //
 // If a run violates a property, the target fails and prints a minimized trace and a regression
 // test. It fails immediately if the faults include Deaths but no coordinator can crash permanently:
@@ -146,84 +146,72 @@ var errNotChecked = errors.New("unknown: some runs of this input could not be ch
 // checkInput executes the runs of an input and describes the first violation. If briefly is set,
 // the description is one line, without the trace.
 func (r *runner) checkInput(number uint64, reseeds []byte, briefly bool) (string, error) {
-	i, verdict, err := r.search(number, reseeds, func() bool { return true })
+	verdict, err := r.search(number, reseeds, func() bool { return true })
 	switch {
 	case err != nil:
 		return "", err
 	case verdict == checker.Violated && briefly:
 		return r.world.Violation().String(), nil
 	case verdict == checker.Violated:
-		return r.inputFailure(number, reseeds, i, nil)
+		return r.inputFailure(nil)
 	case verdict != checker.Holds:
 		return "", errNotChecked
 	}
 	return "", nil
 }
 
-// search executes the runs of an input and returns the first that violates a property. It stops
-// early when the callback more returns false or the step budget is spent.
-func (r *runner) search(
-	number uint64, reseeds []byte, more func() bool,
-) (run uint64, verdict checker.Verdict, err error) {
-	verdict = checker.Holds
-	for steps := 0; run < RunsOfInput && steps < stepsOfInput && more(); run++ {
-		v, err := r.runOfInput(number, reseeds, run, nil)
+// search executes the runs of an input, up to the first that violates a property. It stops early
+// when the callback more returns false or the step budget is spent. It starts with an empty
+// archive, so that a saved input fails by itself.
+func (r *runner) search(number uint64, reseeds []byte, more func() bool) (checker.Verdict, error) {
+	r.archive.clear()
+	h := fnv.New64a()
+	h.Write(reseeds)
+	others := digest(number, h.Sum64())
+	verdict, p := checker.Holds, pathOfInput(number, reseeds)
+	for run, steps := uint64(0), 0; run < RunsOfInput && steps < stepsOfInput && more(); run++ {
+		v, err := r.runPath(p, nil)
 		if err != nil || v == checker.Violated {
-			return run, v, err
+			return v, err
 		}
 		if v != checker.Holds {
 			verdict = checker.Unknown
 		}
 		steps += r.world.Steps()
-	}
-	return run, verdict, nil
-}
-
-// runOfInput executes and checks run i of an input. It passes each action to taken, which may be
-// nil.
-func (r *runner) runOfInput(
-	number uint64, reseeds []byte, i uint64, taken func(harness.Action),
-) (checker.Verdict, error) {
-	r.reseeds = append(r.reseeds[:0], reseeds[:min(len(reseeds)/2, maxReseeds)*2]...)
-	defer func() { r.reseeds = r.reseeds[:0] }()
-	if i == 0 {
-		return r.run(number, taken)
-	}
-	h := fnv.New64a()
-	h.Write(reseeds)
-	other := h.Sum64() + number*RunsOfInput + i
-	if i%2 == 1 {
-		r.reseeds = r.reseeds[:0]
-		return r.run(other, taken)
-	}
-	r.reseeds = append(r.reseeds, byte(other>>8)/4, byte(other)) // most runs last at least 64 steps
-	return r.run(number, taken)
-}
-
-// reseed reseeds the generator if the input has a reseed for the current step.
-func (r *runner) reseed() {
-	for t := r.reseeds; len(t) > 0; t = t[2:] {
-		if int(t[0]) == r.world.Steps() {
-			r.source.seed(r.options.Seed, uint64(t[1]))
+		p = path{root: others + run}
+		if run >= RunsOfInput/2 {
+			p = r.branch(p.root)
 		}
 	}
+	return verdict, nil
 }
 
-// Config returns the configuration of a run of a campaign. The first run of a fuzz input with that
-// number has the same configuration. An error means that the role counts are invalid.
+// pathOfInput returns the path of the first run of an input.
+func pathOfInput(number uint64, reseeds []byte) path {
+	p := path{root: number}
+	for pair := range slices.Chunk(reseeds[:min(len(reseeds)/2, maxReseeds)*2], 2) {
+		p.forks = append(p.forks, fork{step: int(pair[0]), seed: uint64(pair[1])})
+	}
+	slices.SortStableFunc(p.forks, func(a, b fork) int { return a.step - b.step })
+	return p
+}
+
+// Config returns the configuration of a run of a campaign. An error means that the role counts are
+// invalid.
 func (o *Options) Config(run uint64) (harness.Config, error) {
 	r := newRunner(o)
-	err := r.resetTo(run)
+	p, err := r.pathOf(run)
+	if err == nil {
+		err = r.resetTo(p.root)
+	}
 	return r.config, err
 }
 
-// inputFailure reproduces run i of an input and returns its failure report. Setting stop, which may
-// be nil, ends the minimization.
-func (r *runner) inputFailure(
-	number uint64, reseeds []byte, i uint64, stop *atomic.Bool,
-) (string, error) {
+// inputFailure reproduces the last run and returns its failure report. Setting stop, which may be
+// nil, ends the minimization.
+func (r *runner) inputFailure(stop *atomic.Bool) (string, error) {
 	s := &harness.Schedule{}
-	_, err := r.runOfInput(number, reseeds, i, record(s))
+	_, err := r.runPath(r.path, record(s))
 	v := r.world.Violation()
 	if err != nil || v == nil {
 		return "", errors.New("the run failed, but the failure does not reproduce: the state machines " +

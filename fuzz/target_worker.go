@@ -35,11 +35,10 @@ var errDeadline = errors.New("unknown: the input could not be checked within the
 // input.
 func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) {
 	start, r := time.Now(), g.runner
-	var run uint64
 	var verdict checker.Verdict
 	var err error
 	late := r.withDeadline(start, runDeadline, func() {
-		run, verdict, err = r.search(number, reseeds, func() bool {
+		verdict, err = r.search(number, reseeds, func() bool {
 			return time.Since(start) < runStartDeadline
 		})
 	})
@@ -55,7 +54,7 @@ func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) 
 		t.Skip(errNotChecked)
 	case verdict == checker.Violated:
 		what := r.world.Violation().String()
-		problem := g.explainWithDeadline(start, number, reseeds, run)
+		problem := g.explainWithDeadline(start)
 		if problem == "" {
 			name, _, _ := strings.Cut(t.Name(), "/")
 			t.Fatalf("%v\ngo test -fuzz left no time to minimize this failure. To see its trace: go test "+
@@ -65,16 +64,14 @@ func (g *target) checkWithDeadline(t *testing.T, number uint64, reseeds []byte) 
 	}
 }
 
-// explainWithDeadline returns the failure report for a run of an input, or "" if there is no time
+// explainWithDeadline returns the failure report for the last run, or "" if there is no time
 // to minimize it.
-func (g *target) explainWithDeadline(
-	start time.Time, number uint64, reseeds []byte, run uint64,
-) string {
+func (g *target) explainWithDeadline(start time.Time) string {
 	r := g.runner
 	var problem string
 	var err error
 	late := r.withDeadline(start, reportDeadline, func() {
-		problem, err = r.inputFailure(number, reseeds, run, &r.stop)
+		problem, err = r.inputFailure(&r.stop)
 	})
 	if errors.Is(late, errDeadline) {
 		g.runner = newRunner(g.options) // the old runner is still in use

@@ -19,7 +19,7 @@ func TestWorkerReportsStackOfHungMachine(t *testing.T) {
 	start := time.Now().Add(-runDeadline) // the deadline has already passed
 	err := r.withDeadline(start, runDeadline, func() {
 		defer close(ended)
-		_, _, _ = r.search(1, nil, func() bool { return true })
+		_, _ = r.search(1, nil, func() bool { return true })
 	})
 	free.Store(true)
 	<-ended
@@ -48,7 +48,7 @@ func TestWorkerReturnsUnknownAfterDeadline(t *testing.T) {
 	})
 	verdict := checker.Holds
 	require.NoError(t, r.withDeadline(time.Now().Add(-runDeadline), runDeadline, func() {
-		_, v, err := r.search(1, nil, func() bool { return true })
+		v, err := r.search(1, nil, func() bool { return true })
 		require.NoError(t, err)
 		verdict = v
 	}))
@@ -58,7 +58,8 @@ func TestWorkerReturnsUnknownAfterDeadline(t *testing.T) {
 // The number of runs depends on steps rather than time, so it is the same on every host.
 func TestInputWithLongRunsExecutesFewerRuns(t *testing.T) {
 	r := newRunner(&Options{Protocol: Protocols()[0], Faults: AllFaults, Clients: 15, Txns: 8})
-	runs, verdict, err := r.search(1, nil, func() bool { return true })
+	runs := 0
+	verdict, err := r.search(1, nil, func() bool { runs++; return true })
 	require.NoError(t, err)
 	require.Equal(t, checker.Holds, verdict)
 	require.True(t, 0 < runs && runs < RunsOfInput, "%d runs", runs)

@@ -3,7 +3,9 @@ package harness
 import (
 	"errors"
 	"fmt"
+	"slices"
 
+	"paxoscommit/checker"
 	"paxoscommit/core"
 )
 
@@ -26,7 +28,8 @@ func (c *Config) mayDie(k core.RoleKind) bool {
 // CanLose reports whether the protocol must tolerate the permanent crash of all these nodes. The
 // survivors must include a majority of the acceptors, of the replicas of each role, and of the
 // roles that a core.Quorate protocol names, unless LoseMajority is set. They must always include
-// one leader, if there are any, and every role that MayDie excludes.
+// one leader, if there are any, and every role that MayDie excludes. A quorum of resource managers
+// is also a majority of the participants of each transaction.
 func (c *Config) CanLose(gone *core.NodeSet) bool {
 	l := &c.Layout
 	var lost [core.NumRoleKinds]int
@@ -57,12 +60,26 @@ func (c *Config) CanLose(gone *core.NodeSet) bool {
 	}
 	if p, ok := c.Protocol.(core.Quorate); ok {
 		for _, k := range p.Quorate() {
-			if n := l.Count(k); n > 0 && 2*lost[k] >= n {
+			if n := l.Count(k); n > 0 && 2*lost[k] >= n || k == core.RM && c.losesParticipants(gone) {
 				return false
 			}
 		}
 	}
 	return l.Acceptors == 0 || l.Acceptors-lost[core.Acceptor] >= l.Majority()
+}
+
+// losesParticipants reports whether half of the participants of some transaction are on these
+// nodes. The other resource managers never hear of it, so they cannot complete its quorum.
+func (c *Config) losesParticipants(gone *core.NodeSet) bool {
+	var lost core.Set
+	for id := uint8(1); int(id) <= c.Layout.RMs; id++ {
+		if gone.Has(c.Layout.NodeOf(core.Role{Kind: core.RM, ID: id})) {
+			lost = lost.With(id)
+		}
+	}
+	return !c.isReplay && slices.ContainsFunc(c.Txns, func(t checker.Txn) bool {
+		return 2*(t.Members&lost).Len() >= (t.Must() | t.Optional&lost).Len() // others may not join
+	})
 }
 
 // CheckDeaths returns ErrVacuous if the budget has permanent crashes but no coordinator can crash

@@ -225,9 +225,9 @@ func (k *lowWaterMarks) hear(m *core.Message) {
 }
 
 // step records the mark that an input carries, and the marks that the node could have written in
-// response: in these records or, if database is set, in a database entry.
-func (k *lowWaterMarks) step(in *core.Input, records []core.Record, database bool) {
-	if in.Type == core.InputMessage {
+// response: in these records or, if database is set, in a database entry. log is the node's log.
+func (k *lowWaterMarks) step(in *core.Input, records, log []core.Record, database bool) {
+	if in.Type == core.InputMessage && in.Msg.Low > 0 && (len(records) > 0 || !isLate(&in.Msg, log)) {
 		k.hear(&in.Msg)
 	}
 	if len(k.heard) == 0 {
@@ -239,6 +239,19 @@ func (k *lowWaterMarks) step(in *core.Input, records []core.Record, database boo
 	if database && in.Msg.Type == core.MsgPrepare { // the entry of an outcome carries no mark
 		k.wrote(in.Msg.To, in.Msg.Tx)
 	}
+}
+
+// isLate reports whether the receiver of a message has already logged its transaction as finished.
+// It may then ignore the message's mark without a leak, because the next transaction repeats it.
+func isLate(m *core.Message, log []core.Record) bool {
+	for i := len(log) - 1; i >= 0; i-- {
+		if r := &log[i]; r.Type == core.RecordForget && r.Role == m.To {
+			if forget := r.AsMessage(); forget.Finishes(m.Tx) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // wrote records that a role has logged an entry for a transaction. The entry can carry any mark

@@ -18,11 +18,13 @@ type configChange struct {
 
 	merges bool // several roles are merged into one
 	split  int  // if nonzero, a new client takes over starting at this transaction
+
+	keepsSeq bool // the first transaction of an epoch keeps its sequence number
 }
 
 // newChange returns the identity change.
 func newChange(c *Config) *configChange {
-	g := &configChange{old: c, cfg: *c}
+	g := &configChange{old: c, cfg: *c, keepsSeq: c.skipsSequenceNumbers()}
 	for k := range g.roles {
 		for id := range g.roles[k] {
 			g.roles[k][id] = uint8(id)
@@ -61,7 +63,11 @@ func (g *configChange) setWork(f func(i int, w bank.Work) (bank.Work, bool)) {
 		case t.ID.Epoch != before.Epoch:
 			last = core.TxID{Origin: last.Origin, Epoch: last.Epoch + 1}
 		}
+		if last.Seq == 0 && g.keepsSeq {
+			last.Seq = t.ID.Seq - 1
+		}
 		last.Seq++
+		w.ForUpdate = g.cfg.readsForUpdate(&w)
 		before = t.ID
 		members := g.cfg.MembersOf(w)
 		rm := g.roles[core.RM][t.RM]
@@ -82,6 +88,14 @@ func splitClient(c *Config, i int) *configChange {
 	if i > 0 && c.Txns[i].ID.Origin == c.Txns[i-1].ID.Origin && c.Clients() < core.MaxClients {
 		g.split = i
 	}
+	g.setWork(func(_ int, w bank.Work) (bank.Work, bool) { return w, true })
+	return g
+}
+
+// restartSequences numbers the transactions of each epoch from 1.
+func restartSequences(c *Config) *configChange {
+	g := newChange(c)
+	g.keepsSeq = false
 	g.setWork(func(_ int, w bank.Work) (bank.Work, bool) { return w, true })
 	return g
 }
@@ -116,23 +130,18 @@ func dropOptional(c *Config, i int, rm uint8) *configChange {
 // within maps the accounts of w, and removes those that map to 0. A transfer with one account left
 // becomes a transfer from that account to itself. within returns false if no account is left.
 func within(w bank.Work, account func(bank.Account) bank.Account) (bank.Work, bool) {
-	if w.Read != "" {
-		var list []bank.Account
-		for _, a := range w.Read {
-			if a = account(a); a != 0 {
-				list = append(list, a)
-			}
+	var list []bank.Account
+	for a := range w.Accounts { // From and To come first
+		if a = account(a); a != 0 {
+			list = append(list, a)
 		}
-		return bank.Work{Read: bank.SetOf(list...)}, len(list) > 0
 	}
-	from, to := account(w.From), account(w.To)
-	if from == 0 {
-		from = to
+	if w.From == 0 || list == nil {
+		return bank.Work{Read: bank.SetOf(list...)}, list != nil
 	}
-	if to == 0 {
-		to = from
-	}
-	return bank.Work{From: from, To: to, Amount: w.Amount}, from != 0
+	to := min(1, len(list)-1)
+	via := bank.SetOf(list[to+1:]...)
+	return bank.Work{From: list[0], To: list[to], Amount: w.Amount, Read: via}, true
 }
 
 // dropRoles removes roles of one kind from the layout. Their actions move to the role whose number

@@ -43,10 +43,8 @@ end
    4  deliver rm1->res1 prepare tx=c1.1
           send   res1->rm1 vote tx=c1.1 val=prepared
    5  deliver res1->rm1 vote tx=c1.1 val=prepared
-          hold   rm1->tm1 vote tx=c1.1 val=prepared
           lose   rm1->tm1 vote tx=c1.1 val=prepared
    6  fire rm1 retry tx=c1.1
-          hold   rm1->tm1 vote tx=c1.1 val=prepared
           lose   rm1->tm1 vote tx=c1.1 val=prepared
    7  fire cl1 retry tx=c1.1
           send   cl1->rm1 request tx=c1.1

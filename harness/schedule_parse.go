@@ -403,7 +403,7 @@ func (p *parser) txn(words []string) error {
 	if t.Work, err = parseWork(strings.Join(work, " "), c.Accounts); err != nil {
 		return err
 	}
-	t.Work.ForUpdate = c.MariaDB && t.Work.Read != ""
+	t.Work.ForUpdate = c.readsForUpdate(&t.Work)
 	t.RM, t.Members = rm.ID, c.MembersOf(t.Work)|t.Optional
 	last := core.TxID{}
 	if n := len(c.Txns); n > 0 {
@@ -421,6 +421,7 @@ func parseWork(text string, accounts int) (bank.Work, error) {
 		Transfer *int64   `json:"transfer"`
 		From     string   `json:"from"`
 		To       string   `json:"to"`
+		Via      []string `json:"via"`
 		Read     []string `json:"read"`
 	}
 	d := json.NewDecoder(bytes.NewReader([]byte(text)))
@@ -441,20 +442,28 @@ func parseWork(text string, accounts int) (bank.Work, error) {
 		if work.From, err = parseAccount(w.From, accounts); err != nil {
 			return work, err
 		}
+		if work.Read, err = parseAccounts(w.Via, accounts); err != nil {
+			return work, err
+		}
 		work.To, err = parseAccount(w.To, accounts)
 		return work, err
-	case w.Transfer == nil && len(w.Read) > 0 && w.From == "" && w.To == "":
-		list := make([]bank.Account, len(w.Read))
-		for i, name := range w.Read {
-			var err error
-			if list[i], err = parseAccount(name, accounts); err != nil {
-				return work, err
-			}
-		}
-		work.Read = bank.SetOf(list...)
-		return work, nil
+	case w.Transfer == nil && len(w.Read) > 0 && w.From == "" && w.To == "" && w.Via == nil:
+		var err error
+		work.Read, err = parseAccounts(w.Read, accounts)
+		return work, err
 	}
 	return work, errors.New("work: want either a transfer or a read")
+}
+
+func parseAccounts(names []string, accounts int) (bank.Set, error) {
+	list := make([]bank.Account, len(names))
+	for i, name := range names {
+		var err error
+		if list[i], err = parseAccount(name, accounts); err != nil {
+			return "", err
+		}
+	}
+	return bank.SetOf(list...), nil
 }
 
 func parseAccount(name string, accounts int) (bank.Account, error) {

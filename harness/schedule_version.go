@@ -14,7 +14,7 @@ import (
 // FormatVersion is the newest version of the schedule format. ParseSchedule also reads all older
 // versions. AppendText writes the oldest version that can express the schedule, so that older
 // programs can read it.
-const FormatVersion = 4
+const FormatVersion = 5
 
 // ErrNewer means that the schedule has a newer format than this version supports.
 var ErrNewer = errors.New("written by a newer version")
@@ -23,8 +23,12 @@ func header(version int) string { return fmt.Sprintf("paxoscommit schedule %d", 
 
 // formatVersion returns the oldest format that can express the schedule. Format 3 changed the
 // synchronous timing, and added the property Invariant and the fault milestones. Format 4 added
-// go-back and replace.
+// go-back and replace. Format 5 added via, and epochs that start above sequence number 1.
 func (s *Schedule) formatVersion() int {
+	hasVia := func(t checker.Txn) bool { return t.Work.From != 0 && t.Work.Read != "" }
+	if slices.ContainsFunc(s.Config.Txns, hasVia) || s.Config.skipsSequenceNumbers() {
+		return 5
+	}
 	if slices.ContainsFunc(s.Actions, func(l Line) bool { return l.Action.Type >= GoBack }) {
 		return 4
 	}

@@ -81,9 +81,9 @@ func (f *fairScheduler) drain(start int) {
 // although messages are in flight. Campaigns of the built-in protocols need at most 23.
 func (f *fairScheduler) drainInRounds(end int) {
 	for range 32 {
+		isFirst := f.net.firsts()
 		for i := len(f.net.msgs) - 1; i >= 0; i-- { // newly sent messages get indices above i
-			if f.net.reachable(&f.net.msgs[i]) && f.net.first(i) == i &&
-				(f.steps > end || !f.do(Deliver, i)) {
+			if isFirst[i] && f.net.reachable(&f.net.msgs[i]) && (f.steps > end || !f.do(Deliver, i)) {
 				return
 			}
 		}

@@ -66,7 +66,8 @@ func (s Set) String() string {
 }
 
 // Work is what a transaction does across all banks: transfer Amount (at least 1) between two
-// accounts, or read a set of accounts.
+// accounts, or read a set of accounts. A transfer may also pass through other accounts, which are
+// in Read, with ForUpdate set. It write-locks each, and leaves its balance as it was.
 type Work struct {
 	From, To  Account
 	Amount    int64

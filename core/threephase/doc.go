@@ -24,5 +24,5 @@
 // A process waits for its peers one at a time, so that a timeout identifies the failed one, and it
 // stops waiting only for that peer. A restarted resource manager suspects no one, because the
 // others may have proceeded without it. For the same reason it asks the transaction manager before
-// it aborts.
+// it aborts, and does not report its pre-commit to another coordinator.
 package threephase

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"paxoscommit/fuzz"
 	"paxoscommit/internal/link"
 )
 
@@ -18,4 +19,16 @@ func TestFuzzTargetHasTheVariantOfTheServers(t *testing.T) {
 	want := fmt.Sprintf("paxoscommit.Protocol{Faster: %t, Keep: %d_%03d}", p.Faster, p.Keep/1000,
 		p.Keep%1000)
 	require.Contains(t, string(source), want)
+}
+
+func TestFuzzerDrawsTheLayoutsOfTheServers(t *testing.T) {
+	for _, servers := range []int{3, 5} {
+		o := fuzz.Options{Protocol: link.Protocol(), Faults: fuzz.AllFaults}
+		for want, found := link.NewLayout(servers), false; !found; o.Seed++ {
+			require.Less(t, o.Seed, uint64(5000), "no run has the layout of %d servers", servers)
+			c, err := o.Config(0)
+			require.NoError(t, err)
+			found = c.Layout == *want
+		}
+	}
 }

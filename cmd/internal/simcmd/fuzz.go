@@ -64,14 +64,14 @@ func (f *fuzzFlags) command() *cobra.Command {
 	set.Var(&f.part, "part",
 		"run only part K of N, from 0/N to N-1/N, and print\nits result for merge")
 	set.Uint64Var(&c.Seed, "seed", 1, "seed of all random choices")
-	set.IntVar(&c.RMs, "rms", 0, "resource managers; 0 draws 1 to 3 for each run")
-	set.IntVar(&c.Acceptors, "acceptors", 0, "acceptors; 0 draws 1, 2, 3, 5, or rarely 15")
-	set.IntVar(&c.Leaders, "leaders", 0, "leaders; 0 draws 1 to 3")
+	set.IntVar(&c.RMs, "rms", 0, "resource managers; 0 draws a few, or rarely up to the limit")
+	set.IntVar(&c.Acceptors, "acceptors", 0, "acceptors; 0 draws as for --rms")
+	set.IntVar(&c.Leaders, "leaders", 0, "leaders; 0 draws as for --rms")
 	set.IntVar(&c.Registrars, "registrars", 0, "registrars; 0 draws 0 or 1 if there can be one")
-	set.IntVar(&c.Replicas, "replicas", 0, "replicas of each role; 0 draws 1, 2, 3 or 5, if any")
-	set.IntVar(&c.Clients, "clients", 0, "clients; 0 draws 1 to 4")
-	set.IntVar(&c.Txns, "txns", 0, "transactions of each client; 0 draws 1 to 8")
-	set.IntVar(&c.Accounts, "accounts", 0, "accounts; 0 draws 1 to 4, and more for more RMs")
+	set.IntVar(&c.Replicas, "replicas", 0, "replicas of each role; 0 draws as for --rms")
+	set.IntVar(&c.Clients, "clients", 0, "clients; 0 draws as for --rms")
+	set.IntVar(&c.Txns, "txns", 0, "transactions of each client; 0 draws 1 to 8, rarely more")
+	set.IntVar(&c.Accounts, "accounts", 0, "accounts; 0 draws about one for each RM")
 	set.BoolVar(&c.Apart, "apart", false, "place every role on its own node")
 	set.StringVar(&f.faults, "faults", allFaults, "comma-separated faults from above, all, or none")
 	set.StringVar(&f.mayDie, "may-die", "", mayDieUsage)
@@ -144,11 +144,11 @@ func (f *fuzzFlags) complete(cmd *cobra.Command) (err error) {
 	_, most := c.Protocol.Limits()
 	d := c.Drawn()
 	sizes := core.Sizes{
-		RMs: slices.Max(d.RMs), Acceptors: slices.Max(d.Acceptors), Leaders: slices.Max(d.Leaders),
-		TMs: most.TMs, Registrars: slices.Max(d.Registrars), Replicas: slices.Max(d.Replicas),
+		RMs: slices.Min(d.RMs), Acceptors: slices.Min(d.Acceptors), Leaders: slices.Min(d.Leaders),
+		TMs: most.TMs, Registrars: slices.Min(d.Registrars), Replicas: slices.Min(d.Replicas),
 	}
 	if n := sizes.Roles(); n > core.MaxNodes {
-		return fmt.Errorf("the role counts need up to %d nodes: want at most %d", n,
+		return fmt.Errorf("the role counts need at least %d nodes: want at most %d", n,
 			core.MaxNodes)
 	}
 	if err := f.readSpace(cmd); err != nil {

@@ -172,6 +172,7 @@ func (r *fuzzResult) fields() output.Report {
 		output.Both("", perSecond(p.Steps, p.Elapsed), "steps/s", ""),
 		output.JSON("milestones", milestones),
 		output.JSON("injected", r.injected()),
+		output.JSON("sizes", r.sizes()),
 	}
 	if p.HasDigest {
 		digest := fmt.Sprintf("%016x", p.Digest)

@@ -21,6 +21,7 @@ func (r *fuzzResult) writeChecked(b *bytes.Buffer) {
 	if r.report.Runs > 0 {
 		r.writeProperties(b)
 		r.writeFaults(b)
+		r.writeSizes(b)
 		r.writeMilestones(b)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -61,6 +60,11 @@ func TestFuzzJSONIsOneObject(t *testing.T) {
 	require.Equal(t, milestones["death"], injected["deaths"])
 	require.NotContains(t, injected, "switches", "the synchronous timing has none")
 	delete(o, "injected")
+	delete(o, "sizes")
+	var counts []any
+	for n := range 64 {
+		counts = append(counts, float64(n+1))
+	}
 	var options []any
 	for _, name := range fuzz.Protocols()[0].Options() {
 		options = append(options, name)
@@ -69,7 +73,7 @@ func TestFuzzJSONIsOneObject(t *testing.T) {
 		"verdict": "holds", "runs": 300.0, "violations": 0.0, "unknown": 0.0, "seed": 9.0,
 		"first": 20.0, "protocol": "paxos-commit",
 		"drawn": map[string]any{
-			"rms": []any{1.0, 2.0, 3.0}, "acceptors": []any{1.0, 2.0, 3.0, 5.0, 15.0},
+			"rms": counts, "acceptors": counts[:15],
 			"leaders": []any{2.0}, "registrars": []any{0.0, 1.0}, "apart": false,
 			"replicas": []any{0.0}, "timing": "synchronous",
 			"faults": []any{
@@ -92,24 +96,15 @@ func TestFuzzWorkloadFlags(t *testing.T) {
 	require.Contains(t, string(text), "\naccounts 1 ")
 }
 
-// The object names the sizes that runs can have. The runs have exactly these sizes.
-func TestFuzzDrawsReportedSizes(t *testing.T) {
-	o := fuzz.Options{Protocol: fuzz.Protocols()[0], Faults: fuzz.AllFaults, Leaders: 2}
-	var seen [3]map[int]bool
-	for i := range seen {
-		seen[i] = map[int]bool{}
-	}
-	for run := range uint64(2000) {
-		c, err := o.Config(run)
-		require.NoError(t, err)
-		for i, n := range []int{c.Layout.RMs, c.Layout.Acceptors, c.Layout.Leaders} {
-			seen[i][n] = true
-		}
-	}
-	drawn := o.Drawn()
-	for i, want := range [][]int{drawn.RMs, drawn.Acceptors, drawn.Leaders} {
-		require.ElementsMatch(t, want, slices.Collect(maps.Keys(seen[i])))
-	}
+func TestFuzzCountsRunsBySize(t *testing.T) {
+	o := object(t, cli.ExitHolds, "fuzz", "--runs", "300", "--leaders", "2", "--clients", "3",
+		"--txns", "2")
+	sizes := o["sizes"].(map[string]any)
+	require.Equal(t, map[string]any{"2": 300.0}, sizes["leaders"])
+	require.Equal(t, map[string]any{"3": 300.0}, sizes["clients"])
+	require.Equal(t, map[string]any{"6": 300.0}, sizes["transactions"])
+	require.Contains(t, sizes["writers"], "3")
+	require.NotContains(t, sizes, "replicas")
 }
 
 func TestFuzzForHasNoDigest(t *testing.T) {

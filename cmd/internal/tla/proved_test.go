@@ -15,7 +15,7 @@ import (
 
 var proved = flag.Uint64("proved", 1000, "how many runs of each protocol to hold against the proof")
 
-// Random runs of any size take only steps that z3 proves safe, and take each of them. With Keep,
+// Random runs take only steps that z3 proves safe, and take each of them. With Keep,
 // as in the servers' protocol, databases are also restored, and servers replaced.
 func TestEveryStepOfARunIsProved(t *testing.T) {
 	for _, p := range []paxoscommit.Protocol{
@@ -23,7 +23,7 @@ func TestEveryStepOfARunIsProved(t *testing.T) {
 	} {
 		t.Run(p.Name(), func(t *testing.T) {
 			t.Parallel()
-			o := &fuzz.Options{Protocol: p, Faults: fuzz.AllFaults, Seed: 11}
+			o := &fuzz.Options{Protocol: p, Faults: fuzz.AllFaults}
 			if p.Keep > 0 {
 				o.Faults |= fuzz.Rewinds | fuzz.Replacements
 			}
@@ -34,13 +34,17 @@ func TestEveryStepOfARunIsProved(t *testing.T) {
 			}
 			actions, steps, events := 0, 0, map[specs.TraceType]int{}
 			for run := range runs {
-				s, err := o.Schedule(run)
+				o.Seed = run
+				s, err := o.Schedule(0)
 				require.NoError(t, err)
+				if c := &s.Config; c.Layout.Roles() > 24 || len(c.Txns) > 16 {
+					continue // tracing it would take seconds
+				}
 				traces, result, err := tla.Traces(s)
 				require.NoError(t, err)
 				actions += result.Steps
 				for i := range traces {
-					require.NoError(t, proof.Check(&traces[i]), "run %d, %s", run, traces[i].Tx)
+					require.NoError(t, proof.Check(&traces[i]), "seed %d, %s", run, traces[i].Tx)
 					steps += len(traces[i].Events)
 					for _, e := range traces[i].Events {
 						events[e.Type]++

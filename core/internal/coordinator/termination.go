@@ -145,7 +145,10 @@ func (r *rm) handleAskState(st *rmTx, m *core.Message, out *core.Output) {
 	}
 	answer := r.send(&out.Gated, m.From, core.MsgState, m.Tx, st.members)
 	switch answer.Val = st.outcome; {
-	case st.ready:
+	// A pre-commit does not count after a restart. While r was down, a coordinator may have found no
+	// live participant pre-committed, logged an abort, and failed. Its successor must abort too.
+	// Mutant P13 reports the pre-commit, and the successor commits.
+	case st.ready && (!st.recovered || r.rules.InDoubt != Terminates):
 		answer.Val = core.Precommitted
 	case st.outcome == core.NoValue:
 		answer.Val = st.vote

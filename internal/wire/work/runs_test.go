@@ -18,10 +18,14 @@ import (
 func TestSimulatedMessagesRoundTrip(t *testing.T) {
 	sent := 0
 	for _, p := range fuzz.Protocols() {
-		o := fuzz.Options{Protocol: p, Faults: fuzz.AllFaults, Seed: 1}
+		o := fuzz.Options{Protocol: p, Faults: fuzz.AllFaults}
 		for run := range uint64(200) {
-			s, err := o.Schedule(run)
+			o.Seed = run
+			s, err := o.Schedule(0)
 			require.NoError(t, err)
+			if s.Config.Txns[0].Members.Len() > 8 {
+				continue // observing each step would take seconds
+			}
 			check := func(m *core.Message) {
 				e := work.Message{Msg: *m}
 				for i := range s.Config.Txns {

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"reflect"
+
+	"paxoscommit/fuzz/mutants"
+)
+
+// ablation is a file that the benchmark adds to package fuzz. It removes the strategy that the
+// environment names, so one build serves all ablations, and the fuzzer needs no switch for them.
+const ablation = `package fuzz
+
+import (
+	"os"
+	"reflect"
+	"slices"
+)
+
+func init() {
+	name, all := os.Getenv("WITHOUT"), len(strategies)
+	strategies = slices.DeleteFunc(strategies, func(s strategy) bool {
+		return reflect.TypeOf(s).Name() == name
+	})
+	if name != "" && len(strategies) == all {
+		println("unknown strategy", name, "in -without: fuzz/strategy.go lists them")
+		os.Exit(2)
+	}
+}
+`
+
+// goTool runs the go command in the module of the example protocols.
+func (b *bench) goTool(ctx context.Context, args ...string) error {
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir = b.module
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%v: %w\n%s", cmd, err, out)
+	}
+	return nil
+}
+
+// writeModule writes a go.mod that takes the fuzzer from the checkout.
+func (b *bench) writeModule(ctx context.Context) error {
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(filepath.Join(b.module, name))
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(b.dir, name), text, 0o600); err != nil {
+			return err
+		}
+	}
+	fuzzer := path.Dir(path.Dir(reflect.TypeFor[mutants.Mutant]().PkgPath()))
+	return b.goTool(ctx, "mod", "edit", "-replace", fuzzer+"="+b.checkout,
+		filepath.Join(b.dir, "go.mod"))
+}
+
+// build compiles the probe into the named program.
+func (b *bench) build(ctx context.Context, program string, flags ...string) error {
+	return b.goTool(ctx, append([]string{
+		"test", "./bench/probe", "-c", "-vet=off", "-ldflags=-s", "-o", filepath.Join(b.dir, program),
+		"-modfile", filepath.Join(b.dir, "go.mod"),
+	}, flags...)...)
+}
+
+// overlay returns the file for go build -overlay that adds a bug, and the ablation if needed.
+func (b *bench) overlay(g *bug) (string, error) {
+	file, err := g.overlay(b.dir)
+	if err != nil || len(b.without) == 0 {
+		return file, err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	var o struct{ Replace map[string]string }
+	if err := json.Unmarshal(text, &o); err != nil {
+		return "", err
+	}
+	source := filepath.Join(b.dir, "ablation.go")
+	o.Replace[filepath.Join(b.checkout, "fuzz", "ablation.go")] = source
+	if text, err = json.Marshal(o); err != nil {
+		return "", err
+	}
+	if err := os.WriteFile(source, []byte(ablation), 0o600); err != nil {
+		return "", err
+	}
+	return file, os.WriteFile(file, text, 0o600)
+}

@@ -1,0 +1,167 @@
+// Command bench measures how long the fuzzer takes to find deliberate bugs: make bench-bugs. For
+// each bug it prints the median runs and CPU seconds to detection over five seeds, as a row of a
+// Markdown table. A figure after > is censored: most seeds spent their budget without a detection.
+//
+// A bug counts only if its schedule in the directory witnesses violates a property.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// bench holds the settings of the benchmark.
+type bench struct {
+	module       string // the directory of the example protocols
+	checkout     string // of the fuzzer to measure
+	dir          string // for temporary files
+	pattern      string
+	runs, inputs uint
+	without      []string
+	record       bool
+}
+
+func main() {
+	b := bench{module: "."}
+	flag.StringVar(&b.checkout, "checkout", "../..", "the checkout whose fuzzer is measured")
+	flag.StringVar(&b.pattern, "bugs", ".", "a pattern that selects bugs by ID")
+	flag.UintVar(&b.runs, "runs", 100_000, "the budget of Check")
+	flag.UintVar(&b.inputs, "inputs", 1000, "the budget of go test -fuzz; 0 skips it")
+	flag.BoolVar(&b.record, "record", false, "search for each missing witness, and save it")
+	flag.Func("without", "also measure Check without each of these `strategies`, as in duel,guidance",
+		func(list string) error {
+			b.without = strings.Split(list, ",")
+			return nil
+		})
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	err := b.run(ctx, os.Stdout)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		os.Exit(1)
+	}
+}
+
+// run writes the table.
+func (b *bench) run(ctx context.Context, w io.Writer) error {
+	bugs, err := b.selectBugs()
+	if err != nil {
+		return err
+	}
+	if b.dir, err = os.MkdirTemp("", "bench"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(b.dir)
+	if err := b.writeModule(ctx); err != nil {
+		return err
+	}
+	if err := b.build(ctx, "correct"); err != nil {
+		return err
+	}
+	titles, searches := b.columns()
+	fmt.Fprintf(w, "| bug | %s |\n|%s\n", strings.Join(titles, " | "),
+		strings.Repeat(" --- |", len(titles)+1))
+	for i := range bugs {
+		cells, err := b.row(ctx, &bugs[i], searches)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(w, "| %s: %s | %s |\n", bugs[i].id, bugs[i].title, strings.Join(cells, " | "))
+	}
+	return nil
+}
+
+// selectBugs makes the directories absolute, and returns the bugs that the pattern selects.
+func (b *bench) selectBugs() ([]bug, error) {
+	pattern, err := regexp.Compile(b.pattern)
+	if err != nil {
+		return nil, fmt.Errorf("-bugs: %w", err)
+	}
+	for _, dir := range []*string{&b.module, &b.checkout} {
+		if *dir, err = filepath.Abs(*dir); err != nil {
+			return nil, err
+		}
+	}
+	bugs, err := listBugs(b.module, b.checkout)
+	bugs = slices.DeleteFunc(bugs, func(g bug) bool { return !pattern.MatchString(g.id) })
+	if err == nil && len(bugs) == 0 {
+		err = fmt.Errorf("-bugs %q selects no bug: bench/witnesses has a file for each ID", b.pattern)
+	}
+	return bugs, err
+}
+
+func campaign(runs uint) []string {
+	return []string{"-test.run=^TestCampaign$", fmt.Sprint("--runs=", runs)}
+}
+
+func (b *bench) columns() (titles []string, searches []search) {
+	add := func(title string, s search) {
+		titles, searches = append(titles, title), append(searches, s)
+	}
+	add("`Check`: runs, CPU", search{"buggy", "", campaign(b.runs)})
+	if b.inputs > 0 {
+		add("`go test -fuzz`: inputs, CPU", search{"instrumented", "", []string{
+			"-test.run=^$", "-test.fuzz=.", "-test.fuzzcachedir=cache",
+			fmt.Sprintf("-test.fuzztime=%dx", b.inputs),
+		}})
+	}
+	for _, name := range b.without {
+		add("without "+name, search{"buggy", name, campaign(b.runs)})
+	}
+	return titles, searches
+}
+
+// controlRuns is the number of runs in which the protocol must pass without the bug. A fuzzer that
+// rejects the correct protocol would seem to find every bug at once.
+const controlRuns = 2000
+
+// row builds a bug, and measures each search.
+func (b *bench) row(ctx context.Context, g *bug, searches []search) ([]string, error) {
+	cells := slices.Repeat([]string{"false alarm"}, len(searches))
+	control, err := b.probe(ctx, search{"correct", "", campaign(controlRuns)}, g, 1)
+	if err != nil || control.found {
+		return cells, err
+	}
+	overlay, err := b.overlay(g)
+	if err == nil {
+		err = b.build(ctx, "buggy", "-overlay", overlay)
+	}
+	if err == nil && b.inputs > 0 {
+		err = b.build(ctx, "instrumented", "-overlay", overlay, "-fuzz=.")
+	}
+	if err == nil {
+		err = b.checkWitness(ctx, g)
+	}
+	for i := 0; i < len(searches) && err == nil; i++ {
+		cells[i], err = b.measure(ctx, searches[i], g)
+	}
+	return cells, err
+}
+
+// checkWitness replays the witness of a bug, except in another checkout, which may not read its
+// format.
+func (b *bench) checkWitness(ctx context.Context, g *bug) error {
+	if b.checkout != filepath.Join(b.module, "..", "..") {
+		return nil
+	}
+	file := filepath.Join(b.module, "bench", "witnesses", g.id+".schedule")
+	if _, err := os.Stat(file); b.record && errors.Is(err, os.ErrNotExist) {
+		s := search{"buggy", "", append(campaign(10*b.runs), "--save", file)}
+		if _, err := b.probe(ctx, s, g, 1); err != nil {
+			return err
+		}
+	}
+	s := search{"buggy", "", []string{"-test.run=^TestWitnessFails$", "--witness", file}}
+	_, err := b.probe(ctx, s, g, 1)
+	return err
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// seeds is the number of searches for each figure.
+const seeds = 5
+
+var (
+	violation = regexp.MustCompile(`(?m)^ *\S+\.go:\d+: \w+ at step \d+`)
+	execs     = regexp.MustCompile(`execs: (\d+)`)
+)
+
+// A search is one way to run the probe.
+type search struct {
+	program string
+	without string // the strategy to leave out, if any
+	args    []string
+}
+
+// A result is the cost of a search, up to the detection or the end of its budget.
+type result struct {
+	found   bool
+	execs   int // runs or inputs; 0 if the seed corpus fails
+	seconds float64
+}
+
+// probe runs a search in an empty directory, so that go test -fuzz has no corpus. Any failure other
+// than a violation is an error.
+func (b *bench) probe(ctx context.Context, s search, g *bug, seed int) (result, error) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute) // only a hang takes that long
+	defer cancel()
+	dir, err := os.MkdirTemp(b.dir, "search")
+	if err != nil {
+		return result{}, err
+	}
+	args := slices.Concat(s.args, g.flags, []string{"--seed", strconv.Itoa(seed)})
+	cmd := exec.CommandContext(ctx, filepath.Join(b.dir, s.program), args...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOMAXPROCS=1", "WITHOUT="+s.without)
+	out, err := cmd.CombinedOutput()
+	r := result{found: violation.Match(out)}
+	if err != nil && !r.found {
+		return r, fmt.Errorf("%s, seed %d: %w\n%s", g.id, seed, err, out)
+	}
+	r.seconds = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+	if all := execs.FindAllSubmatch(out, -1); all != nil {
+		r.execs, _ = strconv.Atoi(string(all[len(all)-1][1]))
+	}
+	return r, nil
+}
+
+// measure runs a search with each seed, and returns its cell of the table. It stops once most seeds
+// have missed the bug, because the median is then censored.
+func (b *bench) measure(ctx context.Context, s search, g *bug) (string, error) {
+	var found, missed []result
+	for seed := 1; seed <= seeds && len(missed) <= seeds/2; seed++ {
+		r, err := b.probe(ctx, s, g, seed)
+		switch {
+		case err != nil:
+			return "", err
+		case r.found:
+			found = append(found, r)
+		default:
+			missed = append(missed, r)
+		}
+	}
+	return median(found, missed), nil
+}
+
+// median formats the median cost. A miss ranks above every detection. If most seeds missed, the
+// cheapest miss is a lower bound.
+func median(found, missed []result) string {
+	list, rank, bound, note := found, seeds/2, "", ""
+	if len(missed) > seeds/2 {
+		list, rank, bound = missed, 0, "> "
+	} else if len(missed) > 0 {
+		note = fmt.Sprintf(" (%d missed)", len(missed))
+	}
+	counts, seconds := make([]int, len(list)), make([]float64, len(list))
+	for i, r := range list {
+		counts[i], seconds[i] = r.execs, r.seconds
+	}
+	slices.Sort(counts)
+	slices.Sort(seconds)
+	return fmt.Sprintf("%s%d, %.3f s%s", bound, counts[rank], seconds[rank], note)
+}

@@ -1,0 +1,62 @@
+package fuzz
+
+import (
+	"testing"
+
+	"paxoscommit/core"
+	"paxoscommit/fuzz/internal/require"
+	"paxoscommit/harness"
+)
+
+func TestNoStrategyGrantsAnExcludedFault(t *testing.T) {
+	for _, fault := range harness.Faults() {
+		r := newRunner(&Options{Protocol: Protocols()[0], Faults: AllFaults &^ (1 << fault)})
+		for i := range uint64(2000) {
+			require.NoError(t, r.drawer.draw(i))
+			require.True(t, r.config.Budget[fault] == 0, "run %d may inject %v", i, fault)
+		}
+	}
+}
+
+func TestDiskStrategiesDelaySyncsAndCrashUnsyncedSenders(t *testing.T) {
+	r := newRunner(&Options{Protocol: Protocols()[0], Faults: Crashes})
+	syncs, crashes := 0, 0
+	for i := range uint64(1000) {
+		require.NoError(t, r.resetTo(i))
+		r.schedule(path{root: i}, func(a harness.Action) {
+			if a.Type == harness.Sync && r.plan.slowDisk {
+				require.True(t, r.view.IsGating(a.Node), "run %d: no message waits for %v", i, a)
+				syncs++
+			}
+			sent := r.world.New()
+			if a.Type == harness.Crash && r.plan.unsyncedCrash && r.view.Unsynced().Has(a.Node) &&
+				len(sent) > 0 && r.config.Layout.NodeOf(sent[0].From) == a.Node {
+				crashes++
+			}
+		})
+	}
+	require.True(t, syncs > 0 && crashes > 0, "%d syncs, %d crashes", syncs, crashes)
+}
+
+func TestStallSelectsOneTransaction(t *testing.T) {
+	s := stalled{tx: core.TxID{Origin: 1, Seq: 1}}
+	require.True(t, s.has(&core.Message{Tx: s.tx}, nil))
+	require.True(t, !s.has(&core.Message{Tx: core.TxID{Origin: 1, Seq: 2}}, nil))
+}
+
+func TestFailureOfAForkedRunIsReproduced(t *testing.T) {
+	r := newRunner(&Options{Protocol: silent{Protocols()[0]}, Faults: AllFaults})
+	fails := func(p path) bool {
+		_, err := r.runPath(p, nil)
+		require.NoError(t, err)
+		return r.world.Violation() != nil
+	}
+	for i := range uint64(10_000) {
+		if !fails(path{root: i}) && fails(path{i, []fork{{5, 1}}}) {
+			_, err := r.inputFailure(nil)
+			require.NoError(t, err)
+			return
+		}
+	}
+	t.Fatal("no run fails only with its fork")
+}
