@@ -11,9 +11,9 @@ import (
 	"errors"
 	"io"
 	"log"
-	"net/http"          //nolint:depguard // A tool, which no browser runs.
-	"net/http/httptest" //nolint:depguard // A tool, which no browser runs.
-	"os"                //nolint:depguard // A tool, which no browser runs.
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"path"
 	"strings"
 
