@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,11 +18,8 @@ import (
 	"paxoscommit/harness"
 )
 
-// regressionMutants has one mutant each for the acceptor, leader, learner and bank. The value is
-// the number of lines of the minimized schedule that the fixed core cannot take.
-func regressionMutants() map[string]int {
-	return map[string]int{"A06": 1, "L01": 2, "D01": 0, "R11": 0}
-}
+// regressionMutants has one mutant each for the acceptor, leader, learner and bank.
+func regressionMutants() []string { return []string{"A06", "D01", "L01", "R11"} }
 
 // finder searches for a failure, minimizes it and prints the test.
 const finder = `package regress_test
@@ -109,7 +105,7 @@ func TestPrintedRegressionFailsOnTheBugAndPassesWithoutIt(t *testing.T) {
 	w := newOverlays(t)
 	find := w.write("find_test.go", finder)
 	tighten := w.write("tighten_test.go", tightener)
-	ids := slices.Sorted(maps.Keys(regressionMutants()))
+	ids := regressionMutants()
 	var found []string
 	for _, id := range ids {
 		found = append(found, filepath.Join(w.dir, "found-"+id+".schedule"))
@@ -132,7 +128,10 @@ func TestPrintedRegressionFailsOnTheBugAndPassesWithoutIt(t *testing.T) {
 		require.True(t, strings.Count(string(text), "\n") <= 45, "%s", text)
 		text, err = os.ReadFile(tight)
 		require.NoError(t, err)
-		require.Equal(t, regressionMutants()[id], strings.Count(string(text), "\n? "), "%s", text)
+		schedule := strings.NewReader(strings.Split(string(text), "`")[1])
+		s, err := harness.ParseSchedule(tight, schedule, fuzz.Protocols())
+		require.NoError(t, err)
+		require.Equal(t, len(harness.Replay(s).Skipped), strings.Count(string(text), "\n? "), "%s", text)
 
 		tests := map[string]string{
 			printed + id + "_test.go": first, printed + id + "_tight_test.go": tight,

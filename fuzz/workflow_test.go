@@ -125,7 +125,7 @@ func workflow(t *testing.T, x *example) {
 		require.Contains(t, text, "begin cl1\n")
 		write(pasted.FindString(text), name, "regress_test.go")
 	}
-	const printed = "Test(Agreement|Consistency|Validity|Durability|History)"
+	const printed = "Test(Agreement|Consistency|Validity|Durability|History|Linearizability)"
 	for name, text := range test(printed) {
 		require.Contains(t, text, "--- FAIL: Test", name)
 		require.Contains(t, text, " at step ", name)
