@@ -20,6 +20,9 @@ func TestIgnoringTheMarkOfALateForgetIsNoLeak(t *testing.T) {
 	requirePasses(t, "late-low-water-mark")
 }
 
+// Of five servers, two have evicted the outcome, and one was replaced.
+func TestLookupsWithoutAQuorumEnd(t *testing.T) { requirePasses(t, "dueling-lookups") }
+
 // requirePasses replays a schedule that a campaign has found, and then the liveness phase.
 func requirePasses(t *testing.T, name string) {
 	t.Helper()

@@ -161,6 +161,11 @@ func (l *leader) localAcceptor() *acceptor {
 // observeLocalPromise records the colocated acceptor's promise. Otherwise the first ballot after a
 // restart is often rejected, which delays recovery by a timeout.
 func (l *leader) observeLocalPromise(tx core.TxID, st *leaderTx) {
+	// A later promise cannot be why this lookup lacks a quorum, if the acceptor has already answered
+	// it. Otherwise two lookups without a quorum would preempt each other forever: see lacksQuorum.
+	if st.isLookup && st.phase == preparing && st.promised.Has(l.id.ID) {
+		return
+	}
 	if a := l.localAcceptor(); a != nil {
 		if known := a.txs.Get(tx); known != nil {
 			st.seen = max(st.seen, known.mbal)
