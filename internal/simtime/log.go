@@ -9,6 +9,8 @@ import (
 
 // file is a log, which outlives the process.
 type file struct {
+	// mu is shared by all incarnations, because the goroutines of a crashed one may still read.
+	mu        sync.Mutex
 	entries   [][]byte
 	size      int64
 	compacted int64 // size after the last compaction
@@ -46,7 +48,10 @@ func (h *Host) OpenLog(name string, each func(entry []byte) error) (*Log, error)
 		disk[name] = f
 	}
 	h.w.mu.Unlock()
-	for _, e := range f.entries {
+	f.mu.Lock()
+	entries := f.entries
+	f.mu.Unlock()
+	for _, e := range entries {
 		if err := each(e); err != nil {
 			return nil, err
 		}
@@ -63,9 +68,9 @@ func (h *Host) OpenLog(name string, each func(entry []byte) error) (*Log, error)
 // A Log is a log of whole entries, as one incarnation sees it. A sync is the event "sync PROCESS".
 type Log struct {
 	host *Host
+	file *file
 
-	mu       sync.Mutex
-	file     *file
+	// Guarded by file.mu.
 	pending  [][]byte
 	appended uint64
 	synced   uint64
@@ -75,8 +80,8 @@ type Log struct {
 
 // Append buffers an entry in memory.
 func (l *Log) Append(entry []byte) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.file.mu.Lock()
+	defer l.file.mu.Unlock()
 	l.pending = append(l.pending, slices.Clone(entry))
 	l.appended++
 }
@@ -84,15 +89,15 @@ func (l *Log) Append(entry []byte) {
 // Sync makes all appended entries durable, and returns how many are, counted since OpenLog.
 func (l *Log) Sync() (uint64, error) {
 	half := l.host.Random(time.Millisecond) + 1
-	l.mu.Lock()
+	l.file.mu.Lock()
 	end := l.appended
 	l.syncing = end
-	l.mu.Unlock()
+	l.file.mu.Unlock()
 	time.Sleep(half)
 	l.host.w.Event("sync " + l.host.Name)
 	time.Sleep(half)
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.file.mu.Lock()
+	defer l.file.mu.Unlock()
 	if l.closed {
 		return 0, os.ErrClosed
 	}
@@ -113,8 +118,8 @@ func (l *Log) save(end uint64) {
 // crash drops the unsynced entries. A sync in progress may or may not complete.
 func (l *Log) crash() {
 	saved := l.host.w.Draw(l.host.Name+" disk")%2 == 0
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.file.mu.Lock()
+	defer l.file.mu.Unlock()
 	if !l.closed && saved {
 		l.save(l.syncing)
 	}
@@ -123,22 +128,22 @@ func (l *Log) crash() {
 
 // Frames returns how many syncs wrote something, across all incarnations.
 func (l *Log) Frames() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.file.mu.Lock()
+	defer l.file.mu.Unlock()
 	return l.file.frames
 }
 
 // Size returns how many bytes are durable.
 func (l *Log) Size() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.file.mu.Lock()
+	defer l.file.mu.Unlock()
 	return l.file.size
 }
 
 // Compacted returns the Size after the last compaction, in any incarnation.
 func (l *Log) Compacted() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.file.mu.Lock()
+	defer l.file.mu.Unlock()
 	return l.file.compacted
 }
 
@@ -147,8 +152,8 @@ func (l *Log) Compacted() int64 {
 func (l *Log) Compact(take func(entry []byte) error, give func(write func(entry []byte))) error {
 	time.Sleep(l.host.Random(time.Millisecond) + 1)
 	l.host.w.Event("compact " + l.host.Name)
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.file.mu.Lock()
+	defer l.file.mu.Unlock()
 	if l.closed {
 		return os.ErrClosed
 	}
@@ -165,8 +170,8 @@ func (l *Log) Compact(take func(entry []byte) error, give func(write func(entry 
 
 // Close closes the log, and drops the unsynced entries.
 func (l *Log) Close() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.file.mu.Lock()
+	defer l.file.mu.Unlock()
 	l.closed = true
 	return nil
 }
