@@ -76,7 +76,7 @@ func (s *gcService) collect(ctx context.Context) {
 }
 
 // operate calls Finish for some prepared branch. The operator looks the outcome up in the last
-// resource's data, and tosses a coin for the planted orphans, so operators contradict each other.
+// resource's data, and tosses a coin for the injected orphans, so operators contradict each other.
 func (s *gcService) operate(ctx context.Context) {
 	branches, _ := s.all[s.h.Random(gcDatabases)].manager().ListPrepared(ctx) // none on an error
 	if len(branches) == 0 {

@@ -178,7 +178,7 @@ func testExemption(in *rules.Input) *rules.Finding {
 		return nil
 	}
 	exempting, severity := []string{"ALL PRIVILEGES", "READ_ONLY ADMIN"}, rules.Unsafe
-	if isMySQL(in) { // a switchover may use super_read_only, which exempts nobody
+	if isMySQL(in) { // a switchover may use super_read_only, which exempts no user
 		exempting, severity = []string{"ALL PRIVILEGES", "SUPER", "CONNECTION_ADMIN"}, rules.Warning
 	}
 	for _, row := range in.Rows() {
