@@ -204,7 +204,7 @@ func (d *duo) doShapes(ctx context.Context, work []string) error {
 	})
 }
 
-// TestRoundTripsOfCommitMethods has the counts of docs/transactions/benchmarks.md. A row is locked
+// TestRoundTripsOfCommitMethods has the counts of docs/transactions/performance.md. A row is locked
 // from the first request to its database until the last one.
 func TestRoundTripsOfCommitMethods(t *testing.T) {
 	t.Parallel()

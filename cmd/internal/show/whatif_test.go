@@ -62,7 +62,7 @@ func TestWhatIfAgreesWithDrills(t *testing.T) {
 
 // In two-phase commit the first participant votes before the coordinator knows of the transaction.
 // So a coordinator crash is harmful until both participants have the outcome. An exercise in
-// docs/learn/teaching.md asks for that step.
+// docs/learn/debugger.md asks for that step.
 func TestCoordinatorCrashBlocksUntilBothHaveOutcome(t *testing.T) {
 	cfg, err := drill.NewConfig(twophase.Protocol{}, core.Sizes{RMs: 2})
 	require.NoError(t, err)
