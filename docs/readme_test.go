@@ -1,0 +1,50 @@
+package docs_test
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestReadmeIsShort(t *testing.T) {
+	require.LessOrEqual(t, strings.Count(read(t, "../README.md"), "\n"), 120)
+}
+
+// The README's excerpt must come from a real counterexample. Its steps are compared with a stored
+// schedule, because the run that fails first depends on the generator. To store another one, add
+// --save docs/testdata/readme.schedule to the README's command.
+func TestReadmeShowsRealCounterexample(t *testing.T) {
+	t.Parallel()
+	excerpt := regexp.MustCompile("```text\n\\$ paxoscommit (fuzz .*)\n +detail +(.*)\n([^`]+)```").
+		FindStringSubmatch(read(t, "../README.md"))
+	require.NotNil(t, excerpt, "the README shows no counterexample")
+	command, detail, steps := excerpt[1], excerpt[2], excerpt[3]
+	const mustFail = "! go run ./cmd/paxoscommit "
+
+	found := bash(t, "..", mustFail+command+` --save "$DIR/found.schedule"`, "DIR="+t.TempDir())
+	require.Contains(t, found, "Violated: Consistency")
+
+	trace := bash(t, "..", mustFail+"replay --step docs/testdata/readme.schedule")
+	for step := range strings.Lines(steps) {
+		require.Contains(t, trace, step)
+		_, trace, _ = strings.Cut(trace, step)
+	}
+	require.Contains(t, trace, detail+"\n")
+}
+
+func TestChangelogHasSectionForEachSnapshot(t *testing.T) {
+	changelog := read(t, "../CHANGELOG.md")
+	for _, kind := range []string{"nodes", "servers"} {
+		snapshots, err := filepath.Glob("../compat/testdata/" + kind + "/*")
+		require.NoError(t, err)
+		require.NotEmpty(t, snapshots)
+		for _, dir := range snapshots {
+			if version := filepath.Base(dir); !strings.Contains(changelog, "\n## "+version+" ") {
+				t.Errorf("CHANGELOG.md has no section for %s", version)
+			}
+		}
+	}
+}
