@@ -124,7 +124,7 @@ func (g *Gate) DB() *sql.DB {
 }
 
 // ExecContext is Tx().ExecContext. While no handle exists it uses the pinned connection, because a
-// *sql.Tx starts two goroutines, which added about 10% to the CPU time of a transfer when measured.
+// *sql.Tx starts two goroutines, which a branch that only calls ExecContext does not need.
 func (g *Gate) ExecContext(
 	ctx context.Context, query string, args ...any,
 ) (result sql.Result, err error) {
