@@ -3,307 +3,49 @@ package fuzz
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"slices"
+	"iter"
 
-	"paxoscommit/checker"
 	"paxoscommit/core"
 	"paxoscommit/harness"
+	"paxoscommit/internal/admission"
 )
 
-const (
-	// contractRuns is the number of runs in which Check tests the machine contract.
-	contractRuns = 200
-	// copySteps is the interval, in steps, at which a machine is copied.
-	copySteps = 8
-	// invalidInputSteps is the interval, in steps, at which the copy receives invalid inputs.
-	invalidInputSteps = 5
-	// determinismReplays is the number of fresh machines that replay the same inputs to test
-	// determinism.
-	determinismReplays = 8
-	// keyRetries is how often a changed key is recomputed, to detect keys that depend on map iteration
-	// order. With four entries, 9 of 16 pairs of such keys differ.
-	keyRetries = 40
-)
+// contractRuns is the number of runs in which Admit tests the machine contract.
+const contractRuns = 200
 
-// checkContract tests the parts of the core.Machine contract that no property of a run covers, and
-// returns a report of the first breach, or "":
+// Admit validates the options and runs the admission check, which rejects a protocol that breaks
+// the contract of core.Machine or misdeclares an optional method. It stops early if ctx is done.
 //
-//   - A copy behaves like its original and shares no memory with it.
-//   - A machine that was Reset behaves like a new one.
-//   - The same inputs produce the same outputs.
-//   - Equal states have equal keys, and states that respond differently have different keys.
-//   - A step that returns an error has no effect.
-func checkContract(ctx context.Context, o Options, runs uint64) (string, error) {
-	p := &contractProtocol{Protocol: o.Protocol}
-	o.Protocol = p
-	r := newRunner(&o)
-	defer context.AfterFunc(ctx, func() { r.stop.Store(true) })()
-	for i := range min(runs, contractRuns) {
-		if ctx.Err() != nil {
-			return "", nil
-		}
-		if rarityOf(o.Seed, i) != usual {
-			continue // comparing keys after each step of a large run would take seconds
-		}
-		s := &harness.Schedule{Expect: checker.Contract}
-		_, err := r.runPath(path{root: i}, func(a harness.Action) {
-			s.Actions = append(s.Actions, harness.Line{Action: a})
-		})
-		switch {
-		case p.breach != nil: // checked first, because it may have caused err
+// Not for users: only this module needs it, and it may change.
+func (o *Options) Admit(ctx context.Context) error {
+	if err := o.validate(); err != nil {
+		return err
+	}
+	return admission.Check(o.Protocol, func(p core.Protocol) iter.Seq[*harness.Schedule] {
+		sampled := *o
+		sampled.Protocol, sampled.Coverage = p, nil
+		return sampled.smallRuns(ctx)
+	})
+}
+
+// smallRuns executes the first runs of a campaign, and yields their schedules. It leaves their
+// verdicts and errors to the campaign.
+func (o *Options) smallRuns(ctx context.Context) iter.Seq[*harness.Schedule] {
+	return func(yield func(*harness.Schedule) bool) {
+		r := newRunner(o)
+		defer context.AfterFunc(ctx, func() { r.stop.Store(true) })()
+		for i := range min(cmp.Or(o.CheckRuns, contractRuns), contractRuns) {
+			if rarityOf(o.Seed, i) != usual {
+				continue // comparing keys after each step of a large run would take seconds
+			}
+			s := &harness.Schedule{}
+			_, err := r.simulate(path{root: i}, func(a harness.Action) {
+				s.Actions = append(s.Actions, harness.Line{Action: a})
+			})
 			s.Config = r.config
-			return fmt.Sprintf("Contract: %v\nseed %d, run %d, in the last of these steps:\n%snext: see "+
-				"the contract in the documentation of core.Machine", p.breach, o.Seed, i, s), nil
-		case err != nil:
-			return "", err
+			if !yield(s) || err != nil || ctx.Err() != nil {
+				return
+			}
 		}
-	}
-	return "", nil
-}
-
-// contractProtocol wraps a protocol so that its machines are checked against the contract.
-type contractProtocol struct {
-	core.Protocol
-	breach error // the first breach by any machine
-}
-
-// Unwrap returns the wrapped protocol.
-func (p *contractProtocol) Unwrap() core.Protocol { return p.Protocol }
-
-// New returns a contractMachine.
-func (p *contractProtocol) New() core.Machine {
-	return &contractMachine{Machine: p.Protocol.New(), copy: p.Protocol.New(), protocol: p}
-}
-
-// contractMachine runs a machine in lockstep with a copy and a reference, which must respond
-// identically.
-type contractMachine struct {
-	core.Machine
-	copy      core.Machine // copied from Machine every copySteps
-	reference core.Machine // newly created at the last Reset
-	protocol  *contractProtocol
-	layout    *core.Layout
-	node      core.NodeID
-	inputs    []core.Input // since Reset
-	responses map[stateInput]response
-	broken    error // this machine's first breach since Reset
-}
-
-// stateInput is an input together with the key of the state that receives it.
-type stateInput struct {
-	key string
-	in  core.Input
-}
-
-// response is a machine's reaction to an input.
-type response struct {
-	out    core.Output
-	key    string // key of the resulting state
-	failed bool
-}
-
-func (a *response) equal(b *response) bool {
-	return a.failed == b.failed && sameOutput(&a.out, &b.out)
-}
-
-func sameOutput(a, b *core.Output) bool {
-	return slices.Equal(a.Records, b.Records) && slices.Equal(a.Send, b.Send) &&
-		slices.Equal(a.Gated, b.Gated) && slices.Equal(a.Arm, b.Arm) &&
-		slices.Equal(a.Disarm, b.Disarm) && slices.Equal(a.Decided, b.Decided) &&
-		slices.Equal(a.Dropped, b.Dropped)
-}
-
-// breach records a contract breach. Only the first is kept.
-func (m *contractMachine) breach(format string, args ...any) {
-	m.broken = cmp.Or(m.broken, fmt.Errorf(format, args...))
-	m.protocol.breach = cmp.Or(m.protocol.breach, m.broken)
-}
-
-// key returns the key of a machine.
-func (m *contractMachine) key(of core.Machine) string {
-	key := string(of.AppendKey(nil))
-	switch again := string(of.AppendKey([]byte("key "))); {
-	case len(again) < 4 || again[:4] != "key ":
-		m.breach("AppendKey: does not append to its argument")
-	case again[4:] != key:
-		m.breach("AppendKey: repeated calls return different bytes for the same state")
-	}
-	return key
-}
-
-// changed reports whether a machine's key differs from before. If so, it recomputes the key
-// repeatedly, so that an unstable AppendKey is reported as the cause.
-func (m *contractMachine) changed(of core.Machine, before string) bool {
-	if m.key(of) == before {
-		return false
-	}
-	for range keyRetries {
-		m.key(of)
-	}
-	return true
-}
-
-// Reset resets the machine and creates a new reference machine.
-func (m *contractMachine) Reset(l *core.Layout, n core.NodeID) {
-	m.layout, m.node, m.inputs, m.broken = l, n, m.inputs[:0], nil
-	m.responses = map[stateInput]response{}
-	m.reference = m.protocol.Protocol.New()
-	m.reference.Reset(l, n)
-	m.Machine.Reset(l, n)
-	m.copyAgain()
-	if m.key(m.reference) != m.key(m.Machine) {
-		m.diagnose("Reset: a reused machine differs from a new one")
-	}
-}
-
-// CopyFrom copies only the machine.
-func (m *contractMachine) CopyFrom(src core.Machine) {
-	m.Machine.CopyFrom(src.(*contractMachine).Machine)
-}
-
-func (m *contractMachine) copyAgain() {
-	defer func() {
-		if p := recover(); p != nil {
-			m.breach("CopyFrom: %s", harness.DescribePanic(p))
-		}
-	}()
-	m.copy.CopyFrom(m.Machine)
-	if m.key(m.copy) != m.key(m.Machine) {
-		m.diagnose("CopyFrom: the copy's state differs from the original's")
-	}
-}
-
-// Step feeds the input to the machine, its copy and the reference, and returns an error if their
-// responses differ.
-func (m *contractMachine) Step(in *core.Input, out *core.Output) error {
-	if m.broken != nil {
-		return m.broken
-	}
-	m.inputs = append(m.inputs, *in)
-	if len(m.inputs)%copySteps == 0 {
-		m.copyAgain()
-	}
-	before := m.key(m.Machine)
-	byCopy, _ := m.respond(m.copy, in)
-	if m.changed(m.Machine, before) {
-		m.breach("CopyFrom: shared memory: stepping the copy with %s changes the original", inputText(in))
-	}
-	own, err := m.respond(m.Machine, in)
-	if m.changed(m.copy, byCopy.key) {
-		m.breach("CopyFrom: shared memory: stepping the original with %s changes the copy", inputText(in))
-	}
-	byReference, _ := m.respond(m.reference, in)
-	at := stateInput{before, *in}
-	known, seen := m.responses[at]
-	m.responses[at] = byCopy // not own, whose memory the caller may modify
-	switch {
-	case !own.equal(&byCopy) || own.key != byCopy.key:
-		m.diagnose("CopyFrom: the copy behaves differently from the original on " + inputText(in))
-	case !own.equal(&byReference) || own.key != byReference.key:
-		m.diagnose("Reset: a reused machine behaves differently from a new one on " +
-			inputText(in))
-	case seen && !own.equal(&known):
-		m.diagnose("AppendKey: states with equal keys respond differently to " + inputText(in))
-	}
-	if len(m.inputs)%invalidInputSteps == 0 {
-		m.sendInvalid(in)
-	}
-	if m.broken == nil && err == nil {
-		*out = own.out
-	}
-	return cmp.Or(m.broken, err)
-}
-
-// respond feeds an input to a machine, and checks that an error has no side effects.
-func (m *contractMachine) respond(of core.Machine, in *core.Input) (response, error) {
-	before := m.key(of)
-	given := *in
-	var a response
-	err := of.Step(&given, &a.out)
-	a.failed, a.key = err != nil, m.key(of)
-	switch {
-	case err == nil:
-	case m.changed(of, before):
-		m.breach("Step: changed the state and returned an error: %v, on %s", err, inputText(in))
-	case !sameOutput(&a.out, &core.Output{}):
-		m.breach("Step: produced output and returned an error: %v, on %s", err, inputText(in))
-	}
-	return a, err
-}
-
-// sendInvalid feeds the copy invalid variants of the last input. The copy may reject them, but must
-// not panic.
-func (m *contractMachine) sendInvalid(last *core.Input) {
-	odd := *last
-	odd.Type = core.InputMessage
-	for _, change := range []func(){
-		func() { odd.Msg.Type = core.NoMsg },
-		func() { odd.Msg = last.Msg; odd.Msg.To.ID = 64 },
-		func() { odd.Msg.Type, odd.Msg.To = core.MsgPhase1b, odd.Msg.From },
-		func() { odd.Type = core.NoInput },
-	} {
-		change()
-		if !m.survives(&odd) {
-			return
-		}
-	}
-	m.copyAgain()
-}
-
-// survives feeds an input to the copy and reports whether it returned without a panic.
-func (m *contractMachine) survives(in *core.Input) (ok bool) {
-	defer func() {
-		if p := recover(); p != nil {
-			m.breach("Step: panics instead of returning an error on %s: %s", inputText(in),
-				harness.DescribePanic(p))
-		}
-	}()
-	if _, err := m.respond(m.copy, in); err == nil {
-		m.copyAgain()
-	}
-	return true
-}
-
-// diagnose records a suspected breach. If the machine is not deterministic, it records that
-// instead.
-func (m *contractMachine) diagnose(what string) {
-	first := m.replay(m.inputs)
-	for n := range determinismReplays {
-		m.replay(m.inputs[:min(n, len(m.inputs))]) // perturbs state shared between machines
-		switch next := m.replay(m.inputs); {
-		case !next.equal(&first):
-			what = "Step: not deterministic: the same inputs produce different outputs"
-		case next.key != first.key:
-			what = "AppendKey: not deterministic: the same inputs produce different keys"
-		}
-	}
-	m.breach("%w", errors.New(what))
-}
-
-// replay feeds inputs to a new machine and returns the last response.
-func (m *contractMachine) replay(inputs []core.Input) response {
-	fresh := m.protocol.Protocol.New()
-	fresh.Reset(m.layout, m.node)
-	last := response{key: m.key(fresh)}
-	for i := range inputs {
-		last, _ = m.respond(fresh, &inputs[i])
-	}
-	return last
-}
-
-func inputText(in *core.Input) string {
-	switch in.Type {
-	case core.InputMessage:
-		return in.Msg.String()
-	case core.InputTimer:
-		return "timer " + in.Timer.String()
-	case core.InputRecord:
-		return "record " + in.Rec.String()
-	case core.InputRestart:
-		return "restart"
-	default:
-		return "no input"
 	}
 }

@@ -123,11 +123,17 @@ func TestCheckFailsAMachineThatBreaksTheContract(t *testing.T) {
 	contains(t, text, "one-phase-commit: Validity at step ")
 }
 
-// The built-in protocols obey the contract in every run that is checked for it.
+// foreign hides that a protocol is built in, so that the admission check tests its contract.
+type foreign struct{ core.Protocol }
+
+func (f foreign) Unwrap() core.Protocol { return f.Protocol }
+
 func TestRegisteredProtocolsObeyMachineContract(t *testing.T) {
 	for _, p := range fuzz.Protocols() {
-		fuzz.Check(t, p, fuzz.Options{
-			Seed: 3, CheckRuns: 400, Faults: fuzz.Withstands(p),
-		})
+		o := fuzz.Options{Protocol: foreign{p}, Seed: 3, CheckRuns: 400, Faults: fuzz.Withstands(p)}
+		if err := o.Admit(t.Context()); err != nil {
+			t.Errorf("%s: %v", p.Name(), err)
+		}
+		fuzz.Check(t, p, o)
 	}
 }

@@ -40,6 +40,9 @@ const (
 //		fuzz.Target(f, fuzz.Options{Protocol: mine.Protocol{}, Faults: fuzz.AllFaults})
 //	}
 //
+// A zero o.Faults means all of AllFaults except Deaths, so that a correct blocking protocol passes.
+// For fault-free runs, use NoFaults. Target starts with the admission check of Check.
+//
 // An input is a run number and a byte string. The number selects a random run. The bytes are a
 // list of reseeds. A reseed has two bytes: a step, and the seed for the random choices from that
 // step on. A mutated input therefore keeps the run's prefix up to its first new reseed.
@@ -56,20 +59,21 @@ const (
 // spend up to a minute on each input that reaches new code, and find no bug meanwhile.
 func Target(f *testing.F, o Options) {
 	f.Helper()
-	if err := o.validate(); err != nil {
-		f.Fatal(err)
+	if o.Faults == 0 {
+		o.Faults = AllFaults &^ Deaths
+		f.Log("Options.Faults is not set: injecting fuzz.AllFaults &^ fuzz.Deaths, so no crash is " +
+			"permanent; for fault-free runs, set fuzz.NoFaults")
 	}
-	if err := o.CheckDeaths(); err != nil {
-		f.Fatal(vacuous(err))
-	}
+	o.Alive = &atomic.Uint64{}
 	t := &target{options: &o, inWorker: isWorker()}
 	if t.inWorker {
 		// A worker runs one input at a time, each in a new goroutine. With more than one thread, every
 		// input wakes an idle one, which costs a fifth of the throughput.
 		runtime.GOMAXPROCS(1)
+	} else {
+		t.admit(f) // once, before any worker starts
 	}
 	disableInputMinimization()
-	o.Alive = &atomic.Uint64{}
 	for number := range uint64(numSeeds) {
 		f.Add(number, []byte{})
 	}
@@ -82,6 +86,23 @@ type target struct {
 	options  *Options
 	runner   *runner
 	inWorker bool // this process is a worker of go test -fuzz
+}
+
+// admit fails f if the options or the protocol would make a pass meaningless.
+func (g *target) admit(f *testing.F) {
+	f.Helper()
+	o, ctx := g.options, f.Context()
+	var err error
+	if hangs := Guard(o.Alive, func() { err = o.Admit(ctx) }); hangs != nil {
+		f.Fatal(hangs)
+	}
+	if err != nil {
+		f.Fatal(err)
+	}
+	if err := o.CheckDeaths(); err != nil {
+		f.Fatal(vacuous(err))
+	}
+	f.Logf("%s: %s", o.Protocol.Name(), optionalChecks(o.Protocol))
 }
 
 // check executes the runs of an input and fails t if one violates a property.

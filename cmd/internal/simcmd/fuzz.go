@@ -278,6 +278,9 @@ func (f *fuzzFlags) runCampaign(cmd *cobra.Command) error {
 	c, stdout := &f.campaign, cmd.OutOrStdout()
 	ctx, stop := cli.SignalContext()
 	defer stop()
+	if err := c.Admit(ctx); err != nil {
+		return err
+	}
 	line := output.NewProgress(cmd.ErrOrStderr())
 	c.Progress = func(now fuzz.Progress) { line.Printf("%s", campaignLine(c, now)) }
 	report, err := c.Run(ctx)

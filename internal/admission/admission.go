@@ -1,0 +1,48 @@
+// Package admission rejects a protocol whose tests could pass for the wrong reason. fuzz.Check,
+// fuzz.Target, the fuzz command and the model checker all call Check before they search.
+package admission
+
+import (
+	"fmt"
+	"iter"
+	"reflect"
+	"strings"
+
+	"paxoscommit/checker"
+	"paxoscommit/core"
+	"paxoscommit/harness"
+)
+
+// A Sampler simulates some runs of a protocol, and yields the schedule of each.
+type Sampler func(core.Protocol) iter.Seq[*harness.Schedule]
+
+// Check returns an error if CheckMethods does, or if a machine breaks one of these rules in the
+// sampled runs. They are the parts of the core.Machine contract that no property of a run covers:
+//
+//   - A copy behaves like its original and shares no memory with it.
+//   - A machine that was Reset behaves like a new one.
+//   - The same inputs produce the same outputs.
+//   - States with equal keys respond equally, and their successors have equal keys.
+//   - A step that returns an error has no effect.
+//
+// It is a test, not a proof: it misses a field that no sampled run depends on.
+func Check(p core.Protocol, sample Sampler) error {
+	if err := CheckMethods(p); err != nil || isBuiltIn(p) {
+		return err
+	}
+	checked := &contractProtocol{Protocol: p, observed: map[core.Layout]observations{}}
+	for s := range sample(checked) {
+		if checked.breach != nil {
+			s.Expect = checker.Contract
+			return fmt.Errorf("%v: %w\nin the last of these steps:\n%snext: see the contract in the "+
+				"documentation of core.Machine", checker.Contract, checked.breach, s)
+		}
+	}
+	return nil
+}
+
+// isBuiltIn reports whether p is defined below package core. No command needs to spend time on the
+// contract of those: TestRegisteredProtocolsObeyMachineContract checks it.
+func isBuiltIn(p core.Protocol) bool {
+	return strings.HasPrefix(reflect.TypeOf(p).PkgPath(), reflect.TypeFor[core.Role]().PkgPath()+"/")
+}

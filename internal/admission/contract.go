@@ -1,0 +1,316 @@
+package admission
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"paxoscommit/core"
+	"paxoscommit/harness"
+)
+
+const (
+	// copySteps is the interval, in steps, at which a machine is copied.
+	copySteps = 8
+	// invalidInputSteps is the interval, in steps, at which the copy receives invalid inputs.
+	invalidInputSteps = 5
+	// determinismReplays is the number of fresh machines that replay the same inputs to test
+	// determinism.
+	determinismReplays = 8
+	// keyRetries is how often a changed key is recomputed, to detect keys that depend on map iteration
+	// order. With four entries, 9 of 16 pairs of such keys differ.
+	keyRetries = 40
+)
+
+// contractProtocol wraps a protocol so that its machines are checked against the contract.
+type contractProtocol struct {
+	core.Protocol
+	breach   error // the first breach by any machine
+	observed map[core.Layout]observations
+}
+
+// Unwrap returns the wrapped protocol.
+func (p *contractProtocol) Unwrap() core.Protocol { return p.Protocol }
+
+// New returns a contractMachine.
+func (p *contractProtocol) New() core.Machine {
+	return &contractMachine{Machine: p.Protocol.New(), copy: p.Protocol.New(), protocol: p}
+}
+
+// contractMachine runs a machine in lockstep with a copy and a reference, which must respond
+// identically.
+type contractMachine struct {
+	core.Machine
+	copy      core.Machine // copied from Machine every copySteps
+	reference core.Machine // newly created at the last Reset
+	protocol  *contractProtocol
+	layout    *core.Layout
+	node      core.NodeID
+	inputs    []core.Input // since Reset
+	observed  observations // of layout
+	broken    error        // this machine's first breach since Reset
+}
+
+// observations holds the first response of each state to each input. They outlive runs and
+// restarts, because one machine rarely has the same key twice, even if the key omits a field.
+type observations map[stateInput]*observation
+
+type observation struct {
+	response
+	history []core.Input // the inputs that led to the state
+}
+
+// stateInput is an input together with the key of the state that receives it.
+type stateInput struct {
+	node core.NodeID
+	key  string
+	in   core.Input
+}
+
+// response is a machine's reaction to an input.
+type response struct {
+	out    core.Output
+	key    string // key of the resulting state
+	failed bool
+}
+
+func (a *response) equal(b *response) bool {
+	return a.failed == b.failed && sameOutput(&a.out, &b.out)
+}
+
+func sameOutput(a, b *core.Output) bool {
+	return slices.Equal(a.Records, b.Records) && slices.Equal(a.Send, b.Send) &&
+		slices.Equal(a.Gated, b.Gated) && slices.Equal(a.Arm, b.Arm) &&
+		slices.Equal(a.Disarm, b.Disarm) && slices.Equal(a.Decided, b.Decided) &&
+		slices.Equal(a.Dropped, b.Dropped)
+}
+
+// breach records a contract breach. Only the first is kept.
+func (m *contractMachine) breach(format string, args ...any) {
+	m.broken = cmp.Or(m.broken, fmt.Errorf(format, args...))
+	m.protocol.breach = cmp.Or(m.protocol.breach, m.broken)
+}
+
+// key returns the key of a machine.
+func (m *contractMachine) key(of core.Machine) string {
+	key := string(of.AppendKey(nil))
+	switch again := string(of.AppendKey([]byte("key "))); {
+	case len(again) < 4 || again[:4] != "key ":
+		m.breach("AppendKey: does not append to its argument")
+	case again[4:] != key:
+		m.breach("AppendKey: repeated calls return different bytes for the same state")
+	}
+	return key
+}
+
+// changed reports whether a machine's key differs from before. If so, it recomputes the key
+// repeatedly, so that an unstable AppendKey is reported as the cause.
+func (m *contractMachine) changed(of core.Machine, before string) bool {
+	if m.key(of) == before {
+		return false
+	}
+	for range keyRetries {
+		m.key(of)
+	}
+	return true
+}
+
+// Reset resets the machine and creates a new reference machine.
+func (m *contractMachine) Reset(l *core.Layout, n core.NodeID) {
+	m.layout, m.node, m.inputs, m.broken = l, n, nil, nil
+	m.observed = m.protocol.observed[*l]
+	if m.observed == nil {
+		m.observed = observations{}
+		m.protocol.observed[*l] = m.observed
+	}
+	m.reference = m.protocol.Protocol.New()
+	m.reference.Reset(l, n)
+	m.Machine.Reset(l, n)
+	m.copyAgain()
+	if m.key(m.reference) != m.key(m.Machine) {
+		m.diagnose("Reset: a reused machine differs from a new one")
+	}
+}
+
+// CopyFrom copies only the machine.
+func (m *contractMachine) CopyFrom(src core.Machine) {
+	m.Machine.CopyFrom(src.(*contractMachine).Machine)
+}
+
+func (m *contractMachine) copyAgain() {
+	defer func() {
+		if p := recover(); p != nil {
+			m.breach("CopyFrom: %s", harness.DescribePanic(p))
+		}
+	}()
+	m.copy.CopyFrom(m.Machine)
+	if m.key(m.copy) != m.key(m.Machine) {
+		m.diagnose("CopyFrom: the copy's state differs from the original's")
+	}
+}
+
+// Step feeds the input to the machine, its copy and the reference, and returns an error if their
+// responses differ.
+func (m *contractMachine) Step(in *core.Input, out *core.Output) error {
+	if m.broken != nil {
+		return m.broken
+	}
+	m.inputs = append(m.inputs, *in)
+	if len(m.inputs)%copySteps == 0 {
+		m.copyAgain()
+	}
+	before := m.key(m.Machine)
+	byCopy, _ := m.respond(m.copy, in)
+	if m.changed(m.Machine, before) {
+		m.breach("CopyFrom: shared memory: stepping the copy with %s changes the original", inputText(in))
+	}
+	own, err := m.respond(m.Machine, in)
+	if m.changed(m.copy, byCopy.key) {
+		m.breach("CopyFrom: shared memory: stepping the original with %s changes the copy", inputText(in))
+	}
+	byReference, _ := m.respond(m.reference, in)
+	switch {
+	case !own.equal(&byCopy) || own.key != byCopy.key:
+		m.diagnose("CopyFrom: the copy behaves differently from the original on " + inputText(in))
+	case !own.equal(&byReference) || own.key != byReference.key:
+		m.diagnose("Reset: a reused machine behaves differently from a new one on " +
+			inputText(in))
+	default:
+		m.observe(before, in, &byCopy) // not own, whose memory the caller may modify
+	}
+	if len(m.inputs)%invalidInputSteps == 0 {
+		m.sendInvalid(in)
+	}
+	if m.broken == nil && err == nil {
+		*out = own.out
+	}
+	return cmp.Or(m.broken, err)
+}
+
+// observe compares the response to the last input with that of an earlier state with the same key.
+func (m *contractMachine) observe(key string, in *core.Input, r *response) {
+	at, history := stateInput{m.node, key, canonical(in)}, m.inputs[:len(m.inputs)-1]
+	switch known := m.observed[at]; {
+	case known == nil:
+		m.observed[at] = &observation{*r, history}
+	case !r.equal(&known.response) || r.key != known.key:
+		m.diagnose(fmt.Sprintf("AppendKey: states with equal keys respond differently to %s\n"+
+			"The key omits a field in which %v after these inputs:%s\ndiffers from %[2]v after these:%[4]s",
+			inputText(in), m.node, historyText(known.history), historyText(history)))
+	}
+}
+
+// canonical clears the unused fields of an input, in which the simulator leaves stale values.
+func canonical(in *core.Input) core.Input {
+	c := core.Input{Type: in.Type}
+	switch in.Type {
+	case core.InputMessage:
+		c.Msg = in.Msg
+	case core.InputTimer:
+		c.Timer = in.Timer
+	case core.InputRecord:
+		c.Rec = in.Rec
+	default:
+	}
+	return c
+}
+
+// respond feeds an input to a machine, and checks that an error has no side effects.
+func (m *contractMachine) respond(of core.Machine, in *core.Input) (response, error) {
+	before := m.key(of)
+	given := *in
+	var a response
+	err := of.Step(&given, &a.out)
+	a.failed, a.key = err != nil, m.key(of)
+	switch {
+	case err == nil:
+	case m.changed(of, before):
+		m.breach("Step: changed the state and returned an error: %v, on %s", err, inputText(in))
+	case !sameOutput(&a.out, &core.Output{}):
+		m.breach("Step: produced output and returned an error: %v, on %s", err, inputText(in))
+	}
+	return a, err
+}
+
+// sendInvalid feeds the copy invalid variants of the last input. The copy may reject them, but must
+// not panic.
+func (m *contractMachine) sendInvalid(last *core.Input) {
+	odd := *last
+	odd.Type = core.InputMessage
+	for _, change := range []func(){
+		func() { odd.Msg.Type = core.NoMsg },
+		func() { odd.Msg = last.Msg; odd.Msg.To.ID = 64 },
+		func() { odd.Msg.Type, odd.Msg.To = core.MsgPhase1b, odd.Msg.From },
+		func() { odd.Type = core.NoInput },
+	} {
+		change()
+		if !m.survives(&odd) {
+			return
+		}
+	}
+	m.copyAgain()
+}
+
+// survives feeds an input to the copy and reports whether it returned without a panic.
+func (m *contractMachine) survives(in *core.Input) (ok bool) {
+	defer func() {
+		if p := recover(); p != nil {
+			m.breach("Step: panics instead of returning an error on %s: %s", inputText(in),
+				harness.DescribePanic(p))
+		}
+	}()
+	if _, err := m.respond(m.copy, in); err == nil {
+		m.copyAgain()
+	}
+	return true
+}
+
+// diagnose records a suspected breach. If the machine is not deterministic, it records that
+// instead.
+func (m *contractMachine) diagnose(what string) {
+	first := m.replay(m.inputs)
+	for n := range determinismReplays {
+		m.replay(m.inputs[:min(n, len(m.inputs))]) // perturbs state shared between machines
+		switch next := m.replay(m.inputs); {
+		case !next.equal(&first):
+			what = "Step: not deterministic: the same inputs produce different outputs"
+		case next.key != first.key:
+			what = "AppendKey: not deterministic: the same inputs produce different keys"
+		}
+	}
+	m.breach("%w", errors.New(what))
+}
+
+// replay feeds inputs to a new machine and returns the last response.
+func (m *contractMachine) replay(inputs []core.Input) response {
+	fresh := m.protocol.Protocol.New()
+	fresh.Reset(m.layout, m.node)
+	last := response{key: m.key(fresh)}
+	for i := range inputs {
+		last, _ = m.respond(fresh, &inputs[i])
+	}
+	return last
+}
+
+func historyText(inputs []core.Input) (text string) {
+	for i := range inputs {
+		text += "\n  " + inputText(&inputs[i])
+	}
+	return cmp.Or(text, " none")
+}
+
+func inputText(in *core.Input) string {
+	switch in.Type {
+	case core.InputMessage:
+		return in.Msg.String()
+	case core.InputTimer:
+		return "timer " + in.Timer.String()
+	case core.InputRecord:
+		return "record " + in.Rec.String()
+	case core.InputRestart:
+		return "restart"
+	default:
+		return "no input"
+	}
+}

@@ -1,0 +1,94 @@
+package admission
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"paxoscommit/core"
+	"paxoscommit/harness"
+)
+
+// optionalMethod is a method that the tools look for with a type assertion.
+type optionalMethod struct {
+	name  string
+	iface reflect.Type
+}
+
+var optionalMethods = []optionalMethod{
+	{"Assumptions", reflect.TypeFor[core.Assuming]()},
+	{"Describe", reflect.TypeFor[core.Describer]()},
+	{"Invariant", reflect.TypeFor[core.Invariant]()},
+	{"Keeps", reflect.TypeFor[core.Keeper]()},
+	{"Inherit", reflect.TypeFor[core.Heir]()},
+	{"KeepsRows", reflect.TypeFor[core.RowKeeper]()},
+	{"Patient", reflect.TypeFor[core.Patient]()},
+	{"Questioned", reflect.TypeFor[core.Questioned]()},
+	{"Quorate", reflect.TypeFor[core.Quorate]()},
+	{"Remember", reflect.TypeFor[core.Rememberer]()},
+	{"Variant", reflect.TypeFor[core.Varied]()},
+}
+
+// CheckMethods returns an error if p cannot create a machine, or if p or its machine has an
+// optional method that would never be called, because its receiver or its signature is wrong.
+func CheckMethods(p core.Protocol) error {
+	m, err := newMachine(p)
+	if err != nil {
+		return err
+	}
+	for _, o := range optionalMethods {
+		owner, other := reflect.TypeOf(p), reflect.TypeOf(m)
+		if !o.iface.Implements(reflect.TypeFor[core.Protocol]()) {
+			owner, other = other, owner
+		}
+		if problem := o.diagnose(owner, other); problem != "" {
+			return fmt.Errorf("method %s would never be called: %s", o.name, problem)
+		}
+	}
+	return nil
+}
+
+func newMachine(p core.Protocol) (m core.Machine, err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = fmt.Errorf("method New: %s", harness.DescribePanic(v))
+		}
+	}()
+	if m = p.New(); m == nil {
+		return nil, errors.New("method New returns nil")
+	}
+	return m, nil
+}
+
+// diagnose returns the mistake in a declaration of the method and its remedy, or "". The method
+// belongs to owner, which is the protocol or its machine, and not to the other of the two.
+func (o optionalMethod) diagnose(owner, other reflect.Type) string {
+	want, _ := o.iface.MethodByName(o.name)
+	switch got := o.signature(owner); {
+	case owner.Implements(o.iface):
+		return ""
+	case got == nil && o.signature(other) == want.Type:
+		return fmt.Sprintf("it is declared on %v: declare it on %v", other, owner)
+	case got == nil:
+		return ""
+	case got != want.Type:
+		return fmt.Sprintf("%v declares it as %v, but %v needs %v: correct or rename it", owner, got,
+			o.iface, want.Type)
+	case reflect.PointerTo(owner).Implements(o.iface):
+		return fmt.Sprintf("it has a pointer receiver, but %v is used as a value: give it a value "+
+			"receiver", owner)
+	default:
+		return fmt.Sprintf("%v lacks another method of %v", owner, o.iface)
+	}
+}
+
+// signature returns the type of the method of t or *t, without the receiver, or nil.
+func (o optionalMethod) signature(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if m := reflect.New(t).MethodByName(o.name); m.IsValid() {
+		return m.Type()
+	}
+	return nil
+}
