@@ -47,24 +47,13 @@ func cornusBugs() []bug {
 func shopBugs() []bug {
 	return []bug{
 		{
-			"unloggedabort", "		p.decide(core.Aborted, timer.Tx, t, out)\n",
-			`		t.outcome = core.Aborted
-		for s := t.members; s != 0; s &= s - 1 {
-			p.tell(core.Role{Kind: core.RM, ID: s.First()}, timer.Tx, t, out)
-		}
-`,
+			"unloggedabort", "c.decide(tx, core.Aborted)",
+			"c.outcome = core.Aborted; " +
+				"tx.Broadcast(core.RM, tx.Members(), core.Message{Type: core.MsgAbort})",
 		},
-		{
-			"earlyvote", "			p.send(&out.Send, core.MsgPrepare, p.database(), m.Tx, t)\n",
-			`			p.send(&out.Send, core.MsgPrepare, p.database(), m.Tx, t)
-			t.vote = core.Prepared // which is not durable before the database has prepared
-			p.sendVote(m.Tx, t, out)
-`,
-		},
-		{
-			"lonelyabort", "		p.sendVote(timer.Tx, t, out)\n	case timer",
-			"		p.learn(core.Aborted, timer.Tx, t, out)\n	case timer",
-		},
+		// The vote is not durable before the database has prepared.
+		{"earlyvote", "p.asked = true", "p.asked, p.vote = true, core.Prepared; p.sendVote(tx)"},
+		{"lonelyabort", "{ p.sendVote(tx) }", "{ p.OnMessage(tx, core.Message{Type: core.MsgAbort}) }"},
 	}
 }
 
