@@ -21,6 +21,7 @@ func Offered() []Module {
 	}
 	return []Module{txn, telemetry, {Dir: ".", Packages: []Package{
 		{Path: "core"},
+		{Path: "protocol"},
 		{Path: "fuzz"},
 		{Path: "cmd"},
 		{Path: "harness"},

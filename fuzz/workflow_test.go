@@ -33,14 +33,11 @@ func examples() []example {
 func cornusBugs() []bug {
 	return []bug{
 		// The storage returns the requested vote instead of the stored one.
-		{"deafwriter", "= core.VoteOf(rm, t.votes.Of(rm))", "= m.Votes"},
+		{"deafwriter", "core.VoteOf(rm, s.votes.Of(rm))", "m.Votes"},
 		// The storage responds before the vote is durable.
-		{"earlyanswer", "p.send(&out.Gated, msgLogged", "p.send(&out.Send, msgLogged"},
+		{"earlyanswer", "Send(m.From, core.Message{Type: msg", "SendNow(m.From, core.Message{Type: msg"},
 		// A participant aborts on a timeout without reading the logs.
-		{
-			"lonelyabort", "			p.terminate(in.Timer.Tx, t, out)\n",
-			"			p.learn(core.Aborted, in.Timer.Tx, t, out)\n",
-		},
+		{"lonelyabort", "terminate(tx)\n\tawaitOutcome(tx)", "p.learn(tx, core.Aborted)"},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -69,27 +70,56 @@ func (b *bench) build(ctx context.Context, program string, flags ...string) erro
 	}, flags...)...)
 }
 
-// overlay returns the file for go build -overlay that adds a bug, and the ablation if needed.
+// overlayFile is the format of go build -overlay.
+type overlayFile struct{ Replace map[string]string }
+
+// overlay returns the file for go build -overlay. It adds the bug unless that is nil, and the
+// ablation if needed.
 func (b *bench) overlay(g *bug) (string, error) {
-	file, err := g.overlay(b.dir)
-	if err != nil || len(b.without) == 0 {
-		return file, err
+	o := overlayFile{Replace: map[string]string{}}
+	if err := b.addLayer(&o); err != nil {
+		return "", err
 	}
-	text, err := os.ReadFile(file)
+	if g != nil {
+		if err := b.addBug(&o, g); err != nil {
+			return "", err
+		}
+	}
+	text, err := json.Marshal(o)
 	if err != nil {
 		return "", err
 	}
-	var o struct{ Replace map[string]string }
-	if err := json.Unmarshal(text, &o); err != nil {
-		return "", err
+	file := filepath.Join(b.dir, "build.json")
+	return file, os.WriteFile(file, text, 0o600)
+}
+
+// addLayer adds package protocol, which the examples need, to a checkout that predates it.
+func (b *bench) addLayer(o *overlayFile) error {
+	if _, err := os.Stat(filepath.Join(b.checkout, "protocol")); err == nil {
+		return nil
+	}
+	root := filepath.Join(b.module, "..", "..")
+	return fs.WalkDir(os.DirFS(root), "protocol", func(name string, _ fs.DirEntry, err error) error {
+		if path.Ext(name) == ".go" {
+			o.Replace[filepath.Join(b.checkout, name)] = filepath.Join(root, name)
+		}
+		return err
+	})
+}
+
+func (b *bench) addBug(o *overlayFile, g *bug) error {
+	file, err := g.overlay(b.dir)
+	if err != nil {
+		return err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, o); err != nil || len(b.without) == 0 {
+		return err
 	}
 	source := filepath.Join(b.dir, "ablation.go")
 	o.Replace[filepath.Join(b.checkout, "fuzz", "ablation.go")] = source
-	if text, err = json.Marshal(o); err != nil {
-		return "", err
-	}
-	if err := os.WriteFile(source, []byte(ablation), 0o600); err != nil {
-		return "", err
-	}
-	return file, os.WriteFile(file, text, 0o600)
+	return os.WriteFile(source, []byte(ablation), 0o600)
 }

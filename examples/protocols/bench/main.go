@@ -65,7 +65,11 @@ func (b *bench) run(ctx context.Context, w io.Writer) error {
 	if err := b.writeModule(ctx); err != nil {
 		return err
 	}
-	if err := b.build(ctx, "correct"); err != nil {
+	overlay, err := b.overlay(nil)
+	if err != nil {
+		return err
+	}
+	if err := b.build(ctx, "correct", "-overlay", overlay); err != nil {
 		return err
 	}
 	titles, searches := b.columns()
