@@ -57,13 +57,14 @@ func Explore[S, A any](m Model[S, A], ps []Property[S, A], o Options) (Report[S,
 
 // An explorer holds the state of one exploration.
 type explorer[S, A any] struct {
-	m      Model[S, A]
-	ps     []Property[S, A]
-	o      Options
-	orbit  OrbitSizer[S] // nil if m does not implement it
-	ample  Reducer[S, A] // nil if m does not implement it, or a property rules it out
-	words  WordKeyer[S]  // nil unless the keys of m are words
-	holder Holder        // nil if m does not implement it
+	m        Model[S, A]
+	ps       []Property[S, A]
+	o        Options
+	orbit    OrbitSizer[S]  // nil if m does not implement it
+	ample    Reducer[S, A]  // nil if m does not implement it, or a property rules it out
+	advancer Advancer[S, A] // nil if m does not implement it
+	words    WordKeyer[S]   // nil unless the keys of m are words
+	holder   Holder         // nil if m does not implement it
 
 	states, steps []int // undecided state properties and step properties
 
@@ -117,6 +118,7 @@ func newExplorer[S, A any](m Model[S, A], ps []Property[S, A], o Options) *explo
 	}) {
 		e.ample, _ = m.(Reducer[S, A])
 	}
+	e.advancer, _ = m.(Advancer[S, A])
 	e.orbit, _ = m.(OrbitSizer[S])
 	e.workers = make([]worker[S, A], o.Workers)
 	for i := range e.workers {

@@ -40,6 +40,13 @@ type Reducer[S, A any] interface {
 	Ample(s S, actions []A) int
 }
 
+// An Advancer is a Reducer that knows of actions that lie on no cycle of states. An ample set with
+// such an action cannot postpone the other actions forever, so it needs no cycle proviso.
+type Advancer[S, A any] interface {
+	// Advances returns true only if no path leads from Next(s, a) back to a state with the key of s.
+	Advances(s S, a A) bool
+}
+
 // A Holder is a model that uses memory beyond its states. Held returns an estimate in bytes, which
 // counts toward Options.MaxBytes.
 type Holder interface {

@@ -240,8 +240,9 @@ func (e *explorer[S, A]) expand(w *worker[S, A], c *chunk[S, A]) {
 		if e.ample != nil {
 			n = e.ample.Ample(s, w.actions)
 		}
-		foundNew := e.successors(w, c, i, 0, n, n < all)
-		if n < all && !foundNew {
+		mayCycle := n < all && !e.anyAdvances(s, w.actions[:n])
+		foundNew := e.successors(w, c, i, 0, n, mayCycle)
+		if mayCycle && !foundNew {
 			e.successors(w, c, i, n, all, false)
 			n = all
 		}
@@ -251,6 +252,12 @@ func (e *explorer[S, A]) expand(w *worker[S, A], c *chunk[S, A]) {
 		}
 	}
 	c.partition()
+}
+
+// anyAdvances reports whether one of the actions is known to lie on no cycle.
+func (e *explorer[S, A]) anyAdvances(s S, actions []A) bool {
+	return e.advancer != nil &&
+		slices.ContainsFunc(actions, func(a A) bool { return e.advancer.Advances(s, a) })
 }
 
 // successors applies actions [first, end) to state i of the level. It drops self-loops and

@@ -19,12 +19,12 @@ func TestEveryState(t *testing.T) {
 		states   uint64
 		isLong   bool
 	}{
-		{"production", Protocol{}, explore.Size{RMs: 2, Timeouts: 1}, 1133, false},
-		{"production", Protocol{}, explore.Size{RMs: 3}, 1695, false},
-		{"production", Protocol{}, explore.Size{RMs: 2, Takeovers: 1}, 406_326, true},
-		{"remembers", remembering{}, explore.Size{RMs: 2, Takeovers: 1}, 4029, true},
-		{"remembers", remembering{}, explore.Size{RMs: 2, Switches: 1}, 490_110, true},
-		{"remembers", remembering{}, explore.Size{RMs: 3, Takeovers: 1}, 448_359, true},
+		{"production", Protocol{}, explore.Size{RMs: 2, Timeouts: 1}, 1117, false},
+		{"production", Protocol{}, explore.Size{RMs: 3}, 1692, false},
+		{"production", Protocol{}, explore.Size{RMs: 2, Takeovers: 1}, 172_494, true},
+		{"remembers", remembering{}, explore.Size{RMs: 2, Takeovers: 1}, 1890, true},
+		{"remembers", remembering{}, explore.Size{RMs: 2, Switches: 1}, 615, true},
+		{"remembers", remembering{}, explore.Size{RMs: 3, Takeovers: 1}, 101_648, true},
 	} {
 		if w.isLong && testing.Short() {
 			continue

@@ -4,18 +4,17 @@ import (
 	"encoding/binary"
 	"slices"
 	"sync/atomic"
-
-	"paxoscommit/harness"
 )
 
 // mergeBisimilar merges bisimilar parts: those that have the same transitions, send the same
 // messages, and look the same to the monitors from now on. For example, once a resource manager has
 // forgotten an aborted transaction, it no longer matters whether it had voted.
-func (f *reachability) mergeBisimilar(h *canceler) {
-	l := &lookahead{m: f.m, canceler: h, codes: map[harness.Action]uint16{}}
-	l.list(f)
+func (l *lookahead) mergeBisimilar() {
+	if l.m.cfg.noBisimulation {
+		return
+	}
 	class := l.classes()
-	if h.halted {
+	if l.canceler.halted {
 		return
 	}
 	first := make([]uint32, len(class)) // representative of each class
@@ -29,11 +28,13 @@ func (f *reachability) mergeBisimilar(h *canceler) {
 		return first[class[id]]
 	}
 	for _, id := range l.parts {
-		f.m.part(id).redirect(merged)
+		l.m.part(id).redirect(merged)
 	}
-	for i := range f.m.n {
-		f.m.init.parts[i], f.m.spared[i] = merged(f.m.init.parts[i]), merged(f.m.spared[i])
+	for i := range l.m.n {
+		l.m.init.parts[i], l.m.spared[i] = merged(l.m.init.parts[i]), merged(l.m.spared[i])
 	}
+	l.parts = slices.DeleteFunc(l.parts, func(id uint32) bool { return merged(id) != id })
+	l.list()
 }
 
 // classes returns the bisimulation class of each part, by partition refinement (Moore's algorithm).
@@ -78,7 +79,8 @@ func (l *lookahead) appendLabel(key []byte, id uint32, _ []uint32) []byte {
 	if p.data.Dead() {
 		look |= 2
 	}
-	return binary.LittleEndian.AppendUint32(append(key, look, byte(l.spent[id])), p.facts)
+	key = binary.LittleEndian.AppendUint16(append(key, look), uint16(l.spent[id]))
+	return binary.LittleEndian.AppendUint32(key, p.facts)
 }
 
 // appendEdges appends the class of a part, and each edge that leads to another class or sends a

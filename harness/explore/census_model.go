@@ -54,7 +54,7 @@ func (k *censusModel) Actions(s censusState, buf []step) []step {
 	if !sync {
 		k.dropIgnored(&rest)
 	}
-	for id := range rest.messages() {
+	for id := range rest.sent.all {
 		r := &k.receiver[id]
 		e := k.arrival(&s, id)
 		if sync || e.next != s.parts[r.node] || !k.isThere(&s, e.out) {
@@ -209,7 +209,7 @@ func (k *censusModel) send(s *censusState, out uint32) {
 // strand removes the messages that can never arrive, because the receiver is dead or on the other
 // side of the partition.
 func (k *censusModel) strand(s *censusState) {
-	for id := range s.messages() {
+	for id := range s.sent.all {
 		r := &k.receiver[id]
 		if k.part(s.parts[r.node]).data.Dead() ||
 			!k.sameSide(s, core.NodeID(r.node), core.NodeID(r.sender)) {
@@ -262,7 +262,7 @@ func (k *censusModel) moving(s *censusState) (int, *localAction) {
 // isQuiescent reports whether only a timer can make progress.
 func (k *censusModel) isQuiescent(s *censusState) bool {
 	_, o := k.moving(s)
-	return o == nil && s.sent == [sentWords]uint64{}
+	return o == nil && s.sent == messageSet{}
 }
 
 // mayFire applies the synchronous timing rule of harness.World: a timer may fire if an awaited role
@@ -292,7 +292,7 @@ func (v timingView) Connected(a, b core.NodeID) bool { return v.sameSide(v.state
 // Arriving implements synchronous.View.
 func (v timingView) Arriving() iter.Seq2[core.NodeID, core.NodeID] {
 	return func(yield func(from, to core.NodeID) bool) {
-		for id := range v.state.messages() {
+		for id := range v.state.sent.all {
 			r := &v.receiver[id]
 			if !yield(core.NodeID(r.sender), core.NodeID(r.node)) {
 				return

@@ -186,9 +186,9 @@ func TestNonBlockingRequiresQuorum(t *testing.T) {
 		distinct uint64
 		actions  []string // to the violation; nil if there is none
 	}{
-		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 1, MayDie: others}, 1422, nil},
-		{Size{RMs: 1, Acceptors: 1, Leaders: 2, Deaths: 1}, 153, nil},
-		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 2, MayDie: others}, 1812, nil},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 1, MayDie: others}, 986, nil},
+		{Size{RMs: 1, Acceptors: 1, Leaders: 2, Deaths: 1}, 133, nil},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 2, MayDie: others}, 1376, nil},
 		{
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 2, LoseMajority: true},
 			27,

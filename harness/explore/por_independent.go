@@ -3,13 +3,14 @@ package explore
 import (
 	"cmp"
 	"fmt"
-	"math/bits"
 	"slices"
 
 	"paxoscommit/harness"
 )
 
-// lookahead computes the independence relation for partial-order reduction. An action is
+// lookahead holds the local transitions during the passes of the preparation (see analyze).
+//
+// Its last passes compute the independence relation for partial-order reduction. An action is
 // independent at a part if its position in the interleaving does not matter. An example is a
 // resource manager's PREPARE to its own database. Three conditions must hold:
 //
@@ -28,8 +29,7 @@ import (
 // Which events can still happen depends on which messages can still arrive. Before the search, the
 // explorer computes for each action the set of conflicting messages:
 //
-//  1. It assumes that every message that any node could send is always available, and collects all
-//     parts that each node could reach (see reachability).
+//  1. It collects all parts that each node could reach (see reachability).
 //  2. For each part and action it lists the messages that do not commute with the action. For
 //     example, an abort that overtakes PREPARE leads to a different state than one that follows it.
 //  3. An action must stay independent after any other event, so the explorer propagates the
@@ -40,6 +40,7 @@ import (
 type lookahead struct {
 	graph
 	m          *model
+	reached    []*reachable // by part
 	canceler   *canceler
 	words      int // length of a message set, in words
 	codes      map[harness.Action]uint16
@@ -86,67 +87,51 @@ type independent struct {
 	conflicts uint32 // number of the set of conflicting messages
 }
 
-// findIndependent computes the independent actions of each part, unless it is canceled.
-func (f *reachability) findIndependent(h *canceler) {
-	l := &lookahead{
-		m: f.m, canceler: h, words: (len(f.m.messages) + 63) / 64, codes: map[harness.Action]uint16{},
+func newLookahead(f *reachability, h *canceler) *lookahead {
+	return &lookahead{
+		m: f.m, reached: f.parts, canceler: h, words: f.m.words(), codes: map[harness.Action]uint16{},
+		parts: f.order,
 	}
-	for _, work := range [...]func(){
-		func() { l.list(f) }, l.findSymmetries, l.findAlwaysSent, l.dropNoops, l.findMasks, l.solveAll,
-	} {
-		if work(); h.halted {
-			return
-		}
-	}
-	f.m.persistent = newPersistentSets(f.m, l.graph)
+}
+
+func (l *lookahead) enablePartialOrder() {
+	l.m.persistent, l.m.partialOrder = newPersistentSets(l.m, l.graph), true
 }
 
 // list collects the events of each part.
-func (l *lookahead) list(f *reachability) {
-	most := make([]reach, l.m.parts.n+1)
-	for i := range f.all {
-		r := &f.all[i]
-		at := &most[r.part]
-		if at.part == 0 {
-			at.part = r.part
-			l.parts = append(l.parts, r.part)
-		}
-		for k, w := range r.live {
-			at.live[k] |= w
-		}
-		for c, n := range r.left {
-			at.left[c] = max(at.left[c], n)
-		}
+func (l *lookahead) list() {
+	n := l.m.parts.n + 1
+	l.events, l.first, l.spent = nil, make([]uint32, n+1), make([]budgetSet, n)
+	isListed := make([]bool, n)
+	for _, id := range l.parts {
+		isListed[id] = true
 	}
-	l.first, l.spent = make([]uint32, len(most)+1), make([]budgetSet, len(most)+1)
-	for id := range most {
-		l.first[id] = uint32(len(l.events))
-		if most[id].left[crash] == 0 {
-			l.spent[id] = 1 << crash
+	for id := range n {
+		if isListed[id] && !l.canceler.stop() {
+			l.listPart(l.m.part(id), &l.reached[id].bounds)
 		}
-		if most[id].part != 0 && !l.canceler.stop() {
-			l.listPart(&most[id])
-		}
+		l.first[id+1] = uint32(len(l.events))
 	}
-	l.first[len(most)] = uint32(len(l.events))
 }
 
-func (l *lookahead) listPart(r *reach) {
-	p, from := l.m.part(r.part), len(l.events)
+func (l *lookahead) listPart(p *part, r *bounds) {
+	from := len(l.events)
 	add := func(e edge, code uint16, c budget) {
 		q := l.m.part(e.next)
 		invisible := c == free && q.evidence == p.evidence
 		l.events = append(l.events, event{e, code, c, invisible})
 	}
-	for k, w := range r.live {
-		for ; w != 0; w &= w - 1 {
-			id := 64*k + bits.TrailingZeros64(w)
-			add(l.m.delivery(p, id), uint16(id), free)
+	for id := range l.m.inbox[p.data.Node()].all {
+		if e := l.m.delivery(p, id); !p.isNoop(e) {
+			add(e, uint16(id), free)
 		}
+	}
+	if r.left[crash] == 0 {
+		l.spent[p.number] = 1 << crash
 	}
 	for _, o := range l.m.localActions(p) {
 		if o.budget != free && r.left[o.budget] == 0 {
-			l.spent[r.part] |= 1 << o.budget
+			l.spent[p.number] |= 1 << o.budget
 			continue
 		}
 		code, ok := l.codes[o.action]
@@ -156,7 +141,7 @@ func (l *lookahead) listPart(r *reach) {
 		}
 		add(o.edge, code, o.budget)
 	}
-	if !p.crashFree { // the last crash may happen on any node
+	if l.m.dependsOnOtherCrashes(p) {
 		add(l.m.makeCrashFree(p), becomeCrashFree, crash)
 	}
 	slices.SortFunc(l.events[from:], func(a, b event) int { return cmp.Compare(a.code, b.code) })
@@ -183,11 +168,9 @@ func (l *lookahead) findAlwaysSent() {
 		l.alwaysSent[i] = ^uint64(0)
 	}
 	reached := make([]bool, len(l.first))
-	for i := range l.m.n {
-		for _, id := range [...]uint32{l.m.init.parts[i], l.m.spared[i]} {
-			clear(l.at(l.alwaysSent, id))
-			reached[id] = true
-		}
+	for _, id := range l.m.initialParts() {
+		clear(l.at(l.alwaysSent, id))
+		reached[id] = true
 	}
 	for changed := true; changed; {
 		changed = false
@@ -419,7 +402,7 @@ func (l *lookahead) commute(id uint32, i, k int) (on int32, ok bool) {
 
 func (l *lookahead) independentOf(s *solution, p *part) []independent {
 	set := func(words []uint64) uint32 {
-		var all [sentWords]uint64
+		var all messageSet
 		copy(all[:], words)
 		return l.m.out(all)
 	}
@@ -441,9 +424,15 @@ func (l *lookahead) independentOf(s *solution, p *part) []independent {
 	return x
 }
 
-// Ample implements mc.Reducer. It selects a single independent action if there is one, and
+// Ample implements mc.Reducer. It selects a single reply or independent action if there is one, and
 // otherwise the actions of one node: see persistentSets.
 func (m *model) Ample(s state, actions []step) int {
+	if m.eagerReplies {
+		if i := m.firstReply(&s, actions); i >= 0 {
+			actions[0], actions[i] = actions[i], actions[0]
+			return 1
+		}
+	}
 	if !m.partialOrder {
 		return len(actions)
 	}

@@ -13,8 +13,7 @@ import "sync"
 // actions spends a budget or adds evidence. See also lookahead.
 type persistentSets struct {
 	graph
-	m     *model
-	inbox [maxParts][sentWords]uint64 // the messages to each node
+	m *model
 
 	mu    sync.Mutex // guards the fields below, and appends to part.futureSends
 	queue []uint32
@@ -27,16 +26,12 @@ type persistentSets struct {
 type futureSends struct {
 	hash  uint64 // of mask and heard
 	mask  budgetSet
-	heard [sentWords]uint64
-	sends [sentWords]uint64
+	heard messageSet
+	sends messageSet
 }
 
 func newPersistentSets(m *model, g graph) *persistentSets {
-	x := &persistentSets{graph: g, m: m, seen: make([]uint32, len(g.first))}
-	for id := range m.messages {
-		x.inbox[m.receiver[id].node][id/64] |= 1 << (id % 64)
-	}
-	return x
+	return &persistentSets{graph: g, m: m, seen: make([]uint32, len(g.first))}
 }
 
 // first moves the smallest persistent set of one node to the front of actions and returns its size.
@@ -72,10 +67,13 @@ func (x *persistentSets) first(s *state, mask budgetSet, actions []step) int {
 
 func (x *persistentSets) isPersistent(s *state, mask budgetSet, node int) bool {
 	p := x.m.part(s.parts[node])
-	if !p.crashFree && s.left[crash] > 0 {
-		return false // the last crash of another node would change this part
+	if x.m.dependsOnOtherCrashes(p) {
+		return false
 	}
-	news := x.inbox[node]
+	if node > 0 && s.left[replacement] > 0 && !x.m.part(s.parts[0]).data.HaveAllBegun() {
+		return false // a client can enable the replacement of this node without sending it anything
+	}
+	news := x.m.inbox[node]
 	for k := range news {
 		news[k] &^= s.sent[k] | p.ignored[k].Load()
 	}
@@ -85,7 +83,7 @@ func (x *persistentSets) isPersistent(s *state, mask budgetSet, node int) bool {
 // mayArrive reports whether any message in some has been sent, or can be sent before node idle
 // acts. If idle is -1, every node may act.
 func (x *persistentSets) mayArrive(
-	s *state, mask budgetSet, idle int, some *[sentWords]uint64,
+	s *state, mask budgetSet, idle int, some *messageSet,
 ) bool {
 	sent, words := s.sent, x.m.words()
 	for k := range words {
@@ -113,8 +111,8 @@ func (x *persistentSets) mayArrive(
 
 // sends returns what a part can still send if it receives only messages in sent.
 func (x *persistentSets) sends(
-	p *part, mask budgetSet, sent *[sentWords]uint64,
-) *[sentWords]uint64 {
+	p *part, mask budgetSet, sent *messageSet,
+) *messageSet {
 	want := futureSends{mask: mask & p.mask}
 	want.hash = uint64(want.mask)
 	for k := range x.m.words() {

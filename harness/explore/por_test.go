@@ -79,3 +79,15 @@ func TestPartialOrderReductionPreservesVerdict(t *testing.T) {
 		})
 	}
 }
+
+// The last transaction to begin enables a replacement, which does not commute with the node's other
+// actions.
+func TestNodeIsNotPersistentBeforeItCanBeReplaced(t *testing.T) {
+	z := Size{RMs: 1, Acceptors: 1, Leaders: 1, Clients: 2, Replacements: 1}
+	m := newBounded(t, newConfig(t, retaining, z))
+	s := m.init
+	s.sent = m.inbox[2] // the acceptor can receive nothing new
+	require.False(t, m.persistent.isPersistent(&s, 1<<replacement, 2))
+	s.left[replacement] = 0
+	require.True(t, m.persistent.isPersistent(&s, 0, 2))
+}

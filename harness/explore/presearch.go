@@ -17,7 +17,7 @@ import (
 // ends if a presearch finds a violation, or if the last presearch visits all states.
 var presearches = [...]struct{ bytes, states uint64 }{
 	{1 << 26, 1 << 13}, // at 12,000 parts; costs a twentieth of their preparation
-	{3 << 27, 1 << 19}, // at 75,000 parts; only the largest model of ladder.txt has more
+	{3 << 27, 1 << 19}, // at 75,000 parts; no model of ladder.txt has that many
 }
 
 // presearcher runs the presearches during the preparation.

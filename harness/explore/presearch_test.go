@@ -3,24 +3,23 @@ package explore
 import (
 	"testing"
 
-	"paxoscommit/checker"
 	"paxoscommit/checker/mc"
 
 	"github.com/stretchr/testify/require"
 )
 
-// The mutant acceptor recreates forgotten transactions. Its parts would need more than four times
-// this memory limit.
+// The machines grow without bound, so the preparation would never finish.
 func TestPresearchFindsBugBeforePreparationFinishes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a large model")
 	}
-	size := Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 2, Crashes: 1}
-	c := newConfig(t, &mutant{correct, writesForgotten}, size)
-	r, err := Explore(c, mc.Options{MaxBytes: 1 << 27})
+	size := Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1}
+	c := newConfig(t, hoarding{&mutant{correct, abortsWithoutBallot}}, size)
+	r, err := Explore(c, mc.Options{Progress: func(p mc.Progress) bool {
+		return p.Bytes > maxPreparedBytes/4
+	}})
 	require.NoError(t, err)
 	require.Equal(t, mc.Violated, r.Verdict)
-	require.Equal(t, checker.Durability, r.Violation.Property)
 }
 
 // Only the last presearch may conclude that a model holds. Earlier ones defer to the reduced

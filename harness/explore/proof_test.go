@@ -22,7 +22,7 @@ func (m *model) traceOf(s *state) *specs.Trace {
 			Prepared: uint64(v.Prepared), Aborted: uint64(v.Aborted),
 		})
 	}
-	for k := range s.messages() {
+	for k := range s.sent.all {
 		switch g := &m.messages[k]; g.Type {
 		case core.MsgPhase1a:
 			add(specs.TraceEvent{Type: specs.TracePhase1a, Bal: uint32(g.Bal)})

@@ -13,14 +13,15 @@ import (
 
 // Names of the properties in reports.
 const (
-	safety    = "safety"    // the checks of checker.Monitor
-	refines   = "TCommit"   // each transition refines TCommit.tla or stutters
-	invariant = "invariant" // core.Invariant
-	committed = "committed" // sometimes
-	aborted   = "aborted"
-	subset    = "subset"       // committed without an optional member
-	tooLate   = "too late"     // the registrar rejected a late join
-	decides   = "non-blocking" // what Config.NonBlocking adds
+	safety       = "safety"        // the checks of checker.Monitor
+	refines      = "TCommit"       // each transition refines TCommit.tla or stutters
+	invariant    = "invariant"     // core.Invariant
+	committed    = "committed"     // sometimes
+	allCommitted = "all committed" // every one of several transactions
+	aborted      = "aborted"
+	subset       = "subset"       // committed without an optional member
+	tooLate      = "too late"     // the registrar rejected a late join
+	decides      = "non-blocking" // what Config.NonBlocking adds
 )
 
 // violationError adapts a violation to the error that mc expects.
@@ -35,6 +36,11 @@ func (m *model) properties() []mc.Property[state, step] {
 		{Name: safety, Kind: mc.Always, Check: m.check},
 		{Name: refines, Kind: mc.AlwaysStep, Step: m.refine, Stutters: true},
 		{Name: committed, Kind: mc.Sometimes, Goal: m.all(specs.Committed)},
+	}
+	if m.cfg.allCanCommit {
+		ps = append(ps, mc.Property[state, step]{
+			Name: allCommitted, Kind: mc.Sometimes, Goal: m.haveAllCommitted,
+		})
 	}
 	if _, ok := m.cfg.Protocol.(core.Invariant); ok {
 		ps = append(ps, mc.Property[state, step]{
@@ -95,7 +101,9 @@ func (m *model) canDecide(s state) error {
 			return nil // the safety property reports it
 		}
 	}
-	w := harness.NewWorld(&m.cfg.Config)
+	w := m.decided.worlds.Get().(*harness.World)
+	defer m.decided.worlds.Put(w)
+	w.Reset(&m.cfg.Config)
 	w.Join(parts)
 	w.Settle(nil)
 	if v := w.Violation(); v != nil {
@@ -111,7 +119,12 @@ func (m *model) canDecide(s state) error {
 type decided struct {
 	mu   sync.Mutex
 	good map[[maxParts]uint32]bool
+
+	worlds sync.Pool // of *harness.World; allocating one costs more than the check
 }
+
+// decidedBytes estimates the memory of an entry of decided.good.
+const decidedBytes = 90
 
 // verdicts is a direct-mapped cache of 1<<verdictLog combinations of facts that passed the check.
 // An evicted combination is simply checked again.
@@ -271,13 +284,25 @@ func (m *model) refine(s state, a step, t state) error {
 // all returns a predicate that reports whether every participant of the first transaction is in the
 // given state of TCommit.tla.
 func (m *model) all(want specs.RMState) func(state) bool {
-	return func(s state) bool {
-		states := m.rmState(&s, 0)
-		for r := m.participants(&s, 0); r != 0; r &= r - 1 {
-			if states.Of(int(r.First())-1) != want {
-				return false
-			}
+	return func(s state) bool { return m.areAll(&s, 0, want) }
+}
+
+// haveAllCommitted reports whether every transaction has committed at all its participants.
+func (m *model) haveAllCommitted(s state) bool {
+	for i := range m.cfg.Txns {
+		if !m.areAll(&s, i, specs.Committed) {
+			return false
 		}
-		return true
 	}
+	return true
+}
+
+func (m *model) areAll(s *state, txn int, want specs.RMState) bool {
+	states := m.rmState(s, txn)
+	for r := m.participants(s, txn); r != 0; r &= r - 1 {
+		if states.Of(int(r.First())-1) != want {
+			return false
+		}
+	}
+	return true
 }

@@ -27,6 +27,7 @@ func TestOrbitsAddUp(t *testing.T) {
 		{"death", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Deaths: 1, Refusals: 1}, 0, 1},
 		{"crash", correct, Size{RMs: 1, Acceptors: 3, Leaders: 1, Crashes: 1}, 0, 1},
 		{"three members", correct, Size{RMs: 3, Acceptors: 1, Leaders: 1}, 0, 1},
+		{"two transactions", retaining, Size{RMs: 1, Acceptors: 3, Leaders: 1, Clients: 2}, 0, 1},
 		{"skips phase 1", skips, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, 0, 1},
 		{"aborts", aborts, Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, 0, 1},
 		{"four members", correct, Size{RMs: 4, Acceptors: 1, Leaders: 1}, 0, 5},
@@ -43,7 +44,7 @@ func TestOrbitsAddUp(t *testing.T) {
 			m, err := boundedModel(c)
 			require.NoError(t, err)
 			require.Len(t, m.symmetries, w.others)
-			m.partialOrder = false
+			m.partialOrder, m.eagerReplies = false, false
 			var reports [2]mc.Report[state, step]
 			for i := range reports {
 				if i == 1 {
@@ -62,7 +63,7 @@ func TestOrbitsAddUp(t *testing.T) {
 			require.Equal(t, want.Depth, got.Depth)
 			for i := range want.Results {
 				require.Equal(t, want.Results[i].Verdict, got.Results[i].Verdict)
-				if w.protocol != core.Protocol(correct) && want.Results[i].Trace != nil {
+				if want.Results[i].Trace != nil {
 					require.Len(t, got.Results[i].Trace.Steps, len(want.Results[i].Trace.Steps))
 				}
 			}
@@ -107,7 +108,7 @@ func TestAPartHasOneImage(t *testing.T) {
 	require.True(t, paired().failed)
 
 	w.sym.messages = []uint16{1, 0}
-	one, other := edge{out: m.out([sentWords]uint64{1})}, edge{out: m.out([sentWords]uint64{2})}
+	one, other := edge{out: m.out(messageSet{1})}, edge{out: m.out(messageSet{2})}
 	require.True(t, w.sends(one, other))
 	require.False(t, w.sends(one, one))
 }

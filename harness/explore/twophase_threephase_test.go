@@ -21,13 +21,13 @@ func TestCountsOfOneCoordinator(t *testing.T) {
 		depth               int
 	}{
 		{twophase.Protocol{}, Size{RMs: 1}, 22, 23, 15},
-		{twophase.Protocol{}, Size{RMs: 2}, 49, 58, 26},
-		{twophase.Protocol{}, Size{RMs: 2, Timeouts: 1}, 320, 478, 29},
-		{twophase.Protocol{}, Size{RMs: 1, Takeovers: 1, Crashes: 1}, 264, 424, 21},
-		{twophase.Protocol{}, Size{RMs: 2, Takeovers: 1, Refusals: 1}, 394, 542, 26},
-		{threephase.Protocol{}, Size{RMs: 2}, 60, 74, 30},
-		{threephase.Protocol{}, Size{RMs: 1, Timeouts: 1}, 82, 109, 20},
-		{threephase.Protocol{Rules: threephase.Course}, Size{RMs: 2, Takeovers: 1}, 414, 647, 30},
+		{twophase.Protocol{}, Size{RMs: 2}, 49, 54, 26},
+		{twophase.Protocol{}, Size{RMs: 2, Timeouts: 1}, 312, 426, 29},
+		{twophase.Protocol{}, Size{RMs: 1, Takeovers: 1, Crashes: 1}, 207, 288, 22},
+		{twophase.Protocol{}, Size{RMs: 2, Takeovers: 1, Refusals: 1}, 368, 450, 26},
+		{threephase.Protocol{}, Size{RMs: 2}, 49, 54, 28},
+		{threephase.Protocol{}, Size{RMs: 1, Timeouts: 1}, 68, 86, 19},
+		{threephase.Protocol{Rules: threephase.Course}, Size{RMs: 2, Takeovers: 1}, 271, 331, 28},
 	} {
 		t.Run(w.protocol.Name()+" "+w.size.String(), func(t *testing.T) {
 			skipShortIf(t, w.size.Crashes > 0)

@@ -6,6 +6,7 @@ import (
 	"paxoscommit/checker/mc"
 	"paxoscommit/core"
 	"paxoscommit/core/twophase"
+	"paxoscommit/harness"
 
 	"github.com/stretchr/testify/require"
 )
@@ -31,7 +32,90 @@ func TestRepeatedDatabaseRequestsAreCapped(t *testing.T) {
 	require.ErrorContains(t, err, "rm1 sends rm1->res1 prepare tx=c1.1 repeatedly")
 }
 
-// hoarding is a protocol whose machines grow with every input.
+// logsAgain is a resource manager that writes two records for every copy of the commit message.
+func logsAgain(_ *core.Layout, in *core.Input, out *core.Output) {
+	if m := &in.Msg; in.Type == core.InputMessage && m.Type == core.MsgCommit {
+		out.Write(core.RecordVote, m.To, m.Tx, m.Members).Val = core.Prepared
+		out.Write(core.RecordOutcome, m.To, m.Tx, m.Members).Val = core.Committed
+	}
+}
+
+// scribbling is a protocol whose resource managers ignore their logs in a restart.
+type scribbling struct{ core.Protocol }
+
+func (p scribbling) New() core.Machine { return scribbler{p.Protocol.New()} }
+
+type scribbler struct{ core.Machine }
+
+func (m scribbler) CopyFrom(src core.Machine) { m.Machine.CopyFrom(src.(scribbler).Machine) }
+
+func (m scribbler) Step(in *core.Input, out *core.Output) error {
+	if in.Type == core.InputRecord && in.Rec.Role.Kind == core.RM {
+		return nil
+	}
+	return m.Machine.Step(in, out)
+}
+
+func TestLoggingAgainOnDuplicatesIsFinite(t *testing.T) {
+	c := newConfig(t, scribbling{&mutant{twophase.Protocol{}, logsAgain}}, Size{RMs: 1, Crashes: 1})
+	r := visit(t, c)
+	require.Equal(t, mc.Holds, r.Verdict, "%v", r.Violation)
+	require.Contains(t, r.Reduction, "stalled-log")
+
+	c.Unreduced = true
+	_, err := Explore(c, bounded(mc.Options{}))
+	require.ErrorIs(t, err, ErrTooLarge)
+	require.ErrorContains(t, err, "the queue of unsynced records of rm1 grows without bound")
+}
+
+// A restart reads the last record of each kind, so a repetition must still supersede other values.
+func TestStalledLogKeepsFirstAndLastCopy(t *testing.T) {
+	alternates := func(_ *core.Layout, in *core.Input, out *core.Output) {
+		out.Reset()
+		for _, bal := range []core.Ballot{1, 2, 1} {
+			out.Write(core.RecordPreCommit, in.Msg.To, in.Msg.Tx, in.Msg.Members).Bal = bal
+		}
+	}
+	m := emptyModel(newConfig(t, &mutant{twophase.Protocol{}, alternates}, Size{RMs: 1, Crashes: 1}))
+	m.localActions(m.part(m.init.parts[0])) // the client sends message 0
+	p := m.part(m.init.parts[1])
+	for range 3 {
+		p = m.part(m.delivery(p, 0).next)
+	}
+	var ballots []core.Ballot
+	for _, r := range p.data.Unsynced() {
+		ballots = append(ballots, r.Bal)
+	}
+	require.Equal(t, []core.Ballot{1, 2, 2, 1}, ballots)
+	for _, o := range m.localActions(p) {
+		require.NotEqual(t, harness.Sync, o.action.Type)
+	}
+}
+
+// withInvariant adds an invariant that always holds.
+type withInvariant struct{ core.Protocol }
+
+func (withInvariant) Invariant([]core.Machine) error { return nil }
+
+func TestInvariantKeepsOnlyReductionsThatPreserveMachines(t *testing.T) {
+	r := visit(t, newConfig(t, withInvariant{&mutant{twophase.Protocol{}, asksAgain}}, Size{RMs: 1}))
+	require.Equal(t, mc.Holds, r.Verdict)
+	require.Equal(t, "fused-sync two-copies eager-replies dead-messages", r.Reduction)
+}
+
+func TestUnboundedMessagesAreNamed(t *testing.T) {
+	outbids := func(_ *core.Layout, in *core.Input, out *core.Output) {
+		out.Reset()
+		m, peer := &in.Msg, core.Role{Kind: core.RM, ID: 3 - in.Msg.To.ID}
+		core.PutMessage(&out.Send, core.MsgRejected, m.To, peer, m.Tx, m.Members).Bal = m.Bal + 1
+	}
+	c := newConfig(t, &mutant{randomProtocol(0), outbids}, Size{RMs: 2})
+	_, err := Explore(c, bounded(mc.Options{}))
+	require.ErrorIs(t, err, ErrTooLarge)
+	require.ErrorContains(t, err, "have the type rejected, such as")
+}
+
+// hoarding is a protocol whose machines grow with every request.
 type hoarding struct{ core.Protocol }
 
 func (p hoarding) New() core.Machine { return &hoarder{Machine: p.Protocol.New()} }
@@ -56,22 +140,21 @@ func (m *hoarder) AppendKey(dst []byte) []byte {
 }
 
 func (m *hoarder) Step(in *core.Input, out *core.Output) error {
-	m.seen = append(m.seen, make([]byte, 100)...)
+	if in.Msg.Type == core.MsgRequest {
+		m.seen = append(m.seen, 0)
+	}
 	return m.Machine.Step(in, out)
 }
 
 func TestUnboundedStateIsDiagnosedAtEachLimit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a large model")
-	}
 	c := newConfig(t, hoarding{twophase.Protocol{}}, Size{RMs: 1})
 	for _, tc := range []struct {
 		limit mc.Limit
 		o     mc.Options
 	}{
-		{mc.LimitStates, mc.Options{MaxStates: 2500}},
-		{mc.LimitBytes, mc.Options{MaxBytes: 64 << 20}},
-		{mc.Stopped, mc.Options{Progress: func(p mc.Progress) bool { return p.Bytes > 32<<20 }}},
+		{mc.LimitStates, mc.Options{MaxStates: 2000}},
+		{mc.LimitBytes, mc.Options{MaxBytes: 16 << 20}},
+		{mc.Stopped, mc.Options{Progress: func(p mc.Progress) bool { return p.Bytes > 4<<20 }}},
 	} {
 		r, err := Explore(c, tc.o)
 		require.NoError(t, err)
@@ -81,7 +164,7 @@ func TestUnboundedStateIsDiagnosedAtEachLimit(t *testing.T) {
 			require.Empty(t, r.Growing)
 			continue
 		}
-		require.Contains(t, r.Growing, " local states; raise the limit, unless its machine")
-		require.Less(t, r.Parts, 3000, "the size of each part must count too")
+		require.Contains(t, r.Growing, "the length of hoarder.seen of rm1 has taken at least")
+		require.Positive(t, r.Distinct)
 	}
 }

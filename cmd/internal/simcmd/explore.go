@@ -71,6 +71,8 @@ func newExploreCommand(known Protocols) *cobra.Command {
 	set.IntVar(&f.size.Optional, "optional", 0,
 		"with a registrar: the last N of --rms are optional participants")
 	set.IntVar(&f.size.Replicas, "replicas", 0, "replicas of each role, in a replicated protocol")
+	set.IntVar(&f.size.Clients, "clients", 1, "clients, which run concurrently")
+	set.IntVar(&f.size.Txns, "txns", 1, "transactions of each client, one after another")
 	set.IntVar(&f.size.Takeovers, "takeovers", 0,
 		"timeouts after which a process takes over or gives up:\n"+
 			"timers of the kind core.TimerTakeOver")
@@ -106,7 +108,7 @@ func (f *exploreFlags) check(cmd *cobra.Command) error {
 	modelFlags := []string{
 		"protocol", "leaders", "registrars", "optional", "replicas", "takeovers", "timeouts", "crashes",
 		"deaths", "lose-majority", "refusals", "switches", "rewinds", "replacements", "non-blocking",
-		"write", "may-die",
+		"write", "may-die", "clients", "txns",
 	}
 	var other []string
 	instead := "--spec " + f.spec
@@ -137,6 +139,8 @@ func (f *exploreFlags) check(cmd *cobra.Command) error {
 		return errors.New("--lose-majority needs --deaths")
 	case f.write != "" && f.nonBlocking:
 		return fmt.Errorf("--write and --non-blocking are mutually exclusive")
+	case min(f.size.Clients, f.size.Txns) < 1:
+		return errors.New("--clients and --txns must be at least 1")
 	case f.maxDepth < 0:
 		return fmt.Errorf("--max-depth must not be negative")
 	}

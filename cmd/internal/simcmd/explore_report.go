@@ -46,8 +46,7 @@ func (r *exploreResult) saveSpace(notes io.Writer) error {
 	return output.WriteFileFunc(notes, r.flags.write, r.space.Write)
 }
 
-// limit explains why the verdict is Unknown. If the search stopped while it enumerated local
-// states, it also names the process that has too many.
+// limit explains why the verdict is Unknown. It also names a field that seems to be unbounded.
 func (r *exploreResult) limit() string {
 	flag := map[mc.Limit]string{
 		mc.LimitStates: "--max-states", mc.LimitBytes: "--max-memory", mc.LimitDepth: "--max-depth",

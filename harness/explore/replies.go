@@ -1,0 +1,22 @@
+package explore
+
+// isReply reports whether a is a delivery that sends messages, but leaves its receiver unchanged.
+// An example is the response to a stale request.
+func (a *step) isReply(s *state) bool { return a.action < isLocal && a.next == s.parts[a.node] }
+
+// firstReply returns the index of a reply among the actions, or -1. The explorer takes only that
+// action. It loses no run, because the next state has the same parts and more messages, and no
+// message has to be delivered.
+//
+// The choice depends on the content of the messages. Their numbers may depend on a race between
+// workers.
+func (m *model) firstReply(s *state, actions []step) int {
+	first := -1
+	for i := range actions {
+		if a := &actions[i]; a.isReply(s) &&
+			(first < 0 || m.receiver[a.action].hash < m.receiver[actions[first].action].hash) {
+			first = i
+		}
+	}
+	return first
+}

@@ -1,0 +1,94 @@
+package explore
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"testing"
+
+	"paxoscommit/checker/mc"
+	"paxoscommit/core"
+	"paxoscommit/core/lastresource"
+	"paxoscommit/specs"
+
+	"github.com/stretchr/testify/require"
+)
+
+// docs/testing/model-checking.md lists these configurations.
+func TestTwoTransactionsWithRetention(t *testing.T) {
+	type row struct {
+		size        Size
+		nonBlocking bool
+	}
+	for _, w := range worlds([]row{
+		{Size{RMs: 1, Acceptors: 1, Leaders: 1, Rewinds: 1}, true},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, false},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Replacements: 1}, false},
+		{Size{RMs: 2, Acceptors: 1, Leaders: 1}, false},
+	}, []row{
+		{Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1, Rewinds: 1}, true},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 2, Deaths: 1}, true},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1, Rewinds: 1}, false},
+		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Crashes: 1}, false},
+		{Size{RMs: 2, Acceptors: 1, Leaders: 1, Takeovers: 1}, false},
+		{Size{RMs: 2, Acceptors: 3, Leaders: 1}, false},
+	}) {
+		sequential, concurrent := w.size, w.size
+		sequential.Txns, concurrent.Clients = 2, 2
+		for _, z := range []Size{sequential, concurrent} {
+			t.Run(z.String(), func(t *testing.T) {
+				skipShortIf(t, z.Takeovers > 0)
+				c := newConfig(t, retaining, z)
+				c.NonBlocking = w.nonBlocking
+				r, err := Explore(c, mc.Options{MaxBytes: 2 << 30})
+				require.NoError(t, err)
+				t.Log(r.Distinct, "states")
+				require.Equal(t, mc.Holds, r.Verdict, "%v", r.Violation)
+				require.Empty(t, r.NotInjected)
+				require.Contains(t, r.Results,
+					mc.Finding{Property: allCommitted, Kind: mc.Sometimes, Verdict: mc.Holds})
+			})
+		}
+	}
+}
+
+// Without any fault, a second transaction brings lock conflicts and eviction.
+func TestOnlyTwoTransactionsConflictAndEvict(t *testing.T) {
+	acceptor := core.Role{Kind: core.Acceptor, ID: 1}
+	for _, z := range []Size{{RMs: 2}, {RMs: 1, Clients: 2}, {RMs: 2, Txns: 2}} {
+		z.Acceptors, z.Leaders = 1, 1
+		c := newConfig(t, retaining, z)
+		m := newBounded(t, c)
+		conflict, eviction := false, false
+		m.visit = func(s state) {
+			conflict = conflict || m.areAll(&s, len(c.Txns)-1, specs.Aborted)
+			log := m.part(s.parts[c.Layout.NodeOf(acceptor)]).data.Monitor()
+			eviction = eviction || log.Forgot(0, acceptor)
+		}
+		_, err := m.explore(bounded(mc.Options{Workers: 1}))
+		require.NoError(t, err)
+		require.Equal(t, len(c.Txns) > 1, conflict, "%v", z)
+		require.Equal(t, len(c.Txns) > 1, eviction, "%v", z)
+	}
+}
+
+func TestUnsupportedTransactionsAreRejected(t *testing.T) {
+	for _, z := range []Size{{Txns: -1}, {Clients: -1, Txns: -1}, {Clients: 2, Txns: 2}, {Txns: 4}} {
+		z.RMs, z.Acceptors, z.Leaders = 1, 1, 1
+		_, err := NewConfig(correct, z)
+		require.ErrorContains(t, err, "want 1 to 3 transactions")
+	}
+	_, err := NewConfig(lastresource.Protocol{}, Size{RMs: 2, Txns: 2})
+	require.ErrorContains(t, err, "supports only one transaction")
+}
+
+func TestSpaceOfTwoTransactionsNeedsNewerReader(t *testing.T) {
+	var file bytes.Buffer
+	require.NoError(t, (&Space{Protocol: correct, Size: Size{RMs: 1, Txns: 2}}).Write(&file))
+	text, err := gzip.NewReader(&file)
+	require.NoError(t, err)
+	var f spaceFile
+	require.NoError(t, json.NewDecoder(text).Decode(&f))
+	require.Equal(t, 4, f.Version)
+	require.Equal(t, 2, f.Size.Txns)
+}
