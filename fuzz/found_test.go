@@ -23,6 +23,13 @@ func TestIgnoringTheMarkOfALateForgetIsNoLeak(t *testing.T) {
 // Of five servers, two have evicted the outcome, and one was replaced.
 func TestLookupsWithoutAQuorumEnd(t *testing.T) { requirePasses(t, "dueling-lookups") }
 
+// Two of three acceptors were replaced, and a leader without an acceptor gets a late query.
+func TestBallotsForACaughtUpTransactionEnd(t *testing.T) { requirePasses(t, "remote-leader") }
+
+func TestCoordinatorTakesTheMarkOfAnUnknownTransaction(t *testing.T) {
+	requirePasses(t, "3pc-log-leak")
+}
+
 // requirePasses replays a schedule that a campaign has found, and then the liveness phase.
 func requirePasses(t *testing.T, name string) {
 	t.Helper()

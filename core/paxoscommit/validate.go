@@ -49,6 +49,7 @@ func (r *rules) Senders(l *core.Layout) core.Senders {
 	if r.keep > 0 {
 		s[core.Acceptor][core.MsgCommit] = core.FromLeader
 		s[core.Acceptor][core.MsgAbort] = core.FromLeader
+		s[core.Leader][core.MsgForget] = core.FromAcceptor
 	}
 	if l.Registrars > 0 {
 		s[core.RM][core.MsgEnlist], s[core.RM][core.MsgEnlisted] = core.FromRM, core.FromRM

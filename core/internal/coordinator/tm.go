@@ -238,6 +238,10 @@ func (t *tm) handleDone(st *tmTx, m *core.Message, out *core.Output) error {
 // handleForgotten records that a participant has forgotten the transaction, which implies that all
 // are done.
 func (t *tm) handleForgotten(st *tmTx, m *core.Message, out *core.Output) {
+	// A crash may have erased the transaction. Only the mark then closes its gap in t.finished.
+	if t.rules.keepLogs() {
+		t.finished.Raise(m.Tx, m.Low)
+	}
 	if st == nil {
 		t.drop(core.DropUnknown, m.Tx, out)
 		return
@@ -248,7 +252,6 @@ func (t *tm) handleForgotten(st *tmTx, m *core.Message, out *core.Output) {
 		}
 		return
 	}
-	t.finished.Raise(m.Tx, m.Low)
 	st.forgotten = st.forgotten.With(m.From.ID)
 	was := st.phase
 	if was < decided {
