@@ -15,11 +15,8 @@ type fork struct {
 	seed uint64
 }
 
-// Limits of guidance. They bound the memory of an archive, and the length of a run.
-const (
-	maxStates     = 4096
-	maxForkedStep = 250
-)
+// maxStates bounds the memory of an archive.
+const maxStates = 4096
 
 // An archive holds the abstract states that a sequence of runs has reached.
 type archive struct {

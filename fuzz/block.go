@@ -43,7 +43,7 @@ func (r *runner) pathOf(i uint64) (path, error) {
 }
 
 // branches reports whether run i of a campaign starts from a state in the archive.
-func branches(i uint64) bool { return i%blockRuns >= unguidedRuns && i%2 == 0 }
+func branches(i uint64) bool { return i%blockRuns >= unguidedRuns && i%8 < 3 }
 
 // run executes and checks run i of a campaign, as runPath does.
 func (r *runner) run(i uint64, taken func(harness.Action)) (checker.Verdict, error) {

@@ -30,7 +30,7 @@ func (o *Options) sizes() [5]size {
 	case most.Leaders > 2:
 		leaders = group
 	default:
-		rms = [8]int{1, 2, 2, 3, 3, 3, 3, 3}
+		rms = [8]int{1, 2, 2, 3, 3, 3, 3, 5}
 	}
 	return [...]size{
 		{o.RMs, rms, max(least.RMs, 1), most.RMs},

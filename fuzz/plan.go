@@ -17,7 +17,6 @@ type plan struct {
 	slowTypes   core.Set                       // message types for which they are slow; 0 means all
 	phaseLength int                            // if positive, steps per duel phase: see duel
 	late        [core.NumMsgTypes]uint8        // deliveries deferred, out of 16, by message type
-	remote      bool                           // clients have high latency: see runner.isBusy
 	idle        [core.NumRoleKinds]uint8       // retry timers deferred, out of 16, by role
 	newest      int                            // bias of deliveries toward new messages: 0 to 2
 	due         bool                           // no leader has taken over in this phase of a duel
@@ -28,10 +27,15 @@ type plan struct {
 	schedule func(*runner) // chooses the actions before settle; nil means runner.scheduleByWeight
 
 	// The strategies that act while the run proceeds.
-	withheldOutcomes, slowDisk, unsyncedCrash, senderCrash, guided bool
+	recoveries, minorities, cascade, withheldOutcomes bool
+	slowDisk, unsyncedCrash, senderCrash, guided      bool
 
+	lastFork      int  // the last step whose state guidance archives
 	slowDatabases bool // recoveries delays their messages like any others
 }
+
+// isPlain reports whether no strategy has taken over the course of the run.
+func (p *plan) isPlain() bool { return p.schedule == nil && !p.cascade }
 
 // lateness returns how many of 16 delivery attempts are deferred for a message type.
 func (p *plan) lateness(t core.MsgType) uint8 {

@@ -30,6 +30,8 @@ type runner struct {
 	archive     archive
 	nextRun     uint64 // the archive holds the runs of a block before this one: see pathOf
 
+	shunned roleSet // see minorities
+
 	follower  *explore.Follower // nil without Options.Coverage
 	leftSpace error             // the run has left the coverage's state space
 }

@@ -21,7 +21,11 @@ func (r *runner) scheduleByWeight() {
 		if t == harness.Fire && w.Armed()[i].Kind == core.TimerTakeOver {
 			r.plan.due = false
 		}
-		r.execute(t, i)
+		if t == harness.Sync && r.plan.cascade {
+			r.syncAndCrash(i)
+		} else {
+			r.execute(t, i)
+		}
 	}
 }
 
@@ -131,26 +135,6 @@ func (r *runner) trapped() int {
 	return r.world.Find(r.plan.stop, uint32((uint64(n)<<32-1)/uint64(r.config.Layout.Nodes)))
 }
 
-// isBusy reports whether any node has an unsynced write, or any undelayed message between processes
-// is in flight.
-func (r *runner) isBusy() bool {
-	if r.world.Possible()>>harness.Sync&1 != 0 && !r.plan.slowDisk {
-		return true
-	}
-	net := r.world.InFlight()
-	for i := range net {
-		if m := &net[i]; !isRemote(m) && r.plan.lateness(m.Type) == 0 {
-			return true
-		}
-	}
-	return false
-}
-
-// isRemote reports whether a message is from or to a client.
-func isRemote(m *core.Message) bool {
-	return m.From.Kind == core.Client || m.To.Kind == core.Client
-}
-
 // isDeferred reports whether an action must wait, given a random draw from 0 to 15. A deferred
 // action still happens when few other actions are enabled. The exception is the crash of a node
 // that is not crashable in this run.
@@ -162,13 +146,11 @@ func (r *runner) isDeferred(t harness.ActionType, i int, draw uint8) bool {
 		if draw < p.lateness(m.Type) || r.isWithheld(i) {
 			return true
 		}
-		if p.slow != 0 && draw < 15 {
-			n := r.config.Layout.NodeOf(m.To)
-			if n != 0 && p.slow.Has(bitOf(n)) && (p.slowTypes == 0 || p.slowTypes.Has(uint8(m.Type))) {
-				return true
-			}
+		if p.slow == 0 || draw == 15 {
+			return false
 		}
-		return p.remote && isRemote(m) && r.isBusy()
+		n := r.config.Layout.NodeOf(m.To)
+		return n != 0 && p.slow.Has(bitOf(n)) && (p.slowTypes == 0 || p.slowTypes.Has(uint8(m.Type)))
 	case harness.Fire:
 		switch timer := &r.world.Armed()[i]; timer.Kind {
 		case core.TimerRetry:

@@ -9,15 +9,16 @@ type strategy interface {
 	apply(d *drawer)
 }
 
-// strategies are applied in this order. The first two replace the weighted scheduler. Only the next
-// four know the message types of the built-in protocols.
+// strategies are applied in this order. The first three exclude each other. Only the next three
+// know the message types of the built-in protocols.
 var strategies = []strategy{
 	recoveries{},
 	stall{},
+	cascade{},
 	duel{},
-	contention{},
 	lateJoins{},
 	broadcasts{},
+	minorities{},
 	senderCrash{},
 	withheldOutcomes{},
 	slowDisk{},

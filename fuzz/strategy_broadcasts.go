@@ -11,7 +11,7 @@ import (
 type broadcasts struct{}
 
 func (broadcasts) suits(d *drawer) bool {
-	return d.plan.schedule == nil && d.interrupts() && d.oneIn(2)
+	return d.plan.isPlain() && d.interrupts() && d.oneIn(2)
 }
 
 func (broadcasts) apply(d *drawer) {

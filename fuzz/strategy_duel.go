@@ -14,7 +14,7 @@ import (
 type duel struct{}
 
 func (duel) suits(d *drawer) bool {
-	return d.plan.schedule == nil && d.config.Layout.Leaders > 0 && len(d.config.Txns) == 1 &&
+	return d.plan.isPlain() && d.config.Layout.Leaders > 0 && len(d.config.Txns) == 1 &&
 		d.Faults&Timeouts != 0 && !d.oneIn(4)
 }
 

@@ -13,7 +13,10 @@ func (guidance) suits(d *drawer) bool {
 		d.config.Layout.RMs <= max(5, d.RMs)
 }
 
-func (guidance) apply(d *drawer) { d.plan.guided = true }
+// Late states are costly to replay, and each fork lengthens a run.
+func (guidance) apply(d *drawer) {
+	d.plan.guided, d.plan.lastFork = true, 70+8*d.config.Layout.Roles()
+}
 
 // branch returns a path from the archive for run i, or else a new run.
 func (r *runner) branch(i uint64) path {
@@ -37,7 +40,7 @@ func (r *runner) guide() {
 		}
 		return
 	}
-	if r.plan.guided && step <= maxForkedStep && r.abstraction.update(r.view) {
+	if r.plan.guided && step <= r.plan.lastFork && r.abstraction.update(r.view) {
 		r.archive.visit(r.abstraction.state, r.abstraction.quota, r.path, step)
 	}
 }

@@ -20,16 +20,18 @@ func (recoveries) suits(d *drawer) bool {
 	if d.Faults&Timeouts == 0 || d.Synchronous || d.Coverage != nil {
 		return false
 	}
-	c, l := d.config, &d.config.Layout
-	switch group := max(c.Txns[0].Members.Len(), cmp.Or(l.Acceptors, l.Leaders), l.Replicas); {
+	c := d.config
+	switch group := quorumGroup(c); {
 	case len(c.Txns) > 2:
 		return false
 	case len(c.Txns) == 2, group < 3: // smaller groups have only one majority
 		return d.oneIn(5)
 	case c.Txns[0].Optional != 0: // leaves runs for lateJoins
 		return d.oneIn(3)
-	default:
-		return !d.oneIn(4)
+	case group == 3:
+		return d.rng.IntN(5) < 3
+	default: // larger groups are rare, and have many more quorums
+		return !d.oneIn(8)
 	}
 }
 
@@ -39,7 +41,7 @@ func (recoveries) apply(d *drawer) {
 	if !c.Layout.LateBallots && !d.oneIn(4) {
 		c.InLog = false // it doubles the cost of a run with many reboots
 	}
-	d.plan.slowDatabases = d.oneIn(6)
+	d.plan.recoveries, d.plan.slowDatabases = true, d.oneIn(6)
 	c.Budget[harness.Fire] = 32
 	c.Budget[harness.Crash] *= 3
 	c.Budget[harness.Duplicate] *= 2
@@ -47,21 +49,27 @@ func (recoveries) apply(d *drawer) {
 
 // A round is a part of a run in which only a quorum communicates.
 type round struct {
-	starter, peer core.Role                   // always in the quorum
-	absent        [core.NumRoleKinds]core.Set // roles outside the quorum: see seat
-	since         int                         // messages sent before this step are stale
-	writer        core.NodeID                 // one of the last nodes that logged what it received
+	starter, peer core.Role   // always in the quorum
+	absent        roleSet     // roles outside the quorum
+	start         int         // the first step
+	since         int         // messages sent before this step are stale
+	writer        core.NodeID // one of the last nodes that logged what it received
+	accepted      roleSet     // with minorities: those that have accepted a proposal
+	closed        bool        // by minorities; many new messages are then duplicated
 }
 
-// seat returns the number of a role among those that can form a quorum with it.
-func seat(r core.Role) uint8 { return cmp.Or(r.Replica, r.ID) }
-
-func (q *round) has(r core.Role) bool { return !q.absent[r.Kind].Has(seat(r)) }
+// maxDecidedRounds is the number of rounds that try to contradict the outcome of a lone
+// transaction. More would mostly retransmit to silenced nodes.
+const maxDecidedRounds = 3
 
 // scheduleRecoveries is the scheduler of recoveries.
 func (r *runner) scheduleRecoveries() {
+	r.shunned = roleSet{}
 	r.beginCommit()
-	for idle := 0; r.isRunning() && idle < 4; {
+	for idle, decided := 0, 0; r.isRunning() && idle < 4 && decided < maxDecidedRounds; {
+		if r.isDecided() && len(r.config.Txns) == 1 {
+			decided++
+		}
 		r.doAny(harness.Begin)
 		q, ok := r.startRound()
 		if !ok {
@@ -69,6 +77,7 @@ func (r *runner) scheduleRecoveries() {
 			continue
 		}
 		r.playRound(&q)
+		r.shunAcceptors(&q)
 		if r.oneIn(2) {
 			r.reboot(cmp.Or(q.writer, r.anyNode()))
 		}
@@ -89,8 +98,9 @@ func (r *runner) beginCommit() {
 		untilVoted = r.wave(&all, false)
 	}
 	for more := true; more; {
-		more = r.wave(&all, r.oneIn(4)) && r.oneIn(2)
+		more = r.wave(&all, r.oneIn(4)) && (r.oneIn(2) || r.plan.minorities && !r.oneIn(4))
 	}
+	r.shunAcceptors(&all)
 }
 
 // haveAllVoted reports whether the participants of the first transaction have announced their
@@ -107,8 +117,8 @@ func (r *runner) haveAllVoted() bool {
 // startRound delivers a stale message or fires a timer. It returns false if it found none.
 func (r *runner) startRound() (round, bool) {
 	w := &r.world
-	q := round{since: w.Steps()}
-	if r.intN(100) < 45 {
+	q := round{start: w.Steps(), since: w.Steps()}
+	if r.oneIn(2) && (!r.plan.minorities || r.oneIn(4)) {
 		if i := r.weighted(len(w.InFlight()), r.staleWeight); i >= 0 {
 			q.starter, q.peer = w.InFlight()[i].From, w.InFlight()[i].To
 			return q, r.do(harness.Deliver, i)
@@ -142,12 +152,13 @@ func (r *runner) staleWeight(i int) int {
 	}
 }
 
-// timerWeight prefers the timers that may start a recovery to those that only retransmit.
+// timerWeight prefers the timers that may start a recovery to those that only retransmit, and to
+// those of shunned roles.
 func (r *runner) timerWeight(i int) int {
 	switch t := &r.world.Armed()[i]; {
 	case r.isSilenced(t.Role):
 		return 0
-	case t.Kind == core.TimerRetry:
+	case t.Kind == core.TimerRetry, r.shunned.has(t.Role):
 		return 1
 	default:
 		return 8
@@ -156,7 +167,7 @@ func (r *runner) timerWeight(i int) int {
 
 // playRound delivers waves until the quorum is quiet, or the round is cut short. The quorum may
 // change between two waves. Once an outcome is known, only a second decision can contradict it, so
-// fewer rounds are cut.
+// fewer rounds are cut. The same holds if minorities ends the rounds.
 func (r *runner) playRound(q *round) {
 	r.finishLocalWork()
 	r.drawQuorum(q)
@@ -165,78 +176,45 @@ func (r *runner) playRound(q *round) {
 	}
 	for r.wave(q, r.oneIn(8)) {
 		length := 3
-		if r.world.Monitor().Outcome(0) != core.NoValue {
+		if r.isDecided() || r.plan.minorities {
 			length *= 4
 		}
 		if r.oneIn(length) {
 			return
 		}
-		if r.oneIn(6) {
+		if !q.closed && r.oneIn(6) {
 			r.drawQuorum(q)
 		}
 	}
 }
 
-// drawQuorum leaves out some roles of each kind, the silenced ones first. Usually a bare majority
-// remains. Other sizes test protocols with other quorums, and those that miscount.
-func (r *runner) drawQuorum(q *round) {
-	l := &r.config.Layout
-	for _, kind := range [...]core.RoleKind{core.RM, core.Acceptor, core.Leader, core.TM} {
-		seats, isReplicated := core.FullSet(l.Count(kind)), false
-		if kind == core.RM && len(r.config.Txns) == 1 {
-			seats = r.config.Txns[0].Members
-		}
-		if l.Replicas > 0 && (kind == core.RM || kind == core.TM) {
-			seats, isReplicated = core.FullSet(l.Replicas), true
-		}
-		n := seats.Len()
-		if n == 0 {
-			continue
-		}
-		missing, absent := (n-1)/2, core.Set(0)
-		if r.oneIn(8) || n < 3 && r.oneIn(3) {
-			missing = r.intN(n + 1)
-		}
-		for _, role := range [...]core.Role{q.starter, q.peer} {
-			if role.Kind == kind {
-				seats = seats.Without(seat(role))
-			}
-		}
-		for s := seats; s != 0 && !isReplicated; s &= s - 1 {
-			if r.isSilenced(core.Role{Kind: kind, ID: s.First()}) {
-				absent = absent.With(s.First())
-			}
-		}
-		for absent.Len() < missing && absent != seats {
-			absent = absent.With(pick(r.rng, seats&^absent))
-		}
-		q.absent[kind] = absent
-	}
-}
-
 // wave delivers the messages that are in flight to the quorum, in random order, but not those that
-// they cause. A partial wave may stop after any of them. It reports whether it delivered any.
+// they cause. A partial wave may stop after any of them, unless minorities decides that. It reports
+// whether it delivered any.
 func (r *runner) wave(q *round, partial bool) bool {
 	w := &r.world
 	start := w.Steps()
 	isDue := func(i int) bool {
 		at := r.view.SentAt(i)
-		return at >= q.since && at < start && q.has(w.InFlight()[i].To) && !r.isWithheld(i)
+		return at >= q.since && at < start && !q.absent.has(w.InFlight()[i].To) && !r.isWithheld(i)
 	}
 	for r.isRunning() {
 		i := r.findMessage(isDue)
 		if i < 0 {
 			break
 		}
-		if r.oneIn(16) {
+		if r.oneIn(16) || q.closed && r.view.SentAt(i) >= q.start && r.oneIn(2) {
 			r.do(harness.Duplicate, i)
 		}
 		to, changes := w.InFlight()[i].To, r.view.LogChanges()
 		r.do(harness.Deliver, i)
-		if r.view.LogChanges() != changes && (q.writer == 0 || r.oneIn(2)) {
-			q.writer = r.config.Layout.NodeOf(to)
+		if n := r.config.Layout.NodeOf(to); n != 0 && r.view.LogChanges() != changes {
+			if q.writer == 0 || r.oneIn(2) {
+				q.writer = n
+			}
+			r.limitAcceptances(q, to)
 		}
-		if partial && r.oneIn(2) {
+		if partial && !r.plan.minorities && r.oneIn(2) {
 			q.since = start
 		}
 	}
@@ -254,3 +232,5 @@ func (r *runner) finishLocalWork() {
 		busy = r.syncDue() || r.do(harness.Deliver, r.findMessage(isLocal))
 	}
 }
+
+func (r *runner) isDecided() bool { return r.world.Monitor().Outcome(0) != core.NoValue }

@@ -7,7 +7,7 @@ import "paxoscommit/harness"
 type senderCrash struct{}
 
 func (senderCrash) suits(d *drawer) bool {
-	return d.config.Budget[harness.Crash] > 0 && d.plan.trap == 0 && d.oneIn(3)
+	return d.config.Budget[harness.Crash] > 0 && d.plan.trap == 0 && !d.plan.cascade && d.oneIn(3)
 }
 
 func (senderCrash) apply(d *drawer) {

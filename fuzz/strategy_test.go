@@ -60,3 +60,45 @@ func TestFailureOfAForkedRunIsReproduced(t *testing.T) {
 	}
 	t.Fatal("no run fails only with its fork")
 }
+
+func TestMinoritiesLeaveConflictingProposals(t *testing.T) {
+	r := newRunner(&Options{Protocol: Protocols()[0], Faults: Timeouts, Acceptors: 5})
+	var runs, contested [2]int // without the strategy, and with it
+	for i := range uint64(3000) {
+		require.NoError(t, r.resetTo(i))
+		if !r.plan.recoveries || !r.plan.guided {
+			continue
+		}
+		with, seen := 0, 0
+		if r.plan.minorities {
+			with = 1
+		}
+		r.schedule(path{root: i}, func(harness.Action) {
+			if r.abstraction.quota > usualQuota {
+				seen = 1
+			}
+		})
+		runs[with]++
+		contested[with] += seen
+	}
+	require.True(t, contested[1]*runs[0] > 2*contested[0]*runs[1], "%d of %d runs", contested, runs)
+}
+
+func TestCascadeHidesAnOutcomeFromAnEarlierVictim(t *testing.T) {
+	o := Options{Protocol: core.Named(Protocols(), "3pc"), Faults: Crashes | Timeouts}
+	o.Synchronous = true
+	r, hidden := newRunner(&o), 0
+	for i := range uint64(1000) {
+		require.NoError(t, r.resetTo(i))
+		var last harness.Action
+		r.schedule(path{root: i}, func(a harness.Action) {
+			if r.plan.cascade && a.Type == harness.Restart && last.Type == harness.CrashKeep &&
+				r.view.IsInformed(last.Node) {
+				require.True(t, a.Node != last.Node, "run %d restarts the node that knows", i)
+				hidden++
+			}
+			last = a
+		})
+	}
+	require.True(t, hidden > 20, "%d runs", hidden)
+}

@@ -139,7 +139,7 @@ const maxInterruptedSends = 1 << 10
 func (d *drawer) drawFaults() {
 	rng, c, p := d.rng, d.config, d.plan
 	nodes := core.FullSet(min(c.Layout.Nodes, 64))
-	p.steps, p.crashable = 10+rng.IntN(100), nodes
+	p.steps, p.crashable = 10+rng.IntN(60+40*len(c.Txns)), nodes
 	for i := range tried {
 		if k := &tried[i]; d.Faults>>k.which&1 != 0 && rng.IntN(2) != 0 {
 			c.Budget[k.which] = 1 + rng.IntN(k.Most)

@@ -12,12 +12,17 @@ import (
 )
 
 // drawWorkload draws the transactions. Half of the runs have one. A third have one or two clients
-// with one or two each. A sixth have up to four clients with about six in total.
+// with one or two each. A sixth have up to four clients with about six in total. A
+// quorum group of five is costly and matters mostly for its quorums, so it has fewer.
 func (d *drawer) drawWorkload() {
 	rng, c := d.rng, d.config
 	c.Accounts = c.Layout.RMs + rng.IntN(2)
 	clients, least, most, epochLength := 1, 1, 1, 2
-	switch rng.IntN(6) {
+	shape := rng.IntN(6)
+	if l := &c.Layout; d.rare == usual && cmp.Or(l.Acceptors, l.Replicas, l.Leaders, l.RMs) == 5 {
+		shape = min(shape, rng.IntN(6))
+	}
+	switch shape {
 	case 0, 1, 2:
 	case 3, 4:
 		clients, most = 1+rng.IntN(2), 2

@@ -3,6 +3,7 @@ package harness_test
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,6 +51,16 @@ end
 			}
 		})
 	}
+}
+
+func TestMinimizeEndsOnceStopIsSet(t *testing.T) {
+	s := failure(t, abortsOnTimeout(), 0)
+	s.Config.Stop = &atomic.Bool{}
+	s.Config.Stop.Store(true)
+	m, replays := harness.Minimize(s, budget)
+	require.LessOrEqual(t, replays, 2)
+	m.Config.Stop = nil
+	require.NotNil(t, harness.Replay(m).Violation)
 }
 
 // few returns n, or a quarter of it with -short, as under the race detector.

@@ -27,15 +27,16 @@ func TestMedianRanksMissesLast(t *testing.T) {
 	for misses, want := range map[int]string{
 		0: "20, 2.000 s", 2: "30, 3.000 s (2 missed)", 3: "> 99, 8.000 s",
 	} {
-		if got := median(found[:seeds-misses], missed[:misses]); got != want {
+		if got := median(found[:5-misses], missed[:misses], 5); got != want {
 			t.Errorf("%d misses: got %q, want %q", misses, got, want)
 		}
 	}
 }
 
-// These bugs need competing recoveries, with a crash or a stale message at the right moment.
+// These bugs need competing recoveries, with a crash or a stale message at the right moment. E12
+// also needs five participants.
 func TestDefaultBudgetFindsDeepBugsOfE3PC(t *testing.T) {
-	b := bench{module: "..", checkout: "../../..", pattern: "E0[3479]", runs: 20_000}
+	b := bench{module: "..", checkout: "../../..", pattern: "E0[349]|E12", runs: 20_000, seeds: 5}
 	var table strings.Builder
 	if err := b.run(t.Context(), &table); err != nil {
 		t.Fatal(err)

@@ -10,8 +10,8 @@ import (
 )
 
 // stored lists the mutants of the built-in protocols that the benchmark uses: the ten that need
-// the most runs in version b21eff66.
-const stored = "F12 F13 K07 K17 K19 L07 N19 P12 T19 X20"
+// the most runs in version b21eff66, and three that measure the effect of a strategy.
+const stored = "F12 F13 K07 K17 K19 L07 N19 P12 T19 X20 G08 N01 P04"
 
 const noDeaths = "--faults drops,duplicates,refusals,timeouts,crashes,partitions,giveups,switches"
 

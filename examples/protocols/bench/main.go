@@ -26,6 +26,7 @@ type bench struct {
 	dir          string // for temporary files
 	pattern      string
 	runs, inputs uint
+	seeds        int // searches for each figure
 	without      []string
 	record       bool
 }
@@ -36,6 +37,7 @@ func main() {
 	flag.StringVar(&b.pattern, "bugs", ".", "a pattern that selects bugs by ID")
 	flag.UintVar(&b.runs, "runs", 100_000, "the budget of Check")
 	flag.UintVar(&b.inputs, "inputs", 1000, "the budget of go test -fuzz; 0 skips it")
+	flag.IntVar(&b.seeds, "seeds", 5, "the searches for each median, an odd number")
 	flag.BoolVar(&b.record, "record", false, "search for each missing witness, and save it")
 	flag.Func("without", "also measure Check without each of these `strategies`, as in duel,guidance",
 		func(list string) error {
@@ -54,6 +56,9 @@ func main() {
 
 // run writes the table.
 func (b *bench) run(ctx context.Context, w io.Writer) error {
+	if b.seeds%2 != 1 {
+		return fmt.Errorf("-seeds %d: want a positive odd number", b.seeds)
+	}
 	bugs, err := b.selectBugs()
 	if err != nil {
 		return err

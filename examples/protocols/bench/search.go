@@ -12,9 +12,6 @@ import (
 	"time"
 )
 
-// seeds is the number of searches for each figure.
-const seeds = 5
-
 var (
 	violation = regexp.MustCompile(`(?m)^ *\S+\.go:\d+: \w+ at step \d+`)
 	execs     = regexp.MustCompile(`execs: (\d+)`)
@@ -62,7 +59,7 @@ func (b *bench) probe(ctx context.Context, s search, g *bug, seed int) (result, 
 // have missed the bug, because the median is then censored.
 func (b *bench) measure(ctx context.Context, s search, g *bug) (string, error) {
 	var found, missed []result
-	for seed := 1; seed <= seeds && len(missed) <= seeds/2; seed++ {
+	for seed := 1; seed <= b.seeds && len(missed) <= b.seeds/2; seed++ {
 		r, err := b.probe(ctx, s, g, seed)
 		switch {
 		case err != nil:
@@ -73,12 +70,12 @@ func (b *bench) measure(ctx context.Context, s search, g *bug) (string, error) {
 			missed = append(missed, r)
 		}
 	}
-	return median(found, missed), nil
+	return median(found, missed, b.seeds), nil
 }
 
 // median formats the median cost. A miss ranks above every detection. If most seeds missed, the
 // cheapest miss is a lower bound.
-func median(found, missed []result) string {
+func median(found, missed []result, seeds int) string {
 	list, rank, bound, note := found, seeds/2, "", ""
 	if len(missed) > seeds/2 {
 		list, rank, bound = missed, 0, "> "
