@@ -100,6 +100,9 @@ func checkMethods(handler reflect.Type) error {
 	if _, ok := handler.MethodByName("OnRestart"); ok && !handler.Implements(restarter) {
 		return fmt.Errorf("%v.OnRestart would never be called: want OnRestart(*protocol.Tx)", state)
 	}
+	if handler.Implements(reflect.TypeFor[interface{ Invariant([]core.Machine) error }]()) {
+		return fmt.Errorf("%v.Invariant would never be called: declare it on the protocol", state)
+	}
 	for i := range restarter.NumMethod() {
 		if m, ok := state.MethodByName(restarter.Method(i).Name); ok && state.Size() > 0 {
 			return fmt.Errorf("%v.%s would update a copy of the state: give it a pointer receiver",
