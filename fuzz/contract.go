@@ -3,10 +3,8 @@ package fuzz
 import (
 	"cmp"
 	"context"
-	"iter"
 
 	"paxoscommit/core"
-	"paxoscommit/harness"
 	"paxoscommit/internal/admission"
 )
 
@@ -21,31 +19,19 @@ func (o *Options) Admit(ctx context.Context) error {
 	if err := o.validate(); err != nil {
 		return err
 	}
-	return admission.Check(o.Protocol, func(p core.Protocol) iter.Seq[*harness.Schedule] {
+	return admission.Check(o.Protocol, func(p core.Protocol, done func() bool) {
 		sampled := *o
 		sampled.Protocol, sampled.Coverage = p, nil
-		return sampled.smallRuns(ctx)
-	})
-}
-
-// smallRuns executes the first runs of a campaign, and yields their schedules. It leaves their
-// verdicts and errors to the campaign.
-func (o *Options) smallRuns(ctx context.Context) iter.Seq[*harness.Schedule] {
-	return func(yield func(*harness.Schedule) bool) {
-		r := newRunner(o)
+		r := newRunner(&sampled)
 		defer context.AfterFunc(ctx, func() { r.stop.Store(true) })()
 		for i := range min(cmp.Or(o.CheckRuns, contractRuns), contractRuns) {
 			if rarityOf(o.Seed, i) != usual {
 				continue // comparing keys after each step of a large run would take seconds
 			}
-			s := &harness.Schedule{}
-			_, err := r.simulate(path{root: i}, func(a harness.Action) {
-				s.Actions = append(s.Actions, harness.Line{Action: a})
-			})
-			s.Config = r.config
-			if !yield(s) || err != nil || ctx.Err() != nil {
+			// The search that follows reports violations and errors.
+			if _, err := r.simulate(path{root: i}, nil); err != nil || done() || ctx.Err() != nil {
 				return
 			}
 		}
-	}
+	})
 }

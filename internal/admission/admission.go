@@ -4,17 +4,15 @@ package admission
 
 import (
 	"fmt"
-	"iter"
 	"reflect"
 	"strings"
 
 	"paxoscommit/checker"
 	"paxoscommit/core"
-	"paxoscommit/harness"
 )
 
-// A Sampler simulates some runs of a protocol, and yields the schedule of each.
-type Sampler func(core.Protocol) iter.Seq[*harness.Schedule]
+// A Sampler simulates some runs of a protocol. It stops early once done returns true.
+type Sampler func(p core.Protocol, done func() bool)
 
 // Check returns an error if CheckMethods does, or if a machine breaks one of these rules in the
 // sampled runs. They are the parts of the core.Machine contract that no property of a run covers:
@@ -31,12 +29,10 @@ func Check(p core.Protocol, sample Sampler) error {
 		return err
 	}
 	checked := &contractProtocol{Protocol: p, observed: map[core.Layout]observations{}}
-	for s := range sample(checked) {
-		if checked.breach != nil {
-			s.Expect = checker.Contract
-			return fmt.Errorf("%v: %w\nin the last of these steps:\n%snext: see the contract in the "+
-				"documentation of core.Machine", checker.Contract, checked.breach, s)
-		}
+	sample(checked, func() bool { return checked.breach != nil })
+	if checked.breach != nil {
+		return fmt.Errorf("%v: %w\nSee the contract in the documentation of core.Machine",
+			checker.Contract, checked.breach)
 	}
 	return nil
 }

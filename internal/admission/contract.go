@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"paxoscommit/core"
 	"paxoscommit/harness"
@@ -89,7 +90,8 @@ func sameOutput(a, b *core.Output) bool {
 // breach records a contract breach. Only the first is kept.
 func (m *contractMachine) breach(format string, args ...any) {
 	m.broken = cmp.Or(m.broken, fmt.Errorf(format, args...))
-	m.protocol.breach = cmp.Or(m.protocol.breach, m.broken)
+	m.protocol.breach = cmp.Or(m.protocol.breach,
+		fmt.Errorf("%w.\nThe inputs of %v were %s", m.broken, m.node, historyText(m.inputs)))
 }
 
 // key returns the key of a machine.
@@ -195,9 +197,9 @@ func (m *contractMachine) observe(key string, in *core.Input, r *response) {
 	case known == nil:
 		m.observed[at] = &observation{*r, history}
 	case !r.equal(&known.response) || r.key != known.key:
-		m.diagnose(fmt.Sprintf("AppendKey: states with equal keys respond differently to %s\n"+
-			"The key omits a field in which %v after these inputs:%s\ndiffers from %[2]v after these:%[4]s",
-			inputText(in), m.node, historyText(known.history), historyText(history)))
+		m.diagnose(fmt.Sprintf("AppendKey: states with equal keys respond differently to %s.\n"+
+			"The key omits a field. The other state is the one after %s",
+			inputText(in), historyText(known.history)))
 	}
 }
 
@@ -293,11 +295,13 @@ func (m *contractMachine) replay(inputs []core.Input) response {
 	return last
 }
 
-func historyText(inputs []core.Input) (text string) {
+// historyText lists inputs on one line, which is all that a command has for an error.
+func historyText(inputs []core.Input) string {
+	texts := make([]string, len(inputs))
 	for i := range inputs {
-		text += "\n  " + inputText(&inputs[i])
+		texts[i] = inputText(&inputs[i])
 	}
-	return cmp.Or(text, " none")
+	return "[" + strings.Join(texts, "; ") + "]"
 }
 
 func inputText(in *core.Input) string {

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"iter"
 	"math/rand/v2"
 
 	"paxoscommit/core"
@@ -17,33 +16,28 @@ const (
 // takeover timers may fire too. All walks have the same layout and transactions, so they often
 // reach one key in different ways.
 func Walks(model *harness.Config, takeovers int) Sampler {
-	return func(p core.Protocol) iter.Seq[*harness.Schedule] {
+	return func(p core.Protocol, done func() bool) {
 		c := *model
 		c.Protocol = p
 		c.Budget[harness.Drop], c.Budget[harness.Duplicate] = 4, 8 // a model does not bound these
 		// A walk wastes most of its timeouts, where the model checker tries every use of them.
 		c.Budget[harness.Fire] = 4 * (c.Budget[harness.Fire] + takeovers)
-		return func(yield func(*harness.Schedule) bool) {
-			rng, w, s := rand.New(rand.NewPCG(1, 1)), &harness.World{}, &harness.Schedule{Config: c}
-			for range walks {
-				w.Reset(&c)
-				s.Actions = walk(w, rng, s.Actions[:0])
-				if !yield(s) {
-					return
-				}
-			}
+		rng, w := rand.New(rand.NewPCG(1, 1)), &harness.World{}
+		for i := 0; i < walks && !done(); i++ {
+			w.Reset(&c)
+			walk(w, rng)
 		}
 	}
 }
 
-// walk takes random actions and appends them to taken. Each walk has its own rate for each fault.
-func walk(w *harness.World, rng *rand.Rand, taken []harness.Line) []harness.Line {
+// walk takes random actions. Each walk has its own rate for each fault.
+func walk(w *harness.World, rng *rand.Rand) {
 	var rarity [harness.NumActionTypes]int
 	for _, t := range harness.Faults() {
 		rarity[t] = rng.IntN(7)
 	}
 	var enabled []harness.Action
-	for len(taken) < walkSteps && w.Violation() == nil {
+	for w.Steps() < walkSteps && w.Violation() == nil {
 		enabled = w.Enabled(enabled[:0])
 		chosen, total := harness.Action{}, 0
 		for _, a := range enabled {
@@ -57,9 +51,7 @@ func walk(w *harness.World, rng *rand.Rand, taken []harness.Line) []harness.Line
 			}
 		}
 		if total == 0 || w.Apply(chosen) != nil { // quiescent, or interrupted
-			break
+			return
 		}
-		taken = append(taken, harness.Line{Action: chosen})
 	}
-	return taken
 }

@@ -1,0 +1,52 @@
+package fuzz_test
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+
+	"paxoscommit/core"
+	"paxoscommit/core/threephase"
+	"paxoscommit/core/twophase"
+	"paxoscommit/fuzz"
+	"paxoscommit/fuzz/internal/require"
+)
+
+// unchecked has an invariant that its value does not implement.
+type unchecked struct{ twophase.Protocol }
+
+func (*unchecked) Invariant([]core.Machine) error { return nil }
+
+var targetCases = map[string]struct {
+	protocol core.Protocol
+	faults   fuzz.Faults
+	passes   bool
+	output   string
+}{
+	"blocking":   {twophase.Protocol{}, 0, true, "injecting fuzz.AllFaults &^ fuzz.Deaths"},
+	"timeouts":   {threephase.Protocol{}, 0, false, " at step "},
+	"fault-free": {threephase.Protocol{}, fuzz.NoFaults, true, "custom invariant: none"},
+	"mixed":      {amnesiac{}, fuzz.NoFaults | fuzz.Drops, false, "combines NoFaults with a fault"},
+	"ignored":    {unchecked{}, 0, false, "Invariant would never be called"},
+	"invariant":  {&unchecked{}, 0, true, "custom invariant: checked"},
+	"key":        {flawed{flaw: "coarse", made: new(uint64)}, 0, false, "Contract: AppendKey"},
+}
+
+// FuzzCase is the target of TestTargetAdmitsProtocolAndInjectsFaults.
+func FuzzCase(f *testing.F) {
+	c, ok := targetCases[os.Getenv("FUZZ_CASE")]
+	if !ok {
+		f.Skip("only for a test of Target")
+	}
+	fuzz.Target(f, fuzz.Options{Protocol: c.protocol, Faults: c.faults})
+}
+
+func TestTargetAdmitsProtocolAndInjectsFaults(t *testing.T) {
+	for name, c := range targetCases {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^FuzzCase$", "-test.v")
+		cmd.Env = append(os.Environ(), "FUZZ_CASE="+name)
+		out, err := cmd.CombinedOutput()
+		require.Equal(t, c.passes, err == nil, "%s: %s", name, out)
+		require.Contains(t, string(out), c.output, name)
+	}
+}
