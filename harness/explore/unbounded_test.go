@@ -140,10 +140,11 @@ func (m *hoarder) AppendKey(dst []byte) []byte {
 }
 
 func (m *hoarder) Step(in *core.Input, out *core.Output) error {
-	if in.Msg.Type == core.MsgRequest {
+	err := m.Machine.Step(in, out)
+	if err == nil && in.Type == core.InputMessage && in.Msg.Type == core.MsgRequest {
 		m.seen = append(m.seen, 0)
 	}
-	return m.Machine.Step(in, out)
+	return err
 }
 
 func TestUnboundedStateIsDiagnosedAtEachLimit(t *testing.T) {

@@ -1,0 +1,117 @@
+package admission_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker/mc"
+	"paxoscommit/core"
+	"paxoscommit/core/twophase"
+	"paxoscommit/fuzz"
+	"paxoscommit/harness/explore"
+	"paxoscommit/internal/admission"
+)
+
+// hosting is two-phase commit with another machine.
+type hosting struct {
+	twophase.Protocol
+	create func() core.Machine
+}
+
+func (h hosting) New() core.Machine { return h.create() }
+
+func host(m core.Machine) hosting { return hosting{create: func() core.Machine { return m }} }
+
+type (
+	byPointer    struct{ twophase.Protocol }
+	badQuorate   struct{ twophase.Protocol }
+	heirOnly     struct{ twophase.Protocol }
+	badRemember  struct{ core.Machine }
+	misplaced    struct{ core.Machine }
+	ownInvariant struct{ core.Machine }
+)
+
+func (*byPointer) Invariant([]core.Machine) error { return nil }
+func (badQuorate) Quorate() core.RoleKind         { return core.RM }
+func (*badRemember) Remember(func(core.TxID))     {}
+func (*misplaced) Invariant([]core.Machine) error { return nil }
+func (*ownInvariant) Invariant() bool             { return true }
+
+func (heirOnly) Inherit(*core.Layout, core.Role, []core.Machine) []core.Message { return nil }
+
+func TestMisdeclaredOptionalMethodIsRejected(t *testing.T) {
+	for want, p := range map[string]core.Protocol{
+		"Invariant would never be called: it has a pointer receiver": byPointer{},
+		"but core.Quorate needs func() []core.RoleKind":              badQuorate{},
+		"lacks another method of core.Heir":                          heirOnly{},
+		"Remember would never be called":                             host(&badRemember{}),
+		"declare it on admission_test.hosting":                       host(&misplaced{}),
+		"New returns nil":                                            host(nil),
+		"New: panic: ":                                               hosting{},
+	} {
+		require.ErrorContains(t, admission.Check(p, nil), want)
+	}
+	require.NoError(t, admission.CheckMethods(&byPointer{}))
+	require.NoError(t, admission.CheckMethods(host(&ownInvariant{})))
+}
+
+// lossyKey is a machine whose key omits the first voter. That field never changes an output. It
+// affects only the key after the decision, and one run shows only one of its values.
+type lossyKey struct {
+	core.Machine
+	firstVoter, decidedAfter uint8
+	isComplete               bool // the key has firstVoter after all
+}
+
+func (m *lossyKey) Reset(l *core.Layout, n core.NodeID) {
+	m.firstVoter, m.decidedAfter = 0, 0
+	m.Machine.Reset(l, n)
+}
+
+func (m *lossyKey) CopyFrom(src core.Machine) {
+	s := src.(*lossyKey)
+	m.firstVoter, m.decidedAfter = s.firstVoter, s.decidedAfter
+	m.Machine.CopyFrom(s.Machine)
+}
+
+func (m *lossyKey) AppendKey(dst []byte) []byte {
+	if m.isComplete {
+		dst = append(dst, m.firstVoter)
+	}
+	return m.Machine.AppendKey(append(dst, m.decidedAfter))
+}
+
+func (m *lossyKey) Step(in *core.Input, out *core.Output) error {
+	err := m.Machine.Step(in, out)
+	switch {
+	case err != nil || in.Type != core.InputMessage || in.Msg.To.Kind != core.TM:
+	case in.Msg.Type == core.MsgVote && m.firstVoter == 0:
+		m.firstVoter = in.Msg.From.ID
+	case in.Msg.Type == core.MsgDone:
+		m.decidedAfter = m.firstVoter
+	}
+	return err
+}
+
+func TestKeyThatOmitsAFieldIsRejected(t *testing.T) {
+	for _, isComplete := range []bool{false, true} {
+		p := hosting{create: func() core.Machine {
+			return &lossyKey{Machine: twophase.Protocol{}.New(), isComplete: isComplete}
+		}}
+		size := explore.Size{RMs: 3, Timeouts: 1}
+		c, err := explore.NewConfig(p, size)
+		require.NoError(t, err)
+		limit := mc.Options{MaxStates: 10}
+		_, byExplore := explore.Explore(c, limit)
+		_, _, bySpace := explore.NewSpace(c, size, limit)
+		o := fuzz.Options{Protocol: p, Faults: fuzz.AllFaults, RMs: 3, Clients: 1}
+		for i, err := range []error{byExplore, bySpace, o.Admit(t.Context())} {
+			if isComplete {
+				require.NoError(t, err, i)
+			} else {
+				require.ErrorContains(t, err, "AppendKey: states with equal keys respond differently", i)
+			}
+		}
+	}
+}
