@@ -2,6 +2,7 @@ package derive
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"reflect"
 	"testing"
@@ -101,6 +102,7 @@ func erase(v reflect.Value) {
 
 // forRandomValues checks a property of several random types in each of rapid's tests.
 func forRandomValues(t *testing.T, check func(*rapid.T, *Plan, reflect.Type, []int)) {
+	require.NoError(t, flag.Set("rapid.nofailfile", "true")) // a killed mutant must leave no file
 	rapid.Check(t, func(t *rapid.T) {
 		for range 10 {
 			typ := drawType(t, 3, false)
