@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type contractProtocol struct {
 	core.Protocol
 	breach   error // the first breach by any machine
 	observed map[core.Layout]observations
+	scratch  [1024]byte // for keys
 }
 
 // Unwrap returns the wrapped protocol.
@@ -96,11 +98,13 @@ func (m *contractMachine) breach(format string, args ...any) {
 
 // key returns the key of a machine.
 func (m *contractMachine) key(of core.Machine) string {
-	key := string(of.AppendKey(nil))
-	switch again := string(of.AppendKey([]byte("key "))); {
-	case len(again) < 4 || again[:4] != "key ":
+	const prefix = "key "
+	buf := m.protocol.scratch[:0]
+	key := string(of.AppendKey(buf))
+	switch again, ok := bytes.CutPrefix(of.AppendKey(append(buf, prefix...)), []byte(prefix)); {
+	case !ok:
 		m.breach("AppendKey: does not append to its argument")
-	case again[4:] != key:
+	case string(again) != key:
 		m.breach("AppendKey: repeated calls return different bytes for the same state")
 	}
 	return key

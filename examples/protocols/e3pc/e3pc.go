@@ -2,7 +2,7 @@
 // The participants are the only processes. The lowest one coordinates attempt 1, and any of them
 // may start a later attempt, which needs a majority of the transaction's participants.
 //
-// Comments name the bugs in the directory mutants, E01 to E11.
+// Comments name the bugs in the directory mutants, such as E01.
 package e3pc
 
 import (
