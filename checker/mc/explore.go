@@ -186,6 +186,7 @@ func (e *explorer[S, A]) advance() {
 		e.base += uint64(e.level.n)
 		e.level, e.next = e.next, e.level
 		e.next.reset()
+		e.next.free, e.level.free = append(e.next.free, e.level.free...), nil // only next grows
 		e.pos = 0
 		e.report.Depth++
 	}
