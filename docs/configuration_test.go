@@ -17,7 +17,7 @@ import (
 const configurationIntro = "# Configuration reference\n\n" +
 	"This page lists the fields of the two configuration structs. It is generated from their doc " +
 	"comments with\n`go test ./docs -run TestConfigurationReference -update`. The settings of the " +
-	"databases are in [Supported databases](../transactions/databases.md#required-settings),\n" +
+	"databases are in [Required settings](../transactions/settings.md),\n" +
 	"and the flags of `paxoscommit serve` in the [command reference](cli.md).\n"
 
 func TestConfigurationReferenceIsCurrent(t *testing.T) {
