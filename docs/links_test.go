@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -111,6 +112,32 @@ func TestManualListsAllPages(t *testing.T) {
 	for _, page := range pages {
 		if !strings.Contains(read(t, "README.md"), "]("+page+")") {
 			t.Errorf("docs/README.md does not list %s", page)
+		}
+	}
+}
+
+func TestPagesNameExistingMakeTargets(t *testing.T) {
+	t.Parallel()
+	makefile := read(t, "../Makefile")
+	command := regexp.MustCompile("(?m)(?:`|^ *|\\$ )make ([a-z][a-z0-9-]*)")
+	for _, page := range trackedFiles(t, "'*.md'") {
+		for _, m := range command.FindAllStringSubmatch(read(t, page), -1) {
+			if !strings.Contains(makefile, "\n"+m[1]+":") {
+				t.Errorf("%s: the Makefile has no target %s", page, m[1])
+			}
+		}
+	}
+}
+
+func TestAtomicityListHasEveryUnsafeRule(t *testing.T) {
+	onlyStallRecovery := []string{"`other-users`", "`xa-detach`"}
+	list := read(t, "transactions/failures.md")
+	rules := regexp.MustCompile(`(?m)^\| (\S+) \| [^|]*unsafe`).
+		FindAllStringSubmatch(read(t, "transactions/settings.md"), -1)
+	require.NotEmpty(t, rules)
+	for _, m := range rules {
+		if !slices.Contains(onlyStallRecovery, m[1]) && !strings.Contains(list, m[1]) {
+			t.Errorf("transactions/failures.md does not list the unsafe rule %s", m[1])
 		}
 	}
 }
