@@ -358,7 +358,7 @@ func (r *registry) checkRecovery(ctx context.Context, num uint8) error {
 
 // register verifies a database's ID and the cluster's registration there, and writes them if they
 // are missing. Until a server has responded, it can verify and write only the ID. A client that
-// lacks the privilege to create the schema continues without either.
+// lacks the privilege to create the schema continues without either, unless it is strict.
 func (r *registry) register(ctx context.Context, num uint8) error {
 	storeIDs, hasQuorum := []string(nil), true
 	if r.servers != nil {
@@ -397,8 +397,12 @@ func (r *registry) register(ctx context.Context, num uint8) error {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	isAdmitting := !r.joined || r.down[num] != nil
 	switch {
 	case errors.As(err, new(*catalog.NoSchemaError)):
+		if refusal := r.refuseMissingSchema(err); refusal != nil && isAdmitting {
+			return refusal
+		}
 		if ids == "" { // otherwise the catalog has worked, and a revoked privilege may be granted again
 			r.noSchema = r.noSchema.With(num)
 		}
@@ -409,7 +413,7 @@ func (r *registry) register(ctx context.Context, num uint8) error {
 		return r.explainDuplicate(num, now.DatabaseID, err)
 	}
 	r.names[num], r.ids[num] = now.Name, now.DatabaseID
-	if (!r.joined || r.down[num] != nil) && !hasSuffix && now.Own.Number > 0 {
+	if isAdmitting && !hasSuffix && now.Own.Number > 0 {
 		r.suffixes.Store(num, now.Own.Suffix) // never later, because XIDs use the suffix by then
 	}
 	return nil

@@ -680,6 +680,19 @@ func TestMissingSchemaIsReportedOnce(t *testing.T) {
 	})
 }
 
+func TestStrictRefusesMissingSchemaUnlessIgnored(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("Register", &catalog.NoSchemaError{})
+		admit := func(ignored ...string) error {
+			r := l.registry(serversRespond, l.db(1))
+			strict(ignored...)(r.config)
+			return r.admitAll(limited(t))
+		}
+		require.ErrorContains(t, admit(), "database 1: rule schema-privileges")
+		require.NoError(t, admit("schema-privileges"))
+	})
+}
+
 // TestIdentityIsCheckedAgainAfterPrivilegeReturns: MariaDB reports a revoked privilege like a
 // missing schema.
 func TestIdentityIsCheckedAgainAfterPrivilegeReturns(t *testing.T) {

@@ -43,6 +43,16 @@ func (r *registry) checkRules(ctx context.Context, num uint8) (refusal error) {
 	return refusal
 }
 
+// refuseMissingSchema applies Config.Strict to the rule schema-privileges, which a client tests by
+// creating its catalog and not by a query.
+func (r *registry) refuseMissingSchema(err error) error {
+	const rule = "schema-privileges"
+	if !r.config.Strict || slices.Contains(r.config.IgnoreRules, rule) {
+		return nil
+	}
+	return fmt.Errorf("rule %s: %w (or accept the risk in Config.IgnoreRules)", rule, err)
+}
+
 // recheckRules checks a database's rules as they become due, until ctx ends.
 func (r *registry) recheckRules(ctx context.Context, num uint8) {
 	for sleep(ctx, rules.Tick) {
