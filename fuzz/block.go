@@ -42,7 +42,8 @@ func (r *runner) pathOf(i uint64) (path, error) {
 	}
 }
 
-// branches reports whether run i of a campaign starts from a state in the archive.
+// branches reports whether run i of a campaign starts from a state in the archive. Three in
+// eight do; more would cost time, because such runs are long.
 func branches(i uint64) bool { return i%blockRuns >= unguidedRuns && i%8 < 3 }
 
 // run executes and checks run i of a campaign, as runPath does.

@@ -51,14 +51,16 @@ func (r *runner) limitAcceptances(q *round, role core.Role) {
 	n, largestMinority := q.accepted[role.Kind].Len(), r.seats(role.Kind).Len()/2
 	if n < largestMinority && r.oneIn(4) || n == largestMinority && !r.oneIn(5) {
 		q.absent[role.Kind], q.closed = ^q.accepted[role.Kind], true
-		// Either the stale messages arrive too, or the replies are left for a later round.
-		q.since = [...]int{0, math.MaxInt}[r.intN(2)]
+		q.since = math.MaxInt // the replies are left for a later round
+		if r.oneIn(2) {
+			q.since = 0 // they arrive, and so do the stale messages
+		}
 	}
 }
 
-// shunAcceptors usually keeps those that have accepted in a round out of the following rounds,
+// shunMinority usually keeps those that have accepted in a round out of the following rounds,
 // until others accept.
-func (r *runner) shunAcceptors(q *round) {
+func (r *runner) shunMinority(q *round) {
 	switch {
 	case q.accepted == roleSet{}:
 	case !r.isDecided() && r.oneIn(5):

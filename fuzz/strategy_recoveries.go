@@ -77,7 +77,7 @@ func (r *runner) scheduleRecoveries() {
 			continue
 		}
 		r.playRound(&q)
-		r.shunAcceptors(&q)
+		r.shunMinority(&q)
 		if r.oneIn(2) {
 			r.reboot(cmp.Or(q.writer, r.anyNode()))
 		}
@@ -100,7 +100,7 @@ func (r *runner) beginCommit() {
 	for more := true; more; {
 		more = r.wave(&all, r.oneIn(4)) && (r.oneIn(2) || r.plan.minorities && !r.oneIn(4))
 	}
-	r.shunAcceptors(&all)
+	r.shunMinority(&all)
 }
 
 // haveAllVoted reports whether the participants of the first transaction have announced their

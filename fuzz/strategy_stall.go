@@ -14,7 +14,7 @@ type stall struct{}
 
 func (stall) suits(d *drawer) bool {
 	switch {
-	case d.plan.schedule != nil || d.Coverage != nil:
+	case !d.plan.isPlain() || d.Coverage != nil:
 		return false
 	case len(d.config.Txns) == 1:
 		return d.oneIn(8)

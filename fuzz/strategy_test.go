@@ -84,6 +84,21 @@ func TestMinoritiesLeaveConflictingProposals(t *testing.T) {
 	require.True(t, contested[1]*runs[0] > 2*contested[0]*runs[1], "%d of %d runs", contested, runs)
 }
 
+func TestNextQuorumUsuallyAvoidsTheMinority(t *testing.T) {
+	r := newRunner(&Options{Protocol: Protocols()[0], Acceptors: 5})
+	require.NoError(t, r.resetTo(0))
+	last, avoided := round{accepted: roleSet{core.Acceptor: core.SetOf(2, 4)}}, 0
+	for range 100 {
+		var next round
+		r.shunMinority(&last)
+		r.drawQuorum(&next)
+		if next.absent[core.Acceptor] == last.accepted[core.Acceptor] {
+			avoided++
+		}
+	}
+	require.True(t, avoided > 50, "%d of 100; chance gives 10", avoided)
+}
+
 func TestCascadeHidesAnOutcomeFromAnEarlierVictim(t *testing.T) {
 	o := Options{Protocol: core.Named(Protocols(), "3pc"), Faults: Crashes | Timeouts}
 	o.Synchronous = true

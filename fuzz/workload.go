@@ -13,7 +13,7 @@ import (
 
 // drawWorkload draws the transactions. Half of the runs have one. A third have one or two clients
 // with one or two each. A sixth have up to four clients with about six in total. A
-// quorum group of five is costly and matters mostly for its quorums, so it has fewer.
+// quorum group of five is costly and matters mostly for its quorums, so it has fewer transactions.
 func (d *drawer) drawWorkload() {
 	rng, c := d.rng, d.config
 	c.Accounts = c.Layout.RMs + rng.IntN(2)
@@ -65,6 +65,9 @@ func (d *drawer) drawWorkload() {
 	}
 }
 
+// lastSeq is the highest sequence number of a client. core.Stranger reserves the next one.
+const lastSeq = math.MaxUint32 - 1
+
 // drawSkipped draws how many sequence numbers a client skips. Most skip none. The others reach a
 // power of two, or the last number, with one of their transactions.
 func (d *drawer) drawSkipped(txns int) uint32 {
@@ -72,7 +75,7 @@ func (d *drawer) drawSkipped(txns int) uint32 {
 		return 0
 	}
 	edge := int64(1) << [...]int{4, 6, 7, 8, 15, 16, 31, 32}[d.rng.IntN(8)]
-	return uint32(min(max(edge-1-d.rng.Int64N(int64(txns)), 0), math.MaxUint32-int64(txns)))
+	return uint32(min(max(edge-1-d.rng.Int64N(int64(txns)), 0), lastSeq-int64(txns)))
 }
 
 // maxFanOut limits the participants of a transaction in a large layout, times the square of its

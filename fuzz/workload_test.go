@@ -44,18 +44,18 @@ func TestWorkloadsNeedAtomicCommit(t *testing.T) {
 
 func TestRunsOfCheckReachTheLimits(t *testing.T) {
 	var largest runSize
-	var lastSeq uint32
+	var highest uint32
 	eachConfig(t, Protocols()[0], func(c *harness.Config) {
 		for d, n := range sizeOf(c) {
 			largest[d] = max(largest[d], min(n, 256))
 		}
-		lastSeq = max(lastSeq, c.Txns[len(c.Txns)-1].ID.Seq)
+		highest = max(highest, c.Txns[len(c.Txns)-1].ID.Seq)
 	})
 	require.Equal(t, runSize{
 		core.MaxRMs, core.MaxAcceptors, core.MaxLeaders, 0, core.MaxClients, 256, core.MaxRMs,
 		core.MaxRMs,
 	}, largest)
-	require.Equal(t, uint32(math.MaxUint32), lastSeq)
+	require.Equal(t, uint32(math.MaxUint32-1), highest)
 }
 
 // oddOnly is a protocol that rejects some sizes within its limits.

@@ -184,18 +184,22 @@ func (l *leader) answerFromCatchUp(m *core.Message, out *core.Output) bool {
 }
 
 // mustEndBallot reports whether this acceptor must tell the sender of m that a transaction is
-// finished, having learned so by catch-up. The sender's ballot may have no quorum left. Without a
-// colocated acceptor (see leader.isFinished), it would retry forever.
-func (a *acceptor) mustEndBallot(m *core.Message) bool {
+// finished. The sender's ballot may have no quorum left, so it would retry forever.
+//
+// Only an outcome from catch-up shows that the transaction is finished; abstaining does not. A
+// leader with a colocated acceptor needs no notice (see leader.isFinished), and must get none:
+// every server is such a leader, and older servers reject the message.
+func (a *acceptor) mustEndBallot(st *acceptorTx, m *core.Message) bool {
 	isBallot := m.From.Kind == core.Leader && (m.Type == core.MsgPhase1a || m.Type == core.MsgPhase2a)
-	if !isBallot || !a.finished.IsStranger(m.Tx) {
+	if st == nil || !isBallot || !a.finished.IsStranger(m.Tx) {
 		return false
 	}
 	twin := core.Role{Kind: core.Acceptor, ID: m.From.ID}
 	return int(twin.ID) > a.layout.Acceptors || a.layout.NodeOf(twin) != a.layout.NodeOf(m.From)
 }
 
-// handleForget handles that notice. It is no news to an outcome lookup, which goes on.
+// handleForget handles an acceptor's notice that a transaction is finished. That is no news to an
+// outcome lookup, which goes on.
 func (l *leader) handleForget(st *leaderTx, m *core.Message, out *core.Output) {
 	if st == nil || st.isLookup {
 		l.drop(core.DropStale, m.Tx, out)

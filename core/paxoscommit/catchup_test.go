@@ -109,6 +109,23 @@ func TestReplacementAnswersFromCatchUp(t *testing.T) {
 	}
 }
 
+func TestReplacementEndsBallotsOnlyOfRemoteLeadersAfterCatchUp(t *testing.T) {
+	for _, m := range []core.Message{phase1a(1, 1, 1), phase2a(ldrRole(1), 1, aborted(1, 2))} {
+		l := apart(t, 3, 3, 1)
+		remote := newFixture(t, Protocol{Keep: 2}, l, accRole(1))
+		remote.restart(l.NodeOf(accRole(1)), core.Stranger(accRole(1), txID(1)))
+		require.Empty(t, remote.get(m).Gated, "the transaction may be open")
+
+		commit := msg(core.MsgCommit, ldrRole(1), accRole(1))
+		remote.get(commit)
+		require.Equal(t, []string{"acc1->ldr1 forget tx=c1.1 low=0"}, texts(remote.get(m).Gated))
+
+		server, _ := newReplacement(t, 2, 0)
+		server.get(commit)
+		require.Empty(t, server.get(m).Gated, "an older server would reject the message")
+	}
+}
+
 func TestCatchUpStoresOnlyMissingOutcomes(t *testing.T) {
 	p, _ := newReplacement(t, 2, 0)
 	commit := msg(core.MsgCommit, ldrRole(1), accRole(1))

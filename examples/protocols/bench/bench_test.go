@@ -36,12 +36,12 @@ func TestMedianRanksMissesLast(t *testing.T) {
 // These bugs need competing recoveries, with a crash or a stale message at the right moment. E12
 // also needs five participants.
 func TestDefaultBudgetFindsDeepBugsOfE3PC(t *testing.T) {
-	b := bench{module: "..", checkout: "../../..", pattern: "E0[349]|E12", runs: 20_000, seeds: 5}
+	b := bench{module: "..", checkout: "../../..", pattern: "E0[3479]|E12", runs: 20_000, seeds: 5}
 	var table strings.Builder
 	if err := b.run(t.Context(), &table); err != nil {
 		t.Fatal(err)
 	}
-	if text := table.String(); strings.Count(text, " s |")+strings.Count(text, "(1 missed)") != 4 ||
+	if text := table.String(); strings.Count(text, " s |")+strings.Count(text, "(1 missed)") != 5 ||
 		strings.Contains(text, ">") {
 		t.Errorf("want each bug found with four of five seeds:\n%s", text)
 	}
