@@ -19,7 +19,12 @@ func (o *Options) Admit(ctx context.Context) error {
 	if err := o.validate(); err != nil {
 		return err
 	}
-	return admission.Check(o.Protocol, func(p core.Protocol, done func() bool) {
+	return admission.Check(o.Protocol, o.sampler(ctx))
+}
+
+// sampler executes the first runs of a campaign, which reports their violations and errors itself.
+func (o *Options) sampler(ctx context.Context) admission.Sampler {
+	return func(p core.Protocol, done func() bool) {
 		sampled := *o
 		sampled.Protocol, sampled.Coverage = p, nil
 		r := newRunner(&sampled)
@@ -28,10 +33,10 @@ func (o *Options) Admit(ctx context.Context) error {
 			if rarityOf(o.Seed, i) != usual {
 				continue // comparing keys after each step of a large run would take seconds
 			}
-			// The search that follows reports violations and errors.
-			if _, err := r.simulate(path{root: i}, nil); err != nil || done() || ctx.Err() != nil {
+			_, _ = r.simulate(path{root: i}, nil)
+			if done() || ctx.Err() != nil {
 				return
 			}
 		}
-	})
+	}
 }

@@ -5,16 +5,17 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 
 	"paxoscommit/core"
 	"paxoscommit/protocol/internal/derive"
 )
 
-// definition is a validated Role.
+// definition is a validated RoleConfig.
 type definition struct {
-	kind              core.RoleKind
-	perTx, perProcess prototype
+	kind          core.RoleKind
+	perTx, shared prototype
 }
 
 // prototype is an initial state, or the zero value if there is none.
@@ -26,16 +27,16 @@ type prototype struct {
 // prototype returns the initial state for a transaction ID.
 func (d *definition) prototype(id core.TxID) *prototype {
 	if id == (core.TxID{}) {
-		return &d.perProcess
+		return &d.shared
 	}
 	return &d.perTx
 }
 
 // define validates a role and adds it to the definitions.
-func (m *machine) define(r Role) (err error) {
+func (m *machine) define(r RoleConfig) (err error) {
 	switch kinds := core.PlacedKinds(); {
 	case r.Kind == core.Resource || !slices.Contains(kinds[:], r.Kind):
-		return errors.New("Role.Kind must be core.RM, TM, Acceptor, Leader or Registrar")
+		return errors.New("RoleConfig.Kind must be core.RM, TM, Acceptor, Leader or Registrar")
 	case m.definition(r.Kind) != nil:
 		return fmt.Errorf("two roles have the kind %v", core.KindsOf(r.Kind))
 	}
@@ -43,9 +44,9 @@ func (m *machine) define(r Role) (err error) {
 	if d.perTx, err = newPrototype(r.PerTx); err != nil {
 		return fmt.Errorf("PerTx of %v: %w", core.KindsOf(r.Kind), err)
 	}
-	if r.PerProcess != nil {
-		if d.perProcess, err = newPrototype(r.PerProcess); err != nil {
-			return fmt.Errorf("PerProcess of %v: %w", core.KindsOf(r.Kind), err)
+	if r.Shared != nil {
+		if d.shared, err = newPrototype(r.Shared); err != nil {
+			return fmt.Errorf("Shared of %v: %w", core.KindsOf(r.Kind), err)
 		}
 	}
 	m.definitions = append(m.definitions, d)
@@ -66,8 +67,8 @@ func (m *machine) definition(kind core.RoleKind) *definition {
 func defines[H Handler](m *machine) bool {
 	return slices.ContainsFunc(m.definitions, func(d definition) bool {
 		_, perTx := d.perTx.initial.(H)
-		_, perProcess := d.perProcess.initial.(H)
-		return perTx || perProcess
+		_, shared := d.shared.initial.(H)
+		return perTx || shared
 	})
 }
 
@@ -97,17 +98,38 @@ func newPrototype(h Handler) (prototype, error) {
 // checkMethods rejects the mistakes in a handler's methods that the compiler accepts.
 func checkMethods(handler reflect.Type) error {
 	state, restarter := handler.Elem(), reflect.TypeFor[Restarter]()
-	if _, ok := handler.MethodByName("OnRestart"); ok && !handler.Implements(restarter) {
-		return fmt.Errorf("%v.OnRestart would never be called: want OnRestart(*protocol.Tx)", state)
-	}
-	if handler.Implements(reflect.TypeFor[interface{ Invariant([]core.Machine) error }]()) {
-		return fmt.Errorf("%v.Invariant would never be called: declare it on the protocol", state)
-	}
-	for i := range restarter.NumMethod() {
-		if m, ok := state.MethodByName(restarter.Method(i).Name); ok && state.Size() > 0 {
-			return fmt.Errorf("%v.%s would update a copy of the state: give it a pointer receiver",
-				state, m.Name)
+	for i := range handler.NumMethod() {
+		name := handler.Method(i).Name
+		_, isHandler := restarter.MethodByName(name)
+		_, likeRestart := reflect.Zero(handler).Method(i).Interface().(func(*Tx))
+		likeRestart = name == "OnRestart" || likeRestart && strings.HasPrefix(name, "On")
+		var problem string
+		switch {
+		case likeRestart && !handler.Implements(restarter):
+			problem = "would never be called: declare OnRestart(*protocol.Tx), or unexport a helper"
+		case name == "Invariant":
+			problem = "would never be called: declare it on the protocol, or unexport a helper"
+		case isHandler && copiesState(state, name):
+			problem = "would update a copy of the state: give it a pointer receiver"
+		default:
+			continue
 		}
+		return fmt.Errorf("%v.%s %s", state, name, problem)
 	}
 	return nil
+}
+
+// copiesState reports whether a method has a value receiver that holds data. It assumes that t does
+// not override the value method of an embedded struct, which reflection cannot tell.
+func copiesState(t reflect.Type, method string) bool {
+	if _, ok := t.MethodByName(method); !ok {
+		return false
+	}
+	for i := range t.NumField() {
+		f := t.Field(i)
+		if _, ok := f.Type.MethodByName(method); ok && f.Anonymous && f.Type.Kind() == reflect.Struct {
+			return copiesState(f.Type, method)
+		}
+	}
+	return t.Size() > 0
 }

@@ -2,16 +2,18 @@ package protocol
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"paxoscommit/core"
 )
 
 // Send sends a message once the node's log is durable, including all records of the current input.
-// If the node crashes before that, the message is never sent.
+// If the node crashes before that, the message is never sent. It goes to core.Output.Gated.
 //
-// Send sets the fields From, To and Tx, and Members if it is zero. It discards a message to the
-// zero Role, so a handler need not check whether a client has contacted it.
+// Send sets the fields From, To and Tx. It panics if Tx names another transaction: use that
+// transaction's handle. It sets Members if that is zero; any other set replaces the receiver's.
+// It discards a message to the zero core.Role, so a handler need not check whether it has a client.
 func (tx *Tx) Send(to core.Role, m core.Message) { tx.send(&tx.output().Gated, to, &m) }
 
 // SendNow is like Send, but does not wait for the log.
@@ -26,6 +28,7 @@ func (tx *Tx) Broadcast(kind core.RoleKind, ids core.Set, m core.Message) {
 }
 
 func (tx *Tx) send(queue *[]core.Message, to core.Role, m *core.Message) {
+	tx.checkID(m.Tx)
 	if to != (core.Role{}) {
 		m.From, m.To, m.Tx, m.Members = tx.Self(), to, tx.id, cmp.Or(m.Members, tx.members)
 		*queue = append(*queue, *m)
@@ -33,9 +36,14 @@ func (tx *Tx) send(queue *[]core.Message, to core.Role, m *core.Message) {
 }
 
 // Log appends a record to the node's write-ahead log, where it becomes durable later. It sets the
-// fields Role and Tx, and Members if it is zero. For core.RecordForget, see Finished.
+// fields Role, Tx and Members as Send does. A core.RecordForget acts as Finish does, and also
+// finishes the transactions up to its Low.
 func (tx *Tx) Log(r core.Record) {
 	out := tx.output()
+	tx.checkID(r.Tx)
+	if r.Type == core.RecordOutcome {
+		checkOutcome(r.Val)
+	}
 	r.Role, r.Tx, r.Members = tx.Self(), tx.id, cmp.Or(r.Members, tx.members)
 	out.Records = append(out.Records, r)
 	if r.Type == core.RecordForget {
@@ -47,12 +55,13 @@ func (tx *Tx) Log(r core.Record) {
 // as core.Output.Decide does. The outcome must already be durable somewhere. The role that makes
 // the decision logs a core.RecordOutcome instead.
 func (tx *Tx) Learn(outcome core.Value) {
+	checkOutcome(outcome)
 	tx.output().Decide(outcome, tx.Self(), tx.id, tx.members)
 }
 
 // Arm starts or restarts the transaction's timer of a kind. A timer has no duration: it fires once,
 // at any time. Under synchronous timing it fires only if a role in await has failed. A crash
-// disarms all timers.
+// disarms all timers. A forgotten or finished transaction keeps no timer, so Arm has no effect.
 func (tx *Tx) Arm(kind core.TimerKind, await core.Await) {
 	out := tx.output()
 	out.Disarm = tx.withoutTimer(out.Disarm, kind)
@@ -81,4 +90,16 @@ func (tx *Tx) output() *core.Output {
 		panic("protocol: only OnMessage, OnTimer and OnRestart can send, log, learn or set a timer")
 	}
 	return tx.step.out
+}
+
+func (tx *Tx) checkID(id core.TxID) {
+	if id != tx.id && id != (core.TxID{}) {
+		panic(fmt.Sprintf("protocol: field Tx names another transaction, %v: use Tx.Transaction", id))
+	}
+}
+
+func checkOutcome(v core.Value) {
+	if v != core.Committed && v != core.Aborted {
+		panic(fmt.Sprintf("protocol: the outcome is %v: want core.Committed or core.Aborted", v))
+	}
 }

@@ -9,7 +9,7 @@ import (
 
 var recordCounter = core.Own[core.RecordType]("Counter")
 
-// counter is the per-process state of a resource manager: the last branch name that it has used.
+// counter is the shared state of a resource manager: the last branch name that it has used.
 type counter struct{ last uint32 }
 
 func (c *counter) OnMessage(*protocol.Tx, core.Message)   {}
@@ -21,10 +21,10 @@ type branch struct{ name uint32 }
 
 func (b *branch) OnMessage(tx *protocol.Tx, m core.Message) {
 	if m.Type == core.MsgPrepare && b.name == 0 {
-		c := tx.Process().State().(*counter)
+		c := tx.Shared().State().(*counter)
 		c.last++
 		b.name = c.last
-		tx.Process().Log(core.Record{Type: recordCounter, Low: c.last})
+		tx.Shared().Log(core.Record{Type: recordCounter, Low: c.last})
 		tx.Send(tx.Database(), core.Message{Type: core.MsgPrepare, Branch: b.name})
 	}
 }
@@ -35,7 +35,7 @@ func (b *branch) OnRecord(*protocol.Tx, core.Record)   {}
 // A resource manager names each branch from a durable counter. For a whole protocol, see
 // examples/shop.
 func Example() {
-	m := protocol.NewMachine(protocol.Role{Kind: core.RM, PerTx: &branch{}, PerProcess: &counter{}})
+	m := protocol.NewMachine(protocol.RoleConfig{Kind: core.RM, PerTx: &branch{}, Shared: &counter{}})
 
 	// The simulator normally does the rest.
 	rm1 := core.Role{Kind: core.RM, ID: 1}

@@ -59,7 +59,7 @@ func (m *machine) Describe() (facts []core.Fact) {
 // Remember implements core.Rememberer.
 func (m *machine) Remember(do func(core.Role, core.TxID)) {
 	for tx := range m.all {
-		if !tx.isProcess() {
+		if !tx.isShared() {
 			do(tx.Self(), tx.id)
 		}
 	}
@@ -153,7 +153,7 @@ func (m *machine) replay(r *core.Record) error {
 }
 
 func (m *machine) restart() {
-	for tx := range m.all {
+	for _, tx := range slices.Collect(m.all) { // a handler may add a transaction
 		tx.step = &m.step
 		if h, ok := tx.State().(Restarter); ok && !tx.forgotten {
 			h.OnRestart(&tx)
@@ -166,11 +166,11 @@ func (m *machine) open(role core.Role, id core.TxID) (*Tx, error) {
 	var problem string
 	switch i := slices.IndexFunc(m.processes, func(p *process) bool { return p.role == role }); {
 	case i < 0 && m.definition(role.Kind) == nil:
-		problem = "has no handler: pass a Role of its kind to protocol.NewMachine"
+		problem = "has no handler: pass a RoleConfig for it to protocol.NewMachine"
 	case i < 0:
 		problem = "is on another node"
 	case m.processes[i].prototype(id).initial == nil:
-		problem = "has no handler for an input without a transaction: set Role.PerProcess"
+		problem = "has no handler for an input without a transaction: set RoleConfig.Shared"
 	default:
 		tx := Tx{m.processes[i], m.processes[i].open(id), &m.step}
 		tx.touch()

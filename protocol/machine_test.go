@@ -36,9 +36,9 @@ func ignore(*protocol.Tx, *scripted)      {}
 func prepare(_ *protocol.Tx, s *scripted) { s.vote = core.Prepared }
 func arm(tx *protocol.Tx, _ *scripted)    { tx.Arm(core.TimerRetry, core.Await{}) }
 func forget(tx *protocol.Tx, _ *scripted) { tx.Forget() }
-func finish(tx *protocol.Tx, _ *scripted) { tx.Log(core.Record{Type: core.RecordForget}) }
+func finish(tx *protocol.Tx, _ *scripted) { tx.Finish() }
 
-// node hosts rm1, which has per-process state, and tm1.
+// node hosts rm1, which has shared state, and tm1.
 type node struct {
 	core.Machine
 	t *testing.T
@@ -49,8 +49,8 @@ func newNode(t *testing.T) node {
 	l.Place(rm1, 1)
 	l.Place(tm1, 1)
 	m := protocol.NewMachine(
-		protocol.Role{Kind: core.RM, PerTx: &scripted{a: []int{1}}, PerProcess: &scripted{}},
-		protocol.Role{Kind: core.TM, PerTx: &scripted{}})
+		protocol.RoleConfig{Kind: core.RM, PerTx: &scripted{a: []int{1}}, Shared: &scripted{}},
+		protocol.RoleConfig{Kind: core.TM, PerTx: &scripted{}})
 	m.Reset(l, 1)
 	return node{m, t}
 }
@@ -127,7 +127,7 @@ func TestAliasesEndWithTheInput(t *testing.T) {
 	n := newNode(t)
 	n.step(message(rm1, tx1), ignore)
 	n.step(message(rm1, tx2), func(tx *protocol.Tx, s *scripted) {
-		shared := tx.Process().State().(*scripted)
+		shared := tx.Shared().State().(*scripted)
 		shared.a, shared.b = s.a, s.a
 		for other := range tx.Transactions() {
 			*other.State().(*scripted) = *shared
@@ -149,13 +149,13 @@ func TestEffectsNameTheRoleAndTheTransaction(t *testing.T) {
 		tx.SendNow(tx.Database(), m)
 		tx.Broadcast(core.Leader, core.SetOf(2, 64), m)
 		tx.Log(core.Record{Type: core.RecordVote})
-		tx.Process().Log(core.Record{Type: core.RecordBallot})
+		tx.Shared().Log(core.Record{Type: core.RecordBallot})
 		tx.Learn(core.Aborted)
 		tx.Disarm(core.TimerRetry) // the last request for a timer counts
 		tx.Arm(core.TimerRetry, await)
 		tx.Arm(core.TimerFlush, await)
 		tx.Disarm(core.TimerFlush)
-		tx.Process().Disarm(core.TimerRetry)
+		tx.Shared().Disarm(core.TimerRetry)
 	})
 	to := func(kind core.RoleKind, id uint8) core.Message {
 		m.From, m.To, m.Tx, m.Members = rm1, core.Role{Kind: kind, ID: id}, tx1, members
@@ -210,7 +210,7 @@ func TestForgetRecordIsPermanent(t *testing.T) {
 	}
 }
 
-func TestRestartVisitsTheProcessAndThenEachRestoredTransaction(t *testing.T) {
+func TestRestartVisitsTheSharedStateAndThenEachRestoredTransaction(t *testing.T) {
 	n := newNode(t)
 	n.step(record(core.RecordVote, tx3), ignore)
 	n.step(record(core.RecordVote, tx2), forget)
@@ -227,7 +227,7 @@ func TestUnroutableInputIsAnErrorWithoutEffect(t *testing.T) {
 	for want, in := range map[string]*core.Input{
 		"rm2 is on another node": message(core.Role{Kind: core.RM, ID: 2}, tx1),
 		"ldr1 has no handler":    message(core.Role{Kind: core.Leader, ID: 1}, tx1),
-		"set Role.PerProcess":    message(tm1, core.TxID{}),
+		"set RoleConfig.Shared":  message(tm1, core.TxID{}),
 		"no type":                {Type: core.InputMessage},
 		"input type 0":           {},
 	} {
@@ -250,7 +250,7 @@ func TestMisuseInAHandlerPanics(t *testing.T) {
 		"only OnMessage":      {record(core.RecordVote, tx1), arm},
 		"only a transaction":  {message(rm1, core.TxID{}), forget},
 		"tm1 has no database": {message(tm1, tx1), func(tx *protocol.Tx, _ *scripted) { tx.Database() }},
-		"set Role.PerProcess": {message(tm1, tx1), func(tx *protocol.Tx, _ *scripted) { tx.Process() }},
+		"no shared state":     {message(tm1, tx1), func(tx *protocol.Tx, _ *scripted) { tx.Shared() }},
 	} {
 		require.Contains(t, panicOf(func() { newNode(t).step(c.in, c.do) }), want)
 	}
@@ -266,4 +266,32 @@ func TestStatesVisitsEveryStateOfAType(t *testing.T) {
 	}
 	require.Equal(t, map[core.Role]core.Value{rm1: core.NoValue, tm1: core.Prepared}, got)
 	require.Contains(t, panicOf(func() { protocol.States[*branch](machines)(nil) }), "no role has")
+}
+
+func TestInvalidEffectPanics(t *testing.T) {
+	newNode(t).step(message(rm1, tx1), func(tx *protocol.Tx, _ *scripted) {
+		require.Panics(t, func() { tx.Shared().Send(tm1, core.Message{Tx: tx1}) })
+		require.Panics(t, func() { tx.Log(core.Record{Type: core.RecordVote, Tx: tx2}) })
+		require.Panics(t, func() { tx.Log(core.Record{Type: core.RecordOutcome}) })
+		require.Panics(t, func() { tx.Learn(core.Prepared) })
+		require.Panics(t, func() { tx.Transaction(core.TxID{}, 0) })
+	})
+}
+
+func TestHandlerOpensTransactionsWhileIterating(t *testing.T) {
+	n := newNode(t)
+	n.step(record(core.RecordForget, txID(9)), nil)
+	n.step(record(core.RecordVote, tx2), ignore)
+	n.step(record(core.RecordVote, tx3), ignore)
+	var visited []core.TxID
+	n.step(message(rm1, core.TxID{}), func(tx *protocol.Tx, _ *scripted) {
+		for other := range tx.Transactions() {
+			visited = append(visited, other.ID())
+			require.Equal(t, core.SetOf(3), tx.Transaction(tx1, core.SetOf(3)).Members())
+		}
+		require.Equal(t, members, tx.Transaction(tx2, core.SetOf(3)).Members())
+		require.True(t, tx.Transaction(txID(9), 0).Finished())
+	})
+	require.Equal(t, []core.TxID{tx2, tx3}, visited)
+	require.Equal(t, []core.TxID{tx1, tx2, tx3}, n.remembered())
 }

@@ -15,11 +15,11 @@ type process struct {
 	*definition
 	layout   *core.Layout
 	role     core.Role
-	entries  []*entry      // sorted by ID, so the per-process state is first
+	entries  []*entry      // sorted by ID, so the shared state is first
 	finished core.Finished // the transactions that a core.RecordForget covers
 }
 
-// entry is a role's state for one transaction, or with a zero ID its per-process state.
+// entry is a role's state for one transaction, or with a zero ID its shared state.
 type entry struct {
 	id      core.TxID
 	members core.Set
@@ -31,10 +31,10 @@ type entry struct {
 	forgotten bool // it is discarded at the end of the step
 }
 
-func (e *entry) isProcess() bool { return e.id == core.TxID{} }
+func (e *entry) isShared() bool { return e.id == core.TxID{} }
 
 func (e *entry) setMembers(members core.Set) {
-	if members != 0 && !e.isProcess() {
+	if members != 0 && !e.isShared() {
 		e.members = members
 	}
 }
@@ -51,8 +51,8 @@ func (e *entry) setArmed(kind core.TimerKind, armed bool) {
 func (p *process) reset(d *definition, l *core.Layout, role core.Role) {
 	p.definition, p.layout, p.role, p.entries = d, l, role, p.entries[:0]
 	p.finished.Clear()
-	if d.perProcess.initial != nil {
-		p.add(core.TxID{}, d.perProcess.initial)
+	if d.shared.initial != nil {
+		p.add(core.TxID{}, d.shared.initial)
 	}
 }
 
@@ -121,7 +121,7 @@ func (p *process) appendFacts(facts []core.Fact) []core.Fact {
 		add := func(name, text string) {
 			facts = append(facts, core.Fact{Role: p.role, Tx: e.id, Name: name, Value: text})
 		}
-		if !e.isProcess() {
+		if !e.isShared() {
 			add("members", e.members.String())
 		}
 		derive.Describe(e.state, add)

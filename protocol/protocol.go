@@ -43,20 +43,20 @@ type Handler interface {
 // A Restarter is a Handler that acts after a crash, for example to arm its timers again.
 type Restarter interface {
 	Handler
-	// OnRestart is called once the whole log is replayed: first for the per-process state, then for
+	// OnRestart is called once the whole log is replayed: first for the shared state, then for
 	// each transaction that has a record and is not forgotten.
 	OnRestart(tx *Tx)
 }
 
-// Role defines the roles of one kind by their initial states. The machine copies these, and never
-// modifies them. An initial state need not be zero: it can hold empty maps, or parameters.
-type Role struct {
+// RoleConfig defines the roles of one kind by their initial states. The machine copies these, and
+// never modifies them. An initial state need not be zero: it can hold empty maps, or parameters.
+type RoleConfig struct {
 	Kind core.RoleKind
 	// PerTx is the initial state for each transaction.
 	PerTx Handler
-	// PerProcess is optional. It is the initial state that a role's transactions share, such as a
-	// counter or an election. It handles the inputs whose transaction ID is zero. See Tx.Process.
-	PerProcess Handler
+	// Shared is optional. It is the initial state that a role's transactions share, such as a
+	// counter or an election. It handles the inputs whose transaction ID is zero. See Tx.Shared.
+	Shared Handler
 }
 
 // Defaults supplies two methods of core.Protocol. Embed it, and add Name, Limits and New.
@@ -66,7 +66,8 @@ type Defaults struct{}
 func (Defaults) Options() []string { return nil }
 
 // Validate accepts every placement of roles on nodes. Colocated roles share a log and crash
-// together, but share no state.
+// together, but share no state. A protocol can declare its own Validate instead. Either way, the
+// fuzzer and the model checker stay within its Limits.
 func (Defaults) Validate(*core.Layout) error { return nil }
 
 // NewMachine returns a machine that can host any roles of the given kinds. It is also a
@@ -74,7 +75,7 @@ func (Defaults) Validate(*core.Layout) error { return nil }
 //
 // NewMachine panics if a role is invalid, with the name of the field or method at fault. The fuzzer
 // and the model checker report that as an error before their first run.
-func NewMachine(roles ...Role) core.Machine {
+func NewMachine(roles ...RoleConfig) core.Machine {
 	m := &machine{definitions: make([]definition, 0, len(roles))}
 	for _, r := range roles {
 		if err := m.define(r); err != nil {
@@ -97,10 +98,14 @@ func States[H Handler](machines []core.Machine) iter.Seq2[*Tx, H] {
 			if m == nil {
 				continue
 			}
-			if !defines[H](m.(*machine)) {
+			own, ok := m.(*machine)
+			if !ok {
+				panic(fmt.Sprintf("protocol: States: got a %T: pass the machines from NewMachine", m))
+			}
+			if !defines[H](own) {
 				panic(fmt.Sprintf("protocol: States: no role has a state of type %v", reflect.TypeFor[H]()))
 			}
-			for tx := range m.(*machine).all {
+			for tx := range own.all {
 				if state, ok := tx.state.(H); ok && !yield(&tx, state) {
 					return
 				}

@@ -16,7 +16,7 @@ import (
 	"paxoscommit/protocol"
 )
 
-// tidy is a two-phase commit that uses what the examples do not: maps, slices, durable per-process
+// tidy is a two-phase commit that uses what the examples do not: maps, slices, durable shared
 // state, and both ways to forget.
 type tidy struct{ protocol.Defaults }
 
@@ -29,8 +29,8 @@ func (tidy) Limits() (least, most core.Sizes) {
 func (tidy) New() core.Machine {
 	c := &coordinator{votes: map[uint8]core.Value{}}
 	return protocol.NewMachine(
-		protocol.Role{Kind: core.TM, PerTx: c, PerProcess: &counter{}},
-		protocol.Role{Kind: core.RM, PerTx: &relay{}})
+		protocol.RoleConfig{Kind: core.TM, PerTx: c, Shared: &counter{}},
+		protocol.RoleConfig{Kind: core.RM, PerTx: &relay{}})
 }
 
 type coordinator struct {
@@ -54,7 +54,7 @@ func (c *coordinator) OnMessage(tx *protocol.Tx, m core.Message) {
 			c.done = slices.Insert(c.done, i, m.From.ID)
 		}
 		if len(c.done) == tx.Members().Len() {
-			tx.Log(core.Record{Type: core.RecordForget})
+			tx.Finish()
 		}
 	case asks:
 		tx.Broadcast(core.RM, tx.Members(), core.Message{Type: core.MsgPrepare})
@@ -72,10 +72,10 @@ func (c *coordinator) OnMessage(tx *protocol.Tx, m core.Message) {
 
 func (c *coordinator) decide(tx *protocol.Tx, outcome core.Value) {
 	c.outcome = outcome
-	decisions := tx.Process().State().(*counter)
+	decisions := tx.Shared().State().(*counter)
 	decisions.last = min(decisions.last+1, 2)
 	tx.Log(core.Record{Type: core.RecordOutcome, Val: outcome})
-	tx.Process().Log(core.Record{Type: recordCounter, Low: decisions.last})
+	tx.Shared().Log(core.Record{Type: recordCounter, Low: decisions.last})
 	tx.Disarm(core.TimerTakeOver)
 	c.OnRestart(tx)
 }
@@ -115,9 +115,11 @@ func (r *relay) OnMessage(tx *protocol.Tx, m core.Message) {
 	case msgTooLate: // only a delayed prepare of an aborted transaction can still hold locks
 		m.Type = core.MsgAbort
 		fallthrough
-	default:
+	case core.MsgCommit, core.MsgAbort:
 		r.vote = core.NoValue
 		tx.Send(tx.Database(), m)
+	default: // Check must not invent a message
+		panic(m)
 	}
 	if r.vote == core.NoValue {
 		tx.Forget()
@@ -158,4 +160,41 @@ func TestModelCheckerSeesMapsAndSlices(t *testing.T) {
 	r := run(tidy{}, explore.Size{RMs: 1})
 	require.Equal(t, mc.Holds, r.Verdict, r.Violation)
 	require.Equal(t, checker.Invariant, run(ordered{}, explore.Size{RMs: 2}).Violation.Property)
+}
+
+// panicking has an invariant that asks for a type that no role has.
+type panicking struct{ tidy }
+
+func (panicking) Invariant(machines []core.Machine) error {
+	protocol.States[*branch](machines)(nil)
+	return nil
+}
+
+func TestPanicInInvariantIsAViolation(t *testing.T) {
+	c, err := explore.NewConfig(panicking{}, explore.Size{RMs: 1})
+	require.NoError(t, err)
+	r, err := explore.Explore(c, mc.Options{})
+	require.NoError(t, err)
+	require.Regexp(t, "panic: .*no role has.*protocol_test.go", r.Violation.String())
+}
+
+func TestModelCheckerStaysWithinLimits(t *testing.T) {
+	c, err := explore.NewConfig(tidy{}, explore.Size{RMs: 1, Acceptors: 3})
+	require.NoError(t, err)
+	_, err = explore.Explore(c, mc.Options{})
+	require.ErrorContains(t, err, "3 acceptors")
+}
+
+// impure runs the script, which can depend on more than the state.
+type impure struct{ tidy }
+
+func (impure) New() core.Machine {
+	return protocol.NewMachine(protocol.RoleConfig{Kind: core.RM, PerTx: &scripted{}})
+}
+
+func TestNondeterminismIsBlamedOnTheHandler(t *testing.T) {
+	calls := 0
+	script = func(_ *protocol.Tx, s *scripted) { calls++; s.a = []int{calls} }
+	o := fuzz.Options{Protocol: impure{}}
+	require.ErrorContains(t, o.Admit(t.Context()), "a handler is not deterministic")
 }

@@ -20,8 +20,8 @@ func (Protocol) Limits() (least, most core.Sizes) {
 // New returns the state machine of a node.
 func (Protocol) New() core.Machine {
 	return protocol.NewMachine(
-		protocol.Role{Kind: core.TM, PerTx: &coordinator{}},
-		protocol.Role{Kind: core.RM, PerTx: &participant{}})
+		protocol.RoleConfig{Kind: core.TM, PerTx: &coordinator{}},
+		protocol.RoleConfig{Kind: core.RM, PerTx: &participant{}})
 }
 
 var tm = core.Role{Kind: core.TM, ID: 1}

@@ -12,11 +12,12 @@ func (c *Config) admit() error {
 	if err := c.Config.Validate(); err != nil {
 		return err
 	}
-	if err := c.Layout.Suits(c.Protocol); err != nil { // protocol.Defaults does not know the limits
-		return fmt.Errorf("%w: %w", ErrConfig, err)
+	err := admission.Check(c.Protocol, admission.Walks(&c.Config, c.Takeovers))
+	if err == nil && admission.IsDerived(c.Protocol) { // protocol.Defaults does not know the limits
+		err = c.Layout.Suits(c.Protocol)
 	}
-	if err := admission.Check(c.Protocol, admission.Walks(&c.Config, c.Takeovers)); err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
+	if err != nil {
+		return fmt.Errorf("%w: protocol %s: %w", ErrConfig, c.Protocol.Name(), err)
 	}
 	return nil
 }

@@ -40,6 +40,8 @@ func (m *model) path(t *mc.Trace[state, step], then end) ([]harness.Action, *che
 			r.world.Continue(r.took)
 		case ok && then != nothing:
 			r.world.Settle(nil)
+		case len(t.Steps) == 0 && !m.cfg.census: // the simulator checks an invariant only after a step
+			r.do(harness.Action{Type: harness.Settle})
 		}
 		if ok && then == settleAndCheckHistory && r.world.Violation() == nil {
 			var j harness.Judge

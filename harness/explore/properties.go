@@ -71,12 +71,18 @@ func (m *model) properties() []mc.Property[state, step] {
 }
 
 // checkInvariant checks the protocol's own invariant.
-func (m *model) checkInvariant(s state) error {
+func (m *model) checkInvariant(s state) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			detail := harness.DescribePanic(p)
+			err = violationError{&checker.Violation{Property: checker.Invariant, Detail: detail}}
+		}
+	}()
 	var machines [maxParts]core.Machine
 	for i := 1; i < m.n; i++ {
 		machines[i] = m.part(s.parts[i]).data.Machine()
 	}
-	err := m.cfg.Protocol.(core.Invariant).Invariant(machines[1:m.n])
+	err = m.cfg.Protocol.(core.Invariant).Invariant(machines[1:m.n])
 	if err != nil {
 		return violationError{&checker.Violation{Property: checker.Invariant, Detail: err.Error()}}
 	}

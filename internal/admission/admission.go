@@ -9,6 +9,7 @@ import (
 
 	"paxoscommit/checker"
 	"paxoscommit/core"
+	"paxoscommit/protocol"
 )
 
 // A Sampler simulates some runs of a protocol. It stops early once done returns true.
@@ -25,20 +26,38 @@ type Sampler func(p core.Protocol, done func() bool)
 //
 // It is a test, not a proof: it misses a field that no sampled run depends on.
 func Check(p core.Protocol, sample Sampler) error {
-	if err := CheckMethods(p); err != nil || isBuiltIn(p) {
+	if err := CheckMethods(p); err != nil || IsBuiltIn(p) {
 		return err
 	}
-	checked := &contractProtocol{Protocol: p, observed: map[core.Layout]observations{}}
-	sample(checked, func() bool { return checked.breach != nil })
+	return checkContract(&contractProtocol{Protocol: p}, sample)
+}
+
+// CheckStrictly is like Check, and includes the built-in protocols. It also requires a hand-written
+// machine to survive invalid inputs, which a real peer could send, but no search does.
+func CheckStrictly(p core.Protocol, sample Sampler) error {
+	if err := CheckMethods(p); err != nil {
+		return err
+	}
+	return checkContract(&contractProtocol{Protocol: p, invalidInputs: !IsDerived(p)}, sample)
+}
+
+func checkContract(checked *contractProtocol, sample Sampler) error {
+	checked.observed, checked.isDerived = map[core.Layout]observations{}, IsDerived(checked.Protocol)
+	sample(checked.withMarkers(), func() bool { return checked.breach != nil })
 	if checked.breach != nil {
-		return fmt.Errorf("%v: %w\nSee the contract in the documentation of core.Machine",
-			checker.Contract, checked.breach)
+		return fmt.Errorf("%v: %w", checker.Contract, checked.breach)
 	}
 	return nil
 }
 
-// isBuiltIn reports whether p is defined below package core. No command needs to spend time on the
+// IsBuiltIn reports whether p is defined below package core. No command needs to spend time on the
 // contract of those: TestRegisteredProtocolsObeyMachineContract checks it.
-func isBuiltIn(p core.Protocol) bool {
+func IsBuiltIn(p core.Protocol) bool {
 	return strings.HasPrefix(reflect.TypeOf(p).PkgPath(), reflect.TypeFor[core.Role]().PkgPath()+"/")
+}
+
+// IsDerived reports whether the machines of p come from protocol.NewMachine. p must have passed
+// CheckMethods.
+func IsDerived(p core.Protocol) bool {
+	return reflect.TypeOf(p.New()) == reflect.TypeOf(protocol.NewMachine())
 }

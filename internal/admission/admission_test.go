@@ -1,12 +1,14 @@
 package admission_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker/mc"
 	"paxoscommit/core"
+	"paxoscommit/core/paxoscommit"
 	"paxoscommit/core/twophase"
 	"paxoscommit/fuzz"
 	"paxoscommit/harness/explore"
@@ -36,6 +38,7 @@ func (*byPointer) Invariant([]core.Machine) error { return nil }
 func (badQuorate) Quorate() core.RoleKind         { return core.RM }
 func (*badRemember) Remember(func(core.TxID))     {}
 func (*misplaced) Invariant([]core.Machine) error { return nil }
+func (*ownInvariant) Describe() string            { return "" }
 func (*ownInvariant) Invariant() bool             { return true }
 
 func (heirOnly) Inherit(*core.Layout, core.Role, []core.Machine) []core.Message { return nil }
@@ -114,4 +117,61 @@ func TestKeyThatOmitsAFieldIsRejected(t *testing.T) {
 			}
 		}
 	}
+}
+
+// counting is a machine whose key omits its number of requests. It panics on an invalid input.
+type counting struct {
+	core.Machine
+	requests int
+	after    func(requests int, out *core.Output)
+}
+
+func (m *counting) Reset(l *core.Layout, n core.NodeID) { m.requests = 0; m.Machine.Reset(l, n) }
+
+func (m *counting) CopyFrom(src core.Machine) {
+	m.requests = src.(*counting).requests
+	m.Machine.CopyFrom(src.(*counting).Machine)
+}
+
+func (m *counting) Step(in *core.Input, out *core.Output) error {
+	if err := m.Machine.Step(in, out); err != nil {
+		panic(err)
+	}
+	if in.Type == core.InputMessage && in.Msg.Type == core.MsgRequest {
+		m.requests++
+	}
+	m.after(m.requests, out)
+	return nil
+}
+
+func TestOmittedCounterIsRejectedOnlyIfItMatters(t *testing.T) {
+	check := func(after func(int, *core.Output)) error {
+		p := hosting{create: func() core.Machine {
+			return &counting{Machine: twophase.Protocol{}.New(), after: after}
+		}}
+		c, err := explore.NewConfig(p, explore.Size{RMs: 2})
+		require.NoError(t, err)
+		return admission.Check(p, admission.Walks(&c.Config, 0))
+	}
+	require.ErrorContains(t, check(func(requests int, out *core.Output) {
+		if requests == 100 {
+			out.Disarm = append(out.Disarm, core.Timer{})
+		}
+	}), "when this input is repeated")
+	require.NoError(t, check(func(requests int, out *core.Output) {
+		if requests%2 == 0 {
+			slices.Reverse(out.Send)
+		}
+	}))
+}
+
+func TestSampledProtocolHasTheSameInputs(t *testing.T) {
+	p := paxoscommit.Protocol{}.Variant("paxos-commit-keep3")
+	c, err := explore.NewConfig(p, explore.Size{RMs: 1, Acceptors: 3, Leaders: 1, Replacements: 1})
+	require.NoError(t, err)
+	require.NoError(t, admission.CheckStrictly(p, func(sampled core.Protocol, done func() bool) {
+		require.Implements(t, (*core.Questioned)(nil), sampled)
+		require.Equal(t, 3, sampled.(core.Heir).Keeps())
+		admission.Walks(&c.Config, 0)(sampled, done)
+	}))
 }

@@ -25,22 +25,6 @@ const (
 	keyRetries = 40
 )
 
-// contractProtocol wraps a protocol so that its machines are checked against the contract.
-type contractProtocol struct {
-	core.Protocol
-	breach   error // the first breach by any machine
-	observed map[core.Layout]observations
-	scratch  [1024]byte // for keys
-}
-
-// Unwrap returns the wrapped protocol.
-func (p *contractProtocol) Unwrap() core.Protocol { return p.Protocol }
-
-// New returns a contractMachine.
-func (p *contractProtocol) New() core.Machine {
-	return &contractMachine{Machine: p.Protocol.New(), copy: p.Protocol.New(), protocol: p}
-}
-
 // contractMachine runs a machine in lockstep with a copy and a reference, which must respond
 // identically.
 type contractMachine struct {
@@ -53,22 +37,6 @@ type contractMachine struct {
 	inputs    []core.Input // since Reset
 	observed  observations // of layout
 	broken    error        // this machine's first breach since Reset
-}
-
-// observations holds the first response of each state to each input. They outlive runs and
-// restarts, because one machine rarely has the same key twice, even if the key omits a field.
-type observations map[stateInput]*observation
-
-type observation struct {
-	response
-	history []core.Input // the inputs that led to the state
-}
-
-// stateInput is an input together with the key of the state that receives it.
-type stateInput struct {
-	node core.NodeID
-	key  string
-	in   core.Input
 }
 
 // response is a machine's reaction to an input.
@@ -185,41 +153,13 @@ func (m *contractMachine) Step(in *core.Input, out *core.Output) error {
 	default:
 		m.observe(before, in, &byCopy) // not own, whose memory the caller may modify
 	}
-	if len(m.inputs)%invalidInputSteps == 0 {
+	if m.protocol.invalidInputs && len(m.inputs)%invalidInputSteps == 0 {
 		m.sendInvalid(in)
 	}
 	if m.broken == nil && err == nil {
 		*out = own.out
 	}
 	return cmp.Or(m.broken, err)
-}
-
-// observe compares the response to the last input with that of an earlier state with the same key.
-func (m *contractMachine) observe(key string, in *core.Input, r *response) {
-	at, history := stateInput{m.node, key, canonical(in)}, m.inputs[:len(m.inputs)-1]
-	switch known := m.observed[at]; {
-	case known == nil:
-		m.observed[at] = &observation{*r, history}
-	case !r.equal(&known.response) || r.key != known.key:
-		m.diagnose(fmt.Sprintf("AppendKey: states with equal keys respond differently to %s.\n"+
-			"The key omits a field. The other state is the one after %s",
-			inputText(in), historyText(known.history)))
-	}
-}
-
-// canonical clears the unused fields of an input, in which the simulator leaves stale values.
-func canonical(in *core.Input) core.Input {
-	c := core.Input{Type: in.Type}
-	switch in.Type {
-	case core.InputMessage:
-		c.Msg = in.Msg
-	case core.InputTimer:
-		c.Timer = in.Timer
-	case core.InputRecord:
-		c.Rec = in.Rec
-	default:
-	}
-	return c
 }
 
 // respond feeds an input to a machine, and checks that an error has no side effects.
@@ -275,6 +215,11 @@ func (m *contractMachine) survives(in *core.Input) (ok bool) {
 // diagnose records a suspected breach. If the machine is not deterministic, it records that
 // instead.
 func (m *contractMachine) diagnose(what string) {
+	if m.protocol.isDerived { // its copy and key cannot be the cause
+		m.breach("a handler is not deterministic: it must not depend on map iteration order, " +
+			"randomness, a clock or a mutable package variable")
+		return
+	}
 	first := m.replay(m.inputs)
 	for n := range determinismReplays {
 		m.replay(m.inputs[:min(n, len(m.inputs))]) // perturbs state shared between machines

@@ -69,7 +69,7 @@ func (o optionalMethod) diagnose(owner, other reflect.Type) string {
 		return ""
 	case got == nil && o.signature(other) == want.Type:
 		return fmt.Sprintf("it is declared on %v: declare it on %v", other, owner)
-	case got == nil:
+	case got == nil, got != want.Type && !o.affectsVerdict(owner): // an unrelated method
 		return ""
 	case got != want.Type:
 		return fmt.Sprintf("%v declares it as %v, but %v needs %v: correct or rename it", owner, got,
@@ -80,6 +80,14 @@ func (o optionalMethod) diagnose(owner, other reflect.Type) string {
 	default:
 		return fmt.Sprintf("%v lacks another method of %v", owner, o.iface)
 	}
+}
+
+// affectsVerdict reports whether ignoring the method could change the result of a search.
+func (o optionalMethod) affectsVerdict(owner reflect.Type) bool {
+	if o.name == "Inherit" {
+		return owner.Implements(reflect.TypeFor[core.Keeper]())
+	}
+	return o.name != "Describe" && o.name != "Variant"
 }
 
 // signature returns the type of the method of t or *t, without the receiver, or nil.

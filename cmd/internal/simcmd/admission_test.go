@@ -35,3 +35,10 @@ func TestCommandsRunTheAdmissionCheck(t *testing.T) {
 		require.Contains(t, stderr, "The key omits a field", command)
 	}
 }
+
+func TestCommandsReportAMissingInvariant(t *testing.T) {
+	app := newApp(struct{ twophase.Protocol }{})
+	for _, args := range [][]string{{"fuzz", "--runs=9", "--faults=none"}, {"explore"}} {
+		require.Contains(t, app.Exits(t, cli.ExitHolds, "", args...), noInvariant)
+	}
+}

@@ -92,6 +92,9 @@ func (r *exploreResult) notes() (notes output.Report) {
 	if c := r.explored; c.Budget[harness.Die] > 0 && !c.NonBlocking {
 		note("non-blocking was not checked: add --non-blocking")
 	}
+	if lacksInvariant(r.explored.Protocol) {
+		note("custom invariant: " + noInvariant)
+	}
 	return notes
 }
 

@@ -9,6 +9,7 @@ import (
 	"paxoscommit/checker"
 	"paxoscommit/core"
 	"paxoscommit/harness"
+	"paxoscommit/internal/admission"
 	"paxoscommit/internal/cli"
 )
 
@@ -61,6 +62,7 @@ func (r *fuzzResult) writeProperties(b *bytes.Buffer) {
 		{true, "per-participant consistency", "each applies one outcome, exactly once", checker.History},
 		{true, "linearizability", "clients see one order of all transactions", checker.Linearizability},
 		{true, "liveness", liveness, checker.NonBlocking},
+		{lacksInvariant(p), "invariant", noInvariant, checker.Invariant},
 		{hasInvariant, "invariant", "the protocol's own property", checker.Invariant},
 	} {
 		if name := row.property.String(); !strings.EqualFold(name, row.name) {
@@ -70,6 +72,15 @@ func (r *fuzzResult) writeProperties(b *bytes.Buffer) {
 			fmt.Fprintf(b, "  %-28s %s\n", row.name, row.meaning)
 		}
 	}
+}
+
+const noInvariant = "none, because the protocol has no Invariant method"
+
+// lacksInvariant reports whether p is a user's protocol without an invariant. A summary says so,
+// because the method may be misspelled.
+func lacksInvariant(p core.Protocol) bool {
+	_, ok := p.(core.Invariant)
+	return !ok && !admission.IsBuiltIn(p)
 }
 
 // requested returns the faults that the campaign was asked to inject.

@@ -39,7 +39,7 @@ func (p Protocol) Validate(l *core.Layout) error {
 
 // New implements core.Protocol.
 func (Protocol) New() core.Machine {
-	return protocol.NewMachine(protocol.Role{Kind: core.RM, PerTx: &site{}})
+	return protocol.NewMachine(protocol.RoleConfig{Kind: core.RM, PerTx: &site{}})
 }
 
 // Quorate declares that a majority of the participants must survive.
