@@ -19,12 +19,12 @@ func TestEveryState(t *testing.T) {
 		states   uint64
 		isLong   bool
 	}{
-		{"production", Protocol{}, explore.Size{RMs: 2, Timeouts: 1}, 1117, false},
-		{"production", Protocol{}, explore.Size{RMs: 3}, 1692, false},
-		{"production", Protocol{}, explore.Size{RMs: 2, Takeovers: 1}, 172_494, true},
+		{"production", Protocol{}, explore.Size{RMs: 2, Timeouts: 1}, 1131, false},
+		{"production", Protocol{}, explore.Size{RMs: 3}, 2596, false},
+		{"production", Protocol{}, explore.Size{RMs: 2, Takeovers: 1}, 172_536, true},
 		{"remembers", remembering{}, explore.Size{RMs: 2, Takeovers: 1}, 1890, true},
-		{"remembers", remembering{}, explore.Size{RMs: 2, Switches: 1}, 615, true},
-		{"remembers", remembering{}, explore.Size{RMs: 3, Takeovers: 1}, 101_648, true},
+		{"remembers", remembering{}, explore.Size{RMs: 2, Switches: 1}, 604, true},
+		{"remembers", remembering{}, explore.Size{RMs: 3, Takeovers: 1}, 101_649, true},
 	} {
 		if w.isLong && testing.Short() {
 			continue

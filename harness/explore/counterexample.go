@@ -134,7 +134,8 @@ func (r *rerun) message(id uint16) core.Message {
 func (r *rerun) sync(s *state) {
 	for n := 1; n < r.m.n; n++ {
 		records, durable := r.world.Log(core.NodeID(n))
-		for ; durable < len(records) && r.m.part(s.parts[n]).crashFree; durable++ {
+		p := r.m.part(s.parts[n])
+		for ; durable < len(records) && p.crashFree && len(p.data.Unsynced()) == 0; durable++ {
 			r.do(harness.Action{Type: harness.Sync, Node: core.NodeID(n)})
 		}
 	}

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	manyValues   = 16   // of one field: more suggest that it is unbounded
-	sampledParts = 2000 // bounds the cost of a diagnosis
+	manyValues   = 16  // of one field: more suggest that it is unbounded
+	lengthWeight = 3   // a list has few lengths, because its possible contents grow exponentially
+	sampledParts = 200 // of the parts numbered n to 2n; bounds the cost of a diagnosis
 )
 
 // growing names the field of a machine that has taken the most values, if they suggest an infinite
@@ -23,16 +24,16 @@ func (m *model) growing() string {
 		return ""
 	}
 	t := fieldTally{values: map[field]map[any]bool{}}
-	for id := uint32(1); id <= m.parts.n; id += 1 + m.parts.n/sampledParts {
+	for id := uint32(1); id <= m.parts.n; id += 1 + id/sampledParts {
 		d := m.part(id).data
 		t.visited = map[visitedPointer]bool{}
 		t.add(field{d.Node(), "the state"}, reflect.ValueOf(d.Machine()))
 	}
 	fields := slices.SortedFunc(maps.Keys(t.values), func(a, b field) int {
-		return cmp.Or(len(t.values[b])-len(t.values[a]), cmp.Compare(a.node, b.node),
+		return cmp.Or(t.score(b)-t.score(a), cmp.Compare(a.node, b.node),
 			cmp.Compare(a.name, b.name))
 	})
-	if len(fields) == 0 || len(t.values[fields[0]]) <= manyValues {
+	if len(fields) == 0 || t.score(fields[0]) <= manyValues {
 		return ""
 	}
 	f := fields[0]
@@ -75,13 +76,24 @@ func (t *fieldTally) add(f field, v reflect.Value) {
 			t.add(field{f.node, cmp.Or(owner, f.name) + "." + v.Type().Field(i).Name}, v.Field(i))
 		}
 	case kind == reflect.Array, kind == reflect.Slice, kind == reflect.Map && t.visit(v):
-		t.count(field{f.node, "the length of " + f.name}, v.Len())
+		t.count(field{f.node, lengthOf + f.name}, v.Len())
 		if v.Len() <= core.MaxRMs { // the length of a longer one tells enough
 			for _, element := range v.Seq2() {
 				t.add(f, element)
 			}
 		}
 	}
+}
+
+// lengthOf begins the name under which the lengths of a field are counted.
+const lengthOf = "the length of "
+
+// score measures how strongly the values of a field suggest that it is unbounded.
+func (t *fieldTally) score(f field) int {
+	if strings.HasPrefix(f.name, lengthOf) {
+		return lengthWeight * len(t.values[f])
+	}
+	return len(t.values[f])
 }
 
 // visit reports whether a pointer or a map is new.

@@ -11,10 +11,16 @@ const (
 )
 
 // capCopies bounds the copies of each message inside m.taken. Otherwise a machine that keeps
-// resending to its database would have infinitely many states.
+// resending to its database would have infinitely many states. This is a bound, not an exact
+// reduction: a machine could count the copies. An invariant could read that count, so it gets the
+// higher bound for the messages that a role sends to itself.
 func (m *model) capCopies() {
+	toItself := keptCopies
+	if _, ok := m.cfg.Protocol.(core.Invariant); ok {
+		toItself = manyCopies
+	}
 	if !m.cfg.Unreduced {
-		m.cappedCopies = m.taken.Thin(keptCopies) != nil || m.cappedCopies
+		m.cappedCopies = m.taken.ThinEach(keptCopies, toItself) != nil || m.cappedCopies
 	} else if again := m.taken.Thin(manyCopies); again != nil {
 		m.fail("%v sends %v repeatedly without waiting for the response, so the unreduced state space "+
 			"is infinite; its machine must remember that it has sent the request", again.From, again)

@@ -178,21 +178,19 @@ func TestReductionsMatchUnreducedSearchOfRandomProtocols(t *testing.T) {
 	if alsoLong {
 		seeds *= 10
 	}
-	var compared, stalled uint64
+	compared, stalled := map[Size]int{}, false
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			c := newConfig(t, randomProtocol(seed), sizes[seed%uint64(len(sizes))])
-			if m := compareReductions(t, c, 5000); m != nil {
-				compared++
-				if m.stalledLogs {
-					stalled++
-				}
+			z := sizes[seed%uint64(len(sizes))]
+			if m := compareReductions(t, newConfig(t, randomProtocol(seed), z), 5000); m != nil {
+				compared[z]++
+				stalled = stalled || m.stalledLogs
 			}
 		})
 	}
-	t.Logf("compared %d protocols, %d with a stalled log", compared, stalled)
-	require.Greater(t, compared, seeds/3)
-	require.Positive(t, stalled)
+	t.Log("small enough to compare:", compared)
+	require.Len(t, compared, len(sizes))
+	require.True(t, stalled)
 }
 
 // randomProtocol is a seed that determines the transitions of each node's automaton.

@@ -79,13 +79,10 @@ func TestAsymmetricAcceptorDisablesSymmetry(t *testing.T) {
 		}
 	}
 	p := &mutant{Protocol: paxoscommit.Protocol{}, mutate: odd}
-	for size, want := range map[Size]int{
-		{RMs: 1, Acceptors: 3, Leaders: 1, Crashes: 1}: 0,
-		{RMs: 1, Acceptors: 3, Leaders: 1}:             1, // without crashes it makes no difference
-	} {
-		c := newConfig(t, p, size)
-		m := newBounded(t, c)
-		require.Len(t, m.symmetries, want)
+	for crashes := range 2 {
+		z := Size{RMs: 1, Acceptors: 3, Leaders: 1, Crashes: crashes}
+		require.Empty(t, newBounded(t, newConfig(t, p, z)).symmetries)
+		require.Len(t, newBounded(t, newConfig(t, correct, z)).symmetries, 1)
 	}
 }
 

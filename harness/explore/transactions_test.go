@@ -92,3 +92,14 @@ func TestSpaceOfTwoTransactionsNeedsNewerReader(t *testing.T) {
 	require.Equal(t, 4, f.Version)
 	require.Equal(t, 2, f.Size.Txns)
 }
+
+func TestEachTransactionMustRefineTCommit(t *testing.T) {
+	z := Size{RMs: 1, Acceptors: 1, Leaders: 1, Clients: 1, Txns: 2}
+	m := emptyModel(newConfig(t, correct, z))
+	require.Equal(t, z, m.cfg.Size())
+	unprepared, id := m.parts.add()
+	unprepared.rmState = []specs.RMStates{0, specs.RMStates(0).With(0, specs.Committed)}
+	next := m.init
+	next.parts[1] = id
+	require.ErrorContains(t, m.refine(m.init, step{node: 1}, next), "c1.2")
+}

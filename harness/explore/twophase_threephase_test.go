@@ -20,14 +20,14 @@ func TestCountsOfOneCoordinator(t *testing.T) {
 		distinct, generated uint64
 		depth               int
 	}{
-		{twophase.Protocol{}, Size{RMs: 1}, 22, 23, 15},
-		{twophase.Protocol{}, Size{RMs: 2}, 49, 54, 26},
-		{twophase.Protocol{}, Size{RMs: 2, Timeouts: 1}, 312, 426, 29},
-		{twophase.Protocol{}, Size{RMs: 1, Takeovers: 1, Crashes: 1}, 207, 288, 22},
-		{twophase.Protocol{}, Size{RMs: 2, Takeovers: 1, Refusals: 1}, 368, 450, 26},
-		{threephase.Protocol{}, Size{RMs: 2}, 49, 54, 28},
-		{threephase.Protocol{}, Size{RMs: 1, Timeouts: 1}, 68, 86, 19},
-		{threephase.Protocol{Rules: threephase.Course}, Size{RMs: 2, Takeovers: 1}, 271, 331, 28},
+		{twophase.Protocol{}, Size{RMs: 1}, 22, 24, 15},
+		{twophase.Protocol{}, Size{RMs: 2}, 55, 71, 26},
+		{twophase.Protocol{}, Size{RMs: 2, Timeouts: 1}, 326, 509, 29},
+		{twophase.Protocol{}, Size{RMs: 1, Takeovers: 1, Crashes: 1}, 213, 302, 22},
+		{twophase.Protocol{}, Size{RMs: 2, Takeovers: 1, Refusals: 1}, 374, 467, 26},
+		{threephase.Protocol{}, Size{RMs: 2}, 74, 93, 30},
+		{threephase.Protocol{}, Size{RMs: 1, Timeouts: 1}, 79, 107, 21},
+		{threephase.Protocol{Rules: threephase.Course}, Size{RMs: 2, Takeovers: 1}, 399, 598, 30},
 	} {
 		t.Run(w.protocol.Name()+" "+w.size.String(), func(t *testing.T) {
 			skipShortIf(t, w.size.Crashes > 0)

@@ -89,6 +89,9 @@ func TestStalledLogKeepsFirstAndLastCopy(t *testing.T) {
 	require.Equal(t, []core.Ballot{1, 2, 2, 1}, ballots)
 	for _, o := range m.localActions(p) {
 		require.NotEqual(t, harness.Sync, o.action.Type)
+		if o.budget == crash {
+			require.False(t, m.part(o.next).stalled, "the log must sync again after a restart")
+		}
 	}
 }
 
@@ -97,7 +100,7 @@ type withInvariant struct{ core.Protocol }
 
 func (withInvariant) Invariant([]core.Machine) error { return nil }
 
-func TestInvariantKeepsOnlyReductionsThatPreserveMachines(t *testing.T) {
+func TestInvariantDisablesOnlyPartialOrderAndSymmetry(t *testing.T) {
 	r := visit(t, newConfig(t, withInvariant{&mutant{twophase.Protocol{}, asksAgain}}, Size{RMs: 1}))
 	require.Equal(t, mc.Holds, r.Verdict)
 	require.Equal(t, "fused-sync two-copies eager-replies dead-messages", r.Reduction)
@@ -168,4 +171,18 @@ func TestUnboundedStateIsDiagnosedAtEachLimit(t *testing.T) {
 		require.Contains(t, r.Growing, "the length of hoarder.seen of rm1 has taken at least")
 		require.Positive(t, r.Distinct)
 	}
+}
+
+// The contents of a list of two senders double with each element, so it stays short.
+func TestListOfSendersIsDiagnosed(t *testing.T) {
+	p := &annotated{Protocol: twophase.Protocol{}}
+	p.before = func(m *annotatedMachine, in *core.Input, _ *core.Output) bool {
+		if in.Type == core.InputMessage && in.Msg.Type == core.MsgVote && in.Msg.To.Kind == core.TM {
+			m.notes = append(m.notes, in.Msg.From.ID)
+		}
+		return false
+	}
+	r, err := emptyModel(newConfig(t, p, Size{RMs: 2})).explore(mc.Options{MaxStates: 10_000})
+	require.NoError(t, err)
+	require.Contains(t, r.Growing, "the length of annotatedMachine.notes of tm1")
 }

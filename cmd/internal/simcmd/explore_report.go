@@ -9,6 +9,7 @@ import (
 
 	"paxoscommit/checker/mc"
 	"paxoscommit/cmd/internal/output"
+	"paxoscommit/core"
 	"paxoscommit/fuzz"
 	"paxoscommit/harness"
 	"paxoscommit/harness/explore"
@@ -74,10 +75,6 @@ func (r *exploreResult) notes() (notes output.Report) {
 	if r.explored == nil {
 		return nil
 	}
-	if z := &r.flags.size; z.Timeouts > 0 && z.Takeovers == 0 {
-		notes = append(notes, output.Text("warning", "no takeover timeout can fire: "+
-			"see --takeovers"))
-	}
 	if never := r.core.NotInjected; never != nil {
 		notes = append(notes, output.Both("not_injected", never, "note", "requested but never injected: "+
 			strings.Join(never, ", ")))
@@ -96,6 +93,29 @@ func (r *exploreResult) notes() (notes output.Report) {
 		note("custom invariant: " + noInvariant)
 	}
 	return notes
+}
+
+// unchecked lists what a protocol that holds may still get wrong, with the flag that checks it.
+func (r *exploreResult) unchecked() (rows output.Report) {
+	c := r.explored
+	if c == nil || r.stats.Verdict != mc.Holds {
+		return nil
+	}
+	add := func(text string) { rows = append(rows, output.Text("not checked", text)) }
+	for _, kind := range r.core.Unfired {
+		flag := "--timeouts"
+		if kind == core.TimerTakeOver {
+			flag = "--takeovers"
+		}
+		add(fmt.Sprintf("the timer %v is armed, but cannot fire: add %s 1", kind, flag))
+	}
+	if c.Budget[harness.Crash] == 0 {
+		add("recovery, and whether all messages wait for the log: add --crashes 1")
+	}
+	if strings.Contains(r.reduction, "two-copies") {
+		add("more than two identical messages at once inside a node")
+	}
+	return rows
 }
 
 // violated returns the first property that is violated, or nil.
@@ -150,6 +170,8 @@ func (r *exploreResult) write(w io.Writer) error {
 		headline = "Unknown: no violation in any state, but " + harness.ErrVacuous.Error()
 	case s.Verdict == mc.Unknown:
 		headline = "Unknown: no violation in the visited states; " + r.limit()
+	case r.core != nil && r.core.NotInjected != nil:
+		headline += ", but without " + strings.Join(r.core.NotInjected, " or ")
 	}
 	seconds, speed := r.took.Seconds(), perSecond(s.Generated, r.took)
 	memory := float64(s.VisitedBytes) / float64(max(s.Distinct, 1))
@@ -186,6 +208,7 @@ func (r *exploreResult) write(w io.Writer) error {
 		fields = append(fields, output.Text(f.Kind.String(), fmt.Sprintf("%s: %v", f.Property,
 			f.Verdict)))
 	}
+	fields = append(fields, r.unchecked()...)
 	return fields.Write(w, r.flags.json, headline, r.writeActions)
 }
 

@@ -1,0 +1,138 @@
+package explore
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"paxoscommit/checker"
+	"paxoscommit/core"
+	"paxoscommit/core/twophase"
+
+	"github.com/stretchr/testify/require"
+)
+
+// annotated gives each machine of a protocol a list of notes. Its invariant forbids one list.
+type annotated struct {
+	core.Protocol
+	before    func(m *annotatedMachine, in *core.Input, out *core.Output) (consumed bool)
+	forbidden []uint8
+}
+
+func (p *annotated) New() core.Machine { return &annotatedMachine{Machine: p.Protocol.New(), p: p} }
+
+func (p *annotated) Invariant(machines []core.Machine) error {
+	for _, m := range machines {
+		if m != nil && p.forbidden != nil && slices.Equal(m.(*annotatedMachine).notes, p.forbidden) {
+			return fmt.Errorf("the notes are %v", p.forbidden)
+		}
+	}
+	return nil
+}
+
+type annotatedMachine struct {
+	core.Machine
+	p     *annotated
+	notes []uint8
+}
+
+func (m *annotatedMachine) Reset(l *core.Layout, n core.NodeID) {
+	m.notes = nil
+	m.Machine.Reset(l, n)
+}
+
+func (m *annotatedMachine) CopyFrom(src core.Machine) {
+	m.notes = slices.Clone(src.(*annotatedMachine).notes)
+	m.Machine.CopyFrom(src.(*annotatedMachine).Machine)
+}
+
+func (m *annotatedMachine) AppendKey(dst []byte) []byte {
+	return m.Machine.AppendKey(fmt.Append(dst, m.notes))
+}
+
+func (m *annotatedMachine) Step(in *core.Input, out *core.Output) error {
+	if m.p.before(m, in, out) {
+		return nil
+	}
+	return m.Machine.Step(in, out)
+}
+
+// isFirstRequest reports whether a resource manager gets its first request, and notes it as 0.
+func (m *annotatedMachine) isFirstRequest(in *core.Input) bool {
+	if in.Type != core.InputMessage || in.Msg.From.Kind != core.Client || len(m.notes) > 0 {
+		return false
+	}
+	m.notes = []uint8{0}
+	return true
+}
+
+// countsOwnMessages sends itself three identical messages, and notes each delivery as 1.
+func countsOwnMessages(m *annotatedMachine, in *core.Input, out *core.Output) bool {
+	switch g := &in.Msg; {
+	case m.isFirstRequest(in):
+		for range 3 {
+			core.PutMessage(&out.Send, core.MsgQuery, g.To, g.To, g.Tx, g.Members)
+		}
+	case in.Type == core.InputMessage && g.From == g.To:
+		m.notes = append(m.notes, 1)
+		return true
+	}
+	return false
+}
+
+// readsSupersededRecord logs the ballots 1 and 2, and notes each one that its recovery reads.
+func readsSupersededRecord(m *annotatedMachine, in *core.Input, out *core.Output) bool {
+	switch g := &in.Msg; {
+	case m.isFirstRequest(in):
+		out.Write(core.RecordPreCommit, g.To, g.Tx, g.Members).Bal = 1
+		out.Write(core.RecordPreCommit, g.To, g.Tx, g.Members).Bal = 2
+	case in.Type == core.InputRecord && in.Rec.Type == core.RecordPreCommit:
+		m.notes = append(m.notes, uint8(in.Rec.Bal))
+		return true
+	}
+	return false
+}
+
+// announcesEarly is a transaction manager that does not wait for the sync of its decision.
+func announcesEarly(_ *core.Layout, in *core.Input, out *core.Output) {
+	if in.Type == core.InputMessage && in.Msg.To.Kind == core.TM {
+		out.Send, out.Gated = append(out.Send, out.Gated...), out.Gated[:0]
+	}
+}
+
+// answersEarly is a resource manager that reports a commit to its client as soon as it has voted.
+func answersEarly(_ *core.Layout, in *core.Input, out *core.Output) {
+	if m := &in.Msg; in.Type == core.InputMessage && m.Type == core.MsgVote && m.To.Kind == core.RM {
+		client := core.Role{Kind: core.Client, ID: 1}
+		core.PutMessage(&out.Send, core.MsgCommit, m.To, client, m.Tx, m.Members)
+	}
+}
+
+// Each of these bugs lies in what a reduction or the normalization of a part omits.
+func TestReductionsHideNoBug(t *testing.T) {
+	twoPC := twophase.Protocol{}
+	for _, w := range []struct {
+		protocol core.Protocol
+		size     Size
+		want     checker.Property
+	}{
+		{&mutant{twoPC, announcesEarly}, Size{RMs: 1}, checker.Linearizability},
+		{&mutant{twoPC, announcesEarly}, Size{RMs: 1, Deaths: 1}, checker.Durability},
+		{&mutant{twoPC, answersEarly}, Size{RMs: 1}, checker.Linearizability},
+		{&annotated{twoPC, countsOwnMessages, []uint8{0, 1, 1, 1}}, Size{RMs: 1}, checker.Invariant},
+		{
+			&annotated{twoPC, readsSupersededRecord, []uint8{1, 2}},
+			Size{RMs: 1, Crashes: 1},
+			checker.Invariant,
+		},
+		{twoPC, Size{RMs: 1, Txns: 2, Deaths: 1}, checker.NonBlocking},
+	} {
+		for _, unreduced := range []bool{true, false} {
+			c := newConfig(t, w.protocol, w.size)
+			c.Unreduced, c.NonBlocking = unreduced, w.want == checker.NonBlocking
+			r := visit(t, c)
+			require.NotNil(t, r.Violation, "%v in %v with %s", w.want, w.size, r.Reduction)
+			require.Equal(t, w.want, r.Violation.Property)
+		}
+	}
+}
