@@ -43,6 +43,7 @@ func BenchmarkCommand(b *testing.B) {
 							file)
 						said, _ := cmd.Output()
 						b.Logf("%s", said)
+						require.Contains(b, []int{0, 3}, cmd.ProcessState.ExitCode(), "the history is correct")
 						used := cmd.ProcessState.SysUsage().(*syscall.Rusage)
 						seconds := (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 						b.ReportMetric(seconds, "cpu-s")
@@ -98,7 +99,10 @@ func longHistory(model models.Model, ops, lost int) []events.Event {
 	case models.ModelWriteOnce:
 		next = outcomes()
 	case models.ModelKafka:
-		next = messages()
+		var logs [clientsAtScale][]int
+		last = events.Event{F: "poll", Value: json.RawMessage(`[["poll"]]`)}
+		all := busy(ops, clientsAtScale, lost, messages(&logs))
+		return ended(all, last, func() any { return pollAll(&logs) })
 	case models.ModelEcho:
 		next = numbered("echo", true)
 	case models.ModelUniqueIDs:
@@ -281,11 +285,22 @@ func outcomes() caller {
 	}
 }
 
+// pollAll returns the result of a poll of all logs. A message that is never polled counts as lost.
+func pollAll(logs *[clientsAtScale][]int) any {
+	got := map[string][][2]int{}
+	for client, log := range logs {
+		key := fmt.Sprint("k", client)
+		for offset, value := range log {
+			got[key] = append(got[key], [2]int{offset, value})
+		}
+	}
+	return []any{[]any{"poll", got}}
+}
+
 // messages are sent to logs, one for each client, and each client polls its own log. A client
 // advances only after a successful poll, that is, if it keeps its process number.
-func messages() caller {
+func messages(logs *[clientsAtScale][]int) caller {
 	type place struct{ process, done, next int }
-	var logs [clientsAtScale][]int
 	var at [clientsAtScale]place
 	n := 0
 	return func(rng *rand.Rand, process int) (events.Event, func() any) {
