@@ -29,7 +29,8 @@ import (
 )
 
 // A Handler is a pointer to a struct that holds the state of a role. Its methods have pointer
-// receivers. They update the state, and request effects from tx.
+// receivers. They update the state, and request effects from tx. NewMachine rejects a value
+// receiver, but cannot detect one that overrides a method of an embedded empty struct.
 type Handler interface {
 	// OnMessage handles a message. Messages can be lost, duplicated and reordered.
 	OnMessage(tx *Tx, m core.Message)

@@ -36,6 +36,10 @@ func (m *model) capCopies() {
 // That loses no run. A machine does not observe syncs, so each sync of a run can move to just after
 // the write of its record. The log is then empty before that write, and does not stall.
 func (m *model) capRecords(p *part) (stalled bool) {
+	if r := m.taken.Superseded(manyCopies); r != nil {
+		m.fail("the log of %v keeps growing, because its recovery depends on the superseded record "+
+			"%v; it must recover the same state from the last one alone (see core.Record)", r.Role, *r)
+	}
 	before, after := p.data.Unsynced(), m.taken.Unsynced()
 	stalled = p.stalled && len(after) > 0
 	for _, r := range after[min(len(before), len(after)):] {

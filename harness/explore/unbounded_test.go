@@ -186,3 +186,20 @@ func TestListOfSendersIsDiagnosed(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, r.Growing, "the length of annotatedMachine.notes of tm1")
 }
+
+func TestLogThatRecoveryNeedsInFullIsNamed(t *testing.T) {
+	countsRecords := func(m *annotatedMachine, in *core.Input, out *core.Output) bool {
+		if in.Type == core.InputRecord && in.Rec.Type == core.RecordPreCommit {
+			m.notes = append(m.notes, 1)
+			return true
+		}
+		if g := &in.Msg; in.Type == core.InputMessage && g.Type == core.MsgRequest {
+			out.Write(core.RecordPreCommit, g.To, g.Tx, g.Members)
+		}
+		return false
+	}
+	c := newConfig(t, &annotated{twophase.Protocol{}, countsRecords, nil}, Size{RMs: 1, Crashes: 1})
+	_, err := Explore(c, bounded(mc.Options{}))
+	require.ErrorIs(t, err, ErrTooLarge)
+	require.ErrorContains(t, err, "the log of rm1 keeps growing")
+}

@@ -101,7 +101,10 @@ func (r *exploreResult) unchecked() (rows output.Report) {
 	if c == nil || r.stats.Verdict != mc.Holds {
 		return nil
 	}
-	add := func(text string) { rows = append(rows, output.Text("not checked", text)) }
+	var texts []string
+	add := func(text string) {
+		texts, rows = append(texts, text), append(rows, output.Text("not checked", text))
+	}
 	for _, kind := range r.core.Unfired {
 		flag := "--timeouts"
 		if kind == core.TimerTakeOver {
@@ -114,6 +117,9 @@ func (r *exploreResult) unchecked() (rows output.Report) {
 	}
 	if strings.Contains(r.reduction, "two-copies") {
 		add("more than two identical messages at once inside a node")
+	}
+	if texts != nil {
+		rows[0] = output.Both("not_checked", texts, "not checked", texts[0])
 	}
 	return rows
 }

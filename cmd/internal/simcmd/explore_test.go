@@ -26,6 +26,9 @@ func TestExploreJSONIsOneObject(t *testing.T) {
 		require.Greater(t, o[key], 0.0)
 		delete(o, key)
 	}
+	require.Contains(t, o["not_checked"],
+		"the timer retry is armed, but cannot fire: add --timeouts 1")
+	delete(o, "not_checked")
 	require.Equal(t, map[string]any{
 		"world":   "paxos-commit rms=1 acceptors=1 leaders=1 takeovers=1 crashes=1",
 		"verdict": "holds", "distinct": 1919.0, "generated": 3425.0, "depth": 29.0,
