@@ -124,11 +124,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A branch was resolved against its transaction's outcome; the log of {{ $labels.instance }} has the ID"
-          runbook: docs/transactions/failures.md
+          runbook: docs/operations/in-doubt.md
 
       - alert: TxnHeuristicHazard
         expr: paxoscommit_txn_heuristic_hazards_total > 0 unless paxoscommit_txn_heuristic_hazards_total == paxoscommit_txn_heuristic_hazards_total offset 1h
         labels: {severity: critical}
         annotations:
           summary: "A failover may have lost a committed branch; the log of {{ $labels.instance }} has the ID"
-          runbook: docs/transactions/failures.md
+          runbook: docs/operations/in-doubt.md

@@ -204,7 +204,7 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: A branch was resolved against its transaction's outcome; the log of a has the ID
-              runbook: docs/transactions/failures.md
+              runbook: docs/operations/in-doubt.md
       - {eval_time: 1m, alertname: TxnHeuristicHazard, exp_alerts: []}
       - {eval_time: 62m, alertname: TxnHeuristicOutcome, exp_alerts: []}
       - eval_time: 62m
@@ -213,4 +213,4 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: A failover may have lost a committed branch; the log of a has the ID
-              runbook: docs/transactions/failures.md
+              runbook: docs/operations/in-doubt.md

@@ -37,7 +37,7 @@ const refuseIfPublishedSQL = `if exists (select from pg_publication where puball
 	raise using errcode = 'PXC01', message = format('publication %I is FOR ALL TABLES, so new ' ||
 		'tables in schema paxoscommit would stop its subscribers: run txn/schema/postgresql.sql on ' ||
 		'each subscriber (without its grants), then here, then ALTER SUBSCRIPTION ... REFRESH ' ||
-		'PUBLICATION on each subscriber. See docs/transactions/recovery.md',
+		'PUBLICATION on each subscriber. See docs/transactions/postgresql.md',
 		(select min(pubname::text) from pg_publication where puballtables));
 	end if;`
 
