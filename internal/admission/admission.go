@@ -59,5 +59,8 @@ func IsBuiltIn(p core.Protocol) bool {
 // IsDerived reports whether the machines of p come from protocol.NewMachine. p must have passed
 // CheckMethods.
 func IsDerived(p core.Protocol) bool {
-	return reflect.TypeOf(p.New()) == reflect.TypeOf(protocol.NewMachine())
+	// A call of NewMachine would link its reflection into every program: see optionalMethod.lookup.
+	t := reflect.TypeOf(p.New())
+	return t.Kind() == reflect.Pointer &&
+		t.Elem().PkgPath() == reflect.TypeFor[protocol.Tx]().PkgPath()
 }

@@ -63,7 +63,7 @@ func newMachine(p core.Protocol) (m core.Machine, err error) {
 // diagnose returns the mistake in a declaration of the method and its remedy, or "". The method
 // belongs to owner, which is the protocol or its machine, and not to the other of the two.
 func (o optionalMethod) diagnose(owner, other reflect.Type) string {
-	want, _ := o.iface.MethodByName(o.name)
+	want, _ := o.lookup(o.iface)
 	switch got := o.signature(owner); {
 	case owner.Implements(o.iface):
 		return ""
@@ -95,8 +95,47 @@ func (o optionalMethod) signature(t reflect.Type) reflect.Type {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if m := reflect.New(t).MethodByName(o.name); m.IsValid() {
-		return m.Type()
+	m, ok := o.lookup(reflect.PointerTo(t))
+	if !ok {
+		return nil
 	}
-	return nil
+	var in, out []reflect.Type
+	for i := 1; i < m.Type.NumIn(); i++ {
+		in = append(in, m.Type.In(i))
+	}
+	for i := range m.Type.NumOut() {
+		out = append(out, m.Type.Out(i))
+	}
+	return reflect.FuncOf(in, out, m.Type.IsVariadic())
+}
+
+// lookup is t.MethodByName(o.name). Unless that argument is a constant, the linker keeps every
+// exported method of the program, which makes the lesson's WebAssembly much larger.
+func (o optionalMethod) lookup(t reflect.Type) (reflect.Method, bool) {
+	switch o.name {
+	case "Assumptions":
+		return t.MethodByName("Assumptions")
+	case "Describe":
+		return t.MethodByName("Describe")
+	case "Invariant":
+		return t.MethodByName("Invariant")
+	case "Keeps":
+		return t.MethodByName("Keeps")
+	case "Inherit":
+		return t.MethodByName("Inherit")
+	case "KeepsRows":
+		return t.MethodByName("KeepsRows")
+	case "Patient":
+		return t.MethodByName("Patient")
+	case "Questioned":
+		return t.MethodByName("Questioned")
+	case "Quorate":
+		return t.MethodByName("Quorate")
+	case "Remember":
+		return t.MethodByName("Remember")
+	case "Variant":
+		return t.MethodByName("Variant")
+	default:
+		panic("admission: lookup lacks the method " + o.name)
+	}
 }
