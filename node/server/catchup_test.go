@@ -23,20 +23,17 @@ func (s *client) finish(t *testing.T, all [3]*machine, n int) {
 	for first := 1; first <= n; first += together {
 		last := min(first+together-1, n)
 		tx := func(i int) core.TxID { return link.TxOf(uint64(s.IDRange)<<32 | uint64(i)) }
-		accepted := map[core.TxID]bool{}
+		pending := map[core.TxID]bool{}
 		for i := first; i <= last; i++ {
 			s.vote(tx(i))
+			pending[tx(i)] = true
 		}
-		for late := time.After(time.Minute); len(accepted) <= last-first; {
-			select {
-			case m := <-s.received:
-				if m.Type == core.MsgPhase2b && m.From.ID == 3 {
-					accepted[m.Tx] = true
-				}
-			case <-late:
-				require.Fail(t, "too few votes are accepted", "%d", len(accepted))
+		s.receiveUntil(t, func(m core.Message) bool {
+			if m.Type == core.MsgPhase2b && m.From.ID == 3 {
+				delete(pending, m.Tx)
 			}
-		}
+			return len(pending) == 0
+		})
 		for i := first; i <= last; i++ {
 			s.done(tx(i))
 		}

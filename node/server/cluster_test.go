@@ -274,17 +274,28 @@ func (s *client) done(tx core.TxID) {
 	}
 }
 
-// await waits for a message about a transaction that is of one of these types.
-func (s *client) await(t *testing.T, tx core.TxID, types ...core.MsgType) {
+// receiveUntil returns the messages that arrive, up to the first one for which isLast is true. They
+// may concern any open transaction: after a timeout a leader announces the outcome, and tells any
+// client if the transaction's own has left.
+func (s *client) receiveUntil(t *testing.T, isLast func(core.Message) bool) (list []core.Message) {
 	t.Helper()
 	for late := time.After(time.Minute); ; {
 		select {
 		case m := <-s.received:
-			if m.Tx == tx && slices.Contains(types, m.Type) {
-				return
+			list = append(list, m)
+			if isLast(m) {
+				return list
 			}
 		case <-late:
-			require.Fail(t, "no such message arrived", "%v", types)
+			require.Fail(t, "the awaited message has not arrived", "among %d others", len(list))
 		}
 	}
+}
+
+// await waits for a message about a transaction that is of one of these types.
+func (s *client) await(t *testing.T, tx core.TxID, types ...core.MsgType) {
+	t.Helper()
+	s.receiveUntil(t, func(m core.Message) bool {
+		return m.Tx == tx && slices.Contains(types, m.Type)
+	})
 }
