@@ -137,7 +137,7 @@ stage_production_mutants() { make production-mutants; }
 
 stage_protocol_mutants() {
 	make protocol-mutants
-	go run ./internal/gotest examples/protocols -timeout 60m -v -run TestMutants ./parallel -all
+	go run ./internal/gotest examples/protocols -timeout 60m -v -run 'TestMutants|TestEveryState' ./parallel -all
 }
 
 # TLC on the smaller models, and on traces of runs.

@@ -135,16 +135,13 @@ func nativeFuzz(t *testing.T, bug overlay) string {
 	return "seed corpus"
 }
 
-// modelCheck returns after how many states the model checker kills the mutant. Its configurations
-// have one transaction, so a mutant that needs two may survive.
+// modelCheck requires that the model checker kills the mutant, and returns after how many states.
 func modelCheck(t *testing.T, bug overlay) string {
 	t.Helper()
-	out, passed := goTest(t, bug, "-test.run=TestEveryState", "-all")
-	if found := stateFound.FindStringSubmatch(out); found != nil {
-		return found[1]
+	out, _ := goTest(t, bug, "-test.run=TestEveryState", "-all")
+	found := stateFound.FindStringSubmatch(out)
+	if found == nil {
+		t.Fatalf("the model checker misses the bug:\n%s", out)
 	}
-	if !passed {
-		t.Fatal(out)
-	}
-	return "not found"
+	return found[1]
 }

@@ -21,20 +21,23 @@ func TestParallelCommits(t *testing.T) { fuzz.Check(t, parallel.Protocol{}, opti
 
 func FuzzParallelCommits(f *testing.F) { fuzz.Target(f, options) }
 
-// TestEveryState model-checks three small configurations with one range.
+// TestEveryState model-checks small configurations with one range.
 func TestEveryState(t *testing.T) {
-	takeovers := 1
-	if *all {
-		takeovers = 2 // over a million states
-	}
-	for _, c := range []struct {
+	type model struct {
 		size     explore.Size
 		onePhase bool
-	}{
+	}
+	models := []model{
 		{size: explore.Size{Takeovers: 1, Deaths: 1, MayDie: options.MayDie}},
 		{size: explore.Size{Takeovers: 1, Crashes: 1}, onePhase: true},
-		{size: explore.Size{Takeovers: takeovers, Crashes: 1}},
-	} {
+		{size: explore.Size{Takeovers: 1, Crashes: 1}},
+	}
+	if *all {
+		models = append(models,
+			model{size: explore.Size{Takeovers: 1, Txns: 2}},
+			model{size: explore.Size{Takeovers: 2, Crashes: 1}})
+	}
+	for _, c := range models {
 		c.size.RMs, c.size.Acceptors = 1, 1
 		config, err := explore.NewConfig(parallel.Protocol{}, c.size)
 		if err != nil {
