@@ -168,10 +168,18 @@ func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	fakeLegacyServer(t, all[0], all[1], all[2])
 	all[1].start()
 	all[2].start()
-	s = newClient()
 	all[2].awaitLog("msg=ready")
-	require.NoError(t, s.dial(t.Context(), all[2]))
-	require.Less(t, s.IDRange, uint32(1<<membership.RangeBits))
+	// Server 3 falls back to legacy ranges whenever server 2 is not ready, or responds late.
+	d, h := link.Dialer{Address: all[2].setup.Servers[2]}, newClient().Hello
+	eventually(t, func() bool {
+		for range 3 * rangePoolSize {
+			if answer, err := d.Exchange(t.Context(), &h); err != nil ||
+				answer.IDRange >= 1<<membership.RangeBits {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // M5 with five servers: two peers complete a majority, whether the others reject or are down.
