@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"paxoscommit/core"
 	"paxoscommit/internal/link"
 
 	"github.com/stretchr/testify/require"
@@ -21,21 +20,23 @@ func TestStaleDataDirectoryIsRejected(t *testing.T) {
 	t.Parallel()
 	all := start(t)
 	s, third := connect(t, all), all[2]
-	ask := func(m *machine, h link.Hello) *link.Hello {
+	ask := func(m *machine, h link.Hello) (answer *link.Hello) {
 		d := link.Dialer{Address: m.setup.Servers[m.setup.ID-1]}
-		answer, err := d.Exchange(t.Context(), &h)
-		require.NoError(t, err)
+		require.NoError(t, verdict(func() (err error) {
+			answer, err = d.Exchange(t.Context(), &h)
+			return err
+		}))
 		return answer
 	}
 	latest, copied := third.setup.Data, t.TempDir()
 	require.NoError(t, os.CopyFS(copied, os.DirFS(latest)))
-	tx := link.TxOf(uint64(s.IDRange)<<32 | 1)
-	s.vote(tx)
-	for range all {
-		s.await(t, tx, core.MsgPhase2b)
-	}
 	self := newClient().Hello
 	self.Server = 3
+	atCopy := ask(third, self).Position
+	s.vote(link.TxOf(uint64(s.IDRange)<<32 | 1))
+	eventually(t, func() bool {
+		return third.mustQuery(link.AskStatus).Open == 1 && ask(third, self).Position > atCopy
+	})
 	now := ask(third, self)
 	for _, m := range all[:2] {
 		self.StoreID = now.StoreID

@@ -29,7 +29,8 @@ func (s *client) finish(t *testing.T, all [3]*machine, n int) {
 			pending[tx(i)] = true
 		}
 		s.receiveUntil(t, func(m core.Message) bool {
-			if m.Type == core.MsgPhase2b && m.From.ID == 3 {
+			// After a takeover, an acceptor does not acknowledge the vote.
+			if m.Type == core.MsgPhase2b && m.From.ID == 3 || m.Type == core.MsgCommit {
 				delete(pending, m.Tx)
 			}
 			return len(pending) == 0

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -211,7 +212,8 @@ func newClient() *client {
 	}}
 }
 
-// dial stays connected to a server until ctx is done, and returns the result of the first attempt.
+// dial stays connected to a server until ctx is done, and returns the result of the first attempt
+// that does not time out.
 func (s *client) dial(ctx context.Context, m *machine) error {
 	hello, i := s.Hello, m.setup.ID-1
 	var idRange atomic.Uint32 // Dial reconnects concurrently with the test
@@ -230,14 +232,18 @@ func (s *client) dial(ctx context.Context, m *machine) error {
 			}
 		},
 	})
-	select {
-	case err := <-changed:
-		if err == nil {
-			s.IDRange = idRange.Load()
+	for late := time.After(time.Minute); ; {
+		select {
+		case err := <-changed:
+			if err == nil {
+				s.IDRange = idRange.Load()
+			}
+			if failure := net.Error(nil); !errors.As(err, &failure) || !failure.Timeout() {
+				return err
+			}
+		case <-late:
+			return fmt.Errorf("server %d has not answered a client within a minute", m.setup.ID)
 		}
-		return err
-	case <-time.After(time.Minute):
-		return fmt.Errorf("server %d has not answered a client within a minute", m.setup.ID)
 	}
 }
 
@@ -249,7 +255,24 @@ func connect(t *testing.T, all [3]*machine) *client {
 		m.awaitLog("msg=ready")
 		require.NoError(t, s.dial(t.Context(), m))
 	}
+	s.awaitRegistration(t, all)
 	return s
+}
+
+// awaitRegistration waits until all servers have the client's ID range on record. At first only a
+// majority has. The others drop its messages (M8), and this client does not repeat them.
+func (s *client) awaitRegistration(t *testing.T, all [3]*machine) {
+	t.Helper()
+	for i, m := range all {
+		peer := all[(i+1)%len(all)]
+		h := newClient().Hello
+		h.Server, h.StoreID, h.From = uint8(peer.setup.ID), peer.mustQuery(link.AskStatus).StoreID, 1
+		d := link.Dialer{Address: m.setup.Servers[i]}
+		eventually(t, func() bool {
+			answer, err := d.Exchange(t.Context(), &h)
+			return err == nil && slices.Contains(answer.IDRanges, s.IDRange)
+		})
+	}
 }
 
 var rm = core.Role{Kind: core.RM, ID: 1}
@@ -297,5 +320,18 @@ func (s *client) await(t *testing.T, tx core.TxID, types ...core.MsgType) {
 	t.Helper()
 	s.receiveUntil(t, func(m core.Message) bool {
 		return m.Tx == tx && slices.Contains(types, m.Type)
+	})
+}
+
+// awaitAccepted waits until a majority has accepted a vote. An acceptor that gets the vote after a
+// leader has taken over does not acknowledge it, and the leader announces the outcome instead.
+func (s *client) awaitAccepted(t *testing.T, tx core.TxID) {
+	t.Helper()
+	var by core.Set
+	s.receiveUntil(t, func(m core.Message) bool {
+		if m.Tx == tx && m.Type == core.MsgPhase2b {
+			by = by.With(m.From.ID)
+		}
+		return by.Len() > len(s.peers)/2 || m.Tx == tx && m.Type == core.MsgCommit
 	})
 }

@@ -83,6 +83,7 @@ func TestMonitor(t *testing.T) {
 	for _, m := range all {
 		require.NoError(t, s.dial(t.Context(), m))
 	}
+	s.awaitRegistration(t, all)
 	tx := link.TxOf(uint64(s.IDRange)<<32 | 1)
 	s.vote(tx)
 	s.await(t, tx, core.MsgCommit)

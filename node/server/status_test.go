@@ -12,11 +12,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// query sends a status request.
-func (m *machine) query(question string) (*link.Status, error) {
+// query returns the verdict on a status request.
+func (m *machine) query(question string) (st *link.Status, err error) {
 	i := m.setup.ID
 	d := link.Dialer{Address: m.setup.Servers[i-1], Number: i}
-	return d.Ask(m.t.Context(), "shop", 3, question)
+	err = verdict(func() (err error) {
+		st, err = d.Ask(m.t.Context(), "shop", 3, question)
+		return err
+	})
+	return st, err
 }
 
 // mustQuery is query for a request that must succeed.
@@ -44,6 +48,7 @@ func TestStatus(t *testing.T) {
 	for _, m := range all {
 		require.NoError(t, s.dial(t.Context(), m))
 	}
+	s.awaitRegistration(t, all)
 	_, err := all[0].query("x")
 	require.ErrorContains(t, err, `"x" is not a transaction ID`)
 
