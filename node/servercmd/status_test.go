@@ -16,6 +16,7 @@ import (
 	"paxoscommit/internal/link"
 	"paxoscommit/node/server"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -39,23 +40,26 @@ func TestStatusOfServers(t *testing.T) {
 	run(0)
 	run(1)
 	require.NoError(t, all[2].Close())
-	text := app.Exits(t, cli.ExitViolated, "", "status", "--servers", addresses)
+	// awaitStatus repeats the command until it has this result, because a server may start late.
+	awaitStatus := func(wantCode int, want string) (text string) {
+		require.EventuallyWithT(t, func(t *assert.CollectT) {
+			var code int
+			code, text, _ = app.Run("", "status", "--servers", addresses)
+			require.Equal(t, wantCode, code, text)
+			require.Contains(t, text, want)
+		}, time.Minute, 10*time.Millisecond)
+		return text
+	}
+	text := awaitStatus(cli.ExitViolated, "server 1: first start")
 	require.Contains(t, text, "  waiting  ")
 	require.Contains(t, text, "  silent  ")
-	require.Contains(t, text, "server 1: first start")
 	require.Contains(t, text, "connection refused")
 
 	socket, err := net.Listen("tcp", all[2].Addr().String())
 	require.NoError(t, err)
 	all[2] = socket
 	run(2)
-	begin := time.Now()
-	code := cli.ExitViolated
-	for ; code != cli.ExitHolds && time.Since(begin) < time.Minute; time.Sleep(10 * time.Millisecond) {
-		code, text, _ = app.Run("", "status", "--servers", addresses)
-	}
-	require.Equal(t, cli.ExitHolds, code, text)
-	require.Contains(t, text, "  ready  2 of 2  0        0     ")
+	require.Contains(t, awaitStatus(cli.ExitHolds, ""), "  ready  2 of 2  0        0     ")
 	require.Equal(t, "unheard\n", app.Exits(t, cli.ExitUnknown, "", "outcome", "--servers", addresses,
 		"1_1"))
 	for xid, want := range map[string]string{
