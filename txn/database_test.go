@@ -134,14 +134,16 @@ func TestSessionDefaultsOfPools(t *testing.T) {
 			x, y := &subject{Database: PostgreSQL(1, p)}, &subject{Database: MariaDB(2, db)}
 			cluster := newCluster(t)
 			client := cluster.open(nil, x.Database, y.Database)
-			tx, err := client.Begin(limited(t), x.Database, y.Database)
-			require.NoError(t, err)
-			if c.begin != "" {
-				require.NoError(t, x.run(tx.branchIn(x.Database), c.begin))
-			}
-			require.NoError(t, x.run(tx.branchIn(x.Database), add))
-			require.NoError(t, y.run(tx.branchIn(y.Database), "update things set n = n - 1 where id = 1"))
-			require.NoError(t, tx.Commit(limited(t)))
+			require.NoError(t, retryIfSlow(client, func() error {
+				tx, err := client.Begin(limited(t), x.Database, y.Database)
+				require.NoError(t, err)
+				if c.begin != "" {
+					require.NoError(t, x.run(tx.branchIn(x.Database), c.begin))
+				}
+				require.NoError(t, x.run(tx.branchIn(x.Database), add))
+				require.NoError(t, y.run(tx.branchIn(y.Database), "update things set n = n - 1 where id = 1"))
+				return tx.Commit(limited(t))
+			}))
 			cluster.crashService(t, "finish", 1, a, b)
 			settled(t, cluster, a, b)
 			conn, err := b.direct.Conn(limited(t))

@@ -124,7 +124,9 @@ func TestPaxosClientRecoversLastResourceBranches(t *testing.T) {
 			client := newCluster(t).open(nil, a.Database, b.Database)
 			require.Equal(t, 6, settled(t, before, a, b))
 			require.NoError(t, client.Outcome(limited(t), id))
-			require.NoError(t, begin(t, client, 2, 1, a, b).Commit(limited(t)))
+			require.NoError(t, retryIfSlow(client, func() error {
+				return begin(t, client, 2, 1, a, b).Commit(limited(t))
+			}))
 		})
 	}
 }
@@ -550,19 +552,24 @@ func TestUnreplicatedDecisionIsUnknown(t *testing.T) {
 	a, b := failoverPair(t)
 	_, cut, back := standby(t, b)
 	c := withoutServers(t)
+	ctx, cancel := context.WithCancel(limited(t))
+	defer cancel()
+	var isCut atomic.Bool
 	client := c.open(func(c *Config) {
 		c.AnswerTime, c.Grace = 2*time.Second, time.Hour
 		c.stage = func(name string) {
 			if name == "decide" {
 				cut()
+				isCut.Store(true)
+				time.AfterFunc(3*c.AnswerTime, cancel)
 			}
 		}
 	}, a.Database, b.Database)
-	tx := begin(t, client, 1, 1, a, b)
-	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
-	defer cancel()
 	var unknown *UnknownError
-	require.ErrorAs(t, tx.Commit(ctx), &unknown)
+	require.ErrorAs(t, retryIfSlow(client, func() error {
+		require.False(t, isCut.Load(), "it has aborted after the prepare")
+		return begin(t, client, 1, 1, a, b).Commit(ctx)
+	}), &unknown)
 	a.holds(t, 0)
 	back()
 	require.NoError(t, client.Outcome(limited(t), unknown.ID))

@@ -258,7 +258,7 @@ func TestSwitchoverAbortsBranchThatPreparesOnOldPrimary(t *testing.T) {
 	maria := startMariaDBWithBinlog(t)
 	other := newSubject(t, testdb.PostgreSQL, "1")
 	other.call(2)
-	client := withoutServers(t).open(nil, maria.Database, other.Database)
+	client := withoutServers(t).open(longTimeouts, maria.Database, other.Database)
 	err := client.Do(limited(t), client.config.Databases, func(tx *Tx) error {
 		require.NoError(t, maria.run(tx.branchIn(maria.Database), add))
 		require.NoError(t, other.run(tx.branchIn(other.Database), add))

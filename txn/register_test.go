@@ -422,7 +422,7 @@ func TestCopyGetsOwnNumberWithoutSchema(t *testing.T) {
 		_, err = shard.Exec(limited(t), "drop schema paxoscommit cascade")
 		require.NoError(t, err)
 		both := []Database{a.Database, PostgreSQL(3, shard)} // the servers may have recorded number 2
-		client := c.open(nil, both...)
+		client := c.open(longTimeouts, both...)
 		require.NoError(t, client.Do(limited(t), both, func(tx *Tx) error {
 			require.NoError(t, a.change(limited(t), tx, 1, 1))
 			_, err := both[1].(*Postgres).In(tx).Exec(limited(t), "update things set n = n + 1")

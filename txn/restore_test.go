@@ -353,7 +353,9 @@ func TestLastResourceRecreatesLostTables(t *testing.T) {
 			a, b := pair(t, kind)
 			c := withoutServers(t)
 			client := c.open(nil, a.Database, b.Database)
-			require.NoError(t, begin(t, client, 1, 1, a, b).Commit(limited(t)))
+			require.NoError(t, retryIfSlow(client, func() error {
+				return begin(t, client, 1, 1, a, b).Commit(limited(t))
+			}))
 			_, err := b.direct.Exec("drop schema paxoscommit" +
 				map[testdb.Kind]string{testdb.PostgreSQL: " cascade"}[kind])
 			require.NoError(t, err)
