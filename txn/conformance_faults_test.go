@@ -37,7 +37,26 @@ type tap struct {
 	mu    sync.Mutex
 	text  string
 	fault fault
+	held  chan struct{} // closed when the tap holds back a late statement
 	over  chan struct{} // closed when the caller has timed out
+}
+
+// expiresWhenHeld is a context that times out once the tap holds back a statement. A fixed timeout
+// could expire before the statement is sent.
+type expiresWhenHeld struct {
+	context.Context
+	tap *tap
+}
+
+func (c expiresWhenHeld) Done() <-chan struct{} { return c.tap.held }
+
+func (c expiresWhenHeld) Err() error {
+	select {
+	case <-c.tap.held:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
 }
 
 // newTap connects the adapter of a subject through a tap.
@@ -46,7 +65,9 @@ func newTap(t *testing.T, s *subject) *tap {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { socket.Close() })
-	p := &tap{subject: s, address: s.server.Address(), over: make(chan struct{})}
+	p := &tap{
+		subject: s, address: s.server.Address(), held: make(chan struct{}), over: make(chan struct{}),
+	}
 	go func() {
 		for {
 			near, err := socket.Accept()
@@ -131,6 +152,7 @@ func (p *tap) serve(near net.Conn) {
 			_, _ = io.Copy(io.Discard, near) // until the response has arrived and is dropped
 			return
 		case late:
+			close(p.held)
 			<-p.over
 		}
 		if _, err := far.Write(buf[:n]); err != nil {
@@ -170,10 +192,10 @@ func TestAdapterUnderLostRequestsAndResponses(t *testing.T) {
 						require.NoError(t, b.Prepare(limited(t)))
 					}
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-					if f == late {
-						ctx, cancel = context.WithTimeout(t.Context(), 300*time.Millisecond)
-					}
 					defer cancel()
+					if f == late {
+						ctx = expiresWhenHeld{ctx, p}
+					}
 					p.arm(c.text, f)
 					err = c.do(ctx, b)
 					close(p.over)

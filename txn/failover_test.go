@@ -774,15 +774,27 @@ func TestLostOnePhaseCommitHasNoID(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.PostgreSQL)
 	_, err := b.direct.Exec(`create or replace function slow() returns trigger language plpgsql as
-		'begin perform pg_sleep(3); return null; end'; create constraint trigger slow after update
-		on things deferrable initially deferred for each row execute function slow()`)
+		'begin perform pg_advisory_xact_lock(1); return null; end'; create constraint trigger slow
+		after update on things deferrable initially deferred for each row execute function slow()`)
 	require.NoError(t, err)
-	client := newCluster(t).open(nil, a.Database, b.Database)
+	client := newCluster(t).open(longTimeouts, a.Database, b.Database)
+	holder, err := b.direct.Begin()
+	require.NoError(t, err)
+	defer holder.Rollback() //nolint:errcheck // it only holds a lock
+	_, err = holder.Exec("select pg_advisory_xact_lock(1)")
+	require.NoError(t, err)
 	tx, err := client.Begin(limited(t), a.Database, b.Database)
 	require.NoError(t, err)
 	require.NoError(t, b.run(tx.branchIn(b.Database), add))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	ctx, cancel := context.WithCancel(limited(t))
 	defer cancel()
+	go func() { // the caller gives up while the COMMIT waits
+		defer cancel()
+		for waits := false; !waits && sleep(ctx, 10*time.Millisecond); {
+			_ = b.direct.QueryRow("select count(*) > 0 from pg_locks where objid = 1 and not granted").
+				Scan(&waits)
+		}
+	}()
 	var unknown *UnknownError
 	require.ErrorAs(t, tx.Commit(ctx), &unknown)
 	require.Empty(t, unknown.ID)

@@ -2,8 +2,8 @@ package txn
 
 import (
 	"bytes"
-	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -203,18 +203,23 @@ func TestCommitsNeedServerQuorum(t *testing.T) {
 	}
 	twoDie.Store(true)
 	waiting := commit()
-	late, hasty := begin(t, client, 2, 1, a, b), begin(t, client, 3, 1, a, b)
+	late := begin(t, client, 2, 1, a, b)
 	mayCommit := func() error {
 		client.dispatcher.mu.Lock()
 		defer client.dispatcher.mu.Unlock()
 		return client.paxos.checkQuorum(late.id)
 	}
 	require.Eventually(t, func() bool { return mayCommit() != nil }, time.Minute, 10*time.Millisecond)
-	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	err := hasty.Commit(short)
-	require.ErrorIs(t, err, ErrAborted)
-	require.ErrorContains(t, err, "a majority of the servers is unreachable")
+	for limit := 100 * time.Millisecond; ; limit *= 2 { // it may expire before the wait for a quorum
+		hasty := begin(t, client, 3, 1, a, b)
+		short := within(t, limit)
+		err := hasty.Commit(short)
+		require.ErrorIs(t, err, ErrAborted)
+		if strings.Contains(err.Error(), "a majority of the servers is unreachable") {
+			break
+		}
+		require.Less(t, limit, 10*time.Second, "%v", err)
+	}
 	waits := make(chan error, 1)
 	go func() { waits <- late.Commit(limited(t)) }()
 	select {
