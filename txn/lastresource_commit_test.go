@@ -398,6 +398,14 @@ func TestNoCommitRecordOutsideOfTransaction(t *testing.T) {
 			require.ErrorIs(t, tx.Commit(limited(t)), want, driver+query)
 			require.Zero(t, settled(t, c, a, b), driver+query)
 		}
+		if pg, ok := y.Database.(*Postgres); ok { // only the session's status reveals this one
+			tx := begin(t, client, 1, 1, a, y)
+			defer tx.Rollback()
+			_, err := pg.In(tx).Conn().Exec(limited(t), "rollback")
+			require.NoError(t, err)
+			require.ErrorIs(t, tx.Commit(limited(t)), rm.ErrEndedByStatement)
+			require.Zero(t, settled(t, c, a, b))
+		}
 	}
 }
 

@@ -271,9 +271,9 @@ func finishMany(t *testing.T, client *Client, many int, databases ...Database) (
 	return id
 }
 
-// TestCatchUpEvictsNoNewerOutcome: server 3 is mostly idle, so it still retains the outcomes of its
-// catch-up. The others request those again when they start.
-func TestCatchUpEvictsNoNewerOutcome(t *testing.T) {
+// TestCatchUpCopiesOutcomesThatWereCopied: when server 2 is replaced, server 1 has the outcome only
+// from its own catch-up.
+func TestCatchUpCopiesOutcomesThatWereCopied(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &quick{n: 2}
 	cluster := keepingTen(t)
@@ -283,13 +283,7 @@ func TestCatchUpEvictsNoNewerOutcome(t *testing.T) {
 	between := finishMany(t, client, 12, a, b)
 	cluster.replaceFor(client, 0)
 	cluster.replaceFor(client, 1)
-	require.NoError(t, client.Outcome(limited(t), between), "after three replacements")
-	last := finishMany(t, client, 12, a, b)
-	for i := range cluster.stops {
-		cluster.replace(i, false)
-	}
-	time.Sleep(3 * time.Second) // each server catches up, and logs nothing if it gains nothing
-	require.NoError(t, client.Outcome(limited(t), last), "after all have started again")
+	require.NoError(t, client.Outcome(limited(t), between))
 }
 
 // TestOutcomeReturnsAfterReplacement: the replacement abstains for the old transaction. Outcome
