@@ -68,7 +68,7 @@ func (Defaults) Options() []string { return nil }
 
 // Validate accepts every placement of roles on nodes. Colocated roles share a log and crash
 // together, but share no state. A protocol can declare its own Validate instead. Either way, the
-// fuzzer and the model checker stay within its Limits.
+// fuzzer stays within its Limits, and so does the model checker with a machine from NewMachine.
 func (Defaults) Validate(*core.Layout) error { return nil }
 
 // NewMachine returns a machine that can host any roles of the given kinds. It is also a

@@ -158,11 +158,72 @@ func TestOmittedCounterIsRejectedOnlyIfItMatters(t *testing.T) {
 			out.Disarm = append(out.Disarm, core.Timer{})
 		}
 	}), "when this input is repeated")
+	require.ErrorContains(t, check(func(requests int, _ *core.Output) {
+		if requests == 100 {
+			panic("too many requests")
+		}
+	}), "when this input is repeated")
 	require.NoError(t, check(func(requests int, out *core.Output) {
 		if requests%2 == 0 {
 			slices.Reverse(out.Send)
 		}
 	}))
+}
+
+// tallying is a machine whose key omits how many inputs of one type it has received.
+type tallying struct {
+	core.Machine
+	counted core.InputType
+	count   int
+	after   func(count int, in *core.Input, out *core.Output)
+}
+
+func (m *tallying) Reset(l *core.Layout, n core.NodeID) { m.count = 0; m.Machine.Reset(l, n) }
+
+func (m *tallying) CopyFrom(src core.Machine) {
+	m.count = src.(*tallying).count
+	m.Machine.CopyFrom(src.(*tallying).Machine)
+}
+
+func (m *tallying) Step(in *core.Input, out *core.Output) error {
+	if err := m.Machine.Step(in, out); err != nil {
+		return err
+	}
+	if in.Type == m.counted {
+		m.count++
+	}
+	m.after(m.count, in, out)
+	return nil
+}
+
+// check returns the verdict on two-phase commit with machines like m.
+func (m *tallying) check(t *testing.T, size explore.Size) error {
+	t.Helper()
+	p := hosting{create: func() core.Machine {
+		return &tallying{Machine: twophase.Protocol{}.New(), counted: m.counted, after: m.after}
+	}}
+	c, err := explore.NewConfig(p, size)
+	require.NoError(t, err)
+	return admission.Check(p, admission.Walks(&c.Config, 0))
+}
+
+func TestOmittedRetryCounterIsRejected(t *testing.T) {
+	m := tallying{counted: core.InputTimer, after: func(n int, _ *core.Input, out *core.Output) {
+		if n == 100 {
+			out.Arm = nil // it gives up
+		}
+	}}
+	require.ErrorContains(t, m.check(t, explore.Size{RMs: 2, Timeouts: 1}),
+		"when this input is repeated")
+}
+
+func TestOmittedFieldIsRejectedIfItOnlyCausesPanic(t *testing.T) {
+	m := tallying{counted: core.InputRestart, after: func(n int, in *core.Input, _ *core.Output) {
+		if n > 0 && in.Type == core.InputMessage {
+			panic("a message after a restart")
+		}
+	}}
+	require.ErrorContains(t, m.check(t, explore.Size{RMs: 2, Crashes: 1}), "The key omits a field")
 }
 
 func TestSampledProtocolHasTheSameInputs(t *testing.T) {

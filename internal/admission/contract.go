@@ -135,7 +135,7 @@ func (m *contractMachine) Step(in *core.Input, out *core.Output) error {
 		m.copyAgain()
 	}
 	before := m.key(m.Machine)
-	byCopy, _ := m.respond(m.copy, in)
+	byCopy := m.respondOrObservePanic(before, in)
 	if m.changed(m.Machine, before) {
 		m.breach("CopyFrom: shared memory: stepping the copy with %s changes the original", inputText(in))
 	}
@@ -239,7 +239,9 @@ func (m *contractMachine) replay(inputs []core.Input) response {
 	fresh.Reset(m.layout, m.node)
 	last := response{key: m.key(fresh)}
 	for i := range inputs {
-		last, _ = m.respond(fresh, &inputs[i])
+		if panics(func() { last, _ = m.respond(fresh, &inputs[i]) }) {
+			return response{failed: true}
+		}
 	}
 	return last
 }

@@ -46,6 +46,27 @@ func (m *contractMachine) observe(key string, in *core.Input, r *response) {
 	}
 }
 
+// respondOrObservePanic feeds an input to the copy, whose key is given. A panic is a response too:
+// a search would miss it if it visited only another state with that key. The panic continues.
+func (m *contractMachine) respondOrObservePanic(key string, in *core.Input) response {
+	hasReturned := false
+	defer func() {
+		if !hasReturned {
+			m.observe(key, in, &response{failed: true})
+		}
+	}()
+	r, _ := m.respond(m.copy, in)
+	hasReturned = true
+	return r
+}
+
+// panics calls f, and reports whether it has panicked.
+func panics(f func()) (hasPanicked bool) {
+	defer func() { hasPanicked = recover() != nil }()
+	f()
+	return false
+}
+
 // canonical clears the unused fields of an input, in which the simulator leaves stale values.
 func canonical(in *core.Input) core.Input {
 	c := core.Input{Type: in.Type}
@@ -73,12 +94,14 @@ func (m *contractMachine) repeat(in *core.Input, first *response) {
 	var given core.Input
 	var out core.Output
 	same := true
-	for i := 0; i < repetitions && same; i++ {
-		given = *in
-		out.Reset()
-		same = m.copy.Step(&given, &out) == nil && sameEffects(&out, &first.out)
-	}
-	if !same || m.key(m.copy) != first.key {
+	hasPanicked := panics(func() {
+		for i := 0; i < repetitions && same; i++ {
+			given = *in
+			out.Reset()
+			same = m.copy.Step(&given, &out) == nil && sameEffects(&out, &first.out)
+		}
+	})
+	if hasPanicked || !same || m.key(m.copy) != first.key {
 		m.diagnose("AppendKey: states with equal keys respond differently to " + inputText(in) +
 			".\nThe key omits a field that changes when this input is repeated")
 	}
