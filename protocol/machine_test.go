@@ -210,6 +210,18 @@ func TestForgetRecordIsPermanent(t *testing.T) {
 	}
 }
 
+func TestRestartVisitsEachRestoredTransactionOnceIfHandlerOpensAnother(t *testing.T) {
+	n := newNode(t)
+	n.step(record(core.RecordVote, tx2), ignore)
+	n.step(record(core.RecordVote, tx3), ignore)
+	var got []core.TxID
+	n.step(&core.Input{Type: core.InputRestart}, func(tx *protocol.Tx, _ *scripted) {
+		got = append(got, tx.ID())
+		tx.Transaction(tx1, members)
+	})
+	require.Equal(t, []core.TxID{{}, tx2, tx3}, got)
+}
+
 func TestRestartVisitsTheSharedStateAndThenEachRestoredTransaction(t *testing.T) {
 	n := newNode(t)
 	n.step(record(core.RecordVote, tx3), ignore)

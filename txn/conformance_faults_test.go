@@ -37,26 +37,19 @@ type tap struct {
 	mu    sync.Mutex
 	text  string
 	fault fault
-	held  chan struct{} // closed when the tap holds back a late statement
+	held  func()        // called when the tap holds back a late statement
 	over  chan struct{} // closed when the caller has timed out
 }
 
-// expiresWhenHeld is a context that times out once the tap holds back a statement. A fixed timeout
-// could expire before the statement is sent.
-type expiresWhenHeld struct {
-	context.Context
-	tap *tap
-}
+// timesOut is a context whose cancellation looks like a timeout. A fixed one could expire before
+// a statement is sent.
+type timesOut struct{ context.Context }
 
-func (c expiresWhenHeld) Done() <-chan struct{} { return c.tap.held }
-
-func (c expiresWhenHeld) Err() error {
-	select {
-	case <-c.tap.held:
+func (c timesOut) Err() error {
+	if c.Context.Err() != nil {
 		return context.DeadlineExceeded
-	default:
-		return nil
 	}
+	return nil
 }
 
 // newTap connects the adapter of a subject through a tap.
@@ -65,9 +58,7 @@ func newTap(t *testing.T, s *subject) *tap {
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { socket.Close() })
-	p := &tap{
-		subject: s, address: s.server.Address(), held: make(chan struct{}), over: make(chan struct{}),
-	}
+	p := &tap{subject: s, address: s.server.Address(), over: make(chan struct{})}
 	go func() {
 		for {
 			near, err := socket.Accept()
@@ -152,7 +143,7 @@ func (p *tap) serve(near net.Conn) {
 			_, _ = io.Copy(io.Discard, near) // until the response has arrived and is dropped
 			return
 		case late:
-			close(p.held)
+			p.held()
 			<-p.over
 		}
 		if _, err := far.Write(buf[:n]); err != nil {
@@ -194,7 +185,7 @@ func TestAdapterUnderLostRequestsAndResponses(t *testing.T) {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
 					if f == late {
-						ctx = expiresWhenHeld{ctx, p}
+						ctx, p.held = timesOut{ctx}, cancel
 					}
 					p.arm(c.text, f)
 					err = c.do(ctx, b)

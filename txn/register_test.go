@@ -775,3 +775,18 @@ func TestXIDSuffixIsFixedAtAdmission(t *testing.T) {
 		require.Equal(t, before, r.namespace(1))
 	})
 }
+
+func TestStrictRefusesMissingSchemaOnlyAtAdmission(t *testing.T) {
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		l.db(1).fail("Check", errScriptDown)
+		r := l.registry(serversRespond, l.db(1), l.db(2))
+		strict()(r.config)
+		require.NoError(t, r.admitAll(limited(t)))
+		require.NoError(t, r.joinAll(limited(t)))
+		l.db(1).fail("Check", nil)
+		l.db(1).fail("Register", &catalog.NoSchemaError{})
+		l.db(2).fail("Register", &catalog.NoSchemaError{})
+		require.ErrorContains(t, r.admitLate(limited(t), 1), "rule schema-privileges")
+		require.NoError(t, r.register(limited(t), 2), "a running client keeps recovering")
+	})
+}

@@ -93,6 +93,28 @@ func readsSupersededRecord(m *annotatedMachine, in *core.Input, out *core.Output
 	return false
 }
 
+// announcesAfterSilentStep logs a commit, and sends itself two messages. It ignores the first, and
+// announces the commit on the second, without waiting for the sync.
+func announcesAfterSilentStep(m *annotatedMachine, in *core.Input, out *core.Output) bool {
+	g := &in.Msg
+	switch {
+	case in.Type != core.InputMessage || g.To.Kind != core.TM:
+		return false
+	case g.From == g.To:
+		if m.notes = append(m.notes, 1); len(m.notes) == 2 {
+			rm := core.Role{Kind: core.RM, ID: 1}
+			core.PutMessage(&out.Send, core.MsgCommit, g.To, rm, g.Tx, g.Members)
+		}
+	case m.Machine.Step(in, out) == nil && slices.ContainsFunc(out.Records, func(r core.Record) bool {
+		return r.Type == core.RecordOutcome && r.Val == core.Committed
+	}):
+		for range 2 {
+			core.PutMessage(&out.Send, core.MsgQuery, g.To, g.To, g.Tx, g.Members)
+		}
+	}
+	return true
+}
+
 // announcesEarly is a transaction manager that does not wait for the sync of its decision.
 func announcesEarly(_ *core.Layout, in *core.Input, out *core.Output) {
 	if in.Type == core.InputMessage && in.Msg.To.Kind == core.TM {
@@ -118,6 +140,7 @@ func TestReductionsHideNoBug(t *testing.T) {
 	}{
 		{&mutant{twoPC, announcesEarly}, Size{RMs: 1}, checker.Linearizability},
 		{&mutant{twoPC, announcesEarly}, Size{RMs: 1, Deaths: 1}, checker.Durability},
+		{&annotated{twoPC, announcesAfterSilentStep, nil}, Size{RMs: 1, Deaths: 1}, checker.Durability},
 		{&mutant{twoPC, answersEarly}, Size{RMs: 1}, checker.Linearizability},
 		{&annotated{twoPC, countsOwnMessages, []uint8{0, 1, 1, 1}}, Size{RMs: 1}, checker.Invariant},
 		{

@@ -182,6 +182,32 @@ func TestLegacyRangesUntilMajorityIsUpgraded(t *testing.T) {
 	})
 }
 
+func TestUpgradedMajorityAllocatesNewRangesIfLegacyPeerRespondsFirst(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.peers[1].respond = func(_, response *link.Hello) error {
+			response.NewRanges = nil
+			return nil
+		}
+		c.peers[3].respond = func(request, _ *link.Hello) error {
+			if request.Kind() == link.KindRegisterRanges {
+				c.mu.Unlock() // so that the other peer can respond
+				defer c.mu.Lock()
+				time.Sleep(10 * time.Millisecond)
+			}
+			return nil
+		}
+		c.start()
+		elapse(2 * time.Second)
+		isLegacy := false
+		for range 3 * rangePoolSize {
+			isLegacy = membership.IsLegacy(c.mustRequest(c.hello(0)).IDRange) || isLegacy
+		}
+		elapse(500 * time.Millisecond) // the slow peer finishes its responses
+		require.False(t, isLegacy)
+	})
+}
+
 // M5 with five servers: two peers complete a majority, whether the others reject or are down.
 func TestRangeIsAllocatedOnceMajorityHasRegisteredIt(t *testing.T) {
 	t.Parallel()
