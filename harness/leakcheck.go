@@ -225,9 +225,11 @@ func (k *lowWaterMarks) hear(m *core.Message) {
 }
 
 // step records the mark that an input carries, and the marks that the node could have written in
-// response: in these records or, if database is set, in a database entry. log is the node's log.
-func (k *lowWaterMarks) step(in *core.Input, records, log []core.Record, database bool) {
-	if in.Type == core.InputMessage && in.Msg.Low > 0 && (len(records) > 0 || !isLate(&in.Msg, log)) {
+// response: in its records or, if database is set, in a database entry. log is the node's log.
+func (k *lowWaterMarks) step(in *core.Input, out *core.Output, log []core.Record, database bool) {
+	records := out.Records
+	if in.Type == core.InputMessage && in.Msg.Low > 0 &&
+		(len(records) > 0 || !isLate(&in.Msg, log) && !isUnknown(out)) {
 		k.hear(&in.Msg)
 	}
 	if len(k.heard) == 0 {
@@ -252,6 +254,14 @@ func isLate(m *core.Message, log []core.Record) bool {
 		}
 	}
 	return false
+}
+
+// isUnknown reports whether a machine has dropped a message because it does not know the
+// transaction, as a restarted leader does with a response. It may ignore that mark too.
+func isUnknown(out *core.Output) bool {
+	return slices.ContainsFunc(out.Dropped, func(d core.Drop) bool {
+		return d.Reason == core.DropUnknown
+	})
 }
 
 // wrote records that a role has logged an entry for a transaction. The entry can carry any mark
