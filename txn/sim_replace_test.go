@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"paxoscommit/internal/link"
@@ -92,6 +93,27 @@ func (r *simRun) replaceServer(name string) (done bool) {
 	return false
 }
 
+// simStopped stands for the data directory of a machine that the operator has stopped for good.
+const simStopped = "stopped"
+
+// replaceSuperseded applies the remedy for two replacements of one server that have superseded each
+// other (docs/internals/membership.md, Limits): it stops both, and starts a third, once. A
+// replacement that no peer has fenced must join without help.
+func (r *simRun) replaceSuperseded() {
+	isSuperseded := func(name string) bool {
+		_, isFenced := r.fenced.Load(name)
+		m := r.machine(name)
+		return isFenced && !m.isReady && m.data == ""
+	}
+	for _, name := range r.servers() {
+		if isSuperseded(name+"b") && isSuperseded(name+"c") {
+			r.count("superseded each other")
+			r.startWith(name+"c", simStopped)
+			r.startWith(name+"b", "+")
+		}
+	}
+}
+
 func (r *simRun) startWith(name, data string) {
 	r.mu.Lock()
 	r.machines[name] = simMachine{data: data}
@@ -134,21 +156,32 @@ func (p *paxosMode) openAtServers() (open string) {
 	return open
 }
 
-// simReady records when a server reports that it is ready.
+// simReady records when a server reports that it is ready, and which machines it has fenced.
 type simReady struct {
 	slog.Handler
+	fenced  *sync.Map
 	onReady func()
 }
 
 func (s simReady) Enabled(context.Context, slog.Level) bool { return true }
 
 func (s simReady) WithAttrs(all []slog.Attr) slog.Handler {
-	return simReady{s.Handler.WithAttrs(all), s.onReady}
+	return simReady{s.Handler.WithAttrs(all), s.fenced, s.onReady}
 }
 
 func (s simReady) Handle(ctx context.Context, r slog.Record) error {
 	if r.Message == "ready" {
 		s.onReady()
+	}
+	if r.Message == "rejected connection" {
+		attrs := map[string]string{}
+		for a := range r.Attrs {
+			attrs[a.Key] = a.Value.String()
+		}
+		if attrs["err"] == link.ErrReplaced.Error() {
+			machine, _, _ := strings.Cut(attrs["from"], ":")
+			s.fenced.Store(machine, true)
+		}
 	}
 	if !s.Handler.Enabled(ctx, r.Level) {
 		return nil
@@ -170,6 +203,9 @@ func (r *simRun) awaitLaunch(ctx context.Context, h *simtime.Host) bool {
 
 // server runs the server of a machine.
 func (r *simRun) server(ctx context.Context, h *simtime.Host) {
+	if r.machine(h.Name).data == simStopped {
+		return
+	}
 	isSpare, id, machines := r.awaitLaunch(ctx, h), int(h.Name[len("server")]-'0'), r.servers()
 	machines[id-1] = h.Name
 	l, err := h.Listen("tcp", ":7")
@@ -185,12 +221,13 @@ func (r *simRun) server(ctx context.Context, h *simtime.Host) {
 	}
 	ready := m
 	ready.isReady = true
+	onReady := func() { r.setMachine(h.Name, ready) }
 	tap := func(frame []byte) error { return r.checkVoter(h.Name+m.data, frame) }
 	err = server.Run(ctx, server.Config{
 		Cluster: "sim", ID: id, Servers: simAddresses(machines), Data: "log" + m.data, LogSize: 4000,
 		New:      h.Life == 1 || !losesDisk, // an operator does not start such a server as a new one
 		Replace:  h.Life > 1 && losesDisk || m.data != "" || isSpare,
-		Log:      slog.New(simReady{r.log.Handler(), func() { r.setMachine(h.Name, ready) }}),
+		Log:      slog.New(simReady{r.log.Handler(), &r.fenced, onReady}),
 		Listener: tappedListener{l, tap}, Disk: r.disk(ctx, h), Random: h.Random,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			conn, err := r.dial(ctx, h, address)
