@@ -79,6 +79,11 @@ func (s *server) checkResponse(h *link.Hello) error {
 	case h.PeerStoreID == "" || h.PeerStoreID == s.members.ID():
 		return nil
 	case slices.Contains(s.members.Replaced(), h.PeerStoreID):
+		if slices.Contains(h.ReplacedStores, s.members.ID()) {
+			return fmt.Errorf("two replacements of server %d have superseded each other, as server %d "+
+				"reports. Stop both, and start a third with --replace and an empty data directory",
+				s.ID, h.Server)
+		}
 		return fmt.Errorf("server %d has a stale data directory", h.Server)
 	}
 	err := fmt.Errorf("%w: server %d knows server %d by another store ID than that of %s. Start this "+

@@ -3,6 +3,7 @@
 package server
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -32,6 +33,10 @@ func TestStoreIDMismatchRejectsPeerOrStopsServer(t *testing.T) {
 			response: link.Hello{StoreID: known, PeerStoreID: lost},
 			rejected: "3 has a stale data directory",
 		},
+		"replacements supersede each other": {
+			response: link.Hello{StoreID: known, PeerStoreID: lost, ReplacedStores: []string{own}},
+			rejected: "two replacements of server 2 have superseded each other",
+		},
 		"server missed a replacement": {
 			response: link.Hello{StoreID: "X", ReplacedStores: []string{known}},
 			fatal:    "data predates the replacement of server 3",
@@ -49,6 +54,9 @@ func TestStoreIDMismatchRejectsPeerOrStopsServer(t *testing.T) {
 				h.ReplacedStores = tc.response.ReplacedStores
 				if h.PeerStoreID == own {
 					h.PeerStoreID = request.StoreID
+				}
+				if slices.Contains(h.ReplacedStores, own) {
+					h.ReplacedStores = []string{request.StoreID}
 				}
 				return nil
 			})
