@@ -303,8 +303,9 @@ func TestOutcomeReturnsAfterReplacement(t *testing.T) {
 		defer client.dispatcher.mu.Unlock()
 		return link.RangeOf(unused.id) != client.paxos.session.idRange
 	}, time.Minute, 10*time.Millisecond)
-	unused.Rollback()               // the servers never hear of it
-	for _, i := range []int{1, 2} { // an idle server would keep the old vote, if it ever got one
+	unused.Rollback() // the servers never hear of it
+	// A commit needs only two servers. Stopping one makes the others see enough commits to forget.
+	for _, i := range []int{1, 2} {
 		cluster.stops[i]()
 		for range 15 {
 			tx, err := client.Begin(limited(t), a, b)
