@@ -256,11 +256,12 @@ func isLate(m *core.Message, log []core.Record) bool {
 	return false
 }
 
-// isUnknown reports whether a machine has dropped a message because it does not know the
-// transaction, as a restarted leader does with a response. It may ignore that mark too.
+// isUnknown reports whether a leader has dropped a message because it does not know the
+// transaction, as it does with a response after a restart. It may ignore that mark too. A
+// transaction manager may not (mutant threephase-ignores-mark).
 func isUnknown(out *core.Output) bool {
 	return slices.ContainsFunc(out.Dropped, func(d core.Drop) bool {
-		return d.Reason == core.DropUnknown
+		return d.Reason == core.DropUnknown && d.Role.Kind == core.Leader
 	})
 }
 

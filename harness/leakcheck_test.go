@@ -25,3 +25,13 @@ func TestLogMustCarryMarkUnlessItsTransactionWasUnknown(t *testing.T) {
 		require.Equal(t, mustCarry, len(marks.written) > 0, reason)
 	}
 }
+
+func TestLogMustCarryMarkIfSameStepWritesRecord(t *testing.T) {
+	leader, tx := core.Role{Kind: core.Leader, ID: 2}, core.TxID{Origin: 1, Seq: 47}
+	forgotten := core.Message{Type: core.MsgForgotten, To: leader, Tx: tx, Low: 12}
+	out := core.Output{Dropped: []core.Drop{{Reason: core.DropUnknown, Role: leader, Tx: tx}}}
+	out.Write(core.RecordForget, leader, tx, core.SetOf(1))
+	var marks lowWaterMarks
+	marks.step(&core.Input{Type: core.InputMessage, Msg: forgotten}, &out, nil, false)
+	require.NotEmpty(t, marks.written)
+}
