@@ -80,9 +80,9 @@ func (s *server) checkResponse(h *link.Hello) error {
 		return nil
 	case slices.Contains(s.members.Replaced(), h.PeerStoreID):
 		if slices.Contains(h.ReplacedStores, s.members.ID()) {
-			return fmt.Errorf("two replacements of server %d have superseded each other, as server %d "+
-				"reports. Stop both, and start a third with --replace and an empty data directory",
-				s.ID, h.Server)
+			return fmt.Errorf("server %d has fenced this data directory for a replacement that is "+
+				"superseded too. Stop this process. If no other becomes ready as server %d, start one "+
+				"with --replace and an empty data directory", h.Server, s.ID)
 		}
 		return fmt.Errorf("server %d has a stale data directory", h.Server)
 	}

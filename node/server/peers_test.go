@@ -30,12 +30,12 @@ func TestStoreIDMismatchRejectsPeerOrStopsServer(t *testing.T) {
 			rejected: "3 has an unknown store ID",
 		},
 		"peer missed a replacement": {
-			response: link.Hello{StoreID: known, PeerStoreID: lost},
+			response: link.Hello{StoreID: known, PeerStoreID: lost, ReplacedStores: []string{"Y"}},
 			rejected: "3 has a stale data directory",
 		},
-		"replacements supersede each other": {
+		"fenced for a superseded replacement": {
 			response: link.Hello{StoreID: known, PeerStoreID: lost, ReplacedStores: []string{own}},
-			rejected: "two replacements of server 2 have superseded each other",
+			rejected: "Stop this process. If no other becomes ready as server 2",
 		},
 		"server missed a replacement": {
 			response: link.Hello{StoreID: "X", ReplacedStores: []string{known}},
