@@ -217,7 +217,7 @@ func (t *branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 			// Any error comes from COMMIT, and therefore from the application's deferred
 			// constraints or triggers.
 		case hasState(err, "22012") || isNoTable(err):
-			err = fmt.Errorf("%w, so the insert of its commit record failed: %w",
+			err = fmt.Errorf("%w, so the insert of the commit record failed: %w",
 				rm.ErrUnknownRange, err)
 		case hasState(err, "23505"):
 			err = fmt.Errorf("%w: %w", rm.ErrFenced, err)

@@ -73,7 +73,7 @@ func (r report) String() string {
 			line("  not checked %s: %s", u.Rule, u.Error)
 		}
 	}
-	line("not visible from here (see docs/transactions/databases.md):")
+	line("not visible from here (see docs/transactions/settings.md):")
 	for _, what := range r.NotVisible {
 		line("  %s", what)
 	}
