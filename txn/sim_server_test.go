@@ -133,6 +133,13 @@ func TestServerSimulation(t *testing.T) {
 	}
 }
 
+// With this seed, peers usually record two replacements of one server in different orders.
+func TestThirdReplacementJoinsAfterTwoSupersedeEachOther(t *testing.T) {
+	defer stabilizeScheduling()()
+	r := runSim(t, randomServerPlan(188156076), slog.New(slog.DiscardHandler))
+	require.Empty(t, r.rule, r.text)
+}
+
 // Each largest minority fails in turn. Every commit meanwhile takes at most simMaxCommitLatency,
 // which is far below any retry timeout.
 func TestMajorityHidesAnyMinority(t *testing.T) {

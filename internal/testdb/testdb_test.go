@@ -51,8 +51,14 @@ func TestKilledServerRestarts(t *testing.T) {
 		t.Run(kind.String(), func(t *testing.T) {
 			s := start(t, kind)
 			s.Kill()
-			_, err := net.Dial("tcp", s.Address())
-			require.Error(t, err, "a killed server accepts no connection")
+			// A child that PostgreSQL has just forked holds the listening socket until it runs.
+			require.Eventually(t, func() bool {
+				conn, err := net.Dial("tcp", s.Address())
+				if err == nil {
+					_ = conn.Close()
+				}
+				return err != nil
+			}, time.Minute, 10*time.Millisecond, "a killed server accepts no connection")
 			require.NoError(t, s.Restart())
 			conn, err := net.Dial("tcp", s.Address())
 			require.NoError(t, err)
