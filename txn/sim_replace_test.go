@@ -114,6 +114,20 @@ func (r *simRun) replaceSuperseded() {
 	}
 }
 
+// stopFencedPredecessor applies the remedy for servers that keep running because they fence each
+// other (docs/internals/membership.md, Limits): it stops one, so that its replacement can join.
+func (r *simRun) stopFencedPredecessor() {
+	fenced := slices.DeleteFunc(r.servers(), func(name string) bool {
+		_, isFenced := r.fenced.Load(name)
+		return !isFenced || !r.machine(name).isReady
+	})
+	if len(fenced) < 2 {
+		return
+	}
+	r.count("fenced each other")
+	r.startWith(fenced[0], simStopped)
+}
+
 func (r *simRun) startWith(name, data string) {
 	r.mu.Lock()
 	r.machines[name] = simMachine{data: data}

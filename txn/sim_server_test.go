@@ -133,11 +133,16 @@ func TestServerSimulation(t *testing.T) {
 	}
 }
 
-// With this seed, peers usually record two replacements of one server in different orders.
-func TestThirdReplacementJoinsAfterTwoSupersedeEachOther(t *testing.T) {
+// The default seeds do not reach these states. A seed usually does, depending on the scheduler.
+func TestRemediesUnblockOverlappingReplacements(t *testing.T) {
 	defer stabilizeScheduling()()
-	r := runSim(t, randomServerPlan(188156076), slog.New(slog.DiscardHandler))
-	require.Empty(t, r.rule, r.text)
+	for state, seed := range map[string]uint64{
+		"superseded each other": 188156076, "fenced each other": 584533825,
+	} {
+		r := runSim(t, randomServerPlan(seed), slog.New(slog.DiscardHandler))
+		require.Empty(t, r.rule, "%s: %s", state, r.text)
+		t.Log(state, r.counts[state])
+	}
 }
 
 // Each largest minority fails in turn. Every commit meanwhile takes at most simMaxCommitLatency,
