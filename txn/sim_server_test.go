@@ -127,21 +127,29 @@ func TestServerSimulation(t *testing.T) {
 	if testing.Short() {
 		runs = 8
 	}
-	counts := simulateSeeds(t, randomServerPlan, envInt("SIM_RUNS", runs))
+	runs = envInt("SIM_RUNS", runs)
+	counts := simulateSeeds(t, randomServerPlan, runs)
+	// About one run in 1,000 needs each remedy. They must not hide a bug that makes blocking common.
+	remedies := uint64(counts["superseded each other"] + counts["fenced each other"])
+	require.LessOrEqual(t, remedies, 1+runs/100, "too many runs need an operator")
 	for _, what := range append([]string{"committed", "fenced while voting"}, simServerKinds...) {
 		require.NotZero(t, counts[what], "no run has %s", what)
 	}
 }
 
-// The default seeds do not reach these states. A seed usually does, depending on the scheduler.
+// The default seeds do not reach these states. These do, unless the scheduler interferes.
 func TestRemediesUnblockOverlappingReplacements(t *testing.T) {
 	defer stabilizeScheduling()()
 	for state, seed := range map[string]uint64{
 		"superseded each other": 188156076, "fenced each other": 584533825,
 	} {
-		r := runSim(t, randomServerPlan(seed), slog.New(slog.DiscardHandler))
-		require.Empty(t, r.rule, "%s: %s", state, r.text)
-		t.Log(state, r.counts[state])
+		isReached := false
+		for try := 0; try < 20 && !isReached; try++ {
+			r := runSim(t, randomServerPlan(seed), slog.New(slog.DiscardHandler))
+			require.Empty(t, r.rule, "%s: %s", state, r.text)
+			isReached = r.counts[state] > 0
+		}
+		require.True(t, isReached, "in no run of seed %d have servers %s: find another seed", seed, state)
 	}
 }
 
