@@ -10,7 +10,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"paxoscommit/internal/link"
@@ -101,7 +100,9 @@ const simStopped = "stopped"
 // replacement that no peer has fenced must join without help.
 func (r *simRun) replaceSuperseded() {
 	isSuperseded := func(name string) bool {
-		_, isFenced := r.fenced.Load(name)
+		isFenced := slices.ContainsFunc(r.machineNames(), func(by string) bool {
+			return r.hasFenced(by, name)
+		})
 		m := r.machine(name)
 		return isFenced && !m.isReady && m.data == ""
 	}
@@ -117,15 +118,26 @@ func (r *simRun) replaceSuperseded() {
 // stopFencedPredecessor applies the remedy for servers that keep running because they fence each
 // other (docs/internals/membership.md, Limits): it stops one, so that its replacement can join.
 func (r *simRun) stopFencedPredecessor() {
-	fenced := slices.DeleteFunc(r.servers(), func(name string) bool {
-		_, isFenced := r.fenced.Load(name)
-		return !isFenced || !r.machine(name).isReady
+	running := slices.DeleteFunc(r.servers(), func(name string) bool {
+		return !r.machine(name).isReady
 	})
-	if len(fenced) < 2 {
-		return
+	for _, a := range running {
+		for _, b := range running {
+			if r.hasFenced(a, b) && r.hasFenced(b, a) {
+				r.count("fenced each other")
+				r.startWith(a, simStopped)
+				return
+			}
+		}
 	}
-	r.count("fenced each other")
-	r.startWith(fenced[0], simStopped)
+}
+
+// simFence says that the server on one machine has rejected another machine as replaced.
+type simFence struct{ by, machine string }
+
+func (r *simRun) hasFenced(by, machine string) bool {
+	_, ok := r.fenced.Load(simFence{by, machine})
+	return ok
 }
 
 func (r *simRun) startWith(name, data string) {
@@ -173,14 +185,14 @@ func (p *paxosMode) openAtServers() (open string) {
 // simReady records when a server reports that it is ready, and which machines it has fenced.
 type simReady struct {
 	slog.Handler
-	fenced  *sync.Map
 	onReady func()
+	onFence func(machine string)
 }
 
 func (s simReady) Enabled(context.Context, slog.Level) bool { return true }
 
 func (s simReady) WithAttrs(all []slog.Attr) slog.Handler {
-	return simReady{s.Handler.WithAttrs(all), s.fenced, s.onReady}
+	return simReady{s.Handler.WithAttrs(all), s.onReady, s.onFence}
 }
 
 func (s simReady) Handle(ctx context.Context, r slog.Record) error {
@@ -194,7 +206,7 @@ func (s simReady) Handle(ctx context.Context, r slog.Record) error {
 		}
 		if attrs["err"] == link.ErrReplaced.Error() {
 			machine, _, _ := strings.Cut(attrs["from"], ":")
-			s.fenced.Store(machine, true)
+			s.onFence(machine)
 		}
 	}
 	if !s.Handler.Enabled(ctx, r.Level) {
@@ -236,12 +248,13 @@ func (r *simRun) server(ctx context.Context, h *simtime.Host) {
 	ready := m
 	ready.isReady = true
 	onReady := func() { r.setMachine(h.Name, ready) }
+	onFence := func(machine string) { r.fenced.Store(simFence{h.Name, machine}, true) }
 	tap := func(frame []byte) error { return r.checkVoter(h.Name+m.data, frame) }
 	err = server.Run(ctx, server.Config{
 		Cluster: "sim", ID: id, Servers: simAddresses(machines), Data: "log" + m.data, LogSize: 4000,
 		New:      h.Life == 1 || !losesDisk, // an operator does not start such a server as a new one
 		Replace:  h.Life > 1 && losesDisk || m.data != "" || isSpare,
-		Log:      slog.New(simReady{r.log.Handler(), &r.fenced, onReady}),
+		Log:      slog.New(simReady{r.log.Handler(), onReady, onFence}),
 		Listener: tappedListener{l, tap}, Disk: r.disk(ctx, h), Random: h.Random,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			conn, err := r.dial(ctx, h, address)
