@@ -264,7 +264,7 @@ func (s *Scan) scanOnce(ctx context.Context) error {
 			if tx, participants, err := link.ParseID(open.ID); err == nil {
 				c := s.candidate(s.options.Cluster, true, tx, participants)
 				c.seconds = max(c.seconds, open.Seconds)
-				if c.open == nil || c.open.Outcome == "" || len(open.Missing) < len(c.open.Missing) {
+				if c.open == nil || knowsMore(open, *c.open) {
 					c.open = &open
 				}
 			}
@@ -275,6 +275,12 @@ func (s *Scan) scanOnce(ctx context.Context) error {
 		errs = append(errs, s.down[num])
 	}
 	return errors.Join(errs...)
+}
+
+// knowsMore compares what two servers report about a transaction. A server that does not know the
+// outcome lists no database as missing.
+func knowsMore(a, b link.Open) bool {
+	return a.Outcome != "" && (b.Outcome == "" || len(a.Missing) < len(b.Missing))
 }
 
 // candidate returns the entry for a transaction, and creates it if it is missing.

@@ -150,7 +150,9 @@ func TestScanBelievesTheServerThatKnowsMost(t *testing.T) {
 	undecided := link.Open{ID: id}
 	behind := link.Open{ID: id, Outcome: "committed", Missing: []int{1, 2}}
 	ahead := link.Open{ID: id, Outcome: "committed", Missing: []int{2}}
-	for _, order := range [][2]link.Open{{undecided, ahead}, {behind, ahead}, {ahead, behind}} {
+	for _, order := range [][2]link.Open{
+		{undecided, ahead}, {ahead, undecided}, {behind, ahead}, {ahead, behind},
+	} {
 		c := stubCluster{servers: []*link.Status{ready(order[0]), ready(order[1])}}
 		reports, err := c.list(t)
 		require.NoError(t, err)
