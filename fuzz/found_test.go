@@ -26,6 +26,11 @@ func TestLookupsWithoutAQuorumEnd(t *testing.T) { requirePasses(t, "dueling-look
 // Two of three acceptors were replaced, and a leader without an acceptor gets a late query.
 func TestBallotsForACaughtUpTransactionEnd(t *testing.T) { requirePasses(t, "remote-leader") }
 
+// Fifteen leaders share the six late ballots, and one that has none gets a query.
+func TestLeaderWithoutABallotIsNoLivelock(t *testing.T) {
+	requirePasses(t, "leader-without-ballot")
+}
+
 func TestCoordinatorTakesTheMarkOfAnUnknownTransaction(t *testing.T) {
 	requirePasses(t, "3pc-log-leak")
 }

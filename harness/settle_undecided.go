@@ -1,8 +1,6 @@
 package harness
 
 import (
-	"math"
-
 	"paxoscommit/checker"
 	"paxoscommit/core"
 )
@@ -48,9 +46,17 @@ func (f *fairScheduler) mayBlock() bool {
 		!f.net.dead.Empty() && f.monitor.Reached().Has(checker.SawRestart)
 }
 
-// ballotsRanOut reports whether some leader or replica has no higher ballot number left.
+// ballotsRanOut reports whether some leader or replica has no higher ballot number left. If they
+// outnumber the late ballots, that is so from the start.
 func (w *World) ballotsRanOut() bool {
 	l := &w.cfg.Layout
-	owners := core.Ballot(max(l.Leaders, l.Replicas))
-	return l.LateBallots && w.monitor.LastBallot() > math.MaxUint32-owners
+	if !l.LateBallots {
+		return false
+	}
+	for i := range uint8(max(l.Leaders, l.Replicas)) {
+		if l.NextBallot(i+1, w.monitor.LastBallot()) == 0 {
+			return true
+		}
+	}
+	return false
 }
