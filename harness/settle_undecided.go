@@ -46,8 +46,8 @@ func (f *fairScheduler) mayBlock() bool {
 		!f.net.dead.Empty() && f.monitor.Reached().Has(checker.SawRestart)
 }
 
-// ballotsRanOut reports whether some leader or replica has no higher ballot number left. If they
-// outnumber the late ballots, that is so from the start.
+// ballotsRanOut reports whether some leader or replica has no higher ballot number left. With more
+// leaders or replicas than late ballots, some have none from the start.
 func (w *World) ballotsRanOut() bool {
 	l := &w.cfg.Layout
 	if !l.LateBallots {
