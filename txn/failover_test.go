@@ -70,16 +70,18 @@ func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 			a, b := failoverPair(t)
 			other, cut, _ := standby(t, b)
 			cluster := newCluster(t)
-			ctx, decided := decision(t)
+			ctx, retries := context.WithCancel(limited(t))
+			defer retries()
 			once := sync.OnceFunc(cut)
+			var resolves atomic.Int32
 			client := cluster.openDoomed(func(config *Config) {
 				config.AnswerTime = 2 * time.Second
 				config.stage = func(name string) {
 					if name == c.stage {
 						once()
 					}
-					if name == "finish" {
-						decided()
+					if name == "finish" && resolves.Add(1) > 3 {
+						retries() // in one of the two branches, phase two and its first retry have failed
 					}
 				}
 			}, a.Database, reach(t, b.server, c.driver, c.session))
@@ -93,8 +95,10 @@ func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 			}
 			err := tx.Commit(ctx)
 			t.Logf("Commit says %v", err)
-			time.Sleep(2 * time.Second) // until all could have forgotten it
-			cluster.restart()           // the servers retain only what is in their logs
+			if pending := client.Close(ctx); err == nil {
+				require.ErrorIs(t, pending, context.Canceled, "the servers may forget the outcome")
+			}
+			cluster.restart() // the servers retain only what is in their logs
 			sum := failOver(t, cluster, a, b, other)
 			require.Equal(t, a.sum(t), -sum, "money is missing")
 			require.Equal(t, err == nil, sum == -1)

@@ -92,13 +92,17 @@ func TestFinallyIsAtomic(t *testing.T) {
 // TestDecisionWaitsForFinally, although all others have prepared long before.
 func TestDecisionWaitsForFinally(t *testing.T) {
 	t.Parallel()
-	d := newDuo(t, "pgxpool", lastResource)
-	require.NoError(t, d.doFinally(limited(t), func(ctx context.Context, tx *Tx) error {
-		d.awaitPrepared(t, "1")
-		time.Sleep(time.Second / 2) // longer than the retry timers
-		return d.a.change(ctx, tx, 2, 1)
-	}))
-	d.holds(t, 2, -1)
+	runScriptLab(t, withRoundTrips(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		tx := l.begin()
+		require.NoError(t, tx.Finally(l.db(2), func(context.Context) error {
+			l.sleep(scriptGrace / 2)
+			require.Equal(t, "prepare 1", l.rounds())
+			return nil
+		}))
+		require.NoError(t, tx.Commit(limited(t)))
+		require.Equal(t, "decide 2; commit prepared 1", l.rounds())
+	})
 }
 
 func TestFinallyAbortsIfAnotherRefuses(t *testing.T) {
@@ -316,7 +320,7 @@ func (d *duo) requireLockHeldDuringFinally(t *testing.T) {
 	require.NoError(t, d.Do(limited(t), d.both, func(tx *Tx) error {
 		require.NoError(t, d.a.scan(limited(t), tx, lock, new(int)))
 		return tx.Finally(d.b.Database, func(ctx context.Context) error {
-			time.Sleep(200 * time.Millisecond) // for a prepare that overlaps
+			require.False(t, tx.ended, "the protocol has begun")
 			err := d.a.direct.QueryRowContext(ctx, lock).Scan(new(int))
 			require.True(t, classify(err).Has(rm.LockUnavailable), "got %v", err)
 			return d.b.change(ctx, tx, 1, 1)

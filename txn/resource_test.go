@@ -360,7 +360,7 @@ func TestFinallyRunsBeforePrepareOfResource(t *testing.T) {
 	require.NoError(t, c.Do(limited(t), c.both, func(tx *Tx) error {
 		branch := c.kv.In(tx)
 		return tx.Finally(c.pg, func(context.Context) error {
-			time.Sleep(100 * time.Millisecond) // an overlapping prepare would end the branch
+			require.False(t, tx.ended, "the protocol has begun")
 			return branch.Put("book", "sold")
 		})
 	}))
