@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxoscommit/core"
@@ -55,12 +56,14 @@ func TestGuardReportsStackOfHungMachine(t *testing.T) {
 
 // Guard times out only while a machine is inside Step.
 func TestGuardToleratesSlowCodeOutsideStep(t *testing.T) {
-	returned := false
-	require.NoError(t, guard(&atomic.Uint64{}, time.Microsecond, func() {
-		time.Sleep(50 * time.Millisecond)
-		returned = true
-	}))
-	require.True(t, returned)
+	synctest.Test(t, func(t *testing.T) {
+		returned := false
+		require.NoError(t, Guard(&atomic.Uint64{}, func() {
+			time.Sleep((maxStalledPolls+2)*pollInterval + pollInterval/2)
+			returned = true
+		}))
+		require.True(t, returned)
+	})
 }
 
 // counting is two-phase commit that calls at after a given number of steps over all machines.

@@ -243,7 +243,12 @@ func (l *auditIncident) failOver() {
 	cut()
 	if l.synchronous {
 		l.awaitCount(l.primary(), "> 0", "pg_stat_activity where wait_event = 'SyncRep'")
-		time.Sleep(3 * l.watcher.config.auditInterval()) // commits time out, and audits run
+		stalled := time.Now()
+		await(l.t, "an audit during the stall", func(t *assert.CollectT) {
+			s := l.watcher.databaseStats(uint8(l.victim))
+			require.True(t, s.AuditErr != nil || s.LastAudit.After(stalled))
+			require.Greater(t, time.Since(stalled), 3*l.watcher.config.auditInterval())
+		})
 	} else {
 		l.awaitCommits()
 	}

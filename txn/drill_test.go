@@ -68,6 +68,7 @@ func runIncidents(t *testing.T, set *replicaSet, service *drillService) {
 			time.Sleep(outage / 2)
 		}
 		time.Sleep(outage / 2)
+		service.awaitFailure()
 		require.LessOrEqual(t, len(service.printed("committed"))-before, 2*drillPool,
 			"commits do not wait for the replica")
 		t.Logf("the service has left %s sessions after %d restarts", set.sessions(), restarts)

@@ -70,21 +70,16 @@ func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 			a, b := failoverPair(t)
 			other, cut, _ := standby(t, b)
 			cluster := newCluster(t)
-			ctx, retries := context.WithCancel(limited(t))
-			defer retries()
 			once := sync.OnceFunc(cut)
-			var resolves atomic.Int32
-			client := cluster.openDoomed(func(config *Config) {
+			ctx, change := untilRetried(t, 2, func(config *Config) {
 				config.AnswerTime = 2 * time.Second
 				config.stage = func(name string) {
 					if name == c.stage {
 						once()
 					}
-					if name == "finish" && resolves.Add(1) > 3 {
-						retries() // in one of the two branches, phase two and its first retry have failed
-					}
 				}
-			}, a.Database, reach(t, b.server, c.driver, c.session))
+			})
+			client := cluster.openDoomed(change, a.Database, reach(t, b.server, c.driver, c.session))
 			y := &subject{Database: client.config.Databases[1], kind: b.kind}
 			tx := begin(t, client, 1, 1, a, y)
 			if c.statement != "" {
@@ -647,11 +642,8 @@ func TestAbortReachesRestartedDatabase(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
 	cluster := newCluster(t)
-	ctx, decided := decision(t)
-	client := cluster.openDoomed(beforePhaseTwo(func() {
-		b.server.Kill()
-		decided()
-	}), a.Database, b.Database)
+	ctx, change := untilRetried(t, 2, beforePhaseTwo(func() { b.server.Kill() }))
+	client := cluster.openDoomed(change, a.Database, b.Database)
 	tx := begin(t, client, 1, 1, a, b)
 	require.Error(t, a.run(tx.branchIn(a.Database), "insert into things values (1, 1)"))
 	require.ErrorIs(t, tx.Commit(ctx), ErrAborted)

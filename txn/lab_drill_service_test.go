@@ -156,6 +156,15 @@ func (s *drillService) printed(word string) []string {
 	return s.lines[word]
 }
 
+// awaitFailure waits until another transfer or Open has failed.
+func (s *drillService) awaitFailure() {
+	failures := func() int {
+		return len(s.printed("aborted")) + len(s.printed("other")) + len(s.printed("refused"))
+	}
+	before := failures()
+	await(s.t, "a failure", func(t *assert.CollectT) { require.Greater(t, failures(), before) })
+}
+
 // awaitCommits waits for more commits than can have been in progress.
 func (s *drillService) awaitCommits(after string) {
 	s.t.Helper()

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -82,11 +83,24 @@ func beforePhaseTwo(f func()) func(*Config) {
 	}
 }
 
-// decision returns a context for a Commit that cannot return by itself, and a function that cancels
-// it three seconds later. Call that when the outcome is known.
-func decision(t *testing.T) (ctx context.Context, decided func()) {
+// untilRetried returns a context for the Commit of two branches, one of which cannot be resolved.
+// With the returned change, which includes the given one, the context is canceled when phase two
+// has failed this often.
+func untilRetried(
+	t *testing.T, failures int32, change func(*Config),
+) (context.Context, func(*Config)) {
 	ctx, cancel := context.WithCancel(limited(t))
-	return ctx, sync.OnceFunc(func() { time.AfterFunc(3*time.Second, cancel) })
+	var attempts atomic.Int32
+	return ctx, func(c *Config) {
+		change(c)
+		inner := c.stage
+		c.stage = func(name string) {
+			inner(name)
+			if name == "finish" && attempts.Add(1) == 2+failures {
+				cancel()
+			}
+		}
+	}
 }
 
 // standby returns a synchronous standby, and functions that partition and reconnect it.

@@ -97,9 +97,24 @@ func (l *viewLab) isMariaDB(n int) bool {
 	return strings.Contains(l.value(n, "select version()"), "MariaDB")
 }
 
+// hasLockWait reports whether a session of any database waits for a table lock, as at a gate.
+func (l *viewLab) hasLockWait() bool {
+	for n, driver := range l.drivers {
+		waits := "pg_locks where locktype = 'relation' and not granted"
+		if driver == "mysql" {
+			waits = "information_schema.processlist where state like 'Waiting for table%lock'"
+		}
+		if l.value(n, "select count(*) from "+waits) != "0" {
+			return true
+		}
+	}
+	return false
+}
+
 // viewClient is a service with pools of its own.
 type viewClient struct {
 	*Client
+	lab   *viewLab
 	t     testing.TB
 	dbs   map[int]Database
 	pools map[int]any // *pgxpool.Pool or *sql.DB
@@ -119,7 +134,7 @@ func (l *viewLab) openWith(change func(*Config), numbers ...int) *viewClient {
 	l.t.Helper()
 	c := &viewClient{
 		t: l.t, dbs: map[int]Database{}, pools: map[int]any{}, hooks: map[string]func(){},
-		passes: map[string]int{},
+		passes: map[string]int{}, lab: l,
 	}
 	if len(numbers) == 0 {
 		numbers = slices.Sorted(maps.Keys(l.drivers))
@@ -218,16 +233,14 @@ func (c *viewClient) between(first, second int, f func()) {
 	c.at(fmt.Sprint("before snapshot ", second), func() { <-taken; f() })
 }
 
-// race is between for work that a gate should delay: the reader goes on if f does not return soon.
-// join waits for f.
+// race is between for work that a gate should delay: the reader goes on when f has returned, or
+// waits for a lock. join waits for f.
 func (c *viewClient) race(first, second int, f func() error) (join func()) {
 	done := make(chan error, 1)
 	c.between(first, second, func() {
-		returned := make(chan struct{})
-		go func() { done <- f(); close(returned) }()
-		select {
-		case <-returned:
-		case <-time.After(300 * time.Millisecond):
+		go func() { done <- f() }()
+		for len(done) == 0 && !c.lab.hasLockWait() {
+			time.Sleep(5 * time.Millisecond)
 		}
 	})
 	return func() { require.NoError(c.t, wait(c.t, "the work between the snapshots", done)) }

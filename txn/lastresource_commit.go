@@ -208,6 +208,7 @@ func (l *lastResourceMode) executeLast(
 		own.closed = true
 		_ = own.Rollback(ctx) // a closed connection rolls back too
 	}
+	l.config.reachStage("lookup")
 	var err error
 	if reply.Val, err = log.Decision(ctx, m.Tx, true); errors.Is(err, rm.ErrUnknownRange) {
 		l.config.Log.Error("branch stays prepared: the last resource has no record of its ID range; "+

@@ -208,16 +208,15 @@ func TestParticipantCrashAfterCommitPoint(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, testdb.MariaDB)
 	cluster := withoutServers(t)
-	ctx, decided := decision(t)
-	client := cluster.open(func(c *Config) {
+	ctx, change := untilRetried(t, 2, func(c *Config) {
 		longTimeouts(c)
 		c.stage = func(name string) {
 			if name == "decided" {
 				a.server.Kill()
-				decided()
 			}
 		}
-	}, a.Database, b.Database)
+	})
+	client := cluster.open(change, a.Database, b.Database)
 	require.NoError(t, begin(t, client, 1, 1, a, b).Commit(ctx))
 	b.holds(t, -1)
 	require.NoError(t, a.server.Restart())
@@ -249,12 +248,16 @@ func TestOnlyLastResourceModeBlocks(t *testing.T) {
 				s.Database = PostgreSQL(s.Number(), larger)
 			}
 			cluster := c.cluster(t)
-			var prepared atomic.Int32
+			var prepared, lookups atomic.Int32
 			dead := make(chan struct{})
-			ctx, killed := decision(t)
+			ctx, cancel := context.WithCancel(limited(t))
+			defer cancel()
 			client := cluster.open(func(config *Config) {
 				longTimeouts(config)
 				config.stage = func(name string) {
+					if name == "lookup" {
+						lookups.Add(1)
+					}
 					if name == "prepared" && c.keepLocks == 0 {
 						prepared.Add(1)
 						<-dead
@@ -273,7 +276,11 @@ func TestOnlyLastResourceModeBlocks(t *testing.T) {
 			require.Eventually(t, isCommitting, waitTimeout, time.Millisecond)
 			b.server.Kill()
 			close(dead)
-			killed()
+			require.Eventually(t, func() bool {
+				names, err := cluster.prepared(a)
+				return err == nil && len(names) == 0 || lookups.Load() > 2*8
+			}, waitTimeout, 50*time.Millisecond, "the commits neither end nor retry")
+			cancel()
 			group.Wait()
 			names, err := cluster.prepared(a)
 			require.NoError(t, err)
@@ -565,13 +572,16 @@ func TestUnreplicatedDecisionIsUnknown(t *testing.T) {
 	ctx, cancel := context.WithCancel(limited(t))
 	defer cancel()
 	var isCut atomic.Bool
+	var lookups atomic.Int32
 	client := c.open(func(c *Config) {
 		c.AnswerTime, c.Grace = 8*time.Second, time.Hour // cut counts toward the decision
 		c.stage = func(name string) {
 			if name == "decide" {
 				cut()
 				isCut.Store(true)
-				time.AfterFunc(2*c.AnswerTime, cancel)
+			}
+			if name == "lookup" && isCut.Load() && lookups.Add(1) == 2 {
+				cancel() // the decision and the first lookup have failed
 			}
 		}
 	}, a.Database, b.Database)

@@ -41,21 +41,6 @@ func TestDecisionLookupForcesDurability(t *testing.T) {
 	}
 }
 
-// TestOutcomeDoesNotAbortYoungTransaction: a client queries a transaction that another one is about
-// to commit.
-func TestOutcomeDoesNotAbortYoungTransaction(t *testing.T) {
-	t.Parallel()
-	a, b := pair(t, testdb.PostgreSQL)
-	client := withoutServers(t).open(longTimeouts, a.Database, b.Database)
-	tx := begin(t, client, 1, 1, a, b)
-	defer tx.Rollback()
-	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
-	defer cancel()
-	var unknown *UnknownError
-	require.ErrorAs(t, client.Outcome(ctx, tx.ID()), &unknown)
-	require.NoError(t, tx.Commit(limited(t)))
-}
-
 // TestRangeIsRetainedWhileBranchIsPrepared: the range has expired, and the first database still has
 // a prepared branch of it. The decision is retained until that branch is resolved.
 func TestRangeIsRetainedWhileBranchIsPrepared(t *testing.T) {

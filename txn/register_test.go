@@ -346,12 +346,12 @@ func TestBranchIsNotResolvedAtWrongAddress(t *testing.T) {
 	addr, lead := redirectable(t, b.server.Address())
 	p := poolAt(t, addr)
 	c := newCluster(t)
-	ctx, decided := decision(t)
-	client := c.open(beforePhaseTwo(func() {
+	// The first attempts fail on connections to the killed server.
+	ctx, change := untilRetried(t, 4, beforePhaseTwo(func() {
 		b.server.Kill()
 		lead(a.server.Address())
-		decided()
-	}), a.Database, PostgreSQL(2, p))
+	}))
+	client := c.open(change, a.Database, PostgreSQL(2, p))
 	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	require.NoError(t, tx.Commit(ctx), "it is decided")
 	client.dispatcher.mu.Lock()

@@ -13,6 +13,7 @@ import (
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
 	"paxoscommit/txn/internal/xid"
 
 	"github.com/stretchr/testify/require"
@@ -77,10 +78,8 @@ func TestRecoveryUnblocksMigration(t *testing.T) {
 	cluster := withoutServers(t)
 	cluster.crashService(t, "decided", 1, a, b)
 	const migrate = "alter table things add m int"
-	soon, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	_, err := a.direct.ExecContext(soon, migrate)
-	require.Error(t, err)
+	_, err := a.direct.ExecContext(limited(t), "set local lock_timeout = 100; "+migrate)
+	require.True(t, classify(err).Has(rm.LockUnavailable), "got %v", err)
 	cluster.open(nil, a.Database, b.Database)
 	_, err = a.direct.ExecContext(limited(t), migrate)
 	require.NoError(t, err)

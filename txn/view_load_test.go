@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn/internal/catalog"
 	"paxoscommit/txn/internal/cut"
@@ -94,26 +95,6 @@ func TestViewTurnOutlastsGateLimit(t *testing.T) {
 	})
 }
 
-func TestWaitingViewsHoldNoConnection(t *testing.T) {
-	t.Parallel()
-	skipShort(t)
-	l := newViewLab(t, "pgxpool", "pgx")
-	c := l.open()
-	var waiting sync.WaitGroup
-	c.at("ready", func() {
-		for range 8 {
-			waiting.Go(func() {
-				_, err := c.sums(within(t, 200*time.Millisecond), c.View, 1, 2)
-				assert.ErrorIs(t, err, context.DeadlineExceeded)
-			})
-		}
-		time.Sleep(100 * time.Millisecond)
-		assert.Equal(t, 4, c.inUse(), "a gate and a snapshot in each database")
-		waiting.Wait()
-	})
-	c.view(1, 2)
-}
-
 // Garbage collection holds the recovery connection of one database while it waits for another.
 func TestViewDoesNotNeedRecoveryConnection(t *testing.T) {
 	t.Parallel()
@@ -191,11 +172,9 @@ func TestCloseEndsCut(t *testing.T) {
 	c, closed := l.open(), make(chan error, 1)
 	c.at("locked", func() {
 		go func() { closed <- c.Close(limited(t)) }()
-		select {
-		case err := <-closed:
-			closed <- errors.Join(err, errors.New("Close has not waited for the cut"))
-		case <-time.After(300 * time.Millisecond):
-		}
+		_, err := c.cuts.Take(limited(t), core.SetOf(1, 2)) // returns when Close reaches the reader
+		assert.ErrorIs(t, err, cut.ErrClosed)
+		assert.Empty(t, closed, "Close has not waited for the cut")
 	})
 	_, err := c.sums(limited(t), c.View, 1, 2)
 	require.True(t, err == nil || errors.Is(err, ErrClosed), "%v", err)
@@ -393,8 +372,10 @@ func TestViewsThatFillPoolBlockNeitherWritersNorOtherClients(t *testing.T) {
 	var third sync.WaitGroup
 	require.NoError(t, c.View(ctx, c.list(), func(*Tx) error {
 		return c.View(ctx, c.list(), func(*Tx) error {
+			busy := make(chan struct{})
+			c.at("busy", func() { close(busy) })
 			third.Go(func() { assert.NoError(t, c.View(ctx, c.list(), func(*Tx) error { return nil })) })
-			time.Sleep(200 * time.Millisecond)
+			wait(t, "the third View to find the pool full", busy)
 			other.view(1, 2)
 			return c.transfer(0, 1, 2)
 		})

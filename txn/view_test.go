@@ -219,7 +219,7 @@ func TestViewWaitsForCommittedBranch(t *testing.T) {
 		writer, reader := l.open(), l.open()
 		resume := make(chan func() error, 1)
 		reader.at("ready", func() { _, f := writer.stall("finish", 1, 2); resume <- f })
-		reader.at("locked", func() { time.AfterFunc(200*time.Millisecond, func() { _ = (<-resume)() }) })
+		reader.at("draining", func() { assert.NoError(t, (<-resume)()) })
 		require.Equal(t, [2]int{-1, 1}, reader.view(1, 2))
 	})
 }

@@ -11,13 +11,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/anishathalye/porcupine"
-	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
 	"paxoscommit/checker/history"
+
+	"github.com/anishathalye/porcupine"
+	"github.com/stretchr/testify/require"
 )
 
 // A versionedValue is a state, the output of a get, and the input of a put that expects a version.
@@ -274,10 +275,10 @@ func TestModelIsNotCalledConcurrently(t *testing.T) {
 	model.Step = func(state, _, _ any) (bool, any) {
 		isAlone := running.Add(1) == 1
 		defer running.Add(-1)
-		time.Sleep(time.Millisecond) //nolint:forbidigo // Another call gets time to overlap.
+		time.Sleep(time.Millisecond) //nolint:forbidigo // In virtual time any other call overlaps.
 		return isAlone, state
 	}
-	history.CheckOperations(t, model, ops)
+	synctest.Test(t, func(t *testing.T) { history.CheckOperations(t, model, ops) })
 }
 
 func TestStepGetsOperationsAsPartitionReturnsThem(t *testing.T) {

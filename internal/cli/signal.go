@@ -20,7 +20,11 @@ const interruptWindow = time.Second
 // GracefulSignalContext is like SignalContext, but a second interrupt kills the program. A command
 // can therefore take its time to finish after the first.
 func GracefulSignalContext() (context.Context, context.CancelFunc) {
-	ctx, stop := SignalContext()
+	return stopAfterWindow(SignalContext())
+}
+
+// stopAfterWindow calls stop when ctx has been done for interruptWindow.
+func stopAfterWindow(ctx context.Context, stop func()) (context.Context, context.CancelFunc) {
 	context.AfterFunc(ctx, func() { time.AfterFunc(interruptWindow, stop) })
 	return ctx, stop
 }

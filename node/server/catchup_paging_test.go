@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxoscommit/core"
@@ -64,22 +65,23 @@ func TestOutcomeCatchUpTerminatesUnderLoad(t *testing.T) {
 
 // So the caller may read what the event writes, even after cancellation.
 func TestEventNeverRunsAfterDoReturns(t *testing.T) {
-	t.Parallel()
-	s := &server{host: process.NewHost()}
-	ctx, cancel := context.WithCancel(t.Context())
-	host, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- s.host.Run(host) }()
-	events := 0
-	s.do(ctx, func() {
-		cancel()
-		time.Sleep(10 * time.Millisecond)
-		events++
+	synctest.Test(t, func(t *testing.T) {
+		s := &server{host: process.NewHost()}
+		ctx, cancel := context.WithCancel(t.Context())
+		host, stop := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- s.host.Run(host) }()
+		events := 0
+		s.do(ctx, func() {
+			cancel()
+			synctest.Wait()
+			events++
+		})
+		require.Equal(t, 1, events)
+		stop()
+		require.NoError(t, <-ended)
+		s.do(ctx, func() { events++ })
+		require.NoError(t, s.host.Run(host))
+		require.Equal(t, 1, events, "it comes too late")
 	})
-	require.Equal(t, 1, events)
-	stop()
-	require.NoError(t, <-ended)
-	s.do(ctx, func() { events++ })
-	require.NoError(t, s.host.Run(host))
-	require.Equal(t, 1, events, "it comes too late")
 }

@@ -40,6 +40,7 @@ func (a *attempt) drain(ctx context.Context, begun time.Time) error {
 			return fmt.Errorf("transaction %s is committed, but still prepared in database %d: wait for "+
 				"recovery, or see docs/operations/in-doubt.md", committed[0].ID(), committed[0].Database)
 		}
+		a.config.Stage("draining")
 		wait = min(wait, 20*time.Millisecond)
 		time.Sleep(wait)
 		if listed, err = a.list(ctx); err != nil {

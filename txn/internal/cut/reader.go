@@ -87,6 +87,7 @@ func (r *Reader) Take(ctx context.Context, members core.Set) (*Snapshots, error)
 		case errors.As(err, new(permanentError)):
 			return nil, err
 		case errors.Is(err, ErrBusy), errors.Is(err, errPoolBusy):
+			r.config.Stage("busy")
 			if firstFailure.IsZero() {
 				reason = err
 			}
