@@ -15,7 +15,7 @@ concurrency:
 jobs:
   gate:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     container:
       image: golang:1.26-bookworm # .ci/run installs Debian packages
       options: --init # reaps the children of killed database servers
@@ -23,13 +23,15 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the rolling upgrade test builds an earlier commit
+      - run: echo "CACHE=$(go env GOVERSION)-$(date +%G-%V)" >>"$GITHUB_ENV" # a saved cache never changes
       - uses: actions/cache@v4
         with:
           path: |
             /go/pkg/mod
             ~/.cache/go-build
             bin/tools
-          key: go1.26-${{ hashFiles('**/go.sum', 'Makefile') }}
+          key: ${{ env.CACHE }}-${{ hashFiles('**/go.sum', 'Makefile') }}
+          restore-keys: ${{ env.CACHE }}-
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run
@@ -42,12 +44,14 @@ jobs:
       options: --init
     steps:
       - uses: actions/checkout@v4
+      - run: echo "CACHE=$(go env GOVERSION)-$(date +%G-%V)" >>"$GITHUB_ENV" # a saved cache never changes
       - uses: actions/cache@v4
         with:
           path: |
             /go/pkg/mod
             ~/.cache/go-build
-          key: go1.25-${{ hashFiles('**/go.sum', 'Makefile') }}
+          key: ${{ env.CACHE }}-${{ hashFiles('**/go.sum', 'Makefile') }}
+          restore-keys: ${{ env.CACHE }}-
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/oldest-go
 

@@ -22,13 +22,15 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the rolling upgrade test builds an earlier commit
+      - run: echo "CACHE=$(go env GOVERSION)-$(date +%G-%V)" >>"$GITHUB_ENV" # a saved cache never changes
       - uses: actions/cache/restore@v4 # the gate saves it; builds of all mutants would overfill it
         with:
           path: |
             /go/pkg/mod
             ~/.cache/go-build
             bin/tools
-          key: go1.26-${{ hashFiles('**/go.sum', 'Makefile') }}
+          key: ${{ env.CACHE }}-${{ hashFiles('**/go.sum', 'Makefile') }}
+          restore-keys: ${{ env.CACHE }}-
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$PWD"
       - name: Install Java and Maven, for TLC
@@ -38,10 +40,10 @@ jobs:
         timeout-minutes: 285 # leaves time for the upload
         env:
           SEED: ${{ inputs.seed }}
-      - name: Collect the log, and new schedules and fuzz inputs
+      - name: Collect the logs and histories, and new schedules and fuzz inputs
         if: failure()
         run: |
-          git ls-files -z --others -- bin/nightly.log '*.schedule' '*testdata/fuzz/*' '*testdata/rapid/*' |
+          git ls-files -z --others -- bin/nightly.log bin/bank '*.schedule' '*testdata/fuzz/*' '*testdata/rapid/*' |
             tar --null -T - -czf nightly-failures.tar.gz
       - uses: actions/upload-artifact@v4
         if: failure()
