@@ -55,7 +55,9 @@ func checkModels(ctx context.Context, o *Options) (text string, f *Failure, err 
 	for _, status := range slices.Sorted(maps.Keys(count)) {
 		text += fmt.Sprintf(", %d %s", count[status], status)
 	}
-	if len(count) > 0 {
+	if growing := results[0].Report.Growing; growing != "" { // even the smallest model is incomplete
+		text += "; " + growing
+	} else if len(count) > 0 {
 		text += "; the command explore names them, and has higher limits"
 	}
 	return text, nil, nil

@@ -139,10 +139,7 @@ func (r *fuzzResult) writeFaults(b *bytes.Buffer) {
 	var never []string
 	for _, t := range requested {
 		k, runs := t.Kind(), r.report.Injected[t]
-		if only := r.flags.campaign.MayDie; t == harness.Die && only != 0 {
-			k.Means += fmt.Sprintf(" (only %v)", only)
-		}
-		r.writeCount(b, k.Fault, runs, k.Means)
+		r.writeCount(b, k.Fault, runs, k.Means+r.restriction(t))
 		if runs == 0 {
 			never = append(never, k.Fault)
 		}
@@ -150,6 +147,14 @@ func (r *fuzzResult) writeFaults(b *bytes.Buffer) {
 	if never != nil {
 		fmt.Fprintf(b, "\nNote: requested but never injected: %s.\n", strings.Join(never, ", "))
 	}
+}
+
+// restriction returns a suffix that names the roles to which a fault is limited, or "".
+func (r *fuzzResult) restriction(t harness.ActionType) string {
+	if only := r.flags.campaign.MayDie; t == harness.Die && only != 0 {
+		return fmt.Sprintf(" (only %v)", only)
+	}
+	return ""
 }
 
 // milestoneMeanings explains the coverage points that the text shows. The others only repeat that a

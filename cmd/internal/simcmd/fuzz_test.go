@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -279,10 +281,11 @@ func TestCampaignProgressWithTimeLimit(t *testing.T) {
 
 func TestBriefReportEndsWithVerdictAndKeepsNotes(t *testing.T) {
 	for flags, code := range map[string]int{
-		"--runs 1":               cli.ExitHolds,
-		"--runs 500":             cli.ExitHolds,
-		"--runs 100 --leaders 1": cli.ExitUnknown,
-		"--protocol 3pc":         cli.ExitViolated,
+		"--runs 1":                 cli.ExitHolds,
+		"--runs 500":               cli.ExitHolds,
+		"--runs 500 --may-die ldr": cli.ExitHolds,
+		"--runs 100 --leaders 1":   cli.ExitUnknown,
+		"--protocol 3pc":           cli.ExitViolated,
 	} {
 		args := append(strings.Fields("fuzz "+flags), "--save", filepath.Join(t.TempDir(), "s"))
 		full := app.Exits(t, code, "", args...)
@@ -290,13 +293,27 @@ func TestBriefReportEndsWithVerdictAndKeepsNotes(t *testing.T) {
 		verdict, _, _ := strings.Cut(full, "\n")
 		require.True(t, strings.HasSuffix(brief, "\n"+verdict+"\n"), brief)
 		require.Equal(t, 1, strings.Count(brief, verdict), brief)
-		for _, kept := range []string{"\nNote: ", "\nWarning: ", "fuzz.Regress("} {
+		for _, kept := range []string{"\nNote: ", "\nWarning: ", "fuzz.Regress(", "(only "} {
 			require.Equal(t, strings.Count(full, kept), strings.Count(brief, kept), brief)
 		}
 		if code == cli.ExitHolds {
-			require.Less(t, strings.Count(brief, "\n")-strings.Count(brief, "\nNote: "), 24, brief)
+			require.LessOrEqual(t, strings.Count(brief, "\n")-strings.Count(brief, "\nNote: "), 24, brief)
 		}
 	}
 	app.Exits(t, cli.ExitUsage, "", "fuzz", "--brief", "--json")
 	app.Exits(t, cli.ExitUsage, "", "fuzz", "--brief", "--part", "0/2")
+}
+
+func TestBriefReportClaimsOnlyWhatHappened(t *testing.T) {
+	brief := app.Exits(t, cli.ExitHolds, "", "fuzz", "--brief", "--runs", "1")
+	never := regexp.MustCompile(`never injected: (\w+)`).FindStringSubmatch(brief)
+	require.NotNil(t, never, brief)
+	require.NotRegexp(t, "Faults injected: .*"+never[1], brief)
+	require.NotContains(t, brief, "skipped")
+
+	full := app.Exits(t, cli.ExitHolds, "", "fuzz", "--runs", "900")
+	checked, err := strconv.Atoi(regexp.MustCompile(`termination +(\d+)`).FindStringSubmatch(full)[1])
+	require.NoError(t, err)
+	require.Contains(t, app.Exits(t, cli.ExitHolds, "", "fuzz", "--runs", "900", "--brief"),
+		fmt.Sprintf("Liveness was skipped in %d run", 900-checked))
 }

@@ -21,7 +21,8 @@ func TestCheckExploresSmallModelsWithinItsFaults(t *testing.T) {
 		return
 	}
 	require.Contains(t, r.Text, "small models: 2 of 2 hold")
-	require.Contains(t, check(TwoPhase{Statistics: true}, fuzz.Options{}, 200).Text, " incomplete;")
+	require.Regexp(t, ` incomplete; \S+count of tm1 .* cap it`,
+		check(TwoPhase{Statistics: true}, fuzz.Options{}, 2000).Text)
 }
 
 // duplicated has an invariant that only more duplicates than any random run has can violate.

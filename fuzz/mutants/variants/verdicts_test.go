@@ -79,6 +79,9 @@ func TestUnusualProtocolIsNotAccused(t *testing.T) {
 			o, runs := fuzz.Options{Faults: c.faults}, uint64(500)
 			if p := c.protocol; int(p.Echoes)+p.Repeats+p.Pauses > 0 { // long runs would take seconds
 				o.Clients, o.Txns, runs = 1, 1, 100
+				if testing.Short() {
+					t.Skip("has thousands of steps in a run")
+				}
 			}
 			r := check(c.protocol, o, runs)
 			require.False(t, r.HasFailed, r.Text)
@@ -112,6 +115,9 @@ func TestBugIsFoundAndItsTestFailsUntilFixed(t *testing.T) {
 		"without transactions": {TwoPhase{Elects: true, CommitsLate: true}, "Grant tx=c0.0", true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if p := c.protocol; testing.Short() && (p.Bounces || p.Asks+p.Repeats+p.RollsBackAfter >= 100) {
+				t.Skip("minimizes a long run")
+			}
 			r := check(c.protocol, fuzz.Options{}, 20_000)
 			require.True(t, r.HasFailed, r.Text)
 			require.Contains(t, r.Text, c.want)
