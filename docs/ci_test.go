@@ -107,3 +107,31 @@ func TestStageThatCannotRunFailsOnlyTheNightlyRun(t *testing.T) {
 		require.True(t, strings.HasSuffix(summary, end), summary)
 	}
 }
+
+func TestSeedRepeatsNamedStageButNotGate(t *testing.T) {
+	t.Setenv("SEED", "7")
+	const stages = `stage_install() { echo "ran ${SEED-none} $RAPID_SEED"; false; }`
+	for args, want := range map[string]string{"nightly": "7 7", "install": "7 7", "gate": "none 1"} {
+		ran, _ := runCI(t, args, stages)
+		require.Equal(t, []string{want}, ran, args)
+	}
+}
+
+func TestOldestGoFailsWithAnyCommandOrAnotherVersion(t *testing.T) {
+	t.Parallel()
+	oldest := column(t, "../go.mod", "", "\x00", `^go (\d+\.\d+)`)[0]
+	const script = `go() { echo "go$VERSION.3"; [[ "go $1" != "$FAILS" ]]; }
+		make() { [[ "make $1" != "$FAILS" ]]; }
+		export -f go make
+		.ci/oldest-go >/dev/null 2>&1 && echo 0 || echo $?`
+	for _, c := range []struct{ version, fails, code string }{
+		{oldest, "", "0"},
+		{oldest, "make run", "1"},
+		{oldest, "make test", "1"},
+		{oldest, "go test", "1"},
+		{oldest, "go run", "1"},
+		{"1.99", "", "2"},
+	} {
+		require.Equal(t, c.code+"\n", bash(t, "..", script, "VERSION="+c.version, "FAILS="+c.fails), c)
+	}
+}

@@ -1,10 +1,15 @@
 package docs_test
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"paxoscommit/core"
+	"paxoscommit/internal/slowtest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -37,6 +42,37 @@ func TestReadmeShowsRealCounterexample(t *testing.T) {
 		_, trace, _ = strings.Cut(trace, step)
 	}
 	require.Contains(t, trace, detail+"\n")
+}
+
+func TestReadmeStatesRealLimits(t *testing.T) {
+	require.Contains(t, read(t, "../README.md"),
+		fmt.Sprintf("at most %d participants and %d acceptors", core.MaxRMs, core.MaxAcceptors))
+}
+
+func TestReadmeFirstCommandEndsWithVerdict(t *testing.T) {
+	t.Parallel()
+	slowtest.Mark(t, "builds the command")
+	require.Regexp(t, "\nHolds: no violation in 100 runs\n$",
+		bash(t, "..", "make --no-print-directory run RUNS=100 SEED=1"))
+}
+
+func TestReadmeGoBlocksCompile(t *testing.T) {
+	t.Parallel()
+	slowtest.Mark(t, "compiles two other modules")
+	blocks := regexp.MustCompile("```go\n([^`]+)```").
+		FindAllStringSubmatch(read(t, "../README.md"), -1)
+	require.Len(t, blocks, 2)
+	for i, c := range []struct{ module, source string }{
+		{"../examples/shop", `import ("testing"; "example.com/shop"; "paxoscommit/fuzz"); %s`},
+		{"../txn", `import ("context"; "database/sql"; "paxoscommit/txn"
+				"github.com/jackc/pgx/v5/pgxpool")
+			func _(ctx context.Context, db *sql.DB, pool *pgxpool.Pool) error { %s; return err }`},
+	} {
+		file := filepath.Join(t.TempDir(), "readme.go")
+		source := fmt.Appendf(nil, "package readme; "+c.source, blocks[i][1])
+		require.NoError(t, os.WriteFile(file, source, 0o666))
+		bash(t, c.module, `go build "$FILE"`, "FILE="+file)
+	}
 }
 
 func TestChangelogHasSectionForEachSnapshot(t *testing.T) {

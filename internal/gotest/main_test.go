@@ -60,20 +60,23 @@ func TestKeptBinariesFollowTheirSources(t *testing.T) {
 	write("go.mod", "module m\n")
 	write("a/p/p_test.go", fmt.Sprintf(source, ""))
 	write("b/p/p_test.go", fmt.Sprintf(source, ""))
+	write("c/go.mod", "module m\n")
+	write("c/shared/shared.go", "package shared\n")
+	write("c/p/p_test.go", fmt.Sprintf(source, ""))
 	test := func(code int, want string) string {
 		var out strings.Builder
-		require.Equal(t, code, run(strings.Fields(". -keep bin -vet=off -x ./..."), &out), "%s", &out)
+		require.Equal(t, code, run(strings.Fields(".,c -keep bin -vet=off -x ./..."), &out), "%s", &out)
 		require.Contains(t, out.String(), want)
 		return out.String()
 	}
 	const link = "-buildmode=exe -buildid="
-	first := test(0, "2 passed, 0 failed")
-	require.Equal(t, 2, strings.Count(first, link))
+	first := test(0, "3 passed, 0 failed")
+	require.Equal(t, 3, strings.Count(first, link))
 	require.Contains(t, first, " -p m/a/p ")
 	require.NotContains(t, first, " -p m/shared ", "a shared import is compiled before the runs")
-	require.NotContains(t, test(0, "2 passed, 0 failed"), link)
+	require.NotContains(t, test(0, "3 passed, 0 failed"), link)
 	write("b/p/p_test.go", fmt.Sprintf(source, "t.Fail()"))
-	require.Equal(t, 1, strings.Count(test(1, "1 passed, 1 failed"), link))
+	require.Equal(t, 1, strings.Count(test(1, "2 passed, 1 failed"), link))
 }
 
 func TestResultsAreNeverCached(t *testing.T) {
