@@ -48,19 +48,23 @@ type gcRun struct {
 func ownRow(tx core.TxID) int { return int(tx.Word()) }
 
 // TestLastResourceSimulation runs SIM_RUNS seeds from SIM_SEED on, and validates each run against
-// the proof. By default it continues until the runs have taken every step of the proof, and had
-// every rare event. Go's scheduler varies the run of a seed, so no fixed number would always do.
+// the proof. Without that or -short, it continues until the runs have taken every step of the
+// proof, and had every rare event. Go's scheduler varies the run of a seed, so no fixed number
+// would always do.
 func TestLastResourceSimulation(t *testing.T) {
 	defer stabilizeScheduling()()
 	var missing []string
-	if os.Getenv("SIM_RUNS") == "" {
+	runs := uint64(100)
+	if testing.Short() {
+		runs = 10
+	} else if os.Getenv("SIM_RUNS") == "" {
 		missing = append([]string{
 			"committed in 2", "committed in 3", "committed in 4", "overlapped", "answer of Outcome",
 			"recovered in Open", "prepared during a collection", "collector asked an old copy",
 			"operator chose true", "operator chose false", "heuristic record vanished",
 		}, specs.LastResource(1).Actions()...)
 	}
-	first, runs, counts := envInt("SIM_SEED", 1), envInt("SIM_RUNS", 100), map[string]int{}
+	first, runs, counts := envInt("SIM_SEED", 1), envInt("SIM_RUNS", runs), map[string]int{}
 	for seed := first; seed < first+runs || len(missing) > 0; seed++ {
 		require.Less(t, seed, first+5*runs, "no run has %q", missing)
 		runtime.GC()

@@ -165,6 +165,7 @@ func (p *simPlan) lagEverything(at time.Duration) {
 }
 
 func TestProgressAtLongestDelays(t *testing.T) {
+	skipShort(t)
 	defer stabilizeScheduling()()
 	for name, addFaults := range map[string]func(*simPlan){
 		"a needed disk": func(p *simPlan) {

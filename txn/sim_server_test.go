@@ -166,6 +166,7 @@ func TestRemediesUnblockOverlappingReplacements(t *testing.T) {
 // Each largest minority fails in turn. Every commit meanwhile takes at most simMaxCommitLatency,
 // which is far below any retry timeout.
 func TestMajorityHidesAnyMinority(t *testing.T) {
+	skipShort(t)
 	defer stabilizeScheduling()()
 	const lasts, turn = 6 * time.Second, 10 * time.Second
 	for _, size := range []int{3, 5} {

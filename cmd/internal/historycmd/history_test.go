@@ -91,6 +91,9 @@ the state is then register=2, and this operation cannot be linearized:
 // A read sees a value whose write the checker dropped long before. A file is read a second time to
 // find the write. Standard input cannot be read again.
 func TestHistoryExplainsAVeryStaleRead(t *testing.T) {
+	if testing.Short() {
+		t.Skip("checks 136,000 events twice")
+	}
 	text := writesAndReads(68_000) // Just enough for pruning to begin.
 	text += `{"process":1,"type":"invoke","f":"read","value":null,"time":300000}` + "\n" +
 		`{"process":1,"type":"ok","f":"read","value":2,"time":300001}` + "\n"
