@@ -178,8 +178,13 @@ func (r *slowRun) service(
 			Cluster: "sim", Servers: simAddresses(r.servers), Log: simLogger().With("service", h.Name),
 			random: h.Random, dial: slowDialer(h),
 		}
+		crashStage := [...]string{"prepared", "finish"}[r.seed/4%2]
+		var hasPrepared atomic.Bool // before that, "finish" is the recovery of another service's branch
 		config.stage = func(name string) {
-			if h.Name == "victim" && name == [...]string{"prepared", "finish"}[r.seed/4%2] {
+			if name == "prepared" {
+				hasPrepared.Store(true)
+			}
+			if h.Name == "victim" && name == crashStage && hasPrepared.Load() {
 				r.w.Begin(simtime.Fault{Kind: "crash", Who: []string{h.Name}, For: time.Second})
 			}
 		}
