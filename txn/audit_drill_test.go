@@ -240,6 +240,11 @@ func (l *auditIncident) failOver() {
 	replica, cut, promotion := l.replicate()
 	l.startServices()
 	l.awaitCount(replica, "> 0", "paxoscommit.receipt")
+	if l.synchronous {
+		await(l.t, "a complete audit", func(t *assert.CollectT) {
+			require.NoError(t, l.watcher.databaseStats(uint8(l.victim)).AuditErr)
+		})
+	}
 	cut()
 	if l.synchronous {
 		l.awaitCount(l.primary(), "> 0", "pg_stat_activity where wait_event = 'SyncRep'")

@@ -103,7 +103,7 @@ type Config struct {
 
 	// The remaining fields are for tests.
 
-	stage         func(string)  // is called before each stage of a commit, to crash there
+	stage         func(string)  // is called at each stage of a commit, a lookup or a view
 	allowUnsynced bool          // the last resource need not sync, because no machine fails
 	hour          time.Duration // scales the lifetime and retention of ID ranges, and the audit
 	pageSize      int           // of the audit

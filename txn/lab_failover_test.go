@@ -84,8 +84,8 @@ func beforePhaseTwo(f func()) func(*Config) {
 }
 
 // untilRetried returns a context for the Commit of two branches, one of which cannot be resolved.
-// With the returned change, which includes the given one, the context is canceled when phase two
-// has failed this often.
+// It extends change, which must set a stage hook, to cancel the context when phase two has failed
+// at least this often.
 func untilRetried(
 	t *testing.T, failures int32, change func(*Config),
 ) (context.Context, func(*Config)) {
@@ -96,7 +96,7 @@ func untilRetried(
 		inner := c.stage
 		c.stage = func(name string) {
 			inner(name)
-			if name == "finish" && attempts.Add(1) == 2+failures {
+			if name == "finish" && attempts.Add(1) == 2+failures { // each branch has a first attempt
 				cancel()
 			}
 		}

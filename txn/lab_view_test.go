@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -104,7 +105,7 @@ func (l *viewLab) hasLockWait() bool {
 		if driver == "mysql" {
 			waits = "information_schema.processlist where state like 'Waiting for table%lock'"
 		}
-		if l.value(n, "select count(*) from "+waits) != "0" {
+		if l.admins[n].QueryRowContext(limited(l.t), "select 1 from "+waits).Scan(new(int)) == nil {
 			return true
 		}
 	}
@@ -238,10 +239,10 @@ func (c *viewClient) between(first, second int, f func()) {
 func (c *viewClient) race(first, second int, f func() error) (join func()) {
 	done := make(chan error, 1)
 	c.between(first, second, func() {
-		go func() { done <- f() }()
-		for len(done) == 0 && !c.lab.hasLockWait() {
-			time.Sleep(5 * time.Millisecond)
-		}
+		var hasReturned atomic.Bool
+		go func() { err := f(); hasReturned.Store(true); done <- err }()
+		assert.Eventually(c.t, func() bool { return hasReturned.Load() || c.lab.hasLockWait() },
+			waitTimeout, 5*time.Millisecond)
 	})
 	return func() { require.NoError(c.t, wait(c.t, "the work between the snapshots", done)) }
 }

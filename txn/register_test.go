@@ -354,6 +354,7 @@ func TestBranchIsNotResolvedAtWrongAddress(t *testing.T) {
 	client := c.open(change, a.Database, PostgreSQL(2, p))
 	tx := begin(t, client, 1, 1, a, &subject{Database: client.config.Databases[1], kind: b.kind})
 	require.NoError(t, tx.Commit(ctx), "it is decided")
+	require.ErrorIs(t, ctx.Err(), context.Canceled, "the client has not retried")
 	client.dispatcher.mu.Lock()
 	open := len(client.dispatcher.txs)
 	client.dispatcher.mu.Unlock()

@@ -48,7 +48,7 @@ type gcRun struct {
 func ownRow(tx core.TxID) int { return int(tx.Word()) }
 
 // TestLastResourceSimulation runs SIM_RUNS seeds from SIM_SEED on, and validates each run against
-// the proof. Without that or -short, it continues until the runs have taken every step of the
+// the proof. Without SIM_RUNS or -short, it continues until the runs have taken every step of the
 // proof, and had every rare event. Go's scheduler varies the run of a seed, so no fixed number
 // would always do.
 func TestLastResourceSimulation(t *testing.T) {

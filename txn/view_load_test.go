@@ -174,7 +174,8 @@ func TestCloseEndsCut(t *testing.T) {
 		go func() { closed <- c.Close(limited(t)) }()
 		_, err := c.cuts.Take(limited(t), core.SetOf(1, 2)) // returns when Close reaches the reader
 		assert.ErrorIs(t, err, cut.ErrClosed)
-		assert.Empty(t, closed, "Close has not waited for the cut")
+		assert.ErrorIs(t, c.Close(within(t, 300*time.Millisecond)), context.DeadlineExceeded,
+			"Close has not waited for the cut")
 	})
 	_, err := c.sums(limited(t), c.View, 1, 2)
 	require.True(t, err == nil || errors.Is(err, ErrClosed), "%v", err)

@@ -22,7 +22,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the rolling upgrade test builds an earlier commit
-      - run: echo "CACHE=$(go env GOVERSION)-$(date +%G-%V)" >>"$GITHUB_ENV" # a saved cache never changes
+      - run: echo "CACHE=$(go env GOVERSION)" >>"$GITHUB_ENV"
       - uses: actions/cache/restore@v4 # the gate saves it; builds of all mutants would overfill it
         with:
           path: |
