@@ -141,6 +141,24 @@ func TestFinalCursorWaitsForPreparedReceipt(t *testing.T) {
 	})
 }
 
+// R6. b has lost the decision, so recovery rolls back in a. A synchronous failover undoes that, and
+// then the owner, which knows the outcome, commits.
+func TestFinalCursorWaitsForUnreplicatedRollback(t *testing.T) {
+	runLab(t, func(l *lab) {
+		id := l.prepare(l.a, l.b)
+		l.b.resolve(id, false)
+		l.commit(1)
+		branch := l.a.prepared[id]
+		l.a.resolve(id, false)
+		l.a.lockedBy = &conn{} // an update that waits for the standby
+		l.after(finalLag)
+		l.a.restore(l.a.Tables)
+		l.a.Insert(branch)
+		l.NoError(l.Complete(l.ctx))
+		l.lists(l.b, id)
+	})
+}
+
 // R6.
 func TestFinalCursorWaitsForDelayedDecision(t *testing.T) {
 	runLab(t, func(l *lab) {
@@ -294,6 +312,15 @@ func TestLockedDatabaseCostsOneTimeout(t *testing.T) {
 		l.Less(time.Since(healthy), finalLag+6*time.Second)
 		l.ErrorIs(l.Status(1).Err, audit.ErrBusy)
 		l.Equal(healthy, l.Status(1).LastPass)
+		l.ErrorContains(l.Status(2).Err, "database 1", "its final cursor needs a barrier there")
+	})
+}
+
+func TestLockedDatabaseDoesNotStopEarlyCursorOfPeer(t *testing.T) {
+	runLab(t, func(l *lab) {
+		l.commit(1)
+		l.a.lockedBy = &conn{}
+		l.after(earlyLag)
 		l.NoError(l.Status(2).Err)
 	})
 }

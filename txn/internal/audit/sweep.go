@@ -104,6 +104,9 @@ func (s sweep) checkPage(ctx context.Context, from Position) (_ Position, hasMor
 			return to, hasMore, inDatabase(s.db, err)
 		}
 	}
+	if err = s.confirmResolved(ctx); err != nil {
+		return to, false, inDatabase(s.peer, err)
+	}
 	stored, err := s.record(ctx, from, to, page, false)
 	if errors.Is(err, errUnproven) {
 		if err = s.confirmDurable(ctx); err != nil {
@@ -136,6 +139,17 @@ func (s sweep) findMissing(ctx context.Context, receipts []Receipt) ([]Receipt, 
 // has read it, so an empty update suffices (mutant audit-trusts-unreplicated-receipt).
 func (s sweep) confirmDurable(ctx context.Context) error {
 	return s.peer.update(ctx, func() error { return nil })
+}
+
+// confirmResolved makes durable what awaitPrepared has seen in peer, before the final cursor moves
+// (R6). A failover can undo a rollback that the synchronous standby lacks, and the branch could
+// then commit behind the cursor (mutant audit-trusts-unreplicated-rollback).
+func (s sweep) confirmResolved(ctx context.Context) (err error) {
+	if s.kind == Final && !s.peer.isConfirmed {
+		err = s.confirmDurable(ctx)
+		s.peer.isConfirmed = err == nil
+	}
+	return err
 }
 
 // record checks a page, lists the losses and moves the cursor, in one transaction (R5). Between two
