@@ -99,6 +99,7 @@ var auditContract = map[string]func(t *testing.T, d *duo){
 	"losses are listed until they are repaired": requireLossesListed,
 	"receipts expire":                 requireReceiptsExpire,
 	"a prepared receipt is no loss":   requirePreparedReceiptIsNoLoss,
+	"a hidden branch is awaited":      requireHiddenBranchAwaited,
 	"a loss is withdrawn":             requireLossWithdrawn,
 	"updates exclude only each other": requireUpdatesExcludeEachOther,
 	"a backup may lack the tables": func(t *testing.T, d *duo) {
@@ -236,6 +237,26 @@ func requirePreparedReceiptIsNoLoss(t *testing.T, d *duo) {
 		return s.Probe(limited(t), r.Group, ids[1:])
 	}), audit.ErrPresent)
 	d.requireAudit(t, 0)
+}
+
+// An open transaction stands for the branch: both are missing from XA RECOVER.
+func requireHiddenBranchAwaited(t *testing.T, d *duo) {
+	if d.a.kind == testdb.PostgreSQL {
+		return
+	}
+	d.commitNotes(t, "")
+	d.ageReceipts(t, 30*time.Minute)
+	hidden, err := d.a.direct.Begin()
+	require.NoError(t, err)
+	defer hidden.Rollback()
+	_, err = hidden.Exec("insert into paxoscommit.receipt values ('ffff_3', ?, 1, '')",
+		d.a.value(t, "select writers from paxoscommit.receipt"))
+	require.NoError(t, err)
+	lost, err := d.Audit(limited(t))
+	require.ErrorContains(t, err, "database 1: the receipt of ffff_3 is still uncommitted")
+	require.Zero(t, lost)
+	require.NoError(t, hidden.Commit())
+	d.requireAudit(t, 1)
 }
 
 func requireLossWithdrawn(t *testing.T, d *duo) {

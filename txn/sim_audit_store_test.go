@@ -107,6 +107,8 @@ func (c auditConn) Read(ctx context.Context, _ string) (audittest.Snapshot, erro
 			b := d.prepared[name]
 			if b != d.hidden {
 				v.Prepared = append(v.Prepared, name)
+			} else {
+				v.Dirty = b.receipts
 			}
 			v.Uncommitted = append(v.Uncommitted, b.receipts...)
 		}

@@ -147,7 +147,7 @@ func (r *auditRun) scheduleRestore() {
 }
 
 // blockBranch keeps a branch of the first database prepared beyond the final lag. Meanwhile the
-// last database loses its own (R6). In a run without restores the branch is hidden instead (R4).
+// last database loses its own (R6). In MariaDB, and in a run without restores (R4), it is hidden.
 func (r *auditRun) blockBranch() {
 	first, last, kept := r.dbs[0], r.dbs[len(r.dbs)-1], 0
 	var b *simPrepared
@@ -166,7 +166,8 @@ func (r *auditRun) blockBranch() {
 	time.Sleep(50 * time.Millisecond) // for the decision
 	if r.hasRestores() {
 		r.restore(last, func(records int) int { return min(kept, records) })
-	} else {
+	}
+	if !r.hasRestores() || first.maria {
 		r.locked(func() { first.hidden = b })
 	}
 	time.Sleep(3 * auditFinalLag)

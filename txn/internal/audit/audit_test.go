@@ -159,6 +159,28 @@ func TestFinalCursorWaitsForUnreplicatedRollback(t *testing.T) {
 	})
 }
 
+// R6: a barrier from before the rollback would prove nothing.
+func TestFinalCursorWaitsForRollbackDuringPass(t *testing.T) {
+	runLab(t, func(l *lab) {
+		id := l.prepare(l.a, l.b)
+		l.b.resolve(id, false)
+		l.commit(1)
+		branch := l.a.prepared[id]
+		l.Auditor = l.newAuditor(retention, l.b.entry(), l.a.entry())
+		l.after(earlyLag)
+		l.before(l.a, "Prepared", func() {
+			l.a.resolve(id, false)
+			l.a.lockedBy = &conn{}
+		})
+		l.after(finalLag)
+		l.Empty(l.a.prepared)
+		l.a.restore(l.a.Tables)
+		l.a.Insert(branch)
+		l.NoError(l.Complete(l.ctx))
+		l.lists(l.b, id)
+	})
+}
+
 // R6.
 func TestFinalCursorWaitsForDelayedDecision(t *testing.T) {
 	runLab(t, func(l *lab) {

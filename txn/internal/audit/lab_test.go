@@ -36,6 +36,7 @@ type lab struct {
 	lastTx  uint64
 
 	requests int
+	failing  string                           // a method that fails, while its session survives
 	hook     func(d *database, method string) // runs before a request, and not for those it causes
 }
 
@@ -43,15 +44,16 @@ type lab struct {
 type database struct {
 	audittest.Tables
 	audit.Store
-	lab      *lab
-	number   uint8
-	durable  audittest.Tables // as of the latest update
-	prepared map[string]audit.Receipt
-	open     []audit.Receipt
-	skew     time.Duration
-	restarts int
-	lockedBy *conn
-	sessions int
+	lab           *lab
+	number        uint8
+	durable       audittest.Tables // as of the latest update
+	prepared      map[string]audit.Receipt
+	open          []audit.Receipt
+	hasDirtyReads bool
+	skew          time.Duration
+	restarts      int
+	lockedBy      *conn
+	sessions      int
 }
 
 func runLab(t *testing.T, test func(*lab)) {
@@ -251,7 +253,7 @@ func (c *conn) request(ctx context.Context, method string, f func()) error {
 		hook(c.database, method)
 		l.hook = hook
 	}
-	if c.openedAt != c.restarts || ctx.Err() != nil {
+	if c.openedAt != c.restarts || ctx.Err() != nil || method == l.failing {
 		return errBroken
 	}
 	f()
@@ -262,6 +264,9 @@ func (c *conn) Read(ctx context.Context, method string) (v audittest.Snapshot, e
 	err = c.request(ctx, method, func() {
 		v = audittest.Snapshot{Tables: c.Tables, Now: c.now()}
 		v.Uncommitted = slices.AppendSeq(slices.Clone(c.open), maps.Values(c.prepared))
+		if c.hasDirtyReads {
+			v.Dirty = v.Uncommitted
+		}
 		v.Prepared = []string{"foreign", "px1_other_100000001_3_1"}
 		for _, id := range slices.Sorted(maps.Keys(c.prepared)) {
 			v.Prepared = append(v.Prepared, fmt.Sprint(xid.PaxosPrefix, "shop.k3_", id, "_", c.number))

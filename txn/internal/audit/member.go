@@ -24,10 +24,10 @@ type member struct {
 	newest  map[Group]int64
 	cursors map[Cursor]Position
 
-	hasAwaited  bool
-	inDoubt     []xid.XID // see awaitPrepared
-	isConfirmed bool      // see sweep.confirmResolved
-	isLocked    bool      // an update has waited in vain, so the others need not
+	hasAwaited          bool
+	inDoubt             []xid.XID // see awaitPrepared
+	areRollbacksDurable bool      // see sweep.confirmResolved
+	isLocked            bool      // an update has waited in vain, so the others need not
 
 	failure   error // the first reason why its audit is incomplete
 	uncovered error // the first such reason that is normal for a client with only some databases

@@ -58,6 +58,8 @@ type Reader interface {
 	Newest(ctx context.Context, cluster string) (map[Group]int64, error)
 	// Page returns the first limit receipts after a position and before a time, in order.
 	Page(ctx context.Context, g Group, after Position, before int64, limit int) ([]Receipt, error)
+	// DirtyPage is Page at read uncommitted. It may be empty if Prepared never misses a branch.
+	DirtyPage(ctx context.Context, g Group, after Position, before int64, limit int) ([]Receipt, error)
 	// Find returns the receipts of these transactions. It may omit their notes.
 	Find(ctx context.Context, g Group, ids []string) ([]Receipt, error)
 
@@ -75,8 +77,8 @@ type Reader interface {
 
 // Writer has the statements that need Session.Update. No list is empty.
 type Writer interface {
-	// Probe inserts receipts, and undoes that. It returns ErrPresent if one exists, and times out if
-	// an open or prepared transaction has inserted one.
+	// Probe inserts receipts at time 0, and undoes that. It returns ErrPresent if one exists, and
+	// times out if an open or prepared transaction has inserted one.
 	Probe(ctx context.Context, g Group, ids []string) error
 	AddLosses(ctx context.Context, losses []Loss) error
 	DeleteLosses(ctx context.Context, g Group, ids []string) error

@@ -84,7 +84,7 @@ func (s sweep) awaitPrepared(ctx context.Context) error {
 
 // checkPage checks the next receipts after from, and returns where to continue.
 func (s sweep) checkPage(ctx context.Context, from Position) (_ Position, hasMore bool, _ error) {
-	page, err := s.peer.Page(ctx, s.group, from, s.end(), s.config.PageSize)
+	page, hidden, err := s.readPage(ctx, from)
 	if err == nil && s.kind == Final { // second, so that it covers all that the page lacks
 		var marks map[Cursor]Position
 		marks, err = s.peer.Cursors(ctx, s.group)
@@ -98,6 +98,10 @@ func (s sweep) checkPage(ctx context.Context, from Position) (_ Position, hasMor
 	to, hasMore := page[len(page)-1].Position, len(page) == s.config.PageSize
 	if !hasMore { // so that the survey can tell that nothing is new
 		to = Position{At: to.At + 1}
+	}
+	if len(hidden) > 0 && hidden[0].Before(to) { // the mark has ruled out expiry
+		return from, false, inDatabase(s.peer, fmt.Errorf(
+			"the receipt of %s is still uncommitted: see docs/operations/failover.md", hidden[0].Tx))
 	}
 	if s.kind == tail { // it has no cursor, so it needs no update unless something is missing
 		if page, err = s.findMissing(ctx, page); err != nil || len(page) == 0 {
@@ -118,6 +122,22 @@ func (s sweep) checkPage(ctx context.Context, from Position) (_ Position, hasMor
 		err = errOvertaken
 	}
 	return later(to, stored), hasMore, inDatabase(s.db, err)
+}
+
+// readPage also returns the uncommitted receipts, which the final cursor must not pass (R6). After
+// an XA COMMIT that succeeds without committing, MariaDB hides the branch until it restarts. It
+// would then commit behind the cursor (mutant audit-final-cursor-passes-hidden).
+func (s sweep) readPage(ctx context.Context, from Position) (page, hidden []Receipt, err error) {
+	var dirty []Receipt
+	if s.kind == Final {
+		afterProbes := later(from, Position{At: 1})
+		dirty, err = s.peer.DirtyPage(ctx, s.group, afterProbes, s.end(), s.config.PageSize)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	page, err = s.peer.Page(ctx, s.group, from, s.end(), s.config.PageSize)
+	return page, without(dirty, idsOf(page)), err
 }
 
 // findMissing returns the receipts that db neither has nor lists as lost.
@@ -145,9 +165,9 @@ func (s sweep) confirmDurable(ctx context.Context) error {
 // (R6). A failover can undo a rollback that the synchronous standby lacks, and the branch could
 // then commit behind the cursor (mutant audit-trusts-unreplicated-rollback).
 func (s sweep) confirmResolved(ctx context.Context) (err error) {
-	if s.kind == Final && !s.peer.isConfirmed {
+	if s.kind == Final && !s.peer.areRollbacksDurable {
 		err = s.confirmDurable(ctx)
-		s.peer.isConfirmed = err == nil
+		s.peer.areRollbacksDurable = err == nil
 	}
 	return err
 }

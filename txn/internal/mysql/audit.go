@@ -29,7 +29,8 @@ var receiptSyntax = tables.ReceiptSyntax{
 }
 
 const (
-	auditLock = "'paxoscommit.audit'"
+	auditLock   = "'paxoscommit.audit'"
+	setLevelSQL = "set session transaction isolation level "
 
 	// auditBarrierSQL makes a commit wait for the disk and the replicas even if it changes nothing.
 	auditBarrierSQL = "insert into paxoscommit.audit values ('-', 0, 'barrier', 0, '-') " +
@@ -116,7 +117,7 @@ func (s *auditSession) connect(ctx context.Context) (err error) {
 	return s.Exec(ctx, fmt.Sprintf("set session autocommit = 1, completion_type = 0, "+
 		"sql_mode = 'STRICT_ALL_TABLES', sql_safe_updates = 0, sql_select_limit = %d, "+
 		"innodb_lock_wait_timeout = 1, lock_wait_timeout = 1, wait_timeout = %d",
-		math.MaxInt32, auditIdleSeconds), "set session transaction isolation level "+s.level.String())
+		math.MaxInt32, auditIdleSeconds), setLevelSQL+s.level.String())
 }
 
 func (s *auditSession) Close() {
@@ -188,6 +189,19 @@ func (s *auditSession) Prepared(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	return xaRecover(ctx, s.conn)
+}
+
+func (s *auditSession) DirtyPage(
+	ctx context.Context, g audit.Group, after audit.Position, before int64, limit int,
+) (page []audit.Receipt, err error) {
+	if err = s.Exec(ctx, setLevelSQL+sql.LevelReadUncommitted.String()); err == nil {
+		page, err = s.Page(ctx, g, after, before, limit)
+	}
+	late := s.Exec(ctx, setLevelSQL+s.level.String())
+	if late != nil { // later reads would take an uncommitted receipt as a proof
+		sqlconn.Discard(s.conn)
+	}
+	return page, cmp.Or(err, late)
 }
 
 // DeleteReceipts deletes one row at a time at repeatable read, where a list of keys can lock the

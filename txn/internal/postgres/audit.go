@@ -204,6 +204,13 @@ func (s *auditSession) Prepared(ctx context.Context) ([]string, error) {
 	return slices.Concat(rows...), err
 }
 
+// DirtyPage is empty, because pg_prepared_xacts misses no branch.
+func (*auditSession) DirtyPage(
+	context.Context, audit.Group, audit.Position, int64, int,
+) ([]audit.Receipt, error) {
+	return nil, nil
+}
+
 // AddLosses escapes the notes if the database's encoding might reject them.
 func (s *auditSession) AddLosses(ctx context.Context, losses []audit.Loss) error {
 	for i := range losses {

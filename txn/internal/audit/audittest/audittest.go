@@ -53,6 +53,7 @@ type Snapshot struct {
 	Now         int64
 	Prepared    []string
 	Uncommitted []audit.Receipt // of open and prepared branches
+	Dirty       []audit.Receipt // those of them that DirtyPage sees
 }
 
 // Conn is a connection to a database. Each call is one request.
@@ -150,10 +151,22 @@ func (s *session) Page(
 	ctx context.Context, g audit.Group, after audit.Position, before int64, limit int,
 ) ([]audit.Receipt, error) {
 	v, err := s.Read(ctx, "Page")
-	page := filter(v.Receipts, func(r audit.Receipt) bool {
+	return v.page(g, after, before, limit), err
+}
+
+func (s *session) DirtyPage(
+	ctx context.Context, g audit.Group, after audit.Position, before int64, limit int,
+) ([]audit.Receipt, error) {
+	v, err := s.Read(ctx, "DirtyPage")
+	v.Insert(v.Dirty...)
+	return v.page(g, after, before, limit), err
+}
+
+func (t *Tables) page(g audit.Group, after audit.Position, before int64, n int) []audit.Receipt {
+	page := filter(t.Receipts, func(r audit.Receipt) bool {
 		return after.Before(r.Position) && r.At < before && r.Group == g
 	})
-	return page[:min(limit, len(page))], err
+	return page[:min(n, len(page))]
 }
 
 func (s *session) Find(ctx context.Context, g audit.Group, ids []string) ([]audit.Receipt, error) {
