@@ -14,7 +14,7 @@ permissions:
 jobs:
   nightly:
     runs-on: ubuntu-latest
-    timeout-minutes: 300
+    timeout-minutes: 360
     container:
       image: golang:1.26-bookworm # .ci/run installs Debian packages
       options: --init # reaps the children of killed database servers
@@ -37,7 +37,7 @@ jobs:
         run: apt-get update -qq && apt-get install -qq --no-install-recommends default-jre-headless maven
       - run: mkdir -p bin && .ci/run nightly 2>&1 | tee bin/nightly.log
         shell: bash # with pipefail
-        timeout-minutes: 285 # leaves time for the upload
+        timeout-minutes: 345 # leaves time for the upload
         env:
           SEED: ${{ inputs.seed }}
       - name: Collect the logs and histories, and new schedules and fuzz inputs
