@@ -15,6 +15,7 @@ import (
 	mysqlrm "paxoscommit/txn/internal/mysql"
 	"paxoscommit/txn/internal/rm"
 
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -30,6 +31,7 @@ const (
 )
 
 // tap is a proxy that injects a fault into the first statement that contains a text.
+// It drops PostgreSQL's cancel requests, so that a late statement always takes effect.
 type tap struct {
 	*subject
 	address string // of the database
@@ -101,6 +103,11 @@ func (p *tap) take(packet []byte) (f fault) {
 	return f
 }
 
+func isCancelRequest(packet []byte) bool {
+	const lengthSize = 4
+	return len(packet) > lengthSize && new(pgproto3.CancelRequest).Decode(packet[lengthSize:]) == nil
+}
+
 func (p *tap) serve(near net.Conn) {
 	defer near.Close()
 	far, err := net.Dial("tcp", p.address)
@@ -131,7 +138,7 @@ func (p *tap) serve(near net.Conn) {
 	buf := make([]byte, 1<<16)
 	for {
 		n, err := near.Read(buf)
-		if err != nil {
+		if err != nil || isCancelRequest(buf[:n]) {
 			return
 		}
 		switch p.take(buf[:n]) {
