@@ -242,7 +242,7 @@ func requirePreparedReceiptIsNoLoss(t *testing.T, d *duo) {
 // An open transaction stands for the branch: both are missing from XA RECOVER.
 func requireHiddenBranchAwaited(t *testing.T, d *duo) {
 	if d.a.kind == testdb.PostgreSQL {
-		return
+		t.Skip("PostgreSQL lists every prepared branch")
 	}
 	d.commitNotes(t, "")
 	d.ageReceipts(t, 30*time.Minute)
