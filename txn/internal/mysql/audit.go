@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"paxoscommit/txn/internal/audit"
-	"paxoscommit/txn/internal/sqlconn"
 	"paxoscommit/txn/internal/tables"
 )
 
@@ -120,6 +119,7 @@ func (s *auditSession) connect(ctx context.Context) (err error) {
 		math.MaxInt32, auditIdleSeconds), setLevelSQL+s.level.String())
 }
 
+// Close may be called again. Later statements fail, so a pass can go on with the other databases.
 func (s *auditSession) Close() {
 	if s.conn != nil {
 		s.conn.Close()
@@ -150,7 +150,7 @@ func (s *auditSession) Update(ctx context.Context, f func() error) (err error) {
 		late := s.Exec(ctx, "rollback", fmt.Sprintf("set session wait_timeout = %d, "+
 			"@paxoscommit_audit = release_lock(%s)", auditIdleSeconds, auditLock))
 		if late != nil {
-			sqlconn.Discard(s.conn)
+			s.Close()
 		}
 		err = cmp.Or(err, late)
 	}()
@@ -199,7 +199,7 @@ func (s *auditSession) DirtyPage(
 	}
 	late := s.Exec(ctx, setLevelSQL+s.level.String())
 	if late != nil { // later reads would take an uncommitted receipt as a proof
-		sqlconn.Discard(s.conn)
+		s.Close()
 	}
 	return page, cmp.Or(err, late)
 }

@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"database/sql"
-	"database/sql/driver"
 	"testing"
 	"time"
 
@@ -12,16 +11,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// readDirtyPage returns the session in which it has read.
-func readDirtyPage(t *testing.T, s *script, level sql.IsolationLevel) (*auditSession, error) {
+func newAuditSession(t *testing.T, s *script, level sql.IsolationLevel) *auditSession {
 	t.Helper()
 	conn, err := s.pool.Conn(t.Context())
 	require.NoError(t, err)
-	t.Cleanup(func() { conn.Close() })
-	session := &auditSession{conn: conn, timeout: time.Second, level: level}
+	session := &auditSession{pool: s.pool, conn: conn, timeout: time.Second, level: level}
 	session.Receipts = tables.Receipts{Syntax: &receiptSyntax, Query: session.query}
-	_, err = session.DirtyPage(t.Context(), "group", audit.Position{}, 1, 1)
-	return session, err
+	t.Cleanup(session.Close)
+	return session
+}
+
+func readDirtyPage(t *testing.T, session *auditSession) error {
+	_, err := session.DirtyPage(t.Context(), "group", audit.Position{}, 1, 1)
+	return err
 }
 
 func TestDirtyPageRestoresIsolationLevel(t *testing.T) {
@@ -29,8 +31,7 @@ func TestDirtyPageRestoresIsolationLevel(t *testing.T) {
 		for name, failure := range map[string]error{"read": nil, "failed read": serverError(otherError)} {
 			withScript(t, level.String()+"/"+name, mariaDB, func(t *testing.T, _ *Manager, s *script) {
 				s.on(reply{to: "select at, tx", err: failure})
-				_, err := readDirtyPage(t, s, level)
-				require.ErrorIs(t, err, failure)
+				require.ErrorIs(t, readDirtyPage(t, newAuditSession(t, s, level)), failure)
 				s.requireSent(t, setLevelSQL+"Read Uncommitted", "select at, tx", setLevelSQL+level.String())
 				require.Zero(t, s.closedConns())
 			})
@@ -38,18 +39,31 @@ func TestDirtyPageRestoresIsolationLevel(t *testing.T) {
 	}
 }
 
-func TestDirtyPageReadsNothingAtWrongLevel(t *testing.T) {
-	withScript(t, "level is not lowered", mariaDB, func(t *testing.T, _ *Manager, s *script) {
+func TestDirtyPageNeedsReadUncommitted(t *testing.T) {
+	withScript(t, "level is rejected", mariaDB, func(t *testing.T, _ *Manager, s *script) {
 		s.on(fails("Read Uncommitted", otherError))
-		_, err := readDirtyPage(t, s, sql.LevelReadCommitted)
+		err := readDirtyPage(t, newAuditSession(t, s, sql.LevelReadCommitted))
 		require.ErrorIs(t, err, serverError(otherError))
 		s.requireSent(t, setLevelSQL, setLevelSQL)
 	})
-	withScript(t, "level is not restored", mariaDB, func(t *testing.T, _ *Manager, s *script) {
-		s.on(fails("Read Committed", otherError))
-		session, err := readDirtyPage(t, s, sql.LevelReadCommitted)
-		require.ErrorIs(t, err, serverError(otherError))
-		_, err = session.Page(t.Context(), "group", audit.Position{}, 1, 1)
-		require.ErrorIs(t, err, driver.ErrBadConn, "it would return uncommitted receipts")
-	})
+}
+
+// The session would read uncommitted receipts, or keep the lock. The pass goes on using it, so the
+// close must have finished: database/sql can panic during a concurrent one.
+func TestAuditSessionClosesAfterFailedReset(t *testing.T) {
+	for reset, call := range map[string]func(*testing.T, *auditSession) error{
+		"Read Committed": readDirtyPage,
+		"release_lock": func(t *testing.T, session *auditSession) error {
+			return session.Update(t.Context(), func() error { return nil })
+		},
+	} {
+		withScript(t, reset, mariaDB, func(t *testing.T, _ *Manager, s *script) {
+			s.on(fails(reset, otherError))
+			session := newAuditSession(t, s, sql.LevelReadCommitted)
+			require.ErrorIs(t, call(t, session), serverError(otherError))
+			_, err := session.Prepared(t.Context())
+			require.ErrorIs(t, err, sql.ErrConnDone)
+			require.Equal(t, 1, s.closedConns())
+		})
+	}
 }

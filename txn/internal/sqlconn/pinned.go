@@ -71,6 +71,7 @@ func QueryInt(ctx context.Context, c *sql.Conn, query string) (int64, error) {
 }
 
 // Discard closes a connection, which then does not go back to the pool. It may be called again.
+// Afterwards use c only through this package, because its own methods can panic: see tryRaw.
 func Discard(c *sql.Conn) {
 	_ = Raw(c, driver.Conn.Close) // fails if it is closed already
 	// In a goroutine, because this waits for rows that the application has open on c.
