@@ -26,6 +26,22 @@ func readDirtyPage(t *testing.T, session *auditSession) error {
 	return err
 }
 
+// A receipt that only DirtyPage returns counts as hidden, so both must read the same range.
+func TestDirtyPageReadsWhatPageReads(t *testing.T) {
+	withScript(t, "one receipt", mariaDB, func(t *testing.T, _ *Manager, s *script) {
+		s.on(reply{to: "select at, tx", rows: row("7", "b", "")})
+		session, after := newAuditSession(t, s, sql.LevelReadCommitted), audit.Position{At: 5, Tx: "a"}
+		page, err := session.Page(t.Context(), "group", after, 9, 3)
+		require.NoError(t, err)
+		require.Len(t, page, 1)
+		query := s.take()[0]
+		dirty, err := session.DirtyPage(t.Context(), "group", after, 9, 3)
+		require.NoError(t, err)
+		require.Equal(t, page, dirty)
+		require.Contains(t, s.take(), query)
+	})
+}
+
 func TestDirtyPageRestoresIsolationLevel(t *testing.T) {
 	for _, level := range []sql.IsolationLevel{sql.LevelReadCommitted, sql.LevelRepeatableRead} {
 		for name, failure := range map[string]error{"read": nil, "failed read": serverError(otherError)} {
