@@ -17,6 +17,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 )
@@ -210,9 +211,10 @@ func TestAdapterUnderLostRequestsAndResponses(t *testing.T) {
 					if c.call == "prepare" && f == lost {
 						want = 0
 					} else if c.call == "prepare" {
-						require.Eventually(t, func() bool {
+						require.EventuallyWithT(t, func(attempt *assert.CollectT) {
 							names, err := p.Recover(limited(t), 0, name)
-							return err == nil && len(names) == 1
+							require.NoError(attempt, err)
+							require.Len(attempt, names, 1)
 						}, time.Minute, time.Millisecond, "it is prepared, so it must be found")
 					}
 					require.Eventually(t, func() bool {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -81,14 +82,19 @@ func TestUnavailableStandbyLosesNoCommit(t *testing.T) {
 			})
 			client := cluster.openDoomed(change, a.Database, reach(t, b.server, c.driver, c.session))
 			y := &subject{Database: client.config.Databases[1], kind: b.kind}
-			tx := begin(t, client, 1, 1, a, y)
+			setup := limited(t)
+			tx, err := tryBegin(setup, client, 1, 1, a, y)
+			for postgres.SQLState(err) == "57014" { // statement_timeout, on a busy machine
+				tx, err = tryBegin(setup, client, 1, 1, a, y)
+			}
+			require.NoError(t, err)
 			if c.statement != "" {
 				require.NoError(t, b.run(tx.branchIn(y.Database), c.statement))
 			}
 			if c.isMadeImpatient {
 				go cancelWaitOfPrepare(ctx, b)
 			}
-			err := tx.Commit(ctx)
+			err = tx.Commit(ctx)
 			t.Logf("Commit says %v", err)
 			if pending := client.Close(ctx); err == nil {
 				require.ErrorIs(t, pending, context.Canceled, "the servers may forget the outcome")
@@ -658,6 +664,8 @@ func TestAbortReachesRestartedDatabase(t *testing.T) {
 func TestSlowPrepareTimesOut(t *testing.T) {
 	t.Parallel()
 	a, b := failoverPair(t)
+	// Either this client times out first, or another recovers.
+	blame := regexp.MustCompile("database 2(: prepare timed out after 3s| did not prepare within)")
 	for _, c := range []struct {
 		seconds float64
 		limit   time.Duration // 0: the default, which grows on a busy machine (T24)
@@ -683,14 +691,17 @@ func TestSlowPrepareTimesOut(t *testing.T) {
 				tx, begun := begin(t, client, 1, 1, a, b), time.Now()
 				err = tx.Commit(limited(t))
 				t.Logf("after %.1f s: %v", time.Since(begun).Seconds(), err)
-				if errors.Is(err, c.want) {
+				if errors.Is(err, c.want) && (err == nil || blame.MatchString(err.Error())) {
 					break
 				}
 			}
 			require.ErrorIs(t, err, c.want)
-			if c.want != nil { // either this client times out first, or another recovers
-				require.Regexp(t, "database 2(: prepare timed out after 3s| did not prepare within)", err)
+			if c.want != nil {
+				require.Regexp(t, blame, err)
 			}
+			// A PREPARE may escape its cancel request. Wait for it while the clients can recover it.
+			_, err = b.direct.ExecContext(limited(t), "begin; lock table things; commit")
+			require.NoError(t, err)
 			settled(t, cluster, a, b)
 		})
 	}

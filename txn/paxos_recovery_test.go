@@ -2,6 +2,7 @@ package txn
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -35,13 +36,24 @@ func (s *subject) call(n int) {
 // with that ID.
 func begin(t *testing.T, client *Client, id, amount int, a, b *subject) *Tx {
 	t.Helper()
-	tx, err := client.Begin(limited(t), a.Database, b.Database)
+	tx, err := tryBegin(limited(t), client, id, amount, a, b)
 	require.NoError(t, err)
+	return tx
+}
+
+func tryBegin(ctx context.Context, client *Client, id, amount int, a, b *subject) (*Tx, error) {
+	tx, err := client.Begin(ctx, a.Database, b.Database)
+	if err != nil {
+		return nil, err
+	}
 	for i, db := range []*subject{a, b} {
 		query := fmt.Sprintf("update things set n = n + (%d) where id = %d", amount*(1-2*i), id)
-		require.NoError(t, db.run(tx.branchIn(db.Database), query))
+		if err := db.run(tx.branchIn(db.Database), query); err != nil {
+			tx.Rollback()
+			return nil, err
+		}
 	}
-	return tx
+	return tx, nil
 }
 
 // settled waits until the cluster has no prepared branch, and returns the first account's balance.

@@ -123,18 +123,23 @@ func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 			proxy.trigger.Store(&trigger)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
+			work := func(tx *Tx) error {
+				if err := d.a.change(ctx, tx, 1, 1); err != nil {
+					return err
+				}
+				if trigger == postgres.ProbeSQL { // which is sent only after this
+					_, _ = d.a.in(tx).Conn(ctx)
+				}
+				return errors.Join(d.a.scan(ctx, tx, "select n from things", new(int)),
+					d.b.change(ctx, tx, 1, -1))
+			}
 			result := make(chan error, 1)
 			go func() {
-				result <- d.Do(ctx, d.both, func(tx *Tx) error {
-					if err := d.a.change(ctx, tx, 1, 1); err != nil {
-						return err
-					}
-					if trigger == postgres.ProbeSQL { // which is sent only after this
-						_, _ = d.a.in(tx).Conn(ctx)
-					}
-					return errors.Join(d.a.scan(ctx, tx, "select n from things", new(int)),
-						d.b.change(ctx, tx, 1, -1))
-				})
+				err := d.Do(ctx, d.both, work)
+				if errors.Is(err, ErrAborted) && proxy.trigger.Load() != nil { // the machine has stalled
+					err = d.Do(ctx, d.both, work)
+				}
+				result <- err
 			}()
 			require.Eventually(t, func() bool { return proxy.trigger.Load() == nil }, waitTimeout,
 				time.Millisecond)
