@@ -49,6 +49,16 @@ func TestAuditVerdicts(t *testing.T) {
 	}
 }
 
+func TestEachReasonOfIncompleteAuditHasOneLine(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	c := command{name: "doubts", err: &out}
+	c.writeError(errors.New("txn: audit incomplete: database 1: locked\n" +
+		"database 2: failed to connect:\n\trefused\ntxn: cannot read database 3"))
+	require.Equal(t, "doubts: audit incomplete: database 1: locked\n"+
+		"doubts: database 2: failed to connect: refused\ndoubts: cannot read database 3\n", out.String())
+}
+
 // commitWithReceipts commits two transactions in a MariaDB and a PostgreSQL.
 func commitWithReceipts(t *testing.T, all []database) (ids []string) {
 	ctx := t.Context()

@@ -81,13 +81,19 @@ func (c *command) run(ctx context.Context, args []string) int {
 		}
 	}
 	if err != nil {
-		for text := range strings.SplitSeq("\n"+err.Error(), "\ntxn: ") { // one line per database
-			if words := strings.Fields(text); len(words) > 0 {
-				c.warnf("%s", strings.Join(words, " "))
-			}
-		}
+		c.writeError(err)
 	}
 	return code
+}
+
+// writeError writes one line per database. A driver's error can have several.
+func (c *command) writeError(err error) {
+	all := strings.ReplaceAll("\n"+err.Error(), "\ndatabase ", "\ntxn: database ")
+	for text := range strings.SplitSeq(all, "\ntxn: ") {
+		if words := strings.Fields(text); len(words) > 0 {
+			c.warnf("%s", strings.Join(words, " "))
+		}
+	}
 }
 
 func (c *command) warnf(format string, args ...any) {
