@@ -699,7 +699,7 @@ func TestSlowPrepareTimesOut(t *testing.T) {
 			if c.want != nil {
 				require.Regexp(t, blame, err)
 			}
-			// A PREPARE may escape its cancel request. Wait for it while the clients can recover it.
+			// A PREPARE may escape its cancel request. The lock waits until it is recovered.
 			_, err = b.direct.ExecContext(limited(t), "begin; lock table things; commit")
 			require.NoError(t, err)
 			settled(t, cluster, a, b)

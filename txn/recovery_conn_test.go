@@ -136,7 +136,7 @@ func TestLibPQReturnsWhenServerVanishes(t *testing.T) {
 			result := make(chan error, 1)
 			go func() {
 				err := d.Do(ctx, d.both, work)
-				if errors.Is(err, ErrAborted) && proxy.trigger.Load() != nil { // the machine has stalled
+				for errors.Is(err, ErrAborted) && proxy.trigger.Load() != nil && ctx.Err() == nil { // a stall
 					err = d.Do(ctx, d.both, work)
 				}
 				result <- err

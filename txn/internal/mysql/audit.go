@@ -119,7 +119,8 @@ func (s *auditSession) connect(ctx context.Context) (err error) {
 		math.MaxInt32, auditIdleSeconds), setLevelSQL+s.level.String())
 }
 
-// Close may be called again. Later statements fail, so a pass can go on with the other databases.
+// Close closes the connection before it returns, because the pool is private. Later statements
+// return sql.ErrConnDone. It may be called again.
 func (s *auditSession) Close() {
 	if s.conn != nil {
 		s.conn.Close()

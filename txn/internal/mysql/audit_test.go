@@ -64,7 +64,7 @@ func TestDirtyPageNeedsReadUncommitted(t *testing.T) {
 	})
 }
 
-// The session would read uncommitted receipts, or keep the lock. The pass goes on using it, so the
+// Otherwise it would read uncommitted receipts, or keep the lock. The pass goes on using it, so the
 // close must have finished: database/sql can panic during a concurrent one.
 func TestAuditSessionClosesAfterFailedReset(t *testing.T) {
 	for reset, call := range map[string]func(*testing.T, *auditSession) error{

@@ -86,7 +86,8 @@ func (c *command) run(ctx context.Context, args []string) int {
 	return code
 }
 
-// writeError writes one line per database. A driver's error can have several.
+// writeError writes one line per database. A driver's error can have several, so only the prefixes
+// of package txn and of the audit start a line.
 func (c *command) writeError(err error) {
 	all := strings.ReplaceAll("\n"+err.Error(), "\ndatabase ", "\ntxn: database ")
 	for text := range strings.SplitSeq(all, "\ntxn: ") {
