@@ -4,6 +4,8 @@ package server
 
 import (
 	"fmt"
+	"io"
+	"log/slog"
 	"os"
 	"syscall"
 	"testing"
@@ -132,5 +134,26 @@ func TestServerDoesNotJoinBeforeItHasCopiedAllRanges(t *testing.T) {
 		elapse(50 * time.Millisecond)
 		require.True(t, c.status().Ready)
 		require.Equal(t, []uint32{oldRange, 4, 5, 6}, c.ranges(1)[:4])
+	})
+}
+
+// A slow log delays the last step of connecting, which must precede the server's first messages.
+func TestServerIsReadyOnlyOnceConnectedToPeers(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.config.Log = slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{
+			ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+				if a.Value.String() == "connected to server" {
+					time.Sleep(time.Millisecond)
+				}
+				return a
+			},
+		}))
+		for _, start := range []func(){c.start, c.restart} {
+			start()
+			require.False(t, c.status().Ready)
+			elapse(time.Millisecond)
+			require.True(t, c.status().Ready)
+		}
 	})
 }

@@ -35,15 +35,19 @@ func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
 				return err
 			}
 			checked.Store(true)
-			s.verifiedBy <- i + 1
 			return nil
 		}
+		// Not in Welcome: until that returns, the peer counts as down and messages to it are dropped.
+		announce := sync.OnceFunc(func() { s.verifiedBy <- i + 1 })
 		d.Changed = func(err error) {
 			if err != nil && s.isVoter() {
 				s.stopIfLogFailed(s.members.PersistPosition(i + 1))
 			}
 			s.requestErrs[i].Store(nil) // this result is newer
 			d.Report(s.Log, err)
+			if err == nil {
+				announce()
+			}
 		}
 		group.Go(func() { s.peers[i].Dial(ctx, d) })
 		group.Go(func() { s.syncWithPeer(ctx, i+1) })
