@@ -137,7 +137,7 @@ func TestServerDoesNotJoinBeforeItHasCopiedAllRanges(t *testing.T) {
 	})
 }
 
-// A slow log delays the last step of connecting, which must precede the server's first messages.
+// A connection is logged when its link is up, so a slow log exposes a server that starts earlier.
 func TestServerIsReadyOnlyOnceConnectedToPeers(t *testing.T) {
 	t.Parallel()
 	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
@@ -155,5 +155,30 @@ func TestServerIsReadyOnlyOnceConnectedToPeers(t *testing.T) {
 			elapse(time.Millisecond)
 			require.True(t, c.status().Ready)
 		}
+	})
+}
+
+func TestReconnectingPeerCountsOnce(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.peers[3].isDown = true
+		c.start()
+		c.peers[1].setDown(false)
+		elapse(time.Second)
+		require.False(t, c.status().Ready)
+	})
+}
+
+// A late peer would echo the current position, and the server would take itself for stale (M4).
+func TestFirstHandshakeReportsStartPosition(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.config.New, c.peers[3].isDown = true, true
+		c.start()
+		elapse(time.Second)
+		require.NotZero(t, c.mustRequest(c.peers[1].hello()).Position)
+		c.peers[3].setDown(false)
+		elapse(time.Second)
+		require.Zero(t, c.peers[3].takeRequests(link.KindPeer)[0].Position)
 	})
 }

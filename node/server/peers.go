@@ -37,8 +37,9 @@ func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
 			checked.Store(true)
 			return nil
 		}
-		// Not in Welcome: until that returns, the peer counts as down and messages to it are dropped.
-		announce := sync.OnceFunc(func() { s.verifiedBy <- i + 1 })
+		// A peer counts once, however often it reconnects, and only when its link is up. During
+		// Welcome, messages to it are still dropped.
+		signalVerified := sync.OnceFunc(func() { s.verifiedBy <- i + 1 })
 		d.Changed = func(err error) {
 			if err != nil && s.isVoter() {
 				s.stopIfLogFailed(s.members.PersistPosition(i + 1))
@@ -46,7 +47,7 @@ func (s *server) dialPeers(ctx context.Context, group *sync.WaitGroup) {
 			s.requestErrs[i].Store(nil) // this result is newer
 			d.Report(s.Log, err)
 			if err == nil {
-				announce()
+				signalVerified()
 			}
 		}
 		group.Go(func() { s.peers[i].Dial(ctx, d) })
