@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -163,9 +164,13 @@ func TestReconnectingPeerCountsOnce(t *testing.T) {
 	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
 		c.peers[3].isDown = true
 		c.start()
-		c.peers[1].setDown(false)
+		c.peers[1].setDown(false) // breaks the connection
 		elapse(time.Second)
+		require.Equal(t, 2, strings.Count(c.output(), `msg="connected to server"`))
 		require.False(t, c.status().Ready)
+		c.peers[3].setDown(false)
+		elapse(5 * time.Second)
+		require.True(t, c.status().Ready)
 	})
 }
 
