@@ -40,6 +40,11 @@ func suggestAssumption(w io.Writer, s *harness.Schedule, v *checker.Violation) {
 		fmt.Fprint(w, "\nIf the protocol blocks by design when this node crashes permanently, as "+
 			"two-phase commit does, leave out fuzz.Deaths, or restrict them with MayDie. "+
 			"If it needs a majority of this role, declare Quorate.\n")
+	case splitsOutcome(s):
+		fmt.Fprint(w, "\nA crash kept only some of the records of one handler. Log the outcome and its "+
+			"data as one record: protocol.Record[T]{Type: core.RecordOutcome}.\n")
+	case strings.Contains(v.Detail, "new transactions in a row abort"):
+		fmt.Fprint(w, "\nIf the protocol sheds that many by design, lower its limit for the test.\n")
 	case slices.ContainsFunc(s.Config.Txns, func(t checker.Txn) bool {
 		return uint64(t.ID.Seq) > uint64(len(s.Config.Txns))
 	}):
@@ -52,4 +57,17 @@ func suggestAssumption(w io.Writer, s *harness.Schedule, v *checker.Violation) {
 	case !fails(stateless):
 		fmt.Fprintf(w, text, "the decision is durable in another process", "StatelessCoordinator")
 	}
+}
+
+// splitsOutcome reports whether a crash falls between the records of a handler that logs an outcome.
+func splitsOutcome(s *harness.Schedule) (isSplit bool) {
+	var followers []core.Record // of another record of their handler
+	isOutcome := func(r core.Record) bool { return r.Type == core.RecordOutcome }
+	harness.ReplaySteps(s, func(step *harness.Step) {
+		if records := step.Out.Records; slices.ContainsFunc(records, isOutcome) {
+			followers = append(followers, records[1:]...)
+		}
+		isSplit = isSplit || len(step.Gone) > 0 && slices.Contains(followers, step.Gone[0])
+	})
+	return isSplit
 }

@@ -105,13 +105,15 @@ func (r *runner) runInto(x *runResult, i uint64) (err error) {
 		return err
 	}
 	x.steps, x.hash, x.reached, x.injected = w.Steps(), w.Hash(), w.Monitor().Reached(), 0
-	x.size, x.endChecks = sizeOf(&r.config), *r.view.EndChecks()
 	for t := range harness.ActionType(harness.NumActionTypes) {
 		if w.Injected(t) {
 			x.injected |= 1 << t
 		}
 	}
-	return nil
+	x.verdict, err = r.probe(x.verdict, nil)
+	x.postponed = x.postponed && x.verdict != checker.Violated
+	x.size, x.endChecks = sizeOf(&r.config), *r.view.EndChecks()
+	return err
 }
 
 // count adds the result of run i.

@@ -347,7 +347,7 @@ func (o *Options) Schedule(run uint64) (*harness.Schedule, error) {
 func (o *Options) schedule(run uint64) (*harness.Schedule, *checker.Violation, error) {
 	r := newRunner(o)
 	s := &harness.Schedule{}
-	verdict, err := r.run(run, record(s))
+	verdict, err := r.probe(r.run(run, record(s)))
 	if err != nil {
 		return nil, nil, err
 	}

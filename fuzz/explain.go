@@ -38,6 +38,9 @@ func Explain(w io.Writer, s *harness.Schedule, v *checker.Violation) {
 	if !isRegistered(s.Config.Protocol) {
 		where = "in the directory of the protocol"
 	}
+	if remark := sourceOf(s.Config.Protocol).remark; remark != "" {
+		fmt.Fprintf(w, "\n%s\n", remark)
+	}
 	fmt.Fprintf(w, "\nThis test fails until the bug is fixed. Save it as %s_%s_test.go %s:\n\n",
 		strings.ToLower(property), strings.ToLower(number), where)
 	if err := WriteRegression(w, name, s, v); err != nil {

@@ -17,11 +17,12 @@ import (
 // Tunable is a protocol with settings, which a generated test must reproduce.
 type Tunable struct {
 	onePhase
-	Quorum int
-	Word   string
-	Eager  bool
-	Inner  core.Protocol
-	Hook   func()
+	Quorum  int
+	Word    string
+	Eager   bool
+	Inner   core.Protocol
+	Hook    func()
+	Weights map[string][]float64
 }
 
 func (Tunable) Name() string { return "tunable" }
@@ -51,7 +52,11 @@ func TestAPrintedTestNamesTheProtocol(t *testing.T) {
 		},
 		{
 			protocol: Tunable{Hook: func() {}}, pkg: "fuzz_test",
-			argument: ", protocol /* the value that failed */",
+			argument: ", nil",
+		},
+		{
+			protocol: Tunable{Weights: map[string][]float64{"a": {2, 0.5}}}, pkg: "fuzz_test",
+			argument: `, Tunable{Weights: map[string][]float64{"a": []float64{2, 0.5}}}`,
 		},
 	} {
 		s, err := harness.ParseSchedule("", strings.NewReader(schedule), []core.Protocol{onePhase{}})
@@ -64,6 +69,7 @@ func TestAPrintedTestNamesTheProtocol(t *testing.T) {
 		formatted, err := gofmt.Output()
 		require.NoError(t, err)
 		require.Equal(t, string(formatted), b.String())
+		require.Equal(t, tc.argument == ", nil", strings.Contains(b.String(), "cannot be printed"))
 		require.Contains(t, b.String(), "package "+tc.pkg+"\n")
 		require.Contains(t, b.String(), "end\n`"+tc.argument+")\n}\n")
 		require.Contains(t, b.String(),

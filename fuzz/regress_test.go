@@ -237,18 +237,16 @@ begin cl1
 crash n1
 end
 `
-	const diverged = "\nNo property is violated, but the replay diverged from the schedule.\n" +
-		"If your fix is meant to prevent this, edit the schedule:\n  "
+	const diverged = "\nNo property is violated, but the replay diverged from the schedule."
 	for _, c := range []struct{ old, replacement, want string }{
 		{"begin cl1", "begin cl1", ""},
 		{"begin cl1", "", ""},
 		{
 			"begin cl1", "sync n1",
-			"replay diverged at line 9, which is not enabled: sync n1" + diverged +
-				`put "? " before line 9: ? sync n1`,
+			"replay diverged at line 9, which is not enabled: sync n1" + diverged,
 		},
 		{"begin cl1", "? sync n1", ""},
-		{"crash n1", "", "milestone crash was not reached" + diverged + `delete the line "reach crash"`},
+		{"crash n1", "", "milestone crash was not reached" + diverged},
 		{"end\n", "", "schedule:10: truncated: no end line"},
 	} {
 		r := &listener{TB: t}
@@ -264,26 +262,12 @@ end
 	}
 }
 
-func TestRegressThatPassesPrintsAStricterSchedule(t *testing.T) {
+func TestRegressAsksForAProtocolThatCouldNotBePrinted(t *testing.T) {
 	r := &listener{TB: t}
-	fuzz.Regress(r, `
-paxoscommit schedule 2
-protocol paxos-commit
-timing asynchronous
-node n1 rm1 acc1 ldr1
-accounts 1 opening 0
-txn c1.1 rm1 {"read":["a"]}
-begin cl1
-? sync n1
-? deliver cl1->rm1 request tx=c1.1
-end
-`)
-	require.Contains(t, r.logged, "1 of 3 steps were skipped")
-	require.Contains(t, r.logged, "\n? sync n1\ndeliver cl1->rm1 request")
-	_, strict, _ := strings.Cut(r.logged, ":\n")
-	r.logged = ""
-	fuzz.Regress(r, strict)
-	require.Equal(t, "", r.logged)
+	var wait sync.WaitGroup
+	wait.Go(func() { fuzz.Regress(r, "", nil) })
+	wait.Wait()
+	require.Contains(t, r.failed, "the protocol is nil")
 }
 
 // Two generated tests can share a package, even if they differ only in a transaction's work.

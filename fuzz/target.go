@@ -191,7 +191,7 @@ func (r *runner) search(number uint64, reseeds []byte, more func() bool) (checke
 	others := digest(number, h.Sum64())
 	verdict, p := checker.Holds, pathOfInput(number, reseeds)
 	for run, steps := uint64(0), 0; run < RunsOfInput && steps < stepsOfInput && more(); run++ {
-		v, err := r.runPath(p, nil)
+		v, err := r.probe(r.runPath(p, nil))
 		if err != nil || v == checker.Violated {
 			return v, err
 		}
@@ -232,7 +232,7 @@ func (o *Options) Config(run uint64) (harness.Config, error) {
 // nil, ends the minimization.
 func (r *runner) inputFailure(stop *atomic.Bool) (string, error) {
 	s := &harness.Schedule{}
-	_, err := r.runPath(r.path, record(s))
+	_, err := r.probe(r.runPath(r.path, record(s)))
 	v := r.world.Violation()
 	if err != nil || v == nil {
 		return "", errors.New("the run failed, but the failure does not reproduce: the state machines " +

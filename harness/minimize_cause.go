@@ -17,7 +17,7 @@ const maxCause = 64
 // symptom, such as Durability. It returns the minimized schedule of that violation. It returns s if
 // there is none, or if the faults budget allows no crash.
 func Cause(s *Schedule, faults Budget, budgetReplays int) *Schedule {
-	if !isSymptom(s.Expect) || faults[Crash] == 0 {
+	if !isSymptom(s.Expect) || faults[Crash] == 0 || s.Config.probes {
 		return s
 	}
 	cause := &Schedule{Config: s.Config}

@@ -50,6 +50,11 @@ end
           send   cl1->rm1 request tx=c1.1
    8  deliver cl1->rm1 request tx=c1.1
       ... these steps repeat until step 262
+
+      final state:
+          rm1  c1.1: members=1; vote=prepared; client=cl1
+          tm1  crashed
+          res1  c1.1: prepared, with its locks
 `, b.String())
 }
 

@@ -35,9 +35,8 @@ import (
 //     fixed protocol has more entries.
 //   - Messages with an explicit branch name, which the fix may change.
 //
-// No outcome is required, because the fix may change it. A later change to the optional part can
-// therefore make the test ineffective. Calling Demand on the fixed protocol yields a test that
-// detects this.
+// No outcome is required, because the fix may change it. A failing schedule of an older format
+// gets the current one, in which fuzz.Regress adapts it, unless that changes its violation.
 func Demand(s *Schedule) *Schedule {
 	d := *s
 	d.Actions = slices.Clone(s.Actions)
@@ -54,6 +53,12 @@ func Demand(s *Schedule) *Schedule {
 		reached = requireTaken(&c, d.Actions)
 	} else {
 		reached = requireStable(&c, d.Actions)
+		d.Expect = r.Violation.Property
+		current := *s
+		current.Config.UseCurrentChecks()
+		if v := Replay(&current).Violation; v != nil && *v == *r.Violation {
+			d.Config = current.Config
+		}
 	}
 	for i, written := range s.Actions { // a substitute need not lead to the bug, so keep the original
 		m, taken := &written.Action.Msg, &d.Actions[i].Action.Msg

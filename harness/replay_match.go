@@ -11,6 +11,9 @@ import (
 
 // A schedule names a message by its content, which changes when its struct is edited. So a line can
 // have several readings. Each is a legal run, and no reading can accuse a correct protocol.
+//
+// This matcher is frozen, because the verdicts of stored schedules depend on it. Tolerance for
+// further changes of a protocol belongs in Adapt.
 
 // maxReadings bounds the replays of one schedule.
 const maxReadings = 1 << 10

@@ -34,6 +34,7 @@ const (
 	inNodes
 	inAccounts
 	inTxns
+	inCheck
 	inExpect
 	inReach
 	inActions
@@ -120,6 +121,8 @@ func sectionOf(word string) section {
 		return inAccounts
 	case "txn":
 		return inTxns
+	case "check":
+		return inCheck
 	case "expect":
 		return inExpect
 	case "reach":
@@ -145,6 +148,7 @@ func (p *parser) line(words []string, at int) error {
 	case inHeader:
 		version, err := parseHeader(words)
 		p.s.isVersion1, c.looseTiming, c.legacy = version == 1, version < 3, version < 6
+		c.beforeFormat7 = version < 7
 		return err
 	case inProtocol:
 		return p.protocol(rest)
@@ -166,6 +170,12 @@ func (p *parser) line(words []string, at int) error {
 		return p.accounts(rest)
 	case inTxns:
 		return p.txn(rest)
+	case inCheck:
+		if c.beforeFormat7 {
+			return fmt.Errorf("a check line needs the first line %q", header(7))
+		}
+		c.probes = true
+		return only(words, "commits-again")
 	case inExpect:
 		property, err := checker.ParseProperty(strings.Join(rest, " "))
 		p.s.Expect = property
@@ -203,7 +213,7 @@ func (p *parser) enter(sec section, word string) error {
 		return fmt.Errorf("duplicate %s line", word)
 	case sec < p.in:
 		return fmt.Errorf("%s line out of order: want protocol, options, timing, deaths, ballots, "+
-			"node, accounts, txn, expect, reach, actions, end", word)
+			"node, accounts, txn, check, expect, reach, actions, end", word)
 	case sec > inProtocol && !p.seen[inProtocol]:
 		return fmt.Errorf("%.40q before a protocol line", word)
 	case sec > inTiming && !p.seen[inTiming]:

@@ -58,17 +58,57 @@ func (f *fairScheduler) hasCommitted(i int) bool {
 	return outcome == core.Committed
 }
 
-// maxTimerSets bounds findNeededTimers. It covers all sets of six kinds of timer.
+// maxTimerSets bounds searchTimers. It covers all sets of six kinds of timer.
 const maxTimerSets = 64
 
 // findNeededTimers names a smallest set of timers with which all reach the given outcome of
 // transaction i, in a new run without faults. Timers have no duration, so firing all of them could
 // let a deadline overtake the timer that flushes a batch.
 func (p *livenessPhase) findNeededTimers(i int, want core.Value) (needed string, ok bool) {
+	return searchTimers(func(mayFire func(*core.Timer) bool) bool {
+		return p.runAlone(p.cfg, i, mayFire) == want
+	})
+}
+
+// commitsAlone is findNeededTimers for the commit of t, as the first transaction of a new system.
+func (p *livenessPhase) commitsAlone(t checker.Txn) (needed string, ok bool) {
+	c := *p.cfg
+	t.ID = core.TxID{Origin: 1, Seq: 1}
+	c.Txns = []checker.Txn{t}
+	return searchTimers(func(mayFire func(*core.Timer) bool) bool {
+		return p.runAlone(&c, 0, mayFire) == core.Committed
+	})
+}
+
+// hasAbortThatNeededTimer reports whether a transaction has aborted that commits only after a
+// timeout, even alone. A deadline may then have overtaken the timer that flushes a batch.
+func (p *livenessPhase) hasAbortThatNeededTimer() bool {
+	for i := range p.cfg.Txns {
+		if p.monitor.Outcome(i) != core.Aborted {
+			continue
+		}
+		if needed, _ := p.commitsAlone(p.cfg.readOf(p.cfg.Txns[i])); needed != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// searchTimers names a smallest set of timers with which try succeeds. It learns which timers exist
+// from the calls of mayFire.
+func searchTimers(try func(mayFire func(*core.Timer) bool) bool) (needed string, ok bool) {
 	sets := [][]string{nil} // breadth-first
 	for k := 0; k < min(len(sets), maxTimerSets); k++ {
-		outcome, withheld := p.runAlone(i, sets[k])
-		if outcome == want {
+		var withheld []string
+		mayFire := func(t *core.Timer) bool {
+			name := timerName(t)
+			isAllowed := slices.Contains(sets[k], name)
+			if !isAllowed && !slices.Contains(withheld, name) {
+				withheld = append(withheld, name)
+			}
+			return isAllowed
+		}
+		if try(mayFire) {
 			return strings.Join(sets[k], " and "), true
 		}
 		for _, name := range withheld {
@@ -82,33 +122,33 @@ func (p *livenessPhase) findNeededTimers(i int, want core.Value) (needed string,
 	return "", false
 }
 
-// runAlone runs transaction i in a new World, in which only the named timers fire. It returns the
-// outcome if all have decided, and the names of the other timers that were armed.
-func (p *livenessPhase) runAlone(i int, allowed []string) (outcome core.Value, withheld []string) {
-	f := fairScheduler{World: p.spareWorld(), stops: true, mayTakeOver: (*fairScheduler).isTurnOf}
-	f.mayFire = func(t *core.Timer) bool {
-		name := fmt.Sprintf("%v of %v", t.Kind, core.KindsOf(t.Role.Kind))
-		if t.Tx == (core.TxID{}) {
-			name += " (shared)"
-		}
-		isAllowed := slices.Contains(allowed, name)
-		if !isAllowed && !slices.Contains(withheld, name) {
-			withheld = append(withheld, name)
-		}
-		return isAllowed
+// timerName names the kind of a timer and of its role, such as "retry of rm".
+func timerName(t *core.Timer) string {
+	name := fmt.Sprintf("%v of %v", t.Kind, core.KindsOf(t.Role.Kind))
+	if t.Tx == (core.TxID{}) {
+		name += " (shared)"
 	}
-	f.Reset(p.cfg)
-	for range p.cfg.position(i) + 1 {
+	return name
+}
+
+// runAlone runs transaction i of c in a new World, in which only the timers of mayFire fire. It
+// returns the outcome if all have decided.
+func (p *livenessPhase) runAlone(c *Config, i int, mayFire func(*core.Timer) bool) core.Value {
+	f := fairScheduler{
+		World: p.spareWorld(), stops: true, mayTakeOver: (*fairScheduler).isTurnOf, mayFire: mayFire,
+	}
+	f.Reset(c)
+	for range c.position(i) + 1 {
 		f.drain(f.steps)
-		f.Do(Begin, int(p.cfg.Txns[i].ID.Origin)-1)
+		f.Do(Begin, int(c.Txns[i].ID.Origin)-1)
 	}
 	f.do(Settle, 0)
 	switch {
 	case !f.extend((*fairScheduler).haveAllDecided):
-		return core.NoValue, withheld
+		return core.NoValue
 	case f.hasCommitted(i):
-		return core.Committed, withheld
+		return core.Committed
 	default:
-		return core.Aborted, withheld
+		return core.Aborted
 	}
 }

@@ -24,6 +24,12 @@ func CheckCommits(c *Config) error {
 	}
 	faultFree.Budget = c.Timing.AnyFaults() // Continue only fires timers, and only when quiescent
 	w := NewWorld(&faultFree)
+	p := livenessPhase{fairScheduler: fairScheduler{World: w}}
+	for _, t := range c.Txns { // as checkFaultFreeCommit does, so a deadline cannot overtake a batch
+		if _, ok := p.commitsAlone(t); ok {
+			return nil
+		}
+	}
 	for i := w.Find(Begin, 0); i >= 0 && w.Violation() == nil; i = w.Find(Begin, 0) {
 		w.Do(Begin, i)
 		w.Continue(nil)

@@ -80,7 +80,7 @@ func TestTraceShowsBodyAndRoleNames(t *testing.T) {
 	require.Equal(t, "inbox1 got [1 0]", harness.Narrate(&trace, s).Violation.Detail)
 	require.Contains(t, trace.String(), "sender is rm, inbox is tm")
 	require.Contains(t, trace.String(),
-		`deliver sender1->inbox1 Note {spare=0 epoch=1 keys=["\x23rm1"]}`)
+		`deliver sender1->inbox1 Note {spare=0 epoch=1 keys=["#rm1"]}`)
 	require.Contains(t, s.String(), `deliver rm1->tm1 Note tx=c0.0 {spare=0 epoch=1 keys=["\x23rm1"]}`)
 }
 
@@ -130,7 +130,7 @@ func TestMisusedBodyPanicsWithTheRemedy(t *testing.T) {
 	}
 }
 
-func TestStricterScheduleDoesNotRequireASubstituteBody(t *testing.T) {
+func TestGeneratedTestDoesNotRequireASubstituteBody(t *testing.T) {
 	s := reordering(t)
 	last := &s.Actions[len(s.Actions)-1]
 	last.Optional, last.Action.Msg.Body = true, "{epoch=7}"

@@ -17,6 +17,7 @@ const (
 	MessagesCease
 	MemoryLeak
 	LogLeak
+	CommitsAgain
 	numChecks
 )
 
@@ -25,7 +26,7 @@ func (c Check) String() string {
 	return [numChecks]string{
 		Termination: "termination", NeedlessAbort: "needless-abort", FaultFreeCommit: "fault-free-commit",
 		Linearizability: "linearizability", TimersStop: "timers-stop", MessagesCease: "messages-cease",
-		MemoryLeak: "memory-leak", LogLeak: "log-leak",
+		MemoryLeak: "memory-leak", LogLeak: "log-leak", CommitsAgain: "commits-again",
 	}[c]
 }
 
@@ -51,6 +52,10 @@ const (
 	NothingFinished
 	NotInLog
 	OldFormat
+	NotSampled
+	FixedTxns
+	NeverCommits
+	NeedsTimer
 	numStatuses
 )
 
@@ -64,7 +69,7 @@ var statuses = [numStatuses]struct{ name, reason string }{
 	DeathAndRestart: {"death-and-restart", "one node crashed permanently, and another restarted"},
 	DeadContacts:    {"dead-contacts", "all contacts of a client crashed permanently"},
 	Evicted:         {"evicted", "an outcome was no longer retained"},
-	NoBallot:        {"no-ballot", "the ballot numbers ran out"},
+	NoBallot:        {"no-ballot", "the run tests ballot overflow on purpose"},
 	Synchronous:     {"synchronous", "a synchronous timer may stay armed while its peer is alive"},
 	TooLong:         {"too-long", "the liveness phase reached its limit of steps"},
 	Background:      {"background", "a role kept sending to itself, or without a transaction"},
@@ -72,6 +77,10 @@ var statuses = [numStatuses]struct{ name, reason string }{
 	NothingFinished: {"nothing-finished", "no role declared a transaction finished"},
 	NotInLog:        {"not-in-log", "the databases were not in-log"},
 	OldFormat:       {"old-format", "the schedule format predates the check"},
+	NotSampled:      {"not-sampled", "only a sample of the runs is checked"},
+	FixedTxns:       {"fixed-txns", "the options fix the number of transactions"},
+	NeverCommits:    {"never-commits", "the transaction does not commit in a new system either"},
+	NeedsTimer:      {"needs-timer", "a deadline may have overtaken a timer that the commit needs"},
 }
 
 // Run is the result of the end-of-run checks of one run, apart from a violation.

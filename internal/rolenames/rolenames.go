@@ -4,10 +4,10 @@ package rolenames
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"paxoscommit/core"
-	"paxoscommit/internal/body"
 )
 
 // Names holds a name for each core.RoleKind. An empty one leaves the fixed name, such as rm.
@@ -50,19 +50,22 @@ func (n Names) Legend() string {
 	return strings.Join(pairs, ", ")
 }
 
-// Apply renames the roles in a text, and omits the ID of what belongs to no transaction. It leaves
-// the strings and the field names of a body alone.
+// Apply renames the roles in a text, and omits the ID of what belongs to no transaction. It renames
+// nothing in the strings and the field names of a body. In those strings it keeps only the escapes
+// that Go needs, such as those of control characters.
 func (n Names) Apply(text string) string {
 	text = strings.ReplaceAll(text, " tx=c0.0 ", " ")
 	text = strings.TrimSuffix(strings.ReplaceAll(text, " tx=c0.0\n", "\n"), " tx=c0.0")
-	if n == (Names{}) {
+	if n == (Names{}) && !strings.Contains(text, `\`) {
 		return text
 	}
 	var b strings.Builder
 	for text != "" {
 		word := firstWord(text)
 		text = text[len(word):]
-		if r, _ := core.ParseRole(word); n[r.Kind] != "" && !strings.HasPrefix(text, "=") {
+		if s, err := strconv.Unquote(word); err == nil {
+			word = strconv.Quote(s)
+		} else if r, _ := core.ParseRole(word); n[r.Kind] != "" && !strings.HasPrefix(text, "=") {
 			word = fmt.Sprint(n[r.Kind], r.ID)
 		} else if r, _ := core.ParseRole(word + "1"); n[r.Kind] != "" && strings.HasPrefix(text, " {") {
 			word = n[r.Kind] // of a set, as in rm {1,2}
@@ -76,7 +79,8 @@ func (n Names) Apply(text string) string {
 func firstWord(text string) string {
 	end := strings.IndexFunc(text, func(c rune) bool { return !isLetter(c) && (c < '0' || c > '9') })
 	if text[0] == '"' {
-		end = strings.IndexAny(text, body.Separators)
+		quoted, _ := strconv.QuotedPrefix(text) // empty if the string is not closed
+		end = len(quoted)
 	}
 	if end < 0 {
 		return text

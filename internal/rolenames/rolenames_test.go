@@ -21,6 +21,19 @@ func TestOnlyRolesAreRenamed(t *testing.T) {
 	}
 }
 
+func TestStringsAreReadableButControlCharactersStayEscaped(t *testing.T) {
+	for _, names := range []Names{{}, {core.RM: "shard"}} {
+		for text, want := range map[string]string{
+			`{id="ks\x3a1\x20rm1" city="Z\u00fcrich"}`: `{id="ks:1 rm1" city="Zürich"}`,
+			`{s="\x1b\x5b2J\n\u202e\xff\"\\x20"}`:      `{s="\x1b[2J\n\u202e\xff\"\\x20"}`,
+			`an open "quote\x20`:                       `an open "quote\x20`,
+		} {
+			require.Equal(t, want, names.Apply(text))
+			require.Equal(t, want, names.Apply(want))
+		}
+	}
+}
+
 func TestAmbiguousNameIsRejected(t *testing.T) {
 	names := Names{core.RM: "shard"}
 	for _, name := range []string{"shard", "rm", "cl", "n", "s3", "shard-tm", "a b", "<b>"} {

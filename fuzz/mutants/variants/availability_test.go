@@ -1,0 +1,139 @@
+package variants
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"paxoscommit/checker"
+	"paxoscommit/core"
+	"paxoscommit/fuzz"
+	"paxoscommit/harness"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSystemThatNeverCommitsAgainIsFound(t *testing.T) {
+	for name, c := range map[string]struct {
+		protocol     gated
+		cause, state string
+	}{
+		"stays recovering":   {gated{staysRecovering: true}, "crash", "recovering=true"},
+		"suspects forever":   {gated{suspectsForever: true}, "fire tm1 takeover", "suspects=1"},
+		"timeout leaks slot": {gated{oneSlot: true, timeoutLeaksSlot: true}, "fire tm1", "busy=true"},
+		"overdraft leaks it": {gated{oneSlot: true, noVoteLeaksSlot: true}, `"transfer":120`, "busy=true"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := check(c.protocol, fuzz.Options{}, 500)
+			require.Contains(t, r.Text, "32 new transactions in a row abort")
+			require.Contains(t, r.Text, "deliver tm1->cl1 abort tx=c1.2", "the trace has the first one")
+			require.NotContains(t, r.Text, "tx=c1.3")
+			require.Contains(t, r.Text, c.state)
+			test := r.Schedule()
+			require.Contains(t, test, c.cause)
+			require.LessOrEqual(t, len(parse(t, test, c.protocol).Actions), 6)
+			require.True(t, isRed(regress(test, c.protocol)))
+			fuzz.Regress(t, test, gated{oneSlot: c.protocol.oneSlot})
+
+			unchecked := strings.Replace(test, "check commits-again\n", "", 1)
+			require.True(t, harness.Replay(parse(t, unchecked, c.protocol)).Passed())
+		})
+	}
+}
+
+func TestLoadSheddingAndBatchingAreNotAccused(t *testing.T) {
+	for name, p := range map[string]gated{
+		"one slot":             {oneSlot: true},
+		"sheds 31":             {sheds: 31},
+		"batches":              {batches: true},
+		"deadline races batch": {batches: true, deadline: core.TimerRetry},
+		"all at once":          {batches: true, deadline: core.TimerRetry, sheds: 3, oneSlot: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := check(p, fuzz.Options{}, 500)
+			require.False(t, r.HasFailed, r.Text)
+			require.Contains(t, r.Text, "commits-again: ")
+			fuzz.Regress(t, probed("begin cl1\n"), p)
+		})
+	}
+}
+
+// FuzzUnavailable is the target of TestTargetFindsASystemThatNeverCommitsAgain.
+func FuzzUnavailable(f *testing.F) {
+	fuzz.Target(f, fuzz.Options{Protocol: gated{staysRecovering: os.Getenv("UNAVAILABLE") != ""}})
+}
+
+func TestTargetFindsASystemThatNeverCommitsAgain(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^FuzzUnavailable$")
+	cmd.Env = append(os.Environ(), "UNAVAILABLE=1")
+	out, err := cmd.CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "check commits-again")
+}
+
+// probed returns a schedule of the given actions that ends with a probe.
+func probed(actions string) string {
+	return strings.NewReplacer("schedule 6", "schedule 7",
+		"begin cl1\n", "check commits-again\n"+actions+"settle\nend\n").Replace(prefix)
+}
+
+const timesOut = `begin cl1
+deliver cl1->rm1 request tx=c1.1
+deliver rm1->tm1 Start tx=c1.1
+fire tm1 takeover tx=c1.1
+`
+
+func TestNewTransactionThatHangsIsNamed(t *testing.T) {
+	p := gated{suspectsForever: true, ignoresRefused: true}
+	require.Contains(t, regress(probed(timesOut), p).Text, "cl1 has no response for c1.2, a new")
+	require.Contains(t, regress(probed(timesOut+"giveup cl1\n"), p).Text,
+		core.TxID{Origin: 1, Epoch: 1, Seq: 1}.String(), "a client that gave up starts a new epoch")
+}
+
+// uncopyable wraps machines without overriding CopyFrom, which then panics.
+type uncopyable struct{ gated }
+
+func (p uncopyable) New() core.Machine { return struct{ core.Machine }{p.gated.New()} }
+
+func TestProbeCopiesNoMachine(t *testing.T) {
+	fuzz.Regress(t, probed(timesOut), uncopyable{gated{sheds: 3}})
+	require.True(t, isRed(regress(probed(timesOut), uncopyable{gated{suspectsForever: true}})))
+}
+
+func TestFixedNumberOfTransactionsIsNotExceeded(t *testing.T) {
+	r := check(TwoPhase{CommitsOnce: true}, fuzz.Options{Clients: 1, Txns: 1}, 100)
+	require.False(t, r.HasFailed, r.Text)
+	require.Contains(t, r.Text, "never checked: commits-again, because the options fix")
+}
+
+func TestFormat6KeepsItsVerdictOnARacingDeadline(t *testing.T) {
+	s := parse(t, prefix+"settle\nend\n", gated{batches: true, deadline: core.TimerRetry})
+	require.Equal(t, checker.Validity, harness.Replay(s).Violation.Property)
+}
+
+// The first transaction only makes the second one abort, as a refusal does.
+func TestLivenessFailureKeepsNoIrrelevantTransaction(t *testing.T) {
+	const conflict = `begin cl1
+deliver cl1->rm1 request tx=c1.1
+deliver rm1->tm1 Start tx=c1.1
+deliver tm1->rm1 Ask tx=c1.1
+deliver rm1->res1 prepare tx=c1.1
+deliver res1->rm1 vote tx=c1.1 val=prepared
+deliver rm1->tm1 vote tx=c1.1 val=prepared
+begin cl2
+deliver cl2->rm1 request tx=c2.1
+deliver rm1->tm1 Start tx=c2.1
+sync n2
+deliver tm1->rm1 Ask tx=c2.1
+deliver rm1->res1 prepare tx=c2.1
+`
+	p := gated{noVoteLeaksSlot: true}
+	s := parse(t, strings.Replace(probed(conflict), "check ",
+		`txn c2.1 rm1 {"transfer":1,"from":"a","to":"a"}`+"\ncheck ", 1), p)
+	s.Config.Budget[harness.Refuse] = 1
+	short, _ := harness.Minimize(s, 2000)
+	require.Equal(t, checker.NonBlocking, short.Expect)
+	require.Len(t, short.Config.Txns, 1)
+	require.Contains(t, short.String(), "refuse ")
+}

@@ -1,0 +1,116 @@
+package variants
+
+import (
+	"cmp"
+
+	"paxoscommit/core"
+	"paxoscommit/protocol"
+)
+
+// gated is a two-phase commit whose coordinator may refuse a new transaction.
+type gated struct {
+	protocol.Defaults
+
+	// Correct variants.
+	oneSlot  bool           // admits one transaction at a time
+	sheds    int            // refuses this many after a timeout
+	batches  bool           // a timer flushes the votes
+	deadline core.TimerKind // instead of core.TimerTakeOver
+
+	// Bugs.
+	staysRecovering  bool // refuses all after a restart
+	ignoresRefused   bool // does not even abort them
+	suspectsForever  bool // refuses a participant that has once timed out
+	timeoutLeaksSlot bool
+	noVoteLeaksSlot  bool
+}
+
+func (gated) Name() string { return "variant" }
+
+func (gated) Limits() (least, most core.Sizes) {
+	return core.Sizes{RMs: 1, TMs: 1}, core.Sizes{RMs: 4, TMs: 1}
+}
+
+func (p gated) New() core.Machine {
+	rm := &refactoredRM{}
+	if p.batches {
+		rm.changes = batchOnTimer
+	}
+	return protocol.NewMachine(
+		protocol.RoleConfig{Kind: core.TM, PerTx: &gatedTM{gated: p}, Shared: &gate{}},
+		protocol.RoleConfig{Kind: core.RM, PerTx: rm})
+}
+
+// gate is the coordinator's shared state.
+type gate struct {
+	recovering, busy bool
+	suspects         core.Set
+	toShed           int
+}
+
+func (*gate) OnMessage(*protocol.Tx, core.Message) {}
+func (*gate) OnTimer(*protocol.Tx, core.TimerKind) {}
+func (*gate) OnRecord(*protocol.Tx, core.Record)   {}
+
+func gateOf(tx *protocol.Tx) *gate { return tx.Shared().State().(*gate) }
+
+type gatedTM struct {
+	gated
+	isAdmitted bool
+	votes      core.Votes
+	outcome    core.Value
+}
+
+func (c *gatedTM) admit(tx *protocol.Tx) bool {
+	switch g := gateOf(tx); {
+	case c.isAdmitted:
+	case g.toShed > 0:
+		g.toShed--
+	case !g.recovering && !g.busy && g.suspects&tx.Members() == 0:
+		c.isAdmitted, g.busy = true, c.oneSlot
+	}
+	return c.isAdmitted
+}
+
+func (c *gatedTM) OnMessage(tx *protocol.Tx, m core.Message) {
+	switch {
+	case c.outcome != core.NoValue:
+		tx.Send(m.From, core.Message{Type: core.OutcomeMsg(c.outcome)})
+		return
+	case !c.admit(tx):
+		if !c.ignoresRefused {
+			c.decide(tx, core.Aborted)
+		}
+		return
+	case m.Type == core.MsgVote:
+		c.votes = c.votes.Union(core.VoteOf(m.From.ID, m.Val))
+	default:
+		tx.Broadcast(core.RM, tx.Members(), core.Message{Type: refactored{}.msgAsk()})
+	}
+	arm(tx, cmp.Or(c.deadline, core.TimerTakeOver))
+	if outcome := c.votes.Outcome(tx.Members()); outcome != core.NoValue {
+		gateOf(tx).busy = c.noVoteLeaksSlot && outcome == core.Aborted
+		c.decide(tx, outcome)
+	}
+}
+
+func (c *gatedTM) OnTimer(tx *protocol.Tx, _ core.TimerKind) {
+	g := gateOf(tx)
+	if c.suspectsForever {
+		g.suspects |= tx.Members() &^ c.votes.Instances()
+	}
+	g.busy, g.toShed = c.timeoutLeaksSlot, c.sheds
+	c.decide(tx, core.Aborted)
+}
+
+func (c *gatedTM) OnRecord(_ *protocol.Tx, r core.Record) { c.outcome = r.Val }
+
+func (c *gatedTM) OnRestart(tx *protocol.Tx) { gateOf(tx).recovering = c.staysRecovering }
+
+func (c *gatedTM) decide(tx *protocol.Tx, outcome core.Value) {
+	c.outcome = outcome
+	tx.Log(core.Record{Type: core.RecordOutcome, Val: outcome})
+	tx.Broadcast(core.RM, tx.Members(), core.Message{Type: core.OutcomeMsg(outcome)})
+	tx.Send(client(tx), core.Message{Type: core.OutcomeMsg(outcome)})
+	tx.Disarm(cmp.Or(c.deadline, core.TimerTakeOver))
+}

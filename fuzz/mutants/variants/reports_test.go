@@ -1,0 +1,23 @@
+package variants
+
+import (
+	"testing"
+
+	"paxoscommit/fuzz"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestPanicInOnRecordShowsItsLine(t *testing.T) {
+	text := check(refactored{bug: armsInRecovery}, fuzz.Options{}, 500).Text
+	require.Regexp(t, `panic: .*refactored_test\.go:\d+`, text)
+	require.NotContains(t, text, "not deterministic")
+}
+
+func TestCrashBetweenTheRecordsOfAHandlerIsExplained(t *testing.T) {
+	const hint = "A crash kept only some of the records"
+	text := check(refactored{bug: splitsDecision}, fuzz.Options{}, 20_000).Text
+	require.Contains(t, text, hint)
+	require.NotContains(t, text, "StatelessCoordinator")
+	require.NotContains(t, check(refactored{bug: unloggedOutcome}, fuzz.Options{}, 500).Text, hint)
+}

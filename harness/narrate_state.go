@@ -1,0 +1,80 @@
+package harness
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"paxoscommit/core"
+)
+
+// maxStateLines bounds the lines of one role, which may remember many transactions.
+const maxStateLines = 4
+
+// describeRoles returns indented lines with the state of each role, and the locks of each database.
+func (w *World) describeRoles() string {
+	var b strings.Builder
+	for _, r := range w.cfg.Layout.AppendRoles(nil) {
+		lines := w.describeRole(r)
+		if more := len(lines) - maxStateLines; more > 1 {
+			lines = append(lines[:maxStateLines], fmt.Sprintf("... and %d more transactions", more))
+		}
+		for _, line := range lines {
+			fmt.Fprintf(&b, "          %v  %s\n", r, line)
+		}
+	}
+	for i := range w.databases.banks {
+		database := core.Role{Kind: core.Resource, ID: uint8(i + 1)}
+		for _, t := range w.cfg.Txns {
+			if w.databases.banks[i].Holds(t.ID) {
+				fmt.Fprintf(&b, "          %v  %v: prepared, with its locks\n", database, t.ID)
+			}
+		}
+	}
+	return b.String()
+}
+
+// describeRole returns a line for the shared state of a role, and one for each transaction. Those
+// that the violation names come first.
+func (w *World) describeRole(r core.Role) (lines []string) {
+	n := w.cfg.Layout.NodeOf(r)
+	machine, ok := w.Machine(n).(core.Describer)
+	switch {
+	case r.Kind == core.Resource:
+		return nil
+	case !w.Up(n):
+		return []string{"crashed"}
+	case !ok:
+		return []string{"unknown, because its machine is no core.Describer"}
+	}
+	fields := map[core.TxID][]string{}
+	for _, f := range machine.Describe() {
+		if strings.ContainsFunc(f.Value, func(c rune) bool { return !unicode.IsPrint(c) }) {
+			f.Value = strconv.Quote(f.Value)
+		}
+		if f.Role == r {
+			fields[f.Tx] = append(fields[f.Tx], f.Name+"="+f.Value)
+		}
+	}
+	if len(fields) == 0 {
+		return []string{"no state"}
+	}
+	if shared := fields[core.TxID{}]; shared != nil {
+		lines = append(lines, strings.Join(shared, "; "))
+	}
+	var others []string
+	named := strings.Fields(strings.NewReplacer(",", " ", "=", " ").Replace(w.Violation().Detail))
+	for _, t := range w.cfg.Txns {
+		line := fmt.Sprintf("%v: %s", t.ID, strings.Join(fields[t.ID], "; "))
+		switch {
+		case fields[t.ID] == nil:
+		case slices.Contains(named, t.ID.String()):
+			lines = append(lines, line)
+		default:
+			others = append(others, line)
+		}
+	}
+	return append(lines, others...)
+}

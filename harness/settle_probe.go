@@ -1,0 +1,144 @@
+package harness
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"paxoscommit/checker"
+	"paxoscommit/core"
+	"paxoscommit/core/bank"
+	"paxoscommit/internal/endcheck"
+)
+
+// A probe is a new transaction that begins after the faults have healed and the system is
+// quiescent. Atomic commit lets any transaction abort after a fault, so without probes a
+// coordinator that never leaves its recovery mode would satisfy every property.
+//
+// Probes continue the run itself. A copy would rely on Machine.CopyFrom, which only the admission
+// check verifies.
+
+// maxProbes is the number of consecutive aborts that make a system unavailable. Load shedding and
+// circuit breakers may cause fewer.
+const maxProbes = 32
+
+// CheckCommitsAgain requires that a new transaction can commit, after Settle has found no
+// violation. It changes the steps, the hash and the history of the run, so read those first. After
+// a violation it adds the check to the run's Config, so that a schedule of the run fails too.
+func (v View) CheckCommitsAgain() {
+	original, p := v.cfg, &v.livenessPhase
+	v.ownConfig().probes = true
+	v.open |= 1 << Begin
+	p.result.Status[endcheck.CommitsAgain] = p.checkCommitsAgain()
+	original.probes = v.Violation() != nil
+}
+
+// checkCommitsAgain runs probes until one commits. Timers have no duration, so it tries several
+// sets of them, as findNeededTimers does.
+func (p *livenessPhase) checkCommitsAgain() endcheck.Status {
+	if status := p.probeExemption(); status != endcheck.Checked {
+		return status
+	}
+	start := p.steps
+	_, hasCommitted := searchTimers(p.probeUntilCommit)
+	switch {
+	case hasCommitted || p.isStopped():
+		return endcheck.Checked
+	case p.steps-start >= extensionSteps:
+		return endcheck.TooLong
+	}
+	if _, ok := p.commitsAlone(p.cfg.probeTxn()); !ok { // checkFaultFreeCommit explains this better
+		return endcheck.NeverCommits
+	}
+	detail := fmt.Sprintf("%d new transactions in a row abort, although each runs alone", maxProbes)
+	if open := p.undecided(); open.why != "" {
+		detail = fmt.Sprintf("%v, a new transaction", open)
+	}
+	p.monitor.Broken(checker.NonBlocking, "unavailable after faults stopped: "+detail)
+	return endcheck.Checked
+}
+
+// probeExemption returns why no probe has to commit in this run, or endcheck.Checked.
+func (p *livenessPhase) probeExemption() endcheck.Status {
+	switch termination := p.result.Status[endcheck.Termination]; {
+	case !p.cfg.probes || len(p.cfg.Txns) == 0:
+		return endcheck.NotSampled
+	case termination != endcheck.Checked:
+		return termination
+	case p.cfg.Layout.LateBallots:
+		return endcheck.NoBallot
+	default:
+		return p.quiescenceExemption()
+	}
+}
+
+// probeUntilCommit runs up to maxProbes probes, one at a time, and reports whether one commits. It
+// stops after a probe that the timers of mayFire do not decide.
+func (p *livenessPhase) probeUntilCommit(mayFire func(*core.Timer) bool) bool {
+	all := fairScheduler{
+		World: p.World, taken: p.taken, stops: true, mayTakeOver: (*fairScheduler).isTurnOf,
+	}
+	some := all
+	some.mayFire = mayFire
+	client := len(p.clients.list) - 1
+	for range maxProbes {
+		if !p.canProbe(client) || !p.haveAllDecided() || !all.do(Begin, client) {
+			break
+		}
+		probe := p.clients.list[client].next - 1
+		isDecided := some.extend((*fairScheduler).haveAllDecided)
+		if !p.hasCommitted(probe) { // time passes before the next probe
+			all.extend((*fairScheduler).haveTimersStopped)
+		}
+		if p.hasCommitted(probe) || !isDecided {
+			return p.hasCommitted(probe)
+		}
+	}
+	return false
+}
+
+// canProbe reports whether the i-th client can begin a probe. Only the last one does, because
+// Config.Txns is ordered by client.
+func (w *World) canProbe(i int) bool { return i == len(w.clients.list)-1 && !w.clients.list[i].waiting }
+
+// addProbe makes a probe the next transaction of the last client. It continues that client's
+// numbering, because a protocol may rely on consecutive IDs. Like a real client, it starts a new
+// epoch only after a give-up, after a server's replacement, or at the last sequence number.
+func (w *World) addProbe() {
+	c, client := w.ownConfig(), &w.clients.list[len(w.clients.list)-1]
+	t, last := c.probeTxn(), c.Txns[len(c.Txns)-1].ID
+	switch {
+	case w.Injected(GiveUp) || w.Injected(Replace) || last.Seq >= math.MaxUint32-1:
+		t.ID, client.next = core.TxID{Origin: last.Origin, Epoch: last.Epoch + 1, Seq: 1}, client.end
+	case client.next < client.end:
+		t.ID = c.Txns[client.next].ID
+	default:
+		t.ID = core.TxID{Origin: last.Origin, Epoch: last.Epoch, Seq: last.Seq + 1}
+	}
+	if client.next == client.end {
+		c.Txns = append(c.Txns, t)
+		client.end++
+	}
+	c.Txns[client.next] = t
+	w.monitor.Define(c.Txns, client.next)
+}
+
+// ownConfig replaces the World's configuration by a copy that it may modify.
+func (w *World) ownConfig() *Config {
+	c := *w.cfg
+	c.Txns = slices.Clone(c.Txns)
+	w.cfg = &c
+	return &c
+}
+
+// probeTxn returns a read of the accounts of the transaction with the most participants.
+func (c *Config) probeTxn() checker.Txn {
+	byWidth := func(a, b checker.Txn) int { return a.Must().Len() - b.Must().Len() }
+	return c.readOf(slices.MaxFunc(c.Txns, byWidth))
+}
+
+// readOf returns t as a read of the same accounts, which cannot lack funds.
+func (c *Config) readOf(t checker.Txn) checker.Txn {
+	t.Work = bank.Work{Read: bank.SetOf(slices.Collect(t.Work.Accounts)...), ForUpdate: c.MariaDB}
+	return t
+}
