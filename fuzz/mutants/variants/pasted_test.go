@@ -21,10 +21,12 @@ func isRed(r *probe.Transcript) bool { return r.HasFailed && strings.Contains(r.
 func asFormat6(text string) string { return strings.Replace(text, "schedule 7", "schedule 6", 1) }
 
 func TestPastedTestOutlivesChanges(t *testing.T) {
-	tests := map[bug]string{}
+	tests := map[string]bug{}
 	for _, b := range []bug{unloggedOutcome, abortsInDoubt, ignoresRecovered} {
 		o := fuzz.Options{Faults: fuzz.Crashes | fuzz.Timeouts}
-		tests[b] = check(refactored{bug: b}, o, 2000).Schedule()
+		printed := check(refactored{bug: b}, o, 2000).Schedule()
+		tests[printed] = b
+		tests[strings.ReplaceAll(printed, "\ndeliver", "\n? deliver")] = b // as deep in a recovery
 	}
 	for name, c := range map[string]struct {
 		changes       change
@@ -46,7 +48,7 @@ func TestPastedTestOutlivesChanges(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			isMissedByFormat6 := false
-			for b, test := range tests {
+			for test, b := range tests {
 				fuzz.Regress(t, test, refactored{changes: c.changes})
 
 				buggy := refactored{bug: b, changes: c.changes}

@@ -108,6 +108,9 @@ func (c *refactoredTM) OnMessage(tx *protocol.Tx, m core.Message) {
 }
 
 func (c *refactoredTM) ask(tx *protocol.Tx) {
+	if c.has(addRecord) {
+		tx.Log(core.Record{Type: recordAudit})
+	}
 	name := choose(c.refactored, renameRecord, "Begun", "Started")
 	tx.Log(core.Record{Type: core.Own[core.RecordType](name)})
 	ids := []uint8{1, 2, 3}
@@ -165,9 +168,6 @@ func (p *refactoredRM) OnMessage(tx *protocol.Tx, m core.Message) {
 		tx.Send(tx.Database(), core.Message{Type: core.MsgPrepare})
 	case core.MsgVote, core.MsgFound:
 		p.vote, p.isRecovered = m.Val, m.Type == core.MsgFound
-		if p.has(addRecord) {
-			tx.Log(core.Record{Type: recordAudit})
-		}
 		if p.has(batchOnTimer) {
 			arm(tx, timerBatch)
 		} else {
