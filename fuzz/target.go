@@ -56,7 +56,8 @@ const (
 // see harness.ErrVacuous.
 //
 // Target disables Go's input minimization unless -fuzzminimizetime is set. By default Go would
-// spend up to a minute on each input that reaches new code, and find no bug meanwhile.
+// spend up to a minute on each input that reaches new code, and find no bug meanwhile. A limit such
+// as -fuzztime 1000x counts only new inputs, and not the replay of the corpus.
 func Target(f *testing.F, o Options) {
 	f.Helper()
 	if o.Faults == 0 {
@@ -72,6 +73,7 @@ func Target(f *testing.F, o Options) {
 		runtime.GOMAXPROCS(1)
 	} else {
 		t.admit(f) // once, before any worker starts
+		addCorpusToLimit(f)
 	}
 	disableInputMinimization()
 	for number := range uint64(numSeeds) {

@@ -1,8 +1,10 @@
 package fuzz_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 
 	"paxoscommit/core"
@@ -49,4 +51,19 @@ func TestTargetAdmitsProtocolAndInjectsFaults(t *testing.T) {
 		require.Equal(t, c.passes, err == nil, "%s: %s", name, out)
 		require.Contains(t, string(out), c.output, name)
 	}
+}
+
+func TestCorpusDoesNotUseUpTheLimitOfInputs(t *testing.T) {
+	cache := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(cache, "FuzzCase"), 0o700))
+	for i := range 10 {
+		input := fmt.Appendf(nil, "go test fuzz v1\nuint64(%d)\n[]byte(\"\")\n", 100+i)
+		require.NoError(t, os.WriteFile(filepath.Join(cache, "FuzzCase", fmt.Sprint(i)), input, 0o600))
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^FuzzCase$",
+		"-test.fuzz=^FuzzCase$", "-test.fuzztime=3x", "-test.parallel=1", "-test.fuzzcachedir="+cache)
+	cmd.Env = append(os.Environ(), "FUZZ_CASE=blocking")
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), "execs: 17 ", "4 seeds, 10 cached inputs and 3 new ones")
 }
