@@ -163,7 +163,7 @@ func TestReplacementMustHoldCertificateForClaimedAddress(t *testing.T) {
 
 // acceptTLS returns the server's end of a connection from the holder of a certificate.
 func acceptTLS(t *testing.T, own, peer *tls.Config) (l *link.Link) {
-	require.NoError(t, verdict(func() (err error) {
+	require.NoError(t, verdict(t, func() (err error) {
 		near, far := net.Pipe()
 		defer far.Close()
 		d := link.Dialer{

@@ -25,7 +25,7 @@ func TestStaleDataDirectoryIsRejected(t *testing.T) {
 	s, third := connect(t, all), all[2]
 	ask := func(m *machine, h link.Hello) (answer *link.Hello) {
 		d := link.Dialer{Address: m.setup.Servers[m.setup.ID-1]}
-		require.NoError(t, verdict(func() (err error) {
+		require.NoError(t, verdict(t, func() (err error) {
 			answer, err = d.Exchange(t.Context(), &h)
 			return err
 		}))

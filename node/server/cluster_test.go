@@ -262,7 +262,8 @@ func (s *client) dial(ctx context.Context, m *machine) error {
 				return err
 			}
 		case <-late:
-			return fmt.Errorf("server %d has not admitted a client within a minute: %w", i+1, err)
+			m.t.Errorf("server %d has not admitted a client within a minute: %v", i+1, err)
+			return err
 		}
 	}
 }

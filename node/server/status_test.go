@@ -16,7 +16,7 @@ import (
 func (m *machine) query(question string) (st *link.Status, err error) {
 	i := m.setup.ID
 	d := link.Dialer{Address: m.setup.Servers[i-1], Number: i}
-	err = verdict(func() (err error) {
+	err = verdict(m.t, func() (err error) {
 		st, err = d.Ask(m.t.Context(), "shop", 3, question)
 		return err
 	})
