@@ -63,6 +63,7 @@ func TestCIRunsTheDocumentedStages(t *testing.T) {
 	require.Equal(t, documentedStages(t, "nightly run"), nightly[4:])
 	require.Regexp(t, `total .* passed\nexit 0\n$`, summary)
 	require.Len(t, definedStages(t), len(gate)+len(nightly[4:]), "a stage never runs")
+	require.Equal(t, nightly[1:], strings.Fields(bash(t, "..", ".ci/run list")), "the nightly jobs")
 }
 
 func TestFailedStageDoesNotStopLaterStages(t *testing.T) {
