@@ -59,7 +59,8 @@ func suggestAssumption(w io.Writer, s *harness.Schedule, v *checker.Violation) {
 	}
 }
 
-// splitsOutcome reports whether a crash falls between the records of a handler that logs an outcome.
+// splitsOutcome reports whether a crash falls between the records of a handler that logs an
+// outcome.
 func splitsOutcome(s *harness.Schedule) (isSplit bool) {
 	var followers []core.Record // of another record of their handler
 	isOutcome := func(r core.Record) bool { return r.Type == core.RecordOutcome }

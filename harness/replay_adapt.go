@@ -135,8 +135,8 @@ func (a *adapter) follow(lines []Line) (fits bool) {
 	return fits
 }
 
-// settleNewTimersFirst begins the liveness phase, but fires only the new timers. Otherwise a deadline
-// could overtake a new batch timer, and abort the transaction that shows the bug.
+// settleNewTimersFirst begins the liveness phase, but fires only the new timers. Otherwise a
+// deadline could overtake a new batch timer, and abort the transaction that shows the bug.
 func (a *adapter) settleNewTimersFirst() {
 	for n := range a.nodes.list {
 		a.apply(&Action{Type: Restart, Node: nodeAt(n)})
@@ -226,9 +226,9 @@ func (a *adapter) applyNew() bool {
 	return hasFired
 }
 
-// mayInsert reports whether an unnamed timer can fire without adding a kind of fault. A test without
-// timeouts may belong to a protocol that tolerates none. Its timers then fire only if a commit needs
-// them, or as in the liveness phase, when a healthy system can do nothing else.
+// mayInsert reports whether an unnamed timer can fire without adding a kind of fault. A test
+// without timeouts may belong to a protocol that tolerates none. Its timers then fire only if a
+// commit needs them, or as in the liveness phase, when a healthy system can do nothing else.
 func (a *adapter) mayInsert(t *core.Timer) bool {
 	return t.Kind != core.TimerTakeOver && (a.hasTimeouts || a.net.isHealthy() && a.isQuiescent() ||
 		slices.Contains(a.batchTimers, timerName(t)))

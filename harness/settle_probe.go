@@ -99,7 +99,9 @@ func (p *livenessPhase) probeUntilCommit(mayFire func(*core.Timer) bool) bool {
 
 // canProbe reports whether the i-th client can begin a probe. Only the last one does, because
 // Config.Txns is ordered by client.
-func (w *World) canProbe(i int) bool { return i == len(w.clients.list)-1 && !w.clients.list[i].waiting }
+func (w *World) canProbe(i int) bool {
+	return i == len(w.clients.list)-1 && !w.clients.list[i].waiting
+}
 
 // addProbe makes a probe the next transaction of the last client. It continues that client's
 // numbering, because a protocol may rely on consecutive IDs. Like a real client, it starts a new

@@ -22,7 +22,7 @@ func TestSystemThatNeverCommitsAgainIsFound(t *testing.T) {
 		"stays recovering":   {gated{staysRecovering: true}, "crash", "recovering=true"},
 		"suspects forever":   {gated{suspectsForever: true}, "fire tm1 takeover", "suspects=1"},
 		"timeout leaks slot": {gated{oneSlot: true, timeoutLeaksSlot: true}, "fire tm1", "busy=true"},
-		"overdraft leaks it": {gated{oneSlot: true, noVoteLeaksSlot: true}, `"transfer":120`, "busy=true"},
+		"overdraft leaks it": {gated{oneSlot: true, noVoteLeaksSlot: true}, ":120,", "busy=true"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := check(c.protocol, fuzz.Options{}, 500)
