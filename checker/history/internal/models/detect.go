@@ -15,6 +15,7 @@ type detector struct {
 	lists   bool // A read returned a list.
 	objects bool // A read returned an object.
 	members bool // A read returned a list that was not empty.
+	keyed   bool // A read was invoked with [key nil], so results are [key value].
 }
 
 // detect adds an event, and returns the model, or 0 if several remain possible. Sets and counters
@@ -23,7 +24,14 @@ func (c *detector) detect(e *events.Event) Model {
 	if e.Process == events.Nemesis {
 		return 0
 	}
-	if value := e.Value; e.F == "read" && e.Type == events.OK && len(value) > 0 {
+	value := e.Value
+	if _, inner, hasKey := splitKey(value); hasKey && e.F == "read" {
+		c.keyed = c.keyed || e.Type == events.Invoke && events.IsNull(inner)
+		if c.keyed {
+			value = inner
+		}
+	}
+	if e.F == "read" && e.Type == events.OK && len(value) > 0 {
 		c.lists = c.lists || value[0] == '['
 		pair, _ := events.Items(nil, value)
 		c.objects = c.objects || value[0] == '{' ||

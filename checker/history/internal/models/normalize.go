@@ -76,7 +76,8 @@ func (l *Loader) split(e *events.Event) (key, value json.RawMessage) {
 		return items[0], events.JoinArray(items[1:]...)
 	case len(items) != 2 || events.IsNull(items[0]):
 		return nil, nil
-	case e.Type != events.Invoke:
+	case e.Type != events.Invoke, l.Model == ModelBank && items[1][0] == '[',
+		l.Model.txns() && string(items[1]) == "[]":
 		return items[0], items[1]
 	case e.F == "cas" && items[1][0] != '[', // [old new]
 		l.Model == ModelBank && e.F == "read" && !events.IsNull(items[1]), // Two accounts.

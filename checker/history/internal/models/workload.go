@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -32,12 +33,10 @@ func (l *Loader) addToWorkload(c *Call, end *events.Event) error {
 		op.Return, op.Ended = int32(c.End), workloads.Line(end.Line)
 		op.Rebalanced = end.Marks.Rebalanced
 		op.Final = op.Final || end.Marks.Final
-		op.Output = l.message(c, end)
+		op.Output = end.Value
 	}
-	err := l.checkerFor(c.Key).Add(&op)
-	var wrong *workloads.InputError
-	if errors.As(err, &wrong) {
-		return events.Errorf(int(wrong.Line), "%s", wrong.Msg)
+	if err := l.checkOperation(c, op); err != nil {
+		return err
 	}
 	if l.drawn == nil {
 		l.discarding = len(l.Calls) >= drawnCalls
@@ -52,7 +51,7 @@ func (l *Loader) addToWorkload(c *Call, end *events.Event) error {
 			c.Response = bytes.Clone(end.Value[:min(len(end.Value), events.LongText)]) // No more is shown.
 		}
 	}
-	return err
+	return nil
 }
 
 func (l *Loader) isNearViolation(line workloads.Line) bool {
@@ -73,53 +72,95 @@ func (s *Source) readWorkloadAgain(r io.Reader) (*search.History, error) {
 
 // message returns the result of a call. Maelstrom stores the result of an echo as a whole message,
 // while in JSON it may be the bare value.
-func (l *Loader) message(c *Call, end *events.Event) json.RawMessage {
-	value := end.Value
+func (l *Loader) message(op *workloads.Op) json.RawMessage {
+	value := op.Output
 	if l.Model != ModelEcho || l.Form == reader.FormJepsen || events.IsNull(value) ||
-		value[0] == '{' && !events.SameJSON(c.Value, value) {
+		value[0] == '{' && !events.SameJSON(op.Input, value) {
 		return value
 	}
 	return events.Marshal(map[string]json.RawMessage{"echo": value})
 }
 
-// checkerFor returns the workload checker of a key.
-func (l *Loader) checkerFor(key string) workloads.Checker {
-	j := l.checkers[key]
-	if j == nil {
-		if j = Table[l.Model].rule(); l.Model == ModelCounter && l.detected {
-			j = workloads.AnyCounter()
-		}
-		if l.checkers == nil {
-			l.checkers = map[string]workloads.Checker{}
-		}
-		l.checkers[key] = j
-	}
-	return j
+// A checkerSet checks one interpretation of a workload.
+type checkerSet struct {
+	byKey map[string]workloads.Checker
+	err   error // Why the file cannot have this interpretation.
 }
 
-// finishWorkload combines the results of all keys, if the model is a workload. A violation takes
-// precedence over Unknown.
+func (s *checkerSet) reject(err error) { s.byKey, s.err = nil, err }
+
+// checkerFor returns the workload checker of a key.
+func (l *Loader) checkerFor(set *checkerSet, key string) workloads.Checker {
+	if set.byKey == nil {
+		set.byKey = map[string]workloads.Checker{}
+	}
+	switch {
+	case set.byKey[key] != nil:
+	case l.Model == ModelCounter && l.detected:
+		set.byKey[key] = workloads.AnyCounter()
+	default:
+		set.byKey[key] = Table[l.Model].rule()
+	}
+	return set.byKey[key]
+}
+
+// addToChecker passes an operation to the checker of a key. An invalid value rejects the set.
+func (l *Loader) addToChecker(set *checkerSet, key string, op workloads.Op) {
+	op.Output = l.message(&op)
+	err := l.checkerFor(set, key).Add(&op)
+	if err == nil {
+		return
+	}
+	var wrong *workloads.InputError
+	if errors.As(err, &wrong) {
+		err = events.Errorf(int(wrong.Line), "%s", wrong.Msg)
+	}
+	set.reject(err)
+}
+
+// finishWorkload stores the result, if the model is a workload.
 func (l *Loader) finishWorkload() {
 	if !l.Model.HasRule() {
 		return
 	}
-	if l.checkers == nil {
-		l.checkerFor("")
-	}
 	slices.SortFunc(l.Calls, func(a, b *Call) int { return a.ID - b.ID })
-	all := workloads.Result{Verdict: mc.Holds}
-	for _, key := range slices.Sorted(maps.Keys(l.checkers)) {
-		if c, ok := l.checkers[key].(workloads.CounterChecker); ok {
+	result := l.chooseInterpretation()
+	l.notes = &result
+}
+
+// maxNotedKeys is how many keys have their notes in a report.
+const maxNotedKeys = 5
+
+// worstResult combines the results of all keys. A violation takes precedence over Unknown.
+func (l *Loader) worstResult(set *checkerSet) workloads.Result {
+	if set.byKey == nil {
+		l.checkerFor(set, "")
+	}
+	worst, noted := workloads.Result{Verdict: mc.Holds}, 0
+	var notes []string
+	for _, key := range slices.Sorted(maps.Keys(set.byKey)) {
+		if c, ok := set.byKey[key].(workloads.CounterChecker); ok {
 			l.Model, _ = ParseModel(c.Name())
 		}
-		a := l.checkers[key].Result()
-		notes := append(all.Notes, a.Notes...)
-		if all.Verdict == mc.Holds || a.Verdict == mc.Violated && all.Verdict == mc.Unknown {
-			all = a
+		r := set.byKey[key].Result()
+		if r.Reason != "" && len(set.byKey) > 1 {
+			r.Reason = fmt.Sprintf("for key %s, %s", events.Quoted(key), r.Reason)
 		}
-		all.Notes = notes
+		if len(r.Notes) > 0 {
+			noted++
+		}
+		if noted <= maxNotedKeys {
+			notes = append(notes, r.Notes...)
+		}
+		if worst.Verdict == mc.Holds || r.Verdict == mc.Violated && worst.Verdict == mc.Unknown {
+			worst = r
+		}
 	}
-	l.notes = &all
+	if noted > maxNotedKeys {
+		notes = append(notes, "Omitted the notes of "+events.Plural(noted-maxNotedKeys, "more key")+".")
+	}
+	worst.Notes = notes
+	return worst
 }
 
 // workloadResult returns the result that the workload checkers reached while the file was read.

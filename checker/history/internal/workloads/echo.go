@@ -7,6 +7,9 @@ type echo struct {
 	wrong    findings
 }
 
+// IsEchoResponse reports whether a value is a message with the field "echo".
+func IsEchoResponse(value []byte) bool { return field(value, "echo") != nil }
+
 // Add implements Checker.
 func (e *echo) Add(op *Op) error {
 	if op.End != OK {

@@ -1,0 +1,153 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/models"
+)
+
+// historyOfOneKey returns a random history without keys. That of a workload is an example, from
+// which the operations of some processes may be missing.
+func historyOfOneKey(t *testing.T, rng *rand.Rand, model models.Model) []events.Event {
+	if !model.HasRule() {
+		data := make([]byte, 100)
+		randomize(rng, data)
+		all, key := generate(model, data, 3, 8), ""
+		all = slices.DeleteFunc(all, func(e events.Event) bool {
+			key = cmp.Or(key, e.Key)
+			return e.F == "open" || e.Key != key
+		})
+		for i := range all {
+			all[i].Key = ""
+		}
+		return all
+	}
+	files, err := filepath.Glob(fmt.Sprintf("testdata/workloads/%v*.edn", model))
+	require.NoError(t, err)
+	text, err := os.ReadFile(pick(rng, files...))
+	require.NoError(t, err)
+	all, err := Parse(bytes.NewReader(text))
+	require.NoError(t, err)
+	missing := rng.IntN(8)
+	return slices.DeleteFunc(all, func(e events.Event) bool {
+		return e.Process == events.Nemesis || e.Process == missing
+	})
+}
+
+// interleaveKeys merges histories at random, and makes each value [key value].
+func interleaveKeys(rng *rand.Rand, byKey [][]events.Event) (all []events.Event) {
+	for slices.ContainsFunc(byKey, func(rest []events.Event) bool { return len(rest) > 0 }) {
+		key := rng.IntN(len(byKey))
+		if len(byKey[key]) == 0 {
+			continue
+		}
+		e := byKey[key][0]
+		byKey[key] = byKey[key][1:]
+		e.Process, e.Time = e.Process*len(byKey)+key, int64(len(all))
+		e.Value = json.RawMessage(fmt.Sprintf("[%d,%s]", key, cmp.Or(string(e.Value), "null")))
+		all = append(all, e)
+	}
+	return all
+}
+
+func TestKeyedHistoryHasTheWorstVerdictOfItsKeys(t *testing.T) {
+	worstLast := []checker.Verdict{checker.Holds, checker.Unknown, checker.Violated}
+	for _, model := range models.Models() {
+		t.Run(model.String(), func(t *testing.T) {
+			options := models.Options{Model: model, BeginsEmpty: true}
+			if model == models.ModelBank {
+				options.Initial = `{"a":2,"b":1}`
+			}
+			verdict := func(all []events.Event) (checker.Verdict, string) {
+				var text strings.Builder
+				require.NoError(t, writeJSON(&text, all))
+				h, err := models.ReadWith(strings.NewReader(text.String()), options)
+				require.NoError(t, err, text.String())
+				return check(t, h).Verdict, text.String()
+			}
+			rng, seen := rand.New(rand.NewPCG(1, 2)), map[checker.Verdict]bool{}
+			for range 100 {
+				var byKey [][]events.Event
+				worst := 0
+				for keys := 1 + rng.IntN(3); len(byKey) < keys; {
+					one := historyOfOneKey(t, rng, model)
+					if len(one) == 0 {
+						continue
+					}
+					v, _ := verdict(one)
+					if v == checker.Unknown && !model.HasRule() {
+						continue // Linearizability is vacuous only if no key at all was read.
+					}
+					byKey, worst = append(byKey, one), max(worst, slices.Index(worstLast, v))
+				}
+				got, text := verdict(interleaveKeys(rng, byKey))
+				require.Equal(t, worstLast[worst], got, text)
+				seen[got] = true
+			}
+			require.True(t, seen[checker.Holds] && seen[checker.Violated], "%v", seen)
+		})
+	}
+}
+
+func TestPairsAndKeysAreToldApart(t *testing.T) {
+	const (
+		adds     = "add [0,1] ok [0,1];add [1,2] ok [1,2];"
+		enqueues = "enqueue [0,1] ok [0,1];enqueue [1,2] fail [1,2];"
+	)
+	for _, tt := range []struct {
+		model     Model
+		ops, want string
+	}{
+		{0, adds + "read [0,nil] ok [0,1];read [1,nil] ok [1,2]", "^Ok: counter"},
+		{0, adds + "read [0,nil] ok [0,nil];read [1,nil] ok [1,1]", "^Illegal: counter"},
+		{0, adds + "read [0,nil] ok [0,#{1}]", "^Ok: set"},
+		{ModelCounter, adds + "read nil ok [0,1];read [1,nil] ok 2", "^Ok"},
+		{ModelFinalSet, adds + "read [0,nil] ok [0,[1]]", `^Unknown.*for key "1", no read`},
+		{ModelFinalSet, "add [0,[1,2]] ok nil;read [0,nil] ok [0,[[1,2]]]", "^Ok"},
+		{ModelFinalSet, adds + "read [0,nil] ok [1,[2]]", "^refused: line 6.*key of line 5"},
+		{ModelFinalSet, "add 1 ok 1;read [0,nil] ok [0,[1]]", `^refused: line 1.*\[key value]`},
+
+		{ModelFinalSet, adds + "read nil ok [[0,1],[1,2]]", "^Ok"},
+		{ModelFinalSet, adds + "read nil ok [[0,1]]", "^Illegal"},
+		{ModelGSet, adds + "read nil ok []", "^Illegal"},
+		{ModelGSet, "add [0,nil] ok [0,nil];read nil ok [[0,nil]]", "^Ok"},
+		{ModelTotalQueue, enqueues + "dequeue nil ok [0,1]", "^Ok"},
+		{ModelTotalQueue, enqueues + "dequeue nil ok [1,1]", "^Illegal"},
+		{ModelTotalQueue, enqueues + "drain nil info nil", "^Unknown.*drain of line 5"},
+		{ModelUniqueIDs, `generate nil ok [1,1];generate nil ok ["1",1]`, "^Ok"},
+		{ModelEcho, "echo [0,1] ok {:echo,[0,1]}", "^Ok"},
+		{ModelEcho, "echo [0,1] ok {:echo,1}", "^Illegal"},
+
+		{ModelTotalQueue, enqueues + "drain nil ok [0,[1]]", `^Unknown.*is \[key value]`},
+	} {
+		text := jepsenText(strings.Split(tt.ops, ";")...)
+		require.Regexp(t, tt.want, textReport(t, text, ReadOptions{Model: tt.model}), tt.ops)
+	}
+}
+
+func TestAdviceSettlesWhetherValuesArePairs(t *testing.T) {
+	const text = `{"process":0,"type":"invoke","f":"add","value":[0,1]}
+		{"process":0,"type":"ok","f":"add"}
+		{"process":0,"type":"invoke","f":"read","value":null}
+		{"process":0,"type":"ok","f":"read","value":[0,[1]]}`
+	o := ReadOptions{Model: ModelFinalSet}
+	require.Regexp(t, `(?s)^Unknown.*\[key nil].*"key" field.*are pairs: Line 2`,
+		textReport(t, text, o))
+	require.Regexp(t, "^Ok", textReport(t, strings.ReplaceAll(text, "null", "[0,null]"), o))
+	require.Regexp(t, "^Illegal", textReport(t, strings.ReplaceAll(text, "}", `,"key":0}`), o))
+	both := strings.NewReplacer("null", "[0,null]", "}", `,"key":0}`).Replace(text)
+	require.Regexp(t, "^Ok", textReport(t, both, o), "a field may repeat the key of the value")
+}
