@@ -412,3 +412,22 @@ func TestSentinelInATotalQueue(t *testing.T) {
 	report := textReport(t, log, ReadOptions{Model: ModelTotalQueue})
 	require.Regexp(t, "^Unknown.*-1, as in line 4", report)
 }
+
+func TestNilStatusMayBeTheAnswerOfARead(t *testing.T) {
+	const (
+		register = "client,op,value,start,end,status 0,set,a,1,2,ok 0,get,a,3,4,ok "
+		queue    = "client,op,value,start,end,ok 0,enq,a,1,2,1 0,deq,a,3,4,1 0,enq,b,5,6,1 "
+	)
+	for word := range strings.FieldsSeq("nil (nil) <nil> NULL null None N/A undefined nothing []") {
+		requireReports(t, []answerCase{
+			{register + "1,get,,5,6," + word, "", "^Unknown.*found nothing.*=not-found"},
+			{register + "1,get,,5,6," + word, "status=status", "^Unknown.*found nothing"},
+			{register + "0,set,b,5,6,ok 1,get,a,7,8," + word, "", "^Unknown.*succeeded.*=ok"},
+			{queue + "1,deq,,7,8," + word, "", "^Unknown.*found nothing"},
+			{register + "1,get,,0,1," + word, "", "^Ok"},
+			{register + "1,get,a,5,6," + word, "", "^Ok"},
+			{register + "1,set,b,5,6," + word + " 0,get,a,7,8,ok", "", "^Ok"},
+		})
+	}
+	requireReports(t, []answerCase{{register + "1,get,,5,6,-", "", "^Ok.* 1 indeterminate"}})
+}

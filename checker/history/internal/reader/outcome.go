@@ -272,8 +272,7 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 	}
 	switch {
 	case noStatus.column != nil && worst == blank: // A client without a response has none to write.
-		worst = indeterminate
-		noStatus.noteLost(false)
+		worst = r.outcomeWithoutStatus(noStatus, f)
 	case timedOut && (stated != events.Fail || !isRead(f)): // Even if the client reports "failed".
 		worst = indeterminate
 		cause.noteLost(false)
@@ -281,6 +280,26 @@ func (r *row) decideOutcome(f string, stated events.EventType) (outcome, error) 
 		cause.noteLost(isWrite(f))
 	}
 	return worst, nil
+}
+
+// outcomeWithoutStatus returns the outcome of a record whose status c is blank: indeterminate. But
+// a word such as "nil" may also be the answer of a read, as in Redis, or the absence of an error,
+// as in Go. A lost write would pass if that read were only dropped.
+func (r *row) outcomeWithoutStatus(c cell, f string) outcome {
+	o := indeterminate
+	hasResult := !isBlank(r.get(roleValue)) || !isBlank(r.get(roleResult)) ||
+		!isBlank(r.get(roleOutput))
+	switch {
+	case !isRead(f), isBlank(c.value), events.Unquoted(c.value) == "-":
+	case hasResult:
+		o = c.noteDefinite(f, o, succeeded)
+	case f == "read", f == "dequeue":
+		o = c.noteDefinite(f, o, notFound)
+	}
+	if o == indeterminate {
+		c.noteLost(false)
+	}
+	return o
 }
 
 // status returns the column that shows that a row's operation got a response, or nil.

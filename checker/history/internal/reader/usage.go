@@ -41,7 +41,12 @@ func (r *row) noteUnchecked(c cell, f string, o outcome) outcome {
 		}
 		c.writeErrors[string(c.value)] = true
 	}
-	definite := c.definiteOutcome(f)
+	return c.noteDefinite(f, o, c.definiteOutcome(f))
+}
+
+// noteDefinite records that a cell with the outcome o may instead denote the outcome definite,
+// unless that is 0. It returns the one that the mode of the column selects.
+func (c cell) noteDefinite(f string, o, definite outcome) outcome {
 	if definite != 0 && c.mode&asDefinite != 0 {
 		return definite
 	} else if definite != 0 && c.unclear == nil {
@@ -65,9 +70,10 @@ func (c cell) noteLost(isLostWrite bool) {
 }
 
 var definiteAdvice = [...]struct{ effect, meaning string }{
-	notFound: {"found nothing", "not-found"},
-	mismatch: {"failed its comparison", "mismatch"},
-	failed:   {"did nothing", "fail"},
+	succeeded: {"succeeded", "ok"},
+	notFound:  {"found nothing", "not-found"},
+	mismatch:  {"failed its comparison", "mismatch"},
+	failed:    {"did nothing", "fail"},
 }
 
 // noteStatus records the outcome o in a status cell of a record, and reports whether the status is
