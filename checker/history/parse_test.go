@@ -469,3 +469,16 @@ func FuzzParse(f *testing.F) {
 		require.NoError(t, explain.ReportOf(h, r).WriteText(io.Discard))
 	})
 }
+
+func TestEventJustOverTheLimitIsRejected(t *testing.T) {
+	long := strings.Repeat("x", MaxLineBytes)
+	for _, format := range []string{
+		`{"process":0,"type":"invoke","f":"write","value":"LONG"}`,
+		`{:process 0 :type :invoke :f :write :value "LONG"}`,
+		`0 :invoke :write "LONG"`,
+		"client,op,start,end,value\n0,put,1,2,LONG",
+	} {
+		_, err := Parse(strings.NewReader(strings.Replace(format, "LONG", long, 1) + "\n"))
+		require.ErrorContains(t, err, "is longer than 16777216 bytes", format)
+	}
+}

@@ -43,7 +43,7 @@ func (p *parser) findHeader() bool {
 			return false
 		}
 		if bytes.Count(text, []byte{'\n'}) >= headerRows && len(bytes.TrimSpace(text)) > 0 ||
-			!p.in.more() {
+			len(text) > MaxLineBytes || !p.in.more() {
 			break
 		}
 	}

@@ -221,13 +221,16 @@ func (p *parser) values() error {
 		if bytes.HasPrefix(text, []byte(byteOrderMark)) { // Files were concatenated.
 			used = len(byteOrderMark)
 		} else if used == 0 {
-			used, err = p.value(text)
+			used, err = p.value(text[:min(len(text), MaxLineBytes)])
 		}
 		switch {
 		case err == nil:
 			p.in.skip(used)
 		case !errors.Is(err, errCut):
 			return err
+		case len(text) > MaxLineBytes:
+			return p.errorf("this event is longer than %d bytes: want a sequence of separate events",
+				MaxLineBytes)
 		case !p.in.more():
 			return cmp.Or(p.in.failed(), p.errorf("%v", err))
 		}

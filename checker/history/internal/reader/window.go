@@ -42,10 +42,6 @@ func (w *window) skip(n int) { w.line += bytes.Count(w.buf.Next(n), []byte("\n")
 // so reparsing a long value from its start has linear total cost.
 func (w *window) more() bool {
 	before := w.buf.Len()
-	if w.err == nil && before > MaxLineBytes {
-		w.err = events.Errorf(w.line, "this event is longer than %d bytes: want a sequence of "+
-			"separate events", MaxLineBytes)
-	}
 	if w.err != nil {
 		return false
 	}
@@ -71,9 +67,6 @@ func (w *window) Read(p []byte) (int, error) {
 	if len(w.rest()) == 0 && !w.more() {
 		return 0, cmp.Or(w.failed(), io.EOF)
 	}
-	if w.inRow > MaxLineBytes {
-		return 0, errLongRow
-	}
 	if w.inRow == 0 && bytes.HasPrefix(w.rest(), []byte(byteOrderMark)) {
 		w.skip(len(byteOrderMark))
 	}
@@ -82,6 +75,9 @@ func (w *window) Read(p []byte) (int, error) {
 	w.skip(n)
 	if w.inRow > 0 || len(bytes.TrimSpace(text[:n])) > 0 {
 		w.inRow += n
+	}
+	if w.inRow > MaxLineBytes {
+		return 0, errLongRow
 	}
 	return n, nil
 }
