@@ -35,3 +35,12 @@ func TestReportsCountAnomalies(t *testing.T) {
 		}
 	}
 }
+
+func TestReportSurvivesAnOverwrittenValueThatNobodyWrote(t *testing.T) {
+	for _, unwritten := range []string{"7", "nil"} {
+		txn := func(ops string) string { return "txn " + ops + " ok " + ops }
+		text := jepsenText(txn("[[:w,0,1]]"), txn("[[:r,1,"+unwritten+"],[:w,1,2]]"),
+			txn("[[:r,0,"+unwritten+"]]"))
+		require.Regexp(t, "(?s)^Illegal.*never written", textReport(t, text, ReadOptions{Initial: "0"}))
+	}
+}

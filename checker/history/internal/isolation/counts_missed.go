@@ -77,8 +77,9 @@ func (s *counter) eachMiss(visit func(reader, key, version int32)) {
 // before the reader began.
 func (s *counter) newer(r int32, read touch, newest int32) int32 {
 	for _, t := range s.after[read.version] {
-		if t != r && s.h.Txns[t].returnedBefore(s.h.Txns[r].Call) {
-			return s.txns[t].writes[find(s.txns[t].writes, read.key)].version
+		at := find(s.txns[t].writes, read.key) // Several keys may share an unwritten version.
+		if at >= 0 && t != r && s.h.Txns[t].returnedBefore(s.h.Txns[r].Call) {
+			return s.txns[t].writes[at].version
 		}
 	}
 	w := s.writer[read.version]
@@ -103,8 +104,8 @@ func (s *counter) committed(moment func(*Txn) int) []int32 {
 	return order
 }
 
-// lastSeen returns for each version the latest invocation of a transaction that read it or a
-// successor of it.
+// lastSeen returns for each written version the latest invocation of a transaction that read it or
+// a successor of it.
 func (s *counter) lastSeen() []int {
 	seen := slices.Repeat([]int{-1}, len(s.writer))
 	for t, txn := range s.txns {
@@ -126,7 +127,9 @@ func (s *counter) lastSeen() []int {
 		return seen[v]
 	}
 	for v := range slices.Backward(seen) { // Successors first, so the recursion stays shallow.
-		look(int32(v))
+		if s.writer[v] >= 0 { // A value that no transaction wrote has no key, and cannot be missed.
+			look(int32(v))
+		}
 	}
 	return seen
 }
