@@ -16,14 +16,18 @@ import (
 	"paxoscommit/checker/mc"
 )
 
-// maxDrawnOps is how many operations a timeline shows, unless more are highlighted.
+// maxDrawnOps is how many operations a timeline shows if none is highlighted.
 const maxDrawnOps = 30
+
+// maxNeighbors is how many operations a timeline shows beside the highlighted ones, which must fit
+// on one screen with them.
+const maxNeighbors = 6
 
 // minBarText is the minimum number of characters that a bar shows.
 const minBarText = 50
 
-// page is a format string for the title, the timeline, the legend and the report. Its colors follow
-// the browser's light or dark mode.
+// page is a format string for the title, the timeline, the legend, the report and the attributes of
+// the timeline. Its colors follow the browser's light or dark mode.
 //
 //go:embed timeline.html
 var page string
@@ -57,9 +61,24 @@ func (e *Explanation) Draw(w io.Writer) error {
 	case e.r.Verdict == mc.Violated:
 		legend = "These are the first operations. The report below describes the violation."
 	}
-	_, err := fmt.Fprintf(w, page, html.EscapeString(title), chart(e.h, e.bars()), legend,
-		html.EscapeString(rest))
+	bars := e.bars()
+	_, err := fmt.Fprintf(w, page, html.EscapeString(title), chart(e.h, bars), legend,
+		html.EscapeString(rest), chartAttributes(bars))
 	return err
+}
+
+// chartAttributes tells the style sheet how many bars must stay readable, and their longest text.
+func chartAttributes(bars []bar) string {
+	marked, longest := 0, 0
+	for _, b := range bars {
+		if strings.TrimSuffix(b.class, " open") != "" {
+			marked, longest = marked+1, max(longest, len(b.text), len(b.metadata))
+		}
+	}
+	if marked == 0 {
+		return `class="chart"`
+	}
+	return fmt.Sprintf(`class="chart fit" style="--marked:%d;--longest:%dch"`, marked, longest)
 }
 
 // chart lays out bars as the cells of a CSS grid.
@@ -109,7 +128,7 @@ func chart(h *search.History, bars []bar) string {
 		if b.metadata != "" {
 			metadata = "<small>" + html.EscapeString(b.metadata) + "</small>"
 		}
-		// A bar is at least as wide as the beginning of its text, and shows more if it is wider.
+		// A bar asks for the width of the beginning of its text, and shows more if it is wider.
 		fmt.Fprintf(&chart, `<span class="%s" style="grid-area:%d/%d/auto/%d" `+
 			`title="%s" data-least="%s">`+
 			"<bdi>%s</bdi>%s</span>\n", b.class, row, column(b.from), column(b.to),
@@ -135,6 +154,15 @@ func (e *Explanation) bars() []bar {
 			}
 		}
 	}
+	marked := slices.Compact(slices.Sorted(slices.Values(slices.Concat(about, e.suspects()))))
+	limit := maxDrawnOps
+	if len(marked) > 0 {
+		limit = len(marked) + maxNeighbors
+	}
+	if s := models.SourceOf(h); s != nil && len(marked) > 0 {
+		isRelated := s.SharesKey(marked)
+		all = slices.DeleteFunc(all, func(o search.Operation) bool { return !isRelated(o.ID) })
+	}
 	var last search.Operation // The timeline is centered on it.
 	if len(about) > 0 {
 		last = all[slices.IndexFunc(all, func(o search.Operation) bool {
@@ -142,7 +170,7 @@ func (e *Explanation) bars() []bar {
 		})]
 	}
 	far := func(o search.Operation) int64 {
-		if slices.Contains(about, o.ID) || slices.Contains(e.suspects(), o.ID) {
+		if slices.Contains(marked, o.ID) {
 			return -1
 		}
 		if o.End() == math.MaxInt64 { // Otherwise old indeterminate operations would fill the timeline.
@@ -153,7 +181,7 @@ func (e *Explanation) bars() []bar {
 	all = slices.SortedStableFunc(slices.Values(all), func(a, b search.Operation) int {
 		return cmp.Compare(far(a), far(b))
 	})
-	bars := make([]bar, min(len(all), max(maxDrawnOps, len(about)+len(e.suspects()))))
+	bars := make([]bar, min(len(all), limit))
 	for i := range bars {
 		bars[i] = e.bar(&all[i], about)
 	}
