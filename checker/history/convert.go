@@ -20,7 +20,7 @@ func wrap(h *search.History, err error) (*History, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	return &History{h}, nil
+	return &History{ops: h}, nil
 }
 
 // convertAll converts each element of a slice. It preserves nil.

@@ -141,7 +141,7 @@ func TestRenumberedClientKeepsItsLocks(t *testing.T) {
 		text := "client,op,start,end,status\n" + strings.ReplaceAll(rows, " ", "\n") + "\n"
 		h := read(t, 0, text)
 		require.Equal(t, want, check(t, h).Verdict, rows)
-		require.ErrorContains(t, explain.WriteTestAs(h, io.Discard, "main", "TestX"),
+		require.ErrorContains(t, explain.WriteTestAs(h, 0, io.Discard, "main", "TestX"),
 			"cannot write a Go test", rows)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"paxoscommit/checker/history/internal/explain"
+	"paxoscommit/checker/history/internal/isolation"
 	"paxoscommit/checker/history/internal/models"
 	"paxoscommit/checker/history/internal/reader"
 	"paxoscommit/checker/history/internal/search"
@@ -17,7 +18,10 @@ import (
 
 // A History is a set of concurrent operations together with their model. It is immutable, and safe
 // for concurrent use.
-type History struct{ ops *search.History }
+type History struct {
+	ops   *search.History
+	level Level // that of the Result that it was shrunk to
+}
 
 // MaxLineBytes is the size limit of one event or row, so that a malformed file cannot exhaust
 // memory.
@@ -105,7 +109,7 @@ func FromPorcupineEvents(model porcupine.Model, events []porcupine.Event) (*Hist
 // Until returns a copy of h that stops checking, minimizing and drawing when ctx is done. The
 // verdict is then Unknown, even if the Step of a porcupine.Model never returns: that call is
 // abandoned in its goroutine. A StepContext receives ctx.
-func (h *History) Until(ctx context.Context) *History { return &History{h.ops.Until(ctx)} }
+func (h *History) Until(ctx context.Context) *History { return &History{h.ops.Until(ctx), h.level} }
 
 // Model returns the model of a history that was read from events, and otherwise 0.
 func (h *History) Model() Model { return Model(models.ModelOf(h.ops)) }
@@ -157,8 +161,12 @@ func (h *History) Report(r Result) Report {
 // cannot be linearized, and the others are linearizable without it. The write of each value that
 // they read is kept, and so are the [Report.Suspects]. It stays illegal whichever of the omitted
 // operations are put back, so it stays long if that cannot be proved within the budget.
+//
+// For an isolation anomaly it instead keeps the transactions that r reports, those that prove their
+// order, and the writers of what they all read. If r is from [Result.At], [History.WriteTest] of
+// the returned history asserts that level.
 func (h *History) Shrink(r Result, budget int) *History {
-	return &History{h.ops.Shrink(r.internal(), budget)}
+	return &History{models.Shrink(h.ops, r.internal(), budget), r.level}
 }
 
 // Draw writes an HTML page with the report and a timeline of the conflicting operations, their
@@ -168,8 +176,9 @@ func (h *History) Draw(w io.Writer, r Result) error {
 	return explain.New(h.ops, r.internal()).Draw(w)
 }
 
-// WriteTest writes a Go test that asserts that the history is not linearizable. It fails for a
-// workload, and for a history from [Bank].
+// WriteTest writes a Go test that asserts that the history is not linearizable. The test records a
+// counterexample, and calls no service. WriteTest fails for a workload, and for a history
+// from [Bank].
 //
 // Under a porcupine.Model, the test belongs to the caller's package, and refers to the model as
 // "model". It fails if an input or an output cannot be written as a Go literal there, such as a
@@ -194,5 +203,5 @@ func callerPackage() string {
 
 // WriteTestAs is [History.WriteTest] with the given package name and test name.
 func (h *History) WriteTestAs(w io.Writer, pkg, test string) error {
-	return explain.WriteTestAs(h.ops, w, pkg, test)
+	return explain.WriteTestAs(h.ops, isolation.Level(h.level), w, pkg, test)
 }

@@ -50,11 +50,18 @@ type Result struct {
 	Judged []search.Judged
 
 	levels *isolation.Result // nil unless isolation levels were checked
+	level  Level             // the level below StrictSerializable that At found violated, or 0
 }
 
 // At returns the result for an isolation level. If strict serializability is violated and the
 // weaker levels were not checked, their verdict is Unknown.
-func (r Result) At(l Level) Result { return publicResult(r.internal().At(isolation.Level(l))) }
+func (r Result) At(l Level) Result {
+	at := publicResult(r.internal().At(isolation.Level(l)))
+	if at.Verdict == mc.Violated && l < StrictSerializable {
+		at.level = l
+	}
+	return at
+}
 
 // An Anomaly counts one kind of isolation anomaly, and the opportunities that it had to occur. With
 // no opportunity, the levels that forbid it were not tested. Both counts are lower bounds.

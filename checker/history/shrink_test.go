@@ -97,7 +97,7 @@ func TestWriteTestPrintsAGoTest(t *testing.T) {
 		h := load(t, modelOf(t, file), readEvents(t, file))
 		r := models.Judge(h, testBudget)
 		var text strings.Builder
-		require.NoError(t, explain.WriteTestAs(h.Shrink(r, testBudget), &text, "main", "TestX"))
+		require.NoError(t, explain.WriteTestAs(h.Shrink(r, testBudget), 0, &text, "main", "TestX"))
 		formatted, err := format.Source([]byte(text.String()))
 		require.NoError(t, err)
 		require.Equal(t, string(formatted), text.String())

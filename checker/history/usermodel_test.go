@@ -195,7 +195,7 @@ func TestCheckEvents(t *testing.T) {
 	model := store()
 	require.Empty(t, failure(model, put, get, done, got))
 	require.Empty(t, failure(model, put, get, got))
-	require.Regexp(t, `#1 \[2, 3\] .*\nregression test: .*_test.go`,
+	require.Regexp(t, `#1 \[2, 3\] .*\ncounterexample as Go code: .*_test.go`,
 		failure(model, put, done, get, got))
 	require.Contains(t, failure(model, put, porcupine.Event{Id: 9, Value: put.Value}, done, get, got),
 		"#1 has no return event")

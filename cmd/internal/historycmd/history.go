@@ -88,7 +88,7 @@ func newHistoryCommand() *cobra.Command {
 	return cmd
 }
 
-// writeTest writes a Go test that reproduces a violation, or explains why it cannot.
+// writeTest writes the reported counterexample as a Go test, or explains why it cannot.
 func (flags *historyFlags) writeTest(
 	h *history.History, result history.Result, status *output.Progress,
 ) error {
@@ -152,12 +152,12 @@ func runHistory(
 	if err != nil {
 		return cli.Exit(cli.ExitUnknown, fmt.Errorf("%s: %w", file, err))
 	}
+	result = result.At(level)
 	if flags.test != "" {
 		if err := flags.writeTest(h, result, status); err != nil {
 			return err
 		}
 	}
-	result = result.At(level)
 	report := h.Report(result)
 	if flags.json {
 		err = cli.WriteJSON(stdout, report)

@@ -1,0 +1,89 @@
+package history
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/models"
+)
+
+func TestSavedCounterexampleHasTheReportedAnomaly(t *testing.T) {
+	assertions := map[Level]string{
+		ReadCommitted:      "failure.At(history.ReadCommitted).Verdict",
+		SnapshotIsolation:  "failure.At(history.SnapshotIsolation).Verdict",
+		Serializable:       "failure.At(history.Serializable).Verdict",
+		StrictSerializable: "failure.Verdict",
+	}
+	rng, seen, shrunk := rand.New(rand.NewPCG(1, 2)), map[string]int{}, 0
+	for range 2000 {
+		model := pick(rng, ModelKV, ModelAppend)
+		ops := simTransactions(rng, model.String())
+		text, _ := simFile(model.String(), 0, ops)
+		h, err := Read(model, strings.NewReader(text))
+		require.NoError(t, err)
+		all, err := h.Check(testBudget)
+		require.NoError(t, err)
+		for level, assertion := range assertions {
+			r := all.At(level)
+			if r.Verdict != checker.Violated {
+				continue
+			}
+			var test strings.Builder
+			require.NoError(t, h.Shrink(r, testBudget).WriteTest(&test))
+			require.Contains(t, test.String(), assertion)
+			saved := strings.Split(test.String(), "`")[1]
+			var failure *Failure
+			require.ErrorAs(t, CheckText(model.String(), saved), &failure, text)
+			require.Equal(t, checker.Violated, failure.At(level).Verdict, "%s\n%s", text, saved)
+			// Omitting a repeated write may reveal a worse anomaly. With real time or an inferred
+			// version order, the same transactions may have several cycles, whose names differ.
+			isEvident := !strings.Contains(strings.Join(r.Why, ""), "the opposite order")
+			if isEvident && r.levels.Doubt == "" && all.At(Serializable).Verdict == checker.Violated {
+				require.Equal(t, r.levels.Anomaly, failure.levels.Anomaly, "%s\n%s", text, saved)
+			}
+			for _, id := range r.About {
+				require.Contains(t, saved, fmt.Sprintf(`"time":%d}`, models.SourceOf(h.ops).Call(id).At))
+			}
+			seen[r.levels.Anomaly]++
+			if failure.Report.Completed < h.Report(r).Completed {
+				shrunk++
+			}
+		}
+	}
+	require.Greater(t, shrunk, 100)
+	for _, anomaly := range []string{
+		"aborted read (G1a)", "read skew (G-single)", "write skew (G2-item)",
+		"stale read (G-single-realtime)",
+	} {
+		require.Contains(t, seen, anomaly)
+	}
+}
+
+func TestSavedCounterexampleOfEachModelIsIllegal(t *testing.T) {
+	rng, data := rand.New(rand.NewPCG(1, 2)), make([]byte, 100)
+	for _, model := range ordered() {
+		violations := 0
+		for range 200 {
+			randomize(rng, data)
+			h := &History{ops: load(t, model, generate(model, data, 4, 10))}
+			r, err := h.Check(testBudget)
+			require.NoError(t, err)
+			if r.Verdict != checker.Violated {
+				continue
+			}
+			violations++
+			var test strings.Builder
+			require.NoError(t, h.Shrink(r, testBudget).WriteTest(&test))
+			saved := strings.Split(test.String(), "`")[1]
+			var failure *Failure
+			require.ErrorAs(t, CheckText(model.String(), saved), &failure, saved)
+			require.Equal(t, checker.Violated, failure.Verdict, "%v\n%s", failure, saved)
+		}
+		require.Positive(t, violations, model)
+	}
+}
