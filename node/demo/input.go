@@ -61,7 +61,7 @@ func (s *server) read(ctx context.Context, cancel context.CancelFunc) {
 // handleBatch handles lines while the handler is ready for them, and leaves the rest to pause.
 func (s *server) handleBatch(b *batch) {
 	for ; len(b.lines) > 0; b.lines = b.lines[1:] {
-		if s.handler != nil && !s.handler.Ready(&b.lines[0].head) {
+		if s.handler != nil && !s.handler.Ready(&b.lines[0].line, &b.lines[0].head) {
 			s.waiting = b
 			return
 		}
@@ -81,7 +81,7 @@ func (s *server) handleBatch(b *batch) {
 // pause is called before the node waits. It writes the output, and resumes the input if it can.
 func (s *server) pause() {
 	s.flush()
-	if b := s.waiting; b != nil && s.handler.Ready(&b.lines[0].head) {
+	if b := s.waiting; b != nil && s.handler.Ready(&b.lines[0].line, &b.lines[0].head) {
 		s.waiting = nil
 		s.host.Do(func() { s.handleBatch(b) })
 	}

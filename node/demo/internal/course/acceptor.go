@@ -3,6 +3,7 @@ package course
 import (
 	"fmt"
 	"hash/fnv"
+	"slices"
 
 	"paxoscommit/core"
 	"paxoscommit/core/bank"
@@ -17,7 +18,9 @@ import (
 type acceptor struct {
 	session *Session
 	process *process.Process
-	asked   map[requestKey]pendingRequest
+	// pending has the request of each instance that awaits its response. There is at most one,
+	// because a response names only its ballot: a late accept could get the answer to an earlier one.
+	pending map[core.TxID]*pendingRequest
 	// promised is the highest proposal of each instance.
 	promised map[core.TxID]proposal
 }
@@ -27,13 +30,7 @@ type acceptor struct {
 type proposal struct {
 	number   core.Ballot
 	proposer string
-}
-
-// requestKey matches a response to its request.
-type requestKey struct {
-	tx  core.TxID
-	t   core.MsgType
-	bal core.Ballot
+	accepted bool // an accept with this number has arrived
 }
 
 // pendingRequest is a request that awaits its response, with its instance.
@@ -42,7 +39,12 @@ type pendingRequest struct {
 	head        wire.Head
 	txn         string
 	participant string
+	number      core.Ballot
 }
+
+// acceptorInit is an example of an init that makes a node an acceptor.
+const acceptorInit = `{"src":"c0","dest":"a1","body":{"type":"init","msg_id":1,` +
+	`"participants":["p1"],"acceptors":["a1","a2","a3"]}}`
 
 // startAcceptor makes this node an acceptor.
 func (s *Session) startAcceptor() error {
@@ -55,7 +57,7 @@ func (s *Session) startAcceptor() error {
 		return err
 	}
 	a := &acceptor{
-		session: s, asked: map[requestKey]pendingRequest{}, promised: map[core.TxID]proposal{},
+		session: s, pending: map[core.TxID]*pendingRequest{}, promised: map[core.TxID]proposal{},
 	}
 	open := s.openLog("acceptor", s.names.acceptor)
 	a.process = process.NewProcess(s.config.Host, process.Config{
@@ -88,6 +90,16 @@ type phase struct {
 	Value       string `json:"value"`
 }
 
+// ready reports whether the instance of a request has answered its previous one. That needs only a
+// local sync, and no further input. Requests for different instances share a sync.
+func (a *acceptor) ready(l *wire.Line, h *wire.Head) bool {
+	var b phase
+	if err := wire.Fields(h.Type, l.Body, &b); err != nil {
+		return true // handle reports it
+	}
+	return a.pending[instance(b.TxnID, b.Participant)] == nil
+}
+
 // handle handles a prepare or an accept.
 func (a *acceptor) handle(l *wire.Line, h *wire.Head) error {
 	var b phase
@@ -113,18 +125,20 @@ func (a *acceptor) handle(l *wire.Line, h *wire.Head) error {
 		return wire.Errorf(wire.MalformedRequest, "%s: want a participant and a proposal_id from 1",
 			h.Type)
 	}
-	ask := pendingRequest{*l, *h, b.TxnID, b.Participant}
+	ask := pendingRequest{*l, *h, b.TxnID, b.Participant, m.Bal}
 	// A number is promised to only one proposer. Otherwise two could each have a quorum for it, and
-	// one could commit while the other aborts.
+	// one could commit while the other aborts. A prepare that arrives after its own accept is also
+	// rejected here, because the state machine would not answer it.
+	isAccept := m.Type == core.MsgPhase2a
 	switch last := a.promised[m.Tx]; {
 	case m.Bal > last.number,
-		m.Bal == last.number && last.proposer == "" && m.Type == core.MsgPhase2a:
-		a.promised[m.Tx] = proposal{m.Bal, l.Src}
-	case m.Bal == last.number && last.proposer != l.Src:
+		m.Bal == last.number && isAccept && (last.proposer == "" || last.proposer == l.Src):
+		a.promised[m.Tx] = proposal{m.Bal, l.Src, isAccept}
+	case m.Bal == last.number && (last.proposer != l.Src || last.accepted):
 		a.reply(&ask, body{Type: "rejected", content: content{ProposalID: m.Bal, PromisedID: m.Bal}})
 		return nil
 	}
-	a.asked[requestKey{m.Tx, m.Type, m.Bal}] = ask
+	a.pending[m.Tx] = &ask
 	a.process.Deliver(&m)
 	return nil
 }
@@ -140,20 +154,13 @@ func instance(txn, participant string) core.TxID {
 
 // answer translates and sends the state machine's response.
 func (a *acceptor) answer(m core.Message) {
-	q := requestKey{m.Tx, core.MsgPhase1a, m.MBal}
-	if m.Type == core.MsgPhase2b || m.Type == core.MsgRejected {
-		q = requestKey{m.Tx, core.MsgPhase2a, m.Bal}
-	}
-	ask, ok := a.asked[q]
-	if !ok && m.Type == core.MsgRejected {
-		q.t = core.MsgPhase1a
-		ask, ok = a.asked[q]
-	}
-	if !ok {
+	ask := a.pending[m.Tx]
+	responses := []core.MsgType{core.MsgPhase1b, core.MsgPhase2b, core.MsgRejected}
+	if ask == nil || !slices.Contains(responses, m.Type) { // a timer may query the leader
 		return
 	}
-	delete(a.asked, q)
-	b := body{content: content{ProposalID: q.bal}}
+	delete(a.pending, m.Tx)
+	b := body{content: content{ProposalID: ask.number}}
 	switch m.Type {
 	case core.MsgPhase1b:
 		b.Type = "promise"
@@ -163,7 +170,7 @@ func (a *acceptor) answer(m core.Message) {
 	default:
 		b.Type, b.PromisedID = "rejected", m.MBal
 	}
-	a.reply(&ask, b)
+	a.reply(ask, b)
 }
 
 // reply answers a proposer.

@@ -19,12 +19,12 @@ const maxSettle = 10 * time.Second
 // So each request waits until only a timer could advance the previous one, and a new transaction
 // also waits until the earlier ones have ended or are reported as blocked. A request such as
 // recover_proposer does not wait for that, because it is meant for a transaction that is stuck.
-func (s *Session) Ready(h *wire.Head) bool {
+func (s *Session) Ready(l *wire.Line, h *wire.Head) bool {
+	if s.acceptor != nil && isForAcceptor(h) {
+		return s.acceptor.ready(l, h)
+	}
 	if s.config.Apart {
 		return true // the messages that end a transaction are further on in the input
-	}
-	if s.isForAcceptor(h) {
-		return true // these take no locks, and can share a sync
 	}
 	begins := slices.Contains([]string{"txn_begin", "paxos_commit_begin", "3pc_prepare"}, h.Type)
 	return time.Now().After(s.settleBy) && (!begins || s.open == 0)

@@ -67,7 +67,8 @@ func (p *deployment) render(t *txn, m *core.Message) []body {
 		if m.Val == core.Committed {
 			b.Type = "have_committed"
 		}
-		if !t.told.Has(m.From.ID) {
+		// A participant that voted no aborts at once, whether or not it has been told yet.
+		if !t.told.Has(m.From.ID) && t.votes.Of(m.From.ID) != core.Aborted {
 			b.Recovery = "timeout"
 		}
 	default:
