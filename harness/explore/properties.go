@@ -8,6 +8,7 @@ import (
 	"paxoscommit/checker/mc"
 	"paxoscommit/core"
 	"paxoscommit/harness"
+	"paxoscommit/internal/printable"
 	"paxoscommit/specs"
 )
 
@@ -74,7 +75,7 @@ func (m *model) properties() []mc.Property[state, step] {
 func (m *model) checkInvariant(s state) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			detail := harness.DescribePanic(p)
+			detail := printable.Escape(harness.DescribePanic(p))
 			err = violationError{&checker.Violation{Property: checker.Invariant, Detail: detail}}
 		}
 	}()
@@ -85,7 +86,8 @@ func (m *model) checkInvariant(s state) (err error) {
 	own, _ := core.As[core.Invariant](m.cfg.Protocol)
 	err = own.Invariant(machines[1:m.n])
 	if err != nil {
-		return violationError{&checker.Violation{Property: checker.Invariant, Detail: err.Error()}}
+		detail := printable.Escape(err.Error())
+		return violationError{&checker.Violation{Property: checker.Invariant, Detail: detail}}
 	}
 	return nil
 }
