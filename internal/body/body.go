@@ -41,18 +41,18 @@ func Leaves(text string) (leaves []Leaf) {
 		}
 		switch text[i] {
 		case '=':
-			path = inner.path + "." + word
+			path = extend(inner.path, "."+word)
 		case '{':
 			levels = append(levels, level{path: path})
 		case '[':
-			levels, path = append(levels, level{path: path}), path+"[]"
+			levels, path = append(levels, level{path: path}), extend(path, "[]")
 		case ',':
 			inner.commas++
-			path = inner.path + "[]"
+			path = extend(inner.path, "[]")
 		case ':':
-			path = inner.path + "[]:"
+			path = extend(inner.path, "[]:")
 			if strings.HasPrefix(word, `"`) {
-				path += word
+				path = extend(path, word)
 			}
 		case ']':
 			length := inner.commas + 1
