@@ -3,6 +3,7 @@ package show
 import (
 	"encoding/hex"
 	"slices"
+	"strings"
 
 	"paxoscommit/core"
 	"paxoscommit/harness"
@@ -78,13 +79,17 @@ func compare(before, now []core.Fact) []Fact {
 
 // facts returns the state and the armed timers of the roles on running nodes.
 func (p *Picture) facts(w *harness.World) map[core.Role][]core.Fact {
-	known := map[core.Role][]core.Fact{}
+	known, noMessage := map[core.Role][]core.Fact{}, new(core.Message).String()
 	for n := core.NodeID(1); int(n) <= w.Config().Layout.Nodes; n++ {
 		if !w.Up(n) {
 			continue
 		}
 		if m, ok := w.Machine(n).(core.Describer); ok {
 			for _, f := range m.Describe() {
+				if f.Name == "armed timers" { // from package protocol; the world's list follows below
+					continue
+				}
+				f.Value = strings.ReplaceAll(f.Value, noMessage, "none")
 				known[f.Role] = append(known[f.Role], f)
 			}
 		} else {
