@@ -262,7 +262,8 @@ func (p *parser) protocol(words []string) error {
 	for _, q := range p.protocols {
 		known = append(known, q.Name())
 	}
-	return fmt.Errorf("unknown protocol %.40q: want one of %s", name, strings.Join(known, ", "))
+	return fmt.Errorf("unknown protocol %.40q: want one of %s; "+
+		"to add a protocol to the command, pass it to cmd.Main", name, strings.Join(known, ", "))
 }
 
 func (p *parser) options(words []string) error {

@@ -172,7 +172,8 @@ func TestSpaceFileRoundTrip(t *testing.T) {
 	require.Equal(t, s, got)
 	_, err = ReadSpace("f", bytes.NewReader(b.Bytes()), nil)
 	require.EqualError(t, err,
-		`f: explore: invalid state space file: unknown protocol "paxos-commit"`)
+		`f: explore: invalid state space file: unknown protocol "paxos-commit"; `+
+			`to add a protocol to the command, pass it to cmd.Main`)
 	again := newSpace(t, s.Size)
 	require.Equal(t, s, again) // regardless of the interning order
 

@@ -24,7 +24,8 @@ func (known Protocols) Find(name string) (core.Protocol, error) {
 	if p := core.Named(known, name); p != nil {
 		return p, nil
 	}
-	return nil, fmt.Errorf("unknown protocol %q: want one of %s", name, known.Names())
+	return nil, fmt.Errorf("unknown protocol %q: want one of %s; "+
+		"to add a protocol to the command, pass it to cmd.Main", name, known.Names())
 }
 
 // only returns the protocol of that name as a list. Without a name it returns all.
