@@ -6,8 +6,8 @@
 //
 // Add a constant and a row to [Table], with a function that translates an operation into a program,
 // and a public constant in package history. Add histories to checker/history/testdata whose names
-// start with the model's name. The tests then require a generator in generate_test.go, a reference
-// in brute_test.go, and an example in the command's help. Add the model to
+// start with the model's name. The tests then require a generator in lab_generate_test.go, a
+// reference in lab_brute_test.go, and an example in the command's help. Add the model to
 // docs/testing/histories.md.
 //
 // Other tools' names for operations go in reader/role.go, and other encodings of their values in
