@@ -1,0 +1,183 @@
+package compat
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand"
+	randv2 "math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/internal/simtime"
+	"paxoscommit/simtest"
+)
+
+var keepPlans = flag.String("keep-plans", "", "store this version's simtest plans under this name")
+
+// A planService is a counter behind a proxy, with a bug that one kind of fault exposes. The stored
+// timelines depend on its code, so add a service instead of changing one.
+type planService struct {
+	fault string
+	// retries selects the bug: the proxy retries an increment. Otherwise the store syncs only before
+	// its write.
+	retries bool
+	// jitters adds delays that only the overlay makes deterministic.
+	jitters bool
+}
+
+var planServices = map[string]planService{
+	"crash":     {fault: "crash"},
+	"halt":      {fault: "halt"},
+	"cut":       {fault: "cut", retries: true},
+	"hold":      {fault: "hold", retries: true},
+	"isolate":   {fault: "isolate", retries: true},
+	"partition": {fault: "partition", retries: true},
+	"reset":     {fault: "reset", retries: true},
+	"jitter":    {fault: "crash", jitters: true},
+}
+
+func (s planService) find(t *testing.T, isFixed bool) error {
+	return simtest.Find(t, simtest.Options{Faults: []string{s.fault}}, func(w *simtest.World) {
+		w.Process("store", func(_ context.Context, h *simtest.Host) error {
+			log := h.Log("given")
+			given, _ := io.ReadAll(log)
+			n := len(given)
+			return serveNumbers(h, func() (int, error) {
+				err := log.Sync()
+				n++
+				log.Write([]byte{1})
+				if isFixed && !s.retries {
+					err = log.Sync()
+				}
+				return n, err
+			})
+		})
+		w.Process("proxy", func(ctx context.Context, h *simtest.Host) error {
+			return serveNumbers(h, func() (int, error) {
+				if s.jitters {
+					wait, cancel := context.WithTimeout(ctx, randv2.N(time.Millisecond))
+					defer cancel()
+					<-wait.Done()
+					time.Sleep(randv2.N(9 * time.Millisecond))
+				}
+				n, err := askNumber(ctx, h, "store:80", time.Second)
+				if err != nil && s.retries && !isFixed {
+					time.Sleep(time.Duration(rand.Intn(50)) * time.Millisecond)
+					return askNumber(ctx, h, "store:80", time.Second)
+				}
+				return n, err
+			})
+		})
+		w.Client("alice", func(ctx context.Context, c *simtest.Client) {
+			for calls, last := 1, 0; c.Next(); calls++ {
+				n, err := c.Do("next", func() (any, error) {
+					return askNumber(ctx, c.Host, "proxy:80", 5*time.Second)
+				})
+				if err != nil {
+					continue
+				}
+				if n.(int) <= last || n.(int) > calls {
+					w.Errorf("wrong number: call %d returns %d after %d", calls, n, last)
+				}
+				last = n.(int)
+			}
+		})
+	})
+}
+
+func serveNumbers(h *simtest.Host, next func() (int, error)) error {
+	l, err := h.Listen("tcp", ":80")
+	if err != nil {
+		return err
+	}
+	for {
+		c, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		if n, err := next(); err == nil {
+			fmt.Fprintf(c, "%d;", n)
+		}
+		c.Close()
+	}
+}
+
+func askNumber(ctx context.Context, h *simtest.Host, to string, d time.Duration) (int, error) {
+	c, err := h.DialContext(ctx, "tcp", to)
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(d))
+	var n int
+	_, err = fmt.Fscanf(c, "%d;", &n)
+	return n, err
+}
+
+// Each file has a plan as a failure printed it, and then the output of its replay.
+func TestStoredPlansKeepVerdictsAndTimelines(t *testing.T) {
+	files, err := filepath.Glob("testdata/plans/*/*.txt")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		version := filepath.Base(filepath.Dir(file))
+		name := strings.TrimSuffix(filepath.Base(file), ".txt")
+		if strings.HasSuffix(version, "-overlay") != simtime.IsExact(t) {
+			continue
+		}
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		plan, timeline, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
+		t.Run(version+"-"+name+"-bug", func(t *testing.T) {
+			simtest.Replay(t, func(t *testing.T) {
+				require.EqualError(t, planServices[name].find(t, false), timeline)
+			}, "", plan)
+		})
+		t.Run(version+"-"+name+"-fixed", func(t *testing.T) {
+			simtest.Replay(t, func(t *testing.T) {
+				require.NoError(t, planServices[name].find(t, true))
+			}, "", plan)
+		})
+	}
+}
+
+// TestKeepPlans writes the files of a release. Run it with and without the overlay:
+//
+//	go test ./compat -run TestKeepPlans -keep-plans VERSION
+func TestKeepPlans(t *testing.T) {
+	if *keepPlans == "" {
+		t.Skip("needs -keep-plans VERSION")
+	}
+	dir := filepath.Join("testdata", "plans", *keepPlans)
+	if simtime.IsExact(t) {
+		dir += "-overlay"
+	}
+	require.NoError(t, os.MkdirAll(dir, 0o777))
+	for name, s := range planServices {
+		if s.jitters && !simtime.IsExact(t) {
+			continue
+		}
+		var plan string
+		t.Run(name+"-find", func(t *testing.T) {
+			err := s.find(t, false)
+			require.ErrorContains(t, err, "failed in 10 of 10 replays")
+			plan = regexp.MustCompile(`SIMTEST_PLAY='(.*)'`).FindStringSubmatch(err.Error())[1]
+		})
+		t.Run(name+"-replay", func(t *testing.T) {
+			simtest.Replay(t, func(t *testing.T) {
+				err := s.find(t, false)
+				require.ErrorContains(t, err, "wrong number")
+				text := fmt.Appendf(nil, "%s\n%v\n", plan, err)
+				require.NoError(t, os.WriteFile(filepath.Join(dir, name+".txt"), text, 0o666))
+			}, "", plan)
+		})
+	}
+}
