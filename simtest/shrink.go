@@ -149,13 +149,19 @@ func afterTime(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 }
 
 // timed makes a fault begin at a fixed time, which is easier to read, and still happens if the fix
-// removes the event. It tries the instant before the event, and then a few instants after it, when
-// a message is in flight. How much of that message arrives is random.
+// removes the event. It prefers a wide margin after the event, so that the plan still fails when a
+// handler gets slower. For a bug with a narrow window it then tries the instant before the event,
+// and a few instants after it. What a fault loses is random, so one candidate would not be enough.
 func timed(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
 	if f.Kind == "hold" { // its event specifies which write is held
 		return nil
 	}
-	f.Event, f.N, f.At = "", 0, max(0, at-1).Truncate(time.Microsecond)
+	f.Event, f.N = "", 0
+	for _, margin := range []time.Duration{100, 50, 30, 20, 10, 7, 5, 4, 3} {
+		f.At = (at + margin*time.Millisecond).Truncate(time.Millisecond)
+		ways = append(ways, f)
+	}
+	f.At = max(0, at-1).Truncate(time.Microsecond)
 	for range 6 {
 		ways = append(ways, f)
 		f.At += time.Microsecond
