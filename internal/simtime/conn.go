@@ -128,6 +128,11 @@ func (c *conn) Read(b []byte) (int, error) {
 // Write signals two events: "send A to B" before the bytes leave, and "send A" when they are in
 // flight.
 func (c *conn) Write(b []byte) (int, error) {
+	if shared := c.host.w.Shared; shared != nil {
+		if user := callingHost(); user != nil && user.Name != c.host.Name {
+			shared(user.Name, c.host.Name)
+		}
+	}
 	c.host.event("send " + c.host.Name + " to " + c.peer.host.Name)
 	n, err := c.write(b)
 	if err != nil {
@@ -241,7 +246,7 @@ func (c *conn) crash(silent bool) {
 		c.send(segment{kind: rstSegment})
 		return
 	}
-	time.AfterFunc(keepAlive, func() {
+	afterFunc(keepAlive, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if p := c.peer; !p.closed && !p.crashed && !p.rstReceived {
@@ -289,7 +294,7 @@ func (c *conn) send(s segment) {
 		return
 	}
 	if c.delivery == nil {
-		c.delivery = time.AfterFunc(time.Until(s.at), c.deliver)
+		c.delivery = afterFunc(time.Until(s.at), c.deliver)
 	} else {
 		c.delivery.Reset(time.Until(s.at))
 	}
@@ -356,7 +361,7 @@ func (c *conn) setDeadlines(t time.Time, deadlines ...*deadline) error {
 			c.changed.Broadcast()
 		case t.IsZero():
 		case d.timer == nil:
-			d.timer = time.AfterFunc(time.Until(t), c.wake)
+			d.timer = afterFunc(time.Until(t), c.wake)
 		default:
 			d.timer.Reset(time.Until(t))
 		}

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // IsExact reports whether the runtime overlay is active, so that Go's own random numbers are
@@ -15,4 +16,12 @@ func IsExact(t *testing.T) bool {
 		synctest.Test(t, func(*testing.T) { drawn[i] = rand.Uint64() })
 	}
 	return drawn[0] == drawn[1]
+}
+
+// ShiftRandom makes the overlay, if it is active, draw the random numbers of this bubble as if its
+// clock were ahead by d.
+func ShiftRandom(d time.Duration) {
+	if hooks != nil {
+		hooks.SimShift(int64(d))
+	}
 }

@@ -33,13 +33,14 @@ type Host struct {
 	Name string
 	Life int // the incarnation, from 1
 
-	w        *World
-	fs       *fileSystem
-	ctx      context.Context
-	cancel   func()
-	dead     atomic.Bool
-	crashed  chan struct{} // closed when the crash is complete
-	returned chan struct{} // closed when main has returned
+	w          *World
+	fs         *fileSystem
+	owner, tag any // see Own
+	ctx        context.Context
+	cancel     func()
+	dead       atomic.Bool
+	crashed    chan struct{} // closed when the crash is complete
+	returned   chan struct{} // closed when main has returned
 
 	networkErrors, diskErrors atomic.Int64 // returned since the crash
 
@@ -62,6 +63,7 @@ func (w *World) Client(name string, main func(ctx context.Context, h *Host)) {
 // Process runs a process, and restarts it after each crash. main must return soon after its context
 // is done. If it returns earlier, it restarts after its next crash.
 func (w *World) Process(name string, main func(ctx context.Context, h *Host)) {
+	defer disown()()
 	w.processes.Go(func() {
 		for life := 1; w.all.Err() == nil; life++ {
 			h := w.boot(name, life)
@@ -86,6 +88,9 @@ func (w *World) boot(name string, life int) *Host {
 	h := &Host{
 		Name: name, Life: life, w: w, listeners: map[int]*listener{},
 		crashed: make(chan struct{}), returned: make(chan struct{}),
+	}
+	if hooks != nil {
+		h.owner = hooks.SimNew(h)
 	}
 	switch w.CrashMode {
 	case Await, Abandon:
@@ -270,6 +275,7 @@ func (w *World) reactUntil(returned <-chan struct{}) {
 		}
 	}
 	add(1)
+	defer disown()()
 	go func() {
 		<-returned
 		time.Sleep(time.Nanosecond)

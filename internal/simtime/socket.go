@@ -18,10 +18,14 @@ type addr string
 func (addr) Network() string  { return "tcp" }
 func (a addr) String() string { return string(a) }
 
-// addressOf returns the address of a port. If the process is named by an IP address, it is a
+// addressOf returns the address of a port. If the process has an IP address, it is a
 // *net.TCPAddr, because many programs expect one.
-func addressOf(process string, port int) net.Addr {
-	if ip := net.ParseIP(process); ip != nil {
+func (w *World) addressOf(process string, port int) net.Addr {
+	ip := net.ParseIP(process)
+	if w.IP != nil {
+		ip = w.IP(process)
+	}
+	if ip != nil {
 		return &net.TCPAddr{IP: ip, Port: port}
 	}
 	return addr(net.JoinHostPort(process, strconv.Itoa(port)))
@@ -70,7 +74,7 @@ func (h *Host) Listen(network, address string) (net.Listener, error) {
 			port = free
 		}
 	}
-	l := &listener{host: h, address: addressOf(h.Name, port), crashed: h.dead.Load()}
+	l := &listener{host: h, address: h.w.addressOf(h.Name, port), crashed: h.dead.Load()}
 	l.changed.L = &l.mu
 	switch {
 	case l.crashed && h.failsNetworkCall():
@@ -197,7 +201,7 @@ func (h *Host) dial(ctx context.Context, to string, port int) (*conn, error) {
 		return nil, err
 	}
 	peer := h.w.host(to)
-	near, far := connect(name, h, peer, addressOf(h.Name, 30000+n), addressOf(to, port))
+	near, far := connect(name, h, peer, h.w.addressOf(h.Name, 30000+n), h.w.addressOf(to, port))
 	if h.dead.Load() || peer != nil && !h.adopt(near) {
 		return nil, syscall.ENETDOWN
 	}

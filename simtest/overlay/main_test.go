@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -16,4 +18,30 @@ func TestDownloadedToolchainGetsAdvice(t *testing.T) {
 	_, err = write(t.TempDir())
 	require.ErrorContains(t, err, "GOTOOLCHAIN=local")
 	require.NoError(t, checkReplaceable("/home/go/pkg/modern", "go1.26.1", "/home/go/pkg/mod"))
+}
+
+func TestPatchThatDoesNotApplyIsNamed(t *testing.T) {
+	root, err := exec.Command("go", "env", "GOROOT").Output()
+	require.NoError(t, err)
+	_, err = patchedFiles(filepath.Join(strings.TrimSpace(string(root)), "src"), "this Go")
+	require.NoError(t, err)
+
+	src := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(src, "runtime"), 0o777))
+	for _, n := range []int{0, 2} {
+		text := strings.Repeat("\twaitReasonSyncCondWait: true,\n", n)
+		require.NoError(t, os.WriteFile(filepath.Join(src, "runtime/runtime2.go"), []byte(text), 0o666))
+		_, err = patchedFiles(src, "go1.26.99")
+		require.ErrorContains(t, err, fmt.Sprintf("runtime/runtime2.go of go1.26.99: %d lines match", n))
+		require.ErrorContains(t, err, supported)
+	}
+}
+
+func TestFailureStopsGoCommand(t *testing.T) {
+	argument, err := exec.Command("go", "run", ".", "main.go/not-a-directory").Output()
+	require.Error(t, err)
+	text, err := exec.Command("go", "list", "-overlay", strings.TrimSpace(string(argument))).
+		CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(text), "overlay-failed")
 }
