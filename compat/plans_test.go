@@ -122,7 +122,8 @@ func askNumber(ctx context.Context, h *simtest.Host, to string, d time.Duration)
 	return n, err
 }
 
-// Each file has a plan as a failure printed it, and then the output of its replay.
+// Each file has a plan as a failure printed it, and then the output of its replay. The plan
+// must also show its bug after the user has turned the overlay on or off.
 func TestStoredPlansKeepVerdictsAndTimelines(t *testing.T) {
 	files, err := filepath.Glob("testdata/plans/*/*.txt")
 	require.NoError(t, err)
@@ -130,7 +131,7 @@ func TestStoredPlansKeepVerdictsAndTimelines(t *testing.T) {
 	for _, file := range files {
 		version := filepath.Base(filepath.Dir(file))
 		name := strings.TrimSuffix(filepath.Base(file), ".txt")
-		if strings.HasSuffix(version, "-overlay") != simtime.IsExact(t) {
+		if planServices[name].jitters && !simtime.IsExact(t) {
 			continue
 		}
 		text, err := os.ReadFile(file)
@@ -138,7 +139,11 @@ func TestStoredPlansKeepVerdictsAndTimelines(t *testing.T) {
 		plan, timeline, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
 		t.Run(version+"-"+name+"-bug", func(t *testing.T) {
 			simtest.Replay(t, func(t *testing.T) {
-				require.EqualError(t, planServices[name].find(t, false), timeline)
+				err := planServices[name].find(t, false)
+				require.ErrorContains(t, err, "wrong number")
+				if strings.HasSuffix(version, "-overlay") == simtime.IsExact(t) {
+					require.EqualError(t, err, timeline)
+				}
 			}, "", plan)
 		})
 		t.Run(version+"-"+name+"-fixed", func(t *testing.T) {

@@ -52,13 +52,25 @@ func newCampaign(t *testing.T, o Options) (*campaign, error) {
 	return c, err
 }
 
+// newPlan returns a plan with every request. Each seed starts in another second, millisecond and
+// microsecond, because the overlay and many services derive their random numbers from the time.
+func (c *campaign) newPlan(seed uint64, faults []simtime.Fault) plan {
+	const step = time.Second + time.Millisecond + time.Microsecond
+	p := plan{seed: seed, day: c.day, origin: withoutOverlay, faults: faults}
+	p.offset = time.Duration(seed%1e9) * step % time.Minute
+	if c.hasOverlay {
+		p.origin, p.SlowSyncs = withOverlay, true
+	}
+	return p
+}
+
 // extraRuns is the number of runs that are added as long as no fault has taken effect.
 const extraRuns = 20
 
 // search runs the system once without faults, and then with them. It returns the first failure.
 func (c *campaign) search() error {
 	c.t.Helper()
-	faultFree := plan{seed: c.seed, day: c.day}
+	faultFree := c.newPlan(c.seed, nil)
 	r, err := c.run(faultFree, false)
 	if err != nil {
 		return err
@@ -85,8 +97,11 @@ func (c *campaign) search() error {
 		}
 		p, r, err = c.firstFailure(s.draw, seed, seed+1)
 	}
-	if err == nil && r.Rule == "" { // last, because their failures need more faults
-		p, r, err = c.firstFailure(s.drawQuorumRun, c.seed, end)
+	// The patterns come last, because their failures need more faults.
+	for _, draw := range []func(uint64) []simtime.Fault{s.drawQuorumRun, s.drawPauseRun} {
+		if err == nil && r.Rule == "" {
+			p, r, err = c.firstFailure(draw, c.seed, end)
+		}
 	}
 	switch {
 	case r.Rule != "":
@@ -97,7 +112,10 @@ func (c *campaign) search() error {
 	if err := c.summary.vacuous(c.options); err != nil {
 		return err
 	}
-	first := plan{seed: c.seed, day: c.day, faults: s.draw(c.seed)}
+	first := c.newPlan(c.seed, s.draw(c.seed))
+	if len(first.faults) == 0 {
+		first.faults = s.drawPauseRun(c.seed)
+	}
 	again, err := c.run(first, false)
 	if err != nil {
 		return err
@@ -122,7 +140,7 @@ func (c *campaign) firstFailure(
 			mu.Lock()
 			defer mu.Unlock()
 			for from < to && err == nil {
-				p := plan{seed: from, day: c.day, faults: draw(from)}
+				p := c.newPlan(from, draw(from))
 				from++
 				if len(p.faults) == 0 {
 					continue

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker/history"
+	"paxoscommit/internal/simtime"
 )
 
 // oneProcess declares a process that runs main, and then stays up.
@@ -58,6 +59,7 @@ var coin = porcupine.NondeterministicModel{
 // Each case has a bug or a setup error, and lists what the message must contain.
 func TestFailureMessages(t *testing.T) {
 	var mu sync.Mutex
+	events := make(chan int)
 	nothing := func() (any, error) { return nil, nil }
 	for name, c := range map[string]struct {
 		o      Options
@@ -95,6 +97,11 @@ func TestFailureMessages(t *testing.T) {
 				"virtual time has stalled", "sync.Mutex.Lock\n    simtest.TestFailureMessages",
 				"go test -overlay",
 			},
+		},
+		"a channel from outside": {
+			stalls: true,
+			setup:  oneProcess(func(*Host) { <-events }),
+			want:   []string{"a channel that was made outside the simulation", "  check_test.go:"},
 		},
 		"a real connection": {
 			stalls: true,
@@ -221,6 +228,9 @@ func TestFailureMessages(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			if c.stalls && testing.Short() {
 				t.Skip("waits for the stall detector: make test-all runs it")
+			}
+			if name == "a mutex stops the clock" && simtime.HasOwners() {
+				t.Skip("it does not with the overlay")
 			}
 			t.Parallel()
 			err := find(t, c.o, c.setup, func(campaign *campaign) {
@@ -424,6 +434,7 @@ func TestSearchStopsBeforeTestTimeout(t *testing.T) {
 		c.end = c.end.Add(time.Second)
 	})
 	require.ErrorContains(t, err, "raise -timeout")
+	require.Regexp(t, `\d+ runs passed`, err)
 	require.Contains(t, report, "what was found")
 	require.Contains(t, report, "no time to shrink")
 	require.NotContains(t, report, "0 of 10 replays")
@@ -433,6 +444,7 @@ func TestSearchStopsBeforeTestTimeout(t *testing.T) {
 func TestChildExitsWithParent(t *testing.T) {
 	if os.Getenv(envPlan) != "" {
 		Check(t, Options{}, oneProcess(func(*Host) {
+			fmt.Println("looping")
 			for { //nolint:revive,staticcheck // it must not end by itself
 			}
 		}))
@@ -446,8 +458,17 @@ func TestChildExitsWithParent(t *testing.T) {
 		"-test.timeout=1m",
 	)
 	cmd.Env = append(os.Environ(), envPlan+"=seed 1 on 2026-01-31", envDir+"="+dir,
-		envMode+"=1")
-	require.Error(t, cmd.Run()) // its input is closed at once
+		envMode+"=1", "GOMAXPROCS=1")
+	input, err := cmd.StdinPipe()
+	require.NoError(t, err)
+	output, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	defer time.AfterFunc(2*time.Minute, func() { cmd.Process.Kill() }).Stop()
+	_, err = fmt.Fscanln(output, new(string))
+	require.NoError(t, err)
+	require.NoError(t, input.Close())
+	require.Error(t, cmd.Wait())
 	require.NoDirExists(t, dir)
 }
 
@@ -455,13 +476,16 @@ func TestPlanText(t *testing.T) {
 	day := "seed 7 on 2026-01-31"
 	all := day + "; crash a b at 1s for 2ms; cut a b in send a #3 for 1s; " +
 		"partition a b | c at 2s for 1s; hold a b in send a to b #1 after 1s for 3s; alice #3; bob #12"
-	for _, text := range []string{all, day + "; every request", day} {
+	for _, text := range []string{
+		all, day + "; every request", day, day + "+0s", day + "+7.007007s with overlay; alice #3",
+	} {
 		p, err := parsePlan(text)
 		require.NoError(t, err)
 		require.Equal(t, text, p.String())
 	}
 	for _, wrong := range []string{
 		"", "seed 7", "7", day + "; alice", day + "; alice #x", day + "; cut a at 1s",
+		day + "+7", day + "+7s with overly",
 		day + "; alice #0", day + "; partition a b c at 1s", day + "; crash a | b at 1s",
 	} {
 		_, err := parsePlan(wrong)

@@ -1,8 +1,10 @@
 package simtest
 
 import (
+	"cmp"
 	cryptorand "crypto/rand"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"io"
 	"math/rand"
@@ -25,11 +27,17 @@ const (
 	envDir   = "SIMTEST_CHILD_DIR"
 	envTrace = "SIMTEST_CHILD_TRACE" // "true": the timeline has every message
 	envMode  = "SIMTEST_CHILD_MODE"  // a simtime.CrashMode, or "dry" to run nothing
+
+	envConditions = "SIMTEST_CHILD_CONDITIONS" // in JSON
 )
 
 // runChild runs the plan that the parent has given to this process.
 func runChild(t *testing.T, o Options, setup func(*World)) error {
 	p, err := parsePlan(os.Getenv(envPlan))
+	if err != nil {
+		return err
+	}
+	err = json.Unmarshal([]byte(cmp.Or(os.Getenv(envConditions), "{}")), &p.conditions)
 	if err != nil {
 		return err
 	}
@@ -56,10 +64,12 @@ func runChild(t *testing.T, o Options, setup func(*World)) error {
 	t.Cleanup(func() { w.journal.write(record{Kind: cleanedRecord}) }) // runs after setup's cleanups
 	config := simtime.Config{
 		MaxDown: o.MaxDown, CrashMode: simtime.CrashMode(mode), StableDelays: true,
-		SlowSync: simtime.IsExact(t),
+		SlowSync: p.SlowSyncs,
 	}
 	leaked := simtime.Bubble(t, func(*testing.T) {
-		time.Sleep(time.Until(p.day)) // the synctest clock starts in 2000, before certificates are valid
+		// The synctest clock starts in 2000, before certificates are valid.
+		time.Sleep(time.Until(p.day.Add(p.offset + p.Delay)))
+		simtime.ShiftRandom(time.Duration(p.Schedule)*time.Hour - p.Delay)
 		var tick func()
 		tick = func() {
 			_, _ = clock.WriteString(".")

@@ -29,7 +29,7 @@
 // # Requirements on the service
 //
 //   - It takes its listener and its dialer from its configuration, and also its file system if
-//     durability is to be tested.
+//     durability is to be tested. Options.RedirectNet connects a service that calls package net.
 //   - It returns soon after its context is done, or its listener is closed.
 //   - It holds no mutex while it sleeps or waits for the network, because virtual time stalls while
 //     a goroutine waits for a mutex. A stall is reported. The runtime overlay (command
@@ -37,8 +37,9 @@
 //
 // # What is simulated
 //
-// Time, TCP, [Host.FS] and [Host.Log] are simulated. The clock starts at the next midnight, so that
-// certificates are valid. A packet is delayed by up to a millisecond, and occasionally by 200 ms.
+// Time, TCP, [Host.FS] and [Host.Log] are simulated. The clock starts just after the next midnight,
+// so that certificates are valid.
+// A packet is delayed by up to a millisecond, and occasionally by 200 ms.
 // Everything else is real: goroutines, memory, and the files in [Host.Dir]. Package variables are
 // shared by all processes of a run, and survive their crashes.
 //

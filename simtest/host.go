@@ -3,7 +3,6 @@ package simtest
 import (
 	"context"
 	"net"
-	"slices"
 	"strings"
 	"time"
 
@@ -34,18 +33,16 @@ func (h *Host) Listen(network, address string) (net.Listener, error) {
 func (h *Host) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	h.w.mu.Lock()
 	h.lastDial = h.w.sim.Since()
+	if h.sim.Crashed() && h.lastDial > h.w.healed()+stableUptime {
+		h.w.staleDialer = h
+	}
 	h.w.mu.Unlock()
 	to, port, err := net.SplitHostPort(address)
 	if err != nil || !strings.HasPrefix(network, "tcp") {
 		return h.sim.DialContext(ctx, network, address) // this call returns the error
 	}
-	if ip := net.ParseIP(to); to == "" || to == "localhost" || ip != nil && ip.IsLoopback() {
-		to = h.Name
-	}
-	if all := h.w.names(); !slices.Contains(all, to) {
-		return nil, &net.OpError{Op: "dial", Net: network, Err: &net.DNSError{
-			Name: to, IsNotFound: true, Err: "no such host; the hosts are " + strings.Join(all, ", "),
-		}}
+	if to, err = h.resolve(to); err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
 	return h.sim.DialContext(ctx, network, net.JoinHostPort(to, port))
 }

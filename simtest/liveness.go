@@ -177,8 +177,8 @@ func (w *World) checkProgress() (rule, text string) {
 		switch p := &c.progress; {
 		case p.Calls == 0, p.lastSuccess >= healed:
 		case p.Successes == 0 && isFaultFree:
-			return ruleSetup, fmt.Sprintf("every operation of %s failed without any fault: %v\n"+
-				"Check its address; %s.", c.Name, p.lastErr, mayFailRemedy)
+			return ruleSetup, fmt.Sprintf("every operation of %s failed without any fault: %v\n%s",
+				c.Name, p.lastErr, w.addressRemedy())
 		case c.sawEnd && (p.lastErr != nil && p.lastEnd >= healed || c.lastDial >= healed):
 			return ruleClientsRecover, fmt.Sprintf("%s did not recover: no operation succeeded in the "+
 				"%v after the last fault healed. The last error: %v", c.Name, w.recoveryTimeout(), p.lastErr)
@@ -195,8 +195,8 @@ func (w *World) checkProgress() (rule, text string) {
 		switch failures, spent := p.failuresSince(healed); {
 		case slices.Contains(w.options.MayFail, name.name):
 		case p.Successes == 0 && isFaultFree && (name.key == "" || p.Calls >= minFailures):
-			return ruleSetup, fmt.Sprintf("operation %q failed in all %d calls without any fault: %v\n"+
-				"Check its address; %s.", name, p.Calls, p.lastErr, mayFailRemedy)
+			return ruleSetup, fmt.Sprintf("operation %q failed in all %d calls without any fault: %v\n%s",
+				name, p.Calls, p.lastErr, w.addressRemedy())
 		case w.sim.Since() > healed+w.recoveryTimeout() &&
 			(failures >= minFailures || spent > w.recoveryTimeout()/2):
 			return ruleClientsRecover, fmt.Sprintf("operation %q did not recover: all %d calls failed "+
@@ -223,4 +223,25 @@ func (w *World) stuckClients() string {
 		}
 	}
 	return strings.Join(all, ", ")
+}
+
+// staleDialerHint names a likely cause of a liveness failure that real processes would not have, or
+// returns "". The caller holds mu.
+func (w *World) staleDialerHint(rule string) string {
+	h, liveness := w.staleDialer, []string{ruleClientsRecover, ruleProcessesRecover, ruleRequestsEnd}
+	if h == nil || !slices.Contains(liveness, rule) {
+		return ""
+	}
+	return fmt.Sprintf("\nThis may not be a bug: the dialer of %s's crashed incarnation %d was still "+
+		"in use at %v.\nLook for a client or a connection pool in a package variable, and create it in "+
+		"the process.", h.Name, h.Life, h.lastDial.Round(time.Second))
+}
+
+// addressRemedy is the advice for an operation that never succeeds.
+func (w *World) addressRemedy() string {
+	if w.options.RedirectNet {
+		return "Check its address; " + mayFailRemedy + "."
+	}
+	return "Check its address; " + mayFailRemedy + ".\nIf the service calls net.Dial or net.Listen " +
+		"itself, set Options.RedirectNet."
 }

@@ -3,9 +3,11 @@ package simtest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -199,6 +201,32 @@ func TestRecovery(t *testing.T) {
 			} else {
 				require.ErrorContains(t, err, c.want)
 			}
+		})
+	}
+}
+
+func TestFailedRecoveryNamesCachedDialer(t *testing.T) {
+	for _, isCached := range []bool{true, false} {
+		t.Run(fmt.Sprint(isCached), func(t *testing.T) {
+			err := replayed(t, Options{}, "crash server at 1s for 1s; every request", func(w *World) {
+				var cached *Host
+				w.Process("store", func(_ context.Context, h *Host) error { return correct(h) })
+				system(func(h *Host) error {
+					if h.Life == 1 {
+						cached = h
+					} else if !isCached {
+						return accept(h, func(net.Conn) {})
+					}
+					return accept(h, func(c net.Conn) {
+						if n, err := call(cached, "store", "next"); err == nil {
+							fmt.Fprintln(c, n)
+						}
+					})
+				}, "next")(w)
+			})
+			require.ErrorContains(t, err, "alice did not recover")
+			require.Equal(t, isCached,
+				strings.Contains(err.Error(), "the dialer of server's crashed incarnation 1"))
 		})
 	}
 }

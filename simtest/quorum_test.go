@@ -102,7 +102,7 @@ func TestFlapIsMinimized(t *testing.T) {
 			w.Errorf("more restarts than random faults cause")
 		}
 	}))
-	require.Regexp(t, `seed 1 on \S+; flap n\d at \S+ for (5|10|15|20)s'`, err)
+	require.Regexp(t, `seed 1 on [^;]+; flap n\d at \S+ for (5|10|15|20)s'`, err)
 }
 
 func TestOverlappingRotationIsolatesNextReplicaEarly(t *testing.T) {

@@ -81,43 +81,88 @@ func (c *campaign) replay(text string) error {
 	if err != nil {
 		return fmt.Errorf("simtest: SIMTEST_PLAY: %w", err)
 	}
-	var missed error
-	var last result
-	runs, complete, digests := 0, 0, map[uint64]bool{}
-	for ; runs < maxReplays && (runs < identicalReplays || len(digests) > 1); runs++ {
-		r, err := c.run(p, true)
-		if err == nil {
-			err = checkHosts(p, r)
+	if p.hasPause() && !simtime.HasOwners() {
+		return needsOverlay(c.t, "the plan has a pause, which")
+	}
+	variants := c.variants(p)
+	var first replays
+	runs, complete := 0, 0
+	for i, v := range variants {
+		if v.isProbe && !first.last.InstantSyncs { // without syncs it is the same run
+			continue
 		}
+		limit := maxReplays
+		if len(first.digests) == 1 && (!v.variesSchedule || variants[0].variesSchedule) {
+			limit = 1
+		}
+		now, err := c.repeat(v, limit)
 		if err != nil {
 			return err
 		}
-		if r.Rule != "" {
-			return outcome(r.Rule, "the plan fails:\n\n"+describeReplay(r))
+		if i == 0 {
+			first = now
 		}
-		digests[r.Digest], last = true, r
-		if err := c.missedStep(p, r); err != nil {
-			missed = err
-		} else {
-			complete++
-		}
+		runs, complete = runs+now.runs, complete+now.complete
 	}
 	if os.Getenv("SIMTEST_PLAY") != "" {
-		c.t.Log("the plan passes:\n\n" + describeReplay(last))
+		c.t.Log("the plan passes:\n\n" + describeReplay(first.last))
+	}
+	if p.origin == withOverlay && !c.hasOverlay && len(first.digests) > maxReplays/2 {
+		return needsOverlay(c.t, "the replays differ too much to rule out the bug, so the plan")
 	}
 	if complete == 0 {
-		return missed
+		return first.missed
 	}
 	// A few requests can all fail legitimately. A run without faults exposes a wrong address.
-	faultFree := plan{seed: p.seed, day: p.day}
+	faultFree := c.faultFree(variants[0].plan)
 	if r, err := c.run(faultFree, false); err != nil {
 		return err
 	} else if r.Rule != "" {
 		return c.report(faultFree, r)
 	}
 	c.t.Logf("simtest: the plan passed %d replays; every step happened in %d; distinct runs: %d",
-		runs, complete, len(digests))
+		runs, complete, len(first.digests))
 	return nil
+}
+
+// replays are the passing runs of a variant.
+type replays struct {
+	runs, complete int
+	missed         error // of the last run that was not complete
+	digests        map[uint64]bool
+	last           result
+}
+
+// repeat runs a variant until it fails, proves deterministic, or has had limit runs.
+func (c *campaign) repeat(v variant, limit int) (all replays, err error) {
+	all.digests = map[uint64]bool{}
+	for ; all.runs < limit && (all.runs < identicalReplays || len(all.digests) > 1); all.runs++ {
+		if v.variesSchedule {
+			v.Schedule = all.runs
+		}
+		r, err := c.run(v.plan, true)
+		if err == nil {
+			err = checkHosts(v.plan, r)
+		}
+		switch {
+		case err != nil:
+			return all, err
+		case r.Rule == ruleStall && v.isProbe:
+			c.t.Log("simtest: the plan was not tested with syncs that take time (use the overlay)")
+			return all, nil
+		case r.Rule == ruleStall && v.origin == withOverlay && strings.Contains(r.Text, aMutex):
+			return all, needsOverlay(c.t, "a goroutine waits for "+aMutex+", so the plan")
+		case r.Rule != "":
+			return all, outcome(r.Rule, "the plan fails"+v.note+":\n\n"+describeReplay(r))
+		}
+		all.digests[r.Digest], all.last = true, r
+		if err := c.missedStep(v.plan, r); err != nil {
+			all.missed = err
+		} else {
+			all.complete++
+		}
+	}
+	return all, nil
 }
 
 func checkHosts(p plan, r result) error {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -122,6 +123,10 @@ func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error)
 		return r, err
 	}
 	defer os.RemoveAll(dir)
+	conditions, err := json.Marshal(plan.conditions)
+	if err != nil {
+		return r, err
+	}
 	cmd := exec.CommandContext(ctx, p.program, append(p.inputs.flags(dir), p.args...)...)
 	// One core and no garbage collection, because both affect goroutine scheduling. Under -race, each
 	// process would also sleep for a second at exit.
@@ -129,7 +134,7 @@ func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error)
 		"GORACE="+os.Getenv("GORACE")+" atexit_sleep_ms=0",
 		"GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",randseednop=0", ","),
 		envPlan+"="+plan.String(), envDir+"="+dir, fmt.Sprint(envTrace, "=", trace),
-		envMode+"="+mode)
+		envMode+"="+mode, envConditions+"="+string(conditions))
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if _, err = cmd.StdinPipe(); err != nil { // the pipe closes when this process exits
@@ -139,7 +144,7 @@ func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error)
 	if err = cmd.Start(); err != nil {
 		return r, cmp.Or(context.Cause(ctx), err)
 	}
-	stalled, exit := p.watch(cmd, dir)
+	stalled, exit := p.watch(cmd, dir, plan.isProbe)
 	if ctx.Err() != nil {
 		return r, context.Cause(ctx)
 	}
@@ -156,7 +161,11 @@ func (p *runner) spawn(plan plan, trace bool, mode string) (r result, err error)
 }
 
 // watch waits for the child, and kills it if its virtual time stalls.
-func (p *runner) watch(cmd *exec.Cmd, dir string) (stalled bool, exit error) {
+func (p *runner) watch(cmd *exec.Cmd, dir string, isProbe bool) (stalled bool, exit error) {
+	limit := p.maxStall
+	if isProbe {
+		limit /= 10
+	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	var size int64
@@ -164,16 +173,16 @@ func (p *runner) watch(cmd *exec.Cmd, dir string) (stalled bool, exit error) {
 		select {
 		case exit = <-ended:
 			return false, exit
-		case <-time.After(p.maxStall / 30):
+		case <-time.After(limit / 30):
 		}
 		if f, err := os.Stat(filepath.Join(dir, "clock")); err == nil && f.Size() != size {
 			size, last = f.Size(), time.Now()
 		}
-		if size > 0 && time.Since(last) > p.maxStall { // outside the run, -test.timeout applies
-			if cmd.Process.Signal(syscall.SIGQUIT) != nil { // Windows has no SIGQUIT
+		if size > 0 && time.Since(last) > limit { // outside the run, -test.timeout applies
+			if isProbe || cmd.Process.Signal(syscall.SIGQUIT) != nil { // Windows has no SIGQUIT
 				_ = cmd.Process.Kill()
 			}
-			// With the overlay an endless loop is not preempted.
+			// The service may ignore the signal.
 			defer time.AfterFunc(10*time.Second, func() { _ = cmd.Process.Kill() }).Stop()
 			return true, <-ended
 		}

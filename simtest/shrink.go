@@ -82,11 +82,15 @@ func (s *shrinker) shrinkRequests() {
 }
 
 func (s *shrinker) failsWithFaults(faults []simtime.Fault) bool {
-	return s.fails(plan{s.plan.seed, s.plan.day, faults, s.plan.only})
+	p := s.plan
+	p.faults = faults
+	return s.fails(p)
 }
 
 func (s *shrinker) failsWithRequests(only []request) bool {
-	return s.fails(plan{s.plan.seed, s.plan.day, s.plan.faults, only})
+	p := s.plan
+	p.only = only
+	return s.fails(p)
 }
 
 // fails runs a candidate, and keeps it if it violates the same rule.

@@ -64,6 +64,9 @@ func describeExit(output string, err error) (rule, text string) {
 	}
 	text, stack, _ := strings.Cut(output[at[0]:], "\n\ngoroutine ")
 	stack, _, _ = strings.Cut(stack, "\n\n")
+	if strings.Contains(text, "is *simtime.") && strings.Contains(text, "not *net.TCP") {
+		return ruleSetup, text + "\n" + noTCPTypes + "\n\n" + shortStacks(stack)
+	}
 	return numbers.ReplaceAllString(output[at[0]:at[1]], ""), text + "\n\n" + shortStacks(stack)
 }
 
@@ -86,7 +89,11 @@ func describeStall(output string) string {
 	why := "These goroutines never block, or a client loops without calling Next"
 	switch {
 	case strings.Contains(stacks, "IO wait\n"):
-		why = "These goroutines wait for a real connection: use Host.Listen and Host.DialContext"
+		why = "These goroutines wait for a real connection: use Host.Listen and Host.DialContext, " +
+			"or Options.RedirectNet"
+	case channelWait.MatchString(stacks):
+		why = "These goroutines wait for a channel that was made outside the simulation, such as a " +
+			"package variable: make it in the setup function, or serve it from a goroutine of TestMain"
 	case strings.Contains(stacks, "Mutex."):
 		why = "These goroutines wait for " + aMutex
 	case strings.Contains(stacks, "syscall\n"):
@@ -95,5 +102,7 @@ func describeStall(output string) string {
 	return "virtual time has stalled. It advances only while all goroutines wait for channels, " +
 		"timers or simulated connections. " + why + ":\n\n" + stacks
 }
+
+var channelWait = regexp.MustCompile(`(?m)^(chan send|chan receive|select)$`)
 
 const aMutex = "a mutex whose owner is blocked"

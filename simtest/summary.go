@@ -80,8 +80,11 @@ func (s *summary) vacuous(o Options) error {
 	return nil
 }
 
-// String returns the summary line of a pass.
-func (s *summary) String() string {
+// coverage describes the runs that have passed so far.
+func (s *summary) coverage() string {
+	if s.runs == 0 {
+		return "simtest: 0 runs passed"
+	}
 	var faults, operations []string
 	for _, kind := range slices.Sorted(maps.Keys(s.faults)) {
 		faults = append(faults, fmt.Sprint(kind, " ", s.faults[kind]))
@@ -95,10 +98,15 @@ func (s *summary) String() string {
 	} else if n == 0 {
 		operations = []string{"no client called Do"}
 	}
-	parts := []string{
+	return strings.Join([]string{
 		fmt.Sprintf("simtest: %d runs passed", s.runs), "faults: " + strings.Join(faults, ", "),
 		fmt.Sprint("restarts: ", s.restarts), "successes: " + strings.Join(operations, ", "),
-	}
+	}, "; ")
+}
+
+// String returns the summary line of a pass.
+func (s *summary) String() string {
+	parts := []string{s.coverage()}
 	if s.isRepeatable {
 		parts = append(parts, "a replay of the first seed was identical")
 	} else {
@@ -115,6 +123,9 @@ func (s *summary) String() string {
 	}
 	if s.instantSyncs {
 		parts = append(parts, "reads during a sync were not tested (use the overlay)")
+	}
+	if _, ok := s.faults["pause"]; !ok {
+		parts = append(parts, `pauses were not tested (list "pause" in Options.Faults, with the overlay)`)
 	}
 	if s.unknown > 0 {
 		parts = append(parts, fmt.Sprintf("in %d runs the recovery of a client or operation is "+

@@ -23,7 +23,7 @@ type swarm struct {
 
 // faultKind describes how a kind of fault is drawn.
 type faultKind struct {
-	weight     int
+	weight     int // 0 for a kind that has runs of its own
 	isPossible func(s *swarm) bool
 	aim        func(s *swarm, r *rand.Rand, f *simtime.Fault) // sets the hosts and the event
 	duration   func(r *rand.Rand) float64                     // as a fraction of the longest duration
@@ -33,6 +33,7 @@ var faultKinds = map[string]faultKind{
 	"crash":     {3, (*swarm).hasProcess, (*swarm).aimAtProcesses, oftenShort},
 	"halt":      {1, (*swarm).hasProcess, (*swarm).aimAtProcesses, oftenShort},
 	"wipe":      {1, (*swarm).hasProcess, (*swarm).aimAtProcesses, oftenShort},
+	"pause":     {0, (*swarm).hasProcess, (*swarm).aimBeforeEffect, oftenLong},
 	"partition": {2, (*swarm).hasLink, (*swarm).aimAtGroups, oftenLong},
 	"isolate":   {2, (*swarm).hasPeers, (*swarm).aimAtPeer, oftenLong},
 	"hold":      {3, (*swarm).hasLink, (*swarm).aimAtLink, oftenLong},
@@ -65,8 +66,7 @@ func newSwarm(o Options, r result) (*swarm, error) {
 		}
 	}
 	for _, kind := range kindNames() {
-		isWanted := slices.Contains(o.Faults, kind) || len(o.Faults) == 0 && kind != "wipe"
-		if isWanted && faultKinds[kind].isPossible(s) {
+		if o.wants(kind) && faultKinds[kind].isPossible(s) {
 			s.kinds = append(s.kinds, kind)
 		}
 	}
@@ -92,10 +92,13 @@ const maxFaults = 7
 
 func pick[T any](r *rand.Rand, all []T) T { return all[r.IntN(len(all))] }
 
-// draw returns the faults of a seed.
+// draw returns the faults of a seed's random run, or nil if only pauses are wanted.
 func (s *swarm) draw(seed uint64) (faults []simtime.Fault) {
 	r := rand.New(rand.NewPCG(seed, 1<<40))
 	kinds := s.drawKinds(r)
+	if len(kinds) == 0 {
+		return nil
+	}
 	for range 1 + r.IntN(maxFaults) {
 		f := s.drawFault(r, pick(r, kinds), faults)
 		faultKinds[f.Kind].aim(s, r, &f)

@@ -438,7 +438,7 @@ func TestSwarmDrawsValidSubsets(t *testing.T) {
 			alone[p.faults[0].Kind] = true
 		}
 	}
-	require.Len(t, alone, len(faultKinds)-1, "all but wipe")
+	require.Len(t, alone, len(faultKinds)-2, "all but wipe and pause")
 	require.Equal(t, 4*time.Second, longest.Round(100*time.Millisecond))
 }
 
