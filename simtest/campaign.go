@@ -98,7 +98,9 @@ func (c *campaign) search() error {
 		p, r, err = c.firstFailure(s.draw, seed, seed+1)
 	}
 	// The patterns come last, because their failures need more faults.
-	for _, draw := range []func(uint64) []simtime.Fault{s.drawQuorumRun, s.drawPauseRun} {
+	for _, draw := range []func(uint64) []simtime.Fault{
+		s.drawQuorumRun, s.drawPauseRun, s.drawAsymmetricRun,
+	} {
 		if err == nil && r.Rule == "" {
 			p, r, err = c.firstFailure(draw, c.seed, end)
 		}

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"paxoscommit/internal/simtime"
 )
 
 // swarmOf returns the swarm of a system with the clients x and y. Each host is named by a letter,
@@ -93,7 +96,7 @@ func TestQuorumRunsAreAddedToRandomRuns(t *testing.T) {
 	line, err := searched(t, Options{Runs: 5, MaxDown: 1},
 		ring(func(*World, *Host) { time.Sleep(2 * time.Second) }))
 	require.NoError(t, err)
-	require.Regexp(t, `10 runs passed; faults: .*flap 2`, line)
+	require.Regexp(t, `12 runs passed; faults: .*flap 2`, line)
 }
 
 func TestFlapIsMinimized(t *testing.T) {
@@ -120,4 +123,30 @@ func TestSummaryKeepsDigestOfRandomRun(t *testing.T) {
 	s.add(1, result{verdict: verdict{Digest: 10}})
 	s.add(1, result{verdict: verdict{Digest: 20}})
 	require.EqualValues(t, 10, s.digests[1])
+}
+
+func TestAsymmetricRunFailsAndHealsLinksInEveryOrder(t *testing.T) {
+	s := swarmOf(t, nil, "abc", "xa ab")
+	failing, healing := map[[4]int]bool{}, map[[4]int]bool{}
+	for seed := uint64(2); seed < 1000; seed += 2 {
+		mutes := slices.DeleteFunc(s.drawAsymmetricRun(seed), func(f simtime.Fault) bool {
+			return f.Kind != "mute"
+		})
+		require.Len(t, mutes, 4)
+		order := [4]int{0, 1, 2, 3}
+		end := func(i int) time.Duration { return mutes[i].At + mutes[i].For }
+		slices.SortFunc(order[:], func(i, j int) int { return cmp.Compare(mutes[i].At, mutes[j].At) })
+		require.Less(t, mutes[order[3]].At, s.options.Length)
+		failing[order] = true
+		slices.SortFunc(order[:], func(i, j int) int { return cmp.Compare(end(i), end(j)) })
+		healing[order] = true
+	}
+	require.Len(t, failing, 24)
+	require.Len(t, healing, 24)
+	for _, s := range []*swarm{
+		swarmOf(t, nil, "ab", "xa ab"), swarmOf(t, nil, "abc", "xa xb xc"),
+		swarmOf(t, []string{"mute"}, "abc", "xa ab"), swarmOf(t, []string{"slow"}, "abc", "xa ab"),
+	} {
+		require.Empty(t, s.drawAsymmetricRun(2))
+	}
 }
