@@ -82,7 +82,7 @@ func (c *campaign) delays(faultFree plan) []time.Duration {
 	}
 	// A service that works on another past date has a bug on the plan's date, as on a leap day.
 	const unrelated = -45 * 24 * time.Hour
-	if rule := violated(0); rule == ruleStall || rule != "" && violated(unrelated) == rule {
+	if rule := violated(0); rule != "" && violated(unrelated) == rule {
 		return []time.Duration{tomorrow}
 	}
 	return []time.Duration{0, tomorrow}

@@ -38,10 +38,9 @@
 // # What is simulated
 //
 // Time, TCP, [Host.FS] and [Host.Log] are simulated. The clock starts just after the next midnight,
-// so that certificates are valid.
-// A packet is delayed by up to a millisecond, and occasionally by 200 ms.
-// Everything else is real: goroutines, memory, and the files in [Host.Dir]. Package variables are
-// shared by all processes of a run, and survive their crashes.
+// so that certificates are valid. A packet is delayed by up to a millisecond, and occasionally by
+// 200 ms. Everything else is real: goroutines, memory, and the files in [Host.Dir]. Package
+// variables are shared by all processes of a run, and survive their crashes.
 //
 // The seed determines faults, delays, math/rand and crypto/rand.Reader. It determines goroutine
 // scheduling and math/rand/v2 only with the overlay.
