@@ -131,7 +131,7 @@ func TestStoredPlansKeepVerdictsAndTimelines(t *testing.T) {
 	for _, file := range files {
 		version := filepath.Base(filepath.Dir(file))
 		name := strings.TrimSuffix(filepath.Base(file), ".txt")
-		if planServices[name].jitters && !simtime.IsExact(t) {
+		if planServices[name].jitters && !simtime.HasOwners() {
 			continue
 		}
 		text, err := os.ReadFile(file)
@@ -141,7 +141,7 @@ func TestStoredPlansKeepVerdictsAndTimelines(t *testing.T) {
 			simtest.Replay(t, func(t *testing.T) {
 				err := planServices[name].find(t, false)
 				require.ErrorContains(t, err, "wrong number")
-				if strings.HasSuffix(version, "-overlay") == simtime.IsExact(t) {
+				if strings.HasSuffix(version, "-overlay") == simtime.HasOwners() {
 					require.EqualError(t, err, timeline)
 				}
 			}, "", plan)
@@ -162,12 +162,12 @@ func TestKeepPlans(t *testing.T) {
 		t.Skip("needs -keep-plans VERSION")
 	}
 	dir := filepath.Join("testdata", "plans", *keepPlans)
-	if simtime.IsExact(t) {
+	if simtime.HasOwners() {
 		dir += "-overlay"
 	}
 	require.NoError(t, os.MkdirAll(dir, 0o777))
 	for name, s := range planServices {
-		if s.jitters && !simtime.IsExact(t) {
+		if s.jitters && !simtime.HasOwners() {
 			continue
 		}
 		var plan string

@@ -32,7 +32,7 @@ type campaign struct {
 
 func newCampaign(t *testing.T, o Options) (*campaign, error) {
 	c := &campaign{
-		t: t, options: o, seed: 1, runs: cmp.Or(o.Runs, 100), hasOverlay: simtime.IsExact(t),
+		t: t, options: o, seed: 1, runs: cmp.Or(o.Runs, 100), hasOverlay: simtime.HasOwners(),
 		day:        time.Now().UTC().Truncate(24 * time.Hour).Add(24 * time.Hour),
 		shrinkRuns: 200, replays: 10,
 	}

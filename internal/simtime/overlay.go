@@ -9,7 +9,8 @@ import (
 
 // IsExact reports whether the runtime overlay is active, so that Go's own random numbers are
 // determined by the virtual time. That does not prove a run deterministic: compare World.Digest of
-// two runs.
+// two runs. No other test may run meanwhile: with the overlay, a bubble that waits for a mutex of
+// package testing counts as deadlocked. HasOwners has no such limit.
 func IsExact(t *testing.T) bool {
 	var drawn [2]uint64
 	for i := range drawn {
