@@ -44,6 +44,8 @@ func (p *livenessPhase) checkCommitsAgain() endcheck.Status {
 	switch {
 	case hasCommitted || p.isStopped():
 		return endcheck.Checked
+	case p.isLockedByEvicted():
+		return endcheck.Evicted
 	case p.steps-start >= extensionSteps:
 		return endcheck.TooLong
 	}
@@ -56,6 +58,13 @@ func (p *livenessPhase) checkCommitsAgain() endcheck.Status {
 	}
 	p.monitor.Broken(checker.NonBlocking, "unavailable after faults stopped: "+detail)
 	return endcheck.Checked
+}
+
+// isLockedByEvicted reports whether a branch keeps its locks until an operator resolves it. A late
+// PREPARE can create one after checkTermination.
+func (p *livenessPhase) isLockedByEvicted() bool {
+	rm, _ := p.databases.locked(func(tx core.TxID) bool { return !p.isUnresolvable(tx) })
+	return rm.ID != 0
 }
 
 // probeExemption returns why no probe has to commit in this run, or endcheck.Checked.

@@ -137,3 +137,33 @@ deliver rm1->res1 prepare tx=c2.1
 	require.Len(t, short.Config.Txns, 1)
 	require.Contains(t, short.String(), "refuse ")
 }
+
+// A standby prepares c2.1 after its outcome was evicted, so only an operator can release its locks.
+func TestLocksOfAnEvictedTransactionExcuseAborts(t *testing.T) {
+	fuzz.Regress(t, `
+paxoscommit schedule 7
+protocol faster-paxos-commit-keep1
+timing asynchronous
+node n1 rm1
+node n2 rm2
+node n3 acc1
+node n4 ldr1
+node n5 reg1
+accounts 1 opening 100
+txn c1.1 rm1 {"transfer":1,"from":"a","to":"a"}
+txn c2.1 rm1 optional=2 {"transfer":1,"from":"a","to":"a"}
+check commits-again
+expect NonBlocking
+begin cl2
+deliver cl2->rm1 request tx=c2.1 joined=1
+deliver rm1->reg1 join tx=c2.1
+sync n5
+deliver reg1->rm1 joined tx=c2.1
+begin cl1
+fire cl2 retry tx=c2.1
+deliver cl2->ldr1 query tx=c2.1
+fire ldr1 takeover tx=c2.1
+switch n1
+end
+`)
+}
