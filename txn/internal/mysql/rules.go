@@ -96,11 +96,11 @@ var ruleTable = []rules.Rule{{
 	Remedy: "connect as a user without READ_ONLY ADMIN (in MySQL: SUPER and " +
 		"CONNECTION_ADMIN)",
 }, {
-	Name: "galera", Severity: rules.Warning, Query: variablesSQL,
+	Name: "galera", Severity: rules.Fatal, Query: variablesSQL,
 	Test: func(in *rules.Input) *rules.Finding {
 		return rules.If(in.Text("wsrep_on") == "on", "wsrep_on is on")
 	},
-	Consequence: "Galera cannot prepare, and View does not see its other nodes",
+	Consequence: "Galera rejects XA START, so no transaction can begin",
 	Remedy:      "use a server outside Galera",
 }, {
 	Name: "semisync-connections", Severity: rules.Warning, Query: sessionSQL, NeedsPool: true,

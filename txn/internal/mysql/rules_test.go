@@ -92,7 +92,7 @@ func TestRulesFindExactlyTheHazard(t *testing.T) {
 			"grant=ALL PRIVILEGES ON *.*", "grant=SELECT, READ_ONLY ADMIN ON *.*",
 		},
 		"warning read-only-exemption": {"version=9.6.0; grant=AUDIT_ADMIN,CONNECTION_ADMIN ON *.*"},
-		"warning galera":              {"wsrep_on=ON"},
+		"fatal galera":                {"wsrep_on=ON"},
 		"unsafe xa-detach":            {"xa_detach_on_prepare=OFF"},
 		"warning idle-timeout":        {"idle_transaction_timeout=0"},
 		"warning short-idle-timeout":  {"wait_timeout=1"},

@@ -143,8 +143,9 @@ func (p *SQLManager) unwrap(conn *sql.Conn, done func(isClosed bool)) (s driverC
 			x := inner.Conn()
 			s = pgxConn{x, func() { done(x.IsClosed()) }}
 		case name != "*pq.conn":
-			return fmt.Errorf("the driver's connections have type %s: want pgx/v5/stdlib or lib/pq",
-				name)
+			return fmt.Errorf("the driver's connections have type %s: want pgx/v5/stdlib or lib/pq. If "+
+				"that type wraps one of them, pass an unwrapped pool, or use a wrapper whose connections "+
+				"have a method Raw() driver.Conn, such as github.com/XSAM/otelsql", name)
 		case p.listen == nil:
 			return fmt.Errorf("the driver is lib/pq: want txn.LibPQ(%d, db, pq.SetNoticeHandler)", p.Num)
 		default:
@@ -160,11 +161,37 @@ func (p *SQLManager) Begin(ctx context.Context, name string) (rm.Branch, error) 
 	return p.BeginAt(ctx, name, sql.LevelDefault)
 }
 
+// liveConn returns a connection of the pool, and discards idle ones that the server has closed.
+// lib/pq leaves that to the retry of sql.DB.BeginTx, which a pinned connection lacks (mutant
+// pq-begins-on-closed-connection).
+func (p *SQLManager) liveConn(ctx context.Context) (*sql.Conn, error) {
+	if p.listen == nil { // pgx checks its connections
+		return p.db.Conn(ctx)
+	}
+	for range p.db.Stats().OpenConnections {
+		conn, err := p.db.Conn(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if conn.Raw(rejectClosed) == nil { // after an error, Raw has closed conn
+			return conn, nil
+		}
+	}
+	return p.db.Conn(ctx)
+}
+
+func rejectClosed(c any) error {
+	if sqlconn.Peek(private.PQSocket(sqlconn.Unwrap(c.(driver.Conn)))) == sqlconn.Readable {
+		return driver.ErrBadConn
+	}
+	return nil
+}
+
 // BeginAt implements rm.Isolator.
 func (p *SQLManager) BeginAt(
 	ctx context.Context, name string, level sql.IsolationLevel,
 ) (rm.Branch, error) {
-	conn, err := p.db.Conn(ctx)
+	conn, err := p.liveConn(ctx)
 	if err != nil {
 		return nil, rm.ExplainPoolTimeout(err)
 	}
