@@ -307,6 +307,9 @@ func (t *Tx) startProtocol(ctx context.Context) (err error) {
 	return nil
 }
 
+// errAbortedByRecovery is an abort for which no participant has voted.
+var errAbortedByRecovery = fmt.Errorf("%w by recovery", ErrAborted)
+
 // errNoOutcome is why this client has stopped waiting for the outcome of its transaction.
 var errNoOutcome = errors.New("the servers, or the last resource, no longer retain the outcome")
 
@@ -335,10 +338,11 @@ func (t *Tx) result(ifUnknown error) error {
 	case t.outcome == core.Aborted && t.abortCause != nil:
 		return aborted(t.abortCause)
 	case t.outcome == core.Aborted && t.preparing != 0:
-		return fmt.Errorf("%w by recovery: database %d did not prepare within Config.Grace",
-			ErrAborted, t.preparing.First())
+		return fmt.Errorf("%w: database %d did not prepare within Config.Grace",
+			errAbortedByRecovery, t.preparing.First())
 	case t.outcome == core.Aborted:
-		return ErrAborted
+		return fmt.Errorf("%w: it was not decided within Config.Grace, or Client.Outcome came first",
+			errAbortedByRecovery)
 	case isTimeout(t.abortCause):
 		return &UnknownError{t.ID(), fmt.Errorf("%w (%s)", ifUnknown, t.abortCause.Error())}
 	default:

@@ -13,13 +13,14 @@ const (
 	// maxTimeout is where growth ends. A longer write of an ID range would outlast the range (T7).
 	maxTimeout = time.Minute
 
-	// maxSilentTimeout is where it ends unless a slow operation has completed. Only a timeout replaces
-	// a connection to a dead host, so a longer one would prolong a failover (mutant
-	// timeout-grows-for-dead-host).
+	// maxSilentTimeout is where growth by expiries ends. Only a timeout replaces a connection to a
+	// dead host, so a longer one would prolong a failover (mutant timeout-grows-for-dead-host).
 	maxSilentTimeout = 15 * time.Second
 
-	// latencyPeriod is the pause between two calls of latency.startPeriod.
-	latencyPeriod = 15 * time.Second
+	// latencyPeriod is the pause between two calls of latency.startPeriod. It is short, because a
+	// crash often follows a stall, and its locks last as long as the recovery delay (mutant
+	// latency-outlasts-stall). A probe keeps the estimate of a database that stays slow.
+	latencyPeriod = 5 * time.Second
 )
 
 // latency remembers the slowest operations of one database, in this period and the previous one.
@@ -64,11 +65,7 @@ func (l *latency) noteTimeout(limit time.Duration) {
 func (l *latency) allowance() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	completed, expired := l.completed.allowance(), l.expired.allowance()
-	if completed <= baseAnswerTime {
-		expired = min(expired, maxSilentTimeout)
-	}
-	return max(completed, expired)
+	return max(l.completed.allowance(), min(l.expired.allowance(), maxSilentTimeout))
 }
 
 func (l *latency) respondsSlowly() bool {

@@ -26,10 +26,10 @@ var errCommitInDo = errors.New("txn: Commit is called inside Do: return nil, and
 // error or panics, Do rolls everything back. It returns the function's error if there is one, and
 // otherwise Commit's. An error that comes from a database names that database.
 //
-// Do retries the function, with a new transaction, after a deadlock, a lock timeout or a
-// serialization failure. It makes at most Config.MaxAttempts attempts, and only as long as ctx
-// allows. So the function must change nothing except through tx. Do never retries after an
-// *UnknownError or a *LostError.
+// Do retries the function, with a new transaction, after a deadlock, a lock timeout, a
+// serialization failure, or an abort because the commit exceeded Config.Grace or Config.AnswerTime.
+// It makes at most Config.MaxAttempts attempts, and only as long as ctx allows. So the function
+// must change nothing except through tx. Do never retries after an *UnknownError or a *LostError.
 //
 // A Run inside the function joins the transaction if it gets tx.Context(ctx). Any other transaction
 // that starts there commits independently, once for each attempt, and can deadlock with this one.
@@ -138,5 +138,14 @@ func isRetryable(err error) bool {
 		return false
 	}
 	return classify(err).Has(rm.Deadlock|rm.LockUnavailable) || errors.Is(err, rm.ErrLockTimeout) ||
-		errors.Is(err, rm.ErrMaybeLockTimeout) || errors.Is(err, errFinallyTooSlow)
+		errors.Is(err, rm.ErrMaybeLockTimeout) || errors.Is(err, errFinallyTooSlow) ||
+		isAbortedByTimeout(err)
+}
+
+// isAbortedByTimeout reports whether a timeout of this client, or the recovery delay of any client,
+// has aborted the commit. A default timeout has grown by then, so the next attempt has more time
+// (mutant timeout-abort-not-retried).
+func isAbortedByTimeout(err error) bool {
+	return errors.Is(err, ErrAborted) &&
+		(isTimeout(err) || errors.Is(err, errAbortedByRecovery) || errors.Is(err, rm.ErrFenced))
 }

@@ -94,7 +94,9 @@ func (p slowPlan) run(t *testing.T) (result slowResult, leak error) {
 func (r *slowRun) simulate() (result slowResult) {
 	var stopLoad func()
 	r.load, stopLoad = context.WithCancel(context.Background())
-	r.startCluster()
+	r.startDatabases()
+	r.w.Process("busy", r.service(r.runCallers))
+	r.w.Process("idle", r.service(func(context.Context, *slowService) {}))
 	time.Sleep(10 * time.Second)
 	for _, d := range r.dbs {
 		if r.only == 0 || r.only == d.n {
@@ -128,7 +130,8 @@ func (r *slowRun) locked(f func()) {
 	f()
 }
 
-func (r *slowRun) startCluster() {
+// startDatabases also starts the servers.
+func (r *slowRun) startDatabases() {
 	r.w = simtime.New(r.seed, 0, nil)
 	for n := 1; n <= r.databases; n++ {
 		d := newSimDB(r.w, n, (int(r.seed/2)+n)%2 == 0)
@@ -139,8 +142,6 @@ func (r *slowRun) startCluster() {
 		r.servers = []string{"server1", "server2", "server3"}
 	}
 	startSimServers(r.w, r.servers)
-	r.w.Process("busy", r.service(r.runCallers))
-	r.w.Process("idle", r.service(func(context.Context, *slowService) {}))
 }
 
 // startSimServers starts servers that must not crash.
@@ -171,7 +172,7 @@ type slowService struct {
 }
 
 func (r *slowRun) service(
-	work func(context.Context, *slowService),
+	work func(context.Context, *slowService), changes ...func(*Config),
 ) func(context.Context, *simtime.Host) {
 	return func(ctx context.Context, h *simtime.Host) {
 		s, config := &slowService{}, Config{
@@ -187,6 +188,9 @@ func (r *slowRun) service(
 			if h.Name == "victim" && name == crashStage && hasPrepared.Load() {
 				r.w.Begin(simtime.Fault{Kind: "crash", Who: []string{h.Name}, For: time.Second})
 			}
+		}
+		for _, change := range changes {
+			change(&config)
 		}
 		for _, d := range r.dbs {
 			pool, plain := newSimPool(d, h, slowPool), newSimPool(d, h, slowPool)
@@ -244,7 +248,13 @@ func (r *slowRun) newWrite(set core.Set) (row int, w *slowWrite) {
 }
 
 func (r *slowRun) write(ctx context.Context, s *slowService, set core.Set) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second+10*(r.step()+r.connect))
+	return r.writeWithin(ctx, 10*time.Second+10*(r.step()+r.connect), s, set)
+}
+
+func (r *slowRun) writeWithin(
+	ctx context.Context, limit time.Duration, s *slowService, set core.Set,
+) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var dbs []Database
 	for rest := set; rest != 0; rest &= rest - 1 {

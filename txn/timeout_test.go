@@ -8,6 +8,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/txn/internal/postgres"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -84,10 +85,36 @@ func TestOnlyDefaultTimeoutsGrow(t *testing.T) {
 	})
 }
 
+func TestDoRetriesAbortByTimeout(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		c := l.open(func(c *Config) { c.MaxAttempts = 3 })
+		do := func() (attempts int, err error) {
+			err = c.Do(within(t, time.Hour), c.config.Databases, func(tx *Tx) error {
+				attempts++
+				tx.ID() // so that it prepares
+				return nil
+			})
+			return attempts, err
+		}
+		l.db(1).on("prepare", needs(7*time.Second))
+		attempts, err := do()
+		require.NoError(t, err)
+		require.Equal(t, 2, attempts)
+
+		l.db(1).on("prepare", hangs)
+		_, err = do()
+		require.Regexp(t, "aborted: database 1: prepare timed out.*gave up after attempt 3", err)
+	})
+	require.True(t, isRetryable(aborted(rm.ErrFenced)))
+	require.False(t, isRetryable(&timeoutError{}), "it is no abort")
+	require.False(t, isRetryable(aborted(errQueriedEarly)))
+}
+
 // TestScheduleOfTimeouts pins the limits of the manual. That of a minute is also T7.
 func TestScheduleOfTimeouts(t *testing.T) {
 	for read, want := range map[time.Duration][]float64{
-		time.Millisecond: {5, 15, 15, 15}, 2 * time.Second: {5, 15, 45, 60, 60},
+		time.Millisecond: {5, 15, 15, 15}, 2 * time.Second: {5, 15, 15, 15},
+		14 * time.Second: {5, 42, 42},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			all := timeouts{config: &Config{Grace: baseGrace, AnswerTime: baseAnswerTime}}
@@ -102,6 +129,8 @@ func TestScheduleOfTimeouts(t *testing.T) {
 			}
 			require.Equal(t, baseGrace, all.grace(core.SetOf(1, 2)), "no write has completed")
 			require.False(t, all.isSlow(2))
+			all.latencies[2].noteSuccess(30*time.Second, true)
+			require.Equal(t, time.Minute, all.answerTime(core.SetOf(2)))
 		})
 	}
 }
