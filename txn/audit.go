@@ -15,6 +15,9 @@ import (
 // in its table paxoscommit.lost. It returns the number of unrepaired rows, as in Stats.Split. A
 // client with Config.Receipts also audits in the background; Audit works without that option too.
 //
+// Audit also checks the earlier rows again, and withdraws those whose transaction no database has
+// any more. So call it just before a repair, and repair only if the error is nil.
+//
 // If the error is nil, the audit has covered each transaction that had committed before the call,
 // and has a receipt in one of Config.Databases. Otherwise there may be more losses: a writer is
 // down or not configured, or a transaction is in doubt. See docs/operations/failover.md.
@@ -85,8 +88,11 @@ func (r *registry) ensureReceiptTables(ctx context.Context, num uint8) error {
 		defer s.Close()
 		err = s.EnsureTables(ctx)
 	}
+	if err == nil { // before the first receipt, or its loss would look like a backup without receipts
+		_, err = audit.EnsureAnchor(ctx, s, s.Update)
+	}
 	switch {
-	case err == nil:
+	case err == nil, errors.Is(err, audit.ErrBusy): // another client is at it
 	case errors.Is(err, audit.ErrDenied):
 		return fmt.Errorf("database %d: Config.Receipts: %w", num, err)
 	default:

@@ -3,6 +3,8 @@ package txn
 import (
 	"context"
 	"fmt"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -69,13 +71,35 @@ func (d *duo) requireAudit(t *testing.T, want int) {
 
 func (d *duo) ageReceipts(t *testing.T, by time.Duration) {
 	for _, db := range []*account{d.a, d.b} {
-		db.admin(t, fmt.Sprint("update paxoscommit.receipt set at = at - ", by.Microseconds()))
+		db.admin(t, fmt.Sprint("update paxoscommit.receipt set at = at - ", by.Microseconds()),
+			fmt.Sprintf("update paxoscommit.lost set at = at - interval '%.0f' second", by.Seconds()))
 	}
 }
 
 // loseReceipts has the effect of restoring a backup from before the first transaction.
 func (a *account) loseReceipts(t *testing.T) {
-	a.admin(t, "delete from paxoscommit.receipt", "delete from paxoscommit.audit")
+	a.admin(t, "delete from paxoscommit.receipt"+notAnchor, "delete from paxoscommit.audit"+notAnchor)
+}
+
+const (
+	notAnchor         = " where writers <> '-'"
+	dropReceiptTables = "drop table paxoscommit.receipt, paxoscommit.audit, paxoscommit.lost"
+	// With this, the catalog is that of a backup from before Config.Receipts.
+	deleteCatalogAnchors = "delete from paxoscommit.clusters where cluster = '(receipts)'"
+)
+
+func (a *account) receipts(t *testing.T) (ids []string) {
+	return a.column(t, "select tx from paxoscommit.receipt"+notAnchor)
+}
+
+func (a *account) group(t *testing.T) audit.Group {
+	return audit.Group(a.value(t, "select writers from paxoscommit.receipt"+notAnchor))
+}
+
+// unrepaired returns the notes of the rows that an operator sees.
+func (a *account) unrepaired(t *testing.T) string {
+	notes := a.column(t, "select note from paxoscommit.lost where not repaired order by tx")
+	return strings.Join(notes, "\n")
 }
 
 func (a *account) column(t *testing.T, query string) []string {
@@ -101,27 +125,31 @@ var auditContract = map[string]func(t *testing.T, d *duo){
 	"a prepared receipt is no loss":   requirePreparedReceiptIsNoLoss,
 	"a hidden branch is awaited":      requireHiddenBranchAwaited,
 	"a loss is withdrawn":             requireLossWithdrawn,
+	"rows are checked again":          requireRowsRechecked,
+	"missing receipts are no loss":    requireEmptiedTableIsUnknown,
 	"updates exclude only each other": requireUpdatesExcludeEachOther,
 	"a backup may lack the tables": func(t *testing.T, d *duo) {
 		d.commitNotes(t, "")
-		d.a.admin(t, "drop table paxoscommit.receipt, paxoscommit.audit, paxoscommit.lost")
+		d.ageReceipts(t, time.Minute)
+		d.a.admin(t, dropReceiptTables, deleteCatalogAnchors)
 		require.ErrorIs(t, d.transfer(limited(t), 1), ErrAborted)
-		d.requireAudit(t, 1)
+		d.requireAudit(t, 2)
+		require.Contains(t, d.a.unrepaired(t), "the backup is older than Config.Receipts")
 		d.commitNotes(t, "")
 	},
 	"a dump may leave newer receipts": func(t *testing.T, d *duo) {
-		d.a.admin(t, "create table paxoscommit.dump as select * from paxoscommit.clusters")
 		d.commitNotes(t, "")
 		d.requireAudit(t, 0)
-		d.a.admin(t, "delete from paxoscommit.clusters",
-			"insert into paxoscommit.clusters select * from paxoscommit.dump")
+		d.ageReceipts(t, time.Minute)
+		d.a.admin(t, deleteCatalogAnchors)
 		_, err := d.Audit(limited(t))
 		require.ErrorContains(t, err, "newer than the rest of the schema")
-		d.a.loseReceipts(t) // the remedy
-		d.requireAudit(t, 1)
+		d.a.admin(t, "delete from paxoscommit.receipt", "delete from paxoscommit.audit") // the remedy
+		d.requireAudit(t, 2)
 	},
 	"one missing table is no loss": func(t *testing.T, d *duo) {
-		d.a.admin(t, "drop table paxoscommit.receipt") // as if its creation was interrupted
+		d.a.admin(t, "drop table paxoscommit.receipt", // as if its creation was interrupted
+			"delete from paxoscommit.audit", deleteCatalogAnchors)
 		d.requireAudit(t, 0)
 		id := d.commitNotes(t, "")[0]
 		d.requireAudit(t, 0)
@@ -146,7 +174,7 @@ var auditContract = map[string]func(t *testing.T, d *duo){
 	"a repeated ID range is left": func(t *testing.T, d *duo) {
 		d.commitNotes(t, "")
 		tx := begin(t, d.Client, 1, 1, d.a.subject, d.b.subject)
-		d.a.admin(t, "update paxoscommit.receipt set tx = '"+tx.ID()+"'")
+		d.a.admin(t, "update paxoscommit.receipt set tx = '"+tx.ID()+"'"+notAnchor)
 		require.ErrorIs(t, tx.Commit(limited(t)), ErrAborted)
 		require.NotEqual(t, tx.ID()[:11], d.commitNotes(t, "")[0][:11])
 	},
@@ -160,6 +188,9 @@ func TestAuditContract(t *testing.T) {
 		}
 		for _, role := range []string{lastResource, withServers} {
 			t.Run(role, func(t *testing.T) { requireLossesListed(t, newAudited(t, driver, role)) })
+			t.Run(role+" recheck", func(t *testing.T) {
+				requireRowsRechecked(t, newAudited(t, driver, role))
+			})
 		}
 	})
 }
@@ -171,11 +202,11 @@ func requireLossesListed(t *testing.T, d *duo) {
 	}
 	ids := d.commitNotes(t, notes...)
 	d.requireAudit(t, 0)
-	d.a.admin(t, "delete from paxoscommit.receipt where tx <> '"+ids[2]+"'")
+	d.a.admin(t, "delete from paxoscommit.receipt"+notAnchor+" and tx <> '"+ids[2]+"'")
 	d.b.admin(t, "delete from paxoscommit.receipt where tx = '"+ids[2]+"'")
 	d.requireAudit(t, 5)
 	require.Equal(t, notes[2:3], d.b.column(t, "select note from paxoscommit.lost"))
-	require.Equal(t, ids[2:3], d.a.column(t, "select tx from paxoscommit.receipt"), "no probe stays")
+	require.Equal(t, ids[2:3], d.a.receipts(t), "no probe stays")
 	require.Equal(t, []string{notes[0], notes[1], notes[3], notes[4]}, d.a.column(t, fmt.Sprintf(
 		"select note from paxoscommit.lost where committed_in = %d and at > now() - interval '1' day "+
 			"and at < now() + interval '1' day order by at", d.b.Number())))
@@ -200,8 +231,8 @@ func requireReceiptsExpire(t *testing.T, d *duo) {
 	d.ageReceipts(t, 40*time.Minute)
 	for range 2 {
 		d.requireAudit(t, 0)
-		require.Equal(t, kept, d.a.column(t, "select tx from paxoscommit.receipt"))
-		require.Equal(t, kept, d.b.column(t, "select tx from paxoscommit.receipt"))
+		require.Equal(t, kept, d.a.receipts(t))
+		require.Equal(t, kept, d.b.receipts(t))
 	}
 	d.a.loseReceipts(t)
 	d.requireAudit(t, 2)
@@ -212,7 +243,7 @@ func requireReceiptsExpire(t *testing.T, d *duo) {
 // The XID is foreign, so only the probe can tell.
 func requirePreparedReceiptIsNoLoss(t *testing.T, d *duo) {
 	ids := d.commitNotes(t, "", "")
-	r := audit.Receipt{Group: audit.Group(d.a.value(t, "select writers from paxoscommit.receipt"))}
+	r := audit.Receipt{Group: d.a.group(t)}
 	r.Tx = ids[1]
 	d.a.admin(t, "delete from paxoscommit.receipt where tx = '"+r.Tx+"'")
 	b, err := d.a.Begin(limited(t), "foreign")
@@ -244,13 +275,14 @@ func requireHiddenBranchAwaited(t *testing.T, d *duo) {
 	if d.a.kind == testdb.PostgreSQL {
 		t.Skip("PostgreSQL lists every prepared branch")
 	}
+	d.ageReceipts(t, time.Minute) // the anchors
 	d.commitNotes(t, "")
 	d.ageReceipts(t, 30*time.Minute)
 	hidden, err := d.a.direct.Begin()
 	require.NoError(t, err)
 	defer hidden.Rollback()
-	_, err = hidden.Exec("insert into paxoscommit.receipt values ('ffff_3', ?, 1, '')",
-		d.a.value(t, "select writers from paxoscommit.receipt"))
+	_, err = hidden.Exec("insert into paxoscommit.receipt values ('ffff_3', ?, ? - 1, '')",
+		d.a.group(t), d.a.value(t, "select at from paxoscommit.receipt"+notAnchor))
 	require.NoError(t, err)
 	lost, err := d.Audit(limited(t))
 	require.ErrorContains(t, err, "database 1: the receipt of ffff_3 is still uncommitted")
@@ -261,7 +293,7 @@ func requireHiddenBranchAwaited(t *testing.T, d *duo) {
 
 func requireLossWithdrawn(t *testing.T, d *duo) {
 	d.commitNotes(t, "", "", "")
-	d.a.admin(t, "create table paxoscommit.dump as select * from paxoscommit.receipt")
+	d.a.admin(t, "create table paxoscommit.dump as select * from paxoscommit.receipt"+notAnchor)
 	stays := d.commitNotes(t, "")
 	d.a.loseReceipts(t)
 	d.requireAudit(t, 4)
@@ -270,10 +302,72 @@ func requireLossWithdrawn(t *testing.T, d *duo) {
 	require.Equal(t, stays, d.a.column(t, "select tx from paxoscommit.lost"))
 }
 
+// The second database is replaced by an outdated copy, and then comes back.
+func requireRowsRechecked(t *testing.T, d *duo) {
+	const note = `stale '\ 書`
+	ids := d.commitNotes(t, "true", note, "repaired")
+	g := d.a.group(t)
+	d.a.loseReceipts(t)
+	d.requireAudit(t, 3)
+	d.a.admin(t, "update paxoscommit.lost set repaired = true where note = 'repaired'")
+	newer := " from paxoscommit.receipt" + notAnchor + " and tx <> '" + ids[0] + "'"
+	d.b.admin(t, "create table paxoscommit.dump as select *"+newer, "delete"+newer)
+	for range 2 {
+		d.requireAudit(t, 2)
+		require.Equal(t, "true", d.a.unrepaired(t))
+		require.Contains(t, d.b.unrepaired(t), ids[2]+" is lost here, and was repaired")
+	}
+
+	d.b.admin(t, "insert into paxoscommit.receipt select * from paxoscommit.dump")
+	for range 3 { // the receipts expire in the second
+		d.requireAudit(t, 2)
+		require.Equal(t, "true\n"+note, d.a.unrepaired(t))
+		require.Empty(t, d.b.column(t, "select tx from paxoscommit.lost"))
+		if len(d.b.receipts(t)) > 0 {
+			d.ageReceipts(t, 2*time.Hour)
+		}
+	}
+	s := d.auditSession(t)
+	require.NoError(t, s.Update(limited(t), func() error {
+		return s.DeleteLosses(limited(t), g, ids)
+	}))
+	require.Equal(t, ids[2:], d.a.column(t, "select tx from paxoscommit.lost"), "a repair stays")
+}
+
+// The way out is the manual's.
+func requireEmptiedTableIsUnknown(t *testing.T, d *duo) {
+	manual, err := os.ReadFile("../docs/operations/failover.md")
+	require.NoError(t, err)
+	wayOut := regexp.MustCompile(`(delete from .*);\n *(insert .*'emptied'.*);`).
+		FindStringSubmatch(string(manual))
+	require.Len(t, wayOut, 3)
+	for _, mistake := range []string{
+		"truncate paxoscommit.audit", dropReceiptTables, "truncate paxoscommit.receipt",
+	} {
+		d.commitNotes(t, "intact")
+		d.a.admin(t, mistake)
+		_, err := d.Audit(limited(t))
+		require.ErrorContains(t, err, "database 1: a table for receipts was emptied", mistake)
+		require.Empty(t, d.a.unrepaired(t))
+		d = openAudited(t, d.cluster, d.a.connect(t, 1, d.a.url()), d.b.connect(t, 2, d.b.url()))
+		d.commitNotes(t, "intact")
+
+		d.a.admin(t, wayOut[1:]...)
+		_, err = d.Audit(limited(t))
+		require.NoError(t, err)
+		require.NotContains(t, d.a.unrepaired(t), "intact")
+		d.a.admin(t, "update paxoscommit.lost set repaired = true")
+		d.requireAudit(t, 0)
+	}
+	d.a.admin(t, "delete from paxoscommit.receipt where tx = '"+d.commitNotes(t, "lost")[0]+"'")
+	d.requireAudit(t, 1)
+	require.Equal(t, "lost", d.a.unrepaired(t))
+}
+
 // An update that has probed and deleted, and then hangs, must not delay commits or recovery (R9).
 func requireUpdatesExcludeEachOther(t *testing.T, d *duo) {
 	ids := d.commitNotes(t, "", "")
-	g := audit.Group(d.a.value(t, "select writers from paxoscommit.receipt"))
+	g := d.a.group(t)
 	d.a.admin(t, "delete from paxoscommit.receipt where tx = '"+ids[1]+"'")
 	if d.a.pool != nil {
 		d.a.pool.SetMaxOpenConns(2) // for recovery and one transaction
@@ -372,7 +466,7 @@ func TestAuditWorksWithStatementBasedBinaryLog(t *testing.T) {
 	a = a.connect(t, 1, a.url("sql_safe_updates=1", "parseTime=true", "charset=latin1"))
 	d := openAudited(t, withoutServers(t), a, newAccount(t, 2, "pgxpool"))
 	ids, session := d.commitNotes(t, "", ""), d.auditSession(t)
-	g := audit.Group(a.value(t, "select writers from paxoscommit.receipt"))
+	g := a.group(t)
 	require.NoError(t, session.Update(limited(t), func() error {
 		require.NoError(t, session.DeleteReceipts(limited(t), g, ids))
 		return d.transfer(limited(t), 1) // it meets no gap lock

@@ -84,7 +84,7 @@ func BenchmarkAudit(b *testing.B) {
 		require.NoError(b, insertInBoth(client, 1).Commit(b.Context()))
 		var writers string
 		var at int64
-		require.NoError(b, d.admin[0].QueryRow("select writers, at from paxoscommit.receipt").
+		require.NoError(b, d.admin[0].QueryRow("select writers, at from paxoscommit.receipt"+notAnchor).
 			Scan(&writers, &at))
 		at -= (40 * time.Minute).Microseconds()
 		series := map[string]string{"pgxpool": "generate_series(1, %d) seq", "mysql": "seq_1_to_%d"}
@@ -104,7 +104,8 @@ func BenchmarkAudit(b *testing.B) {
 			b.ReportMetric(cpuOf(func() { client.auditor.Advance(b.Context()) }), "s/"+name)
 			require.NoError(b, client.DatabaseStats()[0].AuditErr)
 		}
-		exec("delete from paxoscommit.receipt", 0, 1)
+		exec("delete from paxoscommit.receipt"+notAnchor, 0, 1)
+		exec("update paxoscommit.receipt set at = 0", 0, 1) // the anchor precedes all
 		pass("1-10k", 10_000, 0, 1)
 		add(2_000_000, 0, 1)
 		exec(fmt.Sprint("update paxoscommit.audit set at = ", at), 0, 1)

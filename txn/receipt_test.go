@@ -23,7 +23,8 @@ func TestOnlySeveralWritersInsertReceipts(t *testing.T) {
 		} {
 			require.NoError(t, d.doShapes(limited(t), strings.Fields(work)))
 			for _, db := range []*account{d.a, d.b} {
-				require.Len(t, db.column(t, "delete from paxoscommit.receipt returning tx"), want, work)
+				require.Len(t, db.receipts(t), want, work)
+				db.loseReceipts(t)
 			}
 		}
 	})
@@ -58,7 +59,7 @@ func TestBranchWithExposedConnectionInsertsReceipt(t *testing.T) {
 	_, err := d.a.in(tx).Conn(limited(t))
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(limited(t)))
-	require.Equal(t, []string{tx.ID()}, d.a.column(t, "select tx from paxoscommit.receipt"))
+	require.Equal(t, []string{tx.ID()}, d.a.receipts(t))
 }
 
 func TestSetNoteKeepsValidText(t *testing.T) {
@@ -113,7 +114,7 @@ func TestOutcomeOfSplitTransactionIsNotAborted(t *testing.T) {
 			require.ErrorIs(t, d.Outcome(limited(t), ids[1]), ErrAborted)
 			d.ageReceipts(t, 2*time.Hour)
 			d.requireAudit(t, 1)
-			require.Empty(t, d.a.column(t, "select tx from paxoscommit.receipt"))
+			require.Empty(t, d.a.receipts(t))
 		}
 	})
 }
@@ -132,7 +133,7 @@ func TestOutcomeOfLoneWriterSurvivesLostDecision(t *testing.T) {
 	require.NoError(t, d.Outcome(limited(t), id))
 	d.ageReceipts(t, 2*time.Hour)
 	d.requireAudit(t, 0)
-	require.Empty(t, d.a.column(t, "select tx from paxoscommit.receipt"))
+	require.Empty(t, d.a.receipts(t))
 }
 
 func TestReceiptsNeedPrivilegesOfSessionOnly(t *testing.T) {

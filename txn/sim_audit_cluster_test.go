@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -160,8 +161,15 @@ func (c *auditCluster) prepared() int {
 	return c.sum(func(d *simDB) int { return len(d.prepared) })
 }
 
+// survives reports whether a database has the transaction's own work, and not just a repair.
 func (c *auditCluster) survives(t *auditTx) bool {
-	return c.sum(func(d *simDB) int { return d.rows[t.row] }) > 0
+	return slices.ContainsFunc(c.dbs, func(d *simDB) bool { return d.rows[t.row] == 1 })
+}
+
+// rowsOf returns the number of rows for a transaction in the table lost, without tombstones.
+func (d *simDB) rowsOf(tx string) int {
+	_, groups := d.tables.Peek(tx)
+	return len(slices.DeleteFunc(groups, audit.Group.IsWithdrawn))
 }
 
 // lacks reports whether a writer has neither committed nor prepared its branch.
@@ -192,6 +200,20 @@ func (c *auditCluster) lostBranches() (lost []lostBranch) {
 
 // checkListed is soundness: a row of the table lost is true.
 func (c *auditCluster) checkListed(d *simDB, l audit.Loss) {
+	if strings.HasPrefix(l.Note, "transaction ") { // an ID that was never prepared is used again
+		if !slices.ContainsFunc(c.txs, func(t *auditTx) bool { return t.isNamedBy(l) && d.lacks(t) }) {
+			c.fail("%s has not lost it, but says: %s", d.host(), l.Note)
+		}
+		return
+	}
+	if l.Group.IsWithdrawn() {
+		c.counts["withdrawn"]++
+		isMeant := func(t *auditTx) bool { return t.id == l.Tx && t.writers == l.Group.Writers() }
+		if slices.ContainsFunc(c.txs, func(t *auditTx) bool { return isMeant(t) && c.survives(t) }) {
+			c.fail("%s withdraws %s, which a database has", d.host(), l.Tx)
+		}
+		return
+	}
 	if audit.IsGap(l.Tx) {
 		age := time.Duration(c.dbs[l.CommittedIn-1].clock()-l.At) * time.Microsecond
 		if !d.wasRestored || age < auditRetention {
@@ -200,10 +222,10 @@ func (c *auditCluster) checkListed(d *simDB, l audit.Loss) {
 		return
 	}
 	row, _ := strconv.Atoi(l.Note) // otherwise the ID differs
-	_, rows := d.tables.Peek(l.Tx)
+	rows := d.rowsOf(l.Tx)
 	switch t := c.txs[row]; {
-	case t.id != l.Tx || len(rows) != 1:
-		c.fail("%s lists %s %d times, with the note of %s", d.host(), l.Tx, len(rows), t.id)
+	case t.id != l.Tx || rows != 1:
+		c.fail("%s lists %s %d times, with the note of %s", d.host(), l.Tx, rows, t.id)
 	case !d.lacks(t):
 		c.fail("%s lists %s, but has not lost it", d.host(), l.Tx)
 	case !t.wasCommitted && !c.survives(t):
@@ -216,17 +238,22 @@ func (c *auditCluster) checkListed(d *simDB, l audit.Loss) {
 // checkLost is completeness: each branch has a row, or lies in a period that is listed as unknown.
 func (c *auditCluster) checkLost(when string, lost []lostBranch) {
 	for _, b := range lost {
-		isInGap := func(l audit.Loss) bool {
-			r := c.dbs[l.CommittedIn-1].stamped[b.id]
-			return audit.IsGap(l.Tx) && r.Group == l.Group && r.At <= l.At
-		}
-		switch _, rows := b.db.tables.Peek(b.id); {
-		case len(rows) > 0:
+		switch {
+		case b.db.rowsOf(b.id) > 0:
 			c.counts["listed "+when]++
-		case slices.ContainsFunc(b.db.tables.Lost, isInGap):
+		case c.isInGap(b):
 			c.counts["unknown "+when]++
 		default:
 			c.fail("%s has lost %s, and does not list it %s", b.db.host(), b.id, when)
 		}
 	}
+}
+
+// isInGap reports whether the branch's database lists its period as unknown.
+func (c *auditCluster) isInGap(b lostBranch) bool {
+	return slices.ContainsFunc(b.db.tables.Lost, func(l audit.Loss) bool {
+		r := c.dbs[l.CommittedIn-1].stamped[b.id]
+		isPeriod := audit.IsGap(l.Tx) && !strings.HasPrefix(l.Note, "transaction ")
+		return isPeriod && r.Group == l.Group && r.At <= l.At
+	})
 }

@@ -132,13 +132,15 @@ func (c auditConn) Begin(ctx context.Context) error {
 
 func (c auditConn) Commit(ctx context.Context, change func(*audittest.Tables)) error {
 	return c.send(ctx, func(d *simDB, _ *simSession) error {
-		known := len(d.tables.Lost)
+		known := d.tables.Lost
 		d.write(simRecord{}, nil)
 		change(&d.tables)
 		lost := d.tables.Lost
 		d.mu.Unlock()
-		for _, l := range lost[min(known, len(lost)):] {
-			d.onLoss(l)
+		for _, l := range lost {
+			if !slices.Contains(known, l) {
+				d.onLoss(l)
+			}
 		}
 		isReplicated := d.replicate(d.cancelDelay())
 		d.mu.Lock()

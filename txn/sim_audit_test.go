@@ -15,7 +15,6 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/internal/simtime"
-	"paxoscommit/txn/internal/audit"
 
 	"github.com/stretchr/testify/require"
 )
@@ -43,7 +42,8 @@ type auditRun struct {
 func TestAuditSimulation(t *testing.T) {
 	defer stabilizeScheduling()()
 	runs, missing := uint64(36), []string{
-		"listed when final", "unknown when final", "listed after Audit", "listed, lost everywhere",
+		"listed when final", "unknown when final", "listed after Audit", "withdrawn", "repaired",
+		"repair without its other half",
 		"Outcome lost", "Outcome aborted", "Audit incomplete", "synchronous failovers",
 		"committed without a restore", "lost with 0 servers", "lost with 3 servers",
 	}
@@ -96,6 +96,9 @@ func (r *auditRun) simulate() error {
 	if d := r.dbs[r.random.IntN(len(r.dbs))]; r.hasRestores() && r.random.IntN(4) == 0 {
 		time.AfterFunc(r.upTo(auditPeriod), func() { r.locked(func() { d.skew += time.Hour }) })
 	}
+	if r.hasRestores() && r.random.IntN(2) == 0 {
+		r.scheduleSiteFailure()
+	}
 	for _, name := range auditServices {
 		r.w.Process(name, r.service)
 	}
@@ -144,6 +147,21 @@ func (r *auditRun) scheduleRestore() {
 		keep = func(records int) int { return int(share * share * float64(records)) }
 	}
 	time.AfterFunc(max(r.upTo(auditPeriod), r.upTo(auditPeriod)), func() { r.restore(d, keep) })
+}
+
+// scheduleSiteFailure cuts off all replicas at once. They are then promoted one by one, while the
+// services audit and the operator repairs.
+func (r *auditRun) scheduleSiteFailure() {
+	cut := r.upTo(auditPeriod / 2)
+	for _, d := range r.dbs {
+		delay := r.upTo(auditPeriod / 2)
+		time.AfterFunc(cut, func() {
+			kept := 0
+			r.locked(func() { kept = len(d.log) })
+			time.Sleep(delay)
+			r.restore(d, func(records int) int { return min(kept, records) })
+		})
+	}
 }
 
 // blockBranch keeps a branch of the first database prepared beyond the final lag. Meanwhile the
@@ -195,7 +213,11 @@ func (r *auditRun) settle() {
 	r.await("receipts are collected", func() bool {
 		return r.sum(func(d *simDB) int { return len(d.tables.Receipts) }) == 0
 	})
-	r.locked(r.checkEnd)
+	isSettled := false
+	r.locked(func() { isSettled = r.violation == nil })
+	if isSettled {
+		r.repairAll()
+	}
 }
 
 func (r *auditRun) await(property string, holds func() bool) {
@@ -213,13 +235,11 @@ func (r *auditRun) checkEnd() {
 	lost, rows := r.lostBranches(), 0
 	r.checkLost("at the end", lost)
 	r.counts[fmt.Sprintf("lost with %d servers", len(r.servers))] = len(lost)
-	r.counts["listed, lost everywhere"] = -r.counts["listed at the end"]
 	for _, d := range r.dbs {
-		for _, l := range d.tables.Lost {
-			r.checkListed(d, l)
-			rows++
-			if !audit.IsGap(l.Tx) {
-				r.counts["listed, lost everywhere"]++
+		for _, l := range d.tables.Losses() {
+			if !l.IsRepaired {
+				r.checkListed(d, l)
+				rows++
 			}
 		}
 	}
@@ -302,12 +322,14 @@ func (s *auditService) transact(ctx context.Context) {
 }
 
 // audit requires that a complete audit lists all earlier losses, unless a failover has interfered.
+// It then repairs some of the rows that the audit has checked again.
 func (s *auditService) audit(ctx context.Context) {
-	var lost []lostBranch
+	var lost, listed []lostBranch
 	var failovers int
-	s.locked(func() { lost, failovers = s.lostBranches(), s.failovers() })
+	s.locked(func() { lost, listed, failovers = s.lostBranches(), s.listedBranches(), s.failovers() })
 	n, err := s.client.Audit(ctx)
 	s.locked(func() {
+		lost = slices.DeleteFunc(lost, func(b lostBranch) bool { return !b.db.lacks(b.auditTx) })
 		switch {
 		case err != nil:
 			s.counts["Audit incomplete"]++
@@ -316,6 +338,7 @@ func (s *auditService) audit(ctx context.Context) {
 			s.fail("Audit returns 0 after %d losses", len(lost))
 		default:
 			s.checkLost("after Audit", lost)
+			s.repair(listed, func() bool { return s.intN(2) == 0 })
 		}
 	})
 }
@@ -344,7 +367,7 @@ func (s *auditService) askOutcome(ctx context.Context) {
 			s.counts["Outcome lost"]++
 			d := s.dbs[lost.Database-1]
 			mayHaveExpired := d.clock()-d.stamped[t.id].At > auditRetention.Microseconds()
-			if !d.lacks(t) && !mayHaveExpired {
+			if !d.lacks(t) && d.rows[t.row] != repairedValue && !mayHaveExpired {
 				s.fail("Outcome is wrong: %v", err)
 			}
 		case errors.Is(err, ErrAborted):

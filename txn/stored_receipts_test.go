@@ -42,6 +42,9 @@ func TestAuditsReceiptsOfEarlierVersions(t *testing.T) {
 			}
 			a.admin(t, "delete from paxoscommit.receipt where tx = '"+d.commitNotes(t, "")[0]+"'")
 			d.requireAudit(t, 3)
+			b.admin(t, "truncate paxoscommit.receipt")
+			_, err := d.Audit(limited(t))
+			require.ErrorContains(t, err, "was emptied", "the tables have got their anchor")
 		})
 	}
 }

@@ -10,6 +10,8 @@
 //	R7  A receipt is deleted only behind the final cursors of all its writers, and leaves a mark.
 //	R8  A loss is withdrawn if its receipt reappears.
 //	R9  The audit shares no connection and no timeout with commits or recovery.
+//	R10 A loss is withdrawn if no writer has the work any more, and returns if one has.
+//	R11 A missing receipt shows a loss only in a table that has its anchor.
 package audit
 
 import (
@@ -106,7 +108,8 @@ func (a *Auditor) Advance(ctx context.Context) {
 	}
 }
 
-// Complete returns nil if it has covered every transaction that had committed before the call.
+// Complete returns nil if it has covered every transaction that had committed before the call,
+// and has checked every row of the tables lost again. ctx may have a Request.
 func (a *Auditor) Complete(ctx context.Context) error {
 	all := a.runPass(ctx, true)
 	errs, isReported := []error{ctx.Err()}, map[string]bool{}
@@ -135,7 +138,7 @@ func (a *Auditor) runPass(ctx context.Context, isRequested bool) []*member {
 		return nil
 	}
 	begun := time.Now()
-	p := &pass{Auditor: a, isRequested: isRequested}
+	p := &pass{Auditor: a, isRequested: isRequested, request: requestOf(ctx)}
 	p.run(ctx)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil

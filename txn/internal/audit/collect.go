@@ -54,6 +54,9 @@ func (p *pass) collectPage(ctx context.Context, g *group, db *member) (hasMore b
 	if len(page) == 0 {
 		return false, nil
 	}
+	if err = p.recheckExpiring(ctx, g, db); err != nil {
+		return false, err
+	}
 	listed, err := db.Listed(ctx, g.name, idsOf(page))
 	if err == nil && len(listed) > 0 { // without its receipt the row would stay forever (R8)
 		err = p.withdrawReappeared(ctx, db)
@@ -76,6 +79,17 @@ func (p *pass) collectPage(ctx context.Context, g *group, db *member) (hasMore b
 		return db.SetCursor(ctx, mark, db.cursors[mark])
 	})
 	return hasMore && err == nil, inDatabase(db, err)
+}
+
+// recheckExpiring checks the rows that the mark of db is about to pass. Afterward a receipt that db
+// has lost would look expired, and its row true (R10, mutant audit-expiry-hides-stale-loss).
+func (p *pass) recheckExpiring(ctx context.Context, g *group, db *member) error {
+	if g.rechecked.Has(db.Number) {
+		return nil
+	}
+	g.rechecked = g.rechecked.With(db.Number)
+	mark := db.cursors[Cursor{g.name, db.Number, Expired}]
+	return recheck{p, g}.run(ctx, db, mark.At, db.now-p.config.Retention.Microseconds())
 }
 
 // cutAtUnchecked ends page before its first transaction whose receipt in list is beyond the cursor.

@@ -6,13 +6,25 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+
+	"paxoscommit/core"
 )
 
 // group is a Group with those of its writers that the pass can use.
 type group struct {
 	name      Group
 	writers   []*member
-	isPartial bool // a writer is missing, or a sweep has failed
+	isPartial bool     // a writer is missing, or a sweep has failed
+	rechecked core.Set // the writers whose expiring rows this pass has checked
+}
+
+// fail makes the audit of all writers incomplete, unless err is nil.
+func (g *group) fail(err error) {
+	for _, db := range g.writers {
+		db.fail(err)
+	}
+	g.isPartial = g.isPartial || err != nil
 }
 
 func (p *pass) groupNames() (names []Group) {
@@ -20,6 +32,11 @@ func (p *pass) groupNames() (names []Group) {
 		names = slices.AppendSeq(names, maps.Keys(db.newest))
 		for c := range db.cursors {
 			names = append(names, c.Group)
+		}
+		for _, g := range db.lossGroups { // two restores can leave a row without a receipt or a cursor
+			if strings.HasPrefix(string(g.original()), p.config.Cluster+" ") {
+				names = append(names, g.original())
+			}
 		}
 	}
 	slices.Sort(names)

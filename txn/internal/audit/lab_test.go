@@ -178,14 +178,16 @@ func (l *lab) commitIn(writers []*database, losers ...*database) string {
 	return id
 }
 
-// lists requires the rows of the table lost. A gap is "unknown".
+// lists requires the rows of the table lost, without tombstones. A gap is "unknown".
 func (l *lab) lists(d *database, want ...string) {
 	var got []string
 	for _, loss := range d.Lost {
 		if audit.IsGap(loss.Tx) {
 			loss.Tx = "unknown"
 		}
-		got = append(got, loss.Tx)
+		if !loss.Group.IsWithdrawn() {
+			got = append(got, loss.Tx)
+		}
 	}
 	l.ElementsMatch(want, got, "losses of database %d", d.number)
 }

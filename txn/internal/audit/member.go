@@ -20,9 +20,11 @@ type member struct {
 	config *Config
 
 	// From the survey.
-	now     int64
-	newest  map[Group]int64
-	cursors map[Cursor]Position
+	now        int64
+	newest     map[Group]int64
+	cursors    map[Cursor]Position
+	anchor     Anchor
+	lossGroups []Group // only in a requested pass
 
 	hasAwaited          bool
 	inDoubt             []xid.XID // see awaitPrepared

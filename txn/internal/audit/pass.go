@@ -13,6 +13,7 @@ import (
 type pass struct {
 	*Auditor
 	isRequested bool // by Auditor.Complete
+	request     *Request
 
 	members []*member
 	retired core.Set
@@ -32,6 +33,11 @@ func (p *pass) run(ctx context.Context) {
 			p.sweepGroup(ctx, g, kind)
 		}
 	}
+	for _, g := range groups {
+		if p.isRequested && !g.isPartial {
+			g.fail(recheck{p, g}.run(ctx, nil, 0, endOfTime))
+		}
+	}
 	if p.config.Retention > 0 && (p.isRequested || time.Since(p.collected) > p.config.FinalLag/10) {
 		p.collected = time.Now()
 		for _, g := range groups {
@@ -42,6 +48,9 @@ func (p *pass) run(ctx context.Context) {
 		if db.Err == nil {
 			db.fail(inDatabase(db, p.countLosses(ctx, db)))
 		}
+	}
+	if p.isRequested {
+		p.notePeriod(ctx, groups)
 	}
 }
 
@@ -98,6 +107,12 @@ func (p *pass) survey(ctx context.Context, db *member) (err error) {
 	db.now, err = db.Now(ctx)
 	if err == nil && p.isRequested {
 		err = db.awaitPrepared(ctx)
+	}
+	if err == nil {
+		db.anchor, err = EnsureAnchor(ctx, db, db.update)
+	}
+	if err == nil && p.isRequested {
+		db.lossGroups, err = db.LossGroups(ctx)
 	}
 	if err == nil {
 		db.newest, err = db.Newest(ctx, p.config.Cluster)

@@ -80,14 +80,3 @@ func (g Group) names(db Database) bool {
 		return strings.Contains(string(g), string(Group("").With(db.Number, id, "")))
 	})
 }
-
-// Loss is a row of the table lost: another database's receipt, which this one lacks.
-type Loss struct {
-	Receipt
-	CommittedIn uint8
-}
-
-const gapPrefix = "unknown-"
-
-// IsGap reports whether the Loss with this ID stands for a period that could not be audited.
-func IsGap(tx string) bool { return strings.HasPrefix(tx, gapPrefix) }

@@ -27,6 +27,7 @@ type Store interface {
 var (
 	ErrNoTables = errors.New("the tables for receipts are missing")
 	ErrDenied   = errors.New("cannot use the tables for receipts")
+	ErrNoAnchor = errors.New("the tables for receipts have no anchor yet")
 	ErrBusy     = errors.New("another session holds the audit's lock")
 	ErrPresent  = errors.New("a receipt has appeared during the audit")
 )
@@ -54,6 +55,9 @@ type Reader interface {
 	// Prepared returns the XIDs of all prepared branches.
 	Prepared(ctx context.Context) ([]string, error)
 
+	// Anchor returns ErrNoTables, ErrNoAnchor if the tables need Writer.AddAnchor, and another error
+	// if they were emptied or restored apart from the rest of the schema.
+	Anchor(ctx context.Context) (Anchor, error)
 	// Newest returns the time of the newest receipt in each group of a cluster, or ErrNoTables.
 	Newest(ctx context.Context, cluster string) (map[Group]int64, error)
 	// Page returns the first limit receipts after a position and before a time, in order.
@@ -69,6 +73,14 @@ type Reader interface {
 
 	// Listed returns those of these transactions that are in the table lost, repaired or not.
 	Listed(ctx context.Context, g Group, ids []string) ([]string, error)
+	// FindLosses returns the rows of the table lost with these IDs, in g and in g.Withdrawn().
+	FindLosses(ctx context.Context, g Group, ids []string) ([]Loss, error)
+	// PageLosses returns the first limit rows of a period that follow an ID, in the order of IDs.
+	PageLosses(
+		ctx context.Context, g Group, from, before int64, after string, limit int,
+	) ([]Loss, error)
+	// LossGroups returns the groups of all rows, in all clusters.
+	LossGroups(ctx context.Context) ([]Group, error)
 	// Unrepaired counts a cluster's unrepaired losses.
 	Unrepaired(ctx context.Context, cluster string) (int, error)
 	// Reappeared returns up to limit of those whose receipt exists.
@@ -77,10 +89,13 @@ type Reader interface {
 
 // Writer has the statements that need Session.Update. No list is empty.
 type Writer interface {
+	// AddAnchor does nothing if the anchor exists.
+	AddAnchor(ctx context.Context) error
 	// Probe inserts receipts at time 0, and undoes that. It returns ErrPresent if one exists, and
 	// times out if an open or prepared transaction has inserted one.
 	Probe(ctx context.Context, g Group, ids []string) error
 	AddLosses(ctx context.Context, losses []Loss) error
+	// DeleteLosses spares a row that an operator has repaired.
 	DeleteLosses(ctx context.Context, g Group, ids []string) error
 	DeleteReceipts(ctx context.Context, g Group, ids []string) error
 	SetCursor(ctx context.Context, c Cursor, p Position) error

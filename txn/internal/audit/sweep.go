@@ -29,6 +29,9 @@ func (s sweep) cursor(kind Kind) Cursor { return Cursor{s.group, s.peer.Number, 
 
 // start returns where the sweep begins, given the cursors of db.
 func (s sweep) start(cursors map[Cursor]Position) Position {
+	if s.isRescan() {
+		return Position{At: min(cursors[s.cursor(Final)].At, s.peer.now-s.request.Since.Microseconds())}
+	}
 	return later(cursors[s.cursor(s.kind)], cursors[s.cursor(Final)])
 }
 
@@ -48,6 +51,11 @@ func (s sweep) run(ctx context.Context) (err error) {
 	from := s.start(s.db.cursors)
 	if s.kind == Final && from.At > s.peer.now {
 		return s.checkClock(ctx, from)
+	}
+	if s.kind == Final {
+		if err = s.noteEmptiedPeer(ctx, from); err != nil {
+			return inDatabase(s.db, err)
+		}
 	}
 	newest, hasReceipts := s.peer.newest[s.group]
 	hasMore := hasReceipts && newest >= from.At && !s.isRecent(from) ||
@@ -192,6 +200,11 @@ func (s sweep) record(
 		unchecked := slices.DeleteFunc(slices.Clone(page), func(r Receipt) bool {
 			return !cursors[s.cursor(Final)].Before(r.Position)
 		})
+		if s.isRescan() {
+			if unchecked, err = s.withoutExpired(ctx, page, cursors); err != nil {
+				return err
+			}
+		}
 		if err = s.listLosses(ctx, unchecked, isDurable); err != nil || s.kind == tail {
 			return err
 		}
@@ -219,9 +232,15 @@ func (s sweep) listLosses(ctx context.Context, page []Receipt, isDurable bool) e
 		return fmt.Errorf("cannot tell whether it has lost %s (1 of %d without a receipt): %w",
 			missing[0].Tx, len(missing), err)
 	}
+	if missing, err = s.applyAnchor(ctx, missing); err != nil {
+		return err
+	}
+	if len(missing) == 0 {
+		return nil
+	}
 	losses := make([]Loss, len(missing))
 	for i, r := range missing {
-		losses[i] = Loss{r, s.peer.Number}
+		losses[i] = Loss{Receipt: r, CommittedIn: s.peer.Number}
 	}
 	return s.db.AddLosses(ctx, losses)
 }
@@ -270,10 +289,14 @@ func (s sweep) checkClock(ctx context.Context, final Position) error {
 }
 
 func (s sweep) listGap(ctx context.Context, until int64, reason string) error {
-	id := fmt.Sprintf("%s%d-%d", gapPrefix, s.peer.Number, until)
+	return s.listGapAs(ctx, gapID(s.peer.Number, until), until, reason)
+}
+
+func (s sweep) listGapAs(ctx context.Context, id string, until int64, reason string) error {
 	listed, err := s.db.Listed(ctx, s.group, []string{id})
 	if err != nil || len(listed) > 0 {
 		return err
 	}
-	return s.db.AddLosses(ctx, []Loss{{Receipt{Position{until, id}, s.group, reason}, s.peer.Number}})
+	gap := Receipt{Position{until, id}, s.group, reason}
+	return s.db.AddLosses(ctx, []Loss{{Receipt: gap, CommittedIn: s.peer.Number}})
 }

@@ -15,11 +15,13 @@ import (
 )
 
 var receiptSyntax = tables.ReceiptSyntax{
-	Now:     "timestampdiff(microsecond, '1970-01-01', utc_timestamp(6))",
-	Bytes:   "x'%x'",
-	Text:    "_utf8mb4 x'%x'",
-	Time:    "timestampadd(microsecond, %d, '1970-01-01')",
-	HexNote: "hex(note)",
+	Now:      "timestampdiff(microsecond, '1970-01-01', utc_timestamp(6))",
+	Bytes:    "x'%x'",
+	Text:     "_utf8mb4 x'%x'",
+	Time:     "timestampadd(microsecond, %d, '1970-01-01')",
+	HexNote:  "hex(note)",
+	LostAt:   "timestampdiff(microsecond, '1970-01-01', at)",
+	LostNote: "hex(note)",
 	// A DELETE that scanned the table would wait for the receipt of each prepared branch.
 	ByKey:     " force index (primary) where writers = %s and tx in (%s)",
 	ByTime:    " force index (receipt_at)",
@@ -84,7 +86,7 @@ func (m *Manager) OpenAudit(
 		return nil, err
 	}
 	if err = s.connect(ctx); err == nil {
-		err = s.CheckSchema(ctx, s, databaseID)
+		err = s.CheckIdentity(ctx, databaseID)
 	}
 	if err != nil {
 		s.Close()

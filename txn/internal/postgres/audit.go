@@ -14,11 +14,13 @@ import (
 )
 
 var receiptSyntax = tables.ReceiptSyntax{
-	Now:     "(date_part('epoch', clock_timestamp()) * 1e6)::bigint",
-	Bytes:   "decode('%x', 'hex')",
-	Text:    "convert_from(decode('%x', 'hex'), 'UTF8')",
-	Time:    "to_timestamp(%d / 1e6)",
-	HexNote: "encode(note, 'hex')",
+	Now:      "(date_part('epoch', clock_timestamp()) * 1e6)::bigint",
+	Bytes:    "decode('%x', 'hex')",
+	Text:     "convert_from(decode('%x', 'hex'), 'UTF8')",
+	Time:     "to_timestamp(%d / 1e6)",
+	HexNote:  "encode(note, 'hex')",
+	LostAt:   "(extract(epoch from at) * 1e6)::bigint",
+	LostNote: "encode(convert_to(note, 'UTF8'), 'hex')",
 	// With stale statistics, a plain comparison could scan the whole group in the index receipt_at.
 	ByKey:     " where writers || '' = %s and tx in (%s)",
 	Delete:    "delete from %s",
@@ -110,7 +112,7 @@ func (s *auditSession) open(
 	}
 	if err == nil {
 		s.user, s.isUTF8 = a.row()[0], a.row()[1] == "UTF8"
-		err = s.CheckSchema(ctx, s, databaseID)
+		err = s.CheckIdentity(ctx, databaseID)
 	}
 	if err != nil {
 		s.Close()

@@ -17,6 +17,8 @@ type ReceiptSyntax struct {
 	Text      string // a format for a literal of UTF-8 text
 	Time      string // a format for a timestamp, from microseconds
 	HexNote   string // the column receipt.note in hexadecimal
+	LostAt    string // the column lost.at in microseconds
+	LostNote  string // the column lost.note as UTF-8 in hexadecimal
 	ByKey     string // a format for a WHERE that uses the primary key, from a group and IDs
 	ByTime    string // a hint to use the index receipt_at
 	Delete    string // a format for DELETE up to its WHERE, from the table's name

@@ -3,6 +3,7 @@
 package audittest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -19,6 +20,8 @@ type Tables struct {
 	Cursors   map[audit.Cursor]audit.Position
 	Lost      []audit.Loss
 	Repaired  []string // transactions
+	Anchor    audit.Anchor
+	AnchorErr error // of audit.Reader.Anchor
 	AreAbsent bool
 }
 
@@ -207,6 +210,64 @@ func (s *session) Listed(ctx context.Context, g audit.Group, ids []string) ([]st
 	return listed, err
 }
 
+// Losses returns the rows of the table lost, with Repaired applied.
+func (t *Tables) Losses() []audit.Loss {
+	rows := slices.Clone(t.Lost)
+	for i, l := range rows {
+		rows[i].IsRepaired = l.IsRepaired || slices.Contains(t.Repaired, l.Tx)
+	}
+	return rows
+}
+
+func (s *session) FindLosses(
+	ctx context.Context, g audit.Group, ids []string,
+) ([]audit.Loss, error) {
+	v, err := s.Read(ctx, "FindLosses")
+	isListed, isWithdrawn := byKey(g, ids...), byKey(g.Withdrawn(), ids...)
+	return filter(v.Losses(), func(l audit.Loss) bool {
+		return isListed(l.Receipt) || isWithdrawn(l.Receipt)
+	}), err
+}
+
+func (s *session) PageLosses(
+	ctx context.Context, g audit.Group, from, before int64, after string, limit int,
+) ([]audit.Loss, error) {
+	v, err := s.Read(ctx, "PageLosses")
+	page := filter(v.Losses(), func(l audit.Loss) bool {
+		return l.Group == g && l.At >= from && l.At < before && l.Tx > after
+	})
+	slices.SortFunc(page, func(a, b audit.Loss) int { return strings.Compare(a.Tx, b.Tx) })
+	return page[:min(limit, len(page))], err
+}
+
+func (s *session) LossGroups(ctx context.Context) (groups []audit.Group, err error) {
+	v, err := s.Read(ctx, "LossGroups")
+	for _, l := range v.Lost {
+		groups = append(groups, l.Group)
+	}
+	return groups, err
+}
+
+func (s *session) Anchor(ctx context.Context) (audit.Anchor, error) {
+	v, err := s.Read(ctx, "Anchor")
+	if v.AreAbsent {
+		return audit.Anchor{}, audit.ErrNoTables
+	}
+	return v.Anchor, cmp.Or(err, v.AnchorErr)
+}
+
+func (s *session) AddAnchor(ctx context.Context) error {
+	now, err := s.Now(ctx)
+	if err != nil {
+		return err
+	}
+	return s.write(ctx, "AddAnchor", func(t *Tables) {
+		if errors.Is(t.AnchorErr, audit.ErrNoAnchor) {
+			t.Anchor.At, t.AnchorErr = now, nil
+		}
+	})
+}
+
 func (s *session) Unrepaired(ctx context.Context, cluster string) (int, error) {
 	v, err := s.Read(ctx, "Unrepaired")
 	return len(v.unrepaired(cluster)), err
@@ -252,7 +313,9 @@ func (s *session) AddLosses(ctx context.Context, losses []audit.Loss) error {
 
 func (s *session) DeleteLosses(ctx context.Context, g audit.Group, ids []string) error {
 	return s.write(ctx, "DeleteLosses", func(t *Tables) {
-		t.Lost = filter(t.Lost, func(l audit.Loss) bool { return !byKey(g, ids...)(l.Receipt) })
+		t.Lost = filter(t.Lost, func(l audit.Loss) bool {
+			return !byKey(g, ids...)(l.Receipt) || !g.IsWithdrawn() && slices.Contains(t.Repaired, l.Tx)
+		})
 	})
 }
 
