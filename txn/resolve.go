@@ -136,6 +136,10 @@ func listDoubts(ctx context.Context, options indoubt.Options) ([]Doubt, error) {
 // operator chooses differently. After a failure, call Finish again. All participants must respond;
 // use Retired for one that is permanently gone.
 //
+// Finish first reads the participants' receipts, even without Config.Receipts. If they show that
+// the transaction has committed, it commits without asking. If they show that a writer has not
+// committed and never will, it refuses a choice to commit, and changes nothing.
+//
 // A client without Config.Servers assumes that the servers of a Paxos Commit transaction are
 // permanently gone, and asks choose.
 //
@@ -184,7 +188,9 @@ func (c *Client) finish(
 	}
 	switch {
 	case isHeuristic || errors.Is(err, ErrForgotten) && len(found.XIDs) > 0:
-		return completeHeuristically(ctx, c.databases, scan, found, choose)
+		return completeHeuristically(ctx, c.databases, scan, found, func(d Doubt) (bool, error) {
+			return c.chooseByReceipts(ctx, found, d, choose)
+		})
 	case err != nil && !errors.Is(err, ErrAborted):
 		return err
 	}

@@ -1,0 +1,47 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"paxoscommit/core"
+	"paxoscommit/txn/internal/indoubt"
+)
+
+// chooseByReceipts returns a heuristic decision that does not contradict the receipts. A rollback
+// would split a transaction that has one (mutant finish-ignores-receipts), and a commit would split
+// one that a writer lacks (mutant finish-commits-without-writer).
+func (c *Client) chooseByReceipts(
+	ctx context.Context, found *indoubt.Candidate, d Doubt, choose func(Doubt) (bool, error),
+) (commit bool, err error) {
+	var e evidence
+	var prepared core.Set
+	for s := found.Participants; s != 0; s &= s - 1 {
+		num := s.First()
+		if _, ok := found.XIDs[num]; ok {
+			prepared = prepared.With(num)
+			continue
+		}
+		if failure := c.readEvidence(ctx, found.Tx, found.Participants, num, &e); failure != nil {
+			err = errors.Join(err, fmt.Errorf("txn: database %d may have its receipt; try again once "+
+				"this user can read the schema paxoscommit there: %w", num, failure))
+		}
+	}
+	if e.committed|e.listed != 0 {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if commit, err = choose(d); err != nil {
+		return false, err
+	}
+	if commit && e.read != 0 && e.exempt == 0 { // one without receipts may have committed
+		if absent := c.auditor.FindAbsentWriters(ctx, found.ID(), prepared); absent != 0 {
+			return false, fmt.Errorf("txn: database %d is a writer, and has neither a branch nor a "+
+				"receipt, so a commit would split the transaction: roll it back", absent.First())
+		}
+	}
+	return commit, nil
+}
