@@ -5,40 +5,30 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
-	"paxoscommit/core"
-	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn"
+	"paxoscommit/txn/internal/audit"
 )
 
-var errNotRetired = errors.New("not retired")
-
 // audit lists the branches that the databases have lost. It shows the rows of earlier audits even
-// if its own fails.
+// if its own is incomplete.
 func (c *command) audit(ctx context.Context) (int, error) {
 	up, down := reachable(ctx, c.databases)
-	err := c.runAudit(ctx, up)
-	if errors.Is(err, errUnknownCluster) && len(down) == 0 || errors.Is(err, errNotRetired) {
-		return exitUsage, err
+	request := audit.Request{Since: c.since}
+	auditErr := c.runAudit(audit.WithRequest(ctx, &request), up)
+	switch {
+	case errors.Is(auditErr, errNotRetired):
+		return exitUsage, auditErr
+	case len(down) > 0: // readLosses reports those; the audit would advise to retire them
+		auditErr = nil
+	case errors.Is(auditErr, errUnknownCluster):
+		return exitUsage, auditErr
 	}
-	var errs []error
-	losses := []loss{}
-	for _, db := range c.databases {
-		found, err := []loss(nil), down[db.number]
-		if err == nil {
-			found, err = db.losses(ctx, c.config.Cluster)
-		}
-		if err != nil {
-			errs = append(errs, fmt.Errorf("txn: cannot read database %d: %w", db.number, err))
-		}
-		losses = append(losses, found...)
-	}
-	if err != nil && len(down) == 0 { // or it would advise to retire a database that is only down
-		errs = append(errs, fmt.Errorf("txn: %s", strings.TrimPrefix(err.Error(), "txn: ")))
-	}
-	err = errors.Join(errs...)
-	report := newAuditReport(losses, err)
+	losses, readErr := c.readLosses(ctx, down)
+	incomplete := errors.Join(auditErr, readErr)
+
+	report := newAuditReport(losses, incomplete)
+	report.setPeriod(request.Oldest, request.Newest)
 	write := report.writeText
 	if c.json {
 		write = report.writeJSON
@@ -46,28 +36,32 @@ func (c *command) audit(ctx context.Context) (int, error) {
 	if err := write(c.out); err != nil {
 		return exitUnknown, err
 	}
-	return report.code, err
+	return report.code, incomplete
+}
+
+// readLosses returns the unrepaired rows of all databases, and an error for each that is down or
+// cannot be read.
+func (c *command) readLosses(ctx context.Context, down map[int]error) ([]loss, error) {
+	all := []loss{} // not null in JSON
+	var failures []error
+	for _, db := range c.databases {
+		var rows []loss
+		err := down[db.number]
+		if err == nil {
+			rows, err = db.losses(ctx, c.config.Cluster)
+		}
+		if err != nil {
+			failures = append(failures, fmt.Errorf("txn: cannot read database %d: %w", db.number, err))
+		}
+		all = append(all, rows...)
+	}
+	return all, errors.Join(failures...)
 }
 
 // runAudit calls Client.Audit. If no database has receipts it opens no client, and writes nothing.
 func (c *command) runAudit(ctx context.Context, up []database) error {
-	if len(up) == 0 {
-		return errors.New("no database responds")
-	}
-	hasReceipts := false
-	for _, db := range up {
-		ok, err := db.hasTable(ctx, "receipt")
-		if err == nil {
-			err = c.checkRetired(ctx, db)
-		}
-		if err != nil {
-			return fmt.Errorf("database %d: %w", db.number, err)
-		}
-		hasReceipts = hasReceipts || ok
-	}
-	if !hasReceipts {
-		return errors.New("no database has a table paxoscommit.receipt that this user may read: " +
-			"only services with Config.Receipts can be audited")
+	if err := c.checkAuditable(ctx, up); err != nil {
+		return err
 	}
 	// The audit needs no servers, and must not tell them that a database is retired.
 	if len(c.retired) > 0 || !c.serversAccept(ctx) {
@@ -78,56 +72,42 @@ func (c *command) runAudit(ctx context.Context, up []database) error {
 		return err
 	}
 	defer client.Close(ctx) //nolint:errcheck // it has begun no transaction
-	var opened []int
-	for _, s := range client.DatabaseStats() {
-		opened = append(opened, s.Number)
-	}
 	_, err = client.Audit(ctx)
-	for _, db := range up {
-		if !slices.Contains(opened, db.number) { // the real one may have receipts that all others lack
-			return errors.Join(fmt.Errorf("database %d does not know cluster %q: correct or remove "+
-				"its line, or start a service that uses it", db.number, c.config.Cluster), err)
-		}
-	}
-	return err
+	return errors.Join(c.checkAllOpened(client, up), err)
 }
 
-// parseRetired parses the value of --retired.
-func (c *command) parseRetired(text string) error {
-	for _, field := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' }) {
-		number, err := strconv.Atoi(field)
-		if err != nil || number < 1 || number > core.MaxRMs {
-			return fmt.Errorf("--retired: invalid database number %q: want 1 to %d", field, core.MaxRMs)
+// checkAuditable returns an error unless a database has the table of receipts, and all agree with
+// --retired.
+func (c *command) checkAuditable(ctx context.Context, up []database) error {
+	hasReceipts := false
+	for _, db := range up {
+		hasTable, err := db.hasTable(ctx, "receipt")
+		if err == nil {
+			err = c.checkRetired(ctx, db)
 		}
-		if slices.ContainsFunc(c.databases, func(db database) bool { return db.number == number }) {
-			return fmt.Errorf("database %d is in both --retired and --databases", number)
+		if err != nil {
+			return fmt.Errorf("txn: database %d: %w", db.number, err)
 		}
-		c.retired = append(c.retired, number)
+		hasReceipts = hasReceipts || hasTable
+	}
+	if !hasReceipts {
+		return errors.New("txn: no database has a table paxoscommit.receipt that this user may read: " +
+			"only services with Config.Receipts can be audited")
 	}
 	return nil
 }
 
-// checkRetired fails if db still keeps decisions for a database of --retired. txn.Open would give
-// them up, which only retire may do, after its confirmation.
-func (c *command) checkRetired(ctx context.Context, db database) error {
-	if len(c.retired) == 0 {
-		return nil
-	}
-	var cluster, members string
-	var waiting uint8
-	err := db.scan(ctx, "source", "select distinct cluster, members from paxoscommit.source", func() {
-		for field := range strings.FieldsSeq(members) {
-			number, _, _ := rm.ParseParticipant(field)
-			if cluster == c.config.Cluster && slices.Contains(c.retired, int(number)) {
-				waiting = number
-			}
+// checkAllOpened returns an error if the client has left out a database that is not of the cluster.
+// The right database of that number may have receipts that all others lack.
+func (c *command) checkAllOpened(client *txn.Client, up []database) error {
+	opened := client.DatabaseStats()
+	for _, db := range up {
+		if !slices.ContainsFunc(opened, func(s txn.DatabaseStats) bool { return s.Number == db.number }) {
+			return fmt.Errorf("txn: database %d does not know cluster %q: correct or remove its line, "+
+				"or start a service that uses it", db.number, c.config.Cluster)
 		}
-	}, &cluster, &members)
-	if waiting != 0 {
-		return fmt.Errorf("it keeps decisions for database %d, which is %w: see "+
-			"docs/operations/retire-database.md", waiting, errNotRetired)
 	}
-	return err
+	return nil
 }
 
 // hasSwallowedAudit tells "--cluster $UNSET audit" from a cluster that is named audit.

@@ -3,6 +3,7 @@ package doubtscmd
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -28,7 +29,7 @@ func TestAuditVerdicts(t *testing.T) {
 		isComplete bool
 		want       string
 	}{
-		{nil, nil, exitDone, true, "^ok: .*\n$"},
+		{nil, nil, exitDone, true, "^ok: .*\ncovered: no transaction.*\n$"},
 		{nil, down, exitUnknown, false, "^unknown: the audit is incomplete.*\nnext: "},
 		{[]loss{gap}, nil, exitUnknown, false, "\"\nunknown: periods.*: 1\nnext: "},
 		{[]loss{lost}, nil, exitDoubts, true, "café.*\nsplit: .*: 1\nnext: "},
@@ -117,14 +118,23 @@ func TestAuditListsLostBranches(t *testing.T) {
 	unrelated := "\n3 " + strings.Replace(s.URL(), "/postgres?", "/unrelated?", 1)
 	require.Contains(t, run(exitUnknown, both+unrelated, "audit"), "3 does not know cluster")
 
+	require.Contains(t, run(exitUsage, both, "--since 1h"), "--since is only for audit")
+	run(exitUsage, both, "audit --since=-1h")
+	for i := range all { // so that the final cursors pass the receipts before they are lost
+		exec(i, fmt.Sprint("update paxoscommit.receipt set at = at - ", 20*time.Minute.Microseconds()))
+	}
+	require.Regexp(t, `ok: .*\ncovered: .* from \S+Z to \S+Z\n`, run(exitDone, both, "audit"))
 	for i, id := range ids {
 		exec(i, "delete from paxoscommit.receipt where tx = '"+id+"'")
 	}
 	do("insert into paxoscommit.lost values ('1_3', now(), 1, '', false, 'dev2 1=0 2=0')")
 	var report auditReport
-	text := run(exitDoubts, both, "audit --json")
+	run(exitDone, both, "audit --since 1m")
+	text := run(exitDoubts, both, "audit --json --since 2h")
 	require.NoError(t, json.Unmarshal([]byte(text[strings.Index(text, `{"`):]), &report), text)
 	require.Len(t, report.Lost, 2)
+	require.Equal(t, report.Lost[0].At[:19]+"Z", report.OldestReceipt)
+	require.Equal(t, report.Lost[1].At[:19]+"Z", report.NewestReceipt)
 	for i, l := range report.Lost {
 		require.Equal(t, loss{i + 1, ids[i], l.At, 2 - i, hostileNote}, l)
 		at, err := time.Parse(time.RFC3339, l.At)

@@ -16,6 +16,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"paxoscommit/internal/cli"
 	"paxoscommit/txn"
@@ -43,6 +44,7 @@ type command struct {
 	json, commit, rollback, lostServers, yes bool
 	retiring                                 int   // the number of the lost database, or 0
 	retired                                  []int // of --retired
+	since                                    time.Duration
 }
 
 // Run executes the command line args, and returns the exit code. name is the command's name in the
@@ -67,6 +69,8 @@ func (c *command) run(ctx context.Context, args []string) int {
 			code, err = c.audit(ctx)
 		case len(c.retired) > 0:
 			err = errors.New("--retired is only for audit")
+		case c.since != 0:
+			err = errors.New("--since is only for audit")
 		case len(words) == 0 && c.hasSwallowedAudit(ctx):
 			err = errors.New("--cluster has no value: is its variable set?")
 		case len(words) == 0:
@@ -126,6 +130,8 @@ func (c *command) parse(ctx context.Context, args []string) (words []string, err
 		"with finish: the data directories of the cluster's servers are permanently lost")
 	flags.StringVar(&retired, "retired", "",
 		"with audit: comma-separated numbers of retired databases")
+	flags.DurationVar(&c.since, "since", 0,
+		"with audit: check the receipts of this period again, such as 36h")
 	flags.BoolVar(&c.yes, "yes", false, "with retire: do not ask for confirmation")
 	words, err = parseInterspersed(flags, args)
 	if errors.Is(err, flag.ErrHelp) {

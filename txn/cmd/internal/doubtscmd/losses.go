@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"text/tabwriter"
+	"time"
 	"unicode"
 	"unicode/utf16"
 
@@ -83,6 +84,10 @@ type auditReport struct {
 	Lost     []loss `json:"lost"`
 	Error    string `json:"error,omitempty"`
 
+	// The period that the verdict covers, in RFC 3339. Each time is by its database's clock.
+	OldestReceipt string `json:"oldest_receipt,omitempty"`
+	NewestReceipt string `json:"newest_receipt,omitempty"`
+
 	gaps, code int
 }
 
@@ -108,6 +113,14 @@ func newAuditReport(losses []loss, err error) auditReport {
 	return r
 }
 
+// setPeriod takes microseconds since 1970, or 0 if the audit has seen no receipt.
+func (r *auditReport) setPeriod(oldest, newest int64) {
+	if newest != 0 {
+		r.OldestReceipt = time.UnixMicro(oldest).UTC().Format(time.RFC3339)
+		r.NewestReceipt = time.UnixMicro(newest).UTC().Format(time.RFC3339)
+	}
+}
+
 // writeText quotes the notes, which may hold the input of an application's users.
 func (r auditReport) writeText(out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
@@ -124,14 +137,22 @@ func (r auditReport) writeText(out io.Writer) error {
 		fmt.Fprintf(w, "split: lost branches to repair: %d\n", n)
 	}
 	if r.gaps > 0 {
-		fmt.Fprintf(w, "unknown: periods that cannot be audited (rows unknown-...): %d\n", r.gaps)
+		fmt.Fprintf(w, "unknown: periods or transactions to compare (rows unknown-...): %d\n", r.gaps)
 	}
 	if r.Error != "" {
-		fmt.Fprintln(w, "unknown: the audit is incomplete, so it may have missed losses")
+		fmt.Fprintln(w, "unknown: the audit is incomplete, so rows may be missing or outdated")
 	}
 	if r.code == exitDone {
 		fmt.Fprintln(w, "ok: all receipts in these databases are audited, and no loss is unrepaired")
-	} else {
+	}
+	switch {
+	case r.NewestReceipt != "":
+		fmt.Fprintf(w, "covered: only transactions with receipts, from %s to %s\n",
+			r.OldestReceipt, r.NewestReceipt)
+	case r.code == exitDone:
+		fmt.Fprintln(w, "covered: no transaction, because no receipt is retained")
+	}
+	if r.code != exitDone {
 		fmt.Fprintf(w, "next: follow %s, and run this command again\n", failoverGuide)
 	}
 	return w.Flush()
