@@ -74,15 +74,16 @@ type Config struct {
 	LockTimeout time.Duration
 
 	// MaxAttempts is how many times Do and Run try a transaction that fails with a deadlock, a lock
-	// timeout or a serialization failure. 1 disables retries. Below 10, the last attempt keeps its
-	// LockTimeout too. 0 means 10.
+	// timeout or a serialization failure, or that aborts because it has exceeded Grace or AnswerTime.
+	// 1 disables retries. Below 10, the last attempt keeps its LockTimeout too. 0 means 10.
 	MaxAttempts int
 
 	// Receipts turns on the detection of transactions that a failover or a restore has split, and is
 	// the retention of their receipts: at least an hour, and more than the age of any backup that you
-	// may restore. Each branch that writes then inserts one more row. The client audits those rows on
-	// one more connection to each database, and lists lost branches in the table paxoscommit.lost.
-	// 0 means off. See docs/operations/failover.md.
+	// may restore. If a transaction writes to several SQL databases, each of those branches then
+	// inserts one more row, and so does a lone writer whose decision is in another database. The
+	// client audits those rows on one more connection to each database, and lists lost branches in
+	// the table paxoscommit.lost. 0 means off. See docs/operations/failover.md.
 	Receipts time.Duration
 
 	// Hooks observe each phase of a commit, each retry and each recovery, for tracing and metrics.
