@@ -69,6 +69,19 @@ func TestMutantsAreKilled(t *testing.T) {
 	}
 }
 
+func TestWitnessesHoldWithoutTheirMutants(t *testing.T) {
+	files, err := filepath.Glob("testdata/*.schedule")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		_, err := Find(strings.TrimSuffix(filepath.Base(file), ".schedule"))
+		require.NoError(t, err)
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		fuzz.Regress(t, string(text))
+	}
+}
+
 // A trial runs the checkers against one mutant.
 type trial struct {
 	*testing.T
@@ -93,15 +106,22 @@ func (h *trial) command(stdin, dir, program string, args ...string) (text string
 	return string(out), code
 }
 
-// campaign returns the property that a random campaign finds violated, or "".
+// campaign returns the property that a random campaign finds violated, or "". A mutant that
+// campaigns kill only by luck has a witness schedule in testdata, which is replayed instead.
 func (h *trial) campaign() (property string) {
 	program, err := h.mutant.Build(h.Context(), h.root, h.dir, "./cmd/paxoscommit")
 	require.NoError(h, err)
 	saved := program + ".schedule"
-	out, code := h.command("", h.dir, program, append([]string{
+	args := append([]string{
 		"fuzz", "--workers", "1", "--protocol", h.mutant.Protocol, "--runs", strconv.Itoa(h.runs),
 		"--save", saved,
-	}, h.mutant.With...)...)
+	}, h.mutant.With...)
+	if witness, err := os.ReadFile(filepath.Join("testdata", h.mutant.ID+".schedule")); err == nil {
+		require.NoError(h, os.WriteFile(saved, witness, 0o600))
+		args = []string{"replay", saved}
+	}
+	out, code := h.command("", h.dir, program, args...)
+	require.False(h, args[0] == "replay" && code != 1, "the witness no longer kills it: %s", out)
 	result, _, _ := strings.Cut(out, "\n")
 	if code == 0 {
 		h.Logf("%s: %s: %s", h.mutant.ID, result, h.mutant.Title)
