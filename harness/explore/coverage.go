@@ -118,10 +118,10 @@ func (f *Follower) Start() {
 }
 
 // Allows reports whether the model permits an action that is enabled in the World. The model has
-// bounded faults, and drops only messages between nodes.
+// bounded faults, and an older space lacks the loss of a stranded request.
 func (f *Follower) Allows(a *harness.Action) bool {
 	if a.Type == harness.Drop {
-		return f.c.model.between(&a.Msg)
+		return !f.c.space.keepsStranded || f.c.model.between(&a.Msg)
 	}
 	c := budgetOf(a)
 	return f.left || c == free || f.state.left[c] > 0
@@ -131,8 +131,14 @@ func (f *Follower) Allows(a *harness.Action) bool {
 // phase does, the run has left the model, and its later actions are ignored. The error wraps
 // ErrOutside.
 func (f *Follower) Took(a harness.Action) error {
-	if f.left || a.Type == harness.Drop || a.Type == harness.Duplicate || a.Type == harness.Settle {
-		return nil // drops and duplicates do not change the set of sent messages
+	switch {
+	case f.left, a.Type == harness.Settle:
+		return nil
+	case a.Type == harness.Duplicate, a.Type == harness.Drop && f.c.model.between(&a.Msg):
+		return nil // the set of sent messages stays the same
+	case a.Type == harness.Drop && f.c.space.keepsStranded:
+		f.left = true
+		return nil
 	}
 	step, ok := f.step(&a)
 	if !ok {

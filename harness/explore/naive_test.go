@@ -107,7 +107,11 @@ func (x *naive) actions(w *harness.World, sent []core.Message) []harness.Action 
 	var list []harness.Action
 	for _, a := range w.Enabled(nil) {
 		switch a.Type {
-		case harness.Settle, harness.Drop, harness.Duplicate, harness.Cut:
+		case harness.Settle, harness.Duplicate, harness.Cut:
+		case harness.Drop:
+			if a.Msg.To.Kind == core.Resource {
+				list = append(list, a)
+			}
 		default:
 			list = append(list, a)
 		}

@@ -112,10 +112,10 @@ func (r *rerun) sync(s *state) {
 
 // loseAll drops every message in flight between nodes.
 func (r *rerun) loseAll() {
-	for {
-		a, ok := r.world.Choose(harness.Drop, 0)
-		if !ok || !r.do(a) {
-			return
+	for _, msg := range slices.Clone(r.world.InFlight()) {
+		if r.m.between(&msg) {
+			msg.Members = 0
+			r.do(harness.Action{Type: harness.Drop, Msg: msg})
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestCountsOfOneCoordinator(t *testing.T) {
 		{twophase.Protocol{}, Size{RMs: 1}, 22, 24, 15},
 		{twophase.Protocol{}, Size{RMs: 2}, 55, 71, 26},
 		{twophase.Protocol{}, Size{RMs: 2, Timeouts: 1}, 326, 509, 29},
-		{twophase.Protocol{}, Size{RMs: 1, Takeovers: 1, Crashes: 1}, 213, 302, 22},
+		{twophase.Protocol{}, Size{RMs: 1, Takeovers: 1, Crashes: 1}, 219, 311, 22},
 		{twophase.Protocol{}, Size{RMs: 2, Takeovers: 1, Refusals: 1}, 374, 467, 26},
 		{threephase.Protocol{}, Size{RMs: 2}, 74, 93, 30},
 		{threephase.Protocol{}, Size{RMs: 1, Timeouts: 1}, 79, 107, 21},
