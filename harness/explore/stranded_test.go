@@ -44,6 +44,8 @@ func (c *acksEarlyTM) OnMessage(tx *protocol.Tx, m core.Message) {
 	c.isAcked = c.isAcked || m.Type == core.MsgDone
 	if !c.isAcked || m.From.Kind == core.Client {
 		tx.Send(m.From, core.Message{Type: core.OutcomeMsg(c.outcome)})
+	} else {
+		tx.Send(m.From, core.Message{Type: msgStop})
 	}
 }
 
@@ -51,9 +53,15 @@ func (*acksEarlyTM) OnTimer(*protocol.Tx, core.TimerKind) {}
 
 func (c *acksEarlyTM) OnRecord(_ *protocol.Tx, r core.Record) { c.outcome = r.Val }
 
-var theTM = core.Role{Kind: core.TM, ID: 1}
+var (
+	msgStop = core.Own[core.MsgType]("Stop")
+	theTM   = core.Role{Kind: core.TM, ID: 1}
+)
 
-type acksEarlyRM struct{ client core.Role }
+type acksEarlyRM struct {
+	client core.Role
+	vote   core.Value
+}
 
 func (p *acksEarlyRM) OnMessage(tx *protocol.Tx, m core.Message) {
 	switch m.Type {
@@ -61,18 +69,25 @@ func (p *acksEarlyRM) OnMessage(tx *protocol.Tx, m core.Message) {
 		p.client = m.From
 		tx.Send(tx.Database(), core.Message{Type: core.MsgPrepare})
 	case core.MsgVote, core.MsgFound:
-		tx.Send(theTM, core.Message{Type: core.MsgVote, Val: m.Val})
+		p.vote = m.Val
+		p.OnTimer(tx, core.TimerRetry)
 	case core.MsgCommit, core.MsgAbort:
 		tx.Send(tx.Database(), m)
 		tx.Send(p.client, m)
+		tx.Disarm(core.TimerRetry)
 		if m.Type == core.MsgCommit {
 			tx.Send(theTM, core.Message{Type: core.MsgDone})
 		}
+	case msgStop:
+		tx.Disarm(core.TimerRetry)
 	default:
 	}
 }
 
-func (*acksEarlyRM) OnTimer(*protocol.Tx, core.TimerKind) {}
+func (p *acksEarlyRM) OnTimer(tx *protocol.Tx, _ core.TimerKind) {
+	tx.Send(theTM, core.Message{Type: core.MsgVote, Val: p.vote})
+	tx.Arm(core.TimerRetry, core.Await{Kind: core.TM, IDs: core.SetOf(1)})
+}
 
 func (*acksEarlyRM) OnRecord(*protocol.Tx, core.Record) {}
 
