@@ -90,6 +90,14 @@ groups:
           summary: The servers of cluster {{ $labels.cluster }} need more memory for their ID ranges.
           runbook: docs/operations/monitor.md
 
+      - alert: PaxosCommitBallotsRunningOut
+        # A tenth of 2^32. The counter never falls, so raise the threshold to acknowledge the alert.
+        expr: max by (cluster) (paxoscommit_highest_ballot) > 430000000
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.cluster }} is using up its ballot numbers.
+          runbook: docs/operations/monitor.md
+
   # Services that use txn, with the collector of txn/telemetry/txnprom. See
   # docs/transactions/observability.md.
   - name: paxoscommit-services

@@ -159,6 +159,21 @@ tests:
               summary: The servers of cluster shop need more memory for their ID ranges.
               runbook: docs/operations/monitor.md
 
+  - name: a long outage uses up ballots
+    interval: 1m
+    input_series:
+      - {series: 'paxoscommit_highest_ballot{cluster="shop",server="1"}', values: 425000000+1000000x10}
+      - {series: 'paxoscommit_highest_ballot{cluster="shop",server="2"}', values: 5x10}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: PaxosCommitBallotsRunningOut, exp_alerts: []}
+      - eval_time: 6m
+        alertname: PaxosCommitBallotsRunningOut
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop}
+            exp_annotations:
+              summary: Cluster shop is using up its ballot numbers.
+              runbook: docs/operations/monitor.md
+
   - name: recovery of a service fails from the third minute on
     interval: 1m
     input_series:

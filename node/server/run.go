@@ -32,6 +32,7 @@ func Run(ctx context.Context, c Config) error {
 		cluster: c.Cluster, id: c.ID, servers: len(c.Servers), syncs: &s.syncs,
 		status: func() link.Status { return s.status(ctx) }, watchdog: &s.watchdog,
 		idRanges: func() uint64 { return s.members.NumRanges() }, checkIncoming: s.checkIncoming,
+		highestBallot: s.highestBallot.Load,
 	})
 	result := make(chan error, 1)
 	go func() { result <- s.run(ctx) }()

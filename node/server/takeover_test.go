@@ -3,6 +3,8 @@
 package server
 
 import (
+	"regexp"
+	"strconv"
 	"testing"
 	"time"
 
@@ -61,5 +63,40 @@ func TestTakeoverAllowsForLatestSync(t *testing.T) {
 		elapse(link.MaxSync)
 		resumeNext()
 		require.Equal(t, 1, c.peers[3].countBallots(2*link.MaxSync))
+	})
+}
+
+// docs/operations/monitor.md derives the time to exhaustion from this rate.
+func TestMetricShowsTheBallotsThatAnOutageUses(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		ballot := func() int {
+			_, text := get(c.config.Monitor, "/metrics")
+			match := regexp.MustCompile(`\npaxoscommit_highest_ballot\{.*\} (\d+)`).FindStringSubmatch(text)
+			require.NotNil(t, match, text)
+			n, err := strconv.Atoi(match[1])
+			require.NoError(t, err)
+			return n
+		}
+		c.config.Monitor = &Monitor{}
+		c.start()
+		require.Zero(t, ballot())
+		c.peers[1].setDown(true)
+		c.peers[3].setDown(true)
+		const open, seconds = 5, 200
+		client := c.connect(c.hello(oldRange))
+		for seq := range uint32(open) {
+			client.send(queryMsg(txIn(oldRange, seq+1)))
+		}
+		elapse(seconds * time.Second)
+		used := ballot()
+		t.Log(used, "ballots")
+		require.Greater(t, used, 3*open)
+		require.LessOrEqual(t, used, 2*open*seconds)
+
+		c.peers[3].setDown(false)
+		c.config.Monitor = &Monitor{}
+		c.restart()
+		require.GreaterOrEqual(t, ballot(), used, "the counter is durable")
 	})
 }
