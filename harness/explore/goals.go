@@ -13,9 +13,9 @@ import (
 // reaches is a violation only if the budgets cannot be the cause. For example, group commit needs a
 // timeout, so a model without one is merely vacuous.
 func (m *model) judgeGoals(r *Report) {
-	mayRefuse, mayTimeOut := m.spent[refusal].Load(), m.spent[timeout].Load()
+	may := func(b budget) bool { return m.activity.mostSpent(b) > 0 }
 	untested := map[string]bool{
-		aborted: !mayRefuse && !m.spent[takeover].Load(), subset: !mayTimeOut, tooLate: !mayTimeOut,
+		aborted: !may(refusal) && !may(takeover), subset: !may(timeout), tooLate: !may(timeout),
 	}
 	r.Results = slices.DeleteFunc(r.Results, func(f mc.Finding) bool {
 		return f.Verdict == mc.Violated && untested[f.Property]

@@ -5,7 +5,8 @@ package explore
 // constant, so the set of sent messages only grows. An action therefore lies on no cycle if it
 // leaves a component, or if it is a reply, which Actions lists only if it sends something new.
 func (m *model) Advances(s state, a step) bool {
-	return a.isReply(&s) || m.part(a.next).component != m.part(s.parts[a.node]).component
+	return a.isReply(&s) || m.onlyRetries(&s, &a) ||
+		m.part(a.next).component != m.part(s.parts[a.node]).component
 }
 
 // findComponents labels the strongly connected components of the local transitions that spend no

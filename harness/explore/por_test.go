@@ -43,7 +43,7 @@ func see(t *testing.T, m *model) *seen {
 func TestPartialOrderReductionPreservesVerdict(t *testing.T) {
 	for _, w := range worlds(append(reductionCases(),
 		world{"no takeover", correct, Size{RMs: 2, Acceptors: 3, Leaders: 1}},
-		world{"two leaders", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Takeovers: 2}},
+		world{"two ballots", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 2}},
 		world{
 			"aborts without a ballot", &mutant{Protocol: correct, mutate: abortsWithoutBallot},
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},

@@ -20,7 +20,7 @@ func prepare(c *Config, o *mc.Options) (*model, error) {
 		return nil, err
 	}
 	m := emptyModel(c)
-	if c.Unreduced {
+	if c.Unreduced || c.variant.Lazy {
 		return m, nil
 	}
 	most := uint64(maxPreparedBytes)

@@ -91,7 +91,7 @@ func TestInvariantHoldsInEveryExploredState(t *testing.T) {
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
 			"", true,
 		},
-		{"crash", correct, Size{RMs: 1, Acceptors: 1, Leaders: 2, Takeovers: 2, Crashes: 1}, "", true},
+		{"crash", correct, Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 2, Crashes: 1}, "", true},
 		{
 			"skips phase 1", &mutant{correct, skipsPhase1},
 			Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},

@@ -128,6 +128,9 @@ func (m *model) join(w *harness.World, s *state) {
 	}
 	w.Reset(&m.cfg.Config)
 	w.Join(parts[:m.n])
+	if m.cfg.variant.Patient {
+		w.AssumeOnlyLoss()
+	}
 }
 
 // decided caches the combinations of parts from which every process can decide.

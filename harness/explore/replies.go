@@ -13,6 +13,9 @@ func (a *step) isReply(s *state) bool { return a.action < isLocal && a.next == s
 func (m *model) firstReply(s *state, actions []step) int {
 	first := -1
 	for i := range actions {
+		if m.onlyRetries(s, &actions[i]) {
+			return i
+		}
 		if a := &actions[i]; a.isReply(s) &&
 			(first < 0 || m.receiver[a.action].hash < m.receiver[actions[first].action].hash) {
 			first = i

@@ -23,7 +23,9 @@ var smallModels = [...]struct {
 	{size: Size{RMs: 1, Acceptors: 3}},
 	{size: Size{RMs: 1, Takeovers: 1, Timeouts: 1, Crashes: 1, Refusals: 1}, nonBlocking: true},
 	{size: Size{RMs: 2, Takeovers: 1, Refusals: 1}, nonBlocking: true},
+	{size: Size{RMs: 2, Crashes: 1}, nonBlocking: true},
 	{size: Size{RMs: 2, Takeovers: 1, Crashes: 1, Refusals: 1}},
+	{size: Size{RMs: 2, Acceptors: 3, Takeovers: 1, Refusals: 1}, needsRoles: true}, // the paper's
 	{size: Size{RMs: 1, Acceptors: 3, Takeovers: 2}, needsRoles: true},
 	{size: Size{RMs: 1, Leaders: 2, Takeovers: 2, Timeouts: 1}, needsRoles: true},
 	{size: Size{RMs: 1, Replicas: 3}, needsRoles: true},
@@ -83,6 +85,9 @@ func (s *Series) configs() (list []*Config, rejection error) {
 		if z := &m.size; m.needsRoles &&
 			(z.Acceptors > s.Most.Acceptors || z.Leaders > s.Most.Leaders || z.Replicas > s.Most.Replicas) {
 			continue
+		}
+		if m.nonBlocking && m.size.RMs > 1 && m.size.Crashes > 0 && core.IsRowKeeper(s.Protocol) {
+			continue // it has over a million states
 		}
 		c, err := s.fit(m.size)
 		if err != nil {

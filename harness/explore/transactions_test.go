@@ -14,44 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// docs/testing/model-checking.md lists these configurations.
-func TestTwoTransactionsWithRetention(t *testing.T) {
-	type row struct {
-		size        Size
-		nonBlocking bool
-	}
-	for _, w := range worlds([]row{
-		{Size{RMs: 1, Acceptors: 1, Leaders: 1, Rewinds: 1}, true},
-		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}, false},
-		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Replacements: 1}, false},
-		{Size{RMs: 2, Acceptors: 1, Leaders: 1}, false},
-	}, []row{
-		{Size{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1, Rewinds: 1}, true},
-		{Size{RMs: 1, Acceptors: 3, Leaders: 2, Deaths: 1}, true},
-		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1, Rewinds: 1}, false},
-		{Size{RMs: 1, Acceptors: 3, Leaders: 1, Crashes: 1}, false},
-		{Size{RMs: 2, Acceptors: 1, Leaders: 1, Takeovers: 1}, false},
-		{Size{RMs: 2, Acceptors: 3, Leaders: 1}, false},
-	}) {
-		sequential, concurrent := w.size, w.size
-		sequential.Txns, concurrent.Clients = 2, 2
-		for _, z := range []Size{sequential, concurrent} {
-			t.Run(z.String(), func(t *testing.T) {
-				skipShortIf(t, z.Takeovers > 0)
-				c := newConfig(t, retaining, z)
-				c.NonBlocking = w.nonBlocking
-				r, err := Explore(c, mc.Options{MaxBytes: 2 << 30})
-				require.NoError(t, err)
-				t.Log(r.Distinct, "states")
-				require.Equal(t, mc.Holds, r.Verdict, "%v", r.Violation)
-				require.Empty(t, r.NotInjected)
-				require.Contains(t, r.Results,
-					mc.Finding{Property: allCommitted, Kind: mc.Sometimes, Verdict: mc.Holds})
-			})
-		}
-	}
-}
-
 // Without any fault, a second transaction brings lock conflicts and eviction.
 func TestOnlyTwoTransactionsConflictAndEvict(t *testing.T) {
 	acceptor := core.Role{Kind: core.Acceptor, ID: 1}

@@ -1,7 +1,6 @@
 package explore
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -17,69 +16,97 @@ var modelChecked = []checker.Property{
 	checker.Linearizability, checker.NonBlocking, checker.Contract, checker.Invariant,
 }
 
-// Unchecked lists what none of the explored models of one protocol covers, each with the flag that
-// adds it.
-//
-// Not for users: only this module needs it, and it may change.
-func Unchecked(models []Result) (gaps []string) {
-	lacks := func(has func(Result) bool) bool { return !slices.ContainsFunc(models, has) }
-	_, most := models[0].Protocol.Limits()
-	for _, g := range []struct {
-		applies bool
-		has     func(Result) bool
-		text    string
-	}{
-		{
-			most.RMs > 1, func(m Result) bool { return m.Layout.RMs > 1 },
-			"a second participant: add --rms 2",
-		},
-		{
-			most.RMs > 2, func(m Result) bool { return m.Layout.RMs > 2 },
-			"a third participant: add --rms 3",
-		},
-		{
-			most.Acceptors > 2, func(m Result) bool { return m.Layout.Acceptors > 2 },
-			"a quorum that leaves out an acceptor: add --acceptors 3",
-		},
-		{
-			most.Replicas > 2, func(m Result) bool { return m.Layout.Replicas > 2 },
-			"a quorum that leaves out a replica: add --replicas 3",
-		},
-		{
-			most.Leaders > 1, func(m Result) bool { return m.Layout.Leaders > 1 },
-			"competing leaders: add --leaders 2",
-		},
-		{
-			most.Registrars > 0, func(m Result) bool { return m.Layout.Registrars > 0 },
-			"participants that join: add --registrars 1",
-		},
-		{
-			true, func(m Result) bool { return len(m.Txns) > 1 },
-			"a second transaction: add --txns 2 or --clients 2",
-		},
-		{true, func(m Result) bool { return m.NonBlocking }, "liveness: add --non-blocking"},
-	} {
-		if g.applies && lacks(g.has) {
-			gaps = append(gaps, g.text)
-		}
-	}
-	for b := takeover; b < numBudgets; b++ {
-		if lacks(func(m Result) bool { return *b.in(m.Config) > 0 }) {
-			gaps = append(gaps, uncheckedFault(b, models)...)
-		}
-	}
-	if !lacks(func(m Result) bool { return strings.Contains(m.Report.Reduction, "two-copies") }) {
-		gaps = append(gaps, "more than two identical messages at once inside a node")
-	}
-	return append(gaps, "left to the fuzzer: "+strings.Join(leftToFuzzer(models[0].Protocol), ", "))
+// A gap is a behavior that no explored model has, with the advice that adds it.
+type gap struct {
+	what string
+	advice
 }
 
-// uncheckedFault describes a fault that has no budget, unless the protocol cannot have it.
-func uncheckedFault(b budget, models []Result) (gaps []string) {
-	k, ok := core.As[core.Keeper](models[0].Protocol)
-	if b == replacement && (!ok || k.Keeps() == 0) {
-		return nil
+// Unchecked lists what none of the explored models of one protocol covers. It names the flags that
+// close a gap only if each of these models accepts them.
+//
+// Not for users: only this module needs it, and it may change.
+func Unchecked(models []Result) (lines []string) {
+	for _, g := range slices.Concat(sizeGaps(models), faultGaps(models)) {
+		a, ok := g.fit(models)
+		switch flags := a.flags(models); {
+		case !ok:
+			lines = append(lines, g.what+": no flag adds it here")
+		case flags == "":
+			lines = append(lines, g.what+": allowed, but in no run")
+		default:
+			lines = append(lines, g.what+": add "+flags)
+		}
 	}
+	isCapped := func(m Result) bool { return strings.Contains(m.Report.Reduction, "two-copies") }
+	if slices.ContainsFunc(models, isCapped) {
+		lines = append(lines, "more than two identical messages at once inside a node")
+	}
+	return append(lines, "left to the fuzzer: "+strings.Join(leftToFuzzer(models[0].Protocol), ", "))
+}
+
+// sizeGaps lists what needs more roles, more transactions or the liveness check.
+func sizeGaps(models []Result) (gaps []gap) {
+	var has Size // the most of any model
+	contenders, takesOver, isLive := 0, false, false
+	for _, m := range models {
+		counts := m.Size().counts()
+		has.EachCount(func(name string, n *int) { *n = max(*n, counts[name]) })
+		has.Txns, contenders = max(has.Txns, len(m.Txns)), max(contenders, m.Report.Contenders)
+		takesOver, isLive = takesOver || m.Report.hasLeaderTimer, isLive || m.NonBlocking
+	}
+	_, most := models[0].Protocol.Limits()
+	keeps := retention(models[0].Protocol)
+	add := func(isMissing bool, what string, z Size) {
+		if isMissing {
+			gaps = append(gaps, gap{what, advice{Size: z}})
+		}
+	}
+	add(most.RMs > 1 && has.RMs == 1, "a second participant", Size{RMs: 2})
+	add(most.RMs > 2 && has.RMs == 2, "a third participant", Size{RMs: 3})
+	add(most.Acceptors > 2 && has.Acceptors < 3, "a quorum that leaves out an acceptor",
+		Size{Acceptors: 3})
+	add(most.Replicas > 2 && has.Replicas < 3, "a quorum that leaves out a replica", Size{Replicas: 3})
+	// A second leader hears of a transaction only when some process times out.
+	add(most.Leaders > 1 && takesOver && contenders < 2, "competing leaders",
+		Size{Leaders: 2, Takeovers: 2, Timeouts: 1})
+	add(most.Leaders > 1 && !takesOver && has.Leaders < 2, "a second leader",
+		Size{Leaders: 2, Timeouts: 1})
+	add(most.Registrars > 0 && has.Registrars == 0, "participants that join", Size{Registrars: 1})
+	add(has.Txns == 1, "a second transaction", Size{Txns: 2})
+	add(keeps < maxTxns && has.Txns <= keeps, "eviction of an outcome", Size{Txns: keeps + 1})
+	if !isLive {
+		gaps = append(gaps, gap{"liveness", advice{nonBlocking: true}})
+	}
+	return gaps
+}
+
+// faultGaps lists the faults that have no budget, unless the protocol cannot have them.
+func faultGaps(models []Result) (gaps []gap) {
+	some := func(has func(Result) bool) bool { return slices.ContainsFunc(models, has) }
+	for b := takeover; b < numBudgets; b++ {
+		g, timers := gap{what: faults[b].action.Kind().Means}, unfiredTimers(b, models)
+		*faults[b].field(&g.Size) = 1
+		switch {
+		case some(func(m Result) bool { return *b.in(m.Config) > 0 }),
+			b == takeover && timers == "", // clients have timers too, but never take over
+			b == replacement && retention(models[0].Protocol) == 0,
+			b == switchover && some(func(m Result) bool { return m.Report.hasRMLog }):
+			continue
+		case timers != "":
+			g.what = "the timer " + timers + " is armed, but cannot fire"
+		case b == death: // it shows mostly in liveness
+			g.nonBlocking = true
+		case b == crash && !models[0].Unreduced: // the bound of fused-sync
+			g.what = "a crash and restart, or a message that overtakes an earlier sync"
+		}
+		gaps = append(gaps, g)
+	}
+	return gaps
+}
+
+// unfiredTimers names the kinds of timer that would spend a budget, or is "".
+func unfiredTimers(b budget, models []Result) string {
 	var timers []string
 	for _, m := range models {
 		for _, kind := range m.Report.Unfired {
@@ -89,34 +116,43 @@ func uncheckedFault(b budget, models []Result) (gaps []string) {
 		}
 	}
 	slices.Sort(timers)
-	for _, name := range slices.Compact(timers) {
-		gaps = append(gaps, fmt.Sprintf("the timer %s is armed, but cannot fire: add --%v 1", name, b))
-	}
-	if gaps == nil && b != takeover { // clients have timers too, but never take over
-		gaps = append(gaps, fmt.Sprintf("%s: add --%v 1", faults[b].action.Kind().Means, b))
-	}
-	if b == death { // a death shows mostly in liveness
-		gaps[0] += " --non-blocking"
-	}
-	return gaps
+	return strings.Join(slices.Compact(timers), " or ")
 }
 
-// leftToFuzzer lists what no flag adds to a model.
+// retention returns how many finished transactions the acceptors of p retain.
+func retention(p core.Protocol) int {
+	if k, ok := core.As[core.Keeper](p); ok {
+		return k.Keeps()
+	}
+	return 0
+}
+
+// leftToFuzzer lists what the simulator can do with p, but no flag adds to a model.
 func leftToFuzzer(p core.Protocol) (names []string) {
+	add := func(applies bool, list ...string) {
+		if applies {
+			names = append(names, list...)
+		}
+	}
 	for _, t := range harness.Faults() {
 		isUnbounded := t == harness.Drop || t == harness.Duplicate || t == harness.Cut
-		if !isUnbounded && budgetOf(&harness.Action{Type: t}) == free {
-			names = append(names, t.Kind().Fault)
-		}
+		add(!isUnbounded && budgetOf(&harness.Action{Type: t}) == free, t.Kind().Fault)
 	}
 	for property := checker.NoProperty + 1; int(property) < checker.NumProperties; property++ {
-		if !slices.Contains(modelChecked, property) {
-			names = append(names, property.String())
-		}
+		add(!slices.Contains(modelChecked, property), property.String())
 	}
-	if len(p.Options()) > 0 {
-		names = append(names, "options")
-	}
-	return append(names, "retry limits", "colocated roles", "requests to other participants",
-		"needless aborts", "leaks", "whole histories")
+	_, most := p.Limits()
+	_, catchesUp := core.As[core.Heir](p)
+	add(len(p.Options()) > 0, "options")
+	add(true, "retry limits", "colocated roles")
+	add(most.RMs > 1, "requests to other participants", "differing participants")
+	add(true, "overdrafts", "MariaDB", "synchronous timing", "extreme sequence numbers")
+	add(most.Leaders+most.Replicas > 0, "extreme ballots")
+	add(!core.IsRowKeeper(p), "in-log databases", "log compaction")
+	add(core.IsRowKeeper(p), "garbage collection of decisions")
+	add(retention(p) >= maxTxns, "eviction")
+	add(retention(p) > 0, "clients after a replacement")
+	add(retention(p) > 0 && catchesUp, "catch-up")
+	return append(names, "needless aborts", "leaks", "whole histories",
+		"a new commit after faults heal")
 }

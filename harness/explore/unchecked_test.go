@@ -91,13 +91,13 @@ func TestEveryFaultIsExploredOrNamed(t *testing.T) {
 		require.Contains(t, gaps, want)
 	}
 	for b := takeover; b < numBudgets; b++ {
-		require.Contains(t, gaps, "add --"+b.String())
+		require.Contains(t, gaps, " --"+b.String()+" 1")
 		z := base
 		*faults[b].field(&z) = 1
 		c, r, left := explore(z)
 		require.Equal(t, z, c.Size())
 		require.Empty(t, r.NotInjected)
-		require.NotContains(t, left, "add --"+b.String())
+		require.NotContains(t, left, " --"+b.String()+" 1")
 		m := emptyModel(c)
 		require.NotEqual(t, m.budgetKey(&state{}), m.budgetKey(&m.init), b)
 	}

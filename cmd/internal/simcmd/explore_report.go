@@ -40,6 +40,9 @@ func (r *exploreResult) saveSchedule() error {
 	}
 	var err error
 	r.saved, err = save(r.flags.save, r.core.Schedule)
+	if err != nil && r.saved.file == "" {
+		return fmt.Errorf("the counterexample was not saved: %w; choose a file with --save", err)
+	}
 	return err
 }
 
@@ -85,6 +88,10 @@ func (r *exploreResult) notes() (notes output.Report) {
 		notes = append(notes, output.Both("not_injected", never, "note", "requested but never injected: "+
 			strings.Join(never, ", ")))
 	}
+	if unused := withoutEffect(r.explored, r.core); unused != nil && r.series == nil {
+		notes = append(notes, output.Both("unused", slices.Concat(r.core.Idle, r.core.Unused), "note",
+			strings.Join(unused, "; ")))
+	}
 	note := func(text string) { notes = append(notes, output.Text("note", text)) }
 	switch c := r.explored; {
 	case c.MayDie != 0:
@@ -98,6 +105,36 @@ func (r *exploreResult) notes() (notes output.Report) {
 	return notes
 }
 
+// withoutEffect describes the roles and budgets that have not mattered to a search.
+func withoutEffect(c *explore.Config, r *explore.Report) (phrases []string) {
+	switch idle := strings.Join(r.Idle, ", "); {
+	case idle == "":
+	case c.NonBlocking:
+		phrases = append(phrases, "idle outside the liveness check: "+idle)
+	default:
+		phrases = append(phrases, "idle: "+idle)
+	}
+	if r.Unused != nil {
+		phrases = append(phrases, "unused: "+strings.Join(r.Unused, ", "))
+	}
+	return phrases
+}
+
+// listWidth is the width at which a row breaks, so that it fits 100 columns with its label.
+const listWidth = 83
+
+// wrapList breaks a long text after commas, and indents the continuation lines.
+func wrapList(text string) (lines []string) {
+	for len(text) > listWidth {
+		at := strings.LastIndex(text[:listWidth], ", ")
+		if at < 0 {
+			break
+		}
+		lines, text = append(lines, text[:at+1]), " "+text[at+1:]
+	}
+	return append(lines, text)
+}
+
 // unchecked lists what a protocol that holds may still get wrong, with the flag that checks it.
 func (r *exploreResult) unchecked() (rows output.Report) {
 	if r.explored == nil || r.stats.Verdict != mc.Holds {
@@ -105,7 +142,9 @@ func (r *exploreResult) unchecked() (rows output.Report) {
 	}
 	gaps := explore.Unchecked(r.covered)
 	for _, gap := range gaps {
-		rows = append(rows, output.Text("not checked", gap))
+		for _, line := range wrapList(gap) {
+			rows = append(rows, output.Text("not checked", line))
+		}
 	}
 	return append(rows, output.JSON("not_checked", gaps))
 }

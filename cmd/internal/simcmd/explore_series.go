@@ -84,6 +84,7 @@ type seriesModel struct {
 	Verdict  mc.Verdict `json:"verdict"`
 	Complete bool       `json:"complete"`
 	Distinct uint64     `json:"distinct"`
+	Unused   []string   `json:"unused,omitempty"`
 }
 
 // seriesFields returns a row for each model of a series, and the same in JSON.
@@ -95,10 +96,15 @@ func (r *exploreResult) seriesFields() (fields output.Report) {
 	for _, m := range r.series {
 		p := m.Report
 		world := m.Protocol.Name() + " " + m.Bounds()
-		models = append(models, seriesModel{world, p.Verdict, p.Complete, p.Distinct})
+		models = append(models, seriesModel{
+			world, p.Verdict, p.Complete, p.Distinct, slices.Concat(p.Idle, p.Unused),
+		})
 		text := fmt.Sprintf("%s: %s", m.Bounds(), cli.Plural(p.Distinct, "state"))
 		if p.NotInjected != nil {
 			text += ", without " + strings.Join(p.NotInjected, " or ")
+		}
+		for _, phrase := range withoutEffect(m.Config, p) {
+			text += "; " + phrase
 		}
 		if why := cmp.Or(p.Growing, unreachedGoal(p)); why != "" {
 			text += "; " + why

@@ -28,11 +28,11 @@ func TestVerdictOfSeriesCoversOnlyFinishedModels(t *testing.T) {
 	args := []string{"explore", "--protocol", "2pc", "--max-states", "2000"}
 	o := object(t, cli.ExitHolds, args...)
 	require.Equal(t, "2pc rms=1; rms=2 takeovers=1 refusals=1 non-blocking", o["world"])
-	require.Len(t, o["models"], 4)
+	require.Len(t, o["models"], 5)
 	require.Equal(t, false, o["complete"])
 
 	text := app.Exits(t, cli.ExitHolds, "", args...)
-	require.Contains(t, text, "of only 2 of 4 small models")
+	require.Contains(t, text, "of only 2 of 5 small models")
 	require.Regexp(t, "incomplete +rms=2 takeovers=1 crashes=1", text)
 	require.Contains(t, text, "add --crashes 1")
 	require.NotContains(t, text, "add --refusals 1")

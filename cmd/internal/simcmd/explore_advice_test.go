@@ -1,0 +1,97 @@
+package simcmd
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxoscommit/fuzz"
+	"paxoscommit/internal/cli"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The added fault may expose a documented weakness, as a death does in 2PC. But the command must
+// accept the flags and reach a verdict, and the line must be gone.
+func TestFollowingAdviceClearsItsLine(t *testing.T) {
+	starts := []string{
+		"faster-paxos-commit-keep1 --acceptors 1", "faster-paxos-commit-keep100000 --acceptors 1",
+		"2pc --rms 2",
+		"paxos-commit --acceptors 1 --deaths 1", "paxos-commit --acceptors 1 --leaders 2 --takeovers 2",
+	}
+	if testing.Short() {
+		starts = starts[:1]
+	}
+	for _, p := range fuzz.Protocols() {
+		start := p.Name() + " --rms 1"
+		if least, _ := p.Limits(); least.Acceptors > 0 {
+			start += " --acceptors 1"
+		}
+		starts = append(starts, start)
+	}
+	for _, start := range starts {
+		t.Run(start, func(t *testing.T) {
+			gaps := notChecked(t, start)
+			require.NotEmpty(t, gaps)
+			for _, line := range gaps {
+				if what, flags, ok := strings.Cut(line, ": add "); ok {
+					left := notChecked(t, start+" "+flags)
+					isSame := func(line string) bool { return strings.HasPrefix(line, what+":") }
+					require.False(t, slices.ContainsFunc(left, isSame), "%s: %q", line, left)
+				}
+			}
+		})
+	}
+}
+
+// notChecked explores a protocol with flags, requires a verdict, and returns what it leaves out.
+func notChecked(t *testing.T, model string) []string {
+	t.Helper()
+	args := "explore --json --max-states 3000000 --save " + os.DevNull + " --protocol " + model
+	code, stdout, stderr := app.Run("", strings.Fields(args)...)
+	if strings.Contains(stderr, "raise --timeouts") && !strings.Contains(model, "--timeouts") {
+		return notChecked(t, model+" --timeouts 1") // a vacuous goal has advice of its own
+	}
+	require.Contains(t, []int{cli.ExitHolds, cli.ExitViolated}, code, "%s: %s", model, stderr)
+	var report struct {
+		NotChecked []string `json:"not_checked"`
+	}
+	require.NoError(t, json.Unmarshal([]byte(stdout), &report))
+	return report.NotChecked
+}
+
+func TestVerdictFitsOneScreen(t *testing.T) {
+	text := app.Exits(t, cli.ExitHolds, "", "explore", "--protocol", "faster-paxos-commit-keep1",
+		"--acceptors", "1", "--leaders", "2") // nearly everything is missing
+	require.LessOrEqual(t, strings.Count(text, "\n"), 36, text)
+	for line := range strings.Lines(text) {
+		require.LessOrEqual(t, len(line), 101, line)
+	}
+}
+
+// A deleted directory stands for a read-only one, because it rejects the files of root too.
+func TestExploreNeedsNoWritableDirectory(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	if err := os.Remove(dir); err != nil {
+		t.Skip("this system cannot delete a working directory:", err)
+	}
+	app.Exits(t, cli.ExitHolds, "", "explore", "--rms", "1")
+	blocks := strings.Fields("explore --protocol 2pc --deaths 1 --non-blocking")
+	code, stdout, stderr := app.Run("", blocks...)
+	require.Equal(t, cli.ExitViolated, code)
+	require.Contains(t, stdout, "die n2")
+	require.NotContains(t, stdout, "Saved in")
+	require.Contains(t, stderr, "choose a file with --save")
+	code, _, _ = app.Run("", append(blocks, "--save", "run")...)
+	require.Equal(t, cli.ExitUsage, code)
+}
+
+func TestDefaultScheduleDoesNotReplaceTheInput(t *testing.T) {
+	t.Chdir(t.TempDir())
+	app.Exits(t, cli.ExitViolated, "", "explore", "--protocol", "2pc", "--deaths=1", "--non-blocking")
+	_, _, stderr := app.Run("", "explore", "--world-of", "paxoscommit-explore.schedule")
+	require.Contains(t, stderr, "is also the input")
+}
