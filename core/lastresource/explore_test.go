@@ -20,8 +20,6 @@ func TestEveryState(t *testing.T) {
 		isLong   bool
 	}{
 		{"production", Protocol{}, explore.Size{RMs: 2, Timeouts: 1}, 1131, false},
-		{"production", Protocol{}, explore.Size{RMs: 3}, 2596, false},
-		{"production", Protocol{}, explore.Size{RMs: 2, Takeovers: 1}, 172_536, true},
 		{"remembers", remembering{}, explore.Size{RMs: 2, Takeovers: 1}, 1890, true},
 		{"remembers", remembering{}, explore.Size{RMs: 2, Switches: 1}, 604, true},
 		{"remembers", remembering{}, explore.Size{RMs: 3, Takeovers: 1}, 101_649, true},

@@ -34,6 +34,9 @@ type Mutant struct {
 	With     []string // additional flags for the fuzz command
 	Explore  []string // flags for the explore command: a small model that exposes it
 	diff     []byte
+
+	model      string // the model of harness/explore/portfolio that rejects it
+	whyNoModel string
 }
 
 // List returns all mutants, sorted by ID.
@@ -124,6 +127,10 @@ func (m *Mutant) field(key, value string) error {
 		m.Protocol = value
 	case "with":
 		m.With = strings.Fields(value)
+	case "model":
+		m.model = value
+	case "no model":
+		m.whyNoModel = value
 	case "explore":
 		m.Explore = strings.Fields(value)
 	}

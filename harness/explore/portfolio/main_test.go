@@ -1,0 +1,63 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"paxoscommit/checker/mc"
+	"paxoscommit/core"
+	"paxoscommit/internal/link"
+
+	"github.com/stretchr/testify/require"
+)
+
+func exhaust(t *testing.T, states uint64, args ...string) (code int, text string) {
+	t.Helper()
+	models, err := selectModels(args, false)
+	require.NoError(t, err)
+	var out strings.Builder
+	code = run(&out, models, mc.Options{MaxStates: states, MaxBytes: 2 << 30})
+	return code, out.String()
+}
+
+func TestPortfolioHolds(t *testing.T) {
+	code, text := exhaust(t, 2_000_000)
+	require.Equal(t, exitHolds, code, text)
+}
+
+func TestPortfolioHasWhatTheServersRun(t *testing.T) {
+	require.Equal(t, link.Protocol(), protocols["servers"])
+	want := link.NewLayout(3)
+	require.Equal(t, *want, colocate(&core.Layout{Sizes: want.Sizes}))
+}
+
+func TestModelMustDoWhatItClaims(t *testing.T) {
+	for model, want := range map[string]string{
+		"servers leaders=2 takeovers=2":                       "a leader is idle",
+		"servers acceptors=2 leaders=2 takeovers=2 colocated": "the leaders do not compete",
+		"servers refusals=2":                                  "no run uses 1 of 2 refusals",
+		"servers acceptors=3 takeovers=3 lazy":                "incomplete",
+	} {
+		code, text := exhaust(t, 100_000, model)
+		require.Equal(t, exitUnknown, code, text)
+		require.Contains(t, text, want)
+		require.NotContains(t, text, "Holds")
+	}
+}
+
+// Without retention, a restored database rolls back a committed transaction. Each variant of the
+// search must find that, and the simulator must confirm it.
+func TestVariantsFindAViolation(t *testing.T) {
+	for _, variant := range []string{"", "colocated", "colocated lazy", "free-retries", "lose=abort"} {
+		code, text := exhaust(t, 100_000, "paper takeovers=1 rewinds=1 "+variant)
+		require.Equal(t, exitViolated, code, text)
+		require.Contains(t, text, "paxoscommit schedule")
+	}
+}
+
+func TestBadModelsAreRejected(t *testing.T) {
+	for _, model := range []string{"", "raft", "servers rms=two", "servers rms=0", "servers fast"} {
+		_, err := selectModels([]string{model}, false)
+		require.Error(t, err, model)
+	}
+}
