@@ -10,6 +10,7 @@ import (
 	"paxoscommit/core"
 	"paxoscommit/fuzz"
 	"paxoscommit/harness"
+	"paxoscommit/harness/explore"
 
 	"github.com/stretchr/testify/require"
 )
@@ -35,6 +36,8 @@ func TestSystemThatNeverCommitsAgainIsFound(t *testing.T) {
 			require.LessOrEqual(t, len(parse(t, test, c.protocol).Actions), 6)
 			require.True(t, isRed(regress(test, c.protocol)))
 			fuzz.Regress(t, test, gated{oneSlot: c.protocol.oneSlot})
+			_, err := explore.ConfigOf(parse(t, test, c.protocol))
+			require.ErrorContains(t, err, "no model has the check")
 
 			unchecked := strings.Replace(test, "check commits-again\n", "", 1)
 			require.True(t, harness.Replay(parse(t, unchecked, c.protocol)).Passed())
