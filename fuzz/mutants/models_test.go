@@ -15,7 +15,7 @@ import (
 
 var newDiffs = flag.String("diffs", "", "absolute glob of diffs to check with the whole portfolio")
 
-const portfolio = "./harness/explore/portfolio"
+const portfolio = "./internal/portfolio"
 
 var violatedModel = regexp.MustCompile(`(?m)^Violated: .*`)
 

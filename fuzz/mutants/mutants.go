@@ -35,7 +35,7 @@ type Mutant struct {
 	Explore  []string // flags for the explore command: a small model that exposes it
 	diff     []byte
 
-	model      string // the model of harness/explore/portfolio that rejects it
+	model      string // the model of internal/portfolio that rejects it
 	whyNoModel string
 }
 

@@ -1,9 +1,9 @@
 // Command portfolio exhausts the models of models.txt, which cover the protocols that production
 // code runs.
 //
-//	go run ./harness/explore/portfolio [-nightly] [NAME | 'PROTOCOL WORD...']...
+//	go run ./internal/portfolio [-nightly] [NAME | 'PROTOCOL WORD...']...
 //
-// An argument selects a model of the table, or describes a new one in the table's words. The command
+// An argument selects a model of the table, or describes a new one in its words. The command
 // stops at the first violation, prints its schedule, and exits with 1. It exits with 2 for a bad
 // model, and with 3 if a model is incomplete or does less than it claims.
 package main
