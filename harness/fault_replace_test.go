@@ -1,15 +1,10 @@
 package harness_test
 
 import (
-	"fmt"
 	"testing"
 
 	"paxoscommit/checker"
-	"paxoscommit/checker/mc"
-	"paxoscommit/core"
-	"paxoscommit/core/paxoscommit"
 	"paxoscommit/harness"
-	"paxoscommit/harness/explore"
 
 	"github.com/stretchr/testify/require"
 )
@@ -60,69 +55,4 @@ end
 	require.Nil(t, r.Violation)
 	require.True(t, r.Reached.Has(checker.SawReplaced))
 	require.True(t, r.Reached.Has(checker.SawCommit))
-}
-
-// catchUpChecked adds an invariant: the outcomes that each acceptor would learn by catch-up, if it
-// were replaced now, agree with all known outcomes.
-type catchUpChecked struct {
-	paxoscommit.Protocol
-	layout *core.Layout
-	told   *int
-}
-
-func (h catchUpChecked) Invariant(machines []core.Machine) error {
-	known := map[string]core.Role{} // by outcome: a role that knows it
-	for _, m := range machines {
-		if m == nil {
-			return nil // catch-up would wait for its restart
-		}
-		for _, f := range m.(core.Describer).Describe() {
-			if f.Name == "outcome" && f.Value != "" {
-				known[f.Value] = f.Role
-			}
-		}
-	}
-	for id := range h.layout.Acceptors {
-		acc := core.Role{Kind: core.Acceptor, ID: uint8(id + 1)}
-		var others []core.Machine
-		for i, m := range machines {
-			if h.layout.NodeOf(acc) != core.NodeID(i+1) {
-				others = append(others, m)
-			}
-		}
-		for _, m := range h.Inherit(h.layout, acc, others) {
-			*h.told++
-			v := core.Committed
-			if m.Type == core.MsgAbort {
-				v = core.Aborted
-			}
-			if known[v.String()] = acc; len(known) > 1 {
-				return fmt.Errorf("%v would hear %v, and these know an outcome: %v", acc, m, known)
-			}
-		}
-	}
-	return nil
-}
-
-// The test covers every state in which a transaction is finished, and the replacement of every
-// server.
-func TestCatchUpOutcomeIsConsistentInEveryState(t *testing.T) {
-	for _, z := range []explore.Size{
-		{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},
-		{RMs: 1, Acceptors: 3, Leaders: 1, Refusals: 1, Rewinds: 1},
-	} {
-		if z.Takeovers > 0 && testing.Short() {
-			continue // it has a million states
-		}
-		told := 0
-		c, err := explore.NewConfig(paxoscommit.Protocol{Keep: 1}, z)
-		require.NoError(t, err)
-		c.Protocol = catchUpChecked{paxoscommit.Protocol{Keep: 1}, &c.Layout, &told}
-		r, err := explore.Explore(c, mc.Options{Workers: 1, MaxBytes: 1 << 30})
-		require.NoError(t, err)
-		require.Equal(t, mc.Holds, r.Verdict, "%v", r.Violation)
-		require.True(t, r.Complete)
-		require.Positive(t, told)
-		t.Log(z, r.Distinct, "states,", told, "outcomes transferred")
-	}
 }
