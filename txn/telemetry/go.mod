@@ -14,6 +14,7 @@ require (
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/sdk v1.46.0
 	go.opentelemetry.io/otel/trace v1.46.0
+	paxoscommit v0.0.0
 	paxoscommit/txn v0.0.0
 )
 
@@ -40,5 +41,4 @@ require (
 	golang.org/x/sys v0.47.0 // indirect
 	golang.org/x/text v0.41.0 // indirect
 	google.golang.org/protobuf v1.36.11 // indirect
-	paxoscommit v0.0.0 // indirect
 )

@@ -21,8 +21,13 @@ import (
 
 func TestFollowingAdviceClearsItsLine(t *testing.T) {
 	for _, p := range []core.Protocol{
-		cornus.Protocol{}, e3pc.Protocol{}, kafka.Protocol{}, parallel.Protocol{},
-		percolator.Protocol{}, presumed.Protocol{}, presumed.Protocol{Commit: true},
+		cornus.Protocol{},
+		e3pc.Protocol{},
+		kafka.Protocol{},
+		parallel.Protocol{},
+		percolator.Protocol{},
+		presumed.Protocol{},
+		presumed.Protocol{Commit: true},
 	} {
 		t.Run(p.Name(), func(t *testing.T) {
 			for _, line := range notChecked(t, p, "") {
