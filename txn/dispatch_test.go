@@ -339,8 +339,8 @@ func TestAbortNamesFirstCause(t *testing.T) {
 			first: hangs, second: takes(0, rm.RolledBack(errScript)),
 			want: "database 2: injected failure",
 		},
-		"late vote to commit": {first: takes(late, nil)},
-		"failed rollback":     {resolve: takes(0, errScript)},
+		"late vote to commit": {first: takes(late, nil), want: "aborted by recovery"},
+		"failed rollback":     {resolve: takes(0, errScript), want: "aborted by recovery"},
 	}, func(t *testing.T, l *scriptLab, c failure) {
 		l.open()
 		l.db(1).on("prepare", c.first)
@@ -351,11 +351,8 @@ func TestAbortNamesFirstCause(t *testing.T) {
 		l.server(1).tell(core.MsgAbort, x)
 		l.db(2).on("rollback prepared", nil)
 		l.sleep(scriptRetry)
-		if require.ErrorIs(t, commit.result(), ErrAborted); c.want == "" {
-			require.Equal(t, ErrAborted, commit.result())
-		} else {
-			require.ErrorContains(t, commit.result(), c.want)
-		}
+		require.ErrorIs(t, commit.result(), ErrAborted)
+		require.ErrorContains(t, commit.result(), c.want)
 	})
 }
 

@@ -112,7 +112,7 @@ func TestBugIsFoundAndItsTestFailsUntilFixed(t *testing.T) {
 		"silence after 10":     {TwoPhase{StopsAfter: 10}, "still holds the locks", false},
 		"endless retries":      {TwoPhase{Asks: 1 << 30}, "liveness violation", true},
 		"endless repetition":   {TwoPhase{Repeats: 1 << 30}, "a timer stays armed forever", true},
-		"without transactions": {TwoPhase{Elects: true, CommitsLate: true}, "Grant tx=c0.0", true},
+		"without transactions": {TwoPhase{Elects: true, CommitsLate: true}, "Grant bal=", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if p := c.protocol; testing.Short() && (p.Bounces || p.Asks+p.Repeats+p.RollsBackAfter >= 100) {
