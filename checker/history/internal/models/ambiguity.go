@@ -31,11 +31,9 @@ type alternative struct {
 
 // checkInterpretations returns Unknown if another interpretation of the file changes the verdict,
 // or if no read was checked.
-func checkInterpretations(h *search.History, budget int) search.Result {
-	r, s := checkAssumptions(h, budget), SourceOf(h)
-	if s == nil {
-		return r
-	} else if s.file != nil {
+func (s *Source) checkInterpretations(h *search.History, budget int) search.Result {
+	r := checkAssumptions(h, budget)
+	if s.file != nil {
 		r = s.compareInterpretations(h, r, budget)
 	}
 	if r.Verdict == mc.Holds && !s.Model.HasRule() && !s.saw && s.reads > 0 { // A vacuous pass.
@@ -122,9 +120,9 @@ func (s *Source) alternatives(r search.Result) (all []alternative) {
 	return all
 }
 
-// loadFileAlternatives returns the reader's interpretations that could overturn the verdict.
+// fileAlternatives returns the reader's interpretations that could overturn the verdict.
 // violated specifies whether that verdict is a violation or a pass.
-func (s *Source) loadFileAlternatives(violated bool) (all []alternative) {
+func (s *Source) fileAlternatives(violated bool) (all []alternative) {
 	o := s.options
 	o.Model = s.Model
 	ambiguities := s.file.Ambiguities(violated, s.Model.txns())

@@ -24,30 +24,46 @@ func Check(h *search.History, budget int) (search.Result, error) {
 
 // Judge implements history.History.Judge.
 func Judge(h *search.History, budget int) search.Result {
-	return h.WithDeadline(func() search.Result { return checkInterpretations(h, budget) })
+	check := checkWithoutSource
+	if s, ok := h.From.(interpreter); ok {
+		check = s.checkInterpretations
+	}
+	return h.WithDeadline(func() search.Result { return check(h, budget) })
+}
+
+// An interpreter is a *Source. Judge calls it through an interface, so that a program that loads no
+// events, such as the site's WebAssembly, links neither the reader nor the models.
+type interpreter interface {
+	checkInterpretations(h *search.History, budget int) search.Result
+}
+
+var _ interpreter = (*Source)(nil)
+
+const noSuccess = "no operation succeeded, so nothing was checked"
+
+// checkWithoutSource checks a history that a program has built. A user's model can reject even the
+// outputs of operations that never returned.
+func checkWithoutSource(h *search.History, budget int) search.Result {
+	r := h.Search(budget)
+	if r.Verdict != mc.Violated && !Succeeded(h) {
+		return search.Result{Stuck: -1, Reason: noSuccess}
+	}
+	return r
 }
 
 // checkAssumptions returns Unknown if no operation succeeded, or if the verdict depends on an
 // initial state that was not given. For example, the first read returns 7, and no operation wrote
 // 7.
 func checkAssumptions(h *search.History, budget int) search.Result {
-	if s := SourceOf(h); s != nil && s.Model.HasRule() {
+	switch s := SourceOf(h); {
+	case s.Model.HasRule():
 		return workloadResult(s)
-	}
-	if s := SourceOf(h); !Succeeded(h) && s != nil && s.unknownReads > 0 {
+	case !Succeeded(h) && s.unknownReads > 0:
 		return search.Result{Stuck: -1, Reason: s.unchecked()}
-	} else if !Succeeded(h) {
-		if s == nil { // A user's model can reject the outputs of operations that never returned.
-			if r := h.Search(budget); r.Verdict == mc.Violated {
-				return r
-			}
-		}
-		return search.Result{Stuck: -1, Reason: "no operation succeeded, so nothing was checked"}
+	case !Succeeded(h):
+		return search.Result{Stuck: -1, Reason: noSuccess}
 	}
 	r := checkHistory(h, budget)
-	if SourceOf(h) == nil {
-		return r
-	}
 	if doubt := SourceOf(h).initialDoubt(); doubt != "" {
 		r = withDoubt(r, doubt)
 	}
@@ -107,9 +123,9 @@ func withDoubt(r search.Result, doubt string) search.Result {
 }
 
 func checkHistory(h *search.History, budget int) search.Result {
-	if SourceOf(h) == nil || Table[SourceOf(h).Model].Monitor == nil || h.GlobalCells != nil {
+	if Table[SourceOf(h).Model].Monitor == nil || h.GlobalCells != nil {
 		r := h.Search(budget)
-		if SourceOf(h) != nil && SourceOf(h).Pruned > 0 {
+		if SourceOf(h).Pruned > 0 {
 			r = search.AfterZones(r, SourceOf(h).Pruned)
 		}
 		return r
