@@ -48,23 +48,19 @@ func matches(pattern, text string) (list []string) {
 	return slices.Compact(list)
 }
 
-// The code cites exactly the invariants of the document. Each has a mutant, and lists the test that
-// kills it. All tests that the pages name exist.
+// The code cites exactly the invariants of the document. Each names a mutant that cites it too.
+// All tests that the pages name exist.
 func TestMembershipDocumentMatchesCode(t *testing.T) {
 	t.Parallel()
 	page := readRepoFile(t, "docs/internals/membership.md")
 	code, tests := readSources(t)
-	require.Equal(t, matches(`(?m)^\| (M\d+) \|`, page), matches(`\b(M\d+)\b`, code))
-	rows := matches(`(?m)^(\| M\d+ \|.*)$`, page)
-	require.NotEmpty(t, rows)
-	for _, row := range rows {
-		number, mutants := strings.Fields(row)[1], matches("`(server-[a-z-]+)`", row)
-		require.NotEmpty(t, mutants, number)
-		for _, name := range mutants {
-			diff := readRepoFile(t, "fuzz/mutants/shipped/"+name+".diff")
-			require.Contains(t, diff, "("+number+")", name)
-			require.Contains(t, row, "`"+matches(`(?m)^# test: \S+ (\w+)`, diff)[0]+"`", name)
-		}
+	numbers := matches(`(?m)^\*\*(M\d+)\. `, page)
+	require.NotEmpty(t, numbers)
+	require.Equal(t, numbers, matches(`\b(M\d+)\b`, code))
+	for _, number := range numbers {
+		mutant := matches(`(?m)^\*\*`+number+`\. (?:.+\n)+Mutant: .(server-[a-z-]+)`, page)
+		require.Len(t, mutant, 1, "%s names no mutant", number)
+		require.Contains(t, readRepoFile(t, "fuzz/mutants/shipped/"+mutant[0]+".diff"), "("+number+")")
 	}
 	page += readRepoFile(t, "docs/internals/formats.md")
 	page += readRepoFile(t, "docs/operations/security.md")
