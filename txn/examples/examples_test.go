@@ -3,9 +3,6 @@ package examples
 import (
 	"context"
 	"database/sql"
-	"os"
-	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -166,24 +163,8 @@ func TestGormTransactionIsSavepoint(t *testing.T) {
 	}
 }
 
-// The quickstart shows the diff between packages one and two, and both work.
+// The quickstart links to packages one and two, and both work.
 func TestQuickstartAddsSecondDatabase(t *testing.T) {
-	page, err := os.ReadFile("../../docs/transactions/quickstart.md")
-	require.NoError(t, err)
-	_, diff, _ := strings.Cut(string(page), "```diff\n")
-	diff, _, _ = strings.Cut(diff, "```")
-	for name, line := range map[string]string{"one": `[ -](.*)`, "two": `[ +](.*)`} {
-		program, err := os.ReadFile(name + "/shop.go")
-		require.NoError(t, err)
-		_, want, _ := strings.Cut(string(program), "type Shop")
-		want = regexp.MustCompile(`(?m)^//.*\n`).ReplaceAllString("type Shop"+want, "")
-		var shown strings.Builder
-		for _, part := range regexp.MustCompile(`(?m)^(?:`+line+`)?\n`).FindAllStringSubmatch(diff, -1) {
-			shown.WriteString(part[1] + "\n")
-		}
-		require.Equal(t, want, shown.String(), "the quickstart shows another program")
-	}
-
 	ctx := t.Context()
 	pool, err := pgxpool.New(ctx, serve(t, testdb.PostgreSQL))
 	require.NoError(t, err)
