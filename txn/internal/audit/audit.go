@@ -61,8 +61,9 @@ type Status struct {
 type Auditor struct {
 	config Config
 
-	turn      chan struct{}
-	collected time.Time // guarded by turn
+	turn       chan struct{}
+	collected  time.Time // guarded by turn
+	lossesRead time.Time // guarded by turn
 
 	mu     sync.Mutex
 	status map[uint8]Status

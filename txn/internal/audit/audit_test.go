@@ -66,7 +66,7 @@ func TestRequestsAreProportionalToNewReceipts(t *testing.T) {
 	require.Equal(t, cost(1, 0), cost(101, 0))
 	require.Equal(t, cost(1, 3), cost(101, 3))
 	require.Equal(t, 10*(cost(1, 2)-cost(1, 1)), cost(1, 11)-cost(1, 1))
-	require.LessOrEqual(t, cost(1, 0), 14, "an idle pass only surveys")
+	require.LessOrEqual(t, cost(1, 0), 16, "an idle pass only surveys")
 }
 
 func TestAlarmPrecedesEndOfPass(t *testing.T) {

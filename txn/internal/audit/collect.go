@@ -89,7 +89,7 @@ func (p *pass) recheckExpiring(ctx context.Context, g *group, db *member) error 
 	}
 	g.rechecked = g.rechecked.With(db.Number)
 	mark := db.cursors[Cursor{g.name, db.Number, Expired}]
-	return recheck{p, g}.run(ctx, db, mark.At, db.now-p.config.Retention.Microseconds())
+	return recheck{p, g}.run(ctx, period{db, mark.At, db.now - p.config.Retention.Microseconds()})
 }
 
 // cutAtUnchecked ends page before its first transaction whose receipt in list is beyond the cursor.

@@ -24,7 +24,7 @@ type member struct {
 	newest     map[Group]int64
 	cursors    map[Cursor]Position
 	anchor     Anchor
-	lossGroups []Group // only in a requested pass
+	lossGroups []Group // only with pass.readsLosses
 
 	hasAwaited          bool
 	inDoubt             []xid.XID // see awaitPrepared

@@ -14,6 +14,7 @@ type pass struct {
 	*Auditor
 	isRequested bool // by Auditor.Complete
 	request     *Request
+	readsLosses bool // that scans the tables lost, so most background passes do not
 
 	members []*member
 	retired core.Set
@@ -21,6 +22,9 @@ type pass struct {
 
 // run does first what raises the alarm.
 func (p *pass) run(ctx context.Context) {
+	if p.isRequested || time.Since(p.lossesRead) > p.config.FinalLag {
+		p.readsLosses, p.lossesRead = true, time.Now()
+	}
 	p.connect(ctx)
 	defer p.inAll(func(db *member) { db.close() })
 	groups := p.findGroups(ctx)
@@ -34,8 +38,12 @@ func (p *pass) run(ctx context.Context) {
 		}
 	}
 	for _, g := range groups {
-		if p.isRequested && !g.isPartial {
-			g.fail(recheck{p, g}.run(ctx, nil, 0, endOfTime))
+		switch {
+		case g.isPartial:
+		case p.isRequested:
+			g.fail(recheck{p, g}.run(ctx, period{before: endOfTime}))
+		default:
+			g.fail(recheck{p, g}.checkTombstones(ctx))
 		}
 	}
 	if p.config.Retention > 0 && (p.isRequested || time.Since(p.collected) > p.config.FinalLag/10) {
@@ -111,7 +119,7 @@ func (p *pass) survey(ctx context.Context, db *member) (err error) {
 	if err == nil {
 		db.anchor, err = EnsureAnchor(ctx, db, db.update)
 	}
-	if err == nil && p.isRequested {
+	if err == nil && p.readsLosses {
 		db.lossGroups, err = db.LossGroups(ctx)
 	}
 	if err == nil {

@@ -26,29 +26,62 @@ type recheck struct {
 // endOfTime is later than any receipt, and fits the timestamps of all databases.
 const endOfTime = 1 << 55
 
-// run checks the transactions of the rows in a period. With a witness, it checks only the rows that
-// have their time from that database.
-func (c recheck) run(ctx context.Context, witness *member, from, before int64) error {
+// period selects rows by their time.
+type period struct {
+	witness      *member // if set, only the rows that have their time from this database
+	from, before int64
+}
+
+// run checks the transactions of the rows and tombstones in a period.
+func (c recheck) run(ctx context.Context, selected period) error {
 	for _, db := range c.group.writers {
 		for _, name := range []Group{c.group.name.Withdrawn(), c.group.name} {
-			for after, hasMore := "", true; hasMore; {
-				rows, err := db.PageLosses(ctx, name, from, before, after, c.config.PageSize)
-				if err != nil {
-					return inDatabase(db, err)
-				}
-				var ids []string
-				for _, l := range rows {
-					after = l.Tx
-					if l.transaction() != "" && (witness == nil || l.CommittedIn == witness.Number) {
-						ids = append(ids, l.transaction())
-					}
-				}
-				if err = c.checkPage(ctx, ids); err != nil {
-					return err
-				}
-				hasMore = len(rows) == c.config.PageSize
+			if err := c.checkRows(ctx, db, name, selected); err != nil {
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+// checkTombstones checks the tombstones whose receipts would not have expired yet. Services do
+// that in the background, because an operator who has audited a wrong address has seen "ok", and
+// has no reason to audit again (mutant audit-leaves-alarm-off).
+func (c recheck) checkTombstones(ctx context.Context) error {
+	name := c.group.name.Withdrawn()
+	for _, db := range c.group.writers {
+		if !slices.Contains(db.lossGroups, name) {
+			continue
+		}
+		for _, witness := range c.group.writers {
+			mark := witness.cursors[Cursor{c.group.name, witness.Number, Expired}]
+			if err := c.checkRows(ctx, db, name, period{witness, mark.At, endOfTime}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkRows checks the transactions of the rows that db stores under this name.
+func (c recheck) checkRows(ctx context.Context, db *member, name Group, selected period) error {
+	for after, hasMore := "", true; hasMore; {
+		rows, err := db.PageLosses(ctx, name, selected.from, selected.before, after, c.config.PageSize)
+		if err != nil {
+			return inDatabase(db, err)
+		}
+		var ids []string
+		for _, l := range rows {
+			after = l.Tx
+			isSelected := selected.witness == nil || l.CommittedIn == selected.witness.Number
+			if isSelected && l.transaction() != "" {
+				ids = append(ids, l.transaction())
+			}
+		}
+		if err = c.checkPage(ctx, ids); err != nil {
+			return err
+		}
+		hasMore = len(rows) == c.config.PageSize
 	}
 	return nil
 }
@@ -127,21 +160,15 @@ func (c *correction) delete(l Loss) {
 }
 
 // findHolder returns the best state among the writers, and the row that lists the transaction as
-// lost. A retired writer cannot be asked, so a row that names it stays true.
+// lost.
 func (c recheck) findHolder(tx string, writers []holdings, rows []Loss) (branchState, Loss) {
 	source := Loss{Receipt{Position{rows[0].At, tx}, c.group.name, ""}, rows[0].CommittedIn, false}
-	best := lacksWork
-	if c.group.name.Writers()&c.retired != 0 {
-		best = mayHaveWork
-	}
 	for _, l := range rows {
 		if !IsGap(l.Tx) {
 			source.Note = l.Note
 		}
-		if c.retired.Has(l.CommittedIn) {
-			best = hasWork
-		}
 	}
+	best := c.stateOfRetired(rows)
 	for _, w := range writers {
 		best = max(best, w.stateOf(tx, rows))
 		if at, ok := w.receipts[tx]; ok {
@@ -149,6 +176,31 @@ func (c recheck) findHolder(tx string, writers []holdings, rows []Loss) (branchS
 		}
 	}
 	return best, source
+}
+
+// stateOfRetired returns the best state among the retired writers. They cannot be asked, so what
+// the latest audit has seen stays true. A tombstone or a gap keeps the CommittedIn of its loss,
+// although that writer was found without the receipt (mutant audit-retirement-revives-loss).
+func (c recheck) stateOfRetired(rows []Loss) branchState {
+	tombstones, gaps, namesRetired := 0, 0, false
+	for _, l := range rows {
+		switch {
+		case l.Group.IsWithdrawn():
+			tombstones++
+		case IsGap(l.Tx):
+			gaps++
+		case c.retired.Has(l.CommittedIn):
+			namesRetired = true
+		}
+	}
+	switch {
+	case c.group.name.Writers()&c.retired == 0, tombstones == len(rows):
+		return lacksWork
+	case namesRetired && tombstones+gaps == 0:
+		return hasWork
+	default:
+		return mayHaveWork
+	}
 }
 
 // given returns the row of a writer that lacks the work, given the best state among the others.

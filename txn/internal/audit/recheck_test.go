@@ -103,6 +103,26 @@ func TestRowReturnsAfterAuditOfOutdatedCopy(t *testing.T) {
 	}
 }
 
+// The operator has seen "ok", and so has no reason to request another audit.
+func TestServicesRestoreAlarmAfterAuditOfOutdatedCopy(t *testing.T) {
+	withSkews(t, func(l *lab) {
+		l.commit(1)
+		l.after(retention)
+		outdated := l.b.Tables
+		ids := l.commit(pageSize+1, l.a)
+		l.after(finalLag)
+		production := l.b.Tables
+		l.b.restore(outdated)
+		l.complete()
+		l.after(finalLag)
+		l.lists(l.a) // so far it could be a real restore
+		l.b.restore(production)
+		l.after(finalLag)
+		l.lists(l.a, ids...)
+		l.Equal(len(ids), l.Status(1).Lost)
+	})
+}
+
 func TestRowStaysUnlessAllWritersRespond(t *testing.T) {
 	for name, change := range map[string]func(*audit.Database){
 		"retired":  func(d *audit.Database) { d.Store = nil },
@@ -125,6 +145,26 @@ func TestRowStaysUnlessAllWritersRespond(t *testing.T) {
 					l.Error(err)
 				}
 			})
+		})
+	}
+}
+
+// The audit has seen that b lacks the work, and the rows still have their time from b.
+func TestRetirementRevivesNoRow(t *testing.T) {
+	for _, isRepaired := range []bool{false, true} {
+		runLab(t, func(l *lab) {
+			id := l.commitIn(l.useAll(), l.a)
+			l.complete()
+			if isRepaired {
+				l.a.Repaired = []string{id}
+			}
+			l.b.restore(audittest.Tables{})
+			l.c.restore(audittest.Tables{})
+			l.complete()
+			before := slices.Concat(l.a.Lost, l.c.Lost)
+			l.Auditor = l.newAuditor(retention, l.a.entry(), audit.Database{Number: 2}, l.c.entry())
+			l.complete()
+			l.Equal(before, slices.Concat(l.a.Lost, l.c.Lost))
 		})
 	}
 }
