@@ -183,6 +183,9 @@ func TestCommitOfSplitTransactionIsNotAborted(t *testing.T) {
 			Kind: "cut", Who: []string{"service1", "db2"}, Event: "decided db2", N: 1, For: time.Minute,
 		}})
 		time.AfterFunc(30*time.Second, func() { l.restore(l.dbs[1], func(int) int { return kept }) })
-		l.isLostInLast(tx.Commit(l.ctx))
+		err := tx.Commit(l.ctx)
+		l.isLostInLast(err)
+		l.True(isTimeout(tx.abortCause))
+		l.False(isRetryable(err), "the first database would commit the work twice")
 	})
 }

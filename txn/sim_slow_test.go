@@ -260,8 +260,10 @@ func (r *slowRun) writeWithin(
 	for rest := set; rest != 0; rest &= rest - 1 {
 		dbs = append(dbs, s.config.Databases[rest.First()-1])
 	}
-	row, w := r.newWrite(set)
+	row, w := 0, &slowWrite{}
 	err := s.Do(ctx, dbs, func(tx *Tx) (err error) {
+		r.locked(func() { w.err = ErrAborted }) // or this retry would commit the work twice
+		row, w = r.newWrite(set)
 		for _, db := range dbs {
 			err = cmp.Or(err, tx.branchIn(db).(*simTx).put(ctx, row, 1))
 		}
