@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"paxoscommit/core"
+	"paxoscommit/internal/loopback"
 	"paxoscommit/internal/subprocess"
 	"paxoscommit/internal/testdb"
 
@@ -52,6 +53,7 @@ type system struct {
 	databases     []*testdb.Server
 	direct        []*sql.DB
 	servers       []*process
+	ports         []*loopback.Port // of the servers, which restart on them
 	services      []*process
 	proxies       []*proxy
 	setup         setup
@@ -99,27 +101,18 @@ func newSystem(program string, o *options) (*system, error) {
 		}
 	}
 	s.setup.Cluster, s.setup.Clients = "bank", o.clients
-	if s.setup.Servers, err = freeAddresses(o.servers); err != nil {
-		return s, err
+	for range o.servers {
+		port, err := loopback.Reserve()
+		if err != nil {
+			return s, err
+		}
+		s.ports, s.setup.Servers = append(s.ports, port), append(s.setup.Servers, port.Address())
 	}
 	s.setup.Grace = time.Second
 	if o.once {
 		s.setup.Grace = 0
 	}
 	return s, s.startAll(o)
-}
-
-// freeAddresses returns unused loopback addresses.
-func freeAddresses(n int) (all []string, err error) {
-	for range n {
-		free, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer free.Close() // not before all are chosen
-		all = append(all, free.Addr().String())
-	}
-	return all, nil
 }
 
 func (s *system) addDatabase(kind testdb.Kind) error {
@@ -244,6 +237,9 @@ func (p *process) kill() {
 func (s *system) stop() {
 	for _, p := range slices.Concat(s.services, s.servers) {
 		p.kill()
+	}
+	for _, port := range s.ports {
+		port.Release()
 	}
 	for _, w := range s.proxies {
 		w.close()
