@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"paxoscommit/internal/slowtest"
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn/internal/audit"
 	"paxoscommit/txn/internal/catalog"
@@ -334,13 +334,21 @@ func requireRowsRechecked(t *testing.T, d *duo) {
 	require.Equal(t, ids[2:], d.a.column(t, "select tx from paxoscommit.lost"), "a repair stays")
 }
 
-// The way out is the manual's.
-func requireEmptiedTableIsUnknown(t *testing.T, d *duo) {
+// giveUpReceiptsSQL is the operator's way out after a table was emptied.
+var giveUpReceiptsSQL = []string{
+	"delete from paxoscommit.receipt where tx = '-'",
+	"insert into paxoscommit.receipt values ('-', '-', 0, 'emptied')",
+}
+
+func TestManualShowsHowToGiveUpReceipts(t *testing.T) {
+	slowtest.Mark(t, readsManual)
 	manual, err := os.ReadFile("../docs/operations/failover.md")
 	require.NoError(t, err)
-	wayOut := regexp.MustCompile(`(delete from .*);\n *(insert .*'emptied'.*);`).
-		FindStringSubmatch(string(manual))
-	require.Len(t, wayOut, 3)
+	require.Contains(t, strings.Join(strings.Fields(string(manual)), " "),
+		strings.Join(giveUpReceiptsSQL, "; ")+";")
+}
+
+func requireEmptiedTableIsUnknown(t *testing.T, d *duo) {
 	for _, mistake := range []string{
 		"truncate paxoscommit.audit", dropReceiptTables, "truncate paxoscommit.receipt",
 	} {
@@ -352,7 +360,7 @@ func requireEmptiedTableIsUnknown(t *testing.T, d *duo) {
 		d = openAudited(t, d.cluster, d.a.connect(t, 1, d.a.url()), d.b.connect(t, 2, d.b.url()))
 		d.commitNotes(t, "intact")
 
-		d.a.admin(t, wayOut[1:]...)
+		d.a.admin(t, giveUpReceiptsSQL...)
 		_, err = d.Audit(limited(t))
 		require.NoError(t, err)
 		require.NotContains(t, d.a.unrepaired(t), "intact")
