@@ -205,7 +205,7 @@ func (t *Tx) runFinally(ctx, limited context.Context) error {
 // canCommitOnePhase reports whether the transaction needs no prepare and no recorded outcome.
 //
 // In some databases a crash can turn a one-phase commit back into a prepared branch. Recovery would
-// roll that back, except in the last resource (T20, mutant reverted-one-phase).
+// roll that back, except in the last resource (invariant T20, mutant reverted-one-phase).
 func (t *Tx) canCommitOnePhase(writers core.Set) bool {
 	switch {
 	case writers.Len() > 1 || t.idIsKnown:
@@ -293,7 +293,7 @@ func (t *Tx) commitTwoPhase(ctx context.Context) error {
 // startProtocol hands the branches to the state machine. If it cannot, it aborts the transaction.
 func (t *Tx) startProtocol(ctx context.Context) (err error) {
 	t.ended = true
-	// No wait may come between the check of the quorum and the prepare (T14).
+	// No wait may come between the check of the quorum and the prepare (invariant T14).
 	if t.slots, err = t.client.dispatcher.awaitSlots(ctx, t.participants); err != nil {
 		return t.abort(ctx, err)
 	}
@@ -358,7 +358,7 @@ func (t *Tx) abort(ctx context.Context, cause error) error {
 }
 
 // aborted returns ErrAborted with its cause. It returns an *UnknownError instead if the
-// application's own COMMIT or ROLLBACK has ended a branch (T18).
+// application's own COMMIT or ROLLBACK has ended a branch (invariant T18).
 func aborted(cause error) error {
 	if errors.Is(cause, rm.ErrEndedByStatement) {
 		if errors.As(cause, new(*UnknownError)) { // from Tx.diagnose

@@ -188,7 +188,7 @@ func (d *dispatcher) returnID(id core.TxID) {
 }
 
 // awaitQuorum returns an error if a transaction could not be decided. It waits for a majority of
-// the servers as long as ctx allows, before anything is prepared (T14).
+// the servers as long as ctx allows, before anything is prepared (invariant T14).
 func (d *dispatcher) awaitQuorum(ctx context.Context, tx core.TxID) error {
 	for {
 		d.mu.Lock()
@@ -335,8 +335,8 @@ func (d *dispatcher) run(op *operation) (next *operation) {
 }
 
 // dropIfComplete removes a transaction once the state machines have forgotten it and no operation
-// runs for it (T10). A machine may forget an aborted transaction while a database still prepares.
-// Releasing that connection would leave the branch prepared, with its locks (mutant
+// runs for it (invariant T10). A machine may forget an aborted transaction while a database still
+// prepares. Releasing that connection would leave the branch prepared, with its locks (mutant
 // forgotten-at-work). The caller holds mu.
 func (d *dispatcher) dropIfComplete(tx core.TxID) {
 	t := d.txs[tx]

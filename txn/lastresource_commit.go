@@ -224,7 +224,7 @@ const maxAbortRecords = 16
 
 // recordAbort writes an abort record, so that Outcome need not wait for a commit that may still
 // come. It skips the record under load, because Rollback does not wait for it. The records would
-// pile up, and take the recovery connection from Begin, Outcome and the scan (T17, mutant
+// pile up, and take the recovery connection from Begin, Outcome and the scan (invariant T17, mutant
 // abort-records-unbounded).
 func (l *lastResourceMode) recordAbort(ctx context.Context, log rm.DecisionLog, tx core.TxID) {
 	select {
@@ -236,7 +236,7 @@ func (l *lastResourceMode) recordAbort(ctx context.Context, log rm.DecisionLog, 
 }
 
 // commitLastResource is the commit point (T1). After an error other than a vote to abort, only the
-// decision log has the outcome (T18, mutant last-resource-timeout-is-abort).
+// decision log has the outcome (invariant T18, mutant last-resource-timeout-is-abort).
 func (l *lastResourceMode) commitLastResource(
 	ctx context.Context, own *branchState, m, reply *core.Message,
 ) error {

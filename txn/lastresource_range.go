@@ -246,8 +246,9 @@ var errRangeTimeout = errors.New("no response to the write of an ID range")
 // the range shared it, databases that need over half of it for a commit would never get a range:
 // the interrupted row may exist, so each attempt would start over with new marker rows.
 //
-// The timeout starts when the row has its turn (T17). Otherwise, with many sets of participants in
-// a slow database, each would expire in mid-statement (mutant ranges-expire-in-queue).
+// The timeout starts when the row has its turn (invariant T17). Otherwise, with many sets of
+// participants in a slow database, each would expire in mid-statement (mutant
+// ranges-expire-in-queue).
 func (a *idAllocator) writeRow(
 	ctx context.Context, num uint8, id int64, others core.Set,
 ) (begun time.Time, err error) {

@@ -77,7 +77,7 @@ func (m binlogMariaDB) prepares(t *testing.T) (n int) {
 func noScans(c *Config) { c.Grace, c.AnswerTime = time.Hour, time.Minute }
 
 // TestCommitSurvivesCrashOfMariaDBWithBinaryLog: MariaDB is killed right after Commit has returned
-// nil. It then lists a branch that it had committed in one phase as prepared (T20).
+// nil. It then lists a branch that it had committed in one phase as prepared (invariant T20).
 func TestCommitSurvivesCrashOfMariaDBWithBinaryLog(t *testing.T) {
 	t.Parallel()
 	maria := startMariaDBWithBinlog(t)
@@ -122,8 +122,9 @@ func TestCommitSurvivesCrashOfMariaDBWithBinaryLog(t *testing.T) {
 	}
 }
 
-// TestScanAndLookupEachCompleteRevertedCommit: neither may depend on the other (T20). Lookups can
-// keep the scan from the recovery connection, and recovery makes none before Config.Grace.
+// TestScanAndLookupEachCompleteRevertedCommit: neither may depend on the other (invariant T20).
+// Lookups can keep the scan from the recovery connection, and recovery makes none before
+// Config.Grace.
 func TestScanAndLookupEachCompleteRevertedCommit(t *testing.T) {
 	t.Parallel()
 	maria := startMariaDBWithBinlog(t)
@@ -149,7 +150,7 @@ func TestScanAndLookupEachCompleteRevertedCommit(t *testing.T) {
 }
 
 // TestDoubtsReportsRevertedCommitAsCommitted: a prepared branch of the last resource has no visible
-// decision record, but recovery can only commit it (T20).
+// decision record, but recovery can only commit it (invariant T20).
 func TestDoubtsReportsRevertedCommitAsCommitted(t *testing.T) {
 	t.Parallel()
 	maria := startMariaDBWithBinlog(t)
@@ -252,7 +253,8 @@ func (c interruptingConn) ExecContext(
 }
 
 // TestSwitchoverAbortsBranchThatPreparesOnOldPrimary: a switchover sets read_only between a
-// transaction's writes and its commit. The promoted replica may never get the prepare (T21).
+// transaction's writes and its commit. The promoted replica may never get the prepare (invariant
+// T21).
 func TestSwitchoverAbortsBranchThatPreparesOnOldPrimary(t *testing.T) {
 	t.Parallel()
 	maria := startMariaDBWithBinlog(t)

@@ -242,7 +242,7 @@ func (p *paxosMode) handleHello(h *link.Hello, number int) error {
 			p.moved[i].Set(address)
 		}
 	}
-	if !p.warnedOfGrace { // see T14
+	if !p.warnedOfGrace { // see invariant T14
 		window := disconnectDetection + prepareLease + p.config.Grace
 		p.warnedOfGrace = h.CheckQuietPeriod(window, p.config.Log)
 	}

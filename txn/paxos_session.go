@@ -107,7 +107,8 @@ func (s *clusterSession) checkQuorum(majority int, isOld bool) error {
 }
 
 // whileQuorum returns the context for a prepare whose timeout may have grown (T24). After
-// Config.Grace it lasts only while a new prepare could start (T14, mutant prepare-outlasts-quorum).
+// Config.Grace it lasts only while a new prepare could start (invariant T14, mutant
+// prepare-outlasts-quorum).
 func (d *dispatcher) whileQuorum(ctx context.Context, tx core.TxID) (context.Context, func()) {
 	if end, _ := ctx.Deadline(); !d.config.hasServers() || time.Until(end) <= d.config.Grace {
 		return ctx, func() {}

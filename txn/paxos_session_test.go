@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestClientStopsPreparingWithoutQuorum pins the times that T14 assumes.
+// TestClientStopsPreparingWithoutQuorum pins the times that invariant T14 assumes.
 func TestClientStopsPreparingWithoutQuorum(t *testing.T) {
 	type outage struct {
 		sinceOpen bool

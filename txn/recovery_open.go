@@ -72,8 +72,9 @@ func (r openRecovery) run(ctx context.Context, collector rangeCollector) {
 	}
 }
 
-// commitReverted completes the commits that a crash of a database has reverted (T20). It comes
-// first, because resolveOrphans takes only a sample, and would report some of them as undecided.
+// commitReverted completes the commits that a crash of a database has reverted (invariant T20). It
+// comes first, because resolveOrphans takes only a sample, and would report some of them as
+// undecided.
 func (r openRecovery) commitReverted(ctx context.Context, num uint8) {
 	if r.databases.revertsOnePhase(num) { // the scan reports an error that persists
 		_, _ = r.databases.managers[num].Recover(ctx, r.config.Grace,

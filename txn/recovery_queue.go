@@ -100,8 +100,8 @@ func (d *dispatcher) execute(op *operation, reply *core.Message) error {
 // because under load a caller may get only one turn, and no call would ever return an outcome.
 //
 // No request goes to a database that the scan has yet to admit (T16). Its manager would not know
-// that a crash can revert a commit (T20), and would wait for that branch's lock on the connection
-// that the scan needs (mutant outcome-before-registration).
+// that a crash can revert a commit (invariant T20), and would wait for that branch's lock on the
+// connection that the scan needs (mutant outcome-before-registration).
 func (d *dispatcher) queryDecision(
 	ctx context.Context, num uint8, tx core.TxID, abortAt time.Time,
 ) (core.Value, error) {

@@ -41,7 +41,7 @@ func (c *auditCluster) isSuspect(t *auditTx) bool {
 
 func (t *auditTx) isNamedBy(gap audit.Loss) bool { return strings.Contains(gap.Note, " "+t.id+" ") }
 
-// repair redoes those of the branches that are still listed. None may be stale (R10).
+// repair redoes those of the branches that are still listed. None may be stale (invariant R10).
 func (c *auditCluster) repair(branches []lostBranch, isChosen func() bool) {
 	for _, b := range c.listedBranches() {
 		switch {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Anchor says since when a database has all its receipts (R11).
+// Anchor says since when a database has all its receipts (invariant R11).
 type Anchor struct {
 	// At is by the database's clock. It is 0 in tables that a version without anchors has created.
 	At int64

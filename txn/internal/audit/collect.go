@@ -82,7 +82,8 @@ func (p *pass) collectPage(ctx context.Context, g *group, db *member) (hasMore b
 }
 
 // recheckExpiring checks the rows that the mark of db is about to pass. Afterward a receipt that db
-// has lost would look expired, and its row true (R10, mutant audit-expiry-hides-stale-loss).
+// has lost would look expired, and its row true (invariant R10, mutant
+// audit-expiry-hides-stale-loss).
 func (p *pass) recheckExpiring(ctx context.Context, g *group, db *member) error {
 	if g.rechecked.Has(db.Number) {
 		return nil

@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// recheck makes the rows of a group agree with what its writers hold now (R10). A row was true when
-// it was listed, but a second failover can lose the surviving branch too. A repair would then split
-// the transaction (mutant audit-keeps-stale-loss).
+// recheck makes the rows of a group agree with what its writers hold now (invariant R10). A row was
+// true when it was listed, but a second failover can lose the surviving branch too. A repair would
+// then split the transaction (mutant audit-keeps-stale-loss).
 //
 //	a writer has the work              the rows stay, and withdrawn ones return
 //	one may have it, as by a repair    the rows stay, and each other writer gets a gap

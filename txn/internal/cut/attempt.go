@@ -49,8 +49,8 @@ func (a *attempt) run(caller, closing context.Context) error {
 	}
 	// Without this early drain, a committed branch that recovery has yet to resolve would fail the
 	// drain behind the locked gates, and writers would have waited in vain (mutant
-	// view-locks-for-stuck-branch). It also waits for commits that a crash has reverted (T20): no gate
-	// blocks their completion, and until then their other branches look undecided.
+	// view-locks-for-stuck-branch). It also waits for commits that a crash has reverted (invariant
+	// T20): no gate blocks their completion, and until then their other branches look undecided.
 	if err := a.drain(ctx, time.Now()); err != nil {
 		return err
 	}

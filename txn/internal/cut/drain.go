@@ -78,7 +78,7 @@ func (a *attempt) list(ctx context.Context) ([]xid.XID, error) {
 }
 
 // classify divides branches by whether their last resource has a commit record. A prepared branch
-// of the last resource itself is committed, and hides its own record (T20).
+// of the last resource itself is committed, and hides its own record (invariant T20).
 func (a *attempt) classify(
 	ctx context.Context, listed []xid.XID,
 ) (committed, others []xid.XID, err error) {

@@ -273,7 +273,7 @@ func TestStuckBranchFailsTheCutBeforeWritersWait(t *testing.T) {
 	})
 }
 
-// A crash has reverted the last resource's commit, and its record with it (T20).
+// A crash has reverted the last resource's commit, and its record with it (invariant T20).
 func TestPreparedBranchOfLastResourceFailsTheCut(t *testing.T) {
 	withReader(t, func(t *testing.T, r *Reader, db *stubDB) {
 		id := db.prepareIn(2, 2)

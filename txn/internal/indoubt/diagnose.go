@@ -185,7 +185,7 @@ func (s *Scan) outcomeWithoutRecord(ctx context.Context, c *Candidate) (link.Bec
 	if !s.isVisible(last) {
 		return "", fmt.Errorf("its last resource, database %d, has not responded", last)
 	}
-	if c.prepared().Has(last) { // a crash has reverted its commit, and hidden the record (T20)
+	if c.prepared().Has(last) { // a crash has reverted its commit, with the record (invariant T20)
 		return link.BecameCommitted, nil
 	}
 	switch hasRange, err := s.hasRange(ctx, last, c.Tx); {

@@ -30,7 +30,8 @@ func drawBarrierRow() int { return identityRow + 1 + rand.IntN(barrierRows) }
 // if the client has no catalog.
 //
 // It fails on a demoted primary even then, and even for a user whom read_only does not restrict. In
-// Paxos Commit mode the scan would otherwise vote for a branch that the new primary lacks (T21).
+// Paxos Commit mode the scan would otherwise vote for a branch that the new primary lacks
+// (invariant T21).
 func (m *Manager) barrier(ctx context.Context, conn *sql.Conn) error {
 	if err := m.rejectDemoted(ctx, conn, errReadOnly); err != nil || m.databaseID == "" {
 		return err

@@ -30,7 +30,7 @@ type Branch struct {
 	begun       bool // it has succeeded; if not, another program may have the XID
 
 	idleLimit  time.Duration
-	isModified bool         // the session may have the limit of T22 and the named lock of T19
+	isModified bool         // the session may have the limit and lock of invariants T22 and T19
 	rollback   atomic.Int32 // an rm.RollbackState
 
 	// Until Seal returns, only calls inside the gate may use these.
@@ -161,12 +161,13 @@ func (t *Branch) end(ctx context.Context) error {
 }
 
 // endWith sends XA END and then last, which prepares or commits. It rolls back and votes to abort
-// only if last has certainly not run (T18). After any other error the caller must find out.
+// only if last has certainly not run (invariant T18). After any other error the caller must find
+// out.
 //
 // With MariaDB both are sent in one compound statement, unless the connection may be closed: the
 // outcome would then be unknown, although the branch has certainly rolled back (mutant
 // maria-commits-on-closed-connection). MySQL has no compound statements. limitsIdle adds the limit
-// of T22 and the named lock of T19 to the request.
+// of invariant T22 and the named lock of invariant T19 to the request.
 func (t *Branch) endWith(ctx context.Context, last string, limitsIdle bool) (err error) {
 	var before []string
 	if t.db.IsMySQL || t.Seal(ctx) != nil || t.failed != nil || t.exposed || !t.isQuiet() {

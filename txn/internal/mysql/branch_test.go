@@ -149,7 +149,7 @@ func TestOnlyHealthyMariaDBBranchPreparesInOneRequest(t *testing.T) {
 	}
 }
 
-// T18: a vote to abort promises that the branch will never prepare or commit.
+// Invariant T18: a vote to abort promises that the branch will never prepare or commit.
 func TestBranchVotesToAbortOnlyIfItHasCertainlyRolledBack(t *testing.T) {
 	refused := serverError(otherError)
 	for name, c := range map[string]struct {

@@ -214,7 +214,8 @@ func (t *Branch) CommitWithDecision(ctx context.Context, tx core.TxID) error {
 	return t.returnToPool()
 }
 
-// decisionFailed rolls back, and votes to abort if that proves that nothing has committed (T18).
+// decisionFailed rolls back, and votes to abort if that proves that nothing has committed
+// (invariant T18).
 func (t *Branch) decisionFailed(ctx context.Context, err error) error {
 	switch {
 	case hasNumber(err, duplicateKey):

@@ -13,7 +13,8 @@ import (
 	"paxoscommit/txn/internal/tables"
 )
 
-// Recover implements rm.Manager. It also completes the commits that a crash has reverted (T20).
+// Recover implements rm.Manager. It also completes the commits that a crash has reverted (invariant
+// T20).
 func (m *Manager) Recover(
 	ctx context.Context, age time.Duration, prefixes ...string,
 ) (old []string, err error) {
@@ -83,7 +84,8 @@ func xaRecover(ctx context.Context, conn *sql.Conn) (xids []string, err error) {
 	return xids, rows.Err()
 }
 
-// Resolve implements rm.Manager. It waits for the rest of DetachDelay without a connection (T19).
+// Resolve implements rm.Manager. It waits for the rest of DetachDelay without a connection
+// (invariant T19).
 func (m *Manager) Resolve(ctx context.Context, xid string, commit bool) error {
 	if m.isDetaching(xid) {
 		return errDetaching

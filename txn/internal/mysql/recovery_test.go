@@ -109,7 +109,7 @@ func TestListPreparedGivesAgeOnlyIfAllBranchesAreDetached(t *testing.T) {
 	})
 }
 
-// T19: each branch has its own delay.
+// Invariant T19: each branch has its own delay.
 func TestReleasedBranchIsNotResolvedWhileItDetaches(t *testing.T) {
 	withScript(t, "MariaDB", mariaDB, func(t *testing.T, m *Manager, s *script) {
 		release := func(xid string) {

@@ -21,7 +21,8 @@ var errDemoted = errors.New("the server has become read-only, so a promoted repl
 // rejects COMMIT, but still accepts XA PREPARE of earlier writes. The transaction would commit in
 // the other databases, and never in the new primary (mutant maria-prepares-on-old-primary).
 //
-// The error is no vote to abort, because the branch is prepared (T18). The protocol rolls it back.
+// The error is no vote to abort, because the branch is prepared (invariant T18). The protocol rolls
+// it back.
 func (t *Branch) checkStillPrimary(ctx context.Context) error {
 	return t.db.rejectDemoted(ctx, t.conn, errDemoted)
 }

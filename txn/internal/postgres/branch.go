@@ -215,7 +215,7 @@ func (t *branch) Prepare(ctx context.Context) error {
 }
 
 // end calls send to prepare or commit. tag is the command tag of the statement that cannot be
-// undone. end votes to abort only if that statement has certainly not succeeded (T18).
+// undone. end votes to abort only if that statement has certainly not succeeded (invariant T18).
 func (t *branch) end(
 	ctx context.Context, tag string, send func(context.Context) (queryResult, error),
 ) error {

@@ -82,7 +82,7 @@ func isTransient(err error) bool {
 }
 
 // didNotEnd reports whether a PREPARE or COMMIT with this command tag has certainly not succeeded
-// (T18).
+// (invariant T18).
 //
 // PostgreSQL defers a cancel request that arrives while it syncs the commit. If it then logs the
 // slow statement, it sends query_canceled after the command tag. lib/pq can drop that tag, so that

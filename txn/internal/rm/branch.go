@@ -7,10 +7,12 @@ import (
 	"paxoscommit/core"
 )
 
-// Branch is one database's part of a transaction. The client calls one method at a time (T10).
+// Branch is one database's part of a transaction. The client calls one method at a time (invariant
+// T10).
 //
 // An error for which IsRolledBack is true is a vote to abort: the branch is rolled back, and will
-// never prepare or commit. After any other error the operation may have taken effect (T18).
+// never prepare or commit. After any other error the operation may have taken effect (invariant
+// T18).
 type Branch interface {
 	// Seal ends the application's use of the branch (T11): it rejects new calls on all handles, and
 	// waits for the running one. If ctx ends first, it interrupts that call. It returns an error if

@@ -65,7 +65,8 @@ type PreparedBranch struct {
 
 	// PreparedFor is the time since its PREPARE by the database's clock, or 0 if that is unknown.
 	PreparedFor time.Duration
-	// Quarantine is how long it must have been listed before another session may resolve it (T19).
+	// Quarantine is how long it must have been listed before another session may resolve it (invariant
+	// T19).
 	Quarantine time.Duration
 }
 
@@ -86,13 +87,15 @@ type RecoveryChecker interface {
 	CheckRecovery(ctx context.Context, decisions bool) error
 }
 
-// ConcurrentRecoverer is a Manager with several recovery connections. The default is one (T17).
+// ConcurrentRecoverer is a Manager with several recovery connections. The default is one (invariant
+// T17).
 type ConcurrentRecoverer interface {
 	RecoveryConns() int
 }
 
 // OnePhaseReverter is a Manager in which a crash may turn an acknowledged one-phase commit into a
-// prepared branch. Its Recover commits such a branch if the database is its last resource (T20).
+// prepared branch. Its Recover commits such a branch if the database is its last resource
+// (invariant T20).
 type OnePhaseReverter interface {
 	// RevertsOnePhase reports whether this database does so. It is valid after Check.
 	RevertsOnePhase() bool

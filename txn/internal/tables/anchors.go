@@ -10,8 +10,8 @@ import (
 )
 
 // An anchor is a row that shows that its table has stayed together with the rest of the schema
-// (R11). The tables audit and receipt each have one, and the catalog has a counterpart of each. One
-// transaction inserts them, so a backup of the whole schema has all or none.
+// (invariant R11). The tables audit and receipt each have one, and the catalog has a counterpart of
+// each. One transaction inserts them, so a backup of the whole schema has all or none.
 //
 // Version 54867ded knows only the pair for the table audit, and ignores the other.
 const (
