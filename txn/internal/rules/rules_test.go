@@ -16,7 +16,7 @@ func TestStrictRefusesRegisteredDatabaseOnlyForSettingsAndOwnPrivileges(t *testi
 	always := []string{
 		"primary", "prepared-transactions", "durable-commits", "schema-privileges", "publication",
 		"mysql-version", "xa-recover", "semisync-wait-point", "semisync-fallback", "binlog-filter",
-		"read-only-exemption", "xa-detach",
+		"read-only-exemption", "xa-detach", "galera",
 	}
 	ifNew := append([]string{
 		"unlogged-tables", "non-transactional-tables", "other-users", "semisync-inactive",
