@@ -33,6 +33,7 @@ func TestAPrintedTestNamesTheProtocol(t *testing.T) {
 	text := failureOf(t, onePhase{}, fuzz.Options{Seed: 1})
 	_, schedule, _ := strings.Cut(text, "fuzz.Regress(t, `\n")
 	schedule, _, _ = strings.Cut(schedule, "`")
+	type inFunction struct{ onePhase }
 	for _, tc := range []struct {
 		protocol      core.Protocol
 		pkg, argument string
@@ -40,6 +41,9 @@ func TestAPrintedTestNamesTheProtocol(t *testing.T) {
 	}{
 		{protocol: twophase.Protocol{}, pkg: "regress_test", argument: ""},
 		{protocol: onePhase{}, pkg: "fuzz_test", argument: ", onePhase{}"},
+		{protocol: inFunction{}, pkg: "fuzz_test", argument: ", nil"},
+		{protocol: struct{ onePhase }{}, pkg: "fuzz_test", argument: ", nil"},
+		{protocol: &struct{ core.Protocol }{&Tunable{}}, pkg: "fuzz_test", argument: ", nil"},
 		{protocol: &Tunable{}, pkg: "fuzz_test", argument: ", &Tunable{}"},
 		{
 			protocol: Tunable{Quorum: 2, Word: `"`, Eager: true}, pkg: "fuzz_test",
