@@ -68,6 +68,10 @@ func ParseSchedule(name string, r io.Reader, protocols []core.Protocol) (*Schedu
 		if len(words) == 0 {
 			continue
 		}
+		if words[0] == "package" && !p.seen[inHeader] {
+			return nil, fmt.Errorf("%s:%d: this is Go source: copy the text between its backquotes "+
+				"into a file", name, at)
+		}
 		if err := p.line(words, at); err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", name, at, err)
 		}
@@ -263,7 +267,8 @@ func (p *parser) protocol(words []string) error {
 		known = append(known, q.Name())
 	}
 	return fmt.Errorf("unknown protocol %.40q: want one of %s; "+
-		"to add a protocol to the command, pass it to cmd.Main", name, strings.Join(known, ", "))
+		"if it was renamed, edit this line, or else pass it to cmd.Main or fuzz.Regress",
+		name, strings.Join(known, ", "))
 }
 
 func (p *parser) options(words []string) error {

@@ -134,3 +134,20 @@ func TestFollowingTheAdviceKeepsATestEffective(t *testing.T) {
 		require.True(t, isRed(regress(edited, buggy)))
 	}
 }
+
+func TestBuiltInProtocolDoesNotStandInForARenamedOne(t *testing.T) {
+	test, _, _ := strings.Cut(votedTest("Durability", ""), "deliver")
+	test = strings.Replace(test, "refactored", "2pc", 1) + "settle\nend\n"
+	r := regress(test, refactored{})
+	require.True(t, r.HasFailed)
+	require.Contains(t, r.Text, "want one of refactored; if it was renamed, edit this line")
+	fuzz.Regress(t, test)
+	fuzz.Regress(t, asFormat6(test), refactored{})
+}
+
+// This protocol fails after any takeover, and a test with another timeout must not cause one.
+func TestAdaptingAddsNoTakeover(t *testing.T) {
+	p, test := gated{suspectsForever: true}, probed("expect NonBlocking\n"+timesOut)
+	require.True(t, isRed(regress(test, p)))
+	fuzz.Regress(t, strings.Replace(test, "fire tm1 takeover", "fire cl1 retry", 1), p)
+}
