@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,5 +64,15 @@ func TestOmissionsFitTheProtocol(t *testing.T) {
 		text := strings.Join(Unchecked([]Result{{c, visit(t, c)}}), "\n")
 		require.Contains(t, text, w.has)
 		require.NotContains(t, text, w.lacks)
+	}
+}
+
+func TestTakeoverAndSecondParticipantMustShareAModel(t *testing.T) {
+	var models []Result
+	for i, z := range []Size{{RMs: 2}, {RMs: 1, Takeovers: 1}, {RMs: 2, Takeovers: 1}} {
+		c := newConfig(t, twophase.Protocol{}, z)
+		models = append(models, Result{c, visit(t, c)})
+		const gap = "a takeover with a second participant: add --rms 2 --takeovers 1"
+		require.Equal(t, i == 1, slices.Contains(Unchecked(models), gap), z)
 	}
 }

@@ -105,10 +105,15 @@ func (s *Series) configs() (list []*Config, rejection error) {
 	return list, nil
 }
 
-// timed is a built-in protocol that may assume the synchronous timing, which no model has.
+// timed is a protocol that may assume the synchronous timing, which no model has.
 type timed interface {
 	core.Protocol
 	NeedsAccurateTimeouts() bool
+}
+
+func needsAccurateTimeouts(p core.Protocol) bool {
+	t, ok := core.As[timed](p)
+	return ok && t.NeedsAccurateTimeouts()
 }
 
 // fit returns the configuration that is closest to z. If the protocol rejects a number of roles, as
@@ -119,7 +124,7 @@ func (s *Series) fit(z Size) (c *Config, err error) {
 			*f.field(&z) = 0
 		}
 	}
-	if p, ok := core.As[timed](s.Protocol); ok && p.NeedsAccurateTimeouts() {
+	if needsAccurateTimeouts(s.Protocol) {
 		z.Takeovers = 0
 	}
 	want := core.Sizes{RMs: z.RMs, Acceptors: z.Acceptors, Leaders: z.Leaders, Replicas: z.Replicas}

@@ -42,7 +42,7 @@ func Unchecked(models []Result) (lines []string) {
 	if slices.ContainsFunc(models, isCapped) {
 		lines = append(lines, "more than two identical messages at once inside a node")
 	}
-	return append(lines, "left to the fuzzer: "+strings.Join(leftToFuzzer(models[0].Protocol), ", "))
+	return append(lines, "left to the fuzzer: "+strings.Join(leftToFuzzer(models[0].Config), ", "))
 }
 
 // sizeGaps lists what needs more roles, more transactions or the liveness check.
@@ -63,6 +63,9 @@ func sizeGaps(models []Result) (gaps []gap) {
 		}
 	}
 	add(most.RMs > 1 && has.RMs == 1, "a second participant", Size{RMs: 2})
+	hasBoth := func(m Result) bool { return m.Layout.RMs > 1 && m.Takeovers > 0 }
+	add(has.RMs > 1 && has.Takeovers > 0 && !slices.ContainsFunc(models, hasBoth),
+		"a takeover with a second participant", Size{RMs: 2, Takeovers: 1})
 	add(most.RMs > 2 && has.RMs == 2, "a third participant", Size{RMs: 3})
 	add(most.Acceptors > 2 && has.Acceptors < 3, "a quorum that leaves out an acceptor",
 		Size{Acceptors: 3})
@@ -100,9 +103,28 @@ func faultGaps(models []Result) (gaps []gap) {
 		case b == crash && !models[0].Unreduced: // the bound of fused-sync
 			g.what = "a crash and restart, or a message that overtakes an earlier sync"
 		}
+		if fault := untolerated(b, models[0].Protocol); fault != "" {
+			g.what = fault + " (may fail by design)"
+		}
 		gaps = append(gaps, g)
 	}
 	return gaps
+}
+
+// untolerated names the fault of a budget if protocols of p's kind usually assume that it does not
+// occur. Otherwise it returns "".
+func untolerated(b budget, p core.Protocol) string {
+	_, most := p.Limits()
+	switch {
+	case b == takeover && needsAccurateTimeouts(p):
+		return "a false takeover"
+	case b == death && most.Leaders < 2 && most.Replicas == 0:
+		return "a permanent crash"
+	case b == rewind && retention(p) == 0:
+		return "a database loses an applied outcome"
+	default:
+		return ""
+	}
 }
 
 // unfiredTimers names the kinds of timer that would spend a budget, or is "".
@@ -127,8 +149,11 @@ func retention(p core.Protocol) int {
 	return 0
 }
 
-// leftToFuzzer lists what the simulator can do with p, but no flag adds to a model.
-func leftToFuzzer(p core.Protocol) (names []string) {
+// leftToFuzzer lists what the simulator can do with the protocol, but no flag adds to a model. It
+// omits what c has taken from a schedule.
+func leftToFuzzer(c *Config) (names []string) {
+	p := c.Protocol
+	noTxn := func(has func(checker.Txn) bool) bool { return !slices.ContainsFunc(c.Txns, has) }
 	add := func(applies bool, list ...string) {
 		if applies {
 			names = append(names, list...)
@@ -143,11 +168,17 @@ func leftToFuzzer(p core.Protocol) (names []string) {
 	}
 	_, most := p.Limits()
 	_, catchesUp := core.As[core.Heir](p)
-	add(len(p.Options()) > 0, "options")
+	add(len(p.Options()) > 0 && c.Layout.Options == 0, "options")
+	add(len(p.Options()) > 1 && c.Layout.Options != 0, "other sets of options")
 	add(true, "retry limits", "colocated roles")
-	add(most.RMs > 1, "requests to other participants", "differing participants")
-	add(true, "overdrafts", "MariaDB", "synchronous timing", "extreme sequence numbers")
-	add(most.Leaders+most.Replicas > 0, "extreme ballots")
+	add(most.RMs > 1 && noTxn(func(t checker.Txn) bool { return t.RM != 1 }),
+		"requests to other participants")
+	add(most.RMs > 1 && noTxn(func(t checker.Txn) bool { return t.Members != c.Txns[0].Members }),
+		"differing participants")
+	add(noTxn(func(t checker.Txn) bool { return t.Work.Amount > c.Opening }), "overdrafts")
+	add(!c.MariaDB, "MariaDB")
+	add(true, "synchronous timing", "extreme sequence numbers")
+	add(most.Leaders+most.Replicas > 0 && !c.Layout.LateBallots, "extreme ballots")
 	add(!core.IsRowKeeper(p), "in-log databases", "log compaction")
 	add(core.IsRowKeeper(p), "garbage collection of decisions")
 	add(retention(p) >= maxTxns, "eviction")

@@ -55,9 +55,10 @@ func TestEveryCheckedPropertyRejectsABug(t *testing.T) {
 		checker.Contract:        {&mutant{twoPC, misroutes}, Size{RMs: 1}},
 		checker.Invariant:       {&annotated{twoPC, countsOwnMessages, []uint8{0, 1}}, Size{RMs: 1}},
 	}
+	left := leftToFuzzer(newConfig(t, twoPC, Size{RMs: 1}))
 	for property := checker.NoProperty + 1; int(property) < checker.NumProperties; property++ {
 		bug, hasBug := bugs[property]
-		require.NotEqual(t, hasBug, slices.Contains(leftToFuzzer(twoPC), property.String()),
+		require.NotEqual(t, hasBug, slices.Contains(left, property.String()),
 			"%v needs both a bug here and a place in modelChecked, or neither", property)
 		if hasBug {
 			c := newConfig(t, bug.protocol, bug.size)

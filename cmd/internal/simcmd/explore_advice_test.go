@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The added fault may expose a documented weakness, as a death does in 2PC. But the command must
-// accept the flags and reach a verdict, and the line must be gone.
+// The added fault may expose a documented weakness, as a death does in 2PC, if the line warns of
+// that. The command must accept the flags and reach a verdict, and the line must be gone.
 func TestFollowingAdviceClearsItsLine(t *testing.T) {
 	starts := []string{
 		"faster-paxos-commit-keep1 --acceptors 1", "faster-paxos-commit-keep100000 --acceptors 1",
@@ -38,6 +38,9 @@ func TestFollowingAdviceClearsItsLine(t *testing.T) {
 			for _, line := range gaps {
 				if what, flags, ok := strings.Cut(line, ": add "); ok {
 					left := notChecked(t, start+" "+flags)
+					if left == nil { // only a violation has no such list
+						require.Contains(t, line, "may fail by design")
+					}
 					isSame := func(line string) bool { return strings.HasPrefix(line, what+":") }
 					require.False(t, slices.ContainsFunc(left, isSame), "%s: %q", line, left)
 				}
@@ -72,7 +75,7 @@ func TestVerdictFitsOneScreen(t *testing.T) {
 }
 
 // A deleted directory stands for a read-only one, because it rejects the files of root too.
-func TestExploreNeedsNoWritableDirectory(t *testing.T) {
+func TestSearchNeedsNoWritableDirectory(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	if err := os.Remove(dir); err != nil {
@@ -87,6 +90,9 @@ func TestExploreNeedsNoWritableDirectory(t *testing.T) {
 	require.Contains(t, stderr, "choose a file with --save")
 	code, _, _ = app.Run("", append(blocks, "--save", "run")...)
 	require.Equal(t, cli.ExitUsage, code)
+	code, _, stderr = app.Run("", "fuzz", "--protocol", "2pc", "--faults", "deaths", "--rms", "1")
+	require.Equal(t, cli.ExitViolated, code)
+	require.Contains(t, stderr, "choose a file with --save")
 }
 
 func TestDefaultScheduleDoesNotReplaceTheInput(t *testing.T) {
@@ -94,4 +100,33 @@ func TestDefaultScheduleDoesNotReplaceTheInput(t *testing.T) {
 	app.Exits(t, cli.ExitViolated, "", "explore", "--protocol", "2pc", "--deaths=1", "--non-blocking")
 	_, _, stderr := app.Run("", "explore", "--world-of", "paxoscommit-explore.schedule")
 	require.Contains(t, stderr, "is also the input")
+}
+
+func TestModelOfAScheduleNamesItsSettings(t *testing.T) {
+	text := app.Exits(t, cli.ExitHolds, `paxoscommit schedule 7
+protocol paxos-commit
+options relayed
+timing asynchronous
+node n1 rm1
+node n2 rm2
+node n3 acc1
+node n4 ldr1
+accounts 2 opening 100
+txn c1.1 rm2 {"transfer":1,"from":"a","to":"b"}
+begin cl1
+end
+`, "explore", "--json", "--world-of", "-")
+	require.Contains(t, text, "leaders=1 (relayed)")
+	require.Contains(t, text, "lostwrites, other sets of options,")
+	require.NotContains(t, text, "requests to other participants")
+	require.NotContains(t, text, "add --", "--world-of would reject the flag")
+}
+
+// Without a timeout, the leader hears of this transaction too late to change its outcome.
+func TestFaultThatAReductionOmitsIsExplained(t *testing.T) {
+	args := strings.Fields("explore --acceptors 1 --registrars 1 --takeovers 1")
+	text := app.Exits(t, cli.ExitHolds, "", args...)
+	require.Contains(t, text, "but the search injected no takeovers")
+	require.Contains(t, text, "--unreduced omits none")
+	require.NotContains(t, app.Exits(t, cli.ExitHolds, "", append(args, "--unreduced")...), "injected")
 }

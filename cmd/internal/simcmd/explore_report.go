@@ -39,10 +39,7 @@ func (r *exploreResult) saveSchedule() error {
 		return nil
 	}
 	var err error
-	r.saved, err = save(r.flags.save, r.core.Schedule)
-	if err != nil && r.saved.file == "" {
-		return fmt.Errorf("the counterexample was not saved: %w; choose a file with --save", err)
-	}
+	r.saved, err = saveCounterexample(r.flags.save, r.core.Schedule)
 	return err
 }
 
@@ -93,6 +90,9 @@ func (r *exploreResult) notes() (notes output.Report) {
 			strings.Join(unused, "; ")))
 	}
 	note := func(text string) { notes = append(notes, output.Text("note", text)) }
+	if r.core.NotInjected != nil && r.reduction != "none" {
+		note("reductions may omit a fault that cannot affect a property; --unreduced omits none")
+	}
 	switch c := r.explored; {
 	case c.MayDie != 0:
 		note(fmt.Sprintf("only %v can crash permanently; other roles are not covered", c.MayDie))
@@ -141,8 +141,11 @@ func (r *exploreResult) unchecked() (rows output.Report) {
 		return nil
 	}
 	gaps := explore.Unchecked(r.covered)
-	for _, gap := range gaps {
-		for _, line := range wrapList(gap) {
+	for i, gap := range gaps {
+		if r.flags.worldOf != "" { // it accepts no flag that changes the model
+			gaps[i], _, _ = strings.Cut(gap, ": add ")
+		}
+		for _, line := range wrapList(gaps[i]) {
 			rows = append(rows, output.Text("not checked", line))
 		}
 	}
@@ -206,7 +209,7 @@ func (r *exploreResult) headline() string {
 	case r.stats.Verdict == mc.Unknown:
 		return "Unknown: no violation in the visited states; " + r.limit()
 	case r.core != nil && r.core.NotInjected != nil:
-		return fmt.Sprintf("%s, of %s, but without %s", holdsHeadline, r.model,
+		return fmt.Sprintf("%s, of %s, but the search injected no %s", holdsHeadline, r.model,
 			strings.Join(r.core.NotInjected, " or "))
 	default:
 		return holdsHeadline + ", of " + r.model

@@ -60,7 +60,7 @@ func (r *fuzzResult) minimize() error {
 			strings.ToLower(r.violation.Property.String()), r.report.Seed, f.Run)
 	}
 	var err error
-	r.saved, err = save(file, r.minimal)
+	r.saved, err = saveCounterexample(file, r.minimal)
 	return err
 }
 
@@ -267,6 +267,12 @@ func describeConfig(c *harness.Config) string {
 	words[len(words)-1] += " on " + cli.Plural(l.Nodes, "node")
 	words = append(words, cli.Plural(c.Clients(), "client")+" with "+
 		cli.Plural(len(c.Txns), "transaction"), c.Timing.String())
+	return strings.Join(append(words, describeSettings(c)...), ", ")
+}
+
+// describeSettings lists the protocol's options and the simulator's settings that are on.
+func describeSettings(c *harness.Config) (words []string) {
+	l := &c.Layout
 	for i, option := range c.Protocol.Options() {
 		if l.Has(i) {
 			words = append(words, option)
@@ -281,7 +287,7 @@ func describeConfig(c *harness.Config) string {
 	if c.MariaDB {
 		words = append(words, "databases as MariaDB")
 	}
-	return strings.Join(words, ", ")
+	return words
 }
 
 // campaignLine formats the progress of a campaign.

@@ -56,6 +56,15 @@ func save(file string, s *harness.Schedule) (r savedRun, err error) {
 	return r, err
 }
 
+// saveCounterexample is like save, for a command that has the flag --save.
+func saveCounterexample(file string, s *harness.Schedule) (savedRun, error) {
+	r, err := save(file, s)
+	if err != nil && r.file == "" {
+		err = fmt.Errorf("the counterexample was not saved: %w; choose a file with --save", err)
+	}
+	return r, err
+}
+
 // saveNoting is like save, and prints the new name of a previous schedule.
 func saveNoting(notes io.Writer, file string, s *harness.Schedule) error {
 	saved, err := save(file, s)
