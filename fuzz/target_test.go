@@ -54,16 +54,20 @@ func TestTargetAdmitsProtocolAndInjectsFaults(t *testing.T) {
 }
 
 func TestCorpusDoesNotUseUpTheLimitOfInputs(t *testing.T) {
-	cache := t.TempDir()
-	require.NoError(t, os.Mkdir(filepath.Join(cache, "FuzzCase"), 0o700))
+	program, err := os.Executable()
+	require.NoError(t, err)
+	dir, cache := t.TempDir(), t.TempDir()
+	corpora := []string{filepath.Join(dir, "testdata", "fuzz"), cache}
 	for i := range 10 {
+		corpus := filepath.Join(corpora[i%2], "FuzzCase")
 		input := fmt.Appendf(nil, "go test fuzz v1\nuint64(%d)\n[]byte(\"\")\n", 100+i)
-		require.NoError(t, os.WriteFile(filepath.Join(cache, "FuzzCase", fmt.Sprint(i)), input, 0o600))
+		require.NoError(t, os.MkdirAll(corpus, 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(corpus, fmt.Sprint(i)), input, 0o600))
 	}
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^FuzzCase$",
+	cmd := exec.CommandContext(t.Context(), program, "-test.run=^FuzzCase$",
 		"-test.fuzz=^FuzzCase$", "-test.fuzztime=3x", "-test.parallel=1", "-test.fuzzcachedir="+cache)
-	cmd.Env = append(os.Environ(), "FUZZ_CASE=blocking")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "FUZZ_CASE=blocking")
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), "execs: 17 ", "4 seeds, 10 cached inputs and 3 new ones")
+	require.Contains(t, string(out), "execs: 17 ", "4 seeds, 10 stored inputs and 3 new ones")
 }

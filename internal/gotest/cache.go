@@ -53,13 +53,18 @@ func sumTree() (string, error) {
 	return fmt.Sprintf("%.8x", h.Sum(nil)), err
 }
 
-// sumPrograms hashes the names of the installed programs. Debian keeps servers out of PATH.
+// sumPrograms hashes the names, sizes and times of the installed programs, so that an upgrade
+// counts too. Debian keeps servers out of PATH.
 func sumPrograms() string {
 	h := sha256.New()
 	servers := []string{"/usr/sbin", "/usr/lib/postgresql/*/bin"}
 	for _, dir := range slices.Concat(filepath.SplitList(os.Getenv("PATH")), servers) {
 		programs, _ := filepath.Glob(filepath.Join(dir, "*")) // fails only for a malformed pattern
-		fmt.Fprintln(h, programs)
+		for _, program := range programs {
+			if info, err := os.Stat(program); err == nil && info.Mode().IsRegular() {
+				fmt.Fprintln(h, program, info.Mode(), info.Size(), info.ModTime().UnixNano())
+			}
+		}
 	}
 	return fmt.Sprintf("%.8x", h.Sum(nil))
 }

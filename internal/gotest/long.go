@@ -1,14 +1,16 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// readsShort matches source code whose behavior depends on -short.
-var readsShort = regexp.MustCompile(`testing\.Short\b|"test\.short"`)
+// readsShort matches source code whose behavior depends on -short. That includes the skip message
+// for a missing program, because only -short allows such a skip.
+var readsShort = regexp.MustCompile(`testing\.Short\b|"test\.short"|` + remedy.String())
 
 // longPackages returns the packages of a pattern whose tests may do more without -short. Their test
 // binaries link a file that reads that flag, which may belong to a library such as rapid.
@@ -36,6 +38,9 @@ func longPackages(module, pattern string) (long []string, err error) {
 			}
 			reads[pkg] = reads[pkg] || readsShort.Match(text)
 		}
+	}
+	if long == nil { // go test would test the module's root package instead
+		return nil, errors.New("no package depends on -short: leave this module out")
 	}
 	return long, nil
 }
