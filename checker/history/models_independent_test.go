@@ -132,6 +132,21 @@ func TestPairsAndKeysAreToldApart(t *testing.T) {
 		{ModelEcho, "echo [0,1] ok {:echo,1}", "^Illegal"},
 
 		{ModelTotalQueue, enqueues + "drain nil ok [0,[1]]", `^Unknown.*is \[key value]`},
+
+		{ModelGSet, adds + "read [0,nil] ok [0,[1]];read [1,nil] ok [1,[]]", `Key "1": No read`},
+		{ModelEcho, "echo 1 ok 1", "^Ok"},
+		{ModelEcho, "echo 1 ok 2", "^Illegal"},
+		{ModelEcho, "echo [0,1] ok [0,1]", "^Ok"},
+
+		{ModelSet, adds + "read nil ok []", "^Unknown.*line 5 has no key.*as a string"},
+		{ModelSet, adds + "read nil fail nil;contains [0,1] ok [0,true]", "^Ok"},
+		{ModelSet, adds + "read nil ok [];read [0,nil] ok [0,[1]]", "^Ok"},
+		{ModelSet, adds + "read nil ok [[0,1],[1,2]]", "^refused.*as a string"},
+		{ModelQueue, enqueues + "dequeue nil ok nil", "^Unknown.*line 5 has no key"},
+		{ModelQueue, enqueues + "drain nil ok []", "^Unknown.*line 5 has no key"},
+		{ModelQueue, enqueues + "dequeue nil ok [0,1]", "^refused.*as a string"},
+		{ModelRegister, "write 1 ok 1;write [1,2] ok [1,2];read nil ok 1", `^Unknown.*a "key"`},
+		{ModelMutex, "release nil ok [1,nil];acquire nil ok [0,nil]", "^Unknown.*key of its result"},
 	} {
 		text := jepsenText(strings.Split(tt.ops, ";")...)
 		require.Regexp(t, tt.want, textReport(t, text, ReadOptions{Model: tt.model}), tt.ops)
@@ -150,4 +165,14 @@ func TestAdviceSettlesWhetherValuesArePairs(t *testing.T) {
 	require.Regexp(t, "^Illegal", textReport(t, strings.ReplaceAll(text, "}", `,"key":0}`), o))
 	both := strings.NewReplacer("null", "[0,null]", "}", `,"key":0}`).Replace(text)
 	require.Regexp(t, "^Ok", textReport(t, both, o), "a field may repeat the key of the value")
+}
+
+func TestKeyFieldLetsAJepsenRegisterHoldPairs(t *testing.T) {
+	const text = `{:process 0 :key "k" :type :invoke :f :write :value [1 2]}
+		{:process 0 :key "k" :type :ok :f :write :value [1 2]}
+		{:process 0 :key "k" :type :invoke :f :read :value nil}
+		{:process 0 :key "k" :type :ok :f :read :value %s}`
+	for read, want := range map[string]string{"[1 2]": "^Ok", "[3 2]": "^Illegal"} {
+		require.Regexp(t, want, textReport(t, fmt.Sprintf(text, read), ReadOptions{}))
+	}
 }

@@ -213,7 +213,8 @@ func TestBadInputIsOneErrorWithItsLine(t *testing.T) {
 		},
 		{
 			"propose", models.ModelWriteOnce, lines(`"process":0,"type":"invoke","f":"propose","value":[1]`),
-			"line 1: value of propose must be a string, a number, true or false",
+			"line 1: value of propose must be a string, a number, true or false; a value cannot be a " +
+				"list, so write it as a string, or invoke every operation with [key value] if it has a key",
 		},
 		{
 			"decide argument", models.ModelWriteOnce,

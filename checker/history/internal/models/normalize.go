@@ -21,10 +21,9 @@ func (l *Loader) normalizeInvocation(c *Call) {
 	isList := l.Model == ModelRegister &&
 		(c.Key != "" && l.Form != reader.FormJepsen || l.Form == reader.FormRecords)
 	if key, value := l.split(&c.Event); key != nil && !isList {
-		if name, ok := events.KeyName(key); ok {
-			if c.Key, c.Value, c.keyed = name, value, true; c.F == "write" {
-				l.splitWrite = c.Line
-			}
+		if name, ok := events.KeyName(key); ok && (c.Key == "" || c.Key == name) {
+			c.Key, c.Value, c.keyed = name, value, true
+			l.keyUse.noteSplit(c)
 		}
 	}
 	switch {
@@ -45,6 +44,7 @@ func (l *Loader) normalizeCompletion(c *Call, e *events.Event) {
 	if l.Model.HasRule() {
 		return
 	}
+	l.keyUse.noteCompletion(c, e)
 	if c.keyed {
 		if key, value := l.split(e); key != nil {
 			e.Value = value

@@ -42,7 +42,7 @@ func (l *Loader) queue(invoke, result *events.Event) (search.Program, error) {
 	v, ok := l.value(result.Value)
 	if !ok {
 		return nil, events.Errorf(result.Line, "the result of a dequeue must be the dequeued value, or "+
-			"null")
+			"null%s", listAdvice(result.Value))
 	}
 	q.element = append(q.element, none)
 	if v != search.Unset {

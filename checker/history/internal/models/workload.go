@@ -71,11 +71,11 @@ func (s *Source) readWorkloadAgain(r io.Reader) (*search.History, error) {
 }
 
 // message returns the result of a call. Maelstrom stores the result of an echo as a whole message,
-// while in JSON it may be the bare value.
+// while other tools may store the bare value.
 func (l *Loader) message(op *workloads.Op) json.RawMessage {
 	value := op.Output
-	if l.Model != ModelEcho || l.Form == reader.FormJepsen || events.IsNull(value) ||
-		value[0] == '{' && !events.SameJSON(op.Input, value) {
+	if l.Model != ModelEcho || events.IsNull(value) ||
+		value[0] == '{' && (l.Form == reader.FormJepsen || !events.SameJSON(op.Input, value)) {
 		return value
 	}
 	return events.Marshal(map[string]json.RawMessage{"echo": value})
@@ -143,8 +143,8 @@ func (l *Loader) worstResult(set *checkerSet) workloads.Result {
 			l.Model, _ = ParseModel(c.Name())
 		}
 		r := set.byKey[key].Result()
-		if r.Reason != "" && len(set.byKey) > 1 {
-			r.Reason = fmt.Sprintf("for key %s, %s", events.Quoted(key), r.Reason)
+		if len(set.byKey) > 1 {
+			r = namingKey(r, key)
 		}
 		if len(r.Notes) > 0 {
 			noted++
@@ -161,6 +161,21 @@ func (l *Loader) worstResult(set *checkerSet) workloads.Result {
 	}
 	worst.Notes = notes
 	return worst
+}
+
+// namingKey adds a key to each sentence of its result, which need not be true of the other keys.
+func namingKey(r workloads.Result, key string) workloads.Result {
+	named := func(sentences []string) (all []string) {
+		for _, s := range sentences {
+			all = append(all, fmt.Sprintf("Key %s: %s", events.Quoted(key), s))
+		}
+		return all
+	}
+	if r.Reason != "" {
+		r.Reason = fmt.Sprintf("for key %s, %s", events.Quoted(key), r.Reason)
+	}
+	r.Why, r.Notes = named(r.Why), named(r.Notes)
+	return r
 }
 
 // workloadResult returns the result that the workload checkers reached while the file was read.

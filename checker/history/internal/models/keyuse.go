@@ -1,0 +1,74 @@
+package models
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/mc"
+)
+
+// keyUse detects a history in which only some operations have [key value]. A linearizability model
+// takes each invocation [a b] for that. If it is a pair, its write and its read get different keys,
+// and a lost write would pass.
+type keyUse struct {
+	splitLine     int  // An operation that stores a value, which was taken for [key value].
+	unkeyedLine   int  // A successful operation without a key.
+	resultKeyLine int  // Such an operation of a mutex, whose result is [key nil].
+	isProved      bool // A read was invoked with [key nil].
+}
+
+// noteSplit records an invocation whose key has been split from its value.
+func (k *keyUse) noteSplit(c *Call) {
+	switch {
+	case observes(c.F):
+		k.isProved = k.isProved || events.IsNull(c.Value)
+	case slices.Contains([]string{"write", "add", "enqueue", "propose"}, c.F):
+		k.splitLine = c.Line
+	}
+}
+
+func (k *keyUse) noteCompletion(c *Call, e *events.Event) {
+	if c.keyed || c.Key != "" || e.Type != events.OK {
+		return
+	}
+	k.unkeyedLine = c.Line
+	if c.F != "acquire" {
+		return
+	}
+	if _, value, hasKey := splitKey(e.Value); hasKey && events.IsNull(value) {
+		k.resultKeyLine = c.Line
+	}
+}
+
+// question returns what must be settled before a verdict can stand, or "".
+func (k *keyUse) question(model Model, verdict mc.Verdict) string {
+	switch {
+	case verdict == mc.Holds && k.splitLine > 0 && k.unkeyedLine > 0 && !k.isProved:
+		return fmt.Sprintf("whether the value of line %d is [key value], because line %d has no key: "+
+			"give every invocation a key if so, as in [key nil], or else %s",
+			k.splitLine, k.unkeyedLine, pairRemedy(model))
+	case verdict == mc.Violated && k.resultKeyLine > 0:
+		return fmt.Sprintf("whether line %d has the key of its result: invoke each operation with "+
+			"[key nil] if so, or else remove the results", k.resultKeyLine)
+	}
+	return ""
+}
+
+// pairRemedy says how to check values that are lists. Only a register can hold them.
+func pairRemedy(model Model) string {
+	if model == ModelRegister {
+		return `give each event a "key"`
+	}
+	return "write each list as a string"
+}
+
+// listAdvice returns the end of the error for a value that must be a scalar.
+func listAdvice(value json.RawMessage) string {
+	if _, isList := events.Items(nil, value); !isList || events.IsNull(value) {
+		return ""
+	}
+	return "; a value cannot be a list, so write it as a string, or invoke every operation with " +
+		"[key value] if it has a key"
+}
