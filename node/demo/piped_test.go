@@ -112,3 +112,10 @@ func TestErrorsLeadFromABareLineToAPromise(t *testing.T) {
 	require.Empty(t, report)
 	require.Contains(t, out[1], `"type": "promise"`)
 }
+
+func TestMessageForAParticipantNamesTheRequestsThatCauseIt(t *testing.T) {
+	for _, request := range []string{"can_commit", "pre_commit", "do_commit", "do_abort"} {
+		_, report := serve(t, "", courseInit, ask(2, request, ""))
+		require.Contains(t, report[0], "send txn_begin or paxos_commit_begin")
+	}
+}
