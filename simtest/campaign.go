@@ -99,7 +99,7 @@ func (c *campaign) search() error {
 	}
 	// The patterns come last, because their failures need more faults.
 	for _, draw := range []func(uint64) []simtime.Fault{
-		s.drawQuorumRun, s.drawPauseRun, s.drawAsymmetricRun,
+		s.drawQuorumRun, s.drawPauseRun, s.drawAsymmetricRun, s.drawClientPauseRun,
 	} {
 		if err == nil && r.Rule == "" {
 			p, r, err = c.firstFailure(draw, c.seed, end)

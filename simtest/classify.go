@@ -39,6 +39,9 @@ func (r *result) conclude(test string, stalled bool, exit error) {
 	case testFailed:
 		r.Rule, r.Text = ruleCleanup, "the test failed in a cleanup:\n"+tail(r.output, 40)
 	}
+	if !r.isSuspect && strings.Contains(r.Text, errNoHost.Error()) {
+		r.Rule = ruleSetup
+	}
 }
 
 var (

@@ -15,6 +15,10 @@ type conditions struct {
 	Delay time.Duration
 	// Schedule selects other random numbers of the overlay, and so another goroutine schedule.
 	Schedule int
+	// Lossless turns off the random loss of packets, each of which is resent after 200 ms.
+	Lossless bool
+	// EffectsOf names a host whose effects the verdict lists.
+	EffectsOf string
 	// isProbe marks a run that may well stall. It is killed early, and without its stacks.
 	isProbe bool
 }

@@ -2,8 +2,10 @@ package simtest
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strings"
+	"syscall"
 	"time"
 
 	"paxoscommit/internal/simtime"
@@ -44,7 +46,13 @@ func (h *Host) DialContext(ctx context.Context, network, address string) (net.Co
 	if to, err = h.resolve(to); err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
-	return h.sim.DialContext(ctx, network, net.JoinHostPort(to, port))
+	c, err := h.sim.DialContext(ctx, network, net.JoinHostPort(to, port))
+	if to == h.Name && errors.Is(err, syscall.ECONNREFUSED) {
+		h.w.mu.Lock()
+		h.w.loopbackDialer = h.Name
+		h.w.mu.Unlock()
+	}
+	return c, err
 }
 
 // Dir returns a directory of real files, for code that calls package os. It does not test

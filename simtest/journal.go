@@ -57,6 +57,8 @@ type verdict struct {
 	InstantSyncs      bool // there were syncs, and they took no time
 	UsedDir           bool
 	Digest            uint64
+
+	Effects []effect // see conditions.EffectsOf
 }
 
 func (v *verdict) hosts() []string { return slices.Concat(v.Processes, v.Clients) }

@@ -237,11 +237,15 @@ func (w *World) staleDialerHint(rule string) string {
 		"the process.", h.Name, h.Life, h.lastDial.Round(time.Second))
 }
 
-// addressRemedy is the advice for an operation that never succeeds.
+// addressRemedy is the advice for an operation that never succeeds. The caller holds mu.
 func (w *World) addressRemedy() string {
-	if w.options.RedirectNet {
-		return "Check its address; " + mayFailRemedy + "."
+	remedy := "Check its address; " + mayFailRemedy + "."
+	if w.loopbackDialer != "" {
+		remedy += "\n" + w.loopbackDialer + " dialed itself, because each host has its own loopback. " +
+			"Start the server in a World.Process, and dial its name."
 	}
-	return "Check its address; " + mayFailRemedy + ".\nIf the service calls net.Dial or net.Listen " +
-		"itself, set Options.RedirectNet."
+	if !w.options.RedirectNet {
+		remedy += "\nIf the service calls net.Dial or net.Listen itself, set Options.RedirectNet."
+	}
+	return remedy
 }

@@ -215,6 +215,7 @@ func TestFailedRecoveryNamesCachedDialer(t *testing.T) {
 					if h.Life == 1 {
 						cached = h
 					} else if !isCached {
+						call(cached, "store", "next") // a dial soon after the crash is no evidence
 						return accept(h, func(net.Conn) {})
 					}
 					return accept(h, func(c net.Conn) {

@@ -2,6 +2,7 @@ package simtest
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -185,9 +186,102 @@ func TestPausesLeaveOtherRunsUnchanged(t *testing.T) {
 		require.Equal(t, without.draw(seed), with.draw(seed))
 		require.Equal(t, without.drawQuorumRun(seed), with.drawQuorumRun(seed))
 		require.Empty(t, without.drawPauseRun(seed))
+		require.Empty(t, without.drawClientPauseRun(seed))
 		require.True(t, plan{faults: with.drawPauseRun(seed)}.hasPause())
 		require.False(t, slices.ContainsFunc(alone.drawPauseRun(seed), func(f simtime.Fault) bool {
 			return f.Kind != "pause"
 		}))
 	}
+}
+
+// leaseStore is a counter with a lease of one second. It does not check who writes, but its
+// increment is atomic.
+func leaseStore(_ context.Context, h *Host) error {
+	var expiry time.Time
+	n := 0
+	return serve(h, func(line string) (int, error) {
+		switch line {
+		case "lock":
+			if time.Now().Before(expiry) {
+				return 0, ErrRefused
+			}
+			expiry = time.Now().Add(time.Second)
+		case "unlock":
+			expiry = time.Time{}
+		case "increment":
+			n++
+		default:
+			fmt.Sscanf(line, "set %d", &n)
+		}
+		return n, nil
+	})
+}
+
+// leasingClients has clients that count under a lease, after the given change to their code.
+func leasingClients(change string) func(*World) {
+	next := func(h *Host) (any, error) {
+		c, err := h.DialContext(context.Background(), "tcp", "store:80") // it has no deadline
+		if err != nil {
+			return nil, err
+		}
+		defer c.Close()
+		switch change {
+		case "fixed":
+			return call(h, "store", "increment")
+		case "slower":
+			time.Sleep(time.Millisecond)
+		case "another call":
+			call(h, "store", "ping")
+		}
+		n, err := call(h, "store", "lock")
+		if err != nil {
+			return nil, ErrRefused
+		}
+		defer call(h, "store", "unlock")
+		fmt.Fprintf(c, "set %d\n", n+1)
+		_, err = fmt.Fscan(c, &n)
+		return n, err
+	}
+	return func(w *World) {
+		w.Process("store", leaseStore)
+		for _, name := range []string{"a", "b"} {
+			w.Client(name, func(_ context.Context, c *Client) {
+				for c.Next() {
+					c.Do("next", func() (any, error) { return next(c.Host) })
+				}
+			})
+		}
+	}
+}
+
+func TestPrintedPauseOfClientSurvivesChanges(t *testing.T) {
+	skipWithoutOverlay(t)
+	o := Options{Model: counter, Faults: []string{"pause"}, Runs: 6}
+	var plan string
+	t.Run("found", func(t *testing.T) {
+		err := find(t, o, leasingClients(""), func(c *campaign) {
+			c.replays, c.day = 0, time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
+		})
+		require.ErrorContains(t, err, "Illegal")
+		plan = printedPlan.FindStringSubmatch(err.Error())[1]
+		require.Regexp(t, "pause [ab] ", plan)
+	})
+	for change, want := range map[string]string{
+		"slower": "Illegal", "another call": "Illegal", "fixed": "^<nil>$",
+	} {
+		t.Run(change, func(t *testing.T) {
+			Replay(t, func(t *testing.T) {
+				require.Regexp(t, want, fmt.Sprint(Find(t, o, leasingClients(change))), plan)
+			}, "", plan)
+		})
+	}
+}
+
+func TestEarlierPauseKeepsItsEndUpToTheLongestFault(t *testing.T) {
+	const s = time.Second
+	c := campaign{options: Options{Length: 10 * s}}
+	moved := c.movePause(simtime.Fault{Kind: "pause", Who: []string{"a"}, For: 2 * s}, 5*s,
+		[]effect{{"disk a", s, 2}, {"disk a", 4 * s, 2}, {"disk a", 7 * s, 1}})
+	require.Equal(t, "[pause a in disk a #2 after 4s for 3.2s pause a in disk a #1 after 7s for 2.2s "+
+		"pause a at 6.999999999s for 2.2s pause a in disk a #2 after 1s for 4s]", fmt.Sprint(moved))
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -237,4 +239,39 @@ func TestAssertedTCPTypeIsSetupError(t *testing.T) {
 	}))
 	require.ErrorContains(t, err, noTCPTypes)
 	require.NotErrorAs(t, err, new(*failure))
+}
+
+func TestServerInSetupIsSetupError(t *testing.T) {
+	err := redirected(t, everyRequest, func(*World) { httptest.NewServer(nil) })
+	require.ErrorContains(t, err, "belongs to no host")
+	require.NotErrorAs(t, err, new(*failure))
+}
+
+func TestRefusedLoopbackDialIsExplained(t *testing.T) {
+	for to, isLoopback := range map[string]bool{"127.0.0.1": true, "server": false} {
+		t.Run(to, func(t *testing.T) {
+			err := replayed(t, Options{}, everyRequest, func(w *World) {
+				run(w, "server", func(context.Context, *Host) {})
+				w.Client("alice", func(_ context.Context, c *Client) {
+					for c.Next() {
+						c.Do("next", func() (any, error) { return call(c.Host, to, "next") })
+					}
+				})
+			})
+			require.ErrorContains(t, err, "Check its address")
+			require.Equal(t, isLoopback, strings.Contains(err.Error(), "alice dialed itself"))
+		})
+	}
+}
+
+func TestSecondRegistrationNamesSharedRegistry(t *testing.T) {
+	for name, register := range map[string]func(){
+		"http": func() { http.Handle("/", http.NotFoundHandler()) },
+		"flag": func() { flag.Int("twice", 0, "") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			err := replayed(t, Options{}, "crash a at 1s for 1s", oneProcess(func(*Host) { register() }))
+			require.ErrorContains(t, err, "a registry in a package variable")
+		})
+	}
 }

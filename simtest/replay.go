@@ -99,6 +99,11 @@ func (c *campaign) replay(text string) error {
 		if err != nil {
 			return err
 		}
+		if p.origin == withOverlay { // a campaign printed it, so its pauses could have been anywhere
+			if err := c.replayMovedPauses(v, &now); err != nil {
+				return err
+			}
+		}
 		if i == 0 {
 			first = now
 		}

@@ -50,6 +50,10 @@ func shortStacks(text string) string {
 var (
 	panicLine = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
 	numbers   = regexp.MustCompile(`[0-9]+`)
+
+	// registeredTwice matches the panics of net/http, expvar, flag, database/sql and Prometheus.
+	registeredTwice = regexp.MustCompile(`conflicts with pattern|multiple registrations|` +
+		`Reuse of exported var|flag redefined|Register called twice|duplicate metrics collector`)
 )
 
 // describeExit describes the unexpected exit of a child, from its output and its exit status.
@@ -66,6 +70,11 @@ func describeExit(output string, err error) (rule, text string) {
 	stack, _, _ = strings.Cut(stack, "\n\n")
 	if strings.Contains(text, "is *simtime.") && strings.Contains(text, "not *net.TCP") {
 		return ruleSetup, text + "\n" + noTCPTypes + "\n\n" + shortStacks(stack)
+	}
+	if registeredTwice.MatchString(text) {
+		text += "\nThis may not be a bug: a registry in a package variable, such as " +
+			"http.DefaultServeMux, is shared\nby all processes, and survives a crash. Create one in the " +
+			"process, or register in the setup function."
 	}
 	return numbers.ReplaceAllString(output[at[0]:at[1]], ""), text + "\n\n" + shortStacks(stack)
 }

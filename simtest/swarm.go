@@ -23,7 +23,7 @@ type swarm struct {
 
 // faultKind describes how a kind of fault is drawn.
 type faultKind struct {
-	weight     int // 0 for a kind that has runs of its own
+	weight     int // 0 for a kind that has runs of its own, which also aim it
 	isPossible func(s *swarm) bool
 	aim        func(s *swarm, r *rand.Rand, f *simtime.Fault) // sets the hosts and the event
 	duration   func(r *rand.Rand) float64                     // as a fraction of the longest duration
@@ -33,7 +33,7 @@ var faultKinds = map[string]faultKind{
 	"crash":     {3, (*swarm).hasProcess, (*swarm).aimAtProcesses, oftenShort},
 	"halt":      {1, (*swarm).hasProcess, (*swarm).aimAtProcesses, oftenShort},
 	"wipe":      {1, (*swarm).hasProcess, (*swarm).aimAtProcesses, oftenShort},
-	"pause":     {0, (*swarm).hasProcess, (*swarm).aimBeforeEffect, oftenLong},
+	"pause":     {0, (*swarm).hasProcess, nil, oftenLong},
 	"partition": {2, (*swarm).hasLink, (*swarm).aimAtGroups, oftenLong},
 	"isolate":   {2, (*swarm).hasPeers, (*swarm).aimAtPeer, oftenLong},
 	"hold":      {3, (*swarm).hasLink, (*swarm).aimAtLink, oftenLong},
@@ -90,6 +90,9 @@ func (s *swarm) hasPeers() bool {
 // maxFaults is the maximum number of faults in a run, not counting those on failover links.
 const maxFaults = 7
 
+// longestFault is the longest duration of a random fault, as a share of Options.Length.
+const longestFault = 0.4
+
 func pick[T any](r *rand.Rand, all []T) T { return all[r.IntN(len(all))] }
 
 // draw returns the faults of a seed's random run, or nil if only pauses are wanted.
@@ -145,7 +148,7 @@ func (s *swarm) drawFault(r *rand.Rand, kind string, earlier []simtime.Fault) si
 	}
 	f.At = max(f.At.Truncate(time.Millisecond), time.Microsecond)
 	if share := faultKinds[kind].duration; share != nil {
-		f.For = time.Duration(share(r) * 0.4 * float64(length)).Round(time.Millisecond)
+		f.For = time.Duration(share(r) * longestFault * float64(length)).Round(time.Millisecond)
 	}
 	return f
 }

@@ -90,12 +90,15 @@ func (w *World) reset(f *Fault) {
 	}
 }
 
+// LossDelay is how much later a packet arrives if it is lost at random, and retransmitted.
+const LossDelay = 200 * time.Millisecond
+
 // delay returns the latency of a packet that is sent now.
 func (w *World) delay(name, from, to string) time.Duration {
 	random := w.Draw(name)
 	d := 100*time.Microsecond + time.Duration(random%900_000)
 	if random>>32%50 == 0 && w.Since() < w.lossy {
-		d += 200 * time.Millisecond
+		d += LossDelay
 	}
 	if w.remaining(true, from, to) > 0 {
 		d += time.Duration(random >> 16 % 300_000_000)

@@ -1,0 +1,108 @@
+package simtest
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"paxoscommit/internal/simtime"
+)
+
+// A pause shows its bug only between a check and an effect, which may be one round trip apart. No
+// fixed time stays in that window when a handler gets slower, and no event number does when it
+// gains a call. So a replay also moves each pause to the nearest effects of its host.
+
+// nearestEffects is the number of effects to which a replay moves each pause.
+const nearestEffects = 12
+
+// An effect is a send or a disk call: the Nth such event of its instant.
+type effect struct {
+	Event string
+	At    time.Duration
+	N     int
+}
+
+// noteEffect records an event if it is an effect of the host that the run watches.
+func (w *World) noteEffect(event string) {
+	host := w.plan.EffectsOf
+	if event != "disk "+host && !strings.HasPrefix(event, "send "+host+" to ") {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	e := effect{event, w.sim.Since(), 1}
+	for _, earlier := range slices.Backward(w.verdict.Effects) {
+		if earlier.At < e.At {
+			break
+		}
+		if earlier.Event == event {
+			e.N = earlier.N + 1
+			break
+		}
+	}
+	if e.At < w.options.Length { // no fault begins later
+		w.verdict.Effects = append(w.verdict.Effects, e)
+	}
+}
+
+// replayMovedPauses runs a variant with one pause moved at a time, and returns the first failure.
+// passed has the runs of the variant itself, and counts these too.
+func (c *campaign) replayMovedPauses(v variant, passed *replays) error {
+	// After a change of timing other packets are lost, which can delay a request past its window.
+	v.Lossless = true
+	for i, f := range v.faults {
+		if f.Kind != "pause" {
+			continue
+		}
+		without := v.plan
+		without.faults, without.EffectsOf = slices.Concat(v.faults[:i], v.faults[i+1:]), f.Who[0]
+		unpaused, err := c.run(without, false)
+		if err != nil {
+			return err
+		}
+		start := cmp.Or(passed.last.began[f.String()], f.At)
+		for _, moved := range c.movePause(f, start, unpaused.Effects) {
+			p := v.plan
+			p.faults = slices.Replace(slices.Clone(v.faults), i, i+1, moved)
+			r, err := c.run(p, true)
+			if err != nil {
+				return err
+			}
+			if r.Rule != "" && !isSetupError(r.Rule) {
+				return outcome(r.Rule, fmt.Sprintf("the plan fails%s if %q is moved, and no packet is "+
+					"lost at random:\n\n%s", v.note, f, describeReplay(r)))
+			}
+			passed.runs++
+			if r.Rule == "" && c.missedStep(p, r) == nil {
+				passed.complete++
+			}
+		}
+	}
+	return nil
+}
+
+// movePause returns two pauses for each of the effects that are nearest to the start of f: one
+// before the effect, and one before the host wakes up to cause it.
+//
+// Each covers the requests that f covered, even if a lost packet prolonged f. But it stays within
+// the length that a campaign draws, because a system may be designed for no more.
+func (c *campaign) movePause(
+	f simtime.Fault, start time.Duration, effects []effect,
+) (moved []simtime.Fault) {
+	length, longest := f.For, time.Duration(longestFault*float64(c.options.Length))
+	slices.SortStableFunc(effects, func(a, b effect) int {
+		return cmp.Compare((a.At - start).Abs(), (b.At - start).Abs())
+	})
+	for _, e := range effects[:min(len(effects), nearestEffects)] {
+		f.Event, f.At, f.N = e.Event, e.At, e.N
+		f.For = max(length, min(max(start-e.At, 0)+length+simtime.LossDelay, longest))
+		moved = append(moved, f)
+		if e.N == 1 {
+			f.Event, f.At, f.N = "", e.At-time.Nanosecond, 0
+			moved = append(moved, f)
+		}
+	}
+	return moved
+}
