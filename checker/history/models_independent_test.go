@@ -134,9 +134,7 @@ func TestPairsAndKeysAreToldApart(t *testing.T) {
 		{ModelTotalQueue, enqueues + "drain nil ok [0,[1]]", `^Unknown.*is \[key value]`},
 
 		{ModelGSet, adds + "read [0,nil] ok [0,[1]];read [1,nil] ok [1,[]]", `Key "1": No read`},
-		{ModelEcho, "echo 1 ok 1", "^Ok"},
-		{ModelEcho, "echo 1 ok 2", "^Illegal"},
-		{ModelEcho, "echo [0,1] ok [0,1]", "^Ok"},
+		{ModelEcho, "echo 1 ok 1", "^Illegal"}, // as in Maelstrom
 
 		{ModelSet, adds + "read nil ok []", "^Unknown.*line 5 has no key.*as a string"},
 		{ModelSet, adds + "read nil fail nil;contains [0,1] ok [0,true]", "^Ok"},

@@ -71,11 +71,11 @@ func (s *Source) readWorkloadAgain(r io.Reader) (*search.History, error) {
 }
 
 // message returns the result of a call. Maelstrom stores the result of an echo as a whole message,
-// while other tools may store the bare value.
+// while in JSON it may be the bare value.
 func (l *Loader) message(op *workloads.Op) json.RawMessage {
 	value := op.Output
-	if l.Model != ModelEcho || events.IsNull(value) ||
-		value[0] == '{' && (l.Form == reader.FormJepsen || !events.SameJSON(op.Input, value)) {
+	if l.Model != ModelEcho || l.Form == reader.FormJepsen || events.IsNull(value) ||
+		value[0] == '{' && !events.SameJSON(op.Input, value) {
 		return value
 	}
 	return events.Marshal(map[string]json.RawMessage{"echo": value})
