@@ -283,5 +283,6 @@ func TestEarlierPauseKeepsItsEndUpToTheLongestFault(t *testing.T) {
 	moved := c.movePause(simtime.Fault{Kind: "pause", Who: []string{"a"}, For: 2 * s}, 5*s,
 		[]effect{{"disk a", s, 2}, {"disk a", 4 * s, 2}, {"disk a", 7 * s, 1}})
 	require.Equal(t, "[pause a in disk a #2 after 4s for 3.2s pause a in disk a #1 after 7s for 2.2s "+
-		"pause a at 6.999999999s for 2.2s pause a in disk a #2 after 1s for 4s]", fmt.Sprint(moved))
+		"pause a at 6.999999999s for 2.2s pause a in disk a #2 after 1s for 4s]", fmt.Sprint(moved[4:]))
+	require.Equal(t, "pause a in disk a #2 after 4s for 3s", moved[0].String())
 }

@@ -83,11 +83,11 @@ func (c *campaign) replayMovedPauses(v variant, passed *replays) error {
 	return nil
 }
 
-// movePause returns two pauses for each of the effects that are nearest to the start of f: one
+// movePause returns pauses for each of the effects that are nearest to the start of f: one
 // before the effect, and one before the host wakes up to cause it.
 //
-// Each covers the requests that f covered, even if a lost packet prolonged f. But it stays within
-// the length that a campaign draws, because a system may be designed for no more.
+// None ends before f, and each has a longer twin, in case a lost packet prolonged f. But none grows
+// beyond the length that a campaign draws, because a system may be designed for no more.
 func (c *campaign) movePause(
 	f simtime.Fault, start time.Duration, effects []effect,
 ) (moved []simtime.Fault) {
@@ -95,13 +95,15 @@ func (c *campaign) movePause(
 	slices.SortStableFunc(effects, func(a, b effect) int {
 		return cmp.Compare((a.At - start).Abs(), (b.At - start).Abs())
 	})
-	for _, e := range effects[:min(len(effects), nearestEffects)] {
-		f.Event, f.At, f.N = e.Event, e.At, e.N
-		f.For = max(length, min(max(start-e.At, 0)+length+simtime.LossDelay, longest))
-		moved = append(moved, f)
-		if e.N == 1 {
-			f.Event, f.At, f.N = "", e.At-time.Nanosecond, 0
+	for _, extra := range []time.Duration{0, simtime.LossDelay} {
+		for _, e := range effects[:min(len(effects), nearestEffects)] {
+			f.Event, f.At, f.N = e.Event, e.At, e.N
+			f.For = max(length, min(max(start-e.At, 0)+length+extra, longest))
 			moved = append(moved, f)
+			if e.N == 1 {
+				f.Event, f.At, f.N = "", e.At-time.Nanosecond, 0
+				moved = append(moved, f)
+			}
 		}
 	}
 	return moved
