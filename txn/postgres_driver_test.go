@@ -6,31 +6,51 @@ import (
 	"database/sql/driver"
 	"testing"
 
+	"paxoscommit/txn/internal/sqlconn"
+
 	"github.com/lib/pq"
 	"github.com/stretchr/testify/require"
 )
 
-func TestLibPQSkipsClosedIdleConnections(t *testing.T) {
-	t.Parallel()
+// closeIdleConnections fills a pool, and has the server close all connections with its name.
+func closeIdleConnections(t *testing.T, d *duo, pool *sql.DB) {
 	const idle = 12
-	d := newDuo(t, "postgres", prepares)
-	require.NoError(t, d.transfer(limited(t), 1))
-	d.a.pool.SetMaxIdleConns(2 * idle)
+	pool.SetMaxIdleConns(2 * idle)
 	var conns []*sql.Conn
 	for range idle {
-		conn, err := d.a.pool.Conn(limited(t))
+		conn, err := sqlconn.LiveConn(limited(t), pool)
 		require.NoError(t, err)
 		_, err = conn.ExecContext(limited(t), "set application_name = doomed")
 		require.NoError(t, err)
 		conns = append(conns, conn)
 	}
+	d.a.admin(t, "select pg_terminate_backend(pid, 60000) from pg_stat_activity "+
+		"where application_name = 'doomed' and datname = current_database()")
 	for _, conn := range conns {
 		require.NoError(t, conn.Close())
 	}
-	d.a.admin(t, "select pg_terminate_backend(pid, 60000) from pg_stat_activity "+
-		"where application_name = 'doomed'")
-	for range idle {
-		require.NoError(t, d.transfer(limited(t), 1))
+}
+
+func TestLibPQSkipsClosedIdleConnections(t *testing.T) {
+	t.Parallel()
+	d := newDuo(t, "postgres", prepares)
+	require.NoError(t, d.transfer(limited(t), 1))
+	closeIdleConnections(t, d, d.a.pool)
+	require.NoError(t, d.transfer(limited(t), 1))
+
+	// Open, View and a Begin that needs an ID range all take their connection as recovery does.
+	pool, err := sql.Open("postgres", d.a.url())
+	require.NoError(t, err)
+	defer pool.Close()
+	recovery := sqlconn.NewRecovery(pool, nil)
+	defer recovery.Close()
+	for _, closed := range []string{"the idle connections", "also the reserved one"} {
+		closeIdleConnections(t, d, pool)
+		lease, err := recovery.Acquire(limited(t))
+		require.NoError(t, err)
+		_, err = lease.ExecContext(limited(t), "set application_name = doomed")
+		recovery.Release(lease, false)
+		require.NoError(t, err, closed)
 	}
 }
 

@@ -161,37 +161,11 @@ func (p *SQLManager) Begin(ctx context.Context, name string) (rm.Branch, error) 
 	return p.BeginAt(ctx, name, sql.LevelDefault)
 }
 
-// liveConn returns a connection of the pool, and discards idle ones that the server has closed.
-// lib/pq leaves that to the retry of sql.DB.BeginTx, which a pinned connection lacks (mutant
-// pq-begins-on-closed-connection).
-func (p *SQLManager) liveConn(ctx context.Context) (*sql.Conn, error) {
-	if p.listen == nil { // pgx checks its connections
-		return p.db.Conn(ctx)
-	}
-	for range p.db.Stats().OpenConnections {
-		conn, err := p.db.Conn(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if conn.Raw(rejectClosed) == nil { // after an error, Raw has closed conn
-			return conn, nil
-		}
-	}
-	return p.db.Conn(ctx)
-}
-
-func rejectClosed(c any) error {
-	if sqlconn.Peek(private.PQSocket(sqlconn.Unwrap(c.(driver.Conn)))) == sqlconn.Readable {
-		return driver.ErrBadConn
-	}
-	return nil
-}
-
 // BeginAt implements rm.Isolator.
 func (p *SQLManager) BeginAt(
 	ctx context.Context, name string, level sql.IsolationLevel,
 ) (rm.Branch, error) {
-	conn, err := p.liveConn(ctx)
+	conn, err := sqlconn.LiveConn(ctx, p.db)
 	if err != nil {
 		return nil, rm.ExplainPoolTimeout(err)
 	}

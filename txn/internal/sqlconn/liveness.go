@@ -1,9 +1,13 @@
 package sqlconn
 
 import (
+	"context"
+	"database/sql"
 	"database/sql/driver"
 	"net"
 	"syscall"
+
+	"paxoscommit/txn/internal/private"
 )
 
 // SocketState is the state of an idle connection, as far as it is visible without a round trip.
@@ -44,4 +48,31 @@ func Unwrap(c driver.Conn) driver.Conn {
 		}
 		c = outer.Raw()
 	}
+}
+
+// LiveConn is pool.Conn, but discards the idle connections of lib/pq that the server has closed.
+// The other drivers check their own. lib/pq leaves that to the retries of sql.DB, which a pinned
+// connection lacks (mutants pq-begins-on-closed-connection and pq-borrows-closed-connection).
+func LiveConn(ctx context.Context, pool *sql.DB) (*sql.Conn, error) {
+	for range pool.Stats().OpenConnections {
+		conn, err := pool.Conn(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if !discardIfClosed(conn) {
+			return conn, nil
+		}
+	}
+	return pool.Conn(ctx)
+}
+
+// discardIfClosed discards an idle connection of lib/pq if the server has closed it, and reports
+// whether conn is gone.
+func discardIfClosed(conn *sql.Conn) bool {
+	return tryRaw(conn, func(c any) error {
+		if Peek(private.PQSocket(Unwrap(c.(driver.Conn)))) == Readable {
+			return driver.ErrBadConn // which makes Raw close conn
+		}
+		return nil
+	}) != nil
 }

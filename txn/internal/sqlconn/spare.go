@@ -32,7 +32,7 @@ func WithSpare(ctx context.Context, pool *sql.DB, f func(context.Context, *sql.C
 		}
 		cancel(ErrNoSpare)
 	}()
-	conn, err := pool.Conn(ctx)
+	conn, err := LiveConn(ctx, pool)
 	if err == nil {
 		defer conn.Close()
 		err = f(ctx, conn)
