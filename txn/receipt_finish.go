@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"paxoscommit/core"
+	"paxoscommit/internal/link"
 	"paxoscommit/txn/internal/indoubt"
 )
 
@@ -44,4 +45,19 @@ func (c *Client) chooseByReceipts(
 		}
 	}
 	return commit, nil
+}
+
+// checkFinished is checkAbort for Finish. An operator's client has no Config.Receipts, and must not
+// call a transaction aborted that has one (mutant finish-calls-split-aborted). It makes only one
+// attempt, because the services may write no receipts at all.
+func (c *Client) checkFinished(
+	ctx context.Context, tx core.TxID, participants core.Set, outcome error,
+) error {
+	if c.config.hasReceipts() || !errors.Is(outcome, ErrAborted) {
+		return c.checkAbort(ctx, tx, participants, outcome)
+	}
+	if e, _ := c.findEvidence(ctx, tx, participants); e.lost() != 0 {
+		return &LostError{link.ID(tx, participants), int(lastResourceOf(e.lost())), errSplit}
+	}
+	return outcome
 }

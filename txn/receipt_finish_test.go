@@ -112,3 +112,18 @@ func TestHeuristicDecisionWithThreeParticipants(t *testing.T) {
 	runOutcomeCases(t, false, cases)
 	runOutcomeCases(t, true, cases)
 }
+
+func TestFinishReportsSplitWithoutConfigReceipts(t *testing.T) {
+	operator := func(l *auditLab) *Client { return l.open(func(c *Config) { c.Receipts = 0 }) }
+	runOutcomeCases(t, false, map[string]func(*auditLab, *Client){
+		"lost decision": func(l *auditLab, c *Client) {
+			id, d := l.split(c), l.dbs[1]
+			l.locked(func() { d.startTimeline(len(d.log) - 1) })
+			l.locked(func() { l.Len(d.prepared, 1) })
+			l.isLostInLast(operator(l).Finish(l.ctx, id, nil))
+		},
+		"aborted": func(l *auditLab, c *Client) {
+			l.ErrorIs(operator(l).Finish(l.ctx, l.abort(c), nil), ErrAborted)
+		},
+	})
+}

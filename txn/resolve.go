@@ -136,9 +136,13 @@ func listDoubts(ctx context.Context, options indoubt.Options) ([]Doubt, error) {
 // operator chooses differently. After a failure, call Finish again. All participants must respond;
 // use Retired for one that is permanently gone.
 //
-// Finish first reads the participants' receipts, even without Config.Receipts. If they show that
-// the transaction has committed, it commits without asking. If they show that a writer has not
-// committed and never will, it refuses a choice to commit, and changes nothing.
+// Before a heuristic decision Finish reads the participants' receipts, even without
+// Config.Receipts. If they show that the transaction has committed, it commits without asking. If
+// they show that a writer has not committed and never will, it refuses a choice to commit, and
+// changes nothing.
+//
+// Recovery reads no receipts. If a failover has lost the decision, it rolls back the prepared
+// branches even though another has committed. Finish returns a *LostError if it finds that receipt.
 //
 // A client without Config.Servers assumes that the servers of a Paxos Commit transaction are
 // permanently gone, and asks choose.
@@ -152,7 +156,7 @@ func (c *Client) Finish(
 		return fmt.Errorf("txn: %w", err)
 	}
 	if !c.dispatcher.runUntilClose(ctx, func(ctx context.Context) {
-		err = c.checkAbort(ctx, tx, participants, c.finish(ctx, id, tx, participants, choose))
+		err = c.checkFinished(ctx, tx, participants, c.finish(ctx, id, tx, participants, choose))
 	}) {
 		return &UnknownError{id, ErrClosed}
 	}

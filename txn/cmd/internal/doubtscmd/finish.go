@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"paxoscommit/internal/cli"
@@ -82,8 +84,8 @@ func (c *command) isResolvable(d txn.Doubt) bool {
 	return d.Cluster == c.config.Cluster && (d.Outcome != "unknown" || c.lostServers)
 }
 
-// resolveAll resolves transactions as recovery does, and returns how many remain in doubt. If none
-// is resolvable it opens no client, and so writes nothing.
+// resolveAll resolves transactions as recovery does, and returns how many remain in doubt or are
+// split. If none is resolvable it opens no client, and so writes nothing.
 func (c *command) resolveAll(
 	ctx context.Context, up []database, list []txn.Doubt,
 ) (unresolved int, err error) {
@@ -92,6 +94,7 @@ func (c *command) resolveAll(
 		return !c.isResolvable(d)
 	})
 	if len(resolvable) > 0 {
+		c.config.Log = slog.New(finishLog{c.config.Log.Handler()})
 		if client, err = c.open(ctx, up, resolvable); err != nil {
 			return len(list), err
 		}
@@ -99,13 +102,31 @@ func (c *command) resolveAll(
 	}
 	for _, d := range list {
 		outcome, err := c.resolve(ctx, client, d)
-		if err != nil {
+		switch {
+		case errors.As(err, new(*txn.LostError)):
+			unresolved++
+			outcome = "split: " + err.Error()
+		case err != nil:
 			unresolved++
 			outcome = "not resolved: " + err.Error()
 		}
 		fmt.Fprintf(c.out, "%s: %s\n", d.ID, outcome)
 	}
 	return unresolved, nil
+}
+
+// finishLog omits the error with which recovery calls for an operator, who is already at work.
+type finishLog struct{ slog.Handler }
+
+func (h finishLog) Handle(ctx context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, "branch stays prepared") {
+		return nil
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
+func (h finishLog) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return finishLog{h.Handler.WithAttrs(attrs)}
 }
 
 // open opens a client on those of the databases that belong to the cluster.
@@ -135,6 +156,9 @@ func (c *command) resolve(ctx context.Context, client *txn.Client, d txn.Doubt) 
 	}
 	switch err := finishInTime(ctx, client, d.ID, c.decide); {
 	case err == nil:
+		if c.rollback && d.Outcome != "committed" {
+			c.warnf("%s: ignoring --rollback, because a receipt or a decision shows a commit", d.ID)
+		}
 		return "committed", nil
 	case errors.Is(err, txn.ErrAborted):
 		return "aborted", nil
