@@ -364,7 +364,9 @@ func requireEmptiedTableIsUnknown(t *testing.T, d *duo) {
 		_, err = d.Audit(limited(t))
 		require.NoError(t, err)
 		require.NotContains(t, d.a.unrepaired(t), "intact")
+		require.Contains(t, d.b.unrepaired(t), "was emptied in database 1")
 		d.a.admin(t, "update paxoscommit.lost set repaired = true")
+		d.b.admin(t, "update paxoscommit.lost set repaired = true")
 		d.requireAudit(t, 0)
 	}
 	d.a.admin(t, "delete from paxoscommit.receipt where tx = '"+d.commitNotes(t, "lost")[0]+"'")

@@ -3,6 +3,7 @@ package audit
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 )
 
@@ -18,10 +19,12 @@ type Anchor struct {
 // hides reports whether a receipt of this time may be missing although its work is not.
 func (a Anchor) hides(at int64) bool { return a.WasEmptied && at <= a.At }
 
-const (
-	reasonEmptied   = "a table of receipts was emptied, so earlier transactions cannot be audited"
-	reasonOldBackup = "the backup is older than Config.Receipts, so earlier losses are not listed"
-)
+const reasonOldBackup = "the backup is older than Config.Receipts, so earlier losses are not listed"
+
+func reasonEmptied(db *member) string {
+	return fmt.Sprintf("a table of receipts was emptied in database %d, so its earlier transactions "+
+		"cannot be audited", db.Number)
+}
 
 // applyAnchor lists a gap if one of the missing receipts is older than the anchor of db, and
 // returns those that show a loss. It reads the anchor anew, because the table may have been emptied
@@ -44,7 +47,7 @@ func (s sweep) applyAnchor(ctx context.Context, missing []Receipt) ([]Receipt, e
 	case !slices.ContainsFunc(missing, isOlder):
 		return missing, nil
 	case anchor.WasEmptied:
-		return slices.DeleteFunc(missing, isOlder), s.listGapAs(ctx, id, until, reasonEmptied)
+		return slices.DeleteFunc(missing, isOlder), s.listGapAs(ctx, id, until, reasonEmptied(s.db))
 	default:
 		return missing, s.listGapAs(ctx, id, until, reasonOldBackup)
 	}
@@ -73,18 +76,46 @@ func (s sweep) anchorInPeer(ctx context.Context, anchor Anchor, gap string) (int
 	return now[s.peer] - (now[s.db] - anchor.At), nil
 }
 
-// noteEmptiedPeer lists a gap if peer has lost receipts that db had yet to be checked against.
-// Without a cursor there is none, because the group may be younger than the anchor.
-func (s sweep) noteEmptiedPeer(ctx context.Context, from Position) error {
-	anchor := s.peer.anchor
-	if from.At == 0 || !anchor.hides(from.At) {
-		return nil
+// noteEmptiedPeers lists a gap in db for each other database that has given up its receipts.
+//
+// Those may have been the only trace of a group, so the gap depends on no receipt and no cursor
+// (mutant audit-gap-needs-receipts), and its group has only db. A restore of db to before the
+// operator's comparison loses the repaired row, so the gap returns.
+func (p *pass) noteEmptiedPeers(ctx context.Context, db *member) error {
+	own := Group(p.config.Cluster).With(db.Number, db.IDs[0], "")
+	for _, peer := range p.members {
+		if peer == db || peer.Err != nil || !peer.anchor.WasEmptied || db.hasJoinedAfter(peer) {
+			continue
+		}
+		listed, err := db.Listed(ctx, own, []string{gapID(peer.Number, peer.anchor.At)})
+		if err == nil && len(listed) == 0 {
+			s := sweep{pass: p, group: own, db: db, peer: peer}
+			err = db.update(ctx, func() error { return s.listGap(ctx, peer.anchor.At, reasonEmptied(peer)) })
+		}
+		if err != nil {
+			return err
+		}
 	}
-	listed, err := s.db.Listed(ctx, s.group, []string{gapID(s.peer.Number, anchor.At)})
-	if err == nil && len(listed) == 0 {
-		err = s.db.update(ctx, func() error { return s.listGap(ctx, anchor.At, reasonEmptied) })
+	return nil
+}
+
+// hasJoinedAfter reports whether db got its tables well after the anchor of peer. It compares ages,
+// because the clocks may differ.
+func (db *member) hasJoinedAfter(peer *member) bool {
+	age, peerAge := db.now-db.anchor.At, peer.now-peer.anchor.At
+	return !db.anchor.WasEmptied && age+db.config.FinalLag.Microseconds() < peerAge
+}
+
+var errNewTables = errors.New("it had no tables for receipts until now: if you have restored it " +
+	"from a backup that is older than Config.Receipts, compare the data since that backup")
+
+// noteNewTables is for a database whose tables this pass has created. If a receipt names it,
+// applyAnchor lists a gap. Otherwise an old backup looks like a database whose services do not have
+// Config.Receipts yet, for which a row would raise a false alarm. So only the caller is told.
+func (p *pass) noteNewTables(db *member) {
+	if !slices.ContainsFunc(p.groupNames(), func(g Group) bool { return g.names(db.Database) }) {
+		db.uncovered = inDatabase(db, errNewTables)
 	}
-	return err
 }
 
 // EnsureAnchor returns the anchor of a database. In new tables it inserts one, through update.

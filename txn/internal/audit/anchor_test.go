@@ -65,3 +65,47 @@ func TestBackupFromBeforeReceiptsIsUnknown(t *testing.T) {
 		l.lists(l.b)
 	})
 }
+
+// No receipt and no cursor shows that a and b have ever shared a transaction.
+func TestEmptiedPeerIsUnknownAgainAfterRestore(t *testing.T) {
+	withSkews(t, func(l *lab) {
+		backup := l.a.Tables
+		l.commit(1, l.a)
+		l.b.empty()
+		l.b.giveUpReceipts()
+		for range 2 {
+			l.complete()
+			l.lists(l.a, "unknown")
+			l.a.Repaired = []string{l.a.Lost[0].Tx}
+			l.after(retention)
+			l.Zero(l.Status(1).Lost)
+			l.a.restore(backup)
+		}
+	})
+}
+
+func TestDatabaseThatJoinsAfterEmptyingHasNoGap(t *testing.T) {
+	withSkews(t, func(l *lab) {
+		l.b.giveUpReceipts()
+		l.complete()
+		time.Sleep(retention)
+		l.c.AnchorErr = audit.ErrNoAnchor
+		l.commitIn(l.useAll())
+		l.complete()
+		l.lists(l.a, "unknown") // and none for the new group
+		l.lists(l.c)
+	})
+}
+
+func TestMissingTablesAreReportedIfNoReceiptNamesDatabase(t *testing.T) {
+	runLab(t, func(l *lab) {
+		l.commitIn(l.useAll()[1:])
+		l.a.restore(audittest.Tables{AreAbsent: true, AnchorErr: audit.ErrNoAnchor})
+		l.ErrorContains(l.Complete(l.ctx), "database 1: it had no tables for receipts")
+		l.lists(l.a) // its services may just lack the option
+		r, err := l.rescan(retention)
+		l.NoError(err)
+		l.True(r.Uncovered.Has(1))
+		l.Zero(r.Newest)
+	})
+}

@@ -54,11 +54,12 @@ func (p *pass) run(ctx context.Context) {
 	}
 	for _, db := range p.members {
 		if db.Err == nil {
+			db.fail(inDatabase(db, p.noteEmptiedPeers(ctx, db)))
 			db.fail(inDatabase(db, p.countLosses(ctx, db)))
 		}
 	}
 	if p.isRequested {
-		p.notePeriod(ctx, groups)
+		p.noteCoverage(ctx, groups)
 	}
 }
 
@@ -92,6 +93,7 @@ func (p *pass) connect(ctx context.Context) {
 	for _, db := range p.members {
 		if db.Session != nil && errors.Is(db.Err, ErrNoTables) && isInUse { // after an old backup
 			if db.Err = db.EnsureTables(ctx); db.Err == nil {
+				p.noteNewTables(db)
 				db.Err = p.survey(ctx, db)
 			}
 		}

@@ -91,6 +91,8 @@ type correction struct {
 	absent  []string // transactions whose absence a probe must prove first
 	added   []Loss
 	deleted map[Group][]string
+
+	withdrawn int // how many of deleted give way to a tombstone
 }
 
 func (c recheck) checkPage(ctx context.Context, ids []string) error {
@@ -113,6 +115,9 @@ func (c recheck) checkPage(ctx context.Context, ids []string) error {
 				return inDatabase(w.db, err)
 			}
 		}
+	}
+	for _, fix := range corrections {
+		c.request.Withdrawn += fix.withdrawn
 	}
 	return nil
 }
@@ -146,13 +151,16 @@ func (c recheck) plan(tx string, writers []holdings, corrections []correction) {
 		}
 		for _, l := range own {
 			if !l.hasKeyOf(wanted) && !l.isRepair() {
-				fix.delete(l)
+				fix.delete(l, wanted)
 			}
 		}
 	}
 }
 
-func (c *correction) delete(l Loss) {
+func (c *correction) delete(l, successor Loss) {
+	if successor.Group.IsWithdrawn() {
+		c.withdrawn++
+	}
 	if c.deleted == nil {
 		c.deleted = map[Group][]string{}
 	}

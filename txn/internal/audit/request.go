@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"paxoscommit/core"
 )
 
 // Request has the options and results of Auditor.Complete that only the command doubts uses. It
@@ -16,8 +18,23 @@ type Request struct {
 	// log that was replayed with a hole moves those cursors past a loss.
 	Since time.Duration
 
-	// Oldest and Newest are set to the times of the retained receipts, or stay 0 if there are none.
+	// Covered is set to the groups whose receipts were compared, and Uncovered to the databases that
+	// are in none of them.
+	Covered   []Coverage
+	Uncovered core.Set
+	// Oldest and Newest are set to the period that is covered in all groups and databases, up to the
+	// newest receipt. They stay 0 if it has no receipt.
 	Oldest, Newest int64
+	// Withdrawn is set to the number of unrepaired rows that have become tombstones.
+	Withdrawn int
+}
+
+// Coverage says since when a requested audit has compared the receipts of one group.
+type Coverage struct {
+	Writers core.Set
+	From    int64 // by the clock of one of them
+	// HasSkipped means that a longer Request.Since would check more receipts.
+	HasSkipped bool
 }
 
 type requestKey struct{}
@@ -32,24 +49,57 @@ func requestOf(ctx context.Context) *Request {
 	return cmp.Or(r, &Request{})
 }
 
-// notePeriod sets the period of the request. It begins no earlier than a table that was emptied.
-func (p *pass) notePeriod(ctx context.Context, groups []*group) {
-	var oldest, newest, emptied int64 = math.MaxInt64, 0, 0
+// noteCoverage sets what the request has covered. Each group has its own period, because the
+// services that write to it may have got Config.Receipts later than others.
+func (p *pass) noteCoverage(ctx context.Context, groups []*group) {
+	r := p.request
+	var oldest, newest int64
+	for _, db := range p.members {
+		r.Uncovered, oldest = r.Uncovered.With(db.Number), max(oldest, db.anchor.At)
+	}
 	for _, g := range groups {
+		c, ok := p.coverageOf(ctx, g)
+		if !ok {
+			continue
+		}
+		r.Covered, r.Uncovered = append(r.Covered, c), r.Uncovered&^c.Writers
+		oldest = max(oldest, c.From)
 		for _, db := range g.writers {
-			first, err := db.Page(ctx, g.name, Position{}, db.newest[g.name]+1, 1)
-			db.fail(inDatabase(db, err))
-			if len(first) > 0 {
-				oldest, newest = min(oldest, first[0].At), max(newest, db.newest[g.name])
-			}
-			if db.anchor.WasEmptied {
-				emptied = max(emptied, db.anchor.At)
+			newest = max(newest, db.newest[g.name])
+		}
+	}
+	if newest >= oldest {
+		r.Oldest, r.Newest = oldest, newest
+	}
+}
+
+// coverageOf returns false if the pass has not compared the receipts of g, or if there are none.
+// The period begins no earlier than a table that was emptied, or than the sweeps of this pass
+// (mutant audit-covers-skipped-receipts).
+func (p *pass) coverageOf(ctx context.Context, g *group) (c Coverage, ok bool) {
+	if g.isPartial || len(g.writers) < 2 {
+		return c, false
+	}
+	oldest := int64(math.MaxInt64)
+	for _, peer := range g.writers {
+		if peer.anchor.WasEmptied {
+			c.From = max(c.From, peer.anchor.At)
+		}
+		first, err := peer.Page(ctx, g.name, Position{}, peer.newest[g.name]+1, 1)
+		peer.fail(inDatabase(peer, err))
+		if len(first) == 0 {
+			continue
+		}
+		oldest, ok = min(oldest, first[0].At), true
+		for _, db := range g.writers {
+			start := sweep{p, g.name, db, peer, tail}.start(db.cursors)
+			if db != peer && !start.Before(first[0].Position) {
+				c.From, c.HasSkipped = max(c.From, start.At), true
 			}
 		}
 	}
-	if newest > emptied {
-		p.request.Oldest, p.request.Newest = max(oldest, emptied), newest
-	}
+	c.Writers, c.From = g.name.Writers(), max(c.From, oldest)
+	return c, ok
 }
 
 func (s sweep) isRescan() bool { return s.kind == tail && s.request.Since > 0 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/txn/internal/audit"
 )
 
@@ -49,10 +50,57 @@ func TestRequestReportsPeriodOfReceipts(t *testing.T) {
 		l.commit(3)
 		r, err := l.rescan(0)
 		l.NoError(err)
-		l.Equal(&audit.Request{Oldest: l.b.Receipts[0].At, Newest: l.a.Receipts[2].At}, r)
+		l.Equal(l.b.Receipts[0].At, r.Oldest)
+		l.Equal(l.a.Receipts[2].At, r.Newest)
 		l.after(retention)
 		r, err = l.rescan(0)
 		l.NoError(err)
-		l.Zero(*r)
+		l.Equal(&audit.Request{Uncovered: core.SetOf(1, 2)}, r)
+	})
+}
+
+func TestCoverageOmitsSkippedReceipts(t *testing.T) {
+	withSkews(t, func(l *lab) {
+		l.commit(2)
+		l.after(finalLag)
+		for _, since := range []time.Duration{0, time.Minute, retention} {
+			hasSkipped := since < finalLag
+			r, err := l.rescan(since)
+			l.NoError(err)
+			l.Equal(hasSkipped, r.Covered[0].HasSkipped)
+			l.Equal(hasSkipped, r.Covered[0].From >= l.a.Receipts[1].At)
+		}
+	})
+}
+
+// The service that writes to a and b gets Config.Receipts later than the other.
+func TestEachGroupHasItsOwnCoverage(t *testing.T) {
+	runLab(t, func(l *lab) {
+		l.commitIn(l.useAll()[1:])
+		r, err := l.rescan(0)
+		l.NoError(err)
+		l.Equal(core.SetOf(1), r.Uncovered)
+		l.commit(1)
+		r, err = l.rescan(0)
+		l.NoError(err)
+		l.Equal([]audit.Coverage{
+			{Writers: core.SetOf(1, 2), From: l.b.Receipts[1].At},
+			{Writers: core.SetOf(2, 3), From: l.b.Receipts[0].At},
+		}, r.Covered)
+		l.Equal(l.b.Receipts[1].At, r.Oldest)
+	})
+}
+
+func TestRequestCountsWithdrawnRows(t *testing.T) {
+	runLab(t, func(l *lab) {
+		backup := l.b.Tables
+		ids := l.commit(pageSize+1, l.a)
+		l.complete()
+		l.b.restore(backup)
+		for _, want := range []int{len(ids), 0} {
+			r, err := l.rescan(0)
+			l.NoError(err)
+			l.Equal(want, r.Withdrawn)
+		}
 	})
 }

@@ -52,11 +52,6 @@ func (s sweep) run(ctx context.Context) (err error) {
 	if s.kind == Final && from.At > s.peer.now {
 		return s.checkClock(ctx, from)
 	}
-	if s.kind == Final {
-		if err = s.noteEmptiedPeer(ctx, from); err != nil {
-			return inDatabase(s.db, err)
-		}
-	}
 	newest, hasReceipts := s.peer.newest[s.group]
 	hasMore := hasReceipts && newest >= from.At && !s.isRecent(from) ||
 		from.Before(s.peer.cursors[s.cursor(Expired)])

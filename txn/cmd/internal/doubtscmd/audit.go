@@ -28,7 +28,7 @@ func (c *command) audit(ctx context.Context) (int, error) {
 	incomplete := errors.Join(auditErr, readErr)
 
 	report := newAuditReport(losses, incomplete)
-	report.setPeriod(request.Oldest, request.Newest)
+	report.setResults(request)
 	write := report.writeText
 	if c.json {
 		write = report.writeJSON

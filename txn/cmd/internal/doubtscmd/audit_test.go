@@ -10,8 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn"
+	"paxoscommit/txn/internal/audit"
 
 	"github.com/stretchr/testify/require"
 )
@@ -29,12 +31,12 @@ func TestAuditVerdicts(t *testing.T) {
 		isComplete bool
 		want       string
 	}{
-		{nil, nil, exitDone, true, "^ok: .*\ncovered: no transaction.*\n$"},
+		{nil, nil, exitDone, true, "^ok: .*\n$"},
 		{nil, down, exitUnknown, false, "^unknown: the audit is incomplete.*\nnext: "},
-		{[]loss{gap}, nil, exitUnknown, false, "\"\nunknown: periods.*: 1\nnext: "},
+		{[]loss{gap, gap}, nil, exitUnknown, false, "^listed in.*\n.*\nunknown: periods.*: 1\nnext: "},
 		{[]loss{lost}, nil, exitDoubts, true, "café.*\nsplit: .*: 1\nnext: "},
 		{[]loss{lost}, down, exitDoubts, false, "split: .*\nunknown: the audit is incomplete"},
-		{[]loss{gap, lost}, nil, exitDoubts, false, "split: .*: 1\nunknown: periods"},
+		{[]loss{gap, lost}, nil, exitDoubts, false, "split: .*: 1\nlisted in.*\n.*\nunknown: "},
 		{slices.Repeat([]loss{lost}, 99), nil, exitDoubts, true, "^(.*\n){21}and 79 more.*\n.*: 99\n"},
 	} {
 		report := newAuditReport(c.rows, c.err)
@@ -48,6 +50,15 @@ func TestAuditVerdicts(t *testing.T) {
 		require.Equal(t, c.rows, parsed.Lost)
 		require.Equal(t, c.isComplete, parsed.Complete)
 	}
+}
+
+func TestOkNamesUncoveredDatabasesAndWithdrawnRows(t *testing.T) {
+	t.Parallel()
+	report := newAuditReport(nil, nil)
+	report.setResults(audit.Request{Uncovered: core.SetOf(3), Withdrawn: 2})
+	var text strings.Builder
+	require.NoError(t, report.writeText(&text))
+	require.Regexp(t, "^ok: .*\nnot covered: database 3: .*\nwithdrawn: .*: 2; ", text.String())
 }
 
 func TestEachReasonOfIncompleteAuditHasOneLine(t *testing.T) {
@@ -119,17 +130,18 @@ func TestAuditListsLostBranches(t *testing.T) {
 	require.Contains(t, run(exitUnknown, both+unrelated, "audit"), "3 does not know cluster")
 
 	require.Contains(t, run(exitUsage, both, "--since 1h"), "--since is only for audit")
-	run(exitUsage, both, "audit --since=-1h")
+	require.Contains(t, run(exitUsage, both, "audit --since=-1h"), "want a positive duration")
+	require.Contains(t, run(exitUsage, both, "audit --since 7d"), "168h")
 	for i := range all { // so that the final cursors pass the receipts before they are lost
 		exec(i, fmt.Sprint("update paxoscommit.receipt set at = at - ", 20*time.Minute.Microseconds()))
 	}
-	require.Regexp(t, `ok: .*\ncovered: .* from \S+Z to \S+Z\n`, run(exitDone, both, "audit"))
+	require.Regexp(t, `ok: .*\ncovered: databases 1,2: .* since \S+Z\n`, run(exitDone, both, "audit"))
 	for i, id := range ids {
 		exec(i, "delete from paxoscommit.receipt where tx = '"+id+"'")
 	}
 	do("insert into paxoscommit.lost values ('1_3', now(), 1, '', false, 'dev2 1=0 2=0')")
 	var report auditReport
-	run(exitDone, both, "audit --since 1m")
+	require.Contains(t, run(exitDone, both, "audit --since 1m"), "a longer --since")
 	text := run(exitDoubts, both, "audit --json --since 2h")
 	require.NoError(t, json.Unmarshal([]byte(text[strings.Index(text, `{"`):]), &report), text)
 	require.Len(t, report.Lost, 2)

@@ -7,6 +7,7 @@ package doubtscmd
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -110,7 +111,7 @@ func (c *command) parse(ctx context.Context, args []string) (words []string, err
 	if err := cli.RejectPasswords(args); err != nil {
 		return nil, err
 	}
-	var servers, file, cert, key, ca, retired string
+	var servers, file, cert, key, ca, retired, since string
 	flags := flag.NewFlagSet(c.name, flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&file, "databases", "", "file with the numbers and addresses of the databases")
@@ -130,13 +131,14 @@ func (c *command) parse(ctx context.Context, args []string) (words []string, err
 		"with finish: the data directories of the cluster's servers are permanently lost")
 	flags.StringVar(&retired, "retired", "",
 		"with audit: comma-separated numbers of retired databases")
-	flags.DurationVar(&c.since, "since", 0,
+	flags.StringVar(&since, "since", "",
 		"with audit: check the receipts of this period again, such as 36h")
 	flags.BoolVar(&c.yes, "yes", false, "with retire: do not ask for confirmation")
 	words, err = parseInterspersed(flags, args)
 	if errors.Is(err, flag.ErrHelp) {
 		c.writeHelp(flags)
 	}
+	err = cmp.Or(c.parseSince(since), err)
 	switch {
 	case err != nil:
 		return nil, err
@@ -156,6 +158,16 @@ func (c *command) parse(ctx context.Context, args []string) (words []string, err
 	c.config.Databases = handles(c.databases)
 	c.config.Log = slog.New(slog.NewTextHandler(c.err, &slog.HandlerOptions{Level: slog.LevelError}))
 	return words, c.parseRetired(retired)
+}
+
+// parseSince reads the value of --since, if there is one.
+func (c *command) parseSince(text string) (err error) {
+	c.since, err = time.ParseDuration(cmp.Or(text, "0"))
+	if err != nil || c.since < 0 {
+		return fmt.Errorf("--since %q: want a positive duration in h, m or s, such as 168h for 7 days",
+			text)
+	}
+	return nil
 }
 
 // parseInterspersed parses flags before, between and after other arguments. It rejects a flag that

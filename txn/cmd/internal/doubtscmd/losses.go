@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"text/tabwriter"
@@ -14,6 +15,7 @@ import (
 	"unicode"
 	"unicode/utf16"
 
+	"paxoscommit/core"
 	"paxoscommit/txn"
 	"paxoscommit/txn/internal/audit"
 )
@@ -84,11 +86,12 @@ type auditReport struct {
 	Lost     []loss `json:"lost"`
 	Error    string `json:"error,omitempty"`
 
-	// The period that the verdict covers, in RFC 3339. Each time is by its database's clock.
+	// The period that is covered in all databases, in RFC 3339. Each time is by its database's clock.
 	OldestReceipt string `json:"oldest_receipt,omitempty"`
 	NewestReceipt string `json:"newest_receipt,omitempty"`
 
 	gaps, code int
+	request    audit.Request
 }
 
 func newAuditReport(losses []loss, err error) auditReport {
@@ -113,44 +116,83 @@ func newAuditReport(losses []loss, err error) auditReport {
 	return r
 }
 
-// setPeriod takes microseconds since 1970, or 0 if the audit has seen no receipt.
-func (r *auditReport) setPeriod(oldest, newest int64) {
-	if newest != 0 {
-		r.OldestReceipt = time.UnixMicro(oldest).UTC().Format(time.RFC3339)
-		r.NewestReceipt = time.UnixMicro(newest).UTC().Format(time.RFC3339)
+// setResults takes a request that the audit has filled in.
+func (r *auditReport) setResults(request audit.Request) {
+	r.request = request
+	if request.Newest != 0 {
+		r.OldestReceipt, r.NewestReceipt = formatMicros(request.Oldest), formatMicros(request.Newest)
 	}
 }
 
-// writeText quotes the notes, which may hold the input of an application's users.
-func (r auditReport) writeText(out io.Writer) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	if len(r.Lost) > 0 {
-		fmt.Fprintln(w, "lost in\ttransaction\ttime\tcommitted in\tnote")
+func formatMicros(at int64) string { return time.UnixMicro(at).UTC().Format(time.RFC3339) }
+
+func formatSet(databases core.Set) string {
+	var numbers []string
+	for s := databases; s != 0; s &= s - 1 {
+		numbers = append(numbers, strconv.Itoa(int(s.First())))
 	}
-	for _, l := range r.Lost[:min(len(r.Lost), maxLossRows)] {
-		fmt.Fprintf(w, "%d\t%s\t%.19sZ\t%d\t%q\n", l.Database, l.Tx, l.At, l.CommittedIn, l.Note)
+	return strings.Join(numbers, ",")
+}
+
+// formatRows quotes the notes, which may hold the input of an application's users. A gap does not
+// say which database has the work, and appears once even if several groups have it.
+func (r auditReport) formatRows() (losses, gaps []string) {
+	isShown := map[loss]bool{}
+	for _, l := range r.Lost {
+		start := fmt.Sprintf("%d\t%s\t%.19sZ", l.Database, l.Tx, l.At)
+		switch key := (loss{Database: l.Database, Tx: l.Tx}); {
+		case !audit.IsGap(l.Tx):
+			losses = append(losses, fmt.Sprintf("%s\t%d\t%q", start, l.CommittedIn, l.Note))
+		case !isShown[key]:
+			gaps, isShown[key] = append(gaps, fmt.Sprintf("%s\t%q", start, l.Note)), true
+		}
 	}
-	if more := len(r.Lost) - maxLossRows; more > 0 {
+	return losses, gaps
+}
+
+func writeRows(w io.Writer, header string, rows []string) {
+	fmt.Fprintln(w, header)
+	fmt.Fprintln(w, strings.Join(rows[:min(len(rows), maxLossRows)], "\n"))
+	if more := len(rows) - maxLossRows; more > 0 {
 		fmt.Fprintf(w, "and %d more: --json prints all\n", more)
 	}
-	if n := len(r.Lost) - r.gaps; n > 0 {
-		fmt.Fprintf(w, "split: lost branches to repair: %d\n", n)
+}
+
+func (r auditReport) writeCoverage(w io.Writer) {
+	for _, c := range r.request.Covered {
+		fmt.Fprintf(w, "covered: databases %s: transactions with receipts since %s",
+			formatSet(c.Writers), formatMicros(c.From))
+		if c.HasSkipped {
+			fmt.Fprint(w, "; a longer --since checks earlier ones again")
+		}
+		fmt.Fprintln(w)
 	}
-	if r.gaps > 0 {
-		fmt.Fprintf(w, "unknown: periods or transactions to compare (rows unknown-...): %d\n", r.gaps)
+	for s := r.request.Uncovered; s != 0; s &= s - 1 {
+		fmt.Fprintf(w, "not covered: database %d: the audit has verified no transaction\n", s.First())
+	}
+}
+
+func (r auditReport) writeText(out io.Writer) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	losses, gaps := r.formatRows()
+	if len(losses) > 0 {
+		writeRows(w, "lost in\ttransaction\ttime\tcommitted in\tnote", losses)
+		fmt.Fprintf(w, "split: lost branches to repair: %d\n", len(losses))
+	}
+	if len(gaps) > 0 {
+		writeRows(w, "listed in\trow\ttime\tnote", gaps)
+		fmt.Fprintf(w, "unknown: periods or transactions to compare (rows unknown-...): %d\n", len(gaps))
 	}
 	if r.Error != "" {
 		fmt.Fprintln(w, "unknown: the audit is incomplete, so rows may be missing or outdated")
 	}
 	if r.code == exitDone {
-		fmt.Fprintln(w, "ok: all receipts in these databases are audited, and no loss is unrepaired")
+		fmt.Fprintln(w, "ok: no loss is unrepaired among the covered transactions")
 	}
-	switch {
-	case r.NewestReceipt != "":
-		fmt.Fprintf(w, "covered: only transactions with receipts, from %s to %s\n",
-			r.OldestReceipt, r.NewestReceipt)
-	case r.code == exitDone:
-		fmt.Fprintln(w, "covered: no transaction, because no receipt is retained")
+	r.writeCoverage(w)
+	if n := r.request.Withdrawn; n > 0 {
+		fmt.Fprintf(w, "withdrawn: rows whose transaction no database has anymore: %d; if an address "+
+			"led to an outdated copy, correct it and audit again\n", n)
 	}
 	if r.code != exitDone {
 		fmt.Fprintf(w, "next: follow %s, and run this command again\n", failoverGuide)
