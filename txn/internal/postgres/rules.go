@@ -119,8 +119,8 @@ var ruleTable = []rules.Rule{{
 	Name: "publication", Severity: rules.Fatal, Query: publicationsSQL, IsProbed: true,
 	Test:        rules.Objects(""),
 	Consequence: "new tables would stop the subscribers of a publication FOR ALL TABLES",
-	Remedy: "publish only your own tables, or create the schema paxoscommit on each " +
-		"subscriber and then here",
+	Remedy: "create the schema paxoscommit on each subscriber and then here; or, if no subscriber " +
+		"will replace this database, publish only your own tables",
 }, {
 	Name: "other-users", Severity: rules.Unsafe, Query: otherUsersSQL, SparesRegistered: true,
 	Test: testOtherUsers,
