@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"database/sql"
-	"log/slog"
 	"runtime"
 	"strings"
 	"sync"
@@ -14,55 +13,10 @@ import (
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
 	"paxoscommit/internal/testdb"
-	"paxoscommit/txn/internal/catalog"
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
-
-// quick is a fake database in which every operation succeeds at once.
-type quick struct {
-	n    int
-	open atomic.Int64 // transactions
-}
-
-func (q *quick) manager() rm.Manager { return q }
-
-func (q *quick) Number() int                                                  { return q.n }
-func (q *quick) Close()                                                       {}
-func (q *quick) Check(context.Context, *slog.Logger, rm.Role) (string, error) { return "", nil }
-func (q *quick) Resolve(context.Context, string, bool) error                  { return nil }
-func (q *quick) Recover(context.Context, time.Duration, ...string) ([]string, error) {
-	return nil, nil
-}
-
-func (q *quick) CheckRecovery(context.Context, bool) error                 { return nil }
-func (q *quick) ListPrepared(context.Context) ([]rm.PreparedBranch, error) { return nil, nil }
-
-func (q *quick) Register(_ context.Context, _ string, change func(*catalog.Catalog) error) error {
-	return change(&catalog.Catalog{})
-}
-
-func (q *quick) Begin(context.Context, string) (rm.Branch, error) {
-	q.open.Add(1)
-	return &quickBranch{db: q}, nil
-}
-
-type quickBranch struct {
-	rm.Branch
-	db *quick
-}
-
-func (b *quickBranch) Seal(context.Context) error    { return nil }
-func (b *quickBranch) Prepare(context.Context) error { return nil }
-func (b *quickBranch) Release()                      {}
-
-func (b *quickBranch) Resolve(ctx context.Context, _ bool) error { return b.Rollback(ctx) }
-
-func (b *quickBranch) Rollback(context.Context) error {
-	b.db.open.Add(-1)
-	return nil
-}
 
 // TestLongTransactionCostsNothing: the client's memory does not grow with the transactions that
 // complete meanwhile. Each has two of three databases, so no state machine sees all of them.
@@ -260,7 +214,7 @@ func isLocked(method string) bool {
 	return false
 }
 
-// TestAbandonedBranchesAreReleasedOnce, and none during its operation (T10).
+// TestAbandonedBranchesAreReleasedOnce, and none during its operation (invariant T10).
 func TestAbandonedBranchesAreReleasedOnce(t *testing.T) {
 	type end struct {
 		do   func(*scriptLab, scriptTx)
@@ -424,7 +378,7 @@ func TestMissingBranchCountsAsResolvedOnlyIfOperatorWaits(t *testing.T) {
 	})
 }
 
-// TestRecoveryUsesAllItsConnectionsAndNoMore is T17.
+// TestRecoveryUsesAllItsConnectionsAndNoMore checks invariant T17.
 func TestRecoveryUsesAllItsConnectionsAndNoMore(t *testing.T) {
 	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
 		db := l.db(1)
