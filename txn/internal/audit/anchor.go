@@ -111,9 +111,11 @@ var errNewTables = errors.New("it had no tables for receipts until now: if you h
 
 // noteNewTables is for a database whose tables this pass has created. If a receipt names it,
 // applyAnchor lists a gap. Otherwise an old backup looks like a database whose services do not have
-// Config.Receipts yet, for which a row would raise a false alarm. So only the caller is told.
+// Config.Receipts yet, for which a row would raise a false alarm. So only an operator is told: in a
+// service with the option, a healthy Open may have left the tables to this pass.
 func (p *pass) noteNewTables(db *member) {
-	if !slices.ContainsFunc(p.groupNames(), func(g Group) bool { return g.names(db.Database) }) {
+	isNamed := slices.ContainsFunc(p.groupNames(), func(g Group) bool { return g.names(db.Database) })
+	if !isNamed && p.config.Retention == 0 {
 		db.uncovered = inDatabase(db, errNewTables)
 	}
 }

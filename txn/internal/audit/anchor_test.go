@@ -101,7 +101,8 @@ func TestMissingTablesAreReportedIfNoReceiptNamesDatabase(t *testing.T) {
 	runLab(t, func(l *lab) {
 		l.commitIn(l.useAll()[1:])
 		l.a.restore(audittest.Tables{AreAbsent: true, AnchorErr: audit.ErrNoAnchor})
-		l.ErrorContains(l.Complete(l.ctx), "database 1: it had no tables for receipts")
+		operator := l.newAuditor(0, l.a.entry(), l.b.entry(), l.c.entry())
+		l.ErrorContains(operator.Complete(l.ctx), "database 1: it had no tables for receipts")
 		l.lists(l.a) // its services may just lack the option
 		r, err := l.rescan(retention)
 		l.NoError(err)
