@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,8 +57,17 @@ func (c *Client) checkFinished(
 	if c.config.hasReceipts() || !errors.Is(outcome, ErrAborted) {
 		return c.checkAbort(ctx, tx, participants, outcome)
 	}
-	if e, _ := c.findEvidence(ctx, tx, participants); e.lost() != 0 {
-		return &LostError{link.ID(tx, participants), int(lastResourceOf(e.lost())), errSplit}
+	id := link.ID(tx, participants)
+	e, err := c.findEvidence(ctx, tx, participants)
+	switch unread := e.writers &^ (e.committed | e.exempt); {
+	case e.lost() != 0:
+		return &LostError{id, int(lastResourceOf(e.lost())), errSplit}
+	case e.committed == 0:
+		return outcome
+	case unread == 0: // the last resource has only read
+		return nil
+	default:
+		return &UnknownError{id, cmp.Or(err, fmt.Errorf("database %d may have its receipt: add that to "+
+			"the databases", unread.First()))}
 	}
-	return outcome
 }

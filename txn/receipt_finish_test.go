@@ -122,6 +122,12 @@ func TestFinishReportsSplitWithoutConfigReceipts(t *testing.T) {
 			l.locked(func() { l.Len(d.prepared, 1) })
 			l.isLostInLast(operator(l).Finish(l.ctx, id, nil))
 		},
+		"the last resource has only read": func(l *auditLab, c *Client) {
+			id := l.split(c, 3)
+			l.NoError(operator(l).Finish(l.ctx, id, nil))
+			partial := l.open(func(c *Config) { c.Receipts = 0; withoutFirstDatabase(c) })
+			l.isUnknown("database 1 may have its receipt", partial.Finish(l.ctx, id, nil))
+		},
 		"aborted": func(l *auditLab, c *Client) {
 			l.ErrorIs(operator(l).Finish(l.ctx, l.abort(c), nil), ErrAborted)
 		},
