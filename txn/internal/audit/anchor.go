@@ -87,8 +87,8 @@ func (p *pass) noteEmptiedPeers(ctx context.Context, db *member) error {
 		if peer == db || peer.Err != nil || !peer.anchor.WasEmptied || db.hasJoinedAfter(peer) {
 			continue
 		}
-		listed, err := db.Listed(ctx, own, []string{gapID(peer.Number, peer.anchor.At)})
-		if err == nil && len(listed) == 0 {
+		isListed, err := db.hasOwnGap(ctx, gapID(peer.Number, peer.anchor.At))
+		if err == nil && !isListed {
 			s := sweep{pass: p, group: own, db: db, peer: peer}
 			err = db.update(ctx, func() error { return s.listGap(ctx, peer.anchor.At, reasonEmptied(peer)) })
 		}
@@ -97,6 +97,18 @@ func (p *pass) noteEmptiedPeers(ctx context.Context, db *member) error {
 		}
 	}
 	return nil
+}
+
+// hasOwnGap reports whether db lists a gap in a group of its own. It may have the row, already
+// repaired, from a database that it has replaced.
+func (db *member) hasOwnGap(ctx context.Context, gap string) (bool, error) {
+	for _, id := range db.IDs {
+		listed, err := db.Listed(ctx, Group(db.config.Cluster).With(db.Number, id, ""), []string{gap})
+		if err != nil || len(listed) > 0 {
+			return len(listed) > 0, err
+		}
+	}
+	return false, nil
 }
 
 // hasJoinedAfter reports whether db got its tables well after the anchor of peer. It compares ages,
@@ -117,6 +129,7 @@ func (p *pass) noteNewTables(db *member) {
 	isNamed := slices.ContainsFunc(p.groupNames(), func(g Group) bool { return g.names(db.Database) })
 	if !isNamed && p.config.Retention == 0 {
 		db.uncovered = inDatabase(db, errNewTables)
+		p.request.NewTables = errors.Join(p.request.NewTables, db.uncovered)
 	}
 }
 

@@ -84,6 +84,19 @@ func TestEmptiedPeerIsUnknownAgainAfterRestore(t *testing.T) {
 	})
 }
 
+func TestGapOfEmptiedPeerStaysRepairedInSuccessor(t *testing.T) {
+	runLab(t, func(l *lab) {
+		l.b.giveUpReceipts()
+		l.complete()
+		l.a.Repaired = []string{l.a.Lost[0].Tx}
+		successor := l.a.entry()
+		successor.IDs = []string{"new", "id1"}
+		l.Auditor = l.newAuditor(retention, successor, l.b.entry())
+		l.complete()
+		l.lists(l.a, "unknown")
+	})
+}
+
 func TestDatabaseThatJoinsAfterEmptyingHasNoGap(t *testing.T) {
 	withSkews(t, func(l *lab) {
 		l.b.giveUpReceipts()

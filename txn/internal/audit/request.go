@@ -22,11 +22,14 @@ type Request struct {
 	// are in none of them.
 	Covered   []Coverage
 	Uncovered core.Set
-	// Oldest and Newest are set to the period that is covered in all groups and databases, up to the
+	// Oldest and Newest are set to the period that is covered in all groups of Covered, up to the
 	// newest receipt. They stay 0 if it has no receipt.
 	Oldest, Newest int64
 	// Withdrawn is set to the number of unrepaired rows that have become tombstones.
 	Withdrawn int
+	// NewTables is set to the part of the audit's error that names the databases whose tables it has
+	// created. No later audit repeats that.
+	NewTables error
 }
 
 // Coverage says since when a requested audit has compared the receipts of one group.

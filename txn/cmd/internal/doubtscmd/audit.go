@@ -20,7 +20,7 @@ func (c *command) audit(ctx context.Context) (int, error) {
 	case errors.Is(auditErr, errNotRetired):
 		return exitUsage, auditErr
 	case len(down) > 0: // readLosses reports those; the audit would advise to retire them
-		auditErr = nil
+		auditErr = request.NewTables
 	case errors.Is(auditErr, errUnknownCluster):
 		return exitUsage, auditErr
 	}

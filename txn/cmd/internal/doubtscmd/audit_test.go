@@ -173,3 +173,49 @@ func TestAuditListsLostBranches(t *testing.T) {
 	run(exitDone, second, "retire 1 --yes")
 	run(exitDone, second, "audit --retired 1")
 }
+
+// clusterWithReceipts registers three databases of one server, and commits a transaction in the
+// first two. It also returns their lines for --databases.
+func clusterWithReceipts(
+	t *testing.T, s *testdb.Server, do func(...string),
+) (lines []string, all []database) {
+	ctx := t.Context()
+	do("create database second", "create database third")
+	for i, name := range []string{"/postgres?", "/second?", "/third?"} {
+		lines = append(lines, fmt.Sprint(i+1, " ", strings.Replace(s.URL(), "/postgres?", name, 1)))
+	}
+	all, err := readDatabases(ctx, databasesFile(t, strings.Join(lines, "\n")))
+	require.NoError(t, err)
+	t.Cleanup((&command{databases: all}).close)
+	client, err := txn.Open(ctx, txn.Config{
+		Cluster: "dev", Databases: handles(all), Receipts: time.Hour,
+		Grace: time.Minute, AnswerTime: time.Minute, Log: slog.New(slog.DiscardHandler),
+	})
+	require.NoError(t, err)
+	tx, err := client.Begin(ctx, handles(all[:2])...)
+	require.NoError(t, err)
+	for _, db := range all[:2] {
+		_, err = db.handle.(*txn.Postgres).In(tx).Exec(ctx, "create table a (n int)")
+		require.NoError(t, err)
+	}
+	require.NoError(t, tx.Commit(ctx))
+	require.NoError(t, client.Close(ctx))
+	return lines, all
+}
+
+// Only the audit that creates the tables can report them, so it must even if it is incomplete.
+func TestNewTablesAreReportedWhileAnotherDatabaseIsDown(t *testing.T) {
+	t.Parallel()
+	s, do := postgres(t)
+	lines, all := clusterWithReceipts(t, s, do)
+	_, err := all[2].probe.ExecContext(t.Context(), `
+		drop table paxoscommit.receipt, paxoscommit.audit, paxoscommit.lost;
+		delete from paxoscommit.clusters where cluster = '(receipts)'`)
+	require.NoError(t, err)
+	lines[1] = "2 app@tcp(" + closingAddress(t) + ")/"
+	file := databasesFile(t, strings.Join(lines, "\n"))
+	text := doubts(t, exitUnknown, "", "--databases", file, "audit")
+	require.Equal(t, "0", value(t, all[2].probe, "select count(*) from paxoscommit.lost"))
+	require.Contains(t, text, "database 3: it had no tables for receipts")
+	require.NotContains(t, text, "retire")
+}

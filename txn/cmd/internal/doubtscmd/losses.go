@@ -86,7 +86,7 @@ type auditReport struct {
 	Lost     []loss `json:"lost"`
 	Error    string `json:"error,omitempty"`
 
-	// The period that is covered in all databases, in RFC 3339. Each time is by its database's clock.
+	// The period that all covered groups share, in RFC 3339. Each time is by its database's clock.
 	OldestReceipt string `json:"oldest_receipt,omitempty"`
 	NewestReceipt string `json:"newest_receipt,omitempty"`
 
