@@ -86,6 +86,7 @@ func TestFinishAndRetire(t *testing.T) {
 	require.NotContains(t, text, "safe to roll back", "database 2 may have committed it")
 	text = doubts(t, exitDone, "commit\n", finish...)
 	require.Contains(t, text, "800000000010001_3: committed\n")
+	require.NotContains(t, text, "ignoring --rollback")
 	require.Equal(t, "nothing is in doubt\n", doubts(t, exitDone, "", append(list, "finish")...))
 	do("drop table a")
 

@@ -2,6 +2,8 @@ package doubtscmd
 
 import (
 	"context"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,4 +36,32 @@ func TestTimeoutOfFinishExcludesTheOperator(t *testing.T) {
 		require.ErrorContains(t, err, "timed out")
 		require.Equal(t, time.Hour+resolveTimeout, time.Since(begun))
 	})
+}
+
+// Two transactions have no retained outcome, and the first has a receipt in its last resource.
+func TestFinishReportsIgnoredRollbackAndCallsForNoOperator(t *testing.T) {
+	t.Parallel()
+	s, do := postgres(t)
+	lines, all := clusterWithReceipts(t, s, do)
+	const committed, aborted = "800000000010001_3", "800000000010002_3"
+	_, err := all[1].probe.ExecContext(t.Context(),
+		"update paxoscommit.receipt set tx = $1 where tx <> '-'", committed)
+	require.NoError(t, err)
+	for _, id := range []string{committed, aborted} {
+		do("begin", "insert into a values (1)", "prepare transaction 'pd1_dev_"+id+"_1'")
+	}
+	file := databasesFile(t, strings.Join(lines, "\n"))
+	text := doubts(t, exitDone, "", "--databases", file, "--rollback", "finish")
+	require.Regexp(t, committed+": ignoring --rollback, .*\n"+committed+": committed\n", text)
+	require.Contains(t, text, aborted+": aborted\n")
+	require.NotContains(t, text, aborted+": ignoring")
+	require.NotContains(t, text, "level=ERROR")
+}
+
+func TestFinishLogKeepsOtherErrors(t *testing.T) {
+	var out strings.Builder
+	log := slog.New(finishLog{slog.NewTextHandler(&out, nil)}).With("cluster", "dev")
+	log.Error("branch stays prepared: no server knows its outcome")
+	log.Error("other")
+	require.Regexp(t, "^.* msg=other cluster=dev\n$", out.String())
 }
