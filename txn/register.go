@@ -274,7 +274,10 @@ func (r *registry) joinAll(ctx context.Context) error {
 		if !r.isUp(num) {
 			continue
 		}
-		if err := r.join(ctx, num); err != nil {
+		err := r.join(ctx, num)
+		// In last-resource mode admitAll has registered the cluster, so an outage need not fail Open.
+		isHarmless := !r.config.hasServers() && isUnavailable(err) && ctx.Err() == nil
+		if err != nil && !isHarmless {
 			return fmt.Errorf("database %d: %w", num, err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os/exec"
 	"strings"
@@ -790,5 +791,20 @@ func TestStrictRefusesMissingSchemaOnlyAtAdmission(t *testing.T) {
 		l.db(2).fail("Register", &catalog.NoSchemaError{})
 		require.ErrorContains(t, r.admitLate(limited(t), 1), "rule schema-privileges")
 		require.NoError(t, r.register(limited(t), 2), "a running client keeps recovering")
+	})
+}
+
+// The write of an ID range can wait for a replica, and take the last connection that the user has.
+func TestOpenContinuesIfRegisteredDatabaseBecomesUnavailable(t *testing.T) {
+	t.Parallel()
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.db(1).on("AddRange", func(context.Context) error {
+			l.db(1).fail("Register", io.EOF)
+			return io.EOF
+		})
+		l.open()
+		l.db(1).on("AddRange", nil)
+		l.db(1).on("Register", nil)
+		require.NoError(t, l.begin().Commit(limited(t)))
 	})
 }
