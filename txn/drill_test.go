@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/internal/slowtest"
 	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/assert"
@@ -29,6 +30,7 @@ func TestIncidentDrill(t *testing.T) {
 		t.Skip(".ci/run drill runs it")
 	}
 	require.FileExists(t, filepath.Join(*drillMySQL, "mysqld"))
+	slowtest.ReadsTree()
 	ops := filepath.Join(t.TempDir(), "ops")
 	out, err := exec.Command("go", "build", "-o", ops, "./cmd/paxoscommit-ops").CombinedOutput()
 	require.NoError(t, err, "%s", out)

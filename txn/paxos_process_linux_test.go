@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/internal/slowtest"
 	"paxoscommit/txn/internal/memstore"
 
 	"github.com/stretchr/testify/assert"
@@ -74,6 +75,7 @@ func fetchPage(address, path string) string {
 }
 
 func buildOps(t testing.TB) string {
+	slowtest.ReadsTree()
 	program := filepath.Join(t.TempDir(), "paxoscommit-ops")
 	out, err := exec.Command("go", "build", "-o", program, "./cmd/paxoscommit-ops").CombinedOutput()
 	require.NoError(t, err, "%s", out)
