@@ -116,7 +116,7 @@ func output(t *testing.T, dir, command string) string {
 	script := `cd "$(cat "$PLACE" 2>/dev/null || echo .)"; ` + command + "\n" + `pwd >"$PLACE"`
 	cmd := exec.CommandContext(t.Context(), "bash", "-c", script)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "PLACE="+place, "GOFLAGS=", "LC_ALL=C")
+	cmd.Env = append(os.Environ(), "PLACE="+place, "LC_ALL=C")
 	text, err := cmd.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) {
 		require.NoError(t, err, "%s\n%s", command, text)
