@@ -232,10 +232,14 @@ func (r *registry) admitOnce(ctx context.Context) error {
 		return errors.Join(down...)
 	}
 	for _, num := range slices.Sorted(maps.Keys(r.down)) {
-		r.config.Log.Error("database unavailable; transactions that need it fail until it is back",
-			"database", num, "err", r.down[num])
+		r.logDown(num, r.down[num])
 	}
 	return nil
+}
+
+func (r *registry) logDown(num uint8, cause error) {
+	r.config.Log.Error("database unavailable; transactions that need it fail until it is back",
+		"database", num, "err", cause)
 }
 
 // registerInTime is register with the time limit of the other steps of admitAll.
@@ -276,14 +280,30 @@ func (r *registry) joinAll(ctx context.Context) error {
 		}
 		err := r.join(ctx, num)
 		// In last-resource mode admitAll has registered the cluster, so an outage need not fail Open.
-		isHarmless := !r.config.hasServers() && isUnavailable(err) && ctx.Err() == nil
-		if err != nil && !isHarmless {
+		if !r.config.hasServers() && isUnavailable(err) && ctx.Err() == nil {
+			err = r.continueWithout(num, err)
+		}
+		if err != nil {
 			return fmt.Errorf("database %d: %w", num, err)
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.joined = true
+	return nil
+}
+
+// continueWithout leaves a database to admitLate, or returns the cause if no other one is up. Open
+// cannot check the rules of an unavailable database, so one that counted as up would escape
+// Config.Strict (mutant outage-in-open-escapes-strict).
+func (r *registry) continueWithout(num uint8, cause error) error {
+	r.mu.Lock()
+	r.down[num] = cause
+	r.mu.Unlock()
+	if !slices.ContainsFunc(r.numbers(), r.isUp) {
+		return cause
+	}
+	r.logDown(num, cause)
 	return nil
 }
 

@@ -17,6 +17,7 @@ import (
 	"paxoscommit/txn/internal/catalog"
 	"paxoscommit/txn/internal/memstore"
 	"paxoscommit/txn/internal/rm"
+	"paxoscommit/txn/internal/rules"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -794,17 +795,67 @@ func TestStrictRefusesMissingSchemaOnlyAtAdmission(t *testing.T) {
 	})
 }
 
-// The write of an ID range can wait for a replica, and take the last connection that the user has.
+// failDuringOpen makes a database unavailable once Open has admitted it. The write of an ID range
+// can wait for a replica, and take the last connection that the user has.
+func failDuringOpen(db *ruledDB) (restore func()) {
+	db.on("AddRange", func(context.Context) error {
+		db.fail("", io.EOF)
+		db.isSlow.Store(true)
+		return io.EOF
+	})
+	return func() {
+		db.on("AddRange", nil)
+		db.on("", nil)
+		db.isSlow.Store(false)
+	}
+}
+
 func TestOpenContinuesIfRegisteredDatabaseBecomesUnavailable(t *testing.T) {
 	t.Parallel()
 	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
-		l.db(1).on("AddRange", func(context.Context) error {
-			l.db(1).fail("Register", io.EOF)
-			return io.EOF
-		})
+		db := &ruledDB{scriptDB: l.db(1), isSetting: true}
+		l.all[0] = db
 		l.open()
-		l.db(1).on("AddRange", nil)
-		l.db(1).on("Register", nil)
+		l.abandon()
+		db.isViolated.Store(true)
+		restore := failDuringOpen(db)
+		require.NoError(t, l.tryOpen(strict()))
+
+		restore()
+		time.Sleep(10 * scriptScan)
+		_, err := l.client.Begin(limited(t), l.all...)
+		require.ErrorContains(t, err, "Config.IgnoreRules", "Strict still applies")
+
+		db.isViolated.Store(false)
+		time.Sleep(2 * rules.Interval)
 		require.NoError(t, l.begin().Commit(limited(t)))
 	})
+}
+
+func TestOpenFailsIfAllDatabasesBecomeUnavailable(t *testing.T) {
+	t.Parallel()
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		failDuringOpen(&ruledDB{scriptDB: l.db(1)})
+		failDuringOpen(&ruledDB{scriptDB: l.db(2)})
+		require.ErrorIs(t, l.tryOpen(), io.EOF)
+	})
+}
+
+// In Paxos Commit mode only joinAll learns the XID suffix (T16), so it must not skip a database.
+func TestJoinToleratesOnlyOutageInLastResourceMode(t *testing.T) {
+	for name, c := range map[string]struct {
+		servers func() ([]string, bool)
+		err     error
+	}{
+		"outage with servers":       {serversAreSilent, io.EOF},
+		"rejection without servers": {nil, errScript},
+	} {
+		runScriptCase(t, name, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+			r := l.registry(c.servers, l.db(1), l.db(2))
+			require.NoError(t, r.admitAll(limited(t)))
+			l.db(1).fail("Register", c.err)
+			require.ErrorIs(t, r.joinAll(limited(t)), c.err)
+			require.False(t, r.isRegistered(1))
+		})
+	}
 }
