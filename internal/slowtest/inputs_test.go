@@ -4,10 +4,12 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,33 +18,63 @@ import (
 )
 
 var (
-	buildsProgram = regexp.MustCompile(`"go",[^)]*"(build|install|run|test)"`)
-	parentPath    = regexp.MustCompile(`"(\.\.(?:/[^"]*)?)"`)
-	declaresInput = regexp.MustCompile(`(?m)^\s*(slowtest\.(ReadsTree|Mark)|skipShort)\(`)
+	buildsProgram = regexp.MustCompile(`\bgo( .*)? (build|install|run|test)\b`)
+	// The last two skip the test with -short, and only short tests are cached.
+	declaresInput = regexp.MustCompile(`(?m)^\s*(slowtest\.ReadsTree|slowtest\.Mark|skipShort)\(`)
 )
 
-// undeclaredInputs returns the lines of the declarations that have an input which the test cache
-// cannot see, and that neither say so nor skip with -short. The name of the file is relative to its
-// module. It recognizes only literals, and so misses a path or a command that is computed.
+// undeclaredInputs returns the lines that have an input which the test cache cannot see, outside
+// the functions that say so. The name of the file is relative to its module.
 func undeclaredInputs(t *testing.T, name, source string) (lines []int) {
 	t.Helper()
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
 	require.NoError(t, err)
-	textOf := func(n ast.Node) string {
-		return source[files.Position(n.Pos()).Offset:files.Position(n.End()).Offset]
-	}
 	for _, decl := range file.Decls {
-		text := textOf(decl)
-		isHidden := buildsProgram.MatchString(text)
-		for _, match := range parentPath.FindAllStringSubmatch(text, -1) {
-			isHidden = isHidden || !fs.ValidPath(path.Join(path.Dir(name), match[1]))
+		text := source[files.Position(decl.Pos()).Offset:files.Position(decl.End()).Offset]
+		if declaresInput.MatchString(text) {
+			continue
 		}
-		if isHidden && !declaresInput.MatchString(text) {
-			lines = append(lines, files.Position(decl.Pos()).Line)
+		for node := range ast.Preorder(decl) {
+			if isHiddenInput(path.Dir(name), node) {
+				lines = append(lines, files.Position(node.Pos()).Line)
+			}
 		}
 	}
-	return lines
+	return slices.Compact(lines)
+}
+
+// isHiddenInput reports whether a node builds a program, or is a path from dir that leaves the
+// module. It reads only literals, and so misses a command or a path that is computed.
+func isHiddenInput(dir string, node ast.Node) bool {
+	leavesModule := func(elements []string) bool {
+		name := path.Join(elements...)
+		return strings.HasPrefix(name, "../") && !fs.ValidPath(path.Join(dir, name))
+	}
+	switch node := node.(type) {
+	case *ast.BasicLit:
+		return leavesModule(literals(node))
+	case *ast.CallExpr:
+		switch types.ExprString(node.Fun) {
+		case "filepath.Join":
+			return leavesModule(literals(node.Args...))
+		case "exec.Command", "exec.CommandContext":
+			return buildsProgram.MatchString(strings.Join(literals(node.Args...), " "))
+		}
+	}
+	return false
+}
+
+// literals returns the text of each literal, and a placeholder for any other expression.
+func literals(expressions ...ast.Expr) (texts []string) {
+	for _, expression := range expressions {
+		text := "_"
+		if literal, ok := expression.(*ast.BasicLit); ok {
+			text = strings.Trim(literal.Value, "\"`")
+		}
+		texts = append(texts, text)
+	}
+	return texts
 }
 
 // Otherwise make test would keep a pass after the page or the program has broken.
@@ -57,7 +89,7 @@ func TestOtherModulesDeclareInputsThatCacheCannotSee(t *testing.T) {
 		for name, source := range tests {
 			for _, line := range undeclaredInputs(t, name, source) {
 				t.Errorf("%s/%s:%d builds a program or names a file outside its module: do that in a "+
-					"function that calls slowtest.ReadsTree or slowtest.Mark", module, name, line)
+					"function that calls slowtest.ReadsTree itself", module, name, line)
 			}
 		}
 	}
@@ -88,12 +120,18 @@ func readTests(t *testing.T, module fs.FS) map[string]string {
 func TestUndeclaredInputs(t *testing.T) {
 	const readsPage = `os.ReadFile("../../docs/page.md")`
 	for body, want := range map[string][]int{
-		readsPage:                                   {2},
-		"// slowtest.ReadsTree()\n" + readsPage:     {2},
-		`exec.Command("go", "-C", dir, "run", ".")`: {2},
+		readsPage:                                   {3},
+		"// slowtest.ReadsTree()\n" + readsPage:     {4},
+		`exec.Command("go", "-C", dir, "run", ".")`: {3},
+		`filepath.Join("..", "..", "docs")`:         {3},
+		"os.ReadFile(`../../page.md`)":              {3},
+		`exec.Command("go", "-C", dir(), "build")`:  {3},
 		"slowtest.ReadsTree()\n" + readsPage:        nil,
 		"slowtest.Mark(t, why)\n" + readsPage:       nil,
 		`os.ReadFile("../schema.sql")`:              nil,
+		`exec.Command("sh", "-c", "go build")`:      {3},
+		"// " + readsPage:                           nil,
+		`filepath.Join(dir, "..", "..")`:            nil,
 		`os.ReadDir("..")`:                          nil,
 		`exec.Command("go", "version")`:             nil,
 	} {
