@@ -196,3 +196,22 @@ func TestConnectionErrorsAreExplained(t *testing.T) {
 		require.Equal(t, c.refused, errors.Is(err, ErrRefused), err)
 	}
 }
+
+// Otherwise the last log message would say "connected" during the second outage.
+func TestSameErrorIsReportedAgainAfterReconnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &pipeNet{servers: map[string]func(*Link){address1: respond(Hello{Server: 1})}}
+		changes := make(chan error, 10)
+		var p Peer
+		go p.Dial(t.Context(), &Dialer{
+			Address: address1, Greet: hello, Net: n.dial, Changed: func(err error) { changes <- err },
+		})
+		require.NoError(t, <-changes)
+		for range 3 {
+			synctest.Wait()
+			p.link.Load().Close()
+			require.Error(t, <-changes)
+			require.NoError(t, <-changes)
+		}
+	})
+}
