@@ -27,6 +27,7 @@ func connectToSilentServer(t *testing.T) (pgxConn, <-chan time.Duration) {
 			first, _ := backend.ReceiveStartupMessage()
 			if _, isLogin := first.(*pgproto3.StartupMessage); isLogin {
 				backend.Send(&pgproto3.AuthenticationOk{})
+				backend.Send(&pgproto3.BackendKeyData{ProcessID: 1, SecretKey: []byte{1, 2, 3, 4}})
 				backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 				_ = backend.Flush()
 			} else {
