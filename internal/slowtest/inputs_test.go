@@ -49,14 +49,14 @@ func undeclaredInputs(t *testing.T, name, source string) (lines []int) {
 func isHiddenInput(dir string, node ast.Node) bool {
 	leavesModule := func(elements []string) bool {
 		name := path.Join(elements...)
-		return strings.HasPrefix(name, "../") && !fs.ValidPath(path.Join(dir, name))
+		return strings.HasPrefix(name+"/", "../") && !fs.ValidPath(path.Join(dir, name))
 	}
 	switch node := node.(type) {
 	case *ast.BasicLit:
-		return leavesModule(literals(node))
+		return node.Value != `".."` && leavesModule(literals(node)) // two dots alone may be no path
 	case *ast.CallExpr:
 		switch types.ExprString(node.Fun) {
-		case "filepath.Join":
+		case "filepath.Join", "filepath.Abs", "filepath.WalkDir", "os.DirFS", "os.ReadDir":
 			return leavesModule(literals(node.Args...))
 		case "exec.Command", "exec.CommandContext":
 			return buildsProgram.MatchString(strings.Join(literals(node.Args...), " "))
@@ -138,4 +138,11 @@ func TestUndeclaredInputs(t *testing.T) {
 		source := "package p\nfunc f() {\n" + body + "\n}\nfunc other() {\nslowtest.ReadsTree()\n}"
 		assert.Equal(t, want, undeclaredInputs(t, "p/p_test.go", source), body)
 	}
+}
+
+func TestParentOfModuleIsInputOnlyAsPath(t *testing.T) {
+	const source = `package p
+		var tree = os.DirFS("..")
+		var bounds = strings.Split("1..2", "..")`
+	require.Equal(t, []int{2}, undeclaredInputs(t, "p_test.go", source))
 }
