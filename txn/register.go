@@ -91,6 +91,13 @@ func (r *registry) downError(num uint8) error {
 // isUp reports whether the client has a database, and has reached it.
 func (r *registry) isUp(num uint8) bool { return r.managers[num] != nil && r.downError(num) == nil }
 
+// areAllDown reports whether no database is up. A retired one is never down, and does not count.
+func (r *registry) areAllDown() bool {
+	return !slices.ContainsFunc(r.numbers(), func(num uint8) bool {
+		return r.isUp(num) && !isRetired(r.managers[num])
+	})
+}
+
 // checkUp returns an error if one of these databases has been down since Open.
 func (r *registry) checkUp(set core.Set) error {
 	for s := set; s != 0; s &= s - 1 {
@@ -185,8 +192,7 @@ func (r *registry) admitAll(ctx context.Context) error {
 	hasGrown := func(num uint8) bool { return r.timeouts.hasGrown(num, r.down[num]) }
 	for attempt := 1; ; attempt++ {
 		err := r.admitOnce(ctx)
-		if len(r.down) < len(r.managers) || attempt == maxAdmissions ||
-			!slices.ContainsFunc(r.numbers(), hasGrown) {
+		if !r.areAllDown() || attempt == maxAdmissions || !slices.ContainsFunc(r.numbers(), hasGrown) {
 			return err
 		}
 		clear(r.down)
@@ -228,7 +234,7 @@ func (r *registry) admitOnce(ctx context.Context) error {
 			return errors.Join(rejected...)
 		}
 	}
-	if len(down) == len(r.managers) {
+	if r.areAllDown() {
 		return errors.Join(down...)
 	}
 	for _, num := range slices.Sorted(maps.Keys(r.down)) {
@@ -259,6 +265,9 @@ func (r *registry) admitLate(ctx context.Context, num uint8) (err error) {
 		if err = step(ctx, num); err != nil {
 			break
 		}
+	}
+	if err == nil && r.config.hasReceipts() {
+		_ = r.ensureReceiptTables(ctx, num) // the audit reports a refusal, which must not stop recovery
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -300,7 +309,7 @@ func (r *registry) continueWithout(num uint8, cause error) error {
 	r.mu.Lock()
 	r.down[num] = cause
 	r.mu.Unlock()
-	if !slices.ContainsFunc(r.numbers(), r.isUp) {
+	if r.areAllDown() {
 		return cause
 	}
 	r.logDown(num, cause)

@@ -837,7 +837,9 @@ func TestOpenFailsIfAllDatabasesBecomeUnavailable(t *testing.T) {
 	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
 		failDuringOpen(&ruledDB{scriptDB: l.db(1)})
 		failDuringOpen(&ruledDB{scriptDB: l.db(2)})
+		l.all = append(l.all, Retired(3)) // does not count as available
 		require.ErrorIs(t, l.tryOpen(), io.EOF)
+		require.ErrorIs(t, l.tryOpen(), io.EOF, "now they are down from the start")
 	})
 }
 

@@ -98,6 +98,22 @@ func TestOpenPreparesTablesForReceipts(t *testing.T) {
 	})
 }
 
+func TestLateDatabaseGetsTablesBeforeItsFirstReceipt(t *testing.T) {
+	runAuditLab(t, false, 2, func(l *auditLab) {
+		d := l.dbs[0]
+		l.crashFirst(time.Minute)
+		c := l.open()
+		l.locked(func() { d.tables.AreAbsent, d.tables.AnchorErr = true, audit.ErrNoAnchor })
+		l.False(c.databases.isUp(1))
+		for !c.databases.isUp(1) {
+			l.True(sleep(l.ctx, 10*time.Millisecond), "the database is never admitted")
+		}
+		var anchor audit.Anchor
+		l.locked(func() { anchor = d.tables.Anchor })
+		l.NotZero(anchor.At)
+	})
+}
+
 // The manual promises the alarm within 20 seconds, and R9 a modest load.
 func TestPausesBetweenAudits(t *testing.T) {
 	runAuditLab(t, false, 2, func(l *auditLab) {
