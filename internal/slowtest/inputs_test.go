@@ -118,7 +118,7 @@ func readTests(t *testing.T, module fs.FS) map[string]string {
 }
 
 func TestUndeclaredInputs(t *testing.T) {
-	const readsPage = `os.ReadFile("../../docs/page.md")`
+	const readsPage = `os.ReadFile("../../README.md")`
 	for body, want := range map[string][]int{
 		readsPage:                                   {3},
 		"// slowtest.ReadsTree()\n" + readsPage:     {4},
