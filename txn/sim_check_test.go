@@ -23,7 +23,7 @@ type simVerdict struct {
 	rule, text  string
 	reported    map[string]bool // IDs that no server knows
 	lost        map[string]bool // IDs of committed transactions with a branch reported lost
-	falseAlarms []string        // those among them whose branch is not lost
+	falseAlarms []string        // XID prefixes of those among them whose branch is not lost
 	slowest     time.Duration   // commits without faults
 	record      history.Recorder
 	clients     int
@@ -129,8 +129,7 @@ func (r *simRun) checkLostBranch(id string, states [2]string) bool {
 		r.dbs[0].timeline+r.dbs[1].timeline == 0:
 		r.fail("no false alarm", "%s is reported lost, but it is %q", id, states)
 	case isReported && i < 0: // after a failover a client cannot always tell
-		r.count("false alarm")
-		r.falseAlarms = append(r.falseAlarms, simID(id))
+		r.noteFalseAlarm(id)
 		return false
 	case i < 0:
 		return false
@@ -140,6 +139,18 @@ func (r *simRun) checkLostBranch(id string, states [2]string) bool {
 		r.fail("lost branches are reported", "%s is %q, and no service reports it", id, states)
 	}
 	return true
+}
+
+// noteFalseAlarm counts the orphans of one crash once. A service can crash with any number of
+// commits of which it has not notified the servers, and each is then reported as maybe lost
+// (docs/transactions/failures.md#lost-branches).
+func (r *simRun) noteFalseAlarm(id string) {
+	preparedBy := r.dbs[r.postgres()].preparedBy
+	isOfSameProcess := func(other string) bool { return preparedBy[other] == preparedBy[id] }
+	if !r.isOrphan(id) || !slices.ContainsFunc(r.falseAlarms, isOfSameProcess) {
+		r.count("false alarm")
+	}
+	r.falseAlarms = append(r.falseAlarms, id)
 }
 
 // checkFinalState checks the databases and the clients' history at the end of a run.
