@@ -63,7 +63,7 @@ type Config struct {
 
 	// Dial connects to a peer. The default is a net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Disk stores the logs. The default is the file system.
+	// Disk stores the logs. The default is the file system. Not for users.
 	Disk Disk
 	// Random returns a random duration below n, for timer jitter and ID ranges. The default is rand.N.
 	Random func(n time.Duration) time.Duration
@@ -110,7 +110,7 @@ func TLS(certificate, key, authority string) (*tls.Config, error) {
 	return link.TLS(certificate, key, authority)
 }
 
-// Disk stores a server's logs, each in its own directory.
+// Disk stores a server's logs, each in its own directory. Not for users.
 type Disk interface {
 	// Has reports whether dir contains a log.
 	Has(dir string) bool
@@ -119,7 +119,7 @@ type Disk interface {
 	Open(dir, identity string, each func(entry []byte) error) (Log, error)
 }
 
-// Log is a write-ahead log.
+// Log is a write-ahead log. Not for users.
 type Log interface {
 	process.Log
 	// Frames returns the number of syncs that have written data since the log was created. A stale
