@@ -59,6 +59,9 @@ func TestOkNamesUncoveredDatabasesAndWithdrawnRows(t *testing.T) {
 	var text strings.Builder
 	require.NoError(t, report.writeText(&text))
 	require.Regexp(t, "^ok: .*\nnot covered: database 3: .*\nwithdrawn: .*: 2; ", text.String())
+	encoded, err := json.Marshal(report)
+	require.NoError(t, err)
+	require.Contains(t, string(encoded), `"withdrawn":2`)
 }
 
 func TestEachReasonOfIncompleteAuditHasOneLine(t *testing.T) {
