@@ -340,7 +340,7 @@ func TestHeuristicOutcomesAreCounted(t *testing.T) {
 	runScriptCases(t, withPaxos(3), map[string]heuristic{
 		"rollback": {rm.ErrHeuristicRollback, core.MsgCommit, Stats{Lost: 1, ByHand: 2}, "is lost"},
 		"commit": {
-			rm.ErrHeuristicCommit, core.MsgAbort, Stats{Aborted: 1, ByHand: 2}, "was committed",
+			rm.ErrHeuristicCommit, core.MsgAbort, Stats{Unknown: 1, ByHand: 2}, "was committed",
 		},
 		"hazard": {rm.ErrMaybeLost, core.MsgCommit, Stats{Lost: 1, MaybeLost: 2}, "may be lost"},
 	}, func(t *testing.T, l *scriptLab, c heuristic) {

@@ -8,6 +8,7 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/txn/internal/audit"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -45,6 +46,24 @@ func TestReceiptsOfEachSetOfWriters(t *testing.T) {
 		})
 	}
 }
+
+// A write in a function or a CTE shows in no command tag, so Commit must ask before it overlaps.
+func TestHiddenWriterGetsReceiptDespiteFinally(t *testing.T) {
+	runAuditLab(t, false, 3, func(l *auditLab) {
+		c := l.open()
+		tx := l.write(c)
+		tx.branches[2].Branch = hiddenWriter{tx.branches[2].Branch.(*simTx)}
+		l.NoError(tx.Finally(c.config.Databases[2], func(context.Context) error { return nil }))
+		l.NoError(tx.Commit(l.ctx))
+		var receipts []audit.Receipt
+		l.locked(func() { receipts = l.dbs[1].tables.Receipts })
+		l.Len(receipts, 1)
+	})
+}
+
+type hiddenWriter struct{ *simTx }
+
+func (hiddenWriter) Activity() rm.Activity { return rm.MaybeWritten }
 
 func TestSetNoteInFinallyIsIgnored(t *testing.T) {
 	runAuditLab(t, true, 2, func(l *auditLab) {
