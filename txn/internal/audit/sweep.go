@@ -104,7 +104,7 @@ func (s sweep) checkPage(ctx context.Context, from Position) (_ Position, hasMor
 	}
 	if len(hidden) > 0 && hidden[0].Before(to) { // the mark has ruled out expiry
 		return from, false, inDatabase(s.peer, fmt.Errorf(
-			"the receipt of %s is still uncommitted: see docs/operations/failover.md", hidden[0].Tx))
+			"the receipt of %s is still uncommitted: see docs/operations/audit-errors.md", hidden[0].Tx))
 	}
 	if s.kind == tail { // it has no cursor, so it needs no update unless something is missing
 		if page, err = s.findMissing(ctx, page); err != nil || len(page) == 0 {
@@ -280,7 +280,7 @@ func (s sweep) checkClock(ctx context.Context, final Position) error {
 		return s.listGap(ctx, final.At, "a clock has gone back, so some transactions were not audited")
 	})
 	return cmp.Or(inDatabase(s.db, err),
-		inDatabase(s.peer, errors.New("its clock has gone back: see docs/operations/failover.md")))
+		inDatabase(s.peer, errors.New("its clock has gone back: see docs/operations/audit-errors.md")))
 }
 
 func (s sweep) listGap(ctx context.Context, until int64, reason string) error {
