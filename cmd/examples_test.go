@@ -16,10 +16,10 @@ import (
 func TestHelpHasThreeGroups(t *testing.T) {
 	help := outputOf("--help")
 	require.Equal(t, []string{
-		"Usage:", "Examples:", "Available Commands:", // by which scripts find the commands
-		"Test and compare commit protocols:", "Run or check a real system:", "About this program:",
-		"Flags:",
-	}, regexp.MustCompile(`(?m)^\S.*:$`).FindAllString(help, -1))
+		"Usage:", "Examples:",
+		"Available Commands: Test and compare commit protocols", // scripts look for its first words
+		"Run or check a real system:", "About this program:", "Flags:",
+	}, regexp.MustCompile(`(?m)^\S.*:.*$`).FindAllString(help, -1))
 }
 
 // Each example of paxoscommit --help is in the README, or gives a verdict in a checkout. So do the

@@ -71,11 +71,12 @@ func printVersion(cmd *cobra.Command, _ []string) error {
 }
 
 // addGroups adds the commands. Scripts find them below "Available Commands:" in the help, as in
-// other programs, but cobra omits that heading when there are groups.
+// other programs, but cobra omits that heading when there are groups. So it shares the line of
+// the first group.
 func addGroups(root *cobra.Command, groups []Group) {
 	for i, group := range groups {
 		if i == 0 {
-			group.Title = "Available Commands:\n\n" + group.Title
+			group.Title = "Available Commands: " + strings.TrimSuffix(group.Title, ":")
 		}
 		root.AddGroup(&cobra.Group{ID: group.Title, Title: group.Title})
 		for _, cmd := range group.Commands {
