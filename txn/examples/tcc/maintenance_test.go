@@ -1,0 +1,50 @@
+//go:build unix
+
+package tcc
+
+import (
+	"log/slog"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestRepeatedConfirmOfOldBranchIsNoLoss(t *testing.T) {
+	l, ctx := newLab(t), limited(t)
+	require.NoError(t, prepare(t, l.Client, "x", debit(10)))
+	l.passTwoDays()
+	require.NoError(t, l.CommitPrepared(ctx, "x"))
+	require.NoError(t, l.bank.purge(ctx))
+	require.NoError(t, l.CommitPrepared(ctx, "x"))
+	require.Equal(t, confirmed, l.stateOf("x"))
+	l.requireAccount(90, 0)
+}
+
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+func TestMaintainPurgesFencesAndReportsLostBranch(t *testing.T) {
+	l, lines := newLab(t), make(logLines, 100)
+	l.bank.Log = slog.New(slog.NewTextHandler(lines, nil))
+	requireReport := func() {
+		await(t, "the loss is logged", func() bool { return len(lines) > 0 })
+		require.Regexp(t, "ERROR.*branch needs repair.*caller=teller xid=x state=lost", <-lines)
+	}
+	require.NoError(t, l.RollbackPrepared(limited(t), "old"))
+	require.NoError(t, l.CommitPrepared(limited(t), "x"))
+	requireReport()
+
+	l.passTwoDays()
+	require.NoError(t, l.RollbackPrepared(limited(t), "new"))
+	var running sync.WaitGroup
+	running.Go(func() { l.bank.Maintain(t.Context()) })
+	t.Cleanup(running.Wait)
+	requireReport()
+	require.Equal(t, unseen, l.stateOf("old"))
+	require.Equal(t, canceled, l.stateOf("new"))
+}
