@@ -33,6 +33,9 @@ type Store[B txn.Branch] interface {
 //
 // The suite checks durability only as far as Store.Restart discards state: it cannot detect a
 // missing fsync. It does not check isolation between branches, which txn leaves to the store.
+//
+// It never loses, delays or duplicates a request. So it accepts a remote store that prepares an XID
+// twice, forgets a refusal, undoes a failed Prepare, or takes a network error for an answer.
 func CheckResourceManager[B txn.Branch](t *testing.T, newStore func(t *testing.T) Store[B]) {
 	t.Helper()
 	for _, r := range rules[B]() {
