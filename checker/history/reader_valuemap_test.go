@@ -95,7 +95,7 @@ func TestEmptyCellIsAnAbsentField(t *testing.T) {
 {"op":"get","value":"a","start":5,"end":6}
 `
 	for values, want := range map[string]string{
-		"": "^Unknown.*--map ok:=timeout", "ok:=ok": "^Illegal", "ok:=timeout": "2 indeterminate",
+		"": "^Unknown.*--map ok:=ok", "ok:=ok": "^Illegal", "ok:=timeout": "2 indeterminate",
 	} {
 		report := textReport(t, table, ReadOptions{Map: values})
 		require.Regexp(t, want, report)
@@ -110,7 +110,13 @@ func TestDefaultOfALateColumnIsNotSkipped(t *testing.T) {
 {"process":1,"type":"return","value":1,"status":"ok"}
 `
 	o := ReadOptions{Map: "status:=fail", Initial: "0"}
-	require.Regexp(t, "^refused: line 2: .*first appears later", textReport(t, log, o))
+	require.Regexp(t, "^Illegal", textReport(t, log, o))
+	late := beyondLookAhead(`{"process":0,"type":"call","f":"write","value":1,PAD}
+{"process":0,"type":"return"}
+{"process":0,"type":"call","f":"read"}
+{"process":0,"type":"return","value":1}
+`) + log
+	require.Regexp(t, "^refused: line 2: .*first appears later", textReport(t, late, o))
 	fixed := strings.Replace(log, `"return"}`, `"return","status":null}`, 1)
 	require.Regexp(t, "^Illegal", textReport(t, fixed, o))
 	require.Regexp(t, "^Ok", textReport(t, log, ReadOptions{Map: "status:=ok"}))

@@ -17,6 +17,29 @@ type keyUse struct {
 	unkeyedLine   int  // A successful operation without a key.
 	resultKeyLine int  // Such an operation of a mutex, whose result is [key nil].
 	isProved      bool // A read was invoked with [key nil].
+
+	pairs    int  // In a request log, how many writes without a key look like [key value].
+	hasPlain bool // Some write of that log does not.
+}
+
+// noteUnsplit records an invocation of a register in a request log, where a list is a value.
+func (k *keyUse) noteUnsplit(c *Call, isPair bool) {
+	switch {
+	case c.F != "write":
+	case isPair && c.Key == "":
+		k.pairs++
+	default:
+		k.hasPlain = true
+	}
+}
+
+// caveats names what may have caused a violation, but cannot be decided from the file.
+func (k *keyUse) caveats() []string {
+	if k.pairs == 0 || k.hasPlain {
+		return nil
+	}
+	return []string{fmt.Sprintf("Every written value is a pair, and %s went to one register. "+
+		`If a pair is [key value], log the key in a "key" column.`, events.Plural(k.pairs, "write"))}
 }
 
 // noteSplit records an invocation whose key has been split from its value.

@@ -20,7 +20,10 @@ func (l *Loader) normalizeInvocation(c *Call) {
 	// A register may hold a list. It is [key value] only in an event that has no key of its own.
 	isList := l.Model == ModelRegister &&
 		(c.Key != "" && l.Form != reader.FormJepsen || l.Form == reader.FormRecords)
-	if key, value := l.split(&c.Event); key != nil && !isList {
+	key, value := l.split(&c.Event)
+	if isList {
+		l.keyUse.noteUnsplit(c, key != nil)
+	} else if key != nil {
 		if name, ok := events.KeyName(key); ok && (c.Key == "" || c.Key == name) {
 			c.Key, c.Value, c.keyed = name, value, true
 			l.keyUse.noteSplit(c)

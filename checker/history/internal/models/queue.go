@@ -41,8 +41,12 @@ func (l *Loader) queue(invoke, result *events.Event) (search.Program, error) {
 	}
 	v, ok := l.value(result.Value)
 	if !ok {
+		advice := listAdvice(result.Value)
+		if result.Value == nil {
+			advice = l.file.OmittedNullAdvice()
+		}
 		return nil, events.Errorf(result.Line, "the result of a dequeue must be the dequeued value, or "+
-			"null%s", listAdvice(result.Value))
+			"null%s", advice)
 	}
 	q.element = append(q.element, none)
 	if v != search.Unset {

@@ -105,8 +105,8 @@ func (p *parser) notEvent(text []byte) error {
 	}
 	if len(bytes.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(",;\t", c) })) > 2 {
 		return p.errorf("not JSON and not EDN: %s; if this is a table, it needs a header such as "+
-			"client,op,key,value,start,end, or --field op=COLUMN,start=COLUMN,...",
-			events.Quoted(string(text)))
+			"client,op,key,value,start,end, or --field op=COLUMN,start=COLUMN,...; otherwise %s",
+			events.Quoted(string(text)), WantFormats)
 	}
-	return p.errorf("not JSON and not EDN: %s; %s", events.Quoted(string(text)), WantEvents)
+	return p.errorf("not JSON and not EDN: %s; %s", events.Quoted(string(text)), WantFormats)
 }

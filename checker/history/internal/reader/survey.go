@@ -1,0 +1,142 @@
+package reader
+
+import (
+	"slices"
+
+	"paxoscommit/checker/history/internal/events"
+)
+
+// A survey has what the completions of a file spell out, and so what a blank cannot mean. Rows are
+// surveyed before they are decoded.
+type survey struct {
+	kinds       [len(operationNames)]spelling
+	confirming  []*column // The columns that report some success. See blankUse.confirms.
+	result      *column   // It has the value of some read.
+	declared    *column   // According to a header or --map it may answer a cas, even without cells.
+	losses      bool      // Some row reports a lost response.
+	silentWrite bool      // Some write has no outcome, although it cannot answer no.
+}
+
+// A spelling is what the survey knows about one kind of operation.
+type spelling struct {
+	denied bool // Some row spells the answer no: a missing key, or a failed comparison.
+	bare   bool // Some row has a result, but no outcome.
+
+	// In a stream, evidence can arrive after a row that it concerns has been decoded.
+	presumedYes  int     // The line of a row that was taken for a success, or 0.
+	presumedNo   *column // A column whose blank was taken for the answer no.
+	presumedNoAt int     // The line of that blank.
+}
+
+func (s *survey) kind(f string) *spelling { return &s.kinds[operations[f]] }
+
+// note adds a row that completes the operation f.
+func (s *survey) note(r *row, f string) {
+	worst, kind := blank, s.kind(f)
+	for _, c := range r.cells {
+		o := r.spelledIn(c, f)
+		worst = max(worst, o)
+		s.losses = s.losses || o == indeterminate
+		if o == succeeded && !c.confirms[f] {
+			s.confirm(c.column, f)
+		}
+	}
+	s.silentWrite = s.silentWrite || (worst == blank && isWrite(f) && !isConditional(f))
+	switch c := r.content(f); {
+	case c.column != nil:
+		kind.bare = kind.bare || (worst == blank && (isQuery(f) || !events.IsZero(c.value)))
+		if isRead(f) {
+			s.result = c.column
+		}
+	case isRead(f):
+		kind.denied = kind.denied || worst == succeeded || worst == notFound
+	case isConditional(f) && (worst == denied || worst == mismatch):
+		kind.denied = true
+		if c := kind.presumedNo; c != nil {
+			c.reopen(answerPart, f, kind.presumedNoAt)
+		}
+	}
+}
+
+// spelledIn returns the outcome of the operation f that a cell spells out, or blank.
+func (r *row) spelledIn(c cell, f string) outcome {
+	switch {
+	case c.role < roleOutput:
+		return blank
+	case c.role == roleSwapped && string(c.value) == "true" && string(r.get(roleValue)) == "false" &&
+		r.isCertain(events.OK): // Only such an event needs the column, so others may lack it.
+		return blank
+	case c.role == roleOutput && c.value[0] == '{',
+		c.isResult() && isConditional(f) && string(c.value) == "true":
+		return succeeded
+	}
+	if o, relevant := r.outcomeIn(c, f); relevant {
+		return o
+	}
+	return blank
+}
+
+// confirm records the first success of an operation f that a column reports.
+func (s *survey) confirm(c *column, f string) {
+	if c.confirms == nil {
+		if len(s.confirming) == maxUsedCells {
+			return
+		}
+		c.confirms = map[string]bool{}
+		s.confirming = append(s.confirming, c)
+	}
+	c.confirms[f] = true
+	if line := s.kind(f).presumedYes; line > 0 && c.answers(f) {
+		c.reopen(answerPart, f, line)
+	} else if line > 0 {
+		c.reopen(statusPart, f, line)
+	}
+}
+
+// expects reports whether a confirming column would report a success of the operation f. It may
+// confirm no f only because none has succeeded.
+func (s *survey) expects(c *column, f string) bool {
+	switch {
+	case c.confirms[f]:
+		return true
+	case s.kind(f).bare:
+		return false
+	case c.role == roleStatus:
+		return true
+	default:
+		return c.role == roleOK && c.confirms["write"] && (!isRead(f) || s.kind(f).denied)
+	}
+}
+
+// answers reports whether a column tells whether the condition of a cas or a try-lock held, as
+// opposed to whether its request was served.
+func (c *column) answers(f string) bool {
+	switch {
+	case !isConditional(f):
+		return false
+	case c.role == roleOK:
+		return c.confirms == nil || (len(c.confirms) == 1 && c.confirms[f])
+	case c.role == roleResult, c.role == roleOutput:
+		return !c.confirms["read"] && c.children == nil
+	default:
+		return c.role == roleSwapped && f == "cas"
+	}
+}
+
+// holdsContent reports whether a cell is a place for the value that the operation f returns.
+func (c cell) holdsContent(f string) bool {
+	return (c.role == roleValue && isRead(f)) ||
+		(c.isResult() && !c.isStatus && (isRead(f) || isQuery(f)))
+}
+
+// content returns the cell with the value that the operation f returned, or the zero cell.
+func (r *row) content(f string) cell {
+	return firstOf(r.cells, func(c cell) bool { return c.holdsContent(f) && !isBlank(c.value) })
+}
+
+// omitsContent reports whether a row has not even a null for the value that f returned.
+func (r *row) omitsContent(f string) bool {
+	return !slices.ContainsFunc(r.cells, func(c cell) bool {
+		return c.holdsContent(f) || c.role == roleFound
+	})
+}
