@@ -17,7 +17,7 @@ func TestInterruptedCheckKeepsReadingWALPosition(t *testing.T) {
 		serverError("57014"), serverError("53200"), serverError("08006"),
 		serverError("40001"), serverError("55P03"), serverError("58030"),
 	} {
-		p, _ := scripted(t, answer("fsync", "10|on|1/shop"), fail(positionSQL, err))
+		p, _ := scripted(t, answer("fsync", "10|on|1/shop|f"), fail(positionSQL, err))
 		_, got := p.Check(t.Context(), slog.New(slog.DiscardHandler), rm.Role{})
 		require.ErrorIs(t, got, err)
 		require.Equal(t, positionSQL, p.positionSQL)

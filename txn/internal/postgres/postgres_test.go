@@ -26,7 +26,7 @@ func TestCheckRejectsOnlySettingsThatRoleNeeds(t *testing.T) {
 		{"9|off", rm.Role{Prepares: true}, ""},
 		{"9|off", rm.Role{Decides: true}, "set fsync = on"},
 	} {
-		p, s := scripted(t, answer("fsync", c.settings+"|7/shop"))
+		p, s := scripted(t, answer("fsync", c.settings+"|7/shop|f"))
 		if c.want == "" {
 			s.steps = append(s.steps, answer(positionSQL, "00000001 5"))
 		}
@@ -62,7 +62,7 @@ func TestEarlierTimelineIsOldPrimaryForOneMinuteAndThenRestore(t *testing.T) {
 
 func TestOvertakenScanIsNotRestore(t *testing.T) {
 	require.NoError(t, simtime.Run(t, func(t *testing.T) {
-		early, late := answer(positionSQL, "00000001 5||f|f"), answer(positionSQL, "00000001 6")
+		early, late := answer(positionSQL, "00000001 5||f|f|f"), answer(positionSQL, "00000001 6")
 		early.delay = 2 * time.Second
 		p, _ := scripted(t, early, late, early)
 		scan := func() error { _, err := p.Recover(t.Context(), 0); return err }

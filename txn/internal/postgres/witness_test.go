@@ -29,3 +29,18 @@ func TestOnlyResponseOfPostgreSQLConfirmsRollback(t *testing.T) {
 		}
 	}
 }
+
+func TestBranchHasRolledBackOnlyIfPostgreSQLSaysSo(t *testing.T) {
+	const rollback = "ROLLBACK PREPARED"
+	barrier := answer(barrierRequest, "||")
+	for name, steps := range map[string][]step{
+		"rolled back": {answer(rollback), barrier},
+		"missing":     {fail(rollback, serverError("42704")), barrier},
+		"no response": {fail(rollback, errBroken)},
+	} {
+		b, _ := scriptedBranch(t, steps...)
+		err := b.Resolve(t.Context(), false)
+		require.Equal(t, name == "no response", err != nil, "%s: %v", name, err)
+		require.Equal(t, name == "rolled back", b.HasRolledBack(), name)
+	}
+}
