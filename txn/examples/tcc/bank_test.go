@@ -72,18 +72,32 @@ func TestBank(t *testing.T) {
 		kill[1]()
 		caller.Workers = 0
 		caller.start(t, seen, 0)
-		await(t, "recovery ends", func() bool {
-			return proxy.inFlight.Load() == 0 &&
-				query[int](t, theirs, "select count(*) from tcc_branch where state = 'tried'") == 0 &&
-				query[int](t, ours, `select count(*) from pg_prepared_xacts
-					where database = current_database()`) == 0
-		})
+		awaitRecovery(t, ours, theirs, proxy)
 		checkBooks(t, ours, theirs, seen)
 		seen.mu.Lock()
 		defer seen.mu.Unlock()
 		for _, kind := range slices.Sorted(maps.Keys(seen.ids)) {
 			t.Logf("%6d %s", len(seen.ids[kind]), kind)
 		}
+	})
+}
+
+// awaitRecovery waits until no branch is in doubt. It leaves the proxy down, because a killed
+// caller's last try may still wait in a socket.
+func awaitRecovery(t *testing.T, ours, theirs *pgxpool.Pool, proxy *balancer) {
+	isSettled := func() bool {
+		return proxy.inFlight.Load() == 0 &&
+			query[int](t, theirs, "select count(*) from tcc_branch where state = 'tried'") == 0 &&
+			query[int](t, ours, `select count(*) from pg_prepared_xacts
+				where database = current_database()`) == 0
+	}
+	await(t, "recovery ends", func() bool {
+		proxy.isUp.Store(true)
+		if !isSettled() {
+			return false
+		}
+		proxy.isUp.Store(false)
+		return isSettled()
 	})
 }
 

@@ -3,9 +3,12 @@
 package tcc
 
 import (
+	"encoding/json"
+	"errors"
 	"log/slog"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -19,6 +22,24 @@ func TestRepeatedConfirmOfOldBranchIsNoLoss(t *testing.T) {
 	require.NoError(t, l.CommitPrepared(ctx, "x"))
 	require.Equal(t, confirmed, l.stateOf("x"))
 	l.requireAccount(90, 0)
+}
+
+func TestDuplicateOfAnyAgeHasNoEffect(t *testing.T) {
+	l, ctx := newLab(t), limited(t)
+	req := request{
+		StoreID: l.StoreID, Method: tryAndConfirm, Key: "x",
+		Ops: []json.RawMessage{[]byte(`{"Amount": -10}`)},
+	}
+	for age := time.Minute; age < 4*fenceRetention; age *= 2 {
+		_, err := l.pool.Exec(ctx, "update tcc_branch set changed = now() - $1::interval", age)
+		require.NoError(t, errors.Join(err, l.bank.purge(ctx)))
+		req.Sent = time.Now().Add(-age)
+		body, err := json.Marshal(req)
+		require.NoError(t, err)
+		deliver(l.bank, body)
+		l.requireAccount(90, 0)
+	}
+	require.Equal(t, unseen, l.stateOf("x"), "the fence is purged")
 }
 
 type logLines chan string
