@@ -197,14 +197,28 @@ func TestRemedyForResourceWithHighestNumberWorks(t *testing.T) {
 	require.Equal(t, 1, s.sales())
 }
 
+// watchedStore shows the context of each Begin to a function.
+type watchedStore struct {
+	*memstore.Store
+	onBegin func(context.Context)
+}
+
+func (s watchedStore) Begin(ctx context.Context, xid string) (*memstore.Branch, error) {
+	s.onBegin(ctx)
+	return s.Store.Begin(ctx, xid)
+}
+
 func TestBeginOfResourceGetsValuesOfCaller(t *testing.T) {
 	t.Parallel()
 	slowtest.Mark(t, "needs a database of its own")
 	type key struct{}
-	c := newShop(t, withoutServers(t)).open(memstore.New())
-	tx, err := c.Begin(context.WithValue(limited(t), key{}, "token"), c.both...)
+	var got any
+	s := newShop(t, withoutServers(t))
+	store := watchedStore{memstore.New(), func(ctx context.Context) { got = ctx.Value(key{}) }}
+	both := []Database{NewResource(1, store), PostgreSQL(2, s.pool)}
+	c := s.cluster.open(longTimeouts, both...)
+	tx, err := c.Begin(context.WithValue(limited(t), key{}, "token"), both...)
 	require.NoError(t, err)
 	defer tx.Rollback()
-	ctxOfBegin := tx.branchIn(c.kv).(*resourceBranch[*memstore.Branch]).values
-	require.Equal(t, "token", ctxOfBegin.Value(key{}))
+	require.Equal(t, "token", got)
 }
