@@ -118,7 +118,6 @@ func TestIllegalNamesWhatCannotBeDecided(t *testing.T) {
 		sequentialRows(put, cas, cas):                        noAnswer,
 		sequentialRows(put, cas, cas+`,"status":"mismatch"`): "",
 		sequentialRows(put, cas+`,"swapped":true`):           "",
-		sequentialRows(put, `"op":"cas","old":1,"value":2`):  "",
 		sequentialRows(keyed...):                             pairs,
 		sequentialRows(keyed[0], put, keyed[2]):              "",
 		sequentialRows(keyed[0], keyed[2]):                   "",
@@ -208,4 +207,107 @@ func TestUnsupportedFormatListsTheFormats(t *testing.T) {
 	} {
 		require.Contains(t, textReport(t, line+"\n", ReadOptions{}), reader.WantFormats, line)
 	}
+}
+
+// okEvents returns events of one client: the fields of an invocation, of its completion, and so on.
+func okEvents(fields ...string) string {
+	var log strings.Builder
+	for i, f := range fields {
+		fmt.Fprintf(&log, `{"process":0,"type":%q,%s}`+"\n", []string{"invoke", "ok"}[i%2], f)
+	}
+	return log.String()
+}
+
+func TestTypeOKMayBeTheAnswerOfACAS(t *testing.T) {
+	log := func(answer, read string) string {
+		return okEvents(`"f":"cas","value":[null,2]`, `"swapped":true`,
+			`"f":"cas","value":[2,3]`, answer, `"f":"read"`, `"value":`+read)
+	}
+	for _, answer := range []string{`"value":true`, `"value":true,"swapped":null`} {
+		require.Regexp(t, "^Ok", textReport(t, log(answer, "3"), ReadOptions{}))
+	}
+	for _, answer := range []string{`"value":[2,3]`, `"f":"cas"`, `"swapped":null`} {
+		require.Regexp(t, "^Illegal", textReport(t, log(answer, "null"), ReadOptions{}))
+		question, _, _ := strings.Cut(textReport(t, log(answer, "3"), ReadOptions{}), "\n")
+		require.Regexp(t, "^Unknown.*failed its comparison", question)
+		ifSo, ifNot, _ := strings.Cut(question, "if so")
+		require.Regexp(t, "^Illegal", textReport(t, log(answer, "3"), withAdvice(ifSo)))
+		require.Regexp(t, "^Ok", textReport(t, log(answer, "3"), withAdvice(ifNot)))
+	}
+}
+
+func TestNewValueIsNotTheAnswerOfACAS(t *testing.T) {
+	const (
+		rows   = "client,op,old,value,start,end,status,swapped 1,cas,,1,1,2,200,true 1,cas,7,"
+		stream = "client,type,op,old,value,status,swapped 1,call,cas,,1 1,return,cas,,1,200,true "
+	)
+	requireReports(t, []answerCase{
+		{rows + "false,3,4,200", "", "^Ok"},
+		{rows + "true,3,4,200", "", "^Ok"},
+		{stream + "1,call,cas,7,true 1,return,cas,7,true,200", "", "^Ok"},
+	})
+}
+
+func TestWrittenDashIsACondition(t *testing.T) {
+	const (
+		header = "client,op,old,value,start,end "
+		log    = header + "1,put,,-,1,2 1,put,,a,3,4 1,put,-,b,5,6"
+	)
+	requireReports(t, []answerCase{
+		{log, "old=old", "^Illegal"},
+		{log, "", "^Unknown.*--field old=old"},
+		{header + "1,put,,-,1,2 1,put,-,b,5,6", "old=old", "^Ok"},
+		{header + "1,put,-,a,1,2 1,del,-,-,3,4 1,get,-,,5,6", "old=old", "^Ok"},
+		{header + "1,get,-,,1,2 1,put,-,a,3,4 1,put,a,-,5,6", "old=old", "^Unknown.*--map old:-=null"},
+	})
+}
+
+func TestFalseWithoutAResponseIsNoSpellingOfNo(t *testing.T) {
+	for status, want := range map[string]string{
+		`,"status":null`: "^Illegal", `,"status":504`: "^Illegal", "": "^Illegal",
+		`,"status":200`: "^Ok",
+	} {
+		log := sequentialRows(`"op":"put","value":1,"status":200`,
+			`"op":"cas","old":1,"value":2,"status":200,"succeeded":true`,
+			`"op":"cas","old":7,"value":8,"succeeded":false`+status,
+			`"op":"cas","old":2,"value":3,"status":200`, `"op":"get","value":3,"status":200`)
+		require.Regexp(t, want, textReport(t, log, ReadOptions{}), status)
+	}
+}
+
+func TestFencingTokenIsAnAnswer(t *testing.T) {
+	const header = "client,op,start,end,status,result "
+	requireReports(t, []answerCase{
+		{header + "1,lock,1,2,200,17 2,lock,3,4,200, 1,unlock,5,6,200", "", "^Ok"},
+		{header + "1,lock,1,2,200,17 2,lock,3,4,200,18", "", "^Illegal"},
+		// The result of a refusal names the holder.
+		{header + "1,lock,1,2,ok, 2,lock,3,4,fail,1 1,unlock,5,6,ok", "", "^Ok"},
+	})
+}
+
+func TestAdviceForAnOmittedValueMentionsZero(t *testing.T) {
+	const put, get = `"op":"put","value":0`, `"op":"get"`
+	for log, want := range map[string]string{
+		sequentialRows(put, get): "^refused",
+		sequentialRows(`"op":"put","value":1`, get+`,"value":1`, put, get): "^Unknown",
+	} {
+		report := textReport(t, log, ReadOptions{})
+		require.Regexp(t, want+".*value:=null", report)
+		require.Equal(t, strings.Count(report, "value:=null"), strings.Count(report, "omits 0"), report)
+	}
+}
+
+// With --map status:=not-found the cas would fail its comparison.
+func TestAdviceSparesOtherRowsWithTheSameBlank(t *testing.T) {
+	log := sequentialRows(`"op":"get","value":null,"status":null`,
+		`"op":"set","value":1,"status":"OK"`,
+		`"op":"cas","old":1,"value":2,"swapped":true,"status":null`, `"op":"get","value":2,"status":"OK"`)
+	report := textReport(t, log, ReadOptions{})
+	require.Regexp(t, "(?s)^Ok.*Took 1 read", report)
+	require.Regexp(t, "^Ok", textReport(t, log, withAdvice(report)))
+}
+
+func TestOkSaysThatNoCASHasAnAnswer(t *testing.T) {
+	const log = "client,op,old,value,start,end,status 1,put,,1,1,2,200 1,cas,1,2,3,4,200"
+	requireReports(t, []answerCase{{log, "", "(?s)^Ok.*No cas has an answer, so 1 counted"}})
 }

@@ -33,13 +33,13 @@ func (k *keyUse) noteUnsplit(c *Call, isPair bool) {
 	}
 }
 
-// caveats names what may have caused a violation, but cannot be decided from the file.
-func (k *keyUse) caveats() []string {
+// caveat returns what may have caused a violation but cannot be decided from the file, or "".
+func (k *keyUse) caveat() string {
 	if k.pairs == 0 || k.hasPlain {
-		return nil
+		return ""
 	}
-	return []string{fmt.Sprintf("Every written value is a pair, and %s went to one register. "+
-		`If a pair is [key value], log the key in a "key" column.`, events.Plural(k.pairs, "write"))}
+	return fmt.Sprintf("Every written value is a pair, and %s went to one register. "+
+		`If a pair is [key value], log the key in a "key" column.`, events.Plural(k.pairs, "write"))
 }
 
 // noteSplit records an invocation whose key has been split from its value.

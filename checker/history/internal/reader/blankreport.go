@@ -101,16 +101,19 @@ func (r *reading) outcomeFor(m mode) outcome {
 // remedy says how to give the blanks a meaning: with flags, or else with an edit.
 func (r *reading) remedy(m mode) string {
 	word := outcomeAdvice[r.outcomeFor(m)].meaning
+	isOnlyCASAnswer := r.role == roleOK && !r.explicit && r.answers("cas") &&
+		(r.confirms != nil || r.deniesCAS)
+	isStatus := r.part == statusPart && (r.role.isOutcome() || r.isStatus)
+	changesOthers := r.unmappable&m != 0 ||
+		(m == blankAsYes && !r.excludesYes() && slices.ContainsFunc(r.readings, (*reading).excludesYes))
 	switch {
 	case r.part == valuePart && m == blankAsNo:
 		return "pass " + r.meaning(nil, "null")
 	case r.part == answerPart && m != blankAsLost:
 		return r.answerRemedy(fmt.Sprint(m == blankAsYes))
-	case m == blankAsYes && r.role == roleOK && !r.explicit && r.answers("cas") &&
-		(r.confirms != nil || r.deniesCAS):
+	case m == blankAsYes && isOnlyCASAnswer:
 		return "pass " + r.as("swapped")
-	case r.part != statusPart, !r.role.isOutcome() && !r.isStatus, r.unmappable&m != 0,
-		m == blankAsYes && !r.excludesYes() && slices.ContainsFunc(r.readings, (*reading).excludesYes):
+	case !isStatus, changesOthers:
 		return fmt.Sprintf("give each the status %q", word)
 	case m == blankAsNo && slices.ContainsFunc(r.readings, (*reading).isRead):
 		return "pass " + r.meaning(r.value, "not-found") // A mismatch would leave the reads unchecked.
@@ -135,6 +138,17 @@ func (r *reading) answerRemedy(answer string) string {
 	}
 }
 
+// omittedZero follows the advice to read an absent value as null, which Go's omitempty can defeat.
+const omittedZero = `; if the log omits 0, "" or false, log those values first`
+
+// caution returns what must follow a remedy for the blanks, or "".
+func (r *reading) caution() string {
+	if r.part == valuePart {
+		return omittedZero
+	}
+	return ""
+}
+
 func (r *reading) excludesYes() bool { return (r.taken|r.others)&blankAsYes == 0 }
 
 func (r *reading) isRead() bool { return isRead(r.f) }
@@ -145,8 +159,8 @@ func (r *reading) question(m mode) string {
 	if !isBlank(r.value) {
 		subject = fmt.Sprintf("%s in %v means that the %s", clip(r.value), r.column, clip(r.f))
 	}
-	return fmt.Sprintf("whether %s %s: %s if so, or else %s", subject,
-		outcomeAdvice[r.outcomeFor(m)].effect, r.remedy(m), r.remedy(r.taken))
+	return fmt.Sprintf("whether %s %s: %s if so, or else %s%s", subject,
+		outcomeAdvice[r.outcomeFor(m)].effect, r.remedy(m), r.remedy(r.taken), r.caution())
 }
 
 // open returns an eligible reading of a column that may also have the meaning m, or nil. A cas
@@ -167,7 +181,7 @@ func (c *column) blanksAs(m mode, violated bool) *Ambiguity {
 		if violated {
 			return responded
 		}
-		return !responded || (r.value != nil && r.role.isOutcome())
+		return !responded || r.confirms[r.f] || (r.value != nil && r.role.isOutcome())
 	})
 	if r == nil {
 		return nil
@@ -231,7 +245,7 @@ func (f *File) OmittedNullAdvice() string {
 	if c == nil || c.parent.role == roleInput {
 		return ""
 	}
-	return "; if the log omits null, pass " + c.meaning(nil, "null")
+	return "; if the log omits null, pass " + c.meaning(nil, "null") + omittedZero
 }
 
 // blankNotes names each meaning that was given to the blanks of a column, and how to change it.
@@ -276,6 +290,6 @@ func (r *reading) note(reads, others int) string {
 	case r.part != statusPart, r.unmappable&blankAsNo == 0:
 		other = blankAsNo
 	}
-	return fmt.Sprintf("Took %s with a blank %v as %s: %s if each %s.", count, r.column, taken,
-		r.remedy(other), outcomeAdvice[r.outcomeFor(other)].effect)
+	return fmt.Sprintf("Took %s with a blank %v as %s: %s if each %s%s.", count, r.column, taken,
+		r.remedy(other), outcomeAdvice[r.outcomeFor(other)].effect, r.caution())
 }

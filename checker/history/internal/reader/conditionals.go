@@ -20,20 +20,22 @@ func (u *conditionals) note(r *row, f string, e *events.Event) {
 	if !isConditional(f) || u.answered || e.Type == events.Info {
 		return
 	}
-	u.answered = e.Type == events.Fail || string(e.Value) == "true" || string(e.Value) == "false" ||
-		(r.isCertain(e.Type) && r.get(roleStatus) == nil) || // The type of the event is the answer.
+	u.answered = e.Type == events.Fail || isBoolean(e.Value) || r.valueAnswers || r.typeAnswers() ||
 		slices.ContainsFunc(r.cells, func(c cell) bool { return c.answers(f) && c.confirms[f] })
 	u.f = f
 	u.presumed++
 }
 
-// Caveats names what may have caused a violation, but cannot be decided from the file.
-func (f *File) Caveats() []string {
-	u := f.conditionals
+// typeAnswers reports whether an event has the type ok and no status. In a canonical history, that
+// is the answer yes.
+func (r *row) typeAnswers() bool { return r.isCertain(events.OK) && r.get(roleStatus) == nil }
+
+// caveat returns the note for a file in which none has an answer, or "".
+func (u *conditionals) caveat() string {
 	if u.answered || u.presumed == 0 {
-		return nil
+		return ""
 	}
-	return []string{fmt.Sprintf("No %s has an answer, so %d counted as successful. "+
+	return fmt.Sprintf("No %s has an answer, so %d counted as successful. "+
 		"If the log omits false, give each that failed the status %q.", u.f, u.presumed,
-		outcomeAdvice[negativeAnswer(u.f)].meaning)}
+		outcomeAdvice[negativeAnswer(u.f)].meaning)
 }

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"encoding/json"
 	"slices"
 
 	"paxoscommit/checker/history/internal/events"
@@ -15,6 +16,7 @@ type survey struct {
 	declared    *column   // According to a header or --map it may answer a cas, even without cells.
 	losses      bool      // Some row reports a lost response.
 	silentWrite bool      // Some write has no outcome, although it cannot answer no.
+	wroteDash   bool      // Some operation writes a dash.
 }
 
 // A spelling is what the survey knows about one kind of operation.
@@ -22,10 +24,12 @@ type spelling struct {
 	denied bool // Some row spells the answer no: a missing key, or a failed comparison.
 	bare   bool // Some row has a result, but no outcome.
 
-	// In a stream, evidence can arrive after a row that it concerns has been decoded.
-	presumedYes  int     // The line of a row that was taken for a success, or 0.
-	presumedNo   *column // A column whose blank was taken for the answer no.
-	presumedNoAt int     // The line of that blank.
+	// servedAndDenied is denied without the rows whose only outcome is false, which may be timeouts.
+	servedAndDenied bool
+
+	// presumedYes is the line of a row that was taken for a success, or 0. In a stream, evidence can
+	// arrive after a row that it concerns has been decoded.
+	presumedYes int
 }
 
 func (s *survey) kind(f string) *spelling { return &s.kinds[operations[f]] }
@@ -33,14 +37,19 @@ func (s *survey) kind(f string) *spelling { return &s.kinds[operations[f]] }
 // note adds a row that completes the operation f.
 func (s *survey) note(r *row, f string) {
 	worst, kind := blank, s.kind(f)
+	filled := 0
 	for _, c := range r.cells {
 		o := r.spelledIn(c, f)
 		worst = max(worst, o)
+		if o > blank {
+			filled++
+		}
 		s.losses = s.losses || o == indeterminate
 		if o == succeeded && !c.confirms[f] {
 			s.confirm(c.column, f)
 		}
 	}
+	s.wroteDash = s.wroteDash || r.writes(f, dash)
 	s.silentWrite = s.silentWrite || (worst == blank && isWrite(f) && !isConditional(f))
 	switch c := r.content(f); {
 	case c.column != nil:
@@ -52,10 +61,43 @@ func (s *survey) note(r *row, f string) {
 		kind.denied = kind.denied || worst == succeeded || worst == notFound
 	case isConditional(f) && (worst == denied || worst == mismatch):
 		kind.denied = true
-		if c := kind.presumedNo; c != nil {
-			c.reopen(answerPart, f, kind.presumedNoAt)
+		kind.servedAndDenied = kind.servedAndDenied || filled > 1 || worst == mismatch
+		s.reopenNegative(f)
+	case f == "acquire" && worst <= succeeded: // The result of a refusal may name the holder.
+		if c := firstOf(r.cells, cell.isFencingToken); c.column != nil && !c.confirms[f] {
+			s.confirm(c.column, f)
 		}
 	}
+}
+
+// reopenNegative questions the blanks of a stream that were taken for the answer no of f.
+func (s *survey) reopenNegative(f string) {
+	for _, c := range s.confirming {
+		for _, r := range c.readings {
+			if r.f == f && r.taken == blankAsNo {
+				c.reopen(answerPart, f, r.line)
+			}
+		}
+	}
+}
+
+// isValue reports whether a cell of a request log holds a value. A dash does if it was written.
+func (s *survey) isValue(value json.RawMessage) bool {
+	return !isBlank(value) || (s.wroteDash && string(value) == dash)
+}
+
+// writes reports whether the operation f of a row stores the given value in a register.
+func (r *row) writes(f, value string) bool {
+	if next := r.get(roleNew); f == "cas" && next != nil {
+		return string(next) == value
+	}
+	return (f == "write" || f == "cas") && string(r.get(roleValue)) == value
+}
+
+// isFencingToken reports whether a cell of a try-lock is a result that shows its success.
+func (c cell) isFencingToken() bool {
+	return c.isResult() && outcomeOfFlag(c.value) != blank && !mayRefuse("acquire", c.value) &&
+		!slices.Contains(sentinels[:], string(c.value)) && !mentionsFailure(c.value, true)
 }
 
 // spelledIn returns the outcome of the operation f that a cell spells out, or blank.
