@@ -101,6 +101,7 @@ func TestBlankCannotMeanWhatTheFileSpells(t *testing.T) {
 	requireReports(t, []answerCase{
 		{log, "", "^Illegal"},
 		{log + " 1,cas,1,4,9,10,200,false", "", "^Ok"},
+		{strings.ReplaceAll(log, "200", "") + " 1,cas,1,4,9,10,,false 1,get,,,11,12,timeout", "", "^Ok"},
 	})
 }
 

@@ -13,68 +13,69 @@ import (
 type blankUse struct {
 	confirms    map[string]bool // By operation: the column reports a success.
 	blankAnswer mode            // What --map has stated about a blank result of a cas or a try-lock.
-	readings    []*reading
+	groups      []*blankGroup
 
 	// unmappable has the meanings that --map cannot give to a blank status, because it would also
 	// give them to rows in which they are wrong.
 	unmappable mode
 }
 
-// A reading counts the gaps of one kind of operation that have the same meanings.
-type reading struct {
-	gap
+// A blankGroup counts the blanks of one kind of operation that have the same meanings.
+type blankGroup struct {
+	blankCell
 	f           string
 	line, count int
 	silent      []int // The first lines that also lack a result.
 }
 
 const (
-	maxReadings = 100  // Of a column. Each row may name another operation.
-	maxSilent   = 1000 // See reading.silent.
+	maxGroups = 100  // Of a column. Each row may name another operation.
+	maxSilent = 1000 // See blankGroup.silent.
 )
 
-// record counts a gap, unless the user has stated its meaning, or the row has no end.
-func (c *completion) record(g gap) {
+// record counts a blank, unless the user has stated its meaning, or the row has no end.
+func (c *completion) record(b blankCell) {
 	pending := c.get(roleStart) != nil && isBlank(c.get(roleEnd)) && isBlank(c.get(roleDuration))
-	if pending || (g.part == answerPart && g.blankAnswer != 0) {
+	if pending || (b.part == answerPart && b.blankAnswer != 0) {
 		return
 	}
-	if g.part == statusPart && (negativeAnswer(c.f) == 0 || !events.IsZero(c.content(c.f).value)) {
-		g.unmappable |= blankAsNo
+	if b.part == statusPart && (negativeAnswer(c.f) == 0 || !events.IsZero(c.content(c.f).value)) {
+		b.unmappable |= blankAsNo
 	}
-	r := g.reading(c.f, c.line)
-	r.count++
-	if (isRead(c.f) || isQuery(c.f)) && c.content(c.f).column == nil && len(r.silent) < maxSilent {
-		r.silent = append(r.silent, c.line)
+	g := b.group(c.f, c.line)
+	g.count++
+	if (isRead(c.f) || isQuery(c.f)) && c.content(c.f).column == nil && len(g.silent) < maxSilent {
+		g.silent = append(g.silent, c.line)
 	}
 }
 
-// reading returns the reading that a gap belongs to, and adds it if it is new.
-func (g gap) reading(f string, line int) *reading {
-	for _, r := range g.readings {
-		if r.f == f && r.part == g.part && r.taken == g.taken && r.others == g.others {
-			return r
+// group returns the group that a blank belongs to, and adds it if it is new.
+func (b blankCell) group(f string, line int) *blankGroup {
+	for _, g := range b.groups {
+		if g.f == f && g.part == b.part && g.taken == b.taken && g.others == b.others {
+			return g
 		}
 	}
-	g.value = slices.Clone(g.value)
-	r := &reading{gap: g, f: f, line: line}
-	if len(g.readings) < maxReadings {
-		g.readings = append(g.readings, r)
+	b.value = slices.Clone(b.value)
+	g := &blankGroup{blankCell: b, f: f, line: line}
+	if len(b.groups) < maxGroups {
+		b.groups = append(b.groups, g)
 	}
-	return r
+	return g
 }
 
 // reopen questions the blanks of a stream that were decoded before the evidence about them came.
 // Mutant history-late-evidence-ignored removes this.
 func (c *column) reopen(p part, f string, line int) {
-	g := gap{cell{column: c}, p, blankAsYes, blankAsLost}
+	b := blankCell{cell: cell{column: c}, part: p, taken: blankAsYes, others: blankAsLost}
 	if isConditional(f) {
-		g.others |= blankAsNo
+		b.others |= blankAsNo
 	}
-	g.reading(f, line)
+	b.group(f, line)
 }
 
 // noteBystanders records the columns besides status that a row with the outcome o leaves blank.
+// Mutant history-advice-changes-other-rows removes this.
 func (c *completion) noteBystanders(status *column, o outcome) {
 	for _, col := range c.confirming {
 		if col != status && isBlank(c.in(col)) {
@@ -86,53 +87,53 @@ func (c *completion) noteBystanders(status *column, o outcome) {
 	}
 }
 
-// outcomeFor returns the outcome that a meaning has for the operations of the reading.
-func (r *reading) outcomeFor(m mode) outcome {
+// outcomeFor returns the outcome that a meaning has for the operations of the group.
+func (g *blankGroup) outcomeFor(m mode) outcome {
 	switch m {
 	case blankAsYes:
 		return succeeded
 	case blankAsNo:
-		return negativeAnswer(r.f)
+		return negativeAnswer(g.f)
 	default:
 		return indeterminate
 	}
 }
 
 // remedy says how to give the blanks a meaning: with flags, or else with an edit.
-func (r *reading) remedy(m mode) string {
-	word := outcomeAdvice[r.outcomeFor(m)].meaning
-	isOnlyCASAnswer := r.role == roleOK && !r.explicit && r.answers("cas") &&
-		(r.confirms != nil || r.deniesCAS)
-	isStatus := r.part == statusPart && (r.role.isOutcome() || r.isStatus)
-	changesOthers := r.unmappable&m != 0 ||
-		(m == blankAsYes && !r.excludesYes() && slices.ContainsFunc(r.readings, (*reading).excludesYes))
+func (g *blankGroup) remedy(m mode) string {
+	word := outcomeAdvice[g.outcomeFor(m)].meaning
+	isOnlyCASAnswer := g.role == roleOK && !g.explicit && g.answers("cas") &&
+		(g.confirms != nil || g.deniesCAS)
+	isStatus := g.part == statusPart && (g.role.isOutcome() || g.isStatus)
+	changesOthers := g.unmappable&m != 0 ||
+		(m == blankAsYes && !g.excludesYes() && slices.ContainsFunc(g.groups, (*blankGroup).excludesYes))
 	switch {
-	case r.part == valuePart && m == blankAsNo:
-		return "pass " + r.meaning(nil, "null")
-	case r.part == answerPart && m != blankAsLost:
-		return r.answerRemedy(fmt.Sprint(m == blankAsYes))
+	case g.part == valuePart && m == blankAsNo:
+		return "pass " + g.meaning(nil, "null")
+	case g.part == answerPart && m != blankAsLost:
+		return g.answerRemedy(fmt.Sprint(m == blankAsYes))
 	case m == blankAsYes && isOnlyCASAnswer:
-		return "pass " + r.as("swapped")
+		return "pass " + g.as("swapped")
 	case !isStatus, changesOthers:
 		return fmt.Sprintf("give each the status %q", word)
-	case m == blankAsNo && slices.ContainsFunc(r.readings, (*reading).isRead):
-		return "pass " + r.meaning(r.value, "not-found") // A mismatch would leave the reads unchecked.
+	case m == blankAsNo && slices.ContainsFunc(g.groups, (*blankGroup).isRead):
+		return "pass " + g.meaning(g.value, "not-found") // A mismatch would leave the reads unchecked.
 	default:
-		return "pass " + r.meaning(r.value, word)
+		return "pass " + g.meaning(g.value, word)
 	}
 }
 
 // answerRemedy says how to give the blanks an answer, without changing other operations.
-func (r *reading) answerRemedy(answer string) string {
+func (g *blankGroup) answerRemedy(answer string) string {
 	switch {
-	case !r.role.isOutcome():
-		return "pass " + r.meaning(nil, answer)
-	case r.role == roleSwapped:
-		return "pass " + r.meaning(r.value, answer)
-	case r.f == "cas" && !r.explicit:
-		return "pass " + r.as("swapped") + " " + r.meaning(r.value, answer)
-	case !r.explicit:
-		return "pass " + r.as("result") + " " + r.meaning(nil, answer)
+	case !g.role.isOutcome():
+		return "pass " + g.meaning(nil, answer)
+	case g.role == roleSwapped:
+		return "pass " + g.meaning(g.value, answer)
+	case g.f == "cas" && !g.explicit:
+		return "pass " + g.as("swapped") + " " + g.meaning(g.value, answer)
+	case !g.explicit:
+		return "pass " + g.as("result") + " " + g.meaning(nil, answer)
 	default:
 		return "write " + answer + " there"
 	}
@@ -142,61 +143,61 @@ func (r *reading) answerRemedy(answer string) string {
 const omittedZero = `; if the log omits 0, "" or false, log those values first`
 
 // caution returns what must follow a remedy for the blanks, or "".
-func (r *reading) caution() string {
-	if r.part == valuePart {
+func (g *blankGroup) caution() string {
+	if g.part == valuePart {
 		return omittedZero
 	}
 	return ""
 }
 
-func (r *reading) excludesYes() bool { return (r.taken|r.others)&blankAsYes == 0 }
+func (g *blankGroup) excludesYes() bool { return (g.taken|g.others)&blankAsYes == 0 }
 
-func (r *reading) isRead() bool { return isRead(r.f) }
+func (g *blankGroup) isRead() bool { return isRead(g.f) }
 
 // question asks whether the blanks have the meaning m.
-func (r *reading) question(m mode) string {
-	subject := fmt.Sprintf("each %s with an empty %v", clip(r.f), r.column)
-	if !isBlank(r.value) {
-		subject = fmt.Sprintf("%s in %v means that the %s", clip(r.value), r.column, clip(r.f))
+func (g *blankGroup) question(m mode) string {
+	subject := fmt.Sprintf("each %s with an empty %v", clip(g.f), g.column)
+	if !isBlank(g.value) {
+		subject = fmt.Sprintf("%s in %v means that the %s", clip(g.value), g.column, clip(g.f))
 	}
 	return fmt.Sprintf("whether %s %s: %s if so, or else %s%s", subject,
-		outcomeAdvice[r.outcomeFor(m)].effect, r.remedy(m), r.remedy(r.taken), r.caution())
+		outcomeAdvice[g.outcomeFor(m)].effect, g.remedy(m), g.remedy(g.taken), g.caution())
 }
 
-// open returns an eligible reading of a column that may also have the meaning m, or nil. A cas
+// findAmbiguous returns an eligible group that may also have the meaning m, or nil. A cas
 // comes first, because the remedy for other operations may be wrong for it.
-func (c *column) open(m mode, eligible func(*reading) bool) *reading {
-	isOpen := func(r *reading) bool { return r.others&m != 0 && eligible(r) }
+func (c *column) findAmbiguous(m mode, eligible func(*blankGroup) bool) *blankGroup {
+	isAmbiguous := func(g *blankGroup) bool { return g.others&m != 0 && eligible(g) }
 	return cmp.Or(
-		firstOf(c.readings, func(r *reading) bool { return isOpen(r) && isConditional(r.f) }),
-		firstOf(c.readings, isOpen))
+		firstOf(c.groups, func(g *blankGroup) bool { return isAmbiguous(g) && isConditional(g.f) }),
+		firstOf(c.groups, isAmbiguous))
 }
 
 // blanksAs returns the interpretation in which the blanks of a column mean m, or nil if it cannot
 // challenge the verdict. A column that is only in a header, or that holds the results of reads, is
 // too little evidence to doubt a pass in which every cas succeeds.
 func (c *column) blanksAs(m mode, violated bool) *Ambiguity {
-	r := c.open(m, func(r *reading) bool {
-		responded := (r.taken|r.others)&blankAsLost == 0
+	g := c.findAmbiguous(m, func(g *blankGroup) bool {
+		responded := (g.taken|g.others)&blankAsLost == 0
 		if violated {
 			return responded
 		}
-		return !responded || r.confirms[r.f] || (r.value != nil && r.role.isOutcome())
+		return !responded || g.confirms[g.f] || (g.value != nil && g.role.isOutcome())
 	})
-	if r == nil {
+	if g == nil {
 		return nil
 	}
-	return c.rereadWith(m, r.question(m))
+	return c.rereadWith(m, g.question(m))
 }
 
 // blanksAsLost returns the interpretation in which no response came wherever a blank can mean that,
 // or nil if none can.
 func (f *File) blanksAsLost() *Ambiguity {
-	var first *reading
+	var first *blankGroup
 	var all *override
 	for _, c := range f.schema.columns {
-		if r := c.open(blankAsLost, func(*reading) bool { return true }); r != nil {
-			first = cmp.Or(first, r)
+		if g := c.findAmbiguous(blankAsLost, func(*blankGroup) bool { return true }); g != nil {
+			first = cmp.Or(first, g)
 			all = &override{c, blankAsLost, all}
 		}
 	}
@@ -223,10 +224,10 @@ func (f *File) withBlankAdvice(err error) error {
 		return err
 	}
 	for _, c := range f.schema.columns {
-		for _, r := range c.readings {
-			if r.others&blankAsLost != 0 && slices.Contains(r.silent, wrong.Line) {
+		for _, g := range c.groups {
+			if g.others&blankAsLost != 0 && slices.Contains(g.silent, wrong.Line) {
 				return events.Errorf(wrong.Line, "%s; if operations without %v got no response, %s",
-					wrong.Msg, c, r.remedy(blankAsLost))
+					wrong.Msg, c, g.remedy(blankAsLost))
 			}
 		}
 	}
@@ -251,17 +252,17 @@ func (f *File) OmittedNullAdvice() string {
 // blankNotes names each meaning that was given to the blanks of a column, and how to change it.
 func (c *column) blankNotes() (notes []string) {
 	for _, taken := range [...]mode{blankAsLost, blankAsNo, blankAsYes} {
-		var first *reading
+		var first *blankGroup
 		var reads, others int
-		for _, r := range c.readings {
-			if r.taken != taken || r.count == 0 {
+		for _, g := range c.groups {
+			if g.taken != taken || g.count == 0 {
 				continue
 			}
-			first = cmp.Or(first, r)
-			if r.f == "read" {
-				reads += r.count
+			first = cmp.Or(first, g)
+			if g.f == "read" {
+				reads += g.count
 			} else {
-				others += r.count
+				others += g.count
 			}
 		}
 		if first != nil {
@@ -271,8 +272,8 @@ func (c *column) blankNotes() (notes []string) {
 	return notes
 }
 
-// note describes the reading, which stands for the given numbers of reads and other operations.
-func (r *reading) note(reads, others int) string {
+// note describes the group, which stands for the given numbers of reads and other operations.
+func (g *blankGroup) note(reads, others int) string {
 	count := events.Plural(reads, "read")
 	if reads == 0 {
 		count = events.Plural(others, "operation")
@@ -281,15 +282,15 @@ func (r *reading) note(reads, others int) string {
 	}
 	taken, other := "unanswered", blankAsYes
 	switch {
-	case r.taken == blankAsNo:
+	case g.taken == blankAsNo:
 		taken = "answered with false"
-	case r.taken == blankAsYes && r.part == answerPart:
+	case g.taken == blankAsYes && g.part == answerPart:
 		taken, other = "successful", blankAsNo
-	case r.taken == blankAsYes:
+	case g.taken == blankAsYes:
 		taken, other = "successful", blankAsLost
-	case r.part != statusPart, r.unmappable&blankAsNo == 0:
+	case g.part != statusPart, g.unmappable&blankAsNo == 0:
 		other = blankAsNo
 	}
-	return fmt.Sprintf("Took %s with a blank %v as %s: %s if each %s%s.", count, r.column, taken,
-		r.remedy(other), outcomeAdvice[r.outcomeFor(other)].effect, r.caution())
+	return fmt.Sprintf("Took %s with a blank %v as %s: %s if each %s%s.", count, g.column, taken,
+		g.remedy(other), outcomeAdvice[g.outcomeFor(other)].effect, g.caution())
 }

@@ -73,9 +73,9 @@ func (s *survey) note(r *row, f string) {
 // reopenNegative questions the blanks of a stream that were taken for the answer no of f.
 func (s *survey) reopenNegative(f string) {
 	for _, c := range s.confirming {
-		for _, r := range c.readings {
-			if r.f == f && r.taken == blankAsNo {
-				c.reopen(answerPart, f, r.line)
+		for _, g := range c.groups {
+			if g.f == f && g.taken == blankAsNo {
+				c.reopen(answerPart, f, g.line)
 			}
 		}
 	}
