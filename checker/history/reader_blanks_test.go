@@ -309,6 +309,10 @@ func TestAdviceSparesOtherRowsWithTheSameBlank(t *testing.T) {
 }
 
 func TestOkSaysThatNoCASHasAnAnswer(t *testing.T) {
-	const log = "client,op,old,value,start,end,status 1,put,,1,1,2,200 1,cas,1,2,3,4,200"
-	requireReports(t, []answerCase{{log, "", "(?s)^Ok.*No cas has an answer, so 1 counted"}})
+	const log = "client,op,old,value,start,end,status,swapped 1,put,,1,1,2,200 1,cas,1,2,3,4,200"
+	const want = "(?s)^Ok.*No cas has an answer, so 1 counted"
+	requireReports(t, []answerCase{
+		{log, "", want},
+		{log + " 1,cas,7,8,5,6,,false", "", want}, // This may be a timeout.
+	})
 }

@@ -20,6 +20,9 @@ func (u *conditionals) note(r *row, f string, e *events.Event) {
 	if !isConditional(f) || u.answered || e.Type == events.Info {
 		return
 	}
+	if r.mayBeLost && string(e.Value) == "false" { // A Go struct has false after a timeout too.
+		return
+	}
 	u.answered = e.Type == events.Fail || isBoolean(e.Value) || r.valueAnswers || r.typeAnswers() ||
 		slices.ContainsFunc(r.cells, func(c cell) bool { return c.answers(f) && c.confirms[f] })
 	u.f = f
