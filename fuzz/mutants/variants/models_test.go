@@ -2,6 +2,7 @@ package variants
 
 import (
 	"errors"
+	"runtime"
 	"testing"
 
 	"paxoscommit/core"
@@ -45,4 +46,30 @@ func TestCheckReportsTheViolationOfASmallModel(t *testing.T) {
 	r := check(duplicated{TwoPhase{Statistics: true}}, o, 2000)
 	require.Contains(t, r.Text, "too many requests\nmodel rms=1; ")
 	fuzz.Regress(t, r.Schedule(), duplicated{})
+}
+
+// With a second processor the models are explored beside the campaign, and either may end first.
+func TestReportDoesNotDependOnTheProcessors(t *testing.T) {
+	if testing.Short() {
+		t.Skip("Check explores no model")
+	}
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	lossy := fuzz.Options{RMs: 1, Faults: fuzz.Drops | fuzz.Duplicates}
+	for _, c := range []struct {
+		protocol core.Protocol
+		options  fuzz.Options
+		want     string
+	}{
+		{TwoPhase{}, lossy, "all properties hold"},
+		{duplicated{TwoPhase{Statistics: true}}, lossy, "\nmodel rms=1; "},
+		{refactored{bug: unloggedOutcome}, fuzz.Options{}, "\nseed 1, run "}, // both find it
+	} {
+		runtime.GOMAXPROCS(1)
+		alone := check(c.protocol, c.options, 2000).Text
+		require.Contains(t, alone, c.want)
+		for _, processors := range []int{2, 4} {
+			runtime.GOMAXPROCS(processors)
+			require.Equal(t, alone, check(c.protocol, c.options, 2000).Text)
+		}
+	}
 }
