@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -71,6 +72,7 @@ func TestStaleDataDirectoryIsRejected(t *testing.T) {
 		third.requireNotAdmitted()
 		require.Contains(t, third.output(), ErrLost.Error())
 		require.Contains(t, third.output(), "has log position")
+		require.NoError(t, os.Remove(filepath.Join(copied, "stale"))) // so the peers decide again
 
 		third.setup.Data = latest
 		third.start()
