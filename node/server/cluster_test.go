@@ -146,6 +146,8 @@ func (m *machine) start() {
 	m.killIfReady = nil
 	m.mu.Unlock()
 	m.cmd = exec.Command(os.Args[0])
+	// A suspended process gets SIGHUP if its group becomes orphaned, as that of the test may.
+	m.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	m.cmd.Env = append(os.Environ(), variable+"="+string(text))
 	m.cmd.Stderr, m.cmd.ExtraFiles = m, []*os.File{m.socket}
 	_, err = m.cmd.StdinPipe() // open until this process exits
