@@ -92,5 +92,5 @@ func (s *server) noteLaterCopy(h *link.Hello) {
 	}
 }
 
-const laterCopyProblem = "a peer has seen a later copy of this data directory: restart no server, " +
-	"stop any clone, and replace this server (" + staleRunbook + ")"
+const laterCopyProblem = "a peer has seen a later copy of this data directory: restart no " +
+	"server, stop any clone, and replace this server (" + staleRunbook + ")"
