@@ -34,7 +34,8 @@ func (s *databases) armReportTimer(r core.Role, tx core.TxID) {
 func (s *databases) reportPrepared(t *core.Timer) {
 	s.banks[t.Role.ID-1].Found(func(m core.Message) {
 		for k := range max(s.cfg.Layout.Replicas, 1) {
-			if m.To = s.cfg.Layout.ReplicaOf(m.To, k); m.Tx == t.Tx {
+			m.To = s.cfg.Layout.ReplicaOf(m.To, k)
+			if m.Tx == t.Tx {
 				s.send(&m)
 			}
 		}

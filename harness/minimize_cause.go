@@ -33,7 +33,8 @@ func Cause(s *Schedule, faults Budget, budgetReplays int) *Schedule {
 		for i := range c.Layout.Nodes {
 			crash := Action{Type: Crash, Node: nodeAt(i)}
 			after.CopyFrom(w)
-			if after.try(&crash); after.Violation() == nil || isSymptom(after.Violation().Property) {
+			after.try(&crash)
+			if after.Violation() == nil || isSymptom(after.Violation().Property) {
 				continue
 			}
 			cause.Expect, cause.Config.Budget = after.Violation().Property, faults

@@ -121,7 +121,8 @@ func pairs(lanes []lane) (all [][2]*statement) {
 func (t *txn) writes(read *statement) (saw, last *statement) {
 	for i := range t.statements {
 		if s := &t.statements[i]; s.write && s.key == read.key {
-			if last = s; s.value == read.value {
+			last = s
+			if s.value == read.value {
 				saw = s
 			}
 		}

@@ -46,7 +46,8 @@ type process struct {
 func (w *World) started(p *process, life int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if p.isUp, p.startedAt = true, w.sim.Since(); life > 1 {
+	p.isUp, p.startedAt = true, w.sim.Since()
+	if life > 1 {
 		w.verdict.Restarts++
 		w.log(hostRecord, p.name, fmt.Sprintf("restarts (incarnation %d)", life))
 	}
@@ -85,7 +86,8 @@ type progress struct {
 }
 
 func (p *progress) complete(began, ended time.Duration, err error) {
-	if p.lastEnd, p.lastErr = ended, err; err != nil {
+	p.lastEnd, p.lastErr = ended, err
+	if err != nil {
 		p.failures = append(p.failures, [2]time.Duration{began, ended})
 		return
 	}

@@ -103,7 +103,8 @@ type Log struct {
 // Read reads, from the start, the contents that the log had when it was opened.
 func (l *Log) Read(b []byte) (int, error) {
 	n := copy(b, l.unread)
-	if l.unread = l.unread[n:]; n == 0 && len(b) > 0 {
+	l.unread = l.unread[n:]
+	if n == 0 && len(b) > 0 {
 		return 0, io.EOF
 	}
 	return n, nil

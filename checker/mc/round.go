@@ -184,7 +184,8 @@ func (e *explorer[S, A]) parallel(n int, task func(w *worker[S, A], i int)) {
 		})
 	}
 	run(&e.workers[0])
-	if wg.Wait(); ended.Load() {
+	wg.Wait()
+	if ended.Load() {
 		runtime.Goexit()
 	}
 }

@@ -51,7 +51,8 @@ func (p Protocol) Variant(name string) core.Protocol {
 	p.Keep = 0
 	number, ok := strings.CutPrefix(name, p.Name()+"-keep")
 	keep, err := strconv.ParseUint(number, 10, 31)
-	if p.Keep = int(keep); !ok || err != nil || p.Name() != name {
+	p.Keep = int(keep)
+	if !ok || err != nil || p.Name() != name {
 		return nil
 	}
 	return p

@@ -231,7 +231,8 @@ func (l *lookahead) findMasks() {
 			}
 			mask := l.masks[id]
 			for _, e := range l.of(id) {
-				if mask |= l.masks[e.next]; e.budget != free {
+				mask |= l.masks[e.next]
+				if e.budget != free {
 					mask |= 1 << e.budget
 				}
 			}
@@ -243,7 +244,8 @@ func (l *lookahead) findMasks() {
 
 func (l *lookahead) solveAll() {
 	for mask := range budgetSet(1 << numBudgets) { // a set comes after all its subsets
-		if l.solve(mask); l.canceler.halted {
+		l.solve(mask)
+		if l.canceler.halted {
 			return
 		}
 	}

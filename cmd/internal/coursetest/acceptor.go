@@ -108,7 +108,8 @@ func (a *acceptorTrial) request(i int) error {
 	}
 	id, text := a.send(q.proposer, a.self, q.kind, fields)
 	q.text = text
-	if a.asks[id] = q; q.number < least {
+	a.asks[id] = q
+	if q.number < least {
 		return nil
 	}
 	wait := a.timeout()
@@ -144,7 +145,8 @@ func (a *acceptorTrial) await(id int, wait time.Duration) error {
 			continue
 		}
 		q, asked := a.asks[*h.InReplyTo]
-		if delete(a.asks, *h.InReplyTo); asked {
+		delete(a.asks, *h.InReplyTo)
+		if asked {
 			if err := a.check(&q, h); err != nil {
 				return err
 			}

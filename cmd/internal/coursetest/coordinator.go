@@ -73,7 +73,8 @@ func (o *peers) runPlan(i int, p plan) error {
 	if p.leaves {
 		fields["crash_proposer_after"] = "prepare"
 	}
-	if o.down = acceptors[o.rng.IntN(len(acceptors))]; p.same {
+	o.down = acceptors[o.rng.IntN(len(acceptors))]
+	if p.same {
 		o.down = ""
 	}
 	t := &txn{
@@ -126,7 +127,8 @@ func (o *peers) interrupt(t *txn) (bool, error) {
 		return false, err
 	}
 	left := len(t.said) == 0
-	if t.trouble = ", also after recover_proposer"; t.kill {
+	t.trouble = ", also after recover_proposer"
+	if t.kill {
 		t.trouble = ", in which it was killed, also after recover_proposer"
 		o.killed = true
 		o.program.kill()

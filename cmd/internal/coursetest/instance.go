@@ -95,7 +95,8 @@ func (i *instance) rival(quorum []string) {
 	next, found := 1, acceptorState{value: "abort"}
 	for _, a := range quorum {
 		b := i.acceptors[a]
-		if next = max(next, b.number+1); b.bal > found.bal {
+		next = max(next, b.number+1)
+		if b.bal > found.bal {
 			found = *b
 		}
 	}

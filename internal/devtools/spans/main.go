@@ -120,7 +120,8 @@ func (c client) call(op, old, value string) {
 		method = "GET"
 	}
 	code, body, err := c.send(ctx, method, "/kv/x", old, value)
-	if span.RecordError(err); err == nil {
+	span.RecordError(err)
+	if err == nil {
 		span.SetAttributes(attribute.Int("http.response.status_code", code))
 	}
 	describe(span, "x", old, value+body)

@@ -56,7 +56,8 @@ func (h *Host) Run(ctx context.Context) error {
 		h.queue = nil
 		h.mu.Unlock()
 		for _, event := range events {
-			if event(); h.failed != nil {
+			event()
+			if h.failed != nil {
 				break
 			}
 		}
@@ -66,7 +67,8 @@ func (h *Host) Run(ctx context.Context) error {
 		if h.syncs == 0 {
 			h.Idle()
 		}
-		if h.Pause(); h.failed != nil {
+		h.Pause()
+		if h.failed != nil {
 			break
 		}
 		select {

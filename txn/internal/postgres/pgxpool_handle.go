@@ -69,7 +69,8 @@ func (h pgxHandle) Begin(ctx context.Context) (pgx.Tx, error) {
 func (h pgxHandle) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	t := h.t
 	return guarded(t, func() (tag pgconn.CommandTag, err error) {
-		if t.noteStatement(sql); t.canBeginWithExec(sql, args) {
+		t.noteStatement(sql)
+		if t.canBeginWithExec(sql, args) {
 			tag, err = t.beginWithExec(ctx, sql, args)
 		} else {
 			tag, err = h.inner(ctx).Exec(ctx, sql, args...)
@@ -82,7 +83,8 @@ func (h pgxHandle) Exec(ctx context.Context, sql string, args ...any) (pgconn.Co
 
 func (h pgxHandle) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	return guardRows(h.t, isWrite(sql), func() (pgx.Rows, error) {
-		if h.t.noteStatement(sql); h.t.canBeginWithQuery(sql, args) {
+		h.t.noteStatement(sql)
+		if h.t.canBeginWithQuery(sql, args) {
 			return h.t.beginWithQuery(ctx, sql, args)
 		}
 		return h.inner(ctx).Query(ctx, sql, args...)
@@ -91,7 +93,8 @@ func (h pgxHandle) Query(ctx context.Context, sql string, args ...any) (pgx.Rows
 
 func (h pgxHandle) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return guardRow(h.t, isWrite(sql), func() pgx.Row {
-		if h.t.noteStatement(sql); h.t.canBeginWithQuery(sql, args) {
+		h.t.noteStatement(sql)
+		if h.t.canBeginWithQuery(sql, args) {
 			return h.t.beginWithQueryRow(ctx, sql, args)
 		}
 		return h.inner(ctx).QueryRow(ctx, sql, args...)

@@ -44,7 +44,8 @@ func (p *Resolver) ObservePosition(now WALPosition) {
 	if p.latest.mayHaveLost(now) {
 		p.lostAt = time.Now()
 	}
-	if p.latest = now; p.firstSeen.IsZero() {
+	p.latest = now
+	if p.firstSeen.IsZero() {
 		p.firstSeen = time.Now()
 	}
 }

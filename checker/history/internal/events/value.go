@@ -103,7 +103,8 @@ func ValueEnd(text []byte, at int) int {
 			continue
 		case '#': // A tag or a set prefixes the value. But ##Inf and #'a are values themselves.
 			next := text[min(at+1, len(text)-1)]
-			if at = WordEnd(text, at+1); next != '#' && next != '\'' {
+			at = WordEnd(text, at+1)
+			if next != '#' && next != '\'' {
 				continue
 			}
 		default:

@@ -100,7 +100,8 @@ func (s *search) onCycles() (ends []int32) {
 		component := stack[height-1:]
 		cyclic := len(component) > 1 || slices.Contains(s.preceding(place), place)
 		for _, p := range component {
-			if low[p] = done; cyclic && p&1 == 0 && s.txn(p) != none {
+			low[p] = done
+			if cyclic && p&1 == 0 && s.txn(p) != none {
 				ends = append(ends, p)
 			}
 		}

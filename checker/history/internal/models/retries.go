@@ -27,7 +27,8 @@ func (t *transactions) history(initial []int64) (h *isolation.History, doubt str
 	h.Values++
 	writer, unclear := make([]int, h.Values), make([]bool, h.Values) // By value; index plus 1.
 	leaveOut := func(op *isolation.Op, format string, args ...any) {
-		if unclear[op.Value] = true; doubt == "" {
+		unclear[op.Value] = true
+		if doubt == "" {
 			doubt = fmt.Sprintf(format, append(args, t.value(op.Value), t.l.Cells[op.Key])...)
 		}
 	}

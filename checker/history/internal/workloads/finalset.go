@@ -80,7 +80,8 @@ func (s *finalSet) Result() Result {
 		case e.acked > s.last.call:
 			later++
 		default:
-			if shown = true; !has {
+			shown = true
+			if !has {
 				wrong.add("Line %d acknowledged %s before the final read began on line %d, but its result on "+
 					"line %d is missing it.", e.line, s.values.text(i), s.last.line, s.last.ended)
 			}

@@ -111,7 +111,8 @@ func (s *Session) failAcceptor(l *wire.Line, h *wire.Head, r *request) error {
 			return err
 		}
 	}
-	if s.failed[r.Acceptor] = h.Type; h.Type == recoverAcceptor {
+	s.failed[r.Acceptor] = h.Type
+	if h.Type == recoverAcceptor {
 		delete(s.failed, r.Acceptor)
 		s.reopenUndecided()
 	}
@@ -136,7 +137,8 @@ func (p *deployment) fail(acceptor, request string) error {
 		case partitionAcceptor:
 			p.cutOff = p.cutOff.With(r.ID)
 		default:
-			if p.cutOff = p.cutOff.Without(r.ID); !proc.Up() {
+			p.cutOff = p.cutOff.Without(r.ID)
+			if !proc.Up() {
 				err = proc.Start()
 			}
 		}
