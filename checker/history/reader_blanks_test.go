@@ -261,6 +261,9 @@ func TestWrittenDashIsACondition(t *testing.T) {
 		{header + "1,put,-,a,1,2 1,del,-,-,3,4 1,get,-,,5,6", "old=old", "^Ok"},
 		{header + "1,get,-,,1,2 1,put,-,a,3,4 1,put,a,-,5,6", "old=old", "^Unknown.*--map old:-=null"},
 	})
+	byPair := sequentialRows(`"op":"put","value":"x"`, `"op":"cas","value":["x","-"]`,
+		`"op":"put","value":"a"`, `"op":"put","old":"-","value":"b"`)
+	require.Regexp(t, "^Illegal", textReport(t, byPair, ReadOptions{Fields: "old=old"}))
 }
 
 func TestFalseWithoutAResponseIsNoSpellingOfNo(t *testing.T) {
@@ -276,10 +279,14 @@ func TestFalseWithoutAResponseIsNoSpellingOfNo(t *testing.T) {
 	}
 }
 
-func TestFencingTokenIsAnAnswer(t *testing.T) {
+func TestBlankBesideAFencingTokenHasBothMeanings(t *testing.T) {
 	const header = "client,op,start,end,status,result "
 	requireReports(t, []answerCase{
-		{header + "1,lock,1,2,200,17 2,lock,3,4,200, 1,unlock,5,6,200", "", "^Ok"},
+		{header + "1,lock,1,2,200,17 2,lock,3,4,200, 1,unlock,5,6,200", "", "^Unknown.*result:=false"},
+		// Two clients hold the lock, and a refusal returns the remaining lease.
+		{header + "1,lock,1,2,200, 2,lock,3,4,200, 3,lock,5,6,200,2900", "", "^Unknown"},
+		// The log omits the token 0.
+		{header + "1,lock,1,2,200, 1,unlock,3,4,200 1,lock,5,6,200,1", "", "^Unknown"},
 		{header + "1,lock,1,2,200,17 2,lock,3,4,200,18", "", "^Illegal"},
 		// The result of a refusal names the holder.
 		{header + "1,lock,1,2,ok, 2,lock,3,4,fail,1 1,unlock,5,6,ok", "", "^Ok"},

@@ -27,6 +27,10 @@ type spelling struct {
 	// servedAndDenied is denied without the rows whose only outcome is false, which may be timeouts.
 	servedAndDenied bool
 
+	// hasToken means that only a result such as 17 suggests a success. It may be a fencing token, but
+	// also the holder or the remaining lease in a refusal.
+	hasToken bool
+
 	// presumedYes is the line of a row that was taken for a success, or 0. In a stream, evidence can
 	// arrive after a row that it concerns has been decoded.
 	presumedYes int
@@ -65,6 +69,7 @@ func (s *survey) note(r *row, f string) {
 		s.reopenNegative(f)
 	case f == "acquire" && worst <= succeeded: // The result of a refusal may name the holder.
 		if c := firstOf(r.cells, cell.isFencingToken); c.column != nil && !c.confirms[f] {
+			kind.hasToken = true
 			s.confirm(c.column, f)
 		}
 	}
@@ -91,10 +96,14 @@ func (r *row) writes(f, value string) bool {
 	if next := r.get(roleNew); f == "cas" && next != nil {
 		return string(next) == value
 	}
+	if f == "cas" && isPair(r.get(roleValue), r.get(roleOld)) {
+		pair, _ := events.Items(nil, r.get(roleValue))
+		return string(pair[1]) == value
+	}
 	return (f == "write" || f == "cas") && string(r.get(roleValue)) == value
 }
 
-// isFencingToken reports whether a cell of a try-lock is a result that shows its success.
+// isFencingToken reports whether a cell of a try-lock is a result that suggests its success.
 func (c cell) isFencingToken() bool {
 	return c.isResult() && outcomeOfFlag(c.value) != blank && !mayRefuse("acquire", c.value) &&
 		!slices.Contains(sentinels[:], string(c.value)) && !mentionsFailure(c.value, true)
