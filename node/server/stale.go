@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"paxoscommit/internal/link"
 )
@@ -12,7 +13,13 @@ import (
 // A peer that has seen a higher log position shows that a later copy of the data directory has run
 // (M4). Either this directory is stale, or a clone of it has reached the peer. The two look alike.
 
-const staleRunbook = "docs/operations/runbook.md#a-server-was-restored-or-cloned"
+const (
+	staleRunbook = "docs/operations/runbook.md#a-server-was-restored-or-cloned"
+	staleRemedy  = "this server with its latest data directory, or with --replace and an empty " +
+		"one (" + staleRunbook + ")"
+	laterCopyProblem = "a peer has seen a later copy of this data directory: restart no " +
+		"server, stop any clone, and replace this server (" + staleRunbook + ")"
+)
 
 // checkPosition stops this server if a peer has seen a higher log position than the one with which
 // it started. It applies to the first connection to each peer.
@@ -20,11 +27,16 @@ func (s *server) checkPosition(h *link.Hello) error {
 	if h.PeerPosition <= s.startPosition {
 		return nil
 	}
-	err := fmt.Errorf("%w: %s has log position %d, but server %d has seen %d. Start this server with "+
-		"its latest data directory, or with --replace and an empty one",
-		ErrLost, s.Data, s.startPosition, h.Server, h.PeerPosition)
+	return s.stopAsStale(fmt.Sprintf("has log position %d, but server %d has seen %d",
+		s.startPosition, h.Server, h.PeerPosition))
+}
+
+// stopAsStale stops this server with an ErrLost, and keeps it from starting again with this data
+// directory. The reason completes a sentence whose subject is the directory.
+func (s *server) stopAsStale(reason string) error {
+	err := fmt.Errorf("%w: %s %s. Start %s", ErrLost, s.Data, reason, staleRemedy)
 	s.stop(err)
-	if err := s.markStale(); err != nil {
+	if err := s.markStale(reason); err != nil {
 		s.Log.Error("cannot mark the data directory as stale: do not restart this server", "err", err)
 	}
 	return err
@@ -36,29 +48,29 @@ func (s *server) staleMarker() (path string, ok bool) {
 	return filepath.Join(s.Data, "stale"), ok
 }
 
-// markStale makes the verdict of checkPosition durable. Otherwise a supervisor restarts the server,
-// and another peer admits it. It then votes, and its position rises until no peer objects (mutant
-// server-stale-verdict-forgotten). The marker is an empty file, which needs no block of a full
-// disk, and which an operator can delete if a clone has caused the verdict.
-func (s *server) markStale() error {
+// markStale makes the verdict durable. Otherwise a supervisor restarts the server, and another peer
+// admits it. It then votes, and its position rises until no peer objects (mutant
+// server-stale-verdict-forgotten). The marker counts even if it is empty, so it needs no block of a
+// full disk. It lists the reasons for the operator, because restarts can discard the first log.
+func (s *server) markStale(reason string) error {
 	path, ok := s.staleMarker()
 	if !ok {
 		return nil
 	}
 	defer s.watchdog.begin("create", s.Data)()
-	if err := syncFile(path, os.O_WRONLY|os.O_CREATE); err != nil {
-		return err
-	}
-	return syncFile(s.Data, os.O_RDONLY)
-}
-
-// syncFile opens a file or a directory, and makes it durable.
-func syncFile(path string, flag int) error {
-	file, err := os.OpenFile(path, flag, 0o600)
+	marker, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
-	return errors.Join(file.Sync(), file.Close())
+	_, _ = marker.WriteString("It " + reason + ".\n") // best effort
+	if err := errors.Join(marker.Sync(), marker.Close()); err != nil {
+		return err
+	}
+	dir, err := os.Open(s.Data)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // checkStaleMarker returns an ErrLost if an earlier start has found the data directory stale.
@@ -74,9 +86,11 @@ func (s *server) checkStaleMarker() error {
 	case err != nil:
 		return err
 	}
-	return fmt.Errorf("%w: %s is marked as stale, because a peer has seen a later copy of it. Start "+
-		"this server with its latest data directory, or with --replace and an empty one (%s)",
-		ErrLost, s.Data, staleRunbook)
+	reasons, _ := os.ReadFile(path) // best effort
+	// No peer is asked, so a successor may exist, which --replace would evict.
+	return fmt.Errorf("%w: %s is marked as stale. %sIf it has been replaced, leave this process "+
+		"stopped. Otherwise start %s",
+		ErrLost, s.Data, strings.ReplaceAll(string(reasons), "\n", " "), staleRemedy)
 }
 
 // noteLaterCopy reports a peer that has seen a higher log position than this running server has, as
@@ -91,6 +105,3 @@ func (s *server) noteLaterCopy(h *link.Hello) {
 		s.Log.Error(laterCopyProblem, "number", h.Server, "seen", h.PeerPosition, "position", position)
 	}
 }
-
-const laterCopyProblem = "a peer has seen a later copy of this data directory: restart no " +
-	"server, stop any clone, and replace this server (" + staleRunbook + ")"

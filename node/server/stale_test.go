@@ -67,6 +67,7 @@ func TestRestartDoesNotClearStaleVerdict(t *testing.T) {
 				err := c.stop()
 				require.ErrorIs(t, err, ErrLost, "has voted: %v", hasVoted)
 				require.ErrorContains(t, err, "is marked as stale")
+				require.ErrorContains(t, err, "but server 3 has seen 1000", "the runbook asks for it")
 			}
 		})
 	}
@@ -119,4 +120,69 @@ func TestRunningServerWarnsOfLaterCopyAndKeepsVoting(t *testing.T) {
 			require.Equal(t, 2, status.Connected)
 		})
 	}
+}
+
+// The response of a replacement stops the server before it compares any position.
+func TestDirectoryThatPredatesReplacementStaysStopped(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.config.Disk, c.config.Data = nil, t.TempDir()
+		c.start()
+		c.peers[3].script(func(_, h *link.Hello) error {
+			h.ReplacedStores = []string{h.StoreID}
+			h.StoreID = "X"
+			return nil
+		})
+		c.restart()
+		require.ErrorContains(t, c.stop(), "predates the replacement of server 3")
+
+		c.peers[3].setDown(true)
+		c.start()
+		require.ErrorContains(t, c.stop(), "predates the replacement of server 3")
+	})
+}
+
+// A full disk or a crash can leave the marker empty.
+func TestEmptyMarkerStopsServer(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.config.Disk, c.config.Data = nil, t.TempDir()
+		c.start()
+		require.NoError(t, os.WriteFile(filepath.Join(c.config.Data, "stale"), nil, 0o600))
+		c.restart()
+		err := c.stop()
+		require.ErrorIs(t, err, ErrLost)
+		require.ErrorContains(t, err, "If it has been replaced, leave this process stopped")
+	})
+}
+
+// A clone must not keep the intact original from starting, once no peer objects to it.
+func TestWarningDoesNotMarkDirectory(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.config.Disk, c.config.Data = nil, t.TempDir()
+		c.start()
+		c.peers[3].script(hasSeen(1000))
+		elapse(2 * probeInterval)
+		require.Equal(t, laterCopyProblem, c.status().Why)
+
+		c.peers[3].setDown(true)
+		c.restart()
+		require.False(t, c.hasExited())
+		require.True(t, c.status().Ready)
+	})
+}
+
+// The first response arrives before the server has opened its transaction log again.
+func TestHealthyRestartDoesNotWarn(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.start()
+		position := c.mustRequest(c.peers[3].hello()).Position
+		c.peers[1].script(hasSeen(position))
+		c.peers[3].script(hasSeen(position))
+		c.restart()
+		require.True(t, c.status().Ready)
+		require.Empty(t, c.status().Why)
+	})
 }
