@@ -49,6 +49,8 @@ func TestMissingSemicolonDropsNoStep(t *testing.T) {
 			text := start + "\n" + step
 			if p, err := parsePlan(text); err == nil {
 				require.Equal(t, strings.Fields(text), strings.Fields(p.String()))
+			} else {
+				require.ErrorContains(t, err, "semicolon")
 			}
 		}
 	}
