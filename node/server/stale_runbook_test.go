@@ -3,7 +3,6 @@
 package server
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -108,8 +107,14 @@ func TestRunbookRepairsResumedSnapshot(t *testing.T) {
 
 	all[0].replace()
 	requireRepaired(t, all)
-	outcome := all[1].mustQuery(fmt.Sprintf("%x_1", tx.Word())).Became
-	require.EqualValues(t, core.Committed.String(), outcome)
+	var outcome link.Became
+	eventually(t, func() bool { // after the restart, a ballot may have to recover it
+		if status, err := all[1].query(link.ID(tx, core.SetOf(1))); err == nil {
+			outcome = status.Became
+		}
+		return outcome != "" && outcome != link.BecameOpen
+	})
+	require.Equal(t, link.BecameCommitted, outcome)
 }
 
 func TestRunbookRepairsClonedMajority(t *testing.T) {
