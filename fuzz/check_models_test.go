@@ -1,0 +1,59 @@
+package fuzz
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxoscommit/core"
+	"paxoscommit/core/twophase"
+	"paxoscommit/fuzz/internal/require"
+)
+
+// hookedNew is two-phase commit that calls a function before it creates a machine.
+type hookedNew struct {
+	twophase.Protocol
+	hook func()
+}
+
+func (p hookedNew) New() core.Machine {
+	p.hook()
+	return p.Protocol.New()
+}
+
+// startHooked starts a model search that calls hook once.
+func startHooked(t *testing.T, hook func()) *modelSearch {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("Check explores no model")
+	}
+	s := startModels(t.Context(), &Options{
+		Protocol: hookedNew{hook: sync.OnceFunc(hook)}, Faults: AllFaults, CheckRuns: 100,
+		Alive: &atomic.Uint64{},
+	})
+	s.start()
+	return s
+}
+
+func TestStoppingTheModelSearchWaitsForAMachineUnlessItHangs(t *testing.T) {
+	const hang = maxStalledPolls * pollInterval
+	for _, delay := range []time.Duration{time.Second, hang} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			s := startHooked(t, func() { time.Sleep(delay) })
+			s.stop()
+			waited := time.Since(start)
+			text, _, _ := s.result()
+			require.True(t, time.Second <= waited && waited < hang, waited)
+			require.Contains(t, text, "not checked")
+		})
+	}
+}
+
+func TestPanicInTheModelSearchDoesNotEndTheProcess(t *testing.T) {
+	_, _, err := startHooked(t, func() { panic("no machine") }).result()
+	require.True(t, err != nil)
+	require.Contains(t, err.Error(), "panic: no machine")
+}
