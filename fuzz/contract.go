@@ -19,7 +19,7 @@ const (
 // Admit validates the options and runs the admission check, which rejects a protocol that breaks
 // the contract of core.Machine or misdeclares an optional method. It stops early if ctx is done.
 //
-// Not for users: only this module needs it, and it may change.
+// Not for users: only this module needs it.
 func (o *Options) Admit(ctx context.Context) error {
 	if err := o.validate(); err != nil {
 		return err

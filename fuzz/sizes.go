@@ -4,7 +4,7 @@ import "paxoscommit/harness"
 
 // SizeCounts holds a histogram for each dimension of a run, such as its number of acceptors.
 //
-// Not for users: only this module needs it, and it may change.
+// Not for users: only this module needs it.
 type SizeCounts [len(dimensions)][maxCounted + 1]uint64
 
 // maxCounted is the last bucket of a histogram, which also counts all larger sizes.
