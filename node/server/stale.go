@@ -63,14 +63,12 @@ func (s *server) markStale(reason string) error {
 		return err
 	}
 	_, _ = marker.WriteString("It " + reason + ".\n") // best effort
-	if err := errors.Join(marker.Sync(), marker.Close()); err != nil {
-		return err
-	}
-	dir, err := os.Open(s.Data)
+	fileErr := errors.Join(marker.Sync(), marker.Close())
+	dir, err := os.Open(s.Data) // even after fileErr, because the name alone suffices
 	if err != nil {
-		return err
+		return errors.Join(fileErr, err)
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return errors.Join(fileErr, dir.Sync(), dir.Close())
 }
 
 // checkStaleMarker returns an ErrLost if an earlier start has found the data directory stale.
