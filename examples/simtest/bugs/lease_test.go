@@ -60,7 +60,8 @@ func leaseWithoutFencing(w *simtest.World, fixed bool) {
 		if fixed && atoi(words[1]) < s.Token {
 			return "refused"
 		}
-		if s.Token = atoi(words[1]); words[0] == "put" {
+		s.Token = atoi(words[1])
+		if words[0] == "put" {
 			s.N = atoi(words[2])
 		}
 		return fmt.Sprint(s.N)

@@ -28,7 +28,8 @@ func retry(w *simtest.World, fixed bool) {
 		return serve(ctx, h, func(words []string) string {
 			key := words[0]
 			if seen[key] == 0 || !fixed {
-				if fmt.Fprintln(log, key); log.Sync() != nil {
+				fmt.Fprintln(log, key)
+				if log.Sync() != nil {
 					return ""
 				}
 				n++

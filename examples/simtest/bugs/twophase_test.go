@@ -43,7 +43,8 @@ func (s *states) advance(tx string, state int) int {
 	if old := s.of[tx]; old == aborted || old == committed {
 		return old
 	}
-	if fmt.Fprintln(s.log, tx, state); s.log.Sync() != nil {
+	fmt.Fprintln(s.log, tx, state)
+	if s.log.Sync() != nil {
 		return 0
 	}
 	s.of[tx] = state
