@@ -293,6 +293,42 @@ func TestBlankBesideAFencingTokenHasBothMeanings(t *testing.T) {
 	})
 }
 
+// Two clients hold the lock, and the refusal of the third returns the remaining lease.
+func TestLeaseInARefusalHidesNoSecondHolder(t *testing.T) {
+	const (
+		withStatus = " 1,lock,1,2,200, 2,lock,3,4,200, 3,lock,5,6,200,"
+		bare       = " 1,lock,1,2, 2,lock,3,4, 3,lock,5,6,"
+	)
+	for _, column := range []string{"result", "output"} {
+		for _, lease := range []string{"2900", "250", "250.0", "1"} { // Some look like a success.
+			const want = "^Unknown.*log it as false"
+			requireReports(t, []answerCase{
+				{"client,op,start,end,status," + column + withStatus + lease, "", want},
+				{"client,op,start,end," + column + bare + lease, "", want},
+			})
+		}
+	}
+}
+
+func TestAdviceForALeaseGivesTheRightVerdict(t *testing.T) {
+	const oneHolder = "client,op,start,end,status,result 1,lock,1,2,200, "
+	requireReports(t, []answerCase{
+		{oneHolder + "2,lock,3,4,200,2900 3,lock,5,6,200,2800", "", "(?s)^Illegal.*log it as false"},
+		{oneHolder + "2,lock,3,4,200,false 3,lock,5,6,200,false", "", "^Ok"},
+		{oneHolder + "2,lock,3,4,200, 3,lock,5,6,200,false", "", "^Illegal"},
+	})
+}
+
+// The second client has no success, because the log spells that in another way.
+func TestSpelledSuccessOfALockIsNoLease(t *testing.T) {
+	const header = "client,op,start,end,result "
+	requireReports(t, []answerCase{
+		{header + "1,lock,1,2,true 2,lock,3,4,", "", "^Ok"},
+		{header + "1,lock,1,2,OK 2,lock,3,4,", "", "^Ok"},
+		{header + "1,lock,1,2,200 2,lock,3,4, 1,unlock,5,6,200", "", "^Ok"},
+	})
+}
+
 func TestAdviceForAnOmittedValueMentionsZero(t *testing.T) {
 	const put, get = `"op":"put","value":0`, `"op":"get"`
 	for log, want := range map[string]string{

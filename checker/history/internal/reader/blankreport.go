@@ -15,6 +15,10 @@ type blankUse struct {
 	blankAnswer mode            // What --map has stated about a blank result of a cas or a try-lock.
 	groups      []*blankGroup
 
+	// hasToken means that a try-lock has a result such as 17. It may be a fencing token, but also the
+	// holder or the remaining lease in a refusal.
+	hasToken bool
+
 	// unmappable has the meanings that --map cannot give to a blank status, because it would also
 	// give them to rows in which they are wrong.
 	unmappable mode
@@ -144,10 +148,20 @@ const omittedZero = `; if the log omits 0, "" or false, log those values first`
 
 // caution returns what must follow a remedy for the blanks, or "".
 func (g *blankGroup) caution() string {
-	if g.part == valuePart {
+	switch {
+	case g.part == valuePart:
 		return omittedZero
+	case g.part == answerPart && g.mayShowRefusals():
+		return "; if a refusal returns the lease or the holder, log it as false first"
+	default:
+		return ""
 	}
-	return ""
+}
+
+// mayShowRefusals reports whether the results that count as fencing tokens may be refusals, so that
+// a blank may be a success. The status codes that unlocks have too are no such results.
+func (c *column) mayShowRefusals() bool {
+	return c.hasToken && (!c.isStatus || !c.confirms["release"])
 }
 
 func (g *blankGroup) excludesYes() bool { return (g.taken|g.others)&blankAsYes == 0 }

@@ -27,10 +27,6 @@ type spelling struct {
 	// servedAndDenied is denied without the rows whose only outcome is false, which may be timeouts.
 	servedAndDenied bool
 
-	// hasToken means that only a result such as 17 suggests a success. It may be a fencing token, but
-	// also the holder or the remaining lease in a refusal.
-	hasToken bool
-
 	// presumedYes is the line of a row that was taken for a success, or 0. In a stream, evidence can
 	// arrive after a row that it concerns has been decoded.
 	presumedYes int
@@ -68,10 +64,19 @@ func (s *survey) note(r *row, f string) {
 		kind.servedAndDenied = kind.servedAndDenied || filled > 1 || worst == mismatch
 		s.reopenNegative(f)
 	case f == "acquire" && worst <= succeeded: // The result of a refusal may name the holder.
-		if c := firstOf(r.cells, cell.isFencingToken); c.column != nil && !c.confirms[f] {
-			kind.hasToken = true
-			s.confirm(c.column, f)
-		}
+		s.noteToken(firstOf(r.cells, cell.isFencingToken))
+	}
+}
+
+// noteToken adds the result of a try-lock that suggests its success, or the zero cell.
+func (s *survey) noteToken(c cell) {
+	if c.column == nil {
+		return
+	}
+	// A word such as true spells a success, but a lease such as 250 only looks like an HTTP code.
+	c.hasToken = c.hasToken || outcomeOfWord(events.Unquoted(c.value)) == unrecognized
+	if !c.confirms["acquire"] {
+		s.confirm(c.column, "acquire")
 	}
 }
 
