@@ -120,7 +120,8 @@ func proofProperties[S comparable](
 				last = nil
 			}
 			x := state(t)
-			if p.fill(1, pc, &x); !p.steps[name](args...) {
+			p.fill(1, pc, &x)
+			if !p.steps[name](args...) {
 				return fmt.Errorf("not a step %s%v", name, args)
 			}
 			if !p.steps["TCNext"]() {

@@ -320,7 +320,8 @@ func byHand(
 			var errs [2]error
 			var group sync.WaitGroup
 			for i, conn := range conns {
-				if group.Go(func() { _, errs[i] = conn.Exec(ctx, query) }); !isParallel {
+				group.Go(func() { _, errs[i] = conn.Exec(ctx, query) })
+				if !isParallel {
 					group.Wait()
 				}
 			}
@@ -423,7 +424,8 @@ func BenchmarkNetwork(b *testing.B) {
 			}
 			for i, m := range methods {
 				unit := m.name + "/2pc"
-				if slices.Sort(rates[i]); i == 0 {
+				slices.Sort(rates[i])
+				if i == 0 {
 					unit = "2pc/s"
 				}
 				b.ReportMetric(rates[i][len(rates[i])/2], unit)
@@ -653,7 +655,8 @@ func (d *benchDatabases) measureRecovery(healthy *Client, begun time.Time) {
 			healthy.lastResource.allocatorFor(core.FullSet(2)).isUnknown.Store(true)
 			asked := time.Now()
 			tx, err := healthy.Begin(context.Background(), healthy.config.Databases...)
-			if slowest = max(slowest, time.Since(asked)); err == nil {
+			slowest = max(slowest, time.Since(asked))
+			if err == nil {
 				tx.Rollback()
 			}
 		}

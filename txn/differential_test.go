@@ -170,7 +170,8 @@ func (p *sqlInterpreter) step(ctx context.Context, c call, amount int) {
 
 func (p *sqlInterpreter) prepare(ctx context.Context, c call, query string) {
 	stmt, err := p.in.PrepareContext(ctx, query)
-	if p.add(c.Op, err); err == nil {
+	p.add(c.Op, err)
+	if err == nil {
 		p.stmts = append(p.stmts, stmt)
 	}
 }
@@ -183,7 +184,8 @@ func (p *sqlInterpreter) useStmt(c call, stmt *sql.Stmt, amount int) {
 	case "stmt query":
 		p.rows, err = stmt.Query()
 	case "stmt close":
-		if err = stmt.Close(); p.isEnded {
+		err = stmt.Close()
+		if p.isEnded {
 			err = nil // a plain one reports a broken connection once more
 		}
 	}
@@ -251,7 +253,8 @@ func (p *pgxInterpreter) step(ctx context.Context, c call, amount int) {
 		p.add(c.Op, err)
 	case "begin":
 		nested, err := h.Begin(ctx)
-		if p.add(c.Op, err); err == nil {
+		p.add(c.Op, err)
+		if err == nil {
 			p.handles = append(p.handles, nested)
 		}
 	case "commit":

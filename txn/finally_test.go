@@ -160,7 +160,8 @@ func TestFinallyAndOtherBranch(t *testing.T) {
 		})
 		require.ErrorIs(t, err, ErrAborted)
 		require.ErrorContains(t, err, "may use only database 2")
-		if d.holds(t, 1, -1); driver == "mysql" {
+		d.holds(t, 1, -1)
+		if driver == "mysql" {
 			return
 		}
 
@@ -247,7 +248,8 @@ func TestSlowFinallyIsRetried(t *testing.T) {
 	var overlaps []bool
 	err := d.Do(ctx, d.both, func(tx *Tx) error {
 		last := func(ctx context.Context) error {
-			if overlaps = append(overlaps, tx.ended); !tx.ended {
+			overlaps = append(overlaps, tx.ended)
+			if !tx.ended {
 				return d.a.change(ctx, tx, 1, 1)
 			}
 			wait(t, "the end of the context", ctx.Done())
@@ -256,7 +258,8 @@ func TestSlowFinallyIsRetried(t *testing.T) {
 		return errors.Join(d.b.change(ctx, tx, 1, -1), tx.Finally(d.a.Database, last))
 	})
 	require.Equal(t, []bool{true, false}, overlaps)
-	if d.awaitPrepared(t, "0"); err == nil {
+	d.awaitPrepared(t, "0")
+	if err == nil {
 		d.holds(t, 1, -1)
 	} else { // on a busy machine the second attempt may not prepare within Grace
 		require.ErrorIs(t, err, ErrAborted)

@@ -41,10 +41,12 @@ func (p *phases) hook(ctx context.Context, e Event) (context.Context, func(Event
 	p.update(func() { p.running++ })
 	return context.WithValue(ctx, pathKey{}, path), func(e Event) {
 		p.update(func() {
-			if p.running--; e.Err != nil {
+			p.running--
+			if e.Err != nil {
 				path += " failed"
 			}
-			if p.ended = append(p.ended, path); e.ID != "" {
+			p.ended = append(p.ended, path)
+			if e.ID != "" {
 				p.ids[e.ID] = true
 			}
 		})

@@ -83,10 +83,12 @@ func (g isolationGuard) anomalies(t *testing.T, d *duo) string {
 			return second(tx)
 		}
 	}
-	if g.interleave(t, d, readX, then(readY, writeX), writeY); x == 0 && y == 0 {
+	g.interleave(t, d, readX, then(readY, writeX), writeY)
+	if x == 0 && y == 0 {
 		found = append(found, "write skew") // each has missed the other's write
 	}
-	if g.interleave(t, d, readX, then(writeX, writeY), readY); x != y {
+	g.interleave(t, d, readX, then(writeX, writeY), readY)
+	if x != y {
 		found = append(found, "fractured read")
 	}
 	if len(found) == 0 {

@@ -115,7 +115,8 @@ func (d *scriptDB) count(request string) int { return len(d.lab.times(d, request
 // serve records a request, and runs its effect under lab.mu unless the hook fails.
 func (d *scriptDB) serve(ctx context.Context, request string, effect func() error) error {
 	method, _, hasArgument := strings.Cut(request, "(")
-	if d.lab.record(d, request); hasArgument {
+	d.lab.record(d, request)
+	if hasArgument {
 		d.lab.record(d, method)
 	}
 	var hook scriptHook
@@ -249,7 +250,8 @@ func (d *scriptDB) Register(
 		return err
 	}
 	return d.serve(ctx, "WriteCatalog", func() error {
-		if d.databaseID = c.DatabaseID; c.Own.Number > 0 {
+		d.databaseID = c.DatabaseID
+		if c.Own.Number > 0 {
 			isOwn := func(r catalog.Registration) bool { return r.Suffix == c.Own.Suffix }
 			d.registrations = append(slices.DeleteFunc(d.registrations, isOwn), c.Own)
 		}

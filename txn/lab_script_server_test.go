@@ -59,7 +59,8 @@ func (l *scriptLab) dial(_ context.Context, _, address string) (conn net.Conn, e
 			}
 		}
 	})
-	if l.record(s, "dial"); err != nil {
+	l.record(s, "dial")
+	if err != nil {
 		return nil, err
 	}
 	conn, accepted := net.Pipe()

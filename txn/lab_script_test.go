@@ -367,7 +367,8 @@ func (l *scriptLab) registry(servers func() ([]string, bool), databases ...Datab
 	managers, err := config.validate()
 	require.NoError(l.t, err)
 	r := newRegistry(&config, managers)
-	if r.servers = servers; servers != nil {
+	r.servers = servers
+	if servers != nil {
 		config.Servers = []string{"never dialed"}
 	}
 	return r

@@ -28,7 +28,8 @@ func crossDeadlock(t *testing.T, d *duo, lock func(context.Context, *account, *T
 		go func() {
 			results <- d.Do(ctx, d.both, func(tx *Tx) error {
 				err := lock(ctx, order[0], tx)
-				if meet(); err != nil {
+				meet()
+				if err != nil {
 					return err
 				}
 				return order[1].change(ctx, tx, 1, 1)

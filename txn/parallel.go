@@ -21,7 +21,8 @@ func each(set core.Set, f func(num uint8) error) error {
 	}
 	err := f(first)
 	for range set.Len() - 1 {
-		if e := <-errs; err == nil {
+		e := <-errs
+		if err == nil {
 			err = e
 		}
 	}

@@ -278,7 +278,8 @@ func (p *paxosMode) nextID(context.Context, core.Set) (core.TxID, error) {
 
 func (p *paxosMode) returnID(id core.TxID) {
 	s := p.sessionOf(link.RangeOf(id))
-	if s.active--; s == p.session { // an old session begins no more transactions
+	s.active--
+	if s == p.session { // an old session begins no more transactions
 		p.unused = append(p.unused, id)
 	}
 }

@@ -361,7 +361,8 @@ func TestServersChangeAddresses(t *testing.T) {
 		cluster.replaceFor(client, i)
 		require.True(t, said.says("update the server list", cluster.addrs[i]))
 		finishMany(t, client, 1, a, b)
-		if cluster.addrs = slices.Concat(first[:1], cluster.addrs[1:]); i > 0 {
+		cluster.addrs = slices.Concat(first[:1], cluster.addrs[1:])
+		if i > 0 {
 			continue
 		}
 		scan := indoubt.NewScan(limited(t), client.config.scanOptions(client.databases.managers))

@@ -232,7 +232,8 @@ func TestClientOffersScansOnlyAfterReplacement(t *testing.T) {
 	}, func(t *testing.T, l *scriptLab, c cluster) {
 		l.server(1).respond = func(_, h *link.Hello) { h.ReplacedStores = c.gone }
 		require.NoError(t, l.tryOpen())
-		if l.sleep(time.Millisecond); c.oneIsDown {
+		l.sleep(time.Millisecond)
+		if c.oneIsDown {
 			l.server(2).restart(errConnRefused)
 		}
 		l.sleep(12 * time.Second)

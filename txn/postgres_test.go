@@ -138,7 +138,8 @@ func TestRecoveryLeaksNoRoleThroughPgBouncer(t *testing.T) {
 		for i := range 20 {
 			_, err = older.Exec(ctx, "begin; set local role tenant_1; "+add+"; prepare transaction 'old'")
 			require.NoError(t, err)
-			if err = db.Resolve(ctx, "old", i%2 == 0); driver == "postgres" {
+			err = db.Resolve(ctx, "old", i%2 == 0)
+			if driver == "postgres" {
 				require.ErrorContains(t, err, "WithRecoveryPool")
 				direct := a.connect(t, 1, url).Database.(*PostgresDB).
 					WithRecoveryPool(openSQL(t, driver, asTenantApp(a.url())))

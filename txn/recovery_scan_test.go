@@ -172,7 +172,8 @@ func TestScansTakeBranchesInTurn(t *testing.T) {
 		s.sortByLastTry(xids)
 		batch, hasBacklog := s.takeBatch(slices.Clone(xids))
 		require.Equal(t, round < 2, hasBacklog)
-		if batches = append(batches, batch); round >= 3 {
+		batches = append(batches, batch)
+		if round >= 3 {
 			require.ElementsMatch(t, batches[round-3], batch)
 		}
 	}

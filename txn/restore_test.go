@@ -263,7 +263,8 @@ func TestRestoredLastResourceReportsNoFalseAbort(t *testing.T) {
 			require.NoError(t, b.server.Restore())
 			transfer()
 			var last Database = MariaDB(2, b.direct)
-			if b.direct.SetMaxIdleConns(0); kind == testdb.PostgreSQL { // they are broken
+			b.direct.SetMaxIdleConns(0) // they are broken
+			if kind == testdb.PostgreSQL {
 				last = PostgreSQL(2, pool(t, b.server))
 			}
 			next := c.open(nil, PostgreSQL(1, pool(t, a.server)), last)

@@ -19,7 +19,8 @@ var errRetried = errors.New("Do has retried it")
 // drawParticipants returns no reader in MariaDB, where that counts as a writer.
 func (s *auditService) drawParticipants() (writers, readers core.Set) {
 	writers = core.FullSet(len(s.dbs))
-	if d := s.dbs[s.intN(len(s.dbs))]; s.intN(6) < 2*len(s.dbs)-3 {
+	d := s.dbs[s.intN(len(s.dbs))]
+	if s.intN(6) < 2*len(s.dbs)-3 {
 		writers = writers.Without(uint8(d.n))
 		if !d.maria && s.intN(2) == 0 {
 			readers = core.SetOf(uint8(d.n))

@@ -153,7 +153,8 @@ func (c *simClient) change(
 		add(1)
 		saw[0] = saw[1]
 	case "finally", "regret":
-		if add(0); err == nil {
+		add(0)
+		if err == nil {
 			err = c.addFinally(tx, q, &saw[1])
 		}
 	default:

@@ -145,7 +145,8 @@ func TestBranchThatSurvivedFailoverIsNotReportedLost(t *testing.T) {
 				}
 				scan()
 				s.simDB.mu.Lock()
-				if s.startTimeline(1); seenAgain {
+				s.startTimeline(1)
+				if seenAgain {
 					s.replayed = 0 // it was restarted, so its position proves nothing
 				}
 				s.simDB.mu.Unlock()

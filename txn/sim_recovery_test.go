@@ -144,7 +144,8 @@ func (l *recoveryLab) crash(committed, undecided int) (ids []core.TxID) {
 		s := &simSession{writes: map[int]int{l.rows: 1}}
 		require.NoError(l.t, first.prepare(s, client.databases.formatXID(id, core.FullSet(2), 1), nil))
 		first.end(s)
-		if last.mu.Lock(); i < committed {
+		last.mu.Lock()
+		if i < committed {
 			last.write(simRecord{}, map[int]int{simDecision(id): int(core.Committed)})
 		}
 		last.mu.Unlock()

@@ -33,7 +33,8 @@ func (d *simDB) awaitGate() error {
 	for alive := d.alive; d.gate.isHeld(); {
 		d.mu.Unlock()
 		time.Sleep(time.Millisecond)
-		if d.mu.Lock(); alive.Err() != nil {
+		d.mu.Lock()
+		if alive.Err() != nil {
 			return errSimBrokenConn
 		}
 	}

@@ -40,7 +40,8 @@ func runHandleCases(t *testing.T, d *duo, cases []handleCase) {
 				c.run(t, d.a, tx)
 				return d.b.change(limited(t), tx, 1, 1)
 			})
-			if require.ErrorIs(t, err, c.err); err != nil {
+			require.ErrorIs(t, err, c.err)
+			if err != nil {
 				require.ErrorIs(t, err, ErrAborted)
 				d.holds(t, a, b)
 				return
@@ -367,7 +368,8 @@ func TestStatementsRacingWithTheEnd(t *testing.T) {
 				require.ErrorIs(rt, tx.Commit(ctx), ErrAborted)
 			}
 			tx.Rollback()
-			if workers.Wait(); end == "commit" {
+			workers.Wait()
+			if end == "commit" {
 				before += int(succeeded.Load())
 			}
 			require.Equal(rt, before, d.a.sum(t))

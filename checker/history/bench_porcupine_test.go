@@ -67,7 +67,8 @@ func (l workload) generate(seed uint64) []registerOp {
 		if op.f == 'r' {
 			return
 		}
-		if written++; l.values > 0 {
+		written++
+		if l.values > 0 {
 			written = 1 + int64(rng.IntN(l.values))
 		}
 		op.next = written

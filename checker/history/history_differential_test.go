@@ -167,7 +167,8 @@ func simObjects(r *rand.Rand, kind string) []*simOp {
 			state = pick(r, states...)
 		}
 		next, out, ok := simApply(kind, state, o)
-		if o.out = out; !ok && o.end == "ok" {
+		o.out = out
+		if !ok && o.end == "ok" {
 			o.end = "fail"
 		}
 		if next != state {
@@ -228,7 +229,8 @@ func simTransactions(r *rand.Rand, kind string) []*simOp {
 		o.f = "txn"
 		for range 1 + r.IntN(4) {
 			s := simStep{f: pick(r, "r", strings.Replace(kind, "kv", "w", 1)), key: r.IntN(keys)}
-			if count, s.value = count+1, count+1; repeats {
+			count, s.value = count+1, count+1
+			if repeats {
 				s.value = 1 + r.IntN(3)
 			}
 			o.steps = append(o.steps, s)
@@ -280,7 +282,8 @@ func (o *simOp) values(kind string) (arg, result string) {
 	for _, s := range o.steps {
 		var in, out any = s.value, s.value
 		if s.f == "r" {
-			if in, out = nil, s.saw; kind == "kv" && s.saw != nil {
+			in, out = nil, s.saw
+			if kind == "kv" && s.saw != nil {
 				out = s.saw[0]
 			}
 		}
@@ -362,7 +365,8 @@ func TestVerdictsOnFilesAgreeWithAnOracle(t *testing.T) {
 				require.NoError(t, err, "seed %d:\n%s", seed, text)
 				for level, holds := range want {
 					got := result.At(level).Verdict
-					if verdicts[got], total = verdicts[got]+1, total+1; got != checker.Unknown {
+					verdicts[got], total = verdicts[got]+1, total+1
+					if got != checker.Unknown {
 						require.Equal(t, holds, got == checker.Holds, "seed %d, %v:\n%s", seed, level, text)
 					}
 				}

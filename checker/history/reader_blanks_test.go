@@ -123,7 +123,8 @@ func TestIllegalNamesWhatCannotBeDecided(t *testing.T) {
 		sequentialRows(keyed[0], put, keyed[2]):              "",
 		sequentialRows(keyed[0], keyed[2]):                   "",
 	} {
-		if report := textReport(t, log, ReadOptions{}); want == "" {
+		report := textReport(t, log, ReadOptions{})
+		if want == "" {
 			require.NotRegexp(t, "refused|has an answer|is a pair", report)
 		} else {
 			require.Regexp(t, "(?s)^Illegal.*"+want, report)

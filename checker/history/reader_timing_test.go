@@ -87,7 +87,8 @@ func TestCompletionOnlyLogsNeverGetWrongVerdict(t *testing.T) {
 				h, err := models.ReadOpened(models.ModelRegister, "null", strings.NewReader(text))
 				require.NoError(t, err, text)
 				got := models.Judge(h, testBudget).Verdict
-				if known[got]++; got != checker.Unknown {
+				known[got]++
+				if got != checker.Unknown {
 					require.Equal(t, want, got, text)
 				}
 			}

@@ -223,7 +223,8 @@ func TestCounterexampleOfUserModelIsMinimized(t *testing.T) {
 		for i := range 400 {
 			if i%2 == 0 {
 				before := held
-				if held = fmt.Sprint("<", i, ">"); f == "append" && i%20 > 0 {
+				held = fmt.Sprint("<", i, ">")
+				if f == "append" && i%20 > 0 {
 					rec.Call(0, request{f, "x", held}).Return(nil)
 					held = before + held
 				} else {

@@ -32,7 +32,8 @@ func retiringKeys(r *rand.Rand, n, stale int) []*simOp {
 					s.saw = append([]int(nil), s.saw[:min(1, len(s.saw))]...)
 				}
 			} else if s.f == "w" && o.end == "ok" {
-				if values[s.key] = append(held, s.value); len(held) == 2 {
+				values[s.key] = append(held, s.value)
+				if len(held) == 2 {
 					live[slot] += len(live)
 				}
 			}

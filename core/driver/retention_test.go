@@ -29,7 +29,8 @@ func finished(t testing.TB, n *Node, acceptor core.Role, txns uint32) (log [][]b
 	for seq := uint32(1); seq <= txns; seq++ {
 		m := core.Message{To: acceptor, Members: 3, Tx: core.TxID{Origin: 1, Seq: seq}}
 		for rm := uint8(1); rm <= 3; rm++ {
-			if m.Type, m.From = core.MsgPhase2a, (core.Role{Kind: core.RM, ID: rm}); rm < 3 {
+			m.Type, m.From = core.MsgPhase2a, (core.Role{Kind: core.RM, ID: rm})
+			if rm < 3 {
 				m.Votes = core.VoteOf(rm, core.Prepared)
 			} else {
 				m.Type, m.From = core.MsgForget, core.Role{Kind: core.Leader, ID: 1}

@@ -50,7 +50,8 @@ func newReplacement(t *testing.T, keep, registrars int) (*fixture, []core.Record
 	t.Helper()
 	l := apart(t, 3, 3, 1)
 	l.Place(ldrRole(1), l.NodeOf(accRole(1)))
-	if l.Registrars = registrars; registrars > 0 {
+	l.Registrars = registrars
+	if registrars > 0 {
 		l.Place(theRegistrar(), l.NodeOf(rmRole(1)))
 	}
 	p := newFixture(t, Protocol{Keep: keep}, l, accRole(1))

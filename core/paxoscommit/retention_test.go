@@ -76,7 +76,8 @@ func TestAcceptorEvictsInBatches(t *testing.T) {
 			tx.Origin = 2
 		}
 		p.finish(tx)
-		if finished = append(finished, tx); i >= keep {
+		finished = append(finished, tx)
+		if i >= keep {
 			sizes = append(sizes, len(p.retained())-keep)
 		}
 	}
@@ -238,7 +239,8 @@ func finishOne(p core.Machine, seq int) error {
 		phase2a(rmRole(1), 0, prepared(1)), phase2a(rmRole(2), 0, prepared(2)),
 		msg(core.MsgForget, ldrRole(1), accRole(1)),
 	} {
-		if in.Msg = withTx(m, txID(seq)); m.Type == core.MsgForget {
+		in.Msg = withTx(m, txID(seq))
+		if m.Type == core.MsgForget {
 			in.Msg.Low = uint32(seq)
 		}
 		if err := p.Step(&in, &out.Output); err != nil {
@@ -256,7 +258,8 @@ func TestFinishCandidatesMatchScan(t *testing.T) {
 		r.Reset(apart(t, 2, 3, 1), rmRole(1))
 		for step := range 200 {
 			m := withTx(msg(core.MsgForget, ldrRole(1), rmRole(1)), txID(3+step/4+random.IntN(12)))
-			if m.Tx.Epoch += uint16(random.IntN(2)); random.IntN(2) == 0 {
+			m.Tx.Epoch += uint16(random.IntN(2))
+			if random.IntN(2) == 0 {
 				r.add(&m).vote = []core.Value{core.Prepared, core.Aborted}[min(random.IntN(20), 1)]
 				continue
 			}

@@ -63,7 +63,8 @@ func (m *model) traceOf(s *state) *specs.Trace {
 			}
 			mbal, bal, votes := log.Acceptor(0, acc)
 			gone := log.Forgot(0, core.Role{Kind: core.Acceptor, ID: acc})
-			if accepts(acc, mbal, bal, votes); gone {
+			accepts(acc, mbal, bal, votes)
+			if gone {
 				add(specs.TraceEvent{Type: specs.TraceForget, ID: acc})
 			}
 		}

@@ -67,7 +67,8 @@ func TestHaltLeavesConnectionHalfOpen(t *testing.T) {
 	for writes, want := range map[bool]time.Duration{true: 4 * time.Second, false: 16 * time.Second} {
 		simulate(t, 1, []string{"halt b at 1s for 3s"}, func(t *testing.T, w *World) {
 			_, near, _ := connected(t, w)
-			if time.Sleep(2 * time.Second); writes {
+			time.Sleep(2 * time.Second)
+			if writes {
 				_, err := near.Write([]byte("x"))
 				require.NoError(t, err)
 			}

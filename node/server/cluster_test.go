@@ -169,7 +169,8 @@ func (m *machine) wait() error {
 func (m *machine) requireNotAdmitted() {
 	m.t.Helper()
 	m.mu.Lock()
-	if m.killIfReady = m.cmd.Process; strings.Contains(m.log.String(), "msg=ready") {
+	m.killIfReady = m.cmd.Process
+	if strings.Contains(m.log.String(), "msg=ready") {
 		_ = m.killIfReady.Kill()
 	}
 	m.mu.Unlock()

@@ -99,7 +99,8 @@ func (m rangeRules) Next(s rangeState, x rangeAction) rangeState {
 		s.old[i] = s.known[i]
 	case "restore":
 		s.losses++
-		if s.known[i] = s.old[i]; m.starts {
+		s.known[i] = s.old[i]
+		if m.starts {
 			m.start(&s, i)
 		}
 	case "copy":

@@ -98,7 +98,8 @@ func TestServerWithUnknownStoreIDNamesTheRemedy(t *testing.T) {
 		{true, false, "another process has replaced server 2 first"},
 	} {
 		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
-			if c.config.Replace = tc.replace; tc.hasJoined {
+			c.config.Replace = tc.replace
+			if tc.hasJoined {
 				c.start()
 				require.NoError(t, c.stop())
 			}

@@ -72,7 +72,8 @@ func run(args []string, stdout, stderr io.Writer, solver string) int {
 		}
 		a := <-answers[i]
 		says := "ok"
-		if asked++; a.text != q.want {
+		asked++
+		if a.text != q.want {
 			wrong++
 			says = "WRONG, not " + q.want
 		}

@@ -171,7 +171,8 @@ type brokenBranch struct {
 }
 
 func (b *brokenBranch) Prepare(ctx context.Context) error {
-	if b.store.volatileIf("prepare is volatile"); b.store.bug == "prepare commits" {
+	b.store.volatileIf("prepare is volatile")
+	if b.store.bug == "prepare commits" {
 		return b.Branch.CommitOnePhase(ctx)
 	}
 	return b.Branch.Prepare(ctx)

@@ -47,7 +47,8 @@ func TestTimersFireWhenDue(t *testing.T) {
 				require.GreaterOrEqual(t, time.Since(m.since), wait)
 				require.LessOrEqual(t, time.Since(m.since), wait+wait/2+time.Second, "the host is busy too")
 				rings++
-				if m.armed, m.before = false, m.before+1; rng.IntN(4) > 0 {
+				m.armed, m.before = false, m.before+1
+				if rng.IntN(4) > 0 {
 					arm(i)
 				} else {
 					m.before = 0

@@ -265,7 +265,8 @@ func (m model) readerSteps(s state, steps []step) []step {
 	}
 	request := func(db dbSet) {
 		next := s
-		if next.reader.todo &^= db; m.request(&next, db) {
+		next.reader.todo &^= db
+		if m.request(&next, db) {
 			if r := &next.reader; r.todo == 0 && r.phase != failed {
 				r.advance()
 			}
@@ -336,7 +337,8 @@ func (s *state) drain(db dbSet) bool {
 	for i, w := range s.writers {
 		switch {
 		case r.phase == listing && w.inDoubt()&db != 0:
-			if r.listed[i] |= db; r.gated&w.decider == 0 {
+			r.listed[i] |= db
+			if r.gated&w.decider == 0 {
 				r.phase = failed
 			}
 		case r.phase == classifying && w.decider == db && r.listed[i] != 0 && w.effect() == 0:

@@ -44,7 +44,8 @@ func (g *pgxGate) enter() error {
 
 // Seal rejects new calls, and waits for the running one. If ctx ends first, it closes the socket.
 func (g *pgxGate) Seal(ctx context.Context) error {
-	if first := !g.sealed.Swap(true); !g.mu.TryLock() {
+	first := !g.sealed.Swap(true)
+	if !g.mu.TryLock() {
 		if first {
 			closed := make(chan struct{})
 			stop := context.AfterFunc(ctx, func() { g.socket.Close(); close(closed) })

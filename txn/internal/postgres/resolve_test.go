@@ -58,7 +58,8 @@ func TestFateOfMissingBranch(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, simtime.Run(t, func(t *testing.T) {
 				var p Resolver
-				if p.ObservePosition(c.first); c.listed != (WALPosition{}) {
+				p.ObservePosition(c.first)
+				if c.listed != (WALPosition{}) {
 					p.ObservePrepared("it", "7", c.listed)
 				}
 				time.Sleep(c.age)

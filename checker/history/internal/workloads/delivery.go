@@ -122,7 +122,8 @@ func (a *delivery) missing(r read, has func(*deliveryState) bool) {
 				a.early = append(a.early, missingValue{i, r})
 			}
 		default:
-			if known++; !has(v) {
+			known++
+			if !has(v) {
 				if lacks++; lacks == 1 {
 					first = i
 				}

@@ -49,7 +49,8 @@ func random(
 			continue
 		}
 		e.how, running[process] = []string{"ok", "ok", "ok", "ok", "fail", "info"}[r.IntN(6)], nil
-		if e.end = line; e.how == "info" {
+		e.end = line
+		if e.how == "info" {
 			e.end = 99
 		}
 		if e.how != "ok" || e.add {

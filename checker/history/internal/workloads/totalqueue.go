@@ -36,7 +36,8 @@ func (q *totalQueue) item(n int32, added bool) *item {
 func (q *totalQueue) Add(op *Op) error {
 	if op.F == "enqueue" {
 		i := q.item(q.values.number(op.Input))
-		if i.tried++; op.End == OK {
+		i.tried++
+		if op.End == OK {
 			q.shown = true
 			i.acked++
 			i.in = op.Ended
