@@ -306,9 +306,21 @@ func TestLeaseInARefusalHidesNoSecondHolder(t *testing.T) {
 			requireReports(t, []answerCase{
 				{"client,op,start,end,status," + column + withStatus + lease, "", want},
 				{"client,op,start,end," + column + bare + lease, "", want},
+				{"client,op,start,end," + column + bare + lease + " 3,unlock,7,8,OK", "", want},
+				{"client,op,start,end," + column + bare + lease + " 3,unlock,7,8, 4,lock,9,10,OK", "", want},
 			})
 		}
 	}
+}
+
+func TestBlankBesideATokenWithoutAStatusHasThreeMeanings(t *testing.T) {
+	const header = "client,op,start,end,result "
+	requireReports(t, []answerCase{
+		{header + "1,lock,1,2,17 2,lock,3,4,", "", "^Unknown.*:=true if so, .*:=false if each.*timeout"},
+		{header + "1,lock,1,2, 1,unlock,3,4, 2,lock,5,6,17", "", "^Unknown.*:=false if so, .*:=true"},
+		// The token 2900 shows that the column has more than statuses.
+		{"client,op,start,end,output 1,lock,1,2,2900 2,lock,3,4, 1,unlock,5,6,200", "", "^Unknown"},
+	})
 }
 
 func TestAdviceForALeaseGivesTheRightVerdict(t *testing.T) {
@@ -324,7 +336,7 @@ func TestAdviceForALeaseGivesTheRightVerdict(t *testing.T) {
 func TestSpelledSuccessOfALockIsNoLease(t *testing.T) {
 	const header = "client,op,start,end,result "
 	requireReports(t, []answerCase{
-		{header + "1,lock,1,2,true 2,lock,3,4,", "", "^Ok"},
+		{header + "1,lock,1,2,true 2,lock,3,4,", "", `(?s)^Ok.*did nothing\.`},
 		{header + "1,lock,1,2,OK 2,lock,3,4,", "", "^Ok"},
 		{header + "1,lock,1,2,200 2,lock,3,4, 1,unlock,5,6,200", "", "^Ok"},
 	})

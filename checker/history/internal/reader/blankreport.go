@@ -18,6 +18,9 @@ type blankUse struct {
 	// hasToken means that a try-lock has a result such as 17. It may be a fencing token, but also the
 	// holder or the remaining lease in a refusal.
 	hasToken bool
+	// hasUnlockCode means that the column has only statuses, and an unlock has one such as 200. The
+	// same number is then the status of a try-lock too.
+	hasUnlockCode bool
 
 	// unmappable has the meanings that --map cannot give to a blank status, because it would also
 	// give them to rows in which they are wrong.
@@ -151,18 +154,16 @@ func (g *blankGroup) caution() string {
 	switch {
 	case g.part == valuePart:
 		return omittedZero
-	case g.part == answerPart && g.mayShowRefusals():
+	case g.part == answerPart && g.mayHoldLeases():
 		return "; if a refusal returns the lease or the holder, log it as false first"
 	default:
 		return ""
 	}
 }
 
-// mayShowRefusals reports whether the results that count as fencing tokens may be refusals, so that
-// a blank may be a success. The status codes that unlocks have too are no such results.
-func (c *column) mayShowRefusals() bool {
-	return c.hasToken && (!c.isStatus || !c.confirms["release"])
-}
+// mayHoldLeases reports whether the results that count as fencing tokens may be the leases in
+// refusals, so that a blank may be a success.
+func (c *column) mayHoldLeases() bool { return c.hasToken && !c.hasUnlockCode }
 
 func (g *blankGroup) excludesYes() bool { return (g.taken|g.others)&blankAsYes == 0 }
 
@@ -174,8 +175,13 @@ func (g *blankGroup) question(m mode) string {
 	if !isBlank(g.value) {
 		subject = fmt.Sprintf("%s in %v means that the %s", clip(g.value), g.column, clip(g.f))
 	}
-	return fmt.Sprintf("whether %s %s: %s if so, or else %s%s", subject,
-		outcomeAdvice[g.outcomeFor(m)].effect, g.remedy(m), g.remedy(g.taken), g.caution())
+	remedies := g.remedy(m) + " if so"
+	if third := g.others &^ m; g.part == answerPart && third != 0 {
+		effect := outcomeAdvice[g.outcomeFor(third)].effect
+		remedies += fmt.Sprintf(", %s if each %s", g.remedy(third), effect)
+	}
+	return fmt.Sprintf("whether %s %s: %s, or else %s%s", subject,
+		outcomeAdvice[g.outcomeFor(m)].effect, remedies, g.remedy(g.taken), g.caution())
 }
 
 // findAmbiguous returns an eligible group that may also have the meaning m, or nil. A cas

@@ -48,6 +48,9 @@ func (s *survey) note(r *row, f string) {
 		if o == succeeded && !c.confirms[f] {
 			s.confirm(c.column, f)
 		}
+		if o == succeeded && f == "release" && c.isStatus && !c.isOutcomeWord() {
+			c.hasUnlockCode = true
+		}
 	}
 	s.wroteDash = s.wroteDash || r.writes(f, dash)
 	s.silentWrite = s.silentWrite || (worst == blank && isWrite(f) && !isConditional(f))
@@ -73,8 +76,7 @@ func (s *survey) noteToken(c cell) {
 	if c.column == nil {
 		return
 	}
-	// A word such as true spells a success, but a lease such as 250 only looks like an HTTP code.
-	c.hasToken = c.hasToken || outcomeOfWord(events.Unquoted(c.value)) == unrecognized
+	c.hasToken = c.hasToken || !c.isOutcomeWord()
 	if !c.confirms["acquire"] {
 		s.confirm(c.column, "acquire")
 	}
@@ -112,6 +114,12 @@ func (r *row) writes(f, value string) bool {
 func (c cell) isFencingToken() bool {
 	return c.isResult() && outcomeOfFlag(c.value) != blank && !mayRefuse("acquire", c.value) &&
 		!slices.Contains(sentinels[:], string(c.value)) && !mentionsFailure(c.value, true)
+}
+
+// isOutcomeWord reports whether a cell is a word such as true or OK. A number is none, because a
+// lease such as 250 looks like an HTTP code.
+func (c cell) isOutcomeWord() bool {
+	return outcomeOfWord(events.Unquoted(c.value)) != unrecognized
 }
 
 // spelledIn returns the outcome of the operation f that a cell spells out, or blank.
