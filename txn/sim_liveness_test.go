@@ -51,6 +51,17 @@ func TestLivenessAtDocumentedDelays(t *testing.T) {
 	}
 }
 
+// TestLivenessWithSlowConnections lets a stall fill the queue of the recovery connection, which
+// then takes 9 seconds to open.
+func TestLivenessWithSlowConnections(t *testing.T) {
+	delays := simDelays{800 * time.Millisecond, 750 * time.Millisecond, 7500 * time.Millisecond}
+	for seed := range uint64(8) {
+		requireLiveness(t, slowPlan{
+			seed: seed, simDelays: delays, databases: 3, width: 2, stall: time.Minute,
+		})
+	}
+}
+
 // TestLivenessSimulation draws delays that never heal. It takes SIM_SEED, SIM_RUNS and SIM_LOG.
 func TestLivenessSimulation(t *testing.T) {
 	for i := range envInt("SIM_RUNS", 2) {

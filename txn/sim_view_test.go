@@ -74,7 +74,7 @@ func (c *simCutConn) do(ctx context.Context, f func(*simDB, *simSession) error) 
 }
 
 func (p *simPool) TakeTurn(ctx context.Context, _ cut.Attempt) (cut.Gate, error) {
-	conn, err := p.take(ctx, p.idle)
+	conn, err := p.take(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (p *simPool) TakeTurn(ctx context.Context, _ cut.Attempt) (cut.Gate, error)
 }
 
 func (p *simPool) BeginSnapshot(ctx context.Context, _ cut.Attempt) (cut.Snapshot, error) {
-	conn, err := p.take(ctx, p.idle)
+	conn, err := p.take(ctx)
 	if err != nil {
 		return nil, err
 	}

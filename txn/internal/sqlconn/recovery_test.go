@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,6 +19,7 @@ import (
 type fakeServer struct {
 	primary atomic.Int64
 	hang    chan struct{} // if not nil, Connect waits for it and ignores its context
+	delay   atomic.Int64  // of Connect, unless its context ends first
 }
 
 type fakeConn struct {
@@ -28,11 +30,23 @@ type fakeConn struct {
 func (s *fakeServer) Driver() driver.Driver { return nil }
 func (c *fakeConn) Close() error            { return nil }
 
-func (s *fakeServer) Connect(context.Context) (driver.Conn, error) {
+func (s *fakeServer) Connect(ctx context.Context) (driver.Conn, error) {
 	if s.hang != nil {
 		<-s.hang
 	}
+	if err := pause(ctx, time.Duration(s.delay.Load())); err != nil {
+		return nil, err
+	}
 	return &fakeConn{primary: s.primary.Load()}, nil
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // usePrimary uses the recovery connection once, and returns where it leads.
@@ -77,6 +91,37 @@ func TestRecoveryConnectionObeysLifetimeOfPool(t *testing.T) {
 		require.Zero(t, usePrimary(t, r))
 		time.Sleep(time.Millisecond)
 		require.EqualValues(t, 1, usePrimary(t, r))
+	})
+}
+
+// The first attempt hangs, and later ones take 9 seconds. Each caller has 15 seconds, but behind
+// one that times out, only 5 are left when its turn comes.
+func TestQueuedCallersOpenASlowRecoveryConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &fakeServer{}
+		server.delay.Store(int64(time.Hour))
+		pool := sql.OpenDB(server)
+		defer pool.Close()
+		r := NewRecovery(pool, nil)
+		defer r.Close()
+		isNew := make(chan bool, 20)
+		var callers sync.WaitGroup
+		for range cap(isNew) {
+			callers.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+				defer cancel()
+				if l, err := r.Acquire(ctx); err == nil {
+					isNew <- l.IsNew
+					r.Release(l, false)
+				}
+			})
+			time.Sleep(5 * time.Second)
+			server.delay.Store(int64(9 * time.Second))
+		}
+		callers.Wait()
+		require.Len(t, isNew, cap(isNew)-2, "all but the first two")
+		require.True(t, <-isNew, "the first user prepares the session, although another caller has connected")
+		require.False(t, <-isNew)
 	})
 }
 
