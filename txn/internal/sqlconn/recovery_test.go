@@ -120,7 +120,7 @@ func TestQueuedCallersOpenASlowRecoveryConnection(t *testing.T) {
 		}
 		callers.Wait()
 		require.Len(t, isNew, cap(isNew)-2, "all but the first two")
-		require.True(t, <-isNew, "the first user prepares the session, although another caller has connected")
+		require.True(t, <-isNew, "the first user checks the session that another caller has opened")
 		require.False(t, <-isNew)
 	})
 }
@@ -139,6 +139,39 @@ func TestRecoveryKeepsItsConnectionWhilePoolIsFull(t *testing.T) {
 		usePrimary(t, r)
 		require.Zero(t, time.Since(begun))
 		require.Equal(t, 4, pool.Stats().OpenConnections)
+	})
+}
+
+// Its user then checks again where the connection leads.
+func TestExtendedLeaseIsNew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := sql.OpenDB(&fakeServer{})
+		defer pool.Close()
+		pool.SetMaxOpenConns(2)
+		r := NewRecovery(pool, nil)
+		defer r.Close()
+		usePrimary(t, r)
+		fill(t, pool, 1)
+		time.Sleep(leaseTime)
+		l, err := r.Acquire(t.Context())
+		require.NoError(t, err)
+		defer r.Release(l, false)
+		require.True(t, l.IsNew)
+	})
+}
+
+func TestCloseKeepsModifiedSessionOutOfPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := sql.OpenDB(&fakeServer{})
+		defer pool.Close()
+		r := NewRecovery(pool, nil)
+		l, err := r.Acquire(t.Context())
+		require.NoError(t, err)
+		l.Modified = true
+		r.Release(l, false)
+		r.Close()
+		synctest.Wait()
+		require.Zero(t, pool.Stats().OpenConnections)
 	})
 }
 

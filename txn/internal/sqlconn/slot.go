@@ -26,7 +26,8 @@ func NewSlot[C any]() Slot[C] {
 }
 
 // Take waits for the caller's turn, and returns the connection if keep accepts it. Otherwise keep
-// must close it, and connect opens another, or returns the zero C and an error.
+// must close it, and connect opens another, or returns the zero C and an error. connect must return
+// when its context ends.
 //
 // Take returns when ctx ends. An attempt that succeeds afterward leaves its connection to the next
 // caller. Unless Take fails, the caller must call Put.
@@ -57,7 +58,8 @@ func (s Slot[C]) Take(
 	return c, err
 }
 
-// connectUntil makes an attempt that may outlast the deadline of ctx, but not its cancellation.
+// connectUntil makes an attempt that may outlast the deadline of ctx. Before that deadline, the
+// cancellation of ctx interrupts it. Afterward only Clear does.
 func (s Slot[C]) connectUntil(
 	ctx context.Context, deadline time.Time, connect func(context.Context) (C, error),
 ) (C, error) {

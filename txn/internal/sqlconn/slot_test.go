@@ -82,3 +82,31 @@ func TestClearInterruptsOnlyAnAttemptWithoutACaller(t *testing.T) {
 		require.Equal(t, 10*time.Second, time.Since(begun))
 	})
 }
+
+func TestClearEndsALateConnectionOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		s := busySlot(t)
+		_, err := s.Take(ctx, isOpen, func(attempt context.Context) (string, error) {
+			<-attempt.Done()
+			time.Sleep(time.Millisecond)
+			return "late", nil
+		})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		for _, want := range []string{"late", ""} {
+			s.Clear(func(conn string) { require.Equal(t, want, conn) })
+		}
+	})
+}
+
+func TestCallerLeavesQueueAtItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, begun := busySlot(t), time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := s.Take(ctx, isOpen, connectIn(0, nil))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, time.Second, time.Since(begun))
+	})
+}
