@@ -8,7 +8,7 @@ import (
 
 // Slot lends one connection to one caller at a time. The zero C stands for no connection.
 //
-// Invariant T17: an attempt to connect gets the whole timeout of its caller, counted from the
+// Invariant T26: an attempt to connect gets the whole timeout of its caller, counted from the
 // caller's turn. Otherwise each caller in a queue would start an attempt with the rest of its time,
 // and interrupt it, so a database that connects slowly would never get a connection (mutant
 // connect-expires-in-queue). A dead host still holds the slot for only one timeout.
