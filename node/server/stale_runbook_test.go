@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
@@ -53,15 +54,20 @@ func (m *machine) runAhead(witness *machine) *machine {
 	later.awaitLog("msg=ready")
 	storeID := later.mustQuery(link.AskStatus).StoreID
 	d := link.Dialer{Address: m.setup.Servers[m.setup.ID-1]}
-	goal := witness.seenPosition(m.setup.ID, storeID) + 20*rangePoolSize
-	eventually(m.t, func() bool {
+	seen := witness.seenPosition(m.setup.ID, storeID)
+	// The timeout starts again with each advance, because a busy machine takes minutes for them all.
+	for goal, advanced := seen+20*rangePoolSize, time.Now(); seen <= goal; {
+		require.Less(m.t, time.Since(advanced), time.Minute,
+			"the copy stays at position %d: %s", seen, later.output())
 		h := newClient().Hello
 		h.Reaches = 0
 		for range rangePoolSize {
 			_, _ = d.Exchange(m.t.Context(), &h) // takes an ID range, unless a server is slow
 		}
-		return witness.seenPosition(m.setup.ID, storeID) > goal
-	})
+		if position := witness.seenPosition(m.setup.ID, storeID); position > seen {
+			seen, advanced = position, time.Now()
+		}
+	}
 	return later
 }
 
