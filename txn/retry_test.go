@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -102,6 +103,17 @@ func TestDoRetriesSerializationFailures(t *testing.T) {
 			const clients, each = 4, 5
 			done := make(chan error, clients)
 			runs := make(chan struct{}, clients*each*maxAttempts)
+			// The first reader waits for the second. While connections are slow to open, all
+			// transactions could otherwise take turns on one.
+			var reads atomic.Int32
+			overlapped, signalOverlap := context.WithCancel(t.Context())
+			defer signalOverlap()
+			awaitOverlap := func() {
+				if reads.Add(1) == 2 {
+					signalOverlap()
+				}
+				<-overlapped.Done()
+			}
 			for range clients {
 				go func() {
 					var err error
@@ -109,7 +121,7 @@ func TestDoRetriesSerializationFailures(t *testing.T) {
 						err = errors.Join(err, client.Do(t.Context(),
 							[]Database{Isolated(c.db.Database, c.level)}, func(tx *Tx) error {
 								runs <- struct{}{}
-								err := increment(t.Context(), c.db, tx)
+								err := increment(t.Context(), c.db, tx, awaitOverlap)
 								if err != nil && i%2 == 0 {
 									return errors.New("not found") // which hides the reason
 								}
@@ -128,18 +140,20 @@ func TestDoRetriesSerializationFailures(t *testing.T) {
 	}
 }
 
-// increment reads first, and writes later.
-func increment(ctx context.Context, s *subject, tx *Tx) error {
+// increment reads, calls afterRead, and then writes.
+func increment(ctx context.Context, s *subject, tx *Tx, afterRead func()) error {
 	var n int
 	const read = "select n from things where id = 1"
 	var err error
 	switch db := s.Database.(type) {
 	case *Postgres:
 		if err = db.In(tx).QueryRow(ctx, read).Scan(&n); err == nil {
+			afterRead()
 			_, err = db.In(tx).Exec(ctx, "update things set n = $1 where id = 1", n+1)
 		}
 	case *MariaSQL:
 		if err = db.In(tx).QueryRowContext(ctx, read).Scan(&n); err == nil {
+			afterRead()
 			_, err = db.In(tx).ExecContext(ctx, "update things set n = ? where id = 1", n+1)
 		}
 	}
