@@ -103,8 +103,8 @@ func TestDoRetriesSerializationFailures(t *testing.T) {
 			const clients, each = 4, 5
 			done := make(chan error, clients)
 			runs := make(chan struct{}, clients*each*maxAttempts)
-			// The first reader waits for the second. While connections are slow to open, all
-			// transactions could otherwise take turns on one.
+			// The first reader waits for the second, which forces a conflict. Otherwise the
+			// transactions could run serially on one connection.
 			var reads atomic.Int32
 			overlapped, signalOverlap := context.WithCancel(t.Context())
 			defer signalOverlap()

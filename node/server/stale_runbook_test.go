@@ -55,9 +55,10 @@ func (m *machine) runAhead(witness *machine) *machine {
 	storeID := later.mustQuery(link.AskStatus).StoreID
 	d := link.Dialer{Address: m.setup.Servers[m.setup.ID-1]}
 	seen := witness.seenPosition(m.setup.ID, storeID)
+	goal := seen + 20*rangePoolSize
 	// The timeout starts again with each advance, because a busy machine takes minutes for them all.
-	for goal, advanced := seen+20*rangePoolSize, time.Now(); seen <= goal; {
-		require.Less(m.t, time.Since(advanced), time.Minute,
+	for lastAdvance := time.Now(); seen <= goal; {
+		require.Less(m.t, time.Since(lastAdvance), time.Minute,
 			"the copy stays at position %d: %s", seen, later.output())
 		h := newClient().Hello
 		h.Reaches = 0
@@ -65,7 +66,7 @@ func (m *machine) runAhead(witness *machine) *machine {
 			_, _ = d.Exchange(m.t.Context(), &h) // takes an ID range, unless a server is slow
 		}
 		if position := witness.seenPosition(m.setup.ID, storeID); position > seen {
-			seen, advanced = position, time.Now()
+			seen, lastAdvance = position, time.Now()
 		}
 	}
 	return later
