@@ -39,7 +39,7 @@ func (b *Bank) decide(m *core.Message, w Work, answer core.Message) (did Effect,
 		*b.rows.Put(m.Tx), answer.Val, did = core.Committed, core.Committed, Decided
 	case core.Aborted:
 		did = Refused
-	default:
+	default: // the session is closed
 	}
 	return did, answer
 }

@@ -288,7 +288,7 @@ func (p *rm) retry(tx core.TxID, out *core.Output) {
 		p.toCoordinators(func(tm uint8) { p.sendDone(tx, st, tm, out) })
 	case st.chosen.val != core.NoValue:
 		p.sendOutcome(tx, st, out)
-	case waits:
+	case waits: // its own group must respond first
 	case p.leads(&st.log) && st.chosen.vote != core.NoValue:
 		p.toCoordinators(func(tm uint8) { p.sendVote(tx, st, tm, out) })
 	case p.leads(&st.log) && st.asked:
@@ -366,7 +366,7 @@ func (p *rm) armRetry(tx core.TxID, st *rmTx, out *core.Output) {
 		Kind: core.TM, IDs: core.SetOf(1), Replicas: core.FullSet(p.layout.Replicas),
 	}
 	switch {
-	case st.done:
+	case st.done: // only the coordinator has yet to answer
 	case st.chosen.val != core.NoValue, st.asked && st.accepted == entries{}:
 		await = core.Await{Kind: core.Resource, IDs: core.SetOf(p.id.ID)}
 	case st.accepted != st.chosen || !p.leads(&st.log):

@@ -24,7 +24,7 @@ func isDeclaredInFunction(t reflect.Type) (isInner bool) {
 	for _, file := range files {
 		source, _ := os.ReadFile(file) // an unreadable file declares nothing
 		switch {
-		case !clause.Match(source):
+		case !clause.Match(source): // a file of another package
 		case outer.Match(source):
 			return false
 		case inner.Match(source):

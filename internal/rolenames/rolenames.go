@@ -29,7 +29,7 @@ func isLetter(c rune) bool { return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 // Check returns an error if a further name for a kind would make a text ambiguous.
 func (n Names) Check(kind core.RoleKind, name string) error {
 	switch fixed := core.RoleNames(); {
-	case name == "" || name == fixed[kind]:
+	case name == "" || name == fixed[kind]: // the kind keeps its standard name
 	case strings.ContainsFunc(name, func(c rune) bool { return !isLetter(c) && c != '-' }):
 		return fmt.Errorf("%q: want only ASCII letters, hyphens and underscores", name)
 	case slices.Contains(n[:], name) || name == "n" ||

@@ -57,7 +57,7 @@ func (s *server) checkOwnCertificate() error {
 	address := s.Servers[s.ID-1]
 	err := link.CheckOwnCertificate(s.TLS, address)
 	switch {
-	case err == nil:
+	case err == nil: // the certificate is valid for this address
 	case s.Replace && s.isNew:
 		return fmt.Errorf("certificate is not valid for server %d at %s: %w; nothing was replaced. Use "+
 			"a certificate for that host, with the usages serverAuth and clientAuth", s.ID, address, err)

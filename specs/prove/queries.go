@@ -71,7 +71,7 @@ func queries(seeds int) (list []query, err error) {
 		line = strings.TrimSpace(line)
 		fields := strings.Split(line, " | ")
 		switch {
-		case line == "" || line[0] == '#':
+		case line == "" || line[0] == '#': // a blank line or a comment
 		case len(fields) == 1:
 			if p, err = readProof(line); err != nil {
 				return nil, err

@@ -97,7 +97,7 @@ func (c *checker) checkCount(row specs.Count) (ok bool, err error) {
 	got := counts{stats.Distinct, stats.Generated, stats.Depth}
 	ok = c.verdict("go", got == want && stats.Verdict == mc.Holds, start, got, stats.Verdict)
 	switch {
-	case c.tlc == nil:
+	case c.tlc == nil: // without TLC, only the Go model is counted
 	case row.Generated > c.most:
 		fmt.Fprint(c.out, "  tlc: more than -most")
 	default:

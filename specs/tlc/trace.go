@@ -84,7 +84,7 @@ func rejectedAt(events int, output string, code int) (at int, err error) {
 		at, _ = strconv.Atoi(states[len(states)-1][1])
 	}
 	switch code {
-	case codeDeadlock:
+	case codeDeadlock: // no step matches the next event
 	case codeViolation, codeLiveness: // the step into that state violates a property
 		at--
 	default:

@@ -130,7 +130,7 @@ func (n *courseNode) init(name string, fields map[string]any) error {
 			return err
 		case h == nil:
 			return fmt.Errorf("%w within %v", errSilent, responseTimeout)
-		case h.InReplyTo == nil || *h.InReplyTo != id:
+		case h.InReplyTo == nil || *h.InReplyTo != id: // not the answer to this init
 		case h.Type != "init_ok":
 			return n.broken(checker.Contract, "it answered init with %q", h.Type)
 		default:

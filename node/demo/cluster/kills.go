@@ -298,6 +298,7 @@ func (v *victim) undecided() (checker.Property, string) {
 		f := v.fates[name]
 		switch all := core.FullSet(len(v.banks)); {
 		case f.committed == all && f.told != core.Aborted, f.committed == 0 && f.told != core.Committed:
+			// All or none have committed, and the client was not told otherwise.
 		default:
 			return checker.Durability, fmt.Sprintf(
 				"participants %q have committed %s, whose client was told %q", f.committed, name, f.told)

@@ -25,7 +25,7 @@ func (r *round) carry(src, dest string, text []byte) {
 		arrive := func() { r.arrive(src, dest, text) }
 		delay := time.Duration(0)
 		switch {
-		case !faulty:
+		case !faulty: // it arrives at once
 		case r.rng.IntN(20) == 0:
 			delay = time.Duration(r.rng.IntN(500)) * time.Millisecond
 		default:

@@ -310,7 +310,7 @@ func (r *round) line(m *node, text []byte) {
 	switch {
 	case text == nil:
 		err = wire.ErrTooLong
-	case err != nil || h.Type == "init_ok":
+	case err != nil || h.Type == "init_ok": // there is no message to parse
 	case !wire.IsCore(h.Type):
 		err = errors.New("not a message of package core")
 	default:

@@ -222,7 +222,7 @@ func (l Loss) given(best branchState) Loss {
 		l.Tx, l.Note = suspectID(l.Tx), fmt.Sprintf(format, l.Tx, "another database may have it")
 	case hasRepair:
 		l.Tx, l.Note = suspectID(l.Tx), fmt.Sprintf(format, l.Tx, "was repaired in another database")
-	case hasWork:
+	case hasWork: // an ordinary loss
 	}
 	return l
 }

@@ -62,7 +62,7 @@ func (a *attempt) list(ctx context.Context) ([]xid.XID, error) {
 		for _, text := range texts {
 			x, ok := xid.Parse(text)
 			switch cluster, _, _ := strings.Cut(x.Cluster, "."); {
-			case !ok || cluster != a.config.Cluster:
+			case !ok || cluster != a.config.Cluster: // not a branch of this cluster
 			case !xid.IsLastResource(x.Tx):
 				return fmt.Errorf("transaction %s: %w", x.ID(), ErrServers)
 			case !a.gated.Has(deciderOf(x)):

@@ -158,7 +158,7 @@ func (p *deployment) injectFaults(t *txn, m *core.Message) {
 		all-- // the first participant was asked by the client
 	case core.MsgPhase1a, core.MsgPhase2a:
 		all = p.layout.Acceptors
-	default:
+	default: // one message for each participant
 	}
 	if t.sent[m.Type] != all {
 		return
