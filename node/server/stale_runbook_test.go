@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests follow "A server was restored or cloned" in docs/operations/runbook.md.
+// These tests follow "A server was restored or cloned" in docs/operations/replace-server.md.
 
 // suspend stops the server's process until resume is called.
 func (m *machine) suspend() (resume func()) {
