@@ -130,11 +130,13 @@ var outcomes = map[uint32]core.MsgType{
 	1: core.MsgCommit, 2: core.MsgForgotten, 3: core.MsgAbort,
 }
 
+func txOf(seq uint32) core.TxID { return core.TxID{Origin: 0x1000, Epoch: 0x1001, Seq: seq} }
+
 // message returns a message for a transaction with two participants.
 func message(seq uint32, what core.MsgType, from core.RoleKind, id uint8) core.Message {
 	return core.Message{
 		Type: what, From: core.Role{Kind: from, ID: id}, Members: core.SetOf(1, 2),
-		Tx: core.TxID{Origin: 0x1000, Epoch: 0x1001, Seq: seq},
+		Tx: txOf(seq),
 	}
 }
 
@@ -160,7 +162,12 @@ func (c *cluster) decide() {
 
 // outcome queries the outcome of a transaction.
 func (c *cluster) outcome(seq uint32) core.MsgType {
-	ask := message(seq, core.MsgQuery, core.Client, 1)
+	return c.outcomeOf(txOf(seq))
+}
+
+func (c *cluster) outcomeOf(tx core.TxID) core.MsgType {
+	ask := message(tx.Seq, core.MsgQuery, core.Client, 1)
+	ask.Tx = tx
 	return c.send([]core.Message{ask}, core.Leader, 1, core.MsgCommit, core.MsgAbort,
 		core.MsgForgotten)
 }
