@@ -29,7 +29,7 @@ const module = "paxoscommit/core"
 // draw no random number. fmt can print; purity.use bans the functions that do.
 func allowedImports() []string {
 	return []string{
-		"cmp", "encoding/binary", "errors", "fmt", "math/bits", "slices", "strconv", "strings",
+		"cmp", "encoding/binary", "errors", "fmt", "iter", "math/bits", "slices", "strconv", "strings",
 	}
 }
 
