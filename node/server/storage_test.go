@@ -3,8 +3,11 @@
 package server
 
 import (
+	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,4 +39,23 @@ func TestTruncationIsLoggedAndDamageNamesTheRemedy(t *testing.T) {
 		m.requireNotAdmitted()
 		require.Regexp(t, "the log is damaged: "+dir+"/log .*--replace", m.output())
 	}
+}
+
+func TestCompactionIsLogged(t *testing.T) {
+	t.Parallel()
+	var output strings.Builder
+	s := newServer(Config{
+		ID: 1, Servers: make([]string, 1), Log: slog.New(slog.NewTextHandler(&output, nil)),
+	})
+	ignore := func([]byte) error { return nil }
+	log, err := s.openIn(t.TempDir(), "test", ignore)
+	require.NoError(t, err)
+	defer log.Close()
+	log.Append(make([]byte, 1000))
+	_, err = log.Sync()
+	require.NoError(t, err)
+	before := log.Size()
+	require.NoError(t, log.Compact(ignore, func(write func([]byte)) { write([]byte("x")) }))
+	require.Regexp(t, fmt.Sprintf(`compacted the log.* duration=\S+s bytes_before=%d bytes_after=%d`,
+		before, log.Size()), output.String())
 }

@@ -2,9 +2,12 @@ package process
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"paxoscommit/core"
 
 	"github.com/stretchr/testify/require"
 )
@@ -86,4 +89,23 @@ func TestUngatedRecordIsSyncedLazily(t *testing.T) {
 		require.Equal(t, 3, b.logs[1].syncCount, "the start, the vote, and a second later the rest")
 		require.Len(t, b.logs[1].entries, 3)
 	})
+}
+
+// Three logs grow alike, and each compaction lasts for a thousandth of its interval.
+func TestNodesRarelyCompactTogether(t *testing.T) {
+	const compacted, rounds = 10 << 20, 1000
+	var starts []int64 // in bytes written
+	for node := core.NodeID(1); node <= 3; node++ {
+		for round := range int64(rounds) {
+			starts = append(starts, (round+1)*(LogLimit(0, compacted, node)-compacted))
+		}
+	}
+	slices.Sort(starts)
+	overlaps := 0
+	for i := range starts[1:] {
+		if starts[i+1]-starts[i] < 3*compacted/1000 {
+			overlaps++
+		}
+	}
+	require.Less(t, overlaps, rounds/50)
 }
