@@ -7,11 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -29,7 +26,29 @@ type decisionService struct {
 	processes  [3]*childProcess // the leader first, if there is one
 	web        []string
 	syncMetric string
-	decide     func(context.Context) error
+	connect    func() decider // opens a client with its own connections
+	clients    []decider
+}
+
+// A decider stores one decision.
+type decider func(context.Context) error
+
+// spread returns a decider for this many callers, which gives each of its clients an equal share.
+func (s *decisionService) spread(b *testing.B, callers, clients int) decider {
+	for len(s.clients) < clients {
+		decide := s.connect()
+		require.NoError(b, decide(b.Context())) // so that no handshake is measured
+		s.clients = append(s.clients, decide)
+	}
+	idle := make(chan decider, callers)
+	for i := range callers {
+		idle <- s.clients[i%clients]
+	}
+	return func(ctx context.Context) error {
+		decide := <-idle
+		defer func() { idle <- decide }()
+		return decide(ctx)
+	}
 }
 
 func startDecisionServices(b *testing.B) []*decisionService {
@@ -45,16 +64,19 @@ func startServeProcesses(b *testing.B) *decisionService {
 	program := buildOps(b)
 	c, first, second := newProcessCluster(b), &quick{n: 1}, &quick{n: 2}
 	c.serveAll(program, program, program)
-	client := c.open(longTimeouts, first, second)
-	return &decisionService{
-		"serve", c.processes, c.web, "paxoscommit_log_sync_duration_seconds_count",
-		func(ctx context.Context) error {
+	connect := func() decider {
+		client := c.open(longTimeouts, first, second)
+		return func(ctx context.Context) error {
 			tx, err := client.Begin(ctx, first, second)
 			if err != nil {
 				return err
 			}
 			return tx.Commit(ctx)
-		},
+		}
+	}
+	return &decisionService{
+		name: "serve", processes: c.processes, web: c.web, connect: connect,
+		syncMetric: "paxoscommit_log_sync_duration_seconds_count",
 	}
 }
 
@@ -80,14 +102,19 @@ func startEtcd(b *testing.B) *decisionService {
 		return leader >= 0
 	}, waitTimeout, 100*time.Millisecond)
 	s.processes[0], s.processes[leader] = s.processes[leader], s.processes[0]
+	var keys atomic.Int64
+	s.connect = func() decider { return connectEtcd(s.web[leader], &keys) }
+	return s
+}
+
+func connectEtcd(address string, keys *atomic.Int64) decider {
 	var protocols http.Protocols
 	protocols.SetUnencryptedHTTP2(true)
 	client := http.Client{Transport: &http.Transport{Protocols: &protocols}, Timeout: waitTimeout}
-	var keys atomic.Int64
-	s.decide = func(context.Context) error {
+	return func(context.Context) error {
 		// A gRPC frame with a PutRequest: a key of 16 bytes, and a value of one.
 		put := fmt.Appendf(nil, "\x00\x00\x00\x00\x15\x0a\x10%016x\x12\x01c", keys.Add(1))
-		response, err := client.Post("http://"+s.web[leader]+"/etcdserverpb.KV/Put", "application/grpc",
+		response, err := client.Post("http://"+address+"/etcdserverpb.KV/Put", "application/grpc",
 			bytes.NewReader(put))
 		if err != nil {
 			return err
@@ -99,19 +126,6 @@ func startEtcd(b *testing.B) *decisionService {
 		}
 		return err
 	}
-	return s
-}
-
-// sumOf adds the numbers that the groups of a pattern match.
-func sumOf(b *testing.B, pattern, text string) (sum float64) {
-	match := regexp.MustCompile("(?m)" + pattern).FindStringSubmatch(text)
-	require.NotNil(b, match, pattern)
-	for _, group := range match[1:] {
-		n, err := strconv.ParseFloat(group, 64)
-		require.NoError(b, err)
-		sum += n
-	}
-	return sum
 }
 
 // serviceUsage is summed over the processes, except for the peak memory of the largest.
@@ -119,14 +133,9 @@ type serviceUsage struct{ cpuSeconds, syncs, bytes, peakMB float64 }
 
 func (s *decisionService) usage(b *testing.B) (u serviceUsage) {
 	for i, p := range s.processes {
-		read := func(file, pattern string) float64 {
-			text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.Process.Pid, file))
-			require.NoError(b, err)
-			return sumOf(b, pattern, string(text))
-		}
-		u.cpuSeconds += read("stat", `\) (?:\S+ ){11}(\d+) (\d+)`) / 100
-		u.bytes += read("io", `^wchar: (\d+)`)
-		u.peakMB = max(u.peakMB, read("status", `^VmHWM:\s+(\d+)`)/1024)
+		u.cpuSeconds += p.cpuSeconds(b)
+		u.bytes += p.readProc(b, "io", `^wchar: (\d+)`)
+		u.peakMB = max(u.peakMB, p.peakMiB(b))
 		u.syncs += sumOf(b, "^"+s.syncMetric+`\S* (\S+)`, fetchPage(s.web[i], "/metrics"))
 	}
 	return u
@@ -136,15 +145,22 @@ func (s *decisionService) usage(b *testing.B) (u serviceUsage) {
 // take turns of a second.
 func BenchmarkServerCapacity(b *testing.B) {
 	all := startDecisionServices(b)
-	for _, callers := range []int{1, 32, 320} {
-		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
+	// The number of clients only rises, so none is idle.
+	for _, c := range []struct{ callers, clients int }{
+		{1, 1}, {128, 1}, {16, 16}, {128, 16}, {128, 128},
+	} {
+		deciders := make([]decider, len(all))
+		for i, s := range all {
+			deciders[i] = s.spread(b, c.callers, c.clients)
+		}
+		b.Run(fmt.Sprintf("callers=%d,clients=%d", c.callers, c.clients), func(b *testing.B) {
 			before, decisions := make([]serviceUsage, len(all)), make([]float64, len(all))
 			for i, s := range all {
 				before[i] = s.usage(b)
 			}
 			for b.Loop() {
-				for i, s := range all {
-					n, _ := runClients(b, callers, time.Second, s.decide)
+				for i, decide := range deciders {
+					n, _ := runClients(b, c.callers, time.Second, decide)
 					decisions[i] += float64(n)
 				}
 			}
@@ -187,6 +203,7 @@ func BenchmarkSlowDisk(b *testing.B) {
 
 // probe returns the latencies of one turn, in milliseconds.
 func (s *decisionService) probe(b *testing.B, slow int) (ms []float64) {
+	decide := s.spread(b, 1, 1)
 	if slow > 0 {
 		tracer := startChild(b, "strace", "-f", "-p", fmt.Sprint(s.processes[slow-1].Process.Pid),
 			"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=90ms")
@@ -196,7 +213,7 @@ func (s *decisionService) probe(b *testing.B, slow int) (ms []float64) {
 	}
 	for end := time.Now().Add(time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		begun := time.Now()
-		require.NoError(b, s.decide(b.Context()))
+		require.NoError(b, decide(b.Context()))
 		ms = append(ms, time.Since(begun).Seconds()*1000)
 	}
 	return ms

@@ -11,7 +11,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,10 +59,41 @@ func (p *childProcess) stop(signal os.Signal) {
 
 func (p *childProcess) awaitOutput(t testing.TB, want string) {
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
-		text, err := os.ReadFile(p.log)
-		require.NoError(t, err)
-		require.Contains(t, string(text), want)
+		require.Contains(t, p.output(t), want)
 	}, waitTimeout, 20*time.Millisecond)
+}
+
+func (p *childProcess) output(t require.TestingT) string {
+	text, err := os.ReadFile(p.log)
+	require.NoError(t, err)
+	return string(text)
+}
+
+// readProc applies sumOf to one of the process's files in /proc.
+func (p *childProcess) readProc(t testing.TB, file, pattern string) float64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.Process.Pid, file))
+	require.NoError(t, err)
+	return sumOf(t, pattern, string(text))
+}
+
+func (p *childProcess) cpuSeconds(t testing.TB) float64 {
+	return p.readProc(t, "stat", `\) (?:\S+ ){11}(\d+) (\d+)`) / 100
+}
+
+func (p *childProcess) peakMiB(t testing.TB) float64 {
+	return p.readProc(t, "status", `^VmHWM:\s+(\d+)`) / 1024
+}
+
+// sumOf adds the numbers that the groups of a pattern match.
+func sumOf(t testing.TB, pattern, text string) (sum float64) {
+	match := regexp.MustCompile("(?m)" + pattern).FindStringSubmatch(text)
+	require.NotNil(t, match, pattern)
+	for _, group := range match[1:] {
+		n, err := strconv.ParseFloat(group, 64)
+		require.NoError(t, err)
+		sum += n
+	}
+	return sum
 }
 
 // fetchPage returns the body of a page, or "" after an error.

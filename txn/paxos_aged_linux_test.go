@@ -1,0 +1,221 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"paxoscommit/internal/slowtest"
+	"paxoscommit/txn/internal/memstore"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var agedRanges = flag.Int("ranges", 0, "ID ranges in TestAgedCluster; 0 skips it")
+
+// age adds a history to a stopped server, and returns some of its transactions.
+func (c *processCluster) age(i int, flags string) (ids []string) {
+	slowtest.ReadsTree()
+	cmd := exec.Command("go", "run", "paxoscommit/node/internal/age", "-cluster", c.name,
+		"-servers", fmt.Sprint(len(c.addrs)), "-id", fmt.Sprint(i+1), "-data", c.dirs[i])
+	cmd.Args = append(cmd.Args, strings.Fields(flags)...)
+	cmd.Env = append(os.Environ(), "GOMEMLIMIT=off")
+	cmd.Stderr = c.t.Output()
+	out, err := cmd.Output()
+	require.NoError(c.t, err)
+	return strings.Fields(string(out))
+}
+
+// useManifest gives child processes the memory settings of the Kubernetes manifest, multiplied by
+// scale. It returns their limit in MiB.
+func useManifest(t testing.TB, scale float64) float64 {
+	slowtest.ReadsTree()
+	manifest, err := os.ReadFile("../deploy/kubernetes.yaml")
+	require.NoError(t, err)
+	goal := scale * sumOf(t, `GOMEMLIMIT, value: (\d+)MiB`, string(manifest))
+	t.Setenv("GOMEMLIMIT", fmt.Sprintf("%.0fMiB", goal))
+	t.Setenv("GOGC", "100")
+	return scale * sumOf(t, `limits: {memory: (\d+)Mi`, string(manifest))
+}
+
+// Servers with many past clients and with gaps serve 100 clients. Each compacts under load, both
+// before and after a rolling restart. Then one is replaced.
+func TestAgedCluster(t *testing.T) {
+	if *agedRanges == 0 {
+		t.Skip("takes minutes: run it with -ranges 1000000")
+	}
+	const clients, gaps, headroom = 100, 1000, 300_000
+	program, c := buildOps(t), newProcessCluster(t)
+	c.logger = slog.New(slog.DiscardHandler)
+	limit := useManifest(t, 1)
+	stop := func(i int) {
+		peak := c.processes[i].peakMiB(t)
+		t.Logf("server %d peaked at %.0f MiB", i+1, peak)
+		assert.Less(t, peak, limit)
+		c.processes[i].stop(syscall.SIGTERM)
+	}
+	c.serveAll(program, program, program)
+	for _, p := range c.processes {
+		p.stop(syscall.SIGTERM)
+	}
+	var history []string
+	fill := fmt.Sprint(" -clients ", clients, " -headroom ", headroom)
+	for i := range c.processes {
+		history = c.age(i, fmt.Sprint("-jobs ", *agedRanges, " -gaps ", gaps, fill))
+	}
+	c.serveAll(program, program, program)
+
+	f := startFleet(t, c, clients)
+	for _, p := range c.processes {
+		f.awaitCompaction(p)
+	}
+	for i := range c.processes {
+		stop(i)
+		f.awaitCommits(clients) // which leaves new gaps
+		c.age(i, fmt.Sprint("-first ", *agedRanges+gaps+clients, fill))
+		c.serve(i, program)
+		f.awaitOutput(c.processes[i], "msg=ready")
+		f.awaitCompaction(c.processes[i])
+	}
+	f.awaitCommits(10 * clients) // some that all servers retain
+	beforeReplacement := f.latestCommit()
+	stop(2)
+	c.dirs[2] = t.TempDir()
+	c.serve(2, program, "--replace")
+	f.awaitOutput(c.processes[2], "msg=ready")
+	f.awaitCommits(10 * clients)
+	f.stopAndCheck()
+
+	reader := c.open(nil, NewResource(1, f.stores[0]), NewResource(2, f.stores[1]))
+	require.NoError(t, reader.Outcome(limited(t), beforeReplacement))
+	require.NoError(t, reader.Outcome(limited(t), f.latestCommit()))
+	require.NotEmpty(t, history)
+	for _, id := range history { // a server that had lost its marks would abort them
+		require.ErrorIs(t, reader.Outcome(limited(t), id), ErrForgotten)
+	}
+	require.NoError(t, reader.Close(limited(t)))
+	for i := range c.processes {
+		stop(i)
+	}
+}
+
+// fleet is clients that keep writing the IDs of their transactions to two stores.
+type fleet struct {
+	t       *testing.T
+	stores  [2]*memstore.Store
+	clients []*Client
+	stop    func()
+
+	mu                 sync.Mutex
+	committed, aborted []string
+}
+
+func startFleet(t *testing.T, c *processCluster, size int) *fleet {
+	f := &fleet{t: t, stores: [2]*memstore.Store{memstore.New(), memstore.New()}}
+	running, cancel := context.WithCancel(t.Context())
+	var callers sync.WaitGroup
+	f.stop = func() {
+		cancel()
+		callers.Wait()
+	}
+	allOpen, start := context.WithCancel(running)
+	defer start()
+	for range size {
+		a, b := NewResource(1, f.stores[0]), NewResource(2, f.stores[1])
+		client := c.open(func(c *Config) { c.Grace = 0 }, a, b)
+		f.clients = append(f.clients, client)
+		callers.Go(func() {
+			<-allOpen.Done()
+			for sleep(running, 200*time.Millisecond) {
+				tx, err := client.Begin(t.Context(), a, b)
+				if assert.NoError(t, err) {
+					id := tx.ID()
+					f.record(id, cmp.Or(a.In(tx).Put(id, "x"), b.In(tx).Put(id, "x"), tx.Commit(limited(t))))
+				}
+			}
+		})
+	}
+	t.Cleanup(f.stop)
+	return f
+}
+
+func (f *fleet) record(id string, result error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case result == nil:
+		f.committed = append(f.committed, id)
+	case errors.Is(result, ErrAborted):
+		f.aborted = append(f.aborted, id)
+	default:
+		f.t.Errorf("%s has no outcome: %v", id, result)
+	}
+}
+
+func (f *fleet) commits() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.committed)
+}
+
+func (f *fleet) latestCommit() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.committed[len(f.committed)-1]
+}
+
+func (f *fleet) awaitCommits(n int) {
+	goal := f.commits() + n
+	require.Eventually(f.t, func() bool { return f.commits() >= goal },
+		waitTimeout, 20*time.Millisecond)
+}
+
+// awaitOutput counts time in commits, so a busy machine gets longer.
+func (f *fleet) awaitOutput(p *childProcess, want string) {
+	for limit := f.commits() + 60_000; !strings.Contains(p.output(f.t), want); f.awaitCommits(10) {
+		require.Less(f.t, f.commits(), limit, "no %q in: %s", want, p.output(f.t))
+	}
+}
+
+func (f *fleet) awaitCompaction(p *childProcess) {
+	const message = "compacted the log"
+	f.awaitOutput(p, message)
+	for line := range strings.Lines(p.output(f.t)) {
+		if strings.Contains(line, message) {
+			f.t.Log(strings.TrimSpace(line))
+		}
+	}
+}
+
+// stopAndCheck requires that both stores agree with every result.
+func (f *fleet) stopAndCheck() {
+	t := f.t
+	f.stop()
+	for _, client := range f.clients {
+		require.NoError(t, client.Close(limited(t)))
+	}
+	for _, store := range f.stores {
+		prepared, err := store.Recover(t.Context())
+		require.NoError(t, err)
+		require.Empty(t, prepared)
+		for want, ids := range map[string][]string{"x": f.committed, "": f.aborted} {
+			for _, id := range ids {
+				value, err := store.Read(t.Context(), id)
+				require.NoError(t, err)
+				require.Equal(t, want, value, id)
+			}
+		}
+	}
+	t.Log(len(f.committed), "commits and", len(f.aborted), "aborts")
+}
