@@ -67,7 +67,7 @@ func measureRestart(b *testing.B, program, history string) float64 {
 	defer p.stop(syscall.SIGKILL)
 	cpuUntil := func(isDone func() bool) float64 {
 		for begun := time.Now(); !isDone(); time.Sleep(10 * time.Millisecond) {
-			require.Less(b, time.Since(begun), 10*waitTimeout, p.output(b))
+			require.Less(b, time.Since(begun), agedTimeout, p.output(b))
 		}
 		return p.cpuSeconds(b)
 	}

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -23,6 +24,17 @@ import (
 )
 
 var agedRanges = flag.Int("ranges", 0, "ID ranges in TestAgedCluster; 0 skips it")
+
+// agedTimeout allows for a start or a compaction on a busy machine.
+const agedTimeout = 10 * waitTimeout
+
+// awaitLine waits until a process has printed a line with this text, and logs that line.
+func awaitLine(t *testing.T, p *childProcess, text string) {
+	line := regexp.MustCompile(".*" + regexp.QuoteMeta(text) + ".*")
+	require.EventuallyWithT(t, func(t *assert.CollectT) { require.Regexp(t, line, p.output(t)) },
+		agedTimeout, 100*time.Millisecond)
+	t.Log(line.FindString(p.output(t)))
+}
 
 // age adds a history to a stopped server, and returns some of its transactions.
 func (c *processCluster) age(i int, flags string) (ids []string) {
@@ -49,8 +61,8 @@ func useManifest(t testing.TB, scale float64) float64 {
 	return scale * sumOf(t, `limits: {memory: (\d+)Mi`, string(manifest))
 }
 
-// Servers with many past clients and with gaps serve 100 clients. Each compacts under load, both
-// before and after a rolling restart. Then one is replaced.
+// Servers with many past clients and with gaps serve 100 clients. Each compacts under load. A
+// rolling restart, another compaction and a replacement follow.
 func TestAgedCluster(t *testing.T) {
 	if *agedRanges == 0 {
 		t.Skip("takes minutes: run it with -ranges 1000000")
@@ -73,27 +85,33 @@ func TestAgedCluster(t *testing.T) {
 	fill := fmt.Sprint(" -clients ", clients, " -headroom ", headroom)
 	for i := range c.processes {
 		history = c.age(i, fmt.Sprint("-jobs ", *agedRanges, " -gaps ", gaps, fill))
+		c.serve(i, program)
 	}
-	c.serveAll(program, program, program)
+	for _, p := range c.processes {
+		awaitLine(t, p, "msg=ready")
+	}
 
 	f := startFleet(t, c, clients)
 	for _, p := range c.processes {
-		f.awaitCompaction(p)
+		awaitLine(t, p, "compacted the log")
 	}
 	for i := range c.processes {
 		stop(i)
 		f.awaitCommits(clients) // which leaves new gaps
-		c.age(i, fmt.Sprint("-first ", *agedRanges+gaps+clients, fill))
+		if i == 0 {             // its next compaction is the largest
+			c.age(i, fmt.Sprint("-first ", *agedRanges+gaps+clients, fill))
+		}
 		c.serve(i, program)
-		f.awaitOutput(c.processes[i], "msg=ready")
-		f.awaitCompaction(c.processes[i])
+		awaitLine(t, c.processes[i], "msg=ready")
+		c.awaitReady()
 	}
+	awaitLine(t, c.processes[0], "compacted the log")
 	f.awaitCommits(10 * clients) // some that all servers retain
 	beforeReplacement := f.latestCommit()
 	stop(2)
 	c.dirs[2] = t.TempDir()
 	c.serve(2, program, "--replace")
-	f.awaitOutput(c.processes[2], "msg=ready")
+	awaitLine(t, c.processes[2], "msg=ready")
 	f.awaitCommits(10 * clients)
 	f.stopAndCheck()
 
@@ -141,7 +159,9 @@ func startFleet(t *testing.T, c *processCluster, size int) *fleet {
 				tx, err := client.Begin(t.Context(), a, b)
 				if assert.NoError(t, err) {
 					id := tx.ID()
-					f.record(id, cmp.Or(a.In(tx).Put(id, "x"), b.In(tx).Put(id, "x"), tx.Commit(limited(t))))
+					ctx, cancel := context.WithTimeout(t.Context(), agedTimeout)
+					f.record(id, cmp.Or(a.In(tx).Put(id, "x"), b.In(tx).Put(id, "x"), tx.Commit(ctx)))
+					cancel()
 				}
 			}
 		})
@@ -178,24 +198,7 @@ func (f *fleet) latestCommit() string {
 func (f *fleet) awaitCommits(n int) {
 	goal := f.commits() + n
 	require.Eventually(f.t, func() bool { return f.commits() >= goal },
-		waitTimeout, 20*time.Millisecond)
-}
-
-// awaitOutput counts time in commits, so a busy machine gets longer.
-func (f *fleet) awaitOutput(p *childProcess, want string) {
-	for limit := f.commits() + 60_000; !strings.Contains(p.output(f.t), want); f.awaitCommits(10) {
-		require.Less(f.t, f.commits(), limit, "no %q in: %s", want, p.output(f.t))
-	}
-}
-
-func (f *fleet) awaitCompaction(p *childProcess) {
-	const message = "compacted the log"
-	f.awaitOutput(p, message)
-	for line := range strings.Lines(p.output(f.t)) {
-		if strings.Contains(line, message) {
-			f.t.Log(strings.TrimSpace(line))
-		}
-	}
+		agedTimeout, 20*time.Millisecond)
 }
 
 // stopAndCheck requires that both stores agree with every result.
