@@ -66,3 +66,24 @@ func TestEachStepTakesEffectAtMostOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestNULFailsBeforeVote(t *testing.T) {
+	l := newLab(t)
+	require.ErrorContains(t, prepare(t, l.Client, "w", entry{Transfer: "\x00", Amount: -10}), "22P05")
+	l.requireAccount(100, 0)
+	require.NoError(t, prepare(t, l.Client, "x", entry{Transfer: `\u0000`, Amount: -10}))
+	require.NoError(t, l.CommitPrepared(limited(t), "x"))
+	l.requireAccount(90, 0)
+}
+
+// PgBouncer may need these modes.
+func TestFenceWorksWithoutPreparedStatements(t *testing.T) {
+	for _, mode := range []string{"exec", "simple_protocol"} {
+		l := newLabOn(t, postgresURL+"&default_query_exec_mode="+mode)
+		require.NoError(t, prepare(t, l.Client, "x", debit(10)), mode)
+		require.NoError(t, prepare(t, l.Client, "y", debit(20)), mode)
+		require.NoError(t, l.CommitPrepared(limited(t), "x"), mode)
+		require.NoError(t, l.RollbackPrepared(limited(t), "y"), mode)
+		l.requireAccount(90, 0)
+	}
+}

@@ -69,3 +69,10 @@ func TestUncertainResultIsNeitherSuccessNorRefusal(t *testing.T) {
 		require.Equal(t, want, status, err)
 	}
 }
+
+// The error of one copy of an order says nothing about an earlier copy.
+func TestFailedResubmissionDoesNotDenyOrder(t *testing.T) {
+	status, text := describe(txn.ErrAborted)
+	require.Equal(t, http.StatusServiceUnavailable, status)
+	require.Equal(t, "no result: resubmit with the same ID", text)
+}
