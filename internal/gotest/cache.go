@@ -54,10 +54,13 @@ func sumTree() (string, error) {
 }
 
 // sumPrograms hashes the names, sizes and times of the installed programs, so that an upgrade
-// counts too. Debian keeps servers out of PATH.
+// counts too. Debian and Homebrew keep servers out of PATH.
 func sumPrograms() string {
 	h := sha256.New()
-	servers := []string{"/usr/sbin", "/usr/lib/postgresql/*/bin"}
+	servers := []string{
+		"/usr/sbin", "/usr/lib/postgresql/*/bin",
+		"/opt/homebrew/opt/postgresql@*/bin", "/usr/local/opt/postgresql@*/bin",
+	}
 	for _, dir := range slices.Concat(filepath.SplitList(os.Getenv("PATH")), servers) {
 		programs, _ := filepath.Glob(filepath.Join(dir, "*")) // fails only for a malformed pattern
 		for _, program := range programs {

@@ -8,17 +8,6 @@ import (
 	"path/filepath"
 )
 
-// findInServersPath returns the path of a program in the directories of SERVERS_PATH, or "".
-func (s *Server) findInServersPath(name string) string {
-	for _, dir := range filepath.SplitList(s.path) {
-		path := filepath.Join(dir, name)
-		if _, err := os.Stat(path); err == nil {
-			return path
-		}
-	}
-	return ""
-}
-
 // isMySQL reports whether SERVERS_PATH selects MySQL. MariaDB may ship a mysqld too.
 func (s *Server) isMySQL() bool {
 	return s.kind == MariaDB && s.findInServersPath("mariadbd") == "" &&

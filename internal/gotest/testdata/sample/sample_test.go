@@ -20,7 +20,7 @@ func TestExits(t *testing.T) {
 func TestIsSlow(t *testing.T) { t.Skip("takes long") }
 
 func TestNeedsServer(t *testing.T) {
-	t.Skip("initdb is missing; install it, for example with: apt-get install postgresql")
+	t.Skip("initdb is missing; run apt-get install postgresql, or brew install postgresql@18")
 }
 
 func FuzzNothing(f *testing.F) { f.Fuzz(func(*testing.T, byte) {}) }
