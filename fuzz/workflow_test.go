@@ -6,6 +6,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -93,7 +94,7 @@ func workflow(t *testing.T, x *example) {
 		return printed
 	}
 
-	write(strings.ReplaceAll(read("go.mod"), "=> ../..", "=> "+root), "go.mod")
+	write(strings.ReplaceAll(read("go.mod"), "=> ../..", "=> "+strconv.Quote(root)), "go.mod")
 	write(read("go.sum"), "go.sum")
 	source := read(x.file + ".go")
 	for _, bug := range x.bugs {

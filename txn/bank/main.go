@@ -7,8 +7,10 @@
 //
 //	make bank
 //	cd txn && go run ./bank --rounds 200 --databases postgresql,postgresql
-//	cd txn && go run ./bank --servers 0  # last-resource mode
-//	cd txn && go run ./bank --mutant R08 # with a mutant of the core, which it must detect
+//	cd txn && go run ./bank --servers 0
+//	cd txn && go run ./bank --mutant R08
+//
+// --servers 0 selects last-resource mode. --mutant adds a bug to the core, which bank must detect.
 //
 // It starts its own PostgreSQL and MariaDB on loopback, so both must be installed.
 //
