@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/txn/internal/memstore"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -59,12 +61,14 @@ func startDecisionServices(b *testing.B) []*decisionService {
 	return all
 }
 
-// startServeProcesses decides by committing a transaction of two databases that do nothing.
+// startServeProcesses decides by committing an empty transaction of two stores in memory.
 func startServeProcesses(b *testing.B) *decisionService {
 	program := buildOps(b)
-	c, first, second := newProcessCluster(b), &quick{n: 1}, &quick{n: 2}
+	c := newProcessCluster(b)
+	stores := [2]*memstore.Store{memstore.New(), memstore.New()}
 	c.serveAll(program, program, program)
 	connect := func() decider {
+		first, second := NewResource(1, stores[0]), NewResource(2, stores[1])
 		client := c.open(longTimeouts, first, second)
 		return func(ctx context.Context) error {
 			tx, err := client.Begin(ctx, first, second)
