@@ -18,7 +18,7 @@ func (s *databases) collectDecisionRecord(i int, m *core.Message) {
 	var prepared core.Set
 	for rm := uint8(1); rm < last; rm++ {
 		switch b := &s.banks[rm-1]; {
-		case !m.Members.Has(rm):
+		case !m.Members.Has(rm): // not a participant
 		case b.Holds(m.Tx):
 			prepared = prepared.With(rm)
 		case !b.IsOver(m.Tx):

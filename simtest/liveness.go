@@ -177,7 +177,7 @@ func (w *World) checkProgress() (rule, text string) {
 	defer w.mu.Unlock()
 	for _, c := range w.clients {
 		switch p := &c.progress; {
-		case p.Calls == 0, p.lastSuccess >= healed:
+		case p.Calls == 0, p.lastSuccess >= healed: // the client is idle, or has recovered
 		case p.Successes == 0 && isFaultFree:
 			return ruleSetup, fmt.Sprintf("every operation of %s failed without any fault: %v\n%s",
 				c.Name, p.lastErr, w.addressRemedy())
@@ -195,7 +195,7 @@ func (w *World) checkProgress() (rule, text string) {
 	for _, name := range slices.SortedFunc(maps.Keys(w.operations), byText) {
 		p := w.operations[name]
 		switch failures, spent := p.failuresSince(healed); {
-		case slices.Contains(w.options.MayFail, name.name):
+		case slices.Contains(w.options.MayFail, name.name): // the options exempt this operation
 		case p.Successes == 0 && isFaultFree && (name.key == "" || p.Calls >= minFailures):
 			return ruleSetup, fmt.Sprintf("operation %q failed in all %d calls without any fault: %v\n%s",
 				name, p.Calls, p.lastErr, w.addressRemedy())
@@ -217,7 +217,7 @@ func (w *World) stuckClients() string {
 	var all []string
 	for _, c := range w.clients {
 		switch {
-		case c.returned:
+		case c.returned: // it is not stuck
 		case c.round == 0 || c.sawEnd:
 			all = append(all, c.Name+" is still running: it must call Next, and return when that is false")
 		default:

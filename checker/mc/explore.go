@@ -160,7 +160,7 @@ func (e *explorer[S, A]) done() bool {
 	case !e.o.Continue && e.violated():
 		r.Limit = NoLimit
 		return true
-	case r.Limit == Stopped:
+	case r.Limit == Stopped: // the caller's stop takes precedence over the limits
 	case r.Distinct >= e.o.MaxStates:
 		r.Limit = LimitStates
 	case r.Bytes >= e.o.MaxBytes:

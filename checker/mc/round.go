@@ -217,7 +217,7 @@ func (e *explorer[S, A]) listUndecided() {
 	e.states, e.steps = e.states[:0], e.steps[:0]
 	for p := range e.ps {
 		switch {
-		case e.results[p].ok:
+		case e.results[p].ok: // an earlier round has decided it
 		case e.ps[p].Kind == AlwaysStep:
 			e.steps = append(e.steps, p)
 		default:
@@ -352,7 +352,7 @@ func (e *explorer[S, A]) addNew(cs []chunk[S, A]) {
 func (e *explorer[S, A]) checkState(c *chunk[S, A], s S, number uint64) {
 	for _, p := range e.states {
 		switch {
-		case c.found[p].ok:
+		case c.found[p].ok: // the chunk keeps its first finding
 		case e.ps[p].Kind == Sometimes:
 			if e.ps[p].Goal(s) {
 				c.found[p] = found{ok: true, at: number}

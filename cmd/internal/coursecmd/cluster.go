@@ -111,7 +111,7 @@ func (f *clusterFlags) complete(cmd *cobra.Command) (err error) {
 		{"leaders", most.Leaders, &c.Sizes.Leaders},
 	} {
 		switch {
-		case role.most > 0:
+		case role.most > 0: // the protocol has this role, so the count stays
 		case cmd.Flags().Changed(role.flag) && *role.count != 0:
 			return fmt.Errorf("%s has no %s", f.protocol, role.flag)
 		default:

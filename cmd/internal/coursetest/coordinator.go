@@ -306,6 +306,7 @@ func (o *peers) outcome(h *message) error {
 	case slices.Contains([]string{"do_commit", "have_committed"}, h.Type), h.Outcome == "committed":
 		committed = true
 	case slices.Contains([]string{"do_abort", "have_aborted"}, h.Type), h.Outcome == "aborted":
+		// committed stays false.
 	default:
 		return nil
 	}

@@ -57,7 +57,7 @@ func (o *peers) take(h *message) error {
 	switch {
 	case slices.Contains(all, h.src) && !o.outside:
 		o.inside, o.asked = true, nil
-	case o.inside || !slices.Contains(all, h.dest):
+	case o.inside || !slices.Contains(all, h.dest): // no simulated peer receives this line
 	default:
 		t := o.txn(h)
 		if h.Type == "prepare" || h.Type == "accept" {
@@ -194,7 +194,7 @@ func (o *peers) answer(q *peerRequest) {
 			kind = "can_commit_no"
 		}
 		fields["participant"] = q.dest
-	case i == nil:
+	case i == nil: // the remaining requests need a known instance
 	case q.Type == "prepare":
 		if t.same && !t.met {
 			t.met = true

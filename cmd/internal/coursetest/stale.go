@@ -43,7 +43,7 @@ func (s *staleScript) controls(h *message) bool {
 // observe learns the proposal numbers from a request.
 func (s *staleScript) observe(h *message, timeout time.Duration) {
 	switch {
-	case !s.controls(h):
+	case !s.controls(h): // the script does not cover this request
 	case s.first == 0:
 		s.first = h.Proposal
 	case s.second == 0 && h.Proposal > s.first+1: // the competing proposer has first+1
@@ -91,7 +91,7 @@ func (s *staleScript) isComplete(t *txn) bool {
 // deliver sends or holds the response to a request.
 func (s *staleScript) deliver(q *peerRequest, send func()) {
 	switch {
-	case !s.controls(q.message):
+	case !s.controls(q.message): // sent at once, below
 	case q.Proposal == s.first && q.dest == s.late:
 		s.held = append(s.held, send)
 		return
@@ -119,7 +119,7 @@ func (s *staleScript) release() {
 func (s *staleScript) remark(t *txn, isViolated bool) string {
 	const remedy = ": compare the proposal_id of each response with the current proposal"
 	switch {
-	case s == nil || !s.isDelivered:
+	case s == nil || !s.isDelivered: // the program got no stale response
 	case isViolated:
 		return "before the violation, it received " + s.response + " for an older proposal" + remedy
 	case s.response == "rejected" && t.instances[scriptedParticipant()].newest > s.second:

@@ -95,7 +95,7 @@ func decompress(compressed io.ReadCloser) (*decompressor, error) {
 	u := &decompressor{Reader: in, close: []func() error{compressed.Close}}
 	for _, p := range formats {
 		switch {
-		case !strings.HasPrefix(string(magic), p.magic):
+		case !strings.HasPrefix(string(magic), p.magic): // not this format
 		case p.program != "":
 			return u, u.run(p.program)
 		case p.name == "zip":

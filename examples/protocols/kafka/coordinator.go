@@ -78,7 +78,7 @@ func (c *coordinator) onTail(tx *protocol.Tx, t tail) {
 // advance serves the request if it can, and then sends whatever awaits a response.
 func (c *coordinator) advance(tx *protocol.Tx) {
 	switch {
-	case c.pending.Type != core.NoMsg:
+	case c.pending.Type != core.NoMsg: // a request waits until the pending write completes
 	case c.request.Type == msgAdd.Type:
 		c.addPartition(tx, msgAdd.Body(c.request))
 	case c.request.Type == msgEnd.Type:

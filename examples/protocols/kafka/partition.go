@@ -92,7 +92,7 @@ func (b *batch) append(tx *protocol.Tx, p *partition, vote core.Value) {
 	switch {
 	case b.outcome != core.NoValue:
 		tx.Send(tx.Database(), core.Message{Type: core.OutcomeMsg(b.outcome)})
-	case b.open:
+	case b.open: // a repeated vote appends nothing
 	case vote == core.Aborted || !b.verified || b.epoch < p.epoch:
 		b.end(tx, core.Aborted)
 		tx.Send(theProducer, msgAck.With(ack{core.Aborted}))

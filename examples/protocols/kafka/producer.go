@@ -28,7 +28,7 @@ func (p *producer) OnMessage(tx *protocol.Tx, m core.Message) {
 	case m.Type == core.MsgRequest:
 		p.queued = true
 		beginNext(tx)
-	case !p.active:
+	case !p.active: // only the active transaction expects responses
 	case m.Type == msgAdded.Type:
 		if id := msgAdded.Body(m).partition; !p.added.Has(id) {
 			p.added = p.added.With(id)

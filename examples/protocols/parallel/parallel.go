@@ -197,7 +197,7 @@ func (p *process) stepRecord(m *core.Message, t *state, out *core.Output) {
 // stepGateway coordinates a transaction.
 func (p *process) stepGateway(m *core.Message, t *state, out *core.Output) {
 	switch {
-	case t.outcome != core.NoValue && m.Type == msgStaged:
+	case t.outcome != core.NoValue && m.Type == msgStaged: // a late acknowledgment needs no response
 	case t.outcome != core.NoValue:
 		p.send(&out.Send, core.OutcomeMsg(t.outcome), m.From, t)
 	case m.Type == core.MsgQuery && p.isOnePhase(t):

@@ -15,7 +15,7 @@ func (Protocol) Invariant(machines []core.Machine) error {
 		switch other := commitTS[tx.ID()]; {
 		case k.skipped:
 			return fmt.Errorf("a read in %v missed the committed %v", tx.Self(), tx.ID())
-		case k.outcome != core.Committed:
+		case k.outcome != core.Committed: // only a commit has a timestamp to check
 		case k.commitTS <= k.lastRead:
 			return fmt.Errorf("%v commits at %d, but a read in %v at %d missed it",
 				tx.ID(), k.commitTS, tx.Self(), k.lastRead)

@@ -200,7 +200,7 @@ func (s step) coordinate(m *core.Message) {
 		s.arm(core.TimerTakeOver, core.RM, s.members)
 	case m.Type == msgInquire && (s.ended || !s.begun), m.Type == core.MsgRequest && s.ended:
 		s.send(core.OutcomeMsg(s.presumed), m.From)
-	case s.ended || !s.begun:
+	case s.ended || !s.begun: // no open transaction awaits this message
 	case m.Type == msgAck:
 		if s.acks = s.acks.With(m.From.ID); s.acks == s.members { // PR3
 			s.end()

@@ -13,7 +13,7 @@ func parseReasons(text string) (map[string]string, error) {
 	findings := map[string]string{}
 	for i, line := range strings.Split(text, "\n") {
 		switch cells := strings.Split(strings.TrimSpace(line), "\t"); {
-		case cells[0] == "" || cells[0][0] == '#':
+		case cells[0] == "" || cells[0][0] == '#': // a blank line or a comment
 		case len(cells) != 3:
 			return nil, fmt.Errorf("reasons.tsv:%d: want a mutant, a finding and a reason, with tabs", i+1)
 		default:

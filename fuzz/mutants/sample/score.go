@@ -60,7 +60,7 @@ func (s *sample) record(m mutant, line, killer string, err error) {
 	defer s.mu.Unlock()
 	s.running--
 	switch {
-	case errors.Is(err, errBuild):
+	case errors.Is(err, errBuild): // a mutant that does not compile is not counted
 	case err != nil:
 		s.err = fmt.Errorf("%s: %w", m.position(), err)
 	case killer == "":

@@ -46,7 +46,7 @@ func (e *election) OnMessage(shared *protocol.Tx, m core.Message) {
 	shared.Disarm(core.TimerRetry)
 	for tx := range shared.Transactions() {
 		switch c := tx.State().(*coordinator); {
-		case c.outcome != core.NoValue:
+		case c.outcome != core.NoValue: // a decision outlasts the term
 		case c.CommitsLate && e.term > 1:
 			c.decide(tx, core.Committed)
 		default:

@@ -30,7 +30,7 @@ func hint(h *search.History, stuck int) string {
 			wrote = next
 		}
 		switch {
-		case other.Key != c.Key || other.F == "read" || other == c:
+		case other.Key != c.Key || other.F == "read" || other == c: // Not another write of this key.
 		case events.SameJSON(wrote, saw) && other.Outcome != events.Fail:
 			return ""
 		case events.SameJSON(wrote, saw):

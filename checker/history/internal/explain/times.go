@@ -14,7 +14,7 @@ func (r *Report) describe(h *search.History, id int) string {
 	switch other, known := r.Times[text]; {
 	case known && other != interval: // Two operations on one line have the same description.
 		r.Times[text] = ""
-	case interval == "":
+	case interval == "": // The operation has no times.
 	case r.Times == nil:
 		r.Times = map[string]string{text: interval}
 	default:

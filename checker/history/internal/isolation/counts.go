@@ -236,6 +236,7 @@ func (s *counter) pair(a, b int32) {
 	}
 	switch {
 	case missedByX == 0 || missedByY == 0:
+		// The anomalies below need each to miss a write of the other.
 	case common(x.writes, y.writes) == 0:
 		s.counts[WriteSkew].Chances++
 	case slices.ContainsFunc(x.writes, func(w touch) bool {

@@ -62,7 +62,7 @@ func (l *Loader) checkIndependent(c *Call, op workloads.Op) {
 		return
 	case resultHasKey && resultKey == key:
 		op.Output = output
-	case op.End != workloads.OK:
+	case op.End != workloads.OK: // Only a success has a result to check.
 	case op.F == "echo", observes(op.F) && bytes.HasPrefix(op.Output, []byte("[")):
 		set.reject(events.Errorf(int(op.Ended), "the result of %s must be [key value], with the key "+
 			"of line %d", op.F, c.Line))

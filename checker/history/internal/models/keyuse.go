@@ -25,7 +25,7 @@ type keyUse struct {
 // noteUnsplit records an invocation of a register in a request log, where a list is a value.
 func (k *keyUse) noteUnsplit(c *Call, isPair bool) {
 	switch {
-	case c.F != "write":
+	case c.F != "write": // Only a write shows the shape of the values.
 	case isPair && c.Key == "":
 		k.pairs++
 	default:

@@ -205,7 +205,7 @@ func (w *pairings) assignIndeterminate(h *search.History) explanation {
 			lost[cell] = append(lost[cell], o)
 		case e == none && !m.IsReturn:
 			out = o
-		case e == none:
+		case e == none: // Its invocation has been handled above.
 		case o == w.all[e].enqueue && !m.IsReturn:
 			out = w.all[e].dequeue
 		case o == w.all[e].enqueue && w.all[e].dequeue == nil && shown[cell] != nil:

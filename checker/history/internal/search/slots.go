@@ -41,7 +41,7 @@ func (h *History) withSharedCells() *History {
 			switch c := in.Cell; {
 			case m.IsReturn && ends[c] == m.Time && !retired[c]:
 				retired[c], free = true, append(free, c)
-			case slots[c] >= 0:
+			case slots[c] >= 0: // The cell has its slot already.
 			case len(free) == 0:
 				slots[c], initial = int32(len(initial)), append(initial, h.Initial[c])
 			default:

@@ -115,7 +115,7 @@ func (a *delivery) missing(r read, has func(*deliveryState) bool) {
 	for i := range a.of {
 		v := &a.of[i]
 		switch {
-		case v.known == 0 || v.known > r.call:
+		case v.known == 0 || v.known > r.call: // The read need not contain it.
 		case !v.tried:
 			if !v.early && !has(v) {
 				v.early = true
@@ -185,7 +185,7 @@ func (a *delivery) Result() Result {
 		}
 	}
 	switch {
-	case arrived:
+	case arrived: // The check is not vacuous.
 	case !acked:
 		return unknown("no value was acknowledged, so none had to be delivered")
 	default:

@@ -40,7 +40,7 @@ func (s *finalSet) Add(op *Op) error {
 		if op.End == OK && e.acked == 0 {
 			e.acked, e.line = op.Return, op.Ended
 		}
-	case op.End != OK:
+	case op.End != OK: // An unsuccessful read shows nothing.
 	case isNull(op.Output):
 		s.null = op.Ended
 	case op.Output[0] != '[':
@@ -76,7 +76,7 @@ func (s *finalSet) Result() Result {
 		case has && !e.tried:
 			wrong.add("The final read, of line %d, contains %s, which no client added.", s.last.ended,
 				s.values.text(i))
-		case e.acked == 0:
+		case e.acked == 0: // An unacknowledged value may be present or absent.
 		case e.acked > s.last.call:
 			later++
 		default:

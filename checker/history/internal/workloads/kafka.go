@@ -73,7 +73,7 @@ func (k *kafka) Add(op *Op) error {
 	}
 	var err error
 	switch {
-	case op.F == "crash", op.F == "debug-topic-partitions":
+	case op.F == "crash", op.F == "debug-topic-partitions": // These neither send nor poll.
 	case op.F != "assign" && op.F != "subscribe":
 		err = k.steps(c, op)
 	case op.End == OK:

@@ -111,7 +111,7 @@ func (l *log) check(wrong *findings) (unseen, seen int) {
 				l.name, m.asked)
 		case m.polled > 0:
 			seen++
-		case m.end != OK:
+		case m.end != OK: // An unacknowledged message may be lost.
 		case m.placed > 0 && m.offset < l.top.offset:
 			wrong.add("Lost write: line %d sent %s to offset %d of key %s, but no client polled it, "+
 				"although line %d polled offset %d.", m.asked, text, m.offset, l.name, l.top.line, l.top.offset)
