@@ -56,6 +56,33 @@ func runSteps(t *testing.T, h *Host, steps string) {
 	}
 }
 
+func contents(s *fileSystem) string {
+	return strings.Join(append(dump("", s.root), dump("", s.logs)...), " ")
+}
+
+func statesAfterCrash(s *fileSystem) []string {
+	states := map[string]bool{}
+	for seed := range uint64(300) {
+		states[contents(s.afterCrash(rand.New(rand.NewPCG(seed, 0))))] = true
+	}
+	return slices.Sorted(maps.Keys(states))
+}
+
+func TestExitKeepsUnsyncedWrites(t *testing.T) {
+	for seed := range uint64(10) {
+		simulate(t, seed, nil, func(t *testing.T, w *World) {
+			h := idle(w, "a")
+			runSteps(t, h, "append a xy; log z")
+			h.Exit(time.Second)
+			time.Sleep(2 * time.Second)
+			next := w.host("a")
+			require.Equal(t, 2, next.Life)
+			require.Equal(t, "a=xy log=z", contents(next.fs))
+			require.Empty(t, next.DataLoss())
+		})
+	}
+}
+
 // TestStatesAfterCrash lists every state that a crash can leave. No other may occur.
 func TestStatesAfterCrash(t *testing.T) {
 	const old = "append a 1; sync a; sync .; "
@@ -80,12 +107,13 @@ func TestStatesAfterCrash(t *testing.T) {
 		simulate(t, 1, nil, func(t *testing.T, w *World) {
 			h := idle(w, "a")
 			runSteps(t, h, steps)
-			states := map[string]bool{}
-			for seed := range uint64(300) {
-				next := h.fs.afterCrash(rand.New(rand.NewPCG(seed, 0)))
-				states[strings.Join(append(dump("", next.root), dump("", next.logs)...), " ")] = true
-			}
-			require.Equal(t, want, slices.Sorted(maps.Keys(states)), steps)
+			require.Equal(t, want, statesAfterCrash(h.fs), steps)
+
+			// An exit loses nothing, makes nothing durable, and shares nothing with the old disk.
+			written, exited := contents(h.fs), h.fs.afterExit()
+			runSteps(t, h, "replace a late; sync a; sync .; log late")
+			require.Equal(t, written, contents(exited), steps)
+			require.Equal(t, want, statesAfterCrash(exited), steps)
 		})
 	}
 }
