@@ -11,8 +11,9 @@ import (
 // omitted and none succeeds, the log looks like one in which all succeed.
 type conditionals struct {
 	f        string
-	presumed int  // How many count as successful without an answer.
-	answered bool // Some have an answer.
+	presumed int     // How many count as successful without an answer.
+	answered bool    // Some have an answer.
+	unused   *column // A return code that may hold the answers, or nil.
 }
 
 // note adds the completion e of an operation f.
@@ -27,6 +28,9 @@ func (u *conditionals) note(r *row, f string, e *events.Event) {
 		slices.ContainsFunc(r.cells, func(c cell) bool { return c.answers(f) && c.confirms[f] })
 	u.f = f
 	u.presumed++
+	if u.unused == nil {
+		u.unused = firstOf(r.cells, cell.mayReturnTrue).column
+	}
 }
 
 // typeAnswers reports whether an event has the type ok and no status. In a canonical history, that
@@ -38,7 +42,10 @@ func (u *conditionals) caveat() string {
 	if u.answered || u.presumed == 0 {
 		return ""
 	}
-	return fmt.Sprintf("No %s has an answer, so %d counted as successful. "+
-		"If the log omits false, give each that failed the status %q.", u.f, u.presumed,
+	text := fmt.Sprintf("No %s has an answer, so %d counted as successful. ", u.f, u.presumed)
+	if c := u.unused; c != nil {
+		text += fmt.Sprintf("Pass %s if %v is the answer. ", c.as(answerRoleOf(u.f)), c)
+	}
+	return text + fmt.Sprintf("If the log omits false, give each that failed the status %q.",
 		outcomeAdvice[negativeAnswer(u.f)].meaning)
 }

@@ -17,6 +17,7 @@ type survey struct {
 	losses      bool      // Some row reports a lost response.
 	silentWrite bool      // Some write has no outcome, although it cannot answer no.
 	wroteDash   bool      // Some operation writes a dash.
+	locks       lockNames
 }
 
 // A spelling is what the survey knows about one kind of operation.
@@ -36,6 +37,7 @@ func (s *survey) kind(f string) *spelling { return &s.kinds[operations[f]] }
 
 // note adds a row that completes the operation f.
 func (s *survey) note(r *row, f string) {
+	s.locks.note(r, f)
 	worst, kind := blank, s.kind(f)
 	filled := 0
 	for _, c := range r.cells {
