@@ -187,6 +187,13 @@ type participant struct {
 }
 
 func (p *participant) OnMessage(tx *protocol.Tx, m core.Message) {
+	p.handle(tx, m)
+	if p.vote == core.NoValue {
+		tx.Forget()
+	}
+}
+
+func (p *participant) handle(tx *protocol.Tx, m core.Message) {
 	coordinator := tx.Layout().Coordinator(0)
 	switch t := m.Type; {
 	case t == msgTooLate, t == core.MsgFound && p.LosesCommit && tx.Members().Len() == 1:
@@ -205,9 +212,6 @@ func (p *participant) OnMessage(tx *protocol.Tx, m core.Message) {
 		}
 	case t == msgEcho:
 		echo(tx, m.From, m.Low)
-	}
-	if p.vote == core.NoValue {
-		tx.Forget()
 	}
 }
 

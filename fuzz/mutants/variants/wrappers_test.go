@@ -57,7 +57,7 @@ func TestWrappedInvariantIsChecked(t *testing.T) {
 func TestWrapperChangesNoRun(t *testing.T) {
 	for _, p := range append(fuzz.Protocols(), paxoscommit.Protocol{Faster: true, Keep: 3}) {
 		var reports [2]*fuzz.Report
-		for i, p := range []core.Protocol{p, wrapper{p}} {
+		for i, p := range []core.Protocol{p, forbidding{wrapper{p}, allPolicies}} {
 			c := fuzz.Campaign{Runs: 200, Workers: 1, KeepGoing: true}
 			c.Protocol, c.Faults = p, faults
 			r, err := c.Run(t.Context())
