@@ -25,7 +25,12 @@ func (Protocol) Limits() (least, most core.Sizes) {
 }
 
 // Assumptions says that the log stores results, and not the votes of Paxos Commit.
-func (Protocol) Assumptions() core.Assumptions { return core.Assumptions{OwnCommitRule: true} }
+func (Protocol) Assumptions() core.Assumptions {
+	return core.Assumptions{
+		OwnCommitRule: true,
+		Forbids:       core.ConcurrentAborts | core.OrderAborts | core.EndlessTimers,
+	}
+}
 
 // New implements core.Protocol.
 func (Protocol) New() core.Machine {

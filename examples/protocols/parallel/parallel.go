@@ -52,7 +52,10 @@ func (Protocol) Options() []string { return []string{optOnePhase: "one-phase"} }
 
 // Assumptions declares that acc1 is not a Paxos acceptor, and that the gateway keeps no log.
 func (Protocol) Assumptions() core.Assumptions {
-	return core.Assumptions{OwnCommitRule: true, StatelessCoordinator: true}
+	return core.Assumptions{
+		OwnCommitRule: true, StatelessCoordinator: true,
+		Forbids: core.ConcurrentAborts | core.OrderAborts | core.EndlessTimers,
+	}
 }
 
 // Limits returns the minimum and maximum number of each role.

@@ -25,7 +25,10 @@ func (Protocol) Limits() (least, most core.Sizes) {
 
 // Assumptions says that the decision is in the regions, and that the oracle stores no votes.
 func (Protocol) Assumptions() core.Assumptions {
-	return core.Assumptions{StatelessCoordinator: true, OwnCommitRule: true}
+	return core.Assumptions{
+		StatelessCoordinator: true, OwnCommitRule: true,
+		Forbids: core.ConcurrentAborts | core.OrderAborts | core.EndlessTimers,
+	}
 }
 
 // New implements core.Protocol.

@@ -49,6 +49,11 @@ func (p Protocol) Validate(l *core.Layout) error {
 	return l.Suits(p)
 }
 
+// Assumptions makes failures of the behaviors that only other designs intend.
+func (Protocol) Assumptions() core.Assumptions {
+	return core.Assumptions{Forbids: core.ConcurrentAborts | core.OrderAborts | core.EndlessTimers}
+}
+
 // New implements core.Protocol.
 func (p Protocol) New() core.Machine {
 	if p.Commit {
