@@ -180,7 +180,8 @@ func (s loggedStore) run(r *rand.Rand) (ops []loggedOp) {
 	for i := range ops {
 		op, seen := &ops[i], state
 		op.f, op.outcome = cmp.Or(op.f, oneOf(r, s.ops...)), "ok"
-		if bug < 2 && r.IntN(4) == 0 {
+		isSpared := op.f == "add" && losses == 0 // Then only the wrong read itself shows the bug.
+		if bug < 2 && r.IntN(4) == 0 && !isSpared {
 			seen = [][]int{previous, nil}[bug]
 		}
 		next := s.apply(op, slices.Clone(seen), firstFresh+i)
