@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"math"
+	"slices"
 	"testing"
 
 	"paxoscommit/core"
@@ -149,6 +150,7 @@ func TestSetHoldsOneTo64(t *testing.T) {
 	require.Equal(t, 64, core.FullSet(64).Len())
 	s := core.SetOf(1, 33, 64)
 	require.Equal(t, "1,33,64", s.String())
+	require.Equal(t, []uint8{1, 33, 64}, slices.Collect(s.All()))
 	require.True(t, s.Has(64))
 	require.False(t, s.Has(2))
 	require.False(t, s.Has(0))
