@@ -93,3 +93,23 @@ func TestPortabilityCheckRejectsOnlyUnportableCommands(t *testing.T) {
 		require.Empty(t, portabilityFaults(c.good), c.good)
 	}
 }
+
+// A checkout's path may contain a space.
+func TestRecipesQuoteCheckoutPath(t *testing.T) {
+	quoted := regexp.MustCompile(`'[^']*'|"[^"]*"`)
+	for line := range strings.Lines(read(t, "../Makefile")) {
+		if strings.HasPrefix(line, "\t") {
+			require.NotContains(t, quoted.ReplaceAllString(line, ""), "$(CURDIR)", line)
+		}
+	}
+}
+
+// The reader's own proxy may be the only one that their network allows.
+func TestInstallationKeepsReadersProxy(t *testing.T) {
+	settings := regexp.MustCompile("GOPROXY=[^`\n]*").
+		FindAllString(read(t, "reference/install.md"), -1)
+	require.NotEmpty(t, settings)
+	for _, setting := range settings {
+		require.Contains(t, setting, "$(go env GOPROXY)")
+	}
+}
