@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	participants core.Set = 0b11
-	perSync               = 1000 // transactions
+	participants = core.Set(0b11)
+	perSync      = 1000 // transactions
 )
 
 // history lets a real acceptor write a transaction log.
