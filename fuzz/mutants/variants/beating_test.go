@@ -18,6 +18,7 @@ type beating struct {
 	resendsEvery int  // beats, the coordinator repeats the outcomes
 	hasSecond    bool // another shared timer is never disarmed
 	leaksFound   bool // a participant keeps each transaction that its database has reported
+	ignoresLate  bool // the coordinator does not answer a vote that follows its decision
 }
 
 var (
@@ -77,7 +78,10 @@ func (h *heart) OnTimer(shared *protocol.Tx, kind core.TimerKind) {
 type beatingTM struct{ coordinator }
 
 func (c *beatingTM) OnMessage(tx *protocol.Tx, m core.Message) {
-	startHeart(tx)
+	h := startHeart(tx)
+	if h.ignoresLate && m.Type == core.MsgVote && c.outcome != core.NoValue {
+		return
+	}
 	c.coordinator.OnMessage(tx, m)
 }
 
