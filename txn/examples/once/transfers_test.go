@@ -5,10 +5,12 @@ package once_test
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"paxoscommit/txn"
@@ -41,12 +43,17 @@ func newBank(t *testing.T, changes ...func(*txn.Config)) *bank {
 // post requires a status, and returns the response's body.
 func (b *bank) post(status int, customer int64, key, amount string) string {
 	b.t.Helper()
-	r := httptest.NewRequest(http.MethodPost, "/transfers", strings.NewReader("amount="+amount))
+	return b.postBody(status, customer, key, strings.NewReader("amount="+amount))
+}
+
+func (b *bank) postBody(status int, customer int64, key string, body io.Reader) string {
+	b.t.Helper()
+	r := httptest.NewRequest(http.MethodPost, "/transfers", body)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Idempotency-Key", key)
 	w := httptest.NewRecorder()
 	b.handler.Transfer(customer, w, r)
-	require.Equal(b.t, status, w.Code, "amount %q: %s", amount, w.Body)
+	require.Equal(b.t, status, w.Code, w.Body.String())
 	return w.Body.String()
 }
 
@@ -74,11 +81,24 @@ func TestTransferAnswersEachResult(t *testing.T) {
 	b.requireMoved(25)
 }
 
+func TestBrokenUploadAsksForRetry(t *testing.T) {
+	b := newBank(t)
+	first := b.post(http.StatusOK, 1, "a", "10")
+	for _, received := range []string{"", "amount=1"} {
+		body := io.MultiReader(strings.NewReader(received), iotest.ErrReader(io.ErrUnexpectedEOF))
+		require.Contains(t, b.postBody(http.StatusServiceUnavailable, 1, "a", body), "again")
+	}
+	require.Equal(t, first, b.post(http.StatusOK, 1, "a", "10"))
+	b.requireMoved(10)
+}
+
 func TestInvalidTransferIsClientError(t *testing.T) {
 	b := newBank(t)
 	for _, amount := range []string{"", "0", "-1", "1.5", "x", "1000000001", "99999999999999999999"} {
 		require.Contains(t, b.post(http.StatusBadRequest, 1, "a", amount), "invalid amount")
 	}
+	require.Contains(t, b.post(http.StatusBadRequest, 1, "a", "%zz"), "invalid body")
+	b.post(http.StatusRequestEntityTooLarge, 1, "a", strings.Repeat("1", 1<<20))
 	longest := strings.Repeat("k", 255)
 	for _, key := range []string{"", longest + "k"} {
 		require.Contains(t, b.post(http.StatusBadRequest, 1, key, "1"), "invalid Idempotency-Key")

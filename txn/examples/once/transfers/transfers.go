@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"strconv"
 	"time"
 
@@ -23,9 +25,10 @@ const (
 )
 
 const (
-	maxKeyBytes = 255
-	maxAmount   = 1_000_000_000
-	timeout     = 30 * time.Second
+	maxKeyBytes  = 255
+	maxBodyBytes = 4096
+	maxAmount    = 1_000_000_000
+	timeout      = 30 * time.Second
 )
 
 // Bank keeps wallets in MariaDB, and deposits in PostgreSQL.
@@ -45,7 +48,18 @@ type deposit struct {
 // Transfer serves POST /transfers for an authenticated customer. It moves an amount from the
 // customer's wallet to a new deposit.
 func (b *Bank) Transfer(customer int64, w http.ResponseWriter, r *http.Request) {
-	key, amount, err := parseTransfer(r)
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
+	if errors.As(err, new(*http.MaxBytesError)) {
+		http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
+		return
+	}
+	if err != nil {
+		// A broken upload is not an invalid request: an earlier copy may have committed.
+		// PostFormValue would hide this error.
+		http.Error(w, "send the request again with the same key", http.StatusServiceUnavailable)
+		return
+	}
+	key, amount, err := parseTransfer(r.Header, body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
@@ -85,12 +99,16 @@ func (b *Bank) Transfer(customer int64, w http.ResponseWriter, r *http.Request) 
 
 // parseTransfer returns the key and the amount of a request. It must reject every value that a
 // database would reject, or the customer would be told to send that value again forever.
-func parseTransfer(r *http.Request) (key string, amount int64, err error) {
-	key = r.Header.Get("Idempotency-Key")
+func parseTransfer(header http.Header, body []byte) (key string, amount int64, err error) {
+	key = header.Get("Idempotency-Key")
 	if key == "" || len(key) > maxKeyBytes {
 		return "", 0, fmt.Errorf("invalid Idempotency-Key: want 1 to %d bytes", maxKeyBytes)
 	}
-	amount, err = strconv.ParseInt(r.PostFormValue("amount"), 10, 64)
+	form, err := url.ParseQuery(string(body))
+	if err != nil {
+		return "", 0, fmt.Errorf("invalid body: want a URL-encoded form: %w", err)
+	}
+	amount, err = strconv.ParseInt(form.Get("amount"), 10, 64)
 	if err != nil || amount < 1 || amount > maxAmount {
 		return "", 0, fmt.Errorf("invalid amount: want an integer from 1 to %d", maxAmount)
 	}
