@@ -94,7 +94,7 @@ func createDatabase(t *testing.T, s *testdb.Server, driver string) address {
 	if driver == maria {
 		// With these options an unchanged row counts as affected, and the local time is not UTC.
 		const options = "clientFoundRows=true&time_zone='-11:00'"
-		a.URL = fmt.Sprintf("root@tcp(%s)/%s?%s", s.Address(), name, options)
+		a.URL = fmt.Sprintf("root@tcp(%s)/%s?parseTime=true&%s", s.Address(), name, options)
 		schema = once.MariaSchema
 	}
 	db := a.open(t)
@@ -190,7 +190,7 @@ type replica struct {
 
 // open starts a replica. Unless a change shortens its Grace, it recovers nothing during a test.
 func (c cluster) open(t *testing.T, changes ...func(*txn.Config)) *replica {
-	r := &replica{t: t}
+	r := &replica{Executor: once.Executor{Retention: time.Hour}, t: t}
 	for i, a := range c.Databases {
 		r.admin = append(r.admin, a.open(t))
 		switch a.Driver {
@@ -288,13 +288,14 @@ func (r *replica) requireLedgers(entries ...string) {
 func (r *replica) copyRow(tx string, from, to int) {
 	var id, digest, response []byte
 	var verdict string
+	var expires time.Time
 	require.NoError(r.t, r.admin[from].QueryRowContext(limited(r.t),
-		"select id, digest, verdict, response from requests where tx = '"+tx+"'",
-	).Scan(&id, &digest, &verdict, &response))
-	values := "($1, $2, $3, $4, $5)"
+		"select id, digest, verdict, response, expires from requests where tx = '"+tx+"'",
+	).Scan(&id, &digest, &verdict, &response, &expires))
+	values := "($1, $2, $3, $4, $5, $6)"
 	if _, isMaria := r.Databases[to].(*txn.MariaSQL); isMaria {
-		values = "(?, ?, ?, ?, ?)"
+		values = "(?, ?, ?, ?, ?, ?)"
 	}
-	const insert = "insert into requests (id, digest, verdict, response, tx) values "
-	execute(r.t, r.admin[to], insert+values, id, digest, verdict, response, tx)
+	const insert = "insert into requests (id, digest, verdict, response, tx, expires) values "
+	execute(r.t, r.admin[to], insert+values, id, digest, verdict, response, tx, expires)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"time"
 
 	"paxoscommit/txn"
 )
@@ -17,11 +18,11 @@ create table requests (
 	verdict  text not null default 'pending',
 	response bytea,
 	tx       text,
-	created  timestamptz not null default now()
+	expires  timestamptz not null
 );
-create index on requests (created);`
+create index on requests (expires);`
 
-// MariaSchema creates the table in MariaDB or MySQL. The column created is in UTC, so that the time
+// MariaSchema creates the table in MariaDB or MySQL. The column expires is in UTC, so that the time
 // zone of a session cannot make Purge delete a row early. mariaSQL explains the column seen.
 const MariaSchema = `
 create table requests (
@@ -30,16 +31,17 @@ create table requests (
 	verdict  varchar(8) not null default 'pending',
 	response longblob,
 	tx       text,
-	created  datetime not null default (utc_timestamp()),
+	expires  datetime not null,
 	seen     int not null default 0,
-	index (created)
+	index (expires)
 ) engine = InnoDB`
 
 // record is what a row says about its request.
 type record struct {
-	digest   []byte // see Request.digest
-	verdict  verdict
-	response []byte // or the text of the Refusal
+	digest    []byte // see Request.digest
+	verdict   verdict
+	response  []byte // or the text of the Refusal
+	isExpired bool   // Purge may delete the row
 }
 
 // verdict says how a request has ended.
@@ -60,23 +62,26 @@ type statements struct {
 }
 
 var postgresSQL = statements{
-	insert: "insert into requests (id, digest) values ($1, $2) on conflict (id) do nothing",
-	read:   "select digest, verdict, response from requests where id = $1",
-	store:  "update requests set verdict = $1, response = $2, tx = $3 where id = $4",
+	insert: `insert into requests (id, digest, expires)
+		values ($1, $2, now() + make_interval(secs => $3))
+		on conflict (id) do nothing`,
+	read:  "select digest, verdict, response, expires < now() from requests where id = $1",
+	store: "update requests set verdict = $1, response = $2, tx = $3 where id = $4",
 	purge: `delete from requests where id = any(array(
-		select id from requests where created < now() - make_interval(secs => $1)
-		order by created limit $2 for update skip locked))`,
+		select id from requests where expires < now()
+		order by expires limit $1 for update skip locked))`,
 }
 
 // The insert of mariaSQL changes an existing row, which counts as two affected rows. With the
 // driver's option clientFoundRows, an unchanged row would count as one, and pass for new. The
 // change also makes the row visible to the read, whatever snapshot the transaction has.
 var mariaSQL = statements{
-	insert: "insert into requests (id, digest) values (?, ?) on duplicate key update seen = seen + 1",
-	read:   "select digest, verdict, response from requests where id = ?",
-	store:  "update requests set verdict = ?, response = ?, tx = ? where id = ?",
-	purge: `delete from requests where created < utc_timestamp() - interval ? second
-		order by created limit ?`,
+	insert: `insert into requests (id, digest, expires)
+		values (?, ?, utc_timestamp() + interval ? second)
+		on duplicate key update seen = seen + 1`,
+	read:  "select digest, verdict, response, expires < utc_timestamp() from requests where id = ?",
+	store: "update requests set verdict = ?, response = ?, tx = ? where id = ?",
+	purge: "delete from requests where expires < utc_timestamp() order by expires limit ?",
 }
 
 // table is the table requests of one database.
@@ -103,8 +108,10 @@ func newTable(db txn.Database) (table, error) {
 // The insert must come before the read, because it waits for any transaction that has inserted the
 // same row, even a prepared one. A read alone could fall between the commits of two databases, and
 // would take that for a split.
-func (t table) claim(ctx context.Context, tx *txn.Tx, req Request) (*record, error) {
-	affected, err := t.exec(ctx, tx, t.sql.insert, req.id(), req.digest())
+func (t table) claim(
+	ctx context.Context, tx *txn.Tx, req Request, retention time.Duration,
+) (*record, error) {
+	affected, err := t.exec(ctx, tx, t.sql.insert, req.id(), req.digest(), int64(retention.Seconds()))
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +119,8 @@ func (t table) claim(ctx context.Context, tx *txn.Tx, req Request) (*record, err
 		return nil, nil
 	}
 	var rec record
-	err = t.queryRow(ctx, tx, t.sql.read, req.id()).Scan(&rec.digest, &rec.verdict, &rec.response)
+	err = t.queryRow(ctx, tx, t.sql.read, req.id()).
+		Scan(&rec.digest, &rec.verdict, &rec.response, &rec.isExpired)
 	if err != nil {
 		return nil, err
 	}
