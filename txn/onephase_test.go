@@ -32,7 +32,7 @@ func TestForeignTableWriteCountsAsWrite(t *testing.T) {
 		d.a.admin(t, "create extension if not exists postgres_fdw",
 			fmt.Sprintf("create server far foreign data wrapper postgres_fdw "+
 				"options (host '%s', port '%s', dbname 'postgres')", host, port),
-			"create user mapping for postgres server far",
+			"create user mapping for postgres server far options (user 'postgres')",
 			"create foreign table far (id int, n int) server far options (table_name 'things')",
 			"create or replace procedure pay()"+body, "create or replace function paid() returns void"+body)
 		defer d.a.admin(t, "drop server far cascade")
