@@ -39,6 +39,7 @@ type simPlan struct {
 	poolSize     int           // of each service and database; 0 means 2
 	size         int           // of the cluster; 0 means 3
 	period       time.Duration // of faults; 0 means simFaultPeriod
+	keep         int           // outcomes that a server retains; 0 means the default
 }
 
 // servers returns the machines on which the servers first run.
@@ -214,6 +215,9 @@ func (p simPlan) String() string {
 	if p.period > 0 {
 		lines = append(lines, "period "+p.period.String())
 	}
+	if p.keep > 0 {
+		lines = append(lines, "keep "+strconv.Itoa(p.keep))
+	}
 	if p.poolSize > 0 {
 		lines = append(lines, "pool "+strconv.Itoa(p.poolSize))
 	}
@@ -236,6 +240,8 @@ func parseSimPlan(text string) (p simPlan, err error) {
 			p.seed, err = strconv.ParseUint(rest, 10, 64)
 		case word == "pool":
 			p.poolSize, err = strconv.Atoi(rest)
+		case word == "keep":
+			p.keep, err = strconv.Atoi(rest)
 		case word == "servers":
 			p.size, err = strconv.Atoi(rest)
 		case word == "period":

@@ -252,6 +252,7 @@ func (r *simRun) server(ctx context.Context, h *simtime.Host) {
 	tap := func(frame []byte) error { return r.checkVoter(h.Name+m.data, frame) }
 	err = server.Run(ctx, server.Config{
 		Cluster: "sim", ID: id, Servers: simAddresses(machines), Data: "log" + m.data, LogSize: 4000,
+		Keep:     r.keep,
 		New:      h.Life == 1 || !losesDisk, // an operator does not start such a server as a new one
 		Replace:  h.Life > 1 && losesDisk || m.data != "" || isSpare,
 		Log:      slog.New(simReady{r.log.Handler(), onReady, onFence}),

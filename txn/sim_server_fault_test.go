@@ -145,6 +145,7 @@ func (r *simRun) checkVoter(directory string, frame []byte) error {
 		m, next, err := driver.ParseMessage(rest)
 		must(err)
 		rest = next
+		r.countEviction(&m)
 		if m.Type != core.MsgPhase1b && m.Type != core.MsgPhase2b {
 			continue
 		}

@@ -51,6 +51,8 @@ func randomServerPlan(seed uint64) simPlan {
 			})
 		}
 	}
+	// These plans restore no database, for which so few outcomes would not be enough.
+	d.keep = []int{0, 0, 2, 5}[seed%4]
 	return d.simPlan
 }
 
@@ -132,7 +134,8 @@ func TestServerSimulation(t *testing.T) {
 	// About one run in 1,000 needs each remedy. They must not hide a bug that makes blocking common.
 	remedies := uint64(counts["superseded each other"] + counts["fenced each other"])
 	require.LessOrEqual(t, remedies, 1+runs/100, "too many runs need an operator")
-	for _, what := range append([]string{"committed", "fenced while voting"}, simServerKinds...) {
+	events := []string{"committed", "fenced while voting", "evicted"}
+	for _, what := range append(events, simServerKinds...) {
 		require.NotZero(t, counts[what], "no run has %s", what)
 	}
 }
