@@ -1,0 +1,136 @@
+package main
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/core"
+)
+
+func TestNoReplyPrecedesItsSync(t *testing.T) {
+	for reply, c := range map[string]struct {
+		first, second message
+		listener      peer
+	}{
+		"epoch":   {claiming(1, 1), claiming(1, 2), client1},
+		"staged":  {staging(1), staging(2), client1},
+		"vote":    {staging(1), request(1), server1},
+		"promise": {phase1a(2), phase1a(5), server2},
+	} {
+		t.Run(reply, func(t *testing.T) {
+			withFixture(t, func(f *fixture) {
+				var isSlow atomic.Bool
+				f.onSync = func(string) error {
+					if isSlow.Swap(false) {
+						time.Sleep(time.Millisecond)
+					}
+					return nil
+				}
+				f.start(c.first.recipient())
+				f.ask(c.first, c.listener)
+				isSlow.Store(true)
+				early := f.ask(c.second, c.listener)
+				time.Sleep(time.Millisecond)
+				require.Empty(f, early)
+				require.NotEmpty(f, f.received(c.listener))
+			})
+		})
+	}
+}
+
+func TestFailedSyncStopsNode(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		var isBroken atomic.Bool
+		f.onSync = func(string) error {
+			if isBroken.Swap(false) {
+				return errors.New("I/O error")
+			}
+			return nil
+		}
+		f.start(server1)
+		isBroken.Store(true)
+		require.Empty(f, f.ask(phase1a(2), server2))
+		require.EqualError(f, f.kill(server1), "I/O error")
+	})
+}
+
+func TestWaitingMessagesShareOneSync(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.onSync = func(string) error { time.Sleep(time.Millisecond); return nil }
+		f.start(shard1)
+		time.Sleep(time.Second)
+		for seq := range uint32(20) {
+			f.inboxes[shard1] <- staging(1 + seq)
+		}
+		time.Sleep(2 * time.Millisecond)
+		require.Len(f, f.received(client1), 20)
+	})
+}
+
+func TestAcceptorKeepsItsPromiseAfterRestart(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.start(server1)
+		require.Equal(f, core.MsgPhase1b, f.ask(phase1a(5), server2)[0].(paxos).Type)
+		f.restart(server1)
+		require.Equal(f, core.MsgRejected, f.ask(phase1a(2), server2)[0].(paxos).Type)
+	})
+}
+
+func TestCompactionLosesAndDelaysNothing(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.start(testNodes...)
+		c, began := f.client(), time.Now()
+		for range 90 {
+			f.commit(c, amounts{100: -1, 200: 1})
+		}
+		require.Less(f, time.Since(began), retryAfter)
+		records := 0
+		skip := func([]byte) error { return nil }
+		require.NoError(f, newWAL(shard1, f.disk()).read(skip, func(record) { records++ }))
+		require.Less(f, records, 90)
+		f.restart(testNodes...)
+		require.Equal(f, amounts{100: 10, 200: 190}, f.commit(c, amounts{100: 0, 200: 0}))
+	})
+}
+
+func TestOneDeadServerCausesNoTimeout(t *testing.T) {
+	for _, dead := range []peer{server1, server2, server3} {
+		withFixture(t, func(f *fixture) {
+			f.start(testNodes...)
+			require.NoError(f, f.kill(dead))
+			began := time.Now()
+			f.commit(f.client(), amounts{100: -1, 200: 1})
+			require.Less(f, time.Since(began), flushAfter, dead)
+		})
+	}
+}
+
+func TestIdleClusterFallsSilent(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		var sent atomic.Int64
+		f.lose = func(message) bool { sent.Add(1); return false }
+		f.start(testNodes...)
+		f.commit(f.client(), amounts{100: -1, 200: 1})
+		time.Sleep(5 * retryLimit)
+		require.Positive(f, sent.Swap(0))
+		time.Sleep(5 * retryLimit)
+		require.Zero(f, sent.Load())
+	})
+}
+
+func TestUnansweredTimerBacksOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ts, fired := timers{}, 0
+		ts.arm(core.Timer{Kind: core.TimerRetry})
+		for range 20 * retryLimit / tick {
+			time.Sleep(tick)
+			ts.fire(func(timer core.Timer) { fired++; ts.arm(timer) })
+		}
+		require.InDelta(t, 20, fired, 10)
+	})
+}
