@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 )
 
 // A server is a database/sql driver with in-memory tables. It supports only the statements that
@@ -23,6 +24,13 @@ type server struct {
 	creating func() // Called while a table is being created.
 }
 
+// TestMain lets a server stand in for the database of ExampleMeasure.
+func TestMain(m *testing.M) {
+	sql.Register("pgx", &server{tables: map[string]*memory{}})
+	m.Run()
+}
+
+func (s *server) Open(string) (driver.Conn, error)             { return &conn{server: s}, nil }
 func (s *server) open() *sql.DB                                { return sql.OpenDB(s) }
 func (s *server) Connect(context.Context) (driver.Conn, error) { return &conn{server: s}, nil }
 func (s *server) Driver() driver.Driver                        { return nil }

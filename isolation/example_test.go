@@ -26,6 +26,7 @@ func ExampleMeasure() {
 		return
 	}
 	fmt.Println(report.Gives(), report.Verdict(isolation.Promised(level)))
+	// Output: snapshot isolation holds
 }
 
 // Only a definite abort is a failure. After any other error the transaction may have committed.

@@ -28,13 +28,14 @@ func ExampleNode() {
 	if err := node.Step(&core.Input{Type: core.InputMessage, Msg: vote}, &out); err != nil {
 		log.Fatal(err)
 	}
-	entries := 0
-	out.Log(func([]byte) { entries++ }) // a real node appends each entry to its log
+	out.Log(func([]byte) { fmt.Println("append an entry") })
+	written := node.Written
 	fmt.Println("before the sync:", out.Send)
 
-	node.Synced(entries, &out)
+	node.Synced(written, &out)
 	fmt.Println("after the sync:", out.Send)
 	// Output:
+	// append an entry
 	// before the sync: []
 	// after the sync: [acc1->ldr1 phase2b tx=c1.1 bal=0 ins=1 val=prepared]
 }

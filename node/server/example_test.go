@@ -5,6 +5,7 @@ package server_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"log"
 	"log/slog"
 	"net"
@@ -26,12 +27,22 @@ func ExampleRun() {
 		log.Fatal(err)
 	}
 
-	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
-	defer cancel()
+	// This example stops the server once it logs that it is ready.
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+	watch := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Equal(slog.String(slog.MessageKey, "ready")) {
+			fmt.Println("ready")
+			stop()
+		}
+		return a
+	}
 	err = server.Run(ctx, server.Config{
-		Cluster: "shop", ID: 1, Servers: []string{socket.Addr().String()}, Data: dir,
-		Listener: socket, Log: slog.New(slog.DiscardHandler),
+		Cluster: "shop", ID: 1, Servers: []string{socket.Addr().String()}, Data: dir, Listener: socket,
+		Log: slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: watch})),
 	})
 	fmt.Println("stopped:", err)
-	// Output: stopped: <nil>
+	// Output:
+	// ready
+	// stopped: <nil>
 }
