@@ -45,9 +45,9 @@ func TestManual(t *testing.T) {
 			}
 			wanted := strings.Split(want, "\n")
 			for i, line := range strings.Split(got, "\n") {
-				require.Less(t, i, len(wanted), "%s: too short: %s", page, line)
-				require.Equal(t, wanted[i], line, "%s:%d: if the output is right, run: "+
-					"go test ./cmd -run Manual -update", page, i+1)
+				require.Less(t, i, len(wanted), "%s lacks %q; run: make generate", page, line)
+				require.Equal(t, wanted[i], line, "%s:%d: if the output is right, run: make generate",
+					page, i+1)
 			}
 		})
 	}

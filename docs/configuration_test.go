@@ -16,7 +16,7 @@ import (
 
 const configurationIntro = "# Configuration reference\n\n" +
 	"This page lists the fields of the two configuration structs. It is generated from their doc " +
-	"comments with\n`go test ./docs -run TestConfigurationReference -update`. The settings of the " +
+	"comments with\n`make generate`. The settings of the " +
 	"databases are in [Required settings](../transactions/settings.md),\n" +
 	"and the flags of `paxoscommit serve` in the [command reference](cli.md).\n"
 
@@ -32,7 +32,7 @@ func TestConfigurationReferenceIsCurrent(t *testing.T) {
 	got, err := os.ReadFile(page)
 	require.NoError(t, err)
 	require.Equal(t, want, string(got),
-		"regenerate it with: go test ./docs -run TestConfigurationReference -update")
+		"regenerate it with: make generate")
 }
 
 // configTable returns a Markdown table of the exported fields of a package's type Config.

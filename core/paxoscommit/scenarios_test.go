@@ -39,7 +39,7 @@ func TestScenarios(t *testing.T) {
 			}
 			want, err := os.ReadFile(beside)
 			require.NoError(t, err)
-			require.Equal(t, string(want), told.String(), "to accept: go test -run Scenarios . -update")
+			require.Equal(t, string(want), told.String(), "if the change is right, run: make generate")
 		})
 	}
 }

@@ -37,6 +37,6 @@ func TestDocumentationPicturesAreCurrent(t *testing.T) {
 		}
 		shown := clitest.ReadFile(t, page)
 		require.True(t, shown == string(drawn),
-			"%s is stale; run: go test ./cmd/internal/simcmd -run Picture -update", page)
+			"%s is stale; run: make generate", page)
 	}
 }

@@ -39,7 +39,7 @@ func TestTracesMatchGoldenModules(t *testing.T) {
 	}
 	golden, err := os.ReadFile("testdata/two.tla")
 	require.NoError(t, err)
-	require.Equal(t, string(golden), string(modules))
+	require.Equal(t, string(golden), string(modules), "if the change is right, run: make generate")
 }
 
 // other is a protocol that happens to have the machines of Paxos Commit.
