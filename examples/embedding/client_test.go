@@ -35,7 +35,7 @@ func TestOutcomeIsUnknownWithoutQuorum(t *testing.T) {
 		require.NotErrorIs(f, err, errAborted)
 
 		_, err = f.transact(f.client(), amounts{101: -5, 201: 5})
-		require.EqualError(f, err, "aborted: no reply from a majority of the servers")
+		require.ErrorContains(f, err, "aborted: no majority of the servers")
 
 		f.start(server2)
 		time.Sleep(2 * takeOverLimit)

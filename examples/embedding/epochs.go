@@ -67,7 +67,7 @@ func (c *client) claimEpoch(ctx context.Context) error {
 			}
 		}
 		if ctx.Err() != nil {
-			return errors.New("no reply from a majority of the servers")
+			return errors.New("no majority of the servers replies: are they up, with this client in -peers?")
 		}
 	}
 	return fmt.Errorf("client%d has used all its epochs: use another client", c.claim.Origin)

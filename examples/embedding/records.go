@@ -2,13 +2,12 @@ package main
 
 import "paxoscommit/core"
 
-// A record is a durable change of the application's state.
+// A record is a durable change of the application's state. Only exported fields are stored.
 type record struct {
-	Granted  *claim     `json:",omitempty"`
-	Staged   *core.TxID `json:",omitempty"`
-	Prepared *branch    `json:",omitempty"`
-	Resolved *core.TxID `json:",omitempty"`
-	Balances amounts    `json:",omitempty"`
+	Granted          *claim
+	Staged, Resolved *core.TxID
+	Prepared         *branch
+	Balances         amounts
 }
 
 // write logs a record, and applies it. A replay applies it too, and so restores the same state.

@@ -28,13 +28,13 @@ func TestOnlyUnpreparedBranchLosesItsLocks(t *testing.T) {
 		refusal := func(seq uint32) string { return f.ask(staging(seq), client1)[0].(stageReply).Refusal }
 		f.start(shard1)
 		require.Empty(f, refusal(1))
-		require.Equal(f, "account 100 is locked", refusal(2))
+		require.Equal(f, "account 100 is locked by c1.1", refusal(2))
 		time.Sleep(pastExpiry)
 		require.Empty(f, refusal(3))
 		require.NotEmpty(f, f.ask(request(3), server1))
 		f.restart(shard1)
 		time.Sleep(pastExpiry)
-		require.Equal(f, "account 100 is locked", refusal(4))
+		require.Equal(f, "account 100 is locked by c1.3", refusal(4))
 	})
 }
 

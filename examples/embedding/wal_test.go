@@ -59,11 +59,12 @@ func TestStartRefusesForeignOrDamagedLog(t *testing.T) {
 		for _, c := range []struct{ old, new, want string }{
 			{"server1", "server2", "header"},
 			{"acceptors=3", "acceptors=5", "header"},
+			{`cluster="test"`, `cluster="staging"`, "header"},
 			{"rms=64", "rms=2", "header"},
 			{schema, "", "header"},
 			{string(intact), "", "header"},
 			{"\n\x00", "\n\x01", "damaged"}, // the length of the first entry
-			{"r{}", "r[]", "damaged"},
+			{"Balances", "Bolances", "damaged"},
 		} {
 			content := bytes.Replace(intact, []byte(c.old), []byte(c.new), 1)
 			require.NoError(f, os.WriteFile(path, content, 0o600))
