@@ -47,18 +47,17 @@ func (c *client) newID(ctx context.Context) (core.TxID, error) {
 func (c *client) claimEpoch(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stageTimeout)
 	defer cancel()
+	send := func(int) {
+		for server := range core.FullSet(servers).All() {
+			c.net.send(epochRequest{server, c.claim})
+		}
+	}
 	for c.claim.Epoch < math.MaxUint16 { // the last epoch stays unused, so that none wraps around
 		var granted core.Set
-		asked := c.claim
-		send := func(int) {
-			for server := range core.FullSet(servers).All() {
-				c.net.send(epochRequest{server, asked})
-			}
-		}
 		for m := range exchange[epochReply](ctx, c.net, send) {
-			if m.Claim == asked {
+			if m.Claim == c.claim {
 				granted = granted.With(m.Server)
-			} else if m.Claim.Epoch >= asked.Epoch {
+			} else if m.Claim.Epoch >= c.claim.Epoch { // another owner has it: try a higher one
 				c.claim.Epoch = m.Claim.Epoch + 1
 				break
 			}

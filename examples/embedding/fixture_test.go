@@ -57,7 +57,7 @@ func (f *fixture) start(nodes ...peer) {
 		f.received(p)
 		ctx, cancel := context.WithCancel(f.Context())
 		result := make(chan error, 1)
-		go func() { result <- serve(ctx, p, f.disk(), endpoint{f, p}) }()
+		go func() { result <- serve(ctx, p, f.disk(), f.network(p)) }()
 		f.kills[p] = sync.OnceValue(func() error { cancel(); return <-result })
 	}
 	synctest.Wait()
@@ -77,7 +77,7 @@ func (f *fixture) restart(nodes ...peer) {
 	}
 }
 
-func (f *fixture) client() *client { return newClient(client1, endpoint{f, client1}) }
+func (f *fixture) client() *client { return newClient(client1, f.network(client1)) }
 
 // transact also waits until every shard that can has applied the outcome.
 func (f *fixture) transact(c *client, changes amounts) (amounts, error) {
@@ -110,19 +110,14 @@ func (f *fixture) ask(m message, listener peer) []message {
 	return f.received(listener)
 }
 
-type endpoint struct {
-	f    *fixture
-	self peer
-}
+func (f *fixture) network(self peer) network { return network{f.send, f.inboxes[self]} }
 
-func (e endpoint) inbox() <-chan message { return e.f.inboxes[e.self] }
-
-func (e endpoint) send(m message) {
-	if e.f.lose(m) {
+func (f *fixture) send(m message) {
+	if f.lose(m) {
 		return
 	}
 	select {
-	case e.f.inboxes[m.recipient()] <- m:
+	case f.inboxes[m.recipient()] <- m:
 	default: // the peer is not running
 	}
 }

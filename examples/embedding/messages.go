@@ -36,6 +36,7 @@ type stageReply struct {
 // paxos is a message of the commit protocol. It travels in the driver's encoding.
 type paxos struct{ core.Message }
 
+//nolint:unparam // gob.GobEncoder needs the error
 func (m paxos) GobEncode() ([]byte, error) { return driver.AppendMessage(nil, &m.Message), nil }
 
 func (m *paxos) GobDecode(b []byte) (err error) {

@@ -2,7 +2,8 @@ package main
 
 import "paxoscommit/core"
 
-// A record is a durable change of the application's state. Only exported fields are stored.
+// A record is a durable change of the application's state. Gob stores its exported fields by name,
+// and skips unknown ones. So after you rename one, at any depth, change the format in the header.
 type record struct {
 	Granted          *claim
 	Staged, Resolved *core.TxID

@@ -2,11 +2,14 @@ package main
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -53,6 +56,54 @@ func TestStartDropsTornTail(t *testing.T) {
 	})
 }
 
+// A disk can store the pages of an unsynced write in any order.
+func TestStartDropsLastSyncWithHole(t *testing.T) {
+	w := newWAL(shard1, realDisk(t.TempDir()))
+	require.NoError(t, w.create())
+	f, err := w.disk.open(w.name, os.O_RDWR)
+	require.NoError(t, err)
+	defer f.Close()
+	_, err = io.ReadAll(f)
+	require.NoError(t, err)
+	for range 100 {
+		w.appendRecord(record{Balances: amounts{100: 1}})
+	}
+	require.NoError(t, w.sync())
+	_, err = f.Write(make([]byte, 512))
+	require.NoError(t, err)
+
+	requireEmpty := func(rec record) { require.Zero(t, rec) }
+	require.NoError(t, newWAL(shard1, w.disk).read(nil, requireEmpty))
+	require.ErrorContains(t, w.read(nil, requireEmpty), "lost synced entries", "its writer knows")
+}
+
+func TestStartIgnoresInterruptedCompaction(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		path, content := f.logWithPromise()
+		require.NoError(f, os.WriteFile(path+".new", bytes.Repeat(content, 3), 0o600))
+		f.start(server1)
+		f.restart(server1)
+	})
+}
+
+// A renamed field would silently lose its data. After a change of the header, delete the file, and
+// this test stores a new one.
+func TestStoredLogIsReadWhole(t *testing.T) {
+	tx := core.TxID{Origin: 1, Epoch: 2, Seq: 3}
+	prepared := branch{stageReply{tx, 1, amounts{100: 95}, "a reason"}, core.SetOf(1, 2), time.Time{}}
+	want := entry{[]byte{1}, record{&claim{1, 2, "owner"}, &tx, &tx, &prepared, amounts{101: 7}}}
+	w := newWAL(shard1, realDisk("testdata"))
+	var got entry
+	takeEntry := func(b []byte) error { got.Driver = b; return nil }
+	err := w.read(takeEntry, func(rec record) { got.Record = rec })
+	if errors.Is(err, os.ErrNotExist) {
+		require.NoError(t, w.rewrite(func() { w.append(want) }))
+		t.Fatal("stored a new log in testdata: commit it, and run the test again")
+	}
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+}
+
 func TestStartRefusesForeignOrDamagedLog(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		path, intact := f.logWithPromise()
@@ -63,7 +114,8 @@ func TestStartRefusesForeignOrDamagedLog(t *testing.T) {
 			{"rms=64", "rms=2", "header"},
 			{schema, "", "header"},
 			{string(intact), "", "header"},
-			{"\n\x00", "\n\x01", "damaged"}, // the length of the first entry
+			{string(intact), string(intact[:200]), "lost synced entries"},
+			{"\n\x00", "\n\x01", "damaged"}, // the length of the first frame
 			{"Balances", "Bolances", "damaged"},
 		} {
 			content := bytes.Replace(intact, []byte(c.old), []byte(c.new), 1)
