@@ -478,6 +478,7 @@ func TestPlanText(t *testing.T) {
 		"partition a b | c at 2s for 1s; hold a b in send a to b #1 after 1s for 3s; alice #3; bob #12"
 	for _, text := range []string{
 		all, day + "; every request", day, day + "+0s", day + "+7.007007s with overlay; alice #3",
+		day + " format 1", day + "+1s format 2 with overlay; alice #3",
 	} {
 		p, err := parsePlan(text)
 		require.NoError(t, err)
@@ -485,7 +486,7 @@ func TestPlanText(t *testing.T) {
 	}
 	for _, wrong := range []string{
 		"", "seed 7", "7", day + "; alice", day + "; alice #x", day + "; cut a at 1s",
-		day + "+7", day + "+7s with overly",
+		day + "+7", day + "+7s with overly", day + " format", day + " format 0", day + " format x",
 		day + "; alice #0", day + "; partition a b c at 1s", day + "; crash a | b at 1s",
 	} {
 		_, err := parsePlan(wrong)

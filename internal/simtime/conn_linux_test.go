@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"os/exec"
 	"slices"
 	"syscall"
 	"testing"
@@ -74,6 +75,8 @@ func runConnScript(
 			err = c.(interface{ CloseWrite() error }).CloseWrite()
 		case "close":
 			err = c.Close()
+		case "kill":
+			err = kill(c)
 		case "expireRead":
 			err, expired[op.end] = c.SetReadDeadline(past), true
 		case "expireWrite":
@@ -114,14 +117,14 @@ func runOnLoopback(t *testing.T, l net.Listener, script []connOp, pause time.Dur
 	return runConnScript(script, [2]net.Conn{near, far}, func() { time.Sleep(pause) }, ready)
 }
 
-// TestConnMatchesLinux runs the same random calls on a loopback connection and on a simulated one.
-func TestConnMatchesLinux(t *testing.T) {
+// compareWithLoopback runs n scripts on a loopback connection and on a simulated one. It returns
+// all their results.
+func compareWithLoopback(t *testing.T, n int, draw func(seed uint64) []connOp) (seen string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
-	seen := ""
-	for seed := range uint64(*scripts) {
-		script := drawConnScript(seed)
+	for seed := range uint64(n) {
+		script := draw(seed)
 		var got []string
 		simulate(t, seed, nil, func(t *testing.T, w *World) {
 			_, near, far := connected(t, w)
@@ -141,10 +144,72 @@ func TestConnMatchesLinux(t *testing.T) {
 		require.Equal(t, want, got, "seed %d", seed)
 		seen += fmt.Sprint(want)
 	}
+	return seen
+}
+
+func TestConnMatchesLinux(t *testing.T) {
+	seen := compareWithLoopback(t, *scripts, drawConnScript)
 	for _, result := range []any{
 		syscall.EPIPE, syscall.ECONNRESET, syscall.ENOTCONN, io.EOF, net.ErrClosed,
 		os.ErrDeadlineExceeded, "blocks",
 	} {
 		require.Contains(t, seen, fmt.Sprint(result))
 	}
+}
+
+// kill crashes the process that owns a socket. A real socket first moves to a child process.
+func kill(socket io.Closer) error {
+	if c, ok := socket.(*conn); ok {
+		c.host.w.Begin(Fault{Kind: "crash", Who: []string{c.host.Name}, For: time.Second})
+		return nil
+	}
+	file, err := socket.(interface{ File() (*os.File, error) }).File()
+	if err != nil {
+		return err
+	}
+	child := exec.Command("sleep", "60")
+	child.ExtraFiles = []*os.File{file}
+	if err := child.Start(); err != nil {
+		return err
+	}
+	defer child.Wait()
+	return errors.Join(file.Close(), socket.Close(), child.Process.Kill())
+}
+
+// After random calls, one end is killed, and the other one continues.
+func TestCrashMatchesLinux(t *testing.T) {
+	seen := compareWithLoopback(t, *scripts/2, func(seed uint64) []connOp {
+		script := slices.DeleteFunc(drawConnScript(seed), func(op connOp) bool {
+			return op.name == "close"
+		})
+		victim, at := int(seed%2), len(script)/2
+		for i := at; i < len(script); i++ {
+			script[i].end = 1 - victim
+		}
+		return slices.Insert(script, at, connOp{end: victim, name: "kill"})
+	})
+	for _, result := range []error{io.EOF, syscall.ECONNRESET} {
+		require.Regexp(t, `kill 0} 0 "" <nil> {. read \d+} 0 "" `+result.Error(), seen)
+	}
+}
+
+func TestCrashBeforeAcceptMatchesLinux(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	c, err := net.Dial("tcp", l.Addr().String())
+	require.NoError(t, err)
+	defer c.Close()
+	require.NoError(t, kill(l))
+	require.NoError(t, c.SetReadDeadline(time.Now().Add(time.Minute)))
+	_, err = io.ReadAll(c)
+	require.ErrorIs(t, err, syscall.ECONNRESET)
+
+	simulate(t, 1, []string{"crash b at 1s"}, func(t *testing.T, w *World) {
+		_, err := idle(w, "b").Listen("tcp", ":80")
+		require.NoError(t, err)
+		c, err := idle(w, "a").DialContext(t.Context(), "tcp", "b:80")
+		require.NoError(t, err)
+		_, err = io.ReadAll(c)
+		require.ErrorIs(t, err, syscall.ECONNRESET)
+	})
 }
