@@ -33,6 +33,8 @@ type simPlan struct {
 	seed     uint64
 	faults   []simtime.Fault
 	requests []simRequest
+	// crashResets sets simtime.Config.CrashResets. The text of a plan does not include it.
+	crashResets bool
 	// lastResource selects last-resource mode.
 	lastResource []string
 	replacements []string      // servers that are replaced, one after the other
