@@ -2,6 +2,7 @@ package compat
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"paxoscommit/fuzz"
@@ -52,4 +53,24 @@ func TestSchedulesWithAHeartbeatKeepTheirVerdict(t *testing.T) {
 			fuzz.Regress(t, schedule, c.fixed)
 		})
 	}
+}
+
+// Both verdicts depend on the format, so each replay must name the rule that it has not applied.
+func TestFormat10ChangesTheVerdictOnlyOfAnUpgradedSchedule(t *testing.T) {
+	for name, p := range map[string]scanning{
+		"suspects-forever": {watches: true, suspectsForever: true},
+		"never-aborts":     {awaits: true},
+	} {
+		schedule := heartbeatTest(t, name)
+		old := regress(schedule, p)
+		require.Contains(t, old.Text, "change the version in its first line to 10", name)
+		upgraded := regress(strings.Replace(schedule, "schedule 9", "schedule 10", 1), p)
+		require.NotEqual(t, old.HasFailed, upgraded.HasFailed, name)
+	}
+}
+
+func TestScanThatHeartbeatsStarveGetsARemedy(t *testing.T) {
+	schedule := strings.Replace(heartbeatTest(t, "never-aborts"), "schedule 9", "schedule 10", 1)
+	require.Contains(t, regress(schedule, scanning{awaits: true}).Text, "give it an empty core.Await")
+	fuzz.Regress(t, schedule, scanning{})
 }
