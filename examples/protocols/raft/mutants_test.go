@@ -1,0 +1,34 @@
+package raft_test
+
+import (
+	"flag"
+	"strings"
+	"testing"
+
+	"example.com/protocols/internal/mutanttest"
+)
+
+var all = flag.Bool("all", false, "test every mutant and every variant")
+
+// Check must find each bug, and its printed test must fail with the bug and pass without it.
+func TestMutants(t *testing.T) {
+	mutanttest.Each(t, "mutants", func(t *testing.T, m *mutanttest.Mutant) {
+		if !*all && m.ID != "no-resend" {
+			return // the diff still applies
+		}
+		t.Log(m.Kill(t, "-test.run=^TestRaft$", "-runs=20000"))
+	})
+}
+
+// Each variant is a correct design, and must pass in both timings.
+func TestVariants(t *testing.T) {
+	mutanttest.Each(t, "variants", func(t *testing.T, m *mutanttest.Mutant) {
+		if !*all && m.ID != "leader-lease" {
+			return // the diff still applies
+		}
+		out, passed := m.GoTest(t, "-test.run=^TestRaft")
+		if !passed || !strings.Contains(out, "--- PASS") || strings.Contains(out, "is unknown") {
+			t.Fatalf("a correct design does not pass:\n%s", out)
+		}
+	})
+}
