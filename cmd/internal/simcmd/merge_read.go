@@ -6,11 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"regexp"
 
 	"paxoscommit/cmd/internal/output"
 	"paxoscommit/internal/textfile"
 )
+
+// maxMergeBytes limits each input of merge. A part has a few kilobytes.
+const maxMergeBytes = 256 << 20
 
 // partStart matches the start of the JSON object of fuzz --part. A prefix may precede it, as with
 // kubectl logs --prefix --timestamps. Some tools indent the object, or sort its fields.
@@ -24,7 +28,7 @@ func readParts(files []string, stdin io.Reader) (parts []*partReport, unread []e
 		if err != nil {
 			return nil, nil, err
 		}
-		text, err := readAll(in)
+		text, err := readAtMost(in, maxMergeBytes)
 		if err = errors.Join(err, in.Close()); err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", file, err)
 		}
@@ -76,10 +80,22 @@ func partsIn(text []byte, file string) []*partReport {
 	}
 }
 
-func readAll(r io.Reader) ([]byte, error) {
-	text, err := textfile.Decoded(r)
+// readAtMost returns the decoded text of r, or an error if it has more than limit bytes.
+func readAtMost(r io.Reader, limit int64) ([]byte, error) {
+	tooLarge := fmt.Errorf("larger than %d MB: pass only the lines that fuzz --part has printed",
+		limit>>20)
+	if file, ok := r.(*os.File); ok {
+		if info, err := file.Stat(); err == nil && info.Size() > limit {
+			return nil, tooLarge
+		}
+	}
+	decoded, err := textfile.Decoded(r)
 	if err != nil {
 		return nil, err
 	}
-	return io.ReadAll(text)
+	text, err := io.ReadAll(io.LimitReader(decoded, limit+1)) // a pipe or gzip hides its size
+	if int64(len(text)) > limit {
+		return nil, tooLarge
+	}
+	return text, err
 }

@@ -270,3 +270,21 @@ func TestPartsCoverTheCampaign(t *testing.T) {
 		}
 	}
 }
+
+func TestMergeRefusesHugeInput(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "huge.log")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+	require.NoError(t, os.Truncate(file, maxMergeBytes+1))
+	code, _, stderr := app.Run("", "merge", file)
+	require.Equal(t, cli.ExitUsage, code)
+	require.Contains(t, stderr, "huge.log: larger than 256 MB")
+
+	const limit = 1 << 20
+	text, err := readAtMost(strings.NewReader(strings.Repeat("x", limit)), limit)
+	require.NoError(t, err)
+	require.Len(t, text, limit)
+	pipe := strings.NewReader(strings.Repeat("x", 2*limit))
+	_, err = readAtMost(pipe, limit)
+	require.ErrorContains(t, err, "larger than 1 MB")
+	require.Positive(t, pipe.Len(), "the rest must stay unread")
+}
