@@ -144,7 +144,9 @@ func (f *censusFlags) run(cmd *cobra.Command) error {
 	if f.json {
 		w.text = io.Discard
 	}
-	w.limits.Progress = func(mc.Progress) bool { return ctx.Err() != nil }
+	w.limits.Progress = func(mc.Progress) bool {
+		return ctx.Err() != nil || f.limits.memory.isExhausted()
+	}
 	for _, r := range rules {
 		for _, t := range timings {
 			c, z, err := f.model(r, t, cmd.Flags().Changed("takeovers"))
@@ -170,6 +172,8 @@ func (f *censusFlags) run(cmd *cobra.Command) error {
 	switch {
 	case w.violated:
 		return cli.Exit(cli.ExitViolated, nil)
+	case w.unknown && f.limits.memory.err != nil:
+		return cli.Exit(cli.ExitUnknown, fmt.Errorf("unknown: %w", f.limits.memory.err))
 	case w.unknown:
 		return cli.Exit(cli.ExitUnknown, errors.New("unknown: a model was not explored completely"))
 	}

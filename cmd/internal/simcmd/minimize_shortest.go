@@ -20,14 +20,18 @@ func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) 
 		return s, fmt.Errorf("%w: %w", errMaybeShorter, err)
 	}
 	c.Unreduced = true
+	memory := newMemoryGuard()
 	r, err := explore.Explore(c, mc.Options{
 		Workers: 1, MaxStates: maxStates, MaxBytes: defaultMemoryMB << 20,
+		Progress: func(mc.Progress) bool { return memory.isExhausted() },
 	})
 	switch {
 	case errors.Is(err, explore.ErrConfig), errors.Is(err, explore.ErrTooLarge):
 		return s, fmt.Errorf("%w: %w", errMaybeShorter, err)
 	case err != nil:
 		return nil, err
+	case r.Schedule == nil && memory.err != nil:
+		return s, fmt.Errorf("%w: %w", errMaybeShorter, memory.err)
 	case r.Schedule == nil:
 		return s, fmt.Errorf("%w: no violation in the first %s states", errMaybeShorter,
 			cli.Comma(r.Distinct))
