@@ -190,6 +190,31 @@ func TestOpenDeletesMarkersOfRetiredLastResource(t *testing.T) {
 	})
 }
 
+// slowDeleter is a store that syncs each deletion, and ignores its context.
+type slowDeleter struct{ *memstore.Store }
+
+func (s slowDeleter) DeleteMetadata(ctx context.Context, key string) error {
+	time.Sleep(100 * time.Millisecond)
+	return s.Store.DeleteMetadata(ctx, key)
+}
+
+func TestManyMarkersOfRetiredLastResourceDoNotDelayOpen(t *testing.T) {
+	t.Parallel()
+	runScriptLab(t, scriptSetup{}, func(t *testing.T, l *scriptLab) {
+		kv, ctx := NewResource(1, slowDeleter{memstore.New()}), t.Context()
+		for id := range int64(500) {
+			marker := rm.Range{ID: -1 - id, Cluster: scriptCluster, Participants: "2=a "}
+			require.NoError(t, kv.adapter.AddRange(ctx, marker))
+		}
+		l.all = []Database{kv, Retired(2)}
+		require.NoError(t, l.openWithin(5*time.Second, func(c *Config) { c.hour = time.Minute }))
+		l.sleep(3 * time.Minute)
+		left, err := kv.adapter.PeekParticipants(ctx, scriptCluster)
+		require.NoError(t, err)
+		require.Empty(t, left)
+	})
+}
+
 // hungBranch is a Branch whose store does not respond to a rollback.
 type hungBranch struct {
 	Branch
