@@ -86,6 +86,9 @@ func createDatabase(ctx context.Context, serverURL, name, schema string) (*pgxpo
 		return nil, err
 	}
 	address.Path = name
+	query := address.Query()
+	query.Set("connect_timeout", "5") // or attempts to reach a lost host fill the pool
+	address.RawQuery = query.Encode()
 	pool, err := pgxpool.New(ctx, address.String())
 	if err != nil {
 		return nil, err
