@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"time"
 )
 
 // clientSpecific matches lines of a dump that only clients as new as the dumping tool understand.
@@ -27,11 +28,21 @@ func (s *Server) Dump(schema string) ([]byte, error) {
 func (s *Server) RunScript(script []byte) error {
 	name, args := "psql", []string{"--no-psqlrc", "--set", "ON_ERROR_STOP=1"}
 	if s.kind == MariaDB {
-		name, args = "mariadb", nil
+		name, args = "mariadb", []string{"--default-character-set=utf8mb4"}
 	}
 	_, err := s.client(script, name, args...)
 	return err
 }
+
+// Paste runs a line as if an operator had pasted it at the prompt of psql or mariadb. It fails if
+// the last statement lacks its semicolon: a prompt waits for one, although the end of a script does
+// not.
+func (s *Server) Paste(line string) error {
+	return s.RunScript([]byte(line + "\nselect 'the next command';\n"))
+}
+
+// clientTimeout ends a client whose statement waits forever, as for a replica.
+const clientTimeout = 5 * time.Minute
 
 // client runs a client program against this server as the administrator, and returns its output.
 func (s *Server) client(input []byte, name string, args ...string) ([]byte, error) {
@@ -44,11 +55,14 @@ func (s *Server) client(input []byte, name string, args ...string) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	var stderr bytes.Buffer
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
-	out, err := cmd.Output()
+	var stdout, stderr bytes.Buffer
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), &stdout, &stderr
+	if err = cmd.Start(); err == nil {
+		defer time.AfterFunc(clientTimeout, func() { _ = cmd.Process.Kill() }).Stop()
+		err = cmd.Wait()
+	}
 	if err != nil {
 		return nil, fmt.Errorf("testdb: %s: %w\n%s", name, err, tail(stderr.Bytes()))
 	}
-	return out, nil
+	return stdout.Bytes(), nil
 }

@@ -145,7 +145,7 @@ func (g *viewGate) Lock(ctx context.Context) error {
 	if hasNumber(err, deniedDatabase, deniedTable) {
 		if user, late := currentUser(ctx, g.conn); late == nil {
 			return cut.Permanent(fmt.Errorf("%w: have an administrator run once: "+
-				"grant lock tables on paxoscommit.* to %s", err, user))
+				"grant lock tables on paxoscommit.* to %s;", err, user))
 		}
 	}
 	return err

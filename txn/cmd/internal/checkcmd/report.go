@@ -80,10 +80,11 @@ func (r report) String() string {
 	return text.String()
 }
 
-// printable keeps the name of a table from controlling the terminal.
+// printable keeps the name of a table from controlling the terminal. The spaces and joiners of
+// other scripts stay, or a remedy would name another table (mutant remedy-loses-wide-space).
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
+		if unicode.IsGraphic(r) || unicode.Is(unicode.Join_Control, r) {
 			return r
 		}
 		return unicode.ReplacementChar
