@@ -38,8 +38,15 @@ func (s *Server) RunScript(script []byte) error {
 // the last statement lacks its semicolon: a prompt waits for one, although the end of a script does
 // not.
 func (s *Server) Paste(line string) error {
-	return s.RunScript([]byte(line + "\nselect 'the next command';\n"))
+	err := s.RunScript([]byte(line + "\nselect 'the next command';\n"))
+	if err != nil && sqlError.MatchString(err.Error()) { // the line is at fault, and not the server
+		return fmt.Errorf("pasted SQL is rejected: %s", sqlError.FindString(err.Error()))
+	}
+	return err
 }
+
+// sqlError matches a server's answer to a statement. MariaDB's connection errors begin at 2000.
+var sqlError = regexp.MustCompile(`ERROR(:| 1\d{3} .* at line).*`)
 
 // clientTimeout ends a client whose statement waits forever, as for a replica.
 const clientTimeout = 5 * time.Minute
