@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"time"
 )
 
 // clientSpecific matches lines of a dump that only clients as new as the dumping tool understand.
@@ -27,11 +28,28 @@ func (s *Server) Dump(schema string) ([]byte, error) {
 func (s *Server) RunScript(script []byte) error {
 	name, args := "psql", []string{"--no-psqlrc", "--set", "ON_ERROR_STOP=1"}
 	if s.kind == MariaDB {
-		name, args = "mariadb", nil
+		name, args = "mariadb", []string{"--default-character-set=utf8mb4"}
 	}
 	_, err := s.client(script, name, args...)
 	return err
 }
+
+// Paste runs a line as if an operator had pasted it at the prompt of psql or mariadb. It fails if
+// the last statement lacks its semicolon: a prompt waits for one, although the end of a script does
+// not.
+func (s *Server) Paste(line string) error {
+	err := s.RunScript([]byte(line + "\nselect 'the next command';\n"))
+	if err != nil && sqlError.MatchString(err.Error()) { // the line is at fault, and not the server
+		return fmt.Errorf("pasted SQL is rejected: %s", sqlError.FindString(err.Error()))
+	}
+	return err
+}
+
+// sqlError matches a server's answer to a statement. MariaDB's connection errors begin at 2000.
+var sqlError = regexp.MustCompile(`ERROR(:| 1\d{3} .* at line).*`)
+
+// clientTimeout ends a client whose statement waits forever, as for a replica.
+const clientTimeout = 5 * time.Minute
 
 // client runs a client program against this server as the administrator, and returns its output.
 func (s *Server) client(input []byte, name string, args ...string) ([]byte, error) {
@@ -44,11 +62,14 @@ func (s *Server) client(input []byte, name string, args ...string) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	var stderr bytes.Buffer
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
-	out, err := cmd.Output()
+	var stdout, stderr bytes.Buffer
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), &stdout, &stderr
+	if err = cmd.Start(); err == nil {
+		defer time.AfterFunc(clientTimeout, func() { _ = cmd.Process.Kill() }).Stop()
+		err = cmd.Wait()
+	}
 	if err != nil {
 		return nil, fmt.Errorf("testdb: %s: %w\n%s", name, err, tail(stderr.Bytes()))
 	}
-	return out, nil
+	return stdout.Bytes(), nil
 }
