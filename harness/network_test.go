@@ -52,3 +52,13 @@ func checkCaches(t *testing.T, w *World) (duplicates int) {
 	}
 	return duplicates
 }
+
+func TestCopyHasOnlyThePostponedTimersOfItsSource(t *testing.T) {
+	c := transferConfig(t)
+	require.NoError(t, c.Layout.Apart(core.Sizes{RMs: 1, Acceptors: 3, Leaders: 2}))
+	w, copied := NewWorld(c), NewWorld(c)
+	w.timers.postpone(1)
+	copied.timers.postpone(2)
+	copied.CopyFrom(w)
+	require.Equal(t, []uint64{1}, copied.timers.postponed)
+}
