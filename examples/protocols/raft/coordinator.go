@@ -12,6 +12,7 @@ type coordinator struct{ votes core.Votes }
 
 func replicaOf(tx *protocol.Tx) *replica { return tx.Shared().State().(*replica) }
 
+// OnMessage handles a request, a vote or a client's query. Only the leader answers.
 func (c *coordinator) OnMessage(tx *protocol.Tx, m core.Message) {
 	r := replicaOf(tx)
 	r.start(tx.Shared())

@@ -12,6 +12,8 @@ type appendEntries struct {
 	entries                                []entry
 }
 
+// appendReply needs no success flag. A follower that refuses the entries reports its commit index,
+// and the leader resends from there.
 type appendReply struct {
 	term       int
 	matchIndex int // the follower has the leader's log up to here
