@@ -11,9 +11,10 @@ import (
 
 // Retired returns a placeholder in Config.Databases for a database that is permanently gone.
 // Without it, servers retain the transactions that this database has not completed, and other
-// databases retain the decisions that it may need. Use Retired only when no service uses the real
-// database any more, and never give its number to another database. See
-// docs/operations/retire-database.md.
+// databases retain the decisions that it may need. It takes effect in Open, which cannot check
+// that the database is gone. So first run "paxoscommit-ops doubts retire", which does check that.
+// Use Retired only when no service uses the real database any more, and never give its number to
+// another database. See docs/operations/retire-database.md.
 func Retired(number int) Database { return retired{number} }
 
 // retired is a resource manager that has applied every outcome, and holds no branch. It has no
