@@ -29,3 +29,11 @@ func TestStrictRefusesRegisteredDatabaseOnlyForSettingsAndOwnPrivileges(t *testi
 		require.Equal(t, slices.Contains(ifNew, rule.Name), f.IsRefused(true), rule.Name)
 	}
 }
+
+func TestRemedySaysIfItOmitsObjects(t *testing.T) {
+	const hint = "-- repeat this for those that are not named"
+	rows := slices.Repeat([][]string{{"notes"}}, 11)
+	require.Contains(t, rules.ObjectsIn(rows, "fix NAME;").Remedy, "fix notes; "+hint)
+	require.NotContains(t, rules.ObjectsIn(rows[:10], "fix NAME;").Remedy, hint)
+	require.Empty(t, rules.ObjectsIn(rows, "").Remedy, "the rule's own remedy applies")
+}
