@@ -1,6 +1,12 @@
 package main
 
-import "paxoscommit/core"
+import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
+
+	"paxoscommit/core"
+)
 
 // A record is a durable change of the application's state. Gob stores its exported fields by name,
 // and skips unknown ones. So after you rename one, at any depth, change the format in the header.
@@ -11,10 +17,24 @@ type record struct {
 	Balances         amounts
 }
 
-// write logs a record, and applies it. A replay applies it too, and so restores the same state.
+// write logs a record, and applies it as a replay will. So what gob cannot store is lost in your
+// first test, and not at a restart: it drops unexported fields, and turns an empty slice, or a
+// pointer to 0 or "", into nil.
 func (n *node) write(rec record) {
 	n.wal.appendRecord(rec)
-	n.apply(rec)
+	n.apply(n.roundTrip(rec))
+}
+
+// newRoundTrip returns a function that encodes a record, and decodes it again.
+func newRoundTrip() func(record) record {
+	stream := new(bytes.Buffer)
+	encoder, decoder := gob.NewEncoder(stream), gob.NewDecoder(stream)
+	return func(rec record) (decoded record) {
+		if err := cmp.Or(encoder.Encode(rec), decoder.Decode(&decoded)); err != nil {
+			panic(err) // only for a type that gob cannot encode
+		}
+		return decoded
+	}
 }
 
 func (n *node) apply(rec record) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
 	"os"
@@ -75,6 +76,69 @@ func TestStartDropsLastSyncWithHole(t *testing.T) {
 	requireEmpty := func(rec record) { require.Zero(t, rec) }
 	require.NoError(t, newWAL(shard1, w.disk).read(nil, requireEmpty))
 	require.ErrorContains(t, w.read(nil, requireEmpty), "lost synced entries", "its writer knows")
+}
+
+// A bad sector at the end of the log covers many acknowledged syncs, and leaves no intact frame.
+func TestStartRefusesZerosAcrossSyncs(t *testing.T) {
+	dir := t.TempDir()
+	w := newWAL(shard1, realDisk(dir))
+	require.NoError(t, w.create())
+	path := filepath.Join(dir, w.name)
+	created, err := os.ReadFile(path)
+	require.NoError(t, err)
+	for range 2 {
+		w.appendRecord(record{Balances: amounts{100: 1}})
+		require.NoError(t, w.sync())
+	}
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	clear(content[len(created)+framePrefix:])
+	require.NoError(t, os.WriteFile(path, content, 0o600))
+	require.ErrorContains(t, newWAL(shard1, w.disk).read(nil, func(record) {}), "damaged")
+}
+
+func TestLastFrameMayLoseAnySector(t *testing.T) {
+	const length = 0x333 // its halves are lengths too
+	frame := append(binary.BigEndian.AppendUint32(nil, length), bytes.Repeat([]byte{7}, 4+length)...)
+	for offset := range sectorSize {
+		for lost := 0; lost < offset+len(frame); lost += sectorSize {
+			content := append(make([]byte, offset), frame...)
+			clear(content[lost:min(lost+sectorSize, len(content))])
+			require.True(t, isTorn(content[offset:], offset), "offset %d, lost %d", offset, lost)
+		}
+	}
+}
+
+func TestCompactionWaitsUntilLogHasDoubled(t *testing.T) {
+	w := newWAL(shard1, realDisk(t.TempDir()))
+	all := amounts{}
+	for a := range account(10_000) {
+		all[a] = 1
+	}
+	for range 2 {
+		require.NoError(t, w.rewrite(func() { w.appendRecord(record{Balances: all}) }))
+		for range 500 {
+			w.appendRecord(record{Balances: amounts{100: 1}})
+		}
+		require.NoError(t, w.sync())
+		require.False(t, w.hasGrown())
+		w.appendRecord(record{Balances: all})
+		require.NoError(t, w.sync())
+		require.True(t, w.hasGrown())
+	}
+}
+
+func TestWriteAppliesWhatReplayRestores(t *testing.T) {
+	live := &resource{branches: map[core.TxID]branch{}}
+	n := node{wal: newWAL(shard1, realDisk(t.TempDir())), resource: live, roundTrip: newRoundTrip()}
+	require.NoError(t, n.wal.create())
+	n.write(record{Prepared: &branch{Members: core.SetOf(1), expires: time.Now()}})
+	require.NoError(t, n.wal.sync())
+
+	replayed := &resource{branches: map[core.TxID]branch{}}
+	require.NoError(t, n.wal.read(nil, replayed.apply))
+	require.Len(t, replayed.branches, 1)
+	require.Equal(t, replayed, live)
 }
 
 func TestStartIgnoresInterruptedCompaction(t *testing.T) {
