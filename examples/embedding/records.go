@@ -18,7 +18,7 @@ type record struct {
 }
 
 // write logs a record, and applies it as a replay will. So what gob cannot store is lost in your
-// first test, and not at a restart: it drops unexported fields, and turns an empty slice, or a
+// first test, and not at a restart. Gob drops unexported fields, and turns an empty slice, or a
 // pointer to 0 or "", into nil.
 func (n *node) write(rec record) {
 	n.wal.appendRecord(rec)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,13 +101,27 @@ func TestStartRefusesZerosAcrossSyncs(t *testing.T) {
 func TestLastFrameMayLoseAnySector(t *testing.T) {
 	const length = 0x333 // its halves are lengths too
 	frame := append(binary.BigEndian.AppendUint32(nil, length), bytes.Repeat([]byte{7}, 4+length)...)
-	for offset := range sectorSize {
+	dir := t.TempDir()
+	w := newWAL(shard1, realDisk(dir))
+	for offset := sectorSize - framePrefix; offset <= sectorSize; offset++ {
+		w.header = strings.Repeat("h", offset-1)
 		for lost := 0; lost < offset+len(frame); lost += sectorSize {
-			content := append(make([]byte, offset), frame...)
-			clear(content[lost:min(lost+sectorSize, len(content))])
-			require.True(t, isTorn(content[offset:], offset), "offset %d, lost %d", offset, lost)
+			content := append([]byte(w.header+"\n"), frame...)
+			clear(content[max(lost, offset):min(lost+sectorSize, len(content))])
+			require.NoError(t, os.WriteFile(filepath.Join(dir, w.name), content, 0o600))
+			_, err := w.readFrames()
+			require.NoError(t, err, "offset %d, lost %d", offset, lost)
 		}
 	}
+}
+
+func TestOversizedCompactionKeepsLog(t *testing.T) {
+	w := newWAL(shard1, realDisk(t.TempDir()))
+	require.NoError(t, w.create())
+	w.maxFrame = int64(w.compacted)
+	err := w.rewrite(func() { w.appendRecord(record{Balances: amounts{100: 1}}) })
+	require.ErrorContains(t, err, "exceeds")
+	require.NoError(t, newWAL(shard1, w.disk).read(nil, func(rec record) { require.Zero(t, rec) }))
 }
 
 func TestCompactionWaitsUntilLogHasDoubled(t *testing.T) {

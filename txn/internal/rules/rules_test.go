@@ -31,7 +31,7 @@ func TestStrictRefusesRegisteredDatabaseOnlyForSettingsAndOwnPrivileges(t *testi
 }
 
 func TestRemedySaysIfItOmitsObjects(t *testing.T) {
-	const hint = "-- repeat this for those that are not named"
+	const hint = "-- repeat for the other tables"
 	rows := slices.Repeat([][]string{{"notes"}}, 11)
 	require.Contains(t, rules.ObjectsIn(rows, "fix NAME;").Remedy, "fix notes; "+hint)
 	require.NotContains(t, rules.ObjectsIn(rows[:10], "fix NAME;").Remedy, hint)
