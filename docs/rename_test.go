@@ -54,6 +54,8 @@ func TestRename(t *testing.T) {
 	old, err := os.ReadFile("../go.mod")
 	require.NoError(t, err)
 	module, _, _ := bytes.Cut(bytes.TrimPrefix(old, []byte("module ")), []byte("\n"))
+	// The new path sorts elsewhere among the requirements, and the gate requires tidy modules.
+	bash(t, dir, "go -C txn mod tidy -diff")
 	// Comments name packages too.
 	bash(t, dir, "! git grep -E '(from |package |\\[)"+string(module)+"/'")
 	for _, sub := range []string{".", "examples/protocols", "examples/shop"} {

@@ -147,7 +147,7 @@ func TestMergeRejectsInconsistentParts(t *testing.T) {
 			"a newer version",
 			[]string{p[0], strings.Replace(p[1], `"version":1`, `"version":2`, 1)},
 			cli.ExitUsage,
-			"-:2: the part was written by a newer version of this program: paxoscommit ",
+			"-:2: the part was written by a newer version of this program: " + cli.Version(),
 		},
 		{
 			"two cuts",
