@@ -18,14 +18,15 @@ func ExampleMonitor() {
 	tm, rm := core.Role{Kind: core.TM, ID: 1}, core.Role{Kind: core.RM, ID: 1}
 	txn := checker.Txn{ID: core.TxID{Origin: 1, Seq: 1}, RM: 1, Members: core.SetOf(1)}
 
+	const accounts, openingBalance = 1, 100
 	var m checker.Monitor
-	m.Reset(layout, []checker.Txn{txn}, 1, 100)
+	m.Reset(layout, []checker.Txn{txn}, accounts, openingBalance)
 	m.Step(1)
 	m.Sent(&core.Message{Type: core.MsgCommit, From: tm, To: rm, Tx: txn.ID})
 	fmt.Println(m.Violation() == nil)
 
 	m.Step(2)
-	m.Crashed(layout.NodeOf(tm), false)
+	m.Crashed(layout.NodeOf(tm), false) // not permanently
 	v := m.Violation()
 	fmt.Println(v.Property, "at step", v.Step)
 	// Output:

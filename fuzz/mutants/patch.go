@@ -66,10 +66,20 @@ func (f *filePatch) apply(name, source string) (string, error) {
 			}
 		}
 		if len(found) != 1 || len(h.before) == 0 {
-			return "", fmt.Errorf("%w: %s: hunk %d of %s no longer applies: found %d times", ErrMutant,
-				name, i+1, f.path, len(found))
+			return "", fmt.Errorf("%w: %s: hunk %d of %s no longer applies: found %d times%s", ErrMutant,
+				name, i+1, f.path, len(found), h.describeMissing(lines))
 		}
 		lines = slices.Replace(lines, found[0], found[0]+len(h.before), h.after...)
 	}
 	return strings.Join(lines, "\n"), nil
+}
+
+// describeMissing continues an error with the first line of the hunk that the file lacks, if any.
+func (h hunk) describeMissing(lines []string) string {
+	for _, line := range h.before {
+		if !slices.Contains(lines, line) {
+			return fmt.Sprintf("; the file lacks the line %q", line)
+		}
+	}
+	return ""
 }

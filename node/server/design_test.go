@@ -76,7 +76,9 @@ func TestMetricsAndAlertsAreDocumented(t *testing.T) {
 	var names []string
 	for _, m := range server.metrics() {
 		names = append(names, m.name)
-		require.Regexp(t, fmt.Sprintf("\\| `paxoscommit_%s`[ *]+\\| %s \\|", m.name, m.kind), page)
+		if len(matches(fmt.Sprintf("\\| `paxoscommit_(%s)`[ *]+\\| %s \\|", m.name, m.kind), page)) == 0 {
+			t.Errorf("docs/operations/monitor.md lacks the %s paxoscommit_%s: add a row", m.kind, m.name)
+		}
 	}
 	require.Subset(t, names, matches(`paxoscommit_(\w+)`, page))
 

@@ -161,7 +161,7 @@ func checkMetrics(t *testing.T, text string) {
 			require.Regexp(t, "^"+last+"(_bucket|_sum|_count)?$", found[1])
 		}
 	}
-	require.Len(t, seen, 14)
+	require.GreaterOrEqual(t, len(seen), 14, "a metric may be added, but never removed")
 }
 
 // A non-loopback address requires TLS, and /metrics then requires a client certificate.
