@@ -1,7 +1,10 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -23,14 +26,51 @@ func TestEveryBugAppliesAndHasAWitness(t *testing.T) {
 }
 
 func TestMedianRanksMissesLast(t *testing.T) {
-	found := []result{{true, 30, 3}, {true, 10, 1}, {true, 20, 2}, {true, 5, 0.5}, {true, 40, 4}}
-	missed := []result{{false, 99, 9}, {false, 99, 8}, {false, 99, 10}}
+	found := []result{
+		{true, 3100, 3}, {true, 10, 0.1}, {true, 1760, 0.234}, {true, 5, 0.05}, {true, 40_000, 4},
+	}
+	missed := []result{{false, 150_000, 19}, {false, 150_000, 18}, {false, 150_000, 31}}
 	for misses, want := range map[int]string{
-		0: "20, 2.000 s", 2: "30, 3.000 s (2 missed)", 3: "> 99, 8.000 s",
+		0: "2,000 in 0.2 s", 2: "3,000 in 3 s (2 missed)", 3: "> 150,000 in 20 s",
 	} {
 		if got := median(found[:5-misses], missed[:misses], 5); got != want {
 			t.Errorf("%d misses: got %q, want %q", misses, got, want)
 		}
+	}
+}
+
+func TestFailedBugHidesNoLaterRow(t *testing.T) {
+	bugs := []bug{{id: "A", title: "a"}, {id: "B", title: "b"}, {id: "C", title: "c"}}
+	var table strings.Builder
+	err := writeTable(t.Context(), &table, bugs, []string{"runs"}, func(g *bug) ([]string, error) {
+		if g.id == "B" {
+			return []string{"7"}, nil
+		}
+		return nil, errors.New("stale")
+	})
+	const rows = "| A: a | error |\n| B: b | 7 |\n| C: c | error |\n"
+	if !strings.HasSuffix(table.String(), rows) || fmt.Sprint(err) != "A: stale\nC: stale" {
+		t.Errorf("want three rows and two errors, got %v:\n%s", err, &table)
+	}
+}
+
+// A diff can still apply although it has lost its effect.
+func TestWitnessThatPassesWithItsMutantIsAnError(t *testing.T) {
+	b := bench{module: "..", checkout: "../../..", pattern: "E10", dir: t.TempDir()}
+	bugs, err := b.selectBugs()
+	if err == nil {
+		err = b.writeModule(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	bugs[0].overlay = func(dir string) (string, error) {
+		file := filepath.Join(dir, "harmless.json")
+		return file, os.WriteFile(file, []byte("{}"), 0o600)
+	}
+	err = b.buildBug(t.Context(), &bugs[0])
+	if !regexp.MustCompile(`(?s)stale witness.*does not violate`).MatchString(fmt.Sprint(err)) {
+		t.Errorf("want a stale witness, got %v", err)
 	}
 }
 

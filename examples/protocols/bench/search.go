@@ -53,7 +53,7 @@ func (b *bench) probe(ctx context.Context, s search, g *bug, seed int) (result, 
 	cmd, out, err := b.execute(ctx, s, g, seed)
 	r := result{found: violation.Match(out)}
 	if err != nil && !r.found {
-		return r, fmt.Errorf("%s, seed %d: %w\n%s", g.id, seed, err, out)
+		return r, fmt.Errorf("seed %d: %w\n%s", seed, err, out)
 	}
 	r.seconds = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 	if all := execs.FindAllSubmatch(out, -1); all != nil {
@@ -80,20 +80,41 @@ func (b *bench) measure(ctx context.Context, s search, g *bug) (string, error) {
 	return median(found, missed, b.seeds), nil
 }
 
-// median formats the median cost. A miss ranks above every detection. If most seeds missed, the
-// cheapest miss is a lower bound.
+// median formats the median cost, rounded to one digit. A miss ranks above every detection. If most
+// seeds missed, the cheapest miss is a lower bound, and its count is the exact budget.
 func median(found, missed []result, seeds int) string {
-	list, rank, bound, note := found, seeds/2, "", ""
 	if len(missed) > seeds/2 {
-		list, rank, bound = missed, 0, "> "
-	} else if len(missed) > 0 {
-		note = fmt.Sprintf(" (%d missed)", len(missed))
+		count, seconds := ranked(missed, 0)
+		return fmt.Sprintf("> %s in %v s", withCommas(count), round(seconds))
 	}
+	count, seconds := ranked(found, seeds/2)
+	text := fmt.Sprintf("%s in %v s", withCommas(int(round(float64(count)))), round(seconds))
+	if len(missed) > 0 {
+		text += fmt.Sprintf(" (%d missed)", len(missed))
+	}
+	return text
+}
+
+// ranked returns the count and the time that have the given rank, from 0 for the lowest.
+func ranked(list []result, rank int) (int, float64) {
 	counts, seconds := make([]int, len(list)), make([]float64, len(list))
 	for i, r := range list {
 		counts[i], seconds[i] = r.execs, r.seconds
 	}
 	slices.Sort(counts)
 	slices.Sort(seconds)
-	return fmt.Sprintf("%s%d, %.3f s%s", bound, counts[rank], seconds[rank], note)
+	return counts[rank], seconds[rank]
+}
+
+// round rounds to one significant digit.
+func round(x float64) float64 {
+	x, _ = strconv.ParseFloat(fmt.Sprintf("%.0e", x), 64) // it parses every formatted number
+	return x
+}
+
+func withCommas(n int) string {
+	if n < 1000 {
+		return strconv.Itoa(n)
+	}
+	return fmt.Sprintf("%s,%03d", withCommas(n/1000), n%1000)
 }
