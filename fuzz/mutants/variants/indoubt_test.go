@@ -55,10 +55,12 @@ func (c *inDoubtTM) OnMessage(tx *protocol.Tx, m core.Message) {
 
 func (c *inDoubtTM) OnRecord(tx *protocol.Tx, r core.Record) {
 	c.isRestored = r.Type == core.RecordOutcome
-	if r.Type == core.RecordOutcome {
+	switch r.Type {
+	case core.RecordOutcome:
 		c.outcome = r.Val
-	} else if r.Type == recordLost {
+	case recordLost:
 		tx.Forget()
+	default: // recordEnded keeps the outcome, for late messages
 	}
 }
 
