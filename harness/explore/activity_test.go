@@ -55,7 +55,7 @@ func TestOmissionsFitTheProtocol(t *testing.T) {
 		},
 		{retaining, one, "eviction of an outcome: add --txns 2", "garbage"},
 		{paxoscommit.Protocol{Keep: 9}, one, "eviction, clients after a replacement", "eviction of"},
-		{twophase.Protocol{}, Size{RMs: 1}, "a new commit after faults heal", "ballots"},
+		{twophase.Protocol{}, Size{RMs: 1}, "a new commit after faults heal or a node dies", "ballots"},
 		{replicated.Protocol{}, Size{RMs: 1, Replicas: 1}, "prepare: no flag adds it", "--switches"},
 		{lastresource.Protocol{}, Size{RMs: 2}, "add --txns 2 --rms 1\n", "compaction"},
 		{lastresource.Protocol{}, Size{RMs: 1, Txns: 2}, "garbage collection", "--rms 2"},
