@@ -515,3 +515,11 @@ func TestTestFailureFailsTheRun(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckInCleanupIsSetupError(t *testing.T) {
+	t.Cleanup(func() {
+		err := find(t, Options{}, system(correct, "next"), func(*campaign) {})
+		require.ErrorContains(t, err, "cannot run in t.Cleanup")
+		require.NotErrorAs(t, err, new(*failure))
+	})
+}
