@@ -39,7 +39,8 @@ func (s *Source) keysOf(c *Call) (scope string, keys []string) {
 		return c.Key, nil
 	}
 	scope, value := c.Key, c.Value
-	if (s.Model == ModelKafka || events.IsNull(value)) && json.Valid(c.Response) { // Not clipped.
+	isWhole := len(c.Response) <= events.BothEnds && json.Valid(c.Response)
+	if (s.Model == ModelKafka || events.IsNull(value)) && isWhole {
 		value = c.Response
 	}
 	if s.independentKeys {
