@@ -19,8 +19,13 @@ import (
 // A crashTest is a bank in which 5% of the operations time out.
 type crashTest struct{ accounts, readAccounts, clients, ops int }
 
-// history returns transfers and reads in equal shares. A faulty bank loses one transfer halfway.
 func (c crashTest) history(tb testing.TB, isFaulty bool) *search.History {
+	return load(tb, models.ModelBank, c.events(isFaulty))
+}
+
+// events returns the opening balances, and then transfers and reads in equal shares. A faulty bank
+// loses one transfer halfway.
+func (c crashTest) events(isFaulty bool) []events.Event {
 	held := map[string]int{}
 	for account := range c.accounts {
 		held[fmt.Sprint(account)] = 1_000_000
@@ -53,7 +58,7 @@ func (c crashTest) history(tb testing.TB, isFaulty bool) *search.History {
 			return value
 		}
 	})
-	return load(tb, models.ModelBank, slices.Insert(all, 0, open))
+	return slices.Insert(all, 0, open)
 }
 
 // The search of the whole bank decides neither history.
