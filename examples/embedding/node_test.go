@@ -72,6 +72,28 @@ func TestWaitingMessagesShareOneSync(t *testing.T) {
 	})
 }
 
+// A server syncs its votes, but no message waits for its note that a transaction is finished.
+func TestServerSyncsOncePerCommit(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		var syncs atomic.Int64
+		f.onSync = func(name string) error {
+			if name == "server1.wal" {
+				syncs.Add(1)
+			}
+			return nil
+		}
+		f.start(testNodes...)
+		c := f.client()
+		f.commit(c, amounts{100: -1, 200: 1})
+		syncs.Store(0)
+		for range 10 {
+			f.commit(c, amounts{100: -1, 200: 1})
+			time.Sleep(2 * retryLimit)
+		}
+		require.EqualValues(f, 10, syncs.Load())
+	})
+}
+
 func TestAcceptorKeepsItsPromiseAfterRestart(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.start(server1)
