@@ -13,17 +13,38 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A busy machine can abort any transaction, and the guide says to repeat those.
-const bankPrelude = `trap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT
-unless_aborted() {
-	for attempt in $(seq 100); do
-		"$@" && return || status=$?
-		[ $status = 1 ] || return $status
-		sleep 0.2
-	done
-	return 1
+const bankPrelude = "trap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT\n"
+
+func bankScript(t *testing.T) string {
+	t.Helper()
+	block := regexp.MustCompile("```sh\n([^`]+)```").
+		FindStringSubmatch(read(t, "transactions/embedding.md"))
+	require.NotNil(t, block)
+	return block[1]
 }
-`
+
+// The bank is a mock that fails in a given way once, and then commits.
+func TestEmbeddingGuideRepeatsOnlyAborts(t *testing.T) {
+	t.Parallel()
+	function := regexp.MustCompile(`(?ms)^transact\(\) \{$.*?^\}$`).FindString(bankScript(t))
+	require.NotEmpty(t, function)
+	for failure, want := range map[string]string{
+		"echo aborted: a vote was late >&2; exit 1": "calls 2, status 0",
+		"exit 1":                              "calls 1, status 1",
+		"echo committed: map; exit 1":         "calls 1, status 1",
+		"echo panic: not aborted >&2; exit 1": "calls 1, status 1",
+		"echo aborted >&2; exit 2":            "calls 1, status 2",
+		"echo outcome unknown >&2; exit 3":    "calls 1, status 3",
+	} {
+		out := bash(t, t.TempDir(), function+`
+			printf '#!/bin/sh\necho >>calls\n[ -e failed ] && exit\n: >failed\n%s\n' "$FAILURE" >bank
+			chmod +x bank
+			result=0
+			transact 101=-5 201=5 || result=$?
+			echo calls $(wc -l <calls), status $result`, "peers=none", "FAILURE="+failure)
+		require.Contains(t, out, want, failure)
+	}
+}
 
 // After the guide's commands, the servers restart with only the client's address, so that a
 // transfer stays in doubt. Then all nodes are killed.
@@ -31,28 +52,25 @@ const bankCrash = `wait
 start() { for name in "${@:2}"; do ./bank -peers $1 serve $name & done; }
 for own in $(echo $peers | grep -o 'server[^,]*'); do start $own,${peers##*,} ${own%=*}; done
 start $peers shard1 shard2
-./bank -peers $peers transact client1 101=-7 201=7 || echo exit status $?
+transact 101=-7 201=7 || echo exit status $?
 kill -9 $(jobs -p)
 wait
 start $peers server1 server2 server3 shard1 shard2
-./bank -peers $peers transact client1 101=0 201=0
+transact 101=0 201=0
 `
 
 func TestEmbeddingGuideSurvivesKills(t *testing.T) {
 	t.Parallel()
 	slowtest.Mark(t, "runs a cluster, and waits for a timeout")
-	block := regexp.MustCompile("```sh\n([^`]+)```").
-		FindStringSubmatch(read(t, "transactions/embedding.md"))
-	require.NotNil(t, block)
 	script := regexp.MustCompile(`127\.0\.0\.1:\d+`).
-		ReplaceAllStringFunc(block[1]+bankCrash, func(string) string {
+		ReplaceAllStringFunc(bankScript(t)+bankCrash, func(string) string {
 			port, err := loopback.Reserve()
 			require.NoError(t, err)
 			t.Cleanup(port.Release)
 			return port.Address()
 		})
-	const transact = "./bank -peers $peers transact"
-	script = strings.ReplaceAll(script, transact, "unless_aborted "+transact)
+	// A busy machine can abort any transaction, many times.
+	script = strings.Replace(script, "$(seq 10)", "$(seq 100)", 1)
 	out := bash(t, "..", bankPrelude+script, "TMPDIR="+t.TempDir())
 
 	results := regexp.MustCompile(`(?m)^(committed|exit status).*`).FindAllString(out, -1)
