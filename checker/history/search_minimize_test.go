@@ -51,3 +51,25 @@ func TestStateLimitOfProofsDoesNotApplyToVerdicts(t *testing.T) {
 	r, _ := search.DirectChecker().Check(h, history.DefaultBudget)
 	require.Equal(t, checker.Violated, r.Verdict)
 }
+
+// Any earlier put may be the last, so the proof is quadratic. Its states grow too slowly to stop it.
+func TestUnaffordableMinimizationStopsEarly(t *testing.T) {
+	const n = 30_000
+	ops, calls := make([]porcupine.Operation, n), 0
+	for i := range ops {
+		ops[i] = porcupine.Operation{Input: i + 1, Call: int64(i), Return: int64(i)}
+	}
+	ops[n-1].Input, ops[n-1].Output = nil, n-5
+	h, r := checked(t, porcupine.Model{
+		Init: func() any { return 0 },
+		Step: func(state, input, output any) (bool, any) {
+			calls++
+			if input == nil {
+				return output == state, state
+			}
+			return true, input
+		},
+	}, ops, history.DefaultBudget)
+	require.NotEmpty(t, h.Report(r).Window)
+	require.Less(t, calls, 3_000_000)
+}
