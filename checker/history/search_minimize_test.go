@@ -52,7 +52,7 @@ func TestStateLimitOfProofsDoesNotApplyToVerdicts(t *testing.T) {
 	require.Equal(t, checker.Violated, r.Verdict)
 }
 
-// Any earlier put may be the last, so the proof is quadratic. Its states grow too slowly to stop it.
+// Any earlier put may be the last, so the proof is quadratic, although it has few states.
 func TestUnaffordableMinimizationStopsEarly(t *testing.T) {
 	const n = 30_000
 	ops, calls := make([]porcupine.Operation, n), 0
