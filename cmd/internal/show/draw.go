@@ -106,8 +106,12 @@ func (p *Picture) Draw(z Size) *Drawing {
 	for i := range p.Marks {
 		d.labelMark(&p.Marks[i])
 	}
-	for i := range p.Arrows {
-		d.labelArrow(&p.Arrows[i])
+	for _, isStale := range []bool{true, false} { // stale messages get the free spots first
+		for i := range p.Arrows {
+			if a := &p.Arrows[i]; isStale == (a.Stale != "") {
+				d.labelArrow(a)
+			}
+		}
 	}
 	return d
 }
@@ -222,6 +226,7 @@ func (d *Drawing) drawMark(m *Mark) {
 		d.disk(x, y, " durable", "durable: "+m.Text)
 	case Forgotten:
 		d.since(m, " gone")
+	case Erased: // it has only a label, beside the symbol of its restart
 	case Decided:
 		d.pill(x, y, m.State)
 	}
@@ -339,7 +344,11 @@ func (d *Drawing) drawArrow(a *Arrow) {
 	default:
 	}
 	tip := x2 - dir*4
-	if a.End-a.Sent > 14 { // the end is enough to see where a late message comes from
+	isStale := a.Stale != "" && !d.size.Sketch
+	if isStale { // it is often the cause, so it gets a highlight behind its usual color
+		d.add(lines, y1, y2, `<path class="stale" d="%s"/>`, curve(x1, y1, tip-dir*4, y2))
+	}
+	if a.End-a.Sent > 14 && !isStale { // a mere delay is routine, and would clutter many rows
 		near := min(float64(d.size.Lane)*0.45, dir*(x2-x1)*0.5)
 		d.add(arrows, y1, y2, `<path class="msg long %s" d="%s">%s</path>`, class,
 			curve(x1, y1, tip-dir*4, y2), title)

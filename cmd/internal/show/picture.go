@@ -22,7 +22,7 @@ type Row struct {
 	Taken  bool // false if the action was not enabled; then it did nothing
 	Fault  bool
 	Step   int    // the step number, as violations report it; -1 if the action was not taken
-	Does   string // the text of harness.Step: the action, then one line per effect
+	Does   string // as in the trace: the action, then one line per effect
 	before int    // how many actions had been taken before
 }
 
@@ -45,6 +45,7 @@ type Arrow struct {
 	Sent     int // row
 	End      int // the row in which it arrived or was lost; if it is in flight, the number of rows
 	Fate     Fate
+	Stale    string // the trace's mark, "late" or "again", if it has one
 }
 
 // State is the state of a role, which determines the color of its lane. The zero value means that
@@ -106,6 +107,7 @@ const (
 	Written                   // a record is appended, but not yet synced
 	Durable                   // the record of row Since is synced
 	Forgotten                 // a crash lost the record of row Since
+	Erased                    // a restart or a failover has lost fields of the memory
 	Decided                   // the role has learned the outcome State
 )
 
@@ -151,7 +153,7 @@ func New(s *harness.Schedule, only core.TxID) *Picture {
 	p := &Picture{Schedule: s, Broken: -1, Settled: -1, only: only}
 	p.Names = rolenames.Of(s.Config.Protocol)
 	b := newBuilder(p)
-	p.Result = harness.ReplaySteps(s, b.observe)
+	p.Result = harness.Annotate(s, b.observe)
 	b.finish()
 	return p
 }

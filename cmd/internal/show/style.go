@@ -19,6 +19,7 @@ func colors() []color {
 		{"$yes", "#087f5d", "#2fc096"},
 		{"$no", "#bf4520", "#f07f57"},
 		{"$bad", "#cc004b", "#ff5c93"},
+		{"$stale", "#7a2fd6", "#c79bff"},
 		{"$far", "#e9edf4", "#1e2430"},
 	}
 }
@@ -39,6 +40,8 @@ text.prepared{fill:$unsure}text.precommitted{fill:$pre}
 text.committed{fill:$yes}text.aborted{fill:$no}
 text.bad{font-weight:650}
 text.bad{fill:$bad}
+text.stale{font-weight:650}
+text.stale{fill:$stale}
 text.pill{font-weight:650;font-size:10.5px;stroke:none}
 text.pill{fill:$paper}
 .paper{fill:$paper}
@@ -54,7 +57,9 @@ text.pill{fill:$paper}
 .msg.precommitted{stroke:$pre}.head.precommitted{fill:$pre}
 .msg.committed{stroke:$yes}.head.committed{fill:$yes}
 .msg.aborted{stroke:$no}.head.aborted{fill:$no}
-.msg.ignored,.head.ignored{opacity:.4}.msg.long{opacity:.35}
+.msg.ignored,.head.ignored{opacity:.4}.msg.long{opacity:.55}
+path.stale{fill:none;stroke-width:7;stroke-linecap:round;opacity:.4}
+path.stale{stroke:$stale}
 .msg.lost{stroke-dasharray:5 4}
 .msg.lost{stroke:$bad}
 .msg.flying{stroke-dasharray:2 3}
