@@ -47,7 +47,7 @@ func newMergeCommand(known Protocols) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return result.finish(cmd.OutOrStdout())
+				return result.finish(cmd.OutOrStdout(), cmd.ErrOrStderr())
 			})
 		}),
 	}
