@@ -20,9 +20,15 @@ func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) 
 		return s, fmt.Errorf("%w: %w", errMaybeShorter, err)
 	}
 	c.Unreduced = true
+	// No longer run matters, so a log or a term that grows without bound is no obstacle. Liveness
+	// needs every state.
+	depth := harness.Replay(s).Steps + 1
+	if c.NonBlocking {
+		depth = 0
+	}
 	memory := newMemoryGuard()
 	r, err := explore.Explore(c, mc.Options{
-		Workers: 1, MaxStates: maxStates, MaxBytes: defaultMemoryMB << 20,
+		Workers: 1, MaxStates: maxStates, MaxDepth: depth, MaxBytes: defaultMemoryMB << 20,
 		Progress: func(mc.Progress) bool { return memory.isExhausted() },
 	})
 	switch {
