@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fragile panics after a restart with a record, and on its thirtieth timeout.
+// fragile panics after a restart with a record, and after thirty timeouts in a row.
 type fragile struct{ advised }
 
 func (fragile) New() core.Machine {
@@ -24,7 +24,8 @@ func (fragile) New() core.Machine {
 
 type fragileRM struct{ timeouts int }
 
-func (*fragileRM) OnMessage(tx *protocol.Tx, _ core.Message) {
+func (r *fragileRM) OnMessage(tx *protocol.Tx, _ core.Message) {
+	r.timeouts = 0
 	tx.Log(core.Record{Type: recordIntent})
 	arm(tx, core.TimerRetry)
 }
@@ -47,7 +48,6 @@ func TestReportTakesAShorterRunWithTheSameViolation(t *testing.T) {
 	f := &fuzz.Failure{Schedule: s, Violation: *harness.Replay(s).Violation}
 	o := fuzz.Options{Protocol: fragile{}, Faults: fuzz.Crashes, Seed: 1}
 	s.Config.Stop = new(atomic.Bool) // so that no timeout depends on the host
-	s.Config.Budget = harness.Budget{harness.Fire: 30}
 
 	short, _, remark := o.Shorten(t.Context(), f, 20_000)
 	require.Less(t, len(short.Actions), 8, short)
