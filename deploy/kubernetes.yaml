@@ -97,7 +97,7 @@ spec:
             httpGet: {path: /healthz, port: http, scheme: HTTPS}
             timeoutSeconds: 3
           resources:
-            requests: {cpu: 100m, memory: 64Mi}
+            requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 256Mi} # for a million ID ranges: docs/operations/deploy.md
           securityContext:
             allowPrivilegeEscalation: false

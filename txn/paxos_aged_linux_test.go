@@ -62,7 +62,7 @@ func useManifest(t testing.TB, scale float64) float64 {
 }
 
 // Servers with many past clients and with gaps serve 100 clients. Each compacts under load. A
-// rolling restart, another compaction and a replacement follow.
+// rolling restart, another compaction, a replacement and an operator's queries follow.
 func TestAgedCluster(t *testing.T) {
 	if *agedRanges == 0 {
 		t.Skip("takes minutes: run it with -ranges 1000000")
@@ -123,9 +123,40 @@ func TestAgedCluster(t *testing.T) {
 		require.ErrorIs(t, reader.Outcome(limited(t), id), ErrForgotten)
 	}
 	require.NoError(t, reader.Close(limited(t)))
+	c.investigate(program, f, history)
 	for i := range c.processes {
 		stop(i)
 	}
+}
+
+// investigate does what an operator does after a restore has brought old branches back: it lists
+// them, and runs 24 outcome commands at once. Each query waits for a ballot.
+func (c *processCluster) investigate(program string, f *fleet, forgotten []string) {
+	t := c.t
+	forgotten = forgotten[:min(len(forgotten), 12)]
+	for _, id := range forgotten {
+		branch, err := f.stores[0].Begin(t.Context(), "px1_"+c.name+"_"+id+"_1")
+		require.NoError(t, err)
+		require.NoError(t, cmp.Or(branch.Put(id, "x"), branch.Prepare(t.Context())))
+	}
+	list, err := Doubts(limited(t), Config{
+		Cluster: c.name, Servers: c.addrs, AnswerTime: waitTimeout,
+		Databases: []Database{NewResource(1, f.stores[0]), NewResource(2, f.stores[1])},
+	})
+	require.NoError(t, err)
+	require.Len(t, list, len(forgotten))
+	for _, d := range list {
+		require.Equal(t, "forgotten", d.Outcome)
+	}
+	var commands sync.WaitGroup
+	for i := range 24 {
+		commands.Go(func() {
+			out, _ := exec.Command(program, "outcome", "--cluster", c.name, "--servers",
+				strings.Join(c.addrs, ","), forgotten[i%len(forgotten)]).CombinedOutput() // it exits with 3
+			assert.Contains(t, string(out), "forgotten")
+		})
+	}
+	commands.Wait()
 }
 
 // fleet is clients that keep writing the IDs of their transactions to two stores.
