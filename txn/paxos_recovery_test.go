@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
 
 	"github.com/stretchr/testify/require"
@@ -271,4 +272,24 @@ func TestCrashedParticipantCommitsAfterRestart(t *testing.T) {
 			require.Equal(t, 1, settled(t, cluster, a, b))
 		})
 	}
+}
+
+func TestRecoveryThatServersRequestIsLogged(t *testing.T) {
+	const message = "recovering in-doubt transactions"
+	runScriptLab(t, withPaxos(3), func(t *testing.T, l *scriptLab) {
+		l.open()
+		own, call := l.commit(1, 2)
+		l.sleep(100 * time.Millisecond)
+		l.server(1).tell(core.MsgCommit, own)
+		l.sleep(100 * time.Millisecond)
+		require.NoError(t, call.result())
+		require.Zero(t, l.log.count(message))
+		for seq := 1; seq <= 5; seq++ {
+			l.db(1).plant(0, l.db(1).xidOf(foreignTx(1, seq)))
+			l.server(1).tell(core.MsgCommit, foreignTx(1, seq))
+		}
+		l.sleep(100 * time.Millisecond) // before the scan
+		require.Empty(t, l.db(1).prepared())
+		require.Equal(t, 2, l.log.count(message), "once for each database")
+	})
 }
