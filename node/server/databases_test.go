@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"testing"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/link"
 	"paxoscommit/node/internal/wal"
 
@@ -67,4 +68,15 @@ func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
 	require.Len(t, records, 4, "three store IDs, and the join record")
+}
+
+func TestServerLogsRetirement(t *testing.T) {
+	t.Parallel()
+	all := start(t)
+	connect(t, all)
+	using, retiring := newClient(), newClient()
+	using.DatabaseIDs, retiring.Retired = map[uint8]string{1: "3f"}, core.SetOf(1)
+	require.NoError(t, using.dial(t.Context(), all[0]))
+	require.NoError(t, retiring.dial(t.Context(), all[0]))
+	all[0].awaitLog("a client retires a database")
 }

@@ -278,6 +278,23 @@ func TestDatabaseNumberStaysBound(t *testing.T) {
 	require.Zero(t, log.restart(t).Databases())
 }
 
+func TestOnlyRespondingDatabaseEndsItsRetirement(t *testing.T) {
+	s, log := newStore(t)
+	bind := func(bits string, responds core.Set) error {
+		return s.BindDatabases(&link.Hello{DatabaseIDs: map[uint8]string{1: bits}, Responds: responds})
+	}
+	require.NoError(t, bind("3f", core.SetOf(1)))
+	require.NoError(t, s.BindDatabases(&link.Hello{Retired: core.SetOf(1)}))
+	require.NoError(t, bind("3f", 0), "a service that has lost it, or an older one")
+	require.Error(t, bind("a5", core.SetOf(1)), "a reused number")
+	require.Zero(t, s.Databases())
+	require.NoError(t, bind("3f", core.SetOf(1)))
+	written := len(log.durable)
+	require.NoError(t, bind("3f", core.SetOf(1)))
+	require.Len(t, log.durable, written)
+	require.Equal(t, core.SetOf(1), log.restart(t).Databases())
+}
+
 // A client reconnects with one more database each time. It may not know the ID of one that is down.
 func TestHandshakeWritesOnlyNewDatabases(t *testing.T) {
 	s, log := newStore(t)
