@@ -101,7 +101,7 @@ func commitWithReceipts(t *testing.T, all []database) (ids []string) {
 // Each database loses one branch. The operator lists them, repairs them, and retires a database.
 func TestAuditListsLostBranches(t *testing.T) {
 	t.Parallel()
-	s, do := postgres(t)
+	s, do := startPostgres(t)
 	maria, err := testdb.Start(testdb.MariaDB, "", "default-time-zone=+09:00")
 	require.NoError(t, err)
 	defer func() { require.NoError(t, maria.Stop()) }()
@@ -209,7 +209,7 @@ func clusterWithReceipts(
 // Only the audit that creates the tables can report them, so it must even if it is incomplete.
 func TestNewTablesAreReportedWhileAnotherDatabaseIsDown(t *testing.T) {
 	t.Parallel()
-	s, do := postgres(t)
+	s, do := startPostgres(t)
 	lines, all := clusterWithReceipts(t, s, do)
 	_, err := all[2].probe.ExecContext(t.Context(), `
 		drop table paxoscommit.receipt, paxoscommit.audit, paxoscommit.lost;

@@ -93,7 +93,7 @@ func votePrepared(t *testing.T, servers []string, tx core.TxID) (outcome link.Be
 // is typed, so a question for a heuristic decision would fail the command.
 func TestSurvivingQuorumResolvesEverythingBeforeNewCluster(t *testing.T) {
 	t.Parallel()
-	s, do := postgres(t)
+	s, do := startPostgres(t)
 	do("create database second", "create table t (what text)")
 	urls := []string{s.URL(), strings.Replace(s.URL(), "/postgres?", "/second?", 1)}
 	var pools []*sql.DB
