@@ -35,6 +35,10 @@ func TestFreeMemoryOfControlGroups(t *testing.T) {
 			"memory.max": "9000", "memory.stat": "anon 8000",
 			"memory.swap.max": "3000", "memory.swap.current": "2000",
 		}, 2000},
+		"the swap limit was lowered below its use": {"0::/", "99", files{
+			"memory.max": "9000", "memory.stat": "anon 8000",
+			"memory.swap.max": "0", "memory.swap.current": "2000",
+		}, 1000},
 		"version 1, nested": {"5:cpu:/other\n4:blkio,memory:/job/task\n0::/", "0", files{
 			"memory/memory.limit_in_bytes": none, "memory/job/task/memory.limit_in_bytes": none,
 			"memory/job/memory.limit_in_bytes":   "9000",
