@@ -2,6 +2,7 @@ package show
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -92,6 +93,7 @@ restart n1`)
 		require.Contains(t, svg, ">"+label)
 	}
 	require.NotContains(t, svg, "<b>")
+	require.Contains(t, svg, "&lt;b&gt;")
 
 	var trace strings.Builder
 	harness.Narrate(&trace, p.Schedule)
@@ -99,4 +101,13 @@ restart n1`)
 		require.Contains(t, trace.String(), strings.ReplaceAll(r.Does, "\n", "\n      "))
 	}
 	require.Contains(t, p.Rows[19].Does, "late   sent in step 1, before site1's newer Elect")
+}
+
+// The client sends its request in steps 0, 2 and 3. A trace dates a message by its last copy.
+func TestArrowOfStaleMessageStartsWhereTheTraceSays(t *testing.T) {
+	p := election(t, `fire cl1 retry tx=c1.1
+fire cl1 retry tx=c1.1
+deliver cl1->rm1 request tx=c1.1`)
+	i := slices.IndexFunc(p.Arrows, func(a Arrow) bool { return a.Stale != "" })
+	require.Equal(t, 3, p.Rows[p.Arrows[i].Sent].Step)
 }
