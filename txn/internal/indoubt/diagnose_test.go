@@ -127,5 +127,5 @@ func TestDiagnosisNamesEachParticipantThatWasNotScanned(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, reports, 1)
 	require.Equal(t, "recovery rolls it back in database 1; database 2 was not scanned (not listed, "+
-		"or a custom resource)", reports[0].Next)
+		"down, or a custom resource)", reports[0].Next)
 }
