@@ -46,8 +46,14 @@ func (c *command) checkServers(ctx context.Context, begun time.Time) error {
 // checkReleased returns an error unless a status shows that its server no longer waits for a
 // database. No service has used that database during the elapsed time.
 func checkReleased(st *link.Status, number int, elapsed time.Duration) error {
-	waits := func(t link.Open) bool { return slices.Contains(t.Missing, number) }
+	waits := func(t link.Open) bool { // an undecided one will wait for all of its databases
+		return slices.Contains(t.Missing, number) ||
+			(t.Outcome == "" && slices.Contains(t.Databases, number))
+	}
+	// A list that was cut off may be shorter than its limit: it omits those that wait for nobody.
 	listed := len(st.Transactions)
+	mayOmitOld := st.Open > link.MaxListed &&
+		(listed == 0 || st.Transactions[listed-1].Seconds >= int(elapsed.Seconds()))
 	switch {
 	case !st.Ready:
 		return fmt.Errorf("it is not ready: %s", st.Why)
@@ -55,8 +61,7 @@ func checkReleased(st *link.Status, number int, elapsed time.Duration) error {
 		return errors.New("it has not recorded the retirement")
 	case slices.ContainsFunc(st.Transactions, waits):
 		return errors.New("it still has an open transaction of that database")
-	case listed == link.MaxListed && st.Open > listed &&
-		st.Transactions[listed-1].Seconds >= int(elapsed.Seconds()):
+	case mayOmitOld:
 		return fmt.Errorf("it lists only the oldest of its %d open transactions, so resolve those first",
 			st.Open)
 	}
