@@ -63,8 +63,13 @@ func TestCommitOnTerminatedSessionVotesToAbort(t *testing.T) {
 					return sqlconn.Peek(s.conn.PgConn().Conn()) != sqlconn.Quiet
 				}, time.Minute, time.Millisecond)
 			}
+			_, isLibPQ := b.c.(*pqConn)
 			err := b.CommitOnePhase(f.ctx)
 			require.True(t, rm.IsRolledBack(err), "hidden socket: %v: %v", f.wire.hidesSocket, err)
+			if isLibPQ {
+				require.True(t, rm.IsUnreachable(err) || hasState(err, "57P01"),
+					"no statement has failed, so the cause is the connection: %v", err)
+			}
 		}
 	})
 }
