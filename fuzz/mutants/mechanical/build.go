@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"paxoscommit/fuzz/mutants/mechanical/probe"
 )
@@ -69,10 +70,12 @@ func (s *subject) build(dir string) (program string, names []string, err error) 
 // runMutant runs one mutant in a process of its own, because it may hang.
 func runMutant(program string, number int) (r probe.Result, err error) {
 	cmd := exec.Command(program, "-test.v", "-mutant", fmt.Sprint(number)) // -v keeps notes in the log
-	cmd.Stderr = os.Stderr
+	var stderr strings.Builder // Check announces each violation there, so only a failure shows it
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if err == nil {
-		err = json.Unmarshal(out, &r)
+	if err != nil {
+		return r, fmt.Errorf("%w\n%s", err, &stderr)
 	}
+	err = json.Unmarshal(out, &r)
 	return r, err
 }
