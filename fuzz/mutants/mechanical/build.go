@@ -70,7 +70,8 @@ func (s *subject) build(dir string) (program string, names []string, err error) 
 // runMutant runs one mutant in a process of its own, because it may hang.
 func runMutant(program string, number int) (r probe.Result, err error) {
 	cmd := exec.Command(program, "-test.v", "-mutant", fmt.Sprint(number)) // -v keeps notes in the log
-	var stderr strings.Builder // Check announces each violation there, so only a failure shows it
+	// Check announces each violation on standard error, which matters only if the process fails.
+	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
