@@ -66,6 +66,39 @@ func (p *paxosMode) outcome(
 	}
 }
 
+var errOutcomeMissed = errors.New("other clients have finished the transaction, and no server " +
+	"has reported its outcome in time")
+
+// lookUpMissedOutcome sets the outcome of this client's transaction, if the servers finished it
+// before the client had learned the outcome. It returns the cause for Commit if that stays unknown.
+//
+// After a stall, other clients resolve the branches. One server's "forget" can then overtake
+// another server's phase 2b (mutant forget-overtakes-outcome). The wait is bounded, because an
+// evicted outcome needs an answer from every server.
+func (p *paxosMode) lookUpMissedOutcome(ctx context.Context, t *txState) (ifUnknown error) {
+	p.d.mu.Lock()
+	isFinished := t.isFinished
+	p.d.mu.Unlock()
+	if !isFinished { // its branches may still be prepared
+		return errNoOutcome
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.d.databases.timeouts.answerTime(t.participants))
+	defer cancel()
+	err := p.outcome(ctx, link.ID(t.id, t.participants), t.id, t.participants)
+
+	p.d.mu.Lock()
+	defer p.d.mu.Unlock()
+	switch {
+	case err == nil:
+		t.outcome = core.Committed
+	case errors.Is(err, ErrAborted):
+		t.outcome = core.Aborted
+	case errors.Is(err, ErrForgotten):
+		return errNoOutcome
+	}
+	return errOutcomeMissed
+}
+
 func (p *paxosMode) queryServers(tx core.TxID, participants core.Set) {
 	for i := range p.peers {
 		p.peers[i].Put(&core.Message{
