@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -77,14 +78,14 @@ var errOutcomeMissed = errors.New("other clients have finished the transaction, 
 // evicted outcome needs an answer from every server.
 func (p *paxosMode) lookUpMissedOutcome(ctx context.Context, t *txState) (ifUnknown error) {
 	p.d.mu.Lock()
-	isFinished := t.isFinished
+	isAbandoned := t.isAbandoned
 	p.d.mu.Unlock()
-	if !isFinished { // its branches may still be prepared
+	if isAbandoned { // its branches may still be prepared
 		return errNoOutcome
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.d.databases.timeouts.answerTime(t.participants))
+	limited, cancel := context.WithTimeout(ctx, p.d.databases.timeouts.answerTime(t.participants))
 	defer cancel()
-	err := p.outcome(ctx, link.ID(t.id, t.participants), t.id, t.participants)
+	err := p.outcome(limited, link.ID(t.id, t.participants), t.id, t.participants)
 
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
@@ -95,8 +96,10 @@ func (p *paxosMode) lookUpMissedOutcome(ctx context.Context, t *txState) (ifUnkn
 		t.outcome = core.Aborted
 	case errors.Is(err, ErrForgotten):
 		return errNoOutcome
+	case errors.Is(err, ErrClosed):
+		return ErrClosed
 	}
-	return errOutcomeMissed
+	return cmp.Or(ctx.Err(), errOutcomeMissed)
 }
 
 func (p *paxosMode) queryServers(tx core.TxID, participants core.Set) {

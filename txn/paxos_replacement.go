@@ -139,6 +139,7 @@ func (p *paxosMode) closeIfIdle(s *clusterSession) bool {
 func (p *paxosMode) abandonSession(s *clusterSession) {
 	for tx, t := range p.d.txs {
 		for set := t.remembered; set != 0 && link.RangeOf(tx) == s.idRange; set &= set - 1 {
+			t.isAbandoned = true
 			p.forgetBranch(tx, core.Message{
 				Type: core.MsgForgotten, From: core.Role{Kind: core.Leader, ID: 1},
 				To: core.Role{Kind: core.RM, ID: set.First()},

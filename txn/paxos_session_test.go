@@ -207,6 +207,7 @@ func TestSessionBelowQuorumIsAbandoned(t *testing.T) {
 		require.ErrorIs(t, old.result(), errStillWaiting)
 		l.sleep(sessionTick)
 		require.ErrorAs(t, old.result(), new(*UnknownError))
+		require.ErrorIs(t, old.result(), errNoOutcome, "a lookup could return nil before the commit")
 		require.Equal(t, []uint32{2}, l.server(3).sessions())
 		require.ErrorIs(t, newer.result(), errStillWaiting)
 		for _, db := range l.dbs {
