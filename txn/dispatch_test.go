@@ -222,9 +222,10 @@ func TestAbandonedBranchesAreReleasedOnce(t *testing.T) {
 	}
 	runScriptCases(t, withPaxos(3), map[string]end{
 		"closed": {func(l *scriptLab, _ scriptTx) { l.abandon() }, millis(0)},
-		"forgotten": {
-			func(l *scriptLab, x scriptTx) { l.server(1).tell(core.MsgForgotten, x) }, millis(900),
-		},
+		"forgotten": {func(l *scriptLab, x scriptTx) {
+			l.server(1).tell(core.MsgForgotten, x)
+			l.answerQuery(core.MsgForgotten, x)
+		}, millis(900)},
 	}, func(t *testing.T, l *scriptLab, c end) {
 		l.open()
 		l.db(2).on("prepare", takes(900*time.Millisecond, nil))
