@@ -27,7 +27,7 @@ func TestProtocolsOfOtherModulesAreChecked(t *testing.T) {
 	require.Contains(t, text, "2pc-over-raft: 1000 runs")
 
 	text, err = test("../examples/shop")
-	require.NoError(t, err)
+	require.True(t, err == nil, "%v\n%s", err, text)
 	require.Contains(t, text, "shop: 20000 runs")
 
 	text, err = test("../examples/shop", "-deaths", "-run=Rapid", "-rapid.checks=10000",

@@ -145,7 +145,7 @@ func (m lateTimerMachine) Step(in *core.Input, out *core.Output) error {
 	return err
 }
 
-// Without a timeout, the leader hears of this transaction too late to change its outcome.
+// The timer of lateTimer changes nothing when it fires, so a reduction omits every takeover.
 func TestFaultThatAReductionOmitsIsExplained(t *testing.T) {
 	app := newApp(lateTimer{})
 	args := strings.Fields("explore --acceptors 1 --registrars 1 --takeovers 1")
