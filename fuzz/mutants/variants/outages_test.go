@@ -70,6 +70,9 @@ func TestTraceShowsTheNewTransactionThatHangs(t *testing.T) {
 }
 
 func TestOutageThatBeginsAfterSomeCommitsIsFound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("minimizes a long run")
+	}
 	p := gated{leaksPool: 30}
 	r := check(p, fuzz.Options{Faults: fuzz.Crashes}, 20_000)
 	require.Contains(t, r.Text, "(30 committed first)")

@@ -45,6 +45,9 @@ func exploreSeries(t *testing.T, p core.Protocol) *explore.Report {
 }
 
 func TestUnusualProtocolIsNotAccused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign for each design")
+	}
 	const (
 		stay  = " transactions stay in memory at "
 		keeps = "decided" + stay + "tm"
@@ -95,6 +98,9 @@ func TestUnusualProtocolIsNotAccused(t *testing.T) {
 }
 
 func TestBugIsFoundAndItsTestFailsUntilFixed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("minimizes a failure for each bug")
+	}
 	for name, c := range map[string]struct {
 		protocol TwoPhase
 		want     string
