@@ -31,17 +31,47 @@ func ask(id int, kind, more string) string {
 	return fmt.Sprintf(`{"src":"c1","dest":"n1","body":{"type":%q,"msg_id":%d%s}}`, kind, id, more)
 }
 
+// requireSameAnswers compares the client's two answers in two outputs. The other lines vary,
+// because a transaction can end before its slowest acceptor responds.
+func requireSameAnswers(t *testing.T, want, got []string) {
+	t.Helper()
+	isOther := func(line string) bool { return !strings.Contains(line, `"dest": "c1"`) }
+	want = slices.DeleteFunc(slices.Clone(want), isOther)
+	require.Len(t, want, 2)
+	require.Equal(t, want, slices.DeleteFunc(slices.Clone(got), isOther))
+}
+
 func TestMisspelledFieldGetsAWarningAndTheSameAnswer(t *testing.T) {
 	want, report := serve(t, "", courseInit, begin(""))
 	require.Empty(t, report)
 	out, report := serve(t, "", courseInit, begin(`,"crash_propser_after":"prepare"`))
-	require.ElementsMatch(t, want, out)
+	requireSameAnswers(t, want, out)
 	require.Len(t, report, 1)
 	require.Contains(t, report[0], `ignoring the unknown field "crash_propser_after"`)
 	require.Contains(t, report[0], "crash_proposer_after")
 
+	_, report = serve(t, "", courseInit, begin(`,"comment":1,"crash_propser_after":"prepare"`))
+	require.Len(t, report, 1)
+	require.Contains(t, report[0], `"comment" and "crash_propser_after"`)
+
 	_, report = serveSlowly(t, courseInit, begin(`,"Crash_Proposer_After":"prepare"`))
-	require.NotContains(t, strings.Join(report, "\n"), "unknown field")
+	require.NotContains(t, strings.Join(report, "\n"), "ignoring")
+}
+
+func TestFaultThatTheProtocolNeverReachesGetsAWarningAndTheSameAnswer(t *testing.T) {
+	for _, c := range []struct{ kind, fault, warning string }{
+		{"txn_begin", `,"crash_proposer_after":"prepare"`, "3pc has no proposer"},
+		{"txn_begin", `,"crash_proposer_after":"promise"`, "3pc has no proposer"},
+		{"paxos_commit_begin", `,"partition_after":"pre_commit"`, "has no such phase"},
+	} {
+		want, _ := serve(t, "", courseInit, ask(2, c.kind, ""))
+		out, report := serve(t, "", courseInit, ask(2, c.kind, c.fault))
+		requireSameAnswers(t, want, out)
+		require.Len(t, report, 1)
+		require.Contains(t, report[0], c.warning)
+	}
+	_, report := serve(t, "", courseInit, ask(2, "txn_begin", `,"partition_after":"pre_commit"`))
+	require.Empty(t, report)
 }
 
 func TestCourseTransactions(t *testing.T) {

@@ -84,6 +84,23 @@ func (r *request) faults(members []string) (faults, error) {
 	return f, nil
 }
 
+// checkReached returns an error if a fault waits for a message that the protocol never sends. The
+// transaction would commit, and seem to have survived the fault.
+func (f faults) checkReached(protocol string) error {
+	waitsFor := func(t core.MsgType) bool {
+		return f.crashAfter == t || f.crashBefore == t || f.partitionAfter == t
+	}
+	switch {
+	case protocol != paxosCommit && (waitsFor(core.MsgPhase1a) || waitsFor(core.MsgPhase2a)):
+		return fmt.Errorf("ignoring crash_proposer_after, because %s has no proposer: "+
+			"use crash_coordinator_after, or send paxos_commit_begin", protocol)
+	case protocol != threePhase && waitsFor(core.MsgPreCommit):
+		return fmt.Errorf("ignoring the fault after pre_commit, because %s has no such phase: "+
+			"use prepare", protocol)
+	}
+	return nil
+}
+
 // The requests that fail and recover an acceptor.
 const (
 	crashAcceptor     = "crash_acceptor"

@@ -11,7 +11,7 @@ import (
 	"paxoscommit/internal/wire"
 )
 
-// checkFieldNames returns an error for the first field of a body that no request has. A request
+// checkFieldNames returns an error that lists the fields of a body that no request has. A request
 // with a misspelled crash_proposer_after commits, and would seem to have survived the crash.
 func checkFieldNames(kind string, body json.RawMessage) error {
 	var fields map[string]json.RawMessage
@@ -19,14 +19,18 @@ func checkFieldNames(kind string, body json.RawMessage) error {
 		return err
 	}
 	known := append(fieldNames[wire.Head](), fieldNames[request]()...)
+	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		matches := func(k string) bool { return strings.EqualFold(k, name) } // as encoding/json does
 		if !slices.ContainsFunc(known, matches) {
-			return fmt.Errorf("%s: ignoring the unknown field %.40q: want one of %s", kind, name,
-				strings.Join(known, ", "))
+			unknown = append(unknown, fmt.Sprintf("%.40q", name))
 		}
 	}
-	return nil
+	if unknown == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: ignoring the unknown field %.400s: requests can have %s", kind,
+		strings.Join(unknown, " and "), strings.Join(known, ", "))
 }
 
 // fieldNames returns the JSON names of the fields of the struct T.
