@@ -47,12 +47,12 @@ func TestMisspelledFieldGetsAWarningAndTheSameAnswer(t *testing.T) {
 	out, report := serve(t, "", courseInit, begin(`,"crash_propser_after":"prepare"`))
 	requireSameAnswers(t, want, out)
 	require.Len(t, report, 1)
-	require.Contains(t, report[0], `ignoring the unknown field "crash_propser_after"`)
+	require.Contains(t, report[0], `ignoring unknown fields: "crash_propser_after"`)
 	require.Contains(t, report[0], "crash_proposer_after")
 
 	_, report = serve(t, "", courseInit, begin(`,"comment":1,"crash_propser_after":"prepare"`))
 	require.Len(t, report, 1)
-	require.Contains(t, report[0], `"comment" and "crash_propser_after"`)
+	require.Contains(t, report[0], `"comment", "crash_propser_after"`)
 
 	_, report = serveSlowly(t, courseInit, begin(`,"Crash_Proposer_After":"prepare"`))
 	require.NotContains(t, strings.Join(report, "\n"), "ignoring")
@@ -63,6 +63,7 @@ func TestFaultThatTheProtocolNeverReachesGetsAWarningAndTheSameAnswer(t *testing
 		{"txn_begin", `,"crash_proposer_after":"prepare"`, "3pc has no proposer"},
 		{"txn_begin", `,"crash_proposer_after":"promise"`, "3pc has no proposer"},
 		{"paxos_commit_begin", `,"partition_after":"pre_commit"`, "has no such phase"},
+		{"txn_begin", `,"participants":["p1"],"crash_coordinator_after":"prepare"`, "use two"},
 	} {
 		want, _ := serve(t, "", courseInit, ask(2, c.kind, ""))
 		out, report := serve(t, "", courseInit, ask(2, c.kind, c.fault))

@@ -1,6 +1,7 @@
 package course
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,21 +85,24 @@ func (r *request) faults(members []string) (faults, error) {
 	return f, nil
 }
 
-// checkReached returns an error if a fault waits for a message that the protocol never sends. The
-// transaction would commit, and seem to have survived the fault.
-func (f faults) checkReached(protocol string) error {
+// reportUnreachable warns about each fault that waits for a message that the protocol never sends.
+// The transaction would commit, and seem to have survived the fault.
+func (f faults) reportUnreachable(protocol string, participants int, warn func(error)) {
 	waitsFor := func(t core.MsgType) bool {
 		return f.crashAfter == t || f.crashBefore == t || f.partitionAfter == t
 	}
-	switch {
-	case protocol != paxosCommit && (waitsFor(core.MsgPhase1a) || waitsFor(core.MsgPhase2a)):
-		return fmt.Errorf("ignoring crash_proposer_after, because %s has no proposer: "+
-			"use crash_coordinator_after, or send paxos_commit_begin", protocol)
-	case protocol != threePhase && waitsFor(core.MsgPreCommit):
-		return fmt.Errorf("ignoring the fault after pre_commit, because %s has no such phase: "+
-			"use prepare", protocol)
+	if protocol != paxosCommit && (waitsFor(core.MsgPhase1a) || waitsFor(core.MsgPhase2a)) {
+		warn(fmt.Errorf("ignoring crash_proposer_after, because %s has no proposer: "+
+			"use only crash_coordinator_after, or send paxos_commit_begin", protocol))
 	}
-	return nil
+	if protocol != threePhase && waitsFor(core.MsgPreCommit) {
+		warn(fmt.Errorf("ignoring the fault after pre_commit, because %s has no such phase: "+
+			"use prepare", protocol))
+	}
+	if participants == 1 && waitsFor(core.MsgPrepare) {
+		warn(errors.New("ignoring the fault after prepare or can_commit, because the client itself " +
+			"asks the only participant: use two participants"))
+	}
 }
 
 // The requests that fail and recover an acceptor.

@@ -29,8 +29,8 @@ func checkFieldNames(kind string, body json.RawMessage) error {
 	if unknown == nil {
 		return nil
 	}
-	return fmt.Errorf("%s: ignoring the unknown field %.400s: requests can have %s", kind,
-		strings.Join(unknown, " and "), strings.Join(known, ", "))
+	return fmt.Errorf("%s: ignoring unknown fields: %.400s; requests can have %s", kind,
+		strings.Join(unknown, ", "), strings.Join(known, ", "))
 }
 
 // fieldNames returns the JSON names of the fields of the struct T.
