@@ -62,6 +62,17 @@ func TestLivenessWithSlowConnections(t *testing.T) {
 	}
 }
 
+// TestLivenessWithCompetingWrites lets a stall leave several kinds of writes for one recovery
+// connection. One write and a reconnection fit into a timeout, but two do not.
+func TestLivenessWithCompetingWrites(t *testing.T) {
+	delays := simDelays{5227 * time.Millisecond, 773 * time.Millisecond, 2416 * time.Millisecond}
+	for seed := range uint64(8) {
+		requireLiveness(t, slowPlan{
+			seed: 64 + seed, simDelays: delays, databases: 2, width: 2, only: 1, stall: time.Minute,
+		})
+	}
+}
+
 // TestLivenessSimulation draws delays that never heal. It takes SIM_SEED, SIM_RUNS and SIM_LOG.
 func TestLivenessSimulation(t *testing.T) {
 	for i := range envInt("SIM_RUNS", 2) {
