@@ -68,6 +68,7 @@ func (l *latency) allowance() time.Duration {
 	return max(l.completed.allowance(), min(l.expired.allowance(), maxSilentTimeout))
 }
 
+// respondsSlowly reports whether a recent success was slow. It ignores timeouts.
 func (l *latency) respondsSlowly() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -33,6 +34,7 @@ func runEpisodes(t *testing.T, deadline time.Duration, limit int, measure func(*
 	for _, isPaxos := range []bool{false, true} {
 		var results []int
 		for seed := range envInt("SIM_RUNS", 2) {
+			runtime.GC()
 			e := &episode{deadline: deadline}
 			e.slowPlan = slowPlan{seed: seed, isPaxos: isPaxos, databases: 2}
 			var split error
