@@ -12,7 +12,7 @@ import (
 )
 
 func TestClientHearsAnAbortWithARegistrarBeforeAnyTimeout(t *testing.T) {
-	text := storedInFormat11(t, "abort-with-registrar")
+	text := storedLiveness(t, "20938615/abort-with-registrar")
 	r := endChecksOf(t, text, paxoscommit.Protocol{})
 	require.Empty(t, r.AbortAwaits)
 
