@@ -122,7 +122,8 @@ func newHelpCommand(root *cobra.Command) *cobra.Command {
 			case about == root && len(rest) > 0:
 				return unknownCommand(root, rest[0])
 			case len(rest) > 0:
-				return fmt.Errorf("unknown help topic %q", strings.Join(args, " "))
+				return fmt.Errorf("unknown help topic %q: run %s --help",
+					strings.Join(args, " "), about.CommandPath())
 			}
 			about.InitDefaultHelpFlag()
 			return about.Help()
