@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
@@ -13,13 +14,15 @@ import (
 
 // TestLostBranchesAreReportedWhileScansWait: a slow PostgreSQL fails over, loses its prepared
 // branches, and stays slow. So the scans that would notice the failover wait for their turns. Some
-// service must still log each committed transaction that has lost a branch (T15). It takes SIM_RUNS.
+// service must still log each committed transaction that has lost a branch (T15).
+// SIM_RUNS sets the number of failovers in each commit mode.
 func TestLostBranchesAreReportedWhileScansWait(t *testing.T) {
 	skipShort(t)
 	defer stabilizeScheduling()()
 	for _, isPaxos := range []bool{false, true} {
 		losses := 0
 		for i := range envInt("SIM_RUNS", 3) {
+			runtime.GC()
 			e := &episode{deadline: time.Minute}
 			e.slowPlan = slowPlan{seed: 4 * i, isPaxos: isPaxos, databases: 2} // the first is PostgreSQL
 			e.sync = []time.Duration{800, 2500, 6000}[i%3] * time.Millisecond
@@ -28,7 +31,7 @@ func TestLostBranchesAreReportedWhileScansWait(t *testing.T) {
 			require.NoError(t, simtime.Run(t, func(*testing.T) { lost = e.failOverWithLoss(&log) }))
 			for _, id := range lost {
 				require.True(t, log.has(fmt.Sprintf(`lost" cluster=sim tx=%s database=1`, id))(),
-					"paxos=%t, run %d: no report of %s", isPaxos, i, id)
+					"paxos=%t, run %d: no report of %s in:\n%s", isPaxos, i, id, &log)
 			}
 			losses += len(lost)
 		}
@@ -51,12 +54,14 @@ func (e *episode) failOverWithLoss(log *logs) (ids []string) {
 		}, log.use))
 	}
 	time.Sleep(5 * time.Second)
-	for _, d := range e.dbs {
-		d.slowness.Store(&e.simDelays)
-	}
-	time.Sleep(time.Minute)
 	first, second := e.dbs[0], e.dbs[1]
-	secondsUntil(first.losePrepared)
+	first.slowness.Store(&e.simDelays)
+	second.slowness.Store(&simDelays{sync: 3 * e.sync / 2}) // so that branches of the first wait
+	time.Sleep(time.Minute)
+	for !first.losePrepared() && e.w.Since() < 10*time.Minute {
+		time.Sleep(100 * time.Millisecond)
+	}
+	e.w.Begin(simtime.Fault{Kind: "crash", Who: []string{first.host()}, For: time.Second})
 	time.Sleep(time.Minute)
 	stopLoad()
 	time.Sleep(5 * time.Minute)
@@ -69,18 +74,25 @@ func (e *episode) failOverWithLoss(log *logs) (ids []string) {
 	return ids
 }
 
-// losePrepared promotes a standby that lacks all prepared branches, unless there are none.
+// losePrepared makes the next incarnation lack all prepared branches. It does nothing unless two
+// are acknowledged, because the transactions of the others abort.
 func (d *simDB) losePrepared() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(d.prepared) == 0 {
+	acknowledged := 0
+	for _, b := range d.prepared {
+		if time.Since(b.at) > d.delays().sync+100*time.Millisecond {
+			acknowledged++
+		}
+	}
+	if acknowledged < 2 {
 		return false
 	}
 	for name := range d.prepared {
 		d.used[name] = "lost"
 	}
 	clear(d.prepared)
-	d.replayed = 0
-	d.timeline++
+	d.timeline++ // with the restart's timeline, the standby's position proves nothing
+	d.isNeverRestored = true
 	return true
 }
