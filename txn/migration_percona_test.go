@@ -44,7 +44,8 @@ func rowsAfterPerconaCopy(t *testing.T, a *account, shape string, options ...str
 
 	const listings = "(select variable_value from information_schema.global_status " +
 		"where variable_name = 'COM_XA_RECOVER')"
-	waitsSQL := "select " + listings + " >= 4 + " + a.value(t, "select "+listings) + // the plugin polls
+	// The plugin waits by polling XA RECOVER, and the tool itself for a lock.
+	waitsSQL := "select " + listings + " >= 4 + " + a.value(t, "select "+listings) +
 		" or exists (select 1 from information_schema.innodb_trx where trx_state = 'LOCK WAIT')"
 	exited := startPerconaCopy(t, a, options)
 	require.Eventually(t, func() (isWaiting bool) {
