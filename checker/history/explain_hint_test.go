@@ -33,7 +33,8 @@ func TestHintSaysWhereAValueComesFrom(t *testing.T) {
 func TestReportsAreCleanAndShort(t *testing.T) {
 	long := strings.Repeat("x", 10_000)
 	for name, text := range map[string]string{
-		"kv": `{"process":0,"type":"invoke","f":"txn","value":[["r","K",null]]}
+		"kv": `{"process":0,"type":"ok","f":"open","value":null}
+			{"process":0,"type":"invoke","f":"txn","value":[["r","K",null]]}
 			{"process":0,"type":"ok","f":"txn","value":[["r","K","V"]]}`,
 		"append": `{"process":0,"type":"invoke","f":"txn","value":[["r","K",null]]}
 			{"process":0,"type":"ok","f":"txn","value":[["r","K",["V"]]]}`,
