@@ -360,3 +360,61 @@ func TestLongHistoryOfAPlainRegisterIsMinimized(t *testing.T) {
 	h, r := checked(t, store(), ops, history.DefaultBudget)
 	require.Len(t, h.Report(r).Short, 3)
 }
+
+// Both orders of the two appends share one array, so they look equal, and only the first is tried.
+func TestStepThatModifiesItsStateIsUnknown(t *testing.T) {
+	shared := func(list []int) []int { return list }
+	for _, tt := range []struct {
+		own  func([]int) []int
+		read []int
+		want checker.Verdict
+	}{
+		{shared, []int{1, 2}, checker.Holds},
+		{shared, []int{2, 1}, checker.Unknown},
+		{shared, []int{2}, checker.Violated}, // A pasted test keeps its verdict.
+		{slices.Clone[[]int], []int{2, 1}, checker.Holds},
+		{slices.Clone[[]int], []int{2}, checker.Violated},
+	} {
+		model := porcupine.Model{
+			Init:  func() any { return make([]int, 0, 2) },
+			Equal: func(a, b any) bool { return slices.Equal(a.([]int), b.([]int)) },
+			Step: func(state, input, output any) (bool, any) {
+				if input == nil {
+					return slices.Equal(state.([]int), output.([]int)), state
+				}
+				return true, append(tt.own(state.([]int)), input.(int))
+			},
+		}
+		_, r := checked(t, model, []porcupine.Operation{
+			{Input: 1, Call: 1, Return: 3},
+			{Input: 2, Call: 2, Return: 4},
+			{Output: tt.read, Call: 5, Return: 6},
+		}, history.DefaultBudget)
+		require.Equal(t, tt.want, r.Verdict)
+		if tt.want == checker.Unknown {
+			require.Contains(t, r.Reason, "Step modifies its state")
+		}
+	}
+}
+
+// The states of the search differ from those of a replay, but only in their statistics.
+func TestStepWithBookkeepingIsNotBlamed(t *testing.T) {
+	type state struct {
+		value any
+		calls *int
+	}
+	_, r := checked(t, porcupine.Model{
+		Init: func() any { return state{0, new(int)} },
+		Step: func(old, input, output any) (bool, any) {
+			s := old.(state)
+			*s.calls++
+			if input == nil {
+				return output == s.value, s
+			}
+			return true, state{input, s.calls}
+		},
+	}, []porcupine.Operation{
+		{Input: 1, Call: 1, Return: 2}, {Output: 0, Call: 3, Return: 4},
+	}, history.DefaultBudget)
+	require.Equal(t, checker.Violated, r.Verdict)
+}
