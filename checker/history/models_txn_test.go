@@ -1,6 +1,7 @@
 package history
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"paxoscommit/checker/history/internal/explain"
 	"paxoscommit/checker/history/internal/isolation"
 	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/search"
 )
 
 // Each anomaly is named, with the weakest level that forbids it.
@@ -79,4 +81,22 @@ func TestListsThatBeginWithTheSameDigits(t *testing.T) {
 		r := check(t, load(t, models.ModelAppend, all))
 		require.Equal(t, checker.Violated, r.Verdict)
 	}
+}
+
+// The deadline passes during the check of the weaker levels, which never returns.
+func TestDeadlineKeepsAKnownViolation(t *testing.T) {
+	ctx, expire := context.WithCancel(t.Context())
+	defer expire()
+	h := load(t, models.ModelKV, readEvents(t, "kv-stale-read")).Until(ctx)
+	require.Equal(t, checker.Holds, check(t, h).At(isolation.Serializable).Verdict)
+	r := h.WithDeadline(func(h *search.History) search.Result {
+		r := models.Table[models.ModelKV].Monitor(h, testBudget)
+		if r.At(isolation.Serializable).Verdict == checker.Holds {
+			expire()
+			<-t.Context().Done()
+		}
+		return r
+	})
+	require.Equal(t, checker.Violated, r.Verdict)
+	require.Equal(t, search.OutOfTime, r.At(isolation.Serializable).Reason)
 }

@@ -37,3 +37,19 @@ func TestVersionOrderIsFoundAfterWrongGuesses(t *testing.T) {
 		require.Equal(t, StrictSerializable, r.Holds, "seed %d: %s", seed, r.Anomaly)
 	}
 }
+
+func TestOnlyWeakerLevelsGetTheSpareBudget(t *testing.T) {
+	h := overlapping(rand.New(rand.NewPCG(1, 1)), 24)
+	key, value := int32(h.Keys), int32(h.Values) // A stale read of one more key.
+	h.Keys, h.Values = h.Keys+1, h.Values+1
+	h.Txns = append(h.Txns,
+		Txn{Call: 1001, Return: 1002, End: Committed, Ops: []Op{{Key: key, Value: value}}},
+		Txn{Call: 1003, Return: 1004, End: Committed, Ops: []Op{{Key: key, Read: true}}})
+	for needed, holds := range map[Level]Level{
+		Serializable: Serializable, StrictSerializable: ReadCommitted,
+	} {
+		r := CheckFor(h, 100_000_000, needed, func(int) int { return 1 })
+		require.Equal(t, StrictSerializable, r.Fails)
+		require.Equal(t, holds, r.Holds)
+	}
+}
