@@ -176,7 +176,7 @@ func (d *depthFirst) replay(to int32) any {
 	}
 	state := d.model.Init()
 	for _, op := range slices.Backward(ops) {
-		if d.h.expired() {
+		if d.h.Expired() {
 			break
 		}
 		if ok, next := d.model.Step(state, &d.h.Ops[op], nil); ok {
@@ -199,7 +199,7 @@ func (d *depthFirst) mayHaveModifiedState() bool {
 	}
 	state := d.model.Init()
 	ok := equal(state, d.visits[0].state)
-	for age := len(path) - 1; ok && age >= 0 && !d.h.expired(); age-- {
+	for age := len(path) - 1; ok && age >= 0 && !d.h.Expired(); age-- {
 		ok, state = d.model.Step(state, &d.h.Ops[path[age].op], nil)
 		ok = ok && (age >= recentOps || equal(state, path[age].state))
 	}
@@ -217,5 +217,5 @@ func (d *depthFirst) isRefutedByReplay() bool {
 	again.replays = true
 	verdict := again.resume(d.h.meter(ExplainSteps), ExplainSteps).Verdict
 	isFurther := verdict == mc.Unknown && again.frontier > d.frontier
-	return (verdict == mc.Holds || isFurther) && !d.h.expired()
+	return (verdict == mc.Holds || isFurther) && !d.h.Expired()
 }
