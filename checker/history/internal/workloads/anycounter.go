@@ -7,6 +7,12 @@ type anyCounter struct {
 	bounds
 }
 
+// StartAt implements Counter.
+func (c *anyCounter) StartAt(value int64) {
+	c.finalSum.StartAt(value)
+	c.bounds.StartAt(value)
+}
+
 // Add implements Checker.
 func (c *anyCounter) Add(op *Op) error {
 	if err := c.finalSum.Add(op); err != nil {

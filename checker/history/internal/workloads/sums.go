@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -9,12 +10,33 @@ import (
 // sums are the possible values of a counter: all acknowledged additions, plus any subset of the
 // indeterminate ones.
 type sums struct {
+	initial     int64 // It is part of each sum.
+	isSeeded    bool  // The initial value was given.
 	sure        int64
 	least, most int64
 	open        int
 	falls       bool          // Some addition is negative.
 	deltas      map[int64]int // The number of indeterminate additions with each delta.
 	latest      reading       // The acknowledged addition that was called last.
+}
+
+// sumsFrom returns the sums of a counter with a given initial value.
+func sumsFrom(initial int64) sums {
+	return sums{initial: initial, isSeeded: true, sure: initial, least: initial, most: initial}
+}
+
+// initialNotes explains the part of the initial value in a violation. isTooHigh specifies whether
+// the first checked read exceeds every possible sum.
+func (s *sums) initialNotes(isTooHigh bool) []string {
+	switch {
+	case s.initial != 0:
+		return []string{fmt.Sprintf("The initial value %d counts as an addition.", s.initial)}
+	case isTooHigh && !s.isSeeded:
+		return []string{"The checker assumes that a counter starts at 0. If this one did not, give " +
+			`its initial value in an "open" event, or with --initial.`}
+	default:
+		return nil
+	}
 }
 
 // add records a successful or an indeterminate addition.
