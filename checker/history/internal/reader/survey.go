@@ -144,7 +144,8 @@ func (r *row) spelledIn(c cell, f string) outcome {
 
 // confirm records the first success of an operation f that a column reports.
 func (s *survey) confirm(c *column, f string) {
-	if c.confirms == nil {
+	isFirst := c.confirms == nil
+	if isFirst {
 		if len(s.confirming) == maxUsedCells {
 			return
 		}
@@ -156,6 +157,22 @@ func (s *survey) confirm(c *column, f string) {
 		c.reopen(answerPart, f, line)
 	} else if line > 0 {
 		c.reopen(statusPart, f, line)
+	}
+	if isFirst || f == "write" { // Only these change what the column is expected to report.
+		s.reopenUnconfirmed(c)
+	}
+}
+
+// reopenUnconfirmed questions the presumed successes of a stream's operations that a column never
+// confirms, once it turns out to be their status.
+func (s *survey) reopenUnconfirmed(c *column) {
+	for i, kind := range s.kinds {
+		if kind.presumedYes == 0 {
+			continue
+		}
+		if f := firstWord(operationNames[i]); !c.confirms[f] && s.expects(c, f) {
+			c.reopen(statusPart, f, kind.presumedYes)
+		}
 	}
 }
 
