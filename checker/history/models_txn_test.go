@@ -100,3 +100,21 @@ func TestDeadlineKeepsAKnownViolation(t *testing.T) {
 	require.Equal(t, checker.Violated, r.Verdict)
 	require.Equal(t, search.OutOfTime, r.At(isolation.Serializable).Reason)
 }
+
+func TestForSparesOnlyTheOtherLevels(t *testing.T) {
+	h, err := Read(ModelKV, strings.NewReader(staleTxnLog(t, 600)))
+	require.NoError(t, err)
+	spared := 0
+	for budget := 1000; budget < 300_000; budget *= 4 {
+		all := h.Judge(budget)
+		for _, l := range []Level{SnapshotIsolation, Serializable, StrictSerializable} {
+			r := h.For(l).Until(t.Context()).Judge(budget)
+			require.Equal(t, all.At(l).Verdict, r.At(l).Verdict, "%v within %d steps", l, budget)
+			if weaker := r.At(l - 1).Verdict; weaker != all.At(l-1).Verdict {
+				require.Equal(t, checker.Unknown, weaker)
+				spared++
+			}
+		}
+	}
+	require.Positive(t, spared)
+}
