@@ -2,7 +2,6 @@ package search
 
 import (
 	"math/rand/v2"
-	"reflect"
 	"slices"
 
 	"github.com/anishathalye/porcupine"
@@ -165,57 +164,4 @@ func (d *depthFirst) path(to int32) (ids []int) {
 	}
 	slices.Reverse(ids)
 	return ids
-}
-
-// replay rebuilds the state of a visit. It never uses a state twice, so the result is right even if
-// Step modifies its argument. After the deadline the result is arbitrary.
-func (d *depthFirst) replay(to int32) any {
-	var ops []int32
-	for ; to != 0; to = d.visits[to].parent {
-		ops = append(ops, d.visits[to].op)
-	}
-	state := d.model.Init()
-	for _, op := range slices.Backward(ops) {
-		if d.h.Expired() {
-			break
-		}
-		if ok, next := d.model.Step(state, &d.h.Ops[op], nil); ok {
-			state = next
-		}
-	}
-	return state
-}
-
-// mayHaveModifiedState reports whether a replay of the longest prefix fails, or differs from the
-// stored states at its start or near its end. That is only a suspicion: a cache changes too.
-func (d *depthFirst) mayHaveModifiedState() bool {
-	equal := d.model.Equal
-	if d.h.User.given.Equal == nil {
-		equal = reflect.DeepEqual // == panics on a slice, and does not follow a pointer.
-	}
-	var path []*visit
-	for at := d.longest; at != 0; at = d.visits[at].parent {
-		path = append(path, &d.visits[at])
-	}
-	state := d.model.Init()
-	ok := equal(state, d.visits[0].state)
-	for age := len(path) - 1; ok && age >= 0 && !d.h.Expired(); age-- {
-		ok, state = d.model.Step(state, &d.h.Ops[path[age].op], nil)
-		ok = ok && (age >= recentOps || equal(state, path[age].state))
-	}
-	return !ok
-}
-
-// isRefutedByReplay reports whether a violation is due to a Step that modifies its state: with
-// unshared states, the search passes, or gives up beyond the response that blocked it. A pure model
-// repeats its first search, so it is never blamed. d must have found the violation.
-func (d *depthFirst) isRefutedByReplay() bool {
-	if !d.mayHaveModifiedState() {
-		return false
-	}
-	again := newDepthFirst(d.h)
-	again.replays = true
-	verdict := again.resume(d.h.meter(ExplainSteps), ExplainSteps).Verdict
-	isFurther := verdict == mc.Unknown && again.frontier > d.frontier
-	return (verdict == mc.Holds || isFurther) && !d.h.Expired()
 }
