@@ -42,6 +42,7 @@ func (l *Loader) noteCoverage(c *Call, program search.Program) {
 }
 
 // lostItsReads reports whether the test tried to read what it wrote, and never got a result.
+// Mutant history-early-read-suffices is content with a read before the first write.
 func (c *coverage) lostItsReads() bool {
 	return (!c.saw && c.lastRead > 0) || (c.lastResult < c.firstWrite && c.firstWrite < c.lastRead)
 }
