@@ -9,7 +9,7 @@ import (
 )
 
 func TestPassNeedsAReadThatCouldSeeAWrite(t *testing.T) {
-	const ok, vacuous, unknown = "^holds $", "^holds .*would also pass", "^unknown .*was checked"
+	const ok, vacuous, unknown = "^holds $", "^holds .*would also pass", "^unknown .*no write was"
 	for _, tt := range []struct {
 		model                      models.Model
 		write, read, before, after string
@@ -74,4 +74,9 @@ func TestTransferIsNoRead(t *testing.T) {
 		0 transfer {:from 0, :to 1, :amount 5}
 		0 :invoke :read nil
 		0 :info :read nil`)), "no read succeeded")
+}
+
+func TestUnknownNilIsAFailedRead(t *testing.T) {
+	text := jepsenEvents("0 read nil -> 0\n0 write 1\n0 read nil -> nil")
+	require.Regexp(t, "^Unknown.*no write was", textReport(t, text, ReadOptions{Nil: "unknown"}))
 }

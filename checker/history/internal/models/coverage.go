@@ -36,7 +36,8 @@ func (l *Loader) noteCoverage(c *Call, program search.Program) {
 	}
 	shows := slices.ContainsFunc(program, func(in search.Instruction) bool { return in.Observes() })
 	l.saw = l.saw || shows || c.F == "dequeue" || c.F == "transfer" || (isRead && l.Model == ModelSet)
-	if isRead || (shows && !isEcho) {
+	isIgnored := l.Model == ModelRegister && l.options.Nil == nilUnknown && !shows
+	if (isRead && !isIgnored) || (shows && !isEcho) {
 		l.lastResult = max(l.lastResult, c.End)
 	}
 }
