@@ -69,27 +69,30 @@ func (s *shrinker) narrowFlaps() {
 }
 
 func (s *shrinker) shrinkRequests() {
-	if !s.failsWithRequests(append([]request{}, s.result.requests...)) {
+	kept := s.result.finalRequests()
+	fails := func(some []request) bool {
+		p := s.plan
+		p.only = append(append([]request{}, some...), kept...) // nil would mean every request
+		return s.fails(p)
+	}
+	rest := slices.DeleteFunc(slices.Clone(s.result.requests), func(q request) bool {
+		return slices.Contains(kept, q)
+	})
+	if !fails(rest) {
 		return
 	}
-	simtime.Shorten(s.plan.only, s.failsWithRequests)
+	rest = simtime.Shorten(rest, fails)
 	// Most failures need only two requests. But Shorten may end with more, because a run can pass when
 	// one request is removed, and fail again when two are.
-	if n := len(s.plan.only); n > 2 && n <= 8 {
+	if n := len(rest); n > 2 && n <= 8 {
 		s.budget += n * n
-		firstPair(s.plan.only, s.failsWithRequests)
+		firstPair(rest, fails)
 	}
 }
 
 func (s *shrinker) failsWithFaults(faults []simtime.Fault) bool {
 	p := s.plan
 	p.faults = faults
-	return s.fails(p)
-}
-
-func (s *shrinker) failsWithRequests(only []request) bool {
-	p := s.plan
-	p.only = only
 	return s.fails(p)
 }
 
