@@ -111,6 +111,7 @@ func (s *shrinker) fails(p plan) bool {
 // measure replays a plan, and returns how often it violated the rule, and the last such result. Its
 // timeline has every message.
 func (c *campaign) measure(p plan, rule string, times int) (failed int, last result) {
+	p.Excerpts = true
 	for range times {
 		if r, err := c.run(p, true); err == nil && r.Rule == rule {
 			failed, last = failed+1, r

@@ -1,0 +1,26 @@
+package simtime
+
+import (
+	"bytes"
+	"time"
+)
+
+const (
+	// LatePrefix begins the trace line of data that a fault has held for more than lateDelay.
+	LatePrefix = "receives after"
+	lateDelay  = 600 * time.Millisecond // more than a lost packet takes on a slow link
+)
+
+// excerpt returns the first line of a message, such as an HTTP request line, if that is printable
+// ASCII. Other bytes could control the terminal.
+func (w *World) excerpt(data []byte) string {
+	if !w.Excerpts {
+		return ""
+	}
+	line, _, _ := bytes.Cut(data[:min(len(data), 80)], []byte("\n"))
+	line = bytes.TrimSpace(line)
+	if len(line) == 0 || bytes.ContainsFunc(line, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return ""
+	}
+	return ": " + string(line)
+}
