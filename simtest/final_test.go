@@ -2,6 +2,8 @@ package simtest
 
 import (
 	"context"
+	"log"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -35,6 +37,51 @@ func TestMinimizedPlanKeepsFinalReadsAfterFaults(t *testing.T) {
 	})
 	require.ErrorContains(t, err, "got 2 after 2: <nil>")
 	require.NotContains(t, err.Error(), earlyAssertion)
+}
+
+// The bug fails an assertion inside the loop, and the server stays down long after that. The
+// assertion after the loop must not run then.
+func TestMinimizedPlanPassesAfterFix(t *testing.T) {
+	for _, name := range []string{"Errorf", "Errorf in memory", "Fatal", "Fatal in memory", "panic"} {
+		if testing.Short() && name != "Fatal" {
+			continue
+		}
+		setup := func(t *testing.T, isFixed bool) func(*World) {
+			return func(w *World) {
+				fail := map[string]func(string, ...any){
+					"Errorf": w.Errorf, "Fatal": t.Fatalf, "panic": log.Panicf,
+				}[strings.Fields(name)[0]]
+				w.Process("server", func(_ context.Context, h *Host) error { return correct(h) })
+				w.Client("alice", func(_ context.Context, c *Client) {
+					var err error
+					for c.Next() {
+						if _, err = call(c.Host, "server", "next"); err != nil && !isFixed {
+							fail("the bug")
+						}
+					}
+					if !strings.HasSuffix(name, "in memory") {
+						_, err = call(c.Host, "server", "next")
+					}
+					if err != nil {
+						fail("the server is down")
+					}
+				})
+			}
+		}
+		var report string
+		o := Options{Faults: []string{"crash"}}
+		t.Run(name+" bug", func(t *testing.T) {
+			err := find(t, o, setup(t, false), func(c *campaign) { c.replays = 1 })
+			require.ErrorContains(t, err, "the bug")
+			require.Regexp(t, "1 fault and [12] request", err)
+			report = err.Error()
+		})
+		t.Run(name+" fixed", func(t *testing.T) {
+			_, plan, _ := strings.Cut(report, "SIMTEST_PLAY='")
+			plan, _, _ = strings.Cut(plan, "'")
+			Replay(t, func(t *testing.T) { Check(t, o, setup(t, true)) }, "", plan)
+		})
+	}
 }
 
 func TestReportSaysThatAssertionHoldsLater(t *testing.T) {

@@ -15,6 +15,7 @@ type shrinker struct {
 	result result // the result of plan
 	tries  int    // runs per candidate, because the scheduler can hide a failure
 	budget int
+	final  []request // see finalRequests
 }
 
 // shrink returns a minimized plan with the same failure, and its result.
@@ -43,7 +44,7 @@ func (s *shrinker) dropUnused() {
 		return !s.result.happened(f)
 	})
 	s.plan.only = slices.DeleteFunc(slices.Clone(s.plan.only), func(q request) bool {
-		return !slices.Contains(s.result.requests, q)
+		return !slices.Contains(s.result.requests, q) && !slices.Contains(s.final, q)
 	})
 }
 
@@ -69,14 +70,14 @@ func (s *shrinker) narrowFlaps() {
 }
 
 func (s *shrinker) shrinkRequests() {
-	kept := s.result.finalRequests()
+	s.final = finalRequests(s.result, s.c.baseline)
 	fails := func(some []request) bool {
 		p := s.plan
-		p.only = append(append([]request{}, some...), kept...) // nil would mean every request
+		p.only = append(append([]request{}, some...), s.final...) // nil would mean every request
 		return s.fails(p)
 	}
 	rest := slices.DeleteFunc(slices.Clone(s.result.requests), func(q request) bool {
-		return slices.Contains(kept, q)
+		return slices.Contains(s.final, q)
 	})
 	if !fails(rest) {
 		return
@@ -101,6 +102,9 @@ func (s *shrinker) fails(p plan) bool {
 	for range min(s.tries, s.budget) {
 		s.budget--
 		if r, err := s.c.run(p, false); err == nil && r.Rule == s.result.Rule {
+			if p.only != nil && len(s.final) == 0 && r.worksAfterLoop {
+				return false // a final assertion has run too early
+			}
 			s.plan, s.result = p, r
 			return true
 		}

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,4 +46,28 @@ func TestFailureStopsGoCommand(t *testing.T) {
 		CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(text), "overlay-failed")
+}
+
+// A renamed parameter would break the build of package os if the patches were applied.
+func TestOverlayLeavesUnknownPackageOSAlone(t *testing.T) {
+	root, err := exec.Command("go", "env", "GOROOT").Output()
+	require.NoError(t, err)
+	original := filepath.Join(strings.TrimSpace(string(root)), "src")
+	want, err := patchedFiles(original, "this Go")
+	require.NoError(t, err)
+	require.Contains(t, want, "os/simtest.go")
+
+	altered := t.TempDir()
+	for name := range want {
+		text, _ := os.ReadFile(filepath.Join(original, name)) // an added file has no original
+		if name == "os/root.go" {
+			text = bytes.ReplaceAll(text, []byte("newname"), []byte("target"))
+		}
+		require.NoError(t, os.MkdirAll(filepath.Join(altered, filepath.Dir(name)), 0o777))
+		require.NoError(t, os.WriteFile(filepath.Join(altered, name), text, 0o666))
+	}
+	got, err := patchedFiles(altered, "another Go")
+	require.NoError(t, err)
+	maps.DeleteFunc(want, func(name, _ string) bool { return strings.HasPrefix(name, "os/") })
+	require.True(t, maps.Equal(want, got))
 }
