@@ -150,6 +150,12 @@ func retrigger(
 // afterTime makes a fault wait for the first event after a given time. A fault in the 14th message
 // needs the 13 earlier messages, while a fault in the first message after 2.1 s needs none.
 func afterTime(f simtime.Fault, at time.Duration) (ways []simtime.Fault) {
+	if awaitsOSCall(f) { // a margin keeps the calls after that time if a fix makes them earlier
+		f.At = max(0, at-10*time.Millisecond).Truncate(time.Millisecond)
+		for f.N = 1; f.N <= laterOSCalls; f.N++ {
+			ways = append(ways, f)
+		}
+	}
 	for unit := 100 * time.Millisecond; unit >= time.Microsecond; unit /= 10 {
 		f.N, f.At = 1, at.Truncate(unit)
 		ways = append(ways, f)
