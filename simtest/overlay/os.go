@@ -41,7 +41,7 @@ func rootPatch(method, op, parameter string) patch {
 		`simCall("`+op+`", r.simPath(`+parameter+`))`)
 }
 
-// systemPatches returns the patches of the functions that each operating system has in its own file.
+// systemPatches covers the functions that each operating system has in a file of its own.
 func systemPatches(file string) []patch {
 	return []patch{
 		crashPoint(file, "Remove(name string) error", `simCall("remove", name)`),
