@@ -33,7 +33,7 @@ type result struct {
 
 // execute runs a search in an empty directory, so that go test -fuzz has no corpus.
 func (b *bench) execute(
-	ctx context.Context, s search, g *bug, seed int,
+	ctx context.Context, s search, g *bug, seed int, env ...string,
 ) (*exec.Cmd, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute) // only a hang takes that long
 	defer cancel()
@@ -44,6 +44,7 @@ func (b *bench) execute(
 	args := slices.Concat(g.flags, s.args, []string{"--seed", strconv.Itoa(seed)})
 	cmd := exec.CommandContext(ctx, filepath.Join(b.dir, s.program), args...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOMAXPROCS=1", "WITHOUT="+s.without)
+	cmd.Env = append(cmd.Env, env...)
 	out, err := cmd.CombinedOutput()
 	return cmd, out, err
 }

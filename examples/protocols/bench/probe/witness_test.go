@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -48,7 +49,9 @@ func TestWitnessFails(t *testing.T) {
 		t.Skip("run by make bench-bugs")
 	}
 	eachEdit(t, *witness, func(t *testing.T, s *harness.Schedule) {
-		if v := harness.Replay(s).Violation; v == nil || v.Property != s.Expect {
+		r := harness.Replay(s)
+		fmt.Printf("hash %x\n", r.Hash)
+		if v := r.Violation; v == nil || v.Property != s.Expect {
 			t.Fatalf("the witness does not violate %v: got %v", s.Expect, v)
 		}
 	})
