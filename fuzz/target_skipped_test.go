@@ -141,7 +141,7 @@ func TestDiscardedFailureOfAWorkerFailsTheTarget(t *testing.T) {
 		l.isSlow.Store(false)
 		discarded := l.work(0).failure
 		require.Contains(t, discarded, "fuzz.Regress(")
-		require.Equal(t, discarded, l.recheck(t.Context(), "1s"))
+		require.Equal(t, discarded, l.recheck(t.Context(), "1s")+inputIsNoTest)
 	})
 }
 
@@ -155,7 +155,7 @@ func TestRecheckIncludesTheLastRunOfAWorker(t *testing.T) {
 		inputs, _, err := l.list.read()
 		require.NoError(t, err)
 		require.True(t, len(inputs) == 1 && inputs[0].runs > 1, "the first run must pass: %v", inputs)
-		require.Equal(t, discarded, l.recheck(t.Context(), "1x"))
+		require.Equal(t, discarded, l.recheck(t.Context(), "1x")+inputIsNoTest)
 	})
 }
 

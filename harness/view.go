@@ -14,6 +14,12 @@ type View struct{ *World }
 // IsEnabled reports whether Do would execute the action.
 func (v View) IsEnabled(t ActionType, i int) bool { return v.allEnabled(t) || v.enabled(t, i) }
 
+// SetChecksAll sets whether runs make the checks that are otherwise sampled. Reset keeps that.
+func (v View) SetChecksAll(all bool) { v.checksAll = all }
+
+// ChecksAll returns the value of SetChecksAll.
+func (v View) ChecksAll() bool { return v.checksAll }
+
 // SentAt returns the step in which a message was sent.
 func (v View) SentAt(i int) int { return int(v.net.tags[i].sentAt) }
 
