@@ -12,7 +12,7 @@ import (
 //
 // Not for users: only this module needs it, and it may change.
 type Annotation struct {
-	Text   string // Step.String, with the roles of the action's node and a line for each mark
+	Text   string // Step.String, with shorter entries, the roles of the node, and the marks
 	Stale  Staleness
 	Losses []Loss
 	// IsNew is set if a step of the liveness phase does more than repeat earlier ones with other
@@ -26,10 +26,10 @@ type Annotation struct {
 func Annotate(s *Schedule, observe func(*Step, *Annotation)) *ReplayResult {
 	mail, memories, routine, taken := newMail(), memories{}, routine{seen: map[string]bool{}}, 0
 	return ReplaySteps(s, func(step *Step) {
-		a := Annotation{Text: step.String()}
+		a := Annotation{Text: step.roles.Apply(omitZeroFields(step.text()))}
 		if step.Taken {
 			a.Stale, a.Losses = mail.add(step, taken), memories.add(step)
-			a.IsNew = routine.add(step, a.Text)
+			a.IsNew = routine.add(step, step.String())
 			a.Text = a.marked(step)
 			taken++
 		}

@@ -116,11 +116,11 @@ func forRandomValues(t *testing.T, check func(*rapid.T, *Plan, reflect.Type, []i
 func TestKeyAndTextAgreeWithDeepEqual(t *testing.T) {
 	forRandomValues(t, func(t *rapid.T, plan *Plan, typ reflect.Type, choices []int) {
 		a := build(typ, choices)
-		keyA, textA := plan.AppendKey(nil, a), format(reflect.ValueOf(a).Elem())
+		keyA, textA := plan.AppendKey(nil, a), format(reflect.ValueOf(a).Elem(), allFields)
 		for i := range 4 * len(choices) { // every change of one choice, and back
 			choices[i/4] = (choices[i/4] + 1) % 4
 			b := build(typ, choices)
-			keyB, textB := plan.AppendKey(nil, b), format(reflect.ValueOf(b).Elem())
+			keyB, textB := plan.AppendKey(nil, b), format(reflect.ValueOf(b).Elem(), allFields)
 			equal := reflect.DeepEqual(a, b)
 			if bytes.HasPrefix(keyA, keyB) != equal || bytes.HasPrefix(keyB, keyA) != equal ||
 				(textA == textB) != equal {
