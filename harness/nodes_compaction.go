@@ -46,7 +46,8 @@ func (s *nodes) lossyPrefixes(n core.NodeID, x *node) (lengths []int) {
 		err := errors.Join(replayPlain(last), s.summary.Take(last))
 		compacted.Reset(&s.cfg.Layout, n)
 		s.summary.Give(func(entry []byte) { err = errors.Join(err, replayCompacted(entry)) })
-		want, got = plain.appendRecovered(want[:0]), compacted.appendRecovered(got[:0])
+		want = plain.appendRecovered(want[:0], &s.cfg.Layout)
+		got = compacted.appendRecovered(got[:0], &s.cfg.Layout)
 		if err != nil || !slices.Equal(want, got) {
 			lengths = append(lengths, length)
 		}
