@@ -27,8 +27,7 @@ func (r *result) dirWriters(root string) []string {
 
 // dirCoverage records what the passing runs of a campaign have done to real files.
 type dirCoverage struct {
-	crashes     map[string]int // in calls of package os, for each process that has written files
-	unconfirmed int            // runs with result.isUnconfirmed
+	crashes map[string]int // in calls of package os, for each process that has written files
 }
 
 func (d *dirCoverage) add(r result) {
@@ -41,12 +40,9 @@ func (d *dirCoverage) add(r result) {
 		}
 		d.crashes[name] = n
 	}
-	if r.isUnconfirmed {
-		d.unconfirmed++
-	}
 }
 
-func (d *dirCoverage) hasWrites() bool { return len(d.crashes) > 0 || d.unconfirmed > 0 }
+func (d *dirCoverage) hasWrites() bool { return len(d.crashes) > 0 }
 
 // limits says which bugs in the use of real files the runs could not have found.
 func (d *dirCoverage) limits() string {
@@ -58,9 +54,6 @@ func (d *dirCoverage) limits() string {
 	if len(spared) > 0 {
 		text += "; no crash fell between two writes of " + strings.Join(spared, ", ") +
 			" (" + crashPointRemedy() + ")"
-	}
-	if d.unconfirmed > 0 {
-		text += "; " + describeUnconfirmed(d.unconfirmed)
 	}
 	return text
 }

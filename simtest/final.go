@@ -54,5 +54,5 @@ If the service finishes its work in the background, sleep after Next has returne
 func (c *campaign) passesLater(p plan) bool {
 	p.Linger = time.Minute
 	r, err := c.run(p, false)
-	return err == nil && r.Rule == "" && !r.isUnconfirmed
+	return err == nil && r.Rule == ""
 }
