@@ -50,7 +50,7 @@ func rowsAfterPerconaCopy(t *testing.T, a *account, shape string, options ...str
 	exited := startPerconaCopy(t, a, options)
 	require.Eventually(t, func() (isWaiting bool) {
 		return len(exited) > 0 || (a.direct.QueryRow(waitsSQL).Scan(&isWaiting) == nil && isWaiting)
-	}, waitTimeout, mysql.DetachDelay)
+	}, changeTimeout, mysql.DetachDelay)
 	a.admin(t, "xa commit 'o'")
 	require.NoError(t, wait(t, "the tool", exited))
 	rows := a.value(t, "select count(*) from large.t where added is null")
