@@ -15,7 +15,8 @@ import (
 //
 // A restart for each prefix would cost quadratic time. But machines are deterministic: if a summary
 // restores the same state as its prefix, the rest of the log cannot tell them apart. So only the
-// other prefixes, and the whole log, need a restart.
+// other prefixes, and the whole log, need a restart. The time is linear unless the summary grows
+// with the log.
 func (s *nodes) checkPrefixes(n core.NodeID, x *node) {
 	other := s.emptyNode(n)
 	for _, oldest := range append(s.lossyPrefixes(n, x), len(x.ends)) {
