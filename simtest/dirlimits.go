@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -54,6 +55,13 @@ func (d *dirCoverage) limits() string {
 	if len(spared) > 0 {
 		text += "; no crash fell between two writes of " + strings.Join(spared, ", ") +
 			" (" + crashPointRemedy() + ")"
+	}
+	total := 0
+	for _, n := range d.crashes {
+		total += n
+	}
+	if total > 0 {
+		text += fmt.Sprintf("; crashes between writes are only sampled (%d so far)", total)
 	}
 	return text
 }
