@@ -46,13 +46,12 @@ func TestAmountsOfABankMayBeDecimals(t *testing.T) {
 		require.Equal(t, tt.want, models.Judge(h, testBudget).Verdict, text)
 	}
 	const opening = `{"a":100.50,"b":0}`
-	const wrong = `value of open cannot be 100.50 for "a"` + cents
+	const wrong = `the initial state cannot be 100.50 for "a"` + cents
 	_, err := models.Read(models.ModelBank, strings.NewReader(
 		`{"process":0,"type":"ok","f":"open","value":`+opening+`}`))
 	require.EqualError(t, err, "line 1: "+wrong)
 	_, err = models.ReadOpened(models.ModelBank, opening, strings.NewReader(""))
-	require.EqualError(t, err,
-		`the initial state of a bank must be JSON, such as {"a":100,"b":0}: `+wrong)
+	require.EqualError(t, err, wrong+`; an example for a bank is {"a":100,"b":0}`)
 }
 
 func TestSessionsMayHaveSemicolons(t *testing.T) {

@@ -118,3 +118,36 @@ func TestTxnRecorderInfersInitialValues(t *testing.T) {
 		require.Equal(t, want, h.Judge(testBudget).Verdict)
 	}
 }
+
+func TestSeededRecorderNamesARemedyThatWorks(t *testing.T) {
+	withdraw := func(rec *TxnRecorder) error {
+		txn := rec.Begin()
+		txn.Read("x", 100)
+		txn.Write("x", 99)
+		txn.End(OK)
+		return rec.Check(SnapshotIsolation)
+	}
+	require.ErrorContains(t, withdraw(new(TxnRecorder)), seedAdvice)
+
+	var rec TxnRecorder
+	seed := rec.Begin()
+	seed.Write("x", 100)
+	seed.End(OK)
+	require.NoError(t, withdraw(&rec))
+}
+
+func TestOnlyStrictSerializabilityFindsALostCommit(t *testing.T) {
+	var rec TxnRecorder
+	lost := rec.Begin()
+	lost.Write("x", 1)
+	lost.End(OK)
+	final := rec.Begin()
+	final.Read("x", nil)
+	final.End(OK)
+
+	require.NoError(t, rec.Check(SnapshotIsolation))
+	require.NoError(t, rec.Check(Serializable))
+	err := rec.Check(StrictSerializable)
+	require.ErrorContains(t, err, "lost write")
+	require.NotContains(t, err.Error(), seedAdvice)
+}

@@ -97,6 +97,9 @@ type Names struct {
 	First      func(key int32) string // The initial value of a register.
 }
 
+// ReadsUnwritten reports whether the anomaly is a read of a value that no transaction wrote.
+func (r *Result) ReadsUnwritten() bool { return len(r.Why) > 0 && r.Why[0].kind == unwritten }
+
 // Explain returns Why as sentences, such as "T1 comes before T2, because T2 read T1's append of 1
 // to y (wr)." It returns nil if no level fails.
 func (r *Result) Explain(n Names) []string {

@@ -2,6 +2,7 @@ package workloads_test
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -133,7 +134,15 @@ func TestCounterAgreesWithReference(t *testing.T) {
 			return []int{sum}
 		}, func(saw []int) string { return fmt.Sprint(saw[0]) })
 		want := mc.Unknown
-		shown, answered, wrong := false, false, false
+		shown, answered, wrong, wrongFromSeed := false, false, false, false
+		seed, first := 0, math.MaxInt // The first result, unless an addition began before it.
+		for _, op := range all {
+			if op.add && op.call < first {
+				seed, first = 0, op.call
+			} else if op.saw != nil && op.end < first {
+				seed, first = op.saw[0], op.end
+			}
+		}
 		for _, read := range all {
 			if read.saw == nil {
 				continue
@@ -151,10 +160,11 @@ func TestCounterAgreesWithReference(t *testing.T) {
 				}
 			}
 			wrong = wrong || read.saw[0] < least || read.saw[0] > most
+			wrongFromSeed = wrongFromSeed || read.saw[0] < seed+least || read.saw[0] > seed+most
 		}
-		if wrong {
+		if wrong && wrongFromSeed {
 			want = mc.Violated
-		} else if shown && answered {
+		} else if !wrong && shown && answered {
 			want = mc.Holds
 		}
 		answer := runChecker(t, "counter", text)

@@ -20,9 +20,10 @@ type sums struct {
 	latest      reading       // The acknowledged addition that was called last.
 }
 
-// sumsFrom returns the sums of a counter with a given initial value.
-func sumsFrom(initial int64) sums {
-	return sums{initial: initial, isSeeded: true, sure: initial, least: initial, most: initial}
+// startAt adds the initial value to each sum. Call it at most once.
+func (s *sums) startAt(initial int64) {
+	s.initial, s.isSeeded = initial, true
+	s.sure, s.least, s.most = s.sure+initial, s.least+initial, s.most+initial
 }
 
 // initialNotes explains the part of the initial value in a violation. isTooHigh specifies whether
