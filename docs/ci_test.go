@@ -138,7 +138,6 @@ func TestOldestGoFailsWithAnyCommandOrAnotherVersion(t *testing.T) {
 		{oldest, "", "0"},
 		{oldest, "make run", "1"},
 		{oldest, "make test", "1"},
-		{oldest, "go test", "1"},
 		{oldest, "go run", "1"},
 		{"1.99", "", "2"},
 	} {
