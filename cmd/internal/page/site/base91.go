@@ -8,8 +8,8 @@ import (
 )
 
 // base91 encodes each 13 bits as two of the characters from # to ~, which is denser than Ascii85.
-// It skips <, so that the text cannot end its script element. A last, single character marks that
-// the padding has a whole byte. worker.js decodes it.
+// It skips <, so that the text cannot end its script element. A trailing single character tells the
+// decoder in worker.js to drop the last byte, which is padding. This is not the standard basE91.
 type base91 struct {
 	bytes.Buffer
 	to io.Writer
