@@ -27,35 +27,44 @@ func (c *recordCounter) New() core.Machine {
 	return protocol.NewMachine(protocol.RoleConfig{Kind: core.RM, Shared: c})
 }
 
-func (*recordCounter) OnTimer(*protocol.Tx, core.TimerKind) {}
-
-func (*recordCounter) OnMessage(*protocol.Tx, core.Message) {}
+func (*recordCounter) OnMessage(tx *protocol.Tx, m core.Message) {
+	if m.Type == core.MsgRequest {
+		tx.Shared().Arm(core.Own[core.TimerKind]("Renamed"), core.Await{})
+	}
+}
 
 func (c *recordCounter) OnRecord(*protocol.Tx, core.Record) { c.count++ }
 
-func (c *recordCounter) OnRestart(tx *protocol.Tx) {
+func (*recordCounter) OnRestart(*protocol.Tx) {}
+
+func (c *recordCounter) OnTimer(tx *protocol.Tx, _ core.TimerKind) {
 	for range 2 {
 		tx.Log(core.Record{Type: core.Own[core.RecordType](c.record)})
 	}
 }
 
 func TestPastedTestOfAnotherPropertyChecksEveryCompaction(t *testing.T) {
-	// Format 6 has no adapted runs, which could reach a compaction by luck.
-	const text = `paxoscommit schedule 6
+	const text = `paxoscommit schedule %d
 protocol counter
 timing asynchronous
 node n1 rm1
 accounts 1 opening 100 in-log
 txn c1.1 rm1 {"transfer":1,"from":"a","to":"a"}
 expect Durability
-crash n1
-restart n1
+begin cl1
+deliver cl1->rm1 request tx=c1.1
+fire rm1 %s tx=c0.0
 crash-keep n1
 restart n1
 end
 `
-	for i := range 4 {
-		p := &recordCounter{record: fmt.Sprint("Count", i)}
-		require.Contains(t, regress(text, p).Text, "compacted log")
+	for name, schedule := range map[string]string{
+		"exact":   fmt.Sprintf(text, 6, "Renamed"), // format 6 has no adapted runs
+		"adapted": fmt.Sprintf(text, 12, "Original"),
+	} {
+		for i := range 4 {
+			p := &recordCounter{record: fmt.Sprint("Count", i)}
+			require.Contains(t, regress(schedule, p).Text, "compacted log", name)
+		}
 	}
 }
