@@ -25,8 +25,8 @@ func qualifyInferredPass(h *search.History, r search.Result) search.Result {
 	r.Reason = fmt.Sprintf("%d of %s could not be checked, because the initial balances were "+
 		"inferred from a later read", unchecked, events.Plural(all, "transfer"))
 	if isUnequal {
-		r.Reason += "; the accounts cannot have started equal, so if they did, money was lost, " +
-			"created or misplaced"
+		r.Reason += "; the accounts cannot have started equal, unless money was lost, created " +
+			"or misplaced"
 	}
 	r.Reason += `: give the initial balances in the form --initial '{"a":100,"b":100}'`
 	hasOnlyFinalRead := unchecked == all && !slices.ContainsFunc(parts, hasSeveralReads)

@@ -34,7 +34,7 @@ func (e *seedEvidence) judge(s sums, check func(sums) Result) Result {
 	s.startAt(seed)
 	answer = check(s)
 	if answer.Verdict == mc.Violated {
-		note := fmt.Sprintf("It was inferred from line %d.", e.firstRead.line)
+		note := fmt.Sprintf("The initial value was inferred from line %d.", e.firstRead.line)
 		answer.Notes = append(answer.Notes, note)
 		return answer
 	}
