@@ -76,3 +76,23 @@ func FuzzParseEntry(f *testing.F) {
 		require.Equal(t, e, again)
 	})
 }
+
+// Each entry has one encoding, and no number wraps around.
+func TestEntryThatAppendCannotWriteIsRejected(t *testing.T) {
+	forget := core.Record{Type: core.RecordForget, Tx: core.TxID{Origin: 1, Seq: 3}}
+	addressed := forget.AsMessage()
+	addressed.To = core.Role{Kind: core.RM, ID: 1}
+	span := AppendNumbers([]byte{versioned | Version, byte(entrySpan)}, 1<<32)
+	wrapped := AppendNumbers([]byte{versioned | Version, byte(entrySpan)}, 1<<32+5)
+	record := func() []byte { return AppendHead(nil, EntryRecord, 0) }
+	for name, text := range map[string][]byte{
+		"too many starts":             AppendNumbers(AppendHead(nil, EntryStart, 0), 1<<31),
+		"a span that ends at 0":       appendRecord(span, &forget, 0),
+		"a span that ends too late":   appendRecord(wrapped, &forget, 0),
+		"a field that no record has":  appendFields(record(), &addressed),
+		"a field whose value is zero": AppendNumbers(record(), 0b11, uint64(core.RecordForget), 0),
+	} {
+		_, err := ParseEntry(text)
+		require.ErrorIs(t, err, ErrEntry, name)
+	}
+}

@@ -46,3 +46,17 @@ func TestOnlyLastResourceDecides(t *testing.T) {
 		})
 	}
 }
+
+func TestChangedParticipantSetIsRejected(t *testing.T) {
+	l, err := core.NewLayout(core.Sizes{RMs: 3})
+	require.NoError(t, err)
+	in := core.Input{Type: core.InputMessage, Msg: core.Message{
+		Type: core.MsgPrepare, From: core.Role{Kind: core.RM, ID: 3}, To: core.Role{Kind: core.RM, ID: 1},
+		Tx: core.TxID{Origin: 1, Seq: 1}, Members: core.FullSet(3),
+	}}
+	m := lastresource.Protocol{}.New()
+	m.Reset(l, l.NodeOf(in.Msg.To))
+	require.NoError(t, m.Step(&in, &core.Output{}))
+	in.Msg.Members = core.SetOf(1, 3)
+	require.ErrorIs(t, m.Step(&in, &core.Output{}), core.ErrProtocol)
+}

@@ -330,3 +330,10 @@ func TestInvalidRegistrarValuesAreMalformed(t *testing.T) {
 		p.fails(core.Input{Type: core.InputRecord, Rec: rec}, core.ErrMalformed)
 	}
 }
+
+func TestRegistrarRejectsAChangedParticipantSet(t *testing.T) {
+	p := newFixture(t, Protocol{}, dynamic(t, 1), theRegistrar())
+	p.get(toReg(core.MsgJoin, 1))
+	changed := withMembers(toReg(core.MsgJoin, 1), 1)
+	p.fails(core.Input{Type: core.InputMessage, Msg: changed}, core.ErrProtocol)
+}
