@@ -3,6 +3,7 @@ package fuzz
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"paxoscommit/core"
 	"paxoscommit/harness"
@@ -10,10 +11,12 @@ import (
 )
 
 // Admit tests the machine contract in the first contractSteps steps of contractRuns runs, unless
-// the admission check has spent its budget before.
+// the admission check has spent its budget before. A shorter campaign gets a shorter check, but one
+// of at least minContractRuns runs, because a single run may reach no machine.
 const (
-	contractRuns  = 200
-	contractSteps = 1000
+	minContractRuns = 10
+	contractRuns    = 200
+	contractSteps   = 1000
 )
 
 // Admit validates the options and runs the admission check, which rejects a protocol that breaks
@@ -24,7 +27,18 @@ func (o *Options) Admit(ctx context.Context) error {
 	if err := o.validate(); err != nil {
 		return err
 	}
-	return admission.Check(o.Protocol, o.sampler(ctx))
+	return o.admitBy(ctx, admission.Check)
+}
+
+// admitBy runs an admission check. If ctx ends it early, the caller has no verdict in any case.
+func (o *Options) admitBy(
+	ctx context.Context, check func(core.Protocol, admission.Sampler) error,
+) error {
+	err := check(o.Protocol, o.sampler(ctx))
+	if errors.Is(err, admission.ErrNothingCompared) && ctx.Err() != nil {
+		return nil
+	}
+	return err
 }
 
 // sampler executes the first runs of a campaign, which reports their violations and errors itself.
@@ -41,7 +55,7 @@ func (o *Options) sampler(ctx context.Context) admission.Sampler {
 				r.stop.Store(true)
 			}
 		}
-		for i := range min(cmp.Or(o.CheckRuns, contractRuns), contractRuns) {
+		for i := range min(max(cmp.Or(o.CheckRuns, contractRuns), minContractRuns), contractRuns) {
 			if rarityOf(o.Seed, i) != usual {
 				continue // it would spend much of the budget
 			}
