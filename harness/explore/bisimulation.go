@@ -9,6 +9,10 @@ import (
 // mergeBisimilar merges bisimilar parts: those that have the same transitions, send the same
 // messages, and look the same to the monitors from now on. For example, once a resource manager has
 // forgotten an aborted transaction, it no longer matters whether it had voted.
+//
+// That is sound if the search reads nothing of a part but its transitions and its label. The
+// transitions are those that the simulator has computed, and appendLabel has the rest. A property
+// that reads the machines turns this reduction off (see Config.needsEveryPart).
 func (l *lookahead) mergeBisimilar() {
 	if l.m.cfg.noBisimulation {
 		return
@@ -78,6 +82,9 @@ func (l *lookahead) appendLabel(key []byte, id uint32, _ []uint32) []byte {
 	}
 	if p.data.Dead() {
 		look |= 2
+	}
+	if p.data.HaveAllBegun() { // it enables replacements at other nodes
+		look |= 128
 	}
 	key = binary.LittleEndian.AppendUint16(append(key, look), uint16(l.spent[id]))
 	return binary.LittleEndian.AppendUint32(key, p.facts)

@@ -4,6 +4,10 @@ import "slices"
 
 // findLive computes the live messages of each part: those that affect it or any of its successors.
 // All others are dead, and states that differ only in dead messages are equivalent.
+//
+// That is sound if the listed transitions include each one that can happen, which reachability
+// establishes, and if no property reads the messages. A successor's live messages are among those
+// of its part, so a dead message stays dead.
 func (l *lookahead) findLive() {
 	for _, id := range l.parts {
 		p := l.m.part(id)

@@ -10,7 +10,8 @@ import "sync"
 // Any action that such a node can take next is already enabled, and actions of different nodes
 // commute. Every run from the state therefore has an equivalent run that starts with one of the
 // node's actions, and the explorer takes only those. The rule does not apply if one of those
-// actions spends a budget or adds evidence. See also lookahead.
+// actions spends a budget or adds evidence, because a violation may need the state before it. Both
+// conditions are tested on the protocol's own transitions, in each state. See also lookahead.
 type persistentSets struct {
 	graph
 	m *model

@@ -107,14 +107,40 @@ func announcesAfterSilentStep(m *annotatedMachine, in *core.Input, out *core.Out
 			rm := core.Role{Kind: core.RM, ID: 1}
 			core.PutMessage(&out.Send, core.MsgCommit, g.To, rm, g.Tx, g.Members)
 		}
-	case m.Machine.Step(in, out) == nil && slices.ContainsFunc(out.Records, func(r core.Record) bool {
-		return r.Type == core.RecordOutcome && r.Val == core.Committed
-	}):
+	case m.Machine.Step(in, out) == nil && slices.ContainsFunc(out.Records, isCommit):
 		for range 2 {
 			core.PutMessage(&out.Send, core.MsgQuery, g.To, g.To, g.Tx, g.Members)
 		}
 	}
 	return true
+}
+
+// answersAfterTwoRestarts has a transaction manager that logs a commit, and hints at it without
+// waiting for the sync. The resource manager logs the hint, and counts its restarts in the log.
+// After the second, it reports the commit to its client.
+func answersAfterTwoRestarts(m *annotatedMachine, in *core.Input, out *core.Output) bool {
+	rm, tx := core.Role{Kind: core.RM, ID: 1}, core.TxID{Origin: 1, Seq: 1}
+	members := core.SetOf(1)
+	count := func(n core.Ballot) { out.Write(core.RecordPreCommit, rm, tx, members).Bal = n }
+	switch g := &in.Msg; {
+	case in.Type == core.InputMessage && g.Type == core.MsgAskState && len(m.notes) == 0:
+		m.notes = []uint8{0}
+		count(1)
+	case in.Type == core.InputMessage && g.Type == core.MsgAskState: // a duplicate
+	case in.Type == core.InputRecord && in.Rec.Type == core.RecordPreCommit:
+		m.notes = []uint8{uint8(in.Rec.Bal)}
+	case in.Type == core.InputRestart && slices.Equal(m.notes, []uint8{1}):
+		count(2)
+	case in.Type == core.InputRestart && slices.Equal(m.notes, []uint8{2}):
+		core.PutMessage(&out.Send, core.MsgCommit, rm, core.Role{Kind: core.Client, ID: 1}, tx, members)
+	case m.Machine.Step(in, out) == nil && slices.ContainsFunc(out.Records, isCommit):
+		core.PutMessage(&out.Send, core.MsgAskState, g.To, rm, tx, members)
+	}
+	return true
+}
+
+func isCommit(r core.Record) bool {
+	return r.Type == core.RecordOutcome && r.Val == core.Committed
 }
 
 // announcesEarly is a transaction manager that does not wait for the sync of its decision.
@@ -160,4 +186,14 @@ func TestReductionsHideNoBug(t *testing.T) {
 			require.Equal(t, w.want, r.Violation.Property)
 		}
 	}
+}
+
+// The last crash must not sync the logs of other nodes: here the transaction manager's record is
+// still unsynced after both crashes of the resource manager.
+func TestLastCrashSyncsNoOtherLog(t *testing.T) {
+	skipShortIf(t, true)
+	p := &annotated{twophase.Protocol{}, answersAfterTwoRestarts, nil}
+	r := visit(t, newConfig(t, p, Size{RMs: 1, Crashes: 2}))
+	require.NotNil(t, r.Violation)
+	require.Equal(t, checker.Linearizability, r.Violation.Property)
 }
