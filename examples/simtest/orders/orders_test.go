@@ -19,7 +19,7 @@ var oneByOne = porcupine.Model{
 	Init: func() any { return books },
 	Step: func(left, _, answer any) (bool, any) {
 		n := left.(int) - 1
-		return answer == nil || answer == n, n // nil: the operation is indeterminate
+		return answer == nil || answer == n, n // nil: indeterminate. Omit that case for reads.
 	},
 }
 
