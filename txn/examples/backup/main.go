@@ -9,6 +9,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,17 @@ type source struct {
 	url, file string
 }
 
+// connect gives the pool a connect timeout, unless the URL has one. Without it, each attempt to
+// reach a frozen server takes two minutes.
+func connect(ctx context.Context, url string) (*pgxpool.Pool, error) {
+	config, err := pgxpool.ParseConfig(url)
+	if err != nil {
+		return nil, err
+	}
+	config.ConnConfig.ConnectTimeout = cmp.Or(config.ConnConfig.ConnectTimeout, 5*time.Second)
+	return pgxpool.NewWithConfig(ctx, config)
+}
+
 func run(ctx context.Context, args []string) error {
 	if len(args) < 3 {
 		return errors.New("usage: backup CLUSTER DIRECTORY NUMBER=URL [NUMBER=URL ...]")
@@ -62,7 +74,7 @@ func run(ctx context.Context, args []string) error {
 		if err != nil || url == "" {
 			return fmt.Errorf("argument %d: want NUMBER=URL", i+3)
 		}
-		pool, err := pgxpool.New(ctx, url)
+		pool, err := connect(ctx, url)
 		if err != nil {
 			return err
 		}

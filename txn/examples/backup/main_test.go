@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -214,4 +215,18 @@ func TestFailedBackupLeavesNoDirectory(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, left)
 	require.ErrorContains(t, run(t.Context(), []string{"bank", parent, "stock"}), "exists")
+}
+
+// A listener that never accepts is like a frozen server: the kernel completes the TCP handshake.
+func TestBackupFailsIfServerIsFrozen(t *testing.T) {
+	t.Parallel()
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer frozen.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	database := fmt.Sprintf("1=postgres://app@%s/shop", frozen.Addr())
+	err = run(ctx, []string{"shop", filepath.Join(t.TempDir(), "backup"), database})
+	require.ErrorContains(t, err, "database 1")
+	require.NoError(t, ctx.Err(), "only the test's deadline has ended the attempt")
 }
