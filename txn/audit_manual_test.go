@@ -17,6 +17,7 @@ import (
 type remedy struct{ heading, text string }
 
 func readRemedy(t *testing.T, heading string) remedy {
+	slowtest.Mark(t, readsManual)
 	page, err := os.ReadFile("../docs/operations/audit-errors.md")
 	require.NoError(t, err)
 	_, rest, ok := strings.Cut(string(page), "\n### `"+heading+"`\n")
@@ -27,7 +28,8 @@ func readRemedy(t *testing.T, heading string) remedy {
 
 // scripts returns the blocks of SQL, in the order of the page.
 func (r remedy) scripts(t *testing.T, want int) (scripts []string) {
-	for _, block := range regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(r.text, -1) {
+	sql := regexp.MustCompile("(?s)```sql\n(.*?)```")
+	for _, block := range sql.FindAllStringSubmatch(r.text, -1) {
 		scripts = append(scripts, block[1])
 	}
 	require.Len(t, scripts, want)
@@ -133,7 +135,8 @@ func followRemediesForNewerTables(t *testing.T, d *duo, r remedy) {
 
 func followRemedyForAnotherID(t *testing.T, d *duo, r remedy) {
 	// Database 2 has a receipt from the time when database 1 had another ID.
-	former := regexp.MustCompile(` 1=[0-9a-f]{8}`).ReplaceAllString(string(d.b.group(t)), " 1=0000000a")
+	firstWriter := regexp.MustCompile(` 1=[0-9a-f]{8}`)
+	former := firstWriter.ReplaceAllString(string(d.b.group(t)), " 1=0000000a")
 	d.b.admin(t, "update paxoscommit.receipt set writers = '"+former+"'"+notAnchor)
 	d.a.loseReceipts(t)
 	named := regexp.MustCompile(`writers "(.*?)"`).FindStringSubmatch(r.requireApplies(t, d))
