@@ -51,7 +51,7 @@ func TestOnlyChangeOfNextIncarnationsFileIsNamed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			err := replayed(t, Options{}, "crash a at 1s for 1s", oneProcess(func(h *Host) {
 				if h.Life == 1 {
-					file := filepath.Join(h.Dir(), "n")
+					file := filepath.Join(h.Dir(), "é\xff\n")
 					time.AfterFunc(c.at, func() { h.sim.BeforeOSCall(c.op, file) })
 					time.AfterFunc(4*time.Second, func() { h.w.Errorf("a number is lost") })
 				}
@@ -59,6 +59,7 @@ func TestOnlyChangeOfNextIncarnationsFileIsNamed(t *testing.T) {
 			require.ErrorContains(t, err, "a number is lost")
 			if c.isNamed {
 				require.ErrorContains(t, err, "at 3s, after the restart, a goroutine of a's crashed")
+				require.ErrorContains(t, err, "\n"+`still changed "é\xff\n".`)
 			} else {
 				require.NotContains(t, err.Error(), "may not be a bug")
 			}
