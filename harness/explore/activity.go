@@ -7,6 +7,7 @@ import (
 
 	"paxoscommit/checker/mc"
 	"paxoscommit/core"
+	"paxoscommit/internal/observed"
 )
 
 // A latch records that something has happened. All workers share it, so it is written only once.
@@ -29,6 +30,8 @@ type activity struct {
 	// The static analysis sets these too, so they say only what the protocol may do.
 	leaderTimer latch // a leader arms a takeover timer
 	rmLog       latch // a resource manager writes a record
+
+	observed observed.Set // of all computed steps; guarded by model.mu
 }
 
 // mostSpent returns the most that any run has spent of a budget.
@@ -97,6 +100,7 @@ func (m *model) reportActivity(r *Report) {
 	}
 	r.Contenders = min(r.Contenders, did.mostSpent(takeover))
 	r.hasLeaderTimer, r.hasRMLog = did.leaderTimer.Load(), did.rmLog.Load()
+	r.observed = did.observed
 }
 
 // hasActed reports whether a node has acted, or one that represents it under symmetry.

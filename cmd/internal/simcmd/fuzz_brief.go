@@ -33,7 +33,7 @@ func (r *fuzzResult) writeBrief(b *bytes.Buffer) {
 	}
 	fmt.Fprintf(b, "Faults injected: %s\n", strings.Join(injected, " "))
 	var full bytes.Buffer
-	r.writeChecked(&full)
+	r.writeTables(&full)
 	for line := range strings.Lines(full.String()) {
 		if line != "\n" && !strings.HasPrefix(line, " ") { // tables are indented
 			b.WriteString(line)
