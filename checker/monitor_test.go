@@ -373,6 +373,21 @@ func TestMonitorAllowsAnnouncingDurableState(t *testing.T) {
 	require.Nil(t, w.Violation())
 }
 
+// The acceptor recovers all its state, and only then ignores what it has announced.
+func TestRegressionIsNotBlamedOnAnEarlierRestart(t *testing.T) {
+	for _, sent := range []core.Message{
+		{Type: core.MsgPhase1b, MBal: 2}, {Type: core.MsgPhase2b, Bal: 2, Votes: votes(0, 3)},
+	} {
+		w := newWorld(t)
+		w.Crashed(3, false)
+		w.Restarted(3)
+		w.accept(1, 1, 2, sent.Bal, sent.Votes)
+		w.tell(sent.Type, acc(1), core.Role{Kind: core.Leader, ID: 1}, sent)
+		w.accept(1, 1, 1, 1, votes(0, 3))
+		require.Contains(t, w.Violation().Detail, "the crash may be unrelated")
+	}
+}
+
 func TestOverlapRequiresConcurrentCommitsOnOneAccount(t *testing.T) {
 	for _, c := range []struct {
 		name   string
