@@ -17,7 +17,7 @@ type injection struct {
 }
 
 // effects is a set of the things that a step does.
-type effects uint8
+type effects uint16
 
 const (
 	isLive   effects = 1 << iota // it handles a message or a timer
@@ -26,13 +26,31 @@ const (
 	gates // it sends a message that waits for the log
 	sends // it sends any message
 	arms
+	timesOut  // it handles a timer
+	readsVote // it handles a message with a vote or with accepted votes
+	readsMark // it handles a message with a low-water mark
+	prepares  // it handles a request to prepare
+	promises  // it handles a phase 1a message
+	isLater   // it concerns another transaction than the first
 )
 
+var firstTx = core.TxID{Origin: 1, Seq: 1}
+
 func effectsOf(in *core.Input, out *core.Output) (all effects) {
+	_, tx := siteOf(in)
+	var m core.Message
+	if in.Type == core.InputMessage {
+		m = in.Msg
+	}
 	for e, has := range map[effects]bool{
 		isLive: in.Type != core.InputRecord, recovers: in.Type == core.InputRecord,
 		logs: len(out.Records) > 0, gates: len(out.Gated) > 0,
 		sends: len(out.Send)+len(out.Gated) > 0, arms: len(out.Arm) > 0,
+		timesOut:  in.Type == core.InputTimer,
+		readsVote: m.Type == core.MsgVote || m.Votes.Instances() != 0,
+		readsMark: m.Type == core.MsgForget || m.Type == core.MsgForgotten,
+		prepares:  m.Type == core.MsgPrepare, promises: m.Type == core.MsgPhase1a,
+		isLater: tx != firstTx,
 	} {
 		if has {
 			all |= e
@@ -134,6 +152,70 @@ var injections = []injection{
 		s.eachMessage(func(m *core.Message) {
 			if m.Type == core.MsgCommit || m.Type == core.MsgAbort {
 				m.Type = core.MsgCommit + core.MsgAbort - m.Type
+			}
+		})
+	}},
+	{name: "logs a forget record too early", needs: logs, once: true, after: func(s *injectedStep) {
+		s.out.Write(core.RecordForget, s.role, s.tx, s.members())
+	}},
+	{name: "logs under an earlier ID", needs: logs | isLater, after: func(s *injectedStep) {
+		s.eachRecord(func(r *core.Record) { r.Tx = firstTx })
+	}},
+	{name: "presumes abort in recovery", needs: recovers, before: func(s *injectedStep) bool {
+		r := &s.in.Rec
+		if r.Val != core.NoValue {
+			r.Val, r.Joined = core.Aborted, 0
+		}
+		r.Votes = core.Votes{Aborted: r.Votes.Instances()}
+		return true
+	}},
+	{name: "takes a refusal for a yes", needs: readsVote, before: func(s *injectedStep) bool {
+		m := &s.in.Msg
+		if m.Type == core.MsgVote {
+			m.Val = core.Prepared
+		}
+		m.Votes = core.Votes{Prepared: m.Votes.Instances()}
+		return true
+	}},
+	{name: "credits a vote to the next peer", needs: readsVote, before: func(s *injectedStep) bool {
+		switch m := &s.in.Msg; {
+		case m.From.Kind == core.Acceptor:
+			m.From.ID = m.From.ID%uint8(s.layout.Acceptors) + 1
+		case m.From.Kind == core.RM && m.Type == core.MsgVote:
+			m.From.ID = m.From.ID%uint8(s.layout.RMs) + 1
+		}
+		return true
+	}},
+	{name: "reads a low-water mark too high", needs: readsMark, before: func(s *injectedStep) bool {
+		s.in.Msg.Low = s.tx.Seq + 1
+		return true
+	}},
+	{name: "overlooks a participant", needs: isLive, before: func(s *injectedStep) bool {
+		m := &s.in.Msg
+		rest := m.Members.Without(s.rm)
+		isNamed := m.Votes.Of(s.rm) != core.NoValue || (m.To.Kind == core.RM && m.To.ID == s.rm)
+		if m.Members.Len() > 1 && rest.Has(m.From.ID) && !isNamed { // else the message is malformed
+			m.Members, m.Joined = rest, m.Joined.Without(s.rm)
+		}
+		return true
+	}},
+	{name: "rolls back on a timeout", needs: timesOut, once: true, after: func(s *injectedStep) {
+		if s.role.Kind == core.RM {
+			database := core.Role{Kind: core.Resource, ID: s.role.ID}
+			core.PutMessage(&s.out.Send, core.MsgAbort, s.role, database, s.tx, s.members())
+		}
+	}},
+	{name: "votes without asking its database", needs: prepares, before: func(s *injectedStep) bool {
+		if m := &s.in.Msg; m.Type == core.MsgPrepare {
+			m.Type, m.Val = core.MsgFound, core.Prepared
+			m.From = core.Role{Kind: core.Resource, ID: m.To.ID}
+		}
+		return true
+	}},
+	{name: "promises without reporting its votes", needs: promises, after: func(s *injectedStep) {
+		s.eachMessage(func(m *core.Message) {
+			if m.Type == core.MsgPhase1b {
+				m.Bal, m.Votes, m.Val, m.Joined = 0, core.Votes{}, core.NoValue, 0
 			}
 		})
 	}},
