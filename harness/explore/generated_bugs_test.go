@@ -140,6 +140,7 @@ var injections = []injection{
 			r.Votes.Prepared, r.Joined = r.Votes.Prepared.Without(s.rm), r.Joined.Without(s.rm)
 		})
 	}},
+	{name: "does not arm its timer", needs: arms, after: func(s *injectedStep) { s.out.Arm = nil }},
 	{name: "ignores an input", needs: isLive, before: func(*injectedStep) bool { return false }},
 	{name: "skips a record in recovery", needs: recovers, before: func(*injectedStep) bool {
 		return false

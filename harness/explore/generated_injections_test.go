@@ -141,8 +141,9 @@ func drawInjected(r *rand.Rand) sample {
 			conditions = append(conditions, secondTxn, secondTxn)
 		}
 		p.when, p.rm = pick(r, conditions...), uint8(1+r.IntN(h.size.RMs))
+		_, mayBlock := h.protocol.(handlers)
 		return sample{
-			protocol: p, size: h.size, bug: bug.name,
+			protocol: p, size: h.size, bug: bug.name, nonBlocking: !mayBlock && r.IntN(6) == 0,
 			where: fmt.Sprintf("at %v %s (other %v, rm%d)", p.at, p.when, p.other, p.rm),
 		}
 	}
@@ -249,7 +250,7 @@ func (m *injectedMachine) fires(at site, tx core.TxID) bool {
 	case afterRestart:
 		isMet, awaited = m.hasSeen, site{what: "restart"}
 	case secondTxn:
-		isMet = tx != core.TxID{Origin: 1, Seq: 1}
+		isMet = tx != firstTx
 	case always:
 	}
 	m.hasSeen = m.hasSeen || at == awaited
