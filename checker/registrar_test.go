@@ -287,3 +287,14 @@ func TestMonitorDetectsRegistrarViolations(t *testing.T) {
 		})
 	}
 }
+
+func TestAgreementOfRegistrarNamesBothBallots(t *testing.T) {
+	w := newDynamicWorld(t)
+	w.closeSet(1)
+	w.choose(1, 0)
+	w.Durable(&core.Record{
+		Type: core.RecordAcceptor, Role: acc(1), Tx: tx(1), MBal: 3, Bal: 3, Val: core.Aborted,
+	})
+	require.Equal(t, "aborted {} is chosen for the registrar of c1.1 in ballot 3, but prepared {1} "+
+		"was chosen earlier, in ballot 0", w.Violation().Detail)
+}
