@@ -12,7 +12,7 @@ import (
 //
 // Not for users: only this module needs it, and it may change.
 type Annotation struct {
-	Text   string // Step.String, with shorter entries, the roles of the node, and the marks
+	Text   string // Step.String, shortened, with the roles of the node and the marks
 	Stale  Staleness
 	Losses []Loss
 	// IsNew is set if a step of the liveness phase does more than repeat earlier ones with other
@@ -25,8 +25,10 @@ type Annotation struct {
 // Not for users: only this module needs it, and it may change.
 func Annotate(s *Schedule, observe func(*Step, *Annotation)) *ReplayResult {
 	mail, memories, routine, taken := newMail(), memories{}, routine{seen: map[string]bool{}}, 0
+	held := heldMessages{}
 	return ReplaySteps(s, func(step *Step) {
-		a := Annotation{Text: step.roles.Apply(omitZeroFields(step.text()))}
+		text := joinBroadcasts(held.shorten(step, taken))
+		a := Annotation{Text: step.roles.Apply(omitZeroFields(text))}
 		if step.Taken {
 			a.Stale, a.Losses = mail.add(step, taken), memories.add(step)
 			a.IsNew = routine.add(step, step.String())
