@@ -20,6 +20,7 @@ import (
 func (s *nodes) checkPrefixes(n core.NodeID, x *node) {
 	other := s.emptyNode(n)
 	for _, oldest := range append(s.lossyPrefixes(n, x), len(x.ends)) {
+		s.cfg.progress()
 		other.bytesLog = x.bytesLog
 		other.spare = bytesLog{} // compact writes only to the spare log, which must not be that of x
 		if err := other.boot(&s.cfg.Layout, n, oldest, &s.summary, &driver.Output{}); err != nil {
@@ -43,6 +44,7 @@ func (s *nodes) lossyPrefixes(n core.NodeID, x *node) (lengths []int) {
 	s.summary.Reset(&plain.Node)
 	var want, got []byte
 	for ; length < len(x.ends); length++ {
+		s.cfg.progress() // a long log of a slow machine is no hang
 		last := x.entry(length - 1)
 		err := errors.Join(replayPlain(last), s.summary.Take(last))
 		compacted.Reset(&s.cfg.Layout, n)
