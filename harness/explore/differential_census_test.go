@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A census has no verdict, and the reductions change which states it tells apart. So each count must
-// be zero with them exactly if it is zero without.
+// A census has no verdict, and the reductions change which states it tells apart. So each count
+// must be zero with them exactly if it is zero without.
 func TestReductionsKeepCensusOfGeneratedBugs(t *testing.T) {
 	list := []sample{
 		{
@@ -48,8 +48,8 @@ func TestReductionsKeepCensusOfGeneratedBugs(t *testing.T) {
 // counted says which numbers of an explore.Count are not zero.
 type counted struct{ states, blocked, cutOff, split bool }
 
-// census returns what it counts before a failure, after the death of the last role that is no leader,
-// and after a partition of the first. It returns nil if the model has no census.
+// census returns what it counts before a failure, after the death of the last role that is no
+// leader, and after a partition of the first. It returns nil if the model has no census.
 func (s sample) census(t *testing.T, timing harness.Timing, unreduced bool) (rows []counted) {
 	t.Helper()
 	c := s.config(t, unreduced)

@@ -159,7 +159,8 @@ type injected struct {
 }
 
 func (p *injected) Unwrap() core.Protocol { return p.Protocol }
-func (p *injected) New() core.Machine     { return &injectedMachine{Machine: p.Protocol.New(), p: p} }
+
+func (p *injected) New() core.Machine { return &injectedMachine{Machine: p.Protocol.New(), p: p} }
 
 // Keeps implements core.Heir.
 func (p *injected) Keeps() int {

@@ -19,7 +19,8 @@ var oneByOne = porcupine.Model{
 	Init: func() any { return books },
 	Step: func(left, _, answer any) (bool, any) {
 		n := left.(int) - 1
-		return answer == nil || answer == n, n // nil: indeterminate. Omit that case for reads.
+		// nil means no response. A read must not accept nil, or a store that loses data passes.
+		return answer == nil || answer == n, n
 	},
 }
 
