@@ -49,7 +49,10 @@ func (p Program) Store(version string) error {
 		{spaces, "small", "explore --write", "--rms 1 --acceptors 1"},
 		{spaces, "two-transactions", "explore --write", "--protocol 2pc --rms 1 --txns 2"},
 		{spaces, "crash", "explore --write", "--protocol 2pc --rms 1 --crashes 1"},
-		{spaces, "acceptor-crash", "explore --write", "--rms 1 --acceptors 1 --crashes 1"},
+		{
+			spaces, "acceptor-crash", "explore --write",
+			"--protocol faster-paxos-commit-keep1 --rms 1 --acceptors 1 --crashes 1",
+		},
 	} {
 		file := filepath.Join(dir(f.kind), f.name)
 		args := append(append(strings.Fields(f.command), file), strings.Fields(f.flags)...)
