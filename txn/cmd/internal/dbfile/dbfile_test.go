@@ -1,6 +1,9 @@
 package dbfile
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,4 +25,15 @@ func TestFileAboveTheLimitIsRefused(t *testing.T) {
 	require.NoError(t, os.Truncate(file, maxFileBytes+1))
 	_, err = Read(t.Context(), file)
 	require.ErrorContains(t, err, "databases is larger than 16 MB")
+}
+
+// A database that rejects a login has responded, so the operator must not look for a frozen one.
+func TestOnlyTimeoutIsExplainedAsNoResponse(t *testing.T) {
+	timeout := fmt.Errorf("ping: %w", context.DeadlineExceeded)
+	require.ErrorContains(t, ExplainTimeout(timeout), "no response in time")
+	require.ErrorIs(t, ExplainTimeout(timeout), timeout)
+
+	for _, err := range []error{errors.New("access denied"), context.Canceled} {
+		require.Equal(t, err, ExplainTimeout(err))
+	}
 }
