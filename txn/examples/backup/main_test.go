@@ -230,3 +230,15 @@ func TestBackupFailsIfServerIsFrozen(t *testing.T) {
 	require.ErrorContains(t, err, "database 1")
 	require.NoError(t, ctx.Err(), "only the test's deadline has ended the attempt")
 }
+
+func TestConnectTimeoutOfURLOverridesDefault(t *testing.T) {
+	t.Parallel()
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer frozen.Close()
+	url := fmt.Sprintf("postgres://app@%s/shop?connect_timeout=30", frozen.Addr())
+	pool, err := connect(t.Context(), url)
+	require.NoError(t, err)
+	defer pool.Close()
+	require.Equal(t, 30*time.Second, pool.Config().ConnConfig.ConnectTimeout)
+}
