@@ -151,7 +151,53 @@ func followRemedyForClock(t *testing.T, d *duo, r remedy) {
 	d.b.admin(t, fmt.Sprint("update paxoscommit.audit set at = at + ", time.Hour.Microseconds(),
 		notAnchor))
 	r.requireApplies(t, d)
+	d.deleteFromAuditTables(t, r.whereClause(t, d.cluster.name))
+}
+
+// whereClause returns the condition that the section gives for the rows of a cluster.
+func (r remedy) whereClause(t *testing.T, cluster string) string {
 	where := regexp.MustCompile("`(where .*?)`").FindStringSubmatch(r.text)
 	require.NotNil(t, where)
-	d.deleteFromAuditTables(t, strings.ReplaceAll(where[1], "shop", d.cluster.name))
+	return strings.ReplaceAll(where[1], "shop", cluster)
+}
+
+func TestRemedyForClockDeletesWithdrawnLosses(t *testing.T) {
+	t.Parallel()
+	r := readRemedy(t, "its clock has gone back")
+	forDrivers(t, []string{"pgxpool", "mysql"}, func(t *testing.T, driver string) {
+		d := newAudited(t, driver, prepares)
+		ids := d.commitNotes(t, "withdrawn")
+		d.a.loseReceipts(t)
+		d.requireAudit(t, 1)
+		d.b.loseReceipts(t)
+		d.requireAudit(t, 0)
+		const listed = "select tx from paxoscommit.lost"
+		require.Equal(t, ids, d.a.column(t, listed))
+
+		d.deleteFromAuditTables(t, r.whereClause(t, d.cluster.name))
+		require.Empty(t, d.a.column(t, listed))
+	})
+}
+
+// The dump undoes a repair. The row that records that repair survives, and would hide the loss.
+func TestRemedyForLoadedDumpListsRepairedLossAgain(t *testing.T) {
+	t.Parallel()
+	r := readRemedy(t, "newer than the rest of the schema")
+	forDrivers(t, []string{"pgxpool", "mysql"}, func(t *testing.T, driver string) {
+		d := newAudited(t, driver, prepares)
+		d.commitNotes(t, "repaired before the load")
+		d.a.loseReceipts(t)
+		d.requireAudit(t, 1)
+		d.a.admin(t, "update paxoscommit.lost set repaired = true")
+		d.requireAudit(t, 0)
+
+		d.ageReceipts(t, time.Minute)
+		d.a.admin(t, deleteCatalogAnchors)
+		r.requireApplies(t, d)
+		restored := fmt.Sprint(time.Now().UnixMicro())
+		d.a.runScript(t, strings.ReplaceAll(r.scripts(t, 2)[1], "RESTORED", restored))
+		_, err := d.Audit(limited(t))
+		require.NoError(t, err)
+		require.Contains(t, d.a.unrepaired(t), "repaired before the load")
+	})
 }
