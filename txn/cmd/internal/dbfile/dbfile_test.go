@@ -53,6 +53,6 @@ func TestUntimedConnectorIgnoresDialTimeout(t *testing.T) {
 	db, err := parseDatabase(t.Context(), fmt.Sprintf("1 app@tcp(%s)/?timeout=1ns", socket.Addr()))
 	require.NoError(t, err)
 	defer db.DB.Close()
-	_, err = db.Untimed.Connect(t.Context())
+	_, err = db.Untimed[0].Connect(t.Context())
 	require.ErrorIs(t, err, mysql.ErrInvalidConn)
 }
