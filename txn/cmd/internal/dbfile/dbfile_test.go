@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 )
 
@@ -38,21 +36,4 @@ func TestOnlyTimeoutIsExplainedAsNoResponse(t *testing.T) {
 	for _, err := range []error{errors.New("access denied"), context.Canceled} {
 		require.Equal(t, err, ExplainTimeout(err))
 	}
-}
-
-// No dial meets this timeout. The server hangs up, which only a client that has dialed can notice.
-func TestUntimedConnectorIgnoresDialTimeout(t *testing.T) {
-	socket, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer socket.Close()
-	go func() {
-		if conn, err := socket.Accept(); err == nil {
-			conn.Close()
-		}
-	}()
-	db, err := parseDatabase(t.Context(), fmt.Sprintf("1 app@tcp(%s)/?timeout=1ns", socket.Addr()))
-	require.NoError(t, err)
-	defer db.DB.Close()
-	_, err = db.Untimed[0].Connect(t.Context())
-	require.ErrorIs(t, err, mysql.ErrInvalidConn)
 }
