@@ -53,6 +53,11 @@ func (p Program) Store(version string) error {
 			spaces, "acceptor-crash", "explore --write",
 			"--protocol faster-paxos-commit-keep1 --rms 1 --acceptors 1 --crashes 1",
 		},
+		{spaces, "replicas", "explore --write", "--protocol replicated-2pc --replicas 3"},
+		{
+			spaces, "replica-crash", "explore --write",
+			"--protocol replicated-2pc --replicas 1 --takeovers 1 --crashes 1",
+		},
 	} {
 		file := filepath.Join(dir(f.kind), f.name)
 		args := append(append(strings.Fields(f.command), file), strings.Fields(f.flags)...)
