@@ -12,6 +12,8 @@ type injection struct {
 	needs effects // of the step
 	once  bool    // it adds a record or a message inside the node, which must not pile up
 
+	evicts bool // afterward its node retains no transaction
+
 	before func(*injectedStep) (proceed bool) // may change the input, or consume it
 	after  func(*injectedStep)                // may change the output
 }

@@ -50,7 +50,8 @@ func (d deviation) is(b bug, id uint8) bool { return d.Bug == b && d.A == id }
 type handlers struct {
 	protocol.Defaults
 	deviation
-	hasAcceptors bool
+	hasAcceptors   bool
+	presumesCommit bool // see presumingCoordinator
 }
 
 // drawHandlers returns a protocol of this file with one of its bugs.
@@ -121,6 +122,11 @@ func (s handlers) Limits() (least, most core.Sizes) {
 }
 
 func (s handlers) New() core.Machine {
+	if s.presumesCommit {
+		return protocol.NewMachine(
+			protocol.RoleConfig{Kind: core.RM, PerTx: &acknowledgingParticipant{deviation: s.deviation}},
+			protocol.RoleConfig{Kind: core.TM, PerTx: &presumingCoordinator{deviation: s.deviation}})
+	}
 	return protocol.NewMachine(
 		protocol.RoleConfig{Kind: core.RM, PerTx: &participant{deviation: s.deviation}},
 		protocol.RoleConfig{Kind: core.TM, PerTx: &coordinator{deviation: s.deviation}},

@@ -7,8 +7,10 @@ import (
 	"sync"
 
 	"paxoscommit/core"
+	"paxoscommit/core/lastresource"
 	"paxoscommit/core/paxoscommit"
 	"paxoscommit/core/replicated"
+	"paxoscommit/core/threephase"
 	"paxoscommit/core/twophase"
 	"paxoscommit/harness/explore"
 	"paxoscommit/internal/admission"
@@ -58,6 +60,23 @@ var hosts = func() []host {
 	}
 }()
 
+// walkHosts adds hosts that only the walks use. Each addition to hosts would change the sample of
+// every seed, and thus the seeds that kill the mutants of the reductions.
+var walkHosts = func() []host {
+	type z = explore.Size
+	presumed, keep1 := handlers{presumesCommit: true}, paxoscommit.Protocol{Faster: true, Keep: 1}
+	return slices.Concat(hosts, []host{
+		{threephase.Protocol{}, z{RMs: 2, Timeouts: 1, Refusals: 1}},
+		{threephase.Protocol{}, z{RMs: 1, Crashes: 1}},
+		{lastresource.Protocol{}, z{RMs: 2, Refusals: 1}},
+		{lastresource.Protocol{}, z{RMs: 1, Txns: 2}},
+		{presumed, z{RMs: 1, Refusals: 1, Crashes: 1}},
+		{presumed, z{RMs: 2, Takeovers: 1, Deaths: 1}},
+		{keep1, z{RMs: 1, Acceptors: 1, Leaders: 1, Takeovers: 1, Txns: 2}}, // it evicts after a promise
+		{keep1, z{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1}},
+	})
+}()
+
 // A site is a kind of input of one role.
 type site struct {
 	role, from core.Role
@@ -84,9 +103,9 @@ type sighting struct {
 	effects effects
 }
 
-// sightings returns what the roles of each host do in some random walks.
+// sightings returns what the roles of each of walkHosts do in some random walks.
 var sightings = sync.OnceValue(func() (all [][]sighting) {
-	for _, h := range hosts {
+	for _, h := range walkHosts {
 		c, err := explore.NewConfig(h.protocol, h.size)
 		if err != nil {
 			panic(err)
@@ -118,8 +137,8 @@ const (
 	secondTxn    condition = "in the second transaction"
 )
 
-// drawInjected returns a host with one of the injections.
-func drawInjected(r *rand.Rand) sample {
+// drawInjected returns a host with one of the injections. The hosts are a prefix of walkHosts.
+func drawInjected(r *rand.Rand, hosts []host) sample {
 	for {
 		i, bug := r.IntN(len(hosts)), pick(r, injections...)
 		h, seen := hosts[i], sightings()[i]
@@ -191,6 +210,7 @@ type injectedState struct {
 	hasSeen     bool // what the condition waits for
 	hasFired    bool // only if the injection fires once
 	hasReminder bool // it has got the first reminder
+	hasEvicted  bool // the injection has evicted the state of its role
 }
 
 func (m *injectedMachine) Reset(l *core.Layout, n core.NodeID) {
@@ -206,6 +226,13 @@ func (m *injectedMachine) CopyFrom(src core.Machine) {
 
 func (m *injectedMachine) AppendKey(dst []byte) []byte {
 	return m.Machine.AppendKey(fmt.Append(dst, m.injectedState))
+}
+
+// Remember implements core.Rememberer, without which the simulator checks no eviction.
+func (m *injectedMachine) Remember(do func(core.Role, core.TxID)) {
+	if host, ok := m.Machine.(core.Rememberer); ok && !m.hasEvicted {
+		host.Remember(do)
+	}
 }
 
 func (m *injectedMachine) Step(in *core.Input, out *core.Output) error {
@@ -228,6 +255,7 @@ func (m *injectedMachine) Step(in *core.Input, out *core.Output) error {
 	}
 	if fires && m.p.after != nil {
 		m.p.after(&s)
+		m.hasEvicted = m.hasEvicted || m.p.evicts
 	}
 	return nil
 }
