@@ -150,7 +150,7 @@ func TestReportExplainsIndeterminateRecords(t *testing.T) {
 	r := models.Judge(h, testBudget)
 	require.Equal(t, checker.Unknown, r.Verdict)
 	require.Equal(t, "Columns: client as process, op as operation, value, start. Unused: lasted.\n"+
-		`An operation without "end" and "duration" counts as indeterminate.`,
+		`Indeterminate for lack of a valid "end" or "duration": 1 operation, the first on line 1.`,
 		explain.ReportOf(h, r).Note)
 }
 
