@@ -350,3 +350,24 @@ func (p *pairing) out() int64 {
 	}
 	return p.dequeue.Call
 }
+
+// deliversTwice reports whether a queue has returned a value more often than it may have been
+// enqueued. The weaker model allows that, so a report must not recommend it (mutant
+// history-advice-hides-duplicate).
+func (s *Source) deliversTwice() bool {
+	type element struct{ key, value string }
+	surplus := map[element]int{}
+	for _, c := range s.Calls {
+		if c.F == "enqueue" && c.Outcome != events.Fail {
+			surplus[element{c.Key, string(c.Value)}]--
+		} else if c.F == "dequeue" && !events.IsNull(c.Response) {
+			surplus[element{c.Key, string(c.Response)}]++
+		}
+	}
+	for _, n := range surplus {
+		if n > 0 {
+			return true
+		}
+	}
+	return false
+}
