@@ -50,3 +50,14 @@ func SkipWithoutOverlay(t *testing.T) {
 		t.Skip(`needs go test -overlay "$(go run paxoscommit/simtest/overlay)"`)
 	}
 }
+
+// RequireFailure replays a plan that needs the overlay, and requires a failure with the given text.
+func RequireFailure(
+	t *testing.T, o simtest.Options, setup func(*simtest.World), plan, violation string,
+) {
+	t.Helper()
+	SkipWithoutOverlay(t)
+	simtest.Replay(t, func(t *testing.T) {
+		require.ErrorContains(t, simtest.Find(t, o, setup), violation)
+	}, "", plan)
+}
