@@ -71,3 +71,17 @@ func TestOverlayLeavesUnknownPackageOSAlone(t *testing.T) {
 	maps.DeleteFunc(want, func(name, _ string) bool { return strings.HasPrefix(name, "os/") })
 	require.True(t, maps.Equal(want, got))
 }
+
+// Only stages that use the Go of these containers run tests with the overlay.
+func TestTestedReleaseIsThatOfCI(t *testing.T) {
+	image := "golang:" + strings.TrimPrefix(tested, "Go ") + "-bookworm # .ci/run"
+	for name, want := range map[string]string{
+		".github/workflows/gate.yml":        image,
+		".github/workflows/nightly.yml":     image,
+		"docs/testing/simtest-reference.md": "is tested only with " + tested + ".",
+	} {
+		text, err := os.ReadFile(filepath.Join("../..", name))
+		require.NoError(t, err)
+		require.True(t, strings.Contains(string(text), want), "%s lacks %q", name, want)
+	}
+}
