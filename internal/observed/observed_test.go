@@ -78,6 +78,21 @@ func TestGapsOfSomeRoles(t *testing.T) {
 	}
 }
 
+// core.VoteOf turns Committed into Aborted, and a lone value cannot disagree.
+func TestOnlyAbortedVotesGetANoteEvenWithOwnCommitRule(t *testing.T) {
+	p := observedtest.Store{OwnCommitRule: true}
+	s := observed.Set{Roles: core.KindsOf(core.Acceptor)}
+	s.Add(observed.Set{HasOnlyAborted: true})
+	gap := s.Gaps(p)[0]
+	require.True(t, gap.IsLikelyMistake)
+	require.Contains(t, gap.String(), "Agreement was not checked")
+	require.Contains(t, gap.String(), observed.VoteOfRule)
+
+	s.Add(observed.Set{HasAccepted: true})
+	require.False(t, s.HasOnlyAborted)
+	require.Equal(t, "Durability", namesOf(s.Gaps(p)))
+}
+
 var stores = map[string]observedtest.Store{
 	"hidden":   {},
 	"declared": {OwnCommitRule: true},

@@ -8,10 +8,11 @@ import (
 )
 
 // Store is a protocol in which one participant stores its vote on one acceptor, and then decides.
-// It is safe without crashes, and live without faults. The zero value hides all that it can.
+// It survives one crash of either. The zero value hides all that it can.
 type Store struct {
 	protocol.Defaults
 	LogsVotes     bool // the acceptor's record has the field Votes
+	LogsMBal      bool // it has the field MBal, which no message announces
 	SendsPhase2b  bool // the acceptor replies with a core.MsgPhase2b
 	SendsVotes    bool // its reply has the field Votes
 	OwnCommitRule bool
@@ -58,6 +59,9 @@ func (a *acceptor) OnMessage(tx *protocol.Tx, m core.Message) {
 		if a.config.LogsVotes {
 			r.Votes = core.VoteOf(1, a.vote)
 		}
+		if a.config.LogsMBal {
+			r.MBal = 1
+		}
 		tx.Log(r)
 	}
 	reply := core.Message{Type: msgStored}
@@ -76,23 +80,33 @@ func (a *acceptor) OnRecord(_ *protocol.Tx, r core.Record) { a.vote = recordStor
 
 type participant struct {
 	client        core.Role
+	asked         bool // the database was asked to prepare
 	vote, outcome core.Value
 }
 
+// OnMessage needs no timer, because the client repeats its request.
 func (p *participant) OnMessage(tx *protocol.Tx, m core.Message) {
-	switch {
-	case m.Type == core.MsgRequest && p.client == (core.Role{}):
+	isVote := m.Type == core.MsgVote || m.Type == core.MsgFound
+	if m.Type == core.MsgRequest {
 		p.client = m.From
-		tx.Send(tx.Database(), core.Message{Type: core.MsgPrepare})
-	case m.Type == core.MsgVote && p.vote == core.NoValue:
+	} else if isVote && p.vote == core.NoValue {
 		p.vote = m.Val
 		tx.Log(core.Record{Type: core.RecordVote, Val: p.vote})
-		tx.Send(core.Role{Kind: core.Acceptor, ID: 1}, core.Message{Type: msgStore, Val: p.vote})
+	}
+	switch {
 	case m.From.Kind == core.Acceptor && p.outcome == core.NoValue:
 		p.outcome = core.VoteOf(1, p.vote).Outcome(tx.Members())
 		tx.Log(core.Record{Type: core.RecordOutcome, Val: p.outcome})
 		tx.Send(tx.Database(), core.Message{Type: core.OutcomeMsg(p.outcome)})
 		tx.Send(p.client, core.Message{Type: core.OutcomeMsg(p.outcome)})
+	case !isVote && m.Type != core.MsgRequest: // nothing else needs a response
+	case p.outcome != core.NoValue:
+		tx.Send(m.From, core.Message{Type: core.OutcomeMsg(p.outcome)})
+	case p.vote != core.NoValue:
+		tx.Send(core.Role{Kind: core.Acceptor, ID: 1}, core.Message{Type: msgStore, Val: p.vote})
+	case !p.asked:
+		p.asked = true
+		tx.Send(tx.Database(), core.Message{Type: core.MsgPrepare})
 	}
 }
 

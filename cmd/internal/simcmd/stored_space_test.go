@@ -1,0 +1,30 @@
+package simcmd
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"testing"
+
+	"paxoscommit/internal/cli"
+	"paxoscommit/internal/observed/observedtest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The keys of format 5 lack the MBal of a custom record, and those of format 6 have it. Commit
+// 9a95b3fd wrote the stored space for this protocol, with explore --rms 1 --crashes 1 --write.
+func TestRunsStayInStateSpacesWithACustomPromise(t *testing.T) {
+	app := newApp(observedtest.Store{LogsMBal: true})
+	current := filepath.Join(t.TempDir(), "states")
+	app.Exits(t, cli.ExitHolds, "", "explore", "--rms=1", "--crashes=1", "--write", current)
+	for _, file := range []string{"testdata/custom-promise.space", current} {
+		text := app.Exits(t, cli.ExitHolds, "", "fuzz", "--json", "--runs=500", "--coverage-of", file)
+		var report struct {
+			Coverage struct {
+				Percent float64 `json:"states_percent"`
+			}
+		}
+		require.NoError(t, json.Unmarshal([]byte(text), &report))
+		require.Greater(t, report.Coverage.Percent, 50.0, file)
+	}
+}
