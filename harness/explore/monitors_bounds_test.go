@@ -23,7 +23,10 @@ type scripted struct {
 }
 
 func (p *scripted) Unwrap() core.Protocol { return p.Protocol }
-func (p *scripted) New() core.Machine     { return &scriptedMachine{Machine: p.Protocol.New(), p: p} }
+
+func (p *scripted) New() core.Machine {
+	return &scriptedMachine{Machine: p.Protocol.New(), p: p}
+}
 
 type scriptedMachine struct {
 	core.Machine
