@@ -22,7 +22,8 @@ func TestCheckExploresSmallModelsWithinItsFaults(t *testing.T) {
 		return
 	}
 	require.Contains(t, r.Text, "small models: 2 of 2 hold")
-	require.Regexp(t, ` incomplete; \S+count of tm1 .* cap it`,
+	require.NotContains(t, r.Text, "none holds with")
+	require.Regexp(t, ` incomplete; none holds with .*crashes.* or liveness; \S+count of tm1 .* cap it`,
 		check(TwoPhase{Statistics: true}, fuzz.Options{}, 2000).Text)
 }
 
