@@ -49,6 +49,12 @@ func (m *Mutant) GoTest(t *testing.T, args ...string) (out string, passed bool) 
 	return goTest(t, m.overlay, args...)
 }
 
+// Build builds a main package with the mutant, and returns the path of the program.
+func (m *Mutant) Build(t *testing.T, pkg string) (program string) {
+	t.Helper()
+	return m.overlay.build(t, "build", pkg)
+}
+
 // Kill follows a user's workflow: run the Check that args select, paste the generated test, see it
 // fail, fix the bug, see it pass. It returns the violated property and the run.
 func (m *Mutant) Kill(t *testing.T, args ...string) string {
@@ -89,24 +95,32 @@ func apply(t *testing.T, id, file string) (title string, bug overlay) {
 	return title, bug
 }
 
-// goTest builds the tests of the package with an overlay, and runs them in an empty directory.
-func goTest(t *testing.T, o overlay, args ...string) (out string, passed bool) {
+// build runs a go command that writes a program with the overlay, and returns the program's path.
+func (o overlay) build(t *testing.T, command string, args ...string) (program string) {
 	t.Helper()
 	dir := t.TempDir()
 	file, program := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "mutant.test")
 	text, err := json.Marshal(o)
 	must(t, err)
 	must(t, os.WriteFile(file, text, 0o600))
-	build := []string{"test", "-c", "-vet=off", "-ldflags=-s", "-overlay", file, "-o", program}
-	if slices.Contains(args, "-test.fuzz=.") {
-		build = append(build, "-fuzz=.") // instruments the code for coverage
-	}
-	if text, err = exec.CommandContext(t.Context(), "go", build...).CombinedOutput(); err != nil {
+	args = append([]string{command, "-ldflags=-s", "-overlay", file, "-o", program}, args...)
+	if text, err = exec.CommandContext(t.Context(), "go", args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
+	return program
+}
+
+// goTest builds the tests of the package with an overlay, and runs them in an empty directory.
+func goTest(t *testing.T, o overlay, args ...string) (out string, passed bool) {
+	t.Helper()
+	flags := []string{"-c", "-vet=off"}
+	if slices.Contains(args, "-test.fuzz=.") {
+		flags = append(flags, "-fuzz=.") // instruments the code for coverage
+	}
+	program := o.build(t, "test", flags...)
 	cmd := exec.CommandContext(t.Context(), program, append(args, "-test.v")...)
-	cmd.Dir = dir
-	text, err = cmd.CombinedOutput()
+	cmd.Dir = filepath.Dir(program)
+	text, err := cmd.CombinedOutput()
 	return string(text), err == nil
 }
 
