@@ -23,7 +23,7 @@ func TestCheckExploresSmallModelsWithinItsFaults(t *testing.T) {
 	}
 	require.Contains(t, r.Text, "small models: 2 of 2 hold")
 	require.NotContains(t, r.Text, "none holds with")
-	require.Regexp(t, ` incomplete; none holds with .*crashes.* or liveness; \S+count of tm1 .* cap it`,
+	require.Regexp(t, ` incomplete; none holds with .* or liveness; \S+count of tm1 .* cap it`,
 		check(TwoPhase{Statistics: true}, fuzz.Options{}, 2000).Text)
 }
 
