@@ -199,9 +199,9 @@ func (e *explorer[S, A]) advance() {
 	for i := range e.chunks {
 		r.Bytes += e.chunks[i].bytes()
 	}
-	for i := range e.workers {
-		r.Bytes += e.workers[i].recent.bytes()
-	}
+	// Only one worker's cache counts. Those of 64 workers would fill a limit of 16 MB, so a search
+	// that finds a violation on a small host would end at once on a large one.
+	r.Bytes += e.workers[0].recent.bytes()
 	r.Bytes += uint64(states) * uint64(unsafe.Sizeof(hashedState[S]{}))
 	if e.holder != nil {
 		r.Bytes += e.holder.Held()

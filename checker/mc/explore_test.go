@@ -75,6 +75,11 @@ func TestExplorationStopsAtFirstViolation(t *testing.T) {
 	require.Equal(t, Violated, r.Results[1].Verdict)
 }
 
+func TestIdleWorkersTakeNothingFromTheMemoryLimit(t *testing.T) {
+	needed := check(t, line(100), Options{Workers: 1}).Bytes
+	require.True(t, check(t, line(100), Options{Workers: 64, MaxBytes: 2 * needed}).Complete)
+}
+
 func TestLimitsMakeVerdictUnknown(t *testing.T) {
 	holds := Property[int, int]{Name: "p", Kind: Always, Check: func(int) error { return nil }}
 	for _, test := range []struct {
