@@ -8,10 +8,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"paxoscommit/internal/slowtest"
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn"
 
@@ -95,6 +97,23 @@ func startBank(ctx context.Context, t *testing.T) (*bank, [2]*testdb.Server) {
 	return openBank(ctx, t, servers), servers
 }
 
+// documentedArguments returns those of the manual's command, with this test's names and addresses.
+func documentedArguments(t *testing.T, dir string, servers [2]*testdb.Server) []string {
+	slowtest.ReadsTree()
+	page, err := os.ReadFile("../../../docs/transactions/views.md")
+	require.NoError(t, err)
+	_, line, _ := strings.Cut(string(page), "go -C txn/examples run ./backup ")
+	line, _, _ = strings.Cut(line, "\n")
+	args := strings.Fields(line)
+	ours := strings.NewReplacer("shop", "bank", "/backups/monday", dir,
+		"postgres://app@host1/stock", servers[0].URL(), "postgres://app@host2/orders", servers[1].URL())
+	for i, printed := range args {
+		args[i] = ours.Replace(printed)
+		require.NotEqual(t, printed, args[i], "the test must replace each name and address")
+	}
+	return args
+}
+
 // backUpUnderLoad returns the directories of several backups, and how many transfers had returned
 // before each began.
 func backUpUnderLoad(ctx context.Context, t *testing.T) (dirs []string, before []int) {
@@ -121,9 +140,7 @@ func backUpUnderLoad(ctx context.Context, t *testing.T) (dirs []string, before [
 	for i := range 3 {
 		dirs = append(dirs, filepath.Join(t.TempDir(), "backup"))
 		before = append(before, int(transfers.Load()))
-		require.NoError(t, run(ctx, []string{
-			"bank", dirs[i], "1=" + servers[0].URL(), "2=" + servers[1].URL(),
-		}))
+		require.NoError(t, run(ctx, documentedArguments(t, dirs[i], servers)))
 	}
 	require.Greater(t, before[2], before[0], "transfers ran during the backups")
 	return dirs, before
