@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"paxoscommit/txn"
@@ -14,6 +15,8 @@ import (
 // if its own is incomplete.
 func (c *command) audit(ctx context.Context) (int, error) {
 	up, down := reachable(ctx, c.databases)
+	up, suspects := c.dropSuspects(ctx, up) // the client of an audit writes, and recovers
+	maps.Copy(down, suspects)
 	request := audit.Request{Since: c.since}
 	auditErr := c.runAudit(audit.WithRequest(ctx, &request), up)
 	switch {

@@ -119,10 +119,16 @@ func TestSurvivingQuorumResolvesEverythingBeforeNewCluster(t *testing.T) {
 		rows = "voted"
 	}
 
-	args := []string{
-		"--databases", databasesFile(t, "1 "+urls[0]+"\n2 "+urls[1]), "--cluster", "shop",
-		"--servers", strings.Join(old, ","), "finish",
+	edits := []string{ // these servers have no TLS
+		"databases.txt", databasesFile(t, "1 "+urls[0]+"\n2 "+urls[1]),
+		"--cert operator.pem --key operator.key --ca ca.pem", "",
 	}
+	for i, address := range old {
+		edits = append(edits, fmt.Sprintf("10.0.0.%d:7501", i+1), address)
+	}
+	line := strings.NewReplacer(edits...).Replace(printed(t, "replace-server", "-ops doubts (.*)"))
+	require.NotContains(t, line, "10.0.0.")
+	args := strings.Fields(line)
 	require.EventuallyWithT(t, func(attempt *assert.CollectT) { // the procedure repeats it too
 		var out strings.Builder
 		c := command{name: "doubts", in: bufio.NewReader(strings.NewReader("")), out: &out, err: &out}
