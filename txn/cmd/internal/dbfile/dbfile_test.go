@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -25,6 +26,23 @@ func TestFileAboveTheLimitIsRefused(t *testing.T) {
 	require.NoError(t, os.Truncate(file, maxFileBytes+1))
 	_, err = Read(t.Context(), file)
 	require.ErrorContains(t, err, "databases is larger than 16 MB")
+}
+
+// pgx gives each host the whole timeout, so two frozen hosts delay the login at a third one twice.
+func TestConnectTimeCoversEveryHost(t *testing.T) {
+	for address, want := range map[string]time.Duration{
+		"postgres://app@a.invalid/shop?connect_timeout=7&sslmode=prefer":      7 * time.Second,
+		"postgres://app@a.invalid,b.invalid,c.invalid/shop?connect_timeout=7": 21 * time.Second,
+		"app@tcp(a.invalid:3306)/?timeout=7s":                                 7 * time.Second,
+	} {
+		db, err := parseDatabase(t.Context(), "1 "+address)
+		require.NoError(t, err)
+		require.NoError(t, db.DB.Close())
+		if db.Pool != nil {
+			db.Pool.Close()
+		}
+		require.Equal(t, want, db.ConnectTime, address)
+	}
 }
 
 // A database that rejects a login has responded, so the operator must not look for a frozen one.
