@@ -87,7 +87,7 @@ func TestDiagnosisSaysWhatHappensNext(t *testing.T) {
 		"last resource is down": {
 			lastResourceTx(),
 			stubCluster{dbs: [4]stubDB{3: {isDown: true}}},
-			"its last resource, database 3, has not responded",
+			"its last resource, database 3, is unavailable or was refused",
 		},
 		"no record": {lastResourceTx(), stubCluster{dbs: [4]stubDB{3: {hasRange: true}}}, undecided},
 		"record outside the last resource": {
