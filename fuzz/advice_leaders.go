@@ -81,7 +81,9 @@ func (d *diagnosis) gatesPhase2a(leader string) bool {
 			return r.Type != core.RecordBallot || slices.Contains(step.Gone, r)
 		})
 		for _, m := range step.Out.Gated {
-			covers := func(r core.Record) bool { return r.Role == m.From && r.Tx == m.Tx && r.Bal >= m.Bal }
+			covers := func(r core.Record) bool {
+				return r.Role == m.From && r.Tx == m.Tx && r.Bal >= m.Bal
+			}
 			if isProposal(m) && slices.ContainsFunc(log, covers) {
 				gated[m] = true
 			}
