@@ -23,7 +23,7 @@ func TestWorkerDecodesEveryPadding(t *testing.T) {
 	_, err := rand.NewChaCha8([32]byte{}).Read(random)
 	require.NoError(t, err)
 	inputs := [][]byte{random}
-	for length := range 27 { // the padding repeats every 13 bytes
+	for length := range 27 { // zeros take 14 bits at a time, and ones 13
 		inputs = append(inputs, random[:length], make([]byte, length), bytes.Repeat([]byte{255}, length))
 	}
 
@@ -31,7 +31,7 @@ func TestWorkerDecodesEveryPadding(t *testing.T) {
 	var want strings.Builder
 	for _, data := range inputs {
 		var text strings.Builder
-		encoder := newBase91(&text)
+		encoder := newBase94(&text)
 		_, err := encoder.Write(data)
 		require.NoError(t, err)
 		require.NoError(t, encoder.Close())
