@@ -109,3 +109,20 @@ func TestWriteTestPrintsAGoTest(t *testing.T) {
 		require.Equal(t, checker.Violated, failure.Verdict)
 	}
 }
+
+// With many keys, a proof lets key 99 reuse the cell of key 0. If the 1 of key 0 could stay there,
+// it would explain the read from the future, and the counterexample would keep the first read.
+func TestCounterexampleWithManyKeysOmitsUnrelatedRead(t *testing.T) {
+	var reads strings.Builder
+	for key := range 90 {
+		fmt.Fprintf(&reads, "[:r %d nil]", key)
+	}
+	text := jepsenEvents("0 txn [" + reads.String() + `]
+		0 txn [[:w 0 1]]
+		0 txn [[:r 0 nil] [:w 1 1]] -> [[:r 0 1] [:w 1 1]]
+		0 txn [[:r 1 nil] [:r 99 nil]] -> [[:r 1 1] [:r 99 1]]
+		0 txn [[:w 99 1]]
+		0 txn [[:w 99 1]]`) // Two writes of one value leave the verdict to the search.
+	require.Contains(t, textReport(t, text, ReadOptions{Model: ModelKV}),
+		"minimized counterexample, 3 operations")
+}
