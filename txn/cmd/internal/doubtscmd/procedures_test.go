@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"paxoscommit/internal/testdb"
 	"paxoscommit/txn"
@@ -38,6 +39,7 @@ var procedures = map[string]func(t *testing.T, in incident){
 			in.requireFinishes(in.moved)
 		}
 	},
+	"recover all databases to a point in time": recoverToPointInTime,
 	"restore a participant": func(t *testing.T, in incident) {
 		in.crash()
 		require.NoError(t, in.hosts[0].Save())
@@ -81,6 +83,76 @@ var procedures = map[string]func(t *testing.T, in incident){
 		in.crash()
 		in.requireFinishes(in.moved)
 	},
+	"move both to logical subscribers": moveToSubscribers,
+}
+
+// recoverToPointInTime replays the logs onto base backups, up to a time at which a branch was
+// prepared. That branch has been resolved since.
+func recoverToPointInTime(t *testing.T, in incident) {
+	var backups [2]*testdb.Server
+	for i, s := range in.hosts {
+		backup, err := s.Standby()
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, backup.Stop()) })
+		backups[i] = backup
+	}
+	in.crash()
+	target := value(t, connect(t, in.urls[0]), "select now()::text")
+	in.requireFinishes(in.moved)
+	for i, s := range in.hosts {
+		run(t, s.URL(), "update account set n = 0") // the accident
+		data := value(t, connect(t, s.URL()), "show data_directory")
+		s.Kill()
+		require.NoError(t, backups[i].Reconfigure("max_prepared_transactions=10",
+			"restore_command=cp '"+data+"/pg_wal/%f' %p",
+			"recovery_target_time="+target, "recovery_target_action=promote"))
+		in.urls[i] = backups[i].URL()
+		awaitTrue(t, in.urls[i], "select not pg_is_in_recovery()")
+	}
+	require.Equal(t, "1", in.prepared())
+	if in.servers != nil { // they may or may not have retained the abort
+		in.requireFinishes(0, "--rollback")
+	} else {
+		in.requireFinishes(in.moved)
+	}
+}
+
+// moveToSubscribers leaves one orphan before the move, and one after it.
+func moveToSubscribers(t *testing.T, in incident) {
+	var subscribers [2]string
+	for i, s := range in.hosts {
+		require.NoError(t, s.Reconfigure("max_prepared_transactions=10", "wal_level=logical"))
+		subscriber, _ := startPostgres(t)
+		subscribers[i] = subscriber.URL()
+		shell(t, `pg_dump --schema-only "$1" | psql -Xq -v ON_ERROR_STOP=1 "$2"`, nil,
+			s.URL(), subscribers[i])
+		run(t, s.URL(), "create publication p for all tables")
+		run(t, subscribers[i], "create subscription s connection '"+s.URL()+"' publication p")
+	}
+	for _, url := range subscribers {
+		awaitTrue(t, url, "select bool_and(srsubstate = 'r') from pg_subscription_rel")
+	}
+	in.crash()
+	in.requireFinishes(in.moved)
+	for i, s := range in.hosts {
+		end := value(t, connect(t, s.URL()), "select pg_current_wal_lsn()")
+		awaitTrue(t, s.URL(), "select replay_lsn >= '"+end+"' from pg_stat_replication "+
+			"where application_name = 's'")
+		s.Kill()
+		in.urls[i] = subscribers[i]
+	}
+	in.crash()
+	in.requireFinishes(2 * in.moved)
+}
+
+// awaitTrue repeats a query until it returns true.
+func awaitTrue(t *testing.T, url, query string) {
+	t.Helper()
+	db := connect(t, url)
+	require.Eventually(t, func() bool {
+		var isTrue bool
+		return db.QueryRowContext(t.Context(), query).Scan(&isTrue) == nil && isTrue
+	}, 2*time.Minute, 100*time.Millisecond, query)
 }
 
 func TestFinishWorksAfterEachProcedure(t *testing.T) {
