@@ -92,12 +92,57 @@ func TestCrashInOtherRemovalKeepsFiles(t *testing.T) {
 		"link": func(dir string) error {
 			return errors.Join(os.Symlink("block", dir+".link"), os.RemoveAll(dir+".link"))
 		},
+		"empty name in a Root":    func(dir string) error { return failUnderRoot(dir, "") },
+		"absolute name in a Root": func(dir string) error { return failUnderRoot(dir+"/..", "/block") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("SIMTEST_PLAY", crashInRemoval(planFormat))
 			require.NoError(t, Find(t, Options{}, rotates(remove)))
 		})
 	}
+}
+
+// failUnderRoot makes a call of RemoveAll that a Root refuses.
+func failUnderRoot(dir, name string) error {
+	root, err := os.OpenRoot(filepath.Clean(dir))
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if root.RemoveAll(name) == nil {
+		return fmt.Errorf("a Root has removed %q", name)
+	}
+	return nil
+}
+
+// The service retires its directory by a rename, and empties it through a Root that it had opened.
+func TestCrashInRemovalUnderRenamedRootKeepsSuccessor(t *testing.T) {
+	skipWithoutOSCrashPoints(t)
+	service := system(func(h *Host) error {
+		live := filepath.Join(h.Dir(), "live")
+		if files, err := os.ReadDir(live + "/block"); err == nil && len(files) != 2 {
+			h.w.Errorf("the block is incomplete")
+		}
+		return serve(h, func(string) (int, error) {
+			if os.Mkdir(live, 0o700) != nil { // only the first request retires it
+				return 0, nil
+			}
+			root, err := os.OpenRoot(live)
+			if err != nil {
+				return 0, err
+			}
+			defer root.Close()
+			os.MkdirAll(live+".new/block", 0o700)
+			overwrite(live+".new/block/data", nil)
+			overwrite(live+".new/block/meta", nil)
+			os.Rename(live, live+".old")
+			os.Rename(live+".new", live)
+			return 0, root.RemoveAll("block")
+		})
+	}, "next")
+	t.Setenv("SIMTEST_PLAY", "seed 1 on 2100-01-31+0s format 3 with overlay; "+
+		"crash server in os server #11 for 1s; alice #1; alice #2")
+	require.NoError(t, Find(t, Options{}, service))
 }
 
 // A stored plan counts the calls of package os. The test stands in for the overlay.

@@ -55,10 +55,10 @@ func removePart(snapshot, name string, r *rand.Rand) (removed []string) {
 	entries, _ := fs.ReadDir(root.FS(), filepath.ToSlash(name)) // sorted, so the seed alone chooses
 	for n, i := range r.Perm(len(entries)) {
 		entry := filepath.Join(name, entries[i].Name())
-		isLast := n == 0 // the kill fell inside this entry, or right after it
-		if isLast && entries[i].IsDir() && r.IntN(4) > 0 {
+		isInterrupted := n == 0 // the kill fell inside this entry, or right after it
+		if isInterrupted && entries[i].IsDir() && r.IntN(4) > 0 {
 			removed = removePart(snapshot, entry, r)
-		} else if (isLast || r.IntN(2) == 0) && root.RemoveAll(entry) == nil {
+		} else if (isInterrupted || r.IntN(2) == 0) && root.RemoveAll(entry) == nil {
 			removed = append(removed, entry)
 		}
 	}
