@@ -150,7 +150,8 @@ func TestReportExplainsIndeterminateRecords(t *testing.T) {
 	r := models.Judge(h, testBudget)
 	require.Equal(t, checker.Unknown, r.Verdict)
 	require.Equal(t, "Columns: client as process, op as operation, value, start. Unused: lasted.\n"+
-		`Indeterminate for lack of a valid "end" or "duration": 1 operation, the first on line 1.`,
+		`Indeterminate for lack of a valid "end" or "duration": 1 operation, the first on line 1. `+
+		"Give an end to each that got a response.",
 		explain.ReportOf(h, r).Note)
 }
 

@@ -29,17 +29,18 @@ func (s *Source) keywordQuestion() string {
 // ignoredInitialNotes names the parts of the caller's initial state that may have had no effect.
 // An unused key may be misspelled, but a short test can also leave a key alone.
 func (s *Source) ignoredInitialNotes() []string {
-	switch {
-	case s.options.Initial == "":
-		return nil
-	case s.openLine > 0:
-		return []string{fmt.Sprintf(`The "open" event of line %d also gives an initial state, which `+
-			"can override --initial. Remove one of them.", s.openLine)}
-	case len(s.unusedKeys) > 0:
-		return []string{fmt.Sprintf("No operation uses %s of --initial, such as %s.",
-			events.Plural(len(s.unusedKeys), "key"),
-			events.Quoted(slices.Min(slices.Collect(maps.Keys(s.unusedKeys)))))}
-	default:
+	if s.options.Initial == "" {
 		return nil
 	}
+	var notes []string
+	if s.openLine > 0 {
+		notes = append(notes, fmt.Sprintf(`The "open" event of line %d also gives an initial state, `+
+			"which can override --initial. Remove one of them.", s.openLine))
+	}
+	if len(s.unusedKeys) > 0 {
+		notes = append(notes, fmt.Sprintf("No operation uses %s of --initial, such as %s.",
+			events.Plural(len(s.unusedKeys), "key"),
+			events.Quoted(slices.Min(slices.Collect(maps.Keys(s.unusedKeys))))))
+	}
+	return notes
 }
