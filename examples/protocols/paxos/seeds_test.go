@@ -14,7 +14,7 @@ import (
 
 var seeds = flag.Uint64("seeds", 0, "require that this many seeds each find each bug")
 
-// A bug must not be found only by luck. To measure that:
+// A bug must not be found only by luck. The stage protocol-mutants runs:
 //
 //	go test ./paxos -v -run EachSeed/leader-never-waits -seeds 12
 //	go test ./paxos -v -run EachSeed/^paxos -seeds 3
