@@ -6,13 +6,13 @@ import (
 
 	"paxoscommit/core"
 	"paxoscommit/harness"
-	"paxoscommit/internal/endcheck"
+	"paxoscommit/internal/finding"
 )
 
 // delayDeadline applies if a timer aborts a transaction that had to commit, and that timer either
 // has fired before, or has overtaken one with which the transaction commits.
 func (d *diagnosis) delayDeadline() string {
-	if d.finding() != endcheck.NoCommit {
+	if d.violation.Finding.Kind != finding.NoCommit {
 		return ""
 	}
 	steps, armed, tx := d.untilFirstAbort()

@@ -8,7 +8,19 @@ import (
 	"paxoscommit/checker"
 	"paxoscommit/core"
 	"paxoscommit/core/driver"
+	"paxoscommit/internal/finding"
 )
+
+var errLossyCompaction = errors.New("recovers a different state from its compacted log")
+
+// reportRecovery reports that node n has failed to recover from its log.
+func (s *nodes) reportRecovery(n core.NodeID, err error) {
+	var f finding.Finding
+	if errors.Is(err, errLossyCompaction) {
+		f = finding.Finding{Kind: finding.LossyCompaction, Node: n}
+	}
+	s.monitor.Found(checker.Contract, f, err.Error())
+}
 
 // checkPrefixes checks that x could restart after compacting any prefix of its encoded log. It
 // leaves the run unchanged.
@@ -24,7 +36,7 @@ func (s *nodes) checkPrefixes(n core.NodeID, x *node) {
 		other.bytesLog = x.bytesLog
 		other.spare = bytesLog{} // compact writes only to the spare log, which must not be that of x
 		if err := other.boot(&s.cfg.Layout, n, oldest, &s.summary, &driver.Output{}); err != nil {
-			s.monitor.Broken(checker.Contract, err.Error())
+			s.reportRecovery(n, err)
 			return
 		}
 	}
@@ -89,7 +101,6 @@ func (s *nodes) checkCompaction(n core.NodeID, x *node) {
 	case err != nil:
 		s.monitor.Broken(checker.Contract, fmt.Sprintf("%v cannot replay its compacted log: %v", n, err))
 	case !slices.Equal(x.Machine.AppendKey(nil), other.Machine.AppendKey(nil)):
-		s.monitor.Broken(checker.Contract,
-			fmt.Sprintf("%v recovers a different state from its compacted log (see core.Record)", n))
+		s.reportRecovery(n, fmt.Errorf("%v %w (see core.Record)", n, errLossyCompaction))
 	}
 }

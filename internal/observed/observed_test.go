@@ -10,6 +10,7 @@ import (
 	"paxoscommit/core"
 	"paxoscommit/core/twophase"
 	"paxoscommit/fuzz"
+	"paxoscommit/internal/finding"
 	"paxoscommit/internal/observed"
 	"paxoscommit/internal/observed/observedtest"
 
@@ -86,7 +87,7 @@ func TestOnlyAbortedVotesGetANoteEvenWithOwnCommitRule(t *testing.T) {
 	gap := s.Gaps(p)[0]
 	require.True(t, gap.IsLikelyMistake)
 	require.Contains(t, gap.String(), "Agreement was not checked")
-	require.Contains(t, gap.String(), observed.VoteOfRule)
+	require.Contains(t, gap.String(), finding.VoteOfRule)
 
 	s.Add(observed.Set{HasAccepted: true})
 	require.False(t, s.HasOnlyAborted)

@@ -2,6 +2,7 @@
 package mutanttest
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"os"
@@ -41,6 +42,25 @@ func Each(t *testing.T, dir string, test func(*testing.T, *Mutant)) {
 			test(t, m)
 		})
 	}
+}
+
+// Replace returns a mutant with one more edit: in a file of the package, the only occurrence of old
+// becomes text.
+func (m *Mutant) Replace(t *testing.T, file, old, text string) *Mutant {
+	t.Helper()
+	original, err := filepath.Abs(file)
+	must(t, err)
+	source, err := os.ReadFile(cmp.Or(m.overlay.Replace[original], original))
+	must(t, err)
+	if n := strings.Count(string(source), old); n != 1 {
+		t.Fatalf("%s has %q %d times, want once", file, old, n)
+	}
+	edited := filepath.Join(t.TempDir(), file)
+	must(t, os.WriteFile(edited, []byte(strings.Replace(string(source), old, text, 1)), 0o600))
+	next := *m
+	next.overlay = overlay{maps.Clone(m.overlay.Replace)}
+	next.overlay.Replace[original] = edited
+	return &next
 }
 
 // GoTest runs the package's test binary with the mutant.

@@ -6,6 +6,7 @@ import (
 	"paxoscommit/checker"
 	"paxoscommit/core"
 	"paxoscommit/fuzz/internal/require"
+	"paxoscommit/internal/finding"
 	"paxoscommit/internal/observed/observedtest"
 )
 
@@ -17,7 +18,7 @@ func TestRecordOfAnotherTransactionSupersedesNothing(t *testing.T) {
 		require.NoError(t, err)
 		node := s.Config.Layout.NodeOf(core.Role{Kind: core.Acceptor, ID: 1})
 		d := diagnosis{Schedule: s, violation: &checker.Violation{
-			Detail: node.String() + " recovers a different state from its compacted log",
+			Finding: finding.Finding{Kind: finding.LossyCompaction, Node: node},
 		}}
 		require.Equal(t, "", d.logWholeState())
 	}
