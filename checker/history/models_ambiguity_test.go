@@ -1,0 +1,116 @@
+package history
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+)
+
+// A doubtfulStore is a store of two keys, whose log can be read in several ways.
+type doubtfulStore struct {
+	txns          bool   // It runs transactions, and not reads, writes and deletes.
+	initial       string // What an earlier run left in the store, or "" for nothing.
+	missing       string // What a read returns for a missing key.
+	hidesTimeouts bool   // Only the log level shows that a write timed out.
+	hasStaleReads bool
+}
+
+func drawDoubtfulStore(r *rand.Rand) doubtfulStore {
+	s := doubtfulStore{txns: r.IntN(2) == 0, initial: oneOf(r, "", "999"), missing: "null"}
+	s.hidesTimeouts = s.txns || r.IntN(4) == 0
+	if !s.txns {
+		s.missing = oneOf(r, "null", `""`, `""`, "0", "-1")
+	}
+	return s
+}
+
+// run returns a request log, in which each operation overlaps a few others.
+func (s doubtfulStore) run(r *rand.Rand) string {
+	versions := map[string][]string{"x": {s.missing}, "y": {s.missing}} // The newest comes first.
+	if s.initial != "" {
+		versions["x"][0] = s.initial
+		if s.txns || r.IntN(2) == 0 { // A transaction that observes null shows an empty store.
+			versions["y"][0] = s.initial
+		}
+	}
+	var log strings.Builder
+	for i := range 8 + r.IntN(30) {
+		key, other, level := oneOf(r, "x", "y"), oneOf(r, "x", "y"), "info"
+		f, value := oneOf(r, "read", "read", "write", "write", "delete"), fmt.Sprint(i+1)
+		seen, next := versions[other][0], value
+		if s.hasStaleReads && f == "read" && r.IntN(3) == 0 {
+			seen = oneOf(r, versions[other]...)
+		}
+		switch {
+		case s.txns && f == "read":
+			f, next, value = "txn", "", fmt.Sprintf(`[["r",%q,%s]]`, other, seen)
+		case s.txns && f == "write":
+			f, value = "txn", fmt.Sprintf(`[["r",%q,%s],["w",%q,%s]]`, other, seen, key, value)
+		case s.txns:
+			f, value = "txn", fmt.Sprintf(`[["w",%q,%s]]`, key, value)
+		case f == "read":
+			key, next, value = other, "", seen
+		case f == "delete":
+			next, value = s.missing, "null"
+		}
+		if next != "" && s.hidesTimeouts && r.IntN(6) == 0 {
+			next, level = "", "error"
+		}
+		if next != "" {
+			versions[key] = append([]string{next}, versions[key]...)
+		}
+		if s.txns {
+			key = ""
+		}
+		fmt.Fprintf(&log, `{"f":%q,"key":%q,"value":%s,"start":%d,"end":%d,"level":%q}`+"\n",
+			f, key, value, 100+10*i-r.IntN(30), 101+10*i+r.IntN(30), level)
+	}
+	return log.String()
+}
+
+func TestSmallBudgetAccusesNoMoreThanFullBudget(t *testing.T) {
+	r := rand.New(rand.NewPCG(4, 4))
+	runs, doubted, accused := short(1000), 0, 0
+	for range runs {
+		s := drawDoubtfulStore(r)
+		s.hasStaleReads = r.IntN(2) == 0
+		text := s.run(r)
+		h, err := Read(0, strings.NewReader(text))
+		require.NoError(t, err, text)
+		full := h.Judge(testBudget)
+		if full.Verdict == checker.Unknown {
+			doubted++
+		}
+		for _, budget := range []int{0, 1, 4, 12, 40, 150} {
+			small := h.Judge(budget)
+			for l := ReadCommitted; l <= StrictSerializable; l++ {
+				if small.At(l).Verdict == checker.Violated {
+					accused++
+					require.Equal(t, checker.Violated, full.At(l).Verdict, "%v, %d\n%s", l, budget, text)
+				}
+			}
+		}
+	}
+	require.Greater(t, min(doubted, accused), runs/5)
+}
+
+// The violation takes a few steps, and the pass under the other interpretation takes many.
+func TestDoubtOutlastsTheBudgetOfItsCheck(t *testing.T) {
+	const event = `{"process":0,"type":%q,"f":%q,"value":%s}` + "\n"
+	op := func(f, argument, result string) string {
+		return fmt.Sprintf(event+event, "invoke", f, argument, "ok", f, result)
+	}
+	for _, missing := range []string{`""`, "0", "-1"} {
+		round := op("write", "7", "7") + op("delete", "null", "null") + op("read", "null", missing)
+		h, err := Read(ModelRegister, strings.NewReader(strings.Repeat(round, 100)))
+		require.NoError(t, err)
+		for _, budget := range []int{50, testBudget} {
+			require.Contains(t, h.Judge(budget).Reason, "the verdict depends on", missing)
+		}
+	}
+}
