@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
+	"paxoscommit/checker/history/internal/models"
+	"paxoscommit/checker/history/internal/reader"
 )
 
 // A doubtfulStore is a store of two keys, whose log can be read in several ways.
@@ -106,11 +108,45 @@ func TestDoubtOutlastsTheBudgetOfItsCheck(t *testing.T) {
 		return fmt.Sprintf(event+event, "invoke", f, argument, "ok", f, result)
 	}
 	for _, missing := range []string{`""`, "0", "-1"} {
-		round := op("write", "7", "7") + op("delete", "null", "null") + op("read", "null", missing)
-		h, err := Read(ModelRegister, strings.NewReader(strings.Repeat(round, 100)))
-		require.NoError(t, err)
-		for _, budget := range []int{50, testBudget} {
-			require.Contains(t, h.Judge(budget).Reason, "the verdict depends on", missing)
+		register := op("write", "7", "7") + op("delete", "null", "null") + op("read", "null", missing)
+		queue := op("enqueue", "7", "7") + op("dequeue", "null", "7") + op("dequeue", "null", missing)
+		for _, round := range []string{register, queue} {
+			h, err := Read(0, strings.NewReader(strings.Repeat(round, 100)))
+			require.NoError(t, err)
+			for _, budget := range []int{50, testBudget} {
+				require.Contains(t, h.Judge(budget).Reason, "the verdict depends on", round)
+			}
 		}
 	}
+}
+
+// The log that spells a missing key as null is the oracle: its only doubt is the initial value.
+func TestLeftoverValueAndSentinelTogetherKeepTheVerdict(t *testing.T) {
+	runs, illegal := short(600), 0
+	for seed := range uint64(runs) {
+		isIllegal := func(missing string) bool {
+			s := doubtfulStore{initial: "999", missing: missing, hasStaleReads: seed%2 == 0}
+			text := s.run(rand.New(rand.NewPCG(seed, 5)))
+			return verdictWithin(t, text, models.Options{}, reader.Limits{}) == checker.Violated
+		}
+		want := isIllegal("null")
+		require.False(t, want && seed%2 == 1, "seed %d has a correct store", seed)
+		for _, missing := range []string{`""`, "0", "-1"} {
+			require.Equal(t, want, isIllegal(missing), "seed %d, %s", seed, missing)
+		}
+		if want {
+			illegal++
+		}
+	}
+	require.Greater(t, illegal, runs/10)
+}
+
+// If the sku were part of the key, the stale read would be the first of its key.
+func TestStaleReadIsNotTakenForAnotherLeftoverValue(t *testing.T) {
+	const text = `{"f":"read","value":999,"sku":"a","start":1,"end":2}
+{"f":"write","value":1,"sku":"a","start":3,"end":4}
+{"f":"write","value":2,"sku":"a","start":5,"end":6}
+{"f":"read","value":1,"sku":"b","start":7,"end":8}
+`
+	require.Regexp(t, "^Illegal", textReport(t, strings.ReplaceAll(text, "sku", "sku"), ReadOptions{}))
 }
