@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -51,8 +52,9 @@ func (s doubtfulStore) run(r *rand.Rand) string {
 		switch {
 		case s.txns && f == "read":
 			f, next, value = "txn", "", fmt.Sprintf(`[["r",%q,%s]]`, other, seen)
-		case s.txns && f == "write":
-			f, value = "txn", fmt.Sprintf(`[["r",%q,%s],["w",%q,%s]]`, other, seen, key, value)
+		case s.txns && f == "write": // After a hidden timeout, the next one looks like a lost update.
+			f, key = "txn", other
+			value = fmt.Sprintf(`[["r",%q,%s],["w",%[1]q,%[3]s]]`, key, seen, value)
 		case s.txns:
 			f, value = "txn", fmt.Sprintf(`[["w",%q,%s]]`, key, value)
 		case f == "read":
@@ -78,10 +80,13 @@ func (s doubtfulStore) run(r *rand.Rand) string {
 func TestSmallBudgetAccusesNoMoreThanFullBudget(t *testing.T) {
 	r := rand.New(rand.NewPCG(4, 4))
 	runs, doubted, accused := short(1000), 0, 0
-	for range runs {
+	for i := range runs {
 		s := drawDoubtfulStore(r)
 		s.hasStaleReads = r.IntN(2) == 0
 		text := s.run(r)
+		if i%4 == 0 {
+			text = drawSerializableLog(r)
+		}
 		h, err := Read(0, strings.NewReader(text))
 		require.NoError(t, err, text)
 		full := h.Judge(testBudget)
@@ -149,4 +154,31 @@ func TestStaleReadIsNotTakenForAnotherLeftoverValue(t *testing.T) {
 {"f":"read","value":1,"sku":"b","start":7,"end":8}
 `
 	require.Regexp(t, "^Illegal", textReport(t, strings.ReplaceAll(text, "sku", "sku"), ReadOptions{}))
+}
+
+// drawSerializableLog returns transactions whose times ignore their serial order, so the version
+// order needs a search. Only the log level shows that some timed out, and had no effect.
+func drawSerializableLog(r *rand.Rand) string {
+	held := map[string]string{"x": "null", "y": "null", "z": "null"}
+	var log strings.Builder
+	for i := range 6 + r.IntN(10) {
+		own, level := maps.Clone(held), oneOf(r, "info", "info", "info", "error")
+		var steps []string
+		for _, key := range []string{"x", "y", "z"} {
+			if r.IntN(3) == 0 || (key == "z" && steps == nil) {
+				steps = append(steps, fmt.Sprintf(`["r",%q,%s]`, key, own[key]))
+			}
+			if r.IntN(2) == 0 {
+				own[key] = fmt.Sprint(i + 1)
+				steps = append(steps, fmt.Sprintf(`["w",%q,%s]`, key, own[key]))
+			}
+		}
+		if level == "info" {
+			held = own
+		}
+		start := 1 + r.IntN(100)
+		fmt.Fprintf(&log, `{"f":"txn","value":[%s],"start":%d,"end":%d,"level":%q}`+"\n",
+			strings.Join(steps, ","), start, start+1+r.IntN(20), level)
+	}
+	return log.String()
 }
