@@ -31,7 +31,8 @@ const shareTablesSQL = `; do $$ declare g record; begin
 		execute format('grant select, insert, update, delete on %s to %s', g.name,
 			case g.grantee when 0 then 'public' else g.grantee::regrole::text end);
 	end loop;
-end $$; select 1 from pg_namespace where nspname = 'paxoscommit' and xmin = pg_current_xact_id()::xid`
+end $$;
+select 1 from pg_namespace where nspname = 'paxoscommit' and xmin = pg_current_xact_id()::xid`
 
 // forServices returns DDL whose tables the services can use, for one transaction. Those that a
 // command creates would otherwise belong to the operator alone (mutants command-owns-tables and
