@@ -125,3 +125,22 @@ func TestAbortAfterMessagesOfPredecessorHaveArrivedFails(t *testing.T) {
 		require.Contains(t, firstFailure(t, p).Violation.Detail, needlessAbort, "%+v", p)
 	}
 }
+
+// A campaign reuses its world, and the excuse of one run must not reach the next.
+func TestEachRunHasItsOwnPredecessors(t *testing.T) {
+	const runs = 100
+	o := oneClient
+	o.Protocol = optimistic{staysInvisible: true}
+	r, err := (&fuzz.Campaign{Options: o, Runs: runs, Workers: 1, KeepGoing: true}).Run(t.Context())
+	require.NoError(t, err)
+	var failing uint64
+	for run := range uint64(runs) {
+		s, err := o.Schedule(run)
+		require.NoError(t, err)
+		if harness.Replay(s).Violation != nil {
+			failing++
+		}
+	}
+	require.Positive(t, failing)
+	require.Equal(t, failing, r.Violations)
+}
