@@ -17,8 +17,9 @@ const takeOwnerSQL = `do $$ begin
 			case when current_setting('server_version_num')::int < 160000 then 'member' else 'set' end);
 end $$; `
 
-// shareTablesSQL grants the transaction's new tables to the roles that could have created them, or
-// may write the catalog. It returns a row if the schema is new too, and so shows no such role.
+// shareTablesSQL grants the transaction's new tables to the roles that may write the catalog.
+// Without an older catalog, those are the roles that could have created it. It returns a row if
+// the schema is new too, and so shows no such role.
 const shareTablesSQL = `; do $$ declare g record; begin
 	for g in select t.oid::regclass as name, grantee from pg_namespace n
 		join pg_class t on t.relnamespace = n.oid and t.relkind = 'r'
@@ -26,7 +27,8 @@ const shareTablesSQL = `; do $$ declare g record; begin
 		aclexplode(coalesce(nspacl, acldefault('n', nspowner))
 			|| coalesce(c.relacl, acldefault('r', c.relowner)))
 		where nspname = 'paxoscommit' and t.xmin = pg_current_xact_id()::xid
-			and privilege_type in ('CREATE', 'INSERT')
+			and (privilege_type = 'INSERT'
+				or privilege_type = 'CREATE' and coalesce(c.xmin, t.xmin) = t.xmin)
 	loop
 		execute format('grant select, insert, update, delete on %s to %s', g.name,
 			case g.grantee when 0 then 'public' else g.grantee::regrole::text end);
