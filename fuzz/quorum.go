@@ -40,6 +40,15 @@ func (r *runner) seats(kind core.RoleKind) core.Set {
 	}
 }
 
+// excludesPairs reports whether the protocol needs more than two roles of a kind. Most schedules
+// split a pair into halves by chance. A larger even group needs the help of drawQuorum.
+func (r *runner) excludesPairs(kind core.RoleKind) bool {
+	if r.isReplicated(kind) {
+		return r.drawer.least.Replicas > 2
+	}
+	return r.drawer.least.Count(kind) > 2
+}
+
 // drawQuorum leaves out some roles of each kind: the silenced ones, then the shunned ones, then
 // any. Usually a bare majority remains. Other sizes test protocols with other quorums, and those
 // that miscount.
@@ -53,6 +62,8 @@ func (r *runner) drawQuorum(q *round) {
 		missing, absent := (n-1)/2, core.Set(0)
 		if r.oneIn(8) || n < 3 && r.oneIn(3) {
 			missing = r.intN(n + 1)
+		} else if n%2 == 0 && r.excludesPairs(kind) && r.oneIn(2) {
+			missing = n / 2
 		}
 		for _, role := range [...]core.Role{q.starter, q.peer} {
 			if role.Kind == kind {
