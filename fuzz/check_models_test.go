@@ -7,7 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"paxoscommit/checker/mc"
 	"paxoscommit/core"
+	"paxoscommit/core/paxoscommit"
 	"paxoscommit/core/twophase"
 	"paxoscommit/fuzz/internal/require"
 )
@@ -56,4 +58,25 @@ func TestPanicInTheModelSearchDoesNotEndTheProcess(t *testing.T) {
 	_, _, err := startHooked(t, func() { panic("no machine") }).result()
 	require.True(t, err != nil)
 	require.Contains(t, err.Error(), "panic: no machine")
+}
+
+// Of the probes, Check has time only for the one with every fault and liveness.
+func TestCheckKeepsOneProbeForProtocolWithQuorums(t *testing.T) {
+	o := Options{Protocol: threeAcceptors{}, Faults: AllFaults}
+	s := o.series()
+	var begun []string
+	s.Begin = func(_, _ int, bounds string) { begun = append(begun, bounds) }
+	results, err := s.Explore(mc.Options{Workers: 1, MaxStates: 1, MaxBytes: 1})
+	require.NoError(t, err)
+	require.Equal(t, []string{
+		"rms=1 acceptors=3 leaders=1 takeovers=1 timeouts=1 crashes=1 refusals=1 non-blocking",
+	}, begun[len(results):])
+}
+
+type threeAcceptors struct{ paxoscommit.Protocol }
+
+func (p threeAcceptors) Limits() (least, most core.Sizes) {
+	least, most = p.Protocol.Limits()
+	least.Acceptors = 3
+	return least, most
 }
