@@ -28,3 +28,14 @@ func TestRunsStayInStateSpacesWithACustomPromise(t *testing.T) {
 		require.Greater(t, report.Coverage.Percent, 50.0, file)
 	}
 }
+
+// A stored space is not a cache, because a stricter check can keep explore from writing it again.
+// Commit 9a95b3fd wrote this one, with the flags below.
+func TestStoredSpaceOpensAlthoughItsModelNoLongerHolds(t *testing.T) {
+	schedule := filepath.Join(t.TempDir(), "schedule")
+	app.Exits(t, cli.ExitViolated, "", "explore", "--save", schedule,
+		"--protocol=replicated-2pc", "--replicas=1", "--rewinds=1")
+	o := object(t, cli.ExitViolated, "fuzz", "--save", schedule,
+		"--coverage-of=testdata/no-longer-holds.space")
+	require.Equal(t, "History", o["property"])
+}
