@@ -4,6 +4,8 @@ import (
 	"flag"
 	"testing"
 
+	"example.com/protocols/internal/lab/mdcc"
+
 	"paxoscommit/checker"
 	"paxoscommit/checker/mc"
 	"paxoscommit/core"
@@ -31,6 +33,9 @@ func TestSeriesFindsMutantsThatNeedSeveralFaults(t *testing.T) {
 			ballots{setsVotes: true},
 			ballots{setsVotes: true, bug: replayLosesPromise},
 			checker.Agreement,
+		},
+		"a master of MDCC starts only one ballot": {
+			mdcc.Protocol{}, mdcc.Protocol{Bug: mdcc.OneRound}, checker.NonBlocking,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
