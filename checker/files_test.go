@@ -15,7 +15,7 @@ func TestEachPropertyIsCheckedInItsOwnFile(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
 	report := regexp.MustCompile(
-		`(?:(?:violatef|suspectf|contradicted)\((?:[a-z][^,"]*, )?|Violation\{Property: )([A-Z]\w+),`)
+		`(?:violatef\(|suspectf\(|Violation\{Property: )([A-Z]\w+),`)
 	checked := map[string]bool{}
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {

@@ -300,9 +300,10 @@ func (l *master) OnMessage(tx *protocol.Tx, m core.Message) {
 		}
 		l.watch(tx)
 	case msgAccepted:
-		if m.Bal == 0 {
+		switch m.Bal {
+		case 0:
 			l.onFast(tx, m)
-		} else if m.Bal == l.ballot {
+		case l.ballot:
 			l.recovery.accepted = l.recovery.accepted.With(m.From.ID)
 			if l.recovery.accepted.Len() >= tx.Layout().Majority() {
 				l.learn(tx, m.Votes)

@@ -1,8 +1,8 @@
 // Package tapir is a simplified model of TAPIR's commit protocol, for tests of OwnConventions.
 //
 // Each shard has 2f+1 replicas, which vote independently. The coordinator takes a shard's vote from
-// a fast quorum of equal replies, or finalizes one at a majority. A backup coordinator recovers in a
-// higher view. The bugs say nothing about the real system.
+// a fast quorum of equal replies, or finalizes one at a majority. A backup coordinator recovers in
+// a higher view. The bugs say nothing about the real system.
 package tapir
 
 import (
