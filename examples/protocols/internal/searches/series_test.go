@@ -48,7 +48,7 @@ func TestSeriesFindsMutantsThatNeedSeveralFaults(t *testing.T) {
 					t.Errorf("without the mutant: got a violation of %v", got)
 				}
 			}
-			check(explore.Series{HasOneProbe: true},
+			check(explore.Series{OnlyMainProbe: true},
 				mc.Options{Workers: 1, MaxStates: 20_000, MaxBytes: 32 << 20})
 			if *all {
 				check(explore.Series{IsRationed: true},
