@@ -124,3 +124,19 @@ func TestLongLateLogWithoutSomeTimesNamesItsSize(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, models.Judge(h, testBudget).Reason, "the file is too long")
 }
+
+func TestLateInvocationAndSentinelTogetherKeepTheVerdict(t *testing.T) {
+	log := func(start, missing string) string {
+		return logSequence(`write "a" "a" 1 2`, "delete null null 10 20", "write 7 7 21 22",
+			"delete null null 23 24", `read null "a" `+start+" 30", "read null "+missing+" 40 50")
+	}
+	for _, missing := range []string{`""`, "0", "-1"} {
+		require.Regexp(t, "^Unknown.*line 9, whose time.*; and on whether",
+			textReport(t, log("5", missing), ReadOptions{}))
+		require.Regexp(t, "^Illegal", textReport(t, log("23", missing), ReadOptions{}))
+	}
+	for start, want := range map[string]checker.Verdict{"5": checker.Unknown, "23": checker.Violated} {
+		got := verdictWithin(t, log(start, `""`), models.Options{}, reader.Limits{RescanBytes: 1})
+		require.Equal(t, want, got)
+	}
+}
