@@ -332,7 +332,7 @@ func (d *Drawing) drawArrow(a *Arrow) {
 	case InFlight:
 		d.add(arrows, y1, y2, `<path class="msg flying %s" d="%s">%s</path>`, class,
 			curve(x1, y1, x2, y2), title)
-		d.add(signs, y2, y2, `<circle class="end" cx="%.1f" cy="%.1f" r="2.5"/>`, x2, y2)
+		d.sign(x2, y2, 3, `<circle class="end" cx="%.1f" cy="%.1f" r="2.5"/>`, x2, y2)
 		return
 	case Lost:
 		d.add(arrows, y1, y2, `<path class="msg lost %s" d="%s">%s</path>`, class,

@@ -136,6 +136,41 @@ func TestTextsDoNotOverlap(t *testing.T) {
 	}
 }
 
+// Two labels that abut would read as one word, such as queryquery.
+func TestLabelsOfOneLineKeepTheirDistance(t *testing.T) {
+	const text = "query"
+	for _, side := range []float64{-1, 1} {
+		d := &Drawing{width: Readable, labels: labels{row: rowSize}}
+		require.True(t, d.label("", text, spot{400, 50, 0}))
+		require.False(t, d.label("", text, spot{400 + side*(width(text)+2), 50, 0}))
+		require.True(t, d.label("", text, spot{400 + side*(width(text)+10), 50, 0}))
+	}
+}
+
+// The message that a crash leaves in flight is often the bug.
+func TestMessageInFlightKeepsItsLabel(t *testing.T) {
+	s, err := harness.ParseSchedule("run", strings.NewReader(`paxoscommit schedule 12
+protocol 2pc
+timing asynchronous
+node n1 rm1
+node n2 tm1
+accounts 1 opening 100
+txn c1.1 rm1 {"transfer":1,"from":"a","to":"a"}
+end
+`), protocols())
+	require.NoError(t, err)
+	p := New(s, core.TxID{})
+	p.Rows = make([]Row, 3)
+	vote := core.Message{Type: core.MsgVote, Val: core.Prepared}
+	p.Arrows = []Arrow{
+		{From: 2, To: 1, Sent: 0, End: 1, Msg: vote, Fate: Delivered},
+		{From: 1, To: 2, Sent: 1, End: 2, Msg: core.Message{Type: core.MsgCommit}, Fate: InFlight},
+	}
+	svg := p.Draw(p.Fit(Readable)).rows(0, len(p.Rows))
+	require.Contains(t, svg, ">commit<")
+	require.Contains(t, svg, ">vote prepared<")
+}
+
 // A page that draws a few rows at a time shows every shape.
 func TestTilesHaveAllOfThePicture(t *testing.T) {
 	for name, s := range drills(t) {
