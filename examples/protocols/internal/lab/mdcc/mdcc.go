@@ -308,6 +308,7 @@ func (l *master) OnMessage(tx *protocol.Tx, m core.Message) {
 			if l.recovery.accepted.Len() >= tx.Layout().Majority() {
 				l.learn(tx, m.Votes)
 			}
+		default: // an earlier ballot
 		}
 	case msgStatus.Type:
 		l.onStatus(tx, m.From.ID, msgStatus.Body(m))
