@@ -27,7 +27,8 @@ func tab(t *testing.T, line string) (values []string) {
 // Every string flag has completions, except those for files, addresses and other free text.
 func TestTabCompletesEachFlag(t *testing.T) {
 	free := strings.Fields("bin ca cert cluster coverage-of data export-history export-schedule " +
-		"field go-test html http initial key listen map name out save servers svg tla tx world-of write")
+		"field go-test html http initial key listen map name out run save servers svg tla tx " +
+		"world-of write")
 	for _, cmd := range newRootCommand().Commands() {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			if line := cmd.Name() + " --" + f.Name + " "; strings.HasPrefix(f.Value.Type(),
