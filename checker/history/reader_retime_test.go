@@ -90,6 +90,23 @@ func TestLongLateLogIsNotIllegalWhereverItIsPruned(t *testing.T) {
 	}
 }
 
+// The write of key b is never overwritten, so the oldest call that remains is older than the stop.
+func TestPruningContinuesAfterTheClockStops(t *testing.T) {
+	const event = `{"process":0,"type":%q,"f":"write","key":%q,"value":%d,"time":%d}` + "\n"
+	var log strings.Builder
+	for i := range 3000 {
+		key := "a"
+		if i == 0 {
+			key = "b"
+		}
+		fmt.Fprintf(&log, event+event, "invoke", key, i, min(2*i, 500), "ok", key, i, min(2*i+1, 500))
+	}
+	o := models.Options{Limits: reader.Limits{RescanBytes: 1, PrunedOps: 100}}
+	h, err := models.ReadWith(strings.NewReader(log.String()), o)
+	require.NoError(t, err)
+	require.Less(t, len(h.Ops), 300)
+}
+
 // The third step is legal only if it began before the second ended.
 func TestLongLateLogOfEachModelGetsVerdictOfShortOne(t *testing.T) {
 	const (
