@@ -50,13 +50,16 @@ func (n Names) Legend() string {
 	return strings.Join(pairs, ", ")
 }
 
-// Apply renames the roles in a text, and omits the ID of what belongs to no transaction. It renames
-// nothing in the strings and the field names of a body. In those strings it keeps only the escapes
-// that Go needs, such as those of control characters.
+// unsetRole is the text of the zero core.Role. Stored schedules contain it, so it cannot change.
+const unsetRole = "none0"
+
+// Apply renames the roles in a text, calls an unset one none, and omits the ID of what belongs to
+// no transaction. It renames nothing in the strings and the field names of a body. In those strings
+// it keeps only the escapes that Go needs, such as those of control characters.
 func (n Names) Apply(text string) string {
 	text = strings.ReplaceAll(text, " tx=c0.0 ", " ")
 	text = strings.TrimSuffix(strings.ReplaceAll(text, " tx=c0.0\n", "\n"), " tx=c0.0")
-	if n == (Names{}) && !strings.Contains(text, `\`) {
+	if n == (Names{}) && !strings.Contains(text, `\`) && !strings.Contains(text, unsetRole) {
 		return text
 	}
 	var b strings.Builder
@@ -65,6 +68,8 @@ func (n Names) Apply(text string) string {
 		text = text[len(word):]
 		if s, err := strconv.Unquote(word); err == nil {
 			word = strconv.Quote(s)
+		} else if word == unsetRole && !strings.HasPrefix(text, "=") {
+			word = "none"
 		} else if r, _ := core.ParseRole(word); n[r.Kind] != "" && !strings.HasPrefix(text, "=") {
 			word = fmt.Sprint(n[r.Kind], r.ID)
 		} else if r, _ := core.ParseRole(word + "1"); n[r.Kind] != "" && strings.HasPrefix(text, " {") {

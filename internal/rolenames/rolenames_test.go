@@ -21,6 +21,14 @@ func TestOnlyRolesAreRenamed(t *testing.T) {
 	}
 }
 
+func TestUnsetRoleIsCalledNone(t *testing.T) {
+	unset := core.Role{}.String()
+	for _, names := range []Names{{}, {core.RM: "shard"}} {
+		require.Equal(t, `X {to=none all=[tm1,none] none0="none0"}`,
+			names.Apply(`X {to=`+unset+` all=[tm1,`+unset+`] none0="none0"}`))
+	}
+}
+
 func TestStringsAreReadableButControlCharactersStayEscaped(t *testing.T) {
 	for _, names := range []Names{{}, {core.RM: "shard"}} {
 		for text, want := range map[string]string{

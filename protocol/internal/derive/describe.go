@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"unsafe"
-
-	"paxoscommit/core"
 )
 
 // Describe calls do with the name and the text of each field of the struct *ptr. A value with a
@@ -43,9 +41,6 @@ func eachField(v reflect.Value, do func(name string, field reflect.Value)) {
 // format returns the text of an addressable value. Package fmt would not call the String methods of
 // unexported fields, and would print nil and empty alike.
 func format(v reflect.Value, d detail) string {
-	if v.Type() == reflect.TypeFor[core.Role]() && v.IsZero() {
-		return "none" // Role.String gives none0, which stored schedules contain
-	}
 	if s, ok := v.Addr().Interface().(fmt.Stringer); ok {
 		return fmt.Sprint(s)
 	}
