@@ -32,6 +32,7 @@ func TestFailureIsAnnouncedBeforeItIsMinimized(t *testing.T) {
 			return correct(h)
 		})
 		require.ErrorContains(t, err, "failed in 0 of 0 replays")
+		require.ErrorContains(t, err, "0 faults and every request")
 		require.Equal(t, t.Name()+": seed 1; found a violation, minimizing it\n", notes.String())
 	})
 	t.Run("pass", func(t *testing.T) {
