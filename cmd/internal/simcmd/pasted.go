@@ -8,6 +8,8 @@ import (
 	"io"
 	"strings"
 
+	"paxoscommit/harness"
+
 	"github.com/spf13/cobra"
 )
 
@@ -16,20 +18,23 @@ import (
 const maxLogBytes = 64 << 20
 
 // testChoice is the flag --run: the test whose schedule a command reads from a Go file or a log.
-type testChoice string
+type testChoice struct {
+	name     string
+	isPasted bool // extract has found the schedule inside another text
+}
 
 func (c *testChoice) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar((*string)(c), "run", "", "the name of a test, if FILE has several")
+	cmd.Flags().StringVar(&c.name, "run", "", "the name of a test, if FILE has several")
 }
 
 // extract returns the chosen schedule of a text, with the line numbers that it has there. It
 // returns a schedule file whole, so that the parser rejects anything after its end.
-func (c testChoice) extract(r io.Reader) (io.Reader, error) {
+func (c *testChoice) extract(r io.Reader) (io.Reader, error) {
 	text, err := io.ReadAll(io.LimitReader(r, maxLogBytes))
 	switch {
 	case err != nil:
 		return nil, err
-	case isScheduleFile(text) && c != "":
+	case isScheduleFile(text) && c.name != "":
 		return nil, errors.New("a schedule file has no tests: omit --run")
 	case isScheduleFile(text):
 		return io.MultiReader(bytes.NewReader(text), r), nil
@@ -37,10 +42,11 @@ func (c testChoice) extract(r io.Reader) (io.Reader, error) {
 		return nil, fmt.Errorf("no schedule, and too long for a log: copy the test into a file of "+
 			"less than %d MiB", maxLogBytes>>20)
 	}
+	c.isPasted = true
 	all := findSchedules(string(text))
 	var names []string
 	for _, s := range all {
-		if s.name == string(c) || (c == "" && len(all) == 1) {
+		if s.name == c.name || (c.name == "" && len(all) == 1) {
 			return strings.NewReader(strings.Repeat("\n", s.line-1) + strings.Join(s.lines, "")), nil
 		}
 		names = append(names, fmt.Sprintf("%s (line %d)", s.name, s.line))
@@ -49,11 +55,27 @@ func (c testChoice) extract(r io.Reader) (io.Reader, error) {
 	case len(all) == 0:
 		return nil, errors.New(`no line begins with "paxoscommit schedule": want a schedule, ` +
 			"a test that calls fuzz.Regress, or a log that prints such a test")
-	case c == "":
+	case c.name == "":
 		return nil, fmt.Errorf("%d tests: %s; choose one, as in --run %s",
 			len(all), strings.Join(names, ", "), all[0].name)
 	}
-	return nil, fmt.Errorf("no test %.80q: give --run one of %s", string(c), strings.Join(names, ", "))
+	return nil, fmt.Errorf("no test %.80q: give --run one of %s", c.name, strings.Join(names, ", "))
+}
+
+// adapt replaces a pasted schedule with the run in which fuzz.Regress finds a violation. After a
+// change of the protocol, the exact replay may pass although the test still fails.
+func (c *testChoice) adapt(s *harness.Schedule, notes io.Writer) {
+	if !c.isPasted || harness.Replay(s).Violation != nil {
+		return
+	}
+	adapted := harness.Adapt(s)
+	if adapted == nil || harness.Replay(adapted).Violation == nil {
+		fmt.Fprintln(notes, "note: this schedule violates nothing; confirm a fix with go test, "+
+			"which makes further checks")
+		return
+	}
+	*s = *adapted
+	fmt.Fprintln(notes, "note: the test was adapted to the current protocol, as in go test")
 }
 
 // isScheduleFile reports whether only comments precede a header, or the end of the text.
@@ -106,9 +128,10 @@ func findSchedules(text string) (all []pastedSchedule) {
 	return all
 }
 
-// testNamedIn returns the function that a line declares, or that go test reports in it, or "".
+// testNamedIn returns the function that a line declares, or that go test reports in it, or "". With
+// -v, the output of a test precedes its FAIL line.
 func testNamedIn(line string) string {
-	for _, prefix := range []string{"func ", "--- FAIL: "} {
+	for _, prefix := range []string{"func ", "--- FAIL: ", "=== RUN ", "=== CONT ", "=== NAME "} {
 		if rest, ok := strings.CutPrefix(strings.TrimSpace(line), prefix); ok {
 			name, _, _ := strings.Cut(rest, "(")
 			return strings.TrimSpace(name)
