@@ -3,9 +3,11 @@ package simcmd
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"paxoscommit/harness"
@@ -54,7 +56,7 @@ func (c *testChoice) extract(r io.Reader) (io.Reader, error) {
 	switch {
 	case len(all) == 0:
 		return nil, errors.New(`no line begins with "paxoscommit schedule": want a schedule, ` +
-			"a test that calls fuzz.Regress, or a log that prints such a test")
+			"the Go file of a test that calls fuzz.Regress, or a log that prints such a test")
 	case c.name == "":
 		return nil, fmt.Errorf("%d tests: %s; choose one, as in --run %s",
 			len(all), strings.Join(names, ", "), all[0].name)
@@ -62,20 +64,25 @@ func (c *testChoice) extract(r io.Reader) (io.Reader, error) {
 	return nil, fmt.Errorf("no test %.80q: give --run one of %s", c.name, strings.Join(names, ", "))
 }
 
-// adapt replaces a pasted schedule with the run in which fuzz.Regress finds a violation. After a
-// change of the protocol, the exact replay may pass although the test still fails.
+// adapt adapts the schedule of a test, and says so if no run of it violates a property.
 func (c *testChoice) adapt(s *harness.Schedule, notes io.Writer) {
-	if !c.isPasted || harness.Replay(s).Violation != nil {
-		return
+	if c.isPasted && harness.Replay(s).Violation == nil && !adaptToViolation(s, notes) {
+		fmt.Fprintln(notes, "note: only go test confirms a fix: it makes further checks, and the "+
+			"test may give the protocol other options than this program does")
 	}
+}
+
+// adaptToViolation replaces s with the run in which fuzz.Regress finds a violation, and reports
+// whether there is one. After a change of the protocol, a test can fail although its exact replay
+// passes (mutant pasted-test-not-adapted).
+func adaptToViolation(s *harness.Schedule, notes io.Writer) bool {
 	adapted := harness.Adapt(s)
 	if adapted == nil || harness.Replay(adapted).Violation == nil {
-		fmt.Fprintln(notes, "note: this schedule violates nothing; confirm a fix with go test, "+
-			"which makes further checks")
-		return
+		return false
 	}
 	*s = *adapted
-	fmt.Fprintln(notes, "note: the test was adapted to the current protocol, as in go test")
+	fmt.Fprintln(notes, "note: the schedule was adapted to the current protocol, as in go test")
+	return true
 }
 
 // isScheduleFile reports whether only comments precede a header, or the end of the text.
@@ -95,47 +102,71 @@ func isHeader(line string) bool {
 
 // A pastedSchedule is a schedule inside another text.
 type pastedSchedule struct {
-	name  string // of its test; the second schedule of TestA is TestA/2
-	line  int    // of its header, from 1
-	lines []string
+	name   string // of its test or constant; several in TestA are TestA/1, TestA/2 and so on
+	number int    // among those of its test, from 1
+	line   int    // of its header, from 1
+	lines  []string
 }
 
 // findSchedules returns the schedules in Go source or in a log. Each extends from its header to its
 // end line, or to the backquote that closes its literal. A log is not valid Go, so go/parser
 // cannot find them.
 func findSchedules(text string) (all []pastedSchedule) {
-	test, counts := "unnamed", map[string]int{}
+	test, counts := unnamed, map[string]int{}
 	at, isInside := 0, false
 	for line := range strings.Lines(text) {
 		at++
+		line = printedText(line)
 		if !isInside {
-			test = cmp.Or(testNamedIn(line), test)
+			test = cmp.Or(nameIn(line), test)
 			line = line[strings.LastIndexByte(line, '`')+1:]
 			if !isHeader(line) {
 				continue
 			}
-			name := test
-			if counts[test]++; counts[test] > 1 {
-				name = fmt.Sprintf("%s/%d", test, counts[test])
-			}
-			all = append(all, pastedSchedule{name: name, line: at})
+			counts[test]++
+			all = append(all, pastedSchedule{name: test, number: counts[test], line: at})
 		}
 		line, _, isClosed := strings.Cut(line, "`")
 		s := &all[len(all)-1]
 		s.lines = append(s.lines, line)
 		isInside = !isClosed && strings.TrimSpace(line) != "end"
 	}
+	for i := range all {
+		if s := &all[i]; counts[s.name] > 1 {
+			s.name = fmt.Sprintf("%s/%d", s.name, s.number)
+		}
+	}
 	return all
 }
 
-// testNamedIn returns the function that a line declares, or that go test reports in it, or "". With
-// -v, the output of a test precedes its FAIL line.
-func testNamedIn(line string) string {
-	for _, prefix := range []string{"func ", "--- FAIL: ", "=== RUN ", "=== CONT ", "=== NAME "} {
-		if rest, ok := strings.CutPrefix(strings.TrimSpace(line), prefix); ok {
-			name, _, _ := strings.Cut(rest, "(")
-			return strings.TrimSpace(name)
-		}
+// timestamp is what a CI service puts before each line, possibly after the job and the step.
+var timestamp = regexp.MustCompile(`^([^\t]*\t){0,2}\d{4}-\d\d-\d\dT[\d:.]+Z `)
+
+// printedText returns what a program has printed, given a line of a CI log or of go test -json.
+func printedText(line string) string {
+	line = line[len(timestamp.FindString(line)):]
+	var event struct{ Output string }
+	if strings.HasPrefix(line, `{"Time"`) && json.Unmarshal([]byte(line), &event) == nil {
+		return event.Output
+	}
+	return line
+}
+
+// unnamed is the name of a schedule outside any function, constant or variable.
+const unnamed = "unnamed"
+
+// declaration matches a line that begins a function, a global or the output of a test. With -v,
+// that output precedes the FAIL line.
+var declaration = regexp.MustCompile(
+	`^(?:const|var|\s*(?:func|--- FAIL:|=== RUN|=== CONT|=== NAME)) +([^\s(]+)`)
+
+// nameIn returns the name of the schedules that follow a line, or "" if it stays the same.
+func nameIn(line string) string {
+	if strings.TrimRight(line, "\r\n") == "}" { // a function ends
+		return unnamed
+	}
+	if m := declaration.FindStringSubmatch(line); m != nil {
+		return m[1]
 	}
 	return ""
 }
