@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"paxoscommit/harness"
@@ -64,25 +65,27 @@ func (c *testChoice) extract(r io.Reader) (io.Reader, error) {
 	return nil, fmt.Errorf("no test %.80q: give --run one of %s", c.name, strings.Join(names, ", "))
 }
 
-// adapt adapts the schedule of a test, and says so if no run of it violates a property.
+// adapt replaces a pasted schedule with the run that gives fuzz.Regress its verdict. After a change
+// of the protocol, that may not be the exact replay (mutant pasted-test-not-adapted).
 func (c *testChoice) adapt(s *harness.Schedule, notes io.Writer) {
-	if c.isPasted && harness.Replay(s).Violation == nil && !adaptToViolation(s, notes) {
+	if !c.isPasted {
+		return
+	}
+	exact := harness.Replay(s)
+	if exact.Violation != nil {
+		return
+	}
+	adapted := harness.Adapt(s)
+	fails := adapted != nil && harness.Replay(adapted).Violation != nil
+	hasDiverged := !exact.Passed() && !exact.Unknown
+	if fails || (adapted != nil && hasDiverged) {
+		*s = *adapted
+		fmt.Fprintln(notes, "note: the test was adapted to the current protocol, as in go test")
+	}
+	if !fails {
 		fmt.Fprintln(notes, "note: only go test confirms a fix: it makes further checks, and the "+
 			"test may give the protocol other options than this program does")
 	}
-}
-
-// adaptToViolation replaces s with the run in which fuzz.Regress finds a violation, and reports
-// whether there is one. After a change of the protocol, a test can fail although its exact replay
-// passes (mutant pasted-test-not-adapted).
-func adaptToViolation(s *harness.Schedule, notes io.Writer) bool {
-	adapted := harness.Adapt(s)
-	if adapted == nil || harness.Replay(adapted).Violation == nil {
-		return false
-	}
-	*s = *adapted
-	fmt.Fprintln(notes, "note: the schedule was adapted to the current protocol, as in go test")
-	return true
 }
 
 // isScheduleFile reports whether only comments precede a header, or the end of the text.
@@ -113,18 +116,19 @@ type pastedSchedule struct {
 // cannot find them.
 func findSchedules(text string) (all []pastedSchedule) {
 	test, counts := unnamed, map[string]int{}
-	at, isInside := 0, false
-	for line := range strings.Lines(text) {
-		at++
-		line = printedText(line)
+	isInside := false
+	for _, printed := range printedLines(text) {
+		line := printed.Output
 		if !isInside {
-			test = cmp.Or(nameIn(line), test)
+			if m := declaration.FindStringSubmatch(line); m != nil {
+				test = cmp.Or(m[1], unnamed)
+			}
 			line = line[strings.LastIndexByte(line, '`')+1:]
 			if !isHeader(line) {
 				continue
 			}
 			counts[test]++
-			all = append(all, pastedSchedule{name: test, number: counts[test], line: at})
+			all = append(all, pastedSchedule{name: test, number: counts[test], line: printed.at})
 		}
 		line, _, isClosed := strings.Cut(line, "`")
 		s := &all[len(all)-1]
@@ -142,31 +146,32 @@ func findSchedules(text string) (all []pastedSchedule) {
 // timestamp is what a CI service puts before each line, possibly after the job and the step.
 var timestamp = regexp.MustCompile(`^([^\t]*\t){0,2}\d{4}-\d\d-\d\dT[\d:.]+Z `)
 
-// printedText returns what a program has printed, given a line of a CI log or of go test -json.
-func printedText(line string) string {
-	line = line[len(timestamp.FindString(line)):]
-	var event struct{ Output string }
-	if strings.HasPrefix(line, `{"Time"`) && json.Unmarshal([]byte(line), &event) == nil {
-		return event.Output
-	}
-	return line
+// A printedLine is a line of a file. Its exported fields are those of an event of go test -json.
+type printedLine struct {
+	Package, Output string
+	at              int // from 1
 }
 
-// unnamed is the name of a schedule outside any function, constant or variable.
+// printedLines returns the lines of a text without what a CI service or go test -json has added.
+// The latter interleaves the output of packages, so the lines are grouped by package.
+func printedLines(text string) (lines []printedLine) {
+	for line := range strings.Lines(text) {
+		line = line[len(timestamp.FindString(line)):]
+		printed := printedLine{at: len(lines) + 1}
+		if !strings.HasPrefix(line, `{"Time"`) || json.Unmarshal([]byte(line), &printed) != nil {
+			printed.Output = line
+		}
+		lines = append(lines, printed)
+	}
+	byPackage := func(a, b printedLine) int { return cmp.Compare(a.Package, b.Package) }
+	slices.SortStableFunc(lines, byPackage)
+	return lines
+}
+
+// unnamed is the name of a schedule that follows no declaration, or a group of them.
 const unnamed = "unnamed"
 
 // declaration matches a line that begins a function, a global or the output of a test. With -v,
 // that output precedes the FAIL line.
 var declaration = regexp.MustCompile(
-	`^(?:const|var|\s*(?:func|--- FAIL:|=== RUN|=== CONT|=== NAME)) +([^\s(]+)`)
-
-// nameIn returns the name of the schedules that follow a line, or "" if it stays the same.
-func nameIn(line string) string {
-	if strings.TrimRight(line, "\r\n") == "}" { // a function ends
-		return unnamed
-	}
-	if m := declaration.FindStringSubmatch(line); m != nil {
-		return m[1]
-	}
-	return ""
-}
+	`^(?:const|var|\s*(?:func|--- FAIL:|=== RUN|=== CONT|=== NAME)) +([^\s(]*)`)
