@@ -23,15 +23,15 @@ func TestFollowingAdviceClearsItsLine(t *testing.T) {
 		"2pc --rms 2",
 		"paxos-commit --acceptors 1 --deaths 1", "paxos-commit --acceptors 1 --leaders 2 --takeovers 2",
 	}
-	if testing.Short() {
-		starts = starts[:1]
-	}
 	for _, p := range fuzz.Protocols() {
 		start := p.Name() + " --rms 1"
 		if least, _ := p.Limits(); least.Acceptors > 0 {
 			start += " --acceptors 1"
 		}
 		starts = append(starts, start)
+	}
+	if testing.Short() {
+		starts = []string{"2pc --rms 1", "paxos-commit --rms 1 --acceptors 1"}
 	}
 	for _, start := range starts {
 		t.Run(start, func(t *testing.T) {
