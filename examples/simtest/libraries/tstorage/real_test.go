@@ -2,6 +2,7 @@ package tstorage
 
 import (
 	"errors"
+	"runtime/pprof"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +50,17 @@ func expire(dir string, allowKill func()) error {
 	}
 }
 
+// waitForFlush waits for the goroutine that the recovery of a log starts. Close does not, and can
+// fail if both flush the same partition.
+func waitForFlush(t *testing.T) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		var stacks strings.Builder
+		err := pprof.Lookup("goroutine").WriteTo(&stacks, 2)
+		return err == nil && !strings.Contains(stacks.String(), "ensureActiveHead")
+	}, time.Minute, time.Millisecond)
+}
+
 // Both kills hit an idle process, so the result does not depend on their timing.
 func TestLostLogWithoutSimtest(t *testing.T) {
 	storage.Trials(t)
@@ -59,6 +71,7 @@ func TestLostLogWithoutSimtest(t *testing.T) {
 		}
 		s, err := opener(time.Hour)(dir)
 		require.NoError(t, err)
+		waitForFlush(t)
 		value, err := s.Get("x")
 		require.NoError(t, errors.Join(err, s.Close()))
 		require.Equal(t, want, string(value), "after the jobs: %s", jobs)
@@ -82,6 +95,7 @@ func TestBrokenPartitionWithoutSimtest(t *testing.T) {
 			s, err = opener(time.Hour, hasEmptyMeta, lacksData)(dir)
 		}
 		require.NoError(t, err, "with the workarounds")
+		waitForFlush(t)
 		require.NoError(t, s.Close())
 	}
 	t.Logf("of %d kills, %d left an empty meta.json, and %d a partition without data", trials,
