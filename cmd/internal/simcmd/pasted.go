@@ -168,7 +168,7 @@ func printedLines(text string) (lines []printedLine) {
 	return lines
 }
 
-// unnamed is the name of a schedule that follows no declaration, or a group of them.
+// unnamed is the name of a schedule that precedes all declarations, or is inside a grouped one.
 const unnamed = "unnamed"
 
 // declaration matches a line that begins a function, a global or the output of a test. With -v,
