@@ -1,6 +1,7 @@
 package goliteral
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,6 +25,8 @@ func isDeclaredInFunction(t reflect.Type) (isInner bool) {
 	for _, file := range files {
 		source, _ := os.ReadFile(file) // an unreadable file declares nothing
 		switch {
+		// Both patterns need one of these strings, and are far slower than the search for them.
+		case !bytes.Contains(source, []byte("type "+name)) && !bytes.Contains(source, []byte("type (")):
 		case !clause.Match(source): // a file of another package
 		case outer.Match(source):
 			return false
