@@ -14,7 +14,7 @@ import (
 // then.
 func TestWorkerReportsStackOfHungMachine(t *testing.T) {
 	var free atomic.Bool
-	r := newRunner(&Options{Protocol: stuck{free: &free}, Seed: 1})
+	r := newRunner(&Options{Protocol: stuck{free: &free, pause: time.Millisecond}, Seed: 1})
 	ended := make(chan struct{})
 	start := time.Now().Add(-runDeadline) // the deadline has already passed
 	err := r.withDeadline(start, runDeadline, func() {
