@@ -34,12 +34,13 @@ var crashes = []crash{
 // TestRecoversBranchesOfEarlierVersions restores what a crashed service of each released version
 // has left: the schema paxoscommit, the prepared branches, and the servers' data directories.
 // Recovery must reach the outcome that the version had decided, and new transactions must commit.
+// With -short, each version gets one of the crashes, and the versions take turns.
 func TestRecoversBranchesOfEarlierVersions(t *testing.T) {
 	t.Parallel()
 	for _, kinds := range [][2]testdb.Kind{
 		{testdb.PostgreSQL, testdb.MariaDB}, {testdb.MariaDB, testdb.PostgreSQL},
 	} {
-		for _, c := range crashes {
+		for turn, c := range crashes {
 			name := strings.ToLower(fmt.Sprintf("%s-%s-%s", kinds[0], kinds[1], c.name))
 			if *store != "" {
 				t.Run("store/"+name, func(t *testing.T) {
@@ -49,7 +50,10 @@ func TestRecoversBranchesOfEarlierVersions(t *testing.T) {
 			dirs, err := filepath.Glob("testdata/stored/*/" + name)
 			require.NoError(t, err)
 			require.NotEmpty(t, dirs, name)
-			for _, dir := range dirs {
+			for i, dir := range dirs {
+				if testing.Short() && i%len(crashes) != turn {
+					continue
+				}
 				t.Run(filepath.Base(filepath.Dir(dir))+"/"+name, func(t *testing.T) {
 					t.Parallel()
 					c.recover(t, kinds, dir)
