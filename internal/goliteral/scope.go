@@ -25,7 +25,7 @@ func isDeclaredInFunction(t reflect.Type) (isInner bool) {
 	for _, file := range files {
 		source, _ := os.ReadFile(file) // an unreadable file declares nothing
 		switch {
-		// Both patterns need one of these strings, and are far slower than the search for them.
+		// outer and inner match only a file that has one of these strings, and Contains is far faster.
 		case !bytes.Contains(source, []byte("type "+name)) && !bytes.Contains(source, []byte("type (")):
 		case !clause.Match(source): // a file of another package
 		case outer.Match(source):
