@@ -34,7 +34,7 @@ var crashes = []crash{
 // TestRecoversBranchesOfEarlierVersions restores what a crashed service of each released version
 // has left: the schema paxoscommit, the prepared branches, and the servers' data directories.
 // Recovery must reach the outcome that the version had decided, and new transactions must commit.
-// With -short, each version gets one of the crashes, and the versions take turns.
+// With -short, each version gets one crash, in rotation.
 func TestRecoversBranchesOfEarlierVersions(t *testing.T) {
 	t.Parallel()
 	for _, kinds := range [][2]testdb.Kind{
