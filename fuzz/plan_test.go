@@ -7,9 +7,9 @@ import (
 	"paxoscommit/fuzz/internal/require"
 )
 
-// A custom type needs up to 63 bits, so it does not fit into an int on a 32-bit machine. The last
-// type here does not fit on any machine.
-func TestWideMessageTypeIsNotTakenForBuiltIn(t *testing.T) {
+// A custom type has up to 63 bits, so it may not fit into a 32-bit int. The last value, which Own
+// cannot return, also overflows a 64-bit int, so that the test can fail on any platform.
+func TestWideMessageTypeIsNotTreatedAsBuiltIn(t *testing.T) {
 	p := plan{trap: core.FullSet(1)}
 	for i := range p.late {
 		p.late[i] = 1 // a lateness that no custom type gets
@@ -20,6 +20,6 @@ func TestWideMessageTypeIsNotTakenForBuiltIn(t *testing.T) {
 			require.True(t, p.lateness(wide) != 1, "type %#x", uint64(wide))
 			traps[p.traps(wide)] = true
 		}
-		require.Equal(t, 2, len(traps), "type %#x is a trap in only some runs", uint64(wide))
+		require.Equal(t, 2, len(traps), "type %#x must be a trap in some runs, but not in all", uint64(wide))
 	}
 }
