@@ -20,6 +20,6 @@ func TestWideMessageTypeIsNotTreatedAsBuiltIn(t *testing.T) {
 			require.True(t, p.lateness(wide) != 1, "type %#x", uint64(wide))
 			traps[p.traps(wide)] = true
 		}
-		require.Equal(t, 2, len(traps), "type %#x must be a trap in some runs, but not in all", uint64(wide))
+		require.Equal(t, 2, len(traps), "type %#x must be a trap in only some runs", uint64(wide))
 	}
 }
