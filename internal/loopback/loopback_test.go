@@ -54,3 +54,51 @@ func TestReserveDoesNotDeadlockWithFork(t *testing.T) {
 		t.Fatal("Reserve and a fork wait for each other")
 	}
 }
+
+func TestCloseWaitsForCopyOfSocket(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("a child inherits no socket")
+	}
+	p, err := Reserve()
+	require.NoError(t, err)
+	defer p.Release()
+	first, err := Listen(p.Address())
+	require.NoError(t, err)
+	file, err := first.(listener).Listener.(*net.TCPListener).File()
+	require.NoError(t, err)
+	child, err := net.FileListener(file)
+	require.NoError(t, err)
+	defer child.Close()
+	require.NoError(t, file.Close())
+	go func() {
+		for range 3 {
+			if conn, err := child.Accept(); err == nil {
+				conn.Close()
+			}
+		}
+		child.Close()
+	}()
+
+	require.NoError(t, first.Close())
+	_, err = net.Dial("tcp", p.Address())
+	require.Error(t, err)
+	second, err := Listen(p.Address())
+	require.NoError(t, err)
+	require.Error(t, first.Close(), "it must not wait for the next listener")
+	require.NoError(t, second.Close())
+}
+
+func TestListenWaitsForItsAddress(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("its error for an address in use is not EADDRINUSE")
+	}
+	p, err := Reserve()
+	require.NoError(t, err)
+	defer p.Release()
+	first, err := Listen(p.Address())
+	require.NoError(t, err)
+	time.AfterFunc(50*time.Millisecond, func() { first.(listener).Listener.Close() })
+	second, err := Listen(p.Address())
+	require.NoError(t, err)
+	require.NoError(t, second.Close())
+}
