@@ -9,20 +9,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
 	"paxoscommit/checker"
 	"paxoscommit/checker/history"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/internal/textfile"
 )
 
 // steps is the search budget of each linearizability checker.
 const steps = 50_000_000
 
 // check shuts the services down, checks the result, and returns the exit code.
-func (s *system) check(keep string, prompt bool) int {
+func (s *system) check(keep string, prompt bool) (code int) {
 	waited, violation := s.awaitRecovery()
 	for _, p := range s.services {
 		p.Stdin.Close() // it completes its transactions and exits
@@ -38,8 +38,8 @@ func (s *system) check(keep string, prompt bool) int {
 	slow := s.checkLatencies(s.setup.Grace)
 	text := s.history()
 	if keep != "" {
-		if err := os.WriteFile(keep, text, 0o644); err != nil {
-			return fail(3, err)
+		if _, err := textfile.Write(keep, text); err != nil {
+			defer func() { code = fail(cmp.Or(code, 3), err) }() // It must not hide a violation.
 		}
 	}
 	h, err := history.Read(history.ModelRegister, bytes.NewReader(text))

@@ -17,6 +17,8 @@ type Request struct {
 	// Since makes the audit check the receipts of that age again, even behind the final cursors. A
 	// log that was replayed with a hole moves those cursors past a loss.
 	Since time.Duration
+	// OnPage is called with the size of each page of receipts that the audit has read. It may be nil.
+	OnPage func(receipts int)
 
 	// Covered is set to the groups whose receipts were compared, and Uncovered to the databases that
 	// are in none of them.

@@ -32,6 +32,18 @@ func TestRescanFindsLossInMiddleOfHistory(t *testing.T) {
 	})
 }
 
+func TestRequestReportsEachPage(t *testing.T) {
+	withSkews(t, func(l *lab) {
+		l.commit(3 * pageSize)
+		total := 0
+		l.NoError(l.Complete(audit.WithRequest(l.ctx, &audit.Request{OnPage: func(n int) {
+			l.LessOrEqual(n, pageSize)
+			total += n
+		}})))
+		l.GreaterOrEqual(total, 2*3*pageSize, "in both directions")
+	})
+}
+
 func TestRescanTakesNoExpiredReceiptForLoss(t *testing.T) {
 	withSkews(t, func(l *lab) {
 		l.commit(3)

@@ -98,6 +98,9 @@ func (s sweep) checkPage(ctx context.Context, from Position) (_ Position, hasMor
 	if err != nil || len(page) == 0 {
 		return from, false, inDatabase(s.peer, err)
 	}
+	if s.request.OnPage != nil {
+		s.request.OnPage(len(page))
+	}
 	to, hasMore := page[len(page)-1].Position, len(page) == s.config.PageSize
 	if !hasMore { // so that the survey can tell that nothing is new
 		to = Position{At: to.At + 1}

@@ -23,27 +23,42 @@ func Of(skip int) string {
 }
 
 // IsInside reports whether a function is on this goroutine's stack. It must not be inlined.
+//
+// A deferred call during a panic or runtime.Goexit runs on top of the functions that have already
+// ended, so those do not count (mutant panic-handler-is-nested).
 func IsInside(function any) bool {
 	entry := reflect.ValueOf(function).Pointer()
 	var stack [64]uintptr
 	for skip, n := 2, len(stack); n == len(stack); skip += n {
 		n = runtime.Callers(skip, stack[:])
 		for _, pc := range stack[:n] {
-			if f := runtime.FuncForPC(pc - 1); f != nil && f.Entry() == entry {
+			switch f := runtime.FuncForPC(pc - 1); {
+			case f == nil:
+			case f.Entry() == entry:
 				return true
+			case f.Name() == "runtime.gopanic", f.Name() == "runtime.Goexit":
+				return false
 			}
 		}
 	}
 	return false
 }
 
+// Goroutine returns a text that identifies the calling goroutine.
+func Goroutine() string {
+	header := make([]byte, 32) // "goroutine 7 [running]:"
+	id, _, _ := strings.Cut(string(header[:runtime.Stack(header, false)]), " [")
+	return id
+}
+
 // Record holds the place of the first call of a method. It is safe for concurrent use.
 type Record struct{ site atomic.Pointer[string] }
 
-// Note records the caller of the method that calls Note.
-func (r *Record) Note() {
+// Note records and returns the caller of the method that calls Note.
+func (r *Record) Note() string {
 	site := Of(2)
 	r.site.CompareAndSwap(nil, &site)
+	return site
 }
 
 // Take returns the place and forgets it. It returns "" if there was no call.

@@ -46,7 +46,7 @@ func (h pgxHandle) Commit(ctx context.Context) error { return h.endNested(ctx, p
 // Rollback rolls back to a savepoint. For the branch itself it returns an error: call Tx.Rollback.
 func (h pgxHandle) Rollback(ctx context.Context) error {
 	if h.nested == nil {
-		h.t.rollbacks.Note()
+		return rm.BranchRollback(h.t.rollbacks.Note())
 	}
 	return h.endNested(ctx, pgx.Tx.Rollback)
 }

@@ -31,9 +31,9 @@ type Collector struct {
 	retries prometheus.Counter
 	build   prometheus.Gauge
 
-	stats                                  []stat
-	lastScan, failing, findings, lastAudit *prometheus.Desc
-	client                                 atomic.Pointer[txn.Client]
+	stats                                           []stat
+	lastScan, failing, findings, refused, lastAudit *prometheus.Desc
+	client                                          atomic.Pointer[txn.Client]
 }
 
 // stat is a metric that comes from txn.Stats.
@@ -72,6 +72,9 @@ func NewCollector() *Collector {
 			"1 if recovery fails in the database, and otherwise 0.", []string{"database"}, nil),
 		findings: prometheus.NewDesc(prefix+"findings",
 			"Rules for settings and tables that the database violates.", []string{"database"}, nil),
+		refused: prometheus.NewDesc(prefix+"commits_refused",
+			"1 while a rule aborts the two-phase commits that involve the database, and otherwise 0.",
+			[]string{"database"}, nil),
 		lastAudit: prometheus.NewDesc(prefix+"last_audit_timestamp_seconds",
 			"Unix time at which the last complete audit began, or 0.", []string{"database"}, nil),
 	}
@@ -175,6 +178,7 @@ func (c *Collector) Describe(descs chan<- *prometheus.Desc) {
 	descs <- c.lastScan
 	descs <- c.failing
 	descs <- c.findings
+	descs <- c.refused
 	descs <- c.lastAudit
 }
 
@@ -192,20 +196,25 @@ func (c *Collector) Collect(metrics chan<- prometheus.Metric) {
 		metrics <- prometheus.MustNewConstMetric(s.desc, s.kind, s.value(now))
 	}
 	for _, db := range client.DatabaseStats() {
-		lastScan, failing := unixSeconds(db.LastScan), 0.0
-		if db.Err != nil {
-			failing = 1
-		}
 		number := strconv.Itoa(db.Number)
-		metrics <- prometheus.MustNewConstMetric(c.lastScan, prometheus.GaugeValue, lastScan, number)
-		metrics <- prometheus.MustNewConstMetric(c.failing, prometheus.GaugeValue, failing, number)
-		metrics <- prometheus.MustNewConstMetric(c.findings, prometheus.GaugeValue,
-			float64(db.Findings), number)
+		gauge := func(desc *prometheus.Desc, value float64) {
+			metrics <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, number)
+		}
+		gauge(c.lastScan, unixSeconds(db.LastScan))
+		gauge(c.failing, oneIfSet(db.Err))
+		gauge(c.findings, float64(db.Findings))
+		gauge(c.refused, oneIfSet(db.Refusal))
 		if !db.LastAudit.IsZero() || db.AuditErr != nil {
-			metrics <- prometheus.MustNewConstMetric(c.lastAudit, prometheus.GaugeValue,
-				unixSeconds(db.LastAudit), number)
+			gauge(c.lastAudit, unixSeconds(db.LastAudit))
 		}
 	}
+}
+
+func oneIfSet(err error) float64 {
+	if err != nil {
+		return 1
+	}
+	return 0
 }
 
 func unixSeconds(t time.Time) float64 {

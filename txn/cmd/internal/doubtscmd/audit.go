@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"paxoscommit/txn"
 	"paxoscommit/txn/internal/audit"
@@ -17,7 +18,7 @@ func (c *command) audit(ctx context.Context) (int, error) {
 	up, down := reachable(ctx, c.databases)
 	up, suspects := c.dropSuspects(ctx, up) // the client of an audit writes, and recovers
 	maps.Copy(down, suspects)
-	request := audit.Request{Since: c.since}
+	request := audit.Request{Since: c.since, OnPage: c.newProgress()}
 	auditErr := c.runAudit(audit.WithRequest(ctx, &request), up)
 	switch {
 	case errors.Is(auditErr, errNotRetired):
@@ -40,6 +41,22 @@ func (c *command) audit(ctx context.Context) (int, error) {
 		return exitUnknown, err
 	}
 	return report.code, incomplete
+}
+
+// progressPause is the least time between two lines of progress.
+const progressPause = 3 * time.Second
+
+// newProgress returns an audit.Request.OnPage that prints the total. A receipt is compared with
+// each other writer, and twice if it is old, so the total can exceed the number of rows.
+func (c *command) newProgress() func(int) {
+	total, printed := 0, time.Now()
+	return func(receipts int) {
+		total += receipts
+		if time.Since(printed) >= progressPause {
+			printed = time.Now()
+			c.warnf("auditing: %d comparisons of receipts so far", total)
+		}
+	}
 }
 
 // readLosses returns the unrepaired rows of all databases, and an error for each that is down or

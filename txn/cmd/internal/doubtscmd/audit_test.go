@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxoscommit/core"
@@ -50,6 +51,18 @@ func TestAuditVerdicts(t *testing.T) {
 		require.Equal(t, c.rows, parsed.Lost)
 		require.Equal(t, c.isComplete, parsed.Complete)
 	}
+}
+
+func TestAuditPrintsProgressOnlyAfterPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		onPage := (&command{name: "doubts", err: &out}).newProgress()
+		for range 5 {
+			onPage(500)
+			time.Sleep(progressPause / 2)
+		}
+		require.Regexp(t, "^doubts: auditing: 1500 .*\ndoubts: auditing: 2500 .*\n$", out.String())
+	})
 }
 
 func TestOkNamesUncoveredDatabasesAndWithdrawnRows(t *testing.T) {
