@@ -3,7 +3,7 @@ package isolation
 import "context"
 
 // A Store is a transactional database with integer keys and values. To test one that has no
-// database/sql driver, implement Store and [Txn], and call [MeasureStore].
+// database/sql driver, implement Store and [Txn], and call [MeasureStore], which lists the keys.
 type Store interface {
 	// Begin starts a transaction. It is called concurrently.
 	Begin(ctx context.Context) (Txn, error)

@@ -87,3 +87,23 @@ func TestSavedCounterexampleOfEachModelIsIllegal(t *testing.T) {
 		require.Positive(t, violations, model)
 	}
 }
+
+// A client's operations overlap within a tick, or after a timeout.
+func TestSavedLockKeepsItsOwners(t *testing.T) {
+	for _, rows := range []string{
+		"a,acquire,0,1,ok\na,release,1,2,ok\na,acquire,3,4,ok\nb,acquire,5,6,ok\nb,release,6,7,ok\n",
+		"a,lock,1,2,timeout\na,unlock,3,4,ok\na,lock,5,6,ok\nb,lock,7,8,ok\n",
+	} {
+		h, err := Read(ModelMutex, strings.NewReader("client,op,start,end,status\n"+rows))
+		require.NoError(t, err)
+		r, err := h.Check(testBudget)
+		require.NoError(t, err)
+		var test strings.Builder
+		require.NoError(t, h.Shrink(r, testBudget).WriteTest(&test))
+		saved := strings.Split(test.String(), "`")[1]
+		var failure *Failure
+		require.ErrorAs(t, CheckText("mutex", saved), &failure, saved)
+		require.Equal(t, checker.Violated, failure.Verdict, "%v\n%s", failure, saved)
+		require.Contains(t, failure.Report.Stuck, "acquire", saved)
+	}
+}

@@ -44,3 +44,49 @@ func TestReportSurvivesAnOverwrittenValueThatNobodyWrote(t *testing.T) {
 		require.Regexp(t, "(?s)^Illegal.*never written", textReport(t, text, ReadOptions{Initial: "0"}))
 	}
 }
+
+// missedWrites returns the events of n writes, each of which a read misses gap ticks later.
+func missedWrites(key string, from, n, gap int) (text string) {
+	for i := range n {
+		event := func(process int, typ, op string, time int) {
+			text += fmt.Sprintf(`{"process":%d,"type":%q,"f":"txn","value":[%s],"time":%d}`+"\n",
+				process, typ, fmt.Sprintf(op, fmt.Sprint(key, i)), from+10*i+time)
+		}
+		event(0, "invoke", `["w",%q,1]`, 0)
+		event(0, "ok", `["w",%q,1]`, 1)
+		event(1, "invoke", `["r",%q,null]`, 1+gap)
+		event(1, "ok", `["r",%q,null]`, 2+gap)
+		event(1, "invoke", `["r",%q,null]`, 5)
+		event(1, "ok", `["r",%q,1]`, 6)
+	}
+	return text
+}
+
+func TestReportCountsOnlyAnomaliesOfEveryInterpretation(t *testing.T) {
+	tied, stale := missedWrites("x", 100, 5, 0), missedWrites("y", 200, 3, 1)
+	report := textReport(t, tied, ReadOptions{})
+	require.Regexp(t, "^Unknown", report)
+	require.NotContains(t, report, "Anomalies")
+	require.Contains(t, textReport(t, tied, ReadOptions{Fields: "time=-"}), "at least 5 stale reads")
+	require.Contains(t, textReport(t, tied+stale, ReadOptions{}), "at least 3 stale reads")
+}
+
+// The ties come first, but only the later reads are stale in the order of the times.
+func TestReportExplainsViolationOfEveryInterpretation(t *testing.T) {
+	log := missedWrites("tied", 100, 5, 0) + missedWrites("stale", 200, 1, 1)
+	saved, _ := saveTest(t, ModelKV, log)
+	for _, text := range []string{textReport(t, log, ReadOptions{}), saved} {
+		require.Contains(t, text, "stale0")
+		require.NotContains(t, text, "tied")
+	}
+}
+
+// The last read is stale in any case, but the first is correct if the second write failed.
+func TestReportSaysWhatItsViolationDependsOn(t *testing.T) {
+	for code, isDoubted := range map[string]bool{"0": false, "1062": true} {
+		report := textReport(t, "client,op,value,start,end,retcode\n1,put,1,1,2,0\n1,put,2,3,4,"+code+
+			"\n2,get,1,5,6,0\n1,put,3,7,8,0\n2,get,1,9,10,0\n", ReadOptions{})
+		require.Regexp(t, "^Illegal", report)
+		require.Equal(t, isDoubted, strings.Contains(report, "which operations conflict"), report)
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"paxoscommit/internal/testdb"
 	"paxoscommit/isolation"
 )
 
@@ -61,6 +62,18 @@ func TestCommand(t *testing.T) {
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Len(t, files, 1, "it tests the file that it was given, and leaves nothing beside it")
+}
+
+// MariaDB loses updates at repeatable read.
+func TestFailedPictureDoesNotHideViolation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a server")
+	}
+	picture := filepath.Join(t.TempDir(), "missing", "x.svg")
+	args := []string{"--level", "repeatable read", "--svg", picture, start(t, testdb.MariaDB).URL()}
+	var out bytes.Buffer
+	require.Equal(t, exitWeak, run(t.Context(), args, &out, &out), &out)
+	require.Contains(t, out.String(), "x.svg: no such file")
 }
 
 // A careless database writes at once, and its transactions see each other's writes.

@@ -215,7 +215,8 @@ func (g *graph) guesses(s *search, cycle []int32, full *ordered) []guess {
 			if to != cycle[(i+1)%len(cycle)] {
 				return
 			}
-			if why.kind == wr || g.next[why.old] != none || slices.Contains(g.later[why.old], why.new) {
+			if why.kind == wr || why.kind == rt || g.next[why.old] != none ||
+				slices.Contains(g.later[why.old], why.new) {
 				sure = true
 			} else {
 				found = &guess{why.old, why.new, full.first[why.old]}

@@ -35,7 +35,7 @@ func mutexMonitor(h *search.History, _ int) search.Result {
 	holders := make([]*search.Operation, len(h.Initial))
 	for _, m := range h.Endpoints {
 		o := &h.Ops[m.Op]
-		cell, acquire := o.Program[0].Cell, o.Program[0].Arg == search.Unset
+		cell, acquire := o.Program[0].Cell, isAcquire(o)
 		holder := holders[cell]
 		switch {
 		case acquire != m.IsReturn: // The other endpoints do not matter.

@@ -26,7 +26,7 @@ func setReadMonitor(h *search.History) search.Result {
 		switch f := SourceOf(h).Call(o.ID).F; {
 		case f == "read":
 			reads = append(reads, i)
-		case f != "add" || adds[o.Program[0].Cell] != nil:
+		case f != "add" || o.IsRead() || adds[o.Program[0].Cell] != nil:
 			return search.Result{Stuck: -1, Reason: "a history with whole-set reads must only add values, " +
 				"each once"}
 		default:

@@ -70,13 +70,13 @@ func (d *depthFirst) mayHaveModifiedState() bool {
 // isRefutedByReplay reports whether a violation is due to a Step that modifies its state: with
 // unshared states, the search passes, or gives up beyond the response that blocked it. A pure model
 // repeats its first search, so it is never blamed. d must have found the violation.
-func (d *depthFirst) isRefutedByReplay() bool {
+func (d *depthFirst) isRefutedByReplay(maxBytes int) bool {
 	if !d.mayHaveModifiedState() {
 		return false
 	}
 	again := newDepthFirst(d.h)
 	again.replays = true
-	verdict := again.resume(d.h.meter(ExplainSteps), ExplainSteps).Verdict
+	verdict := again.resume(d.h.meter(ExplainSteps), ExplainSteps, maxBytes).Verdict
 	isFurther := verdict == mc.Unknown && again.frontier > d.frontier
 	return (verdict == mc.Holds || isFurther) && !d.h.Expired()
 }

@@ -31,6 +31,20 @@ func (h *History) porcupine(m *Meter) Result {
 		refused = refused || left < 0 || !m.canContinue()
 		return !refused
 	})
+	var held footprint
+	if step := model.Step; h.hasUserModel() {
+		model.Step = func(state, input, output any) (bool, any) {
+			ok, next := step(state, input, output)
+			if ok {
+				in, out := h.operands(input.(*Operation))
+				held.keep(state, next, in, out)
+			}
+			if held.bytes > h.room() {
+				left = -1
+			}
+			return ok, next
+		}
+	}
 	switch legal := porcupine.CheckOperations(model, h.Operations()); {
 	case legal:
 		return Result{Verdict: mc.Holds, Stuck: -1}
@@ -81,9 +95,9 @@ func (h *History) Sequential(allow func(*Operation) bool) porcupine.Model {
 // model returns the model of a partition. The input of its Step is an *Operation.
 func (h *History) model() porcupine.Model {
 	if h.User != nil {
-		return h.User.porcupineModel()
+		return h.withClientOrder(h.User.porcupineModel())
 	}
-	return h.cellModel()
+	return h.withClientOrder(h.cellModel())
 }
 
 // cellModel runs programs on cells.

@@ -159,7 +159,7 @@ func (a *delivery) report(l missingValue) {
 // Result implements Checker.
 func (a *delivery) Result() Result {
 	if a.last.call == 0 {
-		return unknown("no read succeeded, so delivery was not checked")
+		return vacuous("no read succeeded, so delivery was not checked")
 	}
 	for _, l := range a.early {
 		if len(a.lacks.kinds) == 0 && a.of[l.value].tried {
@@ -187,9 +187,9 @@ func (a *delivery) Result() Result {
 	switch {
 	case arrived: // The check is not vacuous.
 	case !acked:
-		return unknown("no value was acknowledged, so none had to be delivered")
+		return vacuous("no value was acknowledged, so none had to be delivered")
 	default:
-		return unknown("the final read, of line %d, began before any value was acknowledged", a.last.line)
+		return vacuous("the final read, of line %d, began before any value was acknowledged", a.last.line)
 	}
 	if strange > 0 {
 		answer.Notes = append(answer.Notes, fmt.Sprintf("Reads contain %s that no operation added, "+

@@ -29,7 +29,7 @@ func (e *echo) Add(op *Op) error {
 // Result implements Checker.
 func (e *echo) Result() Result {
 	if e.answered == 0 {
-		return unknown("no operation succeeded")
+		return vacuous("no operation succeeded")
 	}
 	return e.wrong.result()
 }

@@ -64,7 +64,7 @@ func (s *finalSet) Result() Result {
 		return unknown(nullFinalRead, s.null)
 	}
 	if s.last.call == 0 {
-		return unknown("no read succeeded")
+		return vacuous("no read succeeded")
 	}
 	var wrong findings
 	shown, later := false, 0 // shown: the check is not vacuous.
@@ -89,7 +89,7 @@ func (s *finalSet) Result() Result {
 	}
 	answer := wrong.result()
 	if answer.Verdict == mc.Holds && !shown {
-		return unknown("no value was acknowledged before the final read began on line %d", s.last.line)
+		return vacuous("no value was acknowledged before the final read began on line %d", s.last.line)
 	}
 	if later > 0 {
 		answer.Notes = append(answer.Notes, fmt.Sprintf("Not checked: %s acknowledged after the final "+

@@ -63,6 +63,11 @@ func (f *findings) result() Result {
 	return Result{Verdict: mc.Holds}
 }
 
+// vacuous returns the Unknown result of a history in which nothing was checked.
+func vacuous(format string, args ...any) Result {
+	return Result{Reason: fmt.Sprintf(format, args...), IsVacuous: true}
+}
+
 // unknown returns an Unknown result with its reason.
 func unknown(format string, args ...any) Result {
 	return Result{Reason: fmt.Sprintf(format, args...)}

@@ -312,11 +312,11 @@ func (k *kafka) Result() Result {
 	case k.twice != "":
 		return unknown("%s", k.twice)
 	case k.acked == 0 && seen == 0:
-		return unknown("no message was acknowledged, so none had to be polled")
+		return vacuous("no message was acknowledged, so none had to be polled")
 	case k.polls == 0:
-		return unknown("no poll succeeded, so delivery was not checked")
+		return vacuous("no poll succeeded, so delivery was not checked")
 	case seen == 0:
-		return unknown("no poll began after a message was acknowledged")
+		return vacuous("no poll began after a message was acknowledged")
 	case late > 0:
 		answer.Notes = append(answer.Notes, fmt.Sprintf("Not checked: %s acknowledged after the last "+
 			"poll of the key began.", events.Plural(late, "message")))

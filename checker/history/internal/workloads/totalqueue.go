@@ -107,7 +107,7 @@ func (q *totalQueue) Result() Result {
 			"taken them",
 			events.Plural(missing, "value"), q.crashed)
 	case !q.shown:
-		return unknown("no enqueue was acknowledged, so nothing had to be dequeued")
+		return vacuous("no enqueue was acknowledged, so nothing had to be dequeued")
 	}
 	if twice > 0 {
 		answer.Notes = append(answer.Notes, fmt.Sprintf("Duplicate delivery: %s dequeued more often "+

@@ -27,7 +27,7 @@ func (u *uniqueIDs) Add(op *Op) error {
 // Result implements Checker.
 func (u *uniqueIDs) Result() Result {
 	if len(u.lines) == 0 {
-		return unknown("no ID was generated")
+		return vacuous("no ID was generated")
 	}
 	return u.wrong.result()
 }

@@ -1,0 +1,39 @@
+package history
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+)
+
+func TestOnlyAnUncheckedHistoryIsVacuous(t *testing.T) {
+	const (
+		put      = `"op":"put","value":7`
+		lostGet  = `"op":"get","status":"timeout"`
+		lostPoll = `"client":2,"op":"poll","key":"a","value":[["poll"]],"status":"timeout"`
+		sent     = `"client":1,"op":"send","key":"b","value":[["send","k",1]],` +
+			`"result":[["send","k",[0,1]]]`
+	)
+	for name, tt := range map[string]struct {
+		model, log string
+		isVacuous  bool
+	}{
+		"no success":       {"register", inSequence(lostGet), true},
+		"no read":          {"register", inSequence(put, lostGet), true},
+		"only early reads": {"register", inSequence(`"op":"get","value":null`, put, lostGet), true},
+		"workload":         {"g-set", inSequence(`"op":"add","value":1`, lostGet), true},
+		"ambiguous":        {"register", puts("result", "5 null", "6 5", "7 5"), false},
+		"ambiguous key after an unread one": {
+			"kafka", inSequence(lostPoll, sent, sent), false,
+		},
+	} {
+		var failure *Failure
+		err := CheckText(tt.model, tt.log)
+		require.ErrorAs(t, err, &failure, name)
+		require.Equal(t, checker.Unknown, failure.Verdict, name)
+		require.Equal(t, tt.isVacuous, errors.Is(err, ErrVacuous), "%s: %v", name, err)
+	}
+}
