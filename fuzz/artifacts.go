@@ -1,11 +1,11 @@
 package fuzz
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
 	"paxoscommit/harness"
+	"paxoscommit/internal/textfile"
 )
 
 // saveArtifact saves a failing schedule in the test's artifact directory, which exists in Go 1.26
@@ -17,7 +17,7 @@ func saveArtifact(t testing.TB, s *harness.Schedule) {
 		return
 	}
 	file := filepath.Join(a.ArtifactDir(), "failure.schedule")
-	if err := os.WriteFile(file, s.AppendText(nil), 0o666); err != nil {
+	if _, err := textfile.Write(file, s.AppendText(nil)); err != nil {
 		t.Log(err)
 	}
 }

@@ -11,6 +11,10 @@ import (
 )
 
 // BenchmarkExplore explores models of increasing size with one worker.
+//
+// make explore-bench checks the larger models of ladder.txt. The largest has three resource
+// managers, three acceptors, one takeover and one crash. Its 12 million states take about 50 s of
+// CPU time and 0.9 GB on an AMD EPYC with two virtual cores.
 func BenchmarkExplore(b *testing.B) {
 	for _, z := range []Size{
 		{RMs: 1, Acceptors: 3, Leaders: 1, Takeovers: 1},

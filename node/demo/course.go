@@ -46,6 +46,7 @@ func (s *server) newCourse(name string, body *initBody, blanks bool) (*course.Se
 		Reply: func(l *wire.Line, h *wire.Head, body func(r wire.ReplyHead) any) {
 			s.reply(name, l, h, blanks, body)
 		},
+		Refuse: s.replyError,
 		NextID: s.nextID,
 		Send:   func(dest string, m *work.Message) { s.write(work.Encode(name, dest, m)) },
 		Write: func(src, dest string, body any) {

@@ -50,6 +50,20 @@ func TestDrillsHaveExpectedVerdicts(t *testing.T) {
 	}, verdicts)
 }
 
+func TestTestWithoutAViolationIsDrawnAsUnknown(t *testing.T) {
+	drills := query[beginning](t, New(fuzz.Protocols(), ""), "start", request{}, "").Drills
+	splits, commits := drills[2].Run, drills[3].Run
+	for test, want := range map[string]string{splits: "violated", commits: "unknown"} {
+		p := New(fuzz.Protocols(), test)
+		p.IsTest = true
+		s := query[summary](t, p, "open", request{Width: 900}, test)
+		require.Equal(t, want, s.Verdict)
+		require.Positive(t, s.Rows)
+		other := query[summary](t, p, "open", request{Width: 900}, drills[1].Run)
+		require.Equal(t, "holds", other.Verdict)
+	}
+}
+
 func buttons(m *moment) []choice {
 	var all []choice
 	for _, g := range m.Groups {

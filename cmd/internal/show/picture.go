@@ -130,6 +130,7 @@ type Region struct {
 type Picture struct {
 	Schedule *harness.Schedule
 	Result   *harness.ReplayResult
+	Unknown  error           // why the verdict is Unknown although Result has no violation, or nil
 	Names    rolenames.Names // the protocol's own
 	Lanes    []Lane
 	Rows     []Row
@@ -185,6 +186,9 @@ func (p *Picture) Title() string {
 	name := p.Schedule.Config.Protocol.Name()
 	if v := p.Result.Violation; v != nil {
 		return fmt.Sprintf("%s violates %v", name, v.Property)
+	}
+	if p.Unknown != nil {
+		return name + ": verdict unknown"
 	}
 	var doubt []string
 	for _, r := range p.InDoubt() {

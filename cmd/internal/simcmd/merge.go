@@ -42,12 +42,13 @@ func newMergeCommand(known Protocols) *cobra.Command {
 				return err
 			}
 			f.json, f.save = asJSON, save
+			f.mutant.program = mutant.program
 			return guarded(&f.campaign.Alive, func() error {
 				result, err := f.merge(parts)
 				if err != nil {
 					return err
 				}
-				return result.finish(cmd.OutOrStdout(), cmd.ErrOrStderr())
+				return result.finish(cmd.OutOrStdout(), cmd.ErrOrStderr(), nil)
 			})
 		}),
 	}

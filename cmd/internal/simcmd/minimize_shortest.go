@@ -1,6 +1,7 @@
 package simcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -10,11 +11,16 @@ import (
 	"paxoscommit/internal/cli"
 )
 
-var errMaybeShorter = errors.New("unknown: there may be a shorter schedule")
+var (
+	errMaybeShorter = errors.New("unknown: there may be a shorter schedule")
+	errInterrupted  = fmt.Errorf("%w: interrupted", errMaybeShorter)
+)
 
 // shortest returns the shortest schedule that violates the same property in the same model with the
 // same faults, which may be s. With errMaybeShorter it returns s.
-func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) {
+func shortest(
+	ctx context.Context, s *harness.Schedule, maxStates uint64,
+) (*harness.Schedule, error) {
 	c, err := explore.ConfigOf(s)
 	if err != nil {
 		return s, fmt.Errorf("%w: %w", errMaybeShorter, err)
@@ -29,13 +35,15 @@ func shortest(s *harness.Schedule, maxStates uint64) (*harness.Schedule, error) 
 	memory := newMemoryGuard()
 	r, err := explore.Explore(c, mc.Options{
 		Workers: 1, MaxStates: maxStates, MaxDepth: depth, MaxBytes: defaultMemoryMB << 20,
-		Progress: func(mc.Progress) bool { return memory.isExhausted() },
+		Progress: func(mc.Progress) bool { return ctx.Err() != nil || memory.isExhausted() },
 	})
 	switch {
 	case errors.Is(err, explore.ErrConfig), errors.Is(err, explore.ErrTooLarge):
 		return s, fmt.Errorf("%w: %w", errMaybeShorter, err)
 	case err != nil:
 		return nil, err
+	case r.Schedule == nil && ctx.Err() != nil:
+		return s, errInterrupted
 	case r.Schedule == nil && memory.err != nil:
 		return s, fmt.Errorf("%w: %w", errMaybeShorter, memory.err)
 	case r.Schedule == nil:

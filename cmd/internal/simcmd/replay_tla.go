@@ -15,13 +15,10 @@ import (
 )
 
 // traceReplay writes a TLA+ trace module for each transaction into dir. It prints to w whether each
-// trace refines the specification, and reports whether all do.
-func traceReplay(s *harness.Schedule, dir string, w io.Writer) (refined bool, err error) {
+// trace refines the specification, and reports whether any does not, even if a write fails.
+func traceReplay(s *harness.Schedule, dir string, w io.Writer) (deviates bool, err error) {
 	traces, _, err := tla.Traces(s)
 	if err != nil {
-		return false, err
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return false, err
 	}
 	files := map[string][]byte{}
@@ -38,24 +35,26 @@ func traceReplay(s *harness.Schedule, dir string, w io.Writer) (refined bool, er
 		name := "Trace_" + strings.ReplaceAll(t.Tx, ".", "_")
 		files[name+".tla"], files[name+".cfg"] = []byte(t.Module(name)), []byte(specs.TraceConfig)
 	}
+	writeErr := os.MkdirAll(dir, 0o755)
 	for name, text := range files {
-		if err := output.WriteFile(w, filepath.Join(dir, name), text); err != nil {
-			return false, err
+		if writeErr == nil {
+			writeErr = output.WriteFile(w, filepath.Join(dir, name), text)
 		}
 	}
-	fmt.Fprintf(w, "  %-14s %s, for TLC: go run ./specs/tlc %s\n", "traces", dir, dir)
+	if writeErr == nil {
+		fmt.Fprintf(w, "  %-14s %s, for TLC: go run ./specs/tlc %s\n", "traces", dir, shellQuote(dir))
+	}
 	proof := specs.NewProof()
-	refined = true
 	for i := range traces {
 		t := &traces[i]
 		result := "all steps of the proved specification"
 		if err := proof.Check(t); errors.Is(err, specs.ErrSize) {
 			return false, err
 		} else if err != nil {
-			refined = false
+			deviates = true
 			result = err.Error()
 		}
 		fmt.Fprintf(w, "  %-14s %d events, %s\n", t.Tx, len(t.Events), result)
 	}
-	return refined, nil
+	return deviates, writeErr
 }

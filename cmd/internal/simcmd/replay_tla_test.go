@@ -1,6 +1,7 @@
 package simcmd
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -20,4 +21,14 @@ func TestReplayWritesATraceOfEachTransaction(t *testing.T) {
 	for _, name := range append(specs.TraceModules(), "Trace_c1_1.cfg") {
 		require.FileExists(t, filepath.Join(dir, name))
 	}
+}
+
+func TestFailedWriteOfTracesHidesNoViolation(t *testing.T) {
+	const schedule = "../../../harness/testdata/lost-write.schedule"
+	file := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+	code, stdout, stderr := app.Run("", "replay", schedule, "--tla", file)
+	require.Equal(t, cli.ExitViolated, code, stderr)
+	require.Contains(t, stdout, "Violated: Agreement")
+	require.Contains(t, stderr, "mkdir")
 }

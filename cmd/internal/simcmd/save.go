@@ -9,6 +9,7 @@ import (
 	"paxoscommit/cmd/internal/output"
 	"paxoscommit/cmd/internal/show"
 	"paxoscommit/core"
+	"paxoscommit/fuzz"
 	"paxoscommit/harness"
 	"paxoscommit/internal/textfile"
 )
@@ -56,9 +57,10 @@ func save(file string, s *harness.Schedule) (r savedRun, err error) {
 	return r, err
 }
 
-// saveCounterexample is like save, for a command that has the flag --save.
-func saveCounterexample(file string, s *harness.Schedule) (savedRun, error) {
-	r, err := save(file, s)
+// saveCounterexample is like save, for a command that has the flag --save. Like the printed test,
+// the file continues an inferred violation to its wrong outcome.
+func saveCounterexample(file string, o *fuzz.Options, s *harness.Schedule) (savedRun, error) {
+	r, err := save(file, o.ContinueToHarm(s))
 	if err != nil && r.file == "" {
 		err = fmt.Errorf("the counterexample was not saved: %w; choose a file with --save", err)
 	}

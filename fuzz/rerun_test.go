@@ -1,0 +1,55 @@
+package fuzz
+
+import (
+	"testing"
+
+	"paxoscommit/checker/history"
+	"paxoscommit/core/twophase"
+	"paxoscommit/fuzz/internal/require"
+	"paxoscommit/harness"
+)
+
+func TestRepeatingARunWithoutAProtocolIsAnError(t *testing.T) {
+	o := Options{Seed: 1}
+	_, err := o.History(0)
+	require.ErrorIs(t, err, ErrUsage)
+	_, err = o.Schedule(0)
+	require.ErrorIs(t, err, ErrUsage)
+	_, err = o.Config(0)
+	require.ErrorIs(t, err, ErrUsage)
+}
+
+func TestZeroFaultsSelectTheRunsOfCheckOrOfTheCampaign(t *testing.T) {
+	zero := Options{Protocol: twophase.Protocol{}, Seed: 1}
+	all, none := zero, zero
+	all.Faults = AllFaults
+	none.Faults = NoFaults
+	const run = 40
+	texts := map[string]bool{}
+	for want, got := range map[*Options]repeater{&all: &zero, &none: &Campaign{Options: zero}} {
+		s, _, err := newRunner(want).scheduleOf(run)
+		require.NoError(t, err)
+		require.Equal(t, repeat(t, want, run), repeat(t, got, run))
+		require.Equal(t, s.String(), repeat(t, got, run)[0])
+		texts[s.String()] = true
+	}
+	require.Equal(t, 2, len(texts))
+}
+
+type repeater interface {
+	Schedule(run uint64) (*harness.Schedule, error)
+	Config(run uint64) (harness.Config, error)
+	History(run uint64) ([]history.Event, error)
+}
+
+// repeat returns the schedule, the budget and the history of a run.
+func repeat(t *testing.T, r repeater, run uint64) [3]any {
+	t.Helper()
+	s, err := r.Schedule(run)
+	require.NoError(t, err)
+	c, err := r.Config(run)
+	require.NoError(t, err)
+	events, err := r.History(run)
+	require.NoError(t, err)
+	return [3]any{s.String(), c.Budget, events}
+}
