@@ -4,7 +4,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
 
@@ -19,8 +18,6 @@ var doubtsSamples = []string{
 	"--databases down --yes retire 2",
 	"--databases down unknown-word",
 }
-
-var doubtsFlag = regexp.MustCompile(`(?m)^  (--[a-z-]+) `)
 
 // DoubtsInterface builds the doubts command of the repository at root into dir, and returns a line
 // for each of its flags, exit codes and JSON fields.
@@ -37,7 +34,7 @@ func DoubtsInterface(root, dir string) (lines []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range doubtsFlag.FindAllStringSubmatch(help, -1) {
+	for _, f := range option.FindAllStringSubmatch(help, -1) {
 		lines = append(lines, "flag "+f[1])
 	}
 	for _, sample := range doubtsSamples {

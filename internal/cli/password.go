@@ -2,7 +2,11 @@ package cli
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"regexp"
+
+	"github.com/spf13/cobra"
 )
 
 // credentials matches a database address that has a password: a URL, a MySQL DSN with or without
@@ -10,9 +14,9 @@ import (
 var credentials = regexp.MustCompile(
 	`://[^/]*:.*@|:.*@(tcp|unix|[^/\\]*:\d)|(^|[\s?&=])password *=`)
 
-// RejectPasswords returns an error if an argument is a database address with a password. It is for
+// rejectPasswords returns an error if an argument is a database address with a password. It is for
 // commands that take no such argument, and whose other usage errors would quote it.
-func RejectPasswords(args []string) error {
+func rejectPasswords(args []string) error {
 	for _, arg := range args {
 		if credentials.MatchString(arg) {
 			return errors.New("an argument is a database address with a password: " +
@@ -20,4 +24,15 @@ func RejectPasswords(args []string) error {
 		}
 	}
 	return nil
+}
+
+// ExecuteRejectingPasswords is [Execute] for a program that must never echo a password.
+func ExecuteRejectingPasswords(
+	root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer,
+) int {
+	if err := rejectPasswords(args); err != nil {
+		fmt.Fprintf(stderr, "%s: %v\n", root.Name(), err)
+		return ExitUsage
+	}
+	return Execute(root, args, stdin, stdout, stderr)
 }

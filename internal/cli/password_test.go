@@ -11,11 +11,11 @@ func TestRejectPasswords(t *testing.T) {
 		"postgres://app:hush@db/shop", "--servers=postgres://app:hu/sh@db", "app:hush@tcp(db)/",
 		"app:hush@db:3306/", "host=db password=hush", "postgres://db/shop?password=hush",
 	} {
-		err := RejectPasswords([]string{"finish", address})
+		err := rejectPasswords([]string{"finish", address})
 		require.Error(t, err, address)
 		require.NotContains(t, err.Error(), "hu")
 	}
-	require.NoError(t, RejectPasswords([]string{
+	require.NoError(t, rejectPasswords([]string{
 		"--servers=10.0.0.1:7501,[::1]:7501", `C:\certs\me@example.com.pem`, "C:/me@home/ca.pem",
 		"/var/lib/paxoscommit@1", "passwords.txt", "'px1_shop_1000100100000007_3_1'",
 	}))

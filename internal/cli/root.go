@@ -61,8 +61,22 @@ func NewRoot(name, short, example string, groups ...Group) *cobra.Command {
 		GroupID: aboutGroup, RunE: printVersion,
 	})
 	root.SetHelpCommand(newHelpCommand(root))
-	parseStrictly(root)
+	parseStrictly(root.Commands()...)
 	return root
+}
+
+// Standalone makes a subcommand the root command of a program of its own, with the same flags,
+// errors and help.
+func Standalone(cmd *cobra.Command) *cobra.Command {
+	cmd.SilenceUsage, cmd.SilenceErrors = true, true
+	cmd.Example = strings.ReplaceAll(cmd.Example, "paxoscommit ", "")
+	cmd.CompletionOptions.DisableDefaultCmd = true
+	cmd.Flags().SortFlags = false
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
+		return flagError(unknownFlag(cmd, err))
+	})
+	parseStrictly(cmd)
+	return cmd
 }
 
 func printVersion(cmd *cobra.Command, _ []string) error {
@@ -138,7 +152,7 @@ func Execute(root *cobra.Command, args []string, stdin io.Reader, stdout, stderr
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.InitDefaultCompletionCmd()
-	if shells, _, err := root.Find([]string{"completion"}); err == nil {
+	if shells, _, err := root.Find([]string{"completion"}); err == nil && shells != root {
 		shells.Args = root.Args // cobra would answer an unknown shell with its help
 		shells.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	}

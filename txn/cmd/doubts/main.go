@@ -10,8 +10,6 @@ import (
 )
 
 func main() {
-	ctx, stop := cli.SignalContext()
-	code := doubtscmd.Run(ctx, "doubts", os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
-	stop()
-	os.Exit(code)
+	root := cli.Standalone(doubtscmd.New())
+	os.Exit(cli.ExecuteRejectingPasswords(root, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

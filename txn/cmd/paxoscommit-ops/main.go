@@ -27,12 +27,7 @@ func main() {
 }
 
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	root := newRootCommand()
-	if err := cli.RejectPasswords(args); err != nil {
-		fmt.Fprintf(stderr, "%s: %v\n", root.Name(), err)
-		return cli.ExitUsage
-	}
-	return cli.Execute(root, args, stdin, stdout, stderr)
+	return cli.ExecuteRejectingPasswords(newRootCommand(), args, stdin, stdout, stderr)
 }
 
 func newRootCommand() *cobra.Command {
@@ -40,27 +35,9 @@ func newRootCommand() *cobra.Command {
 		"Operate distributed transactions over PostgreSQL, MySQL and MariaDB", examples,
 		cli.Group{
 			Title:    "Databases, in both commit modes:",
-			Commands: []*cobra.Command{checkcmd.New(), newDoubtsCommand(), newSchemaCommand()},
+			Commands: []*cobra.Command{checkcmd.New(), doubtscmd.New(), newSchemaCommand()},
 		},
 		cli.Group{Title: "Servers, in Paxos Commit mode:", Commands: servercmd.Commands()})
-}
-
-// newDoubtsCommand passes its arguments to package doubtscmd, which has its own flags and help.
-func newDoubtsCommand() *cobra.Command {
-	run := func(cmd *cobra.Command, args []string) error {
-		ctx, stop := cli.SignalContext()
-		defer stop()
-		return cli.Exit(doubtscmd.Run(ctx, cmd.CommandPath(), args,
-			cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()), nil)
-	}
-	cmd := &cobra.Command{
-		Use:                "doubts",
-		Short:              "List and resolve in-doubt transactions, or retire a lost database",
-		DisableFlagParsing: true,
-		RunE:               run,
-	}
-	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) { _ = run(cmd, []string{"--help"}) })
-	return cmd
 }
 
 const schemaHelp = `Prints the DDL of the schema paxoscommit, and the grants that services need.

@@ -1,7 +1,6 @@
 package doubtscmd
 
 import (
-	"bufio"
 	"context"
 	"database/sql"
 	"fmt"
@@ -131,9 +130,7 @@ func TestSurvivingQuorumResolvesEverythingBeforeNewCluster(t *testing.T) {
 	args := strings.Fields(line)
 	require.EventuallyWithT(t, func(attempt *assert.CollectT) { // the procedure repeats it too
 		var out strings.Builder
-		c := command{name: "doubts", in: bufio.NewReader(strings.NewReader("")), out: &out, err: &out}
-		c.config.Grace = 100 * time.Millisecond
-		assert.Equal(attempt, exitDone, c.run(t.Context(), args))
+		assert.Equal(attempt, exitDone, impatient().execute(t.Context(), "", &out, args))
 		assert.Contains(attempt, out.String(), "nothing is in doubt")
 	}, 2*time.Minute, 100*time.Millisecond)
 	require.Equal(t, "0", value(t, pools[0], "select count(*) from pg_prepared_xacts"))
