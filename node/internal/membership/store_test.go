@@ -360,3 +360,10 @@ func TestStoreIDThatOlderVersionAdmittedAgainStaysValid(t *testing.T) {
 	require.NoError(t, s.CheckStoreID(2, "TWO"))
 	require.Equal(t, []string{"NEW"}, s.Replaced())
 }
+
+// M1: otherwise it would get the list of ID ranges in the name of that server.
+func TestPeerWithoutStoreIDIsRejected(t *testing.T) {
+	s, _ := newStore(t)
+	require.NoError(t, s.CheckStoreID(2, "TWO"))
+	require.ErrorIs(t, s.CheckStoreID(2, ""), ErrUnknownStore)
+}
