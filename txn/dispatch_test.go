@@ -79,8 +79,8 @@ func (b *slowBranch) Prepare(context.Context) error {
 	return nil
 }
 
-// TestConnectionIsKeptDuringPrepare: servers of older versions forget an aborted transaction at
-// once. A connection must not return to its pool in the middle of a statement.
+// TestConnectionIsKeptDuringPrepare: a server can report an aborted transaction as forgotten at
+// any time. A connection must not return to its pool in the middle of a statement.
 func TestConnectionIsKeptDuringPrepare(t *testing.T) {
 	t.Parallel()
 	a, b := &quick{n: 1}, &slow{quick: &quick{n: 2}, prepares: make(chan bool)}

@@ -28,7 +28,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var olderProgram = flag.String("older", "", "the paxoscommit-ops of an earlier version")
+var olderProgram = flag.String("older", "", "the paxoscommit-ops of another version")
 
 // childProcess is a program that runs until the test ends.
 type childProcess struct {
@@ -160,7 +160,7 @@ func (c *processCluster) awaitReady() {
 
 func bothVersions(t *testing.T) (older, current string) {
 	if *olderProgram == "" {
-		t.Skip("needs -older: see docs/operations/upgrade.md")
+		t.Skip("needs -older: .ci/run upgrade passes it")
 	}
 	return *olderProgram, buildOps(t)
 }

@@ -40,7 +40,7 @@ func TestDatabaseBindingSurvivesRestart(t *testing.T) {
 	require.ErrorIs(t, err, link.ErrRefused)
 	require.ErrorContains(t, err, "number 1 belongs to another database: old with ID 3f, "+
 		"not new with ID a5")
-	require.NoError(t, greet("new", ""), "a client of an older version")
+	require.NoError(t, greet("new", ""), "a client that does not know the ID")
 	command := regexp.MustCompile(`set bits = '(.*)'`).FindStringSubmatch(err.Error())
 	require.NotNil(t, command)
 	require.NoError(t, greet("new", command[1]))

@@ -68,8 +68,7 @@ func TestServerRegistersNoRangesBeforeItVotes(t *testing.T) {
 	require.ErrorContains(t, exchange(t, &d, h), errNotReady.Error())
 }
 
-// Older versions claim an address only while they replace a server. Their later requests must be
-// verified against the address on record.
+// A request that claims no address must be verified against the address on record.
 func TestPeerIsVerifiedAgainstAnnouncedAddress(t *testing.T) {
 	t.Parallel()
 	a := newAuthority(t)
