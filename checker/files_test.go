@@ -30,5 +30,9 @@ func TestEachPropertyIsCheckedInItsOwnFile(t *testing.T) {
 			}
 		}
 	}
-	require.Len(t, checked, int(NonBlocking-Agreement))
+	for p := Agreement; int(p) < NumProperties; p++ {
+		if p != NonBlocking && p != Contract && p != Invariant { // the harness reports these
+			require.True(t, checked[p.String()], "check %v in %s.go", p, strings.ToLower(p.String()))
+		}
+	}
 }
