@@ -1,6 +1,7 @@
 package fuzz
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -43,6 +44,22 @@ func (o *Options) confirmationOfTarget() confirmation {
 		return byPackage()
 	}
 	return confirmation{"This test replays the run, and then calls Check to confirm a fix.", o}
+}
+
+// confirmationOfInference replaces c for a test that ends at an inferred violation. That run passes
+// once the protocol declares OwnConventions, so only a search keeps the test red until the bug is
+// fixed (mutant inferred-test-lacks-search).
+//
+// The search omits permanent crashes, which the commands inject by default. They would fail a fixed
+// protocol that blocks by design, and a wrong outcome needs only a slow process.
+func (o *Options) confirmationOfInference(c confirmation) confirmation {
+	search := *o
+	search.Faults = cmp.Or(o.Faults&^Deaths, NoFaults)
+	search.MayDie = 0
+	if own := search.confirmationOfTarget(); own.options != nil {
+		return own
+	}
+	return c
 }
 
 // hasCall reports whether a test in the working directory, where go test runs, has this call of
