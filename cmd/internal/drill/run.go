@@ -100,28 +100,62 @@ func (r *runner) taken(a harness.Action) {
 	}
 }
 
-// Happen injects the failure into w, skipping actions that are not enabled, because roles may share
-// a node. In-flight messages of a crashed process are lost. Each action is passed to taken, unless
-// that is nil.
+// Happen injects the failure into w, and passes each action to taken.
 func (f Failure) Happen(w *harness.World, taken func(harness.Action)) {
+	var all []harness.Action
+	node := w.Config().Layout.NodeOf
+	for _, role := range f.Cut {
+		all = append(all, harness.Action{Type: harness.Cut, Node: node(role)})
+	}
+	for _, role := range f.Die {
+		all = append(all, harness.Action{Type: harness.Die, Node: node(role)})
+	}
+	Take(w, taken, all...)
+}
+
+// Take applies those actions that are enabled, and reports whether there was one. Afterward the
+// nodes that have crashed permanently lose their messages in flight, as far as the timing model
+// allows. Each action is passed to taken, unless that is nil.
+//
+// The drills, the what-if analysis and the debugger's buttons all inject their failures with Take.
+func Take(w *harness.World, taken func(harness.Action), actions ...harness.Action) (took bool) {
 	try := func(a harness.Action) {
-		if w.Apply(a) == nil && taken != nil {
+		if w.Apply(a) != nil {
+			return
+		}
+		took = true
+		if taken != nil {
 			taken(a)
 		}
 	}
-	node := w.Config().Layout.NodeOf
-	for _, role := range f.Cut {
-		try(harness.Action{Type: harness.Cut, Node: node(role)})
+	for _, a := range actions {
+		try(a)
 	}
-	for _, role := range f.Die {
-		try(harness.Action{Type: harness.Die, Node: node(role)})
-	}
-	for _, role := range f.Die {
+	for _, a := range actions {
+		if a.Type != harness.Die || !took {
+			continue
+		}
 		for _, m := range slices.Clone(w.InFlight()) {
 			m.Members = 0
-			if node(m.From) == node(role) {
+			if w.Config().Layout.NodeOf(m.From) == a.Node {
 				try(harness.Action{Type: harness.Drop, Msg: m})
 			}
+		}
+	}
+	return took
+}
+
+// Continue is the continuation of both the what-if analysis and the debugger. It schedules fairly
+// while a live process can still decide. Crashes and partitions persist. If none of the actions
+// before w is a begin, the clients run their transactions, one at a time.
+func Continue(w *harness.World, before []harness.Action, taken func(harness.Action)) {
+	w.ContinueToLastDecision(taken)
+	if slices.ContainsFunc(before, func(a harness.Action) bool { return a.Type == harness.Begin }) {
+		return
+	}
+	for range w.Config().Txns {
+		if begin, ok := w.Choose(harness.Begin, 0); ok && Take(w, taken, begin) {
+			w.ContinueToLastDecision(taken)
 		}
 	}
 }
