@@ -1,6 +1,7 @@
 package show
 
 import (
+	"fmt"
 	"slices"
 
 	"paxoscommit/cmd/internal/drill"
@@ -8,29 +9,43 @@ import (
 	"paxoscommit/harness"
 )
 
-// Failure is a fault for the what-if analysis.
-type Failure uint8
+// Failure is a fault for the what-if analysis. The zero value means none.
+type Failure harness.ActionType
 
-// The failures. The zero value means none.
+// The failures, as drill.Take injects them.
 const (
-	Dies   Failure = iota + 1 // permanent crash; its messages in flight are lost
-	CutOff                    // permanent partition from all other nodes
+	Dies   = Failure(harness.Die) // permanent crash; its messages in flight are lost
+	CutOff = Failure(harness.Cut) // the node moves to the far side of a permanent partition
 )
 
-// String returns the failure as a verb phrase, such as "crashes".
-func (f Failure) String() string {
-	return [...]string{"keeps running", "crashes", "is partitioned"}[f]
+// String returns the words on the failure's button, such as "is partitioned".
+func (f Failure) String() string { return harness.ActionType(f).Kind().Says }
+
+// Of returns the failure of a node.
+func (f Failure) Of(n core.NodeID) harness.Action {
+	return harness.Action{Type: harness.ActionType(f), Node: n}
+}
+
+// Shading says which runs the shading of a picture stands for.
+func (f Failure) Shading() string {
+	loses := ""
+	if f == Dies {
+		loses = " and loses its messages in flight"
+	}
+	return fmt.Sprintf("Each shaded place is one run: the process %v after that step%s, and the run "+
+		"continues fairly. Other orders of events were not tried.", f, loses)
 }
 
 // Failures returns the failures by their command-line names. The empty name means none.
 func Failures() map[string]Failure { return map[string]Failure{"": 0, "die": Dies, "cut": CutOff} }
 
-// Danger is the worst consequence of a failure.
+// Danger is the verdict of the run that continues after a failure. It includes harm that the run
+// would also have without the failure (mutant what-if-ignores-inevitable-harm).
 type Danger uint8
 
 // The dangers.
 const (
-	NoDanger Danger = iota // all survivors reach the same outcome
+	NoDanger Danger = iota // no violation, and no live resource manager is in doubt
 	Stranded               // only the partitioned process blocks
 	Doubt                  // a live resource manager blocks in doubt, with its locks held
 	Split                  // atomicity or another property is violated
@@ -39,9 +54,8 @@ const (
 // String returns the danger's CSS class.
 func (d Danger) String() string { return [...]string{"nothing", "alone", "doubt", "split"}[d] }
 
-// WhatIf computes the consequence of each node's failure after each row in [from, to). It injects
-// the failure, and continues the real protocol under fair scheduling. Later drawings show the
-// result, unless f is zero.
+// WhatIf tries each node's failure after each row in [from, to), followed by drill.Continue. Later
+// drawings show the result, unless f is zero.
 func (p *Picture) WhatIf(f Failure, from, to int) {
 	if f != p.failure {
 		p.failure, p.found = f, make([][]Danger, len(p.Rows))
@@ -70,6 +84,17 @@ func (p *Picture) DangerAt(row int, n core.NodeID) Danger {
 	return p.found[row][n]
 }
 
+// Tried returns the number of rows after which WhatIf has tried a failure. None can follow a
+// violation, or happen in the liveness phase.
+func (p *Picture) Tried() (rows int) {
+	for _, row := range p.found {
+		if row != nil {
+			rows++
+		}
+	}
+	return rows
+}
+
 // Worst returns the worst result of WhatIf.
 func (p *Picture) Worst() Danger {
 	worst := NoDanger
@@ -79,7 +104,8 @@ func (p *Picture) Worst() Danger {
 	return worst
 }
 
-// drawDangers shades the lane of each process where its failure would do harm.
+// drawDangers shades the lane of each process where its failure would do harm. A shade covers whole
+// rows, and names its node and rows for the page, which opens the run behind it.
 func (d *Drawing) drawDangers() {
 	half := min(float64(d.size.Lane)*0.36, 15)
 	for i := range d.Lanes {
@@ -92,70 +118,75 @@ func (d *Drawing) drawDangers() {
 			for to = from; to < len(d.Rows) && d.DangerAt(to, l.Node) == danger; {
 				to++
 			}
-			top := d.y(from)
-			bottom := max(d.y(to), top+4) // a sketch leaves out steps
-			if danger != NoDanger {
-				d.add(ground, top, bottom, `<rect class="%v" x="%.1f" y="%.1f" width="%.1f" height="%.1f" `+
-					`rx="5"/>`, danger, d.xs[i]-half, top, 2*half, bottom-top)
+			if danger == NoDanger {
+				continue
 			}
+			top, data := d.y(from), ""
+			height := max(d.y(to)-top, 4) // a sketch leaves out steps
+			if !d.size.Sketch {
+				top -= float64(d.size.Row) / 2
+				data = fmt.Sprintf(` data-node="%d" data-from="%d" data-to="%d"`, l.Node, from, to)
+			}
+			d.add(ground, top, top+height, `<rect class="%v"%s x="%.1f" y="%.1f" width="%.1f" `+
+				`height="%.1f" rx="5"/>`, danger, data, d.xs[i]-half, top, 2*half, height)
 		}
 	}
 }
 
-// dangers fails each node in a copy of the simulation. It returns the harm that would not occur
-// without the failure.
-func (p *Picture) dangers(row int, now, future *harness.World) []Danger {
-	future.CopyFrom(now)
-	future.Continue(nil)
-	anyway := assess(future)
-	l := &now.Config().Layout
-	list := make([]Danger, l.Nodes+1)
-	for _, r := range l.AppendRoles(nil) {
-		n := l.NodeOf(r)
-		if list[n] != NoDanger || !now.Up(n) || p.failure == CutOff && p.isCutOff(n, row) {
+// dangers fails each node in a copy of the simulation, and returns the verdicts by node. It returns
+// nil if no node can fail.
+func (p *Picture) dangers(row int, now, future *harness.World) (list []Danger) {
+	nodes := now.Config().Layout.Nodes
+	for n := core.NodeID(1); int(n) <= nodes; n++ {
+		if !now.Up(n) || (p.failure == CutOff && p.IsCutOff(n, row)) {
 			continue
 		}
 		future.CopyFrom(now)
-		if p.failure == Dies {
-			drill.Failure{Die: []core.Role{r}}.Happen(future, nil)
-		} else {
-			drill.Failure{Cut: []core.Role{r}}.Happen(future, nil)
+		if !drill.Take(future, nil, p.failure.Of(n)) {
+			continue
 		}
-		future.Continue(nil)
-		for i, danger := range assess(future) {
-			if danger <= anyway[i] {
-				continue
-			}
-			rm := core.Role{Kind: core.RM, ID: uint8(i%l.RMs + 1)}
-			if danger == Doubt && p.failure == CutOff && l.NodeOf(rm) == n {
-				danger = Stranded
-			}
-			list[n] = max(list[n], danger)
+		drill.Continue(future, p.Before(row+1), nil)
+		if list == nil {
+			list = make([]Danger, nodes+1)
 		}
+		list[n] = p.assess(future, n)
 	}
 	return list
 }
 
-// isCutOff reports whether a node is already partitioned after a row.
-func (p *Picture) isCutOff(n core.NodeID, row int) bool {
+// IsCutOff reports whether a node is on the far side of a partition after a row.
+func (p *Picture) IsCutOff(n core.NodeID, row int) bool {
 	return slices.ContainsFunc(p.CutOff, func(r Region) bool {
 		return r.Node == n && r.From <= row && row < r.To
 	})
 }
 
-// assess returns the danger for each resource manager in each transaction.
-func assess(w *harness.World) (all []Danger) {
-	for tx := range w.Config().Txns {
-		for rm := range w.Config().Layout.RMs {
-			danger := NoDanger
-			switch {
-			case w.Violation() != nil:
-				danger = Split
-			case drill.StateOf(w, tx, uint8(rm+1)) == drill.Blocked:
-				danger = Doubt
+// assess returns the verdict of a run in which a node has failed.
+func (p *Picture) assess(w *harness.World, failed core.NodeID) (worst Danger) {
+	if w.Violation() != nil {
+		return Split
+	}
+	for _, rm := range p.blocked(w) {
+		if l := &w.Config().Layout; l.Replicas > 0 || l.NodeOf(rm) != failed {
+			return Doubt
+		}
+		worst = Stranded
+	}
+	return worst
+}
+
+// blocked returns the live resource managers that are in doubt about a transaction of the picture.
+// The replicas of a resource manager count as one.
+func (p *Picture) blocked(w *harness.World) (list []core.Role) {
+	c := w.Config()
+	for id := uint8(1); int(id) <= c.Layout.RMs; id++ {
+		for i := range c.Txns {
+			isShown := p.only == (core.TxID{}) || p.only == c.Txns[i].ID
+			if isShown && drill.StateOf(w, i, id) == drill.Blocked {
+				list = append(list, core.Role{Kind: core.RM, ID: id})
+				break
 			}
-			all = append(all, danger)
 		}
 	}
-	return all
+	return list
 }

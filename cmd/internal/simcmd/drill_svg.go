@@ -31,8 +31,8 @@ func (f *drillFlags) writeSVG(notes io.Writer, file string, names []string) erro
 			run := show.New(r.Schedule, core.TxID{})
 			run.WhatIf(failure, 0, len(run.Rows))
 			panels = append(panels, show.Panel{
-				Title: []string{name, ""}[i], About: "if it " + failure.String(),
-				Run: run,
+				Title: []string{name, ""}[i], Run: run,
+				About: []string{"if it crashes", "if it is partitioned"}[i], // a panel is narrow
 			})
 		}
 	}
