@@ -17,6 +17,7 @@ type moment struct {
 	Roles  []role   `json:"roles"`
 	Count  int      `json:"count"` // of the enabled actions
 	Groups []group  `json:"groups"`
+	Over   bool     `json:"over"` // a violation has ended the run, so no action can follow
 }
 
 // role is the state of a role.
@@ -24,6 +25,7 @@ type role struct {
 	Name    string `json:"name"`
 	Up      bool   `json:"up"`
 	Changed bool   `json:"changed"`
+	Acts    bool   `json:"acts"` // the last action has happened to it
 	Facts   []fact `json:"facts"`
 }
 
@@ -48,7 +50,8 @@ type choice struct {
 	Action string `json:"action"`
 	Says   string `json:"says"`
 	Fault  bool   `json:"fault"`
-	Next   bool   `json:"next"` // the recorded run takes this action next
+	Next   bool   `json:"next"`   // the recorded run takes this action next
+	Caveat string `json:"caveat"` // if the run has no fault of this kind
 }
 
 func (r *run) moment(at int) (*moment, error) {
@@ -58,26 +61,37 @@ func (r *run) moment(at int) (*moment, error) {
 	}
 	m := &moment{Title: "Nothing has happened yet."}
 	if at > 0 {
-		does := strings.Split(r.brief(p.Rows[at-1].Does), "\n")
-		m.Title = r.name(&p.Rows[at-1].Action)
-		for _, line := range does[1:] {
-			m.Does = append(m.Does, strings.Join(strings.Fields(line), " "))
+		last := &p.Rows[at-1]
+		m.Title = r.name(&last.Action)
+		for _, line := range strings.Split(last.Does, "\n")[1:] {
+			verb, rest, _ := strings.Cut(strings.TrimLeft(line, " "), " ") // the trace pads the verb
+			m.Does = append(m.Does, r.brief(verb+" "+strings.TrimLeft(rest, " ")))
 		}
 		for _, k := range p.Knows(at - 1) {
-			m.Roles = append(m.Roles, r.role(&k))
+			known := r.role(&k)
+			known.Acts = actsAt(&last.Action, &p.Lanes[k.Lane])
+			m.Roles = append(m.Roles, known)
 		}
 	}
-	next := ""
-	if at < len(p.Rows) {
-		next = p.Rows[at].Action.String()
+	if m.Over = r.isOver(at); m.Over {
+		return m, nil
 	}
-	m.Groups = r.groups(p.World(at).Enabled(nil), next)
+	m.Groups = r.groups(at)
 	for _, g := range m.Groups {
 		for _, i := range g.Items {
 			m.Count += len(i.Choices)
 		}
 	}
 	return m, nil
+}
+
+// isOver reports whether a violation has ended the run before a position.
+func (r *run) isOver(at int) bool { return 0 <= r.picture.Broken && r.picture.Broken < at }
+
+// actsAt reports whether an action happens to the process of a lane.
+func actsAt(a *harness.Action, l *show.Lane) bool {
+	return a.Node == l.Node || a.Timer.Role == l.Role ||
+		(a.Type == harness.Deliver && a.Msg.To == l.Role)
 }
 
 func (r *run) role(k *show.Knowledge) role {
@@ -108,8 +122,10 @@ func (r *run) hides(tx core.TxID) bool {
 	return r.only != "" && tx != (core.TxID{}) && tx.String() != r.only
 }
 
-// groups arranges the enabled actions by message, process or node.
-func (r *run) groups(enabled []harness.Action, next string) []group {
+// groups arranges the actions that are enabled at a position by message, process or node.
+func (r *run) groups(at int) []group {
+	p := r.picture
+	enabled, faults := p.World(at).Enabled(nil), faultsOf(p.Schedule)
 	all := []group{{Name: "Messages"}, {Name: "Clients and timers"}, {Name: "Nodes"}}
 	for i := range enabled {
 		a := &enabled[i]
@@ -135,11 +151,18 @@ func (r *run) groups(enabled []harness.Action, next string) []group {
 			k = len(g.Items)
 			g.Items = append(g.Items, item{Name: name})
 		}
-		text := a.String()
-		g.Items[k].Choices = append(g.Items[k].Choices, choice{
-			Action: text, Says: a.Type.Kind().Says, Fault: a.Type.IsFault() && a.Type != harness.Fire,
-			Next: text == next,
-		})
+		c := choice{
+			Action: a.String(), Says: a.Type.Kind().Says,
+			Fault: a.Type.IsFault() && a.Type != harness.Fire,
+			Next:  at < len(p.Rows) && p.Rows[at].Action.String() == a.String(),
+		}
+		switch {
+		case a.Type == harness.Cut && p.IsCutOff(a.Node, at-1):
+			c.Says = "rejoins"
+		case faults&faultOf(a.Type) == 0:
+			c.Caveat = caveat(a.Type.Kind().Budget)
+		}
+		g.Items[k].Choices = append(g.Items[k].Choices, c)
 	}
 	return slices.DeleteFunc(all, func(g group) bool { return len(g.Items) == 0 })
 }
@@ -153,65 +176,4 @@ func (r *run) on(n core.NodeID) string {
 		}
 	}
 	return r.picture.Names.Apply(strings.Join(names, " "))
-}
-
-// The continuations of an edited run.
-const (
-	asRecorded = "recorded" // the remaining recorded actions that are still enabled
-	fairly     = "fair"     // fair scheduling; crashes and partitions persist
-	healed     = "healed"   // the liveness phase: faults heal, and no more occur
-)
-
-// change returns the schedule in which a different action follows the given row.
-func (r *run) change(q *request) (string, error) {
-	p := r.picture
-	if q.At < 0 || q.At > len(p.Rows) {
-		return "", fmt.Errorf("invalid position %d: the run has %d rows", q.At, len(p.Rows))
-	}
-	w, s := p.World(q.At), &harness.Schedule{Config: p.Schedule.Config}
-	take := func(a harness.Action) { s.Actions = append(s.Actions, harness.Line{Action: a}) }
-	for _, a := range p.Before(q.At) {
-		take(a)
-	}
-	if q.Action != "" {
-		enabled := w.Enabled(nil)
-		i := slices.IndexFunc(enabled, func(a harness.Action) bool { return a.String() == q.Action })
-		if i < 0 {
-			return "", fmt.Errorf("%s: %w", q.Action, harness.ErrNotEnabled)
-		}
-		if err := w.Apply(enabled[i]); err != nil {
-			return "", err
-		}
-		take(enabled[i])
-	}
-	switch q.Then {
-	case asRecorded:
-		for _, a := range p.Before(len(p.Rows))[len(p.Before(q.At)):] {
-			if w.Violation() == nil && w.Apply(a) == nil {
-				take(a)
-			}
-			if a.Type == harness.Settle {
-				break // the liveness phase is not part of a schedule
-			}
-		}
-	case fairly:
-		w.Continue(take)
-	case healed:
-		if w.Apply(harness.Action{Type: harness.Settle}) == nil {
-			take(harness.Action{Type: harness.Settle})
-		}
-	}
-	s.Config.LoseMajority = s.Config.LoseMajority || losesMajority(s)
-	return s.String(), nil
-}
-
-// losesMajority reports whether so many nodes crash permanently that replay needs LoseMajority.
-func losesMajority(s *harness.Schedule) bool {
-	var gone core.NodeSet
-	for _, l := range s.Actions {
-		if l.Action.Type == harness.Die {
-			gone.Add(l.Action.Node)
-		}
-	}
-	return !s.Config.CanLose(&gone)
 }

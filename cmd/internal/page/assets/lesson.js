@@ -53,7 +53,12 @@ const teaching = on => {
 const teach = async name => {
   const had = document.activeElement !== document.body;
   teaching(true);
-  told ??= JSON.parse(await unpack($('told').textContent));
+  if (!told) {
+    const stories = JSON.parse(await unpack($('told').textContent));
+    for (const s of stories.flat()) s.packed = await pack(s.run);
+    told = stories;
+    if ($('lesson').hidden) return; // the reader has left meanwhile
+  }
   const side = failures.indexOf(name);
   held = false;
   $('learn').href = name ? '#lesson=' + name : '#lesson'; // the way back from the debugger
@@ -76,6 +81,14 @@ const learn = e => { // a key
   if (choice) choice.click(); else if (by && screen.go) step(by); else return;
   e.preventDefault();
 };
+
+// A button replaces the screen, so the second half of a double click, or a key that stays down, would press a button
+// that the reader has not seen. Only the buttons that step may repeat.
+for (const type of ['click', 'keydown']) document.getElementById('lesson').addEventListener(type, e => {
+  if (!(e.detail > 1 || (e.repeat && e.key === 'Enter')) || e.target.ariaLabel?.startsWith('Step')) return;
+  e.preventDefault();
+  e.stopPropagation();
+}, { capture: true });
 
 // refill replaces an element's children. Keyboard focus stays on the same button, or moves to
 // the primary one.
@@ -151,10 +164,12 @@ function question(i) {
 // compare plays the same failure in three protocols, side by side.
 function compare(k) {
   const all = told[k + 1].map(s => ({ s, ...stage(s), now: make('div', { className: 'now' }), more: link('Every message', '') }));
-  for (const { s, more } of all) pack(s.run).then(run => { more.href = `#run=${run}&names&at=${s.beats[s.fails].at}`; });
   const last = Math.max(...all.map(({ s }) => s.beats.length - s.fails)), todo = make('div', { className: 'todo' }), me = { at: -1 };
   place('compare', failures[k], make('h1', {}, ['One failure, three protocols', 'No crash, but a network partition', 'And now both at once'][k]),
     make('div', { className: 'three' }, ...all.map(c => make('section', {}, make('h2', {}, c.s.protocol), c.picture, c.now))), todo);
+  const worst = all.find(c => c.s.end === 'split') ?? all[0]; // Debugger opens the protocol that fares worst
+  for (const { s, more } of all) more.href = `#run=${s.packed}&names&at=${s.beats[s.fails].at}`;
+  pick('.debug').href = worst.more.href;
   me.go = to => {
     clearTimeout(ticking);
     to = Math.max(-1, Math.min(to, last));
@@ -200,6 +215,7 @@ function majority() {
   };
   const boxes = [0, 1, 2, 3, 4].map(i => make('button', { ariaLabel: `Ask acceptor ${i + 1}`, onclick: () => ask(i) }, '?'));
   place('question majority', 'majority', words, make('div', {}, make('div', { className: 'five' }, ...boxes), make('p', {}, 'five acceptors')));
+  pick('.debug').href = '#drill=4'; // the one with five acceptors
   say('Why is a majority enough?', 'The coordinator has crashed. Three of five acceptors have stored a vote. You are the backup, and you do not know which three.',
     'Ask three. Can you find three that know nothing?');
   return {};

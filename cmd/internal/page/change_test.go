@@ -1,0 +1,216 @@
+package page
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"paxoscommit/checker"
+	"paxoscommit/cmd/internal/show"
+	"paxoscommit/core"
+	"paxoscommit/fuzz"
+	"paxoscommit/harness"
+	"paxoscommit/internal/slowtest"
+)
+
+func drills(t *testing.T, p *Page) []lesson {
+	t.Helper()
+	return query[beginning](t, p, "start", request{}, "").Drills
+}
+
+func parsed(t *testing.T, p *Page, text string) *harness.Schedule {
+	t.Helper()
+	s, err := p.parse(text)
+	require.NoError(t, err)
+	return s
+}
+
+// place is a row and a node.
+type place [2]int
+
+var shade = regexp.MustCompile(
+	`<rect class="(\w+)" data-node="(\d+)" data-from="(\d+)" data-to="(\d+)"`)
+
+// shadesOf returns the color of each shaded place in a picture.
+func shadesOf(svg string) map[place]string {
+	colors := map[place]string{}
+	for _, found := range shade.FindAllStringSubmatch(svg, -1) {
+		number := func(i int) int {
+			n, _ := strconv.Atoi(found[i])
+			return n
+		}
+		for row := number(3); row < number(4); row++ {
+			colors[place{row, number(2)}] = found[1]
+		}
+	}
+	return colors
+}
+
+// colorOf replays the run in which a node has failed, and returns the color of its verdict. Unless
+// it has replicas, its lanes show who is in doubt. They share no code with the what-if analysis.
+func colorOf(t *testing.T, s *harness.Schedule, failed core.NodeID) (color string) {
+	t.Helper()
+	verdict := harness.Replay(s).Verdict()
+	require.NotEqual(t, checker.Unknown, verdict, "%v", s)
+	if verdict == checker.Violated {
+		return "split"
+	}
+	for _, rm := range show.New(s, core.TxID{}).InDoubt() {
+		if l := &s.Config.Layout; l.Replicas > 0 || l.NodeOf(rm) != failed {
+			return "doubt"
+		}
+		color = "alone"
+	}
+	return color
+}
+
+// requireTrueShading compares each place of a run with a replay of the run that a click on it
+// opens. Its button and Continue must lead to the same run. It counts the colors.
+func requireTrueShading(t *testing.T, text, failure string, count map[string]int) {
+	t.Helper()
+	p := New(fuzz.Protocols(), "")
+	s, rows := parsed(t, p, text), query[summary](t, p, "open", request{}, text).Rows
+	all := request{WhatIf: failure, Until: rows, To: rows}
+	shades := shadesOf(query[tile](t, p, "rows", all, text).SVG)
+	for row := range rows {
+		m := query[moment](t, p, "moment", request{At: row + 1}, text)
+		for n := 1; n <= s.Config.Layout.Nodes; n++ {
+			f, node, want := show.Failures()[failure], core.NodeID(n), ""
+			action := f.Of(node).String()
+			isButton := func(c choice) bool { return c.Action == action && c.Says == f.String() }
+			if slices.ContainsFunc(buttons(&m), isButton) && p.last.picture.World(row+1).Up(node) {
+				click := request{At: row + 1, WhatIf: failure, Node: node, Then: fairly}
+				opened := orSame(query[edited](t, p, "change", click, text), text)
+				want = colorOf(t, parsed(t, p, opened), node)
+				count[want]++
+				if s.Config.Layout.Nodes <= 3 { // larger runs take the same path, and much longer
+					require.Equal(t, harness.Replay(parsed(t, p, opened)).Taken, byHand(t, text, row, action))
+				}
+			}
+			require.Equal(t, want, shades[place{row, n}], "%s after step %d of\n%s", action, row, text)
+		}
+	}
+}
+
+// byHand returns the steps of the run in which a button is pressed after a row, and then Continue.
+func byHand(t *testing.T, text string, row int, action string) []harness.Action {
+	t.Helper()
+	p := New(fuzz.Protocols(), "")
+	pressed := query[edited](t, p, "change", request{At: row + 1, Action: action}, text)
+	text = orSame(pressed, text)
+	text = orSame(query[edited](t, p, "change", request{At: pressed.At, Then: fairly}, text), text)
+	return harness.Replay(parsed(t, p, text)).Taken
+}
+
+func orSame(e edited, text string) string {
+	if e.Run == "" {
+		return text
+	}
+	return e.Run
+}
+
+func TestShadingAgreesWithReplay(t *testing.T) {
+	count := map[string]int{}
+	for _, d := range drills(t, New(fuzz.Protocols(), "")) {
+		requireTrueShading(t, d.Run, "die", count)
+		requireTrueShading(t, d.Run, "cut", count)
+	}
+	require.Len(t, count, 4, "some of each color: %v", count)
+}
+
+// Random runs have several transactions, shared nodes, replicas and nodes that are down.
+func TestShadingOfRandomRunsAgreesWithReplay(t *testing.T) {
+	slowtest.Mark(t, "it draws thousands of runs")
+	count := map[string]int{}
+	for _, name := range []string{"2pc", "3pc", "replicated-2pc", "paxos-commit"} {
+		o := fuzz.Options{
+			Protocol: core.Named(fuzz.Protocols(), name), Seed: 1, Faults: fuzz.AllFaults, Clients: 2,
+			Txns: 1,
+		}
+		for _, run := range []uint64{20, 23} {
+			s, err := o.Schedule(run)
+			require.NoError(t, err)
+			s.Actions = s.Actions[:min(len(s.Actions), 18)]
+			requireTrueShading(t, s.String(), "die", count)
+			requireTrueShading(t, s.String(), "cut", count)
+		}
+	}
+	require.Len(t, count, 4, "some of each color: %v", count)
+}
+
+// The coordinator crashes in a partition that splits three-phase commit anyway.
+func TestShadingIncludesHarmThatWouldHappenAnyway(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	text, q := partition(t, p), request{WhatIf: "die", Until: 38, To: 38}
+	tm := parsed(t, p, text).Config.Layout.NodeOf(core.Role{Kind: core.TM, ID: 1})
+	require.Equal(t, "split", shadesOf(query[tile](t, p, "rows", q, text).SVG)[place{14, int(tm)}])
+	require.Contains(t, query[summary](t, p, "open", q, text).Shading, "Each shaded place is one run")
+}
+
+func TestHarmlessSentenceSaysWhatWasTried(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	text := drills(t, p)[3].Run
+	says := func(until int) string {
+		return query[summary](t, p, "open", request{WhatIf: "die", Until: until}, text).Shading
+	}
+	require.Equal(t, "The analysis has reached step 5.", says(5))
+	require.Regexp(t, `^No run that was tried .* one of \d+ steps.* were not tried\.$`, says(100))
+	text = query[edited](t, p, "change", request{Then: healed}, text).Run
+	require.Contains(t, says(100), "Nothing was tried")
+}
+
+func TestContinueLetsPartitionedCoordinatorDecide(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	q := request{At: 12, Action: "cut n3", Then: fairly}
+	text := query[edited](t, p, "change", q, drills(t, p)[1].Run).Run
+	require.Contains(t, query[summary](t, p, "open", request{}, text).Says,
+		"tm1 learned that c1.1 is committed, but rm1 learned that it is aborted")
+}
+
+func TestContinueAtTheStartGivesRunWithoutFaults(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	o := fuzz.Options{Protocol: fuzz.Protocols()[0], Seed: 1, Clients: 2, Txns: 2}
+	several, err := o.Schedule(20)
+	require.NoError(t, err)
+	for _, d := range append(drills(t, p), lesson{Run: several.String()}) {
+		text := query[edited](t, p, "change", request{Then: fairly}, d.Run).Run
+		s, run := parsed(t, p, text), query[summary](t, p, "open", request{}, text)
+		require.Equal(t, "holds", run.Verdict)
+		require.Zero(t, faultsOf(s))
+		require.Equal(t, len(s.Config.Txns), strings.Count(text, "\nbegin "))
+		again := query[edited](t, p, "change", request{At: run.Rows, Then: fairly}, text)
+		require.Empty(t, again.Run, "nothing is left to do")
+	}
+}
+
+func TestActingProcessIsMarked(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	text := partition(t, p)
+	for at, want := range map[int]string{2: "rm1", 14: "rm1", 15: "rm2"} {
+		m := query[moment](t, p, "moment", request{At: at}, text)
+		acting := slices.DeleteFunc(m.Roles, func(r role) bool { return !r.Acts })
+		require.Len(t, acting, 1, m.Title)
+		require.Equal(t, want, acting[0].Name, m.Title)
+	}
+}
+
+func TestBodiesKeepTheirFields(t *testing.T) {
+	r := run{only: "c1.1", picture: &show.Picture{Schedule: &harness.Schedule{}}}
+	for text, want := range map[string]string{
+		`send tm1->rm1 Ask tx=c1.1 {attempt=1 tx=c1.1 note="a  b"}`: `send tm1->rm1 Ask ` +
+			`{attempt=1 tx=c1.1 note="a  b"}`,
+		"fire tm1 retry tx=c1.1":                       "fire tm1 retry",
+		"fire tm1 retry tx=c1.12":                      "",
+		"ldr1->ldr2 Append tx=c2.1 {term=1 tx=c1.1 x}": "",
+		"tm1 forgets last={attempt=1 tx=c1.1 x}":       "",
+	} {
+		if want == "" {
+			want = text
+		}
+		require.Equal(t, want, r.brief(text))
+	}
+}
