@@ -172,6 +172,9 @@ func (p *Picture) LanesOf(n core.NodeID) []int {
 
 // InDoubt returns the resource managers that hold locks at the end and do not know the outcome.
 func (p *Picture) InDoubt() []core.Role {
+	if p.Schedule.Config.Layout.Replicas > 0 { // a follower that lags holds no locks
+		return p.blocked(p.World(len(p.Rows)))
+	}
 	var list []core.Role
 	for i := range p.Lanes {
 		if r := p.Lanes[i].Role; r.Kind == core.RM && p.Ends[i].inDoubt() {
