@@ -88,6 +88,6 @@ func TestShadingOfSVGAgreesWithReplay(t *testing.T) {
 func TestWhatIfReportsProgress(t *testing.T) {
 	p := show.New(drillSchedule(t, &drill.Scenarios()[0]), core.TxID{})
 	var stderr strings.Builder
-	analyze(p, show.Dies, 0, 20, output.NewProgressAfter(&stderr, 0))
-	require.Contains(t, stderr.String(), "what-if: 0 of 20 steps\n")
+	analyze(p, show.Dies, 0, 15, output.NewProgressAfter(&stderr, 0))
+	require.Contains(t, stderr.String(), "what-if: 0 of 15 steps\n")
 }
