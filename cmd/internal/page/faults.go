@@ -70,6 +70,15 @@ func caveats(original, s *harness.Schedule) (list []string) {
 	return list
 }
 
+// caveats compares a run with the one that the page opens, if they have the same protocol.
+func (p *Page) caveats(s *harness.Schedule) []string {
+	first, err := p.parse(p.first)
+	if err != nil || first.Config.Protocol.Name() != s.Config.Protocol.Name() {
+		return nil
+	}
+	return caveats(first, s)
+}
+
 // asComment returns caveats as the first comment of a Go test.
 func asComment(caveats []string) string {
 	if len(caveats) == 0 {
