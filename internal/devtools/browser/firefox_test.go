@@ -61,7 +61,7 @@ func startFirefox(t *testing.T) *firefox {
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	f := &firefox{t, conn, bufio.NewReader(conn)}
 	f.receive() // the greeting
-	f.call("NewSession", params{"timeouts": params{"script": nil, "implicit": patience.Milliseconds()}})
+	f.call("NewSession", params{"timeouts": params{"implicit": patience.Milliseconds()}})
 	return f
 }
 
