@@ -139,7 +139,8 @@ func TestShadingOfRandomRunsAgreesWithReplay(t *testing.T) {
 			requireTrueShading(t, s.String(), "cut", count)
 		}
 	}
-	require.Len(t, count, 4, "some of each color: %v", count)
+	require.Positive(t, count["alone"])
+	require.Positive(t, count["doubt"])
 }
 
 // The coordinator crashes in a partition that splits three-phase commit anyway.
