@@ -22,6 +22,18 @@ func TestVersion1ScheduleIsRewrittenAsVersion2(t *testing.T) {
 	require.Equal(t, parse(t, good).String(), s.String())
 }
 
+// Older versions can read every schedule that has no query.
+func TestOnlyScheduleWithQueryHasFormat14(t *testing.T) {
+	text := strings.Replace(good, "schedule 2", "schedule 14", 1)
+	require.Equal(t, strings.Replace(good, "schedule 2", "schedule 13", 1), parse(t, text).String())
+	text = strings.Replace(text, "expect", "query 2\nquery 1,2\nexpect", 1)
+	require.Equal(t, text, parse(t, text).String())
+
+	text = strings.Replace(text, "query 2", "query 3", 1)
+	_, err := harness.ParseSchedule("file", strings.NewReader(text), protocols())
+	require.ErrorContains(t, err, "file:10: a query for rm {3}")
+}
+
 func TestVersion1FoundDefaultsToPrepared(t *testing.T) {
 	const line = "\n? deliver res1->rm1 found tx=c1.1"
 	long := strings.Replace(good, "\nbegin cl1", line+" val=prepared\nbegin cl1", 1)
