@@ -50,7 +50,8 @@ func (s *nodes) observeQuery() {
 
 // checkBranchName requires that the response to a database's report of a prepared branch names the
 // participants of that branch, and not those of a query. A real XID contains them, so the database
-// would resolve nothing. A simulated database ignores them.
+// would resolve nothing. A simulated database ignores them (mutant
+// rollback-names-queried-participants).
 func (s *nodes) checkBranchName(m *core.Message) {
 	report := &s.in.Msg
 	isReport := s.in.Type == core.InputMessage && report.From == m.To && report.Val == core.Prepared
@@ -61,15 +62,20 @@ func (s *nodes) checkBranchName(m *core.Message) {
 }
 
 // checkQueriesAnswered requires that a client which repeats one of Config.Queries gets an answer.
-// With the right participants, that must be the outcome for as long as it is retained.
+// With the right participants, that must be the outcome for as long as it is retained (mutant
+// lookup-ignores-client).
 func (p *livenessPhase) checkQueriesAnswered() {
 	// A server answers by itself if its leader abstains, or still awaits a dead participant.
 	if len(p.cfg.Queries) == 0 || len(p.abstentions) > 0 || !p.net.dead.Empty() {
 		return
 	}
 	for i := range p.cfg.Txns {
+		// The scheduler fires no timer of an unresolvable transaction.
+		if p.monitor.Outcome(i) == core.NoValue || p.isUnresolvable(p.cfg.Txns[i].ID) {
+			continue
+		}
 		for _, members := range p.cfg.Queries {
-			if p.monitor.Outcome(i) != core.NoValue && !p.isStopped() && p.copyToSpare() {
+			if !p.isStopped() && p.copyToSpare() {
 				p.repeatQuery(&p.cfg.Txns[i], members)
 			}
 		}

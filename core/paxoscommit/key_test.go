@@ -21,7 +21,7 @@ func TestKeyAndDescriptionCoverAllState(t *testing.T) {
 				return tells(&r)
 			}, &rmTx{}), "%s: of a client the number says all", account)
 		require.Empty(t, keytest.Silent(func(st *leaderTx) string {
-			r := leader{tracker: with, keeps: true}
+			r := leader{tracker: with, keeps: true, awaitAll: true}
 			*r.txs.Put(txID(1)) = *st
 			return tells(&r)
 		}, &leaderTx{phase: preparing, members: 1}, &leaderTx{phase: decided},

@@ -28,12 +28,19 @@ const (
 // Keep is the number of finished transactions that an acceptor retains. If Keep is 0, an acceptor
 // forgets each transaction as soon as it is finished, and a database must never lose committed
 // writes. See "Outcome retention" in the package comment.
+//
+// AwaitAll needs Keep. A leader that aborts a transaction without knowing its participants then
+// waits for every resource manager of the layout, so that the abort is retained until all have
+// applied it. The host must acknowledge it for each number that is not in use: see [Provisional].
+// The setting changes no record and no message format, so nodes may differ in it.
 type Protocol struct {
-	Faster bool
-	Keep   int
+	Faster   bool
+	Keep     int
+	AwaitAll bool
 }
 
-// Name returns paxos-commit or faster-paxos-commit, with the suffix -keepN if Keep is N > 0.
+// Name returns paxos-commit or faster-paxos-commit, with the suffix -keepN if Keep is N > 0, and
+// then -await for AwaitAll.
 func (p Protocol) Name() string {
 	name := "paxos-commit"
 	if p.Faster {
@@ -42,14 +49,17 @@ func (p Protocol) Name() string {
 	if p.Keep > 0 {
 		name += "-keep" + strconv.Itoa(p.Keep)
 	}
+	if p.AwaitsAll() {
+		name += "-await"
+	}
 	return name
 }
 
-// Variant returns the protocol whose Keep is the number in a name such as paxos-commit-keep3; see
-// core.Varied.
+// Variant returns the protocol with a name such as paxos-commit-keep3; see core.Varied.
 func (p Protocol) Variant(name string) core.Protocol {
 	p.Keep = 0
 	number, ok := strings.CutPrefix(name, p.Name()+"-keep")
+	number, p.AwaitAll = strings.CutSuffix(number, "-await")
 	keep, err := strconv.ParseUint(number, 10, 31)
 	p.Keep = int(keep)
 	if !ok || err != nil || p.Name() != name {
@@ -60,6 +70,10 @@ func (p Protocol) Variant(name string) core.Protocol {
 
 // Keeps returns Keep; see core.Keeper.
 func (p Protocol) Keeps() int { return p.Keep }
+
+// AwaitsAll reports whether AwaitAll is in effect. The simulator then requires that no transaction
+// is finished before every participant has received its outcome.
+func (p Protocol) AwaitsAll() bool { return p.AwaitAll && p.Keep > 0 }
 
 // Options returns the names of the bits of core.Layout.Options.
 func (p Protocol) Options() []string {
@@ -92,4 +106,6 @@ func (p Protocol) Validate(l *core.Layout) error {
 }
 
 // New returns a state machine. Call Reset before use.
-func (p Protocol) New() core.Machine { return core.NewProcess(&rules{p.Faster, p.Keep}) }
+func (p Protocol) New() core.Machine {
+	return core.NewProcess(&rules{p.Faster, p.Keep, p.AwaitsAll()})
+}

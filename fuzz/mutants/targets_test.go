@@ -16,8 +16,8 @@ func TestFuzzTargetHasTheVariantOfTheServers(t *testing.T) {
 	source, err := os.ReadFile("../native_test.go")
 	require.NoError(t, err)
 	p := link.Protocol()
-	want := fmt.Sprintf("paxoscommit.Protocol{Faster: %t, Keep: %d_%03d}", p.Faster, p.Keep/1000,
-		p.Keep%1000)
+	want := fmt.Sprintf("paxoscommit.Protocol{Faster: %t, Keep: %d_%03d, AwaitAll: %t}", p.Faster,
+		p.Keep/1000, p.Keep%1000, p.AwaitAll)
 	require.Contains(t, string(source), want)
 }
 

@@ -8,7 +8,9 @@ import (
 // Protocol returns Faster Paxos Commit, in which acceptors send their phase 2b messages directly to
 // the resource managers. Acceptors retain the latest finished transactions, because a restored
 // database can present a resolved branch as prepared again.
-func Protocol() paxoscommit.Protocol { return paxoscommit.Protocol{Faster: true, Keep: 100_000} }
+func Protocol() paxoscommit.Protocol {
+	return paxoscommit.Protocol{Faster: true, Keep: 100_000, AwaitAll: true}
+}
 
 // NewLayout places acceptor i and leader i on server i, and all resource managers on one more node.
 // That node stands for every client: whichever client reaches a database acts as its resource
