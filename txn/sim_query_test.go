@@ -94,7 +94,7 @@ func (r *queryRun) run(ctx context.Context, c queryCase) {
 	time.Sleep(3 * time.Second)
 	awaited := r.awaited(ctx)
 	assert.NotEmpty(r.t, awaited)
-	for _, databases := range awaited { // a restarted server may take the unused number for a real one
+	for _, databases := range awaited { // after a restart, the unused number may seem real
 		assert.Contains(r.t, [][]int{{2}, {2, 4}}, databases)
 	}
 	if c.restarts { // which also empties their caches of outcomes
