@@ -3,6 +3,7 @@ package show
 import (
 	"fmt"
 	"html"
+	"math"
 	"slices"
 	"strings"
 
@@ -38,6 +39,13 @@ func (p *Picture) Fit(width int) Size {
 	}
 	lane := float64(width-left-right) / max(units, 1)
 	return Size{Lane: min(max(int(lane), minLane), maxLane), Row: rowSize}
+}
+
+// Width returns the width of the picture at a size, in pixels.
+func (p *Picture) Width(z Size) int {
+	d := Drawing{Picture: p, size: z}
+	d.placeLanes()
+	return d.Width()
 }
 
 // gap returns how much room a lane takes, in lanes: a database is close to its resource manager.
@@ -308,7 +316,7 @@ func (d *Drawing) event(step int) (x, y float64) {
 }
 
 // course returns the endpoints of a message's arrow, and its direction: 1 is to the right. An
-// undelivered message stops short.
+// undelivered message stops short, and on no lane, where it would seem to have arrived.
 func (d *Drawing) course(a *Arrow) (x1, y1, x2, y2, dir float64) {
 	x1, y1, x2, y2, dir = d.xs[a.From], d.y(a.Sent), d.xs[a.To], d.y(a.End), 1
 	if x2 < x1 {
@@ -316,12 +324,24 @@ func (d *Drawing) course(a *Arrow) (x1, y1, x2, y2, dir float64) {
 	}
 	switch a.Fate {
 	case InFlight:
-		x2, y2 = x1+(x2-x1)*0.5, y1+float64(d.size.Row)*0.5
+		x2, y2 = d.betweenLanes((x1+x2)/2, dir), y1+float64(d.size.Row)*0.5
 	case Lost:
 		x2 -= dir * min(float64(d.size.Lane)*0.3, 30)
 	default:
 	}
 	return x1, y1, x2, y2, dir
+}
+
+// betweenLanes returns x if it is clear of all lanes, or else the next such place in a direction.
+// Adjacent lanes are at least half a lane apart (mutant undelivered-message-ends-on-lane).
+func (d *Drawing) betweenLanes(x, dir float64) float64 {
+	clearance := float64(d.size.Lane) / 4
+	for i, lane := range d.xs {
+		if d.isShown(i) && math.Abs(x-lane) < clearance {
+			return lane + dir*clearance
+		}
+	}
+	return x
 }
 
 // drawArrow draws a message from its sender down to where it arrived or was lost.

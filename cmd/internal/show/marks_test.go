@@ -89,6 +89,7 @@ restart n1`)
 	require.NotContains(t, svg, "msg long", "a late message is not drawn faintly")
 	for _, label := range []string{
 		"Elect b1 (late)", "Elect b1 (again)", "site1 crashes", "site1 restarts", "forgets ballot=16",
+		"A purple arrow is a late or repeated message",
 	} {
 		require.Contains(t, svg, ">"+label)
 	}

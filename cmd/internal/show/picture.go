@@ -22,7 +22,7 @@ type Row struct {
 	Taken  bool // false if the action was not enabled; then it did nothing
 	Fault  bool
 	Step   int    // the step number, as violations report it; -1 if the action was not taken
-	Does   string // as in the trace: the action, then one line per effect
+	Does   string // the action, then one line per effect
 	before int    // how many actions had been taken before
 }
 
@@ -146,6 +146,7 @@ type Picture struct {
 	failure  Failure    // of the last WhatIf
 	found    [][]Danger // by WhatIf: by row and node, where known
 	only     core.TxID
+	mutant   Mutant
 	taken    []harness.Action
 }
 
@@ -187,6 +188,9 @@ func (p *Picture) InDoubt() []core.Role {
 // Title summarizes the run in a few words.
 func (p *Picture) Title() string {
 	name := p.Schedule.Config.Protocol.Name()
+	if p.mutant != "" { // mutant picture-hides-mutant
+		name += " with mutant " + string(p.mutant)
+	}
 	if v := p.Result.Violation; v != nil {
 		return fmt.Sprintf("%s violates %v", name, v.Property)
 	}

@@ -375,3 +375,25 @@ func TestAdditionalBlockingIsShaded(t *testing.T) {
 	p.WhatIf(Dies, cut, cut+1)
 	require.Equal(t, Doubt, p.DangerAt(cut, s.Config.Layout.NodeOf(core.Role{Kind: core.TM, ID: 1})))
 }
+
+func TestUndeliveredMessageEndsOnNoLane(t *testing.T) {
+	p := New(drills(t)["paxos-commit dies"], core.TxID{})
+	for _, lane := range []int{minLane, minFull, maxLane} {
+		d := p.Draw(Size{Lane: lane, Row: rowSize})
+		for i := range len(p.Lanes) * len(p.Lanes) {
+			for _, fate := range []Fate{InFlight, Lost} {
+				a := Arrow{From: i / len(p.Lanes), To: i % len(p.Lanes), Fate: fate}
+				_, _, end, _, _ := d.course(&a)
+				for _, x := range d.xs {
+					require.Greater(t, math.Abs(end-x), 6.0, "%+v", a)
+				}
+			}
+		}
+	}
+}
+
+func TestSyncListsItsRecordsAndReleasedMessages(t *testing.T) {
+	p := New(drills(t)["2pc dies"], core.TxID{})
+	row := slices.IndexFunc(p.Rows, func(r Row) bool { return r.Action.Type == harness.Sync })
+	require.Regexp(t, `^sync n\d\n +durable \w+ .*\n +send +\w+->`, p.Rows[row].Does)
+}

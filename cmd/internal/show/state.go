@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"encoding/hex"
 	"slices"
 	"strings"
@@ -89,7 +90,7 @@ func (p *Picture) facts(w *harness.World) map[core.Role][]core.Fact {
 				if f.Name == "armed timers" { // from package protocol; the world's list follows below
 					continue
 				}
-				f.Value = strings.ReplaceAll(f.Value, noMessage, "none")
+				f.Value = cmp.Or(strings.ReplaceAll(f.Value, noMessage, "none"), "none")
 				known[f.Role] = append(known[f.Role], f)
 			}
 		} else {

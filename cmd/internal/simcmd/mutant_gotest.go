@@ -62,11 +62,11 @@ func (m *MutantFlags) replayOriginal(schedule string) (code int, stdout string) 
 	return replay.ProcessState.ExitCode(), string(out)
 }
 
-// relaxTest relaxes the test in b, and appends a note if it passes without the mutant.
-func (m *MutantFlags) relaxTest(b *bytes.Buffer) {
+// finishTest relaxes and tags the test in b, and appends a note if it passes without the mutant.
+func (m *MutantFlags) finishTest(b *bytes.Buffer) {
 	relaxed, passes := m.relax(b.String())
 	b.Reset()
-	b.WriteString(relaxed)
+	b.WriteString(m.active().Tag(relaxed))
 	if passes {
 		fmt.Fprintf(b, "The test passes without the mutant. To see it fail: "+
 			"git apply fuzz/mutants/%s.diff\n", m.ID)

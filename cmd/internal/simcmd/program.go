@@ -5,7 +5,8 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
-	"strings"
+
+	"paxoscommit/internal/printable"
 )
 
 // builtByGoRun matches the path of an executable of go run or go tool. They either delete it, or
@@ -16,9 +17,9 @@ var builtByGoRun = regexp.MustCompile(`/go-build(\d+/b\d+/exe|/[[:xdigit:]]{2}/[
 // of go run that builds it, which may be "".
 func commandOf(executable, source string) string {
 	if source != "" && builtByGoRun.MatchString(filepath.ToSlash(executable)) {
-		return "go run " + shellQuote(source)
+		return "go run " + printable.ShellQuote(source)
 	}
-	return shellQuote(executable)
+	return printable.ShellQuote(executable)
 }
 
 // mainPackage returns the import path of this program, or the file of its function main if the go
@@ -33,13 +34,4 @@ func mainPackage() string {
 			return file
 		}
 	}
-}
-
-// shellQuote quotes a file name if a shell would not read it as one word.
-func shellQuote(name string) string {
-	name = filepath.ToSlash(name) // PowerShell does not run a quoted name
-	if !strings.ContainsAny(name, " \t\n\"'`$&|;<>()*?[]{}#~!\\") {
-		return name
-	}
-	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }

@@ -11,6 +11,7 @@ import (
 	"paxoscommit/cmd/internal/output"
 	"paxoscommit/cmd/internal/tla"
 	"paxoscommit/harness"
+	"paxoscommit/internal/printable"
 	"paxoscommit/specs"
 )
 
@@ -42,7 +43,7 @@ func traceReplay(s *harness.Schedule, dir string, w io.Writer) (deviates bool, e
 		}
 	}
 	if writeErr == nil {
-		fmt.Fprintf(w, "  %-14s %s, for TLC: go run ./specs/tlc %s\n", "traces", dir, shellQuote(dir))
+		fmt.Fprintf(w, "  %-14s %s, for TLC: go run ./specs/tlc %s\n", "traces", dir, printable.ShellQuote(dir))
 	}
 	proof := specs.NewProof()
 	for i := range traces {

@@ -39,8 +39,8 @@ type savedRun struct {
 // save writes a schedule, and a picture of its run beside it: run.svg beside run.schedule. Existing
 // files with other contents are renamed. A schedule that would not replay is an error, but is
 // saved all the same.
-func save(file string, s *harness.Schedule) (r savedRun, err error) {
-	if r.earlier, err = textfile.Write(file, s.AppendText(nil)); err != nil {
+func save(file string, s *harness.Schedule, mutant show.Mutant) (r savedRun, err error) {
+	if r.earlier, err = textfile.Write(file, []byte(mutant.Tag(s.String()))); err != nil {
 		return r, err
 	}
 	r.file = file
@@ -52,6 +52,7 @@ func save(file string, s *harness.Schedule) (r savedRun, err error) {
 	}
 	r.picture = svgName(file)
 	p := show.New(s, core.TxID{})
+	p.SetMutant(mutant, mutant)
 	svg := p.Draw(p.Fit(show.Readable)).SVG(p.Title(), 0, p.Last)
 	_, err = textfile.Write(r.picture, []byte(svg))
 	return r, err
@@ -59,8 +60,10 @@ func save(file string, s *harness.Schedule) (r savedRun, err error) {
 
 // saveCounterexample is like save, for a command that has the flag --save. Like the printed test,
 // the file continues an inferred violation to its wrong outcome.
-func saveCounterexample(file string, o *fuzz.Options, s *harness.Schedule) (savedRun, error) {
-	r, err := save(file, o.ContinueToHarm(s))
+func (m *MutantFlags) saveCounterexample(
+	file string, o *fuzz.Options, s *harness.Schedule,
+) (savedRun, error) {
+	r, err := save(file, o.ContinueToHarm(s), m.active())
 	if err != nil && r.file == "" {
 		err = fmt.Errorf("the counterexample was not saved: %w; choose a file with --save", err)
 	}
@@ -69,7 +72,7 @@ func saveCounterexample(file string, o *fuzz.Options, s *harness.Schedule) (save
 
 // saveNoting is like save, and prints the new name of a previous schedule.
 func saveNoting(notes io.Writer, file string, s *harness.Schedule) error {
-	saved, err := save(file, s)
+	saved, err := save(file, s, "")
 	output.NoteRenamed(notes, file, saved.earlier)
 	return err
 }

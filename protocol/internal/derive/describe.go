@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -42,7 +43,7 @@ func eachField(v reflect.Value, do func(name string, field reflect.Value)) {
 // unexported fields, and would print nil and empty alike.
 func format(v reflect.Value, d detail) string {
 	if s, ok := v.Addr().Interface().(fmt.Stringer); ok {
-		return fmt.Sprint(s)
+		return cmp.Or(fmt.Sprint(s), "{}") // an empty set has no text
 	}
 	var parts []string
 	switch kind := v.Kind(); {
