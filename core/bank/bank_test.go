@@ -247,3 +247,19 @@ func TestMoneyIsConserved(t *testing.T) {
 	require.Greater(t, committed, 100, "a test in which nothing moves shows nothing")
 	require.Equal(t, int64(50), frozen.Balance(1))
 }
+
+func TestSetHasExactlyItsAccounts(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for _, size := range []int{0, 1, 20, 40, 300, 20_000} {
+		most := min(3*size+1, bank.MaxAccounts)
+		has, list := make([]bool, most+2), make([]bank.Account, size)
+		for i := range list {
+			list[i] = bank.Account(1 + rng.IntN(most))
+			has[list[i]] = true
+		}
+		set := bank.SetOf(list...)
+		for a, want := range has {
+			require.Equal(t, want, set.Has(bank.Account(a)), "account %d of %d", a, size)
+		}
+	}
+}
