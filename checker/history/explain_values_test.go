@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker/history"
@@ -37,4 +38,94 @@ func TestPageShowsBothEndsOfLongResponse(t *testing.T) {
 		require.NoError(t, h.Draw(&page, result))
 		require.Contains(t, page.String(), "areceived")
 	}
+}
+
+func TestShortenedValuesKeepTheirDifference(t *testing.T) {
+	for _, filler := range []string{"a", "\u20ac", "ab c"} {
+		for _, before := range []int{200, 225, 250, 700} {
+			value := func(middle string) string {
+				return strings.Repeat(filler, before) + middle + strings.Repeat(filler, 500)
+			}
+			var rec history.Recorder
+			rec.Call(0, request{"put", "x", value("OLD")}).Return(nil)
+			rec.Call(0, request{"put", "x", value("NEW")}).Return(nil)
+			rec.Call(0, request{"get", "x", ""}).Return(value("OLD"))
+			const want = `(?s)OLD.*NEW.*the state is then [^\n]*NEW[^\n]*\n[^\n]*OLD`
+			require.Regexp(t, want, rec.Check(store()).Error())
+
+			page := pageOf(t, fmt.Sprintf(`{"process":0,"type":"invoke","f":"write","value":%[1]q}
+{"process":0,"type":"ok","f":"write"}
+{"process":0,"type":"invoke","f":"write","value":%[2]q}
+{"process":0,"type":"ok","f":"write"}
+{"process":0,"type":"invoke","f":"read"}
+{"process":0,"type":"ok","f":"read","value":%[1]q}`, value("OLD"), value("NEW")))
+			require.Regexp(t, want, page)
+			for _, bar := range []string{"write[^<]*OLD", "write[^<]*NEW", "read[^<]*OLD"} {
+				require.Regexp(t, "<bdi>[^<]*"+bar, page)
+				require.Regexp(t, `title="[^<]*`+bar+`[^<]*data-least`, page)
+			}
+		}
+	}
+}
+
+func TestWrongEchoShowsItsDifference(t *testing.T) {
+	require.Regexp(t, `sent \.\.\.a+OLD.* echoed \.\.\.a+NEW`, pageOf(t, fmt.Sprintf(`
+{:process 0, :type :invoke, :f :echo, :value "%[1]sOLD%[1]s"}
+{:process 0, :type :ok, :f :echo, :value {:echo "%[1]sNEW%[1]s"}}`, strings.Repeat("a", 300))))
+}
+
+func pageOf(t *testing.T, text string) string {
+	t.Helper()
+	h, err := history.Read(0, strings.NewReader(text))
+	require.NoError(t, err)
+	result, err := h.Check(history.DefaultBudget)
+	require.NoError(t, err)
+	var page strings.Builder
+	require.NoError(t, h.Draw(&page, result))
+	return page.String()
+}
+
+func TestPageSaysWhenItDrawsOnlyAPart(t *testing.T) {
+	const write = "{:process 0, :type :invoke, :f :write, :value 1}\n" +
+		"{:process 0, :type :ok, :f :write}\n"
+	require.NotContains(t, pageOf(t, strings.Repeat(write, 30)), "shows only")
+	require.Contains(t, pageOf(t, strings.Repeat(write, 31)), "shows only 30 of the 31 operations")
+}
+
+func TestRecordedTransactionsKeepTheirTextAndCiteNoLine(t *testing.T) {
+	var rec history.TxnRecorder
+	write := rec.Begin()
+	write.Write("a&b", "<1>")
+	write.End(history.Fail)
+	read := rec.Begin()
+	read.Read("a&b", "<1>")
+	read.End(history.OK)
+	report := rec.Check(history.SnapshotIsolation).Error()
+	require.Regexp(t, `T\d is event 1: process 0: txn \[\["w","a&b","<1>"]]`, report)
+	require.NotRegexp(t, `\\u00|line \d`, report)
+}
+
+func TestDefaultDescriptionFollowsPointersAndPrintsBytesAsText(t *testing.T) {
+	type input struct {
+		key   []byte
+		value *int
+		sizes map[int]*string
+		next  *input
+	}
+	seven, word := 7, "w"
+	plain := &input{[]byte("k1"), &seven, map[int]*string{10: &word, 2: nil}, nil}
+	cyclic := &input{}
+	cyclic.next = cyclic
+	never := porcupine.Model{
+		Init: func() any { return &seven },
+		Step: func(state, _, _ any) (bool, any) { return false, state },
+	}
+	reportOf := func(in *input) string {
+		var rec history.Recorder
+		rec.Call(0, in).Return(&word)
+		return rec.Check(never).Error()
+	}
+	require.Contains(t, reportOf(plain), `{"k1" 7 map[2:<nil> 10:w] <nil>} -> w`)
+	require.Contains(t, reportOf(plain), "the state is then 7,")
+	require.Contains(t, reportOf(cyclic), "...}} -> w")
 }

@@ -48,7 +48,7 @@ func TestRetriesKeepTheLevels(t *testing.T) {
 		r = skewed(t, Info, lists) // Both tries may have taken effect.
 		require.Equal(t, checker.Violated, r.At(isolation.Serializable).Verdict)
 		require.Equal(t, checker.Unknown, r.At(isolation.SnapshotIsolation).Verdict)
-		require.Contains(t, r.At(isolation.SnapshotIsolation).Reason, "lines 1 and 3 both write 7 to z")
+		require.Contains(t, r.At(isolation.SnapshotIsolation).Reason, "events 1 and 3 both write 7 to z")
 	}
 }
 

@@ -14,8 +14,8 @@ type TxnText struct{ Invoked, Completed []json.RawMessage }
 func (t *TxnText) Add(f string, key, asked, saw any) error {
 	asked, err1 := driverValue(asked)
 	saw, err2 := driverValue(saw)
-	a, err3 := json.Marshal([]any{f, key, asked})
-	b, err4 := json.Marshal([]any{f, key, saw})
+	a, err3 := encode([]any{f, key, asked})
+	b, err4 := encode([]any{f, key, saw})
 	t.Invoked, t.Completed = append(t.Invoked, a), append(t.Completed, b)
 	return errors.Join(err1, err2, err3, err4)
 }

@@ -175,9 +175,18 @@ func Unquoted(raw json.RawMessage) string {
 	return string(raw)
 }
 
-// Marshal is json.Marshal for values that cannot fail to encode. Map keys are sorted.
+// encode is json.Marshal without the escapes for HTML, because reports show the result.
+func encode(v any) (json.RawMessage, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
+}
+
+// Marshal encodes a value that cannot fail to encode. Map keys are sorted.
 func Marshal(v any) json.RawMessage {
-	raw, err := json.Marshal(v)
+	raw, err := encode(v)
 	if err != nil {
 		panic(fmt.Sprintf("history: marshal %v: %v", v, err))
 	}

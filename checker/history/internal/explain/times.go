@@ -1,16 +1,17 @@
 package explain
 
 import (
+	"cmp"
+	"regexp"
 	"strings"
 
 	"paxoscommit/checker/history/internal/models"
-	"paxoscommit/checker/history/internal/search"
 )
 
-// describe returns the description of an operation, and adds its interval to Times. They are
+// describe returns the description of an operation, and adds its interval to r.Times. They are
 // separate because scripts read the descriptions in the JSON report.
-func (r *Report) describe(h *search.History, id int) string {
-	text, interval := models.Describe(h, id), models.Interval(h, id)
+func (e *Explanation) describe(r *Report, id int) string {
+	text, interval := models.Describe(e.h, id, e.compared()...), models.Interval(e.h, id)
 	switch other, known := r.Times[text]; {
 	case known && other != interval: // Two operations on one line have the same description.
 		r.Times[text] = ""
@@ -23,11 +24,14 @@ func (r *Report) describe(h *search.History, id int) string {
 	return text
 }
 
+// description matches the end of a line, from where it begins to describe an operation.
+var description = regexp.MustCompile(`(?s)(line|event) \d.*`)
+
 // withTimes joins indented lines, and adds the interval to each that ends in an operation.
 func (r Report) withTimes(lines ...string) string {
 	timed := make([]string, len(lines))
 	for i, line := range lines {
-		timed[i] = withInterval(line, r.Times[line[max(0, strings.Index(line, "line ")):]])
+		timed[i] = withInterval(line, r.Times[cmp.Or(description.FindString(line), line)])
 	}
 	return strings.Join(timed, "\n  ")
 }

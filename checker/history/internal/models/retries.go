@@ -40,11 +40,13 @@ func (t *transactions) history(initial []int64) (h *isolation.History, doubt str
 			before := writer[op.Value]
 			switch {
 			case began != nil && began[op.Value] && t.txns[i].End != isolation.Aborted:
-				leaveOut(&op, "line %d writes %s to %s, which is also its initial value", t.calls[i].Line)
+				leaveOut(&op, "%s %d writes %s to %s, which is also its initial value", t.l.Unit(),
+					t.calls[i].Line)
 			case before == 0, t.txns[before-1].End == isolation.Aborted:
 				writer[op.Value] = i + 1
 			case t.txns[i].End != isolation.Aborted:
-				leaveOut(&op, "lines %d and %d both write %s to %s", t.calls[before-1].Line, t.calls[i].Line)
+				leaveOut(&op, "%ss %d and %d both write %s to %s", t.l.Unit(), t.calls[before-1].Line,
+					t.calls[i].Line)
 			}
 		}
 	}

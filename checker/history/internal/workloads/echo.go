@@ -20,8 +20,8 @@ func (e *echo) Add(op *Op) error {
 		e.wrong.add("The response on line %d to the request on line %d has no field \"echo\".", op.Ended,
 			op.Line)
 	} else if !same(op.Input, answer) {
-		e.wrong.add("Line %d sent %s, but line %d echoed %s.", op.Line, shown(op.Input), op.Ended,
-			shown(answer))
+		e.wrong.add("Line %d sent %s, but line %d echoed %s.", op.Line, shownBeside(op.Input, answer),
+			op.Ended, shownBeside(answer, op.Input))
 	}
 	return nil
 }

@@ -159,3 +159,13 @@ func integer(value json.RawMessage) (n int64, ok bool) {
 	n, err := strconv.ParseInt(string(value), 10, 64)
 	return n, err == nil
 }
+
+// shownBeside is shown, but skips to where a value differs from another, if that would be cut off.
+func shownBeside(value, other json.RawMessage) string {
+	const context = 20
+	at := events.CommonPrefix(string(value), string(other))
+	if at <= 2*context {
+		return shown(value)
+	}
+	return "..." + strings.ToValidUTF8(shown(value[at-context:]), "")
+}
