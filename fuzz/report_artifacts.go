@@ -8,6 +8,13 @@ import (
 	"paxoscommit/internal/textfile"
 )
 
+// failWith ends a test with the report of a failing schedule.
+func failWith(t testing.TB, s *harness.Schedule, report string) {
+	t.Helper()
+	saveArtifact(t, s)
+	t.Fatal(withDrawCommand(report, s))
+}
+
 // saveArtifact saves a failing schedule in the test's artifact directory, which exists in Go 1.26
 // and later.
 func saveArtifact(t testing.TB, s *harness.Schedule) {

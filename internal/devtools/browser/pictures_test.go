@@ -1,0 +1,93 @@
+package browser
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+)
+
+// A run of a user's protocol, which keeps its ballots and values in the bodies of messages.
+func TestRunOfUsersProtocolIsReadable(t *testing.T) {
+	dir := t.TempDir()
+	bin, file := filepath.Join(dir, "protocols"), filepath.Join(dir, "run.schedule")
+	output(t, "go", "-C", "examples/protocols", "build", "-o", bin, "./cmd/protocols")
+	output(t, bin, "fuzz", "--protocol", "2pc-over-raft", "--rms", "1", "--faults", "none",
+		"--runs", "1", "--export-schedule", file)
+	address := show(t, bin, file)
+	p := open(t, address)
+	p.do(chromedp.EmulateViewport(1400, 900))
+	p.visit(address + "#at=20")
+	p.wait(`document.querySelector(".step[style='--step:20']") && document.querySelector("li.body")`)
+
+	require.Empty(t, eval[[]string](p, `[...document.querySelectorAll(".tile li")].filter(li =>
+		li.textContent.includes("{") && (li.scrollWidth > li.clientWidth ||
+		li.scrollHeight > li.clientHeight)).map(li => li.textContent)`), "bodies that are cut off")
+
+	// Only the labels of later steps are dimmed, and nothing covers the others.
+	require.Equal(t, []string{"1", "0.25"}, eval[[]string](p, `[19, 20].map(step => getComputedStyle(
+		document.querySelector(".step[style='--step:" + step + "']")).opacity)`))
+	require.True(t, eval[bool](p, `{
+		const box = s => document.querySelector(s).getBoundingClientRect();
+		box("#future").right <= box(".tile svg").left + 1 &&
+			Math.abs(box(".veil").top - box("#now").bottom) < 1
+	}`))
+}
+
+func TestPageOfMutantNamesIt(t *testing.T) {
+	bin, dir := program(t), t.TempDir()
+	output(t, bin, "drill", "--save", dir, "3")
+	// This is how --mutant starts the program that it has built.
+	script := filepath.Join(dir, "mutant")
+	text := fmt.Sprintf("#!/bin/sh\nexec '%s' \"$@\" --planted=%s\n", bin, mutantOf3PC)
+	require.NoError(t, os.WriteFile(script, []byte(text), 0o700))
+	p := open(t, show(t, script, filepath.Join(dir, "3-3pc.schedule")))
+	const title = "3pc with mutant " + mutantOf3PC + " violates Consistency"
+	require.Equal(t, title, p.text("#title"))
+	require.Equal(t, title, eval[string](p, "document.title"))
+	for button, part := range map[string]string{"#test": "fuzz.Regress", "#text": "\nend\n"} {
+		eval[string](p, `document.querySelector("#words").value = ""`)
+		p.do(chromedp.Click(button, chromedp.NodeVisible))
+		p.wait(`document.querySelector("#dialog").open`)
+		copied := eval[string](p, `document.querySelector("#dialog").close();
+			document.querySelector("#words").value`)
+		require.Contains(t, copied, part)
+		require.Contains(t, copied, "# mutant "+mutantOf3PC)
+	}
+}
+
+const mutantOf3PC = "P01"
+
+func TestTimelineKeepsTheOrderOfRightToLeftWords(t *testing.T) {
+	const key, value = "\u05de\u05e4\u05ea\u05d7", "\u0642\u064a\u0645\u0629"
+	file := filepath.Join(t.TempDir(), "history.html")
+	cmd := exec.CommandContext(t.Context(), program(t), "history", "--html", file, "-")
+	cmd.Stdin = strings.NewReader(fmt.Sprintf(`
+{"process":0,"type":"invoke","f":"write","key":"%[1]s","value":"%[2]s"}
+{"process":0,"type":"ok","f":"write","key":"%[1]s"}
+{"process":0,"type":"invoke","f":"read","key":"%[1]s"}
+{"process":0,"type":"ok","f":"read","key":"%[1]s","value":"%[2]s"}`, key, value))
+	require.NoError(t, cmd.Run())
+	page, err := os.ReadFile(file)
+	require.NoError(t, err)
+	page = append(page, "<body data-ready>"...) // open waits for this attribute.
+	require.NoError(t, os.WriteFile(file, page, 0o600))
+
+	lefts := eval[[]float64](open(t, "file://"+file), fmt.Sprintf(`{
+		const bar = [...document.querySelectorAll(".chart > span")].at(-1);
+		const texts = document.createTreeWalker(bar, NodeFilter.SHOW_TEXT), nodes = [];
+		while (texts.nextNode()) nodes.push(texts.currentNode);
+		["read", "%s", "->", "%s"].map(word => {
+			const node = nodes.find(n => n.data.includes(word)), range = new Range();
+			range.setStart(node, node.data.indexOf(word));
+			range.setEnd(node, node.data.indexOf(word) + word.length);
+			return range.getBoundingClientRect().left;
+		})
+	}`, key, value))
+	require.IsIncreasing(t, lefts)
+}
