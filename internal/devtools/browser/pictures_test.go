@@ -40,6 +40,7 @@ func TestRunOfUsersProtocolIsReadable(t *testing.T) {
 }
 
 func TestPageOfMutantNamesIt(t *testing.T) {
+	const mutantOf3PC = "P01"
 	bin, dir := program(t), t.TempDir()
 	output(t, bin, "drill", "--save", dir, "3")
 	// This is how --mutant starts the program that it has built.
@@ -61,24 +62,41 @@ func TestPageOfMutantNamesIt(t *testing.T) {
 	}
 }
 
-const mutantOf3PC = "P01"
+// openHistory opens the page of a history.
+func openHistory(t *testing.T, history string) *tab {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "history.html")
+	cmd := exec.CommandContext(t.Context(), program(t), "history", "--html", file, "-")
+	cmd.Stdin = strings.NewReader(history)
+	report, _ := cmd.CombinedOutput() // the history may be illegal
+	page, err := os.ReadFile(file)
+	require.NoError(t, err, "%s", report)
+	page = append(page, "<body data-ready>"...) // open waits for this attribute.
+	require.NoError(t, os.WriteFile(file, page, 0o600))
+	return open(t, "file://"+file)
+}
+
+func TestTimelineShowsWhereLongValuesDiffer(t *testing.T) {
+	p := openHistory(t, fmt.Sprintf(`
+{"process":0,"type":"invoke","f":"write","value":"%[1]sOLD%[1]s"}
+{"process":0,"type":"ok","f":"write"}
+{"process":0,"type":"invoke","f":"write","value":"%[1]sNEW%[1]s"}
+{"process":0,"type":"ok","f":"write"}
+{"process":0,"type":"invoke","f":"read"}
+{"process":0,"type":"ok","f":"read","value":"%[1]sOLD%[1]s"}`, strings.Repeat("a", 250)))
+	require.Equal(t, []string{"OLD", "NEW", "OLD"}, eval[[]string](p,
+		`[...document.querySelectorAll(".chart > span > bdi")].map(bar =>
+			bar.scrollHeight > bar.clientHeight ? "cut off" : bar.textContent.match(/OLD|NEW/)[0])`))
+}
 
 func TestTimelineKeepsTheOrderOfRightToLeftWords(t *testing.T) {
 	const key, value = "\u05de\u05e4\u05ea\u05d7", "\u0642\u064a\u0645\u0629"
-	file := filepath.Join(t.TempDir(), "history.html")
-	cmd := exec.CommandContext(t.Context(), program(t), "history", "--html", file, "-")
-	cmd.Stdin = strings.NewReader(fmt.Sprintf(`
+	p := openHistory(t, fmt.Sprintf(`
 {"process":0,"type":"invoke","f":"write","key":"%[1]s","value":"%[2]s"}
 {"process":0,"type":"ok","f":"write","key":"%[1]s"}
 {"process":0,"type":"invoke","f":"read","key":"%[1]s"}
 {"process":0,"type":"ok","f":"read","key":"%[1]s","value":"%[2]s"}`, key, value))
-	require.NoError(t, cmd.Run())
-	page, err := os.ReadFile(file)
-	require.NoError(t, err)
-	page = append(page, "<body data-ready>"...) // open waits for this attribute.
-	require.NoError(t, os.WriteFile(file, page, 0o600))
-
-	lefts := eval[[]float64](open(t, "file://"+file), fmt.Sprintf(`{
+	lefts := eval[[]float64](p, fmt.Sprintf(`{
 		const bar = [...document.querySelectorAll(".chart > span")].at(-1);
 		const texts = document.createTreeWalker(bar, NodeFilter.SHOW_TEXT), nodes = [];
 		while (texts.nextNode()) nodes.push(texts.currentNode);
