@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"database/sql"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -43,7 +44,8 @@ func TestRecordedTransactions(t *testing.T) {
 			&file)
 		require.NoError(t, err)
 		r := check(t, h)
-		require.Equal(t, failure.Why, r.Why)
+		require.Equal(t, strings.Join(r.Why, "\n"),
+			strings.ReplaceAll(strings.Join(failure.Why, "\n"), "is event", "is line"))
 	}
 }
 
