@@ -9,9 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"paxoscommit/fuzz"
+	"paxoscommit/fuzz/internal/require"
 )
 
 // A user's module, without a main function. Two-phase commit blocks under all faults.
@@ -67,7 +66,7 @@ func TestDrawCommandWorksAsPrinted(t *testing.T) {
 		"-short").CombinedOutput()
 	require.Error(t, err)
 	commands := regexp.MustCompile(`To draw it: (go .*)`).FindAllStringSubmatch(string(log), -1)
-	require.Len(t, commands, 3, "%s", log)
+	require.True(t, len(commands) == 3, "%s", log)
 	for i, name := range []string{"2pc", "inner", "outer"} {
 		file := filepath.Join(t.TempDir(), "run.svg")
 		draw := exec.CommandContext(t.Context(), "sh", "-c", commands[i][1]+` --svg "$0"`, file)

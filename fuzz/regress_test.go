@@ -253,7 +253,8 @@ end
 		var wait sync.WaitGroup
 		wait.Go(func() { fuzz.Regress(r, strings.Replace(text, c.old, c.replacement, 1)) })
 		wait.Wait()
-		require.Equal(t, c.want, r.failed)
+		report, _, _ := strings.Cut(r.failed, "\n\nTo draw it: go ")
+		require.Equal(t, c.want, report)
 	}
 	if kept, ok := testing.TB(t).(interface{ ArtifactDir() string }); ok { // from Go 1.26 on
 		text, err := os.ReadFile(filepath.Join(kept.ArtifactDir(), "failure.schedule"))

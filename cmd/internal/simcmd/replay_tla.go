@@ -43,7 +43,8 @@ func traceReplay(s *harness.Schedule, dir string, w io.Writer) (deviates bool, e
 		}
 	}
 	if writeErr == nil {
-		fmt.Fprintf(w, "  %-14s %s, for TLC: go run ./specs/tlc %s\n", "traces", dir, printable.ShellQuote(dir))
+		fmt.Fprintf(w, "  %-14s %s, for TLC: go run ./specs/tlc %s\n", "traces", dir,
+			printable.ShellQuote(dir))
 	}
 	proof := specs.NewProof()
 	for i := range traces {
