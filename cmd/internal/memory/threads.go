@@ -6,13 +6,26 @@ import (
 	"sync"
 )
 
-// StartThreads starts the threads that the process will need, if its address space is limited, so
-// that Available accounts for them. With glibc each thread reserves 72 MB for its stack and its
-// malloc arena. Go starts threads on demand, and keeps them.
-func StartThreads(root fs.FS) {
-	if _, isLimited := numberAfter(root, "proc/self/limits", "Max address space"); !isLimited {
-		return
+// heapSlack is address space that the heap cannot count on. Go reserves it in arenas of 64 MB, so
+// the last one may not fit, and it cannot give back the gaps that a collection leaves.
+const heapSlack = 2 * 64 << 20
+
+// AvailableInParallel is Available for work on all processors. Under a limit on the address space,
+// it omits what the threads will take, and heapSlack. A small task still gets a quarter.
+func AvailableInParallel(root fs.FS) int64 {
+	limit, isLimited := numberAfter(root, "proc/self/limits", "Max address space")
+	if !isLimited {
+		return Available(root)
 	}
+	startThreads()
+	used, _ := numberAfter(root, "proc/self/status", "VmSize:")
+	left := limit - used<<10
+	return min(Available(root), max(left-heapSlack, left/4))
+}
+
+// startThreads starts the threads that Go would later start on demand, and keep. With glibc, each
+// reserves 72 MB for its stack and its malloc arena. Without cgo it takes almost nothing.
+func startThreads() {
 	const inSystemCalls = 2
 	threads := runtime.GOMAXPROCS(0) + inSystemCalls
 	var started, ended sync.WaitGroup
