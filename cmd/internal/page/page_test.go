@@ -278,3 +278,10 @@ func TestRunWithInputsWithoutTransactionOpens(t *testing.T) {
 	require.Contains(t, shown, "Grant")
 	require.Contains(t, query[string](t, p, "test", request{}, text), "fire ldr1 retry tx=c0.0")
 }
+
+func TestEditedRunNamesItsMutant(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	p.Mutant = "A03"
+	e := query[edited](t, p, "change", request{At: 1, Then: fairly}, partition(t, p))
+	require.Contains(t, e.Run, "\n# mutant A03 ")
+}
