@@ -173,7 +173,7 @@ func jsonKey(key json.RawMessage) json.RawMessage {
 // scalar appends a string, a character, a number or a word.
 func scalar(dst, word []byte) ([]byte, error) {
 	if !utf8.Valid(word) {
-		return dst, errors.New("not UTF-8")
+		return dst, errors.New("not UTF-8: save the file as UTF-8")
 	}
 	c := word[0]
 	if c == '+' || c == '-' {
