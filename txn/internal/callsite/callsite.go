@@ -22,26 +22,45 @@ func Of(skip int) string {
 	}
 }
 
-// IsInside reports whether a function is on this goroutine's stack. It must not be inlined.
+// IsInside reports whether a function is running in this goroutine. That function must defer
+// MarkUnwound, and must not be inlined.
 //
-// A deferred call during a panic or runtime.Goexit runs on top of the functions that have already
-// ended, so those do not count (mutant panic-handler-is-nested).
+// A deferred call during a panic or runtime.Goexit runs on top of all frames, even those that have
+// been unwound. A call that has left its mark has ended (mutant panic-handler-is-nested). Any other
+// may still recover and go on (mutant recovered-panic-hides-nesting).
 func IsInside(function any) bool {
-	entry := reflect.ValueOf(function).Pointer()
+	entry, mark := reflect.ValueOf(function).Pointer(), reflect.ValueOf(MarkUnwound).Pointer()
 	var stack [64]uintptr
+	unwound := 0
 	for skip, n := 2, len(stack); n == len(stack); skip += n {
 		n = runtime.Callers(skip, stack[:])
 		for _, pc := range stack[:n] {
 			switch f := runtime.FuncForPC(pc - 1); {
 			case f == nil:
-			case f.Entry() == entry:
+			case f.Entry() == mark:
+				unwound++
+			case f.Entry() == entry && unwound == 0:
 				return true
-			case f.Name() == "runtime.gopanic", f.Name() == "runtime.Goexit":
-				return false
+			case f.Entry() == entry:
+				unwound--
 			}
 		}
 	}
 	return false
+}
+
+// MarkUnwound repeats the panic or the runtime.Goexit that ends the function that has deferred it.
+// So its own frame stays on the stack, above the original ones, for as long as they do.
+//
+//go:noinline
+func MarkUnwound(hasReturned *bool) {
+	if *hasReturned {
+		return
+	}
+	if pc, _, _, _ := runtime.Caller(1); runtime.FuncForPC(pc).Name() == "runtime.Goexit" {
+		runtime.Goexit()
+	}
+	panic(recover())
 }
 
 // Goroutine returns a text that identifies the calling goroutine.
