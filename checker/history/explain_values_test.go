@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
@@ -127,5 +128,26 @@ func TestDefaultDescriptionFollowsPointersAndPrintsBytesAsText(t *testing.T) {
 	}
 	require.Contains(t, reportOf(plain), `{"k1" 7 map[2:<nil> 10:w] <nil>} -> w`)
 	require.Contains(t, reportOf(plain), "the state is then 7,")
-	require.Contains(t, reportOf(cyclic), "...}} -> w")
+	require.Contains(t, reportOf(cyclic), `{"" <nil> map[] ...} -> w`)
+}
+
+// To iterate over a map while its store writes it is a fatal error, which no test can recover from.
+func TestDefaultDescriptionDoesNotEnterTheStore(t *testing.T) {
+	type store struct{ values map[string]int }
+	type input struct {
+		store *store
+		at    time.Time
+	}
+	in := input{&store{map[string]int{"live": 1}}, time.Unix(0, 0).In(time.FixedZone("zone", 1))}
+	never := porcupine.Model{
+		Init: func() any { return 0 },
+		Step: func(state, _, _ any) (bool, any) { return false, state },
+	}
+	for _, v := range []any{in, &in, []any{in.store, in}, map[int]any{1: in.store, 2: in}} {
+		var rec history.Recorder
+		rec.Call(0, v).Return(0)
+		report := rec.Check(never).Error()
+		require.Contains(t, report, "{... {0 62135596800 ...}}")
+		require.NotContains(t, report, "live:1")
+	}
 }

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// maxPointers is the longest chain of pointers that is followed. A longer one may be cyclic, or
-// lead from an operation into the system under test.
-const maxPointers = 2
-
 // format describes a value of a model that has no description of its own. It is fmt.Sprint, except
-// that it follows pointers, and prints bytes as a quoted string.
-func format(v any) string { return formatValue(reflect.ValueOf(v), maxPointers) }
+// that it prints bytes as a quoted string, and no addresses.
+//
+// It follows a pointer only at the top level, or to a scalar. Another may lead into the system
+// under test, and to iterate over a map while that writes it is a fatal error (mutant
+// history-format-enters-store).
+func format(v any) string { return formatValue(reflect.ValueOf(v), true) }
 
-func formatValue(v reflect.Value, pointers int) string {
+func formatValue(v reflect.Value, isTop bool) string {
 	if !v.IsValid() {
 		return "<nil>"
 	}
@@ -28,39 +28,41 @@ func formatValue(v reflect.Value, pointers int) string {
 	}
 	var parts []string
 	switch kind := v.Kind(); {
-	case kind == reflect.Interface:
-		return formatValue(v.Elem(), pointers)
-	case kind == reflect.Pointer && pointers == 0 && !v.IsNil():
+	case kind == reflect.Pointer && !isTop && !v.IsNil() && !isScalar(v.Elem().Kind()):
 		return "..."
-	case kind == reflect.Pointer:
-		return formatValue(v.Elem(), pointers-1)
+	case kind == reflect.Pointer, kind == reflect.Interface:
+		return formatValue(v.Elem(), false)
 	case kind == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
 		return fmt.Sprintf("%q", v.Bytes())
 	case kind == reflect.Slice || kind == reflect.Array:
 		for i := range v.Len() {
-			parts = append(parts, formatValue(v.Index(i), pointers))
+			parts = append(parts, formatValue(v.Index(i), false))
 		}
 		return "[" + strings.Join(parts, " ") + "]"
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
-			parts = append(parts, formatValue(v.Field(i), pointers))
+			parts = append(parts, formatValue(v.Field(i), false))
 		}
 		return "{" + strings.Join(parts, " ") + "}"
 	case kind == reflect.Map:
-		return formatMap(v, pointers)
+		return formatMap(v)
 	default:
 		return fmt.Sprint(v)
 	}
 }
 
-func formatMap(v reflect.Value, pointers int) string {
+func isScalar(kind reflect.Kind) bool {
+	return (kind >= reflect.Bool && kind <= reflect.Complex128) || kind == reflect.String
+}
+
+func formatMap(v reflect.Value) string {
 	type entry struct {
 		number int64 // of an integer key
 		text   string
 	}
 	var entries []entry
 	for key, value := range v.Seq2() {
-		e := entry{text: formatValue(key, pointers) + ":" + formatValue(value, pointers)}
+		e := entry{text: formatValue(key, false) + ":" + formatValue(value, false)}
 		if key.CanInt() {
 			e.number = key.Int()
 		}
