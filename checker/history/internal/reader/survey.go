@@ -41,6 +41,7 @@ func (s *survey) note(r *row, f string) {
 	worst, kind := blank, s.kind(f)
 	filled := 0
 	for _, c := range r.cells {
+		c.noteReply(f)
 		o := r.spelledIn(c, f)
 		worst = max(worst, o)
 		if o > blank {
