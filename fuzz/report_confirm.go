@@ -56,6 +56,9 @@ func (o *Options) confirmationOfInference(c confirmation) confirmation {
 	search := *o
 	search.Faults = cmp.Or(o.Faults&^Deaths, NoFaults)
 	search.MayDie = 0
+	if n := o.CheckRuns; n == defaultCheckRuns || n == defaultCheckRuns/10 { // Check has set it
+		search.CheckRuns = 0
+	}
 	if own := search.confirmationOfTarget(); own.options != nil {
 		return own
 	}
