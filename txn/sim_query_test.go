@@ -75,6 +75,68 @@ func TestAbortByQueryAwaitsNoRetiredDatabase(t *testing.T) {
 	})
 }
 
+// The servers have lost the query, or it was mistyped. Only the branch knows the participants.
+func TestGuessedIDStandsForItsBranch(t *testing.T) {
+	defer stabilizeScheduling()()
+	for name, isMistyped := range map[string]bool{"lost query": false, "mistyped query": true} {
+		t.Run(name, func(t *testing.T) {
+			runQueries(t, func(ctx context.Context, r *queryRun) {
+				orphan, participants := r.runAndEnd(ctx, 1, 2)
+				r.prepareInSecond(ctx, orphan, participants)
+				if isMistyped {
+					r.restartServers()
+					r.abortByQuery(ctx, link.ID(orphan, core.SetOf(1, 4)))
+				} else {
+					r.abortByQuery(ctx, link.ID(orphan, participants))
+					r.restartServers()
+				}
+				guess := r.onlyDoubt(ctx, 1, 3)
+				assert.Empty(r.t, guess.Databases)
+				known := r.onlyDoubt(ctx, 1, 2)
+				assert.Equal(r.t, link.ID(orphan, participants), known.ID)
+				assert.Regexp(r.t, "^recovery rolls it back in database (1, )?2$", known.Next)
+
+				operator, _ := r.open(ctx, 1, 2)
+				assert.ErrorIs(r.t, operator.Finish(ctx, guess.ID, nil), ErrAborted)
+				prepared, err := r.stores[2].Recover(ctx)
+				must(err)
+				assert.Empty(r.t, prepared)
+				assert.NoError(r.t, operator.Close(ctx))
+				for range 30 {
+					for _, databases := range r.awaited(ctx) {
+						assert.Subset(r.t, []int{1, 2, 3, 4}, databases)
+					}
+					time.Sleep(time.Second)
+				}
+			})
+		})
+	}
+}
+
+// No branch can correct the ID, so the test follows the advice of the message and of the manual.
+func TestRestartAndFinishClearMistypedID(t *testing.T) {
+	defer stabilizeScheduling()()
+	runQueries(t, func(ctx context.Context, r *queryRun) {
+		orphan, _ := r.runAndEnd(ctx, 1, 2)
+		r.restartServers()
+		r.abortByQuery(ctx, link.ID(orphan, core.SetOf(1, 4)))
+		assert.Regexp(r.t, "database 4 was not scanned.* mistyped ID: restart the servers .* finish$",
+			r.onlyDoubt(ctx, 1, 2, 3).Next)
+
+		r.restartServers()
+		list, err := Doubts(ctx, r.config(1, 2, 3))
+		must(err)
+		operator, _ := r.open(ctx, 1, 2, 3)
+		for _, d := range list {
+			assert.Empty(r.t, d.Databases)
+			assert.ErrorIs(r.t, operator.Finish(ctx, d.ID, nil), ErrAborted)
+		}
+		assert.NoError(r.t, operator.Close(ctx))
+		time.Sleep(15 * time.Second)
+		assert.Empty(r.t, r.awaited(ctx))
+	})
+}
+
 // runQueries runs a service beside three servers that retain four outcomes, in virtual time.
 func runQueries(t *testing.T, service func(context.Context, *queryRun)) {
 	t.Helper()
@@ -117,11 +179,7 @@ func (r *queryRun) run(ctx context.Context, c queryCase) {
 		time.Sleep(time.Second)
 	}
 	orphan, participants := r.runAndEnd(ctx, 1, 2)
-	// The recovery of a branch in database 1 would reveal the participants, so that one has none.
-	name := xid.Namespace{Cluster: "sim"}.Format(orphan, participants, 2)
-	branch, err := r.stores[2].Begin(ctx, name)
-	must(err)
-	must(branch.Prepare(ctx))
+	r.prepareInSecond(ctx, orphan, participants)
 
 	assert.ErrorIs(r.t, other.Outcome(ctx, link.ID(orphan, c.named)), ErrAborted)
 	time.Sleep(15 * time.Second)
@@ -152,6 +210,30 @@ func (r *queryRun) run(ctx context.Context, c queryCase) {
 	assert.Empty(r.t, r.awaited(ctx))
 }
 
+// prepareInSecond leaves a branch in database 2. The recovery of a branch in database 1 would
+// reveal the participants, so that one has none.
+func (r *queryRun) prepareInSecond(ctx context.Context, tx core.TxID, participants core.Set) {
+	branch, err := r.stores[2].Begin(ctx, xid.Namespace{Cluster: "sim"}.Format(tx, participants, 2))
+	must(err)
+	must(branch.Prepare(ctx))
+}
+
+// abortByQuery runs a service of databases 1 and 3 that asks for an outcome.
+func (r *queryRun) abortByQuery(ctx context.Context, id string) {
+	other, _ := r.open(ctx, 1, 3)
+	assert.ErrorIs(r.t, other.Outcome(ctx, id), ErrAborted)
+	time.Sleep(15 * time.Second)
+	must(other.Close(ctx))
+}
+
+// onlyDoubt returns the one transaction that a scan of these databases must list.
+func (r *queryRun) onlyDoubt(ctx context.Context, numbers ...int) Doubt {
+	list, err := Doubts(ctx, r.config(numbers...))
+	assert.NoError(r.t, err)
+	assert.Len(r.t, list, 1)
+	return append(list, Doubt{})[0]
+}
+
 // runAndEnd runs a service that commits once in its first two databases. It returns the ID that its
 // next such transaction would have.
 func (r *queryRun) runAndEnd(ctx context.Context, numbers ...int) (core.TxID, core.Set) {
@@ -165,8 +247,15 @@ func (r *queryRun) runAndEnd(ctx context.Context, numbers ...int) (core.TxID, co
 	return next, tx.participants
 }
 
-// open opens a client. A negative number stands for a retired database.
 func (r *queryRun) open(ctx context.Context, numbers ...int) (*Client, []Database) {
+	config := r.config(numbers...)
+	client, err := Open(ctx, config)
+	must(err)
+	return client, config.Databases
+}
+
+// config configures a client. A negative number stands for a retired database.
+func (r *queryRun) config(numbers ...int) Config {
 	var databases []Database
 	for _, n := range numbers {
 		if n < 0 {
@@ -175,12 +264,10 @@ func (r *queryRun) open(ctx context.Context, numbers ...int) (*Client, []Databas
 			databases = append(databases, NewResource(n, r.stores[n]))
 		}
 	}
-	client, err := Open(ctx, Config{
+	return Config{
 		Cluster: "sim", Servers: simAddresses(simServers), Databases: databases, Log: r.log,
 		random: r.h.Random, dial: slowDialer(r.h),
-	})
-	must(err)
-	return client, databases
+	}
 }
 
 func (r *queryRun) restartServers() {

@@ -45,14 +45,15 @@ func TestAbortByQueryAwaitsDatabasesThatMayHoldBranch(t *testing.T) {
 		earlier      []link.Hello // clients that have disconnected
 		restarts     bool         // after that
 		isFromClient bool
-		named, want  []int // by the listed ID, and awaited
+		named        core.Set // by the listed ID
+		want         []int    // awaited
 	}{
-		"of the owner":          {[]link.Hello{owner, other}, false, true, []int{1}, []int{2, 3}},
-		"of the query":          {nil, false, true, []int{1}, []int{1}},
-		"of any client":         {[]link.Hello{other}, false, false, []int{5}, []int{5}},
-		"on record":             {[]link.Hello{withID}, true, true, []int{1}, []int{1, 5}},
-		"but not a retired one": {[]link.Hello{withID, retiring}, false, true, []int{1}, []int{1}},
-		"and no other":          {nil, false, false, nil, nil},
+		"of the owner":          {[]link.Hello{owner, other}, false, true, 1, []int{2, 3}},
+		"of the query":          {nil, false, true, 1, []int{1}},
+		"of any client":         {[]link.Hello{other}, false, false, link.AnyDatabases, []int{5}},
+		"on record":             {[]link.Hello{withID}, true, true, 1, []int{1, 5}},
+		"but not a retired one": {[]link.Hello{withID, retiring}, false, true, 1, []int{1}},
+		"and no other":          {nil, false, false, 0, nil},
 	} {
 		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
 			c.peers[1].ranges = []uint32{otherRange, oldRange}
@@ -76,9 +77,30 @@ func TestAbortByQueryAwaitsDatabasesThatMayHoldBranch(t *testing.T) {
 			require.Equal(t, tc.want, open[0].Missing, name)
 			_, named, err := link.ParseID(open[0].ID)
 			require.NoError(t, err)
-			require.Equal(t, tc.named, numbers(named), name)
+			require.Equal(t, tc.named, named, name)
+			require.True(t, open[0].Provisional, name)
+			require.Empty(t, open[0].Databases, name)
 		})
 	}
+}
+
+// A leader that learns the abort from a database sends nothing until its next retry.
+func TestStatusNamesNoUnusedDatabaseBeforeFirstRetry(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.peers[1].ranges = []uint32{oldRange}
+		c.start()
+		done := message(core.MsgDone, core.Role{Kind: core.RM, ID: 1}, leaderRole(2), txIn(oldRange, 1))
+		done.Val, done.Members = core.Aborted, link.AnyDatabases
+		h := c.hello(oldRange)
+		h.Reaches = core.SetOf(1, 2)
+		c.connect(h).send(done)
+		elapse(10 * time.Millisecond)
+		require.Equal(t, []link.Open{{
+			ID: link.ID(done.Tx, link.AnyDatabases), Outcome: "aborted", Databases: []int{},
+			Missing: []int{2}, Provisional: true,
+		}}, c.status().Transactions)
+	})
 }
 
 func TestReachedDatabasesNeedBoundedMemory(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 // TestAppliedOutcomeIsNotInDoubt, although a server may not know that yet.
 func TestAppliedOutcomeIsNotInDoubt(t *testing.T) {
 	t.Parallel()
-	s := Candidate{open: &link.Open{Databases: []int{1, 2}}}
+	s := Candidate{Participants: core.SetOf(1, 2), open: &link.Open{Databases: []int{1, 2}}}
 	require.False(t, s.isComplete(), "it has no outcome")
 	s.open.Outcome = "aborted"
 	require.True(t, s.isComplete())

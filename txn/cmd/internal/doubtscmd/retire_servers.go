@@ -48,7 +48,7 @@ func (c *command) checkServers(ctx context.Context, begun time.Time) error {
 func checkReleased(st *link.Status, number int, elapsed time.Duration) error {
 	waits := func(t link.Open) bool { // an undecided one will wait for all of its databases
 		return slices.Contains(t.Missing, number) ||
-			(t.Outcome == "" && slices.Contains(t.Databases, number))
+			(t.Outcome == "" && (t.Provisional || slices.Contains(t.Databases, number)))
 	}
 	// A list that was cut off may be shorter than its limit: it omits those that wait for nobody.
 	listed := len(st.Transactions)
