@@ -77,3 +77,10 @@ func TestAnotherFaultHasACaveat(t *testing.T) {
 		query[string](t, p, "test", request{}, e.Run))
 	require.NotContains(t, query[string](t, p, "test", request{}, first), "original run")
 }
+
+func TestFindCommandNamesTheMutant(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	p.Mutant = "A03"
+	f := query[found](t, p, "find", request{Protocol: "2pc", Seed: 1}, drills(t, p)[0].Run)
+	require.Regexp(t, ` --mutant A03$`, f.Flags)
+}
