@@ -50,8 +50,7 @@ func shadesOf(svg string) map[place]string {
 	return colors
 }
 
-// colorOf replays the run in which a node has failed, and returns the color of its verdict. Unless
-// it has replicas, its lanes show who is in doubt. They share no code with the what-if analysis.
+// colorOf replays the run in which a node has failed, and returns the color of its verdict.
 func colorOf(t *testing.T, s *harness.Schedule, failed core.NodeID) (color string) {
 	t.Helper()
 	verdict := harness.Replay(s).Verdict()
@@ -81,7 +80,7 @@ func requireTrueShading(t *testing.T, text, failure string, count map[string]int
 		for n := 1; n <= s.Config.Layout.Nodes; n++ {
 			f, node, want := show.Failures()[failure], core.NodeID(n), ""
 			action := f.Of(node).String()
-			isButton := func(c choice) bool { return c.Action == action && c.Says == f.String() }
+			isButton := func(c choice) bool { return c.Action == action && c.Says != "rejoins" }
 			if slices.ContainsFunc(buttons(&m), isButton) && p.last.picture.World(row+1).Up(node) {
 				click := request{At: row + 1, WhatIf: failure, Node: node, Then: fairly}
 				opened := orSame(query[edited](t, p, "change", click, text), text)
@@ -158,7 +157,7 @@ func TestHarmlessSentenceSaysWhatWasTried(t *testing.T) {
 	says := func(until int) string {
 		return query[summary](t, p, "open", request{WhatIf: "die", Until: until}, text).Shading
 	}
-	require.Equal(t, "The analysis has reached step 5.", says(5))
+	require.Regexp(t, `^The analysis is still running: 5 of \d+ steps …$`, says(5))
 	require.Regexp(t, `^No run that was tried .* one of \d+ steps.* were not tried\.$`, says(100))
 	text = query[edited](t, p, "change", request{Then: healed}, text).Run
 	require.Contains(t, says(100), "Nothing was tried")
@@ -214,4 +213,68 @@ func TestBodiesKeepTheirFields(t *testing.T) {
 		}
 		require.Equal(t, want, r.brief(text))
 	}
+}
+
+// randomRun returns the first actions of a random run with two transactions and all faults.
+func randomRun(t *testing.T, protocol string, isSynchronous bool, run uint64, actions int) string {
+	t.Helper()
+	o := fuzz.Options{
+		Protocol: core.Named(fuzz.Protocols(), protocol), Seed: 5, Faults: fuzz.AllFaults, Clients: 2,
+		Txns: 1, Synchronous: isSynchronous,
+	}
+	s, err := o.Schedule(run)
+	require.NoError(t, err)
+	s.Actions = s.Actions[:min(len(s.Actions), actions)]
+	return s.String()
+}
+
+// A quorum of acceptors is alive, so the run only stops early.
+func TestUnfinishedRunDoesNotBlock(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	q := request{At: 5, Action: "crash n4", Then: asRecorded}
+	text := query[edited](t, p, "change", q, drills(t, p)[3].Run).Run
+	s := query[summary](t, p, "open", request{}, text)
+	require.Equal(t, "unfinished", s.Verdict)
+	require.Equal(t, "paxos-commit: unfinished run", s.Title)
+	require.NotContains(t, query[string](t, p, "svg", request{}, text), "in doubt")
+	text = query[edited](t, p, "change", request{At: s.Rows, Then: fairly}, text).Run
+	require.Equal(t, "holds", query[summary](t, p, "open", request{}, text).Verdict)
+}
+
+// rm1 receives an abort, and its database prepares afterward.
+func TestAmberPlaceOpensRunInDoubt(t *testing.T) {
+	p, text := New(fuzz.Protocols(), ""), randomRun(t, "last-resource", true, 38, 25)
+	q := request{WhatIf: "die", Until: 25, To: 25, At: 25, Node: 4, Then: fairly}
+	require.Equal(t, "doubt", shadesOf(query[tile](t, p, "rows", q, text).SVG)[place{24, 4}])
+	require.Contains(t, query[summary](t, p, "open", q, text).Shading, "at most the messages of its")
+	text = query[edited](t, p, "change", q, text).Run
+	require.Equal(t, "in doubt", query[summary](t, p, "open", request{}, text).Verdict)
+	require.Contains(t, query[string](t, p, "svg", request{}, text), ">in doubt<")
+}
+
+func TestFilteredAnalysisNamesItsTransaction(t *testing.T) {
+	p, text := New(fuzz.Protocols(), ""), randomRun(t, "2pc", true, 42, 30)
+	q := request{WhatIf: "die", Until: 30}
+	require.True(t, query[summary](t, p, "open", q, text).Harm)
+	q.Only = parsed(t, p, text).Config.Txns[0].ID.String()
+	require.Contains(t, query[summary](t, p, "open", q, text).Shading,
+		"No run that was tried blocks transaction "+q.Only)
+}
+
+func TestIncompleteAnalysisShowsProgressAfterHarm(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	s := query[summary](t, p, "open", request{WhatIf: "cut", Until: 20}, partition(t, p))
+	require.True(t, s.Harm)
+	require.Equal(t, "The analysis is still running: 20 of 38 steps …", s.Shading)
+}
+
+func TestSecondPartitionedNodeJoinsTheOtherSide(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	text := partition(t, p)
+	for at, want := range map[int]string{5: "is partitioned", 16: "joins the other side"} {
+		m := query[moment](t, p, "moment", request{At: at}, text)
+		require.Contains(t, buttons(&m), choice{Action: "cut n3", Says: want, Fault: true})
+	}
+	require.Contains(t, query[summary](t, p, "open", request{WhatIf: "cut", Until: 38}, text).Shading,
+		"joins the other side")
 }

@@ -125,7 +125,8 @@ func (r *run) hides(tx core.TxID) bool {
 // groups arranges the actions that are enabled at a position by message, process or node.
 func (r *run) groups(at int) []group {
 	p := r.picture
-	enabled, faults := p.World(at).Enabled(nil), faultsOf(p.Schedule)
+	w := p.World(at)
+	enabled, faults := w.Enabled(nil), faultsOf(p.Schedule)
 	all := []group{{Name: "Messages"}, {Name: "Clients and timers"}, {Name: "Nodes"}}
 	for i := range enabled {
 		a := &enabled[i]
@@ -159,6 +160,8 @@ func (r *run) groups(at int) []group {
 		switch {
 		case a.Type == harness.Cut && p.IsCutOff(a.Node, at-1):
 			c.Says = "rejoins"
+		case a.Type == harness.Cut && w.Split():
+			c.Says = show.Joins
 		case faults&faultOf(a.Type) == 0:
 			c.Caveat = caveat(a.Type.Kind().Budget)
 		}

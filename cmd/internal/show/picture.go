@@ -2,8 +2,11 @@ package show
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 
+	"paxoscommit/cmd/internal/drill"
 	"paxoscommit/core"
 	"paxoscommit/harness"
 	"paxoscommit/internal/rolenames"
@@ -148,12 +151,16 @@ type Picture struct {
 	only     core.TxID
 	mutant   Mutant
 	taken    []harness.Action
+
+	waiting      []core.Role // the result of blocked at the end
+	isUnfinished func() bool // canGoOn, computed once
 }
 
 // New replays a schedule. If only is not zero, the picture is limited to that transaction.
 func New(s *harness.Schedule, only core.TxID) *Picture {
 	p := &Picture{Schedule: s, Broken: -1, Settled: -1, only: only}
 	p.Names = rolenames.Of(s.Config.Protocol)
+	p.isUnfinished = sync.OnceValue(p.canGoOn)
 	b := newBuilder(p)
 	p.Result = harness.Annotate(s, b.observe)
 	b.finish()
@@ -171,18 +178,38 @@ func (p *Picture) LanesOf(n core.NodeID) []int {
 	return list
 }
 
-// InDoubt returns the resource managers that hold locks at the end and do not know the outcome.
+// InDoubt returns the resource managers that the run leaves in doubt: they hold locks at its end,
+// and do not know the outcome. An unfinished run leaves none.
 func (p *Picture) InDoubt() []core.Role {
-	if p.Schedule.Config.Layout.Replicas > 0 { // a follower that lags holds no locks
-		return p.blocked(p.World(len(p.Rows)))
+	if p.IsUnfinished() {
+		return nil
 	}
-	var list []core.Role
-	for i := range p.Lanes {
-		if r := p.Lanes[i].Role; r.Kind == core.RM && p.Ends[i].inDoubt() {
-			list = append(list, r)
-		}
+	return p.waiting
+}
+
+// IsUnfinished reports whether a resource manager is in doubt only because the run stops early:
+// drill.Continue would end its wait (mutant unfinished-run-blocks). A violation finishes a run.
+func (p *Picture) IsUnfinished() bool { return p.isUnfinished() }
+
+// canGoOn computes IsUnfinished.
+func (p *Picture) canGoOn() bool {
+	if len(p.waiting) == 0 || p.Result.Violation != nil {
+		return false
 	}
-	return list
+	w := p.World(len(p.Rows))
+	drill.Continue(w, p.taken, nil)
+	still := p.blocked(w)
+	isFreed := func(r core.Role) bool { return !slices.Contains(still, r) }
+	return slices.ContainsFunc(p.waiting, isFreed)
+}
+
+// Doubters returns the names of InDoubt, such as "rm1, rm2".
+func (p *Picture) Doubters() string {
+	var names []string
+	for _, r := range p.InDoubt() {
+		names = append(names, p.Names.Apply(r.String()))
+	}
+	return strings.Join(names, ", ")
 }
 
 // Title summarizes the run in a few words.
@@ -197,14 +224,13 @@ func (p *Picture) Title() string {
 	if p.Unknown != nil {
 		return name + ": verdict unknown"
 	}
-	var doubt []string
-	for _, r := range p.InDoubt() {
-		doubt = append(doubt, p.Names.Apply(r.String()))
+	if p.IsUnfinished() {
+		return name + ": unfinished run"
 	}
-	if doubt == nil {
-		return name
+	if doubt := p.Doubters(); doubt != "" {
+		return fmt.Sprintf("%s leaves %s in doubt", name, doubt)
 	}
-	return fmt.Sprintf("%s leaves %s in doubt", name, strings.Join(doubt, ", "))
+	return name
 }
 
 // Before returns the actions that were taken before a row, or all of them if row is len(p.Rows).

@@ -14,7 +14,7 @@ type Failure harness.ActionType
 
 // The failures, as drill.Take injects them.
 const (
-	Dies   = Failure(harness.Die) // permanent crash; its messages in flight are lost
+	Dies   = Failure(harness.Die) // permanent crash; it loses messages in flight
 	CutOff = Failure(harness.Cut) // the node moves to the far side of a permanent partition
 )
 
@@ -24,16 +24,6 @@ func (f Failure) String() string { return harness.ActionType(f).Kind().Says }
 // Of returns the failure of a node.
 func (f Failure) Of(n core.NodeID) harness.Action {
 	return harness.Action{Type: harness.ActionType(f), Node: n}
-}
-
-// Shading says which runs the shading of a picture stands for.
-func (f Failure) Shading() string {
-	loses := ""
-	if f == Dies {
-		loses = " and loses its messages in flight"
-	}
-	return fmt.Sprintf("Each shaded place is one run: the process %v after that step%s, and the run "+
-		"continues fairly. Other orders of events were not tried.", f, loses)
 }
 
 // Failures returns the failures by their command-line names. The empty name means none.
@@ -74,6 +64,33 @@ func (p *Picture) WhatIf(f Failure, from, to int) {
 			p.found[row] = p.dangers(row, world, future)
 		}
 	}
+}
+
+// Joins is what a partition does to a node if there is one already. The simulator has only two
+// sides, so that node can reach the far side again.
+const Joins = "joins the other side"
+
+// Failure says what the last WhatIf has done to a process.
+func (p *Picture) Failure() string {
+	switch {
+	case p.failure == Dies && p.Schedule.Config.Timing == harness.Synchronous:
+		return p.failure.String() + " (and loses at most the messages of its last step)"
+	case p.failure == Dies:
+		return p.failure.String() + " (and loses its messages in flight)"
+	case len(p.CutOff) > 0:
+		return p.failure.String() + " (or " + Joins + " of an existing partition)"
+	}
+	return p.failure.String()
+}
+
+// Shading says which runs the shading stands for.
+func (p *Picture) Shading() string {
+	text := fmt.Sprintf("Each shaded place is one run: the process %s after that step, and the run "+
+		"continues fairly. Other orders of events were not tried.", p.Failure())
+	if p.only != (core.TxID{}) {
+		text += fmt.Sprintf(" Blocking counts only in transaction %v.", p.only)
+	}
+	return text
 }
 
 // DangerAt returns the result of WhatIf for a row and a node.
@@ -176,7 +193,8 @@ func (p *Picture) assess(w *harness.World, failed core.NodeID) (worst Danger) {
 }
 
 // blocked returns the live resource managers that are in doubt about a transaction of the picture.
-// The replicas of a resource manager count as one.
+// The replicas of a resource manager count as one. The shading and the verdict of a run share this
+// definition. The color of a lane can differ: a database may prepare after an abort has arrived.
 func (p *Picture) blocked(w *harness.World) (list []core.Role) {
 	c := w.Config()
 	for id := uint8(1); int(id) <= c.Layout.RMs; id++ {
