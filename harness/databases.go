@@ -143,6 +143,18 @@ func (s *databases) hold(tx core.TxID) bool {
 	return false
 }
 
+// countHeld returns the number of prepared branches in all databases.
+func (s *databases) countHeld() (n int) {
+	for k := range s.banks {
+		for i := range s.cfg.Txns {
+			if s.banks[k].Holds(s.cfg.Txns[i].ID) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 // locked returns a live resource manager and a transaction that its database still holds prepared.
 // It ignores transactions for which lost returns true.
 func (s *databases) locked(lost func(core.TxID) bool) (core.Role, core.TxID) {

@@ -278,3 +278,12 @@ func TestSecondPartitionedNodeJoinsTheOtherSide(t *testing.T) {
 	require.Contains(t, query[summary](t, p, "open", request{WhatIf: "cut", Until: 38}, text).Shading,
 		"joins the other side")
 }
+
+// Two databases stay blocked, and report that in every round.
+func TestContinueAddsNoLongIdleTail(t *testing.T) {
+	p, text := New(fuzz.Protocols(), ""), randomRun(t, "replicated-2pc", false, 31, 30)
+	text = query[edited](t, p, "change", request{At: 30, Action: "die n1", Then: fairly}, text).Run
+	s := query[summary](t, p, "open", request{}, text)
+	require.Equal(t, "in doubt", s.Verdict)
+	require.Less(t, s.Rows, 2*s.Last)
+}
