@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/harness"
@@ -29,7 +30,7 @@ func withDrawCommand(report string, s *harness.Schedule) string {
 
 // writeDrawProgram writes s and a main function for its protocol into the user's cache, and returns
 // the command that runs them. The directory is named by its content, so that a repeated failure
-// has the same report and takes no more space.
+// has the same report, and no other failure overwrites it.
 func writeDrawProgram(s *harness.Schedule) (command string, err error) {
 	source, err1 := mainSource(s.Config.Protocol)
 	cache, err2 := os.UserCacheDir()
@@ -39,7 +40,7 @@ func writeDrawProgram(s *harness.Schedule) (command string, err error) {
 	}
 	files := map[string]string{"main.go": source, "run.schedule": s.String()}
 	sum := sha256.Sum256([]byte(pkg + source + files["run.schedule"]))
-	dir := filepath.Join(cache, "paxoscommit", fmt.Sprintf("%x", sum[:5]))
+	dir := filepath.Join(cache, "paxoscommit", "draw", fmt.Sprintf("%x", sum[:5]))
 	quoted := func(name string) string { return printable.ShellQuote(filepath.Join(dir, name)) }
 	program := quoted("main.go")
 	if strings.Contains(source, "/internal") { // only a file of the module may import that
@@ -50,15 +51,35 @@ func writeDrawProgram(s *harness.Schedule) (command string, err error) {
 		files["overlay.json"] = string(overlay)
 		program = "-overlay " + quoted("overlay.json") + " " + name
 	}
-	if !isInWorkspace(pkg) { // go.sum may lack the modules that only the command needs
-		program = "-mod=mod " + program
+	// go.sum may lack the modules that only the command needs, so the go command gets copies to edit.
+	if root := dirWith("go.mod", pkg); root != "" && !isInWorkspace(pkg) {
+		for _, ext := range []string{".mod", ".sum"} {
+			text, _ := os.ReadFile(filepath.Join(root, "go"+ext)) // a module need not have a go.sum
+			files["draw"+ext] = string(text)
+		}
+		program = "-mod=mod -modfile " + quoted("draw.mod") + " " + program
 	}
+	pruneDrawPrograms(filepath.Dir(dir))
 	err = os.MkdirAll(dir, 0o700)
 	for name, text := range files {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	return fmt.Sprintf("go -C %s run %s show %s", printable.ShellQuote(pkg), program,
 		quoted("run.schedule")), err
+}
+
+// keepDrawPrograms is how long a command works after its failure. Go keeps its build cache as long.
+const keepDrawPrograms = 5 * 24 * time.Hour
+
+// pruneDrawPrograms removes the programs in a directory that no recent failure has written.
+func pruneDrawPrograms(dir string) {
+	entries, _ := os.ReadDir(dir) // it does not exist before the first failure
+	for _, e := range entries {
+		info, err := os.Stat(filepath.Join(dir, e.Name(), "run.schedule"))
+		if err == nil && time.Since(info.ModTime()) > keepDrawPrograms {
+			_ = os.RemoveAll(filepath.Join(dir, e.Name())) // the next failure tries again
+		}
+	}
 }
 
 // mainSource returns a program that passes p to cmd.Main, or an error if none can import p.
@@ -79,7 +100,8 @@ func mainSource(p core.Protocol) (string, error) {
 // isDeclaredByTest reports whether a test file in the working directory declares a type.
 func isDeclaredByTest(t reflect.Type) bool {
 	name, _, _ := strings.Cut(t.Name(), "[")
-	declaration := regexp.MustCompile(`(?m)^\s*type ` + regexp.QuoteMeta(name) + `\b`)
+	const group = `(\( *(.*\n+\t)*?)?` // the start of type ( ... ), up to a line with one tab
+	declaration := regexp.MustCompile(`(?m)^\s*type ` + group + regexp.QuoteMeta(name) + `\b`)
 	files, _ := filepath.Glob("*_test.go")
 	return strings.HasSuffix(t.PkgPath(), "_test") || slices.ContainsFunc(files, func(f string) bool {
 		source, _ := os.ReadFile(f) // an unreadable file declares nothing
@@ -87,11 +109,21 @@ func isDeclaredByTest(t reflect.Type) bool {
 	})
 }
 
-// isInWorkspace reports whether the go command uses a go.work in dir. It then rejects -mod=mod.
+// isInWorkspace reports whether the go command uses a go.work in dir. It then rejects -modfile.
 func isInWorkspace(dir string) bool {
 	if file := os.Getenv("GOWORK"); file != "" && file != "auto" {
 		return file != "off"
 	}
-	_, err := os.Stat(filepath.Join(dir, "go.work"))
-	return err == nil || (dir != filepath.Dir(dir) && isInWorkspace(filepath.Dir(dir)))
+	return dirWith("go.work", dir) != ""
+}
+
+// dirWith returns dir or its nearest parent that has a file, or "" if there is none.
+func dirWith(name, dir string) string {
+	if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
+		return dir
+	}
+	if dir == filepath.Dir(dir) {
+		return ""
+	}
+	return dirWith(name, filepath.Dir(dir))
 }

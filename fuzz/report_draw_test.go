@@ -53,9 +53,11 @@ func TestDrawCommandWorksAsPrinted(t *testing.T) {
 	sums, err := os.ReadFile(filepath.Join(root, "go.sum"))
 	require.NoError(t, err)
 	dir := filepath.Join(t.TempDir(), "a user's")
+	relative, err := filepath.Rel(dir, root)
+	require.NoError(t, err)
 	for name, text := range map[string]string{
 		"go.mod": fmt.Sprintf("module example.com/user\nrequire paxoscommit v0.0.0\n"+
-			"replace paxoscommit => %q\n", root),
+			"replace paxoscommit => %q\n", relative),
 		"go.sum": string(sums), "user_test.go": usersTests,
 		"mine/mine.go": usersProtocol, "internal/mine/mine.go": usersProtocol,
 	} {
@@ -67,6 +69,7 @@ func TestDrawCommandWorksAsPrinted(t *testing.T) {
 	require.Error(t, err)
 	commands := regexp.MustCompile(`To draw it: (go .*)`).FindAllStringSubmatch(string(log), -1)
 	require.True(t, len(commands) == 3, "%s", log)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.sum"), nil, 0o600))
 	for i, name := range []string{"2pc", "inner", "outer"} {
 		file := filepath.Join(t.TempDir(), "run.svg")
 		draw := exec.CommandContext(t.Context(), "sh", "-c", commands[i][1]+` --svg "$0"`, file)
@@ -76,6 +79,9 @@ func TestDrawCommandWorksAsPrinted(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, string(svg), ">"+name+" violates NonBlocking<")
 	}
+	sums, err = os.ReadFile(filepath.Join(dir, "go.sum"))
+	require.NoError(t, err)
+	require.True(t, len(sums) == 0, "the command has edited go.sum:\n%s", sums)
 }
 
 func TestProtocolOfATestFileGetsAdviceInsteadOfACommand(t *testing.T) {
