@@ -19,9 +19,9 @@ const (
 
 // edited is the result of a change.
 type edited struct {
-	Run     string   `json:"run"`     // the schedule; empty if the change leads to the same steps
-	At      int      `json:"at"`      // the position after the chosen action
-	Caveats []string `json:"caveats"` // about the kinds of fault that the change has added
+	Run   string `json:"run"`   // the schedule; empty if the change leads to the same steps
+	At    int    `json:"at"`    // the position after the chosen action
+	Added string `json:"added"` // request.Added for that schedule
 }
 
 // change returns the run in which a different action follows the given position.
@@ -85,7 +85,8 @@ func (r *run) edit(actions []harness.Action, chosen int) *edited {
 		e.At++
 	}
 	if !slices.Equal(p.Before(len(p.Rows)), old.Before(len(old.Rows))) {
-		e.Run, e.Caveats = s.String(), caveats(old.Schedule, s)
+		e.Run = s.String()
+		e.Added = faultNames(r.added | faultsOf(s)&^faultsOf(old.Schedule))
 	}
 	return e
 }

@@ -2,8 +2,10 @@ package page
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"paxoscommit/checker"
 	"paxoscommit/core"
 	"paxoscommit/fuzz"
 	"paxoscommit/harness"
@@ -36,47 +38,87 @@ func faultsOf(s *harness.Schedule) (faults fuzz.Faults) {
 	return faults
 }
 
-// caveat says what a protocol cannot promise with a kind of fault. It returns "" for the faults
-// that every commit protocol must handle.
-func caveat(fault harness.ActionType) string {
-	limit := [harness.NumActionTypes]string{
-		harness.Drop:      "a protocol that does not retransmit cannot promise NonBlocking",
-		harness.Duplicate: "a protocol that is not idempotent cannot promise Consistency",
-		harness.Crash:     "a protocol without a log cannot promise Durability",
-		harness.Die: "a protocol that needs this node cannot promise NonBlocking, as two-phase " +
-			"commit needs its coordinator",
-		harness.Cut: "no protocol can promise that both sides decide, and one that trusts its " +
-			"timeouts cannot promise Consistency",
-		harness.CrashLose: "a protocol that trusts its log cannot promise Durability",
-		harness.Switch:    "a protocol that needs fencing cannot promise Consistency",
-		harness.GoBack:    "a protocol that trusts its databases cannot promise Durability",
-		harness.Replace:   "a protocol that trusts its log cannot promise Durability",
-	}[fault]
-	if limit == "" {
-		return ""
-	}
-	k := fault.Kind()
-	return fmt.Sprintf("The original run has no %s. If %s, then %s.", k.Fault, k.Means, limit)
+// limit is what a protocol cannot promise with a kind of fault.
+type limit struct {
+	property checker.Property
+	who      string
 }
 
-// caveats returns a caveat for each kind of fault that s has, but the original run does not.
-func caveats(original, s *harness.Schedule) (list []string) {
-	added := faultsOf(s) &^ faultsOf(original)
+// limits returns the limits of a kind of fault. The faults that every commit protocol must handle
+// have none.
+func limits(fault harness.ActionType) []limit {
+	return [harness.NumActionTypes][]limit{
+		harness.Drop:      {{checker.NonBlocking, "does not retransmit"}},
+		harness.Duplicate: {{checker.Consistency, "is not idempotent"}},
+		harness.Crash:     {{checker.Durability, "has no log"}},
+		harness.Die:       {{checker.NonBlocking, "needs this node"}},
+		harness.Cut: {
+			{checker.NonBlocking, "needs the other side"}, {checker.Consistency, "trusts its timeouts"},
+		},
+		harness.CrashLose: {{checker.Durability, "trusts its log"}},
+		harness.Switch:    {{checker.Consistency, "needs fencing"}},
+		harness.GoBack:    {{checker.Durability, "trusts its databases"}},
+		harness.Replace:   {{checker.Durability, "trusts its log"}},
+	}[fault]
+}
+
+// caveat returns a limit of a kind of fault as a sentence.
+func (l limit) caveat(fault harness.ActionType) string {
+	return fmt.Sprintf("If %s, then a protocol that %s cannot promise %v.", fault.Kind().Means, l.who,
+		l.property)
+}
+
+// faultNames returns kinds of fault as the flag --faults lists them.
+func faultNames(faults fuzz.Faults) string {
+	var names []string
 	for _, t := range harness.Faults() {
-		if text := caveat(t); added&faultOf(t) != 0 && text != "" {
-			list = append(list, text)
+		if faults&faultOf(t) != 0 {
+			names = append(names, t.Kind().Fault)
+		}
+	}
+	return strings.Join(names, ",")
+}
+
+// namedFaults is the inverse of faultNames. It ignores unknown names.
+func namedFaults(names string) (faults fuzz.Faults) {
+	for _, t := range harness.Faults() {
+		if slices.Contains(strings.Split(names, ","), t.Kind().Fault) {
+			faults |= faultOf(t)
+		}
+	}
+	return faults
+}
+
+// beyondFirst returns the kinds of fault that s has, but the run that the page opens does not. It
+// returns none if their protocols differ.
+func (p *Page) beyondFirst(s *harness.Schedule) fuzz.Faults {
+	first, err := p.parse(p.first)
+	if err != nil || first.Config.Protocol.Name() != s.Config.Protocol.Name() {
+		return 0
+	}
+	return faultsOf(s) &^ faultsOf(first)
+}
+
+// caveats returns the limits that may explain the run's violation or blocking, of those kinds of
+// fault that the user has added. A limit of another property would excuse a real bug (mutant
+// caveat-excuses-another-property).
+func (r *run) caveats() (list []string) {
+	p, harmed := r.picture, checker.NoProperty
+	switch {
+	case p.Result.Violation != nil:
+		harmed = p.Result.Violation.Property
+	case p.Unknown == nil && len(p.InDoubt()) > 0:
+		harmed = checker.NonBlocking
+	}
+	added := (r.beyondFirst | r.added) & faultsOf(p.Schedule)
+	for _, t := range harness.Faults() {
+		for _, l := range limits(t) {
+			if added&faultOf(t) != 0 && l.property == harmed {
+				list = append(list, "A kind of fault was added to the original run. "+l.caveat(t))
+			}
 		}
 	}
 	return list
-}
-
-// caveats compares a run with the one that the page opens, if they have the same protocol.
-func (p *Page) caveats(s *harness.Schedule) []string {
-	first, err := p.parse(p.first)
-	if err != nil || first.Config.Protocol.Name() != s.Config.Protocol.Name() {
-		return nil
-	}
-	return caveats(first, s)
 }
 
 // asComment returns caveats as the first comment of a Go test.

@@ -70,12 +70,37 @@ func TestAnotherFaultHasACaveat(t *testing.T) {
 	want := caveatOf("die n3")
 	require.Contains(t, want, "cannot promise NonBlocking")
 
+	// The partition still violates Consistency, which a permanent crash does not excuse.
 	e := query[edited](t, p, "change", request{At: 15, Action: "die n3", Then: fairly}, first)
-	require.Equal(t, []string{want}, e.Caveats)
-	require.Equal(t, e.Caveats, query[summary](t, p, "open", request{}, e.Run).Caveats)
-	require.Regexp(t, `^// The original run has no deaths\.\n(// .*\n)+\n`,
-		query[string](t, p, "test", request{}, e.Run))
-	require.NotContains(t, query[string](t, p, "test", request{}, first), "original run")
+	s := query[summary](t, p, "open", request{Added: e.Added}, e.Run)
+	require.Equal(t, "3pc violates Consistency", s.Title)
+	require.Empty(t, s.Caveats)
+	require.NotContains(t, query[string](t, p, "test", request{Added: e.Added}, e.Run), "original run")
+}
+
+// The second change adds no fault, and a new page knows only what the URL holds.
+func TestCaveatOfTheViolatedPropertyOutlivesItsChange(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	first := drills(t, p)[1].Run
+	e := query[edited](t, p, "change", request{At: 12, Action: "cut n3"}, first)
+	e = query[edited](t, p, "change", request{At: e.At, Added: e.Added, Then: fairly}, e.Run)
+	for p, q := range map[*Page]request{
+		New(fuzz.Protocols(), ""): {Added: e.Added}, New(fuzz.Protocols(), first): {},
+	} {
+		require.Equal(t, []string{"A kind of fault was added to the original run. If the network is " +
+			"partitioned, then a protocol that trusts its timeouts cannot promise Consistency."},
+			query[summary](t, p, "open", q, e.Run).Caveats)
+		require.Regexp(t, `^// A kind of fault .*\n(// .*\n)+\n`, query[string](t, p, "test", q, e.Run))
+	}
+}
+
+func TestBlockingAfterAnAddedFaultHasACaveat(t *testing.T) {
+	p := New(fuzz.Protocols(), "")
+	e := query[edited](t, p, "change", request{At: 9, Action: "cut n2", Then: fairly},
+		drills(t, p)[3].Run)
+	s := query[summary](t, p, "open", request{Added: e.Added}, e.Run)
+	require.Len(t, s.Caveats, 1)
+	require.Contains(t, s.Caveats[0], "cannot promise NonBlocking")
 }
 
 func TestFindCommandNamesTheMutant(t *testing.T) {

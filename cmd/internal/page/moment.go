@@ -163,7 +163,9 @@ func (r *run) groups(at int) []group {
 		case a.Type == harness.Cut && w.Split():
 			c.Says = show.Joins
 		case faults&faultOf(a.Type) == 0:
-			c.Caveat = caveat(a.Type.Kind().Budget)
+			for _, l := range limits(a.Type.Kind().Budget) {
+				c.Caveat = strings.TrimSpace(c.Caveat + " " + l.caveat(a.Type.Kind().Budget))
+			}
 		}
 		g.Items[k].Choices = append(g.Items[k].Choices, c)
 	}

@@ -115,7 +115,10 @@ func TestTheRecordedRunContinuesAfterAnotherAction(t *testing.T) {
 	q := request{At: at, Action: "deliver tm1->rm2 pre-commit tx=c1.1 bal=0", Then: asRecorded}
 	changed := query[edited](t, p, "change", q, text).Run
 	require.True(t, strings.HasPrefix(changed, before+q.Action+"\ncut n2\n"), changed)
-	require.Equal(t, "holds", query[summary](t, p, "open", request{}, changed).Verdict)
+	s := query[summary](t, p, "open", request{}, changed)
+	require.Equal(t, "unfinished", s.Verdict, "the recorded run sends no commit to rm2's database")
+	finished := query[edited](t, p, "change", request{At: s.Rows, Then: fairly}, changed).Run
+	require.Equal(t, "holds", query[summary](t, p, "open", request{}, finished).Verdict)
 	_, rest, _ := strings.Cut(changed, "cut n2\n")
 	require.Greater(t, strings.Count(rest, "\n"), strings.Count(after, "\n")/2, "most of it")
 

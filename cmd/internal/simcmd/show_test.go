@@ -25,7 +25,7 @@ func drawn(t *testing.T, flags ...string) string {
 func TestShowDrawsASchedule(t *testing.T) {
 	all := drawn(t)
 	for _, want := range []string{
-		">paxos-commit leaves rm1 in doubt</text>", "prefers-color-scheme:dark",
+		">paxos-commit: unfinished run</text>", "prefers-color-scheme:dark",
 		"rm1-&gt;acc1 phase2a tx=c1.1 bal=0 ins=1 val=prepared",
 	} {
 		require.True(t, strings.Contains(all, want), want)
@@ -45,4 +45,12 @@ func TestShowDrawsASchedule(t *testing.T) {
 	require.False(t, strings.Contains(some, "bal=1"))
 	require.True(t, strings.Contains(some, "prepare tx=c1.1"))
 	require.Less(t, len(some), len(all))
+}
+
+func TestReplayNamesWhoIsLeftInDoubt(t *testing.T) {
+	dir := t.TempDir()
+	app.Exits(t, cli.ExitHolds, "", "drill", "--save", dir, "1")
+	out := app.Exits(t, cli.ExitHolds, "", "replay", filepath.Join(dir, "1-2pc.schedule"))
+	require.Regexp(t, `(?s)^Holds: .*\n  left in doubt  rm1, rm2\n`, out)
+	require.NotContains(t, app.Exits(t, cli.ExitHolds, lateVote, "replay", "-"), "in doubt")
 }

@@ -34,6 +34,8 @@ func TestDebugger(t *testing.T) {
 		{"PartitionIsDrawn", partitionIsDrawn},
 		{"BackUndoesSlowChange", backUndoesSlowChange},
 		{"NothingSurvivesFromAnotherRun", nothingSurvivesFromAnotherRun},
+		{"PlaybackEndsWithItsRun", playbackEndsWithItsRun},
+		{"SearchSaysWhetherItHasEnded", searchSaysWhetherItHasEnded},
 		{"FilterFollowsTheURL", filterFollowsTheURL},
 		{"KeysWorkAfterAnyClick", keysWorkAfterAnyClick},
 		{"ResultsAreInSight", resultsAreInSight},
@@ -150,12 +152,14 @@ func buttonAndContinueSplitThreePhaseCommit(d *debugger) {
 	require.Contains(d, d.text("#if"), "is partitioned")
 	d.click(cut)
 	d.says("#action", "cut n3")
-	d.says("#caveats", "The original run has no partitions.")
-	d.requireInSight("#caveats")
 	d.click(`[data-then="fair"]`)
 	d.says("#does .broken", "tm1")
 	d.says("#many", "The violation ends the run.")
 	require.False(d, eval[bool](d.tab, `document.querySelector("#next").checkVisibility()`))
+	d.says("#caveats", "If the network is partitioned")
+	d.requireInSight("#caveats")
+	d.visit(eval[string](d.tab, "location.href"))
+	d.says("#caveats", "If the network is partitioned")
 }
 
 func continueAtTheStart(d *debugger) {
@@ -260,6 +264,33 @@ func nothingSurvivesFromAnotherRun(d *debugger) {
 	require.NotContains(d, eval[string](d.tab, "document.body.innerText"), "tm1")
 }
 
+func playbackEndsWithItsRun(d *debugger) {
+	d.at("#drill=1&at=0")
+	eval[chromedp.Void](d.tab, "window.setInterval = () => 1; undefined") // playback never ends
+	d.hold("open")
+	d.choose("#drills", "2")
+	d.wait("held > 0")
+	d.click("#play")
+	d.says("#play", "❚❚")
+	eval[chromedp.Void](d.tab, "release()")
+	d.says("#title", "3pc")
+	require.Equal(d, "▶", d.text("#play"))
+}
+
+func searchSaysWhetherItHasEnded(d *debugger) {
+	d.at("#drill=3")
+	eval[chromedp.Void](d.tab, `const real = fetch; window.fetch = async (address, options) => {
+		if (!address.startsWith("find")) return real(address, options);
+		const runs = await new Promise(done => { window.reply = done; });
+		return { ok: true, json: () => ({ runs }) };
+	}; undefined`)
+	d.choose("#find", "2pc")
+	eval[chromedp.Void](d.tab, "reply(250)")
+	d.says("#note", "Still searching")
+	eval[chromedp.Void](d.tab, "reply(3000)")
+	d.says("#note", "None of these 3000 runs fails, which does not prove")
+}
+
 func filterFollowsTheURL(d *debugger) {
 	file := filepath.Join(d.TempDir(), "two.schedule")
 	require.NoError(d, os.WriteFile(file, []byte(`paxoscommit schedule 13
@@ -284,6 +315,11 @@ end
 	d.back()
 	d.wait(`document.querySelector("#only").value === ""`)
 	require.Contains(d, d.rows(), "cl1")
+
+	d.visit(eval[string](d.tab, `location.href.split("#")[0]`) + "#only=c2.1&at=1")
+	d.choose("#only", "")
+	d.wait(`location.hash.startsWith("#run=") && !location.hash.includes("only=")`)
+	require.Equal(d, "2 of 3", d.text("#count"), "the step stays")
 }
 
 func keysWorkAfterAnyClick(d *debugger) {
