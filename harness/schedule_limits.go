@@ -14,9 +14,9 @@ const (
 	maxScheduleBytes = 512 << 20
 )
 
-// readWithin returns all of r, or an error if it exceeds a limit. An action needs many times the
-// memory of its text, so this precedes parsing (mutant schedule-has-no-limit).
-func readWithin(name string, r io.Reader, maxLines, maxBytes int) (io.Reader, error) {
+// readWithin returns all of r and its number of lines, or an error if it exceeds a limit. An action
+// needs many times the memory of its text, so this precedes parsing (mutant schedule-has-no-limit).
+func readWithin(name string, r io.Reader, maxLines, maxBytes int) (io.Reader, int, error) {
 	var parts []io.Reader // one growing buffer would need twice the memory
 	at, lines, size, last := 1, 0, 0, byte('\n')
 	for {
@@ -28,7 +28,7 @@ func readWithin(name string, r io.Reader, maxLines, maxBytes int) (io.Reader, er
 				lines++
 			}
 			if size++; lines > maxLines || size > maxBytes {
-				return nil, fmt.Errorf("%s:%d: a schedule has at most %d lines and %d MiB: check that "+
+				return nil, 0, fmt.Errorf("%s:%d: a schedule has at most %d lines and %d MiB: check that "+
 					"this is the right file, or cut it short before an end line", name, at, maxLines,
 					maxBytes>>20)
 			}
@@ -40,9 +40,9 @@ func readWithin(name string, r io.Reader, maxLines, maxBytes int) (io.Reader, er
 		parts = append(parts, part)
 		switch {
 		case errors.Is(err, io.EOF):
-			return io.MultiReader(parts...), nil
+			return io.MultiReader(parts...), lines, nil
 		case err != nil:
-			return nil, fmt.Errorf("%s: %w", name, err)
+			return nil, 0, fmt.Errorf("%s: %w", name, err)
 		}
 	}
 }

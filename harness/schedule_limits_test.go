@@ -11,15 +11,16 @@ import (
 func TestScheduleIsReadUpToItsLimits(t *testing.T) {
 	const lines = 5000
 	text := "\n\n" + strings.Repeat("sync n1\n", lines)
-	r, err := readWithin("file", strings.NewReader(text), lines, len(text))
+	r, counted, err := readWithin("file", strings.NewReader(text), lines, len(text))
 	require.NoError(t, err)
+	require.Equal(t, lines, counted)
 	read, err := io.ReadAll(r)
 	require.NoError(t, err)
 	require.Equal(t, text, string(read))
 
-	_, err = readWithin("file", strings.NewReader(text), lines-1, len(text))
+	_, _, err = readWithin("file", strings.NewReader(text), lines-1, len(text))
 	require.ErrorContains(t, err, "file:5002: a schedule has at most 4999 lines")
-	_, err = readWithin("file", strings.NewReader(text), lines, len(text)-1)
+	_, _, err = readWithin("file", strings.NewReader(text), lines, len(text)-1)
 	require.ErrorContains(t, err, "file:5002: a schedule has at most")
 }
 

@@ -1,4 +1,4 @@
-package historycmd
+package memory
 
 import (
 	"fmt"
@@ -9,16 +9,16 @@ import (
 )
 
 // With more than largeHeap bytes of live data, garbage may add only largeGCPercent. Nearly all of a
-// history stays live, so Go's default would double the peak for little gain.
+// history or a schedule stays live, so Go's default would double the peak for little gain.
 const (
 	largeHeap      = 128 << 20
 	largeGCPercent = 30
 )
 
-// withinMemory returns the error of work, or abandons it before it exhausts the available bytes.
+// Within returns the error of work, or abandons it before it exhausts the available bytes.
 // The process must then exit. Go cannot recover from a failed allocation, so half of the memory is
 // kept in reserve, for garbage and for the next large slice.
-func withinMemory(available int64, file string, work func() error) error {
+func Within(available int64, file, remedy string, work func() error) error {
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"}}
 	metrics.Read(samples)
 	maxLive := int64(samples[0].Value.Uint64()) + available/2
@@ -42,8 +42,13 @@ func withinMemory(available int64, file string, work func() error) error {
 			isTuned = true
 		}
 		if live > maxLive || int64(samples[1].Value.Uint64()) > mapped+available/4*3 {
-			return fmt.Errorf("%s: too large for the %d MB of memory available: split it by key, or "+
-				"raise the memory limit", file, available/1_000_000)
+			return fmt.Errorf("%s: %w", file, TooLarge(available, remedy))
 		}
 	}
+}
+
+// TooLarge returns the error for an input that does not fit into the available bytes.
+func TooLarge(available int64, remedy string) error {
+	return fmt.Errorf("too large for the %d MB of memory available: %s, or raise the memory limit",
+		available/1_000_000, remedy)
 }

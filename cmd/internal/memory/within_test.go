@@ -1,4 +1,4 @@
-package historycmd
+package memory
 
 import (
 	"io"
@@ -12,9 +12,9 @@ import (
 
 func TestFileBeyondMemoryIsRefused(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
-	require.ErrorIs(t, withinMemory(1<<30, "small.csv", func() error { return io.EOF }), io.EOF)
+	require.ErrorIs(t, Within(1<<30, "small.csv", "split it", func() error { return io.EOF }), io.EOF)
 	runtime.GC()
-	err := withinMemory(20_000_000, "large.csv", func() error {
+	err := Within(20_000_000, "large.csv", "split it", func() error {
 		rows := make([]byte, 18_000_000)
 		defer runtime.KeepAlive(rows)
 		runtime.GC()
@@ -24,5 +24,5 @@ func TestFileBeyondMemoryIsRefused(t *testing.T) {
 		}
 		return nil
 	})
-	require.ErrorContains(t, err, "large.csv: too large for the 20 MB of memory available")
+	require.ErrorContains(t, err, "large.csv: too large for the 20 MB of memory available: split it")
 }
