@@ -11,7 +11,7 @@ import (
 const threadStack = 768 << 10
 
 // ShrinkThreads restarts the program with smaller threads if its address space is limited. With
-// glibc, each thread reserves 64 MB for a malloc arena and 8 MB for its stack, so a few of them take
+// glibc, each thread reserves 64 MB for a malloc arena and 8 MB for its stack, so a few take
 // all that Go leaves of 2 GB. glibc reads both settings only when a program starts.
 func ShrinkThreads() {
 	var stack syscall.Rlimit
