@@ -203,8 +203,21 @@ func (p *Picture) canGoOn() bool {
 	return slices.ContainsFunc(p.waiting, isFreed)
 }
 
-// Doubters returns the names of InDoubt, such as "rm1, rm2".
-func (p *Picture) Doubters() string {
+// LeftInDoubt returns the names of the resource managers that a replay leaves in doubt, such as
+// "rm1, rm2". It builds no picture, which takes many times the memory of a long schedule.
+func LeftInDoubt(s *harness.Schedule) string {
+	p := &Picture{Schedule: s, Names: rolenames.Of(s.Config.Protocol)}
+	p.isUnfinished = p.canGoOn
+	var end *harness.World
+	p.Result = harness.ReplaySteps(s, func(step *harness.Step) { end = step.World })
+	if end != nil {
+		p.taken, p.waiting = p.Result.Taken, p.blocked(end)
+	}
+	return p.doubters()
+}
+
+// doubters returns the names of InDoubt.
+func (p *Picture) doubters() string {
 	var names []string
 	for _, r := range p.InDoubt() {
 		names = append(names, p.Names.Apply(r.String()))
@@ -227,7 +240,7 @@ func (p *Picture) Title() string {
 	if p.IsUnfinished() {
 		return name + ": unfinished run"
 	}
-	if doubt := p.Doubters(); doubt != "" {
+	if doubt := p.doubters(); doubt != "" {
 		return fmt.Sprintf("%s leaves %s in doubt", name, doubt)
 	}
 	return name
