@@ -67,7 +67,8 @@ func catchPanic(err *error) {
 	var callers [16]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
 	at, hasMore := frames.Next()
-	for hasMore && strings.HasPrefix(at.Function, "runtime.") {
+	for hasMore && (strings.HasPrefix(at.Function, "runtime.") ||
+		strings.HasSuffix(at.Function, "callsite.MarkUnwound")) {
 		at, hasMore = frames.Next()
 	}
 	*err = fmt.Errorf("the resource manager panicked at %s:%d: %v", at.File, at.Line, value)
