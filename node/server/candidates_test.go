@@ -39,6 +39,7 @@ func TestAbortByQueryAwaitsDatabasesThatMayHoldBranch(t *testing.T) {
 	t.Parallel()
 	owner := link.Hello{IDRange: oldRange, Reaches: core.SetOf(2, 3)}
 	other := link.Hello{IDRange: otherRange, Reaches: core.SetOf(5)}
+	third := link.Hello{IDRange: otherRange, Reaches: core.SetOf(6)}
 	withID, retiring := other, other
 	withID.DatabaseIDs, retiring.Retired = map[uint8]string{5: "orders"}, other.Reaches
 	for name, tc := range map[string]struct {
@@ -51,6 +52,7 @@ func TestAbortByQueryAwaitsDatabasesThatMayHoldBranch(t *testing.T) {
 		"of the owner":          {[]link.Hello{owner, other}, false, true, 1, []int{2, 3}},
 		"of the query":          {nil, false, true, 1, []int{1}},
 		"of any client":         {[]link.Hello{other}, false, false, link.AnyDatabases, []int{5}},
+		"of all clients":        {[]link.Hello{other, third}, false, true, 1, []int{1, 5, 6}},
 		"on record":             {[]link.Hello{withID}, true, true, 1, []int{1, 5}},
 		"but not a retired one": {[]link.Hello{withID, retiring}, false, true, 1, []int{1}},
 		"and no other":          {nil, false, false, 0, nil},

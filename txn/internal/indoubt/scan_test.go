@@ -161,6 +161,40 @@ func TestScanBelievesTheServerThatKnowsMost(t *testing.T) {
 	}
 }
 
+// The second scan finds the branch, and so other participants than the first. The transaction is
+// old all the same.
+func TestListKeepsTransactionWhoseParticipantsBecomeKnown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := stubCluster{servers: []*link.Status{ready(link.Open{
+			ID: link.ID(paxosTx(1), link.AnyDatabases), Provisional: true,
+		})}}
+		c.servers[0].Became = link.BecameOpen
+		c.prepare(2, paxosTx(1), 0)
+		options := c.options()
+		options.Grace = time.Second
+		options.Databases[2] = &recoveringDB{stubDB: &c.dbs[2]}
+		reports, err := List(t.Context(), options)
+		require.NoError(t, err)
+		require.Len(t, reports, 1)
+		require.Equal(t, idOf(paxosTx(1)), reports[0].ID)
+	})
+}
+
+// recoveringDB fails its first scan.
+type recoveringDB struct {
+	*stubDB
+	hasFailed bool
+}
+
+func (d *recoveringDB) ListPrepared(ctx context.Context) ([]rm.PreparedBranch, error) {
+	if !d.hasFailed {
+		d.hasFailed = true
+		return nil, errDown
+	}
+	return d.stubDB.ListPrepared(ctx)
+}
+
 func TestServerErrorIsByNumber(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
