@@ -203,23 +203,22 @@ func (p *Picture) canGoOn() bool {
 	return slices.ContainsFunc(p.waiting, isFreed)
 }
 
-// LeftInDoubt returns the names of the resource managers that a replay leaves in doubt, such as
-// "rm1, rm2". It builds no picture, which takes many times the memory of a long schedule.
-func LeftInDoubt(s *harness.Schedule) string {
-	p := &Picture{Schedule: s, Names: rolenames.Of(s.Config.Protocol)}
-	p.isUnfinished = p.canGoOn
+// InDoubtAtEnd returns the names of the resource managers that are in doubt after the last step,
+// such as "rm1, rm2". It builds no picture, which takes many times the memory of a long schedule.
+// Nor does it continue the run, because a machine that hangs there would hide the verdict.
+func InDoubtAtEnd(s *harness.Schedule) string {
+	p := &Picture{Names: rolenames.Of(s.Config.Protocol)}
 	var end *harness.World
-	p.Result = harness.ReplaySteps(s, func(step *harness.Step) { end = step.World })
-	if end != nil {
-		p.taken, p.waiting = p.Result.Taken, p.blocked(end)
+	harness.ReplaySteps(s, func(step *harness.Step) { end = step.World })
+	if end == nil {
+		return ""
 	}
-	return p.doubters()
+	return p.namesOf(p.blocked(end))
 }
 
-// doubters returns the names of InDoubt.
-func (p *Picture) doubters() string {
+func (p *Picture) namesOf(roles []core.Role) string {
 	var names []string
-	for _, r := range p.InDoubt() {
+	for _, r := range roles {
 		names = append(names, p.Names.Apply(r.String()))
 	}
 	return strings.Join(names, ", ")
@@ -240,7 +239,7 @@ func (p *Picture) Title() string {
 	if p.IsUnfinished() {
 		return name + ": unfinished run"
 	}
-	if doubt := p.doubters(); doubt != "" {
+	if doubt := p.namesOf(p.InDoubt()); doubt != "" {
 		return fmt.Sprintf("%s leaves %s in doubt", name, doubt)
 	}
 	return name

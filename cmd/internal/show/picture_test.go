@@ -10,7 +10,7 @@ import (
 	"paxoscommit/fuzz"
 )
 
-func TestLeftInDoubtAgreesWithThePicture(t *testing.T) {
+func TestInDoubtAtEndAgreesWithThePicture(t *testing.T) {
 	o := fuzz.Options{Protocol: twophase.Protocol{}, Faults: fuzz.AllFaults, Seed: 5, Txns: 1}
 	blocked := 0
 	for run := range uint64(40) {
@@ -18,8 +18,9 @@ func TestLeftInDoubtAgreesWithThePicture(t *testing.T) {
 		require.NoError(t, err)
 		for _, length := range []int{len(s.Actions), len(s.Actions) / 2} {
 			s.Actions = s.Actions[:length]
-			want := New(s, core.TxID{}).doubters()
-			require.Equal(t, want, LeftInDoubt(s), "run %d, %d actions", run, length)
+			p := New(s, core.TxID{})
+			want := p.namesOf(p.waiting)
+			require.Equal(t, want, InDoubtAtEnd(s), "run %d, %d actions", run, length)
 			if want != "" {
 				blocked++
 			}

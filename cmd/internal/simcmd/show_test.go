@@ -51,6 +51,8 @@ func TestReplayNamesWhoIsLeftInDoubt(t *testing.T) {
 	dir := t.TempDir()
 	app.Exits(t, cli.ExitHolds, "", "drill", "--save", dir, "1")
 	out := app.Exits(t, cli.ExitHolds, "", "replay", filepath.Join(dir, "1-2pc.schedule"))
-	require.Regexp(t, `(?s)^Holds: .*\n  left in doubt  rm1, rm2\n`, out)
-	require.NotContains(t, app.Exits(t, cli.ExitHolds, lateVote, "replay", "-"), "in doubt")
+	require.Regexp(t, `(?s)^Holds: .*\n  ends in doubt  rm1, rm2\n`, out)
+	app.Exits(t, cli.ExitHolds, "", "drill", "--save", dir, "2")
+	out = app.Exits(t, cli.ExitHolds, "", "replay", filepath.Join(dir, "2-3pc.schedule"))
+	require.NotContains(t, out, "in doubt")
 }
