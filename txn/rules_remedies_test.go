@@ -56,6 +56,7 @@ func newUnsafeServer(
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, server.Stop()) })
 	a = &account{subject: subjectOn(t, kind, server), driver: "pgxpool"}
+	a.direct.SetMaxIdleConns(0) // pgx would reuse one that the restart has ended within a second
 	a.admin(t, "create role app login", "grant all on things to app", "alter system set fsync = off")
 	require.NoError(t, errors.Join(server.Shutdown(), server.Restart()))
 	return a, strings.Replace(server.URL(), "postgres@", "app@", 1), nil
