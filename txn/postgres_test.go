@@ -204,7 +204,6 @@ func startNearWraparound(t *testing.T) *testdb.Server {
 	_, err = admin.Exec("select pg_create_logical_replication_slot('cdc', 'pgoutput'); checkpoint")
 	require.NoError(t, err)
 	server.Kill()
-	require.NoError(t, os.Remove(filepath.Join(dir, "postmaster.pid")))
 	const next = 2028 << 20 // begins a file of pg_xact, which PostgreSQL then creates
 	command := []string{filepath.Join(bin, "pg_resetwal"), "-f", "-x", strconv.Itoa(next), dir}
 	if os.Getuid() == 0 { // which it refuses to run as

@@ -38,7 +38,7 @@ func (s *Server) Save() error {
 // Restore kills the server, and starts it with the data that Save has copied.
 func (s *Server) Restore() error {
 	s.Kill()
-	const restore = freeSharedMemory + `free_shared_memory "$1"; rm -r "$1" && mv "$1.saved" "$1"`
+	const restore = `rm -r "$1" && mv "$1.saved" "$1"`
 	if out, err := exec.Command("sh", "-c", restore, "sh", s.data()).CombinedOutput(); err != nil {
 		return s.failed(string(out))
 	}

@@ -8,7 +8,7 @@ import (
 	"paxoscommit/internal/subprocess"
 )
 
-// freeSharedMemory defines a shell function for a data directory that will not be started again. A
+// freeSharedMemory defines a shell function for a data directory whose server has exited. A
 // killed PostgreSQL leaves a System V segment, whose ID is in its lock file, and Linux allows only
 // 4,096 of them.
 const freeSharedMemory = `
