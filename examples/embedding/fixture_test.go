@@ -110,7 +110,13 @@ func (f *fixture) ask(m message, listener peer) []message {
 	return f.received(listener)
 }
 
-func (f *fixture) network(self peer) network { return network{f.send, f.inboxes[self]} }
+func (f *fixture) network(self peer) network {
+	addresses := map[peer]string{}
+	for p := range f.inboxes {
+		addresses[p] = p.String()
+	}
+	return network{f.send, f.inboxes[self], addresses}
+}
 
 func (f *fixture) send(m message) {
 	if f.lose(m) {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/core"
@@ -100,6 +101,45 @@ func TestAcceptorKeepsItsPromiseAfterRestart(t *testing.T) {
 		require.Equal(f, core.MsgPhase1b, f.ask(phase1a(5), server2)[0].(paxos).Type)
 		f.restart(server1)
 		require.Equal(f, core.MsgRejected, f.ask(phase1a(2), server2)[0].(paxos).Type)
+	})
+}
+
+// A shard prepares, and goes down before any server has its vote. A query aborts the transaction,
+// and a restart erases that query, so no server knows the participants.
+func TestAbortByQueryAwaitsShardThatIsDown(t *testing.T) {
+	defer func(keep int) { protocol.Keep = keep }(protocol.Keep)
+	protocol.Keep = 2
+	withFixture(t, func(f *fixture) {
+		var aborts atomic.Int64
+		f.lose = func(m message) bool {
+			assert.Contains(f, f.inboxes, m.recipient(), "a message to a shard that does not exist")
+			if p, ok := m.(paxos); ok && p.Type == core.MsgAbort {
+				aborts.Add(1)
+			}
+			return false
+		}
+		f.start(shard1, shard2)
+		f.ask(staging(1), client1)
+		require.NotEmpty(f, f.ask(request(1), server1))
+		require.NoError(f, f.kill(shard1))
+		f.start(server1, server2, server3)
+		query := request(1)
+		query.Type, query.To, query.Val = core.MsgQuery, core.Role{Kind: core.Leader, ID: 1}, core.Prepared
+		f.ask(query, client1)
+		time.Sleep(time.Minute)
+		require.Positive(f, aborts.Load())
+		f.restart(server1, server2, server3)
+		time.Sleep(time.Minute)
+		c := newClient(client2, f.network(client2))
+		for range 5 * protocol.Keep {
+			f.commit(c, amounts{200: -1, 201: 1})
+		}
+		f.start(shard1)
+		time.Sleep(time.Minute)
+		require.Equal(f, amounts{100: 100}, f.commit(c, amounts{100: 0}))
+		aborts.Store(0)
+		time.Sleep(time.Minute)
+		require.Zero(f, aborts.Load(), "the abort stays open")
 	})
 }
 
