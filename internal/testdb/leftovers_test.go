@@ -54,6 +54,7 @@ func TestKillRemovesLockFiles(t *testing.T) {
 		filepath.Join(s.data(), "postmaster.pid"),
 		filepath.Join(s.dir, fmt.Sprintf(".s.PGSQL.%d.lock", s.port.Number)),
 	}
+	require.ErrorContains(t, s.Restart(), "is running")
 	for _, path := range locks {
 		require.FileExists(t, path)
 	}
