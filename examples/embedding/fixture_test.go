@@ -154,6 +154,13 @@ func request(seq uint32) paxos {
 	}}
 }
 
+func query(leader uint8, members core.Set) paxos {
+	return paxos{core.Message{
+		Type: core.MsgQuery, From: clientRole, To: core.Role{Kind: core.Leader, ID: leader},
+		Tx: staging(1).Tx, Members: members, Val: core.Prepared,
+	}}
+}
+
 func phase1a(ballot core.Ballot) paxos {
 	return paxos{core.Message{
 		Type: core.MsgPhase1a, Bal: ballot, Tx: staging(1).Tx, Members: core.SetOf(1),

@@ -123,9 +123,7 @@ func TestAbortByQueryAwaitsShardThatIsDown(t *testing.T) {
 		require.NotEmpty(f, f.ask(request(1), server1))
 		require.NoError(f, f.kill(shard1))
 		f.start(server1, server2, server3)
-		query := request(1)
-		query.Type, query.To, query.Val = core.MsgQuery, core.Role{Kind: core.Leader, ID: 1}, core.Prepared
-		f.ask(query, client1)
+		f.ask(query(1, core.SetOf(1)), client1)
 		time.Sleep(time.Minute)
 		require.Positive(f, aborts.Load())
 		f.restart(server1, server2, server3)
@@ -141,6 +139,40 @@ func TestAbortByQueryAwaitsShardThatIsDown(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Zero(f, aborts.Load(), "the abort stays open")
 	})
+}
+
+// A query names shard 3, so it may exist although the servers lack its address. The network gets
+// its abort, and logs that. It gets nothing for the other numbers, even from a lookup that fails.
+func TestServerAnswersOnlyForShardsThatNoQueryNames(t *testing.T) {
+	defer func(keep int) { protocol.Keep = keep }(protocol.Keep)
+	protocol.Keep = 2
+	for _, isEvicted := range []bool{false, true} {
+		withFixture(t, func(f *fixture) {
+			var strangers atomic.Uint64
+			f.lose = func(m message) bool {
+				if to := m.recipient(); f.inboxes[to] == nil {
+					strangers.Or(uint64(core.SetOf(uint8(to.number))))
+				}
+				return false
+			}
+			f.start(server1, server2, shard1, shard2)
+			members, want := core.SetOf(1, 3), core.SetOf(3)
+			if isEvicted {
+				members, want = core.SetOf(1), 0
+				f.ask(staging(1), client1)
+				f.ask(request(1), client1)
+				time.Sleep(time.Minute)
+				c := newClient(client2, f.network(client2))
+				for range 5 * protocol.Keep {
+					f.commit(c, amounts{200: -1, 201: 1})
+				}
+			}
+			f.start(server3)
+			f.ask(query(3, members), client1)
+			time.Sleep(time.Minute)
+			require.Equal(f, want, core.Set(strangers.Load()))
+		})
+	}
 }
 
 func TestCompactionLosesAndDelaysNothing(t *testing.T) {
