@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -173,6 +174,14 @@ func TestServerAnswersOnlyForShardsThatNoQueryNames(t *testing.T) {
 			require.Equal(f, want, core.Set(strangers.Load()))
 		})
 	}
+}
+
+func TestNodeRefusesNetworkWithoutAddresses(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		ctx, cancel := context.WithCancel(f.Context())
+		cancel()
+		require.ErrorContains(f, serve(ctx, server1, f.disk(), network{send: f.send}), "no addresses")
+	})
 }
 
 func TestCompactionLosesAndDelaysNothing(t *testing.T) {
