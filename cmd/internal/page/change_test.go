@@ -114,7 +114,11 @@ func orSame(e edited, text string) string {
 
 func TestShadingAgreesWithReplay(t *testing.T) {
 	count := map[string]int{}
-	for _, d := range drills(t, New(fuzz.Protocols(), "")) {
+	lessons := drills(t, New(fuzz.Protocols(), ""))
+	if testing.Short() {
+		lessons = lessons[:3] // two-phase and three-phase commit
+	}
+	for _, d := range lessons {
 		requireTrueShading(t, d.Run, "die", count)
 		requireTrueShading(t, d.Run, "cut", count)
 	}

@@ -59,7 +59,11 @@ func colorAfter(p *show.Picture, row int, failure harness.Action) (color string)
 func TestShadingOfSVGAgreesWithReplay(t *testing.T) {
 	shade := regexp.MustCompile(`class="(\w+)" data-node="(\d+)" data-from="(\d+)" data-to="(\d+)"`)
 	file := filepath.Join(t.TempDir(), "run.svg")
-	for _, scenario := range drill.Scenarios() {
+	scenarios := drill.Scenarios()
+	if testing.Short() {
+		scenarios = scenarios[:3] // two-phase and three-phase commit
+	}
+	for _, scenario := range scenarios {
 		s := drillSchedule(t, &scenario)
 		p := show.New(s, core.TxID{})
 		for _, name := range []string{"die", "cut"} {

@@ -16,10 +16,13 @@ import (
 // with the work of its transaction, goes over the wire of real nodes too, and must come out as it
 // went in.
 func TestSimulatedMessagesRoundTrip(t *testing.T) {
-	sent := 0
+	sent, runs := 0, 200
+	if testing.Short() {
+		runs = 40
+	}
 	for _, p := range fuzz.Protocols() {
 		o := fuzz.Options{Protocol: p, Faults: fuzz.AllFaults}
-		for run := range uint64(200) {
+		for run := range uint64(runs) {
 			o.Seed = run
 			s, err := o.Schedule(0)
 			require.NoError(t, err)
@@ -47,5 +50,5 @@ func TestSimulatedMessagesRoundTrip(t *testing.T) {
 			})
 		}
 	}
-	require.Greater(t, sent, 10_000)
+	require.Greater(t, sent, 50*runs)
 }
