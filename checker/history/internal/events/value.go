@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"strconv"
 )
 
@@ -163,7 +162,7 @@ func Unquote(raw json.RawMessage) (text string, ok bool) {
 		return string(raw[1 : len(raw)-1]), true
 	}
 	var escaped string // Declared late, because it escapes to the heap.
-	err := json.Unmarshal(raw, &escaped)
+	err := json.Unmarshal(Lossless(raw), &escaped)
 	return escaped, err == nil
 }
 
@@ -198,15 +197,6 @@ func Null() json.RawMessage { return json.RawMessage("null") }
 
 // IsNull reports whether a value is null, or missing.
 func IsNull(raw json.RawMessage) bool { return raw == nil || string(raw) == "null" }
-
-// SameJSON reports whether two values are equal, ignoring white space and field order.
-func SameJSON(a, b json.RawMessage) bool {
-	if bytes.Equal(a, b) {
-		return true
-	}
-	var x, y any
-	return json.Unmarshal(a, &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
-}
 
 // IsZero reports whether a value is the JSON of an unset struct field.
 func IsZero(value json.RawMessage) bool {

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"paxoscommit/checker/history/internal/events"
 )
@@ -61,29 +60,22 @@ func (v named) String() string {
 	return "?"
 }
 
+// lineSeparators is how U+2028 and U+2029 begin in UTF-8. Package json escapes both.
+const lineSeparators = "\xe2\x80"
+
 // canonical returns the same text for all encodings of a value, regardless of escapes and field
 // order. Numbers are unchanged, so 1 and 1.0 differ.
 func canonical(value json.RawMessage) string {
 	if isNull(value) {
 		return "null"
 	}
-	if !bytes.ContainsAny(value, `\{[ `) {
+	if !bytes.ContainsAny(value, `\{[ `) && !bytes.Contains(value, []byte(lineSeparators)) {
 		return string(value)
 	}
-	decoder := json.NewDecoder(bytes.NewReader(value))
-	decoder.UseNumber()
-	var parsed any
-	if decoder.Decode(&parsed) != nil {
-		return string(value)
+	if text, ok := events.Canonical(value, func(n json.Number) json.Number { return n }); ok {
+		return text
 	}
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false) // To match the fast path above.
-	if encoder.Encode(parsed) != nil ||
-		bytes.ContainsRune(text.Bytes(), utf8.RuneError) { // Unpaired surrogates would all be equal.
-		return string(value)
-	}
-	return strings.TrimSuffix(text.String(), "\n")
+	return string(value)
 }
 
 // same reports whether two values are equal.
