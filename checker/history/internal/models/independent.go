@@ -51,7 +51,7 @@ func (l *Loader) checkIndependent(c *Call, op workloads.Op) {
 	resultKey, output, resultHasKey := splitKey(op.Output)
 	if events.IsNull(op.Input) && observes(op.F) { // A row of a request log has only the result.
 		key, hasKey = resultKey, resultHasKey
-		if op.End == workloads.Failed || op.End == workloads.Open && op.F != "drain" {
+		if op.End == events.Fail || op.End == events.Info && op.F != "drain" {
 			return // It has no effect on any key.
 		}
 	}
@@ -62,7 +62,7 @@ func (l *Loader) checkIndependent(c *Call, op workloads.Op) {
 		return
 	case resultHasKey && resultKey == key:
 		op.Output = output
-	case op.End != workloads.OK: // Only a success has a result to check.
+	case op.End != events.OK: // Only a success has a result to check.
 	case op.F == "echo", observes(op.F) && bytes.HasPrefix(op.Output, []byte("[")):
 		set.reject(events.Errorf(int(op.Ended), "the result of %s must be [key value], with the key "+
 			"of line %d", op.F, c.Line))

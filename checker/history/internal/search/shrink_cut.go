@@ -90,7 +90,7 @@ func (h *History) untilStuck(r Result) (*History, *Operation) {
 	if stuck == nil {
 		return nil, nil
 	}
-	return h.With(opsUntil(h.Ops, stuck.Return)), stuck
+	return h.With(OpsUntil(h.Ops, stuck.Return)), stuck
 }
 
 // lastViolated tries ever earlier cuts, and returns the first remainder that is violated, or nil.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/workloads"
 	"paxoscommit/checker/mc"
 )
@@ -20,7 +21,7 @@ func long(workload string, n int, yield func(*workloads.Op)) {
 	op := func(f, input, output string) {
 		at += 2
 		yield(&workloads.Op{
-			F: f, Process: int(at/2) % 10, End: workloads.OK, Final: int(at/2) == n,
+			F: f, Process: int(at/2) % 10, End: events.OK, Final: int(at/2) == n,
 			Call: at - 1, Return: at, Line: workloads.Line(at - 1), Ended: workloads.Line(at),
 			Input: json.RawMessage(input), Output: json.RawMessage(output),
 		})

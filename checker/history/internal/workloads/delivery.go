@@ -55,11 +55,11 @@ func (a *delivery) Add(op *Op) error {
 		return a.read(op)
 	}
 	value := a.value(op)
-	if op.End == Failed {
+	if op.End == events.Fail {
 		return nil
 	}
 	value.tried = true
-	if op.End == OK {
+	if op.End == events.OK {
 		value.learn(op, false)
 	}
 	return nil
@@ -81,7 +81,7 @@ func (v *deliveryState) learn(op *Op, read bool) {
 }
 
 func (a *delivery) read(op *Op) error {
-	if op.End != OK {
+	if op.End != events.OK {
 		return nil
 	}
 	if isNull(op.Output) { // As in Maelstrom. Go encodes an empty slice as null.

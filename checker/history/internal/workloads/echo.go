@@ -1,5 +1,7 @@
 package workloads
 
+import "paxoscommit/checker/history/internal/events"
+
 // echo checks that each response repeats its request. The response is the whole message, as
 // Maelstrom stores it, with the value in its field "echo". Failed requests are ignored.
 type echo struct {
@@ -12,7 +14,7 @@ func IsEchoResponse(value []byte) bool { return field(value, "echo") != nil }
 
 // Add implements Checker.
 func (e *echo) Add(op *Op) error {
-	if op.End != OK {
+	if op.End != events.OK {
 		return nil
 	}
 	e.answered++

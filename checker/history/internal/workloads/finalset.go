@@ -37,10 +37,10 @@ func (s *finalSet) Add(op *Op) error {
 	case op.F == "add":
 		e := s.element(s.values.number(op.Input))
 		e.tried = true
-		if op.End == OK && e.acked == 0 {
+		if op.End == events.OK && e.acked == 0 {
 			e.acked, e.line = op.Return, op.Ended
 		}
-	case op.End != OK: // An unsuccessful read shows nothing.
+	case op.End != events.OK: // An unsuccessful read shows nothing.
 	case isNull(op.Output):
 		s.null = op.Ended
 	case op.Output[0] != '[':

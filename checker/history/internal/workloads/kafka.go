@@ -76,10 +76,10 @@ func (k *kafka) Add(op *Op) error {
 	case op.F == "crash", op.F == "debug-topic-partitions": // These neither send nor poll.
 	case op.F != "assign" && op.F != "subscribe":
 		err = k.steps(c, op)
-	case op.End == OK:
+	case op.End == events.OK:
 		err = k.assign(c, op)
 	}
-	if op.End == Open { // The client continues as a new process.
+	if op.End == events.Info { // The client continues as a new process.
 		k.leave(c)
 		delete(k.clients, op.Process)
 	}
@@ -144,10 +144,10 @@ func (k *kafka) steps(c *client, op *Op) error {
 			seen = append(seen, k.poll(c, op, answer[1], fresh)...)
 		}
 	}
-	if op.End == Open && len(sent) > 1 {
+	if op.End == events.Info && len(sent) > 1 {
 		k.batches = append(k.batches, sent)
 	}
-	if op.End == OK && len(sent) > 0 && len(seen) > 0 {
+	if op.End == events.OK && len(sent) > 0 && len(seen) > 0 {
 		k.txn(op, sent, seen)
 	}
 	return nil
@@ -164,8 +164,8 @@ func (k *kafka) send(c *client, op *Op, step, answer []json.RawMessage) place {
 	n := l.message(step[2])
 	m := &l.of[n]
 	switch m.end {
-	case OK, Open:
-		if op.End != Failed {
+	case events.OK, events.Info:
+		if op.End != events.Fail {
 			m.resent = true
 			k.twice = fmt.Sprintf("lines %d and %d send the same message %s to key %s, so polls cannot "+
 				"distinguish them", m.asked, op.Line, shown(step[2]), l.name)
@@ -174,18 +174,18 @@ func (k *kafka) send(c *client, op *Op, step, answer []json.RawMessage) place {
 	default:
 		m.end, m.call, m.returned, m.asked = op.End, op.Call, op.Return, op.Line
 	}
-	if op.End == OK {
+	if op.End == events.OK {
 		k.acked++
 	}
-	if op.End != Failed {
+	if op.End != events.Fail {
 		m.ended, m.previous = cmp.Or(op.Ended, op.Line), c.sends[l.key]
 		c.sends[l.key] = n + 1
 	}
-	if op.End == Failed || len(answer) < 3 {
+	if op.End == events.Fail || len(answer) < 3 {
 		return place{l.key, n}
 	}
 	if pair, _ := events.Items(nil, answer[2]); len(pair) == 2 && same(pair[1], step[2]) {
-		if offset, ok := integer(pair[0]); ok && op.End == Open {
+		if offset, ok := integer(pair[0]); ok && op.End == events.Info {
 			m.tentative, m.tentativeBy = offset, op.Ended
 		} else if ok {
 			l.place(n, offset, op.Ended)
@@ -196,7 +196,7 @@ func (k *kafka) send(c *client, op *Op, step, answer []json.RawMessage) place {
 
 // poll records the result of a poll. fresh has the keys that the operation has already polled.
 func (k *kafka) poll(c *client, op *Op, logs json.RawMessage, fresh map[int32]bool) (seen []place) {
-	if op.End == OK {
+	if op.End == events.OK {
 		k.polls++
 		c.polled = op.Call
 	}
@@ -216,7 +216,7 @@ func (k *kafka) poll(c *client, op *Op, logs json.RawMessage, fresh map[int32]bo
 			if ok {
 				l.place(n, offset, op.Ended)
 			}
-			if op.End != OK {
+			if op.End != events.OK {
 				continue // It reveals the log, but its client did not receive it.
 			}
 			seen = append(seen, place{l.key, n})
@@ -277,7 +277,7 @@ func (k *kafka) commitObserved() {
 			if m.placed > 0 && m.offset < l.top.offset {
 				passed[p.key] = l.top.line
 			}
-			if m.end == Open && passed[p.key] > 0 {
+			if m.end == events.Info && passed[p.key] > 0 {
 				k.wrong.add("The transaction of line %d was only partly polled: no client polled %s of key "+
 					"%s, although line %d polled a later message.", m.asked, k.text(p), l.name, passed[p.key])
 			}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+
+	"paxoscommit/checker/history/internal/events"
 )
 
 // A log has the messages of a key.
@@ -21,8 +23,8 @@ type log struct {
 // A message is the state of a message that was sent or polled.
 type message struct {
 	offset         int64
-	placed         Line // The line that gives the offset, or 0.
-	end            End  // How its send completed; 0 if there is no send.
+	placed         Line             // The line that gives the offset, or 0.
+	end            events.EventType // How its send completed; 0 if there is no send.
 	call, returned int32
 	asked          Line  // The line of the send.
 	polled         int32 // When the first poll that contains it returned; 0 if none has.
@@ -102,7 +104,7 @@ func (l *log) check(wrong *findings) (unseen, seen int) {
 		switch {
 		case m.polled > 0 && m.end == 0:
 			wrong.add("Line %d polled %s of key %s, which no client sent.", m.polledBy, text, l.name)
-		case m.polled > 0 && m.end == Failed:
+		case m.polled > 0 && m.end == events.Fail:
 			wrong.add("Aborted read: line %d polled %s of key %s, but its send on line %d failed.",
 				m.polledBy, text,
 				l.name, m.asked)
@@ -111,7 +113,7 @@ func (l *log) check(wrong *findings) (unseen, seen int) {
 				l.name, m.asked)
 		case m.polled > 0:
 			seen++
-		case m.end != OK: // An unacknowledged message may be lost.
+		case m.end != events.OK: // An unacknowledged message may be lost.
 		case m.placed > 0 && m.offset < l.top.offset:
 			wrong.add("Lost write: line %d sent %s to offset %d of key %s, but no client polled it, "+
 				"although line %d polled offset %d.", m.asked, text, m.offset, l.name, l.top.line, l.top.offset)

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"paxoscommit/checker/history/internal/events"
 )
 
 // sums are the possible values of a counter: all acknowledged additions, plus any subset of the
@@ -47,7 +49,7 @@ func (s *sums) add(op *Op, delta int64) error {
 		return inputErrorf(op.Line, "the sum of the additions overflows 64 bits")
 	}
 	s.falls = s.falls || delta < 0
-	if op.End == OK {
+	if op.End == events.OK {
 		s.sure, s.least, s.most = s.sure+delta, s.least+delta, s.most+delta
 		if op.Call > s.latest.call {
 			s.latest = reading{call: op.Call, line: op.Line, value: delta}

@@ -37,7 +37,7 @@ func (q *totalQueue) Add(op *Op) error {
 	if op.F == "enqueue" {
 		i := q.item(q.values.number(op.Input))
 		i.tried++
-		if op.End == OK {
+		if op.End == events.OK {
 			q.shown = true
 			i.acked++
 			i.in = op.Ended
@@ -45,14 +45,14 @@ func (q *totalQueue) Add(op *Op) error {
 		return nil
 	}
 	switch {
-	case op.End == Failed, op.End == OK && isNull(op.Output): // The queue was empty.
-	case op.End == OK && op.F == "dequeue":
+	case op.End == events.Fail, op.End == events.OK && isNull(op.Output): // The queue was empty.
+	case op.End == events.OK && op.F == "dequeue":
 		q.take(op, op.Output)
-	case op.End == OK && op.Output[0] == '[':
+	case op.End == events.OK && op.Output[0] == '[':
 		for value := range itemsOf(op.Output) {
 			q.take(op, value)
 		}
-	case op.End == OK:
+	case op.End == events.OK:
 		return inputErrorf(op.Ended, "the result of a drain must be the list of dequeued values")
 	case op.F == "drain":
 		q.crashed = op.Line

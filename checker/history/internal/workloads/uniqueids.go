@@ -1,5 +1,7 @@
 package workloads
 
+import "paxoscommit/checker/history/internal/events"
+
 // uniqueIDs checks that no ID is generated twice. Any value is an ID, including null, and 1 differs
 // from "1".
 type uniqueIDs struct {
@@ -10,7 +12,7 @@ type uniqueIDs struct {
 
 // Add implements Checker.
 func (u *uniqueIDs) Add(op *Op) error {
-	if op.End != OK {
+	if op.End != events.OK {
 		return nil
 	}
 	if op.Output == nil { // The ID may be in an unrecognized field.

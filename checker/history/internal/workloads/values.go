@@ -104,28 +104,14 @@ func itemsOf(value json.RawMessage) iter.Seq[json.RawMessage] {
 		if len(value) == 0 || value[0] != '[' && value[0] != '{' {
 			return
 		}
-		depth, from := 0, 1
-		for at := 1; at < len(value); at++ {
-			c := value[at]
-			if c == '"' {
-				for at++; value[at] != '"'; at++ {
-					if value[at] == '\\' {
-						at++
-					}
-				}
-				continue
+		for at := events.SkipBlank(value, 1); value[at] != ']' && value[at] != '}'; {
+			end := events.ValueEnd(value, at)
+			if !yield(value[at:end]) {
+				return
 			}
-			if depth == 0 && (c == ',' || c == ':' || c == ']' || c == '}') {
-				if item := bytes.TrimSpace(value[from:at]); len(item) > 0 && !yield(item) {
-					return
-				}
-				from = at + 1
-			}
-			switch c {
-			case '[', '{':
-				depth++
-			case ']', '}':
-				depth--
+			at = events.SkipBlank(value, end)
+			if value[at] == ':' {
+				at = events.SkipBlank(value, at+1)
 			}
 		}
 	}

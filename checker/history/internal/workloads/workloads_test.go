@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"paxoscommit/checker/history/internal/events"
 	"paxoscommit/checker/history/internal/workloads"
 	"paxoscommit/checker/mc"
 )
@@ -37,7 +38,7 @@ func runChecker(t *testing.T, workload, events string) workloads.Result {
 	return j.Result()
 }
 
-func feed(t *testing.T, j workloads.Checker, events string) {
+func feed(t *testing.T, j workloads.Checker, text string) {
 	t.Helper()
 	running := map[int]*workloads.Op{}
 	end := func(op *workloads.Op) {
@@ -45,7 +46,7 @@ func feed(t *testing.T, j workloads.Checker, events string) {
 		delete(running, op.Process)
 	}
 	line := int32(0)
-	for event := range strings.Lines(events) {
+	for event := range strings.Lines(text) {
 		parts := strings.SplitN(strings.TrimSpace(event), " ", 3)
 		if len(parts) < 2 {
 			continue
@@ -58,8 +59,8 @@ func feed(t *testing.T, j workloads.Checker, events string) {
 			value = json.RawMessage(parts[2])
 			require.True(t, json.Valid(value), event)
 		}
-		how, ends := map[string]workloads.End{
-			"ok": workloads.OK, "fail": workloads.Failed, "info": workloads.Open,
+		how, ends := map[string]events.EventType{
+			"ok": events.OK, "fail": events.Fail, "info": events.Info,
 		}[parts[1]]
 		if !ends {
 			f, special := strings.CutSuffix(parts[1], "!")
@@ -75,7 +76,7 @@ func feed(t *testing.T, j workloads.Checker, events string) {
 		end(op)
 	}
 	for _, process := range slices.Sorted(maps.Keys(running)) {
-		running[process].End = workloads.Open
+		running[process].End = events.Info
 		end(running[process])
 	}
 }
