@@ -126,3 +126,12 @@ func TestHistoryDetectsGSetFromDirectory(t *testing.T) {
 }
 
 var app = clitest.New(Commands)
+
+func TestDefaultLevelSuitsEveryModelInEitherSpelling(t *testing.T) {
+	exits := func(code int, level string) {
+		app.Exits(t, code, "", "history", "--model", "bank", "--level", level, example("bank-overdrawn"))
+	}
+	exits(cli.ExitViolated, "strict serializable")
+	exits(cli.ExitViolated, "strict-serializable")
+	exits(cli.ExitUsage, "serializable")
+}
