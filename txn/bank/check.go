@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,24 +24,29 @@ const steps = 50_000_000
 
 // check shuts the services down, checks the result, and returns the exit code.
 func (s *system) check(keep string, prompt bool) (code int) {
-	waited, violation := s.awaitRecovery()
+	waited, violation, readErr := s.awaitRecovery()
 	for _, p := range s.services {
 		p.Stdin.Close() // it completes its transactions and exits
 		p.read.Wait()
 	}
-	if violation == "" {
-		violation = s.checkBalances()
+	if violation == "" && readErr == nil {
+		violation, readErr = s.checkBalances()
 	}
 	fmt.Println(s.summary())
 	hasAudits := s.printAudits()
-	fmt.Printf("recovery was complete %v after the last fault\n",
-		waited.Round(10*time.Millisecond))
+	if violation == "" && readErr == nil {
+		fmt.Printf("recovery was complete %v after the last fault\n",
+			waited.Round(10*time.Millisecond))
+	}
 	slow := s.checkLatencies(s.setup.Grace)
 	text := s.history()
 	if keep != "" {
 		if _, err := textfile.Write(keep, text); err != nil {
 			defer func() { code = fail(cmp.Or(code, 3), err) }() // It must not hide a violation.
 		}
+	}
+	if s.outputErr != nil { // without some of its writes, a correct history is not linearizable
+		return fail(3, fmt.Errorf("unknown: read the history of a service: %w", s.outputErr))
 	}
 	h, err := history.Read(history.ModelRegister, bytes.NewReader(text))
 	if err != nil {
@@ -59,6 +65,8 @@ func (s *system) check(keep string, prompt bool) (code int) {
 	case result.Verdict == checker.Violated:
 		fmt.Println("Violated: the history is not linearizable")
 		return 1
+	case readErr != nil:
+		return fail(3, fmt.Errorf("unknown: %w", readErr))
 	case result.Verdict != checker.Holds:
 		return fail(3, fmt.Errorf("unknown: %s", result.Reason))
 	case len(s.setup.Servers) == 0 && !hasAudits:
@@ -73,9 +81,9 @@ func (s *system) check(keep string, prompt bool) (code int) {
 }
 
 // awaitRecovery waits until all branches that are prepared now are resolved. It returns how long
-// that took, and a violation if some remain after a minute. It ignores branches that are prepared
-// after the call begins.
-func (s *system) awaitRecovery() (took time.Duration, violation string) {
+// that took, and a violation if some remain after a minute, or an error if it then cannot list
+// them. It ignores branches that are prepared after the call begins.
+func (s *system) awaitRecovery() (took time.Duration, violation string, err error) {
 	var old []string
 	known := false
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
@@ -88,9 +96,11 @@ func (s *system) awaitRecovery() (took time.Duration, violation string) {
 		took = time.Since(start)
 		switch {
 		case err == nil && len(old) == 0:
-			return took, ""
+			return took, "", nil
+		case took > time.Minute && err != nil:
+			return took, "", fmt.Errorf("list the prepared branches: %w", err)
 		case took > time.Minute:
-			return took, fmt.Sprintf("%d branches are still prepared (%v)", len(old), err)
+			return took, fmt.Sprintf("%d branches are still prepared", len(old)), nil
 		}
 	}
 }
@@ -125,24 +135,18 @@ func (s *system) prepared() (names []string, err error) {
 
 // checkBalances reads all accounts after the services have exited, and returns a violation or "".
 // It adds a final read of each pair to the history, so that the checkers notice a lost transfer.
-func (s *system) checkBalances() string {
-	if _, violation := s.awaitRecovery(); violation != "" {
-		return violation
+// An error means that it could not read a database, which proves nothing.
+func (s *system) checkBalances() (violation string, err error) {
+	if _, violation, err = s.awaitRecovery(); violation != "" || err != nil {
+		return violation, err
 	}
 	sum, versions := 0, [2][pairs + 1]int{}
 	for i, db := range s.direct {
-		rows, err := db.Query("select id, balance, version from accounts")
+		total, err := readAccounts(db, versions[i][:])
 		if err != nil {
-			return err.Error()
+			return "", fmt.Errorf("read the accounts of database %d: %w", i+1, err)
 		}
-		for rows.Next() {
-			var id, balance, version int
-			if err := rows.Scan(&id, &balance, &version); err != nil {
-				return err.Error()
-			}
-			sum += balance
-			versions[i][id] = version
-		}
+		sum += total
 	}
 	for id := 1; id <= pairs; id++ {
 		s.events = append(s.events,
@@ -150,13 +154,31 @@ func (s *system) checkBalances() string {
 			event{0, "ok", "read", fmt.Sprint(id), versions[0][id], now(), 0})
 		if versions[0][id] != versions[1][id] {
 			return fmt.Sprintf("atomicity: account %d has %d transfers in one database and %d in the other",
-				id, versions[0][id], versions[1][id])
+				id, versions[0][id], versions[1][id]), nil
 		}
 	}
 	if want := 2 * pairs * initialBalance; sum != want {
-		return fmt.Sprintf("the total balance is %d, want %d", sum, want)
+		return fmt.Sprintf("the total balance is %d, want %d", sum, want), nil
 	}
-	return ""
+	return "", nil
+}
+
+// readAccounts returns the total balance of a database, and stores each account's version by ID.
+func readAccounts(db *sql.DB, versions []int) (total int, err error) {
+	rows, err := db.Query("select id, balance, version from accounts")
+	if err != nil {
+		return 0, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var id, balance, version int
+		if err := rows.Scan(&id, &balance, &version); err != nil {
+			return 0, err
+		}
+		total += balance
+		versions[id] = version
+	}
+	return total, rows.Err()
 }
 
 // history returns the events of all services, in order of time.

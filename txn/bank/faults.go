@@ -58,7 +58,10 @@ func oneOf[T any](list []T) T { return list[rand.IntN(len(list))] }
 func (s *system) killService() error {
 	p := oneOf(s.services)
 	p.kill()
-	waited, _ := s.awaitRecovery() // the final check reports what stays prepared
+	waited, _, err := s.awaitRecovery() // the final check reports what stays prepared
+	if err != nil {
+		return err
+	}
 	s.recoveries = append(s.recoveries, waited)
 	return s.start(p)
 }
@@ -164,7 +167,10 @@ func (s *system) killOnce() int {
 	if len(names) == 0 {
 		return fail(3, errors.New("unknown: no branch was prepared at the time of the kill"))
 	}
-	violation := s.checkBalances()
+	violation, err := s.checkBalances()
+	if err != nil {
+		return fail(3, fmt.Errorf("unknown: %w", err))
+	}
 	fmt.Printf("%s\nkilled with %d branches prepared; another service recovered them in %.1f s\n",
 		s.summary(), len(names), time.Since(died).Seconds())
 	if violation != "" {

@@ -61,9 +61,10 @@ type system struct {
 	log           *os.File
 	latencies
 
-	mu     sync.Mutex
-	events []event
-	counts map[string]int // of events and of faults
+	mu        sync.Mutex
+	events    []event
+	counts    map[string]int // of events and of faults
+	outputErr error          // of reading the events
 }
 
 // process is a server or a service, which can be started again.
@@ -200,8 +201,14 @@ func (s *system) start(p *process) error {
 		return err
 	}
 	p.read.Go(func() {
-		for lines := bufio.NewScanner(p.Stdout); lines.Scan(); {
+		lines := bufio.NewScanner(p.Stdout)
+		for lines.Scan() {
 			s.record(lines.Bytes())
+		}
+		if err := lines.Err(); err != nil && p.role == "run-service" {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.outputErr = err
 		}
 	})
 	if p.role == "run-server" {
