@@ -3,11 +3,13 @@
 package server
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/link"
+	"paxoscommit/node/internal/membership"
 
 	"github.com/stretchr/testify/require"
 )
@@ -240,4 +242,24 @@ func TestBlockedEventLoopIsNotReady(t *testing.T) {
 		require.Equal(t, "event loop blocked for more than 2s", st.Why)
 		require.True(t, c.status().Ready)
 	})
+}
+
+// With -race, this fails if the event loop reads the status that its caller goes on to change.
+func TestAbandonedStatusRequestSharesNothingWithEventLoop(t *testing.T) {
+	t.Parallel()
+	s := newServer(Config{Cluster: "shop", ID: 1, Servers: make([]string, 3)})
+	s.process.Machine().Reset(s.layout, 1)
+	s.members = &membership.Store{}
+	s.txLog.Store(&watchedLog{})
+	close(s.ready)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	done := make(chan struct{})
+	s.host.Do(func() {
+		time.Sleep(100 * time.Millisecond) // a signal from the caller would hide the race
+		s.host.Do(func() { close(done) })
+	})
+	go s.host.Run(t.Context()) //nolint:errcheck // it ends with the test
+	s.status(ctx)
+	<-done
 }
