@@ -97,8 +97,8 @@ func restoreUnderLoad(t *testing.T, later, keep int) {
 				if err := commit(); err != nil { // all servers are down for a moment
 					require.ErrorIs(t, err, ErrAborted)
 					time.Sleep(10 * time.Millisecond)
-				} else {
-					count.Add(1)
+				} else if int(count.Add(1)) > later && testing.Short() { // recovery waits for timers
+					time.Sleep(50 * time.Millisecond)
 				}
 			}
 		})

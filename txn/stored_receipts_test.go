@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -71,10 +72,8 @@ func runOnStoredTables(t *testing.T, name string, fill, check func(*testing.T, *
 			}
 		})
 	}
-	dirs, err := filepath.Glob("testdata/stored/*/" + name)
-	require.NoError(t, err)
-	require.NotEmpty(t, dirs)
-	for _, dir := range dirs {
+	cases := []string{"receipts", "receipts-withdrawn", "receipts-emptied"}
+	for _, dir := range storedCases(t, name, slices.Index(cases, name), len(cases)) {
 		t.Run(filepath.Base(filepath.Dir(dir))+" "+name, func(t *testing.T) {
 			c, a, b := storedAccounts(t)
 			for _, db := range []*account{a, b} {

@@ -33,17 +33,15 @@ const (
 // of custom resources. Its cases need each kind of entry.
 func TestRecoversResourcesOfEarlierVersions(t *testing.T) {
 	t.Parallel()
-	for _, c := range []resourceCrash{inLastResource, inServers, inMetadata} {
+	cases := []resourceCrash{inLastResource, inServers, inMetadata}
+	for turn, c := range cases {
 		name := string(c)
 		if *store != "" {
 			t.Run("store/"+name, func(t *testing.T) {
 				c.store(t, filepath.Join("testdata/stored", *store, name))
 			})
 		}
-		dirs, err := filepath.Glob("testdata/stored/*/" + name)
-		require.NoError(t, err)
-		require.NotEmpty(t, dirs, name)
-		for _, dir := range dirs {
+		for _, dir := range storedCases(t, name, turn, len(cases)) {
 			t.Run(filepath.Base(filepath.Dir(dir))+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				c.recover(t, dir)

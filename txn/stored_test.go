@@ -47,13 +47,7 @@ func TestRecoversBranchesOfEarlierVersions(t *testing.T) {
 					c.store(t, kinds, filepath.Join("testdata/stored", *store, name))
 				})
 			}
-			dirs, err := filepath.Glob("testdata/stored/*/" + name)
-			require.NoError(t, err)
-			require.NotEmpty(t, dirs, name)
-			for i, dir := range dirs {
-				if testing.Short() && i%len(crashes) != turn {
-					continue
-				}
+			for _, dir := range storedCases(t, name, turn, len(crashes)) {
 				t.Run(filepath.Base(filepath.Dir(dir))+"/"+name, func(t *testing.T) {
 					t.Parallel()
 					c.recover(t, kinds, dir)
@@ -61,6 +55,21 @@ func TestRecoversBranchesOfEarlierVersions(t *testing.T) {
 			}
 		}
 	}
+}
+
+// storedCases returns the directory of a case for each version that has stored it. With -short, it
+// returns every nth, so that n cases with different turns share the versions.
+func storedCases(t *testing.T, name string, turn, n int) (selected []string) {
+	t.Helper()
+	dirs, err := filepath.Glob("testdata/stored/*/" + name)
+	require.NoError(t, err)
+	for i, dir := range dirs {
+		if !testing.Short() || i%n == turn {
+			selected = append(selected, dir)
+		}
+	}
+	require.NotEmpty(t, selected, name)
+	return selected
 }
 
 // storedCluster returns two empty databases, and a cluster whose servers have not started.
