@@ -45,6 +45,10 @@ func (s *system) check(keep string, prompt bool) (code int) {
 			defer func() { code = fail(cmp.Or(code, 3), err) }() // It must not hide a violation.
 		}
 	}
+	if violation != "" {
+		fmt.Println("Violated:", violation)
+		return 1
+	}
 	if s.outputErr != nil { // without some of its writes, a correct history is not linearizable
 		return fail(3, fmt.Errorf("unknown: read the history of a service: %w", s.outputErr))
 	}
@@ -59,9 +63,6 @@ func (s *system) check(keep string, prompt bool) (code int) {
 	switch {
 	case s.committed() == 0:
 		return fail(3, errors.New("unknown: nothing was committed"))
-	case violation != "":
-		fmt.Println("Violated:", violation)
-		return 1
 	case result.Verdict == checker.Violated:
 		fmt.Println("Violated: the history is not linearizable")
 		return 1

@@ -92,6 +92,7 @@ func TestFailedReadIsUnknown(t *testing.T) {
 		{name: "no list of branches", accounts: intact, prepared: result{queryErr: reset}, want: unknown},
 		{name: "bad history", accounts: result{queryErr: reset}, read: 7, want: violated},
 		{name: "truncated history", accounts: intact, read: 7, outputErr: reset, want: unknown},
+		{name: "truncated history, locks", prepared: branch, outputErr: reset, want: violated},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
