@@ -2,10 +2,15 @@ package history_test
 
 import (
 	"database/sql"
+	"encoding/json"
 	"fmt"
+	"math/big"
+	"reflect"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
@@ -44,6 +49,7 @@ func TestValuesAreEqualOnlyIfTheyAreEncodingsOfOneValue(t *testing.T) {
 	}{
 		{`"A\ufffd"`, `"a\ufffd"`, checker.Violated},
 		{`"\udc80"`, `"\udc81"`, checker.Violated},
+		{`"\udc80"`, `"\\udc80"`, checker.Violated},
 		{`"\ud800x"`, `"\ufffdx"`, checker.Violated},
 		{`"\ud83d\ud83d\ude00"`, `"\ud83e\ud83d\ude00"`, checker.Violated},
 		{`1700000000000000001`, `1700000000000000002`, checker.Violated},
@@ -61,6 +67,38 @@ func TestValuesAreEqualOnlyIfTheyAreEncodingsOfOneValue(t *testing.T) {
 	}
 }
 
+func TestNumbersKeepDigitsThatNoFloatHas(t *testing.T) {
+	for _, c := range []struct {
+		a, b string
+		want checker.Verdict
+	}{
+		{"0.123456789012345678", "0.123456789012345679", checker.Violated},
+		{"1.00000000000000000001", "1", checker.Violated},
+		{"0.123456789012345678", "1.234567890123456780E-1", checker.Holds},
+		{"0.1", "0.10000000000000001", checker.Holds},
+		{"-0.1", "-0.10000000000000000555", checker.Holds},
+		{"100", "100.000000000000000000", checker.Holds},
+	} {
+		for _, name := range []string{"register", "register with a document"} {
+			text := fmt.Sprintf(valueHistories[name], c.a, c.b)
+			require.Equal(t, c.want, verdictOfText(t, text), text)
+		}
+	}
+}
+
+func TestInitialValuesMatchSurrogatesInEDN(t *testing.T) {
+	h, err := history.ReadWith(strings.NewReader(`
+{:process 0, :type :invoke, :f :read, :key "\udc81", :value nil}
+{:process 0, :type :ok, :f :read, :key "\udc81", :value "\udc82"}
+{:process 0, :type :invoke, :f :write, :key "\udc81", :value 1}
+{:process 0, :type :ok, :f :write, :key "\udc81", :value 1}
+{:process 0, :type :invoke, :f :read, :key "\udc81", :value nil}
+{:process 0, :type :ok, :f :read, :key "\udc81", :value 1}`),
+		history.ReadOptions{Initial: `{"\udc81":"\udc82"}`})
+	require.NoError(t, err)
+	require.Equal(t, checker.Holds, h.Judge(history.DefaultBudget).Verdict)
+}
+
 func TestAccountsMayDifferInAnUnpairedSurrogate(t *testing.T) {
 	for first, want := range map[int]checker.Verdict{4: checker.Holds, 5: checker.Violated} {
 		require.Equal(t, want, verdictOfText(t, fmt.Sprintf(`
@@ -69,6 +107,19 @@ func TestAccountsMayDifferInAnUnpairedSurrogate(t *testing.T) {
 {"process":0,"type":"ok","f":"transfer"}
 {"process":0,"type":"invoke","f":"read"}
 {"process":0,"type":"ok","f":"read","value":{"\udc80":%d,"\udc81":6}}`, first)))
+	}
+}
+
+func TestPorcupineBankKeepsAccountsApart(t *testing.T) {
+	for first, isLegal := range map[int]bool{5: true, 99: false} {
+		const balances = `{"\udc80":%d,"\udc81":5}`
+		model, ops, err := history.PorcupineBank([]history.Event{
+			{Type: history.OK, F: "open", Value: fmt.Appendf(nil, balances, 5)},
+			{Type: history.Invoke, F: "read", Time: 1},
+			{Type: history.OK, F: "read", Value: fmt.Appendf(nil, balances, first), Time: 2},
+		})
+		require.NoError(t, err)
+		require.Equal(t, isLegal, porcupine.CheckOperations(model, ops))
 	}
 }
 
@@ -97,10 +148,11 @@ func verdictOfText(t *testing.T, text string) checker.Verdict {
 func TestCompletionMustRepeatEveryDigitOfALongInteger(t *testing.T) {
 	const write = `{"process":0,"type":"invoke","f":"write","value":%s}
 {"process":0,"type":"ok","f":"write","value":%s}`
-	_, err := history.Read(0, strings.NewReader(
-		fmt.Sprintf(write, "1700000000000000001", "1700000000000000002")))
-	require.ErrorContains(t, err, "must repeat the value of line 1")
-	_, err = history.Read(0, strings.NewReader(fmt.Sprintf(write, "1200", "1.2e3")))
+	for _, long := range []string{"170000000000000000", "-170000000000000000"} {
+		_, err := history.Read(0, strings.NewReader(fmt.Sprintf(write, long+"1", long+"2")))
+		require.ErrorContains(t, err, "must repeat the value of line 1")
+	}
+	_, err := history.Read(0, strings.NewReader(fmt.Sprintf(write, "1200", "1.2e3")))
 	require.NoError(t, err)
 }
 
@@ -126,14 +178,32 @@ func TestRecordedBytesKeepTheirDifferences(t *testing.T) {
 	}
 	old, next := []byte{0x80}, []byte{0x81}
 	require.NoError(t, record(write("\x80", 1), write("\x81", 2), read("\x80", 1)))
-	nullable := sql.Null[[]byte]{V: next, Valid: true}
-	for _, saw := range []any{next, &next, "\x81", sql.RawBytes(next), nullable} {
-		require.NoError(t, record(write("x", old), write("x", next), read("x", saw)), "%T", saw)
+	type name string
+	noon := time.Date(2020, 1, 1, 12, 0, 0, 0, time.FixedZone("", 3600))
+	for _, forms := range [][]any{
+		{next, "\x81", name("\x81"), sql.RawBytes(next), sql.Null[[]byte]{V: next, Valid: true}},
+		{noon, sql.NullTime{Time: noon, Valid: true}},
+		{big.NewInt(7), 7, json.Number("7"), sql.NullInt64{Int64: 7, Valid: true}},
+	} {
+		for _, form := range forms {
+			list := reflect.MakeSlice(reflect.SliceOf(reflect.TypeOf(form)), 1, 1)
+			list.Index(0).Set(reflect.ValueOf(form))
+			pointer := list.Index(0).Addr().Interface()
+			for _, saw := range []any{form, pointer, &form} {
+				require.NoError(t, record(write("x", old), write("x", forms[0]), read("x", saw)), "%T", saw)
+			}
+			for _, saw := range []any{list.Interface(), [1]any{form}, &[]any{pointer}} {
+				require.NoError(t, record(add(forms[0]), read("x", saw)), "%T", saw)
+			}
+		}
 	}
-	for _, saw := range []any{[][]byte{old, next}, []string{"\x80", "\x81"}, []any{old, "\x81"}} {
-		require.NoError(t, record(add(old), add(next), read("x", saw)), "%T", saw)
+	require.NoError(t, record(add(7), read("x", []big.Int{*big.NewInt(7)})))
+	for _, null := range []any{sql.RawBytes(nil), new([]byte), (*sql.NullInt64)(nil)} {
+		require.NoError(t, record(read("x", nil), read("x", null), write("x", 1), read("x", 1)))
+		require.Error(t, record(write("x", ""), read("x", null)), "%T", null)
 	}
 	for _, err := range []error{
+		record(write("x", old), read("x", `\udc80`)),
 		record(write("x", old), write("x", next), read("x", old)),
 		record(add(old), add(next), read("x", [][]byte{next, old})),
 	} {

@@ -14,7 +14,11 @@ import (
 // escapes matches a surrogate pair, an unpaired surrogate, or the start of any other escape.
 var escapes = regexp.MustCompile(`\\u(?i:d[89ab]\w\w)\\u(?i:d[c-f]\w\w)|\\u(?i:d[89a-f]\w\w)|\\.`)
 
-// Lossless returns JSON in which each unpaired surrogate has become the text of its escape. Package
+// mark precedes the digits of an unpaired surrogate. Unicode reserves this noncharacter for a
+// program's own use. A backslash would hide the bug of a store that escapes a value twice.
+const mark = "\ufdd0"
+
+// Lossless returns JSON in which each unpaired surrogate has become a mark and its digits. Package
 // json decodes all of them as U+FFFD, so different keys and values would become equal. Python
 // writes one for each byte that is not UTF-8.
 func Lossless(raw []byte) []byte {
@@ -25,11 +29,11 @@ func Lossless(raw []byte) []byte {
 		if len(escape) != len(`\ud800`) {
 			return escape
 		}
-		return append([]byte{'\\'}, bytes.ToLower(escape)...)
+		return append([]byte(mark), bytes.ToLower(escape[len(`\u`):])...)
 	})
 }
 
-// spellBytes replaces each byte that is not UTF-8 with the escape that Python writes for it.
+// spellBytes replaces each byte that is not UTF-8 as Lossless does in a log from Python.
 func spellBytes(text string) string {
 	if utf8.ValidString(text) {
 		return text
@@ -38,7 +42,7 @@ func spellBytes(text string) string {
 	for text != "" {
 		r, size := utf8.DecodeRuneInString(text)
 		if r == utf8.RuneError && size == 1 {
-			fmt.Fprintf(&spelled, `\udc%02x`, text[0])
+			fmt.Fprintf(&spelled, mark+"dc%02x", text[0])
 		} else {
 			spelled.WriteRune(r)
 		}

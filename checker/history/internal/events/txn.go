@@ -26,32 +26,55 @@ func (t *TxnText) Add(f string, key, asked, saw any) error {
 	return errors.Join(err1, err2, err3, err4)
 }
 
-// driverValue converts a value from database/sql, or a slice of such values, to one that encodes
-// naturally as JSON. Bytes become text, and keep their differences.
-func driverValue(value any) (converted any, err error) {
-	if v, ok := value.(driver.Valuer); ok { // Such as sql.NullInt64.
-		if value, err = v.Value(); err != nil {
-			return nil, err
-		}
+// driverValue converts a value from database/sql to one that encodes naturally as JSON.
+func driverValue(value any) (any, error) {
+	if text, ok := value.([]byte); ok { // Even a nil one is empty.
+		return spellBytes(string(text)), nil
 	}
-	switch value.(type) {
+	return convert(reflect.ValueOf(value))
+}
+
+// convert gives a value one form, also behind a pointer and in a list. Bytes become text and keep
+// their differences, and NULL is nil.
+func convert(v reflect.Value) (any, error) {
+	if v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
+	if !v.IsValid() || (v.Kind() == reflect.Pointer && v.IsNil()) {
+		return nil, nil
+	}
+	switch value := v.Interface().(type) {
+	case driver.Valuer: // Such as sql.NullInt64.
+		plain, err := value.Value()
+		if _, isValuer := plain.(driver.Valuer); err != nil || isValuer { // It may return itself.
+			return plain, err
+		}
+		return convert(reflect.ValueOf(plain))
 	case json.Marshaler, encoding.TextMarshaler:
 		return value, nil
 	}
-	switch v := reflect.ValueOf(value); {
-	case v.Kind() == reflect.Pointer && !v.IsNil() && v.Elem().Kind() != reflect.Struct:
-		return driverValue(v.Elem().Interface())
-	case v.Kind() == reflect.String && !utf8.ValidString(v.String()):
+	switch kind := v.Kind(); {
+	case kind == reflect.Pointer:
+		return convert(v.Elem())
+	case kind == reflect.String && !utf8.ValidString(v.String()):
 		return spellBytes(v.String()), nil
-	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
+	case kind == reflect.Slice && v.IsNil():
+		return nil, nil
+	case kind == reflect.Slice && v.Type().Elem() == reflect.TypeFor[byte]():
 		return spellBytes(string(v.Bytes())), nil
-	case v.Kind() == reflect.Slice && !v.IsNil():
-		items := make([]any, v.Len())
-		for i := 0; i < len(items) && err == nil; i++ {
-			items[i], err = driverValue(v.Index(i).Addr().Interface())
-		}
-		return items, err
+	case kind == reflect.Slice, kind == reflect.Array:
+		return convertItems(v)
+	case v.CanAddr(): // Its pointer may have the method that encodes it, as that of a big.Int has.
+		return v.Addr().Interface(), nil
 	default:
-		return value, nil
+		return v.Interface(), nil
 	}
+}
+
+func convertItems(list reflect.Value) (items []any, err error) {
+	items = make([]any, list.Len())
+	for i := 0; i < len(items) && err == nil; i++ {
+		items[i], err = convert(list.Index(i))
+	}
+	return items, err
 }

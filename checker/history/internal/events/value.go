@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // MicroOpName returns the canonical name of a micro-operation: "r", "w" or "append". It returns ""
@@ -162,7 +163,10 @@ func Unquote(raw json.RawMessage) (text string, ok bool) {
 		return string(raw[1 : len(raw)-1]), true
 	}
 	var escaped string // Declared late, because it escapes to the heap.
-	err := json.Unmarshal(Lossless(raw), &escaped)
+	err := json.Unmarshal(raw, &escaped)
+	if strings.Contains(escaped, "\ufffd") {
+		err = json.Unmarshal(Lossless(raw), &escaped)
+	}
 	return escaped, err == nil
 }
 

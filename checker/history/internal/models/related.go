@@ -60,7 +60,7 @@ func kafkaKeys(value json.RawMessage) (keys []string) {
 		switch fields, _ := events.Items(nil, op); {
 		case len(fields) == 3:
 			keys = append(keys, strings.TrimPrefix(events.Unquoted(fields[1]), ":"))
-		case len(fields) == 2 && json.Unmarshal(fields[1], &polled) == nil:
+		case len(fields) == 2 && json.Unmarshal(events.Lossless(fields[1]), &polled) == nil:
 			for key := range polled {
 				keys = append(keys, strings.TrimPrefix(key, ":"))
 			}
