@@ -1,7 +1,7 @@
 # An image with paxoscommit-ops and nothing else. Build it in the root of the repository:
 #
 #   docker build -f deploy/Dockerfile -t paxoscommit-ops .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 RUN CGO_ENABLED=0 go -C txn build -o /out/paxoscommit-ops ./cmd/paxoscommit-ops && mkdir /out/data

@@ -19,7 +19,7 @@ func TestDownloadedToolchainGetsAdvice(t *testing.T) {
 	t.Setenv("GOMODCACHE", filepath.Dir(strings.TrimSpace(string(root))))
 	_, err = write(t.TempDir())
 	require.ErrorContains(t, err, "GOTOOLCHAIN=local")
-	require.NoError(t, checkReplaceable("/home/go/pkg/modern", "go1.26.1", "/home/go/pkg/mod"))
+	require.NoError(t, checkReplaceable("/home/go/pkg/modern", "go1.27.1", "/home/go/pkg/mod"))
 }
 
 func TestPatchThatDoesNotApplyIsNamed(t *testing.T) {
@@ -33,8 +33,8 @@ func TestPatchThatDoesNotApplyIsNamed(t *testing.T) {
 	for _, n := range []int{0, 2} {
 		text := strings.Repeat("\twaitReasonSyncCondWait: true,\n", n)
 		require.NoError(t, os.WriteFile(filepath.Join(src, "runtime/runtime2.go"), []byte(text), 0o666))
-		_, err = patchedFiles(src, "go1.26.99")
-		require.ErrorContains(t, err, fmt.Sprintf("runtime/runtime2.go of go1.26.99: %d lines match", n))
+		_, err = patchedFiles(src, "go1.27.99")
+		require.ErrorContains(t, err, fmt.Sprintf("runtime/runtime2.go of go1.27.99: %d lines match", n))
 		require.ErrorContains(t, err, supported)
 	}
 }
@@ -73,12 +73,12 @@ func TestOverlayLeavesUnknownPackageOSAlone(t *testing.T) {
 }
 
 // Only stages that use the Go of these containers run tests with the overlay.
-func TestTestedReleaseIsThatOfCI(t *testing.T) {
-	image := "golang:" + strings.TrimPrefix(tested, "Go ") + "-bookworm # .ci/run"
+func TestSupportedReleaseIsThatOfCI(t *testing.T) {
+	image := "golang:" + strings.TrimPrefix(supported, "Go ") + "-bookworm # .ci/run"
 	for name, want := range map[string]string{
 		".github/workflows/gate.yml":        image,
 		".github/workflows/nightly.yml":     image,
-		"docs/testing/simtest-reference.md": "is tested only with " + tested + ".",
+		"docs/testing/simtest-reference.md": "It accepts only " + supported + ".",
 	} {
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		require.NoError(t, err)
