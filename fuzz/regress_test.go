@@ -256,11 +256,9 @@ end
 		report, _, _ := strings.Cut(r.failed, "\n\nTo draw it: go ")
 		require.Equal(t, c.want, report)
 	}
-	if kept, ok := testing.TB(t).(interface{ ArtifactDir() string }); ok { // from Go 1.26 on
-		text, err := os.ReadFile(filepath.Join(kept.ArtifactDir(), "failure.schedule"))
-		require.NoError(t, err)
-		require.True(t, strings.Contains(string(text), "begin cl1"))
-	}
+	saved, err := os.ReadFile(filepath.Join(t.ArtifactDir(), "failure.schedule"))
+	require.NoError(t, err)
+	require.Contains(t, string(saved), "begin cl1")
 }
 
 func TestRegressAsksForAProtocolThatCouldNotBePrinted(t *testing.T) {

@@ -15,15 +15,13 @@ func failWith(t testing.TB, s *harness.Schedule, report string) {
 	t.Fatal(withDrawCommand(report, s))
 }
 
-// saveArtifact saves a failing schedule in the test's artifact directory, which exists in Go 1.26
-// and later.
+// saveArtifact saves a failing schedule in the test's artifact directory.
 func saveArtifact(t testing.TB, s *harness.Schedule) {
 	t.Helper()
-	a, ok := t.(interface{ ArtifactDir() string })
-	if !ok || s == nil {
+	if s == nil {
 		return
 	}
-	file := filepath.Join(a.ArtifactDir(), "failure.schedule")
+	file := filepath.Join(t.ArtifactDir(), "failure.schedule")
 	if _, err := textfile.Write(file, s.AppendText(nil)); err != nil {
 		t.Log(err)
 	}

@@ -56,7 +56,7 @@ func scanEveryWay(t *testing.T, h querier, query string) (results []string) {
 	return results
 }
 
-// With Go 1.27, a driver can add conversions to those of database/sql.
+// A driver can add conversions to those of database/sql.
 func TestHandlesScanAsPlainTransactions(t *testing.T) {
 	t.Parallel()
 	forDrivers(t, []string{"pgx", "mysql"}, func(t *testing.T, driver string) {

@@ -65,8 +65,7 @@ func ExampleTxnRecorder() {
 	t2.End(history.OK)
 
 	fmt.Println(rec.Check(history.ReadCommitted))
-	var failure *history.Failure
-	if errors.As(rec.Check(history.SnapshotIsolation), &failure) {
+	if failure, ok := errors.AsType[*history.Failure](rec.Check(history.SnapshotIsolation)); ok {
 		fmt.Println(failure.Why[0])
 	}
 	// Output:

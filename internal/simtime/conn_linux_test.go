@@ -40,13 +40,12 @@ func drawConnScript(seed uint64) (script []connOp) {
 }
 
 func errorClass(err error) string {
-	var errno syscall.Errno
 	for _, known := range []error{nil, io.EOF, net.ErrClosed, os.ErrClosed, os.ErrDeadlineExceeded} {
 		if errors.Is(err, known) {
 			return fmt.Sprint(known)
 		}
 	}
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno.Error()
 	}
 	return "other"
