@@ -212,3 +212,31 @@ func TestRecordedBytesKeepTheirDifferences(t *testing.T) {
 		require.Equal(t, checker.Violated, failure.Verdict)
 	}
 }
+
+// Either occurrence of a repeated name could be the wrong one, such as an account's second row.
+func TestObjectMustNotRepeatAName(t *testing.T) {
+	const bank = `{"process":0,"type":"ok","f":"open","value":%s}
+{"process":0,"type":"invoke","f":"read"}
+{"process":0,"type":"ok","f":"read","value":%s}`
+	const once, twice = `{"a":1}`, `{"a":2,"\u0061":1}`
+	for _, format := range []string{
+		bank, valueHistories["register"], valueHistories["register with a document"],
+		valueHistories["register in EDN"], valueHistories["echo"],
+	} {
+		for _, values := range [][]any{{once, twice}, {twice, once}} {
+			text := fmt.Sprintf(format, values...)
+			_, err := history.Read(0, strings.NewReader(text))
+			require.ErrorContains(t, err, `has the name "a" twice`, text)
+		}
+	}
+	_, err := history.ReadWith(strings.NewReader(fmt.Sprintf(valueHistories["register"], "1", "1")),
+		history.ReadOptions{Initial: twice})
+	require.ErrorContains(t, err, `has the name "a" twice`)
+	open := history.Event{Type: history.OK, F: "open", Value: []byte(twice)}
+	_, _, err = history.PorcupineBank([]history.Event{open})
+	require.Error(t, err)
+
+	const apart = `{"a":{"a":1,"A":1},"b":[{"a":1},{"a":1}],"c":"{\"a\":1,\"a\":1}"}`
+	require.Equal(t, checker.Holds,
+		verdictOfText(t, fmt.Sprintf(valueHistories["register"], apart, apart)))
+}

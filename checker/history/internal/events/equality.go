@@ -3,6 +3,8 @@ package events
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -49,6 +51,25 @@ func spellBytes(text string) string {
 		text = text[size:]
 	}
 	return spelled.String()
+}
+
+// CheckNames returns an error if an object in the value of a line repeats a name. Package json
+// keeps only the last occurrence, so a read that returns an account twice could pass.
+func CheckNames(line int, value []byte) error {
+	if bytes.IndexByte(value, '{') < 0 {
+		return nil
+	}
+	value = Lossless(value)
+	if jsontext.Value(value).IsValid() { // Unlike a new Decoder, it allocates nothing.
+		return nil
+	}
+	err := jsontext.NewDecoder(bytes.NewReader(value), jsontext.AllowInvalidUTF8(true)).SkipValue()
+	invalid, ok := errors.AsType[*jsontext.SyntacticError](err)
+	if !ok || !errors.Is(err, jsontext.ErrDuplicateName) {
+		return nil // The model describes any other defect.
+	}
+	return Errorf(line, "an object in the value has the name %s twice: fix the store or its logger",
+		Quoted(invalid.JSONPointer.LastToken()))
 }
 
 // Canonical returns the same text for all encodings of a JSON value, regardless of white space,
