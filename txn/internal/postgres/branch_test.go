@@ -241,11 +241,14 @@ func TestContainsFoldAgreesWithLowercasing(t *testing.T) {
 
 func TestOnePhaseCommitIsUnknownIfCanceledOrUnreplicated(t *testing.T) {
 	canceled, warned := serverError("57014"), answer("COMMIT").withWarning()
+	// Only its severity shows that transaction_timeout may have expired after the commit.
+	fatal := &pgconn.PgError{SeverityUnlocalized: "FATAL", Code: "25P04", Routine: "ProcessInterrupts"}
 	for _, c := range []struct {
 		steps []step
 		want  error
 	}{
 		{[]step{fail("COMMIT", canceled)}, canceled},
+		{[]step{fail("COMMIT", fatal)}, fatal},
 		{[]step{fail("COMMIT", errBroken).withWarning()}, errBroken},
 		{[]step{warned, answer(barrierRequest).withWarning()}, ErrStandbyUnavailable},
 		{[]step{warned, answer(barrierRequest, "||")}, nil},
