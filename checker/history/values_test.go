@@ -226,17 +226,29 @@ func TestObjectMustNotRepeatAName(t *testing.T) {
 		for _, values := range [][]any{{once, twice}, {twice, once}} {
 			text := fmt.Sprintf(format, values...)
 			_, err := history.Read(0, strings.NewReader(text))
-			require.ErrorContains(t, err, `has the name "a" twice`, text)
+			require.ErrorContains(t, err, `both count as "a"`, text)
 		}
 	}
 	_, err := history.ReadWith(strings.NewReader(fmt.Sprintf(valueHistories["register"], "1", "1")),
 		history.ReadOptions{Initial: twice})
-	require.ErrorContains(t, err, `has the name "a" twice`)
+	require.ErrorContains(t, err, `both count as "a"`)
 	open := history.Event{Type: history.OK, F: "open", Value: []byte(twice)}
 	_, _, err = history.PorcupineBank([]history.Event{open})
 	require.Error(t, err)
 
 	const apart = `{"a":{"a":1,"A":1},"b":[{"a":1},{"a":1}],"c":"{\"a\":1,\"a\":1}"}`
 	require.Equal(t, checker.Holds,
-		verdictOfText(t, fmt.Sprintf(valueHistories["register"], apart, apart)))
+		verdictOfText(t, fmt.Sprintf(valueHistories["register"], apart, apart)+`
+{"process":0,"type":"invoke","f":"read"}
+{"process":0,"type":"fail","f":"read","value":{"error":"x","error":"y"}}`))
+}
+
+func TestRequestLogMustNotRepeatItsResult(t *testing.T) {
+	const log = `{"client":0,"op":"write","value":1,"start":1,"end":2}
+{"client":0,"op":"read",%s,"start":3,"end":4}`
+	require.Equal(t, checker.Holds, verdictOfText(t, fmt.Sprintf(log, `"result":1`)))
+	for _, result := range []string{`"result":null,"result":1`, `"output":{"value":null,"value":1}`} {
+		_, err := history.Read(0, strings.NewReader(fmt.Sprintf(log, result)))
+		require.ErrorContains(t, err, "line 2: duplicate field", result)
+	}
 }

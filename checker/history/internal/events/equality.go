@@ -3,11 +3,10 @@ package events
 import (
 	"bytes"
 	"encoding/json"
-	"encoding/json/jsontext"
-	"errors"
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -59,17 +58,39 @@ func CheckNames(line int, value []byte) error {
 	if bytes.IndexByte(value, '{') < 0 {
 		return nil
 	}
-	value = Lossless(value)
-	if jsontext.Value(value).IsValid() { // Unlike a new Decoder, it allocates nothing.
-		return nil
+	names := make([][]byte, 0, 16) // Those of the open objects.
+	starts := make([]int, 0, 4)    // Where each open object begins in names.
+	for at := 0; at < len(value); at++ {
+		switch c := value[at]; {
+		case c == '{':
+			starts = append(starts, len(names))
+		case c == '"':
+			text := value[at:stringEnd(value, at+1)]
+			at = SkipBlank(value, at+len(text)) - 1
+			if bytes.HasPrefix(value[at+1:], []byte{':'}) {
+				names = append(names, unescaped(text))
+			}
+		case c == '}' && len(starts) > 0:
+			start := starts[len(starts)-1]
+			slices.SortFunc(names[start:], bytes.Compare)
+			for i := start + 1; i < len(names); i++ {
+				if bytes.Equal(names[i-1], names[i]) {
+					return Errorf(line, "two keys of a map in the value both count as %s: log distinct keys, "+
+						"unless the store returned both, which is its bug", Quoted(string(names[i])))
+				}
+			}
+			names, starts = names[:start], starts[:len(starts)-1]
+		}
 	}
-	err := jsontext.NewDecoder(bytes.NewReader(value), jsontext.AllowInvalidUTF8(true)).SkipValue()
-	invalid, ok := errors.AsType[*jsontext.SyntacticError](err)
-	if !ok || !errors.Is(err, jsontext.ErrDuplicateName) {
-		return nil // The model describes any other defect.
+	return nil
+}
+
+// unescaped returns the content of a JSON string. It allocates only if there is an escape.
+func unescaped(text []byte) []byte {
+	if bytes.IndexByte(text, '\\') < 0 {
+		return bytes.Trim(text, `"`)
 	}
-	return Errorf(line, "an object in the value has the name %s twice: fix the store or its logger",
-		Quoted(invalid.JSONPointer.LastToken()))
+	return []byte(Unquoted(text))
 }
 
 // Canonical returns the same text for all encodings of a JSON value, regardless of white space,
