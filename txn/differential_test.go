@@ -410,6 +410,7 @@ func TestHandlesMatchPlainTransactions(t *testing.T) {
 			want.add("sum", nil, d.a.sum(t))
 			reset()
 			got, committed := observe(ctx, p, d.a, beginCompared(ctx, rt, d, useIn), useIn)
+			require.False(rt, got.panicked, "the branch panics")
 			got.add("sum", ctx.Err(), d.a.sum(t))
 			if committed {
 				others++
@@ -422,6 +423,10 @@ func TestHandlesMatchPlainTransactions(t *testing.T) {
 		}
 		compare(t, program{Before: []call{{Op: "exec"}}, Commit: true}, true)
 		require.Equal(t, 1, others, "a simple program commits, even if no random one does")
+		if driver == "pgx" { // the second exec is cached, so it fails late, and damages the rows
+			disturbing := []call{{Op: "exec"}, {Op: "open rows"}, {Op: "exec"}, {Op: "close rows"}}
+			compare(t, program{Before: disturbing, Commit: true}, true)
+		}
 		rapid.Check(t, func(rt *rapid.T) {
 			p := programs(ops, crc32.ChecksumIEEE([]byte(t.Name()))).Draw(rt, "program")
 			compare(rt, p, driver == "pgxpool" || rapid.Bool().Draw(rt, "In instead of SQL"))

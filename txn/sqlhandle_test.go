@@ -543,6 +543,30 @@ func TestExecWhileRowsAreOpenFails(t *testing.T) {
 	})
 }
 
+// pgx forgets the columns of open rows if it rejects a cached statement. A plain *sql.Tx can then
+// panic.
+func TestRowsThatAStatementHasDisturbedReturnAnError(t *testing.T) {
+	t.Parallel()
+	d, ctx := newDuo(t, "pgx", prepares), limited(t)
+	const query = "select id from things"
+	for _, isOnRow := range []bool{false, true} {
+		require.Error(t, d.Do(ctx, d.both, func(tx *Tx) error {
+			require.NoError(t, d.b.change(ctx, tx, 1, 1))
+			require.NoError(t, d.a.change(ctx, tx, 1, -1))
+			rows, err := d.a.in(tx).QueryContext(ctx, query)
+			require.NoError(t, err)
+			defer rows.Close()
+			require.True(t, !isOnRow || rows.Next())
+			require.Error(t, d.a.in(tx).QueryRowContext(ctx, query).Err())
+			require.NotPanics(t, func() { _, _ = rows.ColumnTypes() })
+			require.True(t, isOnRow || rows.Next())
+			require.ErrorIs(t, rows.Scan(new(int)), sqlconn.ErrRowsOpen)
+			return nil
+		}))
+		d.holds(t, 0, 0)
+	}
+}
+
 // TestStatementAfterOwnRollbackIsRejected: after a BEGIN the branch would commit without its
 // earlier work, and any other statement would autocommit.
 func TestStatementAfterOwnRollbackIsRejected(t *testing.T) {

@@ -15,20 +15,37 @@ type rows struct {
 	hasRow  bool
 	stop    func() // ends the context of the query
 	columns []string
+
+	isDisturbed bool // another statement has reached the driver while the rows were open
 }
 
 func (r *rows) Columns() []string { return r.columns }
 
+// use passes a call of the driver's rows through the gate.
+func (r *rows) use(f func() error) error {
+	return r.conn.gate.use(func(driver.Conn) error { return r.call(f) })
+}
+
+// call calls the driver's rows. If pgx rejects a statement because rows are open, it can forget
+// their columns, and then panics when they are read. That becomes the error that names the cause
+// (mutant disturbed-rows-panic).
+func (r *rows) call(f func() error) (err error) {
+	if r.isDisturbed {
+		defer func() {
+			if recover() != nil {
+				err = r.conn.report(ErrRowsOpen)
+			}
+		}()
+	}
+	return f()
+}
+
 // Next copies []byte values, because Seal lets the driver reuse its buffer while the caller may
 // still hold a sql.RawBytes. Each copy is new, as with pgx, because some Scanners keep it.
 func (r *rows) Next(values []driver.Value) error {
-	return r.conn.gate.use(func(driver.Conn) error {
-		if err := r.inner.Next(values); err != nil {
-			return r.conn.report(err)
-		}
-		if !r.hasRow {
-			r.hasRow = true
-			r.conn.gate.observer.OnFirstRow(r.query)
+	return r.use(func() error {
+		if err := r.noteRow(r.inner.Next(values)); err != nil {
+			return err
 		}
 		for i, v := range values {
 			if b, ok := v.([]byte); ok {
@@ -37,6 +54,15 @@ func (r *rows) Next(values []driver.Value) error {
 		}
 		return nil
 	})
+}
+
+// noteRow tells the observer how the driver's move to the next row has ended.
+func (r *rows) noteRow(err error) error {
+	if err == nil && !r.hasRow {
+		r.hasRow = true
+		r.conn.gate.observer.OnFirstRow(r.query)
+	}
+	return r.conn.report(err)
 }
 
 func (r *rows) Close() error {
@@ -52,7 +78,7 @@ func (r *rows) close() error {
 
 // optional calls f if the driver's rows implement T.
 func optional[T any](r *rows, f func(T)) error {
-	return r.conn.gate.use(func(driver.Conn) error {
+	return r.use(func() error {
 		if inner, ok := r.inner.(T); ok {
 			f(inner)
 		}

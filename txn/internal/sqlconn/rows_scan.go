@@ -4,11 +4,10 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"reflect"
-	"time"
 )
 
-// withColumnScanner adds driver.RowsColumnScanner if the driver's rows have it. pgx needs that to
-// scan an array into a slice.
+// withColumnScanner adds driver.RowsColumnScanner if the driver's rows have it. database/sql then
+// never calls their Next, and so neither do we.
 func withColumnScanner(r *rows) driver.Rows {
 	if scanner, ok := r.inner.(driver.RowsColumnScanner); ok {
 		return &scanningRows{rows: r, scanner: scanner}
@@ -19,49 +18,49 @@ func withColumnScanner(r *rows) driver.Rows {
 type scanningRows struct {
 	*rows
 	scanner driver.RowsColumnScanner
-	values  []driver.Value // of the current row
-
-	isProbed, canScan bool // see driverHasRow
+	column  any // the latest copy; a local variable would cost an allocation
 }
 
 func (r *scanningRows) NextRow() error {
-	if len(r.values) != len(r.columns) {
-		r.values = make([]driver.Value, len(r.columns))
-	}
-	return r.Next(r.values)
+	return r.use(func() error { return r.noteRow(r.scanner.NextRow()) })
 }
 
-// ScanColumn either converts the copy that Next has made, or lets the driver scan. It chooses in
-// advance, because database/sql would fill a named []byte without calling its method ScanBytes.
-func (r *scanningRows) ScanColumn(ctx driver.ScanContext, i int, dest any) error {
-	if takesCopy(dest) || !r.driverHasRow(ctx, i) {
-		return sql.ConvertAssign(ctx, dest, r.values[i])
-	}
-	return r.scanInDriver(ctx, i, dest)
-}
-
-// driverHasRow reports whether the driver can scan a row that its Next has read. pgx can.
-// go-sql-driver/mysql cannot, but has no conversions of its own either.
-func (r *scanningRows) driverHasRow(ctx driver.ScanContext, i int) bool {
-	if !r.isProbed {
-		r.isProbed = true
-		r.canScan = ignoreSealed(r.scanInDriver(ctx, i, new(any))) == nil
-	}
-	return r.canScan
-}
-
-// scanInDriver fails after Seal. A type that asks for the driver's memory, as pgtype.DriverBytes
+// ScanColumn fails after Seal. A type that asks for the driver's memory, as pgtype.DriverBytes
 // does, gets it until the rows close. Seal closes them, like the end of a plain transaction.
-func (r *scanningRows) scanInDriver(ctx driver.ScanContext, i int, dest any) error {
-	return r.conn.gate.use(func(driver.Conn) error { return r.scanner.ScanColumn(ctx, i, dest) })
+func (r *scanningRows) ScanColumn(ctx driver.ScanContext, i int, dest any) error {
+	if !takesCopy(dest) {
+		return r.scanInDriver(ctx, i, dest)
+	}
+	// Bytes that are scanned into an any are copied.
+	if err := r.scanInDriver(ctx, i, &r.column); err != nil {
+		return err
+	}
+	return sql.ConvertAssign(ctx, dest, r.column)
 }
 
-// takesCopy reports whether dest gets the value that Next has copied. A sql.RawBytes or a
-// sql.Scanner must, because it may keep the bytes after Seal. For the other types it saves time.
+// scanInDriver does no I/O, so it saves the connection's own locks, which would cost a quarter of
+// the time. Only an exposed connection needs them: it may be back in its pool.
+func (r *scanningRows) scanInDriver(ctx driver.ScanContext, i int, dest any) error {
+	g := r.conn.gate
+	scan := func(driver.Conn) error {
+		return r.call(func() error { return r.scanner.ScanColumn(ctx, i, dest) })
+	}
+	return g.Guard(func() error {
+		if g.exposed != nil {
+			return Raw(g.conn, scan)
+		}
+		return scan(nil)
+	})
+}
+
+// takesCopy reports whether dest may keep its bytes after Seal, when the driver reuses its buffer
+// (mutant scan-shares-buffer). A sql.Scanner also runs outside the gate, so it cannot delay Seal.
 func takesCopy(dest any) bool {
 	switch dest.(type) {
-	case nil, *sql.RawBytes, *[]byte, *any, *string, *bool, *int, *int64, *float64, *time.Time:
+	case *sql.RawBytes, **sql.RawBytes:
 		return true
+	case nil, *[]byte, *any, *string, *bool, *int, *int64, *float64: // the usual types, sooner
+		return false
 	case sql.Scanner: // pgx unwraps the result of pgtype.Map.SQLScanner, and then scans more types
 		return reflect.TypeOf(dest).String() != "*pgtype.sqlScannerWrapper"
 	}
