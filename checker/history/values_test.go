@@ -157,32 +157,67 @@ func TestCompletionMustRepeatEveryDigitOfALongInteger(t *testing.T) {
 }
 
 // Binary keys and values, such as UUIDs, differ in bytes that are not UTF-8.
+// A txnStep is the only operation of a recorded transaction.
+type txnStep func(*history.RecordedTxn)
+
+func writeStep(key string, v any) txnStep {
+	return func(txn *history.RecordedTxn) { txn.Write(key, v) }
+}
+
+func readStep(key string, v any) txnStep {
+	return func(txn *history.RecordedTxn) { txn.Read(key, v) }
+}
+
+func appendStep(v any) txnStep { return func(txn *history.RecordedTxn) { txn.Append("x", v) } }
+
+// checkSteps commits the steps one after another, and checks their history.
+func checkSteps(steps ...txnStep) error {
+	var rec history.TxnRecorder
+	for _, step := range steps {
+		txn := rec.Begin()
+		step(txn)
+		txn.End(history.OK)
+	}
+	return rec.Check(history.StrictSerializable)
+}
+
+// A driver may return a number as text, which says nothing about its store.
+func TestRecordedValueInAnotherTypeIsNoViolation(t *testing.T) {
+	for want, err := range map[string]error{
+		`2, and read as "2"`:       checkSteps(writeStep("x", 2), readStep("x", []byte("2"))),
+		`"-2", and read as -2`:     checkSteps(writeStep("x", "-2"), readStep("x", -2)),
+		`1.5, and read as "1.50"`:  checkSteps(writeStep("x", 1.5), readStep("x", "1.50")),
+		`true, and read as "true"`: checkSteps(writeStep("x", true), readStep("x", "true")),
+		`7, and read as "7"`:       checkSteps(appendStep(7), readStep("x", []string{"7"})),
+	} {
+		require.ErrorContains(t, err, `key "x" was written as `+want)
+		require.NotErrorAs(t, err, new(*history.Failure))
+	}
+	require.NoError(t, checkSteps(writeStep("x", 2), writeStep("x", "2"), readStep("x", "2")))
+	noon := time.Date(2020, 1, 1, 12, 0, 0, 0, time.UTC)
+	for i, err := range []error{
+		checkSteps(writeStep("x", 2), writeStep("x", "2"), readStep("x", 2)),
+		checkSteps(writeStep("x", 2), readStep("x", "3")),
+		checkSteps(writeStep("x", 2), readStep("x", "3"), readStep("x", 3)),
+		checkSteps(writeStep("x", 1), writeStep("y", 2), readStep("x", "2")),
+		checkSteps(writeStep("x", "2"), readStep("x", `"2"`)),
+		checkSteps(writeStep("x", noon), readStep("x", noon.Add(time.Nanosecond))),
+	} {
+		var failure *history.Failure
+		require.ErrorAs(t, err, &failure, i)
+		require.Equal(t, checker.Violated, failure.Verdict, i)
+	}
+}
+
 func TestRecordedBytesKeepTheirDifferences(t *testing.T) {
-	record := func(steps ...func(*history.RecordedTxn)) error {
-		var rec history.TxnRecorder
-		for _, step := range steps {
-			txn := rec.Begin()
-			step(txn)
-			txn.End(history.OK)
-		}
-		return rec.Check(history.StrictSerializable)
-	}
-	write := func(key string, v any) func(*history.RecordedTxn) {
-		return func(txn *history.RecordedTxn) { txn.Write(key, v) }
-	}
-	add := func(v any) func(*history.RecordedTxn) {
-		return func(txn *history.RecordedTxn) { txn.Append("x", v) }
-	}
-	read := func(key string, v any) func(*history.RecordedTxn) {
-		return func(txn *history.RecordedTxn) { txn.Read(key, v) }
-	}
+	record, write, read, add := checkSteps, writeStep, readStep, appendStep
 	old, next := []byte{0x80}, []byte{0x81}
 	require.NoError(t, record(write("\x80", 1), write("\x81", 2), read("\x80", 1)))
 	type name string
 	noon := time.Date(2020, 1, 1, 12, 0, 0, 0, time.FixedZone("", 3600))
 	for _, forms := range [][]any{
 		{next, "\x81", name("\x81"), sql.RawBytes(next), sql.Null[[]byte]{V: next, Valid: true}},
-		{noon, sql.NullTime{Time: noon, Valid: true}},
+		{noon, noon.UTC(), sql.NullTime{Time: noon.In(time.FixedZone("", -3600)), Valid: true}},
 		{big.NewInt(7), 7, json.Number("7"), sql.NullInt64{Int64: 7, Valid: true}},
 	} {
 		for _, form := range forms {
@@ -250,5 +285,41 @@ func TestRequestLogMustNotRepeatItsResult(t *testing.T) {
 	for _, result := range []string{`"result":null,"result":1`, `"output":{"value":null,"value":1}`} {
 		_, err := history.Read(0, strings.NewReader(fmt.Sprintf(log, result)))
 		require.ErrorContains(t, err, "line 2: duplicate field", result)
+	}
+}
+
+// Package json matches the fields of a struct in any case, and keeps the last.
+func TestTransferMustNotRepeatAFieldInAnotherCase(t *testing.T) {
+	const bank = `{"process":0,"type":"ok","f":"open","value":{"a":10,"A":0}}
+{"process":0,"type":"invoke","f":"transfer","value":%s}
+{"process":0,"type":"ok","f":"transfer"}
+{"process":0,"type":"invoke","f":"read"}
+{"process":0,"type":"ok","f":"read","value":{"a":8,"A":2}}`
+	const once = `{"From":"a","To":"A","Amount":2}`
+	const twice = `{"from":"a","to":"A","amount":1,"Amount":2}`
+	require.Equal(t, checker.Holds, verdictOfText(t, fmt.Sprintf(bank, once)))
+	_, err := history.Read(0, strings.NewReader(fmt.Sprintf(bank, twice)))
+	require.ErrorContains(t, err, `line 2: two keys of a map in the value both count as "amount"`)
+	for value, isValid := range map[string]bool{once: true, twice: false} {
+		_, _, err = history.PorcupineBank([]history.Event{
+			{Type: history.OK, F: "open", Value: []byte(`{"a":10,"A":0}`)},
+			{Type: history.Invoke, F: "transfer", Value: []byte(value)},
+		})
+		require.Equal(t, isValid, err == nil, value)
+	}
+}
+
+func TestNoPartOfASpanIsDropped(t *testing.T) {
+	const span = `{"name":%q,"attributes":[{"key":"kv.value",%s}],"start":%d,"end":%[3]d5}` + "\n"
+	trace := func(written, read string) string {
+		return fmt.Sprintf(span, "put", written, 1) + fmt.Sprintf(span, "get", read, 20)
+	}
+	const one, object = `"value":{"intValue":"1"}`, `"value":{"a":1,"b":1}`
+	require.Equal(t, checker.Holds, verdictOfText(t, trace(one, one)))
+	require.Equal(t, checker.Holds, verdictOfText(t, trace(object, object)))
+	require.Equal(t, checker.Violated, verdictOfText(t, trace(object, `"value":{"a":1,"c":1}`)))
+	for _, twice := range []string{`"value":{"intValue":"2","intValue":"1"}`, `"Value":2,` + one} {
+		_, err := history.Read(0, strings.NewReader(trace(one, twice)))
+		require.ErrorContains(t, err, "line 2: two keys of a map", twice)
 	}
 }

@@ -85,6 +85,10 @@ func CheckNames(line int, value []byte) error {
 	return nil
 }
 
+// CheckFields is CheckNames for a value that is decoded into a struct, whose fields match names in
+// any case.
+func CheckFields(line int, value []byte) error { return CheckNames(line, bytes.ToLower(value)) }
+
 // unescaped returns the content of a JSON string. It allocates only if there is an escape.
 func unescaped(text []byte) []byte {
 	if bytes.IndexByte(text, '\\') < 0 {
