@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"syscall"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ type queryCase struct {
 	named    core.Set // the participants in the queried ID
 	restarts bool     // the servers restart one at a time while database 2 is down
 	missed   bool     // one server is down while the transaction's service runs
+	late     bool     // database 2 is new, and is down while that service opens
 }
 
 // A service dies between its prepares and its votes, and database 2 goes down. Another service's
@@ -31,12 +33,46 @@ func TestAbortByQueryReachesDatabaseThatIsDown(t *testing.T) {
 	for name, c := range map[string]queryCase{
 		"right ID, restarts":         {named: core.SetOf(1, 2), restarts: true},
 		"a server misses the client": {named: core.SetOf(1, 2), restarts: true, missed: true},
+		"a database joins late":      {named: core.SetOf(1, 2), restarts: true, late: true},
 		"unused number":              {named: core.SetOf(1, 4)},
 		"unused number, restarts":    {named: core.SetOf(1, 4), restarts: true},
 		"number of another database": {named: core.SetOf(1, 3)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runQueries(t, func(ctx context.Context, r *queryRun) { r.run(ctx, c) })
+		})
+	}
+}
+
+// A new, empty database would report the branches of the lost one as resolved. Its refusal must not
+// cut the service off from the servers.
+func TestLateDatabaseCannotTakeTheNumberOfAnother(t *testing.T) {
+	defer stabilizeScheduling()()
+	runQueries(t, func(ctx context.Context, r *queryRun) {
+		r.runAndEnd(ctx, 1, 2)
+		r.stores[2] = memstore.New()
+		client, databases := r.openBeforeSecondIsUp(ctx, 1, 2, 3)
+		time.Sleep(15 * time.Second)
+		_, err := client.Begin(ctx, databases[:2]...)
+		assert.ErrorContains(r.t, err, "number 2 belongs to another database")
+
+		r.restartServers()
+		commitAndClose(ctx, client, []Database{databases[0], databases[2]})
+	})
+}
+
+// The servers that are down learn of the database in the next handshake.
+func TestLateDatabaseIsAdmittedWhileServersAreDown(t *testing.T) {
+	defer stabilizeScheduling()()
+	for down := 1; down <= len(simServers); down++ {
+		runQueries(t, func(ctx context.Context, r *queryRun) {
+			r.runAndEnd(ctx, 1, 2)
+			client, databases := r.openBeforeSecondIsUp(ctx, 1, 2)
+			r.w.Begin(simtime.Fault{Kind: "crash", Who: simServers[:down], For: time.Minute})
+			time.Sleep(30 * time.Second)
+			assert.NoError(r.t, client.Do(ctx, databases[1:], func(*Tx) error { return nil }), down)
+			time.Sleep(time.Minute)
+			commitAndClose(ctx, client, databases)
 		})
 	}
 }
@@ -178,7 +214,15 @@ func (r *queryRun) run(ctx context.Context, c queryCase) {
 		r.w.Begin(simtime.Fault{Kind: "crash", Who: simServers[2:3], For: 8 * time.Second})
 		time.Sleep(time.Second)
 	}
-	orphan, participants := r.runAndEnd(ctx, 1, 2)
+	var client *Client
+	var databases []Database
+	if c.late {
+		client, databases = r.openBeforeSecondIsUp(ctx, 1, 2)
+		time.Sleep(15 * time.Second)
+	} else {
+		client, databases = r.open(ctx, 1, 2)
+	}
+	orphan, participants := commitAndClose(ctx, client, databases)
 	r.prepareInSecond(ctx, orphan, participants)
 
 	assert.ErrorIs(r.t, other.Outcome(ctx, link.ID(orphan, c.named)), ErrAborted)
@@ -238,7 +282,12 @@ func (r *queryRun) onlyDoubt(ctx context.Context, numbers ...int) Doubt {
 // next such transaction would have.
 func (r *queryRun) runAndEnd(ctx context.Context, numbers ...int) (core.TxID, core.Set) {
 	client, databases := r.open(ctx, numbers...)
-	tx, err := client.Begin(ctx, databases[:2]...)
+	return commitAndClose(ctx, client, databases)
+}
+
+// commitAndClose is runAndEnd for a client that is open.
+func commitAndClose(ctx context.Context, client *Client, all []Database) (core.TxID, core.Set) {
+	tx, err := client.Begin(ctx, all[:2]...)
 	must(err)
 	must(tx.Commit(ctx))
 	must(client.Close(ctx))
@@ -252,6 +301,13 @@ func (r *queryRun) open(ctx context.Context, numbers ...int) (*Client, []Databas
 	client, err := Open(ctx, config)
 	must(err)
 	return client, config.Databases
+}
+
+// openBeforeSecondIsUp opens a client while database 2 is down, and then starts that database.
+func (r *queryRun) openBeforeSecondIsUp(ctx context.Context, numbers ...int) (*Client, []Database) {
+	r.stores[2].Fail("ListMetadata", syscall.ECONNREFUSED)
+	defer r.stores[2].Fail("ListMetadata", nil)
+	return r.open(ctx, numbers...)
 }
 
 // config configures a client. A negative number stands for a retired database.
