@@ -36,6 +36,13 @@ func shareTransport(w *simtest.World) {
 	}}
 	w.Process("server", serveRemoteAddress)
 	owners := map[string]string{} // the host of each connection, by its address
+	requests := 0
+	w.Process("judge", func(ctx context.Context, _ *simtest.Host) error {
+		time.Sleep(time.Second)
+		assert.Equal(w, 6, requests, "requests on a reused connection")
+		<-ctx.Done()
+		return nil
+	})
 	for i, name := range []string{"a", "b"} {
 		w.Process(name, func(ctx context.Context, _ *simtest.Host) error {
 			time.Sleep(time.Duration(1+i) * 100 * time.Millisecond)
@@ -45,6 +52,7 @@ func shareTransport(w *simtest.World) {
 			for range 3 {
 				time.Sleep(200 * time.Millisecond)
 				assert.Equal(w, first, remoteAddress(w, client))
+				requests++
 			}
 			<-ctx.Done()
 			return nil
