@@ -1,47 +1,42 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
-	"paxoscommit/txn/internal/catalog"
+	"paxoscommit/internal/link"
 )
 
-// introduceLate has the servers record a database whose ID the handshakes lacked, because it was
-// down. No branch may begin in it before that: after a restart the servers await an abort only for
-// the databases on record (mutant late-database-is-not-on-record). They also refuse it if its
-// number belongs to another database (M11).
+// introduceLate has the servers record a database that the handshakes omit, because it was down. No
+// branch may begin in it before that: after a restart the servers await an abort only for the
+// databases on record (mutant late-database-is-not-on-record). They also refuse it if its number
+// belongs to another database (M11).
 func (r *registry) introduceLate(ctx context.Context, num uint8) error {
 	name, ids := r.identity(num)
-	if r.introduce == nil || ids != "" {
+	if r.introduce == nil || ids == "" { // there are no servers, or there is no catalog
 		return nil
 	}
-	var now catalog.Catalog
-	limited, end := r.timeouts.startInOpen(ctx, num, opCheck)
-	err := end(r.updateCatalog(limited, num, func(c *catalog.Catalog) error {
-		err := c.Identify(name, ids)
-		now = *c
-		return err
-	}))
-	switch {
-	case errors.As(err, new(*catalog.NoSchemaError)):
-		return nil // checkRules reports that
-	case err != nil, now.DatabaseID == "":
-		return err
-	}
-	// The client keeps no ID that was refused, or the servers would refuse its next handshake too.
-	if err := r.introduce(ctx, num, now.Name, now.DatabaseID); err != nil {
-		return err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.names[num], r.ids[num] = now.Name, now.DatabaseID
-	return nil
+	return r.introduce(ctx, num, name, ids)
 }
 
-// introduce is registry.introduce. It succeeds once a majority has recorded the database, or if
-// only disconnected servers have not: the next handshake tells those.
+// admittedIdentities is identities for a handshake. It omits the databases that are down, or the
+// refusal of one would cost the client its servers (mutant refused-database-is-in-handshake).
+func (r *registry) admittedIdentities() (names, ids map[uint8]string) {
+	names, ids = r.identities()
+	for num := range r.managers {
+		if r.downError(num) != nil {
+			delete(names, num)
+			delete(ids, num)
+		}
+	}
+	return names, ids
+}
+
+// introduce is registry.introduce. It returns once a majority has recorded the database, so that
+// every quorum has a server that knows it.
 func (p *paxosMode) introduce(ctx context.Context, num uint8, name, ids string) error {
 	errs := make([]error, len(p.peers))
 	answered := make(chan int, len(p.peers))
@@ -53,18 +48,17 @@ func (p *paxosMode) introduce(ctx context.Context, num uint8, name, ids string) 
 			answered <- i
 		})
 	}
-	var failure error
 	recorded := 0
 	for range p.peers {
-		i := <-answered
-		if errs[i] == nil {
+		if errs[<-answered] == nil {
 			recorded++
-		} else if p.peers[i].Up() {
-			failure = fmt.Errorf("server %d has not recorded this database: %w", i+1, errs[i])
 		}
-		if recorded > len(p.peers)/2 {
+		if recorded == p.layout.Majority() {
 			return nil
 		}
 	}
-	return failure
+	// A refusal has the remedy, so it says more than a server that is down.
+	refusal := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, link.ErrRefused) })
+	return fmt.Errorf("no majority of the servers has recorded this database: %w",
+		cmp.Or(errs[max(refusal, 0):]...))
 }

@@ -44,33 +44,46 @@ func TestAbortByQueryReachesDatabaseThatIsDown(t *testing.T) {
 	}
 }
 
-// A new, empty database would report the branches of the lost one as resolved. Its refusal must not
-// cut the service off from the servers.
+// A new, empty database would report the branches of the lost one as resolved. Its refusal must cut
+// no service off from the servers.
 func TestLateDatabaseCannotTakeTheNumberOfAnother(t *testing.T) {
 	defer stabilizeScheduling()()
 	runQueries(t, func(ctx context.Context, r *queryRun) {
 		r.runAndEnd(ctx, 1, 2)
+		original := r.stores[2]
 		r.stores[2] = memstore.New()
 		client, databases := r.openBeforeSecondIsUp(ctx, 1, 2, 3)
+		r.crashServers(simServers[:1], 20*time.Second) // its error has no remedy
 		time.Sleep(15 * time.Second)
 		_, err := client.Begin(ctx, databases[:2]...)
 		assert.ErrorContains(r.t, err, "number 2 belongs to another database")
 
+		time.Sleep(15 * time.Second)
+		r.stores[2] = original
+		healthy, its := r.open(ctx, 1, 2)
 		r.restartServers()
+		assert.Equal(r.t, len(simServers), client.Stats().Servers)
+		assert.Equal(r.t, len(simServers), healthy.Stats().Servers)
 		commitAndClose(ctx, client, []Database{databases[0], databases[2]})
+		commitAndClose(ctx, healthy, its)
 	})
 }
 
-// The servers that are down learn of the database in the next handshake.
-func TestLateDatabaseIsAdmittedWhileServersAreDown(t *testing.T) {
+// Servers that are down can neither record a database nor refuse it.
+func TestLateDatabaseNeedsMajorityOfServers(t *testing.T) {
 	defer stabilizeScheduling()()
-	for down := 1; down <= len(simServers); down++ {
+	for down, isAdmitted := range map[int]bool{1: true, 2: false, 3: false} {
 		runQueries(t, func(ctx context.Context, r *queryRun) {
 			r.runAndEnd(ctx, 1, 2)
 			client, databases := r.openBeforeSecondIsUp(ctx, 1, 2)
-			r.w.Begin(simtime.Fault{Kind: "crash", Who: simServers[:down], For: time.Minute})
+			r.crashServers(simServers[:down], time.Minute)
 			time.Sleep(30 * time.Second)
-			assert.NoError(r.t, client.Do(ctx, databases[1:], func(*Tx) error { return nil }), down)
+			err := client.Do(ctx, databases[1:], func(*Tx) error { return nil })
+			if isAdmitted {
+				assert.NoError(r.t, err)
+			} else {
+				assert.ErrorContains(r.t, err, "no majority of the servers has recorded", down)
+			}
 			time.Sleep(time.Minute)
 			commitAndClose(ctx, client, databases)
 		})
@@ -211,7 +224,7 @@ func (r *queryRun) run(ctx context.Context, c queryCase) {
 	other, otherDatabases := r.open(ctx, 1, 3)
 	defer func() { assert.NoError(r.t, other.Close(ctx)) }()
 	if c.missed {
-		r.w.Begin(simtime.Fault{Kind: "crash", Who: simServers[2:3], For: 8 * time.Second})
+		r.crashServers(simServers[2:3], 8*time.Second)
 		time.Sleep(time.Second)
 	}
 	var client *Client
@@ -326,9 +339,13 @@ func (r *queryRun) config(numbers ...int) Config {
 	}
 }
 
+func (r *queryRun) crashServers(names []string, downtime time.Duration) {
+	r.w.Begin(simtime.Fault{Kind: "crash", Who: names, For: downtime})
+}
+
 func (r *queryRun) restartServers() {
 	for _, name := range simServers {
-		r.w.Begin(simtime.Fault{Kind: "crash", Who: []string{name}, For: time.Second})
+		r.crashServers([]string{name}, time.Second)
 		time.Sleep(4 * time.Second)
 	}
 }

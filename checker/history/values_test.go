@@ -183,7 +183,12 @@ func checkSteps(steps ...txnStep) error {
 
 // A driver may return a number as text, which says nothing about its store.
 func TestRecordedValueInAnotherTypeIsNoViolation(t *testing.T) {
+	noon := time.Date(2020, 1, 1, 12, 0, 0, 0, time.UTC)
 	for want, err := range map[string]error{
+		`"2020-01-01T12:00:00Z", and read as "2020-01-01T13:00:00+01:00"`: checkSteps(
+			writeStep("x", noon), readStep("x", noon.In(time.FixedZone("", 3600)))),
+		`false, and read as 0`:     checkSteps(writeStep("x", false), readStep("x", 0)),
+		`true, and read as 1`:      checkSteps(writeStep("x", true), readStep("x", 1)),
 		`2, and read as "2"`:       checkSteps(writeStep("x", 2), readStep("x", []byte("2"))),
 		`"-2", and read as -2`:     checkSteps(writeStep("x", "-2"), readStep("x", -2)),
 		`1.5, and read as "1.50"`:  checkSteps(writeStep("x", 1.5), readStep("x", "1.50")),
@@ -194,10 +199,11 @@ func TestRecordedValueInAnotherTypeIsNoViolation(t *testing.T) {
 		require.NotErrorAs(t, err, new(*history.Failure))
 	}
 	require.NoError(t, checkSteps(writeStep("x", 2), writeStep("x", "2"), readStep("x", "2")))
-	noon := time.Date(2020, 1, 1, 12, 0, 0, 0, time.UTC)
 	for i, err := range []error{
 		checkSteps(writeStep("x", 2), writeStep("x", "2"), readStep("x", 2)),
 		checkSteps(writeStep("x", 2), readStep("x", "3")),
+		checkSteps(writeStep("x", "a"), readStep("x", "b")),
+		checkSteps(writeStep("x", true), readStep("x", 0)),
 		checkSteps(writeStep("x", 2), readStep("x", "3"), readStep("x", 3)),
 		checkSteps(writeStep("x", 1), writeStep("y", 2), readStep("x", "2")),
 		checkSteps(writeStep("x", "2"), readStep("x", `"2"`)),
@@ -217,7 +223,7 @@ func TestRecordedBytesKeepTheirDifferences(t *testing.T) {
 	noon := time.Date(2020, 1, 1, 12, 0, 0, 0, time.FixedZone("", 3600))
 	for _, forms := range [][]any{
 		{next, "\x81", name("\x81"), sql.RawBytes(next), sql.Null[[]byte]{V: next, Valid: true}},
-		{noon, noon.UTC(), sql.NullTime{Time: noon.In(time.FixedZone("", -3600)), Valid: true}},
+		{noon, noon.Format(time.RFC3339), sql.NullTime{Time: noon, Valid: true}},
 		{big.NewInt(7), 7, json.Number("7"), sql.NullInt64{Int64: 7, Valid: true}},
 	} {
 		for _, form := range forms {
@@ -295,8 +301,8 @@ func TestTransferMustNotRepeatAFieldInAnotherCase(t *testing.T) {
 {"process":0,"type":"ok","f":"transfer"}
 {"process":0,"type":"invoke","f":"read"}
 {"process":0,"type":"ok","f":"read","value":{"a":8,"A":2}}`
-	const once = `{"From":"a","To":"A","Amount":2}`
-	const twice = `{"from":"a","to":"A","amount":1,"Amount":2}`
+	const once = `{"From":"a","To":"A","Amount":2,"id":1,"ID":2}`
+	const twice = `{"from":"a","to":"A","amount":1,"\u0041mount":2}`
 	require.Equal(t, checker.Holds, verdictOfText(t, fmt.Sprintf(bank, once)))
 	_, err := history.Read(0, strings.NewReader(fmt.Sprintf(bank, twice)))
 	require.ErrorContains(t, err, `line 2: two keys of a map in the value both count as "amount"`)
@@ -314,10 +320,19 @@ func TestNoPartOfASpanIsDropped(t *testing.T) {
 	trace := func(written, read string) string {
 		return fmt.Sprintf(span, "put", written, 1) + fmt.Sprintf(span, "get", read, 20)
 	}
-	const one, object = `"value":{"intValue":"1"}`, `"value":{"a":1,"b":1}`
+	const one, object = `"value":{"intValue":"1"}`, `"value":{"a":1,"A":1}`
 	require.Equal(t, checker.Holds, verdictOfText(t, trace(one, one)))
 	require.Equal(t, checker.Holds, verdictOfText(t, trace(object, object)))
-	require.Equal(t, checker.Violated, verdictOfText(t, trace(object, `"value":{"a":1,"c":1}`)))
+	for written, read := range map[string]string{
+		object:                         `"value":{"a":1,"c":1}`,
+		`"value":{"a":1}`:              `"value":{"b":1}`,
+		`"value":{"Type":"cat","n":1}`: `"value":{"Type":"dog","n":1}`,
+	} {
+		require.Equal(t, checker.Violated, verdictOfText(t, trace(written, read)), written)
+	}
+	_, err := history.Read(0, strings.NewReader(`{"data":[{"spans":[`+
+		`{"name":"put","attributes":[{"kv.key":"x","kv.value":1}],"start":1,"end":2}]}]}`))
+	require.ErrorContains(t, err, "has several names")
 	for _, twice := range []string{`"value":{"intValue":"2","intValue":"1"}`, `"Value":2,` + one} {
 		_, err := history.Read(0, strings.NewReader(trace(one, twice)))
 		require.ErrorContains(t, err, "line 2: two keys of a map", twice)

@@ -2,6 +2,7 @@ package sqlconn
 
 import (
 	"database/sql/driver"
+	"fmt"
 	"io"
 	"reflect"
 	"slices"
@@ -32,8 +33,8 @@ func (r *rows) use(f func() error) error {
 func (r *rows) call(f func() error) (err error) {
 	if r.isDisturbed {
 		defer func() {
-			if recover() != nil {
-				err = r.conn.report(ErrRowsOpen)
+			if p := recover(); p != nil {
+				err = r.conn.report(fmt.Errorf("%w; reading them has panicked: %v", ErrRowsOpen, p))
 			}
 		}()
 	}

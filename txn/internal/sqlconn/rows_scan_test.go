@@ -98,8 +98,10 @@ func TestOnlyPanicOfDisturbedRowsBecomesAnError(t *testing.T) {
 		require.NoError(t, err)
 		_, err = g.Tx().Exec("disturbs")
 		require.NoError(t, err)
-		require.ErrorIs(t, read(g.rows[0]), ErrRowsOpen)
-		require.Equal(t, []error{ErrRowsOpen}, d.errs)
+		err = read(g.rows[0])
+		require.ErrorIs(t, err, ErrRowsOpen)
+		require.ErrorContains(t, err, "index out of range")
+		require.Equal(t, []error{err}, d.errs)
 	})
 	withGate(t, func(t *testing.T, g *Gate, _ *observedDriver) {
 		require.Panics(t, func() { _ = read(scanningRowsOf(g, &bufferScanner{}).rows) })

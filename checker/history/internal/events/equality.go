@@ -53,8 +53,9 @@ func spellBytes(text string) string {
 }
 
 // CheckNames returns an error if an object in the value of a line repeats a name. Package json
-// keeps only the last occurrence, so a read that returns an account twice could pass.
-func CheckNames(line int, value []byte) error {
+// keeps only the last occurrence, so a read that returns an account twice could pass. fields are
+// the names that json will match in any case, because it decodes them into a struct.
+func CheckNames(line int, value []byte, fields ...string) error {
 	if bytes.IndexByte(value, '{') < 0 {
 		return nil
 	}
@@ -68,7 +69,7 @@ func CheckNames(line int, value []byte) error {
 			text := value[at:stringEnd(value, at+1)]
 			at = SkipBlank(value, at+len(text)) - 1
 			if bytes.HasPrefix(value[at+1:], []byte{':'}) {
-				names = append(names, unescaped(text))
+				names = append(names, folded(unescaped(text), fields))
 			}
 		case c == '}' && len(starts) > 0:
 			start := starts[len(starts)-1]
@@ -85,9 +86,13 @@ func CheckNames(line int, value []byte) error {
 	return nil
 }
 
-// CheckFields is CheckNames for a value that is decoded into a struct, whose fields match names in
-// any case.
-func CheckFields(line int, value []byte) error { return CheckNames(line, bytes.ToLower(value)) }
+// folded returns a name in lower case if it is one of the fields.
+func folded(name []byte, fields []string) []byte {
+	if slices.ContainsFunc(fields, func(f string) bool { return strings.EqualFold(f, string(name)) }) {
+		return bytes.ToLower(name)
+	}
+	return name
+}
 
 // unescaped returns the content of a JSON string. It allocates only if there is an escape.
 func unescaped(text []byte) []byte {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
-	"time"
 	"unicode/utf8"
 )
 
@@ -51,8 +50,6 @@ func convert(v reflect.Value) (any, error) {
 			return plain, err
 		}
 		return convert(reflect.ValueOf(plain))
-	case time.Time, *time.Time: // A database returns an instant in the zone of its session.
-		return reflect.Indirect(v).Interface().(time.Time).UTC(), nil
 	case json.Marshaler, encoding.TextMarshaler:
 		return value, nil
 	}

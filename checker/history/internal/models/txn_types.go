@@ -2,44 +2,59 @@ package models
 
 import (
 	"regexp"
-	"strconv"
+	"slices"
+	"time"
 
 	"paxoscommit/checker/history/internal/events"
-	"paxoscommit/checker/history/internal/search"
 )
 
-// quotedScalar matches a JSON string that spells a number or a Boolean.
-var quotedScalar = regexp.MustCompile(`^"(true|false|-?(0|[1-9]\d*)(\.\d+)?)"$`)
-
-// checkTypes returns an error if a read saw a written value in another type, as "2" for 2. Drivers
-// return numbers as text, so that is no evidence against the store.
+// checkTypes returns an error if a read saw a written value in another form, as "2" for 2. That is
+// the work of a driver, and no evidence against the store.
 func (t *transactions) checkTypes() error {
-	for i := range t.txns {
-		for _, op := range t.txns[i].Ops {
-			for _, n := range op.Saw {
-				if t.all[n].writes > 0 {
-					continue
-				}
-				if written, ok := t.writtenInOtherType(op.Key, t.value(n)); ok {
-					return events.Errorf(0, "key %s was written as %s, and read as %s: convert both to "+
-						"one type before you record them", events.Quoted(t.l.Cells[op.Key]), written, t.value(n))
-				}
-			}
+	if !slices.ContainsFunc(t.all, func(e element) bool { return e.writes == 0 }) {
+		return nil
+	}
+	type meaning struct {
+		cell  int32
+		value any
+	}
+	cells := make([]int32, len(t.all))
+	for content, n := range t.numberOf {
+		cells[n] = content.Cell
+	}
+	written := map[meaning]int{}
+	for n, e := range t.all {
+		if e.writes > 0 {
+			written[meaning{cells[n], t.meaningOf(e)}] = n
+		}
+	}
+	for n, e := range t.all {
+		if w, ok := written[meaning{cells[n], t.meaningOf(e)}]; ok && e.writes == 0 {
+			return events.Errorf(0, "key %s was written as %s, and read as %s: convert both to one "+
+				"form before you record them", events.Quoted(t.l.Cells[cells[n]]),
+				t.l.text(t.all[w].value), t.l.text(e.value))
 		}
 	}
 	return nil
 }
 
-// writtenInOtherType adds or removes the quotes of a value, and returns the write of a cell that
-// equals the result.
-func (t *transactions) writtenInOtherType(cell int32, saw string) (written string, ok bool) {
-	other := strconv.Quote(saw)
-	if quotedScalar.MatchString(saw) {
-		other = saw[1 : len(saw)-1]
-	} else if !quotedScalar.MatchString(other) {
-		return "", false
+var decimalNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?$`)
+
+// meaningOf returns a comparable value that is the same for a number and its text, for a Boolean
+// and its bit, and for one instant in all time zones.
+func (t *transactions) meaningOf(e element) any {
+	text := events.Unquoted([]byte(t.l.text(e.value)))
+	switch instant, err := time.Parse(time.RFC3339, text); {
+	case err == nil:
+		return instant.UTC()
+	case text == "false":
+		return integer(0)
+	case text == "true":
+		return integer(1)
+	case decimalNumber.MatchString(text):
+		v, _ := t.l.value([]byte(text))
+		return v
+	default:
+		return e.value
 	}
-	v, _ := t.l.value([]byte(other))
-	n, ok := t.numberOf[search.Content{Cell: cell, Value: v}]
-	return t.value(n), ok && t.all[n].writes > 0
 }
