@@ -187,13 +187,14 @@ func TestRecordedValueInAnotherTypeIsNoViolation(t *testing.T) {
 	for want, err := range map[string]error{
 		`"2020-01-01T12:00:00Z", and read as "2020-01-01T13:00:00+01:00"`: checkSteps(
 			writeStep("x", noon), readStep("x", noon.In(time.FixedZone("", 3600)))),
-		`false, and read as 0`:     checkSteps(writeStep("x", false), readStep("x", 0)),
-		`true, and read as 1`:      checkSteps(writeStep("x", true), readStep("x", 1)),
-		`2, and read as "2"`:       checkSteps(writeStep("x", 2), readStep("x", []byte("2"))),
-		`"-2", and read as -2`:     checkSteps(writeStep("x", "-2"), readStep("x", -2)),
-		`1.5, and read as "1.50"`:  checkSteps(writeStep("x", 1.5), readStep("x", "1.50")),
-		`true, and read as "true"`: checkSteps(writeStep("x", true), readStep("x", "true")),
-		`7, and read as "7"`:       checkSteps(appendStep(7), readStep("x", []string{"7"})),
+		`false, and read as 0`:      checkSteps(writeStep("x", false), readStep("x", 0)),
+		`"2.5", and read as "2.50"`: checkSteps(writeStep("x", "2.5"), readStep("x", "2.50")),
+		`true, and read as 1`:       checkSteps(writeStep("x", true), readStep("x", 1)),
+		`2, and read as "2"`:        checkSteps(writeStep("x", 2), readStep("x", []byte("2"))),
+		`"-2", and read as -2`:      checkSteps(writeStep("x", "-2"), readStep("x", -2)),
+		`1.5, and read as "1.50"`:   checkSteps(writeStep("x", 1.5), readStep("x", "1.50")),
+		`true, and read as "true"`:  checkSteps(writeStep("x", true), readStep("x", "true")),
+		`7, and read as "7"`:        checkSteps(appendStep(7), readStep("x", []string{"7"})),
 	} {
 		require.ErrorContains(t, err, `key "x" was written as `+want)
 		require.NotErrorAs(t, err, new(*history.Failure))
@@ -213,6 +214,13 @@ func TestRecordedValueInAnotherTypeIsNoViolation(t *testing.T) {
 		require.ErrorAs(t, err, &failure, i)
 		require.Equal(t, checker.Violated, failure.Verdict, i)
 	}
+}
+
+func TestRecorderExplainsWriteThatItCannotCheck(t *testing.T) {
+	for _, step := range []txnStep{writeStep("x", nil), writeStep("x", []int{2})} {
+		require.ErrorContains(t, checkSteps(writeStep("x", 1), step), "event 3 writes nil, a list")
+	}
+	require.ErrorContains(t, checkSteps(writeStep("x", 1), appendStep(2)), "mixes Write and Append")
 }
 
 func TestRecordedBytesKeepTheirDifferences(t *testing.T) {
@@ -323,6 +331,12 @@ func TestNoPartOfASpanIsDropped(t *testing.T) {
 	const one, object = `"value":{"intValue":"1"}`, `"value":{"a":1,"A":1}`
 	require.Equal(t, checker.Holds, verdictOfText(t, trace(one, one)))
 	require.Equal(t, checker.Holds, verdictOfText(t, trace(object, object)))
+	require.Equal(t, checker.Holds,
+		verdictOfText(t, trace(one, `"value":{"intValue":"1","stringValue":null}`)))
+	const method = `},{"key":"rpc.method","value":`
+	require.Equal(t, checker.Holds, verdictOfText(t, trace(one, one+method+`"get"`+method+`"get"`)))
+	_, err := history.Read(0, strings.NewReader(trace(one, one+method+`"put"`+method+`"get"`)))
+	require.ErrorContains(t, err, `two values of the attribute "rpc.method"`)
 	for written, read := range map[string]string{
 		object:                         `"value":{"a":1,"c":1}`,
 		`"value":{"a":1}`:              `"value":{"b":1}`,
@@ -330,7 +344,7 @@ func TestNoPartOfASpanIsDropped(t *testing.T) {
 	} {
 		require.Equal(t, checker.Violated, verdictOfText(t, trace(written, read)), written)
 	}
-	_, err := history.Read(0, strings.NewReader(`{"data":[{"spans":[`+
+	_, err = history.Read(0, strings.NewReader(`{"data":[{"spans":[`+
 		`{"name":"put","attributes":[{"kv.key":"x","kv.value":1}],"start":1,"end":2}]}]}`))
 	require.ErrorContains(t, err, "has several names")
 	for _, twice := range []string{`"value":{"intValue":"2","intValue":"1"}`, `"Value":2,` + one} {
