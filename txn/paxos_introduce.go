@@ -19,7 +19,14 @@ func (r *registry) introduceLate(ctx context.Context, num uint8) error {
 	if r.introduce == nil || ids == "" { // there are no servers, or there is no catalog
 		return nil
 	}
-	return r.introduce(ctx, num, name, ids)
+	err := r.introduce(ctx, num, name, ids)
+	if err != nil { // no operation has run in this one, so the right database may still take its place
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.ids, num)
+		r.suffixes.Delete(num)
+	}
+	return err
 }
 
 // admittedIdentities is identities for a handshake. It omits the databases that are down, or the

@@ -105,6 +105,30 @@ func TestStatusNamesNoUnusedDatabaseBeforeFirstRetry(t *testing.T) {
 	})
 }
 
+func TestIntroductionIsCheckedAndRecordedAsAHandshakeIs(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.peers[1].ranges = []uint32{otherRange}
+		c.start()
+		introduce := func(ids string) error {
+			h := c.hello(0)
+			return c.dialer().Introduce(t.Context(), h.Cluster, h.Servers, 5, "orders", ids)
+		}
+		h := c.hello(otherRange, 5)
+		h.DatabaseIDs = map[uint8]string{5: "old"}
+		user := c.connect(h)
+		require.ErrorContains(t, introduce("new old"), "the one that other services use")
+		user.close()
+		h.Retired = h.Reaches
+		c.connect(h).close()
+		require.Empty(t, c.status().Databases)
+		require.ErrorContains(t, introduce("new"), "belongs to another database")
+		require.NoError(t, introduce("old"))
+		c.restart()
+		require.Equal(t, []int{5}, c.status().Databases, "it is no longer retired")
+	})
+}
+
 func TestReachedDatabasesNeedBoundedMemory(t *testing.T) {
 	var r reachedDatabases
 	for i := range uint32(maxRangesReached + 1) {
