@@ -90,6 +90,26 @@ func TestLateDatabaseNeedsMajorityOfServers(t *testing.T) {
 	}
 }
 
+// A write in the replacement would be missing in the original store.
+func TestNoTransactionBeginsWhileStoreIsReplaced(t *testing.T) {
+	defer stabilizeScheduling()()
+	runQueries(t, func(ctx context.Context, r *queryRun) {
+		client, databases := r.open(ctx, 1, 2)
+		original := r.stores[2].Copy()
+		r.stores[2].Replace(memstore.New())
+		time.Sleep(time.Minute)
+		const remedy = "reconnect the original store"
+		assert.ErrorContains(r.t, client.DatabaseStats()[1].Refusal, remedy)
+		assert.ErrorContains(r.t, client.Do(ctx, databases[1:], func(*Tx) error {
+			return errors.New("the transaction has begun")
+		}), remedy)
+
+		r.stores[2].Replace(original)
+		time.Sleep(time.Minute)
+		commitAndClose(ctx, client, databases)
+	})
+}
+
 // The leader first hears of such an abort from a participant, whose word is no better than a query.
 func TestRefusalToPrepareAwaitsOnlyItsParticipants(t *testing.T) {
 	defer stabilizeScheduling()()
