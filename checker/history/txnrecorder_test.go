@@ -81,7 +81,7 @@ func TestTxnRecorderRejectsMisuse(t *testing.T) {
 		"unsupported": func(txn *RecordedTxn) {
 			txn.recorder.Begin().readAndEnd(make(chan int))
 		},
-		"must be a list": func(txn *RecordedTxn) {
+		"writes nil, a list": func(txn *RecordedTxn) {
 			both := txn.recorder.Begin()
 			both.Write("x", 1)
 			both.Append("x", 2)
