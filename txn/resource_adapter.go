@@ -36,7 +36,7 @@ func (r *resourceManager[B]) Check(ctx context.Context, _ *slog.Logger, _ rm.Rol
 	return resourceName(id), err
 }
 
-func (r *resourceManager[B]) Close() { r.storeID.Store(nil) }
+func (r *resourceManager[B]) Close() { r.forgetStoreID() }
 
 func (r *resourceManager[B]) Begin(ctx context.Context, xid string) (rm.Branch, error) {
 	b, err := r.store.Begin(ctx, xid)

@@ -69,6 +69,28 @@ func TestLateDatabaseCannotTakeTheNumberOfAnother(t *testing.T) {
 	})
 }
 
+// Server 3 has never heard of the right database, so it would accept the empty one.
+func TestRefusedDatabaseLeavesNoTrace(t *testing.T) {
+	defer stabilizeScheduling()()
+	runQueries(t, func(ctx context.Context, r *queryRun) {
+		r.runAndEnd(ctx, 1, 3)
+		r.crashServers(simServers[2:], 10*time.Second)
+		time.Sleep(time.Second)
+		r.runAndEnd(ctx, 1, 2)
+		time.Sleep(15 * time.Second)
+		original := r.stores[2].Copy()
+		r.stores[2].Replace(memstore.New())
+		client, databases := r.openBeforeSecondIsUp(ctx, 1, 2)
+		time.Sleep(15 * time.Second)
+		assert.ErrorContains(r.t, client.DatabaseStats()[1].Err, "belongs to another database")
+		r.stores[2].Replace(original)
+		time.Sleep(15 * time.Second)
+		r.restartServers()
+		assert.Equal(r.t, len(simServers), client.Stats().Servers)
+		commitAndClose(ctx, client, databases)
+	})
+}
+
 // Servers that are down can neither record a database nor refuse it.
 func TestLateDatabaseNeedsMajorityOfServers(t *testing.T) {
 	defer stabilizeScheduling()()

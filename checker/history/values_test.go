@@ -344,9 +344,17 @@ func TestNoPartOfASpanIsDropped(t *testing.T) {
 	} {
 		require.Equal(t, checker.Violated, verdictOfText(t, trace(written, read)), written)
 	}
-	_, err = history.Read(0, strings.NewReader(`{"data":[{"spans":[`+
-		`{"name":"put","attributes":[{"kv.key":"x","kv.value":1}],"start":1,"end":2}]}]}`))
-	require.ErrorContains(t, err, "has several names")
+	const unrelated = `{"name":"render","start":1,"end":2,"tags":[{"key":"note","type":"string"},` +
+		`{"key":"http.status_code","value":200},{"key":"http.status_code","value":304}]}`
+	require.Equal(t, checker.Holds, verdictOfText(t, trace(one, one)+unrelated))
+	for attribute, want := range map[string]string{
+		`{"kv.key":"x","kv.value":1}`:                                   "has several names",
+		`{"key":"kv.value","value":{"stringValue":"a","intValue":"1"}}`: "values of several types",
+	} {
+		_, err = history.Read(0, strings.NewReader(
+			`{"data":[{"spans":[{"name":"put","attributes":[`+attribute+`],"start":1,"end":2}]}]}`))
+		require.ErrorContains(t, err, want)
+	}
 	for _, twice := range []string{`"value":{"intValue":"2","intValue":"1"}`, `"Value":2,` + one} {
 		_, err := history.Read(0, strings.NewReader(trace(one, twice)))
 		require.ErrorContains(t, err, "line 2: two keys of a map", twice)

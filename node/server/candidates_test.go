@@ -110,9 +110,11 @@ func TestIntroductionIsCheckedAndRecordedAsAHandshakeIs(t *testing.T) {
 	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
 		c.peers[1].ranges = []uint32{otherRange}
 		c.start()
+		db := link.Introduction{Number: 5, Name: "orders"}
 		introduce := func(ids string) error {
 			h := c.hello(0)
-			return c.dialer().Introduce(t.Context(), h.Cluster, h.Servers, 5, "orders", ids)
+			db.IDs = ids
+			return c.dialer().Introduce(t.Context(), h.Cluster, h.Servers, db)
 		}
 		h := c.hello(otherRange, 5)
 		h.DatabaseIDs = map[uint8]string{5: "old"}
@@ -121,9 +123,11 @@ func TestIntroductionIsCheckedAndRecordedAsAHandshakeIs(t *testing.T) {
 		user.close()
 		h.Retired = h.Reaches
 		c.connect(h).close()
-		require.Empty(t, c.status().Databases)
-		require.ErrorContains(t, introduce("new"), "belongs to another database")
-		require.NoError(t, introduce("old"))
+		for _, db.IsFinal = range []bool{false, true} {
+			require.Empty(t, c.status().Databases)
+			require.ErrorContains(t, introduce("new"), "belongs to another database")
+			require.NoError(t, introduce("old"))
+		}
 		c.restart()
 		require.Equal(t, []int{5}, c.status().Databases, "it is no longer retired")
 	})
