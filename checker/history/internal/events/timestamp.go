@@ -31,6 +31,12 @@ func (t Timestamp) String() string {
 	return strings.TrimSuffix(sign+strconv.FormatUint(n/unit, 10)+"."+fraction, ".")
 }
 
+// InUTC converts a date of RFC 3339, as which JSON encodes a time, to UTC.
+func InUTC(date string) (utc string, ok bool) {
+	t, err := time.Parse(time.RFC3339, date)
+	return t.UTC().Format(time.RFC3339Nano), err == nil
+}
+
 // Logged returns the time that the file states. Time may have been estimated or adjusted.
 func (e *Event) Logged() Timestamp { return e.logged }
 

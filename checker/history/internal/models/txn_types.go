@@ -3,7 +3,6 @@ package models
 import (
 	"regexp"
 	"slices"
-	"time"
 
 	"paxoscommit/checker/history/internal/events"
 )
@@ -44,9 +43,9 @@ var decimalNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?$`)
 // and its bit, and for one instant in all time zones.
 func (t *transactions) meaningOf(e element) any {
 	text := events.Unquoted([]byte(t.l.text(e.value)))
-	switch instant, err := time.Parse(time.RFC3339, text); {
-	case err == nil:
-		return instant.UTC()
+	switch utc, isDate := events.InUTC(text); {
+	case isDate:
+		return utc
 	case text == "false":
 		return integer(0)
 	case text == "true":
