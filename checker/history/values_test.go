@@ -156,7 +156,6 @@ func TestCompletionMustRepeatEveryDigitOfALongInteger(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// Binary keys and values, such as UUIDs, differ in bytes that are not UTF-8.
 // A txnStep is the only operation of a recorded transaction.
 type txnStep func(*history.RecordedTxn)
 
@@ -181,39 +180,64 @@ func checkSteps(steps ...txnStep) error {
 	return rec.Check(history.StrictSerializable)
 }
 
-// A driver may return a number as text, which says nothing about its store.
-func TestRecordedValueInAnotherTypeIsNoViolation(t *testing.T) {
-	noon := time.Date(2020, 1, 1, 12, 0, 0, 0, time.UTC)
-	for want, err := range map[string]error{
-		`"2020-01-01T12:00:00Z", and read as "2020-01-01T13:00:00+01:00"`: checkSteps(
-			writeStep("x", noon), readStep("x", noon.In(time.FixedZone("", 3600)))),
-		`false, and read as 0`:      checkSteps(writeStep("x", false), readStep("x", 0)),
-		`"2.5", and read as "2.50"`: checkSteps(writeStep("x", "2.5"), readStep("x", "2.50")),
-		`true, and read as 1`:       checkSteps(writeStep("x", true), readStep("x", 1)),
-		`2, and read as "2"`:        checkSteps(writeStep("x", 2), readStep("x", []byte("2"))),
-		`"-2", and read as -2`:      checkSteps(writeStep("x", "-2"), readStep("x", -2)),
-		`1.5, and read as "1.50"`:   checkSteps(writeStep("x", 1.5), readStep("x", "1.50")),
-		`true, and read as "true"`:  checkSteps(writeStep("x", true), readStep("x", "true")),
-		`7, and read as "7"`:        checkSteps(appendStep(7), readStep("x", []string{"7"})),
+func requireRecordedVerdict(t *testing.T, want checker.Verdict, err error, about ...any) {
+	t.Helper()
+	var failure *history.Failure
+	require.ErrorAs(t, err, &failure, about...)
+	require.Equal(t, want, failure.Verdict, about...)
+}
+
+var lunch = time.Date(2020, 1, 1, 12, 30, 15, 123456789, time.UTC)
+
+// A driver may return a number as text, and a column may round. Neither is a fault of the store.
+func TestConvertedValueIsNoViolation(t *testing.T) {
+	for _, c := range [][2]any{
+		{2, []byte("2")}, {"-2", -2}, {"007", 7}, {1.5, "1.50"}, {"2.5", "2.50"},
+		{true, 1}, {false, 0}, {true, "true"}, {"3FA8", "3fa8"}, {"ab", "ab  "},
+		{1.255, 1.26}, {1.7, 1}, {0.1, float64(float32(0.1))}, {123456789, float32(123456789)},
+		{123456789, float64(float32(123456789))}, {int64(1<<53 + 1), float64(1 << 53)},
+		{lunch, lunch.In(time.FixedZone("", 3600))}, {lunch, lunch.Round(time.Microsecond)},
+		{lunch, "2020-01-01 13:30:15.123457"}, {lunch, "2020-01-01 12:30:15+00"}, {lunch, "2020-01-01"},
 	} {
-		require.ErrorContains(t, err, `key "x" was written as `+want)
-		require.NotErrorAs(t, err, new(*history.Failure))
+		for _, err := range []error{
+			checkSteps(writeStep("x", c[0]), readStep("x", c[1])),
+			checkSteps(appendStep(-9), appendStep(c[0]), readStep("x", []any{-9, c[1]})),
+		} {
+			requireRecordedVerdict(t, checker.Unknown, err, c)
+			require.ErrorContains(t, err, `key "x" was written as `, c)
+		}
 	}
+	// The first read looks stale.
+	requireRecordedVerdict(t, checker.Unknown, checkSteps(writeStep("x", 1), writeStep("x", 1.25),
+		readStep("x", 1), writeStep("x", 2.25), readStep("x", 2)))
+
 	require.NoError(t, checkSteps(writeStep("x", 2), writeStep("x", "2"), readStep("x", "2")))
+	require.NoError(t, checkSteps(readStep("x", "0"), readStep("x", "0"), writeStep("x", 0)))
+}
+
+func TestConversionExcusesNoOtherViolation(t *testing.T) {
 	for i, err := range []error{
 		checkSteps(writeStep("x", 2), writeStep("x", "2"), readStep("x", 2)),
 		checkSteps(writeStep("x", 2), readStep("x", "3")),
+		checkSteps(writeStep("x", 2), readStep("x", 2.5)),
+		checkSteps(writeStep("x", 2.5), readStep("x", 3.5)),
+		checkSteps(writeStep("x", 123456789), readStep("x", 123456788)),
 		checkSteps(writeStep("x", "a"), readStep("x", "b")),
+		checkSteps(writeStep("x", "a"), readStep("x", 0), writeStep("x", "b")),
 		checkSteps(writeStep("x", true), readStep("x", 0)),
-		checkSteps(writeStep("x", 2), readStep("x", "3"), readStep("x", 3)),
 		checkSteps(writeStep("x", 1), writeStep("y", 2), readStep("x", "2")),
 		checkSteps(writeStep("x", "2"), readStep("x", `"2"`)),
-		checkSteps(writeStep("x", noon), readStep("x", noon.Add(time.Nanosecond))),
+		checkSteps(writeStep("x", lunch), readStep("x", lunch.AddDate(0, 0, 3))),
+		checkSteps(writeStep("x", lunch), readStep("x", lunch.Unix())),
+		checkSteps(readStep("x", 100), readStep("x", 100), writeStep("x", 99.5), readStep("x", 100)),
 	} {
-		var failure *history.Failure
-		require.ErrorAs(t, err, &failure, i)
-		require.Equal(t, checker.Violated, failure.Verdict, i)
+		requireRecordedVerdict(t, checker.Violated, err, i)
 	}
+	err := checkSteps(writeStep("x", 2), readStep("x", "2"),
+		writeStep("y", 7), writeStep("y", 8), readStep("y", 7))
+	requireRecordedVerdict(t, checker.Violated, err)
+	require.ErrorContains(t, err, "lost write")
+	require.NotContains(t, err.Error(), `"2"`)
 }
 
 func TestRecorderExplainsWriteThatItCannotCheck(t *testing.T) {
@@ -223,6 +247,7 @@ func TestRecorderExplainsWriteThatItCannotCheck(t *testing.T) {
 	require.ErrorContains(t, checkSteps(writeStep("x", 1), appendStep(2)), "mixes Write and Append")
 }
 
+// Binary keys and values, such as UUIDs, differ in bytes that are not UTF-8.
 func TestRecordedBytesKeepTheirDifferences(t *testing.T) {
 	record, write, read, add := checkSteps, writeStep, readStep, appendStep
 	old, next := []byte{0x80}, []byte{0x81}

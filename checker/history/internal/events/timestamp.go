@@ -31,10 +31,16 @@ func (t Timestamp) String() string {
 	return strings.TrimSuffix(sign+strconv.FormatUint(n/unit, 10)+"."+fraction, ".")
 }
 
-// InUTC converts a date of RFC 3339, as which JSON encodes a time, to UTC.
-func InUTC(date string) (utc string, ok bool) {
-	t, err := time.Parse(time.RFC3339, date)
-	return t.UTC().Format(time.RFC3339Nano), err == nil
+// Seconds returns the Unix time of a date in the form of JSON or SQL. Without a zone it is in UTC.
+func Seconds(date string) (seconds int64, ok bool) {
+	for _, layout := range []string{
+		time.RFC3339, time.DateTime, time.DateTime + "Z07", time.DateTime + "Z07:00", time.DateOnly,
+	} {
+		if t, err := time.Parse(layout, date); err == nil {
+			return t.Unix(), true
+		}
+	}
+	return 0, false
 }
 
 // Logged returns the time that the file states. Time may have been estimated or adjusted.

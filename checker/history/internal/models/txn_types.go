@@ -1,59 +1,113 @@
 package models
 
 import (
+	"cmp"
+	"fmt"
+	"math"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"paxoscommit/checker/history/internal/events"
+	"paxoscommit/checker/history/internal/search"
+	"paxoscommit/checker/mc"
 )
 
-// checkTypes returns an error if a read saw a written value in another form, as "2" for 2. That is
-// the work of a driver, and no evidence against the store.
-func (t *transactions) checkTypes() error {
-	if !slices.ContainsFunc(t.all, func(e element) bool { return e.writes == 0 }) {
+// recordedAlternatives returns the interpretation that could overturn a TxnRecorder's violation. A
+// driver may return 2 as "2", and a column may round 1.25 to 1.3. That is no evidence against the
+// store, so a violation must also exist without the reads of such keys (mutants
+// history-converted-value-accuses and history-converted-value-hides).
+func (s *Source) recordedAlternatives(r search.Result) []alternative {
+	t, ok := s.notes.(*transactions)
+	if !ok || r.Verdict != mc.Violated {
 		return nil
 	}
-	type meaning struct {
-		cell  int32
-		value any
+	keys, example := t.convertedKeys()
+	if example == "" {
+		return nil
 	}
-	cells := make([]int32, len(t.all))
-	for content, n := range t.numberOf {
-		cells[n] = content.Cell
-	}
-	written := map[meaning]int{}
-	for n, e := range t.all {
-		if e.writes > 0 {
-			written[meaning{cells[n], t.meaningOf(e)}] = n
-		}
-	}
-	for n, e := range t.all {
-		if w, ok := written[meaning{cells[n], t.meaningOf(e)}]; ok && e.writes == 0 {
-			return events.Errorf(0, "key %s was written as %s, and read as %s: convert both to one "+
-				"form before you record them", events.Quoted(t.l.Cells[cells[n]]),
-				t.l.text(t.all[w].value), t.l.text(e.value))
-		}
-	}
-	return nil
+	return []alternative{{
+		question: "whether the store or its driver converts values: " + example + ". Write integers, " +
+			"and record them as integers",
+		history: func() *search.History { return s.Reload(keys) }, widens: true,
+	}}
 }
 
-var decimalNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?$`)
-
-// meaningOf returns a comparable value that is the same for a number and its text, for a Boolean
-// and its bit, and for one instant in all time zones.
-func (t *transactions) meaningOf(e element) any {
-	text := events.Unquoted([]byte(t.l.text(e.value)))
-	switch utc, isDate := events.InUTC(text); {
-	case isDate:
-		return utc
-	case text == "false":
-		return integer(0)
-	case text == "true":
-		return integer(1)
-	case decimalNumber.MatchString(text):
-		v, _ := t.l.value([]byte(text))
-		return v
-	default:
-		return e.value
+// convertedKeys returns the keys that had an unwritten value that resembles a written one, and
+// describes the first. Rounding can also turn one written value into another, so all reads of such
+// a key are in doubt.
+func (t *transactions) convertedKeys() (keys map[string]bool, example string) {
+	var written, unwritten []meaning
+	for content, n := range t.numberOf {
+		if m := t.meaningOf(content, n); t.all[n].writes > 0 {
+			written = append(written, m)
+		} else {
+			unwritten = append(unwritten, m)
+		}
 	}
+	slices.SortFunc(written, meaning.compare)
+	slices.SortFunc(unwritten, meaning.compare)
+	keys = map[string]bool{}
+	for _, saw := range unwritten {
+		isInitial := t.l.initial[saw.cell] == t.all[saw.element].value
+		at, _ := slices.BinarySearchFunc(written, saw, meaning.compare)
+		for _, w := range written[max(at-1, 0):min(at+1, len(written))] {
+			// A seeded balance of 100 does not show that the store has rounded 99.5.
+			isNear := w.at == saw.at || !isInitial && w.mayRoundTo(saw.at)
+			if w.cell != saw.cell || w.kind != saw.kind || !isNear {
+				continue
+			}
+			keys[t.l.Cells[w.cell]] = true
+			if example == "" {
+				example = fmt.Sprintf("key %s was written as %s, and read as %s",
+					events.Quoted(t.l.Cells[w.cell]), events.Clip(t.value(w.element), events.ShortText),
+					events.Clip(t.value(saw.element), events.ShortText))
+			}
+		}
+	}
+	return keys, example
+}
+
+// A meaning is the part of a value that survives the conversions of stores and drivers.
+type meaning struct {
+	cell, element int32
+	kind          string  // "number", "time", or the JSON of a string in lower case, without padding.
+	at            float64 // The number, or the time in seconds.
+	precision     float64 // A column of a coarser type changes at by less than this.
+}
+
+func (m meaning) compare(other meaning) int {
+	return cmp.Or(cmp.Compare(m.cell, other.cell), cmp.Compare(m.kind, other.kind),
+		cmp.Compare(m.at, other.at), cmp.Compare(m.element, other.element))
+}
+
+// mayRoundTo includes a float32, which drivers return exactly, or with its fewest digits.
+func (m meaning) mayRoundTo(at float64) bool {
+	exact := float64(float32(m.at))
+	short, _ := strconv.ParseFloat(strconv.FormatFloat(exact, 'g', -1, 32), 64)
+	return math.Abs(m.at-at) < m.precision || at == exact || at == short
+}
+
+var decimalNumber = regexp.MustCompile(`^-?\d+(\.\d+)?([eE][-+]?\d+)?$`)
+
+func (t *transactions) meaningOf(c search.Content, element int32) meaning {
+	m := meaning{cell: c.Cell, element: element, kind: "number"}
+	quoted := t.l.text(c.Value)
+	text := events.Unquoted([]byte(quoted))
+	switch seconds, isTime := events.Seconds(text); {
+	case isTime: // A column may keep only the date, in another zone.
+		m.kind, m.at, m.precision = "time", float64(seconds), 2*24*60*60
+	case text == "true":
+		m.at = 1
+	case text == "false":
+	case decimalNumber.MatchString(text):
+		m.at, _ = strconv.ParseFloat(text, 64) // It is infinite if it is too large.
+		if m.at != math.Trunc(m.at) {
+			m.precision = 1
+		}
+	default:
+		m.kind = strings.ToLower(strings.TrimRight(quoted, ` "`))
+	}
+	return m
 }
