@@ -213,6 +213,37 @@ func TestOlderServersAreUpgradedUnderLoad(t *testing.T) {
 	t.Log(keys.Load(), "commits; the slowest took", slices.Max(slowest[:]))
 }
 
+// Older servers cannot record a database that was down during Open. It must not wait for their
+// upgrade, after which they know it.
+func TestOlderServersAdmitLateDatabase(t *testing.T) {
+	older, current := bothVersions(t)
+	c := newProcessCluster(t)
+	c.serveAll(older, older, current)
+	late := memstore.New()
+	late.Fail("ListMetadata", syscall.ECONNREFUSED)
+	both := []Database{NewResource(1, memstore.New()), NewResource(2, late)}
+	client := c.open(longTimeoutsWithScans, both...)
+	late.Fail("ListMetadata", nil)
+	require.Eventually(t, func() bool {
+		return client.Do(limited(t), both, func(*Tx) error { return nil }) == nil
+	}, waitTimeout, 20*time.Millisecond)
+
+	for i := range 2 {
+		c.processes[i].stop(syscall.SIGTERM)
+		c.serve(i, current)
+		c.awaitReady()
+	}
+	require.Eventually(t, func() bool { return client.Stats().Servers == 3 },
+		waitTimeout, 20*time.Millisecond)
+	require.NoError(t, client.Close(limited(t)))
+	c.processes[2].stop(syscall.SIGTERM)
+	_, err := Open(limited(t), Config{
+		Cluster: c.name, Servers: c.addrs, Log: c.logger,
+		Databases: []Database{both[0], NewResource(2, memstore.New())},
+	})
+	require.ErrorContains(t, err, "number 2 belongs to another database")
+}
+
 // The peers cannot dial server 2, which still dials them.
 func TestOlderServerIsFenced(t *testing.T) {
 	older, current := bothVersions(t)

@@ -7,10 +7,11 @@ type Kind uint8
 // The kinds of request. After KindClient and KindPeer the connection carries protocol messages.
 // The others are one request and one response.
 const (
-	KindStatus  Kind = iota + 1 // anyone asks for the server's Status
-	KindOutcome                 // anyone asks for the Status and the outcome of one transaction
-	KindScan                    // a client offers or reports a scan of its databases
-	KindClient                  // a client connects, and gets an ID range if it has none
+	KindStatus    Kind = iota + 1 // anyone asks for the server's Status
+	KindOutcome                   // anyone asks for the Status and the outcome of one transaction
+	KindScan                      // a client offers or reports a scan of its databases
+	KindIntroduce                 // a client has a database checked or recorded
+	KindClient                    // a client connects, and gets an ID range if it has none
 
 	KindPeer           // a server connects, or reports its log position
 	KindReplaceCheck   // a replacement server asks whether it may replace a lost one
@@ -25,6 +26,8 @@ func (h *Hello) Kind() Kind {
 	switch {
 	case h.Asks == AskStatus:
 		return KindStatus
+	case h.Asks == AskScan && h.Databases != nil:
+		return KindIntroduce
 	case h.Asks == AskScan:
 		return KindScan
 	case h.Asks != "":
